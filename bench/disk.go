@@ -2,13 +2,9 @@ package bench
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
-
-	"golang.org/x/sys/unix"
 )
 
 // A disk is the block device below a directory, as far as Linux tells. What it
@@ -22,20 +18,6 @@ import (
 type disk struct {
 	name string // empty: not known, as below overlay file systems
 	dir  string
-}
-
-// findDisk returns the disk that holds dir.
-func findDisk(dir string) disk {
-	d := disk{dir: dir}
-	var st unix.Stat_t
-	if unix.Stat(dir, &st) != nil {
-		return d
-	}
-	link, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(uint64(st.Dev)), unix.Minor(uint64(st.Dev))))
-	if err == nil {
-		d.name = filepath.Base(link)
-	}
-	return d
 }
 
 // writtenBytes is what the device has written since the machine started; 0
@@ -63,17 +45,4 @@ func writtenOfStat(stat []byte) (uint64, error) {
 		return 0, fmt.Errorf("bench: a block device's stat: %w", err)
 	}
 	return sectors * 512, nil
-}
-
-// flush writes out everything that the file system still holds in memory, so
-// that it counts now and not in a later sample.
-func (d disk) flush() error {
-	dir, err := os.Open(d.dir)
-	if err != nil {
-		return fmt.Errorf("bench: flush: %w", err)
-	}
-	if err := errors.Join(unix.Syncfs(int(dir.Fd())), dir.Close()); err != nil {
-		return fmt.Errorf("bench: flush %s: %w", d.dir, err)
-	}
-	return nil
 }

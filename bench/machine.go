@@ -2,12 +2,9 @@ package bench
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"runtime"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/internal/schedpolicy"
@@ -33,9 +30,8 @@ func describeMachine(dir string) report.Machine {
 			m.MemoryBytes = kib << 10
 		}
 	}
-	var uts unix.Utsname
-	if unix.Uname(&uts) == nil {
-		m.Kernel = fmt.Sprintf("%s %s", unix.ByteSliceToString(uts.Sysname[:]), unix.ByteSliceToString(uts.Release[:]))
+	if release, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
+		m.Kernel = "Linux " + string(bytes.TrimSpace(release))
 	}
 	if load, err := os.ReadFile("/proc/loadavg"); err == nil {
 		m.LoadAverage, _, _ = strings.Cut(string(bytes.TrimSpace(load)), " ")
@@ -51,28 +47,4 @@ func setLoadPolicy() string {
 		return err.Error()
 	}
 	return report.BatchPolicy
-}
-
-// filesystem names the file system that holds dir.
-func filesystem(dir string) string {
-	var fs unix.Statfs_t
-	if err := unix.Statfs(dir, &fs); err != nil {
-		return "unknown"
-	}
-	switch int64(fs.Type) {
-	case unix.EXT4_SUPER_MAGIC:
-		return "ext4"
-	case unix.XFS_SUPER_MAGIC:
-		return "xfs"
-	case unix.BTRFS_SUPER_MAGIC:
-		return "btrfs"
-	case unix.TMPFS_MAGIC:
-		return "tmpfs"
-	case unix.RAMFS_MAGIC:
-		return "ramfs"
-	case unix.OVERLAYFS_SUPER_MAGIC:
-		return "overlay"
-	default:
-		return fmt.Sprintf("type %#x", fs.Type)
-	}
 }

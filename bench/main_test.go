@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -23,6 +24,10 @@ import (
 // The test binary is also the programs that the harness starts: its own parts,
 // and a system under load that fails on purpose.
 func TestMain(m *testing.M) {
+	if runtime.GOOS != "linux" {
+		fmt.Println("skipped:", errNeedsLinux)
+		return
+	}
 	if len(os.Args) > 2 && os.Args[1] == "play" {
 		if err := Child(context.Background(), os.Args[2], os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)

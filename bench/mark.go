@@ -1,11 +1,7 @@
 package bench
 
 import (
-	"errors"
-	"fmt"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/harepost/harepost/internal/harness"
 )
@@ -57,13 +53,9 @@ var clock = func() (c struct {
 	read   time.Time
 	moment moment
 }) {
-	var before, after unix.Timespec
-	err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &before)
+	before := systemClock()
 	c.read = time.Now()
-	if err := errors.Join(err, unix.ClockGettime(unix.CLOCK_MONOTONIC, &after)); err != nil {
-		panic(fmt.Sprintf("bench: monotonic clock: %v", err)) // only a wrong clock id fails
-	}
-	c.moment = moment(before.Nano()/2 + after.Nano()/2)
+	c.moment = before/2 + systemClock()/2
 	return c
 }()
 

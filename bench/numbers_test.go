@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -67,39 +65,6 @@ func TestDiskCountsWhatIsFlushed(t *testing.T) {
 	if err != nil || after < before+size {
 		t.Errorf("the disk wrote %d bytes more after %d were flushed, %v", after-before, size, err)
 	}
-}
-
-func TestUsageOfThisProcess(t *testing.T) {
-	before, err := readUsage(os.Getpid())
-	if err != nil {
-		t.Fatal(err)
-	}
-	// The kernel's other account of the same is the measure of the work.
-	const work = 100 * time.Millisecond
-	for start, sum := ownCPU(t), 0.0; ownCPU(t)-start < work; {
-		for range 1000 {
-			sum += math.Sqrt(sum + 2)
-		}
-	}
-	after, err := readUsage(os.Getpid())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if spent := after.CPU - before.CPU; spent < work-2*clockTick || spent > work+time.Second {
-		t.Errorf("%s of work cost %s", work, spent)
-	}
-	if after.RSSBytes < 1<<20 || after.PeakRSSBytes < after.RSSBytes/2 {
-		t.Errorf("RSS %d, peak %d", after.RSSBytes, after.PeakRSSBytes)
-	}
-}
-
-func ownCPU(t *testing.T) time.Duration {
-	t.Helper()
-	var r unix.Rusage
-	if err := unix.Getrusage(unix.RUSAGE_SELF, &r); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
 func TestMedian(t *testing.T) {

@@ -3,8 +3,6 @@ package bench
 import (
 	"runtime"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const (
@@ -28,9 +26,7 @@ const (
 func (l *load) pace(s *schedule, began moment) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	// Without this the kernel may add 50 µs to every sleep. If it is refused, so
-	// be it: the lag is measured.
-	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0)
+	removeTimerSlack()
 	defer close(l.due)
 	gap := time.Duration(0)
 	last := began
@@ -65,8 +61,6 @@ func (l *load) sleepUntil(due moment, gap time.Duration) bool {
 		if gap < 2*busyNap {
 			left = max(left, busyNap)
 		}
-		ts := unix.NsecToTimespec(int64(min(left, longestNap)))
-		// An interrupted sleep is a short one.
-		_ = unix.ClockNanosleep(unix.CLOCK_MONOTONIC, 0, &ts, nil)
+		sleepThread(min(left, longestNap))
 	}
 }

@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // A door is one port of a receiver, as a net.Listener that can be shut and
@@ -59,71 +57,6 @@ func hostNumber(a netip.Addr, hosts int) (int, bool) {
 	b := a.Unmap().As4()
 	host := (int(b[1])-1)<<16 | int(b[2])<<8 | int(b[3])
 	return host, b[0] == 127 && host >= 0 && host < hosts
-}
-
-// newDoor opens a door on a port, or on a free one if that is 0. The port stays taken while the door is
-// shut: a socket that is bound and does not listen refuses connections, and keeps
-// the kernel from giving the port to somebody else meanwhile.
-func newDoor(index, hosts int, at netip.AddrPort, p *parking) (*door, error) {
-	d := &door{index: index, hosts: hosts, parking: p, conns: make(map[*doorConn]struct{})}
-	d.changed.L = &d.mu
-	family := unix.AF_INET6
-	if at.Addr().Is4() {
-		family = unix.AF_INET
-	}
-	var err error
-	if d.reserve, err = unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0); err != nil {
-		return nil, fmt.Errorf("bench: receiver: reserve a port: %w", err)
-	}
-	port, err := reservePort(d.reserve, d.hosts, at)
-	if err == nil {
-		d.addr = netip.AddrPortFrom(at.Addr(), port)
-		err = d.open()
-	}
-	if err != nil {
-		return nil, errors.Join(err, unix.Close(d.reserve))
-	}
-	return d, nil
-}
-
-func reservePort(socket, hosts int, at netip.AddrPort) (port uint16, err error) {
-	if err := unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
-		return 0, fmt.Errorf("bench: receiver: reserve a port: %w", err)
-	}
-	if err := stayOnLoopback(socket, hosts); err != nil {
-		return 0, err
-	}
-	var want unix.Sockaddr = &unix.SockaddrInet6{Addr: at.Addr().As16(), Port: int(at.Port())}
-	if at.Addr().Is4() {
-		want = &unix.SockaddrInet4{Addr: at.Addr().As4(), Port: int(at.Port())}
-	}
-	if err := unix.Bind(socket, want); err != nil {
-		return 0, fmt.Errorf("bench: receiver: reserve a port of %s: %w", at.Addr(), err)
-	}
-	bound, err := unix.Getsockname(socket)
-	if err != nil {
-		return 0, fmt.Errorf("bench: receiver: which port is reserved: %w", err)
-	}
-	switch b := bound.(type) {
-	case *unix.SockaddrInet4:
-		return uint16(b.Port), nil
-	case *unix.SockaddrInet6:
-		return uint16(b.Port), nil
-	}
-	return 0, fmt.Errorf("bench: receiver: which port is reserved: address %T", bound)
-}
-
-// stayOnLoopback ties a socket that listens on every address to the loopback
-// device: nobody outside the machine is to reach it. Linux lets anybody do that
-// since 5.7.
-func stayOnLoopback(socket, hosts int) error {
-	if hosts == 1 {
-		return nil
-	}
-	if err := unix.BindToDevice(socket, "lo"); err != nil {
-		return fmt.Errorf("bench: receiver: tie a socket to the loopback device: %w", err)
-	}
-	return nil
 }
 
 // open lets connections in again. Opening an open door does nothing.
@@ -184,7 +117,7 @@ func (d *door) Close() error {
 	d.listener = nil
 	d.changed.Broadcast()
 	d.mu.Unlock()
-	err := unix.Close(d.reserve)
+	err := d.releasePort()
 	if l != nil {
 		err = errors.Join(err, l.Close())
 	}
@@ -214,7 +147,7 @@ func (d *door) Accept() (net.Conn, error) {
 			return nil, net.ErrClosed
 		}
 		c, err := l.Accept()
-		if errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE) {
+		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
 			<-time.After(acceptPause)
 			continue
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -60,11 +61,17 @@ func nothing(r *report.Report) bool {
 	})
 }
 
+// errNeedsLinux refuses a measurement on another system.
+var errNeedsLinux = errors.New("bench: cannot measure on " + runtime.GOOS + ", which has no /proc and no epoll: run it on Linux, for instance in a container")
+
 // Measure plays a scenario and returns the report. With an error there is a
 // report only if nothing but the profiles failed.
 //
 // It leaves the calling process with the scheduling policy SCHED_BATCH.
 func Measure(ctx context.Context, sc Scenario) (*report.Report, error) {
+	if runtime.GOOS != "linux" {
+		return nil, errNeedsLinux
+	}
 	if err := sc.complete(); err != nil {
 		return nil, err
 	}

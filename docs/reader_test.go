@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -138,8 +139,8 @@ trap 'export -p >.exported' EXIT
 func (r *reader) command(ctx context.Context, script string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "bash", "-c", script)
 	cmd.Dir, cmd.Env = r.dir, r.env
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.SysProcAttr = harness.ProcessAttributes(true)
+	cmd.Cancel = func() error { return harness.SignalGroup(cmd.Process, syscall.SIGKILL) }
 	cmd.WaitDelay = time.Second
 	return cmd
 }
@@ -308,13 +309,13 @@ func (r *reader) await(at string, b block) {
 // stop ends the terminals as Ctrl-C would, and waits.
 func (r *reader) stop() {
 	for _, term := range r.terminals {
-		syscall.Kill(-term.cmd.Process.Pid, syscall.SIGINT)
+		harness.SignalGroup(term.cmd.Process, syscall.SIGINT)
 	}
 	for _, term := range r.terminals {
 		select {
 		case <-term.ended:
 		case <-time.After(patience):
-			syscall.Kill(-term.cmd.Process.Pid, syscall.SIGKILL)
+			harness.SignalGroup(term.cmd.Process, syscall.SIGKILL)
 			<-term.ended
 			r.t.Errorf("%s: does not end:\n%s", term.at, term.console)
 		}

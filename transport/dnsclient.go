@@ -35,7 +35,7 @@ func newDNSClient(server string) *dnsClient {
 	if server != "" {
 		return &dnsClient{server: server}
 	}
-	return &dnsClient{system: newSystemConfig("/etc/resolv.conf", "/etc/hosts")}
+	return &dnsClient{system: machineConfig()}
 }
 
 // answer is the addresses of a name.

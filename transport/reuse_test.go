@@ -7,41 +7,14 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/harepost/harepost/internal/randtest"
 	"github.com/harepost/harepost/internal/tcp"
 )
-
-// arrived returns when everything written to c is in the other side's socket,
-// or the other side has gone.
-func arrived(t *testing.T, c net.Conn) {
-	if tc, ok := c.(*tls.Conn); ok {
-		c = tc.NetConn()
-	}
-	raw, err := c.(*net.TCPConn).SyscallConn()
-	if err != nil {
-		t.Error(err)
-		return
-	}
-	for unacknowledged := 1; unacknowledged > 0; runtime.Gosched() {
-		var ioctlErr error
-		err := raw.Control(func(fd uintptr) {
-			if unacknowledged, ioctlErr = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ); socketHungUp(fd) {
-				unacknowledged = 0
-			}
-		})
-		if err != nil || ioctlErr != nil {
-			return
-		}
-	}
-}
 
 // An unasked answer, and other things that happen to idle connections. Each
 // returns whether it leaves the connection open.

@@ -1,6 +1,13 @@
 package transport
 
-import "golang.org/x/sys/unix"
+import (
+	"crypto/tls"
+	"net"
+	"runtime"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
 
 // socketHungUp reports whether the other side of a socket has closed it,
 // however much of what it sent is still unread.
@@ -8,4 +15,28 @@ func socketHungUp(fd uintptr) bool {
 	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
 	n, err := unix.Poll(fds, 0)
 	return err == nil && n > 0 && fds[0].Revents&(unix.POLLRDHUP|unix.POLLHUP|unix.POLLERR) != 0
+}
+
+// arrived returns when everything written to c is in the other side's socket,
+// or the other side has gone.
+func arrived(t *testing.T, c net.Conn) {
+	if tc, ok := c.(*tls.Conn); ok {
+		c = tc.NetConn()
+	}
+	raw, err := c.(*net.TCPConn).SyscallConn()
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	for unacknowledged := 1; unacknowledged > 0; runtime.Gosched() {
+		var ioctlErr error
+		err := raw.Control(func(fd uintptr) {
+			if unacknowledged, ioctlErr = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ); socketHungUp(fd) {
+				unacknowledged = 0
+			}
+		})
+		if err != nil || ioctlErr != nil {
+			return
+		}
+	}
 }

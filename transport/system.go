@@ -17,6 +17,8 @@ import (
 // have changed, which is checked every systemConfigAge at most.
 type systemConfig struct {
 	resolvConf, hosts string
+	// supplement adds settings that are in neither file, with mu held. It may be nil.
+	supplement func()
 
 	mu       sync.Mutex
 	checked  time.Time
@@ -80,6 +82,9 @@ func (s *systemConfig) refreshLocked(now time.Time) {
 	if st := stampOf(s.hosts); first || st != s.stamps[1] {
 		s.stamps[1] = st
 		s.names = readHosts(s.hosts)
+	}
+	if s.supplement != nil {
+		s.supplement()
 	}
 }
 

@@ -47,4 +47,6 @@
 //
 // Run ends all its goroutines and processes before it returns. Sends in flight are bounded
 // by maxInFlight, and batches while a node is away by batchSenders.
+//
+// The package is empty on systems other than Linux.
 package torture

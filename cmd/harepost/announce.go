@@ -7,6 +7,7 @@ import (
 	neturl "net/url"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -21,6 +22,7 @@ func (p *program) announce() {
 	b := readBuildInfo()
 	p.log.Info("serving", "url", p.url(), "addresses", p.addresses(), "version", b.Version, "revision", b.Revision,
 		"dev", p.cfg.Dev, "memory_limit_bytes", debug.SetMemoryLimit(-1))
+	warnOfPlatform(p.log, runtime.GOOS)
 	p.announceProxy(os.Getenv)
 	p.warnOfExposure()
 	p.warnOfSignUp()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/backup"
-	"golang.org/x/sys/unix"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 type backupCmd struct {
@@ -64,16 +64,15 @@ func (c *backupCmd) save(sh *shell) (seen backup.Summary, err error) {
 		return seen, fmt.Errorf("backup: %w", err)
 	}
 	if seen, err = c.fetch(sh, f); err != nil {
-		return seen, errors.Join(err, os.Remove(f.Name()), f.Close())
+		return seen, errors.Join(err, osfile.Release(f, os.Remove))
 	}
-	// Closed last: until it has its name, its lock is what says that it is in use.
-	if err = f.Sync(); err == nil {
-		err = os.Rename(f.Name(), c.File)
+	if err := f.Sync(); err != nil {
+		return seen, fmt.Errorf("backup: %w", errors.Join(err, osfile.Release(f, os.Remove)))
 	}
-	if err != nil {
-		return seen, fmt.Errorf("backup: %w", errors.Join(err, os.Remove(f.Name()), f.Close()))
+	if err := osfile.Release(f, func(name string) error { return os.Rename(name, c.File) }); err != nil {
+		return seen, fmt.Errorf("backup: %w", errors.Join(err, os.Remove(f.Name())))
 	}
-	if err := errors.Join(f.Close(), syncDir(dir)); err != nil {
+	if err := syncDir(dir); err != nil {
 		return seen, fmt.Errorf("backup: %w", err)
 	}
 	return seen, nil
@@ -145,9 +144,8 @@ func createUnfinished(file string) (*os.File, error) {
 		if err != nil {
 			return nil, err
 		}
-		// Where files cannot be locked nobody removes any, so that goes on without.
-		busy := errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK)
-		if _, err := os.Lstat(f.Name()); err == nil && !busy {
+		claimed := osfile.Claim(f)
+		if _, err := os.Lstat(f.Name()); err == nil && claimed {
 			return f, nil
 		}
 		// Another took it for left over, before it was locked.
@@ -170,15 +168,7 @@ func removeUnfinished(dir, prefix string) {
 		if !ok || number == "" || strings.Trim(number, "0123456789") != "" || !entry.Type().IsRegular() {
 			continue
 		}
-		name := filepath.Join(dir, entry.Name())
-		f, err := os.OpenFile(name, os.O_RDWR|unix.O_NOFOLLOW, 0) // NFS locks for writers only
-		if err != nil {
-			continue
-		}
-		if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
-			_ = os.Remove(name)
-		}
-		f.Close()
+		_ = osfile.RemoveUnclaimed(filepath.Join(dir, entry.Name()))
 	}
 }
 

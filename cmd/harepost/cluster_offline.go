@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/textfile"
 	"github.com/harepost/harepost/raftstore"
 	"github.com/harepost/harepost/transport"
@@ -29,8 +29,8 @@ type nodeDir struct {
 	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
-// lock keeps servers away from the directory until the file is closed.
-func (d *nodeDir) lock() (*os.File, error) {
+// lock keeps servers away from the directory until the lock is closed.
+func (d *nodeDir) lock() (*osfile.DirLock, error) {
 	if restoreInterrupted(d.DataDir) {
 		return nil, interruptedRestore(d.DataDir)
 	}

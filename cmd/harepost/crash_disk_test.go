@@ -11,10 +11,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -34,7 +34,7 @@ func newSmallDisk(t *testing.T, mebibytes int) *smallDisk {
 	d := &smallDisk{t: t, dir: t.TempDir(), enter: "nsenter"}
 	script := fmt.Sprintf(`mount -t tmpfs -o size=%dm none "$0" && echo mounted && exec cat`, mebibytes)
 	holder := exec.Command("unshare", "-m", "sh", "-c", script, d.dir)
-	holder.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	holder.SysProcAttr = harness.ProcessAttributes(false)
 	stdin, err1 := holder.StdinPipe()
 	stdout, err2 := holder.StdoutPipe()
 	if err := errors.Join(err1, err2, holder.Start()); err != nil {

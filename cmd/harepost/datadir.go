@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/raftstore"
 	"github.com/harepost/harepost/wal"
-	"golang.org/x/sys/unix"
 )
 
 // The directories that the engine keeps inside the data directory.
@@ -104,27 +104,12 @@ func makeDir(dir string) error {
 	return syncDir(parent)
 }
 
-// lockDataDir locks the directory itself until the file is closed or the
+// lockDataDir locks the directory itself until the lock is closed or the
 // process ends. Log and state lock files of their own inside it; but a file can
 // be deleted by who thinks that it is left over, and then two would write.
-func lockDataDir(dir string) (*os.File, error) {
-	d, err := os.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(d.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		return nil, errors.Join(fmt.Errorf("lock %s: %w", dir, err), d.Close())
-	}
-	return d, nil
-}
+func lockDataDir(dir string) (*osfile.DirLock, error) { return osfile.LockDir(dir) }
 
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+func syncDir(dir string) error { return wal.SyncDir(osfile.FS, dir) }
 
 // explainOpen adds to an error of opening the data directory what the operator
 // can do about it.

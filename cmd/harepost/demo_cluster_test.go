@@ -59,8 +59,8 @@ func TestClusterDemoEndsItsProcessesOnInterrupt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := syscall.Kill(pid, 0); !errors.Is(err, syscall.ESRCH) {
-			t.Errorf("process %d of a node is still there: %v", pid, err)
+		if p, err := os.FindProcess(pid); err == nil && !errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone) {
+			t.Errorf("process %d of a node is still there", pid)
 		}
 	}
 	checkEmpty(t, tmp)

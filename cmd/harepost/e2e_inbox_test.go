@@ -217,10 +217,11 @@ func sayForever(head, text string) func(*tls.Conn) {
 // refusingAddr returns a loopback address that refuses every connection. This process
 // has bound its port and does not listen on it, so that no other program gets it.
 var refusingAddr = sync.OnceValue(func() *net.TCPAddr {
-	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		panic(err)
 	}
+	syscall.CloseOnExec(fd)
 	if err := syscall.Bind(fd, &syscall.SockaddrInet4{}); err != nil { // on every address
 		panic(err)
 	}

@@ -8,7 +8,8 @@ import (
 	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"golang.org/x/sys/unix"
+
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // errInterrupted is what a command ends with that the user ended.
@@ -36,9 +37,7 @@ func hasUnreadText(in any) bool {
 		at, err := f.Seek(0, io.SeekCurrent)
 		return err == nil && at == 0 && info.Size() > 0 // a loop has read a line
 	case info.Mode()&fs.ModeNamedPipe != 0:
-		poll := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLIN}}
-		_, err := unix.Poll(poll, 0)
-		return err == nil && poll[0].Revents&unix.POLLIN != 0
+		return osfile.PipeHasData(f)
 	}
 	return false
 }

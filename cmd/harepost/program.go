@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"os"
 	"sync"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -26,8 +26,8 @@ type program struct {
 	log *slog.Logger
 
 	listeners listeners
-	lock      *os.File  // of the data directory
-	profiler  *profiler // nil: none
+	lock      *osfile.DirLock // of the data directory
+	profiler  *profiler       // nil: none
 	transport *transport.Transport
 	cluster   *clusterNode // nil: the server runs alone
 	engine    *engine.Engine

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 type restoreCmd struct {
@@ -127,7 +128,7 @@ func planRestore(dir string) (restoration, error) {
 // begin makes the directories, so that where nothing can be written it is known
 // before the backup is read. The lock keeps other restores away until it is
 // closed.
-func (r restoration) begin() (lock *os.File, err error) {
+func (r restoration) begin() (lock *osfile.DirLock, err error) {
 	info, err := os.Lstat(r.unfinished)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

@@ -295,19 +295,6 @@ func TestDrainDelayServesRequestsWhileNotReady(t *testing.T) {
 	}
 }
 
-// timeout(1) signals its child, and then the child's process group.
-func TestTwoSimultaneousSignalsCountAsOne(t *testing.T) {
-	t.Parallel() // it mostly waits
-	s := startServer(t, "--dev", "--drain-delay", "300ms")
-	// Both are pending when it continues, however long this test took to send them.
-	for _, signal := range []os.Signal{syscall.SIGSTOP, syscall.SIGTERM, syscall.SIGINT, syscall.SIGCONT} {
-		s.signal(signal)
-	}
-	if status := s.wait(); status != exitOK {
-		t.Errorf("status %d\n%s", status, s.logs())
-	}
-}
-
 // eventually calls get until the result contains want.
 func eventually(t testing.TB, want string, get func() string) {
 	t.Helper()

@@ -9,10 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
@@ -30,33 +27,14 @@ type terminal struct {
 // startAtTerminal runs the program on a terminal with a number of columns.
 func startAtTerminal(t *testing.T, columns int, env []string, args ...string) *terminal {
 	t.Helper()
-	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		harnesstest.Missing(t, "no pseudo-terminals: %v", err)
-	}
-	t.Cleanup(func() { master.Close() })
-	fd := int(master.Fd())
-	number, err := unix.IoctlGetInt(fd, unix.TIOCGPTN)
-	if err == nil {
-		err = unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0)
-	}
-	if err == nil {
-		err = unix.IoctlSetWinsize(fd, unix.TIOCSWINSZ, &unix.Winsize{Row: 40, Col: uint16(columns)})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	slave, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		harnesstest.Missing(t, "no pseudo-terminals: %v", err)
-	}
+	master, slave := openTerminal(t, columns)
 	defer slave.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), processPatience)
 	t.Cleanup(cancel)
 	term := &terminal{t: t, master: master, cmd: exec.CommandContext(ctx, harnesstest.Program(t), args...), read: make(chan struct{})}
 	term.cmd.Env = append(harness.Environment(), append([]string{"TERM=xterm", "NO_COLOR="}, env...)...)
 	term.cmd.Stdin, term.cmd.Stdout, term.cmd.Stderr = slave, slave, slave
-	term.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	term.cmd.SysProcAttr = harness.ProcessAttributes(false)
 	if err := term.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

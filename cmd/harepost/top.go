@@ -9,7 +9,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
 	"github.com/harepost/harepost/client"
@@ -202,24 +201,15 @@ func openScreen(sh *shell) (context.Context, *screen, error) {
 	return ctx, s, nil
 }
 
-// keyWait is how long readKeys waits for a key before it looks whether it is over.
-const keyWait = 100 * time.Millisecond
-
 // readKeys ends the context at q or Ctrl-C, which a raw terminal does not turn
 // into a signal.
 func (s *screen) readKeys(ctx context.Context) {
 	defer close(s.done)
 	defer s.cancel()
-	fd := s.keyboard.Fd()
-	for ctx.Err() == nil {
-		ready := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
-		if n, err := unix.Poll(ready, int(keyWait.Milliseconds())); err != nil && err != unix.EINTR {
-			return
-		} else if n <= 0 {
-			continue
-		}
+	keys := interruptible{ctx, s.keyboard}
+	for {
 		var key [1]byte
-		if n, err := s.keyboard.Read(key[:]); n == 0 || err != nil || key[0] == 'q' || key[0] == 'Q' || key[0] == '\x03' {
+		if n, err := keys.Read(key[:]); n == 0 || err != nil || key[0] == 'q' || key[0] == 'Q' || key[0] == '\x03' {
 			return
 		}
 	}

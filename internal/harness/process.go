@@ -75,8 +75,7 @@ func Start(c Command) (*Process, error) {
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = c.Stdin, &p.Stdout, &p.Stderr
 	launch := c.Launch
 	if launch == nil {
-		p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: c.Group}
-		dieWithParent(p.cmd.SysProcAttr)
+		p.cmd.SysProcAttr = ProcessAttributes(c.Group)
 		launch = schedpolicy.StartNormal
 	}
 	if err := launch(p.cmd); err != nil {

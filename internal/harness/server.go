@@ -7,7 +7,6 @@ import (
 	"io"
 	"os/exec"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -103,13 +102,13 @@ func (s *Server) Kill() {
 // Pause freezes the server with SIGSTOP until Resume.
 func (s *Server) Pause() error {
 	s.paused = true
-	return s.Process.Signal(syscall.SIGSTOP)
+	return s.Process.pause()
 }
 
 // Resume continues a paused server.
 func (s *Server) Resume() error {
 	s.paused = false
-	return s.Process.Signal(syscall.SIGCONT)
+	return s.Process.resume()
 }
 
 // Client returns a client of the server with an account's key; with an empty one it

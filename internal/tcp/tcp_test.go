@@ -16,6 +16,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// callBytes is the size above which reads and writes on Linux take the ordinary path.
+const callBytes = 64 << 10
+
 // pair returns a Conn and the ordinary connection at its other end.
 func pair(t *testing.T) (*Conn, *net.TCPConn) {
 	t.Helper()
@@ -59,7 +62,7 @@ func TestEverythingArrives(t *testing.T) {
 	written := make(chan error, 1)
 	go func() {
 		for rest := sent; len(rest) > 0; {
-			n := min(len(rest), 1+random.IntN(2*mostBytes))
+			n := min(len(rest), 1+random.IntN(2*callBytes))
 			if wrote, err := c.Write(rest[:n]); err != nil || wrote != n {
 				written <- errors.Join(err, errors.New("a short write"))
 				return
@@ -69,7 +72,7 @@ func TestEverythingArrives(t *testing.T) {
 		written <- c.CloseWrite()
 	}()
 	var got bytes.Buffer
-	buf := make([]byte, 2*mostBytes)
+	buf := make([]byte, 2*callBytes)
 	sizes := rand.New(rand.NewPCG(3, 4))
 	for {
 		n, err := c.Read(buf[:1+sizes.IntN(len(buf))])
@@ -103,7 +106,7 @@ func TestErrors(t *testing.T) {
 		far.SetReadBuffer(4 << 10)
 		c.SetWriteDeadline(time.Now().Add(20 * time.Millisecond))
 		for err = nil; err == nil; {
-			_, err = c.Write(make([]byte, mostBytes))
+			_, err = c.Write(make([]byte, callBytes))
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("write: %v, not a timeout", err)

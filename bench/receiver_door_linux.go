@@ -1,0 +1,77 @@
+package bench
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+
+	"golang.org/x/sys/unix"
+)
+
+// newDoor opens a door on a port, or on a free one if that is 0. The port stays taken while the door is
+// shut: a socket that is bound and does not listen refuses connections, and keeps
+// the kernel from giving the port to somebody else meanwhile.
+func newDoor(index, hosts int, at netip.AddrPort, p *parking) (*door, error) {
+	d := &door{index: index, hosts: hosts, parking: p, conns: make(map[*doorConn]struct{})}
+	d.changed.L = &d.mu
+	family := unix.AF_INET6
+	if at.Addr().Is4() {
+		family = unix.AF_INET
+	}
+	var err error
+	if d.reserve, err = unix.Socket(family, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0); err != nil {
+		return nil, fmt.Errorf("bench: receiver: reserve a port: %w", err)
+	}
+	port, err := reservePort(d.reserve, d.hosts, at)
+	if err == nil {
+		d.addr = netip.AddrPortFrom(at.Addr(), port)
+		err = d.open()
+	}
+	if err != nil {
+		return nil, errors.Join(err, unix.Close(d.reserve))
+	}
+	return d, nil
+}
+
+func reservePort(socket, hosts int, at netip.AddrPort) (port uint16, err error) {
+	if err := unix.SetsockoptInt(socket, unix.SOL_SOCKET, unix.SO_REUSEADDR, 1); err != nil {
+		return 0, fmt.Errorf("bench: receiver: reserve a port: %w", err)
+	}
+	if err := stayOnLoopback(socket, hosts); err != nil {
+		return 0, err
+	}
+	var want unix.Sockaddr = &unix.SockaddrInet6{Addr: at.Addr().As16(), Port: int(at.Port())}
+	if at.Addr().Is4() {
+		want = &unix.SockaddrInet4{Addr: at.Addr().As4(), Port: int(at.Port())}
+	}
+	if err := unix.Bind(socket, want); err != nil {
+		return 0, fmt.Errorf("bench: receiver: reserve a port of %s: %w", at.Addr(), err)
+	}
+	bound, err := unix.Getsockname(socket)
+	if err != nil {
+		return 0, fmt.Errorf("bench: receiver: which port is reserved: %w", err)
+	}
+	switch b := bound.(type) {
+	case *unix.SockaddrInet4:
+		return uint16(b.Port), nil
+	case *unix.SockaddrInet6:
+		return uint16(b.Port), nil
+	}
+	return 0, fmt.Errorf("bench: receiver: which port is reserved: address %T", bound)
+}
+
+// releasePort closes the socket that reserves the port.
+func (d *door) releasePort() error { return unix.Close(d.reserve) }
+
+// stayOnLoopback ties a socket that listens on every address to the loopback
+// device: nobody outside the machine is to reach it. Linux lets anybody do that
+// since 5.7.
+func stayOnLoopback(socket, hosts int) error {
+	if hosts == 1 {
+		return nil
+	}
+	if err := unix.BindToDevice(socket, "lo"); err != nil {
+		return fmt.Errorf("bench: receiver: tie a socket to the loopback device: %w", err)
+	}
+	return nil
+}

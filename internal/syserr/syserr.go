@@ -1,0 +1,12 @@
+// Package syserr recognises system errors by their POSIX names on every system.
+//
+// On Windows, constants such as syscall.ECONNRESET compile, but no call returns them.
+// Use [Is] instead of errors.Is for them. The package has no goroutines.
+package syserr
+
+import "errors"
+
+// Is reports whether err matches target, or this system's equivalent of target.
+func Is(err, target error) bool {
+	return errors.Is(err, target) || isEquivalent(err, target)
+}

@@ -1,0 +1,23 @@
+//go:build unix && (!linux || portable)
+
+package tcp
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// receive reads into p without waiting. It returns EAGAIN if nothing has arrived, and
+// 0 bytes at the end of the stream. Go's sockets are in non-blocking mode.
+func receive(fd uintptr, p []byte, flags int) (int, syscall.Errno) {
+	for {
+		n, _, err := unix.Recvfrom(int(fd), p, flags)
+		if err == nil {
+			return n, 0
+		}
+		if err != unix.EINTR {
+			return 0, err.(syscall.Errno)
+		}
+	}
+}
