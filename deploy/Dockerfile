@@ -1,12 +1,17 @@
 # Build from the root of the repository:
 #
 #	docker build -f deploy/Dockerfile -t harepost .
+#
+# Version and commit come from the clone. To set them, or to build from a source
+# archive, add --build-arg VERSION=1.2.0 --build-arg COMMIT=<hash>.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/harepost/engine.pgo -ldflags='-s -w' -o /out/harepost ./cmd/harepost \
+ARG VERSION
+ARG COMMIT
+RUN stamp=$(sh tools/version.sh) && CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w $stamp" -o /out/harepost ./cmd/harepost \
  && mkdir -p /out/root && mkdir -m 0700 /out/root/data
 
 # Nothing but the program, the authorities that targets may have, and an empty
