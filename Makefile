@@ -17,7 +17,8 @@ OTHER      ?=
 NEW        ?= out/bench.txt
 
 # With -trimpath, a fresh clone uses what another one has compiled.
-export GOFLAGS := $(shell go env GOFLAGS) -trimpath
+# A profile would have every package compiled twice, so only `make build` uses it.
+export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off
 
 TOOL := go tool -modfile=tools/go.mod
 
@@ -47,7 +48,7 @@ demo-cluster: build ## three nodes whose leader is killed under load: everything
 	bin/harepost demo --cluster
 
 build: ## build bin/harepost
-	go build -trimpath -pgo=cmd/harepost/engine.pgo -o bin/harepost ./cmd/harepost
+	stamp=$$(tools/version.sh) && go build -pgo=cmd/harepost/engine.pgo -ldflags="$$stamp" -o bin/harepost ./cmd/harepost
 
 # The race detector makes a test up to ten times slower, Pebble's own checks included. The
 # quick tests have it where goroutines of our own share memory. Those of PROCESSES start the
@@ -71,6 +72,25 @@ test-long: no-race program ## every test in its normal size, all under the race 
 	go test -count=1 ./internal/tcp # makes other calls under the race detector
 	go test -count=1 -run TestANodeMovesToWhereAnotherWas ./raftstore # raft has a race there
 	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
+
+.PHONY: cross test-portable
+# `go list -export` compiles the tests without linking them. The results are never run, so
+# optimisation and debug information are left out, for speed.
+PLATFORMS  ?= darwin/arm64 windows/amd64
+CROSSFLAGS := -gcflags='all=-N -l -dwarf=false'
+cross: ## compile the program and all tests for macOS and Windows, or PLATFORMS=darwin/amd64
+	@set -e; for platform in $(PLATFORMS); do \
+		echo "compile for $$platform"; \
+		export CGO_ENABLED=0 GOOS=$${platform%/*} GOARCH=$${platform#*/}; \
+		go list $(CROSSFLAGS) -export -test ./... >/dev/null; \
+		go build $(CROSSFLAGS) -ldflags='-s -w' -o /dev/null ./cmd/harepost; \
+	done
+
+test-portable: export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/portable/harepost
+test-portable: ## the socket and file code of macOS and Windows, tested here with the build tag portable
+	go build -tags portable -o "$$HAREPOST_TEST_PROGRAM" ./cmd/harepost
+	go test -tags portable -short $(TESTFLAGS) ./internal/osfile ./internal/tcp ./transport ./wal
+	go test -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./cmd/harepost
 
 # The program as tests start it. An unchanged one keeps its time, so that results in the
 # test cache stay valid.

@@ -29,7 +29,8 @@ trap 'rm -rf "$new"' EXIT
 # tells the two programs apart in a cluster.
 git clone --quiet --shared --no-checkout . "$new/source"
 git -C "$new/source" checkout --quiet --detach "$commit"
-(cd "$new/source" && go build -trimpath -buildvcs=true -pgo=cmd/harepost/engine.pgo -o ../harepost ./cmd/harepost)
+# The name of the profile depends on the commit.
+(cd "$new/source" && go build -trimpath -buildvcs=true -pgo="$(echo cmd/harepost/*.pgo)" -o ../harepost ./cmd/harepost)
 echo "$commit" >"$new/commit"
 if [ "$(cat "$dir/commit" 2>/dev/null)" != "$commit" ]; then
 	rm -rf "$dir"

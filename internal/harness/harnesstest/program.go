@@ -57,7 +57,7 @@ func build() (path string, err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temporary)) }()
 	fresh := filepath.Join(temporary, "harepost")
-	cmd := exec.Command("go", "build", "-o", fresh, "./cmd/harepost")
+	cmd := exec.Command("go", "build", "-pgo=off", "-o", fresh, "./cmd/harepost")
 	cmd.Dir = root
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, text)
