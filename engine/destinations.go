@@ -91,7 +91,10 @@ func (e *Engine) Destinations(_ context.Context, a AccountID, q DestinationQuery
 	}
 	defer e.reads.end()
 	p := destinationPage{query: q, now: e.opts.Now()}
-	e.eachLane(a, q.After, func(d *Destination) { p.take(d) })
+	e.eachLane(a, q.After, func(d *Destination) bool {
+		p.take(d)
+		return q.ByPending || !p.more && len(p.list) <= q.Limit // one more shows that a page follows
+	})
 	page, next = p.done()
 	if q.URLs {
 		for i := range page {
@@ -171,17 +174,15 @@ func (q *DestinationQuery) selects(d *Destination, now time.Time) bool {
 // once: it takes less time than an attempt does.
 const lanesAtOnce = 256
 
-// eachView calls fn with the view of every lane of an account, 0: of all, and
+// eachView calls fn with the view of every lane, and
 // gives the scheduler's lock up in between.
-func (d *dispatcher) eachView(a AccountID, fn func(*scheduler.LaneView)) {
+func (d *dispatcher) eachView(fn func(*scheduler.LaneView)) {
 	var part []scheduler.LaneView
 	for from := uint32(0); ; {
 		part = part[:0]
 		d.mu.Lock()
 		from = d.sched.Lanes(from, lanesAtOnce, d.now(), func(v scheduler.LaneView) {
-			if a == 0 || v.Key.Account == uint64(a) {
-				part = append(part, v)
-			}
+			part = append(part, v)
 		})
 		d.mu.Unlock()
 		for i := range part {
@@ -200,29 +201,36 @@ func (d *dispatcher) view(l state.Lane) (v scheduler.LaneView, ok bool) {
 	return d.sched.Lane(laneKey(l), d.now())
 }
 
-// eachLane calls fn with every lane of an account that has had traffic lately, or
-// for which something is set, of those with an ID above after.
-func (e *Engine) eachLane(a AccountID, after uint64, fn func(*Destination)) {
-	quiet := make(map[uint64]struct{}) // lanes for which something is set, and that were not met
-	for _, set := range e.state().Directory().Settings(a) {
-		if !set.Name.IsURL() {
-			quiet[set.Destination] = struct{}{}
-		}
-	}
-	visit := func(l state.Lane, v *scheduler.LaneView) {
-		if l.Destination <= after {
+// lanesAfter returns the IDs of the next lanes of l's account, at most lanesAtOnce.
+func (d *dispatcher) lanesAfter(l state.Lane) []uint64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.sched.LanesAfter(laneKey(l), lanesAtOnce)
+}
+
+// eachLane calls fn with an account's lanes above the ID after, ascending, until fn
+// returns false. They are the lanes with recent traffic or with settings.
+func (e *Engine) eachLane(a AccountID, after uint64, fn func(*Destination) bool) {
+	l := state.Lane{Account: a, Destination: after}
+	for {
+		ids := append(e.dispatcher().lanesAfter(l), e.state().Directory().SettingsAfter(l, lanesAtOnce)...)
+		if len(ids) == 0 {
 			return
 		}
-		if d := e.destination(l, v); d.Name != (LaneName{}) {
-			fn(&d)
+		slices.Sort(ids)
+		ids = slices.Compact(ids)
+		// Beyond lanesAtOnce, either source may have IDs that it has not returned yet.
+		for _, id := range ids[:min(len(ids), lanesAtOnce)] {
+			l.Destination = id
+			v, active := e.dispatcher().view(l)
+			d := e.destination(l, &v)
+			if d.Name == (LaneName{}) || !active && d.Name.IsURL() {
+				continue
+			}
+			if !fn(&d) {
+				return
+			}
 		}
-	}
-	e.dispatcher().eachView(a, func(v *scheduler.LaneView) {
-		delete(quiet, v.Key.Destination)
-		visit(stateLane(v.Key), v)
-	})
-	for dest := range quiet {
-		visit(state.Lane{Account: a, Destination: dest}, new(scheduler.LaneView))
 	}
 }
 

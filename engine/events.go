@@ -240,7 +240,7 @@ func (v *events) takeBreakers(now time.Time) {
 func (v *events) walk(now time.Time) {
 	worst := scheduler.LaneView{OldestDue: schedulerTime(now)}
 	v.failing.begin()
-	v.engine.dispatcher().eachView(0, func(l *scheduler.LaneView) {
+	v.engine.dispatcher().eachView(func(l *scheduler.LaneView) {
 		v.lookAt(*l, now)
 		if lags(l) && l.OldestDue < worst.OldestDue {
 			worst = *l

@@ -174,10 +174,11 @@ func (e *Engine) resolve(a AccountID, ref *DestinationRef) (list []Destination) 
 		}
 	}
 	if ref.FlowKey == "" && ref.Port == 0 { // at other ports too
-		e.eachLane(a, 0, func(d *Destination) {
+		e.eachLane(a, 0, func(d *Destination) bool {
 			if !seen[d.ID] && d.Name.Host() == ref.Host {
 				list = append(list, *d)
 			}
+			return true
 		})
 	}
 	slices.SortFunc(list, func(x, y Destination) int { return cmp.Compare(x.Name.Text, y.Name.Text) })

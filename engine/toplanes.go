@@ -50,7 +50,7 @@ func (e *Engine) lookAtLanes() {
 			w.paused++
 		}
 	})
-	e.dispatcher().eachView(0, func(v *scheduler.LaneView) {
+	e.dispatcher().eachView(func(v *scheduler.LaneView) {
 		w.count(v)
 		l := topLane{key: v.Key, pending: int64(v.Young), inFlight: v.InFlight}
 		if b, ok := e.state().Backlog(stateLane(v.Key)); ok {

@@ -276,6 +276,9 @@ func turnInvariants(s *Scheduler, ready int) error {
 	if len(young) != s.YoungAccounts() {
 		return fmt.Errorf("%d accounts with young items, counted %d", len(young), s.YoungAccounts())
 	}
+	if n := s.laneOrder.Len(); n != len(s.byKey) {
+		return fmt.Errorf("%d lanes of %d are ordered", n, len(s.byKey))
+	}
 	if lanes != len(s.byKey) {
 		return fmt.Errorf("accounts count %d lanes of %d", lanes, len(s.byKey))
 	}

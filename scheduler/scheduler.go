@@ -16,6 +16,7 @@ type Scheduler struct {
 	byID      map[ID]itemRef // items in memory, waiting and busy
 	byURL     map[urlKey]urlRef
 	byKey     map[LaneKey]laneRef
+	laneOrder *laneOrder // the keys of byKey, for lists
 	byAccount map[uint64]accountRef
 	suspended map[uint64]struct{} // accounts, with lanes or without
 
@@ -66,6 +67,7 @@ func New(o Options) *Scheduler {
 		byID:        make(map[ID]itemRef),
 		byURL:       make(map[urlKey]urlRef),
 		byKey:       make(map[LaneKey]laneRef),
+		laneOrder:   newLaneOrder(),
 		byAccount:   make(map[uint64]accountRef),
 		suspended:   make(map[uint64]struct{}),
 		limits:      make(map[LaneKey]LaneLimits),

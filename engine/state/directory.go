@@ -28,6 +28,8 @@ type entry struct {
 	keys    map[account.KeyID]account.Key
 	domains map[string]account.Domain
 	lanes   map[uint64]lane.Setting // by destination; nil until there is one
+
+	laneOrder *destinationSet // the keys of lanes; nil while that is
 }
 
 type keyRef struct {

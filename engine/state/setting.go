@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/RaduBerinde/btreemap"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/lane"
 )
@@ -36,13 +38,39 @@ func (d *Directory) putLane(set lane.Setting) {
 		return
 	}
 	if set.IsNothing() {
-		delete(e.lanes, set.Destination)
+		if e.lanes != nil {
+			delete(e.lanes, set.Destination)
+			e.laneOrder.Delete(set.Destination)
+		}
 		return
 	}
 	if e.lanes == nil {
 		e.lanes = make(map[uint64]lane.Setting)
+		e.laneOrder = btreemap.New[uint64, struct{}](16, cmp.Compare[uint64])
 	}
 	e.lanes[set.Destination] = set
+	e.laneOrder.ReplaceOrInsert(set.Destination, struct{}{})
+}
+
+// A destinationSet is an ordered set of destinations.
+type destinationSet = btreemap.BTreeMap[uint64, struct{}]
+
+// SettingsAfter returns the destinations of up to n settings of l's account above l's,
+// ascending. Settings of single URLs are among them.
+func (d *Directory) SettingsAfter(l Lane, n int) (destinations []uint64) {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	e := d.accounts[l.Account]
+	if e == nil || e.lanes == nil {
+		return nil
+	}
+	for dest := range e.laneOrder.Ascend(btreemap.GT(l.Destination), btreemap.Max[uint64]()) {
+		if len(destinations) == n {
+			break
+		}
+		destinations = append(destinations, dest)
+	}
+	return destinations
 }
 
 // Setting is what is set for a lane; false: nothing.
