@@ -22,7 +22,8 @@ type batchItem struct {
 
 // sendBatch is POST /v1/send/batch: a JSON array of sends, or a send in each line.
 // A body that cannot be split into sends is refused as a whole, and so are all sends of a
-// suspended account. Any other send is refused alone.
+// suspended account and a batch of which an overloaded server accepts nothing.
+// Any other send is refused alone.
 func (s *Server) sendBatch(c *call) error {
 	if len(c.http.Request.Header.Peek(headerIdempotencyKey)) > 0 {
 		return refused("header Idempotency-Key", "a batch has none; give each send its own idempotency_key")
@@ -33,6 +34,9 @@ func (s *Server) sendBatch(c *call) error {
 	}
 	raw, err := s.splitBatch(c)
 	if err != nil {
+		return err
+	}
+	if err := s.reserveResponse(c, batchResultBytes*int64(len(raw))); err != nil {
 		return err
 	}
 	items := s.decodeBatch(c.account, raw, c.received)
@@ -51,8 +55,11 @@ func (s *Server) sendBatch(c *call) error {
 	if noneLed(items, results) {
 		return engine.ErrNotLeader
 	}
+	if err := s.batchUnavailable(results); err != nil {
+		return err
+	}
 	s.withholdUncertain(c, reign, items, results)
-	b := append(make([]byte, 0, 16+160*len(items)), `{"results":[`...)
+	b := append(make([]byte, 0, 16+batchResultBytes*len(items)), `{"results":[`...)
 	for i := range items {
 		if i > 0 {
 			b = append(b, ',')
@@ -210,8 +217,8 @@ func (s *Server) appendBatchResult(b []byte, c *call, item *batchItem, result *e
 		b = appendReceipt(b, item.send.IdempotencyKey, result.Receipt, &item.warnings)
 		return b[:len(b)-1] // without the line's end
 	}
-	p := s.problemOf(result.Err)
-	s.logProblem(c.http, result.Err, p)
+	p := s.itemProblem(result.Err)
+	s.logProblem(c.http, result.Err, &p)
 	b = append(b, `{"error":`...)
 	b = appendString(b, p.message)
 	if p.detail != "" {

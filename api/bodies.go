@@ -62,6 +62,7 @@ func (b *bodies) bytes() int64 {
 // A body is what a connection knows of the request that it is reading. All but
 // giving it back is for the connection's own goroutine.
 type body struct {
+	maxBytes int           // the limit
 	tooLarge *problem      // the answer to one beyond the limit that was set; nil: none was set
 	timeout  time.Duration // how long it may take to arrive; 0: Options.ReadTimeout
 
@@ -74,6 +75,9 @@ func (c *conn) take(a engine.AccountID, n int64) bool {
 	if !c.conns.bodies.take(a, n) {
 		c.conns.bodies.refused.Inc()
 		return false
+	}
+	if a != strangers {
+		c.markBusy()
 	}
 	c.body.owner = a
 	c.body.taken.Store(n)

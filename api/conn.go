@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,11 +14,12 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/tcp"
 )
 
 const (
-	// spareConns is how many connections above the limit are read all the same,
+	// spareConns is how many connections above the limit are read by default,
 	// for the one request that is answered there: a liveness probe that finds no
 	// place would have a server ended that is only busy. When they are all taken
 	// the oldest has to go that is not being answered, so that a probe finds one
@@ -45,6 +47,11 @@ type connections struct {
 	refused *metrics.Counter
 	bodies  bodies
 
+	maxSpares    int
+	maxPerSource int // 0: no limit
+	displaced    *metrics.Counter
+	responses    responseBudget
+
 	tick   time.Duration  // of the timekeeper, see deadline
 	looked atomic.Int64   // its latest look, nanoseconds since epoch
 	start  sync.Once      // of the timekeeper
@@ -54,7 +61,8 @@ type connections struct {
 
 	mu        sync.Mutex
 	open      map[*conn]struct{}
-	spares    []*conn // of open: those above the limit, the oldest first
+	spares    []*conn            // of open: those above the limit, the oldest first
+	bySource  map[netip.Addr]int // of open, without spares; above 0
 	listeners []net.Listener
 	stopping  chan struct{} // closed by stop, under mu
 	log       *slog.Logger
@@ -63,7 +71,10 @@ type connections struct {
 func (cs *connections) init(o *Options) {
 	cs.most, cs.linger, cs.log = o.Connections, o.LingerTimeout, o.Logger
 	cs.away = max(leastLingerBytes, lingerBodies*int64(max(o.RequestBytes, o.BatchBytes)))
+	cs.maxSpares, cs.maxPerSource = o.SpareConnections, o.AddressConnections
 	cs.bodies.init(o)
+	cs.responses.init(o)
+	cs.bySource = map[netip.Addr]int{}
 	cs.open = map[*conn]struct{}{}
 	cs.stopping = make(chan struct{})
 	cs.over = make(chan struct{})
@@ -97,28 +108,64 @@ func (cs *connections) stopped() bool {
 
 // admit registers a new connection, or refuses it and returns nil.
 func (cs *connections) admit(nc net.Conn) *conn {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	if cs.stopped() {
+	c := cs.newConn(nc)
+	displaced, ok := cs.register(c)
+	if !ok {
 		nc.Close()
 		return nil
 	}
+	if displaced != nil {
+		displaced.socket.Close() // before the next accept, which needs a descriptor
+	}
+	return c
+}
+
+// newConn wraps an accepted connection.
+func (cs *connections) newConn(nc net.Conn) *conn {
+	c := &conn{Conn: nc, socket: nc, conns: cs, displaced: make(chan struct{})}
+	if secure, ok := nc.(interface{ NetConn() net.Conn }); ok {
+		c.socket = secure.NetConn()
+	}
+	if t, ok := c.socket.(*net.TCPConn); ok {
+		limitUnsent(t)
+	}
 	if t, ok := nc.(*net.TCPConn); ok {
 		if cheaper, err := tcp.New(t); err == nil { // else it is closed, which the first read will say
-			nc = cheaper
+			c.Conn = cheaper
 		}
 	}
-	c := &conn{Conn: nc, conns: cs}
-	if len(cs.open)-len(cs.spares) >= cs.most {
-		if len(cs.spares) >= 2*spareConns {
-			cs.refused.Inc()
-			nc.Close()
-			return nil
-		}
+	if cs.maxPerSource > 0 {
+		c.source = sourceOf(nc.RemoteAddr())
+	}
+	c.markIdle(keylessGrace)
+	return c
+}
+
+// register gives c a free place, the place of an idle connection, or a spare one.
+func (cs *connections) register(c *conn) (displaced *conn, ok bool) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	var refusal *problem
+	switch {
+	case cs.stopped():
+		return nil, false
+	case c.source.IsValid() && cs.bySource[c.source] >= cs.maxPerSource:
+		displaced, refusal = cs.displaceLocked(c.source), errAddressConnections
+	case len(cs.open)-len(cs.spares) >= cs.most:
+		displaced, refusal = cs.displaceLocked(netip.Addr{}), errConnections
+	}
+	switch {
+	case refusal == nil || displaced != nil:
+		cs.bySource[c.source]++
+	case len(cs.spares) < 2*cs.maxSpares:
+		c.refusal = refusal
 		cs.spareLocked(c)
+	default:
+		cs.refused.Inc()
+		return nil, false
 	}
 	cs.open[c] = struct{}{}
-	return c
+	return displaced, true
 }
 
 // spareLocked lets c be one of the spare connections.
@@ -131,7 +178,7 @@ func (cs *connections) spareLocked(c *conn) {
 		}
 	}
 	for _, other := range cs.spares {
-		if staying >= spareConns && !other.evicted.Load() && !other.probe.Load() {
+		if staying >= cs.maxSpares && !other.evicted.Load() && !other.probe.Load() {
 			other.evict()
 			break
 		}
@@ -141,13 +188,23 @@ func (cs *connections) spareLocked(c *conn) {
 
 func (cs *connections) remove(c *conn) {
 	cs.mu.Lock()
-	delete(cs.open, c)
-	if i := slices.Index(cs.spares, c); i >= 0 {
-		cs.spares = slices.Delete(cs.spares, i, i+1)
-	}
+	cs.removeLocked(c)
 	cs.mu.Unlock()
 	if c.spare && !c.probe.Load() {
 		cs.refused.Inc()
+	}
+}
+
+// removeLocked frees the place of c, if it still has one.
+func (cs *connections) removeLocked(c *conn) {
+	if _, ok := cs.open[c]; !ok {
+		return
+	}
+	delete(cs.open, c)
+	if i := slices.Index(cs.spares, c); i >= 0 {
+		cs.spares = slices.Delete(cs.spares, i, i+1)
+	} else if cs.bySource[c.source]--; cs.bySource[c.source] == 0 {
+		delete(cs.bySource, c.source)
 	}
 }
 
@@ -255,10 +312,19 @@ type conn struct {
 	closed atomic.Bool
 	body   body
 
+	socket    net.Conn         // below TLS: closing it does not wait for the client
+	source    netip.Addr       // see sourceOf; not valid without a limit for each address
+	idleFrom  atomic.Int64     // when it may be displaced, nanoseconds since epoch; or connBusy, connDisplaced
+	displaced chan struct{}    // closed when it is displaced
+	keyed     atomic.Bool      // a request has had a valid key
+	account   engine.AccountID // of that key; for the connection's own goroutine
+	response  reservation
+
 	reading, writing deadline
 
 	// Of a connection above the limit:
 	spare      bool
+	refusal    *problem // names the limit
 	spareUntil time.Time
 	probe      atomic.Bool // it asks for what is answered there
 	evicted    atomic.Bool // another one needs its place
@@ -293,6 +359,8 @@ func (c *conn) SetDeadline(t time.Time) error {
 // nil. Above the limit only probes are.
 func (c *conn) admits(r *route) error {
 	switch {
+	case c != nil && !c.markBusy():
+		return errConnections // its socket is closed, so the request must have no effect
 	case c == nil || !c.spare:
 		return nil
 	case r != nil && r.probe:
@@ -300,7 +368,7 @@ func (c *conn) admits(r *route) error {
 		return nil
 	}
 	c.linger.Store(true)
-	return errConnections
+	return c.refusal
 }
 
 // evict ends the connection's wait for whatever its client has to say.
@@ -317,10 +385,11 @@ func (c *conn) Close() error {
 		return net.ErrClosed
 	}
 	c.giveBody()
+	c.conns.responses.release(&c.response)
 	if c.linger.Load() {
 		c.readAway()
 	}
-	c.conns.remove(c)
+	defer c.conns.remove(c) // afterwards: closing TLS may wait, and holds the descriptor
 	return c.Conn.Close()
 }
 

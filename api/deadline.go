@@ -105,6 +105,7 @@ func (cs *connections) keepTime() {
 		for _, c := range open {
 			c.reading.expire(c.Conn, net.Conn.SetReadDeadline, now)
 			c.writing.expire(c.Conn, net.Conn.SetWriteDeadline, now)
+			c.disconnectIfStalled(now)
 		}
 		clear(open)
 	}

@@ -47,6 +47,10 @@
 // hold is then at most Connections * (ReadBufferBytes + smallBodyBytes) and
 // BodyBytes, and some times that while batches are worked on.
 //
+// Large responses count against ResponseBytes until they are written, see
+// responseBudget. At a connection limit, idle connections are closed before new
+// ones are refused, see idle.go.
+//
 // # Decisions where the contract leaves room
 //
 //   - JSON is read as I-JSON (RFC 7493): invalid UTF-8, and a duplicate among

@@ -113,6 +113,12 @@ var (
 		detail:     "the server has too many open connections",
 		retryAfter: time.Second,
 	}
+	errAddressConnections = &problem{
+		status:     fasthttp.StatusServiceUnavailable,
+		message:    "overloaded",
+		detail:     "this address has too many open connections, the server's --max-connections-per-address",
+		retryAfter: time.Second,
+	}
 	errMalformedHTTP = &problem{status: fasthttp.StatusBadRequest, message: "malformed HTTP request"}
 
 	errNotFound = &problem{status: fasthttp.StatusNotFound, message: "not found"}

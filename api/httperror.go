@@ -24,7 +24,7 @@ import (
 func (s *Server) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	c := connOf(h)
 	if c != nil {
-		c.body.tooLarge, c.body.timeout = nil, 0
+		c.body.maxBytes, c.body.tooLarge, c.body.timeout = s.o.RequestBytes, nil, 0
 	}
 	n := h.ContentLength()
 	if n != chunked && n <= smallBodyBytes {
@@ -34,7 +34,7 @@ func (s *Server) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	if c == nil {
 		return fasthttp.RequestConfig{MaxRequestBodySize: limit}
 	}
-	c.body.tooLarge = p
+	c.body.maxBytes, c.body.tooLarge = limit, p
 	if c.body.taken.Load() > 0 {
 		c.body.timeout = s.bodyTimeout(int(c.body.taken.Load()))
 	}
@@ -59,7 +59,7 @@ func (s *Server) largeBody(h *fasthttp.RequestHeader, n int, c *conn) (limit int
 	case n > most || c == nil:
 		return most, beyond.andHas(n)
 	case c.spare:
-		return small, errConnections
+		return small, c.refusal
 	case n == chunked:
 		n = most
 	}
@@ -129,9 +129,13 @@ const bodyGrace = 5 * time.Second
 // the connection; until it has, the rest of the request is read away, or the
 // reset it would cause could overtake the answer.
 func (s *Server) serveError(ctx *fasthttp.RequestCtx, err error) {
-	setRequestID(ctx)
 	c, _ := ctx.Conn().(*conn)
-	p := s.readProblem(ctx, c, err)
+	s.refuseUnread(ctx, c, nil, s.readProblem(ctx, c, err))
+}
+
+// refuseUnread responds to a request whose body has not been read. c and r may be nil.
+func (s *Server) refuseUnread(ctx *fasthttp.RequestCtx, c *conn, r *route, p *problem) {
+	setRequestID(ctx)
 	ctx.Request.ReleaseBody(keptBytes) // fasthttp would keep it with the context
 	if c != nil {
 		c.giveBody()
@@ -140,7 +144,7 @@ func (s *Server) serveError(ctx *fasthttp.RequestCtx, err error) {
 		}
 	}
 	writeProblem(ctx, p)
-	s.metrics.observe(nil, p.status, 0)
+	s.metrics.observe(r, p.status, 0)
 }
 
 // readProblem is the answer to a request that could not be read. c may be nil.
@@ -161,7 +165,7 @@ func (s *Server) readProblem(ctx *fasthttp.RequestCtx, c *conn, err error) *prob
 		}
 	case errors.As(err, &netErr) && netErr.Timeout():
 		if c != nil && c.spare {
-			return errConnections
+			return c.refusal
 		}
 		within := s.o.ReadTimeout
 		if c != nil && c.body.timeout > 0 {

@@ -173,15 +173,7 @@ func TestConnectionLimit(t *testing.T) {
 		fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path)
 		return statusOf(t, "GET "+path, bufio.NewReader(c))
 	}
-	var held []net.Conn
-	for range 2 {
-		c := s.dial()
-		defer c.Close()
-		held = append(held, c)
-		if resp, _ := ask(c, "/healthz"); resp.StatusCode != 200 || resp.Close {
-			t.Fatalf("status %d, close %t", resp.StatusCode, resp.Close)
-		}
-	}
+	held := []net.Conn{s.busyConn(key), s.busyConn(key)}
 	for _, path := range []string{"/v1/openapi.json", "/v1/send", "/nowhere"} {
 		c := s.dial()
 		defer c.Close()
@@ -285,30 +277,6 @@ func (l *exhausted) Accept() (net.Conn, error) {
 		return nil, &net.OpError{Op: "accept", Net: "tcp", Err: os.NewSyscallError("accept4", syscall.EMFILE)}
 	}
 	return l.Listener.Accept()
-}
-
-// A client that asks before it sends a body is told to go on, or not.
-func TestExpectContinue(t *testing.T) {
-	s := startServer(t, Options{RequestBytes: 50_000}, nil)
-	key := s.account()
-	f := func(length int, want int) {
-		t.Helper()
-		c := s.dial()
-		defer c.Close()
-		fmt.Fprintf(c, "POST /v1/send HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nExpect: 100-continue\r\nContent-Length: %d\r\n\r\n", key, length)
-		r := bufio.NewReader(c)
-		resp, _ := statusOf(t, "POST /v1/send", r)
-		if resp.StatusCode != 100 {
-			t.Fatalf("%d bytes: %d, want 100", length, resp.StatusCode)
-		}
-		go io.WriteString(c, strings.Repeat(" ", length)) // fails when refused early
-		if resp, body := statusOf(t, "POST /v1/send", r); resp.StatusCode != want {
-			t.Errorf("%d bytes: %d %s, want %d", length, resp.StatusCode, body, want)
-		}
-	}
-	f(10, 400)
-	f(50_000, 400)
-	f(50_001, 413)
 }
 
 // What one large request needed is not kept for as long as its connection lives.
@@ -448,10 +416,10 @@ func TestOverloadedSendsAreNotAccepted(t *testing.T) {
 	if after := a.header.Get("Retry-After"); after != "1" {
 		t.Errorf("Retry-After %q, want 1", after)
 	}
-	for i, r := range results(t, s.do("POST", "/v1/send/batch", key, "["+body+","+body+"]").want(202)) {
-		if r["status"] != 503.0 || r["retry_after"] != 1.0 || r["queue_id"] != nil {
-			t.Errorf("send %d of a batch: %v", i, r)
-		}
+	a = s.do("POST", "/v1/send/batch", key, "["+body+",{},"+body+"]")
+	a.refused(503, "overloaded", "nothing was accepted")
+	if after := a.header.Get("Retry-After"); after != "1" {
+		t.Errorf("Retry-After of a batch %q, want 1", after)
 	}
 	listed, path := 0, "/v1/deliveries?limit=100"
 	for next := any(""); next != nil; {

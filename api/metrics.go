@@ -41,6 +41,10 @@ func newMetrics(routes map[string]*route, conns *connections) *apiMetrics {
 	conns.refused = m.set.NewCounter("harepost_api_connections_refused_total")
 	m.set.NewGauge("harepost_api_large_body_bytes", func() float64 { return float64(conns.bodies.bytes()) })
 	conns.bodies.refused = m.set.NewCounter("harepost_api_large_bodies_refused_total")
+	conns.displaced = m.set.NewCounter("harepost_api_connections_displaced_total")
+	m.set.NewGauge("harepost_api_large_response_bytes", func() float64 { return float64(conns.responses.bytes()) })
+	conns.responses.refused = m.set.NewCounter("harepost_api_large_responses_refused_total")
+	conns.responses.disconnected = m.set.NewCounter("harepost_api_connections_stalled_total")
 	return m
 }
 

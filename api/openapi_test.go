@@ -175,12 +175,9 @@ func TestEveryDocumentedAnswer(t *testing.T) {
 func (r *tour) general(operations []string) {
 	s := startServer(r.t, Options{ReadTimeout: 50 * time.Millisecond, ReadBufferBytes: 2048}, nil)
 	full := startServer(r.t, Options{Connections: 1, ReadTimeout: 50 * time.Millisecond}, nil)
-	held := full.dial()
+	held := full.conns.admit(remoteConn{})
+	held.markBusy()
 	defer held.Close()
-	fmt.Fprint(held, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
-	if resp, _ := statusOf(r.t, "GET /healthz", bufio.NewReader(held)); resp.StatusCode != 200 {
-		r.t.Fatal(resp.Status)
-	}
 	broken := startServer(r.t, Options{}, nil)
 	for _, route := range broken.routes {
 		route.access = public

@@ -53,13 +53,17 @@ type Options struct {
 	MaxDelay             time.Duration // how far ahead delay_ms and not_before may lie; 365 days
 	OverloadedRetryAfter time.Duration // Retry-After of a 503; 1 s
 
-	Connections     int           // open connections, the next is answered 503; 4096
+	Connections     int           // open connections, the next displaces an idle one or gets 503; 4096
 	ReadBufferBytes int           // per active connection, and the most a request's head may have; 8 KiB
 	ReadTimeout     time.Duration // from a request's first byte to its last; 30 s
 	WriteTimeout    time.Duration // to write an answer; 30 s
 	IdleTimeout     time.Duration // between requests of a connection; 75 s
 	RequestsPerConn int           // then the connection is closed; 0 is no bound
 	LingerTimeout   time.Duration // how long a refused request is still read so that its answer arrives; 500 ms
+
+	AddressConnections int   // as Connections, for one IPv4 address or IPv6 /64; 0 is no bound
+	SpareConnections   int   // connections above the limits, for probes and the 503; twice as many may be open; 64
+	ResponseBytes      int64 // responses above 16 KiB in memory, a quarter for one account; further requests wait, then get 503; 64 MiB
 
 	// Cluster is the cluster that this node is part of, and NodeID its id there;
 	// nil for a server that runs alone.
@@ -96,6 +100,10 @@ func (o Options) withDefaults() Options {
 	orInt(&o.LabelChars, 64)
 	orInt(&o.Warnings, 16)
 	orInt(&o.Connections, 4096)
+	orInt(&o.SpareConnections, spareConns)
+	if o.ResponseBytes == 0 {
+		o.ResponseBytes = 64 << 20
+	}
 	orInt(&o.ReadBufferBytes, 8<<10)
 	orDuration(&o.MaxDelay, 365*24*time.Hour)
 	orDuration(&o.OverloadedRetryAfter, time.Second)
@@ -148,6 +156,7 @@ func (o Options) validate() error {
 		"URLChars": o.URLChars, "MetadataBytes": o.MetadataBytes,
 		"IdempotencyKeyChars": o.IdempotencyKeyChars, "Labels": o.Labels, "LabelChars": o.LabelChars,
 		"Warnings": o.Warnings, "Connections": o.Connections, "ReadBufferBytes": o.ReadBufferBytes,
+		"AddressConnections": o.AddressConnections, "SpareConnections": o.SpareConnections,
 		"RequestsPerConn": o.RequestsPerConn, "BodyBytesPerSecond": o.BodyBytesPerSecond,
 	} {
 		if v < 0 {
@@ -164,6 +173,8 @@ func (o Options) validate() error {
 		}
 	}
 	switch {
+	case o.ResponseBytes < 0:
+		return fmt.Errorf("api: option ResponseBytes is negative (%d)", o.ResponseBytes)
 	case o.MetadataBytes > o.RequestBytes:
 		return fmt.Errorf("api: MetadataBytes (%d) is above RequestBytes (%d)", o.MetadataBytes, o.RequestBytes)
 	case o.AccountBodyBytes < int64(max(o.RequestBytes, o.BatchBytes)):

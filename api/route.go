@@ -32,6 +32,7 @@ const (
 // A call is one request on its way to a handler. It ends with the handler.
 type call struct {
 	http     *fasthttp.RequestCtx
+	conn     *conn            // nil with a server that is not ours
 	account  engine.AccountID // of the API key, where the route asks for one
 	param    string           // the path's one variable element, where the route has one
 	received time.Time        // when its head and body were there
@@ -216,7 +217,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, handedOn bool) {
 		r, param = s.find(path)
 		err := conn.admits(r)
 		if err == nil {
-			err = s.dispatch(&call{http: ctx, param: param, received: start, handedOn: handedOn}, r)
+			err = s.dispatch(&call{http: ctx, conn: conn, param: param, received: start, handedOn: handedOn}, r)
 		}
 		if err != nil {
 			s.writeError(ctx, err)
@@ -228,6 +229,10 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, handedOn bool) {
 	ctx.Request.ReleaseBody(keptBytes) // no answer refers to it
 	if conn != nil {
 		conn.giveBody()
+		conn.countResponse(&ctx.Response)
+		if !conn.keyed.Load() {
+			conn.markIdle(keylessGrace)
+		}
 	}
 	s.metrics.observe(r, ctx.Response.StatusCode(), s.now().Sub(start))
 }
@@ -270,6 +275,12 @@ func (s *Server) dispatch(c *call, r *route) (err error) {
 	}
 	c.reads = ctx.IsGet() || ctx.IsHead()
 	if err := c.readConsistency(); err != nil {
+		return err
+	}
+	if c.conn != nil && !c.conn.keyed.Load() {
+		s.identify(c)
+	}
+	if err := s.reserveResponse(c, s.estimateResponse(c, r)); err != nil {
 		return err
 	}
 	return s.answer(c, r, h)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"sync/atomic"
 	"time"
@@ -80,8 +81,10 @@ func (s *Server) setHTTP() {
 	s.http.Handler = s.serve
 	s.http.ErrorHandler = s.serveError
 	s.http.HeaderReceived = s.limitBody
+	s.http.ExpectHandler = s.expect
+	s.http.ConnState = trackState
 	s.http.Logger = printfLogger{s.log}
-	s.http.Concurrency = s.o.Connections + 2*spareConns + 1 // ours is met first, see connections
+	s.http.Concurrency = math.MaxInt32 // connections has the bound
 	s.http.MaxRequestsPerConn = s.o.RequestsPerConn
 	s.http.ReadBufferSize = s.o.ReadBufferBytes
 	s.http.WriteBufferSize = 4 << 10

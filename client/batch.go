@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -124,6 +125,9 @@ func (c *Client) sendLines(ctx context.Context, lines []batchLine, settle func(i
 	}
 	spent := 0 // of Options.Retries: by whole requests, and by sends in them
 	results, err := c.postLines(ctx, lines, &spent)
+	if c.repeatsKeyedPart(lines, err) {
+		results, err = slices.Repeat([]BatchResult{{Err: err}}, len(lines)), nil
+	}
 	if err != nil {
 		return err
 	}
@@ -166,6 +170,14 @@ func (c *Client) mayRepeat(line batchLine, r BatchResult, n int) (time.Duration,
 		return 0, false
 	}
 	return c.retryWait(r.Err, n)
+}
+
+// repeatsKeyedPart reports whether an overloaded server refused a whole batch of which only
+// some sends have keys. The request is not repeated then, but those sends are.
+func (c *Client) repeatsKeyedPart(lines []batchLine, err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Status == http.StatusServiceUnavailable && e.Message == "overloaded" && c.options.Retries > 0 &&
+		slices.ContainsFunc(lines, func(l batchLine) bool { return l.keyed != lines[0].keyed })
 }
 
 // postAgain sends some of the lines, and has a result for each whatever comes.

@@ -169,3 +169,14 @@ func TestTheAnswerToABatchMayBeLargerThanOthers(t *testing.T) {
 		t.Errorf("for a small batch: %v, want %v", err, client.ErrResponseTooLarge)
 	}
 }
+
+func TestOverloadedBatchRepeatsItsKeyedSends(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := scripted(t, client.Options{Retries: 1},
+			answer{503, "2", `{"error":"overloaded"}`}, answer{202, "", `{"results":[` + accepted + `]}`})
+		results, err := c.SendBatch(t.Context(), []client.Send{{Target: "a"}, {Target: "b", IdempotencyKey: "b"}})
+		if err != nil || !errors.Is(results[0].Err, client.ErrUnavailable) || results[1].Err != nil {
+			t.Errorf("%+v, %v", results, err)
+		}
+	})
+}

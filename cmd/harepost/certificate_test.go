@@ -262,8 +262,8 @@ func (u user) get(ca *authority, url string) string {
 	return string(text)
 }
 
-// Connections count from when they are accepted, also without a handshake. One above the limit
-// gets a 503 over TLS.
+// Connections count from when they are accepted, also without a handshake. At the limit such
+// a connection is displaced; beside a busy one, a new connection gets a 503 over TLS.
 func TestTLSConnectionsAreLimited(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
@@ -277,6 +277,23 @@ func TestTLSConnectionsAreLimited(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
+	var busy *tls.Conn
+	eventually(t, "100 Continue", func() string {
+		c, err := tls.Dial("tcp", address, &tls.Config{RootCAs: ca.pool()})
+		if err != nil {
+			return err.Error()
+		}
+		t.Cleanup(func() { c.Close() })
+		busy = c
+		io.WriteString(c, "POST /v1/send/batch HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 16000000\r\n"+
+			"Authorization: Bearer "+s.devKey()+"\r\n\r\n")
+		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+		if err != nil {
+			return err.Error()
+		}
+		resp.Body.Close()
+		return resp.Status
+	})
 	// An http.Client would report a response that does not wait for the request as an error.
 	above, err := tls.Dial("tcp", address, &tls.Config{RootCAs: ca.pool()})
 	if err != nil {
@@ -296,7 +313,7 @@ func TestTLSConnectionsAreLimited(t *testing.T) {
 	if resp.StatusCode != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") == "" {
 		t.Errorf("above the limit: %d, Retry-After %q", resp.StatusCode, resp.Header.Get("Retry-After"))
 	}
-	silent.Close()
+	busy.Close()
 	c := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: ca.pool()}, DisableKeepAlives: true}}
 	eventually(t, "200", func() string {
 		resp, err := c.Get(s.URL + "/healthz")

@@ -66,7 +66,8 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	c := mustParseServe(t, "--data-dir", "x", "--rate-limit", "2", "--lane-concurrency", "3", "--max-in-flight", "4",
 		"--max-request-bytes", "5", "--max-connections", "6", "--max-url-chars", "7", "--max-headers", "8", "--max-header-bytes", "9",
 		"--max-metadata-bytes", "10", "--idempotency-window", "11s", "--retention-finished", "12s", "--retention-dead", "13s",
-		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(leastDataBytes+15), "--max-idempotency-key-chars", "16")
+		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(leastDataBytes+15), "--max-idempotency-key-chars", "16",
+		"--idle-timeout", "17s", "--max-connections-per-address", "18", "--max-response-bytes-in-flight", "19")
 	p := &program{cfg: config{serveCmd: *c}}
 	e, a := p.engineOptions(), p.apiOptions()
 	f := func(setting string, got, want any) {
@@ -80,6 +81,9 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	f("MaxInFlight", e.MaxInFlight, 4)
 	f("RequestBytes", a.RequestBytes, 5)
 	f("Connections", a.Connections, 6)
+	f("IdleTimeout", a.IdleTimeout, 17*time.Second)
+	f("AddressConnections", a.AddressConnections, 18)
+	f("ResponseBytes", a.ResponseBytes, int64(19))
 	f("URLChars", a.URLChars, 7)
 	f("Headers", a.Headers, 8)
 	f("HeadersBytes", a.HeadersBytes, 9)

@@ -202,6 +202,9 @@ func (p *program) apiOptions() api.Options {
 		MetadataBytes:       p.cfg.MaxMetadataBytes,
 		IdempotencyKeyChars: p.cfg.MaxKeyChars,
 		Connections:         p.cfg.MaxConnections,
+		AddressConnections:  p.cfg.MaxAddressConnections,
+		IdleTimeout:         p.cfg.IdleTimeout,
+		ResponseBytes:       p.cfg.MaxResponseBytes,
 		Metrics:             p.writeMetrics,
 		Logger:              p.log,
 	}

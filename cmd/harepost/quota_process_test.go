@@ -47,7 +47,7 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 		}
 		defer resp.Body.Close()
 		answer, err := io.ReadAll(resp.Body)
-		if err != nil || resp.StatusCode != http.StatusAccepted {
+		if err != nil || resp.StatusCode != http.StatusAccepted && resp.StatusCode != http.StatusServiceUnavailable {
 			t.Fatalf("%s %s %v", resp.Status, answer, err)
 		}
 		documented(t, http.MethodPost, "/v1/send/batch", resp, answer)
@@ -79,7 +79,7 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 		inARow++
 		wait("lasting refusals while nothing is finished")
 	}
-	if !strings.Contains(refusal, "nothing was accepted") || !strings.Contains(refusal, "507") {
+	if !strings.Contains(refusal, "this send was not accepted") || !strings.Contains(refusal, "507") {
 		t.Errorf("the refusal says %s", refusal)
 	}
 	u.prints("507|storage limit reached", exitNotNow, "send", up.url, "-d", "x")

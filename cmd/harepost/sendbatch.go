@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -217,7 +218,31 @@ func (b *batchSender) request(ctx context.Context, sends []batchSend) (results [
 		r := refused{http.StatusRequestEntityTooLarge, e.Message, e.Detail}
 		return r.results()
 	}
+	if e, ok := errors.AsType[*client.Error](err); ok && refusesWholeBatch(e) {
+		return resultsOfRefusal(e, len(sends))
+	}
 	return results, err
+}
+
+// refusesWholeBatch reports whether e is a 503 after which no send is in doubt.
+func refusesWholeBatch(e *client.Error) bool {
+	return e.Status == http.StatusServiceUnavailable && (e.Message == "overloaded" || e.Message == "shutting down")
+}
+
+// resultsOfRefusal returns e as the result of n sends, so that they are reported and
+// resumed like sends that were refused one by one.
+func resultsOfRefusal(e *client.Error, n int) ([]client.BatchResult, error) {
+	text, err := json.Marshal(map[string]any{
+		"error": e.Message, "detail": "this send was not accepted", "status": e.Status, "retry_after": int64(e.RetryAfter / time.Second),
+	})
+	if err != nil {
+		return nil, err
+	}
+	var result client.BatchResult
+	if err := json.Unmarshal(text, &result); err != nil {
+		return nil, err
+	}
+	return slices.Repeat([]client.BatchResult{result}, n), nil
 }
 
 // results are those of a batch of this send alone.

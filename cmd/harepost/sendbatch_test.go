@@ -200,3 +200,14 @@ func TestNumbersTextCombinesRanges(t *testing.T) {
 	}
 	f("1, 3, 5, 7, 9, 11, 13, 15, 17, 19, 21, 23, 25, 27, 29, 31, 33, 35, 37, 39 and 10 more, which --json lists", odd...)
 }
+
+func TestOverloadedBatchPrintsWhereToResume(t *testing.T) {
+	_, env := cannedAPI(t, map[string][]string{"POST /v1/send/batch": {`503 {"error":"overloaded"}`}})
+	p := startProcess(t, env, strings.NewReader(`{"target":"https://a.example/"}`+"\n"), "send", "--batch", "-")
+	if err := p.Wait(patience(t)); err != nil {
+		t.Fatal(err)
+	}
+	if text := p.Stderr.String(); p.ExitCode() != exitNotNow || !strings.Contains(text, "resume with line 1") {
+		t.Errorf("status %d:\n%s", p.ExitCode(), text)
+	}
+}

@@ -68,7 +68,11 @@ type limitFlags struct {
 	MaxAccountBodyBytes int64 `name:"max-account-body-bytes-in-flight" default:"67108864" help:"Those of one account. Within --max-body-bytes-in-flight, and one of the largest size always fits."`
 	MinBodyRate         int   `name:"min-body-bytes-per-second" default:"262144" help:"Least rate at which such bodies have to arrive, beside five seconds; slower ones get 408."`
 
-	MaxConnections   int `name:"max-connections" default:"4096" help:"Connections to the API at once; more get 503, but for /healthz, /readyz and /metrics."`
+	MaxResponseBytes      int64         `name:"max-response-bytes-in-flight" default:"67108864" help:"Memory for responses above 16 KiB, a quarter of it for one account; further requests wait up to five seconds, then get 503."`
+	MaxAddressConnections int           `name:"max-connections-per-address" default:"0" help:"Connections to the API from one IPv4 address or IPv6 /64. 0: no limit."`
+	IdleTimeout           time.Duration `name:"idle-timeout" default:"75s" help:"How long an API connection stays open between requests. Set it above the idle timeout of a load balancer."`
+
+	MaxConnections   int `name:"max-connections" default:"4096" help:"Connections to the API at once; more replace idle ones or get 503, but for /healthz, /readyz and /metrics."`
 	MaxURLChars      int `name:"max-url-chars" default:"2048" help:"Longest target URL."`
 	MaxHeaders       int `name:"max-headers" default:"64" help:"Most headers in a send."`
 	MaxHeaderBytes   int `name:"max-header-bytes" default:"16384" help:"Most bytes of headers in a send."`
@@ -260,6 +264,7 @@ func (c *serveCmd) checkNumbers() error {
 		{"idempotency-window", c.IdempotencyWindow, time.Second},
 		{"retention-finished", c.RetentionFinished, time.Second},
 		{"retention-dead", c.RetentionDead, time.Second},
+		{"idle-timeout", c.IdleTimeout, time.Second},
 		{"drain-delay", c.DrainDelay, 0},
 		{"drain-timeout", c.DrainTimeout, 100 * time.Millisecond},
 	}
@@ -269,6 +274,10 @@ func (c *serveCmd) checkNumbers() error {
 		}
 	}
 	switch {
+	case c.MaxResponseBytes <= 0:
+		return fmt.Errorf("--max-response-bytes-in-flight must be above 0, not %d", c.MaxResponseBytes)
+	case c.MaxAddressConnections < 0:
+		return fmt.Errorf("--max-connections-per-address must not be negative (0 is no limit), not %d", c.MaxAddressConnections)
 	case c.RetentionPayload < 0:
 		return fmt.Errorf("--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
 	case c.MaxDataBytes != 0 && c.MaxDataBytes < leastDataBytes:

@@ -1,0 +1,40 @@
+package api
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/engine"
+)
+
+func TestBatchIsUnavailableOnlyIfNothingWasAccepted(t *testing.T) {
+	for other, want := range map[error]bool{
+		engine.ErrOverloaded:       true,
+		engine.ErrClosed:           true,
+		refused("target", "wrong"): true,
+		nil:                        false,
+		errors.New("internal"):     false,
+		errors.Join(engine.ErrUnknown, engine.ErrClosed): false,
+	} {
+		err := new(Server).batchUnavailable([]engine.SendResult{{Err: engine.ErrOverloaded}, {Err: other}})
+		if (err != nil) != want {
+			t.Errorf("an overloaded send beside %v: %v", other, err)
+		}
+	}
+}
+
+func TestRefusedBatchItemDescribesOnlyItself(t *testing.T) {
+	for _, err := range []error{
+		engine.ErrOverloaded, engine.ErrStorageFull, engine.ErrTooLarge, engine.ErrClosed, engine.ErrNotLeader, engine.ErrUnknown, errUncertain,
+	} {
+		want := "this send was not accepted"
+		if err == engine.ErrUnknown {
+			want = "this send may have been accepted"
+		}
+		text := string(new(Server).appendBatchResult(nil, &call{}, &batchItem{}, &engine.SendResult{Err: err}))
+		if !strings.Contains(text, want) || strings.Contains(text, "nothing") {
+			t.Errorf("%v: %s, want %q", err, text, want)
+		}
+	}
+}

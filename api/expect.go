@@ -1,0 +1,51 @@
+package api
+
+import (
+	"github.com/valyala/fasthttp"
+)
+
+// expect handles "Expect: 100-continue": it returns 100, or the status of a refusal that
+// the head makes certain. fasthttp then sends the response written here, and closes.
+func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
+	c, _ := ctx.Conn().(*conn)
+	r, _ := s.find(ctx.URI().PathOriginal())
+	p := s.certainRefusal(ctx, c, r)
+	if p == nil {
+		return fasthttp.StatusContinue
+	}
+	s.refuseUnread(ctx, c, r, p)
+	return p.status
+}
+
+// certainRefusal returns the response that a request gets whatever its body is, or nil.
+// c and r may be nil.
+func (s *Server) certainRefusal(ctx *fasthttp.RequestCtx, c *conn, r *route) (p *problem) {
+	defer func() {
+		if recover() != nil {
+			p = nil // dispatch meets the same panic, and logs it
+		}
+	}()
+	switch {
+	case c != nil && ctx.Request.Header.ContentLength() > c.body.maxBytes:
+		return s.readProblem(ctx, c, fasthttp.ErrBodyTooLarge)
+	case c != nil && c.spare && (r == nil || !r.probe):
+		return c.refusal
+	case r == nil:
+		return errNotFound
+	case r.methods[string(ctx.Method())] == nil:
+		return nil
+	}
+	forLeader := s.o.Cluster != nil && !r.local
+	var term uint64
+	if forLeader {
+		if term = s.o.Cluster.Reign(); term == 0 {
+			return nil // the leader may know a key that this node does not
+		}
+	}
+	request := &call{http: ctx}
+	err := s.authorize(request, r.access)
+	if !s.isRefusal(err) || forLeader && !s.vouches(request, term, err) {
+		return nil
+	}
+	return s.problemOf(err)
+}

@@ -1,0 +1,119 @@
+package api
+
+import (
+	"math"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/engine"
+)
+
+// At a connection limit, a new connection displaces an idle one.
+//
+// A connection that has shown a valid key is idle between requests. Any other is idle
+// whenever no handler runs for it, so that half a request or an unread response keeps no
+// place. Both have a grace period: closing a connection that is about to be used costs
+// its client an error, which is worse than a 503 for the new one.
+const (
+	keyedGrace   = time.Second
+	keylessGrace = 100 * time.Millisecond
+)
+
+// Values of conn.idleFrom that are no times.
+const (
+	connBusy      = math.MaxInt64
+	connDisplaced = math.MaxInt64 - 1
+)
+
+// setIdleFrom stores a value of idleFrom. It reports false if c has been displaced.
+func (c *conn) setIdleFrom(t int64) bool {
+	old := c.idleFrom.Load()
+	return old != connDisplaced && (old == t || c.idleFrom.CompareAndSwap(old, t))
+}
+
+// markBusy protects c from displacement. It reports false if that is too late.
+func (c *conn) markBusy() bool { return c.setIdleFrom(connBusy) }
+
+// markIdle lets c be displaced after a grace period.
+func (c *conn) markIdle(grace time.Duration) { c.setIdleFrom(int64(time.Since(epoch) + grace)) }
+
+// trackState is called by fasthttp at a request's first byte and after its response.
+func trackState(nc net.Conn, state fasthttp.ConnState) {
+	c, ok := nc.(*conn)
+	switch {
+	case !ok:
+	case state == fasthttp.StateActive && c.keyed.Load():
+		c.markBusy()
+	case state == fasthttp.StateIdle:
+		c.conns.responses.release(&c.response)
+		if c.keyed.Load() {
+			c.markIdle(keyedGrace)
+		}
+	}
+}
+
+// identify returns the account of a call's key, or strangers, and notes it on the
+// connection. It is for sharing resources and authorizes nothing.
+func (s *Server) identify(c *call) engine.AccountID {
+	key := bearer(&c.http.Request.Header)
+	if len(key) == 0 {
+		return strangers
+	}
+	a, err := s.engine.Authenticate(key)
+	if err != nil {
+		if !s.isAdmin(key) {
+			return strangers
+		}
+		a = engine.OperatorAccount
+	}
+	c.conn.account = a
+	c.conn.keyed.Store(true)
+	return a
+}
+
+// displaceLocked unregisters the connection that has been idle longest, preferring those
+// without a key, and returns it for closing; nil if none is idle. A valid source
+// restricts the choice to that source.
+func (cs *connections) displaceLocked(source netip.Addr) *conn {
+	now := int64(time.Since(epoch))
+	for {
+		var best *conn
+		var bestFrom int64
+		var bestKeyed bool
+		for c := range cs.open {
+			from, keyed := c.idleFrom.Load(), c.keyed.Load()
+			if from > now || c.spare || source.IsValid() && c.source != source {
+				continue
+			}
+			if best == nil || bestKeyed && !keyed || bestKeyed == keyed && from < bestFrom {
+				best, bestFrom, bestKeyed = c, from, keyed
+			}
+		}
+		if best == nil {
+			return nil
+		}
+		if best.idleFrom.CompareAndSwap(bestFrom, connDisplaced) {
+			cs.removeLocked(best)
+			close(best.displaced)
+			cs.displaced.Inc()
+			return best
+		}
+	}
+}
+
+// sourceOf returns what Options.AddressConnections counts by: the IPv4 address, or the
+// IPv6 /64, since one host can use all of that. It is not valid for a Unix socket.
+func sourceOf(remote net.Addr) netip.Addr {
+	t, ok := remote.(*net.TCPAddr)
+	if !ok {
+		return netip.Addr{}
+	}
+	a := t.AddrPort().Addr().Unmap()
+	if a.Is6() {
+		return netip.PrefixFrom(a, 64).Masked().Addr()
+	}
+	return a
+}

@@ -1,0 +1,143 @@
+//go:build linux
+
+package api
+
+import (
+	"bufio"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/engine"
+)
+
+// startWithLargeDelivery returns a server, a key, and a path whose response has 1 MB.
+// Linux blocks the write of such a response until the client reads, see limitUnsent.
+func startWithLargeDelivery(t *testing.T, o Options) (s *testServer, key, path string) {
+	o.Dev = true
+	s = startServer(t, o, func(o *engine.Options) { o.LogSegmentBytes = 8 << 20 })
+	key = s.account()
+	send := `{"target":"http://127.0.0.1:9999/","delay_ms":3600000,"body":"` + strings.Repeat("x", 1_000_000) + `"}`
+	id := s.do("POST", "/v1/send", key, send).want(202)["queue_id"].(string)
+	return s, key, "/v1/deliveries/" + id + "?include=payload"
+}
+
+func (b *responseBudget) setTimes(wait, stall time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.wait, b.stall = wait, stall
+}
+
+// awaitWaiters waits until n requests wait for the response budget.
+func (s *testServer) awaitWaiters(n int) {
+	s.t.Helper()
+	b := &s.conns.responses
+	eventually(s.t, "requests wait for the response budget", func() bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		waiters := 0
+		for _, queue := range b.queues {
+			waiters += queue.Len()
+		}
+		return waiters == n
+	})
+}
+
+// leaveUnread sends requests on a new connection with a small receive buffer.
+func (s *testServer) leaveUnread(requests string) net.Conn {
+	c := s.openWith("")
+	c.(*net.TCPConn).SetReadBuffer(64 << 10)
+	c.Write([]byte(requests))
+	return c
+}
+
+func TestUnreadResponsesAreBoundedForEachAccount(t *testing.T) {
+	s, key, path := startWithLargeDelivery(t, Options{ResponseBytes: 6 * mebi, WriteTimeout: time.Hour})
+	budget := &s.conns.responses
+	budget.setTimes(time.Hour, time.Hour)
+	var unread []net.Conn
+	for range 6 {
+		unread = append(unread, s.leaveUnread(getRequest(path, key)))
+	}
+	s.awaitWaiters(4)
+	eventually(t, "two responses count with their size", func() bool { return budget.bytes()/10_000 == 200 })
+
+	budget.setTimes(time.Millisecond, time.Hour)
+	const send = `{"target":"http://127.0.0.1:9999/","delay_ms":3600000}`
+	s.do("GET", path, key, "").refused(503, "overloaded", "unread")
+	s.do("POST", "/v1/send/batch", key, "["+strings.Repeat(send+",", 200)+send+"]").refused(503, "overloaded", "unread")
+	s.do("POST", "/v1/send", key, send).want(202)
+	s.do("GET", "/v1/deliveries", s.account(), "").want(200)
+	s.wantStatus(s.openWith(""), "/metrics", "", 200)
+
+	for _, c := range unread {
+		c.Close()
+	}
+	eventually(t, "the budget is free", func() bool { return budget.bytes() == 0 })
+	if list := s.do("GET", "/v1/deliveries", key, "").want(200)["data"].([]any); len(list) != 2 {
+		t.Errorf("%d deliveries, want none of the refused batch", len(list))
+	}
+}
+
+func TestStalledClientIsDisconnectedForNewestRequest(t *testing.T) {
+	s, key, path := startWithLargeDelivery(t, Options{ResponseBytes: 4, WriteTimeout: time.Hour})
+	budget := &s.conns.responses
+	budget.setTimes(time.Hour, time.Hour)
+	for range 4 {
+		s.leaveUnread(getRequest(path, key))
+	}
+	s.awaitWaiters(3)
+	reader := s.openWith(getRequest("/v1/keys", key))
+	s.awaitWaiters(4)
+	// One look of a timekeeper that is an hour ahead, at the one blocked write.
+	eventually(t, "a client is disconnected", func() bool {
+		for _, c := range s.conns.appendOpen(nil) {
+			if c.disconnectIfStalled(int64(time.Since(epoch) + 2*time.Hour)); c.response.stalled.Load() {
+				return true
+			}
+		}
+		return false
+	})
+	if resp, body := statusOf(t, "GET /v1/keys", bufio.NewReader(reader)); resp.StatusCode != 200 {
+		t.Errorf("%d %s", resp.StatusCode, body)
+	}
+	budget.setTimes(time.Hour, 0)
+	s.awaitWaiters(0)
+}
+
+func TestUnreadMetricsWaitAndProbesDoNot(t *testing.T) {
+	s := startServer(t, Options{ResponseBytes: 4, WriteTimeout: time.Hour}, nil)
+	s.conns.responses.setTimes(time.Hour, time.Hour)
+	for range 3 {
+		s.leaveUnread(strings.Repeat(getRequest("/metrics", ""), 100))
+	}
+	s.awaitWaiters(2)
+	s.do("GET", "/healthz", "", "").want(200)
+	s.do("GET", "/readyz", "", "").want(200)
+}
+
+func TestClientThatDoesNotReadIsDisconnectedAtWriteTimeout(t *testing.T) {
+	s := startServer(t, Options{WriteTimeout: 100 * time.Millisecond}, nil)
+	c := s.leaveUnread(strings.Repeat(getRequest("/metrics", ""), 100))
+	budget := &s.conns.responses
+	eventually(t, "the client is disconnected", func() bool { return budget.disconnected.Get() == 1 && budget.bytes() == 0 })
+	wantClosed(t, c)
+}
+
+func TestConnectionKeepsNoLargeResponseBuffer(t *testing.T) {
+	c := &conn{conns: &connections{}}
+	o := Options{}.withDefaults()
+	c.conns.init(&o)
+	resp := fasthttp.Response{KeepBodyBuffer: true}
+	text := strings.Repeat("x", 10*keptBytes)
+	resp.AppendBodyString(text)
+	if c.countResponse(&resp); string(resp.Body()) != text {
+		t.Error("the body has changed")
+	}
+	if resp.ResetBody(); cap(resp.Body()) > keptBytes {
+		t.Errorf("a buffer of %d bytes is kept", cap(resp.Body()))
+	}
+}
