@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/harepost/harepost/transport"
 )
 
@@ -27,7 +25,6 @@ func (p *program) announce() {
 	p.warnOfExposure()
 	p.warnOfSignUp()
 	p.warnOfEvents()
-	p.warnOfFewFiles()
 }
 
 // addresses are where the API is reached, as text.
@@ -132,22 +129,5 @@ func (p *program) warnOfSignUp() {
 	}
 	if _, err := os.Stat(filepath.Join(p.cfg.DataDir, devAccountFile)); err == nil {
 		p.log.Warn("this directory was used with --dev: the key in its file is valid until it is revoked", "file", devAccountFile)
-	}
-}
-
-// stateFiles is about how many files log and state keep open.
-const stateFiles = 1024
-
-// warnOfFewFiles tells early what would show late, under load: each connection
-// and each attempt needs a file. (Go has raised the soft limit to the hard one.)
-func (p *program) warnOfFewFiles() {
-	var limit unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
-		return // only a warning is lost
-	}
-	need := uint64(p.cfg.MaxConnections + p.cfg.MaxInFlight + stateFiles)
-	if limit.Cur < need {
-		p.log.Warn("the limit of open files is below what --max-connections and --max-in-flight may need: raise it (ulimit -n, LimitNOFILE=)",
-			"limit", limit.Cur, "need", need)
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/transport"
 )
@@ -24,6 +25,8 @@ import (
 type program struct {
 	cfg config
 	log *slog.Logger
+
+	descriptors descriptorPlan
 
 	listeners listeners
 	lock      *osfile.DirLock // of the data directory
@@ -49,6 +52,7 @@ func openProgram(ctx context.Context, cfg config) (_ *program, err error) {
 			p.close()
 		}
 	}()
+	p.descriptors = p.cfg.fitDescriptors(p.log)
 	if p.listeners, err = openListeners(cfg); err != nil {
 		return nil, err
 	}
@@ -122,6 +126,8 @@ func (p *program) transportOptions() transport.Options {
 		ProxyResolves: p.cfg.EgressProxyDNS,
 
 		LookupsPerSecond: p.cfg.DNSRate,
+		Lookups:          p.descriptors.lookups,
+		IdleConns:        p.descriptors.idleTargetConns,
 
 		UserAgent: "Harepost/" + readBuildInfo().Version,
 		Forbidden: p.ownAddresses(),
@@ -156,6 +162,7 @@ func (p *program) engineOptions() engine.Options {
 		Transport:         p.transport,
 		DevLoopback:       p.cfg.Dev,
 		MaxInFlight:       p.cfg.MaxInFlight,
+		State:             state.Options{OpenFiles: p.descriptors.stateFiles},
 		LaneConcurrency:   p.cfg.LaneConcurrency,
 		BreakerFailures:   p.cfg.breakerFailures(),
 		SendsAtOnce:       p.cfg.MaxSends,
@@ -202,6 +209,7 @@ func (p *program) apiOptions() api.Options {
 		MetadataBytes:       p.cfg.MaxMetadataBytes,
 		IdempotencyKeyChars: p.cfg.MaxKeyChars,
 		Connections:         p.cfg.MaxConnections,
+		SpareConnections:    p.descriptors.spareConns,
 		AddressConnections:  p.cfg.MaxAddressConnections,
 		IdleTimeout:         p.cfg.IdleTimeout,
 		ResponseBytes:       p.cfg.MaxResponseBytes,

@@ -18,6 +18,7 @@ type Options struct {
 	ReadOnly      bool   // nothing is written; Apply must not be called
 	CacheBytes    int64  // block cache; default 64 MiB
 	MemTableBytes int64  // of one memtable, of which there may be four; default 32 MiB
+	OpenFiles     int    // about how many files stay open, at least 74; default 1,000
 
 	// Bounds of what is young, see the package comment. Defaults: 65,536
 	// deliveries, 32 MiB of records and bodies, 128 MiB of log. What is above them

@@ -19,6 +19,7 @@ func (s *State) pebbleOptions() *pebble.Options {
 		ReadOnly:                    s.opts.ReadOnly,
 		Cache:                       s.cache,
 		FormatMajorVersion:          FormatVersion,
+		MaxOpenFiles:                s.opts.OpenFiles,
 		DisableWAL:                  true,
 		MemTableSize:                uint64(s.opts.MemTableBytes),
 		MemTableStopWritesThreshold: 4,
