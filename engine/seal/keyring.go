@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"strings"
 
 	"github.com/harepost/harepost/internal/textfile"
@@ -20,13 +21,13 @@ const (
 
 	// mostKeys bounds a key file: one key is active, the others are for data
 	// keys that have not been rewrapped yet.
-	mostKeys     = 16
-	mostKeyID    = 64
-	mostKeyFile  = 64 << 10
-	wrapVersion  = 1
-	wrapPurpose  = "harepost data key"
-	boxOverhead  = 12 + 16 // nonce and tag
-	groupOrOther = 0o077
+	mostKeys    = 16
+	mostKeyID   = 64
+	mostKeyFile = 64 << 10
+	wrapVersion = 1
+	wrapPurpose = "harepost data key"
+	boxOverhead = 12 + 16 // nonce and tag
+	worldAccess = 0o006   // read or write, for every user
 )
 
 var (
@@ -45,7 +46,8 @@ type Keyring struct {
 	keys   map[string]cipher.AEAD
 }
 
-// OpenKeyring reads a key file, which nobody but its owner may be able to read.
+// OpenKeyring reads a key file, which only its owner and its group may have access to.
+// Kubernetes (fsGroup) and systemd (credentials) provide secrets with mode 0440.
 func OpenKeyring(path string) (*Keyring, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -59,8 +61,9 @@ func OpenKeyring(path string) (*Keyring, error) {
 	if info.IsDir() {
 		return nil, fmt.Errorf("seal: %s is a directory, not a file of keys", path)
 	}
-	if info.Mode().Perm()&groupOrOther != 0 {
-		return nil, fmt.Errorf("seal: %s can be read by others than its owner (mode %04o): chmod 600 %s",
+	// Windows has access lists, and reports every file as readable by all.
+	if info.Mode().Perm()&worldAccess != 0 && runtime.GOOS != "windows" {
+		return nil, fmt.Errorf("seal: %s is open to every user of this machine (mode %04o): chmod 600 %s, or 640 for its group",
 			path, info.Mode().Perm(), path)
 	}
 	text, err := io.ReadAll(io.LimitReader(f, mostKeyFile+1))

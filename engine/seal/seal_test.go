@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -191,11 +192,14 @@ func TestKeyFiles(t *testing.T) {
 	if k, err := OpenKeyring(path); err != nil || k.Active() != "k1" {
 		t.Errorf("%+v, %v", k, err)
 	}
-	if err := os.Chmod(path, 0o640); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := OpenKeyring(path); err == nil || !strings.Contains(err.Error(), "chmod 600") {
-		t.Errorf("a key file that a group can read: %v", err)
+	for mode, accepted := range map[os.FileMode]bool{0o400: true, 0o440: true, 0o660: true, 0o444: false, 0o604: false, 0o602: false} {
+		accepted = accepted || runtime.GOOS == "windows"
+		if err := os.Chmod(path, mode); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := OpenKeyring(path); (err == nil) != accepted || err != nil && !strings.Contains(err.Error(), "chmod 600") {
+			t.Errorf("mode %04o: error %v, want accepted: %t", mode, err, accepted)
+		}
 	}
 	if _, err := OpenKeyring(filepath.Dir(path)); err == nil || !strings.Contains(err.Error(), "is a directory") || strings.Contains(err.Error(), "chmod") {
 		t.Errorf("a directory: %v", err)
