@@ -94,6 +94,9 @@ func (s *Server) createKey(c *call) error {
 		return err
 	}
 	key, secret, err := s.engine.CreateKey(s.ctx, c.account)
+	if err == nil {
+		err = s.confirmOperatorKey(c, key.ID)
+	}
 	if err != nil {
 		return err
 	}

@@ -111,7 +111,7 @@ func TestOpenSignupOpensNothingElse(t *testing.T) {
 			t.Errorf("%s: %d", route, a.status)
 		}
 	}
-	s.o.AdminToken = "" // as after New without one
+	s.SetAdminToken("")
 	for _, route := range routes {
 		method, path, _ := strings.Cut(route, " ")
 		if a := s.do(method, path, "", `{"suspended":true}`); a.status != 403 {

@@ -249,7 +249,7 @@ func (r *tour) particular() {
 	r.ask(s, 429, "POST", "/v1/send", "", key, `{"target":"https://your-app.com/"}`)
 
 	closed := startServer(r.t, Options{}, nil)
-	closed.o.AdminToken = "" // as after New without one
+	closed.SetAdminToken("")
 	r.ask(closed, 403, "POST", "/v1/accounts", "", "", `{"name":"x"}`)
 	r.refusedAdmin(s, closed)
 	r.refusedControl()

@@ -1,7 +1,10 @@
 package api
 
 import (
+	"errors"
 	"testing"
+
+	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/engine"
 )
@@ -23,4 +26,20 @@ func TestAdminTokenOpensTheOperatorsAccount(t *testing.T) {
 	with.do("GET", "/v1/accounts/"+engine.OperatorAccount.String(), adminToken, "").want(200)
 	closed := startServer(t, Options{AdminToken: "-"}, func(o *engine.Options) { o.Events.Target = new(engine.Target) })
 	closed.do("GET", "/v1/deliveries", "", "").refused(401)
+}
+
+func TestKeyRequestOvertakenByTokenChangeGetsNoKey(t *testing.T) {
+	s := startServer(t, Options{}, func(o *engine.Options) { o.Events.Target = new(engine.Target) })
+	c := &call{http: new(fasthttp.RequestCtx)}
+	c.http.Request.Header.Set("Authorization", "Bearer "+adminToken)
+	if err := s.authorize(c, account); err != nil {
+		t.Fatal(err)
+	}
+	s.SetAdminToken("another")
+	if err := s.createKey(c); !errors.Is(err, engine.ErrUnauthorized) {
+		t.Errorf("error %v, want unauthorized", err)
+	}
+	if keys, _ := s.engine.Keys(t.Context(), engine.OperatorAccount); len(keys) != 0 {
+		t.Errorf("keys %+v, want none", keys)
+	}
 }

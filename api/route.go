@@ -2,8 +2,6 @@ package api
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"crypto/subtle"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -334,20 +332,13 @@ func (s *Server) authorizeSignup(c *call) error {
 // authorizeAdmin wants the admin token. Without one the server is closed, to
 // everybody and with that error: open sign-up opens nothing else.
 func (s *Server) authorizeAdmin(c *call, closed error) error {
-	if s.o.AdminToken == "" {
+	if s.admin.Load() == nil {
 		return closed
 	}
 	if !s.isAdmin(bearer(&c.http.Request.Header)) {
 		return errAdminToken
 	}
 	return nil
-}
-
-// isAdmin reports whether a token is the admin token.
-func (s *Server) isAdmin(token []byte) bool {
-	// Hashes, so that not even the token's length shows in the time.
-	given := sha256.Sum256(token)
-	return s.o.AdminToken != "" && subtle.ConstantTimeCompare(given[:], s.admin[:]) == 1
 }
 
 // authenticate finds the account of an API key. The admin token is that of the

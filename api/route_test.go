@@ -179,7 +179,7 @@ func TestSignup(t *testing.T) {
 	}
 
 	closed := startServer(t, Options{}, nil)
-	closed.o.AdminToken = "" // as after New without one
+	closed.SetAdminToken("")
 	closed.do("POST", "/v1/accounts", "", `{"name":"x"}`).refused(403, "closed")
 	closed.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).refused(403, "closed")
 }

@@ -24,7 +24,7 @@ type Server struct {
 	targets targetRules
 	// trustedTargets are the rules for accounts that are trusted.
 	trustedTargets targetRules
-	admin          [sha256.Size]byte // of Options.AdminToken
+	admin          atomic.Pointer[[sha256.Size]byte] // of the admin token; nil: none
 	routes         map[string]*route
 	metrics        *apiMetrics
 	proxy          *proxy
@@ -60,10 +60,10 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 			privateNames: o.PrivateNames,
 		},
 		trustedTargets: targetRules{trusted: true, urlChars: o.URLChars},
-		admin:          sha256.Sum256([]byte(o.AdminToken)),
 		log:            o.Logger,
 		now:            time.Now,
 	}
+	s.SetAdminToken(o.AdminToken)
 	s.sendTooLarge = tooLarge(o.RequestBytes, "--max-request-bytes")
 	s.batchTooLarge = tooLarge(o.BatchBytes, "--max-batch-bytes")
 	s.ctx, s.cancel = context.WithCancel(context.Background())

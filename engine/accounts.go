@@ -153,7 +153,7 @@ func (e *Engine) DeleteAccount(ctx context.Context, id AccountID) error {
 
 // Keys are the keys of an account, oldest first.
 func (e *Engine) Keys(_ context.Context, a AccountID) ([]Key, error) {
-	keys := e.state().Directory().Keys(a)
+	keys := e.apiKeys(a)
 	views := make([]Key, len(keys))
 	for i, k := range keys {
 		views[i] = Key{ID: k.ID, Prefix: k.Prefix, CreatedAt: k.CreatedAt, LastUsed: e.lastUse.get(k.ID, k.LastUsed)}
@@ -174,7 +174,7 @@ func (e *Engine) CreateKey(ctx context.Context, a AccountID) (Key, string, error
 	if !e.state().Directory().Has(a) {
 		return Key{}, "", ErrNotFound // deleted this moment
 	}
-	if len(e.state().Directory().Keys(a)) >= e.opts.KeysPerAccount {
+	if len(e.apiKeys(a)) >= e.opts.KeysPerAccount {
 		return Key{}, "", fmt.Errorf("%w: an account has at most %d keys", ErrTooMany, e.opts.KeysPerAccount)
 	}
 	if err := e.propose(ctx, term, command.AppendCreateKey(nil, &k)); err != nil {
@@ -189,7 +189,7 @@ func (e *Engine) RevokeKey(ctx context.Context, a AccountID, id KeyID) error {
 	e.admin.Lock()
 	defer e.admin.Unlock()
 	term := e.reign.Load()
-	for _, k := range e.state().Directory().Keys(a) {
+	for _, k := range e.apiKeys(a) {
 		if k.ID == id {
 			if err := e.propose(ctx, term, command.AppendRevokeKey(nil, a, id)); err != nil {
 				return err

@@ -69,6 +69,7 @@ type Engine struct {
 
 	compactor compactor
 	events    events
+	operator  operatorSecrets
 
 	settings   settingLocks
 	lanes      laneMemory
@@ -113,6 +114,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	e.clerk.init()
 	e.compactor.init()
 	e.events.engine = e
+	e.operator.adminToken, e.operator.eventSecret = o.AdminToken, o.Events.Secret
 	e.space.init()
 	e.lookups.init()
 	e.metrics = newEngineMetrics(e)

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
@@ -17,12 +18,48 @@ const OperatorAccount AccountID = 1
 
 const operatorName = "operator"
 
-// openOperator makes the operator's account if there are to be events and it is not
-// there, and has it sign with the secret that was given. It has no API key that
-// anybody knows.
+// operatorSecrets are the current values of Options.AdminToken and EventOptions.Secret.
+type operatorSecrets struct {
+	mu          sync.Mutex // held while they are applied to the account; taken before Engine.admin
+	adminToken  *string
+	eventSecret string
+}
+
+// SetOperatorSecrets replaces Options.AdminToken and EventOptions.Secret. A leader applies
+// them to the operator's account before it returns, a follower when it becomes the leader.
+func (e *Engine) SetOperatorSecrets(ctx context.Context, adminToken, eventSecret string) error {
+	if err := CheckSigningSecret(eventSecret); eventSecret != "" && err != nil {
+		return fmt.Errorf("engine: events secret: %w", err)
+	}
+	e.operator.mu.Lock()
+	e.operator.adminToken, e.operator.eventSecret = &adminToken, eventSecret
+	e.operator.mu.Unlock()
+	if term := e.reign.Load(); term != 0 {
+		return e.openOperator(ctx, term)
+	}
+	return nil
+}
+
+// openOperator brings the operator's account in line with the admin token and events secret.
 func (e *Engine) openOperator(ctx context.Context, term uint64) error {
-	o := e.opts.Events
-	if o.Target == nil {
+	o := &e.operator
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err := e.ensureOperator(ctx, term, o.eventSecret); err != nil {
+		return err
+	}
+	// Old keys are revoked first: they must not read the new secret.
+	if o.adminToken != nil {
+		if err := e.bindOperatorKeys(ctx, term, *o.adminToken); err != nil {
+			return err
+		}
+	}
+	return e.setEventSecret(ctx, o.eventSecret)
+}
+
+// ensureOperator creates the operator's account, without an API key, if events need it.
+func (e *Engine) ensureOperator(ctx context.Context, term uint64, secret string) error {
+	if e.opts.Events.Target == nil {
 		return nil
 	}
 	dir := e.state().Directory()
@@ -31,14 +68,22 @@ func (e *Engine) openOperator(ctx context.Context, term uint64) error {
 		return nil
 	}
 	if !dir.Has(OperatorAccount) {
-		return e.createOperator(ctx, term, o.Secret)
+		return e.createOperator(ctx, term, secret)
+	}
+	return nil
+}
+
+// setEventSecret makes secret the only one that signs events; empty changes nothing.
+func (e *Engine) setEventSecret(ctx context.Context, secret string) error {
+	if e.opts.Events.Target == nil || !e.state().Directory().Has(OperatorAccount) {
+		return nil
 	}
 	now, err := e.SigningSecret(ctx, OperatorAccount)
-	if err != nil || o.Secret == "" || now == o.Secret {
+	if err != nil || secret == "" || now == secret {
 		return err
 	}
 	_, err = e.changeAccount(ctx, OperatorAccount, func(owner Account) (Account, error) {
-		kept, err := e.sealSecret(OperatorAccount, Secret{Text: o.Secret, CreatedAt: e.now()})
+		kept, err := e.sealSecret(OperatorAccount, Secret{Text: secret, CreatedAt: e.now()})
 		if err != nil {
 			return owner, err
 		}

@@ -58,6 +58,11 @@ type Options struct {
 	// Events are what the operator is told of.
 	Events EventOptions
 
+	// AdminToken is the token with which the API acts for OperatorAccount, or empty. When
+	// it differs from the last leader's, that account's keys are revoked. Default nil: the
+	// token is not known, and the keys stay.
+	AdminToken *string
+
 	// Keyring encrypts what deliveries carry, see package seal. Default nil:
 	// nothing is encrypted. Data that is encrypted does not open without it.
 	Keyring *seal.Keyring

@@ -53,7 +53,7 @@ func (f *former) join(ctx context.Context, others map[string]*Hello) error {
 			continue
 		}
 		var a joinAnswer
-		if err := m.callFor(ctx, m.o.ChangeTimeout, h.Address, pathJoin, joinRequest{Hello: m.hello(), Token: m.o.Token}, &a); err != nil {
+		if err := m.callFor(ctx, m.o.ChangeTimeout, h.Address, pathJoin, joinRequest{Hello: m.hello(), Token: m.token()}, &a); err != nil {
 			f.tell("node %s at %s does not answer: %v", id, h.Address, err)
 			continue
 		}
@@ -87,11 +87,11 @@ func (m *Membership) answerJoin(ctx context.Context, r *joinRequest, peer string
 	switch {
 	case me.ClusterID == "":
 		return notJoined(false, "node %s is a member of no cluster yet", me.NodeID), nil
-	case m.o.Token == "":
+	case m.token() == "":
 		return notJoined(true, "node %s has no --join-token, so nobody is taken in: start it with one", me.NodeID), nil
 	case r.Token == "":
 		return notJoined(true, "there is a cluster already, and it takes in who knows its --join-token: give it"), nil
-	case !sameToken(r.Token, m.o.Token):
+	case !sameToken(strings.TrimSpace(r.Token), strings.TrimSpace(m.token())):
 		m.o.Logger.Warn("a node was refused, its join token is another one", "node", r.Hello.NodeID, "address", r.Hello.Address)
 		return notJoined(true, "the --join-token is not that of node %s", me.NodeID), nil
 	case r.Hello.ClusterID != "" && r.Hello.ClusterID != me.ClusterID:
@@ -117,6 +117,17 @@ func (m *Membership) answerJoin(ctx context.Context, r *joinRequest, peer string
 		return notJoined(false, "node %s, which leads, does not answer: %v", id, err), nil
 	}
 	return a, nil
+}
+
+// SetToken replaces MembershipOptions.Token while the node runs.
+func (m *Membership) SetToken(token string) { m.newToken.Store(&token) }
+
+// token returns the current join token.
+func (m *Membership) token() string {
+	if token := m.newToken.Load(); token != nil {
+		return *token
+	}
+	return m.o.Token
 }
 
 // sameToken compares in a time that does not depend on where they differ, nor on their lengths.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -176,6 +177,8 @@ type Membership struct {
 	o        MembershipOptions
 	identity *Identity
 	peers    *peers
+
+	newToken atomic.Pointer[string] // replaces o.Token; nil until SetToken
 
 	meeting sync.Mutex    // held from judging a hello until it is taken over
 	changes chan struct{} // a place for one change of the configuration at a time; a channel, as raft is waited for

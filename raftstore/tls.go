@@ -269,6 +269,19 @@ func (t *ClusterTLS) look() {
 	}
 	defer t.mu.Unlock()
 	t.checked.Store(now)
+	t.load()
+}
+
+// Reload reads the files immediately. If they cannot be used, it logs why and keeps the old ones.
+func (t *ClusterTLS) Reload() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lost, t.seen = false, t.used // a known fault is logged again
+	t.load()
+}
+
+// load reads the files and uses them if they are new and valid. The caller holds mu.
+func (t *ClusterTLS) load() {
 	texts, err := t.read()
 	if err != nil {
 		if !t.lost {

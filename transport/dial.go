@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -29,7 +31,7 @@ const (
 type dialer struct {
 	guard     *guard
 	resolver  *resolver
-	tls       *tls.Config // cloned for each handshake
+	tls       atomic.Pointer[tls.Config] // cloned for each handshake
 	protocols *protocolSet
 	net       net.Dialer
 	proxy     *proxyDialer // nil: connections are made directly
@@ -43,16 +45,24 @@ func newDialer(o Options, g *guard, r *resolver) *dialer {
 		protocols: newProtocolSet(),
 		proxy:     newProxyDialer(o),
 		log:       o.Logger,
-		tls: &tls.Config{
-			RootCAs:            o.RootCAs,
-			MinVersion:         tls.VersionTLS12,
-			ClientSessionCache: tls.NewLRUClientSessionCache(sessionEntries),
-		},
 	}
+	d.trust(o.RootCAs)
 	// Connections live a few idle seconds at most: no keep-alive probes.
 	d.net = net.Dialer{KeepAlive: -1, ControlContext: d.control}
 	return d
 }
+
+// trust sets the authorities for later handshakes, which resume no earlier session.
+func (d *dialer) trust(roots *x509.CertPool) {
+	d.tls.Store(&tls.Config{
+		RootCAs:            roots,
+		MinVersion:         tls.VersionTLS12,
+		ClientSessionCache: tls.NewLRUClientSessionCache(sessionEntries),
+	})
+}
+
+// SetRootCAs replaces Options.RootCAs for new connections to targets. Open ones stay in use.
+func (t *Transport) SetRootCAs(roots *x509.CertPool) { t.dialer.trust(roots) }
 
 // control checks the address that the kernel is about to connect to. addrs has checked
 // it already, so a refusal here means that the code between the two is wrong.
@@ -265,7 +275,7 @@ func (d *dialer) connectOne(ctx context.Context, to netip.AddrPort, share time.D
 // is asked for, and must prove to be, the name of the target, whatever address it was
 // found at.
 func (d *dialer) handshake(ctx context.Context, c *conn, deadline time.Time, protocols []string) error {
-	config := d.tls.Clone()
+	config := d.tls.Load().Clone()
 	config.NextProtos = protocols
 	config.ServerName = c.dest.host
 	if a, ok := ParseLiteral(c.dest.host); ok {

@@ -20,13 +20,24 @@ type accountsCmd struct {
 type operated struct {
 	connection `embed:""`
 	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token. Better given as the variable: command lines are visible to other users."`
+
+	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File with the admin token."`
 }
 
 func (o operated) dial() (*session, error) {
-	if o.AdminToken == "" {
+	if o.AdminToken == "" && o.AdminTokenFile == "" {
 		return nil, usagef("no admin token: set HAREPOST_ADMIN_TOKEN to what the server was started with (--admin-token, HAREPOST_ADMIN_TOKEN)")
 	}
-	return o.connection.dial("", o.AdminToken)
+	return o.dialOptional()
+}
+
+// dialOptional is dial for a request that may not need the admin token.
+func (o operated) dialOptional() (*session, error) {
+	token, err := readAdminToken(o.AdminToken, o.AdminTokenFile)
+	if err != nil {
+		return nil, exitWith(exitUsage, err)
+	}
+	return o.connection.dial("", token)
 }
 
 type accountsCreateCmd struct {
@@ -42,7 +53,7 @@ func (c *accountsCreateCmd) Help() string {
 
 // Run creates the account.
 func (c *accountsCreateCmd) Run(sh *shell) error {
-	api, err := c.connection.dial("", c.AdminToken)
+	api, err := c.dialOptional()
 	if err != nil {
 		return err
 	}

@@ -87,6 +87,19 @@ func (c *certificate) look() {
 	}
 	defer c.mu.Unlock()
 	c.checked.Store(now)
+	c.load()
+}
+
+// reload reads the files immediately, and logs the result even if they are unchanged.
+func (c *certificate) reload() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lost, c.seen = false, [sha256.Size]byte{}
+	c.load()
+}
+
+// load reads the files and uses them if they are new and valid. The caller holds mu.
+func (c *certificate) load() {
 	cert, key, err := c.read()
 	if err != nil {
 		if !c.lost {

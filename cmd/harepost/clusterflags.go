@@ -7,10 +7,8 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/harepost/harepost/internal/textfile"
 	"github.com/harepost/harepost/raftstore"
 )
 
@@ -174,23 +172,12 @@ func (c *clusterFlags) checkClusterFiles() error {
 	return nil
 }
 
-// tokenBytes bounds a file with a token or secret.
-const tokenBytes = 64 << 10
-
 // joinToken is the token of either flag.
 func (c *clusterFlags) joinToken() (string, error) {
 	if c.JoinTokenFile == "" {
 		return c.JoinToken, nil
 	}
-	text, err := textfile.Read(c.JoinTokenFile, tokenBytes)
-	if err != nil {
-		return "", fmt.Errorf("--join-token-file: %w", err)
-	}
-	token := strings.TrimSpace(string(text))
-	if token == "" {
-		return "", fmt.Errorf("--join-token-file: %s is empty", c.JoinTokenFile)
-	}
-	return token, nil
+	return readToken("--join-token-file", c.JoinTokenFile)
 }
 
 // warnings are what may be meant, and mostly is not.

@@ -15,7 +15,7 @@ func TestAKeyWithALineBreakIsAMistakeInTheCommand(t *testing.T) {
 	f := func(variable, flag string, args ...string) {
 		t.Helper()
 		t.Setenv("HAREPOST_API_KEY", "hp_live_x\r")
-		t.Setenv("HAREPOST_ADMIN_TOKEN", "sesame\n")
+		t.Setenv("HAREPOST_ADMIN_TOKEN", "open\nsesame")
 		status, _, stderr := runHere(t, args...)
 		if status != exitUsage || !strings.Contains(stderr, variable) || !strings.Contains(stderr, flag) || !strings.Contains(stderr, "line break") {
 			t.Errorf("%q: status %d\n%s", args, status, stderr)

@@ -26,13 +26,15 @@ type owned struct {
 	keyed      `embed:""`
 	AccountID  string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" placeholder:"acc_..." help:"Whose destinations, with the admin token instead of a key."`
 	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Better given as the variable."`
+
+	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File with the admin token."`
 }
 
 func (o owned) dial() (*session, error) {
 	if o.AccountID == "" {
 		return o.keyed.dial()
 	}
-	s, err := operated{connection: o.connection, AdminToken: o.AdminToken}.dial()
+	s, err := operated{connection: o.connection, AdminToken: o.AdminToken, AdminTokenFile: o.AdminTokenFile}.dial()
 	if err == nil {
 		s.Client = s.ForAccount(o.AccountID)
 	}

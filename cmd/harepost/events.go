@@ -8,7 +8,6 @@ import (
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/textfile"
 )
 
 type eventFlags struct {
@@ -73,18 +72,18 @@ func (c *serveCmd) eventTarget() (*engine.Target, error) {
 }
 
 func (c *serveCmd) eventSecret() (string, error) {
-	secret, flag := c.EventsSecret, "--events-secret"
+	secret, flag := strings.TrimSpace(c.EventsSecret), "--events-secret"
 	switch {
 	case c.EventsURL == "" && (c.EventsSecret != "" || c.EventsSecretFile != ""):
 		return "", errors.New("--events-secret and --events-secret-file are for --events-url, which is not given")
 	case c.EventsSecret != "" && c.EventsSecretFile != "":
 		return "", errors.New("--events-secret and --events-secret-file are the same secret: give one of them")
 	case c.EventsSecretFile != "":
-		text, err := textfile.Read(c.EventsSecretFile, tokenBytes)
-		if err != nil {
-			return "", fmt.Errorf("--events-secret-file: %w", err)
+		var err error
+		flag = "--events-secret-file"
+		if secret, err = readToken(flag, c.EventsSecretFile); err != nil {
+			return "", err
 		}
-		secret, flag = strings.TrimSpace(string(text)), "--events-secret-file"
 	case c.EventsSecret == "":
 		return "", nil
 	}

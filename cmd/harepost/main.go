@@ -6,52 +6,17 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
-	"syscall"
-	"time"
 
 	"github.com/alecthomas/kong"
 	"golang.org/x/term"
 )
 
 func main() {
-	ctx, stop := onSignal(context.Background())
-	sh := &shell{ctx: ctx, in: os.Stdin, out: os.Stdout, err: os.Stderr}
+	ctx, stop := context.WithCancel(context.Background())
+	sh := &shell{ctx: ctx, in: os.Stdin, out: os.Stdout, err: os.Stderr, signals: handleSignals(stop)}
 	status := run(sh, os.Args[1:])
 	stop()
 	os.Exit(status)
-}
-
-// signalEcho is how long after the first signal another one is taken for the
-// same: timeout(1) and some supervisors signal the process and then its group.
-// Nobody presses a key twice as fast.
-const signalEcho = 100 * time.Millisecond
-
-// onSignal returns a context that ends at the first SIGINT, SIGTERM or SIGHUP. The
-// second ends the process at once, with the status a shell would report. The
-// goroutine lives as long as the process.
-func onSignal(parent context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancel(parent)
-	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	if !signal.Ignored(syscall.SIGHUP) { // as nohup(1) has it
-		signal.Notify(signals, syscall.SIGHUP) // the terminal was closed
-	}
-	go func() {
-		<-signals
-		cancel()
-		for echoes := time.After(signalEcho); ; {
-			select {
-			case <-echoes:
-				echoes = nil
-			case second := <-signals:
-				if echoes == nil {
-					os.Exit(128 + int(second.(syscall.Signal)))
-				}
-			}
-		}
-	}()
-	return ctx, func() { signal.Stop(signals); cancel() }
 }
 
 // A shell is everything of the outside world that a command may touch beside
@@ -61,6 +26,8 @@ type shell struct {
 	in  io.Reader
 	out io.Writer // what the command was asked for
 	err io.Writer // what it says about itself: logs, warnings, errors
+
+	signals *signalHandler // nil: the command receives no signals
 }
 
 // run is the program: it parses args, runs the command they name and returns
@@ -69,7 +36,7 @@ func run(sh *shell, args []string) int {
 	ctx, stop := context.WithCancel(sh.ctx)
 	defer stop()
 	out := &output{w: sh.out, stop: stop}
-	sh = &shell{ctx: ctx, in: sh.in, out: out, err: sh.err}
+	sh = &shell{ctx: ctx, in: sh.in, out: out, err: sh.err, signals: sh.signals}
 	var c cli
 	parser, err := kong.New(&c, parserOptions(sh)...)
 	if err != nil {

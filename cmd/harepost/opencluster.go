@@ -150,6 +150,7 @@ func (o *openedCluster) open(ctx context.Context) (err error) {
 			o.certs.WarnOfEnd()
 		}
 	}
+	o.clusterNode.reloadCerts, o.clusterNode.setJoinToken = o.certs.Reload, o.members.SetToken
 	o.clusterNode.stopped = o.stopped
 	o.clusterNode.start = func(fit func() error) { o.members.Start(o.node.Consensus(), fit) }
 	o.clusterNode.leave = func() {

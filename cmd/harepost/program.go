@@ -175,6 +175,7 @@ func (p *program) engineOptions() engine.Options {
 		MaxDataBytes:      p.cfg.MaxDataBytes,
 		DrainTimeout:      max(p.cfg.DrainTimeout-p.requestDrain()-p.handOverTime(), leastDrain),
 		Events:            p.cfg.events,
+		AdminToken:        &p.cfg.AdminToken,
 		Failed:            p.fail,
 		Logger:            p.log,
 	}

@@ -36,6 +36,8 @@ type serveCmd struct {
 	AdminToken string `name:"admin-token" placeholder:"TOKEN" help:"Token of the operator's routes: accounts are made, listed, limited, suspended and deleted with it, and backups read, which hold everything. Better given as the variable: command lines are visible to other users."`
 	OpenSignup bool   `name:"open-signup" help:"Anyone may create accounts."`
 
+	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" type:"path" help:"File with the admin token. Read again on SIGHUP."`
+
 	TrustedAccounts bool `name:"trusted-accounts" help:"New accounts are trusted: they send to every URL whose address may be connected to, without verified domains, and with credentials. For a server whose accounts are your own."`
 
 	EgressAllow      []string `name:"egress-allow" sep:"," placeholder:"CIDR" help:"Address ranges that may be sent to although they are private, loopback or otherwise refused."`
@@ -104,6 +106,8 @@ func (c *serveCmd) Help() string {
 
 SIGTERM and SIGINT drain and end with status 0; a second one ends at once. Nothing accepted is lost either way.
 
+SIGHUP reloads certificates, authorities, tokens and the events secret from their files. On a terminal it stops the server.
+
 GOGC and GOMEMLIMIT are honoured as in any Go program.`
 }
 
@@ -132,6 +136,7 @@ func (c *serveCmd) config(logs io.Writer) (config, error) {
 		func() (err error) { cfg.egressAllow, err = parsePrefixes(c.EgressAllow); return err },
 		func() (err error) { cfg.egressProxy, err = c.egressProxy(); return err },
 		func() (err error) { cfg.events, err = c.eventOptions(); return err },
+		func() (err error) { cfg.AdminToken, err = readAdminToken(c.AdminToken, c.AdminTokenFile); return err },
 		c.checkCluster,
 		func() (err error) { cfg.joinToken, err = c.joinToken(); return err },
 		func() (err error) { cfg.rootCAs, err = readCAs("--egress-ca", c.EgressCA); return err },
@@ -435,6 +440,7 @@ func durationsWithUnits(_ []string, a slog.Attr) slog.Attr {
 
 // Run serves until the user ends it or the storage fails.
 func (c *serveCmd) Run(sh *shell) error {
+	reloads := sh.reloadRequests()
 	cfg, err := c.config(sh.err)
 	if err != nil {
 		return err
@@ -451,7 +457,9 @@ func (c *serveCmd) Run(sh *shell) error {
 		err = p.showDevAccount(sh)
 	}
 	if err == nil {
+		stopReloading := p.reloadOn(reloads)
 		err = p.run(sh.ctx)
+		stopReloading()
 	}
 	if statusOf(err) == exitStorageFailed {
 		return err // as it is: closing would write

@@ -41,6 +41,9 @@ type clusterNode struct {
 	start func(fit func() error)                  // when raft runs; fit: whether this node should lead
 	leave func()                                  // before the engine closes, which ends raft
 	close func() error                            // after it
+
+	reloadCerts  func() // only for a node with certificates
+	setJoinToken func(string)
 }
 
 // serve lets requests in that other nodes hand on.

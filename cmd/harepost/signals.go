@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+// signalEcho is how long after the first signal another one counts as the same:
+// timeout(1) and some supervisors signal the process and then its group.
+const signalEcho = 100 * time.Millisecond
+
+// A signalHandler turns the process's signals into requests to stop or to reload.
+type signalHandler struct {
+	signals   chan os.Signal
+	reloading atomic.Bool // SIGHUP does not stop the command
+}
+
+// handleSignals calls stop at the first SIGINT, SIGTERM or SIGHUP. The second ends the
+// process immediately, with the status a shell would report. The goroutine lives as long
+// as the process.
+func handleSignals(stop context.CancelFunc) *signalHandler {
+	h := &signalHandler{signals: make(chan os.Signal, 16)}
+	signal.Notify(h.signals, os.Interrupt, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) { // nohup(1) ignores it
+		signal.Notify(h.signals, syscall.SIGHUP)
+	}
+	go func() {
+		var first time.Time
+		for s := range h.signals {
+			switch {
+			case s == syscall.SIGHUP && h.reloading.Load():
+			case first.IsZero():
+				first = time.Now()
+				stop()
+			case time.Since(first) >= signalEcho:
+				os.Exit(128 + int(s.(syscall.Signal)))
+			}
+		}
+	}()
+	return h
+}
+
+// reloadRequests makes SIGHUP a request to reload, and returns the channel of those.
+// On a terminal SIGHUP means that the terminal was closed: it still stops the command,
+// and the channel is nil.
+func (sh *shell) reloadRequests() <-chan os.Signal {
+	onTerminal := isTerminal(sh.in) || isTerminal(sh.out) || isTerminal(sh.err)
+	if sh.signals == nil || onTerminal && !signal.Ignored(syscall.SIGHUP) {
+		return nil
+	}
+	requests := make(chan os.Signal, 1) // one reload serves all requests before it
+	signal.Notify(requests, syscall.SIGHUP)
+	sh.signals.reloading.Store(true)
+	return requests
+}

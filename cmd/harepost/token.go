@@ -1,0 +1,47 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"github.com/harepost/harepost/internal/textfile"
+)
+
+// tokenBytes bounds a file with a token or secret.
+const tokenBytes = 64 << 10
+
+// readToken returns the token or secret in a file, without white space around it.
+func readToken(flag, file string) (string, error) {
+	text, err := textfile.Read(file, tokenBytes)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", flag, err)
+	}
+	token := strings.TrimSpace(string(text))
+	if token == "" {
+		return "", fmt.Errorf("%s: %s is empty", flag, file)
+	}
+	return token, nil
+}
+
+// readAdminToken returns the token of --admin-token or --admin-token-file; "" without both.
+func readAdminToken(value, file string) (token string, err error) {
+	flag := "--admin-token (HAREPOST_ADMIN_TOKEN)"
+	token = strings.TrimSpace(value)
+	switch {
+	case value != "" && file != "":
+		return "", errors.New(flag + " and --admin-token-file are the same token: give one of them")
+	case value != "" && token == "":
+		return "", errors.New(flag + " is only white space: give a token, or leave it out")
+	case file != "":
+		flag = "--admin-token-file"
+		if token, err = readToken(flag, file); err != nil {
+			return "", err
+		}
+	}
+	if strings.ContainsFunc(token, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }) {
+		return "", errors.New(flag + ": the admin token has a line break or another control character in it: give it as one line")
+	}
+	return token, nil
+}
