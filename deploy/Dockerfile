@@ -23,7 +23,7 @@ COPY --from=build /out/harepost /harepost
 COPY --from=build --chown=65532:65532 /out/root /
 USER 65532:65532
 ENV HAREPOST_DATA_DIR=/data \
-    HAREPOST_LISTEN=0.0.0.0:8080
+    HAREPOST_LISTEN=:8080
 VOLUME /data
 EXPOSE 8080
 STOPSIGNAL SIGTERM

@@ -24,7 +24,7 @@ x-node: &node
 x-environment: &environment
   HAREPOST_ADMIN_TOKEN: ${HAREPOST_ADMIN_TOKEN:?set it, as in openssl rand -hex 24}
   HAREPOST_JOIN_TOKEN: ${HAREPOST_JOIN_TOKEN:?set it, as in openssl rand -hex 24}
-  HAREPOST_CLUSTER_ADDR: 0.0.0.0:7400
+  HAREPOST_CLUSTER_ADDR: ":7400"
   HAREPOST_JOIN: n1:7400,n2:7400,n3:7400
   HAREPOST_BOOTSTRAP_EXPECT: "3"
   HAREPOST_CLUSTER_CA: /certs/nodes/ca.pem

@@ -223,3 +223,20 @@ func TestUnit(t *testing.T) {
 	}
 	check(t, "systemd-analyze", "verify", "--man=no", unit)
 }
+
+// A server on 0.0.0.0 cannot be reached in a network that has only IPv6.
+func TestDeploymentsListenOnBothIPVersions(t *testing.T) {
+	address := regexp.MustCompile(`HAREPOST_(?:LISTEN|CLUSTER_ADDR)(?:=|: |, value: )"?([^"\s]+)`)
+	for _, file := range []string{"Dockerfile", "compose.cluster.yaml", "kubernetes/harepost.yaml", "kubernetes/cluster.yaml"} {
+		text, err := os.ReadFile(filepath.Join("..", "deploy", file))
+		found := address.FindAllSubmatch(text, -1)
+		if len(found) == 0 {
+			t.Errorf("%s: no listen address found: %v", file, err)
+		}
+		for _, m := range found {
+			if m[1][0] != ':' {
+				t.Errorf("%s listens on %s, want a port without a host", file, m[1])
+			}
+		}
+	}
+}

@@ -82,7 +82,7 @@ spec:
             - name: HAREPOST_NODE_ID
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
-            - {name: HAREPOST_CLUSTER_ADDR, value: "0.0.0.0:7400"}
+            - {name: HAREPOST_CLUSTER_ADDR, value: ":7400"}
             - {name: HAREPOST_CLUSTER_ADVERTISE, value: "$(HAREPOST_NODE_ID).harepost-nodes:7400"}
             - {name: HAREPOST_JOIN, value: "harepost-0.harepost-nodes:7400,harepost-1.harepost-nodes:7400,harepost-2.harepost-nodes:7400"}
             - {name: HAREPOST_BOOTSTRAP_EXPECT, value: "3"}
@@ -93,7 +93,7 @@ spec:
               valueFrom:
                 secretKeyRef: {name: harepost, key: join-token}
             - {name: HAREPOST_DATA_DIR, value: /data/harepost}
-            - {name: HAREPOST_LISTEN, value: "0.0.0.0:8080"}
+            - {name: HAREPOST_LISTEN, value: ":8080"}
             - {name: HAREPOST_LOG_FORMAT, value: json}
             - {name: HAREPOST_DRAIN_DELAY, value: 5s}
             # 96 MiB: the leader may have as much again from each of the others.

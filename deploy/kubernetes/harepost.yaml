@@ -50,7 +50,7 @@ spec:
           args: [serve]
           env:
             - {name: HAREPOST_DATA_DIR, value: /data/harepost}
-            - {name: HAREPOST_LISTEN, value: "0.0.0.0:8080"}
+            - {name: HAREPOST_LISTEN, value: ":8080"}
             - {name: HAREPOST_LOG_FORMAT, value: json}
             - {name: HAREPOST_DRAIN_DELAY, value: 5s}
             - name: HAREPOST_ADMIN_TOKEN
