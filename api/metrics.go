@@ -1,12 +1,14 @@
 package api
 
 import (
-	"bufio"
+	"bytes"
 	"fmt"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/internal/metricdoc"
 )
 
 // codes are the statuses an answer of ours can have. One that is not here is
@@ -80,10 +82,11 @@ func (m *apiMetrics) observe(r *route, code int, took time.Duration) {
 func (s *Server) writeMetrics(c *call) error {
 	c.http.Response.Header.SetContentType("text/plain; version=0.0.4; charset=utf-8")
 	c.http.SetStatusCode(fasthttp.StatusOK)
-	w := bufio.NewWriter(c.http.Response.BodyWriter())
+	w := new(bytes.Buffer)
 	s.metrics.set.WritePrometheus(w)
 	if s.o.Metrics != nil {
 		s.o.Metrics(w)
 	}
-	return w.Flush()
+	c.http.SetBody(metricdoc.Describe(w.Bytes()))
+	return nil
 }

@@ -232,7 +232,9 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, handedOn bool) {
 			conn.markIdle(keylessGrace)
 		}
 	}
-	s.metrics.observe(r, ctx.Response.StatusCode(), s.now().Sub(start))
+	if !handedOn { // the forwarding node counts it
+		s.metrics.observe(r, ctx.Response.StatusCode(), s.now().Sub(start))
+	}
 }
 
 // dispatch finds the handler, lets it work, and turns its panic into an error.

@@ -30,6 +30,8 @@ type laneTotals struct {
 type laneWalk struct {
 	broken, paused, slow, failing int
 	top                           []topLane // with the most pending, or due for longest; most first
+
+	dispatchLag time.Duration // of the oldest due delivery that waits for the server
 }
 
 // A topLane is a lane with something pending.
@@ -58,6 +60,9 @@ func (e *Engine) lookAtLanes() {
 		}
 		if v.Waits && v.OldestDue <= now {
 			l.oldestDue = v.OldestDue
+			if waitsForServer(v) {
+				w.dispatchLag = max(w.dispatchLag, timeOf(now).Sub(timeOf(v.OldestDue)))
+			}
 		}
 		if l.pending > 0 || l.inFlight > 0 {
 			w.take(l)
@@ -68,6 +73,15 @@ func (e *Engine) lookAtLanes() {
 		w.top[i].name = e.nameOf(stateLane(w.top[i].key))
 	}
 	e.laneTotals.latest.Store(w)
+}
+
+// waitsForServer reports whether only the server's capacity delays a lane's oldest delivery.
+// A dead or rate-limited lane also waits for its turn at times, but the age of its
+// backlog says nothing about the server.
+func waitsForServer(v *scheduler.LaneView) bool {
+	dead := v.Breaker != scheduler.Closed || v.FailingSince != 0 && v.Successes == 0
+	limited := v.Limits.Rate != 0 || v.Pace != 0
+	return v.Reason == scheduler.Turn && !dead && !limited
 }
 
 func (w *laneWalk) count(v *scheduler.LaneView) {
@@ -105,6 +119,7 @@ func (t *laneTotals) write(out io.Writer, now time.Time) {
 	}
 	fmt.Fprintf(out, "harepost_lanes_breaker_open %d\nharepost_lanes_paused %d\nharepost_lanes_slow %d\nharepost_lanes_failing %d\n",
 		w.broken, w.paused, w.slow, w.failing)
+	fmt.Fprintf(out, "harepost_dispatch_lag_seconds %g\n", w.dispatchLag.Seconds())
 	for _, l := range w.top {
 		age := 0.0
 		if l.oldestDue != 0 {

@@ -1,5 +1,6 @@
 # What to be woken for, and what to look at in the morning. Written for one job
-# named harepost; docs/operating.md says what to do about each.
+# named harepost, which is one server or one cluster; docs/operating.md says what
+# to do about each. Unit tests: promtool test rules tests/*.yml
 groups:
   - name: harepost
     rules:
@@ -10,11 +11,11 @@ groups:
         annotations:
           summary: Harepost does not answer on {{ $labels.instance }}
       - alert: HarepostFallsBehind
-        expr: harepost_oldest_due_delivery_age_seconds > 60
+        expr: harepost_dispatch_lag_seconds > 60
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: A delivery that is due has waited {{ $value | humanizeDuration }} for its attempt
+          summary: The server does not keep up; a delivery to a working destination has been due for {{ $value | humanizeDuration }}
       - alert: HarepostRefusesSends
         expr: sum by (instance, reason) (rate(harepost_sends_refused_total{reason=~"overload|storage"}[5m])) > 0
         for: 5m
@@ -22,11 +23,12 @@ groups:
         annotations:
           summary: "Sends are refused for {{ $labels.reason }}: overload is too many at once, or a full disk; storage is --max-data-bytes"
       - alert: HarepostTakesNoSends
-        expr: harepost_accepting_sends == 0
+        # A single server or a leader. Other nodes have HarepostNoLeader and HarepostNodeNotReady.
+        expr: harepost_accepting_sends == 0 unless harepost_cluster_leads == 0
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: There is no room for sends, /readyz says why; everything else is served
+          summary: "Sends are refused for lack of space: the disk is full, or the data is at --max-data-bytes; /readyz says which"
       - alert: HarepostDataNearLimit
         # Without --max-data-bytes the limit is 0, and there is nothing to be near to.
         expr: harepost_data_bytes / (harepost_data_limit_bytes > 0) > 0.9
@@ -50,16 +52,16 @@ groups:
         expr: sum by (instance, route) (rate(harepost_api_requests_total{code="500"}[5m])) > 0
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.route }} answers 500: the log has the defect"
+          summary: "{{ $labels.route }} responds with 500: see the log of this server, or of the cluster's leader"
       - alert: HarepostDeadLetters
-        expr: sum by (instance) (increase(harepost_deliveries_finished_total{status="dead_letter"}[15m])) > 100
+        expr: sum by (job) (increase(harepost_deliveries_finished_total{status="dead_letter"}[15m])) > 100
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value | humanize }} deliveries ran out of attempts in 15 minutes"
       - alert: HarepostManyFailedAttempts
         expr: >-
-          sum by (instance) (rate(harepost_attempts_total{outcome="failed"}[15m]))
-          / sum by (instance) (rate(harepost_attempts_total[15m])) > 0.5
+          sum by (job) (rate(harepost_attempts_total{outcome="failed"}[15m]))
+          / sum by (job) (rate(harepost_attempts_total[15m])) > 0.5
         for: 15m
         labels: {severity: ticket}
         annotations:
@@ -88,6 +90,12 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The node has known of no leader for 30 s; nothing is accepted and nothing delivered
+      - alert: HarepostNodeNotReady
+        expr: harepost_accepting_sends == 0 and harepost_cluster_leads == 0 and harepost_cluster_has_leader == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: Follower {{ $labels.instance }} knows the leader but is not ready for sends; /readyz says why
       - alert: HarepostNodeAway
         expr: harepost_cluster_peer_reachable == 0
         for: 2m

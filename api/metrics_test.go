@@ -1,0 +1,21 @@
+package api
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/valyala/fasthttp"
+)
+
+func TestForwardedRequestIsNotCountedAgain(t *testing.T) {
+	s := startServer(t, Options{}, nil)
+	for _, handle := range []fasthttp.RequestHandler{s.Handler(), s.PeerHandler()} {
+		var ctx fasthttp.RequestCtx
+		ctx.Request.SetRequestURI("/v1/keys")
+		handle(&ctx)
+	}
+	const want = `harepost_api_requests_total{route="/v1/keys",code="401"} 1` + "\n"
+	if !strings.Contains(s.do("GET", "/metrics", "", "").body, want) {
+		t.Errorf("no line %s", want)
+	}
+}

@@ -1,0 +1,154 @@
+# Alerts of a single server. Each test lists all alerts that fire.
+rule_files: [../rules.yml]
+evaluation_interval: 1m
+tests:
+  - name: healthy, without a data limit
+    interval: 1m
+    input_series:
+      - series: 'up{job="harepost",instance="n1"}'
+        values: 1+0x20
+      - series: 'harepost_accepting_sends{job="harepost",instance="n1"}'
+        values: 1+0x20
+      - series: 'harepost_data_bytes{job="harepost",instance="n1"}'
+        values: 95+0x20
+      - series: 'harepost_data_limit_bytes{job="harepost",instance="n1"}'
+        values: 0+0x20
+      - series: 'harepost_deliveries_finished_total{job="harepost",instance="n1",status="dead_letter"}'
+        values: 0+1x20
+      - series: 'harepost_attempts_total{job="harepost",instance="n1",outcome="failed"}'
+        values: 0+10x20
+      - series: 'harepost_attempts_total{job="harepost",instance="n1",outcome="delivered"}'
+        values: 0+90x20
+      - series: 'harepost_sends_refused_total{job="harepost",instance="n1",reason="rate_limit"}'
+        values: 0+9x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+
+  - name: a short restart
+    interval: 1m
+    input_series:
+      - series: 'up{job="harepost",instance="n1"}'
+        values: 1+0x18 0 0
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+
+  - name: down
+    interval: 1m
+    input_series:
+      - series: 'up{job="harepost",instance="n1"}'
+        values: 0+0x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostDown"}', value: 1}
+
+  - name: a dead or rate-limited destination has a backlog
+    interval: 1m
+    input_series:
+      - series: 'harepost_oldest_due_delivery_age_seconds{job="harepost",instance="n1"}'
+        values: 0+60x20
+      - series: 'harepost_dispatch_lag_seconds{job="harepost",instance="n1"}'
+        values: 0+0x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+
+  - name: deliveries wait for the server
+    interval: 1m
+    input_series:
+      - series: 'harepost_dispatch_lag_seconds{job="harepost",instance="n1"}'
+        values: 0+60x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostFallsBehind"}', value: 1}
+
+  - name: the data is at its limit
+    interval: 1m
+    input_series:
+      - series: 'harepost_accepting_sends{job="harepost",instance="n1"}'
+        values: 0+0x20
+      - series: 'harepost_data_bytes{job="harepost",instance="n1"}'
+        values: 100+0x20
+      - series: 'harepost_data_limit_bytes{job="harepost",instance="n1"}'
+        values: 100+0x20
+      - series: 'harepost_sends_refused_total{job="harepost",instance="n1",reason="storage"}'
+        values: 0+9x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostTakesNoSends"}', value: 1}
+          - {labels: '{alertname="HarepostRefusesSends"}', value: 1}
+          - {labels: '{alertname="HarepostDataNearLimit"}', value: 1}
+    alert_rule_test:
+      - alertname: HarepostTakesNoSends
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: harepost, instance: n1, severity: page}
+            exp_annotations:
+              summary: "Sends are refused for lack of space: the disk is full, or the data is at --max-data-bytes; /readyz says which"
+
+  - name: all attempts fail
+    interval: 1m
+    input_series:
+      - series: 'harepost_deliveries_finished_total{job="harepost",instance="n1",status="dead_letter"}'
+        values: 0+10x20
+      - series: 'harepost_attempts_total{job="harepost",instance="n1",outcome="failed"}'
+        values: 0+50x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostDeadLetters"}', value: 1}
+          - {labels: '{alertname="HarepostManyFailedAttempts"}', value: 1}
+
+  - name: the certificate has a week left
+    interval: 1m
+    input_series:
+      - series: 'harepost_tls_certificate_not_after_timestamp_seconds{job="harepost",instance="n1"}'
+        values: 604800+0x70
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{alertname="HarepostCertificateExpires"}', value: 1}
+
+  - name: the API fails and refuses
+    interval: 1m
+    input_series:
+      - series: 'harepost_api_requests_total{job="harepost",instance="n1",route="/v1/send",code="500"}'
+        values: 0+1x20
+      - series: 'harepost_api_connections_refused_total{job="harepost",instance="n1"}'
+        values: 0+1x20
+      - series: 'harepost_api_large_bodies_refused_total{job="harepost",instance="n1"}'
+        values: 0+1x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostServerErrors"}', value: 1}
+          - {labels: '{alertname="HarepostConnectionsRefused"}', value: 1}
+          - {labels: '{alertname="HarepostLargeBodiesRefused"}', value: 1}
+
+  - name: syncs are slow
+    interval: 1m
+    input_series:
+      - series: 'harepost_log_sync_duration_seconds_bucket{job="harepost",instance="n1",le="0.25"}'
+        values: 0+0x20
+      - series: 'harepost_log_sync_duration_seconds_bucket{job="harepost",instance="n1",le="1"}'
+        values: 0+60x20
+      - series: 'harepost_log_sync_duration_seconds_bucket{job="harepost",instance="n1",le="+Inf"}'
+        values: 0+60x20
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostSlowDisk"}', value: 1}

@@ -1,0 +1,57 @@
+package engine
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/scheduler"
+)
+
+func TestWaitsForServerIgnoresTroubleOfDestination(t *testing.T) {
+	f := func(what string, want bool, v scheduler.LaneView) {
+		t.Helper()
+		v.Waits = true
+		if got := waitsForServer(&v); got != want {
+			t.Errorf("%s: %t, want %t", what, got, want)
+		}
+	}
+	for reason := scheduler.Due; reason <= scheduler.Suspended; reason++ {
+		f(reason.String(), reason == scheduler.Turn, scheduler.LaneView{Reason: reason})
+	}
+	f("fails now and then", true, scheduler.LaneView{Reason: scheduler.Turn, FailingSince: 1, Successes: 9})
+	f("dead", false, scheduler.LaneView{Reason: scheduler.Turn, FailingSince: 1})
+	f("probe is due", false, scheduler.LaneView{Reason: scheduler.Turn, Breaker: scheduler.Open})
+	f("paced", false, scheduler.LaneView{Reason: scheduler.Turn, Pace: 1})
+	f("rate is set", false, scheduler.LaneView{Reason: scheduler.Turn, Limits: scheduler.LaneLimits{Rate: 1}})
+}
+
+func TestDispatchLagGrowsOnlyWhileServerDelaysAttempts(t *testing.T) {
+	e := openEngine(t, testOptions(t, vfs.NewMem()))
+	a, ctx := newAccount(t, e), t.Context()
+	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
+	isZero := func(metric string) bool {
+		e.lookAtLanes()
+		var page strings.Builder
+		e.WriteMetrics(&page)
+		return strings.Contains(page.String(), metric+" 0\n")
+	}
+	if err := e.Quiesce(ctx); err != nil {
+		t.Fatal(err)
+	}
+	for range 20 {
+		if _, err := e.Send(ctx, a, inFlow(target, Flow{Key: "orders"})); err != nil {
+			t.Fatal(err)
+		}
+	}
+	awaitCondition(t, "lag while the server starts no attempts", func() bool { return !isZero("harepost_dispatch_lag_seconds") })
+	if _, err := e.ChangeDestinations(ctx, a, DestinationRef{FlowKey: "orders"}, DestinationChange{Rate: new(0.1)}); err != nil {
+		t.Fatal(err)
+	}
+	e.Resume()
+	awaitCondition(t, "no lag while due deliveries wait for their rate", func() bool {
+		return isZero("harepost_dispatch_lag_seconds") && !isZero("harepost_oldest_due_delivery_age_seconds")
+	})
+}

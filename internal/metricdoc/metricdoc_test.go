@@ -1,0 +1,27 @@
+package metricdoc
+
+import "testing"
+
+func TestDescribeGroupsSamplesAndKeepsUnknownMetrics(t *testing.T) {
+	const page = `# TYPE foreign gauge
+foreign 1
+# HELP harepost_lane_pending
+harepost_lane_pending{destination="a b"} 1
+harepost_log_commit_bytes_sum 2
+harepost_lane_pending{destination="c"} 3
+harepost_log_commit_bytes_count 4`
+	const want = `# HELP harepost_lane_pending Pending deliveries, for the ten destinations with the most.
+# TYPE harepost_lane_pending gauge
+harepost_lane_pending{destination="a b"} 1
+harepost_lane_pending{destination="c"} 3
+# HELP harepost_log_commit_bytes Bytes written by one commit of the log.
+# TYPE harepost_log_commit_bytes histogram
+harepost_log_commit_bytes_sum 2
+harepost_log_commit_bytes_count 4
+# TYPE foreign gauge
+foreign 1
+`
+	if got := string(Describe([]byte(page))); got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
