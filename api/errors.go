@@ -251,6 +251,15 @@ func (s *Server) problemOf(err error) *problem {
 			retryAfter: s.o.OverloadedRetryAfter,
 		}
 	}
+	if file, damaged := engine.DamagedFile(err); damaged {
+		return &problem{
+			status:  fasthttp.StatusInternalServerError,
+			message: "stored data is damaged",
+			detail: "this request needs a damaged part of the file state/" + file + "; other data is served. " +
+				"The operator should stop the server and run `harepost check` on its data directory for the steps to recover",
+			cause: err,
+		}
+	}
 	return &problem{status: fasthttp.StatusInternalServerError, message: "internal error", cause: err}
 }
 

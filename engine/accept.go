@@ -310,6 +310,9 @@ func (e *Engine) firstOf(a AccountID, s *Send, now time.Time, h *[16]byte) (Rece
 		}
 	}
 	e.reads.end()
+	if _, damaged := DamagedFile(err); damaged {
+		return Receipt{}, false, err
+	}
 	if err != nil {
 		e.fail(err)
 		return Receipt{}, false, fmt.Errorf("%w: %w", ErrUnknown, err)

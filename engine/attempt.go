@@ -63,6 +63,13 @@ func (e *Engine) attempt(w *attempting, next scheduler.Dispatch, now time.Time) 
 	if err == nil && delivery.BodyCRC(body) != w.record.BodyCRC {
 		err = errors.New("the body is not the one that was accepted")
 	}
+	if err == nil && w.record.OrderingKey != "" {
+		err = e.probe(func(st *state.State) error { return st.ProbeOrder(&w.record) })
+	}
+	if file, damaged := DamagedFile(err); damaged {
+		e.opts.Logger.Error("a delivery is not attempted because a state file is damaged; it stays pending", "delivery", id, "account", a, "file", file)
+		return nil
+	}
 	var box seal.Delivery
 	if err == nil {
 		box, body, err = e.open(w, body)

@@ -63,7 +63,7 @@ func (e *Engine) controlOne(ctx context.Context, a AccountID, id DeliveryID, k J
 		return Delivery{}, err
 	}
 	c := command.Control{Kind: k, Account: a, At: e.now().UnixMilli(), IDs: []DeliveryID{id}}
-	changed, err := e.proposeControl(ctx, term, command.AppendControl(nil, &c))
+	changed, err := e.proposeIfReadable(ctx, term, &c)
 	if err != nil {
 		return Delivery{}, err
 	}

@@ -192,7 +192,7 @@ func (e *Engine) step(ctx context.Context, j *Job) (time.Time, error) {
 	for i := range page.Deliveries {
 		c.IDs = append(c.IDs, page.Deliveries[i].ID)
 	}
-	changed, err := e.proposeControl(ctx, term, command.AppendControl(nil, &c))
+	changed, err := e.proposeIfReadable(ctx, term, &c)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -106,6 +106,7 @@ func newEngineMetrics(e *Engine) *engineMetrics {
 		return float64(e.dataBytes())
 	})
 	gauge("harepost_data_limit_bytes", func() float64 { return float64(e.quota.max) })
+	gauge("harepost_state_damaged_files", func() float64 { return float64(e.DamagedFiles()) })
 	gauge("harepost_log_bytes", func() float64 { return float64(e.log.Bytes()) })
 	gauge("harepost_oldest_due_delivery_age_seconds", func() float64 {
 		_, age := e.dispatcher().stats()

@@ -129,7 +129,7 @@ type Options struct {
 	Now func() time.Time
 
 	// Failed is called once, when the engine cannot go on: the log or the state
-	// cannot be written or read, or are found damaged. The process should end;
+	// cannot be written or read, or a command needs damaged data. The process should end;
 	// a later start recovers what was acknowledged.
 	Failed func(error)
 

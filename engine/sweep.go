@@ -27,7 +27,10 @@ func (e *Engine) sweep() {
 	if len(deleted) == 0 || term == 0 {
 		return
 	}
-	err := e.propose(context.Background(), term, command.AppendSweepAccount(nil, deleted[0], sweepDeliveries))
+	err := e.state().ProbeSweep(deleted[0], sweepDeliveries)
+	if err == nil {
+		err = e.propose(context.Background(), term, command.AppendSweepAccount(nil, deleted[0], sweepDeliveries))
+	}
 	if err != nil {
 		if e.ended() == nil && e.leads() {
 			e.opts.Logger.Error("engine: sweep a deleted account; it will be tried again", "account", deleted[0], "error", err)

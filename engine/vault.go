@@ -115,9 +115,11 @@ func (v *vault) follow(a AccountID, dir *state.Directory) (err error) {
 func (e *Engine) Locked() bool { return e.vault.locked.Load() }
 
 // FitToLead is nil if this node would do well to lead. The error says that it lacks keys
-// of the encrypted data, see Locked, or that its disk is full.
+// of the encrypted data, see Locked, that its disk is full, or that a state file is damaged.
 func (e *Engine) FitToLead() error {
 	switch {
+	case e.DamagedFiles() > 0:
+		return errors.New("one of its state files is damaged")
 	case e.Locked():
 		return errors.New("it lacks keys of the encrypted data")
 	case e.space.isShort():

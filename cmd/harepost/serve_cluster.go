@@ -111,7 +111,7 @@ func (p *program) lookAfterNode() (stop func()) {
 				if r := p.cluster.door.Reign(); r != reign {
 					reign, leads = r, now
 				}
-				if p.fullLeader() && now.Sub(last) >= yieldPause && now.Sub(leads) >= yieldRest {
+				if p.unfitLeader() && now.Sub(last) >= yieldPause && now.Sub(leads) >= yieldRest {
 					p.yield(ctx)
 					last = now
 				}
@@ -123,9 +123,9 @@ func (p *program) lookAfterNode() (stop func()) {
 	return func() { cancel(); looking.Wait() }
 }
 
-// fullLeader reports whether this node leads and has no room for sends.
-func (p *program) fullLeader() bool {
-	return p.cluster.door.Reign() != 0 && errors.Is(p.engine.Ready(), engine.ErrOverloaded)
+// unfitLeader reports whether this node is the leader and has a full disk or a damaged state file.
+func (p *program) unfitLeader() bool {
+	return p.cluster.door.Reign() != 0 && (errors.Is(p.engine.Ready(), engine.ErrOverloaded) || p.engine.DamagedFiles() > 0)
 }
 
 // yield has another node lead. Attempts end first here too: room for their records is
@@ -133,11 +133,15 @@ func (p *program) fullLeader() bool {
 func (p *program) yield(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverTime)
 	defer cancel()
+	problem, remedy := "disk is full", "give it room"
+	if p.engine.DamagedFiles() > 0 {
+		problem, remedy = "state is damaged", "remove the node, and let it join with an empty directory"
+	}
 	if err := p.api.HandOver(ctx, ""); err != nil {
-		p.log.Warn("this node's disk is full, and no other node takes over", "error", err)
+		p.log.Warn("this node's "+problem+", and no other node takes over", "error", err)
 		return
 	}
-	p.log.Warn("another node leads now, since this one's disk is full: give it room")
+	p.log.Warn("another node leads now, since this one's " + problem + ": " + remedy)
 }
 
 // handOverTime is what handOver takes at most.

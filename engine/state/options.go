@@ -16,6 +16,8 @@ const FormatVersion = pebble.FormatValueSeparation
 type Options struct {
 	FS            vfs.FS // default: the machine's, with Pebble's disk-health checks
 	ReadOnly      bool   // nothing is written; Apply must not be called
+	MustExist     bool   // Open fails instead of creating a new state
+	NoCompactions bool   // existing tables are never rewritten; for short offline work
 	CacheBytes    int64  // block cache; default 64 MiB
 	MemTableBytes int64  // of one memtable, of which there may be four; default 32 MiB
 	OpenFiles     int    // about how many files stay open, at least 74; default 1,000
@@ -32,9 +34,9 @@ type Options struct {
 	// durable: the log is needed only from low on. Calls do not overlap.
 	Durable func(applied, low uint64)
 
-	// Failed is called, once or more, when Pebble finds bytes on disk that are
-	// not what it wrote, or cannot write for about a second. Nothing should be
-	// applied from then on. Default: panic.
+	// Failed is called, once or more, when Pebble cannot write for about a second.
+	// Nothing should be applied from then on. A damaged file only fails the reads
+	// that need it, see [DamagedFile]. Default: panic.
 	Failed func(error)
 
 	Logger *slog.Logger // default slog.Default()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -26,9 +27,15 @@ func (s *State) pebbleOptions() *pebble.Options {
 		L0CompactionThreshold:       8,
 		L0StopWritesThreshold:       1000,
 		LBaseMaxBytes:               64 << 20,
-		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
+		CompactionConcurrencyRange:  s.compactionConcurrency,
+		DisableAutomaticCompactions: s.opts.NoCompactions,
+		ErrorIfNotExists:            s.opts.MustExist,
 		Logger:                      pebbleLogger{s.opts.Logger, s.stuckWith},
 		EventListener:               s.eventListener(),
+	}
+	if s.opts.NoCompactions {
+		o.DisableTableStats = true // only compactions use them
+		o.L0StopWritesThreshold = math.MaxInt32
 	}
 	o.Experimental.EnableDeleteOnlyCompactionExcises = func() bool { return true }
 	o.Experimental.SpanPolicyFunc = tableOfItsOwn
@@ -82,6 +89,9 @@ func (s *State) eventListener() *pebble.EventListener {
 				time.Sleep(backgroundErrorPause)
 				return
 			}
+			if s.tolerateDamage(err) {
+				return
+			}
 			switch n := failures.Add(1); {
 			case n < mostBackgroundErrors:
 				s.opts.Logger.Error("state: background work failed, it is tried again", "error", err)
@@ -92,9 +102,7 @@ func (s *State) eventListener() *pebble.EventListener {
 				s.breakDown(fmt.Errorf("state: background work fails again and again: %w", err))
 			}
 		},
-		DataCorruption: func(i pebble.DataCorruptionInfo) {
-			s.breakDown(fmt.Errorf("state: corruption in %s: %w", i.Path, i.Details))
-		},
+		DataCorruption: s.noteDamage,
 	}
 }
 

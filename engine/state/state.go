@@ -23,6 +23,7 @@ import (
 // applier; everything else is for any.
 type State struct {
 	opts  Options
+	path  string // of the directory
 	db    *pebble.DB
 	dir   *Directory
 	jobs  jobs
@@ -30,6 +31,7 @@ type State struct {
 
 	young    youngSet
 	backlogs backlogs
+	damage   damage
 
 	pending atomic.Int64 // deliveries that are not final
 
@@ -57,6 +59,7 @@ func Open(dir string, o Options) (*State, error) {
 	o.withDefaults()
 	s := &State{
 		opts:    o,
+		path:    dir,
 		dir:     newDirectory(),
 		touched: make(map[delivery.ID]pendingRow),
 		flushed: make(chan struct{}, 1),
@@ -75,6 +78,7 @@ func Open(dir string, o Options) (*State, error) {
 	}
 	s.db = db
 	if err := errors.Join(s.loadMeta(), s.loadDirectory(), s.loadBacklogs()); err != nil {
+		close(s.stop) // Close waits for paused background work
 		err = errors.Join(fmt.Errorf("state: load %s: %w", dir, err), db.Close())
 		s.cache.Unref()
 		return nil, err
