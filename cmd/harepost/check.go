@@ -10,7 +10,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -22,15 +21,17 @@ type checkCmd struct {
 
 // Help is shown by kong under the usage line.
 func (c *checkCmd) Help() string {
-	return `Of a data directory it reads and decodes every entry of the log and every delivery of the state, of a backup it checks every file's checksum and that none is missing. It changes nothing. Exit status 1 when there is damage. No server may have the directory open.`
+	return `It reads every entry of the log and every block of the state, and counts the accounts and deliveries that a server would have after its start. A backup is read the same way, without unpacking it, after the checksums of its files. It changes nothing. Exit status 1 when there is damage. No server may have the directory open.`
 }
 
 // A checkReport is what check found.
 type checkReport struct {
 	DataDir string       `json:"data_dir"`
 	Log     logReport    `json:"log"`
-	State   *stateReport `json:"state"` // null when it could not be opened
+	State   *stateReport `json:"state"` // null when it could not be read
 	Damage  []string     `json:"damage"`
+
+	stateDamaged bool
 }
 
 type logReport struct {
@@ -86,7 +87,7 @@ func (c *checkCmd) Run(sh *shell) error {
 	var r checkReport
 	if err == nil {
 		defer lock.Close()
-		r, err = inspect(sh.ctx, c.DataDir)
+		r, err = inspect(sh.ctx, vfs.Default, c.DataDir)
 	}
 	if sh.ctx.Err() != nil {
 		return errInterrupted
@@ -111,10 +112,10 @@ func (c *checkCmd) Run(sh *shell) error {
 // inspect reads log and state. Damage is in the report; the error is for what
 // could not be looked at. When ctx ends, so does the reading, and what the report
 // then says means nothing.
-func inspect(ctx context.Context, dir string) (checkReport, error) {
+func inspect(ctx context.Context, fs vfs.FS, dir string) (checkReport, error) {
 	r := checkReport{DataDir: dir, Damage: []string{}}
-	disk := endingFS{vfs.Default, ctx}
-	log, err := wal.Verify(disk, filepath.Join(dir, walDir))
+	disk := endingFS{fs, ctx}
+	log, err := wal.Verify(disk, fs.PathJoin(dir, walDir))
 	if err != nil {
 		return r, err
 	}
@@ -122,17 +123,13 @@ func inspect(ctx context.Context, dir string) (checkReport, error) {
 	for _, finding := range log.Findings {
 		r.Damage = append(r.Damage, finding.Error())
 	}
-	st, err := inspectState(disk, filepath.Join(dir, stateDir))
-	switch {
-	case isLocked(err):
-		return r, err
-	case err != nil:
-		r.Damage = append(r.Damage, err.Error())
-		return r, nil
-	}
-	r.State = &st
-	for _, finding := range st.findings {
+	st, findings := inspectState(disk, dir)
+	r.State, r.stateDamaged = st, len(findings) > 0
+	for _, finding := range findings {
 		r.Damage = append(r.Damage, finding.Error())
+	}
+	if st == nil {
+		return r, nil
 	}
 	first, next := logBounds(log)
 	if st.Applied >= next && len(log.Findings) == 0 {
@@ -174,19 +171,7 @@ func (r checkReport) print(sh *shell) {
 	fmt.Fprintf(out, "%s\n\n", p.bold(r.DataDir))
 	fmt.Fprintf(out, "log    entries %d to %d in %d frames, node %s\n", r.Log.First, r.Log.Last, r.Log.Frames, r.Log.Identity)
 	if r.State != nil {
-		fmt.Fprintf(out, "state  applied up to entry %d, needs the log from %d; %d accounts, %d attempts queued in %d lanes\n",
-			r.State.Applied, r.State.Low, r.State.Accounts, r.State.Queued, r.State.Lanes)
-		if r.State.Waiting > 0 || r.State.Held > 0 {
-			fmt.Fprintf(out, "       %d deliveries wait for others with their ordering key; dead letters hold %d keys\n", r.State.Waiting, r.State.Held)
-		}
-		if r.State.Deleted > 0 {
-			fmt.Fprintf(out, "       %d deleted accounts with %d deliveries left, which a server goes on to drop\n", r.State.Deleted, r.State.Leaving)
-		}
-		for _, status := range delivery.Statuses {
-			if n := r.State.Deliveries[status.String()]; n > 0 {
-				fmt.Fprintf(out, "       %d %s\n", n, p.status(status.String()))
-			}
-		}
+		r.State.print(sh)
 	}
 	fmt.Fprintln(out)
 	t := newTable("SEGMENT", "FIRST", "LAST", "FRAMES", "ENTRIES", "USED", "SIZE")
@@ -202,6 +187,9 @@ func (r checkReport) print(sh *shell) {
 	}
 	for _, d := range r.Damage {
 		fmt.Fprintln(out, p.red("damaged")+": "+d)
+	}
+	if len(r.Damage) > 0 {
+		fmt.Fprintf(out, "\n%s\n", damageAdvice(r.DataDir, !r.stateDamaged))
 	}
 }
 

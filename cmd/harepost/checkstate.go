@@ -1,19 +1,19 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/offline"
+	"github.com/harepost/harepost/internal/overlayfs"
 )
 
-// A stateReport is what is in the state. Deliveries that only the log has yet
-// are not in it.
+// A stateReport is what a server has after its start: the counts include the readable
+// entries of the log. Applied and Low describe the state on disk.
 type stateReport struct {
 	Applied    uint64           `json:"applied_index"`
 	Low        uint64           `json:"needed_from_index"`
@@ -26,36 +26,76 @@ type stateReport struct {
 	Lanes      int64            `json:"lanes"`
 	Waiting    int64            `json:"waiting_for_order"`  // deliveries behind another of their ordering key
 	Held       int64            `json:"held_ordering_keys"` // by a dead letter
-	findings   []error
 }
 
-// inspectState has the state verify itself.
-func inspectState(disk vfs.FS, dir string) (r stateReport, err error) {
-	if _, err := os.Stat(dir); err != nil {
-		return r, fmt.Errorf("state: %w", err)
+// openStateInMemory opens the state of a data directory so that changes stay in memory.
+// files has the changed state in stateDir.
+func openStateInMemory(disk vfs.FS, dir string) (st *state.State, files vfs.FS, err error) {
+	if files, err = overlayfs.OfDir(disk, disk.PathJoin(dir, stateDir), stateDir); err != nil {
+		return nil, nil, fmt.Errorf("state: %w", err)
 	}
-	// The state calls damage that it meets while reading a broken invariant;
-	// here it is what we came for.
+	st, err = state.Open(stateDir, state.Options{FS: files, MustExist: true, NoCompactions: true, Logger: slog.New(slog.DiscardHandler)})
+	return st, files, nameDamagedFile(err)
+}
+
+// inspectState verifies the state of a data directory with the log applied to it, and changes
+// neither. The report is nil if the state cannot be read.
+func inspectState(disk vfs.FS, dir string) (r *stateReport, findings []error) {
+	// Pebble panics at some kinds of damage.
 	defer func() {
 		if v := recover(); v != nil {
-			err = fmt.Errorf("%v", v)
+			r, findings = nil, []error{fmt.Errorf("%v", v)}
 		}
 	}()
-	st, err := state.Open(dir, state.Options{FS: disk, ReadOnly: true, Logger: slog.New(slog.DiscardHandler)})
+	st, _, err := openStateInMemory(disk, dir)
 	if err != nil {
-		return r, err
+		return nil, []error{err}
+	}
+	r, findings = verifyState(st, disk, disk.PathJoin(dir, walDir))
+	if err := st.Close(); err != nil {
+		findings = append(findings, err)
+	}
+	return r, findings
+}
+
+func verifyState(st *state.State, disk vfs.FS, logDir string) (*stateReport, []error) {
+	if findings := st.VerifyFiles(); len(findings) > 0 {
+		return nil, findings
+	}
+	applied, low := st.Applied(), st.Low()
+	if _, err := offline.Replay(st, disk, logDir); err != nil {
+		return nil, []error{err}
 	}
 	v, err := st.Verify()
-	r = stateReport{
-		Applied: st.Applied(), Low: st.Low(), Accounts: len(st.Directory().Accounts()),
+	if err != nil {
+		return nil, []error{err}
+	}
+	r := &stateReport{
+		Applied: applied, Low: low, Accounts: len(st.Directory().Accounts()),
 		Deleted: v.Deleted, Leaving: v.Leaving, Waiting: v.Waiting, Held: v.Held,
 		Deliveries: make(map[string]int64), Bodies: v.Bodies, Queued: v.Queued, Lanes: v.Lanes,
-		findings: v.Findings,
 	}
 	for _, status := range delivery.Statuses {
 		if n := v.Deliveries[status]; n > 0 {
 			r.Deliveries[status.String()] = n
 		}
 	}
-	return r, errors.Join(err, st.Close())
+	return r, v.Findings
+}
+
+func (r *stateReport) print(sh *shell) {
+	out, p := sh.out, painterFor(sh.out)
+	fmt.Fprintf(out, "state  applied up to entry %d, needs the log from %d; with the log: %d accounts, %d attempts queued in %d lanes\n",
+		r.Applied, r.Low, r.Accounts, r.Queued, r.Lanes)
+	if r.Waiting > 0 || r.Held > 0 {
+		fmt.Fprintf(out, "       %d deliveries wait for others with their ordering key; dead letters hold %d keys\n", r.Waiting, r.Held)
+	}
+	if r.Deleted > 0 {
+		fmt.Fprintf(out, "       %d deleted accounts with %d deliveries left, which a server goes on to drop\n", r.Deleted, r.Leaving)
+	}
+	for _, status := range delivery.Statuses {
+		if n := r.Deliveries[status.String()]; n > 0 {
+			fmt.Fprintf(out, "       %d %s\n", n, p.status(status.String()))
+		}
+	}
 }

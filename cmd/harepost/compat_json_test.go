@@ -29,6 +29,7 @@ var jsonOutputs = map[string]struct {
 	"clusterRecoverCmd.Run": {"harepost cluster recover", recoverReport{}},
 	"listenPrinter.print":   {"harepost listen", receivedJSON(&received{})},
 	"restoreCmd.Run":        {"harepost restore", backup.Manifest{}},
+	"salvageCmd.Run":        {"harepost salvage", salvageReport{}},
 	"versionCmd.Run":        {"harepost version", buildInfo{}},
 }
 

@@ -164,7 +164,7 @@ func takesFile(node *kong.Node, arguments int) bool {
 	if arguments >= len(node.Positional) {
 		return false
 	}
-	return slices.Contains([]string{"path", "file", "dir"}, node.Positional[arguments].Name)
+	return slices.Contains([]string{"path", "file", "dir", "new-dir"}, node.Positional[arguments].Name)
 }
 
 // offerJoined is what --flag=start may become. A file is not offered: it would

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/raftstore"
 	"github.com/harepost/harepost/wal"
@@ -115,13 +116,16 @@ func syncDir(dir string) error { return wal.SyncDir(osfile.FS, dir) }
 // can do about it.
 func explainOpen(dir string, err error) error {
 	advice := ""
-	switch damage, damaged := errors.AsType[*wal.CorruptionError](err); {
+	switch _, damaged := errors.AsType[*wal.CorruptionError](err); {
 	case isLocked(err):
 		advice = "another process has the directory open: stop it first, or give another --data-dir"
 	case errors.Is(err, wal.ErrVersion):
 		advice = "a newer harepost wrote this directory: run that version or a later one"
 	case damaged:
-		advice = fmt.Sprintf("nothing was changed. Keep a copy of the directory, look at the disk and the kernel's log, and see `harepost check --data-dir %s`; restore %s from a backup if it is damaged", dir, damage.File)
+		advice = fmt.Sprintf("nothing was changed; `harepost check --data-dir %s` lists all damage.\n%s", dir, damageAdvice(dir, true))
+	case pebble.IsCorruptionError(err), pebble.ExtractDataCorruptionInfo(err) != nil:
+		err = nameDamagedFile(err)
+		advice = fmt.Sprintf("`harepost check --data-dir %s` lists all damage.\n%s", dir, damageAdvice(dir, false))
 	case errors.Is(err, syscall.ENOSPC):
 		advice = "the disk is full: make room, nothing was lost"
 	case errors.Is(err, fs.ErrPermission):

@@ -10,6 +10,7 @@
 //	harepost bench       measures this machine, beside a forwarder that keeps nothing
 //	harepost cluster     the nodes, certificates for them, and what is left when most are lost
 //	harepost check       what is in a data directory, and whether it is sound
+//	harepost salvage     saves the readable part of a data directory whose log is damaged
 //	harepost completion  makes bash, zsh or fish complete all this
 //	harepost version     what was built
 //

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/osfile"
 )
@@ -119,7 +121,7 @@ func planRestore(dir string) (restoration, error) {
 		case name == lostFound, name == restoringSuffix:
 		case name == walDir && restoredHalf(dir):
 		default:
-			return restoration{}, usagef("%s is not empty: restore goes into a directory of its own, nothing is ever overwritten", dir)
+			return restoration{}, usagef("%s is not empty: the data goes into a directory of its own, nothing is ever overwritten", dir)
 		}
 	}
 	return restoration{dir, filepath.Join(dir, restoringSuffix), true}, nil
@@ -187,7 +189,7 @@ func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary
 	if err != nil {
 		return seen, err
 	}
-	report, err := inspect(ctx, r.unfinished)
+	report, err := inspect(ctx, vfs.Default, r.unfinished)
 	if err == nil && len(report.Damage) > 0 {
 		err = fmt.Errorf("a server would not start on it: %s", report.Damage[0])
 	}

@@ -1,0 +1,162 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/internal/offline"
+	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/wal"
+)
+
+type salvageCmd struct {
+	Dir    string `arg:"" help:"The data directory with the damaged log. It is not changed."`
+	NewDir string `arg:"" help:"The data directory to create. If it exists, it must be empty."`
+	JSON   bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
+}
+
+// Help is shown by kong under the usage line.
+func (c *salvageCmd) Help() string {
+	return `Copies the state and applies every log entry that is still readable, before and after the damage. Prints which entries are lost and when they were written. It needs no encryption key, and does not repair damaged state files.
+
+Run it as the user that the server runs as, with the server stopped. Then: harepost serve --data-dir NEW-DIR. If it is interrupted, run it again.`
+}
+
+// A salvageReport is what salvage saved and what it could not.
+type salvageReport struct {
+	DataDir string `json:"data_dir"`
+	offline.Result
+	State *stateReport `json:"state"`
+}
+
+// Run makes a new data directory of the readable part of a damaged one.
+func (c *salvageCmd) Run(sh *shell) error {
+	if c.Dir == "" || c.NewDir == "" {
+		return usagef("the name of a directory is empty")
+	}
+	report, err := c.salvage(sh.ctx)
+	if err != nil && sh.ctx.Err() != nil {
+		return fmt.Errorf("%w: nothing was saved", errInterrupted)
+	}
+	if err != nil {
+		return fmt.Errorf("salvage: %w", err)
+	}
+	if isThere(c.Dir, clusterDir) {
+		fmt.Fprintln(sh.err, "The new directory belongs to no cluster, like a restored backup. Do not start it while other nodes run: both would deliver.")
+	}
+	if c.JSON {
+		return printJSON(sh.out, report)
+	}
+	report.print(sh)
+	return nil
+}
+
+// salvage builds the new directory as a restore does, so that it appears whole or not at all.
+func (c *salvageCmd) salvage(ctx context.Context) (report salvageReport, err error) {
+	if !isThere(c.Dir, walDir) || !isThere(c.Dir, stateDir) {
+		return report, fmt.Errorf("%s is not a data directory: it must contain %s and %s", c.Dir, walDir, stateDir)
+	}
+	source, err := (&nodeDir{DataDir: c.Dir}).lock()
+	if err != nil {
+		return report, err
+	}
+	defer source.Close()
+	r, err := planRestore(filepath.Clean(c.NewDir))
+	if err != nil {
+		return report, err
+	}
+	target, err := r.begin()
+	if err != nil {
+		return report, err
+	}
+	defer target.Close()
+	if report, err = c.fill(ctx, r); err != nil {
+		return report, errors.Join(err, os.RemoveAll(r.unfinished))
+	}
+	return report, r.finish()
+}
+
+// fill writes the new state and an empty log, and checks them.
+func (c *salvageCmd) fill(ctx context.Context, r restoration) (salvageReport, error) {
+	report := salvageReport{DataDir: r.dir}
+	disk := endingFS{osfile.FS, ctx}
+	// The log is applied in memory: on a full disk Pebble would wait for space, where a copy fails.
+	st, files, err := openStateInMemory(disk, c.Dir)
+	if err != nil {
+		return report, fmt.Errorf("%w\n%s", err, damageAdvice(c.Dir, false))
+	}
+	if err = errors.Join(st.VerifyFiles()...); err != nil {
+		err = fmt.Errorf("%w\n%s", err, damageAdvice(c.Dir, false))
+	} else if report.Result, err = offline.Replay(st, disk, filepath.Join(c.Dir, walDir)); err == nil {
+		err = st.FlushContext(ctx)
+	}
+	next := wal.Index(st.Applied() + 1)
+	if err := errors.Join(err, st.Close()); err != nil {
+		return report, err
+	}
+	if err := copyState(files, r.part(stateDir)); err != nil {
+		return report, err
+	}
+	if err := wal.CreateAt(osfile.FS, r.part(walDir), next); err != nil {
+		return report, err
+	}
+	checked, err := inspect(ctx, osfile.FS, r.unfinished)
+	if err == nil && len(checked.Damage) > 0 {
+		err = fmt.Errorf("the readable part is inconsistent: %s\n%s", checked.Damage[0], damageAdvice(c.Dir, false))
+	}
+	report.State = checked.State
+	return report, err
+}
+
+// copyState writes the state's files from an overlay into dir, and syncs them.
+func copyState(from vfs.FS, dir string) error {
+	names, err := from.List(stateDir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if err := vfs.CopyAcrossFS(from, from.PathJoin(stateDir, name), osfile.FS, filepath.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	return syncDir(dir)
+}
+
+func (r salvageReport) print(sh *shell) {
+	out, p := sh.out, painterFor(sh.out)
+	fmt.Fprintf(out, "%s  the state and %d log entries are saved\n\n", p.bold(r.DataDir), r.Entries)
+	r.State.print(sh)
+	fmt.Fprintln(out)
+	for _, gap := range r.Gaps {
+		fmt.Fprintf(out, "%s: %s\n", p.red("lost"), gapText(gap))
+	}
+	if r.DroppedSends > 0 {
+		fmt.Fprintf(out, "%s: %d later sends, whose account or data key was in a lost entry\n", p.red("lost"), r.DroppedSends)
+	}
+	if len(r.Gaps) == 0 {
+		fmt.Fprintln(out, "No log entry is lost.")
+	} else {
+		fmt.Fprintln(out, "Repeat the sends and other changes of that time, such as cancellations and revoked keys. Deliveries of that time may arrive again.")
+	}
+	fmt.Fprintf(out, "Next: harepost serve --data-dir %s\n", r.DataDir)
+}
+
+func gapText(gap offline.Gap) string {
+	const layout = "2006-01-02T15:04:05.000Z07:00"
+	text := fmt.Sprintf("entries %d to %d", gap.First, gap.Last)
+	if gap.Last == 0 {
+		text = fmt.Sprintf("any entries from %d on (the end of the log is unknown)", gap.First)
+	}
+	if !gap.After.IsZero() {
+		text += ", after the send of " + gap.After.Format(layout)
+	}
+	if !gap.Before.IsZero() {
+		text += ", before the send of " + gap.Before.Format(layout)
+	}
+	return text
+}
