@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
@@ -25,6 +26,10 @@ var latencyBounds = []float64{
 type apiMetrics struct {
 	set     *metrics.Set
 	unknown *routeMetrics // unknown paths and requests that could not be read
+
+	// building lets one page be built at a time. A page costs milliseconds and needs no
+	// key, so concurrent requests could otherwise occupy every processor.
+	building sync.Mutex
 }
 
 // routeMetrics count the answers of one route.
@@ -80,6 +85,8 @@ func (m *apiMetrics) observe(r *route, code int, took time.Duration) {
 
 // writeMetrics is GET /metrics.
 func (s *Server) writeMetrics(c *call) error {
+	s.metrics.building.Lock()
+	defer s.metrics.building.Unlock()
 	c.http.Response.Header.SetContentType("text/plain; version=0.0.4; charset=utf-8")
 	c.http.SetStatusCode(fasthttp.StatusOK)
 	w := new(bytes.Buffer)

@@ -4,8 +4,11 @@ package api
 
 import (
 	"bufio"
+	"io"
 	"net"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -117,6 +120,26 @@ func TestUnreadMetricsWaitAndProbesDoNot(t *testing.T) {
 	s.awaitWaiters(2)
 	s.do("GET", "/healthz", "", "").want(200)
 	s.do("GET", "/readyz", "", "").want(200)
+}
+
+func TestMetricsPagesAreBuiltOneAtATime(t *testing.T) {
+	var building atomic.Int32
+	s := startServer(t, Options{Metrics: func(io.Writer) {
+		defer building.Add(-1)
+		if building.Add(1) > 1 {
+			t.Error("two pages are built concurrently")
+		}
+		for range 1000 {
+			runtime.Gosched()
+		}
+	}}, nil)
+	var scrapes []net.Conn
+	for range 16 {
+		scrapes = append(scrapes, s.openWith(getRequest("/metrics", "")))
+	}
+	for _, c := range scrapes {
+		statusOf(t, "GET /metrics", bufio.NewReader(c))
+	}
 }
 
 func TestClientThatDoesNotReadIsDisconnectedAtWriteTimeout(t *testing.T) {
