@@ -219,13 +219,17 @@ func TestFailingDiskEndsTheEngine(t *testing.T) {
 	}
 }
 
-// A state that finds no room is not a broken one: the engine waits for room
-// and refuses sends meanwhile.
+// On a full disk or an exhausted quota the engine refuses sends and waits for space.
 func TestFullDiskUnderTheStateIsWaitedFor(t *testing.T) {
+	t.Run("disk", func(t *testing.T) { testStateWithoutSpace(t, syscall.ENOSPC) })
+	t.Run("quota", func(t *testing.T) { testStateWithoutSpace(t, syscall.EDQUOT) })
+}
+
+func testStateWithoutSpace(t *testing.T, noSpace error) {
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && strings.HasSuffix(op.Path, ".sst") && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
-			return syscall.ENOSPC
+			return noSpace
 		}
 		return nil
 	})
@@ -236,7 +240,7 @@ func TestFullDiskUnderTheStateIsWaitedFor(t *testing.T) {
 	if err := e.state().FlushSoon(); err != nil {
 		t.Fatal(err)
 	}
-	for e.state().NoSpace() == nil {
+	for e.state().NoSpace() == nil && e.ended() == nil {
 		runtime.Gosched()
 	}
 	e.watchSpace()

@@ -86,8 +86,21 @@ func (d directory) createFilled(name string, size int64, stop func() bool) (vfs.
 
 var errStopped = errors.New("stopped")
 
+// preallocate reserves a file's blocks, if the file system can do that.
+func preallocate(f vfs.File, size int64) error {
+	for {
+		switch err := f.Preallocate(0, size); {
+		case errors.Is(err, syscall.EINTR): // any signal can cause it, also those of Go's scheduler
+		case errors.Is(err, errors.ErrUnsupported):
+			return nil
+		default:
+			return err
+		}
+	}
+}
+
 func fillZero(f vfs.File, size int64, stop func() bool) error {
-	if err := f.Preallocate(0, size); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err := preallocate(f, size); err != nil {
 		return err
 	}
 	zeros := make([]byte, min(size, fillChunkBytes))

@@ -376,6 +376,25 @@ func (f *shortFile) WriteAt(b []byte, off int64) (int, error) {
 	return f.File.WriteAt(b, off)
 }
 
+func TestInterruptedPreallocationIsRepeated(t *testing.T) {
+	var calls atomic.Int64
+	disk := onWrite(vfs.NewMem(), func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFilePreallocate && calls.Add(1)%3 != 0 {
+			return syscall.EINTR
+		}
+		return nil
+	})
+	w := newWitness()
+	l := mustOpen(t, w.watch(Options{FS: disk, SegmentBytes: MinSegmentBytes}))
+	l.Start()
+	if err := l.AppendWait(Entry{Data: payload(1, 1, 100)}); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(w.wait(1), l.Close()); err != nil || calls.Load() < 3 {
+		t.Errorf("after %d calls of fallocate: %v", calls.Load(), err)
+	}
+}
+
 // A full disk is a warning while the active segment has room, and the end when the next one is needed.
 func TestFullDiskWarnsBeforeItFails(t *testing.T) {
 	mem := vfs.NewMem()

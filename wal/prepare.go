@@ -3,10 +3,10 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/harepost/harepost/internal/diskfull"
 )
 
 // A spare is a file that can become a segment by getting a header and a name.
@@ -173,7 +173,7 @@ func (l *Log) makeSpare() {
 		return
 	}
 	l.mu.Lock()
-	full := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+	full := diskfull.Is(err)
 	switch {
 	case err == nil:
 		p.ready, p.noSpace = s, nil
