@@ -262,8 +262,8 @@ func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.
 	for {
 		f, leader := e.flights.join(key)
 		if leader {
+			defer e.flights.land(f)
 			f.receipt, f.err = e.acceptFirst(a, s, now, key.hash, t)
-			e.flights.land(key, f)
 			return f.receipt, f.err
 		}
 		select {
@@ -301,6 +301,7 @@ func (e *Engine) firstOf(a AccountID, s *Send, now time.Time, h *[16]byte) (Rece
 	if err := e.reads.begin(); err != nil {
 		return Receipt{}, false, err
 	}
+	defer e.reads.end()
 	id, found, err := e.lookSealed(a, h, now)
 	if s.FormerIdempotencyKey != "" && err == nil && !found {
 		former := hashWithKey(s, s.FormerIdempotencyKey)
@@ -309,7 +310,6 @@ func (e *Engine) firstOf(a AccountID, s *Send, now time.Time, h *[16]byte) (Rece
 			*h = former // a node of the last release may lead next, and looks for this one
 		}
 	}
-	e.reads.end()
 	if _, damaged := DamagedFile(err); damaged {
 		return Receipt{}, false, err
 	}
@@ -380,12 +380,14 @@ type flightKey struct {
 }
 
 type flight struct {
+	key     flightKey
 	landed  chan struct{}
 	receipt Receipt // set before landed is closed
 	err     error
 }
 
-// join returns the flight of a key, and whether the caller is to make it.
+// join returns the flight of a key, and whether it is new. The caller of a new one sets its
+// result and defers land. After a panic, sends with the same key then get ErrUnknown.
 func (f *flights) join(key flightKey) (*flight, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -395,14 +397,15 @@ func (f *flights) join(key flightKey) (*flight, bool) {
 	if f.m == nil {
 		f.m = make(map[flightKey]*flight)
 	}
-	own := &flight{landed: make(chan struct{})}
+	own := &flight{key: key, landed: make(chan struct{}), err: ErrUnknown}
 	f.m[key] = own
 	return own, true
 }
 
-func (f *flights) land(key flightKey, own *flight) {
+// land releases the key, and wakes the sends that wait for its result.
+func (f *flights) land(own *flight) {
 	f.mu.Lock()
-	delete(f.m, key)
+	delete(f.m, own.key)
 	f.mu.Unlock()
 	close(own.landed)
 }

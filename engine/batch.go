@@ -50,8 +50,8 @@ type batch struct {
 	proposals []Proposal
 	at        []int     // whose result each proposal gives
 	flights   []*flight // of each proposal, nil: it has no idempotency key
-	keys      []flightKey
-	followers []int // sends whose key another send has, here or elsewhere
+	held      []*flight // all idempotency keys that the part has to release
+	followers []int     // sends whose key another send has, here or elsewhere
 }
 
 // left calls fn with every send that nothing has been decided about.
@@ -108,10 +108,20 @@ func (b *batch) acceptPart(ctx context.Context, sends []int, t *ticket) {
 	defer b.engine.gate.leave(t)
 	t.term = b.term
 	b.now = b.engine.opts.Now() // look-ups in DNS, and others' sends, may lie between
-	b.proposals, b.at, b.flights, b.keys, b.followers = b.proposals[:0], b.at[:0], b.flights[:0], b.keys[:0], b.followers[:0]
+	b.proposals, b.at, b.flights, b.held, b.followers = b.proposals[:0], b.at[:0], b.flights[:0], b.held[:0], b.followers[:0]
+	b.acceptFirst(sends)
+	b.follow(ctx, t)
+}
+
+// acceptFirst accepts the sends whose idempotency key no other send holds.
+func (b *batch) acceptFirst(sends []int) {
+	defer func() {
+		for _, f := range b.held {
+			b.engine.flights.land(f)
+		}
+	}()
 	b.prepare(sends)
 	b.commit()
-	b.follow(ctx, t)
 }
 
 func (b *batch) takeTokens() {
@@ -173,7 +183,7 @@ func (b *batch) prepare(sends []int) {
 	for _, i := range sends {
 		s := b.sends[i]
 		if s.IdempotencyKey == "" {
-			b.propose(i, s, nil, nil, flightKey{})
+			b.propose(i, s, nil, nil)
 			continue
 		}
 		key := flightKey{b.account, idempotencyHash(s)}
@@ -182,19 +192,19 @@ func (b *batch) prepare(sends []int) {
 			b.followers = append(b.followers, i)
 			continue
 		}
+		b.held = append(b.held, f)
 		hash := key.hash
 		r, found, err := b.engine.acceptedBefore(b.account, s, b.now, &hash)
 		if err != nil || found {
 			f.receipt, f.err = r, err
-			b.engine.flights.land(key, f)
 			b.results[i] = SendResult{r, err}
 			continue
 		}
-		b.propose(i, s, &hash, f, key)
+		b.propose(i, s, &hash, f)
 	}
 }
 
-func (b *batch) propose(i int, s *Send, hash *[16]byte, f *flight, key flightKey) {
+func (b *batch) propose(i int, s *Send, hash *[16]byte, f *flight) {
 	t := tickets.Get().(*ticket)
 	p, err := b.engine.prepare(b.account, s, hash, b.now, t)
 	if err != nil {
@@ -202,7 +212,6 @@ func (b *batch) propose(i int, s *Send, hash *[16]byte, f *flight, key flightKey
 		b.results[i].Err = err
 		if f != nil {
 			f.err = err
-			b.engine.flights.land(key, f)
 		}
 		return
 	}
@@ -210,7 +219,6 @@ func (b *batch) propose(i int, s *Send, hash *[16]byte, f *flight, key flightKey
 	b.proposals = append(b.proposals, p)
 	b.at = append(b.at, i)
 	b.flights = append(b.flights, f)
-	b.keys = append(b.keys, key)
 }
 
 // commit appends all commands at once and waits until they are durable.
@@ -226,7 +234,6 @@ func (b *batch) commit() {
 		}
 		if f := b.flights[n]; f != nil {
 			f.receipt, f.err = result.Receipt, result.Err
-			b.engine.flights.land(b.keys[n], f)
 		}
 	}
 }
