@@ -3,67 +3,90 @@ package engine
 import (
 	"context"
 	"time"
+
+	"github.com/harepost/harepost/engine/state"
 )
 
-// A compactor gives room back that was dropped and is taken up still, when the
-// data is at its limit and nothing finished is left to drop.
+// A compactor frees the space of deleted data when the disk or the data limit is full.
+// Pebble only compacts as more is written, and little is written then.
+//
+// Requests are repeated every second for as long as they apply, so one that arrives
+// during a pause is dropped.
 type compactor struct {
-	wanted chan struct{} // room for one
+	all, pending chan struct{} // requests
 }
 
 const (
-	// compactPause is the least between two rounds: they read and write all there
-	// is. It doubles, up to compactPauseMost, while a round gains less than a
-	// compactGain-th: then what is there is pending.
-	compactPause     = 30 * time.Second
-	compactPauseMost = 15 * time.Minute
-	compactGain      = 50
+	// A round over all data may rewrite all of it. The pause after it doubles, up to
+	// maxCompactPause, while rounds free less than 1/compactGain.
+	compactPause    = 30 * time.Second
+	maxCompactPause = 15 * time.Minute
+	compactGain     = 50
+
+	// The pause after a round over the backlog is pendingPause times as long as the round.
+	// A round costs next to nothing if no delivery has changed since the last.
+	pendingPause = 2
 )
 
-func (c *compactor) init() { c.wanted = make(chan struct{}, 1) }
+func (c *compactor) init() { c.all, c.pending = make(chan struct{}, 1), make(chan struct{}, 1) }
 
-func (c *compactor) wake() {
+// requestAll asks for a compaction of all deliveries.
+func (c *compactor) requestAll() { request(c.all) }
+
+// requestPending asks for a compaction of the backlog.
+func (c *compactor) requestPending() { request(c.pending) }
+
+func request(c chan<- struct{}) {
 	select {
-	case c.wanted <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
 
-// compact is the compactor's life.
+// compact serves the compactor's requests until the engine stops.
 func (e *Engine) compact() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	e.keeper.Go(func() { // a round is long
+	e.keeper.Go(func() { // interrupts a long round
 		defer cancel()
 		select {
 		case <-e.stop:
 		case <-e.failed:
 		}
 	})
+	var nextAll, nextPending time.Time
 	pause := compactPause
 	for {
 		select {
-		case <-e.compactor.wanted:
-		case <-ctx.Done():
-			return
-		}
-		e.chores.RLock()
-		before := e.state().DiskBytes()
-		err := e.state().Reclaim(ctx)
-		gained := before - e.state().DiskBytes()
-		e.chores.RUnlock()
-		if err != nil && ctx.Err() == nil {
-			e.opts.Logger.Error("engine: compact the data to make room; it will be tried again", "error", err)
-		}
-		if err == nil && gained >= before/compactGain {
-			pause = compactPause
-		} else {
-			pause = min(2*pause, compactPauseMost)
-		}
-		select {
-		case <-time.After(pause):
+		case <-e.compactor.all:
+			if time.Now().Before(nextAll) {
+				continue
+			}
+			if pause = min(2*pause, maxCompactPause); e.compactRound(ctx, (*state.State).Reclaim) {
+				pause = compactPause
+			}
+			nextAll = time.Now().Add(pause)
+		case <-e.compactor.pending:
+			began := time.Now()
+			if began.Before(nextPending) {
+				continue
+			}
+			e.compactRound(ctx, (*state.State).ReclaimPending)
+			nextPending = time.Now().Add(pendingPause * time.Since(began))
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// compactRound runs reclaim, and reports whether that freed 1/compactGain of the state.
+func (e *Engine) compactRound(ctx context.Context, reclaim func(*state.State, context.Context) error) bool {
+	e.chores.RLock()
+	defer e.chores.RUnlock()
+	before := e.state().DiskBytes()
+	err := reclaim(e.state(), ctx)
+	if err != nil && ctx.Err() == nil {
+		e.opts.Logger.Error("engine: compact the data to make room; it will be tried again", "error", err)
+	}
+	return err == nil && before-e.state().DiskBytes() >= before/compactGain
 }

@@ -129,7 +129,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	for range cap(e.spare) {
 		e.spare <- new(commit)
 	}
-	e.space.short.Store(e.space.look(e) != nil) // the keeper looks for the first time in a second
+	e.space.short.Store(e.space.check(e) != nil) // the keeper looks for the first time in a second
 	close(e.started)
 	e.applier.Go(e.apply)
 	e.keeper.Go(e.keep)
@@ -373,6 +373,10 @@ func (e *Engine) shutdown() error {
 // flushAtClose spares the next start the replay. It is not waited for for ever, as
 // on a disk that is full and stays so: the log has everything.
 func (e *Engine) flushAtClose() error {
+	if e.state().NoSpace() != nil {
+		e.opts.Logger.Warn("the disk has no space to flush the state, the next start replays the log")
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeFlushWait)
 	defer cancel()
 	err := e.state().FlushContext(ctx)

@@ -163,21 +163,24 @@ func (o *Options) withDefaults() {
 }
 
 // fitSizes gives what was not set a size that leaves most of the room to what it
-// is for: of MaxDataBytes, or of a disk that is smaller than 2 GiB. It returns how
+// is for: of MaxDataBytes, or of a disk that is smaller than 4 GiB. It returns how
 // much of the disk is to be kept free. dir exists.
 func (o *Options) fitSizes(dir string) (reserve int64) {
-	room := int64(math.MaxInt64)
+	room, memTable := int64(math.MaxInt64), int64(32<<20)
 	if o.MaxDataBytes > 0 {
 		room = o.MaxDataBytes
 	}
 	if disk, err := o.FS.GetDiskUsage(dir); err == nil { // not every file system can tell
 		room = min(room, int64(disk.TotalBytes))
-		reserve = min(int64(disk.TotalBytes/reservePart), mostReserve)
+		reserve = min(int64(disk.TotalBytes/reservePart), maxReserve)
+		// A compaction rewrites a few memtables and the level below. That must fit the reserve.
+		memTable = min(max(reserve/12, 256<<10), memTable)
+		setDefault(&o.State.BaseLevelBytes, 2*memTable)
 	}
 	part := min(max(room/32, 1<<20), 64<<20)
 	setDefault(&o.LogSegmentBytes, part)
 	setDefault(&o.LogBytes, min(room/4, 512<<20))
-	setDefault(&o.State.MemTableBytes, min(part, 32<<20))
+	setDefault(&o.State.MemTableBytes, min(part, memTable))
 	// Or young deliveries would hold more of the log than there may be.
 	setDefault(&o.State.YoungLogBytes, min(o.LogBytes/2, 128<<20))
 	setDefault(&o.State.YoungBytes, min(o.LogBytes/4, 32<<20))

@@ -82,7 +82,7 @@ func (e *Engine) watchQuota() {
 		}
 	}
 	if !left {
-		e.compactor.wake() // what is left of what was dropped
+		e.compactor.requestAll() // what is left of what was dropped
 	}
 	if !left || used > q.crowded() {
 		e.setFull(true, used)

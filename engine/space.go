@@ -7,84 +7,122 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
+
+	"github.com/harepost/harepost/engine/state"
 )
 
-// diskSpace keeps sends from filling the disk. What is kept free belongs to
-// attempts, whose records the log must take, and to the flushes and compactions by
-// which what was dropped becomes free again: a disk that is full to the last byte
-// has no way back.
+// diskSpace refuses sends early enough that pending deliveries can still finish.
+//
+// Freeing space takes space: the log records each attempt and deletion, and a compaction
+// writes its output before it removes its input. A fixed part of the disk is kept free for
+// that. Besides, a delivery that finishes is written again under its final status, and the
+// pending copy stays until it is compacted. So the size of the backlog is kept free too.
 type diskSpace struct {
-	short atomic.Bool  // sends are refused
-	free  atomic.Int64 // when the keeper last looked; MaxInt64: the file system cannot tell
-	since atomic.Int64 // bytes of sends taken since
+	short    atomic.Bool  // sends are refused
+	spare    atomic.Int64 // free bytes beyond both reserves at the last check; MaxInt64: unknown
+	accepted atomic.Int64 // bytes of sends since the last check
 
-	reserve int64 // kept free
+	reserve int64 // the fixed part
 
-	mu   sync.Mutex // one look at a time
-	told bool       // short, as last logged
+	mu        sync.Mutex // held during a check; guards the rest
+	logged    bool       // short, as last logged
+	backlog   int64      // bytes that pending deliveries take on disk
+	measureAt time.Time  // when backlog may be measured again
 }
 
 const (
-	// Kept free is a part of the disk, but no more than mostReserve.
+	// The fixed reserve is 1/reservePart of the disk, at most maxReserve.
 	reservePart = 10
-	mostReserve = 1 << 30
+	maxReserve  = 1 << 30
 
-	// writtenAs is how much of the disk a byte of a send may take before the
-	// keeper looks again: in the log, in a flush, and while that is compacted.
+	// finishBytes is reserved for each pending delivery, for the record of its last
+	// attempt and the tombstones of its pending keys.
+	finishBytes = 256
+
+	// writtenAs is how many bytes a byte of a send counts for until the next check:
+	// in the log, in the state, and in the reserve for the backlog.
 	writtenAs = 3
+
+	// Measuring the backlog takes longer the more accounts there are. The pause after it
+	// is measurePause times as long as it took.
+	measurePause = 20
 )
 
-func (d *diskSpace) init() { d.free.Store(math.MaxInt64) }
+func (d *diskSpace) init() { d.spare.Store(math.MaxInt64) }
 
-// taken notes what was taken.
-func (d *diskSpace) taken(bytes int) { d.since.Add(int64(bytes)) }
+// taken counts a send that is being accepted.
+func (d *diskSpace) taken(bytes int) { d.accepted.Add(int64(bytes)) }
 
 // isShort reports whether sends are refused.
 func (d *diskSpace) isShort() bool {
-	return d.short.Load() || d.free.Load()-d.reserve < writtenAs*d.since.Load()
+	return d.short.Load() || d.spare.Load() < writtenAs*d.accepted.Load()
 }
 
-// look asks the file system. The error says that too little is free; once it has
-// been so, a quarter more than the reserve has to be free again.
-func (d *diskSpace) look(e *Engine) error {
+// check returns an error if too little of the disk is free. Once sends are refused, a
+// quarter of the fixed reserve must be free in addition, so that the result does not flap.
+func (d *diskSpace) check(e *Engine) error {
 	usage, err := e.opts.FS.GetDiskUsage(e.dir)
 	if err != nil {
-		return nil // not every file system can tell; writing will
+		return nil // the file system does not report it; a write will
 	}
 	free := int64(min(usage.AvailBytes, math.MaxInt64))
-	d.since.Store(0)
-	d.free.Store(free)
-	want := d.reserve
+	accepted := d.accepted.Load()
+	d.updateBacklog(e.state(), free, accepted)
+	forPending := d.backlog + finishBytes*e.state().Pending()
+	want := d.reserve + forPending
+	d.spare.Store(free - want)
+	d.accepted.Add(-accepted)
 	if d.short.Load() {
-		want += want / 4
+		want += d.reserve / 4
 	}
 	if free < want {
-		return fmt.Errorf("%d bytes are free, %d are kept so: %w", free, want, syscall.ENOSPC)
+		return fmt.Errorf("%d bytes are free and %d must be, %d of them to finish the pending deliveries: %w",
+			free, want, forPending, syscall.ENOSPC)
 	}
 	return nil
 }
 
-// watchSpace refuses sends while the disk has too little room, and takes them
-// again when it has. A flush may give room, as the log is cut after it, and what
-// was purged is dropped with it: while it is short there is one every second.
+// updateBacklog sets d.backlog to the backlog's size on disk, or to an upper bound.
+func (d *diskSpace) updateBacklog(st *state.State, free, accepted int64) {
+	all, began := st.DiskBytes(), time.Now()
+	switch {
+	case all < (free-d.reserve)/8: // too far from full to be worth measuring
+		d.backlog = all
+	case began.Before(d.measureAt):
+		d.backlog = min(d.backlog+accepted, all)
+	default:
+		d.backlog = all
+		// A damaged file leaves the upper bound. The state reports the damage.
+		if pending, err := st.PendingDiskBytes(); err == nil {
+			d.backlog = min(pending, all)
+		}
+		d.measureAt = began.Add(measurePause * time.Since(began))
+	}
+}
+
+// watchSpace refuses sends while the disk is too full, and works on freeing space.
+// A flush lets the log drop segments and makes purges take effect. A compaction removes
+// the pending copies of deliveries that have finished.
 func (e *Engine) watchSpace() {
 	d := &e.space
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	err := errors.Join(d.look(e), e.log.NoSpace(), e.state().NoSpace())
+	err := errors.Join(d.check(e), e.log.NoSpace(), e.state().NoSpace())
 	d.short.Store(err != nil)
 	switch short := err != nil; {
-	case d.told == short:
+	case d.logged == short:
 	case short:
 		e.opts.Logger.Error("the disk is full: sends are refused, deliveries go on", "error", err)
 	default:
 		e.opts.Logger.Info("the disk has room again: sends are accepted")
 	}
-	d.told = err != nil
+	d.logged = err != nil
 	if err == nil {
 		return
 	}
 	if err := e.state().FlushSoon(); err != nil {
 		e.opts.Logger.Error("engine: flush to make room", "error", err)
 	}
+	e.compactor.requestPending()
 }

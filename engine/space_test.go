@@ -168,16 +168,46 @@ func TestFlushesOnAFullDiskKeepNobodyWaiting(t *testing.T) {
 
 // The sizes of the log and of memtables leave a small disk to the data.
 func TestSizesFollowASmallDisk(t *testing.T) {
-	sizes := func(total uint64, limit, segment, logBytes, reserve int64) {
+	sizes := func(total uint64, limit, segment, logBytes, reserve, memTable int64) {
 		t.Helper()
 		o := Options{FS: &disk{FS: vfs.NewMem(), total: total}, MaxDataBytes: limit}
-		if got := o.fitSizes("data"); got != reserve || o.LogSegmentBytes != segment || o.LogBytes != logBytes || o.State.MemTableBytes != min(segment, 32<<20) ||
+		if got := o.fitSizes("data"); got != reserve || o.LogSegmentBytes != segment || o.LogBytes != logBytes || o.State.MemTableBytes != memTable ||
 			o.State.YoungLogBytes > logBytes/2 {
 			t.Errorf("disk of %d, limit %d: reserve %d, segments %d, log %d, %+v", total, limit, got, o.LogSegmentBytes, o.LogBytes, o.State)
 		}
 	}
-	sizes(1<<40, 0, 64<<20, 512<<20, 1<<30)
-	sizes(256<<20, 0, 8<<20, 64<<20, 256<<20/10)
-	sizes(1<<40, 256<<20, 8<<20, 64<<20, 1<<30)
-	sizes(7<<20, 0, 1<<20, 7<<20/4, 7<<20/10)
+	sizes(1<<40, 0, 64<<20, 512<<20, 1<<30, 32<<20)
+	sizes(256<<20, 0, 8<<20, 64<<20, 256<<20/10, 256<<20/120)
+	sizes(1<<40, 256<<20, 8<<20, 64<<20, 1<<30, 8<<20)
+	sizes(7<<20, 0, 1<<20, 7<<20/4, 7<<20/10, 256<<10)
+}
+
+func TestReserveGrowsWithTheBacklog(t *testing.T) {
+	d := &disk{FS: vfs.NewMem(), total: 64 << 20}
+	d.free.Store(d.total)
+	e := openEngine(t, testOptions(t, d))
+	a := newAccount(t, e)
+	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
+	const backlog = 2 << 20
+	for n := range 32 {
+		s := sendTo(target, noise(n, backlog/32))
+		s.NotBefore = time.Now().Add(time.Hour)
+		if _, err := e.Send(t.Context(), a, s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	newAccount(t, e) // applied after the last send
+	if err := e.state().Flush(); err != nil {
+		t.Fatal(err)
+	}
+	d.free.Store(d.total/reservePart + backlog/2)
+	e.watchSpace()
+	if err := e.Ready(); !errors.Is(err, ErrOverloaded) {
+		t.Errorf("with space for half the backlog: %v", err)
+	}
+	d.free.Store(d.total/reservePart + backlog*8)
+	e.watchSpace()
+	if err := e.Ready(); err != nil {
+		t.Errorf("with space for the backlog: %v", err)
+	}
 }

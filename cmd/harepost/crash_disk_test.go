@@ -63,9 +63,9 @@ func (d *smallDisk) grow(mebibytes int) {
 }
 
 // newServer returns a server with its data on the disk. It has not been started.
-func (d *smallDisk) newServer() *serverProcess {
+func (d *smallDisk) newServer(flags ...string) *serverProcess {
 	d.t.Helper()
-	s := newServer(d.t, "--dev", "--data-dir", filepath.Join(d.dir, "data"))
+	s := newServer(d.t, append(flags, "--dev", "--data-dir", filepath.Join(d.dir, "data"))...)
 	s.Program = d.command(harnesstest.Program(d.t))
 	return s
 }

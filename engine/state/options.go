@@ -22,6 +22,10 @@ type Options struct {
 	MemTableBytes int64  // of one memtable, of which there may be four; default 32 MiB
 	OpenFiles     int    // about how many files stay open, at least 74; default 1,000
 
+	// BaseLevelBytes is the size of the level that flushed tables are compacted into.
+	// The sizes of files and of compactions follow it. Default: 64 MiB.
+	BaseLevelBytes int64
+
 	// Bounds of what is young, see the package comment. Defaults: 65,536
 	// deliveries, 32 MiB of records and bodies, 128 MiB of log. What is above them
 	// waits for longer than a second, and is not worth its place: with the
@@ -48,6 +52,9 @@ func (o *Options) withDefaults() {
 	}
 	if o.MemTableBytes == 0 {
 		o.MemTableBytes = 32 << 20
+	}
+	if o.BaseLevelBytes == 0 {
+		o.BaseLevelBytes = 64 << 20
 	}
 	if o.YoungDeliveries == 0 {
 		o.YoungDeliveries = 1 << 16

@@ -27,7 +27,7 @@ func (s *State) pebbleOptions() *pebble.Options {
 		MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold:       8,
 		L0StopWritesThreshold:       1000,
-		LBaseMaxBytes:               64 << 20,
+		LBaseMaxBytes:               s.opts.BaseLevelBytes,
 		CompactionConcurrencyRange:  s.compactionConcurrency,
 		DisableAutomaticCompactions: s.opts.NoCompactions,
 		ErrorIfNotExists:            s.opts.MustExist,
@@ -38,6 +38,7 @@ func (s *State) pebbleOptions() *pebble.Options {
 		o.DisableTableStats = true // only compactions use them
 		o.L0StopWritesThreshold = math.MaxInt32
 	}
+	o.TargetFileSizes[0] = max(s.opts.BaseLevelBytes/32, 128<<10) // doubles with each level
 	o.Experimental.EnableDeleteOnlyCompactionExcises = func() bool { return true }
 	o.Experimental.SpanPolicyFunc = tableOfItsOwn
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })

@@ -5,20 +5,13 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+
+	"github.com/harepost/harepost/engine/delivery"
 )
 
-const (
-	// reclaimLeast is the size below which a range is not worth a compaction, and
-	// reclaimMost what one compaction is given: it writes what is left of its
-	// range before what it read is removed.
-	reclaimLeast = 1 << 20
-	reclaimMost  = 256 << 20
-)
-
-// Reclaim gives back what has been dropped and takes up room still. Pebble does so
-// by itself as more is written; where nothing is written any more, because there
-// is no room, somebody has to ask. It reads and writes what is left; for any
-// goroutine, one at a time.
+// Reclaim frees the space of deleted deliveries by compacting them. Pebble does that by
+// itself only as more is written. Reclaim may rewrite all remaining deliveries. Any
+// goroutine may call it, one at a time.
 func (s *State) Reclaim(ctx context.Context) error {
 	if err := s.FlushContext(ctx); err != nil {
 		return err
@@ -34,12 +27,54 @@ func (s *State) Reclaim(ctx context.Context) error {
 	return nil
 }
 
+// ReclaimPending frees the space that finished deliveries took while they were pending.
+// It may rewrite the remaining pending ones. Any goroutine may call it, one at a time.
+func (s *State) ReclaimPending(ctx context.Context) error {
+	return s.eachPendingRange(func(lower, upper []byte) error {
+		if s.NoSpace() != nil && s.db.Metrics().MemTable.Count > 1 {
+			return nil // a compaction begins with a flush, and that is stuck: see FlushSoon
+		}
+		return s.reclaim(ctx, lower, upper)
+	})
+}
+
+// PendingDiskBytes estimates the size of the pending deliveries on disk. It includes the
+// space that ReclaimPending would free. Its cost grows with the number of accounts.
+func (s *State) PendingDiskBytes() (sum int64, err error) {
+	err = s.eachPendingRange(func(lower, upper []byte) error {
+		n, err := s.db.EstimateDiskUsage(lower, upper)
+		sum += int64(n)
+		return err
+	})
+	return sum, err
+}
+
+// eachPendingRange calls fn with each key range that holds pending deliveries only.
+func (s *State) eachPendingRange(fn func(lower, upper []byte) error) error {
+	for _, a := range s.dir.Accounts() {
+		for _, prefix := range [...][]byte{
+			append(appendAccount(nil, spaceBody, a), byte(classPending)),
+			append(appendAccount(nil, spaceRow, a), byte(delivery.Queued)),
+			append(appendAccount(nil, spaceRow, a), byte(delivery.Retrying)),
+			appendAccount(nil, spaceQueue, a),
+		} {
+			if err := fn(prefix, successor(prefix)); err != nil {
+				return fmt.Errorf("state: pending deliveries of %s: %w", a, err)
+			}
+		}
+	}
+	return nil
+}
+
+// reclaim compacts a range, unless it is too small to be worth it. It splits a large range,
+// because a compaction writes all its output before it removes its input.
 func (s *State) reclaim(ctx context.Context, lower, upper []byte) error {
+	minBytes, maxBytes := uint64(s.opts.BaseLevelBytes/64), uint64(4*s.opts.BaseLevelBytes)
 	n, err := s.db.EstimateDiskUsage(lower, upper)
-	if err != nil || n < reclaimLeast {
+	if err != nil || n < minBytes {
 		return err
 	}
-	if middle := between(lower, upper); n > reclaimMost && middle != nil {
+	if middle := between(lower, upper); n > maxBytes && middle != nil {
 		if err := s.reclaim(ctx, lower, middle); err != nil {
 			return err
 		}
