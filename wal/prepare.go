@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/harepost/harepost/internal/diskfull"
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // A spare is a file that can become a segment by getting a header and a name.
@@ -173,7 +173,7 @@ func (l *Log) makeSpare() {
 		return
 	}
 	l.mu.Lock()
-	full := diskfull.Is(err)
+	full := syserr.DiskFull(err)
 	switch {
 	case err == nil:
 		p.ready, p.noSpace = s, nil

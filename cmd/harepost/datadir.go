@@ -9,8 +9,8 @@ import (
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/harepost/harepost/internal/diskfull"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/raftstore"
 	"github.com/harepost/harepost/wal"
 )
@@ -127,7 +127,7 @@ func explainOpen(dir string, err error) error {
 	case pebble.IsCorruptionError(err), pebble.ExtractDataCorruptionInfo(err) != nil:
 		err = nameDamagedFile(err)
 		advice = fmt.Sprintf("`harepost check --data-dir %s` lists all damage.\n%s", dir, damageAdvice(dir, false))
-	case diskfull.Is(err):
+	case syserr.DiskFull(err):
 		advice = "the disk is full: make room, nothing was lost"
 	case errors.Is(err, fs.ErrPermission):
 		advice = "this user may not read or write the directory"

@@ -16,8 +16,8 @@ import (
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/diskfull"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -113,7 +113,7 @@ func (p *program) openEngine() (*engine.Engine, error) {
 		}
 		return o.engine, nil
 	case err := <-p.failed:
-		if diskfull.Is(err) { // the same status, whichever write of the start finds it full
+		if syserr.DiskFull(err) { // the same status, whichever write of the start finds it full
 			return nil, explainOpen(p.cfg.DataDir, err)
 		}
 		return nil, exitWith(exitStorageFailed, explainOpen(p.cfg.DataDir, err))

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/sstable"
-	"github.com/harepost/harepost/internal/diskfull"
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 func (s *State) pebbleOptions() *pebble.Options {
@@ -80,7 +80,7 @@ func (s *State) eventListener() *pebble.EventListener {
 			}
 		},
 		BackgroundError: func(err error) {
-			if diskfull.Is(err) {
+			if syserr.DiskFull(err) {
 				// A full disk is not a broken one: there may be room again. Until
 				// then memtables fill up, then Apply waits, then the log's queue
 				// fills up, and sends are refused long before.

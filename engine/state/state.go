@@ -16,7 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/wire"
-	"github.com/harepost/harepost/internal/diskfull"
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // State is the state. Apply, Rebuild and Flush are for one goroutine, the
@@ -99,7 +99,7 @@ func (s *State) Close() error {
 		}
 		s.reporter.Wait()
 		s.closeErr = s.db.Close()
-		if diskfull.Is(s.closeErr) {
+		if syserr.DiskFull(s.closeErr) {
 			// Pebble ends a log of its own that has nothing in it. What is not flushed
 			// is in ours.
 			s.opts.Logger.Warn("state: no room to close it in order, which loses nothing", "error", s.closeErr)
