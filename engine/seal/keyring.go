@@ -62,7 +62,8 @@ func OpenKeyring(path string) (*Keyring, error) {
 		return nil, fmt.Errorf("seal: %s is a directory, not a file of keys", path)
 	}
 	// Windows has access lists, and reports every file as readable by all.
-	if info.Mode().Perm()&worldAccess != 0 && runtime.GOOS != "windows" {
+	// Windows has access lists instead of modes, and reports every file as readable by all.
+	if runtime.GOOS != "windows" && info.Mode().Perm()&worldAccess != 0 && runtime.GOOS != "windows" {
 		return nil, fmt.Errorf("seal: %s is open to every user of this machine (mode %04o): chmod 600 %s, or 640 for its group",
 			path, info.Mode().Perm(), path)
 	}
