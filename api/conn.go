@@ -15,6 +15,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/internal/tcp"
 )
 
@@ -285,7 +286,7 @@ func passes(err error) bool {
 	for _, errno := range []syscall.Errno{
 		syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED, syscall.EINTR, syscall.EPERM,
 	} {
-		if errors.Is(err, errno) {
+		if syserr.Is(err, errno) {
 			return true
 		}
 	}

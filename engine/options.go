@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -152,7 +153,7 @@ func (o *Options) withDefaults() {
 	setDefault(&o.LogQueueBytes, 64<<20)
 	o.Events.withDefaults()
 	if o.FS == nil {
-		o.FS = vfs.Default
+		o.FS = osfile.FS
 	}
 	if o.Now == nil {
 		o.Now = time.Now

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // contacts are what a leader knows of the others by their answers. They are what the
@@ -294,7 +296,7 @@ func again(ask func() error) (err error) {
 // isClosed reports whether a connection was closed that was there.
 func isClosed(err error) bool {
 	for _, closed := range []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed, syscall.EPIPE, syscall.ECONNRESET} {
-		if errors.Is(err, closed) {
+		if syserr.Is(err, closed) {
 			return true
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // heard is what came of saying hello at one address.
@@ -212,7 +214,7 @@ func (m *Membership) tellSilence(ctx context.Context, address string, err error)
 		delete(m.warned, address)
 		m.mu.Unlock()
 		return
-	case ctx.Err() != nil, errors.Is(err, errStarting), errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET),
+	case ctx.Err() != nil, errors.Is(err, errStarting), syserr.Is(err, syscall.ECONNREFUSED), errors.Is(err, io.EOF), syserr.Is(err, syscall.ECONNRESET),
 		errors.As(err, &timeout) && timeout.Timeout():
 		return
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -40,7 +41,7 @@ type SnapshotOptions struct {
 
 func (o *SnapshotOptions) withDefaults() {
 	if o.FS == nil {
-		o.FS = vfs.Default
+		o.FS = osfile.FS
 	}
 	if o.Now == nil {
 		o.Now = time.Now

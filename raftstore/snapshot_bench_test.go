@@ -5,14 +5,14 @@ import (
 	"io"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // What a state costs to send and to receive, on the disk of the machine, by byte of
 // the stream: reading and summing up on one side; summing up, writing, syncing and
 // opening on the other.
 func BenchmarkSnapshot(b *testing.B) {
-	fs := vfs.Default
+	fs := osfile.FS
 	dir := b.TempDir()
 	st := newState(b, fs, dir+"/state")
 	st.grow(100_000)

@@ -5,16 +5,16 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	raftbench "github.com/hashicorp/raft/bench"
 
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/wal"
 )
 
 func benchStore(b *testing.B, o StoreOptions) *Store {
 	b.Helper()
-	o.Logger, o.WAL.FS = quiet, vfs.Default
+	o.Logger, o.WAL.FS = quiet, osfile.FS
 	s := mustOpenStoreAt(b, b.TempDir()+"/wal", o)
 	b.Cleanup(func() { mustCloseStore(b, s) })
 	return s

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // Why a handshake failed, where no error of others says it.
@@ -71,7 +73,7 @@ func (l *StreamLayer) explainDial(p *peerConn, err error) error {
 	case errors.As(err, &op) && op.Op == "remote error":
 		return fmt.Errorf("it refused this node's certificate (node %q, ends %s): %w",
 			l.o.TLS.NodeID(), l.o.TLS.NotAfter().UTC().Format(time.RFC3339), err)
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), syserr.Is(err, syscall.ECONNRESET), syserr.Is(err, syscall.EPIPE):
 		return fmt.Errorf("it closed the connection in the handshake, its log may say why: %w", err)
 	}
 	if id := claimed(err); id != "" && !strings.Contains(err.Error(), id) {

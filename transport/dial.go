@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 const (
@@ -315,10 +317,10 @@ func connectFault(err error) *fault {
 		return f
 	case timedOut(err):
 		return faultTimeoutConnect
-	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, syscall.ECONNRESET):
+	case syserr.Is(err, syscall.ECONNREFUSED), syserr.Is(err, syscall.ECONNRESET):
 		return faultRefused
-	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.EADDRNOTAVAIL),
-		errors.Is(err, syscall.ENOBUFS), errors.Is(err, syscall.ENOMEM):
+	case syserr.Is(err, syscall.EMFILE), syserr.Is(err, syscall.ENFILE), syserr.Is(err, syscall.EADDRNOTAVAIL),
+		syserr.Is(err, syscall.ENOBUFS), syserr.Is(err, syscall.ENOMEM):
 		return faultNoResources
 	}
 	return faultUnreachable
@@ -335,5 +337,5 @@ func timedOut(err error) bool {
 }
 
 func reset(err error) bool {
-	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, net.ErrClosed)
+	return syserr.Is(err, syscall.ECONNRESET) || syserr.Is(err, syscall.EPIPE) || errors.Is(err, net.ErrClosed)
 }

@@ -17,6 +17,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 func TestEntriesComeBackAfterEveryRestart(t *testing.T) {
@@ -522,7 +524,7 @@ func TestTruncatedSegmentsAreRecycled(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "wal")
 	w := newWitness()
 	var made, named atomic.Int64
-	disk := onWrite(vfs.Default, func(op errorfs.Op) error {
+	disk := onWrite(osfile.FS, func(op errorfs.Op) error {
 		switch {
 		case op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, spareSuffix):
 			made.Add(1)
@@ -560,7 +562,7 @@ func TestTruncatedSegmentsAreRecycled(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustClose(t, again)
-	names, err := vfs.Default.List(dir)
+	names, err := osfile.FS.List(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

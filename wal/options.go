@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 const (
@@ -29,7 +31,7 @@ const (
 // Options are the log's settings. The zero value is good for production, except for Committed and
 // Failed, which a user of Append needs.
 type Options struct {
-	// FS is the disk. Default: vfs.Default.
+	// FS is the disk. Default: the real one.
 	FS vfs.FS
 
 	// SegmentBytes is the size of a segment file. Default 64 MiB, at least MinSegmentBytes. It may
@@ -106,7 +108,7 @@ type Commit struct {
 // withDefaults fills in what is not set and refuses what contradicts itself.
 func (o Options) withDefaults() (Options, error) {
 	if o.FS == nil {
-		o.FS = vfs.Default
+		o.FS = osfile.FS
 	}
 	setDefault(&o.SegmentBytes, defaultSegmentBytes)
 	if o.SegmentBytes < MinSegmentBytes || o.SegmentBytes > 4<<30 {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // A Report is what Verify found.
@@ -39,7 +41,7 @@ type SegmentReport struct {
 // is in use (ErrLocked).
 func Verify(fs vfs.FS, dir string) (Report, error) {
 	if fs == nil {
-		fs = vfs.Default
+		fs = osfile.FS
 	}
 	d := directory{fs: fs, dir: dir}
 	if !exists(fs, dir) {

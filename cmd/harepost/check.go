@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -87,7 +88,7 @@ func (c *checkCmd) Run(sh *shell) error {
 	var r checkReport
 	if err == nil {
 		defer lock.Close()
-		r, err = inspect(sh.ctx, vfs.Default, c.DataDir)
+		r, err = inspect(sh.ctx, osfile.FS, c.DataDir)
 	}
 	if sh.ctx.Err() != nil {
 		return errInterrupted

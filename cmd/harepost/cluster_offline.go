@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/internal/osfile"
@@ -64,7 +62,7 @@ func (c *clusterDetachCmd) Run(sh *shell) (err error) {
 		return fmt.Errorf("cluster detach: %w", err)
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	if err := raftstore.Detach(vfs.Default, c.DataDir, walDir, stateDir, c.Force); err != nil {
+	if err := raftstore.Detach(osfile.FS, c.DataDir, walDir, stateDir, c.Force); err != nil {
 		return fmt.Errorf("cluster detach: %w", err)
 	}
 	if c.JSON {
@@ -136,7 +134,7 @@ func (c *clusterRecoverCmd) Run(sh *shell) error {
 }
 
 func (c *clusterRecoverCmd) options() (o raftstore.RecoverOptions, err error) {
-	o = raftstore.RecoverOptions{FS: vfs.Default, Dir: c.DataDir, NodeID: c.NodeID}
+	o = raftstore.RecoverOptions{FS: osfile.FS, Dir: c.DataDir, NodeID: c.NodeID}
 	if c.Peers != "" {
 		text, err := textfile.Read(c.Peers, configBytes)
 		if err != nil {

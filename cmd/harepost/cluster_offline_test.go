@@ -8,8 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/raftstore"
 )
 
@@ -31,7 +30,7 @@ func TestOfflineClusterCommandsRefuse(t *testing.T) {
 	if err := os.Mkdir(founding, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := raftstore.OpenIdentity(vfs.Default, founding, "n1"); err != nil {
+	if _, err := raftstore.OpenIdentity(osfile.FS, founding, "n1"); err != nil {
 		t.Fatal(err)
 	}
 	peers := filepath.Join(t.TempDir(), "peers.json")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // A connection is the flags of every command that talks to a server.
@@ -180,7 +181,7 @@ const adviceOnKeys = "the key or token is not one of this server's, or was revok
 // spoken: the connection was closed, or the answer was a TLS alert.
 func (c connection) mayBeHTTPS(err error) bool {
 	plain := len(c.URL) > len("http://") && strings.EqualFold(c.URL[:len("http://")], "http://")
-	return plain && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || strings.Contains(err.Error(), `malformed HTTP response "\x15\x03`))
+	return plain && (errors.Is(err, io.EOF) || syserr.Is(err, syscall.ECONNRESET) || strings.Contains(err.Error(), `malformed HTTP response "\x15\x03`))
 }
 
 // explainSilence is about calls that got no answer, or none of ours.

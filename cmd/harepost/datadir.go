@@ -140,5 +140,5 @@ func explainOpen(dir string, err error) error {
 // isLocked tells whether another process has the directory. The state's lock
 // is Pebble's, which hands the system's refusal on.
 func isLocked(err error) bool {
-	return errors.Is(err, wal.ErrLocked) || errors.Is(err, syscall.EAGAIN)
+	return errors.Is(err, wal.ErrLocked) || syserr.Is(err, syscall.EAGAIN)
 }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // handshakeTimeout bounds a TLS handshake from its first byte on. The
@@ -139,7 +141,7 @@ func removeStaleSocket(path string) error {
 		conn.Close()
 		return fmt.Errorf("a server answers on %s", path)
 	}
-	if !errors.Is(err, syscall.ECONNREFUSED) {
+	if !syserr.Is(err, syscall.ECONNREFUSED) {
 		return fmt.Errorf("%s is there, and whether a server has it cannot be told: %w", path, err)
 	}
 	return os.Remove(path)

@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 
 	"github.com/VictoriaMetrics/metrics"
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/raftstore"
 )
 
@@ -27,7 +27,7 @@ func openCluster(ctx context.Context, p *program) (_ *clusterNode, err error) {
 	if err != nil {
 		return nil, err
 	}
-	identity, err := raftstore.OpenIdentity(vfs.Default, cfg.DataDir, cfg.NodeID)
+	identity, err := raftstore.OpenIdentity(osfile.FS, cfg.DataDir, cfg.NodeID)
 	if err == nil && used && identity.ClusterID() == "" && !identity.Converting() {
 		p.log.Info("the data of a single node becomes that of the first node of a new cluster", "dir", cfg.DataDir)
 		err = identity.BeginConversion()
@@ -51,7 +51,7 @@ func isUsed(cfg *config) (bool, error) {
 	if used, _ := filepath.Glob(filepath.Join(cfg.DataDir, walDir, "*.wal")); len(used) == 0 {
 		return false, nil
 	}
-	in, err := raftstore.InCluster(vfs.Default, cfg.DataDir)
+	in, err := raftstore.InCluster(osfile.FS, cfg.DataDir)
 	if err == nil && !in && cfg.BootstrapExpect != 1 {
 		return false, usagef("--data-dir: %s was made by a server that runs alone. To make it the first node of a new cluster, which the others then join with empty directories, give --bootstrap-expect 1; else give --node-id an empty directory", cfg.DataDir)
 	}
@@ -101,7 +101,7 @@ func (o *openedCluster) open(ctx context.Context) (err error) {
 	address := o.layer.Addr().String()
 	o.client = raftstore.NewInternalClient(o.layer, raftstore.InternalClientOptions{})
 	o.members, err = raftstore.NewMembership(raftstore.MembershipOptions{
-		FS: vfs.Default, Dir: cfg.DataDir, Identity: o.identity, Caller: raftstore.NewCaller(o.client.Do),
+		FS: osfile.FS, Dir: cfg.DataDir, Identity: o.identity, Caller: raftstore.NewCaller(o.client.Do),
 		Address: address, API: o.p.advertisedAPI(), Version: readBuildInfo().Version,
 		Join: cfg.Join, Expect: cfg.BootstrapExpect, Token: cfg.joinToken,
 		Stopped: func(err error) { o.stopped <- err },

@@ -10,6 +10,8 @@ import (
 	"io/fs"
 	"sync"
 	"syscall"
+
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 // An output is what a command prints to. It remembers the first error of a
@@ -51,7 +53,7 @@ func (o *output) verdict(err error) error {
 	switch {
 	case lost == nil || statusOf(err) == exitStorageFailed:
 		return err
-	case errors.Is(lost, syscall.EPIPE):
+	case syserr.Is(lost, syscall.EPIPE):
 		return exitWith(exitFailed, nil) // the reader has what it wanted, as head(1)
 	case errors.Is(err, lost):
 		return exitWith(exitFailed, err)

@@ -10,8 +10,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/osfile"
 )
@@ -189,7 +187,7 @@ func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary
 	if err != nil {
 		return seen, err
 	}
-	report, err := inspect(ctx, vfs.Default, r.unfinished)
+	report, err := inspect(ctx, osfile.FS, r.unfinished)
 	if err == nil && len(report.Damage) > 0 {
 		err = fmt.Errorf("a server would not start on it: %s", report.Damage[0])
 	}

@@ -7,10 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // Dropping finished deliveries writes next to nothing: a command to the log and
@@ -27,7 +26,7 @@ func TestRetentionWritesNextToNothing(t *testing.T) {
 		}
 	}
 	t.Chdir(t.TempDir())
-	s := openState(t, vfs.Default, Options{CacheBytes: 64 << 20, MemTableBytes: 8 << 20})
+	s := openState(t, osfile.FS, Options{CacheBytes: 64 << 20, MemTableBytes: 8 << 20})
 	fillFinished(t, s, n)
 	if err := s.Flush(); err != nil {
 		t.Fatal(err)

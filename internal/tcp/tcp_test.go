@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -128,14 +130,14 @@ func TestErrors(t *testing.T) {
 		c, far := pair(t)
 		far.SetLinger(0)
 		far.Close()
-		if _, err := c.Read(one); !errors.Is(err, syscall.ECONNRESET) {
+		if _, err := c.Read(one); !syserr.Is(err, syscall.ECONNRESET) {
 			t.Errorf("read: %v, not a reset", err)
 		}
 		var err error
 		for range 3 {
 			_, err = c.Write(one)
 		}
-		if !errors.Is(err, syscall.EPIPE) {
+		if !syserr.Is(err, syscall.EPIPE) {
 			t.Errorf("write: %v, not a broken pipe", err)
 		}
 	})
