@@ -152,8 +152,8 @@ func (m *Membership) takeIn(ctx context.Context, r Consensus, h *Hello) (joinAns
 	if s, member := c.server(h.NodeID); member {
 		k, heard := m.peers.get(h.NodeID)
 		if heard && k.Directory != h.Directory || !heard && s.Suffrage == raft.Voter {
-			return notJoined(true, "node %s is a member already, with another directory. If that one is lost, run `harepost cluster remove %s` first; else give this node another --node-id",
-				h.NodeID, h.NodeID), nil
+			return notJoined(true, "node %s is a member already, at %s, with another directory: give this node another --node-id and a new --data-dir. Only if the member's directory is lost, run `harepost cluster remove %s` and start this node again",
+				h.NodeID, s.Address, h.NodeID), nil
 		}
 		since := k.Since
 		if since == 0 { // it was taken in, and this node has not heard from it since

@@ -460,7 +460,7 @@ func TestTwoProcessesWithOneID(t *testing.T) {
 		greet(t, first)
 		disk := copyOf(t, fs)
 		second := n.live(disk, "n2", "a9", joining("", "a1")).member("c", 1, 20)
-		tells(t, second.Greet(t.Context()), ErrRefused, "a2", "stop one")
+		tells(t, second.Greet(t.Context()), ErrRefused, "a2", "leave it running", "a9 has another copy")
 		greet(t, first)
 		first.die()
 		second.die()

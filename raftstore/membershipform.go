@@ -36,7 +36,7 @@ func (m *Membership) Form(ctx context.Context) error {
 	if m.identity.ClusterID() != "" {
 		return nil
 	}
-	f := former{m: m}
+	f := former{m: m, warned: map[string]time.Time{}}
 	for {
 		if err := f.round(ctx); err != nil && !errors.Is(err, errSuperseded) {
 			return err
@@ -57,6 +57,21 @@ func (m *Membership) Form(ctx context.Context) error {
 type former struct {
 	m    *Membership
 	told string // what was last logged
+
+	warned map[string]time.Time // when each address of Join was last logged as unreachable
+}
+
+// unreachableLogInterval is how often an address of Join is logged while it is unreachable.
+const unreachableLogInterval = 10 * time.Second
+
+// warnUnreachable logs why an address of Join did not respond.
+func (f *former) warnUnreachable(address string, err error) {
+	now := f.m.o.Now()
+	if errors.Is(err, errStarting) || !slices.Contains(f.m.o.Join, address) || now.Sub(f.warned[address]) < unreachableLogInterval {
+		return
+	}
+	f.warned[address] = now
+	f.m.o.Logger.Warn("cannot reach an address of --join, still trying: start that node, or give its --cluster-addr", "address", address, "error", err)
 }
 
 // tell logs what the node waits for, once.
@@ -77,6 +92,8 @@ func (f *former) round(ctx context.Context) error {
 	var final error
 	for r := range m.sayAll(ctx, m.targets()) {
 		switch {
+		case r.err != nil && ctx.Err() == nil:
+			f.warnUnreachable(r.address, r.err)
 		case r.err != nil || r.self:
 		case r.answer.Refusal != nil && r.answer.Refusal.Final:
 			final = r.answer.Refusal.err()

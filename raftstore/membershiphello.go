@@ -108,9 +108,13 @@ func (m *Membership) judge(h *Hello) *Refusal {
 	case h.Protocol < Protocol-1 || h.Protocol > Protocol+1:
 		return &Refusal{Why: fmt.Sprintf("node %s runs version %s (protocol %d) and node %s version %s (protocol %d): upgrade one release at a time, all nodes before the next",
 			h.NodeID, h.Version, h.Protocol, me.NodeID, m.o.Version, Protocol)}
+	case h.NodeID == me.NodeID && h.ClusterID == "" && me.ClusterID != "":
+		return idTaken(h.NodeID, m.o.Address, h.Address, hasEmptyDirectory)
+	case h.NodeID == me.NodeID && h.ClusterID != "" && me.ClusterID == "":
+		return idTaken(h.NodeID, h.Address, m.o.Address, hasEmptyDirectory)
 	case h.NodeID == me.NodeID:
-		return &Refusal{Final: true, Why: fmt.Sprintf("another process runs as node %s, at %s: give each node a --node-id and a directory of its own",
-			h.NodeID, m.o.Address)}
+		return &Refusal{Final: true, Why: fmt.Sprintf("two processes run as node %s, at %s and at %s: give each node a --node-id and a directory of its own",
+			h.NodeID, m.o.Address, h.Address)}
 	case h.ClusterID == "" || me.ClusterID == "":
 		return nil
 	case h.ClusterID != me.ClusterID:
@@ -142,7 +146,7 @@ func (m *Membership) judgePeer(h *Hello, me string) *Refusal {
 }
 
 // elsewhere asks at the address where the node was whether its life before goes on: then there are two processes
-// on copies of one directory, and the later is refused.
+// with one id, and the later is refused.
 func (m *Membership) elsewhere(ctx context.Context, h *Hello) *Refusal {
 	k, ok := m.peers.get(h.NodeID)
 	if !ok || !k.admitted || k.Life == h.life().ID || k.Address == "" {
@@ -151,8 +155,22 @@ func (m *Membership) elsewhere(ctx context.Context, h *Hello) *Refusal {
 	if other, there := m.who(ctx, k.Address); !there || other.NodeID != h.NodeID || other.life().ID != k.Life {
 		return nil
 	}
-	return &Refusal{Final: true, Why: fmt.Sprintf("node %s is running at %s already, on another copy of the directory: stop one of the two for good",
-		h.NodeID, k.Address)}
+	if h.ClusterID == "" {
+		return idTaken(h.NodeID, k.Address, h.Address, hasEmptyDirectory)
+	}
+	return idTaken(h.NodeID, k.Address, h.Address, hasCopiedDirectory)
+}
+
+// What a second process with a member's id was started with.
+const (
+	hasEmptyDirectory  = "has an empty directory"
+	hasCopiedDirectory = "has another copy of the directory"
+)
+
+// idTaken refuses the process at duplicate, which uses the id of the member running at holder.
+func idTaken(id, holder, duplicate, directory string) *Refusal {
+	return &Refusal{Final: true, Why: fmt.Sprintf("node %s is running at %s already and holds this id in the cluster: leave it running. "+
+		"The process at %s %s: to add it as a new node, give it another --node-id and a new --data-dir", id, holder, duplicate, directory)}
 }
 
 // misplaced asks at the address that h gives, if it was another node's, which of the two it leads to. raft tells by

@@ -130,7 +130,8 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		n.startFails(t, "no token", exitUsage, "--join-token")
 	})
 	t.Run("id of a running node", func(t *testing.T) {
-		c.outsider(t, "n2").startFails(t, "n2 is running", exitExpelled, "n2")
+		n := c.outsider(t, "n2")
+		n.startFails(t, "n2 is running", exitExpelled, "node n2 is running at "+c.nodes[1].Peer, "leave it running", n.Peer+" has an empty directory")
 		delivers()
 	})
 	n3 := c.nodes[2]
