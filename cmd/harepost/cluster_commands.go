@@ -51,6 +51,20 @@ func printCluster(sh *shell, s *client.ClusterStatus) {
 	t.write(out, p, "")
 	fmt.Fprintf(out, "\nasked %s: %s, log to %s, committed to %s, %s not applied yet, snapshot %s\n", printable(s.NodeID), s.Role,
 		countText(int64(s.LastIndex)), countText(int64(s.CommitIndex)), entriesText(s.LagEntries), snapshotText(s))
+	if s.LeaderID != nil && *s.LeaderID != s.NodeID {
+		fmt.Fprintf(out, "Only the leader knows the state of the other nodes. Ask it:\n  harepost cluster status --url %s\n", leaderURL(s))
+	}
+}
+
+// leaderURL returns the URL of the leader's API, or a placeholder if it is not known.
+func leaderURL(s *client.ClusterStatus) string {
+	placeholder := "<URL of " + printable(*s.LeaderID) + ">"
+	for i := range s.Nodes {
+		if n := &s.Nodes[i]; n.NodeID == *s.LeaderID {
+			return textOr(n.APIURL, placeholder)
+		}
+	}
+	return placeholder
 }
 
 // nodeRole is what a member does, as far as the node that was asked knows.
