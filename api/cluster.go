@@ -78,6 +78,10 @@ type Standing struct {
 	Commit  uint64        // index up to which entries are known to be committed
 	Applied uint64        // index up to which the state has them
 	Contact time.Duration // since it last heard of the leader; 0 for the leader
+
+	// CatchingUp is true from a follower's start, and from each loss of contact, until it
+	// has learned the leader's position and reached it.
+	CatchingUp bool
 }
 
 // Lag is how many entries the state is behind what is known to be committed.

@@ -210,6 +210,7 @@ func TestReadyInCluster(t *testing.T) {
 	}
 	f("", Standing{Node: "n1", Role: RoleFollower, Term: 4, Leader: "n2", Commit: 1000, Applied: 0})
 	f("1001 entries behind; node n1, role follower, term 4", Standing{Node: "n1", Role: RoleFollower, Term: 4, Leader: "n2", Commit: 1001, Applied: 0})
+	f("has not caught up with the leader n2", Standing{Node: "n1", Role: RoleFollower, Term: 4, Leader: "n2", CatchingUp: true})
 	f("no leader is known; node n1, role candidate, term 5", Standing{Node: "n1", Role: RoleCandidate, Term: 5})
 	f("not ready to lead yet", Standing{Node: "n1", Role: RoleLeader, Term: 5, Leader: "n1"})
 	f("stopped", Standing{Node: "n1", Role: RoleStopped, Leader: "n2"})

@@ -19,7 +19,7 @@ func (s *Server) healthz(c *call) error {
 // whose data is at its limit, can: it refuses sends and says so, it shows what
 // it has, and it purges what would make room. Whether it takes sends is in the
 // answer, and a metric. A node of a cluster that does not lead can be asked while
-// it knows who does, has nearly caught up and could lead: it hands on what it is
+// it knows who does, has caught up and could lead: it hands on what it is
 // asked.
 func (s *Server) readyz(c *call) error {
 	if s.draining.Load() {
@@ -75,6 +75,8 @@ func (s *Server) notFollowing() string {
 		return "the node was elected and is not ready to lead yet" + at
 	case st.Lag() > s.o.ReadyLag:
 		return "the node is " + strconv.FormatUint(st.Lag(), 10) + " entries behind" + at
+	case st.CatchingUp:
+		return "the node has not caught up with the leader " + st.Leader + " yet" + at
 	}
 	return ""
 }

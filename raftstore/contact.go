@@ -21,6 +21,7 @@ import (
 type contacts struct {
 	now      func() time.Time                   // monotonic
 	observed func(id string, a Acknowledgement) // nil: nobody wants to know
+	received func(*raft.AppendEntriesRequest)   // called with each message of a leader; may be nil
 
 	// committed is the highest index that a leader has said to be. raft itself follows it only as far as
 	// this node's log goes, which is of no use to one that waits for a snapshot.
@@ -206,6 +207,9 @@ func (t *noting) admitted(rpc *raft.RPC) error {
 	}
 	if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
 		t.contacts.told(req.LeaderCommitIndex)
+		if t.contacts.received != nil {
+			t.contacts.received(req)
+		}
 	}
 	return nil
 }

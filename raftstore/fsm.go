@@ -28,6 +28,10 @@ func (f *fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
 // ApplyBatch implements raft.BatchingFSM.
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
+	if len(logs) > 0 {
+		f.n.applying.Store(logs[0].Index)
+		defer f.n.applying.Store(0)
+	}
 	f.batch = f.batch[:0]
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration && f.n.cfg.Members != nil {

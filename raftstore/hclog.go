@@ -54,7 +54,7 @@ var tireless = map[string]bool{
 // Accept implements hclog.SinkAdapter.
 func (s *slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	l, ok := slogLevels[level]
-	if !ok {
+	if !ok || slices.Contains(args, any(errBacklog)) {
 		return
 	}
 	if l > slog.LevelInfo || tireless[msg] {

@@ -34,9 +34,9 @@ type Config struct {
 	// empty. Default: none; the node waits to be told by a leader.
 	Bootstrap []raft.Server
 
-	// ElectionTimeout is for how long a follower that hears nothing waits, at least,
-	// before it calls for an election, which it does after up to twice that. Messages
-	// of the leader are a tenth of it apart, its lease is half of it. Default 1 s.
+	// ElectionTimeout is for how long a follower that hears nothing waits before it
+	// calls for an election; followers take turns, 0.15 of it apart. Messages of the
+	// leader are a tenth of it apart, its lease is half of it. Default 1 s.
 	ElectionTimeout time.Duration
 
 	// EntryBytes is about how much of what waits is put into one entry of raft's log, or
@@ -126,7 +126,11 @@ type Node struct {
 	snapshot   chan struct{} // asks for one; room for one
 	snapshotAt atomic.Int64  // how long the log must be for the next
 	changes    changes       // of the leader and of reign
+	view       leaderView
+	applying   atomic.Uint64 // first index of the batch that the engine is being given; 0: none
+	reloading  sync.Mutex    // held while raft's configuration is read and replaced
 
+	started chan struct{} // closed when the field raft is set
 	stop    chan struct{}
 	gone    chan struct{} // closed when raft has ended
 	running sync.WaitGroup
@@ -140,13 +144,15 @@ func NewNode(c Config) *Node {
 	n := &Node{
 		cfg:      c,
 		snapshot: make(chan struct{}, 1),
+		view:     leaderView{timeout: c.ElectionTimeout},
+		started:  make(chan struct{}),
 		stop:     make(chan struct{}),
 		gone:     make(chan struct{}),
 		begun:    time.Now(),
 		metrics:  newNodeMetrics(),
 		summons:  summons{now: time.Now, election: 2 * c.ElectionTimeout},
 	}
-	n.contacts = &contacts{now: time.Now, peers: make(map[raft.ServerID]contact)}
+	n.contacts = &contacts{now: time.Now, received: n.observeLeader, peers: make(map[raft.ServerID]contact)}
 	if c.Members != nil {
 		n.contacts.observed = c.Members.Observe
 	}
@@ -268,17 +274,19 @@ func (n *Node) start() error {
 			return fmt.Errorf("raftstore: bootstrap: %w", err)
 		}
 	}
-	r, err := raft.NewRaft(c, &fsm{n: n, machine: n.opts.Machine}, n.store, stableStore{n.store}, n.snapshots, t)
+	r, err := raft.NewRaft(c, &fsm{n: n, machine: n.opts.Machine}, n.store, stableStore{n.store}, n.snapshots, retryTransport{t, n})
 	if err != nil {
 		return errors.Join(fmt.Errorf("raftstore: %w", err), t.Close())
 	}
 	n.raft = r
+	close(n.started)
 	n.batcher.apply = func(data []byte) raft.Future { return r.Apply(data, 0) }
 	n.batcher.outcome = n.wait
 	n.batcher.start()
 	n.running.Go(n.rule)
 	n.running.Go(n.watchDisk)
 	n.running.Go(n.watchLeader)
+	n.running.Go(n.watchLeaderSilence)
 	n.running.Go(n.takeSnapshots)
 	return nil
 }
@@ -505,6 +513,8 @@ func (n *Node) fitTrailing() {
 		return
 	}
 	each := max(n.store.SizeBytes()/int64(last-first+1), 1)
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
 	c := n.raft.ReloadableConfig()
 	trailing := n.opts.LogBytes / 4 / each
 	if behind := int64(last - n.slowest(last)); behind*each <= n.opts.LogBytes {

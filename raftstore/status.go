@@ -20,6 +20,10 @@ type Status struct {
 	Snapshot  SnapshotMeta
 	LogBytes  int64
 	Peers     []PeerStatus
+
+	// CatchingUp is true from a follower's start, and from each loss of contact, until it
+	// has learned the leader's position and reached it.
+	CatchingUp bool
 }
 
 // A PeerStatus is a member of the cluster, this node among them.
@@ -40,6 +44,7 @@ func (n *Node) Status() Status {
 		Applied: r.AppliedIndex(), Contact: r.LastContact(), LogBytes: n.store.SizeBytes(),
 	}
 	s.LeaderAt, s.Leader = r.LeaderWithID()
+	s.CatchingUp = s.Role != raft.Leader && !n.view.caughtUp(time.Now(), n.engineIndex())
 	s.Snapshot, _, _ = n.snapshots.Newest()
 	for _, m := range n.servers() {
 		p := PeerStatus{ID: m.ID, Address: m.Address, Voter: m.Suffrage == raft.Voter}

@@ -201,6 +201,7 @@ type clusterLog interface {
 	Term() uint64
 	Certain() bool
 	Leader() (id raft.ServerID, changed <-chan struct{})
+	LeaderContext(parent context.Context, leader raft.ServerID) (ctx context.Context, cancel func())
 	Status() raftstore.Status
 	Snapshot() (index uint64, err error)
 }
@@ -235,7 +236,7 @@ func (d *clusterDoor) Leader() (id string, self bool, changed <-chan struct{}) {
 	return string(leader), string(leader) == d.id, changed
 }
 
-// Ask implements api.Cluster.
+// Ask implements api.Cluster. It gives up on a leader that has fallen silent.
 func (d *clusterDoor) Ask(ctx context.Context, id string, req *fasthttp.Request, resp *fasthttp.Response) error {
 	st := d.log.Status()
 	address := ""
@@ -246,6 +247,11 @@ func (d *clusterDoor) Ask(ctx context.Context, id string, req *fasthttp.Request,
 	}
 	if address == "" {
 		return fmt.Errorf("%w: node %s is not a member any more", api.ErrNotSent, id)
+	}
+	ctx, cancel := d.log.LeaderContext(ctx, raft.ServerID(id))
+	defer cancel()
+	if ctx.Err() != nil {
+		return fmt.Errorf("%w: %w", api.ErrNotSent, context.Cause(ctx))
 	}
 	err := d.ask(ctx, address, req, resp)
 	switch {
@@ -266,6 +272,7 @@ func (d *clusterDoor) Standing() api.Standing {
 func (d *clusterDoor) standing(st *raftstore.Status) api.Standing {
 	s := api.Standing{
 		Node: d.id, Role: d.role(st), Term: st.Term, Leader: string(st.Leader), Commit: st.Committed, Applied: st.Applied,
+		CatchingUp: st.CatchingUp,
 	}
 	if s.Leader != d.id && !st.Contact.IsZero() {
 		s.Contact = max(time.Since(st.Contact), 0)

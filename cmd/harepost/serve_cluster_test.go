@@ -27,6 +27,10 @@ func (l *toldLog) Leader() (raft.ServerID, <-chan struct{}) { return l.status.Le
 func (l *toldLog) Status() raftstore.Status                 { return l.status }
 func (l *toldLog) Snapshot() (uint64, error)                { return 0, nil }
 
+func (l *toldLog) LeaderContext(ctx context.Context, _ raft.ServerID) (context.Context, func()) {
+	return context.WithCancel(ctx)
+}
+
 func toldDoor(role raft.RaftState, leader raft.ServerID) *clusterDoor {
 	now := time.Now()
 	return &clusterDoor{
