@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -194,6 +195,26 @@ func TestEveryNodeRespondsForCluster(t *testing.T) {
 	})
 }
 
+// forceElection causes an election in which a follower has the longest log. On a busy machine
+// another node may still win.
+func (c *testCluster) forceElection(follower *serverProcess) {
+	c.t.Helper()
+	leader := c.leader()
+	if leader == follower || !follower.Running() {
+		return
+	}
+	third := c.nodes[slices.IndexFunc(c.nodes, func(n *serverProcess) bool { return n != leader && n != follower })]
+	third.Kill()
+	leader.request(http.MethodPost, "/v1/accounts", worldAdminToken, `{"name":"missed by the third node"}`)
+	leader.Kill()
+	third.start()
+	until(c.t, "the follower has ended or lost the election", func() (bool, string) {
+		status, _ := third.clusterStatus()
+		return !follower.Running() || status.Role == "leader", follower.logs()
+	})
+	leader.start()
+}
+
 // A node without the key file of encrypted data is a follower, and ends when it is elected.
 func TestNodeWithoutEncryptionKeysEndsWhenElected(t *testing.T) {
 	harnesstest.Long(t)
@@ -234,8 +255,8 @@ func TestNodeWithoutEncryptionKeysEndsWhenElected(t *testing.T) {
 			strings.Contains(n3.logs(), "start it with the key file that the other nodes have"), text
 	})
 	until(t, "n3 has ended instead of becoming the leader", func() (bool, string) {
-		status, response := c.leader().request(http.MethodPost, "/v1/cluster/transfer", worldAdminToken, `{"node_id":"n3"}`)
-		return !n3.Running(), fmt.Sprintf("%d %s\n%s", status, response, n3.logs())
+		c.forceElection(n3) // a transfer to it is refused
+		return !n3.Running(), n3.logs()
 	})
 	if text := n3.logs(); !strings.Contains(text, "the data is encrypted") {
 		t.Errorf("n3 ended with status %d:\n%s", n3.Process.ExitCode(), text)
