@@ -162,7 +162,8 @@ func (e *Engine) openStores(dir string) error {
 	}
 	e.space.reserve = e.opts.fitSizes(dir)
 	so := &e.opts.State
-	so.FS, so.Logger, so.Durable = e.opts.FS, e.opts.Logger, e.release
+	so.FS = compactionFS{e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, e.space.reserve)}
+	so.Logger, so.Durable = e.opts.Logger, e.release
 	so.Failed = e.fail
 	st, err := state.Open(e.opts.FS.PathJoin(dir, stateDir), *so)
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 // Freeing space takes space: the log records each attempt and deletion, and a compaction
 // writes its output before it removes its input. A fixed part of the disk is kept free for
 // that. Besides, a delivery that finishes is written again under its final status, and the
-// pending copy stays until it is compacted. So the size of the backlog is kept free too.
+// pending copy stays until it is compacted. So the size of the backlog is kept free too,
+// and a quarter more: a cancellation can move all of it while compactions are running.
 type diskSpace struct {
 	short    atomic.Bool  // sends are refused
 	spare    atomic.Int64 // free bytes beyond both reserves at the last check; MaxInt64: unknown
@@ -69,7 +70,7 @@ func (d *diskSpace) check(e *Engine) error {
 	free := int64(min(usage.AvailBytes, math.MaxInt64))
 	accepted := d.accepted.Load()
 	d.updateBacklog(e.state(), free, accepted)
-	forPending := d.backlog + finishBytes*e.state().Pending()
+	forPending := d.backlog + d.backlog/4 + finishBytes*e.state().Pending()
 	want := d.reserve + forPending
 	d.spare.Store(free - want)
 	d.accepted.Add(-accepted)

@@ -24,8 +24,11 @@ type disk struct {
 
 func (d *disk) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 	free := d.free.Load()
-	if dir == "data" {
+	switch dir {
+	case "data":
 		d.looks.Add(1)
+	case "data/state": // a refused compaction would keep the disk full for seconds
+		free = d.total
 	}
 	return vfs.DiskUsage{AvailBytes: free, TotalBytes: d.total, UsedBytes: d.total - free}, nil
 }

@@ -106,7 +106,7 @@ func (c fullDiskCase) run(t *testing.T) {
 	}
 	s.waitAccepts(key)
 	s.stop()
-	if strings.Contains(s.logs(), "no room for background work") {
+	if strings.Contains(s.logs(), ".sst: no space left") { // a compaction may wait, but no write may fail
 		t.Errorf("the reserve was used up\n%s", s.logs())
 	}
 	target.mu.Lock()
