@@ -148,7 +148,7 @@ func (s *Scheduler) laneFor(k LaneKey) (laneRef, *lane) {
 	l.key, l.account, l.limits.set = k, a, s.limits[k]
 	l.control = newControl(&s.opts)
 	s.byKey[k] = r
-	s.laneOrder.ReplaceOrInsert(k, struct{}{})
+	s.laneOrder.ReplaceOrInsert(r, struct{}{})
 	return r, l
 }
 
@@ -157,7 +157,7 @@ func (s *Scheduler) removeLane(r laneRef, l *lane) {
 	s.laneWheel.cancel(uint32(r))
 	s.broken -= int(b2i(l.unreachable))
 	delete(s.byKey, l.key)
-	s.laneOrder.Delete(l.key)
+	s.laneOrder.Delete(r)
 	ar := l.account
 	if a := s.accounts.at(ar); a.lanes > 1 {
 		a.lanes--

@@ -16,7 +16,7 @@ type Scheduler struct {
 	byID      map[ID]itemRef // items in memory, waiting and busy
 	byURL     map[urlKey]urlRef
 	byKey     map[LaneKey]laneRef
-	laneOrder *laneOrder // the keys of byKey, for lists
+	laneOrder laneOrder // the lanes of byKey, for lists
 	byAccount map[uint64]accountRef
 	suspended map[uint64]struct{} // accounts, with lanes or without
 
@@ -67,7 +67,6 @@ func New(o Options) *Scheduler {
 		byID:        make(map[ID]itemRef),
 		byURL:       make(map[urlKey]urlRef),
 		byKey:       make(map[LaneKey]laneRef),
-		laneOrder:   newLaneOrder(),
 		byAccount:   make(map[uint64]accountRef),
 		suspended:   make(map[uint64]struct{}),
 		limits:      make(map[LaneKey]LaneLimits),
@@ -80,6 +79,7 @@ func New(o Options) *Scheduler {
 	s.turns[bandSwift].most = int32(s.opts.Slots)
 	s.turns[bandUnknown].most = int32(max(1, s.opts.Slots/2))
 	s.turns[bandSlow].most = int32(max(1, s.opts.Slots/4))
+	s.laneOrder.init(&s.lanes)
 	return s
 }
 
