@@ -95,7 +95,7 @@ func (d *diskSpace) updateBacklog(st *state.State, free, accepted int64) {
 	default:
 		d.backlog = all
 		// A damaged file leaves the upper bound. The state reports the damage.
-		if pending, err := st.PendingDiskBytes(); err == nil {
+		if pending, err := st.MeasurePending(); err == nil {
 			d.backlog = min(pending, all)
 		}
 		d.measureAt = began.Add(measurePause * time.Since(began))

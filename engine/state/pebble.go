@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -40,7 +41,7 @@ func (s *State) pebbleOptions() *pebble.Options {
 	}
 	o.TargetFileSizes[0] = max(s.opts.BaseLevelBytes/32, 128<<10) // doubles with each level
 	o.Experimental.EnableDeleteOnlyCompactionExcises = func() bool { return true }
-	o.Experimental.SpanPolicyFunc = tableOfItsOwn
+	o.Experimental.SpanPolicyFunc = s.tableEnd
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
 	for i := range o.Levels {
 		o.Levels[i].BlockSize = 32 << 10
@@ -49,6 +50,21 @@ func (s *State) pebbleOptions() *pebble.Options {
 		o.Levels[i].FilterType = sstable.TableFilter
 	}
 	return o
+}
+
+// tableEnd is tableOfItsOwn, and also ends a table at the bounds of a large backlog.
+// A table with both its tombstones and finished deliveries would tie the two together:
+// to free the backlog's space, a compaction would have to rewrite all that has finished.
+func (s *State) tableEnd(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+	policy, end, err = tableOfItsOwn(start)
+	if bounds := s.backlogBounds.Load(); bounds != nil {
+		for _, bound := range *bounds {
+			if bytes.Compare(start, bound) < 0 && bytes.Compare(bound, end) < 0 {
+				end = bound
+			}
+		}
+	}
+	return policy, end, err
 }
 
 // tableOfItsOwn ends a table where the next space of keys begins. What is written

@@ -38,14 +38,22 @@ func (s *State) ReclaimPending(ctx context.Context) error {
 	})
 }
 
-// PendingDiskBytes estimates the size of the pending deliveries on disk. It includes the
-// space that ReclaimPending would free. Its cost grows with the number of accounts.
-func (s *State) PendingDiskBytes() (sum int64, err error) {
+// MeasurePending estimates the size of the pending deliveries on disk, including the space
+// that ReclaimPending would free. Its cost grows with the number of accounts.
+//
+// The large backlogs that it finds get tables of their own from then on, so that
+// ReclaimPending needs little space. Doing that for all accounts would make many tiny files.
+func (s *State) MeasurePending() (sum int64, err error) {
+	var bounds [][]byte
 	err = s.eachPendingRange(func(lower, upper []byte) error {
 		n, err := s.db.EstimateDiskUsage(lower, upper)
 		sum += int64(n)
+		if int64(n) >= s.opts.BaseLevelBytes/2 {
+			bounds = append(bounds, lower, upper)
+		}
 		return err
 	})
+	s.backlogBounds.Store(&bounds)
 	return sum, err
 }
 

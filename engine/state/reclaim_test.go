@@ -52,6 +52,41 @@ func TestReclaimGivesRoomBack(t *testing.T) {
 	}
 }
 
+func TestReclaimPendingDoesNotRewriteFinishedDeliveries(t *testing.T) {
+	const count, bodyBytes = 128, 32 << 10
+	e := newEnded(t, Options{BaseLevelBytes: 1 << 20, YoungBytes: 1, NoCompactions: true})
+	noise := rand.NewChaCha8([32]byte{1})
+	e.body = func(b []byte) { noise.Read(b) }
+	ids := make([]delivery.ID, count)
+	for i := range ids {
+		ids[i] = e.add(delivery.Queued, false, bodyBytes)
+	}
+	measure := func() int64 {
+		t.Helper()
+		if err := e.state.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		n, err := e.state.MeasurePending()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	if n := measure(); n < count*bodyBytes {
+		t.Fatalf("%d bytes are pending, want at least %d", n, count*bodyBytes)
+	}
+	for part := range slices.Chunk(ids, 16) {
+		e.apply(command.AppendControl(nil, &command.Control{Kind: job.Cancel, Account: 1, At: epoch.UnixMilli(), IDs: part}))
+		measure()
+	}
+	if err := e.state.ReclaimPending(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if left, written := measure(), e.state.Metrics().Total().TableBytesCompacted; left > 4*bodyBytes || written > 4*bodyBytes {
+		t.Errorf("%d bytes of the backlog are left, and compactions wrote %d", left, written)
+	}
+}
+
 // A range is halved until the halves are next to each other.
 func TestBetween(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))

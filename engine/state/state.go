@@ -35,6 +35,8 @@ type State struct {
 
 	pending atomic.Int64 // deliveries that are not final
 
+	backlogBounds atomic.Pointer[[][]byte] // keys at which tables end, set by MeasurePending
+
 	// The applier's own.
 	applied              uint64
 	logBytes             int64 // sum of the commands seen so far: a position for YoungLogBytes
