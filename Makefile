@@ -48,7 +48,7 @@ demo-cluster: build ## three nodes whose leader is killed under load: everything
 	bin/harepost demo --cluster
 
 build: ## build bin/harepost
-	stamp=$$(tools/version.sh) && go build -pgo=cmd/harepost/engine.pgo -ldflags="$$stamp" -o bin/harepost ./cmd/harepost
+	stamp=$$(tools/version.sh) && go build -pgo=auto -ldflags="$$stamp" -o bin/harepost ./cmd/harepost
 
 # The race detector makes a test up to ten times slower, Pebble's own checks included. The
 # quick tests have it where goroutines of our own share memory. Those of PROCESSES start the
