@@ -5,7 +5,6 @@ package transport
 import (
 	"net"
 	"testing"
-	"time"
 
 	"github.com/harepost/harepost/internal/tcp"
 )
@@ -16,6 +15,6 @@ func socketHungUp(fd uintptr) bool {
 	return err != nil && err != tcp.ErrWouldBlock
 }
 
-// arrived gives the bytes written to a connection time to cross the loopback device.
-// There is no portable way to ask whether they have.
-func arrived(*testing.T, net.Conn) { time.Sleep(20 * time.Millisecond) }
+// arrived cannot wait here: there is no portable way to ask whether written bytes have
+// reached the peer. The tests rely on the loopback device delivering them during the write.
+func arrived(*testing.T, net.Conn) {}
