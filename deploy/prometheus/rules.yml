@@ -29,6 +29,11 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Sends are refused for lack of space: the disk is full, or the data is at --max-data-bytes; /readyz says which"
+      - alert: HarepostStateDamaged
+        expr: harepost_state_damaged_files > 0
+        labels: {severity: page}
+        annotations:
+          summary: A state file is damaged and some deliveries cannot be read; the log names the file
       - alert: HarepostDataNearLimit
         # Without --max-data-bytes the limit is 0, and there is nothing to be near to.
         expr: harepost_data_bytes / (harepost_data_limit_bytes > 0) > 0.9

@@ -36,6 +36,17 @@ tests:
         eval_time: 20m
         exp_samples: []
 
+  - name: a damaged state file
+    interval: 1m
+    input_series:
+      - series: 'harepost_state_damaged_files{job="harepost",instance="n1"}'
+        values: 0+0x19 1
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostStateDamaged"}', value: 1}
+
   - name: down
     interval: 1m
     input_series:
