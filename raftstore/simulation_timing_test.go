@@ -22,6 +22,8 @@ func inQuietWorld(t *testing.T, test func(t *testing.T, w *world)) {
 			segmentBytes: 16 << 10, logBytes: 4 << 20, memTableBytes: 256 << 10, young: 1000,
 		}
 		defer w.running.Wait()
+		w.running.Add(1) // raft's goroutines add to it, which must not start from zero
+		defer w.running.Done()
 		for _, n := range w.nodes {
 			n.rise()
 			defer n.down(100, "the test has ended")
