@@ -73,13 +73,14 @@ func TestBenchBlackHoles(t *testing.T) {
 	t.Parallel()
 	r, numbers := playScenario(t, "black-holes", "--warmup=100ms", "--duration=500ms", "--healthy-rate=40", "--holes=20", "--restart",
 		"--delivery", `{"timeout_ms":1000,"base_delay_ms":100}`)
-	rounds := wantRounds(t, r, 4)
-	allArrived(t, rounds[0], rounds[1], rounds[3])
+	rounds := wantRounds(t, r, 6)
+	allArrived(t, rounds[0], rounds[1], rounds[3], rounds[4], rounds[5])
 	if v := rounds[2].Values; v[report.Accepted] == 0 || v[report.Arrived] != v[report.Accepted] {
 		t.Errorf("black holes: %v", v)
 	}
 	wantFinding(t, numbers, "share of the healthy that had arrived at the end of the load", 0.01, 1)
 	wantFinding(t, numbers, "healthy arrival p99, beside black holes against alone", 0, 1e6)
+	wantFinding(t, numbers, "healthy arrival p99, beside black holes against beside responding hosts", 0, 1e6)
 	wantFinding(t, numbers, "healthy arrival p99, after a restart with full holes against alone", 0, 1e6)
 }
 
