@@ -67,8 +67,13 @@ else
 	go test -short $(RACE) $(TESTFLAGS) $(PKG)
 endif
 
-test-long: no-race program ## every test in its normal size, all under the race detector: scenarios, crashes, clusters
+test-long: no-race program ## every test in its normal size, under the race detector: scenarios, crashes, clusters
+ifeq ($(PKG),./...)
+	go test $(RACE) -parallel 4 -timeout 40m $(TESTFLAGS) $$(go list ./... | grep -v '/scheduler$$')
+	go test $(TESTFLAGS) ./scheduler # has no goroutines, and takes ten times as long under the race detector
+else
 	go test $(RACE) -parallel 4 -timeout 40m $(TESTFLAGS) $(PKG)
+endif
 	go test -count=1 ./internal/tcp # makes other calls under the race detector
 	go test -count=1 -run TestANodeMovesToWhereAnotherWas ./raftstore # raft has a race there
 	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
