@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/wire"
 )
 
 // An Entry is a command of the log with its index. Several entries may carry
@@ -37,6 +38,10 @@ type Entry struct {
 	// Effect is set by Apply of a command on deliveries, and of one that gives
 	// deliveries with an ordering key their turn, nil otherwise.
 	Effect *Effect
+
+	// The parsed command, set by Stage.
+	kind    command.Kind
+	payload wire.Reader
 }
 
 // pendingRow is what the batch being built has made of a delivery in the disk
@@ -65,36 +70,85 @@ func decodeYoung(c command.Accept) (*Young, error) {
 	return NewYoung(rec.ID, account.ID(rec.Account), rec.NotBefore, c), nil
 }
 
-// Apply applies entries in order, in one batch of Pebble's (two or three if
-// there is a retention pass among them), and calls accepted with the entries
-// of a batch as soon as its accepts can be read, before the rest is written.
-// On an error nothing may be applied any more: the state in memory and the log
-// do not agree.
+// Apply applies entries in order, by calling Stage and Write for each batch. If accepted is not
+// nil, it is called between the two. After an error the state in memory disagrees with the log,
+// and nothing more may be applied.
 func (s *State) Apply(entries []Entry, accepted func([]Entry)) error {
 	for len(entries) > 0 {
-		n, err := s.batchLen(entries)
+		staged, err := s.Stage(entries)
 		if err != nil {
 			return err
 		}
-		if err := s.applyBatch(entries[:n], accepted); err != nil {
-			return fmt.Errorf("state: apply %d to %d: %w", entries[0].Index, entries[n-1].Index, err)
+		if accepted != nil {
+			accepted(staged.Entries)
 		}
-		entries = entries[n:]
+		if err := staged.Write(); err != nil {
+			return err
+		}
+		entries = entries[len(staged.Entries):]
 	}
 	return nil
 }
 
-// batchLen is how many entries go into the next batch. Some commands read what
-// the entries before them wrote, so they have a batch of their own.
-func (s *State) batchLen(entries []Entry) (int, error) {
+// Staged is a batch of entries whose accepted deliveries are readable, but which is not written.
+type Staged struct {
+	Entries []Entry // a prefix of the slice passed to Stage
+
+	state    *State
+	accepted int // new deliveries
+}
+
+// Stage is the first step of Apply. It takes the leading entries that can share a Pebble batch, at
+// least one, and makes their accepted deliveries readable. entries must not be empty. The caller
+// must call Write before it changes the state in any other way.
+func (s *State) Stage(entries []Entry) (Staged, error) {
+	entries, err := parseBatch(entries)
+	if err != nil {
+		return Staged{}, err
+	}
+	accepted, err := s.takeAccepts(entries)
+	if err != nil {
+		return Staged{}, applyError(entries, err)
+	}
+	return Staged{Entries: entries, state: s, accepted: accepted}, nil
+}
+
+// Write is the second step of Apply. It applies the entries in one Pebble batch.
+func (st Staged) Write() error {
+	s, entries := st.state, st.Entries
+	b := s.beginBatch()
+	defer b.Close()
+	b.pending = int64(st.accepted)
 	for i := range entries {
-		if kind, _, err := command.Parse(entries[i].Command); err != nil {
-			return 0, fmt.Errorf("state: index %d: %w", entries[i].Index, err)
-		} else if command.OwnBatch(kind) {
-			return max(i, 1), nil
+		if err := s.applyEntry(b, &entries[i]); err != nil {
+			return applyError(entries, fmt.Errorf("index %d: %w", entries[i].Index, err))
+		}
+		b.reportTurns(&entries[i])
+	}
+	s.applied = entries[len(entries)-1].Index
+	if err := s.commit(b); err != nil {
+		return applyError(entries, err)
+	}
+	return nil
+}
+
+func applyError(entries []Entry, err error) error {
+	return fmt.Errorf("state: apply %d to %d: %w", entries[0].Index, entries[len(entries)-1].Index, err)
+}
+
+// parseBatch parses and returns the entries of the next batch. A command that reads what earlier
+// entries wrote gets a batch of its own.
+func parseBatch(entries []Entry) (batch []Entry, err error) {
+	for i := range entries {
+		e := &entries[i]
+		if e.kind, e.payload, err = command.Parse(e.Command); err != nil {
+			return nil, fmt.Errorf("state: index %d: %w", e.Index, err)
+		}
+		if command.OwnBatch(e.kind) {
+			return entries[:max(i, 1)], nil
 		}
 	}
-	return len(entries), nil
+	return entries, nil
 }
 
 // applying is one batch on its way.
@@ -125,8 +179,8 @@ func (b *applying) leave(y *Young) {
 	b.leavingBytes += y.bytes()
 }
 
-// tell has the effect of an entry say which deliveries have their turn by it.
-func (b *applying) tell(e *Entry) {
+// reportTurns has the effect of an entry say which deliveries have their turn by it.
+func (b *applying) reportTurns(e *Entry) {
 	if len(b.turns) == 0 {
 		return
 	}
@@ -135,25 +189,6 @@ func (b *applying) tell(e *Entry) {
 	}
 	e.Effect.Requeued = append(e.Effect.Requeued, b.turns...)
 	b.turns = b.turns[:0]
-}
-
-func (s *State) applyBatch(entries []Entry, accepted func([]Entry)) error {
-	b := s.beginBatch()
-	defer b.Close()
-	if err := s.takeAccepts(b, entries); err != nil {
-		return err
-	}
-	if accepted != nil {
-		accepted(entries)
-	}
-	for i := range entries {
-		if err := s.applyEntry(b, &entries[i]); err != nil {
-			return fmt.Errorf("index %d: %w", entries[i].Index, err)
-		}
-		b.tell(&entries[i])
-	}
-	s.applied = entries[len(entries)-1].Index
-	return s.commit(b)
 }
 
 // Settle writes the deliveries into the disk queue that are in memory and the log
@@ -242,25 +277,21 @@ func (s *State) commit(b *applying) error {
 // takeAccepts takes the accepted deliveries into memory, before anything else
 // of the batch: nothing in a batch can come before the accept it depends on
 // and matter to it.
-func (s *State) takeAccepts(b *applying, entries []Entry) error {
+func (s *State) takeAccepts(entries []Entry) (int, error) {
 	var fresh []*Young
 	for i := range entries {
 		e := &entries[i]
 		s.logBytes += int64(len(e.Command))
-		kind, r, err := command.Parse(e.Command)
-		if err != nil {
-			return err
-		}
-		if kind != command.KindAccept {
+		if e.kind != command.KindAccept {
 			continue
 		}
 		if e.Young == nil {
-			c, err := command.ReadAccept(&r)
+			c, err := command.ReadAccept(&e.payload)
 			if err == nil {
 				e.Young, err = decodeYoung(c)
 			}
 			if err != nil {
-				return fmt.Errorf("index %d: accept: %w", e.Index, err)
+				return 0, fmt.Errorf("index %d: accept: %w", e.Index, err)
 			}
 		}
 		if !s.dir.Has(e.Young.Account) {
@@ -269,22 +300,18 @@ func (s *State) takeAccepts(b *applying, entries []Entry) error {
 			continue
 		}
 		e.Young.index, e.Young.position = e.Index, s.logBytes
-		b.pending++
 		if fresh == nil {
 			fresh = make([]*Young, 0, len(entries)-i)
 		}
 		fresh = append(fresh, e.Young)
 	}
 	s.young.add(fresh)
-	return nil
+	return len(fresh), nil
 }
 
 func (s *State) applyEntry(b *applying, e *Entry) error {
-	kind, r, err := command.Parse(e.Command)
-	if err != nil {
-		return err
-	}
-	switch kind {
+	r := e.payload
+	switch e.kind {
 	case command.KindAccept:
 		if e.Ignored {
 			return nil
@@ -411,7 +438,7 @@ func (s *State) applyEntry(b *applying, e *Entry) error {
 		}
 		return s.sweepAccount(b, e, a, limit)
 	}
-	panic(fmt.Sprintf("state: command kind %d parsed and not applied", kind))
+	panic(fmt.Sprintf("state: command kind %d parsed and not applied", e.kind))
 }
 
 func (s *State) applyAccept(b *applying, y *Young) error {
