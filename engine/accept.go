@@ -47,14 +47,13 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 		return Receipt{}, err
 	}
 	// Not before: a look-up may take seconds.
-	t, err := e.gate.enter(ctx, a, unitsOf(1, len(s.Body)))
+	permit, err := e.gate.enter(ctx, a, unitsOf(1, len(s.Body)))
 	if err != nil {
 		e.metrics.notNow(err)
 		return Receipt{}, err
 	}
-	defer e.gate.leave(t)
-	t.term = term
-	if waited || t.waited {
+	defer e.gate.leave(permit)
+	if waited || permit.waited {
 		now = e.opts.Now()
 	}
 	if err := e.limitFlow(ctx, a, s, now); err != nil {
@@ -63,9 +62,9 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 	}
 	var r Receipt
 	if s.IdempotencyKey == "" {
-		r, err = e.accept(a, s, nil, now, t)
+		r, err = e.accept(a, s, nil, now, term)
 	} else {
-		r, err = e.acceptOnce(ctx, a, s, now, t)
+		r, err = e.acceptOnce(ctx, a, s, now, term)
 	}
 	e.metrics.notNow(err)
 	return r, err
@@ -145,32 +144,23 @@ func isLoopback(host string) bool {
 	return ok && addr.Unmap().IsLoopback()
 }
 
-// accept commits the delivery and waits by the gate's ticket until it is durable.
-// hash is its idempotency hash, nil if it has no key.
-func (e *Engine) accept(a AccountID, s *Send, hash *[16]byte, now time.Time, t *ticket) (Receipt, error) {
-	p, err := e.prepare(a, s, hash, now, t)
-	if err == nil {
-		e.take(p)
-		err = e.log.Append(t.term, p.Cmd, p.Cookie)
-	}
+// accept commits a delivery and waits until it is durable. hash is its idempotency hash, or nil.
+//
+// The wait cannot be canceled: the send must hold its idempotency key until the result is known.
+func (e *Engine) accept(a AccountID, s *Send, hash *[16]byte, now time.Time, term uint64) (Receipt, error) {
+	p, err := e.prepare(a, s, hash, now)
 	if err != nil {
 		return Receipt{}, err
 	}
-	<-t.done // by the applier or the log, or by the gate when the engine has failed
-	select {
-	case <-e.failed:
-		return Receipt{}, fmt.Errorf("%w: %w", ErrUnknown, e.failure)
-	default:
-		return t.receipt()
-	}
+	e.chargeSpace(p)
+	return p.receipt(e.commits.submit(context.Background(), term, p))
 }
 
-// prepare makes the command of a delivery that is accepted now, and has the
-// ticket wait for it.
-func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time, t *ticket) (Proposal, error) {
+// prepare assigns the delivery its id and encodes the command that accepts it.
+func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (proposal, error) {
 	if s.Policy.RetryOn != (delivery.ClientErrors{}) {
 		if err := e.allRead(2, "delivery.retry_on"); err != nil {
-			return Proposal{}, err
+			return proposal{}, err
 		}
 	}
 	id := e.ids.next(now)
@@ -201,7 +191,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time, t 
 	}
 	body, err := e.sealSend(a, &rec, s.Body)
 	if err != nil {
-		return Proposal{}, err
+		return proposal{}, err
 	}
 	c := command.Accept{
 		Stored:      due-id.UnixMilli() > youngDelay.Milliseconds(),
@@ -216,14 +206,13 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time, t 
 	}
 	cmd, recordBytes := encodeAccept(c, &rec, body)
 	if len(cmd) > e.log.MostBytes() {
-		return Proposal{}, ErrTooLarge // by itself: the others of a batch are taken
+		return proposal{}, ErrTooLarge // by itself: the others of a batch are taken
 	}
 	// From here on the delivery's bytes are the command's, the engine's own.
 	bodyAt := len(cmd) - len(body)
 	c.Record, c.Body = cmd[bodyAt-recordBytes:bodyAt:bodyAt], cmd[bodyAt:]
 
-	t.young = state.NewYoung(id, a, due, c)
-	return Proposal{cmd, t}, nil
+	return proposal{cmd, state.NewYoung(id, a, due, c)}, nil
 }
 
 // encodeAccept returns the command c of a delivery, which ends in its record of
@@ -234,21 +223,21 @@ func encodeAccept(c command.Accept, rec *delivery.Record, body []byte) (cmd []by
 	return command.AppendAccept(make([]byte, 0, len(c.Record)+len(body)+64), &c), len(c.Record)
 }
 
-// take counts a send that is about to be taken against the room that there is.
-func (e *Engine) take(p Proposal) {
-	e.space.taken(len(p.Cmd))
-	e.quota.taken(len(p.Cmd))
+// chargeSpace counts a command against the free disk space and the data quota.
+func (e *Engine) chargeSpace(p proposal) {
+	e.space.taken(len(p.cmd))
+	e.quota.taken(len(p.cmd))
 }
 
-// receipt is what the applier has answered about a delivery.
-func (t *ticket) receipt() (Receipt, error) {
-	if err := t.uncommitted(); err != nil {
-		return Receipt{}, err
+// receipt converts the result of an accept command into the result of its send.
+func (p proposal) receipt(r commitResult) (Receipt, error) {
+	if r.err != nil {
+		return Receipt{}, r.err
 	}
-	if t.ignored {
+	if r.ignored {
 		return Receipt{}, ErrUnauthorized
 	}
-	id := t.young.ID
+	id := p.young.ID
 	return Receipt{ID: id, CreatedAt: id.Time()}, nil
 }
 
@@ -257,13 +246,13 @@ func (t *ticket) receipt() (Receipt, error) {
 // others wait for it; of later ones the state knows. The decision is made
 // before the log, by the one node that may append to it, so that applying a
 // command needs no decision.
-func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.Time, t *ticket) (Receipt, error) {
+func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.Time, term uint64) (Receipt, error) {
 	key := flightKey{a, idempotencyHash(s)}
 	for {
 		f, leader := e.flights.join(key)
 		if leader {
 			defer e.flights.land(f)
-			f.receipt, f.err = e.acceptFirst(a, s, now, key.hash, t)
+			f.receipt, f.err = e.acceptFirst(a, s, now, key.hash, term)
 			return f.receipt, f.err
 		}
 		select {
@@ -278,12 +267,12 @@ func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.
 	}
 }
 
-func (e *Engine) acceptFirst(a AccountID, s *Send, now time.Time, hash [16]byte, t *ticket) (Receipt, error) {
+func (e *Engine) acceptFirst(a AccountID, s *Send, now time.Time, hash [16]byte, term uint64) (Receipt, error) {
 	r, found, err := e.acceptedBefore(a, s, now, &hash)
 	if err != nil || found {
 		return r, err
 	}
-	return e.accept(a, s, &hash, now, t)
+	return e.accept(a, s, &hash, now, term)
 }
 
 // acceptedBefore looks for a delivery of an earlier send with the same hash. If

@@ -144,7 +144,7 @@ func (e *Engine) DeleteAccount(ctx context.Context, id AccountID) error {
 	if !e.state().Directory().Has(id) {
 		return ErrNotFound
 	}
-	if err := e.propose(ctx, term, command.AppendDeleteAccount(nil, id, e.now().UnixMilli())); err != nil {
+	if err := e.commits.propose(ctx, term, command.AppendDeleteAccount(nil, id, e.now().UnixMilli())); err != nil {
 		return err
 	}
 	e.sweepSoon()
@@ -177,7 +177,7 @@ func (e *Engine) CreateKey(ctx context.Context, a AccountID) (Key, string, error
 	if len(e.apiKeys(a)) >= e.opts.KeysPerAccount {
 		return Key{}, "", fmt.Errorf("%w: an account has at most %d keys", ErrTooMany, e.opts.KeysPerAccount)
 	}
-	if err := e.propose(ctx, term, command.AppendCreateKey(nil, &k)); err != nil {
+	if err := e.commits.propose(ctx, term, command.AppendCreateKey(nil, &k)); err != nil {
 		return Key{}, "", err
 	}
 	return Key{ID: k.ID, Prefix: k.Prefix, CreatedAt: k.CreatedAt}, text, nil
@@ -191,7 +191,7 @@ func (e *Engine) RevokeKey(ctx context.Context, a AccountID, id KeyID) error {
 	term := e.reign.Load()
 	for _, k := range e.apiKeys(a) {
 		if k.ID == id {
-			if err := e.propose(ctx, term, command.AppendRevokeKey(nil, a, id)); err != nil {
+			if err := e.commits.propose(ctx, term, command.AppendRevokeKey(nil, a, id)); err != nil {
 				return err
 			}
 			e.lastUse.m.Delete(id)
@@ -224,7 +224,7 @@ func (e *Engine) AddDomain(ctx context.Context, a AccountID, name string) (d Dom
 	if len(dir.Domains(a)) >= e.opts.DomainsPerAccount {
 		return Domain{}, false, fmt.Errorf("%w: an account has at most %d domains", ErrTooMany, e.opts.DomainsPerAccount)
 	}
-	if err := e.propose(ctx, term, command.AppendPutDomain(nil, &fresh)); err != nil {
+	if err := e.commits.propose(ctx, term, command.AppendPutDomain(nil, &fresh)); err != nil {
 		return Domain{}, false, err
 	}
 	return fresh, true, nil
@@ -275,7 +275,7 @@ func (e *Engine) VerifyDomain(ctx context.Context, a AccountID, name string) (Do
 		return now, nil
 	}
 	now.VerifiedAt = e.now()
-	if err := e.propose(ctx, term, command.AppendPutDomain(nil, &now)); err != nil {
+	if err := e.commits.propose(ctx, term, command.AppendPutDomain(nil, &now)); err != nil {
 		return Domain{}, err
 	}
 	return now, nil
@@ -335,7 +335,7 @@ func (e *Engine) DeleteDomain(ctx context.Context, a AccountID, name string) err
 	if _, ok := e.state().Directory().Domain(a, name); !ok {
 		return ErrNotFound
 	}
-	return e.propose(ctx, term, command.AppendDeleteDomain(nil, a, name))
+	return e.commits.propose(ctx, term, command.AppendDeleteDomain(nil, a, name))
 }
 
 // now is the clock in the precision in which times are kept.

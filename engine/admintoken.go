@@ -56,7 +56,7 @@ func (e *Engine) bindOperatorKeys(ctx context.Context, term uint64, token string
 		// The old fingerprint goes last, so that the work resumes after a crash.
 		keys := e.apiKeys(OperatorAccount)
 		for _, k := range append(keys, old) {
-			if err := e.propose(ctx, term, command.AppendRevokeKey(nil, OperatorAccount, k.ID)); err != nil {
+			if err := e.commits.propose(ctx, term, command.AppendRevokeKey(nil, OperatorAccount, k.ID)); err != nil {
 				return fmt.Errorf("engine: revoke %s of the operator's account: %w", k.ID, err)
 			}
 			e.lastUse.m.Delete(k.ID)
@@ -71,5 +71,5 @@ func (e *Engine) bindOperatorKeys(ctx context.Context, term uint64, token string
 	if k.Hash, err = fingerprint(token, k.ID); err != nil {
 		return err
 	}
-	return e.propose(ctx, term, command.AppendCreateKey(nil, &k))
+	return e.commits.propose(ctx, term, command.AppendCreateKey(nil, &k))
 }

@@ -2,217 +2,132 @@ package engine
 
 import (
 	"fmt"
-	"sync"
-	"sync/atomic"
+	"slices"
 
 	"github.com/harepost/harepost/engine/state"
 )
 
-// A ticket is what waits for a command: a Send's, or a change of an account.
-type ticket struct {
-	done  chan struct{} // one slot: the applier writes once, the waiter reads once
-	young *state.Young  // of a Send
-	term  uint64        // of the reign in which it was decided on, of a Send
+// A task is work for the applier: a *commit or an applierCall.
+type task interface{ run(*committer) }
 
-	// ignored is written before done: the command changed nothing, because the
-	// account had been deleted meanwhile.
-	ignored bool
-	// fate is written before done: a ticketFate.
-	fate atomic.Int32
-	// changed is how many deliveries a control command changed; set before done.
-	changed int
-
-	// Of the gate, for who has it now.
-	share  *share
-	units  int
-	waited bool
-}
-
-// A ticketFate is what has become of a ticket's command.
-type ticketFate int32
-
-const (
-	ticketCommitted ticketFate = iota
-	ticketLost                 // whether it is committed, or ever will be, is unknown
-	ticketRefused              // it is not, nor will it be
-)
-
-func newTicket() *ticket { return &ticket{done: make(chan struct{}, 1)} }
-
-// attempted is what the dispatcher remembers of an attempt until its record is
-// applied.
-type attempted struct {
-	by      *dispatcher // of the reign in which it was made
-	cmd     []byte      // the command, which nothing refers to once it is applied
-	lane    state.Lane
-	url     uint64 // Target.URLHash
-	id      DeliveryID
-	outcome Outcome
-	status  Status
-	ordered bool           // others with its ordering key may wait for its end
-	retry   state.Position // the next attempt, if status is StatusRetrying
-}
-
-// attempteds are reused: there is one for every attempt.
-var attempteds = sync.Pool{New: func() any { return new(attempted) }}
-
-// mostKeptCommand bounds the memory that an attempted keeps for its next use. A
-// response that was kept of a failed attempt is longer.
-const mostKeptCommand = 1 << 10
-
-// release gives a up to be reused.
-func (a *attempted) release() {
-	cmd := a.cmd[:0]
-	if cap(cmd) > mostKeptCommand {
-		cmd = nil
+// runApplier runs tasks in order. After a failure it keeps receiving them, so that the log is not
+// blocked, but they leave the state alone.
+func (c *committer) runApplier() {
+	for t := range c.tasks {
+		t.run(c)
 	}
-	*a = attempted{cmd: cmd}
-	attempteds.Put(a)
 }
 
-// A commit is a batch on its way from the log to the state.
+// An applierCall is a function to run between two commits.
+type applierCall struct {
+	fn   func() error
+	done chan error // capacity 1
+}
+
+func (call applierCall) run(c *committer) {
+	err := c.engine.failedErr()
+	if err == nil {
+		err = call.fn()
+	}
+	call.done <- err
+}
+
+// A commit is a batch of durable commands to apply.
 type commit struct {
 	entries []state.Entry
-	cookies []any
-	waiters []*ticket // the applier's own
-	turn    func()    // instead of entries: to be called between two commits
+	cookies []cookie // one for each entry; nil if proposed elsewhere or already finished
 }
 
-func (c *commit) take(batch []Committed) {
-	c.entries, c.cookies = c.entries[:0], c.cookies[:0]
+func (b *commit) fill(batch []Committed) {
+	b.entries, b.cookies = b.entries[:0], b.cookies[:0]
 	for i := range batch {
 		entry := state.Entry{Index: batch[i].Index, Command: batch[i].Cmd}
-		if t, ok := batch[i].Cookie.(*ticket); ok {
-			entry.Young = t.young
+		k, ok := batch[i].Cookie.(cookie)
+		if ok {
+			entry.Young = k.delivery()
 		}
-		c.entries = append(c.entries, entry)
-		c.cookies = append(c.cookies, batch[i].Cookie)
+		b.entries, b.cookies = append(b.entries, entry), append(b.cookies, k)
 	}
 }
 
-// apply is the applier. After a failure it only keeps the log's writer from
-// waiting for ever.
-func (e *Engine) apply() {
-	for c := range e.commits {
-		if c.turn != nil {
-			c.turn()
-			c.turn = nil
-			e.spare <- c
-			continue
+func (b *commit) run(c *committer) {
+	if c.engine.failedErr() == nil {
+		if err := c.apply(b); err != nil {
+			c.engine.fail(fmt.Errorf("engine: %w", err))
 		}
-		select {
-		case <-e.failed:
-		default:
-			err := e.skipApplied(c)
-			if err == nil && len(c.entries) > 0 {
-				err = e.applyCommit(c)
-			}
-			if err != nil {
-				e.fail(fmt.Errorf("engine: %w", err))
-			}
-		}
-		clear(c.entries)
-		clear(c.cookies)
-		e.spare <- c
 	}
+	clear(b.entries)
+	clear(b.cookies)
+	c.spare <- b
 }
 
-// skipApplied takes out of a commit what the state holds already, as when a
-// replicated log tells again what it told before a restart. Of what the log has not
-// told since the state was opened the state is told what it has in memory of it.
-func (e *Engine) skipApplied(c *commit) error {
-	st, n := e.state(), 0
-	for ; n < len(c.entries) && c.entries[n].Index <= st.Applied(); n++ {
-		if index := c.entries[n].Index; index > e.heard && index >= st.Low() {
-			if err := st.Rebuild(c.entries[n]); err != nil {
+// apply applies a commit to the state, updates the scheduler and finishes the cookies.
+func (c *committer) apply(b *commit) error {
+	if err := c.skipApplied(b); err != nil || len(b.entries) == 0 {
+		return err
+	}
+	st := c.engine.state()
+	for done := 0; done < len(b.entries); {
+		staged, err := st.Stage(b.entries[done:])
+		if err != nil {
+			return err
+		}
+		// The log has made the deliveries durable, so they need not wait for Pebble.
+		c.startAccepted(staged.Entries, b.cookies[done:])
+		if err := staged.Write(); err != nil {
+			return err
+		}
+		done += len(staged.Entries)
+	}
+	for i, k := range b.cookies {
+		c.followSettings(&b.entries[i])
+		if k != nil {
+			k.applied(&b.entries[i])
+		}
+	}
+	c.engine.dispatcher().recorded(b, st.Low())
+	// This comes last: a proposer relies on the scheduler and the vault being up to date.
+	for _, k := range b.cookies {
+		if k != nil {
+			k.finish(nil)
+		}
+	}
+	return c.boundLog()
+}
+
+// skipApplied removes the entries that the state already holds. A replicated log delivers them
+// again after a restart. The first time, they rebuild the state's in-memory deliveries.
+func (c *committer) skipApplied(b *commit) error {
+	st, n := c.engine.state(), 0
+	for ; n < len(b.entries) && b.entries[n].Index <= st.Applied(); n++ {
+		if index := b.entries[n].Index; index > c.lastSeen && index >= st.Low() {
+			if err := st.Rebuild(b.entries[n]); err != nil {
 				return err
 			}
 		}
 	}
-	if len(c.entries) > 0 {
-		e.heard = max(e.heard, c.entries[len(c.entries)-1].Index)
+	if len(b.entries) > 0 {
+		c.lastSeen = max(c.lastSeen, b.entries[len(b.entries)-1].Index)
 	}
-	c.entries, c.cookies = c.entries[n:], c.cookies[n:]
+	b.entries, b.cookies = slices.Delete(b.entries, 0, n), slices.Delete(b.cookies, 0, n)
 	return nil
 }
 
-func (e *Engine) applyCommit(c *commit) error {
-	done := 0
-	err := e.state().Apply(c.entries, func(batch []state.Entry) {
-		e.answerAccepts(batch, c.cookies[done:done+len(batch)])
-		done += len(batch)
-	})
-	if err != nil {
-		return err
-	}
-	// Before whoever asked for it is answered.
-	for i := range c.entries {
-		if a := c.entries[i].Changed; a != 0 {
-			e.dispatcher().follow(a)
-			known := e.Locked()
-			if err := e.vault.follow(a, e.state().Directory()); err != nil && !known {
-				e.tellLocked(err)
-			}
-		}
-		if l := c.entries[i].Set; l.Account != 0 {
-			e.dispatcher().limit(l)
-		}
-	}
-	waiters := c.waiters[:0]
-	for i, cookie := range c.cookies {
-		if t, ok := cookie.(*ticket); ok {
-			t.ignored = c.entries[i].Ignored
-			if effect := c.entries[i].Effect; effect != nil {
-				t.changed = effect.Changed
-			}
-			waiters = append(waiters, t)
-		} else if a, ok := cookie.(*attempted); ok && !c.entries[i].Ignored {
-			e.metrics.countAttempt(a)
-		}
-	}
-	e.dispatcher().recorded(c, e.state().Low())
-	for _, cookie := range c.cookies {
-		if a, ok := cookie.(*attempted); ok {
-			a.release()
-		}
-	}
-	for _, t := range waiters { // the scheduler knows: whoever waits can rely on it
-		t.done <- struct{}{}
-	}
-	clear(waiters)
-	c.waiters = waiters
-	return e.boundLog()
-}
-
-// boundLog flushes the state when the log has grown long, so that it can be
-// cut: small rows fill a memtable slowly, and a start replays what is not
-// flushed.
-func (e *Engine) boundLog() error {
-	if e.log.Bytes() < max(e.opts.LogBytes, e.flushAt.Load()) || e.flushing.Swap(true) {
-		return nil
-	}
-	return e.state().FlushSoon()
-}
-
-// answeredEarly reports whether a ticket is answered as soon as its delivery
-// is in memory. A send with an idempotency key waits until the key is in
-// Pebble, where the next send with it will look.
-func answeredEarly(t *ticket) bool { return t.young != nil && !t.young.Accept.Idempotent }
-
-// answerAccepts lets the accepted deliveries start and their senders go on.
-func (e *Engine) answerAccepts(batch []state.Entry, cookies []any) {
-	accepted := 0
-	e.learnLanes(batch)
+// startAccepted schedules the deliveries that the entries accept, and wakes their senders.
+func (c *committer) startAccepted(entries []state.Entry, cookies []cookie) {
+	e := c.engine
+	e.learnLanes(entries)
 	d := e.dispatcher()
 	if d.term == 0 {
-		return // somebody else delivers, and answered who sent
+		return // a follower makes no attempts
 	}
+	accepted := 0
 	d.mu.Lock()
 	now := d.now()
-	for i := range batch {
-		if y := batch[i].Young; y != nil {
-			if !y.Accept.Ordered { // whose turn it is the effect of the entry will say
-				d.addYoung(y, batch[i].Index, now)
+	for i := range entries {
+		if y := entries[i].Young; y != nil {
+			if !y.Accept.Ordered { // an ordered delivery is scheduled by an entry's Effect
+				d.addYoung(y, entries[i].Index, now)
 			}
 			accepted++
 		}
@@ -222,11 +137,49 @@ func (e *Engine) answerAccepts(batch []state.Entry, cookies []any) {
 	d.mu.Unlock()
 	e.gate.throttle.watch(waiting)
 	e.metrics.accepted.Add(accepted)
-	for i, cookie := range cookies {
-		if t, ok := cookie.(*ticket); ok && answeredEarly(t) {
-			t.ignored = batch[i].Ignored
-			cookies[i] = nil // from here on the ticket is its waiter's, for another send
-			t.done <- struct{}{}
+	for i := range entries {
+		if k := cookies[i]; k != nil && finishesEarly(&entries[i]) {
+			cookies[i] = nil
+			k.applied(&entries[i])
+			k.finish(nil)
 		}
 	}
+}
+
+// finishesEarly reports whether the proposer may continue before the entry is written. A send with
+// an idempotency key waits until the key is in Pebble, where the next send looks it up.
+func finishesEarly(entry *state.Entry) bool {
+	return entry.Young != nil && !entry.Young.Accept.Idempotent
+}
+
+// followSettings passes a change of an account or a lane to the dispatcher and the vault.
+func (c *committer) followSettings(entry *state.Entry) {
+	e := c.engine
+	if a := entry.Changed; a != 0 {
+		e.dispatcher().follow(a)
+		wasLocked := e.Locked()
+		if err := e.vault.follow(a, e.state().Directory()); err != nil && !wasLocked {
+			e.tellLocked(err)
+		}
+	}
+	if l := entry.Set; l.Account != 0 {
+		e.dispatcher().limit(l)
+	}
+}
+
+// boundLog flushes the state when the log is long, so that the log can be truncated. Small rows
+// fill a memtable slowly, and a restart replays everything that is not flushed.
+func (c *committer) boundLog() error {
+	e := c.engine
+	if e.log.Bytes() < max(e.opts.LogBytes, c.flushAtBytes.Load()) || c.flushing.Swap(true) {
+		return nil
+	}
+	return e.state().FlushSoon()
+}
+
+// flushed lets boundLog request another flush once the log has grown. No flush frees the entries
+// of in-memory deliveries, so without the margin every commit could request one.
+func (c *committer) flushed() {
+	c.flushAtBytes.Store(c.engine.log.Bytes() + c.engine.opts.LogBytes/8)
+	c.flushing.Store(false)
 }

@@ -3,7 +3,7 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -47,7 +47,7 @@ type batch struct {
 	now     time.Time
 
 	// Of the part that is being accepted:
-	proposals []Proposal
+	proposals []proposal
 	at        []int     // whose result each proposal gives
 	flights   []*flight // of each proposal, nil: it has no idempotency key
 	held      []*flight // all idempotency keys that the part has to release
@@ -78,14 +78,14 @@ func (b *batch) accept(ctx context.Context) {
 	b.left(func(i int, _ *Send) { rest = append(rest, i) })
 	for len(rest) > 0 {
 		n, units := b.part(rest)
-		t, err := b.engine.gate.enter(ctx, b.account, units)
+		permit, err := b.engine.gate.enter(ctx, b.account, units)
 		if err != nil {
 			for _, i := range rest {
 				b.results[i].Err = err
 			}
 			return
 		}
-		b.acceptPart(ctx, rest[:n], t)
+		b.acceptPart(ctx, rest[:n], permit)
 		rest = rest[n:]
 	}
 }
@@ -104,13 +104,13 @@ func (b *batch) part(sends []int) (n, units int) {
 }
 
 // acceptPart accepts some sends, as one of those that are accepted at once.
-func (b *batch) acceptPart(ctx context.Context, sends []int, t *ticket) {
-	defer b.engine.gate.leave(t)
-	t.term = b.term
+func (b *batch) acceptPart(ctx context.Context, sends []int, p permit) {
+	defer b.engine.gate.leave(p)
 	b.now = b.engine.opts.Now() // look-ups in DNS, and others' sends, may lie between
 	b.proposals, b.at, b.flights, b.held, b.followers = b.proposals[:0], b.at[:0], b.flights[:0], b.held[:0], b.followers[:0]
+	b.proposals = slices.Grow(b.proposals, len(sends))
 	b.acceptFirst(sends)
-	b.follow(ctx, t)
+	b.follow(ctx)
 }
 
 // acceptFirst accepts the sends whose idempotency key no other send holds.
@@ -205,17 +205,15 @@ func (b *batch) prepare(sends []int) {
 }
 
 func (b *batch) propose(i int, s *Send, hash *[16]byte, f *flight) {
-	t := tickets.Get().(*ticket)
-	p, err := b.engine.prepare(b.account, s, hash, b.now, t)
+	p, err := b.engine.prepare(b.account, s, hash, b.now)
 	if err != nil {
-		t.free()
 		b.results[i].Err = err
 		if f != nil {
 			f.err = err
 		}
 		return
 	}
-	b.engine.take(p)
+	b.engine.chargeSpace(p)
 	b.proposals = append(b.proposals, p)
 	b.at = append(b.at, i)
 	b.flights = append(b.flights, f)
@@ -223,58 +221,25 @@ func (b *batch) propose(i int, s *Send, hash *[16]byte, f *flight) {
 
 // commit appends all commands at once and waits until they are durable.
 func (b *batch) commit() {
-	if len(b.proposals) == 0 {
-		return
-	}
-	err := b.engine.log.AppendBatch(b.term, b.proposals)
-	for n, p := range b.proposals {
+	b.engine.commits.submitAll(context.Background(), b.term, b.proposals, func(n int, r commitResult) bool {
 		result := &b.results[b.at[n]]
-		if result.Err = err; err == nil {
-			result.Receipt, result.Err = b.engine.wait(p.Cookie.(*ticket))
-		}
+		result.Receipt, result.Err = b.proposals[n].receipt(r)
 		if f := b.flights[n]; f != nil {
 			f.receipt, f.err = result.Receipt, result.Err
 		}
-	}
-}
-
-// tickets are those of the sends of batches.
-var tickets = sync.Pool{New: func() any { return newTicket() }}
-
-func (t *ticket) free() {
-	t.clear()
-	tickets.Put(t)
-}
-
-// clear makes the ticket one of nothing. Nobody else has it.
-func (t *ticket) clear() {
-	t.young, t.ignored = nil, false
-	t.fate.Store(int32(ticketCommitted))
-}
-
-// wait waits until a send of a batch is durable. The ticket is used up.
-func (e *Engine) wait(t *ticket) (Receipt, error) {
-	select {
-	case <-t.done:
-		defer t.free()
-		return t.receipt()
-	case <-e.failed:
-		return Receipt{}, fmt.Errorf("%w: %w", ErrUnknown, e.failure)
-	}
+		return true
+	})
 }
 
 // follow answers the sends whose key another send had, which by now is durable
 // or on its way by itself.
-func (b *batch) follow(ctx context.Context, t *ticket) {
+func (b *batch) follow(ctx context.Context) {
 	for _, i := range b.followers {
-		// After a failure the applier may have the ticket still, and the gate says
-		// so once.
 		if err := b.engine.ended(); err != nil {
 			b.results[i].Err = err
 			continue
 		}
-		t.clear()
-		r, err := b.engine.acceptOnce(ctx, b.account, b.sends[i], b.now, t)
+		r, err := b.engine.acceptOnce(ctx, b.account, b.sends[i], b.now, b.term)
 		b.results[i] = SendResult{r, err}
 	}
 }

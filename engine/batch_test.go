@@ -170,16 +170,11 @@ func TestSendsThatTookAPlaceAreAnsweredAfterAFailure(t *testing.T) {
 		s.IdempotencyKey = fmt.Sprint(i)
 		b.sends, b.followers = append(b.sends, s), append(b.followers, i)
 	}
-	ticket, err := e.gate.enter(t.Context(), a, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ticket.term = e.reign.Load()
+	b.term = e.reign.Load()
 	followed := make(chan struct{})
 	go func() {
 		defer close(followed)
-		b.follow(t.Context(), ticket)
-		e.gate.leave(ticket)
+		b.follow(t.Context())
 	}()
 	m.shared.mu.Lock()
 	for len(m.queue) == 0 {

@@ -188,7 +188,7 @@ func TestAJobGoesOnWhenThereIsRoom(t *testing.T) {
 			m.status.Store(200)
 			c.lose(e, a)
 			j := newJob(t, e, a, JobReplay, -1) // StartJob would refuse it: it began before
-			if err := e.propose(ctx, 1, command.AppendPutJob(nil, &j)); err != nil {
+			if err := e.commits.propose(ctx, 1, command.AppendPutJob(nil, &j)); err != nil {
 				t.Fatal(err)
 			}
 			e.clerk.signal()

@@ -28,5 +28,6 @@ func (e *Engine) proposeIfReadable(ctx context.Context, term uint64, c *command.
 	if err := e.probe(func(st *state.State) error { return st.ProbeControl(c) }); err != nil {
 		return 0, err
 	}
-	return e.proposeControl(ctx, term, command.AppendControl(nil, c))
+	result := e.commits.submit(ctx, term, proposal{cmd: command.AppendControl(nil, c)})
+	return result.changed, result.err
 }

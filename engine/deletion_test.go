@@ -23,7 +23,7 @@ func swept(t testing.TB, e *Engine, a AccountID) {
 	awaitCondition(t, "the sweep", func() bool { return len(e.state().Directory().Deleted()) == 0 })
 	// The directory forgets an account before the batch that drops its rows can be
 	// read. What is applied after it waits for that.
-	if err := e.propose(context.Background(), 1, command.AppendSweepAccount(nil, a, 1)); err != nil {
+	if err := e.commits.propose(context.Background(), 1, command.AppendSweepAccount(nil, a, 1)); err != nil {
 		t.Fatal(err)
 	}
 	page, err := e.Deliveries(context.Background(), a, Filter{}, DeliveryID{}, 10)
@@ -160,19 +160,19 @@ func TestSendLosesTheRaceWithADeletion(t *testing.T) {
 	if err := e.DeleteAccount(ctx, a); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := e.accept(a, sendTo(target, "x"), nil, time.Now(), newTicket()); !errors.Is(err, ErrUnauthorized) {
+	if _, err := e.accept(a, sendTo(target, "x"), nil, time.Now(), walTerm); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("without a key: %v", err)
 	}
 	s := sendTo(target, "x")
 	s.IdempotencyKey = "once"
-	if _, err := e.acceptOnce(ctx, a, s, time.Now(), newTicket()); !errors.Is(err, ErrUnauthorized) {
+	if _, err := e.acceptOnce(ctx, a, s, time.Now(), walTerm); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("with a key: %v", err)
 	}
 	swept(t, e, a)
 	if n := e.state().Pending(); n != 0 {
 		t.Errorf("%d deliveries are pending", n)
 	}
-	if _, err := e.accept(a, sendTo(target, "x"), nil, time.Now(), newTicket()); !errors.Is(err, ErrUnauthorized) {
+	if _, err := e.accept(a, sendTo(target, "x"), nil, time.Now(), walTerm); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("after the sweep: %v", err)
 	}
 }
@@ -400,7 +400,7 @@ func TestASendOfASweptAccountIsNotWritten(t *testing.T) {
 		t.Fatal(err)
 	}
 	swept(t, e, a)
-	if _, err := e.accept(a, s, nil, time.Now(), newTicket()); !errors.Is(err, ErrUnauthorized) {
+	if _, err := e.accept(a, s, nil, time.Now(), walTerm); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("accepted: %v", err)
 	}
 	if found := holds(t, fs, "data", "a very secret payload"); len(found) > 0 {

@@ -28,13 +28,13 @@ type Engine struct {
 	dir  string
 
 	log         Log
+	commits     committer
 	stored      atomic.Pointer[state.State] // another one after Machine.Restore
 	dispatching atomic.Pointer[dispatcher]  // another one in each reign, and one at rest between
 	reign       atomic.Uint64               // the term in which this node leads; 0: it does not
 	metrics     *engineMetrics
 
-	heard uint64         // index up to which the log has told; the applier's own
-	past  sync.WaitGroup // dispatchers of past reigns whose attempts have not ended
+	past sync.WaitGroup // dispatchers of past reigns whose attempts have not ended
 
 	ids      idSource
 	flights  flights
@@ -51,16 +51,11 @@ type Engine struct {
 	chores   sync.RWMutex // held by what looks at the state for longer, and does nothing for who waits
 	backups  backups
 
-	commits chan *commit // from the log's writer to the applier
-	spare   chan *commit // and back, for reuse
-	applier sync.WaitGroup
 	keeper  sync.WaitGroup
 	started chan struct{} // closed when Open is done with the stores
 	stop    chan struct{} // closed by Close
 
-	flushing atomic.Bool  // a flush was asked for because the log is long
-	flushAt  atomic.Int64 // how long it must be for the next
-	space    diskSpace
+	space diskSpace
 
 	sweeping chan struct{} // to the keeper: a deleted account is to be swept
 	retained retention     // bounds of the last whole pass; the keeper's own
@@ -83,9 +78,6 @@ type Engine struct {
 	closeErr  error
 }
 
-// commitsAhead is how many batches the log may be ahead of the state.
-const commitsAhead = 4
-
 // Open opens the engine in dir, or makes it. It returns when all that was
 // acknowledged is readable and attempts are being made.
 func Open(dir string, o Options) (*Engine, error) {
@@ -96,14 +88,13 @@ func Open(dir string, o Options) (*Engine, error) {
 	e := &Engine{
 		opts:    o,
 		dir:     dir,
-		commits: make(chan *commit, commitsAhead),
-		spare:   make(chan *commit, commitsAhead+2),
 		started: make(chan struct{}),
 		stop:    make(chan struct{}),
 		failed:  make(chan struct{}),
 
 		sweeping: make(chan struct{}, 1),
 	}
+	e.commits.init(e)
 	e.vault.keys = o.Keyring
 	e.quota.max = o.MaxDataBytes
 	e.limiter.rate = e.ratePerMinute
@@ -126,12 +117,9 @@ func Open(dir string, o Options) (*Engine, error) {
 	} else if err != nil {
 		return nil, errors.Join(err, e.log.Close(), e.state().Close())
 	}
-	for range cap(e.spare) {
-		e.spare <- new(commit)
-	}
 	e.space.short.Store(e.space.check(e) != nil) // the keeper looks for the first time in a second
 	close(e.started)
-	e.applier.Go(e.apply)
+	e.commits.start()
 	e.keeper.Go(e.keep)
 	e.keeper.Go(e.work)
 	e.keeper.Go(e.compact)
@@ -239,12 +227,12 @@ func (e *Engine) replay(log Log) error {
 	}
 	err := log.Replay(low, func(c Committed) error {
 		entry := state.Entry{Index: c.Index, Command: bytes.Clone(c.Cmd)}
-		if size >= replayBytes && entry.Index != e.heard {
+		if size >= replayBytes && entry.Index != e.commits.lastSeen {
 			if err := flush(); err != nil {
 				return err
 			}
 		}
-		e.heard = entry.Index
+		e.commits.lastSeen = entry.Index
 		if entry.Index <= applied {
 			return st.Rebuild(entry)
 		}
@@ -309,14 +297,22 @@ func (e *Engine) Ready() error {
 // ended is ErrUnknown after a failure, ErrClosed once Close has begun, and nil
 // before.
 func (e *Engine) ended() error {
-	select {
-	case <-e.failed:
-		return fmt.Errorf("%w: %w", ErrUnknown, e.failure)
-	default:
+	if err := e.failedErr(); err != nil {
+		return err
 	}
 	select {
 	case <-e.stop:
 		return ErrClosed
+	default:
+		return nil
+	}
+}
+
+// failedErr returns ErrUnknown with its cause if the engine has failed, and nil otherwise.
+func (e *Engine) failedErr() error {
+	select {
+	case <-e.failed:
+		return fmt.Errorf("%w: %w", ErrUnknown, e.failure)
 	default:
 		return nil
 	}
@@ -328,7 +324,7 @@ func (e *Engine) fail(err error) {
 	e.failOnce.Do(func() {
 		e.failure = err
 		close(e.failed)
-		e.gate.wake()
+		e.commits.waiters.abort(err)
 		e.dispatcher().halt()
 		if e.opts.Failed != nil {
 			e.opts.Failed(err)
@@ -351,8 +347,7 @@ func (e *Engine) shutdown() error {
 	drained := last.stop(e.opts.DrainTimeout)
 	e.saveLastUseAtClose()
 	err := e.log.Close()
-	close(e.commits)
-	e.applier.Wait()
+	e.commits.close()
 	if e.ended() == ErrClosed { // not failed
 		err = errors.Join(err, e.flushAtClose())
 	}
@@ -390,31 +385,6 @@ func (e *Engine) flushAtClose() error {
 
 // closeFlushWait is much longer than a flush takes where there is room.
 const closeFlushWait = 20 * time.Second
-
-// propose commits a command that was decided on in the reign of that term, and waits
-// until it is applied. The error is ErrNotLeader when that reign is over, ErrUnknown
-// when the command may or may not be committed.
-func (e *Engine) propose(ctx context.Context, term uint64, cmd []byte) error {
-	_, err := e.proposeControl(ctx, term, cmd)
-	return err
-}
-
-// proposeControl is propose, and returns how many deliveries a control command
-// has changed.
-func (e *Engine) proposeControl(ctx context.Context, term uint64, cmd []byte) (changed int, err error) {
-	t := newTicket()
-	if err := e.log.Append(term, cmd, t); err != nil {
-		return 0, err
-	}
-	select {
-	case <-t.done:
-		return t.changed, t.uncommitted()
-	case <-e.failed:
-		return 0, fmt.Errorf("%w: %w", ErrUnknown, e.failure)
-	case <-ctx.Done():
-		return 0, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
-	}
-}
 
 // idSource draws ids that ascend within the process, also when the clock
 // trembles. They follow a clock that is set back by more than idsAhead: an id

@@ -272,7 +272,7 @@ func verifyByHand(t testing.TB, e *Engine, a AccountID, name string) {
 		t.Fatal(err)
 	}
 	d.VerifiedAt = e.now()
-	if err := e.propose(context.Background(), 1, command.AppendPutDomain(nil, &d)); err != nil {
+	if err := e.commits.propose(context.Background(), 1, command.AppendPutDomain(nil, &d)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -451,7 +451,7 @@ func TestClosedEngineAnswersSo(t *testing.T) {
 		t.Errorf("send: %v", err)
 	}
 	// One that was past the first check when Close began.
-	if _, err := e.acceptOnce(ctx, a, s, time.Now(), newTicket()); !errors.Is(err, ErrClosed) {
+	if _, err := e.acceptOnce(ctx, a, s, time.Now(), walTerm); !errors.Is(err, ErrClosed) {
 		t.Errorf("send under way: %v", err)
 	}
 }

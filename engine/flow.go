@@ -172,32 +172,5 @@ func (e *Engine) putLanes(ctx context.Context, term uint64, settings []lane.Sett
 	for i := range settings {
 		cmds[i] = command.AppendPutLane(nil, &settings[i])
 	}
-	return e.proposeAll(ctx, term, cmds)
-}
-
-// proposeAll is propose for several commands, with one append to the log.
-func (e *Engine) proposeAll(ctx context.Context, term uint64, cmds [][]byte) error {
-	if len(cmds) == 0 {
-		return nil
-	}
-	proposals := make([]Proposal, len(cmds))
-	for i, cmd := range cmds {
-		proposals[i] = Proposal{cmd, newTicket()}
-	}
-	if err := e.log.AppendBatch(term, proposals); err != nil {
-		return err
-	}
-	for _, p := range proposals {
-		select {
-		case <-p.Cookie.(*ticket).done:
-			if err := p.Cookie.(*ticket).uncommitted(); err != nil {
-				return err
-			}
-		case <-e.failed:
-			return fmt.Errorf("%w: %w", ErrUnknown, e.failure)
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
-		}
-	}
-	return nil
+	return e.commits.proposeAll(ctx, term, cmds)
 }

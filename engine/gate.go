@@ -35,18 +35,22 @@ type gate struct {
 	units   int // that are handed out to whoever comes
 	reserve int // further ones, see fits
 	most    int // sends that may wait
-	all     []*ticket
 
 	throttle throttle
 
 	mu      sync.Mutex
-	tickets []*ticket // those that nobody has
-	free    int       // units, of both kinds; what enters an empty place may overdraw them
+	free    int // units, of both kinds; what enters an empty place may overdraw them
 	shares  map[AccountID]*share
 	turn    *share // of those that wait and may go on, the next; nil: there is none
 	waiting int    // sends of all accounts
 	limit   int    // young deliveries an account that may go on has at most; 0: any number
-	failed  bool   // the engine has
+}
+
+// A permit stands for the units that a send holds between enter and leave.
+type permit struct {
+	share  *share
+	units  int
+	waited bool // the send was queued first
 }
 
 const (
@@ -76,15 +80,11 @@ func (g *gate) init(sendsAtOnce int) {
 	g.most = gateQueue * sendsAtOnce
 	g.free = g.units + g.reserve
 	g.shares = make(map[AccountID]*share)
-	for range g.free {
-		g.all = append(g.all, newTicket())
-	}
-	g.tickets = append(g.tickets, g.all...)
 }
 
 // enter waits until a send of so many units of an account may be accepted, and
 // returns a ticket, which is to be given back by leave. The error is ErrOverloaded.
-func (g *gate) enter(ctx context.Context, a AccountID, units int) (*ticket, error) {
+func (g *gate) enter(ctx context.Context, a AccountID, units int) (permit, error) {
 	held := g.throttle.holds(a)
 	g.mu.Lock()
 	s := g.shareOf(a)
@@ -92,15 +92,14 @@ func (g *gate) enter(ctx context.Context, a AccountID, units int) (*ticket, erro
 		g.hold(s)
 	}
 	if s.first == nil && !s.held && g.fits(s, units) {
-		t := g.admit(s, units)
+		g.admit(s, units)
 		g.mu.Unlock()
-		t.waited = false
-		return t, nil
+		return permit{share: s, units: units}, nil
 	}
 	w, err := g.queue(s, units)
 	g.mu.Unlock()
 	if err != nil {
-		return nil, err
+		return permit{}, err
 	}
 	return g.wait(ctx, w)
 }
@@ -117,30 +116,19 @@ func (g *gate) fits(s *share, units int) bool {
 	return s.inside+units <= max(equal, g.units/gatePart)
 }
 
-// admit lets a send enter. There is a ticket for each unit, and so for each send.
-func (g *gate) admit(s *share, units int) *ticket {
-	last := len(g.tickets) - 1
-	t := g.tickets[last]
-	g.tickets = g.tickets[:last]
-	t.share, t.units = s, units
+// admit takes units for a send.
+func (g *gate) admit(s *share, units int) {
 	s.inside += units
 	g.free -= units
-	return t
 }
 
-func (g *gate) leave(t *ticket) {
+// leave returns a permit's units and admits the queued sends that then fit.
+func (g *gate) leave(p permit) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	s := t.share
-	s.inside -= t.units
-	g.free += t.units
-	if g.failed { // the applier may have it still: nobody gets it any more
-		t = newTicket()
-		t.done <- struct{}{} // as wake does
-	}
-	t.clear()
-	t.share = nil
-	g.tickets = append(g.tickets, t)
+	s := p.share
+	s.inside -= p.units
+	g.free += p.units
 	g.left(s)
 	g.grant()
 }
@@ -159,20 +147,19 @@ func (g *gate) grant() {
 		passed = nil
 		w := s.first
 		g.remove(w)
-		t := g.admit(s, w.units)
-		t.waited = true
-		w.turn <- t
+		g.admit(s, w.units)
+		w.admitted <- true
 	}
 }
 
 // wait waits for the turn of w.
-func (g *gate) wait(ctx context.Context, w *waiter) (*ticket, error) {
+func (g *gate) wait(ctx context.Context, w *queuedSend) (permit, error) {
 	timeout := time.NewTimer(gateWait)
 	defer timeout.Stop()
 	var err error
 	select {
-	case t := <-w.turn:
-		return t.orRefused()
+	case admitted := <-w.admitted:
+		return w.outcome(admitted)
 	case <-timeout.C:
 		err = fmt.Errorf("%w: no turn within %s", ErrOverloaded, gateWait)
 	case <-ctx.Done():
@@ -181,20 +168,12 @@ func (g *gate) wait(ctx context.Context, w *waiter) (*ticket, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !w.waits {
-		return (<-w.turn).orRefused() // it was decided at the same moment
+		return w.outcome(<-w.admitted) // it was decided at the same moment
 	}
 	s := w.share
 	g.remove(w)
 	g.left(s)
-	return nil, err
-}
-
-// orRefused is the ticket of one who waited; nil: another has come in its place.
-func (t *ticket) orRefused() (*ticket, error) {
-	if t == nil {
-		return nil, fmt.Errorf("%w: too many sends of the account wait to be accepted", ErrOverloaded)
-	}
-	return t, nil
+	return permit{}, err
 }
 
 // holdBack keeps accounts with more than so many young deliveries from entering,
@@ -218,19 +197,4 @@ func (g *gate) queued() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.waiting
-}
-
-// wake makes everyone who waits for a ticket look whether the engine has failed,
-// and everyone who will. A ticket has room for one word: where the applier's is
-// in it, its waiter comes by itself.
-func (g *gate) wake() {
-	g.mu.Lock()
-	g.failed = true
-	g.mu.Unlock()
-	for _, t := range g.all {
-		select {
-		case t.done <- struct{}{}:
-		default:
-		}
-	}
 }

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/harepost/harepost/engine/state"
 )
 
 // At most so many are within at once, those who wait get in in order, and who
@@ -23,14 +21,14 @@ func TestGate(t *testing.T) {
 		var g gate
 		g.init(2)
 		ctx := context.Background()
-		enter := func(ctx context.Context) (*ticket, error) {
+		enter := func(ctx context.Context) (permit, error) {
 			slot, err := g.enter(ctx, 1, 1)
-			if (slot == nil) == (err == nil) {
-				t.Errorf("a ticket: %t, and %v", slot != nil, err)
+			if (slot.share == nil) == (err == nil) {
+				t.Errorf("a permit: %t, and %v", slot.share != nil, err)
 			}
 			return slot, err
 		}
-		inside := make(chan *ticket, g.most+3)
+		inside := make(chan permit, g.most+3)
 		for range 2 {
 			first, err := enter(ctx)
 			if err != nil {
@@ -43,7 +41,7 @@ func TestGate(t *testing.T) {
 		var waiting sync.WaitGroup
 		for n := range g.most {
 			waiting.Go(func() {
-				ticket, err := enter(ctx)
+				permit, err := enter(ctx)
 				if err != nil {
 					t.Error(err)
 					return
@@ -51,7 +49,7 @@ func TestGate(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				order = append(order, n)
-				inside <- ticket
+				inside <- permit
 			})
 			synctest.Wait()
 		}
@@ -102,12 +100,12 @@ type crowd struct {
 	g    *gate
 	all  sync.WaitGroup
 	mu   sync.Mutex
-	in   map[AccountID][]*ticket
+	in   map[AccountID][]permit
 	told []string // "A1": the first of account A has got in; "-A1": was refused
 }
 
 func newCrowd(t *testing.T, sendsAtOnce int) *crowd {
-	c := &crowd{t: t, g: new(gate), in: map[AccountID][]*ticket{}}
+	c := &crowd{t: t, g: new(gate), in: map[AccountID][]permit{}}
 	c.g.init(sendsAtOnce)
 	return c
 }
@@ -115,7 +113,7 @@ func newCrowd(t *testing.T, sendsAtOnce int) *crowd {
 // come has a send of an account come to the gate. It has come to rest on return.
 func (c *crowd) come(a AccountID, number, units int) {
 	c.all.Go(func() {
-		ticket, err := c.g.enter(context.Background(), a, units)
+		permit, err := c.g.enter(context.Background(), a, units)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		name := fmt.Sprintf("%c%d", 'A'+rune(a)-1, number)
@@ -124,7 +122,7 @@ func (c *crowd) come(a AccountID, number, units int) {
 			return
 		}
 		c.told = append(c.told, name)
-		c.in[a] = append(c.in[a], ticket)
+		c.in[a] = append(c.in[a], permit)
 	})
 	synctest.Wait()
 	checkGate(c.t, c.g)
@@ -133,10 +131,10 @@ func (c *crowd) come(a AccountID, number, units int) {
 // leave has the send of an account leave that has been inside for longest.
 func (c *crowd) leave(a AccountID) {
 	c.mu.Lock()
-	ticket := c.in[a][0]
+	permit := c.in[a][0]
 	c.in[a] = c.in[a][1:]
 	c.mu.Unlock()
-	c.g.leave(ticket)
+	c.g.leave(permit)
 	synctest.Wait()
 	checkGate(c.t, c.g)
 }
@@ -173,29 +171,6 @@ func (c *crowd) empty() {
 	c.g.tidy()
 	if c.g.free != c.g.units+c.g.reserve || len(c.g.shares) > 0 {
 		c.t.Errorf("an empty gate has %d shares, %d units", len(c.g.shares), c.g.free)
-	}
-}
-
-// Who is told of a failure leaves at once, and the applier may still have the ticket: it
-// is not changed, and nobody gets it again. Who comes later is told, too.
-func TestATicketIsNobodysAfterAFailure(t *testing.T) {
-	var g gate
-	g.init(1)
-	first, err := g.enter(t.Context(), 1, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	first.young = new(state.Young)
-	g.wake()
-	<-first.done
-	g.leave(first)
-	second, err := g.enter(t.Context(), 1, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	<-second.done
-	if first.young == nil || second == first {
-		t.Error("the ticket was used again")
 	}
 }
 

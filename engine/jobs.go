@@ -222,7 +222,7 @@ func (e *Engine) countJob(ctx context.Context, j *Job) error {
 	}
 	counted := *j
 	counted.Matched, counted.UpdatedAt = n, e.now()
-	return e.propose(ctx, term, command.AppendPutJob(nil, &counted))
+	return e.commits.propose(ctx, term, command.AppendPutJob(nil, &counted))
 }
 
 // countChunk is how many deliveries are counted at a time.
@@ -298,7 +298,7 @@ func (e *Engine) StartJob(ctx context.Context, a AccountID, k JobKind, f Filter,
 	if running >= e.opts.JobsPerAccount {
 		return Job{}, fmt.Errorf("%w: %d bulk operations of the account run already", ErrTooMany, running)
 	}
-	if err := e.propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
+	if err := e.commits.propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
 		return Job{}, err
 	}
 	if _, ok := e.state().Job(a, id); !ok {
@@ -336,7 +336,7 @@ func (e *Engine) CancelJob(ctx context.Context, a AccountID, id JobID) (Job, err
 		return Job{}, ErrFinished
 	}
 	j.Status, j.UpdatedAt = JobCanceled, e.now()
-	if err := e.propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
+	if err := e.commits.propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
 		return Job{}, err
 	}
 	e.jobEnded(a, id)

@@ -118,7 +118,7 @@ func (e *Engine) retainAll(pass retention) error {
 			return err
 		}
 		rows = max(rows, 0) + bytes
-		return e.propose(context.Background(), term, command.AppendRetain(nil, &c))
+		return e.commits.propose(context.Background(), term, command.AppendRetain(nil, &c))
 	})
 	if err == nil && pass.bodies > 0 {
 		err = e.eachSpan(func(first, last AccountID) error {
@@ -128,7 +128,7 @@ func (e *Engine) retainAll(pass retention) error {
 				return err
 			}
 			bodies = max(bodies, 0) + bytes
-			return e.propose(context.Background(), term, command.AppendDropBodies(nil, &c))
+			return e.commits.propose(context.Background(), term, command.AppendDropBodies(nil, &c))
 		})
 	}
 	if rows >= 0 {
@@ -198,8 +198,5 @@ func (e *Engine) release(_, low uint64) {
 			e.fail(err)
 		}
 	}
-	// What a young delivery holds no flush cuts: without this every commit would
-	// ask for one.
-	e.flushAt.Store(e.log.Bytes() + e.opts.LogBytes/8)
-	e.flushing.Store(false)
+	e.commits.flushed()
 }

@@ -76,7 +76,7 @@ func (e *Engine) saveLastUse(ctx context.Context) error {
 	uses := e.changedUses()
 	for len(uses) > 0 {
 		n := min(len(uses), command.MostKeyUses)
-		if err := e.propose(ctx, term, command.AppendTouchKeys(nil, uses[:n])); err != nil {
+		if err := e.commits.propose(ctx, term, command.AppendTouchKeys(nil, uses[:n])); err != nil {
 			return err
 		}
 		uses = uses[n:]

@@ -40,11 +40,16 @@ func logged(t testing.TB, e *Engine, fn func(index uint64, k command.Kind, cmd [
 	}
 }
 
+// A blockingCookie blocks the applier until the test receives from done.
+type blockingCookie struct{ waiter }
+
+func (c *blockingCookie) finish(error) { c.done <- struct{}{} }
+
 // standStill has the applier apply a command, and then do no more until letGo is
 // called: what comes behind it becomes durable and is not answered.
 func standStill(t testing.TB, e *Engine, cmd []byte) (letGo func()) {
 	t.Helper()
-	applied := &ticket{done: make(chan struct{})} // the applier waits until it is read
+	applied := &blockingCookie{waiter{done: make(chan struct{})}}
 	if err := e.log.Append(1, cmd, applied); err != nil {
 		t.Fatal(err)
 	}
@@ -112,6 +117,7 @@ func tapped(e *Engine) (*Engine, *appends) {
 		opts: e.opts, metrics: e.metrics, log: l,
 		failed: e.failed, stop: e.stop,
 	}
+	beside.commits.init(beside)
 	beside.stored.Store(e.state())
 	beside.dispatching.Store(e.dispatcher())
 	beside.reign.Store(e.reign.Load())

@@ -17,37 +17,17 @@ type machine struct{ *Engine }
 // Commit implements Machine. It waits when the applier is commitsAhead batches
 // behind, which holds the log back in turn.
 func (m machine) Commit(batch []Committed) {
-	e := m.Engine
-	c := <-e.spare
-	c.take(batch)
 	// The keeper looks once a second, in which a fast sender can fill what is
 	// left of a segment.
-	if e.log.NoSpace() != nil {
-		e.space.short.Store(true)
+	if m.log.NoSpace() != nil {
+		m.space.short.Store(true)
 	}
-	e.commits <- c
-}
-
-// turn has the applier call fn between two commits, and waits until it has. The
-// error is ErrUnknown after a failure, with which fn was not called.
-func (e *Engine) turn(fn func() error) error {
-	c := <-e.spare
-	done := make(chan error, 1)
-	c.turn = func() {
-		select {
-		case <-e.failed:
-			done <- fmt.Errorf("%w: %w", ErrUnknown, e.failure)
-		default:
-			done <- fn()
-		}
-	}
-	e.commits <- c
-	return <-done
+	m.commits.enqueue(batch)
 }
 
 // Lead implements Machine.
 func (m machine) Lead(term uint64) error {
-	if err := m.turn(func() error { return m.beginReign(term) }); err != nil {
+	if err := m.commits.between(func() error { return m.beginReign(term) }); err != nil {
 		return err
 	}
 	ctx := context.Background()
@@ -58,39 +38,23 @@ func (m machine) Lead(term uint64) error {
 }
 
 // Follow implements Machine.
-func (m machine) Follow() error { return m.turn(m.endReign) }
+func (m machine) Follow() error { return m.commits.between(m.endReign) }
 
 // Lost implements Machine.
-func (m machine) Lost(cookies []any) { m.giveBack(cookies, ticketLost) }
+func (m machine) Lost(cookies []any) { m.commits.drop(cookies, errLost) }
 
 // Refused implements Machine.
-func (m machine) Refused(cookies []any) { m.giveBack(cookies, ticketRefused) }
-
-// giveBack tells who waits for commands what is known of them.
-func (m machine) giveBack(cookies []any, fate ticketFate) {
-	for _, cookie := range cookies {
-		switch c := cookie.(type) {
-		case *ticket:
-			c.fate.Store(int32(fate))
-			select {
-			case c.done <- struct{}{}:
-			default: // the engine has failed, and said so
-			}
-		case *attempted:
-			c.release() // made again by who leads then
-		}
-	}
-}
+func (m machine) Refused(cookies []any) { m.commits.drop(cookies, ErrNotLeader) }
 
 // Failed implements Machine.
 func (m machine) Failed(err error) { m.fail(err) }
 
 // Settle implements Machine.
 func (m machine) Settle() (applied uint64, err error) {
-	err = m.turn(func() error {
+	err = m.commits.between(func() error {
 		st := m.state()
-		if applied = st.Applied(); applied > m.heard && st.Low() <= applied {
-			return fmt.Errorf("engine: the state is at %d, and of what it has in memory only that up to %d is known", applied, m.heard)
+		if applied = st.Applied(); applied > m.commits.lastSeen && st.Low() <= applied {
+			return fmt.Errorf("engine: the state is at %d, and of what it has in memory only that up to %d is known", applied, m.commits.lastSeen)
 		}
 		if err := st.Settle(); err != nil {
 			m.fail(fmt.Errorf("engine: %w", err))
@@ -103,9 +67,9 @@ func (m machine) Settle() (applied uint64, err error) {
 
 // GiveUp implements Machine.
 func (m machine) GiveUp() (entries uint64, err error) {
-	err = m.turn(func() error {
+	err = m.commits.between(func() error {
 		st := m.state()
-		known := max(m.heard, st.Low()-1)
+		known := max(m.commits.lastSeen, st.Low()-1)
 		if st.Applied() <= known {
 			return nil
 		}
@@ -114,7 +78,7 @@ func (m machine) GiveUp() (entries uint64, err error) {
 			m.fail(fmt.Errorf("engine: %w", err))
 			return err
 		}
-		m.heard = st.Applied()
+		m.commits.lastSeen = st.Applied()
 		return nil
 	})
 	return entries, err
@@ -148,7 +112,7 @@ func (m machine) Checkpoint(ctx context.Context, dir string) (applied uint64, er
 
 // Restore implements Machine.
 func (m machine) Restore(dir string) error {
-	return m.turn(func() error {
+	return m.commits.between(func() error {
 		err := m.replaceState(dir)
 		if err != nil {
 			err = fmt.Errorf("engine: take over the state that was received: %w", err)
@@ -188,7 +152,7 @@ func (e *Engine) replaceState(dir string) error {
 		return err
 	}
 	e.stored.Store(st)
-	e.heard = 0 // of this state nothing yet
+	e.commits.lastSeen = 0 // of this state nothing yet
 	if err := e.vault.renew(st.Directory()); err != nil {
 		e.tellLocked(err)
 	}

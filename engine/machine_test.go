@@ -37,7 +37,7 @@ func dumped(t testing.TB, e *Engine) string {
 	t.Helper()
 	var lines []string
 	line := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	err := machine{e}.turn(func() error {
+	err := e.commits.between(func() error {
 		st := e.state()
 		dir := st.Directory()
 		line("pending %d", st.Pending())

@@ -127,7 +127,7 @@ func (e *Engine) addAccount(ctx context.Context, term uint64, a Account, k accou
 		}
 		a.Secrets = []Secret{kept}
 	}
-	return e.propose(ctx, term, command.AppendCreateAccount(nil, &a, &k))
+	return e.commits.propose(ctx, term, command.AppendCreateAccount(nil, &a, &k))
 }
 
 // isOperators reports whether a host is that of the operator's events, which needs

@@ -41,7 +41,7 @@ func (e *Engine) proposeReleases(term uint64, gone []command.ReleaseOrder) error
 			c.At = e.now().UnixMilli()
 			cmds[i] = command.AppendReleaseOrder(nil, &c)
 		}
-		if err := e.proposeAll(context.Background(), term, cmds); err != nil {
+		if err := e.commits.proposeAll(context.Background(), term, cmds); err != nil {
 			return err
 		}
 	}

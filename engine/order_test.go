@@ -361,7 +361,7 @@ func TestKeyOfADroppedDeadLetterGoesOn(t *testing.T) {
 		t.Fatalf("while the dead letter is there: %+v, %v", d, err)
 	}
 	until := ids[1].Time().Add(time.Millisecond).UnixMilli()
-	if err := e.propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
+	if err := e.commits.propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
 		t.Fatal(err)
 	}
 	e.releaseOrders()
@@ -417,7 +417,7 @@ func TestKeysGoOnTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	until := results[len(results)-1].Receipt.ID.Time().Add(time.Millisecond).UnixMilli()
-	if err := e.propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
+	if err := e.commits.propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
 		t.Fatal(err)
 	}
 	before := metric(t, e, "harepost_log_commit_entries_count")

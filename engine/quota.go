@@ -147,7 +147,7 @@ func (e *Engine) trim(used int64) (left bool, err error) {
 			return err
 		}
 		dropped += bytes
-		return e.propose(context.Background(), term, command.AppendTrim(nil, &c))
+		return e.commits.propose(context.Background(), term, command.AppendTrim(nil, &c))
 	})
 	if err != nil {
 		return true, fmt.Errorf("trim: %w", err)
@@ -179,7 +179,7 @@ func (e *Engine) unpinLog() error {
 	if e.log.Bytes() <= e.opts.LogBytes {
 		return nil
 	}
-	return e.propose(context.Background(), e.reign.Load(), command.AppendTrim(nil, &command.Trim{}))
+	return e.commits.propose(context.Background(), e.reign.Load(), command.AppendTrim(nil, &command.Trim{}))
 }
 
 // eachSpan calls fn with the accounts, retainAccounts at a time, so that no

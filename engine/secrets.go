@@ -68,5 +68,5 @@ func (e *Engine) changeAccount(ctx context.Context, a AccountID, change func(Acc
 	if err != nil {
 		return Account{}, err
 	}
-	return changed, e.propose(ctx, term, command.AppendPutAccount(nil, &changed))
+	return changed, e.commits.propose(ctx, term, command.AppendPutAccount(nil, &changed))
 }

@@ -10,20 +10,28 @@ type share struct {
 	inside  int  // units
 	came    bool // a send, since tidy
 
-	first, last *waiter // those who wait, in order of arrival
+	first, last *queuedSend // those who wait, in order of arrival
 	length      int
 
 	held       bool   // none of it enters, see throttle
 	prev, next *share // in the ring of those that wait and are not held; nil: not in it
 }
 
-// A waiter is a send that waits at the gate.
-type waiter struct {
+// A queuedSend is a send that waits at the gate.
+type queuedSend struct {
 	share      *share
 	units      int
-	turn       chan *ticket // its place inside; nil: it is refused
-	waits      bool         // nothing was said yet
-	prev, next *waiter
+	admitted   chan bool // receives the decision
+	waits      bool      // nothing was said yet
+	prev, next *queuedSend
+}
+
+// outcome converts the gate's decision into the result of enter.
+func (w *queuedSend) outcome(admitted bool) (permit, error) {
+	if !admitted {
+		return permit{}, fmt.Errorf("%w: too many sends of the account wait to be accepted", ErrOverloaded)
+	}
+	return permit{share: w.share, units: w.units, waited: true}, nil
 }
 
 const (
@@ -78,7 +86,7 @@ func (g *gate) tidy() {
 
 // queue has a send wait. When too many do, it is in the place of the newest of the
 // account of which most wait; if that is its own, it is refused.
-func (g *gate) queue(s *share, units int) (*waiter, error) {
+func (g *gate) queue(s *share, units int) (*queuedSend, error) {
 	if g.waiting >= g.most {
 		longest := g.longest()
 		if longest.length <= s.length+1 {
@@ -87,10 +95,10 @@ func (g *gate) queue(s *share, units int) (*waiter, error) {
 		}
 		w := longest.last
 		g.remove(w)
-		w.turn <- nil
+		w.admitted <- false
 		g.left(longest)
 	}
-	w := &waiter{share: s, units: units, turn: make(chan *ticket, 1), waits: true, prev: s.last}
+	w := &queuedSend{share: s, units: units, admitted: make(chan bool, 1), waits: true, prev: s.last}
 	if s.last == nil {
 		s.first = w
 	} else {
@@ -116,7 +124,7 @@ func (g *gate) longest() *share {
 }
 
 // remove takes a send out of its queue.
-func (g *gate) remove(w *waiter) {
+func (g *gate) remove(w *queuedSend) {
 	s := w.share
 	if w.prev == nil {
 		s.first = w.next

@@ -29,7 +29,7 @@ func (e *Engine) sweep() {
 	}
 	err := e.state().ProbeSweep(deleted[0], sweepDeliveries)
 	if err == nil {
-		err = e.propose(context.Background(), term, command.AppendSweepAccount(nil, deleted[0], sweepDeliveries))
+		err = e.commits.propose(context.Background(), term, command.AppendSweepAccount(nil, deleted[0], sweepDeliveries))
 	}
 	if err != nil {
 		if e.ended() == nil && e.leads() {

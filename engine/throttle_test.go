@@ -84,9 +84,9 @@ func TestGateHoldsSendsBack(t *testing.T) {
 			g.holdBack(limit)
 		}
 		enter := func(a AccountID) error {
-			ticket, err := g.enter(context.Background(), a, 1)
+			permit, err := g.enter(context.Background(), a, 1)
 			if err == nil {
-				g.leave(ticket)
+				g.leave(permit)
 			}
 			return err
 		}

@@ -156,7 +156,7 @@ func (e *Engine) keyAccounts(ctx context.Context, term uint64) error {
 		again, err := v.keys.Rewrap(uint64(a), w)
 		if err == nil && again != nil {
 			rewrapped++
-			err = e.propose(ctx, term, command.AppendPutDataKey(nil, a, again))
+			err = e.commits.propose(ctx, term, command.AppendPutDataKey(nil, a, again))
 		}
 		if err != nil {
 			return fmt.Errorf("engine: rewrap the data key of %s: %w", a, err)
@@ -172,7 +172,7 @@ func (e *Engine) keyAccounts(ctx context.Context, term uint64) error {
 func (e *Engine) addDataKey(ctx context.Context, term uint64, a AccountID) error {
 	wrapped, err := e.vault.add(a)
 	if err == nil {
-		err = e.propose(ctx, term, command.AppendPutDataKey(nil, a, wrapped))
+		err = e.commits.propose(ctx, term, command.AppendPutDataKey(nil, a, wrapped))
 	}
 	if err != nil {
 		return fmt.Errorf("engine: data key of %s: %w", a, err)

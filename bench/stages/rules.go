@@ -50,12 +50,12 @@ var rules = []rule{
 
 	// The log. Handing a frame over is the applier's work already.
 	{Record, "wal.", "engine.(*Engine).record"},
-	{Apply, "engine.(*Engine).committed", ""},
+	{Apply, "engine.(*committer).enqueue", ""},
 	{Log, "wal.", ""},
 
 	// The applier. What it tells the scheduler is below, for it is further in.
-	{Apply, "engine.(*Engine).apply", ""},
-	{Apply, "engine.(*Engine).answerAccepts", ""},
+	{Apply, "engine.(*committer).runApplier", ""},
+	{Apply, "engine.(*committer).startAccepted", ""},
 	{Apply, "engine/state.(*State).Apply", ""},
 
 	{Schedule, "scheduler.", ""},

@@ -100,7 +100,7 @@ func TestEverySampleIsPlacedOnce(t *testing.T) {
 	send := append([]string{ours + "engine.(*Engine).Send"}, api...)
 	worker := []string{ours + "engine.(*dispatcher).attempts", ours + "engine.(*dispatcher).work", "sync.(*WaitGroup).Go.func1"}
 	attempt := append([]string{ours + "engine.(*Engine).attempt"}, worker...)
-	applier := []string{ours + "engine/state.(*State).Apply", ours + "engine.(*Engine).apply"}
+	applier := []string{ours + "engine/state.(*State).Apply", ours + "engine.(*committer).runApplier"}
 	on := func(under []string, stack ...string) []string { return append(stack, under...) }
 
 	f(ReadRequest, on(serve, syscall6, ours+"internal/tcp.(*Conn).Read", "bufio.(*Reader).Peek")...)
@@ -115,7 +115,7 @@ func TestEverySampleIsPlacedOnce(t *testing.T) {
 	f(Accept, on(send, "runtime.selectgo", ours+"engine.(*Engine).receipt")...)
 	f(Log, on(send, "runtime.memmove", ours+"wal.(*Log).Append")...)
 	f(Log, syscall6, pebble+"/vfs.(*linuxFile).SyncData", ours+"wal.(*writer).sync", ours+"wal.(*writer).run")
-	f(Apply, ours+"engine.(*Engine).committed", ours+"wal.(*writer).run")
+	f(Apply, ours+"engine.(*committer).enqueue", ours+"wal.(*writer).run")
 	f(Apply, on(applier, "runtime.memmove", pebble+".(*memTable).apply", pebble+".(*Batch).Commit")...)
 	f(Schedule, on(applier, ours+"scheduler.(*Scheduler).Add", ours+"engine.(*dispatcher).addYoung")...)
 	f(Schedule, on(worker, "runtime.futex", "runtime.ready", "runtime.chansend1")...)
