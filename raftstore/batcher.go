@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/internal/groupcommit"
 )
 
 // A batcher gathers commands into raft entries: what has come while the entries
@@ -21,26 +22,18 @@ type batcher struct {
 	lost       func(cookies []any)           // engine.Machine's
 	refused    func(cookies []any)           // engine.Machine's
 	proposer   uint64
-	entryBytes int   // about the most in one entry
-	inFlight   int   // bound of flights
-	queueBytes int64 // bound of bytes
-	later      time.Duration
+	entryBytes int // about the most in one entry
+	inFlight   int // bound of flights
 
-	mu      sync.Mutex
-	work    sync.Cond // wakes run
+	mu      sync.Mutex                         // guards the fields below
+	queue   groupcommit.Queue[engine.Proposal] // its bound includes the commands of flights
+	flights map[uint64]*flight                 // by entry number
+
+	number  uint64    // of the last entry
 	landed  sync.Cond // wakes hold
-	room    sync.Cond // wakes AppendLater
-	term    uint64    // of the reign; 0: this node does not lead
+	term    uint64    // 0 unless this node is the leader
 	closing bool
-	held    bool // nothing is given to raft
-	queue   []engine.Proposal
-	urgent  bool // somebody waits for what is in queue
-	due     bool // what nobody waits for has waited
-	timer   *time.Timer
-	bytes   int64 // of queue and flights
-	waiting int
-	flights map[uint64]*flight
-	number  uint64
+	held    bool // proposing is paused; see hold
 	running sync.WaitGroup
 }
 
@@ -60,8 +53,8 @@ const (
 )
 
 const (
-	// holdBack is for how long commands that nobody waits for wait for company.
-	holdBack = 5 * time.Millisecond
+	// maxDeferral is for how long commands that nobody waits for wait for company.
+	maxDeferral = 5 * time.Millisecond
 
 	// proposalBytes is what a waiting command is charged beyond its bytes.
 	proposalBytes = 64
@@ -69,23 +62,15 @@ const (
 
 func newBatcher(proposer uint64, entryBytes, inFlight int, queueBytes int64) *batcher {
 	b := &batcher{
-		proposer: proposer, entryBytes: entryBytes, inFlight: inFlight, queueBytes: queueBytes, later: holdBack,
+		proposer: proposer, entryBytes: entryBytes, inFlight: inFlight,
 		outcome: raft.Future.Error, flights: make(map[uint64]*flight),
 	}
-	b.work.L, b.room.L, b.landed.L = &b.mu, &b.mu, &b.mu
-	b.timer = time.AfterFunc(time.Hour, b.isDue)
-	b.timer.Stop()
+	b.landed.L = &b.mu
+	b.queue.Init(&b.mu, queueBytes, maxDeferral)
 	return b
 }
 
 func (b *batcher) start() { b.running.Go(b.run) }
-
-func (b *batcher) isDue() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.due = true
-	b.work.Signal()
-}
 
 // begin lets commands of a term in.
 func (b *batcher) begin(term uint64) {
@@ -111,18 +96,19 @@ func (b *batcher) hold(patience time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.held = true
-	term, over := b.term, false
+	term, timedOut := b.term, false
 	timer := time.AfterFunc(patience, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		over = true
+		timedOut = true
 		b.landed.Broadcast()
 	})
 	defer timer.Stop()
-	for len(b.flights) > 0 && !over && b.term == term && !b.closing {
+	interrupted := func() bool { return b.term != term || b.closing }
+	for len(b.flights) > 0 && !timedOut && !interrupted() {
 		b.landed.Wait()
 	}
-	if len(b.flights) > 0 || b.term != term || b.closing {
+	if len(b.flights) > 0 || interrupted() {
 		b.releaseLocked()
 		return false
 	}
@@ -138,21 +124,26 @@ func (b *batcher) release() {
 
 func (b *batcher) releaseLocked() {
 	b.held = false
-	b.work.Signal()
+	b.queue.WakeConsumer()
 }
 
+// dropLocked empties the queue and returns the cookies of its commands.
 func (b *batcher) dropLocked() []any {
-	cookies := make([]any, 0, len(b.queue))
-	for i := range b.queue {
-		cookies = append(cookies, b.queue[i].Cookie)
-		b.bytes -= sizeOf(&b.queue[i])
-	}
-	clear(b.queue)
-	b.queue = b.queue[:0]
-	b.urgent, b.due = false, false
-	b.room.Broadcast()
-	b.work.Broadcast()
+	cookies, bytes := b.removeLocked(b.queue.Len())
+	b.queue.Release(bytes)
+	b.queue.WakeAll()
 	return cookies
+}
+
+// removeLocked removes the first n commands, and returns their cookies and the bytes to release.
+func (b *batcher) removeLocked(n int) (cookies []any, bytes int64) {
+	cookies = make([]any, n)
+	for i, p := range b.queue.Items()[:n] {
+		cookies[i] = p.Cookie
+		bytes += sizeOf(&p)
+	}
+	b.queue.Remove(n)
+	return cookies, bytes
 }
 
 func sizeOf(p *engine.Proposal) int64 { return int64(len(p.Cmd)) + proposalBytes }
@@ -178,13 +169,12 @@ func (b *batcher) append(term uint64, batch []engine.Proposal) error {
 	if err := b.refusedLocked(term); err != nil {
 		return err
 	}
-	if b.bytes+size > b.queueBytes || b.waiting > 0 {
+	if !b.queue.Fits(size) || b.queue.Blocked() > 0 {
 		return engine.ErrOverloaded
 	}
-	b.queue = append(b.queue, batch...)
-	b.bytes += size
-	b.urgent = true
-	b.work.Signal()
+	for i := range batch {
+		b.queue.Push(batch[i], sizeOf(&batch[i]))
+	}
 	return nil
 }
 
@@ -197,67 +187,66 @@ func (b *batcher) appendLater(term uint64, p engine.Proposal) error {
 		if err := b.refusedLocked(term); err != nil {
 			return err
 		}
-		if b.bytes+size <= b.queueBytes {
-			break
+		if b.queue.Fits(size) {
+			b.queue.PushDeferred(p, size)
+			return nil
 		}
-		b.urgent = true // there is no room before the queue is with raft
-		b.work.Signal()
-		b.waiting++
-		b.room.Wait()
-		b.waiting--
+		b.queue.WaitForSpace()
 	}
-	b.queue = append(b.queue, p)
-	b.bytes += size
-	switch {
-	case b.urgent: // of somebody who waits for room
-		b.work.Signal()
-	case len(b.queue) == 1:
-		b.timer.Reset(b.later)
-	}
-	return nil
 }
 
-// run gives raft what is queued.
+// run proposes entries to raft until the batcher is closed and its queue is empty.
 func (b *batcher) run() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	for {
-		for len(b.queue) == 0 || !b.urgent && !b.due && !b.closing || b.held && !b.closing || len(b.flights) >= b.inFlight {
-			if b.closing && len(b.queue) == 0 {
-				return
-			}
-			b.work.Wait()
+		number, data, ok := b.nextEntry()
+		if !ok {
+			return
 		}
-		n, size := b.takeLocked()
-		f := &flight{cookies: make([]any, n), began: time.Now()}
-		b.number++
-		number := b.number
-		data := make([]byte, 0, size+command.MostBatchHead)
-		data = command.AppendBatchHead(data, command.Batch{Term: b.term, Proposer: b.proposer, Number: number})
-		for i := range n {
-			data = command.AppendToBatch(data, b.queue[i].Cmd)
-			f.cookies[i] = b.queue[i].Cookie
-			f.bytes += sizeOf(&b.queue[i])
-		}
-		rest := copy(b.queue, b.queue[n:])
-		clear(b.queue[rest:])
-		b.queue = b.queue[:rest]
-		if rest == 0 {
-			b.urgent, b.due = false, false
-		}
-		b.flights[number] = f
-		b.mu.Unlock()
 		future := b.apply(data)
 		b.running.Go(func() { b.watch(number, future) })
-		b.mu.Lock()
 	}
 }
 
-// takeLocked is how many commands of the queue make the next entry, and how many
-// bytes they take in it at most. One that needs an entry of its own has one.
-func (b *batcher) takeLocked() (n, size int) {
-	for i := range b.queue {
-		cmd := b.queue[i].Cmd
+// nextEntry waits until an entry may be proposed, encodes it and records its flight. It returns
+// false when there will be no more entries.
+func (b *batcher) nextEntry() (number uint64, data []byte, ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for !b.mayProposeLocked() {
+		if b.closing && b.queue.Len() == 0 {
+			return 0, nil, false
+		}
+		b.queue.WaitForWork()
+	}
+	f := &flight{began: time.Now()}
+	n, size := b.measureEntryLocked()
+	b.number++
+	data = make([]byte, 0, size+command.MostBatchHead)
+	data = command.AppendBatchHead(data, command.Batch{Term: b.term, Proposer: b.proposer, Number: b.number})
+	for _, p := range b.queue.Items()[:n] {
+		data = command.AppendToBatch(data, p.Cmd)
+	}
+	f.cookies, f.bytes = b.removeLocked(n)
+	b.flights[b.number] = f
+	return b.number, data, true
+}
+
+// mayProposeLocked reports whether raft should get another entry now.
+func (b *batcher) mayProposeLocked() bool {
+	if len(b.flights) >= b.inFlight {
+		return false
+	}
+	if b.closing { // overrides both hold and the delay of deferred commands
+		return b.queue.Len() > 0
+	}
+	return b.queue.Ready() && !b.held
+}
+
+// measureEntryLocked returns how many commands go into the next entry, and a bound on their encoded
+// size. A command for which command.Alone is true gets an entry of its own.
+func (b *batcher) measureEntryLocked() (n, size int) {
+	for i, p := range b.queue.Items() {
+		cmd := p.Cmd
 		alone := command.Alone(cmd)
 		if i > 0 && (alone || size+len(cmd) > b.entryBytes) {
 			break
@@ -303,9 +292,8 @@ func (b *batcher) claim(number uint64) *flight {
 
 func (b *batcher) landLocked(number uint64, f *flight) {
 	delete(b.flights, number)
-	b.bytes -= f.bytes
-	b.work.Signal()
-	b.room.Broadcast()
+	b.queue.Release(f.bytes)
+	b.queue.WakeConsumer()
 	b.landed.Broadcast()
 }
 
@@ -341,9 +329,7 @@ func (b *batcher) claimApplied(batch command.Batch, commands int) ([]any, time.D
 func (b *batcher) close(patience time.Duration) {
 	b.mu.Lock()
 	b.closing = true
-	b.urgent = true
-	b.work.Broadcast()
-	b.room.Broadcast()
+	b.queue.WakeAll()
 	b.landed.Broadcast()
 	b.mu.Unlock()
 	done := make(chan struct{})
@@ -366,5 +352,5 @@ func (b *batcher) close(patience time.Duration) {
 // wait waits for the goroutines, which end when raft has.
 func (b *batcher) wait() {
 	b.running.Wait()
-	b.timer.Stop()
+	b.queue.Stop()
 }

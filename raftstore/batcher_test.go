@@ -152,8 +152,8 @@ func TestWhatComesMeanwhileIsOneEntry(t *testing.T) {
 		}
 		b.close(time.Second)
 		b.wait()
-		if len(r.lost) > 0 || b.bytes != 0 {
-			t.Errorf("lost %v, %d bytes left", r.lost, b.bytes)
+		if len(r.lost) > 0 || b.queue.Bytes() != 0 {
+			t.Errorf("lost %v, %d bytes left", r.lost, b.queue.Bytes())
 		}
 	})
 }
@@ -224,8 +224,8 @@ func TestTheEndOfAReign(t *testing.T) {
 		if len(r.lost) != inFlight-2 || len(r.refused) != 2 {
 			t.Errorf("lost %v, refused %v", r.lost, r.refused)
 		}
-		if b.bytes != 0 || len(b.flights) != 0 {
-			t.Errorf("%d bytes and %d entries left", b.bytes, len(b.flights))
+		if b.queue.Bytes() != 0 || len(b.flights) != 0 {
+			t.Errorf("%d bytes and %d entries left", b.queue.Bytes(), len(b.flights))
 		}
 		// That somebody waited then is of no weight in the next reign.
 		if err := b.appendLater(2, proposals(command.KindAttempt, "record")[0]); err != nil {
@@ -235,7 +235,7 @@ func TestTheEndOfAReign(t *testing.T) {
 		if r.given() != inFlight {
 			t.Error("what nobody waits for went to raft at once")
 		}
-		time.Sleep(holdBack) // the bubble's clock
+		time.Sleep(maxDeferral) // the bubble's clock
 		synctest.Wait()
 		if n := r.given(); n != inFlight+1 {
 			t.Fatalf("what nobody waits for has not gone to raft: %d entries", n)
@@ -266,7 +266,7 @@ func TestWhatNobodyWaitsForMakesRoom(t *testing.T) {
 			if err := <-added; err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(holdBack) // the bubble's clock
+			time.Sleep(maxDeferral) // the bubble's clock
 			synctest.Wait()
 			if n := r.given(); n != i+1 {
 				t.Fatalf("%d entries after %d commands", n, i+1)
@@ -291,8 +291,8 @@ func TestWhatIsWithRaftIsGivenUp(t *testing.T) {
 		}
 		b.end()
 		b.abandon()
-		if len(r.lost) != inFlight || len(r.refused) != 0 || b.bytes != 0 {
-			t.Errorf("lost %v, refused %v, %d bytes left", r.lost, r.refused, b.bytes)
+		if len(r.lost) != inFlight || len(r.refused) != 0 || b.queue.Bytes() != 0 {
+			t.Errorf("lost %v, refused %v, %d bytes left", r.lost, r.refused, b.queue.Bytes())
 		}
 		if cookies := r.apply(t, b, 0, 1); cookies != nil {
 			t.Errorf("%v hears of it again", cookies)
@@ -330,7 +330,7 @@ func TestWhatNobodyWaitsForGoesAlong(t *testing.T) {
 		if err := b.appendLater(1, proposals(command.KindAttempt, "late")[0]); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(holdBack) // the bubble's clock
+		time.Sleep(maxDeferral) // the bubble's clock
 		synctest.Wait()
 		if len(r.entries) != 2 {
 			t.Errorf("%d entries after it has waited", len(r.entries))

@@ -34,8 +34,9 @@ func (l *Log) fail(err error) error {
 func (l *Log) bury() {
 	l.mu.Lock()
 	err, r := l.failed, l.request
-	clear(l.queue)
-	l.queue, l.queueBytes, l.request = nil, 0, nil
+	l.queue.TakeAll(nil)
+	l.queue.Release(l.queue.Bytes())
+	l.request = nil
 	l.idle = true
 	l.wakeLocked()
 	l.mu.Unlock()

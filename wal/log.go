@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"time"
+
+	"github.com/harepost/harepost/internal/groupcommit"
 )
 
 // A Log is an open write-ahead log. Its methods may be called from any goroutine.
@@ -21,17 +22,10 @@ type Log struct {
 
 	mu sync.Mutex // everything below; never held across disk, callbacks or channels
 
-	work    sync.Cond // wakes the writer: queue, request, closing, failed
-	queue   []Entry   // taken by Append, not yet by the writer
-	urgent  bool      // somebody waits for an entry of the queue
-	due     bool      // later has passed: what can wait has waited
-	later   *time.Timer
-	request *request  // a truncation that waits for the writer, or is with it
-	room    sync.Cond // wakes AppendWait, and truncations that wait for their turn
-	waiting int       // goroutines in AppendWait
-	// queueBytes counts an entry from Append until Committed has returned.
-	queueBytes int64
-	nextAppend Index // what the next entry gets
+	queue      groupcommit.Queue[Entry] // an entry counts against its bound until Committed returns
+	nextAppend Index                    // index of the next appended entry
+	request    *request                 // the truncation that is pending or running
+	truncated  sync.Cond                // wakes truncations that wait for request to be nil
 
 	segments []*segment // live, by number; the last one is the newest
 	next     Index      // what follows the last durable entry
@@ -59,8 +53,8 @@ type Log struct {
 func (l *Log) Append(e Entry) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.waiting > 0 && l.failed == nil && !l.closing {
-		return ErrQueueFull // those in AppendWait were here first, and have nowhere else to go
+	if l.spaceReservedLocked() {
+		return ErrQueueFull
 	}
 	return l.appendLocked(&e, true)
 }
@@ -74,7 +68,7 @@ func (l *Log) MaxEntryBytes() int { return l.o.MaxEntryBytes }
 func (l *Log) AppendBatch(entries []Entry) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.waiting > 0 && l.failed == nil && !l.closing {
+	if l.spaceReservedLocked() {
 		return ErrQueueFull
 	}
 	bytes := int64(0)
@@ -87,7 +81,7 @@ func (l *Log) AppendBatch(entries []Entry) error {
 			return ErrIndex
 		}
 	}
-	if l.queueBytes+bytes > l.o.QueueBytes {
+	if !l.queue.Fits(bytes) {
 		return ErrQueueFull
 	}
 	for i := range entries {
@@ -116,10 +110,7 @@ func (l *Log) appendWait(e *Entry, urgent bool) error {
 		if err != ErrQueueFull && err != ErrTruncating {
 			return err
 		}
-		l.hurryLocked() // there is no room before the queue is written
-		l.waiting++
-		l.room.Wait()
-		l.waiting--
+		l.queue.WaitForSpace()
 	}
 }
 
@@ -134,37 +125,25 @@ func (l *Log) appendLocked(e *Entry, urgent bool) error {
 		return ErrTooLarge
 	case l.request != nil:
 		return ErrTruncating
-	case l.queueBytes+bytes > l.o.QueueBytes:
+	case !l.queue.Fits(bytes):
 		return ErrQueueFull
 	case e.Index != 0 && e.Index != l.nextAppend:
 		return fmt.Errorf("%w: index %d, expected %d", ErrIndex, e.Index, l.nextAppend)
 	}
 	e.Index = l.nextAppend
 	l.nextAppend++
-	l.queueBytes += bytes
-	l.queue = append(l.queue, *e)
 	if urgent {
-		l.hurryLocked()
-	} else if len(l.queue) == 1 {
-		l.later.Reset(l.o.Later)
+		l.queue.Push(*e, bytes)
+	} else {
+		l.queue.PushDeferred(*e, bytes)
 	}
 	return nil
 }
 
-// hurryLocked has the writer take the queue, if there is one, as soon as it can.
-func (l *Log) hurryLocked() {
-	if !l.urgent && len(l.queue) > 0 {
-		l.urgent = true
-		l.work.Signal()
-	}
-}
-
-// isDue runs when later has passed.
-func (l *Log) isDue() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.due = true
-	l.work.Signal()
+// spaceReservedLocked reports whether free space is reserved for callers blocked in AppendWait.
+// A failed or closed log returns its own error instead.
+func (l *Log) spaceReservedLocked() bool {
+	return l.queue.Blocked() > 0 && l.failed == nil && !l.closing
 }
 
 // FirstIndex is the index of the oldest entry that is still here, 0 when there is none.
@@ -302,7 +281,7 @@ func (l *Log) Close() error {
 
 func (l *Log) close() error {
 	l.mu.Lock()
-	if len(l.queue) > 0 {
+	if l.queue.Len() > 0 {
 		l.startLocked()
 	}
 	l.closing = true
@@ -312,7 +291,7 @@ func (l *Log) close() error {
 	l.wakeLocked()
 	l.mu.Unlock()
 	l.running.Wait()
-	l.later.Stop()
+	l.queue.Stop()
 
 	l.mu.Lock()
 	failed, spare := l.failed, l.spares.ready
@@ -330,7 +309,7 @@ func (l *Log) close() error {
 
 // wakeLocked wakes everyone, after a change that concerns all.
 func (l *Log) wakeLocked() {
-	l.work.Broadcast()
-	l.room.Broadcast()
+	l.queue.WakeAll()
+	l.truncated.Broadcast()
 	l.chores.Broadcast()
 }

@@ -358,7 +358,7 @@ func TestAppendWaitIsNotForgotten(t *testing.T) {
 					close(inside)
 					for waiting := 0; waiting == 0; { // until the entry waits, which synctest cannot see from here
 						l.mu.Lock()
-						waiting = l.waiting
+						waiting = l.queue.Blocked()
 						l.mu.Unlock()
 						runtime.Gosched()
 					}

@@ -62,7 +62,7 @@ func (l *Log) Reset(next Index) error {
 func (l *Log) truncate(r *request) error {
 	l.mu.Lock()
 	for l.request != nil && l.failed == nil && !l.closing {
-		l.room.Wait()
+		l.truncated.Wait()
 	}
 	err := l.failed
 	switch {
@@ -73,7 +73,7 @@ func (l *Log) truncate(r *request) error {
 		err = fmt.Errorf("wal: truncate before Start")
 	default:
 		l.request = r
-		l.work.Signal()
+		l.queue.WakeConsumer()
 	}
 	l.mu.Unlock()
 	if err != nil {
@@ -101,7 +101,8 @@ func (w *writer) truncate(r *request) error {
 		return l.failed
 	}
 	l.request = nil
-	l.room.Broadcast()
+	l.truncated.Broadcast()
+	l.queue.WakeAll()
 	l.mu.Unlock()
 	r.done <- nil
 	return nil

@@ -85,15 +85,14 @@ func (w *writer) take() ([]Entry, *request, bool) {
 			l.bury()
 			l.mu.Lock()
 			return nil, nil, false
-		case len(l.queue) > 0 && (l.urgent || l.due || l.closing) || l.request != nil:
+		case w.batchReadyLocked() || l.request != nil:
 			w.yieldLocked()
-			batch := l.queue
-			l.queue, w.spare = w.spare, nil
-			l.urgent, l.due = false, false
+			batch := l.queue.TakeAll(w.spare)
+			w.spare = nil
 			return batch, l.request, true
-		case len(l.queue) == 0 && w.file != nil && (!w.marked && (l.due || l.closing) || l.closing && w.synced < w.end):
+		case w.markDueLocked():
 			closing := l.closing
-			l.due = false
+			l.queue.ClearExpired()
 			l.mu.Unlock()
 			if err := w.mark(closing); err != nil {
 				l.fail(err)
@@ -104,12 +103,33 @@ func (w *writer) take() ([]Entry, *request, bool) {
 			l.wakeLocked()
 			return nil, nil, false
 		default:
-			if len(l.queue) == 0 && w.file != nil && !w.marked {
-				l.later.Reset(l.o.Later)
+			if w.caughtUpLocked() && !w.marked {
+				l.queue.StartTimer() // for the mark
 			}
-			l.work.Wait()
+			l.queue.WaitForWork()
 		}
 	}
+}
+
+// batchReadyLocked reports whether the queue should be written now. Close does not wait for the
+// delay of deferred entries.
+func (w *writer) batchReadyLocked() bool {
+	return w.l.queue.Ready() || w.l.closing && w.l.queue.Len() > 0
+}
+
+// caughtUpLocked reports whether the writer has an active segment and no entries to write to it.
+func (w *writer) caughtUpLocked() bool { return w.file != nil && w.l.queue.Len() == 0 }
+
+// markDueLocked reports whether to call mark: an idle log needs a mark after Options.Later, and a
+// closing log needs a synced one.
+func (w *writer) markDueLocked() bool {
+	if !w.caughtUpLocked() {
+		return false
+	}
+	if w.l.closing {
+		return !w.marked || w.synced < w.end
+	}
+	return !w.marked && w.l.queue.Expired()
 }
 
 // mostYields bounds how often the writer steps back before it takes a batch.
@@ -122,11 +142,11 @@ const mostYields = 4
 func (w *writer) yieldLocked() {
 	l := w.l
 	for range mostYields {
-		before := len(l.queue)
+		before := l.queue.Len()
 		l.mu.Unlock()
 		runtime.Gosched()
 		l.mu.Lock()
-		if len(l.queue) == before {
+		if l.queue.Len() == before {
 			return
 		}
 	}
@@ -267,10 +287,7 @@ func (w *writer) publish(last Index, off int64) error {
 func (l *Log) release(bytes int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.queueBytes -= bytes
-	if l.waiting > 0 {
-		l.room.Broadcast()
-	}
+	l.queue.Release(bytes)
 }
 
 // rotate ends the active segment and begins the next, with room for a frame of need bytes. When it
