@@ -15,20 +15,19 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// youngDelay is how far off a first attempt may be for the delivery to wait in
-// memory.
+// youngDelay is the longest delay of a first attempt for which the delivery stays in memory.
 const youngDelay = 2 * time.Second
 
-// Send makes a delivery of s and returns when it is durable. Errors: a
-// [*RateLimitedError], [*AddressBlockedError] or [*DomainNotVerifiedError]
-// says why it was refused, as does [ErrSuspended], [ErrUnauthorized] that the
-// account was deleted this moment, [ErrTooMany] that the account has no room for
-// the settings of one flow more, [ErrTooLarge] that the log takes none of its
-// size, an [*UpgradeError] that a node of the cluster cannot read Policy.RetryOn,
-// [ErrOverloaded] that it was not tried, [ErrUnknown] that it may or may not
-// have been accepted.
+// Send creates a delivery from s and returns when it is durable.
+//
+// A refused send returns a [*RateLimitedError], [*AddressBlockedError], [*DomainNotVerifiedError]
+// or [ErrSuspended]; [ErrUnauthorized] if the account was just deleted; [ErrTooMany] if the
+// account cannot store settings for another flow; [ErrTooLarge] if the send exceeds the log's
+// limit; or an [*UpgradeError] if a node of the cluster cannot read Policy.RetryOn.
+// [ErrOverloaded] means that it was not tried, and [ErrUnknown] that it may or may not have been
+// accepted.
 func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error) {
-	term := e.reign.Load() // before anything is looked at that decides
+	term := e.reign.Load() // first, so that all checks belong to this term
 	if err := e.Ready(); err != nil {
 		e.metrics.notNow(err)
 		return Receipt{}, err
@@ -46,7 +45,7 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 		e.metrics.refused(refusedTarget)
 		return Receipt{}, err
 	}
-	// Not before: a look-up may take seconds.
+	// The gate comes after the target check, whose DNS lookup may take seconds.
 	permit, err := e.gate.enter(ctx, a, unitsOf(1, len(s.Body)))
 	if err != nil {
 		e.metrics.notNow(err)
@@ -70,11 +69,11 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 	return r, err
 }
 
-// admit says whether the account may send at all.
+// admit returns an error if the account is deleted or suspended.
 func (e *Engine) admit(a AccountID) error {
 	owner, ok := e.state().Directory().Account(a)
 	if !ok {
-		return ErrUnauthorized // deleted since the key was looked at
+		return ErrUnauthorized // deleted since authentication
 	}
 	if owner.Suspended {
 		e.metrics.refused(refusedSuspended)
@@ -83,7 +82,7 @@ func (e *Engine) admit(a AccountID) error {
 	return nil
 }
 
-// ratePerMinute is an account's rate limit; 0 or less: none.
+// ratePerMinute returns an account's rate limit. Zero or less means no limit.
 func (e *Engine) ratePerMinute(a AccountID) int {
 	if owner, ok := e.state().Directory().Account(a); ok && owner.RatePerMinute != 0 {
 		return owner.RatePerMinute
@@ -91,12 +90,12 @@ func (e *Engine) ratePerMinute(a AccountID) int {
 	return e.opts.RatePerMinute
 }
 
-// checkTarget checks that the account may send to the target, and that the
-// target is not an address that is never connected to. A literal is looked at
-// first: no domain could cover it. A name is resolved only once it is known to
-// be the account's. That it does not resolve is no reason to refuse it: trouble
-// with DNS passes, and the attempt will say so if it does not. It reports
-// whether that took a while.
+// checkTarget checks that the account may send to the target and that its address is allowed. It
+// reports whether it waited for a DNS lookup.
+//
+// An IP literal is checked first, since no domain could cover it. A name is resolved only after it
+// is known to belong to the account. A name that does not resolve is accepted: DNS failures are
+// often temporary, and the attempt reports those that are not.
 func (e *Engine) checkTarget(ctx context.Context, a AccountID, t *Target) (waited bool, err error) {
 	_, isLiteral := transport.ParseLiteral(t.Host)
 	if isLiteral {
@@ -206,17 +205,16 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (p
 	}
 	cmd, recordBytes := encodeAccept(c, &rec, body)
 	if len(cmd) > e.log.MostBytes() {
-		return proposal{}, ErrTooLarge // by itself: the others of a batch are taken
+		return proposal{}, ErrTooLarge // checked here, so that the rest of a batch is accepted
 	}
-	// From here on the delivery's bytes are the command's, the engine's own.
+	// Point into the command, so that the delivery keeps none of the caller's memory.
 	bodyAt := len(cmd) - len(body)
 	c.Record, c.Body = cmd[bodyAt-recordBytes:bodyAt:bodyAt], cmd[bodyAt:]
 
 	return proposal{cmd, state.NewYoung(id, a, due, c)}, nil
 }
 
-// encodeAccept returns the command c of a delivery, which ends in its record of
-// that many bytes and its body.
+// encodeAccept encodes c. The command ends with recordBytes of record, followed by the body.
 func encodeAccept(c command.Accept, rec *delivery.Record, body []byte) (cmd []byte, recordBytes int) {
 	var buf [1024]byte // stays on the stack, as c does
 	c.Record, c.Body = delivery.AppendRecord(buf[:0], rec), body
@@ -241,11 +239,10 @@ func (p proposal) receipt(r commitResult) (Receipt, error) {
 	return Receipt{ID: id, CreatedAt: id.Time()}, nil
 }
 
-// acceptOnce is accept for a send with an idempotency key. Of sends with the
-// same key, target, method and body that race, one goes to the log and the
-// others wait for it; of later ones the state knows. The decision is made
-// before the log, by the one node that may append to it, so that applying a
-// command needs no decision.
+// acceptOnce is accept for a send with an idempotency key. Among concurrent sends with the same
+// key, target, method and body, one goes to the log and the others wait for its result. Later
+// duplicates are found in the state. The leader decides before it appends, so applying the command
+// needs no decision.
 func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.Time, term uint64) (Receipt, error) {
 	key := flightKey{a, idempotencyHash(s)}
 	for {
@@ -261,7 +258,7 @@ func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.
 			return Receipt{}, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
 		}
 		if errors.Is(f.err, ErrOverloaded) {
-			continue // it was never accepted: take its place
+			continue // the other send was not accepted, so try this one
 		}
 		return Receipt{ID: f.receipt.ID, CreatedAt: f.receipt.CreatedAt, Duplicate: true}, f.err
 	}
@@ -275,18 +272,18 @@ func (e *Engine) acceptFirst(a AccountID, s *Send, now time.Time, hash [16]byte,
 	return e.accept(a, s, &hash, now, term)
 }
 
-// acceptedBefore looks for a delivery of an earlier send with the same hash. If
-// there is none, hash is from then on the one to accept it under.
+// acceptedBefore looks for the delivery of an earlier send with the hash h, and counts a
+// duplicate. If there is none, it sets h to the hash under which to accept the send.
 func (e *Engine) acceptedBefore(a AccountID, s *Send, now time.Time, h *[16]byte) (Receipt, bool, error) {
-	r, found, err := e.firstOf(a, s, now, h)
+	r, found, err := e.findDuplicate(a, s, now, h)
 	if found {
 		e.metrics.duplicates.Inc()
 	}
 	return r, found, err
 }
 
-// firstOf is acceptedBefore, without a word to the metrics.
-func (e *Engine) firstOf(a AccountID, s *Send, now time.Time, h *[16]byte) (Receipt, bool, error) {
+// findDuplicate is acceptedBefore without counting the duplicate.
+func (e *Engine) findDuplicate(a AccountID, s *Send, now time.Time, h *[16]byte) (Receipt, bool, error) {
 	if err := e.reads.begin(); err != nil {
 		return Receipt{}, false, err
 	}
@@ -312,8 +309,8 @@ func (e *Engine) firstOf(a AccountID, s *Send, now time.Time, h *[16]byte) (Rece
 	return Receipt{ID: id, CreatedAt: id.Time(), Duplicate: true}, true, nil
 }
 
-// lookSealed is lookBefore for a hash that may have been sealed. If it finds nothing, h is
-// from then on the hash to accept the send under.
+// lookSealed is lookBefore for both the plain and the sealed hash. If it finds nothing, it sets h
+// to the hash under which to accept the send.
 func (e *Engine) lookSealed(a AccountID, h *[16]byte, now time.Time) (DeliveryID, bool, error) {
 	id, found, err := e.lookBefore(a, *h, now)
 	if box := e.vault.box(a); box != nil && err == nil && !found {
@@ -324,9 +321,8 @@ func (e *Engine) lookSealed(a AccountID, h *[16]byte, now time.Time) (DeliveryID
 	return id, found, err
 }
 
-// lookBefore finds the delivery that was accepted under a hash within the
-// window. One that was purged, or dropped to make room, is none: the answer to a
-// repetition would name what cannot be found, and promise what nobody delivers.
+// lookBefore finds the delivery accepted under a hash within the idempotency window. It ignores a
+// purged or dropped delivery, whose id could be neither read nor delivered.
 func (e *Engine) lookBefore(a AccountID, hash [16]byte, now time.Time) (DeliveryID, bool, error) {
 	id, found, err := e.state().Idempotent(a, hash, now, e.opts.IdempotencyWindow)
 	if err != nil || !found {
@@ -339,7 +335,7 @@ func (e *Engine) lookBefore(a AccountID, hash [16]byte, now time.Time) (Delivery
 	return id, err == nil, err
 }
 
-// idempotencyHash is what makes a send a duplicate of another.
+// idempotencyHash returns the hash that duplicate sends have in common.
 func idempotencyHash(s *Send) [16]byte { return hashWithKey(s, s.IdempotencyKey) }
 
 // hashWithKey is idempotencyHash as if the send had another key.
@@ -356,8 +352,7 @@ func hashWithKey(s *Send, key string) (hash [16]byte) {
 	return hash
 }
 
-// flights are the sends with an idempotency key that are on their way to the
-// log: as many as there are requests at most.
+// flights tracks the idempotency keys of the sends being committed. The gate bounds their number.
 type flights struct {
 	mu sync.Mutex
 	m  map[flightKey]*flight

@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// A SendResult is what became of one send of a batch.
+// A SendResult is the outcome of one send of a batch.
 type SendResult struct {
 	Receipt Receipt
-	Err     error // as Send's
+	Err     error // see Send
 }
 
-// checksAtOnce bounds the look-ups of targets' names that a batch has under
-// way.
+// checksAtOnce bounds the concurrent DNS lookups of one batch.
 const checksAtOnce = lookupsPerAccount
 
-// SendBatch makes deliveries of all sends that are not nil, with one append to
-// the log and one wait for some hundreds of them, and returns when every accepted one is durable.
-// results[i] is of sends[i]. A send that is refused does not touch the others;
-// the engine keeps nothing of them. A send that repeats another of the batch,
-// by its idempotency key, is a duplicate of it.
+// SendBatch creates a delivery for each non-nil send, and returns when all accepted sends are
+// durable. Several hundred sends share one append to the log. results[i] is the outcome of
+// sends[i].
+//
+// A refused send does not affect the others. The engine keeps no reference to the sends.
+// Idempotency keys also detect duplicates within the batch.
 func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, results []SendResult) {
 	b := batch{engine: e, account: a, term: e.reign.Load(), sends: sends, results: results, now: e.opts.Now()}
 	if err := errors.Join(e.Ready(), e.admit(a)); err != nil {
@@ -37,25 +37,25 @@ func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, resu
 	}
 }
 
-// batch is one SendBatch on its way.
+// batch holds the state of one SendBatch call.
 type batch struct {
 	engine  *Engine
 	account AccountID
-	term    uint64 // of the reign in which all of it is decided
+	term    uint64 // in which the whole batch is decided
 	sends   []*Send
 	results []SendResult
 	now     time.Time
 
-	// Of the part that is being accepted:
+	// The remaining fields describe the part being accepted.
 	proposals []proposal
-	at        []int     // whose result each proposal gives
-	flights   []*flight // of each proposal, nil: it has no idempotency key
+	at        []int     // for each proposal, its index in sends
+	flights   []*flight // for each proposal; nil without an idempotency key
 	held      []*flight // all idempotency keys that the part has to release
-	followers []int     // sends whose key another send has, here or elsewhere
+	followers []int     // sends whose idempotency key another send holds
 }
 
-// left calls fn with every send that nothing has been decided about.
-func (b *batch) left(fn func(i int, s *Send)) {
+// eachUndecided calls fn for every send that has not been refused.
+func (b *batch) eachUndecided(fn func(i int, s *Send)) {
 	for i, s := range b.sends {
 		if s != nil && b.results[i].Err == nil {
 			fn(i, s)
@@ -64,18 +64,18 @@ func (b *batch) left(fn func(i int, s *Send)) {
 }
 
 func (b *batch) refuse(err error) {
-	b.left(func(i int, _ *Send) { b.results[i].Err = err })
+	b.eachUndecided(func(i int, _ *Send) { b.results[i].Err = err })
 }
 
-// mostPartUnits bounds the sends of a batch that are accepted at once: 512 small
-// ones. A frame with all of a large batch would hold up every send behind it.
-const mostPartUnits = 32
+// maxPartUnits bounds the part of a batch that is committed together: 512 small sends. A frame
+// holding all of a large batch would delay every send behind it.
+const maxPartUnits = 32
 
-// accept accepts what is left, part by part.
+// accept commits the undecided sends, part by part.
 func (b *batch) accept(ctx context.Context) {
 	b.limitFlows(ctx)
 	var rest []int
-	b.left(func(i int, _ *Send) { rest = append(rest, i) })
+	b.eachUndecided(func(i int, _ *Send) { rest = append(rest, i) })
 	for len(rest) > 0 {
 		n, units := b.part(rest)
 		permit, err := b.engine.gate.enter(ctx, b.account, units)
@@ -90,12 +90,12 @@ func (b *batch) accept(ctx context.Context) {
 	}
 }
 
-// part is how many of some sends are accepted at once, one at least.
+// part returns how many sends form the next part, at least one, and their units.
 func (b *batch) part(sends []int) (n, units int) {
 	bytes := 0
 	for _, i := range sends {
 		more := unitsOf(n+1, bytes+len(b.sends[i].Body))
-		if n > 0 && more > mostPartUnits {
+		if n > 0 && more > maxPartUnits {
 			break
 		}
 		n, units, bytes = n+1, more, bytes+len(b.sends[i].Body)
@@ -103,10 +103,10 @@ func (b *batch) part(sends []int) (n, units int) {
 	return n, units
 }
 
-// acceptPart accepts some sends, as one of those that are accepted at once.
+// acceptPart commits one part and returns its permit to the gate.
 func (b *batch) acceptPart(ctx context.Context, sends []int, p permit) {
 	defer b.engine.gate.leave(p)
-	b.now = b.engine.opts.Now() // look-ups in DNS, and others' sends, may lie between
+	b.now = b.engine.opts.Now() // DNS lookups and the gate may have taken time
 	b.proposals, b.at, b.flights, b.held, b.followers = b.proposals[:0], b.at[:0], b.flights[:0], b.held[:0], b.followers[:0]
 	b.proposals = slices.Grow(b.proposals, len(sends))
 	b.acceptFirst(sends)
@@ -126,12 +126,12 @@ func (b *batch) acceptFirst(sends []int) {
 
 func (b *batch) takeTokens() {
 	n := 0
-	b.left(func(int, *Send) { n++ })
+	b.eachUndecided(func(int, *Send) { n++ })
 	taken, wait := b.engine.limiter.takeUpTo(b.account, n, b.now)
 	if taken == n {
 		return
 	}
-	b.left(func(i int, _ *Send) {
+	b.eachUndecided(func(i int, _ *Send) {
 		if taken--; taken < 0 {
 			b.engine.metrics.refused(refusedRate)
 			b.results[i].Err = &RateLimitedError{RetryAfter: wait}
@@ -139,8 +139,7 @@ func (b *batch) takeTokens() {
 	})
 }
 
-// checkTargets checks each host once, some at a time, and all of them within
-// checkWait.
+// checkTargets checks each host once, several concurrently, and all within checkWait.
 func (b *batch) checkTargets(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkWait)
 	defer cancel()
@@ -149,7 +148,7 @@ func (b *batch) checkTargets(ctx context.Context) {
 		port uint16
 	}
 	hosts := make(map[place][]int)
-	b.left(func(i int, s *Send) {
+	b.eachUndecided(func(i int, s *Send) {
 		p := place{s.Target.Host, s.Target.Port}
 		hosts[p] = append(hosts[p], i)
 	})
@@ -176,9 +175,8 @@ func (b *batch) checkTargets(ctx context.Context) {
 	checkers.Wait()
 }
 
-// prepare makes the commands. Of sends with a key it takes those that no other
-// send is on its way with, without waiting for any: two batches that wait for
-// each other's keys would wait for ever.
+// prepare encodes the commands. It sets aside a send whose idempotency key another send holds,
+// because two batches that waited for each other's keys would deadlock.
 func (b *batch) prepare(sends []int) {
 	for _, i := range sends {
 		s := b.sends[i]
@@ -219,7 +217,7 @@ func (b *batch) propose(i int, s *Send, hash *[16]byte, f *flight) {
 	b.flights = append(b.flights, f)
 }
 
-// commit appends all commands at once and waits until they are durable.
+// commit appends all commands together and waits until they are durable.
 func (b *batch) commit() {
 	b.engine.commits.submitAll(context.Background(), b.term, b.proposals, func(n int, r commitResult) bool {
 		result := &b.results[b.at[n]]
@@ -231,8 +229,8 @@ func (b *batch) commit() {
 	})
 }
 
-// follow answers the sends whose key another send had, which by now is durable
-// or on its way by itself.
+// follow completes the sends that prepare set aside. The batch holds no keys by now, so it can
+// wait.
 func (b *batch) follow(ctx context.Context) {
 	for _, i := range b.followers {
 		if err := b.engine.ended(); err != nil {

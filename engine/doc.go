@@ -21,7 +21,7 @@
 //
 // # Goroutines
 //
-//	the log's writer   calls committed, which hands batches to the applier
+//	the log's writer   calls Machine.Commit, which passes batches to the applier
 //	applier            the only one that changes the state; one
 //	workers            make attempts and read pages of lanes' queues; as many as
 //	                   there is work for, at most MaxInFlight

@@ -22,24 +22,24 @@ const (
 	stateDir = "state"
 )
 
-// Engine accepts sends and delivers them. Its methods are for any goroutine.
+// Engine accepts sends and delivers them. It is safe for concurrent use.
 type Engine struct {
 	opts Options
 	dir  string
 
 	log         Log
 	commits     committer
-	stored      atomic.Pointer[state.State] // another one after Machine.Restore
-	dispatching atomic.Pointer[dispatcher]  // another one in each reign, and one at rest between
-	reign       atomic.Uint64               // the term in which this node leads; 0: it does not
+	stored      atomic.Pointer[state.State] // replaced by Machine.Restore
+	dispatching atomic.Pointer[dispatcher]  // replaced in each term; a follower's has term 0
+	reign       atomic.Uint64               // the current term, or 0 unless this node is the leader
 	metrics     *engineMetrics
 
-	past sync.WaitGroup // dispatchers of past reigns whose attempts have not ended
+	past sync.WaitGroup // dispatchers of earlier terms with attempts in flight
 
 	ids      idSource
 	flights  flights
 	limiter  limiter
-	gate     gate // of sends
+	gate     gate // admission control for sends
 	lookups  lookups
 	refusals refusals
 	vault    vault
@@ -48,7 +48,7 @@ type Engine struct {
 	clerk    clerk
 	admin    sync.Mutex // one change of accounts, keys or domains at a time
 	reads    reads
-	chores   sync.RWMutex // held by what looks at the state for longer, and does nothing for who waits
+	chores   sync.RWMutex // held shared by long background reads, so that Restore waits for them
 	backups  backups
 
 	keeper  sync.WaitGroup
@@ -57,9 +57,9 @@ type Engine struct {
 
 	space diskSpace
 
-	sweeping chan struct{} // to the keeper: a deleted account is to be swept
-	retained retention     // bounds of the last whole pass; the keeper's own
-	released state.Order   // where releaseOrders goes on; the keeper's own
+	sweeping chan struct{} // asks the maintenance loop to sweep a deleted account
+	retained retention     // bounds of the last complete pass; owned by the maintenance loop
+	released state.Order   // where releaseOrders resumes; owned by the maintenance loop
 	quota    quota
 
 	compactor compactor
@@ -72,14 +72,14 @@ type Engine struct {
 	laneTotals laneTotals
 
 	failOnce  sync.Once
-	failed    chan struct{} // closed when the engine cannot go on
+	failed    chan struct{} // closed when the engine fails
 	failure   error         // set before failed is closed
 	closeOnce sync.Once
 	closeErr  error
 }
 
-// Open opens the engine in dir, or makes it. It returns when all that was
-// acknowledged is readable and attempts are being made.
+// Open opens or creates the engine in dir. It returns when every acknowledged send is readable and
+// attempts have started.
 func Open(dir string, o Options) (*Engine, error) {
 	o.withDefaults()
 	if o.Transport == nil {
@@ -117,7 +117,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	} else if err != nil {
 		return nil, errors.Join(err, e.log.Close(), e.state().Close())
 	}
-	e.space.short.Store(e.space.check(e) != nil) // the keeper looks for the first time in a second
+	e.space.short.Store(e.space.check(e) != nil) // the first periodic check is a second away
 	close(e.started)
 	e.commits.start()
 	e.keeper.Go(e.keep)
@@ -130,19 +130,19 @@ func Open(dir string, o Options) (*Engine, error) {
 	return e, nil
 }
 
-// state is the state as it is now; a log on several machines may replace it. Whoever
-// reads rows holds reads or chores meanwhile.
+// state returns the current state. A replicated log may replace it, so a caller that reads rows
+// must hold reads or chores.
 func (e *Engine) state() *state.State { return e.stored.Load() }
 
-// dispatcher is that of the reign, or one at rest.
+// dispatcher returns the current term's dispatcher. A follower's is empty.
 func (e *Engine) dispatcher() *dispatcher { return e.dispatching.Load() }
 
-// openStores opens state and log and brings the state up to what the log has for good.
+// openStores opens the state and the log, and applies the committed entries that the state lacks.
 func (e *Engine) openStores(dir string) error {
 	if err := e.opts.FS.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("engine: make %s: %w", dir, err)
 	}
-	if err := e.removeBackup(); err != nil { // of a life that was cut short
+	if err := e.removeBackup(); err != nil { // left by a crash
 		return err
 	}
 	if err := e.prepareState(); err != nil {
@@ -186,8 +186,7 @@ func (e *Engine) openStores(dir string) error {
 	return nil
 }
 
-// prepareState puts a state in place that was to replace the one there is when the
-// process ended.
+// prepareState completes a replacement of the state that the last run did not finish.
 func (e *Engine) prepareState() error {
 	if e.opts.Replica != nil {
 		restore, err := e.opts.Replica.Prepare(e.opts.FS, e.dir)
@@ -206,8 +205,7 @@ func (e *Engine) prepareState() error {
 // replayBytes is about how much of the log goes into one batch of the state.
 const replayBytes = 1 << 20
 
-// replay applies what the log has and the state does not. Commands of one index are
-// applied together.
+// replay brings the state up to date with the log. Commands of one index are applied together.
 func (e *Engine) replay(log Log) error {
 	st := e.state()
 	low, applied := st.Low(), st.Applied()
@@ -251,7 +249,7 @@ func (e *Engine) replay(log Log) error {
 	return nil
 }
 
-// restore gives the scheduler what is pending.
+// restore loads the pending deliveries into the scheduler.
 func (d *dispatcher) restore() error {
 	e := d.engine
 	dir := e.state().Directory()
@@ -275,9 +273,9 @@ func (d *dispatcher) restore() error {
 	return nil
 }
 
-// Ready is nil while sends are accepted. The error is ErrNotLeader while another node
-// leads, ErrOverloaded while the disk is full, ErrStorageFull while the data is at its
-// limit, and otherwise says that the engine has ended.
+// Ready returns nil while sends are accepted. It returns ErrNotLeader on a follower, ErrOverloaded
+// while the disk is full, and ErrStorageFull while the data is at its limit. Any other error means
+// that the engine has failed or is closed.
 func (e *Engine) Ready() error {
 	if err := e.ended(); err != nil {
 		return err
@@ -318,8 +316,8 @@ func (e *Engine) failedErr() error {
 	}
 }
 
-// fail ends the engine's work: whoever waits is told that the outcome is
-// unknown, no attempt begins any more, and the owner is told why.
+// fail stops the engine permanently. Waiters get ErrUnknown, no new attempt starts, and
+// Options.Failed is called.
 func (e *Engine) fail(err error) {
 	e.failOnce.Do(func() {
 		e.failure = err
@@ -352,12 +350,12 @@ func (e *Engine) shutdown() error {
 		err = errors.Join(err, e.flushAtClose())
 	}
 	if !drained {
-		// Their records find the log closed; the attempts are made again. What
-		// has ended is on disk by now, if the owner does not wait with us.
+		// Their records cannot be appended, so the attempts will be repeated. Finished attempts
+		// are on disk by now, even if the caller stops waiting for Close.
 		e.opts.Logger.Warn("attempts under way were given up; they are made again after the next start")
 	}
 	last.wait()
-	if begun := e.dispatcher(); begun != last { // of a reign that began meanwhile
+	if begun := e.dispatcher(); begun != last { // a term began meanwhile
 		begun.stop(0)
 		begun.wait()
 	}
@@ -366,8 +364,8 @@ func (e *Engine) shutdown() error {
 	return errors.Join(err, e.state().Close())
 }
 
-// flushAtClose spares the next start the replay. It is not waited for for ever, as
-// on a disk that is full and stays so: the log has everything.
+// flushAtClose saves the next start a replay. The wait is bounded, because the disk may stay full
+// and the log has everything.
 func (e *Engine) flushAtClose() error {
 	if e.state().NoSpace() != nil {
 		e.opts.Logger.Warn("the disk has no space to flush the state, the next start replays the log")
@@ -383,14 +381,14 @@ func (e *Engine) flushAtClose() error {
 	return err
 }
 
-// closeFlushWait is much longer than a flush takes where there is room.
+// closeFlushWait is much longer than a flush takes on a disk with free space.
 const closeFlushWait = 20 * time.Second
 
-// idSource draws ids that ascend within the process, also when the clock
-// trembles. They follow a clock that is set back by more than idsAhead: an id
-// is also the moment at which its first attempt is due, and that must not be
-// as far off as the clock was wrong. Such ids are told from earlier ones of the
-// same moment by their random half.
+// idSource generates ids that ascend within the process, even if the clock jitters.
+//
+// If the clock is set back by more than idsAhead, the ids follow it. An id is also the due time of
+// the first attempt, which must not be delayed by the clock's error. The random half keeps such
+// ids distinct from earlier ones.
 type idSource struct{ last atomic.Uint64 }
 
 // idsAhead is how far the time in an id may be ahead of the clock.
@@ -410,7 +408,7 @@ func (s *idSource) next(now time.Time) DeliveryID {
 	}
 }
 
-// observe makes later ids larger than one that exists.
+// observe makes later ids larger than id.
 func (s *idSource) observe(id DeliveryID) {
 	if seq := id.Sequence(); seq > s.last.Load() {
 		s.last.Store(seq)

@@ -76,7 +76,7 @@ func (e *Engine) repeats(a AccountID, s *Send, now time.Time) (bool, error) {
 		return false, nil
 	}
 	hash := idempotencyHash(s)
-	_, found, err := e.firstOf(a, s, now, &hash)
+	_, found, err := e.findDuplicate(a, s, now, &hash)
 	return found, err
 }
 
@@ -84,7 +84,7 @@ func (e *Engine) repeats(a AccountID, s *Send, now time.Time) (bool, error) {
 // things of one flow, the later counts.
 func (b *batch) limitFlows(ctx context.Context) {
 	c := flowChanges{engine: b.engine, account: b.account, term: b.term}
-	b.left(func(i int, s *Send) {
+	b.eachUndecided(func(i int, s *Send) {
 		if !s.Flow.limits() {
 			return
 		}

@@ -8,42 +8,37 @@ import (
 	"time"
 )
 
-// A gate bounds the sends that are being accepted at once. Accepting is cheaper
-// than delivering, and every connection brings a goroutine of its own: without
-// a bound a few thousand senders leave the attempts next to no processor, and
-// what is accepted piles up undelivered. Those beyond it wait, and cost nothing
-// while they do; when too many wait, or one has waited too long, a send is
-// refused before anything was done for it but to count it against its account's
-// rate.
+// A gate bounds the sends that are being accepted concurrently.
 //
-// What there is to enter is units: a send is one, a large one or a part of a batch
-// as many as it is heavy. They are shared among accounts:
+// Accepting is cheaper than delivering, and each connection has its own goroutine. Without a bound,
+// a few thousand senders would starve the attempts of CPU and the backlog would grow. Sends beyond
+// the bound are queued. A send is refused if the queue is full or it has waited too long; it has
+// then only been counted against its account's rate limit.
 //
-//   - Accounts that wait take turns; within an account it is first come, first
-//     served.
-//   - While others send too, an account has at most an equal part of them, or a
-//     quarter where that is more: what it has inside is what others' sends wait
-//     behind in the log, and for a processor.
-//   - The last units, the reserve, are for accounts that have less than an equal
-//     part. So one that sends little enters at once beside any number of those
-//     that take all they get.
-//   - When too many wait, the newest of the account with the longest queue is
-//     refused.
+// The gate counts units. A small send takes one, and a large send or a part of a batch takes more;
+// see unitsOf. Accounts share the units:
 //
-// An account alone has all units but the reserve, as if there were no accounts.
+//   - Accounts with queued sends take turns. Each account's sends enter in order of arrival.
+//   - While several accounts send, each holds at most an equal part of the units, or a quarter if
+//     that is more. This bounds how long it delays the others in the log and on the CPU.
+//   - The reserve is for accounts that hold less than an equal part. A light sender therefore
+//     enters immediately beside any number of heavy senders.
+//   - When the queue is full, the newest send of the account with the longest queue is refused.
+//
+// An account that sends alone can use all units but the reserve.
 type gate struct {
-	units   int // that are handed out to whoever comes
-	reserve int // further ones, see fits
-	most    int // sends that may wait
+	units      int // available to every account
+	reserve    int // additional units; see fits
+	maxWaiting int // bound on waiting
 
 	throttle throttle
 
 	mu      sync.Mutex
-	free    int // units, of both kinds; what enters an empty place may overdraw them
+	free    int // units, including the reserve; an account's first send may overdraw them
 	shares  map[AccountID]*share
-	turn    *share // of those that wait and may go on, the next; nil: there is none
-	waiting int    // sends of all accounts
-	limit   int    // young deliveries an account that may go on has at most; 0: any number
+	turn    *share // next in the ring of accounts with queued sends, or nil
+	waiting int    // queued sends of all accounts
+	limit   int    // accounts with more in-memory deliveries are paused; 0 means no limit
 }
 
 // A permit stands for the units that a send holds between enter and leave.
@@ -56,39 +51,38 @@ type permit struct {
 const (
 	// gateWait is the longest that a send waits for its turn.
 	gateWait = time.Second
-	// gateQueue is how many may wait for each unit, of all accounts together.
+	// gateQueue is the number of queued sends allowed for each unit, across all accounts.
 	gateQueue = 4
-	// gateReserve is the part of the units that there are beside them, as a reserve.
+	// gateReserve sets the size of the reserve: units/gateReserve.
 	gateReserve = 4
-	// gatePart is the part of the units that an account has in any case, if there
-	// are so many.
+	// gatePart sets the lowest limit for one account: units/gatePart.
 	gatePart = 4
-	// leastSendsAtOnce is the default where there are few processors: a group
-	// commit of so many costs hardly more than one of a few.
-	leastSendsAtOnce  = 256
+	// minSendsAtOnce is the default on machines with few processors. A group commit of that many
+	// sends costs little more than a small one.
+	minSendsAtOnce    = 256
 	sendsPerProcessor = 64
 )
 
 // defaultSendsAtOnce is Options.SendsAtOnce on this machine.
 func defaultSendsAtOnce() int {
-	return max(leastSendsAtOnce, sendsPerProcessor*runtime.GOMAXPROCS(0))
+	return max(minSendsAtOnce, sendsPerProcessor*runtime.GOMAXPROCS(0))
 }
 
 func (g *gate) init(sendsAtOnce int) {
 	g.units = sendsAtOnce
 	g.reserve = (sendsAtOnce + gateReserve - 1) / gateReserve
-	g.most = gateQueue * sendsAtOnce
+	g.maxWaiting = gateQueue * sendsAtOnce
 	g.free = g.units + g.reserve
 	g.shares = make(map[AccountID]*share)
 }
 
-// enter waits until a send of so many units of an account may be accepted, and
-// returns a ticket, which is to be given back by leave. The error is ErrOverloaded.
+// enter waits until the account may take the units. The caller must pass the permit to leave. The
+// error wraps ErrOverloaded.
 func (g *gate) enter(ctx context.Context, a AccountID, units int) (permit, error) {
 	held := g.throttle.holds(a)
 	g.mu.Lock()
 	s := g.shareOf(a)
-	if held && g.limit > 0 { // or nobody is to be held back any more
+	if held && g.limit > 0 { // throttling may have ended meanwhile
 		g.hold(s)
 	}
 	if s.first == nil && !s.held && g.fits(s, units) {
@@ -104,7 +98,7 @@ func (g *gate) enter(ctx context.Context, a AccountID, units int) (permit, error
 	return g.wait(ctx, w)
 }
 
-// fits reports whether so many units more of an account may enter now.
+// fits reports whether the account may take that many more units now.
 func (g *gate) fits(s *share, units int) bool {
 	if s.inside == 0 {
 		return g.free > 0
@@ -129,11 +123,11 @@ func (g *gate) leave(p permit) {
 	s := p.share
 	s.inside -= p.units
 	g.free += p.units
-	g.left(s)
+	g.pruneShare(s)
 	g.grant()
 }
 
-// grant lets in who waits and may enter, an account's turn after the other.
+// grant admits the queued sends that fit, visiting the accounts in turn.
 func (g *gate) grant() {
 	for passed := (*share)(nil); g.turn != nil && g.free > 0 && g.turn != passed; {
 		s := g.turn
@@ -152,7 +146,7 @@ func (g *gate) grant() {
 	}
 }
 
-// wait waits for the turn of w.
+// wait blocks until w is admitted or refused, gateWait passes, or ctx ends.
 func (g *gate) wait(ctx context.Context, w *queuedSend) (permit, error) {
 	timeout := time.NewTimer(gateWait)
 	defer timeout.Stop()
@@ -168,16 +162,16 @@ func (g *gate) wait(ctx context.Context, w *queuedSend) (permit, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !w.waits {
-		return w.outcome(<-w.admitted) // it was decided at the same moment
+		return w.outcome(<-w.admitted) // the gate decided at the same moment
 	}
 	s := w.share
 	g.remove(w)
-	g.left(s)
+	g.pruneShare(s)
 	return permit{}, err
 }
 
-// holdBack keeps accounts with more than so many young deliveries from entering,
-// until it is called again; 0: nobody.
+// holdBack pauses the accounts with more than limit in-memory deliveries, until the next call. A
+// limit of 0 resumes all accounts.
 func (g *gate) holdBack(limit int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -186,13 +180,13 @@ func (g *gate) holdBack(limit int) {
 		if limit > 0 && g.throttle.young(a) > limit {
 			g.hold(s)
 		} else {
-			g.letGo(s)
+			g.resume(s)
 		}
 	}
 	g.grant()
 }
 
-// queued is how many sends wait.
+// queued returns the number of queued sends.
 func (g *gate) queued() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -28,7 +28,7 @@ func TestGate(t *testing.T) {
 			}
 			return slot, err
 		}
-		inside := make(chan permit, g.most+3)
+		inside := make(chan permit, g.maxWaiting+3)
 		for range 2 {
 			first, err := enter(ctx)
 			if err != nil {
@@ -39,7 +39,7 @@ func TestGate(t *testing.T) {
 		var mu sync.Mutex
 		var order []int
 		var waiting sync.WaitGroup
-		for n := range g.most {
+		for n := range g.maxWaiting {
 			waiting.Go(func() {
 				permit, err := enter(ctx)
 				if err != nil {
@@ -54,9 +54,9 @@ func TestGate(t *testing.T) {
 			synctest.Wait()
 		}
 		if _, err := enter(ctx); !errors.Is(err, ErrOverloaded) {
-			t.Errorf("with %d waiting: %v", g.most, err)
+			t.Errorf("with %d waiting: %v", g.maxWaiting, err)
 		}
-		for range g.most {
+		for range g.maxWaiting {
 			g.leave(<-inside)
 			synctest.Wait()
 		}
@@ -431,8 +431,8 @@ func checkGate(t *testing.T, g *gate) {
 			t.Errorf("a send of account %d waits and could enter", a)
 		}
 	}
-	if waiting != g.waiting || g.waiting > g.most {
-		t.Errorf("%d wait, counted %d, at most %d", waiting, g.waiting, g.most)
+	if waiting != g.waiting || g.waiting > g.maxWaiting {
+		t.Errorf("%d wait, counted %d, at most %d", waiting, g.waiting, g.maxWaiting)
 	}
 	if inside+g.free != g.units+g.reserve {
 		t.Errorf("%d units are taken, %d free, of %d", inside, g.free, g.units+g.reserve)

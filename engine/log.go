@@ -13,181 +13,169 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// A Log is what the engine needs of its log: bytes go in, and come out in one
-// order once they are durable. Package wal is that log on one machine, see
-// openWAL; raft is that log on several, see [Replica].
+// A Log orders commands and makes them durable. Package wal implements it for one machine (see
+// openWAL), and raft for several (see [Replica]). It passes durable commands to its [Machine] in
+// order.
 //
-// What is durable goes to the [Machine] that the log was opened for, in order.
-//
-// The term that comes with each command is that of the reign in which it was
-// decided, as Machine.Lead had it. A log on several machines refuses it with
-// ErrNotLeader once that reign is over, and no entry of another term has an effect.
+// Each command comes with the term in which it was decided, as passed to Machine.Lead. A
+// replicated log refuses it with ErrNotLeader once that term is over, and the command never takes
+// effect in another term.
 type Log interface {
-	// Replay calls fn with the commands of the entries from index from on that the
-	// log has when it is opened and that are known to be for good: on one machine
-	// all, on several those up to LogOptions.Applied. It is called before Start.
+	// Replay calls fn for each command, starting at index from, that is known to be committed when
+	// the log is opened. On one machine that is every command; a replicated log stops at
+	// LogOptions.Applied. Replay is called before Start.
 	Replay(from uint64, fn func(Committed) error) error
 
-	// FirstIndex is that of the oldest entry, 0 when there is none.
+	// FirstIndex returns the index of the oldest entry, or 0 if the log is empty.
 	FirstIndex() uint64
 
 	// Start begins to call the Machine.
 	Start() error
 
-	// Append queues a command and returns at once. The command must not change
-	// until it was committed and applied. cookie comes back with the commit, or
-	// with Machine.Lost or Refused. The error is ErrOverloaded when the queue is full, and
-	// nothing was kept then.
+	// Append queues a command and returns immediately. cmd must not change until it is applied.
+	// The log returns cookie once, through Machine.Commit, Lost or Refused. If the queue is full,
+	// the error is ErrOverloaded and nothing is queued.
 	Append(term uint64, cmd []byte, cookie any) error
 
 	// AppendBatch is Append for several commands that arrive together: all are
 	// queued, or none.
 	AppendBatch(term uint64, batch []Proposal) error
 
-	// AppendLater is Append for commands that must not be refused and that nobody
-	// waits for: it waits for room, and the command may be held back for some
-	// milliseconds, to share a commit with one that somebody does wait for.
+	// AppendLater is Append for a command that has no waiter and must not be refused. It waits for
+	// space in the queue. The command may be delayed by a few milliseconds to share a commit.
 	AppendLater(term uint64, cmd []byte, cookie any) error
 
-	// MayDispatch reports whether it is certain that no other node leads at this
-	// moment. It is asked before each attempt and is cheap.
+	// MayDispatch reports whether it is certain that no other node is the leader. It is called
+	// before each attempt and must be cheap.
 	MayDispatch() bool
 
-	// Release says that entries below low are not needed any more by this state.
+	// Release reports that the state no longer needs the entries below low.
 	Release(low uint64) error
 
-	// CopyTo writes the durable entries from index from on into a new log of the
-	// same kind in dir, and returns the index of the last one: on several machines
-	// those up to what is committed.
+	// CopyTo writes the committed entries, starting at index from, to a new log of the same kind
+	// in dir. It returns the last index.
 	CopyTo(dir string, from uint64) (last uint64, err error)
 
-	// MostBytes is the longest command that it takes.
+	// MostBytes returns the maximum size of a command.
 	MostBytes() int
 
 	// Bytes is the size of the log on disk.
 	Bytes() int64
 
-	// NoSpace is why the log cannot make room for more than it has begun, nil
-	// while it can: what it still takes should be the records of attempts.
+	// NoSpace returns the reason why the log cannot allocate more disk space, or nil. The
+	// remaining space should then be kept for attempt records.
 	NoSpace() error
 
-	// Close commits what is queued, if it can, and returns when the log has come
-	// to rest and calls the Machine no more.
+	// Close commits the queued commands if it can. After it returns, the Machine is not called.
 	Close() error
 }
 
-// A Machine is what a log drives: the engine's state, and its role. Its methods
-// are called one at a time but for Lead, Follow, Lost, Refused, Failed, Flush and
-// Checkpoint.
+// A Machine is the engine's state and role, as driven by a log. Lead, Follow, Lost, Refused,
+// Failed, Flush and Checkpoint may be called concurrently; the other methods are called one at a
+// time.
 type Machine interface {
-	// Commit takes durable commands, in the log's order, several of which may share
-	// an index and then come in one call. It may block, which is how a state that
-	// falls behind slows the log down. batch is the caller's again when it returns;
-	// the commands and cookies are the machine's. Indexes that the state holds
-	// already are fine: they only bring back what it has of them in memory.
+	// Commit receives durable commands in log order. Commands that share an index come in one
+	// call. It may block, which slows the log down when the state falls behind. The caller may
+	// reuse batch afterwards, but the machine keeps the commands and cookies. An index that the
+	// state already holds only rebuilds its in-memory deliveries.
 	Commit(batch []Committed)
 
-	// Lead makes the engine accept and deliver, from what was committed before. It
-	// returns when all that a reign begins with is committed, so what is committed or
-	// lost meanwhile must be told.
+	// Lead makes the engine accept and deliver, starting from the committed state. It waits for
+	// the term's first commands, so the log must keep reporting commits and losses meanwhile.
 	Lead(term uint64) error
 
-	// Follow ends that. Attempts under way end by themselves, and are not recorded.
+	// Follow undoes Lead. Attempts in flight run to their end and are not recorded.
 	Follow() error
 
-	// Lost hands cookies back of commands whose outcome is unknown and that will
-	// not be told: whoever waits for them gets ErrUnknown.
+	// Lost returns the cookies of commands whose outcome is unknown and will not be reported.
+	// Their waiters get ErrUnknown.
 	Lost(cookies []any)
 
-	// Refused hands cookies back of commands that are in no log, nor will be:
-	// whoever waits for them gets ErrNotLeader. The reign is over, or about to be.
+	// Refused returns the cookies of commands that will never be in any log, because the term is
+	// ending. Their waiters get ErrNotLeader.
 	Refused(cookies []any)
 
-	// Failed says that the log has failed for good. The process should end.
+	// Failed reports that the log has failed permanently. The process should exit.
 	Failed(error)
 
-	// Settle waits until what Commit was given is applied, writes what of it is in
-	// memory only, so that no index up to now is needed any more to read it back,
-	// and returns the index. It is durable only after Flush. It fails, and may be
-	// tried later, while the state is ahead of the log, as after Restore.
+	// Settle waits until all commits are applied, writes the in-memory deliveries to the state,
+	// and returns the applied index. After the next Flush, the state needs no entry up to that
+	// index. Settle fails while the state is ahead of the log, as after Restore, and may be
+	// retried.
 	Settle() (applied uint64, err error)
 
-	// GiveUp has the state go on without the entries up to its end that it needs and that
-	// the log has not told, so that Settle does not fail for them, and returns how many
-	// they are. What was accepted by them, and had no attempt yet, is lost: it is for
-	// when nobody has them any more.
+	// GiveUp makes the state continue without the entries that it needs and the log has not
+	// delivered, so that Settle succeeds. It returns their number. Deliveries that they accepted
+	// and that had no attempt are lost, so it is only for entries that no node has.
 	GiveUp() (entries uint64, err error)
 
-	// Flush makes the state durable, and returns what is: the index up to which it
-	// holds everything, and the lowest one that it still needs of the log.
+	// Flush makes the state durable. It returns the durable applied index, and the lowest index
+	// that the state still needs from the log.
 	Flush(ctx context.Context) (applied, low uint64, err error)
 
-	// Checkpoint makes a copy of the state in dir, which does not exist yet, and
-	// returns the index up to which it holds everything. The copy shares files
-	// with the state, which costs nothing until the state lets go of them.
+	// Checkpoint copies the state to dir, which must not exist, and returns the copy's applied
+	// index. The copy shares files with the state, so it takes no space until the state deletes
+	// them.
 	Checkpoint(ctx context.Context, dir string) (applied uint64, err error)
 
-	// Restore replaces the state by the one in dir, which is moved away. When it
-	// fails the process should end: the next start goes on with it.
+	// Restore replaces the state with the one in dir, which is moved. After an error the process
+	// should exit; the next start completes the replacement.
 	Restore(dir string) error
 }
 
-// A Replica opens a log on several machines for an engine. Package raftstore has
-// the one there is.
+// A Replica opens a replicated log for an engine. Package raftstore implements it.
 type Replica interface {
-	// Prepare is called before the state in the engine's directory dir is opened:
-	// it may hand over a state that replaces it, as a directory that the engine moves
-	// away. restore is empty if there is none.
+	// Prepare is called before the state in the engine's directory dir is opened. If restore is
+	// not empty, it names a directory that the engine moves into place as its state.
 	Prepare(fs vfs.FS, dir string) (restore string, err error)
 
 	OpenLog(LogOptions) (Log, error)
 
-	// LeadsAlone reports whether no other node can lead in this one's place: then the
-	// engine does not open without the keys of its data.
+	// LeadsAlone reports whether no other node can become the leader. If so, the engine refuses to
+	// open without the keys to its data.
 	LeadsAlone() bool
 }
 
-// LogOptions are what a log needs to know.
+// LogOptions configure a log.
 type LogOptions struct {
 	FS           vfs.FS
-	Dir          string // the log's own, which it makes
+	Dir          string // created and owned by the log
 	SegmentBytes int64
 	ReserveBytes int64 // left free on the disk for the state
 	QueueBytes   int64
-	LogBytes     int64  // above that size entries should become unnecessary
-	Applied      uint64 // what the state holds already
-	Low          uint64 // the lowest index that it needs
+	LogBytes     int64  // size above which the log should be truncated
+	Applied      uint64 // last index that the state holds
+	Low          uint64 // lowest index that the state needs
 	Machine      Machine
 	Observe      func(wal.Commit)
 	Now          func() time.Time
 	Logger       *slog.Logger
 }
 
-// A Proposal is a command on its way to the log.
+// A Proposal is a command to append, with its cookie.
 type Proposal struct {
 	Cmd    []byte
 	Cookie any
 }
 
-// Committed is a durable command with its place in the log.
+// Committed is a durable command with its index.
 type Committed struct {
 	Index  uint64
 	Cmd    []byte
-	Cookie any // of who proposed it here; nil if that was elsewhere
+	Cookie any // nil if another node proposed the command
 }
 
-// walLog is a wal.Log as the engine's Log: on one machine there is one reign, which
-// begins with Start and ends with Close.
+// walLog adapts a wal.Log to Log. A single node has one term, from Start to Close.
 type walLog struct {
 	*wal.Log
 	machine Machine
 }
 
-// The only reign of a log on one machine, and the term of its entries.
+// walTerm is the only term of a single node.
 const walTerm = 1
 
-// entryCommand marks the entries of the log that are the engine's commands. Those of
-// other types are a replicated log's own, and are not looked at.
+// entryCommand is the type of the entries that hold commands. Other types belong to the replicated
+// log and are skipped.
 const entryCommand wal.EntryType = 0
 
 func walEntry(cmd []byte, cookie any) wal.Entry {
@@ -231,7 +219,7 @@ func (l walLog) Replay(from uint64, fn func(Committed) error) error {
 	})
 }
 
-// EachCommand calls fn with the commands of an entry, as parts of it.
+// EachCommand calls fn for each command of an entry. cmd aliases the entry's data.
 func EachCommand(w wal.Entry, fn func(cmd []byte) error) error {
 	if w.Type != entryCommand {
 		return nil

@@ -11,14 +11,13 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// machine is the engine as its log drives it.
+// machine adapts the engine to the Machine interface.
 type machine struct{ *Engine }
 
-// Commit implements Machine. It waits when the applier is commitsAhead batches
-// behind, which holds the log back in turn.
+// Commit implements Machine. It blocks the log while the applier is commitsAhead batches behind.
 func (m machine) Commit(batch []Committed) {
-	// The keeper looks once a second, in which a fast sender can fill what is
-	// left of a segment.
+	// The maintenance loop checks only once a second, and a fast sender can fill the rest of a
+	// segment in that time.
 	if m.log.NoSpace() != nil {
 		m.space.short.Store(true)
 	}
@@ -102,7 +101,7 @@ func (m machine) Checkpoint(ctx context.Context, dir string) (applied uint64, er
 		return 0, err
 	}
 	defer m.reads.end()
-	// What is flushed the receiver need not be sent as log.
+	// Flushed entries need not be sent to the receiver as log.
 	if err := m.state().FlushContext(ctx); err != nil {
 		return 0, err
 	}
@@ -122,18 +121,16 @@ func (m machine) Restore(dir string) error {
 	})
 }
 
-// The names under which a state waits to take the place of another, and under
-// which that one waits to be removed.
+// Directories of a state that is about to be adopted, and of the state that it replaces.
 const (
 	newStateDir = "state.new"
 	oldStateDir = "state.old"
 )
 
-// replaceState puts the state in dir in the place of the engine's. The applier
-// calls it. That it has the name newStateDir is what makes it happen: a start goes
-// on from there, see adoptState.
+// replaceState replaces the engine's state with the state in dir. It runs on the applier. The
+// rename to newStateDir is the commit point: after a crash, adoptState completes the replacement.
 func (e *Engine) replaceState(dir string) error {
-	// Whoever reads the state, and each chore, finishes first; the next sees the new one.
+	// Wait for running reads and chores. Later ones see the new state.
 	e.chores.Lock()
 	defer e.chores.Unlock()
 	e.reads.mu.Lock()
@@ -152,15 +149,14 @@ func (e *Engine) replaceState(dir string) error {
 		return err
 	}
 	e.stored.Store(st)
-	e.commits.lastSeen = 0 // of this state nothing yet
+	e.commits.lastSeen = 0 // the new state has seen no entry
 	if err := e.vault.renew(st.Directory()); err != nil {
 		e.tellLocked(err)
 	}
 	return nil
 }
 
-// offerState gives the state in dir the name under which it is going to be the
-// engine's, whatever happens.
+// offerState durably renames dir to newStateDir.
 func (e *Engine) offerState(dir string) error {
 	fs := e.opts.FS
 	if err := fs.RemoveAll(fs.PathJoin(e.dir, newStateDir)); err != nil {
@@ -172,7 +168,7 @@ func (e *Engine) offerState(dir string) error {
 	return errors.Join(wal.SyncDir(fs, e.dir), wal.SyncDir(fs, fs.PathDir(dir)))
 }
 
-// adoptState finishes what offerState began, if it did. The state is closed.
+// adoptState moves newStateDir into place, if it exists. The state must be closed.
 func (e *Engine) adoptState() error {
 	fs := e.opts.FS
 	now, fresh, old := fs.PathJoin(e.dir, stateDir), fs.PathJoin(e.dir, newStateDir), fs.PathJoin(e.dir, oldStateDir)

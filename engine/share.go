@@ -2,19 +2,18 @@ package engine
 
 import "fmt"
 
-// A share is what one account has of a gate: sends inside, and sends that wait. It
-// is there while there are any, and for a second or two after. All of it is guarded
-// by the gate's lock.
+// A share holds one account's admitted units and queued sends. It is deleted a second or two after
+// it becomes empty. The gate's mutex guards it.
 type share struct {
 	account AccountID
 	inside  int  // units
-	came    bool // a send, since tidy
+	came    bool // a send arrived since the last tidy
 
-	first, last *queuedSend // those who wait, in order of arrival
+	first, last *queuedSend // the queue, in order of arrival
 	length      int
 
-	held       bool   // none of it enters, see throttle
-	prev, next *share // in the ring of those that wait and are not held; nil: not in it
+	held       bool   // paused by the throttle
+	prev, next *share // ring of unpaused shares with queued sends; nil outside it
 }
 
 // A queuedSend is a send that waits at the gate.
@@ -22,7 +21,7 @@ type queuedSend struct {
 	share      *share
 	units      int
 	admitted   chan bool // receives the decision
-	waits      bool      // nothing was said yet
+	waits      bool      // still in the queue
 	prev, next *queuedSend
 }
 
@@ -35,19 +34,18 @@ func (w *queuedSend) outcome(admitted bool) (permit, error) {
 }
 
 const (
-	// unitSends and unitBytes are what a unit is: the part of a frame, and of the
-	// applier's time, that others wait behind.
+	// unitSends and unitBytes define a unit. It stands for the space in a frame, and the applier's
+	// time, by which a send delays others.
 	unitSends = 16
 	unitBytes = 64 << 10
 )
 
-// unitsOf is how many units some sends are that are accepted together, whose
-// bodies have so many bytes.
+// unitsOf returns the units for sends that are accepted together, given their total body size.
 func unitsOf(sends, bytes int) int {
 	return 1 + max((sends-1)/unitSends, bytes/unitBytes)
 }
 
-// shareOf is the share of an account, a new one if need be.
+// shareOf returns the account's share, and creates it if necessary.
 func (g *gate) shareOf(a AccountID) *share {
 	s := g.shares[a]
 	if s == nil {
@@ -58,20 +56,20 @@ func (g *gate) shareOf(a AccountID) *share {
 	return s
 }
 
-// mostShares bounds those that are kept of accounts that have nothing in them.
-const mostShares = 4096
+// maxShares is the number of shares above which an empty share is deleted immediately.
+const maxShares = 4096
 
-// left gives up a share that is empty, if there are too many.
-func (g *gate) left(s *share) {
-	if s.empty() && len(g.shares) > mostShares {
+// pruneShare deletes s if it is empty and there are too many shares.
+func (g *gate) pruneShare(s *share) {
+	if s.empty() && len(g.shares) > maxShares {
 		delete(g.shares, s.account)
 	}
 }
 
 func (s *share) empty() bool { return s.inside == 0 && s.first == nil }
 
-// tidy gives up the shares of accounts of which nothing has come since it was
-// called last: they are not sending any more, and the others may have more.
+// tidy deletes the shares of accounts that sent nothing since the last call. This raises the limit
+// of the other accounts.
 func (g *gate) tidy() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -84,19 +82,19 @@ func (g *gate) tidy() {
 	g.grant()
 }
 
-// queue has a send wait. When too many do, it is in the place of the newest of the
-// account of which most wait; if that is its own, it is refused.
+// queue adds a send to its account's queue. If the gate's queue is full, the send displaces the
+// newest send of the longest queue. It is refused if its own queue would be the longest.
 func (g *gate) queue(s *share, units int) (*queuedSend, error) {
-	if g.waiting >= g.most {
+	if g.waiting >= g.maxWaiting {
 		longest := g.longest()
 		if longest.length <= s.length+1 {
-			g.left(s)
+			g.pruneShare(s)
 			return nil, fmt.Errorf("%w: %d sends wait to be accepted, %d of them the account's", ErrOverloaded, g.waiting, s.length)
 		}
 		w := longest.last
 		g.remove(w)
 		w.admitted <- false
-		g.left(longest)
+		g.pruneShare(longest)
 	}
 	w := &queuedSend{share: s, units: units, admitted: make(chan bool, 1), waits: true, prev: s.last}
 	if s.last == nil {
@@ -111,8 +109,7 @@ func (g *gate) queue(s *share, units int) (*queuedSend, error) {
 	return w, nil
 }
 
-// longest is the share of which most sends wait. One of all may be asked of: what
-// waits is at most what there are connections.
+// longest returns the share with the most queued sends. It scans all shares.
 func (g *gate) longest() *share {
 	var longest *share
 	for _, s := range g.shares {
@@ -144,19 +141,19 @@ func (g *gate) remove(w *queuedSend) {
 	}
 }
 
-// hold keeps an account's sends from entering.
+// hold pauses an account's sends.
 func (g *gate) hold(s *share) {
 	s.held = true
 	g.delist(s)
 }
 
-// letGo lets them enter again.
-func (g *gate) letGo(s *share) {
+// resume undoes hold.
+func (g *gate) resume(s *share) {
 	s.held = false
 	g.enlist(s)
 }
 
-// enlist gives a share the last turn, if it is to have one.
+// enlist adds a share to the end of the ring if it has queued sends and is not paused.
 func (g *gate) enlist(s *share) {
 	if s.next != nil || s.first == nil || s.held {
 		return

@@ -13,17 +13,17 @@ import (
 	"github.com/harepost/harepost/internal/groupcommit"
 )
 
-// A batcher gathers commands into raft entries: what has come while the entries
-// before were on their way is one entry, as a frame of the log is one group commit.
-// Each entry costs every node a sync and the leader a round trip, however large it is.
+// A batcher groups commands into raft entries. Commands that arrive while earlier entries are in
+// flight share the next entry. Whatever its size, an entry costs every node a sync and the leader
+// a round trip.
 type batcher struct {
 	apply      func(data []byte) raft.Future // raft.Apply
-	outcome    func(raft.Future) error       // waits for it
+	outcome    func(raft.Future) error       // waits for the future
 	lost       func(cookies []any)           // engine.Machine's
 	refused    func(cookies []any)           // engine.Machine's
 	proposer   uint64
-	entryBytes int // about the most in one entry
-	inFlight   int // bound of flights
+	entryBytes int // approximate maximum size of an entry
+	inFlight   int // maximum number of flights
 
 	mu      sync.Mutex                         // guards the fields below
 	queue   groupcommit.Queue[engine.Proposal] // its bound includes the commands of flights
@@ -37,26 +37,25 @@ type batcher struct {
 	running sync.WaitGroup
 }
 
-// A flight is an entry that raft was given and has not applied.
+// A flight is an entry that was proposed to raft and is not yet applied.
 type flight struct {
 	cookies []any
 	bytes   int64
 	began   time.Time
 }
 
-// The defaults of Config's fields of that name, as measured (bench/RESULTS.md, "Three
-// nodes"). The leader's disk works on one entry while another is with the followers; more
-// of them would be smaller ones.
+// Defaults for Config, as measured (bench/RESULTS.md, "Three nodes"). The leader's disk writes one
+// entry while the followers write another. More entries in flight would only be smaller.
 const (
 	DefaultEntryBytes      = 512 << 10
 	DefaultEntriesInFlight = 2
 )
 
 const (
-	// maxDeferral is for how long commands that nobody waits for wait for company.
+	// maxDeferral is how long a command without a waiter may wait to share an entry.
 	maxDeferral = 5 * time.Millisecond
 
-	// proposalBytes is what a waiting command is charged beyond its bytes.
+	// proposalBytes is the overhead that each command counts against the queue's bound.
 	proposalBytes = 64
 )
 
@@ -72,14 +71,14 @@ func newBatcher(proposer uint64, entryBytes, inFlight int, queueBytes int64) *ba
 
 func (b *batcher) start() { b.running.Go(b.run) }
 
-// begin lets commands of a term in.
+// begin starts accepting commands of the given term.
 func (b *batcher) begin(term uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.term = term
 }
 
-// end lets none in any more. What is queued is refused; what is with raft raft tells of.
+// end stops accepting commands and refuses the queued ones. Raft still resolves the flights.
 func (b *batcher) end() {
 	b.mu.Lock()
 	b.term = 0
@@ -89,9 +88,8 @@ func (b *batcher) end() {
 	b.refused(cookies)
 }
 
-// hold gives raft nothing until release, and returns when raft has told of all that it
-// was given. It reports false, and holds nothing, if that takes longer than patience, or
-// the reign ends.
+// hold pauses proposing until release, and waits until no entry is in flight. If that takes longer
+// than patience, the term ends or the batcher closes, it resumes and returns false.
 func (b *batcher) hold(patience time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -178,7 +176,7 @@ func (b *batcher) append(term uint64, batch []engine.Proposal) error {
 	return nil
 }
 
-// appendLater queues a command that nobody waits for, as soon as there is room.
+// appendLater queues a command that has no waiter. It waits for space if the queue is full.
 func (b *batcher) appendLater(term uint64, p engine.Proposal) error {
 	size := sizeOf(&p)
 	b.mu.Lock()
@@ -259,10 +257,10 @@ func (b *batcher) measureEntryLocked() (n, size int) {
 	return n, size
 }
 
-// lengthBytes is the most that a command's length takes.
+// lengthBytes is the maximum size of a command's length prefix.
 const lengthBytes = 5
 
-// watch waits for an entry's end. That of one that was applied was claimed before.
+// watch waits for an entry's outcome and reports a failure. The FSM claims an applied entry.
 func (b *batcher) watch(number uint64, future raft.Future) {
 	err := b.outcome(future)
 	if err == nil {
@@ -272,13 +270,13 @@ func (b *batcher) watch(number uint64, future raft.Future) {
 	switch {
 	case f == nil:
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		b.refused(f.cookies) // raft says so of what it has not put into its log
+		b.refused(f.cookies) // raft has not appended the entry
 	default:
 		b.lost(f.cookies)
 	}
 }
 
-// claim takes the flight of an entry that was applied, or failed; nil if somebody has.
+// claim removes and returns the flight of an applied or failed entry; nil if already claimed.
 func (b *batcher) claim(number uint64) *flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -297,7 +295,7 @@ func (b *batcher) landLocked(number uint64, f *flight) {
 	b.landed.Broadcast()
 }
 
-// abandon gives up what is with raft: nobody knows what will become of it.
+// abandon reports all flights as lost, since their outcome is unknown.
 func (b *batcher) abandon() {
 	var lost []any
 	b.mu.Lock()
@@ -309,7 +307,8 @@ func (b *batcher) abandon() {
 	b.lost(lost)
 }
 
-// claimApplied is claim of a committed batch, with as many cookies as it has commands.
+// claimApplied claims a committed batch. It returns one cookie for each command and the time that
+// the commit took, or no cookies if this node has no such flight.
 func (b *batcher) claimApplied(batch command.Batch, commands int) ([]any, time.Duration, error) {
 	if batch.Proposer != b.proposer {
 		return nil, 0, nil
@@ -324,8 +323,8 @@ func (b *batcher) claimApplied(batch command.Batch, commands int) ([]any, time.D
 	return f.cookies, time.Since(f.began), nil
 }
 
-// close gives raft what is queued and waits, until patience is up, for raft to tell of
-// all it was given; then nothing is let in any more. raft must run meanwhile.
+// close refuses new commands, proposes the queued ones and waits for their outcome. After patience
+// it refuses the commands still queued. Raft must be running.
 func (b *batcher) close(patience time.Duration) {
 	b.mu.Lock()
 	b.closing = true
@@ -349,7 +348,7 @@ func (b *batcher) close(patience time.Duration) {
 	}
 }
 
-// wait waits for the goroutines, which end when raft has.
+// wait waits for the batcher's goroutines, which exit once raft has shut down.
 func (b *batcher) wait() {
 	b.running.Wait()
 	b.queue.Stop()

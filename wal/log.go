@@ -28,16 +28,16 @@ type Log struct {
 	truncated  sync.Cond                // wakes truncations that wait for request to be nil
 
 	segments []*segment // live, by number; the last one is the newest
-	next     Index      // what follows the last durable entry
+	next     Index      // index after the last durable entry
 
 	chores   sync.Cond // wakes the preparer, and the writer when it waits for a segment
 	spares   spares
-	drops    []*segment // given up by TruncateFront, still on disk
-	dropsDue bool       // drops is worth another look
+	drops    []*segment // dropped by TruncateFront, still on disk
+	dropsDue bool       // the preparer should check drops again
 
 	started bool
 	closing bool
-	idle    bool  // the writer is gone: the preparer may go too
+	idle    bool  // the writer has exited, so the preparer may exit
 	failed  error // wraps ErrFailed; sticky
 	running sync.WaitGroup
 
@@ -45,11 +45,11 @@ type Log struct {
 	closeErr  error
 }
 
-// Append hands an entry to the writer and returns at once, before it is written: Committed tells when
-// it is durable. Entries are committed in the order in which Append took them. The error is ErrQueueFull,
-// ErrTooLarge, ErrIndex, ErrTruncating or ErrClosed, with which nothing was kept; or it wraps ErrFailed.
+// Append queues an entry and returns immediately. Options.Committed reports when it is durable.
+// Entries are committed in the order of their appends. After ErrQueueFull, ErrTooLarge, ErrIndex,
+// ErrTruncating or ErrClosed nothing is queued. Any other error wraps ErrFailed.
 //
-// Entries may be appended before Start, up to the queue's bound; they are written once it was called.
+// Entries may be appended before Start, up to the queue's bound. They are written after Start.
 func (l *Log) Append(e Entry) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,12 +59,11 @@ func (l *Log) Append(e Entry) error {
 	return l.appendLocked(&e, true)
 }
 
-// MaxEntryBytes is the largest Ext and Data together that Append takes.
+// MaxEntryBytes returns the maximum combined size of an entry's Ext and Data.
 func (l *Log) MaxEntryBytes() int { return l.o.MaxEntryBytes }
 
-// AppendBatch hands several entries to the writer as one: they are queued next to each other, or none of
-// them is, and go into as few frames as they fit in. The errors are Append's. The entries' indexes must be
-// 0; they are set.
+// AppendBatch queues all entries consecutively, or none. They are written in as few frames as
+// possible. It returns the same errors as Append. Each Index must be 0, and is set by the call.
 func (l *Log) AppendBatch(entries []Entry) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -85,7 +84,7 @@ func (l *Log) AppendBatch(entries []Entry) error {
 		return ErrQueueFull
 	}
 	for i := range entries {
-		// What is left to refuse one of them would have refused the first.
+		// After the checks above, only the first entry can fail.
 		if err := l.appendLocked(&entries[i], true); err != nil {
 			return err
 		}
@@ -93,13 +92,12 @@ func (l *Log) AppendBatch(entries []Entry) error {
 	return nil
 }
 
-// AppendWait is Append for entries that must not be refused for want of room: it waits instead, and
-// goes before Append while it does. It must not be called from Committed.
+// AppendWait is like Append, but waits for space when the queue is full. While it waits, it has
+// priority over Append. It must not be called from Committed.
 func (l *Log) AppendWait(e Entry) error { return l.appendWait(&e, true) }
 
-// AppendLater is AppendWait for entries whose commit nobody waits for: they go into the frame of the next
-// entry that somebody does wait for, or, when none comes, are written Options.Later after they came. Order
-// is kept as among all entries.
+// AppendLater is AppendWait for an entry that is not urgent. The entry shares the frame of the
+// next urgent entry, or is written after Options.Later. It keeps its place in the order.
 func (l *Log) AppendLater(e Entry) error { return l.appendWait(&e, false) }
 
 func (l *Log) appendWait(e *Entry, urgent bool) error {
@@ -146,7 +144,7 @@ func (l *Log) spaceReservedLocked() bool {
 	return l.queue.Blocked() > 0 && l.failed == nil && !l.closing
 }
 
-// FirstIndex is the index of the oldest entry that is still here, 0 when there is none.
+// FirstIndex returns the index of the oldest entry, or 0 if the log is empty.
 func (l *Log) FirstIndex() Index {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -172,7 +170,7 @@ func (l *Log) LastIndex() Index {
 	return l.next - 1
 }
 
-// NextIndex is the index that follows the last durable entry. It is known also when the log is empty.
+// NextIndex returns the index after the last durable entry, even if the log is empty.
 func (l *Log) NextIndex() Index {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -190,8 +188,8 @@ func (l *Log) SizeBytes() int64 {
 	return n
 }
 
-// BytesFrom is how much of the files the durable entries from index i on take, as far as the log has them: as they were
-// written, and up to 64 KiB too much, since not every entry's place is known.
+// BytesFrom returns the size on disk of the durable entries from index i on. It may be up to 64
+// KiB too high, because only some offsets are indexed.
 func (l *Log) BytesFrom(i Index) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -204,10 +202,10 @@ func (l *Log) BytesFrom(i Index) int64 {
 	return n
 }
 
-// Identity is the one that the directory was made with.
+// Identity returns the identity with which the directory was created.
 func (l *Log) Identity() [16]byte { return l.identity }
 
-// Recovery says what Open found.
+// Recovery reports what Open found.
 func (l *Log) Recovery() Recovery { return l.recovery }
 
 // Err is nil, or the failure that ended the log.
@@ -217,14 +215,13 @@ func (l *Log) Err() error {
 	return l.failed
 }
 
-// Stable gives what SetStable last kept, nil if nothing.
+// Stable returns the bytes last passed to SetStable, or nil.
 func (l *Log) Stable() []byte {
 	return append([]byte(nil), l.meta.get().stable...)
 }
 
-// SetStable keeps a few bytes, at most MaxStableBytes, beside the log, atomically and synced before it
-// returns: a term and a vote, say. b may be reused afterwards. An error other than for its length is
-// final for the log as a whole.
+// SetStable stores up to MaxStableBytes beside the log, such as a term and a vote. The write is
+// atomic and synced. b may be reused afterwards. A failed write fails the whole log.
 func (l *Log) SetStable(b []byte) error {
 	if len(b) > MaxStableBytes {
 		return fmt.Errorf("wal: %d stable bytes, at most %d fit", len(b), MaxStableBytes)
@@ -234,7 +231,7 @@ func (l *Log) SetStable(b []byte) error {
 	}
 	kept := append([]byte(nil), b...)
 	switch err := l.meta.update(func(m *metaState) { m.stable = kept }); {
-	case err == ErrClosed: // since usable
+	case err == ErrClosed: // closed since the check above
 		return err
 	case err != nil:
 		return l.fail(err)
@@ -254,7 +251,7 @@ func (l *Log) usable() error {
 	return nil
 }
 
-// Start starts the goroutines: the writer, and the preparer of segments. Calling it again does nothing.
+// Start starts the writer and the segment preparer. Further calls do nothing.
 func (l *Log) Start() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -272,8 +269,8 @@ func (l *Log) startLocked() {
 	l.running.Go(l.prepare)
 }
 
-// Close commits what was appended, syncs, and returns when the goroutines are gone and the directory is
-// free. It may be called again, and gives the same error: that of a log that has failed, or nil.
+// Close commits the queued entries, syncs, waits for the goroutines and unlocks the directory. It
+// returns the error of a failed log. Further calls return the same result.
 func (l *Log) Close() error {
 	l.closeOnce.Do(func() { l.closeErr = l.close() })
 	return l.closeErr
@@ -307,7 +304,7 @@ func (l *Log) close() error {
 	return nil
 }
 
-// wakeLocked wakes everyone, after a change that concerns all.
+// wakeLocked wakes every goroutine that waits on the log.
 func (l *Log) wakeLocked() {
 	l.queue.WakeAll()
 	l.truncated.Broadcast()

@@ -10,28 +10,28 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A writer turns what waits into frames: one write, one sync, one call of Committed, and then whatever
-// came in the meantime. While the disk works, the next batch forms; a timer there is only for what nobody
-// waits for, see Options.Later.
+// A writer is the group-commit loop: it writes the queue as one frame, syncs, calls Committed, and
+// repeats. The next batch forms while the disk works. Only deferred entries wait for a timer; see
+// Options.Later.
 //
-// It begins a segment of its own and never writes into one of an earlier life: behind the last valid
-// frame there may be pieces of a torn write, and a new frame of the right length would bring them back.
+// It starts a new segment and never appends to one from before Open. Pieces of a torn write may
+// follow the last valid frame, and a new frame of the right length would revive them.
 type writer struct {
 	l *Log
 
-	file    vfs.File // the active segment, nil before the first write of this life
+	file    vfs.File // the active segment; nil until the first write after Open
 	segment *segment
 	seed    uint32
-	limit   int64 // frames of entries end here; the seal has its place behind
+	limit   int64 // frames of entries end here; the rest is reserved for the seal
 	end     int64 // where the next frame goes
-	synced  int64 // what the next frame may promise
+	synced  int64 // synced offset, recorded in the next frame
 	crc     uint32
 	marked  bool // nothing was written since the last mark
 
-	spare  []Entry // the queue's other half
-	frame  []byte  // header room and payload, raw
+	spare  []Entry // memory for the queue to reuse
+	frame  []byte  // space for the header, then the raw payload
 	packed []byte  // the same, compressed
-	table  []byte  // the same, of a seal
+	table  []byte  // the same, for a seal
 }
 
 func (w *writer) run() {
@@ -71,9 +71,8 @@ func (w *writer) keep(batch []Entry) {
 	}
 }
 
-// take waits for something to do: entries that somebody waits for, a truncation, or that Later has passed
-// since there was something else. When nothing came meanwhile it writes the mark; when the log closes or has
-// failed it puts things in order and answers false.
+// take waits for a batch or a truncation, and writes the mark while the log is idle. When the log
+// closes or fails, it cleans up and returns false.
 func (w *writer) take() ([]Entry, *request, bool) {
 	l := w.l
 	l.mu.Lock()
@@ -132,16 +131,15 @@ func (w *writer) markDueLocked() bool {
 	return !w.marked && w.l.queue.Expired()
 }
 
-// mostYields bounds how often the writer steps back before it takes a batch.
-const mostYields = 4
+// maxYields bounds how often the writer yields before it takes a batch.
+const maxYields = 4
 
-// yieldLocked lets the goroutines that are ready to run go first, while that brings more entries. On a
-// busy machine many of them are about to append, and a frame costs a write, a sync and the wake-ups after
-// it, whatever its size: so batches are larger just when CPU is what is short. There is no timer in it;
-// where nobody else is ready it costs a fraction of a microsecond.
+// yieldLocked yields to runnable goroutines for as long as that brings more entries. A frame costs
+// a write, a sync and wake-ups whatever its size, so this makes batches larger just when CPU is
+// scarce. On an idle machine it costs a fraction of a microsecond.
 func (w *writer) yieldLocked() {
 	l := w.l
-	for range mostYields {
+	for range maxYields {
 		before := l.queue.Len()
 		l.mu.Unlock()
 		runtime.Gosched()
@@ -152,7 +150,7 @@ func (w *writer) yieldLocked() {
 	}
 }
 
-// commit makes as many entries durable as fit into one frame, and answers how many.
+// commit makes as many entries durable as fit into one frame, and returns their number.
 func (w *writer) commit(batch []Entry) (int, error) {
 	n, waited := w.gather(batch)
 	frame, h := w.pack(batch[:n])
@@ -173,9 +171,9 @@ func (w *writer) commit(batch []Entry) (int, error) {
 	w.l.o.Observe(c)
 	w.l.o.Committed(batch[:n])
 	w.l.release(waited)
-	clear(batch[:n]) // what they point to is the caller's again
+	clear(batch[:n]) // the caller owns their data again
 	if most := 4 * w.l.o.FrameBytes; cap(w.frame) > most || cap(w.packed) > most {
-		w.frame, w.packed = nil, nil // a very large entry went by
+		w.frame, w.packed = nil, nil // do not keep the buffers of a very large entry
 	}
 	return n, nil
 }
@@ -197,7 +195,8 @@ func (w *writer) gather(batch []Entry) (n int, queueBytes int64) {
 	return n, queueBytes
 }
 
-// pack stores w.frame's payload the shorter way and completes all of the header but its place.
+// pack compresses w.frame if that makes it smaller, and fills in the header except for its
+// position.
 func (w *writer) pack(batch []Entry) ([]byte, frameHeader) {
 	h := frameHeader{kind: kindEntries, first: batch[0].Index, count: uint32(len(batch)),
 		rawBytes: uint32(len(w.frame) - frameHeaderBytes)}
@@ -247,11 +246,12 @@ func (w *writer) sync() error {
 	return nil
 }
 
-// mark writes that everything so far is synced, when there is nothing else to do: from then on damage
-// to the last commit is told from a torn write. It is not synced by itself. If a power cut takes it,
-// the commit before it is whole (it was synced), and a mark is only needed when it is not; and the
-// kernel writes it within its half minute, or with the next commit. So it costs an idle log 40 bytes
-// and no latency. Only the one of Close is synced.
+// mark records that all earlier frames are synced. Recovery can then tell damage to the last
+// commit from a torn write.
+//
+// Only Close syncs the mark. If a power cut loses it, the commit before it is still intact. The
+// kernel writes it within half a minute, or the next commit does. So it costs an idle log 40 bytes
+// and no latency.
 func (w *writer) mark(sync bool) error {
 	if !w.marked {
 		var b [frameHeaderBytes]byte
@@ -268,8 +268,8 @@ func (w *writer) mark(sync bool) error {
 	return w.sync()
 }
 
-// publish makes a durable frame visible, unless the log failed elsewhere meanwhile: after that nothing
-// is acknowledged.
+// publish makes a durable frame visible, unless the log has failed meanwhile. Nothing is
+// acknowledged after a failure.
 func (w *writer) publish(last Index, off int64) error {
 	l := w.l
 	l.mu.Lock()
@@ -290,9 +290,9 @@ func (l *Log) release(bytes int64) {
 	l.queue.Release(bytes)
 }
 
-// rotate ends the active segment and begins the next, with room for a frame of need bytes. When it
-// returns, the new segment is there after any crash: header synced, then the name, then the directory,
-// then meta, which is what makes it part of the log.
+// rotate seals the active segment and starts the next, with space for a frame of need bytes. The
+// new segment survives any crash: its header is synced, it is renamed, the directory is synced,
+// and finally meta makes it part of the log.
 func (w *writer) rotate(first Index, need int64) error {
 	l := w.l
 	open := w.file != nil
@@ -332,7 +332,7 @@ func (w *writer) seal() error {
 	return nil
 }
 
-// nextHeader is that of the segment after the newest, where its last entries end.
+// nextHeader returns the header for a new segment, linked to the end of the newest one.
 func (l *Log) nextHeader(first Index) *segmentHeader {
 	h := &segmentHeader{version: formatVersion, number: 1, first: first, identity: l.identity, salt: l.salt, created: l.o.Now()}
 	l.mu.Lock()
@@ -344,8 +344,8 @@ func (l *Log) nextHeader(first Index) *segmentHeader {
 	return h
 }
 
-// begin makes a prepared file the newest segment. fill, if not nil, writes its first frames, which are
-// synced together with the header.
+// begin makes a prepared file the newest segment. fill, if not nil, writes its first frames, which
+// are synced together with the header.
 func (w *writer) begin(spare *spare, h *segmentHeader, fill func() error) error {
 	l := w.l
 	if h.number == 0 {

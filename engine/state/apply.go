@@ -21,8 +21,7 @@ type Entry struct {
 	Index   uint64
 	Command []byte // must not change any more
 
-	// Young is the delivery that the command accepts, if the caller has it at
-	// hand; nil: it is decoded from the command.
+	// Young is the delivery that the command accepts. If nil, it is decoded from the command.
 	Young *Young
 
 	// Ignored is set by Apply when the command changed nothing: a second report
@@ -30,13 +29,13 @@ type Entry struct {
 	// for an account that is deleted.
 	Ignored bool
 
-	// Changed is set by Apply to the account that the command changed, deleted,
-	// swept the last of, or gave a data key. What runs for the account is to follow it.
+	// Changed is set by Apply to the account that the command changed, deleted, finished sweeping
+	// or gave a data key. The caller must update its own view of that account.
 	Changed account.ID
-	// Set is set by Apply to the lane for which the command set something.
+	// Set is set by Apply to the lane whose settings the command changed.
 	Set Lane
-	// Effect is set by Apply of a command on deliveries, and of one that gives
-	// deliveries with an ordering key their turn, nil otherwise.
+	// Effect is set by Apply for a control command, and for a command that unblocks deliveries
+	// with an ordering key. Otherwise it is nil.
 	Effect *Effect
 
 	// The parsed command, set by Stage.
@@ -44,16 +43,15 @@ type Entry struct {
 	payload wire.Reader
 }
 
-// pendingRow is what the batch being built has made of a delivery in the disk
-// queue, which Pebble does not show before the commit.
+// pendingRow is a delivery's row in the current batch, which Pebble shows only after the commit.
 type pendingRow struct {
 	status delivery.Status
 	row    []byte
 	body   []byte // if it is not in the row
 }
 
-// NewYoung makes the delivery that an accept is about. due is the time of its
-// first attempt. The accept's bytes must not change any more.
+// NewYoung returns the in-memory delivery for an accept command. due is the time of its first
+// attempt. The command's bytes must not change afterwards.
 func NewYoung(id delivery.ID, a account.ID, due int64, c command.Accept) *Young {
 	return &Young{ID: id, Account: a, Due: due, Accept: c}
 }
@@ -151,26 +149,25 @@ func parseBatch(entries []Entry) (batch []Entry, err error) {
 	return entries, nil
 }
 
-// applying is one batch on its way.
+// applying is a Pebble batch being built.
 type applying struct {
 	*pebble.Batch
-	leaving      []*Young // young that this batch writes
+	leaving      []*Young // in-memory deliveries that this batch writes
 	leavingBytes int64
 	pending      int64 // change of State.pending
 
-	// storeThrough is an index up to which no delivery may stay young. Whether a
-	// cancellation met a young delivery cannot be told later, when retention may
-	// have dropped what it made of it: so Low moves past what it has met, and
-	// Rebuild never looks at it.
+	// storeThrough is the index up to which all in-memory deliveries must be written. Rebuild
+	// could not tell whether a cancellation affected such a delivery, since retention may have
+	// dropped its row. So Low moves past these deliveries, and Rebuild never sees them.
 	storeThrough uint64
 
-	// stepped is a job as the step in this batch leaves it. It is shown once what
-	// the step did to deliveries can be read: who sees a job's end may rely on it.
+	// stepped is the job after this batch's step. It is published after the commit, so that a
+	// reader who sees a finished job also sees its effects.
 	stepped *job.Job
 
-	turns []Requeued // of orders, since the last entry was told
+	turns []Requeued // ordered deliveries unblocked since the last reportTurns
 
-	measure *int64 // of a rehearsal: adds up what ranges take on disk; else nil
+	measure *int64 // in a dry run, sums the disk size of the ranges; otherwise nil
 }
 
 func (b *applying) leave(y *Young) {
@@ -179,7 +176,7 @@ func (b *applying) leave(y *Young) {
 	b.leavingBytes += y.bytes()
 }
 
-// reportTurns has the effect of an entry say which deliveries have their turn by it.
+// reportTurns adds the ordered deliveries that an entry unblocked to its Effect.
 func (b *applying) reportTurns(e *Entry) {
 	if len(b.turns) == 0 {
 		return
@@ -191,9 +188,8 @@ func (b *applying) reportTurns(e *Entry) {
 	b.turns = b.turns[:0]
 }
 
-// Settle writes the deliveries into the disk queue that are in memory and the log
-// only, so that no entry up to Applied is needed any more to read them back. Only
-// for the applier.
+// Settle writes all in-memory deliveries to the disk queue, so that no entry up to Applied is
+// needed to rebuild them. Only the applier may call it.
 func (s *State) Settle() error {
 	b := s.beginBatch()
 	defer b.Close()
@@ -204,11 +200,12 @@ func (s *State) Settle() error {
 	return nil
 }
 
-// GiveUp is for a state that is to go on though the last entries up to Applied are lost,
-// some of which it needs: what was young by them is lost. Who is young by the others, and
-// is in Pebble, had an attempt that was recorded by one of the lost, and is taken out. All
-// that is pending is counted anew. Settle makes it durable. Called after the last Rebuild;
-// only for the applier.
+// GiveUp lets the state continue although the last entries up to Applied are lost, and with them
+// the in-memory deliveries that they accepted. A delivery that is both in memory and in Pebble had
+// its attempt recorded by a lost entry, and is removed from memory. The pending deliveries are
+// counted again.
+//
+// Only the applier may call it, after the last Rebuild. Settle writes the result.
 func (s *State) GiveUp() error {
 	var ended []*Young
 	var err error
@@ -247,7 +244,7 @@ func (s *State) beginBatch() *applying {
 	return &applying{Batch: s.db.NewBatch()}
 }
 
-// commit writes what a batch has made of the state, with the index that it makes of it.
+// commit writes the batch to Pebble together with the applied index.
 func (s *State) commit(b *applying) error {
 	if err := s.evict(b); err != nil {
 		return err
@@ -274,9 +271,8 @@ func (s *State) commit(b *applying) error {
 	return nil
 }
 
-// takeAccepts takes the accepted deliveries into memory, before anything else
-// of the batch: nothing in a batch can come before the accept it depends on
-// and matter to it.
+// takeAccepts adds the accepted deliveries to memory and returns their number. It can run before
+// the rest of the batch, because no command that affects a delivery precedes its accept.
 func (s *State) takeAccepts(entries []Entry) (int, error) {
 	var fresh []*Young
 	for i := range entries {
@@ -295,7 +291,7 @@ func (s *State) takeAccepts(entries []Entry) (int, error) {
 			}
 		}
 		if !s.dir.Has(e.Young.Account) {
-			// It was on its way while the account was deleted.
+			// The account was deleted after the send was proposed.
 			e.Young, e.Ignored = nil, true
 			continue
 		}
@@ -454,8 +450,8 @@ func (s *State) applyAccept(b *applying, y *Young) error {
 	return nil
 }
 
-// store writes a young delivery into the disk queue of its lane, or of its order
-// if it has to wait there.
+// store writes an in-memory delivery to the disk queue of its lane, or of its ordering key if it
+// must wait there.
 func (s *State) store(b *applying, y *Young) error {
 	w, body := y.row()
 	if y.Accept.Ordered {
@@ -478,7 +474,7 @@ func (s *State) store(b *applying, y *Young) error {
 	return err
 }
 
-// put writes a delivery's row, and its body if it is not in there.
+// put writes a delivery's row, and its body if that is stored separately.
 func (s *State) put(b *applying, p *place, row, body []byte) error {
 	s.key = p.appendRow(s.key[:0])
 	if err := b.Set(s.key, row, nil); err != nil {
@@ -491,7 +487,7 @@ func (s *State) put(b *applying, p *place, row, body []byte) error {
 	return b.Set(s.key, body, nil)
 }
 
-// get reads a key into memory of its own.
+// get returns a copy of a key's value.
 func (s *State) get(key []byte) ([]byte, error) {
 	v, closer, err := s.db.Get(key)
 	if err != nil {
@@ -501,9 +497,8 @@ func (s *State) get(key []byte) ([]byte, error) {
 	return own, closer.Close()
 }
 
-// evict writes the oldest young into the disk queue until what is left is
-// within bounds. The young of one index leave together, since Low can only say
-// of an index as a whole that it is still needed.
+// evict writes the oldest in-memory deliveries to the disk queue until the rest are within bounds.
+// Deliveries of one index leave together, because Low cannot point into an index.
 func (s *State) evict(b *applying) error {
 	for index := uint64(0); ; {
 		y := s.young.oldest()
@@ -522,9 +517,8 @@ func (s *State) evict(b *applying) error {
 	}
 }
 
-// Rebuild takes an entry from [Low, Applied] that Pebble already holds, to
-// find which deliveries are young. The log's entries of that range must all be
-// given, in order, before the first Apply.
+// Rebuild restores the in-memory deliveries from an entry that Pebble already holds. It must be
+// called for every entry in [Low, Applied], in order, before the first Apply or Stage.
 func (s *State) Rebuild(e Entry) error {
 	kind, r, err := command.Parse(e.Command)
 	if err != nil {
@@ -545,7 +539,7 @@ func (s *State) Rebuild(e Entry) error {
 			return fmt.Errorf("state: index %d: accept: %w", e.Index, err)
 		}
 		if !s.dir.Has(y.Account) {
-			return nil // deleted since, and its young were stored with that
+			return nil // deleting the account stored its in-memory deliveries
 		}
 		y.index, y.position = e.Index, s.logBytes
 		s.young.add([]*Young{y})
@@ -554,7 +548,7 @@ func (s *State) Rebuild(e Entry) error {
 		if err != nil {
 			return fmt.Errorf("state: index %d: attempt: %w", e.Index, err)
 		}
-		// As applyAttempt takes it.
+		// The same condition as in applyAttempt.
 		if y := s.young.byID[c.ID]; y != nil && c.Number == 1 && c.Account == y.Account {
 			y.gone = true
 			s.young.remove([]*Young{y})
