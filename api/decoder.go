@@ -28,6 +28,10 @@ type decoder struct {
 	depth   int
 	item    int // of a batch, counted from 1; 0: src is the whole request body
 	warnings
+
+	noScan  bool   // payload leaves all to jsontext
+	rest    []byte // jsontext's input after a payload was skipped
+	skipped int64  // an offset in src, less the same offset in jsontext's input
 }
 
 // subject returns the name of src for an error.
@@ -77,7 +81,7 @@ func (n *memberNames) add(name []byte) bool {
 // have: clients send files as they are.
 func (d *decoder) reset(src []byte) {
 	d.src = textfile.UTF8(src)
-	d.item = 0
+	d.item, d.noScan = 0, false
 	d.rewind(false)
 }
 
@@ -86,22 +90,35 @@ func (d *decoder) rewind(lenient bool) {
 	d.lenient = lenient
 	d.text = d.text[:0]
 	d.warnings.reset()
-	d.rd = *bytes.NewBuffer(d.src)
 	for i := range d.objects {
 		d.objects[i].reset()
 	}
 	d.depth = 0
+	d.setInput(d.src)
+}
+
+// setInput restarts jsontext on input, which ends as src does.
+func (d *decoder) setInput(input []byte) {
+	d.rd = *bytes.NewBuffer(input)
+	d.skipped = int64(len(d.src) - len(input))
 	// What is read member by member is checked for duplicates by next; what is
 	// taken as a whole (body, metadata) is the receiver's business.
-	d.json.Reset(&d.rd, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(lenient))
+	d.json.Reset(&d.rd, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(d.lenient))
 }
 
 // retry reports whether err may be due to half a surrogate pair, and then rewinds the
 // decoder to allow it. JSON.stringify writes one where a text was cut inside an emoji.
 // It becomes U+FFFD in strings that are unquoted. Only a request that has one is decoded
 // twice: jsontext would also allow bytes that are not UTF-8, so src has to be checked first.
+//
+// A syntax error after a skipped payload is retried too, to report the right offset.
 func (d *decoder) retry(err error) bool {
 	_, syntactic := errors.AsType[*jsontext.SyntacticError](err)
+	if syntactic && d.skipped > 0 {
+		d.noScan = true
+		d.rewind(d.lenient)
+		return true
+	}
 	if !syntactic || d.lenient || !bytes.Contains(d.src, []byte(`\u`)) || !utf8.Valid(d.src) {
 		return false
 	}
@@ -219,8 +236,37 @@ func (d *decoder) value() (jsontext.Value, error) {
 		return nil, malformed(err)
 	}
 	// v is valid only until the next read, the same bytes in src are until reset.
-	end := d.json.InputOffset()
+	end := d.skipped + d.json.InputOffset()
 	return d.src[end-int64(len(v)) : end : end], nil
+}
+
+const (
+	minScanBytes = 512     // a shorter payload does not pay for restarting jsontext
+	maxRestBytes = 8 << 10 // bounds the copy of the members after a payload
+)
+
+// payload is value for a member of the outermost object that may be large. It checks the value
+// with scanValue. jsontext cannot skip input, so it restarts on a stand-in for the object so
+// far, followed by the rest of src.
+func (d *decoder) payload() (jsontext.Value, error) {
+	start := int(d.skipped + d.json.InputOffset())
+	if d.noScan || len(d.src)-start < minScanBytes {
+		return d.value()
+	}
+	start = scanColon(d.src, start)
+	end := scanValue(d.src, start, 0)
+	if end == notScanned || end-start < minScanBytes || len(d.src)-end > maxRestBytes {
+		return d.value()
+	}
+	const standIn, standInTokens = `{"":""`, 3
+	d.rest = append(append(d.rest[:0], standIn...), d.src[end:]...)
+	d.setInput(d.rest)
+	for range standInTokens {
+		if _, err := d.json.ReadToken(); err != nil {
+			return nil, malformed(err)
+		}
+	}
+	return d.src[start:end:end], nil
 }
 
 // skipUnknown skips the value of an unknown member and warns of it.

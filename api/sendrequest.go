@@ -95,7 +95,7 @@ func (r *sendRequest) clear() {
 // HTTP header Idempotency-Key, nil when there was none.
 func (r *sendRequest) decode(header []byte, now time.Time) error {
 	err := r.fields()
-	if err != nil && r.retry(err) {
+	for err != nil && r.retry(err) {
 		r.clear()
 		err = r.fields()
 	}
@@ -256,7 +256,7 @@ func (r *sendRequest) header(name, value string) {
 // body reads a string as the text that it stands for, null as no body, and any other value
 // as the bytes that it was written in.
 func (r *sendRequest) body() error {
-	v, err := r.value()
+	v, err := r.payload()
 	if err != nil {
 		return err
 	}
