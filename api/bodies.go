@@ -97,8 +97,12 @@ func (c *conn) giveBody() {
 // of its RequestCtx, which knows the connection. A header of any other origin
 // must not come here: see setHTTP for who calls.
 func connOf(h *fasthttp.RequestHeader) *conn {
-	const offset = unsafe.Offsetof(fasthttp.RequestCtx{}.Request) + unsafe.Offsetof(fasthttp.Request{}.Header)
-	ctx := (*fasthttp.RequestCtx)(unsafe.Add(unsafe.Pointer(h), -int(offset)))
-	c, _ := ctx.Conn().(*conn)
+	c, _ := contextOf(h).Conn().(*conn)
 	return c
+}
+
+// contextOf returns the RequestCtx that contains h, under the same condition as connOf.
+func contextOf(h *fasthttp.RequestHeader) *fasthttp.RequestCtx {
+	const offset = unsafe.Offsetof(fasthttp.RequestCtx{}.Request) + unsafe.Offsetof(fasthttp.Request{}.Header)
+	return (*fasthttp.RequestCtx)(unsafe.Add(unsafe.Pointer(h), -int(offset)))
 }

@@ -37,6 +37,7 @@ func (s *Server) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	c.body.maxBytes, c.body.tooLarge = limit, p
 	if c.body.taken.Load() > 0 {
 		c.body.timeout = s.bodyTimeout(int(c.body.taken.Load()))
+		lendBodyBuffer(&contextOf(h).Request, n)
 	}
 	return fasthttp.RequestConfig{MaxRequestBodySize: limit, ReadTimeout: c.body.timeout}
 }

@@ -224,7 +224,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, handedOn bool) {
 	if s.draining.Load() || conn != nil && conn.spare {
 		ctx.SetConnectionClose()
 	}
-	ctx.Request.ReleaseBody(keptBytes) // no answer refers to it
+	recycleBodyBuffer(&ctx.Request) // no response refers to it
 	if conn != nil {
 		conn.giveBody()
 		conn.countResponse(&ctx.Response)
