@@ -236,12 +236,16 @@ func (s *State) GiveUp() error {
 	return nil
 }
 
+// keepBatchBuffer lets Pebble pool the buffer of a batch as large as two full log frames.
+// With its default of 1 MiB, each batch of large bodies grows a new buffer by doubling.
+var keepBatchBuffer = pebble.WithMaxRetainedSizeBytes(8 << 20)
+
 func (s *State) beginBatch() *applying {
 	clear(s.touched)
 	clear(s.orders)
 	clear(s.backlogs.changes)
 	s.young.storedLow = 0
-	return &applying{Batch: s.db.NewBatch()}
+	return &applying{Batch: s.db.NewBatch(keepBatchBuffer)}
 }
 
 // commit writes the batch to Pebble together with the applied index.

@@ -33,13 +33,17 @@ func (s *State) pebbleOptions() *pebble.Options {
 		DisableAutomaticCompactions: s.opts.NoCompactions,
 		ErrorIfNotExists:            s.opts.MustExist,
 		Logger:                      pebbleLogger{s.opts.Logger, s.stuckWith},
-		EventListener:               s.eventListener(),
 	}
 	if s.opts.NoCompactions {
 		o.DisableTableStats = true // only compactions use them
 		o.L0StopWritesThreshold = math.MaxInt32
 	}
 	o.TargetFileSizes[0] = max(s.opts.BaseLevelBytes/32, 128<<10) // doubles with each level
+	fs := &narrowFS{FS: o.FS, tableBytes: uint64(o.TargetFileSizes[0])}
+	if o.FS != nil { // else Pebble sets up its own
+		o.FS = fs
+	}
+	o.EventListener = s.eventListener(fs)
 	o.Experimental.EnableDeleteOnlyCompactionExcises = func() bool { return true }
 	o.Experimental.SpanPolicyFunc = s.tableEnd
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
@@ -86,13 +90,14 @@ const (
 	backgroundErrorPause = 50 * time.Millisecond
 )
 
-func (s *State) eventListener() *pebble.EventListener {
+func (s *State) eventListener(fs *narrowFS) *pebble.EventListener {
 	var failures atomic.Int64
 	return &pebble.EventListener{
 		FlushEnd: func(i pebble.FlushInfo) {
 			if i.Err == nil {
 				failures.Store(0)
 				signal(s.flushed)
+				fs.noteFlush(i.Output)
 			}
 		},
 		BackgroundError: func(err error) {
