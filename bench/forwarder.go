@@ -2,6 +2,8 @@ package bench
 
 import (
 	"bytes"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -20,6 +22,8 @@ type ForwarderOptions struct {
 	// When it is full a request waits for room, and is answered 503 after
 	// queueWait: so what is accepted is delivered. Default 1,024.
 	QueueRequests int
+	// CA is the PEM text of additional authorities that https targets may use.
+	CA string
 }
 
 const (
@@ -46,6 +50,7 @@ type Forwarder struct {
 	hosts   atomic.Pointer[map[string]*fasthttp.HostClient]
 	hostsMu sync.Mutex
 
+	roots    *x509.CertPool // nil: the system's
 	maxConns int
 	lost     atomic.Uint64
 }
@@ -69,6 +74,9 @@ func NewForwarder(o ForwarderOptions) (*Forwarder, error) {
 	}
 	f.hosts.Store(&map[string]*fasthttp.HostClient{})
 	var err error
+	if f.roots, err = (GeneratorOptions{CA: o.CA}).roots(); err != nil {
+		return nil, err
+	}
 	if f.server, err = serve("forwarder", 1, f.accept); err != nil {
 		return nil, err
 	}
@@ -150,7 +158,7 @@ func (f *Forwarder) forward(w *forwarding, request *fasthttp.Request, response *
 	if err != nil {
 		return err
 	}
-	client, err := f.client(host)
+	client, err := f.client(host, bytes.HasPrefix(w.target, []byte("https:")))
 	if err != nil {
 		return err
 	}
@@ -165,11 +173,14 @@ func (f *Forwarder) forward(w *forwarding, request *fasthttp.Request, response *
 	return client.Do(request, response)
 }
 
-// hostOf returns the host and port of an http URL.
+// hostOf returns the host and port of an http or https URL.
 func hostOf(target []byte) ([]byte, error) {
 	rest, ok := bytes.CutPrefix(target, []byte("http://"))
 	if !ok {
-		return nil, fmt.Errorf("not an http target: %.80q", target)
+		rest, ok = bytes.CutPrefix(target, []byte("https://"))
+	}
+	if !ok {
+		return nil, fmt.Errorf("not an http or https target: %.80q", target)
 	}
 	if end := bytes.IndexAny(rest, "/?#"); end >= 0 {
 		rest = rest[:end]
@@ -178,7 +189,7 @@ func hostOf(target []byte) ([]byte, error) {
 }
 
 // client returns the client of a host, and makes it on the first use.
-func (f *Forwarder) client(host []byte) (*fasthttp.HostClient, error) {
+func (f *Forwarder) client(host []byte, isTLS bool) (*fasthttp.HostClient, error) {
 	if c := (*f.hosts.Load())[string(host)]; c != nil {
 		return c, nil
 	}
@@ -192,8 +203,10 @@ func (f *Forwarder) client(host []byte) (*fasthttp.HostClient, error) {
 		return nil, errors.New("too many hosts")
 	}
 	c := &fasthttp.HostClient{
-		Addr:     string(host),
-		MaxConns: f.maxConns,
+		Addr:      string(host),
+		IsTLS:     isTLS,
+		TLSConfig: &tls.Config{RootCAs: f.roots},
+		MaxConns:  f.maxConns,
 		// fasthttp's own dialer caches addresses in a goroutine that never ends.
 		Dial: func(addr string) (net.Conn, error) { return net.DialTimeout("tcp", addr, dialWait) },
 		// One attempt, as the engine's: a resend would be a duplicate.

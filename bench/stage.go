@@ -64,7 +64,11 @@ func newStage(ctx context.Context, o Options, want stageOptions) (s *stage, err 
 	if o.ReceiverURL != "" && want.system == report.Server {
 		s.targets = []string{o.ReceiverURL}
 	}
-	if ready.CA != "" && (want.system == report.Engine || want.system == report.Cluster) {
+	if ready.CA != "" {
+		if want.system == report.Server {
+			return s, errors.New("bench: the server of --url does not trust the receiver's certificate: use --receiver-url instead of --https")
+		}
+		o.CA, s.options.CA = ready.CA, ready.CA // for the forwarder and the direct POST
 		ca := filepath.Join(dir, "ca.pem")
 		if err := os.WriteFile(ca, []byte(ready.CA), 0o644); err != nil {
 			return s, fmt.Errorf("bench: keep the receiver's certificate: %w", err)

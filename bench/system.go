@@ -95,7 +95,7 @@ func startSystem(ctx context.Context, o Options, want stageOptions, dir string) 
 
 func startForwarder(ctx context.Context, o Options, connections int) (*system, error) {
 	workers := cmp.Or(o.ForwarderWorkers, connections)
-	p, err := startPart(ctx, o.Child, roleForwarder, ForwarderOptions{Workers: workers, QueueRequests: o.QueueRequests})
+	p, err := startPart(ctx, o.Child, roleForwarder, ForwarderOptions{Workers: workers, QueueRequests: o.QueueRequests, CA: o.CA})
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ type Traffic struct {
 	Payload  Sizes   // default: 300 bytes
 	Accounts int     // default: 1
 	Hosts    int     // destinations, each a port of the receiver. Default: 1
+	HTTPS    bool    // the receiver speaks TLS
 	Rate     Rate    // zero: a closed loop
 	Poisson  bool    // with a Rate
 	Repeat   float64 // share of requests that repeat the last one with its idempotency key
@@ -44,9 +45,13 @@ func (t *Traffic) plan(o *Options, system string, at report.Load, connections in
 	if system == report.Direct {
 		hosts = min(hosts, connections) // each of which goes to one
 	}
+	receiver := ReceiverOptions{Targets: hosts}
+	if t.HTTPS {
+		receiver = ReceiverOptions{TLSTargets: hosts}
+	}
 	return plan{
 		system: system, load: at, accounts: t.Accounts,
-		receiver: ReceiverOptions{Targets: hosts},
+		receiver: receiver,
 		generator: GeneratorOptions{
 			Connections: connections, Payload: t.Payload, Rate: t.Rate, Poisson: t.Poisson, Repeat: t.Repeat, OrderingKeys: t.Ordered,
 			Warmup: o.Warmup, Duration: o.Duration, Seed: t.Seed,
@@ -69,6 +74,9 @@ func (t *Traffic) describe(s *session) {
 	}
 	s.set("accounts", t.Accounts)
 	s.set("hosts", t.Hosts)
+	if t.HTTPS {
+		s.set("targets", "https")
+	}
 	if t.Repeat > 0 {
 		s.set("repeated keys", t.Repeat)
 	}

@@ -100,13 +100,14 @@ type trafficFlags struct {
 
 // laneFlags say how many lanes there are.
 type laneFlags struct {
-	Accounts int `name:"accounts" default:"1" help:"Accounts that send in turns."`
-	Hosts    int `name:"hosts" default:"1" help:"Destinations. Each is a lane of each account."`
+	Accounts int  `name:"accounts" default:"1" help:"Accounts that send in turns."`
+	Hosts    int  `name:"hosts" default:"1" help:"Destinations. Each is a lane of each account."`
+	HTTPS    bool `name:"https" help:"Deliver over https, with certificates that the benchmark creates."`
 }
 
 func (f *trafficFlags) traffic() bench.Traffic {
 	return bench.Traffic{
-		Payload: f.Payload, Accounts: f.Accounts, Hosts: f.Hosts,
+		Payload: f.Payload, Accounts: f.Accounts, Hosts: f.Hosts, HTTPS: f.HTTPS,
 		Rate: f.Rate, Poisson: f.Poisson, Repeat: f.Repeat, Ordered: f.Ordered, Seed: f.Seed,
 	}
 }
@@ -144,7 +145,7 @@ func (c *benchBatchCmd) Run(sh *shell) error {
 		return err
 	}
 	return bench.Run(sh.ctx, &bench.Batch{
-		Options: o, Traffic: bench.Traffic{Payload: c.Payload, Accounts: c.Accounts, Hosts: c.Hosts},
+		Options: o, Traffic: bench.Traffic{Payload: c.Payload, Accounts: c.Accounts, Hosts: c.Hosts, HTTPS: c.HTTPS},
 		Sizes: c.Sizes, Connections: c.Connections, SingleConnections: c.SingleConnections,
 	}, sh.out)
 }
@@ -184,7 +185,7 @@ func (c *benchPayloadCmd) Run(sh *shell) error {
 		return err
 	}
 	return bench.Run(sh.ctx, &bench.Payload{
-		Options: o, Traffic: bench.Traffic{Accounts: c.Accounts, Hosts: c.Hosts}, Connections: c.Connections, Sizes: c.Sizes,
+		Options: o, Traffic: bench.Traffic{Accounts: c.Accounts, Hosts: c.Hosts, HTTPS: c.HTTPS}, Connections: c.Connections, Sizes: c.Sizes,
 	}, sh.out)
 }
 

@@ -114,6 +114,14 @@ func TestBenchManyHosts(t *testing.T) {
 	wantFinding(t, numbers, "most open connections", 0, 50*128) // as many as a lane may have
 }
 
+func TestBenchThroughputDeliversOverHTTPS(t *testing.T) {
+	harnesstest.Long(t)
+	t.Parallel()
+	r, _ := playScenario(t, "throughput", "--https", "--hosts=2", "--systems=engine,forwarder,direct",
+		"--warmup=100ms", "--duration=500ms", "--connections=4")
+	allArrived(t, wantRounds(t, r, 3)...)
+}
+
 // The receiver is away for half a second: its share of the sends is pending then,
 // and all of them arrive, though it takes fewer from then on.
 func TestBenchOutage(t *testing.T) {
