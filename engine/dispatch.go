@@ -24,6 +24,7 @@ type dispatcher struct {
 	sched    *scheduler.Scheduler
 	idle     []*worker // waiting for work; the last to have worked is the last here
 	workers  int
+	waking   int  // workers that were woken and have not looked for work yet
 	pages    int  // being read
 	behind   bool // nothing was started for mostUnrecorded
 	unsure   bool // nothing was started because another node may lead
@@ -291,7 +292,8 @@ func (d *dispatcher) kick(n int) {
 	if st.PagesWanted > 0 {
 		n = max(n, 1)
 	}
-	for ; n > 0; n-- {
+	// A worker that finds work wakes the next, so those that are waking already count.
+	for ; d.waking < n; d.waking++ {
 		if k := len(d.idle); k > 0 {
 			w := d.idle[k-1]
 			d.idle = d.idle[:k-1]
@@ -329,6 +331,7 @@ func (d *dispatcher) work(w *worker) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	defer func() { d.workers-- }()
+	d.waking--
 	for !d.stopping {
 		if d.pages < pagesAtOnce {
 			if req, ok := d.sched.NextPage(); ok {
@@ -348,6 +351,7 @@ func (d *dispatcher) work(w *worker) {
 		if !goOn {
 			return
 		}
+		d.waking--
 	}
 }
 
@@ -387,6 +391,7 @@ func (d *dispatcher) attempts(w *worker, next scheduler.Dispatch, now time.Time)
 // on return, and given up in between.
 func (d *dispatcher) readPage(req scheduler.PageRequest) {
 	d.pages++
+	d.kick(1) // this worker may have been woken for an attempt
 	d.mu.Unlock()
 	page, err := d.engine.queuePage(req)
 	if err != nil {
