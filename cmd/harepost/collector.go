@@ -8,20 +8,21 @@ import (
 	"sync/atomic"
 )
 
-// A collector says how far Go's heap may grow before it is collected: by half of
-// what lives on it, and by leastGrowth at least. A busy server has next to nothing
-// that lives long, so that by Go's own rule it would collect many times a second
-// for a few MiB each; one with millions of pending deliveries has a large heap,
-// and by that rule would take twice its size.
+// A collector sets how far Go's heap may grow between garbage collections.
 //
-// It looks after each collection and owns no goroutine.
+// The heap grows by half of the live memory, and by minGrowthBytes at least. With Go's default,
+// a busy server with little live memory would collect many times a second, and one with millions
+// of pending deliveries would take twice their size.
+//
+// It adjusts the setting after each collection and owns no goroutine.
 type collector struct {
 	percent int // as set last; the finalizer's own
 	stopped atomic.Bool
 }
 
-// leastGrowth is where more gained nothing on a busy server.
-const leastGrowth = 96 << 20
+// minGrowthBytes is small enough for the heap to reuse its pages. With 96 MiB a busy server
+// took twice the memory, and spent more on page faults than it saved on collections.
+const minGrowthBytes = 16 << 20
 
 // startCollector returns nil where GOGC or GOMEMLIMIT is set: who sets them has
 // chosen otherwise.
@@ -58,13 +59,18 @@ func (c *collector) lookAgain(g *collected) {
 }
 
 func (c *collector) look() {
-	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(sample)
-	if sample[0].Value.Kind() != metrics.KindUint64 {
-		return // a Go that does not tell: its own rule stays
+	// Go applies the percentage to the sum of these.
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}}
+	metrics.Read(samples)
+	var live uint64
+	for _, s := range samples {
+		if s.Value.Kind() != metrics.KindUint64 {
+			return // this Go version lacks the metric, so its default stays
+		}
+		live += s.Value.Uint64()
 	}
-	// Setting it stops the program for a moment: not for a trifle.
-	percent := growthPercent(sample[0].Value.Uint64())
+	// Setting the percentage pauses the program briefly, so small changes are skipped.
+	percent := growthPercent(live)
 	if off := percent - c.percent; off*10 > c.percent || -off*10 > c.percent {
 		c.percent = percent
 		debug.SetGCPercent(percent)
@@ -74,5 +80,5 @@ func (c *collector) look() {
 // growthPercent is by how much a heap may grow of which so many bytes live.
 func growthPercent(live uint64) int {
 	live = max(live, 1<<20)
-	return int(max(live/2, leastGrowth) * 100 / live)
+	return int(max(live/2, minGrowthBytes) * 100 / live)
 }
