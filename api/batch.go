@@ -32,6 +32,9 @@ func (s *Server) sendBatch(c *call) error {
 	if owner, err := s.engine.Account(s.ctx, c.account); err == nil && owner.Suspended {
 		return engine.ErrSuspended
 	}
+	if err := s.engine.CheckLoad(c.account); err != nil {
+		return err
+	}
 	raw, err := s.splitBatch(c)
 	if err != nil {
 		return err

@@ -69,6 +69,16 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 	return r, err
 }
 
+// CheckLoad returns [ErrOverloaded] if too many sends wait for the account to add one.
+// A caller can use it to refuse a request before it spends time on decoding it.
+func (e *Engine) CheckLoad(a AccountID) error {
+	err := e.gate.refusal(a)
+	if err != nil {
+		e.metrics.notNow(err)
+	}
+	return err
+}
+
 // admit returns an error if the account is deleted or suspended.
 func (e *Engine) admit(a AccountID) error {
 	owner, ok := e.state().Directory().Account(a)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -32,6 +33,7 @@ type gate struct {
 	maxWaiting int // bound on waiting
 
 	throttle throttle
+	full     atomic.Bool // waiting has reached maxWaiting; written under mu
 
 	mu      sync.Mutex
 	free    int // units, including the reserve; an account's first send may overdraw them
@@ -52,7 +54,9 @@ const (
 	// gateWait is the longest that a send waits for its turn.
 	gateWait = time.Second
 	// gateQueue is the number of queued sends allowed for each unit, across all accounts.
-	gateQueue = 4
+	// With the defaults every API connection can wait. A waiting send costs no CPU, whereas a
+	// refused one comes back: with 4 here, 4,000 connections left almost none for deliveries.
+	gateQueue = 16
 	// gateReserve sets the size of the reserve: units/gateReserve.
 	gateReserve = 4
 	// gatePart sets the lowest limit for one account: units/gatePart.

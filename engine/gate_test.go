@@ -107,6 +107,7 @@ type crowd struct {
 func newCrowd(t *testing.T, sendsAtOnce int) *crowd {
 	c := &crowd{t: t, g: new(gate), in: map[AccountID][]permit{}}
 	c.g.init(sendsAtOnce)
+	c.g.maxWaiting = 4 * sendsAtOnce // short, so that the tests fill it
 	return c
 }
 
@@ -278,6 +279,9 @@ func TestAFullGateRefusesWhoWaitsMost(t *testing.T) {
 		}
 		cr.want("the gate is taken", "C1", "A1")
 		cr.come(a, 4, 1) // waits with C2, A2 and A3
+		if cr.g.refusal(a) == nil || cr.g.refusal(b) != nil || cr.g.refusal(c) != nil {
+			t.Error("only the account with the longest queue must be refused before decoding")
+		}
 		cr.come(b, 1, 1)
 		cr.want("another account's first", "-A4")
 		cr.come(a, 5, 1)

@@ -47,7 +47,7 @@ type Options struct {
 	BreakerFailures int
 
 	// SendsAtOnce bounds the sends that are being accepted at once, see gate;
-	// further ones wait a second at most, four for each of these, and then get
+	// further ones wait a second at most, 16 for each of these, and then get
 	// ErrOverloaded. Default 64 for each processor, at least 256.
 	SendsAtOnce int
 

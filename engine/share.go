@@ -85,12 +85,12 @@ func (g *gate) tidy() {
 // queue adds a send to its account's queue. If the gate's queue is full, the send displaces the
 // newest send of the longest queue. It is refused if its own queue would be the longest.
 func (g *gate) queue(s *share, units int) (*queuedSend, error) {
+	if err := g.queueFull(s.length); err != nil {
+		g.pruneShare(s)
+		return nil, err
+	}
 	if g.waiting >= g.maxWaiting {
 		longest := g.longest()
-		if longest.length <= s.length+1 {
-			g.pruneShare(s)
-			return nil, fmt.Errorf("%w: %d sends wait to be accepted, %d of them the account's", ErrOverloaded, g.waiting, s.length)
-		}
 		w := longest.last
 		g.remove(w)
 		w.admitted <- false
@@ -105,8 +105,30 @@ func (g *gate) queue(s *share, units int) (*queuedSend, error) {
 	s.last = w
 	s.length++
 	g.waiting++
+	g.full.Store(g.waiting >= g.maxWaiting)
 	g.enlist(s)
 	return w, nil
+}
+
+// queueFull returns an error if an account with that many queued sends cannot queue another.
+func (g *gate) queueFull(queued int) error {
+	if g.waiting < g.maxWaiting || g.longest().length > queued+1 {
+		return nil
+	}
+	return fmt.Errorf("%w: %d sends wait to be accepted, %d of them the account's", ErrOverloaded, g.waiting, queued)
+}
+
+// refusal returns an error if enter would refuse any send of the account immediately.
+func (g *gate) refusal(a AccountID) error {
+	if !g.full.Load() {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if s := g.shares[a]; s != nil && s.length > 0 {
+		return g.queueFull(s.length)
+	}
+	return nil
 }
 
 // longest returns the share with the most queued sends. It scans all shares.
@@ -136,6 +158,7 @@ func (g *gate) remove(w *queuedSend) {
 	w.prev, w.next, w.waits = nil, nil, false
 	s.length--
 	g.waiting--
+	g.full.Store(false)
 	if s.first == nil {
 		g.delist(s)
 	}

@@ -61,7 +61,7 @@ type limitFlags struct {
 	LaneConcurrency int `name:"lane-concurrency" default:"160" help:"Most attempts at once from one account to one destination. Each adapts below it."`
 	BreakerFailures int `name:"breaker-failures" default:"10" help:"Failures in a row, of different deliveries, after which a destination is only probed until it answers. 0: never."`
 	MaxInFlight     int `name:"max-in-flight" default:"4096" help:"Attempts at once in all."`
-	MaxSends        int `name:"max-concurrent-sends" default:"0" help:"Sends and batches being accepted at once; more wait, up to a second and four times as many, and then get 503. 0: 64 per processor, at least 256."`
+	MaxSends        int `name:"max-concurrent-sends" default:"0" help:"Sends and batches being accepted at once; more wait, up to a second and 16 times as many, and then get 503. 0: 64 per processor, at least 256."`
 	MaxRequestBytes int `name:"max-request-bytes" default:"1048576" help:"Largest request body; larger ones get 413."`
 	MaxBatchBytes   int `name:"max-batch-bytes" default:"16777216" help:"Largest body of a batch of sends; larger ones get 413. At least --max-request-bytes."`
 	MaxBatchSends   int `name:"max-batch-sends" default:"10000" help:"Most sends in a batch; more get 413."`
