@@ -52,6 +52,7 @@ type connections struct {
 	maxPerSource int // 0: no limit
 	displaced    *metrics.Counter
 	responses    responseBudget
+	writes       tcp.Batcher
 
 	tick   time.Duration  // of the timekeeper, see deadline
 	looked atomic.Int64   // its latest look, nanoseconds since epoch
@@ -370,6 +371,17 @@ func (c *conn) admits(r *route) error {
 	}
 	c.linger.Store(true)
 	return c.refusal
+}
+
+// batchResponse lets the next response be sent together with those of other connections.
+// c may be nil.
+func (c *conn) batchResponse() {
+	if c == nil {
+		return
+	}
+	if plain, ok := c.Conn.(*tcp.Conn); ok {
+		plain.BatchResponse(&c.conns.writes)
+	}
 }
 
 // evict ends the connection's wait for whatever its client has to say.

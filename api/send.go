@@ -9,6 +9,9 @@ import (
 // send is POST /v1/send: the hot path. The request's bytes are aliased, not
 // copied, down to the engine, which keeps nothing of them.
 func (s *Server) send(c *call) error {
+	if err := s.engine.CheckLoad(c.account); err != nil {
+		return err
+	}
 	r := s.acquireSendRequest(c.account, c.http.PostBody())
 	defer r.release()
 	key := c.http.Request.Header.Peek(headerIdempotencyKey)
@@ -18,6 +21,9 @@ func (s *Server) send(c *call) error {
 	receipt, err := s.engine.Send(s.ctx, c.account, &r.send)
 	if err != nil {
 		return err
+	}
+	if !c.http.Request.Header.ConnectionClose() {
+		c.conn.batchResponse()
 	}
 	var buf [256]byte
 	writeJSONCopy(c.http, fasthttp.StatusAccepted, appendReceipt(buf[:0], r.send.IdempotencyKey, receipt, &r.warnings))

@@ -26,6 +26,7 @@ type conn struct {
 	idle      time.Time     // since when, while in the pool
 	deadline  time.Time     // that reads and writes end by, zero if theirs differ
 	reused    bool
+	busy      bool // it was idle for less than busyIdle before this attempt
 }
 
 // protocol returns the protocol that the server selected by ALPN; "" if none.
@@ -77,6 +78,26 @@ func (c *conn) fresh() bool {
 	_, err := c.tls.Read(b[:])
 	c.socket.noWait = false
 	return errors.Is(err, tcp.ErrWouldBlock) && c.socket.records.whole()
+}
+
+// busyIdle is the idle time below which a connection's request is sent in a batch.
+// With less traffic than that there would be no other request to share the batch with.
+const busyIdle = 20 * time.Millisecond
+
+// tlsRecordOverhead bounds the bytes that TLS adds to one record.
+const tlsRecordOverhead = 256
+
+// batch lets b check a busy connection and send its next request, if that is small enough.
+// Otherwise it makes the check itself, and reports false if the connection is stale.
+func (c *conn) batch(b *tcp.Batcher, requestBytes int) bool {
+	if requestBytes+tlsRecordOverhead > tcp.MaxBatchedBytes {
+		return c.fresh()
+	}
+	if c.tls != nil && !c.fresh() { // b sees neither buffered records nor what kind they are
+		return false
+	}
+	c.socket.BatchRequest(b)
+	return true
 }
 
 // unasked reports whether a response that came elapsed after a request of sent bytes belongs
@@ -156,6 +177,7 @@ func (s *socket) Write(p []byte) (int, error) {
 
 // writeBoth writes head and body as one.
 func (s *socket) writeBoth(bufs *net.Buffers) error {
+	s.Flush()
 	n, err := bufs.WriteTo(s.TCPConn)
 	s.sent += int(n)
 	return err

@@ -104,6 +104,9 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 		signed = time.Now()
 	}
 	x.buf = appendHead(x.buf[:0], req, c.dest, t.options.UserAgent, t.signers, signed)
+	if c.busy && !c.batch(&t.writes, len(x.buf)+len(bodyOf(req))) {
+		return false, faultStale
+	}
 	began, sentBefore := time.Now(), c.socket.sent
 	joined, err := x.write(c, bodyOf(req))
 	if err != nil {

@@ -8,11 +8,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/harepost/harepost/internal/tcp"
 )
 
 // Transport makes attempts. All methods may be called from any number of
 // goroutines at once.
 type Transport struct {
+	writes   tcp.Batcher
 	options  Options
 	guard    *guard
 	resolver *resolver
@@ -99,7 +102,7 @@ func (t *Transport) Do(req *Request, res *Result) {
 
 // attempt makes the attempt. It returns nil when there is a response with a
 // usable status, and has classified it in res.
-func (t *Transport) attempt(req *Request, res *Result) (f *fault) {
+func (t *Transport) attempt(req *Request, res *Result) *fault {
 	if t.closed.Load() {
 		return faultClosed
 	}
@@ -113,10 +116,28 @@ func (t *Transport) attempt(req *Request, res *Result) (f *fault) {
 	deadline := res.Started.Add(timeout)
 	dest := destination{host: normalHost(req.Host), port: req.Port, tls: req.Scheme == "https"}
 
-	c, f := t.connection(dest, deadline, res)
-	if f != nil {
-		return f
+	for {
+		c, f := t.connection(dest, deadline, res)
+		if f != nil {
+			return f
+		}
+		if f = t.attemptOn(c, req, res, deadline); f != faultStale {
+			if res.Timing.Reused {
+				t.reuses.Add(1)
+			}
+			return f
+		}
+		t.stale.Add(1)
+		*res = Result{Started: res.Started, Timing: Timing{DNS: res.Timing.DNS}}
 	}
+}
+
+// faultStale reports that a kept connection was unusable and that nothing was sent on it.
+// The attempt continues on another connection.
+var faultStale = new(fault)
+
+// attemptOn makes the exchange on c, then keeps or closes c.
+func (t *Transport) attemptOn(c *conn, req *Request, res *Result, deadline time.Time) (f *fault) {
 	res.Connected = true
 	x := exchanges.Get().(*exchange)
 	keep := false
@@ -134,8 +155,11 @@ func (t *Transport) attempt(req *Request, res *Result) (f *fault) {
 		x.release()
 	}()
 	keep, f = x.run(t, c, req, res, deadline)
+	if c.socket.Withheld() {
+		return faultStale
+	}
 	if f == faultHTTP2 {
-		t.dialer.protocols.set(dest, bothHTTPs, time.Now())
+		t.dialer.protocols.set(c.dest, bothHTTPs, time.Now())
 	}
 	return f
 }
@@ -148,8 +172,9 @@ func (t *Transport) connection(dest destination, deadline time.Time, res *Result
 		if c == nil {
 			break
 		}
-		if res.Started.Sub(c.idle) < t.options.IdleConnDuration && t.current(c, deadline, res) && c.fresh() {
-			t.reuses.Add(1)
+		idle := res.Started.Sub(c.idle)
+		c.busy = idle < busyIdle && c.http2 == nil // checked later, see conn.batch
+		if idle < t.options.IdleConnDuration && t.current(c, deadline, res) && (c.busy || c.fresh()) {
 			res.Timing.Reused = true
 			res.RemoteIP = c.remote
 			return c, nil

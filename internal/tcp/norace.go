@@ -2,4 +2,4 @@
 
 package tcp
 
-const ordinary = false
+const raceDetector = false

@@ -13,30 +13,32 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mostBytes is what one call may copy. More takes the kernel long enough for the
-// runtime to want to know of it.
-const mostBytes = 64 << 10
+// maxRawBytes bounds a raw system call. A longer copy would hold up the Go scheduler.
+const maxRawBytes = 64 << 10
 
-// transfers holds the state of the read and the write in progress.
-type transfers struct{ reading, sending transfer }
-
-func (s *transfers) prepare() {
-	s.reading.call = s.reading.receive
-	s.sending.call = s.sending.send
+// transfers holds the state of the reads and writes in progress.
+type transfers struct {
+	reading, sending transfer
+	queued           queuedWrite
 }
 
-// transfer holds the arguments and results of a call, in fields so that making
-// it allocates nothing.
+func (s *transfers) prepare() {
+	s.reading.call = s.receive
+	s.sending.call = s.sending.send
+	s.queued.control = s.queued.checkAndSend
+}
+
+// A transfer holds a system call's arguments and results, so that the call allocates nothing.
 type transfer struct {
-	call  func(fd uintptr) (done bool) // for RawConn: false waits until it can go on
+	call  func(fd uintptr) (done bool) // for RawConn: false waits until the socket is ready
 	p     []byte
 	n     int
 	errno syscall.Errno
 }
 
-// Read is as net.Conn says.
+// Read implements net.Conn.
 func (c *Conn) Read(p []byte) (int, error) {
-	if ordinary || len(p) == 0 || len(p) > mostBytes {
+	if len(p) == 0 {
 		return c.TCPConn.Read(p)
 	}
 	t := &c.reading
@@ -49,15 +51,23 @@ func (c *Conn) Read(p []byte) (int, error) {
 	case t.errno != 0:
 		return 0, c.failed("read", "recvfrom", t.errno)
 	case t.n == 0:
+		c.Flush() // the caller closes next, and a half-closed peer may still be reading
 		return 0, io.EOF
 	}
 	return t.n, nil
 }
 
-// Write is as net.Conn says.
+// Write implements net.Conn.
 func (c *Conn) Write(p []byte) (int, error) {
-	if ordinary || len(p) == 0 || len(p) > mostBytes {
+	c.Flush()
+	batcher := c.queued.batcher
+	c.queued.batcher = nil
+	switch {
+	case len(p) == 0:
 		return c.TCPConn.Write(p)
+	case batcher != nil && len(p) <= MaxBatchedBytes:
+		batcher.add(c, p)
+		return len(p), nil
 	}
 	t := &c.sending
 	t.p, t.n, t.errno = p, 0, 0
@@ -73,7 +83,13 @@ func (c *Conn) failed(op, call string, errno syscall.Errno) error {
 	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(call, errno)}
 }
 
-func (t *transfer) receive(fd uintptr) bool {
+func (s *transfers) receive(fd uintptr) bool {
+	// RawConn.Read has reset the poller's event by now, so the response to a request that is
+	// still unsent is certain to wake it.
+	if s.queued.unchecked.Load() {
+		return false
+	}
+	t := &s.reading
 	t.n, t.errno = receive(fd, t.p, 0)
 	return t.errno != unix.EAGAIN
 }
@@ -101,7 +117,15 @@ func receive(fd uintptr, p []byte, flags int) (int, syscall.Errno) {
 // call makes a system call that cannot block.
 func call(number, fd uintptr, p []byte, flags int) (int, syscall.Errno) {
 	for {
-		n, _, errno := syscall.RawSyscall6(number, fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), uintptr(flags), 0, 0)
+		var n uintptr
+		var errno syscall.Errno
+		if raceDetector && flags&unix.MSG_PEEK == 0 {
+			n, errno = readOrWrite(number, fd, p)
+		} else if len(p) <= maxRawBytes {
+			n, _, errno = syscall.RawSyscall6(number, fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), uintptr(flags), 0, 0)
+		} else {
+			n, _, errno = syscall.Syscall6(number, fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), uintptr(flags), 0, 0)
+		}
 		if errno == unix.EINTR {
 			continue
 		}
@@ -111,4 +135,16 @@ func call(number, fd uintptr, p []byte, flags int) (int, syscall.Errno) {
 		}
 		return int(n), 0
 	}
+}
+
+// readOrWrite makes the call through package syscall, which tells the race detector that
+// a write happens before the read of its bytes.
+func readOrWrite(number, fd uintptr, p []byte) (uintptr, syscall.Errno) {
+	transfer := syscall.Read
+	if number == unix.SYS_SENDTO {
+		transfer = syscall.Write
+	}
+	n, err := transfer(int(fd), p)
+	errno, _ := err.(syscall.Errno)
+	return uintptr(n), errno
 }
