@@ -167,6 +167,8 @@ func (o *Options) withDefaults() {
 // is for: of MaxDataBytes, or of a disk that is smaller than 4 GiB. It returns how
 // much of the disk is to be kept free. dir exists.
 func (o *Options) fitSizes(dir string) (reserve int64) {
+	// Smaller memtables cost writes: with payloads of 300 bytes, 8 MiB wrote 3.0 to 5.2 bytes
+	// for each byte of payload, and 32 MiB wrote 2.6 to 2.8 (bench throughput --connections 64).
 	room, memTable := int64(math.MaxInt64), int64(32<<20)
 	if o.MaxDataBytes > 0 {
 		room = o.MaxDataBytes
