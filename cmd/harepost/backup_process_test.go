@@ -28,8 +28,7 @@ func operatorOf(t *testing.T, url string) user {
 	return user{t, []string{"HAREPOST_URL=" + url, "HAREPOST_ADMIN_TOKEN=" + testAdminToken}}
 }
 
-// Each backup of a server under load is sound, and has every delivery that was acknowledged
-// before the backup began.
+// Each backup taken under load is valid and contains every delivery acknowledged before it began.
 func TestBackupsUnderLoadHoldEverything(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -78,14 +77,14 @@ func acknowledgedIDs(l *harness.Ledger) (hashes []uint64) {
 	return hashes
 }
 
-// The server is killed while it sends a backup. The client cannot take what it got for a
-// backup, and the server deletes its part when it starts again.
+// The server is killed while it sends a backup. The client must not mistake the partial response
+// for a backup, and the server deletes its temporary files when it restarts.
 func TestKillDuringABackup(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	s := startServer(t, "--dev", "--admin-token", testAdminToken)
 	u := newUser(t, s.URL, s.devKey())
-	body := noise(800_000) // in all more than the sockets hold, and it must not compress
+	body := noise(800_000) // incompressible, and in total larger than the socket buffers
 	file := filepath.Join(t.TempDir(), "body")
 	writeFile(t, file, []byte(body))
 	var ids []string
@@ -102,7 +101,7 @@ func TestKillDuringABackup(t *testing.T) {
 	if err != nil || resp.StatusCode != http.StatusOK {
 		t.Fatal(resp, err)
 	}
-	documented(t, "GET", "/v1/backup", resp, nil)
+	checkDocumented(t, "GET", "/v1/backup", resp, nil)
 	first := make([]byte, 1000)
 	if _, err := io.ReadFull(resp.Body, first); err != nil {
 		t.Fatal(err)
@@ -128,8 +127,7 @@ func TestKillDuringABackup(t *testing.T) {
 	operatorOf(t, s.URL).prints("as of log index", exitOK, "backup", filepath.Join(t.TempDir(), "x.tar"))
 }
 
-// A backup that does not arrive completely leaves no file, and does not change the one from
-// before.
+// An incomplete download leaves no file and does not change the previous backup.
 func TestIncompleteBackupLeavesNoFile(t *testing.T) {
 	var whole bytes.Buffer
 	w, err := backup.NewWriter(&whole, backup.Manifest{Index: 7})
@@ -173,7 +171,7 @@ func TestIncompleteBackupLeavesNoFile(t *testing.T) {
 			}
 			entries, err := os.ReadDir(dir)
 			if err != nil || len(entries) != 1 {
-				t.Errorf("left: %v, %v", entries, err)
+				t.Errorf("leftover files: %v, %v", entries, err)
 			}
 			if b, _ := os.ReadFile(old); string(b) != "the old one" {
 				t.Errorf("the old backup is now %d bytes", len(b))
@@ -191,7 +189,7 @@ func TestDamagedBackupIsNotRestored(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "x.tar")
 	admin := operatorOf(t, s.URL)
-	admin.runs(exitOK, "backup", file)
+	admin.run(exitOK, "backup", file)
 	whole, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -14,9 +14,8 @@ import (
 	"github.com/harepost/harepost/engine/backup"
 )
 
-// A name that no file can have is refused before anything is fetched, whatever
-// --force says.
-func TestABackupOverADirectoryIsRefusedAtOnce(t *testing.T) {
+// A directory is refused as the output file before any request is made, even with --force.
+func TestBackupRefusesDirectoryBeforeDownload(t *testing.T) {
 	asked := 0
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { asked++ }))
 	defer server.Close()
@@ -30,12 +29,12 @@ func TestABackupOverADirectoryIsRefusedAtOnce(t *testing.T) {
 		}
 	}
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 0 {
-		t.Errorf("left: %v, %v", entries, err)
+		t.Errorf("leftover files: %v, %v", entries, err)
 	}
 }
 
-// serveEmptyBackup lets commands find a server that gives a whole backup with
-// nothing in it, after it has done something else.
+// serveEmptyBackup points commands at a server that runs the callback and then returns a valid,
+// empty backup.
 func serveEmptyBackup(t *testing.T, first func() error) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -53,8 +52,8 @@ func serveEmptyBackup(t *testing.T, first func() error) {
 	t.Setenv("HAREPOST_ADMIN_TOKEN", testAdminToken)
 }
 
-// Where the name is taken while the backup is fetched, that is all that is said.
-func TestABackupWhoseNameIsTakenMeanwhileSaysNoMore(t *testing.T) {
+// If the output name is taken during the download, the command reports only that error.
+func TestBackupReportsNameTakenDuringDownload(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "x.tar")
 	serveEmptyBackup(t, func() error { return os.Mkdir(file, 0o700) })
 	status, _, stderr := runHere(t, "backup", file)
@@ -63,14 +62,13 @@ func TestABackupWhoseNameIsTakenMeanwhileSaysNoMore(t *testing.T) {
 	}
 }
 
-// A backup that was killed leaves what it had, which is as secret as all of it
-// and as large. The next one of the name removes it, and nothing else: not what
-// another backup is writing, and nothing that only looks alike.
-func TestTheNextBackupRemovesWhatAKilledOneLeft(t *testing.T) {
+// A killed backup leaves a temporary file, which may be large and contain secrets. The next backup
+// to the same name removes it, but keeps the files of running backups and files with similar names.
+func TestBackupRemovesLeftoversOfKilledBackup(t *testing.T) {
 	serveEmptyBackup(t, func() error { return nil })
 	dir := t.TempDir()
 	file := filepath.Join(dir, "x.tar")
-	// A process that was killed has no lock any more, and neither has a closed file.
+	// Closing the file releases its lock, as killing the process would.
 	left, err := createUnfinished(file)
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +82,7 @@ func TestTheNextBackupRemovesWhatAKilledOneLeft(t *testing.T) {
 	}
 	defer busy.Close()
 	if _, err := os.Stat(left.Name()); err == nil {
-		t.Errorf("%s is still there", left.Name())
+		t.Errorf("%s was not removed", left.Name())
 	}
 	keep := map[string]bool{"x.tar": true, filepath.Base(busy.Name()): true}
 	for _, name := range []string{".x.tar.1", ".x.tar.unfinished-", ".x.tar.unfinished-1a", ".y.tar.unfinished-1", "x.tar.unfinished-1", ".ax.tar.unfinished-1"} {
@@ -114,6 +112,6 @@ func TestTheNextBackupRemovesWhatAKilledOneLeft(t *testing.T) {
 		names = append(names, entry.Name())
 	}
 	if want := slices.Sorted(maps.Keys(keep)); !slices.Equal(names, want) {
-		t.Errorf("there are %q, want %q", names, want)
+		t.Errorf("files are %q, want %q", names, want)
 	}
 }

@@ -35,8 +35,8 @@ func readBatch(r io.Reader) (sends []string, err error) {
 	}
 }
 
-// What a file holds is sent in every form in which people and programs save it. The bytes
-// inside an object stay as they are, except for its line ends.
+// The reader accepts every common layout and encoding. The bytes inside an object are preserved,
+// except for line endings.
 func TestBatchReaderReadsEveryForm(t *testing.T) {
 	t.Parallel()
 	const a, b = `{"target":"https://a.example/","body":"é \ud83d"}`, `{"target":"https://b.example/"}`
@@ -72,8 +72,8 @@ func TestBatchReaderReadsEveryForm(t *testing.T) {
 	f("nothing", " \n")
 }
 
-// What is broken takes no other send with it.
-func TestBatchReaderContinuesBehindBrokenObject(t *testing.T) {
+// A malformed object does not affect the sends around it.
+func TestBatchReaderContinuesAfterMalformedObject(t *testing.T) {
 	t.Parallel()
 	const good = `{"target":"https://a.example/"}`
 	f := func(text string, want ...string) {
@@ -95,8 +95,8 @@ func TestBatchReaderContinuesBehindBrokenObject(t *testing.T) {
 	f(good+"\n{\n  \"target\": \"x\",\n", "line 1 "+good, "line 2 malformed JSON: it ends too early; nothing from line 2 to 3 was sent")
 }
 
-// FuzzBatchReader: no file panics the reader, what it reads does not depend on how the bytes
-// arrive, and a send behind broken objects is read.
+// FuzzBatchReader checks that the reader never panics, that its result does not depend on the size
+// of reads, and that it finds a send after malformed objects.
 func FuzzBatchReader(f *testing.F) {
 	for _, seed := range []string{
 		"{}\n{}\n", "[{},\n{}]", "{\n\"a\":1\n}\n{}", "\ufeff{}\r\n", "{\"a\":\n", "[[1],2] 3", "\r\r[\r{}\r]\r{}", "{}{}\n", "x\n\n{\n{\n", "\xff\xfe{\x00}\x00",
@@ -109,7 +109,7 @@ func FuzzBatchReader(f *testing.F) {
 		if !slices.Equal(whole, pieces) || (err == nil) != (again == nil) {
 			t.Fatalf("read %q, %v\nbyte by byte %q, %v", whole, err, pieces, again)
 		}
-		if len(file) < 2 || file[0] != '{' || file[1] == 0 { // an array that is broken ends the reading, and a zero byte is UTF-16
+		if len(file) < 2 || file[0] != '{' || file[1] == 0 { // a malformed array stops the reader, and a zero byte means UTF-16
 			return
 		}
 		const last = `{"target":"https://a.example/"}`
@@ -134,8 +134,7 @@ func TestBatchReaderNamesLineOfError(t *testing.T) {
 	f(io.MultiReader(strings.NewReader("{}\n{\n"), broken), 1, "line 3: input/output error")
 }
 
-// The warnings of a response are shown with the line of the send, and sends over several
-// lines arrive with their bytes.
+// Warnings are shown with the line number of their send. Multi-line sends keep their bytes.
 func TestSendBatchShowsWarnings(t *testing.T) {
 	t.Parallel()
 	var bodies []string
@@ -160,14 +159,14 @@ func TestSendBatchShowsWarnings(t *testing.T) {
 		fmt.Fprintf(w, `{"results":[%s]}`, strings.Join(results, ","))
 	}))
 	defer server.Close()
-	f := func(text, sent, said string) {
+	f := func(text, sent, printed string) {
 		t.Helper()
 		bodies = nil
 		var out, errs strings.Builder
 		status := run(&shell{ctx: t.Context(), in: strings.NewReader(text), out: &out, err: &errs},
 			[]string{"send", "--batch", "-", "--url", server.URL, "--api-key", "k"})
-		if status != exitOK || errs.String() != said || !slices.Equal(bodies, []string{sent}) {
-			t.Errorf("status %d, sent %q, said\n%s", status, bodies, errs.String())
+		if status != exitOK || errs.String() != printed || !slices.Equal(bodies, []string{sent}) {
+			t.Errorf("status %d, sent %q, stderr\n%s", status, bodies, errs.String())
 		}
 	}
 	const typo = `{"bdy":1}`

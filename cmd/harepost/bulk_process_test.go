@@ -11,7 +11,7 @@ import (
 // sent sends one delivery with args, and returns its id.
 func (u user) sent(status int, args ...string) string {
 	u.t.Helper()
-	return strings.Fields(u.runs(status, append([]string{"send"}, args...)...).Stdout)[0]
+	return strings.Fields(u.run(status, append([]string{"send"}, args...)...).Stdout)[0]
 }
 
 // jobOf returns the id of the bulk operation that a command has printed.
@@ -113,18 +113,17 @@ func TestDeadLettersArePurged(t *testing.T) {
 	u.prints("This would purge 3 deliveries.", exitUsage, "dead-letters", "purge")
 	u.prints("done 1", exitOK, "dead-letters", "purge", "--label", "label-0", "--yes")
 	var list struct{ Data []json.RawMessage }
-	if err := json.Unmarshal([]byte(u.runs(exitOK, "dead-letters", "list", "--json").Stdout), &list); err != nil || len(list.Data) != 2 {
+	if err := json.Unmarshal([]byte(u.run(exitOK, "dead-letters", "list", "--json").Stdout), &list); err != nil || len(list.Data) != 2 {
 		t.Errorf("%d are left, want 2: %v", len(list.Data), err)
 	}
 	u.prints("done 2", exitOK, "dead-letters", "purge", "--yes")
-	if all := u.runs(exitOK, "dead-letters", "list", "--all", "--json"); all.Stdout != "" {
+	if all := u.run(exitOK, "dead-letters", "list", "--all", "--json"); all.Stdout != "" {
 		t.Errorf("after the purge of everything:\n%s", all.Stdout)
 	}
 	l.end(t)
 }
 
-// The sends of a file are sent a thousand at a time. Those that are refused are named by their
-// lines.
+// A file is sent in batches of 1,000. Refused sends are reported by line number.
 func TestSendBatchNamesRefusedLines(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--dev")
@@ -161,7 +160,7 @@ func TestSendBatchNamesRefusedLines(t *testing.T) {
 	}
 }
 
-// A line that is larger than a whole request may be is refused alone.
+// A line above the request size limit is refused, and the other lines are sent.
 func TestSendBatchRefusesHugeLineAlone(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--dev")

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Off a terminal nobody is asked, so nothing is destroyed.
-func TestNobodyToAskIsARefusal(t *testing.T) {
+// Without a terminal the command cannot ask for confirmation, so it refuses to delete.
+func TestConfirmationFailsWithoutTerminal(t *testing.T) {
 	var out, errs bytes.Buffer
 	sh := &shell{ctx: t.Context(), in: strings.NewReader("y\n"), out: &out, err: &errs}
 	err := consent{}.ask(sh, "Purge 7 deliveries?")
@@ -21,8 +21,8 @@ func TestNobodyToAskIsARefusal(t *testing.T) {
 	}
 }
 
-// Where no terminal is, progress is a line now and then, and not one per poll.
-func TestProgressIsALineNowAndThenOffATerminal(t *testing.T) {
+// Without a terminal, progress is printed at intervals rather than at every poll.
+func TestProgressIsPeriodicWithoutTerminal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		began := time.Now()
@@ -44,7 +44,7 @@ func TestProgressIsALineNowAndThenOffATerminal(t *testing.T) {
 	})
 }
 
-func TestCountsHaveTheirThousandsSetApart(t *testing.T) {
+func TestCountTextSeparatesThousands(t *testing.T) {
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000", -1: "-1"} {
 		if got := countText(n); got != want {
 			t.Errorf("%d: %q, want %q", n, got, want)

@@ -24,8 +24,8 @@ func writeFile(t *testing.T, name string, text []byte) {
 	}
 }
 
-// A mountedSecret is a directory as Kubernetes mounts a secret: the files are links through a
-// directory link that is replaced.
+// A mountedSecret imitates a Kubernetes secret volume: each file is a symlink through a directory
+// symlink, which an update replaces.
 type mountedSecret struct {
 	t         *testing.T
 	dir       string
@@ -64,7 +64,7 @@ func (m *mountedSecret) put(cert, key []byte) {
 
 // The files are read at most once a second. A pair that cannot be used changes nothing, and is
 // logged once.
-func TestCertificateFollowsItsFiles(t *testing.T) {
+func TestCertificateReloadsChangedFiles(t *testing.T) {
 	ca := newAuthority(t)
 	files := newMountedSecret(t)
 	cert, key, first := ca.pair()
@@ -119,8 +119,8 @@ func TestCertificateFollowsItsFiles(t *testing.T) {
 	}
 }
 
-// pemForms returns a PEM text in forms in which encoding/pem passes over the first block, or
-// over all.
+// pemForms returns variants of a PEM text in which encoding/pem skips the first block or all
+// blocks.
 func pemForms(text string) map[string]string {
 	return map[string]string{
 		"as written":          text,
@@ -181,7 +181,7 @@ func TestServeSpeaksTLS(t *testing.T) {
 	files.put(cert, key)
 	s := startServer(t, "--dev", "--tls-cert", files.cert, "--tls-key", files.key)
 	if !strings.HasPrefix(s.URL, "https://") {
-		t.Fatalf("it serves on %s", s.URL)
+		t.Fatalf("unexpected server URL %s", s.URL)
 	}
 	address := strings.TrimPrefix(s.URL, "https://")
 	dial := func(o *tls.Config) (tls.ConnectionState, error) {
@@ -231,7 +231,7 @@ func TestServeSpeaksTLS(t *testing.T) {
 	})
 	metrics := u.get(ca, s.URL+"/metrics")
 	if !strings.Contains(metrics, "harepost_tls_certificate_not_after_timestamp_seconds") {
-		t.Error("no metric has the time at which the certificate ends")
+		t.Error("no metric reports the certificate's expiry")
 	}
 
 	// Plain HTTP gets no response, and does no harm.
@@ -241,11 +241,11 @@ func TestServeSpeaksTLS(t *testing.T) {
 			t.Error("a TLS listener responded to plain HTTP")
 		}
 	}
-	u.runs(exitOK, "domains", "list")
+	u.run(exitOK, "domains", "list")
 	s.stop()
 }
 
-// get reads a URL of a server with a certificate of ca.
+// get fetches a URL from a server whose certificate is signed by ca.
 func (u user) get(ca *authority, url string) string {
 	u.t.Helper()
 	c := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: ca.pool()}, DisableKeepAlives: true}}
@@ -258,12 +258,12 @@ func (u user) get(ca *authority, url string) string {
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	documented(u.t, http.MethodGet, resp.Request.URL.RequestURI(), resp, text)
+	checkDocumented(u.t, http.MethodGet, resp.Request.URL.RequestURI(), resp, text)
 	return string(text)
 }
 
-// Connections count from when they are accepted, also without a handshake. At the limit such
-// a connection is displaced; beside a busy one, a new connection gets a 503 over TLS.
+// A connection counts toward the limit even before its handshake. At the limit such a connection is
+// evicted; if the existing connection is busy, the new one gets a 503 over TLS.
 func TestTLSConnectionsAreLimited(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
@@ -309,7 +309,7 @@ func TestTLSConnectionsAreLimited(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	documented(t, http.MethodGet, "/healthz", resp, text)
+	checkDocumented(t, http.MethodGet, "/healthz", resp, text)
 	if resp.StatusCode != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") == "" {
 		t.Errorf("above the limit: %d, Retry-After %q", resp.StatusCode, resp.Header.Get("Retry-After"))
 	}
@@ -348,7 +348,7 @@ func TestTLSHandshakeTimesOut(t *testing.T) {
 	})
 }
 
-// An addressListener is a listener of which only the address is used.
+// An addressListener implements only Addr.
 type addressListener struct {
 	net.Listener
 	addr net.TCPAddr

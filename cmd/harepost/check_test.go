@@ -6,7 +6,7 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-func TestALogWithoutEntriesHasAPlace(t *testing.T) {
+func TestLogBounds(t *testing.T) {
 	f := func(name string, v wal.Report, wantFirst, wantNext uint64) {
 		t.Helper()
 		if first, next := logBounds(v); first != wantFirst || next != wantNext {

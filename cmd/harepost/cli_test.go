@@ -126,7 +126,7 @@ func TestDurationsHaveDaysAndWeeks(t *testing.T) {
 	}
 }
 
-func TestANegativeValueBelongsToItsFlag(t *testing.T) {
+func TestNegativeValueIsJoinedToFlag(t *testing.T) {
 	f := func(want string, args ...string) {
 		t.Helper()
 		if got := strings.Join(joinNegatives(args), " "); got != want {
@@ -140,7 +140,7 @@ func TestANegativeValueBelongsToItsFlag(t *testing.T) {
 	f("-1", "-1")
 }
 
-func TestHelpEndsWithStatusZero(t *testing.T) {
+func TestHelpExitsWithStatusZero(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{nil, {"--help"}, {"-h"}, {"version", "--help"}, {"serve", "-h"}, {"domains", "--help"}} {
 		status, stdout, stderr := runHere(t, args...)
@@ -150,8 +150,8 @@ func TestHelpEndsWithStatusZero(t *testing.T) {
 	}
 }
 
-// Every flag can be set by a variable, and no two commands share one by
-// accident: a shared variable is one whose tag says so.
+// Every flag has an environment variable. Commands share a variable only if a tag names it
+// explicitly.
 func TestEveryFlagHasItsVariable(t *testing.T) {
 	shared := map[string]bool{
 		"HAREPOST_URL": true, "HAREPOST_TIMEOUT": true, "HAREPOST_JSON": true, "HAREPOST_CA_FILE": true, "HAREPOST_ADMIN_TOKEN_FILE": true,
@@ -197,8 +197,7 @@ func TestHelpShowsDefaultsAndVariables(t *testing.T) {
 	}
 }
 
-// kong shows a default in the place of the value, unless the flag names the
-// value itself. Then nobody would see the default.
+// kong shows a flag's default as its placeholder, so a custom placeholder would hide the default.
 func TestHelpHidesNoDefault(t *testing.T) {
 	var c cli
 	k, err := kong.New(&c, parserOptions(&shell{out: os.Stdout, err: os.Stderr})...)
@@ -212,8 +211,8 @@ func TestHelpHidesNoDefault(t *testing.T) {
 	})
 }
 
-// Only statuses that the command's server takes are offered.
-func TestHelpNamesTheStatusesThatThereAre(t *testing.T) {
+// The help lists only the statuses that the server accepts for that command.
+func TestHelpListsValidStatuses(t *testing.T) {
 	t.Parallel()
 	f := func(want string, args ...string) {
 		t.Helper()
@@ -229,8 +228,8 @@ func TestHelpNamesTheStatusesThatThereAre(t *testing.T) {
 	f("dead_letter, rejected", "dead-letters", "purge")
 }
 
-// A variable for --wait-timeout may be there for the commands that wait.
-func TestTheVariableOfWaitTimeoutDoesNotWait(t *testing.T) {
+// Setting the environment variable of --wait-timeout does not imply --wait.
+func TestWaitTimeoutVariableDoesNotImplyWait(t *testing.T) {
 	t.Setenv("HAREPOST_SEND_WAIT_TIMEOUT", "5m")
 	if status, _, stderr := runHere(t, "send", "http://127.0.0.1/"); !strings.Contains(stderr, "no API key") {
 		t.Errorf("status %d\n%s", status, stderr)

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// A pauseMeter makes 200 sends a second, to all nodes in turn, and measures for how long
-// none is accepted.
+// A pauseMeter makes 200 sends a second, round-robin across the nodes, and measures the longest gap
+// between accepted sends.
 type pauseMeter struct {
 	b      *testing.B
 	pauses []time.Duration // the longest of each event

@@ -9,8 +9,7 @@ import (
 	"github.com/harepost/harepost/raftstore"
 )
 
-// TestClusterCerts makes certificates as an operator would, adds a node later,
-// and loads what was made.
+// TestClusterCerts creates certificates, adds one for a new node, and loads them all.
 func TestClusterCerts(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "certs")
 	call := func(want int, args ...string) (out, errs string) {
@@ -24,16 +23,16 @@ func TestClusterCerts(t *testing.T) {
 	}
 	out, errs := call(exitOK, "--node", "n1", "--node", "n2")
 	if strings.Count(out, "\n") != 3 || !strings.Contains(out, filepath.Join(dir, "n2-key.pem")) {
-		t.Errorf("said %q", out)
+		t.Errorf("stdout %q", out)
 	}
 	if !strings.Contains(errs, "ca-key.pem away from the nodes") {
-		t.Errorf("warned %q", errs)
+		t.Errorf("stderr %q", errs)
 	}
 	if out, errs := call(exitOK, "--node", "n3", "--host", "10.0.0.3", "--valid", "24h"); strings.Count(out, "\n") != 1 || errs != "" {
-		t.Errorf("said %q, warned %q", out, errs)
+		t.Errorf("stdout %q, stderr %q", out, errs)
 	}
 	if _, errs := call(exitFailed, "--node", "n1"); !strings.Contains(errs, "--force") {
-		t.Errorf("of a node that is there: %q", errs)
+		t.Errorf("existing node: stderr %q", errs)
 	}
 	call(exitOK, "--node", "n1", "--force")
 	call(exitUsage, "--node", "N1")

@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// When the leader's disk is full, another node takes over, or the leader ends. The cluster
-// keeps accepting sends, and the node catches up once the disk has space again.
+// When the leader's disk is full, it transfers leadership or exits. The cluster keeps accepting
+// sends, and the node catches up once the disk has space again.
 func TestClusterSurvivesFullDiskOfOneNode(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -33,7 +33,7 @@ func TestClusterSurvivesFullDiskOfOneNode(t *testing.T) {
 	client.Timeout = 5 * time.Second
 	noise := make([]byte, 300<<10)
 	longest, since := time.Duration(0), time.Now()
-	for deadline := time.Now().Add(processPatience); len(ids) < 200; {
+	for deadline := time.Now().Add(processTimeout); len(ids) < 200; {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d sends were accepted, then none: %v", len(ids), refusals)
 		}
@@ -48,14 +48,14 @@ func TestClusterSurvivesFullDiskOfOneNode(t *testing.T) {
 			refusals[err.Error()]++
 		case r.status == http.StatusAccepted:
 			ids = append(ids, idOf(t, string(r.body)))
-			longest, since, deadline = max(longest, time.Since(since)), time.Now(), time.Now().Add(processPatience)
+			longest, since, deadline = max(longest, time.Since(since)), time.Now(), time.Now().Add(processTimeout)
 		default:
 			refusals[fmt.Sprintf("%d %.200s", r.status, r.body)]++
 		}
 	}
 	t.Logf("%d sends of 400 KiB accepted; refused: %v; the longest pause was %s", len(ids), refusals, longest)
 	if !small.Running() {
-		t.Logf("n1 has ended with exit status %d", small.Process.ExitCode())
+		t.Logf("n1 exited with status %d", small.Process.ExitCode())
 	} else if text := small.logs(); !strings.Contains(text, "full") && !strings.Contains(text, "no space") {
 		t.Errorf("n1 does not log that its disk is full:\n%s", text)
 	}
@@ -65,7 +65,7 @@ func TestClusterSurvivesFullDiskOfOneNode(t *testing.T) {
 	ids = append(ids, leader.at(c.key).queue(t, refusingURL(), `"delay_ms":3600000,"body":"x"`))
 	want, _ := leader.clusterStatus()
 	until(t, "n1 has caught up", func() (bool, string) {
-		if !small.Running() { // it may also have been about to end
+		if !small.Running() { // it may have exited since the check above
 			small.start()
 		}
 		status, ok := small.clusterStatus()

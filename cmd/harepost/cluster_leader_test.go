@@ -51,7 +51,7 @@ func TestPausedLeaderRespondsWithNothingStale(t *testing.T) {
 			if old.pause(); time.Since(begun) < delay {
 				break
 			}
-			old.resume() // on a busy machine that took too long: attempts may be in flight
+			old.resume() // the machine was too slow: attempts may already be in flight
 			old, due, begun = c.leader(), nil, time.Now()
 		}
 		client := old.at(c.key)
@@ -98,8 +98,7 @@ func TestPausedLeaderRespondsWithNothingStale(t *testing.T) {
 	}
 }
 
-// Messages with an ordering key arrive in order, and a bulk job ends, although the leader
-// changes.
+// Across leader changes, messages with an ordering key arrive in order and a bulk job finishes.
 func TestLeaderChangeKeepsOrderAndJob(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -116,8 +115,8 @@ func TestLeaderChangeKeepsOrderAndJob(t *testing.T) {
 		}
 		return http.StatusOK
 	})
-	const letters = 600
-	sends := make([]string, letters)
+	const deadLetters = 600
+	sends := make([]string, deadLetters)
 	for i := range sends {
 		sends[i] = sendBody(dead.URL()+"/dead", fmt.Sprintf(`"body":"%d","idempotency_key":"dead-%d","delivery":{"max_attempts":1}`, i, i))
 	}
@@ -157,7 +156,7 @@ func TestLeaderChangeKeepsOrderAndJob(t *testing.T) {
 	begun := c.leader().at(c.key).call(t, "POST", "/v1/dead-letters/replay", fmt.Sprintf(`{"filter":{"target":%q},"rate_per_second":200}`, dead.URL())).want(http.StatusAccepted)
 	job := begun["job_id"].(string)
 	for i := range randtest.Runs(t, 2) {
-		<-time.After(between(random, 300*time.Millisecond, 900*time.Millisecond)) // the moment is the experiment
+		<-time.After(between(random, 300*time.Millisecond, 900*time.Millisecond)) // vary the timing of the fault
 		n := c.leader()
 		if i%2 == 0 {
 			n.Kill()
@@ -178,7 +177,7 @@ func TestLeaderChangeKeepsOrderAndJob(t *testing.T) {
 			Status              string
 			Matched, Done, Skip int
 		}
-		return json.Unmarshal([]byte(text), &j) == nil && j.Status == "done" && j.Matched == letters && j.Done == letters, text
+		return json.Unmarshal([]byte(text), &j) == nil && j.Status == "done" && j.Matched == deadLetters && j.Done == deadLetters, text
 	})
 	for k := range 4 {
 		name := fmt.Sprint("key", k)

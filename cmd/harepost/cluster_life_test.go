@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// clusterEvents are what may happen to a cluster without an acknowledged send being lost.
+// clusterEvents are the disruptions that must not lose an acknowledged send.
 var clusterEvents = []func(s *loadedCluster){
 	(*loadedCluster).killLeader,
 	(*loadedCluster).transferLeadership,
@@ -26,7 +26,7 @@ func TestClusterUnderLoadLosesNothing(t *testing.T) {
 	s := startLoadedCluster(t)
 	s.start(16, 20*time.Millisecond)
 	for i := range randtest.Runs(t, len(clusterEvents)) {
-		<-time.After(between(random, 200*time.Millisecond, time.Second)) // the moment is the experiment
+		<-time.After(between(random, 200*time.Millisecond, time.Second)) // vary the timing of the fault
 		s.waitAcknowledged(s.logs)
 		event := clusterEvents[i%len(clusterEvents)]
 		if i >= len(clusterEvents) {
@@ -52,7 +52,7 @@ func (s *loadedCluster) killFollower() {
 func (s *loadedCluster) killAll() {
 	s.event("all nodes are killed", func() {
 		for _, n := range s.cluster.nodes {
-			n.signal(os.Kill) // all before the first has ended
+			n.signal(os.Kill) // signal all nodes before waiting for any
 		}
 		s.cluster.Kill()
 		s.cluster.start()

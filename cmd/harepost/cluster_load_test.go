@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// A loadedCluster is a cluster whose nodes get a load in turns, while they are brought down
-// and started again.
+// A loadedCluster is a cluster under round-robin load whose nodes are stopped and restarted.
 type loadedCluster struct {
 	*crashLoad
 	cluster *testCluster
@@ -31,8 +30,7 @@ func startLoadedCluster(t *testing.T, flags ...string) *loadedCluster {
 	return s
 }
 
-// event makes something happen to the cluster, and waits until it has a leader and accepts
-// sends again.
+// event disrupts the cluster and waits until it has a leader and accepts sends again.
 func (s *loadedCluster) event(what string, happen func()) {
 	s.t.Helper()
 	s.noteElection()
@@ -62,7 +60,7 @@ func (s *loadedCluster) currentTerm() uint64 {
 
 func (s *loadedCluster) logs() string { return s.cluster.Output(clusterLogLines) }
 
-// finishAndCheck ends the load and checks every promise, and how much the nodes have logged.
+// finishAndCheck stops the load and checks the delivery guarantees and the size of the nodes' logs.
 func (s *loadedCluster) finishAndCheck() {
 	s.t.Helper()
 	s.finish()

@@ -12,15 +12,15 @@ import (
 	"github.com/harepost/harepost/raftstore"
 )
 
-// offlineRun runs a command and gives its status and all it said.
-func offlineRun(t *testing.T, args ...string) (int, string) {
+// runOffline runs a command and returns its exit status and combined output.
+func runOffline(t *testing.T, args ...string) (int, string) {
 	t.Helper()
-	var said bytes.Buffer
-	status := run(&shell{ctx: context.Background(), in: strings.NewReader(""), out: &said, err: &said}, args)
-	return status, said.String()
+	var printed bytes.Buffer
+	status := run(&shell{ctx: context.Background(), in: strings.NewReader(""), out: &printed, err: &printed}, args)
+	return status, printed.String()
 }
 
-// What is wrong with a directory, or a file of peers, is told with what to do, and nothing is changed.
+// An invalid directory or peers file is reported with advice and left unchanged.
 func TestOfflineClusterCommandsRefuse(t *testing.T) {
 	single := filepath.Join(t.TempDir(), "single")
 	if err := os.Mkdir(single, 0o700); err != nil {
@@ -50,9 +50,9 @@ func TestOfflineClusterCommandsRefuse(t *testing.T) {
 		{[]string{"recover", "--data-dir", founding, "--node-id", "n1", "--peers", peers}, exitUsage, "names no node"},
 		{[]string{"recover", "--data-dir", founding, "--node-id", "n1", "--peers", peers + "x"}, exitUsage, "no such file"},
 	} {
-		status, said := offlineRun(t, append([]string{"cluster"}, c.args...)...)
-		if status != c.status || !strings.Contains(said, c.words) {
-			t.Errorf("cluster %s: status %d, said %q", strings.Join(c.args, " "), status, said)
+		status, printed := runOffline(t, append([]string{"cluster"}, c.args...)...)
+		if status != c.status || !strings.Contains(printed, c.words) {
+			t.Errorf("cluster %s: status %d, output %q", strings.Join(c.args, " "), status, printed)
 		}
 	}
 	lock, err := lockDataDir(founding)
@@ -61,9 +61,9 @@ func TestOfflineClusterCommandsRefuse(t *testing.T) {
 	}
 	defer lock.Close()
 	for _, args := range [][]string{{"detach"}, {"recover", "--node-id", "n1"}} {
-		status, said := offlineRun(t, append(append([]string{"cluster"}, args...), "--data-dir", founding)...)
-		if status != exitFailed || !strings.Contains(said, "stop it first") {
-			t.Errorf("with a server: status %d, said %q", status, said)
+		status, printed := runOffline(t, append(append([]string{"cluster"}, args...), "--data-dir", founding)...)
+		if status != exitFailed || !strings.Contains(printed, "stop it first") {
+			t.Errorf("with a running server: status %d, output %q", status, printed)
 		}
 	}
 }

@@ -77,8 +77,7 @@ func TestClientsCannotReachInternalRoutes(t *testing.T) {
 	}
 }
 
-// A leader that gets SIGTERM transfers the leadership before it ends. Clients have to
-// repeat requests at most.
+// On SIGTERM a leader transfers leadership before it exits. At worst, clients retry a request.
 func TestLeaderTransfersLeadershipOnSIGTERM(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -97,7 +96,7 @@ func TestLeaderTransfersLeadershipOnSIGTERM(t *testing.T) {
 		// On a busy machine it may have lost the leadership by itself, or no other node
 		// may have taken over in time.
 		if try == 4 {
-			t.Fatalf("no log says %q:\n%s", transferred, c.Output(clusterLogLines))
+			t.Fatalf("no log contains %q:\n%s", transferred, c.Output(clusterLogLines))
 		}
 		n.start()
 	}
@@ -152,7 +151,7 @@ func TestNodeWithoutMajorityIsAliveAndNotReady(t *testing.T) {
 	n.stop()
 }
 
-func TestNodeWaitingForOthersEndsOnSIGTERM(t *testing.T) {
+func TestNodeWaitingForPeersExitsOnSIGTERM(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -185,7 +185,7 @@ func TestEveryNodeRespondsForCluster(t *testing.T) {
 		for _, n := range c.nodes {
 			text := n.logs()
 			status, _ := n.clusterStatus()
-			if lines := strings.Count(text, "\n"); lines > 40+10*int(status.Term) { // an election logs a little
+			if lines := strings.Count(text, "\n"); lines > 40+10*int(status.Term) { // each election adds some lines
 				t.Errorf("%s logged %d lines:\n%s", n.ID, lines, text)
 			}
 			if strings.Contains(text, `"level":"ERROR","msg":"raftstore`) || strings.Contains(text, c.key) || strings.Contains(text, worldAdminToken) {
@@ -215,8 +215,8 @@ func (c *testCluster) forceElection(follower *serverProcess) {
 	leader.start()
 }
 
-// A node without the key file of encrypted data is a follower, and ends when it is elected.
-func TestNodeWithoutEncryptionKeysEndsWhenElected(t *testing.T) {
+// A node without the encryption keys works as a follower, but exits when it is elected.
+func TestNodeWithoutEncryptionKeysExitsWhenElected(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "keys")
@@ -239,7 +239,7 @@ func TestNodeWithoutEncryptionKeysEndsWhenElected(t *testing.T) {
 	c.createAccount()
 	got := make(chan string, 16)
 	target := startReceiver(t, func(_ http.ResponseWriter, req *http.Request) {
-		text, _ := io.ReadAll(req.Body) // an error shows as another text
+		text, _ := io.ReadAll(req.Body) // a read error fails the comparison below
 		got <- string(text)
 	}).URL() + "/in"
 	n3.at(c.key).queue(t, target, `"body":"a secret"`)
@@ -259,7 +259,7 @@ func TestNodeWithoutEncryptionKeysEndsWhenElected(t *testing.T) {
 		return !n3.Running(), n3.logs()
 	})
 	if text := n3.logs(); !strings.Contains(text, "the data is encrypted") {
-		t.Errorf("n3 ended with status %d:\n%s", n3.Process.ExitCode(), text)
+		t.Errorf("n3 exited with status %d:\n%s", n3.Process.ExitCode(), text)
 	}
 	c.leader().at(c.key).queue(t, target, `"body":"another"`)
 	text := <-got

@@ -12,13 +12,13 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// A testCluster is a harness.Cluster whose nodes are killed when its test ends. An
-// operation that fails, fails the test.
+// A testCluster is a harness.Cluster whose nodes are killed when the test ends. Its methods fail
+// the test on error.
 type testCluster struct {
 	*harness.Cluster
 	t     testing.TB
 	nodes []*serverProcess // Cluster.Nodes, in the same order
-	key   string           // of an account
+	key   string           // an account's API key
 }
 
 // newTestCluster returns a cluster that has not been started. Flags are for all nodes.
@@ -38,7 +38,7 @@ func newTestCluster(t testing.TB, nodes int, flags ...string) *testCluster {
 	return c
 }
 
-// wrap returns a node of the cluster, or one that is to join it.
+// wrap returns the serverProcess for a current or future member of the cluster.
 func (c *testCluster) wrap(n *harness.Server) *serverProcess {
 	c.t.Cleanup(n.Kill)
 	return &serverProcess{Server: n, URL: n.URL(), t: c.t, cluster: c.Cluster}
@@ -56,7 +56,7 @@ func startTestCluster(t testing.TB, nodes int, flags ...string) *testCluster {
 // start starts all nodes that are not running.
 func (c *testCluster) start() {
 	c.t.Helper()
-	if err := c.Cluster.Start(patience(c.t)); err != nil {
+	if err := c.Cluster.Start(timeoutContext(c.t)); err != nil {
 		c.t.Fatal(err)
 	}
 	for _, n := range c.nodes {
@@ -66,7 +66,7 @@ func (c *testCluster) start() {
 
 func (c *testCluster) createAccount() {
 	c.t.Helper()
-	account, err := c.Nodes[0].CreateAccount(patience(c.t), "test")
+	account, err := c.Nodes[0].CreateAccount(timeoutContext(c.t), "test")
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func (c *testCluster) createAccount() {
 // leader waits until all available nodes agree on a leader, and returns it.
 func (c *testCluster) leader() *serverProcess {
 	c.t.Helper()
-	leader, err := c.Leader(patience(c.t))
+	leader, err := c.Leader(timeoutContext(c.t))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -103,15 +103,15 @@ func (c *testCluster) others(except *serverProcess) []*serverProcess {
 // transfer makes a node the leader.
 func (c *testCluster) transfer(to *serverProcess) {
 	c.t.Helper()
-	if err := c.Transfer(patience(c.t), to.Server); err != nil {
+	if err := c.Transfer(timeoutContext(c.t), to.Server); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// catchUp waits until all available nodes have applied what the leader has committed.
+// catchUp waits until all available nodes have applied the leader's committed entries.
 func (c *testCluster) catchUp() {
 	c.t.Helper()
-	if err := c.CaughtUp(patience(c.t)); err != nil {
+	if err := c.CaughtUp(timeoutContext(c.t)); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -126,10 +126,10 @@ func (c *testCluster) logsOnFailure() {
 // clusterLogLines is how many lines of each node's log a failed test prints.
 const clusterLogLines = 40
 
-// clusterStatus returns what a node knows of its cluster; false without a response.
+// clusterStatus returns the node's view of its cluster, or false if it does not respond.
 func (s *serverProcess) clusterStatus() (status client.ClusterStatus, ok bool) {
 	s.t.Helper()
-	status, err := s.cluster.Status(patience(s.t), s.Server)
+	status, err := s.cluster.Status(timeoutContext(s.t), s.Server)
 	return status, err == nil
 }
 
@@ -155,9 +155,9 @@ func (s *serverProcess) resume() {
 	}
 }
 
-// retrying503 makes a client repeat requests that get a 503: on a busy machine a cluster
-// may elect another leader at any moment. The outcome may have been unknown, so that a
-// send that must not be accepted twice needs an idempotency key.
+// retrying503 makes a client retry after a 503, because a cluster on a busy machine may hold an
+// election at any time. The first request may have succeeded, so a send that must not be accepted
+// twice needs an idempotency key.
 func retrying503(client *http.Client) *http.Client {
 	client.Transport = retryTransport{client.Transport}
 	return client
@@ -169,7 +169,7 @@ type retryTransport struct{ http.RoundTripper }
 func (r retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	for began := time.Now(); ; {
 		resp, err := r.RoundTripper.RoundTrip(req)
-		if err != nil || resp.StatusCode != http.StatusServiceUnavailable || time.Since(began) > processPatience {
+		if err != nil || resp.StatusCode != http.StatusServiceUnavailable || time.Since(began) > processTimeout {
 			return resp, err
 		}
 		_, err = io.Copy(io.Discard, resp.Body)

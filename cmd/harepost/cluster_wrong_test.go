@@ -13,8 +13,7 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// outsider returns a node that is to join the cluster, and that the cluster's own nodes
-// do not know.
+// outsider returns a node that is configured to join the cluster but is not a member.
 func (c *testCluster) outsider(t *testing.T, id string, flags ...string) *serverProcess {
 	t.Helper()
 	n, err := c.Add(id, flags...)
@@ -30,7 +29,7 @@ func (c *testCluster) outsider(t *testing.T, id string, flags ...string) *server
 func (s *serverProcess) startFails(t *testing.T, what string, status int, words ...string) {
 	t.Helper()
 	s.launch()
-	ctx, cancel := context.WithTimeout(t.Context(), processPatience/2)
+	ctx, cancel := context.WithTimeout(t.Context(), processTimeout/2)
 	defer cancel()
 	if err := s.Process.Wait(ctx); err != nil {
 		t.Errorf("%s: %v", what, err)
@@ -47,19 +46,18 @@ func (s *serverProcess) startFails(t *testing.T, what string, status int, words 
 	}
 }
 
-// startWaits starts a node that must keep waiting for the others and log all of words, and
-// kills it.
+// startWaits starts a node, checks that it logs all of words and keeps running, and kills it.
 func (s *serverProcess) startWaits(t *testing.T, what string, words ...string) {
 	t.Helper()
 	s.launch()
 	defer s.Kill()
 	for _, word := range words {
-		until(t, what+": the node logs what is wrong", func() (bool, string) {
+		until(t, what+": the node logs the problem", func() (bool, string) {
 			return strings.Contains(s.logs(), word), s.logs()
 		})
 	}
 	if !s.Running() {
-		t.Errorf("%s: the node has ended:\n%s", what, s.logs())
+		t.Errorf("%s: the node exited:\n%s", what, s.logs())
 	}
 }
 
@@ -67,7 +65,7 @@ func (s *serverProcess) startWaits(t *testing.T, what string, words ...string) {
 func (c *testCluster) replace(t *testing.T, n *serverProcess) {
 	t.Helper()
 	admin := user{t, []string{"HAREPOST_URL=" + c.leader().URL, "HAREPOST_ADMIN_TOKEN=" + worldAdminToken}}
-	admin.runs(exitOK, "cluster", "remove", n.ID)
+	admin.run(exitOK, "cluster", "remove", n.ID)
 	n.DataDir = filepath.Join(c.t.TempDir(), n.ID)
 	n.start()
 	c.catchUp()
@@ -76,7 +74,7 @@ func (c *testCluster) replace(t *testing.T, n *serverProcess) {
 // copyDir copies the directory of a running node, as a backup script would.
 func copyDir(t *testing.T, from, to string) {
 	t.Helper()
-	for try := 0; ; try++ { // files come and go meanwhile
+	for try := 0; ; try++ { // the node creates and deletes files during the copy
 		if err := os.RemoveAll(to); err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +88,7 @@ func copyDir(t *testing.T, from, to string) {
 	}
 }
 
-// editJSON changes members of a JSON file, and returns what restores the file.
+// editJSON changes members of a JSON file and returns a function that restores it.
 func editJSON(t *testing.T, file string, change func(map[string]any)) (restore func()) {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -110,8 +108,8 @@ func editJSON(t *testing.T, file string, change func(map[string]any)) (restore f
 	return func() { writeFile(t, file, text) }
 }
 
-// A node with a wrong directory, id, token or address is refused with a text that says
-// what to do, and the others keep working.
+// A node with a wrong directory, id, token or address is refused with advice, and the other nodes
+// keep working.
 func TestClusterRefusesWrongNodes(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -142,7 +140,7 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		n.startFails(t, "n3's directory", exitExpelled, `belongs to node "n3"`, "--node-id n3")
 		alone := runProcess(t, nil, "serve", "--data-dir", n3.DataDir, "--listen", "127.0.0.1:0")
 		if alone.Status == exitOK || !strings.Contains(alone.Stderr, "belongs to a node of a cluster") {
-			t.Errorf("a server alone: exit status %d: %s", alone.Status, alone.Stderr)
+			t.Errorf("standalone server: exit status %d: %s", alone.Status, alone.Stderr)
 		}
 	})
 	t.Run("directory of a later version", func(t *testing.T) {
@@ -188,7 +186,7 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		knows(t, n3)
 	})
 	t.Run("new addresses of all nodes", func(t *testing.T) {
-		if err := c.Stop(patience(t)); err != nil {
+		if err := c.Stop(timeoutContext(t)); err != nil {
 			t.Error(err)
 		}
 		for _, n := range c.nodes {
@@ -211,8 +209,8 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		n3.DataDir = old
 		n3.startFails(t, "an old copy", exitExpelled, "older copy", "cluster remove n3", "empty the directory", "--join")
 		n3.startFails(t, "an old copy, again", exitExpelled, "older copy")
-		// A node that trusted the copy for a moment takes the node's own directory for an
-		// older one: the copy may have voted.
+		// A peer that briefly trusted the copy treats the original directory as outdated, because
+		// the copy may have voted.
 		n3.DataDir = own
 		n3.launch()
 		until(t, "the node serves or is refused", func() (bool, string) {
@@ -232,7 +230,7 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		c.wrap(&twin).startFails(t, "a twin", exitExpelled, "n3")
 		delivers()
 		if !n3.Running() {
-			t.Errorf("the node itself has ended:\n%s", n3.logs())
+			t.Errorf("the original node exited:\n%s", n3.logs())
 		}
 	})
 	t.Run("emptied directory", func(t *testing.T) {
@@ -245,7 +243,7 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 	})
 }
 
-// A node needs a certificate with its own id, of the cluster's authority.
+// A node needs a certificate for its own id, signed by the cluster's CA.
 func TestClusterRefusesWrongCertificates(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -273,7 +271,7 @@ func TestClusterRefusesWrongCertificates(t *testing.T) {
 	}
 	n := c.follower()
 	if _, page := n.request("GET", "/metrics", "", ""); !strings.Contains(page, "harepost_cluster_certificate_not_after_timestamp_seconds ") {
-		t.Error("no metric has the time at which the certificate ends")
+		t.Error("no metric reports the certificate's expiry")
 	}
 	n.stop()
 	own, other := n.Flags, "n1"
@@ -294,7 +292,7 @@ func TestClusterRefusesWrongCertificates(t *testing.T) {
 	c.catchUp()
 	for _, n := range c.nodes {
 		status, _ := n.clusterStatus()
-		if lines := strings.Count(n.logs(), "\n"); lines > 80+10*int(status.Term) { // an election logs a little
+		if lines := strings.Count(n.logs(), "\n"); lines > 80+10*int(status.Term) { // each election adds some lines
 			t.Errorf("%s logged %d lines:\n%.5000s", n.ID, lines, n.logs())
 		}
 	}

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-func TestTheHeapMayGrowByHalf(t *testing.T) {
+func TestGrowthPercentAllowsHalfOfLiveHeap(t *testing.T) {
 	for _, live := range []uint64{0, 1 << 20, 10 << 20, 96 << 20, 192 << 20, 400 << 20, 8 << 30} {
 		percent := growthPercent(live)
 		growth := max(live, 1<<20) * uint64(percent) / 100
-		most := max(live/2, minGrowthBytes)
-		if growth > most || growth < most-max(live, 1<<20)/100-1 {
-			t.Errorf("%d bytes live: %d %%, which is %d bytes more, want %d", live, percent, growth, most)
+		maxGrowth := max(live/2, minGrowthBytes)
+		if growth > maxGrowth || growth < maxGrowth-max(live, 1<<20)/100-1 {
+			t.Errorf("%d bytes live: %d %%, which is %d bytes more, want %d", live, percent, growth, maxGrowth)
 		}
 	}
 }
 
-// A collector looks after every collection, until it is stopped.
-func TestTheCollectorFollowsTheHeap(t *testing.T) {
+// The collector checks the heap size after every GC cycle until it is stopped.
+func TestCollectorTracksHeapSize(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
 	looked := make(chan struct{}, 1)
@@ -34,7 +34,7 @@ func TestTheCollectorFollowsTheHeap(t *testing.T) {
 	}
 	t.Setenv("GOGC", "100")
 	if startCollector() != nil {
-		t.Error("a collector, though GOGC is set")
+		t.Error("a collector was started although GOGC is set")
 	}
 	var none *collector
 	none.stop()

@@ -23,8 +23,8 @@ func newUser(t *testing.T, url, key string) user {
 	return user{t, []string{"HAREPOST_URL=" + url, "HAREPOST_API_KEY=" + key}}
 }
 
-// runs runs a command, which must exit with status, and returns its output.
-func (u user) runs(status int, args ...string) processResult {
+// run runs a command, which must exit with status, and returns its output.
+func (u user) run(status int, args ...string) processResult {
 	u.t.Helper()
 	r := runProcess(u.t, u.env, args...)
 	if r.Status != status {
@@ -33,10 +33,10 @@ func (u user) runs(status int, args ...string) processResult {
 	return r
 }
 
-// prints is runs with texts, separated by |, that the output must contain.
+// prints is like run, but also checks that the output contains each of the |-separated texts.
 func (u user) prints(wants string, status int, args ...string) processResult {
 	u.t.Helper()
-	r := u.runs(status, args...)
+	r := u.run(status, args...)
 	for want := range strings.SplitSeq(wants, "|") {
 		if !strings.Contains(r.Stdout+r.Stderr, want) {
 			u.t.Errorf("%q: %q is not in\n%s%s", args, want, r.Stdout, r.Stderr)
@@ -49,7 +49,7 @@ func TestCommandsCreateFirstAccount(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--admin-token", "a-long-and-secret-token", "--open-signup=false")
 	admin := user{t, []string{"HAREPOST_URL=" + s.URL, "HAREPOST_ADMIN_TOKEN=a-long-and-secret-token"}}
-	r := admin.runs(exitOK, "accounts", "create", "My team", "--json")
+	r := admin.run(exitOK, "accounts", "create", "My team", "--json")
 	var made struct {
 		APIKey        string `json:"api_key"`
 		SigningSecret string `json:"signing_secret"`
@@ -72,7 +72,7 @@ func TestCommandsOfOperator(t *testing.T) {
 	l := startListen(t)
 	s := startServer(t, "--dev", "--admin-token", "a-long-and-secret-token", "--rate-limit", "100")
 	admin := user{t, []string{"HAREPOST_URL=" + s.URL, "HAREPOST_ADMIN_TOKEN=a-long-and-secret-token"}}
-	made := admin.runs(exitOK, "accounts", "create", "shop", "--json")
+	made := admin.run(exitOK, "accounts", "create", "shop", "--json")
 	var shop struct {
 		ID  string `json:"account_id"`
 		Key string `json:"api_key"`
@@ -87,26 +87,26 @@ func TestCommandsOfOperator(t *testing.T) {
 	admin.prints("no limit|The shop", exitOK, "accounts", "set", shop.ID, "--rate-limit", "0")
 	admin.prints("default", exitOK, "accounts", "set", shop.ID, "--default-rate-limit")
 	admin.prints("trusted", exitOK, "accounts", "set", shop.ID, "--trusted")
-	if r := admin.runs(exitOK, "accounts", "set", shop.ID, "--untrusted"); strings.Contains(r.Stdout, "trusted") {
+	if r := admin.run(exitOK, "accounts", "set", shop.ID, "--untrusted"); strings.Contains(r.Stdout, "trusted") {
 		t.Errorf("still trusted: %s", r.Stdout)
 	}
 	admin.prints("harepost send", exitOK, "accounts", "create", "own", "--trusted")
 	admin.prints("suspended", exitOK, "accounts", "set", shop.ID, "--suspend")
 	u.prints("403|suspended", exitNotAllowed, "send", l.url, "-d", "x")
 	admin.prints("active", exitOK, "accounts", "set", shop.ID, "--resume")
-	u.runs(exitOK, "send", l.url, "-d", "x", "--wait")
+	u.run(exitOK, "send", l.url, "-d", "x", "--wait")
 	admin.prints("400", exitRefused, "accounts", "set", shop.ID, "--name", "")
 
-	old := strings.TrimSpace(u.runs(exitOK, "secret", "show").Stdout)
+	old := strings.TrimSpace(u.run(exitOK, "secret", "show").Stdout)
 	rotated := strings.TrimSpace(u.prints("sign until", exitOK, "secret", "rotate", "--overlap", "1h").Stdout)
-	if now := strings.TrimSpace(u.runs(exitOK, "secret", "show").Stdout); rotated == old || now != rotated {
+	if now := strings.TrimSpace(u.run(exitOK, "secret", "show").Stdout); rotated == old || now != rotated {
 		t.Errorf("%q became %q, and %q is shown", old, rotated, now)
 	}
 
 	admin.prints("--yes", exitUsage, "accounts", "delete", shop.ID)
-	u.runs(exitOK, "deliveries", "list")
+	u.run(exitOK, "deliveries", "list")
 	admin.prints("is deleted", exitOK, "accounts", "delete", shop.ID, "--yes")
-	u.runs(exitNotAllowed, "deliveries", "list")
+	u.run(exitNotAllowed, "deliveries", "list")
 	admin.prints("404", exitNotFound, "accounts", "get", shop.ID)
 	u.prints("no admin token", exitUsage, "accounts", "list")
 	user{t, []string{"HAREPOST_URL=" + s.URL, "HAREPOST_ADMIN_TOKEN=another"}}.prints("401|HAREPOST_ADMIN_TOKEN", exitNotAllowed, "accounts", "list")
@@ -120,10 +120,10 @@ func TestRevokedKeyIsRefused(t *testing.T) {
 	made := u.prints("hp_live_|not shown again", exitOK, "keys", "create")
 	id, key := strings.Fields(made.Stdout)[0], strings.Fields(made.Stdout)[1]
 	u.prints(id+"|LAST USED", exitOK, "keys", "list")
-	newUser(t, s.URL, key).runs(exitOK, "deliveries", "list")
+	newUser(t, s.URL, key).run(exitOK, "deliveries", "list")
 	u.prints(id+" is revoked", exitOK, "keys", "revoke", id)
-	newUser(t, s.URL, key).runs(exitNotAllowed, "deliveries", "list")
-	u.runs(exitNotFound, "keys", "revoke", id)
+	newUser(t, s.URL, key).run(exitNotAllowed, "deliveries", "list")
+	u.run(exitNotFound, "keys", "revoke", id)
 }
 
 func TestDomainIsPendingUntilRecordIsPublished(t *testing.T) {
@@ -131,7 +131,7 @@ func TestDomainIsPendingUntilRecordIsPublished(t *testing.T) {
 	names := harnesstest.NameServer(t)
 	s := startServer(t, "--dev", "--dns-resolver", names.Addr())
 	u := newUser(t, s.URL, s.devKey())
-	r := u.runs(exitOK, "domains", "add", "your-app.com", "--json")
+	r := u.run(exitOK, "domains", "add", "your-app.com", "--json")
 	var added struct {
 		Record struct{ Name, Value string }
 	}
@@ -206,9 +206,9 @@ func TestSendCommand(t *testing.T) {
 	u.prints("expires_at", exitRefused, "send", l.url, "--not-before", "2h", "--expires-at", "1h")
 	u.prints("404", exitNotFound, "deliveries", "get", "hr_00000000000000000000000000")
 	u.prints("400", exitRefused, "deliveries", "list", "--status", "lost")
-	u.prints("400", exitRefused, "send", s.URL) // a server is not its own target
+	u.prints("400", exitRefused, "send", s.URL) // a server refuses to send to itself
 	if status := l.end(t); status != exitFailed {
-		t.Errorf("listen --secret ended with status %d after unsigned requests, want 1", status)
+		t.Errorf("listen --secret exited with status %d after unsigned requests, want 1", status)
 	}
 }
 
@@ -233,30 +233,30 @@ func TestListContinuesAtCursor(t *testing.T) {
 	s := startServer(t, "--dev")
 	u := newUser(t, s.URL, s.devKey())
 	for range 3 {
-		u.runs(exitOK, "send", l.url, "-d", "x")
+		u.run(exitOK, "send", l.url, "-d", "x")
 	}
 	u.prints("TARGET", exitOK, "deliveries", "list", "--until", "1h")
-	if none := u.runs(exitOK, "deliveries", "list", "--until", "1h"); strings.Contains(none.Stdout, "hr_") {
-		t.Errorf("none is an hour old:\n%s", none.Stdout)
+	if none := u.run(exitOK, "deliveries", "list", "--until", "1h"); strings.Contains(none.Stdout, "hr_") {
+		t.Errorf("want no deliveries older than an hour:\n%s", none.Stdout)
 	}
-	all := u.runs(exitOK, "deliveries", "list", "--all", "--json", "--since", "1h")
+	all := u.run(exitOK, "deliveries", "list", "--all", "--json", "--since", "1h")
 	if lines := strings.Split(strings.TrimSpace(all.Stdout), "\n"); len(lines) != 3 || !json.Valid([]byte(lines[2])) {
 		t.Errorf("--all --json:\n%s", all.Stdout)
 	}
-	if n := strings.Count(u.runs(exitOK, "deliveries", "list", "--all").Stdout, "\n"); n != 4 {
-		t.Errorf("--all printed %d lines, want a head and 3", n)
+	if n := strings.Count(u.run(exitOK, "deliveries", "list", "--all").Stdout, "\n"); n != 4 {
+		t.Errorf("--all printed %d lines, want a header and 3 rows", n)
 	}
 	first := u.prints("--cursor ", exitOK, "deliveries", "list", "--limit", "2")
 	cursor := strings.Fields(first.Stderr[strings.Index(first.Stderr, "--cursor "):])[1]
-	second := u.runs(exitOK, "deliveries", "list", "--limit", "2", "--cursor", cursor)
+	second := u.run(exitOK, "deliveries", "list", "--limit", "2", "--cursor", cursor)
 	if a, b := strings.Count(first.Stdout, "hr_"), strings.Count(second.Stdout, "hr_"); a != 2 || b != 1 {
 		t.Errorf("pages of %d and %d deliveries, want 2 and 1:\n%s%s", a, b, first.Stdout, second.Stdout)
 	}
 	l.end(t)
 }
 
-// A page of the API ends early where few deliveries match.
-func TestListReadsOnUntilItHasEnoughMatches(t *testing.T) {
+// The API returns short pages when few deliveries match.
+func TestListFetchesPagesUntilEnoughMatches(t *testing.T) {
 	item := func(id string) string {
 		return `{"queue_id":"` + id + `","target":"https://a.example/?a&b","method":"POST","status":"queued","created_at":"2026-06-10T14:22:10Z","updated_at":"2026-06-10T14:22:10Z","attempts":0,"new":1}`
 	}
@@ -293,8 +293,8 @@ func TestListReadsOnUntilItHasEnoughMatches(t *testing.T) {
 	}
 }
 
-// What was found before an error is not lost, and neither is the place.
-func TestListShowsWhatItFoundBeforeError(t *testing.T) {
+// After an error, the command prints the results so far and the cursor to resume from.
+func TestListPrintsPartialResultsOnError(t *testing.T) {
 	_, env := cannedAPI(t, map[string][]string{
 		"GET /v1/deliveries?limit=25":           {`200 {"data":[{"queue_id":"hr_1","target":"https://a.example/","method":"POST","status":"queued","created_at":"2026-06-10T14:22:10Z","updated_at":"2026-06-10T14:22:10Z","attempts":0}],"next_cursor":"c1"}`},
 		"GET /v1/deliveries?cursor=c1&limit=24": {`503 {"error":"overloaded"}`},
@@ -344,7 +344,7 @@ func TestSendReportsRateLimit(t *testing.T) {
 	l := startListen(t)
 	s := startServer(t, "--dev", "--rate-limit", "1")
 	u := newUser(t, s.URL, s.devKey())
-	u.runs(exitOK, "send", l.url, "-d", "x")
+	u.run(exitOK, "send", l.url, "-d", "x")
 	u.prints("429|try again in", exitNotNow, "send", l.url, "-d", "x")
 	l.end(t)
 }
@@ -358,7 +358,7 @@ func TestCheckOfSoundDirectory(t *testing.T) {
 		t.Errorf("under a running server: status %d\n%s%s", locked.Status, locked.Stdout, locked.Stderr)
 	}
 	s.Kill()
-	for range 2 { // it changes nothing
+	for range 2 { // check must not change the directory
 		r := runProcess(t, nil, "check", "--data-dir", s.DataDir, "--json")
 		var report checkReport
 		if err := json.Unmarshal([]byte(r.Stdout), &report); err != nil || r.Status != exitOK {

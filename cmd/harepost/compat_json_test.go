@@ -15,8 +15,7 @@ import (
 	"github.com/harepost/harepost/internal/compat"
 )
 
-// jsonOutputs are the values that commands print with --json, but for responses of
-// the API, by the function that prints them.
+// jsonOutputs maps each function to the values that it prints with --json, excluding API responses.
 var jsonOutputs = map[string]struct {
 	command string
 	value   any
@@ -73,7 +72,7 @@ func TestCompatKnowsEveryJSONOutput(t *testing.T) {
 	}
 	for name := range jsonOutputs {
 		if !found[name] {
-			t.Errorf("%s prints no JSON of its own: put what does in its place in jsonOutputs", name)
+			t.Errorf("%s no longer prints its own JSON: update jsonOutputs", name)
 		}
 	}
 }

@@ -22,10 +22,9 @@ import (
 	"github.com/harepost/harepost/raftstore"
 )
 
-// TestCompatMetricsAreKept compares the metrics page of a server, which shows names
-// and labels as users see them. Some metrics are there only with certificates, other
-// nodes or pending deliveries. So that none is missed, every metric that is named in
-// the source must be on the page, or the test fails.
+// TestCompatMetricsAreKept checks the names and labels on a server's metrics page. Some metrics
+// appear only with certificates, peers or pending deliveries. To avoid missing any, the test
+// requires every metric named in the source to be on the page.
 func TestCompatMetricsAreKept(t *testing.T) {
 	items := compat.Items{}
 	items.AddMetrics(metricsPage(t))
@@ -35,7 +34,7 @@ func TestCompatMetricsAreKept(t *testing.T) {
 	compat.Keep(t, "metrics", items)
 	for name, place := range metricsInSource(t) {
 		if strings.HasPrefix(name, "harepost_lane_") {
-			continue // of pending lanes; TestCompatLaneMetricsAreKept of package engine has them
+			continue // per-lane metrics are covered by TestCompatLaneMetricsAreKept
 		}
 		shown := func(metric string) bool {
 			return metric == name || metric == name+"_count" || strings.HasSuffix(name, "_") && strings.HasPrefix(metric, name)
@@ -46,8 +45,8 @@ func TestCompatMetricsAreKept(t *testing.T) {
 	}
 }
 
-// metricsPage returns the page of the only node of a cluster, with certificates, and
-// what a leader says of the other nodes.
+// metricsPage returns the metrics of a one-node cluster with certificates, followed by the metrics
+// that a leader reports for its peers.
 func metricsPage(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -76,16 +75,15 @@ func metricsPage(t *testing.T) string {
 	request.Request.SetRequestURI("/metrics")
 	p.api.Handler()(&request)
 	page := bytes.NewBuffer(request.Response.Body())
-	others := toldDoor(raft.Leader, "n1").Status()
+	others := newFakeCluster(raft.Leader, "n1").Status()
 	writeClusterMetrics(page, &others)
 	return page.String()
 }
 
 var metricName = regexp.MustCompile(`\bharepost_[a-z0-9_]+`)
 
-// metricsInSource returns the names of metrics in string literals of the server's
-// packages, each with its place. Where a name is put together, its beginning is
-// here: "harepost_cluster_snapshot_".
+// metricsInSource returns the metric names in string literals of the server's packages, with their
+// positions. For a concatenated name it returns the prefix, such as "harepost_cluster_snapshot_".
 func metricsInSource(t *testing.T) map[string]string {
 	t.Helper()
 	names := map[string]string{}

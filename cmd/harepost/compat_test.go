@@ -30,8 +30,8 @@ func TestCompatCommandsAreKept(t *testing.T) {
 	compat.Keep(t, "commands", items)
 }
 
-// addCommand adds a command at a path such as "harepost deliveries list", with its
-// flags and sub-commands. An alias counts as the name does, hidden or not.
+// addCommand adds a command at a path such as "harepost deliveries list", with its flags and
+// subcommands. Aliases, including hidden ones, are treated like names.
 func addCommand(items compat.Items, node *kong.Node, path string) {
 	items.Add(path)
 	for i, argument := range node.Positional {
@@ -93,15 +93,15 @@ func flagFacts(path string, flag *kong.Flag) (facts []string) {
 	return facts
 }
 
-// tuned are the flags of serve whose defaults may change: they decide how fast the
-// server is and how much it does at once, not what a script gets.
+// tuned lists the flags of serve whose defaults may change. They affect speed and concurrency, not
+// results.
 var tuned = []string{
 	"breaker-failures", "cluster-entries-in-flight", "cluster-entry-bytes", "dns-lookups-per-second", "election-timeout",
 	"lane-concurrency", "max-account-body-bytes-in-flight", "max-body-bytes-in-flight", "max-concurrent-sends",
 	"max-connections", "max-in-flight", "min-body-bytes-per-second",
 }
 
-// A key counts if a file that sets it changes the flag: being read is not enough.
+// A config key counts as supported only if it changes its flag; being parsed is not enough.
 func TestCompatConfigKeysAreKept(t *testing.T) {
 	items := compat.Items{}
 	file := filepath.Join(t.TempDir(), "harepost.conf")
@@ -121,7 +121,7 @@ func TestCompatConfigKeysAreKept(t *testing.T) {
 func serveFlags(t *testing.T, file, line string) map[string]*kong.Flag {
 	t.Helper()
 	writeFile(t, file, []byte(line))
-	var c struct { // alone, it is built quickly and reads no variables
+	var c struct { // a model with only serve builds quickly and reads no variables
 		Serve serveCmd `cmd:""`
 	}
 	k, err := kong.New(&c, kong.NoDefaultHelp())
@@ -142,7 +142,7 @@ func serveFlags(t *testing.T, file, line string) map[string]*kong.Flag {
 	return flags
 }
 
-// otherValue returns a value that the flag takes and that is not its default.
+// otherValue returns a valid value for the flag that differs from its default.
 func otherValue(flag *kong.Flag) string {
 	for _, value := range append(flag.EnumSlice(), "true", "7", "7s", "x") {
 		if value != "" && value != flag.Default && checkConfigValue(flag, value) == nil {
@@ -152,8 +152,7 @@ func otherValue(flag *kong.Flag) string {
 	return ""
 }
 
-// That commands exit with these statuses is held by other tests, which use the
-// constants and would not notice another number.
+// Other tests check exit statuses by their constants, so they would not notice a changed number.
 func TestCompatExitStatusesAreKept(t *testing.T) {
 	items := compat.Items{}
 	for when, status := range map[string]int{

@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// words are the offers without what they mean.
+// completionWords returns the completions for a line without their descriptions.
 func completionWords(t *testing.T, line ...string) []string {
 	t.Helper()
 	status, stdout, stderr := runHere(t, append([]string{"completion", "words", "--"}, line...)...)
@@ -26,7 +26,7 @@ func completionWords(t *testing.T, line ...string) []string {
 	return words
 }
 
-func TestCompletionOffersWhatTheParserTakes(t *testing.T) {
+func TestCompletionMatchesParser(t *testing.T) {
 	f := func(want string, line ...string) {
 		t.Helper()
 		if got := strings.Join(completionWords(t, line...), " "); got != want {
@@ -71,7 +71,7 @@ func TestCompletionOffersWhatTheParserTakes(t *testing.T) {
 	f("--label", "send", "--wait", "--la")
 	f("", "nonsense", "zzz")
 	if all := completionWords(t, ""); !slices.Contains(all, "serve") || slices.Contains(all, "words") {
-		t.Errorf("of everything: %q", all)
+		t.Errorf("top-level completions: %q", all)
 	}
 }
 

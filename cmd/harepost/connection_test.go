@@ -9,9 +9,8 @@ import (
 	"testing"
 )
 
-// A variable that was read from a file with another system's line ends is a
-// mistake at this end: nobody should go and look at the server.
-func TestAKeyWithALineBreakIsAMistakeInTheCommand(t *testing.T) {
+// A key read from a file with CRLF line endings is reported as a usage error, not a server error.
+func TestKeyWithLineBreakIsUsageError(t *testing.T) {
 	f := func(variable, flag string, args ...string) {
 		t.Helper()
 		t.Setenv("HAREPOST_API_KEY", "hp_live_x\r")
@@ -31,8 +30,8 @@ func TestAKeyWithALineBreakIsAMistakeInTheCommand(t *testing.T) {
 	f("HAREPOST_ADMIN_TOKEN", "--admin-token", "backup", t.TempDir()+"/x.tar")
 }
 
-// Plain HTTP at a TLS port says no more than that the connection was closed.
-func TestPlainHTTPAtATLSPortIsPointedToHTTPS(t *testing.T) {
+// Plain HTTP to a TLS port yields only a closed connection, so the error suggests https.
+func TestPlainHTTPToTLSPortSuggestsHTTPS(t *testing.T) {
 	hangUp, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +43,7 @@ func TestPlainHTTPAtATLSPortIsPointedToHTTPS(t *testing.T) {
 			if err != nil {
 				return
 			}
-			conn.Read(make([]byte, 1<<16)) // what is unread would make it a reset
+			conn.Read(make([]byte, 1<<16)) // closing with unread data would reset the connection
 			conn.Close()
 		}
 	}()

@@ -26,7 +26,7 @@ import (
 // backupTemporary is the directory in which a server prepares a backup.
 const backupTemporary = "backup.tmp"
 
-// noise returns text of a size that does not compress.
+// noise returns incompressible text of the given size.
 func noise(bytes int) string {
 	raw := make([]byte, bytes*3/4)
 	cryptorand.Read(raw)
@@ -43,13 +43,13 @@ func checkAbsent(t *testing.T, when, file string) {
 
 // A backupStream is the response to GET /v1/backup.
 type backupStream struct {
-	first chan struct{} // closed when the first byte has come, or none will
+	first chan struct{} // closed on the first byte or on failure
 	ended chan struct{}
 
 	head sync.Once
-	took time.Duration // until the first byte; 0: none came
-	got  bytes.Buffer  // of the tar; to be read after the end
-	err  error         // why it ended; nil for a complete response
+	took time.Duration // time to first byte; 0 if none arrived
+	got  bytes.Buffer  // the tar archive; read it only after the response ends
+	err  error         // nil for a complete response
 }
 
 // requestBackup sends the request and returns without waiting for the response.
@@ -81,8 +81,7 @@ func (s *crashServer) requestBackup() *backupStream {
 	return b
 }
 
-// waitBegun waits until the server prepares the backup in a directory, or its response has
-// come.
+// waitBegun waits until the server has created the backup's temporary directory or has responded.
 func (b *backupStream) waitBegun(unfinished string) {
 	for {
 		if _, err := os.Lstat(unfinished); err == nil {
@@ -96,9 +95,9 @@ func (b *backupStream) waitBegun(unfinished string) {
 	}
 }
 
-// The server is killed at any moment of a backup under load, also before its first byte. A
-// partial response is never taken for a backup. All that was acknowledged is there
-// afterwards, and the next backup succeeds.
+// The server is killed at a random point of a backup under load, including before its first byte. A
+// partial response is never mistaken for a backup, no acknowledged send is lost, and the next
+// backup succeeds.
 func TestKillDuringABackupUnderLoad(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -161,9 +160,9 @@ func TestKillDuringABackupUnderLoad(t *testing.T) {
 				early++
 			}
 		}
-		// The response may be cut off after the backup's own end, which makes it complete.
+		// A response that is cut after the end of the archive is still a complete backup.
 		if _, err := backup.Read(&b.got, nil); err != nil && b.err == nil {
-			t.Errorf("the response ended as if it were complete, and its backup is not: %v", err)
+			t.Errorf("the response ended normally, but the backup is incomplete: %v", err)
 		}
 		s.restart()
 		checkAbsent(t, "after a restart", unfinished)
@@ -207,17 +206,16 @@ func killEarly(t *testing.T, p *harness.Process) {
 	t.Helper()
 	p.Kill()
 	if status := p.ExitCode(); status != -1 {
-		t.Fatalf("%q ended by itself with status %d: %s%s", p.Args(), status, p.Stdout.String(), p.Stderr.String())
+		t.Fatalf("%q exited by itself with status %d: %s%s", p.Args(), status, p.Stdout.String(), p.Stderr.String())
 	}
 }
 
-// `harepost backup` that is killed leaves no partial file under the name that it was given:
-// none, the file from before, or a complete backup.
-func TestKillOfABackupsClientLeavesNoHalf(t *testing.T) {
+// After `harepost backup` is killed, the output file is absent, unchanged or a complete backup.
+func TestKilledBackupCommandLeavesNoPartialFile(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	s, _, whole := smallBackup(t)
-	// A server that stops halfway, until the client has ended.
+	// This server stalls halfway through until the client exits.
 	halfway := startReceiver(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Write(whole[:len(whole)/2])
 		w.(http.Flusher).Flush()
@@ -241,7 +239,7 @@ func TestKillOfABackupsClientLeavesNoHalf(t *testing.T) {
 	}
 	checkAbsent(t, "after the client was killed", filepath.Join(dir, "new.tar"))
 	if b, err := os.ReadFile(old); string(b) != "the old one" {
-		t.Errorf("the backup from before is now %d bytes, %v", len(b), err)
+		t.Errorf("the previous backup is now %d bytes, %v", len(b), err)
 	}
 
 	random, hits, rounds := randtest.Source(t), 0, randtest.Runs(t, 4)
@@ -252,7 +250,7 @@ func TestKillOfABackupsClientLeavesNoHalf(t *testing.T) {
 	for i := range rounds {
 		file := filepath.Join(dir, fmt.Sprint("random", i))
 		client := startProcess(t, admin.env, nil, "backup", file)
-		<-time.After(time.Duration(random.Int64N(int64(took)))) // the moment is the experiment
+		<-time.After(time.Duration(random.Int64N(int64(took)))) // vary the timing of the fault
 		client.Kill()
 		if len(glob(t, filepath.Join(dir, "."+filepath.Base(file)+".*"))) > 0 {
 			hits++
@@ -280,9 +278,9 @@ func glob(t *testing.T, pattern string) []string {
 	return names
 }
 
-// `harepost restore` that is killed leaves no directory under the name that it was given, or
-// a complete one. It succeeds when it is repeated.
-func TestKillOfARestoreLeavesNoHalf(t *testing.T) {
+// After `harepost restore` is killed, the data directory is absent or complete. Running the command
+// again succeeds.
+func TestKilledRestoreLeavesNoPartialDirectory(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	s, file, whole := smallBackup(t)
@@ -303,7 +301,7 @@ func TestKillOfARestoreLeavesNoHalf(t *testing.T) {
 	}
 	half := startProcess(t, nil, reading, "restore", "-", data)
 	reading.Close()
-	// When this returns, all but the content of the pipe has been read.
+	// When the write returns, the command has read everything but the pipe's buffer.
 	if _, err := writing.Write(whole[:len(whole)/2]); err != nil {
 		t.Fatal(err)
 	}
@@ -322,7 +320,7 @@ func TestKillOfARestoreLeavesNoHalf(t *testing.T) {
 	for i := range rounds {
 		data := filepath.Join(dir, fmt.Sprint("random", i))
 		killed := startProcess(t, nil, nil, "restore", file, data)
-		<-time.After(time.Duration(random.Int64N(int64(took)))) // the moment is the experiment
+		<-time.After(time.Duration(random.Int64N(int64(took)))) // vary the timing of the fault
 		killed.Kill()
 		if _, err := os.Stat(data + restoringSuffix); err == nil {
 			hits++

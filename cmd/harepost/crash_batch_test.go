@@ -11,15 +11,14 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// A batchLedger knows the ids of the sends of many batches. The body of each send is its
-// name.
+// A batchLedger records the delivery ids of batched sends. Each send's body is its name.
 type batchLedger struct {
 	t  *testing.T
 	mu sync.Mutex
 
 	ids     map[string]string // by name, as acknowledged
 	unknown map[string]bool   // batches without a response
-	took    time.Duration     // from the last request that got a response to that response
+	took    time.Duration     // duration of the last request that got a response
 }
 
 func sendName(batch string, i int) string { return fmt.Sprintf("%s/%d", batch, i) }
@@ -38,8 +37,8 @@ func (l *batchLedger) acknowledge(batch string, ids []string) {
 	}
 }
 
-// Every send of a batch that was acknowledged is delivered, although the server is killed
-// meanwhile. A batch that is repeated because its outcome is unknown makes no delivery twice.
+// Every send of an acknowledged batch is delivered despite kills. Retrying a batch whose outcome is
+// unknown creates no duplicates.
 func TestKillDuringBatches(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -57,7 +56,7 @@ func TestKillDuringBatches(t *testing.T) {
 			return fields
 		})
 	}
-	took := 10 * time.Millisecond // by a batch; a guess at first
+	took := 10 * time.Millisecond // duration of one batch; initially a guess
 	s.repeatKill("a batch", 6, func(round int) bool {
 		stop := s.watchDelivered()
 		defer stop()

@@ -29,11 +29,10 @@ func (s *crashServer) startJob(method, path, body string) *bulkJob {
 	return &bulkJob{s: s, id: id, path: "/v1/jobs/" + id}
 }
 
-// waitProgress waits until the job has done more than before. It reports whether the job is
-// still running then.
+// waitProgress waits until the job makes progress and reports whether it is still running.
 func (b *bulkJob) waitProgress() bool {
 	b.s.t.Helper()
-	for deadline := time.Now().Add(processPatience); time.Now().Before(deadline); {
+	for deadline := time.Now().Add(processTimeout); time.Now().Before(deadline); {
 		status, j := b.s.call("GET", b.path, "")
 		if status != http.StatusOK {
 			continue
@@ -51,9 +50,9 @@ func (b *bulkJob) waitProgress() bool {
 	return false
 }
 
-// killServer kills the server after the job has made progress, and restarts it. What was
-// done must stay done. It reports whether the kill interrupted the job: it had begun, and
-// the killed run has not logged its end.
+// killServer kills the server after the job has made progress, restarts it, and checks that no
+// progress was lost. It reports whether the kill interrupted the job, that is, whether the job had
+// begun and its end had not been logged.
 func (b *bulkJob) killServer(delay time.Duration) (inside bool) {
 	b.s.t.Helper()
 	inside = b.waitProgress()
@@ -77,18 +76,18 @@ func (b *bulkJob) loggedEnd() bool {
 	return false
 }
 
-// waitDone waits for the job's end. It must have done all that matched, and skipped nothing.
+// waitDone waits for the job to finish and checks that it processed every match and skipped none.
 func (b *bulkJob) waitDone(matched int) {
 	b.s.t.Helper()
 	j := b.s.callUntil("GET", b.path, "", func(status int, j map[string]any) bool { return status == http.StatusOK && j["status"] != "running" })
 	if want := float64(matched); j["status"] != "done" || j["matched"] != want || j["done"] != want || j["skipped"] != 0.0 {
-		b.s.t.Errorf("of %d: %v", matched, j)
+		b.s.t.Errorf("want %d processed, got %v", matched, j)
 	}
 }
 
-// sendMeanwhile sends one delivery after the other to a path of the target until stop is
-// called, which returns the ids that were acknowledged.
-func (s *crashServer) sendMeanwhile(senders int, path string) (stop func() []string) {
+// sendInBackground sends deliveries sequentially to a path of the target until stop is called. stop
+// returns the acknowledged ids.
+func (s *crashServer) sendInBackground(senders int, path string) (stop func() []string) {
 	var (
 		mu      sync.Mutex
 		ids     []string
@@ -122,12 +121,12 @@ func (s *crashServer) sendMeanwhile(senders int, path string) (stop func() []str
 	})
 }
 
-// A bulk replay resumes after a kill. Each delivery is replayed once, with as many attempts
-// as it had at first, and sends arrive meanwhile.
+// A bulk replay resumes after a kill. Each delivery is replayed once with its original attempt
+// limit, and new sends are delivered during the replay.
 func TestKillDuringABulkReplay(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	const maxAttempts, attempts = 3, 5 // all of the first time, and two after the replay
+	const maxAttempts, attempts = 3, 5 // three before the replay and two after it
 	s := startCrashServerFor(t, startRecorder(t, func(a recordedAttempt) int {
 		if strings.HasPrefix(a.path, "/replayed/") && a.number < attempts {
 			return http.StatusInternalServerError // the server would send more slowly after a 503
@@ -137,13 +136,13 @@ func TestKillDuringABulkReplay(t *testing.T) {
 	kills := randtest.Runs(t, 3)
 	n := max(600, 120*kills) // three steps of the job for each kill
 	var batch strings.Builder
-	for i := range n { // each to its own URL: one that fails so often would be sent to more slowly
+	for i := range n { // separate URLs, because one URL that fails this often would be throttled
 		batch.WriteString(sendBody(s.target(fmt.Sprintf("/replayed/%d", i)),
 			fmt.Sprintf(`"body":"%d","delivery":{"max_attempts":%d,"backoff":"fixed","jitter":"none","base_delay_ms":100}`, i, maxAttempts)) + "\n")
 	}
 	ids := s.sendBatch(batch.String())
 	s.drain()
-	stop := s.sendMeanwhile(4, "/fresh")
+	stop := s.sendInBackground(4, "/fresh")
 	defer stop()
 	stopWatching := s.watchDelivered()
 	defer stopWatching()
@@ -154,7 +153,7 @@ func TestKillDuringABulkReplay(t *testing.T) {
 	}
 	t.Logf("%d kills fell inside one replay of %d", hits, n)
 	if hits == 0 {
-		t.Error("no kill fell inside the replay, so that this test checked nothing")
+		t.Error("no kill fell inside the replay, so this test checked nothing")
 	}
 	job.waitDone(n)
 	fresh := stop()
@@ -191,8 +190,7 @@ func sample(random *rand.Rand, ids []string, n int) (drawn []string) {
 	return drawn
 }
 
-// A purge that is interrupted by a kill ends after it, and deletes what matches its filter
-// and nothing else.
+// A purge resumes after a kill and deletes exactly the deliveries that match its filter.
 func TestKillDuringAPurge(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -200,7 +198,7 @@ func TestKillDuringAPurge(t *testing.T) {
 	const n = 4000
 	spared, kept := map[string]bool{}, []string{}
 	s.repeatKill("a purge", 3, func(round int) bool {
-		// Every fiftieth has another label.
+		// Every fiftieth delivery has a different label.
 		ids := s.sendBatch(batchOf(n, s.target("/dead"), func(i int) string {
 			label := fmt.Sprintf("round-%d", round)
 			if i%50 == 0 {
@@ -231,7 +229,7 @@ func TestKillDuringAPurge(t *testing.T) {
 		job.waitDone(matched)
 		for _, id := range sample(s.random, purged, 100) {
 			if status, d := s.call("GET", "/v1/deliveries/"+id, ""); status != http.StatusNotFound {
-				t.Errorf("purged, and still there: %d %v", status, d)
+				t.Errorf("a purged delivery still exists: %d %v", status, d)
 			}
 		}
 		left := s.list(url.Values{"status": {"rejected"}})
@@ -253,8 +251,8 @@ func TestKillDuringAPurge(t *testing.T) {
 	s.stopAndCheck()
 }
 
-// A bulk cancellation that is interrupted by a kill ends after it. Nothing that matches its
-// filter is ever sent, and all else stays as it is.
+// A bulk cancellation resumes after a kill. Matching deliveries are never sent, and the others are
+// unchanged.
 func TestKillDuringACancellation(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -281,7 +279,7 @@ func TestKillDuringACancellation(t *testing.T) {
 	})
 	for _, id := range queued {
 		if d := s.get("/v1/deliveries/" + id); d["status"] != "queued" {
-			t.Errorf("it does not match the cancellation: %v", d)
+			t.Errorf("the cancellation changed a delivery outside its filter: %v", d)
 		}
 	}
 	if n := s.deliveries(); n > 0 {

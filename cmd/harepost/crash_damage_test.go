@@ -56,8 +56,8 @@ func segmentsOf(t testing.TB, dataDir string) []string {
 	return files
 }
 
-// A killedDirectory is the data directory of a server that was killed twice, and the ids of
-// all that it had acknowledged.
+// A killedDirectory is the data directory of a server that was killed twice, with the acknowledged
+// delivery ids.
 type killedDirectory struct {
 	dir string
 	key string
@@ -74,7 +74,7 @@ func newKilledDirectory(t *testing.T) killedDirectory {
 		s.start()
 		d.key = s.devKey()
 		for range 5 {
-			// They are due in an hour, so that the log has no attempts.
+			// The sends are due in an hour, so the log contains no attempts.
 			_, text := s.request(http.MethodPost, "/v1/send", d.key, sendBody(refusingURL(), `"delay_ms":3600000,"body":"a payload"`))
 			d.ids = append(d.ids, idOf(t, text))
 		}
@@ -91,8 +91,8 @@ func newKilledDirectory(t *testing.T) killedDirectory {
 	return d
 }
 
-// checkRefused checks that neither serve nor check accepts the directory, that both name the
-// place of the damage, and that they change nothing.
+// checkRefused checks that serve and check both refuse the directory, report the position of the
+// damage, and change nothing.
 func (d killedDirectory) checkRefused(t *testing.T, file string, offset int64) {
 	t.Helper()
 	before := contentsOf(t, filepath.Join(d.dir, walDir))
@@ -120,7 +120,7 @@ func (d killedDirectory) checkComplete(t *testing.T) {
 	s := startServer(t, "--dev", "--data-dir", d.dir)
 	for _, id := range d.ids {
 		if status, text := s.request(http.MethodGet, "/v1/deliveries/"+id, d.key, ""); status != http.StatusOK || !strings.Contains(text, `"status":"queued"`) {
-			t.Errorf("acknowledged, and now %d %s", status, text)
+			t.Errorf("an acknowledged delivery returns %d %s", status, text)
 		}
 	}
 	if t.Failed() {
@@ -145,8 +145,8 @@ func contentsOf(t testing.TB, dir string) map[string][]byte {
 	return all
 }
 
-// Damage to acknowledged data is found and named. The refusals change nothing: once the bytes
-// are restored, everything is there.
+// Damage to acknowledged data is detected and reported without changing the directory. Once the
+// bytes are restored, all data is readable.
 func TestCrashedLogsWithDamageAreRefused(t *testing.T) {
 	t.Parallel()
 	d := newKilledDirectory(t)
@@ -157,12 +157,12 @@ func TestCrashedLogsWithDamageAreRefused(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		file     string
-		at, want int64 // the damaged byte, and the offset that is named
+		at, want int64 // offset of the damaged byte, and the offset to be reported
 	}{
 		{"payload in a sealed segment", segments[0], middle.end - 1, middle.at},
 		{"checksum in a sealed segment", segments[0], middle.at, middle.at},
 		{"last entries of a sealed segment", segments[0], entries.end - 1, entries.at},
-		{"payload in the last segment, before what a later frame calls synced", segments[1], last[0].end - 1, last[0].at},
+		{"payload in the last segment, before the synced position", segments[1], last[0].end - 1, last[0].at},
 		{"length in the last segment", segments[1], last[0].at + 6, last[0].at},
 		{"header of the last segment", segments[1], 20, 0},
 	} {
@@ -195,8 +195,7 @@ func TestCrashedLogsWithDamageAreRefused(t *testing.T) {
 	d.checkComplete(t)
 }
 
-// An incomplete last write was never acknowledged. A server drops it when it starts, and has
-// everything else.
+// A torn last write was never acknowledged. The server drops it at startup and keeps the rest.
 func TestCrashedLogsWithATornTailStart(t *testing.T) {
 	t.Parallel()
 	f := func(name string, tear func(t *testing.T, file string, frames []frameOnDisk)) {
@@ -231,7 +230,7 @@ func TestCrashedLogsWithATornTailStart(t *testing.T) {
 	})
 }
 
-// overwriteBytes writes text into a file, and returns what restores the file.
+// overwriteBytes writes text into a file and returns a function that restores the file.
 func overwriteBytes(t testing.TB, file string, at int64, text []byte) (restore func()) {
 	t.Helper()
 	f, err := os.OpenFile(file, os.O_RDWR, 0)

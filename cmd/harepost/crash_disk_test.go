@@ -18,8 +18,7 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// A smallDisk is a tmpfs in a mount namespace of its own. It ends with the process that
-// holds the namespace.
+// A smallDisk is a tmpfs in its own mount namespace. It exists until the holder process exits.
 type smallDisk struct {
 	t      *testing.T
 	dir    string
@@ -70,9 +69,9 @@ func (d *smallDisk) newServer(flags ...string) *serverProcess {
 	return s
 }
 
-// When the disk has no space for the log's next file, sends are refused before anything of
-// them is written, and what was accepted is delivered. Sends are accepted again once there is
-// space. Nothing that was acknowledged is lost by a kill.
+// When the disk has no space for the next log segment, sends are refused before they are written,
+// and accepted sends are still delivered. Sends are accepted again once there is space. A kill
+// loses no acknowledged send.
 func TestCrashOnAFullDiskLosesNothing(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -104,7 +103,7 @@ func TestCrashOnAFullDiskLosesNothing(t *testing.T) {
 		status, text := s.request(http.MethodGet, "/v1/deliveries/"+id+"?include=payload", key, "")
 		var kept struct{ Body, Status string }
 		if err := json.Unmarshal([]byte(text), &kept); err != nil || status != http.StatusOK || kept.Body != body {
-			t.Errorf("acknowledged, and after the restart %d %.200s", status, text)
+			t.Errorf("after the restart an acknowledged delivery returns %d %.200s", status, text)
 		}
 	}
 }
@@ -132,7 +131,7 @@ func TestPurgeFreesFullDisk(t *testing.T) {
 	s.start()
 	key := s.devKey()
 	accepted := 0
-	for refused := 0; refused < 40; { // a single refusal may be for a moment only
+	for refused := 0; refused < 40; { // a single refusal may be temporary
 		body := sendBody(refusingURL(), `"delivery":{"max_attempts":1},"body":"`+noise(400<<10)+`"`)
 		switch status, text := s.request(http.MethodPost, "/v1/send", key, body); status {
 		case http.StatusAccepted:
@@ -159,8 +158,8 @@ func TestPurgeFreesFullDisk(t *testing.T) {
 	s.stop()
 }
 
-// fillDisk sends at most 20 MiB a second until the server has logged that the disk is full, and
-// returns the bodies of the accepted sends, by id. The server looks at the disk once a second.
+// fillDisk sends at most 20 MiB a second until the server logs that the disk is full. It returns
+// the bodies of the accepted sends by id. The server checks free space once a second.
 func fillDisk(t *testing.T, s *serverProcess, key string) (bodies map[string]string, refusal string) {
 	t.Helper()
 	random := rand.NewChaCha8([32]byte{1}) // compression frees no space
@@ -181,7 +180,7 @@ func fillDisk(t *testing.T, s *serverProcess, key string) (bodies map[string]str
 		if err := strictJSON([]byte(text), &object); err != nil || object.Error == "" || status != http.StatusServiceUnavailable && status != http.StatusInsufficientStorage {
 			t.Fatalf("the refusal is %d %s: %v\n%s", status, text, err, s.logs())
 		}
-		if strings.Contains(s.logs(), "the disk is full") { // else it may be overloaded
+		if strings.Contains(s.logs(), "the disk is full") { // otherwise the refusal may be due to overload
 			return bodies, fmt.Sprint(status, " ", text)
 		}
 	}

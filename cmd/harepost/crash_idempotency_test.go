@@ -14,15 +14,14 @@ import (
 // racingSends is how many sends race with one idempotency key.
 const racingSends = 200
 
-// A keyRace is sends with one idempotency key, and every id with which one of them was
-// acknowledged.
+// A keyRace makes sends with one idempotency key and records the delivery ids returned.
 type keyRace struct {
 	s    *crashServer
 	key  string
 	body string
 
 	mu  sync.Mutex
-	ids map[string]int // how often each
+	ids map[string]int // number of responses by id
 }
 
 func (s *crashServer) newKeyRace(key string) *keyRace {
@@ -45,22 +44,23 @@ func (k *keyRace) send(written chan<- struct{}) callResult {
 	return r
 }
 
-// onlyID returns the id of the only delivery, which least sends at least must have got.
-func (k *keyRace) onlyID(least int) (id string) {
+// onlyID checks that at least minAcks sends were acknowledged, all with one id, and returns that
+// id.
+func (k *keyRace) onlyID(minAcks int) (id string) {
 	k.s.t.Helper()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for got, n := range k.ids {
 		id = got
-		if len(k.ids) > 1 || n < least {
-			k.s.t.Errorf("%s: acknowledged with these ids, so often: %v", k.key, k.ids)
+		if len(k.ids) > 1 || n < minAcks {
+			k.s.t.Errorf("%s: acknowledgements by id: %v", k.key, k.ids)
 		}
 	}
 	if id == "" {
 		k.s.t.Fatalf("%s: nothing was acknowledged", k.key)
 	}
 	if listed := k.s.list(url.Values{"idempotency_key": {k.key}}); len(listed) != 1 || listed[0] != id {
-		k.s.t.Errorf("%s: acknowledged as %s, listed are %v", k.key, id, listed)
+		k.s.t.Errorf("%s: acknowledged as %s, but the list has %v", k.key, id, listed)
 	}
 	return id
 }
@@ -77,8 +77,7 @@ func TestRacingSendsWithOneIdempotencyKeyMakeOneDelivery(t *testing.T) {
 	}
 }
 
-// Sends that were acknowledged before a kill, and their repetitions after it, have the same
-// delivery.
+// A send acknowledged before a kill and its retry after the kill return the same delivery.
 func TestKillDuringSendsWithOneIdempotencyKey(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()

@@ -11,12 +11,12 @@ import (
 )
 
 // between returns a random duration.
-func between(r *rand.Rand, least, most time.Duration) time.Duration {
-	return least + time.Duration(r.Int64N(int64(most-least)))
+func between(r *rand.Rand, lo, hi time.Duration) time.Duration {
+	return lo + time.Duration(r.Int64N(int64(hi-lo)))
 }
 
-// A server that is killed again and again under load, on a real disk, loses nothing that it
-// has acknowledged, and repeats only attempts that were in flight or not yet synced.
+// A server that is killed repeatedly under load, on a real disk, loses no acknowledged send. It
+// repeats only attempts that were in flight or not yet synced.
 func TestKilledServersLoseNothing(t *testing.T) {
 	t.Parallel()
 	random := randtest.Source(t)
@@ -24,7 +24,7 @@ func TestKilledServersLoseNothing(t *testing.T) {
 	s := startLoadedServer(t)
 	s.start(16, 20*time.Millisecond)
 	for range kills {
-		<-time.After(between(random, 200*time.Millisecond, 1500*time.Millisecond)) // the moment is the experiment
+		<-time.After(between(random, 200*time.Millisecond, 1500*time.Millisecond)) // vary the timing of the fault
 		if random.IntN(2) == 0 {
 			s.waitAcknowledged(s.server.logs)
 		}
@@ -34,7 +34,7 @@ func TestKilledServersLoseNothing(t *testing.T) {
 	s.finishAndCheck()
 }
 
-// A start that is killed during recovery changes nothing: the next one finds the same data.
+// A kill during recovery changes nothing: the next start finds the same data.
 func TestKillsDuringRecoveryLoseNothing(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -43,7 +43,7 @@ func TestKillsDuringRecoveryLoseNothing(t *testing.T) {
 	s := startLoadedServer(t)
 	s.start(16, 20*time.Millisecond)
 	for range rounds {
-		<-time.After(between(random, 200*time.Millisecond, 600*time.Millisecond)) // the moment is the experiment
+		<-time.After(between(random, 200*time.Millisecond, 600*time.Millisecond)) // vary the timing of the fault
 		s.waitAcknowledged(s.server.logs)
 		s.kill()
 		for range 1 + random.IntN(4) {
@@ -54,8 +54,8 @@ func TestKillsDuringRecoveryLoseNothing(t *testing.T) {
 	s.finishAndCheck()
 }
 
-// SIGTERM under load ends the server with status 0. Every attempt has been recorded, so that
-// none is repeated.
+// On SIGTERM under load the server records every attempt and exits with status 0, so no attempt is
+// repeated.
 func TestKillBySIGTERMUnderLoadRepeatsNothing(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -64,10 +64,10 @@ func TestKillBySIGTERMUnderLoadRepeatsNothing(t *testing.T) {
 	s := startLoadedServer(t)
 	s.start(16, 10*time.Millisecond)
 	for range rounds {
-		<-time.After(between(random, 200*time.Millisecond, 800*time.Millisecond)) // the moment is the experiment
+		<-time.After(between(random, 200*time.Millisecond, 800*time.Millisecond)) // vary the timing of the fault
 		s.server.stop()
 		if logs := s.server.logs(); !strings.Contains(logs, "everything accepted is on disk") {
-			t.Errorf("the end is not logged:\n%s", logs)
+			t.Errorf("the shutdown is not logged:\n%s", logs)
 		}
 		s.settle()
 		s.server.start()

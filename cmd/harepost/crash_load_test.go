@@ -17,16 +17,16 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// A crashLoad is a load of sends on servers that are brought down meanwhile, and the ledger
-// of what they acknowledged and delivered.
+// A crashLoad sends to servers that are being killed, and keeps a ledger of acknowledgements and
+// arrivals.
 type crashLoad struct {
 	t       *testing.T
 	ledger  *harness.Ledger
 	outages outages
 	targets []*harness.Receiver // a lane each
-	apis    []string            // URLs of the servers, which take turns
-	key     string              // of the account
-	timeout time.Duration       // of a request
+	apis    []string            // server URLs, used round-robin
+	key     string              // the account's API key
+	timeout time.Duration       // per request
 
 	acks    chan struct{} // holds a value if a send was acknowledged since the last read
 	ended   chan struct{} // closed by finish
@@ -38,27 +38,26 @@ type crashLoad struct {
 	slowest  time.Duration  // from the first request of a send with an idempotency key to its 202
 }
 
-// loadMaxInFlight is --max-in-flight of servers under load. A crash repeats at most so many
-// attempts that were in flight, and those whose records were not synced.
+// loadMaxInFlight is the --max-in-flight of servers under load. A crash repeats at most this many
+// in-flight attempts, plus those whose records were not synced.
 const loadMaxInFlight = 64
 
 func newCrashLoad(t *testing.T) *crashLoad {
 	t.Helper()
 	l := &crashLoad{
-		t: t, ledger: harness.NewLedger(), timeout: processPatience, acks: make(chan struct{}, 1), ended: make(chan struct{}), refusals: map[string]int{},
+		t: t, ledger: harness.NewLedger(), timeout: processTimeout, acks: make(chan struct{}, 1), ended: make(chan struct{}), refusals: map[string]int{},
 	}
 	l.end = sync.OnceFunc(func() { close(l.ended) })
 	for range 4 { // after a 503 the servers would send more slowly
 		l.targets = append(l.targets, startReceiver(t, l.ledger.Handler(8, http.StatusInternalServerError).ServeHTTP))
 	}
-	t.Cleanup(func() { l.end(); l.senders.Wait() }) // the test's context has ended, and their requests with it
+	t.Cleanup(func() { l.end(); l.senders.Wait() }) // the test's context has already canceled their requests
 	return l
 }
 
-// start starts n senders. At each tick each of them sends one delivery if its last one is
-// done: all at the same time, so that some wait in the log's queue while others are being
-// written. Every second sender uses idempotency keys, and repeats each send, with the next
-// server, until it is acknowledged.
+// start starts n senders. On each tick all idle senders send simultaneously, so that some sends
+// wait in the log's queue while others are being written. Every second sender uses idempotency keys
+// and retries each send on the next server until it is acknowledged.
 func (l *crashLoad) start(n int, interval time.Duration) {
 	client := newAPIClient(l.t)
 	client.Timeout = l.timeout
@@ -95,7 +94,7 @@ func (l *crashLoad) sendOne(client *http.Client, count int, keyed bool, interval
 			l.ledger.End(number, outcome)
 			return
 		}
-		// An earlier request may have been accepted, whatever this one got.
+		// An earlier request may have been accepted regardless of this response.
 		l.ledger.End(number, harness.Unknown)
 		select {
 		case <-time.After(interval):
@@ -131,7 +130,7 @@ func (l *crashLoad) request(client *http.Client, api string, number int, body st
 	if err != nil {
 		return harness.Unknown // the server was killed while it responded
 	}
-	documented(l.t, http.MethodPost, "/v1/send", resp, text)
+	checkDocumented(l.t, http.MethodPost, "/v1/send", resp, text)
 	var receipt struct {
 		QueueID string `json:"queue_id"`
 		Error   string `json:"error"`
@@ -159,9 +158,8 @@ func (l *crashLoad) request(client *http.Client, api string, number int, body st
 	return harness.Refused
 }
 
-// waitAcknowledged waits until one more send is acknowledged, and returns how long that
-// took. To kill the server then is what shows best whether a 202 leaves before its send is
-// synced.
+// waitAcknowledged waits for the next acknowledgement and returns how long that took. A kill right
+// afterwards is the most likely to expose a 202 that was sent before the sync.
 func (l *crashLoad) waitAcknowledged(logs func() string) time.Duration {
 	l.t.Helper()
 	began := time.Now()
@@ -171,13 +169,13 @@ func (l *crashLoad) waitAcknowledged(logs func() string) time.Duration {
 	}
 	select {
 	case <-l.acks:
-	case <-time.After(processPatience):
-		l.t.Fatalf("no send was acknowledged for %s:\n%s", processPatience, logs())
+	case <-time.After(processTimeout):
+		l.t.Fatalf("no send was acknowledged for %s:\n%s", processTimeout, logs())
 	}
 	return time.Since(began)
 }
 
-// finish ends the load, and waits until every send has its outcome.
+// finish stops the load and waits for the outcome of every send.
 func (l *crashLoad) finish() {
 	l.t.Helper()
 	l.end()
@@ -185,16 +183,16 @@ func (l *crashLoad) finish() {
 	go func() { defer close(done); l.senders.Wait() }()
 	select {
 	case <-done:
-	case <-time.After(processPatience):
-		l.t.Fatalf("a send with an idempotency key is not acknowledged after %s", processPatience)
+	case <-time.After(processTimeout):
+		l.t.Fatalf("a send with an idempotency key is not acknowledged after %s", processTimeout)
 	}
 }
 
-// settle waits until the targets have handled every request of servers that have ended.
+// settle waits until the targets have handled every request from servers that have exited.
 func (l *crashLoad) settle() {
 	l.t.Helper()
 	for _, r := range l.targets {
-		if err := r.Settle(patience(l.t)); err != nil {
+		if err := r.Settle(timeoutContext(l.t)); err != nil {
 			l.t.Fatal(err)
 		}
 	}
@@ -206,18 +204,18 @@ func (l *crashLoad) drain(server *serverProcess) {
 	until(l.t, "no delivery is pending", func() (bool, string) { return nothingPending(server, l.key) })
 }
 
-// check fails the test for every broken promise, and for every difference between the
-// ledger and the records of a server.
+// check fails the test for every violated guarantee and for every difference between the ledger and
+// the server's records.
 func (l *crashLoad) check(server *serverProcess) {
 	l.t.Helper()
 	l.checkRecords(server)
-	for _, promise := range brokenPromises(l.ledger, &l.outages) {
+	for _, promise := range findViolations(l.ledger, &l.outages) {
 		l.t.Error(promise)
 	}
 	b, r := l.ledger.Balance(), findRepeats(l.ledger, &l.outages)
 	l.t.Logf("%d sent, %d acknowledged, %d lost; %d refused (%v), %d of unknown outcome (%d of them accepted); the slowest with an idempotency key took %s",
 		b.Sent, b.Acknowledged, b.Lost, b.Refused, l.refusals, b.Unknown, b.UnknownAccepted, l.slowest)
-	l.t.Logf("%d attempts were repeated, at most %d by one outage; %d may be in flight, those not synced come on top", r.total, r.mostAfterOutage, loadMaxInFlight)
+	l.t.Logf("%d attempts were repeated, at most %d by one outage; expected up to %d in flight plus those not synced", r.total, r.maxPerOutage, loadMaxInFlight)
 }
 
 // nothingPending reports whether all of an account's deliveries have ended.
@@ -263,7 +261,7 @@ func (l *crashLoad) checkRecords(server *serverProcess) {
 	var all []arrived
 	l.ledger.Each(func(number int, s *harness.SentRecord) {
 		if len(s.Arrivals) == 0 {
-			return // lost or never accepted, which brokenPromises tells apart
+			return // lost or never accepted; findViolations distinguishes the two
 		}
 		all = append(all, arrived{records[s.ArrivedID], number, s.LastAttempt()})
 		delete(records, s.ArrivedID)
@@ -283,13 +281,13 @@ func (l *crashLoad) checkRecords(server *serverProcess) {
 	}
 }
 
-// A broadcast wakes any number of goroutines at the same time, again and again.
+// A broadcast wakes all waiting goroutines on every tick.
 type broadcast struct {
 	mu   sync.Mutex
-	next chan struct{} // closed at the next tick; nil: nobody waits
+	next chan struct{} // closed at the next tick; nil without waiters
 }
 
-// wait waits for the next tick. It returns false if stop is closed before.
+// wait waits for the next tick. It returns false if stop is closed first.
 func (b *broadcast) wait(stop <-chan struct{}) bool {
 	b.mu.Lock()
 	if b.next == nil {
@@ -331,7 +329,7 @@ type loadedServer struct {
 	kills  int
 }
 
-// startLoadedServer starts the server, and [crashLoad.start] its load.
+// startLoadedServer starts the server. Call [crashLoad.start] to start the load.
 func startLoadedServer(t *testing.T, flags ...string) *loadedServer {
 	t.Helper()
 	flags = append([]string{"--dev", "--max-in-flight", fmt.Sprint(loadMaxInFlight), "--lane-concurrency", "16"}, flags...)
@@ -346,7 +344,7 @@ func (s *loadedServer) kill() {
 	s.recordKill()
 }
 
-// restartAndKill starts the server and kills it after a while, whatever it does by then.
+// restartAndKill starts the server and kills it after a delay, whether or not it is ready.
 func (s *loadedServer) restartAndKill(after time.Duration) {
 	s.t.Helper()
 	s.server.startAndKill(after)
@@ -360,7 +358,7 @@ func (s *loadedServer) recordKill() {
 	s.kills++
 }
 
-// finishAndCheck ends the load and checks every promise.
+// finishAndCheck stops the load and checks the delivery guarantees.
 func (s *loadedServer) finishAndCheck() {
 	s.t.Helper()
 	s.finish()

@@ -12,8 +12,7 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// An orderChecker knows the messages of each ordering key, which are numbered as they are
-// sent, and checks the order in which they are attempted.
+// An orderChecker numbers the messages of each ordering key and checks the order of their attempts.
 type orderChecker struct {
 	t *testing.T
 
@@ -26,7 +25,7 @@ type orderedKey struct {
 	sent         int          // the last number
 	acknowledged map[int]bool // by number
 	latest       int          // the last number that was attempted
-	finished     map[int]int  // how often each was accepted, or rejected for good
+	finished     map[int]int  // how often each was accepted or permanently rejected
 }
 
 func newOrderChecker(t *testing.T) *orderChecker {
@@ -42,12 +41,12 @@ func (c *orderChecker) keyLocked(name string) *orderedKey {
 	return k
 }
 
-// isRejected reports whether the target rejects message n for good. It is sent with
+// isRejected reports whether the target permanently rejects message n. Such a message is sent with
 // on_failure skip.
 func isRejected(n int) bool { return n%10 == 0 }
 
-// respond is the target's response. The messages of a key must be attempted in order; a
-// repeat after a crash is of the last message that was attempted.
+// respond handles an attempt at the target. The messages of a key must be attempted in order; after
+// a crash only the last attempted message may be repeated.
 func (c *orderChecker) respond(a recordedAttempt) int {
 	name, number, _ := strings.Cut(a.text, " ")
 	var n int
@@ -101,7 +100,7 @@ func (c *orderChecker) acknowledge(name string, first, count int) {
 	}
 }
 
-// total returns how many messages have arrived, and how often one arrived again.
+// total returns the number of messages that arrived and the number of repeats.
 func (c *orderChecker) total() (messages, repeated int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,12 +113,11 @@ func (c *orderChecker) total() (messages, repeated int) {
 	return messages, repeated
 }
 
-// maxOrderedPending bounds the pending messages of a key. Only one of them is in flight
-// at a time, so that senders are faster than their delivery.
+// maxOrderedPending bounds the pending messages of a key. Only one is in flight at a time, so
+// senders would otherwise outrun delivery.
 const maxOrderedPending = 30
 
-// send sends batches of one key's messages until stop is closed: each after the response
-// to the one before, or after the server was killed.
+// send sends batches of one key's messages, one batch at a time, until stop is closed.
 func (c *orderChecker) send(s *crashServer, name string, targets []string, random *rand.Rand, stop <-chan struct{}) {
 	for {
 		select {
@@ -152,9 +150,9 @@ func (c *orderChecker) send(s *crashServer, name string, targets []string, rando
 	}
 }
 
-// The server is killed again and again under ordered traffic, to targets that fail now
-// and then. The messages of each key are attempted in the order in which they were
-// accepted, and none that was acknowledged is missing.
+// The server is killed repeatedly while it delivers ordered messages to targets that sometimes
+// fail. Each key's messages are attempted in order of acceptance, and no acknowledged message is
+// lost.
 func TestKillUnderOrderedTraffic(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()

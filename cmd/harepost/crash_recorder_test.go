@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// An attemptRecorder is a target that records each attempt, and the run of the server in
-// which it came. A run lasts from one start of the server to the next.
+// An attemptRecorder is a target that records each attempt with the server run that made it. A run
+// lasts from one start of the server to the next.
 type attemptRecorder struct {
 	*harness.Receiver
 	t       testing.TB
@@ -69,7 +69,7 @@ func (r *attemptRecorder) record(w http.ResponseWriter, req *http.Request) {
 // settle waits until every request of a killed server has been recorded.
 func (r *attemptRecorder) settle() {
 	r.t.Helper()
-	if err := r.Settle(patience(r.t)); err != nil {
+	if err := r.Settle(timeoutContext(r.t)); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -81,15 +81,15 @@ func (r *attemptRecorder) attemptsOf(id string) []recordedAttempt {
 	return r.attempts[id]
 }
 
-// deliveries returns how many different deliveries have come.
+// deliveries returns the number of distinct deliveries that arrived.
 func (r *attemptRecorder) deliveries() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.attempts)
 }
 
-// markShown records that the API shows deliveries as delivered. It does so only when the
-// attempt's record is synced, so that no kill may repeat the attempt after that.
+// markShown records that the API reported deliveries as delivered. The API does so only after the
+// attempt's record is synced, so a later kill must not repeat the attempt.
 func (r *attemptRecorder) markShown(ids []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -100,8 +100,8 @@ func (r *attemptRecorder) markShown(ids []string) {
 	}
 }
 
-// checkRepeats fails the test for attempts that came twice in one run, and for attempts
-// after a kill of deliveries that had been shown as delivered before it.
+// checkRepeats fails the test if an attempt arrived twice in one run, or if a delivery reported as
+// delivered was attempted again after a kill.
 func (r *attemptRecorder) checkRepeats(t *testing.T) {
 	t.Helper()
 	r.mu.Lock()
@@ -126,7 +126,7 @@ func (r *attemptRecorder) checkRepeats(t *testing.T) {
 	t.Logf("attempts repeated, by the run that a kill ended: %v; %d deliveries had been shown as delivered before a kill", allowed, len(r.shown))
 }
 
-// checkArrived fails the test unless every delivery has come.
+// checkArrived fails the test unless every delivery has arrived.
 func (r *attemptRecorder) checkArrived(t *testing.T, what string, ids []string) {
 	t.Helper()
 	missing := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return len(r.attemptsOf(id)) > 0 })
@@ -135,7 +135,7 @@ func (r *attemptRecorder) checkArrived(t *testing.T, what string, ids []string) 
 	}
 }
 
-// waitArrived waits until every delivery has come.
+// waitArrived waits until every delivery has arrived.
 func (r *attemptRecorder) waitArrived(what string, ids []string) {
 	r.t.Helper()
 	until(r.t, what+" has arrived", func() (bool, string) {

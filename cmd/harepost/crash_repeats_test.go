@@ -12,12 +12,11 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// An outage is a time at which a server may have made attempts that it has not recorded,
-// so that they are repeated: the moment of a kill, or the time that a cluster takes to
-// elect a leader. Times are those of a ledger.
+// An outage is a kill or a leader election, in ledger time. It may lose the records of recent
+// attempts, which are then repeated.
 type outage struct{ from, to time.Duration }
 
-// outages are in the order of time, and do not overlap.
+// outages is a chronological list of outages that do not overlap.
 type outages struct {
 	mu   sync.Mutex
 	list []outage
@@ -29,8 +28,8 @@ func (o *outages) add(from, to time.Duration) {
 	o.list = append(o.list, outage{from, to})
 }
 
-// between returns the number of outages before t, which identifies the time between two
-// of them; -1 if t is inside one.
+// between returns the number of outages before t, which identifies the interval between two
+// outages. It returns -1 if t falls inside an outage.
 func (o *outages) between(t time.Duration) int {
 	i, _ := slices.BinarySearchFunc(o.list, t, func(o outage, t time.Duration) int {
 		if o.to <= t {
@@ -50,26 +49,25 @@ const syncGrace = 500 * time.Millisecond
 
 // repeats are the attempts that arrived again.
 type repeats struct {
-	total           int
-	mostAfterOutage int
-	withoutOutage   []string // in words
-	recorded        []string // in words: although their records had been synced
+	total         int
+	maxPerOutage  int
+	withoutOutage []string // descriptions of repeats that no outage explains
+	recorded      []string // descriptions of repeats whose records had been synced
 }
 
-// findRepeats looks for attempts that arrived again. One may do so only if there was an
-// outage in between, and if its record cannot have been synced before that: a send that
-// began well after the arrival and was acknowledged before the outage proves that it was,
-// since one log has both in order.
+// findRepeats finds repeated attempts. A repeat is allowed only after an outage, and only if the
+// attempt's record may have been unsynced. The log is ordered, so the record is known to be synced
+// if a send began well after the arrival and was acknowledged before the outage.
 func findRepeats(l *harness.Ledger, o *outages) (r repeats) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	synced := map[int]time.Duration{} // when the last acknowledged send began, by the time between outages
+	synced := map[int]time.Duration{} // start of the last acknowledged send, by interval
 	l.Each(func(_ int, s *harness.SentRecord) {
 		if i := o.between(s.Began); s.Outcome == harness.Acknowledged && i >= 0 && i == o.between(s.Ended) {
 			synced[i] = max(synced[i], s.Began)
 		}
 	})
-	after := map[int]int{} // repeats, by the time between outages in which the attempt came first
+	after := map[int]int{} // number of repeats, by interval of the first arrival
 	l.Each(func(number int, s *harness.SentRecord) {
 		last := map[int32]time.Duration{} // arrival, by attempt
 		for _, a := range s.Arrivals {
@@ -81,7 +79,7 @@ func findRepeats(l *harness.Ledger, o *outages) (r repeats) {
 			r.total++
 			i := o.between(before)
 			after[i]++
-			r.mostAfterOutage = max(r.mostAfterOutage, after[i])
+			r.maxPerOutage = max(r.maxPerOutage, after[i])
 			what := fmt.Sprintf("send %d, attempt %d at %s and %s", number, a.Attempt, before, a.At)
 			if i >= 0 && i == o.between(a.At) {
 				r.withoutOutage = append(r.withoutOutage, what)
@@ -94,16 +92,16 @@ func findRepeats(l *harness.Ledger, o *outages) (r repeats) {
 	return r
 }
 
-// brokenPromises returns every promise that the deliveries in a ledger break, with examples.
-func brokenPromises(l *harness.Ledger, o *outages) (broken []string) {
+// findViolations returns the guarantees that the deliveries in a ledger violate, with examples.
+func findViolations(l *harness.Ledger, o *outages) (broken []string) {
 	add := func(promise string, count int, examples []string) {
 		if count > 0 {
 			broken = append(broken, fmt.Sprintf("%s: broken %d times, such as %q", promise, count, examples[:min(len(examples), 5)]))
 		}
 	}
 	b := l.Balance()
-	add("what was acknowledged arrives", b.Lost, b.Examples)
-	add("what was refused does not arrive", b.Unexpected, b.Examples)
+	add("acknowledged sends arrive", b.Lost, b.Examples)
+	add("refused sends do not arrive", b.Unexpected, b.Examples)
 	problems, examples := l.Problems()
 	add("one send is one delivery, and arrives as it was sent", problems, examples)
 	r := findRepeats(l, o)
@@ -115,7 +113,7 @@ func brokenPromises(l *harness.Ledger, o *outages) (broken []string) {
 	return broken
 }
 
-// A script writes what both ends of a server saw into a ledger.
+// A script writes simulated sends and arrivals into a ledger.
 type script struct {
 	*harness.Ledger
 	outages outages
@@ -124,7 +122,7 @@ type script struct {
 func (s *script) acknowledged(id string) (number int) {
 	number, _ = s.Begin()
 	began := s.Now()
-	time.Sleep(time.Millisecond) // of the bubble's clock
+	time.Sleep(time.Millisecond) // advances synctest's fake clock
 	s.Acknowledge(number, id, began)
 	return number
 }
@@ -134,25 +132,25 @@ func (s *script) arrives(number int, id string, attempt int) {
 	time.Sleep(time.Millisecond)
 }
 
-// wait passes time of the bubble's clock.
+// wait advances synctest's fake clock.
 func (s *script) wait(d time.Duration) { time.Sleep(d) }
 
 func (s *script) kill() { s.outages.add(s.Now(), s.Now()); s.wait(time.Millisecond) }
 
-func TestBrokenPromisesAreFound(t *testing.T) {
+func TestFindViolations(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		play func(s *script)
-		want string // the beginning of the only broken promise; "" for none
+		want string // prefix of the only violation; "" for none
 	}{
 		{"delivered", func(s *script) { s.arrives(s.acknowledged("a"), "a", 1) }, ""},
-		{"lost", func(s *script) { s.acknowledged("a") }, "what was acknowledged arrives"},
+		{"lost", func(s *script) { s.acknowledged("a") }, "acknowledged sends arrive"},
 		{"unexpected", func(s *script) {
 			s.arrives(s.acknowledged("a"), "a", 1)
 			refused, _ := s.Begin()
 			s.End(refused, harness.Refused)
 			s.arrives(refused, "b", 1)
-		}, "what was refused does not arrive"},
+		}, "refused sends do not arrive"},
 		{"two ids", func(s *script) { s.arrives(s.acknowledged("a"), "b", 1) }, "one send is one delivery"},
 		{"never sent", func(s *script) {
 			s.arrives(s.acknowledged("a"), "a", 1)
@@ -216,9 +214,9 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := &script{Ledger: harness.NewLedger()}
 				c.play(s)
-				broken := brokenPromises(s.Ledger, &s.outages)
+				broken := findViolations(s.Ledger, &s.outages)
 				if c.want == "" && len(broken) > 0 || c.want != "" && (len(broken) != 1 || !strings.HasPrefix(broken[0], c.want)) {
-					t.Errorf("broken promises %q, want %q", broken, c.want)
+					t.Errorf("violations %q, want %q", broken, c.want)
 				}
 			})
 		})

@@ -16,8 +16,7 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// A flood sends batches that do not compress, to fill a server that has a limit for its
-// data, and records the ids that were acknowledged.
+// A flood fills a server's data limit with incompressible batches and records the acknowledged ids.
 type flood struct {
 	mu   sync.Mutex
 	ids  []string
@@ -70,10 +69,10 @@ func (s *crashServer) exceeds(limit float64) bool {
 // A dropEntry is a log entry about deliveries that were dropped to free space.
 type dropEntry struct {
 	Msg   string
-	Until time.Time // all that were dropped had been accepted before
+	Until time.Time // every dropped delivery was accepted before this time
 }
 
-// dropEntries returns those that the newest run has logged.
+// dropEntries returns the drops that the latest run has logged.
 func (s *crashServer) dropEntries() (entries []dropEntry) {
 	for line := range strings.Lines(s.server.logs()) {
 		var e dropEntry
@@ -84,9 +83,9 @@ func (s *crashServer) dropEntries() (entries []dropEntry) {
 	return entries
 }
 
-// The server is killed while it drops the oldest finished deliveries because its data is at
-// the limit. Pending deliveries stay. All others are there, or are older than what was
-// logged as dropped. Dropping continues after a restart.
+// The server is killed while it drops the oldest finished deliveries to stay within its data limit.
+// Pending deliveries are kept, and a finished delivery may be missing only if it is older than the
+// logged cutoff. Dropping resumes after a restart.
 func TestKillDuringRetention(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -97,7 +96,7 @@ func TestKillDuringRetention(t *testing.T) {
 	}))
 	f := s.startFlood()
 	defer f.stop()
-	var dropped time.Time // what was accepted before may be dropped, if it has ended
+	var dropped time.Time // finished deliveries accepted before this time may be dropped
 	passes := 0
 	readDrops := func() {
 		entries := s.dropEntries()
@@ -136,7 +135,7 @@ func TestKillDuringRetention(t *testing.T) {
 		s.get("/v1/deliveries/" + id)
 	}
 	missing := 0
-	var youngest time.Time // of the missing
+	var newest time.Time // acceptance time of the newest missing delivery
 	for _, id := range f.ids {
 		status, d := s.call("GET", "/v1/deliveries/"+id, "")
 		switch {
@@ -146,19 +145,19 @@ func TestKillDuringRetention(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if accepted.Time().After(youngest) {
-				youngest = accepted.Time()
+			if accepted.Time().After(newest) {
+				newest = accepted.Time()
 			}
 		case status != http.StatusOK:
 			t.Errorf("%s: %d %v", id, status, d)
 		}
 	}
 	s.stopAndCheck()
-	// Deliveries were dropped while they were read, too. A pass that was killed before it
-	// was logged had dropped older deliveries than the next one.
+	// Dropping continued during the reads above. A pass that was killed before it logged its cutoff
+	// is covered by the later cutoff of the next pass.
 	readDrops()
-	if youngest.After(dropped) {
-		t.Errorf("a delivery accepted at %s is missing, and only those accepted before %s were logged as dropped", youngest, dropped)
+	if newest.After(dropped) {
+		t.Errorf("a delivery accepted at %s is missing, and only those accepted before %s were logged as dropped", newest, dropped)
 	}
 	t.Logf("%d deliveries were acknowledged, %d of them were dropped, in %d passes that were logged", len(f.ids), missing, passes)
 	s.checkArrived(t, "acknowledged, dropped or not", f.ids)

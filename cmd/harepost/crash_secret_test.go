@@ -19,7 +19,7 @@ type signingAccount struct {
 	s       *crashServer
 	name    string
 	key     string
-	secrets []string // all that are valid, the newest first
+	secrets []string // the valid secrets, newest first
 }
 
 func (s *crashServer) createAccount(name string) *signingAccount {
@@ -28,7 +28,7 @@ func (s *crashServer) createAccount(name string) *signingAccount {
 	return &signingAccount{s, name, created["api_key"].(string), []string{created["signing_secret"].(string)}}
 }
 
-// call makes one request, which must get a status.
+// call makes one request and checks its status.
 func (a *signingAccount) call(method, path, body string, status int) map[string]any {
 	a.s.t.Helper()
 	r := a.s.callAs(a.key, method, path, body, nil)
@@ -60,8 +60,8 @@ func (a *signingAccount) rotate() callResult {
 	return a.s.callAs(a.key, "POST", "/v1/signing-secret/rotate", `{"overlap_seconds":86400}`, nil)
 }
 
-// readRotated reads the current secret after a rotation. It must be the one in the response;
-// without a response, a new one or the last. It reports whether it is a new one.
+// readRotated reads the current secret after a rotation and reports whether it is new. It must
+// match the rotation's response; if there was no response, it may be new or unchanged.
 func (a *signingAccount) readRotated(rotation callResult) (rotated bool) {
 	a.s.t.Helper()
 	current := a.call("GET", "/v1/signing-secret", "", http.StatusOK)["signing_secret"].(string)
@@ -80,9 +80,9 @@ func (a *signingAccount) readRotated(rotation callResult) (rotated bool) {
 	return rotated
 }
 
-// The server is killed during rotations of signing secrets: of many accounts at the same
-// time, since each takes only a moment. The secret in a response is the current one. Earlier
-// secrets still sign, whatever became of the rotation.
+// The server is killed during signing secret rotations. A rotation is brief, so many accounts
+// rotate concurrently. A secret returned in a response must be current, and earlier secrets must
+// still sign whether or not the rotation took effect.
 func TestKillDuringARotation(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -155,9 +155,9 @@ func newKeyLine(t *testing.T, id string) string {
 	return r.Stdout
 }
 
-// The server is killed while it changes to a new master key, at the start and under load.
-// What was sealed under the old key stays readable, and the old key is not needed once the
-// server has served with the new one.
+// The server is killed during a master key rotation, both at startup and under load. Data encrypted
+// under the old key stays readable, and the old key is not needed once the server has served with
+// the new one.
 func TestKillDuringAMasterKeyRotation(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -203,7 +203,7 @@ func TestKillDuringAMasterKeyRotation(t *testing.T) {
 		inside = s.restartAndKill(time.Duration(s.random.Int64N(int64(took))))
 		s.restart()
 		checkReadable("after a kill at the start")
-		stop := s.sendMeanwhile(2, "/beside")
+		stop := s.sendInBackground(2, "/beside")
 		send(10)
 		s.kill() // it has served once, under load
 		s.restart()

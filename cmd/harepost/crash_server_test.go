@@ -68,8 +68,8 @@ func (s *crashServer) kill() {
 	s.settle()
 }
 
-// restartAndKill kills the next run after a while, whatever it does by then. It reports
-// whether the server did not serve yet.
+// restartAndKill starts the server and kills it after a delay. It reports whether the kill came
+// before the server was ready.
 func (s *crashServer) restartAndKill(after time.Duration) (early bool) {
 	s.t.Helper()
 	s.run.Add(1)
@@ -78,7 +78,7 @@ func (s *crashServer) restartAndKill(after time.Duration) (early bool) {
 	return !strings.Contains(s.server.logs(), `"serving"`)
 }
 
-// pauseUpTo waits for a random time, which is part of the experiment.
+// pauseUpTo waits for a random time to vary the timing of a kill.
 func (s *crashServer) pauseUpTo(limit time.Duration) {
 	<-time.After(time.Duration(s.random.Int64N(max(int64(limit), 1))))
 }
@@ -86,8 +86,8 @@ func (s *crashServer) pauseUpTo(limit time.Duration) {
 // maxMisses bounds the rounds that repeatKill adds until a kill falls inside the operation.
 const maxMisses = 20
 
-// repeatKill runs an experiment that kills the server as often as [randtest.Runs] says, and
-// until at least one kill fell inside the operation that it is meant for.
+// repeatKill runs a kill experiment [randtest.Runs] times, and then further times if necessary
+// until a kill has interrupted the operation.
 func (s *crashServer) repeatKill(operation string, normal int, experiment func(round int) (inside bool)) {
 	s.t.Helper()
 	rounds, round, hits := randtest.Runs(s.t, normal), 0, 0
@@ -101,11 +101,11 @@ func (s *crashServer) repeatKill(operation string, normal int, experiment func(r
 	}
 	s.t.Logf("%d of %d kills fell inside %s", hits, round, operation)
 	if hits == 0 {
-		s.t.Errorf("no kill fell inside %s, so that this test checked nothing", operation)
+		s.t.Errorf("no kill fell inside %s, so this test checked nothing", operation)
 	}
 }
 
-// A callResult is what is known of a request.
+// A callResult is the outcome of a request.
 type callResult struct {
 	status   int // 0: no response
 	response map[string]any
@@ -118,8 +118,8 @@ func (s *crashServer) call(method, path, body string) (status int, response map[
 	return r.status, r.response
 }
 
-// callAs makes one request with an account's key. It closes written, if that is not nil,
-// when the whole request was handed to the kernel or could not be.
+// callAs makes one request with an account's key. If written is not nil, it is closed when the
+// request has been written to the socket or the write has failed.
 func (s *crashServer) callAs(key, method, path, body string, written chan<- struct{}) (r callResult) {
 	var wrote atomic.Bool
 	report := sync.OnceFunc(func() {
@@ -157,14 +157,14 @@ func (s *crashServer) callAs(key, method, path, body string, written chan<- stru
 // callUntil repeats a request until ok accepts the response.
 func (s *crashServer) callUntil(method, path, body string, ok func(status int, response map[string]any) bool) map[string]any {
 	s.t.Helper()
-	deadline := time.Now().Add(processPatience)
+	deadline := time.Now().Add(processTimeout)
 	for {
 		status, response := s.call(method, path, body)
 		if status != 0 && ok(status, response) {
 			return response
 		}
 		if time.Now().After(deadline) {
-			s.t.Fatalf("%s %s: %d %v after %s", method, path, status, response, processPatience)
+			s.t.Fatalf("%s %s: %d %v after %s", method, path, status, response, processTimeout)
 		}
 		<-time.After(5 * time.Millisecond) // the server is another process
 	}
@@ -195,8 +195,8 @@ func batchIDs(response map[string]any) (ids []string) {
 	return ids
 }
 
-// sendBatch sends a batch of which every send must be accepted, again if there was no
-// response, and returns the ids.
+// sendBatch sends a batch, retrying until it gets a response, and returns the ids. Every send must
+// be accepted.
 func (s *crashServer) sendBatch(lines string) (ids []string) {
 	s.t.Helper()
 	response := s.callUntil("POST", "/v1/send/batch", lines, func(status int, _ map[string]any) bool { return status == http.StatusAccepted })

@@ -53,7 +53,7 @@ func TestServerWithDamagedStateFileKeepsServing(t *testing.T) {
 	s, file := serveDamagedState(t)
 	u := newUser(t, s.URL, s.devKey())
 	u.prints(file+"|harepost check", exitNotNow, "deliveries", "list", "--all")
-	u.runs(exitOK, "send", "--wait", startReceiver(t, nil).URL())
+	u.run(exitOK, "send", "--wait", startReceiver(t, nil).URL())
 	if _, text := s.request(http.MethodGet, "/metrics", testAdminToken, ""); !strings.Contains(text, "\nharepost_state_damaged_files 1\n") {
 		t.Errorf("the metrics do not count the file:\n%s", text)
 	}
@@ -72,7 +72,7 @@ func TestCheckFindsDamagedStateFileInBackup(t *testing.T) {
 	t.Parallel()
 	s, file := serveDamagedState(t)
 	admin, archive := operatorOf(t, s.URL), filepath.Join(t.TempDir(), "backup.tar")
-	admin.runs(exitOK, "backup", archive)
+	admin.run(exitOK, "backup", archive)
 	admin.prints("damaged|"+file, exitFailed, "check", archive)
 	admin.prints(file, exitFailed, "restore", archive, filepath.Join(t.TempDir(), "new"))
 }
@@ -106,15 +106,15 @@ func TestCheckCountsDeliveriesThatAreOnlyInTheLog(t *testing.T) {
 
 	s.start()
 	admin, archive, restored := operatorOf(t, s.URL), filepath.Join(t.TempDir(), "backup.tar"), t.TempDir()
-	admin.runs(exitOK, "backup", archive)
+	admin.run(exitOK, "backup", archive)
 	admin.prints(want, exitOK, "check", archive)
-	admin.runs(exitOK, "restore", archive, restored)
+	admin.run(exitOK, "restore", archive, restored)
 	admin.prints(want, exitOK, "check", restored)
 
 	if runtime.GOOS != "windows" {
 		piped := bytes.NewReader(contentsOf(t, filepath.Dir(archive))["backup.tar"])
 		p := startProcess(t, nil, piped, "check", "/dev/stdin")
-		if err := p.Wait(patience(t)); err != nil || !strings.Contains(p.Stdout.String(), "7 attempts queued") {
+		if err := p.Wait(timeoutContext(t)); err != nil || !strings.Contains(p.Stdout.String(), "7 attempts queued") {
 			t.Errorf("through a pipe: %v\n%s%s", err, p.Stdout.String(), p.Stderr.String())
 		}
 	}
@@ -142,7 +142,7 @@ func TestSalvageSavesAllButTheDamagedEntry(t *testing.T) {
 	var report struct {
 		Lost []struct{ After, Before time.Time }
 	}
-	out := u.runs(exitOK, "salvage", "--json", d.dir, saved).Stdout
+	out := u.run(exitOK, "salvage", "--json", d.dir, saved).Stdout
 	if err := json.Unmarshal([]byte(out), &report); err != nil || len(report.Lost) != 1 || report.Lost[0].After.IsZero() || report.Lost[0].Before.IsZero() {
 		t.Fatalf("want one gap with its times: %v\n%s", err, out)
 	}

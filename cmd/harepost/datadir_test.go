@@ -6,16 +6,16 @@ import (
 	"testing"
 )
 
-// Payloads and hashes of keys stand in the data directory. Nobody but its owner
-// may look in, also when it was made by someone who let everyone in.
-func TestDataIsForItsOwnerOnly(t *testing.T) {
+// The data directory holds payloads and key hashes, so only its owner may access it, even if it was
+// created with wider permissions.
+func TestDataDirIsAccessibleToOwnerOnly(t *testing.T) {
 	fresh := filepath.Join(t.TempDir(), "a", "b")
 	open := t.TempDir()
 	if err := os.Chmod(open, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	for _, dir := range []string{fresh, open} {
-		for range 2 { // the second time all is there
+		for range 2 { // the second call finds existing directories
 			if err := prepareDataDir(dir); err != nil {
 				t.Fatal(err)
 			}
@@ -26,7 +26,7 @@ func TestDataIsForItsOwnerOnly(t *testing.T) {
 				t.Fatal(err)
 			}
 			if mode := info.Mode().Perm(); mode != 0o700 {
-				t.Errorf("%s/%s is %v, want only its owner in", dir, name, mode)
+				t.Errorf("%s/%s has mode %v, want access for the owner only", dir, name, mode)
 			}
 		}
 	}

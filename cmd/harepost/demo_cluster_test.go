@@ -48,7 +48,7 @@ func TestClusterDemoEndsItsProcessesOnInterrupt(t *testing.T) {
 	if err := demo.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	if err := demo.Wait(patience(t)); err != nil {
+	if err := demo.Wait(timeoutContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	if demo.ExitCode() != exitFailed || demo.Stderr.String() != "harepost: demo: interrupted\n" {
@@ -60,7 +60,7 @@ func TestClusterDemoEndsItsProcessesOnInterrupt(t *testing.T) {
 			t.Fatal(err)
 		}
 		if p, err := os.FindProcess(pid); err == nil && !errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone) {
-			t.Errorf("process %d of a node is still there", pid)
+			t.Errorf("node process %d is still running", pid)
 		}
 	}
 	checkEmpty(t, tmp)

@@ -21,7 +21,7 @@ func TestDemoShowsEverythingAndCleansUp(t *testing.T) {
 		t.Fatalf("status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("it took %s", took)
+		t.Errorf("the demo took %s", took)
 	}
 	if r.Stderr != "" {
 		t.Errorf("unexpected output on stderr:\n%s", r.Stderr)
@@ -42,7 +42,7 @@ func TestDemoShowsEverythingAndCleansUp(t *testing.T) {
 		`(?m)^ +3 +\d+ ms +delivered +200$`,
 	} {
 		if !regexp.MustCompile(line).MatchString(r.Stdout) {
-			t.Errorf("no line is like %s in\n%s", line, r.Stdout)
+			t.Errorf("no line matches %s in\n%s", line, r.Stdout)
 		}
 	}
 	if strings.Contains(r.Stdout, "\x1b") {
@@ -83,12 +83,12 @@ func TestDemoRunsUntilInterrupt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	documented(t, http.MethodGet, "/v1/deliveries", resp, text)
+	checkDocumented(t, http.MethodGet, "/v1/deliveries", resp, text)
 
 	if err := demo.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	if err := demo.Wait(patience(t)); err != nil {
+	if err := demo.Wait(timeoutContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	if status := demo.ExitCode(); status != exitOK || demo.Stderr.String() != "" {
@@ -105,7 +105,7 @@ func TestDemoIgnoresEnvironment(t *testing.T) {
 	}
 }
 
-// The demo must notice a receiver that does not behave as its texts say.
+// The demo must fail if a receiver does not behave as the narration describes.
 func TestDemoFailsWhenReceiverMisbehaves(t *testing.T) {
 	f := func(name, want string, spoil func(*stage)) {
 		t.Helper()

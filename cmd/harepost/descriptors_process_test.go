@@ -43,7 +43,7 @@ func TestStorageKeepsDescriptorsUnderLowLimit(t *testing.T) {
 	send := func(members string) {
 		t.Helper()
 		until(t, "a send is accepted", func() (bool, string) {
-			results, err := api.SendLines(patience(t), []byte(sendBody(target.URL(), members)))
+			results, err := api.SendLines(timeoutContext(t), []byte(sendBody(target.URL(), members)))
 			if logs := s.logs(); !s.Running() || strings.Contains(logs, "too many open files") {
 				t.Fatalf("descriptors ran out:\n%s", logs)
 			}

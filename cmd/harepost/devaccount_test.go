@@ -14,8 +14,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// The account of --dev stays the same, with its deliveries, when its key is revoked or the
-// file with the key is lost. The server prints when the key or the account is a new one.
+// The --dev account and its deliveries survive a revoked key or a lost key file. The server prints
+// a note when it creates a new key or account.
 func TestDevAccountOutlivesItsKey(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")

@@ -60,7 +60,7 @@ func TestDomainIsAddedAgainAndDeleted(t *testing.T) {
 	}
 	wantKeys(t, "a listed domain", listed[0].(map[string]any), "domain", "status", "created_at", "verified_at")
 
-	deep := w.inbox(t, "a.b.c.your-app.com", answers(200))
+	deep := w.inbox(t, "a.b.c.your-app.com", respondWith(200))
 	acme.queue(t, deep.url, "")
 	deep.next(t)
 
@@ -70,7 +70,7 @@ func TestDomainIsAddedAgainAndDeleted(t *testing.T) {
 	}
 	acme.call(t, "POST", "/v1/send", sendBody(deep.url, "")).refused(403)
 	h := acme.final(t, pending)
-	if got, want := ofHistory(h), "rejected: rejected - canceled"; got != want {
+	if got, want := historySummary(h), "rejected: rejected - canceled"; got != want {
 		t.Errorf("%s\nwant %s\n%s", got, want, h.text)
 	}
 	deep.empty(t)

@@ -15,13 +15,13 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// Whatever a client sends, the server responds to the next one, and logs no panic.
+// After any malformed input the server still serves the next client and logs no panic.
 func TestServerSurvivesGarbage(t *testing.T) {
 	t.Parallel()
 	random := randtest.Source(t)
 	w := startWorld(t, "--drain-timeout", "4s")
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	address := strings.TrimPrefix(w.server.URL, "http://")
 	good := "POST /v1/send HTTP/1.1\r\nHost: h\r\nAuthorization: Bearer " + acme.key + "\r\n"
 	alive := func(t *testing.T) {
@@ -33,7 +33,7 @@ func TestServerSurvivesGarbage(t *testing.T) {
 
 	t.Run("random bytes", func(t *testing.T) {
 		for range 100 {
-			shout(t, address, randomBytes(random, 1+random.IntN(4096)))
+			rawExchange(t, address, randomBytes(random, 1+random.IntN(4096)))
 		}
 		alive(t)
 	})
@@ -44,10 +44,10 @@ func TestServerSurvivesGarbage(t *testing.T) {
 			for range 1 + random.IntN(4) {
 				request[random.IntN(len(request))] = byte(random.Uint32())
 			}
-			shout(t, address, request)
+			rawExchange(t, address, request)
 		}
-		// Some of them were still valid sends, to targets with other paths.
-		until(t, "what was accepted has arrived", func() (bool, string) {
+		// Some mutated requests were still valid sends, with different target paths.
+		until(t, "the accepted sends have arrived", func() (bool, string) {
 			pending := len(acme.page(t, map[string][]string{"status": {"queued"}}).Data)
 			return pending == 0, fmt.Sprint(pending)
 		})
@@ -56,32 +56,32 @@ func TestServerSurvivesGarbage(t *testing.T) {
 		}
 		alive(t)
 	})
-	t.Run("halves of requests", func(t *testing.T) {
+	t.Run("truncated requests", func(t *testing.T) {
 		whole := good + "Content-Length: 20\r\n\r\n" + `{"target":"https://`
 		for cut := 1; cut < len(whole); cut += 7 {
-			shout(t, address, []byte(whole[:cut]))
+			rawExchange(t, address, []byte(whole[:cut]))
 		}
 		alive(t)
 	})
-	t.Run("heads that do not end", func(t *testing.T) {
+	t.Run("endless headers", func(t *testing.T) {
 		for _, piece := range []string{"X", "X: y\r\n", " folded\r\n", "GET / HTTP/1.1\r\n"} {
-			answer := shout(t, address, []byte("GET /v1/deliveries HTTP/1.1\r\nHost: h\r\n"+strings.Repeat(piece, 1+(1<<20)/len(piece))))
+			answer := rawExchange(t, address, []byte("GET /v1/deliveries HTTP/1.1\r\nHost: h\r\n"+strings.Repeat(piece, 1+(1<<20)/len(piece))))
 			if code, _, _ := strings.Cut(strings.TrimPrefix(answer, "HTTP/1.1 "), " "); code != "431" && code != "400" {
-				t.Errorf("a head of a mebibyte of %q is answered with %.60q", piece, answer)
+				t.Errorf("1 MiB of header %q: response %.60q", piece, answer)
 			}
 		}
 		alive(t)
 	})
-	t.Run("bodies that are not there", func(t *testing.T) {
+	t.Run("missing bodies", func(t *testing.T) {
 		for _, head := range []string{
 			"Content-Length: 99999999999999999999\r\n\r\n", "Content-Length: -1\r\n\r\n", "Content-Length: 1099511627776\r\n\r\n",
 			"Content-Length: 5\r\nContent-Length: 6\r\n\r\nhello", "Transfer-Encoding: chunked\r\nContent-Length: 3\r\n\r\n0\r\n\r\n",
 			"Transfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\n", "Transfer-Encoding: chunked\r\n\r\n-5\r\nhello\r\n",
 			"Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
 		} {
-			answer := shout(t, address, []byte(good+head))
+			answer := rawExchange(t, address, []byte(good+head))
 			if answer != "" && !strings.HasPrefix(answer, "HTTP/1.1 4") {
-				t.Errorf("%q is answered with %.60q", head, answer)
+				t.Errorf("%q: response %.60q", head, answer)
 			}
 		}
 		alive(t)
@@ -102,16 +102,16 @@ func TestServerSurvivesGarbage(t *testing.T) {
 	w.server.stop()
 }
 
-// shout writes bytes to a new connection, stops writing, and returns everything that the server
+// rawExchange writes bytes to a new connection, stops writing, and returns everything that the server
 // sends until it closes the connection.
-func shout(t *testing.T, address string, text []byte) string {
+func rawExchange(t *testing.T, address string, text []byte) string {
 	t.Helper()
 	c, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatalf("the server does not accept: %v", err)
 	}
 	defer c.Close()
-	c.SetDeadline(time.Now().Add(processPatience))
+	c.SetDeadline(time.Now().Add(processTimeout))
 	var writing sync.WaitGroup
 	writing.Go(func() {
 		c.Write(text) // fails if the server closes the connection before it has read all
@@ -119,7 +119,7 @@ func shout(t *testing.T, address string, text []byte) string {
 	})
 	answer, err := io.ReadAll(bufio.NewReader(c))
 	if e, is := err.(net.Error); is && e.Timeout() {
-		t.Errorf("%.60q: no response, and not closed in %s", text, processPatience)
+		t.Errorf("%.60q: no response, and not closed in %s", text, processTimeout)
 	}
 	writing.Wait()
 	return string(answer)

@@ -15,7 +15,7 @@ func TestGeneratedClient(t *testing.T) {
 	}
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(410))
+	in := w.inbox(t, "your-app.com", respondWith(410))
 	client := exec.CommandContext(t.Context(), "node", program)
 	client.Env = append(os.Environ(), "HAREPOST_URL="+w.server.URL, "HAREPOST_API_KEY="+acme.key, "TARGET="+in.url)
 	text, err := client.CombinedOutput()

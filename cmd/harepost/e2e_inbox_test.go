@@ -14,14 +14,14 @@ import (
 	"time"
 )
 
-// An inbox is an https target with its own host name that keeps its requests.
+// An inbox is an HTTPS target with its own host name that records its requests.
 type inbox struct {
 	url string // https://name:port
-	got chan letter
+	got chan inboxRequest
 }
 
-// A letter is one request to an inbox.
-type letter struct {
+// An inboxRequest is a request that an inbox received.
+type inboxRequest struct {
 	at     time.Time
 	method string
 	uri    string
@@ -30,15 +30,14 @@ type letter struct {
 	body   []byte
 }
 
-// inboxLetters is how many letters an inbox keeps for a test that does not read them. Further
-// requests wait.
-const inboxLetters = 4096
+// inboxCapacity is how many unread requests an inbox buffers. Further requests block.
+const inboxCapacity = 4096
 
-// inbox starts an inbox on 127.0.0.1 with the name host. answer responds to the requests, which
-// are counted from 1.
+// inbox starts an inbox on 127.0.0.1 with the name host. The handler is called with the number of
+// each request, counted from 1.
 func (w *world) inbox(t testing.TB, host string, answer func(n int, rw http.ResponseWriter, r *http.Request)) *inbox {
 	t.Helper()
-	in := &inbox{got: make(chan letter, inboxLetters)}
+	in := &inbox{got: make(chan inboxRequest, inboxCapacity)}
 	var mu sync.Mutex
 	count := 0
 	srv := &http.Server{
@@ -53,7 +52,7 @@ func (w *world) inbox(t testing.TB, host string, answer func(n int, rw http.Resp
 			n := count
 			mu.Unlock()
 			select {
-			case in.got <- letter{time.Now(), r.Method, r.RequestURI, r.Host, r.Header, body}:
+			case in.got <- inboxRequest{time.Now(), r.Method, r.RequestURI, r.Host, r.Header, body}:
 				answer(n, rw, r)
 			case <-r.Context().Done():
 			}
@@ -84,26 +83,26 @@ func listenLoopback(t testing.TB, address string) net.Listener {
 	return ln
 }
 
-// answers responds with the statuses in order, and then with the last one.
-func answers(statuses ...int) func(int, http.ResponseWriter, *http.Request) {
+// respondWith responds with the statuses in order, and then with the last one.
+func respondWith(statuses ...int) func(int, http.ResponseWriter, *http.Request) {
 	return func(n int, rw http.ResponseWriter, _ *http.Request) {
 		rw.WriteHeader(statuses[min(n, len(statuses))-1])
 	}
 }
 
-// next waits for the next letter, and returns it.
-func (in *inbox) next(t testing.TB) letter {
+// next waits for the next request and returns it.
+func (in *inbox) next(t testing.TB) inboxRequest {
 	t.Helper()
 	select {
 	case l := <-in.got:
 		return l
-	case <-time.After(processPatience):
+	case <-time.After(processTimeout):
 		t.Fatalf("no request to %s", in.url)
-		return letter{}
+		return inboxRequest{}
 	}
 }
 
-// empty fails the test if there are letters that it has not read.
+// empty fails the test if the inbox has unread requests.
 func (in *inbox) empty(t testing.TB) {
 	t.Helper()
 	select {
@@ -113,8 +112,8 @@ func (in *inbox) empty(t testing.TB) {
 	}
 }
 
-// target starts an https target that writes its own responses: serve gets each connection after
-// the handshake and one request. The connection is closed when serve returns.
+// target starts an HTTPS target that writes raw responses. serve receives each connection after the
+// handshake and one request. The connection is closed when serve returns.
 func (w *world) target(t testing.TB, host string, serve func(*tls.Conn)) (url string) {
 	t.Helper()
 	return w.targetWith(t, host, w.ca.valid(host), serve)
@@ -178,21 +177,21 @@ func serveConns(t testing.TB, address string, serve func(net.Conn)) net.Addr {
 	return ln.Addr()
 }
 
-// say writes text and closes.
-func say(text string) func(*tls.Conn) {
+// writeAndClose writes text and closes the connection.
+func writeAndClose(text string) func(*tls.Conn) {
 	return func(c *tls.Conn) { io.WriteString(c, text) }
 }
 
-// sayAndStay writes text, and waits until the other side closes the connection.
-func sayAndStay(text string) func(*tls.Conn) {
+// writeAndWait writes text, and waits until the other side closes the connection.
+func writeAndWait(text string) func(*tls.Conn) {
 	return func(c *tls.Conn) {
 		io.WriteString(c, text)
 		io.Copy(io.Discard, c)
 	}
 }
 
-// sayAndReset writes text and then resets the connection.
-func sayAndReset(text string) func(*tls.Conn) {
+// writeAndReset writes text and then resets the connection.
+func writeAndReset(text string) func(*tls.Conn) {
 	return func(c *tls.Conn) {
 		io.WriteString(c, text)
 		tcp := c.NetConn().(*net.TCPConn)
@@ -201,9 +200,8 @@ func sayAndReset(text string) func(*tls.Conn) {
 	}
 }
 
-// sayForever writes head, and then text again and again until the other side closes the
-// connection.
-func sayForever(head, text string) func(*tls.Conn) {
+// writeForever writes head and then repeats text until the peer closes the connection.
+func writeForever(head, text string) func(*tls.Conn) {
 	return func(c *tls.Conn) {
 		io.WriteString(c, head)
 		for {

@@ -38,7 +38,8 @@ func (c *tenant) page(t testing.TB, query url.Values) (p listPage) {
 	return p
 }
 
-// ids of all pages, newest first. between is called before each next page.
+// list returns the ids on all pages, newest first. It calls between before each page after the
+// first.
 func (c *tenant) list(t testing.TB, query url.Values, between func()) (ids []string) {
 	t.Helper()
 	query = maps.Clone(query)
@@ -51,7 +52,7 @@ func (c *tenant) list(t testing.TB, query url.Values, between func()) (ids []str
 			return ids
 		}
 		if len(p.Data) == 0 {
-			t.Fatalf("a page with nothing on it and a next one: %v", query)
+			t.Fatalf("an empty page has a next cursor: %v", query)
 		}
 		query.Set("cursor", *p.Next)
 		between()
@@ -60,8 +61,8 @@ func (c *tenant) list(t testing.TB, query url.Values, between func()) (ids []str
 
 func nothingBetween() {}
 
-// queueMany queues n deliveries one after the other and returns their ids,
-// newest first. fields says what the i-th has.
+// queueMany queues n deliveries sequentially and returns their ids, newest first. fields returns
+// the fields of the i-th send.
 func (c *tenant) queueMany(t testing.TB, n int, target string, fields func(i int) string) []string {
 	t.Helper()
 	ids := make([]string, n)
@@ -72,12 +73,12 @@ func (c *tenant) queueMany(t testing.TB, n int, target string, fields func(i int
 }
 
 // Pages of any size give the same list: everything once, newest first.
-func TestPagesAreTheWholeListInOrder(t *testing.T) {
+func TestPaginationReturnsWholeListInOrder(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
 	other := w.tenant(t, "other").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	if p := acme.page(t, nil); len(p.Data) != 0 || p.Next != nil {
 		t.Errorf("the empty list: %+v", p)
 	}
@@ -99,7 +100,7 @@ func TestPagesAreTheWholeListInOrder(t *testing.T) {
 	}
 	f("", 25)
 	f("100", 100)
-	f("50", 50) // the last page is full, and still says that it is the last
+	f("50", 50) // a full last page has no next cursor either
 	f("99", 99)
 	f("7", 7)
 	f("101", 100)
@@ -113,7 +114,7 @@ func TestPagesAreTheWholeListInOrder(t *testing.T) {
 	for _, d := range acme.page(t, nil).Data {
 		var count int
 		if err := json.Unmarshal(d.Attempts, &count); err != nil || count < 0 || count > 1 {
-			t.Errorf("attempts of a list are a count, not %s", d.Attempts)
+			t.Errorf("attempts in a list is %s, want a count", d.Attempts)
 		}
 	}
 	acme.final(t, want[0])
@@ -123,17 +124,17 @@ func TestPagesAreTheWholeListInOrder(t *testing.T) {
 	})
 }
 
-// Who reads page after page while others send sees every older delivery once.
-func TestPagesHoldStillWhileOthersSend(t *testing.T) {
+// A client that pages through the list during concurrent sends sees every older delivery once.
+func TestPaginationIsStableDuringSends(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200, 500)) // they also change ranges while they are listed
+	in := w.inbox(t, "your-app.com", respondWith(200, 500)) // deliveries also move between key ranges while they are listed
 	want := acme.queueMany(t, 120, in.url, func(int) string { return `"delivery":{"max_attempts":1}` })
 	newest := acme.list(t, url.Values{"limit": {"100"}}, nothingBetween)
 	if !slices.Equal(newest, want) {
-		t.Fatalf("%d deliveries before anybody else sends, want %d", len(newest), len(want))
+		t.Fatalf("%d deliveries before the concurrent sends, want %d", len(newest), len(want))
 	}
 	stop := make(chan struct{})
 	var senders sync.WaitGroup
@@ -155,12 +156,12 @@ func TestPagesHoldStillWhileOthersSend(t *testing.T) {
 	for range 5 {
 		grown := len(acme.page(t, url.Values{"limit": {"100"}}).Data)
 		got := acme.list(t, url.Values{"limit": {"10"}}, func() {
-			// Between two pages, something new is there.
+			// Wait for a new delivery between pages.
 			acme.queue(t, in.url, "")
 		})
 		first := slices.Index(got, want[0])
 		if first < 0 || !slices.Equal(got[first:], want) {
-			t.Errorf("of the %d that were there before, the pages had %d, or in another order (%d on the first page)", len(want), len(got)-first, grown)
+			t.Errorf("want the %d older deliveries in order, got %d (%d on the first page)", len(want), len(got)-first, grown)
 		}
 		seen := map[string]bool{}
 		for _, id := range got {
@@ -174,14 +175,14 @@ func TestPagesHoldStillWhileOthersSend(t *testing.T) {
 	senders.Wait()
 }
 
-// Each filter alone, and together.
+// Filters work alone and in combination.
 func TestFilters(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	good := w.inbox(t, "good.your-app.com", answers(200))
-	bad := w.inbox(t, "bad.your-app.com", answers(404))
-	down := w.inbox(t, "down.your-app.com", answers(503))
+	good := w.inbox(t, "good.your-app.com", respondWith(200))
+	bad := w.inbox(t, "bad.your-app.com", respondWith(404))
+	down := w.inbox(t, "down.your-app.com", respondWith(503))
 
 	const once, later = `"delivery":{"max_attempts":1}`, `"delivery":{"base_delay_ms":60000,"jitter":"none"}`
 	red, blue := `"labels":["red","all"],`, `"labels":["blue","all"],`
@@ -233,19 +234,18 @@ func TestFilters(t *testing.T) {
 	f("label=red&host=down.your-app.com", retrying)
 }
 
-// Dates bound what was created: since and what follows it, until and what was
-// before it.
-func TestDatesBoundTheList(t *testing.T) {
+// since and until filter by creation time. since is inclusive and until is exclusive.
+func TestListFiltersByCreationTime(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	early := acme.post(t, in.url, "")
 	first, err := time.Parse(time.RFC3339, early["created_at"].(string))
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Until a delivery of a later second is there.
+	// Send until a delivery is created in a later second.
 	var late string
 	until(t, "a second has passed", func() (bool, string) {
 		made := acme.post(t, in.url, "")
@@ -257,10 +257,10 @@ func TestDatesBoundTheList(t *testing.T) {
 	before := acme.list(t, url.Values{"until": {border}, "limit": {"100"}}, nothingBetween)
 	all := acme.list(t, url.Values{"limit": {"100"}}, nothingBetween)
 	if !slices.Equal(slices.Concat(since, before), all) {
-		t.Errorf("%d since the border and %d before it are not all %d", len(since), len(before), len(all))
+		t.Errorf("%d deliveries since the boundary and %d before it, want %d in total", len(since), len(before), len(all))
 	}
 	if !slices.Contains(since, late) || !slices.Contains(before, early["queue_id"].(string)) {
-		t.Error("the two sides are the wrong way round")
+		t.Error("the results of since and until are swapped")
 	}
 }
 
@@ -268,7 +268,7 @@ func TestBadListQueries(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	acme.queueMany(t, 2, in.url, func(int) string { return "" })
 	cursor := *acme.page(t, url.Values{"limit": {"1"}}).Next
 	f := func(query string, words ...string) {
@@ -280,13 +280,13 @@ func TestBadListQueries(t *testing.T) {
 	f("status=done", "status", "done", "dead_letter")
 	f("cursor=abc", "cursor")
 	f("cursor="+url.QueryEscape(cursor[:len(cursor)-1]), "cursor")
-	f("cursor="+url.QueryEscape(flipped(cursor)), "cursor")
+	f("cursor="+url.QueryEscape(changeMiddleChar(cursor)), "cursor")
 	f("since=yesterday", "since", "RFC 3339")
 	f("until=2026-13-01T00:00:00Z", "until")
 }
 
-// flipped is text with its middle character changed to another letter.
-func flipped(text string) string {
+// changeMiddleChar returns text with its middle character changed.
+func changeMiddleChar(text string) string {
 	b := []byte(text)
 	if m := len(b) / 2; b[m] == 'A' {
 		b[m] = 'B'

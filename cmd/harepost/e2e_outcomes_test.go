@@ -13,13 +13,13 @@ import (
 	"github.com/miekg/dns"
 )
 
-// twice is a policy under which a delivery that fails ends soon.
-const twice = `"delivery":{"max_attempts":2,"base_delay_ms":100,"jitter":"none","timeout_ms":1000}`
+// twoAttempts is a policy with two quick attempts.
+const twoAttempts = `"delivery":{"max_attempts":2,"base_delay_ms":100,"jitter":"none","timeout_ms":1000}`
 
-// ofHistory returns a delivery's status and attempts in one line, such as
+// historySummary returns a delivery's status and attempts in one line, such as
 //
 //	dead_letter: failed 500 http_status, failed - timeout
-func ofHistory(h history) string {
+func historySummary(h history) string {
 	var b strings.Builder
 	b.WriteString(h.Status + ":")
 	for i, a := range h.Attempts {
@@ -47,9 +47,9 @@ func TestOutcomesByStatus(t *testing.T) {
 		host := strings.ReplaceAll(strings.Trim(fmt.Sprint(statuses), "[]"), " ", "-") + ".your-app.com"
 		t.Run(host, func(t *testing.T) {
 			t.Parallel()
-			in := w.inbox(t, host, answers(statuses...))
-			h := acme.final(t, acme.queue(t, in.url, twice))
-			if got := ofHistory(h); got != want {
+			in := w.inbox(t, host, respondWith(statuses...))
+			h := acme.final(t, acme.queue(t, in.url, twoAttempts))
+			if got := historySummary(h); got != want {
 				t.Errorf("%s\nwant %s\n%s", got, want, h.text)
 			}
 			for range h.Attempts {
@@ -82,7 +82,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	trap := w.inbox(t, "trap.your-app.com", answers(200))
+	trap := w.inbox(t, "trap.your-app.com", respondWith(200))
 	for _, status := range []int{300, 301, 302, 303, 304, 307, 308} {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
 			in := w.inbox(t, fmt.Sprintf("r%d.your-app.com", status), func(_ int, rw http.ResponseWriter, _ *http.Request) {
@@ -90,8 +90,8 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 				rw.WriteHeader(status)
 			})
 			want := fmt.Sprintf("dead_letter: failed %d http_status, failed %d http_status", status, status)
-			if h := acme.final(t, acme.queue(t, in.url, twice)); ofHistory(h) != want {
-				t.Errorf("%s\nwant %s", ofHistory(h), want)
+			if h := acme.final(t, acme.queue(t, in.url, twoAttempts)); historySummary(h) != want {
+				t.Errorf("%s\nwant %s", historySummary(h), want)
 			}
 			trap.empty(t)
 		})
@@ -107,42 +107,42 @@ func TestOutcomesWithoutResponse(t *testing.T) {
 		host += ".your-app.com"
 		t.Run(host, func(t *testing.T) {
 			t.Parallel()
-			h := acme.final(t, acme.queue(t, url(t, host), twice))
+			h := acme.final(t, acme.queue(t, url(t, host), twoAttempts))
 			want := fmt.Sprintf("dead_letter: failed - %s, failed - %s", code, code)
-			if ofHistory(h) != want {
-				t.Errorf("%s\nwant %s\n%s", ofHistory(h), want, h.text)
+			if historySummary(h) != want {
+				t.Errorf("%s\nwant %s\n%s", historySummary(h), want, h.text)
 			}
 			if h.LastStatus != nil {
 				t.Errorf("last_status is %d, want none", *h.LastStatus)
 			}
 			for _, a := range h.Attempts {
 				if took := time.Duration(a.LatencyMillis) * time.Millisecond; code == "timeout" && took < 900*time.Millisecond || took > 5*time.Second {
-					t.Errorf("attempt %d took %s of a second's timeout", a.Attempt, took)
+					t.Errorf("attempt %d took %s with a timeout of 1s", a.Attempt, took)
 				}
 			}
 		})
 	}
-	speaks := func(serve func(*tls.Conn)) func(*testing.T, string) string {
+	rawTarget := func(serve func(*tls.Conn)) func(*testing.T, string) string {
 		return func(t *testing.T, host string) string { return w.target(t, host, serve) }
 	}
 	f("connection_refused", "refused", func(t *testing.T, host string) string { return w.name(host, refusingAddr()) })
-	f("connection_reset", "closed-before", speaks(say("")))
-	f("connection_reset", "reset-before", speaks(sayAndReset("")))
-	f("connection_reset", "closed-within", speaks(say("HTTP/1.1 200 O")))
-	f("connection_reset", "reset-within", speaks(sayAndReset("HTTP/1.1 200 OK\r\nContent-Le")))
-	f("timeout", "silent", speaks(sayAndStay("")))
-	f("timeout", "stalled-head", speaks(sayAndStay("HTTP/1.1 200 OK\r\n")))
-	f("invalid_response", "hints", speaks(sayForever("", "HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\n")))
-	f("invalid_response", "long-head", speaks(sayForever("HTTP/1.1 200 OK\r\n", "X-More: and more\r\n")))
-	f("invalid_response", "not-http", speaks(sayAndStay("220 mail.your-app.com ESMTP\r\n")))
+	f("connection_reset", "closed-before", rawTarget(writeAndClose("")))
+	f("connection_reset", "reset-before", rawTarget(writeAndReset("")))
+	f("connection_reset", "closed-within", rawTarget(writeAndClose("HTTP/1.1 200 O")))
+	f("connection_reset", "reset-within", rawTarget(writeAndReset("HTTP/1.1 200 OK\r\nContent-Le")))
+	f("timeout", "silent", rawTarget(writeAndWait("")))
+	f("timeout", "stalled-head", rawTarget(writeAndWait("HTTP/1.1 200 OK\r\n")))
+	f("invalid_response", "hints", rawTarget(writeForever("", "HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\n")))
+	f("invalid_response", "long-head", rawTarget(writeForever("HTTP/1.1 200 OK\r\n", "X-More: and more\r\n")))
+	f("invalid_response", "not-http", rawTarget(writeAndWait("220 mail.your-app.com ESMTP\r\n")))
 	f("tls_failure", "unknown-ca", func(t *testing.T, host string) string {
-		return w.targetWith(t, host, newAuthority(t).valid(host), say("HTTP/1.1 200 OK\r\n\r\n"))
+		return w.targetWith(t, host, newAuthority(t).valid(host), writeAndClose("HTTP/1.1 200 OK\r\n\r\n"))
 	})
 	f("tls_failure", "wrong-name", func(t *testing.T, host string) string {
-		return w.targetWith(t, host, w.ca.valid("right.your-app.com"), say("HTTP/1.1 200 OK\r\n\r\n"))
+		return w.targetWith(t, host, w.ca.valid("right.your-app.com"), writeAndClose("HTTP/1.1 200 OK\r\n\r\n"))
 	})
 	f("tls_failure", "expired", func(t *testing.T, host string) string {
-		return w.targetWith(t, host, w.ca.sign(host, time.Now().Add(-time.Hour)), say("HTTP/1.1 200 OK\r\n\r\n"))
+		return w.targetWith(t, host, w.ca.sign(host, time.Now().Add(-time.Hour)), writeAndClose("HTTP/1.1 200 OK\r\n\r\n"))
 	})
 	f("tls_failure", "no-tls", func(t *testing.T, host string) string {
 		return w.name(host, serveConns(t, "127.0.0.1:0", func(c net.Conn) {
@@ -170,9 +170,9 @@ func TestStatusDecidesOutcomeWhateverBodyFollows(t *testing.T) {
 		t.Run(host, func(t *testing.T) {
 			t.Parallel()
 			url := w.target(t, host+".your-app.com", serve)
-			h := acme.final(t, acme.queue(t, url, twice))
-			if ofHistory(h) != want {
-				t.Errorf("%s\nwant %s", ofHistory(h), want)
+			h := acme.final(t, acme.queue(t, url, twoAttempts))
+			if historySummary(h) != want {
+				t.Errorf("%s\nwant %s", historySummary(h), want)
 			}
 			check(t, h.Attempts[0])
 		})
@@ -183,20 +183,20 @@ func TestStatusDecidesOutcomeWhateverBodyFollows(t *testing.T) {
 		}
 	}
 	const deadTwice = "dead_letter: failed 500 http_status, failed 500 http_status"
-	f("endless-200", "delivered: delivered 200", sayForever(ok+"\r\n", "and so on "), nothing)
-	f("chunks-200", "delivered: delivered 200", sayForever(ok+"Transfer-Encoding: chunked\r\n\r\n", "4\r\nmore\r\n"), nothing)
-	f("stalled-200", "delivered: delivered 200", sayAndStay(ok+"Content-Length: 10\r\n\r\nabc"), nothing)
-	f("broken-200", "delivered: delivered 200", sayAndReset(ok+"Content-Length: 10\r\n\r\nabc"), nothing)
+	f("endless-200", "delivered: delivered 200", writeForever(ok+"\r\n", "and so on "), nothing)
+	f("chunks-200", "delivered: delivered 200", writeForever(ok+"Transfer-Encoding: chunked\r\n\r\n", "4\r\nmore\r\n"), nothing)
+	f("stalled-200", "delivered: delivered 200", writeAndWait(ok+"Content-Length: 10\r\n\r\nabc"), nothing)
+	f("broken-200", "delivered: delivered 200", writeAndReset(ok+"Content-Length: 10\r\n\r\nabc"), nothing)
 	f("hints-then-200", "delivered: delivered 200",
-		say("HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\n"+ok+"Content-Length: 0\r\n\r\n"), nothing)
-	f("endless-500", deadTwice, sayForever(failed+"\r\n", "and so on "), func(t *testing.T, a attemptRecord) {
+		writeAndClose("HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\n"+ok+"Content-Length: 0\r\n\r\n"), nothing)
+	f("endless-500", deadTwice, writeForever(failed+"\r\n", "and so on "), func(t *testing.T, a attemptRecord) {
 		if a.ResponseBody == nil || len(*a.ResponseBody) != 4096 || !a.BodyTruncated || !strings.HasPrefix(*a.ResponseBody, "and so on and") {
-			t.Errorf("kept of an endless response: %+v", a)
+			t.Errorf("attempt with an endless response: %+v", a)
 		}
 	})
-	f("short-500", deadTwice, say(failed+"Content-Length: 9\r\n\r\nno \xc3\xa4 \x00\n\""), func(t *testing.T, a attemptRecord) {
+	f("short-500", deadTwice, writeAndClose(failed+"Content-Length: 9\r\n\r\nno \xc3\xa4 \x00\n\""), func(t *testing.T, a attemptRecord) {
 		if a.ResponseBody == nil || *a.ResponseBody != "no ä \x00\n\"" || a.BodyTruncated {
-			t.Errorf("kept of a short response: %+v", a)
+			t.Errorf("attempt with a short response: %+v", a)
 		}
 	})
 }
@@ -207,7 +207,7 @@ func TestRebindingOpensNoConnection(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t, "--egress-allow", "127.0.0.1/32")
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	_, port, err := net.SplitHostPort(strings.TrimPrefix(in.url, "https://"))
 	if err != nil {
 		t.Fatal(err)
@@ -220,7 +220,7 @@ func TestRebindingOpensNoConnection(t *testing.T) {
 	late := acme.queue(t, in.url, `"delay_ms":1200`)
 	w.setDNS("your-app.com", "A", "127.0.0.2")
 	h := acme.final(t, late)
-	if got, want := ofHistory(h), "rejected: rejected - address_blocked"; got != want {
+	if got, want := historySummary(h), "rejected: rejected - address_blocked"; got != want {
 		t.Errorf("%s\nwant %s\n%s", got, want, h.text)
 	}
 	if h.Attempts[0].RemoteIP != nil || strings.Contains(h.text, "127.0.0.2") {
@@ -251,7 +251,7 @@ func TestAttemptsHaveEveryField(t *testing.T) {
 			io.WriteString(rw, "come back later")
 		}
 	})
-	id := acme.queue(t, in.url, `"body":"four","metadata":{"order":[1,2, 3]},"labels":["red","blau"],`+twice)
+	id := acme.queue(t, in.url, `"body":"four","metadata":{"order":[1,2, 3]},"labels":["red","blau"],`+twoAttempts)
 	h := acme.final(t, id)
 	whole := acme.call(t, "GET", "/v1/deliveries/"+id, "").want(200)
 	wantKeys(t, "a delivery", whole, "queue_id", "target", "method", "status", "last_status", "idempotency_key",

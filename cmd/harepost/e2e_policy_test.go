@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// gap returns the time from the end of an attempt to when the next one is due. The API returns
-// times in whole seconds, rounded down, so that a gap of whole seconds is exact, and any other is
-// wrong by a second at most.
+// gap returns the time from the end of an attempt until the next is due. The API truncates times to
+// seconds, so a gap of whole seconds is exact and any other is off by at most a second.
 func (a attemptRecord) gap(t testing.TB) time.Duration {
 	t.Helper()
 	if a.NextAttemptAt == nil {
@@ -31,7 +30,7 @@ func TestBackoffFollowsPolicy(t *testing.T) {
 		host := fmt.Sprintf("policy-%d.your-app.com", n)
 		t.Run(strings.NewReplacer(`"`, "", "{", "", "}", "").Replace(policy), func(t *testing.T) {
 			t.Parallel()
-			in := w.inbox(t, host, answers(500))
+			in := w.inbox(t, host, respondWith(500))
 			h := acme.attempted(t, acme.queue(t, in.url, `"delivery":`+policy), len(want))
 			if h.Status != "retrying" || h.LastStatus == nil || *h.LastStatus != 500 {
 				t.Errorf("between attempts: %s", h.text)
@@ -42,20 +41,20 @@ func TestBackoffFollowsPolicy(t *testing.T) {
 				}
 			}
 			if last := h.Attempts[len(h.Attempts)-1]; h.NextAttemptAt == nil || !h.NextAttemptAt.Equal(*last.NextAttemptAt) {
-				t.Errorf("the delivery and its last attempt differ about what comes next: %s", h.text)
+				t.Errorf("the delivery and its last attempt disagree on the next attempt: %s", h.text)
 			}
 		})
 	}
 	const s = time.Second
-	f(`{"jitter":"none"}`, 1*s, 2*s)                                                        // the defaults, but for chance
+	f(`{"jitter":"none"}`, 1*s, 2*s)                                                        // the defaults, without jitter
 	f(`{"jitter":"none","backoff":"exponential","base_delay_ms":1000}`, 1*s, 2*s)           //
 	f(`{"jitter":"none","backoff":"fixed","base_delay_ms":1000}`, 1*s, 1*s)                 //
 	f(`{"jitter":"none","base_delay_ms":60000}`, 60*s)                                      //
 	f(`{"jitter":"none","base_delay_ms":60000,"max_delay_ms":7000}`, 7*s)                   // the cap is below the base
-	f(`{"jitter":"none","backoff":"fixed","base_delay_ms":60000,"max_delay_ms":7000}`, 7*s) // and caps fixed too
+	f(`{"jitter":"none","backoff":"fixed","base_delay_ms":60000,"max_delay_ms":7000}`, 7*s) // the cap also applies to fixed backoff
 	f(`{"jitter":"none","base_delay_ms":1000,"max_delay_ms":1000}`, 1*s, 1*s)               // growth stops at the cap
 
-	// Out of range is the nearest bound.
+	// Values out of range are clamped.
 	f(`{"jitter":"none","base_delay_ms":60001}`, 60*s)
 	f(`{"jitter":"none","base_delay_ms":9e99}`, 60*s)
 	f(`{"jitter":"none","base_delay_ms":60000,"max_delay_ms":999}`, 1*s)
@@ -64,12 +63,12 @@ func TestBackoffFollowsPolicy(t *testing.T) {
 	f(`{"jitter":"none","base_delay_ms":null,"max_delay_ms":null}`, 1*s) // null is "not given"
 }
 
-// The smallest base_delay_ms shows in when requests arrive: times in responses are in seconds.
+// The test measures arrival times, because times in responses have a resolution of one second.
 func TestMinDelayIsTenthOfSecond(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(500, 500, 200))
+	in := w.inbox(t, "your-app.com", respondWith(500, 500, 200))
 	acme.queue(t, in.url, `"delivery":{"jitter":"none","backoff":"fixed","base_delay_ms":0}`)
 	last := in.next(t).at
 	for range 2 {
@@ -85,7 +84,7 @@ func TestFullJitterIsUniform(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(500))
+	in := w.inbox(t, "your-app.com", respondWith(500))
 	const sends, ceiling = 40, 60 * time.Second
 	var ids []string
 	for range sends {
@@ -105,7 +104,7 @@ func TestFullJitterIsUniform(t *testing.T) {
 			high++
 		}
 	}
-	// Chances of a uniform draw to fail here: below 1 in 10^9.
+	// A uniform distribution fails this check with a probability below 1e-9.
 	if len(seen) < 10 || low == 0 || high == 0 {
 		t.Errorf("%d sends have %d different delays, %d in the lower half and %d in the upper: not random", sends, len(seen), low, high)
 	}
@@ -115,7 +114,7 @@ func TestMaxAttemptsIncludesFirst(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(500))
+	in := w.inbox(t, "your-app.com", respondWith(500))
 	f := func(asked string, attempts int) {
 		t.Helper()
 		h := acme.final(t, acme.queue(t, in.url, `"delivery":{"base_delay_ms":100,"jitter":"none","backoff":"fixed","max_attempts":`+asked+`}`))
@@ -134,7 +133,7 @@ func TestMaxAttemptsIncludesFirst(t *testing.T) {
 	f("0", 1)
 	f("-7", 1)
 	f("3", 3)
-	// The upper bound shows without 25 failures.
+	// Check the upper bound without waiting for 25 failures.
 	many := acme.queue(t, in.url, `"delay_ms":60000,"delivery":{"max_attempts":26}`)
 	if h := acme.lookup(t, many); h.MaxAttempts != 25 {
 		t.Errorf("max_attempts 26 became %d", h.MaxAttempts)
@@ -203,7 +202,7 @@ func TestRetryAfterReplacesDelay(t *testing.T) {
 		if gap := second.Sub(first); gap < time.Second {
 			t.Errorf("%s after a Retry-After of one second", gap)
 		}
-		if got, want := ofHistory(acme.final(t, id)), "delivered: failed 429 http_status, delivered 200"; got != want {
+		if got, want := historySummary(acme.final(t, id)), "delivered: failed 429 http_status, delivered 200"; got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	})
@@ -213,9 +212,9 @@ func TestMinTimeoutIsSecond(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	url := w.target(t, "your-app.com", sayAndStay(""))
+	url := w.target(t, "your-app.com", writeAndWait(""))
 	h := acme.final(t, acme.queue(t, url, `"delivery":{"timeout_ms":1,"max_attempts":1}`))
-	if got, want := ofHistory(h), "dead_letter: failed - timeout"; got != want {
+	if got, want := historySummary(h), "dead_letter: failed - timeout"; got != want {
 		t.Errorf("%s\nwant %s", got, want)
 	}
 	if took := h.Attempts[0].LatencyMillis; took < 950 || took > 5000 {
@@ -229,21 +228,21 @@ func TestFirstAttemptIsDelayed(t *testing.T) {
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
 	const second = time.Second
 	written := func(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }
-	// fields are made from the moment before the send; least is from there.
-	f := func(name string, least time.Duration, fields func(now time.Time) string) {
+	// fields receives the time just before the send, from which minDelay is measured.
+	f := func(name string, minDelay time.Duration, fields func(now time.Time) string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			in := w.inbox(t, name+".your-app.com", answers(200))
+			in := w.inbox(t, name+".your-app.com", respondWith(200))
 			before := time.Now()
 			id := acme.queue(t, in.url, fields(before))
 			if h := acme.lookup(t, id); len(h.Attempts) == 0 && (h.Status != "queued" || h.NextAttemptAt == nil) {
-				t.Errorf("while it waits: %s", h.text)
+				t.Errorf("during the delay: %s", h.text)
 			}
-			// The clock of delays is in whole milliseconds.
-			if waited := in.next(t).at.Sub(before); waited < least-time.Millisecond {
-				t.Errorf("it came after %s, not before %s was wanted", waited, least)
+			// Delays have a resolution of one millisecond.
+			if waited := in.next(t).at.Sub(before); waited < minDelay-time.Millisecond {
+				t.Errorf("the attempt arrived after %s, want at least %s", waited, minDelay)
 			}
-			if got := ofHistory(acme.final(t, id)); got != "delivered: delivered 200" {
+			if got := historySummary(acme.final(t, id)); got != "delivered: delivered 200" {
 				t.Errorf("%s", got)
 			}
 		})
@@ -277,7 +276,7 @@ func TestExpiredDeliveryIsNotAttempted(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(500))
+	in := w.inbox(t, "your-app.com", respondWith(500))
 	expires := time.Now().Add(1200 * time.Millisecond).UTC().Format(time.RFC3339Nano)
 	h := acme.final(t, acme.queue(t, in.url, `"expires_at":"`+expires+`","delivery":{"jitter":"none","base_delay_ms":1300}`))
 	last := h.Attempts[len(h.Attempts)-1]

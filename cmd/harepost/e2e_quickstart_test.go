@@ -78,7 +78,7 @@ func TestQuickstart(t *testing.T) {
 	}
 
 	// Send to a subdomain, which needs no check of its own, and look it up.
-	in := w.inbox(t, "eu.hooks.your-app.com", answers(200))
+	in := w.inbox(t, "eu.hooks.your-app.com", respondWith(200))
 	sent := acme.post(t, in.url+"/webhook?a=b", `"body":{"event":"order.paid"}`)
 	wantKeys(t, "the 202", sent, "queue_id", "status", "created_at")
 	id := wantForm(t, "queue_id", queueIDForm, sent["queue_id"])
@@ -107,7 +107,7 @@ func TestErrorsHaveDocumentedStatus(t *testing.T) {
 	w := startWorld(t, "--egress-allow", "127.0.0.1/32")
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
 	other := w.tenant(t, "other")
-	in := w.inbox(t, "api.your-app.com", answers(200))
+	in := w.inbox(t, "api.your-app.com", respondWith(200))
 	id := acme.queue(t, in.url, "")
 	in.next(t)
 	connected := make(chan struct{}, 16)
@@ -203,7 +203,7 @@ func TestSendWarnsOfIgnoredFields(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	sent := acme.post(t, in.url, `"delivry":{"max_attempts":3},"delivery":{"max_atempts":3},"headers":{"Cookie":"a=b"}`)
 	wantKeys(t, "the 202", sent, "queue_id", "status", "created_at", "warnings")
 	want := []string{`unknown field "delivry" ignored`, `unknown field "delivery.max_atempts" ignored`, `header "Cookie" is not forwarded`}
@@ -223,7 +223,7 @@ func TestRateLimitIsPerAccount(t *testing.T) {
 	w := startWorld(t, "--rate-limit", "3")
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
 	other := w.tenant(t, "other").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	for range 3 {
 		acme.queue(t, in.url, "")
 	}
@@ -232,6 +232,6 @@ func TestRateLimitIsPerAccount(t *testing.T) {
 	if wait, err := strconv.Atoi(over.header.Get("Retry-After")); err != nil || wait < 1 || wait > 20 {
 		t.Errorf("Retry-After %q at three a minute", over.header.Get("Retry-After"))
 	}
-	acme.call(t, "GET", "/v1/deliveries", "").want(200) // reading is not sending
+	acme.call(t, "GET", "/v1/deliveries", "").want(200) // reads are not rate-limited
 	other.queue(t, in.url, "")
 }

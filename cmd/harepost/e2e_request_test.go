@@ -13,7 +13,7 @@ func TestBodiesArriveUnchanged(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	f := func(fields, body, contentType string) {
 		t.Helper()
 		acme.queue(t, in.url, fields)
@@ -48,7 +48,7 @@ func TestMethodsArriveUnchanged(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	for _, method := range []string{"POST", "PUT", "PATCH", "DELETE", "GET"} {
 		id := acme.queue(t, in.url+"/%7Ea/b%2Fc?d=%20e&d", `"body":"x","method":"`+method+`"`)
 		if got := in.next(t); got.method != method || got.uri != "/%7Ea/b%2Fc?d=%20e&d" {
@@ -64,13 +64,13 @@ func TestMethodsArriveUnchanged(t *testing.T) {
 	in.empty(t)
 }
 
-// Headers are forwarded, except those of the connection, credentials and Harepost's own. The
-// response to the send names each that is not.
+// Headers are forwarded, except for hop-by-hop headers, credentials and Harepost's own. The
+// response to the send has a warning for each stripped header.
 func TestHeadersAreForwardedWithExceptions(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 
 	stripped := []string{"Host", "content-length", "Connection", "Keep-Alive", "Proxy-Authorization", "proxy-anything",
 		"TE", "Trailer", "Transfer-Encoding", "Upgrade", "Expect", "AUTHORIZATION", "Cookie",
@@ -125,7 +125,7 @@ func TestRequestHasNoUnrequestedHeaders(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	id := acme.queue(t, in.url, "")
 	got := in.next(t)
 	for _, name := range []string{"X-Harepost-Idempotency-Key", "Content-Type", "Accept-Encoding", "Authorization"} {
@@ -143,7 +143,7 @@ func TestMetadataIsNotSentToTarget(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	const metadata = `{"invoice" : "inv_4711", "n":[1,  2]}`
 	id := acme.queue(t, in.url, `"body":"paid","labels":["label_4711"],"metadata":`+metadata)
 	got := in.next(t)
@@ -167,7 +167,7 @@ func TestRepeatedSendWithIdempotencyKeyIsOneDelivery(t *testing.T) {
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
 	other := w.tenant(t, "other").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 
 	first := acme.post(t, in.url, `"idempotency_key":"ord_123-paid","body":"a"`)
 	wantKeys(t, "the first response", first, "queue_id", "status", "created_at", "idempotency_key")
@@ -208,7 +208,7 @@ func TestRacingSendsReportOneOriginal(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(200))
+	in := w.inbox(t, "your-app.com", respondWith(200))
 	const racers = 16
 	for round := range 5 {
 		ids := make(chan string, racers)
@@ -260,7 +260,7 @@ func TestEveryHostIsCheckedByItsOwnAddress(t *testing.T) {
 			}
 			began := time.Now()
 			r := send()
-			if time.Since(began) > 4*time.Second { // no answer from the name server in time: it is checked at the attempt
+			if time.Since(began) > 4*time.Second { // the DNS lookup timed out, so the check is deferred to the attempt
 				r = send()
 			}
 			if r.status != want {

@@ -16,9 +16,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// nodeVerifier is the receiver that the signature guide shows, as its users
-// copied it: the header split at commas and equals signs, the whole secret as
-// the key, the raw body. It prints true or false.
+// nodeVerifier is the verifier from the signature guide. It splits the header at commas and equals
+// signs, uses the whole secret as the key, and checks the raw body. It prints true or false.
 const nodeVerifier = `
 const { createHmac, timingSafeEqual } = require('node:crypto');
 
@@ -37,22 +36,22 @@ console.log(JSON.stringify(input.map(({ body, header, secret }) =>
   verify(Buffer.from(body, 'base64'), header, secret))));
 `
 
-// A signedLetter is what the verifier reads.
-type signedLetter struct {
+// A signedRequest is one input of the verifier.
+type signedRequest struct {
 	Body   []byte `json:"body"`
 	Header string `json:"header"`
 	Secret string `json:"secret"`
 }
 
-// verifyWithNode runs the verifier over all letters.
-func verifyWithNode(t *testing.T, letters []signedLetter) []bool {
+// verifyWithNode runs the verifier on all requests.
+func verifyWithNode(t *testing.T, requests []signedRequest) []bool {
 	t.Helper()
-	harnesstest.Need(t, "node") // what users run
+	harnesstest.Need(t, "node")
 	script := filepath.Join(t.TempDir(), "verify.js")
 	if err := os.WriteFile(script, []byte(nodeVerifier), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	input, err := json.Marshal(letters)
+	input, err := json.Marshal(requests)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,21 +64,20 @@ func verifyWithNode(t *testing.T, letters []signedLetter) []bool {
 		t.Fatalf("node: %v\n%s", err, stderr.String())
 	}
 	var verdicts []bool
-	if err := json.Unmarshal(output, &verdicts); err != nil || len(verdicts) != len(letters) {
-		t.Fatalf("node answered %d letters with %s: %v", len(letters), output, err)
+	if err := json.Unmarshal(output, &verdicts); err != nil || len(verdicts) != len(requests) {
+		t.Fatalf("node's output for %d requests is %s: %v", len(requests), output, err)
 	}
 	return verdicts
 }
 
-// Signed deliveries of every kind of body, checked by verifiers that are not
-// ours.
-func TestSignaturesVerifyElsewhere(t *testing.T) {
+// Independent verifiers accept the signatures of every kind of body.
+func TestSignaturesPassIndependentVerifiers(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
 	stranger := w.tenant(t, "stranger")
-	in := w.inbox(t, "your-app.com", answers(200))
-	var letters []letter
+	in := w.inbox(t, "your-app.com", respondWith(200))
+	var requests []inboxRequest
 	for _, fields := range []string{
 		`"body":{"event" : "order.paid", "n":1.0}`,
 		`"body":"plain, with \u00e4, \u0000 and\r\n lines."`,
@@ -88,15 +86,15 @@ func TestSignaturesVerifyElsewhere(t *testing.T) {
 		`"method":"DELETE"`,
 	} {
 		acme.queue(t, in.url, `"sign":true,`+fields)
-		letters = append(letters, in.next(t))
+		requests = append(requests, in.next(t))
 	}
 	large := bytes.Repeat([]byte("0123456789"), 90_000)
 	acme.queue(t, in.url, `"sign":true,"body":"`+string(large)+`"`)
-	letters = append(letters, in.next(t))
+	requests = append(requests, in.next(t))
 
 	t.Run("form", func(t *testing.T) {
 		form := regexp.MustCompile(`^t=[1-9][0-9]*,v1=[0-9a-f]{64}$`)
-		for _, l := range letters {
+		for _, l := range requests {
 			wantForm(t, "X-Harepost-Signature", form, l.header.Get("X-Harepost-Signature"))
 		}
 	})
@@ -109,7 +107,7 @@ func TestSignaturesVerifyElsewhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, l := range letters {
+		for _, l := range requests {
 			if err := ours.Verify(l.body, l.header); err != nil {
 				t.Errorf("%s of %d bytes: %v", l.method, len(l.body), err)
 			}
@@ -125,36 +123,35 @@ func TestSignaturesVerifyElsewhere(t *testing.T) {
 		}
 	})
 	t.Run("node", func(t *testing.T) {
-		var given []signedLetter
-		for _, l := range letters {
+		var given []signedRequest
+		for _, l := range requests {
 			header := l.header.Get("X-Harepost-Signature")
 			given = append(given,
-				signedLetter{l.body, header, acme.secret},
-				signedLetter{append(bytes.Clone(l.body), ' '), header, acme.secret},
-				signedLetter{l.body, header, stranger.secret})
+				signedRequest{l.body, header, acme.secret},
+				signedRequest{append(bytes.Clone(l.body), ' '), header, acme.secret},
+				signedRequest{l.body, header, stranger.secret})
 		}
 		for i, verdict := range verifyWithNode(t, given) {
 			if want := i%3 == 0; verdict != want {
-				t.Errorf("letter %d, variant %d: verified is %v", i/3, i%3, verdict)
+				t.Errorf("request %d, variant %d: verified is %v", i/3, i%3, verdict)
 			}
 		}
 	})
 }
 
-// A signature is made for its attempt: a retry after a second has a time of its
-// own, so that receivers may refuse old ones.
-func TestRetriesAreSignedAnew(t *testing.T) {
+// Each attempt is signed with its own timestamp, so that receivers can reject old signatures.
+func TestRetriesGetFreshSignatures(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)
 	acme := w.tenant(t, "acme").verified(t, "your-app.com")
-	in := w.inbox(t, "your-app.com", answers(500, 200))
+	in := w.inbox(t, "your-app.com", respondWith(500, 200))
 	acme.queue(t, in.url, `"sign":true,"body":"again","delivery":{"base_delay_ms":1000,"jitter":"none"}`)
 	first, second := in.next(t), in.next(t)
 	verifier, err := standardwebhooks.NewWebhook(acme.secret)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, l := range []letter{first, second} {
+	for _, l := range []inboxRequest{first, second} {
 		if err := verifier.Verify(l.body, l.header); err != nil {
 			t.Error(err)
 		}
@@ -167,6 +164,6 @@ func TestRetriesAreSignedAnew(t *testing.T) {
 		t.Error("the retry carries the first attempt's signature")
 	}
 	if first.header.Get("Webhook-Id") != second.header.Get("Webhook-Id") {
-		t.Error("the retry has another id, a receiver cannot tell that it is one")
+		t.Error("the retry has a different id, so receivers cannot deduplicate it")
 	}
 }

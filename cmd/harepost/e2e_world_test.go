@@ -22,9 +22,8 @@ import (
 
 const worldAdminToken = "admin-token-of-the-tests"
 
-// A world is a server process and what it connects to, all on loopback: a name server, a
-// certificate authority, and targets, which a test starts with [world.inbox] and
-// [world.target].
+// A world is a server process with its environment on loopback: a name server, a certificate
+// authority, and the targets started by [world.inbox] and [world.target].
 type world struct {
 	t      testing.TB
 	names  *harness.NameServer
@@ -54,7 +53,7 @@ func startWorld(t testing.TB, flags ...string) *world {
 	return w
 }
 
-// setDNS replaces the records of one type, such as "A" or "TXT", that name has.
+// setDNS replaces name's records of one type, such as "A" or "TXT".
 func (w *world) setDNS(name, rrtype string, values ...string) {
 	w.t.Helper()
 	if err := w.names.SetType(name, rrtype, values...); err != nil {
@@ -66,7 +65,7 @@ func (w *world) setDNS(name, rrtype string, values ...string) {
 func newAPIClient(t testing.TB) *http.Client {
 	transport := &http.Transport{MaxIdleConnsPerHost: 64}
 	t.Cleanup(transport.CloseIdleConnections)
-	return &http.Client{Transport: transport, Timeout: processPatience}
+	return &http.Client{Transport: transport, Timeout: processTimeout}
 }
 
 // A reply is a response of the API.
@@ -88,7 +87,7 @@ func (w *world) call(t testing.TB, method, path, key, body string, headers ...st
 	return r
 }
 
-// try is call for a server that may not be running.
+// try is like call but returns an error, for a server that may not be running.
 func (w *world) try(t testing.TB, method, path, key, body string, headers ...string) (reply, error) {
 	req, err := http.NewRequestWithContext(t.Context(), method, w.server.URL+path, strings.NewReader(body))
 	if err != nil {
@@ -109,15 +108,15 @@ func (w *world) try(t testing.TB, method, path, key, body string, headers ...str
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	if err == nil {
-		documented(t, method, path, resp, text)
+		checkDocumented(t, method, path, resp, text)
 	}
 	return reply{t, method + " " + path, resp.StatusCode, resp.Header, text}, err
 }
 
 var theDocument = sync.OnceValues(func() (*apitest.Checker, error) { return apitest.New(api.OpenAPI()) })
 
-// documented checks a response against the OpenAPI document.
-func documented(t testing.TB, method, path string, resp *http.Response, body []byte) {
+// checkDocumented checks a response against the OpenAPI document.
+func checkDocumented(t testing.TB, method, path string, resp *http.Response, body []byte) {
 	t.Helper()
 	c, err := theDocument()
 	if err != nil {
@@ -144,7 +143,7 @@ func (r reply) want(status int) map[string]any {
 	return object
 }
 
-// refused checks the status and the members of an error, and words that must be in it.
+// refused checks an error response's status and fields, and that it contains the given words.
 func (r reply) refused(status int, words ...string) map[string]any {
 	r.t.Helper()
 	object := r.want(status)
@@ -164,7 +163,7 @@ func (r reply) refused(status int, words ...string) map[string]any {
 	return object
 }
 
-// strictJSON decodes one JSON value, which nothing may follow.
+// strictJSON decodes one JSON value and rejects trailing data.
 func strictJSON(text []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	if err := d.Decode(into); err != nil {
@@ -233,7 +232,7 @@ func sendBody(target, fields string) string {
 	return `{"target":"` + target + `"` + fields + `}`
 }
 
-// queue is post for a caller that needs only the id.
+// queue is like post but returns only the id.
 func (c *tenant) queue(t testing.TB, target, fields string) string {
 	t.Helper()
 	return c.post(t, target, fields)["queue_id"].(string)
@@ -315,7 +314,7 @@ func until(t testing.TB, what string, condition func() (bool, string)) {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	deadline := time.NewTimer(processPatience)
+	deadline := time.NewTimer(processTimeout)
 	defer deadline.Stop()
 	for {
 		ok, text := condition()
@@ -325,7 +324,7 @@ func until(t testing.TB, what string, condition func() (bool, string)) {
 		select {
 		case <-tick.C:
 		case <-deadline.C:
-			t.Fatalf("not after %s: %s\n%s", processPatience, what, text)
+			t.Fatalf("timed out after %s waiting until %s\n%s", processTimeout, what, text)
 		}
 	}
 }

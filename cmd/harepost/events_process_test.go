@@ -13,21 +13,21 @@ import (
 	"github.com/harepost/harepost/client/webhook"
 )
 
-// Dead letters cause a signed webhook to the operator. It is a delivery of an account that the
-// admin token gives access to. Its generated secret is the same after a restart.
+// Dead letters trigger a signed webhook to the operator. The webhook is a delivery in the account
+// that the admin token opens, and its generated secret survives a restart.
 func TestDeadLettersSendOperatorEvent(t *testing.T) {
 	t.Parallel()
-	type letter struct {
+	type inboxRequest struct {
 		header http.Header
 		body   []byte
 	}
-	letters := make(chan letter, 16)
+	requests := make(chan inboxRequest, 16)
 	operator := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			t.Error(err)
 		}
-		letters <- letter{r.Header, body}
+		requests <- inboxRequest{r.Header, body}
 	}))
 	defer operator.Close()
 	customer := httptest.NewServer(http.NotFoundHandler())
@@ -56,14 +56,14 @@ func TestDeadLettersSendOperatorEvent(t *testing.T) {
 		}
 		secret = answer.SigningSecret
 		select {
-		case l := <-letters:
+		case l := <-requests:
 			if err := webhook.Verify(l.header, l.body, []string{secret}, 5*time.Minute, time.Now()); err != nil {
 				t.Error(err)
 			}
 			if !strings.Contains(string(l.body), `"type":"dead_letters.many"`) || !strings.Contains(string(l.body), `"dead_letters_last_hour":3`) {
 				t.Errorf("%s run: event %s", run, l.body)
 			}
-		case <-time.After(processPatience):
+		case <-time.After(processTimeout):
 			t.Fatalf("%s run: no event:\n%s", run, s.logs())
 		}
 		if status, text := s.request("GET", "/v1/deliveries?label=dead_letters.many", token, ""); status != http.StatusOK || !strings.Contains(text, operator.URL+"/events") {

@@ -10,8 +10,7 @@ import (
 	"testing"
 )
 
-// What arrives at listen arrives at the program, and its answer at the sender,
-// less what belongs to a connection.
+// listen forwards the request to the program and returns its response, without hop-by-hop headers.
 func TestListenForwardsToALocalProgram(t *testing.T) {
 	program := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
@@ -49,7 +48,7 @@ func TestListenForwardsToALocalProgram(t *testing.T) {
 			t.Errorf("%s, %s: %d %q, want 202 %q", forward, path, resp.StatusCode, text, want)
 		}
 		if resp.Header.Get("X-Program") != "yes" || resp.Header.Get("X-Hop") != "" {
-			t.Errorf("headers of the answer: %v", resp.Header)
+			t.Errorf("response headers: %v", resp.Header)
 		}
 		if status := <-l.ended; status != exitOK || !strings.Contains(l.stdout.String(), "answered 202") {
 			t.Errorf("status %d\n%s", status, l.stdout.String())
@@ -62,7 +61,7 @@ func TestListenForwardsToALocalProgram(t *testing.T) {
 	f("/hook?k=v", "/orders?x=1", "PUT /hook?k=v&x=1")
 }
 
-func TestListenAnswers502WhereNobodyIs(t *testing.T) {
+func TestListenReturns502WhenForwardingFails(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +69,7 @@ func TestListenAnswers502WhereNobodyIs(t *testing.T) {
 	ln.Close()
 	l := startListen(t, "--forward", "http://"+ln.Addr().String())
 	if resp := l.post(t, "/", "{}", "", 1); resp.StatusCode != http.StatusBadGateway {
-		t.Errorf("answered %d", resp.StatusCode)
+		t.Errorf("status %d", resp.StatusCode)
 	}
 	l.end(t)
 	if !strings.Contains(l.stdout.String(), "connection refused") {
@@ -78,7 +77,7 @@ func TestListenAnswers502WhereNobodyIs(t *testing.T) {
 	}
 }
 
-// A request that comes back to where it came from would do so for ever.
+// Forwarding to listen's own address would loop forever.
 func TestListenDoesNotForwardToItself(t *testing.T) {
 	f := func(to, own string, loop bool) {
 		t.Helper()
@@ -119,7 +118,7 @@ func TestListenDoesNotForwardToItself(t *testing.T) {
 	}
 }
 
-// A redirect is the sender's business, and a failure on purpose reaches nobody.
+// Redirects are returned to the sender, and requests that fail on purpose are not forwarded.
 func TestListenForwardsNeitherFailuresNorFollowsRedirects(t *testing.T) {
 	asked := make(chan string, 4)
 	program := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -129,20 +128,20 @@ func TestListenForwardsNeitherFailuresNorFollowsRedirects(t *testing.T) {
 	defer program.Close()
 	l := startListen(t, "--forward", program.URL, "--fail-first", "1", "--retry-after", "5")
 	if resp := l.post(t, "/failed", "{}", "", 1); resp.StatusCode != 503 || resp.Header.Get("Retry-After") != "5" {
-		t.Errorf("answered %d, Retry-After %q", resp.StatusCode, resp.Header.Get("Retry-After"))
+		t.Errorf("status %d, Retry-After %q", resp.StatusCode, resp.Header.Get("Retry-After"))
 	}
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, l.url+"/passed", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	req.Header.Set("X-Harepost-Attempt", "2")
-	resp, err := http.DefaultTransport.RoundTrip(req) // which follows nothing itself
+	resp, err := http.DefaultTransport.RoundTrip(req) // RoundTrip does not follow redirects
 	if err != nil {
 		t.Fatal(err)
 	}
 	resp.Body.Close()
 	if resp.StatusCode != http.StatusFound || resp.Header.Get("Location") != "/elsewhere" {
-		t.Errorf("answered %d, Location %q", resp.StatusCode, resp.Header.Get("Location"))
+		t.Errorf("status %d, Location %q", resp.StatusCode, resp.Header.Get("Location"))
 	}
 	http.DefaultTransport.(*http.Transport).CloseIdleConnections()
 	l.end(t)
@@ -151,12 +150,12 @@ func TestListenForwardsNeitherFailuresNorFollowsRedirects(t *testing.T) {
 	}
 }
 
-func TestListenAnswersEveryRequestWithItsStatus(t *testing.T) {
+func TestListenRespondsWithConfiguredStatus(t *testing.T) {
 	l := startListen(t, "--status", "503", "--retry-after", "5")
 	for attempt := range 2 {
 		resp := l.post(t, "/", "{}", "", attempt+1)
 		if resp.StatusCode != 503 || resp.Header.Get("Retry-After") != "5" {
-			t.Errorf("answered %d, Retry-After %q", resp.StatusCode, resp.Header.Get("Retry-After"))
+			t.Errorf("status %d, Retry-After %q", resp.StatusCode, resp.Header.Get("Retry-After"))
 		}
 	}
 	l.end(t)

@@ -55,7 +55,7 @@ type fullDiskCase struct {
 
 func (c fullDiskCase) run(t *testing.T) {
 	t.Logf("%+v", c)
-	target := returningTarget{arrivals: map[string]int{}}
+	target := recoveringTarget{arrivals: map[string]int{}}
 	urls := make([]string, c.targets)
 	for i := range urls {
 		urls[i] = startReceiver(t, target.handle).URL()
@@ -118,8 +118,8 @@ func (c fullDiskCase) run(t *testing.T) {
 	}
 }
 
-// fill sends until the server has refused everything for two of its checks of the
-// disk. It returns the ids of the accepted sends.
+// fill sends until the server has refused every send for two disk checks. It returns the ids of the
+// accepted sends.
 func (c fullDiskCase) fill(t *testing.T, s *serverProcess, key string, urls []string) (ids []string) {
 	sends := make([]string, max(128<<10/c.bodyBytes, 1))
 	for {
@@ -158,15 +158,15 @@ func (c fullDiskCase) fill(t *testing.T, s *serverProcess, key string, urls []st
 	}
 }
 
-// A returningTarget fails every request until it is given a status.
-type returningTarget struct {
+// A recoveringTarget fails every request until it is given a status.
+type recoveringTarget struct {
 	status atomic.Int64
 
 	mu       sync.Mutex
-	arrivals map[string]int // since it has a status, by delivery id
+	arrivals map[string]int // by delivery id, counted once the status is set
 }
 
-func (r *returningTarget) handle(w http.ResponseWriter, req *http.Request) {
+func (r *recoveringTarget) handle(w http.ResponseWriter, req *http.Request) {
 	status := int(r.status.Load())
 	if _, err := io.Copy(io.Discard, req.Body); err != nil || status == 0 {
 		w.WriteHeader(http.StatusServiceUnavailable)

@@ -15,31 +15,30 @@ import (
 	"testing"
 )
 
-// A canned API answers requests with what a script says, so that the output of
-// commands is the same to the byte every time. That the real one answers so is
-// held by the process tests and the package api.
-type canned struct {
-	mu      sync.Mutex
-	answers map[string][]string // by "METHOD /path?query": one after the other, the last one for ever
-	asked   []string
+// A cannedServer returns scripted API responses, so that command output is deterministic. The
+// process tests and package api check the real server's responses.
+type cannedServer struct {
+	mu               sync.Mutex
+	responsesByRoute map[string][]string // by "METHOD /path?query"; served in order, the last one repeats
+	asked            []string
 }
 
-// ServeHTTP answers with the next answer: a status, a blank, and JSON.
-func (c *canned) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// ServeHTTP writes the next response, which is scripted as a status, a space and JSON.
+func (c *cannedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.asked = append(c.asked, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(bytes.TrimSpace(body))))
-	answers := c.answers[r.Method+" "+r.URL.RequestURI()]
-	if len(answers) == 0 {
+	queue := c.responsesByRoute[r.Method+" "+r.URL.RequestURI()]
+	if len(queue) == 0 {
 		w.WriteHeader(http.StatusTeapot)
 		fmt.Fprintf(w, `{"error":"the script has no answer to %s %s"}`, r.Method, r.URL.RequestURI())
 		return
 	}
-	if len(answers) > 1 {
-		c.answers[r.Method+" "+r.URL.RequestURI()] = answers[1:]
+	if len(queue) > 1 {
+		c.responsesByRoute[r.Method+" "+r.URL.RequestURI()] = queue[1:]
 	}
-	status, text, _ := strings.Cut(answers[0], " ")
+	status, text, _ := strings.Cut(queue[0], " ")
 	if status == "429" || status == "503" {
 		w.Header().Set("Retry-After", "7")
 	}
@@ -49,7 +48,7 @@ func (c *canned) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	io.WriteString(w, text)
 }
 
-func (c *canned) takeAsked() []string {
+func (c *cannedServer) takeRequests() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	asked := c.asked
@@ -57,10 +56,10 @@ func (c *canned) takeAsked() []string {
 	return asked
 }
 
-// Scripts of commands with what the API answers ("<" lines), what the command
-// asks it (">"), prints ("|" on standard output, "!" on standard error) and ends
-// with ("="). With HAREPOST_GOLDEN=write they are written anew.
-func TestCommandsPrintWhatTheyPrinted(t *testing.T) {
+// Each script lists commands with the API's responses ("<"), the expected requests (">"), standard
+// output ("|"), standard error ("!") and exit status ("="). HAREPOST_GOLDEN=write updates the
+// scripts.
+func TestCommandsMatchGoldenScripts(t *testing.T) {
 	scripts, err := filepath.Glob("testdata/commands/*.txt")
 	if err != nil || len(scripts) == 0 {
 		t.Fatalf("no scripts: %v", err)
@@ -75,7 +74,7 @@ func playScript(t *testing.T, script string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api := &canned{answers: map[string][]string{}}
+	api := &cannedServer{responsesByRoute: map[string][]string{}}
 	server := httptest.NewServer(api)
 	defer server.Close()
 	var played strings.Builder
@@ -84,12 +83,12 @@ func playScript(t *testing.T, script string) {
 		switch {
 		case strings.HasPrefix(line, "< "):
 			request, answer, _ := strings.Cut(line[2:], " => ")
-			api.answers[request] = append(api.answers[request], answer)
+			api.responsesByRoute[request] = append(api.responsesByRoute[request], answer)
 			fmt.Fprintln(&played, line)
 		case strings.HasPrefix(line, "$ "):
 			fmt.Fprintln(&played, line)
 			playCommand(t, &played, server.URL, api, line[2:])
-			clear(api.answers)
+			clear(api.responsesByRoute)
 		case line == "" || strings.HasPrefix(line, "#"):
 			fmt.Fprintln(&played, line)
 		}
@@ -99,14 +98,14 @@ func playScript(t *testing.T, script string) {
 		return
 	}
 	if played.String() != string(text) {
-		t.Errorf("%s is not what was played; HAREPOST_GOLDEN=write go test writes it anew. Played:\n%s", script, played.String())
+		t.Errorf("output differs from %s; run with HAREPOST_GOLDEN=write to update it. Got:\n%s", script, played.String())
 	}
 }
 
-// words of a script's command: separated by blanks, or within '...'.
+// scriptWord matches one word of a command: space-separated or in single quotes.
 var scriptWord = regexp.MustCompile(`'[^']*'|\S+`)
 
-func playCommand(t *testing.T, played *strings.Builder, url string, api *canned, command string) {
+func playCommand(t *testing.T, played *strings.Builder, url string, api *cannedServer, command string) {
 	var args []string
 	input := ""
 	for _, word := range scriptWord.FindAllString(command, -1) {
@@ -121,12 +120,12 @@ func playCommand(t *testing.T, played *strings.Builder, url string, api *canned,
 	}
 	var out, errs bytes.Buffer
 	status := run(&shell{ctx: t.Context(), in: strings.NewReader(input), out: &out, err: &errs}, args)
-	for _, asked := range api.takeAsked() {
-		fmt.Fprintf(played, "> %s\n", steady(strings.ReplaceAll(asked, "\n", `\n`)))
+	for _, asked := range api.takeRequests() {
+		fmt.Fprintf(played, "> %s\n", maskTimes(strings.ReplaceAll(asked, "\n", `\n`)))
 	}
 	for _, stream := range []struct{ mark, text string }{{"|", out.String()}, {"!", errs.String()}} {
 		for line := range strings.Lines(strings.ReplaceAll(stream.text, url, "URL")) {
-			fmt.Fprintf(played, "%s %s\n", stream.mark, steady(strings.TrimSuffix(line, "\n")))
+			fmt.Fprintf(played, "%s %s\n", stream.mark, maskTimes(strings.TrimSuffix(line, "\n")))
 		}
 	}
 	fmt.Fprintf(played, "= %d\n", status)
@@ -137,14 +136,14 @@ var (
 	nearbyTime   = regexp.MustCompile(`20(2[6-9]|[3-9]\d)-\d\d-\d\dT[0-9:.%A]+Z`)
 )
 
-// steady replaces what depends on when a test runs: canned times are of 2025.
-func steady(line string) string {
+// maskTimes replaces text that depends on the current time. Scripted times are in 2025.
+func maskTimes(line string) string {
 	line = relativeTime.ReplaceAllString(line, "(RELATIVE)")
 	return nearbyTime.ReplaceAllString(line, "NOW")
 }
 
-// A script of ours is only as good as its answers: they are JSON.
-func TestScriptsHoldJSON(t *testing.T) {
+// The responses in the scripts must be valid JSON.
+func TestGoldenResponsesAreValidJSON(t *testing.T) {
 	scripts, _ := filepath.Glob("testdata/commands/*.txt")
 	for _, script := range scripts {
 		text, err := os.ReadFile(script)

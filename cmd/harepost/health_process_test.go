@@ -17,7 +17,7 @@ func TestHealthReportsReadiness(t *testing.T) {
 	u.prints(`{"status":"ready","accepting_sends":true}`, exitOK, "health", "--json")
 	s.Kill()
 	u.prints("refused", exitFailed, "health")
-	u.runs(exitUsage, "health", "--timeout", "0s")
+	u.run(exitUsage, "health", "--timeout", "0s")
 
 	responds := func(wants string, exit, status int, body string) {
 		t.Helper()
@@ -34,7 +34,7 @@ func TestHealthReportsReadiness(t *testing.T) {
 	responds("ready", exitOK, 200, `{"status":"ready"}`)
 }
 
-// In the environment of `harepost serve`, health finds the server by the variables of serve.
+// health finds the server through the environment variables of `harepost serve`.
 func TestHealthReadsVariablesOfServe(t *testing.T) {
 	t.Parallel()
 	ready := func(env ...string) {

@@ -10,14 +10,14 @@ import (
 	"testing"
 )
 
-// A mute input has something to say at first, and then nothing for ever.
-type mute struct {
+// A stalledReader returns some data and then blocks until the test ends.
+type stalledReader struct {
 	first   io.Reader
-	waiting func()          // is called when somebody waits for more
-	ended   <-chan struct{} // when the test does
+	waiting func()          // called when Read is about to block
+	ended   <-chan struct{} // closed when the test ends
 }
 
-func (s *mute) Read(p []byte) (int, error) {
+func (s *stalledReader) Read(p []byte) (int, error) {
 	if n, err := s.first.Read(p); n > 0 || err != io.EOF {
 		return n, err
 	}
@@ -34,13 +34,13 @@ func interruptedAt(t *testing.T, input string, args ...string) (status int, stde
 	ended := make(chan struct{})
 	defer close(ended)
 	var out, errs bytes.Buffer
-	sh := &shell{ctx: ctx, in: &mute{strings.NewReader(input), interrupt, ended}, out: &out, err: &errs}
+	sh := &shell{ctx: ctx, in: &stalledReader{strings.NewReader(input), interrupt, ended}, out: &out, err: &errs}
 	status = run(sh, args)
 	return status, errs.String()
 }
 
-// Ctrl-C ends a command that waits for an input which does not come.
-func TestAnInterruptEndsTheReadingOfAnInput(t *testing.T) {
+// Ctrl-C stops a command that is blocked reading its input.
+func TestInterruptStopsBlockedRead(t *testing.T) {
 	api, env := cannedAPI(t, map[string][]string{
 		"POST /v1/send/batch": {`202 {"results":[{"queue_id":"hr_1","status":"queued"}]}`},
 	})
@@ -61,7 +61,7 @@ func TestAnInterruptEndsTheReadingOfAnInput(t *testing.T) {
 	f("half a bo", "interrupted", "send", target, "--data-file", "-")
 	f(`{"target":"https://a.exam`, "interrupted; nothing was sent", "send", "--batch", "-")
 	f(`{"target":"https://a.example/"}`+"\n", "interrupted; nothing was sent", "send", "--batch", "-")
-	if asked := api.takeAsked(); len(asked) != 0 {
+	if asked := api.takeRequests(); len(asked) != 0 {
 		t.Errorf("after an interrupt: %q", asked)
 	}
 	f("", "interrupted: nothing was restored", "restore", "-", dir)
@@ -72,8 +72,8 @@ func TestAnInterruptEndsTheReadingOfAnInput(t *testing.T) {
 	}
 }
 
-// A check of much data ends when it is told to, and calls nothing damaged.
-func TestAnInterruptEndsACheck(t *testing.T) {
+// An interrupted check stops and does not report damage.
+func TestInterruptStopsCheck(t *testing.T) {
 	dir := t.TempDir()
 	if err := prepareDataDir(dir); err != nil {
 		t.Fatal(err)
@@ -91,8 +91,7 @@ func TestAnInterruptEndsACheck(t *testing.T) {
 	}
 }
 
-// What stands in a file that is read is read, and no more than that.
-func TestAnInterruptibleReaderReads(t *testing.T) {
+func TestInterruptibleReaderReturnsAllData(t *testing.T) {
 	got, err := io.ReadAll(interruptible{t.Context(), strings.NewReader(strings.Repeat("text ", 10_000))})
 	if err != nil || string(got) != strings.Repeat("text ", 10_000) {
 		t.Errorf("%d bytes, %v", len(got), err)

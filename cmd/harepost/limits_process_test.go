@@ -10,7 +10,7 @@ import (
 
 // A send at the limit is accepted, and one above it is refused. All limits differ, so that no
 // two can be confused.
-func TestLimitsAreThoseOfTheirFlags(t *testing.T) {
+func TestLimitFlagsAreEnforced(t *testing.T) {
 	t.Parallel()
 	const headers, headerBytes, urlChars, keyChars, metadataBytes, requestBytes = 5, 300, 111, 33, 77, 2000
 	s := startServer(t, "--dev", "--retention-finished", "2h", "--retention-dead", "3h",
@@ -22,11 +22,11 @@ func TestLimitsAreThoseOfTheirFlags(t *testing.T) {
 	padded := func(text string, n int) string { return strings.Replace(text, "PAD", x(n-len(text)+len("PAD")), 1) }
 
 	limits := []struct {
-		flag   string
-		limit  int
-		status int                // above the limit
-		says   string             // in the response above the limit
-		send   func(n int) string // a send that has n of it
+		flag     string
+		limit    int
+		status   int                // above the limit
+		wantText string             // in the response above the limit
+		send     func(n int) string // returns a send in which the limited quantity is n
 	}{
 		{"--max-headers", headers, http.StatusBadRequest, fmt.Sprint("more than ", headers), func(n int) string {
 			var fields []string
@@ -53,15 +53,15 @@ func TestLimitsAreThoseOfTheirFlags(t *testing.T) {
 	}
 	for _, l := range limits {
 		if status, text := s.request("POST", "/v1/send", key, l.send(l.limit)); status != http.StatusAccepted {
-			t.Errorf("%s %d: %d of them get %d %s", l.flag, l.limit, l.limit, status, text)
+			t.Errorf("%s %d: a send with %d got %d %s", l.flag, l.limit, l.limit, status, text)
 		}
-		if status, text := s.request("POST", "/v1/send", key, l.send(l.limit+1)); status != l.status || !strings.Contains(text, l.says) {
-			t.Errorf("%s %d: %d of them get %d %s, want %d and %q", l.flag, l.limit, l.limit+1, status, text, l.status, l.says)
+		if status, text := s.request("POST", "/v1/send", key, l.send(l.limit+1)); status != l.status || !strings.Contains(text, l.wantText) {
+			t.Errorf("%s %d: a send with %d got %d %s, want %d and %q", l.flag, l.limit, l.limit+1, status, text, l.status, l.wantText)
 		}
 	}
 }
 
-// The effect of some of these flags would show only after an hour.
+// The test reads the settings directly, because some take an hour to have a visible effect.
 func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	c := mustParseServe(t, "--data-dir", "x", "--rate-limit", "2", "--lane-concurrency", "3", "--max-in-flight", "4",
 		"--max-request-bytes", "5", "--max-connections", "6", "--max-url-chars", "7", "--max-headers", "8", "--max-header-bytes", "9",
@@ -73,7 +73,7 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	f := func(setting string, got, want any) {
 		t.Helper()
 		if got != want {
-			t.Errorf("%s is %v, its flag said %v", setting, got, want)
+			t.Errorf("%s is %v, want the flag's value %v", setting, got, want)
 		}
 	}
 	f("RatePerMinute", e.RatePerMinute, 2)
@@ -128,7 +128,7 @@ func TestIdempotencyWindow(t *testing.T) {
 	})
 	until(t, "a new delivery after the window", func() (bool, string) {
 		id, beganLater, endedLater := send()
-		// Milliseconds count: a send at 0.9 may be one at 0.
+		// Send times are truncated to milliseconds.
 		if age := endedLater.Sub(began); id != first && age < window-time.Millisecond {
 			t.Errorf("after %s of %s another delivery was made", age, window)
 		}

@@ -24,19 +24,19 @@ import (
 
 const testSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 
-// A listening is `harepost listen` in this process.
-type listening struct {
+// A listenRun is a `harepost listen` running in this process.
+type listenRun struct {
 	url            string
-	stop           func() // as Ctrl-C
+	stop           func() // acts like Ctrl-C
 	ended          chan int
 	stdout, stderr *harness.Output
 }
 
 // startListen runs `harepost listen` with args on a free port.
-func startListen(t *testing.T, args ...string) *listening {
+func startListen(t *testing.T, args ...string) *listenRun {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	l := &listening{stop: cancel, ended: make(chan int, 1), stdout: new(harness.Output), stderr: new(harness.Output)}
+	l := &listenRun{stop: cancel, ended: make(chan int, 1), stdout: new(harness.Output), stderr: new(harness.Output)}
 	line := &firstLine{w: l.stderr, line: make(chan string, 1)}
 	go func() {
 		sh := &shell{ctx: ctx, in: strings.NewReader(""), out: l.stdout, err: line}
@@ -47,12 +47,12 @@ func startListen(t *testing.T, args ...string) *listening {
 	case text := <-line.line:
 		l.url = regexp.MustCompile(`http://[^,]+`).FindString(text)
 	case status := <-l.ended:
-		t.Fatalf("listen %q ended with status %d: %s", args, status, l.stderr.String())
+		t.Fatalf("listen %q exited with status %d: %s", args, status, l.stderr.String())
 	}
 	return l
 }
 
-// A firstLine hands the first text that is written to a channel.
+// A firstLine is a writer that sends its first write to a channel.
 type firstLine struct {
 	w    io.Writer
 	line chan string
@@ -66,7 +66,7 @@ func (f *firstLine) Write(p []byte) (int, error) {
 }
 
 // post sends a request as Harepost would; it is signed when secret is set.
-func (l *listening) post(t *testing.T, path, body, secret string, attempt int) *http.Response {
+func (l *listenRun) post(t *testing.T, path, body, secret string, attempt int) *http.Response {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, l.url+path, strings.NewReader(body))
 	if err != nil {
@@ -87,8 +87,8 @@ func (l *listening) post(t *testing.T, path, body, secret string, attempt int) *
 	return resp
 }
 
-// sign adds both signatures. The standard one comes from the reference
-// library, the other is written out, as the contract states it.
+// sign adds both signatures. The Standard Webhooks signature comes from the reference library;
+// Harepost's own is computed here as the contract specifies.
 func sign(t *testing.T, h http.Header, body []byte, secret string) {
 	t.Helper()
 	now := time.Now()
@@ -106,14 +106,14 @@ func sign(t *testing.T, h http.Header, body []byte, secret string) {
 	h.Set("X-Harepost-Signature", fmt.Sprintf("t=%d,v1=%s", now.Unix(), hmacHex(secret, fmt.Sprintf("%d.%s", now.Unix(), body))))
 }
 
-func (l *listening) end(t *testing.T) int {
+func (l *listenRun) end(t *testing.T) int {
 	t.Helper()
 	l.stop()
 	select {
 	case status := <-l.ended:
 		return status
-	case <-time.After(processPatience):
-		t.Fatal("listen does not end")
+	case <-time.After(processTimeout):
+		t.Fatal("listen did not exit")
 		return -1
 	}
 }
@@ -137,7 +137,7 @@ func TestListenPrintsARequestAndVerifiesBothSignatures(t *testing.T) {
 	t.Parallel()
 	l := startListen(t, "--secret", testSecret)
 	if resp := l.post(t, "/orders?id=1", `{"order":1}`, testSecret, 1); resp.StatusCode != http.StatusOK {
-		t.Errorf("answered %d", resp.StatusCode)
+		t.Errorf("status %d", resp.StatusCode)
 	}
 	if status := l.end(t); status != exitOK {
 		t.Errorf("status %d", status)
@@ -149,7 +149,7 @@ func TestListenPrintsARequestAndVerifiesBothSignatures(t *testing.T) {
 	}
 }
 
-func TestListenEndsWithStatusOneAfterAWrongSignature(t *testing.T) {
+func TestListenExitsWithStatusOneAfterWrongSignature(t *testing.T) {
 	t.Parallel()
 	f := func(name, secret string, change func(http.Header)) {
 		t.Helper()
@@ -198,8 +198,8 @@ func TestListenFailsTheFirstAttemptsOfEveryDelivery(t *testing.T) {
 	}
 }
 
-// The same seed fails the same requests; about the share that was asked for.
-func TestListenFailsAShareThatTheSeedRepeats(t *testing.T) {
+// About the requested fraction of requests fails, and the same seed fails the same requests.
+func TestListenRandomFailuresFollowSeed(t *testing.T) {
 	t.Parallel()
 	pattern := func() string {
 		l := startListen(t, "--fail-rate", "0.5", "--seed", "7")
@@ -219,7 +219,7 @@ func TestListenFailsAShareThatTheSeedRepeats(t *testing.T) {
 	}
 }
 
-func TestListenCountsToItsEndAndPrintsJSON(t *testing.T) {
+func TestListenExitsAfterCountAndPrintsJSON(t *testing.T) {
 	t.Parallel()
 	l := startListen(t, "--count", "2", "--json", "--secret", testSecret)
 	l.post(t, "/a", "one", testSecret, 1)
@@ -246,7 +246,7 @@ func TestListenCountsToItsEndAndPrintsJSON(t *testing.T) {
 	}
 }
 
-// What came from the network must not steer the terminal.
+// Data from the network must not be able to control the terminal.
 func TestListenPrintsNoControlCharacters(t *testing.T) {
 	t.Parallel()
 	l := startListen(t, "--body-bytes", "64")
@@ -266,36 +266,36 @@ func TestListenPrintsNoControlCharacters(t *testing.T) {
 	}
 }
 
-// hmacHex is the v1 of X-Harepost-Signature.
+// hmacHex returns the v1 value of X-Harepost-Signature.
 func hmacHex(secret, signed string) string {
 	m := hmac.New(sha256.New, []byte(secret))
 	m.Write([]byte(signed))
 	return hex.EncodeToString(m.Sum(nil))
 }
 
-// --delay holds the answer back. How much longer it takes is the machine's.
-func TestListenDelaysItsAnswers(t *testing.T) {
-	t.Parallel() // it mostly waits
+// Only the minimum delay is checked, because a busy machine may add any amount.
+func TestListenDelaysResponses(t *testing.T) {
+	t.Parallel() // the test mostly waits
 	const delay = 2 * time.Second
 	l := startListen(t, "--delay", delay.String())
 	began := time.Now()
 	resp := l.post(t, "/", "{}", "", 1)
 	if took := time.Since(began); resp.StatusCode != http.StatusOK || took < delay {
-		t.Errorf("answered %d after %s, want 200 after %s at least", resp.StatusCode, took, delay)
+		t.Errorf("status %d after %s, want 200 after %s at least", resp.StatusCode, took, delay)
 	}
 	if status := l.end(t); status != exitOK {
 		t.Errorf("status %d", status)
 	}
 }
 
-// What is answered on purpose says so, and does not say that all went well.
-func TestListenAnswersHonestly(t *testing.T) {
+// The body of a deliberate failure says that it is deliberate and does not claim success.
+func TestListenResponseBodyMatchesStatus(t *testing.T) {
 	f := func(status int, want string) {
 		t.Helper()
 		w := httptest.NewRecorder()
 		answer{Status: status}.plain().write(w)
 		if got := strings.TrimSpace(w.Body.String()); w.Code != status || got != want {
-			t.Errorf("%d is answered with %d %s, want %s", status, w.Code, got, want)
+			t.Errorf("configured status %d: got %d %s, want %s", status, w.Code, got, want)
 		}
 	}
 	f(200, `{"received":true}`)
@@ -306,9 +306,8 @@ func TestListenAnswersHonestly(t *testing.T) {
 	f(503, `{"error":"refused on purpose"}`)
 }
 
-// Nobody is told that an answer arrived which had nobody to go to. It waits for
-// the sender to leave, not for the delay.
-func TestListenSeesThatTheSenderHadGone(t *testing.T) {
+// If the sender disconnects during the delay, listen stops waiting and reports the disconnect.
+func TestListenReportsDisconnectedSender(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"--count", "1"}, {"--count", "1", "--json"}} {
 		l := startListen(t, append(args, "--delay", "10m")...)
@@ -327,7 +326,7 @@ func TestListenSeesThatTheSenderHadGone(t *testing.T) {
 	}
 }
 
-func TestListenCountsWhatWasWrong(t *testing.T) {
+func TestListenSummaryCountsFailures(t *testing.T) {
 	t.Parallel()
 	f := func(count int, want string) {
 		t.Helper()
@@ -350,7 +349,7 @@ func TestListenUsesColoursOnTerminalOnly(t *testing.T) {
 	post := func(text func() string) {
 		t.Helper()
 		eventually(t, "end with Ctrl-C", text)
-		l := &listening{url: regexp.MustCompile(`http://[^,]+`).FindString(text())}
+		l := &listenRun{url: regexp.MustCompile(`http://[^,]+`).FindString(text())}
 		l.post(t, "/", "{}", "", 1)
 		l.post(t, "/", "{}", "", 2)
 	}
@@ -368,7 +367,7 @@ func TestListenUsesColoursOnTerminalOnly(t *testing.T) {
 
 	piped := startProcess(t, nil, nil, args...)
 	post(piped.Stderr.String)
-	if err := piped.Wait(patience(t)); err != nil {
+	if err := piped.Wait(timeoutContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	if text := piped.Stdout.String() + piped.Stderr.String(); strings.Contains(text, "\x1b") || !strings.Contains(text, "503 Service Unavailable") {

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain looks for goroutines that the tests have left. Tests that need a running
-// server get it from [startServer], and other processes from [runProcess].
+// TestMain checks for leaked goroutines. Tests that need a running server use [startServer]; other
+// processes are run by [runProcess].
 func TestMain(m *testing.M) {
 	time.Local = time.UTC // before any goroutine reads it: golden output has times
 	// A command that a test runs by mistake must not reach a developer's server.
@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 	}
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
-		// It looks only every ten seconds whether its server has ended.
+		// This goroutine checks only every ten seconds whether its server has stopped.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
 }
 

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestAMomentIsATimeOrADuration(t *testing.T) {
+func TestMomentParsesTimeOrDuration(t *testing.T) {
 	now := time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC)
 	f := func(text string, ago, ahead time.Time) {
 		t.Helper()
@@ -24,11 +24,11 @@ func TestAMomentIsATimeOrADuration(t *testing.T) {
 	local := time.Date(2026, 6, 10, 0, 0, 0, 0, time.Local)
 	f("2026-06-10", local, local)
 	if !(moment{}).ago(now).IsZero() {
-		t.Error("no moment is a moment")
+		t.Error("an unset moment yields a time")
 	}
 	for _, wrong := range []string{"", "yesterday", "-1h", "0s", "2026-13-01"} {
 		if new(moment).UnmarshalText([]byte(wrong)) == nil {
-			t.Errorf("%q was taken", wrong)
+			t.Errorf("%q was accepted", wrong)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (d *fullDisk) Write(p []byte) (int, error) {
 func TestCommandFailsWhenOutputIsLost(t *testing.T) {
 	page := `200 {"data":[{"queue_id":"hr_1","target":"https://your-app.com/","method":"POST","status":"delivered","created_at":"2025-06-10T14:22:10Z","updated_at":"2025-06-10T14:22:12Z","attempts":1}],"next_cursor":null}`
 	account := `{"account_id":"acc_1","name":"zz","api_key":"hp_live_x","signing_secret":"whsec_x","created_at":"2025-06-10T14:22:10Z"}`
-	api := &canned{answers: map[string][]string{
+	api := &cannedServer{responsesByRoute: map[string][]string{
 		"POST /v1/keys":               {`201 {"id":"key_1","prefix":"hp_live_abcd","api_key":"hp_live_abcdefgh","created_at":"2025-06-10T14:22:10Z"}`},
 		"POST /v1/accounts":           {"201 " + account},
 		"GET /v1/accounts/acc_1":      {"200 " + account},
@@ -84,7 +84,7 @@ func TestCommandFailsWhenOutputIsLost(t *testing.T) {
 // A list of many pages is not read further once its output fails.
 func TestListEndsWhenOutputFails(t *testing.T) {
 	const page = `200 {"data":[{"queue_id":"hr_1","target":"https://your-app.com/","method":"POST","status":"delivered","created_at":"2025-06-10T14:22:10Z","updated_at":"2025-06-10T14:22:12Z","attempts":1}],"next_cursor":"c1"}`
-	api := &canned{answers: map[string][]string{"GET /v1/deliveries?limit=100": {page}, "GET /v1/deliveries?cursor=c1&limit=100": {page}}}
+	api := &cannedServer{responsesByRoute: map[string][]string{"GET /v1/deliveries?limit=100": {page}, "GET /v1/deliveries?cursor=c1&limit=100": {page}}}
 	server := httptest.NewServer(api)
 	defer server.Close()
 	var errs bytes.Buffer
@@ -93,12 +93,12 @@ func TestListEndsWhenOutputFails(t *testing.T) {
 	if status != exitFailed || !strings.Contains(errs.String(), "no space left on device") {
 		t.Errorf("status %d\n%s", status, errs.String())
 	}
-	if asked := api.takeAsked(); len(asked) != 2 {
+	if asked := api.takeRequests(); len(asked) != 2 {
 		t.Errorf("requests %q, although the second page could not be printed", asked)
 	}
 }
 
-// A lost output changes the exit status, unless the storage has failed.
+// A failed write to the output changes the exit status, unless storage has failed.
 func TestOutputVerdict(t *testing.T) {
 	refused := exitWith(exitRefused, errors.New("400 no"))
 	f := func(name string, lost bool, err error, want int) {

@@ -10,7 +10,7 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-func TestColumnsAlignWhateverIsPainted(t *testing.T) {
+func TestColumnsAlignWithColours(t *testing.T) {
 	p := painter(true)
 	tab := newTable("ID", "STATUS", "TARGET")
 	tab.add(plain("ä"), cell{"delivered", p.status}, plain("x"))
@@ -28,7 +28,7 @@ func TestColumnsAlignWhateverIsPainted(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", bare, want)
 	}
 	if bare == out.String() {
-		t.Error("nothing was painted")
+		t.Error("the output has no colours")
 	}
 }
 
@@ -40,7 +40,7 @@ func TestNoColourWithoutATerminal(t *testing.T) {
 	}
 }
 
-func TestDurationsAndSizesAsPeopleSayThem(t *testing.T) {
+func TestDurationAndSizeFormatting(t *testing.T) {
 	d := func(d time.Duration, want string) {
 		t.Helper()
 		if got := shortDuration(d); got != want {
@@ -68,8 +68,8 @@ func TestDurationsAndSizesAsPeopleSayThem(t *testing.T) {
 	b(3<<29, "1.5 GiB")
 }
 
-// On a terminal a line keeps to its width; in a pipe nothing is lost.
-func TestATableKeepsToTheTerminal(t *testing.T) {
+// Lines are cut to the width of a terminal, but never in a pipe.
+func TestTableFitsTerminalWidth(t *testing.T) {
 	f := func(width int, want string) {
 		t.Helper()
 		tab := newTable("ID", "TARGET")
@@ -86,7 +86,7 @@ func TestATableKeepsToTheTerminal(t *testing.T) {
 	f(5, "ID  TARGET\na   https://you…\nb   short\n")
 }
 
-// A terminal has 80 columns unless its user makes it wider.
+// Most terminals have 80 columns.
 func TestTableLeavesOutLessImportantColumns(t *testing.T) {
 	deliveries := make([]client.Summary, 2)
 	for i := range deliveries {
@@ -114,7 +114,7 @@ func TestTableLeavesOutLessImportantColumns(t *testing.T) {
 	f(56, "QUEUE_ID                       STATUS       TARGET\n"+row+row)
 }
 
-func TestATableGoesOnAsWideAsItBegan(t *testing.T) {
+func TestTableKeepsColumnWidthsAcrossPages(t *testing.T) {
 	tab := newTable("ID", "TARGET")
 	tab.add(plain("a-long-one"), plain("x"))
 	tab = tab.next()

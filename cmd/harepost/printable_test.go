@@ -25,10 +25,10 @@ func TestPrintableEscapesHiddenCharacters(t *testing.T) {
 	f("\U000e0041", `\U000e0041`)
 }
 
-// hidden are characters that must reach no terminal as they are.
+// hidden holds characters that must be escaped before they reach a terminal.
 const hidden = "\x1b\u009b\u202e\u200b\U000e0041"
 
-// Whatever a server responds, no command writes hidden characters, and --json means the same.
+// Commands escape hidden characters in any response, and the escaping preserves --json values.
 func TestCommandsEscapeHiddenCharacters(t *testing.T) {
 	t.Parallel()
 	quoted, err := json.Marshal("a" + hidden)
@@ -62,7 +62,7 @@ func TestCommandsEscapeHiddenCharacters(t *testing.T) {
 				if err := json.Unmarshal([]byte(stdout), &v); err != nil {
 					t.Errorf("%q: %v in %s", args, err, stdout)
 				} else if again, _ := json.Marshal(v); !strings.Contains(string(again), strings.Trim(text, `"`)) {
-					t.Errorf("%q: %s means something else", args, stdout)
+					t.Errorf("%q: %s decodes to a different value", args, stdout)
 				}
 			}
 		}

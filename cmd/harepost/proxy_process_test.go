@@ -55,7 +55,7 @@ func TestDeliveryThroughEgressProxy(t *testing.T) {
 	}
 }
 
-// The start says which proxy is used, and that a variable's is not.
+// At startup the server logs which proxy it uses, and that it ignores proxy environment variables.
 func TestAnnounceProxy(t *testing.T) {
 	proxy, err := transport.ParseProxy("http://u:secret@proxy:3128")
 	if err != nil {

@@ -50,24 +50,24 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 		if err != nil || resp.StatusCode != http.StatusAccepted && resp.StatusCode != http.StatusServiceUnavailable {
 			t.Fatalf("%s %s %v", resp.Status, answer, err)
 		}
-		documented(t, http.MethodPost, "/v1/send/batch", resp, answer)
+		checkDocumented(t, http.MethodPost, "/v1/send/batch", resp, answer)
 		if i := strings.Index(string(answer), `"storage limit reached"`); i >= 0 {
 			refusal = string(answer[i:min(i+200, len(answer))])
 		}
 		return strings.Count(string(answer), `"queue_id"`), refusal
 	}
-	deadline := time.After(6 * processPatience) // of all waits together
+	deadline := time.After(6 * processTimeout) // for all waits together
 	wait := func(what string) {
 		select {
 		case <-time.After(200 * time.Millisecond): // the maintenance loop runs once a second, in another process
 		case <-deadline:
-			t.Fatalf("%s: not in time\n%s", what, s.logs())
+			t.Fatalf("%s: timed out\n%s", what, s.logs())
 		}
 	}
 	u := newUser(t, s.URL, key)
 	sent := 0
 	// Nothing is delivered while the destination is paused, so that the directory fills up.
-	u.runs(exitOK, "destinations", "pause", up.url)
+	u.run(exitOK, "destinations", "pause", up.url)
 	refusal := ""
 	// A single refusal may be temporary, until the log is truncated.
 	for inARow := 0; inARow < 15; {
@@ -80,10 +80,10 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 		wait("lasting refusals while nothing is finished")
 	}
 	if !strings.Contains(refusal, "this send was not accepted") || !strings.Contains(refusal, "507") {
-		t.Errorf("the refusal says %s", refusal)
+		t.Errorf("unexpected refusal: %s", refusal)
 	}
 	u.prints("507|storage limit reached", exitNotNow, "send", up.url, "-d", "x")
-	u.runs(exitOK, "destinations", "resume", up.url)
+	u.run(exitOK, "destinations", "resume", up.url)
 	for sent < limit*3/2 {
 		n, _ := batch(up.url)
 		if sent += n * 60 << 10; n == 0 {
@@ -91,14 +91,15 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 		}
 	}
 	for !strings.Contains(s.logs(), "for their size") {
-		wait("the log says what was dropped")
+		wait("the drop is logged")
 	}
-	// It is larger for moments: the files of dropped deliveries are deleted later.
+	// The directory may exceed the limit briefly, until the files of dropped deliveries are
+	// deleted.
 	for directoryBytes(t, s.DataDir) > limit*5/4 {
 		wait("the directory is near its limit")
 	}
-	// Finished deliveries are dropped for pending ones, too.
-	u.runs(exitOK, "destinations", "pause", up.url)
+	// Finished deliveries are also dropped to make space for pending ones.
+	u.run(exitOK, "destinations", "pause", up.url)
 	for taken := 0; taken < 2; {
 		n, _ := batch(up.url)
 		if taken += n / 100; n == 0 {
@@ -111,7 +112,7 @@ func directoryBytes(t *testing.T, dir string) (n int64) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(_ string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
-			return nil // files come and go
+			return nil // the server may delete files during the walk
 		}
 		if info, err := d.Info(); err == nil {
 			n += info.Size()

@@ -18,7 +18,7 @@ import (
 	"github.com/harepost/harepost/raftstore"
 )
 
-// reload sends SIGHUP, waits for the reload and returns what it logged.
+// reload sends SIGHUP, waits for the reload and returns its log output.
 func (s *serverProcess) reload() string {
 	s.t.Helper()
 	before := len(s.logs())
@@ -137,7 +137,8 @@ func TestSIGHUPReloadsTokensInCluster(t *testing.T) {
 }
 
 func TestSIGHUPStopsServerOnTerminal(t *testing.T) {
-	// Under nohup(1) the server would inherit that SIGHUP is ignored. A handler is not inherited.
+	// Under nohup(1) the server would inherit an ignored SIGHUP. Installing a handler prevents
+	// that.
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)

@@ -22,7 +22,7 @@ func takeBackup(t *testing.T) (file, id, key string) {
 	key = s.devKey()
 	id = newUser(t, s.URL, key).sent(exitOK, refusingURL(), "--delay", "1h", "-d", "precious")
 	file = filepath.Join(t.TempDir(), "x.tar")
-	operatorOf(t, s.URL).runs(exitOK, "backup", file)
+	operatorOf(t, s.URL).run(exitOK, "backup", file)
 	s.stop()
 	return file, id, key
 }
@@ -82,8 +82,7 @@ func TestRestoreFillsAnEmptyDirectory(t *testing.T) {
 	checkNoLeftovers(t, here)
 }
 
-// containerScript sets up what the container image has: a volume at $0 as the data directory,
-// on a read-only root.
+// containerScript imitates the container image: a read-only root with a data volume at $0.
 const containerScript = `
 mount --bind "$0/.." "$0/.." && mount -o remount,ro,bind "$0/.." &&
 mount -t tmpfs -o size=300m none "$0" &&
@@ -134,8 +133,8 @@ func TestRestoreRefusesWrongDirectory(t *testing.T) {
 	checkAbsent(t, "after an absent backup", filepath.Join(dir, "new"+restoringSuffix))
 }
 
-// No server starts on what a killed restore has left, and the next restore replaces it.
-func TestAKilledRestoreIsRepeated(t *testing.T) {
+// The server refuses the directory of a killed restore, and the next restore replaces it.
+func TestKilledRestoreCanBeRepeated(t *testing.T) {
 	t.Parallel()
 	file, id, key := takeBackup(t)
 	whole, err := os.ReadFile(file)
@@ -154,7 +153,7 @@ func TestAKilledRestoreIsRepeated(t *testing.T) {
 		defer writing.Close()
 		killed := startProcess(t, nil, reading, "restore", "-", dir)
 		reading.Close()
-		// All but the end: it has written something, and waits for the rest.
+		// Withhold the end of the backup, so that the restore writes some files and then blocks.
 		if _, err := writing.Write(whole[:len(whole)*9/10]); err != nil {
 			t.Fatal(err)
 		}
@@ -180,7 +179,7 @@ func TestAKilledRestoreIsRepeated(t *testing.T) {
 	startAndKill()
 	refused("killed while it unpacked")
 	writeFile(t, left, nil)
-	startAndKill() // again, on what the first has left
+	startAndKill() // again, on the leftovers of the first
 	refused("killed again")
 	u.prints("as of log index", exitOK, "restore", file, dir)
 
@@ -213,6 +212,6 @@ func TestDamagedBackupLeavesDirectoryEmpty(t *testing.T) {
 	writeFile(t, bad, bytes.Clone(whole[:len(whole)/2]))
 	user{t, nil}.prints("damaged", exitFailed, "restore", bad, dir)
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 0 {
-		t.Errorf("left: %v, %v", entries, err)
+		t.Errorf("leftover files: %v, %v", entries, err)
 	}
 }

@@ -26,8 +26,8 @@ func sendAPI(t *testing.T, get http.HandlerFunc) *httptest.Server {
 	return server
 }
 
-// A body in a pipe is not read without --data -, because the rest of the input may belong to a
-// loop of the shell. A warning says so.
+// Without --data - a piped body is not read, because the input may belong to a shell loop. The
+// command prints a warning instead.
 func TestSendWarnsOfUnreadInput(t *testing.T) {
 	t.Parallel()
 	server := sendAPI(t, nil)
@@ -37,7 +37,7 @@ func TestSendWarnsOfUnreadInput(t *testing.T) {
 		var out, errs strings.Builder
 		args = append([]string{"send", "https://a.example/", "--url", server.URL, "--api-key", "k"}, args...)
 		if status := run(&shell{ctx: t.Context(), in: in, out: &out, err: &errs}, args); status != exitOK || strings.Contains(errs.String(), warning) != warned {
-			t.Errorf("%s: status %d, said %q", name, status, errs.String())
+			t.Errorf("%s: status %d, stderr %q", name, status, errs.String())
 		}
 	}
 	pipe := func(text string) *os.File {
@@ -79,8 +79,8 @@ func TestSendWarnsOfUnreadInput(t *testing.T) {
 	f("nothing", null, false)
 }
 
-// A body is sent as it is, also with a mark that the target may not expect.
-func TestSendWarnsOfBodyWithMark(t *testing.T) {
+// A byte order mark is sent unchanged, with a warning because the target may not expect it.
+func TestSendWarnsOfByteOrderMark(t *testing.T) {
 	t.Parallel()
 	server := sendAPI(t, nil)
 	for body, warned := range map[string]bool{"\ufeff{}": true, utf16Text("{}"): true, "{}": false, "\ufefftext": false} {
@@ -88,24 +88,24 @@ func TestSendWarnsOfBodyWithMark(t *testing.T) {
 		writeFile(t, file, []byte(body))
 		status, _, stderr := runHere(t, "send", "https://a.example/", "--data-file", file, "--url", server.URL, "--api-key", "k")
 		if status != exitOK || strings.Contains(stderr, "byte order mark") != warned {
-			t.Errorf("%q: status %d, said %q", body, status, stderr)
+			t.Errorf("%q: status %d, stderr %q", body, status, stderr)
 		}
 	}
 }
 
-// Who interrupts --wait still has the id.
+// The delivery id is printed before waiting, so that the user has it after an interrupt.
 func TestInterruptedWaitNamesDelivery(t *testing.T) {
 	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	var errs strings.Builder
-	said := ""
+	printed := ""
 	server := sendAPI(t, func(http.ResponseWriter, *http.Request) {
-		said = errs.String()
+		printed = errs.String()
 		interrupt()
 	})
 	status := run(&shell{ctx: ctx, in: strings.NewReader(""), out: io.Discard, err: &errs},
 		[]string{"send", "https://a.example/", "--wait", "--json", "--url", server.URL, "--api-key", "k"})
-	if status != exitFailed || !strings.Contains(said, "hr_1 is queued") || !strings.Contains(errs.String(), "interrupted; ") {
-		t.Errorf("status %d, said %q before the interrupt\n%s", status, said, errs.String())
+	if status != exitFailed || !strings.Contains(printed, "hr_1 is queued") || !strings.Contains(errs.String(), "interrupted; ") {
+		t.Errorf("status %d, stderr %q before the interrupt\n%s", status, printed, errs.String())
 	}
 }

@@ -40,7 +40,7 @@ func (a *batchAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, `{"results":[%s]}`, strings.Join(results, ","))
 }
 
-// sendBatchFile runs `harepost send --batch` on in, and returns what the API has accepted.
+// sendBatchFile runs `harepost send --batch` on in and returns the sends that the API accepted.
 func sendBatchFile(t *testing.T, api *batchAPI, in io.Reader, args ...string) (status int, sent, stdout, stderr string) {
 	t.Helper()
 	server := httptest.NewServer(api)
@@ -74,9 +74,9 @@ func TestSendBatchSendsLinesBeforeReadError(t *testing.T) {
 func TestSendBatchRefusesTooLargeLineAlone(t *testing.T) {
 	t.Parallel()
 	line := func(n int) string { return `{"target":"https://a.example/","body":"` + strings.Repeat("x", n) + `"}` }
-	f := func(name string, most, size int, wants ...string) {
+	f := func(name string, limit, size int, wants ...string) {
 		t.Helper()
-		api := &batchAPI{maxBytes: most}
+		api := &batchAPI{maxBytes: limit}
 		text := strings.Join([]string{line(1), line(2), line(size), line(3), line(4)}, "\n") // the last has no newline
 		status, sent, stdout, stderr := sendBatchFile(t, api, strings.NewReader(text), "--json")
 		if want := strings.Join([]string{line(1), line(2), line(3), line(4), ""}, "\n"); sent != want || status != exitRefused {
@@ -108,11 +108,11 @@ func TestSendBatchRefusesTooLargeLineAlone(t *testing.T) {
 		}
 	}
 	f("larger than a request of ours", 5<<20, 6<<20)
-	f("larger than what a proxy lets through", 1<<20, 2<<20)
-	f("larger than what is read of a line", 5<<20, batchLineBytes)
+	f("above a proxy's limit", 1<<20, 2<<20)
+	f("above the line length limit", 5<<20, batchLineBytes)
 }
 
-// Lines that fit one request each are not combined into a larger one.
+// Lines are not combined into a request that exceeds the size limit.
 func TestSendBatchLimitsRequestSize(t *testing.T) {
 	t.Parallel()
 	line := `{"target":"https://a.example/","body":"` + strings.Repeat("x", batchBytes*3/4) + "\"}\n"
@@ -123,7 +123,7 @@ func TestSendBatchLimitsRequestSize(t *testing.T) {
 	}
 }
 
-// A batch ends when the server is full, and the same error of many lines is printed once.
+// The command stops when the server is full, and prints an error shared by many lines once.
 func TestSendBatchEndsWhenServerIsFull(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int64
@@ -156,7 +156,7 @@ accepted 1,098, duplicates 0, refused 902
 harepost: stopped: the server accepts no more for now; resume with line 1099 in 10s
 `
 	if errs.String() != want {
-		t.Errorf("said\n%s, want\n%s", errs.String(), want)
+		t.Errorf("stderr\n%s, want\n%s", errs.String(), want)
 	}
 }
 
@@ -204,7 +204,7 @@ func TestNumbersTextCombinesRanges(t *testing.T) {
 func TestOverloadedBatchPrintsWhereToResume(t *testing.T) {
 	_, env := cannedAPI(t, map[string][]string{"POST /v1/send/batch": {`503 {"error":"overloaded"}`}})
 	p := startProcess(t, env, strings.NewReader(`{"target":"https://a.example/"}`+"\n"), "send", "--batch", "-")
-	if err := p.Wait(patience(t)); err != nil {
+	if err := p.Wait(timeoutContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	if text := p.Stderr.String(); p.ExitCode() != exitNotNow || !strings.Contains(text, "resume with line 1") {

@@ -18,24 +18,24 @@ import (
 	"github.com/harepost/harepost/raftstore"
 )
 
-// A toldLog is a node that stands as a test says.
-type toldLog struct{ status raftstore.Status }
+// A fakeRaftLog is a fake Raft log with a fixed status.
+type fakeRaftLog struct{ status raftstore.Status }
 
-func (l *toldLog) Term() uint64                             { return 7 }
-func (l *toldLog) Certain() bool                            { return true }
-func (l *toldLog) Leader() (raft.ServerID, <-chan struct{}) { return l.status.Leader, nil }
-func (l *toldLog) Status() raftstore.Status                 { return l.status }
-func (l *toldLog) Snapshot() (uint64, error)                { return 0, nil }
+func (l *fakeRaftLog) Term() uint64                             { return 7 }
+func (l *fakeRaftLog) Certain() bool                            { return true }
+func (l *fakeRaftLog) Leader() (raft.ServerID, <-chan struct{}) { return l.status.Leader, nil }
+func (l *fakeRaftLog) Status() raftstore.Status                 { return l.status }
+func (l *fakeRaftLog) Snapshot() (uint64, error)                { return 0, nil }
 
-func (l *toldLog) LeaderContext(ctx context.Context, _ raft.ServerID) (context.Context, func()) {
+func (l *fakeRaftLog) LeaderContext(ctx context.Context, _ raft.ServerID) (context.Context, func()) {
 	return context.WithCancel(ctx)
 }
 
-func toldDoor(role raft.RaftState, leader raft.ServerID) *clusterDoor {
+func newFakeCluster(role raft.RaftState, leader raft.ServerID) *clusterDoor {
 	now := time.Now()
 	return &clusterDoor{
 		id: "n1",
-		log: &toldLog{raftstore.Status{
+		log: &fakeRaftLog{raftstore.Status{
 			Role: role, Term: 7, Leader: leader, LastIndex: 100, Committed: 98, Applied: 95, Contact: now.Add(-time.Minute),
 			Peers: []raftstore.PeerStatus{
 				{ID: "n1", Address: "a1:1", Voter: true, LastLog: 100, Answered: now},
@@ -48,8 +48,8 @@ func toldDoor(role raft.RaftState, leader raft.ServerID) *clusterDoor {
 	}
 }
 
-func TestDoorTellsWhatOnlyTheLeaderKnows(t *testing.T) {
-	s := toldDoor(raft.Leader, "n1").Status()
+func TestClusterStatusHasPeerDetailsOnLeaderOnly(t *testing.T) {
+	s := newFakeCluster(raft.Leader, "n1").Status()
 	if s.Role != api.RoleLeader || s.Contact != 0 || s.Lag() != 3 || s.ClusterID != "c1" || len(s.Members) != 3 {
 		t.Errorf("%+v", s)
 	}
@@ -60,20 +60,20 @@ func TestDoorTellsWhatOnlyTheLeaderKnows(t *testing.T) {
 	if n3.Voter || !n3.Known || n3.Reachable || n3.Contact >= 0 || n3.LagEntries != 100 {
 		t.Errorf("%+v", n3)
 	}
-	s = toldDoor(raft.Follower, "n2").Status()
+	s = newFakeCluster(raft.Follower, "n2").Status()
 	if s.Role != api.RoleFollower || s.Leader != "n2" || s.Contact < time.Minute || s.Members[1].Known || !s.Members[0].Known || !s.Members[0].Reachable {
 		t.Errorf("%+v", s)
 	}
-	d := toldDoor(raft.Follower, "n2")
+	d := newFakeCluster(raft.Follower, "n2")
 	d.id = "n3"
 	if role := d.Standing().Role; role != api.RoleLearner {
-		t.Errorf("n3 has no vote and is a %s", role)
+		t.Errorf("n3 has no vote, but its role is %s", role)
 	}
 }
 
-// What a node could not be asked is told apart from what it may have done.
-func TestDoorTellsOutcomesApart(t *testing.T) {
-	d := toldDoor(raft.Follower, "n2")
+// A request that was never sent is distinguished from one whose outcome is unknown.
+func TestForwardingDistinguishesUnsentFromUnknown(t *testing.T) {
+	d := newFakeCluster(raft.Follower, "n2")
 	f := func(id string, err, want error) {
 		t.Helper()
 		address := ""
@@ -86,7 +86,7 @@ func TestDoorTellsOutcomesApart(t *testing.T) {
 			t.Errorf("%s, %v: %v, want %v", id, err, got, want)
 		}
 		if id == "n2" && address != "a2:1" {
-			t.Errorf("asked %q", address)
+			t.Errorf("the request went to %q", address)
 		}
 	}
 	f("n2", nil, nil)
@@ -96,9 +96,9 @@ func TestDoorTellsOutcomesApart(t *testing.T) {
 	f("n9", nil, api.ErrNotSent)
 }
 
-// Whoever keeps servers running does not start one again that ended with status 11: that
-// is for what a later start finds as it was. A full disk is not.
-func TestOnlyWhatIsFinalKeepsANodeAway(t *testing.T) {
+// Supervisors do not restart a node that exits with status 11, so that status is reserved for
+// errors that a restart cannot fix. A full disk is not such an error.
+func TestOnlyPermanentErrorsExitAsExpelled(t *testing.T) {
 	f := func(err error, status int, words ...string) {
 		t.Helper()
 		if got := statusOf(err); got != status {
@@ -106,7 +106,7 @@ func TestOnlyWhatIsFinalKeepsANodeAway(t *testing.T) {
 		}
 		for _, word := range words {
 			if !strings.Contains(fmt.Sprint(err), word) {
-				t.Errorf("%v does not say %q", err, word)
+				t.Errorf("%v does not contain %q", err, word)
 			}
 		}
 	}
@@ -127,7 +127,7 @@ func TestOnlyWhatIsFinalKeepsANodeAway(t *testing.T) {
 }
 
 func TestClusterMetrics(t *testing.T) {
-	s := toldDoor(raft.Leader, "n1").Status()
+	s := newFakeCluster(raft.Leader, "n1").Status()
 	var b strings.Builder
 	writeClusterMetrics(&b, &s)
 	for _, want := range []string{
@@ -140,11 +140,11 @@ func TestClusterMetrics(t *testing.T) {
 		}
 	}
 	if strings.Contains(b.String(), `node="n1"`) {
-		t.Errorf("a node is behind itself:\n%s", b.String())
+		t.Errorf("the leader reports replication lag for itself:\n%s", b.String())
 	}
 }
 
-func TestHealthSaysWhereANodeStands(t *testing.T) {
+func TestHealthDescribesNodeState(t *testing.T) {
 	f := func(want, answer string) {
 		t.Helper()
 		if got := readiness([]byte(answer)); got != want {

@@ -23,7 +23,7 @@ func TestServeLogsCleanEndAfterSIGTERM(t *testing.T) {
 	}
 	s.stop()
 	if !strings.Contains(s.logs(), "everything accepted is on disk") {
-		t.Errorf("the end is not logged:\n%s", s.logs())
+		t.Errorf("the shutdown is not logged:\n%s", s.logs())
 	}
 }
 
@@ -44,7 +44,7 @@ func TestDevKeyWorksAfterRestart(t *testing.T) {
 
 	second := startServer(t, "--dev", "--data-dir", data)
 	if second.devKey() != key {
-		t.Error("another key after a restart: pasted commands stop working")
+		t.Error("the key changed after a restart")
 	}
 	if status, text := second.request(http.MethodGet, "/v1/deliveries/"+id, key, ""); status != http.StatusOK {
 		t.Errorf("the delivery after a restart: %d %s", status, text)
@@ -62,7 +62,7 @@ func TestServeRefusesDirectoryOfRunningServer(t *testing.T) {
 		}
 	}
 	refused()
-	// Deleting the lock files does not open the directory.
+	// The directory stays locked even if the lock files are deleted.
 	for _, name := range []string{walDir, stateDir} {
 		if err := os.Remove(filepath.Join(first.DataDir, name, "LOCK")); err != nil {
 			t.Fatal(err)
@@ -103,7 +103,7 @@ func TestServeNamesDamagedSegment(t *testing.T) {
 	if err != nil || len(segments) == 0 {
 		t.Fatalf("no segments: %v", err)
 	}
-	// The header of the first segment: no torn tail reaches it.
+	// Damage the first segment's header, which cannot be mistaken for a torn tail.
 	overwrite(t, segments[0], 16, "garbage")
 
 	r := runProcess(t, nil, "serve", "--data-dir", s.DataDir, "--listen", "127.0.0.1:0")
@@ -123,7 +123,7 @@ func TestCheckFindsDamagedStateTable(t *testing.T) {
 	for range 20 {
 		s.send(key, refusingURL())
 	}
-	s.stop() // which flushes the state to its tables
+	s.stop() // flushes the state to its tables
 	tables, err := filepath.Glob(filepath.Join(s.DataDir, stateDir, "*.sst"))
 	if err != nil || len(tables) == 0 {
 		t.Fatalf("no tables: %v", err)
@@ -194,7 +194,7 @@ func TestAdminTokenCreatesAccountAndIsNotLogged(t *testing.T) {
 	}
 }
 
-// A request that the server makes to itself would have the rights of its machine.
+// A request from the server to itself would be trusted as local.
 func TestSendToServerItselfIsRefused(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--dev")
@@ -204,7 +204,7 @@ func TestSendToServerItselfIsRefused(t *testing.T) {
 	}
 }
 
-// A slowTarget is a target that responds when it is told to.
+// A slowTarget blocks its responses until the test releases them.
 type slowTarget struct {
 	*harness.Receiver
 	reached chan struct{} // receives one value for each request
@@ -224,12 +224,12 @@ func startSlowTarget(t *testing.T) *slowTarget {
 	return s
 }
 
-// wait waits until a request has come.
+// wait waits until a request has arrived.
 func (s *slowTarget) wait(t *testing.T) {
 	t.Helper()
 	select {
 	case <-s.reached:
-	case <-time.After(processPatience):
+	case <-time.After(processTimeout):
 		t.Fatal("the target was not reached")
 	}
 }
@@ -257,7 +257,7 @@ func TestDrainWaitsForAttemptAndRecordsIt(t *testing.T) {
 }
 
 func TestAttemptLongerThanDrainIsRepeated(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // the test mostly waits
 	target := startSlowTarget(t)
 	s := startServer(t, "--dev", "--drain-timeout", "1s")
 	key := s.devKey()
@@ -298,7 +298,7 @@ func TestDrainDelayServesRequestsWhileNotReady(t *testing.T) {
 // eventually calls get until the result contains want.
 func eventually(t testing.TB, want string, get func() string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), processPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), processTimeout)
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
@@ -310,7 +310,7 @@ func eventually(t testing.TB, want string, get func() string) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			t.Fatalf("no %q after %s:\n%s", want, processPatience, got)
+			t.Fatalf("no %q after %s:\n%s", want, processTimeout, got)
 		}
 	}
 }

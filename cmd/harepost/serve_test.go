@@ -17,8 +17,7 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// Each contradiction is refused before anything is opened: the data directory
-// must not even be made.
+// Conflicting flags are refused before the data directory is created.
 func TestServeRefusesContradictions(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -156,7 +155,7 @@ func TestDevAllowsLoopbackAndNothingElse(t *testing.T) {
 	f("169.254.169.254", false)
 }
 
-func TestOneSettingComesFromTheFirstPlaceThatHasIt(t *testing.T) {
+func TestSettingPrecedence(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "harepost.conf")
 	text := "# a comment\n\n data-dir = /from/file\nrate-limit=7\n drain-timeout = 9s \nallow-http-targets = true\negress-allow = 10.0.0.0/8, 192.0.2.0/24\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -169,13 +168,13 @@ func TestOneSettingComesFromTheFirstPlaceThatHasIt(t *testing.T) {
 		t.Errorf("from the file: %+v", c)
 	}
 	if c.RateLimit != 8 {
-		t.Errorf("rate limit %d: the environment goes before the file", c.RateLimit)
+		t.Errorf("rate limit %d: the environment must override the file", c.RateLimit)
 	}
 	if c.DrainTimeout != 11*time.Second {
-		t.Errorf("drain timeout %s: the command line goes before both", c.DrainTimeout)
+		t.Errorf("drain timeout %s: the command line must override the environment and the file", c.DrainTimeout)
 	}
 	if c.LaneConcurrency != 160 {
-		t.Errorf("lane concurrency %d: nothing set it, so it is the default", c.LaneConcurrency)
+		t.Errorf("lane concurrency %d, want the default", c.LaneConcurrency)
 	}
 
 	t.Setenv("HAREPOST_CONFIG", file)
@@ -184,7 +183,7 @@ func TestOneSettingComesFromTheFirstPlaceThatHasIt(t *testing.T) {
 	}
 }
 
-// The file gives the same settings in every form in which people save it.
+// The config file yields the same settings in every common encoding and layout.
 func TestConfigFileIsReadInEveryForm(t *testing.T) {
 	text := "# a comment\n\ndata-dir = data\nlisten = 127.0.0.1:1\nadmin-token = a#b\nlog-level = debug\ndev = true\nunix-socket = /run/é.sock\n"
 	replaced := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(text) }
@@ -220,7 +219,7 @@ func TestConfigFileIsReadInEveryForm(t *testing.T) {
 	}
 }
 
-// utf16Text is a text as PowerShell redirects it into a file.
+// utf16Text encodes text as PowerShell's output redirection does.
 func utf16Text(text string) string {
 	b := []byte{0xff, 0xfe}
 	for _, c := range utf16.Encode([]rune(text)) {
@@ -229,7 +228,8 @@ func utf16Text(text string) string {
 	return string(b)
 }
 
-// An earlier release read a comment as a part of the directory's name, and has its data there.
+// An earlier release read a trailing comment as part of the directory name and stored its data
+// there.
 func TestServeRefusesDataDirWhoseDataIsUnderFormerName(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
@@ -320,7 +320,7 @@ func mustParseServe(t *testing.T, args ...string) *serveCmd {
 	return c
 }
 
-// What is rarely meant is said, and done all the same.
+// Unusual cluster settings are accepted with a warning.
 func TestClusterWarnings(t *testing.T) {
 	f := func(want []string, token string, args ...string) {
 		t.Helper()
@@ -346,8 +346,8 @@ func TestClusterWarnings(t *testing.T) {
 	f([]string{"this node alone"}, "", append(certs, "--cluster-advertise", "n1.example:7401", "--bootstrap-expect", "3", "--join", "n1.example:7401")...)
 }
 
-// The directory of a node is not opened by a server that would run alone.
-func TestServeAloneRefusesTheDirectoryOfANode(t *testing.T) {
+// A standalone server refuses the data directory of a cluster node.
+func TestStandaloneServerRefusesNodeDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, clusterDir), 0o700); err != nil {

@@ -10,9 +10,9 @@ import (
 
 // timeout(1) signals its child, and then the child's process group.
 func TestTwoSimultaneousSignalsCountAsOne(t *testing.T) {
-	t.Parallel() // it mostly waits
+	t.Parallel() // the test mostly waits
 	s := startServer(t, "--dev", "--drain-delay", "300ms")
-	// Both are pending when it continues, however long this test took to send them.
+	// Both signals are pending when the process resumes, however long it took to send them.
 	for _, signal := range []os.Signal{syscall.SIGSTOP, syscall.SIGTERM, syscall.SIGINT, syscall.SIGCONT} {
 		s.signal(signal)
 	}

@@ -17,29 +17,29 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// processPatience bounds every wait for a process in these tests. It is long because
+// processTimeout bounds every wait for a process in these tests. It is long because
 // the machines that run them are busy.
-const processPatience = 60 * time.Second
+const processTimeout = 60 * time.Second
 
-// patience returns a context that ends after processPatience, or with the test.
-func patience(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), processPatience)
+// timeoutContext returns a context that ends after processTimeout, or with the test.
+func timeoutContext(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), processTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// A serverProcess is a harness.Server that is killed when its test ends. An operation
-// that fails, fails the test.
+// A serverProcess is a harness.Server that is killed when the test ends. Its methods fail the test
+// on error.
 type serverProcess struct {
 	*harness.Server
-	URL string // of the API as the newest process logged it: also https or a Unix socket
+	URL string // API URL that the latest process logged; may be https or a Unix socket
 
 	t       testing.TB
-	cluster *harness.Cluster // of this server alone, unless it is a node of a larger one
+	cluster *harness.Cluster // contains only this server, unless it is a node of a testCluster
 }
 
-// newServer returns a server that has not been started. Most receivers of the tests fail
-// on purpose, so that breakers are off unless flags turn them on.
+// newServer returns a server that has not been started. Many test receivers fail on purpose, so
+// breakers are off unless flags turn them on.
 func newServer(t testing.TB, flags ...string) *serverProcess {
 	t.Helper()
 	server, err := harness.NewServer([]string{harnesstest.Program(t)}, filepath.Join(t.TempDir(), "data"))
@@ -56,9 +56,8 @@ func newServer(t testing.TB, flags ...string) *serverProcess {
 	return &serverProcess{Server: server, t: t, cluster: harness.ClusterOf(server)}
 }
 
-// startServer starts `harepost serve` and returns when it serves: on a free loopback port
-// and in a new directory, unless flags name others. For a start that is to fail there is
-// [runProcess].
+// startServer starts `harepost serve` and waits until it is serving. It uses a free loopback port
+// and a new directory unless flags override them. Use [runProcess] for a start that should fail.
 func startServer(t testing.TB, flags ...string) *serverProcess {
 	t.Helper()
 	s := newServer(t, flags...)
@@ -66,10 +65,10 @@ func startServer(t testing.TB, flags ...string) *serverProcess {
 	return s
 }
 
-// start starts the server, again if it has run before, and returns when it serves.
+// start starts or restarts the server and waits until it is serving.
 func (s *serverProcess) start() {
 	s.t.Helper()
-	ctx := patience(s.t)
+	ctx := timeoutContext(s.t)
 	err := s.cluster.Start(ctx, s.Server)
 	if err == nil {
 		s.URL, err = s.Process.Serving(ctx)
@@ -87,31 +86,30 @@ func (s *serverProcess) launch() {
 	}
 }
 
-// startAndKill starts the server and kills it after a while, whatever it does by then. It
-// must not have ended by itself.
+// startAndKill starts the server and kills it after a delay, whether or not it is ready. The test
+// fails if the server exits first.
 func (s *serverProcess) startAndKill(after time.Duration) {
 	s.t.Helper()
 	s.launch()
-	<-time.After(after) // the moment is the experiment
+	<-time.After(after) // vary the timing of the fault
 	s.Kill()
 	if status := s.Process.ExitCode(); status != -1 {
-		s.t.Fatalf("a start after a kill ended by itself with status %d:\n%s", status, s.logs())
+		s.t.Fatalf("a start after a kill exited by itself with status %d:\n%s", status, s.logs())
 	}
 }
 
 // stop ends the server with SIGTERM. Its exit status must be 0.
 func (s *serverProcess) stop() {
 	s.t.Helper()
-	if err := s.Server.Stop(patience(s.t)); err != nil {
+	if err := s.Server.Stop(timeoutContext(s.t)); err != nil {
 		s.t.Error(err)
 	}
 }
 
-// wait waits until the process has ended, and returns its exit status; -1 if a signal
-// ended it.
+// wait waits for the process to exit and returns its status, or -1 if a signal killed it.
 func (s *serverProcess) wait() int {
 	s.t.Helper()
-	if err := s.Process.Wait(patience(s.t)); err != nil {
+	if err := s.Process.Wait(timeoutContext(s.t)); err != nil {
 		s.t.Fatal(err)
 	}
 	return s.Process.ExitCode()
@@ -124,7 +122,7 @@ func (s *serverProcess) signal(signal os.Signal) {
 	}
 }
 
-// logs returns what the newest process has logged.
+// logs returns the log output of the latest process.
 func (s *serverProcess) logs() string { return s.Process.Stderr.String() }
 
 // waitLog waits until the newest process has logged a message.
@@ -137,7 +135,7 @@ func (s *serverProcess) waitLog(msg string) {
 func (s *serverProcess) devKey() string {
 	s.t.Helper()
 	stdout := s.Process.Stdout.String
-	eventually(s.t, "hp_live_", stdout) // it comes through another pipe than the logs
+	eventually(s.t, "hp_live_", stdout) // stdout and the logs use separate pipes
 	text := stdout()
 	return strings.Fields(text[strings.Index(text, "hp_live_"):])[0]
 }
@@ -163,7 +161,7 @@ func (s *serverProcess) request(method, path, key, body string) (int, string) {
 	if err != nil {
 		return 0, err.Error()
 	}
-	documented(s.t, method, path, resp, text)
+	checkDocumented(s.t, method, path, resp, text)
 	return resp.StatusCode, string(text)
 }
 
@@ -192,9 +190,9 @@ func startProcess(t testing.TB, env []string, stdin io.Reader, args ...string) *
 	return p
 }
 
-// A processResult is how a process ended.
+// A processResult is the exit status and output of a process.
 type processResult struct {
-	Status         int // -1: a signal ended it
+	Status         int // -1 if killed by a signal
 	Stdout, Stderr string
 }
 
@@ -202,7 +200,7 @@ type processResult struct {
 func runProcess(t testing.TB, env []string, args ...string) processResult {
 	t.Helper()
 	p := startProcess(t, env, nil, args...)
-	if err := p.Wait(patience(t)); err != nil {
+	if err := p.Wait(timeoutContext(t)); err != nil {
 		t.Fatal(err)
 	}
 	return processResult{p.ExitCode(), p.Stdout.String(), p.Stderr.String()}

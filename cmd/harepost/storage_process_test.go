@@ -16,13 +16,11 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// fullDiskScript becomes the program in "$@" in a mount namespace of its own, in which $0 is
-// a disk of 7 MiB.
+// fullDiskScript mounts a 7 MiB disk at $0 and executes "$@". It runs in its own mount namespace.
 const fullDiskScript = `mount -t tmpfs -o size=7m none "$0" && exec "$@"`
 
-// On a full disk sends are refused and the server keeps running. If a single send is larger
-// than what is left of the log's last segment, the process ends with the exit status for
-// storage failures.
+// On a full disk sends are refused and the server keeps running. If a single send exceeds the space
+// left in the last log segment, the process exits with the status for storage failures.
 func TestServeReportsFullDisk(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -37,7 +35,7 @@ func TestServeReportsFullDisk(t *testing.T) {
 	random := rand.NewChaCha8([32]byte{1})
 	payload := make([]byte, 600<<10)
 	accepted := 0
-	// It continues after the first refusal: the maintenance loop looks at the disk once a second.
+	// Keep sending after the first refusal: the maintenance loop checks the disk once a second.
 	for !strings.Contains(s.logs(), "the disk is full") {
 		random.Read(payload)
 		body := sendBody(refusingURL(), `"body":"`+base64.StdEncoding.EncodeToString(payload)+`"`)
@@ -49,14 +47,14 @@ func TestServeReportsFullDisk(t *testing.T) {
 			continue
 		}
 		if status == 0 {
-			break // it ended before the answer
+			break // the server exited before responding
 		}
 		if status != http.StatusServiceUnavailable {
 			t.Fatalf("the send that found the disk full: %d %s", status, text)
 		}
 		<-time.After(20 * time.Millisecond) // the maintenance loop is in another process
 	}
-	t.Logf("%d were accepted before", accepted) // none if the server had looked at the disk first
+	t.Logf("%d were accepted before", accepted) // 0 if the server checked the disk first
 	want := exitStorageFailed
 	if status, _ := s.request(http.MethodGet, "/healthz", "", ""); status == http.StatusOK {
 		want = 0
@@ -71,7 +69,7 @@ func TestServeReportsFullDisk(t *testing.T) {
 }
 
 // The engine reports every failure of its storage by the same callback.
-func TestAStorageFailureEndsTheServerWithStatusThree(t *testing.T) {
+func TestStorageFailureExitsWithStatusThree(t *testing.T) {
 	c := mustParseServe(t, "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0")
 	var logs harness.Output
 	cfg, err := c.config(&logs)
@@ -91,8 +89,8 @@ func TestAStorageFailureEndsTheServerWithStatusThree(t *testing.T) {
 	if !strings.Contains(logs.String(), "input/output error") {
 		t.Errorf("the reason was not logged:\n%s", logs.String())
 	}
-	// Unlike a server, a test continues after that.
-	ctx, cancel := context.WithTimeout(t.Context(), processPatience)
+	// A real server would exit here; the test must clean up.
+	ctx, cancel := context.WithTimeout(t.Context(), processTimeout)
 	defer cancel()
 	if err := errors.Join(p.api.Shutdown(ctx), p.close()); err != nil {
 		t.Error(err)

@@ -8,9 +8,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// fullStartScript runs in a mount namespace of its own. It copies the directory $1 to a small
-// disk at $0, fills the disk, runs the program in the further arguments, and copies what that
-// leaves to $1.after.
+// fullStartScript runs in its own mount namespace. It copies the directory $1 to a small disk at
+// $0, fills the disk, runs the remaining arguments, and copies the resulting directory to $1.after.
 const fullStartScript = `mount -t tmpfs -o size=128m none "$0" && cp -r "$1" "$0/data" || exit 99
 from="$1"; shift
 cat /dev/zero > "$0/fill" 2> /dev/null
@@ -18,8 +17,8 @@ cat /dev/zero > "$0/fill" 2> /dev/null
 rm "$0/fill" && cp -r "$0/data" "$from.after" || exit 99
 exit $status`
 
-// A server that starts on a full disk logs that, without a stack trace, and changes nothing:
-// what was accepted is there once the disk has space.
+// A server started on a full disk logs the error without a stack trace and changes nothing.
+// Accepted sends are intact once the disk has space.
 func TestServeStartedOnFullDiskReportsIt(t *testing.T) {
 	t.Parallel()
 	harnesstest.NeedMounts(t)

@@ -25,12 +25,12 @@ import (
 	"github.com/harepost/harepost/client/webhook"
 )
 
-// format1 has data that the first release wrote; its README.md says what.
+// format1 holds data written by the first release; see its README.md.
 const format1 = "testdata/format-1"
 
-// Data directories and a backup of log format 1 open whole: the server responds as
-// the release that wrote them, also after another stop and start, and the stored
-// deliveries can be canceled, retried and replayed.
+// Data directories and a backup in log format 1 open without loss. The server responds like the
+// release that wrote them, also after a restart, and the stored deliveries can be canceled, retried
+// and replayed.
 func TestServerOpensDataOfFormat1(t *testing.T) {
 	t.Parallel()
 	t.Run("after SIGTERM", func(t *testing.T) {
@@ -59,8 +59,7 @@ func TestServerOpensDataOfFormat1(t *testing.T) {
 	})
 }
 
-// openStored checks everything that the server knows from the data directory dir,
-// whose content is described under name.
+// openStored starts a server on dir and checks it against the expectations stored under name.
 func openStored(t *testing.T, name, dir string, flags ...string) {
 	t.Helper()
 	user{t, nil}.prints("sound", exitOK, "check", dir)
@@ -70,17 +69,17 @@ func openStored(t *testing.T, name, dir string, flags ...string) {
 		"--retention-finished", "876000h", "--retention-dead", "876000h")...)
 	stored.compare(t, w)
 	w.server.stop()
-	// Until here no target has an address, so that no attempt delivers anything.
-	address, letters := startStoredTarget(t)
+	// No target resolved until now, so no attempt could deliver anything.
+	address, requests := startStoredTarget(t)
 	for _, host := range []string{"hooks.shop.example.test", "slow.shop.example.test"} {
 		w.setDNS(host, "A", address)
 	}
 	w.server.start()
 	stored.compare(t, w)
-	stored.accounts[0].use(t, w, letters)
+	stored.accounts[0].use(t, w, requests)
 }
 
-// storedData is what a data directory holds.
+// storedData describes the expected contents of a data directory.
 type storedData struct {
 	accounts  []storedAccount
 	responses []storedResponse
@@ -94,7 +93,7 @@ type storedAccount struct {
 	Acknowledged  []struct{ ID string } // sends under load
 }
 
-// A storedResponse is the response of the release that wrote the data to a GET.
+// A storedResponse is a GET response recorded from the release that wrote the data.
 type storedResponse struct {
 	Data     string // name of the directory
 	Key      string // "": the admin token
@@ -129,12 +128,12 @@ func readStored(t *testing.T, name string) (s storedData) {
 		}
 	}
 	if len(s.accounts) != 2 || len(s.responses) < 100 {
-		t.Fatalf("%d accounts and %d responses are known of %s", len(s.accounts), len(s.responses), name)
+		t.Fatalf("found %d accounts and %d responses for %s", len(s.accounts), len(s.responses), name)
 	}
 	return s
 }
 
-// compare fails the test where the server does not know what is stored.
+// compare fails the test if the server's responses differ from the stored data.
 func (s storedData) compare(t *testing.T, w *world) {
 	t.Helper()
 	for _, a := range s.accounts {
@@ -153,7 +152,7 @@ func (s storedData) compare(t *testing.T, w *world) {
 			t.Fatalf("%d deliveries are listed, not the %d that are stored", len(got), len(want))
 		}
 		if paused := c.paused(t); !slices.Equal(paused, a.Paused) {
-			t.Fatalf("paused are %q, want %q", paused, a.Paused)
+			t.Fatalf("paused destinations %q, want %q", paused, a.Paused)
 		}
 	}
 	for _, r := range s.responses {
@@ -167,8 +166,8 @@ func (s storedData) compare(t *testing.T, w *world) {
 	}
 }
 
-// fetchJSON is a GET of world.call without its check against the OpenAPI document,
-// which would take most of the test's time.
+// fetchJSON makes a GET request. Unlike world.call it skips the check against the OpenAPI document,
+// which would dominate the test's run time.
 func fetchJSON(t *testing.T, w *world, path, key string) (response any) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, w.server.URL+path, nil)
@@ -228,9 +227,9 @@ func changed(at string, want, got any) (changes []string) {
 	return changes
 }
 
-// use cancels a stored delivery, replays one and lets one be retried. letters has
-// what the targets receive.
-func (a storedAccount) use(t *testing.T, w *world, letters *sync.Map) {
+// use cancels one stored delivery, replays another and lets a third be retried. It checks the
+// requests that the targets receive.
+func (a storedAccount) use(t *testing.T, w *world, requests *sync.Map) {
 	t.Helper()
 	c := &tenant{w: w, key: a.APIKey}
 	first := func(status string) (id string, target *url.URL) {
@@ -259,15 +258,15 @@ func (a storedAccount) use(t *testing.T, w *world, letters *sync.Map) {
 	attempts := len(c.lookup(t, id).Attempts)
 	c.call(t, http.MethodPost, "/v1/deliveries/"+id+"/replay", "").want(http.StatusAccepted)
 	c.attempted(t, id, attempts+1)
-	if got, ok := letters.Load(target.RequestURI()); !ok {
+	if got, ok := requests.Load(target.RequestURI()); !ok {
 		t.Errorf("the replay did not arrive: %s", c.lookup(t, id).text)
-	} else if l := got.(letter); !bytes.Contains(l.body, []byte(`"event"`)) {
+	} else if l := got.(inboxRequest); !bytes.Contains(l.body, []byte(`"event"`)) {
 		t.Errorf("the replay has the body %q", l.body)
 	} else if err := webhook.Verify(l.header, l.body, []string{a.SigningSecret}, time.Minute, time.Now()); err != nil {
 		t.Errorf("the replay's signature: %v in %v", err, l.header)
 	}
 
-	// So does the delay before the next attempt: a minute, doubled once.
+	// The next delay also comes from the stored record: a minute, doubled once.
 	id, target = first("retrying")
 	c.call(t, http.MethodPost, "/v1/destinations/"+url.PathEscape(target.Scheme+"://"+target.Host)+"/resume", "").want(http.StatusOK)
 	h := c.attempted(t, id, 2)
@@ -277,18 +276,17 @@ func (a storedAccount) use(t *testing.T, w *world, letters *sync.Map) {
 	}
 }
 
-// startStoredTarget starts a receiver on the port of the stored targets, at a
-// loopback address of its own. It fails requests to /dead/ and keeps all under
-// their URI.
-func startStoredTarget(t *testing.T) (address string, letters *sync.Map) {
+// startStoredTarget starts a receiver on the stored targets' port, at its own loopback address. It
+// fails requests to /dead/ and records every request by URI.
+func startStoredTarget(t *testing.T) (address string, requests *sync.Map) {
 	t.Helper()
-	letters = new(sync.Map)
+	requests = new(sync.Map)
 	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
 			return
 		}
-		letters.Store(r.RequestURI, letter{header: r.Header, body: body})
+		requests.Store(r.RequestURI, inboxRequest{header: r.Header, body: body})
 		if strings.HasPrefix(r.RequestURI, "/dead/") {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
@@ -298,7 +296,7 @@ func startStoredTarget(t *testing.T) (address string, letters *sync.Map) {
 	srv.Listener = listenLoopback(t, address+":18080")
 	srv.Start()
 	t.Cleanup(srv.Close)
-	return address, letters
+	return address, requests
 }
 
 func gunzip(t *testing.T, name string) io.Reader {
@@ -339,8 +337,8 @@ func extract(t *testing.T, name string) (dir string) {
 	}
 }
 
-// writeSparse writes a file with holes where r has only zeros: most of the log's
-// files is room for entries to come.
+// writeSparse writes a file with holes where r has only zeros. Log segments are mostly preallocated
+// space.
 func writeSparse(path string, info os.FileInfo, r io.Reader) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, info.Mode().Perm())
 	if err != nil {

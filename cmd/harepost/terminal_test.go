@@ -29,7 +29,7 @@ func startAtTerminal(t *testing.T, columns int, env []string, args ...string) *t
 	t.Helper()
 	master, slave := openTerminal(t, columns)
 	defer slave.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), processPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), processTimeout)
 	t.Cleanup(cancel)
 	term := &terminal{t: t, master: master, cmd: exec.CommandContext(ctx, harnesstest.Program(t), args...), read: make(chan struct{})}
 	term.cmd.Env = append(harness.Environment(), append([]string{"TERM=xterm", "NO_COLOR="}, env...)...)
@@ -65,9 +65,9 @@ func (term *terminal) end() (status int, screen string) {
 
 // cannedAPI serves prepared responses until the test ends, and returns the environment of
 // commands that use it.
-func cannedAPI(t *testing.T, answers map[string][]string) (*canned, []string) {
+func cannedAPI(t *testing.T, responsesByRoute map[string][]string) (*cannedServer, []string) {
 	t.Helper()
-	api := &canned{answers: answers}
+	api := &cannedServer{responsesByRoute: responsesByRoute}
 	server := httptest.NewServer(api)
 	t.Cleanup(server.Close)
 	return api, []string{"HAREPOST_URL=" + server.URL, "HAREPOST_API_KEY=hp_live_test"}
@@ -75,8 +75,8 @@ func cannedAPI(t *testing.T, answers map[string][]string) (*canned, []string) {
 
 const jobAnswer = ` {"job_id":"job_1","kind":"purge","status":%q,"matched":10,"done":%d,"skipped":0,"created_at":"2025-06-10T14:22:10Z","updated_at":"2025-06-10T14:22:10Z"}`
 
-// At a terminal a purge asks, shows a bar, and does what it was told.
-func TestAPurgeAsksAtATerminal(t *testing.T) {
+// On a terminal, purge asks for confirmation and shows a progress bar.
+func TestPurgeAsksForConfirmationOnTerminal(t *testing.T) {
 	t.Parallel()
 	f := func(answer string, want int, asked int) string {
 		t.Helper()
@@ -89,7 +89,7 @@ func TestAPurgeAsksAtATerminal(t *testing.T) {
 		eventually(t, "[y/N]", term.screen.String)
 		term.answer(answer)
 		status, screen := term.end()
-		if status != want || len(api.takeAsked()) != asked {
+		if status != want || len(api.takeRequests()) != asked {
 			t.Errorf("%q: status %d, want %d:\n%s", answer, status, want, screen)
 		}
 		return screen
@@ -107,36 +107,36 @@ func TestAPurgeAsksAtATerminal(t *testing.T) {
 	}
 }
 
-// A replay of everything asks at a terminal. In a script, with --all or with a filter it does not.
+// An unfiltered replay asks for confirmation on a terminal, but not in a script or with --all.
 func TestReplayWithoutFilterAsksAtTerminal(t *testing.T) {
 	t.Parallel()
-	answers := func() map[string][]string {
+	responsesByRoute := func() map[string][]string {
 		return map[string][]string{
 			"POST /v1/dead-letters/replay": {`200 {"dry_run":true,"matched":10}`, "202" + fmt.Sprintf(jobAnswer, "done", 10)},
 		}
 	}
-	api, env := cannedAPI(t, answers())
+	api, env := cannedAPI(t, responsesByRoute())
 	term := startAtTerminal(t, 120, env, "dead-letters", "replay")
 	eventually(t, "This would replay 10 deliveries. [y/N]", term.screen.String)
 	term.answer("n\n")
-	if status, screen := term.end(); status != exitFailed || len(api.takeAsked()) != 1 {
+	if status, screen := term.end(); status != exitFailed || len(api.takeRequests()) != 1 {
 		t.Errorf("status %d\n%s", status, screen)
 	}
 	for _, args := range [][]string{{"--all"}, {"--host", "a.example"}} {
 		api, env := cannedAPI(t, map[string][]string{"POST /v1/dead-letters/replay": {"202" + fmt.Sprintf(jobAnswer, "done", 10)}})
 		status, screen := startAtTerminal(t, 120, env, append([]string{"dead-letters", "replay"}, args...)...).end()
-		if status != exitOK || len(api.takeAsked()) != 1 {
+		if status != exitOK || len(api.takeRequests()) != 1 {
 			t.Errorf("%q: status %d\n%s", args, status, screen)
 		}
 	}
 	api, env = cannedAPI(t, map[string][]string{"POST /v1/dead-letters/replay": {"202" + fmt.Sprintf(jobAnswer, "done", 10)}})
-	if r := runProcess(t, env, "dead-letters", "replay"); r.Status != exitOK || len(api.takeAsked()) != 1 {
+	if r := runProcess(t, env, "dead-letters", "replay"); r.Status != exitOK || len(api.takeRequests()) != 1 {
 		t.Errorf("in a script: status %d\n%s", r.Status, r.Stderr)
 	}
 }
 
-// Colour and width are the terminal's, and NO_COLOR is respected.
-func TestATableAtATerminal(t *testing.T) {
+// Tables use the terminal's colours and width, and respect NO_COLOR.
+func TestTableUsesTerminalColoursAndWidth(t *testing.T) {
 	t.Parallel()
 	page := `200 {"data":[{"queue_id":"hr_1","target":"https://your-app.com/` + strings.Repeat("long/", 40) + `","method":"POST","status":"delivered","created_at":"2025-06-10T14:22:10Z","updated_at":"2025-06-10T14:22:12Z","attempts":1}],"next_cursor":null}`
 	f := func(variable string, colour bool) {
@@ -158,7 +158,7 @@ func TestATableAtATerminal(t *testing.T) {
 	f("TERM=dumb", false)
 }
 
-// A record that is to be copied is not cut, however narrow the terminal is.
+// A DNS record is never truncated, because the user has to copy it.
 func TestRecordAtTerminalIsWhole(t *testing.T) {
 	t.Parallel()
 	value := "harepost-verify=" + strings.Repeat("x", 43)
@@ -169,8 +169,8 @@ func TestRecordAtTerminalIsWhole(t *testing.T) {
 	}
 }
 
-// Ctrl-C ends the watching, not the operation.
-func TestInterruptedWatchingSaysHowToGoOn(t *testing.T) {
+// Ctrl-C stops watching, and the operation continues.
+func TestInterruptedWatchPrintsHowToResume(t *testing.T) {
 	t.Parallel()
 	_, env := cannedAPI(t, map[string][]string{"GET /v1/jobs/job_1": {"200" + fmt.Sprintf(jobAnswer, "running", 5)}})
 	term := startAtTerminal(t, 120, env, "replays", "watch", "job_1")
@@ -182,15 +182,15 @@ func TestInterruptedWatchingSaysHowToGoOn(t *testing.T) {
 	}
 }
 
-// Ctrl-C at a question is a no.
-func TestAnInterruptAtAQuestionIsANo(t *testing.T) {
+// Ctrl-C at a confirmation prompt means no.
+func TestInterruptAtPromptDeclines(t *testing.T) {
 	t.Parallel()
 	api, env := cannedAPI(t, map[string][]string{"DELETE /v1/dead-letters?all=true&dry_run=true": {`200 {"dry_run":true,"matched":10}`}})
 	term := startAtTerminal(t, 120, env, "dead-letters", "purge")
 	eventually(t, "[y/N]", term.screen.String)
 	term.cmd.Process.Signal(os.Interrupt)
 	status, screen := term.end()
-	if status != exitFailed || len(api.takeAsked()) != 1 || !strings.Contains(screen, "interrupted: nothing was done") {
+	if status != exitFailed || len(api.takeRequests()) != 1 || !strings.Contains(screen, "interrupted: nothing was done") {
 		t.Errorf("status %d\n%q", status, screen)
 	}
 }

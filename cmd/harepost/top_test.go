@@ -9,7 +9,7 @@ import (
 
 const topAnswer = `200 {"data":[{"destination":"https://your-app.com:443","kind":"host","pending":1234,"in_flight":2,"limit":4,"paused":false,"breaker":"open"}],"next_cursor":null}`
 
-// Without a terminal each look is a table, and --once is one look.
+// Without a terminal each refresh prints a table. --once prints only one.
 func TestTopOnce(t *testing.T) {
 	_, env := cannedAPI(t, map[string][]string{"GET /v1/destinations?limit=20&sort=pending": {topAnswer}})
 	for _, v := range env {
@@ -27,8 +27,8 @@ $`)
 	}
 }
 
-// At a terminal a frame takes the place of the one before, fits the terminal, and
-// q and Ctrl-C, as key or as signal, end it and give the terminal back.
+// On a terminal each frame replaces the previous one and fits the screen. q, Ctrl-C and SIGINT exit
+// and restore the terminal.
 func TestTopAtATerminal(t *testing.T) {
 	t.Parallel()
 	f := func(end func(*terminal), variable string) {
@@ -62,8 +62,8 @@ func TestTopAtATerminal(t *testing.T) {
 	f(func(term *terminal) { term.cmd.Process.Signal(os.Interrupt) }, "NO_COLOR=1")
 }
 
-// A key that is not taken ends it with the status that says so.
-func TestTopEndsWhereItIsRefused(t *testing.T) {
+// top exits with the status for a rejected API key.
+func TestTopExitsWhenKeyIsRejected(t *testing.T) {
 	t.Parallel()
 	_, env := cannedAPI(t, map[string][]string{"GET /v1/destinations?limit=36&sort=pending": {`401 {"error":"API key is missing or invalid"}`}})
 	if status, screen := startAtTerminal(t, 80, env, "top").end(); status != exitNotAllowed || !strings.Contains(screen, "API key") {
@@ -71,7 +71,7 @@ func TestTopEndsWhereItIsRefused(t *testing.T) {
 	}
 }
 
-// A ratio has the digits that the server gives it, and no rounding error of ours.
+// A ratio is shown with the server's digits, without floating-point artifacts.
 func TestRatioText(t *testing.T) {
 	f := func(ratio float64, want string) {
 		t.Helper()

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// An operator events URL to which nothing can be delivered is reported with the flag that helps.
+// If the egress guard blocks the operator events URL, the log names the flag that allows it.
 func TestServeReportsAnEventsURLThatTheGuardRefuses(t *testing.T) {
 	s := startServer(t, "--events-url", "https://alerts/hook")
 	s.stop()

@@ -36,7 +36,7 @@ func TestServeOnAUnixSocket(t *testing.T) {
 	if second.Status != exitFailed || !strings.Contains(second.Stderr, "a server answers on") {
 		t.Errorf("a second server on the socket: status %d\n%s", second.Status, second.Stderr)
 	}
-	overSocket.runs(exitOK, "domains", "list")
+	overSocket.run(exitOK, "domains", "list")
 
 	s.Kill()
 	if _, err := os.Lstat(path); err != nil {
@@ -45,12 +45,12 @@ func TestServeOnAUnixSocket(t *testing.T) {
 	overSocket.prints("no answer from unix://", exitNotNow, "domains", "list")
 	only := startServer(t, "--dev", "--unix-socket", path, "--listen", "", "--data-dir", s.DataDir)
 	if only.URL != "unix://"+path {
-		t.Errorf("it logs that it serves on %s", only.URL)
+		t.Errorf("the server logged the URL %s", only.URL)
 	}
-	overSocket.runs(exitOK, "domains", "list")
+	overSocket.run(exitOK, "domains", "list")
 	only.stop()
 	if _, err := os.Lstat(path); !os.IsNotExist(err) {
-		t.Errorf("the socket is still there: %v", err)
+		t.Errorf("the socket was not removed: %v", err)
 	}
 }
 
