@@ -14,9 +14,10 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// deliverBodies accepts n deliveries with one body and finishes them slightly out of order.
-func deliverBodies(t *testing.T, s *State, n int, body []byte) {
+// deliverBodies accepts n deliveries with random bodies and finishes them slightly out of order.
+func deliverBodies(t *testing.T, s *State, n, bodyBytes int) {
 	t.Helper()
+	random, body := rand.NewChaCha8([32]byte{}), make([]byte, bodyBytes)
 	apply := func(c []byte) {
 		if err := s.Apply([]Entry{{Index: s.Applied() + 1, Command: c}}, nil); err != nil {
 			t.Fatal(err)
@@ -25,13 +26,15 @@ func deliverBodies(t *testing.T, s *State, n int, body []byte) {
 	a := account.Account{ID: 1, CreatedAt: epoch, Secrets: []account.Secret{{Text: "whsec_x", CreatedAt: epoch}}}
 	apply(command.AppendCreateAccount(nil, &a, &account.Key{Account: 1, ID: 1}))
 	rec := delivery.Record{
-		Account: 1, Method: "POST", BodyBytes: len(body), BodyCRC: delivery.BodyCRC(body),
+		Account: 1, Method: "POST", BodyBytes: len(body),
 		Target: delivery.Target{URL: "https://a.example/hook", Scheme: "https", Host: "a.example", Port: 443, URI: "/hook"},
 		Policy: delivery.Policy{MaxAttempts: 5, Timeout: 10 * time.Second},
 	}
 	at := delivery.Attempt{Number: 1, Outcome: delivery.OutcomeDelivered, HTTPStatus: 200, StartedAt: epoch, CreatedAt: epoch}
 	for i := range n {
 		rec.ID = delivery.MakeID(delivery.Sequence(epoch)+uint64(i^7), 7)
+		_, _ = random.Read(body)
+		rec.BodyCRC = delivery.BodyCRC(body)
 		rec.NotBefore = rec.ID.UnixMilli()
 		apply(command.AppendAccept(nil, &command.Accept{Record: delivery.AppendRecord(nil, &rec), Body: body}))
 		c := command.Attempt{Account: 1, ID: rec.ID, Number: 1, Status: delivery.Delivered, UpdatedAt: epoch.UnixMilli()}
@@ -49,9 +52,7 @@ func (largeDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 func TestFinishedBodiesMoveDown(t *testing.T) {
 	harnesstest.Long(t)
 	s := openState(t, largeDisk{vfs.NewMem()}, Options{MemTableBytes: 2 << 20, BaseLevelBytes: 4 << 20})
-	body := make([]byte, 32<<10)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(body)
-	deliverBodies(t, s, 4000, body) // twice the 500 tables that level 0 may keep
+	deliverBodies(t, s, 4000, 32<<10) // twice the 500 tables that level 0 may keep
 	s.waitQuiet(t)
 	var below, compacted int64
 	for _, level := range s.Metrics().Levels[1:] {
@@ -61,6 +62,21 @@ func TestFinishedBodiesMoveDown(t *testing.T) {
 	t.Logf("%d MiB left level 0, %d MiB were rewritten", below>>20, compacted>>20)
 	if below < 16<<20 || compacted > below/3 {
 		t.Error("want at least 16 MiB to leave level 0, and at most a third as much to be rewritten")
+	}
+}
+
+func TestFinishedRowsOutOfOrderAreNotRewritten(t *testing.T) {
+	harnesstest.Long(t)
+	s := openState(t, largeDisk{vfs.NewMem()}, Options{MemTableBytes: 2 << 20, BaseLevelBytes: 4 << 20})
+	deliverBodies(t, s, 24_000, inlineBodyBytes)
+	s.waitQuiet(t)
+	var flushed, compacted uint64
+	for _, level := range s.Metrics().Levels {
+		flushed += level.TableBytesFlushed
+		compacted += level.TableBytesCompacted
+	}
+	if flushed < 16<<20 || compacted > flushed/4 {
+		t.Errorf("compactions rewrote %d of %d flushed bytes", compacted, flushed)
 	}
 }
 

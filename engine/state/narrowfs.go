@@ -6,9 +6,11 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/delivery"
 )
 
-// A narrowFS keeps compactions narrow while flushes write mostly finished bodies.
+// A narrowFS keeps compactions narrow while flushes write mostly finished deliveries.
 //
 // Such tables follow each other in key order, so most can move down without being rewritten.
 // But Pebble moves only single tables, and widens a compaction to the neighbouring ones. It has
@@ -24,28 +26,40 @@ type narrowFS struct {
 
 // noteFlush chooses the width of the next compactions from the output of a flush.
 func (fs *narrowFS) noteFlush(tables []pebble.TableInfo) {
-	var bodies, all uint64
+	var finished, all uint64
 	for i := range tables {
 		all += tables[i].Size
-		if onlyFinishedBodies(tables[i].Smallest.UserKey, tables[i].Largest.UserKey) {
-			bodies += tables[i].Size
+		if onlyFinished(tables[i].Smallest.UserKey, tables[i].Largest.UserKey) {
+			finished += tables[i].Size
 		}
 	}
-	fs.narrow.Store(bodies > max(all/4*3, fs.tableBytes))
+	fs.narrow.Store(finished > max(all/4*3, fs.tableBytes))
 }
 
-// onlyFinishedBodies reports whether all keys from first to last are bodies of one account's
+// onlyFinished reports whether the keys from first to last are rows or bodies of one account's
 // finished deliveries.
-func onlyFinishedBodies(first, last []byte) bool {
-	const classAt = 1 + 8
-	return len(first) > classAt && (first[0] == spaceBody || first[0] == spaceLateBody) &&
-		class(first[classAt]) != classPending && bytes.HasPrefix(last, first[:classAt])
+func onlyFinished(first, last []byte) bool {
+	const kindAt = 1 + 8 // a row's status or a body's class; the pending ones sort first
+	if len(first) <= kindAt || !bytes.HasPrefix(last, first[:kindAt]) {
+		return false
+	}
+	switch first[0] {
+	case spaceBody, spaceLateBody:
+		return class(first[kindAt]) != classPending
+	case spaceRow, spaceLateRow:
+		return delivery.Status(first[kindAt]).Final()
+	}
+	return false
 }
+
+// minFreeTables is the free space, in tables, that narrow compactions require. They leave up to
+// 500 tables in level 0, which a later compaction may have to rewrite together.
+const minFreeTables = 2000
 
 // GetDiskUsage understates the free space while compactions are to be narrow.
 func (fs *narrowFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	usage, err := fs.FS.GetDiskUsage(path)
-	if limit := 4 * fs.tableBytes; err == nil && fs.narrow.Load() && usage.AvailBytes > limit {
+	if limit := 4 * fs.tableBytes; err == nil && fs.narrow.Load() && usage.AvailBytes > minFreeTables*fs.tableBytes {
 		usage = vfs.DiskUsage{AvailBytes: limit, TotalBytes: limit}
 	}
 	return usage, err
