@@ -55,7 +55,7 @@ build: ## build bin/harepost
 # program, wait for it most of the time, and so run more tests at once than there are
 # processors.
 RACED     := ./client ./engine ./internal/... ./raftstore ./transport ./wal
-PROCESSES := ./bench ./internal/torture ./cmd/harepost ./docs
+PROCESSES := ./bench ./cmd/harepost ./docs
 OTHERS     = $(shell go list ./... | grep -vxF "$$(go list $(RACED) $(PROCESSES))")
 
 test: format vet signs no-race program ## gofmt, vet, and the quick tests of all packages or PKG=./wal
@@ -164,7 +164,7 @@ cluster-torture: ## three nodes under load through N=200 kills, pauses, cuts and
 cluster-catchup: ## a node that was away for N=1000000 sends catches up by snapshot under load, and with it and its sender killed meanwhile (2 GB of disk in TMPDIR, 2 GB of memory, a quarter of an hour)
 	@mkdir -p out
 	HAREPOST_TORTURE_AWAY=$(call GIVEN,N,1000000) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-catchup.json \
-		go test -count=1 -timeout 0 -v -run TestANodeThatWasAwayCatchesUp $(TESTFLAGS) ./internal/torture
+		go test -count=1 -timeout 0 -v -run TestNodeCatchesUpFromSnapshot $(TESTFLAGS) ./internal/torture
 
 torture: ## N=30 seeds of three nodes in simulated time, an hour each (a night: N=2000), HAREPOST_SEED=... repeats one
 	HAREPOST_SIMULATION_N=$(N) GOGC=400 go test -count=1 -timeout 0 -v -run TestClusterSimulation $(TESTFLAGS) ./raftstore

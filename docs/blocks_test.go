@@ -8,21 +8,21 @@ import (
 	"testing"
 )
 
-// A block is a fenced block, or the comment that ends the terminals.
+// A block is a fenced code block or a stopComment.
 type block struct {
 	line  int
 	lang  string // "stop" for the comment
 	text  string
 	norun bool
-	why   string // not run because
+	why   string // the reason for norun
 
 	server bool
 	exit   int
 	needs  []string // programs
 	file   string
-	from   string // text: of the terminal whose command line has this word
+	from   string // for text: a word in the command line of the terminal that prints it
 
-	afterShell bool // text, json: nothing but a blank line stands between it and sh
+	afterShell bool // for text and json: only blank lines separate it from an sh block
 }
 
 const stopComment = "<!-- stop -->"
@@ -32,7 +32,7 @@ func parse(markdown string) ([]block, error) {
 	var blocks []block
 	var open *block
 	fence := ""
-	lastShell := -1 // line after an sh block, as long as only blank ones came
+	lastShell := -1 // end of the last sh block if only blank lines followed it, else -1
 	for i, line := range strings.Split(markdown, "\n") {
 		trimmed := strings.TrimSpace(line)
 		switch {
@@ -60,19 +60,19 @@ func parse(markdown string) ([]block, error) {
 		}
 	}
 	if open != nil {
-		return nil, fmt.Errorf("line %d: the block does not end", open.line)
+		return nil, fmt.Errorf("line %d: unterminated block", open.line)
 	}
 	return blocks, nil
 }
 
-// parseInfo reads what stands after the backticks.
+// parseInfo parses the info string after the opening backticks.
 func parseInfo(info string) (block, error) {
 	lang, rest, _ := strings.Cut(info, " ")
 	b := block{lang: lang}
 	if why, ok := strings.CutPrefix(rest, "norun:"); ok {
 		b.norun, b.why = true, strings.TrimSpace(why)
 		if b.why == "" {
-			return b, fmt.Errorf("%q does not say why", info)
+			return b, fmt.Errorf("%q needs a reason", info)
 		}
 		return b, nil
 	}
@@ -91,7 +91,7 @@ func parseInfo(info string) (block, error) {
 		case name == "file" && value != "":
 			b.file = value
 		default:
-			err = fmt.Errorf("%q is not known", word)
+			err = fmt.Errorf("unknown option %q", word)
 		}
 		if err != nil {
 			return b, err
@@ -100,8 +100,8 @@ func parseInfo(info string) (block, error) {
 	return b, nil
 }
 
-// Things that differ from run to run. An example in a document stands for all
-// of its kind.
+// volatile matches values that differ between runs. An example in a document matches any value of
+// the same kind.
 var volatile = []*regexp.Regexp{
 	regexp.MustCompile(`\b\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)?`),
 	regexp.MustCompile(`\b\d\d:\d\d:\d\d(?:\.\d+)?`),
@@ -114,13 +114,13 @@ var volatile = []*regexp.Regexp{
 	regexp.MustCompile(`"latency_ms": ?\d+`),
 }
 
-// pattern is what output has to look like.
+// pattern returns a regular expression for a document's expected output.
 func pattern(expected string) *regexp.Regexp {
 	var lines []string
 	for _, line := range strings.Split(strings.TrimSpace(expected), "\n") {
 		switch strings.TrimSpace(line) {
 		case "":
-			continue // of white space, it does not matter how much
+			continue // blank lines are ignored
 		case "...":
 			lines = append(lines, `(?:.*\n)*?.*?`)
 			continue
@@ -155,7 +155,7 @@ var (
 	anchor   = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
-// links are those that stay in the repository.
+// links returns the relative links in a document.
 func links(markdown string) []string {
 	var found []string
 	for _, m := range linkTo.FindAllStringSubmatch(fenced.ReplaceAllString(markdown, ""), -1) {
@@ -166,7 +166,7 @@ func links(markdown string) []string {
 	return found
 }
 
-// anchors are the fragments that headings give, as GitHub makes them.
+// anchors returns the URL fragments that GitHub generates for a document's headings.
 func anchors(markdown string) map[string]bool {
 	found := map[string]bool{}
 	for _, m := range headings.FindAllStringSubmatch(fenced.ReplaceAllString(markdown, ""), -1) {
@@ -176,7 +176,7 @@ func anchors(markdown string) map[string]bool {
 	return found
 }
 
-// TestParse holds that the harness itself does not pass over blocks.
+// TestParse checks that the parser skips no block and rejects malformed ones.
 func TestParse(t *testing.T) {
 	blocks, err := parse("a\n```sh exit=5 needs=node\nfalse\n```\n\n```text\nno ...\n```\n" + stopComment + "\n```sh norun: why\nx\n```\n```text\ny\n```\n")
 	if err != nil {
@@ -187,17 +187,17 @@ func TestParse(t *testing.T) {
 	}
 	for _, bad := range []string{"```sh\nx\n", "```sh norun:\n```", "```sh runs\n```"} {
 		if _, err := parse(bad); err == nil {
-			t.Errorf("%q passes", bad)
+			t.Errorf("%q was accepted", bad)
 		}
 	}
 }
 
-// TestPattern holds what may differ from a document's output, and what not.
+// TestPattern checks which differences from the expected output are tolerated.
 func TestPattern(t *testing.T) {
 	match := func(expected, got string, want bool) {
 		t.Helper()
 		if pattern(expected).MatchString(got) != want {
-			t.Errorf("%q matches %q: not %v", expected, got, want)
+			t.Errorf("matching %q against %q: want %v", expected, got, want)
 		}
 	}
 	match("hr_06h0nb0n4r000ey7c6ak1gjkk8  delivered", "hr_06h0nb0n4r000ey7c6ak1gjaaa    delivered\n", true)

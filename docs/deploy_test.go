@@ -28,19 +28,19 @@ var (
 	monitored  = regexp.MustCompile(`\b(?:harepost|process|go)_[a-z0-9_]+`)
 )
 
-// A page of metrics: the names, and for each label "name{label" its values.
+// A metricsPage holds the metric names on a page, and the label values keyed by "name{label".
 type metricsPage struct {
 	names  map[string]bool
 	values map[string]map[string]bool
 }
 
-// readMetrics is what a new server with everything on shows under /metrics, the only
-// node of a cluster. All series of ours are there from the start.
+// readMetrics returns the metrics of a new one-node cluster with TLS. Harepost exports its series
+// from startup, except those in conditionalMetrics.
 func readMetrics(t *testing.T) metricsPage {
 	t.Helper()
 	r := newReader(t)
-	certificate(t, r.dir)
-	r.open("metrics", block{text: "harepost serve --dev --data-dir ./data --tls-cert cert.pem --tls-key key.pem " +
+	writeCertificate(t, r.dir)
+	r.startTerminal("metrics", block{text: "harepost serve --dev --data-dir ./data --tls-cert cert.pem --tls-key key.pem " +
 		"--node-id n1 --cluster-addr 127.0.0.1:0 --bootstrap-expect 1"})
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	resp, err := client.Get("https://127.0.0.1:" + r.ports["8080"] + "/metrics")
@@ -55,7 +55,7 @@ func readMetrics(t *testing.T) metricsPage {
 	shown := metricsPage{map[string]bool{}, map[string]map[string]bool{}}
 	for _, m := range exported.FindAllStringSubmatch(string(page), -1) {
 		shown.names[m[1]] = true
-		shown.names[strings.TrimSuffix(m[1], "_bucket")] = true // a histogram goes by its own name too
+		shown.names[strings.TrimSuffix(m[1], "_bucket")] = true // documents also use a histogram's base name
 	}
 	for _, m := range series.FindAllStringSubmatch(string(page), -1) {
 		for _, l := range matcher.FindAllStringSubmatch(m[2], -1) {
@@ -69,8 +69,8 @@ func readMetrics(t *testing.T) metricsPage {
 	return shown
 }
 
-// certificate writes a pair of files that a server takes.
-func certificate(t *testing.T, dir string) {
+// writeCertificate writes a self-signed cert.pem and its key.pem to dir.
+func writeCertificate(t *testing.T, dir string) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -97,9 +97,8 @@ var (
 	matcher = regexp.MustCompile(`(\w+)(=~?|!=|!~)\\?"([^"\\]*)\\?"`)
 )
 
-// TestAlertsMatchSeries looks for every label that alerts and dashboard match
-// on, with every value: one that is never exported makes an alert that never
-// fires. What Prometheus adds itself, and variables, are not ours.
+// TestAlertsMatchSeries checks that every label value in the alerts and the dashboard is exported;
+// otherwise an alert would never fire. It skips variables and labels that Prometheus adds.
 func TestAlertsMatchSeries(t *testing.T) {
 	shown := readMetrics(t)
 	found := 0
@@ -113,7 +112,7 @@ func TestAlertsMatchSeries(t *testing.T) {
 				if l[1] == "job" || l[1] == "instance" || strings.Contains(l[3], "$") {
 					continue
 				}
-				for _, value := range strings.Split(l[3], "|") { // of =~, which has no more than that
+				for _, value := range strings.Split(l[3], "|") { // the =~ matchers use only alternation
 					found++
 					if !shown.values[m[1]+"{"+l[1]][value] {
 						t.Errorf("%s: no series has %s{%s=%q}", file, m[1], l[1], value)
@@ -132,16 +131,16 @@ var (
 	alertRow  = regexp.MustCompile(`(?m)^\| (Harepost\w+) \| \S`)
 )
 
-// TestAlertTable: who is woken finds what to do.
+// TestAlertTable checks that operating.md has instructions for exactly the alerts that exist.
 func TestAlertTable(t *testing.T) {
-	names := func(file string, which *regexp.Regexp) map[string]bool {
+	names := func(file string, re *regexp.Regexp) map[string]bool {
 		t.Helper()
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
 		names := map[string]bool{}
-		for _, m := range which.FindAllStringSubmatch(string(text), -1) {
+		for _, m := range re.FindAllStringSubmatch(string(text), -1) {
 			names[m[1]] = true
 		}
 		return names
@@ -154,7 +153,7 @@ func TestAlertTable(t *testing.T) {
 	}
 	for name := range rows {
 		if !alerts[name] {
-			t.Errorf("%s is in operating.md and no alert", name)
+			t.Errorf("%s is in operating.md but not in rules.yml", name)
 		}
 	}
 	if len(alerts) < 5 {
@@ -162,48 +161,48 @@ func TestAlertTable(t *testing.T) {
 	}
 }
 
-// elsewhere are the names that a page without traffic does not have.
-var elsewhere = map[string]bool{
+// conditionalMetrics lists the names that an idle one-node cluster does not export.
+var conditionalMetrics = map[string]bool{
 	"harepost_signature": true, // a field of listen --json
 
-	// Of lanes in which something is pending; see TestMetricsOfLanes of package engine.
+	// These need pending deliveries; package engine tests them.
 	"harepost_lane_pending": true, "harepost_lane_in_flight": true, "harepost_lane_oldest_due_age_seconds": true,
 
-	// Of other nodes; see TestClusterMetrics of cmd/harepost.
+	// These need peers; see TestClusterMetrics.
 	"harepost_cluster_peer_lag_entries": true, "harepost_cluster_peer_lag_bytes": true, "harepost_cluster_peer_reachable": true,
 
-	// Of nodes with certificates; see TestWrongCertificatesAreRefused of cmd/harepost.
+	// This needs cluster certificates; see TestClusterRefusesWrongCertificates.
 	"harepost_cluster_certificate_not_after_timestamp_seconds": true,
 }
 
-// TestMetricsExist looks for every metric that alerts, dashboard and documents
-// name on a real page.
+// TestMetricsExist checks that a server exports every metric named in the alerts, the dashboard and
+// the documents.
 func TestMetricsExist(t *testing.T) {
 	names := readMetrics(t).names
-	look := func(file string, which *regexp.Regexp) {
+	checkFile := func(file string, re *regexp.Regexp) {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		found := which.FindAllString(string(text), -1)
-		if len(found) == 0 && which == monitored {
+		found := re.FindAllString(string(text), -1)
+		if len(found) == 0 && re == monitored {
 			t.Errorf("%s names no metric", file)
 		}
 		for _, name := range found {
-			if !names[name] && !elsewhere[name] {
+			if !names[name] && !conditionalMetrics[name] {
 				t.Errorf("%s: %s is not on the metrics page", file, name)
 			}
 		}
 	}
-	look(filepath.Join("..", "deploy", "prometheus", "rules.yml"), monitored)
-	look(filepath.Join("..", "deploy", "grafana", "dashboard.json"), monitored)
+	checkFile(filepath.Join("..", "deploy", "prometheus", "rules.yml"), monitored)
+	checkFile(filepath.Join("..", "deploy", "grafana", "dashboard.json"), monitored)
 	for _, file := range documents(t) {
-		look(file, metricName)
+		checkFile(file, metricName)
 	}
 }
 
-// check runs a tool that judges a file of ours.
-func check(t *testing.T, tool string, args ...string) {
+// runTool runs a validation tool and fails the test if the tool fails.
+func runTool(t *testing.T, tool string, args ...string) {
 	t.Helper()
 	harnesstest.Need(t, tool)
 	if text, err := exec.CommandContext(t.Context(), tool, args...).CombinedOutput(); err != nil {
@@ -211,7 +210,7 @@ func check(t *testing.T, tool string, args ...string) {
 	}
 }
 
-// TestUnit verifies the systemd unit, with a program that is there.
+// TestUnit verifies the systemd unit, with its program path replaced by one that exists.
 func TestUnit(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("..", "deploy", "systemd", "harepost.service"))
 	if err != nil {
@@ -221,7 +220,7 @@ func TestUnit(t *testing.T) {
 	if err := os.WriteFile(unit, bytes.ReplaceAll(text, []byte("/usr/local/bin/harepost"), []byte(harepost)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	check(t, "systemd-analyze", "verify", "--man=no", unit)
+	runTool(t, "systemd-analyze", "verify", "--man=no", unit)
 }
 
 // A server on 0.0.0.0 cannot be reached in a network that has only IPv6.

@@ -1,27 +1,25 @@
-// Package docs_test keeps the documentation true. It runs what a reader would
-// run: every fenced block of README.md and docs/*.md, in order, each document
-// in a directory of its own, with a program built from this work tree.
+// Package docs_test checks the documentation by running it. The fenced blocks of README.md and
+// docs/*.md run in order, each document in its own directory, with a program built from this work
+// tree.
 //
-// What stands after the three backticks says what a block is:
+// The info string after the opening backticks determines how a block is treated:
 //
-//	sh                    run by bash; it must end with status 0
-//	sh exit=5             it must end with this status
-//	sh needs=node         left out where there is no node; with CI=true that fails the test
-//	sh server             a terminal of its own: stays up until the document ends
-//	sh norun: reason      not run, and why
-//	text, json            directly after sh: what it prints
-//	text from=serve       what the terminal whose command line has this word prints, sooner or later
+//	sh                    run by bash; it must exit with status 0
+//	sh exit=5             it must exit with this status
+//	sh needs=node         skipped if node is not installed; with CI=true that fails the test
+//	sh server             runs in its own terminal until the document ends
+//	sh norun: reason      not run, for the given reason
+//	text, json            directly after sh: its expected output
+//	text from=serve       eventual output of the terminal whose command line has this word
 //	go file=a.go          written to that file; so are js, python, json, toml with file=
 //	go                    a whole file that must compile
 //
-// The comment <!-- stop --> ends the document's terminals as Ctrl-C would.
+// The comment <!-- stop --> stops the document's terminals as Ctrl-C would.
 //
-// Exported variables last from block to block. A key, secret or id that ends
-// in three full stops (hp_live_..., whsec_..., hr_..., job_...) stands for the
-// one that was printed last, as a reader would take it. The ports 8080 and 9000
-// to 9009 stand for free ones, so that a document can run beside anything.
-// Output matches when white space, ids and times are all that differs; three
-// full stops match anything in their line, and any lines when they are alone.
+// Exported variables persist between blocks. A key, secret or id that ends in "..." (hp_live_...,
+// whsec_..., hr_..., job_...) is replaced by the last such value printed. Ports 8080 and 9000 to
+// 9009 are replaced by free ports. Output may differ in white space, ids and times. In expected
+// output, "..." matches any text within a line, or any lines if it is on a line by itself.
 package docs_test
 
 import (
@@ -40,9 +38,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// patience bounds every wait. It is long because the machines that run this
-// are busy; nothing waits it out that works.
-const patience = 60 * time.Second
+// waitTimeout bounds every wait. It is long because test machines are busy.
+const waitTimeout = 60 * time.Second
 
 var harepost string // the path of the program
 
@@ -52,15 +49,15 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	// A shell in the background has its children ignore Ctrl-C, by which documents end
-	// programs. Handling the signal here resets that for this process's children.
+	// Background jobs of a shell ignore SIGINT, which these tests use to stop programs. Installing
+	// a handler restores the default for this process's children.
 	if signal.Ignored(os.Interrupt) {
 		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	}
 	goleak.VerifyTestMain(m)
 }
 
-// documents are all pages that a reader meets.
+// documents returns the paths of all user documentation.
 func documents(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("*.md")
@@ -83,7 +80,7 @@ func readBlocks(t *testing.T, file string) []block {
 	return blocks
 }
 
-// TestCommands runs every document; with -short the first that a new user follows.
+// TestCommands runs every document, or only the quickstart with -short.
 func TestCommands(t *testing.T) {
 	harnesstest.Need(t, "bash")
 	for _, file := range documents(t) {
@@ -107,8 +104,7 @@ func runnable(blocks []block) bool {
 	return false
 }
 
-// TestGoCompiles builds every Go block in one go each, also those that no
-// command runs.
+// TestGoCompiles vets every Go block, including those that no command runs.
 func TestGoCompiles(t *testing.T) {
 	harnesstest.Long(t)
 	n := 0
@@ -122,7 +118,7 @@ func TestGoCompiles(t *testing.T) {
 			if err := os.WriteFile(source, []byte(b.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
 			vet := exec.CommandContext(ctx, "go", "vet", source)
 			vet.Dir = ".."
 			text, err := vet.CombinedOutput()
@@ -133,11 +129,11 @@ func TestGoCompiles(t *testing.T) {
 		}
 	}
 	if n == 0 {
-		t.Error("no Go in the documents")
+		t.Error("no Go blocks in the documents")
 	}
 }
 
-// TestLinks looks for pages and headings that links between documents name.
+// TestLinks checks that relative links point to existing files and headings.
 func TestLinks(t *testing.T) {
 	for _, file := range documents(t) {
 		text, err := os.ReadFile(file)
@@ -150,13 +146,13 @@ func TestLinks(t *testing.T) {
 			if path != "" {
 				target = filepath.Join(filepath.Dir(file), path)
 			}
-			there, err := os.ReadFile(target)
+			targetText, err := os.ReadFile(target)
 			if info, statErr := os.Stat(target); statErr == nil && info.IsDir() {
 				continue
 			}
 			if err != nil {
 				t.Errorf("%s: link to %s: %v", file, link, err)
-			} else if fragment != "" && !anchors(string(there))[fragment] {
+			} else if fragment != "" && !anchors(string(targetText))[fragment] {
 				t.Errorf("%s: link to %s: there is no such heading", file, link)
 			}
 		}

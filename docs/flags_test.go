@@ -15,11 +15,11 @@ var (
 	flagRow     = regexp.MustCompile("(?m)^\\| `--([a-z0-9-]+)` \\| `(\\w+)` \\| (?:`([^`]*)`)? ?\\|")
 )
 
-// A flag, as the help or the document has it.
+// A flag is a flag's environment variable and default value.
 type flag struct{ env, value string }
 
-// TestFlagTable holds the table of operating.md against the program's help:
-// no flag is missing, none is invented, and variables and defaults are right.
+// TestFlagTable checks that the table in operating.md has the same flags, variables and defaults as
+// `harepost serve --help`.
 func TestFlagTable(t *testing.T) {
 	help, err := exec.CommandContext(t.Context(), harepost, "serve", "--help").Output()
 	if err != nil {

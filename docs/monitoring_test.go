@@ -27,7 +27,7 @@ func TestAlertRulesPassTheirUnitTests(t *testing.T) {
 			t.Errorf("no test in deploy/prometheus/tests makes %s fire", m[1])
 		}
 	}
-	check(t, "promtool", "test", "rules", single, cluster)
+	runTool(t, "promtool", "test", "rules", single, cluster)
 }
 
 // TestDashboardQueriesCountClusterOnce puts the dashboard's queries into the promtool tests
@@ -57,5 +57,5 @@ func TestDashboardQueriesCountClusterOnce(t *testing.T) {
 	if err := os.WriteFile(file, []byte(tests), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	check(t, "promtool", "test", "rules", file)
+	runTool(t, "promtool", "test", "rules", file)
 }

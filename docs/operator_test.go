@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// Whoever copies the id of the operator's account out of the page has the right one.
+// operating.md must show the correct id of the operator's account.
 func TestOperatorAccount(t *testing.T) {
 	text, err := os.ReadFile("operating.md")
 	if err != nil {

@@ -18,22 +18,19 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// A reader follows one document: types what it says, and looks at what comes.
+// A reader runs the commands of one document and checks their output.
 type reader struct {
 	t         *testing.T
 	dir       string
 	env       []string
-	ports     map[string]string // of the document: those in use
+	ports     map[string]string // maps documented ports to actual ports
 	terminals []*terminal
-	skipped   bool // the last command was passed over, and so is its output
+	skipped   bool // the last command was skipped, so its output is not checked
 	output    string
 
 	mu   sync.Mutex
-	seen map[string]string // prefix of an id, key or secret: the last one printed
+	seen map[string]string // last printed id, key or secret, by prefix
 }
-
-// blockTime bounds one block, so that a document cannot hold up the tests.
-const blockTime = patience
 
 func newReader(t *testing.T) *reader {
 	r := &reader{t: t, dir: t.TempDir(), ports: map[string]string{}, seen: map[string]string{}}
@@ -46,13 +43,13 @@ func newReader(t *testing.T) *reader {
 	return r
 }
 
-// environment is this process's, without settings of the developer's own.
-// Nothing outside this machine is asked: Go takes modules from its cache.
+// environment returns this process's environment without the developer's settings. Go modules come
+// from the cache, so the commands need no network.
 func (r *reader) environment() []string {
 	var env []string
-	for _, e := range os.Environ() {
+	for _, e := range harness.Environment() {
 		name, _, _ := strings.Cut(e, "=")
-		if strings.HasPrefix(name, "HAREPOST_") || strings.HasSuffix(strings.ToLower(name), "_proxy") || name == "PATH" || name == "GOFLAGS" {
+		if strings.HasSuffix(strings.ToLower(name), "_proxy") || name == "PATH" || name == "GOFLAGS" {
 			continue
 		}
 		env = append(env, e)
@@ -60,13 +57,13 @@ func (r *reader) environment() []string {
 	return append(env, "PATH="+filepath.Dir(harepost)+":"+os.Getenv("PATH"),
 		"HAREPOST_LISTEN=127.0.0.1:"+r.ports["8080"], "HAREPOST_URL=http://127.0.0.1:"+r.ports["8080"],
 		"HAREPOST_LISTEN_ADDR=127.0.0.1:"+r.ports["9000"],
-		// The documents say who leads. On a busy machine another node would soon be elected.
+		// The documents name the leader, so avoid spurious elections on a busy machine.
 		"HAREPOST_ELECTION_TIMEOUT=5s",
 		"GOPROXY=off", "GOFLAGS=-mod=mod", "GOWORK=off", "LC_ALL=C.UTF-8")
 }
 
-// prepareDir has what a reader has by then: the program under bin, and a module
-// that uses ours.
+// prepareDir creates the files that the documents assume: bin/harepost and a Go module that
+// requires this one.
 func (r *reader) prepareDir() {
 	root, err := filepath.Abs("..")
 	if err == nil {
@@ -81,7 +78,7 @@ func (r *reader) prepareDir() {
 	}
 }
 
-// follow does what the document says, block by block.
+// follow runs a document's blocks in order.
 func (r *reader) follow(name string, blocks []block) {
 	for _, b := range blocks {
 		at := fmt.Sprintf("%s:%d", name, b.line)
@@ -92,24 +89,24 @@ func (r *reader) follow(name string, blocks []block) {
 			r.skipped = true
 		case b.file != "":
 			r.write(at, b)
-		case b.lang == "sh" && !r.has(at, b):
+		case b.lang == "sh" && !r.hasPrograms(at, b):
 			r.skipped = true
 		case b.server:
-			r.open(at, b)
+			r.startTerminal(at, b)
 		case b.lang == "sh":
 			r.skipped = false
 			r.run(at, b)
 		case b.from != "":
 			r.await(at, b)
 		case (b.lang == "text" || b.lang == "json") && b.afterShell && !r.skipped:
-			if !pattern(b.text).MatchString(r.original(r.output)) {
-				r.t.Fatalf("%s: the document says\n%s\nbut it prints\n%s", at, b.text, r.original(r.output))
+			if !pattern(b.text).MatchString(r.restorePorts(r.output)) {
+				r.t.Fatalf("%s: the document says\n%s\nbut it prints\n%s", at, b.text, r.restorePorts(r.output))
 			}
 		}
 	}
 }
 
-func (r *reader) has(at string, b block) bool {
+func (r *reader) hasPrograms(at string, b block) bool {
 	for _, program := range b.needs {
 		if _, err := exec.LookPath(program); err != nil {
 			harnesstest.LeaveOut(r.t, "%s: install %s", at, program)
@@ -123,15 +120,15 @@ func (r *reader) write(at string, b block) {
 	file := filepath.Join(r.dir, filepath.FromSlash(b.file))
 	err := os.MkdirAll(filepath.Dir(file), 0o700)
 	if err == nil {
-		err = os.WriteFile(file, []byte(r.actual(b.text)), 0o600)
+		err = os.WriteFile(file, []byte(r.substitute(b.text)), 0o600)
 	}
 	if err != nil {
 		r.t.Fatalf("%s: %v", at, err)
 	}
 }
 
-// Variables that were exported last from one block to the next.
-const shellBefore = `[ ! -f .exported ] || . ./.exported
+// shellPrelude makes a block fail on errors, and carries exported variables to the next block.
+const shellPrelude = `[ ! -f .exported ] || . ./.exported
 set -euo pipefail
 trap 'export -p >.exported' EXIT
 `
@@ -146,14 +143,14 @@ func (r *reader) command(ctx context.Context, script string) *exec.Cmd {
 }
 
 func (r *reader) run(at string, b block) {
-	ctx, cancel := context.WithTimeout(r.t.Context(), blockTime)
+	ctx, cancel := context.WithTimeout(r.t.Context(), waitTimeout)
 	defer cancel()
-	cmd := r.command(ctx, shellBefore+r.actual(b.text))
+	cmd := r.command(ctx, shellPrelude+r.substitute(b.text))
 	out := &console{reader: r}
-	cmd.Stdout, cmd.Stderr = out, out // in one order, as a terminal shows them
+	cmd.Stdout, cmd.Stderr = out, out // interleaved, as on a terminal
 	err := cmd.Run()
 	if ctx.Err() != nil {
-		r.t.Fatalf("%s: does not end:\n%s%s%s", at, b.text, out, r.terminalsText())
+		r.t.Fatalf("%s: timed out:\n%s%s%s", at, b.text, out, r.terminalsText())
 	}
 	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
 		r.t.Fatalf("%s: %v", at, err)
@@ -164,8 +161,8 @@ func (r *reader) run(at string, b block) {
 	r.output = out.String()
 }
 
-// actual turns the document's examples into what there is.
-func (r *reader) actual(text string) string {
+// substitute replaces a document's example ports and ids with the actual ones.
+func (r *reader) substitute(text string) string {
 	text = documentPort.ReplaceAllStringFunc(text, func(port string) string { return r.ports[port] })
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -178,10 +175,10 @@ func (r *reader) actual(text string) string {
 	})
 }
 
-// original turns ports back.
-func (r *reader) original(text string) string {
-	for port, mine := range r.ports {
-		text = strings.ReplaceAll(text, "127.0.0.1:"+mine, "127.0.0.1:"+port)
+// restorePorts replaces actual ports with the documented ones.
+func (r *reader) restorePorts(text string) string {
+	for port, actualPort := range r.ports {
+		text = strings.ReplaceAll(text, "127.0.0.1:"+actualPort, "127.0.0.1:"+port)
 	}
 	return text
 }
@@ -193,8 +190,8 @@ var (
 	printed = regexp.MustCompile(`\b(?:hp_live_[0-9A-Za-z]{32}|whsec_[0-9A-Za-z+/]{43}=|hr_[0-9a-z]{26}|(?:job|key|acct?)_[0-9a-z]{10,})`)
 )
 
-// notice remembers the last of each kind that was printed.
-func (r *reader) notice(text string) {
+// recordIDs records the last id, key or secret of each kind in text.
+func (r *reader) recordIDs(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, id := range printed.FindAllString(text, -1) {
@@ -202,20 +199,20 @@ func (r *reader) notice(text string) {
 	}
 }
 
-// A console keeps what a command prints and wakes who waits for it.
+// A console collects a command's output and notifies waiters of new output.
 type console struct {
 	reader *reader
 
 	mu    sync.Mutex
 	text  []byte
-	grown chan struct{} // closed and replaced at each write; nil: nobody waits
+	grown chan struct{} // closed at the next write; nil without waiters
 }
 
 func (c *console) Write(p []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.text = append(c.text, p...)
-	c.reader.notice(string(c.text[max(0, len(c.text)-len(p)-200):])) // one may be cut by a write
+	c.reader.recordIDs(string(c.text[max(0, len(c.text)-len(p)-200):])) // an id may span two writes
 	if c.grown != nil {
 		close(c.grown)
 		c.grown = nil
@@ -229,7 +226,7 @@ func (c *console) String() string {
 	return string(c.text)
 }
 
-// changes returns the text, and what is closed when there is more.
+// changes returns the output so far and a channel that is closed at the next write.
 func (c *console) changes() (string, <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -239,7 +236,7 @@ func (c *console) changes() (string, <-chan struct{}) {
 	return string(c.text), c.grown
 }
 
-// A terminal runs a command that stays up.
+// A terminal runs a long-lived command.
 type terminal struct {
 	at, text string
 	cmd      *exec.Cmd
@@ -247,13 +244,13 @@ type terminal struct {
 	ended    chan struct{}
 }
 
-// ready is what our programs say when they can be reached.
+// ready matches the messages that programs print once they accept connections.
 var ready = regexp.MustCompile(`"msg":"serving"|msg=serving|Listening on |forwarding|listening`)
 
-func (r *reader) open(at string, b block) {
-	ctx, cancel := context.WithCancel(context.Background()) // the test's own ends before stop has asked it to
+func (r *reader) startTerminal(at string, b block) {
+	ctx, cancel := context.WithCancel(context.Background()) // t.Context is canceled before stop can send SIGINT
 	term := &terminal{at: at, text: b.text, console: &console{reader: r}, ended: make(chan struct{})}
-	term.cmd = r.command(ctx, "[ ! -f .exported ] || . ./.exported\n"+r.actual(b.text))
+	term.cmd = r.command(ctx, "[ ! -f .exported ] || . ./.exported\n"+r.substitute(b.text))
 	term.cmd.Stdout, term.cmd.Stderr = term.console, term.console
 	if err := term.cmd.Start(); err != nil {
 		cancel()
@@ -261,18 +258,19 @@ func (r *reader) open(at string, b block) {
 	}
 	r.terminals = append(r.terminals, term)
 	go func() {
-		term.cmd.Wait() // its error is the exit status, which nobody asks for
+		term.cmd.Wait() // the exit status is not checked
 		cancel()
 		close(term.ended)
 	}()
-	if !r.sees(term, ready.MatchString) {
+	if !r.waitOutput(term, ready.MatchString) {
 		r.t.Fatalf("%s: is not ready:\n%s\n%s", at, b.text, term.console)
 	}
 }
 
-// sees waits until the terminal's text is as wanted.
-func (r *reader) sees(term *terminal, wanted func(string) bool) bool {
-	timeout := time.NewTimer(patience)
+// waitOutput waits until wanted accepts the terminal's output. It returns false if the command
+// exits or the wait times out first.
+func (r *reader) waitOutput(term *terminal, wanted func(string) bool) bool {
+	timeout := time.NewTimer(waitTimeout)
 	defer timeout.Stop()
 	for {
 		text, grown := term.console.changes()
@@ -290,7 +288,7 @@ func (r *reader) sees(term *terminal, wanted func(string) bool) bool {
 	}
 }
 
-// await waits for a terminal to print what the document says, somewhere.
+// await waits until a terminal's output contains the block's text.
 func (r *reader) await(at string, b block) {
 	for i := len(r.terminals) - 1; i >= 0; i-- {
 		term := r.terminals[i]
@@ -298,15 +296,15 @@ func (r *reader) await(at string, b block) {
 			continue
 		}
 		want := pattern("...\n" + b.text + "\n...")
-		if !r.sees(term, func(text string) bool { return want.MatchString("\n" + r.original(text) + "\n") }) {
-			r.t.Fatalf("%s: the document says\n%s\nbut %s prints\n%s", at, b.text, term.at, r.original(term.console.String()))
+		if !r.waitOutput(term, func(text string) bool { return want.MatchString("\n" + r.restorePorts(text) + "\n") }) {
+			r.t.Fatalf("%s: the document says\n%s\nbut %s prints\n%s", at, b.text, term.at, r.restorePorts(term.console.String()))
 		}
 		return
 	}
 	r.t.Fatalf("%s: no terminal has %q in its command line", at, b.from)
 }
 
-// stop ends the terminals as Ctrl-C would, and waits.
+// stop interrupts the terminals and waits for them to exit.
 func (r *reader) stop() {
 	for _, term := range r.terminals {
 		harness.SignalGroup(term.cmd.Process, syscall.SIGINT)
@@ -314,10 +312,10 @@ func (r *reader) stop() {
 	for _, term := range r.terminals {
 		select {
 		case <-term.ended:
-		case <-time.After(patience):
+		case <-time.After(waitTimeout):
 			harness.SignalGroup(term.cmd.Process, syscall.SIGKILL)
 			<-term.ended
-			r.t.Errorf("%s: does not end:\n%s", term.at, term.console)
+			r.t.Errorf("%s: did not exit after SIGINT:\n%s", term.at, term.console)
 		}
 	}
 	r.terminals = nil

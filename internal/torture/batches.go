@@ -15,13 +15,12 @@ const (
 	batchSenders  = 4
 	maxBatchSends = 250
 
-	// minBatches is how many batches there are at least. The log keeps a number of
-	// entries, 64 or more, and concurrent batches may share one.
+	// minBatches is the minimum number of batches. The log always keeps at least 64 entries, and
+	// concurrent batches may share an entry.
 	minBatches = 400
 )
 
-// sendBatches makes sends with bodies of that size, as fast as they are accepted, and
-// returns when all are acknowledged.
+// sendBatches sends as fast as the cluster accepts, and returns when every send is acknowledged.
 func (l *load) sendBatches(ctx context.Context, sends, bodyBytes int) error {
 	sizes := make(chan int)
 	errs := make([]error, batchSenders)
@@ -50,7 +49,7 @@ func (l *load) sendBatches(ctx context.Context, sends, bodyBytes int) error {
 	return errors.Join(append(errs, context.Cause(ctx))...)
 }
 
-// sendBatch sends a batch, and retries on the next node what was not accepted of it.
+// sendBatch sends a batch and retries its unaccepted sends on the next node.
 func (l *load) sendBatch(ctx context.Context, sends, bodyBytes int) error {
 	pending := map[int]client.Send{} // by number
 	for range sends {

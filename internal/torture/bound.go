@@ -21,24 +21,22 @@ import (
 //	  are durable: these    may be in flight or not recorded:     from here on are not
 //	  are not repeated      their number is the bound             repeated
 //
-// Sends and results are in one log, in order. So an acknowledged send proves that every
-// result is durable that was appended before it.
+// Sends and results share one ordered log, so an acknowledged send proves that every result
+// appended before it is durable.
 
 const (
 	// recordDelay is how long it may take from the receiver's response until the
 	// attempt's result is appended to the log.
 	recordDelay = 500 * time.Millisecond
 
-	// repeatTime is how long after a leader change attempts from before it may be
-	// repeated.
+	// repeatTime is how long a new leader may keep repeating its predecessor's attempts.
 	repeatTime = 10 * time.Second
 
-	// lateAfter is how long after a leader change was seen an attempt from the former
-	// leader counts as late. The watch polls, and the attempt may have been in flight.
+	// lateAfter is the grace period for a former leader's attempts after a leader change is seen.
+	// The watch polls, and an attempt may have been in flight.
 	lateAfter = 300 * time.Millisecond
 
-	// seenWithin is how long it may take on a busy machine until the watch sees a leader
-	// change.
+	// seenWithin is the longest that the watch may take to see a leader change on a busy machine.
 	seenWithin = 5 * time.Second
 
 	// arrivalHistory is how long arrivals are kept between events.
@@ -58,7 +56,7 @@ func (l *ledger) keepArrivalLocked(a arrival) {
 		l.recent = slices.Delete(l.recent, 0, old)
 	}
 	l.recent = append(l.recent, a)
-	if w := l.window; w != nil && a.node != noNode && w.led[a.node] && a.node != l.leader && a.at > l.leaderSince+lateAfter {
+	if w := l.window; w != nil && a.node != noNode && w.wasLeader[a.node] && a.node != l.leader && a.at > l.leaderSince+lateAfter {
 		w.late++
 	}
 }
@@ -70,9 +68,9 @@ type repetition struct {
 	at      time.Duration
 }
 
-// judgeRepetitionLocked reports a repetition that no leader change explains, and one of
-// an attempt whose result was durable.
-func (l *ledger) judgeRepetitionLocked(r repetition) {
+// checkRepetitionLocked reports a repetition if no leader change explains it or if the attempt's
+// result was durable.
+func (l *ledger) checkRepetitionLocked(r repetition) {
 	w := l.window
 	if w == nil {
 		if r.at-l.leaderSince > repeatTime {
@@ -82,14 +80,14 @@ func (l *ledger) judgeRepetitionLocked(r repetition) {
 	}
 	w.repeated++
 	if r.earlier.At < w.began && r.earlier.Answered != 0 && r.earlier.Answered+recordDelay < w.durable {
-		l.sends.Problem("send %d, attempt %d: answered at %.3f s, durable by %.3f s, and repeated at %.3f s",
+		l.sends.Problem("send %d, attempt %d: response at %.3f s, durable by %.3f s, and repeated at %.3f s",
 			r.Number, r.Attempt, r.earlier.Answered.Seconds(), w.durable.Seconds(), r.at.Seconds())
 	}
 }
 
-// judgeSuspectsLocked reports the suspects that are older than maxAge. A leader change
-// that was just seen explains the others.
-func (l *ledger) judgeSuspectsLocked(maxAge time.Duration, leaderChanged bool) {
+// checkSuspectsLocked reports suspect repetitions older than maxAge. If leaderChanged is set, it
+// discards the newer ones, which the change explains.
+func (l *ledger) checkSuspectsLocked(maxAge time.Duration, leaderChanged bool) {
 	now := l.now()
 	l.suspect = slices.DeleteFunc(l.suspect, func(r repetition) bool {
 		unexplained := now-r.at > maxAge
@@ -101,38 +99,37 @@ func (l *ledger) judgeSuspectsLocked(maxAge time.Duration, leaderChanged bool) {
 	})
 }
 
-// problems returns how many contradictions were found, and the first of them. The run
-// must have ended.
+// problems returns the number of inconsistencies and the first few. Call it after the run.
 func (l *ledger) problems() (count int, examples []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.judgeSuspectsLocked(0, false)
+	l.checkSuspectsLocked(0, false)
 	return l.sends.Problems()
 }
 
-// setLeader records that a node was seen to lead in a new term.
+// setLeader records that a node is the leader of a new term.
 func (l *ledger) setLeader(node int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.judgeSuspectsLocked(seenWithin, true)
+	l.checkSuspectsLocked(seenWithin, true)
 	if w := l.window; w == nil {
 		l.elections++
 	} else {
 		w.elections++
 		if node != l.leader {
-			w.late -= l.ownArrivalsLocked(node)
+			w.late -= l.falselyLateLocked(node)
 		}
 		w.addLeader(l.leader)
 	}
 	l.leaderSince, l.leader = l.now(), node
 }
 
-// ownArrivalsLocked returns how many arrivals were counted as late because the watch had
-// not seen yet that their node leads again.
-func (l *ledger) ownArrivalsLocked(node int) (count int) {
+// falselyLateLocked returns how many of a node's arrivals were wrongly counted as late because the
+// watch had not yet seen its re-election.
+func (l *ledger) falselyLateLocked(node int) (count int) {
 	since := max(l.leaderSince+lateAfter, l.now()-lateAfter)
 	for _, a := range l.recent {
-		if l.window.led[node] && a.node == node && a.at > since {
+		if l.window.wasLeader[node] && a.node == node && a.at > since {
 			count++
 		}
 	}
@@ -141,7 +138,7 @@ func (l *ledger) ownArrivalsLocked(node int) (count int) {
 
 func (w *window) addLeader(node int) {
 	if node != noNode {
-		w.led[node] = true
+		w.wasLeader[node] = true
 	}
 }
 
@@ -171,7 +168,7 @@ func (l *ledger) endEvent() window {
 	l.window = nil
 	if w.elections > 0 {
 		for _, a := range l.recent {
-			if a.at > w.durable-recordDelay && a.at <= l.leaderSince && (a.node == noNode || w.led[a.node]) {
+			if a.at > w.durable-recordDelay && a.at <= l.leaderSince && (a.node == noNode || w.wasLeader[a.node]) {
 				w.bound++
 			}
 		}

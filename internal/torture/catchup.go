@@ -16,12 +16,12 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// dataBytes is --max-data-bytes in runs with Options.Away. The log may take a quarter of
-// it, and keeps a quarter of that for a node that has not responded for droppedAfter.
+// dataBytes returns --max-data-bytes for runs with Options.Away. The log may use a quarter of it,
+// and keeps a quarter of that for a node that has not responded for droppedAfter.
 func (o *Options) dataBytes() int { return max(64<<20, o.Away<<10) }
 
-// awayBytes is the size of the sends while a node is away. Together, and compressed, they
-// are about twice what the log keeps.
+// awayBytes returns the body size of sends made while a node is down. After compression they total
+// about twice the size that the log keeps.
 func (o *Options) awayBytes() int { return o.dataBytes() / 16 * 3 / o.Away }
 
 const droppedAfter = 11 * time.Second
@@ -29,12 +29,12 @@ const droppedAfter = 11 * time.Second
 // An absence is a node that was down while the others dropped log entries that it lacks.
 type absence struct {
 	node      *node
-	index     uint64             // which the others had applied when it was started again
-	restarted time.Time          // when that was
-	processes []*harness.Process // of the node, since then
+	index     uint64             // the other nodes' applied index at the restart
+	restarted time.Time          // time of the restart
+	processes []*harness.Process // the node's processes since the restart
 }
 
-// start starts a node, which may be another one.
+// start starts n, and records its process if n is the absent node.
 func (a *absence) start(n *node) error {
 	err := n.start()
 	if err == nil && n == a.node {
@@ -43,8 +43,8 @@ func (a *absence) start(n *node) error {
 	return err
 }
 
-// beginAbsence kills a node, makes sends that it will lack, has the others shorten their
-// logs, and starts the node.
+// beginAbsence kills a follower, makes sends, truncates the other nodes' logs, and restarts the
+// follower.
 func (r *run) beginAbsence(ctx context.Context, e *Event) (*absence, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.options.RecoveryTimeout, errors.New("the others did not accept sends and make snapshots in time"))
 	defer cancel()
@@ -67,8 +67,8 @@ func (r *run) beginAbsence(ctx context.Context, e *Event) (*absence, error) {
 		return nil, err
 	}
 	a := &absence{node: n}
-	for _, other := range r.others(n) { // either may lead when the node returns
-		if err := r.dropLog(ctx, other, lastIndex); err != nil {
+	for _, other := range r.others(n) { // either may be the leader when the node returns
+		if err := r.truncateLog(ctx, other, lastIndex); err != nil {
 			return nil, err
 		}
 		s, err := other.status(ctx)
@@ -81,10 +81,9 @@ func (r *run) beginAbsence(ctx context.Context, e *Event) (*absence, error) {
 	return a, a.start(n)
 }
 
-// dropLog has a node make snapshots until its log begins after the entry that follows
-// index. What the log keeps depends on the size of its entries: sends between the
-// snapshots add to it.
-func (r *run) dropLog(ctx context.Context, n *node, index uint64) error {
+// truncateLog takes snapshots on a node until its log no longer contains entry index+1. The log is
+// truncated by size, so truncateLog makes more sends between snapshots.
+func (r *run) truncateLog(ctx context.Context, n *node, index uint64) error {
 	for {
 		err := retry(ctx, func() error {
 			_, _, err := n.operator.SnapshotNode(ctx)
@@ -103,8 +102,8 @@ func (r *run) dropLog(ctx context.Context, n *node, index uint64) error {
 	}
 }
 
-// firstLogIndex returns the index of the first entry in the node's log. The name of a
-// segment begins with that of its first entry.
+// firstLogIndex returns the index of the first entry in the node's log, which is the prefix of the
+// oldest segment's name.
 func (n *node) firstLogIndex() (uint64, error) {
 	segments, err := filepath.Glob(filepath.Join(n.DataDir, "wal", "*-*.wal"))
 	if err != nil || len(segments) == 0 {
@@ -114,10 +113,9 @@ func (n *node) firstLogIndex() (uint64, error) {
 	return strconv.ParseUint(first, 10, 64)
 }
 
-// endAbsence waits until the node has recovered, and returns how many snapshots it has
-// logged that it received.
+// endAbsence waits until the node has recovered and returns the number of snapshots it received.
 func (r *run) endAbsence(ctx context.Context, e *Event, a *absence) (snapshots int, err error) {
-	if err := r.recovered(ctx); err != nil {
+	if err := r.waitRecovered(ctx); err != nil {
 		return 0, err
 	}
 	e.describe(", recovered after %.1f s", time.Since(a.restarted).Seconds())
@@ -138,8 +136,8 @@ func (r *run) endAbsence(ctx context.Context, e *Event, a *absence) (snapshots i
 	return snapshots, nil
 }
 
-// comeBack has a node catch up by a snapshot.
-func (r *run) comeBack(ctx context.Context, e *Event) error {
+// catchUp makes a node catch up from a snapshot.
+func (r *run) catchUp(ctx context.Context, e *Event) error {
 	r.faultInjected()
 	a, err := r.beginAbsence(ctx, e)
 	if err != nil {
@@ -147,7 +145,7 @@ func (r *run) comeBack(ctx context.Context, e *Event) error {
 	}
 	snapshots, err := r.endAbsence(ctx, e, a)
 	if err == nil && snapshots == 0 {
-		r.broken("event %d, %s, %s: the node recovered without a snapshot", e.Number, e.Kind, e.What)
+		r.recordViolation("event %d, %s, %s: the node recovered without a snapshot", e.Number, e.Kind, e.What)
 	}
 	return err
 }
@@ -160,14 +158,14 @@ type phase struct {
 	reached    func(receiver, sender *node) bool
 }
 
-// phases are in the order in which one absence can have them all.
+// phases are ordered so that a single absence can cover them all.
 var phases = []phase{
 	{"sending", true, func(receiver, sender *node) bool {
 		return hasFile(sender, "cluster/snapshots/checkpoint-*") && hasFile(receiver, "cluster/snapshots/incoming-*/data")
 	}},
 	{"receiving", false, func(receiver, _ *node) bool { return hasFile(receiver, "cluster/snapshots/incoming-*/data") }},
 	{"received", false, func(receiver, _ *node) bool { return hasFile(receiver, "cluster/snapshots/[0-9]*/data") }},
-	// The snapshot's state is being moved to its place, or the old one is still there.
+	// The snapshot's state is being moved into place, or the old state is not yet deleted.
 	{"restoring", false, func(receiver, _ *node) bool { return hasFile(receiver, "state.*") }},
 }
 
@@ -176,13 +174,12 @@ func hasFile(n *node, pattern string) bool {
 	return len(found) > 0
 }
 
-// maxAbsences bounds how often a node is taken away until it was killed in all phases.
-// Some are short.
+// maxAbsences bounds the attempts to kill a node in every phase. Short phases are easy to miss.
 const maxAbsences = 6
 
-// dieComingBack has a node catch up by a snapshot, and kills it or the sender in each
+// killDuringCatchUp makes a node catch up from a snapshot, and kills it or the sender in each
 // phase.
-func (r *run) dieComingBack(ctx context.Context, e *Event) error {
+func (r *run) killDuringCatchUp(ctx context.Context, e *Event) error {
 	r.faultInjected()
 	left := phases
 	for range maxAbsences {
@@ -205,14 +202,14 @@ func (r *run) dieComingBack(ctx context.Context, e *Event) error {
 		e.describe("; not killed while %s: ", left[0].name)
 	}
 	e.describe("given up")
-	if len(left) > 1 { // the last is too short to be sure of
-		r.broken("event %d, %s, %s: no node was killed while %s", e.Number, e.Kind, e.What, left[0].name)
+	if len(left) > 1 { // the last phase is too short to hit reliably
+		r.recordViolation("event %d, %s, %s: no node was killed while %s", e.Number, e.Kind, e.What, left[0].name)
 	}
 	return nil
 }
 
-// killInPhase kills a node in a phase and starts it again. hit is false if the phase had
-// passed before the node was dead.
+// killInPhase kills a node during a phase and restarts it. hit is false if the phase ended before
+// the node exited.
 func (r *run) killInPhase(ctx context.Context, a *absence, p phase) (hit bool, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.options.RecoveryTimeout, fmt.Errorf("%s does not catch up", a.node.ID))
 	defer cancel()

@@ -10,9 +10,8 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// changeState makes a request of every kind that changes the state, through one node. So
-// the log has every kind of command that the leader's version writes, and nodes of
-// another version must apply them.
+// changeState makes every kind of state-changing request through one node. The log then contains
+// every kind of command in the leader's version, which nodes of the other version must apply.
 func (r *run) changeState(ctx context.Context, n *node) error {
 	account, err := n.operator.CreateAccount(ctx, "changes")
 	if err != nil {
@@ -47,8 +46,8 @@ func (r *run) changeState(ctx context.Context, n *node) error {
 	return nil
 }
 
-// changeDeliveries makes sends that are canceled before they are due, one by itself and
-// one by a job. They share a flow with limits, and an order.
+// changeDeliveries makes two delayed sends with flow limits and an ordering key. It cancels one
+// directly and the other with a bulk job.
 func (r *run) changeDeliveries(ctx context.Context, api *client.Client) error {
 	s := client.Send{
 		Target: r.receiver.target(), DelayMS: time.Hour.Milliseconds(), Labels: []string{"changes"},

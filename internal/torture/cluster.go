@@ -18,20 +18,20 @@ import (
 // A cluster is the nodes of a run with their network.
 type cluster struct {
 	servers *harness.Cluster
-	nodes   []*node // the same, in the same order
+	nodes   []*node // servers.Nodes, in the same order
 	net     network
-	key     string // of the account that sends
+	key     string // API key of the sending account
 }
 
 const (
 	adminToken = "operator-of-a-torture-run"
 
-	// maxAttempts is --max-in-flight. It bounds what a new leader repeats.
-	maxAttempts = 64
+	// maxAttemptsInFlight is --max-in-flight. It bounds how many attempts a new leader repeats.
+	maxAttemptsInFlight = 64
 )
 
-// diskMebibytes is the size of a node's disk. Deliveries accumulate during a run, and
-// memory is used only for what is written.
+// diskMebibytes returns the size of a node's disk. Deliveries accumulate during a run; only written
+// blocks use memory.
 func (o *Options) diskMebibytes() int { return 2048 + 16*o.Events }
 
 func newNetwork(ctx context.Context, o *Options) (network, error) {
@@ -66,7 +66,7 @@ func newCluster(ctx context.Context, o *Options, net network, dns string) (_ *cl
 		n.Flags = []string{
 			"--admin-token", adminToken,
 			"--egress-allow", net.host() + "/32", "--allow-http-targets", "--dns-resolver", dns,
-			"--max-in-flight", strconv.Itoa(maxAttempts), "--lane-concurrency", strconv.Itoa(maxAttempts / 2),
+			"--max-in-flight", strconv.Itoa(maxAttemptsInFlight), "--lane-concurrency", strconv.Itoa(maxAttemptsInFlight / 2),
 			"--breaker-failures", "0", "--retention-finished", "5m", "--drain-timeout", "15s",
 		}
 		if o.Away > 0 {
@@ -149,19 +149,19 @@ func (c *cluster) start(ctx context.Context, r *receiver) error {
 	return nil
 }
 
-// running returns an error if a node has ended.
+// running returns an error if a node has exited.
 func (c *cluster) running() error {
 	for _, n := range c.nodes {
 		if !n.Running() {
-			return fmt.Errorf("%s ended by itself: %s", n.ID, n.Process.State())
+			return fmt.Errorf("%s exited unexpectedly: %s", n.ID, n.Process.State())
 		}
 	}
 	return nil
 }
 
-// agree waits until all nodes are ready, know the same leader and term, and are voters.
-// Then they have applied about the same index; with exact, the same.
-func (c *cluster) agree(ctx context.Context, exact bool) error {
+// waitAgreement waits until all nodes are ready voters with the same leader and term. Their applied
+// indexes must be within maxLag of each other, or equal if exact is set.
+func (c *cluster) waitAgreement(ctx context.Context, exact bool) error {
 	return retryWhile(ctx, c.running, func() error {
 		var all []client.ClusterStatus
 		for _, n := range c.nodes {
@@ -178,7 +178,7 @@ func (c *cluster) agree(ctx context.Context, exact bool) error {
 	})
 }
 
-// maxLag is by how many entries nodes may differ that agree under load.
+// maxLag is the allowed difference between applied indexes under load.
 const maxLag = 1000
 
 func disagreement(all []client.ClusterStatus, exact bool) error {

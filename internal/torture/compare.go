@@ -13,14 +13,13 @@ import (
 )
 
 const (
-	// maxCompared and maxComparedAge bound the deliveries that are compared: retention
-	// removes old ones during a long run. With Options.Away it also removes them for
-	// their size.
+	// maxCompared and maxComparedAge bound the deliveries that are compared, because retention
+	// deletes old ones during a long run. With Options.Away the data limit deletes them sooner.
 	maxCompared     = 20_000
 	maxComparedAway = 1000
 	maxComparedAge  = 4 * time.Minute
 
-	// payloadEvery is for how many deliveries one is read with its attempts and body.
+	// One in payloadEvery deliveries is read with its attempts and body.
 	payloadEvery = 100
 )
 
@@ -63,7 +62,7 @@ func (r *run) compareNode(ctx context.Context, n *node, api *client.Client) erro
 		}
 		delete(missing, id)
 		if d.Status != "delivered" {
-			r.broken("%s reports delivery %s as %s, and it was received", n.ID, d.QueueID, d.Status)
+			r.recordViolation("%s reports delivery %s as %s, but it was received", n.ID, d.QueueID, d.Status)
 		}
 		if len(missing)%payloadEvery == 0 {
 			r.comparePayload(ctx, n, api, d.QueueID, number)
@@ -73,7 +72,7 @@ func (r *run) compareNode(ctx context.Context, n *node, api *client.Client) erro
 		}
 	}
 	for _, number := range missing {
-		r.broken("%s lacks %d of %d deliveries that were acknowledged, such as that of send %d", n.ID, len(missing), compared, number)
+		r.recordViolation("%s lacks %d of %d acknowledged deliveries, such as send %d", n.ID, len(missing), compared, number)
 		break
 	}
 	return nil
@@ -88,12 +87,12 @@ func (r *run) comparePayload(ctx context.Context, n *node, api *client.Client, i
 	}
 	got, ok := harness.BodyNumber(body)
 	if err != nil || !ok || got != number || len(d.Attempts) == 0 {
-		r.broken("%s returns delivery %s with %d attempts and a body of %d bytes that is not that of send %d: %v",
+		r.recordViolation("%s returns delivery %s with %d attempts and a body of %d bytes, want the body of send %d: %v",
 			n.ID, id, len(d.Attempts), len(body), number, err)
 	}
 }
 
-// localReads makes a node respond from its own state. Otherwise it asks the leader.
+// localReads makes a node respond from its own state instead of asking the leader.
 type localReads struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.

@@ -17,12 +17,12 @@ import (
 type disk interface {
 	dir() string
 
-	// fill takes all free space but that many bytes; free releases it.
+	// fill allocates all free space except leaveBytes; free releases it.
 	fill(leaveBytes int64) error
 	free() error
 
-	// fail makes every write fail that needs new blocks. repair ends that and checks
-	// the file system; the node must not run meanwhile.
+	// fail makes writes to new blocks fail. repair undoes that and checks the file system; the node
+	// must be stopped during the repair.
 	fail() error
 	repair(ctx context.Context) error
 
@@ -55,10 +55,9 @@ func removeContents(dir string) error {
 	return nil
 }
 
-// A loopDisk is an ext4 file system in a sparse file. The file is in a memory file
-// system whose size limit decides whether writes fail: reduced to what is in use, it has
-// no space for a block that the ext4 has not written before. The loop device then fails
-// the write with EIO, which the ext4 reports to fsync once.
+// A loopDisk is an ext4 file system in a sparse file on a tmpfs. Shrinking the tmpfs to its used
+// size leaves no space for blocks that were never written. The loop device then fails such writes
+// with EIO, which ext4 reports to fsync once.
 //
 //	back/       tmpfs
 //	back/image  the file
@@ -99,7 +98,7 @@ func (d *loopDisk) mount(ctx context.Context) error {
 
 func (d *loopDisk) filler() string { return filepath.Join(d.data, "filler") }
 
-// fill allocates in steps that get smaller: the file system needs some space itself.
+// fill allocates in decreasing steps, because the file system needs space for its metadata.
 func (d *loopDisk) fill(leaveBytes int64) error {
 	f, err := os.Create(d.filler())
 	if err != nil {

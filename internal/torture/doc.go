@@ -1,11 +1,10 @@
 // Package torture injects faults into a cluster of real processes under load, and checks
 // that nothing acknowledged is lost.
 //
-// [Run] starts three `harepost serve`, sends through all of them, and plays events one
-// after another: killed and paused nodes, cut networks and links, full and failing disks,
-// rolling restarts and upgrades, leader changes, a node that lost its disk. [Options] say
-// how many. A seed, which is printed, determines the events and their random parameters,
-// but not their timing relative to the load.
+// [Run] starts three `harepost serve` processes, sends through all of them, and plays events one
+// after another: killed and paused nodes, network partitions, full and failing disks, rolling
+// restarts and upgrades, leader changes, and lost disks. A printed seed determines the events and
+// their random parameters, but not their timing relative to the load.
 //
 // With [Options].Away, a node is down for so many sends that it needs a snapshot when it
 // returns. It and the sender are killed in each phase of the transfer.
@@ -20,7 +19,7 @@
 //	│ .11 disk │ │ .12 disk │ │ .13 disk │
 //	└──────────┘ └──────────┘ └──────────┘
 //
-// # Promises
+// # Guarantees
 //
 // After every event each node accepts sends, and deliveries continue, within
 // [Options].RecoveryTimeout. In a rolling restart or upgrade, the retries of a send are
@@ -34,16 +33,15 @@
 //   - all nodes have applied the same index and return the same deliveries, and
 //     `harepost check` finds their data directories undamaged.
 //
-// [Record].Broken lists the promises that were broken. An error of Run means that the
-// experiment itself failed.
+// [Record].Broken lists the violated guarantees. An error from Run means that the experiment itself
+// failed.
 //
 // # Isolation
 //
-// As root, each node can have its own network and its own disk, an ext4 file system in
-// memory. They belong to namespaces that the kernel removes when the process that created
-// them ends. [Isolate] prepares a command to be such a process, which sets
-// [Options].Isolated. Otherwise the nodes share this machine's loopback and disk, and
-// events that need more are left out.
+// As root, each node can have its own network and its own disk, an ext4 file system in memory. They
+// belong to namespaces that the kernel removes when their creating process exits. [Isolate]
+// prepares a command to be that process, which must then set [Options].Isolated. Otherwise the
+// nodes share this machine's loopback and disk, and network and disk faults are skipped.
 //
 // Run ends all its goroutines and processes before it returns. Sends in flight are bounded
 // by maxInFlight, and batches while a node is away by batchSenders.

@@ -17,23 +17,23 @@ type Kind string
 
 // The kinds of events.
 const (
-	KillLeader     Kind = "kill leader"
-	KillFollower   Kind = "kill follower"
-	KillAll        Kind = "kill all"
-	PauseLeader    Kind = "pause leader"
-	PauseFollower  Kind = "pause follower"
-	UnplugLeader   Kind = "unplug leader"
-	UnplugFollower Kind = "unplug follower"
-	OneWay         Kind = "one way"
-	PartialCut     Kind = "partial cut"
-	FullDisk       Kind = "full disk"
-	FailingDisk    Kind = "failing disk"
-	RestartAll     Kind = "rolling restart"
-	UpgradeAll     Kind = "rolling upgrade"
-	Transfer       Kind = "transfer"
-	LostDisk       Kind = "lost disk"
-	ComeBack       Kind = "come back"
-	DieComingBack  Kind = "die coming back"
+	KillLeader        Kind = "kill leader"
+	KillFollower      Kind = "kill follower"
+	KillAll           Kind = "kill all"
+	PauseLeader       Kind = "pause leader"
+	PauseFollower     Kind = "pause follower"
+	UnplugLeader      Kind = "unplug leader"
+	UnplugFollower    Kind = "unplug follower"
+	OneWay            Kind = "one way"
+	PartialCut        Kind = "partial cut"
+	FullDisk          Kind = "full disk"
+	FailingDisk       Kind = "failing disk"
+	RestartAll        Kind = "rolling restart"
+	UpgradeAll        Kind = "rolling upgrade"
+	Transfer          Kind = "transfer"
+	LostDisk          Kind = "lost disk"
+	CatchUp           Kind = "come back"
+	KillDuringCatchUp Kind = "die coming back"
 )
 
 // A kind describes a kind of event.
@@ -67,8 +67,8 @@ func init() { // the methods refer to kinds
 		{UpgradeAll, false, true, true, true, (*run).upgradeAll},
 		{Transfer, false, true, true, false, (*run).transfer},
 		{LostDisk, false, true, true, false, (*run).lostDisk},
-		{ComeBack, false, true, true, false, (*run).comeBack},
-		{DieComingBack, false, true, false, false, (*run).dieComingBack},
+		{CatchUp, false, true, true, false, (*run).catchUp},
+		{KillDuringCatchUp, false, true, false, false, (*run).killDuringCatchUp},
 	}
 }
 
@@ -94,7 +94,7 @@ func (r *run) duration(shortest, longest time.Duration) time.Duration {
 	return randomBetween(r.random, shortest, min(longest, r.options.MaxFault))
 }
 
-// follower returns a random node that does not lead.
+// follower returns a random follower.
 func (r *run) follower() *node { return r.pick(r.others(r.watch.current())) }
 
 // leaderOrFollower returns the leader in half of all calls.
@@ -117,7 +117,7 @@ func (r *run) others(except *node) (others []*node) {
 	return others
 }
 
-// nodeName returns a node's id, and whether it leads.
+// nodeName returns a node's id, marked if it is the leader.
 func (r *run) nodeName(n *node) string {
 	if n == r.watch.current() {
 		return n.ID + " (leader)"
@@ -206,22 +206,22 @@ func (r *run) restart(ctx context.Context, e *Event, n *node) error {
 	if err := n.start(); err != nil {
 		return err
 	}
-	return r.recovered(ctx)
+	return r.waitRecovered(ctx)
 }
 
-// stop ends a node with SIGTERM. A failed stop is a broken promise, and no error.
+// stop stops a node with SIGTERM. A failure is recorded as a violation, not returned.
 func (r *run) stop(ctx context.Context, n *node) error {
 	stopping, cancel := context.WithTimeout(ctx, r.options.RecoveryTimeout)
 	defer cancel()
 	if !n.Running() {
-		r.broken("%s had ended before it was stopped: %s", n.ID, n.Process.State())
+		r.recordViolation("%s exited before it was stopped: %s", n.ID, n.Process.State())
 	} else if err := n.Stop(stopping); err != nil {
-		r.broken("%v", err)
+		r.recordViolation("%v", err)
 	}
 	return context.Cause(ctx)
 }
 
-// transfer hands the leadership to another node, or to the one that the leader prefers.
+// transfer transfers leadership to a random follower or to a node of the leader's choice.
 func (r *run) transfer(ctx context.Context, e *Event) error {
 	to := ""
 	if r.random.IntN(2) == 0 {

@@ -54,7 +54,7 @@ func (r *run) cut(ctx context.Context, e *Event, what string, links ...link) err
 	return nil
 }
 
-// oneWay cuts one direction of links that work in the other.
+// oneWay cuts links in one direction only.
 func (r *run) oneWay(ctx context.Context, e *Event) error {
 	leader := r.watch.current()
 	others := r.others(leader)
@@ -73,7 +73,7 @@ func (r *run) oneWay(ctx context.Context, e *Event) error {
 	}
 }
 
-// partialCut separates the leader from one follower. The other reaches both.
+// partialCut separates the leader from one follower. The third node reaches both.
 func (r *run) partialCut(ctx context.Context, e *Event) error {
 	leader := r.watch.current()
 	one := r.pick(r.others(leader))
@@ -101,12 +101,12 @@ func (r *run) fullDisk(ctx context.Context, e *Event) error {
 	if n.Running() {
 		return nil
 	}
-	e.describe("; it ended: %s", n.Process.State())
+	e.describe("; it exited: %s", n.Process.State())
 	return n.start()
 }
 
-// failingDisk makes a node's disk fail writes that need new blocks, until the node ends
-// or is killed, and repairs the disk.
+// failingDisk makes a node's writes to new blocks fail until the node exits or is killed, and then
+// repairs the disk.
 func (r *run) failingDisk(ctx context.Context, e *Event) error {
 	n := r.leaderOrFollower()
 	e.describe("%s", r.nodeName(n))
@@ -118,10 +118,10 @@ func (r *run) failingDisk(ctx context.Context, e *Event) error {
 		return err
 	}
 	if n.Running() {
-		e.describe("; killed, since it did not end")
+		e.describe("; killed, since it did not exit")
 		n.Kill()
 	} else {
-		e.describe("; it ended: %s", n.Process.State())
+		e.describe("; it exited: %s", n.Process.State())
 	}
 	if err := sleep(ctx, r.duration(100*time.Millisecond, 2*time.Second)); err != nil {
 		return err
@@ -132,9 +132,9 @@ func (r *run) failingDisk(ctx context.Context, e *Event) error {
 	return n.start()
 }
 
-// sendLarge makes large sends until a node has ended, or for d.
+// sendLarge makes large sends until n exits, for at most d.
 func (r *run) sendLarge(ctx context.Context, n *node, d time.Duration) error {
 	r.load.large.Store(true)
 	defer r.load.large.Store(false)
-	return n.endsWithin(ctx, d)
+	return n.waitExit(ctx, d)
 }

@@ -12,28 +12,28 @@ import (
 // maxNodes is the size of a cluster.
 const maxNodes = 3
 
-// A ledger records sends and arrivals in a [harness.Ledger], and relates them to events:
-// how long nothing was accepted or delivered, and how many attempts an event may repeat.
-// Times are since it was opened. All methods may be called concurrently.
+// A ledger records sends and arrivals in a [harness.Ledger] and attributes them to events. It
+// measures gaps in acceptance and delivery, and how many attempts an event may repeat. Times are
+// relative to its creation. All methods may be called concurrently.
 type ledger struct {
 	sends *harness.Ledger
 
 	mu       sync.Mutex // guards the fields below; locked before the mutex of sends
 	counts   Counts
-	inFlight int                   // attempts that the receiver has not answered
+	inFlight int                   // attempts awaiting the receiver's response
 	failing  map[int]time.Duration // sends being retried, with the time of their first failure
 
-	// accepted holds, for each node, when the newest request began that it acknowledged.
+	// accepted holds, for each node, the start time of the latest request that it acknowledged.
 	accepted [maxNodes]time.Duration
 
 	leader      int           // noNode until one is seen
 	leaderSince time.Duration // when it was first seen
 	elections   int           // leader changes between events, the first leader included
 
-	window  *window   // of the current event; nil between events
-	recent  []arrival // the newest arrivals, in order
-	durable time.Duration
-	suspect []repetition
+	window  *window       // of the current event; nil between events
+	recent  []arrival     // the newest arrivals, in order
+	durable time.Duration // start of the latest request acknowledged between events
+	suspect []repetition  // repetitions between events that a leader change may yet explain
 }
 
 // Counts are sums over a run or an event.
@@ -46,11 +46,11 @@ type Counts struct {
 	Retried      int `json:"retried"`   // requests that repeat one with the same key
 	Rechecked    int `json:"rechecked"` // requests that repeat an acknowledged one, and were acknowledged
 	Repeated     int `json:"repeated"`  // arrivals of an attempt that had arrived before
-	AfterSuccess int `json:"again"`     // arrivals after the receiver had answered another with success
+	AfterSuccess int `json:"again"`     // arrivals of a send that had already been delivered
 	Skipped      int `json:"held"`      // sends that were due while too many were in flight
 }
 
-// A window is what the ledger observes during one event.
+// A window holds the ledger's measurements for one event.
 type window struct {
 	began     time.Duration // just after the fault was injected
 	firstSend int           // number of the first send after that
@@ -67,9 +67,9 @@ type window struct {
 	retrying      time.Duration // the longest time for which a send failed
 
 	elections int
-	led       [maxNodes]bool // nodes that led during the event or before it, and were replaced
+	wasLeader [maxNodes]bool // former leaders, including the leader at the start of the event
 	repeated  int            // arrivals of attempts that had arrived before
-	late      int            // arrivals from a node after another was seen to lead
+	late      int            // arrivals from a former leader after its successor was seen
 	bound     int            // arrivals that the event may repeat; set by endEvent
 	counts    Counts         // during the event; set by endEvent
 }
@@ -101,7 +101,7 @@ func (l *ledger) beginRequest(retry bool) time.Duration {
 	return l.now()
 }
 
-// acknowledge records a 202 from a node, for a request that began then.
+// acknowledge records a node's 202 for a request that started at began.
 func (l *ledger) acknowledge(number int, id string, node int, began time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -184,7 +184,7 @@ func (l *ledger) arrive(d harness.Delivery, node int) (first bool, respond func(
 		l.keepArrivalLocked(arrival{now, node})
 	} else {
 		l.counts.Repeated++
-		l.judgeRepetitionLocked(repetition{d, *earlier, now})
+		l.checkRepetitionLocked(repetition{d, *earlier, now})
 	}
 	return first, func(ok bool) {
 		l.mu.Lock()
@@ -194,8 +194,8 @@ func (l *ledger) arrive(d harness.Delivery, node int) (first bool, respond func(
 	}
 }
 
-// acceptedByAll reports whether each node has acknowledged a request that began after
-// then.
+// acceptedByAll reports whether each node has acknowledged a request that began after the given
+// time.
 func (l *ledger) acceptedByAll(nodes int, after time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

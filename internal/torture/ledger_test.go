@@ -19,13 +19,13 @@ func acknowledgeSend(l *ledger, id string) (number int) {
 	return number
 }
 
-// deliver has an attempt from a node arrive and succeed.
+// deliver records a successful attempt from a node.
 func deliver(l *ledger, number int, id string, attempt, node int) {
 	_, respond := l.arrive(harness.Delivery{Number: number, ID: id, Attempt: attempt}, node)
 	respond(true)
 }
 
-func TestLedgerReportsBrokenPromises(t *testing.T) {
+func TestLedgerReportsViolations(t *testing.T) {
 	// changeLeader makes an event in which node 1 becomes the leader.
 	changeLeader := func(l *ledger) {
 		l.beginEvent()
@@ -33,7 +33,7 @@ func TestLedgerReportsBrokenPromises(t *testing.T) {
 		l.setLeader(1)
 	}
 	for name, test := range map[string]struct {
-		problem string // a part of it; empty: none
+		problem string // substring of the expected problem; "" for none
 		play    func(t *testing.T, l *ledger)
 	}{
 		"everything arrives": {"", func(_ *testing.T, l *ledger) {
@@ -110,7 +110,7 @@ func TestLedgerReportsBrokenPromises(t *testing.T) {
 			number := acknowledgeSend(l, "a")
 			deliver(l, number, "a", 1, 0)
 			time.Sleep(recordDelay + time.Millisecond)
-			deliver(l, acknowledgeSend(l, "b"), "b", 1, 0) // proves it
+			deliver(l, acknowledgeSend(l, "b"), "b", 1, 0) // proves that a's result is durable
 			changeLeader(l)
 			deliver(l, number, "a", 1, 1)
 			l.endEvent()
@@ -126,7 +126,7 @@ func TestLedgerReportsBrokenPromises(t *testing.T) {
 				_, problems := l.problems()
 				got := strings.Join(append(problems, l.sends.Balance().Examples...), "\n")
 				if (test.problem == "") != (got == "") || !strings.Contains(got, test.problem) {
-					t.Errorf("it reports %q, want %q", got, test.problem)
+					t.Errorf("problems %q, want %q", got, test.problem)
 				}
 			})
 		})
@@ -217,7 +217,7 @@ func TestLedgerMeasuresRetries(t *testing.T) {
 		l.beginEvent()
 		time.Sleep(time.Second)
 		if w := l.endEvent(); w.retrying != 0 {
-			t.Errorf("no send failed, and one was retried for %s", w.retrying)
+			t.Errorf("retry time is %s although no send failed", w.retrying)
 		}
 	})
 }

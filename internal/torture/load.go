@@ -19,10 +19,9 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// A load sends at a fixed rate, to the nodes in turn. It does not wait for responses
-// until maxInFlight sends lack one. Three of four sends have an idempotency key and are
-// retried on the next node until they are acknowledged, as a careful client does. The
-// others are made once.
+// A load sends at a fixed rate, round-robin across the nodes, with at most maxInFlight sends
+// outstanding. Three in four sends have an idempotency key and are retried on the next node until
+// they are acknowledged. The others are sent once.
 type load struct {
 	ledger *ledger
 	http   *http.Client
@@ -30,7 +29,7 @@ type load struct {
 	target string
 	rate   int // sends per second
 
-	requests atomic.Int64 // their number selects the next node
+	requests atomic.Int64 // request counter, which selects the next node
 	large    atomic.Bool  // one send in largeEvery has largeBytes
 	paused   atomic.Bool
 	closing  chan struct{} // closed when retries must end
@@ -38,7 +37,7 @@ type load struct {
 	slots    chan struct{} // holds an element for each send in flight
 
 	mu         sync.Mutex
-	unexpected map[string]int // responses that a send should not get, with their number
+	unexpected map[string]int // counts of unexpected responses, by text
 }
 
 const (
@@ -102,7 +101,7 @@ func (l *load) run(ctx context.Context) {
 	}
 }
 
-// pause stops new sends until resume, and waits until all others have an outcome.
+// pause stops new sends until resume, and waits for the outstanding sends to finish.
 func (l *load) pause(ctx context.Context) error {
 	l.paused.Store(true)
 	for range maxInFlight {
@@ -185,7 +184,7 @@ func (l *load) newSend(number int, keyed bool, body string) client.Send {
 	return s
 }
 
-// request makes one request, and returns the id that a 202 has.
+// request makes one request and returns its outcome, with the delivery id after a 202.
 func (l *load) request(node int, s client.Send) (id string, o harness.Outcome) {
 	receipt, err := l.nodes[node].Send(context.Background(), s) // sendTimeout bounds it
 	switch {
@@ -200,7 +199,7 @@ func (l *load) request(node int, s client.Send) (id string, o harness.Outcome) {
 	}
 	refusal, is := errors.AsType[*client.Error](err)
 	switch {
-	case !is, !json.Valid(refusal.Body): // the node ended while it responded
+	case !is, !json.Valid(refusal.Body): // the node exited while responding
 		return "", harness.Unknown
 	case errors.Is(err, client.ErrUnavailable) && refusal.Message == "outcome unknown":
 		return "", harness.Unknown

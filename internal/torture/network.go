@@ -17,9 +17,8 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// Isolate gives a command that has not been started its own namespaces for network,
-// mounts and processes. When its process ends, however it ends, the kernel ends all
-// processes that it started, and removes its mounts and network devices.
+// Isolate gives an unstarted command its own network, mount and PID namespaces. When its process
+// exits for any reason, the kernel kills its children and removes its mounts and network devices.
 func Isolate(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:   syscall.CLONE_NEWPID,
@@ -28,8 +27,8 @@ func Isolate(cmd *exec.Cmd) {
 	}
 }
 
-// IsolationTools are the commands that an isolated Run needs.
-var IsolationTools = []string{"ip", "mkfs.ext4", "e2fsck", "mount", "umount"}
+// isolationTools are the commands that an isolated Run needs.
+var isolationTools = []string{"ip", "mkfs.ext4", "e2fsck", "mount", "umount"}
 
 // addToolsToPath adds the directories of administration commands to the search path.
 func addToolsToPath() {
@@ -50,21 +49,21 @@ type network interface {
 	// reserve returns a free address, HOST:PORT, of a node.
 	reserve(node int) (string, error)
 
-	// launcher returns the function that starts a node's process; nil for the usual one.
+	// launcher returns the function that starts a node's process, or nil for the default.
 	launcher(node int) func(*exec.Cmd) error
 
-	// disconnect cuts a node off from everything; reconnect ends that.
+	// disconnect cuts all of a node's links; reconnect restores them.
 	disconnect(node int) error
 	reconnect(node int) error
 
-	// block drops all packets from one node to another; unblock ends that.
+	// block drops all packets from one node to another until unblock.
 	block(from, to int) error
 	unblock(from, to int) error
 
 	close()
 }
 
-// noNode is the node index of an address that is no node's.
+// noNode is the index of an unknown node.
 const noNode = -1
 
 // A sharedNetwork is this machine's loopback, which cannot be cut.
@@ -150,7 +149,7 @@ func (n *bridgedNetwork) add(node int) error {
 	return nil
 }
 
-// ip runs ip(8). It has file, if there is one, as descriptor 3.
+// ip runs ip(8), passing file as descriptor 3 if it is not nil.
 func ip(file *os.File, args ...string) error {
 	cmd := exec.Command("ip", args...)
 	if file != nil {
@@ -214,8 +213,8 @@ func (n *bridgedNetwork) launcher(node int) func(*exec.Cmd) error {
 	return func(cmd *exec.Cmd) error { return n.in(node, cmd.Start) }
 }
 
-// disconnect takes down the bridge's end. The node keeps its address and routes, and
-// gets no error for what it sends, as when a switch fails.
+// disconnect takes down the bridge's end of the link. The node keeps its address and routes, and
+// its packets are dropped silently, as when a switch fails.
 func (n *bridgedNetwork) disconnect(node int) error {
 	return ip(nil, "link", "set", bridgePort(node), "down")
 }

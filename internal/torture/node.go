@@ -17,8 +17,8 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// A node is a server with its disk and, in an isolated run, a network of its own. Its
-// methods are for the goroutine that plays the events, except status.
+// A node is a server with its disk and, in an isolated run, its own network. Except for status, its
+// methods may be called only by the goroutine that plays the events.
 type node struct {
 	*harness.Server
 	index    int
@@ -27,7 +27,7 @@ type node struct {
 	log      *os.File       // nil without Options.LogDir
 
 	starts atomic.Uint64
-	single bool // the node forms no cluster
+	single bool // a standalone server
 }
 
 // newNode prepares a node's disk. Its flags are set when all addresses are known.
@@ -72,30 +72,30 @@ func (n *node) start() error {
 	if n.log != nil {
 		fmt.Fprintf(n.log, "--- start %d of %s, %s\n", start, n.ID, time.Now().UTC().Format(time.RFC3339Nano))
 	}
-	return harness.ClusterOf(n.Server).Launch(n.Server) // Server.Start would wait
+	return n.Begin()
 }
 
-// bootstrapFlag makes a node wait for the others to found a cluster.
+// bootstrapFlag makes a node wait for its peers to form a new cluster.
 const bootstrapFlag = "--bootstrap-expect="
 
-// replace gives the node an empty disk. It then joins the cluster that exists.
+// replace erases the node's disk, so that it joins the existing cluster at its next start.
 func (n *node) replace() error {
 	n.Flags = slices.DeleteFunc(n.Flags, func(flag string) bool { return strings.HasPrefix(flag, bootstrapFlag) })
 	return n.disk.erase()
 }
 
-// endsWithin waits until the process has ended, or for d.
-func (n *node) endsWithin(ctx context.Context, d time.Duration) error {
+// waitExit waits at most d for the process to exit.
+func (n *node) waitExit(ctx context.Context, d time.Duration) error {
 	return sleepUnless(ctx, d, n.Process.Done())
 }
 
-// status returns the node's view of the cluster. For a single server it has the same
-// form, and each start is a term. It may be called concurrently.
+// status returns the node's view of the cluster. A standalone server is reported as a leader that
+// begins a new term at each start. status may be called concurrently.
 func (n *node) status(ctx context.Context) (client.ClusterStatus, error) {
 	if !n.single {
 		return n.operator.Cluster(ctx)
 	}
-	_, err := n.operator.AccountsPage(ctx, 1, "") // any request that only a running server answers
+	_, err := n.operator.AccountsPage(ctx, 1, "") // checks only that the server is running
 	return client.ClusterStatus{
 		NodeID: n.ID, Role: harness.RoleLeader, LeaderID: &n.ID, Term: n.starts.Load(), Nodes: []client.ClusterNode{{Voter: true}},
 	}, err
@@ -110,7 +110,7 @@ func (n *node) close() error {
 	return n.log.Close()
 }
 
-// sleep waits for d, which is part of the experiment.
+// sleep waits for d or until ctx is done.
 func sleep(ctx context.Context, d time.Duration) error { return sleepUnless(ctx, d, nil) }
 
 func sleepUnless(ctx context.Context, d time.Duration, ended <-chan struct{}) error {
@@ -124,13 +124,13 @@ func sleepUnless(ctx context.Context, d time.Duration, ended <-chan struct{}) er
 	}
 }
 
-// retry calls f every 100 ms until it succeeds or ctx is done. Its error has the last
-// one of f.
+// retry calls f every 100 ms until it succeeds or ctx is done. The returned error includes f's last
+// error.
 func retry(ctx context.Context, f func() error) error {
 	return retryWhile(ctx, func() error { return nil }, f)
 }
 
-// retryWhile is retry that ends early when condition returns an error.
+// retryWhile is like retry but stops early when condition returns an error.
 func retryWhile(ctx context.Context, condition, f func() error) error {
 	var last error
 	err := harness.Poll(ctx, 100*time.Millisecond, func() (bool, error) {

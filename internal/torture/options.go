@@ -13,14 +13,13 @@ import (
 type Options struct {
 	Program string // path of the program that the nodes run first
 	Other   string // path of another version of it, for [UpgradeAll]. Default: none
-	Dir     string // the nodes' directories are made in it
+	Dir     string // parent of the nodes' directories
 
-	// Nodes is 1 or 3. Default: 3. A single server is no cluster: it accepts nothing
-	// while it is down.
+	// Nodes is 1 or 3. Default: 3. A single node runs as a standalone server.
 	Nodes int
 
-	// Away is how many sends are accepted while a node is down, for [ComeBack] and
-	// [DieComingBack]. Default: 0, which excludes these events. With it the nodes keep a
+	// Away is how many sends are accepted while a node is down, for [CatchUp] and
+	// [KillDuringCatchUp]. Default: 0, which excludes these events. With it the nodes keep a
 	// short log, so that the node needs a snapshot afterwards.
 	Away int
 
@@ -33,14 +32,13 @@ type Options struct {
 	MaxFault time.Duration
 	// RecoveryTimeout bounds the wait for full recovery after an event. Default: 2 min.
 	RecoveryTimeout time.Duration
-	// MaxOutage is how long no send may be accepted in an event that leaves a majority.
-	// Default: 5 s.
+	// MaxOutage is the longest allowed gap between accepted sends in an event that preserves a
+	// majority. Default: 5 s.
 	MaxOutage time.Duration
-	// MaxRetry is for how long the retries of a send may fail in a planned restart or
-	// upgrade. Default: 2 s.
+	// MaxRetry is how long a send's retries may fail during a rolling restart or upgrade. Default:
+	// 2 s.
 	MaxRetry time.Duration
-	// CheckEvery is after how many events the load pauses and the nodes are compared.
-	// Default: 10.
+	// CheckEvery is the number of events between comparisons of the nodes. Default: 10.
 	CheckEvery int
 
 	// Isolated reports that this process was started by a command prepared by [Isolate].
@@ -97,7 +95,7 @@ func (o *Options) allows(k *kind) bool {
 		return false
 	case k.name == UpgradeAll:
 		return o.Other != ""
-	case k.name == ComeBack, k.name == DieComingBack:
+	case k.name == CatchUp, k.name == KillDuringCatchUp:
 		return o.Away > 0
 	}
 	return true

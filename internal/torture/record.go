@@ -28,13 +28,12 @@ type Record struct {
 	Unexpected int `json:"unexpected"`   // sends that were refused and arrived
 	Checks     int `json:"quiet_points"` // how often the nodes were compared
 
-	// Elections is the number of leader changes that no event caused. A busy machine has
-	// some.
+	// Elections counts leader changes that no event caused, which happen on a busy machine.
 	Elections int `json:"elections_between_events"`
 
-	// Responses are those to sends that no client expects, with their number.
+	// Responses counts unexpected responses to sends, by text.
 	Responses map[string]int `json:"strange_answers,omitempty"`
-	// Broken describes every promise that was broken.
+	// Broken describes every violated guarantee.
 	Broken []string `json:"broken,omitempty"`
 }
 
@@ -45,8 +44,9 @@ type Event struct {
 	What   string `json:"what"`  // its details, such as the node
 	AtMS   int64  `json:"at_ms"` // when the fault was injected, since the start of the run
 
-	// AcceptedMS and DeliveredMS are the times from the fault until the first later send
-	// was accepted, and received. The gaps are the longest times without any.
+	// AcceptedMS and DeliveredMS are the times from the fault until the first later send was
+	// accepted and received. The gaps are the longest times without an acknowledgement or an
+	// arrival.
 	AcceptedMS    int64 `json:"accepted_after_ms"`
 	AcceptedGapMS int64 `json:"accepted_gap_ms"`
 	DeliveredMS   int64 `json:"delivered_after_ms"`
@@ -61,7 +61,7 @@ type Event struct {
 	Repeated  int `json:"repeated"`  // repeated attempts
 	Bound     int `json:"bound"`     // attempts that may be repeated: in flight or not recorded
 	InFlight  int `json:"under_way"` // attempts in flight when the fault was injected
-	Late      int `json:"late"`      // attempts from a node after another was seen to lead
+	Late      int `json:"late"`      // attempts from a former leader after its successor was seen
 
 	Counts Counts `json:"counts"` // during the event
 }
@@ -78,7 +78,7 @@ func (e *Event) setMeasurements(w window) {
 	e.Counts = w.counts
 }
 
-// String returns the event in a line.
+// String returns a one-line summary of the event.
 func (e *Event) String() string {
 	return fmt.Sprintf("%3d %7.1fs %-15s %s: accepted after %s (gap %s), delivered after %s (gap %s), recovered after %s; %d elections, repeated %d of at most %d (%d in flight, %d late); %d acknowledged, %d refused, %d unknown, %d retries (for %s), %d skipped",
 		e.Number, float64(e.AtMS)/1000, e.Kind, e.What,
@@ -131,7 +131,7 @@ func (r *Record) writeRow(w io.Writer, of Kind) {
 	accepted, maxAccepted := sortBy(func(e Event) int64 { return e.AcceptedMS })
 	_, maxAcceptedGap := sortBy(func(e Event) int64 { return e.AcceptedGapMS })
 	_, maxRetry := sortBy(func(e Event) int64 { return e.RetryMS })
-	delivered, maxDelivered := sortBy(func(e Event) int64 { return e.DeliveredMS })
+	waitDelivered, maxDelivered := sortBy(func(e Event) int64 { return e.DeliveredMS })
 	_, maxDeliveryGap := sortBy(func(e Event) int64 { return e.DeliveryGapMS })
 	_, maxRecovered := sortBy(func(e Event) int64 { return e.RecoveredMS })
 	_, maxLate := sortBy(func(e Event) int64 { return int64(e.Late) })
@@ -143,6 +143,6 @@ func (r *Record) writeRow(w io.Writer, of Kind) {
 	}
 	fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d\t\n", of, len(events),
 		seconds(accepted), seconds(maxAccepted), seconds(maxAcceptedGap), seconds(maxRetry),
-		seconds(delivered), seconds(maxDelivered), seconds(maxDeliveryGap), seconds(maxRecovered),
+		seconds(waitDelivered), seconds(maxDelivered), seconds(maxDeliveryGap), seconds(maxRecovered),
 		worst.Repeated, worst.Bound, repeated, bound, maxLate)
 }

@@ -29,8 +29,8 @@ type run struct {
 	versions map[string]string // by program; nil without Options.Other
 }
 
-// Run starts nodes and plays events under load. The record has all promises that were
-// broken; an error means that the run could not be made or finished.
+// Run starts nodes and plays events under load. The record lists violated guarantees; an error
+// means that the run could not start or finish.
 func Run(ctx context.Context, o Options) (_ *Record, err error) {
 	if err := o.complete(); err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (r *run) start(ctx context.Context) (err error) {
 	if err := r.cluster.start(ctx, r.receiver); err != nil {
 		return err
 	}
-	if err := r.cluster.agree(ctx, false); err != nil {
+	if err := r.cluster.waitAgreement(ctx, false); err != nil {
 		return err
 	}
 	r.watch = &watch{nodes: r.cluster.nodes, ledger: r.ledger}
@@ -91,7 +91,7 @@ func (r *run) playUnderLoad(ctx context.Context) error {
 	defer running.Wait()
 	defer stop()
 
-	if err := r.recovered(ctx); err != nil {
+	if err := r.waitRecovered(ctx); err != nil {
 		return err
 	}
 	var next []Kind // every kind once, in random order
@@ -117,8 +117,8 @@ func (r *run) playUnderLoad(ctx context.Context) error {
 	return r.stopNodes(ctx)
 }
 
-// pauseBetweenEvents is for how long sends are acknowledged at least before the next
-// event. They prove that earlier results are durable; see bound.go.
+// pauseBetweenEvents is the minimum time between events. Sends acknowledged during it prove that
+// earlier results are durable; see bound.go.
 const pauseBetweenEvents = 500 * time.Millisecond
 
 // playEvent plays one event and waits until the cluster has recovered.
@@ -134,47 +134,47 @@ func (r *run) playEvent(ctx context.Context, number int, name Kind) error {
 	err := k.play(r, ctx, &e)
 	faultEnded := r.ledger.now()
 	if err == nil {
-		err = r.recovered(ctx)
+		err = r.waitRecovered(ctx)
 	}
 	e.RecoveredMS = (r.ledger.now() - faultEnded).Milliseconds()
 	if err == nil {
-		err = r.delivered(ctx)
+		err = r.waitDelivered(ctx)
 	}
 	e.setMeasurements(r.ledger.endEvent())
 	r.record.Events = append(r.record.Events, e)
 	fmt.Fprintln(r.options.Progress, e.String())
-	r.judge(k, &e)
+	r.checkEvent(k, &e)
 	if err != nil {
 		return fmt.Errorf("torture: event %d, %s, %s: %w", number, name, e.What, err)
 	}
 	return nil
 }
 
-// judge compares an event with the promises.
-func (r *run) judge(k *kind, e *Event) {
-	broken := func(format string, args ...any) {
-		r.broken("event %d, %s, %s: %s", e.Number, e.Kind, e.What, fmt.Sprintf(format, args...))
+// checkEvent checks an event's measurements against the guarantees.
+func (r *run) checkEvent(k *kind, e *Event) {
+	recordViolation := func(format string, args ...any) {
+		r.recordViolation("event %d, %s, %s: %s", e.Number, e.Kind, e.What, fmt.Sprintf(format, args...))
 	}
 	cluster := r.options.Nodes > 1
 	if cluster && k.keepsMajority && (e.AcceptedMS == 0 || e.AcceptedGapMS > r.options.MaxOutage.Milliseconds()) {
-		broken("no send was accepted for %s, though a majority was available", seconds(e.AcceptedGapMS))
+		recordViolation("no send was accepted for %s, though a majority was available", seconds(e.AcceptedGapMS))
 	}
 	if cluster && k.planned && e.RetryMS > r.options.MaxRetry.Milliseconds() {
-		broken("a send with an idempotency key was retried for %s until it was accepted", seconds(e.RetryMS))
+		recordViolation("a send with an idempotency key was retried for %s until it was accepted", seconds(e.RetryMS))
 	}
 	if cluster && e.Repeated > e.Bound {
-		broken("%d attempts were repeated, and at most %d were in flight or not recorded", e.Repeated, e.Bound)
+		recordViolation("%d attempts were repeated, but at most %d were in flight or not recorded", e.Repeated, e.Bound)
 	}
-	if e.Late > maxAttempts {
-		broken("%d attempts of a former leader arrived after another was seen to lead, more than can have been in flight", e.Late)
+	if e.Late > maxAttemptsInFlight {
+		recordViolation("%d attempts of a former leader arrived after its successor was seen, more than can have been in flight", e.Late)
 	}
 }
 
-// recovered waits until all nodes are ready, agree, and have accepted a new send.
-func (r *run) recovered(ctx context.Context) error {
+// waitRecovered waits until all nodes are ready, agree, and have accepted a new send.
+func (r *run) waitRecovered(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.options.RecoveryTimeout, errors.New("the cluster did not recover in time"))
 	defer cancel()
-	if err := r.cluster.agree(ctx, false); err != nil {
+	if err := r.cluster.waitAgreement(ctx, false); err != nil {
 		return err
 	}
 	since := r.ledger.now()
@@ -189,13 +189,12 @@ func (r *run) recovered(ctx context.Context) error {
 	})
 }
 
-// repeatPause is for how long repeated attempts are awaited after an event. They are due
-// as soon as the new leader leads, before most of what is waited for above.
+// repeatPause is how long to wait for repeated attempts after an event. It can be short, because
+// they are due as soon as the new leader is elected, well before recovery completes.
 const repeatPause = 500 * time.Millisecond
 
-// delivered waits until everything acknowledged so far has been received, and for
-// repeated attempts.
-func (r *run) delivered(ctx context.Context) error {
+// waitDelivered waits until every send acknowledged so far has arrived, and then for repeatPause.
+func (r *run) waitDelivered(ctx context.Context) error {
 	delivering, cancel := context.WithTimeoutCause(ctx, r.options.RecoveryTimeout, errors.New("acknowledged sends were not delivered in time"))
 	defer cancel()
 	now := r.ledger.now()
@@ -238,7 +237,7 @@ func (r *run) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.cluster.agree(ctx, true); err != nil {
+	if err := r.cluster.waitAgreement(ctx, true); err != nil {
 		return err
 	}
 	r.record.Checks++
@@ -256,18 +255,18 @@ func (r *run) stopNodes(ctx context.Context) error {
 		cmd := exec.CommandContext(ctx, n.program(), "check", "--data-dir", n.DataDir)
 		cmd.Env = harness.Environment()
 		if err := runCommand(cmd); err != nil {
-			r.broken("the data directory of %s is damaged: %v", n.ID, err)
+			r.recordViolation("the data directory of %s is damaged: %v", n.ID, err)
 		}
 	}
 	return nil
 }
 
-// maxBroken bounds how many broken promises a record describes.
-const maxBroken = 100
+// maxViolations bounds the number of violations in a record.
+const maxViolations = 100
 
-// broken records a broken promise.
-func (r *run) broken(format string, args ...any) {
-	if len(r.record.Broken) < maxBroken {
+// recordViolation records a violated guarantee.
+func (r *run) recordViolation(format string, args ...any) {
+	if len(r.record.Broken) < maxViolations {
 		r.record.Broken = append(r.record.Broken, fmt.Sprintf(format, args...))
 	}
 }
@@ -278,20 +277,20 @@ func (r *run) finish() {
 	r.record.Lost, r.record.Unexpected = balance.Lost, balance.Unexpected
 	r.record.Counts = r.ledger.total()
 	r.record.TookMS = r.ledger.now().Milliseconds()
-	r.record.Elections = max(r.ledger.elections-1, 0) // the first is the start
+	r.record.Elections = max(r.ledger.elections-1, 0) // excludes the initial election
 	r.record.Responses = r.load.unexpected
 	count, problems := r.ledger.problems()
 	if balance.Lost+balance.Unexpected > 0 {
-		r.broken("%d acknowledged sends were lost, and %d refused ones arrived", balance.Lost, balance.Unexpected)
+		r.recordViolation("%d acknowledged sends were lost, and %d refused ones arrived", balance.Lost, balance.Unexpected)
 	}
 	for _, text := range append(balance.Examples, problems...) {
-		r.broken("%s", text)
+		r.recordViolation("%s", text)
 	}
 	if more := count - len(problems); more > 0 {
-		r.broken("and %d more contradictions", more)
+		r.recordViolation("and %d more inconsistencies", more)
 	}
 	if r.record.Counts.Acknowledged == 0 {
-		r.broken("no send was acknowledged: the run proves nothing")
+		r.recordViolation("no send was acknowledged: the run proves nothing")
 	}
 }
 

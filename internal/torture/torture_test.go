@@ -23,9 +23,9 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const (
-	// isolatedVariable has the program's path in a test process that runIsolated started.
+	// isolatedVariable holds the program's path in a test process started by runIsolated.
 	isolatedVariable = "HAREPOST_TORTURE_INSIDE"
-	// kindsVariable has kinds of events, separated by commas.
+	// kindsVariable holds a comma-separated list of event kinds.
 	kindsVariable = "HAREPOST_TORTURE_KINDS"
 )
 
@@ -43,45 +43,37 @@ func intVariable(t *testing.T, name string, byDefault uint64) uint64 {
 	return n
 }
 
-// skipIfShort skips a test that starts servers.
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("runs servers under load for half a minute")
-	}
-}
-
 // Without HAREPOST_TORTURE_N it plays a few short events.
 func TestClusterLosesNothing(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
+	harnesstest.Long(t)
 	testLosesNothing(t, 3)
 }
 
-// A single server makes the same promises while it runs.
+// A standalone server gives the same guarantees while it runs.
 func TestOneNodeLosesNothing(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
+	harnesstest.Long(t)
 	testLosesNothing(t, 1)
 }
 
 // The node needs a snapshot, since the others have dropped the log entries that it lacks.
 // It and the sender are killed in each phase of the transfer.
-func TestANodeThatWasAwayCatchesUp(t *testing.T) {
+func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
+	harnesstest.Long(t)
 	o := newOptions(t, harnesstest.Program(t), t.TempDir())
 	o.Away = int(intVariable(t, "HAREPOST_TORTURE_AWAY", 3000))
 	o.Rate, o.MaxOutage = 100, busyOutage
 	o.RecoveryTimeout = 2*time.Minute + time.Duration(o.Away)*2*time.Millisecond
 	if len(o.Kinds) == 0 {
-		o.Kinds = []Kind{ComeBack, DieComingBack}
+		o.Kinds = []Kind{CatchUp, KillDuringCatchUp}
 	}
 	o.Events = len(o.Kinds)
-	runAndJudge(t, o)
+	runAndCheck(t, o)
 }
 
-// busyOutage is Options.MaxOutage in quick sizes, which run beside other tests.
+// busyOutage is Options.MaxOutage for short runs, which share the machine with other tests.
 const busyOutage = 30 * time.Second
 
 // testLosesNothing runs in namespaces of its own if that is possible.
@@ -109,7 +101,7 @@ func testLosesNothing(t *testing.T, nodes int) {
 		}
 		o.MaxFault, o.Rate, o.MaxOutage = 1500*time.Millisecond, 200, busyOutage
 	}
-	runAndJudge(t, o)
+	runAndCheck(t, o)
 }
 
 // quickEvents returns short kinds of events, and how many of them to play.
@@ -120,7 +112,7 @@ func quickEvents(nodes int) (from []Kind, events int) {
 	return []Kind{KillLeader, PauseLeader, UnplugLeader, OneWay, PartialCut, KillAll, Transfer}, 4
 }
 
-// newOptions returns what the environment says about every run.
+// newOptions returns the options common to all runs, read from the environment.
 func newOptions(t *testing.T, program, dir string) Options {
 	t.Helper()
 	o := Options{
@@ -139,8 +131,8 @@ func newOptions(t *testing.T, program, dir string) Options {
 	return o
 }
 
-// runAndJudge makes a run, and fails the test if it broke a promise.
-func runAndJudge(t *testing.T, o Options) *Record {
+// runAndCheck calls Run and fails the test for every violation.
+func runAndCheck(t *testing.T, o Options) *Record {
 	t.Helper()
 	t.Logf("HAREPOST_TORTURE_SEED=%d", o.Seed)
 	r, err := Run(t.Context(), o)
@@ -171,8 +163,8 @@ func writeJSON(r *Record) error {
 	return os.WriteFile(file, append(text, '\n'), 0o644)
 }
 
-// newDir returns a directory for the nodes. An isolated run has mounts in it, which end
-// with this process, so that runIsolated's process removes it.
+// newDir returns a directory for the nodes. In an isolated run it contains mounts until this
+// process exits, so the parent process removes it.
 func newDir(t *testing.T, isolated bool) string {
 	if !isolated {
 		return t.TempDir()
@@ -184,13 +176,13 @@ func newDir(t *testing.T, isolated bool) string {
 	return dir
 }
 
-// isolationPossible returns why this process can have no namespaces; nil if it can.
+// isolationPossible returns an error if this process cannot create namespaces.
 func isolationPossible() error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can isolate nodes")
 	}
 	addToolsToPath()
-	for _, tool := range IsolationTools {
+	for _, tool := range isolationTools {
 		if _, err := exec.LookPath(tool); err != nil {
 			return err
 		}
@@ -204,7 +196,7 @@ func isolationPossible() error {
 func runIsolated(t *testing.T, program string) {
 	t.Helper()
 	limit := 5*time.Minute + time.Duration(intVariable(t, "HAREPOST_TORTURE_N", 0))*2*time.Minute
-	ctx, cancel := context.WithTimeoutCause(t.Context(), limit, fmt.Errorf("it did not end within %s", limit))
+	ctx, cancel := context.WithTimeoutCause(t.Context(), limit, fmt.Errorf("the isolated test timed out after %s", limit))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=0")
 	cmd.Env = append(os.Environ(), isolatedVariable+"="+program, "TMPDIR="+t.TempDir())

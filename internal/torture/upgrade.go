@@ -36,7 +36,7 @@ func readVersions(ctx context.Context, o *Options) (map[string]string, error) {
 		versions[program] = v.Version
 	}
 	if versions[o.Program] == versions[o.Other] {
-		return nil, fmt.Errorf("torture: %s and %s are the same version, %s, and could not be told apart in the cluster",
+		return nil, fmt.Errorf("torture: %s and %s have the same version, %s: an upgrade needs two different versions",
 			o.Program, o.Other, versions[o.Other])
 	}
 	return versions, nil
@@ -44,8 +44,8 @@ func readVersions(ctx context.Context, o *Options) (map[string]string, error) {
 
 func (n *node) program() string { return n.Program[0] }
 
-// upgradeAll restarts one node after the other with the other program. While the cluster
-// has both versions, nodes of both lead in turn.
+// upgradeAll restarts each node in turn with the other program. While versions are mixed,
+// leadership alternates between them.
 func (r *run) upgradeAll(ctx context.Context, e *Event) error {
 	to := r.options.Other
 	if r.cluster.nodes[0].program() == to {
@@ -60,13 +60,13 @@ func (r *run) upgradeAll(ctx context.Context, e *Event) error {
 		if err := r.restart(ctx, e, n); err != nil {
 			return err
 		}
-		if err := r.versionsKnown(ctx); err != nil {
+		if err := r.waitVersionsKnown(ctx); err != nil {
 			return err
 		}
 		if done == len(order)-1 {
 			return nil
 		}
-		for range 2 { // versions
+		for range 2 { // once for each version
 			if err := r.switchLeaderVersion(ctx, e); err != nil {
 				return err
 			}
@@ -75,8 +75,8 @@ func (r *run) upgradeAll(ctx context.Context, e *Event) error {
 	return nil
 }
 
-// versionsKnown waits until every node reports the version that each node runs.
-func (r *run) versionsKnown(ctx context.Context) error {
+// waitVersionsKnown waits until every node reports the version that each node runs.
+func (r *run) waitVersionsKnown(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, r.options.RecoveryTimeout, errors.New("the nodes do not report each other's versions"))
 	defer cancel()
 	return retryWhile(ctx, r.cluster.running, func() error {
@@ -101,8 +101,8 @@ func (r *run) versionsKnown(ctx context.Context) error {
 	})
 }
 
-// switchLeaderVersion hands the leadership to a node of the version that does not lead,
-// and lets it write every kind of command.
+// switchLeaderVersion transfers leadership to a node of the other version and makes it write every
+// kind of command.
 func (r *run) switchLeaderVersion(ctx context.Context, e *Event) error {
 	leader := r.watch.current()
 	var others []*node
@@ -112,33 +112,33 @@ func (r *run) switchLeaderVersion(ctx context.Context, e *Event) error {
 		}
 	}
 	to := r.pick(others)
-	transferring, cancel := context.WithTimeoutCause(ctx, r.options.RecoveryTimeout, errors.New("the leadership was not handed over"))
+	transferring, cancel := context.WithTimeoutCause(ctx, r.options.RecoveryTimeout, errors.New("the leadership transfer timed out"))
 	defer cancel()
 	err := retryWhile(transferring, r.cluster.running, func() error {
 		if err := r.cluster.servers.Transfer(transferring, to.Server); err != nil {
 			return err
 		}
 		if r.watch.current() != to {
-			return fmt.Errorf("%s is not seen to lead", to.ID)
+			return fmt.Errorf("%s has not been seen as the leader", to.ID)
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	e.describe("(%s leads) ", to.ID)
+	e.describe("(leader %s) ", to.ID)
 	if err := retryWhile(transferring, r.cluster.running, func() error { return r.changeState(transferring, to) }); err != nil {
 		return fmt.Errorf("change the state through %s: %w", to.ID, err)
 	}
-	if err := refusesTrust(ctx, to); err != nil {
+	if err := checkTrustRefused(ctx, to); err != nil {
 		return err
 	}
 	return sleep(ctx, r.duration(500*time.Millisecond, 5*time.Second))
 }
 
-// refusesTrust checks that a cluster of two releases makes no account that is trusted, which the
-// older one could not read. A leader of the older release ignores the wish.
-func refusesTrust(ctx context.Context, leader *node) error {
+// checkTrustRefused checks that a mixed-version cluster creates no trusted account, which the older
+// release could not read. A leader of the older release ignores the trusted field.
+func checkTrustRefused(ctx context.Context, leader *node) error {
 	made, err := leader.operator.CreateTrustedAccount(ctx, "changes")
 	var refused *client.Error
 	switch {
@@ -147,5 +147,5 @@ func refusesTrust(ctx context.Context, leader *node) error {
 	case err == nil && !made.Trusted:
 		return leader.operator.DeleteAccount(ctx, made.AccountID)
 	}
-	return fmt.Errorf("a trusted account, asked for at %s in a cluster of two releases: %+v, %v", leader.ID, made, err)
+	return fmt.Errorf("create a trusted account at %s in a mixed-version cluster: got %+v, %v; want a 409 or an untrusted account", leader.ID, made, err)
 }

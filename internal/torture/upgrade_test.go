@@ -24,17 +24,17 @@ func releasedProgram(t *testing.T) string {
 	return "../../out/released/harepost"
 }
 
-// The nodes of the last release are upgraded one by one. While the cluster has both
-// versions, nodes of both lead in turn, and the other version applies what they write.
+// Nodes of the last release are upgraded one by one. While versions are mixed, leadership
+// alternates between them, so each version applies the other's commands.
 func TestUpgradeFromLastReleaseLosesNothing(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
+	harnesstest.Long(t)
 	o := newOptions(t, releasedProgram(t), t.TempDir())
 	o.Other = harnesstest.Program(t)
 	o.Kinds, o.Events = []Kind{UpgradeAll}, 1
 	o.Rate, o.MaxFault = 100, time.Second
 	o.MaxOutage, o.MaxRetry = busyOutage, busyOutage
-	r := runAndJudge(t, o)
+	r := runAndCheck(t, o)
 	const leaders = 4 // two after each upgrade but the last
 	if got := r.Events[0].Elections; got < leaders {
 		t.Errorf("the leader changed %d times while the cluster had both versions, want at least %d", got, leaders)

@@ -10,7 +10,7 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// A watch polls which node leads, and records changes in the ledger.
+// A watch polls the nodes for the leader and records changes in the ledger.
 type watch struct {
 	nodes  []*node
 	ledger *ledger
@@ -22,8 +22,8 @@ type watch struct {
 
 const watchInterval = 100 * time.Millisecond
 
-// run polls until ctx is done. Each node has a goroutine, so that one that does not
-// respond delays no other.
+// run polls until ctx is done. Each node has its own goroutine, so an unresponsive node does not
+// delay the others.
 func (w *watch) run(ctx context.Context) {
 	var polling sync.WaitGroup
 	defer polling.Wait()
@@ -51,8 +51,8 @@ func (w *watch) poll(ctx context.Context, n *node) {
 	}
 }
 
-// setLeader records that a node reports to be the leader of a term. A former leader may
-// still report its earlier term.
+// setLeader records the leader of a term. It ignores a former leader that still reports an earlier
+// term.
 func (w *watch) setLeader(n *node, term uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
