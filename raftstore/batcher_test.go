@@ -14,21 +14,21 @@ import (
 	"github.com/harepost/harepost/engine/command"
 )
 
-// aFuture is raft's answer, given by the test.
-type aFuture chan error
+// A fakeFuture is a raft future that the test resolves.
+type fakeFuture chan error
 
-func (f aFuture) Error() error { return <-f }
+func (f fakeFuture) Error() error { return <-f }
 
-// fakeRaft takes entries and lets the test say what becomes of them.
+// fakeRaft collects entries and lets the test decide their outcome.
 type fakeRaft struct {
 	mu      sync.Mutex
 	entries [][]byte
-	futures []aFuture
+	futures []fakeFuture
 	lost    []any
 	refused []any
 }
 
-// inFlight is how many entries the tests' batchers have on their way.
+// inFlight is the test batchers' limit of entries in flight.
 const inFlight = 3
 
 func newTestBatcher(entryBytes int, queueBytes int64) (*batcher, *fakeRaft) {
@@ -37,7 +37,7 @@ func newTestBatcher(entryBytes int, queueBytes int64) (*batcher, *fakeRaft) {
 	b.apply = func(data []byte) raft.Future {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		f := make(aFuture, 1)
+		f := make(fakeFuture, 1)
 		r.entries, r.futures = append(r.entries, data), append(r.futures, f)
 		return f
 	}
@@ -55,7 +55,7 @@ func newTestBatcher(entryBytes int, queueBytes int64) (*batcher, *fakeRaft) {
 	return b, r
 }
 
-// commands are those of an entry of a term.
+// commands decodes an entry that was committed in term.
 func commands(t *testing.T, entry []byte, term uint64) (cmds []string) {
 	t.Helper()
 	if err := command.Each(entry, term, func(cmd []byte) error {
@@ -67,7 +67,7 @@ func commands(t *testing.T, entry []byte, term uint64) (cmds []string) {
 	return cmds
 }
 
-// cmd is a command of a kind, as far as the batcher looks.
+// cmd returns a fake command with a valid header.
 func cmd(k command.Kind, text string) []byte { return append([]byte{1, byte(k)}, text...) }
 
 func proposals(k command.Kind, texts ...string) (batch []engine.Proposal) {
@@ -77,7 +77,7 @@ func proposals(k command.Kind, texts ...string) (batch []engine.Proposal) {
 	return batch
 }
 
-// apply has raft apply its entry i, as the state machine would.
+// apply applies entry i as the state machine would, and returns its cookies.
 func (r *fakeRaft) apply(t *testing.T, b *batcher, i int, commands int) []any {
 	t.Helper()
 	r.mu.Lock()
@@ -95,16 +95,15 @@ func (r *fakeRaft) apply(t *testing.T, b *batcher, i int, commands int) []any {
 	return cookies
 }
 
-// given is how many entries raft has got.
-func (r *fakeRaft) given() int {
+// proposed returns the number of entries that raft has received.
+func (r *fakeRaft) proposed() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.entries)
 }
 
-// What comes while entries are on their way is one entry; a command that needs one to
-// itself has it, and order is kept.
-func TestWhatComesMeanwhileIsOneEntry(t *testing.T) {
+// Commands queued behind entries in flight share an entry, in order, unless they need their own.
+func TestBatcherGroupsQueuedCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, r := newTestBatcher(1<<20, 1<<20)
 		b.begin(3)
@@ -129,7 +128,7 @@ func TestWhatComesMeanwhileIsOneEntry(t *testing.T) {
 		}
 		synctest.Wait()
 		if len(r.entries) != inFlight {
-			t.Fatal("more entries are on their way than may be")
+			t.Fatal("too many entries are in flight")
 		}
 		for i := 0; i < len(r.entries); i++ {
 			n := len(commands(t, r.entries[i], 3))
@@ -158,8 +157,7 @@ func TestWhatComesMeanwhileIsOneEntry(t *testing.T) {
 	})
 }
 
-// An entry of another term than it was proposed in has no effect, whatever raft made
-// of it.
+// A batch has no effect if it is committed in another term than it was proposed in.
 func TestABatchIsVoidInAnotherTerm(t *testing.T) {
 	data := command.AppendBatchHead(nil, command.Batch{Term: 3, Proposer: 1, Number: 1})
 	data = command.AppendToBatch(data, cmd(command.KindAccept, "x"))
@@ -178,13 +176,13 @@ func TestABatchIsVoidInAnotherTerm(t *testing.T) {
 	}
 }
 
-// At the end of a reign what is queued is refused at once, what is with raft when raft
-// says so, each once; commands of an earlier reign are refused, waiting ones too.
-func TestTheEndOfAReign(t *testing.T) {
+// When a term ends, queued and blocked commands are refused immediately. Entries in flight are
+// reported once, when raft resolves them.
+func TestBatcherRefusesCommandsWhenTermEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, r := newTestBatcher(1<<20, 4096)
 		if err := b.append(0, proposals(command.KindAccept, "x")); !errors.Is(err, engine.ErrNotLeader) {
-			t.Errorf("before any reign: %v", err)
+			t.Errorf("before any term: %v", err)
 		}
 		b.begin(1)
 		for range inFlight {
@@ -202,20 +200,20 @@ func TestTheEndOfAReign(t *testing.T) {
 		}()
 		synctest.Wait()
 		if err := b.append(1, proposals(command.KindAccept, "x")); !errors.Is(err, engine.ErrOverloaded) {
-			t.Errorf("while others wait for room: %v", err)
+			t.Errorf("while others wait for space: %v", err)
 		}
 		b.end()
 		if err := <-waiting; !errors.Is(err, engine.ErrNotLeader) {
-			t.Errorf("who waited for room: %v", err)
+			t.Errorf("the blocked command: %v", err)
 		}
 		if !slices.Equal(r.refused, []any{"queued"}) || len(r.lost) > 0 {
 			t.Errorf("refused %v, lost %v", r.refused, r.lost)
 		}
 		b.begin(2)
 		if err := b.append(1, proposals(command.KindAccept, "late")); !errors.Is(err, engine.ErrNotLeader) {
-			t.Errorf("of an earlier reign: %v", err)
+			t.Errorf("of an earlier term: %v", err)
 		}
-		r.apply(t, b, 0, 1)               // raft may apply what was thought lost
+		r.apply(t, b, 0, 1)               // raft may still apply an entry of the old term
 		r.futures[1] <- raft.ErrNotLeader // it is not in raft's log
 		for _, f := range r.futures[2:] {
 			f <- raft.ErrLeadershipLost
@@ -227,18 +225,18 @@ func TestTheEndOfAReign(t *testing.T) {
 		if b.queue.Bytes() != 0 || len(b.flights) != 0 {
 			t.Errorf("%d bytes and %d entries left", b.queue.Bytes(), len(b.flights))
 		}
-		// That somebody waited then is of no weight in the next reign.
+		// An urgent command of the old term does not make the queue urgent in the new term.
 		if err := b.appendLater(2, proposals(command.KindAttempt, "record")[0]); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if r.given() != inFlight {
-			t.Error("what nobody waits for went to raft at once")
+		if r.proposed() != inFlight {
+			t.Error("a deferred command was proposed immediately")
 		}
 		time.Sleep(maxDeferral) // the bubble's clock
 		synctest.Wait()
-		if n := r.given(); n != inFlight+1 {
-			t.Fatalf("what nobody waits for has not gone to raft: %d entries", n)
+		if n := r.proposed(); n != inFlight+1 {
+			t.Fatalf("the deferred command was not proposed: %d entries", n)
 		}
 		r.apply(t, b, inFlight, 1)
 		b.close(time.Second)
@@ -246,21 +244,21 @@ func TestTheEndOfAReign(t *testing.T) {
 	})
 }
 
-// A command that nobody waits for goes with those that have no room yet, also where all
-// that takes the room is with raft.
-func TestWhatNobodyWaitsForMakesRoom(t *testing.T) {
+// A deferred command that waited for space is proposed, even if entries in flight took all the
+// space.
+func TestBatcherProposesDeferredCommandAfterFullQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, r := newTestBatcher(1<<20, 1024)
 		b.begin(1)
 		large := func() engine.Proposal {
 			return engine.Proposal{Cmd: append(cmd(command.KindAttempt, ""), make([]byte, 800)...)}
 		}
-		const times = 200 // who of the two is first, the waiter or the batcher, is up to chance
+		const times = 200 // the waiter and the batcher race
 		for i := range times {
 			added := make(chan error)
 			go func() { added <- b.appendLater(1, large()) }()
 			synctest.Wait()
-			if i > 0 { // it waits for the one before, which is with raft
+			if i > 0 { // the command waits for the previous entry, which is in flight
 				r.apply(t, b, i-1, 1)
 			}
 			if err := <-added; err != nil {
@@ -268,7 +266,7 @@ func TestWhatNobodyWaitsForMakesRoom(t *testing.T) {
 			}
 			time.Sleep(maxDeferral) // the bubble's clock
 			synctest.Wait()
-			if n := r.given(); n != i+1 {
+			if n := r.proposed(); n != i+1 {
 				t.Fatalf("%d entries after %d commands", n, i+1)
 			}
 		}
@@ -278,8 +276,7 @@ func TestWhatNobodyWaitsForMakesRoom(t *testing.T) {
 	})
 }
 
-// Of what is given up nobody hears twice.
-func TestWhatIsWithRaftIsGivenUp(t *testing.T) {
+func TestBatcherReportsAbandonedEntriesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, r := newTestBatcher(1<<20, 4096)
 		b.begin(1)
@@ -295,7 +292,7 @@ func TestWhatIsWithRaftIsGivenUp(t *testing.T) {
 			t.Errorf("lost %v, refused %v, %d bytes left", r.lost, r.refused, b.queue.Bytes())
 		}
 		if cookies := r.apply(t, b, 0, 1); cookies != nil {
-			t.Errorf("%v hears of it again", cookies)
+			t.Errorf("%v was reported twice", cookies)
 		}
 		r.futures[1] <- raft.ErrNotLeader
 		r.futures[2] <- raft.ErrLeadershipLost
@@ -308,8 +305,8 @@ func TestWhatIsWithRaftIsGivenUp(t *testing.T) {
 	})
 }
 
-// What nobody waits for is held back for a while, or goes with what somebody does.
-func TestWhatNobodyWaitsForGoesAlong(t *testing.T) {
+// A deferred command waits for maxDeferral or for an urgent command.
+func TestBatcherSharesEntryWithDeferredCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, r := newTestBatcher(1<<20, 1<<20)
 		b.begin(1)
@@ -318,7 +315,7 @@ func TestWhatNobodyWaitsForGoesAlong(t *testing.T) {
 		}
 		synctest.Wait()
 		if len(r.entries) != 0 {
-			t.Error("it went at once")
+			t.Error("a deferred command was proposed immediately")
 		}
 		if err := b.append(1, proposals(command.KindAccept, "a")); err != nil {
 			t.Fatal(err)
@@ -342,8 +339,8 @@ func TestWhatNobodyWaitsForGoesAlong(t *testing.T) {
 	})
 }
 
-// Close gives raft what is queued, and does not wait for raft for ever.
-func TestCloseOfABatcherIsBounded(t *testing.T) {
+// close proposes the queued commands but does not wait for raft forever.
+func TestBatcherCloseIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, r := newTestBatcher(1<<20, 1<<20)
 		b.begin(1)
@@ -367,9 +364,8 @@ func TestCloseOfABatcherIsBounded(t *testing.T) {
 	})
 }
 
-// While a batcher is held it takes commands and gives raft none, and it is held when
-// raft has told of all that it had before.
-func TestABatcherIsHeld(t *testing.T) {
+// A held batcher queues commands without proposing them. hold succeeds once no entry is in flight.
+func TestBatcherHoldPausesProposals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, r := newTestBatcher(1<<20, 1<<20)
 		b.begin(1)
@@ -382,9 +378,9 @@ func TestABatcherIsHeld(t *testing.T) {
 		}
 		queue("a")
 		if b.hold(time.Second) {
-			t.Error("it is held with an entry on its way")
+			t.Error("hold succeeded with an entry in flight")
 		}
-		queue("b") // for it was let go
+		queue("b") // proposed, because hold has timed out
 		held := make(chan bool)
 		go func() { held <- b.hold(time.Second) }()
 		synctest.Wait()
@@ -392,18 +388,18 @@ func TestABatcherIsHeld(t *testing.T) {
 		r.apply(t, b, 0, 1)
 		r.apply(t, b, 1, 1)
 		if !<-held || len(r.entries) != 2 {
-			t.Errorf("it is not held, or has given raft %d entries", len(r.entries))
+			t.Errorf("hold failed, or %d entries were proposed instead of 2", len(r.entries))
 		}
 		b.release()
 		synctest.Wait()
 		if len(r.entries) != 3 {
-			t.Errorf("%d entries after it was let go", len(r.entries))
+			t.Errorf("%d entries after release, want 3", len(r.entries))
 		}
 		go func() { held <- b.hold(time.Second) }()
 		synctest.Wait()
 		b.end()
 		if <-held {
-			t.Error("it is held for a reign that is over")
+			t.Error("hold succeeded after the term ended")
 		}
 		r.futures[2] <- raft.ErrLeadershipLost
 		b.close(time.Second)
@@ -411,15 +407,15 @@ func TestABatcherIsHeld(t *testing.T) {
 	})
 }
 
-// A pipeline whose reader has gone takes what raft sends until raft notices.
+// raft may keep sending for a while after it has stopped reading responses.
 func TestAPipelineWithoutAReaderDoesNotBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		inner := &answering{done: make(chan raft.AppendFuture, 2)}
-		p := &pipeline{
+		inner := &instantPipeline{done: make(chan raft.AppendFuture, 2)}
+		p := &trackingPipeline{
 			AppendPipeline: inner, contacts: &contacts{now: time.Now, peers: make(map[raft.ServerID]contact)},
-			out: make(chan raft.AppendFuture, mostAnswers), closed: make(chan struct{}),
+			out: make(chan raft.AppendFuture, maxQueuedResponses), closed: make(chan struct{}),
 		}
-		p.running.Go(p.pass)
+		p.running.Go(p.forward)
 		sent := make(chan struct{})
 		go func() {
 			defer close(sent)
@@ -427,22 +423,22 @@ func TestAPipelineWithoutAReaderDoesNotBlock(t *testing.T) {
 				_, _ = p.AppendEntries(&raft.AppendEntriesRequest{}, &raft.AppendEntriesResponse{})
 			}
 		}()
-		<-sent // or the bubble is deadlocked
+		<-sent // synctest reports a deadlock if the sender blocks
 		if err := p.Close(); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-// answering is a pipeline that answers, and blocks when nobody takes its answers.
-type answering struct{ done chan raft.AppendFuture }
+// An instantPipeline responds immediately, and blocks if its responses are not read.
+type instantPipeline struct{ done chan raft.AppendFuture }
 
-func (a *answering) AppendEntries(r *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+func (a *instantPipeline) AppendEntries(r *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	f := &simFuture{start: time.Now(), request: r, response: resp, done: make(chan struct{})}
 	close(f.done)
 	a.done <- f
 	return f, nil
 }
 
-func (a *answering) Consumer() <-chan raft.AppendFuture { return a.done }
-func (a *answering) Close() error                       { return nil }
+func (a *instantPipeline) Consumer() <-chan raft.AppendFuture { return a.done }
+func (a *instantPipeline) Close() error                       { return nil }

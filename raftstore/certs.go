@@ -20,27 +20,27 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// The CA's files in a directory of certificates. A node's are named after it.
+// File names in a certificate directory. A node's files are named after its id.
 const (
 	caName     = "ca"
 	certSuffix = ".pem"
 	keySuffix  = "-key.pem"
 )
 
-// CertOptions say what MakeCerts makes.
+// CertOptions configures MakeCerts.
 type CertOptions struct {
-	// Dir gets the files. It is made if it is not there. Where it has a CA, that
-	// one signs.
+	// Dir is the output directory, created if necessary. An existing CA in it signs the
+	// certificates.
 	Dir string
 	// Nodes are the ids of the nodes to make certificates for.
 	Nodes []string
-	// Hosts are names and addresses that the certificates are valid for beside
-	// their nodes' ids. Nodes do not need them; other tools may.
+	// Hosts are names and addresses that the certificates cover in addition to the node id. Only
+	// other tools need them.
 	Hosts []string
-	// Valid and CAValid are how long a node's certificate and a new CA's are good.
-	// Default one year and ten. No certificate outlives its CA.
+	// Valid and CAValid are the lifetimes of a node's certificate and of a new CA. The defaults are
+	// one year and ten years. No certificate outlives its CA.
 	Valid, CAValid time.Duration
-	// Force replaces certificates of nodes that are there. A CA is never replaced.
+	// Force replaces existing node certificates. A CA is never replaced.
 	Force bool
 	// Now is the time that validity counts from.
 	Now time.Time
@@ -49,18 +49,17 @@ type CertOptions struct {
 // MadeCert is a certificate that MakeCerts wrote.
 type MadeCert struct {
 	NodeID    string // empty for the CA
-	Cert, Key string // its files
+	Cert, Key string // file paths
 	NotAfter  time.Time
 }
 
 // MakeCerts writes a CA and node certificates: ECDSA on P-256, in PEM.
 //
-//	DIR/ca.pem      DIR/ca-key.pem      for whoever adds nodes, and nobody else
+//	DIR/ca.pem      DIR/ca-key.pem      the CA; its key is needed only to add nodes
 //	DIR/n1.pem      DIR/n1-key.pem      for node n1, with ca.pem
 //
-// It refuses to replace anything before it has written anything, and returns what
-// it made, also beside an error. Every file appears whole or not at all, and keys
-// can be read by their owner alone.
+// It checks for existing files before it writes any, and returns the certificates written so far
+// even with an error. Each file is written atomically. Only the owner can read the keys.
 func MakeCerts(o CertOptions) ([]MadeCert, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -81,7 +80,7 @@ func MakeCerts(o CertOptions) ([]MadeCert, error) {
 		made = append(made, m)
 	}
 	for _, id := range o.Nodes {
-		m, err := o.node(ca, id)
+		m, err := o.issueNodeCert(ca, id)
 		if err != nil {
 			return made, err
 		}
@@ -90,7 +89,7 @@ func MakeCerts(o CertOptions) ([]MadeCert, error) {
 	return made, nil
 }
 
-// check refuses contradictions and what would have to be replaced.
+// check applies the defaults, and rejects invalid options and files that already exist.
 func (o *CertOptions) check() error {
 	if o.Valid == 0 {
 		o.Valid = 365 * 24 * time.Hour
@@ -99,7 +98,7 @@ func (o *CertOptions) check() error {
 		o.CAValid = 10 * 365 * 24 * time.Hour
 	}
 	if o.Valid < 0 || o.CAValid < 0 {
-		return errors.New("raftstore: certificates are valid for a positive time")
+		return errors.New("raftstore: the validity of a certificate must be positive")
 	}
 	if len(o.Nodes) == 0 {
 		return errors.New("raftstore: no node to make a certificate for")
@@ -110,7 +109,7 @@ func (o *CertOptions) check() error {
 			return err
 		}
 		if id == caName || strings.HasSuffix(id+certSuffix, keySuffix) {
-			return fmt.Errorf("raftstore: node %q would have the files of another: give it another id", id)
+			return fmt.Errorf("raftstore: node %q would overwrite the files of the CA or of another node: give it another id", id)
 		}
 		if seen[id] {
 			return fmt.Errorf("raftstore: node %q is named twice", id)
@@ -119,7 +118,7 @@ func (o *CertOptions) check() error {
 	}
 	for _, host := range o.Hosts {
 		if host == "" || strings.HasSuffix(strings.ToLower(host), nodeDomain) || strings.ContainsAny(host, " /:*") && !isIP(host) {
-			return fmt.Errorf("raftstore: %q is no host name and no address that a certificate could be for", host)
+			return fmt.Errorf("raftstore: %q is not a valid host name or address for a certificate", host)
 		}
 	}
 	if o.Force {
@@ -127,8 +126,8 @@ func (o *CertOptions) check() error {
 	}
 	for _, id := range o.Nodes {
 		for _, suffix := range []string{certSuffix, keySuffix} {
-			if there(o.path(id, suffix)) {
-				return fmt.Errorf("raftstore: %s is there, and nothing was written: --force replaces it", o.path(id, suffix))
+			if exists(o.path(id, suffix)) {
+				return fmt.Errorf("raftstore: %s already exists, so nothing was written: --force replaces it", o.path(id, suffix))
 			}
 		}
 	}
@@ -142,7 +141,7 @@ func isIP(host string) bool {
 
 func (o *CertOptions) path(name, suffix string) string { return filepath.Join(o.Dir, name+suffix) }
 
-func there(name string) bool {
+func exists(name string) bool {
 	_, err := os.Lstat(name)
 	return !errors.Is(err, fs.ErrNotExist)
 }
@@ -156,12 +155,12 @@ type authority struct {
 // authority reads the directory's CA, or makes one if there is none.
 func (o *CertOptions) authority() (ca authority, isNew bool, err error) {
 	certFile, keyFile := o.path(caName, certSuffix), o.path(caName, keySuffix)
-	switch cert, key := there(certFile), there(keyFile); {
+	switch cert, key := exists(certFile), exists(keyFile); {
 	case !cert && !key:
 		ca, err = o.newAuthority()
 		return ca, true, err
 	case !cert || !key:
-		return ca, false, fmt.Errorf("raftstore: %s and %s belong together, and one is not there: bring it back to add nodes, or give another directory for a new CA", certFile, keyFile)
+		return ca, false, fmt.Errorf("raftstore: %s and %s belong together, but one is missing: restore it to add nodes, or give another directory for a new CA", certFile, keyFile)
 	}
 	pair, err := readPair(certFile, keyFile)
 	if err != nil {
@@ -170,11 +169,11 @@ func (o *CertOptions) authority() (ca authority, isNew bool, err error) {
 	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
 	switch {
 	case !ok:
-		return ca, false, fmt.Errorf("raftstore: %s is no ECDSA key", keyFile)
+		return ca, false, fmt.Errorf("raftstore: %s is not an ECDSA key", keyFile)
 	case !pair.Leaf.IsCA:
-		return ca, false, fmt.Errorf("raftstore: %s is no CA's certificate", certFile)
+		return ca, false, fmt.Errorf("raftstore: %s is not a CA certificate", certFile)
 	case !o.Now.Before(pair.Leaf.NotAfter):
-		return ca, false, fmt.Errorf("raftstore: the CA of %s ended on %s: make a new one in another directory", o.Dir, pair.Leaf.NotAfter.UTC().Format(time.DateOnly))
+		return ca, false, fmt.Errorf("raftstore: the CA of %s expired on %s: make a new one in another directory", o.Dir, pair.Leaf.NotAfter.UTC().Format(time.DateOnly))
 	}
 	return authority{pair.Leaf, key}, false, nil
 }
@@ -198,7 +197,7 @@ func (o *CertOptions) newAuthority() (authority, error) {
 		return authority{}, err
 	}
 	template := &x509.Certificate{
-		// The name tells two CAs apart to who looks at what is refused.
+		// The random suffix distinguishes two CAs in error messages.
 		Subject:               pkix.Name{CommonName: "harepost cluster CA " + strings.ToLower(rand.Text()[:8])},
 		NotBefore:             o.Now.Add(-clockSkew),
 		NotAfter:              o.Now.Add(o.CAValid),
@@ -211,12 +210,11 @@ func (o *CertOptions) newAuthority() (authority, error) {
 	return authority{leaf, key}, err
 }
 
-// clockSkew is how far behind ours the clock of a node may be that gets a
-// certificate at once.
+// clockSkew backdates certificates, so that a node with a slow clock can use them immediately.
 const clockSkew = time.Hour
 
-// node makes the certificate of a node.
-func (o *CertOptions) node(ca authority, id string) (MadeCert, error) {
+// issueNodeCert creates and writes a node's certificate.
+func (o *CertOptions) issueNodeCert(ca authority, id string) (MadeCert, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return MadeCert{}, err
@@ -246,7 +244,7 @@ func (o *CertOptions) node(ca authority, id string) (MadeCert, error) {
 	return o.write(id, leaf.Raw, key, leaf.NotAfter)
 }
 
-// sign makes a certificate of template for key. Its serial number is drawn.
+// sign creates a certificate for key from template, with a random serial number.
 func sign(template, parent *x509.Certificate, key, by *ecdsa.PrivateKey) (*x509.Certificate, error) {
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, by)
 	if err != nil {
@@ -255,8 +253,8 @@ func sign(template, parent *x509.Certificate, key, by *ecdsa.PrivateKey) (*x509.
 	return x509.ParseCertificate(der)
 }
 
-// write writes the files of a node, or of the CA if id is empty: the key first,
-// so that a certificate that is there has one.
+// write writes the files of a node, or of the CA if id is empty. It writes the key first, so that
+// no certificate exists without its key.
 func (o *CertOptions) write(id string, cert []byte, key *ecdsa.PrivateKey, end time.Time) (MadeCert, error) {
 	name, replace := id, o.Force
 	if id == "" {
@@ -276,8 +274,7 @@ func (o *CertOptions) write(id string, cert []byte, key *ecdsa.PrivateKey, end t
 	return m, nil
 }
 
-// writePEM writes a file that appears whole or not at all. Without replace it
-// has to be new.
+// writePEM writes a file atomically. Unless replace is set, the file must not exist.
 func writePEM(name, kind string, der []byte, mode fs.FileMode, replace bool) (err error) {
 	defer func() {
 		if err != nil {
@@ -288,7 +285,7 @@ func writePEM(name, kind string, der []byte, mode fs.FileMode, replace bool) (er
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) // gone already where it was renamed
+	defer os.Remove(f.Name()) // fails harmlessly after a rename
 	err = pem.Encode(f, &pem.Block{Type: kind, Bytes: der})
 	err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close())
 	if err != nil {
@@ -297,5 +294,5 @@ func writePEM(name, kind string, der []byte, mode fs.FileMode, replace bool) (er
 	if replace {
 		return os.Rename(f.Name(), name)
 	}
-	return os.Link(f.Name(), name) // which fails where there is something
+	return os.Link(f.Name(), name) // fails if name exists
 }

@@ -31,13 +31,13 @@ func TestMakeCertsAddsNodes(t *testing.T) {
 		t.Errorf("%q are left over", left)
 	}
 
-	// As any other program would verify it.
+	// Standard verification accepts the certificate.
 	roots := x509.NewCertPool()
 	text, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
 	if err != nil || !roots.AppendCertsFromPEM(text) {
 		t.Fatal(err)
 	}
-	n3 := identityOf(t, dir, "n3").current.Load().cert.Leaf
+	n3 := loadTLS(t, dir, "n3").current.Load().cert.Leaf
 	for _, host := range []string{"n3", "n3.harepost.internal", "10.0.0.3", "::1", "n3.example.com"} {
 		for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 			if _, err := n3.Verify(x509.VerifyOptions{Roots: roots, DNSName: host, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
@@ -52,15 +52,15 @@ func TestMakeCertsAddsNodes(t *testing.T) {
 		t.Errorf("the CA is valid for %s", d)
 	}
 
-	// And by nodes, old and new.
+	// An existing node accepts it too.
 	n1 := listenAs(t, dir, "n1", nil)
 	echo(t, n1)
 	echo(t, n1.HTTPListener())
-	works(t, listenAs(t, dir, "n3", expect("n1")), n1, "n3:hello")
+	requireReachable(t, listenAs(t, dir, "n3", expect("n1")), n1, "n3:hello")
 }
 
-// A certificate that an editor has put a byte order mark before is the same certificate.
-func TestClusterCertificatesMayHaveMark(t *testing.T) {
+// Some editors add a byte order mark.
+func TestCertificatesMayHaveByteOrderMark(t *testing.T) {
 	noLeaks(t)
 	dir := filepath.Join(t.TempDir(), "certs")
 	if _, err := MakeCerts(CertOptions{Dir: dir, Nodes: []string{"n1"}, Now: time.Now()}); err != nil {
@@ -75,7 +75,7 @@ func TestClusterCertificatesMayHaveMark(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := identityOf(t, dir, "n1").current.Load().id; got != "n1" {
+	if got := loadTLS(t, dir, "n1").current.Load().id; got != "n1" {
 		t.Errorf("node %q", got)
 	}
 	if _, err := MakeCerts(CertOptions{Dir: dir, Nodes: []string{"n2"}, Now: time.Now()}); err != nil {
@@ -96,7 +96,7 @@ func TestMakeCertsReplacesNothing(t *testing.T) {
 	before := all()
 	o := CertOptions{Dir: dir, Nodes: []string{"n2", "n1"}, Now: time.Now()}
 	if _, err := MakeCerts(o); err == nil || !strings.Contains(err.Error(), "--force") {
-		t.Errorf("a node that is there: %v", err)
+		t.Errorf("an existing node: %v", err)
 	}
 	if all() != before {
 		t.Fatal("something was written")
@@ -113,7 +113,7 @@ func TestMakeCertsReplacesNothing(t *testing.T) {
 	if after[len(ca):] == before[len(ca):] {
 		t.Error("the node's certificate was not replaced")
 	}
-	identityOf(t, dir, "n1")
+	loadTLS(t, dir, "n1")
 }
 
 func TestMakeCertsRefuses(t *testing.T) {
@@ -121,28 +121,28 @@ func TestMakeCertsRefuses(t *testing.T) {
 		o    CertOptions
 		want string
 	}{
-		"no node":          {CertOptions{}, "no node"},
-		"no id":            {CertOptions{Nodes: []string{"N1"}}, "no node id"},
-		"the CA's name":    {CertOptions{Nodes: []string{"ca"}}, "another id"},
-		"a key's name":     {CertOptions{Nodes: []string{"n1-key"}}, "another id"},
-		"twice":            {CertOptions{Nodes: []string{"n1", "n1"}}, "twice"},
-		"a node as host":   {CertOptions{Nodes: []string{"n1"}, Hosts: []string{"n2.harepost.internal"}}, "no host name"},
-		"a wildcard":       {CertOptions{Nodes: []string{"n1"}, Hosts: []string{"*"}}, "no host name"},
-		"no time":          {CertOptions{Nodes: []string{"n1"}, Valid: -1}, "positive"},
-		"half a CA":        {CertOptions{Nodes: []string{"n2"}}, "belong together"},
-		"a CA that is not": {CertOptions{Nodes: []string{"n2"}}, "no CA"},
-		"an ended CA":      {CertOptions{Nodes: []string{"n2"}, Now: time.Now().Add(11 * 365 * 24 * time.Hour)}, "ended on"},
+		"no node":        {CertOptions{}, "no node"},
+		"no id":          {CertOptions{Nodes: []string{"N1"}}, "not a valid node id"},
+		"the CA's name":  {CertOptions{Nodes: []string{"ca"}}, "another id"},
+		"a key's name":   {CertOptions{Nodes: []string{"n1-key"}}, "another id"},
+		"twice":          {CertOptions{Nodes: []string{"n1", "n1"}}, "twice"},
+		"a node as host": {CertOptions{Nodes: []string{"n1"}, Hosts: []string{"n2.harepost.internal"}}, "not a valid host name"},
+		"a wildcard":     {CertOptions{Nodes: []string{"n1"}, Hosts: []string{"*"}}, "not a valid host name"},
+		"no time":        {CertOptions{Nodes: []string{"n1"}, Valid: -1}, "positive"},
+		"half a CA":      {CertOptions{Nodes: []string{"n2"}}, "belong together"},
+		"a leaf as CA":   {CertOptions{Nodes: []string{"n2"}}, "not a CA"},
+		"an expired CA":  {CertOptions{Nodes: []string{"n2"}, Now: time.Now().Add(11 * 365 * 24 * time.Hour)}, "expired on"},
 	} {
 		dir := t.TempDir()
 		switch name {
 		case "half a CA":
 			dir = certDir(t, "n1")
 			os.Remove(filepath.Join(dir, "ca-key.pem"))
-		case "a CA that is not":
+		case "a leaf as CA":
 			dir = certDir(t, "n1")
 			os.Rename(filepath.Join(dir, "n1.pem"), filepath.Join(dir, "ca.pem"))
 			os.Rename(filepath.Join(dir, "n1-key.pem"), filepath.Join(dir, "ca-key.pem"))
-		case "an ended CA":
+		case "an expired CA":
 			dir = certDir(t, "n1")
 		}
 		c.o.Dir = dir
@@ -155,18 +155,15 @@ func TestMakeCertsRefuses(t *testing.T) {
 	}
 }
 
-// TestMakeCertsEndWithTheirCA has no certificate that outlives what it is
-// verified by.
-func TestMakeCertsEndWithTheirCA(t *testing.T) {
+func TestMakeCertsCapsValidityAtCA(t *testing.T) {
 	made, err := MakeCerts(CertOptions{Dir: t.TempDir(), Nodes: []string{"n1"}, CAValid: time.Hour, Now: time.Now()})
 	if err != nil || !made[1].NotAfter.Equal(made[0].NotAfter) {
 		t.Errorf("%+v, %v", made, err)
 	}
 }
 
-// That a certificate ends, or the CA that it needs, is said from two weeks before, once a
-// day, until there is a new one.
-func TestTheEndOfACertificateIsSaidBefore(t *testing.T) {
+// The warning starts two weeks before the expiry and repeats daily until the files are replaced.
+func TestCertificateExpiryIsLoggedInAdvance(t *testing.T) {
 	start := time.Now()
 	now := start
 	day := func(n float64) { now = start.Add(time.Duration(n * 24 * float64(time.Hour))) }
@@ -189,8 +186,8 @@ func TestTheEndOfACertificateIsSaidBefore(t *testing.T) {
 			c.WarnOfEnd()
 			book.mu.Lock()
 			defer book.mu.Unlock()
-			if got := strings.Count(book.text.String(), "ends soon, or has ended"); got != want {
-				t.Errorf("%s, after %s: said %d times, want %d", what, now.Sub(start), got, want)
+			if got := strings.Count(book.text.String(), "expires soon or has expired"); got != want {
+				t.Errorf("%s, after %s: logged %d times, want %d", what, now.Sub(start), got, want)
 			}
 		}
 		for _, at := range []struct {
@@ -213,9 +210,8 @@ func TestTheEndOfACertificateIsSaidBefore(t *testing.T) {
 	}
 }
 
-// A certificate that is there before its time is taken when that has come, and the log tells
-// once what it waits for.
-func TestACertificateOfTomorrow(t *testing.T) {
+// A certificate that is not valid yet is logged once, and loaded when it becomes valid.
+func TestFutureCertificateIsLoadedOnceValid(t *testing.T) {
 	start := time.Now()
 	now := start
 	made := func(at time.Time) ClusterTLSFiles {
@@ -238,28 +234,27 @@ func TestACertificateOfTomorrow(t *testing.T) {
 		c.get()
 	}
 	if got := c.NotAfter(); !got.Equal(first) {
-		t.Errorf("the one in use ends %s, want %s", got, first)
+		t.Errorf("the current certificate expires %s, want %s", got, first)
 	}
 	now = tomorrow
 	c.get()
 	if got := c.NotAfter(); !got.After(first) {
-		t.Errorf("the one in use still ends %s", got)
+		t.Errorf("the current certificate still expires %s", got)
 	}
 	for words, want := range map[string]int{"cannot be used": 1, "was replaced": 1} {
 		if got := strings.Count(book.text.String(), words); got != want {
-			t.Errorf("%q is said %d times, want %d:\n%s", words, got, want, book.text.String())
+			t.Errorf("%q is logged %d times, want %d:\n%s", words, got, want, book.text.String())
 		}
 	}
 }
 
-// A certificate that is made to outlive its CA is good for as long as that is.
-func TestACertificateEndsWithItsCA(t *testing.T) {
+func TestCertificateExpiresWithItsCA(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := MakeCerts(CertOptions{Dir: dir, Nodes: []string{"n1"}, CAValid: 24 * time.Hour, Now: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
-	c := identityOf(t, dir, "n1")
-	leaf := strangerOf(t, dir).issue(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(1000 * time.Hour) }, "n1.harepost.internal").Leaf
+	c := loadTLS(t, dir, "n1")
+	leaf := loadCA(t, dir).issue(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(1000 * time.Hour) }, "n1.harepost.internal").Leaf
 	ends, err := c.verify([]*x509.Certificate{leaf}, c.current.Load().roots, x509.ExtKeyUsageServerAuth)
 	if err != nil || ends.After(time.Now().Add(25*time.Hour)) {
 		t.Errorf("it ends %s, %v", ends, err)

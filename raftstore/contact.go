@@ -15,54 +15,55 @@ import (
 	"github.com/harepost/harepost/internal/syserr"
 )
 
-// contacts are what a leader knows of the others by their answers. They are what the
-// lease rests on: a follower that has answered a leader's message grants no vote for
-// an election timeout from then on, which began after the message was sent.
+// contacts tracks each peer's last AppendEntries response.
+//
+// The leader's lease is based on these responses. A follower grants no vote for one election
+// timeout after it receives a request, and so for at least that long after the request was sent.
 type contacts struct {
 	now      func() time.Time                   // monotonic
-	observed func(id string, a Acknowledgement) // nil: nobody wants to know
+	observed func(id string, a Acknowledgement) // optional
 	received func(*raft.AppendEntriesRequest)   // called with each message of a leader; may be nil
 
-	// committed is the highest index that a leader has said to be. raft itself follows it only as far as
-	// this node's log goes, which is of no use to one that waits for a snapshot.
+	// committed is the highest commit index that a leader has announced. raft caps its own commit
+	// index at the end of the local log, which hides the lag of a node that waits for a snapshot.
 	committed atomic.Uint64
 
 	mu    sync.Mutex
 	peers map[raft.ServerID]contact
 }
 
-// A contact is the newest answer of a peer.
+// A contact summarizes a peer's latest responses.
 type contact struct {
-	term   uint64    // of the request
-	sent   time.Time // when the newest request of that term was sent that was answered with success
-	agrees uint64    // index up to which the peer's log is the leader's, as far as is known
-	at     time.Time // when it answered last
+	term  uint64    // term of the latest successful request
+	sent  time.Time // when that request was sent
+	match uint64    // highest index known to match the leader's log
+	at    time.Time // when the peer last responded
 }
 
-// mostContacts bounds the peers that are remembered; a cluster has a handful.
-const mostContacts = 256
+// maxContacts bounds the number of tracked peers.
+const maxContacts = 256
 
-// answered notes an answer to a message that was sent at a time.
-func (c *contacts) answered(id raft.ServerID, req *raft.AppendEntriesRequest, sent time.Time, resp *raft.AppendEntriesResponse) {
-	// What a log holds says little: it may be the tail of a leader that was deposed.
-	// With this message it agrees with the leader's so far. Heartbeats are about none.
-	term, agrees := req.Term, req.PrevLogEntry+uint64(len(req.Entries))
+// recordResponse records the response to a request that was sent at the given time.
+func (c *contacts) recordResponse(id raft.ServerID, req *raft.AppendEntriesRequest, sent time.Time, resp *raft.AppendEntriesResponse) {
+	// resp.LastLog may include a deposed leader's entries, so the match index comes from the
+	// request. It is 0 for a heartbeat.
+	term, match := req.Term, req.PrevLogEntry+uint64(len(req.Entries))
 	if !resp.Success {
-		agrees = 0
+		match = 0
 	}
 	if c.observed != nil {
-		c.observed(string(id), Acknowledgement{LastLog: resp.LastLog, Match: agrees, Committed: req.LeaderCommitIndex})
+		c.observed(string(id), Acknowledgement{LastLog: resp.LastLog, Match: match, Committed: req.LeaderCommitIndex})
 	}
 	now := c.now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p, ok := c.peers[id]
-	if !ok && len(c.peers) >= mostContacts {
+	if !ok && len(c.peers) >= maxContacts {
 		return
 	}
 	p.at = now
-	if agrees > 0 {
-		p.agrees = agrees
+	if match > 0 {
+		p.match = match
 	}
 	if resp.Success && (term > p.term || term == p.term && sent.After(p.sent)) {
 		p.term, p.sent = term, sent
@@ -70,8 +71,8 @@ func (c *contacts) answered(id raft.ServerID, req *raft.AppendEntriesRequest, se
 	c.peers[id] = p
 }
 
-// told takes note of what a leader says to be committed.
-func (c *contacts) told(committed uint64) {
+// observeCommit records a commit index that a leader announced.
+func (c *contacts) observeCommit(committed uint64) {
 	for {
 		known := c.committed.Load()
 		if committed <= known || c.committed.CompareAndSwap(known, committed) {
@@ -80,16 +81,15 @@ func (c *contacts) told(committed uint64) {
 	}
 }
 
-// of is what is known of a peer.
-func (c *contacts) of(id raft.ServerID) (contact, bool) {
+func (c *contacts) get(id raft.ServerID) (contact, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p, ok := c.peers[id]
 	return p, ok
 }
 
-// keep forgets peers that are not in the configuration.
-func (c *contacts) keep(servers []raft.Server) {
+// prune forgets peers that are not in the configuration.
+func (c *contacts) prune(servers []raft.Server) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id := range c.peers {
@@ -99,8 +99,8 @@ func (c *contacts) keep(servers []raft.Server) {
 	}
 }
 
-// quorumSince is the latest moment at which a majority of the voters, self being one
-// that always agrees, followed the leader of a term; zero if they never did.
+// quorumSince returns the latest time at which a majority of the voters followed the leader of
+// term, or zero if none did. The node self always counts as following.
 func (c *contacts) quorumSince(term uint64, self raft.ServerID, servers []raft.Server) time.Time {
 	now := c.now()
 	var buf [8]time.Time
@@ -126,46 +126,45 @@ func (c *contacts) quorumSince(term uint64, self raft.ServerID, servers []raft.S
 	return sent[len(sent)/2]
 }
 
-// noting is raft's transport, which notes what peers answer, and lets only those
-// through that are admitted.
-type noting struct {
+// A trackingTransport wraps raft's transport. It records responses and rejects peers that the
+// membership has not admitted.
+type trackingTransport struct {
 	raft.Transport
-	contacts *contacts
-	admit    func(id string) error
-	summons  *summons
-	stall    *stall
-	votesAt  time.Time // from then on votes are given
-	in       chan raft.RPC
-	closed   chan struct{}
-	once     sync.Once
-	running  sync.WaitGroup
+	contacts        *contacts
+	admit           func(id string) error
+	leaseSuspension *leaseSuspension
+	stall           *stall
+	votesAt         time.Time // vote requests are refused before this time
+	in              chan raft.RPC
+	closed          chan struct{}
+	once            sync.Once
+	running         sync.WaitGroup
 }
 
-// newNoting is for a node that starts now. The lease is what a leader may rest on the
-// word of a follower: this node may have given its own a moment ago, before it was
-// stopped, and remembers nothing of it.
-func newNoting(t raft.Transport, c *contacts, m Members, lease time.Duration) *noting {
-	n := &noting{
-		votesAt: c.now().Add(lease), summons: &summons{now: c.now}, stall: &stall{},
+// newTrackingTransport returns the transport for a starting node. It refuses votes for the length
+// of a lease, because the node may have renewed a leader's lease just before it restarted.
+func newTrackingTransport(t raft.Transport, c *contacts, m Members, lease time.Duration) *trackingTransport {
+	n := &trackingTransport{
+		votesAt: c.now().Add(lease), leaseSuspension: &leaseSuspension{now: c.now}, stall: &stall{},
 		Transport: t, contacts: c, in: make(chan raft.RPC), closed: make(chan struct{}),
 		admit: func(string) error { return nil },
 	}
 	if m != nil {
 		n.admit = m.Admit
 	}
-	n.running.Go(n.pass)
+	n.running.Go(n.forward)
 	return n
 }
 
 // Consumer implements raft.Transport.
-func (t *noting) Consumer() <-chan raft.RPC { return t.in }
+func (t *trackingTransport) Consumer() <-chan raft.RPC { return t.in }
 
-// pass hands requests of admitted peers on.
-func (t *noting) pass() {
+// forward passes the requests of admitted peers to raft.
+func (t *trackingTransport) forward() {
 	for {
 		select {
 		case rpc := <-t.Transport.Consumer():
-			if err := t.admitted(&rpc); err != nil {
+			if err := t.checkRequest(&rpc); err != nil {
 				t.running.Go(func() { refuse(&rpc, err) })
 				continue
 			}
@@ -181,19 +180,18 @@ func (t *noting) pass() {
 	}
 }
 
-// refuse answers a request, of which a snapshot is to be read from the connection all
-// the same.
+// refuse responds with err. It first drains a snapshot, which would block the connection.
 func refuse(rpc *raft.RPC, err error) {
 	if rpc.Reader != nil {
-		_, _ = io.Copy(io.Discard, rpc.Reader) // an error ends the connection, and is its sender's
+		_, _ = io.Copy(io.Discard, rpc.Reader) // an error closes the connection; the sender reports it
 	}
 	rpc.Respond(nil, err)
 }
 
-// errNoVote answers a candidate that comes too early. It asks again after a while.
+// errNoVote refuses a vote request that arrives just after a start. The candidate retries.
 var errNoVote = errors.New("raftstore: this node has just started, and may have told a leader before that it follows")
 
-func (t *noting) admitted(rpc *raft.RPC) error {
+func (t *trackingTransport) checkRequest(rpc *raft.RPC) error {
 	switch rpc.Command.(type) {
 	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:
 		if t.contacts.now().Before(t.votesAt) {
@@ -206,7 +204,7 @@ func (t *noting) admitted(rpc *raft.RPC) error {
 		}
 	}
 	if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
-		t.contacts.told(req.LeaderCommitIndex)
+		t.contacts.observeCommit(req.LeaderCommitIndex)
 		if t.contacts.received != nil {
 			t.contacts.received(req)
 		}
@@ -215,9 +213,9 @@ func (t *noting) admitted(rpc *raft.RPC) error {
 }
 
 // SetHeartbeatHandler implements raft.Transport.
-func (t *noting) SetHeartbeatHandler(cb func(raft.RPC)) {
+func (t *trackingTransport) SetHeartbeatHandler(cb func(raft.RPC)) {
 	t.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if err := t.admitted(&rpc); err != nil {
+		if err := t.checkRequest(&rpc); err != nil {
 			rpc.Respond(nil, err)
 			return
 		}
@@ -226,9 +224,9 @@ func (t *noting) SetHeartbeatHandler(cb func(raft.RPC)) {
 }
 
 // Close implements raft.WithClose.
-func (t *noting) Close() error {
+func (t *trackingTransport) Close() error {
 	t.once.Do(func() { close(t.closed) })
-	defer t.running.Wait() // what reads from a connection ends with it
+	defer t.running.Wait() // closing the connections unblocks refuse
 	if c, ok := t.Transport.(raft.WithClose); ok {
 		return c.Close()
 	}
@@ -236,20 +234,20 @@ func (t *noting) Close() error {
 }
 
 // AppendEntries implements raft.Transport.
-func (t *noting) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if err := errors.Join(t.admit(string(id)), t.stall.say(args.Term)); err != nil {
+func (t *trackingTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if err := errors.Join(t.admit(string(id)), t.stall.checkSend(args.Term)); err != nil {
 		return err
 	}
 	sent := t.contacts.now()
 	err := t.Transport.AppendEntries(id, target, args, resp)
 	if err == nil {
-		t.contacts.answered(id, args, sent, resp)
+		t.contacts.recordResponse(id, args, sent, resp)
 	}
 	return err
 }
 
 // InstallSnapshot implements raft.Transport.
-func (t *noting) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *trackingTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	if err := t.admit(string(id)); err != nil {
 		return err
 	}
@@ -257,47 +255,47 @@ func (t *noting) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, ar
 }
 
 // TimeoutNow implements raft.Transport.
-func (t *noting) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (t *trackingTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	if err := t.admit(string(id)); err != nil {
 		return err
 	}
-	return t.summons.send(func() error {
-		return again(func() error { return t.Transport.TimeoutNow(id, target, args, resp) })
+	return t.leaseSuspension.send(func() error {
+		return retryOnClosedConn(func() error { return t.Transport.TimeoutNow(id, target, args, resp) })
 	})
 }
 
 // RequestVote implements raft.Transport.
-func (t *noting) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *trackingTransport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if err := t.admit(string(id)); err != nil {
 		return err
 	}
-	return again(func() error { return t.Transport.RequestVote(id, target, args, resp) })
+	return retryOnClosedConn(func() error { return t.Transport.RequestVote(id, target, args, resp) })
 }
 
 // RequestPreVote implements raft.WithPreVote.
-func (t *noting) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *trackingTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if err := t.admit(string(id)); err != nil {
 		return err
 	}
-	return again(func() error { return t.Transport.(raft.WithPreVote).RequestPreVote(id, target, args, resp) })
+	return retryOnClosedConn(func() error { return t.Transport.(raft.WithPreVote).RequestPreVote(id, target, args, resp) })
 }
 
 // KeptConnections is the MaxPool of a node's transport.
 const KeptConnections = 3
 
-// again asks a peer over as many connections as may be of a former life of it. raft's
-// transport keeps those and does not look at them, and an election that finds them closed
-// is lost, with one more timeout until the next. What is asked so may be asked twice.
-func again(ask func() error) (err error) {
+// retryOnClosedConn repeats an idempotent request until it has used up all pooled connections that
+// are closed. raft's transport does not check them after a peer restarts, and a failed vote request
+// would delay the election by a whole timeout.
+func retryOnClosedConn(send func() error) (err error) {
 	for range KeptConnections + 1 {
-		if err = ask(); !isClosed(err) {
+		if err = send(); !isClosed(err) {
 			return err
 		}
 	}
 	return err
 }
 
-// isClosed reports whether a connection was closed that was there.
+// isClosed reports whether err means that an established connection was closed.
 func isClosed(err error) bool {
 	for _, closed := range []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed, syscall.EPIPE, syscall.ECONNRESET} {
 		if syserr.Is(err, closed) {
@@ -308,7 +306,7 @@ func isClosed(err error) bool {
 }
 
 // AppendEntriesPipeline implements raft.Transport.
-func (t *noting) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+func (t *trackingTransport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
 	if err := t.admit(string(id)); err != nil {
 		return nil, err
 	}
@@ -316,19 +314,18 @@ func (t *noting) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddre
 	if err != nil {
 		return nil, err
 	}
-	p := &pipeline{AppendPipeline: inner, id: id, contacts: t.contacts, stall: t.stall, out: make(chan raft.AppendFuture, mostAnswers), closed: make(chan struct{})}
-	p.running.Go(p.pass)
+	p := &trackingPipeline{AppendPipeline: inner, id: id, contacts: t.contacts, stall: t.stall, out: make(chan raft.AppendFuture, maxQueuedResponses), closed: make(chan struct{})}
+	p.running.Go(p.forward)
 	return p, nil
 }
 
-// mostAnswers is how many answers wait for raft at most. They are never that many while
-// raft takes them. But when it has taken one that ends the pipeline, it may go on to send
-// for a few rounds, each of which is the last with even chances, and blocked there it would
-// neither replicate to that peer any more nor end.
-const mostAnswers = 256
+// maxQueuedResponses bounds the responses that wait for raft. After a response that ends the
+// pipeline, raft stops reading but may keep sending: each further round has a 50% chance to be the
+// last. If it blocked there, it would neither replicate to the peer again nor shut down.
+const maxQueuedResponses = 256
 
-// A pipeline passes answers on and notes them.
-type pipeline struct {
+// A trackingPipeline records responses and forwards them to raft.
+type trackingPipeline struct {
 	raft.AppendPipeline
 	id       raft.ServerID
 	contacts *contacts
@@ -339,23 +336,23 @@ type pipeline struct {
 	running  sync.WaitGroup
 }
 
-func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.out }
+func (p *trackingPipeline) Consumer() <-chan raft.AppendFuture { return p.out }
 
 // AppendEntries implements raft.AppendPipeline.
-func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	if err := p.stall.say(args.Term); err != nil {
+func (p *trackingPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if err := p.stall.checkSend(args.Term); err != nil {
 		return nil, err
 	}
 	return p.AppendPipeline.AppendEntries(args, resp)
 }
 
-func (p *pipeline) pass() {
+func (p *trackingPipeline) forward() {
 	in := p.AppendPipeline.Consumer()
 	for {
 		select {
 		case f := <-in:
 			if f.Error() == nil {
-				p.contacts.answered(p.id, f.Request(), f.Start(), f.Response())
+				p.contacts.recordResponse(p.id, f.Request(), f.Start(), f.Response())
 			}
 			select {
 			case p.out <- f:
@@ -368,7 +365,7 @@ func (p *pipeline) pass() {
 	}
 }
 
-func (p *pipeline) Close() error {
+func (p *trackingPipeline) Close() error {
 	p.once.Do(func() { close(p.closed) })
 	err := p.AppendPipeline.Close()
 	p.running.Wait()

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The lease rests on the answers of a majority of the voters, to messages of the term
-// in question, from the moment on at which these were sent.
+// The lease counts from the send time of requests that a majority of voters acknowledged in the
+// term.
 func TestQuorumSince(t *testing.T) {
 	begin := time.Now()
 	now := begin.Add(10 * time.Second)
@@ -20,35 +20,35 @@ func TestQuorumSince(t *testing.T) {
 	server := func(id raft.ServerID, s raft.ServerSuffrage) raft.Server { return raft.Server{ID: id, Suffrage: s} }
 	three := []raft.Server{server("a", raft.Voter), server("b", raft.Voter), server("c", raft.Voter)}
 	with := append(three[:3:3], server("d", raft.Nonvoter))
-	type answer struct {
+	type response struct {
 		id   raft.ServerID
 		term uint64
 		sent int
 		ok   bool
 	}
 	for name, c := range map[string]struct {
-		servers []raft.Server
-		answers []answer
-		want    time.Time
+		servers   []raft.Server
+		responses []response
+		want      time.Time
 	}{
 		"alone in the cluster":             {three[:1], nil, now},
-		"nobody has answered":              {three, nil, time.Time{}},
-		"one of two others":                {three, []answer{{"b", 5, 3, true}}, at(3)},
-		"the later of two":                 {three, []answer{{"b", 5, 3, true}, {"c", 5, 4, true}}, at(4)},
-		"an older one that comes later":    {three, []answer{{"b", 5, 4, true}, {"b", 5, 3, true}}, at(4)},
-		"of an earlier term":               {three, []answer{{"b", 4, 3, true}}, time.Time{}},
-		"an earlier term after this":       {three, []answer{{"b", 5, 3, true}, {"b", 4, 9, true}}, at(3)},
-		"one that has refused":             {three, []answer{{"b", 5, 3, false}}, time.Time{}},
-		"one without a vote":               {with, []answer{{"d", 5, 3, true}}, time.Time{}},
-		"one that is no member":            {three, []answer{{"x", 5, 3, true}}, time.Time{}},
-		"two members need both":            {three[:2], []answer{{"b", 5, 3, true}}, at(3)},
-		"four members need two others":     {append(three[:3:3], server("e", raft.Voter)), []answer{{"b", 5, 3, true}}, time.Time{}},
-		"four members, two others answer":  {append(three[:3:3], server("e", raft.Voter)), []answer{{"b", 5, 3, true}, {"e", 5, 2, true}}, at(2)},
-		"this node is not a member itself": {three[1:], []answer{{"b", 5, 3, true}, {"c", 5, 2, true}}, at(2)},
+		"no response":                      {three, nil, time.Time{}},
+		"one of two others":                {three, []response{{"b", 5, 3, true}}, at(3)},
+		"the later of two":                 {three, []response{{"b", 5, 3, true}, {"c", 5, 4, true}}, at(4)},
+		"responses out of order":           {three, []response{{"b", 5, 4, true}, {"b", 5, 3, true}}, at(4)},
+		"of an earlier term":               {three, []response{{"b", 4, 3, true}}, time.Time{}},
+		"an earlier term after this":       {three, []response{{"b", 5, 3, true}, {"b", 4, 9, true}}, at(3)},
+		"a rejected request":               {three, []response{{"b", 5, 3, false}}, time.Time{}},
+		"a non-voter":                      {with, []response{{"d", 5, 3, true}}, time.Time{}},
+		"a non-member":                     {three, []response{{"x", 5, 3, true}}, time.Time{}},
+		"two members need both":            {three[:2], []response{{"b", 5, 3, true}}, at(3)},
+		"four members need two others":     {append(three[:3:3], server("e", raft.Voter)), []response{{"b", 5, 3, true}}, time.Time{}},
+		"four members, two others answer":  {append(three[:3:3], server("e", raft.Voter)), []response{{"b", 5, 3, true}, {"e", 5, 2, true}}, at(2)},
+		"this node is not a member itself": {three[1:], []response{{"b", 5, 3, true}, {"c", 5, 2, true}}, at(2)},
 	} {
 		k := contacts{now: func() time.Time { return now }, peers: map[raft.ServerID]contact{}}
-		for _, a := range c.answers {
-			k.answered(a.id, &raft.AppendEntriesRequest{Term: a.term}, at(a.sent), &raft.AppendEntriesResponse{Success: a.ok})
+		for _, a := range c.responses {
+			k.recordResponse(a.id, &raft.AppendEntriesRequest{Term: a.term}, at(a.sent), &raft.AppendEntriesResponse{Success: a.ok})
 		}
 		if got := k.quorumSince(5, "a", c.servers); !got.Equal(c.want) {
 			t.Errorf("%s: since %v, want %v", name, got.Sub(begin), c.want.Sub(begin))
@@ -56,16 +56,18 @@ func TestQuorumSince(t *testing.T) {
 	}
 }
 
-// A wire is a stream layer by which one node reaches another, in memory.
-type wire struct {
+// A memLayer is an in-memory stream layer.
+type memLayer struct {
 	accepted chan net.Conn
 	closed   chan struct{}
 	once     sync.Once
 }
 
-func newWire() *wire { return &wire{accepted: make(chan net.Conn), closed: make(chan struct{})} }
+func newMemLayer() *memLayer {
+	return &memLayer{accepted: make(chan net.Conn), closed: make(chan struct{})}
+}
 
-func (w *wire) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
+func (w *memLayer) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 	here, there := net.Pipe()
 	select {
 	case w.accepted <- there:
@@ -75,7 +77,7 @@ func (w *wire) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 	}
 }
 
-func (w *wire) Accept() (net.Conn, error) {
+func (w *memLayer) Accept() (net.Conn, error) {
 	select {
 	case c := <-w.accepted:
 		return c, nil
@@ -84,36 +86,35 @@ func (w *wire) Accept() (net.Conn, error) {
 	}
 }
 
-func (w *wire) Close() error   { w.once.Do(func() { close(w.closed) }); return nil }
-func (w *wire) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+func (w *memLayer) Close() error   { w.once.Do(func() { close(w.closed) }); return nil }
+func (w *memLayer) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
 
-// A line is a wire to whichever life the other node is in.
-type line struct {
-	*wire
+// A redirectLayer dials the other node's current incarnation.
+type redirectLayer struct {
+	*memLayer
 	mu sync.Mutex
-	to *wire
+	to *memLayer
 }
 
-func (l *line) Dial(a raft.ServerAddress, d time.Duration) (net.Conn, error) {
+func (l *redirectLayer) Dial(a raft.ServerAddress, d time.Duration) (net.Conn, error) {
 	l.mu.Lock()
 	to := l.to
 	l.mu.Unlock()
 	return to.Dial(a, d)
 }
 
-// A vote is not lost because connections are kept of a life of the voter that has ended,
-// be they as many as are kept.
-func TestAVoterThatWasStartedAgainIsAsked(t *testing.T) {
+// A vote request succeeds even if the voter's restart has closed every pooled connection.
+func TestVoteRequestReachesRestartedVoter(t *testing.T) {
 	const peer = raft.ServerID("b")
 	open := func(layer raft.StreamLayer) *raft.NetworkTransport {
 		return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: layer, MaxPool: KeptConnections, Timeout: time.Minute, Logger: hclog.NewNullLogger()})
 	}
-	l := &line{wire: newWire()}
+	l := &redirectLayer{memLayer: newMemLayer()}
 	k := contacts{now: time.Now, peers: map[raft.ServerID]contact{}}
-	asks := newNoting(open(l), &k, nil, 0)
-	defer asks.Close()
-	live := func() (end func()) {
-		to := newWire()
+	candidate := newTrackingTransport(open(l), &k, nil, 0)
+	defer candidate.Close()
+	startVoter := func() (end func()) {
+		to := newMemLayer()
 		l.mu.Lock()
 		l.to = to
 		l.mu.Unlock()
@@ -129,7 +130,7 @@ func TestAVoterThatWasStartedAgainIsAsked(t *testing.T) {
 						case *raft.RequestVoteRequest:
 							rpc.Respond(&raft.RequestVoteResponse{Term: r.Term, Granted: true}, nil)
 						case *raft.RequestPreVoteRequest:
-							// All at once, each over a connection of its own.
+							// Wait for all requests, so that each uses its own connection.
 							for together <- struct{}{}; len(together) < cap(together); {
 								<-time.After(time.Millisecond)
 							}
@@ -156,49 +157,48 @@ func TestAVoterThatWasStartedAgainIsAsked(t *testing.T) {
 		for range KeptConnections {
 			asking.Go(func() {
 				var resp raft.RequestPreVoteResponse
-				if err := asks.RequestPreVote(peer, "b", &raft.RequestPreVoteRequest{Term: 2}, &resp); err != nil || !resp.Granted {
+				if err := candidate.RequestPreVote(peer, "b", &raft.RequestPreVoteRequest{Term: 2}, &resp); err != nil || !resp.Granted {
 					t.Errorf("%v, %+v", err, resp)
 				}
 			})
 		}
 		asking.Wait()
 	}
-	end := live()
+	end := startVoter()
 	fill()
 	for name, ask := range map[string]func() error{
 		"vote": func() error {
 			var resp raft.RequestVoteResponse
-			err := asks.RequestVote(peer, "b", &raft.RequestVoteRequest{Term: 3}, &resp)
+			err := candidate.RequestVote(peer, "b", &raft.RequestVoteRequest{Term: 3}, &resp)
 			if err == nil && !resp.Granted {
 				err = errors.New("not granted")
 			}
 			return err
 		},
-		"summons": func() error {
-			return asks.TimeoutNow(peer, "b", &raft.TimeoutNowRequest{}, new(raft.TimeoutNowResponse))
+		"TimeoutNow": func() error {
+			return candidate.TimeoutNow(peer, "b", &raft.TimeoutNowRequest{}, new(raft.TimeoutNowResponse))
 		},
 	} {
 		end()
-		end = live()
+		end = startVoter()
 		if err := ask(); err != nil {
 			t.Errorf("%s: %v", name, err)
-			break // fill would wait for what is not answered
+			break // fill would block
 		}
 		fill()
 	}
 	end()
 	l.to.Close()
-	if err := asks.RequestVote(peer, "b", &raft.RequestVoteRequest{Term: 4}, new(raft.RequestVoteResponse)); err == nil {
-		t.Error("one that is away has answered")
+	if err := candidate.RequestVote(peer, "b", &raft.RequestVoteRequest{Term: 4}, new(raft.RequestVoteResponse)); err == nil {
+		t.Error("a stopped node responded")
 	}
 }
 
-// A node that lacks entries knows how many by its leader's word: not that of a heartbeat, which says
-// nothing of them, nor that of somebody who is no member.
-func TestWhatALeaderHasCommitted(t *testing.T) {
+// The announced commit index ignores heartbeats, which carry none, and messages from non-members.
+func TestTransportTracksLeaderCommitIndex(t *testing.T) {
 	in := make(chan raft.RPC)
 	k := contacts{now: time.Now}
-	n := newNoting(bareTransport{in: in}, &k, nil, 0)
+	n := newTrackingTransport(bareTransport{in: in}, &k, nil, 0)
 	defer n.Close()
 	n.admit = func(id string) error {
 		if id != "a" {
@@ -210,13 +210,13 @@ func TestWhatALeaderHasCommitted(t *testing.T) {
 		by              string
 		committed, want uint64
 	}{{"a", 0, 0}, {"x", 9, 0}, {"a", 7, 7}, {"a", 0, 7}, {"a", 5, 7}, {"x", 90, 7}, {"a", 8, 8}} {
-		answer := make(chan raft.RPCResponse, 1)
-		in <- raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte(c.by)}, LeaderCommitIndex: c.committed}, RespChan: answer}
+		response := make(chan raft.RPCResponse, 1)
+		in <- raft.RPC{Command: &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte(c.by)}, LeaderCommitIndex: c.committed}, RespChan: response}
 		if c.by == "a" {
 			rpc := <-n.Consumer()
 			rpc.Respond(nil, nil)
 		}
-		<-answer
+		<-response
 		if got := k.committed.Load(); got != c.want {
 			t.Errorf("%+v: %d is known", c, got)
 		}

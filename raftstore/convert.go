@@ -14,29 +14,29 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// A Rebase is a log that is to begin anew behind all that there is, for a cluster that begins with what the state
-// holds then. All of the log counts as committed. Machine has applied it and is not leading; nothing is
-// stored meanwhile.
+// A Rebase replaces a log with a snapshot of the current state, from which a new cluster starts.
+// The whole log counts as committed. Machine must have applied it and must not be leading, and no
+// entry may be stored concurrently.
 type Rebase struct {
 	Machine       engine.Machine
-	Store         *Store // started
+	Store         *Store // must be started
 	Snapshots     *SnapshotStore
 	Configuration raft.Configuration
-	OwnTerm       bool // the snapshot gets raft's current term, and not that of the last entry
+	OwnTerm       bool // give the snapshot raft's current term instead of the last entry's
 }
 
-// A Rebased log has nothing up to Index, which is the snapshot's.
+// Rebased is the position of the snapshot that replaced a log.
 type Rebased struct{ Index, Term uint64 }
 
-// run makes the state durable with all that the log has, publishes a snapshot of that, and empties the log. Each step is
-// durable before the next, and all of them may be done again after any of them:
+// run flushes the state, publishes a snapshot of it and empties the log. Each step is durable
+// before the next begins, and run may be repeated after a crash. The steps establish, in order:
 //
 //	the state needs nothing of the log up to Index
 //	raft's term is at least Term
-//	the snapshot says that the cluster begins at Index, with Configuration
+//	the snapshot records that the cluster begins at Index, with Configuration
 //	the log is empty, its next entry is Index+1
 //
-// Index is 0 where there is nothing at all.
+// Index is 0 if the log, the snapshots and the state are all empty.
 func (r *Rebase) run(ctx context.Context) (Rebased, error) {
 	applied, err := r.Machine.Settle()
 	if err != nil {
@@ -53,10 +53,10 @@ func (r *Rebase) run(ctx context.Context) (Rebased, error) {
 	if err != nil || end.Index == 0 {
 		return end, err
 	}
-	if err := raiseTerm(r.Store, end.Term); err != nil {
+	if err := RaiseTerm(r.Store, end.Term); err != nil {
 		return end, err
 	}
-	// As if it were in the first entry of all.
+	// Record the configuration as if it were entry 1.
 	if err := r.Snapshots.Publish(end.Index, end.Term, r.Configuration, 1, durable); err != nil {
 		return end, err
 	}
@@ -67,10 +67,10 @@ func (r *Rebase) run(ctx context.Context) (Rebased, error) {
 	return end, nil
 }
 
-// end is where log, snapshot and state end. The term is known of an entry or a snapshot. A state that is ahead of
-// both, as it may be after it was received, ends in a term that is not higher than raft's present one.
+// end returns the highest position of the log, the snapshot and the state. A received state may be
+// ahead of the other two. Its term is unknown, so raft's current term serves as an upper bound.
 func (r *Rebase) end(applied uint64) (Rebased, error) {
-	term, err := currentTerm(r.Store)
+	term, err := CurrentTerm(r.Store)
 	if err != nil {
 		return Rebased{}, err
 	}
@@ -96,22 +96,23 @@ func (r *Rebase) end(applied uint64) (Rebased, error) {
 	return end, nil
 }
 
-// ConvertSingle makes a single node's log that of the first node of a new cluster, after Identity.BeginConversion
-// and before raft is started; address is the node's own. A crash leaves a directory of which the next start makes
-// the same. When Identity.Converting is false it does nothing.
+// ConvertSingle turns a single node's log into the log of a new cluster's first node, which is at
+// address. Call it after Identity.BeginConversion and before raft starts. It may be repeated after
+// a crash, and does nothing unless Identity.Converting is true.
 func ConvertSingle(ctx context.Context, i *Identity, m engine.Machine, s *Store, snapshots *SnapshotStore, address string) error {
 	if !i.Converting() {
 		return nil
 	}
 	me := i.get()
 	c := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(me.NodeID), Address: raft.ServerAddress(address)}}}
-	// A directory that was in a cluster before has entries of a single node, term 1, behind those of higher ones.
+	// In a directory that was detached from a cluster, entries of term 1 follow entries of higher
+	// terms, so the last entry's term may be too low.
 	r := Rebase{Machine: m, Store: s, Snapshots: snapshots, Configuration: c, OwnTerm: true}
 	end, err := r.run(ctx)
 	if err != nil {
-		return fmt.Errorf("raftstore: make a cluster of a single node: %w", err)
+		return fmt.Errorf("raftstore: convert a single node to a cluster: %w", err)
 	}
-	return i.change(func(s *self) error {
+	return i.change(func(s *Record) error {
 		if s.Convert = false; end.Index == 0 {
 			s.Founders = []Founder{{ID: s.NodeID, Directory: s.Directory, Address: address}} // for Found
 		}
@@ -119,13 +120,15 @@ func ConvertSingle(ctx context.Context, i *Identity, m engine.Machine, s *Store,
 	})
 }
 
-// detachedDir is what ClusterDir is called when it does not count any more.
+// detachedDir is the name of ClusterDir while Detach deletes it.
 const detachedDir = ClusterDir + ".detached"
 
-// Detach makes the directory of a node that is not running a single node's: what it holds stays, what is the
-// cluster's is removed. A node that is not the only member is refused, as the others would deliver the same again,
-// unless force says that they are gone; then entries at the end of its log that may never have been acknowledged
-// count, too.
+// Detach turns the directory of a stopped cluster node into that of a single node. It keeps the
+// data and removes the cluster's files.
+//
+// It refuses if the cluster has other members, because they would make the same deliveries. Set
+// force if they are permanently gone. Unacknowledged entries at the end of the log then count as
+// committed.
 func Detach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 	detached := fs.PathJoin(dir, detachedDir)
 	is, err := InCluster(fs, dir)
@@ -133,7 +136,7 @@ func Detach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 		return fmt.Errorf("raftstore: detach: %w", err)
 	}
 	if !is {
-		if _, err := fs.Stat(detached); err == nil { // interrupted at its end
+		if _, err := fs.Stat(detached); err == nil { // finish an interrupted Detach
 			return fs.RemoveAll(detached)
 		}
 		return fmt.Errorf("%w: %s is not the directory of a node of a cluster", ErrIdentity, dir)
@@ -154,7 +157,7 @@ func Detach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 }
 
 func mayDetach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
-	i, err := readIdentity(fs, dir)
+	i, err := ReadIdentity(fs, dir)
 	if err != nil {
 		return err
 	}
@@ -173,25 +176,25 @@ func mayDetach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 		return err
 	}
 	if disk.received {
-		return pending("a state that was received has not taken its place")
+		return pending("a received snapshot is not restored yet")
 	}
 	if _, err := fs.Stat(fs.PathJoin(dir, stateDir+".new")); !oserror.IsNotExist(err) {
-		return pending("a state that was received has not taken its place")
+		return pending("a received snapshot is not restored yet")
 	}
-	applied, _, err := peekState(fs, fs.PathJoin(dir, stateDir))
+	applied, _, err := PeekState(fs, fs.PathJoin(dir, stateDir))
 	if err != nil {
 		return fmt.Errorf("raftstore: detach: %w", err)
 	}
 	if applied > disk.last {
-		return pending(fmt.Sprintf("the log ends at %d and the state at %d (where the rest is lost, `harepost cluster recover` goes on without it)", disk.last, applied))
+		return pending(fmt.Sprintf("the log ends at %d and the state at %d (if the rest is lost, `harepost cluster recover` continues without it)", disk.last, applied))
 	}
 	configuration := disk.configuration
 	if s.Founders != nil {
-		configuration = foundersConfiguration(s.Founders)
+		configuration = FoundersConfiguration(s.Founders)
 	}
 	for _, server := range configuration.Servers {
 		if string(server.ID) != s.NodeID && !force {
-			return fmt.Errorf("%w: the cluster has other members (%s): both would deliver the same. Remove them first (`harepost cluster remove`), or give --force if they are gone for good",
+			return fmt.Errorf("%w: the cluster has other members (%s): they would make the same deliveries. Remove them first (`harepost cluster remove`), or give --force if they are gone for good",
 				ErrIdentity, (&configurationOf{configuration}).names())
 		}
 	}
@@ -202,22 +205,22 @@ type configurationOf struct{ raft.Configuration }
 
 func (c *configurationOf) names() string { return (&configuration{servers: c.Servers}).names() }
 
-// logOnDisk is what the log and the snapshots of a node that is not running say.
+// logOnDisk describes the log and the snapshot of a stopped node.
 type logOnDisk struct {
-	last          uint64             // of the log, or the index before its next entry where it is empty
+	last          uint64             // last index of the log, or of the snapshot if that is higher
 	configuration raft.Configuration // the newest, committed or not
-	received      bool               // there is a state to be taken over
+	received      bool               // a received snapshot is not restored yet
 }
 
-// inspectLog reads all of the log. A server that has it open makes that fail, see wal.ErrLocked.
+// inspectLog reads the whole log. It fails with wal.ErrLocked while a server has the log open.
 func inspectLog(fs vfs.FS, dir, walDir string) (d logOnDisk, err error) {
-	quietly := slog.New(slog.DiscardHandler)
-	store, err := OpenStore(fs.PathJoin(dir, walDir), StoreOptions{WAL: wal.Options{FS: fs}, Logger: quietly})
+	logger := slog.New(slog.DiscardHandler)
+	store, err := OpenStore(fs.PathJoin(dir, walDir), StoreOptions{WAL: wal.Options{FS: fs}, Logger: logger})
 	if err != nil {
 		return d, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	snapshots, err := OpenSnapshots(SnapshotOptions{FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir), Logger: quietly})
+	snapshots, err := OpenSnapshots(SnapshotOptions{FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir), Logger: logger})
 	if err != nil {
 		return d, err
 	}
@@ -245,7 +248,7 @@ func inspectLog(fs vfs.FS, dir, walDir string) (d logOnDisk, err error) {
 	})
 }
 
-// decodeConfiguration is raft's, which panics.
+// decodeConfiguration calls raft.DecodeConfiguration and turns its panic into an error.
 func decodeConfiguration(data []byte) (c raft.Configuration, err error) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -27,8 +27,8 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// household is an engine's directory through its changes, and what was acknowledged in it.
-type household struct {
+// A dataDir is an engine's directory and the deliveries acknowledged in it.
+type dataDir struct {
 	t       *testing.T
 	fs      *vfs.MemFS
 	trans   *transport.Transport
@@ -38,7 +38,7 @@ type household struct {
 	acked   []engine.DeliveryID
 }
 
-func newHousehold(t *testing.T) *household {
+func newDataDir(t *testing.T) *dataDir {
 	t.Helper()
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ContentLength%2 == 1 {
@@ -53,24 +53,24 @@ func newHousehold(t *testing.T) *household {
 	tr, err := transport.New(transport.Options{EgressAllow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Logger: silent})
 	noError(t, err)
 	t.Cleanup(tr.Close)
-	return &household{t: t, fs: vfs.NewCrashableMem(), trans: tr,
+	return &dataDir{t: t, fs: vfs.NewCrashableMem(), trans: tr,
 		target: engine.Target{URL: receiver.URL + "/", Scheme: "http", Host: u.Hostname(), Port: uint16(port), URI: "/"}}
 }
 
-func (h *household) options(r engine.Replica) engine.Options {
+func (h *dataDir) options(r engine.Replica) engine.Options {
 	return engine.Options{FS: h.fs, Transport: h.trans, DevLoopback: true, Logger: silent, Replica: r, Keyring: h.keys, LogSegmentBytes: 256 << 10,
 		State: state.Options{CacheBytes: 1 << 20, MemTableBytes: 256 << 10}}
 }
 
-func (h *household) open(r engine.Replica) *engine.Engine {
+func (h *dataDir) open(r engine.Replica) *engine.Engine {
 	h.t.Helper()
 	e, err := engine.Open("data", h.options(r))
 	noError(h.t, err)
 	return e
 }
 
-// send has sends acknowledged.
-func (h *household) send(e *engine.Engine, sends int) {
+// send sends deliveries and records their ids.
+func (h *dataDir) send(e *engine.Engine, sends int) {
 	h.t.Helper()
 	ctx := context.Background()
 	if h.account == 0 {
@@ -86,8 +86,8 @@ func (h *household) send(e *engine.Engine, sends int) {
 	}
 }
 
-// has fails the test unless all that was acknowledged is there.
-func (h *household) has(e *engine.Engine) {
+// requireAcked fails the test if an acknowledged delivery is missing.
+func (h *dataDir) requireAcked(e *engine.Engine) {
 	h.t.Helper()
 	for _, id := range h.acked {
 		if _, err := e.Delivery(context.Background(), h.account, id, engine.ReadOptions{Payload: true}); err != nil {
@@ -96,7 +96,7 @@ func (h *household) has(e *engine.Engine) {
 	}
 }
 
-// converting is a replica that converts when it is started, as a Node does.
+// converting returns a replica that runs ConvertSingle at its start, as a Node does.
 func converting(i *Identity) *offline {
 	f := &offline{logger: silent}
 	f.begin = func(m engine.Machine) error {
@@ -106,10 +106,10 @@ func converting(i *Identity) *offline {
 }
 
 func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
-	h := newHousehold(t)
+	h := newDataDir(t)
 	for round := range 3 {
 		e := h.open(nil)
-		h.has(e)
+		h.requireAcked(e)
 		h.send(e, 60)
 		last := h.lastAfter(e)
 
@@ -118,7 +118,7 @@ func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
 		noError(t, i.BeginConversion())
 		replica := converting(i)
 		e = h.open(replica)
-		h.has(e)
+		h.requireAcked(e)
 		newest, _, ok := replica.snapshots.Newest()
 		if first, err := replica.store.FirstIndex(); !ok || newest.Index != last || first != 0 || err != nil {
 			t.Errorf("round %d: the log ended at %d, the snapshot is at %d, and the log begins at %d", round, last, newest.Index, first)
@@ -126,7 +126,7 @@ func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
 		if c := newest.Configuration.Servers; len(c) != 1 || c[0] != (raft.Server{ID: "n1", Address: "a1"}) {
 			t.Errorf("the configuration is %v", c)
 		}
-		if term, err := currentTerm(replica.store); err != nil || term < newest.Term || newest.Term < 1 {
+		if term, err := CurrentTerm(replica.store); err != nil || term < newest.Term || newest.Term < 1 {
 			t.Errorf("raft's term is %d, the snapshot's %d", term, newest.Term)
 		}
 		noError(t, e.Close())
@@ -140,12 +140,12 @@ func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
 		}
 	}
 	e := h.open(nil)
-	h.has(e)
+	h.requireAcked(e)
 	noError(t, e.Close())
 }
 
-// lastAfter closes an engine, and is where its log ends.
-func (h *household) lastAfter(e *engine.Engine) uint64 {
+// lastAfter closes the engine and returns the last index of its log.
+func (h *dataDir) lastAfter(e *engine.Engine) uint64 {
 	h.t.Helper()
 	noError(h.t, e.Close())
 	disk, err := inspectLog(h.fs, "data", "wal")
@@ -153,12 +153,11 @@ func (h *household) lastAfter(e *engine.Engine) uint64 {
 	return disk.last
 }
 
-// The power goes at any moment of a conversion: the next start makes the same of what is left, or, before it has
-// begun, the directory is a single node's.
+// After a power cut at any point of a conversion, the next start completes it.
 func TestConversionAndPowerCuts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 9))
-	h := newHousehold(t)
+	h := newDataDir(t)
 	e := h.open(nil)
 	h.send(e, 60)
 	noError(t, e.Close())
@@ -173,8 +172,8 @@ func TestConversionAndPowerCuts(t *testing.T) {
 		defer mu.Unlock()
 		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
 			if ops++; !counting && at[ops] {
-				// Pebble trusts that of two files in a directory the one that is made later does not outlive a
-				// crash alone: while it opens one, all or none.
+				// Pebble assumes that directory entries become durable in order, so keep all or
+				// none.
 				percent := rng.IntN(101)
 				if strings.HasPrefix(op.Path, "data/state") {
 					percent = 100 * rng.IntN(2)
@@ -217,7 +216,7 @@ func TestConversionAndPowerCuts(t *testing.T) {
 		if err != nil {
 			t.Fatalf("cut %d: %v", k, err)
 		}
-		h.has(e)
+		h.requireAcked(e)
 		noError(t, e.Close())
 		disk, err := inspectLog(fs, "data", "wal")
 		noError(t, err)
@@ -227,9 +226,9 @@ func TestConversionAndPowerCuts(t *testing.T) {
 	}
 }
 
-func TestDirectoriesThatAreNotDetached(t *testing.T) {
-	h := newHousehold(t)
-	tells(t, Detach(h.fs, "data", "wal", "state", false), ErrIdentity, "not the directory of a node of a cluster")
+func TestDetachRefusesUnsafeDirectories(t *testing.T) {
+	h := newDataDir(t)
+	ErrorContains(t, Detach(h.fs, "data", "wal", "state", false), ErrIdentity, "not the directory of a node of a cluster")
 	e := h.open(nil)
 	h.send(e, 5)
 	noError(t, e.Close())
@@ -237,7 +236,7 @@ func TestDirectoriesThatAreNotDetached(t *testing.T) {
 	noError(t, i.BeginConversion())
 	e = h.open(converting(i))
 	noError(t, e.Close())
-	// Another member, in the log.
+	// Add other members to the configuration.
 	disk, err := inspectLog(h.fs, "data", "wal")
 	noError(t, err)
 	s, err := OpenStore("data/wal", StoreOptions{WAL: wal.Options{FS: h.fs, SegmentBytes: 256 << 10}, Logger: silent})
@@ -245,12 +244,12 @@ func TestDirectoriesThatAreNotDetached(t *testing.T) {
 	s.Start()
 	noError(t, s.StoreLog(&raft.Log{Index: disk.last + 1, Term: 2, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(threeServers())}))
 	noError(t, s.Close())
-	tells(t, Detach(h.fs, "data", "wal", "state", false), ErrIdentity, "n2", "n3", "--force")
-	noError(t, i.change(func(s *self) error { s.Recover = &recovery{}; return nil }))
-	tells(t, Detach(h.fs, "data", "wal", "state", true), ErrIdentity, "recover")
-	noError(t, i.change(func(s *self) error { s.Recover = nil; return nil }))
+	ErrorContains(t, Detach(h.fs, "data", "wal", "state", false), ErrIdentity, "n2", "n3", "--force")
+	noError(t, i.change(func(s *Record) error { s.Recover = &Recovery{}; return nil }))
+	ErrorContains(t, Detach(h.fs, "data", "wal", "state", true), ErrIdentity, "recover")
+	noError(t, i.change(func(s *Record) error { s.Recover = nil; return nil }))
 	noError(t, Detach(h.fs, "data", "wal", "state", true))
 	e = h.open(nil)
-	h.has(e)
+	h.requireAcked(e)
 	noError(t, e.Close())
 }

@@ -75,7 +75,7 @@ func (n *Node) checkHeartbeat() {
 // RequestPreVote implements raft.WithPreVote. It repeats a refused request once, after every
 // follower has had its turn. raft would wait for one to two more election timeouts.
 func (t retryTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	err := t.noting.RequestPreVote(id, target, args, resp)
+	err := t.trackingTransport.RequestPreVote(id, target, args, resp)
 	if err != nil || resp.Granted || resp.Term > args.Term {
 		return err
 	}
@@ -84,5 +84,5 @@ func (t retryTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddre
 	if !n.sleep(time.Duration(n.voters()-1)*n.electionTurn()) || n.raft.State() != raft.Candidate || n.raft.CurrentTerm() >= args.Term {
 		return nil
 	}
-	return t.noting.RequestPreVote(id, target, args, resp)
+	return t.trackingTransport.RequestPreVote(id, target, args, resp)
 }

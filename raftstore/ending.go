@@ -7,10 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// stableStore is the store as raft's StableStore once raft runs. raft panics when it is
-// told that a term or a vote was not kept, and would answer the candidate if it were not.
-// The store tells nothing before it is closed, after a failure that ends the process; the
-// goroutine of raft that waits ends with it.
+// stableStore adapts the Store to a running raft. If a term or a vote cannot be saved, an error
+// would make raft panic, and nil would make it grant the vote. So the calling goroutine exits. This
+// happens only at shutdown, because a failed Store blocks until it is closed.
 type stableStore struct{ *Store }
 
 func (s stableStore) Set(key, value []byte) error {
@@ -27,9 +26,8 @@ func (s stableStore) SetUint64(key []byte, value uint64) error {
 	return nil
 }
 
-// wait waits for what raft tells of f, which is raft.ErrRaftShutdown if raft ends
-// before it does. raft (v1.8.0) forgets those that it has in a channel when it ends,
-// though it has a field for this, which it sets for some.
+// wait returns f's error, or raft.ErrRaftShutdown if raft shuts down first. raft v1.8.0 never
+// resolves futures that are still queued at shutdown, unless their ShutdownCh field is set.
 func (n *Node) wait(f raft.Future) error {
 	if v := reflect.Indirect(reflect.ValueOf(f)); v.Kind() == reflect.Struct {
 		if end := v.FieldByName("ShutdownCh"); end.IsValid() && end.CanSet() && end.IsNil() {
@@ -39,8 +37,8 @@ func (n *Node) wait(f raft.Future) error {
 	return f.Error()
 }
 
-// ended waits for the node's goroutines, after raft has ended.
-func (n *Node) ended() error {
+// awaitGoroutines waits for the node's goroutines after raft has shut down.
+func (n *Node) awaitGoroutines() error {
 	close(n.gone)
 	n.running.Wait()
 	n.batcher.wait()

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leaderView is what a follower knows from the leader's messages.
+// A leaderView tracks the leader's position on a follower.
 type leaderView struct {
 	timeout time.Duration // of silence, after which the leader's position is unknown
 

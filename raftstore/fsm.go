@@ -14,7 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 )
 
-// fsm is the engine as raft's state machine. raft calls it one call at a time.
+// fsm adapts the engine to raft's state machine interface. raft serializes the calls.
 type fsm struct {
 	n       *Node
 	machine engine.Machine
@@ -40,8 +40,8 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 		if l.Type != raft.LogCommand {
 			continue
 		}
-		if err := f.take(l); err != nil {
-			// Every node finds the same; to go on would be to skip what was acknowledged.
+		if err := f.decodeEntry(l); err != nil {
+			// Every node fails on this entry. Skipping it would lose acknowledged commands.
 			f.machine.Failed(fmt.Errorf("raftstore: entry %d of the log: %w", l.Index, err))
 		}
 	}
@@ -52,8 +52,8 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	return make([]any, len(logs))
 }
 
-// take appends an entry's commands to batch.
-func (f *fsm) take(l *raft.Log) error {
+// decodeEntry appends an entry's commands to f.batch.
+func (f *fsm) decodeEntry(l *raft.Log) error {
 	first := len(f.batch)
 	err := command.Each(l.Data, l.Term, func(cmd []byte) error {
 		f.batch = append(f.batch, engine.Committed{Index: l.Index, Cmd: cmd})
@@ -63,33 +63,33 @@ func (f *fsm) take(l *raft.Log) error {
 		f.batch = f.batch[:first]
 		return err
 	}
-	mine := f.batch[first:]
+	commands := f.batch[first:]
 	var cookies []any
 	head, _, err := command.ParseBatch(l.Data)
-	if err == nil && head.Term == l.Term { // of a void one raft's future tells
+	if err == nil && head.Term == l.Term { // a batch proposed in another term is void
 		var took time.Duration
-		if cookies, took, err = f.n.batcher.claimApplied(head, len(mine)); err != nil {
+		if cookies, took, err = f.n.batcher.claimApplied(head, len(commands)); err != nil {
 			return err
 		}
 		if cookies != nil {
 			f.n.metrics.commit.Update(took.Seconds())
 		}
 	} else if err == nil {
-		f.n.loseVoid(head)
+		f.n.failVoidBatch(head)
 	}
-	for i := range mine {
+	for i := range commands {
 		if cookies != nil {
-			mine[i].Cookie = cookies[i]
-		} else if command.IsAccept(mine[i].Cmd) {
-			// It stays in memory until it was attempted, and is not to hold the entry.
-			mine[i].Cmd = bytes.Clone(mine[i].Cmd)
+			commands[i].Cookie = cookies[i]
+		} else if command.IsAccept(commands[i].Cmd) {
+			// The command stays in memory until its first attempt and must not pin the whole entry.
+			commands[i].Cmd = bytes.Clone(commands[i].Cmd)
 		}
 	}
 	return nil
 }
 
-// loseVoid tells who waits for the commands of a batch that another reign made void.
-func (n *Node) loseVoid(head command.Batch) {
+// failVoidBatch notifies the waiters of a batch that was committed in another term.
+func (n *Node) failVoidBatch(head command.Batch) {
 	if head.Proposer != n.batcher.proposer {
 		return
 	}
@@ -107,8 +107,8 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	return &ownSnapshot{n: f.n, machine: f.machine, applied: applied}, nil
 }
 
-// ownSnapshot is a snapshot that this node takes of itself: that the state is durable
-// is all there is to it.
+// ownSnapshot is a snapshot of the local state. Taking it only flushes the state; nothing is
+// copied.
 type ownSnapshot struct {
 	n       *Node
 	machine engine.Machine
@@ -139,15 +139,15 @@ func (s *ownSnapshot) Persist(sink raft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (s *ownSnapshot) Release() {}
 
-// flushWait bounds a flush; on a full disk it would not end.
+// flushWait bounds a flush, which would never finish on a full disk.
 const flushWait = time.Minute
 
-// Restore implements raft.FSM. The log goes first: what it has belongs to another past
-// than the state that comes.
+// Restore implements raft.FSM. It deletes the log first, because the log's entries may conflict
+// with the received state.
 func (f *fsm) Restore(source io.ReadCloser) error {
 	dir, index, term, ok := ReceivedDir(source)
 	if !ok {
-		return errors.New("raftstore: a snapshot that was not received has nothing to restore")
+		return errors.New("raftstore: only a received snapshot can be restored")
 	}
 	if err := f.n.store.Replace(index, term); err != nil {
 		return err

@@ -18,14 +18,13 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// openMembers opens a cluster of three in one process, which the test closes. with says
-// what is special of each.
+// openMembers starts a three-node cluster for the test. If set, with customizes each member.
 func openMembers(t *testing.T, with func(*member)) (ms []*member) {
 	t.Helper()
 	return openMembersOf(t, []string{"n1", "n2", "n3"}, with)
 }
 
-// openMembersOf is openMembers for a cluster of others.
+// openMembersOf is openMembers with the given ids.
 func openMembersOf(t *testing.T, ids []string, with func(*member)) (ms []*member) {
 	t.Helper()
 	var boot []raft.Server
@@ -58,9 +57,8 @@ func openMembersOf(t *testing.T, ids []string, with func(*member)) (ms []*member
 	return ms
 }
 
-// A transfer that fails changes nothing: the node goes on to lead, and what came
-// meanwhile is accepted and delivered. It once lost the records of attempts, whose
-// deliveries then waited for the next reign.
+// After a failed transfer the node stays the leader, and concurrent sends are accepted and
+// delivered. A lost attempt record would delay its delivery until the next term.
 func TestATransferThatFailsLosesNothing(t *testing.T) {
 	harnesstest.Long(t)
 	var mu sync.Mutex
@@ -70,7 +68,7 @@ func TestATransferThatFailsLosesNothing(t *testing.T) {
 		defer mu.Unlock()
 		id := r.Header.Get("X-Harepost-Delivery")
 		if delivered[id]++; delivered[id] == 1 {
-			w.WriteHeader(http.StatusServiceUnavailable) // it is made again if this one is on record
+			w.WriteHeader(http.StatusServiceUnavailable) // retried only if this attempt is recorded
 		}
 	}))
 	defer receiver.Close()
@@ -93,12 +91,11 @@ func TestATransferThatFailsLosesNothing(t *testing.T) {
 			return
 		}
 	}
-	t.Error("on this machine no leader lasts")
+	t.Error("the leader changed in every run")
 }
 
-// transferFails has a leader fail to hand over, under sends, and reports whether it led
-// all the time: on a busy machine it may be taken for dead, which shows nothing. delivered
-// is how many attempts of a delivery have arrived.
+// transferFails makes a transfer fail under load. It returns false if the leader changed, which can
+// happen on a busy machine. delivered returns how many attempts of a delivery have arrived.
 func transferFails(t *testing.T, target engine.Target, delivered func(id string) int) bool {
 	ms := openMembers(t, nil)
 	l := leaderOf(ms)
@@ -135,7 +132,7 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 			sent = append(sent, r.ID.String())
 		}
 	}()
-	for _, want := range []error{nil, errBalked} {
+	for _, want := range []error{nil, ErrTransferFailed} {
 		switch err := l.node.Transfer(t.Context(), raft.ServerID(away.id), raft.ServerAddress(away.id)); {
 		case err == nil:
 			t.Fatal("the leadership was handed to a node that is away")
@@ -150,7 +147,7 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 		return false
 	}
 	if refused != nil {
-		t.Errorf("a send while the leadership is not handed over: %v", refused)
+		t.Errorf("a send during the failed transfer: %v", refused)
 	}
 	deadline := time.Now().Add(time.Minute)
 	for _, id := range sent {
@@ -169,13 +166,13 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 			return false
 		}
 		if time.Now().After(until) {
-			t.Fatal("the node leads and never is certain of it again")
+			t.Fatal("the leader never regained its lease")
 		}
 	}
 	return true
 }
 
-// slowToLead is a node whose engine takes until leave is closed to begin to lead.
+// slowToLead is a node whose engine blocks in Lead until leave is closed.
 type slowToLead struct {
 	*Node
 	begun, leave chan struct{}
@@ -197,25 +194,24 @@ func (m slowMachine) Lead(term uint64) error {
 	return m.Machine.Lead(term)
 }
 
-// A node that was elected has no reign, and so answers nobody, before its engine has
-// what was committed before.
-func TestANodeReignsWhenItsEngineDoes(t *testing.T) {
+// An elected node does not report leadership until its engine has applied all earlier entries.
+func TestNodeLeadsOnlyWhenEngineIsReady(t *testing.T) {
 	begun, leave := make(chan struct{}, 64), make(chan struct{})
 	var once sync.Once
-	goOn := func() { once.Do(func() { close(leave) }) }
+	resume := func() { once.Do(func() { close(leave) }) }
 	ms := openMembers(t, func(m *member) {
 		m.replica = func(n *Node) engine.Replica { return slowToLead{n, begun, leave} }
 	})
-	defer goOn() // before the engines are closed
+	defer resume() // before the engines are closed
 	<-begun
 	for _, m := range ms {
 		if m.node.Term() != 0 || m.node.Leads() {
-			t.Errorf("%s reigns before its engine does", m.id)
+			t.Errorf("%s reports leadership before its engine is ready", m.id)
 		}
 	}
-	goOn()
+	resume()
 	l := leaderOf(ms)
 	if l.node.Term() == 0 || !l.node.Leads() {
-		t.Errorf("%s leads without a reign", l.id)
+		t.Errorf("%s leads without a term", l.id)
 	}
 }

@@ -13,30 +13,30 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raftLogger has raft log into l. What it calls debug is of no use to an operator, and
-// what it says of a peer that is away, many times a second, is said now and then.
+// raftLogger returns a logger for raft that writes to l. It drops debug messages and rate-limits
+// those that raft repeats many times a second while a peer is unreachable.
 func raftLogger(l *slog.Logger) hclog.Logger {
 	h := hclog.NewInterceptLogger(&hclog.LoggerOptions{Level: hclog.Info, Output: io.Discard})
-	h.RegisterSink(&slogSink{log: l, said: make(map[string]saying)})
+	h.RegisterSink(&slogSink{log: l, recent: make(map[string]repetition)})
 	return h
 }
 
 type slogSink struct {
 	log *slog.Logger
 
-	mu   sync.Mutex
-	said map[string]saying
+	mu     sync.Mutex
+	recent map[string]repetition
 }
 
-// A saying is a message with what it is about, which comes again and again.
-type saying struct {
+// A repetition tracks one rate-limited message about one peer.
+type repetition struct {
 	at      time.Time
 	omitted int
 }
 
 const (
-	repeatAfter = 10 * time.Second
-	mostSayings = 256
+	repeatAfter    = 10 * time.Second
+	maxRepetitions = 256
 )
 
 var slogLevels = map[hclog.Level]slog.Level{
@@ -45,8 +45,8 @@ var slogLevels = map[hclog.Level]slog.Level{
 	hclog.Error: slog.LevelError,
 }
 
-// tireless is what a node without a majority says for as long as it has none.
-var tireless = map[string]bool{
+// repeatedWithoutQuorum holds the messages that raft logs at every failed election.
+var repeatedWithoutQuorum = map[string]bool{
 	"entering candidate state":                               true,
 	"pre-vote campaign failed, waiting for election timeout": true,
 }
@@ -57,8 +57,8 @@ func (s *slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) 
 	if !ok || slices.Contains(args, any(errBacklog)) {
 		return
 	}
-	if l > slog.LevelInfo || tireless[msg] {
-		omitted, ok := s.now(msg, args)
+	if l > slog.LevelInfo || repeatedWithoutQuorum[msg] {
+		omitted, ok := s.allow(msg, args)
 		if !ok {
 			return
 		}
@@ -69,7 +69,7 @@ func (s *slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) 
 	s.log.Log(context.Background(), l, "raft: "+msg, readable(args)...)
 }
 
-// readable makes what raft hands to its logger what a person reads.
+// readable formats raft's log arguments as plain strings.
 func readable(args []any) []any {
 	args = slices.Clone(args)
 	for i, arg := range args {
@@ -87,8 +87,8 @@ func readable(args []any) []any {
 	return args
 }
 
-// now reports whether a message is to be logged now, and how many like it were not.
-func (s *slogSink) now(msg string, args []any) (omitted int, ok bool) {
+// allow reports whether to log a message now, and how many repetitions were suppressed.
+func (s *slogSink) allow(msg string, args []any) (omitted int, ok bool) {
 	key := msg
 	for i := 0; i+1 < len(args); i += 2 {
 		if name := fmt.Sprint(args[i]); name == "peer" || name == "server-id" || name == "target" {
@@ -98,15 +98,15 @@ func (s *slogSink) now(msg string, args []any) (omitted int, ok bool) {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	last, known := s.said[key]
+	last, known := s.recent[key]
 	if known && now.Sub(last.at) < repeatAfter {
 		last.omitted++
-		s.said[key] = last
+		s.recent[key] = last
 		return 0, false
 	}
-	if len(s.said) >= mostSayings {
-		clear(s.said)
+	if len(s.recent) >= maxRepetitions {
+		clear(s.recent)
 	}
-	s.said[key] = saying{at: now}
+	s.recent[key] = repetition{at: now}
 	return last.omitted, true
 }

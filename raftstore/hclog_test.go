@@ -12,9 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What raft says again and again of a peer that is away is logged now and then, with
-// how often it was said; all of it is readable.
-func TestRaftsLogIsBounded(t *testing.T) {
+// Repeated messages are rate-limited and counted, and their arguments are formatted.
+func TestRaftLoggerLimitsRepeatedMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		l := raftLogger(slog.New(slog.NewTextHandler(&out, nil)))

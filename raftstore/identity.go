@@ -19,15 +19,16 @@ const (
 	identityName    = "node.json"
 	identityVersion = 1
 
-	// livesKept is how many of its lives a node knows. A peer that has last heard of an older one believes it.
-	livesKept = 128
+	// maxIncarnations bounds the incarnations that a node remembers. A peer that knows only an
+	// older incarnation trusts the node.
+	maxIncarnations = 128
 )
 
-// ErrIdentity means that a directory is another node's than it is to be, or not to be used any more.
+// ErrIdentity means that a data directory belongs to another node or must not be used again.
 var ErrIdentity = errors.New("raftstore: the data directory is not this node's")
 
-// A Life is one run of the process on a data directory. The id is drawn anew in each, so that two copies of a
-// directory that both count on from 7 are told apart.
+// A Life is an incarnation: one run of the process on a data directory. Its random ID distinguishes
+// two copies of a directory that have reached the same incarnation number.
 type Life struct {
 	Incarnation uint64 `json:"incarnation"` // 1 is the first
 	ID          string `json:"id"`
@@ -40,85 +41,87 @@ type Founder struct {
 	Address   string `json:"address"`
 }
 
-// A Proposal is a cluster that is to be, see Membership.Form. Whoever has promised itself to one takes part in
-// no other, unless the coordinator says that it has given it up.
+// A Proposal describes a cluster that is being founded; see Membership.Form. A node that has
+// promised to join it joins no other, unless the coordinator abandons the proposal.
 type Proposal struct {
 	ClusterID   string    `json:"cluster_id"`
-	Number      uint64    `json:"number"` // counts those of the coordinator's directory
+	Number      uint64    `json:"number"` // increases with each proposal of the coordinator
 	Coordinator Founder   `json:"coordinator"`
-	Founders    []Founder `json:"founders"` // the coordinator, too; in the order of their ids
+	Founders    []Founder `json:"founders"` // includes the coordinator; sorted by id
 }
 
 func (p *Proposal) same(q *Proposal) bool {
 	return p != nil && q != nil && p.ClusterID == q.ClusterID && p.Number == q.Number && p.Coordinator.Directory == q.Coordinator.Directory
 }
 
-// self is what node.json says. It is copied by value; the slices are replaced, never written to.
-type self struct {
+// A Record is the content of node.json. It is copied by value, so its slices must be replaced
+// instead of modified.
+type Record struct {
 	ClusterID string `json:"cluster_id,omitempty"` // empty: none yet
 	NodeID    string `json:"node_id"`
-	Directory string `json:"directory"`       // drawn when the directory was made
-	Since     uint64 `json:"since,omitempty"` // index of the configuration by which it became a member
-	Lives     []Life `json:"lives"`           // of this directory, the present one last
+	Directory string `json:"directory"`       // random id of the data directory
+	Since     uint64 `json:"since,omitempty"` // index of the configuration that added the node
+	Lives     []Life `json:"lives"`           // incarnations, oldest first
 
 	Promise   *Proposal `json:"promise,omitempty"`
 	Proposals uint64    `json:"proposals,omitempty"`  // how many this node has made
-	Founders  []Founder `json:"founders,omitempty"`   // while raft's log does not begin with them yet
+	Founders  []Founder `json:"founders,omitempty"`   // set until the first configuration is in the log
 	Convert   bool      `json:"converting,omitempty"` // while a single node's log becomes a cluster's
-	Recovered uint64    `json:"recovered,omitempty"`  // how often the cluster was made anew after a lost quorum
-	Recover   *recovery `json:"recovering,omitempty"` // while that is under way
-	Unusable  string    `json:"unusable,omitempty"`   // why the directory is not to be started any more
+	Recovered uint64    `json:"recovered,omitempty"`  // number of completed quorum recoveries
+	Recover   *Recovery `json:"recovering,omitempty"` // set during a quorum recovery
+	Unusable  string    `json:"unusable,omitempty"`   // why the directory must not be used again
 }
 
-func (s *self) life() Life { return s.Lives[len(s.Lives)-1] }
+func (s *Record) incarnation() Life { return s.Lives[len(s.Lives)-1] }
 
-// A Server is a member in a file of peers, whose form is that of raft's peers.json.
+// A Server is an entry in a peers file, which has the format of raft's peers.json.
 type Server struct {
 	ID       string `json:"id"`
 	Address  string `json:"address"`
 	NonVoter bool   `json:"non_voter,omitempty"`
 }
 
-// recovery is a RecoverQuorum that has begun.
-type recovery struct {
+// A Recovery describes an unfinished quorum recovery.
+type Recovery struct {
 	ClusterID string   `json:"cluster_id"`
 	Servers   []Server `json:"servers"`
 }
 
-// An Identity is who a node is, durably: DIR/cluster/node.json. Its methods may be called from any goroutine;
-// those that change something return when that is on disk. The lock of the wal beside it is what keeps two
-// processes away.
+// An Identity is a node's durable identity, stored in DIR/cluster/node.json. It is safe for
+// concurrent use, and changes are on disk when a method returns. The lock of the write-ahead log
+// keeps other processes out of the directory.
 type Identity struct {
 	fs   vfs.FS
 	path string
 
-	mu   sync.Mutex // held across the write: changes are rare and must not mix
-	self self
+	mu     sync.Mutex // held across the write; changes are rare
+	record Record
 }
 
-// OpenIdentity begins a life of the node in the data directory dir, which it makes one of a cluster if it is
-// none: a single node's stays one until BeginConversion. Another node's directory, one that was removed from
-// its cluster, a damaged file and one of a later version are refused, with a text that says what to do.
+// OpenIdentity starts a new incarnation of the node in the data directory dir, and creates
+// node.json if necessary. It does not convert a single node's log; see BeginConversion. It refuses
+// the directory of another node or of a removed node, a damaged file, and a file of a newer
+// version.
 func OpenIdentity(fs vfs.FS, dir, nodeID string) (*Identity, error) {
 	if err := ValidNodeID(nodeID); err != nil {
 		return nil, err
 	}
-	i, err := readIdentity(fs, dir)
+	i, err := ReadIdentity(fs, dir)
 	if err != nil {
 		return nil, err
 	}
-	next := i.self
+	next := i.record
 	if next.NodeID == "" {
-		next = self{NodeID: nodeID, Directory: drawID()}
+		next = Record{NodeID: nodeID, Directory: randomID()}
 	}
 	if err := next.usable(dir, nodeID); err != nil {
 		return nil, err
 	}
-	life := Life{Incarnation: 1, ID: drawID()}
+	incarnation := Life{Incarnation: 1, ID: randomID()}
 	if len(next.Lives) > 0 {
-		life.Incarnation = next.life().Incarnation + 1
+		incarnation.Incarnation = next.incarnation().Incarnation + 1
 	}
-	next.Lives = append(slices.Clone(next.Lives[max(0, len(next.Lives)+1-livesKept):]), life)
+	next.Lives = append(slices.Clone(next.Lives[max(0, len(next.Lives)+1-maxIncarnations):]), incarnation)
 	if err := makeClusterDir(fs, dir); err != nil {
 		return nil, err
 	}
@@ -128,24 +131,25 @@ func OpenIdentity(fs vfs.FS, dir, nodeID string) (*Identity, error) {
 	return i, nil
 }
 
-// readIdentity reads node.json; self is empty when there is none.
-func readIdentity(fs vfs.FS, dir string) (*Identity, error) {
+// ReadIdentity reads node.json without starting an incarnation. The record is empty if the file
+// does not exist.
+func ReadIdentity(fs vfs.FS, dir string) (*Identity, error) {
 	i := &Identity{fs: fs, path: fs.PathJoin(dir, ClusterDir, identityName)}
-	ok, err := readSealed(fs, i.path, identityVersion, &i.self)
+	ok, err := readChecked(fs, i.path, identityVersion, &i.record)
 	if errors.Is(err, ErrDamaged) {
-		return nil, fmt.Errorf("%w\nWho this node is cannot be told. On any other node run `harepost cluster remove` with its id, "+
-			"empty this directory and start it with --join; where there is no other node, restore a backup", err)
+		return nil, fmt.Errorf("%w\nThis node's identity cannot be read. On any other node run `harepost cluster remove` with its id, "+
+			"empty this directory and start it with --join; if there is no other node, restore a backup", err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if ok && (i.self.NodeID == "" || i.self.Directory == "" || len(i.self.Lives) == 0) {
-		return nil, fmt.Errorf("%w: %s says nothing", ErrDamaged, i.path)
+	if ok && (i.record.NodeID == "" || i.record.Directory == "" || len(i.record.Lives) == 0) {
+		return nil, fmt.Errorf("%w: %s is incomplete", ErrDamaged, i.path)
 	}
 	return i, nil
 }
 
-func (s *self) usable(dir, nodeID string) error {
+func (s *Record) usable(dir, nodeID string) error {
 	switch {
 	case s.NodeID != nodeID:
 		return fmt.Errorf("%w: %s belongs to node %q and --node-id is %q: give the directory of %q, or --node-id %s",
@@ -162,7 +166,7 @@ func makeClusterDir(fs vfs.FS, dir string) error {
 	if err := fs.MkdirAll(fs.PathJoin(dir, ClusterDir), 0o700); err != nil {
 		return fmt.Errorf("raftstore: make %s: %w", fs.PathJoin(dir, ClusterDir), err)
 	}
-	// Its name must be as durable as what is going to stand in it.
+	// The directory entry must be as durable as the files in the directory.
 	for _, d := range []string{dir, fs.PathDir(dir)} {
 		if d == "" {
 			d = "."
@@ -174,7 +178,7 @@ func makeClusterDir(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// InCluster reports whether dir is the directory of a node of a cluster, which a single node must not open.
+// InCluster reports whether dir belongs to a cluster node. A single node must not open it then.
 func InCluster(fs vfs.FS, dir string) (bool, error) {
 	_, err := fs.Stat(fs.PathJoin(dir, ClusterDir, identityName))
 	if oserror.IsNotExist(err) {
@@ -183,77 +187,77 @@ func InCluster(fs vfs.FS, dir string) (bool, error) {
 	return err == nil, err
 }
 
-// drawID draws 128 bits.
-func drawID() string {
+// randomID returns 128 random bits in hexadecimal.
+func randomID() string {
 	var b [16]byte
 	rand.Read(b[:])
 	return hex.EncodeToString(b[:])
 }
 
-func (i *Identity) write(next self) error {
-	if err := writeSealed(i.fs, i.path, identityVersion, next); err != nil {
+func (i *Identity) write(next Record) error {
+	if err := writeChecked(i.fs, i.path, identityVersion, next); err != nil {
 		return err
 	}
-	i.self = next
+	i.record = next
 	return nil
 }
 
-func (i *Identity) get() self {
+func (i *Identity) get() Record {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	return i.self
+	return i.record
 }
 
-// change writes what fn makes of the present content. When fn returns an error nothing is written.
-func (i *Identity) change(fn func(*self) error) error {
+// change applies fn to the record and saves it. If fn fails, nothing is written.
+func (i *Identity) change(fn func(*Record) error) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	next := i.self
+	next := i.record
 	if err := fn(&next); err != nil {
 		return err
 	}
 	return i.write(next)
 }
 
-// NodeID is the node's id.
+// NodeID returns the node's id.
 func (i *Identity) NodeID() string { return i.get().NodeID }
 
-// ClusterID is the cluster's id, empty while the node belongs to none.
+// ClusterID returns the cluster's id, or "" if the node belongs to no cluster.
 func (i *Identity) ClusterID() string { return i.get().ClusterID }
 
-// Life is the present one.
+// Life returns the current incarnation.
 func (i *Identity) Life() Life {
 	s := i.get()
-	return s.life()
+	return s.incarnation()
 }
 
-// Converting reports whether the log is a single node's that ConvertSingle has to make a cluster's. All of it is
-// committed then.
+// Converting reports whether the log is a single node's log that awaits raftstore.ConvertSingle.
+// All entries of such a log are committed.
 func (i *Identity) Converting() bool { return i.get().Convert }
 
-// BeginConversion says that the directory, which is a single node's, is going to be the first node of a new
-// cluster: ConvertSingle has to be called before raft is started. It may be called again.
+// BeginConversion marks a single node's directory as the first node of a new cluster. Call
+// raftstore.ConvertSingle next, before raft starts. BeginConversion is idempotent.
 func (i *Identity) BeginConversion() error {
-	return i.change(func(s *self) error {
+	return i.change(func(s *Record) error {
 		switch {
 		case s.Convert:
 		case s.ClusterID != "":
 			return fmt.Errorf("%w: it is a node of the cluster %s already", ErrIdentity, s.ClusterID)
 		case s.Promise != nil:
-			return fmt.Errorf("%w: it has promised itself to the cluster that node %q founds", ErrIdentity, s.Promise.Coordinator.ID)
+			return fmt.Errorf("%w: it has promised to join the cluster that node %q is founding", ErrIdentity, s.Promise.Coordinator.ID)
 		default:
-			s.ClusterID, s.Since, s.Convert = drawID(), 1, true
+			s.ClusterID, s.Since, s.Convert = randomID(), 1, true
 		}
 		return nil
 	})
 }
 
-// errSuperseded means that another goroutine has decided otherwise meanwhile: nothing was changed.
-var errSuperseded = errors.New("raftstore: decided otherwise meanwhile")
+// errSuperseded means that a concurrent change made an update obsolete. Nothing was written.
+var errSuperseded = errors.New("raftstore: superseded by a concurrent change")
 
-// release gives up a promise that is void.
+// release withdraws the promise to an abandoned proposal.
 func (i *Identity) release(p *Proposal) error {
-	return i.change(func(s *self) error {
+	return i.change(func(s *Record) error {
 		if s.ClusterID != "" || !s.Promise.same(p) {
 			return errSuperseded
 		}
@@ -262,10 +266,9 @@ func (i *Identity) release(p *Proposal) error {
 	})
 }
 
-// propose makes a proposal of the node's own, to which it is the first to promise itself. It gives up the one
-// before.
+// propose saves the node's own proposal as its promise, replacing its previous proposal.
 func (i *Identity) propose(p *Proposal) error {
-	return i.change(func(s *self) error {
+	return i.change(func(s *Record) error {
 		if s.ClusterID != "" || s.Promise != nil && s.Promise.Coordinator.Directory != s.Directory {
 			return errSuperseded
 		}
@@ -274,9 +277,9 @@ func (i *Identity) propose(p *Proposal) error {
 	})
 }
 
-// adopt makes the node a founder of the cluster that it has promised itself to.
+// adopt makes the node a founder of the cluster that it has promised to join.
 func (i *Identity) adopt(p *Proposal) error {
-	return i.change(func(s *self) error {
+	return i.change(func(s *Record) error {
 		if !s.Promise.same(p) || s.ClusterID != "" {
 			return errSuperseded
 		}
@@ -285,9 +288,9 @@ func (i *Identity) adopt(p *Proposal) error {
 	})
 }
 
-// join makes the node a member of a cluster that has taken it in by the configuration at index since.
+// join records that the configuration at index since added the node to a cluster.
 func (i *Identity) join(clusterID string, since uint64) error {
-	return i.change(func(s *self) error {
+	return i.change(func(s *Record) error {
 		if s.ClusterID != "" && s.ClusterID != clusterID {
 			return fmt.Errorf("%w: it is a node of the cluster %s already", ErrIdentity, s.ClusterID)
 		}
@@ -296,14 +299,16 @@ func (i *Identity) join(clusterID string, since uint64) error {
 	})
 }
 
-// condemn says durably why the directory is not to be used any more.
-func (i *Identity) condemn(why string) error {
-	return i.change(func(s *self) error { s.Unusable = why; return nil })
+// markUnusable durably records why the directory must not be used again.
+func (i *Identity) markUnusable(why string) error {
+	return i.change(func(s *Record) error { s.Unusable = why; return nil })
 }
 
-// Found writes the first configuration to the log of a founder, once, before raft is started: all founders write
-// the same one. Where there is nothing to found it does nothing, but that it refuses a founder whose log was emptied. raft.BootstrapCluster is not used, as a crash
-// in it leaves a log that has a term and never gets its configuration.
+// Found writes the first configuration to a founder's log before raft starts. All founders write
+// the same entry. On later starts it only checks that a founder's log has not been emptied.
+//
+// raft.BootstrapCluster is not used because it cannot resume after a crash between writing the term
+// and writing the configuration.
 func (i *Identity) Found(logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore) error {
 	me := i.get()
 	founders := me.Founders
@@ -319,23 +324,23 @@ func (i *Identity) Found(logs raft.LogStore, stable raft.StableStore, snaps raft
 	switch {
 	case founders == nil && empty && me.Since == 1 && !me.Convert:
 		return fmt.Errorf("%w: node %s had a log and it is gone: run `harepost cluster remove %s` on another node, empty the directory and start it with --join; "+
-			"where there is no other node, restore a backup", ErrIdentity, me.NodeID, me.NodeID)
+			"if there is no other node, restore a backup", ErrIdentity, me.NodeID, me.NodeID)
 	case founders == nil:
 		return nil
 	}
 	if empty {
-		if err := raiseTerm(stable, 1); err != nil {
+		if err := RaiseTerm(stable, 1); err != nil {
 			return fmt.Errorf("raftstore: found the cluster: %w", err)
 		}
-		first := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(foundersConfiguration(founders))}
+		first := &raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(FoundersConfiguration(founders))}
 		if err := logs.StoreLog(first); err != nil {
 			return fmt.Errorf("raftstore: found the cluster: %w", err)
 		}
 	}
-	return i.change(func(s *self) error { s.Founders = nil; return nil })
+	return i.change(func(s *Record) error { s.Founders = nil; return nil })
 }
 
-func foundersConfiguration(founders []Founder) raft.Configuration {
+func FoundersConfiguration(founders []Founder) raft.Configuration {
 	var c raft.Configuration
 	for _, f := range founders {
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(f.ID), Address: raft.ServerAddress(f.Address)})
@@ -343,20 +348,20 @@ func foundersConfiguration(founders []Founder) raft.Configuration {
 	return c
 }
 
-// keyCurrentTerm is raft's own key.
-var keyCurrentTerm = []byte("CurrentTerm")
+// KeyCurrentTerm is the key under which raft stores its current term.
+var KeyCurrentTerm = []byte("CurrentTerm")
 
-// raiseTerm makes raft's current term at least term.
-func raiseTerm(stable raft.StableStore, term uint64) error {
-	now, err := currentTerm(stable)
+// RaiseTerm makes raft's current term at least term.
+func RaiseTerm(stable raft.StableStore, term uint64) error {
+	now, err := CurrentTerm(stable)
 	if err != nil || now >= term {
 		return err
 	}
-	return stable.SetUint64(keyCurrentTerm, term)
+	return stable.SetUint64(KeyCurrentTerm, term)
 }
 
-func currentTerm(stable raft.StableStore) (uint64, error) {
-	term, err := stable.GetUint64(keyCurrentTerm)
+func CurrentTerm(stable raft.StableStore) (uint64, error) {
+	term, err := stable.GetUint64(KeyCurrentTerm)
 	if err != nil && err.Error() == ErrKeyNotFound.Error() {
 		return 0, nil
 	}

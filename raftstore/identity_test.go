@@ -16,15 +16,15 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// tells fails the test unless err is of a kind and its text has all words, which are what the operator needs.
-func tells(t testing.TB, err, kind error, words ...string) {
+// ErrorContains fails the test unless err matches kind and its text contains all the words.
+func ErrorContains(t testing.TB, err, kind error, words ...string) {
 	t.Helper()
 	if !errors.Is(err, kind) {
 		t.Fatalf("got %v, want %v", err, kind)
 	}
 	for _, w := range words {
 		if !strings.Contains(err.Error(), w) {
-			t.Errorf("%q does not say %q", err, w)
+			t.Errorf("%q does not contain %q", err, w)
 		}
 	}
 }
@@ -36,26 +36,26 @@ func openIdentity(t testing.TB, fs vfs.FS, id string) *Identity {
 	return i
 }
 
-func TestEachStartIsALife(t *testing.T) {
+func TestEachStartIsANewIncarnation(t *testing.T) {
 	fs := vfs.NewMem()
 	first := openIdentity(t, fs, "n1").get()
 	second := openIdentity(t, fs, "n1").get()
 	if first.Directory == "" || first.Directory != second.Directory {
 		t.Errorf("directories are %q and %q", first.Directory, second.Directory)
 	}
-	if len(second.Lives) != 2 || second.Lives[0] != first.life() || second.life().Incarnation != 2 || second.life().ID == first.life().ID {
-		t.Errorf("lives are %v and then %v", first.Lives, second.Lives)
+	if len(second.Lives) != 2 || second.Lives[0] != first.incarnation() || second.incarnation().Incarnation != 2 || second.incarnation().ID == first.incarnation().ID {
+		t.Errorf("incarnations are %v and then %v", first.Lives, second.Lives)
 	}
-	for range 2 * livesKept {
+	for range 2 * maxIncarnations {
 		openIdentity(t, fs, "n1")
 	}
 	last := openIdentity(t, fs, "n1").get()
-	if len(last.Lives) != livesKept || last.life().Incarnation != 2*livesKept+3 {
-		t.Errorf("%d lives are kept, the last is %d", len(last.Lives), last.life().Incarnation)
+	if len(last.Lives) != maxIncarnations || last.incarnation().Incarnation != 2*maxIncarnations+3 {
+		t.Errorf("%d incarnations are kept, the last is %d", len(last.Lives), last.incarnation().Incarnation)
 	}
 }
 
-func TestIdentitiesThatAreRefused(t *testing.T) {
+func TestOpenIdentityRefusesUnusableDirectories(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare func(t *testing.T, i *Identity)
 		id      string
@@ -63,14 +63,14 @@ func TestIdentitiesThatAreRefused(t *testing.T) {
 		words   []string
 	}{
 		"another node": {func(*testing.T, *Identity) {}, "n2", ErrIdentity, []string{`"n1"`, "--node-id n1"}},
-		"removed":      {func(t *testing.T, i *Identity) { noError(t, i.condemn("it was removed")) }, "n1", ErrIdentity, []string{"it was removed"}},
+		"removed":      {func(t *testing.T, i *Identity) { noError(t, i.markUnusable("it was removed")) }, "n1", ErrIdentity, []string{"it was removed"}},
 		"interrupted recovery": {func(t *testing.T, i *Identity) {
-			noError(t, i.change(func(s *self) error { s.Recover = &recovery{}; return nil }))
+			noError(t, i.change(func(s *Record) error { s.Recover = &Recovery{}; return nil }))
 		}, "n1", ErrIdentity, []string{"recover", "again"}},
-		"of a later version": {func(t *testing.T, i *Identity) { noError(t, writeSealed(i.fs, i.path, identityVersion+1, i.self)) }, "n1", ErrFuture, []string{"version 2", "later version"}},
-		"no name of a node":  {func(*testing.T, *Identity) {}, "N_1", nil, nil},
+		"of a later version": {func(t *testing.T, i *Identity) { noError(t, writeChecked(i.fs, i.path, identityVersion+1, i.record)) }, "n1", ErrFuture, []string{"version 2", "later version"}},
+		"invalid node id":    {func(*testing.T, *Identity) {}, "N_1", nil, nil},
 		"without a directory": {func(t *testing.T, i *Identity) {
-			noError(t, writeSealed(i.fs, i.path, identityVersion, self{NodeID: "n1"}))
+			noError(t, writeChecked(i.fs, i.path, identityVersion, Record{NodeID: "n1"}))
 		}, "n1", ErrDamaged, nil},
 		"cut off":       {func(t *testing.T, i *Identity) { noError(t, replaceFile(i.fs, i.path, []byte(`{"version":1,`))) }, "n1", ErrDamaged, []string{"cluster remove", "--join"}},
 		"an empty file": {func(t *testing.T, i *Identity) { noError(t, replaceFile(i.fs, i.path, nil)) }, "n1", ErrDamaged, []string{"cluster remove"}},
@@ -83,7 +83,7 @@ func TestIdentitiesThatAreRefused(t *testing.T) {
 			if c.kind == nil && err == nil {
 				t.Fatal("it was opened")
 			} else if c.kind != nil {
-				tells(t, err, c.kind, c.words...)
+				ErrorContains(t, err, c.kind, c.words...)
 			}
 			if !bytes.Equal(before, readAll(t, fs, "data/cluster/node.json")) {
 				t.Error("the file was changed")
@@ -101,8 +101,8 @@ func readAll(t testing.TB, fs vfs.FS, path string) []byte {
 	return b
 }
 
-// Whatever byte of the file is another one, it is found, or the content is what it was.
-func TestDamageOfTheIdentityIsFound(t *testing.T) {
+// Every flipped bit is either detected or harmless.
+func TestIdentityDamageIsDetected(t *testing.T) {
 	fs := vfs.NewMem()
 	i := openIdentity(t, fs, "n1")
 	good := readAll(t, fs, i.path)
@@ -112,9 +112,9 @@ func TestDamageOfTheIdentityIsFound(t *testing.T) {
 			bad := bytes.Clone(good)
 			bad[k] ^= flip
 			noError(t, replaceFile(fs, i.path, bad))
-			got, err := readIdentity(fs, "data")
-			if err == nil && !reflect.DeepEqual(got.self, i.self) {
-				t.Fatalf("byte %d xor %#x is not found: %+v", k, flip, got.self)
+			got, err := ReadIdentity(fs, "data")
+			if err == nil && !reflect.DeepEqual(got.record, i.record) {
+				t.Fatalf("byte %d xor %#x is not found: %+v", k, flip, got.record)
 			}
 			if err != nil {
 				found++
@@ -126,8 +126,7 @@ func TestDamageOfTheIdentityIsFound(t *testing.T) {
 	}
 }
 
-// After a power cut the file says what it said before a change or after it, and after it if the change was
-// acknowledged.
+// An acknowledged change survives a power cut.
 func TestIdentityAndPowerCuts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
@@ -139,20 +138,20 @@ func TestIdentityAndPowerCuts(t *testing.T) {
 	for range 50 {
 		i, err := OpenIdentity(fs, "data", "n1")
 		noError(t, err)
-		life := i.Life()
-		noError(t, i.change(func(s *self) error { s.Since++; return nil }))
+		incarnation := i.Life()
+		noError(t, i.change(func(s *Record) error { s.Since++; return nil }))
 		since := i.get().Since
 		after := fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
-		got, err := readIdentity(after, "data")
-		if err != nil || got.self.life() != life || got.self.Since != since {
-			t.Fatalf("after a cut: %v, life %v, since %d; acknowledged were %v and %d", err, got.self.Lives, got.self.Since, life, since)
+		got, err := ReadIdentity(after, "data")
+		if err != nil || got.record.incarnation() != incarnation || got.record.Since != since {
+			t.Fatalf("after a cut: %v, incarnation %v, since %d; acknowledged were %v and %d", err, got.record.Lives, got.record.Since, incarnation, since)
 		}
 		fs = after
 	}
 }
 
 func TestFoundersAllWriteTheSameFirstEntry(t *testing.T) {
-	p := &Proposal{ClusterID: drawID(), Number: 1, Founders: []Founder{{ID: "n1", Directory: "d1", Address: "a1"}, {ID: "n2", Directory: "d2", Address: "a2"}}}
+	p := &Proposal{ClusterID: randomID(), Number: 1, Founders: []Founder{{ID: "n1", Directory: "d1", Address: "a1"}, {ID: "n2", Directory: "d2", Address: "a2"}}}
 	var written []raft.Log
 	for _, id := range []string{"n1", "n2"} {
 		i := openIdentity(t, vfs.NewMem(), id)
@@ -161,14 +160,14 @@ func TestFoundersAllWriteTheSameFirstEntry(t *testing.T) {
 		if last, _ := store.LastIndex(); last != 0 {
 			t.Fatal("a node without a cluster has founded one")
 		}
-		noError(t, i.change(func(s *self) error { s.Promise = p; return nil }))
+		noError(t, i.change(func(s *Record) error { s.Promise = p; return nil }))
 		noError(t, i.adopt(p))
 		noError(t, i.Found(store, store, raft.NewInmemSnapshotStore()))
 		noError(t, i.Found(store, store, raft.NewInmemSnapshotStore())) // as after a restart
 		var l raft.Log
 		noError(t, store.GetLog(1, &l))
 		written = append(written, l)
-		if term, err := store.GetUint64(keyCurrentTerm); term != 1 || err != nil {
+		if term, err := store.GetUint64(KeyCurrentTerm); term != 1 || err != nil {
 			t.Errorf("the term is %d, %v", term, err)
 		}
 		if i.ClusterID() != p.ClusterID || i.get().Founders != nil {
@@ -184,20 +183,19 @@ func TestFoundersAllWriteTheSameFirstEntry(t *testing.T) {
 	}
 }
 
-// A crash between the term and the entry leaves a log that is founded by the next start; raft.BootstrapCluster would
-// never do it.
+// Unlike raft.BootstrapCluster, Found resumes after a crash between writing the term and the entry.
 func TestFoundAfterACrash(t *testing.T) {
 	i := openIdentity(t, vfs.NewMem(), "n1")
-	p := &Proposal{ClusterID: drawID(), Founders: []Founder{{ID: "n1", Address: "a1"}}}
+	p := &Proposal{ClusterID: randomID(), Founders: []Founder{{ID: "n1", Address: "a1"}}}
 	noError(t, i.propose(p))
 	noError(t, i.adopt(p))
 	store := raft.NewInmemStore()
-	noError(t, store.SetUint64(keyCurrentTerm, 1))
+	noError(t, store.SetUint64(KeyCurrentTerm, 1))
 	noError(t, i.Found(store, store, raft.NewInmemSnapshotStore()))
 	if last, _ := store.LastIndex(); last != 1 {
 		t.Errorf("the log ends at %d", last)
 	}
-	tells(t, i.Found(raft.NewInmemStore(), raft.NewInmemStore(), raft.NewInmemSnapshotStore()), ErrIdentity, "cluster remove n1", "--join")
+	ErrorContains(t, i.Found(raft.NewInmemStore(), raft.NewInmemStore(), raft.NewInmemSnapshotStore()), ErrIdentity, "cluster remove n1", "--join")
 }
 
 func FuzzHello(f *testing.F) {
@@ -209,7 +207,7 @@ func FuzzHello(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var h Hello
 		if decode(b, &h, &h, "") == nil {
-			h.lived(h.life())
+			h.hadIncarnation(h.incarnation())
 		}
 	})
 }

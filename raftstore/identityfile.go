@@ -14,25 +14,25 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// The small files in DIR/cluster are JSON that a person can read, with a version and a checksum:
+// A checkedFile is the format of the small files in DIR/cluster: JSON with a version and a
+// checksum.
 //
 //	{"version": 1, "crc32c": "1a2b3c4d", "content": {...}}
 //
-// The checksum is that of content without the space between its tokens. They are replaced as a whole: what is
-// there after a crash is the file of before or the new one.
-type sealedFile struct {
+// The checksum covers content without white space. The files are replaced atomically.
+type checkedFile struct {
 	Version int             `json:"version"`
 	CRC32C  string          `json:"crc32c"`
 	Content json.RawMessage `json:"content"`
 }
 
-// sealedFileBytes bounds what is read of such a file.
-const sealedFileBytes = 4 << 20
+// maxCheckedFileBytes bounds the size of a checkedFile.
+const maxCheckedFileBytes = 4 << 20
 
 var (
-	// ErrDamaged means that a file of the cluster directory is not what was written.
+	// ErrDamaged means that a file in the cluster directory is corrupt.
 	ErrDamaged = errors.New("raftstore: the file is damaged")
-	// ErrFuture means that a later version of the program wrote it.
+	// ErrFuture means that a newer version of the program wrote the file.
 	ErrFuture = errors.New("raftstore: a newer harepost wrote the file")
 )
 
@@ -46,8 +46,8 @@ func contentSum(content []byte) (string, error) {
 	return fmt.Sprintf("%08x", crc32.Checksum(compact.Bytes(), castagnoli)), nil
 }
 
-// readSealed reads a file into content. ok is false when there is none.
-func readSealed(fs vfs.FS, path string, version int, content any) (ok bool, err error) {
+// readChecked decodes a file into content. ok is false if the file does not exist.
+func readChecked(fs vfs.FS, path string, version int, content any) (ok bool, err error) {
 	f, err := fs.Open(path)
 	if oserror.IsNotExist(err) {
 		return false, nil
@@ -55,19 +55,19 @@ func readSealed(fs vfs.FS, path string, version int, content any) (ok bool, err 
 	if err != nil {
 		return false, fmt.Errorf("raftstore: open %s: %w", path, err)
 	}
-	text, err := io.ReadAll(io.LimitReader(f, sealedFileBytes+1))
+	text, err := io.ReadAll(io.LimitReader(f, maxCheckedFileBytes+1))
 	if err = errors.Join(err, f.Close()); err != nil {
 		return false, fmt.Errorf("raftstore: read %s: %w", path, err)
 	}
-	if len(text) > sealedFileBytes {
-		return false, fmt.Errorf("%w: %s is larger than %d bytes", ErrDamaged, path, sealedFileBytes)
+	if len(text) > maxCheckedFileBytes {
+		return false, fmt.Errorf("%w: %s is larger than %d bytes", ErrDamaged, path, maxCheckedFileBytes)
 	}
-	var s sealedFile
+	var s checkedFile
 	if err := json.Unmarshal(text, &s); err != nil {
 		return false, fmt.Errorf("%w: %s: %w", ErrDamaged, path, err)
 	}
 	if s.Version > version {
-		return false, fmt.Errorf("%w: %s has version %d, this one knows %d: run the later version", ErrFuture, path, s.Version, version)
+		return false, fmt.Errorf("%w: %s has version %d, this program supports up to %d: run the later version", ErrFuture, path, s.Version, version)
 	}
 	sum, err := contentSum(s.Content)
 	if err == nil && (sum != s.CRC32C || s.Version < 1) {
@@ -82,9 +82,8 @@ func readSealed(fs vfs.FS, path string, version int, content any) (ok bool, err 
 	return true, nil
 }
 
-// writeSealed puts content in the place of a file, durably before it returns. Two writers of one file take turns
-// elsewhere.
-func writeSealed(fs vfs.FS, path string, version int, content any) error {
+// writeChecked durably replaces a file with content. Callers must serialize writes to a path.
+func writeChecked(fs vfs.FS, path string, version int, content any) error {
 	raw, err := json.Marshal(content)
 	if err != nil {
 		return fmt.Errorf("raftstore: write %s: %w", path, err)
@@ -93,7 +92,7 @@ func writeSealed(fs vfs.FS, path string, version int, content any) error {
 	if err != nil {
 		return fmt.Errorf("raftstore: write %s: %w", path, err)
 	}
-	text, err := json.MarshalIndent(sealedFile{Version: version, CRC32C: sum, Content: raw}, "", "  ")
+	text, err := json.MarshalIndent(checkedFile{Version: version, CRC32C: sum, Content: raw}, "", "  ")
 	if err != nil {
 		return fmt.Errorf("raftstore: write %s: %w", path, err)
 	}

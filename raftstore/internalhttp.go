@@ -14,19 +14,18 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// InternalServerOptions bound what other nodes may ask of this one.
+// InternalServerOptions sets the limits of an InternalServer.
 type InternalServerOptions struct {
-	// BodyBytes bounds a request's body; what is larger is answered 413. Default
-	// 17 MiB, the largest batch of the API and some room.
+	// BodyBytes bounds a request's body; a larger body gets status 413. Default 17 MiB, slightly
+	// more than the API's largest batch.
 	BodyBytes int
-	// HeadBytes bounds a request's head; what is larger is answered 431. Default
-	// 64 KiB.
+	// HeadBytes bounds a request's headers; larger headers get status 431. Default 64 KiB.
 	HeadBytes int
-	// Conns bounds the connections, and with them the requests under way. One
-	// more is answered 503. Default 512.
+	// Conns bounds the connections, and so the concurrent requests. Further connections get status
+	// 503. Default 512.
 	Conns int
-	// ReadTimeout bounds reading a request, from its first byte on, WriteTimeout
-	// writing an answer. Default 30 s each. The time between belongs to the handler.
+	// ReadTimeout bounds reading a request from its first byte, and WriteTimeout bounds writing a
+	// response. Neither includes the handler's time. Default 30 s each.
 	ReadTimeout, WriteTimeout time.Duration
 	// IdleTimeout is how long a connection may wait for a request. It should be
 	// longer than the clients' IdleDuration. Default 90 s.
@@ -57,34 +56,32 @@ func (o *InternalServerOptions) setDefaults() {
 	}
 }
 
-// internalBodyBytes is the API's largest batch, 16 MiB, and room for what a node
-// may add.
+// internalBodyBytes is the API's largest batch, 16 MiB, plus space for a forwarding node's
+// additions.
 const internalBodyBytes = 17 << 20
 
-// goodbye is the one byte that an internal server writes to a connection before
-// it closes it between requests: it has read nothing of what may be on its way.
-// No answer of HTTP begins with it. A client that gets it in place of an answer
-// knows that its request was not heard, which a mere end does not tell:
+// goodbye is the byte that a server writes before it closes a connection between requests. No HTTP
+// response starts with it. A client that receives it instead of a response knows that its request
+// was not processed, which a plain close does not prove:
 //
 //	client ── request ──►            the server has decided to close
-//	       ◄── goodbye, end ──       nothing of the request was read: ask elsewhere
-//	       ◄── end, or a reset ──    who knows
+//	       ◄── goodbye, end ──       nothing of the request was read: safe to retry
+//	       ◄── end, or a reset ──    the outcome is unknown
 const goodbye = 'Q'
 
-// An InternalServer answers HTTP requests of other nodes.
+// An InternalServer serves HTTP requests from other nodes.
 type InternalServer struct {
 	http     *fasthttp.Server
 	listener net.Listener
 	log      *slog.Logger
-	served   chan struct{} // closed when the accept loop is gone
+	served   chan struct{} // closed when the accept loop has exited
 
 	mu    sync.Mutex
 	conns map[*servedConn]struct{}
 }
 
-// ServeInternal answers the requests that come in by l with h, on goroutines of
-// its own, until Shutdown. l may be a StreamLayer's HTTPListener or any other.
-// h may not keep the RequestCtx, nor what is reached from it, after it returned.
+// ServeInternal serves requests from l with h in the background until Shutdown. l is usually a
+// StreamLayer's HTTPListener. h must not retain the RequestCtx or its contents.
 func ServeInternal(l net.Listener, h fasthttp.RequestHandler, o InternalServerOptions) *InternalServer {
 	o.setDefaults()
 	s := &InternalServer{listener: l, log: o.Logger, served: make(chan struct{}), conns: make(map[*servedConn]struct{})}
@@ -107,18 +104,17 @@ func ServeInternal(l net.Listener, h fasthttp.RequestHandler, o InternalServerOp
 	}
 	go func() {
 		defer close(s.served)
-		// It ends when the listener does, and has no other error to tell.
+		// Serve returns only when the listener is closed.
 		_ = s.http.Serve(&servedListener{Listener: l, server: s})
 	}()
 	return s
 }
 
-// Shutdown closes the listener and the connections that wait for a request, lets
-// requests under way be answered until ctx ends, and then closes their
-// connections; handlers that are still at work are not waited for. It returns
-// ctx's error if that was so. It may be called again.
+// Shutdown closes the listener and the idle connections, and waits for active requests. If ctx ends
+// first, it closes their connections and returns ctx's error without waiting for the handlers. It
+// may be called more than once.
 func (s *InternalServer) Shutdown(ctx context.Context) error {
-	s.listener.Close() // also where fasthttp does not have it yet
+	s.listener.Close() // fasthttp may not have registered the listener yet
 	<-s.served
 	err := s.http.ShutdownWithContext(ctx)
 	s.mu.Lock()
@@ -135,7 +131,7 @@ func (s *InternalServer) serve(ctx *fasthttp.RequestCtx, h fasthttp.RequestHandl
 		if p == nil {
 			return
 		}
-		s.log.Error("a request of another node broke its handler", "panic", p, "from", PeerOf(ctx), "stack", string(debug.Stack()))
+		s.log.Error("panic while handling another node's request", "panic", p, "from", PeerOf(ctx), "stack", string(debug.Stack()))
 		ctx.Response.Reset()
 		ctx.SetStatusCode(fasthttp.StatusInternalServerError)
 		ctx.SetConnectionClose()
@@ -143,14 +139,14 @@ func (s *InternalServer) serve(ctx *fasthttp.RequestCtx, h fasthttp.RequestHandl
 	h(ctx)
 }
 
-// connState hears of answers that have been written.
+// connState marks a connection as idle once its response is written.
 func (s *InternalServer) connState(c net.Conn, state fasthttp.ConnState) {
 	if served, ok := c.(*servedConn); ok && state == fasthttp.StateIdle {
-		served.state.CompareAndSwap(connBusy, connWaits)
+		served.state.CompareAndSwap(connBusy, connIdle)
 	}
 }
 
-// internalError answers what could not be read as a request.
+// internalError responds to a request that could not be parsed.
 func internalError(ctx *fasthttp.RequestCtx, err error) {
 	status := fasthttp.StatusBadRequest
 	var small *fasthttp.ErrSmallBuffer
@@ -166,18 +162,16 @@ func internalError(ctx *fasthttp.RequestCtx, err error) {
 	ctx.SetStatusCode(status)
 }
 
-// PeerOf returns the id of the node that a request came from, as its certificate
-// proves it. It is empty without TLS.
+// PeerOf returns the node id in the certificate of a request's sender, or "" without TLS.
 func PeerOf(ctx *fasthttp.RequestCtx) string { return PeerID(ctx.Conn()) }
 
-// noLog is a fasthttp.Logger. What other nodes' connections come to is told to
-// them, and by them.
+// noLog discards fasthttp's log. The calling node reports connection errors.
 type noLog struct{}
 
 // Printf is part of fasthttp.Logger.
 func (noLog) Printf(string, ...any) {}
 
-// A servedListener makes a servedConn of every connection.
+// A servedListener wraps each accepted connection in a servedConn.
 type servedListener struct {
 	net.Listener
 	server *InternalServer
@@ -196,16 +190,16 @@ func (l *servedListener) Accept() (net.Conn, error) {
 	return served, nil
 }
 
-// A servedConn says goodbye when it is closed between two requests. Which of
-// reading and closing was first is decided by one swap of its state:
+// A servedConn writes goodbye when it is closed between requests. An atomic swap of its state
+// decides a race between Read and Close:
 //
 //	         Read has bytes
-//	waits ──────────────────► busy
+//	idle  ──────────────────► busy
 //	  │    ◄──────────────────  │
-//	  │     answer is written   │
+//	  │     response written    │
 //	Close, goodbye              │ Close, none
 //	  ▼                         ▼
-//	closed                    closed: Read gives what it has to nobody
+//	closed                    closed: Read discards its data
 type servedConn struct {
 	net.Conn
 	server *InternalServer
@@ -213,7 +207,7 @@ type servedConn struct {
 }
 
 const (
-	connWaits = iota
+	connIdle = iota
 	connBusy
 	connClosed
 )
@@ -221,25 +215,24 @@ const (
 // PeerID returns the id of the node at the other end, see PeerID.
 func (c *servedConn) PeerID() string { return PeerID(c.Conn) }
 
-// Read is as net.Conn says.
+// Read implements net.Conn.
 func (c *servedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if n > 0 && !c.state.CompareAndSwap(connWaits, connBusy) && c.state.Load() == connClosed {
+	if n > 0 && !c.state.CompareAndSwap(connIdle, connBusy) && c.state.Load() == connClosed {
 		return 0, fmt.Errorf("raftstore: read: %w", net.ErrClosed)
 	}
 	return n, err
 }
 
-// Close is as net.Conn says. It may be called again.
+// Close implements net.Conn. It may be called more than once.
 func (c *servedConn) Close() error {
 	was := c.state.Swap(connClosed)
 	if was == connClosed {
 		return nil
 	}
-	if was == connWaits {
-		// Nobody else writes between requests. The deadline is for a peer that
-		// does not read.
-		c.SetWriteDeadline(time.Now().Add(farewell))
+	if was == connIdle {
+		// There is no other writer between requests. The deadline covers a peer that does not read.
+		c.SetWriteDeadline(time.Now().Add(closeTimeout))
 		c.Write([]byte{goodbye})
 	}
 	err := c.Conn.Close()

@@ -24,9 +24,8 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// An office is a node that answers internal requests, and can be closed and
-// opened again at the same address.
-type office struct {
+// A testServer serves internal HTTP and can be restarted at the same address.
+type testServer struct {
 	t       *testing.T
 	dir, id string
 	address string
@@ -37,24 +36,24 @@ type office struct {
 	server *InternalServer
 }
 
-func openOffice(t *testing.T, dir, id string, h fasthttp.RequestHandler) *office {
+func startServer(t *testing.T, dir, id string, h fasthttp.RequestHandler) *testServer {
 	t.Helper()
-	o := &office{t: t, dir: dir, id: id, address: "127.0.0.1:0", handler: h}
+	o := &testServer{t: t, dir: dir, id: id, address: "127.0.0.1:0", handler: h}
 	o.options.Logger = slog.New(slog.DiscardHandler)
 	o.open()
 	t.Cleanup(func() { o.kill() })
 	return o
 }
 
-func (o *office) open() {
+func (o *testServer) open() {
 	o.t.Helper()
 	o.layer = listenAs(o.t, o.dir, o.id, func(s *StreamOptions) { s.Bind = o.address })
 	o.address = o.layer.Addr().String()
 	o.server = ServeInternal(o.layer.HTTPListener(), o.handler, o.options)
 }
 
-// shutDown answers what is under way and closes.
-func (o *office) shutDown() {
+// shutDown stops the server gracefully.
+func (o *testServer) shutDown() {
 	o.t.Helper()
 	if err := o.server.Shutdown(o.t.Context()); err != nil {
 		o.t.Error(err)
@@ -62,9 +61,8 @@ func (o *office) shutDown() {
 	o.layer.Close()
 }
 
-// kill closes with everything under way, as far as a process can do that to
-// itself.
-func (o *office) kill() {
+// kill stops the server without finishing active requests.
+func (o *testServer) kill() {
 	o.layer.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -79,8 +77,8 @@ func clientOf(t *testing.T, dir, id string, o InternalClientOptions) *InternalCl
 	return c
 }
 
-// ask makes a POST with body and returns the answer's status and body.
-func ask(ctx context.Context, c *InternalClient, address, body string) (int, string, error) {
+// post sends a POST and returns the response's status and body.
+func post(ctx context.Context, c *InternalClient, address, body string) (int, string, error) {
 	var req fasthttp.Request
 	var resp fasthttp.Response
 	req.Header.SetMethod("POST")
@@ -99,7 +97,7 @@ func secured(t *testing.T, test func(t *testing.T, dir string)) {
 
 func TestInternalRoundTrip(t *testing.T) {
 	secured(t, func(t *testing.T, dir string) {
-		o := openOffice(t, dir, "n1", func(ctx *fasthttp.RequestCtx) {
+		o := startServer(t, dir, "n1", func(ctx *fasthttp.RequestCtx) {
 			switch {
 			case string(ctx.Path()) == "/panic":
 				panic("on purpose")
@@ -161,7 +159,7 @@ func TestInternalRoundTrip(t *testing.T) {
 				t.Errorf("%s %s: the client invents the content type %q", x.method, x.uri, got)
 			}
 		}
-		// All of it went over one connection, but for what came after the panic.
+		// Only the panic required a second connection.
 		if n := c.layer.conns; len(n) > 2 {
 			t.Errorf("%d connections are open", len(n))
 		}
@@ -170,17 +168,17 @@ func TestInternalRoundTrip(t *testing.T) {
 
 func TestInternalBounds(t *testing.T) {
 	secured(t, func(t *testing.T, dir string) {
-		o := openOffice(t, dir, "n1", func(ctx *fasthttp.RequestCtx) { ctx.SetBodyString(strings.Repeat("x", 2<<20)) })
+		o := startServer(t, dir, "n1", func(ctx *fasthttp.RequestCtx) { ctx.SetBodyString(strings.Repeat("x", 2<<20)) })
 		c := clientOf(t, dir, "n2", InternalClientOptions{RequestBytes: 20 << 20})
-		if status, _, err := ask(t.Context(), c, o.address, strings.Repeat("x", 18<<20)); err != nil || status != 413 {
+		if status, _, err := post(t.Context(), c, o.address, strings.Repeat("x", 18<<20)); err != nil || status != 413 {
 			t.Errorf("a body that is too large for the server: %d, %v", status, err)
 		}
-		if _, _, err := ask(t.Context(), c, o.address, strings.Repeat("x", 21<<20)); !errors.Is(err, ErrNotSent) {
+		if _, _, err := post(t.Context(), c, o.address, strings.Repeat("x", 21<<20)); !errors.Is(err, ErrNotSent) {
 			t.Errorf("a body that is too large for the client: %v", err)
 		}
 		small := clientOf(t, dir, "n2", InternalClientOptions{ResponseBytes: 1 << 20})
-		if _, _, err := ask(t.Context(), small, o.address, ""); !errors.Is(err, ErrUnknown) {
-			t.Errorf("an answer that is too large: %v", err)
+		if _, _, err := post(t.Context(), small, o.address, ""); !errors.Is(err, ErrUnknown) {
+			t.Errorf("a response that is too large: %v", err)
 		}
 		var req fasthttp.Request
 		req.SetRequestURI("/v1/x")
@@ -198,18 +196,18 @@ func TestInternalBounds(t *testing.T) {
 	})
 }
 
-// TestInternalServerRestarts has a server go and come back while connections to
-// it wait in the client's pool. Every call is answered, and heard once.
+// The server restarts while the client has pooled connections. Every call succeeds and is handled
+// once.
 func TestInternalServerRestarts(t *testing.T) {
 	secured(t, func(t *testing.T, dir string) {
-		var heard atomic.Int64
-		o := openOffice(t, dir, "n1", func(ctx *fasthttp.RequestCtx) { heard.Add(1) })
+		var handled atomic.Int64
+		o := startServer(t, dir, "n1", func(ctx *fasthttp.RequestCtx) { handled.Add(1) })
 		c := clientOf(t, dir, "n2", InternalClientOptions{})
 		for i := range 6 {
 			var wg sync.WaitGroup
 			for range 8 { // that many connections
 				wg.Go(func() {
-					if _, _, err := ask(t.Context(), c, o.address, strings.Repeat("x", i*100_000)); err != nil {
+					if _, _, err := post(t.Context(), c, o.address, strings.Repeat("x", i*100_000)); err != nil {
 						t.Errorf("after %d restarts: %v", i, err)
 					}
 				})
@@ -222,15 +220,15 @@ func TestInternalServerRestarts(t *testing.T) {
 			}
 			o.open()
 		}
-		if heard.Load() != 48 {
-			t.Errorf("%d requests were heard of 48", heard.Load())
+		if handled.Load() != 48 {
+			t.Errorf("%d requests were handled of 48", handled.Load())
 		}
 	})
 }
 
-// play has a test be the internal server: each connection that a client makes is
-// served by the next function, and closed then. wait ends when all have been.
-func play(t *testing.T, l net.Listener, conns ...func(c net.Conn)) (wait func()) {
+// serveScript serves each accepted connection with the next function and then closes it. wait
+// returns when all functions have.
+func serveScript(t *testing.T, l net.Listener, conns ...func(c net.Conn)) (wait func()) {
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for _, serve := range conns {
@@ -248,45 +246,43 @@ func play(t *testing.T, l net.Listener, conns ...func(c net.Conn)) (wait func())
 	return wg.Wait
 }
 
-// hear reads one request.
-func hear(c net.Conn) {
+func readRequest(c net.Conn) {
 	var req fasthttp.Request
 	req.Read(bufio.NewReader(c))
 }
 
 const empty200 = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
-// TestInternalGoodbye has the server close a connection while a request is on
-// its way, at the worst moment: after the client has looked, before the server
-// reads. The request is sent again only if the server said that it had not read.
+// The server closes a pooled connection after the client has checked it. The client retries only if
+// the server sent goodbye.
 func TestInternalGoodbye(t *testing.T) {
 	secured(t, func(t *testing.T, dir string) {
 		for _, size := range []int{0, 16 << 20} {
 			for _, polite := range []bool{true, false} {
 				n1 := listenAs(t, dir, "n1", nil)
 				c := clientOf(t, dir, "n2", InternalClientOptions{})
-				wait := play(t, n1.HTTPListener(),
+				wait := serveScript(t, n1.HTTPListener(),
 					func(c net.Conn) {
-						hear(c)
+						readRequest(c)
 						io.WriteString(c, empty200)
 						// The next request begins to arrive and is not read.
 						p := c.(*peerConn)
 						for p.socket.quiet() {
-							runtime.Gosched() // waiting would be reading
+							runtime.Gosched() // poll, because a blocking read would consume data
 						}
 						if polite {
 							c.Write([]byte{goodbye})
 						}
 					},
 					func(c net.Conn) {
-						hear(c)
+						readRequest(c)
 						io.WriteString(c, empty200)
 					})
 				address := n1.Addr().String()
-				if _, body, err := ask(t.Context(), c, address, ""); err != nil || body != "ok" {
+				if _, body, err := post(t.Context(), c, address, ""); err != nil || body != "ok" {
 					t.Fatalf("the first request: %q, %v", body, err)
 				}
-				_, body, err := ask(t.Context(), c, address, strings.Repeat("x", size))
+				_, body, err := post(t.Context(), c, address, strings.Repeat("x", size))
 				if polite && (err != nil || body != "ok") {
 					t.Errorf("%d bytes, goodbye: %q, %v", size, body, err)
 				}
@@ -304,7 +300,7 @@ func TestInternalGoodbye(t *testing.T) {
 func TestInternalCutOff(t *testing.T) {
 	secured(t, func(t *testing.T, dir string) {
 		say := func(text string) func(net.Conn) {
-			return func(c net.Conn) { hear(c); io.WriteString(c, text) }
+			return func(c net.Conn) { readRequest(c); io.WriteString(c, text) }
 		}
 		large := strings.Repeat("x", 16<<20)
 		for _, x := range []struct {
@@ -316,16 +312,16 @@ func TestInternalCutOff(t *testing.T) {
 			{"goodbye on a new connection", "", say("Q"), ErrNotSent},
 			{"in a small request", "x", func(c net.Conn) { c.Read(make([]byte, 20)) }, ErrUnknown},
 			{"in a large request", large, func(c net.Conn) { io.CopyN(io.Discard, c, 1<<20) }, ErrUnknown},
-			{"after a small request", "x", hear, ErrUnknown},
-			{"after a large request", large, hear, ErrUnknown},
+			{"after a small request", "x", readRequest, ErrUnknown},
+			{"after a large request", large, readRequest, ErrUnknown},
 			{"in the status line", "", say("HTTP/1.1 20"), ErrUnknown},
 			{"in the head", "", say("HTTP/1.1 200 OK\r\nContent-Le"), ErrUnknown},
 			{"in the body", "", say("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"), ErrUnknown},
 			{"in a chunk", "", say("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\na\r\nhalf"), ErrUnknown},
 			{"between chunks", "", say("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n"), ErrUnknown},
 			{"garbage", "", say("no HTTP at all\r\n\r\n"), ErrUnknown},
-			{"after the answer", "", say(empty200), nil},
-			{"two answers", "", say(empty200 + empty200), nil},
+			{"after the response", "", say(empty200), nil},
+			{"two responses", "", say(empty200 + empty200), nil},
 			{"a refusal of a large request", large, func(c net.Conn) {
 				c.Read(make([]byte, 100))
 				io.WriteString(c, "HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
@@ -338,12 +334,12 @@ func TestInternalCutOff(t *testing.T) {
 		} {
 			n1 := listenAs(t, dir, "n1", nil)
 			c := clientOf(t, dir, "n2", InternalClientOptions{})
-			wait := play(t, n1.HTTPListener(), x.serve, func(net.Conn) { t.Errorf("%s: it was sent twice", x.name) })
-			_, _, err := ask(t.Context(), c, n1.Addr().String(), x.body)
+			wait := serveScript(t, n1.HTTPListener(), x.serve, func(net.Conn) { t.Errorf("%s: it was sent twice", x.name) })
+			_, _, err := post(t.Context(), c, n1.Addr().String(), x.body)
 			if !errors.Is(err, x.want) {
 				t.Errorf("%s: %v, want %v", x.name, err, x.want)
 			}
-			if x.name == "two answers" && len(c.layer.conns) != 0 {
+			if x.name == "two responses" && len(c.layer.conns) != 0 {
 				t.Errorf("%s: the connection is kept", x.name)
 			}
 			c.Close()
@@ -362,29 +358,29 @@ func TestInternalNotSent(t *testing.T) {
 	}
 	gone.Close()
 	c := clientOf(t, dir, "n2", InternalClientOptions{ConnectTimeout: 50 * time.Millisecond})
-	if _, _, err := ask(t.Context(), c, gone.Addr().String(), "x"); !errors.Is(err, ErrNotSent) {
-		t.Errorf("nobody listens: %v", err)
+	if _, _, err := post(t.Context(), c, gone.Addr().String(), "x"); !errors.Is(err, ErrNotSent) {
+		t.Errorf("no listener: %v", err)
 	}
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	if _, _, err := ask(t.Context(), c, silent.Addr().String(), "x"); !errors.Is(err, ErrNotSent) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("nobody answers the handshake: %v", err)
+	if _, _, err := post(t.Context(), c, silent.Addr().String(), "x"); !errors.Is(err, ErrNotSent) || !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("no response to the handshake: %v", err)
 	}
-	n1 := openOffice(t, dir, "n1", func(*fasthttp.RequestCtx) { t.Error("the handler was reached") })
+	n1 := startServer(t, dir, "n1", func(*fasthttp.RequestCtx) { t.Error("the handler was reached") })
 	stranger := clientOf(t, certDir(t, "n2"), "n2", InternalClientOptions{})
-	if _, _, err := ask(t.Context(), stranger, n1.address, "x"); !errors.Is(err, ErrNotSent) {
+	if _, _, err := post(t.Context(), stranger, n1.address, "x"); !errors.Is(err, ErrNotSent) {
 		t.Errorf("another CA: %v", err)
 	}
 	refused := listenAs(t, dir, "n2", nil)
-	posing(refused, strangerOf(t, dir).issue(nil, "n2"))
-	if _, _, err := ask(t.Context(), NewInternalClient(refused, InternalClientOptions{}), n1.address, "x"); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "refused this node's certificate") {
+	forceCert(refused, loadCA(t, dir).issue(nil, "n2"))
+	if _, _, err := post(t.Context(), NewInternalClient(refused, InternalClientOptions{}), n1.address, "x"); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "refused this node's certificate") {
 		t.Errorf("a certificate that the server refuses: %v", err)
 	}
 	c.Close()
-	if _, _, err := ask(t.Context(), c, n1.address, "x"); !errors.Is(err, ErrNotSent) {
+	if _, _, err := post(t.Context(), c, n1.address, "x"); !errors.Is(err, ErrNotSent) {
 		t.Errorf("a closed client: %v", err)
 	}
 	if len(c.pools) != 0 {
@@ -400,15 +396,18 @@ func TestInternalDeadlines(t *testing.T) {
 			serve      func(net.Conn)
 		}{
 			{"not read", strings.Repeat("x", 16<<20), func(c net.Conn) { c.Read(make([]byte, 1)) }},
-			{"not answered", "x", hear},
-			{"half a head", "x", func(c net.Conn) { hear(c); io.WriteString(c, "HTTP/1.1 200 OK\r\n") }},
-			{"half a body", "x", func(c net.Conn) { hear(c); io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf") }},
+			{"not answered", "x", readRequest},
+			{"half a head", "x", func(c net.Conn) { readRequest(c); io.WriteString(c, "HTTP/1.1 200 OK\r\n") }},
+			{"half a body", "x", func(c net.Conn) {
+				readRequest(c)
+				io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")
+			}},
 		} {
 			for _, cancel := range []bool{false, true} {
 				n1 := listenAs(t, dir, "n1", nil)
 				c := clientOf(t, dir, "n2", InternalClientOptions{})
 				reached, over := make(chan struct{}), make(chan struct{})
-				wait := play(t, n1.HTTPListener(), func(c net.Conn) {
+				wait := serveScript(t, n1.HTTPListener(), func(c net.Conn) {
 					x.serve(c)
 					close(reached)
 					<-over
@@ -421,7 +420,7 @@ func TestInternalDeadlines(t *testing.T) {
 					want = context.Canceled
 					go func() { <-reached; stop() }()
 				}
-				_, _, err := ask(ctx, c, n1.Addr().String(), x.body)
+				_, _, err := post(ctx, c, n1.Addr().String(), x.body)
 				if !errors.Is(err, ErrUnknown) && !(errors.Is(err, ErrNotSent) && !cancel) || !errors.Is(err, want) {
 					t.Errorf("%s: %v, want %v", x.name, err, want)
 				}
@@ -434,12 +433,11 @@ func TestInternalDeadlines(t *testing.T) {
 	})
 }
 
-// TestInternalQueue has more calls than connections: some wait, one more is told
-// at once.
+// Calls wait for a free connection, and fail immediately once too many are waiting.
 func TestInternalQueue(t *testing.T) {
 	noLeaks(t)
 	inside, answer := make(chan struct{}), make(chan struct{})
-	o := openOffice(t, "", "n1", func(*fasthttp.RequestCtx) {
+	o := startServer(t, "", "n1", func(*fasthttp.RequestCtx) {
 		inside <- struct{}{}
 		<-answer
 	})
@@ -447,7 +445,7 @@ func TestInternalQueue(t *testing.T) {
 	var wg sync.WaitGroup
 	call := func() {
 		wg.Go(func() {
-			if _, _, err := ask(t.Context(), c, o.address, "x"); err != nil {
+			if _, _, err := post(t.Context(), c, o.address, "x"); err != nil {
 				t.Error(err)
 			}
 		})
@@ -456,23 +454,23 @@ func TestInternalQueue(t *testing.T) {
 	call()
 	<-inside
 	<-inside
-	if _, _, err := ask(t.Context(), c, "127.0.0.1:1", "x"); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "1 other addresses") {
+	if _, _, err := post(t.Context(), c, "127.0.0.1:1", "x"); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "1 other addresses") {
 		t.Errorf("a second address: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, _, err := ask(ctx, c, o.address, "x"); !errors.Is(err, ErrNotSent) || !errors.Is(err, context.Canceled) {
+	if _, _, err := post(ctx, c, o.address, "x"); !errors.Is(err, ErrNotSent) || !errors.Is(err, context.Canceled) {
 		t.Errorf("waiting for a connection: %v", err)
 	}
 	p := c.pools[o.address]
 	c.mu.Lock()
-	p.callers++ // one waits
+	p.callers++ // simulate a waiting call
 	c.mu.Unlock()
-	if _, _, err := ask(t.Context(), c, o.address, "x"); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "1 calls wait") {
+	if _, _, err := post(t.Context(), c, o.address, "x"); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "1 calls wait") {
 		t.Errorf("one too many: %v", err)
 	}
-	c.abandon(o.address, p)
-	call() // waits, and gets a connection that another gives back
+	c.removeCaller(o.address, p)
+	call() // waits until another call returns its connection
 	answer <- struct{}{}
 	<-inside
 	close(answer)
@@ -482,18 +480,17 @@ func TestInternalQueue(t *testing.T) {
 	}
 }
 
-// Hundreds of calls at once, as when a node comes to lead, make their connections a
-// few at a time: none is pushed out of the handshakes that the other side bears.
-func TestInternalHerd(t *testing.T) {
+// A burst of calls, as after an election, stays within the server's limit of handshakes.
+func TestInternalClientLimitsConcurrentDials(t *testing.T) {
 	secured(t, func(t *testing.T, dir string) {
-		layer := listenAs(t, dir, "n1", func(s *StreamOptions) { s.Handshakes, s.HandshakeTimeout = 2*dialsAtOnce, time.Minute })
+		layer := listenAs(t, dir, "n1", func(s *StreamOptions) { s.Handshakes, s.HandshakeTimeout = 2*maxConcurrentDials, time.Minute })
 		server := ServeInternal(layer.HTTPListener(), func(*fasthttp.RequestCtx) {}, InternalServerOptions{Logger: slog.New(slog.DiscardHandler)})
 		t.Cleanup(func() { layer.Close(); server.Shutdown(context.Background()) })
 		c := clientOf(t, dir, "n2", InternalClientOptions{ConnectTimeout: time.Minute})
 		var wg sync.WaitGroup
 		for range 200 {
 			wg.Go(func() {
-				if _, _, err := ask(t.Context(), c, layer.Addr().String(), "x"); err != nil {
+				if _, _, err := post(t.Context(), c, layer.Addr().String(), "x"); err != nil {
 					t.Error(err)
 				}
 			})
@@ -502,7 +499,7 @@ func TestInternalHerd(t *testing.T) {
 	})
 }
 
-// TestInternalIdle closes connections that nobody uses.
+// Unused connections are closed after IdleDuration.
 func TestInternalIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := NewInternalClient(&StreamLayer{}, InternalClientOptions{})
@@ -543,18 +540,17 @@ func TestInternalIdle(t *testing.T) {
 	})
 }
 
-// TestInternalOutcomesAreTrue restarts a server under load, politely and not, at
-// random. What was answered was heard once, what was not sent never, and what is
-// unknown once at most.
+// The server restarts at random under load. A successful request was handled exactly once, a
+// request with ErrNotSent never, and a request with ErrUnknown at most once.
 func TestInternalOutcomesAreTrue(t *testing.T) {
 	secured(t, func(t *testing.T, dir string) {
 		seed := randtest.Seed(t)
 		const requests = 2000
-		heard := make([]atomic.Int32, requests)
-		o := openOffice(t, dir, "n1", func(ctx *fasthttp.RequestCtx) {
+		handled := make([]atomic.Int32, requests)
+		o := startServer(t, dir, "n1", func(ctx *fasthttp.RequestCtx) {
 			body, _, _ := bytes.Cut(ctx.PostBody(), []byte{' '})
 			if i, err := strconv.Atoi(string(body)); err == nil {
-				heard[i].Add(1)
+				handled[i].Add(1)
 			}
 			ctx.SetBody(body)
 		})
@@ -576,7 +572,7 @@ func TestInternalOutcomesAreTrue(t *testing.T) {
 					if random.IntN(20) == 0 {
 						size = random.IntN(1 << 20)
 					}
-					_, body, err := ask(t.Context(), c, address, fmt.Sprintf("%d %s", i, strings.Repeat("x", size)))
+					_, body, err := post(t.Context(), c, address, fmt.Sprintf("%d %s", i, strings.Repeat("x", size)))
 					if outcomes[i] = err; err == nil && body != strconv.Itoa(i) {
 						t.Errorf("request %d was answered %q", i, body)
 					}
@@ -600,25 +596,25 @@ func TestInternalOutcomesAreTrue(t *testing.T) {
 			restarts++
 		}
 		wg.Wait()
-		o.shutDown() // nobody is being heard any more
+		o.shutDown() // wait for the handlers
 		answered, notSent, unknown := 0, 0, 0
 		for i, err := range outcomes {
-			n := heard[i].Load()
+			n := handled[i].Load()
 			switch {
 			case err == nil:
 				answered++
 				if n != 1 {
-					t.Errorf("request %d was answered and heard %d times", i, n)
+					t.Errorf("request %d was answered and handled %d times", i, n)
 				}
 			case errors.Is(err, ErrNotSent):
 				notSent++
 				if n != 0 {
-					t.Errorf("request %d was not sent and heard %d times: %v", i, n, err)
+					t.Errorf("request %d was not sent and handled %d times: %v", i, n, err)
 				}
 			case errors.Is(err, ErrUnknown):
 				unknown++
 				if n > 1 {
-					t.Errorf("request %d was heard %d times: %v", i, n, err)
+					t.Errorf("request %d was handled %d times: %v", i, n, err)
 				}
 			default:
 				t.Errorf("request %d ended otherwise: %v", i, err)
@@ -628,23 +624,22 @@ func TestInternalOutcomesAreTrue(t *testing.T) {
 	})
 }
 
-// A teller is a connection that keeps what is written to it and calls reading
-// before each Read returns with a byte.
-type teller struct {
+// A fakeConn records writes. Each Read calls reading and returns one byte.
+type fakeConn struct {
 	net.Conn
 	reading func()
 	written []byte
 }
 
-func (c *teller) Read(b []byte) (int, error) { c.reading(); b[0] = 'G'; return 1, nil }
-func (c *teller) Write(b []byte) (int, error) {
+func (c *fakeConn) Read(b []byte) (int, error) { c.reading(); b[0] = 'G'; return 1, nil }
+func (c *fakeConn) Write(b []byte) (int, error) {
 	c.written = append(c.written, b...)
 	return len(b), nil
 }
-func (c *teller) SetWriteDeadline(time.Time) error { return nil }
-func (c *teller) Close() error                     { return nil }
+func (c *fakeConn) SetWriteDeadline(time.Time) error { return nil }
+func (c *fakeConn) Close() error                     { return nil }
 
-// TestServedConnSaysGoodbye only where nothing of a request was given to anybody.
+// goodbye is written only if Read has returned no byte of the current request.
 func TestServedConnSaysGoodbye(t *testing.T) {
 	server := &InternalServer{conns: make(map[*servedConn]struct{})}
 	read := func(c *servedConn) int { n, _ := c.Read(make([]byte, 1)); return n }
@@ -653,16 +648,16 @@ func TestServedConnSaysGoodbye(t *testing.T) {
 		before func(c *servedConn)
 		want   string
 	}{
-		"new":                        {func(*servedConn) {}, "Q"},
-		"closed twice":               {func(c *servedConn) { c.Close() }, "Q"},
-		"in a request":               {func(c *servedConn) { read(c) }, ""},
-		"after an answer":            {func(c *servedConn) { read(c); read(c); answered(c) }, "Q"},
-		"in the next request":        {func(c *servedConn) { read(c); answered(c); read(c) }, ""},
-		"an answer that comes late":  {func(c *servedConn) { read(c); c.Close(); answered(c) }, ""},
-		"a request that comes late":  {func(c *servedConn) { c.Close(); answered(c) }, "Q"},
-		"an answer without requests": {func(c *servedConn) { answered(c) }, "Q"},
+		"new":                         {func(*servedConn) {}, "Q"},
+		"closed twice":                {func(c *servedConn) { c.Close() }, "Q"},
+		"in a request":                {func(c *servedConn) { read(c) }, ""},
+		"after a response":            {func(c *servedConn) { read(c); read(c); answered(c) }, "Q"},
+		"in the next request":         {func(c *servedConn) { read(c); answered(c); read(c) }, ""},
+		"a response that comes late":  {func(c *servedConn) { read(c); c.Close(); answered(c) }, ""},
+		"a request that comes late":   {func(c *servedConn) { c.Close(); answered(c) }, "Q"},
+		"a response without requests": {func(c *servedConn) { answered(c) }, "Q"},
 	} {
-		inner := &teller{reading: func() {}}
+		inner := &fakeConn{reading: func() {}}
 		c := &servedConn{Conn: inner, server: server}
 		x.before(c)
 		c.Close()
@@ -673,8 +668,8 @@ func TestServedConnSaysGoodbye(t *testing.T) {
 			t.Errorf("%s: a request is read after the close", name)
 		}
 	}
-	// Closed between the kernel's read and ours: what was read goes to nobody.
-	inner := &teller{}
+	// Data is discarded if Close happens during Read.
+	inner := &fakeConn{}
 	c := &servedConn{Conn: inner, server: server}
 	inner.reading = func() { c.Close() }
 	if n, err := c.Read(make([]byte, 1)); n != 0 || !errors.Is(err, net.ErrClosed) || string(inner.written) != "Q" {

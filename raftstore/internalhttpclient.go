@@ -13,33 +13,32 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// How a call that has no answer ended.
+// Errors of a call that got no response.
 var (
-	// ErrNotSent means that no server has acted on the request, nor will.
+	// ErrNotSent means that no server has processed the request or ever will.
 	ErrNotSent = errors.New("raftstore: the request was not sent")
-	// ErrUnknown means that the request was sent, at least in part, and that no
-	// whole answer came: it may have been acted on, or may yet be.
+	// ErrUnknown means that at least part of the request was sent, but no complete response
+	// arrived. The server may have processed it, or may still do so.
 	ErrUnknown = errors.New("raftstore: the request was sent and not answered")
 )
 
-// InternalClientOptions bound what a client keeps and waits for.
+// InternalClientOptions sets the limits and timeouts of an InternalClient.
 type InternalClientOptions struct {
-	// AddressConns bounds the connections to one address, in use and idle. Default
-	// 256. A call that finds all in use waits for one; of AddressWaiters that wait
-	// already, one more ends at once as not sent. Default 1024.
+	// AddressConns bounds the active and idle connections to one address. Default 256.
+	// AddressWaiters bounds the calls that wait for a connection; further calls fail immediately
+	// with ErrNotSent. Default 1024.
 	AddressConns, AddressWaiters int
 	// Addresses bounds the addresses that have connections. Default 32.
 	Addresses int
-	// IdleDuration is how long a connection is kept that nobody uses. It should be
-	// shorter than the servers' IdleTimeout. Default 30 s.
+	// IdleDuration is how long an unused connection is kept. It should be shorter than the servers'
+	// IdleTimeout. Default 30 s.
 	IdleDuration time.Duration
 	// CallTimeout bounds a call whose context has no earlier deadline. Default
 	// 30 s.
 	CallTimeout time.Duration
 	// ConnectTimeout bounds making a connection. Default 3 s.
 	ConnectTimeout time.Duration
-	// RequestBytes bounds the body of a request, ResponseBytes of an answer.
-	// Default 17 MiB and 64 MiB.
+	// RequestBytes and ResponseBytes bound the bodies. Default 17 MiB and 64 MiB.
 	RequestBytes, ResponseBytes int
 }
 
@@ -65,16 +64,14 @@ func (o *InternalClientOptions) setDefaults() {
 	}
 }
 
-// An InternalClient makes HTTP requests of other nodes' internal servers, over
-// connections that it keeps. A request is acted on at most once: it is sent again
-// only where the server has read nothing of it.
+// An InternalClient sends HTTP requests to other nodes over pooled connections. A request is
+// processed at most once: it is retried only if the server has read none of it.
 //
-// It is not fasthttp's HostClient, which takes an idle connection without looking
-// at it, does not tell what was sent when a call fails, writes the URI as it
-// understands it, and has a goroutine that nobody can stop or wait for.
+// fasthttp's HostClient is unsuitable here. It reuses idle connections unchecked, does not report
+// whether a failed request was sent, normalizes the URI, and runs a goroutine that cannot be
+// stopped.
 //
-// It owns no goroutine; calls run on their callers'. A timer closes idle
-// connections.
+// Calls run on the caller's goroutine. A timer closes idle connections.
 type InternalClient struct {
 	layer *StreamLayer
 	o     InternalClientOptions
@@ -89,9 +86,9 @@ type InternalClient struct {
 // callers or idle connections.
 type addressPool struct {
 	slots   chan struct{} // one per caller that may have a connection
-	dials   chan struct{} // one per caller that makes one
+	dials   chan struct{} // one per caller that is dialing
 	callers int           // inside Do, with a slot or waiting for one
-	idle    []idleConn    // the last is the newest
+	idle    []idleConn    // oldest first
 }
 
 type idleConn struct {
@@ -99,15 +96,14 @@ type idleConn struct {
 	since time.Time
 }
 
-// NewInternalClient returns a client that connects by layer, which has to be
-// closed after it.
+// NewInternalClient returns a client that dials through layer. Close the client before the layer.
 func NewInternalClient(layer *StreamLayer, o InternalClientOptions) *InternalClient {
 	o.setDefaults()
 	return &InternalClient{layer: layer, o: o, pools: make(map[string]*addressPool)}
 }
 
-// Close closes idle connections and lets further calls end as not sent. Calls
-// under way go on, and close their connections. It may be called again.
+// Close closes the idle connections and makes later calls fail with ErrNotSent. Active calls finish
+// and then close their connections. Close may be called more than once.
 func (c *InternalClient) Close() error {
 	c.mu.Lock()
 	c.closed = true
@@ -131,25 +127,23 @@ func closeIdle(idle []idleConn) {
 	}
 }
 
-// Do sends req to the node at address and reads its answer into resp, by ctx's
-// deadline and CallTimeout. It returns nil when there is a whole answer, whatever
-// its status; else an error that is either ErrNotSent or ErrUnknown, and resp
-// says nothing. Both belong to the caller, and are not used after Do returned.
+// Do sends req to the node at address and reads the response into resp, within ctx's deadline and
+// CallTimeout. It returns nil for a complete response of any status. Otherwise the error wraps
+// ErrNotSent or ErrUnknown, and resp is undefined. Do retains neither req nor resp.
 //
-// req's URI and headers are sent as they are, as long as the caller has not asked
-// for req.URI(), which makes fasthttp write its own spelling. Its body has to be
-// in memory.
+// The URI and the headers are sent unchanged, unless the caller has called req.URI(), which makes
+// fasthttp normalize the URI. The body must be in memory.
 func (c *InternalClient) Do(ctx context.Context, address string, req *fasthttp.Request, resp *fasthttp.Response) error {
 	ctx, cancel := context.WithTimeout(ctx, c.o.CallTimeout)
 	defer cancel()
 	if err := c.check(req); err != nil {
 		return notSent(address, err)
 	}
-	pool, err := c.enter(ctx, address)
+	pool, err := c.acquireSlot(ctx, address)
 	if err != nil {
 		return notSent(address, err)
 	}
-	defer c.leave(address, pool)
+	defer c.releaseSlot(address, pool)
 	for {
 		conn, reused, err := c.conn(ctx, address, pool)
 		if err != nil {
@@ -163,13 +157,13 @@ func (c *InternalClient) Do(ctx context.Context, address string, req *fasthttp.R
 		switch {
 		case err == nil:
 			return nil
-		case !x.unheard:
+		case !x.unread:
 			return fmt.Errorf("%w: node at %s: %w", ErrUnknown, address, err)
-		case x.hopeless || !reused:
+		case x.permanent || !reused:
 			return notSent(address, err)
 		}
-		// The server has closed what waited in the pool. There are at most
-		// AddressConns such, and then a new connection.
+		// The server had closed this pooled connection. After at most AddressConns retries the pool
+		// is empty and a new connection is dialed.
 	}
 }
 
@@ -177,7 +171,7 @@ func notSent(address string, err error) error {
 	return fmt.Errorf("%w: node at %s: %w", ErrNotSent, address, err)
 }
 
-// check refuses what cannot be sent, or would be refused.
+// check rejects a request whose body is a stream or too large.
 func (c *InternalClient) check(req *fasthttp.Request) error {
 	if req.IsBodyStream() {
 		return errors.New("its body is a stream")
@@ -188,10 +182,10 @@ func (c *InternalClient) check(req *fasthttp.Request) error {
 	return nil
 }
 
-// enter waits until the caller may have a connection to address. Without an
-// error, leave must follow.
-func (c *InternalClient) enter(ctx context.Context, address string) (*addressPool, error) {
-	pool, err := c.pool(address)
+// acquireSlot waits until the caller may use a connection to address. On success the caller must
+// call releaseSlot.
+func (c *InternalClient) acquireSlot(ctx context.Context, address string) (*addressPool, error) {
+	pool, err := c.addCaller(address)
 	if err != nil {
 		return nil, err
 	}
@@ -199,13 +193,13 @@ func (c *InternalClient) enter(ctx context.Context, address string) (*addressPoo
 	case pool.slots <- struct{}{}:
 		return pool, nil
 	case <-ctx.Done():
-		c.abandon(address, pool)
+		c.removeCaller(address, pool)
 		return nil, fmt.Errorf("all %d connections are in use: %w", c.o.AddressConns, context.Cause(ctx))
 	}
 }
 
-// pool counts a caller in.
-func (c *InternalClient) pool(address string) (*addressPool, error) {
+// addCaller registers a caller with the pool for address.
+func (c *InternalClient) addCaller(address string) (*addressPool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
@@ -216,7 +210,7 @@ func (c *InternalClient) pool(address string) (*addressPool, error) {
 		if len(c.pools) >= c.o.Addresses {
 			return nil, fmt.Errorf("there are connections to %d other addresses", len(c.pools))
 		}
-		p = &addressPool{slots: make(chan struct{}, c.o.AddressConns), dials: make(chan struct{}, dialsAtOnce)}
+		p = &addressPool{slots: make(chan struct{}, c.o.AddressConns), dials: make(chan struct{}, maxConcurrentDials)}
 		c.pools[address] = p
 	}
 	if p.callers >= c.o.AddressConns+c.o.AddressWaiters {
@@ -226,13 +220,13 @@ func (c *InternalClient) pool(address string) (*addressPool, error) {
 	return p, nil
 }
 
-func (c *InternalClient) leave(address string, p *addressPool) {
+func (c *InternalClient) releaseSlot(address string, p *addressPool) {
 	<-p.slots
-	c.abandon(address, p)
+	c.removeCaller(address, p)
 }
 
-// abandon counts a caller out.
-func (c *InternalClient) abandon(address string, p *addressPool) {
+// removeCaller undoes addCaller.
+func (c *InternalClient) removeCaller(address string, p *addressPool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.callers--
@@ -241,12 +235,10 @@ func (c *InternalClient) abandon(address string, p *addressPool) {
 	}
 }
 
-// dialsAtOnce bounds the connections to one address that are being made. Where a
-// node comes to lead, all that waits for a leader goes to it at once: hundreds of
-// handshakes would take the processors, on both sides, that its heartbeats need to
-// remain leader, and push raft's own connections out of those that a node lets
-// shake hands.
-const dialsAtOnce = 8
+// maxConcurrentDials bounds the dials in progress to one address. After an election, all waiting
+// requests go to the new leader together. Hundreds of TLS handshakes would starve its heartbeats of
+// CPU, and evict raft's own connections from its pending handshakes.
+const maxConcurrentDials = 8
 
 // conn returns an idle connection that can carry a request, or a new one.
 func (c *InternalClient) conn(ctx context.Context, address string, p *addressPool) (conn *peerConn, reused bool, err error) {
@@ -259,20 +251,20 @@ func (c *InternalClient) conn(ctx context.Context, address string, p *addressPoo
 	case p.dials <- struct{}{}:
 		defer func() { <-p.dials }()
 	case <-ctx.Done():
-		return nil, false, fmt.Errorf("%d connections are being made: %w", dialsAtOnce, context.Cause(ctx))
+		return nil, false, fmt.Errorf("%d connections are being made: %w", maxConcurrentDials, context.Cause(ctx))
 	}
-	if conn := c.idle(p); conn != nil { // which has become so meanwhile
+	if conn := c.idle(p); conn != nil { // another call may have finished during the wait
 		return conn, true, nil
 	}
 	conn, err = c.layer.dialHTTP(ctx, address)
 	return conn, false, err
 }
 
-// idle returns an idle connection that can carry a request; nil: there is none.
+// idle returns a usable idle connection, or nil.
 func (c *InternalClient) idle(p *addressPool) *peerConn {
 	for {
 		conn := c.take(p)
-		if conn == nil || conn.fresh() {
+		if conn == nil || conn.reusable() {
 			return conn
 		}
 		conn.Close()
@@ -307,11 +299,10 @@ func (c *InternalClient) put(p *addressPool, conn *peerConn) bool {
 	return true
 }
 
-// sweepIdle closes what has been idle too long, and sets the timer for what is
-// left.
+// sweepIdle closes expired idle connections and schedules the next sweep.
 func (c *InternalClient) sweepIdle() {
-	old, next := c.old(time.Now())
-	closeIdle(old)
+	expired, next := c.removeExpired(time.Now())
+	closeIdle(expired)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sweep = nil
@@ -320,9 +311,9 @@ func (c *InternalClient) sweepIdle() {
 	}
 }
 
-// old takes out what has been idle too long by now, and tells in how long there
-// will be more; 0 if nothing is idle.
-func (c *InternalClient) old(now time.Time) (old []idleConn, next time.Duration) {
+// removeExpired removes the connections that have been idle too long. next is the time until
+// another expires, or 0 if none is idle.
+func (c *InternalClient) removeExpired(now time.Time) (expired []idleConn, next time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for address, p := range c.pools {
@@ -330,7 +321,7 @@ func (c *InternalClient) old(now time.Time) (old []idleConn, next time.Duration)
 		for n < len(p.idle) && now.Sub(p.idle[n].since) >= c.o.IdleDuration {
 			n++
 		}
-		old = append(old, p.idle[:n]...)
+		expired = append(expired, p.idle[:n]...)
 		p.idle = slices.Delete(p.idle, 0, n)
 		switch {
 		case len(p.idle) > 0:
@@ -342,34 +333,33 @@ func (c *InternalClient) old(now time.Time) (old []idleConn, next time.Duration)
 			delete(c.pools, address)
 		}
 	}
-	return old, next
+	return expired, next
 }
 
-// An exchange is one request on one connection, and what came of it.
+// An exchange is one request on one connection, and its outcome.
 type exchange struct {
 	conn *peerConn
-	sent int64 // bytes sent on conn before
+	sent int64 // bytes sent on conn before this request
 
-	keep     bool // after success: the connection can carry another request
-	unheard  bool // after an error: the server has read nothing of the request
-	hopeless bool // after an error: no other connection will do better
+	keep      bool // after success: the connection can carry another request
+	unread    bool // after an error: the server has read nothing of the request
+	permanent bool // after an error: a retry would fail too
 }
 
-// The client's readers bound the head of an answer.
+// The size of a reader bounds the headers of a response.
 var (
 	internalReaders = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 16<<10) }}
 	internalWriters = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 8<<10) }}
 )
 
-// errGoodbye is a server that closed the connection without having read the
-// request.
+// errGoodbye means that the server closed the connection without reading the request.
 var errGoodbye = errors.New("the server closed the connection before it read the request")
 
-// salvage is how long an answer is waited for after the request could not be
-// written to its end: a server that refuses one by its head says why, and closes.
-const salvage = 250 * time.Millisecond
+// earlyResponseWait is how long to wait for a response after a write has failed. A server that
+// rejects a request by its headers responds and closes without reading the body.
+const earlyResponseWait = 250 * time.Millisecond
 
-func (x *exchange) run(ctx context.Context, mostBytes int, req *fasthttp.Request, resp *fasthttp.Response) error {
+func (x *exchange) run(ctx context.Context, maxBytes int, req *fasthttp.Request, resp *fasthttp.Response) error {
 	stop := context.AfterFunc(ctx, func() { x.conn.SetDeadline(longAgo) })
 	br := internalReaders.Get().(*bufio.Reader)
 	br.Reset(x.conn)
@@ -379,11 +369,11 @@ func (x *exchange) run(ctx context.Context, mostBytes int, req *fasthttp.Request
 	}()
 	err := x.write(req)
 	if err == nil {
-		err = x.read(br, mostBytes, req, resp)
-	} else if !x.unheard {
-		err = x.salvage(ctx, br, mostBytes, req, resp, err)
+		err = x.read(br, maxBytes, req, resp)
+	} else if !x.unread {
+		err = x.readEarlyResponse(ctx, br, maxBytes, req, resp, err)
 	}
-	inTime := stop() // else the connection's deadline is long ago
+	inTime := stop() // if false, the connection's deadline has been set to the past
 	x.keep = x.keep && inTime && br.Buffered() == 0 && !req.ConnectionClose() && !resp.ConnectionClose()
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("%w (%w)", context.Cause(ctx), err)
@@ -403,46 +393,46 @@ func (x *exchange) write(req *fasthttp.Request) error {
 	bw.Reset(nil)
 	internalWriters.Put(bw)
 	if err != nil {
-		x.unheard = x.conn.socket.sent.Load() == x.sent
-		x.hopeless = out.err == nil // it is the request that is wrong
+		x.unread = x.conn.socket.sent.Load() == x.sent
+		x.permanent = out.err == nil // the request is invalid; the connection did not fail
 	}
 	return err
 }
 
-// read reads the answer.
-func (x *exchange) read(br *bufio.Reader, mostBytes int, req *fasthttp.Request, resp *fasthttp.Response) error {
+// read reads the response.
+func (x *exchange) read(br *bufio.Reader, maxBytes int, req *fasthttp.Request, resp *fasthttp.Response) error {
 	first, err := br.Peek(1)
 	if err != nil {
 		return err
 	}
 	if first[0] == goodbye {
-		x.unheard = true
+		x.unread = true
 		return errGoodbye
 	}
 	skip := resp.SkipBody
 	resp.Reset()
 	resp.SkipBody = skip || req.Header.IsHead()
 	resp.Header.SetNoDefaultContentType(true)
-	if err := resp.ReadLimitBody(br, mostBytes); err != nil {
-		resp.Reset() // its status would read 200
+	if err := resp.ReadLimitBody(br, maxBytes); err != nil {
+		resp.Reset() // discard the partial response
 		return err
 	}
 	x.keep = true
 	return nil
 }
 
-// salvage asks, after the request could not be written to its end, whether the
-// server has said why. A success does not count: the request did not arrive.
-func (x *exchange) salvage(ctx context.Context, br *bufio.Reader, mostBytes int, req *fasthttp.Request, resp *fasthttp.Response, failed error) error {
+// readEarlyResponse looks for an error response after a failed write. It ignores a success status,
+// because the request did not arrive completely.
+func (x *exchange) readEarlyResponse(ctx context.Context, br *bufio.Reader, maxBytes int, req *fasthttp.Request, resp *fasthttp.Response, failed error) error {
 	if ctx.Err() != nil {
 		return failed
 	}
-	until := time.Now().Add(salvage)
+	until := time.Now().Add(earlyResponseWait)
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
 		until = deadline
 	}
 	x.conn.SetReadDeadline(until)
-	err := x.read(br, mostBytes, req, resp)
+	err := x.read(br, maxBytes, req, resp)
 	x.keep = false
 	switch {
 	case errors.Is(err, errGoodbye):
@@ -456,13 +446,13 @@ func (x *exchange) salvage(ctx context.Context, br *bufio.Reader, mostBytes int,
 	return nil
 }
 
-// writeErrors remembers that it was the connection that failed.
+// writeErrors records the last error of the underlying connection.
 type writeErrors struct {
 	w   io.Writer
 	err error
 }
 
-// Write is as io.Writer says.
+// Write implements io.Writer.
 func (w *writeErrors) Write(b []byte) (int, error) {
 	n, err := w.w.Write(b)
 	if err != nil {

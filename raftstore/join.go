@@ -13,28 +13,28 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// membersMost bounds the nodes of a cluster.
-const membersMost = 32
+// maxMembers bounds the number of nodes in a cluster.
+const maxMembers = 32
 
 type joinRequest struct {
 	Hello  Hello  `json:"hello"`
 	Token  string `json:"token"`
-	Passed bool   `json:"passed,omitempty"` // on by a follower
+	Passed bool   `json:"passed,omitempty"` // forwarded by a follower
 }
 
-type joinAnswer struct {
-	ClusterID string `json:"cluster_id,omitempty"` // of the cluster that has taken it in
-	Since     uint64 `json:"since,omitempty"`      // by the configuration at this index
-	Refused   string `json:"refused,omitempty"`    // why not
-	Final     bool   `json:"final,omitempty"`      // it is no use to try again
+type joinResponse struct {
+	ClusterID string `json:"cluster_id,omitempty"` // the cluster that added the node
+	Since     uint64 `json:"since,omitempty"`      // index of the configuration that added it
+	Refused   string `json:"refused,omitempty"`    // reason for a refusal
+	Final     bool   `json:"final,omitempty"`      // a retry would be refused too
 }
 
-func notJoined(final bool, format string, args ...any) joinAnswer {
-	return joinAnswer{Refused: fmt.Sprintf(format, args...), Final: final}
+func notJoined(final bool, format string, args ...any) joinResponse {
+	return joinResponse{Refused: fmt.Sprintf(format, args...), Final: final}
 }
 
-// join asks the members of a cluster, one after the other, to take the node in.
-func (f *former) join(ctx context.Context, others map[string]*Hello) error {
+// join asks each member of a cluster in turn to add this node.
+func (f *formation) join(ctx context.Context, others map[string]*Hello) error {
 	m := f.m
 	clusters := map[string]string{} // one of its nodes, by cluster
 	for id, h := range others {
@@ -52,36 +52,37 @@ func (f *former) join(ctx context.Context, others map[string]*Hello) error {
 		if h.ClusterID == "" {
 			continue
 		}
-		var a joinAnswer
-		if err := m.callFor(ctx, m.o.ChangeTimeout, h.Address, pathJoin, joinRequest{Hello: m.hello(), Token: m.token()}, &a); err != nil {
-			f.tell("node %s at %s does not answer: %v", id, h.Address, err)
+		var a joinResponse
+		if err := m.callWithTimeout(ctx, m.o.ChangeTimeout, h.Address, pathJoin, joinRequest{Hello: m.hello(), Token: m.token()}, &a); err != nil {
+			f.logWaiting("node %s at %s does not respond: %v", id, h.Address, err)
 			continue
 		}
 		switch {
 		case a.Final:
-			if final == nil || !strings.Contains(final.Error(), a.Refused) { // all may say the same
+			if final == nil || !strings.Contains(final.Error(), a.Refused) { // report each reason once
 				final = errors.Join(final, fmt.Errorf("%w: %s", ErrRefused, a.Refused))
 			}
-			continue // another one may have been given the token
+			continue // another member may have the right token
 		case a.Refused != "":
-			f.tell("%s", a.Refused)
+			f.logWaiting("%s", a.Refused)
 			continue
 		case a.ClusterID != h.ClusterID || a.Since == 0:
-			return fmt.Errorf("raftstore: node %s took this one into the cluster %q, it said that it is of %s", id, a.ClusterID, h.ClusterID)
+			return fmt.Errorf("raftstore: node %s added this node to cluster %q, but had reported cluster %s", id, a.ClusterID, h.ClusterID)
 		}
 		if err := m.identity.join(a.ClusterID, a.Since); err != nil {
 			return err
 		}
-		m.o.Logger.Info("the node was taken into a cluster", "cluster", a.ClusterID)
+		m.o.Logger.Info("this node joined a cluster", "cluster", a.ClusterID)
 		return nil
 	}
 	return final
 }
 
-// answerJoin takes a node in, as one without a vote, or says why not. A follower passes it on, once.
-func (m *Membership) answerJoin(ctx context.Context, r *joinRequest, peer string) (joinAnswer, error) {
+// handleJoin adds a node as a non-voter, or returns the reason for refusing it. A follower forwards
+// the request to the leader, at most once.
+func (m *Membership) handleJoin(ctx context.Context, r *joinRequest, peer string) (joinResponse, error) {
 	if peer != "" && peer != r.Hello.NodeID && !(r.Passed && m.belongs(peer, 0)) {
-		return joinAnswer{}, &badRequest{fmt.Errorf("raftstore: the certificate is for node %q, the request from %q", peer, r.Hello.NodeID)}
+		return joinResponse{}, &badRequest{fmt.Errorf("raftstore: the certificate is for node %q, the request from %q", peer, r.Hello.NodeID)}
 	}
 	me := m.identity.get()
 	switch {
@@ -92,19 +93,19 @@ func (m *Membership) answerJoin(ctx context.Context, r *joinRequest, peer string
 	case r.Token == "":
 		return notJoined(true, "there is a cluster already, and it takes in who knows its --join-token: give it"), nil
 	case !sameToken(strings.TrimSpace(r.Token), strings.TrimSpace(m.token())):
-		m.o.Logger.Warn("a node was refused, its join token is another one", "node", r.Hello.NodeID, "address", r.Hello.Address)
+		m.o.Logger.Warn("refused a node with a wrong join token: give all nodes the same --join-token", "node", r.Hello.NodeID, "address", r.Hello.Address)
 		return notJoined(true, "the --join-token is not that of node %s", me.NodeID), nil
 	case r.Hello.ClusterID != "" && r.Hello.ClusterID != me.ClusterID:
 		return notJoined(true, "the directory belongs to the cluster %s, this is %s: give an empty one", r.Hello.ClusterID, me.ClusterID), nil
 	case r.Hello.Protocol < Protocol-1 || r.Hello.Protocol > Protocol+1:
-		return notJoined(true, "%s", m.judge(&r.Hello).Why), nil
+		return notJoined(true, "%s", m.verify(&r.Hello).Why), nil
 	}
 	c := m.consensus()
 	if c == nil {
 		return notJoined(false, "node %s is starting", me.NodeID), nil
 	}
 	if c.State() == raft.Leader {
-		return m.takeIn(ctx, c, &r.Hello)
+		return m.addNode(ctx, c, &r.Hello)
 	}
 	leader, id := c.LeaderWithID()
 	if r.Passed || leader == "" || id == raft.ServerID(me.NodeID) {
@@ -112,8 +113,8 @@ func (m *Membership) answerJoin(ctx context.Context, r *joinRequest, peer string
 	}
 	passed := *r
 	passed.Passed = true
-	var a joinAnswer
-	if err := m.callFor(ctx, m.o.ChangeTimeout, string(leader), pathJoin, passed, &a); err != nil {
+	var a joinResponse
+	if err := m.callWithTimeout(ctx, m.o.ChangeTimeout, string(leader), pathJoin, passed, &a); err != nil {
 		return notJoined(false, "node %s, which leads, does not answer: %v", id, err), nil
 	}
 	return a, nil
@@ -130,16 +131,16 @@ func (m *Membership) token() string {
 	return m.o.Token
 }
 
-// sameToken compares in a time that does not depend on where they differ, nor on their lengths.
+// sameToken compares two tokens in constant time, even if their lengths differ.
 func sameToken(a, b string) bool {
 	x, y := sha256.Sum256([]byte(a)), sha256.Sum256([]byte(b))
 	return subtle.ConstantTimeCompare(x[:], y[:]) == 1
 }
 
-// takeIn is the leader's part of answerJoin. Which directory the node has is written down before it is a member, so
-// that another one that comes with its id is not taken for it. It may be asked again by one that did not hear the
-// answer.
-func (m *Membership) takeIn(ctx context.Context, r Consensus, h *Hello) (joinAnswer, error) {
+// addNode is the leader's part of handleJoin. It saves the node's directory id before it adds the
+// node, so that another directory cannot claim the same node id. It is idempotent, because the
+// response may be lost.
+func (m *Membership) addNode(ctx context.Context, r Consensus, h *Hello) (joinResponse, error) {
 	if err := m.beginChange(ctx); err != nil {
 		return notJoined(false, "another change of the configuration is under way: %v", err), nil
 	}
@@ -156,10 +157,10 @@ func (m *Membership) takeIn(ctx context.Context, r Consensus, h *Hello) (joinAns
 				h.NodeID, s.Address, h.NodeID), nil
 		}
 		since := k.Since
-		if since == 0 { // it was taken in, and this node has not heard from it since
+		if since == 0 { // already added, but it has sent no hello since
 			since = c.index
 		}
-		return joinAnswer{ClusterID: me.ClusterID, Since: since}, nil
+		return joinResponse{ClusterID: me.ClusterID, Since: since}, nil
 	}
 	for _, s := range c.servers {
 		if string(s.Address) == h.Address {
@@ -167,36 +168,36 @@ func (m *Membership) takeIn(ctx context.Context, r Consensus, h *Hello) (joinAns
 				s.ID, h.Address, s.ID), nil
 		}
 	}
-	if len(c.servers) >= membersMost {
+	if len(c.servers) >= maxMembers {
 		return notJoined(true, "the cluster has %d members, more it may not have", len(c.servers)), nil
 	}
 	newcomer := *h
 	newcomer.Since, newcomer.LastIndex = 0, 0
-	if err := m.peers.believe(&newcomer, m.o.Now()); err != nil {
-		return joinAnswer{}, err
+	if err := m.peers.trust(&newcomer, m.o.Now()); err != nil {
+		return joinResponse{}, err
 	}
 	f := r.AddNonvoter(raft.ServerID(h.NodeID), raft.ServerAddress(h.Address), c.index, m.o.ChangeTimeout)
 	if err := await(ctx, f); err != nil {
 		return notJoined(false, "node %s could not be taken in: %v", h.NodeID, err), nil
 	}
-	m.o.Logger.Info("a node was taken in", "node", h.NodeID, "address", h.Address, "index", f.Index())
-	return joinAnswer{ClusterID: me.ClusterID, Since: f.Index()}, nil
+	m.o.Logger.Info("added a node to the cluster", "node", h.NodeID, "address", h.Address, "index", f.Index())
+	return joinResponse{ClusterID: me.ClusterID, Since: f.Index()}, nil
 }
 
-// lead is what the leader does in each round: it gives the vote to one new node that has caught up, or writes
-// down one address that has changed. One that raft refuses, as where an address is in the configuration still as
-// another node's, holds up nobody else.
-func (m *Membership) lead(ctx context.Context, r Consensus, c *configuration) {
+// reconcileConfiguration makes at most one change per round on the leader: it promotes a new node
+// that has caught up, or updates a changed address. If raft refuses a change, for example because
+// another member still has the address, it continues with the next node.
+func (m *Membership) reconcileConfiguration(ctx context.Context, r Consensus, c *configuration) {
 	select {
 	case m.changes <- struct{}{}:
 	default:
-		return // somebody else's change first
+		return // another change is in progress
 	}
 	defer m.endChange()
 	now, commit := m.o.Now(), r.CommitIndex()
 	for _, s := range c.servers {
 		k, ok := m.peers.get(string(s.ID))
-		if s.ID == raft.ServerID(m.identity.NodeID()) { // it may have moved and been elected
+		if s.ID == raft.ServerID(m.identity.NodeID()) { // the leader's own address may have changed
 			k, ok = peer{Address: m.o.Address, admitted: true, Since: 1}, s.Suffrage == raft.Voter
 		}
 		if !ok || !k.admitted || k.Since == 0 {
@@ -218,13 +219,13 @@ func (m *Membership) lead(ctx context.Context, r Consensus, c *configuration) {
 			if ctx.Err() != nil || errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 				return
 			}
-			if m.news(about, err.Error()) {
-				m.o.Logger.Warn("the configuration could not be changed", "node", s.ID, "address", address, "error", err)
+			if m.isNewWarning(about, err.Error()) {
+				m.o.Logger.Warn("cannot change the cluster configuration, retrying", "node", s.ID, "address", address, "error", err)
 			}
 			continue
 		}
-		m.news(about, "")
+		m.isNewWarning(about, "")
 		m.o.Logger.Info("the configuration was changed", "node", s.ID, "address", address, "voter", s.Suffrage == raft.Voter || caughtUp)
-		return // the next one with the configuration that this makes
+		return // the next change needs the new configuration's index
 	}
 }

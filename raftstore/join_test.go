@@ -13,19 +13,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// peerNode is a being with raft, whose log stays from life to life.
+// A peerNode is a testNode with raft. Its log survives restarts.
 type peerNode struct {
-	*being
+	*testNode
 	id    string
 	fs    vfs.FS
 	logs  *raft.InmemStore
 	snaps *raft.InmemSnapshotStore
 	raft  *raft.Raft
 	trans *raft.InmemTransport
-	full  atomic.Bool // its disk, so that it is not fit to lead
+	full  atomic.Bool // simulates a full disk, which makes the node unfit to lead
 }
 
-// gated is raft's transport under the rules of a Membership.
+// gated is a raft transport that enforces Membership.Admit.
 type gated struct {
 	*raft.InmemTransport
 	p *peerNode
@@ -77,7 +77,7 @@ func (g gated) RequestPreVote(id raft.ServerID, to raft.ServerAddress, q *raft.R
 	return g.InmemTransport.RequestPreVote(id, to, q, a)
 }
 
-// watcher is a state machine that only hears of configurations.
+// watcher is a state machine that only reports configurations.
 type watcher struct{ p *peerNode }
 
 func (watcher) Apply(*raft.Log) any                                     { return nil }
@@ -85,19 +85,19 @@ func (watcher) Snapshot() (raft.FSMSnapshot, error)                     { return
 func (watcher) Restore(io.ReadCloser) error                             { return nil }
 func (w watcher) StoreConfiguration(index uint64, c raft.Configuration) { w.p.Configured(index, c) }
 
-// up begins a life with raft in it: as a node's start does it.
-func (p *peerNode) up(t *testing.T, n *network, address string, how ...birth) error {
-	b, err := n.tryLive(p.fs, p.id, address, how...)
+// up starts a new incarnation with raft, in the same steps as a real node.
+func (p *peerNode) up(t *testing.T, n *network, address string, opts ...nodeOption) error {
+	b, err := n.tryStartNode(p.fs, p.id, address, opts...)
 	if err != nil {
 		return err
 	}
-	p.being = b
-	return p.goOn(t, n)
+	p.testNode = b
+	return p.finishStart(t, n)
 }
 
-// goOn is the rest of a start.
-func (p *peerNode) goOn(t *testing.T, n *network) (err error) {
-	b := p.being
+// finishStart forms the cluster, greets the other nodes and starts raft.
+func (p *peerNode) finishStart(t *testing.T, n *network) (err error) {
+	b := p.testNode
 	if err := b.Form(t.Context()); err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (p *peerNode) goOn(t *testing.T, n *network) (err error) {
 
 func (p *peerNode) down(t *testing.T) {
 	t.Helper()
-	p.die()
+	p.shutDown()
 	noError(t, p.raft.Shutdown().Error())
 	noError(t, p.trans.Close())
 	p.net.mu.Lock()
@@ -150,8 +150,8 @@ func newPeerNode(id string) *peerNode {
 	return &peerNode{id: id, fs: vfs.NewMem(), logs: raft.NewInmemStore(), snaps: raft.NewInmemSnapshotStore()}
 }
 
-// three is a running cluster of n1, n2 and n3; the leader comes first.
-func three(t *testing.T, n *network) []*peerNode {
+// startCluster starts n1, n2 and n3 and returns them, the leader first.
+func startCluster(t *testing.T, n *network) []*peerNode {
 	t.Helper()
 	ps := []*peerNode{newPeerNode("n1"), newPeerNode("n2"), newPeerNode("n3")}
 	done := make(chan error, 3)
@@ -193,7 +193,7 @@ func leaderFirst(t *testing.T, ps []*peerNode) []*peerNode {
 	return sorted
 }
 
-// eventually waits, in the bubble's time, which costs none.
+// eventually polls a condition in simulated time.
 func eventually(t *testing.T, what string, is func() bool) {
 	t.Helper()
 	for range 3000 {
@@ -202,7 +202,7 @@ func eventually(t *testing.T, what string, is func() bool) {
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
-	t.Fatalf("there was never %s", what)
+	t.Fatalf("timed out waiting for %s", what)
 }
 
 func (p *peerNode) voterAt(id, address string) bool {
@@ -216,12 +216,12 @@ func inBubble(t *testing.T, fn func(t *testing.T, n *network)) {
 	synctest.Test(t, func(t *testing.T) { fn(t, newNetwork(t)) })
 }
 
-// Founders that crashed before their logs had the first entry found the cluster when they are back, whether the others
-// know yet that there is one or not.
-func TestFoundersComeBack(t *testing.T) {
+// Founders that crash before writing the first entry finish founding after a restart, whether or
+// not the others know of the cluster.
+func TestFoundingResumesAfterRestart(t *testing.T) {
 	for name, c := range map[string]struct {
-		know []int // who has written down that it is a founder
-		back []int // who crashed after that
+		know []int // nodes that have saved their membership
+		back []int // nodes that restart after that
 	}{
 		"the coordinator":                  {[]int{0}, []int{0}},
 		"the coordinator and one it asked": {[]int{0}, []int{0, 2}},
@@ -232,24 +232,24 @@ func TestFoundersComeBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, n *network) {
 				ps := []*peerNode{newPeerNode("n1"), newPeerNode("n2"), newPeerNode("n3")}
-				how := expecting(3, "a1", "a2", "a3")
+				opts := expecting(3, "a1", "a2", "a3")
 				for _, p := range ps {
-					p.being = n.live(p.fs, p.id, "a"+p.id[1:], how)
+					p.testNode = n.startNode(p.fs, p.id, "a"+p.id[1:], opts)
 				}
 				for _, i := range c.know {
-					formAll(t, 10*time.Second, ps[i].being)
+					formAll(t, 10*time.Second, ps[i].testNode)
 				}
 				done := make(chan error, len(ps))
 				for i, p := range ps {
 					if slices.Contains(c.back, i) {
-						p.die()
+						p.shutDown()
 					}
 				}
 				for i, p := range ps {
 					if slices.Contains(c.back, i) {
-						go func() { done <- p.up(t, n, "a"+p.id[1:], how) }()
+						go func() { done <- p.up(t, n, "a"+p.id[1:], opts) }()
 					} else {
-						go func() { done <- p.goOn(t, n) }()
+						go func() { done <- p.finishStart(t, n) }()
 					}
 				}
 				for range ps {
@@ -267,25 +267,25 @@ func TestFoundersComeBack(t *testing.T) {
 }
 
 func TestANodeJoinsAndGetsAVote(t *testing.T) {
-	for name, how := range map[string]birth{
+	for name, opts := range map[string]nodeOption{
 		"by the leader":                 joining("secret", "leader"),
 		"by a follower":                 joining("secret", "follower"),
 		"instead of founding a cluster": expecting(3, "follower", "leader"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, n *network) {
-				ps := three(t, n)
+				ps := startCluster(t, n)
 				n.name("leader", ps[0].address)
 				n.name("follower", ps[1].address)
 				p := newPeerNode("n4")
-				noError(t, p.up(t, n, "a4", how))
+				noError(t, p.up(t, n, "a4", opts))
 				for _, q := range append(ps, p) {
 					eventually(t, "a vote of n4 that "+q.id+" knows of", func() bool { return q.voterAt("n4", "a4") })
 				}
 				if s := p.identity.get(); s.ClusterID != ps[0].identity.ClusterID() || s.Since < 2 {
 					t.Errorf("n4 says that it is of %q since %d", s.ClusterID, s.Since)
 				}
-				// And it is itself after a restart.
+				// The node is still a member after a restart.
 				p.down(t)
 				noError(t, p.up(t, n, "a4"))
 				eventually(t, "a leader that n4 knows of", func() bool { a, _ := p.raft.LeaderWithID(); return a != "" })
@@ -294,41 +294,41 @@ func TestANodeJoinsAndGetsAVote(t *testing.T) {
 	}
 }
 
-func TestNodesThatAreNotTakenIn(t *testing.T) {
+func TestJoinRefusesInvalidNodes(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
-		tells(t, newPeerNode("n4").up(t, n, "a4", joining("wrong", "a1")), ErrRefused, "--join-token")
-		tells(t, newPeerNode("n4").up(t, n, "a4", joining("", "a1")), ErrRefused, "--join-token")
-		tells(t, newPeerNode(ps[1].id).up(t, n, "a4", joining("secret", "a1", "a2", "a3")), ErrRefused, "node "+ps[1].id)
+		ps := startCluster(t, n)
+		ErrorContains(t, newPeerNode("n4").up(t, n, "a4", joining("wrong", "a1")), ErrRefused, "--join-token")
+		ErrorContains(t, newPeerNode("n4").up(t, n, "a4", joining("", "a1")), ErrRefused, "--join-token")
+		ErrorContains(t, newPeerNode(ps[1].id).up(t, n, "a4", joining("secret", "a1", "a2", "a3")), ErrRefused, "node "+ps[1].id)
 		ps[1].down(t)
-		tells(t, newPeerNode(ps[1].id).up(t, n, "a4", joining("secret", "a1", "a2", "a3")), ErrRefused, "another directory", "cluster remove "+ps[1].id)
-		n.live(vfs.NewMem(), "n7", "a7").member("other", 1, 1)
-		tells(t, newPeerNode("n4").up(t, n, "a4", joining("secret", "a1", "a2", "a3", "a7")), ErrRefused, "2 clusters")
+		ErrorContains(t, newPeerNode(ps[1].id).up(t, n, "a4", joining("secret", "a1", "a2", "a3")), ErrRefused, "another directory", "cluster remove "+ps[1].id)
+		n.startNode(vfs.NewMem(), "n7", "a7").member("other", 1, 1)
+		ErrorContains(t, newPeerNode("n4").up(t, n, "a4", joining("secret", "a1", "a2", "a3", "a7")), ErrRefused, "2 clusters")
 		n.set("a7", nil)
 		p := newPeerNode("n4")
-		b, err := n.tryLive(p.fs, "n4", "a9", joining("secret", "a1", "a2", "a3"), func(o *MembershipOptions) { o.Address = ps[1].address })
+		b, err := n.tryStartNode(p.fs, "n4", "a9", joining("secret", "a1", "a2", "a3"), func(o *MembershipOptions) { o.Address = ps[1].address })
 		noError(t, err)
-		tells(t, b.Form(t.Context()), ErrRefused, "--cluster-advertise", "cluster remove "+ps[1].id)
+		ErrorContains(t, b.Form(t.Context()), ErrRefused, "--cluster-advertise", "cluster remove "+ps[1].id)
 		if c, _ := ps[0].configuration(); len(c.servers) != 3 {
 			t.Errorf("the members are %v", c.servers)
 		}
 	})
 }
 
-func TestNobodyIsTakenInWithoutAToken(t *testing.T) {
+func TestJoinIsDisabledWithoutToken(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
 		p := newPeerNode("n1")
 		noError(t, p.up(t, n, "a1", func(o *MembershipOptions) { o.Expect = 1 }))
 		defer p.down(t)
 		leaderFirst(t, []*peerNode{p})
-		tells(t, newPeerNode("n2").up(t, n, "a2", joining("", "a1")), ErrRefused, "--join-token", "nobody is taken in")
+		ErrorContains(t, newPeerNode("n2").up(t, n, "a2", joining("", "a1")), ErrRefused, "--join-token", "nobody is taken in")
 	})
 }
 
-func TestAnAddressThatChanged(t *testing.T) {
+func TestChangedAddressReachesConfiguration(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
-		for _, p := range []*peerNode{ps[1], ps[0]} { // a follower, and who led
+		ps := startCluster(t, n)
+		for _, p := range []*peerNode{ps[1], ps[0]} { // a follower, then the leader
 			p.down(t)
 			address := "b" + p.id[1:]
 			noError(t, p.up(t, n, address))
@@ -339,17 +339,17 @@ func TestAnAddressThatChanged(t *testing.T) {
 	})
 }
 
-// A node that moves to where another one was, which has moved, too, is a member there when that is known.
+// A node can take over the former address of another node that has moved.
 //
-// hashicorp/raft 1.8.0 has a data race of its own here, found in one of 150 runs: startStopReplication
-// changes the address of a peer that updateLastAppended reads. make test-long has this test without
-// the race detector.
-func TestANodeMovesToWhereAnotherWas(t *testing.T) {
+// hashicorp/raft 1.8.0 has a data race here, seen in one of 150 runs: startStopReplication changes
+// the address of a peer that updateLastAppended reads. make test-long runs this test without the
+// race detector.
+func TestNodeReusesAnotherNodesAddress(t *testing.T) {
 	if raceEnabled {
 		t.Skip("hashicorp/raft races with itself when an address changes")
 	}
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
+		ps := startCluster(t, n)
 		moves, was := ps[1], ps[2] // the configuration has them in this order
 		moves.down(t)
 		was.down(t)
@@ -366,25 +366,25 @@ func TestANodeMovesToWhereAnotherWas(t *testing.T) {
 
 func TestRemoval(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
+		ps := startCluster(t, n)
 		leader, gone, away := ps[0], ps[1], ps[2]
 		ctx := t.Context()
-		tells(t, gone.Remove(ctx, away.id, false), ErrNotLeading)
-		tells(t, leader.Remove(ctx, "n9", false), ErrNoMember, "n1, n2, n3")
+		ErrorContains(t, gone.Remove(ctx, away.id, false), ErrNotLeading)
+		ErrorContains(t, leader.Remove(ctx, "n9", false), ErrNoMember, "n1, n2, n3")
 
-		// With one voter away, two are needed, and each of the two is.
+		// With one voter down, the majority needs both of the others.
 		away.down(t)
 		time.Sleep(leader.o.Contact + time.Second)
-		tells(t, leader.Remove(ctx, gone.id, false), ErrUnsafe, "--force")
+		ErrorContains(t, leader.Remove(ctx, gone.id, false), ErrUnsafe, "--force")
 		noError(t, away.up(t, n, away.address, joining("secret")))
-		eventually(t, "word of "+away.id, func() bool { return leader.isAlive(away.id) })
+		eventually(t, "a response from "+away.id, func() bool { return leader.isAlive(away.id) })
 
 		noError(t, leader.Remove(ctx, gone.id, false))
-		tells(t, <-gone.ended, ErrRefused, "removed", "--join")
+		ErrorContains(t, <-gone.ended, ErrRefused, "removed", "--join")
 		gone.down(t)
-		tells(t, gone.up(t, n, gone.address), ErrIdentity, "removed", "--join")
+		ErrorContains(t, gone.up(t, n, gone.address), ErrIdentity, "removed", "--join")
 
-		// The id is free for another directory, also in the eyes of one that was away meanwhile.
+		// A new directory can reuse the id. A node that was down meanwhile accepts it too.
 		away.down(t)
 		again := newPeerNode(gone.id)
 		done := make(chan error, 1)
@@ -393,40 +393,40 @@ func TestRemoval(t *testing.T) {
 		noError(t, away.up(t, n, away.address, joining("secret")))
 		noError(t, <-done)
 		eventually(t, "a vote", func() bool { return away.voterAt(gone.id, gone.address) })
-		eventually(t, "a believing node", func() bool { return away.Admit(gone.id) == nil && again.Admit(away.id) == nil })
-		// The old directory is of no use.
+		eventually(t, "mutual admission", func() bool { return away.Admit(gone.id) == nil && again.Admit(away.id) == nil })
+		// The old directory is refused.
 		old := &peerNode{id: gone.id, fs: copyOf(t, gone.fs), logs: gone.logs, snaps: gone.snaps}
 		again.down(t)
-		tells(t, old.up(t, n, gone.address), ErrIdentity)
+		ErrorContains(t, old.up(t, n, gone.address), ErrIdentity)
 	})
 }
 
-// A node that is removed while it is away learns of it when it comes back.
+// A node that was removed while it was down finds out when it restarts.
 func TestRemovedWhileAway(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
+		ps := startCluster(t, n)
 		away := ps[2]
 		away.down(t)
 		noError(t, ps[0].Remove(t.Context(), away.id, false))
-		tells(t, away.up(t, n, away.address), ErrRefused, "removed", "--join")
-		away.die()
-		tells(t, away.up(t, n, away.address), ErrIdentity, "removed")
+		ErrorContains(t, away.up(t, n, away.address), ErrRefused, "removed", "--join")
+		away.shutDown()
+		ErrorContains(t, away.up(t, n, away.address), ErrIdentity, "removed")
 	})
 }
 
 func TestTheLastVoterStays(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
+		ps := startCluster(t, n)
 		noError(t, ps[0].Remove(t.Context(), ps[2].id, false))
-		heardFrom(t, ps[0], ps[1].id, 1)
+		awaitLiveVoters(t, ps[0], ps[1].id, 1)
 		noError(t, ps[0].Remove(t.Context(), ps[1].id, false))
-		tells(t, ps[0].Remove(t.Context(), ps[0].id, true), ErrUnsafe, "only voter", "detach")
+		ErrorContains(t, ps[0].Remove(t.Context(), ps[0].id, true), ErrUnsafe, "only voter", "detach")
 	})
 }
 
-// heardFrom waits until a leader knows that so many voters are alive without one of them:
-// it removes none before.
-func heardFrom(t *testing.T, leader *peerNode, without string, voters int) {
+// awaitLiveVoters waits until the leader counts that many live voters besides without, as Remove
+// requires.
+func awaitLiveVoters(t *testing.T, leader *peerNode, without string, voters int) {
 	t.Helper()
 	eventually(t, "a leader that has heard from the others", func() bool {
 		_, c, err := leader.leading()
@@ -434,60 +434,59 @@ func heardFrom(t *testing.T, leader *peerNode, without string, voters int) {
 	})
 }
 
-func TestALeaderThatIsToRemoveItselfHandsOver(t *testing.T) {
+func TestRemovingLeaderTransfersLeadership(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
-		tells(t, ps[0].Remove(t.Context(), ps[0].id, false), ErrNotLeading, "ask again")
+		ps := startCluster(t, n)
+		ErrorContains(t, ps[0].Remove(t.Context(), ps[0].id, false), ErrNotLeading, "ask again")
 		rest := leaderFirst(t, ps)
 		if rest[0] == ps[0] {
 			t.Fatal("it still leads")
 		}
-		heardFrom(t, rest[0], ps[0].id, 2)
+		awaitLiveVoters(t, rest[0], ps[0].id, 2)
 		noError(t, rest[0].Remove(t.Context(), ps[0].id, false))
-		tells(t, <-ps[0].ended, ErrRefused, "removed")
+		ErrorContains(t, <-ps[0].ended, ErrRefused, "removed")
 	})
 }
 
 func TestTransfer(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
+		ps := startCluster(t, n)
 		ctx := t.Context()
-		tells(t, ps[1].Transfer(ctx, ""), ErrNotLeading)
-		tells(t, ps[0].Transfer(ctx, "n9"), ErrNoMember, "n1, n2, n3")
-		tells(t, ps[0].Transferable("n9"), ErrNoMember, "n1, n2, n3")
-		tells(t, ps[1].Transferable(""), ErrNotLeading)
+		ErrorContains(t, ps[1].Transfer(ctx, ""), ErrNotLeading)
+		ErrorContains(t, ps[0].Transfer(ctx, "n9"), ErrNoMember, "n1, n2, n3")
+		ErrorContains(t, ps[0].Transferable("n9"), ErrNoMember, "n1, n2, n3")
+		ErrorContains(t, ps[1].Transferable(""), ErrNotLeading)
 		noError(t, errors.Join(ps[0].Transferable(""), ps[0].Transferable(ps[2].id), ps[0].Transferable(ps[0].id)))
 		noError(t, ps[0].Transfer(ctx, ps[0].id))
 		noError(t, ps[0].Transfer(ctx, ps[2].id))
 		eventually(t, "the new leader", func() bool { return ps[2].raft.State() == raft.Leader })
 		now := leaderFirst(t, ps)
 		noError(t, now[0].Transfer(ctx, ""))
-		eventually(t, "another one", func() bool { return now[0].raft.State() != raft.Leader })
+		eventually(t, "another leader", func() bool { return now[0].raft.State() != raft.Leader })
 		now = leaderFirst(t, ps)
 		now[1].down(t)
 		time.Sleep(now[0].o.Contact + time.Second)
-		tells(t, now[0].Transfer(ctx, now[1].id), ErrNoHeir, "not been heard")
-		tells(t, now[0].Transferable(now[1].id), ErrNoHeir, "not been heard")
+		ErrorContains(t, now[0].Transfer(ctx, now[1].id), ErrNoHeir, "not been heard")
+		ErrorContains(t, now[0].Transferable(now[1].id), ErrNoHeir, "not been heard")
 	})
 }
 
-// A leader hands over to a node that can do what it is to, as far as those say themselves.
-func TestTransferToWhoIsFit(t *testing.T) {
+func TestTransferSkipsUnfitNodes(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
+		ps := startCluster(t, n)
 		told := func(p *peerNode) bool { k, _ := ps[0].peers.get(p.id); return (k.unfit != "") == p.full.Load() }
 		ps[1].full.Store(true)
-		eventually(t, "word of the full disk", func() bool { return told(ps[1]) })
-		tells(t, ps[0].Transferable(ps[1].id), ErrNoHeir, ps[1].id, "its disk is full")
+		eventually(t, "the report of the full disk", func() bool { return told(ps[1]) })
+		ErrorContains(t, ps[0].Transferable(ps[1].id), ErrNoHeir, ps[1].id, "its disk is full")
 		c, _ := ps[0].configuration()
-		if heir, err := ps[0].heir(&c, ""); err != nil || string(heir.ID) != ps[2].id {
-			t.Errorf("%s is to lead: %v", heir.ID, err)
+		if target, err := ps[0].transferTarget(&c, ""); err != nil || string(target.ID) != ps[2].id {
+			t.Errorf("the transfer target is %s: %v", target.ID, err)
 		}
 		ps[2].full.Store(true)
-		eventually(t, "word of both", func() bool { return told(ps[2]) })
-		tells(t, ps[0].Transfer(t.Context(), ""), ErrNoHeir, ps[1].id, ps[2].id, "its disk is full")
+		eventually(t, "the report of the second full disk", func() bool { return told(ps[2]) })
+		ErrorContains(t, ps[0].Transfer(t.Context(), ""), ErrNoHeir, ps[1].id, ps[2].id, "its disk is full")
 		ps[1].full.Store(false)
-		eventually(t, "word of room", func() bool { return told(ps[1]) })
+		eventually(t, "the report of free space", func() bool { return told(ps[1]) })
 		noError(t, ps[0].Transfer(t.Context(), ""))
 		eventually(t, "the new leader", func() bool { return ps[1].raft.State() == raft.Leader })
 	})
@@ -495,7 +494,7 @@ func TestTransferToWhoIsFit(t *testing.T) {
 
 func TestMembers(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
-		ps := three(t, n)
+		ps := startCluster(t, n)
 		eventually(t, "all known", func() bool {
 			for _, m := range ps[1].Members() {
 				if !m.Voter || m.API == "" || m.Version != "v1" || m.Leader != (m.ID == ps[0].id) || m.Self != (m.ID == ps[1].id) || m.Heard.IsZero() {

@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// replicatedLog is the node as the log of its engine.
+// replicatedLog adapts a Node to engine.Log.
 type replicatedLog struct{ *Node }
 
 var (
@@ -44,11 +44,10 @@ func (l replicatedLog) Replay(from uint64, fn func(engine.Committed) error) erro
 	return err
 }
 
-// errReplayed ends a replay at what is known to be committed.
-var errReplayed = errors.New("raftstore: what follows may not be committed")
+// errReplayed stops a replay at the last entry known to be committed.
+var errReplayed = errors.New("raftstore: reached the last committed entry")
 
-// FirstIndex implements engine.Log: of an empty log nothing is missing, which was
-// checked when it was opened.
+// FirstIndex implements engine.Log. It never reports a gap, because OpenLog has checked for one.
 func (l replicatedLog) FirstIndex() uint64 {
 	first, _ := l.store.FirstIndex()
 	return min(first, l.opts.Low)
@@ -83,8 +82,8 @@ func (l replicatedLog) AppendLater(term uint64, cmd []byte, cookie any) error {
 // MayDispatch implements engine.Log.
 func (l replicatedLog) MayDispatch() bool { return l.Certain() }
 
-// Release implements engine.Log. What the log is for is as large as the state is not
-// durable: a snapshot lets raft drop the rest.
+// Release implements engine.Log. Once the log is large it requests a snapshot, which lets raft drop
+// the entries that the state no longer needs.
 func (l replicatedLog) Release(low uint64) error {
 	l.store.Hold(low)
 	if l.store.SizeBytes() >= max(l.opts.LogBytes, l.snapshotAt.Load()) {
@@ -93,8 +92,8 @@ func (l replicatedLog) Release(low uint64) error {
 	return nil
 }
 
-// CopyTo implements engine.Log. A node that has not heard of a leader since its start knows
-// only what it has applied to be committed.
+// CopyTo implements engine.Log. Until a restarted node hears from a leader, its applied index is
+// the highest index known to be committed.
 func (l replicatedLog) CopyTo(dir string, from uint64) (uint64, error) {
 	return l.store.CopyTo(dir, from, max(l.raft.CommitIndex(), l.opts.Applied))
 }
@@ -108,7 +107,7 @@ func (l replicatedLog) OldestProtocol() (protocol int, node string) {
 }
 
 // MostBytes implements engine.Log.
-func (l replicatedLog) MostBytes() int { return l.mostBytes }
+func (l replicatedLog) MostBytes() int { return l.maxCommandBytes }
 
 // Bytes implements engine.Log.
 func (l replicatedLog) Bytes() int64 { return l.store.SizeBytes() }
@@ -116,7 +115,7 @@ func (l replicatedLog) Bytes() int64 { return l.store.SizeBytes() }
 // NoSpace implements engine.Log.
 func (l replicatedLog) NoSpace() error { return l.store.NoSpace() }
 
-// closeWait is how long Close waits for what is queued.
+// closeWait is how long Close waits for queued commands.
 const closeWait = 5 * time.Second
 
 // Close implements engine.Log.
@@ -135,9 +134,9 @@ func (l replicatedLog) Close() error {
 	var err error
 	select {
 	case err = <-stopped:
-	case <-n.store.failed: // raft waits for a store that is lost, until that is closed
+	case <-n.store.failed: // raft is blocked in the failed store until that is closed
 		_ = n.store.Close()
 		err = <-stopped
 	}
-	return errors.Join(err, n.ended(), n.store.Close())
+	return errors.Join(err, n.awaitGoroutines(), n.store.Close())
 }

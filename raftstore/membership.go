@@ -19,7 +19,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// The paths of the internal HTTP that a Membership serves.
+// The internal HTTP paths that a Membership serves.
 const (
 	pathPrefix  = "/internal/v1/"
 	pathHello   = pathPrefix + "hello"
@@ -28,16 +28,16 @@ const (
 	pathJoin    = pathPrefix + "join"
 )
 
-// OwnPath reports whether a path of the internal HTTP is a Membership's, see Handle.
+// OwnPath reports whether Membership.Handle serves an internal HTTP path.
 func OwnPath(path string) bool { return strings.HasPrefix(path, pathPrefix) }
 
-// A Caller makes a call to another node's internal HTTP: a POST of body to a path. It returns when there is a whole
-// answer or ctx is done. See NewCaller.
+// A Caller posts body to a path on another node's internal HTTP server. Call returns when the
+// response is complete or ctx is done. See NewCaller.
 type Caller interface {
-	Call(ctx context.Context, address, path string, body []byte) (status int, answer []byte, err error)
+	Call(ctx context.Context, address, path string, body []byte) (status int, response []byte, err error)
 }
 
-// NewCaller makes calls by do, which is InternalClient.Do.
+// NewCaller returns a Caller that sends requests with do, usually InternalClient.Do.
 func NewCaller(do func(ctx context.Context, address string, req *fasthttp.Request, resp *fasthttp.Response) error) Caller {
 	return httpCaller(do)
 }
@@ -58,7 +58,7 @@ func (do httpCaller) Call(ctx context.Context, address, path string, body []byte
 	return resp.StatusCode(), resp.Body(), nil
 }
 
-// Consensus is what a Membership needs of *raft.Raft.
+// Consensus is the part of *raft.Raft that a Membership uses.
 type Consensus interface {
 	State() raft.RaftState
 	LeaderWithID() (raft.ServerAddress, raft.ServerID)
@@ -73,43 +73,44 @@ type Consensus interface {
 
 var _ Consensus = (*raft.Raft)(nil)
 
-// MembershipOptions are a Membership's settings. FS, Dir, Identity, Address and Caller are needed.
+// MembershipOptions configures a Membership. FS, Dir, Identity, Address and Caller are required.
 type MembershipOptions struct {
 	FS       vfs.FS
 	Dir      string // the data directory
 	Identity *Identity
 	Caller   Caller
 
-	Address string // of this node, for others: --cluster-advertise
-	API     string // of this node, for clients
-	Version string // of the program
+	Address string // this node's address for other nodes: --cluster-advertise
+	API     string // this node's address for clients
+	Version string // the program's version
 
-	// Join are addresses at which other nodes may be. The node's own may be among them. What other nodes know
-	// is found through them.
+	// Join lists seed addresses through which other nodes are discovered. It may include this node.
 	Join []string
-	// Expect is how many empty nodes found a cluster, see Form. 0: this one founds none.
+	// Expect is the number of empty nodes that found a cluster; see Form. With 0 the node only
+	// joins.
 	Expect int
-	// Token is what a node has to know to be taken in, and what this one says to be. Empty: none is taken in.
+	// Token is the join token that this node presents and requires. If empty, it lets no node join.
 	Token string
 
-	// Stopped is called once, from a goroutine of the Membership, when the node must not go on: it was removed, or
-	// others have found that it is not who it says. The process should end.
+	// Stopped is called once, on the Membership's goroutine, if the node is removed or other nodes
+	// reject its identity. The process should exit.
 	Stopped func(error)
 
-	// CallTimeout bounds a call. Default 2 s. ProbeTimeout is that of the question whether a life goes on
-	// elsewhere. Default 1 s.
+	// CallTimeout bounds a call. Default 2 s. ProbeTimeout bounds the call that asks which node is
+	// running at an address. Default 1 s.
 	CallTimeout, ProbeTimeout time.Duration
-	// GreetWait is how long Greet waits for nodes that do not answer, and GreetGrace when the majority has
-	// answered. Default 5 s and 500 ms.
+	// GreetWait is how long Greet waits for unresponsive nodes. GreetGrace shortens the wait once a
+	// majority has responded. Default 5 s and 500 ms.
 	GreetWait, GreetGrace time.Duration
-	// Interval is how often the nodes that have not been met are tried again. Default 1 s. To those that have
-	// been met hello is said every second time.
+	// Interval is the time between hellos to a node that is not admitted yet. Admitted nodes get a
+	// hello every second interval. Default 1 s.
 	Interval time.Duration
 	// ChangeTimeout bounds a change of the configuration. Default 10 s.
 	ChangeTimeout time.Duration
 
-	// PromoteEntries is how far behind the leader's commits a new node's log may be to become a voter. Default
-	// 1024. Contact is how recently a node must have answered raft to count as alive. Default 5 s.
+	// PromoteEntries is how far a new node may lag behind the commit index when it becomes a voter.
+	// Default 1024. Contact is how recently a node must have responded to raft to count as alive.
+	// Default 5 s.
 	PromoteEntries uint64
 	Contact        time.Duration
 
@@ -144,8 +145,8 @@ func (o *MembershipOptions) setDefaults() {
 	}
 }
 
-// A Membership is the node's place among the others: who they are, whether they are who they say, which of them
-// found a cluster, join it and leave it.
+// A Membership tracks and verifies the other nodes. It founds or joins a cluster, and adds and
+// removes members.
 //
 //	i, err := OpenIdentity(...)
 //	m, err := NewMembership(...)
@@ -159,20 +160,20 @@ func (o *MembershipOptions) setDefaults() {
 //	m.Start(raft, fit)
 //	m.Close()               // before raft is shut down
 //
-// # Who is believed
+// # Trust
 //
-// A node that came back with an old copy of its directory, or an empty one, has forgotten what it had voted and
-// acknowledged, and with it raft can lose what was committed. So every node keeps, of each other one, the life
-// that it last believed, and an index that the other one's log is known to have held when it was committed. Two
-// nodes exchange nothing of raft before they have said hello to each other in their present lives (Admit), and a
-// hello is believed only if it goes on from what is known: the life that is known is one of those that the
-// directory remembers, and the log does not end before the index. A node whose directory is refused for that writes it
-// down and does not start again.
+// A node that restarts with an old or empty directory has forgotten its votes and acknowledgements,
+// which can make raft lose committed entries. So every node records two facts about each peer: the
+// last trusted incarnation, and a committed index that the peer's log held.
 //
-// It is no proof: nodes that all lost their own notes, or never heard of the life in question, believe. Where there
-// is no other node there is nobody to ask.
+// Two nodes exchange no raft messages until their current incarnations have exchanged hellos (see
+// Admit). A hello is trusted only if it lists the recorded incarnation and its log reaches the
+// recorded index. A node that fails this check marks its directory as unusable.
 //
-// All methods may be called from any goroutine. Start begins one goroutine, which Close ends.
+// The check is best effort. It passes if all peers have lost their records or never saw the newer
+// incarnation, or if there are no peers.
+//
+// A Membership is safe for concurrent use. Start starts one goroutine, and Close stops it.
 type Membership struct {
 	o        MembershipOptions
 	identity *Identity
@@ -180,26 +181,26 @@ type Membership struct {
 
 	newToken atomic.Pointer[string] // replaces o.Token; nil until SetToken
 
-	meeting sync.Mutex    // held from judging a hello until it is taken over
-	changes chan struct{} // a place for one change of the configuration at a time; a channel, as raft is waited for
+	trustMu sync.Mutex    // makes verifying and recording a hello atomic
+	changes chan struct{} // serializes configuration changes; waits are cancelable
 
-	mu      sync.Mutex // below
-	last    func() (index, term uint64)
-	tried   bool // Greet has asked the others whether they would believe this node
-	raft    Consensus
-	fit     func() error // nil: nothing has been started
-	config  configuration
-	met     map[string]string // addresses that others told of, by node; at most peersKept
-	warned  map[string]string // what was last logged of a node; at most peersKept
-	stopped bool
+	mu          sync.Mutex // guards the fields below
+	last        func() (index, term uint64)
+	trialPassed bool // Greet's trial round has passed
+	raft        Consensus
+	fit         func() error // nil before Start
+	config      configuration
+	discovered  map[string]string // addresses learned from hellos, by node; at most maxPeers
+	warned      map[string]string // last warning, by subject; at most maxPeers
+	stopped     bool
 
-	wake    chan struct{} // has Form and the loop look again; one is enough
+	wake    chan struct{} // wakes Form; capacity 1
 	done    chan struct{} // closed by Close
 	closing sync.Once
 	loop    sync.WaitGroup
 }
 
-// configuration is a committed one.
+// A configuration is a committed raft configuration.
 type configuration struct {
 	index   uint64 // 0: none is known
 	servers []raft.Server
@@ -225,11 +226,11 @@ func (c *configuration) voters() (n int) {
 	return n
 }
 
-// NewMembership reads what is known of other nodes.
+// NewMembership returns a Membership with the peer records saved in o.Dir.
 func NewMembership(o MembershipOptions) (*Membership, error) {
 	o.setDefaults()
 	if o.Address == "" {
-		return nil, errors.New("raftstore: the node has no address for others: give --cluster-advertise")
+		return nil, errors.New("raftstore: the node has no advertised address: give --cluster-advertise")
 	}
 	if o.Expect < 0 || o.Expect > 9 {
 		return nil, fmt.Errorf("raftstore: --bootstrap-expect %d: give 1 to 9", o.Expect)
@@ -240,23 +241,24 @@ func NewMembership(o MembershipOptions) (*Membership, error) {
 	}
 	return &Membership{
 		o: o, identity: o.Identity, peers: p,
-		met: map[string]string{}, warned: map[string]string{},
+		discovered: map[string]string{}, warned: map[string]string{},
 		changes: make(chan struct{}, 1),
 		wake:    make(chan struct{}, 1),
 		done:    make(chan struct{}),
 	}, nil
 }
 
-// Opened says where the log or the snapshot ends, from now on. Until then a node of a cluster answers no hello: that
-// its log is empty is not what is meant. Until Greet has asked the others, it answers only those that ask, too.
+// Opened sets the function that returns the last position of the log or the snapshot. Until then a
+// member responds to no hello, because its log would appear empty. Until Greet's trial round has
+// passed, it responds only to trial hellos.
 func (m *Membership) Opened(last func() (index, term uint64)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.last = last
 }
 
-// Configured takes note of a configuration that is committed: of the one of the newest snapshot at the start and
-// after a restore, and of each that raft hands to the state machine.
+// Configured records a committed configuration. Call it with the newest snapshot's configuration at
+// startup and after a restore, and with each configuration that raft applies.
 func (m *Membership) Configured(index uint64, c raft.Configuration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -272,17 +274,18 @@ func (m *Membership) configuration() (c configuration, known bool) {
 	return m.config, m.config.index > 0
 }
 
-// belongs reports whether a node that was taken in at index since is a member of the cluster as far as this one knows.
-// As long as no configuration is known, all are that say so. One that was taken in later than that is believed, too:
-// after a start the newest configuration known to be committed is that of the snapshot, until a leader commits, for which
-// those who were taken in since may be needed. Whether they have a vote is raft's to know.
+// belongs reports whether a node that was added at index since may be a member.
+//
+// That includes a node added after the known configuration, and any node if none is known. After a
+// restart only the snapshot's configuration is known to be committed, and electing a leader may
+// need the nodes added later. raft decides whether they may vote.
 func (m *Membership) belongs(id string, since uint64) bool {
 	c, known := m.configuration()
 	return !known || c.has(id) || since > c.index
 }
 
-// Admit is nil if raft may talk to the node in this life of ours, over connections that it has accepted as well as
-// over those that it makes. If not, hello is said to it soon.
+// Admit returns nil if raft may exchange messages with the node, in either direction. Otherwise the
+// node gets a hello in the next round.
 func (m *Membership) Admit(id string) error {
 	if k, ok := m.peers.get(id); ok && k.admitted && !k.unsaved {
 		return nil
@@ -291,7 +294,8 @@ func (m *Membership) Admit(id string) error {
 	return fmt.Errorf("raftstore: node %s has not been met yet", id)
 }
 
-// Observe notes a node's answer to an append; without, no node counts as alive and none gets a vote. It is cheap.
+// Observe records a node's AppendEntries response. Liveness and promotion depend on these calls,
+// which are cheap.
 func (m *Membership) Observe(id string, a Acknowledgement) {
 	m.peers.observe(id, a, m.o.Now())
 }
@@ -303,14 +307,14 @@ func (m *Membership) signal() {
 	}
 }
 
-// consensus is raft, nil before Start.
+// consensus returns raft, or nil before Start.
 func (m *Membership) consensus() Consensus {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.raft
 }
 
-// hello is what this node says of itself.
+// hello returns this node's current Hello.
 func (m *Membership) hello() Hello {
 	me := m.identity.get()
 	h := Hello{
@@ -321,8 +325,8 @@ func (m *Membership) hello() Hello {
 	}
 	m.mu.Lock()
 	last, r, fit := m.last, m.raft, m.fit
-	h.Trial = last != nil && !m.tried
-	maps.Copy(h.Peers, m.met)
+	h.Trial = last != nil && !m.trialPassed
+	maps.Copy(h.Peers, m.discovered)
 	m.mu.Unlock()
 	if me.ClusterID == "" {
 		h.Expect = m.o.Expect
@@ -342,43 +346,45 @@ func (m *Membership) hello() Hello {
 	return h
 }
 
-// presentable reports whether the node can say what it is asked for in a hello: a member knows where its log ends when
-// it is open. That of a founder in its first life is empty before; in a later one its directory may be a copy. Whoever
-// asks in earnest takes note of the answer, which has to wait until this node was tried, see Greet.
-func (m *Membership) presentable(trial bool) bool {
+// readyForHello reports whether the node can respond to a hello.
+//
+// A member must have opened its log to report the last index. Only a founder's first incarnation is
+// known to have an empty log; a later one may run on a copied directory. The sender of a regular
+// hello records the response, so that also waits for Greet's trial round.
+func (m *Membership) readyForHello(trial bool) bool {
 	m.mu.Lock()
-	opened := m.last != nil && (trial || m.tried)
+	opened := m.last != nil && (trial || m.trialPassed)
 	m.mu.Unlock()
 	me := m.identity.get()
 	return opened || me.ClusterID == "" || me.Founders != nil && len(me.Lives) == 1
 }
 
-// learn takes note of a node's address and those that it knows. They are only where to ask.
+// learn records the addresses in a hello. They are used for discovery and imply no trust.
 func (m *Membership) learn(h *Hello) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.meetLocked(h.NodeID, h.Address)
+	m.discoverLocked(h.NodeID, h.Address)
 	n := 0
 	for id, address := range h.Peers {
 		if n++; n > helloPeers {
 			return
 		}
-		if _, ok := m.met[id]; !ok {
-			m.meetLocked(id, address)
+		if _, ok := m.discovered[id]; !ok {
+			m.discoverLocked(id, address)
 		}
 	}
 }
 
-func (m *Membership) meetLocked(id, address string) {
+func (m *Membership) discoverLocked(id, address string) {
 	if id == m.identity.NodeID() || address == "" || ValidNodeID(id) != nil {
 		return
 	}
-	if _, ok := m.met[id]; ok || len(m.met) < peersKept {
-		m.met[id] = address
+	if _, ok := m.discovered[id]; ok || len(m.discovered) < maxPeers {
+		m.discovered[id] = address
 	}
 }
 
-// targets are the addresses at which other nodes may be, each once.
+// targets returns all known addresses of other nodes, without duplicates.
 func (m *Membership) targets() []string {
 	set := map[string]bool{}
 	for _, a := range m.o.Join {
@@ -388,7 +394,7 @@ func (m *Membership) targets() []string {
 		set[a] = true
 	}
 	m.mu.Lock()
-	for _, a := range m.met {
+	for _, a := range m.discovered {
 		set[a] = true
 	}
 	for _, s := range m.config.servers {
@@ -399,15 +405,15 @@ func (m *Membership) targets() []string {
 	return slices.Sorted(maps.Keys(set))
 }
 
-// errStarting means that a node is there and cannot answer yet.
+// errStarting means that a node is reachable but cannot respond yet.
 var errStarting = errors.New("raftstore: the node is starting")
 
-// call asks another node. answer is filled in from its JSON.
-func (m *Membership) call(ctx context.Context, address, path string, request, answer any) error {
-	return m.callFor(ctx, m.o.CallTimeout, address, path, request, answer)
+// call sends a JSON request to another node and decodes the response.
+func (m *Membership) call(ctx context.Context, address, path string, request, response any) error {
+	return m.callWithTimeout(ctx, m.o.CallTimeout, address, path, request, response)
 }
 
-func (m *Membership) callFor(ctx context.Context, timeout time.Duration, address, path string, request, answer any) error {
+func (m *Membership) callWithTimeout(ctx context.Context, timeout time.Duration, address, path string, request, response any) error {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return fmt.Errorf("raftstore: %w", err)
@@ -422,17 +428,17 @@ func (m *Membership) callFor(ctx context.Context, timeout time.Duration, address
 		return errStarting
 	}
 	if status != http.StatusOK {
-		return fmt.Errorf("raftstore: node at %s answered %d: %.200s", address, status, text)
+		return fmt.Errorf("raftstore: node at %s returned status %d: %.200s", address, status, text)
 	}
-	if err := json.Unmarshal(text, answer); err != nil {
+	if err := json.Unmarshal(text, response); err != nil {
 		return fmt.Errorf("raftstore: node at %s: %w", address, err)
 	}
 	return nil
 }
 
-// Handle answers a request of another node: what the internal server has for paths that begin with /internal/v1/.
-// peer is the node that it came from, as its certificate proves, or empty. body is not kept.
-func (m *Membership) Handle(ctx context.Context, path, peer string, body []byte) (status int, answer []byte) {
+// Handle serves another node's request for a path below /internal/v1/. peer is the node id in the
+// sender's certificate, or "". Handle does not retain body.
+func (m *Membership) Handle(ctx context.Context, path, peer string, body []byte) (status int, response []byte) {
 	var reply any
 	var err error
 	switch path {
@@ -443,19 +449,19 @@ func (m *Membership) Handle(ctx context.Context, path, peer string, body []byte)
 		if err = decode(body, &h, &h, peer); err != nil {
 			break
 		}
-		if !m.presentable(h.Trial) {
+		if !m.readyForHello(h.Trial) {
 			return http.StatusServiceUnavailable, []byte(errStarting.Error())
 		}
-		reply, err = m.answerHello(ctx, &h)
+		reply, err = m.handleHello(ctx, &h)
 	case pathPromise:
 		var r promiseRequest
 		if err = decode(body, &r, &r.Hello, peer); err == nil {
-			reply, err = m.answerPromise(&r)
+			reply, err = m.handlePromise(&r)
 		}
 	case pathJoin:
 		var r joinRequest
 		if err = decode(body, &r, &r.Hello, ""); err == nil {
-			reply, err = m.answerJoin(ctx, &r, peer)
+			reply, err = m.handleJoin(ctx, &r, peer)
 		}
 	default:
 		return http.StatusNotFound, []byte("no such path")
@@ -465,19 +471,19 @@ func (m *Membership) Handle(ctx context.Context, path, peer string, body []byte)
 	case errors.As(err, &bad):
 		return http.StatusBadRequest, []byte(err.Error())
 	case err != nil:
-		m.o.Logger.Error("another node's request could not be answered", "path", path, "error", err)
+		m.o.Logger.Error("cannot handle another node's request", "path", path, "error", err)
 		return http.StatusInternalServerError, []byte(err.Error())
 	}
-	if answer, err = json.Marshal(reply); err != nil {
+	if response, err = json.Marshal(reply); err != nil {
 		return http.StatusInternalServerError, []byte(err.Error())
 	}
-	return http.StatusOK, answer
+	return http.StatusOK, response
 }
 
-// badRequest is the other side's mistake.
+// A badRequest is an error caused by the sender.
 type badRequest struct{ error }
 
-// decode reads a request that begins with a hello, which must be from the peer whose certificate it came with.
+// decode parses a request that contains the hello h, and checks h against the sender's certificate.
 func decode(body []byte, request any, h *Hello, peer string) error {
 	if err := json.Unmarshal(body, request); err != nil {
 		return &badRequest{err}

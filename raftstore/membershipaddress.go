@@ -6,18 +6,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ServerAddr implements raft.ServerAddressProvider: where a node is, as it has said itself in its present life. The
-// configuration has a new address only when a leader has written it there, and there may be none before nodes
-// that have moved have asked each other for their votes. An error has raft take the address of the configuration.
+// ServerAddr implements raft.ServerAddressProvider. It returns the address from the node's latest
+// hello. Only a leader can update the configuration, and nodes that have moved must reach each
+// other to elect one. On an error raft uses the address in the configuration.
 func (m *Membership) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	if k, ok := m.peers.get(string(id)); ok && k.admitted && k.Address != "" {
 		return raft.ServerAddress(k.Address), nil
 	}
-	return "", fmt.Errorf("raftstore: node %s has not said yet where it is", id)
+	return "", fmt.Errorf("raftstore: node %s has not reported its address yet", id)
 }
 
-// NodeOf is the node that was met and says that it is at an address, which no two are, see misplaced. It is for
-// StreamOptions.NodeOf.
+// NodeOf returns the admitted node at an address, for StreamOptions.NodeOf. There is at most one.
 func (m *Membership) NodeOf(address string) (id string, ok bool) {
 	m.peers.mu.Lock()
 	defer m.peers.mu.Unlock()

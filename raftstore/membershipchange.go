@@ -11,31 +11,31 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// How a change of the membership is refused. The texts say what to do.
+// Errors of a refused membership change.
 var (
 	// ErrNoMember means that no member has the id.
 	ErrNoMember = errors.New("no such member")
-	// ErrNotLeading means that another node leads, or none: the request is to go to the leader.
+	// ErrNotLeading means that this node is not the leader. Send the request to the leader.
 	ErrNotLeading = errors.New("this node does not lead")
 	// ErrUnsafe means that the cluster would lose its majority.
 	ErrUnsafe = errors.New("the cluster would be left without a majority")
-	// ErrNoHeir means that the node that was named, or any other, cannot take over.
+	// ErrNoHeir means that the requested node cannot become the leader, or that no node can.
 	ErrNoHeir = errors.New("the leadership cannot be handed over")
 )
 
-// A Member is a node of the cluster as this one sees it.
+// A Member is this node's view of a cluster member.
 type Member struct {
 	ID, Address string
-	API         string // empty as long as it was not met
-	Version     string // of its program
+	API         string // empty before its first hello
+	Version     string // its program's version
 	Voter       bool
 	Self        bool
 	Leader      bool
-	LastIndex   uint64    // where its log ended when it was last heard; of itself, now
-	Heard       time.Time // when it was last heard; zero: not in this life
+	LastIndex   uint64    // the last log index that it reported
+	Heard       time.Time // time of the last contact; zero if none since this node started
 }
 
-// Members are those of the committed configuration, by id.
+// Members returns the members of the committed configuration, sorted by id.
 func (m *Membership) Members() []Member {
 	c, _ := m.configuration()
 	me := m.hello()
@@ -53,7 +53,7 @@ func (m *Membership) Members() []Member {
 	return list
 }
 
-// beginChange waits for its turn to change the configuration, which endChange ends.
+// beginChange waits for exclusive access to the configuration. endChange releases it.
 func (m *Membership) beginChange(ctx context.Context) error {
 	select {
 	case m.changes <- struct{}{}:
@@ -65,7 +65,7 @@ func (m *Membership) beginChange(ctx context.Context) error {
 
 func (m *Membership) endChange() { <-m.changes }
 
-// leading is raft and the configuration, if this node leads.
+// leading returns raft and the configuration, or ErrNotLeading.
 func (m *Membership) leading() (Consensus, configuration, error) {
 	r := m.consensus()
 	c, known := m.configuration()
@@ -75,9 +75,11 @@ func (m *Membership) leading() (Consensus, configuration, error) {
 	return r, c, nil
 }
 
-// Remove takes a member out of the cluster; on the leader only. It returns when that is committed. The last voter is
-// never removed, and none whose removal leaves no majority of nodes that are alive, unless force is set. A leader that
-// is to remove itself hands over instead, and returns ErrNotLeading: the new leader is to be asked.
+// Remove removes a member and waits for the commit. It must be called on the leader.
+//
+// It never removes the last voter. Unless force is set, it also refuses a removal that would leave
+// no live majority. A leader asked to remove itself transfers the leadership and returns
+// ErrNotLeading; the caller then asks the new leader.
 func (m *Membership) Remove(ctx context.Context, id string, force bool) error {
 	if err := m.beginChange(ctx); err != nil {
 		return err
@@ -113,8 +115,9 @@ func (m *Membership) Remove(ctx context.Context, id string, force bool) error {
 	return nil
 }
 
-// Transfer makes another node lead: the one with the id, or, when it is empty, the one that is the most up to date. On the
-// leader only. It returns when the other one has been told to; whether it wins its election is seen by who leads.
+// Transfer transfers the leadership to the node id, or to the most up-to-date node if id is empty.
+// It must be called on the leader. Success means that the target was asked to campaign, not that it
+// won.
 func (m *Membership) Transfer(ctx context.Context, id string) error {
 	if err := m.beginChange(ctx); err != nil {
 		return err
@@ -127,17 +130,18 @@ func (m *Membership) Transfer(ctx context.Context, id string) error {
 	return m.transfer(ctx, r, &c, id)
 }
 
-// Transferable is the error that Transfer is going to have, as far as that is known before.
+// Transferable runs Transfer's checks without transferring.
 func (m *Membership) Transferable(id string) error {
 	_, c, err := m.leading()
 	if err == nil {
-		_, err = m.heir(&c, id)
+		_, err = m.transferTarget(&c, id)
 	}
 	return err
 }
 
-// heir is the node with the id, or the best if that is empty, if it can take over, or leads.
-func (m *Membership) heir(c *configuration, id string) (raft.Server, error) {
+// transferTarget returns the node id if it is the leader or can become it. If id is empty, it picks
+// the best candidate.
+func (m *Membership) transferTarget(c *configuration, id string) (raft.Server, error) {
 	if id == "" {
 		best, unfit := m.successor(c)
 		switch {
@@ -162,26 +166,26 @@ func (m *Membership) heir(c *configuration, id string) (raft.Server, error) {
 	if k, _ := m.peers.get(id); k.unfit != "" {
 		return s, fmt.Errorf("%w: node %s is not fit to lead: %s", ErrNoHeir, id, k.unfit)
 	}
-	if m.balked(s.ID) {
-		return s, fmt.Errorf("%w: node %s: %w", ErrNoHeir, id, errBalked)
+	if m.transferFailed(s.ID) {
+		return s, fmt.Errorf("%w: node %s: %w", ErrNoHeir, id, ErrTransferFailed)
 	}
 	return s, nil
 }
 
 func (m *Membership) transfer(ctx context.Context, r Consensus, c *configuration, id string) error {
-	s, err := m.heir(c, id)
-	if err != nil || string(s.ID) == m.identity.NodeID() { // it leads
+	s, err := m.transferTarget(c, id)
+	if err != nil || string(s.ID) == m.identity.NodeID() { // the target is already the leader
 		return err
 	}
 	if err := await(ctx, r.LeadershipTransferToServer(s.ID, s.Address)); err != nil {
 		return fmt.Errorf("transfer the leadership to node %s: %w", s.ID, err)
 	}
-	m.o.Logger.Info("the leadership was handed over", "to", s.ID)
+	m.o.Logger.Info("transferred the leadership", "to", s.ID)
 	return nil
 }
 
-// successor is the other voter that is alive and fit to lead, and whose log is the longest; empty: there is none, and
-// unfit says why those that are alive are not.
+// successor returns the live, healthy voter with the longest log, other than this node. If there is
+// none, id is empty and unfit explains why each live voter was excluded.
 func (m *Membership) successor(c *configuration) (id, unfit string) {
 	var longest uint64
 	var why []string
@@ -189,8 +193,8 @@ func (m *Membership) successor(c *configuration) (id, unfit string) {
 		k, known := m.peers.get(string(s.ID))
 		switch {
 		case !known || s.Suffrage != raft.Voter || !m.isAlive(string(s.ID)):
-		case m.balked(s.ID):
-			why = append(why, fmt.Sprintf("node %s: %v", s.ID, errBalked))
+		case m.transferFailed(s.ID):
+			why = append(why, fmt.Sprintf("node %s: %v", s.ID, ErrTransferFailed))
 		case k.unfit != "":
 			why = append(why, fmt.Sprintf("node %s: %s", s.ID, k.unfit))
 		case id == "" || k.last > longest:
@@ -200,13 +204,13 @@ func (m *Membership) successor(c *configuration) (id, unfit string) {
 	return id, strings.Join(why, "; ")
 }
 
-// balked reports whether raft would not try to hand over to a node.
-func (m *Membership) balked(id raft.ServerID) bool {
-	r, ok := m.consensus().(interface{ Balked(raft.ServerID) bool })
-	return ok && r.Balked(id)
+// transferFailed reports whether a transfer to the node has already failed in this term.
+func (m *Membership) transferFailed(id raft.ServerID) bool {
+	r, ok := m.consensus().(interface{ TransferFailed(raft.ServerID) bool })
+	return ok && r.TransferFailed(id)
 }
 
-// alive counts the voters that have been heard lately, this node among them, without one.
+// alive counts the live voters, including this node and excluding the node without.
 func (m *Membership) alive(c *configuration, without string) (n int) {
 	for _, s := range c.servers {
 		if id := string(s.ID); id != without && s.Suffrage == raft.Voter && (id == m.identity.NodeID() || m.isAlive(id)) {
@@ -216,8 +220,8 @@ func (m *Membership) alive(c *configuration, without string) (n int) {
 	return n
 }
 
-// isAlive reports whether a node answers raft, which that it says hello does not tell: a leader that counts on it for a
-// majority steps down when it does not.
+// isAlive reports whether a node has recently responded to raft. Hellos do not count, because only
+// raft's responses keep a leader from stepping down.
 func (m *Membership) isAlive(id string) bool {
 	k, ok := m.peers.get(id)
 	return ok && k.admitted && m.o.Now().Sub(k.answered) < m.o.Contact
@@ -232,7 +236,8 @@ func (c *configuration) names() string {
 	return strings.Join(ids, ", ")
 }
 
-// await waits for a future, which raft answers when it is shut down, or for ctx: then the outcome is unknown.
+// await waits for f. If ctx ends first, the outcome is unknown, and the goroutine exits at the
+// latest when raft shuts down.
 func await(ctx context.Context, f raft.Future) error {
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()

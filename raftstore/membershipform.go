@@ -9,34 +9,30 @@ import (
 	"time"
 )
 
-// Form returns when the node belongs to a cluster: at once if it does already, else when it has founded one with
-// others (Expect) or was taken into one that is there (Join, Token). ErrRefused and ErrIdentity are for good;
-// anything else it tries again until ctx is done.
+// Form returns once the node belongs to a cluster. A new node founds one with other nodes (Expect)
+// or joins an existing one (Join, Token). Form retries until ctx is done, but ErrRefused and
+// ErrIdentity are permanent.
 //
 // # Founding
 //
-// Expect empty nodes that know of each other found a cluster; the one with the smallest id coordinates. It must
-// never be two clusters, whoever sees whom and whoever dies when:
+// Expect empty nodes found a cluster with a two-phase commit, coordinated by the node with the
+// smallest id. No partition or crash may result in two clusters:
 //
-//	coordinator                                the others
-//	draws a cluster id, writes down
-//	its proposal as its own promise ──────►    promises itself to it, durably, if it is empty and
-//	                                           promised to no other
-//	all have promised: writes down that  ◄──
-//	it is a member. That is the moment at
-//	which the cluster exists.
-//	says so in its hello              ──────►  write down that they are members
-//	all write the same first entry to their log, see Identity.Found
+//  1. The coordinator picks a cluster id and saves the proposal as its own promise.
+//  2. Each other founder saves a promise, if it is empty and has made no other promise.
+//  3. With all promises in, the coordinator saves its membership. The cluster now exists.
+//  4. The others see the cluster id in a hello and save their membership.
+//  5. All write the same first log entry; see Identity.Found.
 //
-// A promise is void only when its coordinator, in the same directory, has another one or none: then the proposal was
-// given up, and it was not decided. Of two coordinators that are in each other's way the smaller id stays. A node
-// that has promised itself waits for its coordinator; if that one's directory is lost before the cluster
-// exists, nothing was accepted yet, and the others' directories have to be emptied.
+// A node withdraws its promise only if the coordinator, still on the same directory, reports a
+// different proposal or none. That proves that the proposal was abandoned. Of two competing
+// coordinators, the smaller id wins. If the coordinator's directory is lost during founding, the
+// operator must empty the other directories; no send has been accepted at that point.
 func (m *Membership) Form(ctx context.Context) error {
 	if m.identity.ClusterID() != "" {
 		return nil
 	}
-	f := former{m: m, warned: map[string]time.Time{}}
+	f := formation{m: m, warned: map[string]time.Time{}}
 	for {
 		if err := f.round(ctx); err != nil && !errors.Is(err, errSuperseded) {
 			return err
@@ -53,10 +49,10 @@ func (m *Membership) Form(ctx context.Context) error {
 	}
 }
 
-// former is Form's own.
-type former struct {
-	m    *Membership
-	told string // what was last logged
+// A formation holds the state of one call of Form.
+type formation struct {
+	m          *Membership
+	lastReason string // the reason logged last
 
 	warned map[string]time.Time // when each address of Join was last logged as unreachable
 }
@@ -65,7 +61,7 @@ type former struct {
 const unreachableLogInterval = 10 * time.Second
 
 // warnUnreachable logs why an address of Join did not respond.
-func (f *former) warnUnreachable(address string, err error) {
+func (f *formation) warnUnreachable(address string, err error) {
 	now := f.m.o.Now()
 	if errors.Is(err, errStarting) || !slices.Contains(f.m.o.Join, address) || now.Sub(f.warned[address]) < unreachableLogInterval {
 		return
@@ -74,48 +70,48 @@ func (f *former) warnUnreachable(address string, err error) {
 	f.m.o.Logger.Warn("cannot reach an address of --join, still trying: start that node, or give its --cluster-addr", "address", address, "error", err)
 }
 
-// tell logs what the node waits for, once.
-func (f *former) tell(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); text != f.told {
-		f.told = text
+// logWaiting logs why the node is waiting, unless the reason is unchanged.
+func (f *formation) logWaiting(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); text != f.lastReason {
+		f.lastReason = text
 		f.m.o.Logger.Info("waiting for a cluster", "why", text)
 	}
 }
 
-// round asks all others once and does what follows from it.
-func (f *former) round(ctx context.Context) error {
+// round sends a hello to all known addresses, then takes the next step to found or join a cluster.
+func (f *formation) round(ctx context.Context) error {
 	m := f.m
-	// What the others say is held against the promise that there was when they were asked: an answer from before
-	// a promise would make it look void.
+	// Read the promise before sending the hellos. A response older than the promise would make the
+	// proposal look abandoned.
 	me := m.identity.get()
 	others := map[string]*Hello{} // by node
 	var final error
-	for r := range m.sayAll(ctx, m.targets()) {
+	for r := range m.sendHellos(ctx, m.targets()) {
 		switch {
 		case r.err != nil && ctx.Err() == nil:
 			f.warnUnreachable(r.address, r.err)
 		case r.err != nil || r.self:
-		case r.answer.Refusal != nil && r.answer.Refusal.Final:
-			final = r.answer.Refusal.err()
-		case r.answer.Refusal != nil:
-			f.tell("%s", r.answer.Refusal.Why)
-		case r.judged != nil:
-			f.tell("%s", r.judged.Why)
+		case r.response.Refusal != nil && r.response.Refusal.Final:
+			final = r.response.Refusal.err()
+		case r.response.Refusal != nil:
+			f.logWaiting("%s", r.response.Refusal.Why)
+		case r.rejection != nil:
+			f.logWaiting("%s", r.rejection.Why)
 		default:
-			others[r.answer.Hello.NodeID] = &r.answer.Hello
+			others[r.response.Hello.NodeID] = &r.response.Hello
 		}
 	}
 	if final != nil {
 		return final
 	}
 	if p := me.Promise; p != nil && p.Coordinator.Directory != me.Directory {
-		return f.promised(p, others)
+		return f.followProposal(p, others)
 	}
 	for _, h := range others {
 		if h.ClusterID == "" {
 			continue
 		}
-		if me.Promise != nil { // ours, and not decided
+		if me.Promise != nil { // this node's own undecided proposal
 			if err := m.identity.release(me.Promise); err != nil {
 				return err
 			}
@@ -123,14 +119,14 @@ func (f *former) round(ctx context.Context) error {
 		return f.join(ctx, others)
 	}
 	if m.o.Expect == 0 {
-		f.tell("no cluster was found at --join %v", m.o.Join)
+		f.logWaiting("no cluster was found at --join %v", m.o.Join)
 		return nil
 	}
-	return f.found(ctx, &me, others)
+	return f.coordinate(ctx, &me, others)
 }
 
-// promised is the round of a node that has promised itself to another one's proposal.
-func (f *former) promised(p *Proposal, others map[string]*Hello) error {
+// followProposal is the step of a node that has promised to join another node's proposal.
+func (f *formation) followProposal(p *Proposal, others map[string]*Hello) error {
 	m := f.m
 	for _, h := range others {
 		if h.ClusterID == p.ClusterID {
@@ -139,13 +135,13 @@ func (f *former) promised(p *Proposal, others map[string]*Hello) error {
 	}
 	switch coordinator := others[p.Coordinator.ID]; {
 	case coordinator == nil:
-		f.tell("node %s, which founds the cluster, does not answer", p.Coordinator.ID)
+		f.logWaiting("node %s, which is founding the cluster, does not respond", p.Coordinator.ID)
 		return nil
 	case coordinator.Directory != p.Coordinator.Directory:
 		return fmt.Errorf("%w: node %s has lost its directory while the cluster was founded: empty this node's directory and those of the other new nodes, and start them again",
 			ErrIdentity, p.Coordinator.ID)
 	case p.same(coordinator.Promise):
-		f.tell("node %s founds the cluster and has not finished", p.Coordinator.ID)
+		f.logWaiting("node %s has not finished founding the cluster", p.Coordinator.ID)
 		return nil
 	}
 	return m.identity.release(p)
@@ -159,19 +155,19 @@ func (m *Membership) adopt(p *Proposal) error {
 	return nil
 }
 
-// found is the round of a node that waits for others to found a cluster with.
-func (f *former) found(ctx context.Context, me *self, others map[string]*Hello) error {
+// coordinate proposes a cluster and collects the promises, if this node is the coordinator.
+func (f *formation) coordinate(ctx context.Context, me *Record, others map[string]*Hello) error {
 	m := f.m
-	founders, inTheWay := f.founders(me, others)
+	founders, yield := f.founders(me, others)
 	if founders == nil {
-		if inTheWay && me.Promise != nil {
+		if yield && me.Promise != nil {
 			return m.identity.release(me.Promise)
 		}
 		return nil
 	}
 	p := me.Promise
 	if p == nil || !slices.Equal(p.Founders, founders) {
-		p = &Proposal{ClusterID: drawID(), Number: me.Proposals + 1, Founders: founders,
+		p = &Proposal{ClusterID: randomID(), Number: me.Proposals + 1, Founders: founders,
 			Coordinator: Founder{ID: me.NodeID, Directory: me.Directory, Address: m.o.Address}}
 		if err := m.identity.propose(p); err != nil {
 			return err
@@ -181,15 +177,15 @@ func (f *former) found(ctx context.Context, me *self, others map[string]*Hello) 
 		if founder.ID == me.NodeID {
 			continue
 		}
-		var a promiseAnswer
+		var a promiseResponse
 		if err := m.call(ctx, founder.Address, pathPromise, promiseRequest{m.hello(), *p}, &a); err != nil {
-			f.tell("node %s at %s does not answer: %v", founder.ID, founder.Address, err)
+			f.logWaiting("node %s at %s does not respond: %v", founder.ID, founder.Address, err)
 			return nil
 		}
 		if a.Promised {
 			continue
 		}
-		f.tell("node %s does not take part: %s", founder.ID, a.Why)
+		f.logWaiting("node %s does not take part: %s", founder.ID, a.Why)
 		if a.To == "" || a.To < me.NodeID {
 			return m.identity.release(p)
 		}
@@ -198,19 +194,19 @@ func (f *former) found(ctx context.Context, me *self, others map[string]*Hello) 
 	return m.adopt(p)
 }
 
-// founders are those of the cluster that this node is to coordinate, nil when it is not to, or not yet. inTheWay
-// tells that what it has proposed before is to be given up.
-func (f *former) founders(me *self, others map[string]*Hello) (founders []Founder, inTheWay bool) {
+// founders returns the founders to propose, or nil if this node should not coordinate now. yield
+// means that it must abandon its proposal in favor of another coordinator.
+func (f *formation) founders(me *Record, others map[string]*Hello) (founders []Founder, yield bool) {
 	m := f.m
 	founders = []Founder{{ID: me.NodeID, Directory: me.Directory, Address: m.o.Address}}
 	for id, h := range others {
 		switch {
-		case h.Expect == 0: // it waits to be taken in
+		case h.Expect == 0: // the node only wants to join
 		case h.Expect != m.o.Expect:
-			f.tell("node %s has --bootstrap-expect %d and this node %d: give all the same", id, h.Expect, m.o.Expect)
+			f.logWaiting("node %s has --bootstrap-expect %d and this node %d: give all nodes the same value", id, h.Expect, m.o.Expect)
 			return nil, false
 		case h.Promise != nil && h.Promise.Coordinator.ID < me.NodeID:
-			f.tell("node %s founds a cluster with node %s", h.Promise.Coordinator.ID, id)
+			f.logWaiting("node %s is founding a cluster with node %s", h.Promise.Coordinator.ID, id)
 			return nil, true
 		default:
 			founders = append(founders, Founder{ID: id, Directory: h.Directory, Address: h.Address})
@@ -218,17 +214,17 @@ func (f *former) founders(me *self, others map[string]*Hello) (founders []Founde
 	}
 	slices.SortFunc(founders, func(a, b Founder) int { return cmp.Compare(a.ID, b.ID) })
 	if founders[0].ID != me.NodeID {
-		f.tell("node %s is to found the cluster", founders[0].ID)
+		f.logWaiting("node %s will found the cluster", founders[0].ID)
 		return nil, true
 	}
 	if len(founders) < m.o.Expect {
-		f.tell("%d of %d nodes are there", len(founders), m.o.Expect)
+		f.logWaiting("%d of %d nodes are reachable", len(founders), m.o.Expect)
 		return nil, false
 	}
 	founders = founders[:m.o.Expect]
 	for i, a := range founders {
 		if slices.ContainsFunc(founders[:i], func(b Founder) bool { return a.Address == b.Address }) {
-			f.tell("two nodes say that they are at %s: correct --cluster-advertise", a.Address)
+			f.logWaiting("two nodes advertise %s: correct --cluster-advertise", a.Address)
 			return nil, false
 		}
 	}
@@ -240,41 +236,41 @@ type promiseRequest struct {
 	Proposal Proposal `json:"proposal"`
 }
 
-type promiseAnswer struct {
+type promiseResponse struct {
 	Promised bool   `json:"promised"`
 	Why      string `json:"why,omitempty"`
-	To       string `json:"to,omitempty"` // the coordinator that it is promised to instead; empty: ask no more
+	To       string `json:"to,omitempty"` // the coordinator that holds the promise; empty if a retry is pointless
 }
 
-// answerPromise has the node take part in founding a cluster, or says why not.
-func (m *Membership) answerPromise(r *promiseRequest) (promiseAnswer, error) {
+// handlePromise promises to join a proposed cluster, or returns the reason for refusing.
+func (m *Membership) handlePromise(r *promiseRequest) (promiseResponse, error) {
 	p := &r.Proposal
 	me := m.identity.get()
 	mine := Founder{ID: me.NodeID, Directory: me.Directory, Address: m.o.Address}
 	switch {
-	case r.Hello.NodeID != p.Coordinator.ID || r.Hello.Directory != p.Coordinator.Directory || len(p.ClusterID) != len(drawID()):
-		return promiseAnswer{}, &badRequest{fmt.Errorf("raftstore: the proposal is not from node %s", r.Hello.NodeID)}
+	case r.Hello.NodeID != p.Coordinator.ID || r.Hello.Directory != p.Coordinator.Directory || len(p.ClusterID) != len(randomID()):
+		return promiseResponse{}, &badRequest{fmt.Errorf("raftstore: the proposal is not from node %s", r.Hello.NodeID)}
 	case !slices.Contains(p.Founders, mine):
-		return promiseAnswer{Why: fmt.Sprintf("the proposal is not about node %s at %s", me.NodeID, m.o.Address)}, nil
+		return promiseResponse{Why: fmt.Sprintf("the proposal is not about node %s at %s", me.NodeID, m.o.Address)}, nil
 	case me.ClusterID == p.ClusterID, me.Promise.same(p):
-		return promiseAnswer{Promised: true}, nil
+		return promiseResponse{Promised: true}, nil
 	case me.ClusterID != "":
-		return promiseAnswer{Why: "it is a member of the cluster " + me.ClusterID}, nil
+		return promiseResponse{Why: "it is a member of the cluster " + me.ClusterID}, nil
 	case m.o.Expect != len(p.Founders):
-		return promiseAnswer{Why: fmt.Sprintf("its --bootstrap-expect is %d", m.o.Expect)}, nil
+		return promiseResponse{Why: fmt.Sprintf("its --bootstrap-expect is %d", m.o.Expect)}, nil
 	}
-	a := promiseAnswer{Promised: true}
-	err := m.identity.change(func(s *self) error {
+	a := promiseResponse{Promised: true}
+	err := m.identity.change(func(s *Record) error {
 		old := s.Promise
 		switch {
 		case s.ClusterID != "":
-			a = promiseAnswer{Why: "it is a member of the cluster " + s.ClusterID}
+			a = promiseResponse{Why: "it is a member of the cluster " + s.ClusterID}
 			return errSuperseded
 		case old == nil:
-		case old.Coordinator.Directory == p.Coordinator.Directory && old.Number < p.Number: // given up
-		case old.Coordinator.Directory == s.Directory && p.Coordinator.ID < s.NodeID: // ours, given up here
+		case old.Coordinator.Directory == p.Coordinator.Directory && old.Number < p.Number: // replaced by its coordinator
+		case old.Coordinator.Directory == s.Directory && p.Coordinator.ID < s.NodeID: // this node yields
 		default:
-			a = promiseAnswer{Why: fmt.Sprintf("it takes part in the cluster that node %s founds", old.Coordinator.ID), To: old.Coordinator.ID}
+			a = promiseResponse{Why: fmt.Sprintf("it takes part in the cluster that node %s founds", old.Coordinator.ID), To: old.Coordinator.ID}
 			return errSuperseded
 		}
 		s.Promise = p

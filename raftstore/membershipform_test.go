@@ -17,8 +17,8 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// formAll has all nodes form at once, and returns when all have, or fails.
-func formAll(t *testing.T, within time.Duration, nodes ...*being) {
+// formAll runs Form on all nodes concurrently and waits for them.
+func formAll(t *testing.T, within time.Duration, nodes ...*testNode) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
@@ -33,8 +33,8 @@ func formAll(t *testing.T, within time.Duration, nodes ...*being) {
 	all.Wait()
 }
 
-// founders is the one cluster of the nodes.
-func oneCluster(t *testing.T, founders []string, nodes ...*being) {
+// oneCluster checks that the nodes belong to one cluster with the given founders.
+func oneCluster(t *testing.T, founders []string, nodes ...*testNode) {
 	t.Helper()
 	for _, b := range nodes {
 		s := b.identity.get()
@@ -43,16 +43,16 @@ func oneCluster(t *testing.T, founders []string, nodes ...*being) {
 			ids = append(ids, f.ID)
 		}
 		if first := nodes[0].identity.get(); s.ClusterID == "" || s.ClusterID != first.ClusterID || !slices.Equal(ids, founders) {
-			t.Errorf("node %s is of the cluster %q with %v, node %s of %q; the founders are to be %v",
+			t.Errorf("node %s is of the cluster %q with %v, node %s of %q; want founders %v",
 				s.NodeID, s.ClusterID, ids, first.NodeID, first.ClusterID, founders)
 		}
 	}
 }
 
-func TestOneNodeFoundsAClusterAtOnce(t *testing.T) {
+func TestOneNodeFoundsAClusterImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
-		a := n.live(vfs.NewMem(), "n1", "a1", expecting(1))
+		a := n.startNode(vfs.NewMem(), "n1", "a1", expecting(1))
 		formAll(t, time.Millisecond, a)
 		oneCluster(t, []string{"n1"}, a)
 	})
@@ -69,10 +69,10 @@ func TestThreeNodesFoundACluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork(t)
-				var nodes []*being
+				var nodes []*testNode
 				for i, list := range addresses {
 					n.name(fmt.Sprint("node", i+1), fmt.Sprint("a", i+1))
-					nodes = append(nodes, n.live(vfs.NewMem(), fmt.Sprint("n", i+1), fmt.Sprint("a", i+1), expecting(3, list...)))
+					nodes = append(nodes, n.startNode(vfs.NewMem(), fmt.Sprint("n", i+1), fmt.Sprint("a", i+1), expecting(3, list...)))
 				}
 				formAll(t, 10*time.Second, nodes...)
 				oneCluster(t, []string{"n1", "n2", "n3"}, nodes...)
@@ -81,17 +81,17 @@ func TestThreeNodesFoundACluster(t *testing.T) {
 	}
 }
 
-// However late the last one is, and whichever it is.
+// Any of the three nodes may be the late one.
 func TestALateNodeFoundsWithTheOthers(t *testing.T) {
 	for late := range 3 {
 		synctest.Test(t, func(t *testing.T) {
 			n := newNetwork(t)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			nodes := make([]*being, 3)
+			nodes := make([]*testNode, 3)
 			var all sync.WaitGroup
 			begin := func(i int) {
-				nodes[i] = n.live(vfs.NewMem(), fmt.Sprint("n", i+1), fmt.Sprint("a", i+1), expecting(3, "a1", "a2", "a3"))
+				nodes[i] = n.startNode(vfs.NewMem(), fmt.Sprint("n", i+1), fmt.Sprint("a", i+1), expecting(3, "a1", "a2", "a3"))
 				all.Go(func() {
 					if err := nodes[i].Form(ctx); err != nil {
 						t.Error(err)
@@ -119,9 +119,9 @@ func TestALateNodeFoundsWithTheOthers(t *testing.T) {
 func TestNodesThatExpectDifferentNumbersFoundNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
-		a := n.live(vfs.NewMem(), "n1", "a1", expecting(2, "a2"))
-		b := n.live(vfs.NewMem(), "n2", "a2", expecting(3, "a1"))
-		for _, x := range []*being{a, b} {
+		a := n.startNode(vfs.NewMem(), "n1", "a1", expecting(2, "a2"))
+		b := n.startNode(vfs.NewMem(), "n2", "a2", expecting(3, "a1"))
+		for _, x := range []*testNode{a, b} {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			if err := x.Form(ctx); !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("it formed: %v", err)
@@ -137,53 +137,52 @@ func TestNodesThatExpectDifferentNumbersFoundNothing(t *testing.T) {
 func TestTwoNewNodesWithOneID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
-		n.live(vfs.NewMem(), "n1", "a1", expecting(2, "a2"))
-		b := n.live(vfs.NewMem(), "n1", "a2", expecting(2, "a1"))
-		tells(t, b.Form(t.Context()), ErrRefused, "node n1", "--node-id")
+		n.startNode(vfs.NewMem(), "n1", "a1", expecting(2, "a2"))
+		b := n.startNode(vfs.NewMem(), "n1", "a2", expecting(2, "a1"))
+		ErrorContains(t, b.Form(t.Context()), ErrRefused, "node n1", "--node-id")
 	})
 }
 
-// When the coordinator's directory is lost before it could say that the cluster exists, those that have promised
-// themselves say what to do, and found no other cluster.
+// If the coordinator loses its directory during founding, the nodes that promised fail with
+// instructions and found no other cluster.
 func TestTheCoordinatorsDirectoryIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
-		a := n.live(vfs.NewMem(), "n1", "a1", expecting(2, "a2"))
-		b := n.live(vfs.NewMem(), "n2", "a2", expecting(2, "a1"))
+		a := n.startNode(vfs.NewMem(), "n1", "a1", expecting(2, "a2"))
+		b := n.startNode(vfs.NewMem(), "n2", "a2", expecting(2, "a1"))
 		formAll(t, 10*time.Second, a)
 		if b.identity.get().Promise == nil {
 			t.Fatal("node n2 was not asked")
 		}
-		a.die()
-		n.live(vfs.NewMem(), "n1", "a1", expecting(2, "a2"))
-		tells(t, b.Form(t.Context()), ErrIdentity, "n1", "empty")
+		a.shutDown()
+		n.startNode(vfs.NewMem(), "n1", "a1", expecting(2, "a2"))
+		ErrorContains(t, b.Form(t.Context()), ErrIdentity, "n1", "empty")
 		if b.identity.ClusterID() != "" {
 			t.Error("there is a cluster")
 		}
 	})
 }
 
-// Kills with power cuts, lost messages and cut cables at any moment, with more nodes than are expected: there is never
-// more than one cluster, and in the end there is one.
+// Exactly one cluster is founded despite power cuts, lost messages, partitions and surplus nodes.
 func TestNeverTwoClusters(t *testing.T) {
 	seed := randtest.Seed(t)
 	for run := range uint64(randtest.Runs(t, 15)) {
 		if !t.Run(fmt.Sprint(run), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { foundInStorm(t, rand.New(rand.NewPCG(seed, run))) })
+			synctest.Test(t, func(t *testing.T) { foundUnderFaults(t, rand.New(rand.NewPCG(seed, run))) })
 		}) {
 			return
 		}
 	}
 }
 
-type stormy struct {
-	*being
+type crashingNode struct {
+	*testNode
 	disk   *vfs.MemFS
 	cancel context.CancelFunc
 	formed chan struct{}
 }
 
-func foundInStorm(t *testing.T, rng *rand.Rand) {
+func foundUnderFaults(t *testing.T, rng *rand.Rand) {
 	var mu sync.Mutex
 	random := func(n int) int {
 		mu.Lock()
@@ -192,7 +191,7 @@ func foundInStorm(t *testing.T, rng *rand.Rand) {
 	}
 	n := newNetwork(t)
 	calm := false
-	n.weather = func(ctx context.Context) bool {
+	n.transmit = func(ctx context.Context) bool {
 		time.Sleep(time.Duration(random(80)) * time.Millisecond)
 		mu.Lock()
 		defer mu.Unlock()
@@ -200,17 +199,17 @@ func foundInStorm(t *testing.T, rng *rand.Rand) {
 	}
 	count, expect := 3+random(3), 3
 	addresses := []string{"a1", "a2", "a3", "a4", "a5"}
-	nodes := make([]*stormy, count)
+	nodes := make([]*crashingNode, count)
 	begin := func(i int, disk *vfs.MemFS) {
 		ctx, cancel := context.WithCancel(t.Context())
-		s := &stormy{disk: disk, cancel: cancel, formed: make(chan struct{})}
-		s.being = n.live(disk, fmt.Sprint("n", i+1), addresses[i], expecting(expect, addresses[:count]...),
+		s := &crashingNode{disk: disk, cancel: cancel, formed: make(chan struct{})}
+		s.testNode = n.startNode(disk, fmt.Sprint("n", i+1), addresses[i], expecting(expect, addresses[:count]...),
 			func(o *MembershipOptions) { o.CallTimeout, o.Interval = 300*time.Millisecond, 200*time.Millisecond })
 		nodes[i] = s
 		go func() {
 			defer close(s.formed)
 			err := s.Form(ctx)
-			if err == nil { // as a node's start does it
+			if err == nil { // continue like a real start
 				s.Opened(func() (uint64, uint64) { return 1, 1 })
 				err = s.Greet(ctx)
 			}
@@ -261,19 +260,19 @@ func foundInStorm(t *testing.T, rng *rand.Rand) {
 	n.mu.Unlock()
 	time.Sleep(2 * time.Minute)
 	look()
-	var members []*being
+	var members []*testNode
 	for _, s := range nodes {
 		s.cancel()
 		<-s.formed
 		if s.identity.ClusterID() != "" {
-			members = append(members, s.being)
+			members = append(members, s.testNode)
 		}
 	}
 	if len(members) != expect {
 		t.Errorf("%d nodes have founded a cluster, expected were %d", len(members), expect)
 		for _, s := range nodes {
 			me := s.identity.get()
-			t.Logf("node %s: cluster %q, founders %v, promise %+v, %d lives", me.NodeID, me.ClusterID, me.Founders, me.Promise, len(me.Lives))
+			t.Logf("node %s: cluster %q, founders %v, promise %+v, %d incarnations", me.NodeID, me.ClusterID, me.Founders, me.Promise, len(me.Lives))
 		}
 		return
 	}

@@ -16,92 +16,91 @@ import (
 	"github.com/harepost/harepost/internal/syserr"
 )
 
-// heard is what came of saying hello at one address.
-type heard struct {
-	address string
-	answer  HelloAnswer
-	self    bool     // it is an address of our own
-	judged  *Refusal // what this node has against the other one
-	err     error    // there is no answer
+// A helloResult is the outcome of sending a hello to one address.
+type helloResult struct {
+	address   string
+	response  HelloAnswer
+	self      bool     // the address leads to this node
+	rejection *Refusal // why this node refuses the other node
+	err       error    // there was no valid response
 }
 
-// say says hello at an address.
-func (m *Membership) say(ctx context.Context, address string) (r heard) {
+// sendHello exchanges hellos with the node at address.
+func (m *Membership) sendHello(ctx context.Context, address string) (r helloResult) {
 	r.address = address
 	mine := m.hello()
-	r.err = m.call(ctx, address, pathHello, mine, &r.answer)
-	m.tellSilence(ctx, address, r.err)
+	r.err = m.call(ctx, address, pathHello, mine, &r.response)
+	m.logCallError(ctx, address, r.err)
 	if r.err != nil {
 		return r
 	}
-	h := &r.answer.Hello
+	h := &r.response.Hello
 	if r.err = h.check(); r.err != nil {
 		return r
 	}
-	if h.NodeID == mine.NodeID && h.life() == mine.life() {
+	if h.NodeID == mine.NodeID && h.incarnation() == mine.incarnation() {
 		r.self = true
 		return r
 	}
 	m.learn(h)
-	if r.answer.Refusal != nil || !r.answer.Believed {
-		// Whoever does not believe us is not to be a peer of raft's. But what it is may be of interest.
-		r.judged = m.judge(h)
+	if r.response.Refusal != nil || !r.response.Believed {
+		// Do not admit a node that does not trust this node. Verify it only to report problems.
+		r.rejection = m.verify(h)
 		return r
 	}
-	_, r.judged, r.err = m.meet(ctx, h)
+	_, r.rejection, r.err = m.acceptHello(ctx, h)
 	return r
 }
 
-// sayAll says hello at several addresses at once, and hands the answers out as they come. The channel is closed
-// after the last.
-func (m *Membership) sayAll(ctx context.Context, addresses []string) <-chan heard {
-	answers := make(chan heard, len(addresses))
+// sendHellos sends hellos concurrently. The channel is closed after the last result.
+func (m *Membership) sendHellos(ctx context.Context, addresses []string) <-chan helloResult {
+	answers := make(chan helloResult, len(addresses))
 	var calls sync.WaitGroup
 	for _, a := range addresses {
-		calls.Go(func() { answers <- m.say(ctx, a) })
+		calls.Go(func() { answers <- m.sendHello(ctx, a) })
 	}
-	go func() { // ends with the calls, which ctx and CallTimeout end
+	go func() { // ctx and CallTimeout bound the wait
 		calls.Wait()
 		close(answers)
 	}()
 	return answers
 }
 
-// Greet says hello to all other nodes that are known, before raft is started, and fails if they refuse this one:
-// if any of them says that it is not who it was, or if the majority of those that answer refuse it. Who refuses it
-// where no member is known to be, as at an address of --join that is another cluster's by now, does not count. It waits
-// a while for those that do not answer (GreetWait, GreetGrace); then they are left to Start, and to Admit.
+// Greet exchanges hellos with all known nodes before raft starts. It fails if any node rejects this
+// node's identity, or if most responders refuse it. Refusals from addresses without a known member
+// do not count: a --join address may belong to another cluster by now. Nodes that do not respond
+// within GreetWait or GreetGrace are retried after Start.
 //
-// It asks all of them first whether they would believe it (Hello.Trial), and only then has them do so: not every node
-// knows enough to tell an old copy of a directory, and one that took note of the copy's life would refuse the
-// directory itself from then on.
+// Greet starts with a trial round that no node records (Hello.Trial). Not every node can detect an
+// old copy of a directory, and a node that recorded the copy's incarnation would refuse the real
+// directory afterwards.
 func (m *Membership) Greet(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, m.o.GreetWait)
 	defer cancel()
-	m.tryOut(true)
-	there, err := m.greet(ctx, m.targets())
+	m.setTrial(true)
+	responded, err := m.greet(ctx, m.targets())
 	if err != nil {
 		return err
 	}
-	m.tryOut(false)
-	_, err = m.greet(ctx, there)
+	m.setTrial(false)
+	_, err = m.greet(ctx, responded)
 	return err
 }
 
-// tryOut says whether the hellos of a node that has opened its log are trials.
-func (m *Membership) tryOut(trial bool) {
+// setTrial sets whether the node's hellos are trials once its log is open.
+func (m *Membership) setTrial(trial bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.tried = !trial
+	m.trialPassed = !trial
 }
 
-// greet says hello at the addresses in open. there are those that answered.
-func (m *Membership) greet(ctx context.Context, open []string) (there []string, err error) {
+// greet sends hellos to the pending addresses and returns those that responded.
+func (m *Membership) greet(ctx context.Context, pending []string) (responded []string, err error) {
 	var grace <-chan time.Time
 	answered := map[string]*Refusal{} // by node
-	starting := map[string]bool{}     // by address: it is there, and is going to answer
-	for len(open) > 0 {
-		answers := m.sayAll(ctx, open)
+	starting := map[string]bool{}     // addresses of nodes that will respond soon
+	for len(pending) > 0 {
+		answers := m.sendHellos(ctx, pending)
 		var silent []string
 		for answers != nil {
 			select {
@@ -117,12 +116,12 @@ func (m *Membership) greet(ctx context.Context, open []string) (there []string, 
 				if r.err != nil {
 					silent = append(silent, r.address)
 				} else if !r.self {
-					if err := m.verdict(&r); err != nil {
+					if err := m.fatalRefusal(&r); err != nil {
 						return nil, err
 					}
-					there = append(there, r.address)
-					if r.answer.Refusal == nil || m.expected(r.address) {
-						answered[r.answer.Hello.NodeID] = r.answer.Refusal
+					responded = append(responded, r.address)
+					if r.response.Refusal == nil || m.expected(r.address) {
+						answered[r.response.Hello.NodeID] = r.response.Refusal
 					}
 				}
 				if grace == nil && m.majority(len(answered)) {
@@ -130,20 +129,20 @@ func (m *Membership) greet(ctx context.Context, open []string) (there []string, 
 				}
 			case <-grace:
 				if len(starting) == 0 {
-					return there, m.count(answered)
+					return responded, m.majorityRefusal(answered)
 				}
-				grace = nil // until it has answered
+				grace = nil // keep waiting for the starting nodes
 			}
 		}
-		if open = silent; len(open) == 0 {
+		if pending = silent; len(pending) == 0 {
 			break
 		}
 		select {
 		case <-ctx.Done():
-			open = nil
+			pending = nil
 		case <-grace:
 			if grace = nil; len(starting) == 0 {
-				open = nil
+				pending = nil
 			}
 		case <-time.After(m.o.Interval / 4):
 		}
@@ -151,11 +150,11 @@ func (m *Membership) greet(ctx context.Context, open []string) (there []string, 
 	if err := context.Cause(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, err
 	}
-	return there, m.count(answered)
+	return responded, m.majorityRefusal(answered)
 }
 
-// majority reports whether that many other nodes and this one are more than half of the voters. A configuration of one
-// may be out of date where others have been met.
+// majority reports whether this node and that many others are a majority of the voters. If peers
+// are on record, a configuration with one voter may be outdated and is ignored.
 func (m *Membership) majority(others int) bool {
 	c, known := m.configuration()
 	met := len(m.peers.ids())
@@ -165,14 +164,14 @@ func (m *Membership) majority(others int) bool {
 	return others > 0 && others+1 > (met+1)/2
 }
 
-// expected reports whether a member may be at an address. As long as none is known that is any.
+// expected reports whether a member may be at address. It is true if no member is known.
 func (m *Membership) expected(address string) bool {
 	_, known := m.configuration()
-	return !known && len(m.peers.ids()) == 0 || m.whose(address, m.identity.NodeID()) != ""
+	return !known && len(m.peers.ids()) == 0 || m.nodeAt(address, m.identity.NodeID()) != ""
 }
 
-// count is the error of a node that most refuse.
-func (m *Membership) count(answered map[string]*Refusal) error {
+// majorityRefusal returns an error if most of the responders refused this node.
+func (m *Membership) majorityRefusal(answered map[string]*Refusal) error {
 	var why []string
 	for _, r := range answered {
 		if r != nil {
@@ -180,33 +179,34 @@ func (m *Membership) count(answered map[string]*Refusal) error {
 		}
 	}
 	if len(why) > len(answered)/2 {
-		return fmt.Errorf("%w: %d of the %d nodes that answered refuse this one: %s", ErrRefused, len(why), len(answered), strings.Join(why, "; "))
+		return fmt.Errorf("%w: %d of the %d nodes that responded refuse this node: %s", ErrRefused, len(why), len(answered), strings.Join(why, "; "))
 	}
 	return nil
 }
 
-// verdict is the error by which an answer ends this node. What is about the directory is written down first, so that
-// a node that is started again and again does not become somebody that nobody remembers.
-func (m *Membership) verdict(r *heard) error {
+// fatalRefusal returns an error if a response means that this node must stop. It marks a stale
+// directory as unusable first. Otherwise repeated restarts would exceed maxIncarnations, and the
+// peers would trust it again.
+func (m *Membership) fatalRefusal(r *helloResult) error {
 	me := m.identity.get()
-	switch refusal := r.answer.Refusal; {
+	switch refusal := r.response.Refusal; {
 	case refusal != nil && refusal.Stale:
-		return errors.Join(refusal.err(), m.identity.condemn(refusal.Why))
-	case refusal != nil && refusal.Final && r.answer.Hello.ClusterID == me.ClusterID:
-		return refusal.err() // another one, as an empty node that has this one's id by mistake, is the one to end
+		return errors.Join(refusal.err(), m.identity.markUnusable(refusal.Why))
+	case refusal != nil && refusal.Final && r.response.Hello.ClusterID == me.ClusterID:
+		return refusal.err() // only members count, not an empty node that has this node's id by mistake
 	case refusal != nil:
 		m.warn("another node refuses this one", r, refusal.Why)
-	case r.answer.Removed && r.answer.Configuration >= me.Since && r.answer.Hello.ClusterID == me.ClusterID:
-		return m.removed(r.answer.Hello.NodeID)
-	case r.judged != nil:
-		m.warn("another node is refused", r, r.judged.Why)
+	case r.response.Removed && r.response.Configuration >= me.Since && r.response.Hello.ClusterID == me.ClusterID:
+		return m.markRemoved(r.response.Hello.NodeID)
+	case r.rejection != nil:
+		m.warn("another node is refused", r, r.rejection.Why)
 	}
 	return nil
 }
 
-// tellSilence logs why a node cannot be talked to, once until it can, or it is for something else. That one is not
-// there, or slow, is not told: whoever leads tells of it.
-func (m *Membership) tellSilence(ctx context.Context, address string, err error) {
+// logCallError logs why a hello failed, once per distinct error. It ignores nodes that are down or
+// slow, because raft logs those on the leader.
+func (m *Membership) logCallError(ctx context.Context, address string, err error) {
 	var timeout net.Error
 	switch {
 	case err == nil:
@@ -218,64 +218,64 @@ func (m *Membership) tellSilence(ctx context.Context, address string, err error)
 		errors.As(err, &timeout) && timeout.Timeout():
 		return
 	}
-	if m.news(address, err.Error()) {
-		m.o.Logger.Warn("another node cannot be talked to", "address", address, "error", err)
+	if m.isNewWarning(address, err.Error()) {
+		m.o.Logger.Warn("cannot connect to another node: check its address and certificate", "address", address, "error", err)
 	}
 }
 
-// news reports whether something was not the last that was logged of a node.
-func (m *Membership) news(of, what string) bool {
+// isNewWarning records a warning and reports whether it differs from the last one on its subject.
+func (m *Membership) isNewWarning(subject, message string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.warned[of] == what {
+	if m.warned[subject] == message {
 		return false
 	}
-	if len(m.warned) >= peersKept {
+	if len(m.warned) >= maxPeers {
 		clear(m.warned)
 	}
-	m.warned[of] = what
+	m.warned[subject] = message
 	return true
 }
 
-// warn logs what is between this node and another one, once until it is something else.
-func (m *Membership) warn(what string, r *heard, why string) {
-	id := r.answer.Hello.NodeID
-	if m.news(id, what+why) {
-		m.o.Logger.Warn(what, "node", id, "address", r.address, "why", why)
+// warn logs a refusal between this node and another, unless it is unchanged.
+func (m *Membership) warn(message string, r *helloResult, why string) {
+	id := r.response.Hello.NodeID
+	if m.isNewWarning(id, message+why) {
+		m.o.Logger.Warn(message, "node", id, "address", r.address, "why", why)
 	}
 }
 
-// removed writes down that the node is not a member any more, and is the error of that.
-func (m *Membership) removed(by string) error {
+// markRemoved durably records that the node was removed, and returns the error to exit with.
+func (m *Membership) markRemoved(by string) error {
 	id := m.identity.NodeID()
 	why := fmt.Sprintf("node %s was removed from the cluster (node %s knows). To have it back, empty its directory and start it with --join", id, by)
-	return errors.Join(fmt.Errorf("%w: %s", ErrRefused, why), m.identity.condemn(why))
+	return errors.Join(fmt.Errorf("%w: %s", ErrRefused, why), m.identity.markUnusable(why))
 }
 
-// Start begins to look after the other nodes: it says hello to those that were not met, promotes new ones that have
-// caught up and takes over new addresses where this node leads, and finds out when the node is not to go on. fit says
-// why this node should not lead, or nil: whoever leads hands over to others.
+// Start starts the maintenance loop, which sends hellos and detects when this node must stop. On
+// the leader it also promotes new nodes and updates addresses. While fit returns an error, this
+// node is not chosen for a leadership transfer.
 func (m *Membership) Start(r Consensus, fit func() error) {
 	m.mu.Lock()
 	m.raft, m.fit = r, fit
 	m.mu.Unlock()
-	m.loop.Go(m.watch)
+	m.loop.Go(m.maintain)
 }
 
-// Close ends that, and saves what is known of other nodes. It may be called again.
+// Close stops the maintenance loop and saves the peer records. It may be called more than once.
 func (m *Membership) Close() error {
 	m.closing.Do(func() { close(m.done) })
 	m.loop.Wait()
 	return m.peers.save()
 }
 
-// helloEvery is how many intervals pass between two hellos to a node that was met.
+// helloEvery is the number of intervals between hellos to an admitted node.
 const helloEvery = 2
 
-func (m *Membership) watch() {
+func (m *Membership) maintain() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	go func() { // ends with watch
+	go func() { // exits when maintain returns
 		select {
 		case <-m.done:
 			cancel()
@@ -307,38 +307,38 @@ func (m *Membership) stop(err error) {
 	}
 }
 
-// round does what is due. An error is the end.
+// round runs one iteration of the maintenance loop. An error means that the node must stop.
 func (m *Membership) round(ctx context.Context, all bool) error {
-	var end error
-	for r := range m.sayAll(ctx, m.due(all)) {
-		if r.err == nil && !r.self && end == nil {
-			end = m.verdict(&r)
+	var fatal error
+	for r := range m.sendHellos(ctx, m.dueAddresses(all)) {
+		if r.err == nil && !r.self && fatal == nil {
+			fatal = m.fatalRefusal(&r)
 		}
 	}
-	if end != nil {
-		return end
+	if fatal != nil {
+		return fatal
 	}
 	c, known := m.configuration()
 	if me := m.identity.get(); known && c.index >= me.Since && !c.has(me.NodeID) {
-		return m.removed(me.NodeID)
+		return m.markRemoved(me.NodeID)
 	}
 	if known {
-		// One that is just being taken in is not in the configuration yet.
+		// Keep nodes that are joining and not yet in the configuration.
 		m.peers.keep(func(id string, k *peer) bool { return c.has(id) || k.Since == 0 || k.Since > c.index })
 	}
 	if r := m.consensus(); r.State() == raft.Leader {
-		m.lead(ctx, r, &c)
+		m.reconcileConfiguration(ctx, r, &c)
 	}
 	if all {
 		if err := m.peers.save(); err != nil {
-			m.o.Logger.Warn("what is known of other nodes could not be saved", "error", err)
+			m.o.Logger.Warn("cannot save the peer records, retrying: check the disk", "error", err)
 		}
 	}
 	return nil
 }
 
-// due are the addresses where hello is to be said: where nobody has been met, or all.
-func (m *Membership) due(all bool) []string {
+// dueAddresses returns the member addresses without an admitted node, or all of them.
+func (m *Membership) dueAddresses(all bool) []string {
 	var due []string
 	met := map[string]bool{}
 	m.peers.mu.Lock()
@@ -346,7 +346,7 @@ func (m *Membership) due(all bool) []string {
 		met[k.Address] = met[k.Address] || k.admitted
 	}
 	m.peers.mu.Unlock()
-	for _, a := range m.members() {
+	for _, a := range m.memberAddresses() {
 		if all || !met[a] {
 			due = append(due, a)
 		}
@@ -354,27 +354,27 @@ func (m *Membership) due(all bool) []string {
 	return due
 }
 
-// members are the addresses of the nodes of the cluster, as the configuration and they themselves have it. In a
-// cluster of which no configuration is known yet, they are all that there may be.
-func (m *Membership) members() []string {
+// memberAddresses returns the configured and the advertised addresses of the other members. If no
+// configuration is known, it returns all known addresses.
+func (m *Membership) memberAddresses() []string {
 	c, known := m.configuration()
 	if !known {
 		return m.targets()
 	}
-	told := m.peers.addresses()
+	advertised := m.peers.addresses()
 	var list []string
 	for _, s := range c.servers {
 		if s.ID == raft.ServerID(m.identity.NodeID()) {
 			continue
 		}
 		list = append(list, string(s.Address))
-		if a := told[string(s.ID)]; a != "" && a != string(s.Address) {
+		if a := advertised[string(s.ID)]; a != "" && a != string(s.Address) {
 			list = append(list, a)
 		}
 	}
-	for _, id := range m.peers.ids() { // taken in later than c, see belongs; all others are forgotten
-		if k, _ := m.peers.get(id); k.Since > c.index && told[id] != "" && !c.has(id) {
-			list = append(list, told[id])
+	for _, id := range m.peers.ids() { // nodes added after c; see belongs
+		if k, _ := m.peers.get(id); k.Since > c.index && advertised[id] != "" && !c.has(id) {
+			list = append(list, advertised[id])
 		}
 	}
 	return list

@@ -15,7 +15,7 @@ import (
 func TestFormRepeatsWhyJoinAddressIsUnreachable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		b := newNetwork(t).live(vfs.NewMem(), "n1", "a1", joining("secret", "a2", "a3"), func(o *MembershipOptions) {
+		b := newNetwork(t).startNode(vfs.NewMem(), "n1", "a1", joining("secret", "a2", "a3"), func(o *MembershipOptions) {
 			o.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), 35*time.Second)
@@ -36,10 +36,10 @@ func TestDuplicateIDRefusalNamesHolder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newNetwork(t)
-				n.live(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
-				greet(t, n.live(vfs.NewMem(), "n2", "a2", joining("", "a1")).member("c", 1, 10))
-				err := n.live(vfs.NewMem(), "n2", "a9", joining("secret", asked)).Form(t.Context())
-				tells(t, err, ErrRefused, "node n2 is running at a2", "leave it running", "a9 has an empty directory", "--node-id")
+				n.startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
+				greet(t, n.startNode(vfs.NewMem(), "n2", "a2", joining("", "a1")).member("c", 1, 10))
+				err := n.startNode(vfs.NewMem(), "n2", "a9", joining("secret", asked)).Form(t.Context())
+				ErrorContains(t, err, ErrRefused, "node n2 is running at a2", "leave it running", "a9 has an empty directory", "--node-id")
 			})
 		})
 	}

@@ -14,61 +14,62 @@ const (
 	peersName    = "peers.json"
 	peersVersion = 1
 
-	// peersKept bounds the nodes that are remembered. raft is made for less than ten.
-	peersKept = 64
+	// maxPeers bounds the number of peer records. A raft cluster usually has fewer than ten nodes.
+	maxPeers = 64
 )
 
-// peer is what a node knows of another one that it has believed. The upper part is durable: a life before the node
-// is told that it is believed, Floor and the addresses with the next save.
+// A peer is this node's record of a trusted node. The exported fields are durable. A new
+// incarnation is saved before its hello gets a response; Floor and the addresses are saved
+// periodically.
 type peer struct {
 	Directory   string `json:"directory"`
-	Since       uint64 `json:"since"` // see self.Since
+	Since       uint64 `json:"since"` // see Record.Since
 	Incarnation uint64 `json:"incarnation"`
 	Life        string `json:"life"`
-	Floor       uint64 `json:"floor"` // an index that its log held when it was committed
+	Floor       uint64 `json:"floor"` // a committed index that its log held
 	Address     string `json:"address"`
 	API         string `json:"api,omitempty"`
 
-	admitted bool      // in this life of ours
-	unsaved  bool      // its life is not on disk: raft is not to talk to it yet
-	version  string    // of its program
-	protocol int       // that it speaks, see Protocol
-	unfit    string    // why it should not lead, as last told; empty: it may
-	last     uint64    // the end of its log, as last told
-	heard    time.Time // when it last answered an append, or said hello
-	answered time.Time // when it last answered an append
+	admitted bool      // verified since this node started
+	unsaved  bool      // its incarnation is not on disk yet, so Admit refuses it
+	version  string    // its program's version
+	protocol int       // see Protocol
+	unfit    string    // why it should not lead; empty if it may
+	last     uint64    // the last log index that it reported
+	heard    time.Time // time of its last hello or AppendEntries response
+	answered time.Time // time of its last AppendEntries response
 }
 
-// peers are the other nodes as this one knows them, in DIR/cluster/peers.json. Losing the file costs the means to
-// find out that a node came back with an old directory, nothing else.
+// peers holds the peer records, stored in DIR/cluster/peers.json. Losing the file only loses the
+// ability to detect a node that restarts with an old directory.
 type peers struct {
 	fs   vfs.FS
 	path string
 
 	saving sync.Mutex // held across a write
 
-	mu    sync.Mutex // below; never held across a write
+	mu    sync.Mutex // guards the fields below; never held across a write
 	known map[string]*peer
-	dirty bool // something durable has changed since the last save
+	dirty bool // a durable field has changed since the last save
 }
 
 func openPeers(fs vfs.FS, dir string) (*peers, error) {
 	p := &peers{fs: fs, path: fs.PathJoin(dir, ClusterDir, peersName), known: map[string]*peer{}}
-	if _, err := readSealed(fs, p.path, peersVersion, &p.known); err != nil {
-		return nil, fmt.Errorf("%w\nIt tells old copies of the other nodes' directories from the present ones. Where none was copied back, remove the file and start again", err)
+	if _, err := readChecked(fs, p.path, peersVersion, &p.known); err != nil {
+		return nil, fmt.Errorf("%w\nThe file detects nodes that start with an old copy of their directory. If no directory was restored from a copy, remove the file and start again", err)
 	}
-	if len(p.known) > peersKept {
+	if len(p.known) > maxPeers {
 		return nil, fmt.Errorf("%w: %s has %d nodes", ErrDamaged, p.path, len(p.known))
 	}
 	for id, known := range p.known {
 		if known == nil {
-			return nil, fmt.Errorf("%w: %s says nothing of node %q", ErrDamaged, p.path, id)
+			return nil, fmt.Errorf("%w: %s has an empty record for node %q", ErrDamaged, p.path, id)
 		}
 	}
 	return p, nil
 }
 
-// save writes what has changed.
+// save writes the records if they have changed.
 func (p *peers) save() error {
 	p.saving.Lock()
 	defer p.saving.Unlock()
@@ -83,7 +84,7 @@ func (p *peers) save() error {
 		known[id] = *k
 	}
 	p.mu.Unlock()
-	err := writeSealed(p.fs, p.path, peersVersion, known)
+	err := writeChecked(p.fs, p.path, peersVersion, known)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err != nil {
@@ -108,36 +109,36 @@ func (p *peers) get(id string) (peer, bool) {
 	return peer{}, false
 }
 
-// believe takes over what a node that is believed has said of itself. Its life is durable before it returns; if that
-// could not be, it is tried again.
-func (p *peers) believe(h *Hello, now time.Time) error {
+// trust records a verified hello. It saves a new incarnation before it returns. If saving fails,
+// the next call retries.
+func (p *peers) trust(h *Hello, now time.Time) error {
 	p.mu.Lock()
 	k := p.known[h.NodeID]
 	if k == nil {
-		if len(p.known) >= peersKept {
+		if len(p.known) >= maxPeers {
 			p.mu.Unlock()
-			return fmt.Errorf("raftstore: %d other nodes are known already", peersKept)
+			return fmt.Errorf("raftstore: %d other nodes are known already", maxPeers)
 		}
 		k = &peer{}
 		p.known[h.NodeID] = k
 	}
-	life := h.life()
-	newLife := k.Life != life.ID
-	fresh := newLife || k.Since != h.Since
+	incarnation := h.incarnation()
+	restarted := k.Life != incarnation.ID
+	fresh := restarted || k.Since != h.Since
 	if k.Directory != h.Directory {
 		*k = peer{Directory: h.Directory}
 	}
 	if fresh || k.Address != h.Address || k.API != h.API {
 		p.dirty = true
 	}
-	k.Since, k.Incarnation, k.Life, k.Address, k.API = h.Since, life.Incarnation, life.ID, h.Address, h.API
+	k.Since, k.Incarnation, k.Life, k.Address, k.API = h.Since, incarnation.Incarnation, incarnation.ID, h.Address, h.API
 	k.admitted, k.version, k.protocol, k.unfit, k.heard = true, h.Version, h.Protocol, h.Unfit, now
 	k.last = max(k.last, h.LastIndex)
 	if fresh {
 		k.last = h.LastIndex
 	}
-	k.unsaved = k.unsaved || newLife // not for Since: raft talks to a node while it is taken in
-	for id, other := range p.known { // raft is to know one node at an address, see misplaced
+	k.unsaved = k.unsaved || restarted // a new Since must not interrupt replication to a joining node
+	for id, other := range p.known {   // admit one node per address; see checkAddress
 		if id != h.NodeID && other.Address == h.Address {
 			other.admitted = false
 		}
@@ -150,16 +151,17 @@ func (p *peers) believe(h *Hello, now time.Time) error {
 	return nil
 }
 
-// An Acknowledgement is what a node's answer to an append tells, and what this one knew then.
+// An Acknowledgement summarizes a peer's response to AppendEntries.
 type Acknowledgement struct {
-	LastLog uint64 // the end of the node's log; what is there beyond Match may be another past's
-	// Match is the last index at which the node's log is known to be this one's: that of the last entry of an
-	// append that it has taken, or of the one before it where there was none. 0: it is not known.
+	LastLog uint64 // the peer's last index; entries after Match may conflict with the leader's
+	// Match is the highest index at which the peer's log is known to match this node's, or 0 if the
+	// response does not show it.
 	Match     uint64
-	Committed uint64 // by this node's knowledge
+	Committed uint64 // the leader's commit index
 }
 
-// observe notes an answer of a node. What is not committed it may lose and be right.
+// observe records an acknowledgement. Only committed entries raise Floor, because a peer may
+// legitimately drop others.
 func (p *peers) observe(id string, a Acknowledgement, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -173,7 +175,7 @@ func (p *peers) observe(id string, a Acknowledgement, now time.Time) {
 	}
 }
 
-// keep forgets all nodes but those for which stays is true.
+// keep deletes the records for which stays returns false.
 func (p *peers) keep(stays func(id string, k *peer) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -182,7 +184,7 @@ func (p *peers) keep(stays func(id string, k *peer) bool) {
 	p.dirty = p.dirty || len(p.known) < n
 }
 
-// addresses are the known ones, by node.
+// addresses returns the recorded addresses by node id.
 func (p *peers) addresses() map[string]string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

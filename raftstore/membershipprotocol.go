@@ -1,8 +1,8 @@
 package raftstore
 
-// OldestProtocol returns the lowest protocol version that a member of the cluster speaks, and the id of that node.
-// It is 0 for a member that has not introduced itself to this node since the start, and with an empty id while the
-// configuration is not known.
+// OldestProtocol returns the lowest protocol version among the members, and that member's id. A
+// member that has sent no hello since this node started counts as version 0. If the configuration
+// is unknown, the result is 0 and "".
 func (m *Membership) OldestProtocol() (protocol int, node string) {
 	c, known := m.configuration()
 	if !known {

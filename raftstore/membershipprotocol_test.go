@@ -15,13 +15,13 @@ func TestOldestProtocolIsThatOfTheLastNodeToBeUpgraded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
 		older := map[string]bool{"a2": true, "a3": true} // addresses of nodes of the last release
-		n.accent = func(from string, message []byte) []byte {
+		n.rewrite = func(from string, message []byte) []byte {
 			if !older[from] {
 				return message
 			}
 			return bytes.Replace(message, fmt.Appendf(nil, `"protocol":%d,`, Protocol), fmt.Appendf(nil, `"protocol":%d,`, Protocol-1), 1)
 		}
-		leader := n.live(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
+		leader := n.startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
 		want := func(protocol int, node string) {
 			t.Helper()
 			if p, id := leader.OldestProtocol(); p != protocol || id != node {
@@ -33,8 +33,8 @@ func TestOldestProtocolIsThatOfTheLastNodeToBeUpgraded(t *testing.T) {
 			{ID: "n1", Address: "a1"}, {ID: "n2", Address: "a2"}, {ID: "n3", Address: "a3"}}})
 		want(0, "n2") // not heard from
 
-		start := func(id, address string, fs vfs.FS) *being {
-			b := n.live(fs, id, address, joining("", "a1")).member("c", 1, 10)
+		start := func(id, address string, fs vfs.FS) *testNode {
+			b := n.startNode(fs, id, address, joining("", "a1")).member("c", 1, 10)
 			greet(t, b)
 			return b
 		}
@@ -44,7 +44,7 @@ func TestOldestProtocolIsThatOfTheLastNodeToBeUpgraded(t *testing.T) {
 		start("n3", "a3", vfs.NewMem())
 		want(Protocol-1, "n2")
 
-		second.die()
+		second.shutDown()
 		older["a2"] = false
 		start("n2", "a2", disk)
 		want(Protocol-1, "n3")

@@ -7,27 +7,26 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 )
 
-// nodeMetrics are what a node counts and measures.
+// nodeMetrics holds a node's metrics.
 type nodeMetrics struct {
 	set      *metrics.Set
 	commit   *metrics.PrometheusHistogram
 	snapshot *metrics.PrometheusHistogram
 	sent     snapshotMetrics
 	received snapshotMetrics
-	reigns   *metrics.Counter
+	termsLed *metrics.Counter
 }
 
-// snapshotMetrics are of the snapshots that went one way between nodes, those that went
-// whole.
+// snapshotMetrics counts the completed snapshot transfers in one direction.
 type snapshotMetrics struct {
 	took  *metrics.PrometheusHistogram
 	bytes *metrics.Counter
 }
 
-func newSnapshotMetrics(set *metrics.Set, way string) snapshotMetrics {
+func newSnapshotMetrics(set *metrics.Set, direction string) snapshotMetrics {
 	return snapshotMetrics{
-		took:  set.NewPrometheusHistogramExt("harepost_cluster_snapshot_"+way+"_duration_seconds", snapshotBuckets),
-		bytes: set.NewCounter("harepost_cluster_snapshot_" + way + "_bytes_total"),
+		took:  set.NewPrometheusHistogramExt("harepost_cluster_snapshot_"+direction+"_duration_seconds", snapshotBuckets),
+		bytes: set.NewCounter("harepost_cluster_snapshot_" + direction + "_bytes_total"),
 	}
 }
 
@@ -49,9 +48,9 @@ func newNodeMetrics() *nodeMetrics {
 		snapshot: set.NewPrometheusHistogramExt("harepost_cluster_snapshot_duration_seconds", snapshotBuckets),
 		sent:     newSnapshotMetrics(set, "sent"),
 		received: newSnapshotMetrics(set, "received"),
-		reigns:   set.NewCounter("harepost_cluster_reigns_total"),
+		termsLed: set.NewCounter("harepost_cluster_reigns_total"),
 	}
 }
 
-// WriteMetrics writes what the node counts, in the text form of Prometheus.
+// WriteMetrics writes the node's metrics in the Prometheus text format.
 func (n *Node) WriteMetrics(w io.Writer) { n.metrics.set.WritePrometheus(w) }

@@ -17,64 +17,58 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// ClusterDir is what of a node's directory belongs to the cluster and not to log or
-// state.
+// ClusterDir is the subdirectory of a data directory that holds the cluster's files.
 const ClusterDir = "cluster"
 
-// snapshotDir is where snapshots are, within ClusterDir.
+// snapshotDir is the subdirectory of ClusterDir that holds the snapshots.
 const snapshotDir = "snapshots"
 
-// Config is what a Node needs to know. The zero value of a field that has a default
-// means it.
+// Config configures a Node. A zero field selects its default.
 type Config struct {
 	ID        raft.ServerID
 	Transport raft.Transport // the node closes it
 
-	// Bootstrap is the first configuration of a new cluster, for a node whose log is
-	// empty. Default: none; the node waits to be told by a leader.
+	// Bootstrap is the first configuration of a new cluster, used if the log is empty. By default
+	// the node waits for a leader to send the configuration.
 	Bootstrap []raft.Server
 
-	// ElectionTimeout is for how long a follower that hears nothing waits before it
-	// calls for an election; followers take turns, 0.15 of it apart. Messages of the
-	// leader are a tenth of it apart, its lease is half of it. Default 1 s.
+	// ElectionTimeout is how long a follower waits for a silent leader before it campaigns.
+	// Followers campaign 0.15 timeouts apart. The heartbeat interval is a tenth of the timeout, and
+	// the leader's lease is half of it. Default 1 s.
 	ElectionTimeout time.Duration
 
-	// EntryBytes is about how much of what waits is put into one entry of raft's log, or
-	// what that takes in one, if it is less. A larger command has an entry to itself.
-	// Default DefaultEntryBytes.
+	// EntryBytes is the approximate maximum size of a raft entry, capped by the log's own limit. A
+	// larger command gets an entry of its own. Default DefaultEntryBytes.
 	EntryBytes int
 
-	// EntriesInFlight is how many entries raft may be given that it has not applied.
-	// What comes meanwhile waits, and makes the next one. Default DefaultEntriesInFlight.
+	// EntriesInFlight bounds the entries that are proposed but not yet applied. Further commands
+	// wait and share the next entry. Default DefaultEntriesInFlight.
 	EntriesInFlight int
 
-	// DiskPatience is for how long a leader's disk may take no entry: then the node falls
-	// silent, so that another one is elected, see stall. Default 5 s.
+	// DiskPatience is how long a log write may block on the leader. After that the leader stops
+	// sending heartbeats, so that another node is elected. Default 5 s.
 	DiskPatience time.Duration
 
 	// CacheBytes bounds the newest entries that are kept in memory. Default 64 MiB.
 	CacheBytes int64
 
-	// SnapshotBytesPerSecond bounds what is sent to a node that is far behind. Default
-	// 0: no bound.
+	// SnapshotBytesPerSecond limits the rate at which a snapshot is sent. Default 0: no limit.
 	SnapshotBytesPerSecond int64
 
-	// Members is who the others are, and whether they are who they say. Default nil:
-	// they are taken at their word, which is for tests.
+	// Members verifies the other nodes. If it is nil, as in tests, all nodes are trusted.
 	Members Members
 
-	// Begin is called before raft is started, with what raft is going to work on: a new
-	// cluster gets its first entry then. Default: nothing.
+	// Begin, if set, is called before raft starts. It writes the first entry of a new cluster.
 	Begin func(ctx context.Context, m engine.Machine, log *Store, snapshots *SnapshotStore) error
 
-	// Single says that the log is that of a single node, all of which is committed, and
-	// that Begin makes it a cluster's.
+	// Single means that a single node wrote the log, so all of it is committed. Begin must convert
+	// it.
 	Single bool
 
 	Logger *slog.Logger // default slog.Default()
 }
 
-// Members is what a Node needs of its Membership; see there for what the methods mean.
+// Members is the part of a [Membership] that a Node uses.
 type Members interface {
 	Opened(last func() (index, term uint64))
 	Configured(index uint64, c raft.Configuration)
@@ -101,38 +95,38 @@ func (c *Config) withDefaults() {
 	}
 }
 
-// A Node is one of several machines that keep one log: the [engine.Replica] of its
-// engine. The engine opens it, starts it and closes it.
+// A Node is one member of a raft cluster, and the [engine.Replica] of its engine. The engine opens,
+// starts and closes it.
 type Node struct {
-	cfg       Config
-	opts      engine.LogOptions
-	dir       string // the engine's
-	store     *Store
-	snapshots *SnapshotStore
-	batcher   *batcher
-	contacts  *contacts
-	raft      *raft.Raft
-	metrics   *nodeMetrics
-	mostBytes int
+	cfg             Config
+	opts            engine.LogOptions
+	dir             string // the data directory
+	store           *Store
+	snapshots       *SnapshotStore
+	batcher         *batcher
+	contacts        *contacts
+	raft            *raft.Raft
+	metrics         *nodeMetrics
+	maxCommandBytes int
 
-	reign      atomic.Uint64 // term of the reign that the engine knows of, or is told of now; 0: none
-	begunReign atomic.Uint64 // the same, once the engine has all that was committed before it
-	begun      time.Time     // for lease
-	quorum     atomic.Int64  // nanoseconds from begun to the latest moment at which a quorum followed this leader
-	summons    summons       // of others, to lead in this node's place
-	transfers  sync.Mutex    // one at a time
-	balked     balked        // transfers' own
-	stall      stall
-	snapshot   chan struct{} // asks for one; room for one
-	snapshotAt atomic.Int64  // how long the log must be for the next
-	changes    changes       // of the leader and of reign
-	view       leaderView
-	applying   atomic.Uint64 // first index of the batch that the engine is being given; 0: none
-	reloading  sync.Mutex    // held while raft's configuration is read and replaced
+	leaderTerm      atomic.Uint64 // term in which the engine leads or is starting to; 0 on a follower
+	readyTerm       atomic.Uint64 // leaderTerm, once the engine has applied all earlier entries
+	epoch           time.Time     // origin of quorum
+	quorum          atomic.Int64  // last contact with a quorum, in nanoseconds since epoch
+	leaseSuspension leaseSuspension
+	transfers       sync.Mutex // serializes leadership transfers
+	failedTransfers failedTransfers
+	stall           stall
+	snapshot        chan struct{} // requests a snapshot; capacity 1
+	snapshotAt      atomic.Int64  // log size in bytes that allows the next snapshot
+	changes         changes       // signals a change of the leader or of readyTerm
+	view            leaderView
+	applying        atomic.Uint64 // first index of the batch that the engine is being given; 0: none
+	reloading       sync.Mutex    // held while raft's configuration is read and replaced
 
 	started chan struct{} // closed when the field raft is set
 	stop    chan struct{}
-	gone    chan struct{} // closed when raft has ended
+	gone    chan struct{} // closed when raft has shut down
 	running sync.WaitGroup
 }
 
@@ -142,15 +136,15 @@ var _ engine.Replica = (*Node)(nil)
 func NewNode(c Config) *Node {
 	c.withDefaults()
 	n := &Node{
-		cfg:      c,
-		snapshot: make(chan struct{}, 1),
-		view:     leaderView{timeout: c.ElectionTimeout},
-		started:  make(chan struct{}),
-		stop:     make(chan struct{}),
-		gone:     make(chan struct{}),
-		begun:    time.Now(),
-		metrics:  newNodeMetrics(),
-		summons:  summons{now: time.Now, election: 2 * c.ElectionTimeout},
+		cfg:             c,
+		snapshot:        make(chan struct{}, 1),
+		view:            leaderView{timeout: c.ElectionTimeout},
+		started:         make(chan struct{}),
+		stop:            make(chan struct{}),
+		gone:            make(chan struct{}),
+		epoch:           time.Now(),
+		metrics:         newNodeMetrics(),
+		leaseSuspension: leaseSuspension{now: time.Now, election: 2 * c.ElectionTimeout},
 	}
 	n.contacts = &contacts{now: time.Now, received: n.observeLeader, peers: make(map[raft.ServerID]contact)}
 	if c.Members != nil {
@@ -166,7 +160,7 @@ func (n *Node) Prepare(fs vfs.FS, dir string) (restore string, err error) {
 		FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir),
 		BytesPerSecond: n.cfg.SnapshotBytesPerSecond, Logger: n.cfg.Logger,
 		Sent: n.metrics.sent.add, Received: n.metrics.received.add,
-		Failed: func(err error) { n.opts.Machine.Failed(err) }, // nothing fails for good before the log is open
+		Failed: func(err error) { n.opts.Machine.Failed(err) }, // only called once the log is open
 	})
 	if err != nil {
 		return "", err
@@ -175,8 +169,8 @@ func (n *Node) Prepare(fs vfs.FS, dir string) (restore string, err error) {
 	if !ok || data == "" {
 		return "", nil
 	}
-	// It was received and not taken over: that begins with the log, see fsm.Restore.
-	n.cfg.Logger.Info("a snapshot that was received before is taken over", "index", newest.Index, "term", newest.Term)
+	// Finish an interrupted restore. The log is deleted first, as in fsm.Restore.
+	n.cfg.Logger.Info("restoring a snapshot that was received before the restart", "index", newest.Index, "term", newest.Term)
 	if err := n.replaceLog(fs, newest.Index, newest.Term); err != nil {
 		return "", err
 	}
@@ -214,21 +208,21 @@ func (n *Node) OpenLog(o engine.LogOptions) (engine.Log, error) {
 		return nil, err
 	}
 	n.store = store
-	if err := n.check(); err != nil {
+	if err := n.checkConsistency(); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
 	store.Hold(o.Low)
-	n.mostBytes = store.MaxEntryBytes() - 1<<10
-	n.batcher = newBatcher(rand.Uint64(), min(n.cfg.EntryBytes, n.mostBytes), n.cfg.EntriesInFlight, o.QueueBytes)
+	n.maxCommandBytes = store.MaxEntryBytes() - 1<<10
+	n.batcher = newBatcher(rand.Uint64(), min(n.cfg.EntryBytes, n.maxCommandBytes), n.cfg.EntriesInFlight, o.QueueBytes)
 	n.batcher.lost, n.batcher.refused = o.Machine.Lost, o.Machine.Refused
 	n.snapshots.SetCheckpoint(o.Machine.Checkpoint)
 	n.snapshots.SetLog(store)
 	return replicatedLog{n}, nil
 }
 
-// check refuses a log and a state that do not fit to each other (FACTS 5.4): what is
-// missing was acknowledged, and this node must not vote as if it never had it.
-func (n *Node) check() error {
+// checkConsistency fails if the log, the snapshot and the state show that entries were lost. The
+// node has acknowledged those entries, so it must not vote without them.
+func (n *Node) checkConsistency() error {
 	first, err := n.store.FirstIndex()
 	if err != nil {
 		return err
@@ -239,17 +233,17 @@ func (n *Node) check() error {
 	}
 	applied := n.opts.Applied
 	snapshot, _, ok := n.snapshots.Newest()
-	covered := applied // an entry up to there is not needed any more
+	covered := applied // entries up to this index are not needed
 	if ok && applied >= snapshot.Applied {
-		covered = max(applied, snapshot.Index) // what is between are raft's own entries
+		covered = max(applied, snapshot.Index) // the entries in between carry no commands
 	}
 	switch {
 	case ok && applied < snapshot.Applied && (first > applied+1 || last < snapshot.Applied):
-		return fmt.Errorf("raftstore: the newest snapshot is of a state that ended at %d, log and state end at %d and %d: they are older. Remove this node from the cluster, empty its directory and let it join again", snapshot.Applied, last, applied)
+		return fmt.Errorf("raftstore: the newest snapshot requires index %d, but the log ends at %d and the state at %d: they are older. Remove this node from the cluster, empty its directory and let it join again", snapshot.Applied, last, applied)
 	case first > covered+1:
 		return fmt.Errorf("raftstore: the log begins at %d and the state ends at %d: entries are missing. Remove this node from the cluster, empty its directory and let it join again", first, applied)
 	case applied > max(last, snapshot.Index, snapshot.Applied):
-		return fmt.Errorf("raftstore: the state ends at %d and the log at %d: the log has lost what was acknowledged. Remove this node from the cluster, empty its directory and let it join again", applied, last)
+		return fmt.Errorf("raftstore: the state ends at %d and the log at %d: the log has lost acknowledged entries. Remove this node from the cluster, empty its directory and let it join again", applied, last)
 	}
 	return nil
 }
@@ -262,11 +256,11 @@ func (n *Node) start() error {
 			return err
 		}
 	}
-	if err := n.meet(); err != nil {
+	if err := n.enterCluster(); err != nil {
 		return err
 	}
-	t := newNoting(n.cfg.Transport, n.contacts, n.cfg.Members, n.leaseTime())
-	t.summons, t.stall = &n.summons, &n.stall
+	t := newTrackingTransport(n.cfg.Transport, n.contacts, n.cfg.Members, n.leaseTime())
+	t.leaseSuspension, t.stall = &n.leaseSuspension, &n.stall
 	c := n.raftConfig()
 	if len(n.cfg.Bootstrap) > 0 {
 		err := raft.BootstrapCluster(c, n.store, n.store, n.snapshots, t, raft.Configuration{Servers: n.cfg.Bootstrap})
@@ -283,7 +277,7 @@ func (n *Node) start() error {
 	n.batcher.apply = func(data []byte) raft.Future { return r.Apply(data, 0) }
 	n.batcher.outcome = n.wait
 	n.batcher.start()
-	n.running.Go(n.rule)
+	n.running.Go(n.runLeadership)
 	n.running.Go(n.watchDisk)
 	n.running.Go(n.watchLeader)
 	n.running.Go(n.watchLeaderSilence)
@@ -291,9 +285,8 @@ func (n *Node) start() error {
 	return nil
 }
 
-// meet begins the cluster, if it is to begin here, and makes sure that the others take
-// this node for who it is.
-func (n *Node) meet() error {
+// enterCluster runs Config.Begin, then has the other nodes verify this node's identity.
+func (n *Node) enterCluster() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	if n.cfg.Begin != nil {
@@ -304,13 +297,13 @@ func (n *Node) meet() error {
 	if n.cfg.Members == nil {
 		return nil
 	}
-	n.cfg.Members.Opened(n.end)
+	n.cfg.Members.Opened(n.lastEntry)
 	n.configuredBySnapshot()
 	return n.cfg.Members.Greet(ctx)
 }
 
-// end is where the log or the newest snapshot ends.
-func (n *Node) end() (index, term uint64) {
+// lastEntry returns the last position of the log or of the newest snapshot.
+func (n *Node) lastEntry() (index, term uint64) {
 	if newest, _, ok := n.snapshots.Newest(); ok {
 		index, term = newest.Index, newest.Term
 	}
@@ -328,17 +321,16 @@ func (n *Node) configuredBySnapshot() {
 }
 
 const (
-	// appendEntries is how many entries a message to a follower has at most, and
-	// messageBytes about how much they are where many wait: it has to arrive in time.
+	// appendEntries and messageBytes bound the entries and the approximate size of a message to a
+	// follower, so that it arrives before its timeout.
 	appendEntries = 16
 	messageBytes  = 8 << 20
 
-	// leastTrailing and mostTrailing bound the entries that are kept after a snapshot,
-	// for followers that are a little behind.
-	leastTrailing = 64
-	mostTrailing  = 1 << 20
+	// minTrailing and maxTrailing bound the entries kept after a snapshot for lagging followers.
+	minTrailing = 64
+	maxTrailing = 1 << 20
 
-	// commitTimeout is how late a follower learns of a commit after which none comes.
+	// commitTimeout is how long an idle leader may wait before it announces a commit.
 	commitTimeout = 50 * time.Millisecond
 )
 
@@ -350,31 +342,31 @@ func (n *Node) raftConfig() *raft.Config {
 	c.CommitTimeout = commitTimeout
 	c.MaxAppendEntries = min(appendEntries, max(messageBytes/n.cfg.EntryBytes, 1))
 	c.BatchApplyCh = true
-	c.NoSnapshotRestoreOnStart = true // the state is there
+	c.NoSnapshotRestoreOnStart = true // the state is durable
 	c.NoLegacyTelemetry = true
 	c.ShutdownOnRemove = false
-	c.TrailingLogs = leastTrailing
+	c.TrailingLogs = minTrailing
 	c.SnapshotThreshold = 1 << 62 // snapshots are taken by the size of the log
 	c.SnapshotInterval = 24 * time.Hour
 	c.Logger = raftLogger(n.cfg.Logger)
 	return c
 }
 
-// leaseTime is for how long after a quorum has followed a leader no other can have been
-// elected, less what clocks may differ in speed, with much to spare.
+// leaseTime is how long after contact with a quorum no other leader can be elected. Half of the
+// election timeout leaves a wide margin for clock drift.
 func (n *Node) leaseTime() time.Duration { return n.cfg.ElectionTimeout / 2 }
 
-// Leads reports whether the engine of this node accepts and delivers.
-func (n *Node) Leads() bool { return n.begunReign.Load() != 0 }
+// Leads reports whether this node's engine accepts sends and delivers them.
+func (n *Node) Leads() bool { return n.readyTerm.Load() != 0 }
 
-// Certain reports whether this node leads and no other can at this moment. A leader
-// that was cut off, or paused, is not certain, though it may not know of another.
+// Certain reports whether this node is the leader and holds a valid lease. A leader that was
+// partitioned or paused loses its lease before it learns of a successor.
 func (n *Node) Certain() bool {
-	term := n.reign.Load()
-	if term == 0 || n.summons.open() || n.raft.State() != raft.Leader {
+	term := n.leaderTerm.Load()
+	if term == 0 || n.leaseSuspension.active() || n.raft.State() != raft.Leader {
 		return false
 	}
-	now := time.Since(n.begun)
+	now := time.Since(n.epoch)
 	if now-time.Duration(n.quorum.Load()) < n.leaseTime() {
 		return true
 	}
@@ -382,58 +374,56 @@ func (n *Node) Certain() bool {
 	if since.IsZero() {
 		return false
 	}
-	at := since.Sub(n.begun)
+	at := since.Sub(n.epoch)
 	n.quorum.Store(int64(at))
-	return time.Since(n.begun)-at < n.leaseTime()
+	return time.Since(n.epoch)-at < n.leaseTime()
 }
 
-// rule has the engine lead while raft says that this node does, one reign after the
-// other.
-func (n *Node) rule() {
-	look := time.NewTicker(n.cfg.ElectionTimeout / 4)
-	defer look.Stop()
+// runLeadership switches the engine between leader and follower as raft's state changes.
+func (n *Node) runLeadership() {
+	ticker := time.NewTicker(n.cfg.ElectionTimeout / 4)
+	defer ticker.Stop()
 	for {
 		select {
 		case leader := <-n.raft.LeaderCh():
-			if leader && n.reigns() {
-				continue // it was elected again, and beginReign saw that before it was told
+			if leader && n.leadsCurrentTerm() {
+				continue // becomeLeader has already seen this term
 			}
-			n.endReign()
+			n.stepDown()
 			if leader {
-				n.beginReign()
+				n.becomeLeader()
 			}
-		case <-look.C:
-			n.contacts.keep(n.servers())
-			n.look()
+		case <-ticker.C:
+			n.contacts.prune(n.servers())
+			n.reconcileLeadership()
 		case <-n.stop:
 			return
 		}
 	}
 }
 
-// look ends a reign, or begins one, of which LeaderCh does not tell, or not yet.
-func (n *Node) look() {
+// reconcileLeadership handles the changes that LeaderCh reports late or not at all.
+func (n *Node) reconcileLeadership() {
 	term := n.raft.CurrentTerm()
-	switch reign := n.reign.Load(); {
-	case reign != 0 && n.stall.silent(reign):
-		n.endReign()
+	switch leaderTerm := n.leaderTerm.Load(); {
+	case leaderTerm != 0 && n.stall.silent(leaderTerm):
+		n.stepDown()
 		n.batcher.abandon()
-	case reign != 0 && !n.reigns():
-		n.endReign() // LeaderCh is about to say so
-	case reign == 0 && n.raft.State() == raft.Leader && !n.stall.silent(term):
-		// It was elected while a transfer of an earlier reign was under way, as far as raft
-		// knows, and could not begin.
-		n.beginReign()
+	case leaderTerm != 0 && !n.leadsCurrentTerm():
+		n.stepDown() // LeaderCh has not reported this yet
+	case leaderTerm == 0 && n.raft.State() == raft.Leader && !n.stall.silent(term):
+		// becomeLeader failed because raft still had a transfer from an earlier term in progress.
+		n.becomeLeader()
 	}
 }
 
-// reigns reports whether the reign that the engine knows of is that of raft now. A
-// leader of a term that stopped to lead does not lead in that term again.
-func (n *Node) reigns() bool {
-	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == n.reign.Load()
+// leadsCurrentTerm reports whether raft is still the leader in the engine's term. Comparing terms
+// is enough, because a leader that steps down never leads the same term again.
+func (n *Node) leadsCurrentTerm() bool {
+	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == n.leaderTerm.Load()
 }
 
-// servers is the newest configuration that this node knows of.
+// servers returns the latest configuration, which may be uncommitted.
 func (n *Node) servers() []raft.Server {
 	f := n.raft.GetConfiguration()
 	if f.Error() != nil {
@@ -442,53 +432,53 @@ func (n *Node) servers() []raft.Server {
 	return f.Configuration().Servers
 }
 
-// beginReign makes the engine lead, when it has all that was committed before.
-func (n *Node) beginReign() {
+// becomeLeader waits until all earlier entries are applied, then makes the engine the leader.
+func (n *Node) becomeLeader() {
 	term := n.raft.CurrentTerm()
 	if err := n.wait(n.raft.Barrier(0)); err != nil {
-		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) { // look tries again
-			n.cfg.Logger.Warn("raftstore: elected, and not leader any more", "term", term, "error", err)
+		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) { // reconcileLeadership retries
+			n.cfg.Logger.Warn("raftstore: lost the leadership immediately after the election", "term", term, "error", err)
 		}
 		return
 	}
 	if n.raft.State() != raft.Leader || n.raft.CurrentTerm() != term {
-		return // LeaderCh says so
+		return // LeaderCh will report the change
 	}
 	n.quorum.Store(-int64(n.leaseTime()))
 	n.batcher.begin(term)
-	n.reign.Store(term)
-	n.metrics.reigns.Inc()
+	n.leaderTerm.Store(term)
+	n.metrics.termsLed.Inc()
 	err := n.opts.Machine.Lead(term)
 	if err == nil {
-		n.begunReign.Store(term) // before, the state may lack what another node has answered
+		n.readyTerm.Store(term) // until now, reads could miss the previous leader's writes
 	}
-	n.changes.tell()
+	n.changes.notify()
 	switch {
 	case err == nil:
-		n.cfg.Logger.Info("this node leads", "node", n.cfg.ID, "term", term)
+		n.cfg.Logger.Info("this node is the leader", "node", n.cfg.ID, "term", term)
 	case errors.Is(err, engine.ErrNotLeader), errors.Is(err, engine.ErrUnknown), errors.Is(err, engine.ErrClosed):
-		n.cfg.Logger.Warn("raftstore: the reign ended as it began", "term", term, "error", err)
+		n.cfg.Logger.Warn("raftstore: lost the leadership while the engine was taking over", "term", term, "error", err)
 	default:
-		n.opts.Machine.Failed(fmt.Errorf("raftstore: begin to lead: %w", err))
+		n.opts.Machine.Failed(fmt.Errorf("raftstore: become the leader: %w", err))
 	}
 }
 
-// endReign makes the engine follow.
-func (n *Node) endReign() {
-	n.begunReign.Store(0)
-	term := n.reign.Swap(0)
+// stepDown makes the engine a follower.
+func (n *Node) stepDown() {
+	n.readyTerm.Store(0)
+	term := n.leaderTerm.Swap(0)
 	if term == 0 {
 		return
 	}
 	n.batcher.end()
-	n.changes.tell()
+	n.changes.notify()
 	if err := n.opts.Machine.Follow(); err != nil {
-		n.cfg.Logger.Warn("raftstore: follow", "error", err)
+		n.cfg.Logger.Warn("raftstore: cannot switch the engine to follower", "error", err)
 	}
-	n.cfg.Logger.Info("this node does not lead any more", "node", n.cfg.ID, "term", term)
+	n.cfg.Logger.Info("this node is no longer the leader", "node", n.cfg.ID, "term", term)
 }
 
-// Snapshot takes a snapshot now, which lets the log be cut, and returns its index.
+// Snapshot takes a snapshot, which allows the log to be truncated, and returns its index.
 func (n *Node) Snapshot() (index uint64, err error) {
 	n.fitTrailing()
 	f := n.raft.Snapshot()
@@ -503,44 +493,44 @@ func (n *Node) Snapshot() (index uint64, err error) {
 	return newest.Index, nil
 }
 
-// fitTrailing has raft keep about a quarter of what the log may have after a snapshot,
-// which counts entries, that may be a few bytes or a megabyte; and up to as much as it
-// may have for a peer that answers and is behind, which would need a snapshot else.
+// fitTrailing sets how many entries raft keeps after a snapshot. raft counts entries, whose sizes
+// vary widely, so the number is derived from their average size. It covers a quarter of LogBytes,
+// or up to all of LogBytes if that spares a responsive follower a snapshot.
 func (n *Node) fitTrailing() {
 	first, err1 := n.store.FirstIndex()
 	last, err2 := n.store.LastIndex()
 	if err1 != nil || err2 != nil || first == 0 {
 		return
 	}
-	each := max(n.store.SizeBytes()/int64(last-first+1), 1)
+	entryBytes := max(n.store.SizeBytes()/int64(last-first+1), 1)
 	n.reloading.Lock()
 	defer n.reloading.Unlock()
 	c := n.raft.ReloadableConfig()
-	trailing := n.opts.LogBytes / 4 / each
-	if behind := int64(last - n.slowest(last)); behind*each <= n.opts.LogBytes {
+	trailing := n.opts.LogBytes / 4 / entryBytes
+	if behind := int64(last - n.minMatchIndex(last)); behind*entryBytes <= n.opts.LogBytes {
 		trailing = max(trailing, behind)
 	}
-	c.TrailingLogs = uint64(min(max(trailing, leastTrailing), mostTrailing))
+	c.TrailingLogs = uint64(min(max(trailing, minTrailing), maxTrailing))
 	if err := n.raft.ReloadConfig(c); err != nil {
-		n.cfg.Logger.Error("raftstore: trailing logs", "error", err)
+		n.cfg.Logger.Error("raftstore: cannot set the number of entries kept after a snapshot", "error", err)
 	}
 }
 
-// slowest is how far the peer that is the furthest behind of those that answer is.
-func (n *Node) slowest(last uint64) uint64 {
+// minMatchIndex returns the lowest match index of the responsive peers, at most last.
+func (n *Node) minMatchIndex(last uint64) uint64 {
 	if !n.Leads() {
 		return last
 	}
 	for _, s := range n.servers() {
-		if p, ok := n.contacts.of(s.ID); ok && p.agrees > 0 && n.contacts.now().Sub(p.at) < answersLately {
-			last = min(last, p.agrees)
+		if p, ok := n.contacts.get(s.ID); ok && p.match > 0 && n.contacts.now().Sub(p.at) < responsiveWithin {
+			last = min(last, p.match)
 		}
 	}
 	return last
 }
 
-// answersLately is how long ago a peer may have answered that is waited for.
-const answersLately = 10 * time.Second
+// responsiveWithin is how recently a peer must have responded for entries to be kept for it.
+const responsiveWithin = 10 * time.Second
 
 func (n *Node) snapshotSoon() {
 	select {
@@ -549,7 +539,7 @@ func (n *Node) snapshotSoon() {
 	}
 }
 
-// takeSnapshots takes those that are asked for, one at a time.
+// takeSnapshots takes the requested snapshots, one at a time.
 func (n *Node) takeSnapshots() {
 	for {
 		select {
@@ -558,13 +548,13 @@ func (n *Node) takeSnapshots() {
 			return
 		}
 		if n.snapshots.Sending() && n.store.SizeBytes() < 2*n.opts.LogBytes {
-			continue // what follows the one that is being sent is needed; it is asked for again
+			continue // the receiver needs the entries after its snapshot; Release will ask again
 		}
 		if _, err := n.Snapshot(); err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
 			n.cfg.Logger.Warn("raftstore: a snapshot failed; the log grows until one succeeds", "error", err)
 		}
-		// What followers or young deliveries need stays. Each snapshot flushes the state,
-		// after which this is asked again: without a bound there would be no end to it.
+		// Followers or in-memory deliveries may keep the log large. Each snapshot flushes the
+		// state, which calls Release again, so require growth to avoid an endless loop.
 		n.snapshotAt.Store(n.store.SizeBytes() + n.opts.LogBytes/8)
 	}
 }

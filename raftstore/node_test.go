@@ -24,10 +24,10 @@ type member struct {
 	eng   *engine.Engine
 
 	replica  func(*Node) engine.Replica // nil: the node itself
-	election time.Duration              // its timeout; 0: 300 ms
-	patience time.Duration              // with its disk; 0: as users have it
+	election time.Duration              // election timeout; default 300 ms
+	patience time.Duration              // Config.DiskPatience
 
-	between func(*raft.InmemTransport) raft.Transport // it and the node; nil: nothing
+	between func(*raft.InmemTransport) raft.Transport // optional; wraps the transport
 }
 
 func openMember(t *testing.T, m *member, boot []raft.Server, logBytes int64) {
@@ -73,8 +73,7 @@ func leaderOf(ms []*member) *member {
 	}
 }
 
-// What waits is put into entries that the log takes, however much EntryBytes asks for:
-// one that is too large is the end of the node.
+// The log's limit caps EntryBytes, because an oversized entry would fail the node.
 func TestEntriesFitIntoTheLog(t *testing.T) {
 	_, tr := raft.NewInmemTransport("n1")
 	m := &member{id: "n1", fs: vfs.NewMem(), trans: tr}
@@ -89,7 +88,7 @@ func TestEntriesFitIntoTheLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sends := make([]*engine.Send, 512) // accepted at once, and twice what the log takes
+	sends := make([]*engine.Send, 512) // one batch of twice the maximum entry size
 	for i := range sends {
 		sends[i] = &engine.Send{
 			Target: engine.Target{URL: "http://127.0.0.1:1/", Scheme: "http", Host: "127.0.0.1", Port: 1, URI: "/"},

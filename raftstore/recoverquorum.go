@@ -18,46 +18,48 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// RecoverOptions say which node is to go on, and with whom.
+// RecoverOptions configures RecoverQuorum.
 type RecoverOptions struct {
 	FS     vfs.FS
-	Dir    string // the data directory; no process has it open
+	Dir    string // the data directory, which must not be in use
 	NodeID string
-	Peers  []Server // the members from now on; none: the node alone
-	// Engine opens the state. Replica, FS and Failed are set here; Transport is needed and not used.
+	Peers  []Server // the new members; nil means only this node
+	// Engine is used to open the state. Its Replica, FS and Failed are overridden. Its Transport is
+	// required but not used.
 	Engine engine.Options
 	Logger *slog.Logger
 }
 
-// Recovered is what RecoverQuorum has done.
+// Recovered is the result of RecoverQuorum.
 type Recovered struct {
 	OldCluster, NewCluster string
 	Servers                []Server
 	Rebased
-	// Unproven counts the entries at the end of the log of which it is not known that they were committed. They
-	// count now.
+	// Unproven counts the entries at the end of the log that were not known to be committed. The
+	// recovery has committed them.
 	Unproven uint64
-	// Missing counts the entries that the state needed and this node did not have: it had got the state from another
-	// node, and not yet them. What was accepted by them, and had no attempt yet, is lost.
+	// Missing counts the entries that a received snapshot depended on and that had not arrived yet.
+	// Deliveries accepted in those entries and not yet attempted are lost.
 	Missing uint64
-	// Known is an index that was committed, as this node has seen of others. If it is beyond Index, what is
-	// between was acknowledged and is lost.
+	// Known is the highest committed index that this node saw on a peer. If it exceeds Index, the
+	// entries in between were acknowledged and are lost.
 	Known uint64
 }
 
-// RecoverQuorum makes a new cluster of what one node holds when the majority of the old one is lost for good, on
-// disk. What the lost nodes had acknowledged without this one is lost; nothing else is. If several nodes are left, it
-// is done on each with the same Peers; the most up-to-date of them will lead. The cluster gets a new id, so that a
-// node of the old one that comes back is refused. After a crash it has to be run again, and a node whose
-// recovery is not finished does not start; one that fails before it has changed anything leaves the node as it was.
+// RecoverQuorum creates a new cluster from a stopped node's data after the majority is permanently
+// lost. Only entries that never reached this node are lost. If several nodes survive, run it on
+// each with the same Peers; the most up-to-date node becomes the leader. The cluster gets a new id,
+// so returning nodes of the old cluster are refused.
 //
-// It is what raft.RecoverCluster is, which applies the whole log anew to the state machine, and writes a snapshot of
-// it; here the engine replays what its state does not have, and the snapshot says where that ended, see Rebase.
+// After an interrupted recovery the node does not start until RecoverQuorum is run again. A failure
+// before the first change leaves the node usable.
+//
+// Unlike raft.RecoverCluster, it replays only the entries that the state lacks; see Rebase.
 func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err error) {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	i, err := readIdentity(o.FS, o.Dir)
+	i, err := ReadIdentity(o.FS, o.Dir)
 	if err != nil {
 		return r, err
 	}
@@ -85,7 +87,7 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 		k, _ := peers.get(id)
 		r.Known = max(r.Known, k.Floor)
 	}
-	// Before anything is written: whoever has the log open keeps it.
+	// Fail before writing anything if another process has the log open.
 	store, err := OpenStore(walDir, StoreOptions{WAL: wal.Options{FS: o.FS}, Logger: o.Logger})
 	if err != nil {
 		return r, err
@@ -96,28 +98,28 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 	r.OldCluster, r.Servers = me.ClusterID, servers
 	r.NewCluster = recoveredID(me.ClusterID, me.Recovered+1, servers)
 	mark := func() error {
-		return i.change(func(s *self) error {
-			s.Recover = &recovery{ClusterID: r.NewCluster, Servers: servers}
+		return i.change(func(s *Record) error {
+			s.Recover = &Recovery{ClusterID: r.NewCluster, Servers: servers}
 			return nil
 		})
 	}
 	if err := r.rebase(ctx, &o, mark); err != nil {
 		return r, fmt.Errorf("raftstore: recover %s: %w", o.Dir, err)
 	}
-	// What the others were known to hold is not what counts any more.
+	// The peer records describe the old cluster.
 	peers.keep(func(string, *peer) bool { return false })
 	if err := peers.save(); err != nil {
 		return r, err
 	}
-	return r, i.change(func(s *self) error {
+	return r, i.change(func(s *Record) error {
 		s.ClusterID, s.Since, s.Recover = r.NewCluster, 1, nil
 		s.Recovered++
 		return nil
 	})
 }
 
-// servers are the new members, in the order of their ids; begun is a recovery that was interrupted.
-func (o *RecoverOptions) servers(begun *recovery) ([]Server, error) {
+// servers returns the new members, sorted by id. begun is an interrupted recovery, or nil.
+func (o *RecoverOptions) servers(begun *Recovery) ([]Server, error) {
 	list := slices.Clone(o.Peers)
 	if list == nil && begun != nil {
 		return begun.Servers, nil
@@ -155,11 +157,11 @@ func (o *RecoverOptions) servers(begun *recovery) ([]Server, error) {
 	return list, nil
 }
 
-// recoveredID is the id of the new cluster: the same on all nodes on which the same is done.
+// recoveredID derives the new cluster's id, so that all nodes recovered with the same peers agree.
 func recoveredID(old string, recovered uint64, servers []Server) string {
 	text, err := json.Marshal(servers)
 	if err != nil {
-		panic(fmt.Sprintf("raftstore: servers as JSON: %v", err)) // strings and bools
+		panic(fmt.Sprintf("raftstore: servers as JSON: %v", err)) // cannot happen for strings and bools
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "recovered\n%s\n%d\n%s", old, recovered, text))
 	return hex.EncodeToString(sum[:16])
@@ -177,8 +179,8 @@ func serversConfiguration(servers []Server) raft.Configuration {
 	return c
 }
 
-// rebase has an engine replay the log and begins a new one behind it. It calls mark, once or twice, before it makes
-// something of the directory that a node of the old cluster could not go on with.
+// rebase replays the log into an engine and replaces it with a snapshot. It calls mark, possibly
+// twice, before any change that makes the directory unusable in the old cluster.
 func (r *Recovered) rebase(ctx context.Context, o *RecoverOptions, mark func() error) error {
 	replica := &offline{logger: o.Logger, mark: mark}
 	replica.begin = func(m engine.Machine) (err error) {
@@ -207,9 +209,9 @@ func (r *Recovered) rebase(ctx context.Context, o *RecoverOptions, mark func() e
 	return e.Close()
 }
 
-// offline is the log of an engine that never leads: it is opened, replayed to its end, and then begin is called.
+// offline is a replica that never leads. It replays the whole log and then calls begin.
 type offline struct {
-	mark   func() error // nil, or called before the state gets entries that may never have been committed
+	mark   func() error // optional; called before possibly uncommitted entries are applied
 	begin  func(engine.Machine) error
 	logger *slog.Logger
 
@@ -217,7 +219,7 @@ type offline struct {
 	opts      engine.LogOptions
 	store     *Store
 	snapshots *SnapshotStore
-	unproven  uint64 // entries beyond what the state was known to hold
+	unproven  uint64 // number of entries after the applied index
 }
 
 var (
@@ -244,7 +246,7 @@ func (f *offline) Prepare(fs vfs.FS, dir string) (restore string, err error) {
 	return data, errors.Join(store.Replace(newest.Index, newest.Term), store.Close())
 }
 
-// LeadsAlone implements engine.Replica: what the others have may be gone for good.
+// LeadsAlone implements engine.Replica. No other node can supply missing entries.
 func (f *offline) LeadsAlone() bool { return true }
 
 // OpenLog implements engine.Replica.
@@ -274,9 +276,9 @@ func (f *offline) OpenLog(o engine.LogOptions) (engine.Log, error) {
 
 type offlineLog struct{ *offline }
 
-// Replay implements engine.Log. All that is there counts.
+// Replay implements engine.Log. Every entry counts as committed.
 func (l offlineLog) Replay(from uint64, fn func(engine.Committed) error) error {
-	first, _ := l.store.FirstIndex() // they have no errors
+	first, _ := l.store.FirstIndex() // FirstIndex and LastIndex never fail
 	last, _ := l.store.LastIndex()
 	if last < from {
 		return nil
@@ -288,10 +290,10 @@ func (l offlineLog) Replay(from uint64, fn func(engine.Committed) error) error {
 	})
 }
 
-// FirstIndex implements engine.Log. Between the end of the state that a snapshot was taken of and the snapshot's index
-// are raft's own entries: they are not missing, see Node.check.
+// FirstIndex implements engine.Log. The entries between a snapshot's applied index and its raft
+// index carry no commands, so they do not count as missing; see Node.checkConsistency.
 func (l offlineLog) FirstIndex() uint64 {
-	first, _ := l.store.FirstIndex() // it has no error
+	first, _ := l.store.FirstIndex() // never fails
 	if s, _, ok := l.snapshots.Newest(); ok && l.opts.Applied >= s.Applied && first <= s.Index+1 {
 		return min(first, l.opts.Low)
 	}

@@ -16,11 +16,11 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// clustered is a directory of node n1 of a cluster of three that was lost, in which log entries follow on a snapshot.
-// The entries are those of a leader that had not been told that they were committed.
-func clustered(t *testing.T) *household {
+// clustered returns the directory of n1, the survivor of a three-node cluster. It has a snapshot,
+// followed by entries that are not known to be committed.
+func clustered(t *testing.T) *dataDir {
 	t.Helper()
-	h := newHousehold(t)
+	h := newDataDir(t)
 	e := h.open(nil)
 	h.send(e, 40)
 	noError(t, e.Close())
@@ -28,7 +28,7 @@ func clustered(t *testing.T) *household {
 	noError(t, i.BeginConversion())
 	e = h.open(converting(i))
 	noError(t, e.Close())
-	// A single node's entries are such entries, too.
+	// Run as a single node to append those entries.
 	e = h.open(nil)
 	h.send(e, 40)
 	noError(t, e.Close())
@@ -36,11 +36,11 @@ func clustered(t *testing.T) *household {
 	last, err := s.LastIndex()
 	noError(t, err)
 	noError(t, s.StoreLog(&raft.Log{Index: last + 1, Term: 7, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(threeServers())}))
-	noError(t, s.SetUint64(keyCurrentTerm, 9))
+	noError(t, s.SetUint64(KeyCurrentTerm, 9))
 	noError(t, s.Close())
 	p, err := openPeers(h.fs, "data")
 	noError(t, err)
-	noError(t, p.believe(&Hello{ClusterID: i.ClusterID(), NodeID: "n2", Directory: "d", Since: 1, Address: "a2", Lives: []Life{{1, "x"}}}, time.Now()))
+	noError(t, p.trust(&Hello{ClusterID: i.ClusterID(), NodeID: "n2", Directory: "d", Since: 1, Address: "a2", Lives: []Life{{1, "x"}}}, time.Now()))
 	p.observe("n2", Acknowledgement{LastLog: last + 5, Match: last + 5, Committed: last + 3}, time.Now())
 	noError(t, p.save())
 	return h
@@ -54,11 +54,11 @@ func openStoreOf(t *testing.T, fs vfs.FS) *Store {
 	return s
 }
 
-func (h *household) recoverWith(node string, peers ...Server) (Recovered, error) {
+func (h *dataDir) recoverWith(node string, peers ...Server) (Recovered, error) {
 	return RecoverQuorum(h.t.Context(), RecoverOptions{FS: h.fs, Dir: "data", NodeID: node, Peers: peers, Engine: h.options(nil), Logger: silent})
 }
 
-func TestOneNodeGoesOnAfterTheQuorumIsLost(t *testing.T) {
+func TestRecoverQuorumFromOneNode(t *testing.T) {
 	for name, peers := range map[string][]Server{
 		"alone":        nil,
 		"with another": {{ID: "n3", Address: "b3"}, {ID: "n1", Address: "b1"}},
@@ -72,7 +72,7 @@ func TestOneNodeGoesOnAfterTheQuorumIsLost(t *testing.T) {
 			if r.Index != disk.last || r.Term != 7 || r.Known != disk.last+2 || r.NewCluster == r.OldCluster || r.Unproven == 0 {
 				t.Errorf("it recovered %+v of a log up to %d", r, disk.last)
 			}
-			i, err := readIdentity(h.fs, "data")
+			i, err := ReadIdentity(h.fs, "data")
 			noError(t, err)
 			if s := i.get(); s.ClusterID != r.NewCluster || s.Recover != nil || s.Recovered != 1 {
 				t.Errorf("node.json says %+v", s)
@@ -84,14 +84,14 @@ func TestOneNodeGoesOnAfterTheQuorumIsLost(t *testing.T) {
 			}
 			s := openStoreOf(t, h.fs)
 			first, _ := s.FirstIndex()
-			if term, err := currentTerm(s); first != 0 || term != 9 || err != nil {
+			if term, err := CurrentTerm(s); first != 0 || term != 9 || err != nil {
 				t.Errorf("the log begins at %d, raft's term is %d, %v", first, term, err)
 			}
 			noError(t, s.Close())
 			p, err := openPeers(h.fs, "data")
 			noError(t, err)
 			if len(p.known) != 0 {
-				t.Error("what other nodes held still counts")
+				t.Error("the old peer records were kept")
 			}
 			openIdentity(t, h.fs, "n1")
 			if peers == nil {
@@ -101,20 +101,20 @@ func TestOneNodeGoesOnAfterTheQuorumIsLost(t *testing.T) {
 	}
 }
 
-// leadsAlone starts the node on what was recovered: it leads and has everything.
-func (h *household) leadsAlone() {
+// leadsAlone starts the recovered node and checks that it leads and has all deliveries.
+func (h *dataDir) leadsAlone() {
 	h.t.Helper()
 	_, trans := raft.NewInmemTransport("a1")
 	e := h.open(NewNode(Config{ID: "n1", Transport: trans, Logger: silent, ElectionTimeout: 100 * time.Millisecond}))
-	h.leads(e)
-	h.has(e)
+	h.awaitReady(e)
+	h.requireAcked(e)
 	h.send(e, 10)
-	h.has(e)
+	h.requireAcked(e)
 	noError(h.t, e.Close())
 }
 
-// leads waits until an engine accepts.
-func (h *household) leads(e *engine.Engine) {
+// awaitReady waits until the engine accepts sends.
+func (h *dataDir) awaitReady(e *engine.Engine) {
 	h.t.Helper()
 	deadline := time.After(20 * time.Second)
 	for tick := time.NewTicker(5 * time.Millisecond); e.Ready() != nil; {
@@ -126,15 +126,15 @@ func (h *household) leads(e *engine.Engine) {
 	}
 }
 
-// Of two nodes that go on together the one whose log ends in the higher term leads. The other's may be longer, by
-// what an earlier leader did not get committed: it gives that up.
-func TestALongerLogOfALowerTermIsGivenUp(t *testing.T) {
+// Of two recovered nodes, the one with the higher last term leads. The other discards its longer,
+// uncommitted tail.
+func TestRecoveryDiscardsLongerLogOfLowerTerm(t *testing.T) {
 	h := clustered(t)
 	other := *h
 	other.fs = h.fs.CrashClone(vfs.CrashCloneCfg{})
-	i, err := readIdentity(other.fs, "data")
+	i, err := ReadIdentity(other.fs, "data")
 	noError(t, err)
-	noError(t, i.change(func(s *self) error { s.NodeID, s.Directory = "n3", drawID(); return nil }))
+	noError(t, i.change(func(s *Record) error { s.NodeID, s.Directory = "n3", randomID(); return nil }))
 	disk, err := inspectLog(h.fs, "data", "wal")
 	noError(t, err)
 	store := func(fs vfs.FS, term uint64, entries uint64) {
@@ -160,17 +160,18 @@ func TestALongerLogOfALowerTermIsGivenUp(t *testing.T) {
 	t3.Connect("b1", t1)
 	e1 := h.open(NewNode(Config{ID: "n1", Transport: t1, Logger: silent, ElectionTimeout: 300 * time.Millisecond}))
 	e3 := other.open(NewNode(Config{ID: "n3", Transport: t3, Logger: silent, ElectionTimeout: 300 * time.Millisecond}))
-	h.leads(e1)
+	h.awaitReady(e1)
 	h.send(e1, 10) // acknowledged by both
-	h.has(e1)
+	h.requireAcked(e1)
 	noError(t, e1.Close())
 	noError(t, e3.Close())
 }
 
-// The log of a node that got the state from another one begins behind raft's own entries, which no state knows of.
+// After a snapshot, the log may start beyond the applied index, because raft's own entries never
+// reach the state.
 func TestANodeThatGotASnapshotIsRecovered(t *testing.T) {
 	h := clustered(t)
-	_, err := h.recoverWith("n1") // its log is empty now, and the snapshot's index is that of a configuration
+	_, err := h.recoverWith("n1") // empties the log and leaves a snapshot at a configuration entry
 	noError(t, err)
 	disk, err := inspectLog(h.fs, "data", "wal")
 	noError(t, err)
@@ -185,8 +186,8 @@ func TestANodeThatGotASnapshotIsRecovered(t *testing.T) {
 	h.leadsAlone()
 }
 
-// A node that got the state from another one may have less of the log than the state needs, as its sender had it when
-// it sent it. Where nobody has the rest it goes on without, and says so.
+// A received state may depend on entries that have not arrived yet. The recovery continues without
+// them and reports their number.
 func TestANodeWhoseStateIsAheadOfItsLogIsRecovered(t *testing.T) {
 	harnesstest.Long(t)
 	h := clustered(t)
@@ -196,7 +197,7 @@ func TestANodeWhoseStateIsAheadOfItsLogIsRecovered(t *testing.T) {
 	noError(t, err)
 	h.send(e, 5) // they stay in memory, and in the log
 	noError(t, e.Close())
-	applied, low, err := peekState(h.fs, "data/state")
+	applied, low, err := PeekState(h.fs, "data/state")
 	noError(t, err)
 	var accepts []uint64
 	s := openStoreOf(t, h.fs)
@@ -219,71 +220,70 @@ func TestANodeWhoseStateIsAheadOfItsLogIsRecovered(t *testing.T) {
 	h.leadsAlone()
 }
 
-// The same done on several nodes makes them one cluster, and another thing another one.
-func TestNodesThatAreRecoveredTogetherAreOneCluster(t *testing.T) {
+func TestRecoveredIDDependsOnlyOnItsInputs(t *testing.T) {
 	two := []Server{{ID: "n1", Address: "b1"}, {ID: "n3", Address: "b3"}}
 	again := []Server{{ID: "n1", Address: "b1"}, {ID: "n3", Address: "b3"}}
 	if recoveredID("c", 1, two) != recoveredID("c", 1, again) {
-		t.Error("the same is not the same")
+		t.Error("equal inputs gave different ids")
 	}
 	for _, other := range []string{recoveredID("d", 1, two), recoveredID("c", 2, two), recoveredID("c", 1, two[:1])} {
-		if other == recoveredID("c", 1, two) || len(other) != len(drawID()) {
+		if other == recoveredID("c", 1, two) || len(other) != len(randomID()) {
 			t.Errorf("%q is not another cluster's id", other)
 		}
 	}
 }
 
-func TestRecoveriesThatAreRefused(t *testing.T) {
-	h := newHousehold(t)
+func TestRecoverQuorumRefusesInvalidRequests(t *testing.T) {
+	h := newDataDir(t)
 	_, err := h.recoverWith("n1")
-	tells(t, err, ErrIdentity, "not the directory of a node of a cluster")
+	ErrorContains(t, err, ErrIdentity, "not the directory of a node of a cluster")
 	h = clustered(t)
 	_, err = h.recoverWith("n2")
-	tells(t, err, ErrIdentity, `"n1"`, "--node-id")
+	ErrorContains(t, err, ErrIdentity, `"n1"`, "--node-id")
 	for _, peers := range [][]Server{
 		{{ID: "n2", Address: "a2"}}, {{ID: "n1", Address: "a1", NonVoter: true}}, {{ID: "n1"}},
 		{{ID: "n1", Address: "a1"}, {ID: "n2", Address: "a1"}}, {{ID: "n1", Address: "a1"}, {ID: "n1", Address: "a2"}},
 		{{ID: "n1", Address: "a1"}, {ID: "?", Address: "a2"}},
 	} {
 		if _, err := h.recoverWith("n1", peers...); err == nil {
-			t.Errorf("%v was taken", peers)
+			t.Errorf("%v was accepted", peers)
 		}
 	}
-	e := h.open(nil) // as a server has it
+	e := h.open(nil) // locks the log like a running server
 	_, err = h.recoverWith("n1")
-	tells(t, err, wal.ErrLocked)
+	ErrorContains(t, err, wal.ErrLocked)
 	noError(t, e.Close())
 	before := readAll(t, h.fs, "data/cluster/node.json")
-	i, err := readIdentity(h.fs, "data")
+	i, err := ReadIdentity(h.fs, "data")
 	noError(t, err)
 	if i.get().Recover != nil || len(before) == 0 {
 		t.Error("a refused recovery has begun")
 	}
 }
 
-// One that was interrupted keeps the node from starting, and is done by the next.
-func TestARecoveryThatWasInterrupted(t *testing.T) {
+// An interrupted recovery prevents a start until it is run again.
+func TestInterruptedRecoveryResumes(t *testing.T) {
 	h := clustered(t)
-	i, err := readIdentity(h.fs, "data")
+	i, err := ReadIdentity(h.fs, "data")
 	noError(t, err)
-	noError(t, i.change(func(s *self) error {
-		s.Recover = &recovery{ClusterID: "x", Servers: []Server{{ID: "n1", Address: "b1"}}}
+	noError(t, i.change(func(s *Record) error {
+		s.Recover = &Recovery{ClusterID: "x", Servers: []Server{{ID: "n1", Address: "b1"}}}
 		return nil
 	}))
 	_, err = OpenIdentity(h.fs, "data", "n1")
-	tells(t, err, ErrIdentity, "recover", "again")
+	ErrorContains(t, err, ErrIdentity, "recover", "again")
 	r, err := h.recoverWith("n1")
 	noError(t, err)
 	if len(r.Servers) != 1 || r.Servers[0].Address != "b1" {
-		t.Errorf("it went on with %v", r.Servers)
+		t.Errorf("it recovered with %v", r.Servers)
 	}
 	openIdentity(t, h.fs, "n1")
 }
 
-// That the key file is missing turns out when the log was replayed. The node can go on in its old cluster then, unless
-// its state may have got entries that were never committed.
+// A missing key file is detected only after the replay. The node can then still rejoin its old
+// cluster, unless the replay applied possibly uncommitted entries.
 func TestARecoveryWithoutTheKeyFile(t *testing.T) {
-	h := newHousehold(t)
+	h := newDataDir(t)
 	keys, err := seal.ParseKeyring([]byte("k1:" + base64.StdEncoding.EncodeToString(make([]byte, 32))))
 	noError(t, err)
 	h.keys = keys
@@ -307,11 +307,11 @@ func TestARecoveryWithoutTheKeyFile(t *testing.T) {
 	noError(t, err)
 	s := openStoreOf(t, h.fs)
 	noError(t, s.StoreLog(&raft.Log{Index: disk.last + 1, Term: 7, Type: raft.LogNoop}))
-	noError(t, s.SetUint64(keyCurrentTerm, 7))
+	noError(t, s.SetUint64(KeyCurrentTerm, 7))
 	noError(t, s.Close())
 	locked()
 	_, err = OpenIdentity(h.fs, "data", "n1")
-	tells(t, err, ErrIdentity, "recover", "again")
+	ErrorContains(t, err, ErrIdentity, "recover", "again")
 	h.keys = keys
 	r, err := h.recoverWith("n1")
 	noError(t, err)

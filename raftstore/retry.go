@@ -15,7 +15,7 @@ import (
 // pause early. The transport therefore reports a failure only when the peer responds to
 // heartbeats again. An absence of any length counts as one failure, with a pause of 10 ms.
 type retryTransport struct {
-	*noting
+	*trackingTransport
 	node *Node
 }
 
@@ -24,7 +24,7 @@ const peerPollInterval = 20 * time.Millisecond
 
 // AppendEntries implements raft.Transport.
 func (t retryTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	err := again(func() error { return t.noting.AppendEntries(id, target, args, resp) })
+	err := retryOnClosedConn(func() error { return t.trackingTransport.AppendEntries(id, target, args, resp) })
 	if heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0; err != nil && !heartbeat {
 		t.node.awaitPeer(id, args.Term)
 	}
@@ -33,7 +33,7 @@ func (t retryTransport) AppendEntries(id raft.ServerID, target raft.ServerAddres
 
 // InstallSnapshot implements raft.Transport.
 func (t retryTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	err := t.noting.InstallSnapshot(id, target, args, resp, data)
+	err := t.trackingTransport.InstallSnapshot(id, target, args, resp, data)
 	if err == nil {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (n *Node) awaitPeer(id raft.ServerID, term uint64) {
 	<-n.started
 	failed := n.contacts.now()
 	for n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term {
-		peer, _ := n.contacts.of(id)
+		peer, _ := n.contacts.get(id)
 		member := slices.ContainsFunc(n.servers(), func(s raft.Server) bool { return s.ID == id })
 		if peer.at.After(failed) || !member || !n.sleep(peerPollInterval) {
 			return
@@ -69,7 +69,7 @@ func (n *Node) sleep(d time.Duration) bool {
 
 // AppendEntriesPipeline implements raft.Transport.
 func (t retryTransport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
-	p, err := t.noting.AppendEntriesPipeline(id, target)
+	p, err := t.trackingTransport.AppendEntriesPipeline(id, target)
 	if err != nil {
 		return nil, err
 	}

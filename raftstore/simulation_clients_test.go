@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// ledger is what clients were told.
+// A ledger records the responses that clients received.
 type ledger struct {
 	w *world
 
@@ -22,21 +22,21 @@ type ledger struct {
 	history history
 }
 
-// simSend is one send, however often it was tried.
+// A simSend is one send, including its retries.
 type simSend struct {
 	mark    string
 	key     string
 	label   string
 	account engine.AccountID
 	kind    int
-	due     time.Time // zero: at once
+	due     time.Time // zero means immediately
 
-	id       engine.DeliveryID // once it is acknowledged
-	acked    bool
-	tried    bool // some try may have been accepted
-	asked    bool // to be canceled
-	canceled bool
-	replayed bool
+	id              engine.DeliveryID // once it is acknowledged
+	acked           bool
+	tried           bool // some try may have been accepted
+	cancelRequested bool // a cancellation was requested
+	canceled        bool
+	replayed        bool
 }
 
 func newLedger(w *world) *ledger { return &ledger{w: w, sends: make(map[string]*simSend)} }
@@ -47,7 +47,7 @@ func (l *ledger) add(s *simSend) {
 	l.sends[s.mark] = s
 }
 
-// change changes a send's entry.
+// change runs do under the ledger's lock.
 func (l *ledger) change(s *simSend, do func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,15 +69,15 @@ func (l *ledger) wasReplayed(mark string) bool {
 	return s != nil && s.replayed
 }
 
-// due is when a send is to be attempted first.
+// due returns the earliest time of a send's first attempt.
 func (l *ledger) due(mark string) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.sends[mark].due
 }
 
-// any is one of the newest that were acknowledged, as it was; ok is false if there is none.
-func (l *ledger) any(c *chance) (s *simSend, was simSend, ok bool) {
+// pick returns a random acknowledged send, usually a recent one, and a copy of it.
+func (l *ledger) pick(c *chance) (s *simSend, was simSend, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.acked) == 0 {
@@ -91,13 +91,13 @@ func (l *ledger) any(c *chance) (s *simSend, was simSend, ok bool) {
 	return s, *s, true
 }
 
-// client asks for one thing after the other.
+// A client makes random requests sequentially.
 type client struct {
 	w        *world
 	n        int
 	chance   *chance
 	accounts []engine.AccountID
-	node     int // that it asks first
+	node     int // index of the node that gets the next request
 	serial   int
 	stop     chan struct{}
 }
@@ -134,18 +134,17 @@ func (c *client) run() {
 	}
 }
 
-// An outcome of a request.
+// An outcome classifies the result of a request.
 type outcome int
 
 const (
 	done    outcome = iota
-	refused         // it has no effect
+	refused         // no effect; may be retried
 	unknown
-	failed // it has none, and will not have: the answer is as good as a result
+	failed // no effect; the error is definitive
 )
 
-// judge says what an answer means.
-func judge(err error) outcome {
+func classify(err error) outcome {
 	switch {
 	case err == nil:
 		return done
@@ -157,11 +156,11 @@ func judge(err error) outcome {
 	return failed
 }
 
-// life is the node that the client asks now; nil if it is down.
-func (c *client) life() *life { return c.w.nodes[c.node].life.Load() }
+// process returns the client's current node, or nil if that is down.
+func (c *client) process() *process { return c.w.nodes[c.node].process.Load() }
 
-// other has the client ask another node, after a while.
-func (c *client) other() {
+// switchNode waits briefly and picks a random node.
+func (c *client) switchNode() {
 	sleep(c.chance.between(10*time.Millisecond, 300*time.Millisecond))
 	c.node = c.chance.intN(len(c.w.nodes))
 }
@@ -196,15 +195,15 @@ func (c *client) send(keyed bool) {
 		req.OrderingKey, req.SkipFailed = fmt.Sprint("o", c.chance.intN(5)), true
 	}
 	for range tries {
-		l := c.life()
+		l := c.process()
 		if l == nil {
-			c.other()
+			c.switchNode()
 			continue
 		}
 		op, before := c.w.ledger.history.begin(c.n, s.key), s.tried
 		c.w.ledger.change(s, func() { s.tried = true })
-		r, err := askOf(l, func(e *engine.Engine) (engine.Receipt, error) { return e.Send(context.Background(), s.account, req) })
-		switch judge(err) {
+		r, err := callNode(l, func(e *engine.Engine) (engine.Receipt, error) { return e.Send(context.Background(), s.account, req) })
+		switch classify(err) {
 		case done:
 			op.end(sendOp{id: r.ID, duplicate: r.Duplicate})
 			c.w.ledger.ack(s, r.ID)
@@ -212,10 +211,10 @@ func (c *client) send(keyed bool) {
 		case refused:
 			op.drop()
 			c.w.ledger.change(s, func() { s.tried = before })
-			c.other()
+			c.switchNode()
 		case unknown:
-			op.never(sendOp{unknown: true})
-			c.other()
+			op.endUnknown(sendOp{unknown: true})
+			c.switchNode()
 		default:
 			c.w.fail("send of %s: %v", s.mark, err)
 			return
@@ -228,12 +227,12 @@ func (c *client) send(keyed bool) {
 	}
 }
 
-// sure asks a node that leads, until one that is certain to do has answered.
-func sure[T any](c *client, what string, do func(*life, *engine.Engine) (T, error)) (T, error) {
+// readFromLeader retries a read until a leader with a valid lease responds.
+func readFromLeader[T any](c *client, what string, do func(*process, *engine.Engine) (T, error)) (T, error) {
 	var none T
 	for range 20 {
-		if l := c.life(); l != nil && l.leads.Load() != 0 {
-			r, err := askOf(l, func(e *engine.Engine) (T, error) {
+		if l := c.process(); l != nil && l.leads.Load() != 0 {
+			r, err := callNode(l, func(e *engine.Engine) (T, error) {
 				if err := e.Ready(); err != nil {
 					return none, err
 				}
@@ -243,24 +242,24 @@ func sure[T any](c *client, what string, do func(*life, *engine.Engine) (T, erro
 				}
 				return r, err
 			})
-			if o := judge(err); o == done || o == failed {
+			if o := classify(err); o == done || o == failed {
 				return r, err
 			}
 		}
-		c.other()
+		c.switchNode()
 	}
 	return none, errRefused
 }
 
 func (c *client) read() {
-	_, was, ok := c.w.ledger.any(c.chance)
+	_, was, ok := c.w.ledger.pick(c.chance)
 	if !ok {
 		return
 	}
 	op := c.w.ledger.history.begin(c.n, was.key)
 	by := ""
-	d, err := sure(c, "read", func(l *life, e *engine.Engine) (engine.Delivery, error) {
-		by = l.reignName()
+	d, err := readFromLeader(c, "read", func(l *process, e *engine.Engine) (engine.Delivery, error) {
+		by = l.nameAndTerm()
 		return e.Delivery(context.Background(), was.account, was.id, engine.ReadOptions{Payload: true})
 	})
 	switch {
@@ -274,7 +273,7 @@ func (c *client) read() {
 		}
 	case errors.Is(err, engine.ErrNotFound):
 		op.end(readOp{id: was.id})
-		c.w.fail("%s was acknowledged as %s, and %s, which is certain to lead, does not find it", was.mark, was.id, by)
+		c.w.fail("%s was acknowledged as %s, and %s, which holds the lease, does not find it", was.mark, was.id, by)
 	default:
 		op.drop()
 	}
@@ -282,7 +281,7 @@ func (c *client) read() {
 
 // list reads all sends with one label.
 func (c *client) list() {
-	_, was, ok := c.w.ledger.any(c.chance)
+	_, was, ok := c.w.ledger.pick(c.chance)
 	if !ok {
 		return
 	}
@@ -298,8 +297,8 @@ func (c *client) list() {
 	by := ""
 	var got []engine.Delivery
 	for after := (engine.DeliveryID{}); ; {
-		page, err := sure(c, "list", func(l *life, e *engine.Engine) (engine.Page, error) {
-			by = l.reignName()
+		page, err := readFromLeader(c, "list", func(l *process, e *engine.Engine) (engine.Page, error) {
+			by = l.nameAndTerm()
 			return e.Deliveries(context.Background(), was.account, engine.Filter{Label: was.label}, after, 100)
 		})
 		if err != nil {
@@ -312,7 +311,7 @@ func (c *client) list() {
 	}
 	for _, id := range want {
 		if !slices.ContainsFunc(got, func(d engine.Delivery) bool { return d.ID == id }) {
-			d, err := sure(c, "read", func(_ *life, e *engine.Engine) (engine.Delivery, error) {
+			d, err := readFromLeader(c, "read", func(_ *process, e *engine.Engine) (engine.Delivery, error) {
 				return e.Delivery(context.Background(), was.account, id, engine.ReadOptions{})
 			})
 			c.w.fail("%s was acknowledged, and is not in the list of %s that %s gave: %d; it is %+v, %v", id, was.label, by, len(got), d, err)
@@ -320,13 +319,13 @@ func (c *client) list() {
 	}
 }
 
-// changing has a node do something under one of the engine's locks, while no other
-// client does: who waits for a lock would stop simulated time, and with it who has it.
-func changing[T any](c *client, do func(context.Context, *engine.Engine) (T, error)) (r T, l *life, err error) {
-	if l = c.life(); l == nil || l.leads.Load() == 0 {
+// callExclusive serializes calls that take one of the engine's locks. A goroutine blocked on a
+// mutex would stop simulated time, and with it the mutex's holder.
+func callExclusive[T any](c *client, do func(context.Context, *engine.Engine) (T, error)) (r T, l *process, err error) {
+	if l = c.process(); l == nil || l.leads.Load() == 0 {
 		return r, nil, errRefused
 	}
-	r, err = askOf(l, func(e *engine.Engine) (T, error) {
+	r, err = callNode(l, func(e *engine.Engine) (T, error) {
 		var none T
 		select {
 		case l.admin <- struct{}{}:
@@ -345,12 +344,12 @@ func changing[T any](c *client, do func(context.Context, *engine.Engine) (T, err
 }
 
 func (c *client) cancel() {
-	s, was, ok := c.w.ledger.any(c.chance)
+	s, was, ok := c.w.ledger.pick(c.chance)
 	if !ok || was.replayed {
 		return
 	}
-	c.w.ledger.change(s, func() { s.asked = true })
-	d, _, err := changing(c, func(ctx context.Context, e *engine.Engine) (engine.Delivery, error) {
+	c.w.ledger.change(s, func() { s.cancelRequested = true })
+	d, _, err := callExclusive(c, func(ctx context.Context, e *engine.Engine) (engine.Delivery, error) {
 		return e.Cancel(ctx, was.account, was.id)
 	})
 	if err == nil {
@@ -362,50 +361,52 @@ func (c *client) cancel() {
 }
 
 func (c *client) replay() {
-	s, was, ok := c.w.ledger.any(c.chance)
-	if !ok || was.asked || was.canceled {
+	s, was, ok := c.w.ledger.pick(c.chance)
+	if !ok || was.cancelRequested || was.canceled {
 		return
 	}
-	c.w.ledger.change(s, func() { s.replayed = !s.asked })
-	_, _, _ = changing(c, func(ctx context.Context, e *engine.Engine) (engine.Delivery, error) {
+	c.w.ledger.change(s, func() { s.replayed = !s.cancelRequested })
+	_, _, _ = callExclusive(c, func(ctx context.Context, e *engine.Engine) (engine.Delivery, error) {
 		return e.Replay(ctx, was.account, was.id)
 	})
 }
 
-// domain adds, deletes or looks up one of a few.
+// domain adds, deletes or reads one of four domains.
 func (c *client) domain() {
 	a, name := c.accounts[0], fmt.Sprintf("d%d.example", c.chance.intN(4))
 	switch c.chance.intN(3) {
 	case 0:
 		op := c.w.ledger.history.begin(c.n, name)
-		created, l, err := changing(c, func(ctx context.Context, e *engine.Engine) (bool, error) {
+		created, l, err := callExclusive(c, func(ctx context.Context, e *engine.Engine) (bool, error) {
 			_, created, err := e.AddDomain(ctx, a, name)
 			return created, err
 		})
-		switch o := judge(err); {
+		switch o := classify(err); {
 		case o == done && (created || l.raft.Certain()):
 			op.end(domainOp{kind: "add", changed: created})
 		case o == unknown:
-			op.never(domainOp{kind: "add", unknown: true})
+			op.endUnknown(domainOp{kind: "add", unknown: true})
 		default:
 			op.drop()
 		}
 	case 1:
 		op := c.w.ledger.history.begin(c.n, name)
-		_, l, err := changing(c, func(ctx context.Context, e *engine.Engine) (bool, error) { return true, e.DeleteDomain(ctx, a, name) })
-		switch o := judge(err); {
+		_, l, err := callExclusive(c, func(ctx context.Context, e *engine.Engine) (bool, error) { return true, e.DeleteDomain(ctx, a, name) })
+		switch o := classify(err); {
 		case o == done:
 			op.end(domainOp{kind: "delete", changed: true})
 		case errors.Is(err, engine.ErrNotFound) && l.raft.Certain():
 			op.end(domainOp{kind: "delete"})
 		case o == unknown:
-			op.never(domainOp{kind: "delete", unknown: true})
+			op.endUnknown(domainOp{kind: "delete", unknown: true})
 		default:
 			op.drop()
 		}
 	default:
 		op := c.w.ledger.history.begin(c.n, name)
-		_, err := sure(c, "domain", func(_ *life, e *engine.Engine) (engine.Domain, error) { return e.Domain(context.Background(), a, name) })
+		_, err := readFromLeader(c, "domain", func(_ *process, e *engine.Engine) (engine.Domain, error) {
+			return e.Domain(context.Background(), a, name)
+		})
 		if err == nil || errors.Is(err, engine.ErrNotFound) {
 			op.end(domainOp{kind: "get", changed: err == nil})
 		} else {

@@ -11,16 +11,17 @@ import (
 
 func newMem() *vfs.MemFS { return vfs.NewCrashableMem() }
 
-// nemesis makes things go wrong, one after the other and several at a time.
+// A nemesis injects random faults, which may overlap.
 type nemesis struct {
 	w       *world
 	chance  *chance
 	stop    chan struct{}
-	strikes sync.WaitGroup // run
-	under   sync.WaitGroup // faults that are not over
+	strikes sync.WaitGroup // the goroutine of run
+	active  sync.WaitGroup // faults in progress
 }
 
-// A fault is begun, and ended by what it returns, which is nil if it has no length.
+// A fault is one kind of failure. begin returns the function that ends it, or nil if none is
+// needed.
 type fault struct {
 	name   string
 	weight int
@@ -51,7 +52,7 @@ var faults = []fault{
 	{"crash while a snapshot is sent", 2, time.Second, (*nemesis).crashInstall},
 }
 
-// run goes on until it is stopped. Now and then it lets all that it did come to its end.
+// run injects faults until it is stopped. Occasionally it waits for all of them to end.
 func (m *nemesis) run() {
 	total := 0
 	for _, f := range faults {
@@ -62,7 +63,7 @@ func (m *nemesis) run() {
 			return
 		}
 		if m.chance.happens(.1) {
-			m.under.Wait()
+			m.active.Wait()
 			if !m.wait(10 * time.Second) {
 				return
 			}
@@ -92,7 +93,7 @@ func (m *nemesis) strike(f fault) {
 	m.w.faults[f.name]++
 	length := m.chance.around(f.length)
 	m.w.trace("fault: %s, %.3fs", f.name, length.Seconds())
-	m.under.Go(func() {
+	m.active.Go(func() {
 		end := f.begin(m)
 		if end == nil {
 			return
@@ -105,7 +106,7 @@ func (m *nemesis) strike(f fault) {
 
 func (m *nemesis) node() *simNode { return m.w.nodes[m.chance.intN(len(m.w.nodes))] }
 
-// leader is the node that leads, or any.
+// leader returns the leader, or a random node if there is none.
 func (m *nemesis) leader() *simNode {
 	if l := m.w.leader(); l != nil {
 		return l.node
@@ -113,7 +114,7 @@ func (m *nemesis) leader() *simNode {
 	return m.node()
 }
 
-// between does something to the links between a node and others, and what it did not.
+// links applies do to a node's links and returns a function that applies undo.
 func (m *nemesis) links(n *simNode, in, out bool, do, undo func(*simLink)) func() {
 	each := func(do func(*simLink)) {
 		for _, o := range m.w.nodes {
@@ -166,8 +167,8 @@ func (m *nemesis) delay() func() {
 	more := m.chance.between(time.Millisecond, 300*time.Millisecond)
 	n := m.node()
 	return m.links(n, true, true,
-		func(l *simLink) { l.most += more },
-		func(l *simLink) { l.most -= more })
+		func(l *simLink) { l.maxDelay += more },
+		func(l *simLink) { l.maxDelay -= more })
 }
 
 func (m *nemesis) pause() func() {
@@ -175,7 +176,7 @@ func (m *nemesis) pause() func() {
 	if m.chance.happens(.5) {
 		n = m.leader()
 	}
-	l := n.life.Load()
+	l := n.process.Load()
 	if l == nil {
 		return nil
 	}
@@ -185,14 +186,13 @@ func (m *nemesis) pause() func() {
 	}
 	m.w.trace("%s is paused", l.name)
 	return func() {
-		m.w.trace("%s goes on", l.name)
+		m.w.trace("%s resumes", l.name)
 		l.held.Store(nil)
 		close(held)
 	}
 }
 
-// percent is how much of what was not synced a power cut leaves; all is a killed
-// process.
+// percent picks the share of unsynced data that survives a crash. 100 simulates a killed process.
 func (m *nemesis) percent() int {
 	switch m.chance.intN(3) {
 	case 0:
@@ -206,13 +206,13 @@ func (m *nemesis) percent() int {
 func (m *nemesis) powerCut() func() {
 	n := m.node()
 	n.down(m.percent(), "power cut")
-	return n.rise
+	return n.ensureUp
 }
 
 func (m *nemesis) powerCutLeader() func() {
 	n := m.leader()
 	n.down(m.percent(), "power cut")
-	return n.rise
+	return n.ensureUp
 }
 
 func (m *nemesis) powerCutAll() func() {
@@ -224,24 +224,24 @@ func (m *nemesis) powerCutAll() func() {
 		for _, n := range m.w.nodes {
 			all.Go(func() {
 				m.wait(m.chance.between(0, time.Second))
-				n.rise()
+				n.ensureUp()
 			})
 		}
 		all.Wait()
 	}
 }
 
-// absence is long enough for the others to cut what the node needs off their logs.
+// absence is a power cut so long that the other nodes truncate entries that the node needs.
 func (m *nemesis) absence() func() { return m.powerCut() }
 
 func (m *nemesis) stopAndStart() func() {
 	n := m.node()
 	n.leave()
-	return n.rise
+	return n.ensureUp
 }
 
 func (m *nemesis) slowDisk() func() {
-	l := m.node().life.Load()
+	l := m.node().process.Load()
 	if l == nil {
 		return nil
 	}
@@ -251,12 +251,12 @@ func (m *nemesis) slowDisk() func() {
 
 func (m *nemesis) brokenDisk() func() {
 	n := m.node()
-	l := n.life.Load()
+	l := n.process.Load()
 	if l == nil || !l.up.Load() {
 		return nil
 	}
 	l.disk.broken.CompareAndSwap(0, int64(1+m.chance.intN(200)))
-	return n.rise // if it has met it
+	return n.ensureUp // restarts the node if it has failed
 }
 
 func (m *nemesis) transfer() func() {
@@ -269,12 +269,12 @@ func (m *nemesis) transfer() func() {
 		n := m.node()
 		id, address = n.id, n.address()
 	}
-	m.w.trace("%s hands over to %q: %v", l.name, id, l.transfer(id, address))
+	m.w.trace("%s transfers the leadership to %q: %v", l.name, id, l.transfer(id, address))
 	return nil
 }
 
 func (m *nemesis) snapshot() func() {
-	l := m.node().life.Load()
+	l := m.node().process.Load()
 	if l == nil || !l.up.Load() {
 		return nil
 	}
@@ -291,8 +291,8 @@ func (m *nemesis) receiversAway() func() {
 }
 
 func (m *nemesis) clock() func() {
-	n, most := m.node(), m.w.profile.clockError
-	wrong := m.chance.between(-most, most+1)
+	n, maxDelay := m.node(), m.w.profile.clockError
+	wrong := m.chance.between(-maxDelay, maxDelay+1)
 	n.setClock(wrong)
 	m.w.trace("the clock of %s is wrong by %s", n.id, wrong)
 	if m.chance.happens(.5) {
@@ -301,8 +301,8 @@ func (m *nemesis) clock() func() {
 	return func() { n.setClock(0) }
 }
 
-// usurper has one follower, cut off from the leader, ask for the vote of the other, which
-// forgets again and again that it follows the leader.
+// usurper partitions one follower from the leader and keeps restarting the other, which thus
+// forgets the lease that it granted.
 func (m *nemesis) usurper() func() {
 	l := m.w.leader()
 	if l == nil {
@@ -323,22 +323,22 @@ func (m *nemesis) usurper() func() {
 	m.wait(2 * m.w.profile.electionTimeout)
 	for range 10 {
 		m.wait(m.chance.between(50*time.Millisecond, 300*time.Millisecond))
-		others[1].down(100, "to forget whom it follows")
-		others[1].rise()
+		others[1].down(100, "restart to forget the lease")
+		others[1].ensureUp()
 	}
 	return func() { both(mend) }
 }
 
-// crashInstall waits for a snapshot to be sent, and cuts the power of one end of it.
+// crashInstall waits for a snapshot transfer and cuts the power of a random node.
 func (m *nemesis) crashInstall() func() {
 	before := m.w.snapshots.Load()
 	for range 600 {
 		if m.w.snapshots.Load() != before {
-			most := 50 * time.Millisecond
+			maxDelay := 50 * time.Millisecond
 			if m.chance.happens(.5) {
-				most = 2 * time.Second
+				maxDelay = 2 * time.Second
 			}
-			m.wait(m.chance.between(0, most))
+			m.wait(m.chance.between(0, maxDelay))
 			return m.powerCut()
 		}
 		if !m.wait(50 * time.Millisecond) {
@@ -348,33 +348,33 @@ func (m *nemesis) crashInstall() func() {
 	return nil
 }
 
-// heal ends all that is wrong.
+// heal ends all faults.
 func (m *nemesis) heal() {
 	w := m.w
 	close(m.stop)
 	m.strikes.Wait()
-	m.under.Wait()
+	m.active.Wait()
 	w.healed.Store(true)
 	for _, n := range w.nodes {
 		n.setClock(0)
-		if l := n.life.Load(); l != nil {
+		if l := n.process.Load(); l != nil {
 			l.disk.slow.Store(0)
 			if l.disk.broken.Load() != 0 {
 				n.down(100, "its disk is replaced")
 			}
 		}
-		n.rise()
+		n.ensureUp()
 	}
 	for _, l := range w.net.links {
 		if l.cuts != 0 || l.loss > 1e-9 {
-			w.fail("the net is not mended: %+v", *l)
+			w.fail("a link is still faulty: %+v", *l)
 		}
 	}
 	for _, n := range w.nodes {
-		if n.left.Load() && !m.takeBack(n) {
-			w.fail("%s is not taken back", n.id)
+		if n.left.Load() && !m.rejoin(n) {
+			w.fail("%s did not rejoin", n.id)
 		}
 	}
 	w.receivers.down.Store(false)
-	w.trace("all is well again: %s", fmt.Sprint(w.faults))
+	w.trace("all faults have ended: %s", fmt.Sprint(w.faults))
 }

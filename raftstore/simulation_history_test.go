@@ -11,15 +11,14 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// history is what clients asked and were told, in the order in which it happened, for
-// each idempotency key and each domain by itself.
+// A history records client operations in order, partitioned by idempotency key or domain.
 type history struct {
 	mu    sync.Mutex
 	clock int64
 	parts map[string][]porcupine.Operation
 }
 
-// A pending operation of a history.
+// A pending is an operation that has not returned yet.
 type pending struct {
 	h      *history
 	part   string
@@ -34,7 +33,7 @@ func (h *history) tick() int64 {
 	return h.clock
 }
 
-// begin notes that a client asks now. Of what has no part nothing is kept.
+// begin starts an operation. It is not recorded if part is empty.
 func (h *history) begin(client int, part string) *pending {
 	return &pending{h: h, part: part, client: client, call: h.tick()}
 }
@@ -53,10 +52,10 @@ func (p *pending) note(op any, at int64) {
 
 func (p *pending) end(op any) { p.note(op, p.h.tick()) }
 
-// never notes that it may have an effect at any time from its call on.
-func (p *pending) never(op any) { p.note(op, math.MaxInt64) }
+// endUnknown records an operation that may take effect at any later time.
+func (p *pending) endUnknown(op any) { p.note(op, math.MaxInt64) }
 
-// drop notes nothing: it had no effect.
+// drop discards an operation that had no effect.
 func (p *pending) drop() {}
 
 type (
@@ -71,19 +70,18 @@ type (
 	}
 	domainOp struct {
 		kind    string
-		changed bool // or found
+		changed bool // for a get: the domain was found
 		unknown bool
 	}
 )
 
-// keyState is what an idempotency key stands for.
+// keyState is the model's state for one idempotency key.
 type keyState struct {
 	taken bool
-	id    engine.DeliveryID // zero: by a send whose answer was lost
+	id    engine.DeliveryID // zero if the first send's response was lost
 }
 
-// keyModel: the first send with a key makes a delivery, all others are told of it, and
-// from then on it is found.
+// In keyModel, the first send with a key creates a delivery. Later sends and reads return it.
 var keyModel = porcupine.Model{
 	Init: func() any { return keyState{} },
 	Step: func(state, _, output any) (bool, any) {
@@ -107,7 +105,7 @@ var keyModel = porcupine.Model{
 	},
 }
 
-// domainModel: a domain is there from when it was added until it is deleted.
+// In domainModel, a domain exists from its addition until its deletion.
 var domainModel = porcupine.Model{
 	Init: func() any { return false },
 	Step: func(state, _, output any) (bool, any) {
@@ -122,7 +120,7 @@ var domainModel = porcupine.Model{
 	},
 }
 
-// check finds parts whose order nothing that happened one after the other explains.
+// check reports the partitions that are not linearizable.
 func (h *history) check(w *world) (operations int) {
 	for part, ops := range h.parts {
 		operations += len(ops)

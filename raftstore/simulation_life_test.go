@@ -16,7 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// simNode is a machine of a simulation: a disk and a clock, which outlive a life.
+// A simNode is a simulated machine. Its disk and clock survive restarts.
 type simNode struct {
 	w      *world
 	id     raft.ServerID
@@ -25,45 +25,45 @@ type simNode struct {
 	left   atomic.Bool  // it may not be a voter now
 	starts int
 
-	turn chan struct{} // held by who starts, stops or crashes it
-	mem  *vfs.MemFS
-	life atomic.Pointer[life] // nil: it is down
+	turn    chan struct{} // held while the node is started, stopped or crashed
+	mem     *vfs.MemFS
+	process atomic.Pointer[process] // nil: it is down
 }
 
 func (n *simNode) address() raft.ServerAddress { return raft.ServerAddress(n.id) + ".sim" }
 
-// setClock has the node's clock be wrong.
+// setClock sets the skew of the node's clock.
 func (n *simNode) setClock(ahead time.Duration) {
 	n.set.Store(time.Now().UnixNano())
 	n.skew.Store(int64(ahead))
 }
 
-// A life of a node is what a process is: an engine from its start to its end.
-type life struct {
-	w         *world
-	node      *simNode
-	name      string
-	disk      *simDisk
-	transport *simTransport
-	raft      *Node
-	engine    *engine.Engine
-	admin     chan struct{} // taken by who changes something under one of the engine's locks
-	handing   chan struct{} // taken by who hands over, which has a lock, too
+// A process is one run of an engine on a simNode.
+type process struct {
+	w            *world
+	node         *simNode
+	name         string
+	disk         *simDisk
+	transport    *simTransport
+	raft         *Node
+	engine       *engine.Engine
+	admin        chan struct{} // serializes calls that take one of the engine's locks
+	transferLock chan struct{} // serializes transfers, which take a lock too
 
-	closed bool // in peace; whoever has the node's turn
+	closed bool // shut down gracefully; guarded by the node's turn
 
 	up    atomic.Bool   // it was opened
-	dead  atomic.Bool   // it has no power: nothing it says or writes reaches anybody
+	dead  atomic.Bool   // crashed: its messages and writes are discarded
 	died  chan struct{} // closed when it is dead
 	held  atomic.Pointer[chan struct{}]
 	leads atomic.Uint64 // term for which Lead has returned
 
 	mu   sync.Mutex
-	open map[string]string // attempts that have begun and are not on record: marks by id
+	open map[string]string // marks of the attempts that are not committed yet, by delivery id
 }
 
-// begins notes an attempt.
-func (l *life) begins(id, mark string) {
+// attemptStarted tracks an attempt until its record is committed.
+func (l *process) attemptStarted(id, mark string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.open == nil {
@@ -72,15 +72,14 @@ func (l *life) begins(id, mark string) {
 	l.open[id] = mark
 }
 
-// isRecorded notes the end of one that is on record.
-func (l *life) isRecorded(id string) {
+func (l *process) attemptRecorded(id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.open, id)
 }
 
-// forgets is the end of a reign: what is not on record will be attempted again.
-func (l *life) forgets() {
+// allowRepeats is called when leadership ends. Attempts without a committed record may be repeated.
+func (l *process) allowRepeats() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.w.mu.Lock()
@@ -93,7 +92,7 @@ func (l *life) forgets() {
 }
 
 // whileHeld waits while the node is paused.
-func (l *life) whileHeld() {
+func (l *process) whileHeld() {
 	if held := l.held.Load(); held != nil {
 		select {
 		case <-*held:
@@ -102,8 +101,8 @@ func (l *life) whileHeld() {
 	}
 }
 
-// sleep waits; false if the node dies before.
-func (l *life) sleep(d time.Duration) bool {
+// sleep waits for d. It returns false if the process dies first.
+func (l *process) sleep(d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
@@ -114,16 +113,17 @@ func (l *life) sleep(d time.Duration) bool {
 	}
 }
 
-func (l *life) now() time.Time { return time.Now().Add(time.Duration(l.node.skew.Load())) }
+func (l *process) now() time.Time { return time.Now().Add(time.Duration(l.node.skew.Load())) }
 
-func (l *life) reignName() string { return fmt.Sprint(l.name, " in term ", l.raft.reign.Load()) }
+func (l *process) nameAndTerm() string {
+	return fmt.Sprint(l.name, " in term ", l.raft.leaderTerm.Load())
+}
 
-// start starts the node, whose turn the caller has. It returns when the node is up, or
-// has died of an error that was meant to be.
+// start returns when the node is up or has died of an injected fault. The caller holds n.turn.
 func (n *simNode) start() {
 	n.starts++
 	w := n.w
-	l := &life{w: w, node: n, name: fmt.Sprintf("%s/%d", n.id, n.starts), died: make(chan struct{}), admin: make(chan struct{}, 1), handing: make(chan struct{}, 1)}
+	l := &process{w: w, node: n, name: fmt.Sprintf("%s/%d", n.id, n.starts), died: make(chan struct{}), admin: make(chan struct{}, 1), transferLock: make(chan struct{}, 1)}
 	l.disk = newSimDisk(l, n.mem)
 	l.transport = w.net.join(l, n.address())
 	c := Config{
@@ -136,7 +136,7 @@ func (n *simNode) start() {
 		}
 	}
 	l.raft = NewNode(c)
-	n.life.Store(l)
+	n.process.Store(l)
 	w.trace("%s starts", l.name)
 	var retainPayload time.Duration
 	if n.id == "n1" { // the nodes' flags are not all the same
@@ -164,8 +164,8 @@ func (n *simNode) start() {
 	w.trace("%s is up", l.name)
 }
 
-// failed is what is left of a node whose engine cannot go on: its process ends.
-func (n *simNode) failed(l *life, err error) {
+// failed ends the process after its engine has failed.
+func (n *simNode) failed(l *process, err error) {
 	if !l.dead.Load() && !l.disk.hit.Load() {
 		w := n.w
 		w.fail("%s failed: %v", l.name, err)
@@ -175,37 +175,37 @@ func (n *simNode) failed(l *life, err error) {
 	n.cut(l, 100, fmt.Sprint("failed: ", err))
 }
 
-// transfer has another node lead, as package api does.
-func (l *life) transfer(id raft.ServerID, address raft.ServerAddress) error {
+// transfer transfers the leadership in the same steps as package api.
+func (l *process) transfer(id raft.ServerID, address raft.ServerAddress) error {
 	select {
-	case l.handing <- struct{}{}:
+	case l.transferLock <- struct{}{}:
 	case <-l.died:
 		return errGone
 	}
-	defer func() { <-l.handing }()
+	defer func() { <-l.transferLock }()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	quiet, cancelQuiet := context.WithTimeout(ctx, 2*time.Second)
 	defer cancelQuiet()
-	_ = l.engine.Quiesce(quiet) // what is still under way then may be made again
+	_ = l.engine.Quiesce(quiet) // attempts that outlast the timeout may be repeated
 	defer l.engine.Resume()
 	return l.raft.Transfer(ctx, id, address)
 }
 
-// cut ends a life as a power cut does, of which the disk has what was synced and a part
-// of the rest: all, if it is only the process that ends. The caller has the node's turn.
-func (n *simNode) cut(l *life, percent int, why string) {
+// cut crashes a process. The disk keeps the synced data and percent of the rest. The caller holds
+// n.turn.
+func (n *simNode) cut(l *process, percent int, why string) {
 	if l.dead.Swap(true) {
 		return
 	}
 	close(l.died)
-	n.w.trace("%s ends, with %d%% of what was not synced: %s", l.name, percent, why)
+	n.w.trace("%s ends, with %d%% of the unsynced data: %s", l.name, percent, why)
 	n.mem = n.mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: n.w.chance.child()})
-	n.life.Store(nil)
+	n.process.Store(nil)
 	l.transport.Close()
-	l.forgets()
+	l.allowRepeats()
 	if l.engine != nil && !l.closed {
-		n.w.running.Go(func() { _ = l.engine.Close() }) // of a timeline that is over
+		n.w.running.Go(func() { _ = l.engine.Close() }) // writes only to the discarded disk
 	}
 }
 
@@ -213,16 +213,16 @@ func (n *simNode) cut(l *life, percent int, why string) {
 func (n *simNode) down(percent int, why string) {
 	n.turn <- struct{}{}
 	defer func() { <-n.turn }()
-	if l := n.life.Load(); l != nil {
+	if l := n.process.Load(); l != nil {
 		n.cut(l, percent, why)
 	}
 }
 
-// rise starts a node, if it is down.
-func (n *simNode) rise() {
+// ensureUp starts the node if it is down.
+func (n *simNode) ensureUp() {
 	n.turn <- struct{}{}
 	defer func() { <-n.turn }()
-	if n.life.Load() == nil {
+	if n.process.Load() == nil {
 		n.start()
 	}
 }
@@ -231,7 +231,7 @@ func (n *simNode) rise() {
 func (n *simNode) leave() {
 	n.turn <- struct{}{}
 	defer func() { <-n.turn }()
-	l := n.life.Load()
+	l := n.process.Load()
 	if l == nil || !l.up.Load() {
 		return
 	}
@@ -243,42 +243,42 @@ func (n *simNode) leave() {
 		n.w.fail("%s: close: %v", l.name, err)
 	}
 	l.closed = true
-	n.cut(l, 100, "it was asked to")
+	n.cut(l, 100, "graceful stop")
 }
 
-// simReplica looks on as raft drives the engine.
+// simReplica observes the calls between raft and the engine.
 type simReplica struct {
 	*Node
-	life *life
+	process *process
 }
 
 func (r simReplica) OpenLog(o engine.LogOptions) (engine.Log, error) {
-	o.Machine = simMachine{o.Machine, r.life}
+	o.Machine = simMachine{o.Machine, r.process}
 	log, err := r.Node.OpenLog(o)
-	return simLog{log, r.life}, err
+	return simLog{log, r.process}, err
 }
 
 type simMachine struct {
 	engine.Machine
-	life *life
+	process *process
 }
 
 func (m simMachine) Lead(term uint64) error {
-	m.life.w.trace("%s begins reign %d", m.life.name, term)
+	m.process.w.trace("%s begins term %d", m.process.name, term)
 	err := m.Machine.Lead(term)
 	if err == nil {
-		m.life.leads.Store(term)
-		m.life.w.reigns.Add(1)
+		m.process.leads.Store(term)
+		m.process.w.termsLed.Add(1)
 	}
-	m.life.w.trace("%s leads in %d: %v", m.life.name, term, err)
+	m.process.w.trace("%s leads in %d: %v", m.process.name, term, err)
 	return err
 }
 
 func (m simMachine) Follow() error {
-	m.life.leads.Store(0)
+	m.process.leads.Store(0)
 	err := m.Machine.Follow()
-	m.life.forgets()
-	m.life.w.trace("%s follows", m.life.name)
+	m.process.allowRepeats()
+	m.process.w.trace("%s follows", m.process.name)
 	return err
 }
 
@@ -289,42 +289,41 @@ func (m simMachine) Commit(batch []engine.Committed) {
 			continue
 		}
 		if c, err := command.ReadAttempt(&r); err == nil {
-			m.life.isRecorded(c.ID.String())
+			m.process.attemptRecorded(c.ID.String())
 		}
 	}
 	m.Machine.Commit(batch)
 }
 
 func (m simMachine) Restore(dir string) error {
-	m.life.w.trace("%s restores %s", m.life.name, dir)
-	m.life.w.restored.Add(1)
+	m.process.w.trace("%s restores %s", m.process.name, dir)
+	m.process.w.restored.Add(1)
 	return m.Machine.Restore(dir)
 }
 
 func (m simMachine) Lost(cookies []any) {
-	m.life.w.lost.Add(int64(len(cookies)))
+	m.process.w.lost.Add(int64(len(cookies)))
 	m.Machine.Lost(cookies)
 }
 
 type simLog struct {
 	engine.Log
-	life *life
+	process *process
 }
 
-// MayDispatch checks that whoever is certain is right.
+// MayDispatch checks that a node with a lease really is the latest leader.
 func (l simLog) MayDispatch() bool {
 	if !l.Log.MayDispatch() {
 		return false
 	}
-	l.life.w.isCertain(l.life, l.life.raft.reign.Load())
+	l.process.w.checkLease(l.process, l.process.raft.leaderTerm.Load())
 	return true
 }
 
 var errGone = errors.New("the connection was closed")
 
-// askOf has a node do something for a client, which learns of the node's end as of a
-// connection that is closed.
-func askOf[T any](l *life, do func(*engine.Engine) (T, error)) (T, error) {
+// callNode runs a client's request on a node. A crash looks like a closed connection.
+func callNode[T any](l *process, do func(*engine.Engine) (T, error)) (T, error) {
 	type answer struct {
 		result T
 		err    error

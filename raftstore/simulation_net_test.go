@@ -12,9 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// simNet joins the nodes of a simulation. A message takes a while and arrives or does
-// not, never twice, and those of one pipeline in order, as with TCP. Each direction
-// between two nodes can be cut by itself.
+// A simNet connects the simulated nodes. It delays and drops messages but, like TCP, never
+// duplicates them or reorders a pipeline. Each direction of a link can be cut separately.
 type simNet struct {
 	w *world
 
@@ -25,13 +24,13 @@ type simNet struct {
 
 // simLink is one direction between two nodes.
 type simLink struct {
-	cuts        int // a message passes while it is 0
-	loss        float64
-	least, most time.Duration // a message takes
+	cuts               int // a message passes while it is 0
+	loss               float64
+	minDelay, maxDelay time.Duration // range of a message's delay
 }
 
 var (
-	errLost    = errors.New("no answer within the timeout")
+	errLost    = errors.New("no response within the timeout")
 	errRefused = errors.New("connection refused")
 	errReset   = errors.New("connection reset")
 )
@@ -40,12 +39,12 @@ func newSimNet(w *world) *simNet {
 	return &simNet{w: w, links: make(map[[2]raft.ServerAddress]*simLink), peers: make(map[raft.ServerAddress]*simTransport)}
 }
 
-// link is one direction; n.mu is held.
+// link returns one direction of a link. The caller holds n.mu.
 func (n *simNet) link(from, to raft.ServerAddress) *simLink {
 	key := [2]raft.ServerAddress{from, to}
 	l := n.links[key]
 	if l == nil {
-		l = &simLink{least: n.w.profile.leastDelay, most: n.w.profile.mostDelay}
+		l = &simLink{minDelay: n.w.profile.minDelay, maxDelay: n.w.profile.maxDelay}
 		n.links[key] = l
 	}
 	return l
@@ -64,27 +63,27 @@ func (n *simNet) at(a raft.ServerAddress) *simTransport {
 	return n.peers[a]
 }
 
-// travel is the way of a message, or of a part of a stream. It is false if it is lost.
+// travel delays a message or a part of a stream. It returns false if that is lost.
 func (n *simNet) travel(from *simTransport, to raft.ServerAddress) bool {
 	n.mu.Lock()
 	l := n.link(from.address, to)
 	ok := l.cuts == 0 && !n.w.chance.happens(l.loss)
-	delay := n.w.chance.between(l.least, l.most)
+	delay := n.w.chance.between(l.minDelay, l.maxDelay)
 	n.mu.Unlock()
-	from.life.whileHeld()
+	from.process.whileHeld()
 	sleep(delay)
 	if peer := n.at(to); peer != nil {
-		peer.life.whileHeld() // it lies in the receiver's buffers
+		peer.process.whileHeld() // the message waits in the receiver's buffers
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return ok && l.cuts == 0
 }
 
-// simTransport is one life of a node in a simNet.
+// A simTransport connects one process to a simNet.
 type simTransport struct {
 	net       *simNet
-	life      *life
+	process   *process
 	address   raft.ServerAddress
 	timeout   time.Duration
 	consumer  chan raft.RPC
@@ -93,9 +92,9 @@ type simTransport struct {
 	once      sync.Once
 }
 
-func (n *simNet) join(l *life, a raft.ServerAddress) *simTransport {
+func (n *simNet) join(l *process, a raft.ServerAddress) *simTransport {
 	t := &simTransport{
-		net: n, life: l, address: a, timeout: n.w.profile.rpcTimeout,
+		net: n, process: l, address: a, timeout: n.w.profile.rpcTimeout,
 		consumer: make(chan raft.RPC), closed: make(chan struct{}),
 	}
 	n.mu.Lock()
@@ -104,7 +103,7 @@ func (n *simNet) join(l *life, a raft.ServerAddress) *simTransport {
 	return t
 }
 
-// Close takes the node off the net: whoever waits for it is told.
+// Close disconnects the node and fails its pending calls.
 func (t *simTransport) Close() error {
 	t.once.Do(func() {
 		close(t.closed)
@@ -124,13 +123,12 @@ func (t *simTransport) SetHeartbeatHandler(f func(raft.RPC)) { t.heartbeat.Store
 func (t *simTransport) EncodePeer(_ raft.ServerID, a raft.ServerAddress) []byte { return []byte(a) }
 func (t *simTransport) DecodePeer(b []byte) raft.ServerAddress                  { return raft.ServerAddress(b) }
 
-// call has a peer do something. What of the request still travels when it is given up
-// may arrive later.
+// call sends a request and waits for the response. A request may still arrive after its timeout.
 func (t *simTransport) call(target raft.ServerAddress, cmd any, timeout time.Duration) (any, error) {
 	done := make(chan raft.RPCResponse, 1)
 	t.net.w.running.Go(func() {
 		resp, err := t.exchange(target, cmd, nil)
-		if !errors.Is(err, errLost) { // of that nobody learns
+		if !errors.Is(err, errLost) { // a loss shows only as a timeout
 			done <- raft.RPCResponse{Response: resp, Error: err}
 		}
 	})
@@ -150,7 +148,7 @@ func (t *simTransport) exchange(target raft.ServerAddress, cmd any, body io.Read
 	if t.isClosed() {
 		return nil, errReset
 	}
-	t.net.w.watchMessage(t.life, cmd)
+	t.net.w.watchMessage(t.process, cmd)
 	if !t.net.travel(t, target) {
 		return nil, errLost
 	}
@@ -174,7 +172,7 @@ func (t *simTransport) isClosed() bool {
 	}
 }
 
-// deliver gives raft a request and returns its answer.
+// deliver passes a request to raft and returns the response.
 func (t *simTransport) deliver(cmd any, body io.Reader) (any, error) {
 	answer := make(chan raft.RPCResponse, 1)
 	rpc := raft.RPC{Command: cmd, Reader: body, RespChan: answer}
@@ -190,7 +188,7 @@ func (t *simTransport) deliver(cmd any, body io.Reader) (any, error) {
 	select {
 	case r := <-answer:
 		if t.isClosed() {
-			return nil, errReset // a machine without power tells nothing
+			return nil, errReset // a crashed node sends no response
 		}
 		return r.Response, r.Error
 	case <-t.closed:
@@ -198,13 +196,13 @@ func (t *simTransport) deliver(cmd any, body io.Reader) (any, error) {
 	}
 }
 
-// isHeartbeat is as raft's own transport has it.
+// isHeartbeat uses the same test as raft's network transport.
 func isHeartbeat(cmd any) bool {
 	r, ok := cmd.(*raft.AppendEntriesRequest)
 	return ok && r.Term != 0 && r.PrevLogEntry == 0 && r.PrevLogTerm == 0 && len(r.Entries) == 0 && r.LeaderCommitIndex == 0
 }
 
-// asReceived is a request as it comes out of a network: nothing of it is the sender's.
+// asReceived returns a deep copy of a request.
 func asReceived(cmd any) any {
 	switch r := cmd.(type) {
 	case *raft.AppendEntriesRequest:
@@ -258,15 +256,14 @@ func (t *simTransport) TimeoutNow(_ raft.ServerID, a raft.ServerAddress, r *raft
 	return simCall(t, a, r, out)
 }
 
-// InstallSnapshot streams, in parts that each travel by themselves. A stream that is
-// cut stands still until its time is up.
+// InstallSnapshot sends the stream in parts. If a part is lost, it blocks until the timeout.
 func (t *simTransport) InstallSnapshot(_ raft.ServerID, a raft.ServerAddress, r *raft.InstallSnapshotRequest, out *raft.InstallSnapshotResponse, data io.Reader) error {
 	w := t.net.w
 	read, write := io.Pipe()
 	done := make(chan raft.RPCResponse, 1)
 	w.running.Go(func() {
 		resp, err := t.exchange(a, r, read)
-		read.CloseWithError(errReset) // a receiver that has answered reads no more
+		read.CloseWithError(errReset) // the receiver stops reading after its response
 		done <- raft.RPCResponse{Response: resp, Error: err}
 	})
 	w.snapshots.Add(1)
@@ -287,7 +284,7 @@ func (t *simTransport) InstallSnapshot(_ raft.ServerID, a raft.ServerAddress, r 
 func (t *simTransport) stream(a raft.ServerAddress, data io.Reader, to io.Writer) error {
 	w := t.net.w
 	part := make([]byte, 16<<10)
-	damaged := -1 // the byte that is
+	damaged := -1 // offset of the byte to corrupt
 	if w.chance.happens(w.profile.damage) && !w.healed.Load() {
 		damaged = w.chance.intN(200 << 10)
 	}
@@ -318,8 +315,7 @@ func (t *simTransport) stream(a raft.ServerAddress, data io.Reader, to io.Writer
 	}
 }
 
-// simPipeline sends one message after the other. After one that is lost it is of no use
-// any more.
+// A simPipeline sends messages sequentially. After one is lost, all later messages fail.
 type simPipeline struct {
 	t      *simTransport
 	target raft.ServerAddress

@@ -18,16 +18,16 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// The quick size of the simulation, and what HAREPOST_SIMULATION_N seeds play instead.
+// The default size of the simulation, and the duration of a seed with HAREPOST_SIMULATION_N.
 const (
 	quickSeeds  = 8
 	quickTime   = 90 * time.Second
 	tortureTime = time.Hour
 )
 
-// Three nodes, whatever happens to them, lose nothing that was acknowledged, give one
-// key one id, have at most one leader a term and one that delivers at a time, and are
-// equal in the end. make torture plays more seeds, and longer.
+// Under random faults, three nodes lose no acknowledged send, map each idempotency key to one id,
+// have at most one leader per term and one dispatcher at a time, and converge to the same state.
+// make torture runs more and longer seeds.
 func TestClusterSimulation(t *testing.T) {
 	first, seeds, length := randtest.Seed(t), randtest.Runs(t, quickSeeds), quickTime
 	if n := randtest.Number(t, "HAREPOST_SIMULATION_N", 0); n > 0 {
@@ -44,23 +44,23 @@ func TestClusterSimulation(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			began := time.Now()
-			var told string
-			synctest.Test(t, func(t *testing.T) { told = simulate(t, seed, length) })
-			t.Logf("HAREPOST_SEED=%d: %s; %.1fs", seed, told, time.Since(began).Seconds())
+			var summary string
+			synctest.Test(t, func(t *testing.T) { summary = simulate(t, seed, length) })
+			t.Logf("HAREPOST_SEED=%d: %s; %.1fs", seed, summary, time.Since(began).Seconds())
 		})
 	}
 }
 
 const simClients = 6
 
-// simulate plays one seed, and says what happened in it.
+// simulate runs one seed and returns a summary.
 func simulate(t *testing.T, seed uint64, length time.Duration) string {
 	w := newWorld(t, seed, length)
-	defer w.tell()
+	defer w.printEvents()
 	w.trace("%+v", w.profile)
 	var starting sync.WaitGroup
 	for _, n := range w.nodes {
-		starting.Go(n.rise)
+		starting.Go(n.ensureUp)
 	}
 	starting.Wait()
 	accounts := w.makeAccounts()
@@ -83,12 +83,12 @@ func simulate(t *testing.T, seed uint64, length time.Duration) string {
 		w.fail("nothing was accepted in 20 s without a fault")
 	}
 	w.settle()
-	told := w.verify()
+	summary := w.verify()
 	for _, n := range w.nodes {
 		w.endNode(n)
 	}
 	w.running.Wait()
-	return told
+	return summary
 }
 
 func (w *world) makeAccounts() (ids []engine.AccountID) {
@@ -103,9 +103,9 @@ func (w *world) makeAccounts() (ids []engine.AccountID) {
 	return ids
 }
 
-// settle waits until all that was accepted has ended.
+// settle waits until no delivery is pending.
 func (w *world) settle() {
-	const patience = 4 * time.Hour // clocks were wrong by an hour, and what they said is when attempts are due
+	const patience = 4 * time.Hour // attempts were scheduled by clocks that were off by up to an hour
 	for end := time.Now().Add(patience); ; time.Sleep(5 * time.Second) {
 		l := w.awaitLeader(15 * time.Second)
 		if l == nil {
@@ -132,7 +132,7 @@ func (w *world) settle() {
 	}
 }
 
-// verify compares what clients were told with what the nodes have and the receivers got.
+// verify compares the ledger with the nodes' states and the receivers' records.
 func (w *world) verify() string {
 	operations := w.ledger.history.check(w)
 	dumps := w.dumps()
@@ -142,8 +142,8 @@ func (w *world) verify() string {
 		}
 	}
 	duplicates := w.verifyLedger()
-	return fmt.Sprintf("%d sent, %d acknowledged, 0 lost, %d received more than once of %d that could be, %d attempts, %d reigns, %d starts, %d snapshots sent, %d installed, %d restored, %d operations checked, %d outcomes lost, faults %v",
-		len(w.ledger.sends), len(w.ledger.acked), duplicates, w.repeatable, w.attempts.Load(), w.reigns.Load(), w.starts(), w.snapshots.Load(), w.installed.Load(), w.restored.Load(), operations, w.lost.Load(), w.faults)
+	return fmt.Sprintf("%d sent, %d acknowledged, 0 lost, %d received more than once of %d that could be, %d attempts, %d terms, %d starts, %d snapshots sent, %d installed, %d restored, %d operations checked, %d outcomes lost, faults %v",
+		len(w.ledger.sends), len(w.ledger.acked), duplicates, w.repeatable, w.attempts.Load(), w.termsLed.Load(), w.starts(), w.snapshots.Load(), w.installed.Load(), w.restored.Load(), operations, w.lost.Load(), w.faults)
 }
 
 func (w *world) starts() (n int) {
@@ -153,7 +153,7 @@ func (w *world) starts() (n int) {
 	return n
 }
 
-// verifyLedger returns how many requests arrived that the receiver had answered before.
+// verifyLedger checks every send and returns the number of duplicate deliveries.
 func (w *world) verifyLedger() (duplicates int) {
 	l := w.leader()
 	if l == nil {
@@ -161,8 +161,8 @@ func (w *world) verifyLedger() (duplicates int) {
 		return 0
 	}
 	for _, n := range w.nodes {
-		if l := n.life.Load(); l != nil {
-			l.forgets() // those that began as the reign before had ended
+		if l := n.process.Load(); l != nil {
+			l.allowRepeats() // covers attempts that began just as a term ended
 		}
 	}
 	for mark, got := range w.receivers.got {
@@ -176,7 +176,7 @@ func (w *world) verifyLedger() (duplicates int) {
 		}
 		duplicates += got.good - 1
 		if got.good-1 > w.repeats[mark] {
-			w.fail("%s was delivered %d times, and %d attempts were not on record when a reign ended", mark, got.good, w.repeats[mark])
+			w.fail("%s was delivered %d times, and %d attempts were not on record when a term ended", mark, got.good, w.repeats[mark])
 		}
 	}
 	ids := make(map[engine.DeliveryID]string)
@@ -193,9 +193,9 @@ func (w *world) verifyLedger() (duplicates int) {
 		got := w.receivers.got[s.mark]
 		switch {
 		case d.Status == endsAs[s.kind] && !s.canceled:
-		case d.Status == engine.StatusCanceled && s.asked:
+		case d.Status == engine.StatusCanceled && s.cancelRequested:
 		default:
-			w.fail("%s is %s: canceled %v, asked for %v, replayed %v", s.mark, d.Status, s.canceled, s.asked, s.replayed)
+			w.fail("%s is %s: canceled %v, asked for %v, replayed %v", s.mark, d.Status, s.canceled, s.cancelRequested, s.replayed)
 		}
 		if d.Status == engine.StatusDelivered && (got == nil || got.good == 0) {
 			w.fail("%s is delivered, and was never received", s.mark)
@@ -204,14 +204,14 @@ func (w *world) verifyLedger() (duplicates int) {
 	return duplicates
 }
 
-// dumps are what each node has, when all have applied the same.
+// dumps returns each node's state once all have applied the same index.
 func (w *world) dumps() map[raft.ServerID]string {
 	all := make(map[raft.ServerID]string)
 	for range 100 {
 		clear(all)
 		applied := make(map[uint64]bool)
 		for _, n := range w.nodes {
-			l := n.life.Load()
+			l := n.process.Load()
 			if l == nil || !l.up.Load() {
 				w.fail("%s is down in the end", n.id)
 				return nil
@@ -228,11 +228,11 @@ func (w *world) dumps() map[raft.ServerID]string {
 		}
 		time.Sleep(200 * time.Millisecond)
 	}
-	w.fail("the nodes do not come to have applied the same")
+	w.fail("the applied indexes do not converge")
 	return all
 }
 
-// dump is all that an engine can be asked for.
+// dump formats an engine's accounts, keys, domains and deliveries.
 func dump(w *world, e *engine.Engine) string {
 	ctx := context.Background()
 	var text strings.Builder
@@ -268,9 +268,9 @@ func difference(a, b string) string {
 	return fmt.Sprintf("\n%s\n--- and\n%s", a[from:min(len(a), i+200)], b[from:min(len(b), i+200)])
 }
 
-// endNode stops a node in peace, and reads all of what it leaves.
+// endNode stops a node gracefully and verifies its state on disk.
 func (w *world) endNode(n *simNode) {
-	l := n.life.Load()
+	l := n.process.Load()
 	if l == nil || l.engine == nil {
 		return
 	}
@@ -291,5 +291,5 @@ func (w *world) endNode(n *simNode) {
 	}
 }
 
-// sleep lets simulated time go by: all of the simulation is in a bubble of synctest's.
+// sleep advances simulated time. The whole simulation runs in a synctest bubble.
 func sleep(d time.Duration) { time.Sleep(d) }

@@ -18,14 +18,14 @@ func inQuietWorld(t *testing.T, test func(t *testing.T, w *world)) {
 		w := newWorld(t, seed, time.Minute)
 		w.profile = profile{
 			electionTimeout: time.Second, rpcTimeout: 10 * time.Second,
-			leastDelay: 200 * time.Microsecond, mostDelay: 500 * time.Microsecond,
+			minDelay: 200 * time.Microsecond, maxDelay: 500 * time.Microsecond,
 			segmentBytes: 16 << 10, logBytes: 4 << 20, memTableBytes: 256 << 10, young: 1000,
 		}
 		defer w.running.Wait()
 		w.running.Add(1) // raft's goroutines add to it, which must not start from zero
 		defer w.running.Done()
 		for _, n := range w.nodes {
-			n.rise()
+			n.ensureUp()
 			defer n.down(100, "the test has ended")
 		}
 		test(t, w)
@@ -33,7 +33,7 @@ func inQuietWorld(t *testing.T, test func(t *testing.T, w *world)) {
 }
 
 // roles waits for a leader, and returns it and the other nodes in the order of their ids.
-func (w *world) roles() (leader *life, followers []*simNode) {
+func (w *world) roles() (leader *process, followers []*simNode) {
 	if leader = w.awaitLeader(time.Minute); leader == nil {
 		w.t.FailNow()
 	}
@@ -41,7 +41,7 @@ func (w *world) roles() (leader *life, followers []*simNode) {
 }
 
 // commit commits entries, one after the other, and returns how long that took.
-func (l *life) commit(entries int) time.Duration {
+func (l *process) commit(entries int) time.Duration {
 	l.w.t.Helper()
 	began := time.Now()
 	for range entries {
@@ -53,7 +53,7 @@ func (l *life) commit(entries int) time.Duration {
 }
 
 // freeze stops the node's messages and its log until thaw is called.
-func (l *life) freeze() (thaw func()) {
+func (l *process) freeze() (thaw func()) {
 	held := make(chan struct{})
 	l.held.Store(&held)
 	return func() {
@@ -66,7 +66,7 @@ func (l *life) freeze() (thaw func()) {
 func (n *simNode) awaitCaughtUp(within time.Duration) Status {
 	n.w.t.Helper()
 	for end := time.Now().Add(within); ; sleep(time.Millisecond) {
-		s := n.life.Load().raft.Status()
+		s := n.process.Load().raft.Status()
 		if s.Leader != "" && !s.CatchingUp {
 			return s
 		}
@@ -97,7 +97,7 @@ func TestFailoverTakesLessThanOneAndAHalfTimeouts(t *testing.T) {
 					leader.commit(1)
 					took = append(took, time.Since(killed))
 					cut(-1)
-					old.node.rise()
+					old.node.ensureUp()
 				}
 				slices.Sort(took)
 				// raft's own random timer may split a vote, which is rare.
@@ -130,7 +130,7 @@ func TestReturnedFollowerCatchesUpImmediately(t *testing.T) {
 					}
 					sleep(away)
 					want := leader.raft.Status().Committed
-					n.rise()
+					n.ensureUp()
 					if s := n.awaitCaughtUp(1500 * time.Millisecond); s.Applied < want {
 						t.Fatalf("%s reports that it has caught up at entry %d of %d", n.id, s.Applied, want)
 					}
@@ -143,8 +143,8 @@ func TestReturnedFollowerCatchesUpImmediately(t *testing.T) {
 	}
 }
 
-// truncateLog takes a snapshot that leaves leastTrailing entries in the log.
-func (l *life) truncateLog() {
+// truncateLog takes a snapshot that leaves minTrailing entries in the log.
+func (l *process) truncateLog() {
 	if err := l.raft.raft.Snapshot().Error(); err != nil {
 		l.w.t.Fatal(err)
 	}
@@ -157,7 +157,7 @@ func TestLeaderResumesAfterFailedSnapshot(t *testing.T) {
 		n.leave()
 		leader.commit(200)
 		leader.truncateLog()
-		n.rise()
+		n.ensureUp()
 		for end := time.Now().Add(time.Minute); w.snapshots.Load() == 0; sleep(100 * time.Microsecond) {
 			if time.Now().After(end) {
 				t.Fatal("no snapshot is sent")
@@ -168,7 +168,7 @@ func TestLeaderResumesAfterFailedSnapshot(t *testing.T) {
 		if leader.raft.snapshots.Sending() {
 			t.Error("the leader keeps a snapshot open for a node that is down")
 		}
-		n.rise()
+		n.ensureUp()
 		n.awaitCaughtUp(1500 * time.Millisecond)
 	})
 }
@@ -177,7 +177,7 @@ func TestCommitDoesNotWaitForIdlePipeline(t *testing.T) {
 	inQuietWorld(t, func(t *testing.T, w *world) {
 		leader, followers := w.roles()
 		sleep(time.Second)
-		thaw := followers[0].life.Load().freeze()
+		thaw := followers[0].process.Load().freeze()
 		leader.commit(400)
 		thaw()
 		sleep(5 * time.Millisecond)
@@ -192,7 +192,7 @@ func TestLeaderContextEndsWhenLeaderIsSilent(t *testing.T) {
 	inQuietWorld(t, func(t *testing.T, w *world) {
 		leader, followers := w.roles()
 		sleep(time.Second)
-		ctx, cancel := followers[1].life.Load().raft.LeaderContext(t.Context(), leader.node.id)
+		ctx, cancel := followers[1].process.Load().raft.LeaderContext(t.Context(), leader.node.id)
 		defer cancel()
 		if sleep(10 * time.Second); ctx.Err() != nil {
 			t.Fatalf("with a healthy leader: %v", context.Cause(ctx))
@@ -208,7 +208,7 @@ func TestLeaderContextOutlastsTransfer(t *testing.T) {
 	inQuietWorld(t, func(t *testing.T, w *world) {
 		leader, followers := w.roles()
 		sleep(time.Second)
-		ctx, cancel := followers[0].life.Load().raft.LeaderContext(t.Context(), leader.node.id)
+		ctx, cancel := followers[0].process.Load().raft.LeaderContext(t.Context(), leader.node.id)
 		defer cancel()
 		noError(t, leader.transfer(followers[0].id, followers[0].address()))
 		if sleep(1500 * time.Millisecond); ctx.Err() != nil {

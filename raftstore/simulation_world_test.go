@@ -16,18 +16,16 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// A world is three whole nodes, what joins them, those who send, and those who receive,
-// in the simulated time of a synctest bubble: each node is an engine over a Node, a log
-// and a state on a disk in memory that can lose its power. What is not simulated is a
-// stop of the processor: a node that is paused has its messages, its log and its answers
-// stand still, and its timers go on.
+// A world is three nodes with their network, clients and receivers, in a synctest bubble. Each node
+// runs a real engine on an in-memory disk that can lose power. Pausing a node stops its messages,
+// log writes and responses, but not its timers.
 //
-// Time is exact, the order of goroutines is not: a seed repeats the faults and what is
-// asked for, and most of what comes of it.
+// Time is deterministic, but goroutine scheduling is not. A seed reproduces the faults, the
+// requests and most of the results.
 type world struct {
 	t       testing.TB
 	seed    uint64
-	length  time.Duration // with faults
+	length  time.Duration // duration of the fault phase
 	chance  *chance
 	profile profile
 	began   time.Time
@@ -37,53 +35,53 @@ type world struct {
 	receivers *receivers
 	ledger    *ledger
 
-	running sync.WaitGroup // everything that ends when the nodes have
+	running sync.WaitGroup // goroutines that exit once the nodes have stopped
 
 	mu         sync.Mutex
 	leaders    map[uint64]leadership // by term
-	newest     uint64                // of their terms
-	events     []string              // the newest of them, told when the world fails
+	newest     uint64                // highest term in leaders
+	events     []string              // recent events, printed on failure
 	failures   int
-	repeats    map[string]int // by mark: attempts that were not on record when their reign ended
+	repeats    map[string]int // attempts left unrecorded at the end of a term, by mark
 	repeatable int
 
-	attempts, reigns, lost, restored, snapshots, installed, accepted atomic.Int64
-	healed                                                           atomic.Bool
-	faults                                                           map[string]int // nemesis's own
+	attempts, termsLed, lost, restored, snapshots, installed, accepted atomic.Int64
+	healed                                                             atomic.Bool
+	faults                                                             map[string]int // counts by name; owned by the nemesis
 }
 
-// A leadership is what is known of a term by the messages of its leader.
+// A leadership identifies a term's leader, as observed on the network.
 type leadership struct {
 	id    raft.ServerID
 	since time.Time // of its first message
 }
 
-// mostEvents bounds what is remembered for the case of a failure.
-const mostEvents = 3000
+// maxEvents bounds the events kept for a failure report.
+const maxEvents = 3000
 
-// A profile is what differs between seeds besides their course.
+// A profile holds the settings that vary between seeds.
 type profile struct {
-	electionTimeout       time.Duration
-	leastDelay, mostDelay time.Duration
-	rpcTimeout            time.Duration
-	damage                float64 // how often a stream is
-	entryBytes            int
-	cacheBytes            int64
-	segmentBytes          int64
-	logBytes              int64
-	memTableBytes         int64
-	young                 int
-	bodyBytes             int
-	clockError            time.Duration
-	pauseBetweenFaults    time.Duration
-	think                 time.Duration // of a client, on average
+	electionTimeout    time.Duration
+	minDelay, maxDelay time.Duration
+	rpcTimeout         time.Duration
+	damage             float64 // probability of corrupting a snapshot stream
+	entryBytes         int
+	cacheBytes         int64
+	segmentBytes       int64
+	logBytes           int64
+	memTableBytes      int64
+	young              int
+	bodyBytes          int
+	clockError         time.Duration
+	pauseBetweenFaults time.Duration
+	think              time.Duration // a client's average pause between requests
 }
 
 func newProfile(c *chance) profile {
 	pick := func(n ...int64) int64 { return n[c.intN(len(n))] }
 	p := profile{
 		electionTimeout:    time.Second,
-		leastDelay:         time.Duration(pick(50, 200, 500)) * time.Microsecond,
+		minDelay:           time.Duration(pick(50, 200, 500)) * time.Microsecond,
 		rpcTimeout:         time.Duration(pick(500, 2000, 10000)) * time.Millisecond,
 		entryBytes:         int(pick(2<<10, 32<<10, 512<<10)),
 		cacheBytes:         pick(1, 16<<10, 1<<20),
@@ -94,7 +92,7 @@ func newProfile(c *chance) profile {
 		clockError:         time.Duration(pick(0, 50, 2000, 3600_000)) * time.Millisecond,
 		pauseBetweenFaults: time.Duration(pick(5, 15, 40)) * time.Second,
 	}
-	p.mostDelay = p.leastDelay * time.Duration(pick(2, 10, 40))
+	p.maxDelay = p.minDelay * time.Duration(pick(2, 10, 40))
 	p.logBytes = p.segmentBytes * pick(4, 8)
 	if c.happens(.3) {
 		p.damage = .3
@@ -103,7 +101,7 @@ func newProfile(c *chance) profile {
 	return p
 }
 
-// chance is a source of chance that several goroutines share.
+// chance is a random source that is safe for concurrent use.
 type chance struct {
 	mu  sync.Mutex
 	rng *rand.Rand
@@ -135,7 +133,7 @@ func (c *chance) between(a, b time.Duration) time.Duration {
 	return a + time.Duration(c.rng.Int64N(int64(b-a)))
 }
 
-// around is a duration of which most are shorter and few much longer.
+// around returns an exponentially distributed duration with a mean of about d.
 func (c *chance) around(d time.Duration) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -154,7 +152,7 @@ func newWorld(t testing.TB, seed uint64, length time.Duration) *world {
 		leaders: make(map[uint64]leadership), repeats: make(map[string]int), faults: make(map[string]int),
 	}
 	w.profile = newProfile(w.chance)
-	if length < 10*time.Minute { // or little would happen
+	if length < 10*time.Minute { // short runs need more frequent events
 		w.profile.pauseBetweenFaults = min(w.profile.pauseBetweenFaults, 4*time.Second)
 		w.profile.think = min(w.profile.think, 4*time.Second)
 	}
@@ -169,10 +167,10 @@ func newWorld(t testing.TB, seed uint64, length time.Duration) *world {
 	return w
 }
 
-// live has events told as they happen, for a simulation that does not end.
+// live prints events immediately, to debug a simulation that hangs.
 var live = os.Getenv("HAREPOST_SIMULATION_LIVE") != ""
 
-// trace notes an event.
+// trace records an event.
 func (w *world) trace(format string, args ...any) {
 	line := fmt.Sprintf("%12.6f  %s", time.Since(w.began).Seconds(), fmt.Sprintf(format, args...))
 	if live {
@@ -180,13 +178,13 @@ func (w *world) trace(format string, args ...any) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.events) == mostEvents {
-		w.events = append(w.events[:0], w.events[mostEvents/2:]...)
+	if len(w.events) == maxEvents {
+		w.events = append(w.events[:0], w.events[maxEvents/2:]...)
 	}
 	w.events = append(w.events, line)
 }
 
-// fail is a promise that was broken.
+// fail reports a violated invariant.
 func (w *world) fail(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	w.trace("FAILURE %s", text)
@@ -199,8 +197,8 @@ func (w *world) fail(format string, args ...any) {
 	}
 }
 
-// tell prints what happened, if something did that must not.
-func (w *world) tell() {
+// printEvents prints the recent events if the simulation has failed.
+func (w *world) printEvents() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.failures == 0 {
@@ -212,8 +210,8 @@ func (w *world) tell() {
 	w.t.Logf("repeat with HAREPOST_SEED=%d HAREPOST_SIMULATION_TIME=%s", w.seed, w.length)
 }
 
-// logger has what a node logs among the events.
-func (w *world) logger(l *life) *slog.Logger { return slog.New(traceHandler{w: w, name: l.name}) }
+// logger returns a logger that adds a node's log to the events.
+func (w *world) logger(l *process) *slog.Logger { return slog.New(traceHandler{w: w, name: l.name}) }
 
 type traceHandler struct {
 	w    *world
@@ -244,8 +242,8 @@ func (h traceHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 func (h traceHandler) WithGroup(string) slog.Handler { return h }
 
-// watchMessage learns from messages who leads, and that no term has two leaders.
-func (w *world) watchMessage(l *life, cmd any) {
+// watchMessage records each term's leader and checks that no term has two.
+func (w *world) watchMessage(l *process, cmd any) {
 	r, ok := cmd.(*raft.AppendEntriesRequest)
 	if !ok {
 		return
@@ -265,14 +263,14 @@ func (w *world) watchMessage(l *life, cmd any) {
 	}
 	w.trace("%s is the leader of term %d", l.name, r.Term)
 	for _, n := range w.nodes {
-		if o := n.life.Load(); o != nil && o != l && o.up.Load() && o.raft.Certain() {
-			w.isCertain(o, o.raft.reign.Load())
+		if o := n.process.Load(); o != nil && o != l && o.up.Load() && o.raft.Certain() {
+			w.checkLease(o, o.raft.leaderTerm.Load())
 		}
 	}
 }
 
-// isCertain is told that a node is certain to lead, in a term, and alone.
-func (w *world) isCertain(l *life, term uint64) {
+// checkLease fails if a node claims a lease for term although a later term has a leader.
+func (w *world) checkLease(l *process, term uint64) {
 	if l.dead.Load() {
 		return
 	}
@@ -281,16 +279,16 @@ func (w *world) isCertain(l *life, term uint64) {
 	other := w.leaders[newest]
 	w.mu.Unlock()
 	if newest > term && !other.since.After(time.Now()) {
-		w.fail("%s is certain of its reign in term %d, since %s ago %s leads in term %d",
+		w.fail("%s claims a lease in term %d, but for %s node %s has led in term %d",
 			l.name, term, time.Since(other.since), other.id, newest)
 	}
 }
 
-// leader is the node that leads by its own account, in the newest term; nil: none.
-func (w *world) leader() (leader *life) {
+// leader returns the node that claims the leadership in the highest term, or nil.
+func (w *world) leader() (leader *process) {
 	newest := uint64(0)
 	for _, n := range w.nodes {
-		if l := n.life.Load(); l != nil && l.up.Load() {
+		if l := n.process.Load(); l != nil && l.up.Load() {
 			if term := l.leads.Load(); term > newest {
 				leader, newest = l, term
 			}
@@ -299,8 +297,8 @@ func (w *world) leader() (leader *life) {
 	return leader
 }
 
-// awaitLeader waits until there is a leader that is certain.
-func (w *world) awaitLeader(within time.Duration) *life {
+// awaitLeader waits for a leader with a valid lease.
+func (w *world) awaitLeader(within time.Duration) *process {
 	for end := time.Now().Add(within); time.Now().Before(end); sleep(20 * time.Millisecond) {
 		if l := w.leader(); l != nil && l.raft.Certain() {
 			return l

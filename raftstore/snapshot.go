@@ -19,20 +19,18 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// SnapshotOptions of a SnapshotStore. The zero value of a field means its default.
+// SnapshotOptions configures a SnapshotStore. A zero field selects its default.
 type SnapshotOptions struct {
 	FS  vfs.FS
-	Dir string // its own, which it makes; on the disk of the state
+	Dir string // created if necessary; must be on the same file system as the state
 
-	// BytesPerSecond bounds what is sent to one node. Default 0: no bound.
+	// BytesPerSecond limits the rate of sending to one node. Default 0: no limit.
 	BytesPerSecond int64
 
-	// Failed is called when what the disk holds is not known any more. The process
-	// should end.
+	// Failed is called when the store's state on disk is unknown. The process should exit.
 	Failed func(error)
 
-	// Sent and Received are told of every snapshot that was sent to another node, or
-	// received, as a whole: its bytes, and how long that took. Default: nobody is.
+	// Sent and Received, if set, are called with the size and duration of each completed transfer.
 	Sent, Received func(bytes int64, took time.Duration)
 
 	Now    func() time.Time // default time.Now
@@ -60,21 +58,8 @@ func (o *SnapshotOptions) withDefaults() {
 	}
 }
 
-// A SnapshotStore is a raft.SnapshotStore that keeps one snapshot, and of its own
-// node's only what raft must know of it: the state is durable beyond it, and a copy
-// of it is as good as one that was taken then. What is between is committed, and
-// skipped by whoever gets it.
-//
-//	INDEX-TERM-NUMBER/meta.json   the snapshot; see SnapshotMeta
-//	INDEX-TERM-NUMBER/data/       of one that was received: the state, until the engine has moved it away
-//	incoming-INDEX-TERM-NUMBER/   one on its way, until it is whole, checked and durable: then it is renamed
-//	checkpoint-NUMBER/            a copy of the state that is being sent
-//
-// What is sent is a backup, in the form of package backup, without a log. Its size is
-// known beforehand, as raft wants; its files are read once, and summed up meanwhile.
-//
-// There is a goroutine for each snapshot that is being sent or received. All methods
-// are for any goroutine.
+// A SnapshotStore is a raft.SnapshotStore that keeps only the newest snapshot. It is safe for
+// concurrent use. The package comment describes its files.
 type SnapshotStore struct {
 	opts   SnapshotOptions
 	ctx    context.Context // ends with Close
@@ -82,18 +67,18 @@ type SnapshotStore struct {
 
 	streams sync.WaitGroup // goroutines of sources and sinks
 
-	publishing sync.Mutex // held while one becomes the newest; over disk writes, which nobody else waits for
+	publishing sync.Mutex // serializes publish; held across disk writes
 
 	mu         sync.Mutex
 	closed     bool
 	checkpoint func(ctx context.Context, dir string) (applied uint64, err error)
 	log        raft.LogStore
 	newest     *SnapshotMeta // nil: there is none
-	number     uint64        // the last that was given out
+	number     uint64        // the last sequence number used
 	sending    int
-	restoring  map[string]int // readers of what was received, by id
-	stale      []string       // ids of which something may be left on disk
-	failedAt   time.Time      // when a checkpoint could not be made
+	restoring  map[string]int // open readers of received snapshots, by id
+	stale      []string       // ids of replaced snapshots that await deletion
+	failedAt   time.Time      // when the last checkpoint failed
 	failure    error
 }
 
@@ -105,20 +90,18 @@ const (
 )
 
 const (
-	// mostSending bounds the copies of the state that are kept from going away.
-	mostSending = 4
+	// maxSending bounds the open checkpoints, each of which pins files of the state.
+	maxSending = 4
 
-	// checkpointWait bounds the flush before a checkpoint, which on a full disk would
-	// not end.
+	// checkpointWait bounds the flush before a checkpoint, which would never finish on a full disk.
 	checkpointWait = time.Minute
 
-	// checkpointPause is how long nobody tries again after a failure: raft would at once.
+	// checkpointPause is the delay after a failed checkpoint. raft would retry immediately.
 	checkpointPause = time.Second
 )
 
-// OpenSnapshots opens the store in o.Dir, or makes it, and removes what a crash left
-// unfinished. The error says what to do when the snapshot that is there cannot be
-// used: an older one would not fit to the log.
+// OpenSnapshots opens or creates the store in o.Dir and removes leftovers of a crash. It fails if
+// the newest snapshot is unusable, because an older snapshot would not match the log.
 func OpenSnapshots(o SnapshotOptions) (*SnapshotStore, error) {
 	o.withDefaults()
 	s := &SnapshotStore{opts: o, restoring: make(map[string]int)}
@@ -135,7 +118,7 @@ func (s *SnapshotStore) load() error {
 	if err := fs.MkdirAll(s.opts.Dir, 0o700); err != nil {
 		return err
 	}
-	// Neither it nor what it is in may vanish with a power cut.
+	// The directory and its parent must survive a power cut.
 	parent := fs.PathDir(s.opts.Dir)
 	if err := errors.Join(wal.SyncDir(fs, parent), wal.SyncDir(fs, fs.PathDir(parent))); err != nil {
 		return err
@@ -166,7 +149,7 @@ func (s *SnapshotStore) load() error {
 	for _, id := range ids[:len(ids)-1] {
 		s.stale = append(s.stale, id.String())
 	}
-	s.tidy()
+	s.removeStale()
 	return nil
 }
 
@@ -182,7 +165,7 @@ func (s *SnapshotStore) read(id snapshotID) (*SnapshotMeta, error) {
 		m, err = decodeSnapshotMeta(b)
 	}
 	if err == nil && (m.ID != id.String() || m.Index != id.index || m.Term != id.term) {
-		err = fmt.Errorf("%w: it calls itself %s, of index %d and term %d", errDamagedSnapshot, m.ID, m.Index, m.Term)
+		err = fmt.Errorf("%w: it contains id %s, index %d and term %d", errDamagedSnapshot, m.ID, m.Index, m.Term)
 	}
 	if errors.Is(err, errFutureSnapshot) {
 		return nil, fmt.Errorf("%s: %w", snapshotMetaName, err)
@@ -193,15 +176,15 @@ func (s *SnapshotStore) read(id snapshotID) (*SnapshotMeta, error) {
 	return &m, nil
 }
 
-// mostMetaBytes is far more than a meta.json has.
-const mostMetaBytes = 1 << 20
+// maxMetaBytes bounds the size of meta.json.
+const maxMetaBytes = 1 << 20
 
 func readFile(fs vfs.FS, name string) ([]byte, error) {
 	f, err := fs.Open(name)
 	if err != nil {
 		return nil, err
 	}
-	b, err := io.ReadAll(io.LimitReader(f, mostMetaBytes))
+	b, err := io.ReadAll(io.LimitReader(f, maxMetaBytes))
 	return b, errors.Join(err, f.Close())
 }
 
@@ -209,24 +192,24 @@ func (s *SnapshotStore) path(elem ...string) string {
 	return s.opts.FS.PathJoin(append([]string{s.opts.Dir}, elem...)...)
 }
 
-// SetCheckpoint says how a copy of the state is made: engine.Machine's Checkpoint. No
-// snapshot of this node's own can be sent before.
+// SetCheckpoint sets the function that copies the state, usually engine.Machine's Checkpoint. No
+// snapshot can be sent until it is set.
 func (s *SnapshotStore) SetCheckpoint(fn func(ctx context.Context, dir string) (applied uint64, err error)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.checkpoint = fn
 }
 
-// SetLog has the store refuse snapshots of which the log has more than they do: raft
-// would throw away what comes after them, which this node has acknowledged.
+// SetLog makes the store refuse a snapshot that log has already passed. raft would otherwise
+// discard the later entries, which this node has acknowledged.
 func (s *SnapshotStore) SetLog(log raft.LogStore) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.log = log
 }
 
-// Newest is the snapshot that there is. dir has the state of one that was received
-// and that the engine has not taken over, else it is empty.
+// Newest returns the current snapshot. If it was received and is not restored yet, dir holds its
+// state; otherwise dir is empty.
 func (s *SnapshotStore) Newest() (m SnapshotMeta, dir string, ok bool) {
 	s.mu.Lock()
 	newest := s.newest
@@ -243,8 +226,8 @@ func (m *SnapshotMeta) clone() SnapshotMeta {
 	return c
 }
 
-// dataOf is the directory with a received state. When it cannot be told whether it
-// is still there it is taken to be: whoever wants it will see.
+// dataOf returns the directory of a received state that is not restored yet, or "". If Stat fails
+// for another reason than absence, the directory is assumed to exist.
 func (s *SnapshotStore) dataOf(m *SnapshotMeta) string {
 	if !m.Received {
 		return ""
@@ -256,7 +239,7 @@ func (s *SnapshotStore) dataOf(m *SnapshotMeta) string {
 	return dir
 }
 
-// Sending reports whether one is being sent.
+// Sending reports whether a snapshot is being sent.
 func (s *SnapshotStore) Sending() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -274,11 +257,11 @@ func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{&m.SnapshotMeta}, nil
 }
 
-// ErrSnapshotsClosed is for what was begun before Close or comes after it.
+// ErrSnapshotsClosed is returned by operations that Close interrupts or that start after it.
 var ErrSnapshotsClosed = errors.New("raftstore: the snapshots are closed")
 
-// Close ends what is being sent and received. It is called before raft is shut down,
-// which waits for whoever reads or writes one. It may be called twice.
+// Close aborts all transfers. Call it before shutting down raft, which waits for them. It may be
+// called more than once.
 func (s *SnapshotStore) Close() error {
 	s.mu.Lock()
 	s.closed = true
@@ -288,8 +271,8 @@ func (s *SnapshotStore) Close() error {
 	return nil
 }
 
-// begin counts a goroutine of the store's, and starts it.
-func (s *SnapshotStore) begin(run func()) error {
+// startStream runs a transfer in a goroutine that Close waits for.
+func (s *SnapshotStore) startStream(run func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -299,9 +282,8 @@ func (s *SnapshotStore) begin(run func()) error {
 	return nil
 }
 
-// Publish makes a snapshot of this node's own the newest, see SnapshotSink.Own: of
-// index and term, with the configuration as of configurationIndex, and a durable state
-// up to applied.
+// Publish records a local snapshot at index and term, with the configuration as of
+// configurationIndex. The state must be durable up to applied; see SnapshotSink.Own.
 func (s *SnapshotStore) Publish(index, term uint64, configuration raft.Configuration, configurationIndex, applied uint64) error {
 	sink, err := s.create(index, term, configuration, configurationIndex)
 	if err != nil {
@@ -311,11 +293,11 @@ func (s *SnapshotStore) Publish(index, term uint64, configuration raft.Configura
 	return sink.Close()
 }
 
-// publish makes the newest of what lies in incoming-ID, which is durable.
+// publish makes the directory incoming-ID, which must be durable, the newest snapshot.
 func (s *SnapshotStore) publish(m *SnapshotMeta, id snapshotID) error {
 	s.publishing.Lock()
 	defer s.publishing.Unlock()
-	if err := s.wanted(id, m.Received); err != nil {
+	if err := s.checkAcceptable(id, m.Received); err != nil {
 		return err
 	}
 	fs, dir := s.opts.FS, s.path(m.ID)
@@ -323,9 +305,9 @@ func (s *SnapshotStore) publish(m *SnapshotMeta, id snapshotID) error {
 		return err
 	}
 	if err := wal.SyncDir(fs, s.opts.Dir); err != nil {
-		// raft will be told that there is none, and a start must not find it.
+		// raft gets an error, so a restart must not find this snapshot.
 		if undo := errors.Join(fs.RemoveAll(dir), wal.SyncDir(fs, s.opts.Dir)); undo != nil {
-			s.opts.Failed(fmt.Errorf("raftstore: take back snapshot %s: %w", m.ID, errors.Join(err, undo)))
+			s.opts.Failed(fmt.Errorf("raftstore: roll back snapshot %s: %w", m.ID, errors.Join(err, undo)))
 		}
 		return err
 	}
@@ -335,25 +317,24 @@ func (s *SnapshotStore) publish(m *SnapshotMeta, id snapshotID) error {
 	}
 	s.newest = m
 	s.mu.Unlock()
-	s.tidy()
+	s.removeStale()
 	return nil
 }
 
-// wanted is nil while a snapshot would be newer than the one there is. A received one
-// must be of use, too: when the log has all that it has, and more, it is an old one
-// that was late on its way. The state of one must have been taken over before the node
-// takes one of its own.
-func (s *SnapshotStore) wanted(id snapshotID, received bool) error {
+// checkAcceptable returns nil if a snapshot may replace the current one. It must be newer. A
+// received snapshot must not be one that the log has already passed, and a local snapshot must not
+// replace one that awaits its restore.
+func (s *SnapshotStore) checkAcceptable(id snapshotID, received bool) error {
 	s.mu.Lock()
 	newest, log := s.newest, s.log
 	s.mu.Unlock()
 	if newest != nil {
-		if there, _ := parseSnapshotID(newest.ID); id.compare(there) <= 0 {
-			return fmt.Errorf("raftstore: snapshot %s is older than %s, which is there already", id, there)
+		if current, _ := parseSnapshotID(newest.ID); id.compare(current) <= 0 {
+			return fmt.Errorf("raftstore: snapshot %s is older than the current snapshot %s", id, current)
 		}
 	}
 	if !received && newest != nil && s.dataOf(newest) != "" {
-		return fmt.Errorf("raftstore: snapshot %s comes before %s was restored, which was received", id, newest.ID)
+		return fmt.Errorf("raftstore: cannot take snapshot %s before the received snapshot %s is restored", id, newest.ID)
 	}
 	if !received || log == nil {
 		return nil
@@ -362,17 +343,17 @@ func (s *SnapshotStore) wanted(id snapshotID, received bool) error {
 	if err != nil || last <= id.index {
 		return err
 	}
-	// The same term at the same index: the log has all that is before it, too.
+	// If index and term match, all earlier entries match too.
 	var entry raft.Log
 	if err := log.GetLog(id.index, &entry); err == nil && entry.Term == id.term {
-		return fmt.Errorf("raftstore: snapshot %s is of no use: the log has its entries, and more up to %d", id, last)
+		return fmt.Errorf("raftstore: snapshot %s is obsolete: the log has its entries and continues to %d", id, last)
 	}
 	return nil
 }
 
-// tidy removes older snapshots, but none that somebody restores from. What cannot be
-// removed is tried again next time, or by the next start.
-func (s *SnapshotStore) tidy() {
+// removeStale deletes replaced snapshots, except those being restored. A failed deletion is retried
+// by the next call or after a restart.
+func (s *SnapshotStore) removeStale() {
 	s.mu.Lock()
 	var remove []string
 	s.stale = slices.DeleteFunc(s.stale, func(id string) bool {
@@ -385,7 +366,7 @@ func (s *SnapshotStore) tidy() {
 	s.mu.Unlock()
 	for _, id := range remove {
 		if err := s.opts.FS.RemoveAll(s.path(id)); err != nil {
-			s.opts.Logger.Warn("raftstore: an older snapshot cannot be removed, it is tried again", "id", id, "error", err)
+			s.opts.Logger.Warn("raftstore: cannot remove an old snapshot, will retry", "id", id, "error", err)
 			s.mu.Lock()
 			s.stale = append(s.stale, id)
 			s.mu.Unlock()

@@ -8,24 +8,23 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 )
 
-// What a state costs to send and to receive, on the disk of the machine, by byte of
-// the stream: reading and summing up on one side; summing up, writing, syncing and
-// opening on the other.
+// BenchmarkSnapshot measures throughput on the real disk. Sending reads and checksums the files.
+// Receiving checksums, writes, syncs and opens them.
 func BenchmarkSnapshot(b *testing.B) {
 	fs := osfile.FS
 	dir := b.TempDir()
-	st := newState(b, fs, dir+"/state")
-	st.grow(100_000)
+	st := NewState(b, fs, dir+"/state")
+	st.Grow(100_000)
 	o := snapshotOptions(b, fs)
 	o.Dir = dir + "/sender"
 	s := openSnapshotsWith(b, o)
-	s.SetCheckpoint(st.checkpoint)
+	s.SetCheckpoint(st.FlushAndCheckpoint)
 	publishOwn(b, s, st)
-	m, stream := sent(b, s)
+	m, stream := readNewest(b, s)
 	b.Run("send", func(b *testing.B) {
 		b.SetBytes(m.Size)
 		for b.Loop() {
-			_, r := opened(b, s)
+			_, r := openNewest(b, s)
 			_, err := io.Copy(io.Discard, r)
 			noError(b, err)
 			noError(b, r.Close())
@@ -43,7 +42,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		o.Dir = dir + "/receiver"
 		_, data, _ := openSnapshotsWith(b, o).Newest()
 		for b.Loop() {
-			_, _, err := peekState(fs, data)
+			_, _, err := PeekState(fs, data)
 			noError(b, err)
 		}
 	})

@@ -28,8 +28,8 @@ func noError(t testing.TB, err error) {
 	}
 }
 
-// A stateOf is a state with accounts, one for each index of its log.
-type stateOf struct {
+// A State is an engine state with one account for each log index.
+type State struct {
 	t testing.TB
 	*state.State
 }
@@ -38,8 +38,8 @@ func stateOptions(fs vfs.FS) state.Options {
 	return state.Options{FS: fs, CacheBytes: 1 << 20, MemTableBytes: 64 << 10, Logger: discard}
 }
 
-// newState opens the state in dir, or makes it, and closes it at the end of the test.
-func newState(t testing.TB, fs vfs.FS, dir string) *stateOf {
+// NewState opens or creates the state in dir, and closes it at the end of the test.
+func NewState(t testing.TB, fs vfs.FS, dir string) *State {
 	t.Helper()
 	noError(t, fs.MkdirAll(dir, 0o755))
 	s, err := state.Open(dir, stateOptions(fs))
@@ -49,12 +49,11 @@ func newState(t testing.TB, fs vfs.FS, dir string) *stateOf {
 			t.Errorf("close the state: %v", err)
 		}
 	})
-	return &stateOf{t, s}
+	return &State{t, s}
 }
 
-// grow brings it to an index. Each account's name is long, so that there are several
-// files before long.
-func (s *stateOf) grow(to uint64) {
+// Grow applies entries up to an index. Long account names make the state span several files.
+func (s *State) Grow(to uint64) {
 	s.t.Helper()
 	var entries []state.Entry
 	for i := s.Applied() + 1; i <= to; i++ {
@@ -72,8 +71,8 @@ func (s *stateOf) grow(to uint64) {
 	noError(s.t, s.Apply(entries, nil))
 }
 
-// checkpoint is engine.Machine's Checkpoint.
-func (s *stateOf) checkpoint(ctx context.Context, dir string) (uint64, error) {
+// FlushAndCheckpoint behaves like engine.Machine's Checkpoint.
+func (s *State) FlushAndCheckpoint(ctx context.Context, dir string) (uint64, error) {
 	if err := s.FlushContext(ctx); err != nil {
 		return 0, err
 	}
@@ -81,16 +80,15 @@ func (s *stateOf) checkpoint(ctx context.Context, dir string) (uint64, error) {
 	return applied, err
 }
 
-// holds fails unless the state in dir opens, fits together and has all accounts up to
-// its index.
-func holds(t testing.TB, fs vfs.FS, dir string, index uint64) {
+// requireState fails unless the state in dir is consistent and has all accounts up to index.
+func requireState(t testing.TB, fs vfs.FS, dir string, index uint64) {
 	t.Helper()
 	s, err := state.Open(dir, state.Options{FS: fs, ReadOnly: true, CacheBytes: 1 << 20, MemTableBytes: 64 << 10, Logger: discard})
 	noError(t, err)
 	defer s.Close()
 	r, err := s.Verify()
 	if err != nil || len(r.Findings) > 0 {
-		t.Fatalf("the state does not fit together: %v, %v", r.Findings, err)
+		t.Fatalf("the state is inconsistent: %v, %v", r.Findings, err)
 	}
 	if n := len(s.Directory().Accounts()); s.Applied() != index || uint64(n) != index {
 		t.Fatalf("the state is at %d with %d accounts, want %d", s.Applied(), n, index)
@@ -122,14 +120,14 @@ var oneVoter = raft.Configuration{Servers: []raft.Server{
 }}
 
 // publishOwn publishes a snapshot of a state as it is now.
-func publishOwn(t testing.TB, s *SnapshotStore, st *stateOf) {
+func publishOwn(t testing.TB, s *SnapshotStore, st *State) {
 	t.Helper()
 	noError(t, st.Flush())
 	noError(t, s.Publish(st.Applied(), 3, oneVoter, 1, st.Applied()))
 }
 
-// opened opens the newest snapshot.
-func opened(t testing.TB, s *SnapshotStore) (*raft.SnapshotMeta, io.ReadCloser) {
+// openNewest opens the newest snapshot.
+func openNewest(t testing.TB, s *SnapshotStore) (*raft.SnapshotMeta, io.ReadCloser) {
 	t.Helper()
 	list, err := s.List()
 	if err != nil || len(list) != 1 {
@@ -140,10 +138,10 @@ func opened(t testing.TB, s *SnapshotStore) (*raft.SnapshotMeta, io.ReadCloser) 
 	return m, r
 }
 
-// sent is all that a node sends of its newest snapshot.
-func sent(t testing.TB, s *SnapshotStore) (*raft.SnapshotMeta, []byte) {
+// readNewest returns the complete stream of the newest snapshot.
+func readNewest(t testing.TB, s *SnapshotStore) (*raft.SnapshotMeta, []byte) {
 	t.Helper()
-	m, r := opened(t, s)
+	m, r := openNewest(t, s)
 	b, err := io.ReadAll(r)
 	noError(t, err)
 	noError(t, r.Close())
@@ -153,7 +151,7 @@ func sent(t testing.TB, s *SnapshotStore) (*raft.SnapshotMeta, []byte) {
 	return m, b
 }
 
-// receive does what raft does with a stream.
+// receive installs a stream in the same steps as raft.
 func receive(s *SnapshotStore, m *raft.SnapshotMeta, stream io.Reader) error {
 	sink, err := s.Create(m.Version, m.Index, m.Term, m.Configuration, m.ConfigurationIndex, nil)
 	if err != nil {
@@ -170,28 +168,26 @@ func receive(s *SnapshotStore, m *raft.SnapshotMeta, stream io.Reader) error {
 	return sink.Close()
 }
 
-// leader is a store with a snapshot at index 100 of a state that is at 120 by now, as
-// raft sends it.
-func leader(t testing.TB) (m *raft.SnapshotMeta, stream []byte) {
+// leaderSnapshot returns the stream of a snapshot at index 100 whose state has advanced to 120.
+func leaderSnapshot(t testing.TB) (m *raft.SnapshotMeta, stream []byte) {
 	t.Helper()
 	fs := vfs.NewMem()
-	st := newState(t, fs, "data/state")
-	st.grow(100)
+	st := NewState(t, fs, "data/state")
+	st.Grow(100)
 	s := openSnapshots(t, fs)
-	s.SetCheckpoint(st.checkpoint)
+	s.SetCheckpoint(st.FlushAndCheckpoint)
 	publishOwn(t, s, st)
-	st.grow(120)
-	m, stream = sent(t, s)
+	st.Grow(120)
+	m, stream = readNewest(t, s)
 	return m, stream
 }
 
-// restored is what is left of a snapshot in a store when the engine has taken its
-// state over.
-func restored(t testing.TB, fs vfs.FS, s *SnapshotStore) {
+// restore moves a received state out of the store, as the engine does.
+func restore(t testing.TB, fs vfs.FS, s *SnapshotStore) {
 	t.Helper()
-	m, r := opened(t, s)
+	m, r := openNewest(t, s)
 	if _, _, _, ok := ReceivedDir(struct{ io.ReadCloser }{r}); ok {
-		t.Fatal("a reader inside something that does not say so")
+		t.Fatal("ReceivedDir accepted an opaque wrapper")
 	}
 	dir, index, _, ok := ReceivedDir(wrapped{wrapped{r}})
 	if !ok || index != m.Index {
@@ -209,7 +205,7 @@ type wrapped struct{ io.ReadCloser }
 
 func (w wrapped) WrappedReadCloser() io.ReadCloser { return w.ReadCloser }
 
-// leftovers are the names in the store's directory that are no snapshots.
+// leftovers returns the temporary directories in the store.
 func leftovers(t testing.TB, fs vfs.FS) (names []string) {
 	t.Helper()
 	all, err := fs.List(snapshotsDir)
@@ -222,7 +218,7 @@ func leftovers(t testing.TB, fs vfs.FS) (names []string) {
 	return names
 }
 
-// snapshotsOnDisk are the ids of those that a start would find.
+// snapshotsOnDisk returns the ids of the snapshots that a restart would find.
 func snapshotsOnDisk(t testing.TB, fs vfs.FS) (ids []string) {
 	t.Helper()
 	all, err := fs.List(snapshotsDir)

@@ -12,26 +12,25 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A SnapshotMeta is what the store knows of a snapshot.
+// A SnapshotMeta describes a snapshot.
 type SnapshotMeta struct {
-	raft.SnapshotMeta // Size is 0 except of what Open opens
+	raft.SnapshotMeta // only Open sets Size
 
-	// Applied is the index up to which the state holds everything that belongs to
-	// the snapshot. A durable state that holds less has lost something. Of a snapshot
-	// that was received it may be beyond the snapshot's index, and beyond the end of
-	// the log until that has caught up: what is between is committed.
+	// Applied is the index that the durable state must have reached; a lower index means data loss.
+	// For a received snapshot it may exceed Index, and the end of the log until that catches up.
+	// The entries in between are committed.
 	Applied uint64
 
 	Received bool      // from another node
-	Bytes    int64     // that were received
-	Created  time.Time // or received, by this node's clock
+	Bytes    int64     // size of the received stream
+	Created  time.Time // when it was taken or received, by this node's clock
 }
 
-// snapshotFormat is the version of meta.json and of what lies beside it.
+// snapshotFormat is the version of a snapshot's directory, including meta.json.
 const snapshotFormat = 1
 
-// snapshotFile is meta.json. Its checksum is that of the bytes of Snapshot without
-// white space between them, so that it may be formatted by whoever reads it.
+// snapshotFile is the format of meta.json. The checksum covers Snapshot without white space, so
+// reformatting the file is harmless.
 type snapshotFile struct {
 	Format   int             `json:"format"`
 	Snapshot json.RawMessage `json:"snapshot"`
@@ -76,7 +75,7 @@ func (m *SnapshotMeta) encode() ([]byte, error) {
 	return append(b, '\n'), err
 }
 
-// The errors of a meta.json. Their texts end what says which one it is.
+// Errors of decoding meta.json. Callers prefix them with the file's name.
 var (
 	errFutureSnapshot  = errors.New("it was written by a later version of harepost: start that version, or a newer one")
 	errDamagedSnapshot = errors.New("it is damaged")
@@ -88,7 +87,7 @@ func decodeSnapshotMeta(b []byte) (SnapshotMeta, error) {
 		return SnapshotMeta{}, fmt.Errorf("%w: %w", errDamagedSnapshot, err)
 	}
 	if file.Format > snapshotFormat {
-		return SnapshotMeta{}, fmt.Errorf("format %d, this one reads up to %d: %w", file.Format, snapshotFormat, errFutureSnapshot)
+		return SnapshotMeta{}, fmt.Errorf("format %d, this program reads up to %d: %w", file.Format, snapshotFormat, errFutureSnapshot)
 	}
 	var compact bytes.Buffer
 	if err := json.Compact(&compact, file.Snapshot); err != nil {
@@ -122,8 +121,8 @@ var suffrages = map[string]raft.ServerSuffrage{
 	raft.Voter.String(): raft.Voter, raft.Nonvoter.String(): raft.Nonvoter, raft.Staging.String(): raft.Staging,
 }
 
-// A snapshotID is the name of a snapshot, and of its directory: INDEX-TERM-NUMBER.
-// The number tells those of one index apart.
+// A snapshotID names a snapshot and its directory: INDEX-TERM-NUMBER. The number distinguishes
+// snapshots at the same position.
 type snapshotID struct{ index, term, number uint64 }
 
 func (i snapshotID) String() string { return fmt.Sprintf("%d-%d-%d", i.index, i.term, i.number) }
@@ -133,9 +132,8 @@ func parseSnapshotID(name string) (i snapshotID, ok bool) {
 	return i, err == nil && n == 3 && i.String() == name
 }
 
-// compare orders snapshots by age, the newest last. In one log no term is followed by a
-// lower one; of two logs, as several nodes have from which a lost cluster is made anew,
-// that counts which ends in the higher term, and it may be the shorter one.
+// compare orders snapshots from oldest to newest. The term comes first because after a quorum
+// recovery the log with the higher last term wins, even if it is shorter.
 func (i snapshotID) compare(j snapshotID) int {
 	return cmp.Or(cmp.Compare(i.term, j.term), cmp.Compare(i.index, j.index), cmp.Compare(i.number, j.number))
 }

@@ -13,13 +13,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A snapshotNode is a node of a cluster whose state machine counts: entry i makes
-// account i.
+// A snapshotNode is a raft node whose state machine creates account i for entry i.
 type snapshotNode struct {
 	t         *testing.T
 	fs        vfs.FS
 	id        raft.ServerID
-	state     *stateOf
+	state     *State
 	log       *raft.InmemStore
 	snapshots *SnapshotStore
 	metrics   *nodeMetrics
@@ -28,7 +27,7 @@ type snapshotNode struct {
 }
 
 func (n *snapshotNode) Apply(l *raft.Log) any {
-	n.state.grow(l.Index)
+	n.state.Grow(l.Index)
 	return nil
 }
 
@@ -61,39 +60,38 @@ func (n *snapshotNode) Restore(source io.ReadCloser) error {
 	if err := n.fs.Rename(dir, to); err != nil {
 		return err
 	}
-	n.state = newState(n.t, n.fs, to)
-	n.snapshots.SetCheckpoint(n.state.checkpoint)
+	n.state = NewState(n.t, n.fs, to)
+	n.snapshots.SetCheckpoint(n.state.FlushAndCheckpoint)
 	return nil
 }
 
 func startSnapshotNode(t *testing.T, id raft.ServerID) (*snapshotNode, raft.Transport) {
 	fs := vfs.NewMem()
-	n := &snapshotNode{t: t, fs: fs, id: id, state: newState(t, fs, "data/state"), log: raft.NewInmemStore(), metrics: newNodeMetrics()}
+	n := &snapshotNode{t: t, fs: fs, id: id, state: NewState(t, fs, "data/state"), log: raft.NewInmemStore(), metrics: newNodeMetrics()}
 	o := snapshotOptions(t, fs)
 	o.Sent, o.Received = n.metrics.sent.add, n.metrics.received.add
 	n.snapshots = openSnapshotsWith(t, o)
-	n.snapshots.SetCheckpoint(n.state.checkpoint)
+	n.snapshots.SetCheckpoint(n.state.FlushAndCheckpoint)
 	n.snapshots.SetLog(n.log)
 	trans, err := raft.NewTCPTransport("127.0.0.1:0", nil, 2, 10*time.Second, io.Discard)
 	noError(t, err)
 	c := raft.DefaultConfig()
 	c.LocalID, c.Logger = id, hclog.NewNullLogger()
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second // also on a busy machine
+	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second // long enough for a busy machine
 	c.CommitTimeout, c.TrailingLogs, c.NoSnapshotRestoreOnStart = 5*time.Millisecond, 1, true
 	n.raft, err = raft.NewRaft(c, n, n.log, raft.NewInmemStore(), n.snapshots, trans)
 	noError(t, err)
 	t.Cleanup(func() {
 		noError(t, n.snapshots.Close())
 		noError(t, n.raft.Shutdown().Error())
-		trans.CloseStreams() // others' goroutines read from them
+		trans.CloseStreams() // unblocks the other nodes' readers
 		noError(t, trans.Close())
 	})
 	return n, trans
 }
 
-// raft takes a snapshot of a node, throws its log away, and brings others up by it,
-// over a connection that announces the size; they go on with what comes after it, and
-// one of them brings up the next.
+// A new node catches up by snapshot over TCP and applies the later entries. It then becomes the
+// leader and sends a snapshot to the next node.
 func TestRaftInstallsSnapshots(t *testing.T) {
 	first, trans := startSnapshotNode(t, "n1")
 	noError(t, first.raft.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: trans.LocalAddr()}}}).Error())
@@ -126,8 +124,7 @@ func TestRaftInstallsSnapshots(t *testing.T) {
 				t.Fatal("it is never caught up")
 			}
 		}
-		// The last entry is applied when a barrier is through. Only the state machine's
-		// goroutine may look.
+		// The test may read the state only after a barrier, when the state machine is idle.
 		noError(t, leads.raft.Barrier(0).Error())
 		if err := leads.raft.LeadershipTransferToServer(id, trans.LocalAddr()).Error(); err != nil {
 			t.Fatal(err)
@@ -148,7 +145,7 @@ func TestRaftInstallsSnapshots(t *testing.T) {
 			t.Errorf("%+v in %q", m, dir)
 		}
 		if names := leftovers(t, leads.fs); len(names) != 0 {
-			t.Errorf("%q are left of sending", names)
+			t.Errorf("%q are left over after sending", names)
 		}
 		if sent, got := leads.metrics.sent.bytes.Get(), n.metrics.received.bytes.Get(); sent == 0 || sent != got {
 			t.Errorf("%d bytes were sent, %d received", sent, got)

@@ -17,27 +17,26 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// A SnapshotSink is a snapshot that is being made: of what another node sends, which
-// is written to it, or of this node's own, about which Own is called. It becomes the
-// newest with Close, whole, or with an error not at all.
+// A SnapshotSink is a snapshot in progress. Write adds data received from another node; Own marks
+// it as a local snapshot instead. Close publishes it atomically.
 //
-// One goroutine uses it.
+// It is not safe for concurrent use.
 type SnapshotSink struct {
 	store *SnapshotStore
 	id    snapshotID
 	meta  SnapshotMeta
 	began time.Time
 
-	// Of one that is received.
+	// Used only for a received snapshot.
 	into    *io.PipeWriter // nil before the first byte
 	written int64
-	unpack  chan unpacked // its one result
+	unpack  chan unpacked // receives one result
 
 	end sync.Once
 	err error
 }
 
-// unpacked is what came of a stream.
+// unpacked is the result of unpacking a stream.
 type unpacked struct {
 	seen backup.Summary
 	err  error
@@ -48,7 +47,7 @@ var (
 	_ raft.SnapshotSink  = (*SnapshotSink)(nil)
 )
 
-// Create implements raft.SnapshotStore. Nothing is on disk of it yet.
+// Create implements raft.SnapshotStore. It does not write to disk.
 func (s *SnapshotStore) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	if version != raft.SnapshotVersionMax {
 		return nil, fmt.Errorf("raftstore: a snapshot of version %d, not %d", version, raft.SnapshotVersionMax)
@@ -68,19 +67,18 @@ func (s *SnapshotStore) create(index, term uint64, configuration raft.Configurat
 		Version: raft.SnapshotVersionMax, ID: k.id.String(), Index: index, Term: term,
 		Configuration: configuration.Clone(), ConfigurationIndex: configurationIndex,
 	}
-	k.meta.Received = true // unless Own says otherwise: an empty stream must not pass for one of our own
+	k.meta.Received = true // the default, so that an empty stream cannot pass as a local snapshot
 	return k, nil
 }
 
 // ID implements raft.SnapshotSink.
 func (k *SnapshotSink) ID() string { return k.meta.ID }
 
-// Own says that the snapshot is of this node's own state, which is durable up to
-// applied with all that the snapshot stands for, and needs no entry of the log up to
-// the snapshot's index. Nothing is written to it then.
+// Own marks the snapshot as local; Write must not be called. The state must be durable up to
+// applied, include everything that the snapshot covers, and need no log entry up to its index.
 func (k *SnapshotSink) Own(applied uint64) { k.meta.Received, k.meta.Applied = false, applied }
 
-// Write implements raft.SnapshotSink. An error may be about what was written before.
+// Write implements raft.SnapshotSink. An error may refer to an earlier write.
 func (k *SnapshotSink) Write(p []byte) (int, error) {
 	if k.into == nil {
 		if err := k.receive(); err != nil {
@@ -92,13 +90,13 @@ func (k *SnapshotSink) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// receive begins to unpack.
+// receive starts the goroutine that unpacks the stream.
 func (k *SnapshotSink) receive() error {
 	s := k.store
 	if !k.meta.Received {
-		return fmt.Errorf("raftstore: snapshot %s is this node's own, nothing is to be written to it", k.id)
+		return fmt.Errorf("raftstore: snapshot %s is local and cannot be written to", k.id)
 	}
-	if err := s.wanted(k.id, true); err != nil {
+	if err := s.checkAcceptable(k.id, true); err != nil {
 		return err
 	}
 	if err := s.opts.FS.MkdirAll(k.path(snapshotDataName), 0o700); err != nil {
@@ -106,10 +104,10 @@ func (k *SnapshotSink) receive() error {
 	}
 	from, into := io.Pipe()
 	result := make(chan unpacked, 1)
-	err := s.begin(func() {
+	err := s.startStream(func() {
 		defer closeWith(s.ctx, from)()
 		seen, err := backup.Read(from, k.createFile)
-		from.CloseWithError(err) // or who writes waits for ever
+		from.CloseWithError(err) // unblocks Write
 		result <- unpacked{seen, err}
 	})
 	if err != nil {
@@ -127,14 +125,14 @@ func (k *SnapshotSink) path(elem ...string) string {
 // createFile makes a file of the state.
 func (k *SnapshotSink) createFile(name string) (io.WriteCloser, error) {
 	file, ok := strings.CutPrefix(name, backup.StateDir+"/")
-	if !ok { // it is a plain name: backup.Read lets no other pass
-		return nil, fmt.Errorf("raftstore: %q is not a file that a snapshot has", name)
+	if !ok { // backup.Read has already rejected unsafe paths
+		return nil, fmt.Errorf("raftstore: unexpected file %q in a snapshot", name)
 	}
 	f, err := k.store.opts.FS.Create(k.path(snapshotDataName, file), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return nil, err
 	}
-	// Written back as it comes, so that the sync at its end does not hold up the log's.
+	// Write back continuously, so that the final sync does not delay the log's syncs.
 	return syncOnClose{vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: 1 << 20})}, nil
 }
 
@@ -142,11 +140,12 @@ type syncOnClose struct{ vfs.File }
 
 func (f syncOnClose) Close() error { return errors.Join(f.Sync(), f.File.Close()) }
 
-// Cancel implements raft.SnapshotSink: nothing stays of it. After Close it does nothing.
+// Cancel implements raft.SnapshotSink. It deletes the partial snapshot, and does nothing after
+// Close.
 func (k *SnapshotSink) Cancel() error {
 	var err error
 	k.end.Do(func() {
-		k.err = fmt.Errorf("raftstore: snapshot %s was given up", k.id)
+		k.err = fmt.Errorf("raftstore: snapshot %s was canceled", k.id)
 		if k.into != nil {
 			k.into.CloseWithError(k.err)
 			<-k.unpack
@@ -158,12 +157,12 @@ func (k *SnapshotSink) Cancel() error {
 
 func (k *SnapshotSink) remove() error {
 	if err := k.store.opts.FS.RemoveAll(k.path()); err != nil {
-		return fmt.Errorf("raftstore: remove what is left of snapshot %s: %w", k.id, err)
+		return fmt.Errorf("raftstore: remove partial snapshot %s: %w", k.id, err)
 	}
 	return nil
 }
 
-// Close implements raft.SnapshotSink. A second call returns what the first did.
+// Close implements raft.SnapshotSink. Later calls return the same result.
 func (k *SnapshotSink) Close() error {
 	k.end.Do(func() {
 		if k.err = k.finish(); k.err != nil {
@@ -205,8 +204,7 @@ func (k *SnapshotSink) finish() error {
 	return nil
 }
 
-// check waits for the end of the stream, and looks whether what it brought is a state
-// that can take the place of this node's.
+// check waits for the end of the stream and verifies that it contains a usable state.
 func (k *SnapshotSink) check() error {
 	if k.into == nil {
 		return errors.New("nothing was received")
@@ -221,31 +219,32 @@ func (k *SnapshotSink) check() error {
 	if u.seen.Padding > 0 {
 		return fmt.Errorf("%w: %d bytes follow its end", backup.ErrDamaged, u.seen.Padding)
 	}
-	applied, low, err := peekState(k.store.opts.FS, k.path(snapshotDataName))
+	applied, low, err := PeekState(k.store.opts.FS, k.path(snapshotDataName))
 	switch {
 	case err != nil:
-		return fmt.Errorf("what was received does not open: %w", err)
+		return fmt.Errorf("open the received state: %w", err)
 	case applied < u.seen.Manifest.Index:
-		return fmt.Errorf("what was received holds everything up to %d, and not up to %d as its sender says", applied, u.seen.Manifest.Index)
+		return fmt.Errorf("the received state ends at index %d, but its sender announced %d", applied, u.seen.Manifest.Index)
 	case low <= min(applied, k.meta.Index):
-		return fmt.Errorf("what was received needs the log from %d, which nobody keeps for it: it is older than the snapshot", low)
+		return fmt.Errorf("the received state is older than its snapshot: it needs the log from index %d", low)
 	}
 	k.meta.Applied, k.meta.Bytes = applied, k.written
-	// Pebble may have made a file, as it was opened.
+	// Pebble may have created a file when it opened the state.
 	return wal.SyncDir(k.store.opts.FS, k.path(snapshotDataName))
 }
 
-// peekState opens a state to see that it can be, and tells what it holds and needs.
-func peekState(fs vfs.FS, dir string) (applied, low uint64, err error) {
+// PeekState opens the state in dir read-only. It returns the applied index and the lowest log index
+// that the state needs.
+func PeekState(fs vfs.FS, dir string) (applied, low uint64, err error) {
 	defer func() {
-		// Pebble calls what it does not understand a bug.
+		// Pebble panics on some kinds of corruption.
 		if v := recover(); v != nil {
 			err = fmt.Errorf("%v", v)
 		}
 	}()
 	st, err := state.Open(dir, state.Options{
 		FS: fs, ReadOnly: true, CacheBytes: 8 << 20, MemTableBytes: 256 << 10,
-		Failed: func(error) {}, // whoever reads gets the error, too
+		Failed: func(error) {}, // the failing read returns the error too
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

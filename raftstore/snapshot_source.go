@@ -14,10 +14,9 @@ import (
 	"github.com/harepost/harepost/engine/backup"
 )
 
-// Open implements raft.SnapshotStore. Of this node's own snapshot it makes a copy of
-// the state as it is now, which waits for a flush, and is removed when the reader is
-// closed. Of one that was received and is still to be restored there is nothing to
-// read, see ReceivedDir.
+// Open implements raft.SnapshotStore. It flushes the state and streams a checkpoint, which is
+// deleted when the reader is closed. For a received snapshot that is not restored yet, the reader
+// has no data; pass it to ReceivedDir.
 func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	newest := s.newest
@@ -38,27 +37,27 @@ func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	return &m.SnapshotMeta, src, nil
 }
 
-// A received is the reader of a snapshot that is to be restored.
-type received struct {
+// A restoreHandle is the reader of a snapshot that awaits its restore.
+type restoreHandle struct {
 	store *SnapshotStore
 	meta  *SnapshotMeta
 	dir   string
 	close sync.Once
 }
 
-func (s *SnapshotStore) openReceived(m *SnapshotMeta, dir string) *received {
+func (s *SnapshotStore) openReceived(m *SnapshotMeta, dir string) *restoreHandle {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.restoring[m.ID]++
-	return &received{store: s, meta: m, dir: dir}
+	return &restoreHandle{store: s, meta: m, dir: dir}
 }
 
-// Read fails: a node that leads by what it has not restored must not send it on.
-func (r *received) Read([]byte) (int, error) {
-	return 0, fmt.Errorf("raftstore: snapshot %s was received, and is to be restored before it is sent on", r.meta.ID)
+// Read always fails, because a node must not forward a snapshot that it has not restored.
+func (r *restoreHandle) Read([]byte) (int, error) {
+	return 0, fmt.Errorf("raftstore: snapshot %s must be restored before it can be sent", r.meta.ID)
 }
 
-func (r *received) Close() error {
+func (r *restoreHandle) Close() error {
 	r.close.Do(func() {
 		s := r.store
 		s.mu.Lock()
@@ -66,17 +65,17 @@ func (r *received) Close() error {
 			delete(s.restoring, r.meta.ID)
 		}
 		s.mu.Unlock()
-		s.tidy()
+		s.removeStale()
 	})
 	return nil
 }
 
-// ReceivedDir is the directory with the state of a snapshot that was received and is
-// to be restored, and its last entry's index and term. ok is false for any other reader. The directory is to
-// be moved away: that it is gone is how the store knows that it was restored.
+// ReceivedDir returns the state directory and the position of a received snapshot that awaits its
+// restore. ok is false for any other reader. The caller must move the directory away, which marks
+// the snapshot as restored.
 func ReceivedDir(rc io.ReadCloser) (dir string, index, term uint64, ok bool) {
 	for {
-		if r, ok := rc.(*received); ok {
+		if r, ok := rc.(*restoreHandle); ok {
 			return r.dir, r.meta.Index, r.meta.Term, true
 		}
 		w, ok := rc.(raft.ReadCloserWrapper)
@@ -87,14 +86,14 @@ func ReceivedDir(rc io.ReadCloser) (dir string, index, term uint64, ok bool) {
 	}
 }
 
-// A source is the reader of a copy of the state.
+// A source streams a checkpoint of the state.
 type source struct {
 	store    *SnapshotStore
-	dir      string // of the copy
+	dir      string // the checkpoint's directory
 	manifest backup.Manifest
 	files    []backup.File
-	size     int64 // of the stream
-	read     int64 // of that
+	size     int64 // total bytes of the stream
+	read     int64 // bytes read so far
 	began    time.Time
 	from     *io.PipeReader
 	done     chan struct{} // closed when the goroutine has ended
@@ -130,8 +129,8 @@ func (s *SnapshotStore) beginSending() (checkpoint func(context.Context, string)
 		return nil, 0, ErrSnapshotsClosed
 	case s.checkpoint == nil:
 		return nil, 0, errors.New("the state is not open yet")
-	case s.sending >= mostSending:
-		return nil, 0, fmt.Errorf("%d are being sent already", s.sending)
+	case s.sending >= maxSending:
+		return nil, 0, fmt.Errorf("%d snapshots are already being sent", s.sending)
 	case s.failure != nil && s.opts.Now().Sub(s.failedAt) < checkpointPause:
 		return nil, 0, s.failure
 	}
@@ -140,7 +139,7 @@ func (s *SnapshotStore) beginSending() (checkpoint func(context.Context, string)
 	return s.checkpoint, s.number, nil
 }
 
-// endSending takes the failure to make a copy, nil if there was none.
+// endSending undoes beginSending. failure is the checkpoint's error, or nil.
 func (s *SnapshotStore) endSending(failure error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,7 +147,7 @@ func (s *SnapshotStore) endSending(failure error) {
 	s.failure, s.failedAt = failure, s.opts.Now()
 }
 
-// copyState makes the copy and finds out what it is made of.
+// copyState creates the checkpoint, lists its files and computes the stream's size.
 func (src *source) copyState(m *SnapshotMeta, checkpoint func(context.Context, string) (uint64, error)) error {
 	s := src.store
 	ctx, cancel := context.WithTimeout(s.ctx, checkpointWait)
@@ -158,7 +157,7 @@ func (src *source) copyState(m *SnapshotMeta, checkpoint func(context.Context, s
 		return fmt.Errorf("copy the state: %w", err)
 	}
 	if applied < m.Applied {
-		return fmt.Errorf("the state holds everything up to %d, and not up to %d as it must", applied, m.Applied)
+		return fmt.Errorf("the state ends at index %d, but the snapshot requires %d", applied, m.Applied)
 	}
 	src.manifest = backup.Manifest{CreatedAt: s.opts.Now().UTC().Truncate(time.Second), Index: applied}
 	names, err := s.opts.FS.List(src.dir)
@@ -176,14 +175,14 @@ func (src *source) copyState(m *SnapshotMeta, checkpoint func(context.Context, s
 	return err
 }
 
-// start begins to write the stream.
+// start starts the goroutine that writes the stream.
 func (src *source) start() error {
 	from, into := io.Pipe()
 	src.from = from
-	return src.store.begin(func() {
+	return src.store.startStream(func() {
 		defer close(src.done)
 		defer closeWith(src.store.ctx, into)()
-		into.CloseWithError(src.write(into)) // nil is the end of the stream
+		into.CloseWithError(src.write(into)) // nil becomes io.EOF
 	})
 }
 
@@ -223,7 +222,7 @@ func (src *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close ends it and removes the copy. It may be called twice.
+// Close stops the stream and deletes the checkpoint. It may be called more than once.
 func (src *source) Close() error {
 	src.close.Do(func() {
 		src.from.CloseWithError(ErrSnapshotsClosed)
@@ -234,17 +233,16 @@ func (src *source) Close() error {
 	return src.err
 }
 
-// closeWith closes an end of a pipe when ctx ends, until stop is called: at the other
-// one it is the error.
+// closeWith closes one end of a pipe with ErrSnapshotsClosed if ctx ends before stop is called.
 func closeWith(ctx context.Context, end interface{ CloseWithError(error) error }) (stop func()) {
 	undo := context.AfterFunc(ctx, func() { end.CloseWithError(ErrSnapshotsClosed) })
 	return func() { undo() }
 }
 
-// pace holds a reader to so many bytes a second. One goroutine uses it.
+// pace limits a reader's rate in bytes per second. It is not safe for concurrent use.
 type pace struct {
 	perSecond int64     // 0: no bound
-	next      time.Time // when what was read until now is paid for
+	next      time.Time // earliest time of the next read
 }
 
 func (p *pace) wait(ctx context.Context, n int) error {
@@ -253,7 +251,7 @@ func (p *pace) wait(ctx context.Context, n int) error {
 	}
 	now := time.Now()
 	if p.next.Before(now) {
-		p.next = now // what was not used is not made up for
+		p.next = now // idle time earns no burst
 	}
 	p.next = p.next.Add(time.Duration(float64(n) / float64(p.perSecond) * float64(time.Second)))
 	timer := time.NewTimer(p.next.Sub(now))

@@ -23,11 +23,10 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// What one node sends another has whole: the state as it was when it was sent, under
-// the index, term and configuration of the snapshot. It is there after a restart, too,
-// and once it is restored the node can send it in turn.
+// The receiver gets the sender's current state with the snapshot's index, term and configuration.
+// The snapshot survives a restart, and can be sent to a third node once it is restored.
 func TestASnapshotIsReceived(t *testing.T) {
-	m, stream := leader(t)
+	m, stream := leaderSnapshot(t)
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
 	if list, err := s.List(); err != nil || len(list) != 0 {
@@ -40,10 +39,10 @@ func TestASnapshotIsReceived(t *testing.T) {
 			got.Bytes != m.Size || !reflect.DeepEqual(got.Configuration, oneVoter) {
 			t.Fatalf("%+v in %q", got, dir)
 		}
-		holds(t, fs, dir, 120)
+		requireState(t, fs, dir, 120)
 		s = openSnapshots(t, fs)
 	}
-	restored(t, fs, s)
+	restore(t, fs, s)
 	for range 2 {
 		got, dir, ok := s.Newest()
 		if !ok || dir != "" || got.Applied != 120 {
@@ -51,17 +50,17 @@ func TestASnapshotIsReceived(t *testing.T) {
 		}
 		s = openSnapshots(t, fs)
 	}
-	st := newState(t, fs, "data/state")
+	st := NewState(t, fs, "data/state")
 	if _, _, err := s.Open(m.ID); err == nil {
-		t.Error("it is opened by its name on another node")
+		t.Error("Open accepted the sender's snapshot id")
 	}
 	if list, _ := s.List(); len(list) == 1 {
 		if _, _, err := s.Open(list[0].ID); err == nil {
-			t.Error("it is opened before the state is")
+			t.Error("Open succeeded before SetCheckpoint")
 		}
 	}
-	s.SetCheckpoint(st.checkpoint)
-	again, stream := sent(t, s)
+	s.SetCheckpoint(st.FlushAndCheckpoint)
+	again, stream := readNewest(t, s)
 	if again.Index != 100 || again.Term != 3 || len(leftovers(t, fs)) != 0 {
 		t.Errorf("%+v, and %q", again, leftovers(t, fs))
 	}
@@ -69,37 +68,36 @@ func TestASnapshotIsReceived(t *testing.T) {
 	s = openSnapshots(t, third)
 	noError(t, receive(s, again, bytes.NewReader(stream)))
 	_, dir, _ := s.Newest()
-	holds(t, third, dir, 120)
+	requireState(t, third, dir, 120)
 }
 
-// There is one snapshot: the newest. Own and received ones take each other's place,
-// and older ones nobody's.
+// Local and received snapshots replace each other, but an older one never replaces a newer one.
 func TestOnlyTheNewestIsKept(t *testing.T) {
-	m, stream := leader(t)
+	m, stream := leaderSnapshot(t)
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
 	noError(t, s.Publish(50, 2, oneVoter, 1, 48))
 	first, _, _ := s.Newest()
-	noError(t, s.Publish(50, 2, oneVoter, 1, 50)) // nothing has happened since
+	noError(t, s.Publish(50, 2, oneVoter, 1, 50)) // same position
 	second, dir, _ := s.Newest()
 	if first.ID == second.ID || dir != "" || second.Applied != 50 || second.Received {
 		t.Errorf("%+v after %+v", second, first)
 	}
 	noError(t, receive(s, m, bytes.NewReader(stream)))
-	noError(t, receive(s, m, bytes.NewReader(stream))) // the answer was lost, and it is sent again
+	noError(t, receive(s, m, bytes.NewReader(stream))) // resent after a lost response
 	if ids := snapshotsOnDisk(t, fs); len(ids) != 1 {
 		t.Errorf("%q are kept", ids)
 	}
 	if err := s.Publish(99, 3, oneVoter, 1, 99); err == nil {
-		t.Error("an older one of its own takes the place of one that was received")
+		t.Error("an older local snapshot replaced a received snapshot")
 	}
 	if err := s.Publish(130, 3, oneVoter, 1, 120); err == nil {
 		t.Error("a state that was received is replaced before it was restored")
 	}
-	restored(t, fs, s)
+	restore(t, fs, s)
 	noError(t, s.Publish(130, 3, oneVoter, 1, 120))
 	if err := receive(s, m, bytes.NewReader(stream)); err == nil {
-		t.Error("an older one that was received takes the place of its own")
+		t.Error("an older received snapshot replaced a local snapshot")
 	}
 	if ids := snapshotsOnDisk(t, fs); len(ids) != 1 || len(leftovers(t, fs)) != 0 {
 		t.Errorf("%q and %q are kept", ids, leftovers(t, fs))
@@ -109,10 +107,9 @@ func TestOnlyTheNewestIsKept(t *testing.T) {
 	}
 }
 
-// Of snapshots of two logs that of the higher term is the newer one, also where it is the
-// shorter, and also for a start that finds both.
+// The higher term wins over the higher index, including when a restart finds both snapshots.
 func TestAHigherTermIsNewer(t *testing.T) {
-	m, stream := leader(t) // of term 3
+	m, stream := leaderSnapshot(t) // of term 3
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
 	noError(t, s.Publish(130, 2, oneVoter, 1, 130))
@@ -121,32 +118,31 @@ func TestAHigherTermIsNewer(t *testing.T) {
 		t.Fatal(err)
 	}
 	noError(t, receive(s, m, bytes.NewReader(stream)))
-	noError(t, fs.Rename("kept", s.path(old.ID))) // as if the power had gone before it was removed
+	noError(t, fs.Rename("kept", s.path(old.ID))) // simulate a power cut before its deletion
 	if now, dir, ok := openSnapshots(t, fs).Newest(); !ok || now.Index != 100 || now.Term != 3 || dir == "" {
 		t.Errorf("a start finds %+v in %q", now, dir)
 	}
 }
 
-// A snapshot that was received is not removed while the engine takes it over.
-func TestNothingIsRemovedUnderARestore(t *testing.T) {
-	m, stream := leader(t)
+func TestSnapshotIsKeptDuringRestore(t *testing.T) {
+	m, stream := leaderSnapshot(t)
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
 	noError(t, receive(s, m, bytes.NewReader(stream)))
-	_, r := opened(t, s)
+	_, r := openNewest(t, s)
 	dir, _, _, _ := ReceivedDir(r)
 	noError(t, receive(s, m, bytes.NewReader(stream)))
-	holds(t, fs, dir, 120)
+	requireState(t, fs, dir, 120)
 	noError(t, r.Close())
 	noError(t, r.Close())
 	if _, err := fs.Stat(dir); err == nil {
-		t.Error("it is never removed")
+		t.Error("the replaced snapshot was not removed")
 	}
 	_, dir, _ = s.Newest()
-	holds(t, fs, dir, 120)
+	requireState(t, fs, dir, 120)
 }
 
-// An empty stream is not a snapshot of this node's own.
+// An empty stream must not pass as a local snapshot.
 func TestAnEmptyStreamIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
@@ -158,26 +154,25 @@ func TestAnEmptyStreamIsRefused(t *testing.T) {
 	noError(t, err)
 	sink.Own(8)
 	if _, err := sink.Write([]byte("x")); err == nil {
-		t.Error("something is written to this node's own")
+		t.Error("Write succeeded on a local snapshot")
 	}
 	noError(t, sink.Cancel())
 	noError(t, sink.Cancel())
 	if err := sink.Close(); err == nil {
-		t.Error("it is there though it was given up")
+		t.Error("Close succeeded after Cancel")
 	}
 	if _, err := s.Create(0, 8, 1, oneVoter, 1, nil); err == nil {
-		t.Error("a version that there is no more")
+		t.Error("Create accepted an obsolete version")
 	}
 	if _, _, ok := s.Newest(); ok || len(leftovers(t, fs)) != 0 {
 		t.Errorf("something is left: %q", leftovers(t, fs))
 	}
 }
 
-// Wherever the stream ends, and whichever byte of it is another, nothing is received,
-// and what was there is there still. Header bytes that no reader of a tar looks at are
-// the exception: then all is received as it was sent.
+// A truncated or corrupted stream is refused, and the previous snapshot stays. Corruption in unused
+// bytes of a tar header is harmless and may be accepted.
 func TestADamagedStreamIsRefused(t *testing.T) {
-	m, stream := leader(t)
+	m, stream := leaderSnapshot(t)
 	randtest.Each(t, 2, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		fs := vfs.NewMem()
@@ -189,7 +184,7 @@ func TestADamagedStreamIsRefused(t *testing.T) {
 			err := receive(s, m, bytes.NewReader(stream))
 			now, dir, _ := s.Newest()
 			if err == nil && what == "flipped" {
-				holds(t, fs, dir, 120)
+				requireState(t, fs, dir, 120)
 				t.Logf("byte %d does not matter", at)
 				s.Close()
 				noError(t, fs.RemoveAll(snapshotsDir))
@@ -207,7 +202,7 @@ func TestADamagedStreamIsRefused(t *testing.T) {
 			n := rng.IntN(end)
 			refused("cut off", n, m, stream[:n])
 			short := *m
-			short.Size = int64(n) // and announced so
+			short.Size = int64(n)
 			refused("cut off and announced so", n, &short, stream[:n])
 			flipped := bytes.Clone(stream)
 			flipped[n] ^= 1 << rng.IntN(8)
@@ -232,7 +227,7 @@ type errorReader struct{}
 
 func (errorReader) Read([]byte) (int, error) { return 0, errSender }
 
-// streamOf is a stream with these files.
+// streamOf packs files into a stream.
 func streamOf(t testing.TB, index uint64, files map[string][]byte) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -245,7 +240,7 @@ func streamOf(t testing.TB, index uint64, files map[string][]byte) []byte {
 	return out.Bytes()
 }
 
-// filesOf are the files of a stream.
+// filesOf unpacks a stream.
 func filesOf(t testing.TB, stream []byte) map[string][]byte {
 	t.Helper()
 	files := map[string][]byte{}
@@ -264,10 +259,9 @@ type keptFile struct {
 
 func (f *keptFile) Close() error { f.files[f.name] = f.Bytes(); return nil }
 
-// A stream that is whole, and of which the sums are right, is refused when it would
-// write where it must not, or when what it brings is no state that can be used.
+// A stream with valid checksums is still refused if it has unsafe paths or an unusable state.
 func TestAHostileStreamIsRefused(t *testing.T) {
-	m, stream := leader(t)
+	m, stream := leaderSnapshot(t)
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
 	refused := func(what string, m raft.SnapshotMeta, stream []byte, text string) {
@@ -286,7 +280,7 @@ func TestAHostileStreamIsRefused(t *testing.T) {
 	for name := range filesOf(t, stream) {
 		files := filesOf(t, stream)
 		if strings.Contains(name, "OPTIONS") || strings.HasSuffix(name, ".log") {
-			continue // Pebble can do without, and its log is empty
+			continue // Pebble does not need these files
 		}
 		delete(files, name)
 		refused("without "+name, *m, streamOf(t, 120, files), "")
@@ -298,26 +292,25 @@ func TestAHostileStreamIsRefused(t *testing.T) {
 		refused("half of "+name, *m, streamOf(t, 120, files), "")
 	}
 	refused("without anything", *m, streamOf(t, 120, nil), "")
-	refused("behind what its sender says", *m, streamOf(t, 121, filesOf(t, stream)), "holds everything up to 120")
+	refused("older than announced", *m, streamOf(t, 121, filesOf(t, stream)), "ends at index 120")
 	if names, err := fs.List("data"); err != nil || len(names) != 1 {
 		t.Errorf("written elsewhere: %q, %v", names, err)
 	}
 }
 
-// A log that has what a snapshot has and more is not thrown away for it: raft would,
-// and what this node has acknowledged would be gone.
+// Installing a snapshot that the log has passed would discard acknowledged entries.
 func TestALateSnapshotIsRefused(t *testing.T) {
-	m, stream := leader(t)
+	m, stream := leaderSnapshot(t)
 	for what, c := range map[string]struct {
 		first, last, term uint64
 		refused           bool
 	}{
-		"the log has more":         {90, 105, 3, true},
-		"the log ends there":       {90, 100, 3, false},
-		"the log ends before":      {90, 99, 3, false},
-		"the log has another past": {90, 105, 2, false},
-		"the log begins behind it": {101, 105, 3, false},
-		"the log is empty":         {0, 0, 0, false},
+		"the log has more":        {90, 105, 3, true},
+		"the log ends there":      {90, 100, 3, false},
+		"the log ends before":     {90, 99, 3, false},
+		"the log conflicts":       {90, 105, 2, false},
+		"the log begins after it": {101, 105, 3, false},
+		"the log is empty":        {0, 0, 0, false},
 	} {
 		s := openSnapshots(t, vfs.NewMem())
 		log := raft.NewInmemStore()
@@ -331,10 +324,9 @@ func TestALateSnapshotIsRefused(t *testing.T) {
 	}
 }
 
-// A crash at any operation of the disk leaves the snapshot that was there, or the new
-// one whole; so does an operation that fails.
+// A crash or an error at any disk operation leaves either the old or the complete new snapshot.
 func TestACrashLeavesOneWholeSnapshot(t *testing.T) {
-	m, stream := leader(t)
+	m, stream := leaderSnapshot(t)
 	randtest.Each(t, 1, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		for own := range 2 {
@@ -379,7 +371,7 @@ func TestACrashLeavesOneWholeSnapshot(t *testing.T) {
 					noError(t, s.Close())
 				}
 				if n > at {
-					whole(t, fs, err == nil, err != nil && !failed)
+					requireOneSnapshot(t, fs, err == nil, err != nil && !failed)
 				}
 				// The power is cut.
 				fs = crashable(t)
@@ -388,17 +380,17 @@ func TestACrashLeavesOneWholeSnapshot(t *testing.T) {
 				noError(t, act(s))
 				noError(t, s.Close())
 				if crashed == nil { // all operations were tried
-					whole(t, fs.CrashClone(vfs.CrashCloneCfg{}), true, false)
+					requireOneSnapshot(t, fs.CrashClone(vfs.CrashCloneCfg{}), true, false)
 					t.Logf("own %d: %d operations", own, at)
 					break
 				}
-				whole(t, crashed, false, false)
+				requireOneSnapshot(t, crashed, false, false)
 			}
 		}
 	})
 }
 
-// crashable is a disk with the data directory, which is not the store's to make.
+// crashable returns a disk with a durable data directory, which the store expects to exist.
 func crashable(t *testing.T) *vfs.MemFS {
 	t.Helper()
 	fs := vfs.NewCrashableMem()
@@ -407,9 +399,8 @@ func crashable(t *testing.T) *vfs.MemFS {
 	return fs
 }
 
-// whole opens the store as a start would, and looks whether it has the snapshot at 50
-// or the one at 100.
-func whole(t *testing.T, fs vfs.FS, mustNew, mustOld bool) {
+// requireOneSnapshot reopens the store and checks that it has the snapshot at either 50 or 100.
+func requireOneSnapshot(t *testing.T, fs vfs.FS, mustNew, mustOld bool) {
 	t.Helper()
 	s := openSnapshots(t, fs)
 	defer s.Close()
@@ -420,7 +411,7 @@ func whole(t *testing.T, fs vfs.FS, mustNew, mustOld bool) {
 	case m.Index == 50 && !mustNew:
 	case m.Index == 100 && !mustOld:
 		if m.Received {
-			holds(t, fs, dir, 120)
+			requireState(t, fs, dir, 120)
 		}
 	default:
 		t.Fatalf("the snapshot at %d is left; the new one must be: %t, the old one must be: %t", m.Index, mustNew, mustOld)
@@ -430,8 +421,7 @@ func whole(t *testing.T, fs vfs.FS, mustNew, mustOld bool) {
 	}
 }
 
-// A damaged meta.json, or one of a later version, is refused with a text that says
-// what to do. Nothing is removed.
+// A damaged or newer meta.json is refused with instructions, and nothing is deleted.
 func TestADamagedMetaIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
@@ -442,7 +432,7 @@ func TestADamagedMetaIsRefused(t *testing.T) {
 	noError(t, err)
 	try := func(what string, b []byte, text string) {
 		t.Helper()
-		noError(t, writeFile(fs, name, bytes.Clone(b))) // a disk of a test may change what it is given
+		noError(t, writeFile(fs, name, bytes.Clone(b))) // the test file system may modify the buffer
 		if _, err := OpenSnapshots(snapshotOptions(t, fs)); (err == nil) != (text == "") || err != nil && !strings.Contains(err.Error(), text) {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -455,7 +445,7 @@ func TestADamagedMetaIsRefused(t *testing.T) {
 		}
 		noError(t, writeFile(fs, name, bytes.Clone(bad)))
 		if s, err := OpenSnapshots(snapshotOptions(t, fs)); err == nil {
-			if got, _, _ := s.Newest(); !reflect.DeepEqual(got, m) { // space between the words
+			if got, _, _ := s.Newest(); !reflect.DeepEqual(got, m) { // the flip must have been harmless
 				t.Errorf("byte %d: %+v", i, got)
 			}
 		} else if !strings.Contains(err.Error(), remedy) && !strings.Contains(err.Error(), "later version") {
@@ -474,20 +464,19 @@ func TestADamagedMetaIsRefused(t *testing.T) {
 	}
 	noError(t, writeFile(fs, name, bytes.Clone(good)))
 	noError(t, fs.Rename(s.path(m.ID), s.path("50-2-9")))
-	if _, err := OpenSnapshots(snapshotOptions(t, fs)); err == nil || !strings.Contains(err.Error(), "calls itself") {
+	if _, err := OpenSnapshots(snapshotOptions(t, fs)); err == nil || !strings.Contains(err.Error(), "contains id") {
 		t.Errorf("renamed: %v", err)
 	}
 }
 
-// While a state that lies behind its own snapshot, or cannot be copied, is not sent,
-// and nobody tries again at once.
-func TestWhatCannotBeCopiedIsNotSent(t *testing.T) {
+// A state that cannot be copied, or is older than its snapshot, is not sent. Retries are delayed.
+func TestFailedCheckpointIsNotSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
 		s := openSnapshots(t, fs)
 		noError(t, s.Publish(50, 2, oneVoter, 1, 50))
 		calls := 0
-		result := errors.New("no room")
+		result := errors.New("no space")
 		s.SetCheckpoint(func(_ context.Context, dir string) (uint64, error) {
 			calls++
 			return 49, errors.Join(fs.MkdirAll(dir, 0o755), result)
@@ -512,28 +501,28 @@ func TestWhatCannotBeCopiedIsNotSent(t *testing.T) {
 	})
 }
 
-// Only so many copies are kept; closing one makes room.
+// At most maxSending checkpoints are open, and closing a reader frees a slot.
 func TestSendersAreBounded(t *testing.T) {
 	fs := vfs.NewMem()
-	st := newState(t, fs, "data/state")
-	st.grow(10)
+	st := NewState(t, fs, "data/state")
+	st.Grow(10)
 	s := openSnapshots(t, fs)
-	s.SetCheckpoint(st.checkpoint)
+	s.SetCheckpoint(st.FlushAndCheckpoint)
 	publishOwn(t, s, st)
 	var readers []io.ReadCloser
-	for range mostSending {
-		_, r := opened(t, s)
+	for range maxSending {
+		_, r := openNewest(t, s)
 		readers = append(readers, r)
 	}
 	m, _, _ := s.Newest()
 	if _, _, err := s.Open(m.ID); err == nil {
-		t.Error("one more is opened")
+		t.Error("Open exceeded maxSending")
 	}
-	st.grow(20)
-	publishOwn(t, s, st) // takes nothing away from who reads
+	st.Grow(20)
+	publishOwn(t, s, st) // must not affect open readers
 	for i, r := range readers {
 		var b bytes.Buffer
-		if i%2 == 0 { // others stop in the middle
+		if i%2 == 0 { // the other readers close early
 			_, err := io.Copy(&b, r)
 			noError(t, err)
 			if n := len(filesOf(t, b.Bytes())); n == 0 {
@@ -546,7 +535,7 @@ func TestSendersAreBounded(t *testing.T) {
 	if len(leftovers(t, fs)) != 0 {
 		t.Errorf("%q are left", leftovers(t, fs))
 	}
-	_, r := opened(t, s)
+	_, r := openNewest(t, s)
 	noError(t, s.Close())
 	if _, err := io.Copy(io.Discard, r); !errors.Is(err, ErrSnapshotsClosed) {
 		t.Errorf("a read after the store was closed: %v", err)
@@ -561,9 +550,9 @@ func TestSendersAreBounded(t *testing.T) {
 	}
 }
 
-// What is being received ends with the store, and nothing stays of it.
+// Close aborts an incoming snapshot, which leaves no files.
 func TestCloseEndsReceiving(t *testing.T) {
-	m, stream := leader(t)
+	m, stream := leaderSnapshot(t)
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
 	sink, err := s.create(m.Index, m.Term, m.Configuration, m.ConfigurationIndex)
@@ -579,9 +568,8 @@ func TestCloseEndsReceiving(t *testing.T) {
 	}
 }
 
-// A bound of so many bytes a second is kept to.
 func TestSendingIsPaced(t *testing.T) {
-	m, stream := leader(t)
+	m, stream := leaderSnapshot(t)
 	synctest.Test(t, func(t *testing.T) {
 		p := pace{perSecond: 100_000}
 		began := time.Now()
@@ -595,12 +583,12 @@ func TestSendingIsPaced(t *testing.T) {
 		began = time.Now()
 		noError(t, p.wait(t.Context(), 100_000))
 		if took := time.Since(began); took != time.Second {
-			t.Errorf("what was not used is made up for: %v", took)
+			t.Errorf("idle time allowed a burst: %v", took)
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := p.wait(ctx, 1<<30); err == nil {
-			t.Error("it waits for ever")
+			t.Error("wait ignored the canceled context")
 		}
 	})
 }

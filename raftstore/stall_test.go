@@ -15,11 +15,11 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// hanging is a disk whose log takes nothing while it hangs, and gives no error.
+// hanging is a disk whose log writes can block without an error.
 type hanging struct {
 	vfs.FS
 	mu sync.Mutex
-	on chan struct{} // closed when it goes on; nil: it does not hang
+	on chan struct{} // closed when the disk resumes; nil if it is not hanging
 }
 
 func newHanging() *hanging {
@@ -36,7 +36,7 @@ func newHanging() *hanging {
 	return h
 }
 
-func (h *hanging) hang() (goOn func()) {
+func (h *hanging) hang() (resume func()) {
 	on := make(chan struct{})
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -49,8 +49,8 @@ func (h *hanging) hang() (goOn func()) {
 	})
 }
 
-// A leader whose disk hangs would be followed for good: its heartbeats need none. It falls
-// silent, another node leads, and who waits for it learns that nobody knows the outcome.
+// Heartbeats need no disk, so the leader must stop them itself. Another node is elected, and
+// pending sends fail with an unknown outcome.
 func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 	ms := openMembers(t, func(m *member) { m.fs, m.patience = newHanging(), 300*time.Millisecond })
 	var a engine.AccountID
@@ -62,8 +62,8 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 	}
 	send := engine.Send{Target: engine.Target{URL: "http://127.0.0.1:9/", Scheme: "http", Host: "127.0.0.1", Port: 9, URI: "/"}, Method: "POST",
 		NotBefore: time.Now().Add(time.Hour), Policy: engine.Policy{MaxAttempts: 1, Timeout: time.Second}}
-	goOn := l.fs.(*hanging).hang()
-	defer goOn() // before the engines are closed
+	resume := l.fs.(*hanging).hang()
+	defer resume() // before the engines are closed
 	sent := make(chan error)
 	go func() {
 		_, err := l.eng.Send(t.Context(), a, &send)
@@ -89,9 +89,9 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 	if l.node.Leads() || l.eng.Ready() == nil {
 		t.Error("the node whose disk hangs still leads")
 	}
-	goOn()
+	resume()
 	for {
-		// It leads no more, or has been elected again, with all that was accepted meanwhile.
+		// The node catches up after its disk resumes.
 		if _, err := l.eng.Delivery(t.Context(), a, r.ID, engine.ReadOptions{}); err == nil {
 			break
 		}
@@ -99,7 +99,7 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 	}
 }
 
-// withheld is a transport whose summons arrive when the test says so.
+// withheld is a transport whose TimeoutNow blocks until the test lets it fail.
 type withheld struct {
 	*raft.InmemTransport
 	asked, answer chan struct{}
@@ -108,19 +108,19 @@ type withheld struct {
 func (w withheld) TimeoutNow(raft.ServerID, raft.ServerAddress, *raft.TimeoutNowRequest, *raft.TimeoutNowResponse) error {
 	w.asked <- struct{}{}
 	<-w.answer
-	return errors.New("no answer")
+	return errors.New("no response")
 }
 
-// A node that is elected again while a transfer of its last reign is under way leads when
-// that is over: raft refuses its entries until then, and does not say when it takes them.
-func TestALeaderThatHandedOverBeforeLeadsAgain(t *testing.T) {
+// A node that is reelected during its previous term's transfer leads once the transfer ends. raft
+// refuses entries until then and does not signal the end.
+func TestLeaderReelectedDuringTransferLeads(t *testing.T) {
 	harnesstest.Long(t)
 	asked, answer := make(chan struct{}, 1), make(chan struct{})
 	release := sync.OnceFunc(func() { close(answer) })
 	ms := openMembersOf(t, []string{"n1", "n2"}, func(m *member) {
 		m.between = func(t *raft.InmemTransport) raft.Transport { return withheld{t, asked, answer} }
 		if m.election = 300 * time.Millisecond; m.id == "n2" {
-			m.election = 2 * time.Second // it is most often n1 that is elected
+			m.election = 2 * time.Second // makes n1 the likely winner
 		}
 	})
 	defer release() // before the engines are closed
@@ -145,7 +145,7 @@ func TestALeaderThatHandedOverBeforeLeadsAgain(t *testing.T) {
 	}
 	release()
 	if err := <-transferred; err == nil && l.node.raft.CurrentTerm() == term {
-		t.Error("it has handed over, and nobody leads")
+		t.Error("the transfer succeeded without a new term")
 	}
 	leaderOf(ms)
 }

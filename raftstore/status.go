@@ -7,16 +7,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A Status is what a node knows of itself and, while it leads, of the others.
+// A Status describes a node and, on the leader, its followers' progress.
 type Status struct {
 	Role      raft.RaftState
 	Term      uint64
 	Leader    raft.ServerID // empty: none is known
 	LeaderAt  raft.ServerAddress
 	LastIndex uint64    // of this node's log
-	Committed uint64    // as far as this node knows; a leader's word, too, of what it lacks yet
+	Committed uint64    // highest known commit index; may exceed LastIndex
 	Applied   uint64    // handed to the engine
-	Contact   time.Time // with the leader, of a follower
+	Contact   time.Time // a follower's last contact with the leader
 	Snapshot  SnapshotMeta
 	LogBytes  int64
 	Peers     []PeerStatus
@@ -26,17 +26,17 @@ type Status struct {
 	CatchingUp bool
 }
 
-// A PeerStatus is a member of the cluster, this node among them.
+// A PeerStatus describes a member of the cluster, possibly this node.
 type PeerStatus struct {
 	ID       raft.ServerID
 	Address  raft.ServerAddress
 	Voter    bool
-	LastLog  uint64    // how far its log is known to be the leader's; only the leader does
-	Behind   int64     // bytes of the log, as it is on disk, that it lacks, see wal.Log.BytesFrom
-	Answered time.Time // its last answer to this node; zero: none
+	LastLog  uint64    // highest index known to match the leader's log; only the leader tracks it
+	Behind   int64     // on-disk bytes of the log that it lacks; see wal.Log.BytesFrom
+	Answered time.Time // time of its last response to this node, or zero
 }
 
-// Status is how the node stands now. It asks nobody. The node is started.
+// Status returns the status of a started node without contacting other nodes.
 func (n *Node) Status() Status {
 	r := n.raft
 	s := Status{
@@ -50,10 +50,10 @@ func (n *Node) Status() Status {
 		p := PeerStatus{ID: m.ID, Address: m.Address, Voter: m.Suffrage == raft.Voter}
 		if m.ID == n.cfg.ID {
 			p.LastLog, p.Answered = s.LastIndex, time.Now()
-		} else if c, ok := n.contacts.of(m.ID); ok && s.Role == raft.Leader {
-			p.LastLog, p.Answered = c.agrees, c.at
-			if c.agrees < s.LastIndex {
-				p.Behind = n.store.BytesFrom(c.agrees + 1)
+		} else if c, ok := n.contacts.get(m.ID); ok && s.Role == raft.Leader {
+			p.LastLog, p.Answered = c.match, c.at
+			if c.match < s.LastIndex {
+				p.Behind = n.store.BytesFrom(c.match + 1)
 			}
 		}
 		s.Peers = append(s.Peers, p)
@@ -61,19 +61,18 @@ func (n *Node) Status() Status {
 	return s
 }
 
-// Term is that of the reign of this node's engine, 0 while it follows and while it is
-// about to lead.
-func (n *Node) Term() uint64 { return n.begunReign.Load() }
+// Term returns the term in which this node's engine leads, or 0 if it does not lead yet.
+func (n *Node) Term() uint64 { return n.readyTerm.Load() }
 
-// Leader is the node that leads as far as this one knows, empty if it knows none, and a
-// channel that is closed when that or Term changes.
+// Leader returns the leader's id, or "" if unknown, and a channel that is closed when the leader or
+// Term changes.
 func (n *Node) Leader() (id raft.ServerID, changed <-chan struct{}) {
 	changed = n.changes.next()
 	_, id = n.raft.LeaderWithID()
 	return id, changed
 }
 
-// changes tell whoever waits that something has changed.
+// changes broadcasts a change by closing a channel.
 type changes struct {
 	mu sync.Mutex
 	c  chan struct{}
@@ -88,7 +87,7 @@ func (c *changes) next() <-chan struct{} {
 	return c.c
 }
 
-func (c *changes) tell() {
+func (c *changes) notify() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.c != nil {
@@ -97,7 +96,7 @@ func (c *changes) tell() {
 	}
 }
 
-// watchLeader tells of changes of the leader.
+// watchLeader broadcasts changes of the leader.
 func (n *Node) watchLeader() {
 	seen := make(chan raft.Observation, 16)
 	o := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
@@ -109,17 +108,17 @@ func (n *Node) watchLeader() {
 	for {
 		select {
 		case <-seen:
-			n.changes.tell()
+			n.changes.notify()
 		case <-n.stop:
 			return
 		}
 	}
 }
 
-// Consensus is raft, for the node's Membership; nil before the engine has opened.
+// Consensus returns raft for use by the node's Membership, or nil before the engine is open.
 func (n *Node) Consensus() Consensus {
 	if n.raft == nil {
 		return nil
 	}
-	return handingOver{n.raft, n}
+	return nodeConsensus{n.raft, n}
 }

@@ -12,57 +12,56 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// defaultCacheBytes is what StoreOptions.CacheBytes is when it is 0.
 const defaultCacheBytes = 64 << 20
 
-// StoreOptions are a Store's settings. The zero value is good, except for Failed.
+// StoreOptions configures a Store. All fields have defaults, but a server must set Failed.
 type StoreOptions struct {
-	// WAL are the settings of the log itself. Committed and Failed are the store's and are overwritten.
+	// WAL configures the underlying log. The store overrides Committed and Failed.
 	WAL wal.Options
 
 	// CacheBytes bounds the newest entries that are kept in memory beside the log: raft reads each one
 	// back when it is committed, and once more for each follower. Default 64 MiB.
 	CacheBytes int64
 
-	// Failed is called once, when the store has failed for good, on the goroutine that met the error: the
-	// process is to end. It must not call Close, nor wait for one.
+	// Failed is called once, on the goroutine that hit the first error. The process should exit.
+	// Failed must not call Close or wait for it.
 	Failed func(error)
 
-	// Logger gets what an operator should know. Default: slog.Default.
+	// Logger defaults to slog.Default().
 	Logger *slog.Logger
 }
 
-// ErrClosed is returned by calls that Close found waiting, and by those that come after it.
+// ErrClosed is returned by calls that Close interrupts or that start after it.
 var ErrClosed = errors.New("raftstore: log store is closed")
 
-// A Store is raft's log and its few stable values, in a wal directory. Its methods may be called from any
-// goroutine; those that change something take turns.
+// A Store keeps raft's log and stable values in a wal directory. It is safe for concurrent use;
+// writes are serialized.
 //
-// Memory: the tail cache (CacheBytes), a few cursors for readers of older entries (cursorsKept, see
-// wal.Cursor), and the log's own queue.
+// Its memory consists of the tail cache (CacheBytes), a few cursors for readers of older entries,
+// and the log's queue.
 type Store struct {
 	o   StoreOptions
 	log *wal.Log
 
-	// turn is held by StoreLogs and DeleteRange, also while they wait for the disk: it is a channel because
-	// those who wait for it wait for failed and closed too.
-	turn    chan struct{}
-	tail    tail
-	cursors cursors
-	stable  stable
+	// writeLock serializes changes to the log and is held across disk writes. It is a channel so
+	// that waiters can also select on failed and closed.
+	writeLock chan struct{}
+	tail      tail
+	cursors   cursors
+	stable    stable
 
 	failed chan struct{} // closed by the first failure
 	closed chan struct{} // closed by Close
 
-	mu      sync.Mutex // below
-	failure error      // set before failed is closed
-	hold    uint64     // see Hold
-	over    snapshot   // see Installed
-	fresh   bool       // over was installed, and the log is not deleted yet
-	ghost   uint64     // see Installed; last entry of the log that was deleted, 0: none
-	last    wal.Index  // what the StoreLogs under way waits for, 0 when there is none
-	done    chan struct{}
-	since   time.Time // see storing
+	mu             sync.Mutex // guards the fields below
+	failure        error      // set before failed is closed
+	hold           uint64     // see Hold
+	installed      position   // see Installed
+	deletePending  bool       // a snapshot was installed and the log is not deleted yet
+	placeholderEnd uint64     // last index of the deleted log, or 0; see Installed
+	last           wal.Index  // index that the current StoreLogs waits for, or 0
+	done           chan struct{}
+	since          time.Time // when the current StoreLogs began, or zero
 
 	closeOnce sync.Once
 	closeErr  error
@@ -74,8 +73,7 @@ var (
 	_ raft.MonotonicLogStore = (*Store)(nil)
 )
 
-// OpenStore opens the log in a directory, or makes it. The errors are those of wal.Open. No goroutine runs
-// before Start.
+// OpenStore opens or creates the log in dir. It returns wal.Open's errors and starts no goroutine.
 func OpenStore(dir string, o StoreOptions) (*Store, error) {
 	if o.CacheBytes == 0 {
 		o.CacheBytes = defaultCacheBytes
@@ -89,8 +87,8 @@ func OpenStore(dir string, o StoreOptions) (*Store, error) {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	s := &Store{o: o, turn: make(chan struct{}, 1), failed: make(chan struct{}), closed: make(chan struct{})}
-	s.tail.most = o.CacheBytes
+	s := &Store{o: o, writeLock: make(chan struct{}, 1), failed: make(chan struct{}), closed: make(chan struct{})}
+	s.tail.maxBytes = o.CacheBytes
 	w := o.WAL
 	w.Committed, w.Failed = s.committed, func(err error) { s.fail(err) }
 	if w.Logger == nil {
@@ -107,17 +105,17 @@ func OpenStore(dir string, o StoreOptions) (*Store, error) {
 	return s, nil
 }
 
-// Start begins to write. Call it before raft gets the store, and before anything is stored.
+// Start starts the log's writer. Call it before storing anything or passing the store to raft.
 func (s *Store) Start() { s.log.Start() }
 
-// Replay calls fn with the entries from index from on, as wal.Log's does: what is durable when it begins,
-// whether committed by raft or not. What an entry points to is valid during the call only.
+// Replay calls fn with each durable entry, starting at from, whether raft has committed it or not.
+// An entry's bytes are valid only during the call.
 func (s *Store) Replay(from uint64, fn func(wal.Entry) error) error {
 	return s.log.Replay(wal.Index(from), fn)
 }
 
-// Hold says that the state still needs the entries from index low on, after a crash: DeleteRange keeps them
-// when it deletes a prefix. Each call replaces the one before. Until the first one, no prefix is deleted.
+// Hold protects the entries from index low onward, which crash recovery needs, from prefix
+// deletion. Each call replaces the previous one. No prefix is deleted before the first call.
 func (s *Store) Hold(low uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,28 +128,28 @@ func (s *Store) SizeBytes() int64 { return s.log.SizeBytes() }
 // BytesFrom is [wal.Log.BytesFrom].
 func (s *Store) BytesFrom(index uint64) int64 { return s.log.BytesFrom(wal.Index(index)) }
 
-// MaxEntryBytes is the most that an entry's data may take.
+// MaxEntryBytes returns the maximum size of an entry's data.
 func (s *Store) MaxEntryBytes() int { return s.log.MaxEntryBytes() }
 
-// NoSpace is the error that keeps the log from preparing its next segment, as wal.Log's.
+// NoSpace returns the error that prevents the log from preparing its next segment, or nil.
 func (s *Store) NoSpace() error { return s.log.NoSpace() }
 
-// Recovery says what OpenStore found.
+// Recovery describes the log as OpenStore found it.
 func (s *Store) Recovery() wal.Recovery { return s.log.Recovery() }
 
 // Identity names the node or cluster that the log belongs to.
 func (s *Store) Identity() [16]byte { return s.log.Identity() }
 
-// CopyTo writes the durable entries from index from up to last, or to the end if that comes first, into a new
-// log in dir, and answers the index of the last one; see wal.Log.CopyRange. With what raft has committed as
-// last, no entry is in the copy that may yet be taken back. The copy has the stable values too.
+// CopyTo copies the stable values and the durable entries in [from, last] to a new log in dir, and
+// returns the last index copied; see wal.Log.CopyRange. Pass the commit index as last to exclude
+// entries that raft may still overwrite.
 func (s *Store) CopyTo(dir string, from, last uint64) (uint64, error) {
 	copied, err := s.log.CopyRange(dir, wal.Index(from), wal.Index(last))
 	return uint64(copied), err
 }
 
-// Close ends the store: what was stored and waits is committed, calls that a failure has stopped return. It
-// may be called again, and gives the same error: that of a store that has failed, or nil.
+// Close writes the queued entries, closes the log and unblocks the calls that a failure has
+// blocked. It returns that failure, if any. Later calls return the same result.
 func (s *Store) Close() error {
 	s.closeOnce.Do(func() {
 		close(s.closed)
@@ -163,14 +161,14 @@ func (s *Store) Close() error {
 	return s.closeErr
 }
 
-// Err is nil, or the failure that ended the store.
+// Err returns the error with which the store failed, or nil.
 func (s *Store) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.failure
 }
 
-// fail makes err the end of the store, unless it has ended before.
+// fail marks the store as permanently failed. Only the first error counts.
 func (s *Store) fail(err error) {
 	err = fmt.Errorf("raftstore: log store has failed: %w", err)
 	s.mu.Lock()
@@ -185,18 +183,18 @@ func (s *Store) fail(err error) {
 	}
 }
 
-// stop is where a call ends that has met an error. Unless that is Close's doing, it is the end of the store,
-// and raft is not to learn of it while it runs.
-func (s *Store) stop(err error) error {
+// failAndBlock fails the store and blocks until Close, so that a running raft never sees the error.
+// An error caused by Close is not a failure.
+func (s *Store) failAndBlock(err error) error {
 	if errors.Is(err, wal.ErrClosed) {
 		return ErrClosed
 	}
 	s.fail(err)
-	return s.halt()
+	return s.awaitClose()
 }
 
-// halt waits for Close and gives the failure.
-func (s *Store) halt() error {
+// awaitClose waits for Close and returns the failure.
+func (s *Store) awaitClose() error {
 	<-s.closed
 	if err := s.Err(); err != nil {
 		return err
@@ -204,25 +202,25 @@ func (s *Store) halt() error {
 	return ErrClosed
 }
 
-// begin takes the turn to change something, and end gives it back. An error is for the caller to return.
-func (s *Store) begin() error {
+// lockWrites acquires writeLock. On a failed store it blocks until Close and returns an error.
+func (s *Store) lockWrites() error {
 	select {
-	case s.turn <- struct{}{}:
+	case s.writeLock <- struct{}{}:
 	case <-s.failed:
-		return s.halt()
+		return s.awaitClose()
 	case <-s.closed:
 		return ErrClosed
 	}
 	select {
 	case <-s.closed:
-		s.end()
+		s.unlockWrites()
 		return ErrClosed
 	case <-s.failed:
-		s.end()
-		return s.halt()
+		s.unlockWrites()
+		return s.awaitClose()
 	default:
 		return nil
 	}
 }
 
-func (s *Store) end() { <-s.turn }
+func (s *Store) unlockWrites() { <-s.writeLock }

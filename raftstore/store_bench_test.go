@@ -20,7 +20,7 @@ func benchStore(b *testing.B, o StoreOptions) *Store {
 	return s
 }
 
-// raft's own benchmarks, but for DeleteRange, which stores entries with gaps between them.
+// BenchmarkRaft runs raft's own benchmarks, except DeleteRange, which stores entries with gaps.
 func BenchmarkRaft(b *testing.B) {
 	for name, run := range map[string]func(*testing.B, *Store){
 		"FirstIndex": func(b *testing.B, s *Store) { raftbench.FirstIndex(b, s) },
@@ -37,7 +37,7 @@ func BenchmarkRaft(b *testing.B) {
 	}
 }
 
-// fromOne is for a benchmark that counts entries from 0, an index that raft never gives.
+// fromOne shifts the indexes of a benchmark that starts at 0, which raft itself never uses.
 type fromOne struct{ *Store }
 
 func (f fromOne) StoreLog(l *raft.Log) error {
@@ -45,9 +45,9 @@ func (f fromOne) StoreLog(l *raft.Log) error {
 	return f.Store.StoreLog(l)
 }
 
-// BenchmarkGetLogSequential reads a log as raft does for a follower that catches up, one entry after the other
-// and the last one of each sixteen twice, with nothing in the tail. The data does not compress. "read" is the
-// same with wal.Log.Read, which begins at the offset table each time.
+// BenchmarkGetLogSequential reads uncached, incompressible entries as raft does for a lagging
+// follower: in order, and every sixteenth twice. "read" uses wal.Log.Read instead, which looks up
+// each offset.
 func BenchmarkGetLogSequential(b *testing.B) {
 	for _, bytes := range []int{512, 64 << 10} {
 		for _, frame := range []int{1, 64} { // entries

@@ -13,10 +13,9 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// Readers, as raft's replicators are, beside one who appends, cuts suffixes and prefixes and empties the log:
-// each entry that comes is one that was stored at its index, and never one older than what the same reader has
-// seen there.
-func TestReadBesideChanges(t *testing.T) {
+// Readers run while a writer appends, truncates and resets the log. Every entry read was stored at
+// its index, and is not older than one that the same reader saw there before.
+func TestReadsDuringConcurrentWrites(t *testing.T) {
 	seed := randtest.Source(t).Uint64()
 	o := smallOptions(vfs.NewMem())
 	o.CacheBytes = 6 << 10 // some reads come from memory, most from the disk
@@ -24,7 +23,7 @@ func TestReadBesideChanges(t *testing.T) {
 	defer mustCloseStore(t, s)
 	done := make(chan struct{})
 	var readers sync.WaitGroup
-	for r := range cursorsKept + 2 {
+	for r := range maxIdleCursors + 2 {
 		readers.Go(func() {
 			if err := follow(s, done, rand.New(rand.NewPCG(seed, uint64(r)))); err != nil {
 				t.Error(err)

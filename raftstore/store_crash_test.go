@@ -14,17 +14,17 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// A promise is what must be true of a disk that a power cut left: the entries first to acked with the terms
-// they were acknowledged with, and of what was being changed then, all of it or none.
+// A promise describes the disk after a power cut: acknowledged entries keep their terms, and a
+// deletion in progress is atomic.
 type promise struct {
-	low   uint64            // what is below may have been dropped
-	acked uint64            // what is up to here is there, unless cut says otherwise
-	terms map[uint64]uint64 // of all entries that may be there
-	tried uint64            // nothing is above
+	low   uint64            // entries below may have been dropped
+	acked uint64            // entries up to here must exist, unless cut is set
+	terms map[uint64]uint64 // terms of all entries that may exist
+	tried uint64            // highest index that may exist
 	cut   uint64            // entries from here on are being deleted, or 0
 	reset bool              // all are being deleted
 	value uint64            // stable value that was acknowledged
-	maybe uint64            // one that was being set
+	maybe uint64            // stable value that was being set
 }
 
 func (p promise) clone() promise {
@@ -42,9 +42,8 @@ type storeCut struct {
 	p  promise
 }
 
-// After a power cut before any operation of the disk, with any part of what was not synced lost: all that
-// StoreLogs and Set acknowledged is there, and no entry that a DeleteRange of a suffix, or of all, had removed
-// when it returned is back.
+// After a power cut at any disk operation, everything that StoreLogs and Set acknowledged exists.
+// No entry reappears after a completed deletion of a suffix or of the whole log.
 func TestPowerCuts(t *testing.T) {
 	rng := randtest.Source(t)
 	cuts := 0
@@ -63,7 +62,7 @@ func storePowerCuts(t *testing.T, rng *rand.Rand) int {
 	var cuts []storeCut
 	p := promise{terms: map[uint64]uint64{}}
 	choice := rand.New(rand.NewPCG(rng.Uint64(), 0))
-	fs := onChange(mem, func(op errorfs.Op) error {
+	fs := OnChange(mem, func(op errorfs.Op) error {
 		mu.Lock()
 		defer mu.Unlock()
 		percent := []int{0, 30, 70, 100}[choice.IntN(4)]
@@ -137,7 +136,7 @@ func storePowerCuts(t *testing.T, rng *rand.Rand) int {
 	return len(cuts)
 }
 
-// check opens a disk and compares.
+// check opens the store on fs and compares it with the promise.
 func (p promise) check(fs vfs.FS) error {
 	s, err := OpenStore(storeDir, smallOptions(fs))
 	if err != nil {
@@ -146,13 +145,13 @@ func (p promise) check(fs vfs.FS) error {
 	defer s.Close()
 	first, _ := s.FirstIndex()
 	last, _ := s.LastIndex()
-	least := p.acked
+	minLast := p.acked
 	if p.cut > 0 {
-		least = p.cut - 1
+		minLast = p.cut - 1
 	}
 	switch {
-	case last == 0 && (p.reset || least == 0):
-	case last < least || last > p.tried:
+	case last == 0 && (p.reset || minLast == 0):
+	case last < minLast || last > p.tried:
 		return fmt.Errorf("the log ends with %d; acknowledged %d, tried %d, being cut from %d", last, p.acked, p.tried, p.cut)
 	case p.cut > 0 && last != p.cut-1 && last != p.acked:
 		return fmt.Errorf("the log ends with %d: half a suffix was deleted (%d to %d)", last, p.cut, p.acked)

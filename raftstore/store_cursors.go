@@ -7,23 +7,22 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// cursorsKept is how many places in the log are kept open between reads: two followers that catch up, and
-// room for the scan of a start or a straggler.
-const cursorsKept = 4
+// maxIdleCursors bounds the cursors kept open between reads: two for followers that catch up, and
+// two for the startup scan or other readers.
+const maxIdleCursors = 4
 
-// cursors are open places in the log, for readers that ask for one old entry after the other. A reader gets
-// the place where the one before it stopped; more readers at a time than places are kept get one each that
-// is closed afterwards.
+// cursors is a pool of log cursors that makes sequential reads of old entries cheap. If all are in
+// use, a reader gets a temporary cursor.
 type cursors struct {
 	log *wal.Log
 
 	mu     sync.Mutex
-	idle   []place // the one used last is the last
+	idle   []pooledCursor // least recently used first
 	closed bool
 }
 
-// A place is a cursor that has read the entry before next.
-type place struct {
+// A pooledCursor is a cursor that has just read entry next-1.
+type pooledCursor struct {
 	cursor *wal.Cursor
 	next   wal.Index
 }
@@ -41,13 +40,14 @@ func (c *cursors) read(index uint64) (wal.Entry, error) {
 	return e, errors.Join(err, c.put(p))
 }
 
-// take chooses a place: the one that stands before the entry, or just behind it, since raft asks again for the
-// last entry that it sent; then the one that has been idle longest.
-func (c *cursors) take(i wal.Index) (place, bool) {
+// take returns a cursor for reading entry i. It prefers a cursor at i or just after it, because
+// raft rereads the last entry that it sent. In a full pool it falls back to the least recently
+// used.
+func (c *cursors) take(i wal.Index) (pooledCursor, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
-		return place{}, false
+		return pooledCursor{}, false
 	}
 	at := -1
 	for n, p := range c.idle {
@@ -55,20 +55,20 @@ func (c *cursors) take(i wal.Index) (place, bool) {
 			at = n
 		}
 	}
-	if at < 0 && len(c.idle) == cursorsKept {
+	if at < 0 && len(c.idle) == maxIdleCursors {
 		at = 0
 	}
 	if at < 0 {
-		return place{cursor: c.log.Cursor()}, true
+		return pooledCursor{cursor: c.log.Cursor()}, true
 	}
 	p := c.idle[at]
 	c.idle = append(c.idle[:at], c.idle[at+1:]...)
 	return p, true
 }
 
-func (c *cursors) put(p place) error {
+func (c *cursors) put(p pooledCursor) error {
 	c.mu.Lock()
-	if c.closed || len(c.idle) == cursorsKept {
+	if c.closed || len(c.idle) == maxIdleCursors {
 		c.mu.Unlock()
 		return p.cursor.Close()
 	}
@@ -77,19 +77,18 @@ func (c *cursors) put(p place) error {
 	return nil
 }
 
-// rest closes the places that nobody reads at: after a deletion, which may have left them in files that are
-// gone and still take up room.
-func (c *cursors) rest() {
+// closeIdle closes the idle cursors, which may pin the disk space of deleted segments.
+func (c *cursors) closeIdle() {
 	c.mu.Lock()
 	idle := c.idle
 	c.idle = nil
 	c.mu.Unlock()
 	for _, p := range idle {
-		_ = p.cursor.Close() // of a file that was only read
+		_ = p.cursor.Close() // the file was only read
 	}
 }
 
-// close closes all places, those in use when they are given back.
+// close closes the idle cursors now, and the others when they are returned.
 func (c *cursors) close() error {
 	c.mu.Lock()
 	idle := c.idle

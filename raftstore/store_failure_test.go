@@ -17,17 +17,17 @@ import (
 
 var errDisk = errors.New("the disk is broken")
 
-// A failingStory is a short life of a store whose disk fails at one operation. It knows what was acknowledged.
-type failingStory struct {
+// A failureScript runs a fixed workload on a failing disk and tracks the acknowledged writes.
+type failureScript struct {
 	s     *Store
 	acked uint64 // last entry that StoreLogs acknowledged
-	term  uint64 // last one that SetUint64 acknowledged
+	term  uint64 // last term that SetUint64 acknowledged
 	tried uint64
 	maybe uint64 // term that was being set
 	cut   uint64 // first entry of the suffix being deleted, 0: none
 }
 
-func (f *failingStory) play() error {
+func (f *failureScript) play() error {
 	for round := uint64(1); round <= 6; round++ {
 		f.maybe = round
 		if err := f.s.SetUint64([]byte("CurrentTerm"), round); err != nil {
@@ -57,8 +57,8 @@ func (f *failingStory) play() error {
 	return nil
 }
 
-// Wherever a write, a sync or a directory operation fails: Failed is called once, the call under way and all
-// after it block until Close and return an error then, and what was acknowledged is there at the next start.
+// Whichever disk operation fails, Failed is called once, and current and later calls block until
+// Close and then fail. Acknowledged writes survive a restart.
 func TestFailureAtEveryOperation(t *testing.T) {
 	ops := 0
 	for n := 1; ; n++ {
@@ -75,8 +75,7 @@ func TestFailureAtEveryOperation(t *testing.T) {
 	}
 }
 
-// failAt lets the n-th operation fail, counted from when the store is open, and tells whether there were so
-// many.
+// failAt fails the nth disk operation after OpenStore. It returns false if there were fewer.
 func failAt(t *testing.T, n int) bool {
 	mem := vfs.NewCrashableMem()
 	var mu sync.Mutex
@@ -86,7 +85,7 @@ func failAt(t *testing.T, n int) bool {
 		defer mu.Unlock()
 		count = at
 	}
-	fs := onChange(mem, func(errorfs.Op) error {
+	fs := OnChange(mem, func(errorfs.Op) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if count++; count == n {
@@ -101,12 +100,12 @@ func failAt(t *testing.T, n int) bool {
 	must(t, err)
 	arm(0)
 	s.Start()
-	f := &failingStory{s: s}
+	f := &failureScript{s: s}
 	result := make(chan error, 1)
 	go func() { result <- f.play() }()
 	synctest.Wait()
 	select {
-	case err := <-result: // to the end; or the preparer's operation has failed, or will fail, behind its back
+	case err := <-result: // the script finished, but a background operation may still fail
 		must(t, err)
 	default:
 		if failed.calls() != 1 {
@@ -119,7 +118,7 @@ func failAt(t *testing.T, n int) bool {
 			must(t, err)
 			return false
 		}
-		if err := f.verify(mem); err != nil { // it was Close's own operation
+		if err := f.verify(mem); err != nil { // the operation failed during Close
 			t.Fatalf("operation %d: %v", n, err)
 		}
 		return true
@@ -150,18 +149,18 @@ func failAt(t *testing.T, n int) bool {
 	return true
 }
 
-// verify opens what is on the disk and looks for all that was acknowledged.
-func (f *failingStory) verify(fs vfs.FS) error {
+// verify reopens the store and checks all acknowledged writes.
+func (f *failureScript) verify(fs vfs.FS) error {
 	s, err := OpenStore(storeDir, smallOptions(fs))
 	if err != nil {
 		return err
 	}
 	last, _ := s.LastIndex()
-	least := f.acked
+	minLast := f.acked
 	if f.cut > 0 {
-		least = f.cut - 1 // it may have happened
+		minLast = f.cut - 1 // the deletion may have completed
 	}
-	if last < least || last > f.tried {
+	if last < minLast || last > f.tried {
 		return fmt.Errorf("the log ends with %d; acknowledged %d, tried %d", last, f.acked, f.tried)
 	}
 	for i := f.firstNeeded(); i <= last; i++ {
@@ -179,16 +178,16 @@ func (f *failingStory) verify(fs vfs.FS) error {
 	return s.Close()
 }
 
-func (f *failingStory) firstNeeded() uint64 {
+func (f *failureScript) firstNeeded() uint64 {
 	if f.term >= 4 {
 		return 10
 	}
 	return 1
 }
 
-// An entry that the log cannot take, or one that does not follow on, is the end as well: raft must not be told
-// "no" and go on.
-func TestAnImpossibleEntryIsTheEnd(t *testing.T) {
+// An oversized or out-of-order entry fails the store, because raft must not continue after an
+// error.
+func TestInvalidEntryFailsStore(t *testing.T) {
 	for name, logs := range map[string][]*raft.Log{
 		"too large":    {entryOf(1, 4, wal.MinSegmentBytes)},
 		"a gap":        {entryOf(1, 5, 10)},
@@ -221,8 +220,8 @@ func TestAnImpossibleEntryIsTheEnd(t *testing.T) {
 	}
 }
 
-// More than the log's queue holds goes in as there is room.
-func TestMoreThanTheQueueHolds(t *testing.T) {
+// A batch larger than the log's queue is written as space becomes free.
+func TestStoreLogsAcceptsBatchLargerThanQueue(t *testing.T) {
 	o := smallOptions(vfs.NewMem())
 	o.WAL.QueueBytes = 20 << 10
 	o.WAL.MaxEntryBytes = 8 << 10
@@ -234,9 +233,8 @@ func TestMoreThanTheQueueHolds(t *testing.T) {
 	}
 }
 
-// A read that fails is the end too, and so is one that meets damage: a follower must not be told that an
-// entry is gone.
-func TestAFailedReadIsTheEnd(t *testing.T) {
+// A read error fails the store, because raft must not conclude that the entry was deleted.
+func TestReadErrorFailsStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
 		var broken atomic.Bool
@@ -267,7 +265,7 @@ func TestAFailedReadIsTheEnd(t *testing.T) {
 	})
 }
 
-// Calls that Close overtakes are told so, and Failed is not called.
+// Calls after Close return ErrClosed, and Failed is not called.
 func TestCloseIsNoFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := mustOpenStore(t, smallOptions(vfs.NewMem()))

@@ -19,7 +19,7 @@ const storeDir = "data/wal"
 
 var quiet = slog.New(slog.DiscardHandler)
 
-// content is what entry i of a term carries: anyone can tell whether it came back right.
+// content returns deterministic data for entry i of a term.
 func content(term, i uint64, n int) []byte {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%d/%d", term, i)
@@ -47,7 +47,7 @@ func entriesOf(term, from, to uint64, n int) []*raft.Log {
 	return logs
 }
 
-// failures counts the calls of Failed. The first one opens happened.
+// failures counts the calls of Failed. The first call closes happened.
 type failures struct {
 	mu       sync.Mutex
 	count    int
@@ -120,8 +120,8 @@ func bounds(t testing.TB, s raft.LogStore) (first, last uint64) {
 	return first, last
 }
 
-// onChange is a disk that calls hook before each operation that changes something.
-func onChange(fs vfs.FS, hook func(errorfs.Op) error) vfs.FS {
+// OnChange wraps fs so that hook is called before each modifying operation.
+func OnChange(fs vfs.FS, hook func(errorfs.Op) error) vfs.FS {
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() != errorfs.OpIsWrite {
 			return nil

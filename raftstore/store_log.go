@@ -10,12 +10,12 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// IsMonotonic tells raft that there are no gaps between entries here. It then deletes the whole log when a
-// snapshot has taken its place.
+// IsMonotonic reports that the log allows no gaps. raft therefore deletes the whole log after it
+// installs a snapshot.
 func (s *Store) IsMonotonic() bool { return true }
 
-// FirstIndex is the index of the oldest entry that is here, 0 when there is none. After a prefix was deleted
-// it may be less than what follows on that: the log drops whole segments, and not what Hold keeps.
+// FirstIndex returns the oldest entry's index, or 0 if the log is empty. It may lie within a
+// deleted prefix, because the log drops only whole segments and respects Hold.
 func (s *Store) FirstIndex() (uint64, error) { return uint64(s.log.FirstIndex()), nil }
 
 // LastIndex is the index of the last durable entry, 0 when there is none.
@@ -24,42 +24,41 @@ func (s *Store) LastIndex() (uint64, error) { return uint64(s.log.LastIndex()), 
 // StoreLog is StoreLogs for one entry.
 func (s *Store) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs makes entries durable, in as few writes and syncs as their size allows (wal.Options.FrameBytes),
-// and returns when all of them are. They follow on from the last one; into an empty log, they begin anywhere.
+// StoreLogs makes entries durable with as few syncs as wal.Options.FrameBytes allows. They must
+// directly follow the last entry; an empty log accepts any first index.
 //
-// Data and Extensions are kept by reference, as raft's own stores do: they must not be changed afterwards.
-// AppendedAt is not kept: raft uses it for one gauge of the age of its oldest entry, and a leader's time of
-// day has no place in what all nodes agree on.
+// Data and Extensions are retained, as in raft's own stores, and must not be modified afterwards.
+// AppendedAt is dropped, since raft uses it only for a metric.
 //
-// It does not fail while the process runs; see the package comment.
+// On failure it blocks until Close; see the package comment.
 func (s *Store) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
 	}
-	s.storing(time.Now())
-	defer s.storing(time.Time{})
-	if err := s.begin(); err != nil {
+	s.setStoringSince(time.Now())
+	defer s.setStoringSince(time.Time{})
+	if err := s.lockWrites(); err != nil {
 		return err
 	}
-	defer s.end()
-	if err := s.meet(logs[0].Index); err != nil {
-		return s.stop(err)
+	defer s.unlockWrites()
+	if err := s.ensureNextIndex(logs[0].Index); err != nil {
+		return s.failAndBlock(err)
 	}
 	if err := s.storeLogs(logs); err != nil {
-		return s.stop(err)
+		return s.failAndBlock(err)
 	}
 	return nil
 }
 
-// meet brings the log to where the next entry is to have index i. A log that is empty goes there: raft takes
-// up after a snapshot, which it may have installed into a log that was empty before, without a word to it.
-func (s *Store) meet(i uint64) error {
+// ensureNextIndex checks that the next entry gets index i, and resets an empty log to i. raft does
+// not notify an empty log when it installs a snapshot.
+func (s *Store) ensureNextIndex(i uint64) error {
 	next := s.log.NextIndex()
 	if i == uint64(next) {
 		return nil
 	}
 	if first := s.log.FirstIndex(); i == 0 || first != 0 {
-		return fmt.Errorf("entry %d was to be stored, the log holds %d to %d", i, first, next-1)
+		return fmt.Errorf("cannot store entry %d: the log holds %d to %d", i, first, next-1)
 	}
 	s.tail.reset()
 	return s.log.Reset(wal.Index(i))
@@ -70,12 +69,12 @@ func (s *Store) storeLogs(logs []*raft.Log) error {
 	entries := make([]wal.Entry, len(logs))
 	for i, l := range logs {
 		if l.Index != first+uint64(i) {
-			return fmt.Errorf("entry %d stands where %d belongs", l.Index, first+uint64(i))
+			return fmt.Errorf("got entry %d, expected %d", l.Index, first+uint64(i))
 		}
 		entries[i] = wal.Entry{Term: l.Term, Type: wal.EntryType(l.Type), Ext: l.Extensions, Data: l.Data}
 	}
 	done := make(chan struct{})
-	s.await(wal.Index(first)+wal.Index(len(logs))-1, done)
+	s.notifyAt(wal.Index(first)+wal.Index(len(logs))-1, done)
 	if err := s.append(entries); err != nil {
 		return err
 	}
@@ -83,15 +82,15 @@ func (s *Store) storeLogs(logs []*raft.Log) error {
 	case <-done:
 	case <-s.failed:
 	}
-	if err := s.Err(); err != nil { // also when both are so: nothing is acknowledged after a failure
+	if err := s.Err(); err != nil { // acknowledge nothing after a failure, even if done is closed
 		return err
 	}
 	s.tail.add(logs)
-	s.lay()
+	s.clearPlaceholders()
 	return nil
 }
 
-// append hands all entries to the log at once, or, where they are more than its queue takes, as it has room.
+// append queues the entries as one batch, or one by one if they exceed the queue's capacity.
 func (s *Store) append(entries []wal.Entry) error {
 	err := s.log.AppendBatch(entries)
 	if !errors.Is(err, wal.ErrQueueFull) {
@@ -106,7 +105,7 @@ func (s *Store) append(entries []wal.Entry) error {
 	return nil
 }
 
-// tooLarge adds to wal.ErrTooLarge which entry it is.
+// tooLarge adds the largest entry's size to wal.ErrTooLarge.
 func tooLarge(err error, entries []wal.Entry) error {
 	if !errors.Is(err, wal.ErrTooLarge) {
 		return err
@@ -118,21 +117,21 @@ func tooLarge(err error, entries []wal.Entry) error {
 	return fmt.Errorf("%w: %d bytes", err, largest)
 }
 
-// await notes what the StoreLogs under way waits for.
-func (s *Store) await(last wal.Index, done chan struct{}) {
+// notifyAt arranges for done to be closed when entry last is durable.
+func (s *Store) notifyAt(last wal.Index, done chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.last, s.done = last, done
 }
 
-// storing notes since when a StoreLogs is under way; the zero time: none is.
-func (s *Store) storing(since time.Time) {
+// setStoringSince records when the current StoreLogs began; zero means that none is running.
+func (s *Store) setStoringSince(since time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.since = since
 }
 
-// Storing is for how long the StoreLogs that is under way has been; 0: none is.
+// Storing returns how long the current StoreLogs has been running, or 0.
 func (s *Store) Storing() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -153,11 +152,11 @@ func (s *Store) committed(entries []wal.Entry) {
 	close(s.done)
 }
 
-// GetLog fills in an entry, or gives raft.ErrLogNotFound, exactly that, as raft compares it with ==. What the
-// entry points to may be shared with the store and other readers: it is not to be changed.
+// GetLog reads an entry, whose bytes may be shared and must not be modified. For a missing entry it
+// returns raft.ErrLogNotFound unwrapped, because raft compares it with ==.
 //
-// An entry that cannot be read is the end of the store, as a write that fails is. For what it says of entries
-// that a snapshot took the place of, see Installed.
+// A read error fails the store, like a write error. For entries replaced by a snapshot, see
+// Installed.
 func (s *Store) GetLog(index uint64, log *raft.Log) error {
 	if s.tail.get(index, log) {
 		return nil
@@ -167,29 +166,31 @@ func (s *Store) GetLog(index uint64, log *raft.Log) error {
 	}
 	e, err := s.cursors.read(index)
 	switch {
-	case errors.Is(err, wal.ErrNotFound): // it was there a moment ago
+	case errors.Is(err, wal.ErrNotFound): // deleted concurrently
 		return s.getAbsent(index, log)
 	case err != nil:
-		return s.stop(fmt.Errorf("read entry %d: %w", index, err))
+		return s.failAndBlock(fmt.Errorf("read entry %d: %w", index, err))
 	}
 	*log = raft.Log{Index: index, Term: e.Term, Type: raft.LogType(e.Type), Data: e.Data, Extensions: e.Ext}
 	return nil
 }
 
-// DeleteRange deletes the entries from min to max, both included, which must be a prefix of the log, a suffix,
-// or all of it; entries that are not here count as deleted. Anything else is an error, and nothing is deleted.
+// DeleteRange deletes the entries from min to max inclusive. The range must be a prefix, a suffix
+// or the whole log. Indexes outside the log are ignored.
 //
-//   - All: the log is empty, durably, and the next entry may have any index. raft does that after a snapshot
-//     has taken the log's place, so Hold does not count. (It also does so when it compacts with TrailingLogs 0,
-//     which therefore must not be set.)
-//   - A suffix: it is gone, durably, before the call returns, and does not come back after a crash.
-//   - A prefix: whole segments are let go of, as far as all their entries are to be deleted and below Hold.
-//     FirstIndex tells what is left. After a crash some of them may be back.
+// Deleting the whole log is durable, and the next entry may have any index. It ignores Hold,
+// because raft does it after installing a snapshot. raft also does it when compacting with
+// TrailingLogs 0, so that setting must not be used.
+//
+// Deleting a suffix is durable too.
+//
+// Deleting a prefix drops only the whole segments that lie in the range and below Hold. They may
+// reappear after a crash.
 func (s *Store) DeleteRange(min, max uint64) error {
-	if err := s.begin(); err != nil {
+	if err := s.lockWrites(); err != nil {
 		return err
 	}
-	defer s.end()
+	defer s.unlockWrites()
 	first, last := uint64(s.log.FirstIndex()), uint64(s.log.LastIndex())
 	if min > max || first == 0 || max < first || min > last {
 		return nil
@@ -199,19 +200,19 @@ func (s *Store) DeleteRange(min, max uint64) error {
 	case min <= first && max >= last:
 		s.tail.reset()
 		err = s.log.Reset(wal.Index(last) + 1)
-		s.raise(last)
+		s.setPlaceholders(last)
 	case max >= last:
 		s.tail.cut(min)
 		err = s.log.TruncateBack(wal.Index(min - 1))
 	case min <= first:
 		err = s.deletePrefix(max + 1)
 	default:
-		return fmt.Errorf("raftstore: delete entries %d to %d of %d to %d: neither the first nor the last ones", min, max, first, last)
+		return fmt.Errorf("raftstore: delete entries %d to %d of %d to %d: the range is neither a prefix nor a suffix", min, max, first, last)
 	}
 	if err != nil {
-		return s.stop(fmt.Errorf("delete entries %d to %d of %d to %d: %w", min, max, first, last, err))
+		return s.failAndBlock(fmt.Errorf("delete entries %d to %d of %d to %d: %w", min, max, first, last, err))
 	}
-	s.cursors.rest()
+	s.cursors.closeIdle()
 	return nil
 }
 

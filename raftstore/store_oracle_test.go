@@ -13,14 +13,13 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// raft-boltdb is the oracle: both stores get the same operations, chosen as raft chooses them, and must give
-// the same answers. They differ in one thing, which is allowed for: after the deletion of a prefix this store
-// may still have some of what was deleted. So the first index is compared as "not above", and entries below
-// the oracle's first must be what they were, or not found. raft-boltdb keeps AppendedAt, which is not set here.
-func TestSameAnswersAsBolt(t *testing.T) {
+// The store and raft-boltdb get the same operations and must return the same results. The one
+// allowed difference is that this store may keep part of a deleted prefix, unchanged. AppendedAt,
+// which only raft-boltdb keeps, is not set.
+func TestStoreMatchesBolt(t *testing.T) {
 	rng := randtest.Source(t)
 	for range randtest.Scaled(t, 4) {
-		sameAnswers(t, rng)
+		compareWithBolt(t, rng)
 	}
 }
 
@@ -28,14 +27,14 @@ func newBolt(t testing.TB) *raftboltdb.BoltStore {
 	t.Helper()
 	b, err := raftboltdb.New(raftboltdb.Options{
 		Path:                    filepath.Join(t.TempDir(), "bolt"),
-		NoSync:                  true, // it is not its durability that is compared
+		NoSync:                  true, // durability is not compared
 		MsgpackUseNewTimeFormat: true,
 	})
 	must(t, err)
 	return b
 }
 
-// A comparison drives both.
+// A comparison runs operations on both stores.
 type comparison struct {
 	t    *testing.T
 	rng  *rand.Rand
@@ -44,7 +43,7 @@ type comparison struct {
 	was  map[uint64]*raft.Log // the last entry stored at each index
 }
 
-func sameAnswers(t *testing.T, rng *rand.Rand) {
+func compareWithBolt(t *testing.T, rng *rand.Rand) {
 	fs := vfs.NewMem()
 	o := smallOptions(fs)
 	o.CacheBytes = []int64{1, 4 << 10, 0}[rng.IntN(3)]
@@ -57,15 +56,15 @@ func sameAnswers(t *testing.T, rng *rand.Rand) {
 			mustCloseStore(t, c.s)
 			c.s = mustOpenStore(t, o)
 		case k == 1 && last > 0: // a snapshot was installed
-			own, mine := bounds(t, c.s)
+			gotFirst, gotLast := bounds(t, c.s)
 			must(t, c.bolt.DeleteRange(first, last))
-			must(t, c.s.DeleteRange(own, mine))
+			must(t, c.s.DeleteRange(gotFirst, gotLast))
 		case k <= 4 && last > first: // compacted
 			max := first + rng.Uint64N(last-first)
-			own, _ := bounds(t, c.s)
+			gotFirst, _ := bounds(t, c.s)
 			c.s.Hold(max + 1)
 			must(t, c.bolt.DeleteRange(first, max))
-			must(t, c.s.DeleteRange(own, max))
+			must(t, c.s.DeleteRange(gotFirst, max))
 		case k <= 7 && last > first: // another leader's entries
 			cut := last - rng.Uint64N(min(last-first, 10))
 			must(t, c.bolt.DeleteRange(cut, last))
@@ -106,9 +105,9 @@ func sameAnswers(t *testing.T, rng *rand.Rand) {
 func (c *comparison) compareBounds() {
 	c.t.Helper()
 	first, last := bounds(c.t, c.bolt)
-	own, mine := bounds(c.t, c.s)
-	if mine != last || own > first || (own == 0) != (first == 0) {
-		c.t.Fatalf("the log has %d to %d, the oracle %d to %d", own, mine, first, last)
+	gotFirst, gotLast := bounds(c.t, c.s)
+	if gotLast != last || gotFirst > first || (gotFirst == 0) != (first == 0) {
+		c.t.Fatalf("the log has %d to %d, the oracle %d to %d", gotFirst, gotLast, first, last)
 	}
 }
 
@@ -116,8 +115,8 @@ func (c *comparison) compareEntry(i uint64) {
 	c.t.Helper()
 	var want, got raft.Log
 	wantErr, err := c.bolt.GetLog(i, &want), c.s.GetLog(i, &got)
-	own, _ := bounds(c.t, c.s)
-	if first, _ := bounds(c.t, c.bolt); i >= own && i < first {
+	gotFirst, _ := bounds(c.t, c.s)
+	if first, _ := bounds(c.t, c.bolt); i >= gotFirst && i < first {
 		want, wantErr = *c.was[i], nil
 	}
 	if err != wantErr || err == nil && !reflect.DeepEqual(got, want) {

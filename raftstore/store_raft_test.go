@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A trio is three raft nodes on stores, with raft's own state machine, snapshots and transport for tests.
+// A trio is three raft nodes that use Stores, and raft's test doubles for everything else.
 type trio struct {
 	t     *testing.T
 	nodes []*trioNode
@@ -23,21 +23,21 @@ type trio struct {
 type trioNode struct {
 	id    raft.ServerID
 	fs    *vfs.MemFS
-	snaps *toldSnapshots
+	snaps *notifyingSnapshots
 	fsm   *raft.MockFSM
 	trans *raft.InmemTransport
 	s     *Store
 	r     *raft.Raft
 }
 
-// toldSnapshots tell the store what they get.
-type toldSnapshots struct {
+// notifyingSnapshots calls Store.Installed for each new snapshot.
+type notifyingSnapshots struct {
 	*raft.InmemSnapshotStore
 	s       *Store
 	created int
 }
 
-func (t *toldSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, trans raft.Transport) (raft.SnapshotSink, error) {
+func (t *notifyingSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, trans raft.Transport) (raft.SnapshotSink, error) {
 	t.created++
 	t.s.Installed(index, term)
 	return t.InmemSnapshotStore.Create(v, index, term, c, at, trans)
@@ -46,7 +46,7 @@ func (t *toldSnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raf
 func newTrio(t *testing.T) *trio {
 	c := &trio{t: t}
 	for i := range 3 {
-		n := &trioNode{id: raft.ServerID(fmt.Sprint("node-", i)), fs: vfs.NewMem(), snaps: &toldSnapshots{InmemSnapshotStore: raft.NewInmemSnapshotStore()}}
+		n := &trioNode{id: raft.ServerID(fmt.Sprint("node-", i)), fs: vfs.NewMem(), snaps: &notifyingSnapshots{InmemSnapshotStore: raft.NewInmemSnapshotStore()}}
 		c.nodes = append(c.nodes, n)
 		c.start(n)
 	}
@@ -71,7 +71,7 @@ func (c *trio) start(n *trioNode) {
 	config.LocalID = n.id
 	config.Logger = hclog.NewNullLogger()
 	config.TrailingLogs = 1
-	config.SnapshotThreshold = 1 << 40 // when the test says so
+	config.SnapshotThreshold = 1 << 40 // only the test triggers snapshots
 	r, err := raft.NewRaft(config, n.fsm, n.s, n.s, n.snaps, n.trans)
 	must(c.t, err)
 	n.r = r
@@ -109,7 +109,7 @@ func (c *trio) isolate(n *trioNode) {
 	}
 }
 
-// leader waits for one among the nodes.
+// leader waits until one of the nodes is the leader.
 func (c *trio) leader(among ...*trioNode) *trioNode {
 	c.t.Helper()
 	for range 1000 {
@@ -128,7 +128,8 @@ func (c *trio) others(n *trioNode) []*trioNode {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(o *trioNode) bool { return o == n })
 }
 
-// settle waits until all nodes have applied the same, as many as wanted, and tells how long that took.
+// settle waits until all nodes have applied the wanted number of entries, and returns the time
+// taken.
 func (c *trio) settle(wanted int) (took time.Duration, ok bool) {
 	begin := time.Now()
 	for range 600 {
@@ -144,7 +145,7 @@ func (c *trio) settle(wanted int) (took time.Duration, ok bool) {
 	return 0, false
 }
 
-// compare looks whether the logs agree where they overlap, and the states altogether.
+// compare checks that the states are equal and that the logs agree where they overlap.
 func (c *trio) compare() {
 	c.t.Helper()
 	a := c.nodes[0]
@@ -165,10 +166,9 @@ func (c *trio) compare() {
 	}
 }
 
-// Leaders are cut off with entries that nobody else has; others are elected and go on; when the old ones come
-// back, what they had is replaced, whether by entries or, each other time, by a snapshot. Nodes are restarted
-// in between. What was acknowledged is applied everywhere, once.
-func TestRaftReplacesWhatALostLeaderHad(t *testing.T) {
+// A partitioned leader's uncommitted entries are replaced when it returns, alternately by entries
+// and by a snapshot. Despite restarts, every node applies each acknowledged entry once.
+func TestRaftReplacesDeposedLeadersTail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t)
 		acked := 0
@@ -192,24 +192,23 @@ func TestRaftReplacesWhatALostLeaderHad(t *testing.T) {
 			}
 			c.heal()
 			if _, ok := c.settle(acked); !ok {
-				t.Fatalf("round %d: the nodes do not come to the same", round)
+				t.Fatalf("round %d: the nodes do not converge", round)
 			}
 			c.compare()
 			n := c.nodes[round%3]
 			c.stop(n)
 			c.start(n)
 			if _, ok := c.settle(acked); !ok {
-				t.Fatalf("round %d: after a restart the nodes do not come to the same", round)
+				t.Fatalf("round %d: after a restart the nodes do not converge", round)
 			}
 		}
 		c.stopAll()
 	})
 }
 
-// A deposed leader whose own tail is longer than the snapshot that it gets takes up what comes behind the
-// snapshot, at once and with one snapshot. (Without Store.Installed it never does: raft sends it the snapshot
-// over and over.)
-func TestRaftGoesOnBehindASnapshotThatEndsBeforeTheOldTail(t *testing.T) {
+// A deposed leader whose log is longer than the snapshot catches up with a single snapshot. Without
+// Store.Installed, raft resends the snapshot forever.
+func TestRaftResumesAfterSnapshotShorterThanOldLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t)
 		old := c.leader(c.nodes...)
@@ -241,7 +240,7 @@ func TestRaftGoesOnBehindASnapshotThatEndsBeforeTheOldTail(t *testing.T) {
 		}
 		must(t, c.leader(c.nodes...).r.Apply(content(3, 99, 3000), time.Minute).Error())
 		if took, ok := c.settle(14); !ok || took > 5*time.Second {
-			t.Errorf("what comes behind the snapshot is not applied, or late: %v, %s", ok, took)
+			t.Errorf("the entry after the snapshot was applied late or never: %v, %s", ok, took)
 		}
 		if n := old.snaps.created - before; n != 1 {
 			t.Errorf("%d snapshots were sent", n)
@@ -251,8 +250,7 @@ func TestRaftGoesOnBehindASnapshotThatEndsBeforeTheOldTail(t *testing.T) {
 	})
 }
 
-// A process that stopped between the installation of a snapshot and the deletion of the log finds, at its next
-// start, a log that does not fit; Align deletes that and no other.
+// Align deletes a log that conflicts with the snapshot or ends before it, and no other.
 func TestAlign(t *testing.T) {
 	for name, c := range map[string]struct {
 		index, term uint64
@@ -284,9 +282,9 @@ func TestAlign(t *testing.T) {
 	}
 }
 
-// Behind an installed snapshot the store knows the snapshot's entry, for as long as it lasts, and gives raft
-// something to delete where the old log was, until that is done.
-func TestEntriesThatASnapshotTookThePlaceOf(t *testing.T) {
+// After Installed, GetLog reports the snapshot's entry, and placeholders for the old tail until the
+// next write.
+func TestGetLogReturnsPlaceholdersAfterSnapshot(t *testing.T) {
 	s := mustOpenStore(t, smallOptions(vfs.NewMem()))
 	defer mustCloseStore(t, s)
 	term := func(i uint64) any {
@@ -315,7 +313,7 @@ func TestEntriesThatASnapshotTookThePlaceOf(t *testing.T) {
 	check("after it", map[uint64]any{39: none, 40: uint64(7), 41: uint64(0), 60: uint64(0), 61: none})
 	must(t, s.DeleteRange(41, 60)) // as raft does
 	must(t, s.StoreLogs(entriesOf(8, 41, 45, 50)))
-	check("with entries behind the snapshot", map[uint64]any{39: none, 40: uint64(7), 41: uint64(8), 45: uint64(8), 46: none, 60: none})
+	check("with entries after the snapshot", map[uint64]any{39: none, 40: uint64(7), 41: uint64(8), 45: uint64(8), 46: none, 60: none})
 	s.Installed(1, 9)
 	must(t, s.DeleteRange(41, 45))
 	check("a snapshot of one entry", map[uint64]any{1: none, 2: uint64(0), 45: uint64(0), 46: none})

@@ -8,86 +8,87 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// A snapshot is the place of one in the log.
-type snapshot struct{ index, term uint64 }
+// A position identifies the last entry of a snapshot.
+type position struct{ index, term uint64 }
 
-// raft (v1.8.0) does not cope with a log that begins behind a snapshot, as one does whose entries were deleted
-// because the snapshot took their place, in two ways. In both, a follower refuses what it is sent because it
-// looks up the entry before it and finds none; the leader goes back entry by entry, and sends the snapshot again.
+// raft v1.8.0 mishandles a log that was deleted in favor of a snapshot, in two cases. In both, the
+// follower rejects new entries because it cannot find the preceding entry, and the leader backs up
+// until it sends the snapshot again.
 //
-//   - The answer to the first entries behind a snapshot is lost, and the leader repeats them. The entry before
-//     them is the snapshot's last one, which is not in the log.
-//   - The follower's old log was longer than the snapshot, as that of a deposed leader with a tail of its own may
-//     be. raft deletes it, and forgets to forget where it ended. Then the snapshot is sent over and over, without
-//     a pause, until the node is restarted or the cluster has passed the old tail.
+// In the first case, the response to the first entries after the snapshot is lost and the leader
+// repeats them. The preceding entry is the snapshot's last, which is not in the log.
 //
-// So the store says what raft ought to know: there is the snapshot's entry at S, with its term; and, until
-// something is stored, from S+1 to where the log ended there is something that no leader has (term 0), which raft
-// then "deletes" before it stores what it was sent. All this is in memory only, as is what raft has wrong.
+// In the second, the follower's old log was longer than the snapshot, as a deposed leader's may be.
+// raft deletes the log but keeps its cached last index L. The snapshot is then sent in a loop until
+// the node restarts or the cluster passes L.
 //
-//	raft's idea of it    1 ............ S ............. L
+// The store works around both with placeholder entries. It reports the snapshot's entry S with its
+// term. Until the next write it also reports S+1 to L with term 0, which conflicts with every
+// leader, so raft deletes them and stores the new entries. Like raft's cached index, the
+// placeholders exist only in memory.
+//
+//	raft's view          1 ............ S ............. L
 //	the log                       (empty)
 //	the leader sends                    S+1, S+2 ...
 //	raft looks up                       GetLog(S), GetLog(S+1)
 //
-// No node sends such entries on: to send S it would have to find S-1, and a node whose log was cut short so is
-// elected by nobody before it has stored something.
+// Placeholders are never replicated. Sending S would require S-1, and a node with such a log cannot
+// win an election before it has stored an entry.
 
-// Installed says that a snapshot was received which ends with that entry, and that the state is about to be
-// taken from it. Call it before raft has the snapshot restored (the end of SnapshotSink.Close is a good place).
-// From then on GetLog gives an entry of that term at index, without data, if there is none; and when raft then
-// deletes the log as a whole, entries of term 0 from there to where the log ended, until the next StoreLogs.
+// Installed records that a received snapshot ends at index and term. Call it before raft restores
+// the snapshot. GetLog then returns an empty entry of that term if index is missing. After the
+// whole log is deleted, and until the next StoreLogs, it also returns entries of term 0 from there
+// to the log's former end.
 func (s *Store) Installed(index, term uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.over, s.fresh = snapshot{index, term}, true
+	s.installed, s.deletePending = position{index, term}, true
 }
 
-// Replace removes all entries, durably before it returns, since the state is about to
-// be replaced by that of a snapshot that ends with an entry of that index and term. The
-// next entry has the index after it. For what raft still believes see Installed.
+// Replace durably deletes all entries before a snapshot that ends at index and term is restored.
+// The next entry is index+1. Replace calls Installed.
 func (s *Store) Replace(index, term uint64) error {
 	s.Installed(index, term)
-	if err := s.begin(); err != nil {
+	if err := s.lockWrites(); err != nil {
 		return err
 	}
-	defer s.end()
+	defer s.unlockWrites()
 	last := uint64(s.log.LastIndex())
 	s.tail.reset()
 	if err := s.log.Reset(wal.Index(index) + 1); err != nil {
-		return s.stop(fmt.Errorf("delete the log before entry %d: %w", index+1, err))
+		return s.failAndBlock(fmt.Errorf("delete the log before entry %d: %w", index+1, err))
 	}
-	s.raise(last)
-	s.cursors.rest()
+	s.setPlaceholders(last)
+	s.cursors.closeIdle()
 	return nil
 }
 
-// raise notes where a log ended that was deleted as a whole.
-func (s *Store) raise(last uint64) {
+// setPlaceholders records the last index of a log that was deleted completely.
+func (s *Store) setPlaceholders(last uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ghost = 0
-	if s.fresh {
-		s.ghost, s.fresh = last, false
+	s.placeholderEnd = 0
+	if s.deletePending {
+		s.placeholderEnd, s.deletePending = last, false
 	}
 }
 
-// lay forgets it.
-func (s *Store) lay() {
+// clearPlaceholders undoes setPlaceholders.
+func (s *Store) clearPlaceholders() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ghost = 0
+	s.placeholderEnd = 0
 }
 
-// getAbsent gives what GetLog says of an entry that the log does not have.
+// getAbsent returns a placeholder or raft.ErrLogNotFound for an entry that is not in the log.
 func (s *Store) getAbsent(index uint64, log *raft.Log) error {
 	s.mu.Lock()
-	over, ghost := s.over, s.ghost
+	installed, placeholderEnd := s.installed, s.placeholderEnd
 	s.mu.Unlock()
 	switch {
-	case index == over.index && index > 1: // raft sends entry 1 without looking for one before it
-		*log = raft.Log{Index: index, Term: over.term, Type: raft.LogNoop}
-	case index > over.index && index <= ghost:
+	case index == installed.index && index > 1: // raft would replicate entry 1, which needs no predecessor
+		*log = raft.Log{Index: index, Term: installed.term, Type: raft.LogNoop}
+	case index > installed.index && index <= placeholderEnd:
 		*log = raft.Log{Index: index, Type: raft.LogNoop}
 	default:
 		return raft.ErrLogNotFound
@@ -95,14 +96,15 @@ func (s *Store) getAbsent(index uint64, log *raft.Log) error {
 	return nil
 }
 
-// Align is for a start: it makes the log fit the newest snapshot, which ends with that entry. A process that
-// was stopped between the installation of a snapshot and the deletion of the log has a log left that may end
-// before the snapshot, where raft cannot go on behind it, or that has another entry in the snapshot's place, in
-// which case all it has from there on was never committed. Such a log is deleted, durably; any other stays as it
-// is. The snapshot's entry is known from then on, as after Installed. Call it after Start and before raft gets the store.
+// Align reconciles the log with the newest snapshot, which ends at index and term. Call it after
+// Start and before passing the store to raft.
+//
+// A crash between installing a snapshot and deleting the log can leave a log that ends before the
+// snapshot, or that conflicts with it and so has an uncommitted tail. Align durably deletes such a
+// log. Afterwards GetLog reports the snapshot's entry, as after Installed.
 func (s *Store) Align(index, term uint64) error {
 	s.mu.Lock()
-	s.over = snapshot{index, term}
+	s.installed = position{index, term}
 	s.mu.Unlock()
 	first, last := uint64(s.log.FirstIndex()), uint64(s.log.LastIndex())
 	if first == 0 || index < first {
@@ -117,16 +119,16 @@ func (s *Store) Align(index, term uint64) error {
 			return nil
 		}
 	}
-	if err := s.begin(); err != nil {
+	if err := s.lockWrites(); err != nil {
 		return err
 	}
-	defer s.end()
-	s.o.Logger.Info("raftstore: the log does not reach the snapshot, or has another entry in its place; it is deleted",
+	defer s.unlockWrites()
+	s.o.Logger.Info("raftstore: deleting the log, which ends before the snapshot or conflicts with it",
 		"first", first, "last", last, "snapshot_index", index, "snapshot_term", term)
 	s.tail.reset()
 	if err := s.log.Reset(wal.Index(index) + 1); err != nil {
-		return s.stop(fmt.Errorf("delete the log before entry %d: %w", index+1, err))
+		return s.failAndBlock(fmt.Errorf("delete the log before entry %d: %w", index+1, err))
 	}
-	s.cursors.rest()
+	s.cursors.closeIdle()
 	return nil
 }

@@ -11,20 +11,20 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// ErrKeyNotFound is what Get and GetUint64 give for a key that was never set. raft knows it by its text.
+// ErrKeyNotFound is returned by Get and GetUint64 for an unknown key. raft matches its text.
 var ErrKeyNotFound = errors.New("not found")
 
 const (
 	stableVersion = 1
 
-	// MaxKeyBytes and MaxValueBytes bound what Set takes. raft's keys are CurrentTerm, LastVoteTerm and
-	// LastVoteCand; the longest value is the address of a node.
+	// MaxKeyBytes and MaxValueBytes bound the arguments of Set. raft's keys are CurrentTerm,
+	// LastVoteTerm and LastVoteCand; the longest value is a node's address.
 	MaxKeyBytes   = 64
 	MaxValueBytes = 1 << 10
 )
 
-// stable is what raft keeps beside its log. All of it is written anew with each change, which is one page
-// of the log's meta file:
+// stable holds raft's stable values. Each change rewrites all of them, in one page of the log's
+// meta file:
 //
 //	byte     version, 1
 //	uvarint  number of keys, then for each, in their order:
@@ -33,9 +33,9 @@ const (
 //	uvarint  length of the value, at most MaxValueBytes
 //	bytes    value
 //
-// No bytes at all: no keys.
+// Empty input means no keys.
 type stable struct {
-	mu     sync.Mutex // held across the write: it is of one page, and raft writes from one goroutine
+	mu     sync.Mutex // held across the one-page write; raft writes from one goroutine
 	values map[string][]byte
 }
 
@@ -61,7 +61,7 @@ func appendBytes(dst, b []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
-var errStableBytes = errors.New("they do not decode")
+var errStableBytes = errors.New("invalid encoding")
 
 func decodeStable(b []byte) (map[string][]byte, error) {
 	values := map[string][]byte{}
@@ -69,7 +69,7 @@ func decodeStable(b []byte) (map[string][]byte, error) {
 		return values, nil
 	}
 	if b[0] != stableVersion {
-		return nil, fmt.Errorf("%w: they have version %d, known is %d", wal.ErrVersion, b[0], stableVersion)
+		return nil, fmt.Errorf("%w: found version %d, expected %d", wal.ErrVersion, b[0], stableVersion)
 	}
 	n, rest, err := takeUvarint(b[1:])
 	if err != nil {
@@ -85,7 +85,7 @@ func decodeStable(b []byte) (map[string][]byte, error) {
 			return nil, err
 		}
 		if string(key) <= previous {
-			return nil, fmt.Errorf("%w: key %q is empty or stands behind %q", errStableBytes, key, previous)
+			return nil, fmt.Errorf("%w: key %q is empty or does not sort after %q", errStableBytes, key, previous)
 		}
 		previous = string(key)
 		values[previous] = append([]byte{}, value...)
@@ -104,20 +104,20 @@ func takeUvarint(b []byte) (v uint64, rest []byte, err error) {
 	return v, b[n:], nil
 }
 
-func takeBytes(b []byte, most uint64) (value, rest []byte, err error) {
+func takeBytes(b []byte, maxBytes uint64) (value, rest []byte, err error) {
 	n, rest, err := takeUvarint(b)
 	if err != nil {
 		return nil, nil, err
 	}
-	if n > most || n > uint64(len(rest)) {
+	if n > maxBytes || n > uint64(len(rest)) {
 		return nil, nil, errStableBytes
 	}
 	return rest[:n], rest[n:], nil
 }
 
-// Set keeps a value, synced before it returns. Both are copied. An empty key, and more bytes than fit
-// (MaxKeyBytes, MaxValueBytes, and what wal.MaxStableBytes leaves for all together), are an error that changes
-// nothing; any other failure is the end of the store, see the package comment.
+// Set durably stores a copy of a value. It rejects an empty key and sizes above MaxKeyBytes,
+// MaxValueBytes or, for all values together, wal.MaxStableBytes. Any other error fails the store;
+// see the package comment.
 func (s *Store) Set(key, value []byte) error {
 	if len(key) == 0 || len(key) > MaxKeyBytes || len(value) > MaxValueBytes {
 		return fmt.Errorf("raftstore: set %.64q: %d bytes of key and %d of value, 1 to %d and at most %d are possible",
@@ -125,12 +125,12 @@ func (s *Store) Set(key, value []byte) error {
 	}
 	refused, failed := s.set(string(key), append([]byte{}, value...))
 	if failed != nil {
-		return s.stop(fmt.Errorf("set %q: %w", key, failed))
+		return s.failAndBlock(fmt.Errorf("set %q: %w", key, failed))
 	}
 	return refused
 }
 
-// set gives two errors: one that changes nothing, and one that is the end.
+// set returns refused if it changed nothing, and failed if the store must fail.
 func (s *Store) set(key string, value []byte) (refused, failed error) {
 	t := &s.stable
 	t.mu.Lock()
@@ -148,13 +148,13 @@ func (s *Store) set(key string, value []byte) (refused, failed error) {
 		return nil, err
 	}
 	if err := s.Err(); err != nil {
-		return nil, err // elsewhere, meanwhile: nothing is acknowledged any more
+		return nil, err // the store failed concurrently, so acknowledge nothing
 	}
 	t.values = values
 	return nil, nil
 }
 
-// Get gives a copy of a value, or ErrKeyNotFound.
+// Get returns a copy of a value, or ErrKeyNotFound.
 func (s *Store) Get(key []byte) ([]byte, error) {
 	t := &s.stable
 	t.mu.Lock()
@@ -171,14 +171,14 @@ func (s *Store) SetUint64(key []byte, value uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }
 
-// GetUint64 gives a number that SetUint64 kept, or ErrKeyNotFound.
+// GetUint64 returns a number stored by SetUint64, or ErrKeyNotFound.
 func (s *Store) GetUint64(key []byte) (uint64, error) {
 	value, err := s.Get(key)
 	if err != nil {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, fmt.Errorf("raftstore: the value of %q is no number, it has %d bytes", key, len(value))
+		return 0, fmt.Errorf("raftstore: the value of %q is not a number: it has %d bytes", key, len(value))
 	}
 	return binary.BigEndian.Uint64(value), nil
 }

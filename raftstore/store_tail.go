@@ -6,17 +6,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// entryOverheadBytes is what an entry of the tail is charged beyond its bytes; about the size of a raft.Log.
+// entryOverheadBytes is the fixed cost of a cached entry, about the size of a raft.Log.
 const entryOverheadBytes = 128
 
-// A tail keeps the newest entries of the log in memory, as many as fit into so many bytes. It is changed by
-// whoever has the store's turn, after the log was when entries come, before it is when they go: so that it
-// never has one that the log has not.
+// A tail caches the newest log entries, up to maxBytes. Changes require the store's writeLock.
+// Entries are added after the log has stored them and removed before it deletes them, so the cache
+// never has an entry that the log lacks.
 type tail struct {
-	most int64 // set once
+	maxBytes int64 // set once
 
 	mu      sync.RWMutex
-	entries []raft.Log // consecutive; those before begin are given up
+	entries []raft.Log // consecutive; those before begin are evicted
 	begin   int
 	bytes   int64
 }
@@ -25,7 +25,7 @@ func logBytes(l *raft.Log) int64 {
 	return int64(len(l.Data)) + int64(len(l.Extensions)) + entryOverheadBytes
 }
 
-// get fills in an entry that is here.
+// get reads an entry and reports whether it was cached.
 func (t *tail) get(index uint64, log *raft.Log) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -37,13 +37,13 @@ func (t *tail) get(index uint64, log *raft.Log) bool {
 	return true
 }
 
-// add takes the entries that follow on from the last one.
+// add appends entries, which must directly follow the last one.
 func (t *tail) add(logs []*raft.Log) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, l := range logs {
 		kept := raft.Log{Index: l.Index, Term: l.Term, Type: l.Type}
-		// As they come back from the disk: nil when empty.
+		// Empty slices become nil, as in entries read from disk.
 		if len(l.Data) > 0 {
 			kept.Data = l.Data
 		}
@@ -53,22 +53,22 @@ func (t *tail) add(logs []*raft.Log) {
 		t.entries = append(t.entries, kept)
 		t.bytes += logBytes(&kept)
 	}
-	for t.bytes > t.most {
+	for t.bytes > t.maxBytes {
 		t.shiftLocked()
 	}
-	t.tidyLocked()
+	t.compactLocked()
 }
 
-// shiftLocked gives up the oldest entry.
+// shiftLocked evicts the oldest entry.
 func (t *tail) shiftLocked() {
 	t.bytes -= logBytes(&t.entries[t.begin])
 	t.entries[t.begin] = raft.Log{}
 	t.begin++
 }
 
-// tidyLocked moves the live entries to the front when they are the lesser part, so that each is moved once
-// at most for each that was given up.
-func (t *tail) tidyLocked() {
+// compactLocked moves the live entries to the front once more than half are evicted. That costs at
+// most one move per eviction.
+func (t *tail) compactLocked() {
 	if t.begin <= len(t.entries)/2 {
 		return
 	}
@@ -77,17 +77,17 @@ func (t *tail) tidyLocked() {
 	t.entries, t.begin = t.entries[:n], 0
 }
 
-// drop gives up what is below an index.
+// drop evicts the entries below an index.
 func (t *tail) drop(below uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for t.begin < len(t.entries) && t.entries[t.begin].Index < below {
 		t.shiftLocked()
 	}
-	t.tidyLocked()
+	t.compactLocked()
 }
 
-// cut gives up what has that index or a higher one.
+// cut evicts the entries at and above an index.
 func (t *tail) cut(from uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -100,7 +100,7 @@ func (t *tail) cut(from uint64) {
 	t.entries = t.entries[:n]
 }
 
-// reset gives up everything.
+// reset evicts all entries.
 func (t *tail) reset() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

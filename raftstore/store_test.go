@@ -14,7 +14,7 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// What raft-boltdb's own tests ask of a store, asked of this one.
+// The first tests mirror those of raft-boltdb.
 
 func TestAnEmptyStoreHasNothing(t *testing.T) {
 	s := mustOpenStore(t, smallOptions(vfs.NewMem()))
@@ -72,7 +72,7 @@ func TestStoredEntriesComeBack(t *testing.T) {
 	}
 }
 
-// Prefixes go by whole segments: what is said to be there is there, and nothing that was to stay is gone.
+// A prefix is deleted in whole segments. FirstIndex stays accurate, and held entries remain.
 func TestDeletedPrefix(t *testing.T) {
 	s := mustOpenStore(t, smallOptions(vfs.NewMem()))
 	defer mustCloseStore(t, s)
@@ -80,7 +80,7 @@ func TestDeletedPrefix(t *testing.T) {
 	must(t, s.StoreLogs(entriesOf(1, 1, entries, 500)))
 	must(t, s.DeleteRange(1, 200))
 	if first, _ := bounds(t, s); first != 1 {
-		t.Fatalf("first is %d: a prefix was deleted before Hold said what the state needs", first)
+		t.Fatalf("first is %d: a prefix was deleted before the first Hold", first)
 	}
 	previous := uint64(1)
 	for _, step := range []struct{ hold, max uint64 }{{100, 200}, {250, 200}, {1000, 280}} {
@@ -88,7 +88,7 @@ func TestDeletedPrefix(t *testing.T) {
 		first, _ := bounds(t, s)
 		must(t, s.DeleteRange(first, step.max))
 		first, last := bounds(t, s)
-		if most := min(step.hold, step.max+1); first > most || last != entries {
+		if maxFirst := min(step.hold, step.max+1); first > maxFirst || last != entries {
 			t.Errorf("hold %d, max %d: the log has %d to %d", step.hold, step.max, first, last)
 		}
 		if first <= previous {
@@ -105,8 +105,8 @@ func TestDeletedPrefix(t *testing.T) {
 	}
 }
 
-// What raft does when a leader of a later term says otherwise: it reads, deletes from the first entry that
-// differs, and stores the leader's.
+// On a conflict with a new leader, raft deletes from the first differing entry and stores the
+// leader's.
 func TestDeletedSuffixIsReplaced(t *testing.T) {
 	for _, from := range []uint64{1, 2, 57, 100} { // from 1: all of it
 		fs := vfs.NewMem()
@@ -142,12 +142,11 @@ func TestDeletedSuffixIsReplaced(t *testing.T) {
 	}
 }
 
-// After a snapshot has taken the log's place the log goes on behind it, wherever that is: above what was
-// there, within, below.
+// After a snapshot replaces the log, the next index may be above, within or below the old range.
 func TestAfterAllIsDeletedTheLogBeginsAnywhere(t *testing.T) {
 	fs := vfs.NewMem()
 	s := mustOpenStore(t, smallOptions(fs))
-	s.Hold(1) // does not count when all goes
+	s.Hold(1) // ignored when the whole log is deleted
 	next := uint64(1)
 	for round, begin := range []uint64{1, 5000, 5060, 5061, 40, 1, 1 << 40} {
 		must(t, s.StoreLogs(entriesOf(uint64(round+1), begin, begin+99, 300)))
@@ -172,8 +171,7 @@ func TestAfterAllIsDeletedTheLogBeginsAnywhere(t *testing.T) {
 	mustCloseStore(t, s)
 }
 
-// raft says nothing to a log that is empty when a snapshot is installed (removeOldLogs leaves it alone), and
-// then stores what follows the snapshot.
+// raft does not notify an empty log when it installs a snapshot (see its removeOldLogs).
 func TestAnEmptyLogBeginsAnywhere(t *testing.T) {
 	s := mustOpenStore(t, smallOptions(vfs.NewMem()))
 	defer mustCloseStore(t, s)
@@ -210,7 +208,7 @@ func TestStableValues(t *testing.T) {
 	}
 	value := []byte("node-1.example:7000")
 	must(t, s.Set([]byte("LastVoteCand"), value))
-	value[0] = 'X' // the store has its own
+	value[0] = 'X' // the store must have made a copy
 	must(t, s.SetUint64([]byte("CurrentTerm"), 1<<63+5))
 	must(t, s.Set([]byte("empty"), nil))
 	check := func() {
@@ -225,7 +223,7 @@ func TestStableValues(t *testing.T) {
 			t.Errorf("the empty value is %q, %v", v, err)
 		}
 		if _, err := s.GetUint64([]byte("LastVoteCand")); err == nil {
-			t.Error("an address is a number")
+			t.Error("GetUint64 accepted an address")
 		}
 	}
 	check()
@@ -246,14 +244,14 @@ func TestStableValues(t *testing.T) {
 		},
 	} {
 		if err := set(); err == nil {
-			t.Errorf("%s was taken", name)
+			t.Errorf("%s was accepted", name)
 		}
 	}
 	check()
 	mustCloseStore(t, s)
 }
 
-// Values of a later format are refused with a text that says so, and the log is left as it was.
+// A newer format is refused with an error that names the version.
 func TestStableValuesOfALaterFormat(t *testing.T) {
 	fs := vfs.NewMem()
 	l, err := wal.Open(storeDir, wal.Options{FS: fs, Logger: quiet})
@@ -268,7 +266,6 @@ func TestStableValuesOfALaterFormat(t *testing.T) {
 	}
 }
 
-// What Set never wrote is refused, not guessed at.
 func TestDamagedStableValues(t *testing.T) {
 	whole := encodeStable(map[string][]byte{"a": {1, 2}, "b": {3}})
 	if _, err := decodeStable(whole); err != nil {
@@ -308,7 +305,7 @@ func FuzzStableValues(f *testing.F) {
 }
 
 // A directory that a single node wrote is a raft log: term 1, type 0, no stable values.
-func TestADirectoryOfASingleNode(t *testing.T) {
+func TestStoreOpensSingleNodeLog(t *testing.T) {
 	fs := vfs.NewMem()
 	l, err := wal.Open(storeDir, wal.Options{FS: fs, SegmentBytes: wal.MinSegmentBytes, Logger: quiet})
 	must(t, err)
@@ -344,7 +341,7 @@ func TestADirectoryOfASingleNode(t *testing.T) {
 	}
 }
 
-// A copy has no entry above the last one that was asked for: those raft may still take back.
+// The copy excludes later entries, which raft may still overwrite.
 func TestCopyToEndsAtTheCommittedEntry(t *testing.T) {
 	fs := vfs.NewMem()
 	s := mustOpenStore(t, smallOptions(fs))
@@ -365,7 +362,7 @@ func TestCopyToEndsAtTheCommittedEntry(t *testing.T) {
 	}
 }
 
-// The tail never holds more than it may, and gives the newest entries.
+// The cache stays within CacheBytes and keeps the newest entries.
 func TestTailIsBounded(t *testing.T) {
 	o := smallOptions(vfs.NewMem())
 	o.CacheBytes = 20 << 10
@@ -374,7 +371,7 @@ func TestTailIsBounded(t *testing.T) {
 	for i := uint64(1); i <= 500; i += 5 {
 		must(t, s.StoreLogs(entriesOf(1, i, i+4, int(i))))
 		if s.tail.bytes > o.CacheBytes || int64(cap(s.tail.entries))*entryOverheadBytes > 8*o.CacheBytes {
-			t.Fatalf("after entry %d the tail holds %d bytes, with room for %d entries", i+4, s.tail.bytes, cap(s.tail.entries))
+			t.Fatalf("after entry %d the tail holds %d bytes, with capacity for %d entries", i+4, s.tail.bytes, cap(s.tail.entries))
 		}
 		var l raft.Log
 		if !s.tail.get(i+4, &l) || l.Index != i+4 {

@@ -15,40 +15,36 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// StreamOptions say how nodes reach each other.
+// StreamOptions configures a StreamLayer.
 type StreamOptions struct {
-	// Bind is where to listen, as host:port. Port 0 is any that is free.
+	// Bind is the host:port to listen on. Port 0 picks a free port.
 	Bind string
-	// Advertise is the host:port by which the other nodes find this one; the
-	// host may be a name. Empty: where Bind listens, unless that is every address
-	// of the machine.
+	// Advertise is the host:port that other nodes dial; the host may be a name. It defaults to the
+	// bound address, and is required if that is a wildcard.
 	Advertise string
-	// TLS is this node's certificate. Nil: nothing is encrypted and nobody is
-	// known, and everything but loopback is refused.
+	// TLS holds this node's certificate. If it is nil, connections are neither encrypted nor
+	// authenticated, and only loopback addresses are allowed.
 	TLS *ClusterTLS
-	// NodeID is this node's id, which its certificate must be for.
+	// NodeID is this node's id. It must match the certificate.
 	NodeID string
-	// NodeOf tells which node raft expects at an address: what another one answers
-	// there would be taken for its word. Where it does not know, id being empty, or
-	// where it is nil, any node of the CA will do, as for internal HTTP, by which
-	// nodes find out who is where. It is called when connecting, from any goroutine.
+	// NodeOf returns the node that raft expects at an address, so that another node's responses are
+	// not attributed to it. If NodeOf is nil or returns "", any node of the CA is accepted.
+	// Internal HTTP always accepts any node, because it is used for discovery. NodeOf is called for
+	// each raft dial, from any goroutine.
 	NodeOf func(address string) (id string, ok bool)
-	// HandshakeTimeout bounds the time from accept to the byte that says what
-	// the connection is for. Default 5 s.
+	// HandshakeTimeout bounds the handshake of an accepted connection, including the byte that
+	// selects the protocol. Default 5 s.
 	HandshakeTimeout time.Duration
-	// Handshakes bounds the connections accepted that have not said so. One more
-	// cuts off the one that has been at it longest. Default 64.
+	// Handshakes bounds the concurrent handshakes. A further connection evicts the oldest handshake
+	// of the busiest address. Default 64.
 	Handshakes int
-	// IdleTimeout is for how long a connection of raft's that was accepted may say
-	// nothing; then a read of it fails. raft's own goroutine reads a snapshot off one,
-	// and gives no vote meanwhile: were its sender frozen, that would be for good.
-	// Those that nobody uses are closed by it too, and raft dials anew. Default 15 s.
+	// IdleTimeout bounds each read on an accepted raft connection. raft's main goroutine reads
+	// snapshots and cannot vote meanwhile, so a frozen sender must not block it forever. Unused
+	// connections time out too, and raft redials. Default 15 s.
 	IdleTimeout time.Duration
-	// Conns bounds the accepted connections beyond their handshakes. One more
-	// is closed. Default 1024.
+	// Conns bounds the established inbound connections. Further ones are closed. Default 1024.
 	Conns int
-	// Logger gets what the other side of a refused connection should hear of.
-	// Default: slog.Default().
+	// Logger reports refused connections. Default: slog.Default().
 	Logger *slog.Logger
 }
 
@@ -73,7 +69,7 @@ func (o *StreamOptions) setDefaults() {
 	}
 }
 
-// What the first byte of a connection says, and the one that answers it.
+// The dialer's first byte selects the protocol, and the acceptor confirms it.
 //
 //	dialer                             acceptor
 //	  ├── TLS 1.3, both certificates ────►│
@@ -81,49 +77,44 @@ func (o *StreamOptions) setDefaults() {
 //	  │◄──────────────────────────── '+' ─┤
 //	  │        raft's frames, or HTTP     │
 //
-// In TLS 1.3 a client believes the handshake done before the server has looked
-// at its certificate. Without the answer, a dialer that is refused would find
-// out by its first request, and could not tell that it was never heard. It
-// costs a round trip per connection, and connections are kept.
+// In TLS 1.3 the client finishes its handshake before the server checks the client's certificate.
+// Without the confirmation, a refused dialer would fail on its first request and not know whether
+// that was processed. The cost is one round trip per pooled connection.
 const (
 	kindRaft = 'R'
 	kindHTTP = 'H'
 	accepted = '+'
-	wantsTLS = 'T' // in place of accepted, where there is no TLS and has to be
+	wantsTLS = 'T' // sent instead of accepted to a dialer without TLS
 
-	tlsHandshakeRecord = 0x16 // what TLS begins with
+	tlsHandshakeRecord = 0x16 // the first byte of a TLS connection
 )
 
-// queuedConns is how many connections of either kind may wait for whoever
-// accepts them. One more is closed.
+// queuedConns bounds the connections of each kind that wait for Accept. Further ones are closed.
 const queuedConns = 128
 
-// withoutTLS says what to do about a refused address.
-const withoutTLS = "without certificates nodes are reached on loopback only, since whoever reaches this port can read and replace everything: " +
+// withoutTLS is the advice in errors about non-loopback addresses.
+const withoutTLS = "without certificates nodes are reached on loopback only, since any client of this port can read and replace all data: " +
 	"give --cluster-cert, --cluster-key and --cluster-ca (harepost cluster certs makes them)"
 
-// A StreamLayer is the one port by which nodes reach each other. It is the
-// raft.StreamLayer of a raft.NetworkTransport, and carries internal HTTP beside
-// it.
+// A StreamLayer is a node's cluster port. It implements raft.StreamLayer and also carries internal
+// HTTP.
 //
 //	layer, err := Listen(StreamOptions{...})
 //	transport := raft.NewNetworkTransportWithConfig(... Stream: layer ...)
 //	server := ServeInternal(layer.HTTPListener(), handler, InternalServerOptions{})
 //	client := NewInternalClient(layer, InternalClientOptions{})
 //
-// Only a node with a certificate of the cluster's CA gets beyond the handshake,
-// see ClusterTLS. Handshakes are made beside each other and end by a deadline,
-// so that those who are slow, silent or speak something else hold up nobody.
+// Only nodes with a certificate from the cluster's CA pass the handshake; see ClusterTLS.
+// Handshakes run concurrently and have a deadline, so a slow client does not delay others.
 //
-// It owns a goroutine that accepts, and one for each handshake. Close ends them,
-// closes every connection accepted or dialed, and waits. Closing a
-// raft.NetworkTransport closes its stream layer: the internal server should be
-// closed before.
+// The layer runs one accept goroutine and one goroutine per handshake. Close stops them and closes
+// all connections. Closing a raft.NetworkTransport closes its layer, so shut down the internal
+// server first.
 type StreamLayer struct {
 	o         StreamOptions
 	listener  *net.TCPListener
 	advertise streamAddr
-	log       *rareLog
+	log       *limitedLog
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -134,21 +125,20 @@ type StreamLayer struct {
 
 	mu       sync.Mutex
 	closed   bool
-	pending  []*handshake           // in the order of accepting
+	pending  []*handshake           // oldest first
 	conns    map[*peerConn]struct{} // accepted and dialed
-	accepted int                    // of them
+	accepted int                    // number of inbound connections in conns
 }
 
 var _ raft.StreamLayer = (*StreamLayer)(nil)
 
-// A handshake is a connection that has not said what it is for.
+// A handshake is an accepted connection that has not selected its protocol yet.
 type handshake struct {
 	conn net.Conn
 	from netip.Addr
 }
 
-// Listen binds o.Bind. Connections are accepted from then on, and wait for
-// whoever calls Accept and HTTPListener.
+// Listen binds o.Bind and starts accepting. Connections are queued for Accept and HTTPListener.
 func Listen(o StreamOptions) (*StreamLayer, error) {
 	o.setDefaults()
 	if err := ValidNodeID(o.NodeID); err != nil {
@@ -157,7 +147,7 @@ func Listen(o StreamOptions) (*StreamLayer, error) {
 	if o.TLS != nil && o.TLS.NodeID() != o.NodeID {
 		return nil, fmt.Errorf("raftstore: the certificate %s is for node %q, and this is node %q", o.TLS.files.Cert, o.TLS.NodeID(), o.NodeID)
 	}
-	if err := checkReach(o); err != nil {
+	if err := checkAddresses(o); err != nil {
 		return nil, err
 	}
 	ln, err := listenTCP(o.Bind)
@@ -173,7 +163,7 @@ func Listen(o StreamOptions) (*StreamLayer, error) {
 		o:         o,
 		listener:  ln,
 		advertise: advertise,
-		log:       newRareLog(o.Logger),
+		log:       newLimitedLog(o.Logger),
 		raft:      make(chan net.Conn, queuedConns),
 		conns:     make(map[*peerConn]struct{}),
 	}
@@ -186,8 +176,8 @@ func Listen(o StreamOptions) (*StreamLayer, error) {
 	return l, nil
 }
 
-// checkReach refuses addresses that are not loopback where there is no TLS.
-func checkReach(o StreamOptions) error {
+// checkAddresses rejects malformed addresses and, without TLS, non-loopback addresses.
+func checkAddresses(o StreamOptions) error {
 	for _, address := range []string{o.Bind, o.Advertise} {
 		if address == "" && o.Bind != "" {
 			continue
@@ -206,8 +196,7 @@ func checkReach(o StreamOptions) error {
 	return nil
 }
 
-// loopback tells whether host can only be this machine. Of the names there are,
-// localhost alone is believed.
+// loopback reports whether host is a loopback address or the name localhost.
 func loopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
@@ -216,8 +205,8 @@ func loopback(host string) bool {
 	return ip.Unmap().IsLoopback()
 }
 
-// listenTCP binds an address of one family to that family: to the net package,
-// 0.0.0.0 is every IPv6 address too.
+// listenTCP listens on address. It restricts an IPv4 address to IPv4, because package net treats
+// 0.0.0.0 as dual-stack.
 func listenTCP(address string) (*net.TCPListener, error) {
 	network := "tcp"
 	host, _, _ := net.SplitHostPort(address)
@@ -231,7 +220,7 @@ func listenTCP(address string) (*net.TCPListener, error) {
 	return ln.(*net.TCPListener), nil
 }
 
-// streamAddr is an address as other nodes are told it: its host may be a name.
+// A streamAddr is an advertised address, whose host may be a name.
 type streamAddr string
 
 // Network is part of net.Addr.
@@ -247,9 +236,9 @@ func advertised(address string, bound *net.TCPAddr) (streamAddr, error) {
 		}
 		return streamAddr(bound.String()), nil
 	}
-	host, port, _ := net.SplitHostPort(address) // checkReach has looked at it
+	host, port, _ := net.SplitHostPort(address) // validated by checkAddresses
 	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
-		return "", fmt.Errorf("raftstore: cluster address %s cannot be advertised: nobody can connect to it", address)
+		return "", fmt.Errorf("raftstore: cluster address %s cannot be advertised: other nodes cannot connect to a wildcard address", address)
 	}
 	if port == "0" {
 		port = strconv.Itoa(bound.Port)
@@ -266,8 +255,8 @@ func (l *StreamLayer) BoundAddr() net.Addr { return l.listener.Addr() }
 // NodeID returns this node's id.
 func (l *StreamLayer) NodeID() string { return l.o.NodeID }
 
-// Accept returns the next connection that raft is spoken on. PeerID tells whose
-// it is. It returns net.ErrClosed after Close.
+// Accept returns the next raft connection, or net.ErrClosed after Close. PeerID identifies its
+// dialer.
 func (l *StreamLayer) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.raft:
@@ -277,8 +266,7 @@ func (l *StreamLayer) Accept() (net.Conn, error) {
 	}
 }
 
-// HTTPListener returns where connections for internal HTTP come in. It is always
-// the same one. Closing it refuses further ones and leaves raft's alone.
+// HTTPListener returns the layer's listener for internal HTTP. Closing it does not affect raft.
 func (l *StreamLayer) HTTPListener() net.Listener { return l.http }
 
 // Close stops listening, closes all connections and waits for the layer's
@@ -297,26 +285,26 @@ func (l *StreamLayer) Close() error {
 		h.conn.Close()
 	}
 	for c := range l.conns {
-		l.wg.Go(func() { c.Close() }) // beside each other: each may wait for a moment
+		l.wg.Go(func() { c.Close() }) // concurrently, since each may take closeTimeout
 	}
 	l.mu.Unlock()
 	l.wg.Wait()
 	return err
 }
 
-// acceptLoop begins handshakes until Close. What keeps it from accepting, such as
-// too many open files, is tried again after a moment.
+// acceptLoop starts handshakes until Close. After an error, such as too many open files, it pauses
+// and retries.
 func (l *StreamLayer) acceptLoop() {
 	const pause = 50 * time.Millisecond
 	for {
 		c, err := l.listener.AcceptTCP()
 		switch {
 		case err == nil:
-			l.begin(c)
+			l.startHandshake(c)
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
-			l.log.warn("accept", "connections of other nodes cannot be accepted", "error", err)
+			l.log.warn("accept", "cannot accept connections on the cluster port, retrying", "error", err)
 			select {
 			case <-time.After(pause):
 			case <-l.ctx.Done():
@@ -326,8 +314,8 @@ func (l *StreamLayer) acceptLoop() {
 	}
 }
 
-// begin starts c's handshake, if there is room for the connection.
-func (l *StreamLayer) begin(c *net.TCPConn) {
+// startHandshake starts c's handshake, unless there are too many connections.
+func (l *StreamLayer) startHandshake(c *net.TCPConn) {
 	from := remoteIP(c)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -337,47 +325,47 @@ func (l *StreamLayer) begin(c *net.TCPConn) {
 	}
 	if l.accepted >= l.o.Conns {
 		c.Close()
-		l.log.warn("conns", "a connection of another node was closed, there are too many", "from", from, "bound", l.o.Conns)
+		l.log.warn("conns", "closed a connection to the cluster port: too many are open", "from", from, "bound", l.o.Conns)
 		return
 	}
 	if len(l.pending) >= l.o.Handshakes {
-		i := l.slowest()
-		l.log.warn("handshakes", "a handshake was cut off, too many are under way", "from", l.pending[i].from, "bound", l.o.Handshakes)
+		i := l.handshakeToEvict()
+		l.log.warn("handshakes", "aborted a handshake on the cluster port: too many are in progress", "from", l.pending[i].from, "bound", l.o.Handshakes)
 		l.pending[i].conn.Close()
 		l.pending = slices.Delete(l.pending, i, i+1)
 	}
 	h := &handshake{conn: c, from: from}
 	l.pending = append(l.pending, h)
-	l.wg.Go(func() { l.run(c, h) })
+	l.wg.Go(func() { l.serveConn(c, h) })
 }
 
-// slowest is the handshake to cut off: the oldest of the address that has the
-// most. A peer of the cluster takes milliseconds, so it is not met; and who
-// floods the port from one address cuts off its own. The lock is held.
-func (l *StreamLayer) slowest() int {
+// handshakeToEvict returns the oldest handshake of the address with the most handshakes. Real peers
+// finish within milliseconds, and a flood from one address evicts only itself. The caller holds
+// l.mu.
+func (l *StreamLayer) handshakeToEvict() int {
 	count := make(map[netip.Addr]int, len(l.pending))
-	most := 0
+	maxCount := 0
 	for _, h := range l.pending {
 		count[h.from]++
-		most = max(most, count[h.from])
+		maxCount = max(maxCount, count[h.from])
 	}
-	return slices.IndexFunc(l.pending, func(h *handshake) bool { return count[h.from] == most })
+	return slices.IndexFunc(l.pending, func(h *handshake) bool { return count[h.from] == maxCount })
 }
 
-// run makes a handshake and hands the connection on.
-func (l *StreamLayer) run(c *net.TCPConn, h *handshake) {
-	p, kind, err := l.shake(c)
+// serveConn performs the handshake and queues the connection.
+func (l *StreamLayer) serveConn(c *net.TCPConn, h *handshake) {
+	p, kind, err := l.acceptHandshake(c)
 	l.mu.Lock()
-	cut := true
+	evicted := true
 	if i := slices.Index(l.pending, h); i >= 0 {
 		l.pending = slices.Delete(l.pending, i, i+1)
-		cut = false
+		evicted = false
 	}
 	l.mu.Unlock()
 	if err != nil {
 		c.Close()
-		if !cut && l.ctx.Err() == nil {
-			l.refused(h.from, err)
+		if !evicted && l.ctx.Err() == nil {
+			l.logRefused(h.from, err)
 		}
 		return
 	}
@@ -394,15 +382,15 @@ func (l *StreamLayer) run(c *net.TCPConn, h *handshake) {
 	select {
 	case queue <- p:
 		if kind == kindHTTP {
-			l.http.pushed()
+			l.http.drainIfClosed()
 		}
 	default:
 		p.Close()
 	}
 }
 
-// shake makes the accepting side of a handshake, by its deadline.
-func (l *StreamLayer) shake(c *net.TCPConn) (*peerConn, byte, error) {
+// acceptHandshake performs the server side of the handshake within HandshakeTimeout.
+func (l *StreamLayer) acceptHandshake(c *net.TCPConn) (*peerConn, byte, error) {
 	if err := c.SetDeadline(time.Now().Add(l.o.HandshakeTimeout)); err != nil {
 		return nil, 0, err
 	}
@@ -411,13 +399,13 @@ func (l *StreamLayer) shake(c *net.TCPConn) (*peerConn, byte, error) {
 		return nil, 0, err
 	}
 	if l.o.TLS != nil {
-		// crypto/tls would wait for five bytes, and whoever has no certificates
-		// sends one and waits.
-		if first, err := p.socket.first(); err != nil {
+		// Check the first byte here: crypto/tls would wait for five, but a node without TLS sends
+		// only one.
+		if first, err := p.socket.peekByte(); err != nil {
 			return nil, 0, err
 		} else if first != tlsHandshakeRecord {
 			p.Write([]byte{wantsTLS})
-			return nil, 0, errPeerHasNone
+			return nil, 0, errPeerLacksTLS
 		}
 		if err := p.secureAccepted(l.o.TLS.server()); err != nil {
 			return nil, 0, err
@@ -443,7 +431,7 @@ func (l *StreamLayer) shake(c *net.TCPConn) (*peerConn, byte, error) {
 	default:
 		return nil, 0, fmt.Errorf("%w: its first byte is %#x", errNotANode, kind[0])
 	}
-	if len(queue) == cap(queue) { // before the dialer is told that it is in
+	if len(queue) == cap(queue) { // check before confirming the connection
 		return nil, 0, errQueueFull
 	}
 	if _, err := p.Write([]byte{accepted}); err != nil {
@@ -452,8 +440,7 @@ func (l *StreamLayer) shake(c *net.TCPConn) (*peerConn, byte, error) {
 	return p, kind[0], c.SetDeadline(time.Time{})
 }
 
-// register makes Close close p. It reports false when that has happened, or
-// when p is one too many.
+// register tracks p so that Close closes it. It returns false if the layer is closed or full.
 func (l *StreamLayer) register(p *peerConn, accepted bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -489,7 +476,7 @@ func remoteIP(c net.Conn) netip.Addr {
 	return a.AddrPort().Addr().Unmap()
 }
 
-// httpListener hands out the connections for internal HTTP.
+// An httpListener is the net.Listener for internal HTTP.
 type httpListener struct {
 	layer *StreamLayer
 	queue chan net.Conn // written by handshakes, read by Accept
@@ -515,7 +502,7 @@ func (h *httpListener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close refuses further connections and closes those that wait.
+// Close refuses further connections and closes the queued ones.
 func (h *httpListener) Close() error {
 	h.once.Do(func() { close(h.done) })
 	h.drain()
@@ -534,8 +521,8 @@ func (h *httpListener) isClosed() bool {
 	}
 }
 
-// pushed closes what was put into the queue after Close had emptied it.
-func (h *httpListener) pushed() {
+// drainIfClosed closes a connection that was queued concurrently with Close.
+func (h *httpListener) drainIfClosed() {
 	if h.isClosed() {
 		h.drain()
 	}

@@ -45,7 +45,7 @@ func noLeaks(t *testing.T) {
 	})
 }
 
-// A logBook is a log that a test waits for lines of.
+// A logBook captures a log and lets a test wait for messages.
 type logBook struct {
 	mu    sync.Mutex
 	text  bytes.Buffer
@@ -114,8 +114,8 @@ func certFilesOf(dir, id string) ClusterTLSFiles {
 	}
 }
 
-// identityOf loads the certificate of id in dir; nil if dir is empty.
-func identityOf(t *testing.T, dir, id string) *ClusterTLS {
+// loadTLS loads the certificate of id in dir; nil if dir is empty.
+func loadTLS(t *testing.T, dir, id string) *ClusterTLS {
 	t.Helper()
 	if dir == "" {
 		return nil
@@ -131,7 +131,7 @@ func identityOf(t *testing.T, dir, id string) *ClusterTLS {
 // empty, and closes it at the end. change may be nil.
 func listenAs(t *testing.T, dir, id string, change func(*StreamOptions)) *StreamLayer {
 	t.Helper()
-	o := StreamOptions{Bind: "127.0.0.1:0", NodeID: id, TLS: identityOf(t, dir, id), Logger: slog.New(slog.DiscardHandler)}
+	o := StreamOptions{Bind: "127.0.0.1:0", NodeID: id, TLS: loadTLS(t, dir, id), Logger: slog.New(slog.DiscardHandler)}
 	if change != nil {
 		change(&o)
 	}
@@ -143,13 +143,12 @@ func listenAs(t *testing.T, dir, id string, change func(*StreamOptions)) *Stream
 	return l
 }
 
-// expect is a NodeOf that knows one node.
+// expect sets a NodeOf that returns id for every address.
 func expect(id string) func(*StreamOptions) {
 	return func(o *StreamOptions) { o.NodeOf = func(string) (string, bool) { return id, true } }
 }
 
-// echo accepts connections and returns what comes in on them, after the peer's
-// id and a colon.
+// echo serves connections by writing the peer's id and a colon, then echoing the input.
 func echo(t *testing.T, l net.Listener) {
 	var wg sync.WaitGroup
 	t.Cleanup(wg.Wait)
@@ -169,7 +168,7 @@ func echo(t *testing.T, l net.Listener) {
 	t.Cleanup(func() { l.Close() })
 }
 
-// talk says hello on c and returns the answer.
+// talk writes "hello" to c and returns the response.
 func talk(t *testing.T, c net.Conn) string {
 	t.Helper()
 	c.SetDeadline(time.Now().Add(10 * time.Second))
@@ -188,8 +187,8 @@ func talk(t *testing.T, c net.Conn) string {
 	return strings.TrimSpace(string(answer))
 }
 
-// works fails the test unless from reaches to, by both kinds of connection.
-func works(t *testing.T, from, to *StreamLayer, answer string) {
+// requireReachable fails the test unless both raft and HTTP connections work.
+func requireReachable(t *testing.T, from, to *StreamLayer, answer string) {
 	t.Helper()
 	address := to.Addr().String()
 	c, err := from.Dial(raft.ServerAddress(address), 10*time.Second)
@@ -213,8 +212,8 @@ func works(t *testing.T, from, to *StreamLayer, answer string) {
 	}
 }
 
-// openAndSecured runs f without certificates, where dir and peer are empty, and with those of n1 and n2 in dir; peer is
-// n2's id then.
+// openAndSecured runs f without and with TLS. With TLS, dir has certificates for n1 and n2, and
+// peer is "n2". Otherwise both are empty.
 func openAndSecured(t *testing.T, f func(t *testing.T, dir, peer string)) {
 	t.Helper()
 	for _, secure := range []bool{false, true} {
@@ -235,31 +234,31 @@ func TestStreamCarriesBothKinds(t *testing.T) {
 		echo(t, n1)
 		echo(t, n1.HTTPListener())
 		n2 := listenAs(t, dir, "n2", expect("n1"))
-		works(t, n2, n1, peer+":hello")
-		joining := listenAs(t, dir, "n2", nil) // knows nobody
-		works(t, joining, n1, peer+":hello")
+		requireReachable(t, n2, n1, peer+":hello")
+		joining := listenAs(t, dir, "n2", nil) // expects no particular node
+		requireReachable(t, joining, n1, peer+":hello")
 	})
 }
 
-// A stranger is a CA that makes certificates as MakeCerts does not.
-type stranger struct {
+// A testCA issues certificates that MakeCerts would not.
+type testCA struct {
 	t    *testing.T
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 }
 
-// strangerOf is the CA in dir.
-func strangerOf(t *testing.T, dir string) *stranger {
+// loadCA loads the CA in dir.
+func loadCA(t *testing.T, dir string) *testCA {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "ca.pem"), filepath.Join(dir, "ca-key.pem"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &stranger{t, pair.Leaf, pair.PrivateKey.(*ecdsa.PrivateKey)}
+	return &testCA{t, pair.Leaf, pair.PrivateKey.(*ecdsa.PrivateKey)}
 }
 
-// issue makes a certificate with names, and with what change makes of it.
-func (s *stranger) issue(change func(*x509.Certificate), names ...string) tls.Certificate {
+// issue creates a certificate for names. If set, change modifies its template.
+func (s *testCA) issue(change func(*x509.Certificate), names ...string) tls.Certificate {
 	s.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -282,34 +281,34 @@ func (s *stranger) issue(change func(*x509.Certificate), names ...string) tls.Ce
 	return tls.Certificate{Certificate: [][]byte{leaf.Raw}, PrivateKey: key, Leaf: leaf}
 }
 
-// posing makes a layer present cert, which it would itself refuse to load.
-func posing(l *StreamLayer, cert tls.Certificate) {
+// forceCert makes a layer present a certificate that it would refuse to load.
+func forceCert(l *StreamLayer, cert tls.Certificate) {
 	was := l.o.TLS.current.Load()
-	l.o.TLS.current.Store(&identity{id: was.id, cert: cert, roots: was.roots})
+	l.o.TLS.current.Store(&credentials{id: was.id, cert: cert, roots: was.roots})
 	l.o.TLS.checked.Store(time.Now().Add(time.Hour).UnixNano())
 }
 
 func TestStreamRefusesWrongCertificates(t *testing.T) {
 	dir, other := certDir(t, "n1", "n2"), certDir(t, "n2")
-	ca := strangerOf(t, dir)
+	ca := loadCA(t, dir)
 	ended := func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Hour) }
 	serverOnly := func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }
 	clientOnly := func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[1:] }
 	for name, c := range map[string]struct {
 		cert tls.Certificate
-		// What is said where n1 accepts it, and where n1 connects to it.
+		// Expected messages when n1 accepts the holder's connection, and when n1 dials the holder.
 		accepting, dialing []string
 	}{
-		"another CA": {strangerOf(t, other).issue(nil, "n2.harepost.internal"),
+		"another CA": {loadCA(t, other).issue(nil, "n2.harepost.internal"),
 			[]string{"unknown authority", "node=n1", "claims=n2", "from=127.0.0.1"}, []string{"unknown authority", `"n1"`, `"n2"`}},
 		"expired": {ca.issue(ended, "n2.harepost.internal"),
 			[]string{"expired", "node=n1", "claims=n2"}, []string{"expired", `"n1"`, `"n2"`}},
 		"of no node": {ca.issue(nil, "n2", "www.example.com"),
-			[]string{"for no node", "www.example.com"}, []string{"for no node", "www.example.com"}},
+			[]string{"names no node", "www.example.com"}, []string{"names no node", "www.example.com"}},
 		"of two nodes": {ca.issue(nil, "n2.harepost.internal", "n3.harepost.internal"),
 			[]string{"two nodes", "n3"}, []string{"two nodes", "n3"}},
 		"of all nodes": {ca.issue(nil, "*.harepost.internal"),
-			[]string{"no node id"}, []string{"no node id"}},
+			[]string{"not a valid node id"}, []string{"not a valid node id"}},
 		"for servers only": {ca.issue(serverOnly, "n2.harepost.internal"),
 			[]string{"incompatible key usage", "claims=n2"}, nil},
 		"for clients only": {ca.issue(clientOnly, "n2.harepost.internal"),
@@ -326,11 +325,11 @@ func TestStreamRefusesWrongCertificates(t *testing.T) {
 			bad := listenAs(t, dir, "n2", nil)
 			echo(t, bad)
 			echo(t, bad.HTTPListener())
-			posing(bad, c.cert)
+			forceCert(bad, c.cert)
 			_, err := bad.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second)
 			if c.accepting != nil {
 				if err == nil || !strings.Contains(err.Error(), "refused this node's certificate") {
-					t.Errorf("whoever dialed with it was told %v", err)
+					t.Errorf("dialing with the certificate returned %v", err)
 				}
 				book.waitFor(t, c.accepting...)
 			} else if err != nil {
@@ -342,13 +341,13 @@ func TestStreamRefusesWrongCertificates(t *testing.T) {
 			} else if c.dialing == nil && err != nil {
 				t.Error(err)
 			}
-			works(t, listenAs(t, dir, "n2", nil), n1, "n2:hello") // the others are well
+			requireReachable(t, listenAs(t, dir, "n2", nil), n1, "n2:hello") // valid nodes are not affected
 		})
 	}
 }
 
-// Who is at an address where raft expects another node is told to those that ask.
-func TestStreamAsksWhoeverIsThere(t *testing.T) {
+// Internal HTTP accepts any node at an address, while raft requires the expected node.
+func TestStreamChecksNodeIDOnlyForRaft(t *testing.T) {
 	noLeaks(t)
 	dir := certDir(t, "n1", "n2")
 	n1 := listenAs(t, dir, "n1", nil)
@@ -364,7 +363,7 @@ func TestStreamAsksWhoeverIsThere(t *testing.T) {
 		t.Errorf("node %q answers %q", PeerID(c), got)
 	}
 	if _, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second); err == nil || !strings.Contains(err.Error(), `for node "n1" and not for "n3"`) {
-		t.Errorf("raft connects, or is told %v", err)
+		t.Errorf("raft dial to the wrong node returned %v", err)
 	}
 }
 
@@ -380,12 +379,12 @@ func TestStreamRefusesNoCertificate(t *testing.T) {
 	defer c.Close()
 	c.Write([]byte{kindRaft})
 	if _, err := c.Read(make([]byte, 1)); err == nil || !strings.Contains(err.Error(), "certificate required") {
-		t.Errorf("told %v", err)
+		t.Errorf("read returned %v", err)
 	}
 	book.waitFor(t, "certificate")
 }
 
-// TestStreamOneSideWithoutTLS has both sides say what is wrong.
+// Both sides report the mismatch.
 func TestStreamOneSideWithoutTLS(t *testing.T) {
 	noLeaks(t)
 	dir := certDir(t, "n1")
@@ -416,7 +415,7 @@ func TestStreamRefusesGarbage(t *testing.T) {
 				t.Fatal(err)
 			}
 			if dir != "" && garbage == "r" {
-				c = tls.Client(c, identityOf(t, dir, "n2").client("n1")) // garbage of a member
+				c = tls.Client(c, loadTLS(t, dir, "n2").client("n1")) // garbage after a valid TLS handshake
 			}
 			c.SetDeadline(time.Now().Add(10 * time.Second))
 			io.WriteString(c, garbage)
@@ -428,14 +427,13 @@ func TestStreamRefusesGarbage(t *testing.T) {
 		if dir != "" {
 			book.waitFor(t, "does not speak TLS")
 		} else {
-			book.waitFor(t, "does not speak as a node does")
+			book.waitFor(t, "does not speak the cluster protocol")
 		}
-		works(t, listenAs(t, dir, "n2", nil), n1, peer+":hello")
+		requireReachable(t, listenAs(t, dir, "n2", nil), n1, peer+":hello")
 	})
 }
 
-// TestStreamSlowHandshakes has two hundred who connect and do not go on, while
-// others are let in. The timeout is out of reach: it is not what saves them.
+// Two hundred stalled handshakes do not block valid nodes, even without the handshake timeout.
 func TestStreamSlowHandshakes(t *testing.T) {
 	noLeaks(t)
 	dir := certDir(t, "n1", "n2")
@@ -459,24 +457,24 @@ func TestStreamSlowHandshakes(t *testing.T) {
 			c.Write([]byte{tlsHandshakeRecord, 3}) // the beginning of a record
 		}
 		if i%10 == 0 {
-			works(t, n2, n1, "n2:hello")
+			requireReachable(t, n2, n1, "n2:hello")
 		}
 	}
-	works(t, n2, n1, "n2:hello")
+	requireReachable(t, n2, n1, "n2:hello")
 	n1.mu.Lock()
 	pending := len(n1.pending)
 	n1.mu.Unlock()
 	if pending > 64 {
-		t.Errorf("%d handshakes are under way", pending)
+		t.Errorf("%d handshakes are in progress", pending)
 	}
-	// The first of them were cut off.
+	// The oldest handshakes were evicted.
 	slow[0].SetReadDeadline(time.Now().Add(10 * time.Second))
 	if _, err := slow[0].Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the first is still connected: %v", err)
 	}
 }
 
-func TestStreamHandshakeEnds(t *testing.T) {
+func TestStreamHandshakeTimesOut(t *testing.T) {
 	noLeaks(t)
 	for _, dir := range []string{"", certDir(t, "n1")} {
 		var book logBook
@@ -491,7 +489,7 @@ func TestStreamHandshakeEnds(t *testing.T) {
 		defer c.Close()
 		c.SetReadDeadline(time.Now().Add(10 * time.Second))
 		if _, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("who says nothing is still connected: %v", err)
+			t.Errorf("a silent client is still connected: %v", err)
 		}
 		book.waitFor(t, "did not finish within 10ms")
 	}
@@ -511,7 +509,7 @@ func TestStreamBounds(t *testing.T) {
 		}
 		conns = append(conns, c)
 	}
-	// The dialer is told before the acceptor counts: take them all first.
+	// Dial returns before the acceptor counts the connection, so accept them all first.
 	for range 3 {
 		c, err := n1.Accept()
 		if err != nil {
@@ -520,7 +518,7 @@ func TestStreamBounds(t *testing.T) {
 		defer c.Close()
 	}
 	if c, err := n2.Dial(address, 10*time.Second); err == nil {
-		t.Errorf("a fourth connection was let in: %v", c)
+		t.Errorf("a fourth connection was accepted: %v", c)
 	}
 	book.waitFor(t, "too many")
 	for _, c := range conns {
@@ -529,7 +527,7 @@ func TestStreamBounds(t *testing.T) {
 	}
 }
 
-// TestStreamQueueFull closes who would wait behind too many others.
+// A connection is closed if too many are waiting for Accept.
 func TestStreamQueueFull(t *testing.T) {
 	noLeaks(t)
 	n1 := listenAs(t, "", "n1", nil)
@@ -543,10 +541,10 @@ func TestStreamQueueFull(t *testing.T) {
 		defer c.Close()
 	}
 	if _, err := n2.DialHTTP(t.Context(), address); err == nil {
-		// Told before the one before it was queued; the next is not.
+		// The previous connection was not queued yet. The next dial must fail.
 		_, err = n2.DialHTTP(t.Context(), address)
 		if err == nil {
-			t.Error("there is no end to the queue")
+			t.Error("the queue is unbounded")
 		}
 	}
 	c, err := n2.Dial(raft.ServerAddress(address), 10*time.Second)
@@ -582,7 +580,7 @@ func TestStreamWithoutTLSIsLoopbackOnly(t *testing.T) {
 	} {
 		o := StreamOptions{Bind: c.bind, Advertise: c.advertise, NodeID: "n1", Logger: slog.New(slog.DiscardHandler)}
 		if c.secure {
-			o.TLS = identityOf(t, dir, "n1")
+			o.TLS = loadTLS(t, dir, "n1")
 		}
 		l, err := Listen(o)
 		if err == nil {
@@ -592,7 +590,7 @@ func TestStreamWithoutTLSIsLoopbackOnly(t *testing.T) {
 			t.Errorf("bind %q, advertise %q, tls %v: %v, want %q", c.bind, c.advertise, c.secure, err, c.want)
 		}
 	}
-	if _, err := Listen(StreamOptions{Bind: "127.0.0.1:0", NodeID: "n2", TLS: identityOf(t, dir, "n1")}); err == nil || !strings.Contains(err.Error(), `for node "n1"`) {
+	if _, err := Listen(StreamOptions{Bind: "127.0.0.1:0", NodeID: "n2", TLS: loadTLS(t, dir, "n1")}); err == nil || !strings.Contains(err.Error(), `for node "n1"`) {
 		t.Errorf("with another node's certificate: %v", err)
 	}
 	n1 := listenAs(t, "", "n1", nil)
@@ -629,7 +627,7 @@ func TestStreamReloadsCertificates(t *testing.T) {
 	echo(t, n1)
 	echo(t, n1.HTTPListener())
 	n2 := listenAs(t, dir, "n2", func(o *StreamOptions) { o.TLS = load("n2"); expect("n1")(o) })
-	works(t, n2, n1, "n2:hello")
+	requireReachable(t, n2, n1, "n2:hello")
 	old, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second)
 	if err != nil {
 		t.Fatal(err)
@@ -646,29 +644,29 @@ func TestStreamReloadsCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// Half of a change is not one: the old goes on.
+	// While only some files are replaced, the old certificate stays in use.
 	copyFile("n1.pem")
 	now.Add(2)
-	works(t, n2, n1, "n2:hello")
+	requireReachable(t, n2, n1, "n2:hello")
 	book.waitFor(t, "the new cluster certificate cannot be used")
 	for _, name := range []string{"n1-key.pem", "n2.pem", "n2-key.pem", "ca.pem"} {
 		copyFile(name)
 	}
 	now.Add(2)
-	works(t, n2, n1, "n2:hello")
+	requireReachable(t, n2, n1, "n2:hello")
 	book.waitFor(t, "the cluster certificate was replaced")
 	if n1.o.TLS.NotAfter().IsZero() {
-		t.Error("the new certificate has no end")
+		t.Error("the new certificate has no expiry")
 	}
 	if got := talk(t, old); got != "n2:hello" {
 		t.Errorf("the connection from before: %q", got)
 	}
-	// Who has the old CA's is out now.
+	// A certificate from another CA is refused.
 	stranger := listenAs(t, certDir(t, "n2"), "n2", nil)
 	if _, err := stranger.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second); err == nil {
-		t.Error("a certificate of another CA was let in")
+		t.Error("a certificate of another CA was accepted")
 	}
-	// Another node's certificate is no replacement.
+	// Another node's certificate is not loaded.
 	for _, suffix := range []string{".pem", "-key.pem"} {
 		text, _ := os.ReadFile(filepath.Join(next, "n2"+suffix))
 		if err := os.WriteFile(filepath.Join(dir, "n1"+suffix), text, 0o600); err != nil {
@@ -676,15 +674,15 @@ func TestStreamReloadsCertificates(t *testing.T) {
 		}
 	}
 	now.Add(2)
-	works(t, n2, n1, "n2:hello")
+	requireReachable(t, n2, n1, "n2:hello")
 	book.waitFor(t, `\"n2\" and not for \"n1\"`)
 	os.Remove(filepath.Join(dir, "ca.pem"))
 	now.Add(2)
-	works(t, n2, n1, "n2:hello")
+	requireReachable(t, n2, n1, "n2:hello")
 	book.waitFor(t, "cannot be read, the old one stays in use")
 }
 
-// TestStreamClose closes a layer with everything under way.
+// Close interrupts handshakes, queued connections, reads and accepts.
 func TestStreamClose(t *testing.T) {
 	openAndSecured(t, func(t *testing.T, dir, _ string) {
 		n1, n2 := listenAs(t, dir, "n1", nil), listenAs(t, dir, "n2", nil)
@@ -715,7 +713,7 @@ func TestStreamClose(t *testing.T) {
 			func() error { _, err := dialed.Read(make([]byte, 1)); return err },
 		} {
 			wg.Go(func() {
-				for wait() == nil { // the second listener has one that is queued
+				for wait() == nil { // the HTTP listener may return its queued connection first
 				}
 			})
 		}
@@ -735,7 +733,7 @@ func TestStreamClose(t *testing.T) {
 	})
 }
 
-// TestStreamHTTPCloses leaves raft its connections.
+// Closing the HTTP listener does not affect raft.
 func TestStreamHTTPCloses(t *testing.T) {
 	noLeaks(t)
 	n1, n2 := listenAs(t, "", "n1", nil), listenAs(t, "", "n2", nil)
@@ -743,7 +741,7 @@ func TestStreamHTTPCloses(t *testing.T) {
 	n1.HTTPListener().Close()
 	n1.HTTPListener().Close()
 	if _, err := n2.DialHTTP(t.Context(), n1.Addr().String()); err == nil {
-		t.Error("internal HTTP is let in")
+		t.Error("internal HTTP is accepted")
 	}
 	if _, err := n1.HTTPListener().Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("accepts: %v", err)
@@ -756,9 +754,9 @@ func TestStreamHTTPCloses(t *testing.T) {
 	talk(t, c)
 }
 
-func TestStreamDialEnds(t *testing.T) {
+func TestStreamDialCanBeInterrupted(t *testing.T) {
 	noLeaks(t)
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // connects, and says nothing
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // never responds
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -780,27 +778,27 @@ func TestStreamDialEnds(t *testing.T) {
 	}
 }
 
-func TestRareLog(t *testing.T) {
+func TestLimitedLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var book logBook
-		r := newRareLog(book.logger())
+		r := newLimitedLog(book.logger())
 		for range 5 {
 			r.warn("a", "first")
 		}
 		r.warn("b", "second")
-		time.Sleep(rareLogPause)
+		time.Sleep(logInterval)
 		r.warn("a", "first")
 		text := book.text.String()
 		if strings.Count(text, "first") != 2 || strings.Count(text, "second") != 1 || !strings.Contains(text, "left_out=4") {
 			t.Errorf("logged:\n%s", text)
 		}
-		for i := range 10 * rareLogKinds {
+		for i := range 10 * maxLogKinds {
 			r.warn(fmt.Sprint(i), "flood")
 		}
-		if n := len(r.kinds); n > rareLogKinds+1 {
+		if n := len(r.kinds); n > maxLogKinds+1 {
 			t.Errorf("%d kinds are kept", n)
 		}
-		if n := strings.Count(book.text.String(), "flood"); n > rareLogKinds+1 {
+		if n := strings.Count(book.text.String(), "flood"); n > maxLogKinds+1 {
 			t.Errorf("%d lines of a flood", n)
 		}
 	})
@@ -819,7 +817,7 @@ func TestValidNodeID(t *testing.T) {
 	}
 }
 
-// record is a state machine that keeps what was applied.
+// record is a state machine that collects the applied entries.
 type record struct {
 	mu      sync.Mutex
 	applied []string
@@ -866,7 +864,7 @@ func TestStreamCarriesRaft(t *testing.T) {
 		for _, id := range ids {
 			config := raft.DefaultConfig()
 			config.LocalID = raft.ServerID(id)
-			config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second // also on a busy machine
+			config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second // long enough for a busy machine
 			config.Logger = hclog.NewNullLogger()
 			config.NoLegacyTelemetry = true
 			transport := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -933,7 +931,7 @@ func TestStreamCarriesRaft(t *testing.T) {
 	})
 }
 
-// pemOf is used where a test writes files that MakeCerts would not.
+// pemOf encodes a certificate and its key as PEM.
 func pemOf(t *testing.T, cert tls.Certificate) (certText, keyText []byte) {
 	t.Helper()
 	key, err := x509.MarshalPKCS8PrivateKey(cert.PrivateKey)
@@ -944,15 +942,15 @@ func pemOf(t *testing.T, cert tls.Certificate) (certText, keyText []byte) {
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})
 }
 
-// TestLoadClusterTLSRefuses what other nodes would refuse later.
+// LoadClusterTLS rejects certificates that other nodes would refuse.
 func TestLoadClusterTLSRefuses(t *testing.T) {
 	dir, other := certDir(t, "n1"), certDir(t, "n1")
-	ca := strangerOf(t, dir)
+	ca := loadCA(t, dir)
 	for name, c := range map[string]struct {
 		cert tls.Certificate
 		want string
 	}{
-		"another CA":    {strangerOf(t, other).issue(nil, "n1.harepost.internal"), "unknown authority"},
+		"another CA":    {loadCA(t, other).issue(nil, "n1.harepost.internal"), "unknown authority"},
 		"expired":       {ca.issue(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }, "n1.harepost.internal"), "expired"},
 		"no node":       {ca.issue(nil, "n1"), "no node"},
 		"one direction": {ca.issue(func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }, "n1.harepost.internal"), "key usage"},
@@ -976,9 +974,8 @@ func TestLoadClusterTLSRefuses(t *testing.T) {
 	}
 }
 
-// Whoever reads off a connection of raft's does not wait for ever for one who has begun to say something and is
-// frozen; a connection of HTTP has bounds of its own.
-func TestASilentConnectionOfRaftIsGivenUp(t *testing.T) {
+// A read on a raft connection times out if the sender freezes in the middle of a message.
+func TestSilentRaftConnectionTimesOut(t *testing.T) {
 	openAndSecured(t, func(t *testing.T, dir, _ string) {
 		n1 := listenAs(t, dir, "n1", func(o *StreamOptions) { o.IdleTimeout = 100 * time.Millisecond })
 		n2 := listenAs(t, dir, "n2", nil)

@@ -15,11 +15,11 @@ type peerConn struct {
 	net.Conn // the socket, or tls
 	socket   *socket
 	tls      *tls.Conn // nil without TLS
-	peer     string    // the node id that its certificate proves; empty without TLS
+	peer     string    // the node id in the peer's certificate; empty without TLS
 
 	layer    *StreamLayer
-	idle     time.Duration // a read waits no longer; 0: without end
-	accepted bool          // and not dialed; written before others have the connection
+	idle     time.Duration // timeout of each read; 0 means none
+	accepted bool          // inbound; set before the connection is shared
 	closed   atomic.Bool
 }
 
@@ -33,12 +33,12 @@ func newPeerConn(l *StreamLayer, c *net.TCPConn) (*peerConn, error) {
 	return &peerConn{Conn: s, socket: s, layer: l}, nil
 }
 
-// secureAccepted makes the handshake of a connection that was accepted.
+// secureAccepted performs the server's TLS handshake.
 func (p *peerConn) secureAccepted(config *tls.Config) error {
 	return p.secure(tls.Server(p.socket, config))
 }
 
-// secureDialed makes the handshake of a connection that was dialed.
+// secureDialed performs the client's TLS handshake.
 func (p *peerConn) secureDialed(config *tls.Config) error {
 	return p.secure(tls.Client(p.socket, config))
 }
@@ -55,7 +55,7 @@ func (p *peerConn) secure(c *tls.Conn) error {
 	return nil
 }
 
-// Read reads as net.Conn says, and for no longer than idle.
+// Read implements net.Conn with the idle timeout.
 func (p *peerConn) Read(b []byte) (int, error) {
 	if p.idle > 0 {
 		if err := p.SetReadDeadline(time.Now().Add(p.idle)); err != nil {
@@ -65,13 +65,11 @@ func (p *peerConn) Read(b []byte) (int, error) {
 	return p.Conn.Read(b)
 }
 
-// PeerID returns the id of the node at the other end, as its certificate proves
-// it. It is empty without TLS, where nobody proves anything.
+// PeerID returns the node id in the peer's certificate, or "" without TLS.
 func (p *peerConn) PeerID() string { return p.peer }
 
-// PeerID returns the id of the node at the other end of a connection of a
-// StreamLayer's, as its certificate proves it. It is empty without TLS, and for
-// connections that come from elsewhere.
+// PeerID returns the node id in the certificate of c's peer. It returns "" without TLS, or if c
+// does not come from a StreamLayer.
 func PeerID(c net.Conn) string {
 	if p, ok := c.(interface{ PeerID() string }); ok {
 		return p.PeerID()
@@ -79,9 +77,8 @@ func PeerID(c net.Conn) string {
 	return ""
 }
 
-// Close closes the connection and takes no longer than farewell: over TLS it
-// says so to the other side if the socket takes it, so that a close can be told
-// from a connection that broke. It may be called again.
+// Close closes the connection within closeTimeout. With TLS it tries to send a close alert, so that
+// the peer can distinguish a close from a failure. It may be called more than once.
 func (p *peerConn) Close() error {
 	if !p.closed.CompareAndSwap(false, true) {
 		return nil
@@ -90,20 +87,16 @@ func (p *peerConn) Close() error {
 	err := p.Conn.Close()
 	p.layer.forget(p)
 	if p.tls != nil {
-		// The alert may not have got out, and crypto/tls makes an error of it.
-		// The connection is closed, and that is all that was asked for.
+		// crypto/tls returns an error if the alert was not sent, but the connection is closed
+		// anyway.
 		return nil
 	}
 	return err
 }
 
-// fresh reports whether a connection that waits for a request can carry one:
-// the other side has neither closed it nor said anything. There is nothing
-// innocent that it could have said: servers give no session tickets.
-//
-// What crypto/tls has taken from the socket before is asked for as well, by a
-// read that must not wait.
-func (p *peerConn) fresh() bool {
+// reusable reports whether an idle connection is open and has no unread data. Any data is a fault,
+// since servers send no session tickets. A non-blocking read also checks crypto/tls's buffer.
+func (p *peerConn) reusable() bool {
 	if !p.socket.quiet() {
 		return false
 	}
@@ -117,18 +110,16 @@ func (p *peerConn) fresh() bool {
 	return errors.Is(err, tcp.ErrWouldBlock)
 }
 
-// farewell bounds what closing a connection takes where its buffer is full.
-// crypto/tls would wait for 5 s.
-const farewell = 100 * time.Millisecond
+// closeTimeout bounds Close when the send buffer is full. crypto/tls would wait for 5 s.
+const closeTimeout = 100 * time.Millisecond
 
-// socket is a TCP connection that can also be read without waiting, and knows
-// how much was sent.
+// A socket is a TCP connection that supports non-blocking reads and counts the bytes sent.
 type socket struct {
 	*tcp.Conn
-	closing atomic.Bool  // write deadlines are at most a farewell away
+	closing atomic.Bool  // caps write deadlines at closeTimeout
 	sent    atomic.Int64 // bytes handed to the kernel
-	noWait  bool         // Read returns tcp.ErrWouldBlock instead of waiting; the reader's
-	back    []byte       // what first took, for Read to give again; the reader's
+	noWait  bool         // makes Read return tcp.ErrWouldBlock instead of waiting; owned by the reader
+	peeked  []byte       // the byte from peekByte, for the next Read; owned by the reader
 
 	// The arguments and results of receive. They belong to the reader.
 	receive func(fd uintptr)
@@ -138,53 +129,52 @@ type socket struct {
 	errno   error
 }
 
-// first waits for the first byte, which Read will give again.
-func (s *socket) first() (byte, error) {
+// peekByte waits for the first byte without consuming it.
+func (s *socket) peekByte() (byte, error) {
 	b := make([]byte, 1)
 	if _, err := s.Conn.Read(b); err != nil {
 		return 0, err
 	}
-	s.back = b
+	s.peeked = b
 	return b[0], nil
 }
 
-// Read reads as net.Conn says, unless noWait is set.
+// Read implements net.Conn. It does not block if noWait is set.
 func (s *socket) Read(b []byte) (int, error) {
-	if len(s.back) > 0 {
-		n := copy(b, s.back)
-		s.back = s.back[n:]
+	if len(s.peeked) > 0 {
+		n := copy(b, s.peeked)
+		s.peeked = s.peeked[n:]
 		return n, nil
 	}
 	if s.noWait && len(b) > 0 {
-		return s.now(b, false)
+		return s.readNow(b, false)
 	}
 	return s.Conn.Read(b)
 }
 
-// Write writes as net.Conn says.
+// Write implements net.Conn.
 func (s *socket) Write(b []byte) (int, error) {
 	n, err := s.Conn.Write(b)
 	s.sent.Add(int64(n))
 	return n, err
 }
 
-// SetWriteDeadline is as net.Conn says, but soon once the connection is being
-// closed: tls.Conn sets one of its own then.
+// SetWriteDeadline implements net.Conn. During Close it shortens the deadline that tls.Conn sets.
 func (s *socket) SetWriteDeadline(t time.Time) error {
-	if soon := time.Now().Add(farewell); s.closing.Load() && (t.IsZero() || t.After(soon)) {
+	if soon := time.Now().Add(closeTimeout); s.closing.Load() && (t.IsZero() || t.After(soon)) {
 		t = soon
 	}
 	return s.Conn.SetWriteDeadline(t)
 }
 
-// quiet reports whether there is nothing to read: no byte, no end, no error.
+// quiet reports whether a read would block.
 func (s *socket) quiet() bool {
 	var b [1]byte
-	_, err := s.now(b[:], true)
+	_, err := s.readNow(b[:], true)
 	return err == tcp.ErrWouldBlock
 }
 
-func (s *socket) now(b []byte, peek bool) (int, error) {
+func (s *socket) readNow(b []byte, peek bool) (int, error) {
 	s.into, s.peek, s.n, s.errno = b, peek, 0, nil
 	err := s.Control(s.receive)
 	s.into = nil

@@ -10,18 +10,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// dialTimeout is for who gives none.
+// dialTimeout is the default timeout of a dial.
 const dialTimeout = 10 * time.Second
 
-// keepAlive finds a connection whose other side is gone, machine and all, in
-// half a minute, where nothing is under way that would find it sooner.
+// keepAlive detects within 30 s that the machine behind an idle connection has died.
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
 
-// longAgo is a deadline that ends reads and writes under way.
+// longAgo is a deadline that interrupts blocked reads and writes.
 var longAgo = time.Unix(1, 0)
 
-// Dial connects to the raft of the node at address, handshake included, within
-// timeout.
+// Dial opens a raft connection to address. The timeout includes the handshake.
 func (l *StreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	if timeout <= 0 {
 		timeout = dialTimeout
@@ -35,8 +33,7 @@ func (l *StreamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	return p, nil
 }
 
-// DialHTTP connects to the internal HTTP server of the node at address. When it
-// returns an error, the node has not heard of any request.
+// DialHTTP connects to the internal HTTP server at address. On an error, no request was sent.
 func (l *StreamLayer) DialHTTP(ctx context.Context, address string) (net.Conn, error) {
 	p, err := l.dialHTTP(ctx, address)
 	if err != nil {
@@ -55,7 +52,7 @@ func (l *StreamLayer) dialHTTP(ctx context.Context, address string) (*peerConn, 
 
 // dial connects to address for kind. ctx has a deadline, and ends with the layer.
 func (l *StreamLayer) dial(ctx context.Context, address string, kind byte) (*peerConn, error) {
-	want := "" // internal HTTP asks who is there
+	want := "" // internal HTTP accepts any node
 	if kind == kindRaft {
 		want, _ = l.o.NodeOf(address)
 	}
@@ -83,7 +80,7 @@ func (l *StreamLayer) connect(ctx context.Context, address, want string, kind by
 	if err != nil {
 		return nil, err
 	}
-	p, err := l.introduce(ctx, c.(*net.TCPConn), want, kind)
+	p, err := l.dialHandshake(ctx, c.(*net.TCPConn), want, kind)
 	if err != nil {
 		c.Close()
 		if ctx.Err() != nil {
@@ -94,9 +91,9 @@ func (l *StreamLayer) connect(ctx context.Context, address, want string, kind by
 	return p, nil
 }
 
-// introduce makes the dialing side of a handshake with the node want, or any
-// if want is empty.
-func (l *StreamLayer) introduce(ctx context.Context, c *net.TCPConn, want string, kind byte) (*peerConn, error) {
+// dialHandshake performs the client side of the handshake. It requires the node want, unless want
+// is empty.
+func (l *StreamLayer) dialHandshake(ctx context.Context, c *net.TCPConn, want string, kind byte) (*peerConn, error) {
 	stop := context.AfterFunc(ctx, func() { c.SetDeadline(longAgo) })
 	defer stop()
 	p, err := newPeerConn(l, c)
@@ -119,7 +116,7 @@ func (l *StreamLayer) introduce(ctx context.Context, c *net.TCPConn, want string
 		if l.o.TLS == nil && answer[0] == wantsTLS {
 			return nil, errServerHasTLS
 		}
-		return nil, fmt.Errorf("%w: it answers with the byte %#x", errNotANode, answer[0])
+		return nil, fmt.Errorf("%w: it responded with the byte %#x", errNotANode, answer[0])
 	}
 	if !stop() {
 		return nil, context.Cause(ctx)
@@ -127,8 +124,7 @@ func (l *StreamLayer) introduce(ctx context.Context, c *net.TCPConn, want string
 	return p, nil
 }
 
-// loopbackOnly refuses to connect to other machines. What a name stands for is
-// known here.
+// loopbackOnly refuses to connect to other machines. It runs after name resolution.
 func loopbackOnly(_, address string, _ syscall.RawConn) error {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil || !loopback(host) {

@@ -18,24 +18,23 @@ import (
 	"github.com/harepost/harepost/internal/syserr"
 )
 
-// Why a handshake failed, where no error of others says it.
+// Handshake errors.
 var (
 	errPeerHasTLS   = errors.New("it speaks TLS, and this node has no certificates (--cluster-cert, --cluster-key, --cluster-ca)")
 	errServerHasTLS = errors.New("it wants TLS, and this node has no certificates (--cluster-cert, --cluster-key, --cluster-ca)")
-	errNotANode     = errors.New("it does not speak as a node does")
-	errPeerHasNone  = errors.New("it does not speak TLS: has it no certificates?")
+	errNotANode     = errors.New("it does not speak the cluster protocol")
+	errPeerLacksTLS = errors.New("it does not speak TLS: check that it has cluster certificates")
 	errNotServing   = errors.New("internal HTTP is not served any more")
 	errQueueFull    = errors.New("too many connections wait to be accepted")
 )
 
-// refused logs a connection from ip that did not get through its handshake,
-// naming both ends.
-func (l *StreamLayer) refused(ip netip.Addr, err error) {
+// logRefused logs a failed handshake from ip.
+func (l *StreamLayer) logRefused(ip netip.Addr, err error) {
 	switch {
 	case errors.Is(err, io.EOF):
-		return // a port that is looked at, as health checks do
+		return // a port probe, such as a health check
 	case errors.Is(err, errNotServing):
-		return // shutting down; the other side is told by its dial
+		return // shutting down; the dialer reports the error
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		err = fmt.Errorf("it did not finish within %s", l.o.HandshakeTimeout)
 	}
@@ -43,7 +42,7 @@ func (l *StreamLayer) refused(ip netip.Addr, err error) {
 		"node", l.o.NodeID, "from", ip, "claims", claimed(err), "error", err)
 }
 
-// claimed is the node id that a certificate has which was not believed.
+// claimed returns the node id in a rejected certificate.
 func claimed(err error) string {
 	if e, ok := errors.AsType[*wrongNodeError](err); ok {
 		return e.got
@@ -62,16 +61,15 @@ func claimedID(chain []*x509.Certificate) string {
 	return id
 }
 
-// explainDial says what an error in the dialing side of a handshake means. p
-// has got as far as it has got.
+// explainDial adds the likely cause to an error of the client's handshake.
 func (l *StreamLayer) explainDial(p *peerConn, err error) error {
 	var record tls.RecordHeaderError
 	var op *net.OpError
 	switch {
 	case errors.As(err, &record):
-		return errPeerHasNone
+		return errPeerLacksTLS
 	case errors.As(err, &op) && op.Op == "remote error":
-		return fmt.Errorf("it refused this node's certificate (node %q, ends %s): %w",
+		return fmt.Errorf("it refused this node's certificate (node %q, expires %s): %w",
 			l.o.TLS.NodeID(), l.o.TLS.NotAfter().UTC().Format(time.RFC3339), err)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), syserr.Is(err, syscall.ECONNRESET), syserr.Is(err, syscall.EPIPE):
 		return fmt.Errorf("it closed the connection in the handshake, its log may say why: %w", err)
@@ -82,68 +80,67 @@ func (l *StreamLayer) explainDial(p *peerConn, err error) error {
 	return err
 }
 
-// rareLog logs what peers can bring about as often as they like: of one kind,
-// one line in rareLogPause, which tells how many were left out.
-type rareLog struct {
+// A limitedLog rate-limits warnings that peers can trigger. It logs each kind once per logInterval,
+// with the number of suppressed warnings.
+type limitedLog struct {
 	log *slog.Logger
 	now func() time.Time
 
 	mu    sync.Mutex
-	kinds map[string]*rareKind // at most rareLogKinds, and one for all others
+	kinds map[string]*logKind // at most maxLogKinds, plus one shared by all further kinds
 }
 
 const (
-	rareLogPause = 30 * time.Second
-	rareLogKinds = 128
+	logInterval = 30 * time.Second
+	maxLogKinds = 128
 )
 
-type rareKind struct {
-	said time.Time
-	left int // out, since
+type logKind struct {
+	loggedAt   time.Time
+	suppressed int // since loggedAt
 }
 
-func newRareLog(log *slog.Logger) *rareLog {
-	return &rareLog{log: log, now: time.Now, kinds: make(map[string]*rareKind)}
+func newLimitedLog(log *slog.Logger) *limitedLog {
+	return &limitedLog{log: log, now: time.Now, kinds: make(map[string]*logKind)}
 }
 
-func (r *rareLog) warn(kind, text string, args ...any) {
-	left, say := r.may(kind)
-	if !say {
+func (r *limitedLog) warn(kind, text string, args ...any) {
+	suppressed, ok := r.allow(kind)
+	if !ok {
 		return
 	}
-	if left > 0 {
-		args = append(args, "left_out", left)
+	if suppressed > 0 {
+		args = append(args, "left_out", suppressed)
 	}
 	r.log.Warn(text, args...)
 }
 
-// may reports whether kind may be said now, and how often it was not since it
-// last was.
-func (r *rareLog) may(kind string) (left int, say bool) {
+// allow reports whether to log kind now, and how many warnings of that kind were suppressed.
+func (r *limitedLog) allow(kind string) (suppressed int, ok bool) {
 	now := r.now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := r.kinds[kind]
-	if k == nil && len(r.kinds) >= rareLogKinds {
+	if k == nil && len(r.kinds) >= maxLogKinds {
 		for name, k := range r.kinds {
-			if now.Sub(k.said) >= rareLogPause {
+			if now.Sub(k.loggedAt) >= logInterval {
 				delete(r.kinds, name)
 			}
 		}
-		if len(r.kinds) >= rareLogKinds {
+		if len(r.kinds) >= maxLogKinds {
 			kind = ""
 			k = r.kinds[kind]
 		}
 	}
 	if k == nil {
-		r.kinds[kind] = &rareKind{said: now}
+		r.kinds[kind] = &logKind{loggedAt: now}
 		return 0, true
 	}
-	if now.Sub(k.said) < rareLogPause {
-		k.left++
+	if now.Sub(k.loggedAt) < logInterval {
+		k.suppressed++
 		return 0, false
 	}
-	left = k.left
-	k.said, k.left = now, 0
-	return left, true
+	suppressed = k.suppressed
+	k.loggedAt, k.suppressed = now, 0
+	return suppressed, true
 }

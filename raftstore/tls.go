@@ -16,28 +16,27 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// nodeDomain ends the name that makes a certificate one of a node: node n1 has
-// n1.harepost.internal. Nothing resolves it.
+// nodeDomain is the suffix of the DNS name that identifies a node in its certificate, as in
+// n1.harepost.internal. The name is never resolved.
 const nodeDomain = ".harepost.internal"
 
 // maxNodeID is the length of a DNS label.
 const maxNodeID = 63
 
-// ValidNodeID returns an error that says what a node id is, unless id is one.
+// ValidNodeID returns an error unless id is a lower-case DNS label.
 func ValidNodeID(id string) error {
 	ok := id != "" && len(id) <= maxNodeID && id[0] != '-' && id[len(id)-1] != '-'
 	for _, c := range []byte(id) {
 		ok = ok && (c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '-')
 	}
 	if !ok {
-		return fmt.Errorf("raftstore: %q is no node id: give 1 to %d of a-z, 0-9 and '-', not '-' at either end", id, maxNodeID)
+		return fmt.Errorf("raftstore: %q is not a valid node id: give 1 to %d of a-z, 0-9 and '-', not '-' at either end", id, maxNodeID)
 	}
 	return nil
 }
 
-// nodeIDOf returns the node that a certificate is for. It has to have exactly
-// one name of nodeDomain: without one it was made for something else, and with
-// two its holder could pose as either.
+// nodeIDOf returns the node id in a certificate. It requires exactly one name in nodeDomain,
+// because the holder of two could pose as either node.
 func nodeIDOf(chain []*x509.Certificate) (string, error) {
 	if len(chain) == 0 {
 		return "", errors.New("no certificate")
@@ -57,67 +56,63 @@ func nodeIDOf(chain []*x509.Certificate) (string, error) {
 		found = id
 	}
 	if found == "" {
-		return "", fmt.Errorf("the certificate is for no node: its alternative names need one as n1%s, it has %q", nodeDomain, chain[0].DNSNames)
+		return "", fmt.Errorf("the certificate names no node: it needs an alternative name like n1%s, but has %q", nodeDomain, chain[0].DNSNames)
 	}
 	return found, nil
 }
 
-// wrongNodeError is the certificate of another node than was expected.
+// A wrongNodeError reports a certificate for an unexpected node.
 type wrongNodeError struct{ got, want string }
 
 func (e *wrongNodeError) Error() string {
 	return fmt.Sprintf("the certificate is for node %q and not for %q", e.got, e.want)
 }
 
-// ClusterTLSFiles name the PEM files of a node: its certificate (with those
-// between it and the CA, if any), its key, and the certificates of the CA.
+// ClusterTLSFiles names a node's PEM files: its certificate with any intermediates, its key, and
+// the CA's certificates.
 type ClusterTLSFiles struct{ Cert, Key, CA string }
 
-// checkFiles is how often, at most, the files are looked at; pemBytes bounds
-// each.
+// reloadInterval is the minimum time between reads of the files. pemBytes bounds each file.
 const (
-	checkFiles = time.Second
-	pemBytes   = 1 << 20
+	reloadInterval = time.Second
+	pemBytes       = 1 << 20
 )
 
-// ClusterTLS is what a node proves its id by, and knows others by. Every node
-// holds a certificate of the cluster's own CA for both client and server use,
-// whose names include <id>.harepost.internal. Whoever holds one is a member: the
-// CA should make certificates for nothing else.
+// ClusterTLS holds a node's credentials for mutual TLS. Each node has a certificate from the
+// cluster's CA for client and server use, with the name <id>.harepost.internal. Any holder of such
+// a certificate can connect, so the CA should sign nothing else.
 //
-// The files are read again when they change: once a second at most, a handshake
-// reads all three and compares what they hold. What cannot be used (one file is
-// new and the other not yet, another node's certificate, one that has expired)
-// leaves the old in use; that is logged once for every such content, which is tried
-// again all the same: the time of a certificate may be still to come. Connections
-// there are go on as they are. No goroutine watches.
+// A handshake rereads the files at most once a second; there is no watcher goroutine. If the new
+// content is unusable (partly replaced, expired, or for another node), the old credentials stay in
+// use. That is logged once per content, but retried, because a certificate may not be valid yet.
+// Established connections are not affected.
 type ClusterTLS struct {
 	files ClusterTLSFiles
-	id    string // what the first certificate was for; others are refused
+	id    string // the node of the first certificate; replacements must match
 	log   *slog.Logger
 	now   func() time.Time
 
-	current atomic.Pointer[identity]
-	checked atomic.Int64 // Unix nanoseconds of the last look
+	current atomic.Pointer[credentials]
+	checked atomic.Int64 // time of the last read, in Unix nanoseconds
 
-	mu   sync.Mutex        // held by the handshake that reads the files
-	used [sha256.Size]byte // what current is of
-	seen [sha256.Size]byte // what was there the last time
-	lost bool              // the files could not be read the last time
+	mu         sync.Mutex        // held by the handshake that reads the files
+	used       [sha256.Size]byte // digest of the files in use
+	seen       [sha256.Size]byte // digest of the files read last
+	unreadable bool              // the last read failed
 
-	warnAt time.Time // next, of the end; WarnOfEnd's
+	warnAt time.Time // earliest time of the next expiry warning; owned by WarnOfEnd
 }
 
-// identity is what the files held at one moment.
-type identity struct {
-	id    string
-	cert  tls.Certificate
-	roots *x509.CertPool
-	ends  time.Time // the certificate's time, or that of the CA that it needs, whichever is first
+// credentials is one parsed version of the files.
+type credentials struct {
+	id     string
+	cert   tls.Certificate
+	roots  *x509.CertPool
+	expiry time.Time // expiry of the certificate or of its CA, whichever is first
 }
 
-// LoadClusterTLS reads the files for the first time; then they have to be right.
-// log gets what is found about them later; nil is slog.Default().
+// LoadClusterTLS reads and validates the files. Later reloads are reported to log, or to
+// slog.Default() if log is nil.
 func LoadClusterTLS(files ClusterTLSFiles, log *slog.Logger) (*ClusterTLS, error) {
 	return loadClusterTLS(files, log, time.Now)
 }
@@ -144,33 +139,33 @@ func loadClusterTLS(files ClusterTLSFiles, log *slog.Logger, now func() time.Tim
 // NodeID returns the node that the certificate is for.
 func (t *ClusterTLS) NodeID() string { return t.id }
 
-// NotAfter returns when the certificate in use ends, or its CA, if that is before.
-func (t *ClusterTLS) NotAfter() time.Time { return t.current.Load().ends }
+// NotAfter returns when the current certificate or its CA expires, whichever is first.
+func (t *ClusterTLS) NotAfter() time.Time { return t.current.Load().expiry }
 
-// How long before the end of a certificate it is warned of, and how often.
+// Expiry warnings start expiryWarningPeriod before the expiry and repeat every warnEvery.
 const (
-	endsSoon  = 14 * 24 * time.Hour
-	warnEvery = 24 * time.Hour
+	expiryWarningPeriod = 14 * 24 * time.Hour
+	warnEvery           = 24 * time.Hour
 )
 
-// WarnOfEnd logs that the certificate in use, or its CA, ends soon or has ended: once a
-// day, however often it is called. One goroutine calls it.
+// WarnOfEnd logs a warning, at most once a day, if the certificate or its CA expires soon or has
+// expired. It must not be called concurrently.
 func (t *ClusterTLS) WarnOfEnd() {
 	now := t.now()
-	soon := func() bool { return now.Add(endsSoon).After(t.NotAfter()) }
+	soon := func() bool { return now.Add(expiryWarningPeriod).After(t.NotAfter()) }
 	if !soon() {
 		return
 	}
-	// There may be a new one, which no handshake has needed yet.
-	if t.look(); !soon() || now.Before(t.warnAt) {
+	// The files may have been replaced since the last handshake.
+	if t.reloadIfDue(); !soon() || now.Before(t.warnAt) {
 		return
 	}
 	t.warnAt = now.Add(warnEvery)
-	t.log.Warn("the cluster certificate or its CA ends soon, or has ended: other nodes refuse this one then; make a new one and copy it over the old, it is taken without a restart",
+	t.log.Warn("the cluster certificate or its CA expires soon or has expired, after which other nodes refuse this node: replace the files, no restart is needed",
 		"node", t.id, "cert", t.files.Cert, "ca", t.files.CA, "not_after", t.NotAfter())
 }
 
-// server is the configuration of one accepted connection.
+// server returns the configuration for one accepted connection.
 func (t *ClusterTLS) server() *tls.Config {
 	id := t.get()
 	c := t.config(id)
@@ -180,24 +175,22 @@ func (t *ClusterTLS) server() *tls.Config {
 		_, err := nodeIDOf(s.PeerCertificates)
 		return err
 	}
-	// A ticket would be sent after the handshake, and a connection that waits
-	// would have something to read that nobody asked for.
+	// A ticket arrives after the handshake and would make an idle connection look unusable.
 	c.SessionTicketsDisabled = true
 	return c
 }
 
-// client is the configuration of one dialed connection to the node want, or to
-// any if want is empty.
+// client returns the configuration for one connection to the node want, or to any node if want is
+// empty.
 //
-// crypto/tls verifies a server by a name that has to be known before, and not at
-// all otherwise. So it is told not to, and VerifyConnection does the same in both
-// cases: the chain up to our CA, for server use, and then the node's id.
+// crypto/tls can only verify a server whose name is known in advance. So its check is disabled, and
+// VerifyConnection verifies the chain, the key usage and the node id instead.
 func (t *ClusterTLS) client(want string) *tls.Config {
 	id := t.get()
 	c := t.config(id)
 	c.InsecureSkipVerify = true
-	// Of its own accord crypto/tls sends no certificate that the server will not
-	// accept. Then the server could not say whose it refused.
+	// By default crypto/tls withholds a certificate that the server would reject. Send it anyway,
+	// so that the server can log which node it refused.
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &id.cert, nil }
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		if _, err := t.verify(s.PeerCertificates, id.roots, x509.ExtKeyUsageServerAuth); err != nil {
@@ -212,7 +205,7 @@ func (t *ClusterTLS) client(want string) *tls.Config {
 	return c
 }
 
-func (t *ClusterTLS) config(id *identity) *tls.Config {
+func (t *ClusterTLS) config(id *credentials) *tls.Config {
 	return &tls.Config{
 		MinVersion:   tls.VersionTLS13,
 		Certificates: []tls.Certificate{id.cert},
@@ -221,50 +214,48 @@ func (t *ClusterTLS) config(id *identity) *tls.Config {
 	}
 }
 
-// verify checks a chain up to roots, at this moment and for usage. It returns when that
-// ends to be so.
-func (t *ClusterTLS) verify(chain []*x509.Certificate, roots *x509.CertPool, usage x509.ExtKeyUsage) (ends time.Time, err error) {
+// verify checks that chain is currently valid for usage under roots, and returns when it expires.
+func (t *ClusterTLS) verify(chain []*x509.Certificate, roots *x509.CertPool, usage x509.ExtKeyUsage) (expiry time.Time, err error) {
 	if len(chain) == 0 {
-		return ends, errors.New("no certificate")
+		return expiry, errors.New("no certificate")
 	}
-	between := x509.NewCertPool()
+	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
-		between.AddCert(c)
+		intermediates.AddCert(c)
 	}
-	ways, err := chain[0].Verify(x509.VerifyOptions{
+	paths, err := chain[0].Verify(x509.VerifyOptions{
 		Roots:         roots,
-		Intermediates: between,
+		Intermediates: intermediates,
 		CurrentTime:   t.now(),
 		KeyUsages:     []x509.ExtKeyUsage{usage},
 	})
 	if err != nil {
-		return ends, &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+		return expiry, &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
 	}
-	for _, way := range ways { // one is enough
-		first := way[0].NotAfter
-		for _, c := range way {
+	for _, path := range paths { // the longest-lived path counts
+		first := path[0].NotAfter
+		for _, c := range path {
 			if c.NotAfter.Before(first) {
 				first = c.NotAfter
 			}
 		}
-		if first.After(ends) {
-			ends = first
+		if first.After(expiry) {
+			expiry = first
 		}
 	}
-	return ends, nil
+	return expiry, nil
 }
 
-// get returns what to use now.
-func (t *ClusterTLS) get() *identity {
-	t.look()
+// get returns the current credentials.
+func (t *ClusterTLS) get() *credentials {
+	t.reloadIfDue()
 	return t.current.Load()
 }
 
-// look reads the files when it is time, unless another handshake does: that
-// one's result is for the next.
-func (t *ClusterTLS) look() {
+// reloadIfDue rereads the files after reloadInterval. It does not wait for a concurrent reload.
+func (t *ClusterTLS) reloadIfDue() {
 	now := t.now().UnixNano()
-	if now-t.checked.Load() < int64(checkFiles) || !t.mu.TryLock() {
+	if now-t.checked.Load() < int64(reloadInterval) || !t.mu.TryLock() {
 		return
 	}
 	defer t.mu.Unlock()
@@ -276,7 +267,7 @@ func (t *ClusterTLS) look() {
 func (t *ClusterTLS) Reload() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.lost, t.seen = false, t.used // a known fault is logged again
+	t.unreadable, t.seen = false, t.used // a known fault is logged again
 	t.load()
 }
 
@@ -284,13 +275,13 @@ func (t *ClusterTLS) Reload() {
 func (t *ClusterTLS) load() {
 	texts, err := t.read()
 	if err != nil {
-		if !t.lost {
+		if !t.unreadable {
 			t.log.Error("the cluster certificate cannot be read, the old one stays in use", "error", err)
 		}
-		t.lost = true
+		t.unreadable = true
 		return
 	}
-	t.lost = false
+	t.unreadable = false
 	sum := texts.digest()
 	fresh := sum != t.seen
 	t.seen = sum
@@ -313,9 +304,9 @@ func (t *ClusterTLS) load() {
 	t.log.Info("the cluster certificate was replaced", "node", t.id, "cert", t.files.Cert, "not_after", t.NotAfter())
 }
 
-// parse makes an identity of the files. It has to be one that other nodes of the
-// same CA believe, in both directions.
-func (t *ClusterTLS) parse(texts pemTexts) (*identity, error) {
+// parse parses the files and checks that other nodes would accept the certificate from both a
+// client and a server.
+func (t *ClusterTLS) parse(texts pemTexts) (*credentials, error) {
 	pair, err := tls.X509KeyPair(texts.cert, texts.key)
 	if err != nil {
 		return nil, err
@@ -335,16 +326,16 @@ func (t *ClusterTLS) parse(texts pemTexts) (*identity, error) {
 	if err != nil {
 		return nil, err
 	}
-	var ends time.Time // by either usage: a way up is good for both
+	var expiry time.Time // the same for both usages
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if ends, err = t.verify(chain, roots, usage); err != nil {
+		if expiry, err = t.verify(chain, roots, usage); err != nil {
 			return nil, fmt.Errorf("the certificate of node %q: %w", id, err)
 		}
 	}
-	return &identity{id: id, cert: pair, roots: roots, ends: ends}, nil
+	return &credentials{id: id, cert: pair, roots: roots, expiry: expiry}, nil
 }
 
-// pemTexts are what the three files hold.
+// pemTexts holds the contents of the three files.
 type pemTexts struct{ cert, key, ca []byte }
 
 func (t *ClusterTLS) read() (texts pemTexts, err error) {
@@ -363,7 +354,7 @@ func (t *ClusterTLS) read() (texts pemTexts, err error) {
 	return texts, nil
 }
 
-// digest tells two contents apart, so that the key is not kept as text.
+// digest identifies the contents, so that changes are detected without retaining the key's text.
 func (p pemTexts) digest() [sha256.Size]byte {
 	var sums [][]byte
 	for _, text := range [][]byte{p.cert, p.key, p.ca} {

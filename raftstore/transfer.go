@@ -12,36 +12,36 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// summons are a leader's messages that have another node call for an election at once,
-// to take over from it. That one is elected by nodes that follow the leader, and have
-// just said so: the leader's lease is worth nothing from when it sends one until it is
-// certain that no election comes of it any more.
-type summons struct {
+// A leaseSuspension invalidates the leader's lease during a leadership transfer.
+//
+// TimeoutNow makes its target campaign immediately, and followers vote for the target even if they
+// have just renewed the lease. The lease is therefore invalid from sending that message until it
+// can no longer cause an election.
+type leaseSuspension struct {
 	now      func() time.Time
-	election time.Duration // the longest that one takes that has begun
+	election time.Duration // maximum duration of an election
 
-	mu    sync.Mutex
-	under int       // way
-	until time.Time // no lease is worth anything before
+	mu       sync.Mutex
+	inFlight int       // TimeoutNow messages being sent
+	until    time.Time // the lease is invalid before this time
 }
 
-// heardLate is for how long a node may still hear of a summons that it has not answered:
-// the timeout of raft's transport, after which the connection is closed, and some more for
-// what lies in the receiver's buffers by then.
-const heardLate = 15 * time.Second
+// lateDeliveryWindow is how long an unacknowledged TimeoutNow may still take effect: the
+// transport's timeout, plus a margin for data in the receiver's buffers.
+const lateDeliveryWindow = 15 * time.Second
 
-// send notes a summons while it is sent.
-func (s *summons) send(send func() error) error {
+// send suspends the lease during and after send, which sends a TimeoutNow.
+func (s *leaseSuspension) send(send func() error) error {
 	s.mu.Lock()
-	s.under++
+	s.inFlight++
 	s.mu.Unlock()
 	err := send()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.under--
+	s.inFlight--
 	end := s.now().Add(s.election)
 	if err != nil {
-		end = end.Add(heardLate)
+		end = end.Add(lateDeliveryWindow)
 	}
 	if end.After(s.until) {
 		s.until = end
@@ -49,25 +49,27 @@ func (s *summons) send(send func() error) error {
 	return err
 }
 
-// open reports whether somebody may be called for by a summons.
-func (s *summons) open() bool {
+// active reports whether a TimeoutNow may still cause an election.
+func (s *leaseSuspension) active() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.under > 0 || s.now().Before(s.until)
+	return s.inFlight > 0 || s.now().Before(s.until)
 }
 
-// balked are the nodes to which a transfer has failed in a term; empty: to the one that
-// raft chose. raft v1.8.0 may leave a question of it with the goroutine that replicates to
-// the node; that of another transfer then waits for room without end, and once this node
-// has lost the leadership raft takes no entry from it ever again.
-type balked struct {
+// failedTransfers holds the targets of the transfers that failed in a term. The empty id stands for
+// a target chosen by raft.
+//
+// After a failed transfer, raft v1.8.0 may leave a request in the channel of the target's
+// replication goroutine. A second transfer would block on that channel forever, and once the node
+// lost the leadership, raft would never accept an entry from it again.
+type failedTransfers struct {
 	mu   sync.Mutex
 	term uint64
 	to   map[raft.ServerID]bool
 }
 
-// note forgets those of other terms.
-func (b *balked) note(term uint64, id raft.ServerID) {
+// add records a failed transfer and forgets those of other terms.
+func (b *failedTransfers) add(term uint64, id raft.ServerID) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.term != term || b.to == nil {
@@ -76,23 +78,22 @@ func (b *balked) note(term uint64, id raft.ServerID) {
 	b.to[id] = true
 }
 
-// has reports whether no transfer to a node is to be tried any more in a term.
-func (b *balked) has(term uint64, id raft.ServerID) bool {
+// has reports whether a transfer to the node must not be retried in term.
+func (b *failedTransfers) has(term uint64, id raft.ServerID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.term == term && (b.to[id] || b.to[""] || id == "" && len(b.to) > 0)
 }
 
-// errBalked is that of a second transfer to a node, after one that has failed.
-var errBalked = errors.New("raftstore: transfer: one has failed already since this node leads; have another node lead, or try again when the leader has changed")
+// ErrTransferFailed refuses a transfer to a node after an earlier one failed in the same term.
+var ErrTransferFailed = errors.New("raftstore: transfer: one has failed already since this node leads; have another node lead, or try again when the leader has changed")
 
-// landingTime is for how long a transfer waits for what raft was given before.
-const landingTime = time.Second
+// drainTimeout is how long a transfer waits for the entries in flight.
+const drainTimeout = time.Second
 
-// Transfer has another node lead: the one with the id, or, if that is empty, the one
-// that raft thinks best. It returns when this node does not lead any more, or still
-// does: what comes meanwhile waits, and is refused in the first case. When ctx ends
-// the transfer goes on.
+// Transfer transfers the leadership to the node id, or to raft's choice if id is empty. It returns
+// when this node has stepped down or the transfer has failed. Commands that arrive meanwhile wait,
+// and are refused if it succeeds. Canceling ctx does not stop the transfer.
 func (n *Node) Transfer(ctx context.Context, id raft.ServerID, address raft.ServerAddress) error {
 	done := make(chan error, 1)
 	go func() { done <- n.transfer(id, address) }()
@@ -107,16 +108,16 @@ func (n *Node) Transfer(ctx context.Context, id raft.ServerID, address raft.Serv
 func (n *Node) transfer(id raft.ServerID, address raft.ServerAddress) error {
 	n.transfers.Lock()
 	defer n.transfers.Unlock()
-	term := n.reign.Load()
+	term := n.leaderTerm.Load()
 	if !n.Leads() {
 		return engine.ErrNotLeader
 	}
-	if n.balked.has(term, id) {
-		return errBalked
+	if n.failedTransfers.has(term, id) {
+		return ErrTransferFailed
 	}
-	// raft refuses what it is given during a transfer. The record of an attempt
-	// must not be among it: if this node goes on to lead, nobody makes it again.
-	if !n.batcher.hold(landingTime) {
+	// raft refuses entries during a transfer. If it refused an attempt's record and this node
+	// stayed the leader, that delivery would not be retried.
+	if !n.batcher.hold(drainTimeout) {
 		return errors.New("raftstore: transfer: entries are on their way for too long; try again")
 	}
 	defer n.batcher.release()
@@ -128,19 +129,19 @@ func (n *Node) transfer(id raft.ServerID, address raft.ServerAddress) error {
 	}
 	err := n.wait(f)
 	if err == nil {
-		n.awaitEnd(term)
+		n.awaitStepDown(term)
 		return nil
 	}
-	n.balked.note(term, id)
-	n.awaitEntries()
+	n.failedTransfers.add(term, id)
+	n.awaitTransferEnd()
 	return fmt.Errorf("raftstore: transfer: %w", err)
 }
 
-// awaitEnd waits until the reign of a term is over, which raft has said.
-func (n *Node) awaitEnd(term uint64) {
-	for n.reign.Load() == term {
+// awaitStepDown waits until the engine no longer leads in term.
+func (n *Node) awaitStepDown(term uint64) {
+	for n.leaderTerm.Load() == term {
 		changed := n.changes.next()
-		if n.reign.Load() != term {
+		if n.leaderTerm.Load() != term {
 			return
 		}
 		select {
@@ -151,10 +152,10 @@ func (n *Node) awaitEnd(term uint64) {
 	}
 }
 
-// awaitEntries waits until raft takes entries again after a transfer that has failed: it
-// says so a moment before.
-func (n *Node) awaitEntries() {
-	pause := time.NewTicker(transferLook)
+// awaitTransferEnd waits until raft accepts entries again, which is shortly after it reports a
+// failed transfer.
+func (n *Node) awaitTransferEnd() {
+	pause := time.NewTicker(transferPollInterval)
 	defer pause.Stop()
 	for errors.Is(n.wait(n.raft.Barrier(0)), raft.ErrLeadershipTransferInProgress) {
 		select {
@@ -165,28 +166,30 @@ func (n *Node) awaitEntries() {
 	}
 }
 
-const transferLook = 5 * time.Millisecond
+const transferPollInterval = 5 * time.Millisecond
 
-// handingOver is raft as the node's Membership has it: a transfer is the node's.
-type handingOver struct {
+// nodeConsensus is raft with leadership transfers routed through the Node.
+type nodeConsensus struct {
 	*raft.Raft
 	n *Node
 }
 
-// Balked reports whether a transfer to a node is not tried any more in this reign.
-func (h handingOver) Balked(id raft.ServerID) bool { return h.n.balked.has(h.n.reign.Load(), id) }
+// TransferFailed reports whether a transfer to the node has already failed in this term.
+func (h nodeConsensus) TransferFailed(id raft.ServerID) bool {
+	return h.n.failedTransfers.has(h.n.leaderTerm.Load(), id)
+}
 
 // LeadershipTransfer implements Consensus.
-func (h handingOver) LeadershipTransfer() raft.Future { return h.LeadershipTransferToServer("", "") }
+func (h nodeConsensus) LeadershipTransfer() raft.Future { return h.LeadershipTransferToServer("", "") }
 
 // LeadershipTransferToServer implements Consensus.
-func (h handingOver) LeadershipTransferToServer(id raft.ServerID, address raft.ServerAddress) raft.Future {
-	f := make(transferring, 1)
+func (h nodeConsensus) LeadershipTransferToServer(id raft.ServerID, address raft.ServerAddress) raft.Future {
+	f := make(transferFuture, 1)
 	go func() { f <- h.n.transfer(id, address) }()
 	return f
 }
 
-// transferring is a transfer's error, to be asked for once.
-type transferring chan error
+// A transferFuture is the result of a transfer. Error may be called only once.
+type transferFuture chan error
 
-func (f transferring) Error() error { return <-f }
+func (f transferFuture) Error() error { return <-f }

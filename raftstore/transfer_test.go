@@ -9,42 +9,42 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leader whose summons may still be heard is certain of nothing.
-func TestSummonsVoidTheLease(t *testing.T) {
+// The lease is invalid while a TimeoutNow may still arrive.
+func TestTimeoutNowSuspendsLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := summons{now: time.Now, election: 2 * time.Second}
+		s := leaseSuspension{now: time.Now, election: 2 * time.Second}
 		sending, answer := make(chan struct{}), make(chan error)
 		for _, c := range []struct {
 			err  error
 			open time.Duration
-		}{{nil, 2 * time.Second}, {errors.New("no answer"), 2*time.Second + heardLate}} {
-			if s.open() {
-				t.Fatal("open before anybody was called")
+		}{{nil, 2 * time.Second}, {errors.New("no response"), 2*time.Second + lateDeliveryWindow}} {
+			if s.active() {
+				t.Fatal("suspended before any TimeoutNow")
 			}
 			go func() {
 				_ = s.send(func() error { close(sending); return <-answer })
 			}()
 			<-sending
 			time.Sleep(time.Minute)
-			if !s.open() {
-				t.Error("not open while it is sent")
+			if !s.active() {
+				t.Error("not suspended while TimeoutNow is sent")
 			}
 			answer <- c.err
 			synctest.Wait()
 			time.Sleep(c.open - 1)
-			if !s.open() {
-				t.Errorf("answered with %v: not open any more before %s", c.err, c.open)
+			if !s.active() {
+				t.Errorf("after result %v: the suspension ended before %s", c.err, c.open)
 			}
 			time.Sleep(time.Nanosecond)
 			sending = make(chan struct{})
 		}
-		if s.open() {
-			t.Error("open for ever")
+		if s.active() {
+			t.Error("the suspension never ended")
 		}
 	})
 }
 
-// bareTransport hands over what a test puts in.
+// bareTransport delivers the requests that a test sends on in.
 type bareTransport struct {
 	raft.Transport
 	in chan raft.RPC
@@ -52,14 +52,13 @@ type bareTransport struct {
 
 func (b bareTransport) Consumer() <-chan raft.RPC { return b.in }
 
-// A node that has just started may have told a leader that it follows, the moment before
-// it was stopped. The leader rests on that for the time of a lease, in which this node
-// gives no vote; all else it does at once.
+// A node may have renewed a leader's lease just before it restarted. It refuses votes for the
+// length of a lease, but accepts entries immediately.
 func TestNoVoteRightAfterAStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const lease = 500 * time.Millisecond
 		in := make(chan raft.RPC)
-		n := newNoting(bareTransport{in: in}, &contacts{now: time.Now}, nil, lease)
+		n := newTrackingTransport(bareTransport{in: in}, &contacts{now: time.Now}, nil, lease)
 		defer n.Close()
 		go func() {
 			for {
