@@ -78,8 +78,8 @@ func (r *Rebase) end(applied uint64) (Rebased, error) {
 	if err != nil {
 		return Rebased{}, err
 	}
-	snapshot, _, _ := r.Snapshots.Newest()
-	end := Rebased{Index: max(last, snapshot.Index, applied), Term: term}
+	newest, _, _ := r.Snapshots.Newest()
+	end := Rebased{Index: max(last, newest.Index, applied), Term: term}
 	switch {
 	case end.Index == last && last > 0:
 		var entry raft.Log
@@ -87,8 +87,8 @@ func (r *Rebase) end(applied uint64) (Rebased, error) {
 			return end, err
 		}
 		end.Term = entry.Term
-	case end.Index == snapshot.Index:
-		end.Term = snapshot.Term
+	case end.Index == newest.Index:
+		end.Term = newest.Term
 	}
 	if r.OwnTerm {
 		end.Term = max(end.Term, term, 1)
@@ -103,7 +103,7 @@ func ConvertSingle(ctx context.Context, i *Identity, m engine.Machine, s *Store,
 	if !i.Converting() {
 		return nil
 	}
-	me := i.get()
+	me := RecordOf(i)
 	c := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(me.NodeID), Address: raft.ServerAddress(address)}}}
 	// In a directory that was detached from a cluster, entries of term 1 follow entries of higher
 	// terms, so the last entry's term may be too low.
@@ -112,7 +112,7 @@ func ConvertSingle(ctx context.Context, i *Identity, m engine.Machine, s *Store,
 	if err != nil {
 		return fmt.Errorf("raftstore: convert a single node to a cluster: %w", err)
 	}
-	return i.change(func(s *Record) error {
+	return UpdateRecord(i, func(s *Record) error {
 		if s.Convert = false; end.Index == 0 {
 			s.Founders = []Founder{{ID: s.NodeID, Directory: s.Directory, Address: address}} // for Found
 		}
@@ -161,7 +161,7 @@ func mayDetach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 	if err != nil {
 		return err
 	}
-	s := i.get()
+	s := RecordOf(i)
 	pending := func(what string) error {
 		return fmt.Errorf("%w: in %s %s: start it as node %s of its cluster once, and stop it, before it is detached", ErrIdentity, dir, what, s.NodeID)
 	}
@@ -195,15 +195,11 @@ func mayDetach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 	for _, server := range configuration.Servers {
 		if string(server.ID) != s.NodeID && !force {
 			return fmt.Errorf("%w: the cluster has other members (%s): they would make the same deliveries. Remove them first (`harepost cluster remove`), or give --force if they are gone for good",
-				ErrIdentity, (&configurationOf{configuration}).names())
+				ErrIdentity, ServerNames(configuration.Servers))
 		}
 	}
 	return nil
 }
-
-type configurationOf struct{ raft.Configuration }
-
-func (c *configurationOf) names() string { return (&configuration{servers: c.Servers}).names() }
 
 // logOnDisk describes the log and the snapshot of a stopped node.
 type logOnDisk struct {

@@ -340,6 +340,7 @@ func (i *Identity) Found(logs raft.LogStore, stable raft.StableStore, snaps raft
 	return i.change(func(s *Record) error { s.Founders = nil; return nil })
 }
 
+// FoundersConfiguration returns the first configuration of a cluster.
 func FoundersConfiguration(founders []Founder) raft.Configuration {
 	var c raft.Configuration
 	for _, f := range founders {
@@ -360,6 +361,7 @@ func RaiseTerm(stable raft.StableStore, term uint64) error {
 	return stable.SetUint64(KeyCurrentTerm, term)
 }
 
+// CurrentTerm returns raft's stored term, or 0 if there is none.
 func CurrentTerm(stable raft.StableStore) (uint64, error) {
 	term, err := stable.GetUint64(KeyCurrentTerm)
 	if err != nil && err.Error() == ErrKeyNotFound.Error() {
@@ -367,3 +369,10 @@ func CurrentTerm(stable raft.StableStore) (uint64, error) {
 	}
 	return term, err
 }
+
+// RecordOf returns i's record, for the offline operations of package raftstore. It is not a
+// method, because the methods of Identity are part of that package's public API.
+func RecordOf(i *Identity) Record { return i.get() }
+
+// UpdateRecord applies fn to i's record and saves it. If fn fails, nothing is written.
+func UpdateRecord(i *Identity, fn func(*Record) error) error { return i.change(fn) }

@@ -454,7 +454,7 @@ func TestInternalQueue(t *testing.T) {
 	call()
 	<-inside
 	<-inside
-	if _, _, err := post(t.Context(), c, "127.0.0.1:1", "x"); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "1 other addresses") {
+	if _, _, err := post(t.Context(), c, c.layer.Addr().String(), "x"); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "1 other addresses") {
 		t.Errorf("a second address: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

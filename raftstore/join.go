@@ -219,12 +219,12 @@ func (m *Membership) reconcileConfiguration(ctx context.Context, r Consensus, c 
 			if ctx.Err() != nil || errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 				return
 			}
-			if m.isNewWarning(about, err.Error()) {
+			if m.warnings.isNew(about, err.Error()) {
 				m.o.Logger.Warn("cannot change the cluster configuration, retrying", "node", s.ID, "address", address, "error", err)
 			}
 			continue
 		}
-		m.isNewWarning(about, "")
+		m.warnings.isNew(about, "")
 		m.o.Logger.Info("the configuration was changed", "node", s.ID, "address", address, "voter", s.Suffrage == raft.Voter || caughtUp)
 		return // the next change needs the new configuration's index
 	}

@@ -134,7 +134,7 @@ func (l replicatedLog) Close() error {
 	var err error
 	select {
 	case err = <-stopped:
-	case <-n.store.failed: // raft is blocked in the failed store until that is closed
+	case <-Failed(n.store): // raft is blocked in the failed store until that is closed
 		_ = n.store.Close()
 		err = <-stopped
 	}

@@ -178,6 +178,7 @@ type Membership struct {
 	o        MembershipOptions
 	identity *Identity
 	peers    *peers
+	warnings warningFilter
 
 	newToken atomic.Pointer[string] // replaces o.Token; nil until SetToken
 
@@ -191,7 +192,6 @@ type Membership struct {
 	fit         func() error // nil before Start
 	config      configuration
 	discovered  map[string]string // addresses learned from hellos, by node; at most maxPeers
-	warned      map[string]string // last warning, by subject; at most maxPeers
 	stopped     bool
 
 	wake    chan struct{} // wakes Form; capacity 1
@@ -241,10 +241,10 @@ func NewMembership(o MembershipOptions) (*Membership, error) {
 	}
 	return &Membership{
 		o: o, identity: o.Identity, peers: p,
-		discovered: map[string]string{}, warned: map[string]string{},
-		changes: make(chan struct{}, 1),
-		wake:    make(chan struct{}, 1),
-		done:    make(chan struct{}),
+		discovered: map[string]string{},
+		changes:    make(chan struct{}, 1),
+		wake:       make(chan struct{}, 1),
+		done:       make(chan struct{}),
 	}, nil
 }
 

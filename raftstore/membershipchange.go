@@ -91,7 +91,7 @@ func (m *Membership) Remove(ctx context.Context, id string, force bool) error {
 	}
 	s, ok := c.server(id)
 	if !ok {
-		return fmt.Errorf("%w: %q; there are %s", ErrNoMember, id, c.names())
+		return fmt.Errorf("%w: %q; there are %s", ErrNoMember, id, ServerNames(c.servers))
 	}
 	if s.Suffrage == raft.Voter {
 		if c.voters() == 1 {
@@ -155,7 +155,7 @@ func (m *Membership) transferTarget(c *configuration, id string) (raft.Server, e
 	s, ok := c.server(id)
 	switch {
 	case !ok:
-		return s, fmt.Errorf("%w: %q; there are %s", ErrNoMember, id, c.names())
+		return s, fmt.Errorf("%w: %q; there are %s", ErrNoMember, id, ServerNames(c.servers))
 	case id == m.identity.NodeID():
 		return s, nil
 	case s.Suffrage != raft.Voter:
@@ -227,9 +227,10 @@ func (m *Membership) isAlive(id string) bool {
 	return ok && k.admitted && m.o.Now().Sub(k.answered) < m.o.Contact
 }
 
-func (c *configuration) names() string {
+// ServerNames returns the sorted ids of servers, for messages.
+func ServerNames(servers []raft.Server) string {
 	var ids []string
-	for _, s := range c.servers {
+	for _, s := range servers {
 		ids = append(ids, string(s.ID))
 	}
 	slices.Sort(ids)

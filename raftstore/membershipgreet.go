@@ -129,7 +129,7 @@ func (m *Membership) greet(ctx context.Context, pending []string) (responded []s
 				}
 			case <-grace:
 				if len(starting) == 0 {
-					return responded, m.majorityRefusal(answered)
+					return responded, majorityRefusal(answered)
 				}
 				grace = nil // keep waiting for the starting nodes
 			}
@@ -150,7 +150,7 @@ func (m *Membership) greet(ctx context.Context, pending []string) (responded []s
 	if err := context.Cause(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		return nil, err
 	}
-	return responded, m.majorityRefusal(answered)
+	return responded, majorityRefusal(answered)
 }
 
 // majority reports whether this node and that many others are a majority of the voters. If peers
@@ -171,7 +171,7 @@ func (m *Membership) expected(address string) bool {
 }
 
 // majorityRefusal returns an error if most of the responders refused this node.
-func (m *Membership) majorityRefusal(answered map[string]*Refusal) error {
+func majorityRefusal(answered map[string]*Refusal) error {
 	var why []string
 	for _, r := range answered {
 		if r != nil {
@@ -210,37 +210,21 @@ func (m *Membership) logCallError(ctx context.Context, address string, err error
 	var timeout net.Error
 	switch {
 	case err == nil:
-		m.mu.Lock()
-		delete(m.warned, address)
-		m.mu.Unlock()
+		m.warnings.forget(address)
 		return
 	case ctx.Err() != nil, errors.Is(err, errStarting), syserr.Is(err, syscall.ECONNREFUSED), errors.Is(err, io.EOF), syserr.Is(err, syscall.ECONNRESET),
 		errors.As(err, &timeout) && timeout.Timeout():
 		return
 	}
-	if m.isNewWarning(address, err.Error()) {
+	if m.warnings.isNew(address, err.Error()) {
 		m.o.Logger.Warn("cannot connect to another node: check its address and certificate", "address", address, "error", err)
 	}
-}
-
-// isNewWarning records a warning and reports whether it differs from the last one on its subject.
-func (m *Membership) isNewWarning(subject, message string) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.warned[subject] == message {
-		return false
-	}
-	if len(m.warned) >= maxPeers {
-		clear(m.warned)
-	}
-	m.warned[subject] = message
-	return true
 }
 
 // warn logs a refusal between this node and another, unless it is unchanged.
 func (m *Membership) warn(message string, r *helloResult, why string) {
 	id := r.response.Hello.NodeID
-	if m.isNewWarning(id, message+why) {
+	if m.warnings.isNew(id, message+why) {
 		m.o.Logger.Warn(message, "node", id, "address", r.address, "why", why)
 	}
 }

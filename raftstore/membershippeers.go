@@ -202,3 +202,27 @@ func (p *peers) ids() []string {
 	defer p.mu.Unlock()
 	return slices.Sorted(maps.Keys(p.known))
 }
+
+// PeerFloors returns, by node id, a committed index that each peer is known to have held. dir is
+// the data directory of a stopped node.
+func PeerFloors(fs vfs.FS, dir string) (map[string]uint64, error) {
+	p, err := openPeers(fs, dir)
+	if err != nil {
+		return nil, err
+	}
+	floors := make(map[string]uint64, len(p.known))
+	for id, k := range p.known {
+		floors[id] = k.Floor
+	}
+	return floors, nil
+}
+
+// ForgetPeers deletes all peer records in the data directory of a stopped node.
+func ForgetPeers(fs vfs.FS, dir string) error {
+	p, err := openPeers(fs, dir)
+	if err != nil {
+		return err
+	}
+	p.keep(func(string, *peer) bool { return false })
+	return p.save()
+}

@@ -232,17 +232,17 @@ func (n *Node) checkConsistency() error {
 		return err
 	}
 	applied := n.opts.Applied
-	snapshot, _, ok := n.snapshots.Newest()
+	newest, _, ok := n.snapshots.Newest()
 	covered := applied // entries up to this index are not needed
-	if ok && applied >= snapshot.Applied {
-		covered = max(applied, snapshot.Index) // the entries in between carry no commands
+	if ok && applied >= newest.Applied {
+		covered = max(applied, newest.Index) // the entries in between carry no commands
 	}
 	switch {
-	case ok && applied < snapshot.Applied && (first > applied+1 || last < snapshot.Applied):
-		return fmt.Errorf("raftstore: the newest snapshot requires index %d, but the log ends at %d and the state at %d: they are older. Remove this node from the cluster, empty its directory and let it join again", snapshot.Applied, last, applied)
+	case ok && applied < newest.Applied && (first > applied+1 || last < newest.Applied):
+		return fmt.Errorf("raftstore: the newest snapshot requires index %d, but the log ends at %d and the state at %d: they are older. Remove this node from the cluster, empty its directory and let it join again", newest.Applied, last, applied)
 	case first > covered+1:
 		return fmt.Errorf("raftstore: the log begins at %d and the state ends at %d: entries are missing. Remove this node from the cluster, empty its directory and let it join again", first, applied)
-	case applied > max(last, snapshot.Index, snapshot.Applied):
+	case applied > max(last, newest.Index, newest.Applied):
 		return fmt.Errorf("raftstore: the state ends at %d and the log at %d: the log has lost acknowledged entries. Remove this node from the cluster, empty its directory and let it join again", applied, last)
 	}
 	return nil

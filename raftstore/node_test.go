@@ -3,6 +3,7 @@ package raftstore
 import (
 	"cmp"
 	"log/slog"
+	"net"
 	"net/netip"
 	"os"
 	"testing"
@@ -88,10 +89,11 @@ func TestEntriesFitIntoTheLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	target := idleTarget(t)
 	sends := make([]*engine.Send, 512) // one batch of twice the maximum entry size
 	for i := range sends {
 		sends[i] = &engine.Send{
-			Target: engine.Target{URL: "http://127.0.0.1:1/", Scheme: "http", Host: "127.0.0.1", Port: 1, URI: "/"},
+			Target: target,
 			Method: "POST", Body: make([]byte, 1<<10), NotBefore: time.Now().Add(time.Hour),
 		}
 	}
@@ -102,4 +104,14 @@ func TestEntriesFitIntoTheLog(t *testing.T) {
 			t.Fatalf("send %d: %v", i, r.Err)
 		}
 	}
+}
+
+// idleTarget returns a destination on a port that the test owns, for sends that never become due.
+func idleTarget(t *testing.T) engine.Target {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	noError(t, err)
+	t.Cleanup(func() { l.Close() })
+	port := uint16(l.Addr().(*net.TCPAddr).Port)
+	return engine.Target{URL: "http://" + l.Addr().String() + "/", Scheme: "http", Host: "127.0.0.1", Port: port, URI: "/"}
 }

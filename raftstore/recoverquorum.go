@@ -63,7 +63,7 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 	if err != nil {
 		return r, err
 	}
-	me := i.get()
+	me := RecordOf(i)
 	switch {
 	case me.NodeID == "":
 		return r, fmt.Errorf("%w: %s is not the directory of a node of a cluster", ErrIdentity, o.Dir)
@@ -79,13 +79,12 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 	if err != nil {
 		return r, err
 	}
-	peers, err := openPeers(o.FS, o.Dir)
+	floors, err := PeerFloors(o.FS, o.Dir)
 	if err != nil {
 		return r, err
 	}
-	for _, id := range peers.ids() {
-		k, _ := peers.get(id)
-		r.Known = max(r.Known, k.Floor)
+	for _, floor := range floors {
+		r.Known = max(r.Known, floor)
 	}
 	// Fail before writing anything if another process has the log open.
 	store, err := OpenStore(walDir, StoreOptions{WAL: wal.Options{FS: o.FS}, Logger: o.Logger})
@@ -98,7 +97,7 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 	r.OldCluster, r.Servers = me.ClusterID, servers
 	r.NewCluster = recoveredID(me.ClusterID, me.Recovered+1, servers)
 	mark := func() error {
-		return i.change(func(s *Record) error {
+		return UpdateRecord(i, func(s *Record) error {
 			s.Recover = &Recovery{ClusterID: r.NewCluster, Servers: servers}
 			return nil
 		})
@@ -107,11 +106,10 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 		return r, fmt.Errorf("raftstore: recover %s: %w", o.Dir, err)
 	}
 	// The peer records describe the old cluster.
-	peers.keep(func(string, *peer) bool { return false })
-	if err := peers.save(); err != nil {
+	if err := ForgetPeers(o.FS, o.Dir); err != nil {
 		return r, err
 	}
-	return r, i.change(func(s *Record) error {
+	return r, UpdateRecord(i, func(s *Record) error {
 		s.ClusterID, s.Since, s.Recover = r.NewCluster, 1, nil
 		s.Recovered++
 		return nil
@@ -129,11 +127,12 @@ func (o *RecoverOptions) servers(begun *Recovery) ([]Server, error) {
 		if err != nil {
 			return nil, err
 		}
-		s, ok := (&configuration{servers: disk.configuration.Servers}).server(o.NodeID)
-		if !ok {
-			return nil, fmt.Errorf("%w: node %s is not in the last configuration of its log: name it, and its address, in a file of --peers", ErrIdentity, o.NodeID)
+		for _, s := range disk.configuration.Servers {
+			if string(s.ID) == o.NodeID {
+				return []Server{{ID: o.NodeID, Address: string(s.Address)}}, nil
+			}
 		}
-		return []Server{{ID: o.NodeID, Address: string(s.Address)}}, nil
+		return nil, fmt.Errorf("%w: node %s is not in the last configuration of its log: name it, and its address, in a file of --peers", ErrIdentity, o.NodeID)
 	}
 	slices.SortFunc(list, func(a, b Server) int { return cmp.Compare(a.ID, b.ID) })
 	self := false

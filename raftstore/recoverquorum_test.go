@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -38,11 +39,17 @@ func clustered(t *testing.T) *dataDir {
 	noError(t, s.StoreLog(&raft.Log{Index: last + 1, Term: 7, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(threeServers())}))
 	noError(t, s.SetUint64(KeyCurrentTerm, 9))
 	noError(t, s.Close())
-	p, err := openPeers(h.fs, "data")
+	// n2 has acknowledged committed entries that n1 lacks.
+	m, err := NewMembership(MembershipOptions{FS: h.fs, Dir: "data", Identity: i, Address: "a1", Logger: silent})
 	noError(t, err)
-	noError(t, p.trust(&Hello{ClusterID: i.ClusterID(), NodeID: "n2", Directory: "d", Since: 1, Address: "a2", Lives: []Life{{1, "x"}}}, time.Now()))
-	p.observe("n2", Acknowledgement{LastLog: last + 5, Match: last + 5, Committed: last + 3}, time.Now())
-	noError(t, p.save())
+	m.Opened(func() (uint64, uint64) { return last, 7 })
+	noError(t, m.Greet(t.Context()))
+	hello, err := json.Marshal(Hello{Protocol: Protocol, ClusterID: i.ClusterID(), NodeID: "n2", Directory: "d", Since: 1, Address: "a2", Lives: []Life{{Incarnation: 1, ID: "x"}}})
+	noError(t, err)
+	m.Handle(t.Context(), "/internal/v1/hello", "n2", hello)
+	noError(t, m.Admit("n2"))
+	m.Observe("n2", Acknowledgement{LastLog: last + 5, Match: last + 5, Committed: last + 3})
+	noError(t, m.Close())
 	return h
 }
 
@@ -74,7 +81,7 @@ func TestRecoverQuorumFromOneNode(t *testing.T) {
 			}
 			i, err := ReadIdentity(h.fs, "data")
 			noError(t, err)
-			if s := i.get(); s.ClusterID != r.NewCluster || s.Recover != nil || s.Recovered != 1 {
+			if s := RecordOf(i); s.ClusterID != r.NewCluster || s.Recover != nil || s.Recovered != 1 {
 				t.Errorf("node.json says %+v", s)
 			}
 			after, err := inspectLog(h.fs, "data", "wal")
@@ -88,9 +95,9 @@ func TestRecoverQuorumFromOneNode(t *testing.T) {
 				t.Errorf("the log begins at %d, raft's term is %d, %v", first, term, err)
 			}
 			noError(t, s.Close())
-			p, err := openPeers(h.fs, "data")
+			floors, err := PeerFloors(h.fs, "data")
 			noError(t, err)
-			if len(p.known) != 0 {
+			if len(floors) != 0 {
 				t.Error("the old peer records were kept")
 			}
 			openIdentity(t, h.fs, "n1")
@@ -134,7 +141,7 @@ func TestRecoveryDiscardsLongerLogOfLowerTerm(t *testing.T) {
 	other.fs = h.fs.CrashClone(vfs.CrashCloneCfg{})
 	i, err := ReadIdentity(other.fs, "data")
 	noError(t, err)
-	noError(t, i.change(func(s *Record) error { s.NodeID, s.Directory = "n3", randomID(); return nil }))
+	noError(t, UpdateRecord(i, func(s *Record) error { s.NodeID, s.Directory = "n3", "d3"; return nil }))
 	disk, err := inspectLog(h.fs, "data", "wal")
 	noError(t, err)
 	store := func(fs vfs.FS, term uint64, entries uint64) {
@@ -221,13 +228,16 @@ func TestANodeWhoseStateIsAheadOfItsLogIsRecovered(t *testing.T) {
 }
 
 func TestRecoveredIDDependsOnlyOnItsInputs(t *testing.T) {
+	i := openIdentity(t, vfs.NewMem(), "n1")
+	noError(t, i.BeginConversion())
+	foundedID := i.ClusterID()
 	two := []Server{{ID: "n1", Address: "b1"}, {ID: "n3", Address: "b3"}}
 	again := []Server{{ID: "n1", Address: "b1"}, {ID: "n3", Address: "b3"}}
 	if recoveredID("c", 1, two) != recoveredID("c", 1, again) {
 		t.Error("equal inputs gave different ids")
 	}
 	for _, other := range []string{recoveredID("d", 1, two), recoveredID("c", 2, two), recoveredID("c", 1, two[:1])} {
-		if other == recoveredID("c", 1, two) || len(other) != len(randomID()) {
+		if other == recoveredID("c", 1, two) || len(other) != len(foundedID) {
 			t.Errorf("%q is not another cluster's id", other)
 		}
 	}
@@ -256,7 +266,7 @@ func TestRecoverQuorumRefusesInvalidRequests(t *testing.T) {
 	before := readAll(t, h.fs, "data/cluster/node.json")
 	i, err := ReadIdentity(h.fs, "data")
 	noError(t, err)
-	if i.get().Recover != nil || len(before) == 0 {
+	if RecordOf(i).Recover != nil || len(before) == 0 {
 		t.Error("a refused recovery has begun")
 	}
 }
@@ -266,7 +276,7 @@ func TestInterruptedRecoveryResumes(t *testing.T) {
 	h := clustered(t)
 	i, err := ReadIdentity(h.fs, "data")
 	noError(t, err)
-	noError(t, i.change(func(s *Record) error {
+	noError(t, UpdateRecord(i, func(s *Record) error {
 		s.Recover = &Recovery{ClusterID: "x", Servers: []Server{{ID: "n1", Address: "b1"}}}
 		return nil
 	}))

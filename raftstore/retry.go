@@ -37,8 +37,8 @@ func (t retryTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddr
 	if err == nil {
 		return nil
 	}
-	if snapshot, ok := data.(io.Closer); ok { // while open, it holds disk space and the log
-		err = errors.Join(err, snapshot.Close())
+	if source, ok := data.(io.Closer); ok { // while open, it holds disk space and the log
+		err = errors.Join(err, source.Close())
 	}
 	t.node.awaitPeer(id, args.Term)
 	return err

@@ -68,9 +68,13 @@ func (n *snapshotNode) Restore(source io.ReadCloser) error {
 func startSnapshotNode(t *testing.T, id raft.ServerID) (*snapshotNode, raft.Transport) {
 	fs := vfs.NewMem()
 	n := &snapshotNode{t: t, fs: fs, id: id, state: NewState(t, fs, "data/state"), log: raft.NewInmemStore(), metrics: newNodeMetrics()}
-	o := snapshotOptions(t, fs)
-	o.Sent, o.Received = n.metrics.sent.add, n.metrics.received.add
-	n.snapshots = openSnapshotsWith(t, o)
+	var err error
+	n.snapshots, err = OpenSnapshots(SnapshotOptions{
+		FS: fs, Dir: "data/cluster/snapshots", Logger: silent,
+		Sent: n.metrics.sent.add, Received: n.metrics.received.add,
+		Failed: func(err error) { t.Errorf("the store failed: %v", err) },
+	})
+	noError(t, err)
 	n.snapshots.SetCheckpoint(n.state.FlushAndCheckpoint)
 	n.snapshots.SetLog(n.log)
 	trans, err := raft.NewTCPTransport("127.0.0.1:0", nil, 2, 10*time.Second, io.Discard)
@@ -144,8 +148,8 @@ func TestRaftInstallsSnapshots(t *testing.T) {
 		if m, dir, ok := n.snapshots.Newest(); !ok || dir != "" || !m.Received {
 			t.Errorf("%+v in %q", m, dir)
 		}
-		if names := leftovers(t, leads.fs); len(names) != 0 {
-			t.Errorf("%q are left over after sending", names)
+		if names, err := leads.fs.List("data/cluster/snapshots"); err != nil || len(names) != 1 {
+			t.Errorf("the sender has %q, %v; want only its snapshot", names, err)
 		}
 		if sent, got := leads.metrics.sent.bytes.Get(), n.metrics.received.bytes.Get(); sent == 0 || sent != got {
 			t.Errorf("%d bytes were sent, %d received", sent, got)

@@ -60,7 +60,7 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 		created, err := l.eng.CreateAccount(t.Context(), "a")
 		a, made = created.Account.ID, err == nil
 	}
-	send := engine.Send{Target: engine.Target{URL: "http://127.0.0.1:9/", Scheme: "http", Host: "127.0.0.1", Port: 9, URI: "/"}, Method: "POST",
+	send := engine.Send{Target: idleTarget(t), Method: "POST",
 		NotBefore: time.Now().Add(time.Hour), Policy: engine.Policy{MaxAttempts: 1, Timeout: time.Second}}
 	resume := l.fs.(*hanging).hang()
 	defer resume() // before the engines are closed

@@ -168,6 +168,10 @@ func (s *Store) Err() error {
 	return s.failure
 }
 
+// Failed returns a channel that is closed when s fails. It is not a method, because the methods of
+// Store are part of package raftstore's public API.
+func Failed(s *Store) <-chan struct{} { return s.failed }
+
 // fail marks the store as permanently failed. Only the first error counts.
 func (s *Store) fail(err error) {
 	err = fmt.Errorf("raftstore: log store has failed: %w", err)
