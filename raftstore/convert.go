@@ -11,6 +11,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/raftstore/internal/logstore"
+	"github.com/harepost/harepost/raftstore/internal/membership"
+	"github.com/harepost/harepost/raftstore/internal/snapshot"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -53,7 +56,7 @@ func (r *Rebase) run(ctx context.Context) (Rebased, error) {
 	if err != nil || end.Index == 0 {
 		return end, err
 	}
-	if err := RaiseTerm(r.Store, end.Term); err != nil {
+	if err := logstore.RaiseTerm(r.Store, end.Term); err != nil {
 		return end, err
 	}
 	// Record the configuration as if it were entry 1.
@@ -70,7 +73,7 @@ func (r *Rebase) run(ctx context.Context) (Rebased, error) {
 // end returns the highest position of the log, the snapshot and the state. A received state may be
 // ahead of the other two. Its term is unknown, so raft's current term serves as an upper bound.
 func (r *Rebase) end(applied uint64) (Rebased, error) {
-	term, err := CurrentTerm(r.Store)
+	term, err := logstore.CurrentTerm(r.Store)
 	if err != nil {
 		return Rebased{}, err
 	}
@@ -103,7 +106,7 @@ func ConvertSingle(ctx context.Context, i *Identity, m engine.Machine, s *Store,
 	if !i.Converting() {
 		return nil
 	}
-	me := RecordOf(i)
+	me := membership.RecordOf(i)
 	c := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(me.NodeID), Address: raft.ServerAddress(address)}}}
 	// In a directory that was detached from a cluster, entries of term 1 follow entries of higher
 	// terms, so the last entry's term may be too low.
@@ -112,7 +115,7 @@ func ConvertSingle(ctx context.Context, i *Identity, m engine.Machine, s *Store,
 	if err != nil {
 		return fmt.Errorf("raftstore: convert a single node to a cluster: %w", err)
 	}
-	return UpdateRecord(i, func(s *Record) error {
+	return membership.UpdateRecord(i, func(s *membership.Record) error {
 		if s.Convert = false; end.Index == 0 {
 			s.Founders = []Founder{{ID: s.NodeID, Directory: s.Directory, Address: address}} // for Found
 		}
@@ -157,11 +160,11 @@ func Detach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 }
 
 func mayDetach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
-	i, err := ReadIdentity(fs, dir)
+	i, err := membership.ReadIdentity(fs, dir)
 	if err != nil {
 		return err
 	}
-	s := RecordOf(i)
+	s := membership.RecordOf(i)
 	pending := func(what string) error {
 		return fmt.Errorf("%w: in %s %s: start it as node %s of its cluster once, and stop it, before it is detached", ErrIdentity, dir, what, s.NodeID)
 	}
@@ -181,7 +184,7 @@ func mayDetach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 	if _, err := fs.Stat(fs.PathJoin(dir, stateDir+".new")); !oserror.IsNotExist(err) {
 		return pending("a received snapshot is not restored yet")
 	}
-	applied, _, err := PeekState(fs, fs.PathJoin(dir, stateDir))
+	applied, _, err := snapshot.PeekState(fs, fs.PathJoin(dir, stateDir))
 	if err != nil {
 		return fmt.Errorf("raftstore: detach: %w", err)
 	}
@@ -190,12 +193,12 @@ func mayDetach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 	}
 	configuration := disk.configuration
 	if s.Founders != nil {
-		configuration = FoundersConfiguration(s.Founders)
+		configuration = membership.FoundersConfiguration(s.Founders)
 	}
 	for _, server := range configuration.Servers {
 		if string(server.ID) != s.NodeID && !force {
 			return fmt.Errorf("%w: the cluster has other members (%s): they would make the same deliveries. Remove them first (`harepost cluster remove`), or give --force if they are gone for good",
-				ErrIdentity, ServerNames(configuration.Servers))
+				ErrIdentity, membership.ServerNames(configuration.Servers))
 		}
 	}
 	return nil

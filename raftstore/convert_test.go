@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -23,9 +24,21 @@ import (
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/raftstore/internal/logstore"
+	"github.com/harepost/harepost/raftstore/internal/membership"
+	"github.com/harepost/harepost/raftstore/internal/rafttest"
 	"github.com/harepost/harepost/transport"
 	"github.com/harepost/harepost/wal"
 )
+
+var silent = slog.New(slog.DiscardHandler)
+
+func openIdentity(t *testing.T, fs vfs.FS, id string) *Identity {
+	t.Helper()
+	i, err := OpenIdentity(fs, "data", id)
+	rafttest.NoError(t, err)
+	return i
+}
 
 // A dataDir is an engine's directory and the deliveries acknowledged in it.
 type dataDir struct {
@@ -47,11 +60,11 @@ func newDataDir(t *testing.T) *dataDir {
 	}))
 	t.Cleanup(receiver.Close)
 	u, err := url.Parse(receiver.URL)
-	noError(t, err)
+	rafttest.NoError(t, err)
 	port, err := strconv.Atoi(u.Port())
-	noError(t, err)
+	rafttest.NoError(t, err)
 	tr, err := transport.New(transport.Options{EgressAllow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Logger: silent})
-	noError(t, err)
+	rafttest.NoError(t, err)
 	t.Cleanup(tr.Close)
 	return &dataDir{t: t, fs: vfs.NewCrashableMem(), trans: tr,
 		target: engine.Target{URL: receiver.URL + "/", Scheme: "http", Host: u.Hostname(), Port: uint16(port), URI: "/"}}
@@ -65,7 +78,7 @@ func (h *dataDir) options(r engine.Replica) engine.Options {
 func (h *dataDir) open(r engine.Replica) *engine.Engine {
 	h.t.Helper()
 	e, err := engine.Open("data", h.options(r))
-	noError(h.t, err)
+	rafttest.NoError(h.t, err)
 	return e
 }
 
@@ -75,13 +88,13 @@ func (h *dataDir) send(e *engine.Engine, sends int) {
 	ctx := context.Background()
 	if h.account == 0 {
 		a, err := e.CreateAccount(ctx, "a")
-		noError(h.t, err)
+		rafttest.NoError(h.t, err)
 		h.account = a.Account.ID
 	}
 	for i := range sends {
 		r, err := e.Send(ctx, h.account, &engine.Send{Target: h.target, Method: "POST", Body: fmt.Appendf(nil, "%0*d", 1+i%5, i),
 			Policy: engine.Policy{MaxAttempts: 20, BaseDelay: time.Hour, MaxDelay: time.Hour, Timeout: 5 * time.Second}})
-		noError(h.t, err)
+		rafttest.NoError(h.t, err)
 		h.acked = append(h.acked, r.ID)
 	}
 }
@@ -114,8 +127,8 @@ func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
 		last := h.lastAfter(e)
 
 		i := openIdentity(t, h.fs, "n1")
-		noError(t, i.BeginConversion())
-		noError(t, i.BeginConversion())
+		rafttest.NoError(t, i.BeginConversion())
+		rafttest.NoError(t, i.BeginConversion())
 		replica := converting(i)
 		e = h.open(replica)
 		h.requireAcked(e)
@@ -126,30 +139,30 @@ func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
 		if c := newest.Configuration.Servers; len(c) != 1 || c[0] != (raft.Server{ID: "n1", Address: "a1"}) {
 			t.Errorf("the configuration is %v", c)
 		}
-		if term, err := CurrentTerm(replica.store); err != nil || term < newest.Term || newest.Term < 1 {
+		if term, err := logstore.CurrentTerm(replica.store); err != nil || term < newest.Term || newest.Term < 1 {
 			t.Errorf("raft's term is %d, the snapshot's %d", term, newest.Term)
 		}
-		noError(t, e.Close())
+		rafttest.NoError(t, e.Close())
 		if i.Converting() || i.ClusterID() == "" {
 			t.Error("it was not converted")
 		}
 
-		noError(t, Detach(h.fs, "data", "wal", "state", false))
+		rafttest.NoError(t, Detach(h.fs, "data", "wal", "state", false))
 		if in, err := InCluster(h.fs, "data"); in || err != nil {
 			t.Errorf("it is still in a cluster: %v", err)
 		}
 	}
 	e := h.open(nil)
 	h.requireAcked(e)
-	noError(t, e.Close())
+	rafttest.NoError(t, e.Close())
 }
 
 // lastAfter closes the engine and returns the last index of its log.
 func (h *dataDir) lastAfter(e *engine.Engine) uint64 {
 	h.t.Helper()
-	noError(h.t, e.Close())
+	rafttest.NoError(h.t, e.Close())
 	disk, err := inspectLog(h.fs, "data", "wal")
-	noError(h.t, errors.Join(err, h.fs.RemoveAll("data/cluster")))
+	rafttest.NoError(h.t, errors.Join(err, h.fs.RemoveAll("data/cluster")))
 	return disk.last
 }
 
@@ -160,7 +173,7 @@ func TestConversionAndPowerCuts(t *testing.T) {
 	h := newDataDir(t)
 	e := h.open(nil)
 	h.send(e, 60)
-	noError(t, e.Close())
+	rafttest.NoError(t, e.Close())
 	before := h.fs
 
 	const cuts = 25
@@ -186,13 +199,13 @@ func TestConversionAndPowerCuts(t *testing.T) {
 	convert := func() {
 		fs := errorfs.Wrap(h.fs, watch)
 		i, err := OpenIdentity(fs, "data", "n1")
-		noError(t, err)
-		noError(t, i.BeginConversion())
+		rafttest.NoError(t, err)
+		rafttest.NoError(t, i.BeginConversion())
 		o := h.options(converting(i))
 		o.FS = fs
 		e, err := engine.Open("data", o)
-		noError(t, err)
-		noError(t, e.Close())
+		rafttest.NoError(t, err)
+		rafttest.NoError(t, e.Close())
 	}
 	h.fs = before.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rng})
 	convert()
@@ -208,18 +221,18 @@ func TestConversionAndPowerCuts(t *testing.T) {
 	for k, fs := range left {
 		h.fs = fs
 		i, err := OpenIdentity(fs, "data", "n1")
-		noError(t, err)
+		rafttest.NoError(t, err)
 		if i.ClusterID() == "" {
-			noError(t, i.BeginConversion())
+			rafttest.NoError(t, i.BeginConversion())
 		}
 		e, err := engine.Open("data", h.options(converting(i)))
 		if err != nil {
 			t.Fatalf("cut %d: %v", k, err)
 		}
 		h.requireAcked(e)
-		noError(t, e.Close())
+		rafttest.NoError(t, e.Close())
 		disk, err := inspectLog(fs, "data", "wal")
-		noError(t, err)
+		rafttest.NoError(t, err)
 		if i.Converting() || len(disk.configuration.Servers) != 1 {
 			t.Errorf("cut %d: it was not converted: %+v", k, disk)
 		}
@@ -228,28 +241,28 @@ func TestConversionAndPowerCuts(t *testing.T) {
 
 func TestDetachRefusesUnsafeDirectories(t *testing.T) {
 	h := newDataDir(t)
-	ErrorContains(t, Detach(h.fs, "data", "wal", "state", false), ErrIdentity, "not the directory of a node of a cluster")
+	rafttest.ErrorContains(t, Detach(h.fs, "data", "wal", "state", false), ErrIdentity, "not the directory of a node of a cluster")
 	e := h.open(nil)
 	h.send(e, 5)
-	noError(t, e.Close())
+	rafttest.NoError(t, e.Close())
 	i := openIdentity(t, h.fs, "n1")
-	noError(t, i.BeginConversion())
+	rafttest.NoError(t, i.BeginConversion())
 	e = h.open(converting(i))
-	noError(t, e.Close())
+	rafttest.NoError(t, e.Close())
 	// Add other members to the configuration.
 	disk, err := inspectLog(h.fs, "data", "wal")
-	noError(t, err)
+	rafttest.NoError(t, err)
 	s, err := OpenStore("data/wal", StoreOptions{WAL: wal.Options{FS: h.fs, SegmentBytes: 256 << 10}, Logger: silent})
-	noError(t, err)
+	rafttest.NoError(t, err)
 	s.Start()
-	noError(t, s.StoreLog(&raft.Log{Index: disk.last + 1, Term: 2, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(threeServers())}))
-	noError(t, s.Close())
-	ErrorContains(t, Detach(h.fs, "data", "wal", "state", false), ErrIdentity, "n2", "n3", "--force")
-	noError(t, UpdateRecord(i, func(s *Record) error { s.Recover = &Recovery{}; return nil }))
-	ErrorContains(t, Detach(h.fs, "data", "wal", "state", true), ErrIdentity, "recover")
-	noError(t, UpdateRecord(i, func(s *Record) error { s.Recover = nil; return nil }))
-	noError(t, Detach(h.fs, "data", "wal", "state", true))
+	rafttest.NoError(t, s.StoreLog(&raft.Log{Index: disk.last + 1, Term: 2, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(rafttest.ThreeServers())}))
+	rafttest.NoError(t, s.Close())
+	rafttest.ErrorContains(t, Detach(h.fs, "data", "wal", "state", false), ErrIdentity, "n2", "n3", "--force")
+	rafttest.NoError(t, membership.UpdateRecord(i, func(s *membership.Record) error { s.Recover = &membership.Recovery{}; return nil }))
+	rafttest.ErrorContains(t, Detach(h.fs, "data", "wal", "state", true), ErrIdentity, "recover")
+	rafttest.NoError(t, membership.UpdateRecord(i, func(s *membership.Record) error { s.Recover = nil; return nil }))
+	rafttest.NoError(t, Detach(h.fs, "data", "wal", "state", true))
 	e = h.open(nil)
 	h.requireAcked(e)
-	noError(t, e.Close())
+	rafttest.NoError(t, e.Close())
 }

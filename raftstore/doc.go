@@ -1,26 +1,43 @@
-// Package raftstore is the engine's log on several nodes: hashicorp/raft over the same write-ahead log that
-// a single node writes.
+// Package raftstore replicates the engine's log across a cluster. It runs hashicorp/raft on the
+// same write-ahead log that a single node uses.
 //
-// # The store
+// # Parts
 //
-// A Store is raft's log store and its stable store over one wal.Log: one directory, one format, one recovery
-// and one rule for failed writes, whether the node is alone or one of three. An entry keeps its index, term,
-// type and extensions; a directory that a single node wrote is a raft log of term 1.
+// A [Node] is the engine's replica. It batches commands into raft entries, applies committed
+// entries, switches the engine between leader and follower, and maintains the leader's lease. It
+// builds on four internal packages, whose public names this package exports:
 //
-// It never fails for a while. raft does not cope with a log store that returns an error and is well again
-// later: a leader steps down, a follower forgets what it had cut off, replication may never resume. So every
-// failed or impossible write, and every read that fails, is the end: StoreOptions.Failed is called, once, the
-// process is to end, and the call that met the failure, like all that write after it, blocks until Close and
-// returns an error then. Nothing is acknowledged from the moment of the failure on.
+//   - logstore: the [Store], raft's log and stable values in a wal directory.
+//   - snapshot: the [SnapshotStore], which sends the engine's state to lagging nodes.
+//   - membership: a node's [Identity], and the [Membership] that founds or joins a cluster and
+//     verifies the other nodes.
+//   - peernet: the cluster port ([StreamLayer]), its certificates, and HTTP between nodes.
 //
-//	s, err := OpenStore(dir, StoreOptions{WAL: ..., Failed: ...})
-//	err = s.Replay(applied+1, apply)   // a single node's log, or whatever is to be looked at before raft
-//	s.Start()
-//	s.Hold(flushed + 1)                // now and as the state is flushed: what a crash would need
-//	err = s.Align(snapshot.Index, snapshot.Term)
-//	r, err := raft.NewRaft(config, fsm, s, s, snapshots, transport)
-//	s.Installed(index, term)           // whenever a snapshot was received, before it is restored
-//	err = s.Close()                    // after raft's shutdown, or, when the store has failed, to let it end
+// [ConvertSingle] turns a single node into a cluster, and [Detach] does the reverse.
+// [RecoverQuorum] creates a new cluster after the majority is lost. All three run without raft.
 //
-// raft.Config.TrailingLogs must not be 0, see DeleteRange. A Store owns the two goroutines of its log.
+// # Starting a node
+//
+//  1. Call [OpenIdentity], [Listen] and [NewMembership], and serve Membership.Handle with
+//     [ServeInternal].
+//  2. Call Membership.Form, which returns once the node belongs to a cluster.
+//  3. Call [NewNode] with a raft transport over the StreamLayer, the Membership, and a Config.Begin
+//     that calls Identity.Found.
+//  4. Open the engine with the node as its replica. That greets the other nodes and starts raft.
+//  5. Call Membership.Start with [Node.Consensus].
+//
+// To stop, close the Membership and then the engine, which closes the node and its transport.
+//
+// # Guarantees
+//
+// A command is acknowledged only after a majority has made it durable. It takes effect only if its
+// entry has the term in which it was proposed. [Node.Certain] is true on at most one node at a
+// time, provided that the clocks run at roughly the same rate. The first failure of the log is
+// permanent: the node acknowledges nothing more, and the process should exit.
+//
+// # Goroutines
+//
+// Besides raft's goroutines, a Node runs the batcher, the leadership loop, the snapshot loop, the
+// transport's forwarders, and watchers for a hanging disk, a new leader and a silent leader.
+// Closing the engine stops them and waits for them.
 package raftstore

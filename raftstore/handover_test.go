@@ -16,6 +16,7 @@ import (
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/raftstore/internal/membership"
 )
 
 // openMembers starts a three-node cluster for the test. If set, with customizes each member.
@@ -132,7 +133,7 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 			sent = append(sent, r.ID.String())
 		}
 	}()
-	for _, want := range []error{nil, ErrTransferFailed} {
+	for _, want := range []error{nil, membership.ErrTransferFailed} {
 		switch err := l.node.Transfer(t.Context(), raft.ServerID(away.id), raft.ServerAddress(away.id)); {
 		case err == nil:
 			t.Fatal("the leadership was handed to a node that is away")

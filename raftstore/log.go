@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/raftstore/internal/logstore"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -134,7 +135,7 @@ func (l replicatedLog) Close() error {
 	var err error
 	select {
 	case err = <-stopped:
-	case <-Failed(n.store): // raft is blocked in the failed store until that is closed
+	case <-logstore.Failed(n.store): // raft is blocked in the failed store until that is closed
 		_ = n.store.Close()
 		err = <-stopped
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/raftstore/internal/rafttest"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -110,7 +111,7 @@ func TestEntriesFitIntoTheLog(t *testing.T) {
 func idleTarget(t *testing.T) engine.Target {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	noError(t, err)
+	rafttest.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	port := uint16(l.Addr().(*net.TCPAddr).Port)
 	return engine.Target{URL: "http://" + l.Addr().String() + "/", Scheme: "http", Host: "127.0.0.1", Port: port, URI: "/"}

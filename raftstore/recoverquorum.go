@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/raftstore/internal/membership"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -59,11 +60,11 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	i, err := ReadIdentity(o.FS, o.Dir)
+	i, err := membership.ReadIdentity(o.FS, o.Dir)
 	if err != nil {
 		return r, err
 	}
-	me := RecordOf(i)
+	me := membership.RecordOf(i)
 	switch {
 	case me.NodeID == "":
 		return r, fmt.Errorf("%w: %s is not the directory of a node of a cluster", ErrIdentity, o.Dir)
@@ -79,7 +80,7 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 	if err != nil {
 		return r, err
 	}
-	floors, err := PeerFloors(o.FS, o.Dir)
+	floors, err := membership.PeerFloors(o.FS, o.Dir)
 	if err != nil {
 		return r, err
 	}
@@ -97,8 +98,8 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 	r.OldCluster, r.Servers = me.ClusterID, servers
 	r.NewCluster = recoveredID(me.ClusterID, me.Recovered+1, servers)
 	mark := func() error {
-		return UpdateRecord(i, func(s *Record) error {
-			s.Recover = &Recovery{ClusterID: r.NewCluster, Servers: servers}
+		return membership.UpdateRecord(i, func(s *membership.Record) error {
+			s.Recover = &membership.Recovery{ClusterID: r.NewCluster, Servers: servers}
 			return nil
 		})
 	}
@@ -106,10 +107,10 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 		return r, fmt.Errorf("raftstore: recover %s: %w", o.Dir, err)
 	}
 	// The peer records describe the old cluster.
-	if err := ForgetPeers(o.FS, o.Dir); err != nil {
+	if err := membership.ForgetPeers(o.FS, o.Dir); err != nil {
 		return r, err
 	}
-	return r, UpdateRecord(i, func(s *Record) error {
+	return r, membership.UpdateRecord(i, func(s *membership.Record) error {
 		s.ClusterID, s.Since, s.Recover = r.NewCluster, 1, nil
 		s.Recovered++
 		return nil
@@ -117,7 +118,7 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 }
 
 // servers returns the new members, sorted by id. begun is an interrupted recovery, or nil.
-func (o *RecoverOptions) servers(begun *Recovery) ([]Server, error) {
+func (o *RecoverOptions) servers(begun *membership.Recovery) ([]Server, error) {
 	list := slices.Clone(o.Peers)
 	if list == nil && begun != nil {
 		return begun.Servers, nil

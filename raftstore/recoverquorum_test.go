@@ -14,6 +14,10 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/raftstore/internal/logstore"
+	"github.com/harepost/harepost/raftstore/internal/membership"
+	"github.com/harepost/harepost/raftstore/internal/rafttest"
+	"github.com/harepost/harepost/raftstore/internal/snapshot"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -24,39 +28,39 @@ func clustered(t *testing.T) *dataDir {
 	h := newDataDir(t)
 	e := h.open(nil)
 	h.send(e, 40)
-	noError(t, e.Close())
+	rafttest.NoError(t, e.Close())
 	i := openIdentity(t, h.fs, "n1")
-	noError(t, i.BeginConversion())
+	rafttest.NoError(t, i.BeginConversion())
 	e = h.open(converting(i))
-	noError(t, e.Close())
+	rafttest.NoError(t, e.Close())
 	// Run as a single node to append those entries.
 	e = h.open(nil)
 	h.send(e, 40)
-	noError(t, e.Close())
+	rafttest.NoError(t, e.Close())
 	s := openStoreOf(t, h.fs)
 	last, err := s.LastIndex()
-	noError(t, err)
-	noError(t, s.StoreLog(&raft.Log{Index: last + 1, Term: 7, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(threeServers())}))
-	noError(t, s.SetUint64(KeyCurrentTerm, 9))
-	noError(t, s.Close())
+	rafttest.NoError(t, err)
+	rafttest.NoError(t, s.StoreLog(&raft.Log{Index: last + 1, Term: 7, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(rafttest.ThreeServers())}))
+	rafttest.NoError(t, s.SetUint64(logstore.KeyCurrentTerm, 9))
+	rafttest.NoError(t, s.Close())
 	// n2 has acknowledged committed entries that n1 lacks.
 	m, err := NewMembership(MembershipOptions{FS: h.fs, Dir: "data", Identity: i, Address: "a1", Logger: silent})
-	noError(t, err)
+	rafttest.NoError(t, err)
 	m.Opened(func() (uint64, uint64) { return last, 7 })
-	noError(t, m.Greet(t.Context()))
+	rafttest.NoError(t, m.Greet(t.Context()))
 	hello, err := json.Marshal(Hello{Protocol: Protocol, ClusterID: i.ClusterID(), NodeID: "n2", Directory: "d", Since: 1, Address: "a2", Lives: []Life{{Incarnation: 1, ID: "x"}}})
-	noError(t, err)
+	rafttest.NoError(t, err)
 	m.Handle(t.Context(), "/internal/v1/hello", "n2", hello)
-	noError(t, m.Admit("n2"))
+	rafttest.NoError(t, m.Admit("n2"))
 	m.Observe("n2", Acknowledgement{LastLog: last + 5, Match: last + 5, Committed: last + 3})
-	noError(t, m.Close())
+	rafttest.NoError(t, m.Close())
 	return h
 }
 
 func openStoreOf(t *testing.T, fs vfs.FS) *Store {
 	t.Helper()
 	s, err := OpenStore("data/wal", StoreOptions{WAL: wal.Options{FS: fs, SegmentBytes: 256 << 10}, Logger: silent})
-	noError(t, err)
+	rafttest.NoError(t, err)
 	s.Start()
 	return s
 }
@@ -73,30 +77,30 @@ func TestRecoverQuorumFromOneNode(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := clustered(t)
 			disk, err := inspectLog(h.fs, "data", "wal")
-			noError(t, err)
+			rafttest.NoError(t, err)
 			r, err := h.recoverWith("n1", peers...)
-			noError(t, err)
+			rafttest.NoError(t, err)
 			if r.Index != disk.last || r.Term != 7 || r.Known != disk.last+2 || r.NewCluster == r.OldCluster || r.Unproven == 0 {
 				t.Errorf("it recovered %+v of a log up to %d", r, disk.last)
 			}
-			i, err := ReadIdentity(h.fs, "data")
-			noError(t, err)
-			if s := RecordOf(i); s.ClusterID != r.NewCluster || s.Recover != nil || s.Recovered != 1 {
+			i, err := membership.ReadIdentity(h.fs, "data")
+			rafttest.NoError(t, err)
+			if s := membership.RecordOf(i); s.ClusterID != r.NewCluster || s.Recover != nil || s.Recovered != 1 {
 				t.Errorf("node.json says %+v", s)
 			}
 			after, err := inspectLog(h.fs, "data", "wal")
-			noError(t, err)
+			rafttest.NoError(t, err)
 			if after.last != disk.last || len(after.configuration.Servers) != max(1, len(peers)) || after.configuration.Servers[0].ID != "n1" {
 				t.Errorf("log and snapshot say %+v", after)
 			}
 			s := openStoreOf(t, h.fs)
 			first, _ := s.FirstIndex()
-			if term, err := CurrentTerm(s); first != 0 || term != 9 || err != nil {
+			if term, err := logstore.CurrentTerm(s); first != 0 || term != 9 || err != nil {
 				t.Errorf("the log begins at %d, raft's term is %d, %v", first, term, err)
 			}
-			noError(t, s.Close())
-			floors, err := PeerFloors(h.fs, "data")
-			noError(t, err)
+			rafttest.NoError(t, s.Close())
+			floors, err := membership.PeerFloors(h.fs, "data")
+			rafttest.NoError(t, err)
 			if len(floors) != 0 {
 				t.Error("the old peer records were kept")
 			}
@@ -117,7 +121,7 @@ func (h *dataDir) leadsAlone() {
 	h.requireAcked(e)
 	h.send(e, 10)
 	h.requireAcked(e)
-	noError(h.t, e.Close())
+	rafttest.NoError(h.t, e.Close())
 }
 
 // awaitReady waits until the engine accepts sends.
@@ -139,25 +143,25 @@ func TestRecoveryDiscardsLongerLogOfLowerTerm(t *testing.T) {
 	h := clustered(t)
 	other := *h
 	other.fs = h.fs.CrashClone(vfs.CrashCloneCfg{})
-	i, err := ReadIdentity(other.fs, "data")
-	noError(t, err)
-	noError(t, UpdateRecord(i, func(s *Record) error { s.NodeID, s.Directory = "n3", "d3"; return nil }))
+	i, err := membership.ReadIdentity(other.fs, "data")
+	rafttest.NoError(t, err)
+	rafttest.NoError(t, membership.UpdateRecord(i, func(s *membership.Record) error { s.NodeID, s.Directory = "n3", "d3"; return nil }))
 	disk, err := inspectLog(h.fs, "data", "wal")
-	noError(t, err)
+	rafttest.NoError(t, err)
 	store := func(fs vfs.FS, term uint64, entries uint64) {
 		s := openStoreOf(t, fs)
 		for n := range entries {
-			noError(t, s.StoreLog(&raft.Log{Index: disk.last + 1 + n, Term: term, Type: raft.LogNoop}))
+			rafttest.NoError(t, s.StoreLog(&raft.Log{Index: disk.last + 1 + n, Term: term, Type: raft.LogNoop}))
 		}
-		noError(t, s.Close())
+		rafttest.NoError(t, s.Close())
 	}
 	store(h.fs, 9, 1)
 	store(other.fs, 8, 3)
 	peers := []Server{{ID: "n1", Address: "b1"}, {ID: "n3", Address: "b3"}}
 	first, err := h.recoverWith("n1", peers...)
-	noError(t, err)
+	rafttest.NoError(t, err)
 	second, err := other.recoverWith("n3", peers...)
-	noError(t, err)
+	rafttest.NoError(t, err)
 	if first.Index >= second.Index || first.Term <= second.Term || first.NewCluster != second.NewCluster {
 		t.Fatalf("they end as %+v and %+v", first, second)
 	}
@@ -170,8 +174,8 @@ func TestRecoveryDiscardsLongerLogOfLowerTerm(t *testing.T) {
 	h.awaitReady(e1)
 	h.send(e1, 10) // acknowledged by both
 	h.requireAcked(e1)
-	noError(t, e1.Close())
-	noError(t, e3.Close())
+	rafttest.NoError(t, e1.Close())
+	rafttest.NoError(t, e3.Close())
 }
 
 // After a snapshot, the log may start beyond the applied index, because raft's own entries never
@@ -179,14 +183,14 @@ func TestRecoveryDiscardsLongerLogOfLowerTerm(t *testing.T) {
 func TestANodeThatGotASnapshotIsRecovered(t *testing.T) {
 	h := clustered(t)
 	_, err := h.recoverWith("n1") // empties the log and leaves a snapshot at a configuration entry
-	noError(t, err)
+	rafttest.NoError(t, err)
 	disk, err := inspectLog(h.fs, "data", "wal")
-	noError(t, err)
+	rafttest.NoError(t, err)
 	s := openStoreOf(t, h.fs)
-	noError(t, s.StoreLog(&raft.Log{Index: disk.last + 1, Term: 9, Type: raft.LogNoop}))
-	noError(t, s.Close())
+	rafttest.NoError(t, s.StoreLog(&raft.Log{Index: disk.last + 1, Term: 9, Type: raft.LogNoop}))
+	rafttest.NoError(t, s.Close())
 	r, err := h.recoverWith("n1")
-	noError(t, err)
+	rafttest.NoError(t, err)
 	if r.Index != disk.last+1 {
 		t.Errorf("it recovered %+v of a log up to %d", r, disk.last+1)
 	}
@@ -201,14 +205,14 @@ func TestANodeWhoseStateIsAheadOfItsLogIsRecovered(t *testing.T) {
 	e := h.open(nil)
 	paused := true
 	_, err := e.ChangeDestinations(t.Context(), h.account, engine.DestinationRef{Host: h.target.Host, Port: h.target.Port}, engine.DestinationChange{Paused: &paused})
-	noError(t, err)
+	rafttest.NoError(t, err)
 	h.send(e, 5) // they stay in memory, and in the log
-	noError(t, e.Close())
-	applied, low, err := PeekState(h.fs, "data/state")
-	noError(t, err)
+	rafttest.NoError(t, e.Close())
+	applied, low, err := snapshot.PeekState(h.fs, "data/state")
+	rafttest.NoError(t, err)
 	var accepts []uint64
 	s := openStoreOf(t, h.fs)
-	noError(t, s.Replay(low, func(w wal.Entry) error {
+	rafttest.NoError(t, s.Replay(low, func(w wal.Entry) error {
 		if command.IsAccept(w.Data) {
 			accepts = append(accepts, uint64(w.Index))
 		}
@@ -216,10 +220,10 @@ func TestANodeWhoseStateIsAheadOfItsLogIsRecovered(t *testing.T) {
 	}))
 	const lost = 2
 	cut := accepts[len(accepts)-lost]
-	noError(t, s.DeleteRange(cut, applied))
-	noError(t, s.Close())
+	rafttest.NoError(t, s.DeleteRange(cut, applied))
+	rafttest.NoError(t, s.Close())
 	r, err := h.recoverWith("n1")
-	noError(t, err)
+	rafttest.NoError(t, err)
 	if r.Index != applied || r.Missing != applied+1-cut {
 		t.Errorf("it recovered %+v; the state was at %d and the log ended before %d", r, applied, cut)
 	}
@@ -229,7 +233,7 @@ func TestANodeWhoseStateIsAheadOfItsLogIsRecovered(t *testing.T) {
 
 func TestRecoveredIDDependsOnlyOnItsInputs(t *testing.T) {
 	i := openIdentity(t, vfs.NewMem(), "n1")
-	noError(t, i.BeginConversion())
+	rafttest.NoError(t, i.BeginConversion())
 	foundedID := i.ClusterID()
 	two := []Server{{ID: "n1", Address: "b1"}, {ID: "n3", Address: "b3"}}
 	again := []Server{{ID: "n1", Address: "b1"}, {ID: "n3", Address: "b3"}}
@@ -246,10 +250,10 @@ func TestRecoveredIDDependsOnlyOnItsInputs(t *testing.T) {
 func TestRecoverQuorumRefusesInvalidRequests(t *testing.T) {
 	h := newDataDir(t)
 	_, err := h.recoverWith("n1")
-	ErrorContains(t, err, ErrIdentity, "not the directory of a node of a cluster")
+	rafttest.ErrorContains(t, err, ErrIdentity, "not the directory of a node of a cluster")
 	h = clustered(t)
 	_, err = h.recoverWith("n2")
-	ErrorContains(t, err, ErrIdentity, `"n1"`, "--node-id")
+	rafttest.ErrorContains(t, err, ErrIdentity, `"n1"`, "--node-id")
 	for _, peers := range [][]Server{
 		{{ID: "n2", Address: "a2"}}, {{ID: "n1", Address: "a1", NonVoter: true}}, {{ID: "n1"}},
 		{{ID: "n1", Address: "a1"}, {ID: "n2", Address: "a1"}}, {{ID: "n1", Address: "a1"}, {ID: "n1", Address: "a2"}},
@@ -261,12 +265,12 @@ func TestRecoverQuorumRefusesInvalidRequests(t *testing.T) {
 	}
 	e := h.open(nil) // locks the log like a running server
 	_, err = h.recoverWith("n1")
-	ErrorContains(t, err, wal.ErrLocked)
-	noError(t, e.Close())
-	before := readAll(t, h.fs, "data/cluster/node.json")
-	i, err := ReadIdentity(h.fs, "data")
-	noError(t, err)
-	if RecordOf(i).Recover != nil || len(before) == 0 {
+	rafttest.ErrorContains(t, err, wal.ErrLocked)
+	rafttest.NoError(t, e.Close())
+	before := rafttest.ReadFile(t, h.fs, "data/cluster/node.json")
+	i, err := membership.ReadIdentity(h.fs, "data")
+	rafttest.NoError(t, err)
+	if membership.RecordOf(i).Recover != nil || len(before) == 0 {
 		t.Error("a refused recovery has begun")
 	}
 }
@@ -274,16 +278,16 @@ func TestRecoverQuorumRefusesInvalidRequests(t *testing.T) {
 // An interrupted recovery prevents a start until it is run again.
 func TestInterruptedRecoveryResumes(t *testing.T) {
 	h := clustered(t)
-	i, err := ReadIdentity(h.fs, "data")
-	noError(t, err)
-	noError(t, UpdateRecord(i, func(s *Record) error {
-		s.Recover = &Recovery{ClusterID: "x", Servers: []Server{{ID: "n1", Address: "b1"}}}
+	i, err := membership.ReadIdentity(h.fs, "data")
+	rafttest.NoError(t, err)
+	rafttest.NoError(t, membership.UpdateRecord(i, func(s *membership.Record) error {
+		s.Recover = &membership.Recovery{ClusterID: "x", Servers: []Server{{ID: "n1", Address: "b1"}}}
 		return nil
 	}))
 	_, err = OpenIdentity(h.fs, "data", "n1")
-	ErrorContains(t, err, ErrIdentity, "recover", "again")
+	rafttest.ErrorContains(t, err, ErrIdentity, "recover", "again")
 	r, err := h.recoverWith("n1")
-	noError(t, err)
+	rafttest.NoError(t, err)
 	if len(r.Servers) != 1 || r.Servers[0].Address != "b1" {
 		t.Errorf("it recovered with %v", r.Servers)
 	}
@@ -295,14 +299,14 @@ func TestInterruptedRecoveryResumes(t *testing.T) {
 func TestARecoveryWithoutTheKeyFile(t *testing.T) {
 	h := newDataDir(t)
 	keys, err := seal.ParseKeyring([]byte("k1:" + base64.StdEncoding.EncodeToString(make([]byte, 32))))
-	noError(t, err)
+	rafttest.NoError(t, err)
 	h.keys = keys
 	e := h.open(nil)
 	h.send(e, 10)
-	noError(t, e.Close())
+	rafttest.NoError(t, e.Close())
 	i := openIdentity(t, h.fs, "n1")
-	noError(t, i.BeginConversion())
-	noError(t, h.open(converting(i)).Close())
+	rafttest.NoError(t, i.BeginConversion())
+	rafttest.NoError(t, h.open(converting(i)).Close())
 	h.keys = nil
 	locked := func() {
 		t.Helper()
@@ -314,17 +318,17 @@ func TestARecoveryWithoutTheKeyFile(t *testing.T) {
 	openIdentity(t, h.fs, "n1")
 
 	disk, err := inspectLog(h.fs, "data", "wal")
-	noError(t, err)
+	rafttest.NoError(t, err)
 	s := openStoreOf(t, h.fs)
-	noError(t, s.StoreLog(&raft.Log{Index: disk.last + 1, Term: 7, Type: raft.LogNoop}))
-	noError(t, s.SetUint64(KeyCurrentTerm, 7))
-	noError(t, s.Close())
+	rafttest.NoError(t, s.StoreLog(&raft.Log{Index: disk.last + 1, Term: 7, Type: raft.LogNoop}))
+	rafttest.NoError(t, s.SetUint64(logstore.KeyCurrentTerm, 7))
+	rafttest.NoError(t, s.Close())
 	locked()
 	_, err = OpenIdentity(h.fs, "data", "n1")
-	ErrorContains(t, err, ErrIdentity, "recover", "again")
+	rafttest.ErrorContains(t, err, ErrIdentity, "recover", "again")
 	h.keys = keys
 	r, err := h.recoverWith("n1")
-	noError(t, err)
+	rafttest.NoError(t, err)
 	if r.Index != disk.last+1 {
 		t.Errorf("it recovered %+v of a log up to %d", r, disk.last+1)
 	}

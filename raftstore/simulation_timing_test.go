@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/raftstore/internal/rafttest"
 )
 
 // inQuietWorld runs test in simulated time, with three nodes, a fast network and no faults.
@@ -210,7 +211,7 @@ func TestLeaderContextOutlastsTransfer(t *testing.T) {
 		sleep(time.Second)
 		ctx, cancel := followers[0].process.Load().raft.LeaderContext(t.Context(), leader.node.id)
 		defer cancel()
-		noError(t, leader.transfer(followers[0].id, followers[0].address()))
+		rafttest.NoError(t, leader.transfer(followers[0].id, followers[0].address()))
 		if sleep(1500 * time.Millisecond); ctx.Err() != nil {
 			t.Errorf("the former leader has no time to respond: %v", context.Cause(ctx))
 		}

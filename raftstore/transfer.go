@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/raftstore/internal/membership"
 )
 
 // A leaseSuspension invalidates the leader's lease during a leadership transfer.
@@ -85,9 +86,6 @@ func (b *failedTransfers) has(term uint64, id raft.ServerID) bool {
 	return b.term == term && (b.to[id] || b.to[""] || id == "" && len(b.to) > 0)
 }
 
-// ErrTransferFailed refuses a transfer to a node after an earlier one failed in the same term.
-var ErrTransferFailed = errors.New("raftstore: transfer: one has failed already since this node leads; have another node lead, or try again when the leader has changed")
-
 // drainTimeout is how long a transfer waits for the entries in flight.
 const drainTimeout = time.Second
 
@@ -113,7 +111,7 @@ func (n *Node) transfer(id raft.ServerID, address raft.ServerAddress) error {
 		return engine.ErrNotLeader
 	}
 	if n.failedTransfers.has(term, id) {
-		return ErrTransferFailed
+		return membership.ErrTransferFailed
 	}
 	// raft refuses entries during a transfer. If it refused an attempt's record and this node
 	// stayed the leader, that delivery would not be retried.

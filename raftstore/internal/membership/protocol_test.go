@@ -1,0 +1,54 @@
+package membership
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+)
+
+// The leader writes a new encoding only when every member has said that it reads it.
+func TestOldestProtocolIsThatOfTheLastNodeToBeUpgraded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t)
+		older := map[string]bool{"a2": true, "a3": true} // addresses of nodes of the last release
+		n.rewrite = func(from string, message []byte) []byte {
+			if !older[from] {
+				return message
+			}
+			return bytes.Replace(message, fmt.Appendf(nil, `"protocol":%d,`, Protocol), fmt.Appendf(nil, `"protocol":%d,`, Protocol-1), 1)
+		}
+		leader := n.startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
+		want := func(protocol int, node string) {
+			t.Helper()
+			if p, id := leader.OldestProtocol(); p != protocol || id != node {
+				t.Errorf("oldest protocol %d of node %q, want %d of %q", p, id, protocol, node)
+			}
+		}
+		want(0, "") // the configuration is not known
+		leader.Configured(5, raft.Configuration{Servers: []raft.Server{
+			{ID: "n1", Address: "a1"}, {ID: "n2", Address: "a2"}, {ID: "n3", Address: "a3"}}})
+		want(0, "n2") // not heard from
+
+		start := func(id, address string, fs vfs.FS) *testNode {
+			b := n.startNode(fs, id, address, joining("", "a1")).member("c", 1, 10)
+			greet(t, b)
+			return b
+		}
+		disk := vfs.NewMem()
+		second := start("n2", "a2", disk)
+		want(0, "n3")
+		start("n3", "a3", vfs.NewMem())
+		want(Protocol-1, "n2")
+
+		second.shutDown()
+		older["a2"] = false
+		start("n2", "a2", disk)
+		want(Protocol-1, "n3")
+		leader.Configured(6, raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "a1"}, {ID: "n2", Address: "a2"}}})
+		want(Protocol, "n1")
+	})
+}

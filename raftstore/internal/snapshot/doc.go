@@ -1,0 +1,19 @@
+// Package snapshot stores raft snapshots and streams them between nodes.
+//
+// A local snapshot consists only of metadata, because the engine's state is already durable. To
+// send it, the store takes a checkpoint of the current state. That may be ahead of the snapshot;
+// the entries in between are committed, and the receiver skips them.
+//
+// [OpenSnapshots] opens a directory with this layout:
+//
+//	INDEX-TERM-NUMBER/meta.json   the snapshot; see SnapshotMeta
+//	INDEX-TERM-NUMBER/data/       a received state, until the engine moves it away
+//	incoming-INDEX-TERM-NUMBER/   a new snapshot; renamed once complete, verified and durable
+//	checkpoint-NUMBER/            a copy of the state that is being sent
+//
+// A crash leaves either the old or the complete new snapshot.
+//
+// The stream has the format of package backup, without a log. Its size is known in advance, as raft
+// requires, and each file is read and checksummed in one pass. Each transfer runs one goroutine,
+// which [SnapshotStore.Close] stops.
+package snapshot

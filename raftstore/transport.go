@@ -1,0 +1,260 @@
+package raftstore
+
+import (
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/harepost/harepost/internal/syserr"
+)
+
+// A trackingTransport wraps raft's transport. It records responses and rejects peers that the
+// membership has not admitted.
+type trackingTransport struct {
+	raft.Transport
+	contacts        *contacts
+	admit           func(id string) error
+	leaseSuspension *leaseSuspension
+	stall           *stall
+	votesAt         time.Time // vote requests are refused before this time
+	in              chan raft.RPC
+	closed          chan struct{}
+	once            sync.Once
+	running         sync.WaitGroup
+}
+
+// newTrackingTransport returns the transport for a starting node. It refuses votes for the length
+// of a lease, because the node may have renewed a leader's lease just before it restarted.
+func newTrackingTransport(t raft.Transport, c *contacts, m Members, lease time.Duration) *trackingTransport {
+	n := &trackingTransport{
+		votesAt: c.now().Add(lease), leaseSuspension: &leaseSuspension{now: c.now}, stall: &stall{},
+		Transport: t, contacts: c, in: make(chan raft.RPC), closed: make(chan struct{}),
+		admit: func(string) error { return nil },
+	}
+	if m != nil {
+		n.admit = m.Admit
+	}
+	n.running.Go(n.forward)
+	return n
+}
+
+// Consumer implements raft.Transport.
+func (t *trackingTransport) Consumer() <-chan raft.RPC { return t.in }
+
+// forward passes the requests of admitted peers to raft.
+func (t *trackingTransport) forward() {
+	for {
+		select {
+		case rpc := <-t.Transport.Consumer():
+			if err := t.checkRequest(&rpc); err != nil {
+				t.running.Go(func() { refuse(&rpc, err) })
+				continue
+			}
+			select {
+			case t.in <- rpc:
+			case <-t.closed:
+				rpc.Respond(nil, raft.ErrTransportShutdown)
+				return
+			}
+		case <-t.closed:
+			return
+		}
+	}
+}
+
+// refuse responds with err. It first drains a snapshot, which would block the connection.
+func refuse(rpc *raft.RPC, err error) {
+	if rpc.Reader != nil {
+		_, _ = io.Copy(io.Discard, rpc.Reader) // an error closes the connection; the sender reports it
+	}
+	rpc.Respond(nil, err)
+}
+
+// errNoVote refuses a vote request that arrives just after a start. The candidate retries.
+var errNoVote = errors.New("raftstore: this node has just started, and may have told a leader before that it follows")
+
+func (t *trackingTransport) checkRequest(rpc *raft.RPC) error {
+	switch rpc.Command.(type) {
+	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:
+		if t.contacts.now().Before(t.votesAt) {
+			return errNoVote
+		}
+	}
+	if c, ok := rpc.Command.(raft.WithRPCHeader); ok {
+		if err := t.admit(string(c.GetRPCHeader().ID)); err != nil {
+			return err
+		}
+	}
+	if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
+		t.contacts.observeCommit(req.LeaderCommitIndex)
+		if t.contacts.received != nil {
+			t.contacts.received(req)
+		}
+	}
+	return nil
+}
+
+// SetHeartbeatHandler implements raft.Transport.
+func (t *trackingTransport) SetHeartbeatHandler(cb func(raft.RPC)) {
+	t.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
+		if err := t.checkRequest(&rpc); err != nil {
+			rpc.Respond(nil, err)
+			return
+		}
+		cb(rpc)
+	})
+}
+
+// Close implements raft.WithClose.
+func (t *trackingTransport) Close() error {
+	t.once.Do(func() { close(t.closed) })
+	defer t.running.Wait() // closing the connections unblocks refuse
+	if c, ok := t.Transport.(raft.WithClose); ok {
+		return c.Close()
+	}
+	return nil
+}
+
+// AppendEntries implements raft.Transport.
+func (t *trackingTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if err := errors.Join(t.admit(string(id)), t.stall.checkSend(args.Term)); err != nil {
+		return err
+	}
+	sent := t.contacts.now()
+	err := t.Transport.AppendEntries(id, target, args, resp)
+	if err == nil {
+		t.contacts.recordResponse(id, args, sent, resp)
+	}
+	return err
+}
+
+// InstallSnapshot implements raft.Transport.
+func (t *trackingTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	if err := t.admit(string(id)); err != nil {
+		return err
+	}
+	return t.Transport.InstallSnapshot(id, target, args, resp, data)
+}
+
+// TimeoutNow implements raft.Transport.
+func (t *trackingTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+	if err := t.admit(string(id)); err != nil {
+		return err
+	}
+	return t.leaseSuspension.send(func() error {
+		return retryOnClosedConn(func() error { return t.Transport.TimeoutNow(id, target, args, resp) })
+	})
+}
+
+// RequestVote implements raft.Transport.
+func (t *trackingTransport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	if err := t.admit(string(id)); err != nil {
+		return err
+	}
+	return retryOnClosedConn(func() error { return t.Transport.RequestVote(id, target, args, resp) })
+}
+
+// RequestPreVote implements raft.WithPreVote.
+func (t *trackingTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	if err := t.admit(string(id)); err != nil {
+		return err
+	}
+	return retryOnClosedConn(func() error { return t.Transport.(raft.WithPreVote).RequestPreVote(id, target, args, resp) })
+}
+
+// KeptConnections is the MaxPool of a node's transport.
+const KeptConnections = 3
+
+// retryOnClosedConn repeats an idempotent request until it has used up all pooled connections that
+// are closed. raft's transport does not check them after a peer restarts, and a failed vote request
+// would delay the election by a whole timeout.
+func retryOnClosedConn(send func() error) (err error) {
+	for range KeptConnections + 1 {
+		if err = send(); !isClosed(err) {
+			return err
+		}
+	}
+	return err
+}
+
+// isClosed reports whether err means that an established connection was closed.
+func isClosed(err error) bool {
+	for _, closed := range []error{io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed, syscall.EPIPE, syscall.ECONNRESET} {
+		if syserr.Is(err, closed) {
+			return true
+		}
+	}
+	return false
+}
+
+// AppendEntriesPipeline implements raft.Transport.
+func (t *trackingTransport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+	if err := t.admit(string(id)); err != nil {
+		return nil, err
+	}
+	inner, err := t.Transport.AppendEntriesPipeline(id, target)
+	if err != nil {
+		return nil, err
+	}
+	p := &trackingPipeline{AppendPipeline: inner, id: id, contacts: t.contacts, stall: t.stall, out: make(chan raft.AppendFuture, maxQueuedResponses), closed: make(chan struct{})}
+	p.running.Go(p.forward)
+	return p, nil
+}
+
+// maxQueuedResponses bounds the responses that wait for raft. After a response that ends the
+// pipeline, raft stops reading but may keep sending: each further round has a 50% chance to be the
+// last. If it blocked there, it would neither replicate to the peer again nor shut down.
+const maxQueuedResponses = 256
+
+// A trackingPipeline records responses and forwards them to raft.
+type trackingPipeline struct {
+	raft.AppendPipeline
+	id       raft.ServerID
+	contacts *contacts
+	stall    *stall
+	out      chan raft.AppendFuture
+	closed   chan struct{}
+	once     sync.Once
+	running  sync.WaitGroup
+}
+
+func (p *trackingPipeline) Consumer() <-chan raft.AppendFuture { return p.out }
+
+// AppendEntries implements raft.AppendPipeline.
+func (p *trackingPipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if err := p.stall.checkSend(args.Term); err != nil {
+		return nil, err
+	}
+	return p.AppendPipeline.AppendEntries(args, resp)
+}
+
+func (p *trackingPipeline) forward() {
+	in := p.AppendPipeline.Consumer()
+	for {
+		select {
+		case f := <-in:
+			if f.Error() == nil {
+				p.contacts.recordResponse(p.id, f.Request(), f.Start(), f.Response())
+			}
+			select {
+			case p.out <- f:
+			case <-p.closed:
+				return
+			}
+		case <-p.closed:
+			return
+		}
+	}
+}
+
+func (p *trackingPipeline) Close() error {
+	p.once.Do(func() { close(p.closed) })
+	err := p.AppendPipeline.Close()
+	p.running.Wait()
+	return err
+}
