@@ -54,7 +54,7 @@ build: ## build bin/harepost
 # quick tests have it where goroutines of our own share memory. Those of PROCESSES start the
 # program, wait for it most of the time, and so run more tests at once than there are
 # processors.
-RACED     := ./client ./engine ./internal/... ./raftstore ./transport ./wal
+RACED     := ./client ./engine ./internal/... ./raftstore/... ./transport ./wal
 PROCESSES := ./bench ./cmd/harepost ./docs
 OTHERS     = $(shell go list ./... | grep -vxF "$$(go list $(RACED) $(PROCESSES))")
 
@@ -75,7 +75,7 @@ else
 	go test $(RACE) -parallel 4 -timeout 40m $(TESTFLAGS) $(PKG)
 endif
 	go test -count=1 ./internal/tcp # makes other calls under the race detector
-	go test -count=1 -run TestANodeMovesToWhereAnotherWas ./raftstore # raft has a race there
+	go test -count=1 -run TestNodeReusesAnotherNodesAddress ./raftstore/internal/membership # raft has a race there
 	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
 
 .PHONY: cross test-portable

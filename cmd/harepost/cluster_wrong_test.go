@@ -283,9 +283,9 @@ func TestClusterRefusesWrongCertificates(t *testing.T) {
 	n.Flags = with(without[n], ours, other)
 	n.startFails(t, "another node's certificate", exitUsage, "is the certificate of node "+other, "--node-id is "+n.ID)
 	n.Flags = with(without[n], theirs, n.ID)
-	n.startWaits(t, "another authority's certificate", "another node cannot be talked to", "certificate signed by unknown authority")
+	n.startWaits(t, "another authority's certificate", "cannot connect to another node", "certificate signed by unknown authority")
 	n.Flags = without[n]
-	n.startWaits(t, "no certificate", "another node cannot be talked to", "this node has no certificates (--cluster-cert, --cluster-key, --cluster-ca)")
+	n.startWaits(t, "no certificate", "cannot connect to another node", "this node has no certificates (--cluster-cert, --cluster-key, --cluster-ca)")
 	c.leader()
 	n.Flags = own
 	n.start()
