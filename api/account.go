@@ -12,10 +12,10 @@ import (
 
 const maxAccountNameChars = 128
 
-// createAccount is POST /v1/accounts. Its response is the only one that shows the API key.
+// createAccount handles POST /v1/accounts. Its response is the only one that shows the API key.
 func (s *Server) createAccount(c *call) error {
 	change := engine.AccountChange{Trusted: &s.o.TrustedAccounts}
-	w, err := s.members(c.http.PostBody(), func(d *decoder, name []byte) error {
+	w, err := s.parseObject(c.http.PostBody(), func(d *decoder, name []byte) error {
 		if string(name) == "name" || string(name) == "trusted" {
 			return accountField(d, name, &change)
 		}
@@ -30,26 +30,26 @@ func (s *Server) createAccount(c *call) error {
 	create := s.engine.CreateAccount
 	if *change.Trusted {
 		if create = s.engine.CreateTrustedAccount; s.o.OpenSignup && !s.isAdmin(bearer(&c.http.Request.Header)) && !s.o.TrustedAccounts {
-			return errTrustIsAdmins
+			return errTrustNeedsAdmin
 		}
 	}
-	made, err := create(s.ctx, *change.Name)
+	created, err := create(s.ctx, *change.Name)
 	if err != nil {
 		return err
 	}
 	b := append([]byte(nil), `{"account_id":`...)
-	b = appendString(b, made.Account.ID.String())
+	b = appendString(b, created.Account.ID.String())
 	b = append(b, `,"name":`...)
-	b = appendString(b, made.Account.Name)
+	b = appendString(b, created.Account.Name)
 	b = append(b, `,"api_key":`...)
-	b = appendString(b, made.APIKey)
+	b = appendString(b, created.APIKey)
 	b = append(b, `,"signing_secret":`...)
-	b = appendString(b, made.SigningSecret)
-	if made.Account.Trusted {
+	b = appendString(b, created.SigningSecret)
+	if created.Account.Trusted {
 		b = append(b, `,"trusted":true`...)
 	}
 	b = append(b, `,"created_at":`...)
-	b = appendTime(b, made.Account.CreatedAt)
+	b = appendTime(b, created.Account.CreatedAt)
 	b = w.appendWarnings(b)
 	writeSecret(c, fasthttp.StatusCreated, append(b, '}', '\n'))
 	return nil
@@ -63,8 +63,7 @@ func checkAccountName(name string) error {
 	return nil
 }
 
-// listKeys is GET /v1/keys. The engine bounds an account's keys, so they are
-// one page.
+// listKeys handles GET /v1/keys. The engine limits the keys per account, so there is no paging.
 func (s *Server) listKeys(c *call) error {
 	keys, err := s.engine.Keys(s.ctx, c.account)
 	if err != nil {
@@ -81,15 +80,14 @@ func (s *Server) listKeys(c *call) error {
 		b = appendTimeOrNull(b, keys[i].LastUsed)
 		b = append(b, '}')
 	}
-	b = s.noParameter(c).appendWarnings(append(b, ']'))
+	b = s.warnOfParameters(c).appendWarnings(append(b, ']'))
 	writeJSON(c.http, fasthttp.StatusOK, append(b, '}', '\n'))
 	return nil
 }
 
-// createKey is POST /v1/keys. It takes no fields and needs no body. Its answer
-// is the only time the key is shown.
+// createKey handles POST /v1/keys. Its response is the only one that shows the key.
 func (s *Server) createKey(c *call) error {
-	w, err := s.noMember(c)
+	w, err := s.parseEmptyObject(c)
 	if err != nil {
 		return err
 	}
@@ -109,7 +107,7 @@ func (s *Server) createKey(c *call) error {
 	return nil
 }
 
-// deleteKey is DELETE /v1/keys/{id}: 204.
+// deleteKey handles DELETE /v1/keys/{id} and returns 204.
 func (s *Server) deleteKey(c *call) error {
 	id, err := engine.ParseKeyID(c.param)
 	if err != nil {
@@ -122,7 +120,7 @@ func (s *Server) deleteKey(c *call) error {
 	return nil
 }
 
-// getSigningSecret is GET /v1/signing-secret.
+// getSigningSecret handles GET /v1/signing-secret.
 func (s *Server) getSigningSecret(c *call) error {
 	secret, err := s.engine.SigningSecret(s.ctx, c.account)
 	if err != nil {
@@ -139,10 +137,10 @@ const (
 	maxOverlap     = 30 * 24 * time.Hour
 )
 
-// rotateSigningSecret is POST /v1/signing-secret/rotate. Its body may be absent.
+// rotateSigningSecret handles POST /v1/signing-secret/rotate. Its body may be absent.
 func (s *Server) rotateSigningSecret(c *call) error {
 	overlap := defaultOverlap
-	w, err := s.optionalMembers(c.http.PostBody(), func(d *decoder, name []byte) error {
+	w, err := s.parseOptionalObject(c.http.PostBody(), func(d *decoder, name []byte) error {
 		if string(name) != "overlap_seconds" {
 			return d.skipUnknown(name)
 		}
@@ -150,9 +148,9 @@ func (s *Server) rotateSigningSecret(c *call) error {
 		if err != nil || !given {
 			return err
 		}
-		const most = int64(maxOverlap / time.Second)
-		if n < 0 || n > most {
-			return invalid("overlap_seconds", strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(most, 10))
+		const maxSeconds = int64(maxOverlap / time.Second)
+		if n < 0 || n > maxSeconds {
+			return invalid("overlap_seconds", strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(maxSeconds, 10))
 		}
 		overlap = time.Duration(n) * time.Second
 		return nil
@@ -160,14 +158,14 @@ func (s *Server) rotateSigningSecret(c *call) error {
 	if err != nil {
 		return err
 	}
-	made, err := s.engine.RotateSigningSecret(s.ctx, c.account, overlap)
+	created, err := s.engine.RotateSigningSecret(s.ctx, c.account, overlap)
 	if err != nil {
 		return err
 	}
 	b := append([]byte(nil), `{"signing_secret":`...)
-	b = appendString(b, made.SigningSecret)
+	b = appendString(b, created.SigningSecret)
 	b = append(b, `,"previous_expire_at":`...)
-	b = appendTime(b, made.PreviousExpireAt)
+	b = appendTime(b, created.PreviousExpireAt)
 	b = w.appendWarnings(b)
 	writeSecret(c, fasthttp.StatusOK, append(b, '}', '\n'))
 	return nil
@@ -182,7 +180,7 @@ func appendKeyFields(b []byte, k *engine.Key) []byte {
 	return appendTime(b, k.CreatedAt)
 }
 
-// writeSecret answers with what no cache on the way may keep.
+// writeSecret writes a response that caches must not store.
 func writeSecret(c *call, status int, b []byte) {
 	c.http.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	writeJSON(c.http, status, b)
@@ -191,7 +189,7 @@ func writeSecret(c *call, status int, b []byte) {
 // stringMember reads a body whose one known member is a required string.
 func (s *Server) stringMember(c *call, field string) (string, *warnings, error) {
 	text, found := "", false
-	w, err := s.members(c.http.PostBody(), func(d *decoder, name []byte) error {
+	w, err := s.parseObject(c.http.PostBody(), func(d *decoder, name []byte) error {
 		if string(name) != field {
 			return d.skipUnknown(name)
 		}
@@ -208,28 +206,28 @@ func (s *Server) stringMember(c *call, field string) (string, *warnings, error) 
 	return text, w, nil
 }
 
-// missing returns the error for a required string that a body does not have.
+// missing returns the error for a required string field that is absent.
 func missing(field string) error {
 	return &problem{status: fasthttp.StatusBadRequest, message: field + " is missing", detail: field + " must be a string"}
 }
 
-// noMember reads a body that may be absent and has no known member.
-func (s *Server) noMember(c *call) (*warnings, error) {
-	return s.optionalMembers(c.http.PostBody(), (*decoder).skipUnknown)
+// parseEmptyObject parses an optional body on a route that has no fields.
+func (s *Server) parseEmptyObject(c *call) (*warnings, error) {
+	return s.parseOptionalObject(c.http.PostBody(), (*decoder).skipUnknown)
 }
 
-// optionalMembers is members for a body that may be absent.
-func (s *Server) optionalMembers(body []byte, member func(d *decoder, name []byte) error) (*warnings, error) {
+// parseOptionalObject is like parseObject, but accepts an empty body.
+func (s *Server) parseOptionalObject(body []byte, member func(d *decoder, name []byte) error) (*warnings, error) {
 	if len(body) == 0 {
 		return &warnings{}, nil
 	}
-	return s.members(body, member)
+	return s.parseObject(body, member)
 }
 
-// members reads a body that is one object. member reads the value of each.
-func (s *Server) members(body []byte, member func(d *decoder, name []byte) error) (*warnings, error) {
+// parseObject parses a body that is a JSON object. It calls member to read each value.
+func (s *Server) parseObject(body []byte, member func(d *decoder, name []byte) error) (*warnings, error) {
 	d := &decoder{}
-	d.most = s.o.Warnings
+	d.limit = s.o.Warnings
 	d.reset(body)
 	if utf8.Valid(d.src) {
 		d.rewind(true)

@@ -11,16 +11,16 @@ import (
 func TestAccounts(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	a := s.do("POST", "/v1/accounts", adminToken, `{"name":"Acme \"Hooks\""}`)
-	made := a.want(201)
-	a.shaped(`{"account_id":"acc_[0-9a-z]{13}","name":"Acme \\"Hooks\\"","api_key":"hp_live_[0-9A-Za-z]{32}",` +
+	created := a.want(201)
+	a.wantBody(`{"account_id":"acc_[0-9a-z]{13}","name":"Acme \\"Hooks\\"","api_key":"hp_live_[0-9A-Za-z]{32}",` +
 		`"signing_secret":"whsec_[0-9A-Za-z+/]{43}=","created_at":"TIME"}`)
 	if a.header.Get("Cache-Control") != "no-store" {
 		t.Error("a cache may keep the key")
 	}
-	secret := s.do("GET", "/v1/signing-secret", made["api_key"].(string), "").want(200)
+	secret := s.do("GET", "/v1/signing-secret", created["api_key"].(string), "").want(200)
 	fields(t, "signing secret", secret, "signing_secret")
-	if secret["signing_secret"] != made["signing_secret"] {
-		t.Error("the signing secret is another one")
+	if secret["signing_secret"] != created["signing_secret"] {
+		t.Error("GET returned a different signing secret")
 	}
 	refuse := func(body string, words ...string) {
 		t.Helper()
@@ -41,13 +41,13 @@ func TestAccounts(t *testing.T) {
 	}
 }
 
-// A key works from the moment it is made to the moment it is deleted.
+// A key works from its creation until its deletion.
 func TestKeys(t *testing.T) {
 	s := startServer(t, Options{}, func(o *engine.Options) { o.KeysPerAccount = 3 })
 	first := s.account()
 	a := s.do("POST", "/v1/keys", first, "")
 	second := a.want(201)
-	a.shaped(`{"id":"key_[0-9a-z]{13}","prefix":"hp_live_[0-9A-Za-z]+","created_at":"TIME","api_key":"hp_live_[0-9A-Za-z]{32}"}`)
+	a.wantBody(`{"id":"key_[0-9a-z]{13}","prefix":"hp_live_[0-9A-Za-z]+","created_at":"TIME","api_key":"hp_live_[0-9A-Za-z]{32}"}`)
 	key, id := second["api_key"].(string), second["id"].(string)
 	if prefix := second["prefix"].(string); !strings.HasPrefix(key, prefix) || len(prefix) > 16 {
 		t.Errorf("prefix %q", prefix)

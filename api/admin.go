@@ -8,14 +8,11 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// The routes of whoever runs the server, behind the admin token.
-
-// listAccounts is GET /v1/accounts, by id. The cursor is the id of the last
-// account seen.
+// listAccounts handles GET /v1/accounts. Accounts are sorted by id, which is also the cursor.
 func (s *Server) listAccounts(c *call) error {
 	limit := defaultPage
 	var after engine.AccountID
-	w := warnings{most: s.o.Warnings}
+	w := warnings{limit: s.o.Warnings}
 	for k, v := range c.http.QueryArgs().All() {
 		if len(v) == 0 && mayBeEmpty(string(k)) {
 			continue
@@ -26,7 +23,7 @@ func (s *Server) listAccounts(c *call) error {
 			limit, err = parseLimit(string(v))
 		case "cursor":
 			if after, err = engine.ParseAccountID(string(v)); err != nil {
-				err = invalid("cursor", "not one of ours", "the next_cursor of a page, unchanged")
+				err = invalid("cursor", quoted(v), "the next_cursor of the previous page, unchanged")
 			}
 		default:
 			w.unknownParameter(string(k))
@@ -58,7 +55,7 @@ func (s *Server) listAccounts(c *call) error {
 	return nil
 }
 
-// getAccount is GET /v1/accounts/{id}.
+// getAccount handles GET /v1/accounts/{id}.
 func (s *Server) getAccount(c *call) error {
 	id, err := engine.ParseAccountID(c.param)
 	if err != nil {
@@ -72,14 +69,14 @@ func (s *Server) getAccount(c *call) error {
 	return nil
 }
 
-// changeAccount is PATCH /v1/accounts/{id}: what is not named stays.
+// changeAccount handles PATCH /v1/accounts/{id}. Omitted fields keep their values.
 func (s *Server) changeAccount(c *call) error {
 	id, err := engine.ParseAccountID(c.param)
 	if err != nil {
 		return errNotFound
 	}
 	var change engine.AccountChange
-	w, err := s.members(c.http.PostBody(), func(d *decoder, name []byte) error {
+	w, err := s.parseObject(c.http.PostBody(), func(d *decoder, name []byte) error {
 		return accountField(d, name, &change)
 	})
 	if err != nil {
@@ -93,8 +90,8 @@ func (s *Server) changeAccount(c *call) error {
 	return nil
 }
 
-// accountField reads one member of a change. Null means "not given", but for
-// the rate it is the way back to the server's default.
+// accountField reads one field of an account change. Null means "omitted", except that a null rate
+// restores the server's default.
 func accountField(d *decoder, name []byte, change *engine.AccountChange) error {
 	switch string(name) {
 	case "name":
@@ -138,7 +135,7 @@ func accountField(d *decoder, name []byte, change *engine.AccountChange) error {
 	return d.skipUnknown(name)
 }
 
-// deleteAccount is DELETE /v1/accounts/{id}: 204.
+// deleteAccount handles DELETE /v1/accounts/{id} and returns 204.
 func (s *Server) deleteAccount(c *call) error {
 	id, err := engine.ParseAccountID(c.param)
 	if err != nil {
@@ -156,7 +153,7 @@ func (s *Server) writeAccount(c *call, a *engine.Account, w *warnings) {
 	writeJSON(c.http, fasthttp.StatusOK, append(b, '}', '\n'))
 }
 
-// appendAccount opens an account's object and leaves it open.
+// appendAccount appends an account's object without the closing brace.
 func appendAccount(b []byte, a *engine.Account) []byte {
 	b = append(b, `{"account_id":`...)
 	b = appendString(b, a.ID.String())

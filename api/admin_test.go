@@ -11,15 +11,15 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// What an operator can do with accounts, and that only the admin token does it.
+// The admin token, and no other credential, can list, change and delete accounts.
 func TestAdminAccounts(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	var ids []string
 	keys := map[string]string{}
 	for i := range 5 {
-		made := s.do("POST", "/v1/accounts", adminToken, fmt.Sprintf(`{"name":"n%d"}`, i)).want(201)
-		id := made["account_id"].(string)
-		ids, keys[id] = append(ids, id), made["api_key"].(string)
+		created := s.do("POST", "/v1/accounts", adminToken, fmt.Sprintf(`{"name":"n%d"}`, i)).want(201)
+		id := created["account_id"].(string)
+		ids, keys[id] = append(ids, id), created["api_key"].(string)
 	}
 	slices.Sort(ids)
 	page := func(query string) (got []string, next any) {
@@ -55,12 +55,12 @@ func TestAdminAccounts(t *testing.T) {
 
 	id := ids[2]
 	path := "/v1/accounts/" + id
-	s.do("GET", path, adminToken, "").shaped(`{"account_id":"` + id + `","name":"n\d","rate_limit_per_minute":null,"suspended":false,"trusted":false,"created_at":"TIME"}`)
+	s.do("GET", path, adminToken, "").wantBody(`{"account_id":"` + id + `","name":"n\d","rate_limit_per_minute":null,"suspended":false,"trusted":false,"created_at":"TIME"}`)
 	change := func(body, want string) {
 		t.Helper()
-		s.do("PATCH", path, adminToken, body).shaped(`{"account_id":"` + id + `",` + want + `}`)
+		s.do("PATCH", path, adminToken, body).wantBody(`{"account_id":"` + id + `",` + want + `}`)
 		if !strings.Contains(body, "plan") {
-			s.do("GET", path, adminToken, "").shaped(`{"account_id":"` + id + `",` + want + `}`)
+			s.do("GET", path, adminToken, "").wantBody(`{"account_id":"` + id + `",` + want + `}`)
 		}
 	}
 	change(`{"name":"renamed"}`, `"name":"renamed","rate_limit_per_minute":null,"suspended":false,"trusted":false,"created_at":"TIME"`)
@@ -120,12 +120,12 @@ func TestOpenSignupOpensNothingElse(t *testing.T) {
 	}
 }
 
-// A suspended account may look and manage, but not send.
+// A suspended account can read, but not send.
 func TestSuspended(t *testing.T) {
 	s, _ := startDev(t)
 	to := startReceiver(t, 200)
-	made := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(201)
-	key, path := made["api_key"].(string), "/v1/accounts/"+made["account_id"].(string)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(201)
+	key, path := created["api_key"].(string), "/v1/accounts/"+created["account_id"].(string)
 	s.do("PATCH", path, adminToken, `{"suspended":true}`).want(200)
 	s.do("POST", "/v1/send", key, `{"target":"`+to.url+`"}`).refused(403, "account is suspended")
 	s.do("GET", "/v1/deliveries", key, "").want(200)
@@ -134,13 +134,12 @@ func TestSuspended(t *testing.T) {
 	to.next(t)
 }
 
-// The account's own limit holds from the next send on, and Retry-After is the
-// whole seconds until a token is there.
+// An account's rate limit applies from the next send. Retry-After is the time until the next token.
 func TestAccountRateLimit(t *testing.T) {
 	s, _ := startDev(t)
 	to := startReceiver(t, 200)
-	made := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(201)
-	key, path := made["api_key"].(string), "/v1/accounts/"+made["account_id"].(string)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(201)
+	key, path := created["api_key"].(string), "/v1/accounts/"+created["account_id"].(string)
 	s.do("PATCH", path, adminToken, `{"rate_limit_per_minute":1}`).want(200)
 	s.sendOK(key, `{"target":"`+to.url+`"}`)
 	a := s.do("POST", "/v1/send", key, `{"target":"`+to.url+`"}`)
@@ -155,7 +154,7 @@ func TestAccountRateLimit(t *testing.T) {
 	to.next(t)
 }
 
-// A rotation gives a new secret, and says when the old one ends.
+// A rotation returns a new secret and the expiry of the old one.
 func TestRotateSigningSecret(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	key := s.account()
@@ -164,24 +163,24 @@ func TestRotateSigningSecret(t *testing.T) {
 		t.Helper()
 		before := time.Now()
 		a := s.do("POST", "/v1/signing-secret/rotate", key, body)
-		made := a.want(200)
+		created := a.want(200)
 		if a.header.Get("Cache-Control") != "no-store" {
 			t.Error("a cache may keep the secret")
 		}
-		ends, err := time.Parse(time.RFC3339, made["previous_expire_at"].(string))
+		ends, err := time.Parse(time.RFC3339, created["previous_expire_at"].(string))
 		if err != nil || ends.Before(before.Add(overlap-time.Second)) || ends.After(time.Now().Add(overlap)) {
-			t.Errorf("%s: the earlier secrets end at %v", body, made["previous_expire_at"])
+			t.Errorf("%s: the earlier secrets end at %v", body, created["previous_expire_at"])
 		}
-		if shown := s.do("GET", "/v1/signing-secret", key, "").want(200)["signing_secret"]; shown != made["signing_secret"] {
+		if shown := s.do("GET", "/v1/signing-secret", key, "").want(200)["signing_secret"]; shown != created["signing_secret"] {
 			t.Errorf("%s: another secret is shown", body)
 		}
-		return made["signing_secret"]
+		return created["signing_secret"]
 	}
 	second := rotate("", 24*time.Hour)
 	third := rotate(`{"overlap_seconds":null}`, 24*time.Hour)
 	fourth := rotate(`{"overlap_seconds":2592000}`, 30*24*time.Hour)
 	if first == second || second == third || third == fourth {
-		t.Error("a secret came twice")
+		t.Error("a rotation repeated a secret")
 	}
 	s.do("POST", "/v1/signing-secret/rotate", key, "").refused(400, "too many", "4")
 	rotate(`{"overlap_seconds":0}`, 0)
@@ -199,12 +198,12 @@ func TestRotateSigningSecret(t *testing.T) {
 	}
 }
 
-// refusedAdmin makes the errors of the admin routes.
+// refusedAdmin provokes the errors of the admin routes.
 func (r *tour) refusedAdmin(s, closed *testServer) {
-	made := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(http.StatusCreated)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(http.StatusCreated)
 	for _, operation := range []string{"GET /v1/accounts", "GET /v1/accounts/{id}", "PATCH /v1/accounts/{id}", "DELETE /v1/accounts/{id}"} {
 		method, path, _ := strings.Cut(operation, " ")
-		r.ask(closed, 403, method, path, made["account_id"].(string), adminToken, "{}")
+		r.ask(closed, 403, method, path, created["account_id"].(string), adminToken, "{}")
 		if path != "/v1/accounts" {
 			r.ask(s, 404, method, path, engine.AccountID(7).String(), adminToken, "{}")
 		}

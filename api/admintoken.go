@@ -20,7 +20,7 @@ func (s *Server) SetAdminToken(token string) {
 
 // isAdmin reports whether a token is the admin token.
 func (s *Server) isAdmin(token []byte) bool {
-	// Hashes, so that not even the token's length shows in the time.
+	// Compare hashes, so that timing does not even reveal the token's length.
 	given, want := sha256.Sum256(token), s.admin.Load()
 	return want != nil && subtle.ConstantTimeCompare(given[:], want[:]) == 1
 }
@@ -33,7 +33,7 @@ func (s *Server) confirmOperatorKey(c *call, id engine.KeyID) error {
 	}
 	_, err := s.authenticate(bearer(&c.http.Request.Header))
 	if err != nil {
-		_ = s.engine.RevokeKey(s.ctx, c.account, id) // harmless if it stays: its text is never shown
+		_ = s.engine.RevokeKey(s.ctx, c.account, id) // a failure is harmless: the key is never shown
 	}
 	return err
 }

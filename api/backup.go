@@ -12,9 +12,8 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// getBackup is GET /v1/backup: a copy of everything, as a tar stream. What goes
-// wrong after its beginning breaks the stream off: there is no end of chunks, and
-// no sums at the end of the tar.
+// getBackup handles GET /v1/backup, which streams all data as a tar archive. An error after the
+// first byte truncates the stream: the final chunk and the checksums are missing.
 func (s *Server) getBackup(c *call) error {
 	b, err := s.engine.Backup(s.ctx)
 	if err != nil {
@@ -32,8 +31,8 @@ func (s *Server) getBackup(c *call) error {
 	return nil
 }
 
-// streamBackup is the backup as something to read. fasthttp closes it when the
-// answer is written, or cannot be.
+// streamBackup returns a reader for the backup. fasthttp closes it when the response has been
+// written or has failed.
 func (s *Server) streamBackup(b *engine.Backup, conn net.Conn) io.ReadCloser {
 	ctx, cancel := context.WithCancel(s.ctx)
 	r, w := io.Pipe()
@@ -42,32 +41,32 @@ func (s *Server) streamBackup(b *engine.Backup, conn net.Conn) io.ReadCloser {
 		defer close(done)
 		err := errors.Join(b.Write(ctx, w), b.Close())
 		if err != nil && ctx.Err() == nil {
-			s.log.Error("a backup was broken off", "error", err)
+			s.log.Error("backup failed while streaming; discard the partial file and retry", "error", err)
 		}
 		w.CloseWithError(err)
 	}()
-	return &backupStream{PipeReader: r, conn: conn, patience: s.o.WriteTimeout, end: func() { cancel(); <-done }}
+	return &backupStream{PipeReader: r, conn: conn, timeout: s.o.WriteTimeout, stop: func() { cancel(); <-done }}
 }
 
-// backupStream gives the connection its time to write anew for each piece: what
-// counts is that the other side goes on reading, not how large a backup is.
+// A backupStream extends the write deadline for each chunk. The timeout then applies to a client
+// that stops reading, whatever the size of the backup.
 type backupStream struct {
 	*io.PipeReader
-	conn     net.Conn
-	patience time.Duration
-	end      func()
+	conn    net.Conn
+	timeout time.Duration
+	stop    func()
 }
 
 func (b *backupStream) Read(p []byte) (int, error) {
-	if err := b.conn.SetWriteDeadline(time.Now().Add(b.patience)); err != nil {
+	if err := b.conn.SetWriteDeadline(time.Now().Add(b.timeout)); err != nil {
 		return 0, err
 	}
 	return b.PipeReader.Read(p)
 }
 
-// Close ends the backup, finished or not, and waits until nothing is left of it.
+// Close cancels the backup if it is still running, and waits for its cleanup.
 func (b *backupStream) Close() error {
 	err := b.PipeReader.Close()
-	b.end()
+	b.stop()
 	return err
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/harepost/harepost/engine/backup"
 )
 
-// askBackup begins GET /v1/backup on a connection of its own.
-func (s *testServer) askBackup() (*http.Response, io.Closer) {
+// startBackup starts GET /v1/backup on a new connection.
+func (s *testServer) startBackup() (*http.Response, io.Closer) {
 	s.t.Helper()
 	conn := s.dial()
 	fmt.Fprintf(conn, "GET /v1/backup HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\n\r\n", adminToken)
@@ -24,24 +24,24 @@ func (s *testServer) askBackup() (*http.Response, io.Closer) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	documented(s.t, "GET", "/v1/backup", resp, nil)
+	checkDocumented(s.t, "GET", "/v1/backup", resp, nil)
 	return resp, conn
 }
 
-// noise is text that the state's compression cannot make small.
+// noise returns random text, which compresses poorly.
 func noise(bytes int) string {
 	raw := make([]byte, bytes/2)
 	rand.Read(raw)
 	return hex.EncodeToString(raw)
 }
 
-func TestBackupIsWhole(t *testing.T) {
+func TestBackupIsComplete(t *testing.T) {
 	s, key := startDev(t)
 	good := startReceiver(t, 200)
 	for range 20 {
 		s.sendOK(key, `{"target":"`+good.url+`"}`)
 	}
-	resp, conn := s.askBackup()
+	resp, conn := s.startBackup()
 	defer conn.Close()
 	if resp.StatusCode != 200 || resp.Header.Get("Content-Type") != "application/x-tar" ||
 		!strings.HasPrefix(resp.Header.Get("Content-Disposition"), `attachment; filename="harepost-2`) || resp.Header.Get("X-Request-Id") == "" {
@@ -61,43 +61,42 @@ func TestBackupIsWhole(t *testing.T) {
 	s.do("GET", "/v1/backup", "", "").refused(401)
 }
 
-// A client that goes away in the middle leaves nothing behind: the next may begin.
-func TestBackupOfAClientThatGoesAway(t *testing.T) {
+// After a client disconnects during a backup, the next backup can start.
+func TestBackupEndsWhenClientDisconnects(t *testing.T) {
 	s, key := startDev(t)
 	good := startReceiver(t, 200)
-	for range 12 { // more than what sockets hold
+	for range 12 { // more than the socket buffers hold
 		s.sendOK(key, fmt.Sprintf(`{"target":%q,"body":%q}`, good.url, noise(640_000)))
 	}
-	resp, conn := s.askBackup()
+	resp, conn := s.startBackup()
 	if _, err := io.CopyN(io.Discard, resp.Body, 1000); err != nil {
 		t.Fatal(err)
 	}
 	if a := s.do("GET", "/v1/backup", adminToken, ""); a.status != 409 || !strings.Contains(a.body, "already running") {
-		t.Fatalf("beside another: %d %s", a.status, a.body)
+		t.Fatalf("concurrent backup: %d %s", a.status, a.body)
 	}
 	conn.Close()
 	eventually(t, "the backup has ended", func() bool { return s.do("GET", "/v1/backup", adminToken, "").status == 200 })
 }
 
-// What breaks off in the middle is not taken for the end.
-func TestBackupThatBreaksOff(t *testing.T) {
+func TestInterruptedBackupIsDetected(t *testing.T) {
 	s, key := startDev(t)
 	good := startReceiver(t, 200)
 	for range 12 {
 		s.sendOK(key, fmt.Sprintf(`{"target":%q,"body":%q}`, good.url, noise(640_000)))
 	}
-	resp, conn := s.askBackup()
+	resp, conn := s.startBackup()
 	defer conn.Close()
 	first := make([]byte, 1000)
 	if _, err := io.ReadFull(resp.Body, first); err != nil {
 		t.Fatal(err)
 	}
-	s.cancel() // as a shutdown that has run out of time
+	s.cancel() // as when Shutdown times out
 	rest, err := io.ReadAll(resp.Body)
 	if err == nil {
-		t.Fatal("the answer ended as if it were whole")
+		t.Fatal("the interrupted response ended without an error")
 	}
 	if _, err := backup.Read(io.MultiReader(bytes.NewReader(first), bytes.NewReader(rest)), nil); !errors.Is(err, backup.ErrDamaged) {
-		t.Errorf("what came: %v", err)
+		t.Errorf("reading the partial backup: %v, want ErrDamaged", err)
 	}
 }

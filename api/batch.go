@@ -13,17 +13,17 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// batchItem is one decoded send of a batch, or the error why it is refused.
+// A batchItem is one decoded send of a batch, or its validation error.
 type batchItem struct {
 	send     engine.Send
 	warnings warnings
 	err      error
 }
 
-// sendBatch is POST /v1/send/batch: a JSON array of sends, or a send in each line.
-// A body that cannot be split into sends is refused as a whole, and so are all sends of a
-// suspended account and a batch of which an overloaded server accepts nothing.
-// Any other send is refused alone.
+// sendBatch handles POST /v1/send/batch, whose body is a JSON array of sends or NDJSON.
+//
+// The whole batch fails if it cannot be split into sends, if the account is suspended, or if an
+// overloaded server accepts none of it. Any other error affects only its own send.
 func (s *Server) sendBatch(c *call) error {
 	if len(c.http.Request.Header.Peek(headerIdempotencyKey)) > 0 {
 		return refused("header Idempotency-Key", "a batch has none; give each send its own idempotency_key")
@@ -50,18 +50,18 @@ func (s *Server) sendBatch(c *call) error {
 			sends[i] = &items[i].send
 		}
 	}
-	var reign uint64 // what the sends are checked against is of this one
+	var term uint64 // the term in which the sends are checked
 	if s.o.Cluster != nil {
-		reign = s.o.Cluster.Reign()
+		term = s.o.Cluster.Reign()
 	}
 	s.engine.SendBatch(s.ctx, c.account, sends, results)
-	if noneLed(items, results) {
+	if allNotLeader(items, results) {
 		return engine.ErrNotLeader
 	}
 	if err := s.batchUnavailable(results); err != nil {
 		return err
 	}
-	s.withholdUncertain(c, reign, items, results)
+	s.withholdUncertain(c, term, items, results)
 	b := append(make([]byte, 0, 16+batchResultBytes*len(items)), `{"results":[`...)
 	for i := range items {
 		if i > 0 {
@@ -73,8 +73,8 @@ func (s *Server) sendBatch(c *call) error {
 	return nil
 }
 
-// noneLed reports whether nothing of a batch was done, because another node leads.
-func noneLed(items []batchItem, results []engine.SendResult) bool {
+// allNotLeader reports whether every valid send failed because this node is not the leader.
+func allNotLeader(items []batchItem, results []engine.SendResult) bool {
 	tried := false
 	for i := range results {
 		if items[i].err != nil {
@@ -88,9 +88,9 @@ func noneLed(items []batchItem, results []engine.SendResult) bool {
 	return tried
 }
 
-// withholdUncertain replaces refusals that another node, which may lead by now, might
-// not have made. The sends that were taken stand.
-func (s *Server) withholdUncertain(c *call, reign uint64, items []batchItem, results []engine.SendResult) {
+// withholdUncertain replaces the engine's refusals with errUncertain if this node may have lost
+// leadership, because a new leader might decide differently. Accepted sends stay accepted.
+func (s *Server) withholdUncertain(c *call, term uint64, items []batchItem, results []engine.SendResult) {
 	if s.o.Cluster == nil {
 		return
 	}
@@ -100,7 +100,7 @@ func (s *Server) withholdUncertain(c *call, reign uint64, items []batchItem, res
 		if certain || items[i].err != nil || !s.isRefusal(err) {
 			continue
 		}
-		if certain = s.vouches(c, reign, err); !certain {
+		if certain = s.resultIsCurrent(c, term, err); !certain {
 			s.proxy.uncertain.Inc()
 			results[i].Err = errUncertain
 		}
@@ -120,31 +120,31 @@ func (s *Server) splitBatch(c *call) (raw [][]byte, err error) {
 }
 
 // splitLines splits NDJSON. Empty lines do not count.
-func splitLines(body []byte, most int) (raw [][]byte, err error) {
+func splitLines(body []byte, maxSends int) (raw [][]byte, err error) {
 	for line := range bytes.Lines(body) {
 		if line = bytes.Trim(line, " \t\r\n"); len(line) == 0 {
 			continue
 		}
-		if len(raw) == most {
-			return nil, batchTooLong(most)
+		if len(raw) == maxSends {
+			return nil, batchTooLong(maxSends)
 		}
 		raw = append(raw, line)
 	}
 	if len(raw) == 0 {
-		return nil, &problem{status: fasthttp.StatusBadRequest, message: "request body is empty", detail: "it must have a send in each line"}
+		return nil, &problem{status: fasthttp.StatusBadRequest, message: "request body is empty", detail: "the body must have one send per line"}
 	}
 	return raw, nil
 }
 
-// splitArray splits a JSON array. All of it must be JSON.
-func splitArray(body []byte, most int) (raw [][]byte, err error) {
+// splitArray splits a JSON array. A syntax error anywhere fails the whole array.
+func splitArray(body []byte, maxSends int) (raw [][]byte, err error) {
 	if len(body) == 0 {
-		return nil, &problem{status: fasthttp.StatusBadRequest, message: "request body is empty", detail: "it must be an array of sends"}
+		return nil, &problem{status: fasthttp.StatusBadRequest, message: "request body is empty", detail: "the body must be an array of sends"}
 	}
 	var d decoder
 	d.reset(body)
 	d.rewind(true) // the text inside a send is checked with that send
-	const allowed = "an array of sends, or a send in each line with Content-Type application/x-ndjson"
+	const allowed = "an array of sends, or one send per line with Content-Type application/x-ndjson"
 	given, err := d.openArray("request body", allowed)
 	if err == nil && !given {
 		err = invalid("request body", "null", allowed)
@@ -164,18 +164,18 @@ func splitArray(body []byte, most int) (raw [][]byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(raw) == most {
-			return nil, batchTooLong(most)
+		if len(raw) == maxSends {
+			return nil, batchTooLong(maxSends)
 		}
 		raw = append(raw, v)
 	}
 }
 
-func batchTooLong(most int) *problem {
+func batchTooLong(maxSends int) *problem {
 	return &problem{
 		status:  fasthttp.StatusRequestEntityTooLarge,
 		message: "batch is too large",
-		detail:  "it may have " + strconv.Itoa(most) + " sends, the server's --max-batch-sends; none was accepted",
+		detail:  "the limit is " + strconv.Itoa(maxSends) + " sends (the server's --max-batch-sends); none was accepted, so split the batch and retry",
 	}
 }
 
@@ -194,7 +194,7 @@ func (s *Server) decodeItem(account engine.AccountID, item *batchItem, i int, ra
 		item.err = &problem{
 			status:  fasthttp.StatusRequestEntityTooLarge,
 			message: "send is too large",
-			detail:  "it may have " + strconv.Itoa(s.o.RequestBytes) + " bytes, the server's --max-request-bytes, and has " + strconv.Itoa(len(raw)),
+			detail:  "the send has " + strconv.Itoa(len(raw)) + " bytes; the limit is " + strconv.Itoa(s.o.RequestBytes) + " bytes (the server's --max-request-bytes)",
 		}
 		return
 	}
@@ -206,11 +206,11 @@ func (s *Server) decodeItem(account engine.AccountID, item *batchItem, i int, ra
 	}
 }
 
-// detach returns the send and its warnings, so that release does not clear them.
+// detach returns the send and its warnings, which stay valid after Release.
 func (r *sendRequest) detach() (engine.Send, warnings) {
 	send, w := r.send, r.warnings
 	r.send, r.warnings = engine.Send{}, warnings{}
-	r.text = nil // strings of the send may be in it
+	r.text = nil // the send's strings may alias it
 	return send, w
 }
 
@@ -218,7 +218,7 @@ func (r *sendRequest) detach() (engine.Send, warnings) {
 func (s *Server) appendBatchResult(b []byte, c *call, item *batchItem, result *engine.SendResult) []byte {
 	if result.Err == nil {
 		b = appendReceipt(b, item.send.IdempotencyKey, result.Receipt, &item.warnings)
-		return b[:len(b)-1] // without the line's end
+		return b[:len(b)-1] // drop the newline
 	}
 	p := s.itemProblem(result.Err)
 	s.logProblem(c.http, result.Err, &p)

@@ -21,9 +21,9 @@ func batchOf(ndjson bool, sends ...string) (body string, headers []string) {
 	return "[" + strings.Join(sends, ",") + "]", []string{"Content-Type: application/json"}
 }
 
-func results(t *testing.T, answered map[string]any) (list []map[string]any) {
+func results(t *testing.T, reply map[string]any) (list []map[string]any) {
 	t.Helper()
-	for _, r := range answered["results"].([]any) {
+	for _, r := range reply["results"].([]any) {
 		list = append(list, r.(map[string]any))
 	}
 	return list
@@ -66,12 +66,12 @@ func TestBatch(t *testing.T) {
 			t.Errorf("the same key twice: %v, %v", list[3], list[5])
 		}
 		if list[3]["idempotency_key"] != "k3" || list[3]["warnings"] == nil || list[0]["warnings"] != nil {
-			t.Errorf("as a single send is answered: %v", list[3])
+			t.Errorf("result differs from that of a single send: %v", list[3])
 		}
 		for _, i := range []int{0, 3, 7} {
 			id := list[i]["queue_id"].(string)
-			s.do("GET", "/v1/deliveries/"+id, key, "").want(200) // at once
-			if d := s.settled(key, id); d["status"] != "delivered" {
+			s.do("GET", "/v1/deliveries/"+id, key, "").want(200) // readable immediately
+			if d := s.awaitFinal(key, id); d["status"] != "delivered" {
 				t.Errorf("send %d: %v", i, d)
 			}
 		}
@@ -83,8 +83,8 @@ func TestBatch(t *testing.T) {
 	}
 }
 
-// What cannot be cut into sends is refused whole, and nothing of it is kept.
-func TestBatchesThatAreRefusedWhole(t *testing.T) {
+// A batch that cannot be split into sends is refused, and none of it is stored.
+func TestInvalidBatchIsRefusedEntirely(t *testing.T) {
 	s := startServer(t, Options{Dev: true, BatchSends: 3, BatchBytes: 64 << 10, RequestBytes: 32 << 10}, nil)
 	key := s.account()
 	send := `{"target":"http://localhost:9999/"}`
@@ -105,8 +105,8 @@ func TestBatchesThatAreRefusedWhole(t *testing.T) {
 	f(400, "after the array of the request body", "["+send+"]1")
 	f(400, "malformed JSON", "["+send+` "x"]`)
 	f(400, "Idempotency-Key", "["+send+"]", "Idempotency-Key: k")
-	f(413, "it may have 3 sends", "["+send+","+send+","+send+","+send+"]")
-	f(413, "it may have 3 sends", strings.Repeat(send+"\n", 4), lines)
+	f(413, "the limit is 3 sends", "["+send+","+send+","+send+","+send+"]")
+	f(413, "the limit is 3 sends", strings.Repeat(send+"\n", 4), lines)
 	f(413, "65536 bytes", "["+strings.Repeat(" ", 64<<10)+"]")
 	f(415, "encoded", "["+send+"]", "Content-Encoding: gzip")
 	if a := s.do("POST", "/v1/send/batch", "", "["+send+"]"); a.status != 401 {
@@ -127,17 +127,17 @@ func TestBatchesThatAreRefusedWhole(t *testing.T) {
 	}
 	list = results(t, s.do("POST", "/v1/send/batch", key, "{\n"+send+"\n}", lines).want(202))
 	if len(list) != 3 || list[0]["status"] != 400.0 || list[1]["queue_id"] == nil || list[2]["status"] != 400.0 {
-		t.Errorf("lines that are no JSON: %v", list)
+		t.Errorf("lines that are not JSON: %v", list)
 	}
 	list = results(t, s.do("POST", "/v1/send/batch", key, send+"\n7\n"+send+send+"\n", lines).want(202))
-	for i, want := range map[int]string{1: "batch[1] is a number; it must be an object", 2: "there is more after the object of batch[2]"} {
+	for i, want := range map[int]string{1: "batch[1] is a number; it must be an object", 2: "unexpected data after the object of batch[2]"} {
 		if list[i]["detail"] != want {
 			t.Errorf("send %d: %v, want %q", i, list[i], want)
 		}
 	}
 }
 
-// The largest batch, and every send of it is found and delivered once.
+// Every send of a batch of maximum size is delivered exactly once.
 func TestLargestBatch(t *testing.T) {
 	var got sync.Map
 	var twice atomic.Int64
@@ -155,16 +155,16 @@ func TestLargestBatch(t *testing.T) {
 		fmt.Fprintf(&b, "{\"target\":\"%s/%d\",\"body\":{\"n\":%d}}\n", target.URL, i, i)
 	}
 	a := s.do("POST", "/v1/send/batch", key, b.String(), "Content-Type: application/x-ndjson")
-	var answered struct {
+	var reply struct {
 		Results []struct {
 			QueueID string `json:"queue_id"`
 		}
 	}
-	if err := json.Unmarshal([]byte(a.body), &answered); err != nil || a.status != 202 || len(answered.Results) != n {
-		t.Fatalf("%d, %d results, %v", a.status, len(answered.Results), err)
+	if err := json.Unmarshal([]byte(a.body), &reply); err != nil || a.status != 202 || len(reply.Results) != n {
+		t.Fatalf("%d, %d results, %v", a.status, len(reply.Results), err)
 	}
 	ids := map[string]bool{}
-	for _, r := range answered.Results {
+	for _, r := range reply.Results {
 		ids[r.QueueID] = true
 	}
 	if len(ids) != n || ids[""] {
@@ -205,15 +205,15 @@ func FuzzSplitBatch(f *testing.F) {
 		if lines {
 			split = splitLines
 		}
-		const most = 5
-		raw, err := split(body, most)
-		if len(raw) > most {
+		const maxSends = 5
+		raw, err := split(body, maxSends)
+		if len(raw) > maxSends {
 			t.Errorf("%d sends", len(raw))
 		}
 		for _, r := range raw {
 			if err == nil && !lines && !json.Valid(r) {
-				// What jsontext takes, encoding/json takes too.
-				t.Errorf("%q is no JSON", r)
+				// encoding/json must accept everything that jsontext accepts.
+				t.Errorf("%q is not JSON", r)
 			}
 			if len(r) == 0 {
 				t.Error("an empty send")

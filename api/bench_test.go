@@ -21,13 +21,13 @@ const benchSend = `{"target":"https://hooks.example.com/v1/orders","headers":{"X
 	`"body":{"id":"ord_123","event":"order.paid","amount":4200,"currency":"EUR","items":[{"sku":"a-1","n":2}]},` +
 	`"delivery":{"max_attempts":5,"timeout_ms":10000},"idempotency_key":"ord_123-paid","sign":true}`
 
-// sendOf is benchSend with a body of about so many bytes of JSON.
+// sendOf returns benchSend with a JSON body of about the given size.
 func sendOf(bytes int) string {
 	items := strings.Repeat(`,{"sku":"a-1","n":2,"note":"two of them"}`, max(0, bytes-160)/42)
 	return strings.Replace(benchSend, `{"sku":"a-1","n":2}`, `{"sku":"a-1","n":2}`+items, 1)
 }
 
-// BenchmarkDecodeSend decodes and checks a send; of the batch, 1,000 of them.
+// BenchmarkDecodeSend decodes and validates single sends and a batch of 1,000.
 func BenchmarkDecodeSend(b *testing.B) {
 	s, err := New(nil, Options{})
 	if err != nil {
@@ -87,20 +87,19 @@ func BenchmarkParseTarget(b *testing.B) {
 	}
 }
 
-// BenchmarkServe is everything of ours in a send but the log: it ends at a
-// target that is not verified.
+// BenchmarkServe measures the send path without the log, by sending to an unverified target.
 func BenchmarkServe(b *testing.B) {
 	s := startServer(b, Options{}, nil)
 	key := s.account()
-	ctx := arrived(b, "POST /v1/send", key, benchSend)
+	ctx := parsedRequest(b, "POST /v1/send", key, benchSend)
 	b.ReportAllocs()
 	for b.Loop() {
-		served(b, s, ctx, 403)
+		mustServe(b, s, ctx, 403)
 	}
 }
 
-// arrived is a request as it came off the wire.
-func arrived(t testing.TB, line, key, body string) *fasthttp.RequestCtx {
+// parsedRequest returns a request parsed from its wire format.
+func parsedRequest(t testing.TB, line, key, body string) *fasthttp.RequestCtx {
 	ctx := new(fasthttp.RequestCtx)
 	ctx.Init(&fasthttp.Request{}, nil, nil)
 	head := line + " HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + key + "\r\nContent-Type: application/json\r\n" +
@@ -111,8 +110,8 @@ func arrived(t testing.TB, line, key, body string) *fasthttp.RequestCtx {
 	return ctx
 }
 
-// served has the server answer it.
-func served(t testing.TB, s *testServer, ctx *fasthttp.RequestCtx, want int) {
+// mustServe serves a request and checks the status.
+func mustServe(t testing.TB, s *testServer, ctx *fasthttp.RequestCtx, want int) {
 	ctx.Response.Reset()
 	s.serve(ctx)
 	if ctx.Response.StatusCode() != want {
@@ -126,10 +125,9 @@ func inMemory(o *engine.Options) {
 	o.LogSegmentBytes = 64 << 20
 }
 
-// answering200 is a target on loopback that answers every read and allocates
-// nothing while it does. A small request is one read. It waits for the end of its
-// connections, so it is started before what makes them.
-func answering200(t testing.TB) (url string) {
+// startFastReceiver starts a loopback target that responds to every read without allocating. A small
+// request is one read. Its cleanup waits for its connections, so start it before the server.
+func startFastReceiver(t testing.TB) (url string) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -165,46 +163,44 @@ func sendTo(target string) string {
 	return strings.Replace(send, `"idempotency_key":"ord_123-paid",`, "", 1)
 }
 
-// BenchmarkSend is a send from the request's bytes to the answer's, by 64
-// requests at once: through the log, on a disk in memory, and delivered at the
-// same time to a target on loopback.
+// BenchmarkSend measures complete sends from 64 concurrent clients, with an in-memory disk and
+// delivery to a loopback target.
 func BenchmarkSend(b *testing.B) {
-	body := sendTo(answering200(b))
+	body := sendTo(startFastReceiver(b))
 	s := startServer(b, Options{Dev: true}, inMemory)
 	key := s.account()
 	b.ReportAllocs()
 	b.SetParallelism(64 / runtime.GOMAXPROCS(0))
 	b.ResetTimer()
 	b.RunParallel(func(pb *testing.PB) {
-		ctx := arrived(b, "POST /v1/send", key, body)
+		ctx := parsedRequest(b, "POST /v1/send", key, body)
 		for pb.Next() {
-			served(b, s, ctx, 202)
+			mustServe(b, s, ctx, 202)
 		}
 	})
 }
 
-// BenchmarkPage answers a request for the newest 25 of 5,000 finished deliveries.
+// BenchmarkPage lists the newest 25 of 5,000 finished deliveries.
 func BenchmarkPage(b *testing.B) {
-	send := sendTo(answering200(b))
+	send := sendTo(startFastReceiver(b))
 	s := startServer(b, Options{Dev: true}, inMemory)
 	key := s.account()
 	for range 5 {
-		served(b, s, arrived(b, "POST /v1/send/batch", key, "["+strings.Repeat(send+",", 999)+send+"]"), 202)
+		mustServe(b, s, parsedRequest(b, "POST /v1/send/batch", key, "["+strings.Repeat(send+",", 999)+send+"]"), 202)
 	}
 	eventually(b, "none is queued", func() bool {
 		page := s.do("GET", "/v1/deliveries?status=queued&limit=1", key, "").want(200)
 		return len(page["data"].([]any)) == 0
 	})
-	ctx := arrived(b, "GET /v1/deliveries?limit=25", key, "")
+	ctx := parsedRequest(b, "GET /v1/deliveries?limit=25", key, "")
 	b.ReportAllocs()
 	for b.Loop() {
-		served(b, s, ctx, 200)
+		mustServe(b, s, ctx, 200)
 	}
 	b.SetBytes(int64(len(ctx.Response.Body())))
 }
 
-// The hot path allocates what net/url and the names of headers cost, and nothing
-// that grows with the request.
+// The number of allocations does not grow with the size of the request.
 func TestDecodeSendAllocations(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the race detector makes sync.Pool drop what it is given")
@@ -229,9 +225,8 @@ func TestDecodeSendAllocations(t *testing.T) {
 	}
 }
 
-// What a send allocates from the request's bytes to the answer's, with the frame
-// that it has to itself and what the state makes of it. The delivery is an hour
-// away, so that no attempt is counted.
+// This counts the allocations of a whole send, including its log frame and the state update. The
+// delivery is delayed by an hour, so no attempt is counted.
 func TestServeSendAllocations(t *testing.T) {
 	harnesstest.Long(t)
 	if raceEnabled {
@@ -239,11 +234,11 @@ func TestServeSendAllocations(t *testing.T) {
 	}
 	s := startServer(t, Options{Dev: true}, inMemory)
 	send := strings.Replace(sendTo("http://127.0.0.1:18080/"), `"sign":true`, `"sign":true,"delay_ms":3600000`, 1)
-	ctx := arrived(t, "POST /v1/send", s.account(), send)
-	for range 500 { // pools and maps
-		served(t, s, ctx, 202)
+	ctx := parsedRequest(t, "POST /v1/send", s.account(), send)
+	for range 500 { // warm up pools and maps
+		mustServe(t, s, ctx, 202)
 	}
-	if got := testing.AllocsPerRun(500, func() { served(t, s, ctx, 202) }); got > 18 {
+	if got := testing.AllocsPerRun(500, func() { mustServe(t, s, ctx, 202) }); got > 18 {
 		t.Errorf("%.0f allocations, want at most 18", got)
 	}
 }

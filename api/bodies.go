@@ -12,67 +12,65 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// bodies are the large request bodies in memory: declared, being read, or in
-// the hands of a handler. What is not larger than smallBodyBytes is not counted,
-// since every connection may have that anyway.
-type bodies struct {
-	most  int64 // Options.BodyBytes
-	share int64 // Options.AccountBodyBytes
+// A bodyBudget limits the memory of large request bodies, from the request's header to its response.
+// Bodies up to smallBodyBytes are not counted, because every connection may have one.
+type bodyBudget struct {
+	maxBytes     int64 // for all accounts
+	accountBytes int64 // for one account
 
 	refused *metrics.Counter
 
-	mu   sync.Mutex
-	held int64
-	by   map[engine.AccountID]int64 // above 0
+	mu     sync.Mutex
+	held   int64
+	heldBy map[engine.AccountID]int64 // has no zero entries
 }
 
-func (b *bodies) init(o *Options) {
-	b.most, b.share = o.BodyBytes, o.AccountBodyBytes
-	b.by = map[engine.AccountID]int64{}
+func (b *bodyBudget) init(o *Options) {
+	b.maxBytes, b.accountBytes = o.BodyBytes, o.AccountBodyBytes
+	b.heldBy = map[engine.AccountID]int64{}
 }
 
-// take reports whether an account may have n bytes more. They are to be given
-// back.
-func (b *bodies) take(a engine.AccountID, n int64) bool {
+// reserve reserves n bytes for an account and reports whether they were available.
+func (b *bodyBudget) reserve(a engine.AccountID, n int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.held+n > b.most || b.by[a]+n > b.share {
+	if b.held+n > b.maxBytes || b.heldBy[a]+n > b.accountBytes {
 		return false
 	}
 	b.held += n
-	b.by[a] += n
+	b.heldBy[a] += n
 	return true
 }
 
-func (b *bodies) give(a engine.AccountID, n int64) {
+func (b *bodyBudget) release(a engine.AccountID, n int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.held -= n
-	if b.by[a] -= n; b.by[a] == 0 {
-		delete(b.by, a)
+	if b.heldBy[a] -= n; b.heldBy[a] == 0 {
+		delete(b.heldBy, a)
 	}
 }
 
-func (b *bodies) bytes() int64 {
+func (b *bodyBudget) bytes() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.held
 }
 
-// A body is what a connection knows of the request that it is reading. All but
-// giving it back is for the connection's own goroutine.
+// A body describes the body of the current request. Its exported fields belong to the connection's
+// goroutine.
 type body struct {
 	maxBytes int           // the limit
-	tooLarge *problem      // the answer to one beyond the limit that was set; nil: none was set
-	timeout  time.Duration // how long it may take to arrive; 0: Options.ReadTimeout
+	tooLarge *problem      // the error for a body above the limit; nil selects the default
+	timeout  time.Duration // time allowed for reading it; 0 means the server's read timeout
 
-	owner engine.AccountID
-	taken atomic.Int64 // from bodies
+	owner    engine.AccountID
+	reserved atomic.Int64 // bytes held in the bodyBudget
 }
 
-// take reserves room for the body of the request that is being read.
-func (c *conn) take(a engine.AccountID, n int64) bool {
-	if !c.conns.bodies.take(a, n) {
+// reserve reserves n bytes for the current request's body and reports whether they were available.
+func (c *conn) reserve(a engine.AccountID, n int64) bool {
+	if !c.conns.bodies.reserve(a, n) {
 		c.conns.bodies.refused.Inc()
 		return false
 	}
@@ -80,15 +78,15 @@ func (c *conn) take(a engine.AccountID, n int64) bool {
 		c.markBusy()
 	}
 	c.body.owner = a
-	c.body.taken.Store(n)
+	c.body.reserved.Store(n)
 	return true
 }
 
-// giveBody gives the room back, if there is any. It is called when a request is
-// answered, and by Close: of a client that goes away fasthttp says nothing.
-func (c *conn) giveBody() {
-	if n := c.body.taken.Swap(0); n > 0 {
-		c.conns.bodies.give(c.body.owner, n)
+// releaseBody frees the body's reservation, if any. Close calls it too, because fasthttp calls no
+// handler when a client disconnects.
+func (c *conn) releaseBody() {
+	if n := c.body.reserved.Swap(0); n > 0 {
+		c.conns.bodies.release(c.body.owner, n)
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 
 const maxPooledBodyBits = 20 // 1 MiB
 
-// bodyPools has the request buffers that are too large to stay with a connection. Pool i has
-// those of 2^i bytes. fasthttp rounds up in the same way, so a request holds no more memory
-// than with a new buffer. The garbage collector empties unused pools.
+// bodyPools holds request buffers that are too large to stay with a connection. Pool i holds
+// buffers of 2^i bytes. fasthttp rounds up in the same way, so a pooled buffer is no larger than a
+// new one. The garbage collector empties unused pools.
 var bodyPools [maxPooledBodyBits + 1]sync.Pool // of *[]byte
 
 // bodyPool returns the pool for a body of n bytes, or nil if that size is not pooled.

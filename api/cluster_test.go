@@ -17,39 +17,38 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// A fakeCluster is what a test says it is. Its methods of membership do what the
-// id asks for: "gone" is not there, "needed" cannot go.
+// A fakeCluster is a Cluster controlled by the test. The node "gone" does not exist, and the node
+// "needed" cannot be removed.
 type fakeCluster struct {
-	mu       sync.Mutex
-	standing Standing
-	reign    uint64
-	doubtful bool // not certain
-	changed  chan struct{}
-	asked    []string // ids
-	reply    func(ctx context.Context, req *fasthttp.Request, resp *fasthttp.Response) error
-	certain  func() // called by Certain, if set
+	mu        sync.Mutex
+	standing  Standing
+	term      uint64
+	uncertain bool // Certain returns false
+	changed   chan struct{}
+	asked     []string // node ids passed to Ask
+	reply     func(ctx context.Context, req *fasthttp.Request, resp *fasthttp.Response) error
+	certain   func() // called by Certain, if set
 
 	transferring func() // called by Transfer, if set
 }
 
-// leading is a cluster in which the node n1 leads.
+// leading returns the cluster of the leader n1.
 func leading() *fakeCluster {
 	return &fakeCluster{
 		standing: Standing{Node: "n1", Role: RoleLeader, Term: 3, Leader: "n1", Commit: 100, Applied: 100},
-		reign:    3, changed: make(chan struct{}),
+		term:     3, changed: make(chan struct{}),
 	}
 }
 
-// following is a cluster in which the node n1 knows that leader leads; none if that
-// is empty.
+// following returns the cluster of the follower n1. leader is empty if none is known.
 func following(leader string) *fakeCluster {
 	c := leading()
-	c.standing.Role, c.standing.Leader, c.reign = RoleFollower, leader, 0
+	c.standing.Role, c.standing.Leader, c.term = RoleFollower, leader, 0
 	c.standing.Contact = 20 * time.Millisecond
 	return c
 }
 
-// change changes what there is to know, and tells.
+// change runs fn under the lock and signals a leadership change.
 func (f *fakeCluster) change(fn func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -61,7 +60,7 @@ func (f *fakeCluster) change(fn func()) {
 func (f *fakeCluster) Reign() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.reign
+	return f.term
 }
 
 func (f *fakeCluster) Certain() bool {
@@ -70,7 +69,7 @@ func (f *fakeCluster) Certain() bool {
 	if f.certain != nil {
 		f.certain()
 	}
-	return !f.doubtful
+	return !f.uncertain
 }
 
 func (f *fakeCluster) Leader() (string, bool, <-chan struct{}) {
@@ -179,7 +178,7 @@ func (r *tour) refusedCluster(alone, closed *testServer) {
 
 func TestClusterStatus(t *testing.T) {
 	s := startNode(t, leading())
-	s.do("GET", "/v1/cluster", adminToken, "").shaped(`{"node_id":"n1","role":"leader","term":3,"leader_id":"n1",` +
+	s.do("GET", "/v1/cluster", adminToken, "").wantBody(`{"node_id":"n1","role":"leader","term":3,"leader_id":"n1",` +
 		`"commit_index":100,"applied_index":100,"lag_entries":0,"leader_contact_ms":0,"cluster_id":"8f0c","version":"",` +
 		`"last_index":101,"snapshot_index":50,"snapshot_at":"TIME","nodes":\[` +
 		`{"node_id":"n1","address":"127.0.0.1:7401","api_url":"http://127.0.0.1:8081","version":"1","voter":true,"reachable":true,"contact_ms":0,"lag_entries":0,"lag_bytes":0},` +
@@ -191,7 +190,7 @@ func TestClusterStatus(t *testing.T) {
 	s.do("GET", "/v1/cluster", "", "").refused(401)
 }
 
-func (a *answer) want2xx() bool { return a.status/100 == 2 }
+func (a *response) want2xx() bool { return a.status/100 == 2 }
 
 func TestReadyInCluster(t *testing.T) {
 	c := leading()
@@ -202,8 +201,8 @@ func TestReadyInCluster(t *testing.T) {
 	}
 	f := func(want string, st Standing) {
 		t.Helper()
-		c.change(func() { c.standing, c.reign = st, 0 })
-		got := s.notFollowing()
+		c.change(func() { c.standing, c.term = st, 0 })
+		got := s.followerNotReady()
 		if want == "" && got != "" || !strings.Contains(got, want) {
 			t.Errorf("%+v: %q, want %q", st, got, want)
 		}
@@ -216,14 +215,13 @@ func TestReadyInCluster(t *testing.T) {
 	f("stopped", Standing{Node: "n1", Role: RoleStopped, Leader: "n2"})
 }
 
-// What is read from a node that leads, and may not any more when it answers, is not
-// answered; what was written is.
+// A node that may have lost leadership withholds the results of reads, but not of writes.
 func TestUncertainReadIsDropped(t *testing.T) {
 	c := leading()
 	s := startNode(t, c)
 	key := s.account()
 	s.do("GET", "/v1/deliveries", key, "").want(200)
-	c.change(func() { c.doubtful = true })
+	c.change(func() { c.uncertain = true })
 	for _, path := range []string{"/v1/deliveries", "/v1/domains", "/v1/jobs", "/v1/deliveries/hr_x", "/v1/signing-secret"} {
 		a := s.do("GET", path, key, "")
 		a.refused(503, "may not lead any more")
@@ -239,56 +237,52 @@ func TestUncertainReadIsDropped(t *testing.T) {
 	s.do("GET", "/v1/openapi.json", "", "").want(200)
 }
 
-// Within a batch the same holds for what is refused for what the state holds, and only
-// for that.
+// Within a batch, only refusals that depend on the state are withheld.
 func TestUncertainRefusalsOfABatchAreWithheld(t *testing.T) {
 	c := leading()
 	s := startNode(t, c)
 	key := s.account()
 	const sends = `[{"target":"http://127.0.0.1:9999/"},{"target":"https://elsewhere.example/"},{"target":"nowhere"}]`
 	for _, tt := range []struct {
-		name     string
-		doubtful bool
-		want     [3]any
+		name      string
+		uncertain bool
+		want      [3]any
 	}{
 		{"certain", false, [3]any{"queued", 403.0, 400.0}},
 		{"doubtful", true, [3]any{"queued", 503.0, 400.0}},
 	} {
-		c.change(func() { c.doubtful = tt.doubtful })
+		c.change(func() { c.uncertain = tt.uncertain })
 		for i, r := range results(t, s.do("POST", "/v1/send/batch", key, sends).want(202)) {
 			if r["status"] != tt.want[i] {
 				t.Errorf("%s: send %d: %v, want status %v", tt.name, i, r, tt.want[i])
 			}
 		}
 	}
-	c.change(func() { c.certain = func() { c.reign++ } })
+	c.change(func() { c.certain = func() { c.term++ } })
 	if r := results(t, s.do("POST", "/v1/send/batch", key, sends).want(202)); r[1]["status"] != 503.0 {
-		t.Errorf("across reigns: %v", r[1])
+		t.Errorf("across terms: %v", r[1])
 	}
 }
 
-// A reign that has ended and another one that has begun do not hide that a third
-// node may have led between them.
-func TestReadAcrossReignsIsDropped(t *testing.T) {
+// If the term changed during a read, another node may have been the leader in between.
+func TestReadAcrossTermsIsDropped(t *testing.T) {
 	c := leading()
 	s := startNode(t, c)
 	key := s.account()
-	c.change(func() { c.certain = func() { c.reign++ } })
+	c.change(func() { c.certain = func() { c.term++ } })
 	s.do("GET", "/v1/deliveries", key, "").refused(503, "may not lead any more")
 }
 
-// When leadership goes on to another node, a read waits for that and is answered by
-// it.
-func TestReadIsAnsweredByTheNextLeader(t *testing.T) {
+func TestUncertainReadIsForwardedToNextLeader(t *testing.T) {
 	c := leading()
 	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", LeaderPatience: time.Minute}, nil)
 	key := s.account()
-	c.change(func() { c.doubtful = true })
-	done := make(chan *answer, 1)
+	c.change(func() { c.uncertain = true })
+	done := make(chan *response, 1)
 	go func() { done <- s.do("GET", "/v1/signing-secret", key, "") }()
-	eventually(t, "it waits", func() bool { return s.proxy.waiting.Load() == 1 })
+	eventually(t, "the request waits", func() bool { return s.proxy.waiting.Load() == 1 })
 	c.change(func() {
-		c.standing, c.reign = following("n2").standing, 0
+		c.standing, c.term = following("n2").standing, 0
 		c.reply = func(_ context.Context, _ *fasthttp.Request, resp *fasthttp.Response) error {
 			resp.SetStatusCode(401)
 			resp.Header.SetContentType("application/json")
@@ -329,8 +323,7 @@ func TestConsistencyParameter(t *testing.T) {
 	alone.do("GET", "/v1/jobs?consistency=x", key, "").refused(400, "consistency")
 }
 
-// Of a node without a leader a request waits, for so long, and is then told that
-// nothing was done.
+// Without a leader, a request waits for LeaderPatience and then gets a 503.
 func TestNoLeader(t *testing.T) {
 	c := following("")
 	s := startNode(t, c)
@@ -349,23 +342,23 @@ func TestNoLeader(t *testing.T) {
 	s.do("GET", "/v1/nowhere", "", "").refused(404)
 }
 
-// A waiting request is answered as soon as the node itself leads, or knows who does.
+// A waiting request continues as soon as this node or another becomes the leader.
 func TestWaitsForLeader(t *testing.T) {
 	c := following("")
 	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", LeaderPatience: time.Minute}, nil)
 	elect := func(what string, change func()) {
 		t.Helper()
-		done := make(chan *answer, 1)
+		done := make(chan *response, 1)
 		go func() { done <- s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`) }()
-		eventually(t, "it waits", func() bool { return s.proxy.waiting.Load() == 1 })
-		c.change(func() { c.standing.Term++ }) // which is not it
+		eventually(t, "the request waits", func() bool { return s.proxy.waiting.Load() == 1 })
+		c.change(func() { c.standing.Term++ }) // a change that elects no leader
 		c.change(change)
 		if a := <-done; a.status != 201 {
 			t.Errorf("%s: %d %s", what, a.status, a.body)
 		}
 	}
-	elect("itself", func() { c.standing, c.reign = leading().standing, 3 })
-	c.change(func() { c.standing, c.reign = following("").standing, 0 })
+	elect("itself", func() { c.standing, c.term = leading().standing, 3 })
+	c.change(func() { c.standing, c.term = following("").standing, 0 })
 	c.reply = func(_ context.Context, _ *fasthttp.Request, resp *fasthttp.Response) error {
 		resp.SetStatusCode(201)
 		resp.Header.SetContentType("application/json")
@@ -380,7 +373,6 @@ func TestWaitsForLeader(t *testing.T) {
 	}
 }
 
-// More than LeaderWaiters do not wait.
 func TestWaitersAreBounded(t *testing.T) {
 	c := following("")
 	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", LeaderPatience: time.Minute, LeaderWaiters: 2}, nil)
@@ -390,13 +382,12 @@ func TestWaitersAreBounded(t *testing.T) {
 	}
 	eventually(t, "two wait", func() bool { return s.proxy.waiting.Load() == 2 })
 	s.do("GET", "/v1/jobs", "hp_live_x", "").refused(503, "too many requests wait")
-	c.change(func() { c.standing, c.reign = leading().standing, 3 })
+	c.change(func() { c.standing, c.term = leading().standing, 3 })
 	waiting.Wait()
 }
 
-// After an answer that says that nothing was done, and where a request cannot be
-// sent, another node is asked, once there is one; after an unknown outcome none.
-func TestAsksAgainOnlyWhenNothingWasDone(t *testing.T) {
+// A request is retried on the next leader if it had no effect, but never after an unknown outcome.
+func TestProxyRetriesOnlyRequestsWithoutEffect(t *testing.T) {
 	c := following("n2")
 	s := startNode(t, c)
 	reply := func(fn func(*fasthttp.Response) error) {
@@ -411,7 +402,7 @@ func TestAsksAgainOnlyWhenNothingWasDone(t *testing.T) {
 	if n := c.timesAsked(); n != 1 || a.header.Get("Retry-After") != "1" {
 		t.Errorf("asked %d times, Retry-After %q", n, a.header.Get("Retry-After"))
 	}
-	says := map[string]string{"not sent": "the node that leads, n2, cannot be reached", "not leading": "no node leads"}
+	wantError := map[string]string{"not sent": "the node that leads, n2, cannot be reached", "not leading": "no node leads"}
 	for what, fn := range map[string]func(*fasthttp.Response) error{
 		"not sent": func(*fasthttp.Response) error { return fmt.Errorf("%w: refused", ErrNotSent) },
 		"not leading": func(resp *fasthttp.Response) error {
@@ -420,9 +411,9 @@ func TestAsksAgainOnlyWhenNothingWasDone(t *testing.T) {
 			return nil
 		},
 	} {
-		c.change(func() { c.standing.Leader = "n2" }) // the case before has elected another
+		c.change(func() { c.standing.Leader = "n2" }) // the previous case elected n3
 		reply(fn)
-		s.do("POST", "/v1/send", "hp_live_x", "{}").refused(503, says[what], "nothing was done")
+		s.do("POST", "/v1/send", "hp_live_x", "{}").refused(503, wantError[what], "nothing was done")
 		if n := c.timesAsked(); n != 1 {
 			t.Errorf("%s: asked %d times", what, n)
 		}
@@ -443,9 +434,8 @@ func TestAsksAgainOnlyWhenNothingWasDone(t *testing.T) {
 	}
 }
 
-// A node that hears of a leader and gets no request to it does not say that there is none,
-// and tells why in its log: not with every request.
-func TestLeaderOutOfReach(t *testing.T) {
+// An unreachable leader is reported as such, and the cause is logged at a limited rate.
+func TestUnreachableLeaderIsReported(t *testing.T) {
 	c := following("n2")
 	c.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error {
 		return fmt.Errorf("%w: the certificate has expired", ErrNotSent)
@@ -454,17 +444,17 @@ func TestLeaderOutOfReach(t *testing.T) {
 	for range 3 {
 		s.do("POST", "/v1/send", "hp_live_x", "{}").refused(503, "the node that leads, n2, cannot be reached from this one", "nothing was done")
 	}
-	said := func(want int) {
+	wantLogged := func(want int) {
 		t.Helper()
 		if log := s.log.String(); strings.Count(log, "the certificate has expired") != want {
-			t.Errorf("the log does not say why %d times:\n%s", want, log)
+			t.Errorf("want the cause logged %d times:\n%s", want, log)
 		}
 	}
-	said(1)
-	s.proxy.saidWhy.Add(-int64(sayWhyEvery))
+	wantLogged(1)
+	s.proxy.lastWarning.Add(-int64(unreachableLogInterval))
 	s.do("GET", "/v1/jobs", "hp_live_x", "").refused(503, "cannot be reached")
-	said(2)
-	// It does not lead any more when the request turns out not to reach it.
+	wantLogged(2)
+	// The leader steps down while the request is being forwarded.
 	c.change(func() {
 		c.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error {
 			c.change(func() { c.standing.Leader = "" })
@@ -474,8 +464,7 @@ func TestLeaderOutOfReach(t *testing.T) {
 	s.do("GET", "/v1/jobs", "hp_live_x", "").refused(503, "no node leads")
 }
 
-// elected is a node that says that it does not lead, and tells who does, who then
-// answers 404.
+// elected simulates an election: the old leader rejects the request, and the new one returns 404.
 func elected(c *fakeCluster) func(context.Context, *fasthttp.Request, *fasthttp.Response) error {
 	return func(_ context.Context, _ *fasthttp.Request, resp *fasthttp.Response) error {
 		if c.timesAsked()%2 == 0 {
@@ -505,7 +494,7 @@ func (neverLeads) Prepare(vfs.FS, string) (string, error)        { return "", ni
 func (neverLeads) OpenLog(engine.LogOptions) (engine.Log, error) { return emptyLog{}, nil }
 func (neverLeads) LeadsAlone() bool                              { return false }
 
-// emptyLog has nothing, and takes nothing.
+// emptyLog is empty and rejects all appends.
 type emptyLog struct{}
 
 func (emptyLog) Replay(uint64, func(engine.Committed) error) error { return nil }
@@ -522,7 +511,7 @@ func (emptyLog) Bytes() int64                                      { return 0 }
 func (emptyLog) NoSpace() error                                    { return nil }
 func (emptyLog) Close() error                                      { return nil }
 
-// A follower is ready, and answers stale reads by itself.
+// A follower is ready and serves stale reads itself.
 func TestFollower(t *testing.T) {
 	c := following("n2")
 	c.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error { return ErrUnanswered }
@@ -545,9 +534,8 @@ func TestFollower(t *testing.T) {
 	}
 }
 
-// An engine that finds out by itself that it does not lead has done nothing: the
-// one that leads is asked.
-func TestEngineFindsOutThatItDoesNotLead(t *testing.T) {
+// If the engine returns ErrNotLeader, the request had no effect and waits for the next leader.
+func TestRequestWaitsForLeaderAfterErrNotLeader(t *testing.T) {
 	c := leading()
 	s := startFollower(t, c)
 	c.reply = func(_ context.Context, _ *fasthttp.Request, resp *fasthttp.Response) error {
@@ -555,30 +543,29 @@ func TestEngineFindsOutThatItDoesNotLead(t *testing.T) {
 		resp.Header.Set("X-Request-Id", "x")
 		return nil
 	}
-	done := make(chan *answer, 1)
+	done := make(chan *response, 1)
 	go func() { done <- s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`) }()
-	a := <-done // nothing changes
+	a := <-done // no leader is elected
 	a.refused(503, "no node leads")
-	// A request that came from another node goes back to it.
+	// A forwarded request is rejected, not forwarded again.
 	peer := servePeers(t, s)
-	c.change(func() { c.standing.Leader, c.reign = "n2", 0 })
+	c.change(func() { c.standing.Leader, c.term = "n2", 0 })
 	resp := peer.do(t, "POST", "/v1/accounts", `{"name":"x"}`)
 	if resp.StatusCode() != 503 || string(resp.Header.Peek(headerNotLeading)) != "true" || c.timesAsked() != 0 {
 		t.Errorf("%d %s, asked %d times", resp.StatusCode(), resp.Body(), c.timesAsked())
 	}
 }
 
-// Leadership goes on when the requests under way are answered; those that come
-// meanwhile wait, and go to the next leader.
+// A transfer waits for running requests. New requests wait and are forwarded to the next leader.
 func TestHandOver(t *testing.T) {
 	c := leading()
 	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", LeaderPatience: time.Minute}, nil)
 	c.change(func() {
 		c.transferring = func() {
 			if n := s.proxy.running.Load(); n != 1 { // the transfer itself
-				t.Errorf("%d requests are under way", n)
+				t.Errorf("%d requests are running", n)
 			}
-			c.change(func() { c.standing, c.reign = following("n2").standing, 0 })
+			c.change(func() { c.standing, c.term = following("n2").standing, 0 })
 		}
 		c.reply = func(_ context.Context, _ *fasthttp.Request, resp *fasthttp.Response) error {
 			resp.SetStatusCode(404)
@@ -589,12 +576,12 @@ func TestHandOver(t *testing.T) {
 		}
 	})
 	s.proxy.settle = time.Minute
-	if s.proxy.enter() != nil { // a request that is under way
-		t.Fatal("none may enter")
+	if s.proxy.enter() != nil { // simulate a running request
+		t.Fatal("enter blocked without a transfer")
 	}
-	transferred, asked := make(chan *answer, 1), make(chan *answer, 1)
+	transferred, asked := make(chan *response, 1), make(chan *response, 1)
 	go func() { transferred <- s.do("POST", "/v1/cluster/transfer", adminToken, "") }()
-	eventually(t, "it is handed over", func() bool { return s.proxy.handingOver.Load() != nil })
+	eventually(t, "the transfer blocks requests", func() bool { return s.proxy.transferGate.Load() != nil })
 	go func() { asked <- s.do("GET", "/v1/jobs/job_x", "hp_live_x", "") }()
 	eventually(t, "the new one waits", func() bool { return s.proxy.waiting.Load() == 1 })
 	if n := c.timesAsked(); n != 0 {
@@ -610,17 +597,17 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// Attempts under way end before another node leads, which would make them again. Sends
-// are answered meanwhile.
-func TestHandOverLetsAttemptsEnd(t *testing.T) {
+// A transfer waits for attempts in flight, which the next leader would repeat. Sends are accepted
+// meanwhile.
+func TestHandOverWaitsForAttempts(t *testing.T) {
 	c := leading()
 	s := startNode(t, c)
 	s.proxy.quiesce = time.Hour
-	begun, goOn := make(chan struct{}), make(chan struct{})
-	letGo := sync.OnceFunc(func() { close(goOn) })
-	slow := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { close(begun); <-goOn }))
+	begun, proceed := make(chan struct{}), make(chan struct{})
+	release := sync.OnceFunc(func() { close(proceed) })
+	slow := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { close(begun); <-proceed }))
 	t.Cleanup(slow.Close)
-	t.Cleanup(letGo) // before the receiver is closed, which waits for it
+	t.Cleanup(release) // before the receiver is closed, which waits for it
 	other := startReceiver(t, 200)
 	key := s.account()
 	id := s.sendOK(key, `{"target":"`+slow.URL+`"}`)
@@ -628,34 +615,33 @@ func TestHandOverLetsAttemptsEnd(t *testing.T) {
 	c.change(func() {
 		c.transferring = func() {
 			if d := s.do("GET", "/v1/deliveries/"+id+"?consistency=stale", key, "").want(200); d["status"] != "delivered" {
-				t.Errorf("leadership goes on with an attempt under way: %v", d)
+				t.Errorf("leadership was transferred with an attempt in flight: %v", d)
 			}
 		}
 	})
-	s.do("POST", "/v1/cluster/transfer", adminToken, `{"node_id":"gone"}`).refused(404) // at once
-	transferred, second := make(chan *answer, 1), make(chan error, 1)
+	s.do("POST", "/v1/cluster/transfer", adminToken, `{"node_id":"gone"}`).refused(404) // fails without waiting
+	transferred, second := make(chan *response, 1), make(chan error, 1)
 	go func() { transferred <- s.do("POST", "/v1/cluster/transfer", adminToken, `{"node_id":"needed"}`) }()
-	eventually(t, "it is to be handed over", s.proxy.transfers.Load)
+	eventually(t, "the transfer has started", s.proxy.transferring.Load)
 	s.do("POST", "/v1/cluster/transfer", adminToken, "").refused(409, "already")
-	go func() { second <- s.HandOver(t.Context(), "n2") }() // as at SIGTERM: it waits for the other
+	go func() { second <- s.HandOver(t.Context(), "n2") }() // as on SIGTERM; waits for the first transfer
 	next := s.sendOK(key, `{"target":"`+other.url+`"}`)
-	letGo()
+	release()
 	(<-transferred).refused(409)
 	if err := <-second; err != nil {
 		t.Error(err)
 	}
-	s.settled(key, next)
+	s.awaitFinal(key, next)
 }
 
-// One that fails leaves everything as it was.
-func TestHandOverThatFails(t *testing.T) {
+func TestFailedHandOverResumesDeliveries(t *testing.T) {
 	c := leading()
 	s := startNode(t, c)
 	target := startReceiver(t, 200)
 	works := func() {
 		t.Helper()
 		key := s.account()
-		s.settled(key, s.sendOK(key, `{"target":"`+target.url+`"}`))
+		s.awaitFinal(key, s.sendOK(key, `{"target":"`+target.url+`"}`))
 	}
 	s.do("POST", "/v1/cluster/transfer", adminToken, `{"node_id":"needed"}`).refused(409)
 	works()

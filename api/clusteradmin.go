@@ -7,7 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// getCluster is GET /v1/cluster: what the node that is asked knows.
+// getCluster handles GET /v1/cluster, which returns this node's view of the cluster.
 func (s *Server) getCluster(c *call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
@@ -17,12 +17,12 @@ func (s *Server) getCluster(c *call) error {
 	return nil
 }
 
-// snapshotCluster is POST /v1/cluster/snapshot, of the node that is asked.
+// snapshotCluster handles POST /v1/cluster/snapshot, which takes a snapshot on this node.
 func (s *Server) snapshotCluster(c *call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
 	}
-	w, err := s.noMember(c)
+	w, err := s.parseEmptyObject(c)
 	if err != nil {
 		return err
 	}
@@ -39,14 +39,13 @@ func (s *Server) snapshotCluster(c *call) error {
 	return nil
 }
 
-// transferCluster is POST /v1/cluster/transfer. Who leads then may not be known
-// yet.
+// transferCluster handles POST /v1/cluster/transfer. It may respond before the new leader is known.
 func (s *Server) transferCluster(c *call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
 	}
 	to := ""
-	w, err := s.optionalMembers(c.http.PostBody(), func(d *decoder, name []byte) error {
+	w, err := s.parseOptionalObject(c.http.PostBody(), func(d *decoder, name []byte) error {
 		if string(name) != "node_id" {
 			return d.skipUnknown(name)
 		}
@@ -57,7 +56,7 @@ func (s *Server) transferCluster(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := s.handOver(s.ctx, to, 1); err != nil { // one: this request
+	if err := s.transferLeadership(s.ctx, to, 1); err != nil { // do not wait for this request
 		return err
 	}
 	st := s.o.Cluster.Standing()
@@ -68,7 +67,7 @@ func (s *Server) transferCluster(c *call) error {
 	return nil
 }
 
-// removeNode is DELETE /v1/cluster/nodes/{id}: 204.
+// removeNode handles DELETE /v1/cluster/nodes/{id} and returns 204.
 func (s *Server) removeNode(c *call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
@@ -79,7 +78,7 @@ func (s *Server) removeNode(c *call) error {
 	case "true":
 		force = true
 	default:
-		return invalid("force", strconv.Quote(clip([]byte(v))), "true or false")
+		return invalid("force", quoted([]byte(v)), "true or false")
 	}
 	if err := s.o.Cluster.Remove(s.ctx, c.param, force); err != nil {
 		return err
@@ -88,7 +87,7 @@ func (s *Server) removeNode(c *call) error {
 	return nil
 }
 
-// appendStanding opens a node's object and leaves it open.
+// appendStanding appends a node's object without the closing brace.
 func appendStanding(b []byte, st *Standing) []byte {
 	b = append(b, `{"node_id":`...)
 	b = appendString(b, st.Node)

@@ -20,33 +20,30 @@ import (
 )
 
 const (
-	// spareConns is how many connections above the limit are read by default,
-	// for the one request that is answered there: a liveness probe that finds no
-	// place would have a server ended that is only busy. When they are all taken
-	// the oldest has to go that is not being answered, so that a probe finds one
-	// whatever else comes in; while those leave there may be twice as many, and
-	// the next are closed without a word.
+	// spareConns is the default number of spare connections. A spare connection is accepted above
+	// the limit and serves one request, so that a busy server is not killed for failing a liveness
+	// probe. When all are in use, the oldest that is not serving a probe is evicted. While evicted
+	// connections close, twice as many may be open; further ones are closed without a response.
 	spareConns = 64
-	// spareTimeout is how long one of them may take to say what it wants.
+	// spareTimeout is the time that a spare connection has to send its request.
 	spareTimeout = 2 * time.Second
-	// leastLingerBytes and lingerBodies bound what is read away of a refused
-	// request: its sender must get round to the answer, also one whose body is
-	// larger than any that is taken.
-	leastLingerBytes = 256 << 10
-	lingerBodies     = 2 // times the largest body that is taken
-	// lingerTimeouts bounds how long: the deadline is put off while bytes come.
+	// minLingerBytes and lingerBodies limit how much of a refused request is discarded. Many
+	// clients read the response only after writing the whole body, even an oversized one.
+	minLingerBytes = 256 << 10
+	lingerBodies   = 2 // times the largest allowed body
+	// lingerTimeouts limits the total time, since each read extends the deadline.
 	lingerTimeouts = 20 // times Options.LingerTimeout
 )
 
-// connections bounds and knows the open connections of a server. fasthttp has
-// a bound too, but answers in plain text and without Retry-After, and it
-// leaves connections running when its shutdown runs out of time.
+// connections tracks and limits the open connections of a server. fasthttp has a limit too, but it
+// responds in plain text without Retry-After, and leaves connections open when its shutdown times
+// out.
 type connections struct {
-	most    int
-	linger  time.Duration
-	away    int64 // bytes, see lingerBodies
-	refused *metrics.Counter
-	bodies  bodies
+	maxConns    int
+	linger      time.Duration
+	lingerBytes int64 // see lingerBodies
+	refused     *metrics.Counter
+	bodies      bodyBudget
 
 	maxSpares    int
 	maxPerSource int // 0: no limit
@@ -54,45 +51,45 @@ type connections struct {
 	responses    responseBudget
 	writes       tcp.Batcher
 
-	tick   time.Duration  // of the timekeeper, see deadline
-	looked atomic.Int64   // its latest look, nanoseconds since epoch
-	start  sync.Once      // of the timekeeper
-	over   chan struct{}  // closed by closeAll: ends the timekeeper
-	end    sync.Once      // closes it
-	timing sync.WaitGroup // the timekeeper
+	tick      time.Duration  // interval of the deadline loop
+	lastTick  atomic.Int64   // time of its last tick, in nanoseconds since epoch
+	startLoop sync.Once      // starts the loop
+	loopDone  chan struct{}  // closed by closeAll to stop the loop
+	stopLoop  sync.Once      // closes loopDone
+	loop      sync.WaitGroup // waits for the loop
 
 	mu        sync.Mutex
 	open      map[*conn]struct{}
-	spares    []*conn            // of open: those above the limit, the oldest first
-	bySource  map[netip.Addr]int // of open, without spares; above 0
+	spares    []*conn            // open connections above the limit, oldest first
+	bySource  map[netip.Addr]int // open connections, excluding spares; has no zero entries
 	listeners []net.Listener
-	stopping  chan struct{} // closed by stop, under mu
+	stopping  chan struct{} // closed by Stop, under mu
 	log       *slog.Logger
 }
 
 func (cs *connections) init(o *Options) {
-	cs.most, cs.linger, cs.log = o.Connections, o.LingerTimeout, o.Logger
-	cs.away = max(leastLingerBytes, lingerBodies*int64(max(o.RequestBytes, o.BatchBytes)))
+	cs.maxConns, cs.linger, cs.log = o.Connections, o.LingerTimeout, o.Logger
+	cs.lingerBytes = max(minLingerBytes, lingerBodies*int64(max(o.RequestBytes, o.BatchBytes)))
 	cs.maxSpares, cs.maxPerSource = o.SpareConnections, o.AddressConnections
 	cs.bodies.init(o)
 	cs.responses.init(o)
 	cs.bySource = map[netip.Addr]int{}
 	cs.open = map[*conn]struct{}{}
 	cs.stopping = make(chan struct{})
-	cs.over = make(chan struct{})
-	cs.tick = min(max(min(o.ReadTimeout, o.WriteTimeout, o.IdleTimeout)/16, leastDeadlineTick), mostDeadlineTick)
+	cs.loopDone = make(chan struct{})
+	cs.tick = min(max(min(o.ReadTimeout, o.WriteTimeout, o.IdleTimeout)/16, minDeadlineTick), maxDeadlineTick)
 }
 
-// listen wraps ln so that what it accepts is counted. After stop it closes ln.
+// listen wraps ln so that its connections are tracked. After Stop, it closes ln.
 func (cs *connections) listen(ln net.Listener) net.Listener {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.stopped() {
 		ln.Close()
 	} else {
-		cs.start.Do(func() {
-			cs.looked.Store(int64(time.Since(epoch)))
-			cs.timing.Go(cs.keepTime)
+		cs.startLoop.Do(func() {
+			cs.lastTick.Store(int64(time.Since(epoch)))
+			cs.loop.Go(cs.runDeadlineLoop)
 		})
 	}
 	cs.listeners = append(cs.listeners, ln)
@@ -132,8 +129,8 @@ func (cs *connections) newConn(nc net.Conn) *conn {
 		limitUnsent(t)
 	}
 	if t, ok := nc.(*net.TCPConn); ok {
-		if cheaper, err := tcp.New(t); err == nil { // else it is closed, which the first read will say
-			c.Conn = cheaper
+		if fast, err := tcp.New(t); err == nil { // fails only if t is closed, which the first read reports
+			c.Conn = fast
 		}
 	}
 	if cs.maxPerSource > 0 {
@@ -143,7 +140,7 @@ func (cs *connections) newConn(nc net.Conn) *conn {
 	return c
 }
 
-// register gives c a free place, the place of an idle connection, or a spare one.
+// register gives c a free slot, the slot of an idle connection, or a spare slot.
 func (cs *connections) register(c *conn) (displaced *conn, ok bool) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -153,7 +150,7 @@ func (cs *connections) register(c *conn) (displaced *conn, ok bool) {
 		return nil, false
 	case c.source.IsValid() && cs.bySource[c.source] >= cs.maxPerSource:
 		displaced, refusal = cs.displaceLocked(c.source), errAddressConnections
-	case len(cs.open)-len(cs.spares) >= cs.most:
+	case len(cs.open)-len(cs.spares) >= cs.maxConns:
 		displaced, refusal = cs.displaceLocked(netip.Addr{}), errConnections
 	}
 	switch {
@@ -161,7 +158,7 @@ func (cs *connections) register(c *conn) (displaced *conn, ok bool) {
 		cs.bySource[c.source]++
 	case len(cs.spares) < 2*cs.maxSpares:
 		c.refusal = refusal
-		cs.spareLocked(c)
+		cs.addSpareLocked(c)
 	default:
 		cs.refused.Inc()
 		return nil, false
@@ -170,8 +167,8 @@ func (cs *connections) register(c *conn) (displaced *conn, ok bool) {
 	return displaced, true
 }
 
-// spareLocked lets c be one of the spare connections.
-func (cs *connections) spareLocked(c *conn) {
+// addSpareLocked makes c a spare connection, evicting the oldest spare if necessary.
+func (cs *connections) addSpareLocked(c *conn) {
 	c.spare, c.spareUntil = true, time.Now().Add(spareTimeout)
 	staying := 0
 	for _, other := range cs.spares {
@@ -197,7 +194,7 @@ func (cs *connections) remove(c *conn) {
 	}
 }
 
-// removeLocked frees the place of c, if it still has one.
+// removeLocked frees the slot of c, if it still has one.
 func (cs *connections) removeLocked(c *conn) {
 	if _, ok := cs.open[c]; !ok {
 		return
@@ -216,7 +213,7 @@ func (cs *connections) count() int {
 	return len(cs.open)
 }
 
-// stop closes the listeners; what was accepted and not admitted is closed too.
+// stop closes the listeners and refuses connections that have not been admitted yet.
 func (cs *connections) stop() {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -239,14 +236,14 @@ func (cs *connections) appendOpen(list []*conn) []*conn {
 	return list
 }
 
-// closeAll closes the connections that are left, and ends the timekeeper.
+// closeAll closes the remaining connections and stops the deadline loop.
 func (cs *connections) closeAll() {
-	defer cs.timing.Wait()
-	defer cs.end.Do(func() { close(cs.over) })
+	defer cs.loop.Wait()
+	defer cs.stopLoop.Do(func() { close(cs.loopDone) })
 	for _, c := range cs.appendOpen(nil) {
 		c.linger.Store(false)
 		if c.Close() != nil {
-			c.Conn.Close() // it is closing, and reads away
+			c.Conn.Close() // interrupt a Close that is lingering
 		}
 	}
 }
@@ -256,9 +253,8 @@ type listener struct {
 	conns *connections
 }
 
-// Accept waits for a connection that is admitted. fasthttp ends its Serve at
-// the first error that is not a timeout, so that one moment without a free file
-// descriptor would end the service: what passes by itself is waited out here.
+// Accept returns the next admitted connection. It retries temporary errors: fasthttp stops serving
+// at any error other than a timeout, so a brief shortage of file descriptors would stop the server.
 func (l *listener) Accept() (net.Conn, error) {
 	wait := time.Duration(0)
 	for {
@@ -269,11 +265,11 @@ func (l *listener) Accept() (net.Conn, error) {
 			if c := l.conns.admit(nc); c != nil {
 				return c, nil
 			}
-		case !passes(err):
+		case !isTemporary(err):
 			return nil, err
 		default:
 			wait = min(max(2*wait, 5*time.Millisecond), time.Second)
-			l.conns.log.Warn("cannot accept a connection", "error", err, "retry_in", wait)
+			l.conns.log.Warn("cannot accept a connection; if this repeats, check the open file limit (ulimit -n) and free memory", "error", err, "retry_in", wait)
 			if !l.conns.pause(wait) {
 				return nil, net.ErrClosed
 			}
@@ -281,9 +277,8 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// passes reports whether an error of accept is about this moment, or about one
-// connection, and not about the listener.
-func passes(err error) bool {
+// isTemporary reports whether the listener is still usable after an error from Accept.
+func isTemporary(err error) bool {
 	for _, errno := range []syscall.Errno{
 		syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED, syscall.EINTR, syscall.EPERM,
 	} {
@@ -294,7 +289,7 @@ func passes(err error) bool {
 	return false
 }
 
-// pause waits, and reports false when the server stops first.
+// pause sleeps for d. It returns false if the server stops first.
 func (cs *connections) pause(d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -310,32 +305,32 @@ func (cs *connections) pause(d time.Duration) bool {
 type conn struct {
 	net.Conn
 	conns  *connections
-	linger atomic.Bool // there is unread request: read it away before closing
+	linger atomic.Bool // Close must discard the unread part of the request
 	closed atomic.Bool
 	body   body
 
 	socket    net.Conn         // below TLS: closing it does not wait for the client
-	source    netip.Addr       // see sourceOf; not valid without a limit for each address
+	source    netip.Addr       // see sourceOf; invalid if there is no per-address limit
 	idleFrom  atomic.Int64     // when it may be displaced, nanoseconds since epoch; or connBusy, connDisplaced
 	displaced chan struct{}    // closed when it is displaced
 	keyed     atomic.Bool      // a request has had a valid key
-	account   engine.AccountID // of that key; for the connection's own goroutine
+	account   engine.AccountID // that key's account; owned by the connection's goroutine
 	response  reservation
 
 	reading, writing deadline
 
-	// Of a connection above the limit:
+	// The remaining fields describe a spare connection.
 	spare      bool
 	refusal    *problem // names the limit
 	spareUntil time.Time
-	probe      atomic.Bool // it asks for what is answered there
-	evicted    atomic.Bool // another one needs its place
+	probe      atomic.Bool // it is serving a probe
+	evicted    atomic.Bool // a newer connection needs its slot
 }
 
-// SetReadDeadline sets the deadline, and an earlier one for a spare connection.
+// SetReadDeadline implements net.Conn. A spare connection's deadline is capped at spareUntil.
 func (c *conn) SetReadDeadline(t time.Time) error {
 	if !c.spare {
-		return c.reading.set(c.Conn, net.Conn.SetReadDeadline, t, c.conns.looked.Load(), int64(c.conns.tick))
+		return c.reading.set(c.Conn, net.Conn.SetReadDeadline, t, c.conns.lastTick.Load(), int64(c.conns.tick))
 	}
 	if t.IsZero() || t.After(c.spareUntil) {
 		t = c.spareUntil
@@ -347,18 +342,18 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 	return err
 }
 
-// SetWriteDeadline sets the deadline.
+// SetWriteDeadline implements net.Conn.
 func (c *conn) SetWriteDeadline(t time.Time) error {
-	return c.writing.set(c.Conn, net.Conn.SetWriteDeadline, t, c.conns.looked.Load(), int64(c.conns.tick))
+	return c.writing.set(c.Conn, net.Conn.SetWriteDeadline, t, c.conns.lastTick.Load(), int64(c.conns.tick))
 }
 
-// SetDeadline sets both.
+// SetDeadline implements net.Conn.
 func (c *conn) SetDeadline(t time.Time) error {
 	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }
 
-// admits says whether a request for r is answered on this connection; c may be
-// nil. Above the limit only probes are.
+// admits marks c as busy, or returns an error if c may not serve the request. A spare connection
+// serves only probes. c may be nil.
 func (c *conn) admits(r *route) error {
 	switch {
 	case c != nil && !c.markBusy():
@@ -384,57 +379,57 @@ func (c *conn) batchResponse() {
 	}
 }
 
-// evict ends the connection's wait for whatever its client has to say.
+// evict interrupts the current read and fails all later ones.
 func (c *conn) evict() {
-	c.evicted.Store(true) // first: who sets a deadline now looks at it afterwards
+	c.evicted.Store(true) // store first: SetReadDeadline checks it after setting a deadline
 	c.Conn.SetReadDeadline(longAgo)
 }
 
-// Close closes the connection. Closing a socket with unread data sends a reset,
-// which may destroy an answer that the client has not read yet; with linger
-// set, the answer's end is sent first and the data read away, within bounds.
+// Close closes the connection. Closing a socket with unread data sends a reset, which can destroy a
+// response that the client has not read yet. After Linger, Close therefore discards the unread data
+// first.
 func (c *conn) Close() error {
 	if c.closed.Swap(true) {
 		return net.ErrClosed
 	}
-	c.giveBody()
+	c.releaseBody()
 	c.conns.responses.release(&c.response)
 	if c.linger.Load() {
-		c.readAway()
+		c.discardUnread()
 	}
 	defer c.conns.remove(c) // afterwards: closing TLS may wait, and holds the descriptor
 	return c.Conn.Close()
 }
 
-// readAway ends our side and reads the other until it ends too, or a bound is
-// met. Errors do not matter: the connection is about to be closed.
-func (c *conn) readAway() {
-	c.reading.leave()
+// discardUnread closes the write side and reads until EOF or a linger limit. It ignores errors because
+// the connection is about to be closed.
+func (c *conn) discardUnread() {
+	c.reading.disable()
 	w, ok := c.Conn.(interface{ CloseWrite() error })
 	if !ok || w.CloseWrite() != nil {
 		return
 	}
-	io.CopyN(io.Discard, &leftover{c: c, began: time.Now()}, c.conns.away)
+	io.CopyN(io.Discard, &lingerReader{c: c, began: time.Now()}, c.conns.lingerBytes)
 }
 
-// A leftover reads what is left of a refused request, as long as it comes. When
-// the server stops it is not waited for.
-type leftover struct {
+// A lingerReader reads the rest of a refused request, extending the deadline while data arrives. It
+// stops extending the deadline when the server shuts down.
+type lingerReader struct {
 	c     *conn
 	began time.Time
 }
 
-func (l *leftover) Read(p []byte) (int, error) {
-	linger, most := l.c.conns.linger, lingerTimeouts*l.c.conns.linger
+func (l *lingerReader) Read(p []byte) (int, error) {
+	linger, total := l.c.conns.linger, lingerTimeouts*l.c.conns.linger
 	if l.c.conns.stopped() {
-		most = linger
+		total = linger
 	}
 	until := time.Now().Add(linger)
-	if end := l.began.Add(most); until.After(end) {
+	if end := l.began.Add(total); until.After(end) {
 		until = end
 	}
-	// On the inner connection: the answer is out, and of a spare one's time it is
-	// eviction that is left.
+	// Use the inner connection: the response has been sent, so spareUntil no longer applies.
+	// Eviction still does.
 	if err := l.c.Conn.SetReadDeadline(until); err != nil || l.c.evicted.Load() {
 		return 0, net.ErrClosed
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// listDeadLetters is GET /v1/dead-letters: a list of deliveries, of those that
-// are dead_letter or rejected.
+// listDeadLetters handles GET /v1/dead-letters, which lists the deliveries with the status
+// dead_letter or rejected.
 func (s *Server) listDeadLetters(c *call) error {
 	q, err := parseListQuery(c.http.QueryArgs(), s.o.Warnings)
 	if err != nil {
@@ -23,26 +23,26 @@ func (s *Server) listDeadLetters(c *call) error {
 	return s.writePage(c, q)
 }
 
-// replayDelivery is POST /v1/deliveries/{id}/replay: 202 with the delivery.
+// replayDelivery handles POST /v1/deliveries/{id}/replay and returns 202 with the delivery.
 func (s *Server) replayDelivery(c *call) error {
 	return s.controlOne(c, fasthttp.StatusAccepted, s.engine.Replay)
 }
 
-// cancelDelivery is POST /v1/deliveries/{id}/cancel: 200 with the delivery.
+// cancelDelivery handles POST /v1/deliveries/{id}/cancel and returns 200 with the delivery.
 func (s *Server) cancelDelivery(c *call) error {
 	return s.controlOne(c, fasthttp.StatusOK, s.engine.Cancel)
 }
 
-// deliveryControl is what can be done to one delivery.
+// A deliveryControl is an engine operation on one delivery.
 type deliveryControl func(context.Context, engine.AccountID, engine.DeliveryID) (engine.Delivery, error)
 
-// controlOne answers with what do made of the delivery. A body is not needed.
+// controlOne applies do to the delivery in the path and responds with the result.
 func (s *Server) controlOne(c *call, status int, do deliveryControl) error {
 	id, err := engine.ParseDeliveryID(c.param)
 	if err != nil {
 		return errNotFound
 	}
-	w, err := s.noMember(c)
+	w, err := s.parseEmptyObject(c)
 	if err != nil {
 		return err
 	}
@@ -54,35 +54,35 @@ func (s *Server) controlOne(c *call, status int, do deliveryControl) error {
 	return nil
 }
 
-// cancelDeliveries is POST /v1/deliveries/cancel.
+// cancelDeliveries handles POST /v1/deliveries/cancel.
 func (s *Server) cancelDeliveries(c *call) error {
-	k := newBulk(engine.JobCancel)
-	if err := k.body(s, c); err != nil {
+	k := newBulkRequest(engine.JobCancel)
+	if err := k.parseBody(s, c); err != nil {
 		return err
 	}
-	return s.begin(c, k)
+	return s.startJob(c, k)
 }
 
-// replayDeadLetters is POST /v1/dead-letters/replay.
+// replayDeadLetters handles POST /v1/dead-letters/replay.
 func (s *Server) replayDeadLetters(c *call) error {
-	k := newBulk(engine.JobReplay)
-	if err := k.body(s, c); err != nil {
+	k := newBulkRequest(engine.JobReplay)
+	if err := k.parseBody(s, c); err != nil {
 		return err
 	}
-	return s.begin(c, k)
+	return s.startJob(c, k)
 }
 
-// purgeDeadLetters is DELETE /v1/dead-letters.
+// purgeDeadLetters handles DELETE /v1/dead-letters.
 func (s *Server) purgeDeadLetters(c *call) error {
-	k := newBulk(engine.JobPurge)
-	if err := k.query(c); err != nil {
+	k := newBulkRequest(engine.JobPurge)
+	if err := k.parseQuery(c); err != nil {
 		return err
 	}
-	return s.begin(c, k)
+	return s.startJob(c, k)
 }
 
-// begin counts for a dry run: 200. Else it begins a job: 202.
-func (s *Server) begin(c *call, k *bulk) error {
+// startJob starts a job and responds with 202. For a dry run, it responds with 200 and a count.
+func (s *Server) startJob(c *call, k *bulkRequest) error {
 	if k.dryRun {
 		c.reads = true
 		n, err := s.engine.CountMatching(s.ctx, c.account, k.kind, k.filter)

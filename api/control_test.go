@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// dead makes dead letters: one rejected and one dead_letter a round.
-func (s *testServer) dead(t testing.TB, key string, rounds int, fields string) (ids []string) {
+// createDeadLetters creates one rejected and one dead_letter delivery per round.
+func (s *testServer) createDeadLetters(t testing.TB, key string, rounds int, fields string) (ids []string) {
 	t.Helper()
 	gone, broken := startReceiver(t, 410), startReceiver(t, 500)
 	for range rounds {
@@ -19,13 +19,13 @@ func (s *testServer) dead(t testing.TB, key string, rounds int, fields string) (
 			s.sendOK(key, `{"target":"`+broken.url+`/broken","delivery":{"max_attempts":1}`+fields+`}`))
 	}
 	for _, id := range ids {
-		s.settled(key, id)
+		s.awaitFinal(key, id)
 	}
 	slices.Reverse(ids)
 	return ids
 }
 
-// later is a send that stays pending.
+// later returns a send that stays pending.
 func later(target, fields string) string {
 	return `{"target":"` + target + `","delay_ms":3600000` + fields + `}`
 }
@@ -37,8 +37,8 @@ func idsOf(page map[string]any) (ids []string) {
 	return ids
 }
 
-// ended waits until a job is not running any more.
-func (s *testServer) ended(key, id string) (j map[string]any) {
+// awaitJob waits until a job is not running any more.
+func (s *testServer) awaitJob(key, id string) (j map[string]any) {
 	s.t.Helper()
 	eventually(s.t, "job "+id+" has ended", func() bool {
 		j = s.do("GET", "/v1/jobs/"+id, key, "").want(200)
@@ -47,13 +47,12 @@ func (s *testServer) ended(key, id string) (j map[string]any) {
 	return j
 }
 
-// The dead letters are the dead_letter and the rejected ones, in pages and with
-// filters like all deliveries.
+// The list has the dead_letter and rejected deliveries, and supports paging and filters.
 func TestDeadLetters(t *testing.T) {
 	s, key := startDev(t)
-	ids := s.dead(t, key, 3, `,"labels":["l"]`)
+	ids := s.createDeadLetters(t, key, 3, `,"labels":["l"]`)
 	good := startReceiver(t, 200)
-	s.settled(key, s.sendOK(key, `{"target":"`+good.url+`"}`))
+	s.awaitFinal(key, s.sendOK(key, `{"target":"`+good.url+`"}`))
 	s.sendOK(key, later(good.url, ""))
 
 	page := s.do("GET", "/v1/dead-letters", key, "").want(200)
@@ -90,12 +89,12 @@ func TestDeadLetters(t *testing.T) {
 	}
 }
 
-// A replay keeps the id, counts on, and begins a new budget.
+// A replay keeps the id, continues the attempt numbers and gets a new attempt budget.
 func TestReplay(t *testing.T) {
 	s, key := startDev(t)
 	broken := startReceiver(t, 500)
 	id := s.sendOK(key, `{"target":"`+broken.url+`","delivery":{"max_attempts":2,"base_delay_ms":100,"jitter":"none"}}`)
-	s.settled(key, id)
+	s.awaitFinal(key, id)
 	a := s.do("POST", "/v1/deliveries/"+id+"/replay", key, "")
 	d := a.want(202)
 	if d["queue_id"] != id || d["status"] != "retrying" || d["body"] != nil {
@@ -113,7 +112,7 @@ func TestReplay(t *testing.T) {
 
 	good := startReceiver(t, 200)
 	id = s.sendOK(key, `{"target":"`+good.url+`","body":"again"}`)
-	s.settled(key, id)
+	s.awaitFinal(key, id)
 	good.next(t)
 	s.do("POST", "/v1/deliveries/"+id+"/replay", key, "{}").want(202) // a delivered one too
 	if got := good.next(t); got.body != "again" {
@@ -129,7 +128,7 @@ func TestReplay(t *testing.T) {
 	s.do("POST", "/v1/deliveries/"+id+"/replai", key, "").refused(404)
 }
 
-// A cancellation ends what is pending, and only that.
+// Only a pending delivery can be canceled.
 func TestCancel(t *testing.T) {
 	s, key := startDev(t)
 	good := startReceiver(t, 200)
@@ -152,20 +151,19 @@ func TestCancel(t *testing.T) {
 		t.Errorf("dead letters: %v", ids)
 	}
 	done := s.sendOK(key, `{"target":"`+good.url+`"}`)
-	s.settled(key, done)
+	s.awaitFinal(key, done)
 	s.do("POST", "/v1/deliveries/"+done+"/cancel", key, "").refused(409, "finished")
 	s.do("POST", "/v1/deliveries/hr_x/cancel", key, "").refused(404)
 	s.do("POST", "/v1/deliveries/"+id+"/cancel", s.account(), "").refused(404)
 }
 
-// Dead letters are counted, replayed and purged by filter, and what is pending
-// cancelled; a job says how far it is.
+// Bulk operations count, replay, purge and cancel by filter, and their jobs report progress.
 func TestBulk(t *testing.T) {
 	s, key := startDev(t)
-	s.dead(t, key, 3, `,"labels":["l"]`)
+	s.createDeadLetters(t, key, 3, `,"labels":["l"]`)
 	other := s.account()
-	kept := s.dead(t, other, 1, "")
-	dryRun := func(a *answer, want float64) {
+	kept := s.createDeadLetters(t, other, 1, "")
+	dryRun := func(a *response, want float64) {
 		t.Helper()
 		fields(t, a.what, a.want(200), "dry_run", "matched")
 		if got := a.want(200); got["matched"] != want || got["dry_run"] != true {
@@ -183,7 +181,7 @@ func TestBulk(t *testing.T) {
 	}
 
 	members := []string{"job_id", "kind", "status", "matched", "done", "skipped", "remaining", "rate_per_second", "filter", "created_at", "updated_at"}
-	begin := func(a *answer, kind string, extra ...string) string {
+	begin := func(a *response, kind string, extra ...string) string {
 		t.Helper()
 		j := a.want(202)
 		fields(t, a.what, j, append(slices.Clone(members), extra...)...)
@@ -194,7 +192,7 @@ func TestBulk(t *testing.T) {
 	}
 	done := func(id string, want float64) {
 		t.Helper()
-		j := s.ended(key, id)
+		j := s.awaitJob(key, id)
 		if j["status"] != "done" || j["matched"] != want || j["done"] != want || j["skipped"] != 0.0 || j["remaining"] != 0.0 {
 			t.Errorf("job %v, want %v done", j, want)
 		}
@@ -227,7 +225,7 @@ func TestBulk(t *testing.T) {
 		t.Errorf("%d canceled, want 2", len(ids))
 	}
 
-	// Jobs are listed, replays also by themselves, and another's are not there.
+	// Jobs and replays are listed, but only for their own account.
 	jobs := s.do("GET", "/v1/jobs", key, "").want(200)["data"].([]any)
 	if len(jobs) != 4 || jobs[0].(map[string]any)["job_id"] != cancel {
 		t.Errorf("jobs %v", jobs)
@@ -250,10 +248,10 @@ func TestBulk(t *testing.T) {
 	}
 }
 
-// A replay can be stopped; its rate holds.
+// A replay respects its rate and can be canceled.
 func TestStopReplay(t *testing.T) {
 	s, key := startDev(t)
-	s.dead(t, key, 3, "")
+	s.createDeadLetters(t, key, 3, "")
 	id := s.do("POST", "/v1/dead-letters/replay", key, `{"filter":{},"rate_per_second":1}`).want(202)["replay_id"].(string)
 	stopped := s.do("POST", "/v1/replays/"+id+"/cancel", key, `{"now":true}`).want(200)
 	if w := fmt.Sprint(stopped["warnings"]); w != `[unknown field "now" ignored]` {
@@ -263,14 +261,14 @@ func TestStopReplay(t *testing.T) {
 		t.Errorf("stopped %v", stopped)
 	}
 	if again := s.do("GET", "/v1/replays/"+id, key, "").want(200); again["status"] != "canceled" || again["done"] != stopped["done"] {
-		t.Errorf("it went on: %v after %v", again, stopped)
+		t.Errorf("the canceled replay continued: %v after %v", again, stopped)
 	}
 }
 
-// Nothing is done to more deliveries than was meant because of a slip.
-func TestBulkSlips(t *testing.T) {
+// A typo must never widen a filter.
+func TestBulkRejectsMistypedRequests(t *testing.T) {
 	s, key := startDev(t)
-	ids := s.dead(t, key, 1, "")
+	ids := s.createDeadLetters(t, key, 1, "")
 	body := func(body string, words ...string) {
 		t.Helper()
 		s.do("POST", "/v1/dead-letters/replay", key, body).refused(400, words...)
@@ -336,8 +334,7 @@ func TestBulkSlips(t *testing.T) {
 	}
 }
 
-// Every member of a filter comes back as it was given.
-func TestFilterComesBack(t *testing.T) {
+func TestJobEchoesItsFilter(t *testing.T) {
 	s, key := startDev(t)
 	const filter = `{"status":"rejected","target":"https://a.example/\"x","host":"a.example","label":"l","idempotency_key":"k","ordering_key":"o",` +
 		`"since":"2026-06-10T14:22:10Z","until":"2026-06-11T00:00:00Z"}`
@@ -348,16 +345,16 @@ func TestFilterComesBack(t *testing.T) {
 	}
 }
 
-// refusedControl makes the errors of dead letters and control.
+// refusedControl provokes the errors of the replay, cancel and job routes.
 func (r *tour) refusedControl() {
 	s := startServer(r.t, Options{Dev: true}, nil)
-	made := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(201)
-	key := made["api_key"].(string)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(201)
+	key := created["api_key"].(string)
 	good := startReceiver(r.t, 200)
 	done, pending := s.sendOK(key, `{"target":"`+good.url+`"}`), s.sendOK(key, later(good.url, ""))
-	s.settled(key, done)
+	s.awaitFinal(key, done)
 	job := s.do("POST", "/v1/dead-letters/replay", key, `{"filter":{}}`).want(202)["job_id"].(string)
-	s.ended(key, job)
+	s.awaitJob(key, job)
 	for _, route := range []string{"/v1/deliveries/{id}/replay", "/v1/deliveries/{id}/cancel", "/v1/replays/{id}/cancel", "/v1/jobs/{id}/cancel"} {
 		r.ask(s, 404, "POST", route, "x", key, "")
 	}
@@ -368,7 +365,7 @@ func (r *tour) refusedControl() {
 	r.ask(s, 409, "POST", "/v1/deliveries/{id}/cancel", done, key, "")
 	r.ask(s, 409, "POST", "/v1/replays/{id}/cancel", job, key, "")
 	r.ask(s, 409, "POST", "/v1/jobs/{id}/cancel", job, key, "")
-	s.do("PATCH", "/v1/accounts/"+made["account_id"].(string), adminToken, `{"suspended":true}`).want(200)
+	s.do("PATCH", "/v1/accounts/"+created["account_id"].(string), adminToken, `{"suspended":true}`).want(200)
 	r.ask(s, 403, "POST", "/v1/deliveries/{id}/replay", done, key, "")
 	r.ask(s, 403, "POST", "/v1/dead-letters/replay", "", key, `{"filter":{}}`)
 }

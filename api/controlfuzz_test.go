@@ -18,7 +18,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// badRequest checks that an error of a decoder is a 400 with bounded words.
+// badRequest checks that err is a 400 with a text of limited length.
 func badRequest(t *testing.T, err error) {
 	t.Helper()
 	var p *problem
@@ -27,8 +27,7 @@ func badRequest(t *testing.T, err error) {
 	}
 }
 
-// FuzzBulk: no body or query of a bulk operation panics, and what is accepted
-// comes back as the same filter, never as a wider one.
+// FuzzBulk checks that parsing never panics and that an accepted filter survives a round trip.
 func FuzzBulk(f *testing.F) {
 	f.Add([]byte(`{"filter":{"status":"rejected","target":"https://a.example/\"","host":"a.example"},"dry_run":true}`), "label=a&all=false", false)
 	f.Add([]byte(`{"filter":{"since":"2026-01-01T00:00:00.5+01:00","until":"2027-01-01T00:00:00Z"},"rate_per_second":1e3}`), "all=true&dry_run=true", true)
@@ -44,14 +43,14 @@ func FuzzBulk(f *testing.F) {
 		if cancel {
 			kind = engine.JobCancel
 		}
-		again := func(was *bulk) {
+		again := func(was *bulkRequest) {
 			t.Helper()
 			text := appendFilter(nil, &was.filter)
 			if !json.Valid(text) {
 				t.Fatalf("not JSON: %s", text)
 			}
-			is := newBulk(kind)
-			if _, err := s.members([]byte(`{"filter":`+string(text)+`}`), is.member); err != nil {
+			is := newBulkRequest(kind)
+			if _, err := s.parseObject([]byte(`{"filter":`+string(text)+`}`), is.readMember); err != nil {
 				t.Fatalf("%s: %v", text, err)
 			}
 			is.filter.Since, was.filter.Since = is.filter.Since.UTC(), was.filter.Since.UTC()
@@ -65,31 +64,31 @@ func FuzzBulk(f *testing.F) {
 		}
 		var ctx fasthttp.RequestCtx
 		ctx.Request.SetBodyRaw(body)
-		ofBody := newBulk(kind)
-		if err := ofBody.body(s, &call{http: &ctx}); err != nil {
+		fromBody := newBulkRequest(kind)
+		if err := fromBody.parseBody(s, &call{http: &ctx}); err != nil {
 			badRequest(t, err)
 		} else {
-			again(ofBody)
+			again(fromBody)
 		}
 		ctx.Request.SetBodyRaw(nil)
 		ctx.URI().SetQueryString(query)
-		ofQuery := newBulk(kind)
-		if err := ofQuery.query(&call{http: &ctx}); err != nil {
+		fromQuery := newBulkRequest(kind)
+		if err := fromQuery.parseQuery(&call{http: &ctx}); err != nil {
 			badRequest(t, err)
 			return
 		}
-		if ofQuery.allDead == (ofQuery.filter != newBulk(kind).filter) {
-			t.Fatalf("all is %v with the filter %+v", ofQuery.allDead, ofQuery.filter)
+		if fromQuery.allDead == (fromQuery.filter != newBulkRequest(kind).filter) {
+			t.Fatalf("all is %v with the filter %+v", fromQuery.allDead, fromQuery.filter)
 		}
-		if f := ofQuery.filter; strings.Contains(f.TargetPrefix+f.Label+f.IdempotencyKey, "\ufffd") || !bytes.Equal(bytes.ToValidUTF8([]byte(f.TargetPrefix+f.Label+f.IdempotencyKey), nil), []byte(f.TargetPrefix+f.Label+f.IdempotencyKey)) {
-			return // shown with U+FFFD for what is not UTF-8
+		if f := fromQuery.filter; strings.Contains(f.TargetPrefix+f.Label+f.IdempotencyKey, "\ufffd") || !bytes.Equal(bytes.ToValidUTF8([]byte(f.TargetPrefix+f.Label+f.IdempotencyKey), nil), []byte(f.TargetPrefix+f.Label+f.IdempotencyKey)) {
+			return // invalid UTF-8 is shown as U+FFFD
 		}
-		again(ofQuery)
+		again(fromQuery)
 	})
 }
 
-// FuzzSmallBodies: no body of the routes that take a few members panics them,
-// and what is accepted keeps to its bounds.
+// FuzzSmallBodies checks that parsing never panics and that accepted values are within their
+// limits.
 func FuzzSmallBodies(f *testing.F) {
 	for _, seed := range []string{
 		`{"name":"a","rate_limit_per_minute":5,"suspended":true}`, `{"rate_limit_per_minute":null}`, `{"name":"\u0000"}`,
@@ -103,7 +102,7 @@ func FuzzSmallBodies(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var change engine.AccountChange
-		w, err := s.members(body, func(d *decoder, name []byte) error { return accountField(d, name, &change) })
+		w, err := s.parseObject(body, func(d *decoder, name []byte) error { return accountField(d, name, &change) })
 		switch {
 		case err != nil:
 			badRequest(t, err)
@@ -117,17 +116,16 @@ func FuzzSmallBodies(f *testing.F) {
 		var ctx fasthttp.RequestCtx
 		ctx.Request.SetBodyRaw(body)
 		c := &call{http: &ctx}
-		if _, err := s.noMember(c); err != nil {
+		if _, err := s.parseEmptyObject(c); err != nil {
 			badRequest(t, err)
 		}
-		if _, _, err := s.domainOfBody(c); err != nil {
+		if _, _, err := s.parseDomainBody(c); err != nil {
 			badRequest(t, err)
 		}
 	})
 }
 
-// FuzzHeaders: whatever is in the headers that we read, in the path and in the
-// query, of any route, the answer is as documented and not a 5xx.
+// FuzzHeaders checks that any headers, path and query get a documented response other than a 5xx.
 func FuzzHeaders(f *testing.F) {
 	s := startServer(f, Options{Logger: slog.New(slog.NewTextHandler(io.Discard, nil))}, nil)
 	key := s.account()
@@ -142,10 +140,10 @@ func FuzzHeaders(f *testing.F) {
 	f.Add(uint(3), "bearer  "+adminToken, "%00", "cursor=acc_0", "\u00e9", "*", `{"name":"x"}`)
 	f.Add(uint(9), "Bearer "+key, "..", "all=true&dry_run=true", "", "", "")
 	f.Add(uint(14), "Basic eDp5", "%2F", "?&=", "null", "W/", "[")
-	f.Add(uint(9), "Bearer "+key, "x", "all=tru\x00\x00", "", "", "") // was a 404
+	f.Add(uint(9), "Bearer "+key, "x", "all=tru\x00\x00", "", "", "") // control characters in the query
 	// A stream, which sets deadlines on its connection.
 	f.Add(uint(slices.Index(operations, "GET /v1/backup")), "Bearer "+adminToken, "x", "", "", "", "")
-	c, err := theDocument()
+	c, err := openAPIChecker()
 	if err != nil {
 		f.Fatal(err)
 	}

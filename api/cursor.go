@@ -8,17 +8,15 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// A cursor is where the next page of a list begins: the id of the last
-// delivery seen, with a checksum, so that a cut or mistyped one is refused
-// instead of read as another place. Its bytes, before base64url:
+// A cursor marks the start of the next page. It holds the id of the last delivery returned, and a
+// checksum that detects truncated or mistyped cursors. The layout before base64url encoding is:
 //
 //	0  version, 1
 //	1  delivery id
 //	17 CRC-32C of the bytes before, little endian
 //	21
 //
-// It holds nothing of the filter: it is a place among the account's
-// deliveries, whatever is looked for from there on.
+// A cursor does not depend on the filter. It is a position among all deliveries of the account.
 const (
 	cursorVersion = 1
 	cursorBytes   = 1 + len(engine.DeliveryID{}) + 4

@@ -15,23 +15,22 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// A decoder reads one JSON object from a request body, member by member. What
-// it returns aliases the body or the decoder's own scratch, and is valid until
-// reset.
+// A decoder reads JSON from a request body, member by member. Its results alias the body or its
+// scratch buffer, and are valid until the next Reset.
 type decoder struct {
 	json    jsontext.Decoder
-	rd      bytes.Buffer   // over src: jsontext then parses src in place
+	rd      bytes.Buffer   // wraps src, so that jsontext parses it in place
 	src     []byte         // UTF-8 without a byte order mark
 	lenient bool           // half a surrogate pair is allowed
-	text    []byte         // unescaped strings
+	text    []byte         // scratch buffer for unescaped strings
 	objects [2]memberNames // of the objects being read, the outer one first
 	depth   int
-	item    int // of a batch, counted from 1; 0: src is the whole request body
+	item    int // position in a batch, from 1; 0 if the input is a whole request body
 	warnings
 
-	noScan  bool   // payload leaves all to jsontext
+	noScan  bool   // disables the fast path of Payload
 	rest    []byte // jsontext's input after a payload was skipped
-	skipped int64  // an offset in src, less the same offset in jsontext's input
+	skipped int64  // offset in src minus offset in jsontext's input
 }
 
 // subject returns the name of src for an error.
@@ -85,7 +84,7 @@ func (d *decoder) reset(src []byte) {
 	d.rewind(false)
 }
 
-// rewind begins again at the start of src.
+// rewind restarts decoding. With lenient, half surrogate pairs and invalid UTF-8 are accepted.
 func (d *decoder) rewind(lenient bool) {
 	d.lenient = lenient
 	d.text = d.text[:0]
@@ -97,12 +96,12 @@ func (d *decoder) rewind(lenient bool) {
 	d.setInput(d.src)
 }
 
-// setInput restarts jsontext on input, which ends as src does.
+// setInput restarts jsontext on input, whose end must match the end of src.
 func (d *decoder) setInput(input []byte) {
 	d.rd = *bytes.NewBuffer(input)
 	d.skipped = int64(len(d.src) - len(input))
-	// What is read member by member is checked for duplicates by next; what is
-	// taken as a whole (body, metadata) is the receiver's business.
+	// NextMember rejects duplicate names. Values that are read whole, such as body and metadata,
+	// may contain them.
 	d.json.Reset(&d.rd, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(d.lenient))
 }
 
@@ -140,7 +139,7 @@ func (d *decoder) openBody() error {
 		return &problem{
 			status:  fasthttp.StatusBadRequest,
 			message: "request body is empty",
-			detail:  "it must be a JSON object",
+			detail:  "the body must be a JSON object",
 		}
 	}
 	given, err := d.open(d.subject())
@@ -165,7 +164,7 @@ func (d *decoder) closeBody(kind string) error {
 	return &problem{
 		status:  fasthttp.StatusBadRequest,
 		message: "malformed JSON",
-		detail:  "there is more after the " + kind + " of " + subject,
+		detail:  "unexpected data after the " + kind + " of " + subject,
 	}
 }
 
@@ -198,7 +197,7 @@ func (d *decoder) nullOr(field, allowed string) error {
 	return invalid(field, kindName(v), allowed)
 }
 
-// next returns the next member's name, or false behind the object's end.
+// next returns the next member's name, or false at the end of the object.
 func (d *decoder) next() (name []byte, more bool, err error) {
 	if d.json.PeekKind() == '}' {
 		_, err = d.json.ReadToken()
@@ -235,7 +234,7 @@ func (d *decoder) value() (jsontext.Value, error) {
 	if err != nil {
 		return nil, malformed(err)
 	}
-	// v is valid only until the next read, the same bytes in src are until reset.
+	// v is valid only until the next read, so return the same bytes from src.
 	end := d.skipped + d.json.InputOffset()
 	return d.src[end-int64(len(v)) : end : end], nil
 }
@@ -245,9 +244,9 @@ const (
 	maxRestBytes = 8 << 10 // bounds the copy of the members after a payload
 )
 
-// payload is value for a member of the outermost object that may be large. It checks the value
-// with scanValue. jsontext cannot skip input, so it restarts on a stand-in for the object so
-// far, followed by the rest of src.
+// payload is like Value, for a possibly large member of the outermost object. It checks the value
+// with scanValue. jsontext cannot skip input, so it restarts on a stand-in for the object so far,
+// followed by the rest of src.
 func (d *decoder) payload() (jsontext.Value, error) {
 	start := int(d.skipped + d.json.InputOffset())
 	if d.noScan || len(d.src)-start < minScanBytes {
@@ -290,7 +289,7 @@ func (d *decoder) str(field string) ([]byte, bool, error) {
 	return d.unquote(v), true, nil
 }
 
-// boolean reads a boolean; false, false means null.
+// boolean reads a boolean; given is false for null.
 func (d *decoder) boolean(field string) (value, given bool, err error) {
 	v, err := d.value()
 	if err != nil {
@@ -347,7 +346,7 @@ func malformed(err error) error {
 	detail := strings.TrimPrefix(err.Error(), "jsontext: ")
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		detail = "it ends too early"
+		detail = "the JSON ends too early; check for a missing quote or bracket"
 	case strings.HasPrefix(detail, "exceeded max depth"): // jsontext exports neither the error nor the limit
 		detail = "arrays and objects are nested deeper than 10000 levels, the limit for the depth of a request"
 	}
@@ -371,20 +370,20 @@ func kindName(v jsontext.Value) string {
 	return "an object"
 }
 
-// clip bounds the part of a caller's text that an error repeats.
+// clip shortens a client's text for use in an error message.
 func clip(b []byte) string {
-	const most = 200
-	if len(b) <= most {
+	const limit = 200
+	if len(b) <= limit {
 		return string(b)
 	}
-	return strings.ToValidUTF8(string(b[:most]), "") + "..." // a character may have been cut
+	return strings.ToValidUTF8(string(b[:limit]), "") + "..." // a character may have been cut
 }
 
-// quoted is clip in quotes.
+// quoted shortens and quotes a client's text for use in an error message.
 func quoted(b []byte) string { return strconv.Quote(clip(b)) }
 
-// isPrintable reports whether s is valid UTF-8 of printable characters, with
-// no space at either end, where a header would lose it. It counts them.
+// isPrintable counts the characters of s and reports whether all are printable UTF-8. It rejects a
+// space at either end, which an HTTP header would lose.
 func isPrintable(s []byte) (chars int, ok bool) {
 	if len(s) > 0 && (s[0] == ' ' || s[len(s)-1] == ' ') {
 		return 0, false
@@ -406,11 +405,11 @@ func isPrintable(s []byte) (chars int, ok bool) {
 	return chars, true
 }
 
-// warnings are the warnings of a successful response. They are bounded, because a request
-// may have a hundred thousand unknown fields.
+// warnings collects the warnings of a successful response. Their number is limited, because a
+// request may have a hundred thousand unknown fields.
 type warnings struct {
 	list    []string
-	most    int
+	limit   int
 	dropped int
 }
 
@@ -420,7 +419,7 @@ func (w *warnings) reset() {
 }
 
 func (w *warnings) warn(text string) {
-	if len(w.list) == w.most {
+	if len(w.list) == w.limit {
 		w.dropped++
 		return
 	}
@@ -435,16 +434,16 @@ func (w *warnings) unknownParameter(name string) {
 	w.warn("unknown query parameter " + quoted([]byte(name)) + " ignored")
 }
 
-// noParameter warns of all query parameters, on a route that has none.
-func (s *Server) noParameter(c *call) *warnings {
-	w := &warnings{most: s.o.Warnings}
+// warnOfParameters returns a warning for each query parameter, for routes that take none.
+func (s *Server) warnOfParameters(c *call) *warnings {
+	w := &warnings{limit: s.o.Warnings}
 	for name := range c.http.QueryArgs().All() {
 		w.unknownParameter(string(name))
 	}
 	return w
 }
 
-// appendTo appends the warnings to the object that b ends with.
+// appendTo inserts the warnings into the JSON object at the end of b.
 func (w *warnings) appendTo(b []byte) []byte {
 	return append(w.appendWarnings(b[:len(b)-1]), '}')
 }

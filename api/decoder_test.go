@@ -30,14 +30,14 @@ func TestDecoderAcceptsHalfSurrogatePair(t *testing.T) {
 		r.send.Policy.MaxAttempts != 3 || len(r.send.Headers) != 1 || len(r.list) != 1 {
 		t.Errorf("metadata %s, send %+v, warnings %q", got, r.send, r.list)
 	}
-	// Two keys that differ in what was cut off must not become the same key.
+	// Keys that differ only in the truncated character must not collide.
 	mustRefuse(t, with(`"idempotency_key":"cut \ud83d"`), "idempotency_key", "surrogate")
-	// Bytes that are not UTF-8 stay an error beside it.
+	// Invalid UTF-8 is still an error.
 	mustRefuse(t, with(`"body":"\ud83d`+"\xff"+`"`), "malformed JSON")
 }
 
-// saved returns a request in every encoding in which a file may hold it.
-func saved(text string) map[string]string {
+// inEveryEncoding returns a request in every encoding in which a file may hold it.
+func inEveryEncoding(text string) map[string]string {
 	little, big := []byte{0xff, 0xfe}, []byte{0xfe, 0xff}
 	for _, c := range utf16.Encode([]rune(text)) {
 		little, big = binary.LittleEndian.AppendUint16(little, c), binary.BigEndian.AppendUint16(big, c)
@@ -46,7 +46,7 @@ func saved(text string) map[string]string {
 }
 
 func TestDecoderAcceptsEveryEncoding(t *testing.T) {
-	for form, text := range saved(with(`"body":{"name": "é😀"}`)) {
+	for form, text := range inEveryEncoding(with(`"body":{"name": "é😀"}`)) {
 		r, err := decodeSend(t, Options{}, text, "")
 		if err != nil {
 			t.Errorf("%s: %v", form, err)
@@ -92,15 +92,14 @@ func TestSendBodyEncoding(t *testing.T) {
 	mustRefuse(t, with(`"body":"a","body_encoding":"base64"`), "invalid body", "base64")
 }
 
-// A batch has the same tolerance, and one that is cut in lines may be several files
-// that were joined, each with its mark.
+// An NDJSON batch may also be a concatenation of files, each with its own byte order mark.
 func TestBatchAcceptsEveryEncodingAndHalfSurrogatePair(t *testing.T) {
 	s := startServer(t, Options{Dev: true}, nil)
 	key := s.account()
 	send := `{"target":"http://localhost:9999/","delay_ms":3600000,"body":{"text":"é \ud83d"}}`
 	for _, ndjson := range []bool{false, true} {
 		text, headers := batchOf(ndjson, send, "7", send)
-		forms := saved(text)
+		forms := inEveryEncoding(text)
 		forms["UTF-8"] = text
 		if ndjson {
 			forms["joined"] = "\xef\xbb\xbf" + send + "\n7\n\xef\xbb\xbf" + send

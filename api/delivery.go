@@ -15,7 +15,7 @@ const (
 	maxPage     = 100
 )
 
-// getDelivery is GET /v1/deliveries/{id}.
+// getDelivery handles GET /v1/deliveries/{id}.
 func (s *Server) getDelivery(c *call) error {
 	id, err := engine.ParseDeliveryID(c.param)
 	if err != nil {
@@ -27,7 +27,7 @@ func (s *Server) getDelivery(c *call) error {
 	case "payload":
 		o.Payload = true
 	default:
-		return invalid("include", strconv.Quote(clip([]byte(include))), "payload")
+		return invalid("include", quoted([]byte(include)), "payload")
 	}
 	d, err := s.engine.Delivery(s.ctx, c.account, id, o)
 	if err != nil {
@@ -38,7 +38,7 @@ func (s *Server) getDelivery(c *call) error {
 	return nil
 }
 
-// listDeliveries is GET /v1/deliveries, newest first.
+// listDeliveries handles GET /v1/deliveries, newest first.
 func (s *Server) listDeliveries(c *call) error {
 	q, err := parseListQuery(c.http.QueryArgs(), s.o.Warnings)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Server) listDeliveries(c *call) error {
 	return s.writePage(c, q)
 }
 
-// writePage answers with a page of the account's deliveries.
+// writePage responds with a page of the account's deliveries.
 func (s *Server) writePage(c *call, q *listQuery) error {
 	page, err := s.engine.Deliveries(s.ctx, c.account, q.filter, q.after, q.limit)
 	if err != nil {
@@ -73,7 +73,7 @@ func (s *Server) writePage(c *call, q *listQuery) error {
 	return nil
 }
 
-// A listQuery is the query of a list of deliveries.
+// A listQuery holds the query parameters of a delivery list.
 type listQuery struct {
 	filter engine.Filter
 	after  engine.DeliveryID // zero: from the newest
@@ -81,9 +81,9 @@ type listQuery struct {
 	warnings
 }
 
-func parseListQuery(args *fasthttp.Args, mostWarnings int) (*listQuery, error) {
+func parseListQuery(args *fasthttp.Args, maxWarnings int) (*listQuery, error) {
 	q := &listQuery{limit: defaultPage}
-	q.most = mostWarnings
+	q.limit = maxWarnings
 	for k, v := range args.All() {
 		if len(v) == 0 && mayBeEmpty(string(k)) {
 			continue
@@ -95,9 +95,8 @@ func parseListQuery(args *fasthttp.Args, mostWarnings int) (*listQuery, error) {
 	return q, nil
 }
 
-// mayBeEmpty tells whether a parameter is as good as not given when it is empty:
-// a cursor's loop begins so. A status has its words, and "" is none of them:
-// that is a variable that was not set.
+// mayBeEmpty reports whether an empty parameter counts as omitted, like the first cursor of a
+// paging loop. An empty status is an error, because it usually comes from an unset variable.
 func mayBeEmpty(name string) bool {
 	switch name {
 	case "limit", "cursor", "target", "host", "prefix", "account_id", "label", "idempotency_key", "ordering_key", "since", "until":
@@ -112,7 +111,7 @@ func (q *listQuery) parameter(name, value string) (err error) {
 	case "status":
 		var ok bool
 		if f.Status, ok = engine.ParseStatus(value); !ok {
-			return invalid("status", strconv.Quote(clip([]byte(value))),
+			return invalid("status", quoted([]byte(value)),
 				"one of queued, retrying, delivered, rejected, dead_letter, canceled")
 		}
 	case "limit":
@@ -120,7 +119,7 @@ func (q *listQuery) parameter(name, value string) (err error) {
 	case "cursor":
 		var ok bool
 		if q.after, ok = parseCursor(value); !ok {
-			return invalid("cursor", "not one of ours", "the next_cursor of a page, unchanged")
+			return invalid("cursor", quoted([]byte(value)), "the next_cursor of the previous page, unchanged")
 		}
 	case "target":
 		f.TargetPrefix = value
@@ -144,8 +143,7 @@ func (q *listQuery) parameter(name, value string) (err error) {
 	return err
 }
 
-// parseLimit clamps a number to the page sizes; any whole number will do, one
-// that no integer holds included.
+// parseLimit clamps a whole number to the allowed page sizes, even if it overflows int64.
 func parseLimit(s string) (int, error) {
 	digits := s
 	if s[0] == '-' || s[0] == '+' {
@@ -157,13 +155,13 @@ func parseLimit(s string) (int, error) {
 		}
 	}
 	if digits == "" {
-		return 0, invalid("limit", strconv.Quote(clip([]byte(s))), "a whole number, from 1 to 100")
+		return 0, invalid("limit", quoted([]byte(s)), "a whole number, from 1 to 100")
 	}
 	n, _ := strconv.ParseInt(s, 10, 64) // saturates
 	return int(min(max(n, 1), maxPage)), nil
 }
 
-// filterHost accepts what a target may have had for a host, brackets or not.
+// filterHost returns the canonical form of a host. The brackets of an IPv6 address are optional.
 func filterHost(value string) (string, error) {
 	if strings.Contains(value, ":") && !strings.HasPrefix(value, "[") {
 		value = "[" + value + "]"
@@ -175,14 +173,14 @@ func filterHost(value string) (string, error) {
 func parseQueryTime(name, value string) (time.Time, error) {
 	t, ok := parseTime(value)
 	if !ok {
-		return time.Time{}, invalid(name, strconv.Quote(clip([]byte(value))),
+		return time.Time{}, invalid(name, quoted([]byte(value)),
 			"an RFC 3339 date such as 2026-06-10T14:22:10Z (a + in it is written %2B)")
 	}
 	return t, nil
 }
 
-// parseTime reads an RFC 3339 date that can be written as one again in UTC: an
-// offset may carry it out of the years that four digits have.
+// parseTime parses an RFC 3339 date. It rejects a date whose year in UTC is outside 0 to 9999,
+// because it could not be formatted again.
 func parseTime(text string) (time.Time, bool) {
 	t, err := time.Parse(time.RFC3339, text)
 	year := t.UTC().Year()

@@ -20,11 +20,11 @@ import (
 
 // A refusal, and a target that never recovers, end in the dead-letter queue
 // with all their attempts.
-func TestFailuresAreOnRecord(t *testing.T) {
+func TestFailedAttemptsAreRecorded(t *testing.T) {
 	s, key := startDev(t)
 	gone := startReceiver(t, 410)
 	id := s.sendOK(key, `{"target":"`+gone.url+`","body":"keep me"}`)
-	d := s.settled(key, id)
+	d := s.awaitFinal(key, id)
 	attempts := d["attempts"].([]any)
 	if d["status"] != "rejected" || d["last_status"] != 410.0 || len(attempts) != 1 {
 		t.Fatalf("delivery %v", d)
@@ -42,7 +42,7 @@ func TestFailuresAreOnRecord(t *testing.T) {
 
 	broken := startReceiver(t, 500)
 	id = s.sendOK(key, `{"target":"`+broken.url+`","delivery":{"max_attempts":2,"base_delay_ms":100,"jitter":"none"}}`)
-	d = s.settled(key, id)
+	d = s.awaitFinal(key, id)
 	attempts = d["attempts"].([]any)
 	if d["status"] != "dead_letter" || len(attempts) != 2 || d["max_attempts"] != 2.0 {
 		t.Fatalf("delivery %v", d)
@@ -54,9 +54,9 @@ func TestFailuresAreOnRecord(t *testing.T) {
 		}
 	}
 
-	// Nobody listens there any more.
+	// The port is closed.
 	id = s.sendOK(key, `{"target":"http://127.0.0.1:1024/","delivery":{"max_attempts":1}}`)
-	d = s.settled(key, id)
+	d = s.awaitFinal(key, id)
 	a := d["attempts"].([]any)[0].(map[string]any)
 	if d["status"] != "dead_letter" || d["last_status"] != nil || a["http_status"] != nil || !strings.HasPrefix(a["error"].(string), "connection_refused: ") {
 		t.Errorf("delivery %v", d)
@@ -83,7 +83,7 @@ func TestRedirectShowsLocation(t *testing.T) {
 			want = moved.URL + want
 		}
 		id := s.sendOK(key, `{"target":"`+moved.URL+`/old/hook","delivery":{"max_attempts":1}}`)
-		a := s.settled(key, id)["attempts"].([]any)[0].(map[string]any)
+		a := s.awaitFinal(key, id)["attempts"].([]any)[0].(map[string]any)
 		headers, _ := a["response_headers"].(map[string]any)
 		if got, _ := a["location"].(string); got != want || headers["X-Request-Id"] != "r1" {
 			t.Errorf("Location %q: %v, want %q", location, a, want)
@@ -104,7 +104,7 @@ func TestList(t *testing.T) {
 		ids = append(ids, s.sendOK(key, fmt.Sprintf(`{"target":%q,"labels":["n%d","all"],"idempotency_key":"k%d"}`, target, i%2, i)))
 	}
 	for _, id := range ids {
-		s.settled(key, id)
+		s.awaitFinal(key, id)
 	}
 	slices.Reverse(ids)
 	list := func(query string) (got []string, next any) {
@@ -201,9 +201,9 @@ func TestList(t *testing.T) {
 	refuse("host=%5B::1%25eth0%5D", "host")
 }
 
-// A parameter that is misspelt widens a list, so every list names it, also
-// where there are no parameters at all.
-func TestListsNameParametersThatTheyDoNotKnow(t *testing.T) {
+// A misspelled parameter widens a list, so every list warns about it, even lists without
+// parameters.
+func TestListsWarnOfUnknownParameters(t *testing.T) {
 	s, key := startDev(t)
 	for _, path := range []string{"deliveries", "dead-letters", "keys", "domains", "jobs", "replays", "accounts"} {
 		bearer := key
@@ -222,9 +222,8 @@ func TestListsNameParametersThatTheyDoNotKnow(t *testing.T) {
 	}
 }
 
-// A body that retention has dropped is said to be so, and cannot be replayed;
-// the delivery is shown like any other.
-func TestDroppedBodyIsSaidToBeSo(t *testing.T) {
+// After retention drops a body, the delivery shows body_dropped and cannot be replayed.
+func TestDroppedBodyIsReported(t *testing.T) {
 	fs := vfs.NewMem()
 	var eo engine.Options
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) {
@@ -234,18 +233,18 @@ func TestDroppedBodyIsSaidToBeSo(t *testing.T) {
 	key := s.account()
 	good := startReceiver(t, 200)
 	id := s.sendOK(key, `{"target":"`+good.url+`","body":"forget me","headers":{"X-A":"b"}}`)
-	s.settled(key, id)
+	s.awaitFinal(key, id)
 	path := "/v1/deliveries/" + id
 	if d := s.do("GET", path+"?include=payload", key, "").want(200); d["body"] != "forget me" || d["body_dropped"] != nil {
 		t.Errorf("before: %v", d)
 	}
 
-	// The engine drops bodies once a minute, and once its clock has stood for an
-	// hour: here the command for it is in the log that the next start replays.
+	// The engine would drop the body only after an hour. Append the command to its log instead, so
+	// that the next start replays it.
 	if err := s.engine.Close(); err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(filepath.Dir(t.TempDir()), "001") // the engine's, the test's first
+	dir := filepath.Join(filepath.Dir(t.TempDir()), "001") // the engine uses the test's first TempDir
 	log, err := wal.Open(filepath.Join(dir, "wal"), wal.Options{FS: fs, Logger: eo.Logger})
 	if err != nil {
 		t.Fatal(err)

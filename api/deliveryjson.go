@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// appendDelivery appends the answer to a lookup: attempts are an array.
+// appendDelivery appends a delivery with all its attempts.
 func appendDelivery(b []byte, d *engine.Delivery, payload bool) []byte {
 	b = appendDeliveryHead(b, d)
 	b = append(b, `,"attempts":[`...)
@@ -58,7 +58,7 @@ func appendDelivery(b []byte, d *engine.Delivery, payload bool) []byte {
 	return append(b, '}')
 }
 
-// appendListItem appends a delivery of a list: attempts are a count.
+// appendListItem appends the short form of a delivery, in which attempts is a count.
 func appendListItem(b []byte, d *engine.Delivery) []byte {
 	b = appendDeliveryHead(b, d)
 	b = append(b, `,"attempts":`...)
@@ -120,8 +120,8 @@ func appendAttempt(b []byte, a *engine.Attempt, target string) []byte {
 	return append(b, '}')
 }
 
-// appendResponseHeaders appends the headers that were kept of a failure and, of a redirect, the
-// URL that it points to.
+// appendResponseHeaders appends the stored headers of a failed attempt, and the location if it was
+// a redirect.
 func appendResponseHeaders(b []byte, a *engine.Attempt, target string) []byte {
 	b = append(b, `,"response_headers":`...)
 	separator := byte('{')
@@ -146,8 +146,7 @@ func appendResponseHeaders(b []byte, a *engine.Attempt, target string) []byte {
 	return appendString(b, location)
 }
 
-// appendTiming appends milliseconds with three decimals: on one's own network
-// a whole millisecond says nothing.
+// appendTiming appends milliseconds with three decimals, since local networks are faster than 1 ms.
 func appendTiming(b []byte, t *engine.Timing) []byte {
 	b = append(b, `{"dns_ms":`...)
 	b = appendMillis(b, t.DNS)
@@ -162,7 +161,7 @@ func appendTiming(b []byte, t *engine.Timing) []byte {
 	return append(b, '}')
 }
 
-// appendOrdering appends what only a delivery with an ordering key has.
+// appendOrdering appends the fields of a delivery that has an ordering key.
 func appendOrdering(b []byte, d *engine.Delivery) []byte {
 	b = append(b, `,"ordering_key":`...)
 	b = appendString(b, d.OrderingKey)

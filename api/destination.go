@@ -12,10 +12,10 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// listDestinations is GET /v1/destinations.
+// listDestinations handles GET /v1/destinations.
 func (s *Server) listDestinations(c *call) error {
 	q := engine.DestinationQuery{Limit: defaultPage}
-	w := warnings{most: s.o.Warnings}
+	w := warnings{limit: s.o.Warnings}
 	for k, v := range c.http.QueryArgs().All() {
 		if len(v) == 0 && mayBeEmpty(string(k)) {
 			continue
@@ -49,7 +49,7 @@ func destinationParameter(q *engine.DestinationQuery, name, value string) (known
 		q.Limit, err = parseLimit(value)
 	case "cursor":
 		if q.After, err = strconv.ParseUint(value, 16, 64); err != nil || len(value) != 16 {
-			err = invalid("cursor", "not one of ours", "the next_cursor of a page, unchanged")
+			err = invalid("cursor", quoted([]byte(value)), "the next_cursor of the previous page, unchanged")
 		}
 	case "host":
 		if q.Host, err = filterHost(value); err != nil {
@@ -60,32 +60,32 @@ func destinationParameter(q *engine.DestinationQuery, name, value string) (known
 	case "state":
 		var ok bool
 		if q.State, ok = destinationStates[value]; !ok {
-			err = invalid("state", strconv.Quote(clip([]byte(value))), "one of paused, breaker, failing, waiting")
+			err = invalid("state", quoted([]byte(value)), "one of paused, breaker, failing, waiting")
 		}
 	case "sort":
 		if q.ByPending = value == "pending"; !q.ByPending {
-			err = invalid("sort", strconv.Quote(clip([]byte(value))), "pending")
+			err = invalid("sort", quoted([]byte(value)), "pending")
 		}
 	case "urls":
 		q.URLs, err = parseURLs(value)
-	case "account_id": // see authorize
+	case "account_id": // read during authorization
 	default:
 		return false, nil
 	}
 	return true, err
 }
 
-// maxPageWithURLs is how many destinations a page has whose URLs are listed too.
+// maxPageWithURLs is the maximum page size when each destination's URLs are listed too.
 const maxPageWithURLs = 25
 
 func parseURLs(value string) (bool, error) {
 	if value != "true" && value != "false" {
-		return false, invalid("urls", strconv.Quote(clip([]byte(value))), "true or false")
+		return false, invalid("urls", quoted([]byte(value)), "true or false")
 	}
 	return value == "true", nil
 }
 
-// parseRef reads which destination a call is about, or which URL of it.
+// parseRef returns the destination, or the URL within it, that the request names.
 func (c *call) parseRef(w *warnings) (ref engine.DestinationRef, err error) {
 	if ref, err = parseDestination(c.param); err != nil {
 		return ref, err
@@ -101,7 +101,7 @@ func (c *call) parseRef(w *warnings) (ref engine.DestinationRef, err error) {
 			if ref.URLs, err = parseURLs(value); err != nil {
 				return ref, err
 			}
-		case "account_id": // see authorize
+		case "account_id": // read during authorization
 		default:
 			w.unknownParameter(string(k))
 		}
@@ -116,9 +116,9 @@ var destinationStates = map[string]engine.DestinationState{
 	"waiting": engine.WaitingDestination,
 }
 
-// getDestination is GET /v1/destinations/{host}: all lanes to the host.
+// getDestination handles GET /v1/destinations/{host}, which lists all destinations on the host.
 func (s *Server) getDestination(c *call) error {
-	w := &warnings{most: s.o.Warnings}
+	w := &warnings{limit: s.o.Warnings}
 	ref, err := c.parseRef(w)
 	if err != nil {
 		return err
@@ -131,10 +131,10 @@ func (s *Server) getDestination(c *call) error {
 	return nil
 }
 
-// changeDestination is PATCH /v1/destinations/{host}. Null takes a limit away.
+// changeDestination handles PATCH /v1/destinations/{host}. Null removes a limit.
 func (s *Server) changeDestination(c *call) error {
 	var change engine.DestinationChange
-	w, err := s.members(c.http.PostBody(), func(d *decoder, name []byte) error {
+	w, err := s.parseObject(c.http.PostBody(), func(d *decoder, name []byte) error {
 		return destinationField(d, name, &change)
 	})
 	if err != nil {
@@ -157,14 +157,14 @@ func destinationField(d *decoder, name []byte, change *engine.DestinationChange)
 	return d.skipUnknown(name)
 }
 
-// pauseDestination is POST /v1/destinations/{host}/pause.
+// pauseDestination handles POST /v1/destinations/{host}/pause.
 func (s *Server) pauseDestination(c *call) error { return s.setPaused(c, true) }
 
-// resumeDestination is POST /v1/destinations/{host}/resume.
+// resumeDestination handles POST /v1/destinations/{host}/resume.
 func (s *Server) resumeDestination(c *call) error { return s.setPaused(c, false) }
 
 func (s *Server) setPaused(c *call, paused bool) error {
-	w, err := s.noMember(c)
+	w, err := s.parseEmptyObject(c)
 	if err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func parseDestination(text string) (ref engine.DestinationRef, err error) {
 
 func parseAuthority(ref *engine.DestinationRef, authority string) error {
 	if strings.Count(authority, ":") > 1 && !strings.HasPrefix(authority, "[") {
-		authority = "[" + authority + "]" // an IPv6 address alone
+		authority = "[" + authority + "]" // an IPv6 address without a port
 	}
 	host, port, err := splitAuthority(authority)
 	if err == nil && port != "" {
@@ -270,7 +270,7 @@ func appendDestination(b []byte, d *engine.Destination, now time.Time) []byte {
 	b = append(b, `,"paused":`...)
 	b = strconv.AppendBool(b, d.Paused)
 	b = append(b, `,"breaker":`...)
-	b = appendString(b, breakerWords[d.Breaker])
+	b = appendString(b, breakerNames[d.Breaker])
 	b = append(b, `,"probe_at":`...)
 	b = appendTimeOrNull(b, d.ProbeAt)
 	b = append(b, `,"retry_after_until":`...)
@@ -308,7 +308,7 @@ func appendDestination(b []byte, d *engine.Destination, now time.Time) []byte {
 	return append(b, '}')
 }
 
-var breakerWords = [...]string{
+var breakerNames = [...]string{
 	engine.BreakerClosed: "closed", engine.BreakerOpen: "open", engine.BreakerHalfOpen: "half_open",
 }
 

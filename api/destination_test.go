@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// destinations asks for a list and returns it by name.
+// destinations fetches a list of destinations and indexes it by name.
 func (s *testServer) destinations(key, path string) map[string]map[string]any {
 	s.t.Helper()
 	byName := map[string]map[string]any{}
@@ -25,8 +25,8 @@ func (s *testServer) destinations(key, path string) map[string]map[string]any {
 // authority is the host and port of a receiver.
 func (r *receiver) authority() string { return strings.TrimPrefix(r.url, "http://") }
 
-// A paused destination takes sends and starts nothing. It says so itself, and so
-// does the delivery. Resumed, it goes on.
+// A paused destination accepts sends but makes no attempts until it is resumed. Both the
+// destination and the delivery show the pause.
 func TestPauseAndResume(t *testing.T) {
 	s, key := startDev(t)
 	target := startReceiver(t, 200)
@@ -51,7 +51,7 @@ func TestPauseAndResume(t *testing.T) {
 		t.Errorf("%d paused destinations, want 1", len(list))
 	}
 	s.do("POST", path+"/resume", key, "").want(200)
-	got := s.settled(key, id)
+	got := s.awaitFinal(key, id)
 	if got["status"] != "delivered" {
 		t.Errorf("after it was resumed: %v", got["status"])
 	}
@@ -63,7 +63,7 @@ func TestPauseAndResume(t *testing.T) {
 	}
 }
 
-// Limits are set for all lanes that the path names, and taken away by null.
+// PATCH sets the limits of the destination in the path, and null removes them.
 func TestChangeDestination(t *testing.T) {
 	s, key := startDev(t)
 	f := func(param, body, name string, rate, parallelism any) {
@@ -81,15 +81,15 @@ func TestChangeDestination(t *testing.T) {
 	f("Your-App.com.", `{"parallelism":3}`, "https://your-app.com:443", 0.5, 3.0)
 	f("your-app.com:443", `{"rate":null}`, "https://your-app.com:443", nil, 3.0)
 	f("https:%2F%2Fyour-app.com", `{"parallelism":null}`, "https://your-app.com:443", nil, nil)
-	s.do("GET", "/v1/destinations/your-app.com", key, "").refused(404) // nothing is left of it
+	s.do("GET", "/v1/destinations/your-app.com", key, "").refused(404) // deleted with its last limit
 	f("flow:shop%2F1", `{"rate":2,"parallelism":1,"x":1}`, "flow:shop/1", 2.0, 1.0)
 
-	// What was set by an operator no send changes; what is null again it does.
+	// A send cannot override a limit set by PATCH until that limit is removed.
 	target := startReceiver(t, 200)
 	send := fmt.Sprintf(`{"target":%q,"flow_key":"shop/1","rate":9000,"parallelism":9}`, target.url)
-	s.settled(key, s.sendOK(key, send))
+	s.awaitFinal(key, s.sendOK(key, send))
 	f("flow:shop%2F1", `{"rate":null}`, "flow:shop/1", nil, 1.0)
-	s.settled(key, s.sendOK(key, send))
+	s.awaitFinal(key, s.sendOK(key, send))
 	f("flow:shop%2F1", `{}`, "flow:shop/1", 9000.0, 1.0)
 
 	for body, word := range map[string]string{
@@ -119,7 +119,7 @@ func TestParseDestination(t *testing.T) {
 		"flow:", "flow: a", "ftp://a.example", "https://a.example/hook", "a.example:", "http://", "a..example", "10.0.0.256", ":8080",
 	} {
 		if got, err := parseDestination(text); err == nil {
-			t.Errorf("%q is taken for %+v", text, got)
+			t.Errorf("%q was parsed as %+v", text, got)
 		} else if !strings.Contains(err.Error(), "invalid host") {
 			t.Errorf("%q: %v does not name the field", text, err)
 		}
@@ -181,12 +181,11 @@ func TestListDestinations(t *testing.T) {
 	}
 }
 
-// What fails shows: the error, since when, the ratio, and after a while the
-// breaker.
+// A failing destination shows its last error, the start of the failures and its success ratio.
 func TestFailingDestination(t *testing.T) {
 	s, key := startDev(t)
 	broken := startReceiver(t, 500)
-	s.settled(key, s.sendOK(key, `{"target":"`+broken.url+`","delivery":{"max_attempts":1}}`))
+	s.awaitFinal(key, s.sendOK(key, `{"target":"`+broken.url+`","delivery":{"max_attempts":1}}`))
 	d := s.destinations(key, "/v1/destinations?state=failing")[broken.url]
 	if d == nil {
 		t.Fatal("it is not listed as failing")
@@ -197,11 +196,10 @@ func TestFailingDestination(t *testing.T) {
 	}
 }
 
-// Whoever runs the server sees and changes any account's destinations.
-func TestDestinationsOfAnAccount(t *testing.T) {
+func TestAdminManagesDestinationsOfAnyAccount(t *testing.T) {
 	s := startServer(t, Options{Dev: true}, nil)
-	made := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
-	key, of := made["api_key"].(string), "?account_id="+made["account_id"].(string)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
+	key, of := created["api_key"].(string), "?account_id="+created["account_id"].(string)
 	s.do("PATCH", "/v1/destinations/your-app.com"+of, adminToken, `{"parallelism":2}`).want(200)
 	for _, list := range []map[string]map[string]any{
 		s.destinations(adminToken, "/v1/destinations"+of), s.destinations(key, "/v1/destinations"), s.destinations(adminToken, "/v1/destinations/your-app.com"+of),
@@ -215,16 +213,16 @@ func TestDestinationsOfAnAccount(t *testing.T) {
 	s.do("GET", "/v1/destinations?account_id=x", adminToken, "").refused(400, "account_id")
 }
 
-// refusedDestinations makes the errors of destinations.
+// refusedDestinations provokes the errors of the destination routes.
 func (r *tour) refusedDestinations(s, closed *testServer, key string) {
-	const nobody = "?account_id=acc_04t9qm2x7c3e0"
+	const unknownAccount = "?account_id=acc_04t9qm2x7c3e0"
 	for _, route := range []string{
 		"GET /v1/destinations", "GET /v1/destinations/{host}", "PATCH /v1/destinations/{host}",
 		"POST /v1/destinations/{host}/pause", "POST /v1/destinations/{host}/resume",
 	} {
 		method, path, _ := strings.Cut(route, " ")
-		r.ask(closed, 403, method, path+nobody, "your-app.com", adminToken, "")
-		r.ask(s, 404, method, path+nobody, "your-app.com", adminToken, "")
+		r.ask(closed, 403, method, path+unknownAccount, "your-app.com", adminToken, "")
+		r.ask(s, 404, method, path+unknownAccount, "your-app.com", adminToken, "")
 	}
 	r.ask(s, 404, "GET", "/v1/destinations/{host}", "never.example", key, "")
 }
@@ -242,7 +240,7 @@ func TestOneURLOfADestination(t *testing.T) {
 	if got := s.do("GET", "/v1/deliveries/"+id, key, "").want(200); got["waiting_for"] != "paused" || got["held_by"] != "url" {
 		t.Errorf("the delivery waits for %v of its %v", got["waiting_for"], got["held_by"])
 	}
-	if other := s.settled(key, s.sendOK(key, `{"target":"`+target.url+`/hooks/2"}`)); other["status"] != "delivered" {
+	if other := s.awaitFinal(key, s.sendOK(key, `{"target":"`+target.url+`/hooks/2"}`)); other["status"] != "delivered" {
 		t.Errorf("the delivery to another URL of the host is %v", other["status"])
 	}
 	host := s.destinations(key, "/v1/destinations?urls=true")[target.url]
@@ -264,7 +262,7 @@ func TestOneURLOfADestination(t *testing.T) {
 		t.Errorf("limited: %v", d)
 	}
 	s.do("POST", path+"/resume?path=/hooks/1", key, "").want(200)
-	if got := s.settled(key, id); got["status"] != "delivered" {
+	if got := s.awaitFinal(key, id); got["status"] != "delivered" {
 		t.Errorf("after the URL was resumed: %v", got["status"])
 	}
 }

@@ -1,113 +1,76 @@
-// Package api is Harepost's REST API: HTTP and JSON on one side, an
-// engine.Engine on the other.
-//
-// # Calls in order
+// Package api serves Harepost's REST API on top of an [engine.Engine].
 //
 //	s, err := api.New(e, api.Options{})
-//	go s.Serve(ln)      // may be called for several listeners
-//	s.Drain()           // readiness off, keep-alive connections told to close
-//	s.Shutdown(ctx)     // no new requests; waits for those under way
+//	go s.Serve(ln)  // may be called for several listeners
+//	s.Drain()       // fails readiness and closes keep-alive connections
+//	s.Shutdown(ctx) // stops listening and waits for running requests
 //
-// # What it does
+// The API routes, authenticates, decodes and validates a request, calls the engine, and writes the
+// result as JSON. It owns everything that concerns text: JSON types, clamping, host names, dates
+// and error messages. The engine receives validated values and makes the decisions that depend on
+// state or the network, such as domain verification, address checks and rate limits.
 //
-// A request is routed, authenticated, decoded, validated and handed to the
-// engine; the engine's answer or error is written as JSON. Everything that is
-// a choice about text is made here and nowhere else: JSON types, clamping of
-// policy numbers, spelling of host names, RFC 3339, the words of an error. The
-// engine is given values that need no second look, and it alone decides what
-// depends on state or on the network: whether a domain is verified, whether an
-// address is forbidden, whether an account is over its rate.
+// # Guarantees
 //
-// # What it guarantees
-//
-//   - A 202 is written only after Engine.Send returned: the send is durable.
-//   - A JSON body goes out byte for byte as it came, white space inside it
-//     included. Nothing is re-serialised.
-//   - Every answer is JSON and has X-Request-Id, those for malformed HTTP
-//     included; every 405 has Allow, every 429 and 503 has Retry-After.
-//   - No request ends the process: a panic becomes a 500 and a log line.
+//   - A send gets its 202 only after Engine.Send has returned, so it is durable.
+//   - A JSON body is delivered byte for byte, including white space.
+//   - Every error is JSON, even for malformed HTTP, and every response has X-Request-Id. A 405 has
+//     Allow, and a 429 or 503 has Retry-After.
+//   - A panic in a handler becomes a 500 and a log line.
 //   - No key, token, secret or payload is logged.
+//   - A request with ambiguous framing is refused and its connection closed, so a proxy and this
+//     server always agree on where a request ends.
 //
-// A request whose head another reader could take for something else (a folded
-// line, a name that is none, two kinds of length) is refused and its connection
-// closed, so that a proxy in front and this server agree where requests end.
+// # Limits
 //
-// # What it bounds
+// [Options] limits connections, header size (431), body size (413), read time (408), idle time and
+// every field of a send. At the connection limit, a new connection displaces an idle one. If none
+// is idle, it can still fetch liveness, readiness and metrics; other requests get a 503.
 //
-// Connections, header bytes (431), body bytes (413), time to read a request
-// (408), idle time, and every field of a send. On connections above the limit
-// liveness, readiness and metrics are answered, everything else gets a 503.
+// A body above 16 KiB is read only for an authenticated account that is not suspended. It counts
+// against BodyBytes and AccountBodyBytes until the response; if it does not fit, the request gets
+// a 503 before the body is read. It must also arrive at a minimum rate. Requests therefore hold at
+// most Connections * (ReadBufferBytes + 16 KiB) + BodyBytes, or a small multiple of that while
+// batches are processed. Large responses count against ResponseBytes until they are written.
 //
-// Memory is bounded as well. fasthttp allocates a body's declared length at
-// once, so one larger than smallBodyBytes is read only for an account that has
-// proved itself, is not suspended, and has room: such bodies have a bound in
-// all and one for each account, from their head to their answer, and above it
-// the answer is a 503 before anything of the body is read. They also have to
-// come at a rate, so that nobody keeps the others' room for long. What requests
-// hold is then at most Connections * (ReadBufferBytes + smallBodyBytes) and
-// BodyBytes, and some times that while batches are worked on.
+// # Design decisions
 //
-// Large responses count against ResponseBytes until they are written, see
-// responseBudget. At a connection limit, idle connections are closed before new
-// ones are refused, see idle.go.
+//   - Requests are I-JSON (RFC 7493): invalid UTF-8 and duplicate fields are a 400, because parsers
+//     disagree about them. Names may repeat inside body and metadata, which are not interpreted.
+//   - Whole numbers may be written as 5.0 or 1e3, as some encoders do.
+//   - A target cannot be an IP address, since only domains can be verified. The exceptions are
+//     trusted accounts, and loopback with Options.Dev.
+//   - A domain cannot be a public suffix such as co.uk or github.io, because verifying it would
+//     cover names of other owners. Host names may contain underscores, which occur in practice.
+//   - Bytes that RFC 3986 forbids in a path or query are percent-encoded. The rest is unchanged.
+//   - Times are never clamped. A delay_ms or not_before more than a year ahead is a 400, and so is
+//     an expires_at that is in the past or not after not_before.
+//   - Reaching the limit on keys, domains, secrets or jobs is a 400. A 409 concerns the state of
+//     the resource that the request names.
+//   - A rate_limit_per_minute of 0 means unlimited, and null means the server's default.
+//   - An empty query parameter counts as omitted, except that an empty status is a 400.
+//   - Open sign-up opens only POST /v1/accounts. It refuses requests with another site's Origin,
+//     which may come from a web page in the operator's browser.
+//   - Bulk operations require a filter, where {} matches everything. An unknown, null, empty or
+//     repeated field is a 400; otherwise a misspelled dry_run would purge. DELETE /v1/dead-letters
+//     takes its filter from the query, refuses a body, and needs all=true to delete everything.
+//   - All jobs are at /v1/jobs, and replays also at /v1/replays. A job skips deliveries accepted
+//     after its start, and its filter shows that cutoff.
 //
-// # Decisions where the contract leaves room
+// # Clusters
 //
-//   - JSON is read as I-JSON (RFC 7493): invalid UTF-8, and a duplicate among
-//     the members that are ours, are a 400. Two parsers that read a duplicate
-//     differently are how one request comes to mean two things. Inside body
-//     and metadata names may repeat: those bytes go on as they came.
-//   - A number in exponent or fraction form is taken when it is whole (5.0,
-//     1e3): JSON has one number type, and some encoders write integers so.
-//   - A target may not be an IP address: nobody can verify one. Loopback is
-//     the exception of Options.Dev.
-//   - A domain may not be a public suffix, ICANN's or a private one (such as
-//     github.io): below either, names belong to strangers, and a verified
-//     suffix would cover them all. An underscore in a host name is accepted,
-//     since such names are in use.
-//   - Octets that RFC 3986 does not allow in a path or query are
-//     percent-encoded, since they would be malformed HTTP; all others, and all
-//     existing percent-encoding, stay as given.
-//   - delay_ms and not_before beyond a year, and an expires_at that is past or
-//     not after not_before, are a 400 rather than clamped: moving a date that
-//     someone chose is worse than saying no.
-//   - A bound on keys, domains, secrets or jobs that is reached is a 400: a 409
-//     is about the state of the one thing that the request names.
-//   - A rate_limit_per_minute of 0 is no limit, null the server's default.
-//   - An empty query parameter is one that was not given, but for status, which
-//     has no word for "any": an empty one is a 400.
-//   - Open sign-up opens POST /v1/accounts; the other routes of accounts need
-//     the admin token all the same. It refuses a
-//     request with the header Origin of another site: a web page, which may be
-//     open on the machine of whoever runs the server.
-//   - Bulk operations never guess. Their filter must be there, {} being
-//     everything; an unknown, null, empty or repeated field of it is a 400, not
-//     a warning, and so is one beside it, or a misspelt dry_run would purge.
-//     DELETE /v1/dead-letters has its filter in the query, where no proxy drops
-//     it, refuses a body, and removes everything only for all=true.
-//   - A job is at /v1/jobs whatever it does, and a replay at /v1/replays too.
-//     Its filter is shown with the date up to which it goes: it takes nothing
-//     that was accepted after it began.
+// With Options.Cluster, followers forward requests to the leader. Each node serves liveness,
+// readiness, metrics, the OpenAPI document, GET /v1/cluster, snapshots, backups and reads with
+// consistency=stale itself.
 //
-// # In a cluster
-//
-// With Options.Cluster, the node that leads answers, and others hand requests on
-// to it as they came, see proxy.go: liveness, readiness, metrics, the document,
-// GET /v1/cluster, snapshots, backups and reads with consistency=stale excepted.
-// Which node leads, and how it is reached, is the Cluster's.
-//
-//   - A request is acted on by one node at most. Another is asked only when none
-//     has acted on it; what is lost on the way is "outcome unknown".
-//   - A read is linearizable: what was read is answered only by a node that at
-//     that moment cannot have a successor, and whose reign has not ended since.
-//     So it is with refusals, which depend on what was read.
-//   - What a node got from another it never hands on.
+//   - At most one node acts on a request. A lost response is reported as "outcome unknown".
+//   - Reads are linearizable. A node returns a result only if it is still certain to be the leader,
+//     in the term in which the read began. This includes refusals, which depend on reads.
+//   - A forwarded request is never forwarded again.
 //
 // # Goroutines
 //
-// fasthttp has one per connection, which waits inside Engine.Send for the
-// group commit; connections above the limit are bounded, and have seconds.
-// Shutdown waits for all of them, unless it runs out of time: then it cancels
-// their wait and closes their connections. One more looks for deadlines that
-// have passed, from Serve until the last connection is closed.
+// fasthttp runs one goroutine per connection, which waits in Engine.Send for the group commit.
+// Shutdown waits for them; if it times out, it cancels their context and closes their connections.
+// One more goroutine applies expired deadlines, from Serve until Shutdown.
 package api

@@ -11,10 +11,10 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// addDomain is POST /v1/domains: 201, or 200 with the same record when the
+// addDomain handles POST /v1/domains and returns 201, or 200 with the same record when the
 // account has the domain already.
 func (s *Server) addDomain(c *call) error {
-	name, w, err := s.domainOfBody(c)
+	name, w, err := s.parseDomainBody(c)
 	if err != nil {
 		return err
 	}
@@ -40,10 +40,10 @@ func (s *Server) addDomain(c *call) error {
 	return nil
 }
 
-// verifyDomain is POST /v1/domains/verify. A domain that is still pending is
-// the engine's *DomainPendingError, a 409.
+// verifyDomain handles POST /v1/domains/verify. It responds with 409 if the domain is still
+// pending.
 func (s *Server) verifyDomain(c *call) error {
-	name, w, err := s.domainOfBody(c)
+	name, w, err := s.parseDomainBody(c)
 	if err != nil {
 		return err
 	}
@@ -60,8 +60,8 @@ func (s *Server) verifyDomain(c *call) error {
 	return nil
 }
 
-// listDomains is GET /v1/domains. The engine bounds an account's domains, so
-// they are one page.
+// listDomains handles GET /v1/domains. The engine limits the domains per account, so there is no
+// paging.
 func (s *Server) listDomains(c *call) error {
 	list, err := s.engine.Domains(s.ctx, c.account)
 	if err != nil {
@@ -83,12 +83,12 @@ func (s *Server) listDomains(c *call) error {
 		b = appendTimeOrNull(b, d.VerifiedAt)
 		b = append(b, '}')
 	}
-	b = s.noParameter(c).appendWarnings(append(b, ']'))
+	b = s.warnOfParameters(c).appendWarnings(append(b, ']'))
 	writeJSON(c.http, fasthttp.StatusOK, append(b, '}', '\n'))
 	return nil
 }
 
-// getDomain is GET /v1/domains/{domain}.
+// getDomain handles GET /v1/domains/{domain}.
 func (s *Server) getDomain(c *call) error {
 	name, err := domainName(c.param)
 	if err != nil {
@@ -108,7 +108,7 @@ func (s *Server) getDomain(c *call) error {
 	return nil
 }
 
-// deleteDomain is DELETE /v1/domains/{domain}: 204.
+// deleteDomain handles DELETE /v1/domains/{domain} and returns 204.
 func (s *Server) deleteDomain(c *call) error {
 	name, err := domainName(c.param)
 	if err != nil {
@@ -141,8 +141,8 @@ func domainStatus(d *engine.Domain) string {
 	return "verified"
 }
 
-// domainOfBody reads {"domain": string}.
-func (s *Server) domainOfBody(c *call) (string, *warnings, error) {
+// parseDomainBody reads {"domain": string}.
+func (s *Server) parseDomainBody(c *call) (string, *warnings, error) {
 	text, w, err := s.stringMember(c, "domain")
 	if err != nil {
 		return "", nil, err
@@ -154,12 +154,11 @@ func (s *Server) domainOfBody(c *call) (string, *warnings, error) {
 	return name, w, nil
 }
 
-// domainName returns the canonical form of a domain that somebody can own. The
-// error is a reason in words for the caller.
+// domainName returns the canonical form of a domain that an account can verify.
 //
-// A public suffix is refused, ICANN's and the private section of the list
-// alike: below it, names belong to strangers. What is not on the list at all is
-// taken as it is, so that names of one's own DNS work.
+// It rejects public suffixes, from both the ICANN and the private section of the list, because the
+// names below them have different owners. Unlisted suffixes are accepted, so that private DNS zones
+// work.
 func domainName(text string) (string, error) {
 	switch {
 	case strings.Contains(text, "://"):
@@ -182,7 +181,7 @@ func domainName(text string) (string, error) {
 		return "", err
 	}
 	if _, err := netip.ParseAddr(name); err == nil {
-		return "", errors.New("an IP address cannot be verified") // spelled with other digits
+		return "", errors.New("an IP address cannot be verified") // written with non-ASCII digits
 	}
 	if !strings.Contains(name, ".") {
 		return "", errors.New("a single label is not a domain anybody can own")

@@ -76,7 +76,7 @@ func TestDomainName(t *testing.T) {
 	refused(strings.Repeat("x", 1<<20), "longer")
 }
 
-// A name that was made canonical stays as it is.
+// Canonicalization is idempotent.
 func FuzzDomainName(f *testing.F) {
 	for _, seed := range []string{"example.com", "BÜCHER.example.", "xn--bcher-kva.example", "127.0.0.1", "a_b.c", "co.uk"} {
 		f.Add(seed)
@@ -100,11 +100,11 @@ func FuzzDomainName(f *testing.F) {
 func TestDomains(t *testing.T) {
 	s := startServer(t, Options{}, func(o *engine.Options) { o.DomainsPerAccount = 2 })
 	key := s.account()
-	s.do("GET", "/v1/domains", key, "").shaped(`{"data":\[\]}`)
+	s.do("GET", "/v1/domains", key, "").wantBody(`{"data":\[\]}`)
 
 	a := s.do("POST", "/v1/domains", key, `{"domain":"Your-App.com."}`)
 	a.want(201)
-	a.shaped(`{"domain":"your-app.com","status":"pending","record":{"type":"TXT","name":"_harepost-challenge.your-app.com",` +
+	a.wantBody(`{"domain":"your-app.com","status":"pending","record":{"type":"TXT","name":"_harepost-challenge.your-app.com",` +
 		`"value":"harepost-verify=[0-9A-Za-z]{16,}"},"created_at":"TIME","verified_at":null}`)
 	record := a.want(201)["record"].(map[string]any)
 
@@ -112,7 +112,7 @@ func TestDomains(t *testing.T) {
 	if fmt.Sprint(again["record"]) != fmt.Sprint(record) {
 		t.Errorf("added again: record %v, was %v", again["record"], record)
 	}
-	s.do("GET", "/v1/domains", key, "").shaped(`{"data":\[{"domain":"your-app.com","status":"pending","created_at":"TIME","verified_at":null}\]}`)
+	s.do("GET", "/v1/domains", key, "").wantBody(`{"data":\[{"domain":"your-app.com","status":"pending","created_at":"TIME","verified_at":null}\]}`)
 
 	pending := s.do("POST", "/v1/domains/verify", key, `{"domain":"your-app.com"}`).refused(409, `"status":"pending"`)
 	fields(t, "pending", pending, "domain", "status", "record", "error", "detail")
@@ -127,9 +127,9 @@ func TestDomains(t *testing.T) {
 	for range 2 { // and again when verified already
 		a = s.do("POST", "/v1/domains/verify", key, `{"domain":"YOUR-APP.com"}`)
 		a.want(200)
-		a.shaped(`{"domain":"your-app.com","status":"verified","verified_at":"TIME"}`)
+		a.wantBody(`{"domain":"your-app.com","status":"verified","verified_at":"TIME"}`)
 	}
-	s.do("GET", "/v1/domains", key, "").shaped(`{"data":\[{"domain":"your-app.com","status":"verified","created_at":"TIME","verified_at":"TIME"}\]}`)
+	s.do("GET", "/v1/domains", key, "").wantBody(`{"data":\[{"domain":"your-app.com","status":"verified","created_at":"TIME","verified_at":"TIME"}\]}`)
 	one := s.do("GET", "/v1/domains/your-app.com", key, "").want(200)
 	fields(t, "domain", one, "domain", "status", "record", "created_at", "verified_at")
 	s.do("POST", "/v1/domains", key, `{"domain":"your-app.com"}`).want(200)

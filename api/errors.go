@@ -15,14 +15,13 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// A problem is an answer that is not success: a status code and the JSON
-// object {"error", "detail"}.
+// A problem is an error response: a status code and the JSON object {"error", "detail"}.
 type problem struct {
 	status     int
 	message    string         // "error"
 	detail     string         // "detail", left out when empty
 	retryAfter time.Duration  // header Retry-After in whole seconds, rounded up; zero: none
-	domain     *engine.Domain // a pending domain, whose fields go beside the error
+	domain     *engine.Domain // a pending domain, whose fields are added to the object
 	cause      error          // logged with a 500
 }
 
@@ -40,9 +39,8 @@ func (p *problem) retrySeconds() int64 {
 
 func (p *problem) Unwrap() error { return p.cause }
 
-// withContentType adds the request's Content-Type to the error for a body that is not
-// JSON, if that type explains it: a form, for instance. Where the body does not even begin
-// as JSON, what a parser says of it is left out.
+// withContentType adds the request's Content-Type to a JSON syntax error if the type explains it,
+// as for a form. It omits the parser's message if the body does not even start like JSON.
 func (p *problem) withContentType(header, body []byte) *problem {
 	kind, _, _ := strings.Cut(string(header), ";")
 	if kind = strings.TrimSpace(kind); kind == "" || strings.Contains(strings.ToLower(kind), "json") {
@@ -56,8 +54,7 @@ func (p *problem) withContentType(header, body []byte) *problem {
 	return &explained
 }
 
-// invalid is the answer to a field that cannot be taken. found and allowed
-// complete "it is ..." and "it must be ...".
+// invalid returns a 400 with the detail "<field> is <found>; it must be <allowed>".
 func invalid(field, found, allowed string) *problem {
 	return &problem{
 		status:  fasthttp.StatusBadRequest,
@@ -66,8 +63,7 @@ func invalid(field, found, allowed string) *problem {
 	}
 }
 
-// refused is the answer to a value that breaks a rule which reads best as a
-// sentence.
+// refused returns a 400 with the error "invalid <field>: <reason>".
 func refused(field, reason string) *problem {
 	return &problem{
 		status:  fasthttp.StatusBadRequest,
@@ -89,9 +85,9 @@ var (
 	errSignupClosed = &problem{
 		status:  fasthttp.StatusForbidden,
 		message: "sign-up is closed",
-		detail:  "this server was started with neither an admin token nor open sign-up",
+		detail:  "to create accounts, start the server with an admin token or with open sign-up",
 	}
-	errTrustIsAdmins = &problem{
+	errTrustNeedsAdmin = &problem{
 		status:  fasthttp.StatusForbidden,
 		message: "only the operator can trust an account",
 		detail:  "send the admin token with \"trusted\": true",
@@ -99,24 +95,23 @@ var (
 	errAdminClosed = &problem{
 		status:  fasthttp.StatusForbidden,
 		message: "admin routes are closed",
-		detail:  "this server was started without an admin token",
+		detail:  "this server was started without an admin token; start it with one to use this route",
 	}
 	errSignupOrigin = &problem{
 		status:  fasthttp.StatusForbidden,
 		message: "sign-up from a web page is refused",
-		detail:  "the request has the header Origin of another site",
+		detail:  "the Origin header names another site; sign up with the command line or another client that is not a browser",
 	}
-	// errConnections is the answer on a connection above the limit.
 	errConnections = &problem{
 		status:     fasthttp.StatusServiceUnavailable,
 		message:    "overloaded",
-		detail:     "the server has too many open connections",
+		detail:     "the server has too many open connections; reuse connections or retry later",
 		retryAfter: time.Second,
 	}
 	errAddressConnections = &problem{
 		status:     fasthttp.StatusServiceUnavailable,
 		message:    "overloaded",
-		detail:     "this address has too many open connections, the server's --max-connections-per-address",
+		detail:     "this address has too many open connections (the server's --max-connections-per-address); reuse or close some",
 		retryAfter: time.Second,
 	}
 	errMalformedHTTP = &problem{status: fasthttp.StatusBadRequest, message: "malformed HTTP request"}
@@ -124,12 +119,12 @@ var (
 	errNotFound = &problem{status: fasthttp.StatusNotFound, message: "not found"}
 )
 
-// storageRetryAfter is for a server whose data is at its limit: room comes in the
-// steps of its retention, or as pending deliveries end.
+// storageRetryAfter is the Retry-After at the storage limit. Space is freed only gradually, by
+// retention and as pending deliveries finish.
 const storageRetryAfter = 10 * time.Second
 
-// problemOf turns what the engine says into an answer. Anything that is not
-// known here is a 500 whose cause is logged and not shown.
+// problemOf converts an error to a response. An unknown error becomes a 500 whose cause is logged
+// but not shown.
 func (s *Server) problemOf(err error) *problem {
 	var p *problem
 	var unverified *engine.DomainNotVerifiedError
@@ -145,7 +140,7 @@ func (s *Server) problemOf(err error) *problem {
 			status:  fasthttp.StatusForbidden,
 			message: "destination domain is not verified",
 			detail: "Verify " + unverified.Host + " before sending to it: add the domain with POST /v1/domains, " +
-				"publish the TXT record it answers with, then POST /v1/domains/verify",
+				"publish the TXT record that it returns, then POST /v1/domains/verify",
 		}
 	case errors.As(err, &blocked):
 		return &problem{
@@ -157,7 +152,7 @@ func (s *Server) problemOf(err error) *problem {
 		return &problem{
 			status:     fasthttp.StatusTooManyRequests,
 			message:    "rate limit exceeded",
-			detail:     "the account's sends of a minute are used up for now",
+			detail:     "the account has reached its limit of sends per minute; retry later",
 			retryAfter: max(limited.RetryAfter, time.Second),
 		}
 	case errors.As(err, &pending):
@@ -180,7 +175,7 @@ func (s *Server) problemOf(err error) *problem {
 	case errors.Is(err, engine.ErrPending):
 		return &problem{
 			status:  fasthttp.StatusConflict,
-			message: err.Error(), // says so when only an attempt is under way
+			message: err.Error(), // mentions an attempt in flight, if that is the reason
 			detail:  "only a finished delivery can be replayed",
 		}
 	case errors.Is(err, engine.ErrFinished):
@@ -189,7 +184,7 @@ func (s *Server) problemOf(err error) *problem {
 		return &problem{
 			status:  fasthttp.StatusConflict,
 			message: "a backup is already running",
-			detail:  "one at a time: try again when it has ended",
+			detail:  "only one backup can run at a time; retry when it has finished",
 		}
 	case errors.Is(err, engine.ErrPayloadGone):
 		return &problem{
@@ -201,19 +196,19 @@ func (s *Server) problemOf(err error) *problem {
 		return &problem{
 			status:  fasthttp.StatusForbidden,
 			message: "account is suspended",
-			detail:  "whoever runs this server can lift that",
+			detail:  "ask the server's operator to lift the suspension",
 		}
 	case errors.Is(err, engine.ErrTooMany):
 		return &problem{
 			status:  fasthttp.StatusBadRequest,
-			message: err.Error(), // says of what, and how many there may be
-			detail:  "remove one first, or wait until one has ended",
+			message: err.Error(), // names the resource and its limit
+			detail:  "delete one first, or wait until one has finished or expired",
 		}
 	case errors.Is(err, engine.ErrOverloaded):
 		return &problem{
 			status:     fasthttp.StatusServiceUnavailable,
 			message:    "overloaded",
-			detail:     "nothing was accepted; the same request may be taken later",
+			detail:     "nothing was accepted; retry the same request later",
 			retryAfter: s.o.OverloadedRetryAfter,
 		}
 	case errors.Is(err, engine.ErrTooLarge):
@@ -226,7 +221,7 @@ func (s *Server) problemOf(err error) *problem {
 		return &problem{
 			status:     fasthttp.StatusInsufficientStorage,
 			message:    "storage limit reached",
-			detail:     "nothing was accepted; deliveries go on, and sends are taken again when there is room",
+			detail:     "nothing was accepted; deliveries continue, so retry when they have freed space",
 			retryAfter: storageRetryAfter,
 		}
 	case errors.Is(err, engine.ErrUnknown):
@@ -234,7 +229,7 @@ func (s *Server) problemOf(err error) *problem {
 			status:  fasthttp.StatusServiceUnavailable,
 			message: "outcome unknown",
 			detail: "the request may or may not have taken effect; " +
-				"repeat a send with the same idempotency key, which is answered as a duplicate if it did",
+				"retry a send with the same idempotency key, which prevents a second delivery",
 			retryAfter: s.o.OverloadedRetryAfter,
 		}
 	case errors.Is(err, engine.ErrNotLeader):
@@ -242,12 +237,12 @@ func (s *Server) problemOf(err error) *problem {
 	case errors.Is(err, ErrNoNode):
 		return &problem{status: fasthttp.StatusNotFound, message: "not found", detail: err.Error()}
 	case errors.Is(err, ErrRefused):
-		return &problem{status: fasthttp.StatusConflict, message: err.Error()} // says why
+		return &problem{status: fasthttp.StatusConflict, message: err.Error()}
 	case errors.Is(err, engine.ErrClosed), errors.Is(err, context.Canceled):
 		return &problem{
 			status:     fasthttp.StatusServiceUnavailable,
 			message:    "shutting down",
-			detail:     "send again, to another server or to this one when it is back",
+			detail:     "retry on another server, or on this one after it has restarted",
 			retryAfter: s.o.OverloadedRetryAfter,
 		}
 	}
@@ -263,18 +258,18 @@ func (s *Server) problemOf(err error) *problem {
 	return &problem{status: fasthttp.StatusInternalServerError, message: "internal error", cause: err}
 }
 
-// bodiesFull is the answer to a large body for which there is no room now.
+// bodiesFull returns the error for a large body that does not fit into the body budget.
 func (s *Server) bodiesFull() *problem {
 	return &problem{
 		status:  fasthttp.StatusServiceUnavailable,
 		message: "overloaded",
-		detail: "too many large requests are under way, of this account or of all, and this one was not read; " +
-			"it may be taken later",
+		detail: "too many large requests are in progress for this account or on this server; " +
+			"this request was not read, so retry it later",
 		retryAfter: s.o.OverloadedRetryAfter,
 	}
 }
 
-// writeProblem is the one place that writes an answer which is not success.
+// writeProblem writes an error response.
 func writeProblem(ctx *fasthttp.RequestCtx, p *problem) {
 	b := make([]byte, 0, 128+len(p.message)+len(p.detail))
 	b = append(b, '{')

@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// Each error of the engine has its answer.
+// Each engine error maps to its response.
 func TestProblems(t *testing.T) {
 	s, err := New(nil, Options{})
 	if err != nil {

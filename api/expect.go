@@ -1,11 +1,9 @@
 package api
 
-import (
-	"github.com/valyala/fasthttp"
-)
+import "github.com/valyala/fasthttp"
 
-// expect handles "Expect: 100-continue": it returns 100, or the status of a refusal that
-// the head makes certain. fasthttp then sends the response written here, and closes.
+// expect handles "Expect: 100-continue". It returns 100, or an error status if the headers alone
+// decide the request. fasthttp then sends the response written here and closes the connection.
 func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 	c, _ := ctx.Conn().(*conn)
 	r, _ := s.find(ctx.URI().PathOriginal())
@@ -22,7 +20,7 @@ func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 func (s *Server) certainRefusal(ctx *fasthttp.RequestCtx, c *conn, r *route) (p *problem) {
 	defer func() {
 		if recover() != nil {
-			p = nil // dispatch meets the same panic, and logs it
+			p = nil // dispatch will hit the same panic and log it
 		}
 	}()
 	switch {
@@ -44,7 +42,7 @@ func (s *Server) certainRefusal(ctx *fasthttp.RequestCtx, c *conn, r *route) (p 
 	}
 	request := &call{http: ctx}
 	err := s.authorize(request, r.access)
-	if !s.isRefusal(err) || forLeader && !s.vouches(request, term, err) {
+	if !s.isRefusal(err) || forLeader && !s.resultIsCurrent(request, term, err) {
 		return nil
 	}
 	return s.problemOf(err)

@@ -25,7 +25,7 @@ func TestExpectGetsCertainRefusalInsteadOfContinue(t *testing.T) {
 		{"/nowhere", key, "Content-Length: 10", 404},
 	} {
 		conn := s.head(c.path, c.key, "Expect: 100-continue\r\n"+c.framing)
-		resp, body := statusOf(t, "POST "+c.path, bufio.NewReader(conn))
+		resp, body := readResponse(t, "POST "+c.path, bufio.NewReader(conn))
 		if resp.StatusCode != c.status || !resp.Close || !strings.HasPrefix(body, `{"error":`) {
 			t.Errorf("%s, %s: %d %s, close %t; want %d", c.path, c.framing, resp.StatusCode, body, resp.Close, c.status)
 		}
@@ -39,11 +39,11 @@ func TestExpectGetsContinueForAcceptableHead(t *testing.T) {
 	for _, length := range []int{10, 50_000} {
 		c := s.head("/v1/send", key, fmt.Sprint("Expect: 100-continue\r\nContent-Length: ", length))
 		r := bufio.NewReader(c)
-		if resp, _ := statusOf(t, "POST /v1/send", r); resp.StatusCode != 100 {
+		if resp, _ := readResponse(t, "POST /v1/send", r); resp.StatusCode != 100 {
 			t.Fatalf("%d bytes: %d, want 100", length, resp.StatusCode)
 		}
 		io.WriteString(c, strings.Repeat(" ", length))
-		if resp, body := statusOf(t, "POST /v1/send", r); resp.StatusCode != 400 {
+		if resp, body := readResponse(t, "POST /v1/send", r); resp.StatusCode != 400 {
 			t.Errorf("%d bytes: %d %s, want 400", length, resp.StatusCode, body)
 		}
 	}

@@ -9,38 +9,36 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// A bulk is what a bulk operation is asked for.
+// A bulkRequest is a request to replay, cancel or purge deliveries by filter.
 //
-// Whoever replays, cancels or purges by filter must not hit more than was
-// meant. So these requests are read more strictly than others: a field or
-// parameter that is not known, that is null or empty, or that is there twice is
-// a 400 and never a warning, and "everything" must be said in so many words.
-type bulk struct {
+// A typo must not widen the filter, so parsing is stricter than elsewhere. An unknown, null, empty
+// or repeated field is a 400 instead of a warning, and matching everything must be explicit.
+type bulkRequest struct {
 	kind    engine.JobKind
 	filter  engine.Filter
-	given   bool // a filter, if only {}
+	given   bool // the request has a filter, possibly {}
 	dryRun  bool
-	rate    int // a second; 0: none
+	rate    int // deliveries per second; 0 means unlimited
 	allDead bool
 }
 
 const maxRatePerSecond = 1_000_000
 
-// newBulk begins with what the kind works on.
-func newBulk(kind engine.JobKind) *bulk {
-	return &bulk{kind: kind, filter: engine.Filter{Dead: kind != engine.JobCancel, Pending: kind == engine.JobCancel}}
+// newBulkRequest returns a request that matches all deliveries to which the kind of job applies.
+func newBulkRequest(kind engine.JobKind) *bulkRequest {
+	return &bulkRequest{kind: kind, filter: engine.Filter{Dead: kind != engine.JobCancel, Pending: kind == engine.JobCancel}}
 }
 
-// statuses are the words of the statuses that the kind works on.
-func (k *bulk) statuses() string {
+// statuses lists the allowed statuses, for error messages.
+func (k *bulkRequest) statuses() string {
 	if k.kind == engine.JobCancel {
 		return "queued or retrying"
 	}
 	return "dead_letter or rejected"
 }
 
-// field takes one field of a filter, as text.
-func (k *bulk) field(name, value string) (err error) {
+// setField sets one field of the filter.
+func (k *bulkRequest) setField(name, value string) (err error) {
 	f := &k.filter
 	if !isFilterField(name) {
 		return unknownFilterField(name)
@@ -68,12 +66,11 @@ func (k *bulk) field(name, value string) (err error) {
 	case "until":
 		f.Until, err = parseQueryTime(name, value)
 	default:
-		return unknownFilterField(name) // never pass over one
+		return unknownFilterField(name) // ignoring it would widen the filter
 	}
 	return err
 }
 
-// isFilterField tells whether field knows the name.
 func isFilterField(name string) bool {
 	switch name {
 	case "status", "target", "host", "label", "idempotency_key", "ordering_key", "since", "until":
@@ -87,7 +84,7 @@ func unknownFilterField(name string) *problem {
 		"; there are status, target, host, label, idempotency_key, ordering_key, since and until")
 }
 
-func (k *bulk) status(value string) (engine.Status, error) {
+func (k *bulkRequest) status(value string) (engine.Status, error) {
 	status, ok := engine.ParseStatus(value)
 	if ok {
 		only := engine.Filter{Dead: k.filter.Dead, Pending: k.filter.Pending}
@@ -99,11 +96,11 @@ func (k *bulk) status(value string) (engine.Status, error) {
 	return status, nil
 }
 
-// member reads one member of a bulk operation's body.
-func (k *bulk) member(d *decoder, name []byte) (err error) {
+// readMember reads one member of a bulk operation's body.
+func (k *bulkRequest) readMember(d *decoder, name []byte) (err error) {
 	switch string(name) {
 	case "filter":
-		return k.members(d)
+		return k.readFilter(d)
 	case "dry_run":
 		var given bool
 		if k.dryRun, given, err = d.boolean("dry_run"); err == nil && !given {
@@ -115,23 +112,23 @@ func (k *bulk) member(d *decoder, name []byte) (err error) {
 		if err != nil || !given {
 			return err
 		}
-		return k.pace(n)
+		return k.setRate(n)
 	}
 	return &problem{
 		status:  fasthttp.StatusBadRequest,
 		message: "unknown field " + quoted(name),
-		detail:  "there are filter, dry_run and rate_per_second",
+		detail:  "the allowed fields are filter, dry_run and rate_per_second",
 	}
 }
 
-// members reads the filter object.
-func (k *bulk) members(d *decoder) error {
+// readFilter reads the filter object.
+func (k *bulkRequest) readFilter(d *decoder) error {
 	given, err := d.open("filter")
 	if err != nil {
 		return err
 	}
 	if !given {
-		return invalid("filter", "null", "an object; {} is everything")
+		return invalid("filter", "null", "an object; {} matches everything")
 	}
 	k.given = true
 	for {
@@ -139,7 +136,7 @@ func (k *bulk) members(d *decoder) error {
 		if err != nil || !more {
 			return err
 		}
-		if !isFilterField(string(name)) { // whatever its value is
+		if !isFilterField(string(name)) { // report the name before the value's type
 			return unknownFilterField(string(name))
 		}
 		field := "filter." + clip(name)
@@ -148,15 +145,15 @@ func (k *bulk) members(d *decoder) error {
 			return err
 		}
 		if !given {
-			return invalid(field, "null", "a string; leave it out to mean any")
+			return invalid(field, "null", "a string; omit it to match any value")
 		}
-		if err := k.field(string(name), string(value)); err != nil {
+		if err := k.setField(string(name), string(value)); err != nil {
 			return err
 		}
 	}
 }
 
-func (k *bulk) pace(n int64) error {
+func (k *bulkRequest) setRate(n int64) error {
 	if n < 1 || n > maxRatePerSecond {
 		return invalid("rate_per_second", strconv.FormatInt(n, 10), "from 1 to "+strconv.Itoa(maxRatePerSecond))
 	}
@@ -164,24 +161,24 @@ func (k *bulk) pace(n int64) error {
 	return nil
 }
 
-// body reads a bulk operation's body.
-func (k *bulk) body(s *Server, c *call) error {
-	if _, err := s.members(c.http.PostBody(), k.member); err != nil {
+// parseBody reads a bulk operation's body.
+func (k *bulkRequest) parseBody(s *Server, c *call) error {
+	if _, err := s.parseObject(c.http.PostBody(), k.readMember); err != nil {
 		return err
 	}
 	if !k.given {
 		return &problem{
 			status:  fasthttp.StatusBadRequest,
 			message: "filter is missing",
-			detail:  "filter must be an object; {} is everything",
+			detail:  "filter must be an object; {} matches everything",
 		}
 	}
 	return nil
 }
 
-// query reads a purge, whose filter is in the query: a body of a DELETE may be
-// lost on the way, and then nobody would know what it was to spare.
-func (k *bulk) query(c *call) error {
+// parseQuery parses a purge request. Its filter is in the query, because a proxy may drop the body of a
+// DELETE.
+func (k *bulkRequest) parseQuery(c *call) error {
 	if len(c.http.PostBody()) > 0 {
 		return &problem{
 			status:  fasthttp.StatusBadRequest,
@@ -195,7 +192,7 @@ func (k *bulk) query(c *call) error {
 			return refused(quoted(name), "the parameter is there twice")
 		}
 		seen[string(name)] = true
-		if err := k.parameter(string(name), string(value)); err != nil {
+		if err := k.setParameter(string(name), string(value)); err != nil {
 			return err
 		}
 	}
@@ -206,13 +203,13 @@ func (k *bulk) query(c *call) error {
 		return &problem{
 			status:  fasthttp.StatusBadRequest,
 			message: "filter is missing",
-			detail:  "say which dead letters are to be removed, or all=true for every one",
+			detail:  "select dead letters with query parameters such as host or until, or pass all=true to delete all of them",
 		}
 	}
 	return nil
 }
 
-func (k *bulk) parameter(name, value string) (err error) {
+func (k *bulkRequest) setParameter(name, value string) (err error) {
 	switch name {
 	case "all":
 		k.allDead, err = parseBool(name, value)
@@ -223,10 +220,10 @@ func (k *bulk) parameter(name, value string) (err error) {
 		if err != nil {
 			return invalid(name, quoted([]byte(value)), "a whole number")
 		}
-		return k.pace(n)
+		return k.setRate(n)
 	default:
 		k.given = true
-		err = k.field(name, value)
+		err = k.setField(name, value)
 	}
 	return err
 }
@@ -265,7 +262,7 @@ func appendFilter(b []byte, f *engine.Filter) []byte {
 	return append(b, '}')
 }
 
-// filterTime is as exact as the filter was.
+// filterTime formats t without losing precision.
 func filterTime(t time.Time) string {
 	if t.IsZero() {
 		return ""

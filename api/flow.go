@@ -7,11 +7,10 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// flowKeyChars bounds a flow key.
+// flowKeyChars is the maximum length of a flow key.
 const flowKeyChars = 255
 
-// flowKey reads the key of the lane that the send is to go into.
-func (r *sendRequest) flowKey() error {
+func (r *sendRequest) readFlowKey() error {
 	key, given, err := r.str("flow_key")
 	if err != nil || !given {
 		return err
@@ -29,9 +28,9 @@ func isFlowKey(key []byte) bool {
 	return ok && chars > 0 && chars <= flowKeyChars
 }
 
-// flow refuses limits of no flow: those of a destination are set by PATCH, for
-// all sends to it alike.
-func (r *sendRequest) flow() error {
+// checkFlow rejects rate and parallelism without a flow key. A destination's limits apply to all its
+// sends and are set with PATCH.
+func (r *sendRequest) checkFlow() error {
 	const reason = "it needs a flow_key; the limits of a destination are set with PATCH /v1/destinations/{host}"
 	switch {
 	case r.send.Flow.Key != "":
@@ -44,7 +43,7 @@ func (r *sendRequest) flow() error {
 	return nil
 }
 
-// laneRate reads how many attempts a lane may start in a second; false means null.
+// laneRate reads a limit on attempts per second; given is false for null.
 func (d *decoder) laneRate(field string) (rate float64, given bool, err error) {
 	v, err := d.value()
 	if err != nil || v.Kind() == 'n' {
@@ -61,8 +60,7 @@ func (d *decoder) laneRate(field string) (rate float64, given bool, err error) {
 	return rate, true, nil
 }
 
-// laneParallelism reads how many attempts a lane may have under way; false means
-// null.
+// laneParallelism reads a limit on concurrent attempts; given is false for null.
 func (d *decoder) laneParallelism(field string) (n int, given bool, err error) {
 	v, given, err := d.whole(field)
 	if err == nil && given && (v < 1 || v > engine.MostParallelism) {

@@ -8,9 +8,8 @@ import (
 	"testing"
 )
 
-// Whatever bytes arrive, nothing answers 5xx, and a request that could be read
-// in two ways is refused and its connection closed: what follows it is not
-// taken for a request.
+// A malformed or ambiguous request is refused and its connection closed, so the bytes after it are
+// never parsed as a request.
 func TestMalformedHTTP(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	const next = "GET /healthz HTTP/1.1\r\nHost: smuggled\r\n\r\n"
@@ -21,7 +20,7 @@ func TestMalformedHTTP(t *testing.T) {
 			t.Errorf("%s: %q", what, got)
 		}
 		if n := strings.Count(got, "HTTP/1.1 "); n > 1 {
-			t.Errorf("%s: %d answers: %q", what, n, got)
+			t.Errorf("%s: %d responses: %q", what, n, got)
 		}
 		if got != "" && (!strings.Contains(got, "Connection: close\r\n") || !strings.Contains(got, `{"error":"malformed HTTP request"}`)) {
 			t.Errorf("%s: %q", what, got)
@@ -70,8 +69,8 @@ func TestMalformedHTTP(t *testing.T) {
 	refused("chunk that ends in LF", post("Transfer-Encoding: chunked\r\n\r\n5\r\nabcde\n0\r\n\r\n"))
 }
 
-// A request within the rules is answered once, with the bytes after it taken
-// for the next request and its body for nothing else.
+// A valid request gets one response. Its body is never parsed as a request, and the bytes after it
+// are.
 func TestFraming(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	const next = "GET /readyz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
@@ -83,13 +82,13 @@ func TestFraming(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := bufio.NewReader(c)
-		first, _ := statusOf(t, request, r)
-		second, body := statusOf(t, next, r)
+		first, _ := readResponse(t, request, r)
+		second, body := readResponse(t, next, r)
 		if first.StatusCode != status || second.StatusCode != 200 || !strings.Contains(body, "ready") {
 			t.Errorf("%s: %d, then %d %s", what, first.StatusCode, second.StatusCode, body)
 		}
 		if rest, err := r.ReadByte(); err != io.EOF {
-			t.Errorf("%s: more after the second answer: %q, %v", what, rest, err)
+			t.Errorf("%s: more after the second response: %q, %v", what, rest, err)
 		}
 	}
 	const inner = "GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n"

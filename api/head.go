@@ -6,7 +6,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// tokenBytes are the octets of which a header name is made.
+// tokenBytes marks the bytes that are allowed in a header name.
 var tokenBytes = func() (table [256]bool) {
 	for c := range table {
 		table[c] = c < 0x80 && httpguts.IsTokenRune(rune(c))
@@ -14,11 +14,9 @@ var tokenBytes = func() (table [256]bool) {
 	return table
 }()
 
-// ambiguousHead reports whether a request's header lines, as they came, could
-// be read in another way by a proxy in front of us: a folded line, a name that
-// is none, or both lengths of a body. fasthttp takes these, each in a way that
-// RFC 9112 allows, but the RFC also allows to refuse them, and then two readers
-// cannot disagree about where the next request begins.
+// ambiguousHead reports whether a proxy could parse the raw headers differently: they have a folded
+// line, an invalid name, or both Content-Length and Transfer-Encoding. fasthttp accepts these, as
+// RFC 9112 permits. Rejecting them, which it also permits, prevents request smuggling.
 func ambiguousHead(raw []byte) bool {
 	length, encoding := false, false
 	for len(raw) > 0 && raw[0] != '\r' && raw[0] != '\n' {

@@ -2,11 +2,10 @@ package api
 
 import "strings"
 
-// isStripped reports whether a caller's header is left out of the delivery:
-// what belongs to one connection, what frames the message, credentials, and
-// the names in which Harepost itself speaks to the receiver.
+// isStripped reports whether a sender's header is removed from the delivery. That applies to
+// hop-by-hop and framing headers, credentials, and the headers that Harepost sets itself.
 func isStripped(name string) bool {
-	// Lower case on the stack, cut where no name or prefix reaches.
+	// Convert to lower case on the stack. The buffer is longer than every name and prefix below.
 	var buf [len("transfer-encoding") + 1]byte
 	n := copy(buf[:], name)
 	for i, c := range buf[:n] {

@@ -9,18 +9,17 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// healthz is GET /healthz: the process is alive.
+// healthz handles GET /healthz: the process is alive.
 func (s *Server) healthz(c *call) error {
 	writeJSON(c.http, fasthttp.StatusOK, []byte(`{"status":"ok"}`+"\n"))
 	return nil
 }
 
-// readyz is GET /readyz: the server can be asked. One whose disk is full, or
-// whose data is at its limit, can: it refuses sends and says so, it shows what
-// it has, and it purges what would make room. Whether it takes sends is in the
-// answer, and a metric. A node of a cluster that does not lead can be asked while
-// it knows who does, has caught up and could lead: it hands on what it is
-// asked.
+// readyz handles GET /readyz.
+//
+// A server with a full disk or at its data limit is ready: it refuses sends, but serves reads and
+// the purges that free space. The response and a metric show whether it accepts sends. A follower
+// is ready if it knows the leader, has caught up and could take over.
 func (s *Server) readyz(c *call) error {
 	if s.draining.Load() {
 		return s.notReady("the server is shutting down")
@@ -32,7 +31,7 @@ func (s *Server) readyz(c *call) error {
 	case refusesSends(err):
 		s.writeReady(c, err.Error())
 	case s.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader):
-		if why := s.notFollowing(); why != "" {
+		if why := s.followerNotReady(); why != "" {
 			return s.notReady(why)
 		}
 		s.writeReady(c, "")
@@ -42,8 +41,7 @@ func (s *Server) readyz(c *call) error {
 	return nil
 }
 
-// writeReady answers that the server is ready, and whether it takes sends: why
-// not, if it does not.
+// writeReady writes a ready response. why is the reason that sends are refused, or "".
 func (s *Server) writeReady(c *call, why string) {
 	b := append([]byte(nil), `{"status":"ready","accepting_sends":`...)
 	b = strconv.AppendBool(b, why == "")
@@ -60,15 +58,15 @@ func (s *Server) writeReady(c *call, why string) {
 	writeJSON(c.http, fasthttp.StatusOK, append(b, '}', '\n'))
 }
 
-// notFollowing says why a node that does not lead cannot be asked, or nothing.
-func (s *Server) notFollowing() string {
+// followerNotReady returns the reason that a node other than the leader is not ready, or "".
+func (s *Server) followerNotReady() string {
 	st := s.o.Cluster.Standing()
 	at := "; node " + st.Node + ", role " + st.Role + ", term " + strconv.FormatUint(st.Term, 10)
 	switch {
 	case st.Role == RoleStopped:
 		return "the node has been stopped" + at
 	case s.engine.Locked():
-		return "the node lacks keys of the encrypted data: it follows, and ends if it is elected; start it with the key file that the other nodes have" + at
+		return "the node lacks keys of the encrypted data: it replicates, but exits if it is elected; start it with the same key file as the other nodes" + at
 	case st.Leader == "":
 		return "no leader is known" + at
 	case st.Leader == st.Node:
@@ -81,19 +79,18 @@ func (s *Server) notFollowing() string {
 	return ""
 }
 
-// refusesSends tells an engine that takes no sends for now from one that has
-// ended.
+// refusesSends reports whether err means that the engine runs but temporarily refuses sends.
 func refusesSends(err error) bool {
 	return errors.Is(err, engine.ErrOverloaded) || errors.Is(err, engine.ErrStorageFull)
 }
 
-// acceptsSends is harepost_accepting_sends.
+// acceptsSends returns the value of the metric harepost_accepting_sends.
 func (s *Server) acceptsSends() float64 {
 	if s.draining.Load() {
 		return 0
 	}
 	err := s.engine.Ready()
-	if err == nil || s.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader) && s.notFollowing() == "" {
+	if err == nil || s.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader) && s.followerNotReady() == "" {
 		return 1
 	}
 	return 0

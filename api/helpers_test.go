@@ -30,8 +30,7 @@ func bracketed(host string) string {
 
 func portSuffix(port uint16) string { return ":" + strconv.Itoa(int(port)) }
 
-// A testServer is the whole thing on loopback: API, engine, its log and state
-// on disk, a name server.
+// A testServer is a complete server on loopback: the API, an engine on disk and a name server.
 type testServer struct {
 	*Server
 	t      testing.TB
@@ -91,10 +90,10 @@ func (s *testServer) listen() {
 	s.addr = ln.Addr().String()
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(ln) }()
-	wires := &http.Transport{}
-	s.client = &http.Client{Transport: wires, Timeout: time.Minute}
+	httpTransport := &http.Transport{}
+	s.client = &http.Client{Transport: httpTransport, Timeout: time.Minute}
 	s.t.Cleanup(func() {
-		wires.CloseIdleConnections()
+		httpTransport.CloseIdleConnections()
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := s.Shutdown(ctx); err != nil {
@@ -109,12 +108,12 @@ func (s *testServer) listen() {
 // account makes an account and returns its key.
 func (s *testServer) account() string {
 	s.t.Helper()
-	made := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
-	return made["api_key"].(string)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
+	return created["api_key"].(string)
 }
 
-// verified makes the account own a domain.
-func (s *testServer) verified(key, domain string) {
+// addVerifiedDomain makes the account own a domain.
+func (s *testServer) addVerifiedDomain(key, domain string) {
 	s.t.Helper()
 	added := s.do("POST", "/v1/domains", key, `{"domain":"`+domain+`"}`).want(201)
 	record := added["record"].(map[string]any)
@@ -122,8 +121,8 @@ func (s *testServer) verified(key, domain string) {
 	s.do("POST", "/v1/domains/verify", key, `{"domain":"`+domain+`"}`).want(200)
 }
 
-// settled waits until a delivery is final and returns it.
-func (s *testServer) settled(key, id string) map[string]any {
+// awaitFinal waits until a delivery is final and returns it.
+func (s *testServer) awaitFinal(key, id string) map[string]any {
 	s.t.Helper()
 	var d map[string]any
 	eventually(s.t, "delivery "+id+" is final", func() bool {
@@ -133,7 +132,7 @@ func (s *testServer) settled(key, id string) map[string]any {
 	return d
 }
 
-// eventually waits for a condition that another goroutine brings about.
+// eventually polls until condition is true.
 func eventually(t testing.TB, what string, condition func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
@@ -143,7 +142,7 @@ func eventually(t testing.TB, what string, condition func() bool) {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("never true: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -159,7 +158,7 @@ func (s *testServer) raw(request string) string {
 	}
 	got := readAll(c, 300*time.Millisecond)
 	if got != "" {
-		statusOf(s.t, request, bufio.NewReader(strings.NewReader(got)))
+		readResponse(s.t, request, bufio.NewReader(strings.NewReader(got)))
 	}
 	return got
 }
@@ -186,9 +185,9 @@ func readAll(c net.Conn, silence time.Duration) string {
 	}
 }
 
-// statusOf reads the response to a request off a raw connection. Of the request
+// readResponse reads the response to a request off a raw connection. Of the request
 // only the first line matters.
-func statusOf(t testing.TB, request string, r *bufio.Reader) (*http.Response, string) {
+func readResponse(t testing.TB, request string, r *bufio.Reader) (*http.Response, string) {
 	t.Helper()
 	method, target := requestLine(request)
 	resp, err := http.ReadResponse(r, &http.Request{Method: method})
@@ -201,13 +200,12 @@ func statusOf(t testing.TB, request string, r *bufio.Reader) (*http.Response, st
 		t.Fatalf("read a response's body: %v", err)
 	}
 	if resp.StatusCode != http.StatusContinue {
-		documented(t, method, target, resp, b)
+		checkDocumented(t, method, target, resp, b)
 	}
 	return resp, string(b)
 }
 
-// requestLine takes the first line of a request apart, also where it is none: a
-// target that cannot be made out is no path of ours.
+// requestLine returns the method and path of a request. It tolerates a malformed request line.
 func requestLine(request string) (method, target string) {
 	line, _, _ := strings.Cut(strings.TrimLeft(request, "\r\n"), "\n")
 	words := append(strings.Fields(line), "GET", "")
@@ -220,7 +218,7 @@ func requestLine(request string) (method, target string) {
 	return method, target
 }
 
-// logBuffer is what a server logged.
+// logBuffer collects a server's log.
 type logBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -246,7 +244,7 @@ func (s *testServer) setName(name, rrtype, value string) {
 	}
 }
 
-// A receiver is a target that keeps what it was sent.
+// A receiver is a target that records its requests.
 type receiver struct {
 	url string
 	got chan received
@@ -258,7 +256,7 @@ type received struct {
 	body         string
 }
 
-// startReceiver answers with status; its channel must be read.
+// startReceiver starts a receiver that responds with status. The test must drain its channel.
 func startReceiver(t testing.TB, status int) *receiver {
 	t.Helper()
 	r := &receiver{got: make(chan received, 1000)}

@@ -26,16 +26,15 @@ var (
 	errHostNumber = errors.New("the host ends in a number and is not a plain IPv4 address")
 )
 
-// hostName returns the canonical form of a host name: ASCII by IDNA, lower
-// case, no trailing dot. A name whose last label is a number is refused, as in
-// the URL Standard, because resolvers read such names as IPv4 addresses in
-// spellings (octal, hexadecimal, fewer than four parts) that no check sees
-// through. An IPv4 address in its one plain spelling is returned as it is.
+// hostName returns the canonical form of a host name: IDNA-encoded, lower case and without a
+// trailing dot. A plain IPv4 address is returned unchanged. Any other name that ends in a number is
+// rejected, as in the URL Standard: resolvers read it as an IPv4 address in octal, hexadecimal or
+// short notation, which would bypass address checks.
 func hostName(name string) (string, error) {
 	if name == "" {
 		return "", errHostEmpty
 	}
-	// Long before the limit of a host, so that IDNA is never given much to do.
+	// Limit the work of IDNA encoding. The exact length is checked afterwards.
 	if len(name) > 4*maxHostBytes {
 		return "", errHostLong
 	}
@@ -74,8 +73,7 @@ func isHostText(name string) bool {
 	return true
 }
 
-// needsIDNA reports whether name has anything beyond ASCII, or a label that
-// claims to be encoded already and is to be checked.
+// needsIDNA reports whether name has non-ASCII characters, or an encoded label to validate.
 func needsIDNA(name string) bool {
 	for i := 0; i < len(name); i++ {
 		switch c := name[i]; {
@@ -121,8 +119,8 @@ func isHostByte(c byte) bool {
 	return 'a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '_'
 }
 
-// isNumber reports whether a resolver may read label as a number: digits, or
-// 0x and hexadecimal digits, which may be none.
+// isNumber reports whether a resolver may read label as a number: decimal digits, or 0x followed by
+// zero or more hexadecimal digits.
 func isNumber(label string) bool {
 	digits := "0123456789"
 	if hex, ok := strings.CutPrefix(label, "0x"); ok {
@@ -148,8 +146,8 @@ func underSuffix(name string, suffixes []string) (string, bool) {
 	return "", false
 }
 
-// isBadPort reports whether port belongs to a protocol that can be spoken to
-// by accident over HTTP: the "bad ports" of the Fetch Standard from 1024 up.
+// isBadPort reports whether port is one of the Fetch Standard's "bad ports" above 1023. Their
+// protocols may mistake an HTTP request for commands.
 func isBadPort(port uint16) bool {
 	switch port {
 	case 1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566,
@@ -159,9 +157,8 @@ func isBadPort(port uint16) bool {
 	return false
 }
 
-// parsePort takes what stands after the colon. Only the plain decimal spelling
-// is taken, so that there is one text per port. With anyPort, those of other protocols are
-// accepted too.
+// parsePort parses a port in canonical decimal form. It rejects the ports of other protocols unless
+// anyPort is set.
 func parsePort(s string, anyPort bool) (uint16, error) {
 	n, err := strconv.ParseUint(s, 10, 16)
 	if err != nil || strconv.FormatUint(n, 10) != s {

@@ -12,15 +12,15 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// limitBody runs between a request's head and its body. fasthttp allocates the
-// declared length of a body at once, so a large one is let in only when an
-// account that may send has proved itself and there is room for it in bodies:
-// without that, strangers could hold Connections * RequestBytes of memory by
-// sending heads, and one account Connections * BatchBytes.
+// limitBody sets the size limit of a body after the headers have been read.
 //
-// A refusal is a limit that the body exceeds; serveError then answers with what
-// the connection has kept. A chunked body does not say how large it will be: it
-// takes as much room as its route allows, or is held to smallBodyBytes.
+// fasthttp allocates the declared length up front, so a large body requires an account that may
+// send and space in the body budget. Otherwise anonymous clients could hold Connections *
+// RequestBytes of memory by sending only headers, and one account Connections * BatchBytes.
+//
+// This hook cannot respond. To refuse a request, it sets a limit that the body exceeds and stores
+// the error on the connection for serveError. A chunked body reserves its route's maximum, or is
+// limited to smallBodyBytes if that fails.
 func (s *Server) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	c := connOf(h)
 	if c != nil {
@@ -30,54 +30,53 @@ func (s *Server) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	if n != chunked && n <= smallBodyBytes {
 		return fasthttp.RequestConfig{}
 	}
-	limit, p := s.largeBody(h, n, c)
+	limit, p := s.reserveBody(h, n, c)
 	if c == nil {
 		return fasthttp.RequestConfig{MaxRequestBodySize: limit}
 	}
 	c.body.maxBytes, c.body.tooLarge = limit, p
-	if c.body.taken.Load() > 0 {
-		c.body.timeout = s.bodyTimeout(int(c.body.taken.Load()))
+	if c.body.reserved.Load() > 0 {
+		c.body.timeout = s.bodyTimeout(int(c.body.reserved.Load()))
 		lendBodyBuffer(&contextOf(h).Request, n)
 	}
 	return fasthttp.RequestConfig{MaxRequestBodySize: limit, ReadTimeout: c.body.timeout}
 }
 
-// chunked is fasthttp's length of a body that does not declare one; -2 is no body.
+// chunked is fasthttp's content length for a chunked body. (-2 means no body.)
 const chunked = -1
 
-// largeBody says how large the body of a request may be, and what the answer is
-// to one that is larger. c may be nil: then there is nobody to take room for.
-func (s *Server) largeBody(h *fasthttp.RequestHeader, n int, c *conn) (limit int, beyond *problem) {
+// reserveBody reserves memory for a body of n bytes. It returns the size limit and the error for
+// exceeding it. If c is nil, nothing is reserved.
+func (s *Server) reserveBody(h *fasthttp.RequestHeader, n int, c *conn) (limit int, overLimit *problem) {
 	small := min(smallBodyBytes, s.o.RequestBytes)
-	most, beyond := s.largeBodies(h)
-	if beyond == nil {
-		return small, tooLarge(small, "").andHas(n)
+	maxBytes, overLimit := s.routeBodyLimit(h)
+	if overLimit == nil {
+		return small, tooLarge(small, "").withBodySize(n)
 	}
-	owner, p := s.sender(h)
+	owner, p := s.sendingAccount(h)
 	switch {
 	case p != nil:
 		return small, p
-	case n > most || c == nil:
-		return most, beyond.andHas(n)
+	case n > maxBytes || c == nil:
+		return maxBytes, overLimit.withBodySize(n)
 	case c.spare:
 		return small, c.refusal
 	case n == chunked:
-		n = most
+		n = maxBytes
 	}
-	if !c.take(owner, int64(n)) {
+	if !c.reserve(owner, int64(n)) {
 		return small, s.bodiesFull()
 	}
-	return most, beyond
+	return maxBytes, overLimit
 }
 
-// largeBodies returns how large a body may be on the routes that take large ones, and the
-// error for one that is larger; nil for other routes.
-// The path is taken from the target as the router does.
-func (s *Server) largeBodies(h *fasthttp.RequestHeader) (most int, beyond *problem) {
+// routeBodyLimit returns the body limit of the request's route and the error for exceeding it. The
+// error is nil if the route takes no large bodies.
+func (s *Server) routeBodyLimit(h *fasthttp.RequestHeader) (maxBytes int, overLimit *problem) {
 	u := fasthttp.AcquireURI()
 	defer fasthttp.ReleaseURI(u)
 	if u.Parse(h.Host(), h.RequestURI()) != nil {
-		return 0, nil // answered as malformed
+		return 0, nil // the request will be rejected as malformed
 	}
 	r, _ := s.find(u.PathOriginal())
 	if r == nil {
@@ -92,12 +91,12 @@ func (s *Server) largeBodies(h *fasthttp.RequestHeader) (most int, beyond *probl
 	return 0, nil
 }
 
-// sender is the account of a request with a valid API key that may send. It runs
-// outside of dispatch and so has to catch a panic itself.
-func (s *Server) sender(h *fasthttp.RequestHeader) (id engine.AccountID, p *problem) {
+// sendingAccount returns the request's account if it may send. It runs outside dispatch, so it recovers
+// from panics itself.
+func (s *Server) sendingAccount(h *fasthttp.RequestHeader) (id engine.AccountID, p *problem) {
 	defer func() {
 		if v := recover(); v != nil {
-			s.log.Error("authentication failed", "panic", v, "stack", string(debug.Stack()))
+			s.log.Error("panic during authentication; please report this bug", "panic", v, "stack", string(debug.Stack()))
 			p = errUnauthorized
 		}
 	}()
@@ -106,7 +105,7 @@ func (s *Server) sender(h *fasthttp.RequestHeader) (id engine.AccountID, p *prob
 		if err != nil {
 			return strangers, nil
 		}
-		return id, nil // the node that leads says whether it may send
+		return id, nil // the leader decides whether it may send
 	}
 	if err != nil {
 		return 0, errUnauthorized
@@ -117,18 +116,17 @@ func (s *Server) sender(h *fasthttp.RequestHeader) (id engine.AccountID, p *prob
 	return id, nil
 }
 
-// bodyTimeout is how long a large body may take, so that one who sends a byte
-// now and then does not keep its room as long as ReadTimeout allows.
+// bodyTimeout returns the time allowed for a body of n bytes. It keeps a slow client from holding
+// its reservation for the whole ReadTimeout.
 func (s *Server) bodyTimeout(n int) time.Duration {
 	return min(s.o.ReadTimeout, bodyGrace+time.Duration(n)*time.Second/time.Duration(s.o.BodyBytesPerSecond))
 }
 
-// bodyGrace is what a large body may take beside the time of its bytes.
+// bodyGrace is added to the transfer time of a large body.
 const bodyGrace = 5 * time.Second
 
-// serveError answers a request that could not be read. fasthttp then closes
-// the connection; until it has, the rest of the request is read away, or the
-// reset it would cause could overtake the answer.
+// serveError responds to a request that could not be read. fasthttp then closes the connection,
+// which lingers so that a reset cannot overtake the response.
 func (s *Server) serveError(ctx *fasthttp.RequestCtx, err error) {
 	c, _ := ctx.Conn().(*conn)
 	s.refuseUnread(ctx, c, nil, s.readProblem(ctx, c, err))
@@ -139,7 +137,7 @@ func (s *Server) refuseUnread(ctx *fasthttp.RequestCtx, c *conn, r *route, p *pr
 	setRequestID(ctx)
 	ctx.Request.ReleaseBody(keptBytes) // fasthttp would keep it with the context
 	if c != nil {
-		c.giveBody()
+		c.releaseBody()
 		if p.status != fasthttp.StatusRequestTimeout {
 			c.linger.Store(true)
 		}
@@ -148,7 +146,7 @@ func (s *Server) refuseUnread(ctx *fasthttp.RequestCtx, c *conn, r *route, p *pr
 	s.metrics.observe(r, p.status, 0)
 }
 
-// readProblem is the answer to a request that could not be read. c may be nil.
+// readProblem returns the error for a request that could not be read. c may be nil.
 func (s *Server) readProblem(ctx *fasthttp.RequestCtx, c *conn, err error) *problem {
 	var small *fasthttp.ErrSmallBuffer
 	var netErr net.Error
@@ -162,7 +160,7 @@ func (s *Server) readProblem(ctx *fasthttp.RequestCtx, c *conn, err error) *prob
 		return &problem{
 			status:  fasthttp.StatusRequestHeaderFieldsTooLarge,
 			message: "request head is too large",
-			detail:  "the request line and headers together may have " + strconv.Itoa(s.o.ReadBufferBytes) + " bytes",
+			detail:  "the request line and headers together must not exceed " + strconv.Itoa(s.o.ReadBufferBytes) + " bytes",
 		}
 	case errors.As(err, &netErr) && netErr.Timeout():
 		if c != nil && c.spare {
@@ -175,29 +173,29 @@ func (s *Server) readProblem(ctx *fasthttp.RequestCtx, c *conn, err error) *prob
 		return &problem{
 			status:  fasthttp.StatusRequestTimeout,
 			message: "request took too long to arrive",
-			detail:  "it must be complete within " + within.String(),
+			detail:  "the whole request must arrive within " + within.String(),
 		}
 	}
-	// The error's own text would repeat the caller's bytes.
+	// Hide err, whose text would echo the client's bytes.
 	return errMalformedHTTP
 }
 
-// tooLarge is the error for a body above a limit. flag is the one of serve that sets the
-// limit; empty: none.
+// tooLarge returns the error for a body above limit. flag names the serve flag that sets it, if
+// any.
 func tooLarge(limit int, flag string) *problem {
-	detail := "it may have " + strconv.Itoa(limit) + " bytes"
+	detail := "the limit is " + strconv.Itoa(limit) + " bytes"
 	if flag != "" {
-		detail += ", the server's " + flag
+		detail += " (the server's " + flag + ")"
 	}
 	return &problem{status: fasthttp.StatusRequestEntityTooLarge, message: "request body is too large", detail: detail}
 }
 
-// andHas adds the size of the body, if it was declared.
-func (p *problem) andHas(n int) *problem {
+// withBodySize returns p with the body's declared size added to the detail.
+func (p *problem) withBodySize(n int) *problem {
 	if n == chunked {
 		return p
 	}
 	sized := *p
-	sized.detail += ", and has " + strconv.Itoa(n)
+	sized.detail = "the body has " + strconv.Itoa(n) + " bytes; " + p.detail
 	return &sized
 }

@@ -13,16 +13,16 @@ import (
 
 // At a connection limit, a new connection displaces an idle one.
 //
-// A connection that has shown a valid key is idle between requests. Any other is idle
-// whenever no handler runs for it, so that half a request or an unread response keeps no
-// place. Both have a grace period: closing a connection that is about to be used costs
-// its client an error, which is worse than a 503 for the new one.
+// A connection that has sent a valid key is idle between requests. Any other is idle whenever no
+// handler is running for it, so a partial request or an unread response cannot hold a slot. Both
+// get a grace period: closing a connection that is about to be used gives its client an error,
+// which is worse than a 503 for the new connection.
 const (
 	keyedGrace   = time.Second
 	keylessGrace = 100 * time.Millisecond
 )
 
-// Values of conn.idleFrom that are no times.
+// Special values of Conn.idleFrom.
 const (
 	connBusy      = math.MaxInt64
 	connDisplaced = math.MaxInt64 - 1
@@ -55,8 +55,8 @@ func trackState(nc net.Conn, state fasthttp.ConnState) {
 	}
 }
 
-// identify returns the account of a call's key, or strangers, and notes it on the
-// connection. It is for sharing resources and authorizes nothing.
+// identify returns the account of the request's key, or conns.Anonymous, and records it on the
+// connection. It serves resource accounting and authorizes nothing.
 func (s *Server) identify(c *call) engine.AccountID {
 	key := bearer(&c.http.Request.Header)
 	if len(key) == 0 {
@@ -104,8 +104,8 @@ func (cs *connections) displaceLocked(source netip.Addr) *conn {
 	}
 }
 
-// sourceOf returns what Options.AddressConnections counts by: the IPv4 address, or the
-// IPv6 /64, since one host can use all of that. It is not valid for a Unix socket.
+// sourceOf returns the key for the per-address limit: the IPv4 address, or the IPv6 /64, since one
+// host can use a whole /64. For a Unix socket it returns the zero Addr.
 func sourceOf(remote net.Addr) netip.Addr {
 	t, ok := remote.(*net.TCPAddr)
 	if !ok {

@@ -31,7 +31,7 @@ func getRequest(path, key string) string {
 func (s *testServer) wantStatus(c net.Conn, path, key string, status int) {
 	s.t.Helper()
 	io.WriteString(c, getRequest(path, key))
-	if resp, body := statusOf(s.t, "GET "+path, bufio.NewReader(c)); resp.StatusCode != status {
+	if resp, body := readResponse(s.t, "GET "+path, bufio.NewReader(c)); resp.StatusCode != status {
 		s.t.Fatalf("%s: %d %.200s, want %d", path, resp.StatusCode, body, status)
 	}
 }
@@ -42,7 +42,7 @@ func (s *testServer) busyConn(key string) net.Conn {
 	c := s.openWith("")
 	s.wantStatus(c, "/v1/keys", key, 200)
 	fmt.Fprintf(c, "POST /v1/send HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n", key)
-	statusOf(s.t, "POST /v1/send", bufio.NewReader(c))
+	readResponse(s.t, "POST /v1/send", bufio.NewReader(c))
 	return c
 }
 

@@ -8,18 +8,15 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// Bulk operations are jobs. Those that replay are also at /v1/replays, which
-// knows no others.
-
-// isAny and isReplay say which jobs a route shows.
+// isAny and isReplay select the jobs of /v1/jobs and /v1/replays.
 func isAny(*engine.Job) bool      { return true }
 func isReplay(j *engine.Job) bool { return j.Kind == engine.JobReplay }
 
-// listJobs is GET /v1/jobs, newest first. The engine bounds how many it keeps,
-// so they are one page.
+// listJobs handles GET /v1/jobs, newest first. The engine keeps a limited number, so there is no
+// paging.
 func (s *Server) listJobs(c *call) error { return s.writeJobs(c, isAny) }
 
-// listReplays is GET /v1/replays.
+// listReplays handles GET /v1/replays.
 func (s *Server) listReplays(c *call) error { return s.writeJobs(c, isReplay) }
 
 func (s *Server) writeJobs(c *call, shown func(*engine.Job) bool) error {
@@ -37,15 +34,15 @@ func (s *Server) writeJobs(c *call, shown func(*engine.Job) bool) error {
 		}
 		b = appendJob(b, &jobs[i])
 	}
-	b = s.noParameter(c).appendWarnings(append(b, ']'))
+	b = s.warnOfParameters(c).appendWarnings(append(b, ']'))
 	writeJSON(c.http, fasthttp.StatusOK, append(b, '}', '\n'))
 	return nil
 }
 
-// getJob is GET /v1/jobs/{id}.
+// getJob handles GET /v1/jobs/{id}.
 func (s *Server) getJob(c *call) error { return s.writeJob(c, isAny) }
 
-// getReplay is GET /v1/replays/{id}.
+// getReplay handles GET /v1/replays/{id}.
 func (s *Server) getReplay(c *call) error { return s.writeJob(c, isReplay) }
 
 func (s *Server) writeJob(c *call, shown func(*engine.Job) bool) error {
@@ -57,14 +54,14 @@ func (s *Server) writeJob(c *call, shown func(*engine.Job) bool) error {
 	return nil
 }
 
-// cancelJob is POST /v1/jobs/{id}/cancel. What the job has done stays done.
+// cancelJob handles POST /v1/jobs/{id}/cancel. Completed work is not undone.
 func (s *Server) cancelJob(c *call) error { return s.stopJob(c, isAny) }
 
-// cancelReplay is POST /v1/replays/{id}/cancel.
+// cancelReplay handles POST /v1/replays/{id}/cancel.
 func (s *Server) cancelReplay(c *call) error { return s.stopJob(c, isReplay) }
 
 func (s *Server) stopJob(c *call, shown func(*engine.Job) bool) error {
-	w, err := s.noMember(c)
+	w, err := s.parseEmptyObject(c)
 	if err != nil {
 		return err
 	}
@@ -91,8 +88,7 @@ func (s *Server) findJob(c *call, shown func(*engine.Job) bool) (engine.Job, err
 	return j, err
 }
 
-// appendJob appends a job. While its deliveries are counted, how many there are
-// and remain is null.
+// appendJob appends a job. matched and remaining are null until its deliveries have been counted.
 func appendJob(b []byte, j *engine.Job) []byte {
 	b = append(b, `{"job_id":`...)
 	b = appendString(b, j.ID.String())

@@ -10,25 +10,22 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// Answers are appended by hand: the shapes are few and fixed, and the one of a
-// send is on the hot path.
-
-// writeJSON answers with b, which the response keeps.
+// writeJSON sets the response to b, which it retains.
 func writeJSON(ctx *fasthttp.RequestCtx, status int, b []byte) {
 	ctx.SetStatusCode(status)
 	ctx.Response.Header.SetContentType("application/json")
 	ctx.Response.SetBodyRaw(b)
 }
 
-// writeJSONCopy answers with a copy of b, which the caller may reuse.
+// writeJSONCopy responds with a copy of b, which the caller may reuse.
 func writeJSONCopy(ctx *fasthttp.RequestCtx, status int, b []byte) {
 	ctx.SetStatusCode(status)
 	ctx.Response.Header.SetContentType("application/json")
 	ctx.Response.SetBody(b)
 }
 
-// appendString appends s as a JSON string. Octets that are not UTF-8 become
-// U+FFFD: strings that must survive them go through appendText.
+// appendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD; use appendText to preserve
+// it.
 func appendString[T ~string | ~[]byte](b []byte, s T) []byte {
 	b, _ = jsontext.AppendQuote(b, s) // the error only reports the replacement
 	return b
@@ -42,8 +39,8 @@ func appendStringOrNull(b []byte, s string) []byte {
 	return appendString(b, s)
 }
 
-// appendText appends the member name with raw octets as its value: as a string
-// where they are UTF-8, else in base64 and with a second member name_encoding.
+// appendText appends an object member whose value is raw. If raw is not UTF-8, the value is base64
+// and a second member, <name>_encoding, is added.
 func appendText(b []byte, name string, raw []byte) []byte {
 	b = append(b, '"')
 	b = append(b, name...)
@@ -61,7 +58,7 @@ func appendText(b []byte, name string, raw []byte) []byte {
 // appendTime appends t as "2006-01-02T15:04:05Z" with the quotes.
 func appendTime(b []byte, t time.Time) []byte {
 	b = append(b, '"')
-	// Truncated, so that RFC3339 and its fast path in package time fit.
+	// Package time has a fast path for RFC3339, which has whole seconds.
 	b = t.UTC().Truncate(time.Second).AppendFormat(b, time.RFC3339)
 	return append(b, '"')
 }
@@ -87,9 +84,8 @@ func appendMillis(b []byte, d time.Duration) []byte {
 	return b
 }
 
-// alias returns b as a string without copying it. The string is good for as
-// long as b is not written to: for bytes of a request, until its handler
-// returns.
+// alias returns b as a string without copying, which saves an allocation for each string of a send.
+// The string is valid until b is modified; for request bytes, until the handler returns.
 func alias(b []byte) string {
 	return unsafe.String(unsafe.SliceData(b), len(b))
 }

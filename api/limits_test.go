@@ -23,8 +23,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// A request that is too large or too slow is refused with its own status, in
-// JSON, and the answer arrives although the request was not read.
+// An oversized or slow request gets a JSON error, although it was not read completely.
 func TestRequestLimits(t *testing.T) {
 	s := startServer(t, Options{RequestBytes: 100_000, ReadTimeout: 150 * time.Millisecond, ReadBufferBytes: 2048}, nil)
 	key := s.account()
@@ -33,7 +32,7 @@ func TestRequestLimits(t *testing.T) {
 		c := s.dial()
 		defer c.Close()
 		go io.WriteString(c, head+"\r\n\r\n"+body) // fails when refused early
-		return statusOf(t, head, bufio.NewReader(c))
+		return readResponse(t, head, bufio.NewReader(c))
 	}
 	check := func(what string, resp *http.Response, body string, status int, words ...string) {
 		t.Helper()
@@ -55,7 +54,7 @@ func TestRequestLimits(t *testing.T) {
 	resp, body := send(post("/v1/send", key, "Content-Length: 100001"), large)
 	check("body one byte too long", resp, body, 413, "100000")
 	resp, body = send(post("/v1/send", key, "Content-Length: 99999999999"), large)
-	check("body far too long", resp, body, 413, "it may have 100000 bytes, the server's --max-request-bytes, and has ")
+	check("body far too long", resp, body, 413, "the body has 99999999999 bytes; the limit is 100000 bytes (the server's --max-request-bytes)")
 	resp, body = send(post("/v1/send", key, "Transfer-Encoding: chunked"), "186a1\r\n"+large+"\r\n0\r\n\r\n")
 	check("chunked body too long", resp, body, 413)
 	resp, body = send(post("/v1/send", key, "Content-Length: 100000"), large[:100_000])
@@ -65,9 +64,9 @@ func TestRequestLimits(t *testing.T) {
 	resp, body = send(post("http://x/v1/send?a=b", key, "Content-Length: 100000"), large[:100_000])
 	check("large body, absolute target", resp, body, 400, "malformed JSON")
 	resp, body = send(post("/v1/send", "hp_live_wrong", "Content-Length: 100000"), large[:100_000])
-	check("large body of a stranger", resp, body, 401, "API key")
+	check("large body with an invalid key", resp, body, 401, "API key")
 	resp, body = send(post("/v1/send", "hp_live_wrong", "Content-Length: 90"), large[:90])
-	check("small body of a stranger", resp, body, 401, "API key")
+	check("small body with an invalid key", resp, body, 401, "API key")
 	resp, body = send(post("/v1/domains", key, "Content-Length: 16385"), large[:16385])
 	check("large body where none is needed", resp, body, 413, "16384")
 	resp, body = send("GET /healthz HTTP/1.1\r\nHost: x\r\nX-A: "+strings.Repeat("a", 3000), "")
@@ -83,35 +82,34 @@ func TestRequestLimits(t *testing.T) {
 	c := s.dial()
 	defer c.Close()
 	io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost")
-	resp, body = statusOf(t, "GET /healthz", bufio.NewReader(c))
+	resp, body = readResponse(t, "GET /healthz", bufio.NewReader(c))
 	check("head too slow", resp, body, 408)
 }
 
-// A refused request is read away after its answer: its client can finish
-// writing, and is not reset before it has read.
+// The rest of a refused request is discarded, so the client can finish writing without a reset.
 func TestRefusalLingers(t *testing.T) {
 	s := startServer(t, Options{LingerTimeout: 10 * time.Second}, nil)
 	c := s.dial()
 	defer c.Close()
 	fmt.Fprintf(c, "POST /v1/domains HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n")
 	r := bufio.NewReader(c)
-	if resp, body := statusOf(t, "POST /v1/domains", r); resp.StatusCode != 413 {
+	if resp, body := readResponse(t, "POST /v1/domains", r); resp.StatusCode != 413 {
 		t.Fatalf("%d %s", resp.StatusCode, body)
 	}
 	if _, err := r.ReadByte(); err != io.EOF {
-		t.Fatalf("after the answer: %v", err)
+		t.Fatalf("after the response: %v", err)
 	}
-	// To a closed socket the first write would cause a reset, and the next fail.
+	// On a closed socket, the first write would cause a reset and the second would fail.
 	for i := range 10 {
 		if _, err := io.WriteString(c, strings.Repeat("b", 1000)); err != nil {
-			t.Fatalf("write %d after the answer: %v", i, err)
+			t.Fatalf("write %d after the response: %v", i, err)
 		}
 	}
 	c.Close()
 	eventually(t, "the connection is gone", func() bool { return s.conns.count() == 0 })
 }
 
-// The sender of a whole refused batch gets round to the answer.
+// A client can write a refused batch of maximum size and still read the response.
 func TestRefusedBatchLingers(t *testing.T) {
 	s := startServer(t, Options{LingerTimeout: 10 * time.Second}, nil)
 	const length = 16 << 20
@@ -122,20 +120,19 @@ func TestRefusedBatchLingers(t *testing.T) {
 			t.Fatalf("MiB %d: %v", i, err)
 		}
 	}
-	if resp, body := statusOf(t, "POST /v1/send/batch", bufio.NewReader(c)); resp.StatusCode != 401 {
+	if resp, body := readResponse(t, "POST /v1/send/batch", bufio.NewReader(c)); resp.StatusCode != 401 {
 		t.Errorf("%d %s", resp.StatusCode, body)
 	}
 }
 
-// What is read away is waited for as long as it comes, and not for ever.
-func TestLingerIsPutOff(t *testing.T) {
-	inner := &steady{}
+func TestLingerDeadlineIsExtendedUpToLimit(t *testing.T) {
+	inner := &endlessConn{}
 	cs := &connections{}
 	o := Options{LingerTimeout: time.Second}.withDefaults()
 	cs.init(&o)
 	c := &conn{Conn: inner, conns: cs}
 	began := time.Now()
-	l := &leftover{c: c, began: began.Add(-5 * time.Second)}
+	l := &lingerReader{c: c, began: began.Add(-5 * time.Second)}
 	l.Read(make([]byte, 10))
 	if wait := inner.deadline.Sub(began); wait < time.Second {
 		t.Errorf("after five seconds of bytes it waits %s for more", wait)
@@ -143,35 +140,35 @@ func TestLingerIsPutOff(t *testing.T) {
 	l.began = began.Add(-lingerTimeouts * time.Second)
 	l.Read(make([]byte, 10))
 	if inner.deadline.After(time.Now()) {
-		t.Error("it goes on for ever")
+		t.Error("the deadline is extended without limit")
 	}
 	cs.stop()
 	l.began = began.Add(-5 * time.Second)
 	l.Read(make([]byte, 10))
 	if inner.deadline.After(time.Now()) {
-		t.Error("it holds up the end of the server")
+		t.Error("lingering delays shutdown")
 	}
 }
 
-// A steady connection always has bytes.
-type steady struct {
+// A endlessConn always has data to read.
+type endlessConn struct {
 	net.Conn
 	deadline time.Time
 }
 
-func (c *steady) SetReadDeadline(t time.Time) error { c.deadline = t; return nil }
-func (c *steady) Read(p []byte) (int, error)        { return len(p), nil }
+func (c *endlessConn) SetReadDeadline(t time.Time) error { c.deadline = t; return nil }
+func (c *endlessConn) Read(p []byte) (int, error)        { return len(p), nil }
 
-// Connections above the bound are told so, and probes are answered.
+// Connections above the limit get a 503, except for probes.
 func TestConnectionLimit(t *testing.T) {
 	s := startServer(t, Options{Connections: 2}, nil)
 	key := s.account()
 	s.client.CloseIdleConnections()
-	eventually(t, "nobody is connected", func() bool { return s.conns.count() == 0 })
+	eventually(t, "all connections are closed", func() bool { return s.conns.count() == 0 })
 	ask := func(c net.Conn, path string) (*http.Response, string) {
 		t.Helper()
 		fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path)
-		return statusOf(t, "GET "+path, bufio.NewReader(c))
+		return readResponse(t, "GET "+path, bufio.NewReader(c))
 	}
 	held := []net.Conn{s.busyConn(key), s.busyConn(key)}
 	for _, path := range []string{"/v1/openapi.json", "/v1/send", "/nowhere"} {
@@ -184,7 +181,7 @@ func TestConnectionLimit(t *testing.T) {
 		c.Close()
 	}
 	large := s.head("/v1/send", key, "Content-Length: 1000000")
-	if resp, body := statusOf(t, "POST /v1/send", bufio.NewReader(large)); resp.StatusCode != 503 || !strings.Contains(body, "connections") {
+	if resp, body := readResponse(t, "POST /v1/send", bufio.NewReader(large)); resp.StatusCode != 503 || !strings.Contains(body, "connections") {
 		t.Errorf("a large body: %d %s", resp.StatusCode, body)
 	}
 	large.Close()
@@ -201,19 +198,18 @@ func TestConnectionLimit(t *testing.T) {
 		t.Errorf("%d refused", n)
 	}
 	held[0].Close()
-	eventually(t, "a place is free", func() bool { return s.conns.count() == 1 })
+	eventually(t, "a slot is free", func() bool { return s.conns.count() == 1 })
 	s.do("GET", "/v1/openapi.json", "", "").want(200)
 }
 
-// Connections above the bound that say nothing take no probe's place.
-func TestProbesFindAPlace(t *testing.T) {
+func TestSilentConnectionsDoNotBlockProbes(t *testing.T) {
 	s := startServer(t, Options{Connections: 1}, nil)
 	for range 1 + 5*spareConns {
 		c := s.dial()
 		defer c.Close()
 	}
-	// One that comes while the others still leave may find all places taken.
-	eventually(t, "a probe is answered", func() bool {
+	// A probe may find no slot while evicted connections are still closing.
+	eventually(t, "a probe succeeds", func() bool {
 		c := s.dial()
 		defer c.Close()
 		io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -231,8 +227,7 @@ func TestProbesFindAPlace(t *testing.T) {
 	}
 }
 
-// A listener that runs out of file descriptors for a moment goes on.
-func TestAcceptGoesOn(t *testing.T) {
+func TestAcceptRetriesWhenOutOfDescriptors(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -240,7 +235,7 @@ func TestAcceptGoesOn(t *testing.T) {
 	}
 	s.addr = inner.Addr().String()
 	served := make(chan error, 1)
-	go func() { served <- s.Serve(&exhausted{Listener: inner, failures: 3}) }()
+	go func() { served <- s.Serve(&exhaustedListener{Listener: inner, failures: 3}) }()
 	s.do("GET", "/healthz", "", "").want(200)
 	if !strings.Contains(s.log.String(), "too many open files") {
 		t.Errorf("not in the log: %s", s.log.String())
@@ -252,7 +247,7 @@ func TestAcceptGoesOn(t *testing.T) {
 	if err := <-served; err != nil {
 		t.Error(err)
 	}
-	// And one that comes too late is closed.
+	// After Shutdown, Serve closes its listener.
 	late, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -265,13 +260,13 @@ func TestAcceptGoesOn(t *testing.T) {
 	}
 }
 
-// exhausted fails its first accepts as the system does without descriptors.
-type exhausted struct {
+// exhaustedListener fails its first accepts with EMFILE.
+type exhaustedListener struct {
 	net.Listener
 	failures int
 }
 
-func (l *exhausted) Accept() (net.Conn, error) {
+func (l *exhaustedListener) Accept() (net.Conn, error) {
 	if l.failures > 0 {
 		l.failures--
 		return nil, &net.OpError{Op: "accept", Net: "tcp", Err: os.NewSyscallError("accept4", syscall.EMFILE)}
@@ -279,8 +274,7 @@ func (l *exhausted) Accept() (net.Conn, error) {
 	return l.Listener.Accept()
 }
 
-// What one large request needed is not kept for as long as its connection lives.
-func TestLargeBuffersAreLetGo(t *testing.T) {
+func TestLargeRequestBuffersAreReleased(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	key := s.account()
 	f := func(spaces, kept int) {
@@ -303,14 +297,13 @@ func TestLargeBuffersAreLetGo(t *testing.T) {
 	f(1<<20, 0)
 }
 
-// The limits that a server has when nobody says otherwise: a send at each bound
-// is taken, and one above it is not.
+// A send at each default limit is accepted, and one above it is refused.
 func TestDefaultLimits(t *testing.T) {
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.LogSegmentBytes = 64 << 20 })
 	key := s.account()
 	const later = `{"target":"http://127.0.0.1:9999/","delay_ms":3600000`
 	send := func(members string) string { return later + members + "}" }
-	members := func(format string, n int) string { // n of them, with commas between
+	members := func(format string, n int) string { // n members, comma-separated
 		var b strings.Builder
 		for i := range n {
 			if i > 0 {
@@ -326,9 +319,9 @@ func TestDefaultLimits(t *testing.T) {
 	}
 	for _, c := range []struct {
 		what   string
-		most   int
+		limit  int
 		body   func(n int) string
-		status int // above
+		status int // above the limit
 	}{
 		{"headers", 64, func(n int) string { return send(`,"headers":{` + members(`"X-%d":"v"`, n) + `}`) }, 400},
 		{"bytes of headers", 16 << 10, func(n int) string { return send(`,"headers":{"X-A":"` + text(n-len("X-A")) + `"}`) }, 400},
@@ -341,11 +334,11 @@ func TestDefaultLimits(t *testing.T) {
 		}, 400},
 		{"bytes of a request", 1 << 20, filled, 413},
 	} {
-		if a := s.do("POST", "/v1/send", key, c.body(c.most)); a.status != 202 {
-			t.Errorf("%d %s: %d %.300s, want 202", c.most, c.what, a.status, a.body)
+		if a := s.do("POST", "/v1/send", key, c.body(c.limit)); a.status != 202 {
+			t.Errorf("%d %s: %d %.300s, want 202", c.limit, c.what, a.status, a.body)
 		}
-		if a := s.do("POST", "/v1/send", key, c.body(c.most+1)); a.status != c.status {
-			t.Errorf("%d %s, one too many: %d %.300s, want %d", c.most+1, c.what, a.status, a.body, c.status)
+		if a := s.do("POST", "/v1/send", key, c.body(c.limit+1)); a.status != c.status {
+			t.Errorf("%d %s, one too many: %d %.300s, want %d", c.limit+1, c.what, a.status, a.body, c.status)
 		}
 	}
 	list := func() int { return len(s.do("GET", "/v1/deliveries?limit=100", key, "").want(200)["data"].([]any)) }
@@ -354,7 +347,7 @@ func TestDefaultLimits(t *testing.T) {
 	}
 
 	other := s.account() // for the batches
-	batch := func(status int, body string, headers ...string) *answer {
+	batch := func(status int, body string, headers ...string) *response {
 		t.Helper()
 		a := s.do("POST", "/v1/send/batch", other, body, headers...)
 		if a.status != status {
@@ -377,7 +370,7 @@ func TestDefaultLimits(t *testing.T) {
 	batch(202, send("")+strings.Repeat("\n", 16<<20-len(send(""))), lines)
 	body, headers := batchOf(true, strings.Split(strings.Repeat(send("")+"\n", 10_000), "\n")[:10_000]...)
 	if n := strings.Count(batch(202, body, headers...).body, `"status":"queued"`); n != 10_000 {
-		t.Errorf("%d of the 10,000 sends of a batch were taken", n)
+		t.Errorf("%d of the 10,000 sends of a batch were accepted", n)
 	}
 	// An item has the bound of a single send.
 	items := results(t, batch(202, filled(1<<20)+"\n"+filled(1<<20+1)+"\n", lines).want(202))
@@ -386,8 +379,7 @@ func TestDefaultLimits(t *testing.T) {
 	}
 }
 
-// A send that the engine has no room for is answered 503 with the time to come
-// back, and nothing of it was accepted.
+// An overloaded engine causes a 503 with Retry-After, and the send is not stored.
 func TestOverloadedSendsAreNotAccepted(t *testing.T) {
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -401,14 +393,14 @@ func TestOverloadedSendsAreNotAccepted(t *testing.T) {
 		o.LogSegmentBytes = 512 << 10
 	})
 	key := s.account()
-	noise := make([]byte, 12<<10) // which the log cannot make shorter
+	noise := make([]byte, 12<<10) // incompressible
 	if _, err := rand.Read(noise); err != nil {
 		t.Fatal(err)
 	}
 	body := `{"target":"http://127.0.0.1:9999/","delay_ms":3600000,"body":"` + base64.StdEncoding.EncodeToString(noise) + `"}`
 	full.Store(true)
 	taken := 0
-	var a *answer
+	var a *response
 	for a = s.do("POST", "/v1/send", key, body); a.status == 202 && taken < 1000; a = s.do("POST", "/v1/send", key, body) {
 		taken++
 	}
@@ -428,6 +420,6 @@ func TestOverloadedSendsAreNotAccepted(t *testing.T) {
 		next = page["next_cursor"]
 	}
 	if listed != taken {
-		t.Errorf("%d deliveries are listed, and %d sends were answered 202", listed, taken)
+		t.Errorf("%d deliveries are listed, and %d sends got 202", listed, taken)
 	}
 }

@@ -11,7 +11,7 @@ import (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	if flag.Lookup("test.bench").Value.String() != "" {
-		os.Exit(m.Run()) // fasthttp's client in benchmarks has goroutines that nobody can wait for
+		os.Exit(m.Run()) // fasthttp's client leaves goroutines that cannot be awaited
 	}
 	goleak.VerifyTestMain(m,
 		// fasthttp formats the Date header once a second, for the whole process.

@@ -12,17 +12,16 @@ import (
 	"github.com/harepost/harepost/internal/metricdoc"
 )
 
-// codes are the statuses an answer of ours can have. One that is not here is
-// counted as "other", so that the number of series is fixed at start.
+// codes lists the status codes of the API. Any other is counted as "other", which fixes the number
+// of series at startup.
 var codes = []int{200, 201, 202, 204, 304, 400, 401, 403, 404, 405, 408, 409, 413, 415, 429, 431, 500, 503, 507}
 
-// latencyBounds go from the cost of a read in memory to the longest lookup, in
-// seconds.
+// latencyBounds are histogram buckets in seconds, from an in-memory read to the slowest lookup.
 var latencyBounds = []float64{
 	.00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10,
 }
 
-// apiMetrics are the API's own part of the metrics page.
+// apiMetrics holds the metrics of the API itself.
 type apiMetrics struct {
 	set     *metrics.Set
 	unknown *routeMetrics // unknown paths and requests that could not be read
@@ -32,7 +31,7 @@ type apiMetrics struct {
 	building sync.Mutex
 }
 
-// routeMetrics count the answers of one route.
+// routeMetrics count the responses of one route.
 type routeMetrics struct {
 	codes   [600]*metrics.Counter
 	latency *metrics.PrometheusHistogram
@@ -70,7 +69,7 @@ func (m *apiMetrics) newRoute(path string) *routeMetrics {
 	return rm
 }
 
-// observe counts one answer; r is nil for an unknown path.
+// observe counts one response; r is nil for an unknown path.
 func (m *apiMetrics) observe(r *route, code int, took time.Duration) {
 	rm := m.unknown
 	if r != nil {
@@ -83,7 +82,7 @@ func (m *apiMetrics) observe(r *route, code int, took time.Duration) {
 	rm.latency.Update(took.Seconds())
 }
 
-// writeMetrics is GET /metrics.
+// writeMetrics handles GET /metrics.
 func (s *Server) writeMetrics(c *call) error {
 	s.metrics.building.Lock()
 	defer s.metrics.building.Unlock()

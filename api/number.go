@@ -2,9 +2,8 @@ package api
 
 import "math"
 
-// parseWhole reads a JSON number exactly, without a detour through float64.
-// It reports false when the value is not whole. A value beyond int64 is
-// saturated: the callers clamp or compare, for which that is as good.
+// parseWhole parses a valid JSON number exactly, without float64, and reports whether it is whole.
+// Values beyond int64 saturate, which suffices because callers only clamp or compare them.
 //
 // The forms 5, 5.0, 50e-1 and 0.5e1 are all the same number, five.
 func parseWhole(num []byte) (n int64, whole bool) {

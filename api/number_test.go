@@ -18,7 +18,7 @@ func TestParseWhole(t *testing.T) {
 	fraction := func(text string) {
 		t.Helper()
 		if got, ok := parseWhole([]byte(text)); ok {
-			t.Errorf("%s: taken for the whole number %d", text, got)
+			t.Errorf("%s: parsed as the whole number %d", text, got)
 		}
 	}
 	whole("0", 0)
@@ -47,7 +47,7 @@ func TestParseWhole(t *testing.T) {
 	fraction("99999999999999999999999.5")
 }
 
-// Every spelling of a number means what exact arithmetic says it means.
+// parseWhole agrees with math/big for every notation.
 func TestParseWholeAgainstBig(t *testing.T) {
 	number := rapid.StringMatching(`-?(0|[1-9][0-9]{0,24})(\.[0-9]{1,6})?([eE][+-]?[0-9]{1,2})?`)
 	rapid.Check(t, func(t *rapid.T) {

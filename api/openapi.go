@@ -9,23 +9,22 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// openAPI describes every route. Tests hold that it has each of them, and that
-// every answer they see is as it says.
+// openAPI is the OpenAPI document. Tests check that it covers every route and matches every
+// response.
 //
 //go:embed openapi.json
 var openAPI []byte
 
-// openAPITag changes with the document. It is strong: there is one encoding.
+// openAPITag is the document's ETag. It is strong because there is only one encoding.
 var openAPITag = func() string {
 	sum := sha256.Sum256(openAPI)
 	return `"` + hex.EncodeToString(sum[:8]) + `"`
 }()
 
-// OpenAPI is the document of GET /v1/openapi.json. The caller must not change
-// it.
+// OpenAPI returns the document served at /v1/openapi.json. The caller must not modify it.
 func OpenAPI() []byte { return openAPI }
 
-// getOpenAPI is GET /v1/openapi.json: 200, or 304 to who has it already.
+// getOpenAPI handles GET /v1/openapi.json, with support for If-None-Match.
 func (s *Server) getOpenAPI(c *call) error {
 	h := &c.http.Response.Header
 	h.Set(fasthttp.HeaderETag, openAPITag)

@@ -16,7 +16,7 @@ import (
 
 // The document has every route with its methods, and no other.
 func TestOpenAPIHasEveryRoute(t *testing.T) {
-	c, err := theDocument()
+	c, err := openAPIChecker()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,22 +37,22 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 	}
 }
 
-// unbounded are the values that the document sets no bound, and why: a bound
-// that the server does not hold would be worse than none.
+// unbounded lists the values without a documented bound, with the reason. A bound that the server
+// does not enforce would be worse than none.
 var unbounded = func() map[string]string {
 	all := map[string]string{}
 	for why, places := range map[string][]string{
-		"clamped, never refused":                      {"Policy.max_attempts", "Policy.base_delay_ms", "Policy.max_delay_ms", "Policy.timeout_ms", "parameters.Limit"},
-		"replaced when it is not fit, never refused":  {"parameters.RequestID"},
-		"longer than there can be matches nothing":    {"Filter.target", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
-		"bounded with its request, as the flags have": {"Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
-		"as many as the account has deliveries":       {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "Destination.pending", "Destination.in_flight", "Destination.limit"},
-		"as many as a host has ports in use":          {"DestinationPage.data"},
-		"as many as the account has called":           {"DestinationURLs.more"},
-		"measured":                                    {"Attempt.latency_ms", "Timing.dns_ms", "Timing.connect_ms", "Timing.tls_ms", "Timing.first_byte_ms", "Destination.pace", "Destination.oldest_due_age_seconds", "Destination.p50_ms", "Destination.p99_ms", "NodeStanding.leader_contact_ms", "ClusterStatus.leader_contact_ms", "ClusterNode.contact_ms"},
-		"as long as there are entries, or elections":  {"NodeStanding.term", "NodeStanding.commit_index", "NodeStanding.applied_index", "NodeStanding.lag_entries", "ClusterStatus.term", "ClusterStatus.commit_index", "ClusterStatus.applied_index", "ClusterStatus.lag_entries", "ClusterStatus.last_index", "ClusterStatus.snapshot_index", "ClusterSnapshot.index", "ClusterNode.lag_entries", "ClusterNode.lag_bytes"},
-		"words for people":                            {"Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
-		"a page or a stream, not a value":             {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
+		"clamped, never refused":                {"Policy.max_attempts", "Policy.base_delay_ms", "Policy.max_delay_ms", "Policy.timeout_ms", "parameters.Limit"},
+		"replaced when invalid, never refused":  {"parameters.RequestID"},
+		"an overlong value matches nothing":     {"Filter.target", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
+		"limited by the request size":           {"Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
+		"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "Destination.pending", "Destination.in_flight", "Destination.limit"},
+		"as many as a host has ports in use":    {"DestinationPage.data"},
+		"as many as the account has called":     {"DestinationURLs.more"},
+		"measured":                              {"Attempt.latency_ms", "Timing.dns_ms", "Timing.connect_ms", "Timing.tls_ms", "Timing.first_byte_ms", "Destination.pace", "Destination.oldest_due_age_seconds", "Destination.p50_ms", "Destination.p99_ms", "NodeStanding.leader_contact_ms", "ClusterStatus.leader_contact_ms", "ClusterNode.contact_ms"},
+		"grows with entries or elections":       {"NodeStanding.term", "NodeStanding.commit_index", "NodeStanding.applied_index", "NodeStanding.lag_entries", "ClusterStatus.term", "ClusterStatus.commit_index", "ClusterStatus.applied_index", "ClusterStatus.lag_entries", "ClusterStatus.last_index", "ClusterStatus.snapshot_index", "ClusterSnapshot.index", "ClusterNode.lag_entries", "ClusterNode.lag_bytes"},
+		"human-readable text":                   {"Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
+		"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
 	} {
 		for _, place := range places {
 			all[place] = why
@@ -61,10 +61,10 @@ var unbounded = func() map[string]string {
 	return all
 }()
 
-// Every operation, parameter, header, field and content is described, bounded
-// and has an example that is as it should be.
+// Every operation, parameter, header, field and content has a description, bounds and a valid
+// example.
 func TestOpenAPIIsComplete(t *testing.T) {
-	c, err := theDocument()
+	c, err := openAPIChecker()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestOpenAPIIsComplete(t *testing.T) {
 	}
 }
 
-// The document's numbers are the code's.
+// The documented limits match the code.
 func TestDocumentedBounds(t *testing.T) {
 	var doc struct {
 		Components struct{ Schemas map[string]any }
@@ -137,22 +137,20 @@ func TestOpenAPIRoute(t *testing.T) {
 	}
 }
 
-// A tour makes every answer that the document promises.
+// A tour provokes every documented response.
 type tour struct {
 	t    testing.TB
 	left map[string]bool // "METHOD /path status" that was not seen yet
 }
 
-// saw notes an answer, which has been held against the document; path is as
-// documented.
+// saw records a response that has been checked. path is the documented template.
 func (r *tour) saw(method, path string, status int) {
 	delete(r.left, fmt.Sprintf("%s %s %d", method, path, status))
 }
 
-// Every status that any operation documents is answered by it in this test, as
-// documented.
-func TestEveryDocumentedAnswer(t *testing.T) {
-	c, err := theDocument()
+// Every documented status of every operation can occur, and matches the document.
+func TestEveryDocumentedResponse(t *testing.T) {
+	c, err := openAPIChecker()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,11 +165,11 @@ func TestEveryDocumentedAnswer(t *testing.T) {
 	r.particular()
 	r.duringUpgrade()
 	for _, missing := range slices.Sorted(maps.Keys(r.left)) {
-		t.Errorf("never answered: %s", missing)
+		t.Errorf("never returned: %s", missing)
 	}
 }
 
-// general makes the errors that every operation can have.
+// general provokes the errors that every operation can return.
 func (r *tour) general(operations []string) {
 	s := startServer(r.t, Options{ReadTimeout: 50 * time.Millisecond, ReadBufferBytes: 2048}, nil)
 	full := startServer(r.t, Options{Connections: 1, ReadTimeout: 50 * time.Millisecond}, nil)
@@ -193,19 +191,19 @@ func (r *tour) general(operations []string) {
 			conn := s.dial()
 			defer conn.Close()
 			go io.WriteString(conn, line+rest) // fails when refused early
-			resp, _ := statusOf(r.t, line, bufio.NewReader(conn))
+			resp, _ := readResponse(r.t, line, bufio.NewReader(conn))
 			r.saw(method, path, resp.StatusCode)
 		}
 		const head = " HTTP/1.1\r\nHost: x\r\n"
 		try(s, head+" folded: line\r\n\r\n")                      // 400
 		try(s, head+"\r\n")                                       // 401
 		try(s, head+"Content-Length: 5\r\n\r\n{")                 // 408
-		try(s, head+"Content-Length: 99999\r\n\r\n{")             // 413, of a large body 401
+		try(s, head+"Content-Length: 99999\r\n\r\n{")             // 413, or 401 on routes for large bodies
 		try(s, head+"Content-Encoding: gzip\r\n\r\n")             // 415
 		try(s, head+"X-A: "+strings.Repeat("a", 3000)+"\r\n\r\n") // 431
 		try(broken, head+"\r\n")                                  // 500
 		if full.routes[path] != nil && full.routes[path].probe {
-			try(full, head) // 503: one that does not come
+			try(full, head) // 503: the probe never completes
 		} else {
 			try(full, head+"\r\n") // 503
 		}
@@ -217,7 +215,7 @@ func (r *tour) general(operations []string) {
 
 // ask makes one request, and expects one status. A path's query is not part of
 // the operation.
-func (r *tour) ask(s *testServer, status int, method, path, param, key, body string, headers ...string) *answer {
+func (r *tour) ask(s *testServer, status int, method, path, param, key, body string, headers ...string) *response {
 	r.t.Helper()
 	target := strings.NewReplacer("{id}", param, "{domain}", param, "{host}", param).Replace(path)
 	a := s.do(method, target, key, body, headers...)
@@ -232,14 +230,14 @@ func (r *tour) ask(s *testServer, status int, method, path, param, key, body str
 	return a
 }
 
-// particular makes the errors that only some operations have.
+// particular provokes the errors that only some operations return.
 func (r *tour) particular() {
 	s := startServer(r.t, Options{RequestBytes: 50_000}, func(o *engine.Options) { o.RatePerMinute = 1 })
 	key := s.account()
 	r.ask(s, 413, "POST", "/v1/send", "", key, strings.Repeat(" ", 50_001))
 	r.ask(s, 413, "POST", "/v1/send/batch", "", key, "["+strings.Repeat("1,", 10_000)+"1]")
 	r.ask(s, 403, "POST", "/v1/send", "", key, `{"target":"https://your-app.com/"}`)
-	s.verified(key, "your-app.com")
+	s.addVerifiedDomain(key, "your-app.com")
 	r.ask(s, 409, "POST", "/v1/domains/verify", "", key, s.addedDomain(key, "other-app.com"))
 	r.ask(s, 404, "POST", "/v1/domains/verify", "", key, `{"domain":"never.example"}`)
 	r.ask(s, 404, "GET", "/v1/domains/{domain}", "never.example", key, "")
@@ -257,12 +255,12 @@ func (r *tour) particular() {
 	r.refusedBackup(s, closed)
 	r.refusedCluster(s, closed)
 	r.refusedStorage()
-	made := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
-	s.do("PATCH", "/v1/accounts/"+made["account_id"].(string), adminToken, `{"suspended":true}`).want(200)
-	r.ask(s, 403, "POST", "/v1/send/batch", "", made["api_key"].(string), "[]")
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
+	s.do("PATCH", "/v1/accounts/"+created["account_id"].(string), adminToken, `{"suspended":true}`).want(200)
+	r.ask(s, 403, "POST", "/v1/send/batch", "", created["api_key"].(string), "[]")
 }
 
-// refusedStorage has a server whose limit is below what its log takes.
+// refusedStorage provokes 507 with a data limit below the size of the log.
 func (r *tour) refusedStorage() {
 	s := startServer(r.t, Options{Dev: true}, func(o *engine.Options) { o.MaxDataBytes = 1 })
 	key := s.account()

@@ -9,8 +9,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// The admin token is the API key of the operator's account, where there is one, and
-// of no other.
+// The admin token is an API key of the operator's account only, and only if that account exists.
 func TestAdminTokenOpensTheOperatorsAccount(t *testing.T) {
 	without := startServer(t, Options{}, nil)
 	without.do("GET", "/v1/deliveries", adminToken, "").refused(401)

@@ -9,80 +9,76 @@ import (
 	"time"
 )
 
-// smallBodyBytes is how much body is read before the caller has proved who
-// it is, and on routes that never need more.
+// smallBodyBytes is the largest body that needs no reservation. It is also the limit for
+// unauthenticated requests and for routes that take no large bodies.
 const smallBodyBytes = 16 << 10
 
-// keptBytes is how large a buffer may have grown and still be kept for the next
-// request of its connection. fasthttp keeps the largest that a connection ever
-// needed, idle or not: Connections * RequestBytes in the end. What is let go is
-// what bodies have counted.
+// keptBytes is the largest buffer that a connection keeps between requests. By default fasthttp
+// keeps the largest buffer that a connection ever needed, which no budget would count.
 const keptBytes = smallBodyBytes
 
-// Options configure a Server. A zero field means the default beside it.
+// Options configure a Server. A zero field selects the default at the end of its comment.
 type Options struct {
-	// Version is this server's, as backups name it.
+	// Version is the server's version, shown in backups and the cluster status.
 	Version string
 
-	// AdminToken is the bearer token of the routes of accounts. Without it
-	// they are closed, but for POST with OpenSignup.
+	// AdminToken is the bearer token for the admin routes. If it is empty, they are disabled,
+	// except for POST /v1/accounts with OpenSignup.
 	AdminToken string
 	OpenSignup bool // anyone may create an account, without a token
 
 	// TrustedAccounts makes new accounts trusted, see engine.Account.
 	TrustedAccounts bool
 
-	AllowHTTPTargets bool // http targets are accepted beside https ones
-	Dev              bool // http and IP literals are accepted for loopback targets, and localhost is a host
+	AllowHTTPTargets bool // accept http targets as well as https
+	Dev              bool // accept localhost and loopback addresses as targets, also over http
 
 	RequestBytes         int           // body of one request; 1 MiB
 	BatchSends           int           // sends of one batch; 10,000
 	BatchBytes           int           // body of one batch; 16 MiB, or RequestBytes if that is more
-	BodyBytes            int64         // bodies above 16 KiB in memory at once, the next is answered 503; 256 MiB, or AccountBodyBytes if that is more
-	AccountBodyBytes     int64         // those of one account; a quarter of BodyBytes, or the largest body if that is more
-	BodyBytesPerSecond   int           // least rate at which such a body has to arrive; 256 KiB
-	Headers              int           // members of a send's headers; 64
-	HeadersBytes         int           // names and values of them together; 16 KiB
+	BodyBytes            int64         // total of bodies above 16 KiB in memory, beyond which requests get 503; max(256 MiB, AccountBodyBytes)
+	AccountBodyBytes     int64         // one account's share of BodyBytes; a quarter, but at least the largest body
+	BodyBytesPerSecond   int           // minimum upload rate of such a body; 256 KiB
+	Headers              int           // headers of one send; 64
+	HeadersBytes         int           // total size of their names and values; 16 KiB
 	URLChars             int           // target; 2048
 	MetadataBytes        int           // metadata as written; 16 KiB, or RequestBytes if that is less
 	IdempotencyKeyChars  int           // idempotency_key; 255
 	Labels               int           // labels of one send; 8
 	LabelChars           int           // one label; 64
-	Warnings             int           // warnings in one answer, the rest is counted; 16
+	Warnings             int           // warnings listed in one response; 16
 	PrivateNames         []string      // host name suffixes that are refused as targets; DefaultPrivateNames
-	MaxDelay             time.Duration // how far ahead delay_ms and not_before may lie; 365 days
+	MaxDelay             time.Duration // how far in the future delay_ms and not_before may be; 365 days
 	OverloadedRetryAfter time.Duration // Retry-After of a 503; 1 s
 
 	Connections     int           // open connections, the next displaces an idle one or gets 503; 4096
-	ReadBufferBytes int           // per active connection, and the most a request's head may have; 8 KiB
+	ReadBufferBytes int           // read buffer per connection, which limits the size of request headers; 8 KiB
 	ReadTimeout     time.Duration // from a request's first byte to its last; 30 s
-	WriteTimeout    time.Duration // to write an answer; 30 s
+	WriteTimeout    time.Duration // to write a response; 30 s
 	IdleTimeout     time.Duration // between requests of a connection; 75 s
-	RequestsPerConn int           // then the connection is closed; 0 is no bound
-	LingerTimeout   time.Duration // how long a refused request is still read so that its answer arrives; 500 ms
+	RequestsPerConn int           // requests before a connection is closed; unlimited
+	LingerTimeout   time.Duration // how long a refused request is still read so that its response arrives; 500 ms
 
-	AddressConnections int   // as Connections, for one IPv4 address or IPv6 /64; 0 is no bound
+	AddressConnections int   // like Connections, per IPv4 address or IPv6 /64; unlimited
 	SpareConnections   int   // connections above the limits, for probes and the 503; twice as many may be open; 64
 	ResponseBytes      int64 // responses above 16 KiB in memory, a quarter for one account; further requests wait, then get 503; 64 MiB
 
-	// Cluster is the cluster that this node is part of, and NodeID its id there;
-	// nil for a server that runs alone.
+	// Cluster is this node's cluster and NodeID its id. Both are unset on a standalone server.
 	Cluster        Cluster
 	NodeID         string
-	LeaderPatience time.Duration // how long a request waits for a node that leads; 1 s
-	LeaderWaiters  int           // requests that wait so, the next is answered 503; 1024
-	ProxyTimeout   time.Duration // for the node that leads to answer what is handed on; 30 s
-	ReadyLag       uint64        // entries that a node may be behind and be ready; 1000
+	LeaderPatience time.Duration // how long a request waits for a leader; 1 s
+	LeaderWaiters  int           // requests waiting for a leader, beyond which they get 503; 1024
+	ProxyTimeout   time.Duration // time for the leader to respond to a forwarded request; 30 s
+	ReadyLag       uint64        // entries that a ready node may be behind; 1000
 
-	// Metrics writes what else belongs on GET /metrics, in Prometheus text
-	// format; nil writes nothing. It runs on the request's goroutine.
+	// Metrics, if set, writes additional metrics for GET /metrics in Prometheus text format. It
+	// runs on the request's goroutine.
 	Metrics func(io.Writer)
 	Logger  *slog.Logger // slog.Default()
 }
 
-// DefaultPrivateNames are the suffixes that mean "my own network" by standard
-// or by habit. Addresses are checked whatever the name; this only makes the
-// mistake visible early.
+// DefaultPrivateNames lists the suffixes that denote private networks by standard or convention.
+// Addresses are checked regardless of the name; this list only reports the mistake earlier.
 var DefaultPrivateNames = []string{"localhost", "local", "internal", "svc", "cluster.local"}
 
 func (o Options) withDefaults() Options {
@@ -126,7 +122,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// bodyDefaults gives every account room for one body of the largest size.
+// bodyDefaults sets the body budgets so that an account can send at least one body of maximum size.
 func (o *Options) bodyDefaults() {
 	largest := int64(max(o.RequestBytes, o.BatchBytes))
 	if o.BodyBytes == 0 {
@@ -182,11 +178,11 @@ func (o Options) validate() error {
 	case o.BodyBytes < o.AccountBodyBytes:
 		return fmt.Errorf("api: BodyBytes (%d) is below AccountBodyBytes (%d)", o.BodyBytes, o.AccountBodyBytes)
 	case (o.Cluster == nil) != (o.NodeID == ""):
-		return errors.New("api: Cluster and NodeID belong together")
+		return errors.New("api: Cluster and NodeID must be set together")
 	case o.ReadBufferBytes < 1024:
-		return fmt.Errorf("api: ReadBufferBytes is %d, a request's head needs 1024", o.ReadBufferBytes)
+		return fmt.Errorf("api: ReadBufferBytes is %d; it must be at least 1024", o.ReadBufferBytes)
 	case o.AdminToken != strings.TrimSpace(o.AdminToken):
-		return errors.New("api: AdminToken has white space around it, a header cannot carry that")
+		return errors.New("api: AdminToken must not start or end with white space")
 	}
 	return nil
 }

@@ -2,11 +2,11 @@ package api
 
 import "strconv"
 
-// orderingKeyChars bounds an ordering key. It is kept with every delivery.
+// orderingKeyChars is the maximum length of an ordering key, which is stored with each delivery.
 const orderingKeyChars = 255
 
-// failure reads what is to become of the others of a key if this one ends dead.
-func (r *sendRequest) failure() error {
+// readOnFailure reads on_failure, which decides whether a dead letter blocks its ordering key.
+func (r *sendRequest) readOnFailure() error {
 	v, given, err := r.str("on_failure")
 	if err != nil || !given {
 		return err
@@ -18,14 +18,14 @@ func (r *sendRequest) failure() error {
 	default:
 		return invalid("on_failure", quoted(v), "block or skip")
 	}
-	r.onFailure = true
+	r.hasOnFailure = true
 	return nil
 }
 
-// ordering checks ordering_key, and that on_failure has one to speak of.
-func (r *sendRequest) ordering() error {
-	if !r.ordered {
-		if r.onFailure {
+// checkOrdering validates ordering_key, which on_failure requires.
+func (r *sendRequest) checkOrdering() error {
+	if !r.hasOrderingKey {
+		if r.hasOnFailure {
 			return refused("on_failure", "it says what a failure means for others with the same ordering_key, and there is none")
 		}
 		return nil

@@ -31,8 +31,8 @@ func TestSendOrdering(t *testing.T) {
 	mustRefuse(t, with(`"on_failure":"skip","ordering_key":null`), "on_failure", "ordering_key")
 }
 
-// The sends of a batch go out in its order, a dead letter holds its key, and
-// look-ups, lists and jobs know the key.
+// A batch is delivered in order, a dead letter blocks its key, and lookups, lists and jobs show the
+// key.
 func TestOrderingIsShown(t *testing.T) {
 	s, key := startDev(t)
 	bad, good := startReceiver(t, 404), startReceiver(t, 200)
@@ -50,7 +50,7 @@ func TestOrderingIsShown(t *testing.T) {
 		if i == 2 {
 			continue
 		}
-		d := s.settled(key, ids[i])
+		d := s.awaitFinal(key, ids[i])
 		if got, _ := d["on_failure"].(string); got != want || (want != "") != (d["ordering_key"] == "k") || d["waiting_for"] != nil {
 			t.Errorf("send %d: %v", i, d)
 		}
@@ -72,7 +72,7 @@ func TestOrderingIsShown(t *testing.T) {
 	if f := job["filter"].(map[string]any); f["ordering_key"] != "k" {
 		t.Errorf("the job's filter: %v", f)
 	}
-	if d := s.settled(key, ids[2]); d["status"] != "delivered" || d["waiting_for"] != nil {
+	if d := s.awaitFinal(key, ids[2]); d["status"] != "delivered" || d["waiting_for"] != nil {
 		t.Errorf("after the purge: %v", d)
 	}
 }

@@ -13,32 +13,29 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// In a cluster the node that leads answers. Others hand requests on to it:
+// In a cluster, the leader handles requests. A follower forwards them over the cluster port,
+// unchanged except for hop-by-hop headers. If no leader is known, it waits briefly and then
+// responds with 503.
 //
-//	client ──► follower ──── cluster port ────► leader
-//	             │  as the client sent it         │ answers, or says that it
-//	             │  but for what is about the     │ does not lead (any more);
-//	             ▼  connection                    ▼ it never hands on
-//	          no leader yet: waits for one      503
-//
-// A request is sent to a second node only if no other has acted on it.
+// A forwarded request is never forwarded again: a node that has lost leadership reports that to the
+// follower. A request is retried on another node only if no node has acted on it.
 
 const (
-	headerNode         = "X-Harepost-Node"          // who answered
-	headerNotLeading   = "X-Harepost-Not-Leading"   // between nodes: nothing was done, ask who leads
-	headerHandedOn     = "X-Harepost-Handed-On"     // between nodes: it is a client's request
-	headerAppliedIndex = "X-Harepost-Applied-Index" // of a stale read: what the node's state had
-	headerAge          = "X-Harepost-Age-Ms"        // of a stale read: since the node heard of the leader
+	headerNode         = "X-Harepost-Node"          // the node that handled the request
+	headerNotLeading   = "X-Harepost-Not-Leading"   // between nodes: nothing was done, retry on the leader
+	headerForwarded    = "X-Harepost-Handed-On"     // between nodes: marks a forwarded client request
+	headerAppliedIndex = "X-Harepost-Applied-Index" // stale reads: the node's applied index
+	headerAge          = "X-Harepost-Age-Ms"        // stale reads: time since contact with the leader
 )
 
-// headersOfConnection are about one connection, and not handed on.
-var headersOfConnection = []string{
+// hopByHopHeaders apply to a single connection and are not forwarded.
+var hopByHopHeaders = []string{
 	fasthttp.HeaderConnection, "Keep-Alive", fasthttp.HeaderTE, fasthttp.HeaderTrailer, fasthttp.HeaderTransferEncoding,
 	fasthttp.HeaderUpgrade, fasthttp.HeaderExpect, "Proxy-Connection", "Proxy-Authorization", "Proxy-Authenticate",
 }
 
-// strangers own the large bodies of requests whose key a follower does not know:
-// the leader may, since the follower is behind. There is no account with this id.
+// strangers is the pseudo-account for requests without a known key. A lagging follower charges
+// their large bodies to it, because the leader may know the key.
 const strangers engine.AccountID = 0
 
 var (
@@ -51,7 +48,7 @@ var (
 	errNoLeader = &problem{
 		status:     fasthttp.StatusServiceUnavailable,
 		message:    "no node leads",
-		detail:     "nothing was done; the nodes are electing one, or there are too few of them: try again",
+		detail:     "nothing was done; an election is in progress or too few nodes are reachable: try again",
 		retryAfter: time.Second,
 	}
 	errWaiters = &problem{
@@ -60,12 +57,11 @@ var (
 		detail:     "nothing was done, and too many requests wait for a leader: try again",
 		retryAfter: time.Second,
 	}
-	// errUncertain takes the place of an answer that may be older than what another
-	// node has answered since.
+	// errUncertain replaces a response that a new leader may have made stale.
 	errUncertain = &problem{
 		status:     fasthttp.StatusServiceUnavailable,
 		message:    "this node may not lead any more",
-		detail:     "what it has to say may be out of date, and nothing was changed; try again",
+		detail:     "this node's data may be out of date, and nothing was changed; try again",
 		retryAfter: time.Second,
 	}
 	errNotClustered = &problem{
@@ -75,35 +71,35 @@ var (
 	}
 )
 
-// sayWhyEvery is how often the log tells why the leader is out of reach, as long as it is.
-const sayWhyEvery = 30 * time.Second
+// unreachableLogInterval is the minimum interval between warnings about an unreachable leader.
+const unreachableLogInterval = 30 * time.Second
 
-// unanswered is the answer to a request that another node got and did not answer.
-func unanswered(err error) *problem {
+// outcomeUnknown returns the error for a forwarded request that got no response.
+func outcomeUnknown(err error) *problem {
 	return &problem{
 		status:  fasthttp.StatusServiceUnavailable,
 		message: "outcome unknown",
-		detail: "the node that leads got the request and did not answer: it may have been accepted; " +
-			"repeat a send with the same idempotency key, which is answered as a duplicate if it was",
+		detail: "the leader did not respond, so the request may have been accepted; " +
+			"retry a send with the same idempotency key, which prevents a second delivery",
 		retryAfter: time.Second,
 		cause:      err,
 	}
 }
 
-// A proxy hands requests on to the node that leads.
+// A proxy forwards requests to the leader.
 type proxy struct {
-	cluster  Cluster
-	patience time.Duration // for a leader to be known
-	timeout  time.Duration // for its answer
-	quiesce  time.Duration // for attempts under way, before leadership goes on
-	settle   time.Duration // for requests under way, after it
-	most     int64         // that wait for a leader
-	waiting  atomic.Int64
-	saidWhy  atomic.Int64 // Unix nanoseconds at which the log last told why the leader is out of reach
+	cluster     Cluster
+	leaderWait  time.Duration // maximum wait for a leader to be known
+	timeout     time.Duration // maximum wait for the leader's response
+	quiesce     time.Duration // maximum wait for attempts in flight before a transfer
+	settle      time.Duration // maximum wait for running requests after that
+	maxWaiting  int64         // limit on waiting
+	waiting     atomic.Int64
+	lastWarning atomic.Int64 // time of the last unreachable-leader warning, in Unix nanoseconds
 
-	running     atomic.Int64                  // handlers at work because this node leads
-	transfers   atomic.Bool                   // one is under way
-	handingOver atomic.Pointer[chan struct{}] // nil: requests need not wait for it; closed when it is over
+	running      atomic.Int64                  // handlers running on this node as the leader
+	transferring atomic.Bool                   // a leadership transfer is in progress
+	transferGate atomic.Pointer[chan struct{}] // set while a transfer blocks requests; closed when it ends
 
 	answered, notSent, unknown, noLeader, full, uncertain *metrics.Counter
 }
@@ -113,7 +109,7 @@ func newProxy(o *Options, set *metrics.Set) *proxy {
 		return set.NewCounter(`harepost_api_proxied_requests_total{outcome="` + name + `"}`)
 	}
 	p := &proxy{
-		cluster: o.Cluster, patience: o.LeaderPatience, timeout: o.ProxyTimeout, quiesce: QuiesceTime, settle: settleTime, most: int64(o.LeaderWaiters),
+		cluster: o.Cluster, leaderWait: o.LeaderPatience, timeout: o.ProxyTimeout, quiesce: QuiesceTime, settle: settleTime, maxWaiting: int64(o.LeaderWaiters),
 		answered: outcome("answered"), notSent: outcome("not_sent"), unknown: outcome("unknown"),
 		noLeader: outcome("no_leader"), full: outcome("overloaded"),
 		uncertain: set.NewCounter("harepost_api_uncertain_answers_total"),
@@ -122,8 +118,7 @@ func newProxy(o *Options, set *metrics.Set) *proxy {
 	return p
 }
 
-// readConsistency takes the parameter consistency out of the query, so that no
-// handler has to know of it.
+// readConsistency parses the consistency parameter and removes it, so that handlers do not see it.
 func (c *call) readConsistency() error {
 	if len(c.http.URI().QueryString()) == 0 {
 		return nil
@@ -139,16 +134,16 @@ func (c *call) readConsistency() error {
 	case value == "stale" && c.reads:
 		c.stale = true
 	case value == "stale":
-		return invalid("consistency", "stale", "strong, or left out, for what is not a GET")
+		return invalid("consistency", "stale", "strong or omitted, except on a GET")
 	default:
-		return invalid("consistency", strconv.Quote(clip([]byte(value))), "strong or stale")
+		return invalid("consistency", quoted([]byte(value)), "strong or stale")
 	}
 	return nil
 }
 
-// answer has the handler answer, here or on the node that leads.
-func (s *Server) answer(c *call, r *route, h handler) error {
-	here := func() error {
+// handle runs the handler on this node or forwards the request to the leader.
+func (s *Server) handle(c *call, r *route, h handler) error {
+	handleLocally := func() error {
 		if err := s.authorize(c, r.access); err != nil {
 			return err
 		}
@@ -156,92 +151,93 @@ func (s *Server) answer(c *call, r *route, h handler) error {
 	}
 	switch {
 	case s.o.Cluster == nil || r.local:
-		return here()
+		return handleLocally()
 	case c.stale:
 		st := s.o.Cluster.Standing() // before the state is read
 		header := &c.http.Response.Header
 		header.Set(headerAppliedIndex, strconv.FormatUint(st.Applied, 10))
 		header.Set(headerAge, strconv.FormatInt(st.Contact.Milliseconds(), 10))
-		return here()
+		return handleLocally()
 	}
-	return s.answerByLeader(c, here)
+	return s.handleOnLeader(c, handleLocally)
 }
 
-// answerByLeader answers with here while this node leads, else as the node does
-// that leads. It waits for there to be one.
-func (s *Server) answerByLeader(c *call, here func() error) error {
+// handleOnLeader calls handleLocally if this node is the leader, and forwards the request otherwise. It
+// waits for a leader if none is known.
+func (s *Server) handleOnLeader(c *call, handleLocally func() error) error {
 	cluster := s.o.Cluster
-	until := s.now().Add(s.proxy.patience)
-	asked := ""         // who was asked in vain, since something changed
-	var unreached error // why the request did not get there, if it did not
+	until := s.now().Add(s.proxy.leaderWait)
+	tried := ""       // the leader that was tried without success; reset when leadership changes
+	var sendErr error // why it could not be reached, or nil
 	for {
 		leader, self, changed := cluster.Leader()
-		var handedOver <-chan struct{} // nil: it is not being handed over
-		reign := cluster.Reign()
-		if reign != 0 {
-			handedOver = s.proxy.enter()
+		var transferred <-chan struct{} // nil unless a transfer blocks requests
+		term := cluster.Reign()
+		if term != 0 {
+			transferred = s.proxy.enter()
 		}
-		if reign != 0 && handedOver == nil {
-			err := here()
+		if term != 0 && transferred == nil {
+			err := handleLocally()
 			s.proxy.running.Add(-1)
 			switch {
 			case errors.Is(err, engine.ErrNotLeader): // nothing was done
-			case s.vouches(c, reign, err):
+			case s.resultIsCurrent(c, term, err):
 				return err
-			default: // what was read is not answered; who leads next may be asked soon
+			default: // the result may be stale: discard it and wait for the next leader
 				c.http.Response.Header.Del(fasthttp.HeaderCacheControl)
-				if s.proxy.await(s.ctx, changed, s.proxy.handOverEnds(), until.Sub(s.now())) != nil {
+				if s.proxy.await(s.ctx, changed, s.proxy.transferDone(), until.Sub(s.now())) != nil {
 					s.proxy.uncertain.Inc()
 					return errUncertain
 				}
-				asked, unreached = "", nil
+				tried, sendErr = "", nil
 				continue
 			}
-		} else if leader != "" && !self && leader != asked && !c.handedOn {
-			answered, err := s.proxy.ask(s.ctx, leader, c.http)
+		} else if leader != "" && !self && leader != tried && !c.forwarded {
+			answered, err := s.proxy.forward(s.ctx, leader, c.http)
 			if answered || err != nil && !errors.Is(err, ErrNotSent) {
 				return err
 			}
-			asked, unreached = leader, err
+			tried, sendErr = leader, err
 			continue
 		}
-		if c.handedOn && !self {
+		if c.forwarded && !self {
 			c.http.Response.Header.Set(headerNotLeading, "true")
 			return errNotLeading
 		}
-		if err := s.proxy.await(s.ctx, changed, handedOver, until.Sub(s.now())); err != nil {
-			if unreached != nil && leader == asked && s.ctx.Err() == nil {
-				return s.outOfReach(leader, unreached)
+		if err := s.proxy.await(s.ctx, changed, transferred, until.Sub(s.now())); err != nil {
+			if sendErr != nil && leader == tried && s.ctx.Err() == nil {
+				return s.leaderUnreachable(leader, sendErr)
 			}
 			return err
 		}
-		asked, unreached = "", nil
+		tried, sendErr = "", nil
 	}
 }
 
-// outOfReach is the answer to a request that could not be handed on to the node that leads,
-// of which this one hears all the same. The log says why, once in a while.
-func (s *Server) outOfReach(leader string, why error) *problem {
+// leaderUnreachable returns the error for a leader that is known but cannot be reached. It logs the cause
+// at most once per unreachableLogInterval.
+func (s *Server) leaderUnreachable(leader string, cause error) *problem {
 	now := s.now().UnixNano()
-	if said := s.proxy.saidWhy.Load(); now-said >= int64(sayWhyEvery) && s.proxy.saidWhy.CompareAndSwap(said, now) {
-		s.log.Warn("requests cannot be handed on to the node that leads, they are refused here", "leader", leader, "error", why)
+	if last := s.proxy.lastWarning.Load(); now-last >= int64(unreachableLogInterval) && s.proxy.lastWarning.CompareAndSwap(last, now) {
+		s.log.Warn("cannot forward requests to the leader; check the connection to its cluster port", "leader", leader, "error", cause)
 	}
 	return &problem{
 		status:     fasthttp.StatusServiceUnavailable,
 		message:    "the node that leads, " + leader + ", cannot be reached from this one",
-		detail:     "nothing was done; this node's log says why: try again, or at another node",
+		detail:     "nothing was done; try again or use another node, and see this node's log for the cause",
 		retryAfter: time.Second,
 	}
 }
 
-// vouches reports whether what a handler has answered that began in that reign is as
-// of now: no other node may have led meanwhile and known better. What has changed
-// something is so anyway.
-func (s *Server) vouches(c *call, reign uint64, err error) bool {
-	return !c.reads && !s.isRefusal(err) || s.o.Cluster.Certain() && s.o.Cluster.Reign() == reign
+// resultIsCurrent reports whether the result of a handler that started in term may be sent. Reads and
+// refusals require that this node was the only leader throughout. A committed write is always
+// current.
+func (s *Server) resultIsCurrent(c *call, term uint64, err error) bool {
+	return !c.reads && !s.isRefusal(err) || s.o.Cluster.Certain() && s.o.Cluster.Reign() == term
 }
 
-// isRefusal tells errors that may depend on what the state holds, as an unknown key.
+// isRefusal reports whether err is a 4xx. Such errors may depend on the state, as for an unknown
+// key.
 func (s *Server) isRefusal(err error) bool {
 	if err == nil {
 		return false
@@ -250,9 +246,9 @@ func (s *Server) isRefusal(err error) bool {
 	return 400 <= status && status < 500
 }
 
-// ask has a node answer that is said to lead. It reports false, without an error or with
-// one that is ErrNotSent, when no node has acted on the request, nor will.
-func (p *proxy) ask(ctx context.Context, leader string, client *fasthttp.RequestCtx) (bool, error) {
+// forward forwards a request to the leader and reports whether the leader handled it. If the result is
+// false with a nil error or ErrNotSent, no node has acted or will act on the request.
+func (p *proxy) forward(ctx context.Context, leader string, client *fasthttp.RequestCtx) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
 	req, resp := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
@@ -266,86 +262,87 @@ func (p *proxy) ask(ctx context.Context, leader string, client *fasthttp.Request
 		return false, err
 	case err != nil:
 		p.unknown.Inc()
-		return false, unanswered(err)
+		return false, outcomeUnknown(err)
 	}
 	p.answered.Inc()
-	copyAnswer(&client.Response, resp)
+	copyResponse(&client.Response, resp)
 	return true, nil
 }
 
-// enter counts a handler in that is to work because this node leads. If it is handing
-// that over, the handler is not counted, and is to wait for what is returned.
-func (p *proxy) enter() (handedOver <-chan struct{}) {
-	p.running.Add(1) // first: who hands over looks at it afterwards
-	handedOver = p.handOverEnds()
-	if handedOver != nil {
+// enter counts a handler as running and returns nil. During a leadership transfer it does not count
+// the handler, and returns a channel to wait on.
+func (p *proxy) enter() (transferred <-chan struct{}) {
+	p.running.Add(1) // increment first: transferLeadership reads it after blocking requests
+	transferred = p.transferDone()
+	if transferred != nil {
 		p.running.Add(-1)
 	}
-	return handedOver
+	return transferred
 }
 
-// handOverEnds is closed when the hand-over that goes on has ended; nil if none does.
-func (p *proxy) handOverEnds() <-chan struct{} {
-	if h := p.handingOver.Load(); h != nil {
+// transferDone returns a channel that is closed when the current transfer ends, or nil.
+func (p *proxy) transferDone() <-chan struct{} {
+	if h := p.transferGate.Load(); h != nil {
 		return *h
 	}
 	return nil
 }
 
 const (
-	// QuiesceTime is how long attempts under way may take before leadership goes on
-	// without them. Another node makes again what is not on record by then.
+	// QuiesceTime is how long a leadership transfer waits for attempts in flight. The new leader
+	// repeats any attempt that has not been recorded by then.
 	QuiesceTime = 2 * time.Second
 
-	settleTime = 500 * time.Millisecond // for requests under way, after it
+	settleTime = 500 * time.Millisecond // how long it then waits for running requests
 )
 
-// HandOver has another node lead: that with the id, or with an empty one the one that
-// is furthest. Attempts come to an end first, while sends go on. Then new requests wait,
-// and those under way are answered: what is in raft's hands when its leader changes has
-// an unknown outcome. Where it fails this node leads as before, and attempts go on.
-// One that a request has asked for already is waited for.
+// HandOver transfers leadership to the node id, or to the most up-to-date node if id is empty.
+//
+// It first lets attempts in flight finish, while still accepting sends. It then blocks new requests
+// and waits for running ones, because a write that is in raft when the leader changes has an
+// unknown outcome. If the transfer fails, this node stays the leader and resumes attempts. If
+// another transfer is in progress, HandOver waits for it first.
 func (s *Server) HandOver(ctx context.Context, id string) error {
-	again := time.NewTicker(10 * time.Millisecond)
-	defer again.Stop()
+	retry := time.NewTicker(10 * time.Millisecond)
+	defer retry.Stop()
 	for {
-		err := s.handOver(ctx, id, 0)
-		if !errors.Is(err, errHandingOver) {
+		err := s.transferLeadership(ctx, id, 0)
+		if !errors.Is(err, errTransferInProgress) {
 			return err
 		}
 		select {
-		case <-again.C:
+		case <-retry.C:
 		case <-ctx.Done():
 			return err
 		}
 	}
 }
 
-// errHandingOver is said to who wants leadership handed over while it is.
-var errHandingOver = &problem{status: fasthttp.StatusConflict, message: "refused: leadership is being handed over already"}
+var errTransferInProgress = &problem{status: fasthttp.StatusConflict, message: "refused: leadership is being handed over already"}
 
-// handOver is HandOver by so many of the requests under way themselves.
-func (s *Server) handOver(ctx context.Context, id string, own int64) error {
+// transferLeadership makes one attempt at HandOver. own is the number of running requests that belong to the
+// caller and must not be waited for.
+func (s *Server) transferLeadership(ctx context.Context, id string, own int64) error {
 	if err := s.o.Cluster.Transferable(id); err != nil {
-		return err // before anything rests
+		return err // fail before pausing any attempts
 	}
-	if !s.proxy.transfers.CompareAndSwap(false, true) {
-		return errHandingOver
+	if !s.proxy.transferring.CompareAndSwap(false, true) {
+		return errTransferInProgress
 	}
-	defer s.proxy.transfers.Store(false)
+	defer s.proxy.transferring.Store(false)
 	s.quiesce(ctx)
 	if !s.draining.Load() {
 		defer s.engine.Resume()
 	}
-	over := make(chan struct{})
-	s.proxy.handingOver.Store(&over)
-	defer close(over)
-	defer s.proxy.handingOver.Store(nil)
-	look := time.NewTicker(time.Millisecond)
-	defer look.Stop()
+	done := make(chan struct{})
+	s.proxy.transferGate.Store(&done)
+	defer close(done)
+	defer s.proxy.transferGate.Store(nil)
+	poll := time.NewTicker(time.Millisecond)
+	defer poll.Stop()
 	for until := s.now().Add(s.proxy.settle); s.proxy.running.Load() > own && s.now().Before(until); {
 		select {
-		case <-look.C:
+		case <-poll.C:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -353,30 +350,30 @@ func (s *Server) handOver(ctx context.Context, id string, own int64) error {
 	return s.o.Cluster.Transfer(ctx, id)
 }
 
-// quiesce has attempts under way come to an end.
+// quiesce stops new attempts and waits for those in flight.
 func (s *Server) quiesce(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.proxy.quiesce)
 	defer cancel()
 	if err := s.engine.Quiesce(ctx); err != nil {
-		s.log.Info("attempts are still under way, they may be made again", "error", err)
+		s.log.Info("transferring leadership with attempts in flight; the new leader may repeat them", "error", err)
 	}
 }
 
-// await waits until something has changed about who leads, or a hand-over has ended.
-func (p *proxy) await(ctx context.Context, changed, handedOver <-chan struct{}, most time.Duration) error {
+// await waits for a change of leadership or the end of a transfer.
+func (p *proxy) await(ctx context.Context, changed, transferred <-chan struct{}, timeout time.Duration) error {
 	defer p.waiting.Add(-1)
-	if p.waiting.Add(1) > p.most {
+	if p.waiting.Add(1) > p.maxWaiting {
 		p.full.Inc()
 		return errWaiters
 	}
-	over := time.NewTimer(most)
-	defer over.Stop()
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
 	select {
 	case <-changed:
 		return nil
-	case <-handedOver:
+	case <-transferred:
 		return nil
-	case <-over.C:
+	case <-timer.C:
 		p.noLeader.Inc()
 		return errNoLeader
 	case <-ctx.Done():
@@ -384,27 +381,26 @@ func (p *proxy) await(ctx context.Context, changed, handedOver <-chan struct{}, 
 	}
 }
 
-// copyRequest makes req what the client has sent. Its body is the client's, which
-// must stay until req is released.
+// copyRequest copies the client's request to req. They share the body, which must stay valid until
+// req is released.
 func copyRequest(req *fasthttp.Request, client *fasthttp.RequestCtx) {
 	client.Request.Header.CopyTo(&req.Header)
-	for _, name := range headersOfConnection {
+	for _, name := range hopByHopHeaders {
 		req.Header.Del(name)
 	}
 	req.Header.SetNoDefaultContentType(true)
-	if len(req.Header.Host()) == 0 { // HTTP/1.0; it would be taken from the target, and that be rewritten
+	if len(req.Header.Host()) == 0 { // HTTP/1.0: without a host, fasthttp would rewrite the target
 		req.Header.SetHost("localhost")
 	}
-	req.Header.Set(headerHandedOn, "true")
+	req.Header.Set(headerForwarded, "true")
 	req.Header.SetBytesV(headerRequestID, client.Response.Header.Peek(headerRequestID))
 	req.SetBodyRaw(client.Request.Body())
 }
 
-// copyAnswer makes to what the node that leads has answered. It takes the body of
-// from.
-func copyAnswer(to, from *fasthttp.Response) {
+// copyResponse copies the leader's response headers and moves its body.
+func copyResponse(to, from *fasthttp.Response) {
 	from.Header.CopyTo(&to.Header)
-	for _, name := range headersOfConnection {
+	for _, name := range hopByHopHeaders {
 		to.Header.Del(name)
 	}
 	to.Header.ResetConnectionClose()
@@ -412,14 +408,13 @@ func copyAnswer(to, from *fasthttp.Response) {
 	to.SwapBody(from.SwapBody(nil))
 }
 
-// HandedOn reports whether a request that came over the cluster port is a client's, which
-// another node has handed on. Whatever its path, it is none of that node's own.
+// HandedOn reports whether a request on the cluster port was forwarded for a client. Such a request
+// must not be trusted as the forwarding node's own, whatever its path.
 func HandedOn(ctx *fasthttp.RequestCtx) bool {
-	return len(ctx.Request.Header.Peek(headerHandedOn)) > 0
+	return len(ctx.Request.Header.Peek(headerForwarded)) > 0
 }
 
-// NotLeading answers a request that another node has handed on, before there is a
-// Server to answer it: nothing was done.
+// NotLeading rejects a forwarded request as not handled. It is for a node that has no Server yet.
 func NotLeading(ctx *fasthttp.RequestCtx) {
 	setRequestID(ctx)
 	ctx.Response.Header.Set(headerNotLeading, "true")

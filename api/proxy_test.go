@@ -16,8 +16,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// A peer is a node that others hand requests on to, over TCP. The cluster port's
-// own ways are tested where they are, in package raftstore.
+// A peer receives forwarded requests over TCP. The real cluster port is tested in raftstore.
 type peer struct {
 	addr   string
 	server *fasthttp.Server
@@ -26,7 +25,7 @@ type peer struct {
 	seen []string // heads of requests
 }
 
-// servePeers serves what other nodes hand on to s.
+// servePeers serves the PeerHandler of s.
 func servePeers(t testing.TB, s *testServer) *peer {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -55,7 +54,7 @@ func servePeers(t testing.TB, s *testServer) *peer {
 	return p
 }
 
-// do hands a request on as a node would.
+// do sends a request as a forwarding node would.
 func (p *peer) do(t testing.TB, method, path, body string) *fasthttp.Response {
 	t.Helper()
 	req, resp := &fasthttp.Request{}, &fasthttp.Response{}
@@ -76,7 +75,7 @@ func (p *peer) last() string {
 	return p.seen[len(p.seen)-1]
 }
 
-// reply asks the peer, as a Cluster does that reaches it.
+// reply implements Cluster.Ask by sending the request to the peer.
 func (p *peer) reply(ctx context.Context, req *fasthttp.Request, resp *fasthttp.Response) error {
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", p.addr)
 	if err != nil {
@@ -93,7 +92,7 @@ func (p *peer) reply(ctx context.Context, req *fasthttp.Request, resp *fasthttp.
 	return nil
 }
 
-// startPair starts a node that leads, and one that follows it and that clients ask.
+// startPair starts a leader and a follower that forwards to it.
 func startPair(t testing.TB) (leader, follower *testServer, c *fakeCluster, p *peer) {
 	t.Helper()
 	of := leading()
@@ -105,8 +104,8 @@ func startPair(t testing.TB) (leader, follower *testServer, c *fakeCluster, p *p
 	return leader, startFollower(t, c), c, p
 }
 
-// Through a follower everything is as it is with the leader.
-func TestProxyGoesUnnoticed(t *testing.T) {
+// A follower gives the same responses as the leader.
+func TestProxyIsTransparent(t *testing.T) {
 	leader, follower, _, p := startPair(t)
 	key := follower.account()
 	got := startReceiver(t, 200)
@@ -114,7 +113,7 @@ func TestProxyGoesUnnoticed(t *testing.T) {
 	a := follower.do("POST", "/v1/send?x=%2F%20&y=a+b", key, send, "Idempotency-Key: order-1", "X-Request-Id: mine-1", "Accept: application/json")
 	id := a.want(202)["queue_id"].(string)
 	if a.header.Get("X-Request-Id") != "mine-1" || a.header.Get(headerNode) != "n2" {
-		t.Errorf("answered %v", a.header)
+		t.Errorf("got %v", a.header)
 	}
 	head := p.last()
 	for _, want := range []string{
@@ -129,8 +128,8 @@ func TestProxyGoesUnnoticed(t *testing.T) {
 	if again["queue_id"] != id {
 		t.Errorf("%v is not a duplicate of %s", again, id)
 	}
-	leader.settled(key, id)
-	if d := follower.settled(key, id); d["queue_id"] != id {
+	leader.awaitFinal(key, id)
+	if d := follower.awaitFinal(key, id); d["queue_id"] != id {
 		t.Errorf("%v", d)
 	}
 	follower.do("GET", "/v1/deliveries/"+id, "hp_live_other", "").refused(401)
@@ -140,16 +139,15 @@ func TestProxyGoesUnnoticed(t *testing.T) {
 	if a := follower.do("HEAD", "/v1/deliveries", key, ""); a.status != 200 || a.header.Get("Content-Length") == "" {
 		t.Errorf("HEAD: %d %v", a.status, a.header)
 	}
-	follower.do("POST", "/v1/cluster/snapshot", adminToken, "").want(200) // itself
+	follower.do("POST", "/v1/cluster/snapshot", adminToken, "").want(200) // not forwarded
 	if head := p.last(); !strings.HasSuffix(head, "/v1/deliveries") {
 		t.Errorf("the leader was asked %q", head)
 	}
 }
 
-// What is handed on has the client's target as it was, and says that it is a client's: by
-// a path that says another thing when it is decoded, or by leaving out the host, nobody
-// speaks to the other node as a node would.
-func TestAClientsTargetIsHandedOnAsItIs(t *testing.T) {
+// A forwarded request keeps its target and is marked as forwarded. A client cannot reach the
+// internal routes with an encoded path or by omitting the host.
+func TestProxyForwardsRequestTargetUnchanged(t *testing.T) {
 	_, follower, _, p := startPair(t)
 	const path = "/v1/deliveries/..%2F..%2Finternal%2Fv1%2Fwho"
 	for _, request := range []string{
@@ -159,25 +157,24 @@ func TestAClientsTargetIsHandedOnAsItIs(t *testing.T) {
 		"GET " + path + " HTTP/1.0\r\n\r\n",
 		"GET http://x" + path + " HTTP/1.0\r\n\r\n",
 	} {
-		answer := follower.raw(request)
-		if !strings.Contains(answer, " 401 ") {
-			t.Errorf("%q is answered\n%s", request, answer)
+		response := follower.raw(request)
+		if !strings.Contains(response, " 401 ") {
+			t.Errorf("%q got\n%s", request, response)
 		}
 		head := p.last()
-		if strings.Count(head, headerHandedOn+": true\r\n") != 1 || !strings.HasSuffix(head, path) {
-			t.Errorf("%q is handed on as\n%s", request, head)
+		if strings.Count(head, headerForwarded+": true\r\n") != 1 || !strings.HasSuffix(head, path) {
+			t.Errorf("%q is forwarded as\n%s", request, head)
 		}
 	}
 }
 
-// A follower that does not know a key yet takes large bodies all the same, and the
-// leader says whether it is one.
+// A follower forwards a large body even if it does not know the key. The leader checks the key.
 func TestProxyLargeBatch(t *testing.T) {
 	_, follower, _, p := startPair(t)
 	key := follower.account()
 	line := `{"target":"http://127.0.0.1:19999/","delay_ms":86400000,"body":"` + strings.Repeat("x", 900_000) + `"}` + "\n"
 	batch := strings.Repeat(line, 17)
-	batch = batch + strings.Repeat("\n", 16<<20-len(batch)) // all of what a batch may have
+	batch = batch + strings.Repeat("\n", 16<<20-len(batch)) // exactly the batch limit
 	a := follower.do("POST", "/v1/send/batch", key, batch, "Content-Type: application/x-ndjson")
 	results := a.want(202)["results"].([]any)
 	for _, r := range results {
@@ -195,8 +192,8 @@ func TestProxyLargeBatch(t *testing.T) {
 	}
 }
 
-// A chunked body is handed on whole, and what is about the connection is not.
-func TestProxyHandsOnChunks(t *testing.T) {
+// A chunked body is forwarded whole, without hop-by-hop headers.
+func TestProxyForwardsChunkedBody(t *testing.T) {
 	_, follower, _, p := startPair(t)
 	key := follower.account()
 	conn := follower.dial()
@@ -204,11 +201,11 @@ func TestProxyHandsOnChunks(t *testing.T) {
 	fmt.Fprintf(conn, "POST /v1/domains HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nTransfer-Encoding: chunked\r\n"+
 		"Connection: close\r\nTE: trailers\r\nExpect: 100-continue\r\nProxy-Authorization: Basic eA==\r\n\r\n", key)
 	r := bufio.NewReader(conn)
-	if resp, _ := statusOf(t, "POST /v1/domains", r); resp.StatusCode != 100 {
+	if resp, _ := readResponse(t, "POST /v1/domains", r); resp.StatusCode != 100 {
 		t.Fatal(resp.Status)
 	}
 	io.WriteString(conn, "8\r\n{\"domain\r\n14\r\n\":\"chunked.example\"}\r\n0\r\n\r\n")
-	if resp, body := statusOf(t, "POST /v1/domains", r); resp.StatusCode != 201 || !strings.Contains(body, "chunked.example") {
+	if resp, body := readResponse(t, "POST /v1/domains", r); resp.StatusCode != 201 || !strings.Contains(body, "chunked.example") {
 		t.Errorf("%s %s", resp.Status, body)
 	}
 	for _, name := range []string{"Transfer-Encoding", "TE:", "Expect", "Proxy-", "Connection"} {
@@ -218,7 +215,7 @@ func TestProxyHandsOnChunks(t *testing.T) {
 	}
 }
 
-// A leader that dies with a request may have accepted it.
+// A leader that dies during a request may have accepted it.
 func TestProxyLeaderDies(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -251,18 +248,18 @@ func TestProxyLeaderDies(t *testing.T) {
 	}
 }
 
-// A client that goes away leaves nothing behind.
-func TestProxyClientGoesAway(t *testing.T) {
-	asked, answer := make(chan struct{}), make(chan struct{})
+// A client that disconnects releases its connection and body reservation.
+func TestProxyCleansUpAfterClientDisconnects(t *testing.T) {
+	asked, response := make(chan struct{}), make(chan struct{})
 	c := following("n2")
 	c.reply = func(ctx context.Context, req *fasthttp.Request, resp *fasthttp.Response) error {
 		close(asked)
 		select {
-		case <-answer:
+		case <-response:
 		case <-ctx.Done():
 		}
 		if n := len(req.Body()); n != 20_000 {
-			return errors.New("the body is not what it was")
+			return errors.New("the body has changed")
 		}
 		resp.SetBody(bytes.Repeat([]byte("x"), 1<<20))
 		return nil
@@ -275,15 +272,14 @@ func TestProxyClientGoesAway(t *testing.T) {
 		t.Errorf("%d bytes of bodies are counted", n)
 	}
 	conn.Close()
-	close(answer)
+	close(response)
 	eventually(t, "the connection is gone", func() bool { return s.conns.count() == 0 && s.conns.bodies.bytes() == 0 })
 	if n := s.proxy.unknown.Get(); n != 0 {
 		t.Errorf("%d unknown", n)
 	}
 }
 
-// An answer that does not come by the deadline is an unknown outcome; a server that
-// shuts down does not wait for it.
+// If the leader does not respond in time, the outcome is unknown.
 func TestProxyTimeout(t *testing.T) {
 	c := following("n2")
 	c.reply = func(ctx context.Context, _ *fasthttp.Request, _ *fasthttp.Response) error {

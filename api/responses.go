@@ -32,17 +32,17 @@ const (
 var errResponsesFull = &problem{
 	status:  fasthttp.StatusServiceUnavailable,
 	message: "overloaded",
-	detail: "too many large responses are unread, of this account or of all (the server's --max-response-bytes-in-flight); " +
+	detail: "too many large responses are unread for this account or on this server (the server's --max-response-bytes-in-flight); " +
 		"nothing was done: try again later",
 	retryAfter: time.Second,
 }
 
 // A responseBudget bounds the memory of responses that are being built or written.
 //
-// A request whose response may be large reserves an estimate before its handler acts,
-// and waits while the budget or its account's share is used up. The real size then
-// replaces the estimate, even above the bound: a request that took effect gets its
-// response. Requests without a valid key share one account, strangers.
+// A request whose response may be large reserves an estimate before its handler runs, and waits
+// while the budget or its account's share is used up. The real size then replaces the estimate,
+// even above the limit, because a request that took effect must get its response. Requests without
+// a valid key share the Anonymous account.
 type responseBudget struct {
 	maxBytes, accountBytes int64
 	refused, disconnected  *metrics.Counter
@@ -50,7 +50,7 @@ type responseBudget struct {
 	mu          sync.Mutex
 	wait, stall time.Duration
 	held        int64
-	heldBy      map[engine.AccountID]int64      // above 0
+	heldBy      map[engine.AccountID]int64      // has no zero entries
 	queues      map[engine.AccountID]*list.List // of *responseWaiter, oldest first; not empty
 }
 
@@ -59,7 +59,7 @@ type reservation struct {
 	account engine.AccountID // guarded by the budget's mu
 	bytes   atomic.Int64     // written under the budget's mu
 
-	pieceBegan atomic.Int64 // of the write in progress, nanoseconds since epoch; 0: none
+	pieceBegan atomic.Int64 // start of the current write, in nanoseconds since epoch; 0 if none
 	stalled    atomic.Bool  // the client was disconnected for not reading
 }
 
@@ -91,7 +91,7 @@ func (b *responseBudget) reserve(r *reservation, a engine.AccountID, n int64, st
 		b.queues[a] = list.New()
 	}
 	w := &responseWaiter{r, n, make(chan struct{})}
-	place := b.queues[a].PushBack(w)
+	element := b.queues[a].PushBack(w)
 	timeout := time.NewTimer(b.wait)
 	defer timeout.Stop()
 	b.mu.Unlock()
@@ -107,7 +107,7 @@ func (b *responseBudget) reserve(r *reservation, a engine.AccountID, n int64, st
 	case <-w.granted:
 		return true
 	default:
-		b.dequeueLocked(a, place)
+		b.dequeueLocked(a, element)
 		b.refused.Inc()
 		return false
 	}
@@ -155,8 +155,8 @@ func (b *responseBudget) setLocked(r *reservation, n int64) {
 	}
 }
 
-func (b *responseBudget) dequeueLocked(a engine.AccountID, place *list.Element) *responseWaiter {
-	w := b.queues[a].Remove(place).(*responseWaiter)
+func (b *responseBudget) dequeueLocked(a engine.AccountID, element *list.Element) *responseWaiter {
+	w := b.queues[a].Remove(element).(*responseWaiter)
 	if b.queues[a].Len() == 0 {
 		delete(b.queues, a)
 	}
@@ -201,7 +201,7 @@ func (c *conn) disconnectStalled() {
 	c.socket.Close()
 }
 
-// Write writes a large response in pieces, so that the timekeeper sees its progress.
+// Write writes a large response in pieces, so that the deadline loop sees its progress.
 func (c *conn) Write(p []byte) (n int, err error) {
 	if c.response.bytes.Load() == 0 {
 		n, err = c.Conn.Write(p)
@@ -243,7 +243,7 @@ func (s *Server) reserveResponse(c *call, n int64) error {
 	}
 	a := s.identify(c)
 	if !c.conn.keyed.Load() {
-		c.conn.markIdle(keylessGrace) // waiting keeps no place among the connections
+		c.conn.markIdle(keylessGrace) // a waiting anonymous request can be displaced
 	}
 	if !s.conns.responses.reserve(&c.conn.response, a, n, c.conn.displaced) || !c.conn.markBusy() {
 		return errResponsesFull

@@ -95,7 +95,7 @@ func TestStalledClientIsDisconnectedForNewestRequest(t *testing.T) {
 	s.awaitWaiters(3)
 	reader := s.openWith(getRequest("/v1/keys", key))
 	s.awaitWaiters(4)
-	// One look of a timekeeper that is an hour ahead, at the one blocked write.
+	// Simulate a tick of the deadline loop after the one blocked write has stalled.
 	eventually(t, "a client is disconnected", func() bool {
 		for _, c := range s.conns.appendOpen(nil) {
 			if c.disconnectIfStalled(int64(time.Since(epoch) + 2*time.Hour)); c.response.stalled.Load() {
@@ -104,7 +104,7 @@ func TestStalledClientIsDisconnectedForNewestRequest(t *testing.T) {
 		}
 		return false
 	})
-	if resp, body := statusOf(t, "GET /v1/keys", bufio.NewReader(reader)); resp.StatusCode != 200 {
+	if resp, body := readResponse(t, "GET /v1/keys", bufio.NewReader(reader)); resp.StatusCode != 200 {
 		t.Errorf("%d %s", resp.StatusCode, body)
 	}
 	budget.setTimes(time.Hour, 0)
@@ -138,7 +138,7 @@ func TestMetricsPagesAreBuiltOneAtATime(t *testing.T) {
 		scrapes = append(scrapes, s.openWith(getRequest("/metrics", "")))
 	}
 	for _, c := range scrapes {
-		statusOf(t, "GET /metrics", bufio.NewReader(c))
+		readResponse(t, "GET /metrics", bufio.NewReader(c))
 	}
 }
 

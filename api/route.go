@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net/url"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// headerRequestIDBytes is headerRequestID, which is in its canonical form.
+// headerRequestIDBytes is headerRequestID for SetCanonical, which skips normalization.
 var headerRequestIDBytes = []byte(headerRequestID)
 
 // Headers that fasthttp has no name for.
@@ -27,55 +26,55 @@ const (
 	headerIdempotencyKey = "Idempotency-Key"
 )
 
-// A call is one request on its way to a handler. It ends with the handler.
+// A call holds the state of one request. It is valid until the handler returns.
 type call struct {
-	http     *fasthttp.RequestCtx
-	conn     *conn            // nil with a server that is not ours
-	account  engine.AccountID // of the API key, where the route asks for one
-	param    string           // the path's one variable element, where the route has one
-	received time.Time        // when its head and body were there
-	handedOn bool             // by another node of the cluster: it goes no further
-	reads    bool             // it changes nothing
-	stale    bool             // it may be answered from what this node has
+	http      *fasthttp.RequestCtx
+	conn      *conn            // nil under a caller's own fasthttp.Server
+	account   engine.AccountID // of the API key, where the route asks for one
+	param     string           // the path's one variable element, where the route has one
+	received  time.Time        // when the request had been read completely
+	forwarded bool             // forwarded by another node; must not be forwarded again
+	reads     bool             // it changes nothing
+	stale     bool             // may be served from this node's state
 }
 
-// access is whom a route serves.
+// access is the kind of credential that a route requires.
 type access uint8
 
 const (
 	public  access = iota // no key
 	account               // an API key
 	owner                 // an API key, or the admin token with the parameter account_id
-	signup                // the admin token; with open sign-up anyone, for POST
+	signup                // the admin token; none for POST with open sign-up
 	admin                 // the admin token
 )
 
-// A handler answers a call, or returns the error that serve answers with.
+// A handler writes the response to a call, or returns an error to respond with.
 type handler func(c *call) error
 
 // A route is one path with its methods.
 type route struct {
-	path    string // as documented, a label of metrics too
+	path    string // as documented; also the metrics label
 	param   bool   // the path has a variable element
 	access  access
 	methods map[string]handler
 	allow   string // value of the header Allow
-	probe   bool   // answered on connections above the limit too
-	local   bool   // in a cluster every node answers it for itself
+	probe   bool   // also served on spare connections
+	local   bool   // never forwarded to the leader
 	metrics *routeMetrics
 }
 
-// routeTable returns the routes by path, with the parameter left out of those
-// that have one: "/v1/deliveries/" and "/v1/deliveries//replay".
+// routeTable returns the routes by path. Keys omit the parameter, as in "/v1/deliveries/" and
+// "/v1/deliveries//replay".
 func (s *Server) routeTable() map[string]*route {
 	table := map[string]*route{}
-	add := func(path string, who access, methods map[string]handler) {
+	add := func(path string, required access, methods map[string]handler) {
 		key, param := path, false
 		if before, after, found := strings.Cut(path, "{"); found {
 			_, after, _ = strings.Cut(after, "}")
 			key, param = before+after, true
 		}
-		table[key] = &route{path: path, param: param, access: who, methods: methods, allow: allow(methods)}
+		table[key] = &route{path: path, param: param, access: required, methods: methods, allow: allow(methods)}
 	}
 	add("/v1/send", account, map[string]handler{"POST": s.send})
 	add("/v1/send/batch", account, map[string]handler{"POST": s.sendBatch})
@@ -123,7 +122,7 @@ func (s *Server) routeTable() map[string]*route {
 	return table
 }
 
-// allow lists the methods in one order; HEAD comes with GET, OPTIONS always.
+// allow returns the Allow header for methods. GET implies HEAD, and OPTIONS is always allowed.
 func allow(methods map[string]handler) string {
 	var list []string
 	for _, m := range []string{"GET", "HEAD", "POST", "PATCH", "DELETE", "OPTIONS"} {
@@ -134,10 +133,10 @@ func allow(methods map[string]handler) string {
 	return strings.Join(list, ", ")
 }
 
-// find returns the route of a path and its parameter, which is decoded; the other
-// elements are not. A slash too many at either end is what joining a base URL and a path
-// leaves behind. It is ignored, except on routes of the operator: there a proxy may have
-// rules for a path, which another spelling must not pass by.
+// find returns the route for a path, and its percent-decoded parameter.
+//
+// It ignores the extra slashes that result from joining a base URL and a path, but only on account
+// routes. A proxy may restrict the other routes by path, and another spelling must not bypass it.
 func (s *Server) find(path []byte) (r *route, param string) {
 	if r, param = s.match(path); r != nil {
 		return r, param
@@ -148,8 +147,8 @@ func (s *Server) find(path []byte) (r *route, param string) {
 	return r, param
 }
 
-// trimPath removes doubled slashes around /v1 and those at the end of a path. An empty
-// parameter keeps its place: "/v1/domains/" is a domain that was left out, not the list.
+// trimPath removes repeated slashes around /v1 and trailing slashes. It keeps an empty parameter:
+// "/v1/domains/" is a missing domain, not the list.
 func (s *Server) trimPath(path []byte) []byte {
 	rest, ok := bytes.CutPrefix(bytes.TrimLeft(path, "/"), []byte("v1/"))
 	if !ok {
@@ -162,8 +161,8 @@ func (s *Server) trimPath(path []byte) []byte {
 	return path
 }
 
-// match returns the route of a path without a slash too many. The parameter is the last
-// element or the one before; a path without one goes first.
+// match returns the route for an exact path. A parameter is the last or second-to-last element.
+// Routes without a parameter take precedence.
 func (s *Server) match(path []byte) (r *route, param string) {
 	if r := s.routes[string(path)]; r != nil && !r.param {
 		return r, ""
@@ -173,20 +172,20 @@ func (s *Server) match(path []byte) (r *route, param string) {
 		return nil, ""
 	}
 	if r := s.routes[string(path[:last+1])]; r != nil && r.param {
-		return r.with(path[last+1:])
+		return r.withParam(path[last+1:])
 	}
 	before := bytes.LastIndexByte(path[:last], '/')
 	if before < 0 {
 		return nil, ""
 	}
 	if r := s.routes[string(path[:before+1])+string(path[last:])]; r != nil && r.param {
-		return r.with(path[before+1 : last])
+		return r.withParam(path[before+1 : last])
 	}
 	return nil, ""
 }
 
-// with returns the route and its decoded parameter, or nil if that is none.
-func (r *route) with(raw []byte) (*route, string) {
+// withParam returns r and the decoded parameter, or nil if the parameter is empty or invalid.
+func (r *route) withParam(raw []byte) (*route, string) {
 	param, err := url.PathUnescape(string(raw))
 	if err != nil || param == "" {
 		return nil, ""
@@ -194,19 +193,19 @@ func (r *route) with(raw []byte) (*route, string) {
 	return r, param
 }
 
-// serve answers one request of a client.
+// serve handles a request that comes directly from a client.
 func (s *Server) serve(ctx *fasthttp.RequestCtx) { s.serveCall(ctx, false) }
 
-// serveCall answers one request, which another node may have handed on.
-func (s *Server) serveCall(ctx *fasthttp.RequestCtx, handedOn bool) {
+// serveCall handles a direct or forwarded request.
+func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 	start := s.now()
 	setRequestID(ctx)
 	if s.o.NodeID != "" {
 		ctx.Response.Header.Set(headerNode, s.o.NodeID)
 	}
-	conn, _ := ctx.Conn().(*conn) // nil with a server that is not ours
+	conn, _ := ctx.Conn().(*conn) // nil under a caller's own fasthttp.Server
 	var r *route
-	// A request target with control characters has no path for fasthttp.
+	// fasthttp reports an empty path for a request target with control characters.
 	if path := ctx.URI().PathOriginal(); len(path) == 0 || ambiguousHead(ctx.Request.Header.RawHeaders()) {
 		ctx.SetConnectionClose()
 		writeProblem(ctx, errMalformedHTTP)
@@ -215,7 +214,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, handedOn bool) {
 		r, param = s.find(path)
 		err := conn.admits(r)
 		if err == nil {
-			err = s.dispatch(&call{http: ctx, conn: conn, param: param, received: start, handedOn: handedOn}, r)
+			err = s.dispatch(&call{http: ctx, conn: conn, param: param, received: start, forwarded: forwarded}, r)
 		}
 		if err != nil {
 			s.writeError(ctx, err)
@@ -226,18 +225,18 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, handedOn bool) {
 	}
 	recycleBodyBuffer(&ctx.Request) // no response refers to it
 	if conn != nil {
-		conn.giveBody()
+		conn.releaseBody()
 		conn.countResponse(&ctx.Response)
 		if !conn.keyed.Load() {
 			conn.markIdle(keylessGrace)
 		}
 	}
-	if !handedOn { // the forwarding node counts it
+	if !forwarded { // the forwarding node counts it
 		s.metrics.observe(r, ctx.Response.StatusCode(), s.now().Sub(start))
 	}
 }
 
-// dispatch finds the handler, lets it work, and turns its panic into an error.
+// dispatch selects and runs the handler, and converts a panic to an error.
 func (s *Server) dispatch(c *call, r *route) (err error) {
 	ctx := c.http
 	defer func() {
@@ -263,7 +262,7 @@ func (s *Server) dispatch(c *call, r *route) (err error) {
 		return &problem{
 			status:  fasthttp.StatusMethodNotAllowed,
 			message: "method not allowed",
-			detail:  r.path + " has " + r.allow,
+			detail:  r.path + " supports " + r.allow,
 		}
 	}
 	if e := ctx.Request.Header.Peek(fasthttp.HeaderContentEncoding); len(e) > 0 && string(e) != "identity" {
@@ -283,12 +282,12 @@ func (s *Server) dispatch(c *call, r *route) (err error) {
 	if err := s.reserveResponse(c, s.estimateResponse(c, r)); err != nil {
 		return err
 	}
-	return s.answer(c, r, h)
+	return s.handle(c, r, h)
 }
 
-// authorize lets a call through to a route, and says for which account.
-func (s *Server) authorize(c *call, who access) (err error) {
-	switch who {
+// authorize checks the request's credentials and sets its account.
+func (s *Server) authorize(c *call, required access) (err error) {
+	switch required {
 	case account:
 		c.account, err = s.authenticate(bearer(&c.http.Request.Header))
 		return err
@@ -305,8 +304,7 @@ func (s *Server) authorize(c *call, who access) (err error) {
 	return nil
 }
 
-// authorizeOwner lets an account see to what is its own, and whoever runs the
-// server to what is any account's.
+// authorizeOwner accepts an account's key, or the admin token with ?account_id=.
 func (s *Server) authorizeOwner(c *call) error {
 	text := string(c.http.QueryArgs().Peek("account_id"))
 	if text == "" {
@@ -317,7 +315,7 @@ func (s *Server) authorizeOwner(c *call) error {
 	}
 	id, err := engine.ParseAccountID(text)
 	if err != nil {
-		return invalid("account_id", strconv.Quote(clip([]byte(text))), "an id such as acc_...")
+		return invalid("account_id", quoted([]byte(text)), "an id such as acc_...")
 	}
 	c.account = id
 	_, err = s.engine.Account(s.ctx, id)
@@ -331,8 +329,7 @@ func (s *Server) authorizeSignup(c *call) error {
 	return s.authorizeAdmin(c, errSignupClosed)
 }
 
-// authorizeAdmin wants the admin token. Without one the server is closed, to
-// everybody and with that error: open sign-up opens nothing else.
+// authorizeAdmin requires the admin token. It returns closed if the server has none.
 func (s *Server) authorizeAdmin(c *call, closed error) error {
 	if s.admin.Load() == nil {
 		return closed
@@ -343,8 +340,8 @@ func (s *Server) authorizeAdmin(c *call, closed error) error {
 	return nil
 }
 
-// authenticate finds the account of an API key. The admin token is that of the
-// operator's account, where there is one.
+// authenticate returns the account of an API key. The admin token is a key of the operator's
+// account, if that account exists.
 func (s *Server) authenticate(key []byte) (engine.AccountID, error) {
 	a, err := s.engine.Authenticate(key)
 	if err == nil || !s.isAdmin(key) {
@@ -356,10 +353,9 @@ func (s *Server) authenticate(key []byte) (engine.AccountID, error) {
 	return engine.OperatorAccount, nil
 }
 
-// checkOrigin keeps web pages out of open sign-up. A page can reach a server on
-// its visitor's own machine, and by changing what its name resolves to it can
-// read the answers; an API key is all it would need to have requests made from
-// there. Browsers name the page's origin, other clients send none.
+// checkOrigin keeps web pages out of open sign-up. With DNS rebinding, a page could obtain an API
+// key from a server on its visitor's machine, and then send requests from there. Browsers set the
+// Origin header; other clients do not.
 func checkOrigin(origin []byte) error {
 	if len(origin) == 0 {
 		return nil
@@ -382,7 +378,7 @@ func bareHost(hostport string) string {
 	return host
 }
 
-// bearer returns the token of the header Authorization, or nothing.
+// bearer returns the bearer token of the Authorization header, or nil.
 func bearer(h *fasthttp.RequestHeader) []byte {
 	const scheme = "Bearer "
 	v := h.Peek(fasthttp.HeaderAuthorization)
@@ -400,7 +396,7 @@ type panicError struct {
 
 func (e *panicError) Error() string { return fmt.Sprintf("panic: %v", e.value) }
 
-// writeError answers with an error, and logs it when it is ours.
+// writeError responds with err, and logs it if it is an internal error.
 func (s *Server) writeError(ctx *fasthttp.RequestCtx, err error) {
 	p := s.problemOf(err)
 	if _, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
@@ -410,7 +406,7 @@ func (s *Server) writeError(ctx *fasthttp.RequestCtx, err error) {
 	writeProblem(ctx, p)
 }
 
-// logProblem logs an error that is ours.
+// logProblem logs err if it is an internal error.
 func (s *Server) logProblem(ctx *fasthttp.RequestCtx, err error, p *problem) {
 	if p.status == fasthttp.StatusInternalServerError {
 		attrs := []any{
@@ -426,8 +422,7 @@ func (s *Server) logProblem(ctx *fasthttp.RequestCtx, err error, p *problem) {
 	}
 }
 
-// setRequestID answers with the caller's X-Request-Id where it is fit to be
-// written into a log, else with one of ours.
+// setRequestID echoes the client's X-Request-Id if it is safe to log, and generates one otherwise.
 func setRequestID(ctx *fasthttp.RequestCtx) {
 	id := ctx.Request.Header.Peek(headerRequestID)
 	if !isRequestID(id) {

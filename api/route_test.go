@@ -9,8 +9,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// A path or method that is not there is said so in JSON, and a 405 says what
-// there is.
+// Unknown paths and methods get a JSON error, and a 405 lists the allowed methods.
 func TestRoutes(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	key := s.account()
@@ -38,7 +37,7 @@ func TestRoutes(t *testing.T) {
 	notFound("//v1/domains/")
 	notFound("/v1/accounts//")
 	notFound("/healthz/x")
-	// Spellings that would pass by a proxy's rule for the path.
+	// Spellings that would bypass a proxy's rule for the path.
 	notFound("//metrics")
 	notFound("/healthz/")
 	notFound("//v1/accounts")
@@ -104,7 +103,7 @@ func TestRoutes(t *testing.T) {
 }
 
 // A base URL with a slash at its end, or a path with one, reaches the route.
-func TestRoutesWithSlashTooMany(t *testing.T) {
+func TestRoutesIgnoreExtraSlashes(t *testing.T) {
 	s := startServer(t, Options{Dev: true}, nil)
 	key := s.account()
 	large := `{"target":"http://localhost:9999/","delay_ms":3600000,"body":"` + strings.Repeat("x", 2*smallBodyBytes) + `"}`
@@ -124,7 +123,7 @@ func TestBodyThatIsNotJSONNamesContentType(t *testing.T) {
 		s.do("POST", path, key, "target=http%3A%2F%2Flocalhost%3A9999%2F", "Content-Type: application/x-www-form-urlencoded").refused(400, form)
 	}
 	if a := s.do("POST", "/v1/send", key, "target=x", "Content-Type: application/x-www-form-urlencoded"); strings.Contains(a.body, "literal") {
-		t.Errorf("a parser's words about a form: %s", a.body)
+		t.Errorf("a form got a JSON parser error: %s", a.body)
 	}
 	s.do("POST", "/v1/send", key, "{'a':1}", "Content-Type: application/x-www-form-urlencoded").refused(400, form, "invalid character")
 	s.do("POST", "/v1/send", key, "--b\r\n", "Content-Type: multipart/form-data; boundary=b").refused(400, "multipart/form-data")
@@ -135,7 +134,7 @@ func TestBodyThatIsNotJSONNamesContentType(t *testing.T) {
 	s.do("POST", "/v1/send", key, `{"target":"http://localhost:9999/"}`, "Content-Type: application/x-www-form-urlencoded").want(202)
 }
 
-// Without a key that is exactly right there is no way in.
+// Only the exact key is accepted.
 func TestAuthorization(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	key := s.account()
@@ -209,13 +208,13 @@ func TestRequestID(t *testing.T) {
 	replaced(strings.Repeat("x", 129))
 }
 
-// A panic costs its own request and no other.
+// A panic fails only its own request.
 func TestPanic(t *testing.T) {
 	s := startServer(t, Options{Metrics: func(io.Writer) { panic("the secret of the page") }}, nil)
 	a := s.do("GET", "/metrics", "", "", "X-Request-Id: find-me")
 	a.refused(500, "internal error")
 	if strings.Contains(a.body, "secret") {
-		t.Errorf("the panic is in the answer: %s", a.body)
+		t.Errorf("the panic is in the response: %s", a.body)
 	}
 	s.do("GET", "/healthz", "", "").want(200)
 	for _, want := range []string{"find-me", "the secret of the page", "api.TestPanic", `"level":"ERROR"`} {
@@ -225,7 +224,7 @@ func TestPanic(t *testing.T) {
 	}
 }
 
-// /metrics has the API's own numbers and what the owner adds.
+// /metrics has the API's metrics and those of Options.Metrics.
 func TestMetricsPage(t *testing.T) {
 	s := startServer(t, Options{Metrics: func(w io.Writer) { io.WriteString(w, "engine_says 1\n") }}, nil)
 	key := s.account()
@@ -253,7 +252,7 @@ func TestMetricsPage(t *testing.T) {
 			t.Errorf("no line %s", line)
 		}
 	}
-	// The page has as many series after a thousand new paths as before.
+	// Unknown paths add no series.
 	for i := range 50 {
 		s.do("GET", fmt.Sprintf("/nowhere/%d", i), "", "").refused(404)
 	}
@@ -262,18 +261,17 @@ func TestMetricsPage(t *testing.T) {
 	}
 }
 
-// A server that takes no sends can be asked for everything else: a balancer must
-// not take it away.
-func TestReadyWithoutRoom(t *testing.T) {
-	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.MaxDataBytes = 1 }) // below what its log takes
+// A server that refuses sends still serves all other routes, so a load balancer must keep it.
+func TestReadyAtStorageLimit(t *testing.T) {
+	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.MaxDataBytes = 1 }) // less than the log's size
 	key := s.account()
 	eventually(t, "the limit is noticed", func() bool {
 		return s.do("POST", "/v1/send", key, `{"target":"http://localhost:9999/"}`).status == 507
 	})
-	s.do("GET", "/readyz", "", "").shaped(`{"status":"ready","accepting_sends":false,"detail":"[^"]+"}`)
+	s.do("GET", "/readyz", "", "").wantBody(`{"status":"ready","accepting_sends":false,"detail":"[^"]+"}`)
 	s.do("GET", "/readyz", "", "").want(200)
 	if page := s.do("GET", "/metrics", "", "").body; !strings.Contains(page, "harepost_accepting_sends 0\n") {
-		t.Error("the metrics do not say so")
+		t.Error("harepost_accepting_sends has the wrong value")
 	}
 	s.do("GET", "/v1/deliveries", key, "").want(200)
 	s.do("DELETE", "/v1/dead-letters?all=true", key, "").want(202)
@@ -283,9 +281,9 @@ func TestReadyWithoutRoom(t *testing.T) {
 func TestHealth(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	s.do("GET", "/healthz", "", "").want(200)
-	s.do("GET", "/readyz", "", "").shaped(`{"status":"ready","accepting_sends":true}`)
+	s.do("GET", "/readyz", "", "").wantBody(`{"status":"ready","accepting_sends":true}`)
 	if page := s.do("GET", "/metrics", "", "").body; !strings.Contains(page, "harepost_accepting_sends 1\n") {
-		t.Error("the metrics do not say so")
+		t.Error("harepost_accepting_sends has the wrong value")
 	}
 	s.Drain()
 	a := s.do("GET", "/readyz", "", "")

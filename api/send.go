@@ -6,8 +6,8 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// send is POST /v1/send: the hot path. The request's bytes are aliased, not
-// copied, down to the engine, which keeps nothing of them.
+// send handles POST /v1/send, the hot path. The send aliases the request's bytes, which the engine
+// does not retain.
 func (s *Server) send(c *call) error {
 	if err := s.engine.CheckLoad(c.account); err != nil {
 		return err
@@ -30,7 +30,7 @@ func (s *Server) send(c *call) error {
 	return nil
 }
 
-// appendReceipt appends the answer to an accepted send.
+// appendReceipt appends the response to an accepted send.
 func appendReceipt(b []byte, key string, receipt engine.Receipt, w *warnings) []byte {
 	b = append(b, `{"queue_id":"`...)
 	b = receipt.ID.Append(b)

@@ -11,12 +11,12 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// Where a send may go: to hosts of verified domains, at public addresses.
+// A target must be in a verified domain and have public addresses.
 func TestSendRefusedDestinations(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	key := s.account()
-	s.verified(key, "your-app.com")
-	send := func(target string) *answer {
+	s.addVerifiedDomain(key, "your-app.com")
+	send := func(target string) *response {
 		t.Helper()
 		return s.do("POST", "/v1/send", key, `{"target":"`+target+`"}`)
 	}
@@ -35,7 +35,7 @@ func TestSendRefusedDestinations(t *testing.T) {
 	for _, host := range []string{"nowhere", "meta", "six"} {
 		blocked := send("https://"+host+".your-app.com/").refused(400, "not allowed")
 		if text := fmt.Sprint(blocked); strings.Contains(text, "10.1") || strings.Contains(text, "169.") || strings.Contains(text, "fd00") {
-			t.Errorf("the address is in the answer: %s", text)
+			t.Errorf("the address is in the response: %s", text)
 		}
 	}
 	send("http://your-app.com/").refused(400, "only https")
@@ -44,13 +44,12 @@ func TestSendRefusedDestinations(t *testing.T) {
 	send("https://user:pw@your-app.com/").refused(400, "user name")
 	send("ftp://your-app.com/").refused(400, "https://")
 
-	// Covered at any depth; that it does not resolve now is no reason to refuse.
+	// Subdomains at any depth are covered, even if they do not resolve yet.
 	send("https://your-app.com/").want(202)
 	send("https://a.b.c.YOUR-APP.com./").want(202)
 }
 
-// A send comes back as 202 with its id, is readable at once, and reaches the
-// receiver with exactly what was asked for.
+// A send returns 202 with its id, is readable immediately, and reaches the receiver unchanged.
 func TestSendAndLookup(t *testing.T) {
 	s, key := startDev(t)
 	r := startReceiver(t, 200)
@@ -59,7 +58,7 @@ func TestSendAndLookup(t *testing.T) {
 		"body": { "id" : 1.50, "t":"\u00e9" } ,
 		"idempotency_key":"ord_123-paid","sign":true,"metadata":{"order": 123},"labels":["orders","eu"],"colour":"red"}`)
 	sent := a.want(202)
-	a.shaped(`{"queue_id":"hr_[0-9a-z]{26}","status":"queued","created_at":"TIME","idempotency_key":"ord_123-paid",` +
+	a.wantBody(`{"queue_id":"hr_[0-9a-z]{26}","status":"queued","created_at":"TIME","idempotency_key":"ord_123-paid",` +
 		`"warnings":\["header \\"Authorization\\" is not forwarded","unknown field \\"colour\\" ignored"\]}`)
 	id := sent["queue_id"].(string)
 	s.do("GET", "/v1/deliveries/"+id, key, "").want(200)
@@ -80,9 +79,9 @@ func TestSendAndLookup(t *testing.T) {
 		t.Error("delivered without a signature")
 	}
 
-	d := s.settled(key, id)
+	d := s.awaitFinal(key, id)
 	lookup := s.do("GET", "/v1/deliveries/"+id, key, "")
-	lookup.shaped(`{"queue_id":"` + id + `","target":"` + regexp.QuoteMeta(r.url+"/hook?a=%2F") + `","method":"PUT",` +
+	lookup.wantBody(`{"queue_id":"` + id + `","target":"` + regexp.QuoteMeta(r.url+"/hook?a=%2F") + `","method":"PUT",` +
 		`"status":"delivered","last_status":200,"idempotency_key":"ord_123-paid","created_at":"TIME","updated_at":"TIME",` +
 		`"attempts":\[{"attempt":1,"outcome":"delivered","http_status":200,"latency_ms":\d+,"error":null,"created_at":"TIME",` +
 		`"started_at":"TIME","next_attempt_at":null,` +
@@ -97,7 +96,7 @@ func TestSendAndLookup(t *testing.T) {
 	}
 	s.do("GET", "/v1/deliveries/"+id+"?include=everything", key, "").refused(400, "include", "payload")
 
-	// Another account cannot know that it is there.
+	// Another account cannot see the delivery.
 	other := s.account()
 	s.do("GET", "/v1/deliveries/"+id, other, "").refused(404)
 	s.do("GET", "/v1/deliveries/"+id+"?include=payload", other, "").refused(404)
@@ -114,12 +113,12 @@ func TestSendPlain(t *testing.T) {
 	r := startReceiver(t, 204)
 	a := s.do("POST", "/v1/send", key, `{"target":"`+r.url+`"}`)
 	a.want(202)
-	a.shaped(`{"queue_id":"hr_[0-9a-z]{26}","status":"queued","created_at":"TIME"}`)
+	a.wantBody(`{"queue_id":"hr_[0-9a-z]{26}","status":"queued","created_at":"TIME"}`)
 	if got := r.next(t); got.method != "POST" || got.path != "/" || got.body != "" {
 		t.Errorf("delivered %+v", got)
 	}
 	id := a.want(202)["queue_id"].(string)
-	d := s.settled(key, id)
+	d := s.awaitFinal(key, id)
 	if d["idempotency_key"] != nil || d["metadata"] != nil || fmt.Sprint(d["labels"]) != "[]" || d["body_bytes"] != 0.0 || d["last_status"] != 204.0 {
 		t.Errorf("delivery %v", d)
 	}
@@ -136,13 +135,13 @@ func TestSendPlain(t *testing.T) {
 	if got := r.next(t); got.method != "GET" || got.body != "" || got.header.Get("Content-Type") != "" {
 		t.Errorf("delivered %+v", got)
 	}
-	if d := s.settled(key, get); d["body_bytes"] != 0.0 {
+	if d := s.awaitFinal(key, get); d["body_bytes"] != 0.0 {
 		t.Errorf("delivery %v", d)
 	}
 }
 
-// An earlier release stored the quotes of the header as a part of the key. A repetition of
-// such a send is not delivered again, and has the key that it had.
+// An earlier release stored the header's quotes as part of the key. Repeating such a send must
+// still be a duplicate.
 func TestSendFindsKeyStoredWithQuotes(t *testing.T) {
 	s, key := startDev(t)
 	r := startReceiver(t, 200)
@@ -187,32 +186,30 @@ func TestIdempotency(t *testing.T) {
 			t.Errorf("%s: %v", other, fresh)
 		}
 	}
-	answers := make([]*answer, 8)
+	responses := make([]*response, 8)
 	var wg sync.WaitGroup
-	for i := range answers {
+	for i := range responses {
 		wg.Go(func() {
-			answers[i] = s.do("POST", "/v1/send", key, `{"target":"`+r.url+`/race","idempotency_key":"k4"}`)
+			responses[i] = s.do("POST", "/v1/send", key, `{"target":"`+r.url+`/race","idempotency_key":"k4"}`)
 		})
 	}
 	wg.Wait()
-	made := 0
-	for _, a := range answers {
+	created := 0
+	for _, a := range responses {
 		sent := a.want(202)
-		if sent["queue_id"] != answers[0].want(202)["queue_id"] {
-			t.Errorf("a race made %v and %v", sent, answers[0].body)
+		if sent["queue_id"] != responses[0].want(202)["queue_id"] {
+			t.Errorf("a race made %v and %v", sent, responses[0].body)
 		}
 		if sent["duplicate"] == nil {
-			made++
+			created++
 		}
 	}
-	if made != 1 {
-		t.Errorf("%d of a race say that they are the first", made)
+	if created != 1 {
+		t.Errorf("%d concurrent sends were not duplicates, want 1", created)
 	}
 }
 
-// Nothing of a request is kept by reference: of many sends over the same
-// connections, and so in the same buffers, each is delivered and read back as
-// it was written.
+// Sends that reuse the same connection buffers are stored unchanged, so nothing aliases a request.
 func TestSendsDoNotMix(t *testing.T) {
 	s, key := startDev(t)
 	r := startReceiver(t, 200)
@@ -246,7 +243,7 @@ func TestSendsDoNotMix(t *testing.T) {
 	}
 }
 
-// Above its rate an account is told when to come back; another is not.
+// An account above its rate gets Retry-After. Other accounts are unaffected.
 func TestRateLimit(t *testing.T) {
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.RatePerMinute = 3 })
 	key, other := s.account(), s.account()
@@ -264,7 +261,7 @@ func TestRateLimit(t *testing.T) {
 	s.do("GET", "/v1/deliveries", key, "").want(200)
 }
 
-// An engine that has closed refuses with a 503 that says what to do.
+// A closed engine causes a 503 with Retry-After.
 func TestUnavailable(t *testing.T) {
 	s, key := startDev(t)
 	if err := s.engine.Close(); err != nil {
@@ -277,7 +274,7 @@ func TestUnavailable(t *testing.T) {
 	}
 }
 
-// A delayed send waits, and says until when.
+// A delayed send waits and shows next_attempt_at.
 func TestDelayedSend(t *testing.T) {
 	s, key := startDev(t)
 	r := startReceiver(t, 200)
@@ -290,5 +287,5 @@ func TestDelayedSend(t *testing.T) {
 	if got := r.next(t); got.path != "/soon" {
 		t.Errorf("delivered %s", got.path)
 	}
-	s.settled(key, soon)
+	s.awaitFinal(key, soon)
 }

@@ -16,8 +16,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// FuzzSend: no body of a request panics the decoder, and what it accepts keeps
-// to the bounds that the engine relies on.
+// FuzzSend checks that decoding never panics and that accepted sends respect the engine's limits.
 func FuzzSend(f *testing.F) {
 	for _, seed := range []string{
 		with(""), with(`"body":{"a":[1,2,{"b":null}]},"headers":{"X-A":"b"},"delivery":{"max_attempts":3,"backoff":"fixed"}`),
@@ -61,7 +60,7 @@ func checkSend(t *testing.T, send *engine.Send) {
 		t.Fatalf("policy out of range: %+v", p)
 	}
 	if len(send.Headers) > 65 || len(send.Labels) > 8 || len(send.Metadata) > 16<<10 || len(send.IdempotencyKey) > 4*255 {
-		t.Fatalf("a bound is passed: %+v", send)
+		t.Fatalf("a limit is exceeded: %+v", send)
 	}
 	for _, h := range send.Headers {
 		if !httpguts.ValidHeaderFieldName(h.Name) || !httpguts.ValidHeaderFieldValue(h.Value) || isStripped(h.Name) {
@@ -75,11 +74,11 @@ func checkSend(t *testing.T, send *engine.Send) {
 		t.Fatalf("target %+v", send.Target)
 	}
 	if !send.ExpiresAt.IsZero() && !send.ExpiresAt.After(send.NotBefore) {
-		t.Fatalf("never to be tried: %+v", send)
+		t.Fatalf("expires before its first attempt: %+v", send)
 	}
 }
 
-// A pooled request keeps nothing of the one before.
+// A pooled request retains nothing from its previous use.
 func TestSendRequestReuse(t *testing.T) {
 	s, err := New(nil, Options{})
 	if err != nil {
@@ -95,9 +94,9 @@ func TestSendRequestReuse(t *testing.T) {
 	if h := headers[:1][0]; h != (engine.Header{}) {
 		t.Errorf("the pool keeps a header: %+v", h)
 	}
-	// Whatever the pool gives, it is as if new; r itself is looked at as well.
+	// The pool may return another request, so check r as well.
 	for _, r := range []*sendRequest{r, s.acquireSendRequest(0, nil)} {
-		r.o, r.rules, r.most = &s.o, &s.targets, s.o.Warnings
+		r.o, r.rules, r.limit = &s.o, &s.targets, s.o.Warnings
 		r.decoder.reset([]byte(with("")))
 		if err := r.decode(nil, testNow); err != nil {
 			t.Fatal(err)
@@ -111,9 +110,8 @@ func TestSendRequestReuse(t *testing.T) {
 	}
 }
 
-// FuzzSendBatch gives the whole server batches of valid sends with others between
-// them. It never answers with its own fault; an answer has a result for each
-// item; and a valid send is taken whatever its neighbours are.
+// FuzzSendBatch mixes valid sends with arbitrary items. The server must not return a 5xx, must
+// return a result for each item, and must accept every valid send.
 func FuzzSendBatch(f *testing.F) {
 	const valid = `{"target":"https://your-app.com/hook","body":{"a":1},"delivery":{"max_attempts":1}}`
 	for _, item := range []string{
@@ -128,7 +126,7 @@ func FuzzSendBatch(f *testing.F) {
 	}
 	s := startServer(f, Options{}, func(o *engine.Options) { o.FS = vfs.NewMem() })
 	key := s.account()
-	s.verified(key, "your-app.com") // which has no address: nothing is dialled
+	s.addVerifiedDomain(key, "your-app.com") // which has no address: nothing is dialled
 	f.Fuzz(func(t *testing.T, item []byte, mask, n byte, lines bool) {
 		items, taken := [][]byte{item}, map[int]bool{}
 		if n > 0 {
@@ -161,17 +159,17 @@ func FuzzSendBatch(f *testing.F) {
 	})
 }
 
-// checkBatch checks an answer to a batch. taken are the places of sends that must
-// have been taken, if the body has given items.
-func checkBatch(t *testing.T, body string, lines bool, taken map[int]bool, given, status int, answered []byte) {
+// checkBatch checks the response to a batch. If the body has the given number of items, the sends
+// at the indexes in taken must have been accepted.
+func checkBatch(t *testing.T, body string, lines bool, taken map[int]bool, given, status int, reply []byte) {
 	t.Helper()
 	if status != 202 {
 		var p struct{ Error string }
-		if err := json.Unmarshal(answered, &p); err != nil || p.Error == "" || status != 400 && status != 413 {
-			t.Fatalf("%q is answered %d %s", body, status, answered)
+		if err := json.Unmarshal(reply, &p); err != nil || p.Error == "" || status != 400 && status != 413 {
+			t.Fatalf("%q got %d %s", body, status, reply)
 		}
 		if lines && len(taken) > 0 {
-			t.Fatalf("%q is refused whole, though it has valid lines: %s", body, answered)
+			t.Fatalf("%q is refused whole, though it has valid lines: %s", body, reply)
 		}
 		return
 	}
@@ -185,7 +183,7 @@ func checkBatch(t *testing.T, body string, lines bool, taken map[int]bool, given
 	} else {
 		var list []json.RawMessage
 		if err := json.Unmarshal([]byte(body), &list); err != nil {
-			t.Fatalf("%q is taken, and is no JSON: %v", body, err)
+			t.Fatalf("%q was accepted, but is not JSON: %v", body, err)
 		}
 		count = len(list)
 	}
@@ -196,8 +194,8 @@ func checkBatch(t *testing.T, body string, lines bool, taken map[int]bool, given
 			Error   *string         `json:"error"`
 		} `json:"results"`
 	}
-	if err := json.Unmarshal(answered, &a); err != nil || len(a.Results) != count {
-		t.Fatalf("%q has %d items and %d results: %v in %s", body, count, len(a.Results), err, answered)
+	if err := json.Unmarshal(reply, &a); err != nil || len(a.Results) != count {
+		t.Fatalf("%q has %d items and %d results: %v in %s", body, count, len(a.Results), err, reply)
 	}
 	for i, r := range a.Results {
 		var word string
@@ -205,17 +203,17 @@ func checkBatch(t *testing.T, body string, lines bool, taken map[int]bool, given
 		switch {
 		case r.QueueID != nil && r.Error == nil:
 			if _, err := engine.ParseDeliveryID(*r.QueueID); err != nil || json.Unmarshal(r.Status, &word) != nil || word != "queued" {
-				t.Fatalf("%q: result %d is no send's answer: %s", body, i, answered)
+				t.Fatalf("%q: result %d is not a receipt: %s", body, i, reply)
 			}
 		case r.QueueID == nil && r.Error != nil:
 			if err := json.Unmarshal(r.Status, &code); err != nil || code < 400 || code > 499 {
-				t.Fatalf("%q: result %d is no refusal: %s", body, i, answered)
+				t.Fatalf("%q: result %d is not a refusal: %s", body, i, reply)
 			}
 			if taken[i] && count == given {
-				t.Fatalf("%q: item %d is valid and was refused: %s", body, i, answered)
+				t.Fatalf("%q: item %d is valid and was refused: %s", body, i, reply)
 			}
 		default:
-			t.Fatalf("%q: result %d is both or neither: %s", body, i, answered)
+			t.Fatalf("%q: result %d is both or neither: %s", body, i, reply)
 		}
 	}
 }

@@ -85,7 +85,7 @@ func TestSendIdempotencyKeyHeader(t *testing.T) {
 	checkRefusal(t, "header that is not UTF-8", err, []string{"idempotency_key"})
 }
 
-// What is not known is named, and a request cannot make the answer grow.
+// Unknown fields cause warnings, whose number and length are limited.
 func TestSendWarnings(t *testing.T) {
 	f := func(members string, want ...string) {
 		t.Helper()
@@ -109,9 +109,9 @@ func TestSendWarnings(t *testing.T) {
 	if len(r.warnings.list) != 16 || r.warnings.dropped != 985 {
 		t.Fatalf("%d warnings, %d more", len(r.warnings.list), r.warnings.dropped)
 	}
-	answer := appendReceipt(nil, r.send.IdempotencyKey, engine.Receipt{CreatedAt: testNow}, &r.warnings)
-	if len(answer) > 2000 || !strings.Contains(string(answer), `"and 985 more"`) {
-		t.Errorf("the answer is %d bytes: %s", len(answer), answer)
+	response := appendReceipt(nil, r.send.IdempotencyKey, engine.Receipt{CreatedAt: testNow}, &r.warnings)
+	if len(response) > 2000 || !strings.Contains(string(response), `"and 985 more"`) {
+		t.Errorf("the response is %d bytes: %s", len(response), response)
 	}
 }
 

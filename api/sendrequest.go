@@ -31,15 +31,15 @@ var defaultPolicy = engine.Policy{
 	RespectRetryAfter: true,
 }
 
-// A sendRequest decodes one send. Everything in send aliases the request's
-// bytes or the decoder's scratch until release.
+// A sendRequest decodes one send. The result aliases the request body or the decoder's scratch
+// buffer, and is valid until Release.
 type sendRequest struct {
 	decoder
 	o            *Options
 	rules        *targetRules
 	trustedRules *targetRules
 	engine       *engine.Engine
-	account      engine.AccountID // whose send it is
+	account      engine.AccountID // the sender
 	sendFields
 }
 
@@ -47,16 +47,16 @@ type sendRequest struct {
 type sendFields struct {
 	send engine.Send
 
-	target    []byte
-	hasTarget bool
-	jsonBody  bool // body was written as JSON, not as a string
-	base64    bool // body_encoding
-	typed     bool // the caller set Content-Type
-	key       []byte
+	target         []byte
+	hasTarget      bool
+	jsonBody       bool // body was written as JSON, not as a string
+	base64         bool // body_encoding
+	hasContentType bool // the caller set Content-Type
+	key            []byte
 
-	orderingKey []byte
-	ordered     bool // ordering_key was given
-	onFailure   bool // on_failure was given
+	orderingKey    []byte
+	hasOrderingKey bool // ordering_key was given
+	hasOnFailure   bool // on_failure was given
 
 	delay     time.Duration
 	notBefore time.Time
@@ -69,13 +69,13 @@ var sendRequests = sync.Pool{New: func() any { return new(sendRequest) }}
 
 func (s *Server) acquireSendRequest(account engine.AccountID, body []byte) *sendRequest {
 	r := sendRequests.Get().(*sendRequest)
-	r.o, r.rules, r.trustedRules, r.most = &s.o, &s.targets, &s.trustedTargets, s.o.Warnings
+	r.o, r.rules, r.trustedRules, r.limit = &s.o, &s.targets, &s.trustedTargets, s.o.Warnings
 	r.engine, r.account = s.engine, account
 	r.decoder.reset(body)
 	return r
 }
 
-// release returns r to the pool, without the request.
+// release drops all references to the request and returns r to the pool.
 func (r *sendRequest) release() {
 	r.decoder.release()
 	r.clear()
@@ -94,10 +94,10 @@ func (r *sendRequest) clear() {
 // decode reads the body and validates all of it. header is the value of the
 // HTTP header Idempotency-Key, nil when there was none.
 func (r *sendRequest) decode(header []byte, now time.Time) error {
-	err := r.fields()
+	err := r.readFields()
 	for err != nil && r.retry(err) {
 		r.clear()
-		err = r.fields()
+		err = r.readFields()
 	}
 	if err != nil {
 		return err
@@ -105,8 +105,8 @@ func (r *sendRequest) decode(header []byte, now time.Time) error {
 	return r.finish(header, now)
 }
 
-// fields reads the body.
-func (r *sendRequest) fields() error {
+// readFields reads the body.
+func (r *sendRequest) readFields() error {
 	r.send.Method = "POST"
 	r.send.Policy = defaultPolicy
 	if err := r.openBody(); err != nil {
@@ -120,50 +120,50 @@ func (r *sendRequest) fields() error {
 		if !more {
 			break
 		}
-		if err := r.field(name); err != nil {
+		if err := r.readField(name); err != nil {
 			return err
 		}
 	}
 	return r.closeBody("object")
 }
 
-func (r *sendRequest) field(name []byte) (err error) {
+func (r *sendRequest) readField(name []byte) (err error) {
 	switch string(name) {
 	case "target":
 		r.target, r.hasTarget, err = r.str("target")
 	case "method":
-		err = r.method()
+		err = r.readMethod()
 	case "headers":
-		err = r.headers()
+		err = r.readHeaders()
 	case "body":
-		err = r.body()
+		err = r.readBody()
 	case "body_encoding":
-		err = r.bodyEncoding()
+		err = r.readBodyEncoding()
 	case "delivery":
-		err = r.delivery()
+		err = r.readPolicy()
 	case "idempotency_key":
 		if r.key, _, err = r.str("idempotency_key"); r.lenient && bytes.ContainsRune(r.key, utf8.RuneError) {
 			// Keys that differ only there would become the same key.
 			err = refused("idempotency_key", "it has half a surrogate pair, where a character was cut")
 		}
 	case "ordering_key":
-		r.orderingKey, r.ordered, err = r.str("ordering_key")
+		r.orderingKey, r.hasOrderingKey, err = r.str("ordering_key")
 	case "on_failure":
-		err = r.failure()
+		err = r.readOnFailure()
 	case "sign":
 		r.send.Sign, _, err = r.boolean("sign")
 	case "metadata":
-		err = r.metadata()
+		err = r.readMetadata()
 	case "labels":
-		err = r.labels()
+		err = r.readLabels()
 	case "delay_ms":
-		err = r.delayMillis()
+		err = r.readDelay()
 	case "not_before":
-		r.notBefore, err = r.date("not_before")
+		r.notBefore, err = r.readDate("not_before")
 	case "expires_at":
-		r.expiresAt, err = r.date("expires_at")
+		r.expiresAt, err = r.readDate("expires_at")
 	case "flow_key":
-		err = r.flowKey()
+		err = r.readFlowKey()
 	case "rate":
 		r.send.Flow.Rate, r.hasRate, err = r.laneRate("rate")
 	case "parallelism":
@@ -174,7 +174,7 @@ func (r *sendRequest) field(name []byte) (err error) {
 	return err
 }
 
-func (r *sendRequest) method() error {
+func (r *sendRequest) readMethod() error {
 	v, given, err := r.str("method")
 	if err != nil || !given {
 		return err
@@ -197,7 +197,7 @@ func (r *sendRequest) method() error {
 	return nil
 }
 
-func (r *sendRequest) headers() error {
+func (r *sendRequest) readHeaders() error {
 	given, err := r.open("headers")
 	if err != nil || !given {
 		return err
@@ -221,7 +221,7 @@ func (r *sendRequest) headers() error {
 			return refused("headers", "more than "+strconv.Itoa(r.o.Headers)+" of them, or more than "+
 				strconv.Itoa(r.o.HeadersBytes)+" bytes together")
 		}
-		r.header(alias(name), alias(value))
+		r.addHeader(alias(name), alias(value))
 	}
 }
 
@@ -244,18 +244,18 @@ func (r *sendRequest) headerValue(name []byte) ([]byte, bool, error) {
 	return value, true, nil
 }
 
-func (r *sendRequest) header(name, value string) {
+func (r *sendRequest) addHeader(name, value string) {
 	if isStripped(name) && !(isCredential(name) && r.trusted()) {
 		r.warn("header " + quoted([]byte(name)) + " is not forwarded")
 		return
 	}
-	r.typed = r.typed || isContentType(name)
+	r.hasContentType = r.hasContentType || isContentType(name)
 	r.send.Headers = append(r.send.Headers, engine.Header{Name: name, Value: value})
 }
 
-// body reads a string as the text that it stands for, null as no body, and any other value
-// as the bytes that it was written in.
-func (r *sendRequest) body() error {
+// readBody reads the body field. A string is unescaped, null means no body, and any other value is kept
+// byte for byte.
+func (r *sendRequest) readBody() error {
 	v, err := r.payload()
 	if err != nil {
 		return err
@@ -270,7 +270,7 @@ func (r *sendRequest) body() error {
 	return nil
 }
 
-func (r *sendRequest) bodyEncoding() error {
+func (r *sendRequest) readBodyEncoding() error {
 	v, given, err := r.str("body_encoding")
 	if err != nil || !given {
 		return err
@@ -282,11 +282,10 @@ func (r *sendRequest) bodyEncoding() error {
 	return nil
 }
 
-// decodeBody replaces a body in base64 with the bytes that it stands for. Both alphabets
-// are accepted, with and without padding.
+// decodeBody decodes a base64 body. It accepts both alphabets, with or without padding.
 func (r *sendRequest) decodeBody() error {
 	if r.jsonBody {
-		return invalid("body", kindName(r.send.Body), "a string in base64, as body_encoding says")
+		return invalid("body", kindName(r.send.Body), "a string when body_encoding is base64")
 	}
 	text := bytes.TrimRight(r.send.Body, "=\r\n")
 	alphabet := base64.RawStdEncoding
@@ -296,13 +295,13 @@ func (r *sendRequest) decodeBody() error {
 	start := len(r.text)
 	var err error
 	if r.text, err = alphabet.AppendDecode(r.text, text); err != nil {
-		return invalid("body", quoted(r.send.Body), "base64, as body_encoding says")
+		return invalid("body", quoted(r.send.Body), "valid base64 when body_encoding is base64")
 	}
 	r.send.Body = r.text[start:len(r.text):len(r.text)]
 	return nil
 }
 
-func (r *sendRequest) delivery() error {
+func (r *sendRequest) readPolicy() error {
 	given, err := r.open("delivery")
 	if err != nil || !given {
 		return err
@@ -312,36 +311,36 @@ func (r *sendRequest) delivery() error {
 		if err != nil || !more {
 			return err
 		}
-		if err := r.policyField(name); err != nil {
+		if err := r.readPolicyField(name); err != nil {
 			return err
 		}
 	}
 }
 
-func (r *sendRequest) policyField(name []byte) (err error) {
+func (r *sendRequest) readPolicyField(name []byte) (err error) {
 	p := &r.send.Policy
 	switch string(name) {
 	case "max_attempts":
 		n := int64(p.MaxAttempts)
-		err = r.clamped("delivery.max_attempts", &n, minAttempts, maxAttempts)
+		err = r.readClamped("delivery.max_attempts", &n, minAttempts, maxAttempts)
 		p.MaxAttempts = int(n)
 	case "backoff":
-		err = r.backoff(p)
+		err = r.readBackoff(p)
 	case "jitter":
-		err = r.jitter(p)
+		err = r.readJitter(p)
 	case "base_delay_ms":
-		err = r.millis("delivery.base_delay_ms", &p.BaseDelay, minBaseDelay, maxBaseDelay)
+		err = r.readMillis("delivery.base_delay_ms", &p.BaseDelay, minBaseDelay, maxBaseDelay)
 	case "max_delay_ms":
-		err = r.millis("delivery.max_delay_ms", &p.MaxDelay, minMaxDelay, maxMaxDelay)
+		err = r.readMillis("delivery.max_delay_ms", &p.MaxDelay, minMaxDelay, maxMaxDelay)
 	case "timeout_ms":
-		err = r.millis("delivery.timeout_ms", &p.Timeout, minTimeout, maxTimeout)
+		err = r.readMillis("delivery.timeout_ms", &p.Timeout, minTimeout, maxTimeout)
 	case "respect_retry_after":
 		var v, given bool
 		if v, given, err = r.boolean("delivery.respect_retry_after"); given {
 			p.RespectRetryAfter = v
 		}
 	case "retry_on":
-		err = r.retryOn(p)
+		err = r.readRetryOn(p)
 	default:
 		r.unknownField("delivery.", name)
 		_, err = r.value()
@@ -349,8 +348,8 @@ func (r *sendRequest) policyField(name []byte) (err error) {
 	return err
 }
 
-// clamped reads a number and moves it into its range; null leaves n unchanged.
-func (r *sendRequest) clamped(field string, n *int64, lowest, highest int64) error {
+// readClamped reads a number and moves it into its range; null leaves n unchanged.
+func (r *sendRequest) readClamped(field string, n *int64, lowest, highest int64) error {
 	v, given, err := r.whole(field)
 	if given {
 		*n = min(max(v, lowest), highest)
@@ -358,14 +357,14 @@ func (r *sendRequest) clamped(field string, n *int64, lowest, highest int64) err
 	return err
 }
 
-func (r *sendRequest) millis(field string, d *time.Duration, lowest, highest int64) error {
+func (r *sendRequest) readMillis(field string, d *time.Duration, lowest, highest int64) error {
 	n := d.Milliseconds()
-	err := r.clamped(field, &n, lowest, highest)
+	err := r.readClamped(field, &n, lowest, highest)
 	*d = time.Duration(n) * time.Millisecond
 	return err
 }
 
-func (r *sendRequest) backoff(p *engine.Policy) error {
+func (r *sendRequest) readBackoff(p *engine.Policy) error {
 	v, given, err := r.str("delivery.backoff")
 	if err != nil || !given {
 		return err
@@ -381,7 +380,7 @@ func (r *sendRequest) backoff(p *engine.Policy) error {
 	return nil
 }
 
-func (r *sendRequest) jitter(p *engine.Policy) error {
+func (r *sendRequest) readJitter(p *engine.Policy) error {
 	v, given, err := r.str("delivery.jitter")
 	if err != nil || !given {
 		return err
@@ -397,8 +396,8 @@ func (r *sendRequest) jitter(p *engine.Policy) error {
 	return nil
 }
 
-// retryOn reads statuses to retry. It takes those too that are retried in any case.
-func (r *sendRequest) retryOn(p *engine.Policy) error {
+// readRetryOn reads the statuses to retry. Statuses that are always retried are allowed too.
+func (r *sendRequest) readRetryOn(p *engine.Policy) error {
 	given, err := r.openArray("delivery.retry_on", "an array of HTTP statuses, such as [409, 423]")
 	if err != nil || !given {
 		return err
@@ -416,13 +415,13 @@ func (r *sendRequest) retryOn(p *engine.Policy) error {
 		case !given:
 			return invalid(field, "null", "a status from 300 to 599")
 		case status < 300 || status > 599:
-			return invalid(field, strconv.FormatInt(status, 10), "a status from 300 to 599: a 2xx is a delivery")
+			return invalid(field, strconv.FormatInt(status, 10), "a status from 300 to 599, because a 2xx counts as delivered")
 		}
 		p.RetryOn.Add(int(status))
 	}
 }
 
-func (r *sendRequest) metadata() error {
+func (r *sendRequest) readMetadata() error {
 	v, err := r.value()
 	switch {
 	case err != nil:
@@ -438,7 +437,7 @@ func (r *sendRequest) metadata() error {
 	return nil
 }
 
-func (r *sendRequest) labels() error {
+func (r *sendRequest) readLabels() error {
 	given, err := r.openArray("labels", "an array of strings")
 	if err != nil || !given {
 		return err
@@ -468,7 +467,7 @@ func (r *sendRequest) labels() error {
 	}
 }
 
-func (r *sendRequest) delayMillis() error {
+func (r *sendRequest) readDelay() error {
 	n, given, err := r.whole("delay_ms")
 	if err != nil || !given {
 		return err
@@ -480,8 +479,8 @@ func (r *sendRequest) delayMillis() error {
 	return nil
 }
 
-// date reads an RFC 3339 date; the zero time means null.
-func (r *sendRequest) date(field string) (time.Time, error) {
+// readDate reads an RFC 3339 date; the zero time means null.
+func (r *sendRequest) readDate(field string) (time.Time, error) {
 	v, given, err := r.str(field)
 	if err != nil || !given {
 		return time.Time{}, err
@@ -516,23 +515,23 @@ func (r *sendRequest) finish(header []byte, now time.Time) error {
 			return err
 		}
 	}
-	if r.jsonBody && !r.typed {
+	if r.jsonBody && !r.hasContentType {
 		r.send.Headers = append(r.send.Headers, engine.Header{Name: "Content-Type", Value: "application/json"})
 	}
-	if err := r.idempotencyKey(header); err != nil {
+	if err := r.setIdempotencyKey(header); err != nil {
 		return err
 	}
-	if err := r.ordering(); err != nil {
+	if err := r.checkOrdering(); err != nil {
 		return err
 	}
-	if err := r.flow(); err != nil {
+	if err := r.checkFlow(); err != nil {
 		return err
 	}
-	return r.schedule(now)
+	return r.setSchedule(now)
 }
 
-// idempotencyKey takes the key from the field or from the HTTP header, which must agree.
-func (r *sendRequest) idempotencyKey(header []byte) error {
+// setIdempotencyKey takes the key from the field or from the HTTP header, which must agree.
+func (r *sendRequest) setIdempotencyKey(header []byte) error {
 	key := r.key
 	switch bare := unquoteKey(header); {
 	case len(header) == 0, string(key) == string(header):
@@ -549,14 +548,14 @@ func (r *sendRequest) idempotencyKey(header []byte) error {
 			" printable characters, without a space at either end")
 	}
 	if (r.key != nil || len(header) > 0) && len(key) == 0 {
-		r.warn("idempotency_key is empty, which is the same as none: a repetition is a new send")
+		r.warn("idempotency_key is empty and was ignored: repeating the request creates another delivery")
 	}
 	r.send.IdempotencyKey = alias(key)
 	return nil
 }
 
-// unquoteKey returns the key of a header Idempotency-Key that is a string as in RFC 9651,
-// in quotes. Any other header is the key itself.
+// unquoteKey unquotes an Idempotency-Key header that is an RFC 9651 string. It returns any other
+// value unchanged.
 func unquoteKey(header []byte) []byte {
 	last := len(header) - 1
 	if last < 1 || header[0] != '"' || header[last] != '"' {
@@ -578,15 +577,15 @@ func unquoteKey(header []byte) []byte {
 	return key
 }
 
-// schedule combines delay_ms, not_before and expires_at.
-func (r *sendRequest) schedule(now time.Time) error {
+// setSchedule combines delay_ms, not_before and expires_at.
+func (r *sendRequest) setSchedule(now time.Time) error {
 	if r.delay > 0 {
 		r.send.NotBefore = now.Add(r.delay)
 	}
 	if r.notBefore.Sub(now) > r.o.MaxDelay {
 		return refused("not_before", "it is further ahead than "+r.o.MaxDelay.String())
 	}
-	// The later one counts; one in the past is the same as none.
+	// The later time wins. A time in the past is ignored.
 	if r.notBefore.After(now) && r.notBefore.After(r.send.NotBefore) {
 		r.send.NotBefore = r.notBefore
 	}

@@ -13,8 +13,7 @@ import (
 
 var testNow = time.Date(2026, 6, 10, 14, 22, 10, 0, time.UTC)
 
-// decodeSend decodes a send under o. What it returns is good until the test
-// ends.
+// decodeSend decodes a send with the options o. The result is valid until the test ends.
 func decodeSend(t testing.TB, o Options, body, keyHeader string) (*sendRequest, error) {
 	t.Helper()
 	s, err := New(nil, o)
@@ -26,7 +25,7 @@ func decodeSend(t testing.TB, o Options, body, keyHeader string) (*sendRequest, 
 	return r, r.decode([]byte(keyHeader), testNow)
 }
 
-// with is a send that has a target and the members given.
+// with returns a send with a target and the given members.
 func with(members string) string {
 	if members == "" {
 		return `{"target":"https://example.com/hook"}`
@@ -43,7 +42,7 @@ func mustDecode(t *testing.T, body string) *sendRequest {
 	return r
 }
 
-// mustRefuse checks that the answer is a 400 and that its text has every word.
+// mustRefuse checks that the response is a 400 and that its text has every word.
 func mustRefuse(t *testing.T, body string, words ...string) {
 	t.Helper()
 	_, err := decodeSend(t, Options{}, body, "")
@@ -94,8 +93,7 @@ func TestSendDefaults(t *testing.T) {
 	}
 }
 
-// What is taken and means less than it looks like is said.
-func TestSendWarnsOfWhatHasNoEffect(t *testing.T) {
+func TestSendWarnsOfFieldsWithoutEffect(t *testing.T) {
 	f := func(members, header string, want ...string) {
 		t.Helper()
 		r, err := decodeSend(t, Options{}, with(members), header)
@@ -114,7 +112,7 @@ func TestSendWarnsOfWhatHasNoEffect(t *testing.T) {
 	f(`"method":"GET","body":null`, "")
 	f(`"method":"GET"`, "")
 	f(`"method":"DELETE","body":"x"`, "")
-	const key = "idempotency_key is empty, which is the same as none: a repetition is a new send"
+	const key = "idempotency_key is empty and was ignored: repeating the request creates another delivery"
 	f(`"idempotency_key":""`, "", key)
 	f(`"idempotency_key":""`, "from-the-header")
 	f(`"idempotency_key":null`, "")
@@ -122,7 +120,7 @@ func TestSendWarnsOfWhatHasNoEffect(t *testing.T) {
 	f("", "")
 }
 
-// The bytes of a JSON body go out as they came; a string is what it means.
+// A JSON body is kept byte for byte, and a string body is unescaped.
 func TestSendBody(t *testing.T) {
 	f := func(written, sent, contentType string) {
 		t.Helper()
@@ -209,13 +207,13 @@ func TestSendPolicyClamps(t *testing.T) {
 	base("100", 100*ms)
 	base("60000", 60_000*ms)
 	base("60001", 60_000*ms)
-	most := func(text string, d time.Duration) {
+	maxDelay := func(text string, d time.Duration) {
 		t.Helper()
 		f(`{"max_delay_ms":`+text+`}`, func(p *engine.Policy) { p.MaxDelay = d })
 	}
-	most("999", 1000*ms)
-	most("43200000", 12*time.Hour)
-	most("43200001", 12*time.Hour)
+	maxDelay("999", 1000*ms)
+	maxDelay("43200000", 12*time.Hour)
+	maxDelay("43200001", 12*time.Hour)
 	timeout := func(text string, d time.Duration) {
 		t.Helper()
 		f(`{"timeout_ms":`+text+`}`, func(p *engine.Policy) { p.Timeout = d })
@@ -237,7 +235,7 @@ func TestSendPolicyClamps(t *testing.T) {
 	})
 }
 
-// A wrong type is named, with what was found and what is allowed.
+// The error names the field, the type found and the type allowed.
 func TestSendWrongTypes(t *testing.T) {
 	f := func(body string, words ...string) { t.Helper(); mustRefuse(t, body, words...) }
 	f(`null`, "request body", "null", "an object")
@@ -303,15 +301,15 @@ func TestSendMalformed(t *testing.T) {
 	f(`{1:2}`, "malformed JSON")
 	f(`target=https://example.com/`, "malformed JSON")
 	f(with("")+"x", "malformed JSON")
-	f(with("")+with(""), "malformed JSON", "more after")
-	f(with("")+"[]", "malformed JSON", "more after")
+	f(with("")+with(""), "malformed JSON", "unexpected data after")
+	f(with("")+"[]", "malformed JSON", "unexpected data after")
 	f(with(`"body":{"a":01}`), "malformed JSON")
 	f(with(`"body":NaN`), "malformed JSON")
 	f(with(`"body":[1,]`), "malformed JSON")
 	f(with(`"body":"`+"\x01"+`"`), "malformed JSON")
 	f(with(`"body":"\x41"`), "malformed JSON")
 	f(with(`"x":tru`), "malformed JSON")
-	// A member that is there twice, wherever it is.
+	// Duplicate members.
 	f(`{"target":"https://example.com/","target":"https://evil.example/"}`, "malformed JSON", "duplicate", "target")
 	f(`{"target":"https://example.com/","\u0074arget":"https://evil.example/"}`, "malformed JSON", "duplicate")
 	f(with(`"delivery":{"max_attempts":1,"max_attempts":2}`), "duplicate", "max_attempts")
@@ -320,12 +318,12 @@ func TestSendMalformed(t *testing.T) {
 	// Not UTF-8.
 	f(with(`"body":"`+"\xff"+`"`), "malformed JSON", "UTF-8")
 	f(with(`"`+"\xc3\x28"+`":1`), "malformed JSON", "UTF-8")
-	// Deeper than a parser should go.
+	// Nested too deeply.
 	f(with(`"body":`+strings.Repeat("[", 20_000)+strings.Repeat("]", 20_000)), "malformed JSON", "depth")
 }
 
-// What is inside body and metadata is the caller's: it goes on byte for byte,
-// repeated names included. The send's own members are still checked behind it.
+// body and metadata are kept byte for byte, including duplicate names. Duplicates among the send's
+// own fields are still detected after them.
 func TestInnerDuplicates(t *testing.T) {
 	s, err := New(nil, Options{})
 	if err != nil {

@@ -31,20 +31,20 @@ type Server struct {
 	log            *slog.Logger
 	now            func() time.Time
 
-	sendTooLarge, batchTooLarge *problem // made once, as each large body needs one
+	sendTooLarge, batchTooLarge *problem // preallocated, since every large body needs one
 
 	http     fasthttp.Server
 	conns    connections
 	draining atomic.Bool
 
-	// ctx is what engine calls get. It ends when Shutdown has run out of
-	// time, not when it begins: a send that is being synced is answered.
+	// ctx is passed to the engine. It is canceled when Shutdown ends or times out, not when it
+	// starts, so that a send that is being synced gets its response.
 	ctx    context.Context
 	cancel context.CancelFunc
 }
 
-// New returns a server that is not listening yet. The engine stays the
-// caller's: Shutdown does not close it.
+// New returns a server that is not listening yet. The caller owns the engine: Shutdown does not
+// close it.
 func New(e *engine.Engine, o Options) (*Server, error) {
 	o = o.withDefaults()
 	if err := o.validate(); err != nil {
@@ -76,7 +76,7 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	return s, nil
 }
 
-// setHTTP sets every limit of fasthttp: its own defaults have no timeouts.
+// setHTTP configures fasthttp, which has no timeouts by default.
 func (s *Server) setHTTP() {
 	s.http.Handler = s.serve
 	s.http.ErrorHandler = s.serveError
@@ -84,7 +84,7 @@ func (s *Server) setHTTP() {
 	s.http.ExpectHandler = s.expect
 	s.http.ConnState = trackState
 	s.http.Logger = printfLogger{s.log}
-	s.http.Concurrency = math.MaxInt32 // connections has the bound
+	s.http.Concurrency = math.MaxInt32 // s.conns enforces the limit
 	s.http.MaxRequestsPerConn = s.o.RequestsPerConn
 	s.http.ReadBufferSize = s.o.ReadBufferBytes
 	s.http.WriteBufferSize = 4 << 10
@@ -94,14 +94,14 @@ func (s *Server) setHTTP() {
 	s.http.MaxRequestBodySize = s.o.RequestBytes
 	s.http.CloseOnShutdown = true
 	s.http.NoDefaultServerHeader = true
-	s.http.NoDefaultContentType = true // every answer with a body sets its own
+	s.http.NoDefaultContentType = true // every response with a body sets its own
 	s.http.SecureErrorLogMessage = true
 	s.http.DisablePreParseMultipartForm = true
 	s.http.LazyRequestTime = true // the handler reads the clock itself
 }
 
-// Serve answers requests on ln until Shutdown, which makes it return nil. It
-// closes ln. For TLS, ln is a TLS listener. It may be called for several.
+// Serve serves requests on ln until Shutdown, then closes ln and returns nil. For TLS, pass a TLS
+// listener. Serve may be called for several listeners.
 func (s *Server) Serve(ln net.Listener) error {
 	if err := s.http.Serve(s.conns.listen(ln)); err != nil {
 		return fmt.Errorf("api: serve on %s: %w", ln.Addr(), err)
@@ -109,26 +109,24 @@ func (s *Server) Serve(ln net.Listener) error {
 	return nil
 }
 
-// Handler is what answers one request, for a caller with a fasthttp.Server of
-// its own. That server must set its own limits.
+// Handler returns the request handler, for use with the caller's own fasthttp.Server. That server
+// must set its own limits.
 func (s *Server) Handler() fasthttp.RequestHandler { return s.serve }
 
-// PeerHandler is what answers a request that another node of the cluster has
-// handed on. It never hands one on itself. It trusts whoever calls to be a node,
-// and to hold bodies to their bounds.
+// PeerHandler returns the handler for requests forwarded by other nodes. It never forwards them
+// again. The caller must authenticate the node and limit body sizes.
 func (s *Server) PeerHandler() fasthttp.RequestHandler {
 	return func(ctx *fasthttp.RequestCtx) { s.serveCall(ctx, true) }
 }
 
-// Drain makes GET /readyz fail and every answer close its connection, so that
-// a load balancer moves on. Requests are still served.
+// Drain makes GET /readyz fail and closes each connection after its next response, so that load
+// balancers switch to other servers. Requests are still served.
 func (s *Server) Drain() { s.draining.Store(true) }
 
-// Shutdown stops listening, waits for the requests under way and closes the
-// idle connections. When ctx ends first, it cancels what still waits for the
-// engine, without waiting for it, closes every connection, and returns the
-// context's error. It may be called twice, and before Serve, which then returns
-// at once.
+// Shutdown stops listening, waits for running requests and closes idle connections. If ctx ends
+// first, it cancels the context of running engine calls without waiting for them, closes all
+// connections and returns ctx's error. It may be called twice, and before Serve, which then returns
+// immediately.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.Drain()
 	defer s.cancel()
@@ -144,8 +142,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// printfLogger is the logger fasthttp wants. What it says is about single
-// connections, and without request data because of SecureErrorLogMessage.
+// printfLogger adapts slog to fasthttp. The messages concern single connections, and contain no
+// request data because of SecureErrorLogMessage.
 type printfLogger struct{ log *slog.Logger }
 
 func (l printfLogger) Printf(format string, args ...any) {

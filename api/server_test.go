@@ -11,9 +11,8 @@ import (
 	"time"
 )
 
-// A request that is under way when the server shuts down is answered; later
-// ones do not get in.
-func TestShutdownAnswersWhatIsUnderWay(t *testing.T) {
+// Shutdown refuses new connections and lets a running request finish.
+func TestShutdownCompletesRunningRequests(t *testing.T) {
 	entered, leave := make(chan struct{}), make(chan struct{})
 	s := startServer(t, Options{Metrics: func(io.Writer) { close(entered); <-leave }}, nil)
 	c := s.dial()
@@ -31,11 +30,11 @@ func TestShutdownAnswersWhatIsUnderWay(t *testing.T) {
 	})
 	select {
 	case err := <-down:
-		t.Fatalf("shut down with a request under way: %v", err)
+		t.Fatalf("shut down with a request running: %v", err)
 	default:
 	}
 	close(leave)
-	resp, _ := statusOf(t, "GET /metrics", bufio.NewReader(c))
+	resp, _ := readResponse(t, "GET /metrics", bufio.NewReader(c))
 	if resp.StatusCode != 200 || !resp.Close {
 		t.Errorf("status %d, close %v", resp.StatusCode, resp.Close)
 	}
@@ -47,7 +46,7 @@ func TestShutdownAnswersWhatIsUnderWay(t *testing.T) {
 	}
 }
 
-// A shutdown that runs out of time closes what is left.
+// A Shutdown that times out closes the remaining connections.
 func TestShutdownRunsOutOfTime(t *testing.T) {
 	entered, leave := make(chan struct{}), make(chan struct{})
 	s := startServer(t, Options{Metrics: func(io.Writer) { close(entered); <-leave }}, nil)
@@ -62,7 +61,7 @@ func TestShutdownRunsOutOfTime(t *testing.T) {
 		t.Error("no error")
 	}
 	if got := readAll(c, 5*time.Second); got != "" {
-		t.Errorf("answered %q", got)
+		t.Errorf("got %q", got)
 	}
 	if s.ctx.Err() == nil {
 		t.Error("calls into the engine were not canceled")

@@ -17,8 +17,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// smuggling are the classics by which one reader of a connection is made to
-// see other requests than the next.
+// smuggling holds well-known requests on whose boundaries HTTP parsers disagree.
 var smuggling = []string{
 	"GET / HTTP/1.1\r\nHost: x\r\n\r\n",
 	"POST /healthz HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabcGET / HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -49,7 +48,7 @@ var smuggling = []string{
 	"GET / HTTP/1.1\r\nHost: x\r\nUpgrade: h2c\r\nConnection: Upgrade, HTTP2-Settings\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\n\r\nPRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
 }
 
-// moreSmuggling is too long or too slow to begin fuzzing with.
+// moreSmuggling holds requests that are too long or slow for the fuzzer's seeds.
 var moreSmuggling = []string{
 	"POST /healthz HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\nContent-Length: 5\r\n\r\nabcde",
 	"POST /healthz HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\nX: y\r\ncontent-length: 6\r\n\r\nabcde",
@@ -87,9 +86,8 @@ var moreSmuggling = []string{
 	"POST /healthz HTTP/1.1\r\nHost: x\r\nExpect: 200-ok\r\nContent-Length: 5\r\n\r\nabcde",
 }
 
-// On a connection of the real listener, whatever came first: no answer is a
-// 5xx, all can be read, and either the connection is closed or the request
-// behind is answered as itself.
+// Each request gets a well-formed response other than a 5xx. Then the connection is either closed
+// or serves the next request correctly.
 func TestSmugglingCorpus(t *testing.T) {
 	s := startServer(t, Options{ReadTimeout: 200 * time.Millisecond, LingerTimeout: 50 * time.Millisecond}, nil)
 	const next = "GET /readyz HTTP/1.1\r\nHost: x\r\nX-Request-Id: the-next-request\r\nConnection: close\r\n\r\n"
@@ -112,21 +110,21 @@ func TestSmugglingCorpus(t *testing.T) {
 				}
 				resp, err := http.ReadResponse(r, &http.Request{Method: method})
 				if err != nil {
-					t.Fatalf("answer %d of %q: %v", i, all, err)
+					t.Fatalf("response %d of %q: %v", i, all, err)
 				}
 				body, err := io.ReadAll(resp.Body)
 				resp.Body.Close()
 				if err != nil || resp.StatusCode >= 500 {
-					t.Fatalf("answer %d of %q: %s, %v", i, all, resp.Status, err)
+					t.Fatalf("response %d of %q: %s, %v", i, all, resp.Status, err)
 				}
 				if i == 0 && resp.StatusCode != 100 {
-					documented(t, method, target, resp, body)
+					checkDocumented(t, method, target, resp, body)
 				}
 				if resp.Header.Get(headerRequestID) == "the-next-request" {
-					documented(t, "GET", "/readyz", resp, body)
+					checkDocumented(t, "GET", "/readyz", resp, body)
 					rest, _ := io.ReadAll(r)
 					if resp.StatusCode != 200 || !bytes.Contains(body, []byte("ready")) || len(rest) > 0 {
-						t.Fatalf("the next request was answered %d %s, and then %q", resp.StatusCode, body, rest)
+						t.Fatalf("the next request got %d %s, and then %q", resp.StatusCode, body, rest)
 					}
 					return
 				}
@@ -138,23 +136,21 @@ func TestSmugglingCorpus(t *testing.T) {
 	}
 }
 
-// seenRequest is what a reader takes for one request.
+// seenRequest is one request as a parser sees it.
 type seenRequest struct{ method, uri, body string }
 
-// FuzzSmuggling sends bytes to the server and to net/http's parser. Whatever
-// they are, the server does not answer 5xx, its answers can be read, and as
-// far as both readers see requests they see the same ones: bodies begin and
-// end at the same place.
+// FuzzSmuggling gives the same bytes to the server and to net/http. Both must find the same
+// requests and bodies, and the server must write well-formed responses other than 5xx.
 func FuzzSmuggling(f *testing.F) {
 	for _, seed := range smuggling {
 		f.Add([]byte(seed))
 	}
-	// An answer to HEAD has no body, also when the request is refused.
+	// A response to HEAD has no body, also when the request is refused.
 	f.Add([]byte("HEAD /healthz HTTP/1.1\r\nHost: x\r\nConte`t-Len th:a5\r\n\r\n"))
 	s := startServer(f, Options{OpenSignup: true}, nil).Server
 	f.Fuzz(func(t *testing.T, stream []byte) {
-		ours, methods, answers := serveStream(s, stream)
-		checkAnswers(t, answers, methods)
+		ours, methods, responses := serveStream(s, stream)
+		checkResponses(t, responses, methods)
 		theirs := readStream(stream)
 		for i := range min(len(ours), len(theirs)) {
 			if ours[i] != theirs[i] {
@@ -164,10 +160,9 @@ func FuzzSmuggling(f *testing.F) {
 	})
 }
 
-// serveStream serves one connection that has sent stream and ended. It returns
-// the requests that were not refused as malformed, and the methods of all that
-// were answered with their method known.
-func serveStream(s *Server, stream []byte) (seen []seenRequest, methods []string, answers []byte) {
+// serveStream serves a connection that sends stream and closes. It returns the well-formed
+// requests, the methods of all requests that reached the handler, and the bytes written.
+func serveStream(s *Server, stream []byte) (seen []seenRequest, methods []string, responses []byte) {
 	var server fasthttp.Server
 	server.Handler = func(ctx *fasthttp.RequestCtx) {
 		r := seenRequest{string(ctx.Method()), string(ctx.Request.Header.RequestURI()), string(ctx.Request.Body())}
@@ -188,9 +183,9 @@ func serveStream(s *Server, stream []byte) (seen []seenRequest, methods []string
 	return seen, methods, c.out.Bytes()
 }
 
-// checkAnswers reads everything the server wrote.
-func checkAnswers(t *testing.T, answers []byte, methods []string) {
-	r := bufio.NewReader(bytes.NewReader(answers))
+// checkResponses reads everything the server wrote.
+func checkResponses(t *testing.T, responses []byte, methods []string) {
+	r := bufio.NewReader(bytes.NewReader(responses))
 	for i := 0; ; i++ {
 		if _, err := r.Peek(1); err == io.EOF {
 			return
@@ -201,10 +196,10 @@ func checkAnswers(t *testing.T, answers []byte, methods []string) {
 		}
 		resp, err := http.ReadResponse(r, request)
 		if err != nil {
-			t.Fatalf("answer %d of %q: %v", i, answers, err)
+			t.Fatalf("response %d of %q: %v", i, responses, err)
 		}
 		if _, err := io.Copy(io.Discard, resp.Body); err != nil {
-			t.Fatalf("answer %d of %q: %v", i, answers, err)
+			t.Fatalf("response %d of %q: %v", i, responses, err)
 		}
 		resp.Body.Close()
 		if resp.StatusCode == 100 {
@@ -212,12 +207,12 @@ func checkAnswers(t *testing.T, answers []byte, methods []string) {
 			continue
 		}
 		if resp.StatusCode >= 500 {
-			t.Fatalf("answer %d of %q: %s", i, answers, resp.Status)
+			t.Fatalf("response %d of %q: %s", i, responses, resp.Status)
 		}
 	}
 }
 
-// readStream is what net/http takes the stream for.
+// readStream parses stream with net/http.
 func readStream(stream []byte) (seen []seenRequest) {
 	r := bufio.NewReader(bytes.NewReader(stream))
 	for {

@@ -2,7 +2,7 @@ package api
 
 import "strings"
 
-// successes makes every answer that is no error, in the order of a user's day.
+// successes provokes every documented success response.
 func (r *tour) successes() {
 	s := startServer(r.t, Options{Dev: true}, nil)
 	for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
@@ -11,8 +11,8 @@ func (r *tour) successes() {
 	tag := r.ask(s, 200, "GET", "/v1/openapi.json", "", "", "").header.Get("ETag")
 	r.ask(s, 304, "GET", "/v1/openapi.json", "", "", "", "If-None-Match: "+tag)
 
-	made := r.ask(s, 201, "POST", "/v1/accounts", "", adminToken, `{"name":"acme"}`).want(201)
-	id, key := made["account_id"].(string), made["api_key"].(string)
+	created := r.ask(s, 201, "POST", "/v1/accounts", "", adminToken, `{"name":"acme"}`).want(201)
+	id, key := created["account_id"].(string), created["api_key"].(string)
 	r.ask(s, 200, "GET", "/v1/accounts", "", adminToken, "")
 	r.ask(s, 200, "GET", "/v1/accounts/{id}", id, adminToken, "")
 	r.ask(s, 200, "PATCH", "/v1/accounts/{id}", id, adminToken, `{"rate_limit_per_minute":0}`)
@@ -49,9 +49,9 @@ func (r *tour) deliveries(s *testServer, key string) {
 	gone := startReceiver(r.t, 410)
 	send := `{"target":"` + gone.url + `","labels":["tour"]}`
 	id := r.ask(s, 202, "POST", "/v1/send", "", key, send).want(202)["queue_id"].(string)
-	s.settled(key, id)
+	s.awaitFinal(key, id)
 	r.ask(s, 202, "POST", "/v1/deliveries/{id}/replay", id, key, "")
-	s.settled(key, id)
+	s.awaitFinal(key, id)
 	r.ask(s, 202, "POST", "/v1/send/batch", "", key, "["+strings.Repeat(later(gone.url, "")+",", 2)+`{}]`)
 	r.ask(s, 200, "GET", "/v1/deliveries/{id}?include=payload", id, key, "")
 	r.ask(s, 200, "GET", "/v1/dead-letters", "", key, "")
@@ -68,10 +68,9 @@ func (r *tour) destinations(s *testServer, key string) {
 	r.ask(s, 200, "GET", "/v1/destinations/{host}", name, key, "")
 }
 
-// jobs are stopped while they run: they have the dead letters of several
-// seconds before them.
+// jobs cancels running jobs. At one dead letter per second, each would run for several seconds.
 func (r *tour) jobs(s *testServer, key string) {
-	s.dead(r.t, key, 3, "")
+	s.createDeadLetters(r.t, key, 3, "")
 	for _, path := range []string{"/v1/replays/{id}", "/v1/jobs/{id}"} {
 		slow := r.ask(s, 202, "POST", "/v1/dead-letters/replay", "", key, `{"filter":{},"rate_per_second":1}`)
 		id := slow.want(202)["job_id"].(string)

@@ -13,52 +13,49 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// targetRules are the options that decide which targets are accepted.
+// targetRules decide which targets are accepted. They must not change after the first Parse.
 type targetRules struct {
 	allowHTTP    bool
-	loopback     bool // Options.Dev
+	loopback     bool // accept localhost and loopback addresses, also over http
 	urlChars     int
 	privateNames []string
-	trusted      bool // whatever the address guard allows: addresses, private names, http, any port
+	trusted      bool // accept IP addresses, private names, http and any port; the address guard still applies
 
-	known targetCache
+	cache targetCache
 }
 
-// targetCache keeps what targets were parsed to: senders name the same ones
-// again and again. A place for each hash, the latest target with it in it; no
-// lock, no order, and no more memory than targetPlaces of keptTargetBytes.
-type targetCache [targetPlaces]atomic.Pointer[engine.Target]
+// targetCache is a lock-free, direct-mapped cache of parsed targets, since senders reuse the same
+// URLs. It holds at most cacheSlots URLs of up to maxCachedBytes each.
+type targetCache [cacheSlots]atomic.Pointer[engine.Target]
 
 const (
-	targetPlaces    = 2048
-	keptTargetBytes = 512
+	cacheSlots     = 2048
+	maxCachedBytes = 512
 )
 
 var targetSeed = maphash.MakeSeed()
 
-// parse is parseTarget, by the cache. What it returns may alias raw.
+// parse parses and validates a target URL, using the cache. The result may alias raw.
 func (r *targetRules) parse(raw string) (engine.Target, error) {
-	if len(raw) > keptTargetBytes {
+	if len(raw) > maxCachedBytes {
 		return parseTarget(raw, r)
 	}
-	place := &r.known[maphash.String(targetSeed, raw)%targetPlaces]
-	if t := place.Load(); t != nil && t.URL == raw {
+	slot := &r.cache[maphash.String(targetSeed, raw)%cacheSlots]
+	if t := slot.Load(); t != nil && t.URL == raw {
 		return *t, nil
 	}
 	t, err := parseTarget(strings.Clone(raw), r)
 	if err == nil {
-		place.Store(&t)
+		slot.Store(&t)
 	}
 	return t, err
 }
 
-// parseTarget parses a target URL once and for all. The error is a reason in
-// words for the caller.
+// parseTarget parses and validates a target URL.
 //
-// The parts are cut from the text itself, and net/url must agree about where
-// the authority lies: a URL that two parsers read differently is refused, since
-// one of them decides where it is allowed to go and the other where it goes.
-// The path and query are kept as written, see requestURI.
+// It splits the text itself and requires net/url to find the same authority. If two parsers
+// disagreed, one host could be checked and another contacted. The path and query are kept as
+// written; see requestURI.
 func parseTarget(raw string, rules *targetRules) (engine.Target, error) {
 	var t engine.Target
 	if len(raw) > rules.urlChars && utf8.RuneCountInString(raw) > rules.urlChars {
@@ -95,8 +92,7 @@ func parseTarget(raw string, rules *targetRules) (engine.Target, error) {
 	return t, nil
 }
 
-// splitURL cuts "scheme://authority/rest" and refuses every character that
-// some parser somewhere treats as something else.
+// splitURL splits "scheme://authority/rest". It rejects characters on which URL parsers disagree.
 func splitURL(raw string) (scheme, authority, rest string, err error) {
 	for i := 0; i < len(raw); i++ {
 		switch c := raw[i]; {
@@ -109,7 +105,7 @@ func splitURL(raw string) (scheme, authority, rest string, err error) {
 		}
 	}
 	scheme, after, ok := strings.Cut(raw, "://")
-	// The lengths keep out letters that only fold to ASCII ones.
+	// Comparing lengths excludes non-ASCII letters that fold to ASCII.
 	switch {
 	case ok && len(scheme) == len("https") && strings.EqualFold(scheme, "https"):
 		scheme = "https"
@@ -134,7 +130,7 @@ func splitURL(raw string) (scheme, authority, rest string, err error) {
 	return scheme, authority, rest, nil
 }
 
-// splitAuthority cuts "host:port"; the brackets of an IPv6 address stay on.
+// splitAuthority splits "host:port". An IPv6 address keeps its brackets.
 func splitAuthority(authority string) (host, port string, err error) {
 	colon := strings.LastIndexByte(authority, ':')
 	if strings.HasPrefix(authority, "[") {
@@ -155,13 +151,13 @@ func splitAuthority(authority string) (host, port string, err error) {
 	return authority[:colon], authority[colon+1:], nil
 }
 
-// targetHost brings the host of a target into its canonical form and decides
-// whether it may be one at all. What it resolves to is the engine's to judge.
+// targetHost returns the canonical form of host if the rules allow it. The engine checks the
+// addresses that it resolves to.
 func targetHost(host string, rules *targetRules) (name string, loopback bool, err error) {
 	addr, isAddr := netip.Addr{}, false
 	if inner, ok := strings.CutPrefix(host, "["); ok {
 		addr, err = netip.ParseAddr(strings.TrimSuffix(inner, "]"))
-		// A mapped address is IPv4 in a disguise that nobody needs.
+		// An IPv4-mapped address is only another spelling of an IPv4 address.
 		if err != nil || !addr.Is6() || addr.Is4In6() || addr.Zone() != "" {
 			return "", false, errors.New("the host is not a valid IPv6 address")
 		}
@@ -196,9 +192,8 @@ func targetHost(host string, rules *targetRules) (name string, loopback bool, er
 	return name, false, nil
 }
 
-// requestURI makes the request target of what followed the authority. It keeps
-// every octet and all percent-encoding, except that an octet which may not
-// stand in an HTTP request target is percent-encoded.
+// requestURI builds the request target from the path and query. It percent-encodes bytes that HTTP
+// does not allow there, and keeps everything else, including existing escapes.
 func requestURI(rest string) string {
 	illegal := 0
 	for i := 0; i < len(rest); i++ {
@@ -225,8 +220,8 @@ func requestURI(rest string) string {
 	return string(b)
 }
 
-// isURIByte expects that splitURL has refused white space, control characters,
-// backslash and '#'.
+// isURIByte reports whether c needs no escaping. splitURL has already rejected white space, control
+// characters, backslash and '#'.
 func isURIByte(c byte) bool {
 	switch c {
 	case '"', '<', '>', '^', '`', '{', '|', '}':
@@ -235,9 +230,9 @@ func isURIByte(c byte) bool {
 	return c < 0x80
 }
 
-// OperatorTarget parses the URL of a target that the server's operator names, not an account.
-// Any host is accepted, as for trusted accounts: the transport decides by its address. http
-// needs allowHTTP, except for loopback. The error is a reason in words.
+// OperatorTarget parses a target URL from the server's configuration. Any host is accepted, as for
+// trusted accounts; the transport checks its address. Except on loopback, http requires allowHTTP.
+// The error is written for users.
 func OperatorTarget(raw string, allowHTTP bool) (engine.Target, error) {
 	t, err := parseTarget(raw, &targetRules{trusted: true, urlChars: Options{}.withDefaults().URLChars})
 	if err == nil && t.Scheme == "http" && !allowHTTP && !isLoopbackHost(t.Host) {

@@ -19,7 +19,6 @@ func devRules() *targetRules {
 	return r
 }
 
-// Every accepted target has one meaning, and its parts say which.
 func TestTargetAccepted(t *testing.T) {
 	f := func(raw, scheme, host string, port uint16, uri string) {
 		t.Helper()
@@ -69,13 +68,12 @@ func TestTargetAccepted(t *testing.T) {
 	f("https://example.com/a:b@c;d=e,f!$&'()*+[]", "https", "example.com", 443, "/a:b@c;d=e,f!$&'()*+[]")
 	f("https://example.com/http://other.example/", "https", "example.com", 443, "/http://other.example/")
 	f("https://example.com?next=https://other.example/@", "https", "example.com", 443, "/?next=https://other.example/@")
-	// What HTTP does not allow is percent-encoded.
+	// Bytes that HTTP does not allow are percent-encoded.
 	f("https://example.com/ü?ö", "https", "example.com", 443, "/%C3%BC?%C3%B6")
 	f("https://example.com/{id}|<x>^`?\"", "https", "example.com", 443, "/%7Bid%7D%7C%3Cx%3E%5E%60?%22")
 }
 
-// A URL that any parser may read in another way than we do is refused, and so
-// is one that names a place nobody can have verified.
+// Ambiguous URLs and hosts that cannot be verified are refused.
 func TestTargetRefused(t *testing.T) {
 	f := func(raw, reason string) {
 		t.Helper()
@@ -100,7 +98,7 @@ func TestTargetRefused(t *testing.T) {
 		userinfo = "user name or password"
 		label    = "empty label or one longer"
 	)
-	// Not a URL at all, or not ours.
+	// Not an https URL.
 	f("", notHTTPS)
 	f("example.com", notHTTPS)
 	f("//example.com/x", notHTTPS)
@@ -307,9 +305,8 @@ func TestTargetDev(t *testing.T) {
 	refused("http://localhost:6000/")
 }
 
-// Whatever is accepted can be written into a request without changing its
-// meaning: the parts, put together again, are a URL with the same parts, and
-// nothing in them can end a line.
+// FuzzTarget checks that the parts of an accepted target form a URL with the same parts, and
+// contain no line breaks.
 func FuzzTarget(f *testing.F) {
 	for _, seed := range []string{
 		"https://example.com/a?b=c", "http://localhost:8080/x", "https://bücher.example/ü", "http://[::1]:80/",
@@ -349,12 +346,11 @@ func FuzzTarget(f *testing.F) {
 	})
 }
 
-// A target that is known is what it was parsed to, whatever has come between,
-// and nothing of it aliases the request that brought it.
-func TestKnownTargets(t *testing.T) {
+// A cached target equals a freshly parsed one, and does not alias its request.
+func TestTargetCache(t *testing.T) {
 	r := rules()
 	raw := func(i int) string { return fmt.Sprintf("https://hooks-%d.example.com/v1/%d?q", i%7000, i) }
-	for i := range 3 * targetPlaces {
+	for i := range 3 * cacheSlots {
 		request := []byte(raw(i))
 		want, err := parseTarget(raw(i), r)
 		if err != nil {
@@ -373,9 +369,9 @@ func TestKnownTargets(t *testing.T) {
 		}
 	}
 	if _, err := r.parse("https://10.0.0.1:0/"); err == nil {
-		t.Error("a target that is none is parsed")
+		t.Error("an invalid target was accepted")
 	}
-	long := "https://hooks.example.com/" + strings.Repeat("a", keptTargetBytes)
+	long := "https://hooks.example.com/" + strings.Repeat("a", maxCachedBytes)
 	if got, err := r.parse(long); err != nil || got.URL != long {
 		t.Errorf("a long target: %+v, %v", got, err)
 	}

@@ -9,14 +9,11 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// What only a trusted account may do, see engine.Account: name private targets, and send
-// credentials.
-
-// trusted reports whether the send is of a trusted account. Most sends never ask.
+// trusted reports whether the sender may use private targets and send credentials; see
+// engine.Account. Only sends that need this pay for the lookup.
 func (r *sendRequest) trusted() bool { return r.engine != nil && r.engine.Trusted(r.account) }
 
-// isCredential reports whether a header, which isStripped takes out, is forwarded for
-// trusted accounts.
+// isCredential reports whether a header carries credentials. Only trusted accounts may send these.
 func isCredential(name string) bool {
 	return strings.EqualFold(name, "Authorization") || strings.EqualFold(name, "Cookie")
 }
@@ -43,7 +40,7 @@ func (r *sendRequest) trustedTarget(raw string) (engine.Target, error) {
 	return t, nil
 }
 
-// masked stands for a credential wherever a delivery is shown.
+// masked replaces a credential wherever a delivery is shown.
 const masked = "***"
 
 // cutCredentials takes the user name and password out of a URL, and returns them as the value

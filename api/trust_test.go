@@ -11,11 +11,11 @@ import (
 // trustedKey creates a trusted account and returns its key.
 func (s *testServer) trustedKey() string {
 	s.t.Helper()
-	made := s.do("POST", "/v1/accounts", adminToken, `{"name":"own","trusted":true}`).want(201)
-	if made["trusted"] != true {
-		s.t.Errorf("created %v", made)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"own","trusted":true}`).want(201)
+	if created["trusted"] != true {
+		s.t.Errorf("created %v", created)
 	}
-	return made["api_key"].(string)
+	return created["api_key"].(string)
 }
 
 func TestTrustedAccountSendsToPrivateTargetsWithoutDomains(t *testing.T) {
@@ -34,7 +34,7 @@ func TestTrustedAccountSendsToPrivateTargetsWithoutDomains(t *testing.T) {
 	if got := r.next(t); got.path != "/literal" {
 		t.Errorf("literal: %+v", got)
 	}
-	// The same requests of another account are refused as ever.
+	// An untrusted account cannot use these targets.
 	other := s.account()
 	s.do("POST", "/v1/send", other, `{"target":"https://orders`+port+`/hook"}`).refused(400, "single label")
 	s.do("POST", "/v1/send", other, `{"target":"`+r.url+`/hook"}`).refused(400, "IP address")
@@ -94,8 +94,8 @@ func TestOnlyTheOperatorTrustsAnAccount(t *testing.T) {
 	s := startServer(t, Options{OpenSignup: true}, nil)
 	s.do("POST", "/v1/accounts", "", `{"name":"a","trusted":true}`).refused(403, "operator")
 	s.do("POST", "/v1/accounts", "", `{"name":"a","trusted":false}`).want(201)
-	made := s.do("POST", "/v1/accounts", adminToken, `{"name":"a","trusted":true}`).want(201)
-	path, key := "/v1/accounts/"+made["account_id"].(string), made["api_key"].(string)
+	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"a","trusted":true}`).want(201)
+	path, key := "/v1/accounts/"+created["account_id"].(string), created["api_key"].(string)
 	if s.do("GET", path, adminToken, "").want(200)["trusted"] != true {
 		t.Error("it is not shown as trusted")
 	}
@@ -105,8 +105,8 @@ func TestOnlyTheOperatorTrustsAnAccount(t *testing.T) {
 	s.do("PATCH", path, adminToken, `{"trusted":"yes"}`).refused(400, "trusted")
 
 	s = startServer(t, Options{TrustedAccounts: true}, nil)
-	if made := s.do("POST", "/v1/accounts", adminToken, `{"name":"a"}`).want(201); made["trusted"] != true {
-		t.Errorf("with TrustedAccounts, created %v", made)
+	if created := s.do("POST", "/v1/accounts", adminToken, `{"name":"a"}`).want(201); created["trusted"] != true {
+		t.Errorf("with TrustedAccounts, created %v", created)
 	}
 }
 

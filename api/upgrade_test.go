@@ -21,7 +21,7 @@ func (mixedCluster) Observe(id string, a raftstore.Acknowledgement) {}
 func (mixedCluster) Greet(context.Context) error                    { return nil }
 func (mixedCluster) OldestProtocol() (protocol int, node string)    { return engine.Protocol - 1, "n2" }
 
-// duringUpgrade asks a cluster with a node of the last release for what that node cannot read.
+// duringUpgrade requests features that a node of the previous release cannot read.
 func (r *tour) duringUpgrade() {
 	address, trans := raft.NewInmemTransport("n1")
 	node := raftstore.NewNode(raftstore.Config{
@@ -29,18 +29,18 @@ func (r *tour) duringUpgrade() {
 		ElectionTimeout: 100 * time.Millisecond, Members: mixedCluster{},
 	})
 	s := startServer(r.t, Options{Dev: true}, func(o *engine.Options) { o.Replica = node })
-	var made map[string]any
+	var created map[string]any
 	eventually(r.t, "the node leads", func() bool {
 		a := s.do(http.MethodPost, "/v1/accounts", adminToken, `{"name":"a"}`)
 		if a.status == http.StatusCreated {
-			made = a.want(http.StatusCreated)
+			created = a.want(http.StatusCreated)
 		}
-		return made != nil
+		return created != nil
 	})
-	id := made["account_id"].(string)
+	id := created["account_id"].(string)
 	r.ask(s, 409, "POST", "/v1/accounts", "", adminToken, `{"name":"b","trusted":true}`).refused(409, "n2", "upgrade")
 	r.ask(s, 409, "PATCH", "/v1/accounts/{id}", id, adminToken, `{"trusted":true}`).refused(409, "n2", "upgrade")
-	r.ask(s, 409, "POST", "/v1/send", "", made["api_key"].(string), `{"target":"http://localhost:19999/","delivery":{"retry_on":[409]}}`).
+	r.ask(s, 409, "POST", "/v1/send", "", created["api_key"].(string), `{"target":"http://localhost:19999/","delivery":{"retry_on":[409]}}`).
 		refused(409, "delivery.retry_on", "n2", "upgrade")
 	r.ask(s, 200, "PATCH", "/v1/accounts/{id}", id, adminToken, `{"suspended":true}`)
 }

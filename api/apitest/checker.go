@@ -1,25 +1,20 @@
-// Package apitest holds answers of the API against its OpenAPI document, for
-// the tests of every room that talks to a server.
+// Package apitest checks API responses against the OpenAPI document, for tests in any package.
 //
 //	c, err := apitest.New(api.OpenAPI())
 //	err = c.Check("GET", "/v1/deliveries?limit=1", status, header, body)
 //
-// The document is OpenAPI 3.1, and its schemas are JSON Schema 2020-12, which
-// kin-openapi validates as such: type arrays with "null", const and the rest
-// count. Beyond what the document says by itself, an object with properties is
-// taken to have no others: an undocumented field is an error.
+// The document is OpenAPI 3.1, and kin-openapi validates its schemas as JSON Schema 2020-12. The
+// checker is stricter than the document: an undocumented field or header is an error.
 //
-// An answer to a path that is not in the document must be its response NotFound,
-// one to a method its MethodNotAllowed or, of OPTIONS, Options; unless the
-// request could not even be read. Headers are held to the document as bodies
-// are, also those of answers without a body.
+// Unless the request could not be read, an unknown path must get the NotFound response, an unknown
+// method MethodNotAllowed, and OPTIONS the Options response.
 //
-// Where a test has an http.Client, its transport can do it, with all answers:
+// To check every response of an http.Client, wrap its transport:
 //
 //	client.Transport = c.Transport(client.Transport, func(err error) { t.Error(err) })
 //
-// [Checker.Gaps] tells what the document itself lacks. A Checker has no
-// goroutines and may be used by several.
+// [Checker.Gaps] lists omissions in the document itself. A Checker starts no goroutines and is safe
+// for concurrent use.
 package apitest
 
 import (
@@ -39,7 +34,7 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 )
 
-// A Checker knows one document.
+// A Checker checks responses against one OpenAPI document.
 type Checker struct {
 	spec *openapi3.T
 }
@@ -87,8 +82,7 @@ func closeSchemas(v any) {
 	}
 }
 
-// Operations are the documented statuses of each operation, by
-// "METHOD /path/{of}/the/document".
+// Operations returns the documented statuses of each operation, with keys like "GET /v1/jobs/{id}".
 func (c *Checker) Operations() map[string][]int {
 	all := map[string][]int{}
 	for path, item := range c.spec.Paths.Map() {
@@ -106,8 +100,8 @@ func (c *Checker) Operations() map[string][]int {
 	return all
 }
 
-// Check reports how an answer differs from the document, or nil. A nil body is
-// one that is not looked at, because it is a stream or was broken off.
+// Check returns an error if a response differs from the document. Pass a nil body to check only the
+// status and headers, as for a stream.
 func (c *Checker) Check(method, target string, status int, header http.Header, body []byte) error {
 	path, _, _ := strings.Cut(target, "?")
 	template, item := c.find(path)
@@ -126,28 +120,28 @@ func (c *Checker) check(method, template string, item *openapi3.PathItem, status
 	head := method == http.MethodHead
 	switch {
 	case op == nil && status == http.StatusBadRequest && len(body) > 0 && !bytes.Contains(body, []byte("malformed HTTP request")):
-		return errors.New("nothing else of it can be malformed")
+		return errors.New("an undocumented operation may return 400 only for malformed HTTP")
 	case (head || len(response.Value.Content) == 0) && len(body) > 0:
-		return errors.New("it has a body")
+		return errors.New("unexpected body")
 	case len(response.Value.Content) > 0 && response.Value.Content.Get(header.Get("Content-Type")) == nil:
 		return fmt.Errorf("Content-Type %q", header.Get("Content-Type"))
 	}
 	for name := range header {
-		if !slices.Contains(ofHTTP, name) && !slices.Contains(ofCluster, name) && !hasHeader(response.Value.Headers, name) {
+		if !slices.Contains(standardHeaders, name) && !slices.Contains(clusterHeaders, name) && !hasHeader(response.Value.Headers, name) {
 			return fmt.Errorf("the header %s is not documented", name)
 		}
 	}
 	return validate(c.spec, template, response, header, body, body == nil || head)
 }
 
-// ofHTTP are headers that any answer may have and that documents leave out.
-var ofHTTP = []string{"Connection", "Content-Length", "Content-Type", "Date", "Transfer-Encoding"}
+// standardHeaders are standard headers that any response may have without documentation.
+var standardHeaders = []string{"Connection", "Content-Length", "Content-Type", "Date", "Transfer-Encoding"}
 
-// ofCluster are headers that any answer of a cluster's node may have. The document
-// tells of them once, in its introduction and with the parameter consistency.
-var ofCluster = []string{"X-Harepost-Node", "X-Harepost-Applied-Index", "X-Harepost-Age-Ms"}
+// clusterHeaders may appear in any response of a cluster node. The document describes them only in its
+// introduction and at the consistency parameter.
+var clusterHeaders = []string{"X-Harepost-Node", "X-Harepost-Applied-Index", "X-Harepost-Age-Ms"}
 
-// hasHeader looks a name of an [http.Header] up, which is written as Go does.
+// hasHeader reports whether a header is documented, ignoring case.
 func hasHeader(documented openapi3.Headers, name string) bool {
 	for d := range documented {
 		if strings.EqualFold(d, name) {
@@ -157,7 +151,7 @@ func hasHeader(documented openapi3.Headers, name string) bool {
 	return false
 }
 
-// operation is that of a method, or nil; HEAD is answered as GET is.
+// operation returns the operation for a method, or nil. HEAD is treated as GET.
 func operation(item *openapi3.PathItem, method string) *openapi3.Operation {
 	switch {
 	case item == nil:
@@ -168,9 +162,8 @@ func operation(item *openapi3.PathItem, method string) *openapi3.Operation {
 	return item.GetOperation(method)
 }
 
-// early are the answers to a request that could not be read, or not in full:
-// they come before its path and method count.
-var early = map[int]string{
+// earlyResponses names the responses that can be sent before a request is routed.
+var earlyResponses = map[int]string{
 	http.StatusBadRequest:                  "BadRequest",
 	http.StatusRequestTimeout:              "Timeout",
 	http.StatusRequestEntityTooLarge:       "TooLarge",
@@ -178,7 +171,7 @@ var early = map[int]string{
 	http.StatusServiceUnavailable:          "Unavailable",
 }
 
-// response is what the document says of an answer; nil: there is no such.
+// response returns the documented response for a status, or nil.
 func (c *Checker) response(method string, item *openapi3.PathItem, op *openapi3.Operation, status int) *openapi3.ResponseRef {
 	all := c.spec.Components.Responses
 	switch {
@@ -187,19 +180,19 @@ func (c *Checker) response(method string, item *openapi3.PathItem, op *openapi3.
 	case item == nil && status == http.StatusNotFound:
 		return all["NotFound"]
 	case item == nil:
-		return all[early[status]]
+		return all[earlyResponses[status]]
 	case method == http.MethodOptions && status == http.StatusNoContent:
 		return all["Options"]
 	case method != http.MethodOptions && status == http.StatusMethodNotAllowed:
 		return all["MethodNotAllowed"]
 	case status == http.StatusUnauthorized:
-		return all["Unauthorized"] // a large body of a stranger's
+		return all["Unauthorized"] // a large body without a valid key
 	}
-	return all[early[status]]
+	return all[earlyResponses[status]]
 }
 
-// validate holds an answer against what is documented of it. It is always said
-// to be a 200: of some others kin-openapi does not even read the headers.
+// validate checks a response against its documentation. It always passes status 200, because
+// kin-openapi skips the headers for some other statuses.
 func validate(spec *openapi3.T, template string, response *openapi3.ResponseRef, header http.Header, body []byte, headersOnly bool) error {
 	request, err := http.NewRequest(http.MethodGet, "http://api"+template, nil)
 	if err != nil {
@@ -216,8 +209,7 @@ func validate(spec *openapi3.T, template string, response *openapi3.ResponseRef,
 	})
 }
 
-// find returns the documented path that a request's path is of; one without a
-// parameter goes before one with.
+// find returns the documented path that matches path, preferring one without a parameter.
 func (c *Checker) find(path string) (template string, item *openapi3.PathItem) {
 	if item := c.spec.Paths.Value(path); item != nil {
 		return path, item

@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/api/apitest"
 )
 
-// An answer that differs from the document in one thing is found out.
+// Check detects a response that differs from the document in a single detail.
 func TestCheck(t *testing.T) {
 	c, err := apitest.New(api.OpenAPI())
 	if err != nil {

@@ -9,20 +9,20 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// Gaps lists what the document leaves out. It wants of every
+// Gaps lists the omissions in the document. It requires:
 //
-//	operation   an id of its own, one known tag, summary, description, security
+//	operation   a unique id, one known tag, summary, description, security
 //	parameter,
 //	header      a description, an example, bounds
 //	field       a description, bounds, and an example: its own, its type's, or
-//	            its place in one of its object
+//	            a value in an example of its object
 //	content     an example, its own or its schema's
 //
-// and that examples are as their schemas say. A string is bounded by a length,
-// a pattern, a format or its words, a number by both ends, an array and a map by
-// their size. unbounded are the exceptions, each with its reason, by the place
-// that a gap would name: "Send.labels[]", "Send.headers{}", "parameters.Limit".
-// One that is not needed is a gap too.
+// Examples must match their schemas. A string is bounded by a length, pattern, format or enum, a
+// number by a minimum and a maximum, and an array or map by its size.
+//
+// unbounded maps exempt locations, such as "Send.labels[]", "Send.headers{}" or "parameters.Limit",
+// to the reason for the exemption. An unused exemption is reported too.
 func (c *Checker) Gaps(unbounded map[string]string) []string {
 	a := &audit{spec: c.spec, unbounded: unbounded, left: maps.Clone(unbounded)}
 	a.operations()
@@ -42,16 +42,16 @@ func (c *Checker) Gaps(unbounded map[string]string) []string {
 		a.schema(name, s)
 	}
 	for where := range a.left {
-		a.gap(where, "is listed as unbounded, and is not or is not there")
+		a.gap(where, "is listed as unbounded, but is bounded or does not exist")
 	}
 	slices.Sort(a.gaps)
 	return a.gaps
 }
 
-// An audit is one reading of a document.
+// An audit holds the state of one call of Gaps.
 type audit struct {
 	spec            *openapi3.T
-	unbounded, left map[string]string // left are those not met yet
+	unbounded, left map[string]string // left holds the exemptions not used yet
 	gaps            []string
 }
 
@@ -67,9 +67,9 @@ func (a *audit) operations() {
 			where := method + " " + path
 			switch {
 			case op.OperationID == "" || ids[op.OperationID]:
-				a.gap(where, "has no operationId of its own: %q", op.OperationID)
+				a.gap(where, "has no unique operationId: %q", op.OperationID)
 			case len(op.Tags) != 1 || a.spec.Tags.Get(op.Tags[0]) == nil:
-				a.gap(where, "has the tags %q, not one known one", op.Tags)
+				a.gap(where, "has the tags %q, want one known tag", op.Tags)
 			case op.Summary == "" || op.Description == "" || op.Security == nil:
 				a.gap(where, "has no summary, description or security")
 			}
@@ -87,7 +87,7 @@ func (a *audit) operations() {
 
 func (a *audit) parameters(where string, list openapi3.Parameters) {
 	for _, p := range list {
-		if p.Ref == "" { // what is referred to is looked at in its own place
+		if p.Ref == "" { // a reference is checked at its definition
 			a.parameter(where+" "+p.Value.Name, p.Value)
 		}
 	}
@@ -124,7 +124,7 @@ func (a *audit) content(where string, content openapi3.Content) {
 	}
 }
 
-// schema looks at a schema and what it is made of.
+// schema checks a schema recursively.
 func (a *audit) schema(where string, ref *openapi3.SchemaRef) {
 	if ref == nil || ref.Ref != "" {
 		return
@@ -153,7 +153,7 @@ func (a *audit) schema(where string, ref *openapi3.SchemaRef) {
 	}
 }
 
-// unboundedTypes are the types of a schema that it sets no bound.
+// unboundedTypes returns the types of s that have no bound.
 func unboundedTypes(s *openapi3.Schema) (missing []string) {
 	if len(s.Enum) > 0 || s.Const != nil {
 		return nil
@@ -186,7 +186,7 @@ func shown(s *openapi3.Schema, name string) bool {
 	})
 }
 
-// example wants an example, if there is one, to be as its schema says.
+// example checks an example, if there is one, against its schema.
 func (a *audit) example(where string, s *openapi3.Schema, example any) {
 	if example == nil {
 		return

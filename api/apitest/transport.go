@@ -6,9 +6,8 @@ import (
 	"net/http"
 )
 
-// Transport is base with every answer checked that comes over it. A body is
-// read to its end before the caller gets it; one that breaks off breaks off for
-// the caller too, and is not checked.
+// Transport wraps base and checks every response. It reads the whole body before returning. If that
+// fails, the response is not checked and the caller gets the same read error.
 func (c *Checker) Transport(base http.RoundTripper, report func(error)) http.RoundTripper {
 	return roundTripper(func(req *http.Request) (*http.Response, error) {
 		resp, err := base.RoundTrip(req)
@@ -18,7 +17,7 @@ func (c *Checker) Transport(base http.RoundTripper, report func(error)) http.Rou
 		body, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		if err != nil {
-			resp.Body = io.NopCloser(io.MultiReader(bytes.NewReader(body), broken{err}))
+			resp.Body = io.NopCloser(io.MultiReader(bytes.NewReader(body), errorReader{err}))
 			return resp, nil
 		}
 		resp.Body = io.NopCloser(bytes.NewReader(body))
@@ -33,7 +32,7 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(req *http.Request) (*http.Response, error) { return f(req) }
 
-// broken is the end of a body that has none.
-type broken struct{ err error }
+// errorReader is a reader that always returns err.
+type errorReader struct{ err error }
 
-func (b broken) Read([]byte) (int, error) { return 0, b.err }
+func (b errorReader) Read([]byte) (int, error) { return 0, b.err }

@@ -14,13 +14,13 @@ import (
 	"github.com/harepost/harepost/api/apitest"
 )
 
-// These tests read like a client's log: each request goes over TCP to the
-// whole server, each delivery to a receiver on loopback.
+// Most tests send their requests over TCP to a complete server, which delivers to a loopback
+// receiver.
 
 const timeForm = `2\d{3}-\d\d-\d\dT\d\d:\d\d:\d\dZ`
 
-// An answer is a response with its body read.
-type answer struct {
+// A response is an HTTP response whose body has been read.
+type response struct {
 	t      testing.TB
 	what   string
 	status int
@@ -29,7 +29,7 @@ type answer struct {
 }
 
 // do makes a request. headers are "Name: value".
-func (s *testServer) do(method, path, key, body string, headers ...string) *answer {
+func (s *testServer) do(method, path, key, body string, headers ...string) *response {
 	s.t.Helper()
 	req, err := http.NewRequest(method, "http://"+s.addr+path, strings.NewReader(body))
 	if err != nil {
@@ -51,22 +51,22 @@ func (s *testServer) do(method, path, key, body string, headers ...string) *answ
 	if err != nil {
 		s.t.Fatalf("%s %s: %v", method, path, err)
 	}
-	documented(s.t, method, path, resp, b)
-	return &answer{t: s.t, what: method + " " + path, status: resp.StatusCode, header: resp.Header, body: string(b)}
+	checkDocumented(s.t, method, path, resp, b)
+	return &response{t: s.t, what: method + " " + path, status: resp.StatusCode, header: resp.Header, body: string(b)}
 }
 
-// theDocument is the OpenAPI document, as every answer is held against it.
-var theDocument = sync.OnceValues(func() (*apitest.Checker, error) { return apitest.New(OpenAPI()) })
+// openAPIChecker returns the checker for the OpenAPI document.
+var openAPIChecker = sync.OnceValues(func() (*apitest.Checker, error) { return apitest.New(OpenAPI()) })
 
 var slashes = regexp.MustCompile(`//+`)
 
-// documented holds an answer against the OpenAPI document.
-func documented(t testing.TB, method, path string, resp *http.Response, body []byte) {
+// checkDocumented checks a response against the OpenAPI document.
+func checkDocumented(t testing.TB, method, path string, resp *http.Response, body []byte) {
 	t.Helper()
-	if resp.StatusCode != http.StatusNotFound { // a path with a slash too many reached its route
+	if resp.StatusCode != http.StatusNotFound { // the router ignores extra slashes
 		path = strings.TrimRight(slashes.ReplaceAllString(path, "/"), "/")
 	}
-	c, err := theDocument()
+	c, err := openAPIChecker()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func documented(t testing.TB, method, path string, resp *http.Response, body []b
 }
 
 // want checks the status and returns the body as an object.
-func (a *answer) want(status int) map[string]any {
+func (a *response) want(status int) map[string]any {
 	a.t.Helper()
 	if a.status != status {
 		a.t.Fatalf("%s: %d %s, want %d", a.what, a.status, a.body, status)
@@ -94,8 +94,8 @@ func (a *answer) want(status int) map[string]any {
 	return object
 }
 
-// refused checks an error answer: its status, its shape, and words in it.
-func (a *answer) refused(status int, words ...string) map[string]any {
+// refused checks an error response: its status, its shape, and words in it.
+func (a *response) refused(status int, words ...string) map[string]any {
 	a.t.Helper()
 	object := a.want(status)
 	if text, ok := object["error"].(string); !ok || text == "" {
@@ -112,8 +112,8 @@ func (a *answer) refused(status int, words ...string) map[string]any {
 	return object
 }
 
-// shaped checks a whole answer against a pattern of it.
-func (a *answer) shaped(pattern string) {
+// wantBody matches the whole body against a regular expression.
+func (a *response) wantBody(pattern string) {
 	a.t.Helper()
 	if !regexp.MustCompile("^" + strings.ReplaceAll(pattern, "TIME", timeForm) + "\n$").MatchString(a.body) {
 		a.t.Errorf("%s:\n got %s\nwant %s", a.what, a.body, pattern)
