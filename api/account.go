@@ -57,7 +57,7 @@ func (s *Server) createAccount(c *call) error {
 
 func checkAccountName(name string) error {
 	if n, ok := isPrintable([]byte(name)); !ok || n == 0 || n > maxAccountNameChars {
-		return refused("name", "it must have 1 to "+strconv.Itoa(maxAccountNameChars)+
+		return refusedValue("name", name, "it must have 1 to "+strconv.Itoa(maxAccountNameChars)+
 			" printable characters, without a space at either end")
 	}
 	return nil

@@ -125,7 +125,7 @@ func (q *listQuery) parameter(name, value string) (err error) {
 		f.TargetPrefix = value
 	case "host":
 		if f.Host, err = filterHost(value); err != nil {
-			return refused("host", err.Error())
+			return refusedValue("host", value, err.Error())
 		}
 	case "label":
 		f.Label = value

@@ -53,7 +53,7 @@ func destinationParameter(q *engine.DestinationQuery, name, value string) (known
 		}
 	case "host":
 		if q.Host, err = filterHost(value); err != nil {
-			err = refused("host", err.Error())
+			err = refusedValue("host", value, err.Error())
 		}
 	case "prefix":
 		q.Prefix = value
@@ -94,7 +94,7 @@ func (c *call) parseRef(w *warnings) (ref engine.DestinationRef, err error) {
 		switch value := string(v); string(k) {
 		case "path":
 			if !strings.HasPrefix(value, "/") || strings.ContainsAny(value, "?#") || ref.FlowKey != "" {
-				return ref, refused("path", "it must begin with / and have no query, and a flow has none")
+				return ref, refusedValue("path", value, "it must begin with / and have no query, and a flow has none")
 			}
 			ref.Path = value
 		case "urls":
@@ -199,7 +199,7 @@ func parseDestination(text string) (ref engine.DestinationRef, err error) {
 		ref.Scheme, text = scheme, strings.TrimSuffix(rest, "/")
 	}
 	if err := parseAuthority(&ref, text); err != nil {
-		return ref, refused("host", err.Error())
+		return ref, refusedValue("host", text, err.Error())
 	}
 	return ref, nil
 }

@@ -19,7 +19,7 @@ func (s *Server) addDomain(c *call) error {
 		return err
 	}
 	if !s.engine.LooksUp(name) {
-		return refused("domain", "the server sends to no names of private networks: its operator can allow that with --egress-allow")
+		return refusedValue("domain", name, "the server sends to no names of private networks: its operator can allow that with --egress-allow")
 	}
 	d, created, err := s.engine.AddDomain(s.ctx, c.account, name)
 	if err != nil {
@@ -149,7 +149,7 @@ func (s *Server) parseDomainBody(c *call) (string, *warnings, error) {
 	}
 	name, err := domainName(text)
 	if err != nil {
-		return "", nil, refused("domain", err.Error())
+		return "", nil, refusedValue("domain", text, err.Error())
 	}
 	return name, w, nil
 }

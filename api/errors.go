@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
 
@@ -69,6 +70,18 @@ func refused(field, reason string) *problem {
 		status:  fasthttp.StatusBadRequest,
 		message: "invalid " + field + ": " + reason,
 	}
+}
+
+// refusedValue is like refused, and shows the start of the offending value in the detail.
+func refusedValue(field, value, reason string) *problem {
+	const maxChars = 64
+	p := refused(field, reason)
+	if n := utf8.RuneCountInString(value); n > maxChars {
+		p.detail = fmt.Sprintf("%s has %d characters and starts with %.*q", field, n, maxChars, value)
+	} else {
+		p.detail = fmt.Sprintf("%s is %q", field, value)
+	}
+	return p
 }
 
 var (

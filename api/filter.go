@@ -53,7 +53,7 @@ func (k *bulkRequest) setField(name, value string) (err error) {
 		f.TargetPrefix = value
 	case "host":
 		if f.Host, err = filterHost(value); err != nil {
-			return refused("host", err.Error())
+			return refusedValue("host", value, err.Error())
 		}
 	case "label":
 		f.Label = value

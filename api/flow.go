@@ -16,7 +16,7 @@ func (r *sendRequest) readFlowKey() error {
 		return err
 	}
 	if !isFlowKey(key) {
-		return refused("flow_key", "it must have 1 to "+strconv.Itoa(flowKeyChars)+
+		return refusedValue("flow_key", string(key), "it must have 1 to "+strconv.Itoa(flowKeyChars)+
 			" printable characters, without a space at either end")
 	}
 	r.send.Flow.Key = alias(key)
@@ -53,7 +53,7 @@ func (d *decoder) laneRate(field string) (rate float64, given bool, err error) {
 	if v.Kind() != '0' {
 		return 0, false, invalid(field, kindName(v), allowed)
 	}
-	rate, err = strconv.ParseFloat(alias(v), 64)
+	rate, err = strconv.ParseFloat(string(v), 64)
 	if err != nil || rate < engine.LeastRate || rate > engine.MostRate {
 		return 0, false, invalid(field, clip(v), allowed)
 	}

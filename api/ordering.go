@@ -32,7 +32,7 @@ func (r *sendRequest) checkOrdering() error {
 	}
 	chars, ok := isPrintable(r.orderingKey)
 	if !ok || chars == 0 || chars > orderingKeyChars {
-		return refused("ordering_key", "it must have 1 to "+strconv.Itoa(orderingKeyChars)+
+		return refusedValue("ordering_key", string(r.orderingKey), "it must have 1 to "+strconv.Itoa(orderingKeyChars)+
 			" printable characters, without a space at either end")
 	}
 	r.send.OrderingKey = alias(r.orderingKey)

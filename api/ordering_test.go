@@ -20,9 +20,9 @@ func TestSendOrdering(t *testing.T) {
 	long := strings.Repeat("é", 255) // characters, not bytes
 	f(`"ordering_key":"`+long+`"`, long, false)
 
-	mustRefuse(t, with(`"ordering_key":"`+long+`x"`), "ordering_key", "255")
+	mustRefuse(t, with(`"ordering_key":"`+long+`x"`), "ordering_key", "255", "has 256 characters and starts with")
 	mustRefuse(t, with(`"ordering_key":""`), "ordering_key", "1 to 255")
-	mustRefuse(t, with(`"ordering_key":" k"`), "ordering_key", "space")
+	mustRefuse(t, with(`"ordering_key":" k"`), "ordering_key", "space", `ordering_key is " k"`)
 	mustRefuse(t, with(`"ordering_key":"a\n"`), "ordering_key", "printable")
 	mustRefuse(t, with(`"ordering_key":7`), "ordering_key", "a number", "a string")
 	mustRefuse(t, with(`"ordering_key":"k","on_failure":"stop"`), "on_failure", "stop", "block or skip")

@@ -382,7 +382,7 @@ func bareHost(hostport string) string {
 func bearer(h *fasthttp.RequestHeader) []byte {
 	const scheme = "Bearer "
 	v := h.Peek(fasthttp.HeaderAuthorization)
-	if len(v) < len(scheme) || !strings.EqualFold(alias(v[:len(scheme)]), scheme) {
+	if len(v) < len(scheme) || !bytes.EqualFold(v[:len(scheme)], []byte(scheme)) {
 		return nil
 	}
 	return bytes.Trim(v[len(scheme):], " ")

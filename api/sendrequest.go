@@ -544,7 +544,7 @@ func (r *sendRequest) setIdempotencyKey(header []byte) error {
 	}
 	chars, ok := isPrintable(key)
 	if !ok || chars > r.o.IdempotencyKeyChars {
-		return refused("idempotency_key", "it must have at most "+strconv.Itoa(r.o.IdempotencyKeyChars)+
+		return refusedValue("idempotency_key", string(key), "it must have at most "+strconv.Itoa(r.o.IdempotencyKeyChars)+
 			" printable characters, without a space at either end")
 	}
 	if (r.key != nil || len(header) > 0) && len(key) == 0 {
@@ -583,7 +583,7 @@ func (r *sendRequest) setSchedule(now time.Time) error {
 		r.send.NotBefore = now.Add(r.delay)
 	}
 	if r.notBefore.Sub(now) > r.o.MaxDelay {
-		return refused("not_before", "it is further ahead than "+r.o.MaxDelay.String())
+		return refusedValue("not_before", r.notBefore.Format(time.RFC3339), "it is further ahead than "+r.o.MaxDelay.String())
 	}
 	// The later time wins. A time in the past is ignored.
 	if r.notBefore.After(now) && r.notBefore.After(r.send.NotBefore) {
@@ -593,7 +593,7 @@ func (r *sendRequest) setSchedule(now time.Time) error {
 		return nil
 	}
 	if !r.expiresAt.After(now) || !r.expiresAt.After(r.send.NotBefore) {
-		return refused("expires_at", "it is past, or not after the first attempt")
+		return refusedValue("expires_at", r.expiresAt.Format(time.RFC3339), "it is past, or not after the first attempt")
 	}
 	r.send.ExpiresAt = r.expiresAt
 	return nil
