@@ -20,14 +20,14 @@ func (s *Server) getBackup(c *call) error {
 		return err
 	}
 	b.Manifest.Version = s.o.Version
-	h := &c.http.Response.Header
+	h := &c.HTTP.Response.Header
 	h.SetContentType("application/x-tar")
 	h.Set(fasthttp.HeaderContentDisposition, `attachment; filename="harepost-`+b.Manifest.CreatedAt.Format("20060102-150405")+`.tar"`)
 	h.Set(fasthttp.HeaderCacheControl, "no-store")
-	if c.http.IsHead() {
+	if c.HTTP.IsHead() {
 		return b.Close()
 	}
-	c.http.SetBodyStream(s.streamBackup(b, c.http.Conn()), -1)
+	c.HTTP.SetBodyStream(s.streamBackup(b, c.HTTP.Conn()), -1)
 	return nil
 }
 

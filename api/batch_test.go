@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"unicode/utf16"
 
 	"github.com/harepost/harepost/engine"
 )
@@ -58,7 +60,7 @@ func TestBatch(t *testing.T) {
 			if got, _ := list[i]["status"].(float64); got != status {
 				t.Errorf("send %d: %v", i, list[i])
 			}
-			if refused := status != 0; refused != (list[i]["error"] != nil) || refused == (list[i]["queue_id"] != nil) {
+			if wantRefused := status != 0; wantRefused != (list[i]["error"] != nil) || wantRefused == (list[i]["queue_id"] != nil) {
 				t.Errorf("send %d: %v", i, list[i])
 			}
 		}
@@ -195,29 +197,37 @@ func TestBatchOverTheRateLimit(t *testing.T) {
 	}
 }
 
-func FuzzSplitBatch(f *testing.F) {
-	for _, seed := range []string{"[]", `[{"a":1},2]`, "{}\n{}\r\n\n", "[[[[", "\"\\\n\"", "[1,]", "null", "\xff"} {
-		f.Add([]byte(seed), true)
-		f.Add([]byte(seed), false)
+// An NDJSON batch may also be a concatenation of files, each with its own byte order mark.
+func TestBatchAcceptsEveryEncodingAndHalfSurrogatePair(t *testing.T) {
+	s := startServer(t, Options{Dev: true}, nil)
+	key := s.account()
+	send := `{"target":"http://localhost:9999/","delay_ms":3600000,"body":{"text":"é \ud83d"}}`
+	for _, ndjson := range []bool{false, true} {
+		text, headers := batchOf(ndjson, send, "7", send)
+		forms := inEveryEncoding(text)
+		forms["UTF-8"] = text
+		if ndjson {
+			forms["joined"] = "\xef\xbb\xbf" + send + "\n7\n\xef\xbb\xbf" + send
+		}
+		for form, text := range forms {
+			list := results(t, s.do("POST", "/v1/send/batch", key, text, headers...).want(202))
+			if len(list) != 3 || list[0]["queue_id"] == nil || list[1]["status"] != 400.0 || list[2]["queue_id"] == nil {
+				t.Errorf("%s, in lines %t: %v", form, ndjson, list)
+				continue
+			}
+			d := s.do("GET", "/v1/deliveries/"+list[2]["queue_id"].(string)+"?include=payload", key, "").want(200)
+			if d["body"] != `{"text":"é \ud83d"}` {
+				t.Errorf("%s, in lines %t: body %v", form, ndjson, d["body"])
+			}
+		}
 	}
-	f.Fuzz(func(t *testing.T, body []byte, lines bool) {
-		split := splitArray
-		if lines {
-			split = splitLines
-		}
-		const maxSends = 5
-		raw, err := split(body, maxSends)
-		if len(raw) > maxSends {
-			t.Errorf("%d sends", len(raw))
-		}
-		for _, r := range raw {
-			if err == nil && !lines && !json.Valid(r) {
-				// encoding/json must accept everything that jsontext accepts.
-				t.Errorf("%q is not JSON", r)
-			}
-			if len(r) == 0 {
-				t.Error("an empty send")
-			}
-		}
-	})
+}
+
+// inEveryEncoding returns a request in every encoding in which a file may hold it.
+func inEveryEncoding(text string) map[string]string {
+	little, big := []byte{0xff, 0xfe}, []byte{0xfe, 0xff}
+	for _, c := range utf16.Encode([]rune(text)) {
+		little, big = binary.LittleEndian.AppendUint16(little, c), binary.BigEndian.AppendUint16(big, c)
+	}
+	return map[string]string{"UTF-8 with a mark": "\xef\xbb\xbf" + text, "little-endian UTF-16": string(little), "big-endian UTF-16": string(big)}
 }

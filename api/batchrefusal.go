@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -25,17 +26,17 @@ func (s *Server) batchUnavailable(results []engine.SendResult) (unavailable erro
 
 // itemProblem is problemOf for one send of a batch. Its text is about that send alone:
 // a client that repeated the whole request would send the accepted ones twice.
-func (s *Server) itemProblem(err error) problem {
+func (s *Server) itemProblem(err error) problem.Problem {
 	const repeat = "repeat it later, without the accepted sends of the batch"
 	p := *s.problemOf(err)
 	switch {
 	case errors.Is(err, engine.ErrUnknown), errors.Is(err, context.Canceled):
-		p.detail = "this send may have been accepted; with the same idempotency key, " + repeat
+		p.Detail = "this send may have been accepted; with the same idempotency key, " + repeat
 	case errors.Is(err, engine.ErrTooLarge):
-		p.detail = "this send was not accepted: the server's disk or data limit is too small for its size"
+		p.Detail = "this send was not accepted: the server's disk or data limit is too small for its size"
 	case errors.Is(err, engine.ErrOverloaded), errors.Is(err, engine.ErrStorageFull), errors.Is(err, engine.ErrClosed),
 		errors.Is(err, engine.ErrNotLeader), errors.Is(err, errUncertain):
-		p.detail = "this send was not accepted; " + repeat
+		p.Detail = "this send was not accepted; " + repeat
 	}
 	return p
 }

@@ -5,16 +5,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 )
 
 func TestBatchIsUnavailableOnlyIfNothingWasAccepted(t *testing.T) {
 	for other, want := range map[error]bool{
-		engine.ErrOverloaded:       true,
-		engine.ErrClosed:           true,
-		refused("target", "wrong"): true,
-		nil:                        false,
-		errors.New("internal"):     false,
+		engine.ErrOverloaded:               true,
+		engine.ErrClosed:                   true,
+		problem.Refused("target", "wrong"): true,
+		nil:                                false,
+		errors.New("internal"):             false,
 		errors.Join(engine.ErrUnknown, engine.ErrClosed): false,
 	} {
 		err := new(Server).batchUnavailable([]engine.SendResult{{Err: engine.ErrOverloaded}, {Err: other}})

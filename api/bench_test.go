@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -20,6 +21,8 @@ import (
 const benchSend = `{"target":"https://hooks.example.com/v1/orders","headers":{"X-Event":"order.paid","X-Tenant":"t_4711"},` +
 	`"body":{"id":"ord_123","event":"order.paid","amount":4200,"currency":"EUR","items":[{"sku":"a-1","n":2}]},` +
 	`"delivery":{"max_attempts":5,"timeout_ms":10000},"idempotency_key":"ord_123-paid","sign":true}`
+
+var benchNow = time.Now()
 
 // sendOf returns benchSend with a JSON body of about the given size.
 func sendOf(bytes int) string {
@@ -55,17 +58,17 @@ func BenchmarkDecodeSend(b *testing.B) {
 }
 
 func decodeOne(t testing.TB, s *Server, body []byte) {
-	r := s.acquireSendRequest(0, body)
-	if err := r.decode(nil, testNow); err != nil {
+	r := s.sends.Acquire(0, body)
+	if err := r.Decode(nil, benchNow); err != nil {
 		t.Fatal(err)
 	}
-	r.release()
+	r.Release()
 }
 
 func batchOfSends(n int) string { return "[" + strings.Repeat(benchSend+",", n-1) + benchSend + "]" }
 
 func decodeBatchOf(t testing.TB, s *Server, body []byte) {
-	raw, err := splitArray(body, s.o.BatchSends)
+	raw, err := sendreq.SplitArray(body, s.o.BatchSends)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,16 +76,6 @@ func decodeBatchOf(t testing.TB, s *Server, body []byte) {
 	for i := range items {
 		if items[i].err != nil {
 			t.Fatal(items[i].err)
-		}
-	}
-}
-
-func BenchmarkParseTarget(b *testing.B) {
-	r := rules()
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, err := parseTarget("https://hooks.example.com/v1/orders", r); err != nil {
-			b.Fatal(err)
 		}
 	}
 }
@@ -125,8 +118,8 @@ func inMemory(o *engine.Options) {
 	o.LogSegmentBytes = 64 << 20
 }
 
-// startFastReceiver starts a loopback target that responds to every read without allocating. A small
-// request is one read. Its cleanup waits for its connections, so start it before the server.
+// startFastReceiver starts a loopback target that responds to every read without allocating. A
+// small request is one read. Its cleanup waits for its connections, so start it before the server.
 func startFastReceiver(t testing.TB) (url string) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -203,7 +196,7 @@ func BenchmarkPage(b *testing.B) {
 // The number of allocations does not grow with the size of the request.
 func TestDecodeSendAllocations(t *testing.T) {
 	if raceEnabled {
-		t.Skip("the race detector makes sync.Pool drop what it is given")
+		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	s, err := New(nil, Options{})
 	if err != nil {
@@ -230,7 +223,7 @@ func TestDecodeSendAllocations(t *testing.T) {
 func TestServeSendAllocations(t *testing.T) {
 	harnesstest.Long(t)
 	if raceEnabled {
-		t.Skip("the race detector makes sync.Pool drop what it is given")
+		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	s := startServer(t, Options{Dev: true}, inMemory)
 	send := strings.Replace(sendTo("http://127.0.0.1:18080/"), `"sign":true`, `"sign":true,"delay_ms":3600000`, 1)

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 	"net"
@@ -26,7 +27,7 @@ func (s *testServer) head(path, key, framing string) net.Conn {
 // awaitBodyBytes waits until exactly n bytes are reserved for large bodies.
 func (s *testServer) awaitBodyBytes(what string, n int64) {
 	s.t.Helper()
-	eventually(s.t, fmt.Sprintf("%s: %d bytes are held", what, n), func() bool { return s.conns.bodies.bytes() == n })
+	eventually(s.t, fmt.Sprintf("%s: %d bytes are held", what, n), func() bool { return s.conns.Stats().BodyBytes == n })
 }
 
 const mebi = 1 << 20
@@ -68,7 +69,7 @@ func TestLargeBodiesAreBounded(t *testing.T) {
 	chunked := s.head("/v1/send", two, "Transfer-Encoding: chunked")
 	s.awaitBodyBytes("a chunked body reserves the maximum", 3*mebi)
 	full("above the total budget", s.head("/v1/send/batch", two, length))
-	if n := s.conns.bodies.refused.Get(); n != 4 {
+	if n := s.conns.Stats().RefusedBodies; n != 4 {
 		t.Errorf("%d refused, want 4", n) // includes the small chunked body
 	}
 
@@ -106,7 +107,7 @@ func TestBodyTimeout(t *testing.T) {
 	f := func(length int, want time.Duration) {
 		t.Helper()
 		var ctx fasthttp.RequestCtx
-		c := &conn{conns: &s.conns}
+		c := s.conns.Admit(&memoryConn{})
 		ctx.Init2(c, nil, false)
 		h := &ctx.Request.Header
 		h.SetMethod("POST")
@@ -116,7 +117,7 @@ func TestBodyTimeout(t *testing.T) {
 		if got := s.limitBody(h).ReadTimeout; got != want {
 			t.Errorf("%d bytes may take %s, want %s", length, got, want)
 		}
-		c.releaseBody()
+		c.Close()
 	}
 	f(16<<10, 0) // the default timeout
 	f(100_000, 6*time.Second)
@@ -139,4 +140,24 @@ func TestSuspendedAccountIsRefusedBeforeBodyIsRead(t *testing.T) {
 	}
 	s.awaitBodyBytes("nothing was reserved", 0)
 	s.do("POST", "/v1/send/batch", created["api_key"].(string), "[]").refused(403, "suspended") // a small one too
+}
+
+func TestHeaderHookGetsHeaderInsideContext(t *testing.T) {
+	var header *fasthttp.RequestHeader
+	matches := 0
+	server := fasthttp.Server{
+		HeaderReceived: func(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
+			header = h
+			return fasthttp.RequestConfig{}
+		},
+		Handler: func(ctx *fasthttp.RequestCtx) {
+			if header == &ctx.Request.Header && contextOf(header) == ctx {
+				matches++
+			}
+		},
+	}
+	requests := strings.Repeat(getRequest("/", "key"), 2)
+	if err := server.ServeConn(&memoryConn{in: bytes.NewReader([]byte(requests))}); err != nil || matches != 2 {
+		t.Errorf("contextOf found the context of %d of 2 requests (error %v); it is unsafe with this fasthttp", matches, err)
+	}
 }

@@ -114,7 +114,7 @@ func (f *fakeCluster) Remove(_ context.Context, id string, force bool) error {
 	case id == "gone":
 		return fmt.Errorf("%w: %s", ErrNoNode, id)
 	case id == "needed" && !force:
-		return fmt.Errorf("%w: of the 2 nodes that would be left only 1 answers", ErrRefused)
+		return fmt.Errorf("%w: of the 2 nodes that would remain, only 1 responds", ErrRefused)
 	}
 	return nil
 }
@@ -202,7 +202,7 @@ func TestReadyInCluster(t *testing.T) {
 	f := func(want string, st Standing) {
 		t.Helper()
 		c.change(func() { c.standing, c.term = st, 0 })
-		got := s.followerNotReady()
+		got := s.health.followerNotReady()
 		if want == "" && got != "" || !strings.Contains(got, want) {
 			t.Errorf("%+v: %q, want %q", st, got, want)
 		}

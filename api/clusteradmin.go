@@ -5,6 +5,10 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
 )
 
 // getCluster handles GET /v1/cluster, which returns this node's view of the cluster.
@@ -13,7 +17,7 @@ func (s *Server) getCluster(c *call) error {
 		return errNotClustered
 	}
 	st := s.o.Cluster.Status()
-	writeJSON(c.http, fasthttp.StatusOK, append(s.appendStatus(nil, &st), '\n'))
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(s.appendStatus(nil, &st), '\n'))
 	return nil
 }
 
@@ -22,7 +26,7 @@ func (s *Server) snapshotCluster(c *call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
 	}
-	w, err := s.parseEmptyObject(c)
+	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), s.o.Warnings)
 	if err != nil {
 		return err
 	}
@@ -31,11 +35,11 @@ func (s *Server) snapshotCluster(c *call) error {
 		return err
 	}
 	b := append([]byte(nil), `{"node_id":`...)
-	b = appendString(b, s.o.NodeID)
+	b = jsonenc.AppendString(b, s.o.NodeID)
 	b = append(b, `,"index":`...)
 	b = strconv.AppendUint(b, index, 10)
-	b = w.appendWarnings(b)
-	writeJSON(c.http, fasthttp.StatusOK, append(b, '}', '\n'))
+	b = w.AppendWarnings(b)
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
 	return nil
 }
 
@@ -45,11 +49,11 @@ func (s *Server) transferCluster(c *call) error {
 		return errNotClustered
 	}
 	to := ""
-	w, err := s.parseOptionalObject(c.http.PostBody(), func(d *decoder, name []byte) error {
+	w, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), s.o.Warnings, func(d *jsondec.Decoder, name []byte) error {
 		if string(name) != "node_id" {
-			return d.skipUnknown(name)
+			return d.SkipUnknown(name)
 		}
-		v, _, err := d.str("node_id")
+		v, _, err := d.ReadString("node_id")
 		to = string(v)
 		return err
 	})
@@ -61,9 +65,9 @@ func (s *Server) transferCluster(c *call) error {
 	}
 	st := s.o.Cluster.Standing()
 	b := append([]byte(nil), `{"leader_id":`...)
-	b = appendStringOrNull(b, st.Leader)
-	b = w.appendWarnings(b)
-	writeJSON(c.http, fasthttp.StatusOK, append(b, '}', '\n'))
+	b = jsonenc.AppendStringOrNull(b, st.Leader)
+	b = w.AppendWarnings(b)
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
 	return nil
 }
 
@@ -73,30 +77,30 @@ func (s *Server) removeNode(c *call) error {
 		return errNotClustered
 	}
 	force := false
-	switch v := string(c.http.QueryArgs().Peek("force")); v {
+	switch v := string(c.HTTP.QueryArgs().Peek("force")); v {
 	case "", "false":
 	case "true":
 		force = true
 	default:
-		return invalid("force", quoted([]byte(v)), "true or false")
+		return problem.Invalid("force", problem.Quote([]byte(v)), "true or false")
 	}
-	if err := s.o.Cluster.Remove(s.ctx, c.param, force); err != nil {
+	if err := s.o.Cluster.Remove(s.ctx, c.Param, force); err != nil {
 		return err
 	}
-	c.http.SetStatusCode(fasthttp.StatusNoContent)
+	c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
 	return nil
 }
 
 // appendStanding appends a node's object without the closing brace.
 func appendStanding(b []byte, st *Standing) []byte {
 	b = append(b, `{"node_id":`...)
-	b = appendString(b, st.Node)
+	b = jsonenc.AppendString(b, st.Node)
 	b = append(b, `,"role":`...)
-	b = appendString(b, st.Role)
+	b = jsonenc.AppendString(b, st.Role)
 	b = append(b, `,"term":`...)
 	b = strconv.AppendUint(b, st.Term, 10)
 	b = append(b, `,"leader_id":`...)
-	b = appendStringOrNull(b, st.Leader)
+	b = jsonenc.AppendStringOrNull(b, st.Leader)
 	b = append(b, `,"commit_index":`...)
 	b = strconv.AppendUint(b, st.Commit, 10)
 	b = append(b, `,"applied_index":`...)
@@ -104,21 +108,21 @@ func appendStanding(b []byte, st *Standing) []byte {
 	b = append(b, `,"lag_entries":`...)
 	b = strconv.AppendUint(b, st.Lag(), 10)
 	b = append(b, `,"leader_contact_ms":`...)
-	return appendMillis(b, st.Contact.Truncate(time.Millisecond))
+	return jsonenc.AppendMillis(b, st.Contact.Truncate(time.Millisecond))
 }
 
 func (s *Server) appendStatus(b []byte, st *ClusterStatus) []byte {
 	b = appendStanding(b, &st.Standing)
 	b = append(b, `,"cluster_id":`...)
-	b = appendString(b, st.ClusterID)
+	b = jsonenc.AppendString(b, st.ClusterID)
 	b = append(b, `,"version":`...)
-	b = appendString(b, s.o.Version)
+	b = jsonenc.AppendString(b, s.o.Version)
 	b = append(b, `,"last_index":`...)
 	b = strconv.AppendUint(b, st.Last, 10)
 	b = append(b, `,"snapshot_index":`...)
 	b = strconv.AppendUint(b, st.SnapshotIndex, 10)
 	b = append(b, `,"snapshot_at":`...)
-	b = appendTimeOrNull(b, st.SnapshotAt)
+	b = jsonenc.AppendTimeOrNull(b, st.SnapshotAt)
 	b = append(b, `,"nodes":[`...)
 	for i := range st.Members {
 		if i > 0 {
@@ -131,13 +135,13 @@ func (s *Server) appendStatus(b []byte, st *ClusterStatus) []byte {
 
 func appendMember(b []byte, m *Member) []byte {
 	b = append(b, `{"node_id":`...)
-	b = appendString(b, m.ID)
+	b = jsonenc.AppendString(b, m.ID)
 	b = append(b, `,"address":`...)
-	b = appendString(b, m.Address)
+	b = jsonenc.AppendString(b, m.Address)
 	b = append(b, `,"api_url":`...)
-	b = appendStringOrNull(b, m.API)
+	b = jsonenc.AppendStringOrNull(b, m.API)
 	b = append(b, `,"version":`...)
-	b = appendStringOrNull(b, m.Version)
+	b = jsonenc.AppendStringOrNull(b, m.Version)
 	b = append(b, `,"voter":`...)
 	b = strconv.AppendBool(b, m.Voter)
 	if !m.Known {
@@ -149,7 +153,7 @@ func appendMember(b []byte, m *Member) []byte {
 	if m.Contact < 0 {
 		b = append(b, "null"...)
 	} else {
-		b = appendMillis(b, m.Contact.Truncate(time.Millisecond))
+		b = jsonenc.AppendMillis(b, m.Contact.Truncate(time.Millisecond))
 	}
 	b = append(b, `,"lag_entries":`...)
 	b = strconv.AppendUint(b, m.LagEntries, 10)

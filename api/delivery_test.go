@@ -63,7 +63,8 @@ func TestFailedAttemptsAreRecorded(t *testing.T) {
 	}
 }
 
-// A redirect is not followed. Its attempt shows where it points to, and the headers that explain it.
+// A redirect is not followed. Its attempt shows where it points to, and the headers that explain
+// it.
 func TestRedirectShowsLocation(t *testing.T) {
 	s, key := startDev(t)
 	for location, want := range map[string]string{
@@ -206,17 +207,17 @@ func TestList(t *testing.T) {
 func TestListsWarnOfUnknownParameters(t *testing.T) {
 	s, key := startDev(t)
 	for _, path := range []string{"deliveries", "dead-letters", "keys", "domains", "jobs", "replays", "accounts"} {
-		bearer := key
+		token := key
 		if path == "accounts" {
-			bearer = adminToken
+			token = adminToken
 		}
 		for _, query := range []string{"stauts=queued", "stauts=", "stauts"} {
-			got := s.do("GET", "/v1/"+path+"?"+query, bearer, "").want(200)
+			got := s.do("GET", "/v1/"+path+"?"+query, token, "").want(200)
 			if fmt.Sprint(got["warnings"]) != `[unknown query parameter "stauts" ignored]` {
 				t.Errorf("%s?%s: warnings %v", path, query, got["warnings"])
 			}
 		}
-		if got := s.do("GET", "/v1/"+path, bearer, "").want(200); got["warnings"] != nil {
+		if got := s.do("GET", "/v1/"+path, token, "").want(200); got["warnings"] != nil {
 			t.Errorf("%s: warnings %v", path, got["warnings"])
 		}
 	}

@@ -10,6 +10,16 @@
 // and error messages. The engine receives validated values and makes the decisions that depend on
 // state or the network, such as domain verification, address checks and rate limits.
 //
+// This package routes, authorizes and forwards requests. The rest is under internal:
+//
+//	conns      connection limits, deadlines and memory budgets
+//	sendreq    decoding and validation of sends
+//	resource   handlers for accounts, domains, deliveries, destinations and jobs
+//	targeturl  validation of URLs, hosts and domains
+//	jsondec    JSON decoding
+//	jsonenc    JSON encoding
+//	problem    error responses
+//
 // # Guarantees
 //
 //   - A send gets its 202 only after Engine.Send has returned, so it is durable.

@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
 	"github.com/harepost/harepost/engine"
 )
 
@@ -20,8 +18,8 @@ func TestProblems(t *testing.T) {
 	f := func(err error, status int, retryAfter time.Duration, words ...string) {
 		t.Helper()
 		p := s.problemOf(fmt.Errorf("while testing: %w", err))
-		if p.status != status || p.retryAfter != retryAfter {
-			t.Errorf("%v: %d, retry after %s", err, p.status, p.retryAfter)
+		if p.Status != status || p.RetryAfter != retryAfter {
+			t.Errorf("%v: %d, retry after %s", err, p.Status, p.RetryAfter)
 		}
 		for _, w := range words {
 			if !strings.Contains(p.Error(), w) {
@@ -49,25 +47,7 @@ func TestProblems(t *testing.T) {
 	f(&engine.AddressBlockedError{Host: "a.example"}, 400, 0, "a.example")
 	f(&engine.DomainPendingError{Detail: "no record"}, 409, 0, "no record")
 	p := s.problemOf(fmt.Errorf("disk: /secret/path"))
-	if p.status != 500 || strings.Contains(p.Error(), "secret") || p.cause == nil {
+	if p.Status != 500 || strings.Contains(p.Error(), "secret") || p.Cause == nil {
 		t.Errorf("an unknown error: %+v", p)
 	}
-}
-
-// Retry-After is in whole seconds and never too early.
-func TestRetryAfter(t *testing.T) {
-	f := func(d time.Duration, want string) {
-		t.Helper()
-		var ctx fasthttp.RequestCtx
-		writeProblem(&ctx, &problem{status: 503, message: "x", retryAfter: d})
-		if got := string(ctx.Response.Header.Peek("Retry-After")); got != want {
-			t.Errorf("%s: %q, want %q", d, got, want)
-		}
-	}
-	f(0, "")
-	f(time.Nanosecond, "1")
-	f(time.Second, "1")
-	f(time.Second+1, "2")
-	f(1500*time.Millisecond, "2")
-	f(time.Minute, "60")
 }

@@ -3,15 +3,25 @@ package api
 import (
 	"errors"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 )
 
+// health reports liveness and readiness.
+type health struct {
+	o        *Options
+	engine   *engine.Engine
+	draining *atomic.Bool // set by Server.Drain
+}
+
 // healthz handles GET /healthz: the process is alive.
-func (s *Server) healthz(c *call) error {
-	writeJSON(c.http, fasthttp.StatusOK, []byte(`{"status":"ok"}`+"\n"))
+func (h *health) healthz(c *call) error {
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, []byte(`{"status":"ok"}`+"\n"))
 	return nil
 }
 
@@ -20,58 +30,58 @@ func (s *Server) healthz(c *call) error {
 // A server with a full disk or at its data limit is ready: it refuses sends, but serves reads and
 // the purges that free space. The response and a metric show whether it accepts sends. A follower
 // is ready if it knows the leader, has caught up and could take over.
-func (s *Server) readyz(c *call) error {
-	if s.draining.Load() {
-		return s.notReady("the server is shutting down")
+func (h *health) readyz(c *call) error {
+	if h.draining.Load() {
+		return h.notReady("the server is shutting down")
 	}
-	err := s.engine.Ready()
+	err := h.engine.Ready()
 	switch {
 	case err == nil:
-		s.writeReady(c, "")
+		h.writeReady(c, "")
 	case refusesSends(err):
-		s.writeReady(c, err.Error())
-	case s.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader):
-		if why := s.followerNotReady(); why != "" {
-			return s.notReady(why)
+		h.writeReady(c, err.Error())
+	case h.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader):
+		if why := h.followerNotReady(); why != "" {
+			return h.notReady(why)
 		}
-		s.writeReady(c, "")
+		h.writeReady(c, "")
 	default:
-		return s.notReady(err.Error())
+		return h.notReady(err.Error())
 	}
 	return nil
 }
 
 // writeReady writes a ready response. why is the reason that sends are refused, or "".
-func (s *Server) writeReady(c *call, why string) {
+func (h *health) writeReady(c *call, why string) {
 	b := append([]byte(nil), `{"status":"ready","accepting_sends":`...)
 	b = strconv.AppendBool(b, why == "")
 	if why != "" {
 		b = append(b, `,"detail":`...)
-		b = appendString(b, why)
+		b = jsonenc.AppendString(b, why)
 	}
-	if s.o.Cluster != nil {
-		st := s.o.Cluster.Standing()
+	if h.o.Cluster != nil {
+		st := h.o.Cluster.Standing()
 		b = append(b, `,"node":`...)
 		b = appendStanding(b, &st)
 		b = append(b, '}')
 	}
-	writeJSON(c.http, fasthttp.StatusOK, append(b, '}', '\n'))
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
 }
 
 // followerNotReady returns the reason that a node other than the leader is not ready, or "".
-func (s *Server) followerNotReady() string {
-	st := s.o.Cluster.Standing()
+func (h *health) followerNotReady() string {
+	st := h.o.Cluster.Standing()
 	at := "; node " + st.Node + ", role " + st.Role + ", term " + strconv.FormatUint(st.Term, 10)
 	switch {
 	case st.Role == RoleStopped:
 		return "the node has been stopped" + at
-	case s.engine.Locked():
+	case h.engine.Locked():
 		return "the node lacks keys of the encrypted data: it replicates, but exits if it is elected; start it with the same key file as the other nodes" + at
 	case st.Leader == "":
 		return "no leader is known" + at
 	case st.Leader == st.Node:
 		return "the node was elected and is not ready to lead yet" + at
-	case st.Lag() > s.o.ReadyLag:
+	case st.Lag() > h.o.ReadyLag:
 		return "the node is " + strconv.FormatUint(st.Lag(), 10) + " entries behind" + at
 	case st.CatchingUp:
 		return "the node has not caught up with the leader " + st.Leader + " yet" + at
@@ -85,22 +95,22 @@ func refusesSends(err error) bool {
 }
 
 // acceptsSends returns the value of the metric harepost_accepting_sends.
-func (s *Server) acceptsSends() float64 {
-	if s.draining.Load() {
+func (h *health) acceptsSends() float64 {
+	if h.draining.Load() {
 		return 0
 	}
-	err := s.engine.Ready()
-	if err == nil || s.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader) && s.followerNotReady() == "" {
+	err := h.engine.Ready()
+	if err == nil || h.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader) && h.followerNotReady() == "" {
 		return 1
 	}
 	return 0
 }
 
-func (s *Server) notReady(detail string) *problem {
-	return &problem{
-		status:     fasthttp.StatusServiceUnavailable,
-		message:    "not ready",
-		detail:     detail,
-		retryAfter: s.o.OverloadedRetryAfter,
+func (h *health) notReady(detail string) *problem.Problem {
+	return &problem.Problem{
+		Status:     fasthttp.StatusServiceUnavailable,
+		Message:    "not ready",
+		Detail:     detail,
+		RetryAfter: h.o.OverloadedRetryAfter,
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -20,15 +19,6 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/transport"
 )
-
-func bracketed(host string) string {
-	if strings.Contains(host, ":") {
-		return "[" + host + "]"
-	}
-	return host
-}
-
-func portSuffix(port uint16) string { return ":" + strconv.Itoa(int(port)) }
 
 // A testServer is a complete server on loopback: the API, an engine on disk and a name server.
 type testServer struct {
@@ -147,7 +137,7 @@ func eventually(t testing.TB, what string, condition func() bool) {
 	}
 }
 
-// raw writes bytes to a new connection and returns what comes back until the
+// raw writes bytes to a new connection and reads until the
 // server closes it or has been silent for a while.
 func (s *testServer) raw(request string) string {
 	s.t.Helper()

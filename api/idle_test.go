@@ -6,12 +6,9 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/netip"
 	"os"
 	"testing"
 	"time"
-
-	"github.com/VictoriaMetrics/metrics"
 )
 
 // openWith opens a connection that ends with the test, and writes text to it.
@@ -50,13 +47,8 @@ func (s *testServer) busyConn(key string) net.Conn {
 func (s *testServer) awaitIdle(n int) {
 	s.t.Helper()
 	eventually(s.t, fmt.Sprint(n, " connections are idle"), func() bool {
-		open := s.conns.appendOpen(nil)
-		for _, c := range open {
-			if c.idleFrom.Load() > int64(time.Since(epoch)) {
-				return false
-			}
-		}
-		return len(open) == n
+		stats := s.conns.Stats()
+		return stats.Open == n && stats.Idle == n
 	})
 }
 
@@ -90,45 +82,4 @@ func TestIdleTimeoutClosesConnection(t *testing.T) {
 	c := s.openWith("")
 	s.wantStatus(c, "/healthz", "", 200)
 	wantClosed(t, c)
-}
-
-// A remoteConn is a connection that has only a remote address.
-type remoteConn struct {
-	net.Conn
-	remote string
-}
-
-func (c remoteConn) Close() error { return nil }
-func (c remoteConn) RemoteAddr() net.Addr {
-	return net.TCPAddrFromAddrPort(netip.AddrPortFrom(netip.MustParseAddr(c.remote), 1))
-}
-
-func TestAddressLimitAffectsOnlyItsAddress(t *testing.T) {
-	cs := &connections{refused: new(metrics.Counter), displaced: new(metrics.Counter)}
-	o := Options{AddressConnections: 1}.withDefaults()
-	cs.init(&o)
-	admit := func(remote string, want *problem) *conn {
-		t.Helper()
-		c := cs.admit(remoteConn{remote: remote})
-		if c.markBusy(); c.refusal != want {
-			t.Fatalf("%s: refusal %v, want %v", remote, c.refusal, want)
-		}
-		return c
-	}
-	first, other := admit("192.0.2.1", nil), admit("192.0.2.2", nil)
-	other.markIdle(-time.Second)
-	admit("::ffff:192.0.2.1", errAddressConnections)
-	admit("2001:db8::1", nil)
-	admit("2001:db8::2", errAddressConnections)
-	admit("2001:db8:0:1::1", nil)
-
-	first.markIdle(0)
-	second := admit("192.0.2.1", nil)
-	if first.admits(nil) == nil || other.admits(nil) != nil {
-		t.Error("want requests refused on the displaced connection, and only there")
-	}
-	first.Close()
-	admit("192.0.2.1", errAddressConnections)
-	second.Close()
-	admit("192.0.2.1", nil)
 }

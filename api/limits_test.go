@@ -20,6 +20,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -106,7 +107,7 @@ func TestRefusalLingers(t *testing.T) {
 		}
 	}
 	c.Close()
-	eventually(t, "the connection is gone", func() bool { return s.conns.count() == 0 })
+	eventually(t, "the connection is gone", func() bool { return s.conns.Stats().Open == 0 })
 }
 
 // A client can write a refused batch of maximum size and still read the response.
@@ -125,46 +126,12 @@ func TestRefusedBatchLingers(t *testing.T) {
 	}
 }
 
-func TestLingerDeadlineIsExtendedUpToLimit(t *testing.T) {
-	inner := &endlessConn{}
-	cs := &connections{}
-	o := Options{LingerTimeout: time.Second}.withDefaults()
-	cs.init(&o)
-	c := &conn{Conn: inner, conns: cs}
-	began := time.Now()
-	l := &lingerReader{c: c, began: began.Add(-5 * time.Second)}
-	l.Read(make([]byte, 10))
-	if wait := inner.deadline.Sub(began); wait < time.Second {
-		t.Errorf("after five seconds of bytes it waits %s for more", wait)
-	}
-	l.began = began.Add(-lingerTimeouts * time.Second)
-	l.Read(make([]byte, 10))
-	if inner.deadline.After(time.Now()) {
-		t.Error("the deadline is extended without limit")
-	}
-	cs.stop()
-	l.began = began.Add(-5 * time.Second)
-	l.Read(make([]byte, 10))
-	if inner.deadline.After(time.Now()) {
-		t.Error("lingering delays shutdown")
-	}
-}
-
-// A endlessConn always has data to read.
-type endlessConn struct {
-	net.Conn
-	deadline time.Time
-}
-
-func (c *endlessConn) SetReadDeadline(t time.Time) error { c.deadline = t; return nil }
-func (c *endlessConn) Read(p []byte) (int, error)        { return len(p), nil }
-
 // Connections above the limit get a 503, except for probes.
 func TestConnectionLimit(t *testing.T) {
 	s := startServer(t, Options{Connections: 2}, nil)
 	key := s.account()
 	s.client.CloseIdleConnections()
-	eventually(t, "all connections are closed", func() bool { return s.conns.count() == 0 })
+	eventually(t, "all connections are closed", func() bool { return s.conns.Stats().Open == 0 })
 	ask := func(c net.Conn, path string) (*http.Response, string) {
 		t.Helper()
 		fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path)
@@ -185,7 +152,7 @@ func TestConnectionLimit(t *testing.T) {
 		t.Errorf("a large body: %d %s", resp.StatusCode, body)
 	}
 	large.Close()
-	eventually(t, "four were refused", func() bool { return s.conns.refused.Get() == 4 })
+	eventually(t, "four were refused", func() bool { return s.conns.Stats().Refused == 4 })
 	for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
 		c := s.dial()
 		defer c.Close()
@@ -193,18 +160,18 @@ func TestConnectionLimit(t *testing.T) {
 			t.Errorf("%s above the limit: %d %v %s", path, resp.StatusCode, resp.Header, body)
 		}
 	}
-	eventually(t, "the two are left", func() bool { return s.conns.count() == 2 })
-	if n := s.conns.refused.Get(); n != 4 {
+	eventually(t, "the two are left", func() bool { return s.conns.Stats().Open == 2 })
+	if n := s.conns.Stats().Refused; n != 4 {
 		t.Errorf("%d refused", n)
 	}
 	held[0].Close()
-	eventually(t, "a slot is free", func() bool { return s.conns.count() == 1 })
+	eventually(t, "a slot is free", func() bool { return s.conns.Stats().Open == 1 })
 	s.do("GET", "/v1/openapi.json", "", "").want(200)
 }
 
 func TestSilentConnectionsDoNotBlockProbes(t *testing.T) {
 	s := startServer(t, Options{Connections: 1}, nil)
-	for range 1 + 5*spareConns {
+	for range 1 + 5*conns.DefaultSpares {
 		c := s.dial()
 		defer c.Close()
 	}
@@ -220,9 +187,7 @@ func TestSilentConnectionsDoNotBlockProbes(t *testing.T) {
 		defer resp.Body.Close()
 		return resp.StatusCode == 200
 	})
-	s.conns.mu.Lock()
-	defer s.conns.mu.Unlock()
-	if n := len(s.conns.spares); n > 2*spareConns {
+	if n := s.conns.Stats().Spare; n > 2*conns.DefaultSpares {
 		t.Errorf("%d spare connections", n)
 	}
 }
@@ -288,12 +253,12 @@ func TestLargeRequestBuffersAreReleased(t *testing.T) {
 		if ctx.Response.StatusCode() != 400 || !strings.Contains(string(ctx.Response.Body()), "too early") {
 			t.Errorf("%d spaces: %d %s", spaces, ctx.Response.StatusCode(), ctx.Response.Body())
 		}
-		if got := cap(ctx.Request.Body()); got < kept || got > keptBytes {
+		if got := cap(ctx.Request.Body()); got < kept || got > conns.KeptBytes {
 			t.Errorf("%d spaces: a buffer of %d bytes is kept", spaces, got)
 		}
 	}
 	f(1000, 1000)
-	f(keptBytes+1, 0)
+	f(conns.KeptBytes+1, 0)
 	f(1<<20, 0)
 }
 

@@ -37,20 +37,12 @@ type routeMetrics struct {
 	latency *metrics.PrometheusHistogram
 }
 
-func newMetrics(routes map[string]*route, conns *connections) *apiMetrics {
+func newMetrics(routes router) *apiMetrics {
 	m := &apiMetrics{set: metrics.NewSet()}
 	m.unknown = m.newRoute("other")
 	for _, r := range routes {
 		r.metrics = m.newRoute(r.path)
 	}
-	m.set.NewGauge("harepost_api_connections", func() float64 { return float64(conns.count()) })
-	conns.refused = m.set.NewCounter("harepost_api_connections_refused_total")
-	m.set.NewGauge("harepost_api_large_body_bytes", func() float64 { return float64(conns.bodies.bytes()) })
-	conns.bodies.refused = m.set.NewCounter("harepost_api_large_bodies_refused_total")
-	conns.displaced = m.set.NewCounter("harepost_api_connections_displaced_total")
-	m.set.NewGauge("harepost_api_large_response_bytes", func() float64 { return float64(conns.responses.bytes()) })
-	conns.responses.refused = m.set.NewCounter("harepost_api_large_responses_refused_total")
-	conns.responses.disconnected = m.set.NewCounter("harepost_api_connections_stalled_total")
 	return m
 }
 
@@ -86,13 +78,13 @@ func (m *apiMetrics) observe(r *route, code int, took time.Duration) {
 func (s *Server) writeMetrics(c *call) error {
 	s.metrics.building.Lock()
 	defer s.metrics.building.Unlock()
-	c.http.Response.Header.SetContentType("text/plain; version=0.0.4; charset=utf-8")
-	c.http.SetStatusCode(fasthttp.StatusOK)
+	c.HTTP.Response.Header.SetContentType("text/plain; version=0.0.4; charset=utf-8")
+	c.HTTP.SetStatusCode(fasthttp.StatusOK)
 	w := new(bytes.Buffer)
 	s.metrics.set.WritePrometheus(w)
 	if s.o.Metrics != nil {
 		s.o.Metrics(w)
 	}
-	c.http.SetBody(metricdoc.Describe(w.Bytes()))
+	c.HTTP.SetBody(metricdoc.Describe(w.Bytes()))
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"encoding/hex"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
 )
 
 // openAPI is the OpenAPI document. Tests check that it covers every route and matches every
@@ -26,14 +28,14 @@ func OpenAPI() []byte { return openAPI }
 
 // getOpenAPI handles GET /v1/openapi.json, with support for If-None-Match.
 func (s *Server) getOpenAPI(c *call) error {
-	h := &c.http.Response.Header
+	h := &c.HTTP.Response.Header
 	h.Set(fasthttp.HeaderETag, openAPITag)
 	h.Set(fasthttp.HeaderCacheControl, "public, max-age=300")
-	if hasTag(c.http.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), openAPITag) {
-		c.http.SetStatusCode(fasthttp.StatusNotModified)
+	if hasTag(c.HTTP.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), openAPITag) {
+		c.HTTP.SetStatusCode(fasthttp.StatusNotModified)
 		return nil
 	}
-	writeJSON(c.http, fasthttp.StatusOK, openAPI)
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, openAPI)
 	return nil
 }
 

@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -100,8 +103,8 @@ func TestDocumentedBounds(t *testing.T) {
 	f(o.HeadersBytes, "Send properties headers additionalProperties maxLength")
 	f(o.IdempotencyKeyChars, "Send properties idempotency_key maxLength", "Receipt properties idempotency_key maxLength",
 		"Delivery properties idempotency_key maxLength", "DeliveryItem properties idempotency_key maxLength")
-	f(orderingKeyChars, "Send properties ordering_key maxLength", "Delivery properties ordering_key maxLength")
-	f(flowKeyChars, "Send properties flow_key maxLength", "Delivery properties flow_key maxLength")
+	f(sendreq.MaxOrderingKeyChars, "Send properties ordering_key maxLength", "Delivery properties ordering_key maxLength")
+	f(sendreq.MaxFlowKeyChars, "Send properties flow_key maxLength", "Delivery properties flow_key maxLength")
 	f(engine.MostRate, "Send properties rate maximum", "Destination properties rate maximum", "DestinationChange properties rate maximum")
 	f(engine.MostParallelism, "Send properties parallelism maximum", "Destination properties parallelism maximum", "DestinationChange properties parallelism maximum")
 	f(o.Labels, "Send properties labels maxItems", "Delivery properties labels maxItems")
@@ -109,15 +112,15 @@ func TestDocumentedBounds(t *testing.T) {
 	f(int(o.MaxDelay.Milliseconds()), "Send properties delay_ms maximum")
 	f(o.BatchSends, "BatchResults properties results maxItems")
 	f(o.Warnings+1, "Warnings maxItems") // the last says how many more there were
-	f(maxAttempts, "Delivery properties max_attempts maximum")
-	f(maxPage, "DeliveryPage properties data maxItems", "AccountPage properties data maxItems")
-	f(maxRatePerSecond, "Bulk properties rate_per_second maximum", "Job properties rate_per_second maximum")
-	f(maxAccountNameChars, "AccountName properties name maxLength", "AccountChange properties name maxLength",
+	f(sendreq.MaxAttempts, "Delivery properties max_attempts maximum")
+	f(resource.MaxPage, "DeliveryPage properties data maxItems", "AccountPage properties data maxItems")
+	f(resource.MaxRatePerSecond, "Bulk properties rate_per_second maximum", "Job properties rate_per_second maximum")
+	f(resource.MaxAccountNameChars, "AccountName properties name maxLength", "AccountChange properties name maxLength",
 		"Account properties name maxLength", "NewAccount properties name maxLength")
-	f(int(maxOverlap.Seconds()), "SecretRotate properties overlap_seconds maximum")
+	f(int(resource.MaxOverlap.Seconds()), "SecretRotate properties overlap_seconds maximum")
 	f(engine.MaxRatePerMinute, "AccountChange properties rate_limit_per_minute maximum", "Account properties rate_limit_per_minute maximum")
-	f(maxHostBytes, "DomainName properties domain maxLength", "Filter properties host maxLength")
-	f(maxHostBytes-len(engine.ChallengeLabel), "Domain properties domain maxLength", "DomainItem properties domain maxLength")
+	f(targeturl.MaxHostBytes, "DomainName properties domain maxLength", "Filter properties host maxLength")
+	f(targeturl.MaxHostBytes-len(engine.ChallengeLabel), "Domain properties domain maxLength", "DomainItem properties domain maxLength")
 }
 
 func TestOpenAPIRoute(t *testing.T) {
@@ -173,8 +176,10 @@ func TestEveryDocumentedResponse(t *testing.T) {
 func (r *tour) general(operations []string) {
 	s := startServer(r.t, Options{ReadTimeout: 50 * time.Millisecond, ReadBufferBytes: 2048}, nil)
 	full := startServer(r.t, Options{Connections: 1, ReadTimeout: 50 * time.Millisecond}, nil)
-	held := full.conns.admit(remoteConn{})
-	held.markBusy()
+	held := full.conns.Admit(&memoryConn{})
+	if err := held.BeginRequest(false); err != nil {
+		r.t.Fatal(err)
+	}
 	defer held.Close()
 	broken := startServer(r.t, Options{}, nil)
 	for _, route := range broken.routes {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -29,13 +30,13 @@ func TestAdminTokenOpensTheOperatorsAccount(t *testing.T) {
 
 func TestKeyRequestOvertakenByTokenChangeGetsNoKey(t *testing.T) {
 	s := startServer(t, Options{}, func(o *engine.Options) { o.Events.Target = new(engine.Target) })
-	c := &call{http: new(fasthttp.RequestCtx)}
-	c.http.Request.Header.Set("Authorization", "Bearer "+adminToken)
-	if err := s.authorize(c, account); err != nil {
+	c := &call{Call: resource.Call{HTTP: new(fasthttp.RequestCtx)}}
+	c.HTTP.Request.Header.Set("Authorization", "Bearer "+adminToken)
+	if err := s.auth.authorize(c, account); err != nil {
 		t.Fatal(err)
 	}
 	s.SetAdminToken("another")
-	if err := s.createKey(c); !errors.Is(err, engine.ErrUnauthorized) {
+	if err := s.resources.CreateKey(&c.Call); !errors.Is(err, engine.ErrUnauthorized) {
 		t.Errorf("error %v, want unauthorized", err)
 	}
 	if keys, _ := s.engine.Keys(t.Context(), engine.OperatorAccount); len(keys) != 0 {

@@ -7,15 +7,11 @@ import (
 	"log/slog"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/engine"
 )
-
-// smallBodyBytes is the largest body that needs no reservation. It is also the limit for
-// unauthenticated requests and for routes that take no large bodies.
-const smallBodyBytes = 16 << 10
-
-// keptBytes is the largest buffer that a connection keeps between requests. By default fasthttp
-// keeps the largest buffer that a connection ever needed, which no budget would count.
-const keptBytes = smallBodyBytes
 
 // Options configure a Server. A zero field selects the default at the end of its comment.
 type Options struct {
@@ -79,7 +75,7 @@ type Options struct {
 
 // DefaultPrivateNames lists the suffixes that denote private networks by standard or convention.
 // Addresses are checked regardless of the name; this list only reports the mistake earlier.
-var DefaultPrivateNames = []string{"localhost", "local", "internal", "svc", "cluster.local"}
+var DefaultPrivateNames = targeturl.DefaultPrivateNames
 
 func (o Options) withDefaults() Options {
 	orInt(&o.RequestBytes, 1<<20)
@@ -96,7 +92,7 @@ func (o Options) withDefaults() Options {
 	orInt(&o.LabelChars, 64)
 	orInt(&o.Warnings, 16)
 	orInt(&o.Connections, 4096)
-	orInt(&o.SpareConnections, spareConns)
+	orInt(&o.SpareConnections, conns.DefaultSpares)
 	if o.ResponseBytes == 0 {
 		o.ResponseBytes = 64 << 20
 	}
@@ -185,4 +181,11 @@ func (o Options) validate() error {
 		return errors.New("api: AdminToken must not start or end with white space")
 	}
 	return nil
+}
+
+// OperatorTarget parses a target URL from the server's configuration. Any host is accepted, as for
+// trusted accounts; the transport checks its address. Except on loopback, http requires allowHTTP.
+// The error is written for users.
+func OperatorTarget(raw string, allowHTTP bool) (engine.Target, error) {
+	return targeturl.ParseOperator(raw, allowHTTP, Options{}.withDefaults().URLChars)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -34,40 +35,36 @@ var hopByHopHeaders = []string{
 	fasthttp.HeaderUpgrade, fasthttp.HeaderExpect, "Proxy-Connection", "Proxy-Authorization", "Proxy-Authenticate",
 }
 
-// strangers is the pseudo-account for requests without a known key. A lagging follower charges
-// their large bodies to it, because the leader may know the key.
-const strangers engine.AccountID = 0
-
 var (
-	errNotLeading = &problem{
-		status:     fasthttp.StatusServiceUnavailable,
-		message:    "this node does not lead (any more)",
-		detail:     "nothing was done; try again",
-		retryAfter: time.Second,
+	errNotLeading = &problem.Problem{
+		Status:     fasthttp.StatusServiceUnavailable,
+		Message:    "this node does not lead (any more)",
+		Detail:     "nothing was done; try again",
+		RetryAfter: time.Second,
 	}
-	errNoLeader = &problem{
-		status:     fasthttp.StatusServiceUnavailable,
-		message:    "no node leads",
-		detail:     "nothing was done; an election is in progress or too few nodes are reachable: try again",
-		retryAfter: time.Second,
+	errNoLeader = &problem.Problem{
+		Status:     fasthttp.StatusServiceUnavailable,
+		Message:    "no node leads",
+		Detail:     "nothing was done; an election is in progress or too few nodes are reachable: try again",
+		RetryAfter: time.Second,
 	}
-	errWaiters = &problem{
-		status:     fasthttp.StatusServiceUnavailable,
-		message:    "no node leads",
-		detail:     "nothing was done, and too many requests wait for a leader: try again",
-		retryAfter: time.Second,
+	errWaiters = &problem.Problem{
+		Status:     fasthttp.StatusServiceUnavailable,
+		Message:    "no node leads",
+		Detail:     "nothing was done, and too many requests wait for a leader: try again",
+		RetryAfter: time.Second,
 	}
 	// errUncertain replaces a response that a new leader may have made stale.
-	errUncertain = &problem{
-		status:     fasthttp.StatusServiceUnavailable,
-		message:    "this node may not lead any more",
-		detail:     "this node's data may be out of date, and nothing was changed; try again",
-		retryAfter: time.Second,
+	errUncertain = &problem.Problem{
+		Status:     fasthttp.StatusServiceUnavailable,
+		Message:    "this node may not lead any more",
+		Detail:     "this node's data may be out of date, and nothing was changed; try again",
+		RetryAfter: time.Second,
 	}
-	errNotClustered = &problem{
-		status:  fasthttp.StatusNotFound,
-		message: "not found",
-		detail:  "this server is not part of a cluster",
+	errNotClustered = &problem.Problem{
+		Status:  fasthttp.StatusNotFound,
+		Message: "not found",
+		Detail:  "this server is not part of a cluster",
 	}
 )
 
@@ -75,14 +72,14 @@ var (
 const unreachableLogInterval = 30 * time.Second
 
 // outcomeUnknown returns the error for a forwarded request that got no response.
-func outcomeUnknown(err error) *problem {
-	return &problem{
-		status:  fasthttp.StatusServiceUnavailable,
-		message: "outcome unknown",
-		detail: "the leader did not respond, so the request may have been accepted; " +
+func outcomeUnknown(err error) *problem.Problem {
+	return &problem.Problem{
+		Status:  fasthttp.StatusServiceUnavailable,
+		Message: "outcome unknown",
+		Detail: "the leader did not respond, so the request may have been accepted; " +
 			"retry a send with the same idempotency key, which prevents a second delivery",
-		retryAfter: time.Second,
-		cause:      err,
+		RetryAfter: time.Second,
+		Cause:      err,
 	}
 }
 
@@ -120,10 +117,10 @@ func newProxy(o *Options, set *metrics.Set) *proxy {
 
 // readConsistency parses the consistency parameter and removes it, so that handlers do not see it.
 func (c *call) readConsistency() error {
-	if len(c.http.URI().QueryString()) == 0 {
+	if len(c.HTTP.URI().QueryString()) == 0 {
 		return nil
 	}
-	args := c.http.QueryArgs()
+	args := c.HTTP.QueryArgs()
 	if !args.Has("consistency") {
 		return nil
 	}
@@ -131,12 +128,12 @@ func (c *call) readConsistency() error {
 	args.Del("consistency")
 	switch {
 	case value == "" || value == "strong":
-	case value == "stale" && c.reads:
+	case value == "stale" && c.Reads:
 		c.stale = true
 	case value == "stale":
-		return invalid("consistency", "stale", "strong or omitted, except on a GET")
+		return problem.Invalid("consistency", "stale", "strong or omitted, except on a GET")
 	default:
-		return invalid("consistency", quoted([]byte(value)), "strong or stale")
+		return problem.Invalid("consistency", problem.Quote([]byte(value)), "strong or stale")
 	}
 	return nil
 }
@@ -144,7 +141,7 @@ func (c *call) readConsistency() error {
 // handle runs the handler on this node or forwards the request to the leader.
 func (s *Server) handle(c *call, r *route, h handler) error {
 	handleLocally := func() error {
-		if err := s.authorize(c, r.access); err != nil {
+		if err := s.auth.authorize(c, r.access); err != nil {
 			return err
 		}
 		return h(c)
@@ -154,7 +151,7 @@ func (s *Server) handle(c *call, r *route, h handler) error {
 		return handleLocally()
 	case c.stale:
 		st := s.o.Cluster.Standing() // before the state is read
-		header := &c.http.Response.Header
+		header := &c.HTTP.Response.Header
 		header.Set(headerAppliedIndex, strconv.FormatUint(st.Applied, 10))
 		header.Set(headerAge, strconv.FormatInt(st.Contact.Milliseconds(), 10))
 		return handleLocally()
@@ -162,8 +159,8 @@ func (s *Server) handle(c *call, r *route, h handler) error {
 	return s.handleOnLeader(c, handleLocally)
 }
 
-// handleOnLeader calls handleLocally if this node is the leader, and forwards the request otherwise. It
-// waits for a leader if none is known.
+// handleOnLeader calls handleLocally if this node is the leader, and forwards the request
+// otherwise. It waits for a leader if none is known.
 func (s *Server) handleOnLeader(c *call, handleLocally func() error) error {
 	cluster := s.o.Cluster
 	until := s.now().Add(s.proxy.leaderWait)
@@ -184,7 +181,7 @@ func (s *Server) handleOnLeader(c *call, handleLocally func() error) error {
 			case s.resultIsCurrent(c, term, err):
 				return err
 			default: // the result may be stale: discard it and wait for the next leader
-				c.http.Response.Header.Del(fasthttp.HeaderCacheControl)
+				c.HTTP.Response.Header.Del(fasthttp.HeaderCacheControl)
 				if s.proxy.await(s.ctx, changed, s.proxy.transferDone(), until.Sub(s.now())) != nil {
 					s.proxy.uncertain.Inc()
 					return errUncertain
@@ -193,7 +190,7 @@ func (s *Server) handleOnLeader(c *call, handleLocally func() error) error {
 				continue
 			}
 		} else if leader != "" && !self && leader != tried && !c.forwarded {
-			answered, err := s.proxy.forward(s.ctx, leader, c.http)
+			answered, err := s.proxy.forward(s.ctx, leader, c.HTTP)
 			if answered || err != nil && !errors.Is(err, ErrNotSent) {
 				return err
 			}
@@ -201,7 +198,7 @@ func (s *Server) handleOnLeader(c *call, handleLocally func() error) error {
 			continue
 		}
 		if c.forwarded && !self {
-			c.http.Response.Header.Set(headerNotLeading, "true")
+			c.HTTP.Response.Header.Set(headerNotLeading, "true")
 			return errNotLeading
 		}
 		if err := s.proxy.await(s.ctx, changed, transferred, until.Sub(s.now())); err != nil {
@@ -214,26 +211,26 @@ func (s *Server) handleOnLeader(c *call, handleLocally func() error) error {
 	}
 }
 
-// leaderUnreachable returns the error for a leader that is known but cannot be reached. It logs the cause
-// at most once per unreachableLogInterval.
-func (s *Server) leaderUnreachable(leader string, cause error) *problem {
+// leaderUnreachable returns the error for a leader that is known but cannot be reached. It logs the
+// cause at most once per unreachableLogInterval.
+func (s *Server) leaderUnreachable(leader string, cause error) *problem.Problem {
 	now := s.now().UnixNano()
 	if last := s.proxy.lastWarning.Load(); now-last >= int64(unreachableLogInterval) && s.proxy.lastWarning.CompareAndSwap(last, now) {
 		s.log.Warn("cannot forward requests to the leader; check the connection to its cluster port", "leader", leader, "error", cause)
 	}
-	return &problem{
-		status:     fasthttp.StatusServiceUnavailable,
-		message:    "the node that leads, " + leader + ", cannot be reached from this one",
-		detail:     "nothing was done; try again or use another node, and see this node's log for the cause",
-		retryAfter: time.Second,
+	return &problem.Problem{
+		Status:     fasthttp.StatusServiceUnavailable,
+		Message:    "the node that leads, " + leader + ", cannot be reached from this one",
+		Detail:     "nothing was done; try again or use another node, and see this node's log for the cause",
+		RetryAfter: time.Second,
 	}
 }
 
-// resultIsCurrent reports whether the result of a handler that started in term may be sent. Reads and
-// refusals require that this node was the only leader throughout. A committed write is always
+// resultIsCurrent reports whether the result of a handler that started in term may be sent. Reads
+// and refusals require that this node was the only leader throughout. A committed write is always
 // current.
 func (s *Server) resultIsCurrent(c *call, term uint64, err error) bool {
-	return !c.reads && !s.isRefusal(err) || s.o.Cluster.Certain() && s.o.Cluster.Reign() == term
+	return !c.Reads && !s.isRefusal(err) || s.o.Cluster.Certain() && s.o.Cluster.Reign() == term
 }
 
 // isRefusal reports whether err is a 4xx. Such errors may depend on the state, as for an unknown
@@ -242,12 +239,12 @@ func (s *Server) isRefusal(err error) bool {
 	if err == nil {
 		return false
 	}
-	status := s.problemOf(err).status
+	status := s.problemOf(err).Status
 	return 400 <= status && status < 500
 }
 
-// forward forwards a request to the leader and reports whether the leader handled it. If the result is
-// false with a nil error or ErrNotSent, no node has acted or will act on the request.
+// forward forwards a request to the leader and reports whether the leader handled it. If the result
+// is false with a nil error or ErrNotSent, no node has acted or will act on the request.
 func (p *proxy) forward(ctx context.Context, leader string, client *fasthttp.RequestCtx) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
@@ -267,96 +264,6 @@ func (p *proxy) forward(ctx context.Context, leader string, client *fasthttp.Req
 	p.answered.Inc()
 	copyResponse(&client.Response, resp)
 	return true, nil
-}
-
-// enter counts a handler as running and returns nil. During a leadership transfer it does not count
-// the handler, and returns a channel to wait on.
-func (p *proxy) enter() (transferred <-chan struct{}) {
-	p.running.Add(1) // increment first: transferLeadership reads it after blocking requests
-	transferred = p.transferDone()
-	if transferred != nil {
-		p.running.Add(-1)
-	}
-	return transferred
-}
-
-// transferDone returns a channel that is closed when the current transfer ends, or nil.
-func (p *proxy) transferDone() <-chan struct{} {
-	if h := p.transferGate.Load(); h != nil {
-		return *h
-	}
-	return nil
-}
-
-const (
-	// QuiesceTime is how long a leadership transfer waits for attempts in flight. The new leader
-	// repeats any attempt that has not been recorded by then.
-	QuiesceTime = 2 * time.Second
-
-	settleTime = 500 * time.Millisecond // how long it then waits for running requests
-)
-
-// HandOver transfers leadership to the node id, or to the most up-to-date node if id is empty.
-//
-// It first lets attempts in flight finish, while still accepting sends. It then blocks new requests
-// and waits for running ones, because a write that is in raft when the leader changes has an
-// unknown outcome. If the transfer fails, this node stays the leader and resumes attempts. If
-// another transfer is in progress, HandOver waits for it first.
-func (s *Server) HandOver(ctx context.Context, id string) error {
-	retry := time.NewTicker(10 * time.Millisecond)
-	defer retry.Stop()
-	for {
-		err := s.transferLeadership(ctx, id, 0)
-		if !errors.Is(err, errTransferInProgress) {
-			return err
-		}
-		select {
-		case <-retry.C:
-		case <-ctx.Done():
-			return err
-		}
-	}
-}
-
-var errTransferInProgress = &problem{status: fasthttp.StatusConflict, message: "refused: leadership is being handed over already"}
-
-// transferLeadership makes one attempt at HandOver. own is the number of running requests that belong to the
-// caller and must not be waited for.
-func (s *Server) transferLeadership(ctx context.Context, id string, own int64) error {
-	if err := s.o.Cluster.Transferable(id); err != nil {
-		return err // fail before pausing any attempts
-	}
-	if !s.proxy.transferring.CompareAndSwap(false, true) {
-		return errTransferInProgress
-	}
-	defer s.proxy.transferring.Store(false)
-	s.quiesce(ctx)
-	if !s.draining.Load() {
-		defer s.engine.Resume()
-	}
-	done := make(chan struct{})
-	s.proxy.transferGate.Store(&done)
-	defer close(done)
-	defer s.proxy.transferGate.Store(nil)
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for until := s.now().Add(s.proxy.settle); s.proxy.running.Load() > own && s.now().Before(until); {
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return s.o.Cluster.Transfer(ctx, id)
-}
-
-// quiesce stops new attempts and waits for those in flight.
-func (s *Server) quiesce(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, s.proxy.quiesce)
-	defer cancel()
-	if err := s.engine.Quiesce(ctx); err != nil {
-		s.log.Info("transferring leadership with attempts in flight; the new leader may repeat them", "error", err)
-	}
 }
 
 // await waits for a change of leadership or the end of a transfer.
@@ -418,5 +325,5 @@ func HandedOn(ctx *fasthttp.RequestCtx) bool {
 func NotLeading(ctx *fasthttp.RequestCtx) {
 	setRequestID(ctx)
 	ctx.Response.Header.Set(headerNotLeading, "true")
-	writeProblem(ctx, errNotLeading)
+	problem.Write(ctx, errNotLeading)
 }

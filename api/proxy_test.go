@@ -187,7 +187,7 @@ func TestProxyLargeBatch(t *testing.T) {
 	}
 	follower.do("POST", "/v1/send/batch", "hp_live_unknown", batch, "Content-Type: application/x-ndjson").refused(401)
 	follower.do("POST", "/v1/send/batch", key, batch+"\n").refused(413)
-	if n := follower.conns.bodies.bytes(); n != 0 {
+	if n := follower.conns.Stats().BodyBytes; n != 0 {
 		t.Errorf("%d bytes of bodies are still counted", n)
 	}
 }
@@ -268,12 +268,12 @@ func TestProxyCleansUpAfterClientDisconnects(t *testing.T) {
 	conn := s.dial()
 	fmt.Fprintf(conn, "POST /v1/send HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer x\r\nContent-Length: 20000\r\n\r\n%s", strings.Repeat("x", 20_000))
 	<-asked
-	if n := s.conns.bodies.bytes(); n != 20_000 {
+	if n := s.conns.Stats().BodyBytes; n != 20_000 {
 		t.Errorf("%d bytes of bodies are counted", n)
 	}
 	conn.Close()
 	close(response)
-	eventually(t, "the connection is gone", func() bool { return s.conns.count() == 0 && s.conns.bodies.bytes() == 0 })
+	eventually(t, "the connection is gone", func() bool { return s.conns.Stats().Open == 0 && s.conns.Stats().BodyBytes == 0 })
 	if n := s.proxy.unknown.Get(); n != 0 {
 		t.Errorf("%d unknown", n)
 	}

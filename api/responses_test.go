@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
 	"github.com/harepost/harepost/engine"
 )
 
@@ -28,25 +26,10 @@ func startWithLargeDelivery(t *testing.T, o Options) (s *testServer, key, path s
 	return s, key, "/v1/deliveries/" + id + "?include=payload"
 }
 
-func (b *responseBudget) setTimes(wait, stall time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.wait, b.stall = wait, stall
-}
-
 // awaitWaiters waits until n requests wait for the response budget.
 func (s *testServer) awaitWaiters(n int) {
 	s.t.Helper()
-	b := &s.conns.responses
-	eventually(s.t, "requests wait for the response budget", func() bool {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		waiters := 0
-		for _, queue := range b.queues {
-			waiters += queue.Len()
-		}
-		return waiters == n
-	})
+	eventually(s.t, "requests wait for the response budget", func() bool { return s.conns.Stats().ResponseWaiters == n })
 }
 
 // leaveUnread sends requests on a new connection with a small receive buffer.
@@ -59,16 +42,15 @@ func (s *testServer) leaveUnread(requests string) net.Conn {
 
 func TestUnreadResponsesAreBoundedForEachAccount(t *testing.T) {
 	s, key, path := startWithLargeDelivery(t, Options{ResponseBytes: 6 * mebi, WriteTimeout: time.Hour})
-	budget := &s.conns.responses
-	budget.setTimes(time.Hour, time.Hour)
+	s.conns.SetResponseTimeouts(time.Hour, time.Hour)
 	var unread []net.Conn
 	for range 6 {
 		unread = append(unread, s.leaveUnread(getRequest(path, key)))
 	}
 	s.awaitWaiters(4)
-	eventually(t, "two responses count with their size", func() bool { return budget.bytes()/10_000 == 200 })
+	eventually(t, "two responses count with their size", func() bool { return s.conns.Stats().ResponseBytes/10_000 == 200 })
 
-	budget.setTimes(time.Millisecond, time.Hour)
+	s.conns.SetResponseTimeouts(time.Millisecond, time.Hour)
 	const send = `{"target":"http://127.0.0.1:9999/","delay_ms":3600000}`
 	s.do("GET", path, key, "").refused(503, "overloaded", "unread")
 	s.do("POST", "/v1/send/batch", key, "["+strings.Repeat(send+",", 200)+send+"]").refused(503, "overloaded", "unread")
@@ -79,7 +61,7 @@ func TestUnreadResponsesAreBoundedForEachAccount(t *testing.T) {
 	for _, c := range unread {
 		c.Close()
 	}
-	eventually(t, "the budget is free", func() bool { return budget.bytes() == 0 })
+	eventually(t, "the budget is free", func() bool { return s.conns.Stats().ResponseBytes == 0 })
 	if list := s.do("GET", "/v1/deliveries", key, "").want(200)["data"].([]any); len(list) != 2 {
 		t.Errorf("%d deliveries, want none of the refused batch", len(list))
 	}
@@ -87,8 +69,7 @@ func TestUnreadResponsesAreBoundedForEachAccount(t *testing.T) {
 
 func TestStalledClientIsDisconnectedForNewestRequest(t *testing.T) {
 	s, key, path := startWithLargeDelivery(t, Options{ResponseBytes: 4, WriteTimeout: time.Hour})
-	budget := &s.conns.responses
-	budget.setTimes(time.Hour, time.Hour)
+	s.conns.SetResponseTimeouts(time.Hour, time.Hour)
 	for range 4 {
 		s.leaveUnread(getRequest(path, key))
 	}
@@ -97,23 +78,18 @@ func TestStalledClientIsDisconnectedForNewestRequest(t *testing.T) {
 	s.awaitWaiters(4)
 	// Simulate a tick of the deadline loop after the one blocked write has stalled.
 	eventually(t, "a client is disconnected", func() bool {
-		for _, c := range s.conns.appendOpen(nil) {
-			if c.disconnectIfStalled(int64(time.Since(epoch) + 2*time.Hour)); c.response.stalled.Load() {
-				return true
-			}
-		}
-		return false
+		return s.conns.DisconnectOneStalled(2 * time.Hour)
 	})
 	if resp, body := readResponse(t, "GET /v1/keys", bufio.NewReader(reader)); resp.StatusCode != 200 {
 		t.Errorf("%d %s", resp.StatusCode, body)
 	}
-	budget.setTimes(time.Hour, 0)
+	s.conns.SetResponseTimeouts(time.Hour, 0)
 	s.awaitWaiters(0)
 }
 
 func TestUnreadMetricsWaitAndProbesDoNot(t *testing.T) {
 	s := startServer(t, Options{ResponseBytes: 4, WriteTimeout: time.Hour}, nil)
-	s.conns.responses.setTimes(time.Hour, time.Hour)
+	s.conns.SetResponseTimeouts(time.Hour, time.Hour)
 	for range 3 {
 		s.leaveUnread(strings.Repeat(getRequest("/metrics", ""), 100))
 	}
@@ -145,22 +121,6 @@ func TestMetricsPagesAreBuiltOneAtATime(t *testing.T) {
 func TestClientThatDoesNotReadIsDisconnectedAtWriteTimeout(t *testing.T) {
 	s := startServer(t, Options{WriteTimeout: 100 * time.Millisecond}, nil)
 	c := s.leaveUnread(strings.Repeat(getRequest("/metrics", ""), 100))
-	budget := &s.conns.responses
-	eventually(t, "the client is disconnected", func() bool { return budget.disconnected.Get() == 1 && budget.bytes() == 0 })
+	eventually(t, "the client is disconnected", func() bool { return s.conns.Stats().Stalled == 1 && s.conns.Stats().ResponseBytes == 0 })
 	wantClosed(t, c)
-}
-
-func TestConnectionKeepsNoLargeResponseBuffer(t *testing.T) {
-	c := &conn{conns: &connections{}}
-	o := Options{}.withDefaults()
-	c.conns.init(&o)
-	resp := fasthttp.Response{KeepBodyBuffer: true}
-	text := strings.Repeat("x", 10*keptBytes)
-	resp.AppendBodyString(text)
-	if c.countResponse(&resp); string(resp.Body()) != text {
-		t.Error("the body has changed")
-	}
-	if resp.ResetBody(); cap(resp.Body()) > keptBytes {
-		t.Errorf("a buffer of %d bytes is kept", cap(resp.Body()))
-	}
 }

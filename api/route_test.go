@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -106,7 +107,7 @@ func TestRoutes(t *testing.T) {
 func TestRoutesIgnoreExtraSlashes(t *testing.T) {
 	s := startServer(t, Options{Dev: true}, nil)
 	key := s.account()
-	large := `{"target":"http://localhost:9999/","delay_ms":3600000,"body":"` + strings.Repeat("x", 2*smallBodyBytes) + `"}`
+	large := `{"target":"http://localhost:9999/","delay_ms":3600000,"body":"` + strings.Repeat("x", 2*conns.SmallBodyBytes) + `"}`
 	for _, path := range []string{"/v1/send/", "//v1/send", "/v1//send", "///v1///send//"} {
 		id := s.do("POST", path, key, large).want(202)["queue_id"].(string)
 		s.do("GET", "//v1/deliveries/"+id+"/", key, "").want(200)

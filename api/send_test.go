@@ -167,13 +167,13 @@ func TestIdempotency(t *testing.T) {
 	if second["queue_id"] != first["queue_id"] || second["created_at"] != first["created_at"] || second["duplicate"] != true || second["idempotency_key"] != "k1" {
 		t.Errorf("first %v, second %v", first, second)
 	}
-	alias := s.do("POST", "/v1/send", key, `{"target":"`+r.url+`/a","body":"x"}`, "Idempotency-Key: k1").want(202)
-	if alias["queue_id"] != first["queue_id"] || alias["duplicate"] != true {
-		t.Errorf("by the header: %v", alias)
+	byHeader := s.do("POST", "/v1/send", key, `{"target":"`+r.url+`/a","body":"x"}`, "Idempotency-Key: k1").want(202)
+	if byHeader["queue_id"] != first["queue_id"] || byHeader["duplicate"] != true {
+		t.Errorf("by the header: %v", byHeader)
 	}
-	quoted := s.do("POST", "/v1/send", key, `{"target":"`+r.url+`/a","body":"x"}`, `Idempotency-Key: "k1"`).want(202)
-	if quoted["queue_id"] != first["queue_id"] || quoted["duplicate"] != true || quoted["idempotency_key"] != "k1" {
-		t.Errorf("by the header, in quotes: %v", quoted)
+	inQuotes := s.do("POST", "/v1/send", key, `{"target":"`+r.url+`/a","body":"x"}`, `Idempotency-Key: "k1"`).want(202)
+	if inQuotes["queue_id"] != first["queue_id"] || inQuotes["duplicate"] != true || inQuotes["idempotency_key"] != "k1" {
+		t.Errorf("by the header, in quotes: %v", inQuotes)
 	}
 	s.do("POST", "/v1/send", key, body, "Idempotency-Key: k2").refused(400, "idempotency_key", "differ")
 	for _, other := range []string{

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,28 +12,33 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 )
 
 // A Server serves the API of one engine. Its methods may be called
 // concurrently.
 type Server struct {
-	o       Options
-	engine  *engine.Engine
-	targets targetRules
-	// trustedTargets are the rules for accounts that are trusted.
-	trustedTargets targetRules
-	admin          atomic.Pointer[[sha256.Size]byte] // of the admin token; nil: none
-	routes         map[string]*route
-	metrics        *apiMetrics
-	proxy          *proxy
-	log            *slog.Logger
-	now            func() time.Time
+	o         Options
+	engine    *engine.Engine
+	auth      *authorizer
+	routes    router
+	sends     *sendreq.Parser
+	resources *resource.Handlers
+	health    *health
+	metrics   *apiMetrics
+	proxy     *proxy
+	log       *slog.Logger
+	now       func() time.Time
 
-	sendTooLarge, batchTooLarge *problem // preallocated, since every large body needs one
+	sendTooLarge, batchTooLarge *problem.Problem // preallocated, since every large body needs one
 
 	http     fasthttp.Server
-	conns    connections
+	conns    *conns.Tracker
 	draining atomic.Bool
 
 	// ctx is passed to the engine. It is canceled when Shutdown ends or times out, not when it
@@ -50,30 +54,57 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{
-		o:      o,
-		engine: e,
-		targets: targetRules{
-			allowHTTP:    o.AllowHTTPTargets,
-			loopback:     o.Dev,
-			urlChars:     o.URLChars,
-			privateNames: o.PrivateNames,
-		},
-		trustedTargets: targetRules{trusted: true, urlChars: o.URLChars},
-		log:            o.Logger,
-		now:            time.Now,
-	}
+	s := &Server{o: o, engine: e, sends: newSendParser(e, &o), log: o.Logger, now: time.Now}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.auth = &authorizer{ctx: s.ctx, engine: e, openSignup: o.OpenSignup}
 	s.SetAdminToken(o.AdminToken)
+	s.resources = &resource.Handlers{
+		Engine: e, Context: s.ctx, Auth: s.auth, MaxWarnings: o.Warnings, TrustedAccounts: o.TrustedAccounts,
+	}
+	s.health = &health{o: &s.o, engine: e, draining: &s.draining}
 	s.sendTooLarge = tooLarge(o.RequestBytes, "--max-request-bytes")
 	s.batchTooLarge = tooLarge(o.BatchBytes, "--max-batch-bytes")
-	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.routes = s.routeTable()
-	s.conns.init(&s.o)
-	s.metrics = newMetrics(s.routes, &s.conns)
-	s.metrics.set.NewGauge("harepost_accepting_sends", s.acceptsSends)
+	s.metrics = newMetrics(s.routes)
+	s.metrics.set.NewGauge("harepost_accepting_sends", s.health.acceptsSends)
+	s.conns = conns.New(connsConfig(&o), s.metrics.set)
 	s.proxy = newProxy(&s.o, s.metrics.set)
 	s.setHTTP()
 	return s, nil
+}
+
+func newSendParser(e *engine.Engine, o *Options) *sendreq.Parser {
+	return &sendreq.Parser{
+		Headers:             o.Headers,
+		HeadersBytes:        o.HeadersBytes,
+		MetadataBytes:       o.MetadataBytes,
+		IdempotencyKeyChars: o.IdempotencyKeyChars,
+		Labels:              o.Labels,
+		LabelChars:          o.LabelChars,
+		Warnings:            o.Warnings,
+		MaxDelay:            o.MaxDelay,
+		Targets: targeturl.Rules{
+			AllowHTTP: o.AllowHTTPTargets, Loopback: o.Dev, MaxChars: o.URLChars, PrivateNames: o.PrivateNames,
+		},
+		TrustedTargets: targeturl.Rules{Trusted: true, MaxChars: o.URLChars},
+		Engine:         e,
+	}
+}
+
+func connsConfig(o *Options) *conns.Config {
+	return &conns.Config{
+		Connections:        o.Connections,
+		AddressConnections: o.AddressConnections,
+		SpareConnections:   o.SpareConnections,
+		BodyBytes:          o.BodyBytes,
+		AccountBodyBytes:   o.AccountBodyBytes,
+		ResponseBytes:      o.ResponseBytes,
+		LingerTimeout:      o.LingerTimeout,
+		Logger:             o.Logger,
+		MaxBodyBytes:       max(o.RequestBytes, o.BatchBytes),
+		MinTimeout:         min(o.ReadTimeout, o.WriteTimeout, o.IdleTimeout),
+		SharedResponse:     openAPI,
+	}
 }
 
 // setHTTP configures fasthttp, which has no timeouts by default.
@@ -82,7 +113,7 @@ func (s *Server) setHTTP() {
 	s.http.ErrorHandler = s.serveError
 	s.http.HeaderReceived = s.limitBody
 	s.http.ExpectHandler = s.expect
-	s.http.ConnState = trackState
+	s.http.ConnState = conns.TrackState
 	s.http.Logger = printfLogger{s.log}
 	s.http.Concurrency = math.MaxInt32 // s.conns enforces the limit
 	s.http.MaxRequestsPerConn = s.o.RequestsPerConn
@@ -103,7 +134,7 @@ func (s *Server) setHTTP() {
 // Serve serves requests on ln until Shutdown, then closes ln and returns nil. For TLS, pass a TLS
 // listener. Serve may be called for several listeners.
 func (s *Server) Serve(ln net.Listener) error {
-	if err := s.http.Serve(s.conns.listen(ln)); err != nil {
+	if err := s.http.Serve(s.conns.Listen(ln)); err != nil {
 		return fmt.Errorf("api: serve on %s: %w", ln.Addr(), err)
 	}
 	return nil
@@ -130,12 +161,12 @@ func (s *Server) Drain() { s.draining.Store(true) }
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.Drain()
 	defer s.cancel()
-	s.conns.stop()
+	s.conns.Stop()
 	err := s.http.ShutdownWithContext(ctx)
 	if ctx.Err() != nil {
 		s.cancel()
 	}
-	s.conns.closeAll()
+	s.conns.CloseAll()
 	if err != nil && !errors.Is(err, net.ErrClosed) {
 		return fmt.Errorf("api: shut down: %w", err)
 	}

@@ -168,7 +168,7 @@ func serveStream(s *Server, stream []byte) (seen []seenRequest, methods []string
 		r := seenRequest{string(ctx.Method()), string(ctx.Request.Header.RequestURI()), string(ctx.Request.Body())}
 		methods = append(methods, r.method)
 		s.serve(ctx)
-		if !bytes.Contains(ctx.Response.Body(), []byte(errMalformedHTTP.message)) {
+		if !bytes.Contains(ctx.Response.Body(), []byte(errMalformedHTTP.Message)) {
 			seen = append(seen, r)
 		}
 	}

@@ -137,8 +137,8 @@ func (c *Checker) check(method, template string, item *openapi3.PathItem, status
 // standardHeaders are standard headers that any response may have without documentation.
 var standardHeaders = []string{"Connection", "Content-Length", "Content-Type", "Date", "Transfer-Encoding"}
 
-// clusterHeaders may appear in any response of a cluster node. The document describes them only in its
-// introduction and at the consistency parameter.
+// clusterHeaders may appear in any response of a cluster node. The document describes them only in
+// its introduction and at the consistency parameter.
 var clusterHeaders = []string{"X-Harepost-Node", "X-Harepost-Applied-Index", "X-Harepost-Age-Ms"}
 
 // hasHeader reports whether a header is documented, ignoring case.

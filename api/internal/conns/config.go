@@ -1,0 +1,36 @@
+package conns
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/harepost/harepost/engine"
+)
+
+// SmallBodyBytes is the largest body that needs no reservation. It is also the limit for
+// unauthenticated requests and for routes that take no large bodies.
+const SmallBodyBytes = 16 << 10
+
+// KeptBytes is the largest buffer that a connection keeps between requests. By default fasthttp
+// keeps the largest buffer that a connection ever needed, which no budget would count.
+const KeptBytes = SmallBodyBytes
+
+// Anonymous is the pseudo-account for requests without a known key. A lagging follower charges
+// their large bodies to it, because the leader may know the key.
+const Anonymous engine.AccountID = 0
+
+// Config holds the limits of a Tracker. Fields without a comment are documented at api.Options.
+type Config struct {
+	Connections        int
+	AddressConnections int
+	SpareConnections   int
+	BodyBytes          int64
+	AccountBodyBytes   int64
+	ResponseBytes      int64
+	LingerTimeout      time.Duration
+	Logger             *slog.Logger
+
+	MaxBodyBytes   int           // the largest body that any route allows
+	MinTimeout     time.Duration // the shortest of the read, write and idle timeouts
+	SharedResponse []byte        // a static response body, which does not count against ResponseBytes
+}

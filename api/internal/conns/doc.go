@@ -1,0 +1,16 @@
+// Package conns limits the API's connections and the memory of their requests and responses.
+//
+// [Tracker.Listen] wraps a listener so that it returns a [Conn] for each admitted connection. At a
+// limit, a new connection displaces an idle one, or becomes a spare that serves only probes.
+//
+// For each request, the server calls these methods on the connection's goroutine:
+//
+//	ReserveBody     // before reading a large body
+//	BeginRequest    // before the handler
+//	ReserveResponse // if the response may be large
+//	FinishRequest   // after the handler
+//
+// [TrackState] must be fasthttp's ConnState hook. Closing a Conn frees all its reservations.
+//
+// One goroutine, the deadline loop, runs from the first Listen until [Tracker.CloseAll].
+package conns

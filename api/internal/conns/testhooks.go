@@ -1,0 +1,54 @@
+package conns
+
+import "time"
+
+// This file lets the tests of package api observe and step the Tracker of a complete server.
+
+// Stats is a snapshot of a Tracker.
+type Stats struct {
+	Open, Idle, Spare               int    // connections; Idle ones are past their grace period
+	BodyBytes, ResponseBytes        int64  // reserved
+	ResponseWaiters                 int    // requests waiting for the response budget
+	Refused, RefusedBodies, Stalled uint64 // totals, as in the metrics
+}
+
+// Stats returns the current state. It visits every connection.
+func (tr *Tracker) Stats() Stats {
+	s := Stats{
+		BodyBytes: tr.bodies.bytes(), ResponseBytes: tr.responses.bytes(),
+		Refused: tr.refused.Get(), RefusedBodies: tr.bodies.refused.Get(), Stalled: tr.responses.disconnected.Get(),
+	}
+	for _, c := range tr.appendOpen(nil) {
+		s.Open++
+		if c.spare {
+			s.Spare++
+		}
+		if c.idleFrom.Load() <= int64(time.Since(epoch)) {
+			s.Idle++
+		}
+	}
+	tr.responses.mu.Lock()
+	defer tr.responses.mu.Unlock()
+	for _, queue := range tr.responses.queues {
+		s.ResponseWaiters += queue.Len()
+	}
+	return s
+}
+
+// SetResponseTimeouts overrides responseWait and responseStall.
+func (tr *Tracker) SetResponseTimeouts(wait, stall time.Duration) {
+	tr.responses.mu.Lock()
+	defer tr.responses.mu.Unlock()
+	tr.responses.wait, tr.responses.stall = wait, stall
+}
+
+// DisconnectOneStalled checks for stalled clients with the clock advanced by d. It stops at the
+// first one and reports whether there was one.
+func (tr *Tracker) DisconnectOneStalled(d time.Duration) bool {
+	for _, c := range tr.appendOpen(nil) {
+		if c.disconnectIfStalled(int64(time.Since(epoch) + d)); c.response.stalled.Load() {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,83 @@
+// Package problem defines the API's error responses.
+//
+// A Problem is an error that handlers return and the server writes. Clients may match its Message,
+// so that text must not change. Its Detail is for people: it names the field, the value and the
+// fix.
+package problem
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+)
+
+// A Problem is an error response: a status code and the JSON object {"error", "detail"}.
+type Problem struct {
+	Status     int
+	Message    string        // "error"
+	Detail     string        // "detail", left out when empty
+	RetryAfter time.Duration // header Retry-After in whole seconds, rounded up; zero: none
+	Fields     []byte        // further members of the object, as JSON without braces
+	Cause      error         // logged with a 500
+}
+
+func (p *Problem) Error() string {
+	if p.Detail == "" {
+		return p.Message
+	}
+	return p.Message + ": " + p.Detail
+}
+
+// RetrySeconds is RetryAfter in whole seconds, rounded up.
+func (p *Problem) RetrySeconds() int64 {
+	return int64((p.RetryAfter + time.Second - 1) / time.Second)
+}
+
+func (p *Problem) Unwrap() error { return p.Cause }
+
+// WithContentType adds the request's Content-Type to a JSON syntax error if the type explains it,
+// as for a form. It omits the parser's message if the body does not even start like JSON.
+func (p *Problem) WithContentType(header, body []byte) *Problem {
+	kind, _, _ := strings.Cut(string(header), ";")
+	if kind = strings.TrimSpace(kind); kind == "" || strings.Contains(strings.ToLower(kind), "json") {
+		return p
+	}
+	explained := *p
+	explained.Detail = "the body must be JSON, and its Content-Type is " + Quote([]byte(kind))
+	if body = bytes.TrimSpace(body); len(body) > 0 && (body[0] == '{' || body[0] == '[') {
+		explained.Detail += ": " + p.Detail
+	}
+	return &explained
+}
+
+// Write writes an error response.
+func Write(ctx *fasthttp.RequestCtx, p *Problem) {
+	b := make([]byte, 0, 128+len(p.Message)+len(p.Detail))
+	b = append(b, '{')
+	if p.Fields != nil {
+		b = append(b, p.Fields...)
+		b = append(b, ',')
+	}
+	b = append(b, `"error":`...)
+	b = jsonenc.AppendString(b, p.Message)
+	if p.Detail != "" {
+		b = append(b, `,"detail":`...)
+		b = jsonenc.AppendString(b, p.Detail)
+	}
+	b = append(b, '}', '\n')
+	if p.RetryAfter > 0 {
+		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(p.RetrySeconds(), 10))
+	}
+	if p.Status == fasthttp.StatusUnauthorized {
+		ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="harepost"`)
+	}
+	jsonenc.Write(ctx, p.Status, b)
+}
+
+// ErrNotFound is the response for an unknown path or resource.
+var ErrNotFound = &Problem{Status: fasthttp.StatusNotFound, Message: "not found"}

@@ -1,0 +1,35 @@
+package resource
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/engine"
+)
+
+func TestParseDestination(t *testing.T) {
+	f := func(text string, want engine.DestinationRef) {
+		t.Helper()
+		if got, err := parseDestination(text); err != nil || got != want {
+			t.Errorf("%q: %+v, %v, want %+v", text, got, err, want)
+		}
+	}
+	f("a.example", engine.DestinationRef{Host: "a.example"})
+	f("A.Example:8443", engine.DestinationRef{Host: "a.example", Port: 8443})
+	f("https://a.example", engine.DestinationRef{Scheme: "https", Host: "a.example", Port: 443})
+	f("http://a.example:8080/", engine.DestinationRef{Scheme: "http", Host: "a.example", Port: 8080})
+	f("orders:81", engine.DestinationRef{Host: "orders", Port: 81}) // of a trusted account
+	f("10.0.0.1", engine.DestinationRef{Host: "10.0.0.1"})
+	f("::1", engine.DestinationRef{Host: "::1"})
+	f("[::1]:8080", engine.DestinationRef{Host: "::1", Port: 8080})
+	f("flow:a b/ü", engine.DestinationRef{FlowKey: "a b/ü"})
+	for _, text := range []string{
+		"flow:", "flow: a", "ftp://a.example", "https://a.example/hook", "a.example:", "http://", "a..example", "10.0.0.256", ":8080",
+	} {
+		if got, err := parseDestination(text); err == nil {
+			t.Errorf("%q was parsed as %+v", text, got)
+		} else if !strings.Contains(err.Error(), "invalid host") {
+			t.Errorf("%q: %v does not name the field", text, err)
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package resource
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+)
+
+// GetSigningSecret handles GET /v1/signing-secret.
+func (h *Handlers) GetSigningSecret(c *Call) error {
+	secret, err := h.Engine.SigningSecret(h.Context, c.Account)
+	if err != nil {
+		return err
+	}
+	b := append([]byte(nil), `{"signing_secret":`...)
+	b = jsonenc.AppendString(b, secret)
+	writeSecret(c, fasthttp.StatusOK, append(b, '}', '\n'))
+	return nil
+}
+
+// How long the previous secrets stay valid after a rotation.
+const (
+	defaultOverlap = 24 * time.Hour
+	MaxOverlap     = 30 * 24 * time.Hour
+)
+
+// RotateSigningSecret handles POST /v1/signing-secret/rotate. Its body may be absent.
+func (h *Handlers) RotateSigningSecret(c *Call) error {
+	overlap := defaultOverlap
+	w, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
+		if string(name) != "overlap_seconds" {
+			return d.SkipUnknown(name)
+		}
+		n, given, err := d.ReadInt("overlap_seconds")
+		if err != nil || !given {
+			return err
+		}
+		const maxSeconds = int64(MaxOverlap / time.Second)
+		if n < 0 || n > maxSeconds {
+			return problem.Invalid("overlap_seconds", strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(maxSeconds, 10))
+		}
+		overlap = time.Duration(n) * time.Second
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	created, err := h.Engine.RotateSigningSecret(h.Context, c.Account, overlap)
+	if err != nil {
+		return err
+	}
+	b := append([]byte(nil), `{"signing_secret":`...)
+	b = jsonenc.AppendString(b, created.SigningSecret)
+	b = append(b, `,"previous_expire_at":`...)
+	b = jsonenc.AppendTime(b, created.PreviousExpireAt)
+	b = w.AppendWarnings(b)
+	writeSecret(c, fasthttp.StatusOK, append(b, '}', '\n'))
+	return nil
+}

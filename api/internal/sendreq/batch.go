@@ -1,0 +1,79 @@
+package sendreq
+
+import (
+	"bytes"
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
+)
+
+// SplitLines splits NDJSON. Empty lines do not count.
+func SplitLines(body []byte, maxSends int) (raw [][]byte, err error) {
+	for line := range bytes.Lines(body) {
+		if line = bytes.Trim(line, " \t\r\n"); len(line) == 0 {
+			continue
+		}
+		if len(raw) == maxSends {
+			return nil, batchTooLong(maxSends)
+		}
+		raw = append(raw, line)
+	}
+	if len(raw) == 0 {
+		return nil, &problem.Problem{
+			Status:  fasthttp.StatusBadRequest,
+			Message: "request body is empty",
+			Detail:  "the body must have one send per line",
+		}
+	}
+	return raw, nil
+}
+
+// SplitArray splits a JSON array. A syntax error anywhere fails the whole array.
+func SplitArray(body []byte, maxSends int) (raw [][]byte, err error) {
+	if len(body) == 0 {
+		return nil, &problem.Problem{
+			Status:  fasthttp.StatusBadRequest,
+			Message: "request body is empty",
+			Detail:  "the body must be an array of sends",
+		}
+	}
+	var d jsondec.Decoder
+	d.Reset(body)
+	d.Rewind(true) // the text inside a send is checked with that send
+	const allowed = "an array of sends, or one send per line with Content-Type application/x-ndjson"
+	given, err := d.OpenArray("request body", allowed)
+	if err == nil && !given {
+		err = problem.Invalid("request body", "null", allowed)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for {
+		more, err := d.NextElement()
+		if err != nil {
+			return nil, err
+		}
+		if !more {
+			return raw, d.CloseBody("array")
+		}
+		v, err := d.Value()
+		if err != nil {
+			return nil, err
+		}
+		if len(raw) == maxSends {
+			return nil, batchTooLong(maxSends)
+		}
+		raw = append(raw, v)
+	}
+}
+
+func batchTooLong(maxSends int) *problem.Problem {
+	return &problem.Problem{
+		Status:  fasthttp.StatusRequestEntityTooLarge,
+		Message: "batch is too large",
+		Detail:  "the limit is " + strconv.Itoa(maxSends) + " sends (the server's --max-batch-sends); none was accepted, so split the batch and retry",
+	}
+}

@@ -1,0 +1,8 @@
+// Package sendreq decodes and validates sends, splits batches, and encodes receipts.
+//
+//	r := parser.Acquire(account, body)
+//	defer r.Release()
+//	err := r.Decode(idempotencyKeyHeader, now) // fills r.Send and r.Warnings
+//
+// This is the hot path. Requests are pooled, and the strings of r.Send alias the body.
+package sendreq

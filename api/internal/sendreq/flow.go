@@ -1,0 +1,73 @@
+package sendreq
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/engine"
+)
+
+// MaxFlowKeyChars is the maximum length of a flow key.
+const MaxFlowKeyChars = 255
+
+func (r *Request) readFlowKey() error {
+	key, given, err := r.ReadString("flow_key")
+	if err != nil || !given {
+		return err
+	}
+	if !IsFlowKey(key) {
+		return problem.RefusedValue("flow_key", string(key), "it must have 1 to "+strconv.Itoa(MaxFlowKeyChars)+
+			" printable characters, without a space at either end")
+	}
+	r.Send.Flow.Key = alias(key)
+	return nil
+}
+
+// IsFlowKey reports whether key is a valid flow key.
+func IsFlowKey(key []byte) bool {
+	chars, ok := jsondec.IsPrintable(key)
+	return ok && chars > 0 && chars <= MaxFlowKeyChars
+}
+
+// checkFlow rejects rate and parallelism without a flow key. A destination's limits apply to all
+// its sends and are set with PATCH.
+func (r *Request) checkFlow() error {
+	const reason = "it needs a flow_key; the limits of a destination are set with PATCH /v1/destinations/{host}"
+	switch {
+	case r.Send.Flow.Key != "":
+		return nil
+	case r.hasRate:
+		return problem.Refused("rate", reason)
+	case r.hasParallelism:
+		return problem.Refused("parallelism", reason)
+	}
+	return nil
+}
+
+// ReadRate reads a limit on attempts per second; given is false for null.
+func ReadRate(d *jsondec.Decoder, field string) (rate float64, given bool, err error) {
+	v, err := d.Value()
+	if err != nil || v.Kind() == 'n' {
+		return 0, false, err
+	}
+	allowed := fmt.Sprintf("a number from %v to %d", engine.LeastRate, engine.MostRate)
+	if v.Kind() != '0' {
+		return 0, false, problem.Invalid(field, jsondec.KindName(v), allowed)
+	}
+	rate, err = strconv.ParseFloat(string(v), 64)
+	if err != nil || rate < engine.LeastRate || rate > engine.MostRate {
+		return 0, false, problem.Invalid(field, problem.Clip(v), allowed)
+	}
+	return rate, true, nil
+}
+
+// ReadParallelism reads a limit on concurrent attempts; given is false for null.
+func ReadParallelism(d *jsondec.Decoder, field string) (n int, given bool, err error) {
+	v, given, err := d.ReadInt(field)
+	if err == nil && given && (v < 1 || v > engine.MostParallelism) {
+		err = problem.Invalid(field, strconv.FormatInt(v, 10), fmt.Sprintf("from 1 to %d", engine.MostParallelism))
+	}
+	return int(v), given, err
+}

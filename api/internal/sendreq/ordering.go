@@ -1,0 +1,45 @@
+package sendreq
+
+import (
+	"strconv"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
+)
+
+// MaxOrderingKeyChars is the maximum length of an ordering key, which is stored with each delivery.
+const MaxOrderingKeyChars = 255
+
+// readOnFailure reads on_failure, which decides whether a dead letter blocks its ordering key.
+func (r *Request) readOnFailure() error {
+	v, given, err := r.ReadString("on_failure")
+	if err != nil || !given {
+		return err
+	}
+	switch string(v) {
+	case "block":
+	case "skip":
+		r.Send.SkipFailed = true
+	default:
+		return problem.Invalid("on_failure", problem.Quote(v), "block or skip")
+	}
+	r.hasOnFailure = true
+	return nil
+}
+
+// checkOrdering validates ordering_key, which on_failure requires.
+func (r *Request) checkOrdering() error {
+	if !r.hasOrderingKey {
+		if r.hasOnFailure {
+			return problem.Refused("on_failure", "it says what a failure means for others with the same ordering_key, and there is none")
+		}
+		return nil
+	}
+	chars, ok := jsondec.IsPrintable(r.orderingKey)
+	if !ok || chars == 0 || chars > MaxOrderingKeyChars {
+		return problem.RefusedValue("ordering_key", string(r.orderingKey), "it must have 1 to "+strconv.Itoa(MaxOrderingKeyChars)+
+			" printable characters, without a space at either end")
+	}
+	r.Send.OrderingKey = alias(r.orderingKey)
+	return nil
+}

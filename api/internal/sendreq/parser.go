@@ -1,0 +1,36 @@
+package sendreq
+
+import (
+	"sync"
+	"time"
+
+	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/engine"
+)
+
+// A Parser holds the limits and rules for sends. It is safe for concurrent use.
+type Parser struct {
+	// The limits are documented at api.Options.
+	Headers             int
+	HeadersBytes        int
+	MetadataBytes       int
+	IdempotencyKeyChars int
+	Labels              int
+	LabelChars          int
+	Warnings            int
+	MaxDelay            time.Duration
+
+	Targets        targeturl.Rules
+	TrustedTargets targeturl.Rules // for trusted accounts
+	Engine         *engine.Engine  // looks up whether an account is trusted; if nil, none is
+}
+
+var requestPool = sync.Pool{New: func() any { return new(Request) }}
+
+// Acquire returns a pooled Request for decoding body. The caller must Release it.
+func (p *Parser) Acquire(account engine.AccountID, body []byte) *Request {
+	r := requestPool.Get().(*Request)
+	r.parser, r.account, r.Warnings.Limit = p, account, p.Warnings
+	r.Decoder.Reset(body)
+	return r
+}

@@ -1,0 +1,400 @@
+package sendreq
+
+import (
+	"bytes"
+	"encoding/base64"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/engine"
+)
+
+// A Request decodes one send. The result aliases the request body or the decoder's scratch
+// buffer, and is valid until Release.
+type Request struct {
+	jsondec.Decoder
+	parser  *Parser
+	account engine.AccountID // the sender
+	sendFields
+}
+
+// sendFields are the decoded fields of one request.
+type sendFields struct {
+	Send engine.Send // the result of Decode
+
+	target         []byte
+	hasTarget      bool
+	jsonBody       bool // body was written as JSON, not as a string
+	base64         bool // body_encoding
+	hasContentType bool // the caller set Content-Type
+	key            []byte
+
+	orderingKey    []byte
+	hasOrderingKey bool
+	hasOnFailure   bool
+
+	delay     time.Duration
+	notBefore time.Time
+	expiresAt time.Time
+
+	hasRate, hasParallelism bool
+}
+
+// Release drops all references to the request and returns r to the pool.
+func (r *Request) Release() {
+	r.Decoder.Release()
+	r.clear()
+	requestPool.Put(r)
+}
+
+// clear empties the fields and keeps their memory.
+func (r *Request) clear() {
+	headers, labels := r.Send.Headers, r.Send.Labels
+	clear(headers)
+	clear(labels)
+	r.sendFields = sendFields{}
+	r.Send.Headers, r.Send.Labels = headers[:0], labels[:0]
+}
+
+// Decode reads the body and validates all of it. header is the value of the
+// HTTP header Idempotency-Key, nil when there was none.
+func (r *Request) Decode(header []byte, now time.Time) error {
+	err := r.readFields()
+	for err != nil && r.Retry(err) {
+		r.clear()
+		err = r.readFields()
+	}
+	if err != nil {
+		return err
+	}
+	return r.finish(header, now)
+}
+
+// readFields reads the body.
+func (r *Request) readFields() error {
+	r.Send.Method = "POST"
+	r.Send.Policy = defaultPolicy
+	if err := r.OpenBody(); err != nil {
+		return err
+	}
+	for {
+		name, more, err := r.NextMember()
+		if err != nil {
+			return err
+		}
+		if !more {
+			break
+		}
+		if err := r.readField(name); err != nil {
+			return err
+		}
+	}
+	return r.CloseBody("object")
+}
+
+func (r *Request) readField(name []byte) (err error) {
+	switch string(name) {
+	case "target":
+		r.target, r.hasTarget, err = r.ReadString("target")
+	case "method":
+		err = r.readMethod()
+	case "headers":
+		err = r.readHeaders()
+	case "body":
+		err = r.readBody()
+	case "body_encoding":
+		err = r.readBodyEncoding()
+	case "delivery":
+		err = r.readPolicy()
+	case "idempotency_key":
+		if r.key, _, err = r.ReadString("idempotency_key"); r.Lenient && bytes.ContainsRune(r.key, utf8.RuneError) {
+			// Keys that differ only there would become the same key.
+			err = problem.Refused("idempotency_key", "it has half a surrogate pair, where a character was cut")
+		}
+	case "ordering_key":
+		r.orderingKey, r.hasOrderingKey, err = r.ReadString("ordering_key")
+	case "on_failure":
+		err = r.readOnFailure()
+	case "sign":
+		r.Send.Sign, _, err = r.ReadBool("sign")
+	case "metadata":
+		err = r.readMetadata()
+	case "labels":
+		err = r.readLabels()
+	case "delay_ms":
+		err = r.readDelay()
+	case "not_before":
+		r.notBefore, err = r.readDate("not_before")
+	case "expires_at":
+		r.expiresAt, err = r.readDate("expires_at")
+	case "flow_key":
+		err = r.readFlowKey()
+	case "rate":
+		r.Send.Flow.Rate, r.hasRate, err = ReadRate(&r.Decoder, "rate")
+	case "parallelism":
+		r.Send.Flow.Parallelism, r.hasParallelism, err = ReadParallelism(&r.Decoder, "parallelism")
+	default:
+		err = r.SkipUnknown(name)
+	}
+	return err
+}
+
+func (r *Request) readMethod() error {
+	v, given, err := r.ReadString("method")
+	if err != nil || !given {
+		return err
+	}
+	// Constants do not alias the request.
+	switch string(v) {
+	case "POST":
+		r.Send.Method = "POST"
+	case "PUT":
+		r.Send.Method = "PUT"
+	case "PATCH":
+		r.Send.Method = "PATCH"
+	case "DELETE":
+		r.Send.Method = "DELETE"
+	case "GET":
+		r.Send.Method = "GET"
+	default:
+		return problem.Invalid("method", problem.Quote(v), "one of POST, PUT, PATCH, DELETE, GET")
+	}
+	return nil
+}
+
+// readBody reads the body field. A string is unescaped, null means no body, and any other value is
+// kept byte for byte.
+func (r *Request) readBody() error {
+	v, err := r.Payload()
+	if err != nil {
+		return err
+	}
+	switch v.Kind() {
+	case 'n':
+	case '"':
+		r.Send.Body = r.Unquote(v)
+	default:
+		r.Send.Body, r.jsonBody = v, true
+	}
+	return nil
+}
+
+func (r *Request) readBodyEncoding() error {
+	v, given, err := r.ReadString("body_encoding")
+	if err != nil || !given {
+		return err
+	}
+	if string(v) != "base64" {
+		return problem.Invalid("body_encoding", problem.Quote(v), "base64, or absent for a body that is text or JSON")
+	}
+	r.base64 = true
+	return nil
+}
+
+// decodeBody decodes a base64 body. It accepts both alphabets, with or without padding.
+func (r *Request) decodeBody() error {
+	if r.jsonBody {
+		return problem.Invalid("body", jsondec.KindName(r.Send.Body), "a string when body_encoding is base64")
+	}
+	text := bytes.TrimRight(r.Send.Body, "=\r\n")
+	alphabet := base64.RawStdEncoding
+	if bytes.ContainsAny(text, "-_") {
+		alphabet = base64.RawURLEncoding
+	}
+	start := len(r.Scratch)
+	var err error
+	if r.Scratch, err = alphabet.AppendDecode(r.Scratch, text); err != nil {
+		return problem.Invalid("body", problem.Quote(r.Send.Body), "valid base64 when body_encoding is base64")
+	}
+	r.Send.Body = r.Scratch[start:len(r.Scratch):len(r.Scratch)]
+	return nil
+}
+
+func (r *Request) readMetadata() error {
+	v, err := r.Value()
+	switch {
+	case err != nil:
+		return err
+	case v.Kind() == 'n':
+		return nil
+	case v.Kind() != '{':
+		return problem.Invalid("metadata", jsondec.KindName(v), "an object")
+	case len(v) > r.parser.MetadataBytes:
+		return problem.Refused("metadata", "it is longer than "+strconv.Itoa(r.parser.MetadataBytes)+" bytes")
+	}
+	r.Send.Metadata = v
+	return nil
+}
+
+func (r *Request) readLabels() error {
+	given, err := r.OpenArray("labels", "an array of strings")
+	if err != nil || !given {
+		return err
+	}
+	for {
+		more, err := r.NextElement()
+		if err != nil || !more {
+			return err
+		}
+		v, err := r.Value()
+		if err != nil {
+			return err
+		}
+		if v.Kind() != '"' {
+			return problem.Invalid("labels["+strconv.Itoa(len(r.Send.Labels))+"]", jsondec.KindName(v), "a string")
+		}
+		label := r.Unquote(v)
+		chars, ok := jsondec.IsPrintable(label)
+		switch {
+		case !ok || chars == 0 || chars > r.parser.LabelChars:
+			return problem.Refused("labels", "each must be a string of 1 to "+strconv.Itoa(r.parser.LabelChars)+
+				" printable characters, without a space at either end")
+		case len(r.Send.Labels) == r.parser.Labels:
+			return problem.Refused("labels", "there are more than "+strconv.Itoa(r.parser.Labels))
+		}
+		r.Send.Labels = append(r.Send.Labels, alias(label))
+	}
+}
+
+func (r *Request) readDelay() error {
+	n, given, err := r.ReadInt("delay_ms")
+	if err != nil || !given {
+		return err
+	}
+	if n < 0 || n > r.parser.MaxDelay.Milliseconds() {
+		return problem.Invalid("delay_ms", strconv.FormatInt(n, 10), "from 0 to "+strconv.FormatInt(r.parser.MaxDelay.Milliseconds(), 10))
+	}
+	r.delay = time.Duration(n) * time.Millisecond
+	return nil
+}
+
+// readDate reads an RFC 3339 date; the zero time means null.
+func (r *Request) readDate(field string) (time.Time, error) {
+	v, given, err := r.ReadString(field)
+	if err != nil || !given {
+		return time.Time{}, err
+	}
+	t, ok := jsondec.ParseTime(alias(v))
+	if !ok {
+		return time.Time{}, problem.Invalid(field, problem.Quote(v), "an RFC 3339 date such as 2026-06-10T14:22:10Z")
+	}
+	return t, nil
+}
+
+// finish checks the fields that depend on each other.
+func (r *Request) finish(header []byte, now time.Time) error {
+	if !r.hasTarget {
+		return &problem.Problem{Status: 400, Message: "target is missing", Detail: "target must be an https URL"}
+	}
+	var err error
+	if r.Send.Target, err = r.parser.Targets.Parse(alias(r.target)); err != nil && r.trusted() {
+		r.Send.Target, err = r.trustedTarget(alias(r.target))
+	}
+	if err != nil {
+		return problem.Refused("target", err.Error())
+	}
+	if r.Send.Method == "GET" {
+		if len(r.Send.Body) > 0 {
+			r.Warn("body ignored: a GET is sent without one")
+		}
+		r.Send.Body, r.jsonBody = nil, false
+	}
+	if r.base64 && len(r.Send.Body) > 0 {
+		if err := r.decodeBody(); err != nil {
+			return err
+		}
+	}
+	if r.jsonBody && !r.hasContentType {
+		r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Content-Type", Value: "application/json"})
+	}
+	if err := r.setIdempotencyKey(header); err != nil {
+		return err
+	}
+	if err := r.checkOrdering(); err != nil {
+		return err
+	}
+	if err := r.checkFlow(); err != nil {
+		return err
+	}
+	return r.setSchedule(now)
+}
+
+// setIdempotencyKey takes the key from the field or from the HTTP header, which must agree.
+func (r *Request) setIdempotencyKey(header []byte) error {
+	key := r.key
+	switch bare := unquoteKey(header); {
+	case len(header) == 0, string(key) == string(header):
+	case len(key) == 0:
+		if key = bare; len(bare) < len(header) {
+			r.Send.FormerIdempotencyKey = alias(header)
+		}
+	case string(key) != string(bare):
+		return problem.Refused("idempotency_key", "the field and the header Idempotency-Key differ")
+	}
+	chars, ok := jsondec.IsPrintable(key)
+	if !ok || chars > r.parser.IdempotencyKeyChars {
+		return problem.RefusedValue("idempotency_key", string(key), "it must have at most "+strconv.Itoa(r.parser.IdempotencyKeyChars)+
+			" printable characters, without a space at either end")
+	}
+	if (r.key != nil || len(header) > 0) && len(key) == 0 {
+		r.Warn("idempotency_key is empty and was ignored: repeating the request creates another delivery")
+	}
+	r.Send.IdempotencyKey = alias(key)
+	return nil
+}
+
+// unquoteKey unquotes an Idempotency-Key header that is an RFC 9651 string. It returns any other
+// value unchanged.
+func unquoteKey(header []byte) []byte {
+	last := len(header) - 1
+	if last < 1 || header[0] != '"' || header[last] != '"' {
+		return header
+	}
+	inner := header[1:last]
+	if !bytes.ContainsAny(inner, "\"\\") {
+		return inner
+	}
+	key := make([]byte, 0, len(inner))
+	for i := 0; i < len(inner); i++ {
+		if inner[i] == '\\' && i+1 < len(inner) {
+			i++
+		} else if inner[i] == '"' || inner[i] == '\\' {
+			return header
+		}
+		key = append(key, inner[i])
+	}
+	return key
+}
+
+// setSchedule combines delay_ms, not_before and expires_at.
+func (r *Request) setSchedule(now time.Time) error {
+	if r.delay > 0 {
+		r.Send.NotBefore = now.Add(r.delay)
+	}
+	if r.notBefore.Sub(now) > r.parser.MaxDelay {
+		return problem.RefusedValue("not_before", r.notBefore.Format(time.RFC3339), "it is further ahead than "+r.parser.MaxDelay.String())
+	}
+	// The later time wins. A time in the past is ignored.
+	if r.notBefore.After(now) && r.notBefore.After(r.Send.NotBefore) {
+		r.Send.NotBefore = r.notBefore
+	}
+	if r.expiresAt.IsZero() {
+		return nil
+	}
+	if !r.expiresAt.After(now) || !r.expiresAt.After(r.Send.NotBefore) {
+		return problem.RefusedValue("expires_at", r.expiresAt.Format(time.RFC3339), "it is past, or not after the first attempt")
+	}
+	r.Send.ExpiresAt = r.expiresAt
+	return nil
+}
+
+// Detach returns the send and its warnings, which stay valid after Release.
+func (r *Request) Detach() (engine.Send, jsondec.Warnings) {
+	send, w := r.Send, r.Warnings
+	r.Send, r.Warnings = engine.Send{}, jsondec.Warnings{}
+	r.Scratch = nil // the send's strings may alias it
+	return send, w
+}

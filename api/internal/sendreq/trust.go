@@ -1,0 +1,42 @@
+package sendreq
+
+import (
+	"strings"
+
+	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/engine"
+)
+
+// trusted reports whether the sender may use private targets and send credentials; see
+// engine.Account. Only sends that need this pay for the lookup.
+func (r *Request) trusted() bool { return r.parser.Engine != nil && r.parser.Engine.Trusted(r.account) }
+
+// IsCredential reports whether a header carries credentials. Only trusted accounts may send these.
+func IsCredential(name string) bool {
+	return strings.EqualFold(name, "Authorization") || strings.EqualFold(name, "Cookie")
+}
+
+// trustedTarget parses the target of a trusted account. A user name and password in the
+// URL become the header Authorization, unless the send has one.
+func (r *Request) trustedTarget(raw string) (engine.Target, error) {
+	plain, authorization, err := targeturl.CutCredentials(raw)
+	if err != nil {
+		return engine.Target{}, err
+	}
+	t, err := r.parser.TrustedTargets.Parse(plain)
+	if err != nil || authorization == "" {
+		return t, err
+	}
+	t.URL = t.Scheme + "://" + Masked + "@" + plain[strings.Index(plain, "://")+len("://"):]
+	for _, h := range r.Send.Headers {
+		if strings.EqualFold(h.Name, "Authorization") {
+			r.Warn("the user name and password in target are not used: the send has the header Authorization")
+			return t, nil
+		}
+	}
+	r.Send.Headers = append(r.Send.Headers, engine.Header{Name: "Authorization", Value: authorization})
+	return t, nil
+}
+
+// Masked replaces a credential wherever a delivery is shown.
+const Masked = "***"

@@ -1,0 +1,251 @@
+package targeturl
+
+import (
+	"errors"
+	"hash/maphash"
+	"net/netip"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"unicode/utf8"
+
+	"github.com/harepost/harepost/engine"
+)
+
+// DefaultPrivateNames is the usual value of Rules.PrivateNames.
+var DefaultPrivateNames = []string{"localhost", "local", "internal", "svc", "cluster.local"}
+
+// Rules decide which targets are accepted. They must not change after the first Parse.
+type Rules struct {
+	AllowHTTP    bool
+	Loopback     bool // accept localhost and loopback addresses, also over http
+	MaxChars     int
+	PrivateNames []string
+	Trusted      bool // accept IP addresses, private names, http and any port; the address guard still applies
+
+	cache targetCache
+}
+
+// targetCache is a lock-free, direct-mapped cache of parsed targets, since senders reuse the same
+// URLs. It holds at most cacheSlots URLs of up to maxCachedBytes each.
+type targetCache [cacheSlots]atomic.Pointer[engine.Target]
+
+const (
+	cacheSlots     = 2048
+	maxCachedBytes = 512
+)
+
+var targetSeed = maphash.MakeSeed()
+
+// Parse parses and validates a target URL, using the cache. The result may alias raw.
+func (r *Rules) Parse(raw string) (engine.Target, error) {
+	if len(raw) > maxCachedBytes {
+		return parseTarget(raw, r)
+	}
+	slot := &r.cache[maphash.String(targetSeed, raw)%cacheSlots]
+	if t := slot.Load(); t != nil && t.URL == raw {
+		return *t, nil
+	}
+	t, err := parseTarget(strings.Clone(raw), r)
+	if err == nil {
+		slot.Store(&t)
+	}
+	return t, err
+}
+
+// parseTarget parses and validates a target URL.
+//
+// It splits the text itself and requires net/url to find the same authority. If two parsers
+// disagreed, one host could be checked and another contacted. The path and query are kept as
+// written; see requestURI.
+func parseTarget(raw string, rules *Rules) (engine.Target, error) {
+	var t engine.Target
+	if len(raw) > rules.MaxChars && utf8.RuneCountInString(raw) > rules.MaxChars {
+		return t, errors.New("it is longer than " + strconv.Itoa(rules.MaxChars) + " characters")
+	}
+	scheme, authority, rest, err := splitURL(raw)
+	if err != nil {
+		return t, err
+	}
+	u, err := url.Parse(raw)
+	if err != nil || u.Host != authority || u.User != nil || u.Opaque != "" {
+		return t, errors.New("it is not a valid URL")
+	}
+	host, port, err := splitAuthority(authority)
+	if err != nil {
+		return t, err
+	}
+	t = engine.Target{URL: raw, Scheme: scheme, Port: 443, URI: requestURI(rest)}
+	if scheme == "http" {
+		t.Port = 80
+	}
+	if port != "" {
+		if t.Port, err = parsePort(port, rules.Trusted); err != nil {
+			return engine.Target{}, err
+		}
+	}
+	var isLoopback bool
+	if t.Host, isLoopback, err = targetHost(host, rules); err != nil {
+		return engine.Target{}, err
+	}
+	if scheme == "http" && !rules.AllowHTTP && !rules.Trusted && !isLoopback {
+		return engine.Target{}, errOnlyHTTPS
+	}
+	return t, nil
+}
+
+// splitURL splits "scheme://authority/rest". It rejects characters on which URL parsers disagree.
+func splitURL(raw string) (scheme, authority, rest string, err error) {
+	for i := 0; i < len(raw); i++ {
+		switch c := raw[i]; {
+		case c <= ' ' || c == 0x7f:
+			return "", "", "", errors.New("it contains white space or a control character")
+		case c == '\\':
+			return "", "", "", errors.New("it contains a backslash")
+		case c == '#':
+			return "", "", "", errors.New("it has a fragment")
+		}
+	}
+	scheme, after, ok := strings.Cut(raw, "://")
+	// Comparing lengths excludes non-ASCII letters that fold to ASCII.
+	switch {
+	case ok && len(scheme) == len("https") && strings.EqualFold(scheme, "https"):
+		scheme = "https"
+	case ok && len(scheme) == len("http") && strings.EqualFold(scheme, "http"):
+		scheme = "http"
+	default:
+		return "", "", "", errors.New("it does not begin with https://")
+	}
+	end := strings.IndexAny(after, "/?")
+	if end < 0 {
+		end = len(after)
+	}
+	authority, rest = after[:end], after[end:]
+	switch {
+	case authority == "":
+		return "", "", "", errHostEmpty
+	case strings.IndexByte(authority, '@') >= 0:
+		return "", "", "", errors.New("it has a user name or password; put credentials into a header")
+	case strings.IndexByte(authority, '%') >= 0:
+		return "", "", "", errors.New("the host is percent-encoded or has a zone")
+	}
+	return scheme, authority, rest, nil
+}
+
+// splitAuthority splits "host:port". An IPv6 address keeps its brackets.
+func splitAuthority(authority string) (host, port string, err error) {
+	colon := strings.LastIndexByte(authority, ':')
+	if strings.HasPrefix(authority, "[") {
+		end := strings.IndexByte(authority, ']')
+		if end < 0 || end+1 < len(authority) && colon != end+1 {
+			return "", "", errors.New("the host is not a valid IPv6 address")
+		}
+		if colon < end {
+			return authority, "", nil
+		}
+	}
+	if colon < 0 {
+		return authority, "", nil
+	}
+	if colon == len(authority)-1 {
+		return "", "", errors.New("the port is empty")
+	}
+	return authority[:colon], authority[colon+1:], nil
+}
+
+// targetHost returns the canonical form of host if the rules allow it. The engine checks the
+// addresses that it resolves to.
+func targetHost(host string, rules *Rules) (name string, loopback bool, err error) {
+	addr, isAddr := netip.Addr{}, false
+	if inner, ok := strings.CutPrefix(host, "["); ok {
+		addr, err = netip.ParseAddr(strings.TrimSuffix(inner, "]"))
+		// An IPv4-mapped address is only another spelling of an IPv4 address.
+		if err != nil || !addr.Is6() || addr.Is4In6() || addr.Zone() != "" {
+			return "", false, errors.New("the host is not a valid IPv6 address")
+		}
+		name, isAddr = addr.String(), true
+	} else {
+		if name, err = hostName(host); err != nil {
+			return "", false, err
+		}
+		if c := name[len(name)-1]; '0' <= c && c <= '9' {
+			addr, err = netip.ParseAddr(name)
+			isAddr = err == nil
+		}
+	}
+	if rules.Trusted {
+		return name, false, nil
+	}
+	if isAddr {
+		if rules.Loopback && addr.IsLoopback() {
+			return name, true, nil
+		}
+		return "", false, errors.New("the host is an IP address; only names can be verified")
+	}
+	if name == "localhost" && rules.Loopback {
+		return name, true, nil
+	}
+	if strings.IndexByte(name, '.') < 0 {
+		return "", false, errors.New("the host is a single label, which means nothing outside one network")
+	}
+	if suffix, ok := underSuffix(name, rules.PrivateNames); ok {
+		return "", false, errors.New("names under " + suffix + " belong to private networks")
+	}
+	return name, false, nil
+}
+
+// requestURI builds the request target from the path and query. It percent-encodes bytes that HTTP
+// does not allow there, and keeps everything else, including existing escapes.
+func requestURI(rest string) string {
+	illegal := 0
+	for i := 0; i < len(rest); i++ {
+		if !isURIByte(rest[i]) {
+			illegal++
+		}
+	}
+	rooted := strings.HasPrefix(rest, "/")
+	if rooted && illegal == 0 {
+		return rest
+	}
+	b := make([]byte, 0, len(rest)+2*illegal+1)
+	if !rooted {
+		b = append(b, '/')
+	}
+	for i := 0; i < len(rest); i++ {
+		if c := rest[i]; isURIByte(c) {
+			b = append(b, c)
+		} else {
+			const hex = "0123456789ABCDEF"
+			b = append(b, '%', hex[c>>4], hex[c&15])
+		}
+	}
+	return string(b)
+}
+
+// isURIByte reports whether c needs no escaping. splitURL has already rejected white space, control
+// characters, backslash and '#'.
+func isURIByte(c byte) bool {
+	switch c {
+	case '"', '<', '>', '^', '`', '{', '|', '}':
+		return false
+	}
+	return c < 0x80
+}
+
+// ParseOperator parses a target from the server's configuration. It accepts any host, but http
+// only on loopback or with AllowHTTP.
+func ParseOperator(raw string, allowHTTP bool, maxChars int) (engine.Target, error) {
+	t, err := parseTarget(raw, &Rules{Trusted: true, MaxChars: maxChars})
+	if err == nil && t.Scheme == "http" && !allowHTTP && !isLoopbackHost(t.Host) {
+		return engine.Target{}, errOnlyHTTPS
+	}
+	return t, err
+}
+
+var errOnlyHTTPS = errors.New("only https targets are allowed")
+
+func isLoopbackHost(host string) bool {
+	a, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && a.IsLoopback()
+}
