@@ -23,12 +23,11 @@ const (
 	JitterNone               // exactly the ceiling
 )
 
-// MaxRetryAfter is the longest Retry-After that is followed; a longer one is
-// cut to it.
+// MaxRetryAfter caps the delay that a Retry-After can request.
 const MaxRetryAfter = 12 * time.Hour
 
-// Backoff says how long to wait between the attempts of one delivery. Delays
-// are whole milliseconds; fractions of BaseDelay and MaxDelay are dropped.
+// Backoff computes the delay between the attempts of a delivery. Delays are whole milliseconds;
+// fractions of BaseDelay and MaxDelay are dropped.
 type Backoff struct {
 	Growth            Growth
 	Jitter            Jitter
@@ -37,9 +36,8 @@ type Backoff struct {
 	RespectRetryAfter bool          // a Retry-After replaces the computed delay
 }
 
-// Delay returns the time to wait after failed failed attempts, counted from
-// 1. The draw is a pure function of random, which is to be uniform over all
-// 64-bit values.
+// Delay returns the delay after the given number of failed attempts, counted from 1. Jitter is a
+// pure function of random, which must be uniform over all 64-bit values.
 func (b Backoff) Delay(failed int, random uint64) time.Duration {
 	ceiling := b.ceilingMs(failed)
 	if b.Jitter == JitterNone {
@@ -54,21 +52,20 @@ func (b Backoff) Delay(failed int, random uint64) time.Duration {
 
 func (b Backoff) ceilingMs(failed int) uint64 {
 	base := uint64(max(b.BaseDelay.Milliseconds(), 0))
-	most := uint64(max(b.MaxDelay.Milliseconds(), 0))
+	maxMs := uint64(max(b.MaxDelay.Milliseconds(), 0))
 	doublings := max(failed-1, 0)
 	switch {
 	case b.Growth == Fixed || base == 0:
-		return min(base, most)
+		return min(base, maxMs)
 	case doublings >= bits.LeadingZeros64(base):
-		return most // base<<doublings does not fit 64 bits, most does
+		return maxMs // base<<doublings would overflow
 	}
-	return min(base<<doublings, most)
+	return min(base<<doublings, maxMs)
 }
 
-// Next returns when the next attempt is due, now being the end of the failed
-// one. A Retry-After that was given replaces the delay if the delivery
-// respects it: without jitter, rounded up to a millisecond, cut to
-// MaxRetryAfter, and ignored if negative.
+// Next returns when the next attempt is due, after one that failed at now. With RespectRetryAfter,
+// a non-negative Retry-After replaces the computed delay. It gets no jitter, is rounded up to a
+// millisecond and is capped at MaxRetryAfter.
 func (b Backoff) Next(now Time, failed int, retryAfter time.Duration, hasRetryAfter bool, random uint64) Time {
 	if hasRetryAfter && b.RespectRetryAfter && retryAfter >= 0 {
 		wait := min(retryAfter, MaxRetryAfter) + time.Millisecond - 1

@@ -16,8 +16,8 @@ func deliver(b testing.TB, s *Scheduler, k LaneKey, n int, now Time) {
 	s.Recorded(d.Lane, d.Item.ID)
 }
 
-// BenchmarkHotLane: one lane with 64 items before each that comes, 1,000 of
-// them young. One operation is Add, Next, Done and Recorded.
+// BenchmarkHotLane measures Add, Next, Done and Recorded on one lane with 64 queued items and a
+// watermark 1,000 entries behind.
 func BenchmarkHotLane(b *testing.B) {
 	s := New(Options{})
 	for n := range 64 {
@@ -113,7 +113,7 @@ func BenchmarkTurns(b *testing.B) {
 	}
 }
 
-// turn starts and ends the next attempt and adds it to its lane.
+// turn starts and ends the next attempt, then adds the given item to that lane.
 func turn(t testing.TB, s *Scheduler, it Item) {
 	d, ok := s.Next(clock)
 	if !ok {
@@ -124,10 +124,10 @@ func turn(t testing.TB, s *Scheduler, it Item) {
 	s.Add(d.Lane, it, 0, clock)
 }
 
-// wheelKeys is how many keys stand in the wheel that is measured.
+// wheelKeys is the number of keys in the benchmarked wheel.
 const wheelKeys = 100_000
 
-// keyAt goes through all keys in an order that the memory does not foresee.
+// keyAt visits all keys in an order that defeats the prefetcher.
 func keyAt(n uint32) uint32 { return 1 + uint32(uint64(n)*7919%wheelKeys) }
 
 // momentAt spreads moments over the hour after now.
@@ -142,7 +142,7 @@ func filledWheel() *wheel {
 	return w
 }
 
-// BenchmarkWheel: what each of its calls costs beside 100,000 keys.
+// BenchmarkWheel measures each operation on a wheel with 100,000 keys.
 func BenchmarkWheel(b *testing.B) {
 	b.Run("insert", func(b *testing.B) { // a new key
 		w := filledWheel()
@@ -203,7 +203,7 @@ func BenchmarkWheel(b *testing.B) {
 	})
 }
 
-// waitOut sets a key, waits it out and takes it. It returns the time then.
+// waitOut sets a key, advances until it expires, and returns that time.
 func waitOut(t testing.TB, w *wheel, key uint32, now, wait Time) Time {
 	w.set(key, now+wait)
 	now += wait + tickMs
@@ -214,7 +214,7 @@ func waitOut(t testing.TB, w *wheel, key uint32, now, wait Time) Time {
 	return now
 }
 
-// Keys that the wheel has had before cost it no memory.
+// Reusing a key does not allocate.
 func TestWheelDoesNotAllocate(t *testing.T) {
 	w, now, n := filledWheel(), clock, uint32(1)
 	if got := testing.AllocsPerRun(1000, func() {
@@ -232,8 +232,7 @@ func TestWheelDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// Turns over 1,000 lanes of 100 accounts cost no memory either.
-func TestATurnDoesNotAllocate(t *testing.T) {
+func TestTurnDoesNotAllocate(t *testing.T) {
 	const lanes = 1000
 	s := New(Options{})
 	for n := range 4 * lanes {
@@ -255,7 +254,7 @@ func TestATurnDoesNotAllocate(t *testing.T) {
 	}
 }
 
-func TestADeliveryAllocatesNothingOnceMemoryHasGrown(t *testing.T) {
+func TestDeliveryAllocatesNothingOnceMemoryHasGrown(t *testing.T) {
 	s := New(Options{})
 	n := 1
 	run := func() {
@@ -274,7 +273,7 @@ func TestADeliveryAllocatesNothingOnceMemoryHasGrown(t *testing.T) {
 	}
 }
 
-// heapBytes returns the size of what is alive on the heap.
+// heapBytes returns the size of the live heap.
 func heapBytes() int {
 	runtime.GC()
 	var m runtime.MemStats
@@ -282,8 +281,7 @@ func heapBytes() int {
 	return int(m.HeapAlloc)
 }
 
-// TestBytesPerLane measures what 100,000 lanes cost that wait for an item on
-// disk, and what an item in memory adds.
+// TestBytesPerLane measures the memory per lane with a queue on disk, and per item in memory.
 func TestBytesPerLane(t *testing.T) {
 	const lanes = 100_000
 	before := heapBytes()

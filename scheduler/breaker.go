@@ -13,7 +13,7 @@ type Breaker uint8
 const (
 	Closed   Breaker = iota // attempts are made
 	Open                    // no attempt is made until ProbeAt
-	HalfOpen                // one attempt is in flight, whose result decides
+	HalfOpen                // a probe is in flight
 )
 
 var breakerNames = [...]string{"closed", "open", "half_open"}
@@ -24,18 +24,17 @@ func (b Breaker) String() string { return breakerNames[b] }
 const (
 	defaultTrip = 10
 
-	// An open breaker probes after as long as the outage has lasted, between minOpen
-	// and usualOpen. usualOpen is the most that a recovery within the first hour waits
-	// for: full speed is reached within 30 s of the end of an outage.
+	// The interval between probes equals the length of the outage so far, clamped to minOpen and
+	// usualOpen. After an outage of up to an hour, full speed is thus reached within 30 s.
 	minOpen   = Time(5 * time.Second / time.Millisecond)
 	usualOpen = Time(15 * time.Second / time.Millisecond)
-	// After an hour it waits for a part of the outage, so that destinations that are
-	// gone for good cost few attempts: after forty hours one in ten minutes.
+	// After an hour the interval is 1/openShare of the outage, so that dead destinations cost few
+	// attempts: one every ten minutes after forty hours.
 	openShare = 240
 	maxOpen   = Time(10 * time.Minute / time.Millisecond)
 
-	// A destination that fails a part of its requests by chance is probed again
-	// after retryProbe until so few outages look like this.
+	// A destination with random failures is probed every retryProbe until the probability that all
+	// probes failed by chance is below maxProbeChance.
 	retryProbe     = Time(time.Second / time.Millisecond)
 	maxProbeChance = 0.005
 )
@@ -45,7 +44,7 @@ const (
 // the delivery may be the cause.
 type breaker struct {
 	state        Breaker
-	probes       uint8  // that failed in a row since the last long wait
+	probes       uint8  // consecutive failed probes since the last long wait
 	streak       uint16 // failures in a row, of different deliveries
 	lastFailed   uint32 // hash of the delivery that failed last; 0: none
 	failingSince Time   // the first failure after the last success; 0: the last attempt succeeded
@@ -60,9 +59,9 @@ func (b *breaker) attemptStarted(now Time) {
 	}
 }
 
-// attemptEnded returns the event that the end of an attempt causes, or 0. The breaker
-// opens after tripAfter failures in a row over minTime, in which a success would have
-// ended. chance is the share of attempts that the destination fails at any time.
+// attemptEnded records a result and returns the event that it causes, or 0. The breaker opens after
+// tripAfter consecutive failures that span minTime, which gives slower successes time to arrive.
+// chance is the destination's baseline failure rate.
 func (b *breaker) attemptEnded(id ID, v Verdict, tripAfter int, minTime Time, chance float32, begun, now Time) EventKind {
 	if !v.failed() {
 		b.streak, b.lastFailed, b.failingSince = 0, 0, 0
@@ -115,7 +114,7 @@ func hashOf(id ID) uint32 {
 	return max(1, binary.BigEndian.Uint32(id[12:])^binary.BigEndian.Uint32(id[4:]))
 }
 
-// EventKind says what has happened to a lane.
+// EventKind is the type of an Event.
 type EventKind uint8
 
 // The kinds of events.
@@ -124,14 +123,14 @@ const (
 	BreakerClosed
 )
 
-// An Event is something that happened to a lane.
+// An Event reports a change of a lane's breaker.
 type Event struct {
 	Lane LaneKey
 	Kind EventKind
 	At   Time
 }
 
-// maxEvents bounds the events that have not been taken; later ones are dropped.
+// maxEvents bounds the event queue. Further events are dropped.
 const maxEvents = 1024
 
 func (s *Scheduler) report(k LaneKey, kind EventKind) {
@@ -140,7 +139,7 @@ func (s *Scheduler) report(k LaneKey, kind EventKind) {
 	}
 }
 
-// NextEvent returns the oldest event that has not been taken.
+// NextEvent removes and returns the oldest queued event.
 func (s *Scheduler) NextEvent() (Event, bool) {
 	if len(s.events) == 0 {
 		return Event{}, false

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// A clock that is set back an hour holds a lane for no longer than it would have
-// been held, where nothing that waits is due by the clock only.
-func TestAClockThatIsSetBackHoldsNobody(t *testing.T) {
+// Setting the clock back an hour does not extend a lane's delay, if its items remain due.
+func TestClockSetBackDoesNotDelayLane(t *testing.T) {
 	for name, limits := range map[string]LaneLimits{"rate": {Rate: 1}, "none": {}} {
 		t.Run(name, func(t *testing.T) {
 			w := newSim(t, 1, Options{LaneConcurrency: 1})

@@ -4,29 +4,28 @@ import (
 	"time"
 )
 
-// A Verdict is what the end of an attempt says about its destination.
+// A Verdict classifies the health of a destination as seen by one attempt.
 type Verdict uint8
 
 // The verdicts.
 const (
-	NoVerdict  Verdict = iota // nothing was attempted, or it failed for a reason of our own
-	Healthy                   // it responded normally, or rejected the delivery
-	Throttled                 // it asks for fewer attempts: 429
-	Overloaded                // it may have been sent too much: a timeout, 502, 503 or 504
-	Faulty                    // it failed otherwise: no connection, another 5xx
+	NoVerdict  Verdict = iota // no attempt was made, or it failed for a local reason
+	Healthy                   // success, or a rejection of the delivery
+	Throttled                 // 429
+	Overloaded                // timeout, 502, 503 or 504
+	Faulty                    // any other failure: no connection, other 5xx
 )
 
 func (v Verdict) failed() bool { return v == Overloaded || v == Faulty }
 
-// Ended says how an attempt ended.
+// Ended describes the result of an attempt.
 type Ended struct {
 	Verdict Verdict
 	Took    time.Duration // worker time; charged to the URL's share
-	// RetryAfter is how long the receiver wants no attempts; 0: it did not
-	// say. It pauses the URL, for an hour at most.
+	// RetryAfter is the response's Retry-After, or 0. It pauses the URL for up to an hour.
 	RetryAfter time.Duration
-	// Unreachable says that no connection came about. The verdict is then on the host, and
-	// not on the URL.
+	// Unreachable is true if no connection was established. The verdict then applies to the host
+	// rather than the URL.
 	Unreachable bool
 }
 
@@ -35,21 +34,21 @@ const (
 	// day by mistake gets its deliveries an hour later.
 	maxHold   = time.Hour
 	maxHoldMs = Time(maxHold / time.Millisecond)
-	// longHold is from when on a destination begins slowly after a Retry-After. With 1 s a
-	// bucket of 500/s with Retry-After misses its 84 %; with 100 s a window of a minute does.
+	// longHold is the shortest Retry-After that is followed by a slow start. With 1 s, a token
+	// bucket of 500/s with Retry-After misses its 84 % target; with 100 s, a one-minute window
+	// does.
 	longHold = 10 * time.Second
-	// slowAfter is when an attempt, or the usual one of a lane, is slow. With 0.3 s, lanes
-	// that use up the workers get no more of them than others; with 30 s, black holes delay
+	// slowAfter is the latency above which an attempt or a lane counts as slow. With 0.3 s, lanes
+	// that exhaust the workers get no more of them than others; with 30 s, black holes delay
 	// healthy lanes.
 	slowAfter = Time(3 * time.Second / time.Millisecond)
-	// slowStreak of failures in a row count as slow: deliveries to a URL that fails would
-	// otherwise have sends wait for it where the breaker is off, or has not opened yet.
+	// slowStreak consecutive failures mark a URL as slow. Otherwise a failing URL would cause
+	// backpressure on sends while its breaker is disabled or not yet open.
 	slowStreak = 3
 )
 
-// control decides when one destination gets attempts, and how many, from how earlier
-// ones ended. It knows nothing of what waits. What an operator has set is the caller's
-// to keep, see [gate].
+// control adapts the rate and concurrency of one destination to the results of its attempts. It is
+// independent of the queue and of configured limits, see [limits].
 type control struct {
 	pacer   pacer
 	breaker breaker
@@ -62,7 +61,7 @@ type control struct {
 
 func newControl(o *Options) control { return control{pacer: newPacer(o.InitialConcurrency)} }
 
-// concurrency returns how many attempts may be in flight, of maxInFlight at most.
+// concurrency returns how many attempts may be in flight, up to maxInFlight.
 func (c *control) concurrency(maxInFlight int32) int32 {
 	if c.breaker.state != Closed {
 		return max(1, min(c.inFlight+1, maxInFlight)) // heldUntil spaces the probes
@@ -76,8 +75,8 @@ func (c *control) attemptStarted(now Time) {
 	c.breaker.attemptStarted(now)
 }
 
-// attemptEnded learns from the end of an attempt that began then, and returns the
-// event that it causes, or 0. It must be called once for every attempt started.
+// attemptEnded records the result of an attempt and returns the event that it causes, or 0. It must
+// be called once for every started attempt.
 func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ended, o *Options) EventKind {
 	full := c.inFlight >= c.concurrency(maxInFlight)
 	c.inFlight--
@@ -92,13 +91,13 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 	}
 	c.endedAt = now
 	if c.breaker.state == HalfOpen {
-		c.latency = 0 // what it was before the outage
+		c.latency = 0 // discard the latency measured before the probe
 	}
 	c.observe(e, now)
-	// The more fail by chance, the longer streaks there are by chance.
+	// A higher baseline failure rate produces longer streaks by chance.
 	tripAfter := int(float32(o.TripAfter) / (1 - c.pacer.chance))
 	if e.Verdict == Healthy && tripAfter > 0 && int(c.pacer.streak) >= tripAfter && now-c.pacer.succeededAt >= minOpen {
-		c.resumed(now) // after an outage without a breaker, such as of 429s
+		c.resumed(now) // the outage did not open the breaker, e.g. it was all 429s
 	}
 	e.RetryAfter = min(e.RetryAfter, maxHold)
 	if !c.breaker.repeats(id, e.Verdict) {
@@ -130,10 +129,10 @@ func (c *control) paced(now Time) bool {
 	return c.pacer.gate.opensAt(now, float64(c.pacer.pace)) > now
 }
 
-// heldUntil returns when the next attempt may start; not after now if it may. It is to
-// be called when an attempt is due: if the pace delays it, the pace may have to rise.
+// heldUntil returns the earliest start of the next attempt. Call it only when an attempt is due,
+// because the pacer treats a delay as demand for a higher pace.
 func (c *control) heldUntil(now Time) Time {
-	// A moment further off than it can be was set before the clock was set back.
+	// Clamp deadlines that were computed before the clock was set back.
 	c.holdUntil = min(c.holdUntil, now+maxHoldMs)
 	until := c.holdUntil
 	if c.breaker.state != Closed {
@@ -143,21 +142,21 @@ func (c *control) heldUntil(now Time) Time {
 	return max(until, c.pacer.heldUntil(now, until))
 }
 
-// resumed begins slowly, after a pause or an outage.
+// resumed begins a slow start after a pause or an outage.
 func (c *control) resumed(now Time) { c.pacer.resumed(now) }
 
-// clockSetBack makes nothing that was seen later than now.
+// clockSetBack clamps recorded timestamps to now.
 func (c *control) clockSetBack(now Time) {
 	c.pacer.clockSetBack(now)
 	c.breaker.failingSince = min(c.breaker.failingSince, now)
 }
 
-// isSlow reports whether attempts are to be kept apart from those that end soon.
+// isSlow reports whether the destination belongs in the slow band.
 func (c *control) isSlow() bool {
 	return c.slow || c.breaker.streak >= slowStreak || c.breaker.state != Closed
 }
 
-// rememberedUntil returns until when the state is kept without deliveries.
+// rememberedUntil returns when the state of an idle destination may be dropped.
 func (c *control) rememberedUntil(now Time) Time {
 	if c.endedAt == 0 {
 		return 0 // no attempt has ended: there is nothing to remember

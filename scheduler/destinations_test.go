@@ -7,13 +7,11 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// These are stories of destinations, in simulated time: what a lane finds out
-// about one that behaves in a certain way.
+// These tests check in simulated time how a lane adapts to different receivers.
 
-// A receiver that takes 500 a second is down for a while, under 2,000 a second,
-// and comes back to all that wait. With HAREPOST_SCHEDULER_WORLDS set it is a
-// minute, and 120,000.
-func TestARecoveringReceiverIsNotOverrun(t *testing.T) {
+// A receiver with a capacity of 500/s is down while 2,000/s arrive, then faces the backlog. With
+// HAREPOST_SCHEDULER_WORLDS set, the outage lasts a minute and leaves 120,000 deliveries.
+func TestRecoveringReceiverIsNotOverrun(t *testing.T) {
 	const capacity = 500
 	w := newSim(t, 1, Options{LaneConcurrency: 160})
 	away := 16.0
@@ -31,7 +29,7 @@ func TestARecoveringReceiverIsNotOverrun(t *testing.T) {
 		t.Errorf("%d attempts were made while it was down", spent)
 	}
 	waiting, refused, before := l.waiting, l.refused, l.starts
-	var offered [400]int // by the second since it is up
+	var offered [400]int // per second since the recovery
 	w.onStart = func(*simLane, *simDelivery) { offered[min((w.at-up)/1e6, 399)]++ }
 	w.runUntil(func() bool { return len(w.live) == 0 || w.at > up+seconds(400) })
 	took, ideal := float64(w.at-up)/1e6, float64(waiting)/capacity
@@ -70,7 +68,7 @@ func TestPaceStaysAtLimitWhenArrivalsExceedIt(t *testing.T) {
 				healthy, refused = l.healthy-healthy, l.refused-refused
 				successes, share := float64(healthy)/span/perSecond, float64(refused)/float64(healthy+refused)
 				if successes < minShareLimited || share > maxRefused {
-					t.Errorf("verdict %d, %v/s, Retry-After %v: %.2f of what it takes, %.3f refused, want %v at least and %v at most",
+					t.Errorf("verdict %d, %v/s, Retry-After %v: %.2f of its capacity, %.3f refused, want %v at least and %v at most",
 						refusal, perSecond, retryAfter, successes, share, minShareLimited, maxRefused)
 				}
 			}
@@ -96,8 +94,8 @@ func TestPaceIgnoresRefusalsByChance(t *testing.T) {
 	}
 }
 
-// One attempt in a hundred hangs for 30 s, at a host that is swift otherwise.
-func TestAHungPathDoesNotHoldUpTheRest(t *testing.T) {
+// One attempt in a hundred hangs for 30 s, at a host that is fast otherwise.
+func TestHungPathDoesNotHoldUpTheRest(t *testing.T) {
 	w := newSim(t, 1, Options{LaneConcurrency: 160})
 	l := w.lane(home, sometimes(0.01, blackHole, varied(10*time.Millisecond)))
 	w.arrivals(l, 200, false, seconds(90))
@@ -110,7 +108,7 @@ func TestAHungPathDoesNotHoldUpTheRest(t *testing.T) {
 	}
 }
 
-func TestASwiftReceiverIsSoonGivenAllThatItsLaneMay(t *testing.T) {
+func TestFastReceiverQuicklyReachesLaneLimit(t *testing.T) {
 	w := newSim(t, 1, Options{LaneConcurrency: 160})
 	l := w.lane(home, steady(time.Millisecond))
 	for range 2000 {
@@ -123,9 +121,8 @@ func TestASwiftReceiverIsSoonGivenAllThatItsLaneMay(t *testing.T) {
 	}
 }
 
-// Whatever held a lane back, it begins with few: 50 a second, and twice as many
-// every half second.
-func TestALaneThatWasHeldBackBeginsSlowly(t *testing.T) {
+// After any kind of pause, a lane starts at 50/s and doubles every half second.
+func TestLaneStartsSlowlyAfterPause(t *testing.T) {
 	const firstSecond, firstTenth = 130, 10
 	check := func(what string, r receiver, hold, release func(w *sim, l *simLane)) {
 		t.Helper()
@@ -146,7 +143,7 @@ func TestALaneThatWasHeldBackBeginsSlowly(t *testing.T) {
 		}
 		w.run(10)
 		if l.starts-starts < 2000 {
-			t.Errorf("%s: %d within %d s: it does not get going", what, l.starts-starts, (w.at-at)/1e6)
+			t.Errorf("%s: %d within %d s: the rate does not ramp up", what, l.starts-starts, (w.at-at)/1e6)
 		}
 	}
 	well := varied(5 * time.Millisecond)
@@ -177,7 +174,7 @@ func TestOneDeliveryThatFailsDoesNotOpenTheBreaker(t *testing.T) {
 		st.s.Done(home, d.Item.ID, Ended{Verdict: Faulty}, st.now)
 		st.s.Recorded(home, d.Item.ID)
 		st.s.Add(home, Item{ID: d.Item.ID, Due: st.now, Attempt: attempt + 1, Class: Retry}, 0, st.now)
-		st.sound()
+		st.checkInvariants()
 	}
 	if v, _ := st.s.Lane(home, st.now); v.Breaker != Closed {
 		t.Errorf("the breaker is %v", v.Breaker)
@@ -188,8 +185,8 @@ func TestBreakerProbesLessOftenTheLongerAnOutageLasts(t *testing.T) {
 	b := breaker{state: HalfOpen, failingSince: clock}
 	now := clock + minOpen
 	for _, test := range []struct {
-		outage      time.Duration // at least, when the probe fails
-		least, most time.Duration
+		outage       time.Duration // at least, when the probe fails
+		lower, upper time.Duration
 	}{
 		{5 * time.Second, 5 * time.Second, 5 * time.Second},
 		{time.Minute, 15 * time.Second, 15 * time.Second},
@@ -202,8 +199,8 @@ func TestBreakerProbesLessOftenTheLongerAnOutageLasts(t *testing.T) {
 			b.attemptEnded(num(1), Faulty, defaultTrip, 0, 0, now, now)
 			wait := time.Duration(b.probeAt-now) * time.Millisecond
 			if time.Duration(now-clock)*time.Millisecond >= test.outage {
-				if wait < test.least || wait > test.most {
-					t.Errorf("after %v the breaker opens for %v, want %v to %v", test.outage, wait, test.least, test.most)
+				if wait < test.lower || wait > test.upper {
+					t.Errorf("after %v the breaker opens for %v, want %v to %v", test.outage, wait, test.lower, test.upper)
 				}
 				break
 			}
@@ -250,7 +247,7 @@ func TestClassesShareALaneFourToTwoToOne(t *testing.T) {
 	}
 }
 
-func TestAPageIsAsLargeAsItsLaneIsHot(t *testing.T) {
+func TestPageSizeFollowsThroughput(t *testing.T) {
 	w := newSim(t, 1, Options{LaneConcurrency: 10})
 	down := seconds(3)
 	l := w.lane(home, outage(down, 1<<62, dead, steady(time.Millisecond)))
@@ -292,7 +289,7 @@ func TestIdleLanesAreBoundedAndForgotten(t *testing.T) {
 	}
 }
 
-// The histogram says in which class a quantile is: at most half as much again.
+// A quantile from the histogram is at most 50 % too high.
 func TestLatencyQuantiles(t *testing.T) {
 	w := newSim(t, 1, Options{})
 	for _, mean := range []float64{3, 40, 700, 5000} {
@@ -321,9 +318,8 @@ func TestLatencyQuantiles(t *testing.T) {
 	}
 }
 
-// A receiver of a few per second, with an endless backlog before it, is not taken
-// for one that refuses whatever the pace.
-func TestASlowReceiverIsNotFlooded(t *testing.T) {
+// A limit of a few requests per second is not mistaken for random failures.
+func TestSlowReceiverIsNotFlooded(t *testing.T) {
 	for _, perSecond := range []float64{0.2, 2, 20} {
 		w := newSim(t, 1, Options{LaneConcurrency: 160})
 		l := w.lane(home, limited(perSecond, time.Millisecond, Throttled, 0))

@@ -6,114 +6,109 @@
 //
 // # Lanes and URLs
 //
-// A lane is one account's traffic to one host (scheme, host and port), or in one flow. Within
-// a lane, each URL has a queue of its own, ordered by [Position]: due time, then delivery, then
-// attempt. What a receiver's responses say concerns its URL only; connections that do not come
-// about concern the lane. So a URL that fails delays no other URL of its host.
+// A lane is one account's traffic to one host (scheme, host and port), or in one flow. Within a
+// lane, each URL has its own queue, ordered by [Position]: due time, delivery, attempt. A response
+// affects only its URL, while a connection failure affects the whole lane. A failing URL therefore
+// does not delay the other URLs of its host.
 //
-// [Options].URLs bounds the URLs of a lane that have their own state. When a lane is full, an idle URL
-// is forgotten for a new one; without an idle URL, the deliveries to further ones share one
-// queue, called the rest.
+// [Options].URLs bounds the URLs of a lane that have their own state. When a lane is full, a new
+// URL evicts an idle one. If none is idle, further URLs use the lane's shared queue, which has hash
+// 0 and is lane.rest in the code.
 //
 // # Memory and disk
 //
-// The queue of a lane is the caller's, on disk; the scheduler holds the head of each URL's part,
-// so that memory follows the number of active URLs and not the backlog.
+// The caller stores each lane's queue on disk. The scheduler holds only the head of each URL's
+// part, so memory use depends on the number of active URLs and not on the backlog.
 //
 //	        diskNext
 //	           |
 //	...........|.......................................  queue of one URL
-//	in memory  |  on disk; in memory only what is young
+//	in memory  |  on disk; in memory only if unflushed
 //	  or busy  |
 //
-// An item is young from Add until StoredBelow passes the log entry that
-// brought it: until then the disk queue may lack it, so it stays in memory
-// whatever its position. All items before diskNext are in memory or busy.
-// Those at or past diskNext are not started until a page has filled the gap before them, but
-// for first attempts that are in memory. From this follow the rules:
+// An item is unflushed ("young" in identifiers) from Add until StoredBelow passes its log entry. It
+// may be missing from the disk queue until then, so it stays in memory regardless of its position.
+// All items before diskNext are in memory or busy. Items at or past diskNext are not started until
+// a page has filled the gap before them, except for first attempts that are already in memory.
+// These rules follow:
 //
-//   - A stored item at or past diskNext is dropped from memory; it is found again.
-//   - Of a head of more than Options.HeadItems stored items the last are dropped,
+//   - A stored item at or past diskNext is dropped from memory and read back later.
+//   - If a head exceeds Options.HeadItems stored items, the last are dropped,
 //     and diskNext becomes the first of these.
-//   - Once memory is not empty, a stored item that is due much later is left to the disk.
+//   - Under memory pressure, a stored item that is due much later is left to the disk.
 //   - An item becomes stored when the watermark passes it, and is then dropped
 //     in the same way, a bounded number of items per call.
 //   - When few stored items are left and diskNext is due, the URL asks for a page.
 //
-// In memory are then at most HeadItems (as memory fills up, see Options.MemoryItems)
-// stored items per URL, the young items, and the busy ones. The caller bounds the young items,
-// by not letting the disk fall too far behind its log.
+// Memory thus holds the unflushed items, the busy items, and at most HeadItems stored items per URL
+// (fewer as memory fills, see Options.MemoryItems). The caller bounds the unflushed items by
+// keeping the disk close behind its log.
 //
-// # The life of an item
+// # Item states
 //
 //	Add ──► waits ──Next──► in flight ──Done──► unrecorded ──Recorded──► gone
 //	          ▲                 │                                          │
 //	          └──────Return─────┘                 Add of the retry ◄───────┘
 //
-// Done frees the slot immediately; the item stays busy, and its disk entry
-// is not started again, until Recorded says that the result is applied. A
-// cancelled delivery is Recorded without an attempt. Calls that do not fit,
-// such as Done of an item that is not in flight, are ignored: ignoring them loses
-// nothing.
+// Done frees the slot immediately. The item stays busy, which keeps its disk entry from being
+// started again, until Recorded reports that the result is applied. A cancelled delivery is
+// Recorded without an attempt. Calls that do not match an item's state, such as Done for an item
+// that is not in flight, are safely ignored.
 //
 // # Pages
 //
-// NextPage hands out a request; the caller reads its disk queue without the
-// lock, from a snapshot taken after NextPage, and answers with AddPage. Meanwhile
-// other calls go on, and these rules keep an item from being lost or started twice:
+// NextPage returns a read request. The caller reads its disk queue without the lock, from a
+// snapshot taken after NextPage, and passes the result to AddPage. Other calls may run in between.
+// Two rules keep an item from being lost or started twice:
 //
-//   - While a page is out, the URL drops nothing and its diskNext stays: an item
-//     added now may be too late for the snapshot, and the answer will move
+//   - While a page is being read, the URL drops nothing and its diskNext stays: an item
+//     added now may be too late for the snapshot, and AddPage will move
 //     diskNext past it.
-//   - The answer leaves out what is in memory or busy, and what was Recorded
-//     while the page was out, which an older snapshot still shows.
+//   - AddPage skips items that are in memory or busy, and items that were Recorded
+//     during the read, which an older snapshot still shows.
 //
-// The rest reads for all URLs: its pages hold every delivery of the lane from its diskNext on,
-// and each goes to its URL. After a restart this is how the URLs of a backlog become known. A URL
-// that has enough in memory notes its own diskNext and reads on by itself later; one whose
-// own pages are mostly of others joins the rest again. So a walk over a long queue serves all URLs
-// that need it, and one URL's backlog does not hide another's deliveries.
+// The shared queue reads on behalf of all URLs: its pages contain every delivery of the lane from
+// its diskNext on, and each is routed to its URL. This is how the URLs of a backlog are discovered
+// after a restart. A URL with enough items in memory records its own diskNext and later reads its
+// own pages. If its items turn out to be sparse, it returns to the shared cursor. One scan of a
+// long queue thus serves all URLs, and one URL's backlog does not hide the deliveries of another.
 //
-// A page doubles in size where the next is wanted within half a second, up to
-// Options.PageItems, and halves after five seconds without. None is read for a URL that is held.
+// The page size doubles, up to Options.PageItems, if the next page is needed within half a second.
+// It halves after five seconds without a read. No page is read for a delayed URL.
 //
-// # Turns
+// # Fairness
 //
-// A URL is ready if an item of it is in memory and due, and nothing below holds
-// it. Accounts take turns, within an account its lanes, and within a lane its URLs, by
-// start-time fair queueing in worker time: the one that has used the least is next. A turn is
-// charged by the usual latency of the URL, and the difference when the attempt ends. So among
-// any two that are always ready, worker time differs by what an attempt of
-// each costs, and not by how many URLs they have or how long their queues are.
+// A URL is ready if it has a due item in memory and no limit delays it. Start-time fair queueing
+// picks the account, then the lane, then the URL that has used the least worker time. An attempt is
+// charged the URL's average latency when it starts, and the difference when it ends. Two accounts
+// that are always ready thus get the same worker time, to within one attempt each, regardless of
+// their number of URLs or their backlog.
 //
-// URLs are in three bands, each with turns of its own and a part of
-// Options.Slots that it may hold: swift ones all, unknown ones half, those that
-// are slow or fail a quarter; the last two together three quarters. So whatever hangs, swift
-// URLs find a slot.
+// URLs fall into three bands, each with its own fair queue and a cap on its share of Options.Slots.
+// Fast URLs may use all slots, unknown URLs half, and slow or failing URLs a quarter. The last two
+// together may use three quarters, so fast URLs find a slot however many attempts hang.
 //
-// In a URL, first attempts have four turns of seven, retries two, replays one.
+// Within a URL, first attempts get four of every seven starts, retries two and replays one.
 //
-// # What holds a URL or a lane
+// # Limits
 //
-// SetLimits and SetURLLimits bound rate and parallelism from outside, or pause; they are
-// kept whether or not there is traffic. Everything else is found out from what Done reports, see
-// the type control. A lane has at most Options.LaneConcurrency attempts in flight; where
-// several URLs are active, one URL leaves a part of them free for the others, see shareOfFree.
-// Suspend holds an account: its deliveries stay where they are, and its attempts in flight end
-// as usual. WaitingForURL says what an item waits for, Lane, Lanes and URLs show the
-// state, and NextEvent reports breakers.
+// SetLimits and SetURLLimits configure rate, parallelism and pauses, which persist without traffic.
+// All other limits adapt to the results passed to Done, see the type control. A lane has at most
+// Options.LaneConcurrency attempts in flight. If several URLs are active, each leaves some of these
+// slots to the others, see shareOfFree. Suspend pauses an account: its deliveries stay queued, and
+// its running attempts finish. WaitingForURL explains why an item is waiting. Lane, Lanes and URLs
+// return the state, and NextEvent reports breaker changes.
 //
-// A URL without deliveries is remembered for a minute, or ten after a breaker,
-// and Options.IdleLanes of them at most.
+// The state of an idle URL is kept for a minute, or ten if its breaker is open. At most
+// Options.IdleLanes idle URLs are kept.
 //
 // # Wheels
 //
-// A URL whose first item is due later has one entry in a timing wheel of 10
-// ms ticks, whatever its backlog; so has one that is held. Lanes that are held have a wheel of
-// their own. The caller calls Wake when NextWake says so. Nothing starts before it is due by
-// the now that Next was given; by the wheel it may be 10 ms late. After a clock that goes back by
-// more than a second all URLs are looked at again, so that none is held for that time. A clock
-// that leaps forward costs what becomes due.
+// A URL that is delayed, or whose first item is due later, has one entry in a timing wheel with 10
+// ms ticks, regardless of its backlog. Delayed lanes have a separate wheel. The caller calls Wake
+// at the time that NextWake returns. An item never starts early, and the wheel makes it at most 10
+// ms late. If the clock steps back by more than a second, all URLs are re-evaluated, so the step
+// does not delay them. The cost of a forward step is proportional to the entries that become due.
 //
 // # Calls in order
 //
@@ -126,13 +121,12 @@
 //	for p, ok := s.NextPage(); ok; ...       // while there are readers: s.AddPage(p, ...)
 //	s.Wake(now); at, ok := s.NextWake()      // then sleep until at
 //
-// Suspend, Resume, Forget and SetURLLimits walk over all URLs, and Lanes over as many as it is
-// told. Every other call is O(log n) at worst, n being the items of the URL, the
-// URLs of the lane, the lanes of the account or the accounts, but for the work that time or the
-// watermark brings. That is done in bounded steps; only the URLs of one slot of a
-// higher level of the wheel cascade together, and all URLs when the clock goes
-// back, at some tens of nanoseconds each. Nothing is allocated per item once
-// memory has grown to its peak; it is kept for the next.
+// Suspend, Resume, Forget and SetURLLimits scan all URLs, and Lanes scans the requested number.
+// Every other call is O(log n) in the items of the URL, the URLs of the lane, the lanes of the
+// account, or the accounts. Work caused by time or by the watermark is done in bounded steps, with
+// two exceptions that cost tens of nanoseconds per URL: a higher-level wheel slot cascades as a
+// whole, and a backward clock step expires all URLs. Memory is kept at its peak, after which
+// nothing is allocated per item.
 //
 // [Backoff] computes when a failed delivery is due again.
 package scheduler

@@ -2,7 +2,7 @@ package scheduler
 
 import "testing"
 
-// turns starts n items, ends each at once, and counts them by what.
+// takeTurns starts and ends n attempts, and counts them grouped by the given function.
 func takeTurns(t *testing.T, s *Scheduler, n int, what func(LaneKey) uint64) map[uint64]int {
 	t.Helper()
 	count := map[uint64]int{}
@@ -61,7 +61,7 @@ func TestManyLanesDoNotBuyAnAccountMoreTurns(t *testing.T) {
 	wantTurns(t, takeTurns(t, s, 1000, byAccount), map[uint64]int{1: 500, 2: 500})
 }
 
-func TestALateLaneHasItsTurnWithinOneRound(t *testing.T) {
+func TestLateLaneHasItsTurnWithinOneRound(t *testing.T) {
 	s := New(Options{InitialConcurrency: 64})
 	for account := range 10 {
 		fill(s, LaneKey{uint64(account), 1}, account*1000, 500)
@@ -75,7 +75,7 @@ func TestALateLaneHasItsTurnWithinOneRound(t *testing.T) {
 
 // A lane at its limit leaves the round and comes back at its end: one that
 // frees a slot after every turn must not get more than its share.
-func TestALaneAtItsLimitGetsNoMoreThanItsShare(t *testing.T) {
+func TestLaneAtItsLimitGetsNoMoreThanItsShare(t *testing.T) {
 	s := New(Options{LaneConcurrency: 1})
 	fill(s, LaneKey{1, 1}, 0, 1000)
 	fill(s, LaneKey{1, 2}, 2000, 1000)

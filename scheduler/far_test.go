@@ -5,11 +5,10 @@ import (
 	"testing"
 )
 
-// Retries that are far off take no memory beyond a part of it, whatever the number
-// of lanes, and each is started when it is due.
+// Distant retries use a bounded part of memory for any number of lanes, and start on time.
 func TestFarRetriesWaitOnDisk(t *testing.T) {
-	const lanes, each, most = 500, 4, 1600
-	s := New(Options{MemoryItems: most})
+	const lanes, each, upper = 500, 4, 1600
+	s := New(Options{MemoryItems: upper})
 	disk := make(map[LaneKey][]Item) // by due time: ids and dues ascend together
 	for n := range lanes * each {
 		k := LaneKey{Account: 1, Destination: uint64(n % lanes)}
@@ -17,8 +16,8 @@ func TestFarRetriesWaitOnDisk(t *testing.T) {
 		binary.BigEndian.PutUint64(it.ID[:], uint64(n+1))
 		disk[k] = append(disk[k], it)
 		s.Add(k, it, 0, 0)
-		if got := s.Stats().Items; got > most/farPart {
-			t.Fatalf("%d of %d items in memory, want at most %d", got, n+1, most/farPart)
+		if got := s.Stats().Items; got > upper/farPart {
+			t.Fatalf("%d of %d items in memory, want at most %d", got, n+1, upper/farPart)
 		}
 	}
 	started := 0
@@ -38,7 +37,7 @@ func TestFarRetriesWaitOnDisk(t *testing.T) {
 				break
 			}
 			if next.Item.Due > now || next.Item.Due < now-100 {
-				t.Fatalf("at %d: started what was due at %d", now, next.Item.Due)
+				t.Fatalf("at %d: started an item due at %d", now, next.Item.Due)
 			}
 			s.Done(next.Lane, next.Item.ID, Ended{}, now)
 			s.Recorded(next.Lane, next.Item.ID)

@@ -7,21 +7,21 @@ import (
 )
 
 const (
-	// healthWindow is over how long successes and failures are counted, in two
-	// halves: counts cover the last half to whole window.
+	// healthWindow is the period over which results are counted. It has two buckets, so counts
+	// cover between half and all of it.
 	healthWindow = Time(time.Minute / time.Millisecond)
-	// averageOver is about how many attempts count for their usual time.
+	// averageOver is the smoothing factor of the latency average, in attempts.
 	averageOver = 16
-	// leastCost, in microseconds, is what an attempt is charged at least: its share of
-	// CPU. With 20 ms a lane of quick attempts gets less than its share.
-	leastCost = 200
-	mostCost  = math.MaxUint32
+	// minCost is the minimum charge for an attempt in microseconds, which represents its CPU time.
+	// With 20 ms, a lane of fast attempts gets less than its share.
+	minCost = 200
+	maxCost = math.MaxUint32
 )
 
 // health counts how the latest attempts of a destination ended.
 type health struct {
 	windowAt    Time   // when the present half of the window began
-	latency     uint32 // usual worker time of an attempt in microseconds; 0: none has ended
+	latency     uint32 // average worker time in microseconds; 0 before the first result
 	now, before tally
 	times       latencies
 	slow        bool // its attempts take long
@@ -45,7 +45,7 @@ func (h *health) observe(e Ended, now Time) {
 	} else {
 		add(&h.now.failed)
 	}
-	us := min(max(e.Took.Microseconds(), 1), mostCost)
+	us := min(max(e.Took.Microseconds(), 1), maxCost)
 	if h.latency == 0 {
 		h.latency = uint32(us)
 	} else {
@@ -61,12 +61,11 @@ func (h *health) counts() (succeeded, failed int) {
 
 // cost returns the expected worker time of the next attempt, in microseconds.
 func (h *health) cost() int64 {
-	return max(int64(h.latency), leastCost)
+	return max(int64(h.latency), minCost)
 }
 
-// latencies is a histogram of worker times, two classes for each power of two
-// from a millisecond to 32 s. Where a class is full all are halved, so that
-// newer times count for more.
+// latencies is a histogram of worker times from 1 ms to 32 s, with two classes per power of two.
+// When a class saturates, all are halved, which favours recent samples.
 type latencies [32]uint8
 
 func (h *latencies) add(d time.Duration) {
@@ -79,7 +78,7 @@ func (h *latencies) add(d time.Duration) {
 	h[i]++
 }
 
-// merge adds the counts of another one.
+// merge adds o's counts to h.
 func (h *latencies) merge(o *latencies) {
 	for i, n := range o {
 		h[i] = uint8(min(int(h[i])+int(n), math.MaxUint8))
@@ -100,7 +99,7 @@ func latencyClass(d time.Duration) int {
 	return min(1+2*octave+upper, len(latencies{})-1)
 }
 
-// classTop is the first duration above a class.
+// classTop returns the exclusive upper bound of class i.
 func classTop(i int) time.Duration {
 	if i == 0 {
 		return time.Millisecond
@@ -112,7 +111,7 @@ func classTop(i int) time.Duration {
 	return time.Duration((2+upper+1)<<(octave-1)) * time.Millisecond
 }
 
-// quantile returns what a part of the latencies were below; 0 if there are none.
+// quantile returns an upper bound of the given quantile, or 0 if h is empty.
 func (h *latencies) quantile(part float64) time.Duration {
 	total := 0
 	for _, n := range h {

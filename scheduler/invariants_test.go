@@ -6,13 +6,12 @@ import (
 	"slices"
 )
 
-// invariants walks everything the scheduler holds and returns the first thing
-// that the comments in this package promise and that is not so.
+// invariants checks all of the scheduler's data structures and returns the first violation.
 func invariants(s *Scheduler) error {
 	if err := errors.Join(wheelInvariants(s.wheel), wheelInvariants(s.laneWheel)); err != nil {
 		return err
 	}
-	youngSwift := 0
+	youngFast := 0
 	var waiting, stored, busy, flights, ready, wanted, inHeap, idle int
 	var banded [bands]int
 	for k, r := range s.byURL {
@@ -39,8 +38,8 @@ func invariants(s *Scheduler) error {
 			idle++
 		}
 		banded[u.band] += int(u.flights)
-		if u.band == bandSwift {
-			youngSwift += int(u.young)
+		if u.band == bandFast {
+			youngFast += int(u.young)
 		}
 		if u.page == pageWanted {
 			wanted++
@@ -70,8 +69,8 @@ func invariants(s *Scheduler) error {
 	if s.broken != broken {
 		return fmt.Errorf("%d URLs and lanes are broken, counted %d", broken, s.broken)
 	}
-	if st.YoungSwift != youngSwift {
-		return fmt.Errorf("%d young items of swift URLs, counted %d", youngSwift, st.YoungSwift)
+	if st.YoungSwift != youngFast {
+		return fmt.Errorf("%d young items of fast URLs, counted %d", youngFast, st.YoungSwift)
 	}
 	got := []int{st.Items, st.Items - st.YoungItems, st.Busy, st.InFlight, st.PagesWanted, len(s.due.entries), st.DueLanes, len(s.byID), s.idleURLs, st.IdleLanes}
 	want := []int{waiting, stored, busy, flights, wanted, inHeap, dueLanes, waiting + busy, idle, idleLanes}
@@ -86,7 +85,7 @@ func invariants(s *Scheduler) error {
 	return turnInvariants(s, ready)
 }
 
-// laneInvariants checks what a lane counts of its URLs, and that it has its turns.
+// laneInvariants checks a lane's counters and its membership in the fair queues.
 func laneInvariants(s *Scheduler, r laneRef, l *lane) error {
 	var urls, idle, due, tried, broken, flights int32
 	for ur, prev := l.firstURL, urlRef(0); ur != 0; ur = s.urls.at(ur).next {
@@ -196,8 +195,8 @@ func urlInvariants(s *Scheduler, r urlRef, u *url, l *lane) error {
 	switch {
 	case u.isIdle != (!waits && u.busy == 0):
 		return fmt.Errorf("idle: %t, waits: %t, busy: %d", u.isIdle, waits, u.busy)
-	case u.band != u.belongs(l):
-		return fmt.Errorf("in band %d, belongs to %d", u.band, u.belongs(l))
+	case u.band != u.targetBand(l):
+		return fmt.Errorf("in band %d, belongs to %d", u.band, u.targetBand(l))
 	case !waits && u.busy == 0 && !inWheel:
 		return fmt.Errorf("nothing in it, and nothing wakes it")
 	case u.flights > u.control.concurrency(s.maxInFlight(l)):
@@ -211,11 +210,11 @@ func urlInvariants(s *Scheduler, r urlRef, u *url, l *lane) error {
 	case inHeap && !u.ready && startable && u.page == pageNone && u.flights == 0 && !inWheel:
 		return fmt.Errorf("could start an item, is not ready, and nothing wakes it")
 	case inHeap && !inMemory && u.onDisk && u.page == pageNone && !inWheel:
-		return fmt.Errorf("waits for a page that nobody wants")
+		return fmt.Errorf("waits for a page that was not requested")
 	case (u.page == pageOut) != (s.pages[r] != nil):
 		return fmt.Errorf("page state %d, page %v", u.page, s.pages[r])
 	case u.page != pageNone && !u.onDisk:
-		return fmt.Errorf("wants a page of nothing")
+		return fmt.Errorf("wants a page, but has nothing on disk")
 	}
 	return nil
 }
@@ -229,13 +228,13 @@ func turnInvariants(s *Scheduler, ready int) error {
 		for i, e := range t.accounts.entries {
 			ash := &s.accounts.at(accountRef(e.ref)).shares[b]
 			if *t.places.at(e.ref) != uint32(i+1) || e.key != ash.tag || len(ash.ready.entries) == 0 || t.accounts.entries[max(i-1, 0)/4].key > e.key {
-				return fmt.Errorf("band %d: account %d has no good turn: %+v, %+v", b, e.ref, e, ash)
+				return fmt.Errorf("band %d: account %d has an invalid fair-queue entry: %+v, %+v", b, e.ref, e, ash)
 			}
 			for j, e := range ash.ready.entries {
 				l := s.lanes.at(laneRef(e.ref))
 				sh := &l.shares[b]
 				if *s.lanePlaces[b].at(e.ref) != uint32(j+1) || e.key != sh.tag || !l.open || len(sh.ready.entries) == 0 || ash.ready.entries[max(j-1, 0)/4].key > e.key {
-					return fmt.Errorf("band %d: lane %d has no good turn: %+v", b, e.ref, e)
+					return fmt.Errorf("band %d: lane %d has an invalid fair-queue entry: %+v", b, e.ref, e)
 				}
 				seen += len(sh.ready.entries)
 			}
@@ -251,7 +250,7 @@ func turnInvariants(s *Scheduler, ready int) error {
 			for j, e := range l.shares[b].ready.entries {
 				u := s.urls.at(urlRef(e.ref))
 				if *s.urlPlaces.at(e.ref) != uint32(j+1) || e.key != u.tag || !u.ready || u.band != band(b) || l.shares[b].ready.entries[max(j-1, 0)/4].key > e.key {
-					return fmt.Errorf("band %d: URL %d has no good turn: %+v", b, e.ref, e)
+					return fmt.Errorf("band %d: URL %d has an invalid fair-queue entry: %+v", b, e.ref, e)
 				}
 				inLanes++
 				if l.open {
@@ -314,7 +313,7 @@ func wheelInvariants(w *wheel) error {
 	return nil
 }
 
-// emptiness reports what a drained scheduler still holds.
+// emptiness returns an error if a drained scheduler still holds state.
 func emptiness(s *Scheduler) error {
 	if st := s.Stats(); st != (Stats{}) {
 		return fmt.Errorf("drained, but %+v", st)

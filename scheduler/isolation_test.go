@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// healthyBeside returns the waiting times of a healthy lane with 20 deliveries a
-// second, beside so many lanes of another account that never answer and have
-// ten times its traffic together. With history they did well for two minutes.
+// healthyBeside returns the waits of a healthy lane with 20 deliveries a second. Another account
+// sends ten times as much to unresponsive lanes. With history, those were healthy for two minutes
+// first.
 func healthyBeside(t *testing.T, holes int, history bool, slots int) []int64 {
 	w := newSim(t, 1, Options{Slots: slots, LaneConcurrency: 160})
 	down, until := int64(0), seconds(120)
@@ -40,8 +40,8 @@ func TestBlackHolesDoNotDelayAHealthyLane(t *testing.T) {
 	}
 }
 
-// What has begun as unknown and hangs counts as slow. However much of that there
-// is, a quarter of the slots is there for lanes that are swift.
+// Unknown lanes that hang become slow. However many there are, fast lanes keep a quarter of the
+// slots.
 func TestMoreBlackHolesThanSlotsDoNotDelayAHealthyLane(t *testing.T) {
 	w := newSim(t, 1, Options{Slots: 500})
 	healthy := w.lane(LaneKey{1, 0}, varied(20*time.Millisecond))
@@ -58,9 +58,8 @@ func TestMoreBlackHolesThanSlotsDoNotDelayAHealthyLane(t *testing.T) {
 	}
 }
 
-// Two accounts, and two lanes of one, that always have something waiting and
-// room to start it: their worker time differs by what one attempt of each costs
-// at most, though one has attempts fifty times as long.
+// Two backlogged accounts, or two lanes of one account, get equal worker time to within one attempt
+// each, even if one's attempts take fifty times as long.
 func TestWorkerTimeIsShared(t *testing.T) {
 	w := newSim(t, 1, Options{Slots: 8, LaneConcurrency: 1000, InitialConcurrency: 1000})
 	long, short := 500*time.Millisecond, 10*time.Millisecond
@@ -72,19 +71,19 @@ func TestWorkerTimeIsShared(t *testing.T) {
 			w.send(l, Fresh, 0)
 		}
 	}
-	w.run(20) // until what they cost is known
+	w.run(20) // until their latencies are known
 	started := map[*simLane]int64{}
 	cost := map[*simLane]int64{a: long.Microseconds(), b1: short.Microseconds(), b2: long.Microseconds()}
-	var leastA, mostA, leastB, mostB int64 // of how far one has been ahead of the other
+	var minA, maxA, minB, maxB int64 // range of the difference in worker time
 	w.onStart = func(l *simLane, _ *simDelivery) {
 		started[l] += cost[l]
 		accounts, lanes := started[a]-started[b1]-started[b2], started[b1]-started[b2]
-		leastA, mostA = min(leastA, accounts), max(mostA, accounts)
-		leastB, mostB = min(leastB, lanes), max(mostB, lanes)
+		minA, maxA = min(minA, accounts), max(maxA, accounts)
+		minB, maxB = min(minB, lanes), max(maxB, lanes)
 	}
 	w.run(40)
-	t.Logf("accounts were %v apart, lanes %v, of %v", time.Duration(mostA-leastA)*time.Microsecond, time.Duration(mostB-leastB)*time.Microsecond, time.Duration(started[a])*time.Microsecond)
-	if most := 2 * (long + long).Microseconds(); mostA-leastA > most || mostB-leastB > most || started[a] < seconds(100) {
-		t.Errorf("accounts were %d us apart, lanes %d, at most %d wanted; of %d", mostA-leastA, mostB-leastB, most, started[a])
+	t.Logf("accounts were %v apart, lanes %v, of %v", time.Duration(maxA-minA)*time.Microsecond, time.Duration(maxB-minB)*time.Microsecond, time.Duration(started[a])*time.Microsecond)
+	if upper := 2 * (long + long).Microseconds(); maxA-minA > upper || maxB-minB > upper || started[a] < seconds(100) {
+		t.Errorf("accounts were %d us apart, lanes %d, at most %d wanted; of %d", maxA-minA, maxB-minB, upper, started[a])
 	}
 }

@@ -3,8 +3,8 @@ package scheduler
 // itemRef is the index of an item in Scheduler.items; 0 is none.
 type itemRef uint32
 
-// itemState says where an item stands. A waiting item is in its URL's heap
-// and in one list: the young ones in log order, or its URL's stored ones.
+// itemState is the state of an item. A waiting item is in its URL's heap and in one list:
+// Scheduler.young or its URL's stored list.
 type itemState uint8
 
 const (
@@ -14,32 +14,32 @@ const (
 	itemUnrecorded                      // busy: ended, the result is not recorded
 )
 
-// item is 64 bytes: one cache line, no pointer. While it is in flight the
-// links of the heap hold other things, see start.
+// item is 64 bytes without pointers: one cache line. While it is in flight, its heap links store
+// the start time and cost.
 type item struct {
 	id       ID
 	due      Time
-	logIndex uint64 // of the log entry that brought it; 0: it was on disk from the start
+	logIndex uint64 // log entry that added the item; 0 if it came from disk
 	attempt  uint32
 	url      urlRef
 
 	left, right, parent itemRef // in the URL's heap of waiting items
-	prev, next          itemRef // in the young list, the URL's stored list, or that of flights
+	prev, next          itemRef // links in Scheduler.young, url.stored or Scheduler.flying
 	rank                uint8   // leftist heap: steps to the nearest missing child, plus one
 	state               itemState
 	class               Class
-	late                bool // in flight for long, and not in the list of flights
+	late                bool // in flight for longer than slowAfter; not in Scheduler.flying
 }
 
 func (n *item) item(url uint64) Item {
 	return Item{ID: n.id, Due: n.due, Attempt: n.attempt, Class: n.class, URL: url}
 }
 
-// start puts an item that is in no heap in flight. The low half of the moment
-// is enough: no attempt takes seven weeks. cost is in microseconds.
+// start marks an item, which must not be in a heap, as in flight. The low 32 bits of now suffice,
+// because no attempt takes seven weeks. cost is in microseconds.
 func (n *item) start(now Time, cost int64) {
 	n.state = itemInFlight
-	n.left, n.right = itemRef(uint32(now)), itemRef(uint32(min(cost, mostCost)))
+	n.left, n.right = itemRef(uint32(now)), itemRef(uint32(min(cost, maxCost)))
 }
 
 // begun returns when an item in flight was started, and at what cost.
@@ -47,7 +47,7 @@ func (n *item) begun(now Time) (Time, int64) {
 	return now - Time(int32(uint32(now)-uint32(n.left))), int64(n.right)
 }
 
-func (n *item) land() { n.state, n.left, n.right, n.late = itemUnrecorded, 0, 0, false }
+func (n *item) endAttempt() { n.state, n.left, n.right, n.late = itemUnrecorded, 0, 0, false }
 
 func (n *item) position() Position { return Position{Due: n.due, ID: n.id, Attempt: n.attempt} }
 
@@ -83,8 +83,7 @@ func (h *itemHeap) meld(a, b itemRef) itemRef {
 	if h.at(b).before(h.at(a)) {
 		a, b = b, a
 	}
-	// Down the right spines, always on into the smaller root; they are
-	// O(log n) long. Then up again to restore the ranks.
+	// Merge down the right spines, which are O(log n) long. Then walk back up to restore the ranks.
 	root := a
 	for {
 		n := h.at(a)

@@ -1,8 +1,7 @@
 package scheduler
 
-// A keyHeap orders lanes or accounts by a number: an indexed heap with four
-// children per node, whose keys fill one cache line. Every change is O(log n);
-// a change to the number that an entry has is free.
+// A keyHeap is an indexed 4-ary min-heap of URLs, lanes or accounts. A node's children fill one
+// cache line. Updates are O(log n), or O(1) if the key is unchanged.
 type keyHeap struct {
 	entries []keyEntry
 }
@@ -12,8 +11,8 @@ type keyEntry struct {
 	ref uint32
 }
 
-// places says where in its heap an entry stands: its index plus one, 0: in none.
-// Heaps whose entries are never in two of them at once share one.
+// places maps an entry to its heap index plus one, or 0 if it is in no heap. Heaps with disjoint
+// entries can share a table.
 type places = table[uint32]
 
 // set adds the entry or moves it to another key.
@@ -36,7 +35,7 @@ func (h *keyHeap) set(p *places, ref uint32, key int64) {
 	}
 }
 
-// remove takes the entry out, if it is in.
+// remove deletes the entry if it is present.
 func (h *keyHeap) remove(p *places, ref uint32) {
 	p.grow(ref)
 	place := p.at(ref)
@@ -74,10 +73,10 @@ func (h *keyHeap) up(p *places, i int) {
 		if h.entries[parent].key <= e.key {
 			break
 		}
-		h.settle(p, i, h.entries[parent])
+		h.store(p, i, h.entries[parent])
 		i = parent
 	}
-	h.settle(p, i, e)
+	h.store(p, i, e)
 }
 
 func (h *keyHeap) down(p *places, i int) {
@@ -95,14 +94,14 @@ func (h *keyHeap) down(p *places, i int) {
 		if h.entries[child].key >= e.key {
 			break
 		}
-		h.settle(p, i, h.entries[child])
+		h.store(p, i, h.entries[child])
 		i = child
 	}
-	h.settle(p, i, e)
+	h.store(p, i, e)
 }
 
-// settle writes an entry into a place and remembers where it is.
-func (h *keyHeap) settle(p *places, i int, e keyEntry) {
+// store writes e at index i and records the index in p.
+func (h *keyHeap) store(p *places, i int, e keyEntry) {
 	h.entries[i] = e
 	*p.at(e.ref) = uint32(i + 1)
 }

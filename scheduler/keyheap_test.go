@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestKeyHeapKnowsTheSmallestOfAll(t *testing.T) {
+func TestKeyHeapReturnsMinimum(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var h keyHeap
 		var p places

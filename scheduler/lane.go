@@ -6,59 +6,59 @@ type laneRef uint32
 // accountRef is the index of an account in Scheduler.accounts; 0 is none.
 type accountRef uint32
 
-// lane is one account's traffic to one host, or in one flow: what its URLs share.
+// lane holds the state shared by one account's URLs on one host, or in one flow.
 type lane struct {
 	key     LaneKey
 	account accountRef
 
-	firstURL  urlRef // of the list of its URLs
-	rest      urlRef // of those that have no state of their own; 0: there is none
+	firstURL  urlRef // head of the list of URLs
+	rest      urlRef // shared queue for URLs without their own state; 0: none
 	hand      urlRef // where forgetIdleURL continues
 	urls      int32
-	idle      int32 // of these, with nothing in them
-	due       int32 // of these, with something due
-	tried     int32 // of these, with an attempt that has ended
-	broken    int32 // of these, whose breaker is not closed
-	throttled int32 // of these, see isThrottled
-	flights   int32 // of all
-	late      int32 // of these, attempts that have taken longer than slowAfter
+	idle      int32 // URLs without items
+	due       int32 // URLs with a due item
+	tried     int32 // URLs with a finished attempt
+	broken    int32 // URLs whose breaker is not closed
+	throttled int32 // URLs for which isThrottled holds
+	flights   int32 // attempts in flight
+	late      int32 // attempts in flight for longer than slowAfter
 
-	// While missing, deliveries of the rest at or past missingFrom may be on disk though its
-	// diskNext is past them, see leaveOut.
-	restPage    uint32 // how many pages have been handed out for the rest
+	// restPage counts the pages requested for the shared queue. If missing is set, its cursor has
+	// skipped deliveries at or past missingFrom, see leaveOut.
+	restPage    uint32
 	missing     bool
 	missingFrom Position
 	rewoundAt   Time
 
-	resumeAt Time // nothing is started before: an item was returned
+	resumeAt Time // earliest next start, set by Return
 
-	open        bool // its URLs may start something: it has turns
-	blocked     bool // until the next probe, and no page is read for it
-	unreachable bool // the latest connections did not come about: its URLs are slow ones
+	open        bool // the lane takes part in fair queueing
+	blocked     bool // waiting for the next probe; no pages are read
+	unreachable bool // recent connections failed, so all URLs are in the slow band
 	shares      [bands]share
 
 	limits limits
 
-	// control knows whether connections come about. It limits nothing but by its breaker,
-	// and by its pace where most URLs are refused, see sharesLimit.
+	// control tracks connection failures. Its breaker limits the lane, and so does its pace if most
+	// URLs are throttled, see sharesLimit.
 	control
 }
 
-// account is what the lanes of one account share: their place in turn.
+// account holds the fair-queueing state shared by an account's lanes.
 type account struct {
 	id        uint64
 	lanes     int32
-	young     int32 // items of its lanes that are young, see Young
-	suspended bool  // nothing of it is started, see Suspend
+	young     int32 // unflushed items, see Young
+	suspended bool  // see Suspend
 	shares    [bands]share
 }
 
-// isPaused reports whether somebody has paused the lane or suspended its account.
+// isPaused reports whether the lane is paused or its account suspended.
 func (s *Scheduler) isPaused(l *lane) bool {
 	return l.limits.set.Paused || s.accounts.at(l.account).suspended
 }
 
-// refreshLane gives the lane turns if it may start something, or takes them away.
+// refreshLane adds the lane to the fair queues if it may start an attempt, or removes it.
 func (s *Scheduler) refreshLane(r laneRef, l *lane) {
 	if s.isPaused(l) {
 		s.laneWheel.cancel(uint32(r))
@@ -85,7 +85,7 @@ func (s *Scheduler) refreshLane(r laneRef, l *lane) {
 	}
 }
 
-// refreshURLs looks at all URLs of a lane again. The lane stays where it is.
+// refreshURLs refreshes the lane's active URLs, but not the lane itself.
 func (s *Scheduler) refreshURLs(lr laneRef, l *lane) {
 	for r := l.firstURL; r != 0; {
 		u := s.urls.at(r)
@@ -97,15 +97,14 @@ func (s *Scheduler) refreshURLs(lr laneRef, l *lane) {
 	}
 }
 
-// laneHeldUntil returns when the lane may start something, as far as time alone
-// decides; not after now if it may. It is called only when something is due, see
-// control.heldUntil.
+// laneHeldUntil returns the earliest start that the lane's time-based limits allow. Call it only
+// when an item is due, see control.heldUntil.
 func (s *Scheduler) laneHeldUntil(l *lane) Time {
-	l.resumeAt = min(l.resumeAt, s.now+maxHoldMs) // later: it was set before the clock went back
+	l.resumeAt = min(l.resumeAt, s.now+maxHoldMs) // in case the clock was set back
 	return max(l.resumeAt, l.control.heldUntil(s.now), l.limits.heldUntil(s.now))
 }
 
-// maxInFlight is how many attempts of the lane may be in flight when its host is well.
+// maxInFlight returns the lane's concurrency limit while its host is healthy.
 func (s *Scheduler) maxInFlight(l *lane) int32 {
 	if set := l.limits.set.Parallelism; set > 0 {
 		return int32(min(set, 1<<30))
@@ -113,24 +112,24 @@ func (s *Scheduler) maxInFlight(l *lane) int32 {
 	return int32(s.opts.LaneConcurrency)
 }
 
-// lateShare bounds the attempts of a lane that hang, to so many times its limit.
+// lateShare bounds a lane's attempts, including hanging ones, as a multiple of its limit.
 const lateShare = 4
 
-// laneLimit is how many attempts of the lane may be in flight. Those that hang do not count,
-// up to a bound, where nobody has set the limit: a hundred URLs that never respond would
-// otherwise stop a host's thousand others until their attempts time out.
+// laneLimit returns how many attempts of the lane may be in flight. Unless parallelism is
+// configured, hanging attempts do not count, up to lateShare. Otherwise a hundred unresponsive URLs
+// would block a host's other URLs until their attempts time out.
 func (s *Scheduler) laneLimit(l *lane) int32 {
-	most := s.maxInFlight(l)
+	limit := s.maxInFlight(l)
 	if l.breaker.state != Closed {
-		return l.control.concurrency(most)
+		return l.control.concurrency(limit)
 	}
 	if l.limits.set.Parallelism == 0 && l.urls-l.idle > 1 {
-		most += min(l.late, (lateShare-1)*most)
+		limit += min(l.late, (lateShare-1)*limit)
 	}
-	return most
+	return limit
 }
 
-// laneFor returns the lane of a key, new if need be. A new lane gets a URL at once.
+// laneFor returns the lane for k, creating it if needed. The caller must add a URL to a new lane.
 func (s *Scheduler) laneFor(k LaneKey) (laneRef, *lane) {
 	if r, ok := s.byKey[k]; ok {
 		return r, s.lanes.at(r)
@@ -168,19 +167,18 @@ func (s *Scheduler) removeLane(r laneRef, l *lane) {
 	s.lanes.put(r)
 }
 
-// brokenness is the kind of event that says how the lane's breaker is, see LaneView.
-func (s *Scheduler) brokenness(l *lane) EventKind {
+// breakerState returns the state of the lane's combined breaker as an event kind, see LaneView.
+func (s *Scheduler) breakerState(l *lane) EventKind {
 	if l.breaker.state != Closed || l.broken > 0 && l.broken == l.tried {
 		return BreakerOpened
 	}
 	return BreakerClosed
 }
 
-// marks are what a URL has shown, as far as its lane counts it.
+// marks records which of its lane's counters include a URL.
 type marks struct{ tried, broken, throttled bool }
 
-// count keeps the counts of a lane after a change to one of its URLs. It returns by how many
-// more are broken.
+// count sets u's marks and updates the lane's counters. It returns the change in l.broken.
 func (l *lane) count(u *url, m marks) int {
 	broken := b2i(m.broken) - b2i(u.marks.broken)
 	l.tried += b2i(m.tried) - b2i(u.marks.tried)
@@ -190,16 +188,16 @@ func (l *lane) count(u *url, m marks) int {
 	return int(broken)
 }
 
-// isThrottled reports whether the URL has lately answered both well and with 429. One that
-// answers nothing but 429 says nothing of its host.
+// isThrottled reports whether the URL recently returned both successes and 429s. A URL that returns
+// only 429 is no evidence of a limit on its host.
 func (u *url) isThrottled(now Time) bool {
 	well, _ := u.counts()
 	return u.throttledAt != 0 && now-u.throttledAt < healthWindow && well > 0
 }
 
-// sharesLimit reports whether a limit seems to hold for the lane and not for each URL: three
-// quarters of the URLs that were lately used are throttled. Many APIs limit a
-// key, and Slack a workspace besides each URL. Below four URLs that says nothing.
+// sharesLimit reports whether a rate limit appears to apply to the whole lane: at least four URLs
+// were used recently, and three quarters of them are throttled. Many APIs limit per key, and Slack
+// limits each workspace as well as each URL.
 func (l *lane) sharesLimit() bool { return l.tried >= 4 && 4*l.throttled >= 3*l.tried }
 
 func b2i(b bool) int32 {

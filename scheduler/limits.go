@@ -1,23 +1,22 @@
 package scheduler
 
-// LaneLimits are what was set for a lane or a URL. They bound what the scheduler finds out
-// by itself.
+// LaneLimits are the configured limits of a lane or URL. They cap the adaptive limits.
 type LaneLimits struct {
-	Parallelism int     // most attempts in flight; 0: Options.LaneConcurrency
-	Rate        float64 // most attempts started per second; 0: no bound
+	Parallelism int     // maximum attempts in flight; 0: Options.LaneConcurrency
+	Rate        float64 // maximum starts per second; 0: unlimited
 	Paused      bool    // nothing is started
 }
 
-// sane returns the limits without values that mean nothing.
-func (l LaneLimits) sane() LaneLimits {
-	if !(l.Rate > 0) { // also if it is no number
+// normalized returns l with invalid values replaced by zero.
+func (l LaneLimits) normalized() LaneLimits {
+	if !(l.Rate > 0) { // also true for NaN
 		l.Rate = 0
 	}
 	l.Parallelism = max(l.Parallelism, 0)
 	return l
 }
 
-// limits keep a lane or a URL to the rate that was set.
+// limits enforces the configured rate of a lane or URL.
 type limits struct {
 	set  LaneLimits
 	gate gate
@@ -27,7 +26,7 @@ func (l *limits) heldUntil(now Time) Time { return l.gate.opensAt(now, l.set.Rat
 
 func (l *limits) attemptStarted(now Time) { l.gate.started(now, l.set.Rate, paceBurst) }
 
-// change replaces what was set. What is not paused any more begins slowly.
+// change replaces the configured limits. Lifting a pause begins a slow start.
 func (l *limits) change(set LaneLimits, c *control, now Time) {
 	if l.set.Paused && !set.Paused {
 		c.resumed(now)
@@ -35,7 +34,7 @@ func (l *limits) change(set LaneLimits, c *control, now Time) {
 	l.set = set
 }
 
-// keepLimits keeps limits that say anything, and deletes others.
+// keepLimits stores set in m, or deletes the entry if set is zero.
 func keepLimits(m map[LaneKey]LaneLimits, k LaneKey, set LaneLimits) {
 	if set == (LaneLimits{}) {
 		delete(m, k)
@@ -44,12 +43,11 @@ func keepLimits(m map[LaneKey]LaneLimits, k LaneKey, set LaneLimits) {
 	}
 }
 
-// SetLimits sets what an operator or a sender wants of a lane, for good: also
-// if it has no traffic now. The zero LaneLimits take it back. A lane that is
-// not paused any more begins slowly.
+// SetLimits configures a lane's limits, which persist even without traffic. The zero value removes
+// them. Lifting a pause begins a slow start.
 func (s *Scheduler) SetLimits(k LaneKey, set LaneLimits, now Time) {
 	s.now = now
-	set = set.sane()
+	set = set.normalized()
 	keepLimits(s.limits, k, set)
 	r, ok := s.byKey[k]
 	if !ok {
@@ -63,11 +61,10 @@ func (s *Scheduler) SetLimits(k LaneKey, set LaneLimits, now Time) {
 	}
 }
 
-// SetURLLimits is SetLimits for one URL of an account, in whatever lanes it has deliveries.
-// It walks over all URLs.
+// SetURLLimits is like SetLimits for one URL, in all lanes of the account. It scans all URLs.
 func (s *Scheduler) SetURLLimits(account, hash uint64, set LaneLimits, now Time) {
 	s.now = now
-	set = set.sane()
+	set = set.normalized()
 	key := LaneKey{account, hash}
 	if s.urlLimits[key] == set {
 		return

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestLimitsThatMakeNoSenseLimitNothingOrMuch(t *testing.T) {
+func TestInvalidLimitsAreIgnoredOrClamped(t *testing.T) {
 	starts := func(l LaneLimits) int {
 		w := newSim(t, 1, Options{LaneConcurrency: 160})
 		lane := w.lane(home, steady(time.Millisecond))
@@ -30,7 +30,7 @@ func TestLimitsThatMakeNoSenseLimitNothingOrMuch(t *testing.T) {
 	}
 }
 
-func TestASetRateIsNotExceeded(t *testing.T) {
+func TestSetRateIsNotExceeded(t *testing.T) {
 	for _, rate := range []float64{0.5, 3, 70, 999, 3000, 7777} {
 		w := newSim(t, 1, Options{LaneConcurrency: 160})
 		l := w.lane(home, steady(time.Millisecond))

@@ -2,16 +2,15 @@ package scheduler
 
 import "slices"
 
-// settleItems is how many young items one call of StoredBelow or Wake finds
-// to be on disk, and settleAtAdd how many one Add does: more than it brings,
-// so that the work that is left over shrinks under any load.
+// StoredBelow and Wake mark up to settleItems items as stored per call, and Add marks up to
+// settleAtAdd. Add marks more items than it adds, so the remaining work shrinks under any load.
 const (
 	settleItems = 1024
 	settleAtAdd = 2
 )
 
-// wait makes an item with no links wait in its URL's queue.
-func (s *Scheduler) wait(u *url, i itemRef) {
+// enqueue adds an unlinked item to its URL's queue.
+func (s *Scheduler) enqueue(u *url, i itemRef) {
 	n := s.items.at(i)
 	u.waiting[n.class] = s.items.push(u.waiting[n.class], i)
 	if s.onDisk(n.logIndex) {
@@ -25,8 +24,8 @@ func (s *Scheduler) wait(u *url, i itemRef) {
 	}
 }
 
-// unwait takes a waiting item out of its queue. It stays in the slab.
-func (s *Scheduler) unwait(u *url, i itemRef) {
+// dequeue removes a waiting item from its queue. The item stays in the slab.
+func (s *Scheduler) dequeue(u *url, i itemRef) {
 	n := s.items.at(i)
 	u.waiting[n.class] = s.items.remove(u.waiting[n.class], i)
 	if n.state == itemStored {
@@ -38,7 +37,7 @@ func (s *Scheduler) unwait(u *url, i itemRef) {
 	}
 }
 
-// forget takes an item that is in no heap or list out of memory.
+// forget frees an item that is in no heap or list.
 func (s *Scheduler) forget(i itemRef) {
 	delete(s.byID, s.items.at(i).id)
 	s.items.put(i)
@@ -47,10 +46,9 @@ func (s *Scheduler) forget(i itemRef) {
 // onDisk reports whether the items of a log entry are certainly on disk.
 func (s *Scheduler) onDisk(logIndex uint64) bool { return logIndex < s.storedBelow }
 
-// leftToDisk reports whether a stored item at p need not be in memory,
-// because it is found there when the URL's queue is read on from diskNext.
-// While a page is out it might be missing from what is being read, or be
-// behind it when the answer moves diskNext.
+// leftToDisk reports whether a stored item at p can be dropped from memory, because a later read
+// from diskNext will find it. That is unsafe while a page is being read: the snapshot may lack the
+// item, and AddPage may move diskNext past it.
 func (s *Scheduler) leftToDisk(u *url, p Position) bool {
 	if !u.onDisk || u.page == pageOut || p.Compare(u.diskNext) < 0 {
 		return false
@@ -60,16 +58,16 @@ func (s *Scheduler) leftToDisk(u *url, p Position) bool {
 }
 
 const (
-	// farMs is how much later than now an item is due that may wait on disk, in
-	// milliseconds: reading it back then is little beside what it waits for.
+	// An item due more than farMs milliseconds from now may wait on disk. Reading it back is cheap
+	// compared with that wait.
 	farMs = 10_000
-	// farPart is the part of MemoryItems from which on such items do so.
+	// Such items are left on disk once 1/farPart of MemoryItems is in use.
 	farPart = 16
 )
 
-// leaveFar leaves a stored item at p to the disk when it is due much later and memory is
-// not empty, and reports whether it has: memory is not for what waits for the retries of a
-// hundred thousand dead destinations. It is read with the rest of its lane.
+// leaveFar reports whether it left the stored item at p on disk, which it does under memory
+// pressure if the item is due much later. This keeps retries to a hundred thousand dead
+// destinations out of memory. The lane's shared queue reads the item back.
 func (s *Scheduler) leaveFar(k LaneKey, p Position) bool {
 	if s.stored < s.opts.MemoryItems/farPart || p.Due < s.now+farMs {
 		return false
@@ -86,20 +84,19 @@ func (s *Scheduler) leaveFar(k LaneKey, p Position) bool {
 	return true
 }
 
-// settle looks at up to n young items and lets go of those that are on disk
-// and need not be in memory. The young list is in log order, but for items
-// returned and for logs that are not in order; those are found later, never
-// too early.
+// settle marks up to n flushed items as stored, and drops those not needed in memory. s.young is in
+// log order, except for items that were returned or added out of order. Those are settled late, but
+// never early.
 func (s *Scheduler) settle(n int) {
 	for ; n > 0 && s.unsettled(); n-- {
 		i := s.young.head
 		it := s.items.at(i)
 		u := s.urls.at(it.url)
 		if s.leftToDisk(u, it.position()) {
-			// The URL's moment does not change: diskNext comes first. But this
-			// may have been the fresh item that it could start.
+			// The URL's due time is unchanged, because diskNext comes first. But this may have been
+			// the only item that it could start.
 			r := it.url
-			s.unwait(u, i)
+			s.dequeue(u, i)
 			s.forget(i)
 			if u.ready {
 				s.refresh(r, u)
@@ -115,20 +112,19 @@ func (s *Scheduler) settle(n int) {
 	}
 }
 
-// unsettled reports whether the first young item is on disk.
+// unsettled reports whether the first item of s.young has reached the disk.
 func (s *Scheduler) unsettled() bool {
 	return s.young.head != 0 && s.onDisk(s.items.at(s.young.head).logIndex)
 }
 
-// headItems is how many stored items a URL may have in memory now: two pages,
-// which are as large as the URL is hot. While there is space, what is there may
-// stay up to usualHead; when memory is short it is less.
+// headItems returns how many stored items a URL may keep in memory: two of its pages, or usualHead
+// if that is more and memory is at most half full.
 func (s *Scheduler) headItems(u *url) int {
-	most := min(s.opts.HeadItems, 2*firstPage<<u.pageSize)
+	limit := min(s.opts.HeadItems, 2*firstPage<<u.pageSize)
 	if s.stored <= s.opts.MemoryItems/2 {
-		return max(most, min(s.opts.HeadItems, usualHead))
+		return max(limit, min(s.opts.HeadItems, usualHead))
 	}
-	return most
+	return limit
 }
 
 // usualHead is the head that any URL may have while there is space.
@@ -140,14 +136,12 @@ func (s *Scheduler) shrink(u *url) {
 	s.trimTo(u, minHeadItems)
 }
 
-// trim leaves the last stored items of an oversize head to the disk. It goes
-// down to half of the bound, so that the next trim is half a head away and
-// its sort costs each item that passes O(log) only. The items that are kept
-// are the first, so the URL's moment does not change.
+// trim drops the last stored items of an oversized head. It cuts to half the limit, which amortizes
+// the sort to O(log n) per item. The earliest items stay, so the URL's due time is unchanged.
 func (s *Scheduler) trim(u *url) { s.trimTo(u, s.headItems(u)) }
 
-func (s *Scheduler) trimTo(u *url, most int) {
-	if int(u.stored.count) <= most || u.page == pageOut {
+func (s *Scheduler) trimTo(u *url, limit int) {
+	if int(u.stored.count) <= limit || u.page == pageOut {
 		return
 	}
 	all := s.scratch[:0]
@@ -157,7 +151,7 @@ func (s *Scheduler) trimTo(u *url, most int) {
 	slices.SortFunc(all, func(a, b itemRef) int {
 		return s.items.at(a).position().Compare(s.items.at(b).position())
 	})
-	drop := all[most/2:]
+	drop := all[limit/2:]
 	first := s.items.at(drop[0]).position()
 	if l := s.lanes.at(u.lane); u.hash == 0 && l.urls > 1 {
 		l.leaveOut(first)
@@ -168,16 +162,15 @@ func (s *Scheduler) trimTo(u *url, most int) {
 		u.leftAt = l.restPage
 	}
 	for _, i := range drop {
-		s.unwait(u, i)
+		s.dequeue(u, i)
 		s.forget(i)
 	}
 	s.scratch = all[:0]
 }
 
-// relieve trims one URL, the next in line, when memory is more than half
-// full: heads that were filled while there was space shrink too, without a
-// walk over all URLs at once.
-func (s *Scheduler) relieve() {
+// trimNext trims one URL, round robin, if memory is more than half full. Heads filled while memory
+// was plentiful thus shrink without a scan of all URLs.
+func (s *Scheduler) trimNext() {
 	if s.stored <= s.opts.MemoryItems/2 {
 		return
 	}

@@ -13,10 +13,9 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// model is the world around a scheduler, simple enough to be right: a log
-// whose entries reach the disk late, a disk queue per lane, page reads that
-// take their time, attempts that end before their results are recorded. It
-// knows every delivery that is alive and what may happen to it.
+// model is a simple reference for a scheduler's environment: a log that reaches the disk late, a
+// disk queue per lane, slow page reads, and results that are recorded late. It tracks the state of
+// every live delivery.
 type model struct {
 	s    *Scheduler
 	pick func(n int) int // a number in [0, n)
@@ -28,18 +27,18 @@ type model struct {
 	log     []logged
 	disk    map[LaneKey]map[ID]Item
 	live    map[ID]*delivery
-	ids     []ID // of live, in a repeatable order
+	ids     []ID // keys of live, in a repeatable order
 	resume  map[LaneKey]Time
 	reads   []*pageRead
 	flights map[LaneKey]int
 
 	suspended map[uint64]bool
 
-	mood []int // actions, each as often as it is likely
-	hot  int   // the lane that gets most sends; 4 and above: none
-	urls int   // of a lane, besides the one without a hash
+	weighted []int // actions, repeated by weight
+	hot      int   // the lane that gets most sends; 4 and above: none
+	urls     int   // of a lane, besides the one without a hash
 
-	started, stale int // attempts; page entries that were over or busy when answered
+	started, stale int // attempts; page entries that were finished or busy on arrival
 }
 
 type logged struct {
@@ -52,7 +51,7 @@ type delivery struct {
 	item     Item
 	logIndex uint64
 	state    itemState // itemStored stands for waiting
-	returned bool      // out of log order among the young: may stay young for longer
+	returned bool      // out of log order, so it may be settled late
 	place    int       // in ids
 }
 
@@ -234,12 +233,11 @@ func (m *model) end() error {
 	return nil
 }
 
-// ended is how an attempt ended that says nothing of its destination: what a
-// lane finds out has tests of its own.
+// ended returns a result without a verdict. Adaptive limits have their own tests.
 func (m *model) ended() Ended { return Ended{Took: time.Duration(m.pick(100)) * time.Millisecond} }
 
-// record applies a result, mostly of what has ended; sometimes of what is in
-// flight, or waits, as a cancellation does.
+// record applies a result. Sometimes it picks a running or waiting delivery, as a cancellation
+// does.
 func (m *model) record() error {
 	for range 1 + m.pick(8) {
 		d := m.some(itemUnrecorded)
@@ -346,7 +344,7 @@ func (m *model) suspend() error {
 	} else {
 		m.s.Resume(account, m.now)
 		for _, r := range m.s.byKey {
-			m.s.lanes.at(r).pacer.pace = 0 // ramps have stories of their own, and would start little here
+			m.s.lanes.at(r).pacer.pace = 0 // slow start has its own tests and would stall this one
 		}
 	}
 	return nil
@@ -372,29 +370,28 @@ func (m *model) wake() {
 	m.s.Wake(m.now)
 	for k, at := range m.resume {
 		if at <= m.now {
-			delete(m.resume, k) // it has been; a clock that goes back does not renew it
+			delete(m.resume, k) // expired; setting the clock back does not renew it
 		}
 	}
 }
 
-// step does one thing. What it does rather than another is a matter of mood,
-// which changes now and then: floods, disks that stand still, pages that take
-// for ever and results that come all at once are where the hard cases are.
+// step performs one random action. The weights change occasionally, to produce the hard cases:
+// floods, stalled disks, very slow pages and bursts of results.
 func (m *model) step() error {
 	actions := [...]func() error{
 		m.accept, m.apply, m.watermark, m.start, m.end, m.record,
 		m.giveBack, m.ask, m.read, m.answer, m.tick, m.suspend,
 	}
-	if m.pick(60) == 0 || m.mood == nil {
-		m.mood = make([]int, 0, 64)
+	if m.pick(60) == 0 || m.weighted == nil {
+		m.weighted = make([]int, 0, 64)
 		for i := range actions {
 			for range 1 << m.pick(4) {
-				m.mood = append(m.mood, i)
+				m.weighted = append(m.weighted, i)
 			}
 		}
 		m.hot = m.pick(8)
 	}
-	i := m.mood[m.pick(len(m.mood))]
+	i := m.weighted[m.pick(len(m.weighted))]
 	if i == 0 && len(m.live) > 300 {
 		i = 3
 	}
@@ -442,7 +439,7 @@ func (m *model) check() error {
 	return m.checkOldest()
 }
 
-// urlOf is the state of a delivery's URL, or that of the rest.
+// urlOf returns the state of a delivery's URL, or the shared queue.
 func (m *model) urlOf(d *delivery) *url {
 	if i, ok := m.s.byID[d.item.ID]; ok {
 		return m.s.urls.at(m.s.items.at(i).url)
@@ -454,8 +451,8 @@ func (m *model) urlOf(d *delivery) *url {
 	return m.s.urls.at(r)
 }
 
-// checkOldest recomputes what OldestDue says from the heads of the URLs. A
-// head that became due since the latest Wake may be missing.
+// checkOldest recomputes OldestDue from the heads of the URLs. A head that became due since the
+// latest Wake may be missing.
 func (m *model) checkOldest() error {
 	got, ok := m.s.OldestDue(m.now)
 	want, any := Time(0), false
@@ -471,8 +468,7 @@ func (m *model) checkOldest() error {
 	return nil
 }
 
-// settle does all that can be done at the present time, and checks that what
-// is not started then could not be.
+// settle does all work possible at the current time, and checks that no startable item remains.
 func (m *model) settle() error {
 	for {
 		before := m.started
@@ -522,7 +518,7 @@ func (m *model) settle() error {
 	return nil
 }
 
-// drain lets everything that is alive come to its end.
+// drain finishes all live deliveries.
 func (m *model) drain() error {
 	m.now = max(m.now, 1_700_000_000_000) // the clock may have been set back a lot
 	for account := range m.suspended {
@@ -547,7 +543,7 @@ func (m *model) drain() error {
 			m.now = max(m.now, at)
 		}
 	}
-	// A lane may still believe that something is on disk; a page tells it.
+	// A lane learns that its disk queue is empty only from a page.
 	for m.s.Stats().Lanes+m.s.Stats().IdleLanes > 0 {
 		if err := m.settle(); err != nil {
 			return err

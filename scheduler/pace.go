@@ -5,32 +5,30 @@ import (
 	"time"
 )
 
-// Each comment says what the number buys: what TestReceivers shows with another one.
+// The figures in these comments come from running TestReceivers with other values.
 const (
 	// A destination gets at least minPace starts per second, and after a pause or an
 	// outage at most startPace and at least a tenth of it.
 	minPace   = 0.5
 	startPace = 50
-	// A pace doubles twice a second while nothing speaks against it (it grows by e in
-	// climbTime): from startPace to 3,000/s in three seconds.
+	// Without refusals, the pace grows by a factor of e every climbTime, so it doubles twice a
+	// second: from startPace to 3,000/s in three seconds.
 	climbTime = 700 // ms
 
 	// A smaller share of refused attempts counts as minChance. With 0.01 a token bucket
 	// of 1/s takes 32 s to full speed instead of 10.
 	minChance = 0.003
-	// A destination that refuses more than maxChance does not do so by chance. It is
-	// above one half, so that one that refuses half of all gets full speed.
+	// maxChance is the highest refusal rate that is attributed to chance. It is above one half, so
+	// that a destination that randomly refuses half of its attempts gets full speed.
 	maxChance = 0.7
 
-	// alarm is how strongly refusals must speak for a limit before a destination is
-	// slowed down, as the logarithm of a likelihood ratio: a false alarm comes once in
-	// e^12 = 160,000 attempts at most.
+	// alarm is the log-likelihood ratio at which refusals are attributed to a limit. A false alarm
+	// occurs at most once in e^12 = 160,000 attempts.
 	alarm = 12
-	// decision is the same for the comparisons that follow, where an error costs
-	// little: one in e^5 = 150 is wrong.
+	// decision is the threshold for follow-up tests, where errors are cheap: one in e^5 = 150.
 	decision = 5
-	// sample attempts, or those of sampleTime, are enough to cut the level by their share
-	// of refused ones. Without sampleTime a bucket of 1/s takes 175 s to full speed.
+	// A cut needs a refusal rate measured over sample attempts or over sampleTime. Without
+	// sampleTime, a bucket of 1/s takes 175 s to reach full speed.
 	sample     = 20
 	sampleTime = 5000 // ms
 
@@ -43,36 +41,35 @@ const (
 	// raiseStep is the smallest raise. With 0.2 a bucket of 1/s with Retry-After gives
 	// 86 % instead of 93, and takes 74 s to full speed.
 	raiseStep = 0.1
-	// A raise lasts until it has drawn as much more as a burst allowance of burstTime, which
-	// would otherwise be taken for a higher limit. With 50 a bucket of 500/s with
+	// A raise lasts until its extra attempts would have exhausted a burst allowance of burstTime,
+	// which could otherwise be mistaken for a higher limit. With 50, a bucket of 500/s with
 	// Retry-After gives 47 % instead of 96.
 	burstTime = 200 // ms
 
-	// A cut lowers the level to cutTo of what the receiver took, and to no less than minCut of
-	// the level before.
-	// With a cutTo of 0.8 a bucket of 1/s with Retry-After takes 60 s to full speed. With
-	// a minCut of 0.1 one of 1/s refuses half of all, with 0.5 one that changes from 20/s
-	// to 200/s takes 52 s.
+	// A cut lowers the level to cutTo times the accepted rate, but not below minCut times the
+	// previous level. With a cutTo of 0.8, a bucket of 1/s with Retry-After takes 60 s to reach
+	// full speed. With a minCut of 0.1, a bucket of 1/s refuses half of all attempts; with 0.5, a
+	// bucket that changes from 20/s to 200/s takes 52 s.
 	cutTo  = 0.95
 	minCut = 0.25
 
-	// checkTime is the least for which a lower level is tried. With 300 a receiver that
-	// gets slower under load gives 57 % instead of 89.
+	// checkTime is the minimum trial period of a lower level. With 300, a receiver that slows down
+	// under load gives 57 % instead of 89.
 	checkTime = 1000 // ms
-	// Half the concurrency is tried when successes take slowFactor times as long as they
-	// once did, and slowSuccess at least. Without this, too, that receiver gives 57 %.
+	// Concurrency is halved on trial when latency exceeds both slowSuccess and slowFactor times its
+	// minimum. Without this, a receiver that slows down under load gives 57 %.
 	slowFactor  = 4
 	slowSuccess = 0.1 // s
 )
 
-// phase is what a pacer is doing.
+// phase is the state of a pacer.
 type phase uint8
 
 const (
 	climbing phase = iota // raising the level quickly: no limit is known
 	checking              // after a cut: is less refused at the lower level?
-	holding               // staying at a level that the destination takes
-	raising               // trying a little more than that
+	holding               // staying at a level that the destination accepts
+	raising               // trying a slightly higher level
 	easing                // trying half the concurrency: do more succeed?
 )
 
@@ -93,39 +90,39 @@ type pacer struct {
 	gate    gate // spaces the starts by the pace
 	offered meter
 
-	before level // the cut; returned to if it was in vain
-	safe   level // before the present raise; returned to if it is refused
-	proven level // before the raises that led here; returned to if safe was not
+	before level // level before the cut; restored if the cut does not help
+	safe   level // level before the current raise; restored if the raise is refused
+	proven level // level before the previous raise; restored if safe is refused too
 
-	chance float32 // share that is refused at any level
+	chance float32 // baseline refusal rate, independent of the level
 	hold   float32 // Retry-After of the latest refusal, in seconds
-	took   float32 // usual time of a success, in seconds
-	quick  float32 // the shortest that took has been
+	took   float32 // average latency of successes, in seconds
+	quick  float32 // minimum of took
 
-	// The present comparison, of attempts that began at or after since.
+	// The current test, over the attempts that began at or after since.
 	since         Time
-	low, high     float32 // shares of refused attempts that it decides between
-	score         float32 // logarithm of the likelihood of high over that of low
+	low, high     float32 // refusal rates of the two hypotheses
+	score         float32 // log-likelihood ratio of high to low
 	attempts      uint16  // since the score was 0
-	refused       uint16  // of attempts
+	refused       uint16  // refusals among those attempts
 	total, failed uint32  // attempts, and refused ones, since the phase began
 	peak          int32   // maximum in flight
 
 	succeededAt Time
-	step        float32 // part by which the next raise goes up
+	step        float32 // relative size of the next raise
 	rateBefore  float32 // starts per second when easing began
 	tookBefore  float32
 
 	streak        uint16 // refused attempts in a row
-	raiseCost     uint8  // attempts that the latest raise had refused
+	raiseCost     uint8  // refusals during the latest raise
 	refusedRaises uint8  // in a row
 	phase         phase
 	waits         bool // an attempt waits for the pace now
-	paced         bool // one has in this phase
-	full          bool // one has waited for the window in this phase
-	raisedWindow  bool // and not the pace, in the latest raise
-	comparable    bool // the refusals before the cut may turn out to be by chance
-	limited       bool // they may not: that turned out to be wrong
+	paced         bool // an attempt waited for the pace in this phase
+	full          bool // an attempt waited for the window in this phase
+	raisedWindow  bool // the latest raise changed the window, not the pace
+	comparable    bool // the refusals before the cut may have been random
+	limited       bool // refusals were wrongly judged random before; assume a limit
 	deep          bool // the latest cut was a large one
 }
 
@@ -136,7 +133,7 @@ type result struct {
 	begun       Time
 	took, hold  float32 // seconds
 	full        bool    // the window was used up
-	inFlight    int32   // others
+	inFlight    int32   // other attempts in flight
 	maxInFlight float32
 }
 
@@ -155,7 +152,7 @@ func (p *pacer) attemptStarted(now Time) {
 
 // attemptEnded learns from an attempt.
 func (p *pacer) attemptEnded(now Time, r *result) {
-	// If the pace holds the next attempt back, the window does not.
+	// The window is not the bottleneck if the pace delays the next attempt.
 	r.full = r.full && p.gate.next <= int64(now)*1000
 	p.full = p.full || r.full
 	p.paced = p.paced || p.waits
@@ -186,7 +183,7 @@ func (p *pacer) attemptEnded(now Time, r *result) {
 	}
 }
 
-// succeeded learns how long successes take, and climbs.
+// succeeded updates the latency average and, while climbing, raises the level.
 func (p *pacer) succeeded(now Time, r *result) {
 	passed := max(now-p.succeededAt, 0)
 	p.succeededAt = now
@@ -205,7 +202,7 @@ func (p *pacer) succeeded(now Time, r *result) {
 	case p.waits:
 		p.pace *= 1 + float32(min(passed, climbTime))/climbTime
 	case r.full && p.window == r.maxInFlight, !p.paced && now-p.since > healthWindow:
-		p.pace = 0 // nothing waits for it
+		p.pace = 0 // the pace is not the bottleneck
 	}
 }
 
@@ -224,7 +221,7 @@ func (p *pacer) count(r *result) {
 		p.hold = r.hold
 		p.score += float32(math.Log(float64(p.high / p.low)))
 		if r.hold > 0 {
-			p.score += alarm // the destination says so itself
+			p.score += alarm // Retry-After is explicit evidence of a limit
 		}
 	}
 	if p.phase == checking {
@@ -234,14 +231,14 @@ func (p *pacer) count(r *result) {
 	}
 }
 
-// success is what one success adds to the score.
+// success returns the change in score for one success.
 func (p *pacer) success() float32 { return float32(math.Log(float64((1 - p.high) / (1 - p.low)))) }
 
-// evidence is the score if all that is in flight succeeds: refusals come sooner than
-// successes.
+// evidence returns the score assuming that all attempts in flight succeed. This corrects for
+// refusals arriving sooner than successes.
 func (p *pacer) evidence(r *result) float32 { return p.score + float32(r.inFlight)*p.success() }
 
-// share is the part of the attempts that was refused.
+// share returns the fraction of attempts that were refused.
 func (p *pacer) share(r *result) float32 {
 	if r.hold > 0 { // one such refusal ends any phase
 		return 1 / float32(p.total)
@@ -265,7 +262,7 @@ func (p *pacer) enough(now Time, r *result) bool {
 func (p *pacer) watch(now Time, r *result) {
 	switch {
 	case p.phase == holding && r.hold > 0 && r.hold <= 4*p.lasted(now):
-		// It is little above the limit. A check would cost more pauses.
+		// The pace is just above the limit. A check would cause more pauses.
 		p.pace = max(0.9*p.pace, minPace)
 		p.proven = p.level
 		p.refuseRaise(now, r)
@@ -277,14 +274,14 @@ func (p *pacer) watch(now Time, r *result) {
 			return
 		}
 		if p.phase == climbing && p.total < 10*sample && p.share(r) > (1+p.chance)/2 && p.chance > 0 {
-			// The check before was wrong: it was not by chance.
+			// The previous check wrongly judged the refusals random.
 			p.chance, p.limited = 0, true
 		}
 		p.before = p.level
 		p.cut(now, r)
 	case r.full && p.slow() && now-p.since >= 2*checkTime:
 		p.ease(now)
-	case p.phase == holding && p.score == 0 && float32(p.total) >= p.patience():
+	case p.phase == holding && p.score == 0 && float32(p.total) >= p.holdAttempts():
 		if share := float32(p.failed) / float32(p.total); share < p.chance && p.total >= 2*sample {
 			p.chance = (p.chance + share) / 2
 		}
@@ -292,19 +289,19 @@ func (p *pacer) watch(now Time, r *result) {
 	}
 }
 
-// taken is how many attempts succeeded per second, a pause included that follows.
-func (p *pacer) taken(now Time, r *result) float32 {
+// acceptedRate returns successes per second, counting the coming Retry-After pause.
+func (p *pacer) acceptedRate(now Time, r *result) float32 {
 	return float32(p.total-1) / (p.lasted(now) + r.hold)
 }
 
-// patience is for how many attempts a level is held before it is raised again.
-func (p *pacer) patience() float32 {
+// holdAttempts returns how many attempts to make at a level before raising it again.
+func (p *pacer) holdAttempts() float32 {
 	cost := max(raiseEvery*float32(max(1, p.raiseCost)), pauseShare*p.hold*p.pace)
 	return min(cost, sample*float32(int(1)<<min(p.refusedRaises, 20)))
 }
 
-// cut slows the destination down to a little less than what it took, and begins to
-// check whether fewer attempts are refused there.
+// cut lowers the level to just below the accepted rate and starts checking whether that reduces
+// refusals.
 func (p *pacer) cut(now Time, r *result) {
 	share := p.share(r)
 	if offered := p.offered.perSecond(now); p.pace == 0 || r.hold == 0 && p.hold == 0 && offered < p.pace {
@@ -312,7 +309,7 @@ func (p *pacer) cut(now Time, r *result) {
 	}
 	factor := cutTo * (1 - share) / (1 - p.chance)
 	if r.hold > 4*p.lasted(now) { // such as at the end of a fixed window
-		factor = min(factor, p.taken(now, r)/p.pace)
+		factor = min(factor, p.acceptedRate(now, r)/p.pace)
 	}
 	if r.hold == 0 && p.attempts < sample {
 		factor = max(factor, 0.5) // the share is not well known
@@ -324,7 +321,7 @@ func (p *pacer) cut(now Time, r *result) {
 	p.pace = max(p.pace*factor, minPace)
 	p.window = max(p.window*factor, 1)
 	p.begin(checking, now+milliseconds(r.hold))
-	// A limit needs a moment to recover from what it refused.
+	// Give the receiver's rate limiter time to recover.
 	p.gate.next = max(p.gate.next, int64(now)*1000+interval(float64(p.pace)))
 	if p.comparable = share <= maxChance && r.hold == 0; p.comparable {
 		p.low = max(p.low, 1-(1-share)/factor)
@@ -334,10 +331,11 @@ func (p *pacer) cut(now Time, r *result) {
 	}
 }
 
-// check decides after a cut whether the refusals were for the level.
+// check decides whether a cut has reduced the refusal rate.
 func (p *pacer) check(now Time, r *result) {
 	share := p.share(r)
-	// By chance the share stays what it was, or comes near: it was measured at a peak.
+	// Random refusals continue at about the same rate, or a little lower, because the earlier rate
+	// was measured at a peak.
 	same := share >= 0.6*p.high && share <= maxChance+0.15 && (!p.limited || p.pace == minPace)
 	more := p.evidence(r) >= decision
 	fewer := p.score <= -decision && now-p.since >= checkTime
@@ -367,10 +365,9 @@ func (p *pacer) check(now Time, r *result) {
 	}
 }
 
-// raise tries more of what holds attempts back, the pace and the window in turn if
-// both do.
+// raise increases the pace or the window, whichever delays attempts. If both do, it alternates.
 func (p *pacer) raise(now Time, r *result) {
-	// What a raise drew from a burst allowance shows in the next one only.
+	// A raise that lived off a burst allowance is detected only during the next raise.
 	if p.phase == raising {
 		p.proven = p.safe
 	} else {
@@ -396,7 +393,7 @@ func (p *pacer) raise(now Time, r *result) {
 	p.high = p.low + (1-p.low)*p.step/(1+p.step)
 }
 
-// judgeRaise returns to the safe level if more is refused than there.
+// judgeRaise restores the safe level if the raise increased refusals, or else raises further.
 func (p *pacer) judgeRaise(now Time, r *result) {
 	switch {
 	case p.score >= decision && p.evidence(r) >= decision:
@@ -409,7 +406,7 @@ func (p *pacer) judgeRaise(now Time, r *result) {
 			p.begin(holding, now)
 			return
 		}
-		// A raise counts as far as it was used.
+		// Keep only the part of the raise that was used.
 		p.window = max(p.safe.window, min(p.window, float32(p.peak)))
 		if used := (float32(p.total) + float32(r.inFlight)) / p.lasted(now); p.pace > 0 {
 			p.pace = max(p.safe.pace, minPace, min(p.pace, used))
@@ -419,7 +416,8 @@ func (p *pacer) judgeRaise(now Time, r *result) {
 	}
 }
 
-// information is what an attempt tells on average if the lower share is true.
+// information returns the expected evidence per attempt if the low refusal rate is true: the
+// Kullback-Leibler divergence.
 func (p *pacer) information() float32 {
 	low, high := float64(p.low), float64(p.high)
 	return float32(low*math.Log(low/high) + (1-low)*math.Log((1-low)/(1-high)))
@@ -443,7 +441,7 @@ func (p *pacer) ease(now Time) {
 
 func (p *pacer) judgeEasing(now Time) {
 	if now-p.since < 3*checkTime {
-		return // the second before is not one with half the concurrency yet
+		return // the meter has no full period at half concurrency yet
 	}
 	if p.offered.last < 1.1*p.rateBefore {
 		p.level = p.before
@@ -464,11 +462,10 @@ func (p *pacer) begin(next phase, since Time) {
 	p.high = 1.3*p.low + 0.02
 }
 
-// breakerOpened begins more slowly each time that the breaker opens, in case it did so
-// for the pace.
+// breakerOpened lowers the pace each time the breaker opens, in case overload was the cause.
 func (p *pacer) breakerOpened(now Time) { p.limitPace(max(p.offered.perSecond(now)/4, minPace)) }
 
-// resumed begins slowly, as if no limit were known.
+// resumed begins a slow start, as if no limit were known.
 func (p *pacer) resumed(now Time) {
 	p.limitPace(startPace)
 	p.pace = max(p.pace, startPace/10)
@@ -482,8 +479,8 @@ func (p *pacer) limitPace(pace float32) {
 	}
 }
 
-// heldUntil returns when the pace lets the next attempt start, and remembers whether
-// it is the pace that an attempt waits for, and not something else until then.
+// heldUntil returns when the pace allows the next start. It records whether the pace is the
+// bottleneck, given that other limits delay the start until other.
 func (p *pacer) heldUntil(now, other Time) Time {
 	until := p.gate.opensAt(now, float64(p.pace))
 	p.waits = p.waits || until > max(now, other)
@@ -528,8 +525,8 @@ func milliseconds(seconds float32) Time { return Time(seconds * 1000) }
 // A gate spaces the starts of attempts (generic cell rate algorithm).
 type gate struct{ next int64 } // microseconds since the epoch
 
-// paceBurst, in microseconds, is how much of the time that has passed unused may be
-// caught up with: twice what a tick of the wheel may be late.
+// paceBurst is how much unused time a gate may make up for, in microseconds. It is twice the
+// wheel's maximum lateness.
 const paceBurst = 2 * tickMs * 1000
 
 // maxInterval between two starts: a rate below one a day counts as one a day.
@@ -541,8 +538,8 @@ func interval(rate float64) int64 {
 	return int64(math.Ceil(min(1e6/rate, float64(maxInterval))))
 }
 
-// burstAt returns how much a found pace may catch up with: nothing where starts are
-// further apart than that, since a strict receiver would refuse the second.
+// burstAt returns the burst allowance for an adaptive pace. It is zero if starts are more than
+// paceBurst apart, because a strict receiver would refuse an early attempt.
 func burstAt(pace float64) int64 {
 	if interval(pace) > paceBurst {
 		return 0
@@ -550,14 +547,14 @@ func burstAt(pace float64) int64 {
 	return paceBurst
 }
 
-// started moves the next start one interval on.
+// started advances the next start by one interval.
 func (g *gate) started(now Time, rate float64, burst int64) {
 	if rate > 0 {
 		g.next = max(g.next, int64(now)*1000-burst) + interval(rate)
 	}
 }
 
-// opensAt returns when the next attempt may start; not after now if it may.
+// opensAt returns the earliest start of the next attempt.
 func (g *gate) opensAt(now Time, rate float64) Time {
 	if rate == 0 {
 		g.next = 0

@@ -11,56 +11,53 @@ const (
 	firstPage = 4
 	hotPage   = 500
 	coldPage  = 5000
-	// mostPage bounds the doublings: 8,192 items.
-	mostPage = 11
+	// maxPageShift limits a page to 8,192 items.
+	maxPageShift = 11
 
-	// restPause is how long, in milliseconds, the rest of a lane waits for its next page
-	// while attempts are made. Without it a long queue would be read to its end after a start,
-	// to find URLs that are not known yet.
+	// restPause is the delay between pages of a busy lane's shared queue, in milliseconds. Without
+	// it, a long queue would be read to its end after a restart just to discover URLs.
 	restPause = 100
 )
 
-// page is a request that is out.
+// page is an outstanding page request.
 type page struct {
 	from Position
-	// recorded holds the deliveries recorded while the page is out that the
-	// snapshot being read may still show. A page takes milliseconds to read, so they are
-	// few.
+	// recorded holds deliveries that were recorded during the read and may still appear in its
+	// snapshot. A read takes milliseconds, so there are few.
 	recorded map[ID]struct{}
 }
 
-// pageItems is how many items a page asks for: at most half a head, so that
-// a page and what was left before it fit into one.
+// pageItems returns the size of the next page. It is at most half a head, so that the page and the
+// remaining items fit together.
 func (s *Scheduler) pageItems(u *url) int {
 	return min(s.opts.PageItems, firstPage<<u.pageSize, s.headItems(u)/2)
 }
 
-// warm fits the size of the URL's pages to how fast it uses them up.
-func (s *Scheduler) warm(u *url) {
+// resizePage adapts the URL's page size to its rate of consumption.
+func (s *Scheduler) resizePage(u *url) {
 	switch age := s.now - u.pagedAt; {
 	case u.pagedAt == 0 || age < 0:
 	case age < hotPage && firstPage<<u.pageSize < s.opts.PageItems:
-		u.pageSize = min(u.pageSize+1, mostPage)
+		u.pageSize = min(u.pageSize+1, maxPageShift)
 	case age > coldPage && u.pageSize > 0:
 		u.pageSize--
 	}
 }
 
-// rewindPause is after how long, in milliseconds, the queue of a lane is read again for
-// what was left out, though the rest still has deliveries in memory that it could start.
+// rewindPause is the minimum time between rewinds, in milliseconds, while the shared queue still
+// has startable items in memory.
 const rewindPause = 10_000
 
-// leaveOut remembers that a delivery of the rest is on disk at p, and passed by. The rest has
-// no cursor of its own: its diskNext is also that of URLs not known yet, which are not to
-// wait for it. Only a lane with more than Options.URLs active URLs comes here.
+// leaveOut records that the shared cursor skipped a delivery of the shared queue at p. The cursor
+// cannot stop there, because undiscovered URLs depend on it. This happens only in a lane with more
+// than Options.URLs active URLs.
 func (l *lane) leaveOut(p Position) {
 	if !l.missing || p.Compare(l.missingFrom) < 0 {
 		l.missing, l.missingFrom = true, p
 	}
 }
 
-// rewind has the queue of a lane read again from the first delivery that was left out, when
-// it has been read up to now.
+// rewind moves the shared cursor back to the first skipped delivery, once it has reached now.
 func (s *Scheduler) rewind(u *url, l *lane) {
 	if u.hash != 0 || !l.missing || l.missingFrom.Due > s.now || u.page != pageNone || u.onDisk && u.diskNext.Due <= s.now {
 		return
@@ -74,9 +71,8 @@ func (s *Scheduler) rewind(u *url, l *lane) {
 	s.sweep(u)
 }
 
-// pageNeeded reports whether what the URL has on disk is due, and what it
-// has in memory is about to run out: asking a quarter of a page early keeps
-// a URL busy while its next page is read.
+// pageNeeded reports whether the URL has due items on disk and few left in memory. Reading a
+// quarter of a page early keeps the URL busy during the read.
 func (s *Scheduler) pageNeeded(u *url, l *lane) bool {
 	if !u.onDisk || u.diskNext.Due > s.now {
 		return false
@@ -84,8 +80,8 @@ func (s *Scheduler) pageNeeded(u *url, l *lane) bool {
 	return int(u.stored.count) <= s.pageItems(u)/4 || u.hash == 0 && l.urls > 1
 }
 
-// wantPage puts the URL into the list of wanted pages if it needs one. It returns when to
-// look at it again if that is a matter of time.
+// wantPage queues a page request if the URL needs one. If the request has to wait, wantPage returns
+// when to try again.
 func (s *Scheduler) wantPage(r urlRef, u *url, l *lane) Time {
 	switch {
 	case u.page != pageNone || !s.pageNeeded(u, l):
@@ -107,16 +103,15 @@ func (s *Scheduler) wantPage(r urlRef, u *url, l *lane) Time {
 	return 0
 }
 
-// readOn has the rest of a lane want its next page if it needs one.
-func (s *Scheduler) readOn(l *lane) {
+// wantSharedPage queues a page request for the lane's shared queue if it needs one.
+func (s *Scheduler) wantSharedPage(l *lane) {
 	if u := s.urls.at(l.rest); u.isDue && !l.blocked && s.urlHeldUntil(u) <= s.now {
 		s.wantPage(l.rest, u, l)
 	}
 }
 
-// NextPage hands out the page request that has waited longest. The caller
-// then reads the lane's queue on disk, which needs no lock, and answers with
-// AddPage or FailPage. Requests are handed out once.
+// NextPage removes and returns the oldest page request. The caller reads the lane's queue from
+// disk, which needs no lock, and then calls AddPage or FailPage.
 func (s *Scheduler) NextPage() (PageRequest, bool) {
 	r := s.firstWanted
 	if r == 0 {
@@ -128,7 +123,7 @@ func (s *Scheduler) NextPage() (PageRequest, bool) {
 		s.lastWanted = 0
 	}
 	s.pagesWanted--
-	s.warm(u)
+	s.resizePage(u)
 	u.page, u.pageNext = pageOut, 0
 	if l := s.lanes.at(u.lane); u.hash == 0 {
 		l.restPage++
@@ -137,12 +132,12 @@ func (s *Scheduler) NextPage() (PageRequest, bool) {
 	return PageRequest{Lane: s.lanes.at(u.lane).key, URL: u.hash, From: u.diskNext, Limit: s.pageItems(u)}, true
 }
 
-// AddPage answers a page request with what one snapshot taken after NextPage shows. What
-// is in memory, busy, or was recorded since is left out. The caller keeps p.Items. An
-// answer that was not asked for is ignored.
+// AddPage completes a page request. p must come from one snapshot taken after NextPage. Items that
+// are in memory, busy or recorded since then are skipped. AddPage does not retain p.Items, and
+// ignores a page that was not requested.
 func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 	if p.More && len(p.Items) == 0 && p.Next.Compare(req.From) <= 0 {
-		s.FailPage(req, now) // the same request again could repeat without end
+		s.FailPage(req, now) // no progress: an immediate retry could loop forever
 		return
 	}
 	s.now = now
@@ -165,9 +160,9 @@ func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 			continue
 		}
 		if u.hash != 0 || it.URL == 0 {
-			s.wait(u, s.newItem(r, it, 0))
+			s.enqueue(u, s.newItem(r, it, 0))
 		} else {
-			s.sortOut(req.Lane, it, out.from)
+			s.routeItem(req.Lane, it, out.from)
 		}
 	}
 	u.page, u.onDisk, u.diskNext, u.pageAt, u.pagedAt = pageNone, p.More, next, 0, now
@@ -175,13 +170,13 @@ func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 		s.joinRest(u, req.Lane)
 	}
 	s.sweep(u)
-	s.relieve()
+	s.trimNext()
 	s.refresh(r, u)
 }
 
-// sortOut gives an item that was read for the rest of a lane, from a position on, to its
-// URL. A URL that has enough in memory reads it later by itself.
-func (s *Scheduler) sortOut(k LaneKey, it Item, from Position) {
+// routeItem gives an item to its URL. The item is from a shared page that starts at from. A URL
+// with enough items in memory skips it and reads it later.
+func (s *Scheduler) routeItem(k LaneKey, it Item, from Position) {
 	r, u := s.urlFor(k, it.URL)
 	p, l := it.Position(), s.lanes.at(u.lane)
 	enough := int(u.stored.count) >= s.headItems(u)/2
@@ -194,7 +189,7 @@ func (s *Scheduler) sortOut(k LaneKey, it Item, from Position) {
 		switch {
 		case readsItself && (enough || u.leftAt == l.restPage || from.Compare(u.diskNext) > 0):
 			u.leftAt = l.restPage
-			return // there may be others before it
+			return // earlier items may still be on disk
 		case enough:
 			u.onDisk, u.diskNext, u.leftAt = true, p, l.restPage
 			s.sweep(u)
@@ -204,18 +199,18 @@ func (s *Scheduler) sortOut(k LaneKey, it Item, from Position) {
 			u.diskNext = p.successor()
 		}
 	}
-	s.wait(u, s.newItem(r, it, 0))
+	s.enqueue(u, s.newItem(r, it, 0))
 	if u.hash != 0 {
 		s.refresh(r, u)
 	}
 }
 
-// joinRest has a URL be read with the rest of its lane. A page of its own costs a walk over
-// the deliveries of all others, which one page for the rest makes for all such URLs.
+// joinRest returns a URL to the lane's shared cursor. Its own pages would scan the deliveries of
+// all other URLs, whereas one shared scan serves them all.
 func (s *Scheduler) joinRest(u *url, k LaneKey) {
 	r, rest := s.urlFor(k, 0)
 	if rest.page == pageOut {
-		return // the answer will say where it is
+		return // AddPage is about to overwrite the cursor
 	}
 	if !rest.onDisk || u.diskNext.Compare(rest.diskNext) < 0 {
 		rest.onDisk, rest.diskNext = true, u.diskNext
@@ -225,8 +220,7 @@ func (s *Scheduler) joinRest(u *url, k LaneKey) {
 	s.refresh(r, rest)
 }
 
-// FailPage answers a page request that could not be read. It is asked for
-// again after a quarter of a second.
+// FailPage reports that a page could not be read. The request is repeated after 250 ms.
 func (s *Scheduler) FailPage(req PageRequest, now Time) {
 	s.now = now
 	r, u, p := s.takePage(req)
@@ -238,8 +232,8 @@ func (s *Scheduler) FailPage(req PageRequest, now Time) {
 	s.refresh(r, u)
 }
 
-// takePage returns what a page request was handed out for; the page is nil if it is not
-// out. The URL's page stays out until the caller has dealt with the answer.
+// takePage removes and returns the outstanding page for req, or nil, with its URL. The caller must
+// reset the URL's page state.
 func (s *Scheduler) takePage(req PageRequest) (urlRef, *url, *page) {
 	r, ok := s.byURL[urlKey{req.Lane, req.URL}]
 	if !ok {
@@ -253,8 +247,8 @@ func (s *Scheduler) takePage(req PageRequest) (urlRef, *url, *page) {
 	return r, s.urls.at(r), p
 }
 
-// noteRecorded has the pages of a lane that are out leave out a delivery that their
-// snapshots may still show.
+// noteRecorded excludes a delivery from the lane's outstanding pages, whose snapshots may still
+// contain it.
 func (s *Scheduler) noteRecorded(k LaneKey, id ID) {
 	for r, p := range s.pages {
 		if s.lanes.at(s.urls.at(r).lane).key == k {
@@ -263,13 +257,13 @@ func (s *Scheduler) noteRecorded(k LaneKey, id ID) {
 	}
 }
 
-// sweep drops what was kept only because a page was out.
+// sweep drops the items that were kept only because a page was being read.
 func (s *Scheduler) sweep(u *url) {
 	for i := u.stored.head; i != 0; {
 		n := s.items.at(i)
 		next := n.next
 		if s.leftToDisk(u, n.position()) {
-			s.unwait(u, i)
+			s.dequeue(u, i)
 			s.forget(i)
 		}
 		i = next
@@ -277,10 +271,9 @@ func (s *Scheduler) sweep(u *url) {
 	s.trim(u)
 }
 
-// Restore makes a lane known at start that has a queue on disk and nothing in
-// memory: first is the position of the queue's first entry, or any before it.
-// Nothing is read until that moment. Restore belongs before the first
-// NextPage; it panics if it comes to undermine a page that is out.
+// Restore registers a lane that has a queue on disk at startup. first is at or before the queue's
+// first entry, and nothing is read until it is due. Call Restore before the first NextPage: it
+// panics if it would move the cursor of an outstanding page.
 func (s *Scheduler) Restore(k LaneKey, first Position, now Time) {
 	s.now = now
 	r, u := s.urlFor(k, 0)

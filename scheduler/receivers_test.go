@@ -12,34 +12,34 @@ import (
 
 // The bounds that every receiver of the table must keep.
 const (
-	minShareAtRandom = 0.90 // successes of a receiver that fails at random, of what it takes
-	minShareLimited  = 0.84 // successes of a receiver with a real limit, of what it takes
+	minShareAtRandom = 0.90 // of capacity, for a receiver that fails at random
+	minShareLimited  = 0.84 // of capacity, for a receiver with a real limit
 	maxRefused       = 0.02 // attempts that a receiver with a real limit refuses
 	maxRecovery      = 30.0 // seconds until full speed, from the start or the end of the outage
 )
 
 // A receiverCase is one row of the table: a receiver with an endless backlog.
 type receiverCase struct {
-	name    string
-	make    func() receiver
-	takes   float64 // successes per second that the receiver is able to give
-	limited bool    // by a limit of its own, and not by the lane's concurrency
+	name     string
+	make     func() receiver
+	capacity float64 // capacity in successes per second
+	limited  bool    // by a limit of its own, and not by the lane's concurrency
 
-	outage  func() receiver // what the receiver does first, if anything
-	lasting float64         // seconds of it, after outageStart, and up to 20 more
+	outage  func() receiver // behaviour during the outage; may be nil
+	lasting float64         // minimum length of the outage in seconds; up to 20 are added
 }
 
 const (
 	outageStart = 20.0 // seconds that a receiver is well before its outage
 	workTime    = 50 * time.Millisecond
 	concurrency = 16
-	// fullRate is what a lane gets from a receiver that takes all of it.
+	// fullRate is a lane's throughput to an unlimited receiver.
 	fullRate = float64(concurrency) * float64(time.Second) / float64(workTime)
 )
 
-// receiverResult is what one run of a receiver measures.
+// receiverResult holds the measurements of one run.
 type receiverResult struct {
-	successes float64 // of what the receiver takes
+	successes float64 // fraction of the receiver's capacity
 	refused   float64 // of all attempts
 	recovery  float64 // seconds
 }
@@ -47,7 +47,7 @@ type receiverResult struct {
 func receiverCases() []receiverCase {
 	well := func() receiver { return steady(workTime) }
 	unavailable := func() receiver { return refuses(Overloaded, 0) }
-	cases := []receiverCase{{name: "steady", make: well, takes: fullRate}}
+	cases := []receiverCase{{name: "steady", make: well, capacity: fullRate}}
 	for _, down := range []struct {
 		name string
 		r    receiver
@@ -58,14 +58,14 @@ func receiverCases() []receiverCase {
 		{"no response", blackHole},
 		{"connections closed", dead},
 	} {
-		cases = append(cases, receiverCase{name: down.name + " for 1 min", make: well, takes: fullRate, outage: func() receiver { return down.r }, lasting: 60})
+		cases = append(cases, receiverCase{name: down.name + " for 1 min", make: well, capacity: fullRate, outage: func() receiver { return down.r }, lasting: 60})
 	}
 	cases = append(cases,
-		receiverCase{name: "503 for 1 h", make: well, takes: fullRate, outage: unavailable, lasting: 3600},
-		receiverCase{name: "503 for 1 min, then 12.5 % at random", make: atRandom(0.125, Overloaded), takes: takesAtRandom(0.125), outage: unavailable, lasting: 60},
-		receiverCase{name: "20/s for 1 min, then 200/s", make: bucket(200, 0), takes: 200, limited: true, outage: bucket(20, 0), lasting: 60},
-		receiverCase{name: "200/s for 1 min, then 20/s", make: bucket(20, 0), takes: 20, limited: true, outage: bucket(200, 0), lasting: 60},
-		receiverCase{name: "503 for 1 min, then 100/s", make: bucket(100, 0), takes: 100, limited: true, outage: unavailable, lasting: 60},
+		receiverCase{name: "503 for 1 h", make: well, capacity: fullRate, outage: unavailable, lasting: 3600},
+		receiverCase{name: "503 for 1 min, then 12.5 % at random", make: atRandom(0.125, Overloaded), capacity: capacityAtRandom(0.125), outage: unavailable, lasting: 60},
+		receiverCase{name: "20/s for 1 min, then 200/s", make: bucket(200, 0), capacity: 200, limited: true, outage: bucket(20, 0), lasting: 60},
+		receiverCase{name: "200/s for 1 min, then 20/s", make: bucket(20, 0), capacity: 20, limited: true, outage: bucket(200, 0), lasting: 60},
+		receiverCase{name: "503 for 1 min, then 100/s", make: bucket(100, 0), capacity: 100, limited: true, outage: unavailable, lasting: 60},
 	)
 	for _, v := range []struct {
 		name string
@@ -74,7 +74,7 @@ func receiverCases() []receiverCase {
 		for _, part := range []float64{0.01, 0.125, 0.3, 0.5} {
 			cases = append(cases, receiverCase{
 				name: fmt.Sprintf("%s for %v %% at random", v.name, part*100),
-				make: atRandom(part, v.Verdict), takes: takesAtRandom(part),
+				make: atRandom(part, v.Verdict), capacity: capacityAtRandom(part),
 			})
 		}
 	}
@@ -84,24 +84,24 @@ func receiverCases() []receiverCase {
 			if retryAfter > 0 {
 				name += ", Retry-After 1 s"
 			}
-			cases = append(cases, receiverCase{name: name, make: bucket(rate, retryAfter), takes: rate, limited: true})
+			cases = append(cases, receiverCase{name: name, make: bucket(rate, retryAfter), capacity: rate, limited: true})
 		}
 	}
 	return append(cases,
-		receiverCase{name: "fixed window, 100 in 10 s", make: func() receiver { return fixedWindow(100, 10*time.Second) }, takes: 10, limited: true},
-		receiverCase{name: "fixed window, 600 in 1 min", make: func() receiver { return fixedWindow(600, time.Minute) }, takes: 10, limited: true},
-		receiverCase{name: "8 workers, no queue", make: func() receiver { return workers(8, steady(workTime)) }, takes: fullRate / 2, limited: true},
-		receiverCase{name: "8 workers, no queue, varied times", make: func() receiver { return workers(8, varied(workTime)) }, takes: fullRate / 2, limited: true},
-		receiverCase{name: "slower under load", make: func() receiver { return slowing(workTime, 5) }, takes: 50, limited: true},
-		receiverCase{name: "Slack: 1/s, bursts of 5, Retry-After", make: func() receiver { return tokenBucket(1, 5, time.Second) }, takes: 1, limited: true},
+		receiverCase{name: "fixed window, 100 in 10 s", make: func() receiver { return fixedWindow(100, 10*time.Second) }, capacity: 10, limited: true},
+		receiverCase{name: "fixed window, 600 in 1 min", make: func() receiver { return fixedWindow(600, time.Minute) }, capacity: 10, limited: true},
+		receiverCase{name: "8 workers, no queue", make: func() receiver { return workers(8, steady(workTime)) }, capacity: fullRate / 2, limited: true},
+		receiverCase{name: "8 workers, no queue, varied times", make: func() receiver { return workers(8, varied(workTime)) }, capacity: fullRate / 2, limited: true},
+		receiverCase{name: "slower under load", make: func() receiver { return slowing(workTime, 5) }, capacity: 50, limited: true},
+		receiverCase{name: "Slack: 1/s, bursts of 5, Retry-After", make: func() receiver { return tokenBucket(1, 5, time.Second) }, capacity: 1, limited: true},
 	)
 }
 
-// TestReceivers measures what receivers of many kinds get, and how much they have to
-// refuse. With -v it prints the table, in Markdown.
+// TestReceivers measures throughput and refusals for many kinds of receiver. With -v it prints a
+// Markdown table.
 //
-// Chance decides much of a run: of 2,100 runs two missed a bound. So one run of a row
-// may, and the table shows the median.
+// Runs are random, and two of 2,100 missed a bound. So one run per row may miss, and the table
+// shows the median.
 func TestReceivers(t *testing.T) {
 	const columns = "| %-38s | %9s | %7s | %10s |\n"
 	var table strings.Builder
@@ -145,7 +145,7 @@ func (c *receiverCase) missed(got receiverResult) string {
 	}
 	switch {
 	case got.successes < minShare:
-		return fmt.Sprintf("%.1f %% of what it takes, want %.0f %%", got.successes*100, minShare*100)
+		return fmt.Sprintf("%.1f %% of its capacity, want %.0f %%", got.successes*100, minShare*100)
 	case c.limited && got.refused > maxRefused:
 		return fmt.Sprintf("%.1f %% refused, want %.0f %% at most", got.refused*100, maxRefused*100)
 	case got.recovery > maxRecovery:
@@ -170,10 +170,9 @@ func (c *receiverCase) run(t *testing.T, seed uint64) receiverResult {
 	}
 	w.run(float64(begin) / 1e6)
 
-	// Full speed is reached when a second, or the time of ten successes, has had
-	// 84 % of what the receiver takes.
+	// Full speed means 84 % of capacity over a second, or over the time of ten successes.
 	got := receiverResult{recovery: 1e9}
-	span := max(1, 10/c.takes)
+	span := max(1, 10/c.capacity)
 	var ends []int64 // of successes within the last span
 	w.onEnd = func(_ *simLane, _ *simDelivery, e Ended) {
 		if e.Verdict != Healthy {
@@ -183,15 +182,15 @@ func (c *receiverCase) run(t *testing.T, seed uint64) receiverResult {
 		for ends[0] < w.at-seconds(span) {
 			ends = ends[1:]
 		}
-		if float64(len(ends)) >= minShareLimited*c.takes*span {
+		if float64(len(ends)) >= minShareLimited*c.capacity*span {
 			got.recovery = min(got.recovery, float64(w.at-begin)/1e6)
 		}
 	}
 	w.run(30)
 	healthy, starts, refused := l.healthy, l.starts, l.refused+l.failed
-	length := max(40, 600/c.takes)
+	length := max(40, 600/c.capacity)
 	w.run(length)
-	got.successes = float64(l.healthy-healthy) / length / c.takes
+	got.successes = float64(l.healthy-healthy) / length / c.capacity
 	got.refused = float64(l.refused+l.failed-refused) / float64(max(1, l.starts-starts))
 	return got
 }
@@ -203,20 +202,19 @@ func atRandom(part float64, v Verdict) func() receiver {
 	return func() receiver { return sometimes(part, refuses(v, 0), steady(workTime)) }
 }
 
-// takesAtRandom returns the successes per second where all of the lane's
+// capacityAtRandom returns the successes per second where all of the lane's
 // concurrency is used, and a part of the attempts is refused.
-func takesAtRandom(part float64) float64 {
+func capacityAtRandom(part float64) float64 {
 	perSuccess := workTime.Seconds() + refusalTime.Seconds()*part/(1-part)
 	return concurrency / perSuccess
 }
 
-// bucket is a token bucket that holds what it gets in a tenth of a second, and one
-// token at least.
+// bucket returns a token bucket with a burst of a tenth of a second, and at least one token.
 func bucket(perSecond float64, retryAfter time.Duration) func() receiver {
 	return func() receiver { return tokenBucket(perSecond, max(1, perSecond/10), retryAfter) }
 }
 
-// tokenBucket takes perSecond attempts on average and so many at once.
+// tokenBucket accepts perSecond attempts on average, in bursts of up to size.
 func tokenBucket(perSecond, size float64, retryAfter time.Duration) receiver {
 	tokens, last := size, int64(0)
 	return func(w *sim, _ *simLane) (Verdict, time.Duration, time.Duration) {
@@ -230,8 +228,7 @@ func tokenBucket(perSecond, size float64, retryAfter time.Duration) receiver {
 	}
 }
 
-// fixedWindow takes so many attempts in each period, and asks for a pause until its
-// end when they are used up.
+// fixedWindow accepts size attempts per period, then sends a Retry-After until the period ends.
 func fixedWindow(size int, period time.Duration) receiver {
 	count, current := 0, int64(-1)
 	return func(w *sim, _ *simLane) (Verdict, time.Duration, time.Duration) {
@@ -246,7 +243,7 @@ func fixedWindow(size int, period time.Duration) receiver {
 	}
 }
 
-// workers takes n attempts at once and refuses the others immediately.
+// workers accepts n concurrent attempts and refuses others immediately.
 func workers(n int, each receiver) receiver {
 	busy := 0
 	return func(w *sim, l *simLane) (Verdict, time.Duration, time.Duration) {
@@ -260,7 +257,7 @@ func workers(n int, each receiver) receiver {
 	}
 }
 
-// slowing takes longer the more it has in flight. It gives most with best in flight.
+// slowing gets slower with load. Its throughput peaks at a concurrency of best.
 func slowing(base time.Duration, best float64) receiver {
 	return func(_ *sim, l *simLane) (Verdict, time.Duration, time.Duration) {
 		load := float64(l.flights) / best

@@ -2,11 +2,10 @@ package scheduler
 
 import "fmt"
 
-// A Scheduler says which attempt to start next. The package comment explains
-// it. It is not safe for concurrent use.
+// A Scheduler decides which attempt starts next. It is not safe for concurrent use.
 type Scheduler struct {
 	opts Options
-	now  Time // the time of the latest call that had one
+	now  Time // the most recent now argument
 
 	items    itemHeap
 	urls     slab[urlRef, url]
@@ -20,40 +19,40 @@ type Scheduler struct {
 	byAccount map[uint64]accountRef
 	suspended map[uint64]struct{} // accounts, with lanes or without
 
-	turns      [bands]turns  // URLs that may start something
-	bandTurn   band          // that was served last
-	urlPlaces  places        // in the turns of their lanes
-	lanePlaces [bands]places // in the turns of their accounts
-	due        keyHeap       // URLs with something due and not started, by when the first was
+	turns      [bands]turns  // fair queues of ready URLs
+	bandTurn   band          // the band served last
+	urlPlaces  places        // heap indexes of URLs within their lanes
+	lanePlaces [bands]places // heap indexes of lanes within their accounts
+	due        keyHeap       // URLs with due items, by earliest due time
 	duePlaces  places
-	wheel      *wheel // URLs by the next moment at which something changes by itself
-	laneWheel  *wheel // lanes by the moment at which they may start something again
+	wheel      *wheel // when to refresh each URL
+	laneWheel  *wheel // when to refresh each delayed lane
 
-	limits    map[LaneKey]LaneLimits // that were set
+	limits    map[LaneKey]LaneLimits // configured limits of lanes
 	urlLimits map[LaneKey]LaneLimits // by account and hash of the URL
-	events    []Event                // not taken yet, at most maxEvents
-	flying    itemList               // attempts in flight, by when they started, but for the late ones
+	events    []Event                // queue for NextEvent, at most maxEvents
+	flying    itemList               // attempts in flight in start order, except late ones
 
-	firstIdle, lastIdle urlRef // URLs with nothing in them; the first became so first
+	firstIdle, lastIdle urlRef // list of idle URLs, oldest first
 	idleURLs            int
-	idleLanes           int // with idle URLs only
-	dueLanes            int // with something due
+	idleLanes           int // lanes whose URLs are all idle
+	dueLanes            int // lanes with a due item
 	broken              int // URLs whose breaker is not closed, and unreachable lanes
 
 	storedBelow uint64   // items of log entries before it are on disk
 	young       itemList // waiting items not known to be on disk, in log order
 	stored      int      // waiting items in memory that are on disk
-	hand        urlRef   // the URL that relieve trimmed last
+	hand        urlRef   // the URL that trimNext trimmed last
 	scratch     []itemRef
 
-	pages                   map[urlRef]*page // requests that are out
-	firstWanted, lastWanted urlRef           // requests that are not handed out
+	pages                   map[urlRef]*page // requests being read
+	firstWanted, lastWanted urlRef           // queue for NextPage
 	pagesWanted             int
 
 	busy, flights int
 
-	youngAccounts int // that have young items
-	youngSwift    int // young items of URLs in the swift band
+	youngAccounts int // accounts with unflushed items
+	youngFast     int // unflushed items of URLs in the fast band
 }
 
 // New returns an empty scheduler.
@@ -76,24 +75,23 @@ func New(o Options) *Scheduler {
 		storedBelow: 1, // log index 0: on disk already
 		pages:       make(map[urlRef]*page),
 	}
-	s.turns[bandSwift].most = int32(s.opts.Slots)
-	s.turns[bandUnknown].most = int32(max(1, s.opts.Slots/2))
-	s.turns[bandSlow].most = int32(max(1, s.opts.Slots/4))
+	s.turns[bandFast].maxFlights = int32(s.opts.Slots)
+	s.turns[bandUnknown].maxFlights = int32(max(1, s.opts.Slots/2))
+	s.turns[bandSlow].maxFlights = int32(max(1, s.opts.Slots/4))
 	s.laneOrder.init(&s.lanes)
 	return s
 }
 
-// Add makes an item wait in its lane. logIndex is the log entry that brought
-// it, if that is not certainly on disk until StoredBelow says so; 0 if the
-// item is on disk already, as a retry is. An item that waits or is busy at
-// the same position is left alone; one that waits at another position is
-// replaced. The retry of a delivery is added after Recorded: Add panics if
-// the delivery is busy at another position, because the Recorded still to
-// come would lose the item.
+// Add queues an item in its lane. logIndex is the item's log entry, see StoredBelow, or 0 if the
+// item is already on disk, as retries are. Adding a delivery again at the same position does
+// nothing; at another position it replaces the waiting item.
+//
+// A retry must be added after Recorded. Add panics if the delivery is busy at another position,
+// because the pending Recorded would drop the new item.
 func (s *Scheduler) Add(k LaneKey, it Item, logIndex uint64, now Time) {
 	s.now = now
 	s.settle(settleAtAdd)
-	s.relieve()
+	s.trimNext()
 	if i, ok := s.byID[it.ID]; ok && !s.replaced(i, it) {
 		return
 	}
@@ -103,14 +101,13 @@ func (s *Scheduler) Add(k LaneKey, it Item, logIndex uint64, now Time) {
 	}
 	r, u := s.urlFor(k, it.URL)
 	if !onDisk || !s.leftToDisk(u, it.Position()) {
-		s.wait(u, s.newItem(r, it, logIndex))
+		s.enqueue(u, s.newItem(r, it, logIndex))
 		s.trim(u)
 	}
 	s.refresh(r, u)
 }
 
-// replaced drops a delivery in memory that waits at another position than it. It returns
-// false if the delivery has that very position.
+// replaced drops item i unless it has the same position as it, and reports whether it did.
 func (s *Scheduler) replaced(i itemRef, it Item) bool {
 	n := s.items.at(i)
 	if n.position() == it.Position() {
@@ -133,17 +130,16 @@ func (s *Scheduler) newItem(r urlRef, it Item, logIndex uint64) itemRef {
 	return i
 }
 
-// StoredBelow says that the items of every log entry before index are on
-// disk. A lower index than before changes nothing. It does a bounded part of
-// what follows from it; Add and Wake do the rest, and NextWake asks for it.
+// StoredBelow reports that the items of all log entries before index are on disk. A lower index
+// than before is ignored. Each call does a bounded amount of work; Add and Wake finish it, and
+// NextWake schedules that.
 func (s *Scheduler) StoredBelow(index uint64) {
 	s.storedBelow = max(s.storedBelow, index)
 	s.settle(settleItems)
 }
 
-// Next takes an item that is due, in fair turns; false if no URL may start
-// one. The item is busy until Recorded or Return; its attempt counts against
-// the limits of its URL and lane and the slots until Done.
+// Next returns the next due item in fair order, or false if none may start. The item is busy until
+// Recorded or Return. It counts against the concurrency limits until Done.
 func (s *Scheduler) Next(now Time) (Dispatch, bool) {
 	s.now = now
 	for {
@@ -162,7 +158,7 @@ func (s *Scheduler) Next(now Time) (Dispatch, bool) {
 	}
 }
 
-// take starts the first item of a class of a URL whose turn it is.
+// take starts the URL's first item of class c.
 func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	for classTurns[int(u.turn)%len(classTurns)] != c {
 		u.turn++
@@ -170,7 +166,7 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	u.turn = (u.turn + 1) % uint8(len(classTurns))
 	i := u.waiting[c]
 	n := s.items.at(i)
-	s.unwait(u, i)
+	s.dequeue(u, i)
 	s.serve(u, l)
 	n.start(s.now, u.cost())
 	s.charge(r, u, l, u.cost())
@@ -190,19 +186,19 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	return Dispatch{Lane: l.key, Item: n.item(u.hash), NewURL: u.endedAt == 0}
 }
 
-// maxProbes is how many probes a second are made of URLs and hosts that fail, all together. Up to
-// 7,500 of them it changes nothing; a hundred thousand would take most of a processor.
+// maxProbes limits the total probes per second of failing URLs and hosts. It has no effect below
+// 7,500 of them. Without it, a hundred thousand would use most of a core.
 const maxProbes = 500
 
-// spaceProbes has the next probe wait longer where there are very many to make.
+// spaceProbes delays c's next probe to keep the total rate below maxProbes.
 func (s *Scheduler) spaceProbes(c *control) {
 	if c.breaker.state != Closed {
 		c.breaker.probeAt = max(c.breaker.probeAt, s.now+min(Time(s.broken*1000/maxProbes), maxOpen))
 	}
 }
 
-// Done says that an attempt has ended, and how: its URL may start another.
-// The delivery stays busy. Done of what is not in flight does nothing.
+// Done reports the result of an attempt and frees its slot. The delivery stays busy until Recorded.
+// Done does nothing if the delivery is not in flight.
 func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 	s.now = now
 	i, ok := s.byID[id]
@@ -217,29 +213,29 @@ func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 		return
 	}
 	begun, expected := n.begun(now)
-	s.land(u, i)
-	s.charge(r, u, l, max(e.Took.Microseconds(), leastCost)-expected)
-	s.judge(u, l, id, begun, e)
+	s.endAttempt(u, i)
+	s.charge(r, u, l, max(e.Took.Microseconds(), minCost)-expected)
+	s.applyVerdict(u, l, id, begun, e)
 	s.refresh(r, u)
 }
 
-// land frees the slot of an item in flight.
-func (s *Scheduler) land(u *url, i itemRef) {
+// endAttempt frees the slot of an item in flight.
+func (s *Scheduler) endAttempt(u *url, i itemRef) {
 	n := s.items.at(i)
 	if !n.late {
 		s.items.unlink(&s.flying, i)
 	} else {
 		s.lanes.at(u.lane).late--
 	}
-	n.land()
+	n.endAttempt()
 	u.flights--
 	s.lanes.at(u.lane).flights--
 	s.flights--
 	s.turns[u.band].flights--
 }
 
-// judge has the URL and its lane learn from the end of an attempt.
-func (s *Scheduler) judge(u *url, l *lane, id ID, begun Time, e Ended) {
+// applyVerdict passes the result of an attempt to the controls of its URL and lane.
+func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
 	ofURL, ofLane := e, Ended{Took: e.Took}
 	switch {
 	case e.Unreachable:
@@ -249,10 +245,10 @@ func (s *Scheduler) judge(u *url, l *lane, id ID, begun Time, e Ended) {
 	case e.Verdict != NoVerdict:
 		ofLane.Verdict = Healthy
 	}
-	was := s.brokenness(l)
-	most := s.maxInFlight(l)
-	u.control.attemptEnded(id, begun, s.now, most, ofURL, &s.opts)
-	l.control.attemptEnded(id, begun, s.now, most, ofLane, &s.opts)
+	was := s.breakerState(l)
+	limit := s.maxInFlight(l)
+	u.control.attemptEnded(id, begun, s.now, limit, ofURL, &s.opts)
+	l.control.attemptEnded(id, begun, s.now, limit, ofLane, &s.opts)
 	if e.Verdict == Throttled {
 		u.throttledAt = s.now
 	}
@@ -260,16 +256,14 @@ func (s *Scheduler) judge(u *url, l *lane, id ID, begun Time, e Ended) {
 	if u.breaker.state == Open || l.breaker.state == Open {
 		s.shrink(u)
 	}
-	if is := s.brokenness(l); is != was {
+	if is := s.breakerState(l); is != was {
 		s.report(l.key, is)
 	}
 }
 
-// Recorded says that the delivery's present entry is over and that no read of
-// the disk begun from now on shows it: the result of its attempt is applied,
-// or it was cancelled. It takes the delivery out of memory whether it is
-// busy, in flight (then it also is Done) or waits. If there is a retry, the
-// caller adds it before it lets go of the lock.
+// Recorded reports that the delivery's queue entry is gone and will not appear in later disk reads,
+// because its result was applied or it was cancelled. The item is dropped in any state, and its
+// slot is freed if it is in flight. The caller must add any retry before releasing its lock.
 func (s *Scheduler) Recorded(k LaneKey, id ID) {
 	if len(s.pages) > 0 {
 		s.noteRecorded(k, id)
@@ -283,15 +277,15 @@ func (s *Scheduler) Recorded(k LaneKey, id ID) {
 	s.refresh(r, s.urls.at(r))
 }
 
-// Cancel says that the delivery's present entry is over, as Recorded does, but
-// leaves one that is busy: its attempt goes on, and its end is Recorded's.
+// Cancel is like Recorded, but ignores a busy delivery. Its attempt continues and is Recorded as
+// usual.
 func (s *Scheduler) Cancel(k LaneKey, id ID) {
 	if !s.Busy(id) {
 		s.Recorded(k, id)
 	}
 }
 
-// Busy reports whether Next has given out a delivery that is not recorded yet.
+// Busy reports whether Next has returned the delivery and it is not yet Recorded.
 func (s *Scheduler) Busy(id ID) bool {
 	i, ok := s.byID[id]
 	return ok && !s.items.at(i).waiting()
@@ -302,7 +296,7 @@ func (s *Scheduler) drop(i itemRef) {
 	n := s.items.at(i)
 	u := s.urls.at(n.url)
 	if n.waiting() {
-		s.unwait(u, i)
+		s.dequeue(u, i)
 	} else {
 		s.unbusy(u, i)
 	}
@@ -312,8 +306,8 @@ func (s *Scheduler) drop(i itemRef) {
 func (s *Scheduler) unbusy(u *url, i itemRef) {
 	n := s.items.at(i)
 	if n.state == itemInFlight {
-		s.land(u, i)
-		s.judge(u, s.lanes.at(u.lane), n.id, s.now, Ended{})
+		s.endAttempt(u, i)
+		s.applyVerdict(u, s.lanes.at(u.lane), n.id, s.now, Ended{})
 	}
 	u.busy--
 	s.busy--
@@ -339,17 +333,17 @@ func (s *Scheduler) Return(k LaneKey, id ID, resume, now Time) {
 	if s.onDisk(n.logIndex) && s.leftToDisk(u, n.position()) {
 		s.forget(i)
 	} else {
-		s.wait(u, i)
+		s.enqueue(u, i)
 		s.trim(u)
 	}
 	s.refresh(r, u)
 }
 
-// wakeAtOnce is how many URLs, and how many lanes, one call of Wake looks at.
-const wakeAtOnce = 4096
+// wakeBatch is the maximum number of URLs, and of lanes, that one Wake refreshes.
+const wakeBatch = 4096
 
-// Wake looks at the URLs and lanes whose moment has come, a bounded number at once;
-// NextWake says whether there are more.
+// Wake refreshes a bounded number of URLs and lanes whose timers have expired. NextWake reports
+// whether more remain.
 func (s *Scheduler) Wake(now Time) {
 	s.now = now
 	s.settle(settleItems)
@@ -362,15 +356,15 @@ func (s *Scheduler) Wake(now Time) {
 	})
 }
 
-// wakeUp calls fn with what a wheel has until now.
+// wakeUp advances w to now and calls fn for up to wakeBatch expired keys.
 func wakeUp(w *wheel, now Time, fn func(key uint32)) {
 	if w.wentBack(now) {
-		// Moments that were reckoned from the time before mean nothing now: all are looked
-		// at again, or they would be held for as long again.
+		// Timers computed from the old clock would fire late by the size of the step. Expire them
+		// all, so that they are recomputed.
 		w.expireAll()
 	}
 	w.advance(now)
-	for range wakeAtOnce {
+	for range wakeBatch {
 		key, ok := w.takeExpired()
 		if !ok {
 			return
@@ -379,9 +373,8 @@ func wakeUp(w *wheel, now Time, fn func(key uint32)) {
 	}
 }
 
-// NextWake returns when Wake is to be called next; false if time alone will
-// change nothing. Any call may bring the moment forward. A moment that is not
-// in the future means at once: Wake left something over.
+// NextWake returns when to call Wake next, or false if no timer is pending. Any other call may make
+// that time earlier. A time at or before now means that work remains.
 func (s *Scheduler) NextWake() (Time, bool) {
 	if s.unsettled() {
 		return s.now, true
@@ -396,9 +389,8 @@ func (s *Scheduler) NextWake() (Time, bool) {
 	return at, ok
 }
 
-// markLate finds the attempts that have taken long and counts their URLs
-// among the slow ones: a URL that never answers is not to be waited
-// for until its attempts time out.
+// markLate marks the URLs of attempts older than slowAfter as slow. An unresponsive URL is thus
+// isolated before its attempts time out.
 func (s *Scheduler) markLate() {
 	for {
 		at, ok := s.nextLate()
@@ -431,11 +423,11 @@ func (s *Scheduler) Stats() Stats {
 		Accounts:    len(s.byAccount),
 		Lanes:       len(s.byKey) - s.idleLanes,
 		IdleLanes:   s.idleLanes,
-		ReadyLanes:  s.takeable(),
+		ReadyLanes:  s.startableURLs(),
 		DueLanes:    s.dueLanes,
 		Items:       s.stored + int(s.young.count),
 		YoungItems:  int(s.young.count),
-		YoungSwift:  s.youngSwift,
+		YoungSwift:  s.youngFast,
 		Busy:        s.busy,
 		InFlight:    s.flights,
 		PagesWanted: s.pagesWanted,
@@ -446,8 +438,8 @@ func (s *Scheduler) Stats() Stats {
 // Unrecorded is how many attempts have ended and are not recorded.
 func (s *Scheduler) Unrecorded() int { return s.busy - s.flights }
 
-// OldestDue returns the earliest due time of what is due and not started, as
-// of the latest Wake: now minus it is how late the scheduler's caller is.
+// OldestDue returns the earliest due time of the overdue items, as of the latest Wake. Its distance
+// from now is the dispatch lag.
 func (s *Scheduler) OldestDue(now Time) (Time, bool) {
 	e, ok := s.due.first()
 	return Time(e.key), ok && Time(e.key) <= now

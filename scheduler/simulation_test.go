@@ -9,9 +9,8 @@ import (
 	"time"
 )
 
-// A sim is a world of accounts, receivers, a disk and workers around a
-// scheduler, in simulated time: a loop over events that knows no other clock.
-// At every start it checks what must hold whatever happens, see started.
+// A sim is a discrete-event simulation of the accounts, receivers, disk and workers around a
+// scheduler. It checks invariants at every start, see started.
 type sim struct {
 	testing.TB
 	seed uint64
@@ -19,28 +18,28 @@ type sim struct {
 	s    *Scheduler
 	opts Options
 
-	at         int64 // what time it really is, in microseconds since the start
-	skew       Time  // by how much the scheduler's clock is wrong
-	frozen     Time  // the scheduler's clock stands still there; 0: it runs
-	clockWrong bool  // it has been wrong: what is to happen when is not known from outside
+	at         int64 // true time in microseconds since the start
+	skew       Time  // error of the scheduler's clock
+	frozen     Time  // time at which the scheduler's clock is stopped; 0: running
+	clockWrong bool  // the clock was changed, so timing cannot be checked
 	events     []simEvent
-	order      int // of events at the same time
+	order      int // tie-breaker for simultaneous events
 	wakeAt     int64
 
-	lanes   map[LaneKey]*simLane
-	sorted  []*simLane
-	live    map[ID]*simDelivery
-	nextID  uint64
-	life    int // how often the scheduler was started: what belongs to an earlier one is over
-	reading int // pages on their way
-	pages   int // read
-	flights int
+	lanes       map[LaneKey]*simLane
+	sorted      []*simLane
+	live        map[ID]*simDelivery
+	nextID      uint64
+	incarnation int // incremented at each restart, which invalidates earlier events
+	reading     int // pages on their way
+	pages       int // read
+	flights     int
 
-	attempts  int   // a delivery ends after so many; 0: never
-	roomTime  int64 // for how long, in microseconds, there was a free slot
-	suspended map[uint64]bool
-	onStart   func(*simLane, *simDelivery)
-	onEnd     func(*simLane, *simDelivery, Ended)
+	attempts     int   // maximum per delivery; 0: unlimited
+	freeSlotTime int64 // for how long, in microseconds, there was a free slot
+	suspended    map[uint64]bool
+	onStart      func(*simLane, *simDelivery)
+	onEnd        func(*simLane, *simDelivery, Ended)
 }
 
 type simEvent struct {
@@ -58,31 +57,31 @@ type simLane struct {
 	flights  int
 
 	starts, healthy, refused, failed int
-	worker                           int64   // worker time in microseconds of what has ended
+	worker                           int64   // worker time of finished attempts, in microseconds
 	waits                            []int64 // of started first attempts, in microseconds, from when they were due
 
-	// What is known from outside of what may be started.
+	// State for checking starts independently of the scheduler.
 	holdUntil int64 // real time; of the latest Retry-After
 	opened    int64 // when the breaker opened
 	isOpen    bool
 	probedAt  int64 // when an attempt was made while it was open
 	rateSince int64
 	rateCount float64
-	rateLeast float64 // least of what count/rate - time has been
-	rateSlack float64 // starts that changes of limits, clock and life allow
+	rateMin   float64 // minimum of count/rate - time
+	rateSlack float64 // extra starts allowed by limit changes, clock steps and restarts
 }
 
 type simDelivery struct {
-	id    ID
-	lane  *simLane
-	item  Item
-	busy  bool
-	added int64 // real time: the later of when it was added and due
-	room  int64 // roomTime then
-	began int64
+	id                ID
+	lane              *simLane
+	item              Item
+	busy              bool
+	added             int64 // real time: the later of when it was added and due
+	freeSlotTimeAtAdd int64 // freeSlotTime at that moment
+	began             int64
 }
 
-// A receiver says how an attempt that arrives ends.
+// A receiver decides the result of an attempt.
 type receiver func(w *sim, l *simLane) (v Verdict, took time.Duration, retryAfter time.Duration)
 
 func newSim(t testing.TB, seed uint64, o Options) *sim {
@@ -99,7 +98,7 @@ func (w *sim) fail(format string, args ...any) {
 	w.Fatalf("HAREPOST_SEED=%d, at %.3f s: %s", w.seed, float64(w.at)/1e6, fmt.Sprintf(format, args...))
 }
 
-// clock is what the scheduler is told that time it is.
+// clock returns the time as the scheduler sees it.
 func (w *sim) clock() Time {
 	if w.frozen != 0 {
 		return w.frozen
@@ -109,7 +108,7 @@ func (w *sim) clock() Time {
 
 func seconds(s float64) int64 { return int64(s * 1e6) }
 
-// in has something happen after a while, in microseconds.
+// in schedules do after wait microseconds.
 func (w *sim) in(wait int64, do func()) {
 	w.order++
 	w.events = append(w.events, simEvent{w.at + max(wait, 0), w.order, do})
@@ -139,12 +138,12 @@ func (w *sim) pop() simEvent {
 	}
 }
 
-// every repeats something at intervals of its own.
+// every schedules do repeatedly.
 func (w *sim) every(interval func() int64, do func()) {
 	w.in(interval(), func() { do(); w.every(interval, do) })
 }
 
-// run plays the world for so many seconds.
+// run advances the simulation by s seconds.
 func (w *sim) run(s float64) {
 	end := w.at + seconds(s)
 	w.runUntil(func() bool { return w.at >= end || len(w.events) == 0 || w.events[0].at > end })
@@ -163,13 +162,12 @@ func (w *sim) runUntil(over func() bool) {
 
 func (w *sim) pass(to int64) {
 	if w.flights < w.opts.Slots {
-		w.roomTime += max(to-w.at, 0)
+		w.freeSlotTime += max(to-w.at, 0)
 	}
 	w.at = max(w.at, to)
 }
 
-// pump does what there is to do now: the timekeeper's, the readers' and the
-// workers' part.
+// pump does the pending work of the engine's timer, page readers and workers.
 func (w *sim) pump() {
 	for n := 0; ; n++ {
 		at, ok := w.s.NextWake()
@@ -197,7 +195,7 @@ func (w *sim) pump() {
 		w.started(d)
 	}
 	w.listen()
-	if at, ok := w.s.NextWake(); ok { // the timekeeper sleeps for a second at most
+	if at, ok := w.s.NextWake(); ok { // the engine's timer sleeps for at most a second
 		wait := min(int64(at-w.clock())*1000, 1e6)
 		if w.at+wait < w.wakeAt || w.wakeAt <= w.at {
 			w.wakeAt = w.at + max(wait, 1)
@@ -206,7 +204,7 @@ func (w *sim) pump() {
 	}
 }
 
-// listen follows what the scheduler tells of breakers.
+// listen consumes the scheduler's breaker events.
 func (w *sim) listen() {
 	for e, ok := w.s.NextEvent(); ok; e, ok = w.s.NextEvent() {
 		l := w.lanes[e.Lane]
@@ -238,7 +236,7 @@ func (w *sim) send(l *simLane, c Class, wait Time) *simDelivery {
 func (w *sim) add(d *simDelivery, it Item) {
 	d.item = it
 	d.added = w.at + int64(max(it.Due-w.clock(), 0))*1000
-	d.room = w.roomTime
+	d.freeSlotTimeAtAdd = w.freeSlotTime
 	l := d.lane
 	for len(l.disk) > 0 && w.stale(l.disk[0]) {
 		l.disk = l.disk[1:]
@@ -255,11 +253,11 @@ func (w *sim) stale(it Item) bool {
 }
 
 func (w *sim) readPage(p PageRequest) {
-	life, l := w.life, w.lanes[p.Lane]
+	incarnation, l := w.incarnation, w.lanes[p.Lane]
 	w.reading++
 	w.pages++
 	w.in(500+w.rnd.Int64N(3000), func() {
-		if life != w.life {
+		if incarnation != w.incarnation {
 			return
 		}
 		w.reading--
@@ -299,9 +297,9 @@ func (w *sim) started(got Dispatch) {
 		w.onStart(l, d)
 	}
 	v, took, retryAfter := l.receiver(w, l)
-	life := w.life
+	incarnation := w.incarnation
 	w.in(took.Microseconds(), func() {
-		if life == w.life {
+		if incarnation == w.incarnation {
 			w.ended(d, Ended{Verdict: v, Took: took, RetryAfter: retryAfter, Unreachable: v == Faulty && took == refusedAfter})
 		}
 	})
@@ -327,9 +325,9 @@ func (w *sim) ended(d *simDelivery, e Ended) {
 	if w.onEnd != nil {
 		w.onEnd(l, d, e)
 	}
-	life := w.life
+	incarnation := w.incarnation
 	w.in(w.rnd.Int64N(5000), func() {
-		if life == w.life {
+		if incarnation == w.incarnation {
 			w.record(d, e)
 		}
 	})
@@ -352,7 +350,7 @@ func (w *sim) record(d *simDelivery, e Ended) {
 	w.add(d, Item{ID: d.id, Due: w.clock() + Time(wait/time.Millisecond), Attempt: d.item.Attempt + 1, Class: Retry, URL: d.item.URL})
 }
 
-// mayStart is what holds whatever happens.
+// mayStart checks the invariants of a start.
 func (w *sim) mayStart(l *simLane, d *simDelivery) {
 	w.Helper()
 	sl := w.s.urls.at(w.s.byURL[urlKey{l.key, 0}])
@@ -368,8 +366,8 @@ func (w *sim) mayStart(l *simLane, d *simDelivery) {
 		w.fail("%v: started %d ms early", l.key, d.item.Due-w.clock())
 	case w.flights >= w.opts.Slots:
 		w.fail("more than %d in flight", w.opts.Slots)
-	case t.flights > t.most+1:
-		w.fail("band %d has %d of %d slots", sl.band, t.flights, t.most)
+	case t.flights > t.maxFlights+1:
+		w.fail("band %d has %d of %d slots", sl.band, t.flights, t.maxFlights)
 	case l.flights >= parallel:
 		w.fail("%v: %d in flight, %d may be", l.key, l.flights+1, parallel)
 	case l.limits.Paused:
@@ -391,20 +389,19 @@ func (w *sim) mayStart(l *simLane, d *simDelivery) {
 	w.keepsRate(l)
 }
 
-// keepsRate checks that in no stretch of time more was started than the set
-// rate and its burst allow. With n starts in a stretch of d seconds:
-// n <= 1 + rate*(d + paceBurst), which is to say that n/rate - d is at most
-// 1/rate + paceBurst above the least that it has been.
+// keepsRate checks that no interval exceeds the configured rate plus its burst. For n starts in d
+// seconds, n <= 1 + rate*(d + paceBurst). Equivalently, n/rate - d is at most 1/rate + paceBurst
+// above its minimum so far.
 func (w *sim) keepsRate(l *simLane) {
 	w.Helper()
 	if l.limits.Rate == 0 {
 		return
 	}
 	passed := float64(w.at-l.rateSince) / 1e6
-	l.rateLeast = min(l.rateLeast, l.rateCount/l.limits.Rate-passed)
+	l.rateMin = min(l.rateMin, l.rateCount/l.limits.Rate-passed)
 	l.rateCount++
-	excess := l.rateCount/l.limits.Rate - passed - l.rateLeast
-	// The clock has milliseconds: one may seem to have passed that has just begun.
+	excess := l.rateCount/l.limits.Rate - passed - l.rateMin
+	// Allow for the clock's millisecond resolution.
 	if excess > (1+l.rateSlack)/l.limits.Rate+paceBurst/1e6+0.0011 {
 		w.fail("%v: %.1f starts more than %v/s allow", l.key, excess*l.limits.Rate, l.limits.Rate)
 	}
@@ -412,11 +409,11 @@ func (w *sim) keepsRate(l *simLane) {
 
 func (w *sim) limit(l *simLane, limits LaneLimits) {
 	l.limits = limits
-	l.rateSince, l.rateCount, l.rateLeast, l.rateSlack = w.at, 0, 0, 0
+	l.rateSince, l.rateCount, l.rateMin, l.rateSlack = w.at, 0, 0, 0
 	w.s.SetLimits(l.key, limits, w.clock())
 }
 
-// clockChanges allows every lane that is paced one start and a burst at once.
+// clockChanges allows every paced lane one extra start and burst.
 func (w *sim) clockChanges() {
 	w.clockWrong = true
 	for _, l := range w.sorted {
@@ -430,10 +427,9 @@ func (w *sim) jump(by Time) {
 	w.clockChanges()
 }
 
-// restart starts the scheduler anew, as after a crash: what was in flight is
-// made again.
+// restart replaces the scheduler, as after a crash. Attempts in flight are repeated.
 func (w *sim) restart() {
-	w.life++
+	w.incarnation++
 	w.reading, w.flights, w.wakeAt = 0, 0, 1<<62
 	w.s = New(w.opts)
 	w.s.Wake(w.clock())
@@ -450,7 +446,7 @@ func (w *sim) restart() {
 		}
 	}
 	for _, d := range w.live {
-		d.busy, d.added, d.room = false, w.at, w.roomTime
+		d.busy, d.added, d.freeSlotTimeAtAdd = false, w.at, w.freeSlotTime
 		d.lane.waiting++
 	}
 	for _, l := range w.sorted {
@@ -461,7 +457,7 @@ func (w *sim) restart() {
 	}
 }
 
-// arrivals sends to a lane at a rate per second, evenly or as they come.
+// arrivals sends to a lane at the given rate per second, at even or random intervals.
 func (w *sim) arrivals(l *simLane, rate float64, even bool, until int64) {
 	var next func()
 	next = func() {
@@ -478,7 +474,7 @@ func (w *sim) arrivals(l *simLane, rate float64, even bool, until int64) {
 	w.in(int64(w.rnd.Float64()*1e6/rate), next)
 }
 
-// quantile of times in microseconds.
+// quantileOf returns a quantile of times given in microseconds.
 func quantileOf(times []int64, part float64) time.Duration {
 	if len(times) == 0 {
 		return 0
@@ -490,19 +486,19 @@ func quantileOf(times []int64, part float64) time.Duration {
 
 // Receivers.
 
-// steady answers after the same time, always well.
+// steady always succeeds with a fixed latency.
 func steady(took time.Duration) receiver {
 	return func(*sim, *simLane) (Verdict, time.Duration, time.Duration) { return Healthy, took, 0 }
 }
 
-// varied answers well after times that are distributed exponentially.
+// varied always succeeds with exponentially distributed latency.
 func varied(mean time.Duration) receiver {
 	return func(w *sim, _ *simLane) (Verdict, time.Duration, time.Duration) {
 		return Healthy, time.Duration(w.rnd.ExpFloat64() * float64(mean)), 0
 	}
 }
 
-// blackHole never answers.
+// blackHole never responds.
 func blackHole(*sim, *simLane) (Verdict, time.Duration, time.Duration) {
 	return Overloaded, 30 * time.Second, 0
 }
@@ -521,8 +517,7 @@ func unreachable(*sim, *simLane) (Verdict, time.Duration, time.Duration) {
 // exactly this long is reported as Unreachable.
 const refusedAfter = 1234 * time.Microsecond
 
-// limited takes so many per second, evenly but for a tenth of a second's worth,
-// and refuses what is above it.
+// limited accepts perSecond attempts, with a burst of a tenth of a second, and refuses the excess.
 func limited(perSecond float64, took time.Duration, refusal Verdict, retryAfter time.Duration) receiver {
 	var next int64
 	interval := int64(1e6 / perSecond)
@@ -535,7 +530,7 @@ func limited(perSecond float64, took time.Duration, refusal Verdict, retryAfter 
 	}
 }
 
-// outage is a receiver that is another one from then until then.
+// outage behaves like instead between from and until.
 func outage(from, until int64, instead, otherwise receiver) receiver {
 	return func(w *sim, l *simLane) (Verdict, time.Duration, time.Duration) {
 		if w.at >= from && w.at < until {
@@ -545,7 +540,7 @@ func outage(from, until int64, instead, otherwise receiver) receiver {
 	}
 }
 
-// sometimes is another receiver for a part of the attempts.
+// sometimes behaves like instead for a random fraction of the attempts.
 func sometimes(part float64, instead, otherwise receiver) receiver {
 	return func(w *sim, l *simLane) (Verdict, time.Duration, time.Duration) {
 		if w.rnd.Float64() < part {
@@ -555,14 +550,14 @@ func sometimes(part float64, instead, otherwise receiver) receiver {
 	}
 }
 
-// refuses answers at once with a refusal.
+// refuses refuses every attempt immediately.
 func refuses(v Verdict, retryAfter time.Duration) receiver {
 	return func(*sim, *simLane) (Verdict, time.Duration, time.Duration) {
 		return v, 2 * time.Millisecond, retryAfter
 	}
 }
 
-// loaded gets slower with what it has in flight, and times out.
+// loaded slows down with concurrency, and eventually times out.
 func loaded(base time.Duration, good int) receiver {
 	return func(w *sim, l *simLane) (Verdict, time.Duration, time.Duration) {
 		took := base * time.Duration(1+l.flights*l.flights/(good*good))

@@ -6,10 +6,9 @@ const (
 	chunkItems = 1 << chunkBits
 )
 
-// A table is an array that grows by whole chunks. Growing copies nothing but
-// the list of chunks, so that no insert pays for a million earlier ones, and a
-// value never moves: pointers into a table stay good. Values without pointers
-// cost the collector nothing.
+// A table is an array that grows in chunks. Growing copies only the list of chunks, so inserts have
+// no latency spikes and pointers to values stay valid. The garbage collector does not scan values
+// without pointers.
 type table[T any] struct {
 	chunks []*[chunkItems]T
 }
@@ -25,19 +24,18 @@ func (t *table[T]) grow(i uint32) {
 	}
 }
 
-// A slab hands out places in a table by index. Index 0 is never handed out:
-// it means none, so that a zeroed value has empty links, and its value stays
-// zero, so that reading through an empty link is harmless. What was freed is
-// handed out again first; memory is kept for the next peak.
+// A slab allocates table entries by index. Index 0 is reserved as nil: a zeroed value has empty
+// links, and following an empty link yields the zero value. Freed entries are reused first, and
+// memory is never released.
 type slab[R ~uint32, T any] struct {
 	values table[T]
 	free   []R
-	last   R // the highest index ever handed out
+	last   R // the highest index ever allocated
 }
 
 func (s *slab[R, T]) at(r R) *T { return s.values.at(uint32(r)) }
 
-// take returns a place; its value is zero.
+// take allocates a zeroed entry.
 func (s *slab[R, T]) take() R {
 	if n := len(s.free); n > 0 {
 		r := s.free[n-1]
@@ -49,7 +47,7 @@ func (s *slab[R, T]) take() R {
 	return s.last
 }
 
-// put frees a place and zeroes its value.
+// put zeroes and frees an entry.
 func (s *slab[R, T]) put(r R) {
 	var zero T
 	*s.at(r) = zero

@@ -6,7 +6,7 @@ import (
 	"unsafe"
 )
 
-// clock is a moment to start stories at.
+// clock is the start time of every scenario.
 const clock Time = 1_700_000_000_000
 
 var home = LaneKey{Account: 1, Destination: 1}
@@ -18,108 +18,107 @@ func num(n int) (id ID) {
 
 func due(n int, at Time) Item { return Item{ID: num(n), Due: at, Attempt: 1} }
 
-// story is a scheduler with words for what happens to it. It walks the
-// scheduler's structures after every word.
-type story struct {
+// scenario wraps a scheduler with test helpers. Each helper checks the invariants afterwards.
+type scenario struct {
 	*testing.T
 	s   *Scheduler
 	now Time
 }
 
-func begin(t *testing.T, o Options) *story {
+func begin(t *testing.T, o Options) *scenario {
 	if o.InitialConcurrency == 0 {
-		o.InitialConcurrency = 1000 // these stories are not about what a lane finds out
+		o.InitialConcurrency = 1000 // these tests do not cover adaptive limits
 	}
-	st := &story{t, New(o), clock}
+	st := &scenario{t, New(o), clock}
 	st.wakesAt(clock)
 	return st
 }
 
-func (st *story) sound() {
+func (st *scenario) checkInvariants() {
 	st.Helper()
 	if err := invariants(st.s); err != nil {
 		st.Fatal(err)
 	}
 }
 
-func (st *story) add(n int, at Time, logIndex uint64) {
+func (st *scenario) add(n int, at Time, logIndex uint64) {
 	st.Helper()
 	st.s.Add(home, due(n, at), logIndex, st.now)
-	st.sound()
+	st.checkInvariants()
 }
 
-func (st *story) starts(want ...int) {
+func (st *scenario) starts(want ...int) {
 	st.Helper()
 	for _, n := range want {
 		d, ok := st.s.Next(st.now)
 		if !ok || d.Item.ID != num(n) {
 			st.Fatalf("started %v (%t), want %d", d, ok, n)
 		}
-		st.sound()
+		st.checkInvariants()
 	}
 }
 
-func (st *story) startsNothing() {
+func (st *scenario) startsNothing() {
 	st.Helper()
 	if d, ok := st.s.Next(st.now); ok {
 		st.Fatalf("started %v", d)
 	}
-	st.sound()
+	st.checkInvariants()
 }
 
-func (st *story) recorded(n int) {
+func (st *scenario) recorded(n int) {
 	st.Helper()
 	st.s.Done(home, num(n), Ended{}, st.now)
 	st.s.Recorded(home, num(n))
-	st.sound()
+	st.checkInvariants()
 }
 
-func (st *story) page() PageRequest {
+func (st *scenario) page() PageRequest {
 	st.Helper()
 	p, ok := st.s.NextPage()
 	if !ok {
 		st.Fatal("no page is wanted")
 	}
-	st.sound()
+	st.checkInvariants()
 	return p
 }
 
-func (st *story) noPage() {
+func (st *scenario) noPage() {
 	st.Helper()
 	if p, ok := st.s.NextPage(); ok {
 		st.Fatalf("page wanted: %+v", p)
 	}
 }
 
-func (st *story) paged(more bool, items ...Item) {
+func (st *scenario) paged(more bool, items ...Item) {
 	st.Helper()
 	st.s.Paged(home, items, more, st.now)
-	st.sound()
+	st.checkInvariants()
 }
 
-func (st *story) wakesAt(now Time) {
+func (st *scenario) wakesAt(now Time) {
 	st.Helper()
 	st.now = now
 	st.s.Wake(now)
-	st.sound()
+	st.checkInvariants()
 }
 
-func (st *story) over() {
+func (st *scenario) over() {
 	st.Helper()
 	if err := emptiness(st.s); err != nil {
 		st.Fatal(err)
 	}
 }
 
-// backlog is a lane that knows of a queue on disk, due since the start.
-func backlog(t *testing.T) *story {
+// backlog returns a scenario with a lane whose queue is on disk and due.
+func backlog(t *testing.T) *scenario {
 	st := begin(t, Options{LaneConcurrency: 100, HeadItems: 16, PageItems: 4})
 	st.s.Restore(home, Position{Due: clock, ID: num(100)}, st.now)
-	st.sound()
+	st.checkInvariants()
 	return st
 }
 
-func TestAnItemIsStartedOnceAndThenGone(t *testing.T) {
+func TestItemIsStartedOnceAndThenGone(t *testing.T) {
 	st := begin(t, Options{})
 	st.add(1, clock+100, 1)
 	st.wakesAt(clock + 99)
@@ -149,7 +148,7 @@ func TestNothingIsReadForALaneUntilItIsDue(t *testing.T) {
 	st.over()
 }
 
-func TestAnItemAddedAfterTheSnapshotIsNotLost(t *testing.T) {
+func TestItemAddedAfterTheSnapshotIsNotLost(t *testing.T) {
 	st := backlog(t)
 	st.page()
 	// The snapshot is read here. This item is on disk too late for it:
@@ -161,7 +160,7 @@ func TestAnItemAddedAfterTheSnapshotIsNotLost(t *testing.T) {
 	st.over()
 }
 
-func TestAnItemAddedAfterTheSnapshotAndBeforeTheEndOfThePageIsNotLost(t *testing.T) {
+func TestItemAddedAfterTheSnapshotAndBeforeTheEndOfThePageIsNotLost(t *testing.T) {
 	st := backlog(t)
 	st.page()
 	st.add(101, clock, 0)
@@ -169,7 +168,7 @@ func TestAnItemAddedAfterTheSnapshotAndBeforeTheEndOfThePageIsNotLost(t *testing
 	st.starts(100, 101, 102)
 }
 
-func TestAnItemOnDiskBeforeTheSnapshotIsFoundInIt(t *testing.T) {
+func TestItemOnDiskBeforeTheSnapshotIsFoundInIt(t *testing.T) {
 	st := backlog(t)
 	st.add(101, clock, 0)
 	if n := st.s.Stats().Items; n != 0 {
@@ -180,33 +179,33 @@ func TestAnItemOnDiskBeforeTheSnapshotIsFoundInIt(t *testing.T) {
 	st.starts(100, 101)
 }
 
-func TestAYoungItemPastTheHeadIsKeptUntilItIsStored(t *testing.T) {
+func TestYoungItemPastTheHeadIsKeptUntilItIsStored(t *testing.T) {
 	st := backlog(t)
 	st.s.Add(home, Item{ID: num(101), Due: clock, Attempt: 2, Class: Retry}, 7, st.now)
-	st.sound()
+	st.checkInvariants()
 	st.startsNothing() // there is an earlier one on disk
 	st.s.StoredBelow(7)
 	if n := st.s.Stats().Items; n != 1 {
-		t.Fatal("let go of before it was on disk")
+		t.Fatal("dropped before it was on disk")
 	}
 	st.s.StoredBelow(8)
 	if n := st.s.Stats().Items; n != 0 {
 		t.Fatal("kept though it is on disk")
 	}
-	st.sound()
+	st.checkInvariants()
 }
 
-func TestAnItemThatIsStoredWhileAPageIsOutIsKept(t *testing.T) {
+func TestItemThatIsStoredWhileAPageIsOutIsKept(t *testing.T) {
 	st := backlog(t)
 	st.add(101, clock, 7)
 	st.page() // the snapshot lacks 101
 	st.s.StoredBelow(8)
-	st.sound()
+	st.checkInvariants()
 	st.paged(false, due(100, clock))
 	st.starts(100, 101)
 }
 
-func TestAYoungItemInThePageIsTakenOnce(t *testing.T) {
+func TestYoungItemInThePageIsTakenOnce(t *testing.T) {
 	st := backlog(t)
 	st.add(101, clock, 7)
 	st.page() // the snapshot has 101, the watermark is late
@@ -215,9 +214,9 @@ func TestAYoungItemInThePageIsTakenOnce(t *testing.T) {
 	st.startsNothing()
 }
 
-// overtaken is a lane in which 200 is busy and, with earlier items come after
-// it, lies past the head.
-func overtaken(t *testing.T, logIndex uint64) *story {
+// overtaken returns a scenario in which item 200 is busy, and earlier items have pushed it past the
+// head.
+func overtaken(t *testing.T, logIndex uint64) *scenario {
 	st := begin(t, Options{LaneConcurrency: 100, HeadItems: 16, PageItems: 4})
 	st.add(200, clock, logIndex)
 	st.starts(200)
@@ -230,8 +229,8 @@ func overtaken(t *testing.T, logIndex uint64) *story {
 	return st
 }
 
-// drainHead starts and records what is in memory of an overtaken lane.
-func (st *story) drainHead() {
+// drainHead starts and records the in-memory items of an overtaken lane.
+func (st *scenario) drainHead() {
 	st.Helper()
 	for n := 1; n <= 8; n++ {
 		st.starts(n)
@@ -247,7 +246,7 @@ func rest() []Item {
 	return items
 }
 
-func TestABusyItemInThePageIsNotStartedTwice(t *testing.T) {
+func TestBusyItemInThePageIsNotStartedTwice(t *testing.T) {
 	st := overtaken(t, 0)
 	st.drainHead()
 	st.page()
@@ -256,7 +255,7 @@ func TestABusyItemInThePageIsNotStartedTwice(t *testing.T) {
 	st.startsNothing()
 }
 
-func TestAnItemRecordedAfterTheSnapshotIsNotStartedAgain(t *testing.T) {
+func TestItemRecordedAfterTheSnapshotIsNotStartedAgain(t *testing.T) {
 	st := overtaken(t, 0)
 	st.drainHead()
 	st.page() // the snapshot has 200
@@ -266,7 +265,7 @@ func TestAnItemRecordedAfterTheSnapshotIsNotStartedAgain(t *testing.T) {
 	st.startsNothing()
 }
 
-func TestARetryAddedAfterTheSnapshotIsStartedOnce(t *testing.T) {
+func TestRetryAddedAfterTheSnapshotIsStartedOnce(t *testing.T) {
 	st := overtaken(t, 0)
 	st.drainHead()
 	st.page() // the snapshot has attempt 1 of 200
@@ -283,7 +282,7 @@ func TestARetryAddedAfterTheSnapshotIsStartedOnce(t *testing.T) {
 	st.startsNothing()
 }
 
-func TestADeliveryCancelledOnDiskIsNotTakenFromAnOldSnapshot(t *testing.T) {
+func TestDeliveryCancelledOnDiskIsNotTakenFromAnOldSnapshot(t *testing.T) {
 	st := backlog(t)
 	st.page() // the snapshot has 100 and 101
 	st.s.Recorded(home, num(101))
@@ -293,31 +292,31 @@ func TestADeliveryCancelledOnDiskIsNotTakenFromAnOldSnapshot(t *testing.T) {
 	st.over()
 }
 
-func TestACancelledItemIsNotStarted(t *testing.T) {
+func TestCancelledItemIsNotStarted(t *testing.T) {
 	st := begin(t, Options{})
 	st.add(1, clock, 0)
 	st.add(2, clock, 5)
 	st.s.Recorded(home, num(1))
-	st.sound()
+	st.checkInvariants()
 	st.starts(2)
 	st.s.Recorded(home, num(2)) // in flight: the slot is free as well
 	st.over()
 }
 
-func TestAReturnedYoungItemPastTheHeadIsKept(t *testing.T) {
+func TestReturnedYoungItemPastTheHeadIsKept(t *testing.T) {
 	st := overtaken(t, 7)
 	st.s.Return(home, num(200), st.now, st.now)
-	st.sound()
+	st.checkInvariants()
 	st.drainHead()
 	st.page() // the snapshot lacks 200: its entry of the log is not applied
 	st.paged(false, rest()...)
 	st.starts(9, 10, 11, 12, 13, 14, 15, 16, 17, 200)
 }
 
-func TestAReturnedItemOnDiskPastTheHeadIsFoundThere(t *testing.T) {
+func TestReturnedItemOnDiskPastTheHeadIsFoundThere(t *testing.T) {
 	st := overtaken(t, 0)
 	st.s.Return(home, num(200), st.now, st.now)
-	st.sound()
+	st.checkInvariants()
 	if busy := st.s.Stats().Busy; busy != 0 {
 		t.Fatalf("%d busy", busy)
 	}
@@ -327,7 +326,7 @@ func TestAReturnedItemOnDiskPastTheHeadIsFoundThere(t *testing.T) {
 	st.starts(9, 10, 11, 12, 13, 14, 15, 16, 17, 200)
 }
 
-func TestAReturnedItemHoldsItsLaneOff(t *testing.T) {
+func TestReturnDelaysLane(t *testing.T) {
 	st := begin(t, Options{})
 	st.add(1, clock, 0)
 	st.add(2, clock, 0)
@@ -344,7 +343,7 @@ func TestAReturnedItemHoldsItsLaneOff(t *testing.T) {
 	st.starts(1, 2)
 }
 
-func TestALaneIsHeldOffThoughItRanEmpty(t *testing.T) {
+func TestLaneDelaySurvivesEmptyQueue(t *testing.T) {
 	st := begin(t, Options{})
 	st.add(1, clock, 0)
 	st.starts(1)
@@ -358,14 +357,14 @@ func TestALaneIsHeldOffThoughItRanEmpty(t *testing.T) {
 	st.over()
 }
 
-func TestALaneHeldOffForTwoReasonsGoesOnAfterEach(t *testing.T) {
+func TestLaneWithTwoDelaysWakesAfterEach(t *testing.T) {
 	st := backlog(t)
 	st.add(1, clock, 0)
 	st.starts(1)
 	st.page()
 	st.s.PageFailed(home, st.now)
 	st.s.Return(home, num(1), clock+50, st.now)
-	st.sound()
+	st.checkInvariants()
 	at, _ := st.s.NextWake()
 	if at > clock+50 {
 		t.Fatalf("wakes %d ms from now, 50 wanted", at-clock)
@@ -377,12 +376,12 @@ func TestALaneHeldOffForTwoReasonsGoesOnAfterEach(t *testing.T) {
 	st.page()
 }
 
-func TestAPageThatFailedIsAskedForAgainAfterAWhile(t *testing.T) {
+func TestFailedPageIsRetriedAfterDelay(t *testing.T) {
 	st := backlog(t)
 	st.page()
 	st.add(101, clock, 0)
 	st.s.PageFailed(home, st.now)
-	st.sound()
+	st.checkInvariants()
 	if n := st.s.Stats().Items; n != 0 {
 		t.Fatal("an item on disk is kept past the head though no page is out")
 	}
@@ -395,7 +394,7 @@ func TestAPageThatFailedIsAskedForAgainAfterAWhile(t *testing.T) {
 	st.starts(100, 101)
 }
 
-func TestAPageWithoutItemsThatPromisesMoreDoesNotSpin(t *testing.T) {
+func TestPageWithoutItemsThatPromisesMoreDoesNotSpin(t *testing.T) {
 	st := backlog(t)
 	st.page()
 	st.paged(true)
@@ -406,15 +405,15 @@ func TestAPageWithoutItemsThatPromisesMoreDoesNotSpin(t *testing.T) {
 	st.over()
 }
 
-func TestWhatAPageHoldsBeforeItsBeginningIsLeftOut(t *testing.T) {
+func TestPageItemsBeforeCursorAreSkipped(t *testing.T) {
 	st := backlog(t)
 	st.page()
-	st.paged(false, due(99, clock), due(100, clock)) // 99 is not part of the answer
+	st.paged(false, due(99, clock), due(100, clock)) // 99 is before the requested range
 	st.starts(100)
 	st.startsNothing()
 }
 
-func TestAPageIsAskedForBeforeTheHeadRunsOut(t *testing.T) {
+func TestPageIsAskedForBeforeTheHeadRunsOut(t *testing.T) {
 	st := backlog(t)
 	st.page()
 	st.paged(true, due(100, clock), due(101, clock), due(102, clock), due(103, clock))
@@ -428,7 +427,7 @@ func TestAPageIsAskedForBeforeTheHeadRunsOut(t *testing.T) {
 	st.startsNothing()
 }
 
-func TestAFloodIsLetGoOfInBoundedSteps(t *testing.T) {
+func TestFloodIsEvictedInBoundedSteps(t *testing.T) {
 	const flood = 20_000
 	st := begin(t, Options{})
 	for n := range flood {
@@ -451,7 +450,7 @@ func TestAFloodIsLetGoOfInBoundedSteps(t *testing.T) {
 		}
 		st.s.Wake(st.now)
 	}
-	st.sound()
+	st.checkInvariants()
 	if got := st.s.Stats().Items; got > 256 || got < 128 {
 		t.Fatalf("%d items in memory, bound 256", got)
 	}
@@ -478,7 +477,7 @@ func TestManyLanesShareTheMemory(t *testing.T) {
 		k := LaneKey{Account: uint64(n % lanes)}
 		st.s.Add(k, due(n, clock+5), 0, st.now)
 	}
-	st.sound()
+	st.checkInvariants()
 	if got := st.s.Stats(); got.Items > 4000 || got.Items < lanes*minHeadItems/2 || got.Lanes != lanes {
 		t.Fatalf("%+v: want at most 4000 items, and every lane to have some", got)
 	}
@@ -493,24 +492,24 @@ func TestManyLanesShareTheMemory(t *testing.T) {
 	}
 }
 
-func TestHeadsFilledInGoodTimesShrinkInBad(t *testing.T) {
+func TestHeadsShrinkUnderMemoryPressure(t *testing.T) {
 	st := begin(t, Options{MemoryItems: 1000})
 	for n := range 500 {
 		st.s.Add(LaneKey{Account: uint64(n % 2)}, due(n, clock+5), 0, st.now)
 	}
 	if got := st.s.Stats().Items; got != 500 {
-		t.Fatalf("%d items in memory, there is room for 500", got)
+		t.Fatalf("%d items in memory, want space for 500", got)
 	}
 	for n := range 58 * minHeadItems {
 		st.s.Add(LaneKey{Account: uint64(2 + n%58)}, due(1000+n, clock+5), 0, st.now)
 	}
-	st.sound()
+	st.checkInvariants()
 	if got := st.s.Stats().Items; got > 1000 {
 		t.Fatalf("%d items in memory, bound 1000", got)
 	}
 }
 
-func TestALaneKeepsToItsLimitUntilAnAttemptEnds(t *testing.T) {
+func TestLaneKeepsToItsLimitUntilAnAttemptEnds(t *testing.T) {
 	st := begin(t, Options{LaneConcurrency: 2})
 	for n := 1; n <= 4; n++ {
 		st.add(n, clock, 0)
@@ -528,7 +527,7 @@ func TestALaneKeepsToItsLimitUntilAnAttemptEnds(t *testing.T) {
 	st.startsNothing()
 }
 
-func TestAClockSetBackStartsNothingEarly(t *testing.T) {
+func TestClockSetBackStartsNothingEarly(t *testing.T) {
 	st := begin(t, Options{})
 	st.add(1, clock, 0)
 	st.add(2, clock+1000, 0)
@@ -544,7 +543,7 @@ func TestAClockSetBackStartsNothingEarly(t *testing.T) {
 	st.starts(1, 2)
 }
 
-func TestADeliveryInAYearIsStartedInAYear(t *testing.T) {
+func TestDeliveryInAYearIsStartedInAYear(t *testing.T) {
 	const year = 365 * 24 * 3600 * 1000
 	st := begin(t, Options{})
 	st.add(1, clock+year, 0)
@@ -598,7 +597,7 @@ func TestAddingTwiceStartsOnce(t *testing.T) {
 	st.over()
 }
 
-func TestAnotherPositionReplacesTheOneThatWaits(t *testing.T) {
+func TestAddAtNewPositionReplacesWaitingItem(t *testing.T) {
 	st := begin(t, Options{})
 	st.add(1, clock+1000, 0)
 	st.add(1, clock, 0)
@@ -607,7 +606,7 @@ func TestAnotherPositionReplacesTheOneThatWaits(t *testing.T) {
 	st.over()
 }
 
-func TestARetryBeforeItsResultIsAMistake(t *testing.T) {
+func TestAddOfRetryBeforeRecordedPanics(t *testing.T) {
 	st := begin(t, Options{})
 	st.add(1, clock, 0)
 	st.starts(1)
@@ -619,7 +618,7 @@ func TestARetryBeforeItsResultIsAMistake(t *testing.T) {
 	st.s.Add(home, Item{ID: num(1), Due: clock, Attempt: 2}, 0, st.now)
 }
 
-func TestCallsThatDoNotFitAreIgnored(t *testing.T) {
+func TestCallsInWrongStateAreIgnored(t *testing.T) {
 	st := begin(t, Options{})
 	st.add(1, clock+1000, 0)
 	before := st.s.Stats()
@@ -634,13 +633,13 @@ func TestCallsThatDoNotFitAreIgnored(t *testing.T) {
 	st.paged(false, due(2, clock))
 	st.s.PageFailed(elsewhere, st.now)
 	st.s.StoredBelow(0)
-	st.sound()
+	st.checkInvariants()
 	if after := st.s.Stats(); after != before {
 		t.Fatalf("%+v, was %+v", after, before)
 	}
 }
 
-func TestPositionsGoUp(t *testing.T) {
+func TestPositionOrderAndSuccessor(t *testing.T) {
 	check := func(p, q Position) {
 		t.Helper()
 		if p.Compare(q) != -1 || q.Compare(p) != 1 || p.Compare(p) != 0 {
@@ -663,11 +662,11 @@ func TestPositionsGoUp(t *testing.T) {
 	}
 }
 
-func TestSizesAreWhatTheCommentsSay(t *testing.T) {
-	check := func(what string, got, most uintptr) {
+func TestStructSizesMatchDocumentation(t *testing.T) {
+	check := func(what string, got, upper uintptr) {
 		t.Helper()
-		if got > most {
-			t.Errorf("%s takes %d bytes, want at most %d", what, got, most)
+		if got > upper {
+			t.Errorf("%s takes %d bytes, want at most %d", what, got, upper)
 		}
 	}
 	check("item", unsafe.Sizeof(item{}), 64)

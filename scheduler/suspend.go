@@ -2,26 +2,23 @@ package scheduler
 
 import "maps"
 
-// Suspend starts nothing of the account until Resume, also of what is
-// added meanwhile. What is in flight continues. It walks over all URLs, as do
-// Resume and Forget: some nanoseconds for each.
+// Suspend stops starting the account's items, including those added later, until Resume. Attempts
+// in flight continue. Like Resume and Forget, it scans all URLs, at a few nanoseconds each.
 func (s *Scheduler) Suspend(account uint64) {
 	s.suspended[account] = struct{}{}
 	s.setSuspended(account, true)
 }
 
-// Resume lets the account's attempts continue. Its lanes begin slowly: what has
-// become due meanwhile is not to hit its destinations all at once.
+// Resume ends a suspension. The account's lanes begin a slow start, so that the backlog does not
+// flood their destinations.
 func (s *Scheduler) Resume(account uint64, now Time) {
 	s.now = now
 	delete(s.suspended, account)
 	s.setSuspended(account, false)
 }
 
-// Forget drops all that waits of an account whose queues are deleted from
-// the disk for good, and what was set for its lanes. What is busy is Recorded
-// as usual. A URL with a page on its way or wanted keeps its place on disk, and
-// learns from the page.
+// Forget drops the waiting items and limits of an account whose disk queues were deleted. Busy
+// items are Recorded as usual. A URL with a pending page keeps its cursor until the page arrives.
 func (s *Scheduler) Forget(account uint64, now Time) {
 	s.now = now
 	maps.DeleteFunc(s.limits, func(k LaneKey, _ LaneLimits) bool { return k.Account == account })

@@ -2,27 +2,27 @@ package scheduler
 
 import "testing"
 
-func TestASuspendedAccountStartsNothingUntilItIsResumed(t *testing.T) {
+func TestSuspendedAccountStartsNothingUntilItIsResumed(t *testing.T) {
 	st := begin(t, Options{})
 	st.add(1, clock, 0)
 	st.add(2, clock+5, 7)
 	st.starts(1)
 	st.s.Suspend(home.Account)
-	st.sound()
-	st.recorded(1) // what was in flight ends as usual
+	st.checkInvariants()
+	st.recorded(1) // the running attempt ends as usual
 	st.add(3, clock, 8)
 	st.add(1, clock+1000, 0) // and its retry waits too
 	st.wakesAt(clock + 60_000)
 	st.startsNothing()
 	if at, ok := st.s.NextWake(); ok {
-		t.Errorf("something is to happen at %d", at)
+		t.Errorf("unexpected timer at %d", at)
 	}
 	if due, ok := st.s.OldestDue(st.now); ok {
-		t.Errorf("an attempt that is held back counts as late: since %d", due)
+		t.Errorf("a suspended attempt counts as late: since %d", due)
 	}
 	st.s.Resume(home.Account, st.now)
-	st.sound()
-	st.starts(3, 2) // not all at once: the lane begins slowly
+	st.checkInvariants()
+	st.starts(3, 2) // not all of them, because of the slow start
 	st.startsNothing()
 	st.wakesAt(st.now + 100)
 	st.starts(1)
@@ -32,8 +32,8 @@ func TestASuspendedAccountStartsNothingUntilItIsResumed(t *testing.T) {
 	st.over()
 }
 
-// An account that is suspended before it has anything, as at a start.
-func TestASuspendedAccountIsRememberedWithoutLanes(t *testing.T) {
+// At startup, an account is suspended before it has lanes.
+func TestSuspendedAccountIsRememberedWithoutLanes(t *testing.T) {
 	st := begin(t, Options{})
 	st.s.Suspend(home.Account)
 	st.add(1, clock, 0)
@@ -53,7 +53,7 @@ func TestASuspendedAccountIsRememberedWithoutLanes(t *testing.T) {
 
 // A queue on disk is not read while the account is suspended, and a page that
 // was on its way is kept.
-func TestASuspendedAccountsQueueIsNotRead(t *testing.T) {
+func TestSuspendedAccountsQueueIsNotRead(t *testing.T) {
 	st := backlog(t)
 	st.page()
 	st.s.Suspend(home.Account)
@@ -72,17 +72,17 @@ func TestASuspendedAccountsQueueIsNotRead(t *testing.T) {
 	st.over()
 }
 
-// An account whose queues are gone leaves nothing behind but what is under way.
-func TestAForgottenAccountLeavesNothing(t *testing.T) {
+// Forget drops everything except attempts in flight.
+func TestForgottenAccountLeavesNothing(t *testing.T) {
 	st := backlog(t)
 	st.page()
 	st.paged(true, due(100, clock), due(101, clock+1000))
 	st.starts(100)
 	st.add(1, clock+60_000, 5)
 	st.s.Suspend(home.Account)
-	st.sound()
+	st.checkInvariants()
 	st.s.Forget(home.Account, st.now)
-	st.sound()
+	st.checkInvariants()
 	if got := st.s.Stats(); got.Items != 0 || got.Busy != 1 {
 		t.Errorf("it has %+v", got)
 	}
@@ -90,20 +90,20 @@ func TestAForgottenAccountLeavesNothing(t *testing.T) {
 	st.over()
 }
 
-// A page that is on its way is still answered.
-func TestAForgottenAccountsPageTellsItTheRest(t *testing.T) {
+// An outstanding page can still be completed.
+func TestForgetAllowsOutstandingPageToComplete(t *testing.T) {
 	st := backlog(t)
 	st.page()
 	st.s.Suspend(home.Account)
 	st.s.Forget(home.Account, st.now)
-	st.sound()
+	st.checkInvariants()
 	st.paged(false, due(100, clock))
 	st.starts(100)
 	st.recorded(100)
 	st.over()
 }
 
-func TestAForgottenAccountsLimitsAreForgotten(t *testing.T) {
+func TestForgottenAccountsLimitsAreForgotten(t *testing.T) {
 	st := begin(t, Options{})
 	other := LaneKey{Account: home.Account + 1}
 	st.s.SetLimits(home, LaneLimits{Paused: true}, st.now)

@@ -1,58 +1,55 @@
 package scheduler
 
-// A band keeps URLs apart that hold slots for very different times. Each has
-// turns of its own and a bound on the slots that it may hold, so that however
-// many URLs are slow or dead, the swift ones find space.
+// A band groups URLs by how long they hold a slot. Each band has its own fair queue and slot limit,
+// so fast URLs find a slot however many others are slow or dead.
 type band uint8
 
 const (
-	bandSwift   band = iota // attempts end soon; may hold every slot
-	bandUnknown             // none has ended yet; half of the slots
-	bandSlow                // they take long, or fail; a quarter of the slots
+	bandFast    band = iota // fast attempts; may use every slot
+	bandUnknown             // no finished attempt yet; half of the slots
+	bandSlow                // slow or failing attempts; a quarter of the slots
 	bands
 )
 
-// mostLag bounds, in virtual microseconds, how far a URL, a lane or an account may be
-// ahead of the others' turns, and so how long one that was slow pays for it.
-const mostLag = 60_000_000
+// maxLag bounds how far a tag may run ahead of virtual time, in microseconds. This limits how long
+// a URL, lane or account is penalized for slow attempts.
+const maxLag = 60_000_000
 
-// turns are the turns of one band, by start-time fair queueing (Goyal, Vin and
-// Cheng, "Start-time Fair Queuing", 1996), over accounts, then over the lanes of each,
-// then over the URLs of each of these. Every account has a start tag in virtual time; the
-// smallest is next, and its tag then moves on by what the attempt costs in worker time.
-// Virtual time is the tag that was served last; an account that comes back after a while
-// begins there, and not with what it did not use. So among any two that always wait,
-// worker time differs by what one attempt of each costs.
+// turns is the fair queue of one band. It applies start-time fair queueing (Goyal, Vin and Cheng,
+// 1996) to accounts, then their lanes, then their URLs. The account with the smallest start tag is
+// next, and its tag advances by the attempt's worker time. Virtual time is the tag served last. An
+// account that was idle resumes there, so it cannot save up credit. Two backlogged accounts thus
+// get equal worker time, to within one attempt each.
 //
-// What an attempt will cost is not known when it starts: the URL's usual
-// latency is charged, and the difference when it ends.
+// An attempt's cost is unknown when it starts, so it is charged the URL's average latency then, and
+// the difference when it ends.
 type turns struct {
-	accounts keyHeap // with a ready URL in a lane that is open, by share.tag
-	places   places
-	now      int64 // virtual
-	ready    int   // URLs
-	flights  int32
-	most     int32 // flights
+	accounts   keyHeap // with a ready URL in a lane that is open, by share.tag
+	places     places
+	now        int64 // virtual time
+	ready      int   // number of ready URLs
+	flights    int32
+	maxFlights int32
 }
 
-// hasSlot reports whether a URL of the band may start something. What is slow was
-// unknown or swift when it was started, so that more may be slow than may be
-// started as such; the last quarter of the slots is for swift ones all the same.
+// hasSlot reports whether a URL of the band may start an attempt. The slow band can exceed its
+// limit, because URLs move there with their attempts in flight. The combined check keeps the last
+// quarter of the slots for fast URLs.
 func (s *Scheduler) hasSlot(b band) bool {
-	if s.turns[b].flights >= s.turns[b].most {
+	if s.turns[b].flights >= s.turns[b].maxFlights {
 		return false
 	}
-	return b == bandSwift || int(s.turns[bandUnknown].flights+s.turns[bandSlow].flights) < max(1, s.opts.Slots*3/4)
+	return b == bandFast || int(s.turns[bandUnknown].flights+s.turns[bandSlow].flights) < max(1, s.opts.Slots*3/4)
 }
 
-// A share is the part of an account or a lane in the turns of one band.
+// A share is the fair-queueing state of an account or lane in one band.
 type share struct {
 	tag   int64   // virtual time at which its next attempt starts
-	now   int64   // virtual, among what is ready
+	now   int64   // virtual time of the entries in ready
 	ready keyHeap // lanes of an account, or URLs of a lane, by their tags
 }
 
-// makeReady gives the URL a turn.
+// makeReady adds the URL to its band's fair queue.
 func (s *Scheduler) makeReady(r urlRef, u *url) {
 	if u.ready {
 		return
@@ -70,7 +67,7 @@ func (s *Scheduler) makeReady(r urlRef, u *url) {
 	}
 }
 
-// unready takes the URL's turn away, its lane's if that has no other, and its account's.
+// unready removes the URL from the fair queue, and its lane and account if they become empty.
 func (s *Scheduler) unready(r urlRef, u *url) {
 	if !u.ready {
 		return
@@ -86,7 +83,7 @@ func (s *Scheduler) unready(r urlRef, u *url) {
 		}
 	}
 	if l.rest != 0 && !s.hasReady(l) {
-		s.readOn(l)
+		s.wantSharedPage(l)
 	}
 }
 
@@ -100,7 +97,7 @@ func (s *Scheduler) hasReady(l *lane) bool {
 	return false
 }
 
-// setOpen gives the ready URLs of a lane their turns, or takes them away.
+// setOpen adds a lane's ready URLs to the fair queues, or removes them.
 func (s *Scheduler) setOpen(r laneRef, l *lane, open bool) {
 	if l.open == open {
 		return
@@ -138,8 +135,8 @@ func (s *Scheduler) leaveTurns(r laneRef, l *lane, b band) {
 	}
 }
 
-// nextTurn returns the URL whose turn is next, of the bands in turn that have
-// one and a free slot.
+// nextTurn returns the next URL to serve. It rotates over the bands that have a ready URL and a
+// free slot.
 func (s *Scheduler) nextTurn() (urlRef, bool) {
 	if s.flights >= s.opts.Slots {
 		return 0, false
@@ -159,7 +156,7 @@ func (s *Scheduler) nextTurn() (urlRef, bool) {
 	return 0, false
 }
 
-// serve moves virtual time on to the turn of a URL that has it now.
+// serve advances virtual time to the tags of the URL being served.
 func (s *Scheduler) serve(u *url, l *lane) {
 	t, sh, ash := &s.turns[u.band], &l.shares[u.band], &s.accounts.at(l.account).shares[u.band]
 	t.now = max(t.now, ash.tag)
@@ -167,14 +164,14 @@ func (s *Scheduler) serve(u *url, l *lane) {
 	sh.now = max(sh.now, u.tag)
 }
 
-// charge moves the next turns of a URL, of its lane and of its account away by a cost in
-// microseconds, or nearer if it is negative.
+// charge adds cost, in microseconds and possibly negative, to the tags of a URL, its lane and its
+// account.
 func (s *Scheduler) charge(r urlRef, u *url, l *lane, cost int64) {
 	b := u.band
 	t, sh, ash := &s.turns[b], &l.shares[b], &s.accounts.at(l.account).shares[b]
-	u.tag = min(u.tag+cost, sh.now+mostLag)
-	sh.tag = min(sh.tag+cost, ash.now+mostLag)
-	ash.tag = min(ash.tag+cost, t.now+mostLag)
+	u.tag = min(u.tag+cost, sh.now+maxLag)
+	sh.tag = min(sh.tag+cost, ash.now+maxLag)
+	ash.tag = min(ash.tag+cost, t.now+maxLag)
 	if u.ready {
 		sh.ready.set(&s.urlPlaces, uint32(r), u.tag)
 	}
@@ -188,34 +185,34 @@ func (s *Scheduler) charge(r urlRef, u *url, l *lane, cost int64) {
 
 // reband moves the URL to the band that it belongs to.
 func (s *Scheduler) reband(r urlRef, u *url) {
-	b := u.belongs(s.lanes.at(u.lane))
+	b := u.targetBand(s.lanes.at(u.lane))
 	if b == u.band {
 		return
 	}
 	s.unready(r, u)
 	s.turns[u.band].flights -= u.flights
 	s.turns[b].flights += u.flights
-	if b == bandSwift {
-		s.youngSwift += int(u.young)
-	} else if u.band == bandSwift {
-		s.youngSwift -= int(u.young)
+	if b == bandFast {
+		s.youngFast += int(u.young)
+	} else if u.band == bandFast {
+		s.youngFast -= int(u.young)
 	}
-	u.band, u.tag = b, 0 // begins at the new band's present
+	u.band, u.tag = b, 0 // restart at the new band's virtual time
 }
 
-// belongs is the band that the URL's attempts have shown it to belong to.
-func (u *url) belongs(l *lane) band {
+// targetBand returns the band that matches the URL's recent attempts.
+func (u *url) targetBand(l *lane) band {
 	switch {
 	case u.control.isSlow() || l.unreachable:
 		return bandSlow
 	case u.latency == 0:
 		return bandUnknown
 	}
-	return bandSwift
+	return bandFast
 }
 
-// takeable is how many URLs Next could take an item from now.
-func (s *Scheduler) takeable() int {
+// startableURLs returns the number of URLs from which Next could take an item.
+func (s *Scheduler) startableURLs() int {
 	if s.flights >= s.opts.Slots {
 		return 0
 	}

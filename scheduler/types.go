@@ -26,24 +26,24 @@ func (a ID) compare(b ID) int {
 // An Item is one attempt to make.
 type Item struct {
 	ID      ID
-	Due     Time   // not to be started before
+	Due     Time   // earliest start
 	Attempt uint32 // number of the attempt to make, from 1
 	Class   Class
 
-	// URL is a hash of the URL that it goes to, by which the scheduler tells apart what
-	// fails. 0: none. Where a lane has too many URLs, Next returns 0.
+	// URL is a hash of the target URL, used to isolate failing URLs, or 0 if unknown. Next returns
+	// 0 for URLs beyond Options.URLs.
 	URL uint64
 }
 
-// A Class says what kind of attempt an item is. Where several wait in a lane,
-// first attempts get four of seven starts, retries two and replays one.
+// A Class is the kind of an attempt. When classes compete, first attempts get four of seven starts,
+// retries two and replays one.
 type Class uint8
 
 // The classes.
 const (
 	Fresh  Class = iota // a first attempt
-	Retry               // after one that failed
-	Replay              // of a delivery that had ended
+	Retry               // an attempt after a failure
+	Replay              // an attempt of a replayed delivery
 	classes
 )
 
@@ -93,7 +93,7 @@ type Dispatch struct {
 	Lane LaneKey
 	Item Item
 
-	// NewURL says that no attempt to the URL has ended since the scheduler has a state for it.
+	// NewURL is true if no attempt to the URL has finished since the scheduler began tracking it.
 	NewURL bool
 }
 
@@ -106,32 +106,32 @@ type PageRequest struct {
 	Limit int
 }
 
-// A Page answers a PageRequest.
+// A Page is the result of a PageRequest.
 type Page struct {
 	Items []Item // in order, each with its URL
 
-	// More says that there may be others. Where URL was given, a page may have fewer items
-	// than were asked for and others follow: most of the lane's queue is then of other URLs.
+	// More is true if further items may follow. A page for one URL may be short and still have More
+	// set, if most of the lane's queue belongs to other URLs.
 	More bool
 
-	// Next is where to read on, if that is further than after the last of Items.
+	// Next is where to continue reading, if that is beyond the last of Items.
 	Next Position
 }
 
-// Stats counts what the scheduler holds.
+// Stats is a snapshot of the scheduler's counts.
 type Stats struct {
 	Accounts    int // accounts with a lane
 	Lanes       int // lanes with anything in memory, on disk or busy
-	IdleLanes   int // lanes with nothing, that are remembered for a while
+	IdleLanes   int // empty lanes whose state is still kept
 	ReadyLanes  int // URLs from which Next may take an item
 	DueLanes    int // lanes with something due and not started, ready or not
-	Items       int // items in memory that wait, young ones included
+	Items       int // waiting items in memory, including YoungItems
 	YoungItems  int // items in memory that are not known to be on disk
-	YoungSwift  int // of those, the ones to URLs whose attempts end soon and well
+	YoungSwift  int // YoungItems of fast, healthy URLs
 	Busy        int // items taken by Next whose result is not recorded
-	InFlight    int // of those, the ones whose attempt has not ended
-	PagesWanted int // page requests not handed out
-	PagesOut    int // page requests handed out and not answered
+	InFlight    int // busy items whose attempt is running
+	PagesWanted int // page requests waiting for NextPage
+	PagesOut    int // page requests being read
 }
 
 // Options are the bounds of a scheduler. Zero fields take their defaults.
@@ -154,35 +154,32 @@ type Options struct {
 	// though they are on disk. Default 4096, at least 8.
 	HeadItems int
 
-	// PageItems is the most that one page request asks for; a page is never
-	// more than half of a head, and is as large as the URL is hot. Default 2048.
+	// PageItems is the maximum page size. Pages grow with a URL's throughput, up to half of its
+	// head. Default 2048.
 	PageItems int
 
-	// MemoryItems bounds the items of all URLs together that are held in
-	// memory though they are on disk. As it fills, heads shrink, but never
-	// below two pages: 8 items, of a hot URL more. An item costs about 130
-	// bytes. Default 262,144.
+	// MemoryItems bounds the total number of stored items cached in memory. As memory fills, heads
+	// shrink to two pages: 8 items, or more for a busy URL. An item costs about 130 bytes. Default
+	// 262,144.
 	MemoryItems int
 
 	// URLs is how many URLs of a lane have their own state; the others share one. An
 	// application that puts an order's number into the path has far more. Default 10,000.
 	URLs int
 
-	// IdleLanes is how many URLs are remembered that have no deliveries.
-	// Default 65,536.
+	// IdleLanes is the maximum number of idle URLs whose state is kept. Default 65,536.
 	IdleLanes int
 }
 
-// minHeadItems is what a URL may always hold: less would make a page too
-// small to be worth its read.
+// minHeadItems is the smallest head. Smaller pages would not be worth a disk read.
 const minHeadItems = 8
 
 func (o Options) withDefaults() Options {
-	set := func(v *int, def, least int) {
+	set := func(v *int, def, lower int) {
 		if *v == 0 {
 			*v = def
 		}
-		*v = max(*v, least)
+		*v = max(*v, lower)
 	}
 	set(&o.Slots, 4096, 1)
 	set(&o.LaneConcurrency, 64, 1)
@@ -190,7 +187,7 @@ func (o Options) withDefaults() Options {
 	set(&o.TripAfter, defaultTrip, math.MinInt)
 	set(&o.HeadItems, 4096, minHeadItems)
 	set(&o.PageItems, 2048, 1)
-	set(&o.URLs, 10_000, 2) // a lane is not to lose its only one
+	set(&o.URLs, 10_000, 2) // eviction must not remove a lane's only URL
 	set(&o.IdleLanes, 1<<16, 1)
 	set(&o.MemoryItems, 1<<18, 2*minHeadItems)
 	return o

@@ -5,59 +5,59 @@ import "time"
 // urlRef is the index of a URL in Scheduler.urls; 0 is none.
 type urlRef uint32
 
-// urlKey names a URL of a lane. Hash 0 is the rest: all URLs of the lane that have no
-// state of their own.
+// urlKey identifies a URL of a lane. Hash 0 is the shared queue of all URLs without their own
+// state.
 type urlKey struct {
 	LaneKey
 	hash uint64
 }
 
-// pageState says where the page request of a URL stands.
+// pageState is the state of a URL's page request.
 type pageState uint8
 
 const (
 	pageNone   pageState = iota
-	pageWanted           // in the list that NextPage takes from
-	pageOut              // handed out, not answered
+	pageWanted           // queued for NextPage
+	pageOut              // being read by the caller
 )
 
-// A url is a lane's deliveries to one URL, or to the rest.
+// A url is a lane's queue for one URL, or its shared queue.
 type url struct {
-	hash       uint64 // 0: the rest
+	hash       uint64 // 0: the shared queue
 	lane       laneRef
 	prev, next urlRef // in the lane's list
 
-	waiting [classes]itemRef // roots of the heaps of items in memory that wait
-	stored  itemList         // those of them that are on disk
-	young   int32            // those that are not known to be
+	waiting [classes]itemRef // heap roots of the waiting items
+	stored  itemList         // waiting items that are on disk
+	young   int32            // number of unflushed waiting items
 	busy    int32            // taken by Next, not recorded
-	flights int32            // of those, not Done
-	turn    uint8            // place in classTurns
+	flights int32            // attempts in flight
+	turn    uint8            // index into classTurns
 
-	// While onDisk, waiting items at or past diskNext may be on disk only. For the rest
-	// that holds for the items of every URL of the lane.
+	// If onDisk is set, items at or past diskNext may exist only on disk. For the shared queue,
+	// this covers the items of every URL of the lane.
 	onDisk   bool
 	diskNext Position
 
-	// leftAt is lane.restPage when an item was last left to the disk past diskNext. The answer
-	// to that page may lack it, and must not move diskNext.
+	// leftAt is the value of lane.restPage when an item past diskNext was last left on disk. That
+	// page may lack the item, so it must not advance diskNext.
 	leftAt uint32
 
 	page     pageState
 	pageSize uint8  // a page has firstPage<<pageSize items
-	pageAt   Time   // no page is wanted before: the last one failed
-	pagedAt  Time   // when the last one came
+	pageAt   Time   // earliest retry after a failed page
+	pagedAt  Time   // when the last page arrived
 	pageNext urlRef // in the list of wanted pages
 
-	throttledAt Time  // the last 429; 0: there was none
-	marks       marks // as its lane counts them
+	throttledAt Time // the last 429; 0: there was none
+	marks       marks
 
 	isDue bool // something is due and not started
-	ready bool // has a turn
+	ready bool // in the fair queue
 	band  band
-	tag   int64 // in the turns of its lane
+	tag   int64 // start tag within the lane
 
-	isIdle             bool // nothing in it: in the list of idle URLs
+	isIdle             bool // empty, and in the list of idle URLs
 	idlePrev, idleNext urlRef
 
 	limits limits
@@ -86,14 +86,12 @@ func (s *Scheduler) first(u *url) (due Time, ok bool) {
 	return due, ok
 }
 
-// classTurns is how the classes of one URL share it: four, two and one of
-// seven starts, and the whole where the others have nothing due.
+// classTurns is the weighted round robin of a URL's classes. Classes with nothing due are skipped.
 var classTurns = [...]Class{Fresh, Retry, Fresh, Replay, Fresh, Retry, Fresh}
 
-// choose returns the class whose first item is next; false if the URL has
-// none in memory that is due. Items of other classes than Fresh wait until
-// everything before them has been read from disk. Fresh items need not: first
-// attempts are not to wait for a backlog of retries to be read.
+// choose returns the class to serve next, or false if no item in memory is due. Retries and replays
+// wait until all earlier items have been read from disk. Fresh items do not, so that a backlog of
+// retries cannot delay first attempts.
 func (s *Scheduler) choose(u *url) (Class, bool) {
 	var can [classes]bool
 	any := false
@@ -116,15 +114,14 @@ func (s *Scheduler) choose(u *url) (Class, bool) {
 	}
 }
 
-// refresh puts the URL where it belongs after a change, and its lane. A URL with
-// something due is in the due heap, and is ready, at its limit, held, or waits for a
-// page. A URL whose first item is due later is in the wheel only. A URL that is paused,
-// by itself, with its lane or with its account, is in neither. A URL with nothing at all
-// is idle, and forgotten after a while.
+// refresh updates the heaps and timers of a URL and its lane after a change. A URL with a due item
+// is in the due heap, whether it is ready, limited or waiting for a page. A URL whose first item is
+// due later is only in the wheel. A paused or suspended URL is in neither. An empty URL is idle and
+// is eventually removed.
 func (s *Scheduler) refresh(r urlRef, u *url) {
 	lr := u.lane
 	s.refreshURL(r, u)
-	if l := s.lanes.at(lr); l.account != 0 { // else it went with the URL
+	if l := s.lanes.at(lr); l.account != 0 { // otherwise the lane was removed with the URL
 		s.refreshLane(lr, l)
 	}
 }
@@ -173,7 +170,7 @@ func (s *Scheduler) refreshDue(r urlRef, u *url, l *lane) {
 		s.unready(r, u)
 	}
 	wake := held
-	if held <= s.now && !l.blocked { // one that is held for long needs no more than it has
+	if held <= s.now && !l.blocked { // a delayed URL needs no more items
 		wake = s.wantPage(r, u, l)
 	}
 	if wake <= s.now && ok && !isFree && u.flights < u.control.concurrency(s.maxInFlight(l)) {
@@ -189,8 +186,8 @@ func (s *Scheduler) refreshDue(r urlRef, u *url, l *lane) {
 	}
 }
 
-// nextInMemory returns the earlier of wake and the time at which an item in memory becomes due,
-// of a URL of which none is. Only its queue on disk is due then.
+// nextInMemory returns the earlier of wake and the next due time in memory. It is for URLs whose
+// only due items are on disk.
 func (s *Scheduler) nextInMemory(u *url, wake Time) Time {
 	for _, i := range u.waiting {
 		if i == 0 {
@@ -203,7 +200,7 @@ func (s *Scheduler) nextInMemory(u *url, wake Time) Time {
 	return wake
 }
 
-// setDue keeps the heap and the counts of what has something due.
+// setDue updates the due heap and the counts of due URLs and lanes.
 func (s *Scheduler) setDue(r urlRef, u *url, due Time, isDue bool) {
 	if isDue {
 		s.due.set(&s.duePlaces, uint32(r), int64(due))
@@ -226,28 +223,26 @@ func (s *Scheduler) setDue(r urlRef, u *url, due Time, isDue bool) {
 	}
 }
 
-// urlHeldUntil returns when the URL may start something, as far as time alone
-// decides; not after now if it may. It is called only when something is due, see
-// control.heldUntil.
+// urlHeldUntil returns the earliest start that the URL's time-based limits allow. Call it only when
+// an item is due, see control.heldUntil.
 func (s *Scheduler) urlHeldUntil(u *url) Time {
 	return max(u.control.heldUntil(s.now), u.limits.heldUntil(s.now))
 }
 
-// shareOfFree bounds the attempts of one URL that are in flight, while other URLs of the
-// lane have deliveries, to so many times what the lane has free. However many URLs hang,
-// there is always space for another one (Choudhury and Hahne, "Dynamic Queue Length
-// Thresholds for Shared-Memory Packet Switches", 1998). With 3, one URL gets three
-// quarters of the lane, and a second that needs as much three quarters of the rest.
+// shareOfFree limits a URL's attempts in flight to a multiple of the lane's free slots, while other
+// URLs are active. However many URLs hang, a slot remains for another (Choudhury and Hahne,
+// "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998). With 3, one URL gets
+// three quarters of the lane, and a second gets three quarters of the remainder.
 const shareOfFree = 3
 
-// sharePause is after how many milliseconds a URL that has its part looks again whether the
-// lane has more for it: attempts of others have ended then, while its own may hang.
+// sharePause is how often a URL limited by shareOfFree is rechecked, in milliseconds. Other URLs
+// may free slots while its own attempts hang.
 const sharePause = 50
 
 // urlLimit is how many attempts of the URL may be in flight.
 func (s *Scheduler) urlLimit(u *url, l *lane) int32 {
-	most := s.maxInFlight(l)
-	limit := u.control.concurrency(most)
+	maxInFlight := s.maxInFlight(l)
+	limit := u.control.concurrency(maxInFlight)
 	if set := u.limits.set.Parallelism; set > 0 {
 		limit = min(limit, int32(min(set, 1<<30)))
 	}
@@ -261,15 +256,15 @@ func (s *Scheduler) urlLimit(u *url, l *lane) int32 {
 const (
 	// idleFor is how long the state of a URL without deliveries is kept.
 	idleFor = Time(time.Minute / time.Millisecond)
-	// brokenFor is how long after the time of its probe one whose breaker is open.
+	// brokenFor is how long an idle URL with an open breaker is kept past its probe time.
 	brokenFor = Time(10 * time.Minute / time.Millisecond)
 )
 
-// idle keeps a URL that has nothing for a while, or forgets it.
+// idle moves an empty URL to the idle list, or removes it if its state has expired.
 func (s *Scheduler) idle(r urlRef, u *url) {
 	l := s.lanes.at(u.lane)
 	until := max(u.limits.heldUntil(s.now), u.control.rememberedUntil(s.now))
-	if l.urls == 1 { // the lane goes with it
+	if l.urls == 1 { // removing the URL would remove the lane
 		until = max(until, l.resumeAt, l.limits.heldUntil(s.now), l.control.rememberedUntil(s.now))
 	}
 	if until <= s.now {
@@ -319,8 +314,8 @@ func (s *Scheduler) unidle(r urlRef, u *url) {
 	s.idleURLs--
 }
 
-// urlFor returns the state of a URL, new if need be; that of the rest where the lane has
-// as many as it may have.
+// urlFor returns the state of a URL, creating it if needed. If the lane is full, it returns the
+// shared queue.
 func (s *Scheduler) urlFor(k LaneKey, hash uint64) (urlRef, *url) {
 	key := urlKey{k, hash}
 	if r, ok := s.byURL[key]; ok {
@@ -351,8 +346,8 @@ func (s *Scheduler) urlFor(k LaneKey, hash uint64) (urlRef, *url) {
 	return r, u
 }
 
-// forgetIdleURL makes space for another URL in a lane that is full. It continues where it
-// last stopped, a bounded number of steps at once.
+// forgetIdleURL tries to evict an idle URL from a full lane. Each call examines a few URLs,
+// starting where the previous call stopped.
 func (s *Scheduler) forgetIdleURL(l *lane) bool {
 	for range 16 {
 		if l.hand == 0 {
@@ -369,8 +364,7 @@ func (s *Scheduler) forgetIdleURL(l *lane) bool {
 	return false
 }
 
-// removeURL forgets a URL that has no turn and is not in the due heap, and its lane if
-// that has no other.
+// removeURL deletes a URL that is neither ready nor due, and its lane if that becomes empty.
 func (s *Scheduler) removeURL(r urlRef, u *url) {
 	s.unidle(r, u)
 	s.wheel.cancel(uint32(r))

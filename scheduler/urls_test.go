@@ -9,16 +9,15 @@ import (
 // sendToURL adds a delivery to one URL of a lane.
 func (w *sim) sendToURL(l *simLane, url uint64) {
 	d := w.send(l, Fresh, 0)
-	w.s.Recorded(l.key, d.id) // it waited for no URL
+	w.s.Recorded(l.key, d.id) // replace the item, which has no URL
 	it := d.item
 	it.URL = url
 	w.add(d, it)
 }
 
-// urlsOfHost plays a host with URLs that are sent to in turn, each at a rate a second, and
-// returns how long the deliveries to the healthy ones waited, after the first ten seconds: when
-// a hundred URLs begin to hang together, they hold the lane's attempts for slowAfter. Each URL
-// has its own receiver, nil for a healthy one.
+// urlsOfHost simulates a host whose URLs each get rate deliveries a second. receiverOf returns nil
+// for healthy URLs, and their waits are returned. The first ten seconds are ignored, because a
+// hundred URLs that start to hang together occupy the lane for slowAfter.
 func urlsOfHost(t *testing.T, urls int, rate, length float64, receiverOf func(url uint64) receiver) (waits []int64, left int) {
 	t.Helper()
 	w := newSim(t, 1, Options{LaneConcurrency: 64})
@@ -129,7 +128,6 @@ func TestPausedURLsBacklogDoesNotHideOthersAfterRestart(t *testing.T) {
 	}
 }
 
-// What holds a delivery is its URL or its lane.
 func TestWaitingForURLNamesTheLevel(t *testing.T) {
 	s := New(Options{})
 	check := func(url uint64, why Reason, level Level) {
@@ -157,8 +155,7 @@ func TestWaitingForURLNamesTheLevel(t *testing.T) {
 	check(2, Concurrency, LaneLevel)
 }
 
-// An API that limits a key answers 429 to all its URLs: what they are sent together comes down
-// to what it takes.
+// An API with a per-key limit returns 429 on all URLs. Their combined rate converges to that limit.
 func TestLimitOfAHostIsFoundThoughItsURLsShareIt(t *testing.T) {
 	const urls, limit = 50, 100
 	w := newSim(t, 1, Options{})
@@ -180,8 +177,7 @@ func TestLimitOfAHostIsFoundThoughItsURLsShareIt(t *testing.T) {
 	}
 }
 
-// TestBytesPerIdleURL measures what a URL costs that is remembered without deliveries, ten on
-// each host: a million of them are to take less than 1 GiB.
+// TestBytesPerIdleURL checks that a million idle URLs, ten per host, would fit in 1 GiB.
 func TestBytesPerIdleURL(t *testing.T) {
 	const urls = 100_000
 	before := heapBytes()
@@ -254,7 +250,6 @@ func TestRetriesStartOnTimeBesideFailingURLs(t *testing.T) {
 	}
 }
 
-// However many hosts are down, probing them leaves the processors to others.
 func TestProbesOfManyDeadHostsAreBounded(t *testing.T) {
 	const hosts = 20_000
 	w := newSim(t, 1, Options{TripAfter: 1})

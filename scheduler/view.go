@@ -2,64 +2,62 @@ package scheduler
 
 import "time"
 
-// A LaneView is what can be seen of a lane: of all its URLs together.
+// A LaneView is a snapshot of a lane, aggregated over its URLs.
 type LaneView struct {
 	Key      LaneKey
 	Young    int // waiting in memory, not known to be on disk
 	Held     int // waiting in memory, on disk too
 	InFlight int
-	Limit    int        // of attempts in flight, as the scheduler has found it
-	Limits   LaneLimits // what was set
-	Pace     float64    // starts per second that the lane is held to by the scheduler's own finding; 0: none
+	Limit    int        // adaptive concurrency limit
+	Limits   LaneLimits // configured limits
+	Pace     float64    // adaptive limit on starts per second; 0: none
 
-	// The breaker of a lane is open while its host cannot be reached, and while those of all
-	// its URLs are open.
+	// Breaker is open if the host is unreachable or the breakers of all URLs are open.
 	Breaker   Breaker
-	ProbeAt   Time // if it is open
+	ProbeAt   Time // next probe of an open breaker
 	HoldUntil Time // Retry-After; 0: none
 
-	Waits     bool   // something waits, due or not
-	OldestDue Time   // of the first that waits
-	Reason    Reason // why the first that waits is not started
-	HeldBy    Level  // where that lies
+	Waits     bool   // the queue is not empty
+	OldestDue Time   // due time of the first item
+	Reason    Reason // why the first item has not started
+	HeldBy    Level  // the level at which Reason applies
 	Slow      bool
 
 	FailingSince        Time // the first failure after the last success; 0: none
 	Successes, Failures int  // of the last minute
 	P50, P99            time.Duration
 
-	URLs int // with deliveries
+	URLs int // URLs with deliveries
 }
 
-// A URLView is what can be seen of a lane's deliveries to one URL. The fields that it
-// shares with a LaneView mean the same.
+// A URLView is a snapshot of one URL of a lane.
 type URLView struct {
 	URL uint64 // its hash; 0: all URLs that have no state of their own
 	LaneView
 	Waiting ID // a delivery that waits in memory; zero: there is none
 }
 
-// Reason is why an item that waits is not started.
+// Reason explains why a waiting item has not started.
 type Reason uint8
 
 // The reasons.
 const (
-	Due         Reason = iota // its time has not come
-	Turn                      // nothing but the turns of others and the queue before it
-	Concurrency               // as many attempts as may be are in flight
-	Rate                      // by the set rate, or since starts are paced
-	RetryAfter                // the receiver asked for it
-	BreakerOpen               // the receiver fails
-	Paused                    // somebody has paused the destination
-	Suspended                 // the account is
+	Due         Reason = iota // the item is not due yet
+	Turn                      // other items are ahead of it
+	Concurrency               // the concurrency limit is reached
+	Rate                      // the configured rate or adaptive pace delays it
+	RetryAfter                // the receiver sent a Retry-After
+	BreakerOpen               // the circuit breaker is open
+	Paused                    // the destination is paused
+	Suspended                 // the account is suspended
 )
 
 var reasonNames = [...]string{"due", "turn", "concurrency", "rate", "retry_after", "breaker", "paused", "suspended"}
 
-// String is the public word.
+// String returns the name that the API uses.
 func (r Reason) String() string { return reasonNames[r] }
 
-// Level says what a reason belongs to.
+// Level is the scope of a Reason.
 type Level uint8
 
 // The levels.
@@ -69,8 +67,8 @@ const (
 	LaneLevel // its host, or its flow
 )
 
-// WaitingForURL says why an item to a URL of a lane that is due then, and not busy, is not
-// started, and whether that lies with the URL or with the lane.
+// WaitingForURL returns why a waiting item with the given URL hash and due time has not started,
+// and whether the cause is the URL or the lane.
 func (s *Scheduler) WaitingForURL(k LaneKey, hash uint64, due, now Time) (Reason, Level) {
 	if _, suspended := s.suspended[k.Account]; suspended {
 		return Suspended, NoLevel
@@ -106,7 +104,7 @@ func (s *Scheduler) WaitingForURL(k LaneKey, hash uint64, due, now Time) (Reason
 	return Turn, NoLevel
 }
 
-// reasonOf returns what holds a URL or a lane; Turn if nothing does.
+// reasonOf returns the limit that delays a URL or lane, or Turn if there is none.
 func reasonOf(c *control, set *limits, flights, limit int32, now Time) Reason {
 	switch {
 	case c.holdUntil > now:
@@ -121,7 +119,7 @@ func reasonOf(c *control, set *limits, flights, limit int32, now Time) Reason {
 	return Turn
 }
 
-// Lane returns the view of a lane; false if nothing is known of it.
+// Lane returns a snapshot of a lane, or false if the lane is unknown.
 func (s *Scheduler) Lane(k LaneKey, now Time) (LaneView, bool) {
 	r, ok := s.byKey[k]
 	if !ok {
@@ -145,9 +143,9 @@ func (s *Scheduler) URLs(k LaneKey, now Time) []URLView {
 	return views
 }
 
-// Lanes visits lanes from a place on, about as many as have n URLs, and returns the place
-// to continue at; 0: there is none. It begins with 0. A lane that comes or goes
-// between two calls is visited once or not at all.
+// Lanes visits lanes, starting at cursor from, until it has covered about n URLs. It returns the
+// next cursor, or 0 at the end. The first cursor is 0. A lane added or removed between calls is
+// visited at most once.
 func (s *Scheduler) Lanes(from uint32, n int, now Time, visit func(LaneView)) (next uint32) {
 	for n > 0 {
 		if from++; laneRef(from) > s.lanes.last {
@@ -240,7 +238,7 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 	return v, urls
 }
 
-// earliest returns the earlier of two moments. 0 is none yet, and -1 that there is none.
+// earliest returns the earlier of a and b. An a of 0 means unset, and an a of -1 is always kept.
 func earliest(a, b Time) Time {
 	if a == 0 || a > 0 && b < a {
 		return b

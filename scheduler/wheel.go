@@ -39,22 +39,22 @@ const (
 // one second. For a smaller step the wheel stands still and waits.
 const rebaseTicks = 100
 
-// A wheel is a hierarchical timing wheel (Varghese and Lauck, "Hashed and
-// Hierarchical Timing Wheels", 1987, scheme 7). It times small integer keys,
-// one moment each. It has no clock: advance is told the time.
+// A wheel is a hierarchical timing wheel (Varghese and Lauck, "Hashed and Hierarchical Timing
+// Wheels", 1987, scheme 7). It holds one timer per small integer key. It has no clock: the caller
+// passes the time to advance.
 //
-// An entry stands in the level of the highest bit group in which its tick
+// An entry is stored in the level of the highest bit group in which its tick
 // differs from the wheel's: level 0 holds the rest of the present 256-tick
 // block, level 1 the rest of the present block of 64 such blocks, level 2
 // likewise. When the wheel enters a block, the slot that stands for the block
-// is taken apart and its entries placed anew (they cascade). So every entry
+// is emptied and its entries cascade to lower levels. So every entry
 // of a level is due before every entry of the next one, and a level-0 slot is
 // never filled from above while it holds something: entries of one tick expire
 // in the order they were set.
 //
-// What is due past the present 2.9-hour block is far, in one unordered list
-// that is searched when the wheel enters the next block in which one of its
-// entries is due: once in 2.9 hours, 100,000 entries in a millisecond or two.
+// Entries due after the current 2.9-hour block are in one unordered far list. It is scanned when
+// the wheel enters a block in which one of them is due. That happens at most once in 2.9 hours and
+// takes 1 to 2 ms for 100,000 entries.
 //
 //	set, cancel  O(1)
 //	next         O(1), by a bitmap per level
@@ -83,7 +83,7 @@ type wheelEntry struct {
 
 type wheelList struct{ head, tail uint32 }
 
-// newWheel returns an empty wheel that stands at now.
+// newWheel returns an empty wheel set to now.
 func newWheel(now Time) *wheel {
 	w := &wheel{now: tickAt(now)}
 	w.entries.grow(0)
@@ -104,10 +104,8 @@ func tickFrom(t Time) tick {
 
 func (n tick) start() Time { return Time(n) * tickMs }
 
-// set makes key, which is not 0, expire at the given moment instead of any
-// earlier one. A moment that has passed already expires with the next tick:
-// the wheel cannot tell it from one that is still to come on a clock that
-// was set back.
+// set schedules key, which must not be 0, replacing its previous timer. A past time expires at the
+// next tick, because it may still be in the future if the clock was set back.
 func (w *wheel) set(key uint32, at Time) {
 	w.entries.grow(key)
 	due := max(tickFrom(at), w.now+1)
@@ -152,7 +150,7 @@ func (w *wheel) next() (Time, bool) {
 	return n.start(), ok
 }
 
-// nextList returns the list that is to be taken apart next, and at which tick.
+// nextList returns the next list to cascade or expire, and its tick.
 func (w *wheel) nextList() (at tick, list uint16, ok bool) {
 	if i, ok := w.firstOfLevel0(); ok {
 		return w.now>>bits0<<bits0 | tick(i), listLevel0 + uint16(i), true
@@ -180,9 +178,8 @@ func (w *wheel) firstOfLevel0() (int, bool) {
 	return 0, false
 }
 
-// advance moves the wheel to now and expires what has become due, in order.
-// A clock that went back expires nothing; if it went back by more than a
-// second, the wheel is set back too, in O(entries).
+// advance moves the wheel to now and expires due entries in order. If the clock went back, nothing
+// expires. After a step of more than a second, the wheel is rebased in O(entries).
 func (w *wheel) advance(now Time) {
 	target := tickAt(now)
 	if w.wentBack(now) {
@@ -198,7 +195,7 @@ func (w *wheel) advance(now Time) {
 			w.takeFar(target)
 		default:
 			w.now = at
-			w.replace(list)
+			w.cascade(list)
 		}
 	}
 }
@@ -218,9 +215,8 @@ func (w *wheel) expireAll() {
 	}
 }
 
-// replace places the entries of a list anew, in their order, after the wheel
-// has moved. Those whose tick has come expire.
-func (w *wheel) replace(list uint16) {
+// cascade redistributes a list's entries in order after the wheel has moved. Due entries expire.
+func (w *wheel) cascade(list uint16) {
 	key := w.lists[list].head
 	w.lists[list] = wheelList{}
 	w.mark(list, false)
@@ -331,7 +327,7 @@ func (w *wheel) unlink(key uint32, e *wheelEntry) {
 	w.count--
 }
 
-// mark keeps the bitmaps: whether a list holds anything.
+// mark records in the bitmaps whether a list has entries.
 func (w *wheel) mark(list uint16, filled bool) {
 	var word *uint64
 	var bit uint16

@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// wheelModel is the wheel as a list that is sorted when it is asked.
+// wheelModel is a reference implementation of the wheel as a sorted list.
 type wheelModel struct {
 	w       *wheel
 	pick    func(int) int
@@ -186,7 +186,7 @@ func expireOne(t *testing.T, w *wheel, key uint32) (Time, int) {
 
 func TestWheelExpiresWithinATickAndAFewWakes(t *testing.T) {
 	const start Time = 1_700_000_000_003
-	check := func(wait Time, mostWakes int) {
+	check := func(wait Time, maxWakes int) {
 		t.Helper()
 		w := newWheel(start)
 		w.set(7, start+wait)
@@ -194,8 +194,8 @@ func TestWheelExpiresWithinATickAndAFewWakes(t *testing.T) {
 		if late := at - start - wait; late < 0 || late >= tickMs {
 			t.Errorf("after %d ms: %d ms late", wait, late)
 		}
-		if wakes > mostWakes {
-			t.Errorf("after %d ms: woken %d times, want at most %d", wait, wakes, mostWakes)
+		if wakes > maxWakes {
+			t.Errorf("after %d ms: woken %d times, want at most %d", wait, wakes, maxWakes)
 		}
 	}
 	check(1, 1)
@@ -246,7 +246,7 @@ func TestWheelKeepsOrderOverALeap(t *testing.T) {
 	}
 }
 
-func TestWheelLeapsOverCenturiesAtOnce(t *testing.T) {
+func TestWheelAdvancesCenturiesInOneStep(t *testing.T) {
 	const century = 100 * 365 * 24 * 3600 * 1000
 	w := newWheel(0)
 	now := Time(0)
@@ -281,7 +281,7 @@ func TestWheelFollowsAClockThatIsSetBack(t *testing.T) {
 	}
 }
 
-func TestAKeySetAgainAfterItExpiredWaitsAgain(t *testing.T) {
+func TestKeySetAgainAfterItExpiredWaitsAgain(t *testing.T) {
 	const start Time = 1_700_000_000_000
 	w := newWheel(start)
 	w.set(1, start+50)

@@ -9,16 +9,14 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// TestWorlds plays random worlds: receivers that do well, fail, hang, refuse or
-// slow down, limits, pauses, suspensions and restarts. What must hold at every
-// start is in sim.started; here is that nobody who does well waits while there
-// is room, and that everything is delivered once all is well again.
+// TestWorlds runs random simulations with healthy and faulty receivers, limits, pauses, suspensions
+// and restarts. Besides the invariants in sim.started, it checks that healthy lanes do not wait
+// while a slot is free, and that everything is delivered after recovery.
 //
-// HAREPOST_SCHEDULER_WORLDS sets how many, HAREPOST_SEED repeats the first.
+// HAREPOST_SCHEDULER_WORLDS sets the number of runs, and HAREPOST_SEED the first seed.
 func TestWorlds(t *testing.T) { playWorlds(t, 3, false) }
 
-// TestWorldsWithWrongClocks are the same, where the clock also leaps an hour
-// either way, or stands still.
+// TestWorldsWithWrongClocks also stops the clock, or steps it by an hour in either direction.
 func TestWorldsWithWrongClocks(t *testing.T) { playWorlds(t, 3, true) }
 
 func playWorlds(t *testing.T, quick int, wrongClocks bool) {
@@ -35,10 +33,10 @@ func playWorlds(t *testing.T, quick int, wrongClocks bool) {
 		longest = max(longest, w.longest)
 		seed++
 	}
-	t.Logf("HAREPOST_SEED=%d, %d worlds, %d attempts, a healthy lane waited %v at most while there was room", seed-uint64(worlds), worlds, starts, longest)
+	t.Logf("HAREPOST_SEED=%d, %d worlds, %d attempts, a healthy lane waited %v at most while a slot was free", seed-uint64(worlds), worlds, starts, longest)
 }
 
-// A world is a sim with lanes that do well from the beginning to the end.
+// A world is a sim in which some lanes are always healthy.
 type world struct {
 	*sim
 	length  float64 // in seconds
@@ -46,10 +44,9 @@ type world struct {
 	well    map[*simLane]bool
 }
 
-// waitWithRoom bounds how long a delivery to a destination that is well, with
-// little traffic, may wait while a slot is free: for its tick of the wheel, for
-// those before it in its lane, and for a page.
-const waitWithRoom = time.Second
+// maxHealthyWait bounds the wait of a healthy, lightly loaded lane while a slot is free. It allows
+// for a wheel tick, earlier items and a page read.
+const maxHealthyWait = time.Second
 
 func randomWorld(t *testing.T, seed uint64, wrongClocks bool) *world {
 	rnd := rand.New(rand.NewPCG(seed, 2))
@@ -58,7 +55,7 @@ func randomWorld(t *testing.T, seed uint64, wrongClocks bool) *world {
 		LaneConcurrency:    4 << rnd.IntN(5),
 		HeadItems:          16 << rnd.IntN(6),
 		MemoryItems:        200 << rnd.IntN(6),
-		IdleLanes:          64, // no lane is forgotten, with what it had started
+		IdleLanes:          64, // enough that no lane's rate history is evicted
 		InitialConcurrency: 1 + rnd.IntN(3),
 	}
 	w := &world{sim: newSim(t, seed, o), length: 30 + 150*rnd.Float64(), well: map[*simLane]bool{}}
@@ -73,7 +70,7 @@ func randomWorld(t *testing.T, seed uint64, wrongClocks bool) *world {
 		l := w.lane(LaneKey{uint64(rnd.IntN(5)), uint64(n)}, w.anyReceiver(until))
 		w.arrivals(l, math.Exp(rnd.Float64()*5)/4, rnd.IntN(2) == 0, until)
 	}
-	w.onStart = w.sooner
+	w.onStart = w.checkHealthyWait
 	w.every(w.now(2), w.trouble)
 	if wrongClocks {
 		w.every(w.now(30), w.wrongClock)
@@ -81,7 +78,7 @@ func randomWorld(t *testing.T, seed uint64, wrongClocks bool) *world {
 	return w
 }
 
-// now and then, after so many seconds on average.
+// now returns a source of random intervals with the given mean in seconds.
 func (w *world) now(mean float64) func() int64 {
 	return func() int64 { return seconds(mean * w.rnd.ExpFloat64()) }
 }
@@ -117,8 +114,8 @@ func (w *world) anyReceiver(until int64) receiver {
 	return well
 }
 
-// trouble has somebody do something to a lane or an account that is not among
-// those that do well, or starts the scheduler anew.
+// trouble applies a random operator action to an unhealthy lane or account, or restarts the
+// scheduler.
 func (w *world) trouble() {
 	if float64(w.at) > w.length*1e6 {
 		return
@@ -133,7 +130,7 @@ func (w *world) trouble() {
 		w.limit(l, LaneLimits{Paused: true})
 	case 2:
 		w.limit(l, LaneLimits{Parallelism: 1 + w.rnd.IntN(20)})
-		// What is in flight may be more than that for a while.
+		// Attempts already in flight may exceed the new limit.
 		l.limits.Parallelism = max(l.limits.Parallelism, l.flights)
 	case 3:
 		w.limit(l, LaneLimits{Rate: math.Exp(w.rnd.Float64()*8 - 1)})
@@ -186,22 +183,21 @@ func (w *world) wrongClock() {
 	}
 }
 
-// sooner checks that who does well has not waited long while there was room.
-func (w *world) sooner(l *simLane, d *simDelivery) {
+// checkHealthyWait checks a healthy lane's wait against maxHealthyWait.
+func (w *world) checkHealthyWait(l *simLane, d *simDelivery) {
 	if !w.well[l] || w.clockWrong {
 		return
 	}
-	// Room that there was before it was due does not count.
-	waited := time.Duration(min(w.roomTime-d.room, w.at-d.added)) * time.Microsecond
+	// Free slots count only from when the delivery was due.
+	waited := time.Duration(min(w.freeSlotTime-d.freeSlotTimeAtAdd, w.at-d.added)) * time.Microsecond
 	w.longest = max(w.longest, waited)
-	if waited > waitWithRoom {
-		w.fail("%v: waited %v, %v of it while there was room: %+v", l.key, time.Duration(w.at-d.added)*time.Microsecond, waited, w.s.Stats())
+	if waited > maxHealthyWait {
+		w.fail("%v: waited %v, %v of it while a slot was free: %+v", l.key, time.Duration(w.at-d.added)*time.Microsecond, waited, w.s.Stats())
 	}
 }
 
-// heal has all be well again, and checks that everything is then delivered:
-// when what was due by the clock is due, and the longest that a lane is held is
-// over.
+// heal removes all faults and checks that everything is delivered once all due times and delays
+// have passed.
 func (w *world) heal() {
 	w.frozen = 0
 	for _, l := range w.sorted {

@@ -6,14 +6,14 @@ func (s *Scheduler) Young(account uint64) int {
 	return int(s.accounts.at(s.byAccount[account]).young)
 }
 
-// YoungAccounts returns how many accounts have such items.
+// YoungAccounts returns the number of accounts with unflushed items.
 func (s *Scheduler) YoungAccounts() int { return s.youngAccounts }
 
-// countYoung counts young items that came to a URL, or left it.
+// countYoung adds n, which may be negative, to the counts of unflushed items.
 func (s *Scheduler) countYoung(u *url, n int32) {
 	u.young += n
-	if u.band == bandSwift {
-		s.youngSwift += int(n)
+	if u.band == bandFast {
+		s.youngFast += int(n)
 	}
 	a := s.accounts.at(s.lanes.at(u.lane).account)
 	before := a.young

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// The ordinary attempt, on a connection that is there, allocates nothing. The
-// race detector changes what pools do, so it is not asked here.
+// An attempt on an existing connection does not allocate. The race detector changes how sync.Pool
+// behaves, so this file excludes it.
 func TestDoDoesNotAllocate(t *testing.T) {
 	addr := receiver(t, func(c net.Conn) {
 		buf, answer := make([]byte, 16<<10), []byte(reply(200, "ok"))

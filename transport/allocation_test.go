@@ -1,6 +1,6 @@
 //go:build !race
 
-// The race detector changes what pools do, so it is not asked here.
+// The race detector changes how sync.Pool behaves, so this file excludes it.
 
 package transport
 
@@ -9,7 +9,6 @@ import (
 	"time"
 )
 
-// A request's head is written into room that the attempt has.
 func TestHeadDoesNotAllocate(t *testing.T) {
 	req, s := benchRequest(300), newSigners()
 	dest := destination{host: req.Host, port: req.Port, tls: true}
@@ -19,8 +18,7 @@ func TestHeadDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// Signing keeps the keyed states of a secret, so that it costs no memory however
-// large the body is.
+// HMAC states are cached per secret, so allocations do not depend on the body size.
 func TestSigningAllocations(t *testing.T) {
 	for _, bytes := range []int{300, 64 << 10} {
 		s, body, buf := newSigners(), make([]byte, bytes), make([]byte, 0, 1024)
@@ -33,13 +31,12 @@ func TestSigningAllocations(t *testing.T) {
 	}
 }
 
-// Writing a request, reading its answer and saying what that means.
 func TestExchangeAllocations(t *testing.T) {
-	for name, most := range map[string]float64{"empty": 0, "usual": 0, "chunked": 0, "busy": 0} {
-		exchange := exchanging(t, targetAnswers[name])
+	for name, limit := range map[string]float64{"empty": 0, "usual": 0, "chunked": 0, "busy": 0} {
+		exchange := exchanging(t, targetResponses[name])
 		exchange()
-		if n := testing.AllocsPerRun(200, exchange); n > most {
-			t.Errorf("%s: %.0f allocations, want at most %.0f", name, n, most)
+		if n := testing.AllocsPerRun(200, exchange); n > limit {
+			t.Errorf("%s: %.0f allocations, want at most %.0f", name, n, limit)
 		}
 	}
 }

@@ -11,11 +11,11 @@ import (
 
 // A responseBody reads the body of a response off the connection's reader.
 type responseBody struct {
-	br      *bufio.Reader
-	left    int64 // of the body, or of the chunk; math.MaxInt64 while only the end of the connection ends it
-	chunked bool
-	begun   bool // there was a chunk before
-	doubt   bool // the body has ended where another parser might read on
+	br        *bufio.Reader
+	left      int64 // bytes left in the body or chunk; math.MaxInt64 if the body runs until EOF
+	chunked   bool
+	begun     bool // the first chunk has been read
+	ambiguous bool // the framing is irregular: another parser might find a different end
 }
 
 // body returns the reader of the body that the head announces.
@@ -30,7 +30,7 @@ func (h *responseHead) body(br *bufio.Reader) responseBody {
 	return b
 }
 
-// Read reads the body as io.Reader says. It returns io.EOF only at the end of the body.
+// Read implements io.Reader. It returns io.EOF only at the end of the body.
 func (b *responseBody) Read(p []byte) (int, error) {
 	if b.left == 0 {
 		if !b.chunked {
@@ -53,8 +53,8 @@ func (b *responseBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// nextChunk reads up to the data of the next chunk, or past the trailers after the last one, and
-// returns io.EOF then.
+// nextChunk advances to the data of the next chunk. After the last chunk it skips the trailers and
+// returns io.EOF.
 func (b *responseBody) nextChunk() error {
 	if b.begun {
 		if line, err := b.line(); err != nil || len(line) > 0 {
@@ -84,21 +84,21 @@ func (b *responseBody) nextChunk() error {
 		}
 		name, value, ok := bytes.Cut(line, []byte{':'})
 		if !ok || !httpguts.ValidHeaderFieldName(string(name)) || !httpguts.ValidHeaderFieldValue(string(value)) {
-			b.doubt = true
+			b.ambiguous = true
 		}
 	}
 }
 
-// line returns the next line of the framing, without its end.
+// line returns the next framing line without its line ending.
 func (b *responseBody) line() ([]byte, error) {
 	line, err := b.br.ReadSlice('\n')
 	if len(line) < 2 || line[len(line)-2] != '\r' {
-		b.doubt = true
+		b.ambiguous = true
 	}
 	return trimLineEnd(line), err
 }
 
-// badChunk returns err, or what is wrong with a chunk that could be read.
+// badChunk returns err if it is an I/O error, and errChunk otherwise.
 func badChunk(err error) error {
 	if err == nil || err == io.EOF {
 		return errChunk

@@ -12,7 +12,7 @@ import (
 // maxRetryAfter is the longest Retry-After that is respected.
 const maxRetryAfter = 12 * time.Hour
 
-// httpDate is the form of a date that RFC 9110 wants sent.
+// httpDate is the preferred date format of RFC 9110.
 const httpDate = "Mon, 02 Jan 2006 15:04:05 GMT"
 
 // classify sets the outcome that a response head means. A status out of range is a
@@ -53,8 +53,8 @@ func alwaysRetried(status int) bool {
 		status == fasthttp.StatusRequestTimeout || status == fasthttp.StatusTooManyRequests
 }
 
-// statusDetails are the texts of http_status: the number and its registered
-// phrase. They have nothing of what the target sent.
+// statusDetails holds the detail text of each status: its number and registered phrase. The phrase
+// that the target sent is never used.
 var statusDetails = func() (list [600]string) {
 	for code := range list {
 		list[code] = strconv.Itoa(code)
@@ -65,10 +65,9 @@ var statusDetails = func() (list [600]string) {
 	return list
 }()
 
-// retryAfter parses a Retry-After value (RFC 9110 section 10.2.3): seconds, or
-// a date in one of the three forms HTTP knows. A fraction of a second is rounded
-// up. Zero, negative, past and unreadable values are as if absent; long ones are
-// cut to maxRetryAfter.
+// retryAfter parses a Retry-After value (RFC 9110 section 10.2.3): seconds, or a date in one of
+// HTTP's three formats. Fractions of a second are rounded up. Zero, negative, past and malformed
+// values count as absent. The result is capped at maxRetryAfter.
 func retryAfter(value string, now time.Time) (time.Duration, bool) {
 	value = strings.TrimSpace(value)
 	if value == "" {

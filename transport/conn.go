@@ -21,10 +21,10 @@ type conn struct {
 	dest      destination
 	remote    netip.Addr
 	made      time.Time
-	renew     time.Time     // when to ask again whether remote is an address of dest; zero: never
-	roundTrip time.Duration // the shortest of the path, as last asked for
-	idle      time.Time     // since when, while in the pool
-	deadline  time.Time     // that reads and writes end by, zero if theirs differ
+	renew     time.Time     // when to check that dest still resolves to remote; zero: never
+	roundTrip time.Duration // minimum round-trip time, as last reported by the kernel
+	idle      time.Time     // when the connection entered the pool
+	deadline  time.Time     // read and write deadline; zero if they differ
 	reused    bool
 	busy      bool // it was idle for less than busyIdle before this attempt
 }
@@ -32,7 +32,7 @@ type conn struct {
 // protocol returns the protocol that the server selected by ALPN; "" if none.
 func (c *conn) protocol() string { return c.tls.ConnectionState().NegotiatedProtocol }
 
-// deadlineGrain is the part of its timeout by which an attempt may end late.
+// An attempt may exceed its timeout by 1/deadlineGrain of it.
 const deadlineGrain = 64
 
 // endBy makes reads and writes fail after deadline, at most timeout/deadlineGrain later.
@@ -48,7 +48,7 @@ func (c *conn) endBy(deadline time.Time, timeout time.Duration) error {
 	return c.SetDeadline(latest)
 }
 
-// readBy makes reads fail after deadline. Writes keep what they have.
+// readBy sets the read deadline and leaves the write deadline unchanged.
 func (c *conn) readBy(deadline time.Time) {
 	if c.http2 != nil {
 		c.http2.readBy(deadline)
@@ -67,7 +67,7 @@ func (c *conn) readBy(deadline time.Time) {
 // any. A record that has arrived in part could be either, and makes the connection stale.
 func (c *conn) fresh() bool {
 	if c.http2 != nil {
-		return c.http2.Available() > 0 // responses name their request
+		return c.http2.Available() > 0 // HTTP/2 matches responses by stream id
 	}
 	if c.tls == nil {
 		_, err := c.socket.peek()
@@ -100,16 +100,15 @@ func (c *conn) batch(b *tcp.Batcher, requestBytes int) bool {
 	return true
 }
 
-// unasked reports whether a response that came elapsed after a request of sent bytes belongs
-// to no request: the server had not received any of these bytes when it sent the response.
-// fresh cannot find such a response, because it was on its way when the request was written.
-// Every TCP segment acknowledges what was received, so the kernel knows this before the
-// response can be read.
+// unsolicited reports whether the server sent its response before it had received any of the
+// request. elapsed is the time since the request was written, and sent is its size. fresh cannot
+// detect such a response, because it was in transit at the time. Every TCP segment carries an
+// acknowledgement, so the kernel has the information before the response can be read.
 //
 // The kernel is asked only when there was no time for a round trip. Time alone does not
 // decide: after a retransmission the kernel measures round trips in milliseconds, which can
 // be longer than the exchange took.
-func (c *conn) unasked(elapsed time.Duration, sent int) bool {
+func (c *conn) unsolicited(elapsed time.Duration, sent int) bool {
 	if elapsed >= c.roundTrip {
 		return false
 	}
@@ -175,7 +174,7 @@ func (s *socket) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// writeBoth writes head and body as one.
+// writeBoth writes head and body in one vectored write.
 func (s *socket) writeBoth(bufs *net.Buffers) error {
 	s.Flush()
 	n, err := bufs.WriteTo(s.TCPConn)
@@ -183,7 +182,7 @@ func (s *socket) writeBoth(bufs *net.Buffers) error {
 	return err
 }
 
-// peek looks for a byte without taking it or waiting for it.
+// peek checks for a pending byte without consuming it or blocking.
 func (s *socket) peek() (int, error) { return s.now(s.one[:], true) }
 
 func (s *socket) now(p []byte, peek bool) (int, error) {
@@ -204,8 +203,7 @@ func (s *socket) roundTrip() (d time.Duration) {
 	return d
 }
 
-// unacknowledged returns how many of the bytes written the other side has not
-// received, as far as it has said.
+// unacknowledged returns the number of written bytes that the peer has not acknowledged.
 func (s *socket) unacknowledged() (bytes int) {
 	if err := s.Control(func(fd uintptr) { bytes = unacknowledged(fd) }); err != nil {
 		return 0
@@ -213,9 +211,8 @@ func (s *socket) unacknowledged() (bytes int) {
 	return bytes
 }
 
-// recordCounter follows the record framing of a TLS stream (RFC 8446 section
-// 5.1: type, version, and a 16-bit length, then that many bytes), to tell
-// whether it stands between two records.
+// recordCounter tracks record boundaries in a TLS stream. A record is a type, a version and a
+// 16-bit length, followed by that many bytes (RFC 8446 section 5.1).
 type recordCounter struct {
 	header [5]byte
 	have   int // bytes of header seen

@@ -41,7 +41,7 @@ var oddResponses = map[string]string{
 }
 
 // A status that curl reads is the attempt's status.
-func TestStatusIsWhatCurlReads(t *testing.T) {
+func TestStatusMatchesCurl(t *testing.T) {
 	harnesstest.Need(t, "curl")
 	responses := maps.Clone(oddResponses)
 	for _, c := range harnesstest.ResponseCases(t) {

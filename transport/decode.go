@@ -15,9 +15,8 @@ import (
 
 var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
-// decompress returns the beginning of what body was before it was compressed, at most limit bytes,
-// and whether there is more. body may be cut off anywhere. It returns body itself if that is not
-// in the encoding.
+// decompress returns up to limit decompressed bytes of body, and whether there are more. body may
+// be truncated anywhere. If it is not in the given encoding, it is returned unchanged.
 func decompress(body []byte, encoding contentEncoding, limit int) (text []byte, more bool) {
 	var from io.Reader
 	switch encoding {
@@ -28,7 +27,7 @@ func decompress(body []byte, encoding contentEncoding, limit int) (text []byte, 
 			return body, false
 		}
 		from = r
-	case deflateEncoded: // most send the zlib format, as they should, and some bare deflate
+	case deflateEncoded: // usually zlib as specified, but some servers send raw deflate
 		if len(body) > 2 && body[0]&0x0f == 8 && (int(body[0])<<8|int(body[1]))%31 == 0 {
 			body = body[2:]
 		}
@@ -37,16 +36,16 @@ func decompress(body []byte, encoding contentEncoding, limit int) (text []byte, 
 		return body, false
 	}
 	text = make([]byte, limit+1)
-	n, _ := io.ReadFull(from, text) // the error is that of a body that is cut off
+	n, _ := io.ReadFull(from, text) // a truncated body is expected
 	if n == 0 {
 		return body, false
 	}
 	return text[:min(n, limit)], n > limit
 }
 
-// toUTF8 converts text from the character set that a Content-Type names into UTF-8, of which it
-// returns at most limit bytes, and whether there is more. whole is false if text is cut off, maybe
-// inside a character. Text in an unknown character set stays as it is.
+// toUTF8 converts text from the charset in contentType to UTF-8. It returns up to limit bytes, and
+// whether there are more. whole is false if text is truncated, possibly inside a character. Text in
+// an unknown charset is returned unchanged.
 func toUTF8(text, contentType []byte, limit int, whole bool) (converted []byte, more bool) {
 	_, parameters, err := mime.ParseMediaType(string(contentType))
 	charset := parameters["charset"]

@@ -22,7 +22,7 @@ import (
 
 const (
 	maxDials    = 4           // addresses tried for one attempt
-	minDialTime = time.Second // for each, when more than one is left
+	minDialTime = time.Second // per address, when several remain
 	// sessionEntries is how many TLS sessions are kept for resumption, one
 	// per server name.
 	sessionEntries = 8192
@@ -54,7 +54,7 @@ func newDialer(o Options, g *guard, r *resolver) *dialer {
 	return d
 }
 
-// trust sets the authorities for later handshakes, which resume no earlier session.
+// trust sets the root CAs for later handshakes and clears the session cache.
 func (d *dialer) trust(roots *x509.CertPool) {
 	d.tls.Store(&tls.Config{
 		RootCAs:            roots,
@@ -77,14 +77,13 @@ func (d *dialer) control(_ context.Context, _, address string, _ syscall.RawConn
 	return nil
 }
 
-// addrs returns the addresses of host that may be connected to, and when to ask for them
-// again; zero: never. Forbidden addresses are left out, and a host that has no others is
-// faultBlocked. The slice must not be written to.
+// addrs returns the allowed addresses of host and when to resolve it again (zero: never). It
+// returns faultBlocked if all addresses are forbidden. The caller must not modify the slice.
 func (d *dialer) addrs(ctx context.Context, host string, port uint16) ([]netip.Addr, time.Time, error) {
 	return d.addrsBy(host, port, func() ([]netip.Addr, time.Time, error) { return d.resolver.addresses(ctx, host) })
 }
 
-// errNotKnown is returned by checkKnown when only a lookup could tell.
+// errNotKnown is returned by checkKnown when the name is not cached.
 var errNotKnown = errors.New("not looked up yet")
 
 // checkKnown checks whether host has an allowed address, without a lookup.
@@ -112,7 +111,7 @@ func (d *dialer) addrsBy(host string, port uint16, resolve func() ([]netip.Addr,
 		}
 		return nil, renew, faultBlocked
 	}
-	if !d.guard.lookUp(host) {
+	if !d.guard.mayLookUp(host) {
 		return nil, renew, faultBlocked
 	}
 	if d.proxy != nil && d.proxy.resolves {
@@ -138,8 +137,8 @@ func (d *dialer) addrsBy(host string, port uint16, resolve func() ([]netip.Addr,
 func (d *dialer) dial(dest destination, deadline time.Time, timing *Timing, remote *netip.Addr) (*conn, *fault) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	// The connection and its TLS session outlive the request, whose payload may
-	// stand in the same memory as the name.
+	// The connection and its TLS session outlive the request, and the host name may share memory
+	// with the payload.
 	dest.host = strings.Clone(dest.host)
 
 	began := time.Now()
@@ -166,12 +165,12 @@ func (d *dialer) dial(dest destination, deadline time.Time, timing *Timing, remo
 	return c, nil
 }
 
-// faultNotHTTP1 is returned by open when the server may have HTTP/2 only.
+// faultNotHTTP1 is returned by open when the server may support only HTTP/2.
 var faultNotHTTP1 = &fault{CodeTLSFailure, "the target did not select HTTP/1.1"}
 
-// open connects to one of addrs and does the TLS handshake. With a fault, only the remote
-// address of the conn is set. known: what the server selects is known, so that selecting
-// nothing means HTTP/1.1.
+// open connects to one of addrs and does the TLS handshake. On a fault, only the conn's remote
+// address is set. known is true if the server's protocols are cached; an empty ALPN selection then
+// means HTTP/1.1.
 func (d *dialer) open(ctx context.Context, dest destination, addrs []netip.Addr, deadline time.Time, protocols []string, known bool, timing *Timing) (*conn, *fault) {
 	began := time.Now()
 	tcp, addr, err := d.connect(ctx, dest, addrs, deadline)
@@ -208,8 +207,8 @@ func (d *dialer) open(ctx context.Context, dest destination, addrs []netip.Addr,
 	return c, nil
 }
 
-// connect tries the addresses in turn, each with its share of the time left,
-// so that one that swallows packets does not cost the attempt.
+// connect tries the addresses in order. Each gets a share of the remaining time, so that an address
+// that drops packets does not fail the attempt.
 func (d *dialer) connect(ctx context.Context, dest destination, addrs []netip.Addr, deadline time.Time) (tcp *net.TCPConn, addr netip.Addr, err error) {
 	if len(addrs) == 0 { // the proxy resolves the name
 		tcp, err = d.proxy.connect(ctx, net.JoinHostPort(dest.host, strconv.Itoa(int(dest.port))))
@@ -227,9 +226,9 @@ func (d *dialer) connect(ctx context.Context, dest destination, addrs []netip.Ad
 	return tcp, addr, err
 }
 
-// candidates returns up to maxDials of the addresses, in the order to try them: IPv4 first,
-// because IPv6 is broken more often, beginning anywhere within each family, and at least one
-// of each family. addrs has IPv4 before IPv6.
+// candidates returns up to maxDials addresses in the order to try them. IPv4 comes first, because
+// IPv6 is broken more often. Each family starts at a random address and contributes at least one.
+// addrs must list IPv4 before IPv6.
 func candidates(addrs []netip.Addr, random func(n int) int) []netip.Addr {
 	fours := 0
 	for fours < len(addrs) && addrs[fours].Is4() {
@@ -238,12 +237,12 @@ func candidates(addrs []netip.Addr, random func(n int) int) []netip.Addr {
 	four, six := addrs[:fours], addrs[fours:]
 	n := min(len(four), maxDials-min(len(six), 1))
 	order := make([]netip.Addr, 0, maxDials)
-	order = appendTurned(order, four, n, random)
-	return appendTurned(order, six, min(len(six), maxDials-n), random)
+	order = appendRotated(order, four, n, random)
+	return appendRotated(order, six, min(len(six), maxDials-n), random)
 }
 
-// appendTurned appends n of addrs to order, beginning anywhere.
-func appendTurned(order, addrs []netip.Addr, n int, random func(n int) int) []netip.Addr {
+// appendRotated appends n of addrs to order, starting at a random index.
+func appendRotated(order, addrs []netip.Addr, n int, random func(n int) int) []netip.Addr {
 	if n == 0 {
 		return order
 	}
@@ -273,9 +272,8 @@ func (d *dialer) connectOne(ctx context.Context, to netip.AddrPort, share time.D
 	return c.(*net.TCPConn), nil
 }
 
-// handshake puts TLS on c, and HTTP/2 if the server selects it among protocols. The server
-// is asked for, and must prove to be, the name of the target, whatever address it was
-// found at.
+// handshake starts TLS on c, and HTTP/2 if the server selects it. SNI and certificate verification
+// use the target's host name, not the dialled address.
 func (d *dialer) handshake(ctx context.Context, c *conn, deadline time.Time, protocols []string) error {
 	config := d.tls.Load().Clone()
 	config.NextProtos = protocols
@@ -326,8 +324,8 @@ func connectFault(err error) *fault {
 	return faultUnreachable
 }
 
-// timedOut recognises every form of "the deadline passed": the poller's, the
-// context's, and fasthttp's own, which is not a net.Error.
+// timedOut reports whether err is a timeout from the poller, a context or fasthttp, whose timeout
+// error is not a net.Error.
 func timedOut(err error) bool {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
 		return true

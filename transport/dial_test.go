@@ -33,13 +33,13 @@ func TestCandidates(t *testing.T) {
 	check([]string{"1.1.1.1", "1.1.1.2", "1.1.1.3", "1.1.1.4", "1.1.1.5"}, 0, "[1.1.1.1 1.1.1.2 1.1.1.3 1.1.1.4]")
 }
 
-// A name whose first addresses nobody answers at is delivered to at the next.
+// If a name's first addresses are unreachable, the next one is used.
 func TestOtherAddressesAreTried(t *testing.T) {
 	dns := serveDNS(t)
 	tr := open(t, dns.use)
-	addr := receiver(t, answering(always(reply(200, ""))))
+	addr := receiver(t, responding(always(reply(200, ""))))
 	dns.set("some.example.com", "127.0.0.2", "127.0.0.3", "127.0.0.1")
-	for range 10 { // whatever the turn
+	for range 10 { // the first address is random
 		req := to(addr, "POST", "/", "{}")
 		req.Host = "some.example.com"
 		if res := do(tr, req); res.Outcome != Delivered || res.RemoteIP != addr.Addr() {
@@ -55,15 +55,15 @@ func TestOtherAddressesAreTried(t *testing.T) {
 	}
 }
 
-// Thousands of attempts at once, to healthy, slow and dead targets, on shared
-// connections: each ends as its own target has it, and nothing is left.
-func TestManyAtOnce(t *testing.T) {
+// Thousands of concurrent attempts to healthy, slow and dead targets each get their own result and
+// leak nothing.
+func TestConcurrentAttemptsLeakNothing(t *testing.T) {
 	files := openFiles(t)
 	t.Run("all", func(t *testing.T) {
 		var served atomic.Int64
-		good := receiver(t, answering(func(r *http.Request, _ string) string { served.Add(1); return reply(500, r.URL.Path) }))
+		good := receiver(t, responding(func(r *http.Request, _ string) string { served.Add(1); return reply(500, r.URL.Path) }))
 		silent := receiver(t, discard)
-		rude := receiver(t, func(c net.Conn) {})
+		skipsRequest := receiver(t, func(c net.Conn) {})
 		tr := open(t, func(o *Options) { o.HostConns = 50 })
 		var wg sync.WaitGroup
 		attempts := randtest.Number(t, "HAREPOST_TRANSPORT_ATTEMPTS", 2000)
@@ -79,7 +79,7 @@ func TestManyAtOnce(t *testing.T) {
 						t.Errorf("silent: %s", res.Error())
 					}
 				case 1:
-					if res = do(tr, to(rude, "POST", path, "{}")); res.Code != CodeConnectionReset {
+					if res = do(tr, to(skipsRequest, "POST", path, "{}")); res.Code != CodeConnectionReset {
 						t.Errorf("rude: %s", res.Error())
 					}
 				default:

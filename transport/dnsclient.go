@@ -17,16 +17,16 @@ const (
 	exchangeTimeout = 1500 * time.Millisecond // one server, one try
 	exchangeTries   = 2                       // rounds over the servers
 	maxAliases      = 12                      // CNAMEs followed for one name
-	maxRequeries    = 4                       // queries for a chain that came in pieces
+	maxRequeries    = 4                       // queries to complete a partial CNAME chain
 	udpAnswerBytes  = 1232                    // advertised by EDNS0: fits every path unfragmented
-	maxStrayPackets = 32                      // packets that are no response to the query, per try
+	maxStrayPackets = 32                      // unrelated packets ignored per try
 )
 
 // dnsClient is a stub resolver (RFC 1034 section 5.3.1): it sends recursive
 // queries to the configured servers and accepts only responses to them. Names are
 // always absolute; search domains are never used.
 type dnsClient struct {
-	server string        // the one server to ask; "" asks system's
+	server string        // the only server to query; "" uses the system's servers
 	system *systemConfig // nil when server is set
 	dialer net.Dialer
 }
@@ -38,7 +38,7 @@ func newDNSClient(server string) *dnsClient {
 	return &dnsClient{system: machineConfig()}
 }
 
-// answer is the addresses of a name.
+// An answer holds the addresses of a name.
 type answer struct {
 	addrs []netip.Addr  // IPv4 first
 	ttl   time.Duration // the shortest of the records used
@@ -60,8 +60,8 @@ func (c *dnsClient) addresses(ctx context.Context, name string) (answer, error) 
 		queries.Go(func() { responses <- c.family(ctx, name, qtype) })
 	}
 	first := <-responses
-	// Some name servers never respond to AAAA queries. With an address in
-	// hand, the lookup does not wait for the rest of its time.
+	// Some name servers never respond to AAAA queries. Once one family has an address, the other
+	// gets only a short grace period.
 	grace := lookupTimeout
 	if first.err == nil {
 		grace = familyGrace
@@ -83,8 +83,8 @@ type family struct {
 	err   error
 }
 
-// join merges the results of both queries. A failure of one does not hide the addresses
-// of the other. Without any, a failure outweighs "no such record".
+// join merges the results of both queries. If one failed, the other's addresses are still returned.
+// If there are no addresses, a failure takes precedence over errNoRecord.
 func join(a, b family) (answer, error) {
 	if a.err != nil || b.err == nil && a.addrs[0].Is6() {
 		a, b = b, a
@@ -167,9 +167,8 @@ func unescapeTXT(s string) string {
 	return string(out)
 }
 
-// resolve returns the records of type qtype at the end of name's alias chain.
-// Servers usually send the whole chain in one answer; one that comes in
-// pieces is asked for piece by piece.
+// resolve returns the records of type qtype at the end of name's CNAME chain. Servers usually send
+// the whole chain in one response; a partial chain takes further queries.
 func (c *dnsClient) resolve(ctx context.Context, name string, qtype uint16) ([]dns.RR, time.Duration, error) {
 	name = dns.CanonicalName(name)
 	ttl := maxTTL
@@ -222,8 +221,8 @@ func follow(answer []dns.RR, name string, qtype uint16) (string, []dns.RR, time.
 	return "", nil, 0, errTooManyAliases
 }
 
-// ask puts one question to the servers in turn until one gives an answer that
-// settles it: records, none, or no such name.
+// ask queries the servers in order until one gives a conclusive response: records, no records, or
+// no such name.
 func (c *dnsClient) ask(ctx context.Context, name string, qtype uint16) (*dns.Msg, error) {
 	servers := []string{c.server}
 	if c.system != nil {
@@ -240,7 +239,7 @@ func (c *dnsClient) ask(ctx context.Context, name string, qtype uint16) (*dns.Ms
 				last = err
 				continue
 			}
-			if settles(msg) {
+			if conclusive(msg) {
 				return msg, nil
 			}
 			last = fmt.Errorf("server answered %s", dns.RcodeToString[msg.Rcode])
@@ -249,9 +248,9 @@ func (c *dnsClient) ask(ctx context.Context, name string, qtype uint16) (*dns.Ms
 	return nil, last
 }
 
-// settles reports whether msg answers the question. A server that knows
-// nothing and will not recurse (a "lame" one) does not.
-func settles(msg *dns.Msg) bool {
+// conclusive reports whether msg is a final response. An empty response from a server that is
+// neither authoritative nor recursive (a lame server) is not.
+func conclusive(msg *dns.Msg) bool {
 	switch msg.Rcode {
 	case dns.RcodeNameError:
 		return true
@@ -261,8 +260,8 @@ func settles(msg *dns.Msg) bool {
 	return false
 }
 
-// exchange asks one server: over UDP with EDNS0, over UDP without it when the
-// server does not understand, over TCP when the response did not arrive whole.
+// exchange queries one server over UDP with EDNS0. It retries without EDNS0 if the server does not
+// support it, and over TCP if the response is truncated.
 func (c *dnsClient) exchange(ctx context.Context, server, name string, qtype uint16) (*dns.Msg, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
@@ -274,16 +273,15 @@ func (c *dnsClient) exchange(ctx context.Context, server, name string, qtype uin
 		query.Id = dns.Id()
 		msg, err = c.roundTrip(ctx, "udp", server, query)
 	}
-	if errors.Is(err, errCut) || err == nil && msg.Truncated {
+	if errors.Is(err, errTruncated) || err == nil && msg.Truncated {
 		query.Id = dns.Id()
 		msg, err = c.roundTrip(ctx, "tcp", server, query)
 	}
 	return msg, err
 }
 
-// roundTrip sends query from a socket of its own, hence from a random port,
-// and waits for the message with its id and question. Anything else that
-// arrives is a stray or a forgery and is passed over.
+// roundTrip sends query from a new socket, hence a random port, and waits for a response with the
+// same id and question. Stray and forged packets are ignored.
 func (c *dnsClient) roundTrip(ctx context.Context, network, server string, query *dns.Msg) (*dns.Msg, error) {
 	raw, err := c.dialer.DialContext(ctx, network, server)
 	if err != nil {
@@ -302,7 +300,7 @@ func (c *dnsClient) roundTrip(ctx context.Context, network, server string, query
 		msg, err := readMessage(conn)
 		var netErr net.Error
 		switch {
-		case msg != nil && answers(msg, query):
+		case msg != nil && isResponseTo(msg, query):
 			return msg, err
 		case errors.As(err, &netErr), err != nil && network == "tcp":
 			return nil, err
@@ -311,7 +309,7 @@ func (c *dnsClient) roundTrip(ctx context.Context, network, server string, query
 	return nil, errAnswerMalformed
 }
 
-// readMessage reads one message. With errCut it returns what stands before the cut.
+// readMessage reads one message. With errTruncated it also returns the part that it could parse.
 func readMessage(conn *dns.Conn) (*dns.Msg, error) {
 	var header dns.Header
 	packet, err := conn.ReadMsgHeader(&header)
@@ -320,14 +318,14 @@ func readMessage(conn *dns.Conn) (*dns.Msg, error) {
 	}
 	msg := new(dns.Msg)
 	if err := msg.Unpack(packet); err != nil || len(msg.Answer) < int(header.Ancount) {
-		return msg, errCut
+		return msg, errTruncated
 	}
 	return msg, nil
 }
 
-// answers reports whether msg is the response to query. The question is
-// compared without regard to case: servers may echo it either way.
-func answers(msg, query *dns.Msg) bool {
+// isResponseTo reports whether msg is the response to query. Names are compared case-insensitively,
+// because servers may change the case.
+func isResponseTo(msg, query *dns.Msg) bool {
 	if !msg.Response || msg.Id != query.Id || msg.Opcode != dns.OpcodeQuery {
 		return false
 	}

@@ -42,7 +42,7 @@
 //     kept is decompressed, into 4 KiB. No text in a Result comes from a target, except
 //     Body, Headers and the names in a refused certificate.
 //
-// # What it refuses
+// # Restrictions
 //
 // Names of private networks (single labels, .local, .internal, .svc) unless EgressAllow has
 // addresses; numbers that pose as names; every address that is not public (guard.go lists
@@ -64,7 +64,7 @@
 // reuses a pooled connection without checking it, runs a cleaner goroutine per host that
 // cannot be stopped, holds a 16 KiB reader for every attempt that waits, discards the bytes
 // left in that reader when a connection returns to the pool, and does not report how long
-// the phases of a dial took. What is left to write without it is a stack of idle connections
+// the phases of a dial took. Replacing it takes only a stack of idle connections
 // per destination (pool.go) and a request head (head.go).
 //
 // # Goroutines

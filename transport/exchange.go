@@ -12,17 +12,16 @@ import (
 )
 
 const (
-	firstRead    = 4 << 10  // what an attempt holds while it waits for a response
-	readerBytes  = 16 << 10 // what it holds while it reads the response
+	firstRead    = 4 << 10  // buffer size while waiting for a response
+	readerBytes  = 16 << 10 // buffer size while reading the response
 	joinedBytes  = 8 << 10  // head and body up to this are one write
 	keptBuffer   = 16 << 10 // a larger buffer is not pooled
-	maxBodyBytes = 64 << 10 // of a response body that are read
-	maxKeptBytes = 4 << 10  // of a response body that are kept
-	framingBytes = 64 << 10 // of chunk framing and trailers, beside the body
-	headLeft     = 2 << 20  // of interim and final heads together that are read, beyond the first read
+	maxBodyBytes = 64 << 10 // limit on response body bytes read
+	maxKeptBytes = 4 << 10  // limit on response body bytes kept
+	framingBytes = 64 << 10 // limit on chunk framing and trailers
+	headLeft     = 2 << 20  // limit on all interim and final heads after the first read
 
-	// earlyResponseWait is how long a target that did not take the whole request has
-	// for its response.
+	// earlyResponseWait is how long to wait for a response after writing the request failed.
 	earlyResponseWait = 100 * time.Millisecond
 )
 
@@ -71,7 +70,7 @@ type source struct {
 	err   error
 }
 
-var errTooMuch = errors.New("transport: response is too long")
+var errResponseTooLong = errors.New("transport: response is too long")
 
 func (s *source) Read(p []byte) (int, error) {
 	if len(s.first) > 0 {
@@ -80,7 +79,7 @@ func (s *source) Read(p []byte) (int, error) {
 		return n, nil
 	}
 	if s.left <= 0 {
-		return 0, errTooMuch
+		return 0, errResponseTooLong
 	}
 	n, err := s.conn.Read(p[:min(len(p), s.left)])
 	s.left -= n
@@ -100,7 +99,7 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 		return false, faultReset
 	}
 	signed := res.Started
-	if !c.reused { // a dial may have taken its time
+	if !c.reused { // the dial may have been slow
 		signed = time.Now()
 	}
 	x.buf = appendHead(x.buf[:0], req, c.dest, t.options.UserAgent, t.signers, signed)
@@ -121,8 +120,8 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 	}
 	first := time.Now()
 	res.Timing.FirstByte = first.Sub(written)
-	if c.reused && c.unasked(first.Sub(began), c.socket.sent-sentBefore) {
-		return false, faultUnasked
+	if c.reused && c.unsolicited(first.Sub(began), c.socket.sent-sentBefore) {
+		return false, faultUnsolicited
 	}
 	if f := x.readHead(req); f != nil {
 		return false, f
@@ -162,7 +161,7 @@ func (x *exchange) write(c *conn, body []byte) (joined bool, err error) {
 	return false, err
 }
 
-// readFirst waits for the response and takes its first bytes.
+// readFirst waits for the response and reads its first bytes.
 func (x *exchange) readFirst(c *conn) *fault {
 	n, err := c.Read(x.buf[:min(cap(x.buf), firstRead)])
 	if n == 0 {
@@ -175,11 +174,11 @@ func (x *exchange) readFirst(c *conn) *fault {
 	return nil
 }
 
-// readHead reads the response head, past interim ones.
+// readHead reads the final response head, skipping interim responses.
 func (x *exchange) readHead(req *Request) *fault {
 	x.br = readers.Get().(*bufio.Reader)
 	x.br.Reset(&x.src)
-	if first, _ := x.br.Peek(1); len(first) > 0 { // what is not HTTP may never have a line end
+	if first, _ := x.br.Peek(1); len(first) > 0 { // other protocols may never send a line ending
 		if first, _ = x.br.Peek(x.br.Buffered()); !beginsLikeHTTP(first) {
 			if looksLikeHTTP2(first) {
 				return faultHTTP2
@@ -277,8 +276,8 @@ func (x *exchange) drain(res *Result, kept, limit int) (whole bool, total int) {
 	}
 }
 
-// finishBody makes what was kept of a body readable: decompressed, in UTF-8, and cut between
-// characters.
+// finishBody decompresses the kept part of the body, converts it to UTF-8 and truncates it at a
+// character boundary.
 func (x *exchange) finishBody(res *Result) {
 	if x.head.encoding != notEncoded && len(res.Body) > 0 {
 		text, more := decompress(res.Body, x.head.encoding, maxKeptBytes)
@@ -293,14 +292,14 @@ func (x *exchange) finishBody(res *Result) {
 	}
 }
 
-// reusable reports whether the connection ends exactly where the response does, and its target
-// lets it carry another request. More bytes would be the beginning of a response to no request.
+// reusable reports whether the target allows keep-alive and sent nothing after the response. Extra
+// bytes would be mistaken for the next response.
 func (x *exchange) reusable() bool {
-	return !x.head.close && !x.body.doubt && x.br.Buffered() == 0 && len(x.src.first) == 0 && x.src.err == nil
+	return !x.head.close && !x.body.ambiguous && x.br.Buffered() == 0 && len(x.src.first) == 0 && x.src.err == nil
 }
 
-// readFault returns the fault for an error that ended the wait for a response, which is
-// closed if the target closed the connection.
+// readFault maps an error from reading the response to a fault. It returns closed if the target
+// closed the connection.
 func readFault(err error, closed *fault) *fault {
 	var alert tls.AlertError
 	var op *net.OpError

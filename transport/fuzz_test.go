@@ -15,7 +15,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// script is a connection whose other side says what it holds and closes.
+// script is a connection that returns fixed bytes and then EOF.
 type script struct {
 	net.Conn // nil: only the methods below may be called
 	bytes.Reader
@@ -76,7 +76,7 @@ func FuzzResponse(f *testing.F) {
 		for {
 			r, err := http.ReadResponse(br, &http.Request{Method: "POST"})
 			if err != nil {
-				return // net/http refuses what fasthttp lets pass: nothing to compare
+				return // net/http is stricter: nothing to compare
 			}
 			if r.StatusCode < 200 && r.StatusCode != 101 {
 				continue
@@ -98,7 +98,7 @@ func FuzzResponse(f *testing.F) {
 }
 
 // FuzzHost checks that no spelling is both a name and an address, and that
-// what is looked up is a plain name.
+// only plain names are looked up.
 func FuzzHost(f *testing.F) {
 	for _, a := range forbiddenAddrs {
 		for _, s := range spellings(a) {

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// BlockedError reports that a host may not be connected to. Its text does not contain
-// what the host resolved to, or which rule refused it, so it can be shown to an
-// account without describing the server's network.
+// BlockedError reports that connections to a host are not allowed. Its text names neither the
+// resolved address nor the rule, so it can be shown to an account without revealing the server's
+// network.
 type BlockedError struct {
 	Host string
 
-	// Address is the one that was refused, invalid if the name itself was. See Reason.
+	// Address is the refused address. It is invalid if the name itself was refused. See Reason.
 	Address netip.Addr
 }
 
@@ -21,8 +21,8 @@ func (e *BlockedError) Error() string {
 	return "transport: host " + e.Host + ": " + faultBlocked.detail
 }
 
-// Reason says which address was refused and what allows it, for the operator of the server
-// and for those whom the operator trusts.
+// Reason returns the refused address and the flag that would allow it. Show it only to the operator
+// and trusted accounts.
 func (e *BlockedError) Reason() string {
 	if !e.Address.IsValid() {
 		return strconv.Quote(e.Host) + " is a private name: start the server with --egress-allow and the range of its address, as in --egress-allow 10.0.0.0/8"
@@ -69,9 +69,9 @@ var blockedIPv4 = prefixes(
 // multicast) is refused by being outside.
 var globalIPv6 = netip.MustParsePrefix("2000::/3")
 
-// blockedIPv6 is what must not be dialled inside globalIPv6: IETF protocol
-// assignments with Teredo, benchmarking and ORCHID; documentation; 6to4,
-// which carries an IPv4 address of anyone's choice; AS112.
+// blockedIPv6 lists the blocked ranges inside globalIPv6: IETF protocol assignments (including
+// Teredo, benchmarking and ORCHID), documentation, 6to4 (which can embed any IPv4 address) and
+// AS112.
 var blockedIPv6 = prefixes("2001::/23", "2001:db8::/32", "2002::/16", "2620:4f:8000::/48", "3fff::/20")
 
 // nat64 is the well-known prefix of RFC 6052: its last 32 bits are the IPv4
@@ -108,8 +108,8 @@ func anyContains(list []netip.Prefix, a netip.Addr) bool {
 	return false
 }
 
-// guard decides which hosts and addresses may be connected to. It never
-// changes after newGuard, so any goroutine may ask.
+// guard decides which hosts and addresses may be connected to. It is immutable and safe for
+// concurrent use.
 type guard struct {
 	allow     []netip.Prefix
 	forbidden []netip.AddrPort
@@ -143,8 +143,8 @@ func (g *guard) allowed(a netip.Addr, port uint16) bool {
 	return anyContains(g.allow, a) || public(a)
 }
 
-// own reports whether a and port are a forbidden endpoint. The interfaces are
-// read only when the port matches a wildcard, which honest targets hardly do.
+// own reports whether a and port are a forbidden endpoint. It lists the network interfaces only if
+// the port matches a wildcard listener, which is rare for legitimate targets.
 func (g *guard) own(a netip.Addr, port uint16) bool {
 	for _, f := range g.forbidden {
 		if f.Port() != port {
@@ -160,8 +160,8 @@ func (g *guard) own(a netip.Addr, port uint16) bool {
 	return false
 }
 
-// onThisMachine reports whether an interface carries a. When the interfaces
-// cannot be read the answer is yes: refusing is the safe side.
+// onThisMachine reports whether a belongs to a local interface. It fails closed: if the interfaces
+// cannot be listed, it returns true.
 func onThisMachine(a netip.Addr) bool {
 	addrs, err := net.InterfaceAddrs()
 	if err != nil {
@@ -177,9 +177,8 @@ func onThisMachine(a netip.Addr) bool {
 	return false
 }
 
-// localAddrs returns what "localhost" means when EgressAllow says it may mean
-// something: those loopback addresses that are allowed. It is never asked of
-// DNS.
+// localAddrs returns the loopback addresses that EgressAllow permits. They are used for
+// "localhost", which is never looked up in DNS.
 func (g *guard) localAddrs(port uint16) []netip.Addr {
 	var out []netip.Addr
 	for _, a := range []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1}), netip.IPv6Loopback()} {
@@ -190,7 +189,7 @@ func (g *guard) localAddrs(port uint16) []netip.Addr {
 	return out
 }
 
-// localSuffixes end names that mean something only inside a network.
+// localSuffixes are the suffixes of names in private networks.
 var localSuffixes = []string{".localhost", ".local", ".internal", ".svc", ".home.arpa"}
 
 // localName reports whether host has a meaning only inside a network.
@@ -206,10 +205,10 @@ func localName(host string) bool {
 	return false
 }
 
-// lookUp reports whether host may be looked up. Local names are looked up only where
-// the operator allows addresses that are not public: elsewhere none of them could be used, and
-// asking would tell an account which of them exist.
-func (g *guard) lookUp(host string) bool {
+// mayLookUp reports whether host may be resolved. Local names are resolved only if the operator
+// allows some private addresses. Otherwise they would be unusable anyway, and a lookup would reveal
+// to an account which of them exist.
+func (g *guard) mayLookUp(host string) bool {
 	return validName(host) && (len(g.allow) > 0 || !localName(host))
 }
 
@@ -258,10 +257,10 @@ func numeric(label string) bool {
 	return true
 }
 
-// ParseLiteral parses host, in normal form and without the brackets of an IPv6
-// literal, as an IP address; false for a name, at the cost of a glance.
+// ParseLiteral parses a normalized host, without IPv6 brackets, as an IP address. It returns false
+// for a name, usually without allocating.
 func ParseLiteral(host string) (netip.Addr, bool) {
-	// A name costs ParseAddr an error; every address ends in a digit or has a colon.
+	// ParseAddr allocates an error for a name. Every address ends in a digit or contains a colon.
 	if n := len(host); n == 0 || (host[n-1] < '0' || host[n-1] > '9') && strings.IndexByte(host, ':') < 0 {
 		return netip.Addr{}, false
 	}

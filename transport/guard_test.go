@@ -25,7 +25,7 @@ func edges(p netip.Prefix) []netip.Addr {
 	return []netip.Addr{first, inside, last}
 }
 
-// forbiddenAddrs is the whole list of what must never be dialled.
+// forbiddenAddrs samples every range that must never be dialled.
 var forbiddenAddrs = func() (out []netip.Addr) {
 	for _, p := range append(append([]netip.Prefix{}, blockedIPv4...), blockedIPv6...) {
 		out = append(out, edges(p)...)
@@ -38,7 +38,7 @@ var forbiddenAddrs = func() (out []netip.Addr) {
 		out = append(out, edges(netip.MustParsePrefix(s))...)
 	}
 	for _, s := range []string{
-		// Machines that clouds put where tenants must not reach.
+		// Cloud metadata services.
 		"169.254.169.254", "169.254.170.2", "168.63.129.16", "100.100.100.200", "192.0.0.192",
 		"fd00:ec2::254", "fd20:ce::254", "2001::1", "2001:0:7f00:1::", "2002:7f00:1::", "2002:a9fe:a9fe::",
 	} {
@@ -75,8 +75,7 @@ func spellings(a netip.Addr) []string {
 	return append(out, a.String()+"%lo", "["+a.String()+"%25eth0]")
 }
 
-// publicAddrs must be reachable, or the guard guards too much: the neighbours
-// of the blocked ranges among them.
+// publicAddrs must be allowed. They include the neighbours of the blocked ranges.
 var publicAddrs = []string{
 	"1.1.1.1", "8.8.8.8", "9.255.255.255", "11.0.0.0", "100.63.255.255", "100.128.0.0", "126.255.255.255", "128.0.0.0",
 	"169.253.255.255", "169.255.0.0", "172.15.255.255", "172.32.0.0", "191.255.255.255", "192.0.1.0", "192.0.3.0",
@@ -109,7 +108,7 @@ func TestGuardTable(t *testing.T) {
 
 // No spelling of a forbidden address passes, before or at an attempt, and the
 // refusal says nothing about it.
-func TestNoSpellingPasses(t *testing.T) {
+func TestGuardBlocksEverySpellingOfAddress(t *testing.T) {
 	tr := open(t, func(o *Options) { o.EgressAllow = nil; o.Resolver = serveDNS(t).addr })
 	tested := 0
 	for _, a := range forbiddenAddrs {
@@ -159,8 +158,7 @@ func TestLocalNamesAreRefused(t *testing.T) {
 	}
 }
 
-// What is known is checked as strictly without a lookup; what is not is left to
-// one, and none is made.
+// CheckKnown is as strict as CheckHost for cached names, and never starts a lookup.
 func TestCheckKnown(t *testing.T) {
 	dns := serveDNS(t)
 	tr := open(t, func(o *Options) { o.EgressAllow = nil }, dns.use)
@@ -187,8 +185,7 @@ func TestCheckKnown(t *testing.T) {
 	}
 }
 
-// Exceptions open what they name and nothing beside it; our own listeners
-// stay closed whatever the exceptions say.
+// EgressAllow permits exactly its ranges, and never the server's own listeners.
 func TestExceptionsAndOwnListeners(t *testing.T) {
 	prefix, addr, port := netip.MustParsePrefix, netip.MustParseAddr, netip.MustParseAddrPort
 	g := newGuard(
@@ -207,7 +204,7 @@ func TestExceptionsAndOwnListeners(t *testing.T) {
 	check(true, "172.16.5.9", 80)
 	check(false, "172.16.6.0", 80)
 	check(false, "10.2.0.0", 80)
-	check(false, "64:ff9b::10.1.0.0", 80) // translated elsewhere: not ours to except
+	check(false, "64:ff9b::10.1.0.0", 80) // NAT64 leads to another network
 	check(true, "fd00:1::5", 80)
 	check(false, "fd00:2::5", 80)
 	check(false, "10.1.2.3", 8080)
@@ -236,7 +233,7 @@ func TestExceptionsAndOwnListeners(t *testing.T) {
 func TestLocalhostInDevelopment(t *testing.T) {
 	dns := serveDNS(t)
 	tr := open(t, dns.use)
-	addr := receiver(t, answering(always(reply(200, ""))))
+	addr := receiver(t, responding(always(reply(200, ""))))
 	for _, host := range []string{"localhost", "LocalHost."} {
 		req := to(addr, "POST", "/", "{}")
 		req.Host = host

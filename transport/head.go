@@ -8,10 +8,9 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// appendHead appends the request head to b, byte for byte what goes on the
-// wire. It is written here rather than by fasthttp because fasthttp adds a
-// Content-Type and a User-Agent of its own, changes the case of names, and
-// repairs what it should refuse. now is what the signatures are of.
+// appendHead appends the request head to b in wire format, signed at time now. It does not use
+// fasthttp, which adds its own Content-Type and User-Agent, changes the case of header names, and
+// repairs input that should be refused.
 func appendHead(b []byte, req *Request, dest destination, userAgent string, signers *signers, now time.Time) []byte {
 	b = append(b, req.Method...)
 	b = append(b, ' ')
@@ -72,9 +71,8 @@ func appendHost(b []byte, dest destination) []byte {
 	return strconv.AppendUint(b, uint64(dest.port), 10)
 }
 
-// agentOf returns the caller's User-Agent, the first if there are several, or
-// else ours: some targets let in only the agents they know, and who sent the
-// request still stands in X-Harepost-Delivery.
+// agentOf returns the request's first valid User-Agent, or ours if it has none. Some targets accept
+// only known agents. X-Harepost-Delivery still identifies the sender.
 func agentOf(req *Request, ours string) string {
 	for i := range req.Headers {
 		h := &req.Headers[i]
@@ -97,10 +95,9 @@ func bodyOf(req *Request) []byte {
 	return req.Body
 }
 
-// reservedHeaders are never copied from a caller: they belong to the
-// connection, carry credentials that were not meant for the target, or are
-// ours. The API strips them with a warning; this is the last door. User-Agent
-// has a place of its own in the head, see agentOf.
+// reservedHeaders are not copied from a Request: they are hop-by-hop headers, may carry credentials
+// not meant for the target, or are set by Harepost. The API already strips them with a warning;
+// this is a second check. User-Agent is written separately, see agentOf.
 var reservedHeaders = []string{
 	"Host", "Content-Length", "Connection", "Keep-Alive", "TE", "Trailer",
 	"Transfer-Encoding", "Upgrade", "Expect", "Authorization", "Cookie", "User-Agent",
@@ -127,15 +124,13 @@ func reserved(name string) bool {
 	return false
 }
 
-// validHeader reports whether a header can be sent without changing the
-// meaning of what follows it.
+// validHeader reports whether name and value are legal, which rules out header injection.
 func validHeader(name, value string) bool {
 	return httpguts.ValidHeaderFieldName(name) && httpguts.ValidHeaderFieldValue(value)
 }
 
-// sendable reports whether the request line of req can be written down: a
-// scheme we speak, a host and a port, a method that is a token, and a URI
-// without white space or control bytes.
+// sendable reports whether req has a valid request line: a supported scheme, a host and port, a
+// method that is a token, and a URI without white space or control bytes.
 func sendable(req *Request) bool {
 	if req.Scheme != "https" && req.Scheme != "http" || req.Host == "" || req.Port == 0 {
 		return false

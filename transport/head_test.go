@@ -40,7 +40,7 @@ func TestRequestBytes(t *testing.T) {
 			t.Errorf("%s:\n got %q\nwant %q", name, got, strings.Join(want, "\r\n"))
 		}
 	}
-	check("nothing is added that nobody asked for", func(*Request) {},
+	check("no extra headers are added", func(*Request) {},
 		"POST /hooks?a=b HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
 		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 	check("headers go out as given", func(r *Request) {
@@ -68,7 +68,7 @@ func TestRequestBytes(t *testing.T) {
 	check("the path is not normalised", func(r *Request) { r.URI = "/p/../q//r;x=%2f?"; r.Method = "PUT" },
 		"PUT /p/../q//r;x=%2f? HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
 		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
-	check("what may not stand in a URI is percent-encoded", func(r *Request) { r.URI = "/a[0]/%5b?b[c]=<d>|\"^`{e}\\é%zz"; r.Method = "PUT" },
+	check("illegal URI bytes are percent-encoded", func(r *Request) { r.URI = "/a[0]/%5b?b[c]=<d>|\"^`{e}\\é%zz"; r.Method = "PUT" },
 		"PUT /a%5B0%5D/%5b?b%5Bc%5D=%3Cd%3E%7C%22%5E%60%7Be%7D%5C%C3%A9%zz HTTP/1.1", "Host: HOST", "User-Agent: Harepost",
 		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 	check("a query alone gets a path", func(r *Request) { r.URI = "?x"; r.Method = "PATCH" },
@@ -76,8 +76,7 @@ func TestRequestBytes(t *testing.T) {
 		"X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: 1", "Content-Length: 7", "", `{"a":1}`)
 }
 
-// Names that are ours, or the connection's, are not taken from anybody; nor
-// is anything that would end the line.
+// Reserved headers, hop-by-hop headers and headers with line breaks are dropped.
 func TestReservedHeadersAreNeverSent(t *testing.T) {
 	plain := wire(t, func(*Request) {})
 	for _, name := range []string{
@@ -118,13 +117,13 @@ func TestHostHeader(t *testing.T) {
 	}
 }
 
-// A large body goes out beside its head, whole and unchanged, also over TLS's
-// record size, and the caller's slice is not written to.
+// A large body is written separately from its head and arrives intact, also across TLS records. The
+// caller's slice is not modified.
 func TestLargeBodies(t *testing.T) {
 	ca := newAuthority(t)
 	body := bytes.Repeat([]byte("0123456789abcdef"), 1<<16)
 	var want shared[string]
-	serve := answering(func(r *http.Request, got string) string {
+	serve := responding(func(r *http.Request, got string) string {
 		if got != want.get() {
 			t.Errorf("%d bytes arrived of %d", len(got), len(want.get()))
 		}
@@ -147,9 +146,8 @@ func TestLargeBodies(t *testing.T) {
 	}
 }
 
-// Whatever a caller passes, what goes out is one request that any parser
-// reads the same way: ours to the letter, and nothing after it.
-func TestAnyRequestIsOneRequest(t *testing.T) {
+// Any input produces exactly one unambiguous request, with no trailing bytes.
+func TestRequestCannotBeSplit(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		req := &Request{
 			Scheme: "http", Host: "example.com", Port: 80,

@@ -16,15 +16,15 @@ import (
 	"time"
 )
 
-// HTTP/2 is spoken to hosts that offer nothing else. A first connection offers HTTP/1.1
-// alone, since many servers with both would choose HTTP/2. When the server refuses that, or
-// selects no protocol, which may mean either, a second connection within the same attempt
-// offers both. What it selects is remembered for protocolMemory. Frames and flow control
-// are net/http's. Like every connection, one with HTTP/2 carries one request at a time.
+// HTTP/2 is used only with hosts that support nothing else. The first connection offers just
+// HTTP/1.1, since many servers would otherwise choose HTTP/2. If the server refuses it or selects
+// no protocol, the same attempt opens a second connection that offers both. The server's choice is
+// cached for protocolMemory. net/http does the framing and flow control. An HTTP/2 connection
+// carries one request at a time, like any other.
 
 const (
 	protocolMemory = 10 * time.Minute
-	protocolHosts  = 32768 // remembered at most
+	protocolHosts  = 32768 // cache size
 
 	http2Window = 64<<10 - 1 // body bytes that may be sent before the server asks for more
 )
@@ -66,7 +66,7 @@ func (s *protocolSet) set(d destination, protocols []string, now time.Time) {
 	s.hosts.set(d, offer{protocols, now.Add(protocolMemory)})
 }
 
-// refusesHTTP1 reports whether a handshake that offered HTTP/1.1 alone failed for that.
+// refusesHTTP1 reports whether a handshake failed because it offered only HTTP/1.1.
 func refusesHTTP1(err error) bool {
 	var remote *net.OpError
 	if errors.As(err, &remote) && remote.Op == "remote error" {
@@ -85,7 +85,7 @@ func looksLikeHTTP2(b []byte) bool {
 // http2Conn is the HTTP/2 side of a conn.
 type http2Conn struct {
 	*http.ClientConn
-	cancel context.CancelFunc // of the attempt under way
+	cancel context.CancelFunc // cancels the current attempt
 	timer  *time.Timer        // cancels its response body; nil: none
 }
 
@@ -94,10 +94,10 @@ func (h *http2Conn) readBy(deadline time.Time) {
 	h.timer = time.AfterFunc(time.Until(deadline), h.cancel)
 }
 
-// tlsConnKey is the key of a context's value that http2Client returns as the connection.
+// tlsConnKey is the context key for the connection that http2Client's dial function returns.
 type tlsConnKey struct{}
 
-// http2Client makes HTTP/2 connections of TLS connections that are there.
+// http2Client starts HTTP/2 on established TLS connections.
 var http2Client = &http.Transport{
 	DialTLSContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return ctx.Value(tlsConnKey{}).(*tls.Conn), nil
@@ -121,10 +121,10 @@ func (c *conn) startHTTP2(ctx context.Context) error {
 		return err
 	}
 	c.http2 = &http2Conn{ClientConn: client}
-	return c.socket.SetDeadline(time.Time{}) // it is read from all the time
+	return c.socket.SetDeadline(time.Time{}) // net/http reads continuously
 }
 
-// runHTTP2 is run on an HTTP/2 connection.
+// runHTTP2 is the HTTP/2 variant of run.
 func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, deadline time.Time) (keep bool, f *fault) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
@@ -174,8 +174,8 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 	return whole && body.sent(), nil
 }
 
-// http2Request takes apart the head of an HTTP/1.1 request. Its strings are copies: the
-// connection keeps some of them after the attempt.
+// http2Request converts an HTTP/1.1 request head to an http.Request. head must be a copy, because
+// the connection retains some of its strings after the attempt.
 func http2Request(head string, body *http2Body) *http.Request {
 	lines := strings.Split(strings.TrimSuffix(head, "\r\n\r\n"), "\r\n")
 	line := strings.Split(lines[0], " ")
@@ -189,7 +189,7 @@ func http2Request(head string, body *http2Body) *http.Request {
 			r.Header.Add(name, value)
 		}
 	}
-	// With this form the path goes out as it is.
+	// An opaque URL is sent without re-encoding the path.
 	r.URL = &url.URL{Scheme: "https", Host: r.Host, Opaque: "//" + r.Host + line[1]}
 	if n := len(body.rest); n > 0 {
 		r.Body, r.ContentLength = body, int64(n)
@@ -197,7 +197,7 @@ func http2Request(head string, body *http2Body) *http.Request {
 	return r
 }
 
-// http2Response returns resp as a response of HTTP/1.1, for x to read.
+// http2Response converts resp to HTTP/1.1 wire format, which an exchange can read.
 func http2Response(c *conn, resp *http.Response) source {
 	head := fmt.Appendf(nil, "HTTP/1.1 %d \r\n", resp.StatusCode)
 	for name, values := range resp.Header {
@@ -221,8 +221,8 @@ type http2Stream struct {
 
 func (s http2Stream) Read(p []byte) (int, error) { return s.body.Read(p) }
 
-// http2Body is a request body. Its bytes are not read after Close, although net/http may
-// still be about to.
+// http2Body is a request body that stops accessing its bytes at Close, even if net/http calls Read
+// later.
 type http2Body struct {
 	mu     sync.Mutex
 	rest   []byte
@@ -265,7 +265,7 @@ func (b *http2Body) sent() bool {
 	return len(b.rest) == 0
 }
 
-// http2Fault returns what a request without a response means.
+// http2Fault maps a RoundTrip error to a fault.
 func http2Fault(err error, late, sent bool) *fault {
 	switch {
 	case late && !sent:

@@ -19,8 +19,7 @@ import (
 	"time"
 )
 
-// serveHTTP2 is a server of net/http with TLS. protocols are what it offers, in its own
-// order of preference.
+// serveHTTP2 starts a net/http TLS server that offers protocols, in order of preference.
 func serveHTTP2(t *testing.T, ca *authority, handler http.HandlerFunc, protocols ...string) (addr netip.AddrPort, conns *atomic.Int32) {
 	t.Helper()
 	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1", "hooks.example.com")}, NextProtos: protocols}
@@ -147,7 +146,7 @@ func TestHTTP2AfterRefusedHandshake(t *testing.T) {
 	}
 }
 
-// A server that has both is spoken to by HTTP/1.1, although it prefers HTTP/2.
+// HTTP/1.1 is used even if the server prefers HTTP/2.
 func TestHTTP1IsPreferred(t *testing.T) {
 	ca := newAuthority(t)
 	got := make(chan seen, 1)
@@ -166,7 +165,7 @@ func TestHTTP1IsPreferred(t *testing.T) {
 	}
 }
 
-// What a host selected is forgotten after a while.
+// A host's cached protocol choice expires.
 func TestProtocolSet(t *testing.T) {
 	s, now := newProtocolSet(), time.Now()
 	a, b := destination{host: "a.example", port: 443, tls: true}, destination{host: "b.example", port: 443, tls: true}
@@ -196,7 +195,7 @@ func TestServerWithoutALPN(t *testing.T) {
 		offered = append(offered, strings.Join(h.SupportedProtos, ","))
 		return &tls.Config{Certificates: []tls.Certificate{cert}}, nil
 	}}
-	old := receiver(t, ca.secure(config, func(c *tls.Conn) { answering(always(reply(200, "", "Connection: close")))(c) }))
+	old := receiver(t, ca.secure(config, func(c *tls.Conn) { responding(always(reply(200, "", "Connection: close")))(c) }))
 	tr := open(t, trust(ca))
 	for range 2 {
 		if res := do(tr, overTLS(to(old, "POST", "/", "{}"))); res.Outcome != Delivered {
@@ -207,7 +206,7 @@ func TestServerWithoutALPN(t *testing.T) {
 		t.Errorf("offered %s", got)
 	}
 
-	// One that speaks HTTP/2 all the same is told apart from one that speaks something else.
+	// A server that uses HTTP/2 without selecting it gets a specific error.
 	odd := receiver(t, ca.secure(config, func(c *tls.Conn) {
 		io.WriteString(c, "\x00\x00\x06\x04\x00\x00\x00\x00\x00\x00\x03\x00\x00\x00\x64")
 		bufio.NewReader(c).ReadString('\n')
@@ -331,7 +330,7 @@ func TestHTTP2Responses(t *testing.T) {
 				req.Timeout = 300 * time.Millisecond
 			}
 			res := do(tr, req)
-			clear(req.Body) // is the caller's again
+			clear(req.Body) // the caller may reuse it after Do
 			if res.Outcome != tc.outcome || res.Error() != strings.TrimPrefix(tc.want, "transport: ") {
 				t.Errorf("%v %s, want %v %s", res.Outcome, res.Error(), tc.outcome, tc.want)
 			}

@@ -6,16 +6,15 @@ import (
 	"strings"
 )
 
-// localAddresses is addresses for names that may be local ones, as "orders" in a Compose file or
-// "orders.shop.svc" in Kubernetes. These are completed by the search list of resolv.conf; a
-// name of the public DNS never is.
+// localAddresses is like addresses, but applies the resolv.conf search list to local names, such as
+// "orders" in Compose or "orders.shop.svc" in Kubernetes.
 func (c *dnsClient) localAddresses(ctx context.Context, name string) (answer, error) {
 	if c.system == nil || !localName(name) {
 		return c.addresses(ctx, name)
 	}
 	var a answer
 	err := errNoRecord
-	for _, candidate := range completed(name, c.system.search()) {
+	for _, candidate := range searchNames(name, c.system.search()) {
 		if a, err = c.addresses(ctx, candidate); !errors.Is(err, errNoRecord) {
 			break
 		}
@@ -23,9 +22,9 @@ func (c *dnsClient) localAddresses(ctx context.Context, name string) (answer, er
 	return a, err
 }
 
-// completed returns the absolute names that a local name may stand for, in the order
-// in which the C library tries them: one without a dot with each suffix first.
-func completed(name string, suffixes []string) []string {
+// searchNames returns the absolute names to try for a local name, in the C library's order: the
+// name itself is first if it has a dot, and last otherwise.
+func searchNames(name string, suffixes []string) []string {
 	names := make([]string, 0, len(suffixes)+1)
 	for _, suffix := range suffixes {
 		if full := name + "." + suffix; len(full) <= 253 {

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Where the operator allows a private range, the address decides about names of that network.
+// With EgressAllow, a private name is judged by its address.
 func TestPrivateNamesWorkWithEgressAllow(t *testing.T) {
 	dns := serveDNS(t)
 	tr := open(t, func(o *Options) { o.EgressAllow = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")} }, dns.use)
@@ -49,7 +49,7 @@ func TestReasonNamesTheFlagThatAllowsTheAddress(t *testing.T) {
 	}
 }
 
-// Local names are completed as on the rest of the machine; others never.
+// The search list applies only to local names.
 func TestLocalNamesUseTheSearchList(t *testing.T) {
 	dns := serveDNS(t)
 	dns.set("orders.shop.svc.cluster.local", "10.0.0.1")

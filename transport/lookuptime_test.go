@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// silence is a client of three name servers that never answer: every dial hangs
-// for as long as its context lets it.
+// silence returns a client of three name servers whose dials hang until their context ends.
 func silence() *dnsClient {
 	c := &dnsClient{system: &systemConfig{checked: time.Now(), nservers: []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}}}
 	c.dialer = net.Dialer{ControlContext: func(ctx context.Context, _, _ string, _ syscall.RawConn) error {
@@ -21,10 +20,9 @@ func silence() *dnsClient {
 	return c
 }
 
-// A lookup gives up after five seconds by itself, whoever asks: when all servers
-// are silent, each of which is asked twice, and when other lookups never end and
-// there is no slot for it.
-func TestLookupsGiveUpByThemselves(t *testing.T) {
+// A lookup times out after five seconds even without a caller's deadline, both when all servers are
+// silent and when no slot is free.
+func TestLookupsTimeOutWithoutDeadline(t *testing.T) {
 	for name, ask := range map[string]func(*resolver) error{
 		"TXT": func(r *resolver) error {
 			_, err := r.txt(context.Background(), "_harepost-challenge.a.example")
@@ -56,9 +54,8 @@ func TestLookupsGiveUpByThemselves(t *testing.T) {
 	}
 }
 
-// Lookups keep to their rate, whatever asks for them: a tenth of a second's at
-// once, and then one at a time.
-func TestLookupsKeepToTheirRate(t *testing.T) {
+// Lookups get a burst of a tenth of a second and are evenly spaced after that.
+func TestLookupsAreRateLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const perSecond = 50
 		r := newResolver(silence(), 1000, perSecond, 1)
@@ -68,16 +65,16 @@ func TestLookupsKeepToTheirRate(t *testing.T) {
 			if err := r.slot(context.Background()); err != nil {
 				t.Fatal(err)
 			}
-			least := time.Duration(max(0, n+1-perSecond/10)) * time.Second / perSecond
-			if took := time.Since(began); took < least-time.Millisecond || took > least+time.Second/perSecond {
-				t.Errorf("lookup %d began after %s, want %s", n+1, took, least)
+			earliest := time.Duration(max(0, n+1-perSecond/10)) * time.Second / perSecond
+			if took := time.Since(began); took < earliest-time.Millisecond || took > earliest+time.Second/perSecond {
+				t.Errorf("lookup %d began after %s, want %s", n+1, took, earliest)
 			}
 		}
 	})
 }
 
-// A lookup whose turn would come too late fails at once, and holds no slot.
-func TestALookupBeyondTheRateHoldsNoSlot(t *testing.T) {
+// A lookup that the rate limit would delay past its deadline fails immediately.
+func TestLookupBeyondTheRateHoldsNoSlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newResolver(silence(), 1, 1, 1)
 		defer r.close()

@@ -10,8 +10,8 @@ import (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	// The parent judges what runs inside its namespace, and benchmarks leave
-	// fasthttp goroutines behind that nobody can wait for.
+	// Skip the leak check in the namespace child, and in benchmarks, which leave fasthttp
+	// goroutines that cannot be stopped.
 	if os.Getenv(insideVariable) != "" || flag.Lookup("test.bench").Value.String() != "" {
 		os.Exit(m.Run())
 	}

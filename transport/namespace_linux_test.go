@@ -20,11 +20,9 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// TestNoForbiddenConnection is the proof of the guard: a copy of this program
-// runs in a network namespace where every address there is, of both families,
-// leads to one listening trap on the loopback interface, and nothing leads
-// out. A hole in the guard is then a connection that the trap sees, and that
-// reaches nobody.
+// TestNoForbiddenConnection tests the guard end to end. It reruns the test binary in an isolated
+// network namespace where every IPv4 and IPv6 address routes to one listener, the trap. A hole in
+// the guard shows up as a connection to the trap and cannot reach a real host.
 func TestNoForbiddenConnection(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(insideVariable) != "" {
@@ -55,8 +53,7 @@ func TestNoForbiddenConnection(t *testing.T) {
 	}
 }
 
-// trap accepts on every address of the namespace, answers 200, and remembers
-// which addresses were reached.
+// trap accepts connections on every address, responds with 200 and records the addresses reached.
 type trap struct {
 	port    uint16
 	mu      sync.Mutex
@@ -73,13 +70,13 @@ func newTrap(t *testing.T) *trap {
 		tr.mu.Lock()
 		tr.reached[c.LocalAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()]++
 		tr.mu.Unlock()
-		answering(always(reply(200, "")))(c)
+		responding(always(reply(200, "")))(c)
 	}).Port()
 	return tr
 }
 
-// spring returns what was reached, and sets the trap again.
-func (tr *trap) spring() map[netip.Addr]int {
+// takeReached returns and clears the recorded addresses.
+func (tr *trap) takeReached() map[netip.Addr]int {
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	out := tr.reached
@@ -112,7 +109,7 @@ func TestInsideNamespace(t *testing.T) {
 	t.Run("names", func(t *testing.T) { namesAreTrapped(t, trap) })
 	t.Run("rebinding", func(t *testing.T) { rebindingIsTrapped(t, trap) })
 	t.Run("redirects", func(t *testing.T) { redirectsAreTrapped(t, trap) })
-	t.Run("the last door", func(t *testing.T) { theLastDoorHolds(t, trap) })
+	t.Run("control hook", func(t *testing.T) { controlHookBlocks(t, trap) })
 }
 
 // guarded is a Transport without exceptions.
@@ -120,9 +117,8 @@ func guarded(t *testing.T, change ...func(*Options)) *Transport {
 	return open(t, append([]func(*Options){func(o *Options) { o.EgressAllow = nil }}, change...)...)
 }
 
-// theTrapWorks shows that the other parts would see a hole: what the guard
-// lets through arrives, for public addresses, and for each forbidden one as
-// soon as it is excepted.
+// theTrapWorks is the positive control: public addresses reach the trap, and so do forbidden ones
+// once EgressAllow lists them.
 func theTrapWorks(t *testing.T, trap *trap) {
 	tr := guarded(t)
 	for _, host := range publicAddrs {
@@ -130,7 +126,7 @@ func theTrapWorks(t *testing.T, trap *trap) {
 			t.Errorf("public %s: %v %s", host, res.Outcome, res.Error())
 		}
 	}
-	if got := trap.spring(); len(got) < len(publicAddrs)-1 {
+	if got := trap.takeReached(); len(got) < len(publicAddrs)-1 {
 		t.Errorf("%d public addresses reached", len(got))
 	}
 	reached, tested := 0, 0
@@ -143,7 +139,7 @@ func theTrapWorks(t *testing.T, trap *trap) {
 		if res.Code == CodeAddressBlocked {
 			t.Errorf("excepted %v: %s", a, res.Error())
 		}
-		if got := trap.spring(); got[a] == 1 && res.Outcome == Delivered {
+		if got := trap.takeReached(); got[a] == 1 && res.Outcome == Delivered {
 			reached++
 		} else if !unconnectable(a) {
 			t.Errorf("excepted %v was not reached: %v %s, %v", a, res.Outcome, res.Error(), got)
@@ -166,7 +162,7 @@ func expectBlocked(t *testing.T, trap *trap, name string, res *Result) {
 	if res.Outcome != Rejected || res.Error() != "address_blocked: "+faultBlocked.detail {
 		t.Errorf("%s: %v %s", name, res.Outcome, res.Error())
 	}
-	if got := trap.spring(); len(got) != 0 {
+	if got := trap.takeReached(); len(got) != 0 {
 		t.Errorf("%s: CONNECTED to %v", name, got)
 	}
 }
@@ -207,7 +203,7 @@ func namesAreTrapped(t *testing.T, trap *trap) {
 		if res := do(tr, trap.at(name)); res.Outcome != Delivered || !good[res.RemoteIP] {
 			t.Errorf("%s: %v %s at %v", name, res.Outcome, res.Error(), res.RemoteIP)
 		}
-		for a := range trap.spring() {
+		for a := range trap.takeReached() {
 			if !good[a] {
 				t.Errorf("%s: CONNECTED to %v", name, a)
 			}
@@ -234,15 +230,14 @@ func namesAreTrapped(t *testing.T, trap *trap) {
 		check(name("alias"))
 	}
 	dns.set("fine.example.com", "8.8.8.8")
-	if res := do(tr, trap.at("fine.example.com")); res.Outcome != Delivered || trap.spring()[netip.MustParseAddr("8.8.8.8")] != 1 {
+	if res := do(tr, trap.at("fine.example.com")); res.Outcome != Delivered || trap.takeReached()[netip.MustParseAddr("8.8.8.8")] != 1 {
 		t.Errorf("an allowed name: %s", res.Error())
 	}
 	t.Logf("note: %d names with a forbidden address among their answers, 0 connections to one", tested)
 }
 
-// rebindingIsTrapped plays a name server that says one thing when a send is
-// accepted and another when it is attempted, in either order, and one that
-// changes its mind with every question.
+// rebindingIsTrapped tests DNS rebinding: a name's address changes between the check and the
+// attempt, in either direction, or with every query.
 func rebindingIsTrapped(t *testing.T, trap *trap) {
 	s := serveDNS(t)
 	tr := guarded(t, s.use)
@@ -262,7 +257,7 @@ func rebindingIsTrapped(t *testing.T, trap *trap) {
 
 	s.set("a.example.com", good)
 	forget("a.example.com")
-	if res := do(tr, trap.at("a.example.com")); res.Outcome != Delivered || trap.spring()[netip.MustParseAddr(good)] != 1 {
+	if res := do(tr, trap.at("a.example.com")); res.Outcome != Delivered || trap.takeReached()[netip.MustParseAddr(good)] != 1 {
 		t.Errorf("good again: %s", res.Error())
 	}
 
@@ -302,13 +297,13 @@ func rebindingIsTrapped(t *testing.T, trap *trap) {
 			t.Errorf("%s: %s", name, res.Error())
 		}
 	}
-	for a, n := range trap.spring() {
+	for a, n := range trap.takeReached() {
 		if a != netip.MustParseAddr(good) {
 			t.Errorf("CONNECTED to %v %d times", a, n)
 		}
 	}
 	if delivered == 0 || blocked == 0 {
-		t.Errorf("the game was not played: %d delivered, %d blocked", delivered, blocked)
+		t.Errorf("the test did not exercise all cases: %d delivered, %d blocked", delivered, blocked)
 	}
 }
 
@@ -320,20 +315,20 @@ func redirectsAreTrapped(t *testing.T, trap *trap) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		addr := receiverOn(t, ln, answering(func(*http.Request, string) string { return reply(302, "", location, "Connection: close") }))
+		addr := receiverOn(t, ln, responding(func(*http.Request, string) string { return reply(302, "", location, "Connection: close") }))
 		res := do(tr, &Request{Scheme: "http", Host: "8.8.8.8", Port: addr.Port(), Method: "POST"})
 		if res.Outcome != Failed || res.Status != 302 {
 			t.Errorf("%s: %v %s", location, res.Outcome, res.Error())
 		}
 	}
-	if got := trap.spring(); len(got) != 0 {
+	if got := trap.takeReached(); len(got) != 0 {
 		t.Errorf("FOLLOWED to %v", got)
 	}
 }
 
-// theLastDoorHolds takes the checks before it away: the dialer itself refuses
-// a forbidden address.
-func theLastDoorHolds(t *testing.T, trap *trap) {
+// controlHookBlocks bypasses the earlier checks to test that the dialer itself refuses a forbidden
+// address.
+func controlHookBlocks(t *testing.T, trap *trap) {
 	tr := guarded(t, quiet)
 	deadline := time.Now().Add(5 * time.Second)
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
@@ -347,7 +342,7 @@ func theLastDoorHolds(t *testing.T, trap *trap) {
 			t.Errorf("%v: %v", a, err)
 		}
 	}
-	if got := trap.spring(); len(got) != 0 {
+	if got := trap.takeReached(); len(got) != 0 {
 		t.Errorf("CONNECTED to %v", got)
 	}
 }

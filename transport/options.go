@@ -16,9 +16,9 @@ type Options struct {
 	// EgressAllow are exceptions to the address guard: an address inside one
 	// of these prefixes may be dialled although the block list has it.
 	EgressAllow []netip.Prefix
-	// Forbidden are addresses that are refused whatever EgressAllow says:
-	// the server's own listeners and cluster peers. An unspecified address (0.0.0.0,
-	// ::) forbids its port on every address of this machine.
+	// Forbidden lists addresses that are refused regardless of EgressAllow: the server's own
+	// listeners and cluster peers. An unspecified address (0.0.0.0, ::) forbids its port on every
+	// address of this machine.
 	Forbidden []netip.AddrPort
 	// RootCAs are the certificate authorities trusted; nil: the system's.
 	RootCAs *x509.CertPool
@@ -29,28 +29,26 @@ type Options struct {
 	// addresses; nil: none. Names are resolved and their addresses checked here, and the
 	// proxy is asked for an address.
 	Proxy *Proxy
-	// ProxyResolves leaves names to Proxy. The address guard then checks only names
-	// themselves and IP addresses in URLs, not where names lead.
+	// ProxyResolves makes Proxy resolve names. The address guard then checks names and IP literals,
+	// but not the addresses that names resolve to.
 	ProxyResolves bool
 	// UserAgent is sent with every request that has none of its own. Default
 	// "Harepost".
 	UserAgent string
-	// HostConns is the most idle connections kept for one destination.
-	// Connections in use are not counted and never queued for: there are
-	// exactly as many as callers inside Do. Default 1024.
+	// HostConns is the maximum number of idle connections per destination. Connections in use are
+	// not limited: each call of Do has one. Default 1024.
 	HostConns int
-	// Hosts is the most destinations with kept connections; the one used
-	// longest ago gives its connections up. Default 8192.
+	// Hosts is the maximum number of destinations with idle connections. The least recently used
+	// destination is evicted. Default 8192.
 	Hosts int
-	// IdleConns is the most idle connections kept in all; at the bound a
-	// connection is closed after its attempt instead of kept. Default 16384.
+	// IdleConns is the maximum total number of idle connections. Further connections are closed
+	// after their attempt. Default 16384.
 	IdleConns int
 	// IdleConnDuration is how long a connection is kept without use. Common
 	// servers close theirs after 5 s; being first avoids the race. Default 4 s.
 	IdleConnDuration time.Duration
-	// ConnDuration is how long a connection is reused at all. One whose address is no
-	// longer among its host's ends sooner, within the TTL of the DNS record and a
-	// minute. Default 5 min.
+	// ConnDuration is the maximum age at which a connection is reused. If its host stops resolving
+	// to its address, it is closed sooner: within the DNS TTL, or a minute at most. Default 5 min.
 	ConnDuration time.Duration
 	// BodyDuration is how long an attempt may spend on the response body
 	// once the status is known; it never extends the attempt's deadline.
@@ -59,10 +57,10 @@ type Options struct {
 	// Lookups is how many DNS lookups are made concurrently. Sixteen times as many may
 	// wait; more fail as DNS failures. Default 256.
 	Lookups int
-	// LookupsPerSecond bounds the rate of DNS lookups, each of which is two
-	// questions; those beyond it wait for their turn. Default 10,000.
+	// LookupsPerSecond limits the rate of DNS lookups, each of which is two queries. Excess lookups
+	// wait. Default 10,000.
 	LookupsPerSecond int
-	// DNSEntries is the most names cached. Default 131072.
+	// DNSEntries is the maximum number of cached names. Default 131072.
 	DNSEntries int
 	// Logger receives reports of broken invariants only. Default slog.Default().
 	Logger *slog.Logger

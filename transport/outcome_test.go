@@ -13,10 +13,10 @@ import (
 	"time"
 )
 
-// The status decides what an attempt means, as the public contract has it.
+// Statuses map to outcomes as the API documents.
 func TestStatusDecidesTheOutcome(t *testing.T) {
 	tr := open(t)
-	addr := receiver(t, answering(func(r *http.Request, _ string) string {
+	addr := receiver(t, responding(func(r *http.Request, _ string) string {
 		status := 0
 		fmt.Sscanf(r.URL.Path, "/%d", &status)
 		if status == 204 || status == 304 {
@@ -60,8 +60,7 @@ func TestStatusDecidesTheOutcome(t *testing.T) {
 	}
 }
 
-// A port that nobody listens on, and a host that is not there.
-func TestNobodyThere(t *testing.T) {
+func TestUnreachableTargetFails(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -74,7 +73,6 @@ func TestNobodyThere(t *testing.T) {
 	}
 }
 
-// A redirect is a failure of the target, never a way to somewhere else.
 func TestRedirectsAreNotFollowed(t *testing.T) {
 	trapped := make(chan struct{}, 100)
 	trap := receiver(t, func(net.Conn) { trapped <- struct{}{} })
@@ -82,7 +80,7 @@ func TestRedirectsAreNotFollowed(t *testing.T) {
 		"http://" + trap.String() + "/", "//" + trap.String(), "http://169.254.169.254/latest/meta-data/", "/other",
 	} {
 		var asked atomic.Int64
-		addr := receiver(t, answering(func(*http.Request, string) string {
+		addr := receiver(t, responding(func(*http.Request, string) string {
 			asked.Add(1)
 			return reply(307, "", "Location: "+location)
 		}))
@@ -128,7 +126,7 @@ func TestRetryAfter(t *testing.T) {
 func TestRetryAfterIsReadOnRetriedStatuses(t *testing.T) {
 	tr := open(t)
 	var status shared[int]
-	addr := receiver(t, answering(func(*http.Request, string) string { return reply(status.get(), "", "retry-after: 30") }))
+	addr := receiver(t, responding(func(*http.Request, string) string { return reply(status.get(), "", "retry-after: 30") }))
 	for _, tc := range []struct {
 		status int
 		want   bool
@@ -141,14 +139,14 @@ func TestRetryAfterIsReadOnRetriedStatuses(t *testing.T) {
 	}
 }
 
-// Of a failure the beginning of the body is kept, as it came.
+// The start of a failure's body is kept verbatim.
 func TestFailureBodies(t *testing.T) {
 	tr := open(t)
-	var answer shared[string]
-	addr := receiver(t, answering(func(*http.Request, string) string { return answer.get() }))
-	check := func(name, response, want string, truncated bool) {
+	var response shared[string]
+	addr := receiver(t, responding(func(*http.Request, string) string { return response.get() }))
+	check := func(name, raw, want string, truncated bool) {
 		t.Helper()
-		answer.set(response)
+		response.set(raw)
 		res := do(tr, to(addr, "POST", "/", "{}"))
 		if string(res.Body) != want || res.BodyTruncated != truncated {
 			t.Errorf("%s: kept %d bytes, want %d; truncated %v", name, len(res.Body), len(want), res.BodyTruncated)
@@ -178,19 +176,19 @@ func TestFailureBodies(t *testing.T) {
 // res.Body is the caller's: the next attempt does not write into it.
 func TestResultsDoNotShareMemory(t *testing.T) {
 	tr := open(t)
-	var answer shared[string]
-	answer.set(reply(500, "first"))
-	addr := receiver(t, answering(func(*http.Request, string) string { return answer.get() }))
+	var response shared[string]
+	response.set(reply(500, "first"))
+	addr := receiver(t, responding(func(*http.Request, string) string { return response.get() }))
 	first := do(tr, to(addr, "POST", "/", "{}"))
-	answer.set(reply(500, "SECOND"))
+	response.set(reply(500, "SECOND"))
 	do(tr, to(addr, "POST", "/", "{}"))
 	if string(first.Body) != "first" {
 		t.Errorf("an earlier result now reads %q", first.Body)
 	}
 }
 
-// The timeout begins with the attempt: what the lookup used is gone.
-func TestTheDeadlineIsOne(t *testing.T) {
+// The DNS lookup counts against the attempt's timeout.
+func TestTimeoutIncludesLookup(t *testing.T) {
 	dns := serveDNS(t)
 	dns.set("slow.example.com", "127.0.0.1")
 	release := make(chan struct{})
@@ -207,7 +205,7 @@ func TestTheDeadlineIsOne(t *testing.T) {
 	}
 }
 
-// What cannot be put on the wire is refused for good, like a forbidden target.
+// An invalid request is rejected permanently, like a forbidden target.
 func TestUnsendableRequests(t *testing.T) {
 	tr := open(t)
 	addr := receiver(t, func(net.Conn) { t.Error("a request was sent") })
@@ -232,13 +230,13 @@ func TestUnsendableRequests(t *testing.T) {
 	}
 }
 
-// After Close nothing starts; before it, an attempt under way is let finish.
+// Close refuses new attempts and lets running ones finish.
 func TestClose(t *testing.T) {
-	asked, answer := make(chan struct{}), make(chan struct{})
+	asked, response := make(chan struct{}), make(chan struct{})
 	addr := receiver(t, func(c net.Conn) {
 		readRequest(bufio.NewReader(c))
 		close(asked)
-		<-answer
+		<-response
 		send(reply(200, ""))(c)
 	})
 	tr := open(t)
@@ -246,9 +244,9 @@ func TestClose(t *testing.T) {
 	go func() { done <- do(tr, to(addr, "POST", "/", "{}")) }()
 	<-asked
 	tr.Close()
-	close(answer)
+	close(response)
 	if res := <-done; res.Outcome != Delivered {
-		t.Errorf("the attempt under way: %s", res.Error())
+		t.Errorf("the running attempt: %s", res.Error())
 	}
 	if res := do(tr, to(addr, "POST", "/", "{}")); res.Outcome != Failed || res.Detail != faultClosed.detail {
 		t.Errorf("an attempt after Close: %v %s", res.Outcome, res.Error())
@@ -274,8 +272,7 @@ func TestOptionsAreValidated(t *testing.T) {
 	}
 }
 
-// Bytes around a body count too: chunk framing and trailers end an attempt
-// long before its time is up.
+// Endless chunk framing or trailers hit a size limit long before the timeout.
 func TestFramingIsBounded(t *testing.T) {
 	tr := open(t, func(o *Options) { o.BodyDuration = time.Minute })
 	chunked := ok200 + "Transfer-Encoding: chunked\r\n\r\n"

@@ -29,7 +29,7 @@ type pool struct {
 	hostConns int
 	idleConns int64
 	idleFor   time.Duration // how long a connection may be idle
-	connFor   time.Duration // how old it may become
+	connFor   time.Duration // maximum age of a connection
 
 	open  atomic.Int64 // connections, in use or idle
 	idle  atomic.Int64
@@ -66,8 +66,8 @@ func (p *pool) shard(d destination) *poolShard {
 	return &p.shards[maphash.String(p.seed, d.host)%poolShards]
 }
 
-// get takes the newest idle connection to d out of the pool, or returns nil.
-// The caller must ask it whether it is fresh.
+// get removes and returns the newest idle connection to d, or nil. The caller must check that it is
+// fresh.
 func (p *pool) get(d destination) *conn {
 	s := p.shard(d)
 	s.mu.Lock()

@@ -85,7 +85,7 @@ func TestPoolUsesTheNewestAndClosesTheOldest(t *testing.T) {
 		t.Error("another scheme's connection")
 	}
 	pt.p.put(conns[2], pt.now)
-	start := pt.now.Add(-3 * time.Second) // when conns[0] came to rest
+	start := pt.now.Add(-3 * time.Second) // when conns[0] became idle
 	pt.p.sweep(start.Add(4*time.Second - 1))
 	pt.counts(3, 3, 1)
 	pt.p.sweep(start.Add(4 * time.Second))
@@ -110,8 +110,7 @@ func TestPoolRetiresByAge(t *testing.T) {
 	}
 }
 
-// Every bound has its answer: close instead of keep, and the destination used
-// longest ago goes first.
+// At a limit, the pool closes the connection or evicts the least recently used destination.
 func TestPoolBounds(t *testing.T) {
 	pt := newPoolTest(t, func(o *Options) { o.HostConns = 2; o.IdleConns = 5; o.Hosts = 2 * poolShards })
 	for range 4 {
@@ -140,11 +139,11 @@ func TestPoolBounds(t *testing.T) {
 	pt.p.put(pt.used(hosts[2]), pt.now)
 	pt.counts(2, 2, 2)
 	if !isClosed(newer) || isClosed(old) {
-		t.Error("not the destination used longest ago was given up")
+		t.Error("the least recently used destination was not evicted")
 	}
 }
 
-// What is given back after close is closed.
+// A connection returned after close is closed.
 func TestPoolClosed(t *testing.T) {
 	pt := newPoolTest(t, func(*Options) {})
 	idle, busy := pt.used("a"), pt.used("a")

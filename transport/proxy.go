@@ -21,8 +21,7 @@ type Proxy struct {
 	authorization string // value of the header Proxy-Authorization; "" for none
 }
 
-// ParseProxy parses http://[USER:PASSWORD@]HOST:PORT. The error is a reason in words, without
-// the credentials.
+// ParseProxy parses http://[USER:PASSWORD@]HOST:PORT. Errors never contain the credentials.
 func ParseProxy(raw string) (*Proxy, error) {
 	text := raw
 	if !strings.Contains(text, "://") {
@@ -30,7 +29,7 @@ func ParseProxy(raw string) (*Proxy, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
-		// Any part of such a text may be the password.
+		// Do not quote the input: any part of a malformed URL may be the password.
 		return nil, errors.New("is not a proxy's URL, as http://user:password@proxy.example.com:3128 is; special characters in the user name and password have to be percent-encoded")
 	}
 	shown := u.Scheme + "://" + u.Host
@@ -94,7 +93,7 @@ func (d *proxyDialer) connect(ctx context.Context, target string) (*net.TCPConn,
 	return c.(*net.TCPConn), nil
 }
 
-// tunnel has the proxy at the other end of c connect it to target.
+// tunnel sends a CONNECT request for target on c and reads the response.
 func (d *proxyDialer) tunnel(c net.Conn, target string) *fault {
 	head := "CONNECT " + target + " HTTP/1.1\r\nHost: " + target + "\r\n"
 	if d.authorization != "" {
@@ -112,17 +111,17 @@ func (d *proxyDialer) tunnel(c net.Conn, target string) *fault {
 		return faultProxyResponse
 	case resp.StatusCode/100 != 2:
 		return proxyFault(resp.StatusCode)
-	case br.Buffered() > 0: // no target speaks before it is spoken to
+	case br.Buffered() > 0: // in HTTP and TLS the client sends first
 		return faultProxyResponse
 	}
 	return nil
 }
 
-// proxyFault returns what a proxy's refusal means.
+// proxyFault maps the status of a failed CONNECT to a fault.
 func proxyFault(status int) *fault {
 	f := &fault{code: CodeConnectionRefused}
 	switch {
-	case status == http.StatusProxyAuthRequired, status == http.StatusUnauthorized: // the second is Tinyproxy's
+	case status == http.StatusProxyAuthRequired, status == http.StatusUnauthorized: // Tinyproxy responds with 401
 		f.detail = "the egress proxy does not accept the server's credentials"
 	case status == http.StatusGatewayTimeout:
 		f.code, f.detail = CodeTimeout, "the egress proxy could not connect to the target in time"

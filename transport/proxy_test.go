@@ -54,7 +54,7 @@ func (p *testProxy) serve(c net.Conn) {
 	io.Copy(c, to)
 }
 
-// targets returns what the proxy has been asked for, and forgets it.
+// targets returns and clears the recorded CONNECT targets.
 func (p *testProxy) targets() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -63,8 +63,8 @@ func (p *testProxy) targets() []string {
 	return asked
 }
 
-// use has a transport use the proxy, with credentials. The addresses that tests send to are
-// for documentation: nobody is reached if a test goes wrong.
+// use configures a transport to use the proxy with credentials. Tests send to documentation
+// addresses, so a bug cannot reach a real host.
 func (p *testProxy) use(o *Options) {
 	proxy, err := ParseProxy("http://hare:p%40ss%2Fword@" + p.addr.String())
 	if err != nil {
@@ -75,8 +75,7 @@ func (p *testProxy) use(o *Options) {
 
 const proxyCredentials = " Basic aGFyZTpwQHNzL3dvcmQ="
 
-// The proxy is asked for the address that was resolved and checked here; the target is
-// still asked for by its name.
+// CONNECT names the checked address, while the request still names the host.
 func TestProxyIsAskedForCheckedAddress(t *testing.T) {
 	ca := newAuthority(t)
 	dns := serveDNS(t)
@@ -84,7 +83,7 @@ func TestProxyIsAskedForCheckedAddress(t *testing.T) {
 	got := make(chan seen, 1)
 	for _, protocol := range []string{"", "http/1.1", "h2"} { // "": without TLS
 		t.Run(protocol, func(t *testing.T) {
-			addr := receiver(t, answering(always(reply(200, ""))))
+			addr := receiver(t, responding(always(reply(200, ""))))
 			if protocol != "" {
 				addr, _ = serveHTTP2(t, ca, remember(got), protocol)
 			}
@@ -156,7 +155,7 @@ func TestProxyIsNotAskedForForbiddenTargets(t *testing.T) {
 // With ProxyResolves the proxy is asked for names, and no name server is.
 func TestProxyResolvesNames(t *testing.T) {
 	dns := serveDNS(t)
-	addr := receiver(t, answering(always(reply(200, ""))))
+	addr := receiver(t, responding(always(reply(200, ""))))
 	proxy := serveProxy(t, addr)
 	tr := open(t, dns.use, proxy.use, func(o *Options) { o.ProxyResolves = true })
 	if known, err := tr.CheckKnown("hooks.example.com", 80); !known || err != nil {
@@ -179,7 +178,7 @@ func TestProxyResolvesNames(t *testing.T) {
 func TestProxyIsFoundByName(t *testing.T) {
 	dns := serveDNS(t)
 	dns.set("proxy.example", "127.0.0.1")
-	addr := receiver(t, answering(always(reply(200, ""))))
+	addr := receiver(t, responding(always(reply(200, ""))))
 	proxy := serveProxy(t, addr)
 	tr := open(t, dns.use, proxy.use, func(o *Options) {
 		o.Proxy = &Proxy{address: fmt.Sprintf("proxy.example:%d", proxy.addr.Port())}
@@ -198,7 +197,7 @@ func TestProxyIsFoundByName(t *testing.T) {
 func TestLoopbackIsReachedWithoutProxy(t *testing.T) {
 	proxy := serveProxy(t, netip.AddrPort{})
 	tr := open(t, proxy.use, func(o *Options) { o.EgressAllow = loopback })
-	if res := do(tr, to(receiver(t, answering(always(reply(200, "")))), "POST", "/", "{}")); res.Outcome != Delivered {
+	if res := do(tr, to(receiver(t, responding(always(reply(200, "")))), "POST", "/", "{}")); res.Outcome != Delivered {
 		t.Error(res.Error())
 	}
 	if asked := proxy.targets(); len(asked) > 0 {
@@ -216,18 +215,18 @@ func TestProxyFailures(t *testing.T) {
 		respond func(net.Conn) bool
 		want    string
 	}{
-		"credentials":    {say("HTTP/1.1 407 Please\r\nProxy-Authenticate: Basic\r\nContent-Length: 2\r\n\r\nno"), "connection_refused: the egress proxy does not accept the server's credentials: 407 Proxy Authentication Required"},
-		"unauthorized":   {say("HTTP/1.0 401 Unauthorized\r\n\r\n"), "connection_refused: the egress proxy does not accept the server's credentials: 401 Unauthorized"},
-		"forbidden":      {say("HTTP/1.1 403 Evil text\r\n\r\n"), "connection_refused: the egress proxy refused the connection to the target: 403 Forbidden"},
-		"no connection":  {say("HTTP/1.0 503 Unavailable\r\n\r\n"), "connection_refused: the egress proxy could not connect to the target: 503 Service Unavailable"},
-		"no route":       {say("HTTP/1.0 500 Unable to connect\r\n\r\n"), "connection_refused: the egress proxy could not connect to the target: 500 Internal Server Error"},
-		"timeout":        {say("HTTP/1.1 504 Late\r\n\r\n"), "timeout: the egress proxy could not connect to the target in time: 504 Gateway Timeout"},
-		"odd status":     {say("HTTP/1.1 999 What\r\n\r\n"), "connection_refused: the egress proxy refused the connection to the target"},
-		"no proxy":       {say("SSH-2.0-OpenSSH\r\n"), "connection_refused: the egress proxy did not respond as an HTTP proxy does"},
-		"closes":         {say(""), "connection_refused: the egress proxy did not respond as an HTTP proxy does"},
-		"speaks at once": {say("HTTP/1.1 200 OK\r\n\r\nHTTP/1.1 200 OK\r\n\r\n"), "connection_refused: the egress proxy did not respond as an HTTP proxy does"},
-		"endless head":   {func(c net.Conn) bool { endlessly("HTTP/1.1 200 OK\r\n", "X: y\r\n")(c); return true }, "connection_refused: the egress proxy did not respond as an HTTP proxy does"},
-		"silent":         {func(c net.Conn) bool { discard(c); return true }, "timeout: no connection within the timeout"},
+		"credentials":      {say("HTTP/1.1 407 Please\r\nProxy-Authenticate: Basic\r\nContent-Length: 2\r\n\r\nno"), "connection_refused: the egress proxy does not accept the server's credentials: 407 Proxy Authentication Required"},
+		"unauthorized":     {say("HTTP/1.0 401 Unauthorized\r\n\r\n"), "connection_refused: the egress proxy does not accept the server's credentials: 401 Unauthorized"},
+		"forbidden":        {say("HTTP/1.1 403 Evil text\r\n\r\n"), "connection_refused: the egress proxy refused the connection to the target: 403 Forbidden"},
+		"no connection":    {say("HTTP/1.0 503 Unavailable\r\n\r\n"), "connection_refused: the egress proxy could not connect to the target: 503 Service Unavailable"},
+		"no route":         {say("HTTP/1.0 500 Unable to connect\r\n\r\n"), "connection_refused: the egress proxy could not connect to the target: 500 Internal Server Error"},
+		"timeout":          {say("HTTP/1.1 504 Late\r\n\r\n"), "timeout: the egress proxy could not connect to the target in time: 504 Gateway Timeout"},
+		"odd status":       {say("HTTP/1.1 999 What\r\n\r\n"), "connection_refused: the egress proxy refused the connection to the target"},
+		"no proxy":         {say("SSH-2.0-OpenSSH\r\n"), "connection_refused: the egress proxy did not respond as an HTTP proxy does"},
+		"closes":           {say(""), "connection_refused: the egress proxy did not respond as an HTTP proxy does"},
+		"sends data first": {say("HTTP/1.1 200 OK\r\n\r\nHTTP/1.1 200 OK\r\n\r\n"), "connection_refused: the egress proxy did not respond as an HTTP proxy does"},
+		"endless head":     {func(c net.Conn) bool { endlessly("HTTP/1.1 200 OK\r\n", "X: y\r\n")(c); return true }, "connection_refused: the egress proxy did not respond as an HTTP proxy does"},
+		"silent":           {func(c net.Conn) bool { discard(c); return true }, "timeout: no connection within the timeout"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

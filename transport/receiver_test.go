@@ -39,8 +39,8 @@ func open(t testing.TB, change ...func(*Options)) *Transport {
 	return tr
 }
 
-// receiver serves every connection with serve, which may leave it as it
-// likes. All of it is gone when the test ends.
+// receiver starts a server that calls serve for each connection. Test cleanup closes the listener
+// and all connections.
 func receiver(t testing.TB, serve func(net.Conn)) netip.AddrPort {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -117,8 +117,8 @@ func readRequest(br *bufio.Reader) (*http.Request, string, error) {
 	return r, string(body), err
 }
 
-// answering serves requests one after the other, each with answer's bytes.
-func answering(answer func(r *http.Request, body string) string) func(net.Conn) {
+// responding serves requests in sequence with the raw responses that the given function returns.
+func responding(response func(r *http.Request, body string) string) func(net.Conn) {
 	return func(c net.Conn) {
 		br := bufio.NewReader(c)
 		for {
@@ -126,7 +126,7 @@ func answering(answer func(r *http.Request, body string) string) func(net.Conn) 
 			if err != nil {
 				return
 			}
-			if _, err := io.WriteString(c, answer(r, body)); err != nil {
+			if _, err := io.WriteString(c, response(r, body)); err != nil {
 				return
 			}
 		}
@@ -147,8 +147,8 @@ func reply(status int, body string, headers ...string) string {
 // discard reads until the other side is gone.
 func discard(c net.Conn) { io.Copy(io.Discard, c) }
 
-func always(answer string) func(*http.Request, string) string {
-	return func(*http.Request, string) string { return answer }
+func always(response string) func(*http.Request, string) string {
+	return func(*http.Request, string) string { return response }
 }
 
 // tolerance is how far past its deadline an attempt may end on a busy machine.

@@ -26,7 +26,7 @@ func receiversOn(t *testing.T, addrs ...string) (port uint16) {
 		}
 		if len(listeners) == len(addrs) {
 			for _, ln := range listeners {
-				receiverOn(t, ln, answering(always(reply(200, ""))))
+				receiverOn(t, ln, responding(always(reply(200, ""))))
 			}
 			return port
 		}
@@ -38,8 +38,8 @@ func receiversOn(t *testing.T, addrs ...string) (port uint16) {
 	return 0
 }
 
-// expire makes the last lookup of name expire, for the resolver and for the idle
-// connection to dest. It returns for how long the connection would have believed it.
+// expire invalidates dest's address in the resolver and in its idle connection. It returns how long
+// the connection would still have trusted the address.
 func expire(t *testing.T, tr *Transport, dest destination) time.Duration {
 	t.Helper()
 	tr.resolver.mu.Lock()
@@ -55,8 +55,8 @@ func expire(t *testing.T, tr *Transport, dest destination) time.Duration {
 	return left
 }
 
-// A kept connection is left when the DNS record of its host moves, within the record's
-// TTL and a minute. While the record stays, or cannot be asked for, the connection does.
+// An idle connection is replaced within the TTL, or a minute at most, after its DNS record changes.
+// It is kept if the record is unchanged or DNS fails.
 func TestConnectionFollowsItsDNSRecord(t *testing.T) {
 	s := serveDNS(t)
 	tr := open(t, s.use)
@@ -74,7 +74,7 @@ func TestConnectionFollowsItsDNSRecord(t *testing.T) {
 	expect("127.0.0.1", false)
 	expect("127.0.0.1", true)
 	if left := expire(t, tr, dest); left > time.Minute {
-		t.Errorf("the address was believed for %s, want 1m at most", left)
+		t.Errorf("the address was trusted for %s, want 1m at most", left)
 	}
 	expect("127.0.0.1", true)
 
@@ -83,7 +83,7 @@ func TestConnectionFollowsItsDNSRecord(t *testing.T) {
 	expect("127.0.0.2", false)
 	expect("127.0.0.2", true)
 	if left := expire(t, tr, dest); left > 20*time.Second {
-		t.Errorf("the address was believed for %s, want the TTL of 20s", left)
+		t.Errorf("the address was trusted for %s, want the TTL of 20s", left)
 	}
 
 	s.Fail(dest.host, dns.RcodeServerFailure)
@@ -112,7 +112,7 @@ func TestNameInUseIsLookedUpAhead(t *testing.T) {
 	if early := e.expires.Sub(e.renew); early != 15*time.Second {
 		t.Errorf("looked up %s before the addresses expire, want 15s", early)
 	}
-	ahead := func(fails bool, want string) { // makes the time for it come, and waits until it is done
+	ahead := func(fails bool, want string) { // triggers a refresh and waits for it
 		t.Helper()
 		r.mu.Lock()
 		e, _ := r.cache.get("busy.example")

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Header is one request header, sent as it is written here.
+// Header is a request header. It is sent verbatim.
 type Header struct{ Name, Value string }
 
 // Request is one attempt to be made. Do only reads it; Body may be shared
@@ -18,7 +18,7 @@ type Request struct {
 
 	Method  string // upper case; GET is sent without Body
 	Headers []Header
-	// Credentials has the headers Authorization and Cookie sent, which are left out otherwise.
+	// Credentials allows the Authorization and Cookie headers, which are otherwise dropped.
 	Credentials bool
 	Body        []byte
 
@@ -29,18 +29,17 @@ type Request struct {
 	DeliveryID     string // X-Harepost-Delivery and webhook-id
 	Attempt        int    // X-Harepost-Attempt, counted from 1
 	IdempotencyKey string // X-Harepost-Idempotency-Key, when not empty
-	// Secrets are the live signing secrets (whsec_...), each of which signs;
-	// empty: the request is not signed.
+	// Secrets are the active signing secrets (whsec_...). Each adds a signature.
 	Secrets []string
 
 	// RetryOn lists 4xx statuses that mean Failed instead of Rejected.
 	RetryOn []int
 }
 
-// defaultTimeout is what an attempt gets that names none, as the API's default.
+// defaultTimeout applies to requests without a Timeout. It equals the API's default.
 const defaultTimeout = 10 * time.Second
 
-// Outcome is what an attempt means for its delivery.
+// Outcome classifies the result of an attempt.
 type Outcome uint8
 
 const (
@@ -48,7 +47,7 @@ const (
 	Failed Outcome = iota
 	// Delivered is final: a 2xx.
 	Delivered
-	// Rejected is final: the target does not want it, or may not be asked.
+	// Rejected is final: the target refused the delivery, or its address is blocked.
 	Rejected
 )
 
@@ -79,12 +78,11 @@ const (
 	CodeHTTPStatus        Code = "http_status"
 )
 
-// Timing is where an attempt's time went. Phases that did not happen are zero: on a reused
-// connection all but FirstByte, and DNS where the host's name had to be resolved again.
+// Timing holds the duration of each phase of an attempt. Skipped phases are zero. A reused
+// connection has only FirstByte, and DNS if the host had to be resolved again.
 type Timing struct {
 	DNS, Connect, TLS time.Duration
-	// FirstByte is from the moment the request was written to the first byte
-	// of the answer.
+	// FirstByte is the time from writing the request to the first byte of the response.
 	FirstByte time.Duration
 	Reused    bool // the connection had served an attempt before
 }
@@ -94,11 +92,11 @@ type Result struct {
 	Outcome Outcome
 	Status  int    // of the final response head; 0 when there was none
 	Code    Code   // "" when delivered
-	Local   bool   // it failed for want of something here, which says nothing of the target
-	Detail  string // for people; of the peer's bytes only names in a certificate that was refused
+	Local   bool   // the failure has a local cause, such as running out of sockets
+	Detail  string // human-readable; contains no peer data except names from a refused certificate
 
-	// Connected says that there was a connection to send the request on. Without it, a
-	// failure concerns the host, whatever the URL.
+	// Connected is true if a connection was established. Otherwise a failure concerns the host
+	// rather than the URL.
 	Connected bool
 
 	Started  time.Time
@@ -106,10 +104,9 @@ type Result struct {
 	Timing   Timing
 	RemoteIP netip.Addr // connected to, or tried last; never a blocked one
 
-	// Body is the beginning of the response body, at most 4 KiB, of attempts
-	// that did not deliver: decompressed if the response says that it is gzip or
-	// deflate, in UTF-8 if it names another character set, and cut between
-	// characters. It is the caller's to keep.
+	// Body is the first 4 KiB of the response body if the attempt did not deliver. It is
+	// decompressed (gzip, deflate), converted to UTF-8 from a declared charset, and truncated at a
+	// character boundary. The caller owns it.
 	Body          []byte
 	BodyTruncated bool // the response had, or announced, more than Body
 
@@ -129,9 +126,9 @@ func (r *Result) Error() string {
 	return string(r.Code) + ": " + r.Detail
 }
 
-// fault is an attempt's failure on its way to the Result. Values are package variables, so
-// that failing costs no allocation and no text can carry what a peer sent; only those of a
-// failed TLS handshake are made where they occur.
+// A fault is the reason why an attempt failed. Most faults are package variables, so that a failure
+// allocates nothing and its text cannot contain peer data. TLS handshake and proxy faults are
+// created as they occur.
 type fault struct {
 	code   Code
 	detail string
@@ -155,7 +152,7 @@ var (
 	faultReset          = &fault{CodeConnectionReset, "the target closed the connection before its response"}
 	faultResetInHead    = &fault{CodeConnectionReset, "the target closed the connection inside its response"}
 	faultResetInRequest = &fault{CodeConnectionReset, "the target closed the connection while the request was sent"}
-	faultUnasked        = &fault{CodeConnectionReset, "the connection carried a response to no request"}
+	faultUnsolicited    = &fault{CodeConnectionReset, "the connection carried a response to no request"}
 	faultNotFound       = &fault{CodeDNSFailure, "the target's name has no address"}
 	faultLookup         = &fault{CodeDNSFailure, "the target's name could not be looked up"}
 	faultGarbage        = &fault{CodeInvalidResponse, "the response is not HTTP/1.1"}

@@ -54,14 +54,14 @@ func BenchmarkSign(b *testing.B) {
 	}
 }
 
-// recorded is a connection on which every write is answered at once with the
-// same bytes: an attempt on it is all of ours and none of the kernel's.
+// recorded is an in-memory connection that replies to every write with the same bytes. It keeps the
+// kernel out of benchmarks.
 type recorded struct {
 	net.Conn
-	answer, rest string
+	response, rest string
 }
 
-func (c *recorded) Write(p []byte) (int, error)     { c.rest = c.answer; return len(p), nil }
+func (c *recorded) Write(p []byte) (int, error)     { c.rest = c.response; return len(p), nil }
 func (c *recorded) SetDeadline(time.Time) error     { return nil }
 func (c *recorded) SetReadDeadline(time.Time) error { return nil }
 
@@ -71,8 +71,8 @@ func (c *recorded) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// targetAnswers are responses as targets give them.
-var targetAnswers = map[string]string{
+// targetResponses are typical responses.
+var targetResponses = map[string]string{
 	"empty": reply(200, ""),
 	"usual": reply(200, `{"received":true}`, "Server: nginx/1.27.3", "Date: Wed, 10 Jun 2026 14:22:10 GMT",
 		"Content-Type: application/json; charset=utf-8", "Connection: keep-alive", "Vary: Accept-Encoding",
@@ -83,12 +83,11 @@ var targetAnswers = map[string]string{
 	"busy": reply(503, strings.Repeat("busy ", 200), "Retry-After: 30", "Content-Type: text/plain"),
 }
 
-// BenchmarkExchange builds and writes a request, reads the response and says what
-// it means, on a connection in memory.
+// BenchmarkExchange measures writing a request and parsing its response, in memory.
 func BenchmarkExchange(b *testing.B) {
-	for name, answer := range targetAnswers {
+	for name, response := range targetResponses {
 		b.Run(name, func(b *testing.B) {
-			exchange := exchanging(b, answer)
+			exchange := exchanging(b, response)
 			b.ReportAllocs()
 			for b.Loop() {
 				exchange()
@@ -97,10 +96,10 @@ func BenchmarkExchange(b *testing.B) {
 	}
 }
 
-// exchanging returns an attempt on a connection that is there.
-func exchanging(t testing.TB, answer string) func() {
+// exchanging returns a function that makes one attempt on an in-memory connection.
+func exchanging(t testing.TB, response string) func() {
 	tr, req := open(t), benchRequest(300)
-	c := &conn{Conn: &recorded{answer: answer}, socket: &socket{}, dest: destination{host: req.Host, port: 443, tls: true}}
+	c := &conn{Conn: &recorded{response: response}, socket: &socket{}, dest: destination{host: req.Host, port: 443, tls: true}}
 	var res Result
 	return func() {
 		now := time.Now()

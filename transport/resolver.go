@@ -18,12 +18,12 @@ const (
 	familyGrace     = 500 * time.Millisecond // for the second of A and AAAA
 	minTTL          = time.Second
 	maxTTL          = time.Minute
-	halfTTL         = 5 * time.Second // of half an answer; doubled each time that the other half fails again
-	hostsTTL        = 5 * time.Second // of the hosts file's addresses
+	halfTTL         = 5 * time.Second // TTL if A or AAAA failed; doubles with each further failure
+	hostsTTL        = 5 * time.Second // TTL of entries from the hosts file
 	notFoundTTL     = 5 * time.Second
 	lookupFailedTTL = time.Second
-	maxAddrs        = 64  // of one name; more are not looked at, so not dialled
-	maxTXTRecords   = 128 // of one name
+	maxAddrs        = 64  // per name; further addresses are ignored
+	maxTXTRecords   = 128 // per name
 )
 
 // LookupError reports that a name could not be resolved: it has no such record (NotFound),
@@ -52,7 +52,7 @@ var (
 	errNoUsableAnswer  = errors.New("no server gave a usable answer")
 	errBadName         = errors.New("name is not a domain name")
 	errAnswerMalformed = errors.New("answer is malformed")
-	errCut             = errors.New("answer ends inside its records")
+	errTruncated       = errors.New("response is truncated")
 )
 
 // resolver resolves names. It makes one lookup of a name at a time, and caches answers for
@@ -76,19 +76,19 @@ type resolver struct {
 	entries atomic.Int64 // size of cache, for Stats
 	lookups atomic.Uint64
 
-	mu      sync.Mutex
-	closed  bool
-	cache   *lru[string, cached]
-	calls   map[string]*lookupCall // bounded by maxCalls
-	maxCall int
+	mu       sync.Mutex
+	closed   bool
+	cache    *lru[string, cached]
+	calls    map[string]*lookupCall // bounded by maxCalls
+	maxCalls int
 }
 
 type cached struct {
 	addrs   []netip.Addr // read only
 	err     error
-	renew   time.Time // from when on a use of addrs starts the next lookup; before expires
+	renew   time.Time // a use after this time starts a background refresh
 	expires time.Time
-	halfTTL time.Duration // of half an answer; 0 for a whole one
+	halfTTL time.Duration // TTL of a partial answer; 0 if it is complete
 }
 
 type lookupCall struct {
@@ -98,12 +98,12 @@ type lookupCall struct {
 
 func newResolver(client *dnsClient, lookups, perSecond, entries int) *resolver {
 	r := &resolver{
-		client:  client,
-		slots:   make(chan struct{}, lookups),
-		rate:    rate.NewLimiter(rate.Limit(perSecond), max(1, perSecond/10)),
-		cache:   newLRU[string, cached](entries),
-		calls:   make(map[string]*lookupCall),
-		maxCall: 16 * lookups,
+		client:   client,
+		slots:    make(chan struct{}, lookups),
+		rate:     rate.NewLimiter(rate.Limit(perSecond), max(1, perSecond/10)),
+		cache:    newLRU[string, cached](entries),
+		calls:    make(map[string]*lookupCall),
+		maxCalls: 16 * lookups,
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
@@ -118,15 +118,14 @@ func (r *resolver) close() {
 	r.wg.Wait()
 }
 
-// addresses returns the addresses of name, which is normal and public, and when to ask
-// for them again. Names in use are looked up before their addresses expire, so that
-// callers do not wait for it. The slice is shared and must not be written to. Errors are
-// *LookupError, or ctx's own when ctx ended first.
+// addresses returns the addresses of a normalized name and when to resolve it again. Names in use
+// are refreshed in the background before they expire. The caller must not modify the slice. The
+// error is a *LookupError or ctx.Err().
 func (r *resolver) addresses(ctx context.Context, name string) ([]netip.Addr, time.Time, error) {
 	r.mu.Lock()
 	if e, ok := r.cachedLocked(name); ok {
 		if e.err == nil && r.calls[name] == nil && !time.Now().Before(e.renew) {
-			_, _ = r.startLocked(name) // without it, the addresses expire as usual
+			_, _ = r.startLocked(name) // on error the addresses simply expire
 		}
 		r.mu.Unlock()
 		return e.addrs, e.renew, e.err
@@ -154,7 +153,7 @@ func (r *resolver) cachedLocked(name string) (cached, bool) {
 	return e, ok && time.Now().Before(e.expires)
 }
 
-// known is addresses without a lookup: errNotKnown where there would be one.
+// known is like addresses, but returns errNotKnown instead of starting a lookup.
 func (r *resolver) known(name string) ([]netip.Addr, time.Time, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -168,12 +167,10 @@ func (r *resolver) startLocked(name string) (*lookupCall, error) {
 	if r.closed {
 		return nil, errResolverClosed
 	}
-	if len(r.calls) >= r.maxCall {
+	if len(r.calls) >= r.maxCalls {
 		return nil, errLookupsFull
 	}
-	// The caller's string may be a view of a request's buffer, which will hold
-	// another request soon; as a key and in an error it would then be another
-	// name.
+	// name may alias a request buffer that is about to be reused.
 	name = strings.Clone(name)
 	call := &lookupCall{done: make(chan struct{})}
 	r.calls[name] = call
@@ -224,7 +221,7 @@ func (r *resolver) lookup(name string) (answer, error) {
 	return answer{ttl: lookupFailedTTL}, &LookupError{Name: name, Err: err}
 }
 
-// slot waits for one and for a turn within the rate.
+// slot acquires a lookup slot and waits for the rate limiter.
 func (r *resolver) slot(ctx context.Context) error {
 	select {
 	case r.slots <- struct{}{}:

@@ -119,7 +119,7 @@ func TestLookupFailures(t *testing.T) {
 	}
 }
 
-// What is not the answer to our question is passed over, wherever it is from.
+// Packets that do not match the query are ignored.
 func TestForgedAnswersAreIgnored(t *testing.T) {
 	s := serveDNS(t)
 	tr := open(t, s.use)
@@ -141,7 +141,7 @@ func TestForgedAnswersAreIgnored(t *testing.T) {
 		return false
 	})
 	if got := lookup(t, tr, "real.example"); !slices.Equal(got, []string{"8.8.8.8"}) {
-		t.Errorf("believed %v", got)
+		t.Errorf("accepted %v", got)
 	}
 }
 
@@ -245,12 +245,9 @@ func TestSystemFiles(t *testing.T) {
 	}
 }
 
-// Answers are kept as long as they say, within bounds; so are failures, for a
-// moment; and however many ask at once, the wire is used once.
-// A name may be a view of a buffer that its owner uses again as soon as it has
-// its answer, as the API's requests are. What is remembered of it must not
-// change with the buffer, or one name gets another's addresses.
-func TestNamesInBuffersThatAreUsedAgain(t *testing.T) {
+// A name may alias a request buffer that the API reuses. The cache must copy it, or one name would
+// get another's addresses.
+func TestResolverCopiesNames(t *testing.T) {
 	s := serveDNS(t)
 	tr := open(t, s.use)
 	s.set("allowed.example", "8.8.8.8")
@@ -335,7 +332,7 @@ func TestTTLs(t *testing.T) {
 		t.Errorf("%d names cached, bound 100", n)
 	}
 
-	// An answer whose time is over is not used.
+	// An expired answer is not used.
 	r := tr.resolver
 	s.set("over.example", "8.8.4.4")
 	r.mu.Lock()
@@ -346,7 +343,7 @@ func TestTTLs(t *testing.T) {
 	}
 }
 
-// Lookups beyond the bound fail at once and may be tried again.
+// Lookups beyond the limit fail immediately with a retryable error.
 func TestLookupsAreBounded(t *testing.T) {
 	s := serveDNS(t)
 	tr := open(t, s.use, func(o *Options) { o.Lookups = 2 })
@@ -354,7 +351,7 @@ func TestLookupsAreBounded(t *testing.T) {
 	s.Handle(blocking(release))
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
-	for i := range tr.resolver.maxCall {
+	for i := range tr.resolver.maxCalls {
 		name := fmt.Sprintf("n%d.example", i)
 		tr.resolver.mu.Lock()
 		call, err := tr.resolver.startLocked(name)
@@ -379,7 +376,7 @@ func TestLookupsAreBounded(t *testing.T) {
 	cancel()
 	close(release)
 	wg.Wait()
-	tr.Close() // ends what is under way
+	tr.Close() // cancels the running lookups
 	if err := failure(t, tr, "closed.example"); !errors.Is(err, errResolverClosed) {
 		t.Errorf("after Close: %v", err)
 	}
@@ -417,7 +414,7 @@ func TestTXT(t *testing.T) {
 		t.Errorf("%d records, %v", len(got), err)
 	}
 
-	// What was published a moment ago is seen.
+	// TXT records are not cached.
 	s.records("new.example", "new.example. 60 IN TXT old")
 	check("new.example", "old")
 	s.records("new.example", "new.example. 60 IN TXT new")
@@ -458,7 +455,7 @@ func TestTXTFailures(t *testing.T) {
 
 // When one of the A and AAAA queries fails or is late, the addresses of the other are
 // used, and both are asked for again within seconds.
-func TestHalfAnswerIsAskedForAgain(t *testing.T) {
+func TestPartialDNSAnswerExpiresEarly(t *testing.T) {
 	t.Parallel()
 	addrs := map[uint16]string{dns.TypeA: "8.8.8.8", dns.TypeAAAA: "2606:4700::1"}
 	for failing, good := range map[uint16]uint16{dns.TypeA: dns.TypeAAAA, dns.TypeAAAA: dns.TypeA} {
@@ -497,7 +494,7 @@ func TestHalfAnswerIsAskedForAgain(t *testing.T) {
 					r.cache.set("both.example", e)
 				}
 				check(5*time.Second, addrs[good])
-				check(10*time.Second, addrs[good]) // the other half seems to be out of order for good
+				check(10*time.Second, addrs[good]) // the TTL doubles after another failure
 				s.Handle(nil)
 				check(time.Minute, "8.8.8.8", "2606:4700::1")
 			})

@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	maxHeadBytes    = 64 << 10 // of a response head, and of each interim one
+	maxHeadBytes    = 64 << 10 // limit on each final or interim head
 	maxInterimHeads = 100
-	maxHeaderBytes  = 4 << 10 // of a failure's headers that are kept
-	maxValueBytes   = 2 << 10 // of one of them
+	maxHeaderBytes  = 4 << 10 // limit on the headers kept from a failure
+	maxValueBytes   = 2 << 10 // limit on each kept header value
 )
 
 var (
@@ -23,24 +23,24 @@ var (
 	errChunk        = errors.New("transport: malformed chunk")
 )
 
-// A responseHead is what an attempt needs of a response head. The status line decides what the
-// attempt means. Of the headers, those that frame the body are read tolerantly, as curl reads
-// them; where they leave a doubt about the end of the response, close is set.
+// A responseHead holds the parts of a response head that an attempt needs. The status decides the
+// outcome. Framing headers are parsed leniently, as in curl; if they make the end of the response
+// ambiguous, close is set.
 type responseHead struct {
 	status  int
 	length  int64 // of the body; -1: unknown
 	chunked bool
 	close   bool // the connection cannot carry another request
 
-	// Of a status other than 2xx only.
+	// These fields are set only for statuses other than 2xx.
 	encoding   contentEncoding
 	retryAfter []byte // as the target sent it
-	headers    []byte // those that explain a failure, as Result.Headers
+	headers    []byte // diagnostic headers, in the format of Result.Headers
 
 	http11, keepAlive, encoded bool
 }
 
-// contentEncoding is how the body of a response is compressed, as far as it can be undone here.
+// contentEncoding is a supported compression format of response bodies.
 type contentEncoding uint8
 
 const (
@@ -49,21 +49,21 @@ const (
 	deflateEncoded
 )
 
-// explaining are the headers kept of a failure: they say why, or by what name the target's
-// operator finds the request in a log. None of them carries credentials.
-var explaining = []string{
+// diagnosticHeaders are kept from failed responses. They explain the failure or identify the
+// request in the target's logs. None carries credentials.
+var diagnosticHeaders = []string{
 	"Content-Type", "Content-Encoding", "Retry-After", "Location", "Allow", "Server",
 	"X-Request-Id", "Request-Id", "X-Correlation-Id", "X-Trace-Id", "CF-Ray",
 	"X-Amzn-RequestId", "X-Amzn-ErrorType", "X-Amz-Request-Id", "X-Amz-Cf-Id", "X-Ms-Request-Id", "X-GitHub-Request-Id", "X-Vercel-Id",
 }
 
-// reset forgets the last response and keeps its memory.
+// reset clears h and keeps its buffers.
 func (h *responseHead) reset() {
 	*h = responseHead{length: -1, retryAfter: h.retryAfter[:0], headers: h.headers[:0]}
 }
 
-// read reads the final response head, past interim ones. The body of a response to HEAD is left
-// out, whatever the headers say of it.
+// read reads the final response head, skipping interim responses. A response to HEAD has no body,
+// regardless of its headers.
 func (h *responseHead) read(br *bufio.Reader, method string) error {
 	for range maxInterimHeads + 1 {
 		if err := h.readOne(br); err != nil {
@@ -79,7 +79,7 @@ func (h *responseHead) read(br *bufio.Reader, method string) error {
 			h.close = h.close || h.length >= 0 || !h.http11
 			h.length = -1
 		case h.length < 0:
-			h.close = true // its end is the connection's
+			h.close = true // the body runs until EOF
 		}
 		h.close = h.close || !h.http11 && !h.keepAlive
 		return nil
@@ -87,10 +87,10 @@ func (h *responseHead) read(br *bufio.Reader, method string) error {
 	return errInterimHeads
 }
 
-// readOne reads one head. Of a line that is longer than br's buffer, only the beginning counts.
+// readOne reads one head. Lines longer than br's buffer are truncated.
 func (h *responseHead) readOne(br *bufio.Reader) error {
 	h.reset()
-	begun, cut := false, false // the status line is known; this is the rest of a long line
+	begun, cut := false, false // begun: past the status line; cut: inside an overlong line
 	for left := maxHeadBytes; ; {
 		line, err := br.ReadSlice('\n')
 		if left -= len(line); left < 0 {
@@ -149,8 +149,8 @@ func beginsLikeHTTP(b []byte) bool {
 	return equalFold(b[:n], httpPrefix[:n])
 }
 
-// parseHeader reads a header line. A line that no parser reads alike, because it is folded or has no colon,
-// costs the connection.
+// parseHeader parses a header line. Parsers disagree about folded lines and lines without a colon,
+// so these prevent reuse of the connection.
 func (h *responseHead) parseHeader(line []byte) {
 	colon := bytes.IndexByte(line, ':')
 	if colon < 0 || line[0] == ' ' || line[0] == '\t' {
@@ -189,7 +189,7 @@ func (h *responseHead) parseConnection(list []byte) {
 	}
 }
 
-// parseLength reads a Content-Length. The same one may come several times.
+// parseLength parses a Content-Length. Repetitions of the same value are allowed.
 func (h *responseHead) parseLength(list []byte) {
 	for more := true; more; {
 		var item []byte
@@ -204,8 +204,8 @@ func (h *responseHead) parseLength(list []byte) {
 	}
 }
 
-// parseTransferEncoding reads the codings of a Transfer-Encoding, of which chunked must be the
-// last, and identity is none.
+// parseTransferEncoding parses a Transfer-Encoding. chunked must come last, and identity is
+// ignored.
 func (h *responseHead) parseTransferEncoding(list []byte) {
 	for more := true; more; {
 		var coding []byte
@@ -221,12 +221,12 @@ func (h *responseHead) parseTransferEncoding(list []byte) {
 	}
 }
 
-// explain keeps a header of a failure if it is one that explains it.
+// explain keeps the header if it is one of diagnosticHeaders.
 func (h *responseHead) explain(name, value []byte) {
 	if len(value) == 0 {
 		return
 	}
-	for _, known := range explaining {
+	for _, known := range diagnosticHeaders {
 		if !equalFold(name, known) {
 			continue
 		}
@@ -280,8 +280,7 @@ func headerValue(headers []byte, name string) []byte {
 	return nil
 }
 
-// wholeRunes returns the beginning of text, at most limit bytes long and without a part of a
-// character at its end.
+// wholeRunes truncates text to at most limit bytes, at a character boundary.
 func wholeRunes(text []byte, limit int) []byte {
 	if len(text) <= limit {
 		return text
@@ -289,8 +288,8 @@ func wholeRunes(text []byte, limit int) []byte {
 	return trimPartialRune(text[:limit])
 }
 
-// trimPartialRune removes the beginning of a character from the end of text. Other bytes that
-// are no UTF-8 stay.
+// trimPartialRune removes an incomplete character from the end of text. Other invalid UTF-8 is
+// kept.
 func trimPartialRune(text []byte) []byte {
 	for i := len(text) - 1; i >= max(0, len(text)-utf8.UTFMax+1); i-- {
 		if utf8.RuneStart(text[i]) {
@@ -334,7 +333,7 @@ func equalFold(b []byte, s string) bool {
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-// parseNumber reads digits of base 10 or 16. A number that is too large becomes the largest.
+// parseNumber parses digits in base 10 or 16, saturating at math.MaxInt64.
 func parseNumber(digits []byte, base int64) (n int64, ok bool) {
 	for _, c := range digits {
 		var d int64

@@ -26,7 +26,7 @@ func TestResponseCases(t *testing.T) {
 	tr := open(t)
 	for _, c := range harnesstest.ResponseCases(t) {
 		t.Run(c.Name, func(t *testing.T) {
-			addr := receiver(t, answering(always(c.Response)))
+			addr := receiver(t, responding(always(c.Response)))
 			res := do(tr, to(addr, "POST", "/", "{}"))
 			if want, _ := strconv.Atoi(c.Response[len("HTTP/1.1 "):][:3]); res.Status != want {
 				t.Fatalf("status %d (%s), want %d", res.Status, res.Error(), want)
@@ -41,7 +41,6 @@ func TestResponseCases(t *testing.T) {
 	}
 }
 
-// A connection carries another request if the end of the response was found, and no other does.
 func TestConnectionIsKeptIfResponseEndIsCertain(t *testing.T) {
 	const ok = "HTTP/1.1 200 OK\r\n"
 	big := strings.Repeat("Set-Cookie: a="+strings.Repeat("b", 7000)+"\r\n", 8)
@@ -70,7 +69,7 @@ func TestConnectionIsKeptIfResponseEndIsCertain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			tr := open(t)
-			addr := receiver(t, answering(always(c.response)))
+			addr := receiver(t, responding(always(c.response)))
 			for range 2 {
 				if res := do(tr, to(addr, "POST", "/", "{}")); res.Outcome != Delivered || res.Status != 200 {
 					t.Fatalf("%v, %s", res.Outcome, res.Error())
@@ -112,7 +111,7 @@ func TestStatusLine(t *testing.T) {
 	}
 }
 
-// Of a failure, the headers that explain it are kept; of a delivery none.
+// Diagnostic headers are kept for failures only.
 func TestResultKeepsHeadersThatExplainFailure(t *testing.T) {
 	tr := open(t)
 	headers := []string{
@@ -120,7 +119,7 @@ func TestResultKeepsHeadersThatExplainFailure(t *testing.T) {
 		"X-Request-ID: 7f6f\x1b[31m3b1c", "Authorization: secret", "X-Api-Key: secret", "CF-Ray: 8a1", "Location: /new?\xd0\xbf\xff", "X-Request-Id: second", "Request-Id:",
 	}
 	var status shared[int]
-	addr := receiver(t, answering(func(*http.Request, string) string { return reply(status.get(), "why", headers...) }))
+	addr := receiver(t, responding(func(*http.Request, string) string { return reply(status.get(), "why", headers...) }))
 	status.set(307)
 	res := do(tr, to(addr, "POST", "/", "{}"))
 	want := "Content-Type: text/html; charset=utf-8\nRetry-After: 30\nX-Request-Id: 7f6f [31m3b1c\nCF-Ray: 8a1\nLocation: /new?\u043f?\n"
@@ -133,11 +132,11 @@ func TestResultKeepsHeadersThatExplainFailure(t *testing.T) {
 	}
 }
 
-// What is kept of headers is bounded, and is cut between characters.
+// Kept headers are truncated at a character boundary.
 func TestKeptHeadersAreBounded(t *testing.T) {
 	tr := open(t)
 	long := strings.Repeat("й", 3000)
-	addr := receiver(t, answering(always(reply(500, "", "X-Request-Id: "+long, "Location: "+long, "CF-Ray: "+long, "Retry-After: 9"))))
+	addr := receiver(t, responding(always(reply(500, "", "X-Request-Id: "+long, "Location: "+long, "CF-Ray: "+long, "Retry-After: 9"))))
 	res := do(tr, to(addr, "POST", "/", "{}"))
 	if len(res.Headers) > maxHeaderBytes || !strings.HasPrefix(string(res.Headers), "X-Request-Id: "+long[:maxValueBytes&^1]+"\n") {
 		t.Errorf("%d bytes: %.60q", len(res.Headers), res.Headers)
@@ -147,11 +146,11 @@ func TestKeptHeadersAreBounded(t *testing.T) {
 	}
 }
 
-// Compressed text is kept decompressed, also if it is longer than what is kept.
+// Compressed bodies are decompressed, even if they have to be truncated.
 func TestCompressedFailureBodiesAreReadable(t *testing.T) {
 	tr := open(t)
 	var response shared[string]
-	addr := receiver(t, answering(func(*http.Request, string) string { return response.get() }))
+	addr := receiver(t, responding(func(*http.Request, string) string { return response.get() }))
 	compress := func(encoding, text string) string {
 		var b bytes.Buffer
 		var w io.WriteCloser = gzip.NewWriter(&b)
@@ -194,7 +193,7 @@ func randomWords(bytes int) string {
 func TestFailureBodyIsCutBetweenCharacters(t *testing.T) {
 	tr := open(t)
 	var response shared[string]
-	addr := receiver(t, answering(func(*http.Request, string) string { return response.get() }))
+	addr := receiver(t, responding(func(*http.Request, string) string { return response.get() }))
 	for _, letter := range []string{"ж", "错", "😀"} {
 		for shift := range 4 {
 			text := strings.Repeat("a", shift) + strings.Repeat(letter, 3000)
@@ -215,7 +214,7 @@ func TestFailureBodyIsCutBetweenCharacters(t *testing.T) {
 func TestFailureBodyBecomesUTF8(t *testing.T) {
 	tr := open(t)
 	var response shared[string]
-	addr := receiver(t, answering(func(*http.Request, string) string { return response.get() }))
+	addr := receiver(t, responding(func(*http.Request, string) string { return response.get() }))
 	for charset, text := range map[string]string{
 		"windows-1251": "Заказ не найден. ", "KOI8-R": "Заказ не найден. ", "gb2312": "找不到订单。", "big5": "找不到訂單。", "Shift_JIS": "注文がありません。", "iso-8859-1": "Größe fehlt. ",
 	} {
@@ -247,7 +246,7 @@ func TestFailureBodyBecomesUTF8(t *testing.T) {
 // The sender knows which 4xx are temporary; Retry-After counts for these too.
 func TestRetryOnStatuses(t *testing.T) {
 	tr := open(t)
-	addr := receiver(t, answering(always(reply(409, "", "Retry-After: 7"))))
+	addr := receiver(t, responding(always(reply(409, "", "Retry-After: 7"))))
 	req := to(addr, "POST", "/", "{}")
 	if res := do(tr, req); res.Outcome != Rejected || res.HasRetryAfter {
 		t.Errorf("without RetryOn: %v, Retry-After %v", res.Outcome, res.HasRetryAfter)

@@ -16,17 +16,17 @@ import (
 	"github.com/harepost/harepost/internal/tcp"
 )
 
-// An unasked answer, and other things that happen to idle connections. Each
-// returns whether it leaves the connection open.
-var mischief = []struct {
+// idleFaults lists ways in which a server can disturb an idle connection. Each function reports
+// whether it leaves the connection open.
+var idleFaults = []struct {
 	name string
 	do   func(c net.Conn) bool
 }{
 	{"nothing", func(net.Conn) bool { return true }},
-	{"an unasked 200", func(c net.Conn) bool { io.WriteString(c, reply(200, "unasked")); return true }},
-	{"an unasked 408, and closes", func(c net.Conn) bool { io.WriteString(c, reply(408, "idle", "Connection: close")); return false }},
-	{"two unasked answers", func(c net.Conn) bool { io.WriteString(c, reply(200, "one")+reply(200, "two")); return true }},
-	{"half an answer", func(c net.Conn) bool { io.WriteString(c, "HTTP/1.1 2"); return true }},
+	{"an unsolicited 200", func(c net.Conn) bool { io.WriteString(c, reply(200, "unsolicited")); return true }},
+	{"an unsolicited 408, and closes", func(c net.Conn) bool { io.WriteString(c, reply(408, "idle", "Connection: close")); return false }},
+	{"two unsolicited responses", func(c net.Conn) bool { io.WriteString(c, reply(200, "one")+reply(200, "two")); return true }},
+	{"half a response", func(c net.Conn) bool { io.WriteString(c, "HTTP/1.1 2"); return true }},
 	{"one byte", func(c net.Conn) bool { io.WriteString(c, "H"); return true }},
 	{"closes", func(net.Conn) bool { return false }},
 	{"half a TLS record", func(c net.Conn) bool {
@@ -41,12 +41,11 @@ var mischief = []struct {
 // turn is one request of a round in which both accounts send one.
 type turn struct {
 	round *round
-	quiet chan struct{} // closed when the mischief after its answer has arrived
+	quiet chan struct{} // closed when the fault that follows the response has arrived
 }
 
-// round holds the answers back until both its requests are there. Otherwise
-// the second could be written to the first one's connection at the moment of
-// the mischief, and such a crossing on the wire nobody can tell in time.
+// round delays the responses until both requests have arrived. Otherwise the second request could
+// cross a fault on the first one's connection, which a client cannot detect in time.
 type round struct {
 	left atomic.Int32
 	both chan struct{}
@@ -67,9 +66,9 @@ func (r *round) arrive() {
 
 func (r *round) release() { r.once.Do(func() { close(r.both) }) }
 
-// gossip answers each request with 500 and the request's own token, and then
-// makes mischief: in the same write as the answer, or afterwards.
-func gossip(t *testing.T, rnd func(int) int, turns *sync.Map) func(net.Conn) {
+// faultyEcho responds with 500 and the request's token. It then injects a fault, in the same write
+// or afterwards.
+func faultyEcho(t *testing.T, rnd func(int) int, turns *sync.Map) func(net.Conn) {
 	return func(c net.Conn) {
 		br := bufio.NewReader(c)
 		for {
@@ -86,12 +85,12 @@ func gossip(t *testing.T, rnd func(int) int, turns *sync.Map) func(net.Conn) {
 			mine := known.(*turn)
 			mine.round.arrive()
 			<-mine.round.both
-			answer := reply(500, token)
-			m := mischief[rnd(len(mischief))]
+			response := reply(500, token)
+			m := idleFaults[rnd(len(idleFaults))]
 			if rnd(4) == 0 {
-				answer += reply(200, "unasked, with the answer")
+				response += reply(200, "unsolicited, with the response")
 			}
-			io.WriteString(c, answer)
+			io.WriteString(c, response)
 			open := m.do(c)
 			arrived(t, c)
 			if !open {
@@ -105,10 +104,9 @@ func gossip(t *testing.T, rnd func(int) int, turns *sync.Map) func(net.Conn) {
 	}
 }
 
-// Two accounts send to one host whose server talks out of turn. Every answer
-// must be the one to its own request: a failure with its own token in it. A
-// delivery, or another token, is somebody else's answer.
-func TestNoAnswerIsMisattributed(t *testing.T) {
+// Two accounts send to a server that writes unsolicited responses. Each request must get a failure
+// with its own token; anything else is a misattributed response.
+func TestNoResponseIsMisattributed(t *testing.T) {
 	t.Parallel()
 	ca := newAuthority(t)
 	for _, scheme := range []string{"http", "https"} {
@@ -118,7 +116,7 @@ func TestNoAnswerIsMisattributed(t *testing.T) {
 			rnd := func(n int) int { mu.Lock(); defer mu.Unlock(); return source.IntN(n) }
 			var turns sync.Map // token: *turn
 			var resets atomic.Int64
-			serve := gossip(t, rnd, &turns)
+			serve := faultyEcho(t, rnd, &turns)
 			if scheme == "https" {
 				serve = secureWith(ca, serve)
 			}
@@ -133,8 +131,8 @@ func TestNoAnswerIsMisattributed(t *testing.T) {
 				res := do(tr, req)
 				turns.Delete(token)
 				if res.Code == CodeConnectionReset {
-					// The end of a connection, unlike its bytes, cannot be waited
-					// for, and may come between the look and the write.
+					// The test cannot wait for a close to arrive, so it may come between the check
+					// and the write.
 					resets.Add(1)
 					r.arrive()
 					return
@@ -154,12 +152,12 @@ func TestNoAnswerIsMisattributed(t *testing.T) {
 				}
 				accounts.Wait()
 				if t.Failed() {
-					r.release() // lets go of a request whose partner never came
+					r.release() // unblocks a request whose partner never arrived
 					return
 				}
 			}
 			if s := tr.Stats(); s.Stale == 0 || s.Reuses == 0 {
-				t.Errorf("the game was not played: %+v", s)
+				t.Errorf("the test did not exercise all cases: %+v", s)
 			}
 			if n := resets.Load(); n > int64(requests/50) {
 				t.Errorf("%d of %d requests met a connection at its end", n, requests)
@@ -168,8 +166,7 @@ func TestNoAnswerIsMisattributed(t *testing.T) {
 	}
 }
 
-// closeWrite says that nothing more will come. Unlike after Close, the socket
-// is still there to ask whether this has arrived.
+// closeWrite half-closes c. Unlike Close, it keeps the socket available for arrived.
 func closeWrite(c net.Conn) {
 	if tc, ok := c.(*tls.Conn); ok {
 		tc.CloseWrite()
@@ -269,7 +266,7 @@ func TestNothingIsResent(t *testing.T) {
 
 // Session tickets wait in the socket of an idle TLS 1.3 connection. They are
 // no reason to close it, and they are taken for the next session.
-func TestTicketsAreNoFalseAlarm(t *testing.T) {
+func TestSessionTicketsDoNotMakeConnectionStale(t *testing.T) {
 	ca := newAuthority(t)
 	ready := make(chan struct{})
 	config := &tls.Config{
@@ -279,7 +276,7 @@ func TestTicketsAreNoFalseAlarm(t *testing.T) {
 	addr := receiver(t, ca.secure(config, func(c *tls.Conn) {
 		arrived(t, c) // the tickets that follow the handshake
 		close(ready)
-		answering(always(reply(200, "")))(c)
+		responding(always(reply(200, "")))(c)
 	}))
 	tr := open(t, trust(ca))
 	dest := destination{host: "127.0.0.1", port: addr.Port(), tls: true}
@@ -294,7 +291,7 @@ func TestTicketsAreNoFalseAlarm(t *testing.T) {
 	}
 	for range 2 {
 		if !c.fresh() {
-			t.Fatal("tickets were taken for an answer")
+			t.Fatal("tickets were mistaken for a response")
 		}
 	}
 	if _, err := c.socket.peek(); err != tcp.ErrWouldBlock {
@@ -307,7 +304,7 @@ func TestTicketsAreNoFalseAlarm(t *testing.T) {
 	}
 
 	// And in the ordinary course of things one connection is enough.
-	addr = receiver(t, secureWith(ca, answering(always(reply(200, "")))))
+	addr = receiver(t, secureWith(ca, responding(always(reply(200, "")))))
 	before := tr.Stats()
 	for range 20 {
 		if res := do(tr, overTLS(to(addr, "POST", "/", "{}"))); res.Outcome != Delivered {
@@ -323,7 +320,7 @@ func TestTicketsAreNoFalseAlarm(t *testing.T) {
 // has found it: its server is about to close it.
 func TestOldIdleConnectionsAreNotUsed(t *testing.T) {
 	tr := open(t)
-	addr := receiver(t, answering(always(reply(200, ""))))
+	addr := receiver(t, responding(always(reply(200, ""))))
 	dest := destination{host: "127.0.0.1", port: addr.Port()}
 	for _, tc := range []struct {
 		idle   time.Duration

@@ -43,10 +43,10 @@ func newSigners() *signers {
 type signer struct {
 	text     sync.Pool // of *mac, keyed with the secret's text
 	decoded  sync.Pool // of *mac, keyed with its bytes
-	standard bool      // there are such bytes
+	standard bool      // the secret is valid base64
 }
 
-// mac is an HMAC state with room for its result.
+// mac is an HMAC state with a buffer for its result.
 type mac struct {
 	hash.Hash
 	sum [sha256.Size]byte
@@ -79,7 +79,7 @@ func (s *signers) appendHeaders(b []byte, secrets []string, id string, body []by
 	b = append(b, "X-Harepost-Signature: t="...)
 	start := len(b)
 	b = strconv.AppendInt(b, now.Unix(), 10)
-	unix := b[start:len(b):len(b)] // stays what it is when b grows
+	unix := b[start:len(b):len(b)] // remains valid if b is reallocated
 	standard := false
 	for _, secret := range secrets {
 		sg := s.of(secret)
@@ -111,9 +111,8 @@ func (s *signers) appendHeaders(b []byte, secrets []string, id string, body []by
 	return append(b, "\r\n"...)
 }
 
-// appendEntry appends one entry of webhook-signature. The id is brought into
-// the state through b's spare room, since a string cannot be written to a hash
-// without a copy.
+// appendEntry appends one entry of webhook-signature. It hashes id from b's spare capacity, because
+// converting the string would allocate.
 func appendEntry(b []byte, m *mac, id string, unix, body []byte) []byte {
 	end := len(b)
 	b = append(b, id...)
@@ -128,7 +127,7 @@ func appendEntry(b []byte, m *mac, id string, unix, body []byte) []byte {
 
 var dot = []byte{'.'}
 
-// write adds to the state; a hash never fails to take bytes.
+// write adds p to the hash, which never fails.
 func (m *mac) write(p []byte) { m.Write(p) }
 
 // finish adds body, returns the sum, and makes the state ready for the next
@@ -140,8 +139,8 @@ func (m *mac) finish(body []byte) []byte {
 	return sum
 }
 
-// validID reports whether id can stand in the signed text, where a full stop
-// would let it be read as another id and time.
+// validID reports whether id can be signed. A dot in it would make the boundary between id and
+// timestamp ambiguous.
 func validID(id string) bool {
 	return id != "" && !strings.Contains(id, ".") && validHeader("webhook-id", id)
 }

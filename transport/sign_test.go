@@ -29,7 +29,7 @@ func received(t *testing.T, change func(*Request)) (*http.Request, string) {
 		body string
 	}
 	seen := make(chan arrival, 1)
-	addr := receiver(t, answering(func(r *http.Request, body string) string {
+	addr := receiver(t, responding(func(r *http.Request, body string) string {
 		seen <- arrival{r, body}
 		return reply(200, "")
 	}))
@@ -72,7 +72,7 @@ func standardVerifies(t *testing.T, r *http.Request, secret, body string) bool {
 	return wh.Verify([]byte(body), r.Header) == nil
 }
 
-// Both schemes' verifiers accept what was sent, and nothing else.
+// Both schemes' verifiers accept the request as sent, and nothing else.
 func TestSignaturesVerify(t *testing.T) {
 	for name, body := range map[string]string{"json": `{"a":1}`, "empty": "", "binary": "\x00\xff", "large": strings.Repeat("x", 100<<10)} {
 		r, got := received(t, func(req *Request) { req.Secrets = []string{secretA}; req.Body = []byte(body) })
@@ -107,8 +107,8 @@ func TestEveryLiveSecretSigns(t *testing.T) {
 	}
 }
 
-// The time is that of the attempt, and what was not asked for is not sent.
-func TestWhatIsSigned(t *testing.T) {
+// Signatures use the attempt's time, and unsigned requests have no signature headers.
+func TestSignatureInputs(t *testing.T) {
 	before := time.Now().Unix()
 	r, _ := received(t, func(req *Request) { req.Secrets = []string{secretA} })
 	at, err := strconv.ParseInt(r.Header.Get("Webhook-Timestamp"), 10, 64)

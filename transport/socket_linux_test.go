@@ -9,8 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// socketHungUp reports whether the other side of a socket has closed it,
-// however much of what it sent is still unread.
+// socketHungUp reports whether the peer has closed a socket, even if data is unread.
 func socketHungUp(fd uintptr) bool {
 	fds := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
 	n, err := unix.Poll(fds, 0)

@@ -4,7 +4,7 @@ package transport
 
 import "time"
 
-// minRoundTrip returns 0, for unknown. That turns off the check of conn.unasked.
+// minRoundTrip returns 0, for unknown. That turns off the check of conn.unsolicited.
 func minRoundTrip(uintptr) time.Duration { return 0 }
 
 // unacknowledged returns 0, for unknown.

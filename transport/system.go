@@ -35,7 +35,7 @@ const (
 	maxHostsBytes   = 4 << 20 // of the hosts file
 )
 
-// fileStamp tells one version of a file from the next.
+// A fileStamp identifies a version of a file.
 type fileStamp struct {
 	modified time.Time
 	bytes    int64

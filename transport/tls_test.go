@@ -128,8 +128,8 @@ func overTLS(req *Request) *Request {
 	return req
 }
 
-// A target that cannot prove who it is gets nothing, and the attempt may be tried again.
-// The error says which certificate is to blame, for which name, and since when.
+// A target with an invalid certificate receives nothing, and the attempt is retryable. The error
+// names the certificate, the host and any relevant date.
 func TestCertificatesAreVerified(t *testing.T) {
 	ca, stranger := newAuthority(t), newAuthority(t)
 	past, future := time.Date(2026, 3, 1, 12, 30, 0, 0, time.UTC), time.Now().Add(24*time.Hour)
@@ -144,7 +144,7 @@ func TestCertificatesAreVerified(t *testing.T) {
 		return &tls.Config{Certificates: []tls.Certificate{cert}}
 	}
 	clientOnly := func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} }
-	ok := func(c *tls.Conn) { answering(always(reply(200, "")))(c) }
+	ok := func(c *tls.Conn) { responding(always(reply(200, "")))(c) }
 
 	for _, tc := range []struct {
 		name   string
@@ -189,7 +189,7 @@ func TestCertificatesAreVerified(t *testing.T) {
 	}
 }
 
-// What sits on the port may not speak TLS at all.
+// The server may not speak TLS at all.
 func TestTLSHandshakeTrouble(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -218,8 +218,7 @@ func TestTLSHandshakeTrouble(t *testing.T) {
 	}
 }
 
-// The server is asked for by the target's name, although the connection goes
-// to an address; an address literal sends no name.
+// SNI carries the target's name, and is omitted for an IP literal.
 func TestServerNameIndication(t *testing.T) {
 	ca := newAuthority(t)
 	var mu sync.Mutex
@@ -233,7 +232,7 @@ func TestServerNameIndication(t *testing.T) {
 			return nil, nil
 		},
 	}
-	addr := receiver(t, ca.secure(config, func(c *tls.Conn) { answering(always(reply(200, "")))(c) }))
+	addr := receiver(t, ca.secure(config, func(c *tls.Conn) { responding(always(reply(200, "")))(c) }))
 	dns := serveDNS(t)
 	dns.set("hooks.example.com", "127.0.0.1")
 	tr := open(t, trust(ca), dns.use)
@@ -257,7 +256,7 @@ func TestTLSSessionsResume(t *testing.T) {
 	resumed := make(chan bool, 2)
 	addr := receiver(t, ca.secure(&tls.Config{Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}, func(c *tls.Conn) {
 		resumed <- c.ConnectionState().DidResume
-		answering(always(reply(200, "", "Connection: close")))(c)
+		responding(always(reply(200, "", "Connection: close")))(c)
 	}))
 	tr := open(t, trust(ca))
 	for range 2 {

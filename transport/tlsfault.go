@@ -14,8 +14,8 @@ import (
 	"unicode"
 )
 
-// handshakeFault returns what a failed TLS handshake with host means. Where a certificate
-// is the reason, it says which one, for which name, and since when.
+// handshakeFault maps a TLS handshake error to a fault. For certificate errors, the detail names
+// the certificate, the host and any relevant date.
 func handshakeFault(err error, host string, now time.Time) *fault {
 	var (
 		remote    *net.OpError
@@ -43,7 +43,7 @@ func handshakeFault(err error, host string, now time.Time) *fault {
 	case errors.As(err, &invalid), errors.As(err, &verify):
 		return faultTLSCertificate
 	case errors.As(err, &remote) && remote.Op == "remote error":
-		// The text is one of crypto/tls for the alert's number.
+		// The text comes from crypto/tls, not from the peer.
 		return certificateFault("%s: %s", faultTLSAlert.detail, strings.TrimPrefix(remote.Err.Error(), "tls: "))
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), reset(err):
 		return faultTLSClosed
@@ -55,7 +55,7 @@ func certificateFault(format string, args ...any) *fault {
 	return &fault{CodeTLSFailure, fmt.Sprintf(format, args...)}
 }
 
-// validity says since when cert has expired, or from when on it will be valid.
+// validity describes when cert expired or will become valid.
 func validity(cert *x509.Certificate, now time.Time) string {
 	const minutes = "2006-01-02 15:04 UTC"
 	if now.Before(cert.NotBefore) {
@@ -84,8 +84,8 @@ func authorityFault(sent []*x509.Certificate, host string) *fault {
 	return certificateFault("the certificate for %s is signed by %s, which is not a trusted authority", host, authorityName(last.Issuer))
 }
 
-// certificateNames lists the first host names and addresses that a certificate is for.
-// What does not look like a host name is only counted.
+// certificateNames lists a certificate's first few host names and addresses. Malformed names are
+// counted but not shown.
 func certificateNames(cert *x509.Certificate) string {
 	const listed = 3
 	var names []string
@@ -112,8 +112,8 @@ func certificateNames(cert *x509.Certificate) string {
 	return strings.Join(names, ", ")
 }
 
-// authorityName returns the quoted name of an authority. Characters that are not usual in
-// one are dropped, since it is the server that sent it.
+// authorityName returns the quoted name of a CA. The name is untrusted, so unusual characters are
+// dropped.
 func authorityName(name pkix.Name) string {
 	text := name.CommonName
 	if len(name.Organization) > 0 && !strings.Contains(text, name.Organization[0]) {

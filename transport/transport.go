@@ -12,8 +12,7 @@ import (
 	"github.com/harepost/harepost/internal/tcp"
 )
 
-// Transport makes attempts. All methods may be called from any number of
-// goroutines at once.
+// Transport makes delivery attempts. It is safe for concurrent use.
 type Transport struct {
 	writes   tcp.Batcher
 	options  Options
@@ -52,7 +51,7 @@ func New(options Options) (*Transport, error) {
 	return t, nil
 }
 
-// sweepIdle closes idle connections when their time has come.
+// sweepIdle periodically closes expired idle connections.
 func (t *Transport) sweepIdle() {
 	defer close(t.done)
 	ticker := time.NewTicker(max(t.options.IdleConnDuration/4, time.Millisecond))
@@ -67,10 +66,9 @@ func (t *Transport) sweepIdle() {
 	}
 }
 
-// Close closes the idle connections, ends the lookups under way and returns
-// when the goroutines of t are gone. Attempts under way are not cut off: each
-// ends by its own deadline, and its connection is then closed. Attempts begun
-// after Close fail at once. Close may be called again.
+// Close closes idle connections, cancels lookups and waits for t's goroutines. Running attempts
+// continue until their deadline and then close their connection. Later attempts fail immediately.
+// Close may be called more than once.
 func (t *Transport) Close() {
 	t.closing.Do(func() {
 		t.closed.Store(true)
@@ -81,10 +79,9 @@ func (t *Transport) Close() {
 	t.pool.close()
 }
 
-// Do makes one attempt and overwrites all of res with how it ended. It returns
-// by the attempt's deadline, or at most 1/64 of its timeout later, whatever the
-// target does, and does not panic: what a target sends must not be able to end
-// the process.
+// Do makes one attempt and overwrites res with the result. It returns by the attempt's deadline, or
+// at most 1/64 of its timeout later. It recovers from panics, so that a response cannot crash the
+// process.
 func (t *Transport) Do(req *Request, res *Result) {
 	*res = Result{Started: time.Now()}
 	f := t.attempt(req, res)
@@ -107,7 +104,7 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 		return faultClosed
 	}
 	if !sendable(req) {
-		return faultBlocked // a target that is none is as final as one that is forbidden
+		return faultBlocked // an invalid target is final, like a forbidden one
 	}
 	timeout := req.Timeout
 	if timeout <= 0 {
@@ -164,8 +161,7 @@ func (t *Transport) attemptOn(c *conn, req *Request, res *Result, deadline time.
 	return f
 }
 
-// connection returns a connection that is ready for a request: the newest
-// idle one that nothing has happened to, or a new one.
+// connection returns the newest usable idle connection, or dials a new one.
 func (t *Transport) connection(dest destination, deadline time.Time, res *Result) (*conn, *fault) {
 	for {
 		c := t.pool.get(dest)
@@ -191,10 +187,10 @@ func (t *Transport) connection(dest destination, deadline time.Time, res *Result
 	return c, nil
 }
 
-// current reports whether the address of an idle connection is still one of its host's.
-// It waits for a lookup only when the addresses have expired, and renewWait at most: a
-// connection outlives a name server that does not respond. Where a proxy resolves names,
-// the address is unknown, and the connection is replaced.
+// current reports whether the host of an idle connection still resolves to its address. It waits
+// for a lookup only if the cached addresses have expired, and for at most renewWait; if DNS is
+// down, the connection is kept. If a proxy resolves names, the address is unknown and the
+// connection is replaced.
 func (t *Transport) current(c *conn, deadline time.Time, res *Result) bool {
 	if c.renew.IsZero() || res.Started.Before(c.renew) {
 		return true
@@ -220,18 +216,16 @@ func (t *Transport) current(c *conn, deadline time.Time, res *Result) bool {
 // renewWait is how long an attempt on an idle connection waits for DNS.
 const renewWait = 500 * time.Millisecond
 
-// CheckHost checks, before anything is accepted for a host, whether an attempt would be
-// allowed to connect to it. It returns a *BlockedError when host is a forbidden address or
-// local name, or resolves to forbidden addresses only; a *LookupError when it does not
-// resolve, which a later attempt may find different; ctx's error when ctx ended first.
-// Lookups are shared with those of attempts.
+// CheckHost checks whether an attempt would be allowed to connect to host. It returns a
+// *BlockedError if host is a forbidden address or local name, or resolves only to forbidden
+// addresses. It returns a *LookupError if host does not resolve, which may be temporary, and
+// ctx.Err() if ctx ends first. It shares the DNS cache with attempts.
 func (t *Transport) CheckHost(ctx context.Context, host string, port uint16) error {
 	_, _, err := t.dialer.addrs(ctx, normalHost(host), port)
 	return t.checked(host, err)
 }
 
-// CheckKnown is CheckHost as far as it gets without a lookup; known is false
-// where that takes one.
+// CheckKnown is like CheckHost, but never starts a lookup. known is false if one is needed.
 func (t *Transport) CheckKnown(host string, port uint16) (known bool, err error) {
 	err = t.dialer.checkKnown(normalHost(host), port)
 	if err == errNotKnown {
@@ -259,8 +253,7 @@ func (t *Transport) LookupTXT(ctx context.Context, name string) ([]string, error
 	return t.resolver.txt(ctx, name)
 }
 
-// Stats are counts at one moment. Those of the first group go up and down;
-// the others count since New.
+// Stats is a snapshot of a Transport's gauges (first group) and counters (second group).
 type Stats struct {
 	OpenConns  int64 // in use or idle
 	IdleConns  int64
@@ -269,12 +262,12 @@ type Stats struct {
 
 	Dials   uint64 // connections attempted
 	Reuses  uint64 // attempts on a connection that had served before
-	Stale   uint64 // idle connections found closed, old, or with unasked bytes
-	Lookups uint64 // names asked for on the wire
+	Stale   uint64 // idle connections found closed, expired or with unsolicited data
+	Lookups uint64 // DNS lookups not served from the cache
 	Blocked uint64 // attempts and checks refused by the address guard
 }
 
-// Stats returns the counts at the cost of reading them.
+// Stats returns the current statistics without locking.
 func (t *Transport) Stats() Stats {
 	return Stats{
 		OpenConns:  t.pool.open.Load(),

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tcpOf is the TCP connection that c is, or is spoken on.
+// tcpOf returns the TCP connection underlying c.
 func tcpOf(c net.Conn) *net.TCPConn {
 	if tc, ok := c.(*tls.Conn); ok {
 		c = tc.NetConn()
@@ -23,9 +23,9 @@ func tcpOf(c net.Conn) *net.TCPConn {
 	return c.(*net.TCPConn)
 }
 
-// deafen makes c's socket drop all that the network brings it, as if it were
-// still on its way. What is written to c arrives.
-func deafen(t *testing.T, c net.Conn) {
+// dropIncoming makes c's socket drop incoming packets, as if they were still in transit. Writes to
+// c still arrive.
+func dropIncoming(t *testing.T, c net.Conn) {
 	t.Helper()
 	raw, err := tcpOf(c).SyscallConn()
 	if err != nil {
@@ -41,8 +41,8 @@ func deafen(t *testing.T, c net.Conn) {
 	}
 }
 
-// suspected takes the idle connection to req's target out of the pool. However
-// late an answer to the next request on it comes, it will be doubted.
+// suspected takes the idle connection to req's target from the pool, and forces the check for an
+// unsolicited response on its next request.
 func suspected(t *testing.T, tr *Transport, req *Request) *conn {
 	t.Helper()
 	c := tr.pool.get(destination{host: req.Host, port: req.Port, tls: req.Scheme == "https"})
@@ -53,10 +53,9 @@ func suspected(t *testing.T, tr *Transport, req *Request) *conn {
 	return c
 }
 
-// What is read before any of the request has arrived is an answer to somebody
-// else, however long that took: over http and over TLS, and also where head and
-// body are written apart.
-func TestUnaskedAnswersAreTold(t *testing.T) {
+// A response sent before any of the request arrived is unsolicited, regardless of timing. This
+// holds with and without TLS, and when head and body are written separately.
+func TestUnsolicitedResponsesAreDetected(t *testing.T) {
 	ca := newAuthority(t)
 	for _, scheme := range []string{"http", "https"} {
 		for _, body := range []string{"{}", strings.Repeat("x", 3*joinedBytes)} {
@@ -78,15 +77,15 @@ func TestUnaskedAnswersAreTold(t *testing.T) {
 			}
 			c := suspected(t, tr, req)
 
-			// The other side speaks when we have looked and found nothing.
+			// The server writes after the freshness check.
 			peer := <-idle
-			deafen(t, peer)
-			io.WriteString(peer, reply(200, "to nobody"))
+			dropIncoming(t, peer)
+			io.WriteString(peer, reply(200, "unsolicited"))
 			res := &Result{Started: time.Now()}
 			x := exchanges.Get().(*exchange)
 			keep, f := x.run(tr, c, req, res, res.Started.Add(5*time.Second))
-			if keep || f != faultUnasked {
-				t.Errorf("%s, %d bytes: status %d, keep %v, %v: credited with an answer to nobody", scheme, len(body), res.Status, keep, f)
+			if keep || f != faultUnsolicited {
+				t.Errorf("%s, %d bytes: status %d, keep %v, %v: an unsolicited response was accepted", scheme, len(body), res.Status, keep, f)
 			}
 			x.release()
 			tr.pool.drop(c)
@@ -94,15 +93,14 @@ func TestUnaskedAnswersAreTold(t *testing.T) {
 	}
 }
 
-// An answer is believed, however soon it comes, also when it does not wait for
-// the end of the request.
-func TestFastAnswersAreBelieved(t *testing.T) {
+// A real response is accepted however fast it is, even before the request is complete.
+func TestFastResponsesAreAccepted(t *testing.T) {
 	ca := newAuthority(t)
 	over := make(chan struct{})
 	defer close(over)
 	for _, scheme := range []string{"http", "https"} {
 		serve := func(c net.Conn) {
-			tcpOf(c).SetReadBuffer(4 << 10) // most of a large request stays where it is
+			tcpOf(c).SetReadBuffer(4 << 10) // keeps most of a large request unacknowledged
 			br := bufio.NewReader(c)
 			for {
 				r, err := http.ReadRequest(br)
@@ -137,15 +135,15 @@ func TestFastAnswersAreBelieved(t *testing.T) {
 	}
 }
 
-// The kernel is not asked about what took longer than a round trip, nor where it
-// has said that it cannot tell.
-func TestSlowAnswersAreNotDoubted(t *testing.T) {
+// The check is skipped if the response took longer than a round trip, or the round-trip time is
+// unknown.
+func TestSlowResponsesSkipUnsolicitedCheck(t *testing.T) {
 	for _, elapsed := range []time.Duration{50 * time.Millisecond, time.Second} {
-		if c := (&conn{roundTrip: 50 * time.Millisecond}); c.unasked(elapsed, 1) { // without a socket to ask
-			t.Errorf("unasked after %v on a path of 50 ms", elapsed)
+		if c := (&conn{roundTrip: 50 * time.Millisecond}); c.unsolicited(elapsed, 1) { // without a socket to ask
+			t.Errorf("unsolicited after %v on a path of 50 ms", elapsed)
 		}
 	}
-	if (&conn{}).unasked(0, 1) {
-		t.Error("unasked on a path of unknown length")
+	if (&conn{}).unsolicited(0, 1) {
+		t.Error("unsolicited on a path of unknown length")
 	}
 }

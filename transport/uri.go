@@ -5,7 +5,7 @@ package transport
 // percent signs too, stays as it is.
 func appendURI(b []byte, uri string) []byte {
 	const hex = "0123456789ABCDEF"
-	begin := 0 // of what is not appended yet
+	begin := 0 // start of the bytes not yet appended
 	for i := 0; i < len(uri); i++ {
 		if c := uri[i]; !isURIByte[c] {
 			b = append(b, uri[begin:i]...)
@@ -16,7 +16,7 @@ func appendURI(b []byte, uri string) []byte {
 	return append(b, uri[begin:]...)
 }
 
-// isURIByte is the bytes that may stand in a path or query.
+// isURIByte marks the bytes that are allowed in a path or query.
 var isURIByte = func() (is [256]bool) {
 	for c := '0'; c <= 'z'; c++ {
 		is[c] = '0' <= c && c <= '9' || 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z'

@@ -17,13 +17,12 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// animal is a receiver that misbehaves in one way, after it has read the
-// request unless rude is set.
-type animal struct {
-	name  string
-	rude  bool // does not read the request
-	serve func(c net.Conn)
-	body  int // bytes of request body; 0: a few
+// A faultyReceiver misbehaves in one way. It reads the request first unless skipsRequest is set.
+type faultyReceiver struct {
+	name         string
+	skipsRequest bool
+	serve        func(c net.Conn)
+	body         int // bytes of request body; 0: a few
 
 	outcome Outcome
 	status  int    // 0: none
@@ -37,8 +36,8 @@ func send(text string) func(net.Conn) {
 	return func(c net.Conn) { io.WriteString(c, text) }
 }
 
-// stay writes text and keeps the connection open.
-func stay(text string) func(net.Conn) {
+// sendAndStayOpen writes text and keeps the connection open.
+func sendAndStayOpen(text string) func(net.Conn) {
 	return func(c net.Conn) { io.WriteString(c, text); discard(c) }
 }
 
@@ -70,8 +69,8 @@ func drip(head, text string) func(net.Conn) {
 	}
 }
 
-// slam resets the connection after text.
-func slam(text string) func(net.Conn) {
+// sendAndReset resets the connection after text.
+func sendAndReset(text string) func(net.Conn) {
 	return func(c net.Conn) {
 		io.WriteString(c, text)
 		if tc, ok := c.(*tls.Conn); ok {
@@ -93,30 +92,30 @@ var bomb = sync.OnceValue(func() string {
 
 const ok200, fail503 = "HTTP/1.1 200 OK\r\n", "HTTP/1.1 503 No\r\n"
 
-var zoo = []animal{
+var faultyReceivers = []faultyReceiver{
 	// Connections that end.
-	{name: "closes at once", rude: true, serve: send(""), want: faultReset},
+	{name: "closes immediately", skipsRequest: true, serve: send(""), want: faultReset},
 	{name: "closes after the request", serve: send(""), want: faultReset, detail: true},
-	{name: "resets after the request", serve: slam(""), want: faultReset, detail: true},
+	{name: "resets after the request", serve: sendAndReset(""), want: faultReset, detail: true},
 	{name: "closes inside the status line", serve: send("HTTP/1.1 2"), want: faultResetInHead, detail: true},
 	{name: "closes inside the head", serve: send(ok200 + "Content-Le"), outcome: Delivered, status: 200},
-	{name: "resets inside the head", serve: slam(ok200 + "Content-Le"), want: faultReset},
+	{name: "resets inside the head", serve: sendAndReset(ok200 + "Content-Le"), want: faultReset},
 	{name: "closes inside the body of a 200", serve: send(ok200 + "Content-Length: 100\r\n\r\nabc"), outcome: Delivered, status: 200},
 	{name: "closes inside the body of a 503", serve: send(fail503 + "Content-Length: 100\r\n\r\nabc"), status: 503},
-	{name: "closes during a large request", rude: true, body: 4 << 20, serve: send(""), want: faultResetInRequest},
+	{name: "closes during a large request", skipsRequest: true, body: 4 << 20, serve: send(""), want: faultResetInRequest},
 
-	// Targets that take their time.
+	// Slow targets.
 	{name: "says nothing", serve: discard, want: faultTimeoutRead, slow: true, detail: true},
-	{name: "reads nothing", rude: true, serve: func(c net.Conn) { waitClosed(c) }, body: 16 << 20, want: faultTimeoutWrite, slow: true, detail: true},
-	{name: "stops inside the head", serve: stay(ok200 + "Content-Le"), want: faultTimeoutRead, slow: true, detail: true},
-	{name: "stops after the first byte", serve: stay("H"), want: faultTimeoutRead, slow: true, detail: true},
+	{name: "reads nothing", skipsRequest: true, serve: func(c net.Conn) { waitClosed(c) }, body: 16 << 20, want: faultTimeoutWrite, slow: true, detail: true},
+	{name: "stops inside the head", serve: sendAndStayOpen(ok200 + "Content-Le"), want: faultTimeoutRead, slow: true, detail: true},
+	{name: "stops after the first byte", serve: sendAndStayOpen("H"), want: faultTimeoutRead, slow: true, detail: true},
 	{name: "drips a head", serve: drip(ok200, "X: y\r\n"), want: faultTimeoutRead, slow: true, detail: true},
-	{name: "stalls in the body of a 200", serve: stay(ok200 + "Content-Length: 100\r\n\r\nabc"), outcome: Delivered, status: 200},
-	{name: "stalls in the body of a 503", serve: stay(fail503 + "Content-Length: 100\r\n\r\nabc"), status: 503},
-	{name: "stalls before a chunk", serve: stay(ok200 + "Transfer-Encoding: chunked\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "stalls in the body of a 200", serve: sendAndStayOpen(ok200 + "Content-Length: 100\r\n\r\nabc"), outcome: Delivered, status: 200},
+	{name: "stalls in the body of a 503", serve: sendAndStayOpen(fail503 + "Content-Length: 100\r\n\r\nabc"), status: 503},
+	{name: "stalls before a chunk", serve: sendAndStayOpen(ok200 + "Transfer-Encoding: chunked\r\n\r\n"), outcome: Delivered, status: 200},
 	{name: "drips a body", serve: drip(ok200+"Content-Length: 100000\r\n\r\n", "x"), outcome: Delivered, status: 200},
 
-	// Endless things.
+	// Endless responses.
 	{name: "interim responses for ever", serve: endlessly("", "HTTP/1.1 100 Continue\r\n\r\n"), want: faultHead},
 	{name: "early hints for ever", serve: endlessly("", "HTTP/1.1 103 Early Hints\r\nLink: </x>\r\n\r\n"), want: faultHead},
 	{name: "headers for ever", serve: endlessly(ok200, "X-More: and more\r\n"), want: faultHeadTooLarge, detail: true},
@@ -129,50 +128,49 @@ var zoo = []animal{
 	{name: "a chunk extension for ever", serve: endlessly(ok200+"Transfer-Encoding: chunked\r\n\r\n4;", "y"), outcome: Delivered, status: 200},
 	{name: "trailers for ever", serve: endlessly(ok200+"Transfer-Encoding: chunked\r\n\r\n0\r\n", "X: y\r\n"), outcome: Delivered, status: 200},
 
-	// Things that are not HTTP/1.1.
-	{name: "SSH", rude: true, serve: stay("SSH-2.0-OpenSSH_9.9\r\n"), want: faultGarbage, detail: true},
-	{name: "HTTP/2 settings", serve: stay("\x00\x00\x06\x04\x00\x00\x00\x00\x00\x00\x03\x00\x00\x00\x64"), want: faultHTTP2, detail: true},
-	{name: "HTTP/0.9", serve: stay("<html>hello</html>"), want: faultGarbage, detail: true},
-	{name: "HTTP/2.0 in the status line", serve: stay("HTTP/2.0 200 OK\r\n\r\n"), outcome: Delivered, status: 200},
-	{name: "bare LF", serve: stay("HTTP/1.1 200 OK\nContent-Length: 0\n\n"), outcome: Delivered, status: 200},
-	{name: "an empty line first", serve: stay("\r\nHTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"), want: faultGarbage},
-	{name: "status abc", serve: stay("HTTP/1.1 abc OK\r\n\r\n"), want: faultStatusLine, detail: true},
-	{name: "status 20", serve: stay("HTTP/1.1 20 OK\r\n\r\n"), want: faultStatusLine, detail: true},
-	{name: "status 2000", serve: stay("HTTP/1.1 2000 OK\r\n\r\n"), want: faultStatusLine, detail: true},
-	{name: "status 099", serve: stay("HTTP/1.1 099 Low\r\nContent-Length: 0\r\n\r\n"), want: faultStatus, status: 99},
-	{name: "status 700", serve: stay("HTTP/1.1 700 High\r\nContent-Length: 0\r\n\r\n"), want: faultStatus, status: 700},
-	{name: "no status", serve: stay("HTTP/1.1\r\n\r\n"), want: faultStatusLine, detail: true},
-	{name: "switches protocols", serve: stay("HTTP/1.1 101 Switching\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n"), want: faultInterim, status: 101, detail: true},
-	{name: "two lengths", serve: stay(ok200 + "Content-Length: 2\r\nContent-Length: 3\r\n\r\nabc"), outcome: Delivered, status: 200},
-	{name: "negative length", serve: stay(ok200 + "Content-Length: -2\r\n\r\n"), outcome: Delivered, status: 200},
-	{name: "length beyond numbers", serve: stay(ok200 + "Content-Length: 99999999999999999999999\r\n\r\n"), outcome: Delivered, status: 200},
-	{name: "unknown transfer encoding", serve: stay(ok200 + "Transfer-Encoding: gzip, chunked\r\n\r\n"), outcome: Delivered, status: 200},
-	{name: "header without a name", serve: stay(ok200 + ": x\r\n\r\n"), outcome: Delivered, status: 200},
-	{name: "bad chunk size, 200", serve: stay(ok200 + "Transfer-Encoding: chunked\r\n\r\nzz\r\n"), outcome: Delivered, status: 200},
-	{name: "bad chunk size, 503", serve: stay(fail503 + "Transfer-Encoding: chunked\r\n\r\nzz\r\n"), status: 503},
-	{name: "chunk size beyond numbers", serve: stay(ok200 + "Transfer-Encoding: chunked\r\n\r\nffffffffffffffffff\r\n"), outcome: Delivered, status: 200},
-	{name: "chunk longer than it says", serve: stay(fail503 + "Transfer-Encoding: chunked\r\n\r\n1\r\nabc\r\n0\r\n\r\n"), status: 503},
+	// Invalid HTTP/1.1.
+	{name: "SSH", skipsRequest: true, serve: sendAndStayOpen("SSH-2.0-OpenSSH_9.9\r\n"), want: faultGarbage, detail: true},
+	{name: "HTTP/2 settings", serve: sendAndStayOpen("\x00\x00\x06\x04\x00\x00\x00\x00\x00\x00\x03\x00\x00\x00\x64"), want: faultHTTP2, detail: true},
+	{name: "HTTP/0.9", serve: sendAndStayOpen("<html>hello</html>"), want: faultGarbage, detail: true},
+	{name: "HTTP/2.0 in the status line", serve: sendAndStayOpen("HTTP/2.0 200 OK\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "bare LF", serve: sendAndStayOpen("HTTP/1.1 200 OK\nContent-Length: 0\n\n"), outcome: Delivered, status: 200},
+	{name: "an empty line first", serve: sendAndStayOpen("\r\nHTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"), want: faultGarbage},
+	{name: "status abc", serve: sendAndStayOpen("HTTP/1.1 abc OK\r\n\r\n"), want: faultStatusLine, detail: true},
+	{name: "status 20", serve: sendAndStayOpen("HTTP/1.1 20 OK\r\n\r\n"), want: faultStatusLine, detail: true},
+	{name: "status 2000", serve: sendAndStayOpen("HTTP/1.1 2000 OK\r\n\r\n"), want: faultStatusLine, detail: true},
+	{name: "status 099", serve: sendAndStayOpen("HTTP/1.1 099 Low\r\nContent-Length: 0\r\n\r\n"), want: faultStatus, status: 99},
+	{name: "status 700", serve: sendAndStayOpen("HTTP/1.1 700 High\r\nContent-Length: 0\r\n\r\n"), want: faultStatus, status: 700},
+	{name: "no status", serve: sendAndStayOpen("HTTP/1.1\r\n\r\n"), want: faultStatusLine, detail: true},
+	{name: "switches protocols", serve: sendAndStayOpen("HTTP/1.1 101 Switching\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n"), want: faultInterim, status: 101, detail: true},
+	{name: "two lengths", serve: sendAndStayOpen(ok200 + "Content-Length: 2\r\nContent-Length: 3\r\n\r\nabc"), outcome: Delivered, status: 200},
+	{name: "negative length", serve: sendAndStayOpen(ok200 + "Content-Length: -2\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "length beyond numbers", serve: sendAndStayOpen(ok200 + "Content-Length: 99999999999999999999999\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "unknown transfer encoding", serve: sendAndStayOpen(ok200 + "Transfer-Encoding: gzip, chunked\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "header without a name", serve: sendAndStayOpen(ok200 + ": x\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "bad chunk size, 200", serve: sendAndStayOpen(ok200 + "Transfer-Encoding: chunked\r\n\r\nzz\r\n"), outcome: Delivered, status: 200},
+	{name: "bad chunk size, 503", serve: sendAndStayOpen(fail503 + "Transfer-Encoding: chunked\r\n\r\nzz\r\n"), status: 503},
+	{name: "chunk size beyond numbers", serve: sendAndStayOpen(ok200 + "Transfer-Encoding: chunked\r\n\r\nffffffffffffffffff\r\n"), outcome: Delivered, status: 200},
+	{name: "chunk longer than it says", serve: sendAndStayOpen(fail503 + "Transfer-Encoding: chunked\r\n\r\n1\r\nabc\r\n0\r\n\r\n"), status: 503},
 
 	// Odd, but a response.
-	{name: "interim, then final", serve: stay("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Hints\r\nX: y\r\n\r\n" + reply(201, "ok")), outcome: Delivered, status: 201},
+	{name: "interim, then final", serve: sendAndStayOpen("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Hints\r\nX: y\r\n\r\n" + reply(201, "ok")), outcome: Delivered, status: 201},
 	{name: "HTTP/1.0 without length", serve: send("HTTP/1.0 200 OK\r\n\r\nhello"), outcome: Delivered, status: 200},
-	{name: "200 that announces a large body and stops", serve: stay(ok200 + "Content-Length: 100000\r\n\r\n"), outcome: Delivered, status: 200},
-	{name: "15 KiB of headers", serve: stay(ok200 + strings.Repeat("X-Some: "+strings.Repeat("y", 100)+"\r\n", 140) + "Content-Length: 0\r\n\r\n"), outcome: Delivered, status: 200},
-	{name: "answers before it has read", rude: true, body: 4 << 20, serve: send(reply(413, "too large", "Connection: close")), outcome: Rejected, status: 413, plain: true},
-	{name: "claims success before it has read", rude: true, body: 16 << 20, serve: slamAfterRead(reply(200, "thanks")), want: faultResetInRequest, plain: true},
+	{name: "200 that announces a large body and stops", serve: sendAndStayOpen(ok200 + "Content-Length: 100000\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "15 KiB of headers", serve: sendAndStayOpen(ok200 + strings.Repeat("X-Some: "+strings.Repeat("y", 100)+"\r\n", 140) + "Content-Length: 0\r\n\r\n"), outcome: Delivered, status: 200},
+	{name: "answers before it has read", skipsRequest: true, body: 4 << 20, serve: send(reply(413, "too large", "Connection: close")), outcome: Rejected, status: 413, plain: true},
+	{name: "claims success before it has read", skipsRequest: true, body: 16 << 20, serve: resetAfterRead(reply(200, "thanks")), want: faultResetInRequest, plain: true},
 	{name: "gzip bomb", serve: func(c net.Conn) { io.WriteString(c, reply(500, bomb(), "Content-Encoding: gzip")) }, status: 500},
 }
 
-// slamAfterRead answers, reads a little and resets.
-func slamAfterRead(text string) func(net.Conn) {
+// resetAfterRead responds, reads a little and resets the connection.
+func resetAfterRead(text string) func(net.Conn) {
 	return func(c net.Conn) {
 		io.WriteString(c, text)
 		io.CopyN(io.Discard, c, 1<<16)
 	}
 }
 
-// waitClosed returns when the other side is gone, without reading what it
-// sends: it watches for the end by sending nothing and peeking.
+// waitClosed waits for the peer to close, without consuming its data.
 func waitClosed(c net.Conn) {
 	one := make([]byte, 1)
 	c.Read(one) // the receiver's own cleanup ends this when the body never ends
@@ -188,7 +186,7 @@ func waitClosed(c net.Conn) {
 
 // Whatever a receiver does, the attempt ends in the right class, within its
 // time, and leaves nothing behind.
-func TestReceiverZoo(t *testing.T) {
+func TestFaultyReceivers(t *testing.T) {
 	ca := newAuthority(t)
 	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}
 	before := openFiles(t)
@@ -197,7 +195,7 @@ func TestReceiverZoo(t *testing.T) {
 	t.Run("all", func(t *testing.T) {
 		for _, secure := range []bool{false, true} {
 			tr := open(t, trust(ca), func(o *Options) { o.BodyDuration = 100 * time.Millisecond })
-			for _, a := range zoo {
+			for _, a := range faultyReceivers {
 				if secure && a.plain {
 					continue
 				}
@@ -212,15 +210,15 @@ func TestReceiverZoo(t *testing.T) {
 	if after := openFiles(t); after > before {
 		t.Errorf("open files went from %d to %d", before, after)
 	}
-	if served.Load() < int64(len(zoo)) {
+	if served.Load() < int64(len(faultyReceivers)) {
 		t.Errorf("only %d visits were served", served.Load())
 	}
 }
 
-func (a *animal) visit(t *testing.T, tr *Transport, ca *authority, config *tls.Config, secure bool, served *atomic.Int64) {
+func (a *faultyReceiver) visit(t *testing.T, tr *Transport, ca *authority, config *tls.Config, secure bool, served *atomic.Int64) {
 	serve := func(c net.Conn) {
 		served.Add(1)
-		if !a.rude {
+		if !a.skipsRequest {
 			if _, _, err := readRequest(bufio.NewReader(c)); err != nil {
 				t.Errorf("the request did not arrive: %v", err)
 			}
@@ -239,7 +237,7 @@ func (a *animal) visit(t *testing.T, tr *Transport, ca *authority, config *tls.C
 		overTLS(req)
 	}
 	req.Timeout = 4 * time.Second
-	limit := 2 * time.Second // what does not wait for the deadline must be far from it
+	limit := 2 * time.Second // other cases must end long before the deadline
 	if a.slow {
 		req.Timeout = 250 * time.Millisecond
 		limit = req.Timeout + tolerance
@@ -255,11 +253,11 @@ func (a *animal) visit(t *testing.T, tr *Transport, ca *authority, config *tls.C
 		t.Errorf("gave up after %v of %v", took, req.Timeout)
 	}
 	if got := tr.Stats().OpenConns; got > tr.Stats().IdleConns {
-		t.Errorf("%d connections open, %d idle, and nobody inside Do", got, tr.Stats().IdleConns)
+		t.Errorf("%d connections open, %d idle, with no attempt running", got, tr.Stats().IdleConns)
 	}
 }
 
-func (a *animal) judge(t *testing.T, res *Result) {
+func (a *faultyReceiver) judge(t *testing.T, res *Result) {
 	t.Helper()
 	if res.Outcome != a.outcome || res.Status != a.status {
 		t.Errorf("got %v, status %d (%s); want %v, status %d", res.Outcome, res.Status, res.Error(), a.outcome, a.status)
