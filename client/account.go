@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// A NewAccount is an account as it is shown once, when it is created.
+// A NewAccount is a newly created account. Its API key is shown only this once.
 type NewAccount struct {
 	AccountID     string    `json:"account_id"`
 	Name          string    `json:"name"`
@@ -20,8 +20,7 @@ type NewAccount struct {
 	CreatedAt     time.Time `json:"created_at"`
 }
 
-// CreateAccount makes an account. Where sign-up is open it needs no
-// Options.AdminToken.
+// CreateAccount creates an account. It requires Options.AdminToken unless sign-up is open.
 func (c *Client) CreateAccount(ctx context.Context, name string) (NewAccount, error) {
 	var a NewAccount
 	err := c.doAdmin(ctx, http.MethodPost, "/v1/accounts", map[string]string{"name": name}, &a)
@@ -50,23 +49,21 @@ type Account struct {
 	CreatedAt time.Time `json:"created_at"`
 }
 
-// An AccountPage is a part of the list of accounts.
+// An AccountPage is one page of the list of accounts.
 type AccountPage struct {
 	Data       []Account `json:"data"`
 	NextCursor *string   `json:"next_cursor"` // where the next page begins; nil: this is the last
 }
 
-// AccountsPage returns one page of the server's accounts, from a cursor on;
-// empty: from the first. It shows Options.AdminToken, as all calls about
-// accounts do.
+// AccountsPage returns the page of accounts at cursor, or the first page if cursor is empty. It
+// requires Options.AdminToken, like all account management calls.
 func (c *Client) AccountsPage(ctx context.Context, limit int, cursor string) (AccountPage, error) {
 	var p AccountPage
 	err := c.doAdmin(ctx, http.MethodGet, "/v1/accounts"+pageQuery(url.Values{}, limit, cursor), nil, &p)
 	return p, err
 }
 
-// Accounts goes through the server's accounts, a page at a time. An error is
-// the last element.
+// Accounts iterates over the server's accounts. Iteration stops after an error.
 func (c *Client) Accounts(ctx context.Context) iter.Seq2[Account, error] {
 	return paged("", func(cursor string) ([]Account, *string, error) {
 		p, err := c.AccountsPage(ctx, MaxPage, cursor)
@@ -81,18 +78,17 @@ func (c *Client) Account(ctx context.Context, id string) (Account, error) {
 	return a, err
 }
 
-// An AccountChange says what is to change about an account. What is nil stays.
+// An AccountChange is a partial update of an account. Nil fields are left unchanged.
 type AccountChange struct {
 	Name      *string
 	Suspended *bool // its sends are refused, and its deliveries wait
 	Trusted   *bool // see Account
 
 	RateLimitPerMinute *int // 0: no limit
-	DefaultRateLimit   bool // back to the server's default, instead
+	DefaultRateLimit   bool // reset the rate limit to the server's default
 }
 
-// MarshalJSON is the request as the API takes it: null is the way back to the
-// default.
+// MarshalJSON encodes the API request, in which null resets the rate limit.
 func (a AccountChange) MarshalJSON() ([]byte, error) {
 	fields := make(map[string]any)
 	if a.Name != nil {
@@ -106,7 +102,7 @@ func (a AccountChange) MarshalJSON() ([]byte, error) {
 	}
 	switch {
 	case a.DefaultRateLimit && a.RateLimitPerMinute != nil:
-		return nil, errors.New("both a rate limit and the default one")
+		return nil, errors.New("RateLimitPerMinute and DefaultRateLimit are both set")
 	case a.DefaultRateLimit:
 		fields["rate_limit_per_minute"] = nil
 	case a.RateLimitPerMinute != nil:
@@ -115,15 +111,14 @@ func (a AccountChange) MarshalJSON() ([]byte, error) {
 	return encode(fields)
 }
 
-// ChangeAccount changes an account and returns it as it is then.
+// ChangeAccount updates an account and returns the result.
 func (c *Client) ChangeAccount(ctx context.Context, id string, change AccountChange) (Account, error) {
 	var a Account
 	err := c.doAdmin(ctx, http.MethodPatch, "/v1/accounts/"+url.PathEscape(id), change, &a)
 	return a, err
 }
 
-// DeleteAccount deletes an account with everything it has. Its keys end at
-// once.
+// DeleteAccount deletes an account and all its data. Its keys are revoked immediately.
 func (c *Client) DeleteAccount(ctx context.Context, id string) error {
 	return c.doAdmin(ctx, http.MethodDelete, "/v1/accounts/"+url.PathEscape(id), nil, nil)
 }
@@ -143,13 +138,12 @@ type Rotation struct {
 	PreviousExpireAt time.Time `json:"previous_expire_at"` // until then, earlier secrets sign too
 }
 
-// RotateSigningSecret makes a new signing secret. Deliveries are signed with
-// the earlier ones too until the overlap, in whole seconds, is over: time to
-// give receivers the new one. With an overlap of 0 the old ones end at once,
-// as is right for one that has leaked.
+// RotateSigningSecret creates a new signing secret. Deliveries are also signed with the previous
+// secrets during overlap, which must be whole seconds and gives receivers time to switch. An
+// overlap of 0 revokes them immediately; use it after a leak.
 func (c *Client) RotateSigningSecret(ctx context.Context, overlap time.Duration) (Rotation, error) {
 	if overlap < 0 || overlap%time.Second != 0 {
-		return Rotation{}, fmt.Errorf("client: rotate signing secret: overlap %s is not in whole seconds from 0", overlap)
+		return Rotation{}, fmt.Errorf("client: rotate signing secret: overlap %s must be a non-negative number of whole seconds", overlap)
 	}
 	var r Rotation
 	in := map[string]int64{"overlap_seconds": int64(overlap / time.Second)}
@@ -165,7 +159,7 @@ type Key struct {
 	LastUsedAt *time.Time `json:"last_used_at,omitempty"`
 }
 
-// A NewKey is a key as it is shown once, when it is created.
+// A NewKey is a newly created API key. Its secret is shown only this once.
 type NewKey struct {
 	Key
 	APIKey string `json:"api_key"`
@@ -178,14 +172,14 @@ func (c *Client) Keys(ctx context.Context) ([]Key, error) {
 	return list.Data, err
 }
 
-// CreateKey makes another key for the account.
+// CreateKey creates an additional API key for the account.
 func (c *Client) CreateKey(ctx context.Context) (NewKey, error) {
 	var k NewKey
 	err := c.do(ctx, http.MethodPost, "/v1/keys", nil, &k)
 	return k, err
 }
 
-// DeleteKey makes a key invalid, from its id.
+// DeleteKey revokes the key with the given id.
 func (c *Client) DeleteKey(ctx context.Context, id string) error {
 	return c.do(ctx, http.MethodDelete, "/v1/keys/"+url.PathEscape(id), nil, nil)
 }

@@ -10,18 +10,16 @@ import (
 	"time"
 )
 
-// ErrBackupIncomplete says that a backup ended before its end: what was written
-// of it is of no use.
+// ErrBackupIncomplete means that the backup stream was truncated. Discard the output.
 var ErrBackupIncomplete = errors.New("backup is incomplete")
 
-// Backup writes a consistent copy of the server's data to w, as a tar stream
-// that "harepost restore" reads. It shows Options.AdminToken. Options.Timeout
-// bounds how long the server may take to begin, and only the context bounds the
-// rest. It checks that the stream has its end; what is in it is for "harepost check". While another backup runs
-// it is ErrConflict.
+// Backup writes a consistent copy of the server's data to w, as a tar stream for "harepost
+// restore". It requires Options.AdminToken. Options.Timeout limits the wait for the response to
+// start; after that only ctx applies. Backup checks that the archive is complete, and "harepost
+// check" verifies its contents. It returns ErrConflict while another backup runs.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	if err := c.backup(ctx, w); err != nil {
-		if _, answered := errors.AsType[*Error](err); answered {
+		if _, responded := errors.AsType[*Error](err); responded {
 			return err
 		}
 		return fmt.Errorf("client: backup: %w", err)
@@ -38,11 +36,11 @@ func (c *Client) backup(ctx context.Context, w io.Writer) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		answer, err := readAnswer(resp.Body, maxResponseBytes)
+		response, err := readResponse(resp.Body, maxResponseBytes)
 		if err != nil {
-			return fmt.Errorf("read answer %d: %w", resp.StatusCode, err)
+			return fmt.Errorf("read response with status %d: %w", resp.StatusCode, err)
 		}
-		return newError(resp, answer)
+		return newError(resp, response)
 	}
 	var end tarEnd
 	if _, err := io.Copy(io.MultiWriter(w, &end), resp.Body); err != nil {
@@ -52,48 +50,48 @@ func (c *Client) backup(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	if !end.reached() {
-		return fmt.Errorf("%w: the archive has no end", ErrBackupIncomplete)
+		return fmt.Errorf("%w: the archive has no end marker", ErrBackupIncomplete)
 	}
 	return nil
 }
 
-// beginBackup returns when the answer has begun, within the time of a call.
+// beginBackup sends the request and waits for the response headers, up to the client's timeout.
 func (c *Client) beginBackup(ctx context.Context, cancel func()) (*http.Response, error) {
 	req, err := c.request(ctx, call{method: http.MethodGet, path: "/v1/backup", bearer: c.options.AdminToken})
 	if err != nil {
 		return nil, err
 	}
 	req.Header.Set("Accept", "application/x-tar, application/json")
-	patient := *c.http
-	patient.Timeout = 0
+	untimed := *c.http
+	untimed.Timeout = 0
 	late := func() bool { return false }
 	if c.http.Timeout > 0 {
 		timer := time.AfterFunc(c.http.Timeout, cancel)
 		late = func() bool { return !timer.Stop() }
 	}
-	resp, err := patient.Do(req)
+	resp, err := untimed.Do(req)
 	switch {
 	case late():
-		if err == nil { // by a hair, and it is cut off already
+		if err == nil { // the response raced with the timer and is already cancelled
 			resp.Body.Close()
 		}
-		return nil, unanswered{fmt.Errorf("it has not begun within %s: %w", c.http.Timeout, context.DeadlineExceeded)}
+		return nil, noResponse{fmt.Errorf("no response within %s: %w", c.http.Timeout, context.DeadlineExceeded)}
 	case err != nil:
-		return nil, unanswered{err}
+		return nil, noResponse{err}
 	}
 	return resp, nil
 }
 
-// A tarEnd sees whether a tar stream was closed: it then ends with two blocks
-// of zeros. A server that fails half way may not be able to say so otherwise.
+// A tarEnd detects the two zero blocks that end a complete tar stream. A server that fails
+// mid-stream may have no other way to signal the failure.
 type tarEnd struct {
 	bytes int64
-	zeros int64 // at the end of what was written
+	zeros int64 // number of trailing zero bytes
 }
 
 const tarBlock = 512
 
-// Write looks at the bytes and keeps none.
+// Write counts the bytes of p and discards them.
 func (e *tarEnd) Write(p []byte) (int, error) {
 	e.bytes += int64(len(p))
 	tail := len(p) - len(bytes.TrimRight(p, "\x00"))

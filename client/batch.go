@@ -11,28 +11,28 @@ import (
 	"time"
 )
 
-// What the server takes in one batch, unless it is configured otherwise.
+// The server's default limits for one batch.
 const (
 	MaxBatchSends = 10_000
 	MaxBatchBytes = 16 << 20
 )
 
-// answerShare is how many bytes of an answer come from one of a batch: it says
-// again what it does not know or take, escaped twice. No more than five are known.
-const answerShare = 8
+// responseGrowth bounds the size of a batch response as a multiple of the request. The server
+// echoes unknown or invalid input, escaped twice. The worst known factor is five.
+const responseGrowth = 8
 
-// A BatchResult is what became of one send of a batch.
+// A BatchResult is the result of one send in a batch.
 type BatchResult struct {
 	Receipt Receipt
 
-	// Err is nil when the send was accepted, else an *Error. Where a send
-	// was repeated and the repetition got no answer, it is that error.
+	// Err is nil if the send was accepted. Otherwise it is an *Error, or the network error of a
+	// retry that got no response.
 	Err error
 
 	raw json.RawMessage
 }
 
-// MarshalJSON is the result as the server gave it.
+// MarshalJSON returns the result as the server sent it.
 func (r BatchResult) MarshalJSON() ([]byte, error) {
 	if r.raw == nil {
 		return []byte("null"), nil
@@ -42,7 +42,7 @@ func (r BatchResult) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON reads a result: a receipt, or an error.
 func (r *BatchResult) UnmarshalJSON(b []byte) error {
-	// The status is a word in a receipt and a number in an error.
+	// "status" is a string in a receipt and a number in an error.
 	var kind struct{ Error string }
 	if err := json.Unmarshal(b, &kind); err != nil {
 		return err
@@ -66,15 +66,13 @@ func (r *BatchResult) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// SendBatch asks for many deliveries in one request: up to 10,000, of 16 MiB in
-// all. The results are in the order of the sends. A send that is refused does
-// not fail the others; all that are accepted are durable. With an error there
-// are no results: no send was accepted, or it is not known which.
+// SendBatch submits up to 10,000 sends, or 16 MiB, in one request. Results are in the order of the
+// sends. A refused send does not affect the others, and accepted sends are durable. On error there
+// are no results: either no send was accepted, or it is unknown which were.
 //
-// With Options.Retries, a batch whose sends all have idempotency keys is
-// repeated as a single send would be; so are those of its sends that have a key
-// and were refused for now. Both count: there are never more than Retries requests
-// after the first.
+// With Options.Retries, the whole request is retried if all sends have idempotency keys. Individual
+// sends with a key are retried after a temporary refusal. Both kinds together make at most Retries
+// additional requests.
 func (c *Client) SendBatch(ctx context.Context, sends []Send) ([]BatchResult, error) {
 	lines := make([]batchLine, len(sends))
 	for i, s := range sends {
@@ -90,15 +88,14 @@ func (c *Client) SendBatch(ctx context.Context, sends []Send) ([]BatchResult, er
 	return results, nil
 }
 
-// SendLines is SendBatch for sends that are JSON already, as POST /v1/send
-// takes it, one in a line: every byte of a body arrives as it is. Lines without
-// anything in them have no result. Nothing is repeated, because nobody looks
-// for idempotency keys in them.
+// SendLines is like SendBatch for newline-delimited JSON in the format of POST /v1/send. Bodies are
+// delivered byte for byte. Blank lines have no result. SendLines never retries, because it does not
+// parse the lines for idempotency keys.
 func (c *Client) SendLines(ctx context.Context, lines []byte) ([]BatchResult, error) {
 	return c.postBatch(ctx, lines, "application/x-ndjson", false, new(int))
 }
 
-// SendRaw is SendLines for sends that may go over several lines. Each must be JSON, or the
+// SendRaw is like SendLines, but each send may span several lines. If one is not valid JSON, the
 // whole batch is refused.
 func (c *Client) SendRaw(ctx context.Context, sends []json.RawMessage) ([]BatchResult, error) {
 	array := []byte{'['}
@@ -111,21 +108,21 @@ func (c *Client) SendRaw(ctx context.Context, sends []json.RawMessage) ([]BatchR
 	return c.postBatch(ctx, append(array, ']'), "application/json", false, new(int))
 }
 
-// A batchLine is one send, ready to go out.
+// A batchLine is one encoded send.
 type batchLine struct {
 	json  []byte // ends with a newline
-	keyed bool   // it may be repeated
+	keyed bool   // has an idempotency key, so it may be retried
 }
 
-// sendLines sends a batch, and again what of it may be repeated. It calls settle
-// once for each send, as soon as its result is final; with an error for none.
+// sendLines sends a batch and retries the eligible sends. It calls settle once per send, as soon as
+// its result is final. If it returns an error, it has not called settle.
 func (c *Client) sendLines(ctx context.Context, lines []batchLine, settle func(i int, r BatchResult)) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	spent := 0 // of Options.Retries: by whole requests, and by sends in them
+	spent := 0 // retries used, for whole requests and for individual sends
 	results, err := c.postLines(ctx, lines, &spent)
-	if c.repeatsKeyedPart(lines, err) {
+	if c.retriesKeyedPart(lines, err) {
 		results, err = slices.Repeat([]BatchResult{{Err: err}}, len(lines)), nil
 	}
 	if err != nil {
@@ -139,7 +136,7 @@ func (c *Client) sendLines(ctx context.Context, lines []batchLine, settle func(i
 		var again []int
 		var pause time.Duration
 		for k, i := range open {
-			d, ok := c.mayRepeat(lines[i], results[k], spent)
+			d, ok := c.mayRetry(lines[i], results[k], spent)
 			if !ok {
 				settle(i, results[k])
 				continue
@@ -163,24 +160,23 @@ func (c *Client) sendLines(ctx context.Context, lines []batchLine, settle func(i
 	}
 }
 
-// mayRepeat reports whether a send of a batch that was refused for now may be
-// repeated, and when.
-func (c *Client) mayRepeat(line batchLine, r BatchResult, n int) (time.Duration, bool) {
-	if _, answered := errors.AsType[*Error](r.Err); !answered || !line.keyed || n >= c.options.Retries {
+// mayRetry reports whether a refused send may be retried, and after how long.
+func (c *Client) mayRetry(line batchLine, r BatchResult, n int) (time.Duration, bool) {
+	if _, responded := errors.AsType[*Error](r.Err); !responded || !line.keyed || n >= c.options.Retries {
 		return 0, false
 	}
 	return c.retryWait(r.Err, n)
 }
 
-// repeatsKeyedPart reports whether an overloaded server refused a whole batch of which only
-// some sends have keys. The request is not repeated then, but those sends are.
-func (c *Client) repeatsKeyedPart(lines []batchLine, err error) bool {
+// retriesKeyedPart reports whether an overloaded server refused a batch in which only some sends
+// have keys. Those sends can be retried, although the whole request cannot.
+func (c *Client) retriesKeyedPart(lines []batchLine, err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.Status == http.StatusServiceUnavailable && e.Message == "overloaded" && c.options.Retries > 0 &&
 		slices.ContainsFunc(lines, func(l batchLine) bool { return l.keyed != lines[0].keyed })
 }
 
-// postAgain sends some of the lines, and has a result for each whatever comes.
+// postAgain resends the selected lines. If the request fails, each result carries its error.
 func (c *Client) postAgain(ctx context.Context, lines []batchLine, which []int, spent *int) []BatchResult {
 	some := make([]batchLine, len(which))
 	for k, i := range which {
@@ -199,24 +195,24 @@ func (c *Client) postAgain(ctx context.Context, lines []batchLine, which []int, 
 
 func (c *Client) postLines(ctx context.Context, lines []batchLine, spent *int) ([]BatchResult, error) {
 	var body bytes.Buffer
-	repeatable := true
+	retryable := true
 	for _, line := range lines {
 		body.Write(line.json)
-		repeatable = repeatable && line.keyed
+		retryable = retryable && line.keyed
 	}
-	results, err := c.postBatch(ctx, body.Bytes(), "application/x-ndjson", repeatable, spent)
+	results, err := c.postBatch(ctx, body.Bytes(), "application/x-ndjson", retryable, spent)
 	if err == nil && len(results) != len(lines) {
 		return nil, fmt.Errorf("client: POST /v1/send/batch: %d results for %d sends", len(results), len(lines))
 	}
 	return results, err
 }
 
-func (c *Client) postBatch(ctx context.Context, sends []byte, contentType string, repeatable bool, spent *int) ([]BatchResult, error) {
-	var answer struct{ Results []BatchResult }
+func (c *Client) postBatch(ctx context.Context, sends []byte, contentType string, retryable bool, spent *int) ([]BatchResult, error) {
+	var response struct{ Results []BatchResult }
 	err := c.roundTrip(ctx, call{
 		method: http.MethodPost, path: "/v1/send/batch", bearer: c.key,
-		body: sends, contentType: contentType, out: &answer, repeatable: repeatable, spent: spent,
-		moreBytes: answerShare * int64(len(sends)),
+		body: sends, contentType: contentType, out: &response, retryable: retryable, spent: spent,
+		moreBytes: responseGrowth * int64(len(sends)),
 	})
-	return answer.Results, err
+	return response.Results, err
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-func TestABatchHasAResultForEachSend(t *testing.T) {
+func TestBatchHasAResultForEachSend(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const refusal = `{"error":"rate limit exceeded","detail":"slow","status":429,"retry_after":3}`
-		c, s := scripted(t, client.Options{}, answer{202, "", `{"results":[` + accepted + `,` + refusal + `]}`})
+		c, s := scripted(t, client.Options{}, response{202, "", `{"results":[` + accepted + `,` + refusal + `]}`})
 		results, err := c.SendBatch(t.Context(), []client.Send{{Target: "a", Body: "x\ny"}, {Target: "b"}})
 		if err != nil || len(results) != 2 || results[0].Err != nil || results[0].Receipt.QueueID != "hr_1" {
 			t.Fatalf("%+v, %v", results, err)
@@ -34,28 +34,27 @@ func TestABatchHasAResultForEachSend(t *testing.T) {
 	})
 }
 
-func TestAnEmptyBatchIsNoRequest(t *testing.T) {
+func TestEmptyBatchMakesNoRequest(t *testing.T) {
 	c, s := scripted(t, client.Options{})
 	if results, err := c.SendBatch(t.Context(), nil); err != nil || len(results) != 0 || len(s.at) != 0 {
 		t.Errorf("%v, %v", results, err)
 	}
 }
 
-func TestABatchWithFewerResultsThanSendsIsAnError(t *testing.T) {
-	c, _ := scripted(t, client.Options{}, answer{202, "", `{"results":[` + accepted + `]}`})
+func TestBatchWithFewerResultsThanSendsIsAnError(t *testing.T) {
+	c, _ := scripted(t, client.Options{}, response{202, "", `{"results":[` + accepted + `]}`})
 	if results, err := c.SendBatch(t.Context(), make([]client.Send, 2)); err == nil {
 		t.Errorf("%v", results)
 	}
 }
 
-// Of a batch only those sends are repeated that have a key and were refused
-// for now.
-func TestABatchRepeatsWhatMayBe(t *testing.T) {
+// Only sends with a key and a temporary refusal are retried.
+func TestBatchRetriesOnlyKeyedTemporaryRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const later, never = `{"error":"overloaded","status":503,"retry_after":2}`, `{"error":"no","status":400}`
 		c, s := scripted(t, client.Options{Retries: 2},
-			answer{202, "", `{"results":[` + strings.Join([]string{later, later, never, accepted}, ",") + `]}`},
-			answer{202, "", `{"results":[{"queue_id":"hr_2"}]}`})
+			response{202, "", `{"results":[` + strings.Join([]string{later, later, never, accepted}, ",") + `]}`},
+			response{202, "", `{"results":[{"queue_id":"hr_2"}]}`})
 		results, err := c.SendBatch(t.Context(), []client.Send{
 			{Target: "a", IdempotencyKey: "a"}, {Target: "b"}, {Target: "c", IdempotencyKey: "c"}, {Target: "d", IdempotencyKey: "d"},
 		})
@@ -72,12 +71,12 @@ func TestABatchRepeatsWhatMayBe(t *testing.T) {
 	})
 }
 
-// What was refused for now stays refused when there is no time to repeat it, and
-// is in doubt when the repetition got no answer.
-func TestABatchSaysHowItsRepetitionEnded(t *testing.T) {
+// A send keeps its refusal if there is no time to retry. If the retry gets no response, its outcome
+// is unknown.
+func TestBatchReportsResultOfRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const later = `{"error":"overloaded","status":503,"retry_after":2}`
-		first := answer{202, "", `{"results":[` + accepted + `,` + later + `]}`}
+		first := response{202, "", `{"results":[` + accepted + `,` + later + `]}`}
 		sends := []client.Send{{Target: "a", IdempotencyKey: "a"}, {Target: "b", IdempotencyKey: "b"}}
 
 		c, _ := scripted(t, client.Options{Retries: 1}, first)
@@ -96,7 +95,7 @@ func TestABatchSaysHowItsRepetitionEnded(t *testing.T) {
 	})
 }
 
-func TestABatchIsRepeatedWholeOnlyIfEverySendHasAKey(t *testing.T) {
+func TestBatchIsRepeatedWholeOnlyIfEverySendHasAKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := client.Options{Retries: 1}
 		c, s := scripted(t, o, lost)
@@ -104,14 +103,14 @@ func TestABatchIsRepeatedWholeOnlyIfEverySendHasAKey(t *testing.T) {
 			t.Errorf("%v after %d requests", err, len(s.at))
 		}
 		o.GenerateKeys = true
-		c, s = scripted(t, o, lost, answer{202, "", `{"results":[` + accepted + `,` + accepted + `]}`})
+		c, s = scripted(t, o, lost, response{202, "", `{"results":[` + accepted + `,` + accepted + `]}`})
 		if _, err := c.SendBatch(t.Context(), []client.Send{{Target: "a", IdempotencyKey: "a"}, {Target: "b"}}); err != nil || s.bodies[0] != s.bodies[1] {
 			t.Errorf("%v, %q", err, s.bodies)
 		}
 	})
 }
 
-func TestLinesGoOutByteByByte(t *testing.T) {
+func TestSendLinesPreservesBytes(t *testing.T) {
 	const lines = `{"target":"a","body": {"n": 12345678901234567890}}` + "\n"
 	c, s := scripted(t, client.Options{Retries: 3, GenerateKeys: true}, lost, lost)
 	if _, err := c.SendLines(t.Context(), []byte(lines)); err == nil || len(s.at) != 1 || s.bodies[0] != lines {
@@ -119,8 +118,8 @@ func TestLinesGoOutByteByByte(t *testing.T) {
 	}
 }
 
-func TestRawSendsGoOutByteByByte(t *testing.T) {
-	c, s := scripted(t, client.Options{}, answer{202, "", `{"results":[` + accepted + `,` + accepted + `]}`})
+func TestSendRawPreservesBytes(t *testing.T) {
+	c, s := scripted(t, client.Options{}, response{202, "", `{"results":[` + accepted + `,` + accepted + `]}`})
 	sends := []json.RawMessage{json.RawMessage("{\n \"target\": \"a\"\n}"), json.RawMessage(`{"target":"b"}`)}
 	results, err := c.SendRaw(t.Context(), sends)
 	if want := "[{\n \"target\": \"a\"\n},{\"target\":\"b\"}]"; err != nil || len(results) != 2 || s.bodies[0] != want {
@@ -128,16 +127,15 @@ func TestRawSendsGoOutByteByByte(t *testing.T) {
 	}
 }
 
-// Retries bounds the requests of a batch, whether a request was refused or a send
-// in it.
+// Retries of the whole request and of single sends share one budget.
 func TestRetriesOfABatchAreCountedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		one := answer{202, "", `{"results":[{"error":"overloaded","status":503,"retry_after":2}]}`}
-		all := answer{503, "2", `{"error":"overloaded"}`}
+		one := response{202, "", `{"results":[{"error":"overloaded","status":503,"retry_after":2}]}`}
+		all := response{503, "2", `{"error":"overloaded"}`}
 		sends := []client.Send{{Target: "a", IdempotencyKey: "a"}}
-		f := func(why string, answers ...answer) {
+		f := func(why string, responses ...response) {
 			t.Helper()
-			c, s := scripted(t, client.Options{Retries: 2}, append(answers, answer{202, "", `{"results":[` + accepted + `]}`})...)
+			c, s := scripted(t, client.Options{Retries: 2}, append(responses, response{202, "", `{"results":[` + accepted + `]}`})...)
 			results, err := c.SendBatch(t.Context(), sends)
 			if len(results) == 1 && err == nil {
 				err = results[0].Err
@@ -154,17 +152,16 @@ func TestRetriesOfABatchAreCountedOnce(t *testing.T) {
 	})
 }
 
-// All of a batch was accepted: its answer has to be read, however much there is to
-// warn of.
-func TestTheAnswerToABatchMayBeLargerThanOthers(t *testing.T) {
+// The response to an accepted batch must be read, however many warnings it has.
+func TestBatchResponseLimitGrowsWithRequest(t *testing.T) {
 	harnesstest.Long(t)
 	long := `{"results":[{"queue_id":"hr_1","warnings":["` + strings.Repeat("x", 17<<20) + `"]}]}`
 	batch := []client.Send{{Target: "a", Body: strings.Repeat("x", 1<<20)}}
-	c, _ := scripted(t, client.Options{}, answer{202, "", long})
+	c, _ := scripted(t, client.Options{}, response{202, "", long})
 	if results, err := c.SendBatch(t.Context(), batch); err != nil || results[0].Receipt.QueueID != "hr_1" {
 		t.Errorf("%d results, %v", len(results), err)
 	}
-	c, _ = scripted(t, client.Options{}, answer{202, "", long})
+	c, _ = scripted(t, client.Options{}, response{202, "", long})
 	if _, err := c.SendBatch(t.Context(), []client.Send{{Target: "a"}}); !errors.Is(err, client.ErrResponseTooLarge) {
 		t.Errorf("for a small batch: %v, want %v", err, client.ErrResponseTooLarge)
 	}
@@ -173,7 +170,7 @@ func TestTheAnswerToABatchMayBeLargerThanOthers(t *testing.T) {
 func TestOverloadedBatchRepeatsItsKeyedSends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := scripted(t, client.Options{Retries: 1},
-			answer{503, "2", `{"error":"overloaded"}`}, answer{202, "", `{"results":[` + accepted + `]}`})
+			response{503, "2", `{"error":"overloaded"}`}, response{202, "", `{"results":[` + accepted + `]}`})
 		results, err := c.SendBatch(t.Context(), []client.Send{{Target: "a"}, {Target: "b", IdempotencyKey: "b"}})
 		if err != nil || !errors.Is(results[0].Err, client.ErrUnavailable) || results[1].Err != nil {
 			t.Errorf("%+v, %v", results, err)

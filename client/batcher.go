@@ -9,21 +9,20 @@ import (
 	"time"
 )
 
-// ErrBatcherClosed is the answer to a send on a Batcher after Close.
+// ErrBatcherClosed is returned by Batcher.Send after Close.
 var ErrBatcherClosed = errors.New("client: batcher is closed")
 
-// BatcherOptions bound a Batcher.
+// BatcherOptions configure a Batcher.
 type BatcherOptions struct {
-	MaxSends  int           // in one request. Default 1,000; at most MaxBatchSends
-	MaxBytes  int           // of one request. Default 4 MiB; at most MaxBatchBytes. What gets 413 goes out in halves
+	MaxSends  int           // per request. Default 1,000; at most MaxBatchSends
+	MaxBytes  int           // per request. Default 4 MiB; at most MaxBatchBytes. A 413 halves the batch
 	MaxLinger time.Duration // how long a send waits for others. Default 5 ms
 
-	// Requests is how many requests are under way at once. Default 4. While
-	// all are, batches grow beyond MaxLinger.
+	// Requests is the maximum number of concurrent requests. At that limit, a batch keeps growing
+	// beyond MaxLinger. Default 4.
 	Requests int
 
-	// MaxWaiting bounds the sends that have no result yet. Others wait for
-	// their turn. Default 10,000.
+	// MaxWaiting is the maximum number of outstanding sends. Further calls block. Default 10,000.
 	MaxWaiting int
 }
 
@@ -41,78 +40,77 @@ func (o BatcherOptions) withDefaults() (BatcherOptions, error) {
 	case o.MaxLinger < 0:
 		return o, fmt.Errorf("client: MaxLinger %s is negative", o.MaxLinger)
 	case o.Requests < 1:
-		return o, fmt.Errorf("client: %d Requests", o.Requests)
+		return o, fmt.Errorf("client: Requests %d must be positive", o.Requests)
 	case o.MaxWaiting < 1:
-		return o, fmt.Errorf("client: MaxWaiting %d is not above 0", o.MaxWaiting)
+		return o, fmt.Errorf("client: MaxWaiting %d must be positive", o.MaxWaiting)
 	}
 	return o, nil
 }
 
-// A Batcher gathers the sends of many goroutines into batches. Each of them
-// calls Send, and gets what became of its own send: the same answer, for a
-// fraction of the requests and of the server's syncs.
+// A Batcher combines the sends of many goroutines into batches. Each caller gets the same result as
+// from Client.Send, with far fewer requests and disk syncs on the server.
 //
-//	callers ── Send ──> open batch ──full, or lingered──> requests under way
-//	                        └── grows on while all requests are busy
+//	callers ── Send ──> open batch ──full or MaxLinger──> requests in flight
+//	                        └── keeps growing while all requests are busy
 //
-// Its goroutines are those of the requests under way; Close waits for them.
+// A Batcher has one goroutine per request in flight. Close waits for them.
 type Batcher struct {
 	client  *Client
 	options BatcherOptions
 
-	ctx    context.Context // of the requests; a caller that leaves takes nobody along
+	ctx    context.Context // for requests, so that one caller's cancellation affects no other
 	cancel context.CancelFunc
-	places chan struct{} // one for each send without a result; bounds them
-	closed chan struct{} // by Close
+	slots  chan struct{} // semaphore with one token per outstanding send
+	closed chan struct{} // closed by Close
 
 	mu      sync.Mutex
-	closing bool      // closed is
-	open    *batch    // gathers; nil: no send is waiting for others
-	due     bool      // open has lingered and waits for a request to end
-	full    []*batch  // wait for a request to end, oldest first
-	running int       // requests under way
-	ended   sync.Cond // running went down to 0; on mu
+	closing bool      // Close has been called
+	open    *batch    // the batch being filled, or nil
+	due     bool      // open has passed MaxLinger and is waiting for a free request slot
+	full    []*batch  // batches waiting for a free request slot, oldest first
+	running int       // requests in flight
+	ended   sync.Cond // signalled when running drops to 0
 }
 
-// A batch is sends that go out together.
+// A batch holds the sends of one request.
 type batch struct {
-	sends  []*gathered
+	sends  []*pendingSend
 	bytes  int
 	linger *time.Timer
 }
 
-// A gathered send has its result written once, by the request that carried it.
-type gathered struct {
+// A pendingSend is a send whose caller is waiting. It receives exactly one result.
+type pendingSend struct {
 	batchLine
-	ctx    context.Context // of its caller
+	ctx    context.Context // the caller's context
 	result chan BatchResult
 }
 
-// NewBatcher returns a batcher that sends through c. It has to be closed.
+// NewBatcher returns a Batcher that sends through c. The caller must close it.
 func (c *Client) NewBatcher(o BatcherOptions) (*Batcher, error) {
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
-	b := &Batcher{client: c, options: o, places: make(chan struct{}, o.MaxWaiting), closed: make(chan struct{})}
+	b := &Batcher{client: c, options: o, slots: make(chan struct{}, o.MaxWaiting), closed: make(chan struct{})}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.ended.L = &b.mu
 	return b, nil
 }
 
-// Send is Client.Send, in company. A context that ends before the send is on its
-// way takes it back; later it only ends the wait, and the send may be accepted.
+// Send is like Client.Send, but shares a request with concurrent calls. If ctx ends before the
+// request starts, the send is withdrawn. If it ends later, the send may still be accepted.
 func (b *Batcher) Send(ctx context.Context, s Send) (Receipt, error) {
 	line, keyed, err := b.client.encoded(s)
 	if err != nil {
 		return Receipt{}, fmt.Errorf("client: encode send: %w", err)
 	}
-	if err := b.takePlace(ctx); err != nil {
+	if err := b.acquireSlot(ctx); err != nil {
 		return Receipt{}, err
 	}
-	g := &gathered{batchLine: batchLine{line, keyed}, ctx: ctx, result: make(chan BatchResult, 1)}
+	g := &pendingSend{batchLine: batchLine{line, keyed}, ctx: ctx, result: make(chan BatchResult, 1)}
 	if err := b.gather(g); err != nil {
-		<-b.places
+		<-b.slots
 		return Receipt{}, err
 	}
 	select {
@@ -123,13 +121,13 @@ func (b *Batcher) Send(ctx context.Context, s Send) (Receipt, error) {
 	}
 }
 
-// takePlace waits until one more send may be without a result.
-func (b *Batcher) takePlace(ctx context.Context) error {
+// acquireSlot blocks until fewer than MaxWaiting sends are outstanding.
+func (b *Batcher) acquireSlot(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	select {
-	case b.places <- struct{}{}:
+	case b.slots <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -139,7 +137,7 @@ func (b *Batcher) takePlace(ctx context.Context) error {
 }
 
 // gather adds a send to the open batch.
-func (b *Batcher) gather(g *gathered) error {
+func (b *Batcher) gather(g *pendingSend) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closing {
@@ -161,7 +159,7 @@ func (b *Batcher) gather(g *gathered) error {
 	return nil
 }
 
-// lingered is called when a batch has waited long enough for company.
+// lingered is called when a batch's MaxLinger timer fires.
 func (b *Batcher) lingered(opened *batch) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -202,7 +200,7 @@ func (b *Batcher) run() {
 	}
 }
 
-// next is the batch to send now. With none the request counts as ended.
+// next returns the next batch to send. If there is none, it releases the request slot.
 func (b *Batcher) next() *batch {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -221,50 +219,49 @@ func (b *Batcher) next() *batch {
 	return nil
 }
 
-// send makes one request and gives every caller its result. While a part of it
-// is repeated, the others have theirs already.
+// send submits a batch. Each caller gets its result as soon as it is final, even while other sends
+// are being retried.
 func (b *Batcher) send(sent *batch) {
-	var going []*gathered
+	var sends []*pendingSend
 	for _, g := range sent.sends {
-		if err := g.ctx.Err(); err != nil { // its caller has left, or is about to
-			b.answer(g, BatchResult{Err: err})
+		if err := g.ctx.Err(); err != nil { // the caller has cancelled
+			b.finish(g, BatchResult{Err: err})
 			continue
 		}
-		going = append(going, g)
+		sends = append(sends, g)
 	}
-	b.sendAll(going)
+	b.sendAll(sends)
 }
 
-// sendAll halves what is too large for one request: none of it was accepted, and
-// no caller can help the company that he got.
-func (b *Batcher) sendAll(going []*gathered) {
-	lines := make([]batchLine, len(going))
-	for i, g := range going {
+// sendAll submits the sends, halving the batch if the server finds it too large. None of it was
+// accepted in that case, and a send must not fail because of the others in its batch.
+func (b *Batcher) sendAll(sends []*pendingSend) {
+	lines := make([]batchLine, len(sends))
+	for i, g := range sends {
 		lines[i] = g.batchLine
 	}
-	err := b.client.sendLines(b.ctx, lines, func(i int, r BatchResult) { b.answer(going[i], r) })
+	err := b.client.sendLines(b.ctx, lines, func(i int, r BatchResult) { b.finish(sends[i], r) })
 	switch {
 	case err == nil:
-	case errors.Is(err, ErrTooLarge) && len(going) > 1:
-		half := len(going) / 2
-		b.sendAll(going[:half])
-		b.sendAll(going[half:])
+	case errors.Is(err, ErrTooLarge) && len(sends) > 1:
+		half := len(sends) / 2
+		b.sendAll(sends[:half])
+		b.sendAll(sends[half:])
 	default:
-		for _, g := range going {
-			b.answer(g, BatchResult{Err: err})
+		for _, g := range sends {
+			b.finish(g, BatchResult{Err: err})
 		}
 	}
 }
 
-func (b *Batcher) answer(g *gathered, r BatchResult) {
-	g.result <- r // has room
-	<-b.places
+func (b *Batcher) finish(g *pendingSend, r BatchResult) {
+	g.result <- r // buffered, so it never blocks
+	<-b.slots
 }
 
-// Close refuses further sends, sends what is gathered, and returns when every
-// Send has its result. If ctx ends first, requests under way are cut off, whose
-// sends may have been accepted, and Close returns the context's error. It may
-// be called again.
+// Close refuses further sends, flushes the pending ones and waits for their results. If ctx ends
+// first, Close cancels the requests in flight and returns ctx.Err(); their sends may have been
+// accepted. Close may be called more than once.
 func (b *Batcher) Close(ctx context.Context) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -16,17 +16,17 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// A batchServer takes batches: a send to "bad" is refused, any other gets an id
-// that tells its target. Every request takes a second.
+// A batchServer refuses sends to "bad" and gives other sends an id derived from their target. Every
+// request takes a second.
 type batchServer struct {
 	mu      sync.Mutex
 	batches [][]string // targets
 	at      []time.Duration
 	bytes   []int
 	begin   time.Time
-	busy    int // requests under way
-	most    int // of them at once
-	limit   int // bytes of a request, where something in front lets less through; 0: any
+	busy    int // requests in flight
+	peak    int // peak of busy
+	limit   int // request size limit, as of a proxy; 0: none
 }
 
 func (s *batchServer) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -57,8 +57,8 @@ func (s *batchServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	case <-r.Context().Done():
 		return nil, r.Context().Err()
 	}
-	answer := `{"results":[` + strings.Join(results, ",") + `]}`
-	return &http.Response{StatusCode: 202, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(answer))}, nil
+	response := `{"results":[` + strings.Join(results, ",") + `]}`
+	return &http.Response{StatusCode: 202, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(response))}, nil
 }
 
 func (s *batchServer) enter(targets []string, bytes int) {
@@ -66,7 +66,7 @@ func (s *batchServer) enter(targets []string, bytes int) {
 	defer s.mu.Unlock()
 	s.batches, s.bytes, s.at = append(s.batches, targets), append(s.bytes, bytes), append(s.at, time.Since(s.begin))
 	s.busy++
-	s.most = max(s.most, s.busy)
+	s.peak = max(s.peak, s.busy)
 }
 
 func (s *batchServer) leave() {
@@ -133,7 +133,7 @@ func TestConcurrentSendsShareARequest(t *testing.T) {
 	})
 }
 
-func TestAFullBatchDoesNotLinger(t *testing.T) {
+func TestFullBatchDoesNotLinger(t *testing.T) {
 	batching(t, client.BatcherOptions{MaxSends: 2, MaxLinger: time.Hour}, func(t *testing.T, b *client.Batcher, s *batchServer) {
 		for _, err := range sendAll(t.Context(), b, numbers(4)...)() {
 			if err != nil {
@@ -146,18 +146,18 @@ func TestAFullBatchDoesNotLinger(t *testing.T) {
 	})
 }
 
-func TestABatchHasItsBytes(t *testing.T) {
-	const most = 100 // three sends of 23 bytes each, and no fifth
-	batching(t, client.BatcherOptions{MaxBytes: most, MaxLinger: time.Millisecond}, func(t *testing.T, b *client.Batcher, s *batchServer) {
+func TestBatcherRespectsMaxBytes(t *testing.T) {
+	const maxBytes = 100 // three sends of 23 bytes each, and no fifth
+	batching(t, client.BatcherOptions{MaxBytes: maxBytes, MaxLinger: time.Millisecond}, func(t *testing.T, b *client.Batcher, s *batchServer) {
 		targets := numbers(40)
-		targets = append(targets, strings.Repeat("x", 2*most)) // larger than a batch: alone
+		targets = append(targets, strings.Repeat("x", 2*maxBytes)) // larger than a batch: alone
 		for _, err := range sendAll(t.Context(), b, targets...)() {
 			if err != nil {
 				t.Error(err)
 			}
 		}
 		for i, n := range s.bytes {
-			if n > most && len(s.batches[i]) > 1 {
+			if n > maxBytes && len(s.batches[i]) > 1 {
 				t.Errorf("a batch of %d sends and %d bytes", len(s.batches[i]), n)
 			}
 		}
@@ -167,7 +167,7 @@ func TestABatchHasItsBytes(t *testing.T) {
 	})
 }
 
-// While all requests are busy, what comes gathers in one batch.
+// While all request slots are busy, new sends collect in one batch.
 func TestBatchesGrowWhileRequestsAreBusy(t *testing.T) {
 	batching(t, client.BatcherOptions{MaxLinger: time.Millisecond, Requests: 1}, func(t *testing.T, b *client.Batcher, s *batchServer) {
 		first := sendAll(t.Context(), b, "first")
@@ -182,8 +182,8 @@ func TestBatchesGrowWhileRequestsAreBusy(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		if len(s.batches) != 2 || len(s.batches[1]) != 10 || s.most != 1 {
-			t.Errorf("batches %v, %d at once", s.batches, s.most)
+		if len(s.batches) != 2 || len(s.batches[1]) != 10 || s.peak != 1 {
+			t.Errorf("batches %v, %d concurrent", s.batches, s.peak)
 		}
 	})
 }
@@ -209,7 +209,7 @@ func TestWaitingSendsAreBounded(t *testing.T) {
 	})
 }
 
-func TestASendWhoseContextEndsEarlyIsTakenBack(t *testing.T) {
+func TestBatcherWithdrawsCancelledSend(t *testing.T) {
 	batching(t, client.BatcherOptions{MaxLinger: time.Second}, func(t *testing.T, b *client.Batcher, s *batchServer) {
 		ctx, cancel := context.WithCancel(t.Context())
 		gone, stays := sendAll(ctx, b, "gone"), sendAll(t.Context(), b, "stays")
@@ -227,7 +227,7 @@ func TestASendWhoseContextEndsEarlyIsTakenBack(t *testing.T) {
 	})
 }
 
-func TestCloseSendsWhatIsGathered(t *testing.T) {
+func TestBatcherCloseFlushesPendingSends(t *testing.T) {
 	batching(t, client.BatcherOptions{MaxLinger: time.Hour, Requests: 1, MaxSends: 3}, func(t *testing.T, b *client.Batcher, s *batchServer) {
 		wait := sendAll(t.Context(), b, numbers(8)...)
 		synctest.Wait()
@@ -266,13 +266,11 @@ func TestCloseCutsOffWhenItsContextEnds(t *testing.T) {
 	})
 }
 
-// Who shares a batch with a send that is told to come back later does not wait
-// for it.
-func TestARepeatedSendDoesNotHoldUpItsCompany(t *testing.T) {
+func TestRetriedSendDoesNotDelayRestOfBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := scripted(t, client.Options{Retries: 1},
-			answer{202, "", `{"results":[` + accepted + `,{"error":"rate limit exceeded","status":429,"retry_after":10}]}`},
-			answer{202, "", `{"results":[{"queue_id":"hr_2","status":"queued"}]}`})
+			response{202, "", `{"results":[` + accepted + `,{"error":"rate limit exceeded","status":429,"retry_after":10}]}`},
+			response{202, "", `{"results":[{"queue_id":"hr_2","status":"queued"}]}`})
 		b, err := c.NewBatcher(client.BatcherOptions{MaxSends: 2, MaxLinger: time.Hour})
 		if err != nil {
 			t.Fatal(err)
@@ -295,7 +293,7 @@ func TestARepeatedSendDoesNotHoldUpItsCompany(t *testing.T) {
 	})
 }
 
-func TestABatchWithoutAnAnswerFailsForAllItsSends(t *testing.T) {
+func TestBatchWithoutResponseFailsAllSends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := scripted(t, client.Options{}, lost)
 		b, err := c.NewBatcher(client.BatcherOptions{})
@@ -313,9 +311,8 @@ func TestABatchWithoutAnAnswerFailsForAllItsSends(t *testing.T) {
 	})
 }
 
-// What is too large together is not too large: nobody pays for the company that
-// he got. Only a send that is too large alone is refused.
-func TestABatchThatIsTooLargeGoesOutInHalves(t *testing.T) {
+// Only a send that is too large by itself is refused.
+func TestBatcherHalvesOversizedBatch(t *testing.T) {
 	batching(t, client.BatcherOptions{}, func(t *testing.T, b *client.Batcher, s *batchServer) {
 		s.limit = 60 // a send here has some 15 bytes
 		huge := strings.Repeat("x", 100)

@@ -14,57 +14,49 @@ import (
 	"time"
 )
 
-// maxResponseBytes bounds what is read of an answer.
+// maxResponseBytes limits the size of a response.
 const maxResponseBytes = 16 << 20
 
-// ErrResponseTooLarge says that an answer was longer than 16 MiB; that to a batch,
-// by more than eight times the batch.
+// ErrResponseTooLarge means that a response exceeded 16 MiB. For a batch, the limit is 16 MiB plus
+// eight times the request size.
 var ErrResponseTooLarge = errors.New("response is too large")
 
-// Options are what New need not be told.
+// Options configure a Client. The zero value is valid.
 type Options struct {
-	// AdminToken is what the operator's calls show instead of the API key:
-	// those about accounts, and Backup. Default none, with which a server
-	// with open sign-up lets CreateAccount through, and nothing else.
+	// AdminToken authenticates operator calls: account management, cluster calls and Backup.
+	// Without it, only CreateAccount works among them, and only if sign-up is open.
 	AdminToken string
 
-	// Timeout bounds one request, from the dial to the end of the answer.
-	// Default 30 s. Negative: none but the context's.
+	// Timeout limits one request, from the dial to the end of the response. Default 30 s. If
+	// negative, only the context applies.
 	Timeout time.Duration
 
-	// Retries is how often a call is repeated that may be: one that only
-	// reads, and a send with an idempotency key. It is repeated after 429,
-	// 502, 503, 504 and 507, and when no complete answer came. Default 0:
-	// never.
+	// Retries is the maximum number of retries for reads and for sends with an idempotency key.
+	// They are retried after 429, 502, 503, 504 and 507, and if no complete response arrives.
+	// Default 0.
 	Retries int
 
-	// RetryDelay is the pause before the first retry, after an answer
-	// without Retry-After. It doubles from one to the next, up to
-	// MaxRetryAfter; each pause is drawn between its half and the whole.
-	// Default 200 ms.
+	// RetryDelay is the delay before the first retry if there is no Retry-After. It doubles with
+	// each retry, up to MaxRetryAfter. Jitter shortens each delay by up to half. Default 200 ms.
 	RetryDelay time.Duration
 
-	// MaxRetryAfter is the longest that a retry waits: a call whose answer
-	// asks for more is not repeated. A tenth is drawn on top of what the
-	// server asks, so that not all it turned away come back at once.
-	// Default 30 s.
+	// MaxRetryAfter is the longest delay before a retry. A call with a longer Retry-After is not
+	// retried. Up to 10 % of jitter is added to a Retry-After, so that refused clients do not all
+	// return together. Default 30 s.
 	MaxRetryAfter time.Duration
 
-	// GenerateKeys gives a send without an idempotency key one, drawn at
-	// random, so that it may be repeated within its call. The target gets
-	// it as it would yours. A program that starts anew draws another: what
-	// must not be sent twice needs a key that comes from what it is about.
+	// GenerateKeys assigns a random idempotency key to sends without one, so that they can be
+	// retried within the call. The target receives it like any other key. It does not protect
+	// against duplicates across restarts of your program; for that, derive a key from the event.
 	GenerateKeys bool
 
-	// HTTPClient makes the requests, and then Timeout may not be set. It is
-	// copied; redirects are not followed whatever it says. Default one with
-	// a transport of its own.
+	// HTTPClient makes the requests. If it is set, Timeout must be zero. The client is copied, and
+	// its redirect policy is ignored. Default: a client with its own transport.
 	HTTPClient *http.Client
 
-	// Answered is given the body of each 2xx answer as the server sent it,
-	// but for that of Backup, before the call returns: for who passes answers
-	// on, in which there may be more than this package knows. It may keep
-	// the bytes, and is called by the goroutine of the call. Default nil.
+	// Answered, if set, receives the raw body of each 2xx response except Backup's. Use it to
+	// access fields that this package does not know. It runs in the calling goroutine before the
+	// call returns, and may retain the bytes.
 	Answered func(body []byte)
 
 	// UserAgent is sent with every request. Default "harepost-go".
@@ -81,10 +73,9 @@ type Client struct {
 	http    *http.Client
 }
 
-// New returns a client for the server at baseURL, such as
-// https://harepost.example, with or without /v1, acting for the account of apiKey. Without a key
-// only CreateAccount is allowed by the server. A key or a token that no request
-// can show is a *KeyError.
+// New returns a client for the account of apiKey on the server at baseURL, such as
+// https://harepost.example, with or without /v1. apiKey may be empty for CreateAccount and operator
+// calls. New returns a *KeyError if the key or token is not a valid header value.
 func New(baseURL, apiKey string, o Options) (*Client, error) {
 	u, err := url.Parse(baseURL)
 	switch {
@@ -95,11 +86,11 @@ func New(baseURL, apiKey string, o Options) (*Client, error) {
 	case u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
 		return nil, fmt.Errorf("client: base URL %q has more than scheme, host and path", u.Redacted())
 	case o.Retries < 0:
-		return nil, fmt.Errorf("client: %d retries", o.Retries)
+		return nil, fmt.Errorf("client: Retries %d is negative", o.Retries)
 	case o.RetryDelay < 0 || o.MaxRetryAfter < 0:
-		return nil, fmt.Errorf("client: RetryDelay %s, MaxRetryAfter %s", o.RetryDelay, o.MaxRetryAfter)
+		return nil, fmt.Errorf("client: RetryDelay %s and MaxRetryAfter %s must not be negative", o.RetryDelay, o.MaxRetryAfter)
 	case o.HTTPClient != nil && o.Timeout != 0:
-		return nil, errors.New("client: Timeout belongs into the HTTPClient that is given")
+		return nil, errors.New("client: Timeout and HTTPClient are both set: set HTTPClient.Timeout instead")
 	case !sendable(apiKey):
 		return nil, &KeyError{What: "API key"}
 	case !sendable(o.AdminToken):
@@ -131,7 +122,7 @@ func httpClient(o Options) *http.Client {
 			c.Transport = t
 		}
 	}
-	// A redirect could take the key, or turn a POST into a GET.
+	// A redirect could leak the key or turn a POST into a GET.
 	c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return &c
 }
@@ -140,17 +131,17 @@ func httpClient(o Options) *http.Client {
 // may be used further.
 func (c *Client) CloseIdleConnections() { c.http.CloseIdleConnections() }
 
-// A call is one request and where its answer goes.
+// A call describes one API request.
 type call struct {
 	method, path string
 	bearer       string
 	in           any    // JSON request body; nil: none
 	body         []byte // request body that is encoded already, instead of in
 	contentType  string // of body; default JSON
-	out          any    // what a 2xx answer is decoded into; nil: nothing
-	moreBytes    int64  // of the answer, than maxResponseBytes
-	repeatable   bool   // doing it twice is as good as once
-	spent        *int   // of Options.Retries, where several requests share them; nil: this one has all
+	out          any    // receives the decoded 2xx response; may be nil
+	moreBytes    int64  // added to maxResponseBytes
+	retryable    bool   // the call is idempotent
+	spent        *int   // retry count shared by several requests; may be nil
 }
 
 // do makes a call with the API key.
@@ -163,7 +154,7 @@ func (c *Client) doAdmin(ctx context.Context, method, path string, in, out any) 
 	return c.roundTrip(ctx, call{method: method, path: path, bearer: c.options.AdminToken, in: in, out: out})
 }
 
-// roundTrip makes a call, and repeats it as the options say.
+// roundTrip makes a call, with retries if the options allow them.
 func (c *Client) roundTrip(ctx context.Context, k call) error {
 	if k.in != nil {
 		var err error
@@ -174,31 +165,31 @@ func (c *Client) roundTrip(ctx context.Context, k call) error {
 	if k.spent == nil {
 		k.spent = new(int)
 	}
-	return c.retry(ctx, k.repeatable || k.method == http.MethodGet, k.spent, func() error { return c.try(ctx, k) })
+	return c.retry(ctx, k.retryable || k.method == http.MethodGet, k.spent, func() error { return c.try(ctx, k) })
 }
 
 // try makes a call once.
 func (c *Client) try(ctx context.Context, k call) error {
-	resp, answer, err := c.exchange(ctx, k)
+	resp, response, err := c.exchange(ctx, k)
 	if err != nil {
 		return fmt.Errorf("client: %s %s: %w", k.method, k.path, err)
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return newError(resp, answer)
+		return newError(resp, response)
 	}
 	if c.options.Answered != nil {
-		c.options.Answered(answer)
+		c.options.Answered(response)
 	}
 	if k.out == nil {
 		return nil
 	}
-	if err := json.Unmarshal(answer, k.out); err != nil {
-		return fmt.Errorf("client: %s %s: answer %d: %w", k.method, k.path, resp.StatusCode, err)
+	if err := json.Unmarshal(response, k.out); err != nil {
+		return fmt.Errorf("client: %s %s: decode response with status %d: %w", k.method, k.path, resp.StatusCode, err)
 	}
 	return nil
 }
 
-// exchange sends a request and reads the whole answer.
+// exchange sends a request and reads the whole response.
 func (c *Client) exchange(ctx context.Context, k call) (*http.Response, []byte, error) {
 	req, err := c.request(ctx, k)
 	if err != nil {
@@ -206,14 +197,14 @@ func (c *Client) exchange(ctx context.Context, k call) (*http.Response, []byte, 
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, nil, unanswered{err}
+		return nil, nil, noResponse{err}
 	}
 	defer resp.Body.Close()
-	answer, err := readAnswer(resp.Body, maxResponseBytes+k.moreBytes)
+	response, err := readResponse(resp.Body, maxResponseBytes+k.moreBytes)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read answer %d: %w", resp.StatusCode, err)
+		return nil, nil, fmt.Errorf("read response with status %d: %w", resp.StatusCode, err)
 	}
-	return resp, answer, nil
+	return resp, response, nil
 }
 
 func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
@@ -236,19 +227,19 @@ func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
 	return req, nil
 }
 
-func readAnswer(r io.Reader, most int64) ([]byte, error) {
-	answer, err := io.ReadAll(io.LimitReader(r, most+1))
+func readResponse(r io.Reader, limit int64) ([]byte, error) {
+	response, err := io.ReadAll(io.LimitReader(r, limit+1))
 	switch {
 	case err != nil:
-		return nil, unanswered{err}
-	case int64(len(answer)) > most:
+		return nil, noResponse{err}
+	case int64(len(response)) > limit:
 		return nil, ErrResponseTooLarge
 	}
-	return answer, nil
+	return response, nil
 }
 
-// encode leaves <, > and & as they are: what a JSON body of a send looks like
-// is what its receiver gets.
+// encode marshals v without escaping <, > and &, because the target receives a JSON body exactly as
+// it is encoded here.
 func encode(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)

@@ -18,31 +18,30 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// server answers each request with the next of its answers, over a real
-// connection, and keeps what it was asked.
+// server replies with scripted responses over a real connection and records the requests.
 type server struct {
-	t       *testing.T
-	url     string
-	mu      sync.Mutex
-	answers []answer
-	asked   []asked
+	t         *testing.T
+	url       string
+	mu        sync.Mutex
+	responses []response
+	request   []request
 }
 
-type answer struct {
+type response struct {
 	status int
 	header string // one header, "Name: value"; empty: none
 	body   string
 }
 
-type asked struct {
+type request struct {
 	line          string // method and URI
 	authorization string
 	body          string
 }
 
-func serve(t *testing.T, answers ...answer) *server {
+func serve(t *testing.T, responses ...response) *server {
 	t.Helper()
-	s := &server{t: t, answers: answers}
+	s := &server{t: t, responses: responses}
 	h := httptest.NewServer(s)
 	t.Cleanup(h.Close)
 	s.url = h.URL
@@ -59,14 +58,14 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asked = append(s.asked, asked{r.Method + " " + r.RequestURI, r.Header.Get("Authorization"), strings.TrimSuffix(string(body), "\n")})
-	if len(s.answers) == 0 {
+	s.request = append(s.request, request{r.Method + " " + r.RequestURI, r.Header.Get("Authorization"), strings.TrimSuffix(string(body), "\n")})
+	if len(s.responses) == 0 {
 		s.t.Errorf("%s %s was not expected", r.Method, r.URL)
 		w.WriteHeader(http.StatusTeapot)
 		return
 	}
-	a := s.answers[0]
-	s.answers = s.answers[1:]
+	a := s.responses[0]
+	s.responses = s.responses[1:]
 	if name, value, ok := strings.Cut(a.header, ": "); ok {
 		w.Header().Set(name, value)
 	}
@@ -84,13 +83,13 @@ func (s *server) client(o client.Options) *client.Client {
 	return c
 }
 
-// wants checks the requests that came.
-func (s *server) wants(want ...asked) {
+// wants checks the recorded requests.
+func (s *server) wants(want ...request) {
 	s.t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !slices.Equal(s.asked, want) {
-		s.t.Errorf("asked\n%+v, want\n%+v", s.asked, want)
+	if !slices.Equal(s.request, want) {
+		s.t.Errorf("asked\n%+v, want\n%+v", s.request, want)
 	}
 }
 
@@ -116,27 +115,27 @@ func same[T any](t *testing.T, got T, err error, want T) {
 	}
 }
 
-func TestCreateAccountShowsTheAdminToken(t *testing.T) {
-	s := serve(t, answer{201, "", `{"account_id":"acc_1","name":"Ada","api_key":"hp_live_x","signing_secret":"whsec_x","created_at":"2026-06-10T14:22:10Z"}`})
+func TestCreateAccountSendsAdminToken(t *testing.T) {
+	s := serve(t, response{201, "", `{"account_id":"acc_1","name":"Ada","api_key":"hp_live_x","signing_secret":"whsec_x","created_at":"2026-06-10T14:22:10Z"}`})
 	a, err := s.client(client.Options{AdminToken: "admin"}).CreateAccount(t.Context(), "Ada")
 	same(t, a, err, client.NewAccount{AccountID: "acc_1", Name: "Ada", APIKey: "hp_live_x", SigningSecret: "whsec_x", CreatedAt: at("2026-06-10T14:22:10Z")})
-	s.wants(asked{"POST /v1/accounts", "Bearer admin", `{"name":"Ada"}`})
+	s.wants(request{"POST /v1/accounts", "Bearer admin", `{"name":"Ada"}`})
 }
 
-func TestSignUpWithoutAnAdminTokenShowsNoKey(t *testing.T) {
-	s := serve(t, answer{201, "", `{}`})
+func TestSignUpWithoutAdminTokenSendsNoKey(t *testing.T) {
+	s := serve(t, response{201, "", `{}`})
 	if _, err := s.client(client.Options{}).CreateAccount(t.Context(), "Ada"); err != nil {
 		t.Fatal(err)
 	}
-	s.wants(asked{"POST /v1/accounts", "", `{"name":"Ada"}`})
+	s.wants(request{"POST /v1/accounts", "", `{"name":"Ada"}`})
 }
 
 func TestKeysAndSecret(t *testing.T) {
 	s := serve(t,
-		answer{200, "", `{"data":[{"id":"key_1","prefix":"hp_live_ab","created_at":"2026-06-10T14:22:10Z","last_used_at":null}]}`},
-		answer{201, "", `{"id":"key_2","prefix":"hp_live_cd","created_at":"2026-06-10T14:22:10Z","api_key":"hp_live_cdef"}`},
-		answer{204, "", ``},
-		answer{200, "", `{"signing_secret":"whsec_abc"}`})
+		response{200, "", `{"data":[{"id":"key_1","prefix":"hp_live_ab","created_at":"2026-06-10T14:22:10Z","last_used_at":null}]}`},
+		response{201, "", `{"id":"key_2","prefix":"hp_live_cd","created_at":"2026-06-10T14:22:10Z","api_key":"hp_live_cdef"}`},
+		response{204, "", ``},
+		response{200, "", `{"signing_secret":"whsec_abc"}`})
 	c := s.client(client.Options{})
 	created := at("2026-06-10T14:22:10Z")
 	keys, err := c.Keys(t.Context())
@@ -149,21 +148,21 @@ func TestKeysAndSecret(t *testing.T) {
 	secret, err := c.SigningSecret(t.Context())
 	same(t, secret, err, "whsec_abc")
 	s.wants(
-		asked{"GET /v1/keys", key, ""},
-		asked{"POST /v1/keys", key, ""},
-		asked{"DELETE /v1/keys/key_2%2F..%2Fx", key, ""},
-		asked{"GET /v1/signing-secret", key, ""})
+		request{"GET /v1/keys", key, ""},
+		request{"POST /v1/keys", key, ""},
+		request{"DELETE /v1/keys/key_2%2F..%2Fx", key, ""},
+		request{"GET /v1/signing-secret", key, ""})
 }
 
 func TestDomains(t *testing.T) {
 	const pending = `{"domain":"your-app.com","status":"pending","record":{"type":"TXT","name":"_harepost-challenge.your-app.com","value":"harepost-verify=abc123"}`
 	s := serve(t,
-		answer{201, "", pending + `}`},
-		answer{409, "", pending + `,"error":"not found","detail":"no TXT record there yet"}`},
-		answer{200, "", `{"domain":"your-app.com","status":"verified","verified_at":"2026-06-10T14:30:00Z"}`},
-		answer{200, "", `{"data":[{"domain":"your-app.com","status":"verified","created_at":"2026-06-10T14:22:10Z","verified_at":"2026-06-10T14:30:00Z"},{"domain":"b.org","status":"pending","created_at":"2026-06-10T14:22:10Z","verified_at":null}]}`},
-		answer{200, "", pending + `}`},
-		answer{204, "", ``})
+		response{201, "", pending + `}`},
+		response{409, "", pending + `,"error":"not found","detail":"no TXT record there yet"}`},
+		response{200, "", `{"domain":"your-app.com","status":"verified","verified_at":"2026-06-10T14:30:00Z"}`},
+		response{200, "", `{"data":[{"domain":"your-app.com","status":"verified","created_at":"2026-06-10T14:22:10Z","verified_at":"2026-06-10T14:30:00Z"},{"domain":"b.org","status":"pending","created_at":"2026-06-10T14:22:10Z","verified_at":null}]}`},
+		response{200, "", pending + `}`},
+		response{204, "", ``})
 	c := s.client(client.Options{})
 	waiting := client.Domain{Domain: "your-app.com", Status: "pending",
 		Record: &client.Record{Type: "TXT", Name: "_harepost-challenge.your-app.com", Value: "harepost-verify=abc123"}}
@@ -193,18 +192,18 @@ func TestDomains(t *testing.T) {
 	}
 	body := `{"domain":"your-app.com"}`
 	s.wants(
-		asked{"POST /v1/domains", key, body},
-		asked{"POST /v1/domains/verify", key, body},
-		asked{"POST /v1/domains/verify", key, body},
-		asked{"GET /v1/domains", key, ""},
-		asked{"GET /v1/domains/your-app.com", key, ""},
-		asked{"DELETE /v1/domains/your-app.com", key, ""})
+		request{"POST /v1/domains", key, body},
+		request{"POST /v1/domains/verify", key, body},
+		request{"POST /v1/domains/verify", key, body},
+		request{"GET /v1/domains", key, ""},
+		request{"GET /v1/domains/your-app.com", key, ""},
+		request{"DELETE /v1/domains/your-app.com", key, ""})
 }
 
-func TestSendSaysWhatTheContractSays(t *testing.T) {
+func TestSendEncodesDocumentedFields(t *testing.T) {
 	s := serve(t,
-		answer{202, "", `{"queue_id":"hr_1","status":"queued","created_at":"2026-06-10T14:22:10Z"}`},
-		answer{202, "", `{"queue_id":"hr_1","status":"queued","created_at":"2026-06-10T14:22:10Z","idempotency_key":"k","duplicate":true,"warnings":["w"]}`})
+		response{202, "", `{"queue_id":"hr_1","status":"queued","created_at":"2026-06-10T14:22:10Z"}`},
+		response{202, "", `{"queue_id":"hr_1","status":"queued","created_at":"2026-06-10T14:22:10Z","idempotency_key":"k","duplicate":true,"warnings":["w"]}`})
 	c := s.client(client.Options{})
 	r, err := c.Send(t.Context(), client.Send{Target: "https://your-app.com/webhook"})
 	same(t, r, err, client.Receipt{QueueID: "hr_1", Status: "queued", CreatedAt: at("2026-06-10T14:22:10Z")})
@@ -228,14 +227,14 @@ func TestSendSaysWhatTheContractSays(t *testing.T) {
 	same(t, r, err, client.Receipt{QueueID: "hr_1", Status: "queued", CreatedAt: at("2026-06-10T14:22:10Z"),
 		IdempotencyKey: "k", Duplicate: true, Warnings: []string{"w"}})
 	s.wants(
-		asked{"POST /v1/send", key, `{"target":"https://your-app.com/webhook"}`},
-		asked{"POST /v1/send", key, `{"target":"https://your-app.com/webhook?a=1&b=<2>","method":"PUT","headers":{"X-A":"1"},"body":{"Order":"<1&2>"},` +
+		request{"POST /v1/send", key, `{"target":"https://your-app.com/webhook"}`},
+		request{"POST /v1/send", key, `{"target":"https://your-app.com/webhook?a=1&b=<2>","method":"PUT","headers":{"X-A":"1"},"body":{"Order":"<1&2>"},` +
 			`"delivery":{"max_attempts":3,"backoff":"fixed","base_delay_ms":200,"max_delay_ms":2000,"jitter":"none","timeout_ms":1000,"respect_retry_after":false},` +
 			`"idempotency_key":"k","sign":true,"metadata":{"m":1},"labels":["a"],"delay_ms":5,"not_before":"2026-06-10T14:22:10Z","expires_at":"2026-06-11T14:22:10Z",` +
 			`"flow_key":"f","rate":0.5,"parallelism":2}`})
 }
 
-func TestBodiesGoOutAsTheyAre(t *testing.T) {
+func TestSendPreservesBodies(t *testing.T) {
 	check := func(body any, want string) {
 		t.Helper()
 		b, err := json.Marshal(client.Send{Target: "t", Body: body})
@@ -269,9 +268,8 @@ type (
 
 func (c coded) MarshalText() ([]byte, error) { return []byte(hex.EncodeToString([]byte(c))), nil }
 
-// What is neither a string nor bytes goes out as JSON, also where its JSON is a
-// string: in the API's body that would be bare text.
-func TestABodyThatIsAStringInJSONGoesOutAsJSON(t *testing.T) {
+// A value whose JSON form is a string keeps its quotes, which the API would otherwise strip.
+func TestJSONStringBodyKeepsItsQuotes(t *testing.T) {
 	check := func(s client.Send, want, contentType string) {
 		t.Helper()
 		b, err := json.Marshal(s)
@@ -294,7 +292,7 @@ func TestABodyThatIsAStringInJSONGoesOutAsJSON(t *testing.T) {
 	check(client.Send{Body: json.RawMessage(` "x" `)}, `"x"`, jsonType)
 	check(client.Send{Body: at("2026-06-10T14:22:10Z")}, `"2026-06-10T14:22:10Z"`, jsonType)
 	check(client.Send{Body: text}, `a<b`, "")
-	check(client.Send{Method: "GET", Body: named("x")}, `"x"`, "") // which has no body
+	check(client.Send{Method: "GET", Body: named("x")}, `"x"`, "") // GET has no body
 	check(client.Send{Body: named("x"), Headers: map[string]string{"content-type": "text/x"}}, `"x"`, "")
 
 	headers := map[string]string{"X-A": "1"}
@@ -315,7 +313,7 @@ func TestABodyThatIsAStringInJSONGoesOutAsJSON(t *testing.T) {
 	}
 }
 
-func TestABodyThatIsNotTextIsRefusedBeforeItIsSent(t *testing.T) {
+func TestBodyThatIsNotTextIsRefusedBeforeItIsSent(t *testing.T) {
 	s := serve(t)
 	if _, err := s.client(client.Options{}).Send(t.Context(), client.Send{Body: named("\xff")}); err == nil {
 		t.Error("no error")
@@ -325,13 +323,13 @@ func TestABodyThatIsNotTextIsRefusedBeforeItIsSent(t *testing.T) {
 
 func TestDeliveryLookup(t *testing.T) {
 	s := serve(t,
-		answer{200, "", `{"queue_id":"hr_1","target":"https://your-app.com/webhook","method":"POST","status":"delivered","last_status":200,` +
+		response{200, "", `{"queue_id":"hr_1","target":"https://your-app.com/webhook","method":"POST","status":"delivered","last_status":200,` +
 			`"idempotency_key":"ord_123-paid","created_at":"2026-06-10T14:22:10Z","updated_at":"2026-06-10T14:22:12Z",` +
 			`"attempts":[{"attempt":1,"outcome":"failed","http_status":null,"latency_ms":84,"error":"timeout: no response","created_at":"2026-06-10T14:22:12Z",` +
 			`"started_at":"2026-06-10T14:22:11Z","next_attempt_at":"2026-06-10T14:22:13Z","timing":{"dns_ms":0.25,"connect_ms":1,"tls_ms":2,"first_byte_ms":0,"reused":false},` +
 			`"remote_ip":"203.0.113.9","response_body":"/w==","response_body_encoding":"base64","response_body_truncated":true,"response_headers":{"Retry-After":"2"},"location":"https://your-app.com/new"}],` +
 			`"metadata":{"a":1},"labels":["x"],"max_attempts":5,"next_attempt_at":null,"expires_at":null,"body_bytes":2,"headers":{"X-A":"1"},"body":"hi","new_field":1}`},
-		answer{404, "X-Request-Id: req_7", `{"error":"not found"}`})
+		response{404, "X-Request-Id: req_7", `{"error":"not found"}`})
 	c := s.client(client.Options{})
 	d, err := c.DeliveryWithPayload(t.Context(), "hr_1")
 	same(t, d, err, client.Delivery{
@@ -349,8 +347,8 @@ func TestDeliveryLookup(t *testing.T) {
 	})
 	payload, err := d.Payload()
 	same(t, string(payload), err, "hi")
-	response, err := d.Attempts[0].Response()
-	same(t, string(response), err, "\xff")
+	body, err := d.Attempts[0].Response()
+	same(t, string(body), err, "\xff")
 	same(t, d.Attempts[0].ResponseHeader("retry-after"), nil, "2")
 	same(t, d.Attempts[0].ResponseHeader("Server")+new(client.Attempt).ResponseHeader("Server"), nil, "")
 
@@ -359,10 +357,10 @@ func TestDeliveryLookup(t *testing.T) {
 	if !ok || e.Status != 404 || e.RequestID != "req_7" || e.Error() != "404 not found" {
 		t.Errorf("lookup of nothing: %#v", err)
 	}
-	s.wants(asked{"GET /v1/deliveries/hr_1?include=payload", key, ""}, asked{"GET /v1/deliveries/hr_2", key, ""})
+	s.wants(request{"GET /v1/deliveries/hr_1?include=payload", key, ""}, request{"GET /v1/deliveries/hr_2", key, ""})
 }
 
-func TestAnUnknownEncodingIsNotTakenForText(t *testing.T) {
+func TestUnknownBodyEncodingIsAnError(t *testing.T) {
 	d := client.Delivery{Body: "abc", BodyEncoding: "rot13"}
 	if b, err := d.Payload(); err == nil {
 		t.Errorf("payload %q", b)
@@ -373,15 +371,15 @@ func TestAnUnknownEncodingIsNotTakenForText(t *testing.T) {
 	}
 }
 
-func TestListOfDeliveriesGoesOnWithItsCursor(t *testing.T) {
+func TestDeliveriesFollowsCursor(t *testing.T) {
 	item := func(id string) string {
 		return `{"queue_id":"` + id + `","target":"t","method":"POST","status":"queued","last_status":null,"idempotency_key":null,` +
 			`"created_at":"2026-06-10T14:22:10Z","updated_at":"2026-06-10T14:22:10Z","attempts":3}`
 	}
 	s := serve(t,
-		answer{200, "", `{"data":[` + item("hr_3") + `,` + item("hr_2") + `],"next_cursor":"c+1"}`},
-		answer{200, "", `{"data":[],"next_cursor":"c2"}`},
-		answer{200, "", `{"data":[` + item("hr_1") + `],"next_cursor":null}`})
+		response{200, "", `{"data":[` + item("hr_3") + `,` + item("hr_2") + `],"next_cursor":"c+1"}`},
+		response{200, "", `{"data":[],"next_cursor":"c2"}`},
+		response{200, "", `{"data":[` + item("hr_1") + `],"next_cursor":null}`})
 	f := client.Filter{Status: "dead_letter", Target: "https://a/", Host: "a", Label: "l", IdempotencyKey: "k",
 		Since: at("2026-06-10T14:22:10+02:00"), Until: at("2026-06-11T00:00:00Z"), Limit: 2}
 	var ids []string
@@ -400,22 +398,22 @@ func TestListOfDeliveriesGoesOnWithItsCursor(t *testing.T) {
 	query := func(cursor string) string {
 		return "GET /v1/deliveries?" + cursor + "host=a&idempotency_key=k&label=l&limit=2&since=2026-06-10T12%3A22%3A10Z&status=dead_letter&target=https%3A%2F%2Fa%2F&until=2026-06-11T00%3A00%3A00Z"
 	}
-	s.wants(asked{query(""), key, ""}, asked{query("cursor=c%2B1&"), key, ""}, asked{query("cursor=c2&"), key, ""})
+	s.wants(request{query(""), key, ""}, request{query("cursor=c%2B1&"), key, ""}, request{query("cursor=c2&"), key, ""})
 }
 
-func TestAListEndsWithItsError(t *testing.T) {
-	s := serve(t, answer{400, "", `{"error":"bad cursor"}`})
+func TestListEndsWithItsError(t *testing.T) {
+	s := serve(t, response{400, "", `{"error":"bad cursor"}`})
 	n := 0
 	for _, err := range s.client(client.Options{}).Deliveries(t.Context(), client.Filter{}) {
 		if n++; err == nil || n > 1 {
 			t.Fatalf("element %d: %v", n, err)
 		}
 	}
-	s.wants(asked{"GET /v1/deliveries?limit=100", key, ""})
+	s.wants(request{"GET /v1/deliveries?limit=100", key, ""})
 }
 
-func TestErrorsSayWhatTheServerSaid(t *testing.T) {
-	check := func(a answer, want client.Error, text string) {
+func TestErrorCarriesServerResponse(t *testing.T) {
+	check := func(a response, want client.Error, text string) {
 		t.Helper()
 		s := serve(t, a)
 		_, err := s.client(client.Options{}).Send(t.Context(), client.Send{Target: "t"})
@@ -425,24 +423,24 @@ func TestErrorsSayWhatTheServerSaid(t *testing.T) {
 			t.Errorf("%+v: %#v (%v)", a, err, err)
 		}
 	}
-	check(answer{403, "", `{"error":"destination domain is not verified","detail":"Verify a.com"}`},
+	check(response{403, "", `{"error":"destination domain is not verified","detail":"Verify a.com"}`},
 		client.Error{Status: 403, Message: "destination domain is not verified", Detail: "Verify a.com"},
 		"403 destination domain is not verified: Verify a.com")
-	check(answer{429, "Retry-After: 7", `{"error":"slow down"}`},
+	check(response{429, "Retry-After: 7", `{"error":"slow down"}`},
 		client.Error{Status: 429, Message: "slow down", RetryAfter: 7 * time.Second}, "429 slow down")
-	check(answer{503, "Retry-After: -1", `{"error":"x"}`}, client.Error{Status: 503, Message: "x"}, "503 x")
-	check(answer{502, "", `<html>proxy</html>`}, client.Error{Status: 502, Message: "Bad Gateway"}, "502 Bad Gateway")
-	check(answer{302, "Location: https://elsewhere.example/", ``}, client.Error{Status: 302, Message: "Found"}, "302 Found")
+	check(response{503, "Retry-After: -1", `{"error":"x"}`}, client.Error{Status: 503, Message: "x"}, "503 x")
+	check(response{502, "", `<html>proxy</html>`}, client.Error{Status: 502, Message: "Bad Gateway"}, "502 Bad Gateway")
+	check(response{302, "Location: https://elsewhere.example/", ``}, client.Error{Status: 302, Message: "Found"}, "302 Found")
 }
 
-func TestAnAnswerThatIsNotJSONIsAnError(t *testing.T) {
-	s := serve(t, answer{202, "", `<html>`})
+func TestNonJSONResponseIsAnError(t *testing.T) {
+	s := serve(t, response{202, "", `<html>`})
 	if _, err := s.client(client.Options{}).Send(t.Context(), client.Send{Target: "t"}); err == nil {
 		t.Error("no error")
 	}
 }
 
-func TestAnEndlessAnswerIsCutOff(t *testing.T) {
+func TestEndlessResponseIsCutOff(t *testing.T) {
 	h := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		chunk := make([]byte, 1<<16)
 		for {
@@ -494,7 +492,7 @@ func TestTimeoutsAndCancellationEndACall(t *testing.T) {
 
 func TestNewAcceptsURLWithVersion(t *testing.T) {
 	for _, end := range []string{"", "/", "/v1", "/v1/"} {
-		s := serve(t, answer{status: 200, body: `{"data":[]}`})
+		s := serve(t, response{status: 200, body: `{"data":[]}`})
 		c, err := client.New(s.url+end, "hp_live_k", client.Options{})
 		if err != nil {
 			t.Fatal(err)
@@ -502,12 +500,12 @@ func TestNewAcceptsURLWithVersion(t *testing.T) {
 		if _, err := c.Domains(t.Context()); err != nil {
 			t.Error(err)
 		}
-		s.wants(asked{"GET /v1/domains", key, ""})
+		s.wants(request{"GET /v1/domains", key, ""})
 		c.CloseIdleConnections()
 	}
 }
 
-func TestNewRefusesWhatCannotWork(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	refused := func(base string, o client.Options) {
 		t.Helper()
 		if _, err := client.New(base, "", o); err == nil {
@@ -527,9 +525,8 @@ func TestNewRefusesWhatCannotWork(t *testing.T) {
 	refused("https://harepost.example", client.Options{HTTPClient: http.DefaultClient, Timeout: time.Second})
 }
 
-// A key that no header can carry must not pass for a server that is away, nor
-// be repeated in what is logged.
-func TestNewRefusesAKeyThatNoHeaderCanCarry(t *testing.T) {
+// An invalid key must not look like a server outage, or appear in the error.
+func TestNewRejectsKeyWithControlCharacters(t *testing.T) {
 	for _, end := range []string{"\r", "\n", "\r\n", "\x00", "\x7f"} {
 		_, err := client.New("https://harepost.example", "sesame"+end, client.Options{})
 		if e, ok := errors.AsType[*client.KeyError](err); !ok || e.What != "API key" || strings.Contains(err.Error(), "sesame") {
@@ -542,8 +539,8 @@ func TestNewRefusesAKeyThatNoHeaderCanCarry(t *testing.T) {
 	}
 }
 
-func TestAGivenHTTPClientIsUsedAndLeftAlone(t *testing.T) {
-	s := serve(t, answer{302, "Location: /elsewhere", ""})
+func TestGivenHTTPClientIsUsedAndLeftAlone(t *testing.T) {
+	s := serve(t, response{302, "Location: /elsewhere", ""})
 	used := false
 	given := &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 		used = true
@@ -560,9 +557,8 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// A body that is gone must not pass for an empty one.
-func TestADroppedBodyIsNoEmptyBody(t *testing.T) {
-	s := serve(t, answer{200, "", `{"queue_id":"hr_1","body_bytes":7,"headers":{},"body":null,"body_dropped":true}`}, answer{200, "", `{"queue_id":"hr_2","headers":{},"body":""}`})
+func TestPayloadReportsDroppedBody(t *testing.T) {
+	s := serve(t, response{200, "", `{"queue_id":"hr_1","body_bytes":7,"headers":{},"body":null,"body_dropped":true}`}, response{200, "", `{"queue_id":"hr_2","headers":{},"body":""}`})
 	c := s.client(client.Options{})
 	d, err := c.DeliveryWithPayload(t.Context(), "hr_1")
 	if body, gone := d.Payload(); err != nil || !d.BodyDropped || body != nil || !errors.Is(gone, client.ErrBodyDropped) {
@@ -574,10 +570,10 @@ func TestADroppedBodyIsNoEmptyBody(t *testing.T) {
 	}
 }
 
-// Who passes answers on gets them as they came, and no refusals.
-func TestAnswersAreHandedOverAsTheyCame(t *testing.T) {
+// Options.Answered receives raw 2xx bodies and no errors.
+func TestAnsweredReceivesRawResponses(t *testing.T) {
 	var got []string
-	s := serve(t, answer{200, "", `{"queue_id":"hr_1", "new":1.50}`}, answer{404, "", `{"error":"not found"}`}, answer{204, "", ""})
+	s := serve(t, response{200, "", `{"queue_id":"hr_1", "new":1.50}`}, response{404, "", `{"error":"not found"}`}, response{204, "", ""})
 	c := s.client(client.Options{Answered: func(body []byte) { got = append(got, string(body)) }})
 	if _, err := c.Delivery(t.Context(), "hr_1"); err != nil {
 		t.Error(err)

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// A ClusterStatus is what a node knows of its cluster.
+// A ClusterStatus is one node's view of its cluster.
 type ClusterStatus struct {
-	NodeID          string        `json:"node_id"` // of the node that was asked
+	NodeID          string        `json:"node_id"` // the responding node
 	Role            string        `json:"role"`    // leader, follower, candidate, learner, stopped
 	Term            uint64        `json:"term"`
 	LeaderID        *string       `json:"leader_id"` // nil: not known
@@ -18,15 +18,15 @@ type ClusterStatus struct {
 	LastIndex       uint64        `json:"last_index"`
 	CommitIndex     uint64        `json:"commit_index"`
 	AppliedIndex    uint64        `json:"applied_index"`
-	LagEntries      uint64        `json:"lag_entries"`       // of the node's state behind what it knows to be committed
-	LeaderContactMS float64       `json:"leader_contact_ms"` // since it heard of the leader
+	LagEntries      uint64        `json:"lag_entries"`       // committed entries not yet applied
+	LeaderContactMS float64       `json:"leader_contact_ms"` // time since the last contact with the leader
 	SnapshotIndex   uint64        `json:"snapshot_index"`    // 0: there is none
 	SnapshotAt      *time.Time    `json:"snapshot_at"`       // nil: there is none
-	Nodes           []ClusterNode `json:"nodes"`             // by id
+	Nodes           []ClusterNode `json:"nodes"`             // sorted by id
 }
 
-// A ClusterNode is a member of a cluster, as another one knows it. How far it is
-// only the node that leads knows; elsewhere that is nil.
+// A ClusterNode is a member of a cluster. Only the leader knows its replication progress; other
+// nodes report nil for those fields.
 type ClusterNode struct {
 	NodeID     string   `json:"node_id"`
 	Address    string   `json:"address"`
@@ -34,22 +34,21 @@ type ClusterNode struct {
 	Version    *string  `json:"version"`
 	Voter      bool     `json:"voter"`
 	Reachable  *bool    `json:"reachable"`
-	ContactMS  *float64 `json:"contact_ms"` // since it last answered
+	ContactMS  *float64 `json:"contact_ms"` // time since its last response
 	LagEntries *uint64  `json:"lag_entries"`
-	LagBytes   *int64   `json:"lag_bytes"` // about what those entries take in the log
+	LagBytes   *int64   `json:"lag_bytes"` // approximate size of those entries
 }
 
-// Cluster returns what the node that is asked knows of its cluster. It shows
-// Options.AdminToken, as all calls about the cluster do; a server that runs alone
-// answers ErrNotFound.
+// Cluster returns the responding node's view of its cluster. It requires Options.AdminToken, like
+// all cluster calls. A standalone server returns ErrNotFound.
 func (c *Client) Cluster(ctx context.Context) (ClusterStatus, error) {
 	var s ClusterStatus
 	err := c.doAdmin(ctx, http.MethodGet, "/v1/cluster", nil, &s)
 	return s, err
 }
 
-// RemoveNode takes a node out of the cluster for good. Without force that is
-// ErrConflict where those that are left and answer would be no majority.
+// RemoveNode permanently removes a node from the cluster. Without force, it returns ErrConflict if
+// the remaining reachable nodes would not form a majority.
 func (c *Client) RemoveNode(ctx context.Context, id string, force bool) error {
 	query := ""
 	if force {
@@ -58,9 +57,8 @@ func (c *Client) RemoveNode(ctx context.Context, id string, force bool) error {
 	return c.doAdmin(ctx, http.MethodDelete, "/v1/cluster/nodes/"+url.PathEscape(id)+query, nil, nil)
 }
 
-// TransferLeadership has another node lead: the one with that id, or with an empty
-// one that which is furthest. It returns who leads then, empty if that was not
-// known yet.
+// TransferLeadership makes the node with the given id the leader, or the most up-to-date node if id
+// is empty. It returns the new leader's id, or "" if that is not known yet.
 func (c *Client) TransferLeadership(ctx context.Context, id string) (leader string, err error) {
 	var in any
 	if id != "" {
@@ -75,8 +73,8 @@ func (c *Client) TransferLeadership(ctx context.Context, id string) (leader stri
 	return *out.LeaderID, nil
 }
 
-// SnapshotNode shortens the log of the node that is asked, and returns its id and
-// the index up to which it did.
+// SnapshotNode makes the responding node take a snapshot and compact its log. It returns the node's
+// id and the snapshot's index.
 func (c *Client) SnapshotNode(ctx context.Context) (node string, index uint64, err error) {
 	var out struct {
 		NodeID string `json:"node_id"`

@@ -35,22 +35,21 @@ type Delivery struct {
 	BodyBytes      int64           `json:"body_bytes"`
 	OrderingKey    string          `json:"ordering_key,omitempty"`
 	OnFailure      string          `json:"on_failure,omitempty"`  // block or skip, with an ordering key
-	WaitingFor     string          `json:"waiting_for,omitempty"` // why the next attempt is not under way, such as due, breaker, or order
-	HeldBy         string          `json:"held_by,omitempty"`     // where that lies: url, host or flow
+	WaitingFor     string          `json:"waiting_for,omitempty"` // why the next attempt has not started, such as due, breaker or order
+	HeldBy         string          `json:"held_by,omitempty"`     // scope of WaitingFor: url, host or flow
 
 	// Only from DeliveryWithPayload; see Payload for the body.
 	Headers      map[string]string `json:"headers,omitempty"`
 	Body         string            `json:"body,omitempty"`
 	BodyEncoding string            `json:"body_encoding,omitempty"`
-	BodyDropped  bool              `json:"body_dropped,omitempty"` // by the server's retention; it cannot be replayed
+	BodyDropped  bool              `json:"body_dropped,omitempty"` // dropped by retention; the delivery cannot be replayed
 }
 
-// ErrBodyDropped says that a delivery had a body, and that the server's retention
-// has dropped it before the delivery itself.
+// ErrBodyDropped means that retention has deleted the delivery's body.
 var ErrBodyDropped = errors.New("client: the body was dropped by retention")
 
-// Payload returns the exact bytes of the body, of a delivery that was fetched
-// with its payload. One that is no longer kept is ErrBodyDropped.
+// Payload returns the exact body of a delivery fetched by DeliveryWithPayload. It returns
+// ErrBodyDropped if the body has been deleted.
 func (d *Delivery) Payload() ([]byte, error) {
 	if d.BodyDropped {
 		return nil, ErrBodyDropped
@@ -58,7 +57,7 @@ func (d *Delivery) Payload() ([]byte, error) {
 	return decodeText(d.Body, d.BodyEncoding)
 }
 
-// An Attempt is one try to deliver, as it ended.
+// An Attempt is a finished delivery attempt.
 type Attempt struct {
 	Attempt       int        `json:"attempt"`     // from 1
 	Outcome       string     `json:"outcome"`     // delivered, failed or rejected
@@ -71,7 +70,7 @@ type Attempt struct {
 	Timing        Timing     `json:"timing"`
 	RemoteIP      *string    `json:"remote_ip"`
 
-	// What the target answered, of a failure; see Response for the bytes.
+	// The response body of a failed attempt. Use Response to decode it.
 	ResponseBody          string `json:"response_body,omitempty"`
 	ResponseBodyEncoding  string `json:"response_body_encoding,omitempty"`
 	ResponseBodyTruncated bool   `json:"response_body_truncated,omitempty"`
@@ -79,11 +78,11 @@ type Attempt struct {
 	// Response headers that explain a failure, see ResponseHeader. A pointer, so that
 	// attempts can be compared with ==.
 	ResponseHeaders *map[string]string `json:"response_headers,omitempty"`
-	Location        string             `json:"location,omitempty"` // of a redirect: the URL that it points to
+	Location        string             `json:"location,omitempty"` // target URL of a redirect
 }
 
-// ResponseHeader returns a response header that is kept of a failure, as Retry-After or
-// X-Request-Id; "" if there is none. Names match in upper and lower case.
+// ResponseHeader returns a header kept from a failed response, such as Retry-After or X-Request-Id,
+// or "" if there is none. name is case-insensitive.
 func (a *Attempt) ResponseHeader(name string) string {
 	if a.ResponseHeaders != nil {
 		for n, value := range *a.ResponseHeaders {
@@ -95,22 +94,21 @@ func (a *Attempt) ResponseHeader(name string) string {
 	return ""
 }
 
-// Response returns the bytes that are kept of the target's answer.
+// Response returns the stored part of the target's response body.
 func (a *Attempt) Response() ([]byte, error) {
 	return decodeText(a.ResponseBody, a.ResponseBodyEncoding)
 }
 
-// Timing says where the time of an attempt went. A phase that did not happen
-// is 0.
+// Timing holds the duration of each phase of an attempt. Skipped phases are 0.
 type Timing struct {
 	DNSMS       float64 `json:"dns_ms"`
 	ConnectMS   float64 `json:"connect_ms"`
 	TLSMS       float64 `json:"tls_ms"`
 	FirstByteMS float64 `json:"first_byte_ms"`
-	Reused      bool    `json:"reused"` // the connection was there already
+	Reused      bool    `json:"reused"` // an existing connection was used
 }
 
-// decodeText is the inverse of how the API writes bytes that may not be UTF-8.
+// decodeText decodes a body field of the API, which is base64 if it is not UTF-8.
 func decodeText(text, encoding string) ([]byte, error) {
 	switch encoding {
 	case "":
@@ -125,35 +123,33 @@ func decodeText(text, encoding string) ([]byte, error) {
 	return nil, fmt.Errorf("client: unknown body encoding %q", encoding)
 }
 
-// Delivery looks one delivery up.
+// Delivery returns one delivery.
 func (c *Client) Delivery(ctx context.Context, queueID string) (Delivery, error) {
 	var d Delivery
 	err := c.do(ctx, http.MethodGet, "/v1/deliveries/"+url.PathEscape(queueID), nil, &d)
 	return d, err
 }
 
-// DeliveryWithPayload looks one delivery up together with its headers and
-// body, while they are kept.
+// DeliveryWithPayload returns one delivery with its headers and body, if they are still stored.
 func (c *Client) DeliveryWithPayload(ctx context.Context, queueID string) (Delivery, error) {
 	var d Delivery
 	err := c.do(ctx, http.MethodGet, "/v1/deliveries/"+url.PathEscape(queueID)+"?include=payload", nil, &d)
 	return d, err
 }
 
-// Ended tells whether a delivery is in its last status, unless it is replayed:
-// delivered, rejected, dead_letter or canceled.
+// Ended reports whether the delivery has a final status: delivered, rejected, dead_letter or
+// canceled. A replay can make it pending again.
 func (d *Delivery) Ended() bool { return d.Status != "queued" && d.Status != "retrying" }
 
-// WaitDelivery waits until a delivery has ended, and returns it as it is then. It
-// needs the id and the status of d; of a Receipt, for one, they are enough. The
-// server may be away meanwhile as in WaitJob. With an error it returns the last
-// state that it saw.
+// WaitDelivery polls until the delivery has ended and returns its final state. It needs only
+// d.QueueID and d.Status, which a Receipt provides. Like WaitJob, it tolerates a server restart. On
+// error it returns the last state seen.
 func (c *Client) WaitDelivery(ctx context.Context, d Delivery) (Delivery, error) {
-	look := func(ctx context.Context) (Delivery, error) { return c.Delivery(ctx, d.QueueID) }
-	return poll(ctx, d, look, func(d Delivery) bool { return d.Ended() })
+	fetch := func(ctx context.Context) (Delivery, error) { return c.Delivery(ctx, d.QueueID) }
+	return poll(ctx, d, fetch, func(d Delivery) bool { return d.Ended() })
 }
 
-// A Summary is a delivery in a list: it has the number of its attempts only.
+// A Summary is a delivery in a list, with a count instead of the attempts.
 type Summary struct {
 	QueueID        string    `json:"queue_id"`
 	Target         string    `json:"target"`
@@ -166,8 +162,8 @@ type Summary struct {
 	Attempts       int       `json:"attempts"`
 }
 
-// A Page is a part of a list, newest first. It may have fewer deliveries than
-// were asked for, even none, and still not be the last.
+// A Page is one page of deliveries, newest first. A short or empty page is not necessarily the
+// last; check NextCursor.
 type Page struct {
 	Data       []Summary `json:"data"`
 	NextCursor *string   `json:"next_cursor"` // Filter.Cursor of the next page; nil: this is the last
@@ -177,18 +173,18 @@ type Page struct {
 // A Filter selects deliveries. Fields that are set must all match.
 type Filter struct {
 	Status         string
-	Target         string // beginning of the target
+	Target         string // prefix of the target URL
 	Host           string
 	Label          string
 	IdempotencyKey string
 	OrderingKey    string
-	Since          time.Time // created then or later
+	Since          time.Time // created at or after this time
 	Until          time.Time // created before
 	Limit          int       // deliveries per page, 1 to 100; 0: the server's default, 25
-	Cursor         string    // where to go on; empty: from the newest
+	Cursor         string    // Page.NextCursor; empty starts at the newest
 }
 
-// fields are the conditions that are set, by the API's names.
+// fields returns the conditions that are set, keyed by their API names.
 func (f Filter) fields() map[string]string {
 	fields := make(map[string]string)
 	for name, value := range map[string]string{
@@ -209,7 +205,7 @@ func filterTime(t time.Time) string {
 	return t.UTC().Format(time.RFC3339Nano)
 }
 
-// query is the page that the filter asks for.
+// query returns the filter as a URL query.
 func (f Filter) query() string {
 	q := url.Values{}
 	for name, value := range f.fields() {
@@ -231,8 +227,7 @@ func pageQuery(q url.Values, limit int, cursor string) string {
 	return "?" + q.Encode()
 }
 
-// MaxPage is the largest Limit of a page that the server takes. Whoever wants all
-// deliveries wants few requests.
+// MaxPage is the largest page size that the server accepts. Iterators use it by default.
 const MaxPage = 100
 
 // DeliveriesPage returns one page of the account's deliveries.
@@ -242,9 +237,8 @@ func (c *Client) DeliveriesPage(ctx context.Context, f Filter) (Page, error) {
 	return p, err
 }
 
-// Deliveries goes through the account's deliveries, newest first, from
-// f.Cursor on. It fetches a page of f.Limit (0: 100) when the one before is
-// used up. An error is the last element.
+// Deliveries iterates over the account's deliveries, newest first, starting at f.Cursor. It fetches
+// pages of f.Limit (default 100) on demand. Iteration stops after an error.
 func (c *Client) Deliveries(ctx context.Context, f Filter) iter.Seq2[Summary, error] {
 	return c.pages(ctx, f, c.DeliveriesPage)
 }
@@ -257,8 +251,7 @@ func (c *Client) DeadLettersPage(ctx context.Context, f Filter) (Page, error) {
 	return p, err
 }
 
-// DeadLetters goes through the account's dead letters, as Deliveries does
-// through all.
+// DeadLetters is like Deliveries, but iterates over dead letters only.
 func (c *Client) DeadLetters(ctx context.Context, f Filter) iter.Seq2[Summary, error] {
 	return c.pages(ctx, f, c.DeadLettersPage)
 }
@@ -273,7 +266,7 @@ func (c *Client) pages(ctx context.Context, f Filter, fetch func(context.Context
 	})
 }
 
-// paged goes through pages. A page may be empty and not the last.
+// paged iterates over the items of all pages. An empty page need not be the last.
 func paged[T any](cursor string, fetch func(cursor string) ([]T, *string, error)) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		for next := &cursor; next != nil; {
@@ -293,14 +286,14 @@ func paged[T any](cursor string, fetch func(cursor string) ([]T, *string, error)
 	}
 }
 
-// Replay tries a finished delivery again, with a new budget of attempts. While
-// it is pending, and once its payload is no longer kept, it is ErrConflict.
+// Replay retries a finished delivery with a new budget of attempts. It returns ErrConflict if the
+// delivery is pending or its payload has been deleted.
 func (c *Client) Replay(ctx context.Context, queueID string) (Delivery, error) {
 	return c.control(ctx, queueID, "replay")
 }
 
-// Cancel ends a pending delivery. An attempt under way is not cut off, and not
-// repeated. Of a delivery that has ended it is ErrConflict.
+// Cancel cancels a pending delivery. An attempt in flight finishes but is not retried. Cancel
+// returns ErrConflict if the delivery has already ended.
 func (c *Client) Cancel(ctx context.Context, queueID string) (Delivery, error) {
 	return c.control(ctx, queueID, "cancel")
 }

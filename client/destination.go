@@ -10,30 +10,29 @@ import (
 	"time"
 )
 
-// A Destination is the account's traffic to one scheme, host and port, what was sent with
-// one flow key, or the traffic to one URL.
+// A Destination is an account's traffic to one host (scheme, host and port), one flow or one URL.
 type Destination struct {
-	Destination         string            `json:"destination"` // scheme://host:port, or flow: and the key; of a URL, with its path
+	Destination         string            `json:"destination"` // scheme://host:port, plus the path for a URL; or flow:KEY
 	Kind                string            `json:"kind"`        // host, flow or url
-	Pending             int64             `json:"pending"`     // but for those that wait for another with their ordering key; also of InFlight, but for first attempts of what was never delayed
+	Pending             int64             `json:"pending"`     // excludes deliveries blocked by an ordering key, and undelayed first attempts in flight
 	InFlight            int               `json:"in_flight"`
-	Limit               *int              `json:"limit"`       // of attempts at once, as found; nil: no traffic lately
-	Parallelism         *int              `json:"parallelism"` // of attempts at once, as set
-	Rate                *float64          `json:"rate"`        // attempts started per second, as set
-	Pace                *float64          `json:"pace"`        // to which it holds itself
+	Limit               *int              `json:"limit"`       // adaptive concurrency limit; nil without recent traffic
+	Parallelism         *int              `json:"parallelism"` // configured concurrency limit
+	Rate                *float64          `json:"rate"`        // configured limit on attempts per second
+	Pace                *float64          `json:"pace"`        // adaptive limit on attempts per second
 	Paused              bool              `json:"paused"`
 	Breaker             string            `json:"breaker"` // closed, open or half_open
 	ProbeAt             *time.Time        `json:"probe_at"`
 	RetryAfterUntil     *time.Time        `json:"retry_after_until"`
 	OldestDueAt         *time.Time        `json:"oldest_due_at"`
 	OldestDueAgeSeconds *float64          `json:"oldest_due_age_seconds"`
-	SuccessRatio        *float64          `json:"success_ratio"` // of the last minute
+	SuccessRatio        *float64          `json:"success_ratio"` // over the last minute
 	P50MS               *float64          `json:"p50_ms"`
 	P99MS               *float64          `json:"p99_ms"`
 	FailingSince        *time.Time        `json:"failing_since"`
 	LastError           *DestinationError `json:"last_error"`
-	WaitingFor          *string           `json:"waiting_for"` // why the first that waits is not started
-	HeldBy              *string           `json:"held_by"`     // where that lies: url, host or flow; nil: in none of them
+	WaitingFor          *string           `json:"waiting_for"` // why the first queued delivery has not started
+	HeldBy              *string           `json:"held_by"`     // scope of WaitingFor: url, host, flow or nil
 	URLs                *DestinationURLs  `json:"urls,omitempty"`
 }
 
@@ -44,41 +43,41 @@ type DestinationURLs struct {
 	More int           `json:"more"` // how many others there are
 }
 
-// A DestinationError is how the last attempt that failed did.
+// A DestinationError describes the most recent failed attempt.
 type DestinationError struct {
 	Code       string    `json:"code"`
 	HTTPStatus *int      `json:"http_status"`
 	At         time.Time `json:"at"`
 }
 
-// A DestinationFilter selects destinations. What is empty selects all.
+// A DestinationFilter selects destinations. Empty fields match everything.
 type DestinationFilter struct {
-	Host      string // of the destination, without port
-	Prefix    string // of the name
+	Host      string // host name, without the port
+	Prefix    string // prefix of the destination's name
 	State     string // paused, breaker, failing or waiting
-	URLs      bool   // with the URLs of each
-	ByPending bool   // those with the most pending, in one page
-	Limit     int    // of a page; 0: the server's, 25
+	URLs      bool   // include each destination's URLs
+	ByPending bool   // return a single page, sorted by pending deliveries
+	Limit     int    // page size; 0: the server's default, 25
 	Cursor    string // where the page begins; empty: at the first
 }
 
-// A DestinationPage is a part of the list of destinations.
+// A DestinationPage is one page of the list of destinations.
 type DestinationPage struct {
 	Data       []Destination `json:"data"`
 	NextCursor *string       `json:"next_cursor"` // where the next page begins; nil: this is the last
 	Warnings   []string      `json:"warnings,omitempty"`
 }
 
-// ForAccount returns a client whose calls about destinations are about those of
-// an account, by its id, and show Options.AdminToken.
+// ForAccount returns a client whose destination calls act on the account with the given id. They
+// authenticate with Options.AdminToken.
 func (c *Client) ForAccount(id string) *Client {
 	other := *c
 	other.account = id
 	return &other
 }
 
-// ForPath returns a client whose calls about one destination are about the URL with this path
-// there, without its query.
+// ForPath returns a client whose calls for a single destination act on one of its URLs. path does
+// not include a query.
 func (c *Client) ForPath(path string) *Client {
 	other := *c
 	other.path = path
@@ -102,8 +101,7 @@ func (c *Client) DestinationsPage(ctx context.Context, f DestinationFilter) (Des
 	return c.destinations(ctx, http.MethodGet, "", q, f.Limit, f.Cursor, nil)
 }
 
-// Destinations goes through the account's destinations, a page at a time. An
-// error is the last element.
+// Destinations iterates over the account's destinations. Iteration stops after an error.
 func (c *Client) Destinations(ctx context.Context, f DestinationFilter) iter.Seq2[Destination, error] {
 	if f.Limit == 0 {
 		f.Limit = MaxPage
@@ -115,8 +113,8 @@ func (c *Client) Destinations(ctx context.Context, f DestinationFilter) iter.Seq
 	})
 }
 
-// Destination returns the lanes that a name stands for: a host, host:port,
-// scheme://host:port, or flow: and a flow key.
+// Destination returns the destinations that match name: host, host:port, scheme://host:port or
+// flow:KEY.
 func (c *Client) Destination(ctx context.Context, name string) ([]Destination, error) {
 	p, err := c.destinations(ctx, http.MethodGet, "/"+url.PathEscape(name), url.Values{}, 0, "", nil)
 	return p.Data, err
@@ -128,32 +126,31 @@ func (c *Client) DestinationWithURLs(ctx context.Context, name string) ([]Destin
 	return p.Data, err
 }
 
-// PauseDestination lets no attempt to a destination start until it is resumed, and
-// returns its lanes. Sends are accepted.
+// PauseDestination stops new attempts to the matching destinations and returns them. Sends are
+// still accepted.
 func (c *Client) PauseDestination(ctx context.Context, name string) ([]Destination, error) {
 	p, err := c.destinations(ctx, http.MethodPost, "/"+url.PathEscape(name)+"/pause", url.Values{}, 0, "", nil)
 	return p.Data, err
 }
 
-// ResumeDestination takes a pause back, and returns the lanes.
+// ResumeDestination resumes the matching destinations and returns them.
 func (c *Client) ResumeDestination(ctx context.Context, name string) ([]Destination, error) {
 	p, err := c.destinations(ctx, http.MethodPost, "/"+url.PathEscape(name)+"/resume", url.Values{}, 0, "", nil)
 	return p.Data, err
 }
 
-// A DestinationChange says what is to change about the limits of a destination.
-// What is nil stays.
+// A DestinationChange is a partial update of a destination's limits. Nil fields are left unchanged.
 type DestinationChange struct {
 	Rate        *float64 // attempts started per second
-	Parallelism *int     // attempts at once
+	Parallelism *int     // concurrent attempts
 
-	NoRate, NoParallelism bool // take the limit away, instead
+	NoRate, NoParallelism bool // remove the limit
 }
 
-// MarshalJSON is the request as the API takes it: null takes a limit away.
+// MarshalJSON encodes the API request, in which null removes a limit.
 func (d DestinationChange) MarshalJSON() ([]byte, error) {
 	if d.NoRate && d.Rate != nil || d.NoParallelism && d.Parallelism != nil {
-		return nil, errors.New("both a limit and none")
+		return nil, errors.New("a limit cannot be both set and removed")
 	}
 	fields := make(map[string]any)
 	if d.NoRate || d.Rate != nil {
@@ -165,8 +162,8 @@ func (d DestinationChange) MarshalJSON() ([]byte, error) {
 	return json.Marshal(fields)
 }
 
-// ChangeDestination sets the limits of a destination, and returns its lanes. No
-// send changes a limit that was set so.
+// ChangeDestination sets the limits of the matching destinations and returns them. Sends cannot
+// override these limits.
 func (c *Client) ChangeDestination(ctx context.Context, name string, change DestinationChange) ([]Destination, error) {
 	p, err := c.destinations(ctx, http.MethodPatch, "/"+url.PathEscape(name), url.Values{}, 0, "", change)
 	return p.Data, err

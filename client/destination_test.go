@@ -21,13 +21,13 @@ func TestDestinations(t *testing.T) {
 		return `{"data":[` + data + `],"next_cursor":` + next + `}`
 	}
 	s := serve(t,
-		answer{200, "", page(`"0000000000000001"`, "https://a:443", "https://b:443")},
-		answer{200, "", page("null", "https://c:443")},
-		answer{200, "", page("null", "https://a:443")},
-		answer{200, "", page("null", "https://a:443")},
-		answer{200, "", page("null", "flow:a/b")},
-		answer{200, "", page("null", "https://a:443")},
-		answer{200, "", page("null", "https://a:443")})
+		response{200, "", page(`"0000000000000001"`, "https://a:443", "https://b:443")},
+		response{200, "", page("null", "https://c:443")},
+		response{200, "", page("null", "https://a:443")},
+		response{200, "", page("null", "https://a:443")},
+		response{200, "", page("null", "flow:a/b")},
+		response{200, "", page("null", "https://a:443")},
+		response{200, "", page("null", "https://a:443")})
 	c := s.client(client.Options{AdminToken: "root"})
 	var names []string
 	for d, err := range c.Destinations(t.Context(), client.DestinationFilter{Host: "a", Prefix: "https", State: "failing", Limit: 2}) {
@@ -52,15 +52,15 @@ func TestDestinations(t *testing.T) {
 		}
 	}
 	s.wants(
-		asked{"GET /v1/destinations?host=a&limit=2&prefix=https&state=failing", key, ""},
-		asked{"GET /v1/destinations?cursor=0000000000000001&host=a&limit=2&prefix=https&state=failing", key, ""},
-		asked{"GET /v1/destinations?account_id=acc_1&limit=5&sort=pending", "Bearer root", ""},
-		asked{"GET /v1/destinations/https:%2F%2Fa:443", key, ""},
-		asked{"POST /v1/destinations/flow:a%2Fb/pause", key, ""},
-		asked{"POST /v1/destinations/a/resume?account_id=acc_1", "Bearer root", ""},
-		asked{"PATCH /v1/destinations/a", key, `{"parallelism":null,"rate":0.5}`})
+		request{"GET /v1/destinations?host=a&limit=2&prefix=https&state=failing", key, ""},
+		request{"GET /v1/destinations?cursor=0000000000000001&host=a&limit=2&prefix=https&state=failing", key, ""},
+		request{"GET /v1/destinations?account_id=acc_1&limit=5&sort=pending", "Bearer root", ""},
+		request{"GET /v1/destinations/https:%2F%2Fa:443", key, ""},
+		request{"POST /v1/destinations/flow:a%2Fb/pause", key, ""},
+		request{"POST /v1/destinations/a/resume?account_id=acc_1", "Bearer root", ""},
+		request{"PATCH /v1/destinations/a", key, `{"parallelism":null,"rate":0.5}`})
 
 	if _, err := c.ChangeDestination(t.Context(), "a", client.DestinationChange{Rate: ptr(0.5), NoRate: true}); err == nil {
-		t.Error("both a rate and none are taken")
+		t.Error("Rate and NoRate are accepted together")
 	}
 }

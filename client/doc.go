@@ -1,5 +1,4 @@
-// Package client is for programs that use Harepost: a client of its REST API.
-// It needs nothing but the standard library.
+// Package client is a Go client for the Harepost REST API. It depends only on the standard library.
 //
 //	c, err := client.New("https://harepost.example", apiKey, client.Options{})
 //	receipt, err := c.Send(ctx, client.Send{
@@ -9,27 +8,20 @@
 //		Sign:           true,
 //	})
 //
-// A call makes one request and takes a context. An answer other than 2xx is an
-// [*Error], which errors.Is tells apart by [ErrNotFound], [ErrRateLimited] and
-// so on; any other error means that no complete answer came, and so that
-// nothing is known: a send that ended so may have been accepted. It is safe to
-// repeat if it has an idempotency key, because Harepost then answers with the
-// first send's receipt. Nothing is repeated unless [Options.Retries] asks for
-// it, and then only what reads, and sends with a key. Redirects are not
-// followed, and an answer is read up to 16 MiB: that to a batch further, in
-// proportion to the batch.
+// A response other than 2xx is returned as an [*Error], which errors.Is matches against
+// [ErrNotFound], [ErrRateLimited] and so on. If no complete response arrives, the outcome is
+// unknown, and a send may have been accepted. A send with an idempotency key is safe to retry,
+// because Harepost returns the original receipt. The client retries only if [Options.Retries] is
+// set, and then only reads and sends with a key. Redirects are not followed. Responses are limited
+// to 16 MiB, plus an allowance for batches.
 //
-// Many sends go out as one with [Client.SendBatch]; a [Batcher] makes batches
-// of what many goroutines send one by one. Lists are iterators over all their
-// pages, such as [Client.Deliveries], or one page, such as
-// [Client.DeliveriesPage]. Replays, cancels and purges by filter are jobs on
-// the server: [Client.StartReplay], [Client.WaitJob]. [Client.WaitDelivery] waits for
-// one delivery.
+// [Client.SendBatch] submits many sends in one request, and a [Batcher] combines the sends of many
+// goroutines. Lists are available as iterators, such as [Client.Deliveries], or by page, such as
+// [Client.DeliveriesPage]. Bulk replays, cancellations and purges run as jobs on the server; see
+// [Client.StartReplay] and [Client.WaitJob]. [Client.WaitDelivery] waits for one delivery.
 //
-// A receiver of deliveries checks that they are Harepost's with the package
-// webhook below this one.
+// Receivers verify signatures with the subpackage webhook.
 //
-// A Client is safe for concurrent use. It starts no goroutine of its own; its
-// idle connections are those of its [http.Client]. A Batcher has a goroutine
-// for each of its requests under way, and has to be closed.
+// A Client is safe for concurrent use and starts no goroutines beyond those of its [http.Client]. A
+// Batcher has one goroutine per request in flight and must be closed.
 package client

@@ -13,7 +13,7 @@ type Domain struct {
 	Status     string     `json:"status"` // pending or verified
 	CreatedAt  time.Time  `json:"created_at,omitzero"`
 	VerifiedAt *time.Time `json:"verified_at"`
-	Record     *Record    `json:"record,omitempty"` // what to publish; not in lists
+	Record     *Record    `json:"record,omitempty"` // the DNS record to publish; omitted in lists
 }
 
 // A Record is a DNS record.
@@ -27,8 +27,7 @@ type domainRequest struct {
 	Domain string `json:"domain"`
 }
 
-// AddDomain adds a domain and returns the record to publish. Adding one again
-// returns it as it is.
+// AddDomain adds a domain and returns it with the DNS record to publish. It is idempotent.
 func (c *Client) AddDomain(ctx context.Context, name string) (Domain, error) {
 	var d Domain
 	err := c.do(ctx, http.MethodPost, "/v1/domains", domainRequest{name}, &d)

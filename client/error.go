@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// What errors.Is finds in an *Error, by its status.
+// Sentinels that errors.Is matches against the status of an *Error.
 var (
 	ErrInvalid      = errors.New("invalid request")      // 400
 	ErrUnauthorized = errors.New("unauthorized")         // 401: key or token missing or wrong
 	ErrForbidden    = errors.New("forbidden")            // 403: domain not verified, or account suspended
-	ErrNotFound     = errors.New("not found")            // 404: or another account's
-	ErrConflict     = errors.New("conflict")             // 409: not in its present state
+	ErrNotFound     = errors.New("not found")            // 404: unknown, or owned by another account
+	ErrConflict     = errors.New("conflict")             // 409: not allowed in the current state
 	ErrTooLarge     = errors.New("request is too large") // 413
 	ErrRateLimited  = errors.New("rate limited")         // 429
 	ErrUnavailable  = errors.New("unavailable")          // 503: overloaded, or shutting down
@@ -36,18 +36,18 @@ var sentinels = map[int]error{
 	http.StatusInsufficientStorage:   ErrStorageFull,
 }
 
-// An Error is an answer other than 2xx. errors.Is tells the common ones apart:
-// ErrNotFound, ErrRateLimited and so on.
+// An Error is a response other than 2xx. Use errors.Is with ErrNotFound, ErrRateLimited and so on
+// to test for common statuses.
 type Error struct {
 	Status     int           // HTTP status
-	Message    string        // what is wrong, in prose
-	Detail     string        // more about it, may be empty
+	Message    string        // short description
+	Detail     string        // further explanation; may be empty
 	RetryAfter time.Duration // how long to wait before another try; 0: the server did not say
 	RequestID  string        // for the server's operator
-	Body       []byte        // the whole answer
+	Body       []byte        // the raw response body
 }
 
-// Error is the status, the message and the detail in one line.
+// Error returns the status, message and detail in one line.
 func (e *Error) Error() string {
 	s := fmt.Sprintf("%d %s", e.Status, e.Message)
 	if e.Detail != "" {
@@ -56,22 +56,21 @@ func (e *Error) Error() string {
 	return s
 }
 
-// Is tells whether target is what the status means.
+// Is reports whether target is the sentinel for e's status.
 func (e *Error) Is(target error) bool { return sentinels[e.Status] == target && target != nil }
 
-// A KeyError is New's answer to an API key or an admin token that no header can
-// carry, mostly because its file has the line breaks of another system. Every
-// call would fail as if the server were away.
+// A KeyError is returned by New for an API key or admin token that is not a valid header value. The
+// usual cause is a line ending read from a file.
 type KeyError struct {
 	What string // "API key" or "admin token"
 }
 
-// Error does not repeat the key: it would be a secret in a log.
+// Error omits the key, to keep it out of logs.
 func (e *KeyError) Error() string {
 	return "client: the " + e.What + " has a line break or another control character in it"
 }
 
-// sendable tells whether a header can carry what is shown as a bearer.
+// sendable reports whether bearer is free of control characters.
 func sendable(bearer string) bool {
 	return !strings.ContainsFunc(bearer, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
@@ -86,28 +85,28 @@ func (e *Error) PendingDomain() (Domain, bool) {
 	return d, d.Status == "pending"
 }
 
-func newError(resp *http.Response, answer []byte) *Error {
+func newError(resp *http.Response, response []byte) *Error {
 	e := &Error{
 		Status:     resp.StatusCode,
 		RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now()),
 		RequestID:  resp.Header.Get("X-Request-Id"),
-		Body:       answer,
+		Body:       response,
 	}
 	var text struct{ Error, Detail string }
-	if json.Unmarshal(answer, &text) == nil {
+	if json.Unmarshal(response, &text) == nil {
 		e.Message, e.Detail = text.Error, text.Detail
 	}
-	if e.Message == "" { // not ours: a proxy's page, or nothing
+	if e.Message == "" { // a proxy's error page, or an empty body
 		e.Message = http.StatusText(resp.StatusCode)
 	}
 	return e
 }
 
-// retryAfter reads both forms of the header: whole seconds, which Harepost uses,
-// and a date, which a proxy may. What is left to the date counts as whole seconds.
+// retryAfter parses a Retry-After header to whole seconds. Harepost sends seconds, but a proxy may
+// send a date.
 func retryAfter(value string, now time.Time) time.Duration {
 	seconds, err := strconv.ParseUint(value, 10, 63)
-	if err == nil || errors.Is(err, strconv.ErrRange) { // then it is the largest
+	if err == nil || errors.Is(err, strconv.ErrRange) { // ParseUint saturates on overflow
 		return retrySeconds(int64(seconds))
 	}
 	at, err := http.ParseTime(value)
@@ -117,8 +116,7 @@ func retryAfter(value string, now time.Time) time.Duration {
 	return retrySeconds(at.Unix() - now.Unix())
 }
 
-// retrySeconds bounds what a server may ask for by 68 years: a duration has an
-// end, and a tenth is added to it.
+// retrySeconds converts n to a duration of at most 68 years, so that adding jitter cannot overflow.
 func retrySeconds(n int64) time.Duration {
 	return time.Duration(min(max(n, 0), math.MaxInt32)) * time.Second
 }

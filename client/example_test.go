@@ -14,7 +14,7 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// example is a client of a server in this process, as serve --dev starts one.
+// example returns a client of an in-process development server.
 func example(o client.Options) *client.Client {
 	c, err := client.New(theServer().URL, theServer().APIKey, o)
 	if err != nil {
@@ -49,7 +49,7 @@ func ExampleClient_Send() {
 	send := client.Send{
 		Target:         target.URL + "/orders",
 		Body:           map[string]any{"event": "paid", "order": 123},
-		IdempotencyKey: "ord_123-paid", // so that it may be repeated
+		IdempotencyKey: "ord_123-paid", // makes retries safe
 		Sign:           true,
 	}
 	first, err := c.Send(ctx, send)
@@ -75,7 +75,7 @@ func ExampleClient_SendBatch() {
 		{Target: "gopher://127.0.0.1/"},
 	})
 	if err != nil {
-		log.Fatal(err) // nothing is known of any
+		log.Fatal(err) // the outcome of every send is unknown
 	}
 	for _, r := range results {
 		switch {

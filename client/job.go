@@ -11,40 +11,38 @@ import (
 	"time"
 )
 
-// A Bulk says what a bulk operation is to be done to.
+// A Bulk describes a bulk operation.
 type Bulk struct {
-	// Filter selects the deliveries. It has no Limit and no Cursor.
+	// Filter selects the deliveries. Its Limit and Cursor must be zero.
 	Filter Filter
 
-	// All must be set for a filter without conditions: what selects by a
-	// variable that was not set must not hit everything.
+	// All must be set if Filter is empty. This keeps an accidentally empty filter from matching
+	// everything.
 	All bool
 
-	// RatePerSecond bounds how many are changed in a second. 0: as fast as
-	// it goes without being in the way of sends.
+	// RatePerSecond limits the deliveries changed per second. With 0, the job runs as fast as it
+	// can without delaying sends.
 	RatePerSecond int
 
-	// DryRun only counts: the Job that is returned has Matched and DryRun
-	// and nothing else.
+	// DryRun only counts the matches. The returned Job has only Matched and DryRun set.
 	DryRun bool
 }
 
-// A Job is a bulk operation. It is carried out in small steps, and goes on
-// after a restart of the server.
+// A Job is a bulk operation. It runs in small steps and resumes after a server restart.
 type Job struct {
 	JobID         string          `json:"job_id"`
 	Kind          string          `json:"kind"`            // replay, cancel or purge
 	Status        string          `json:"status"`          // running, done or canceled
 	Matched       *int64          `json:"matched"`         // nil: being counted
-	Done          int64           `json:"done"`            // changed by it
-	Skipped       int64           `json:"skipped"`         // had changed meanwhile
+	Done          int64           `json:"done"`            // deliveries changed
+	Skipped       int64           `json:"skipped"`         // deliveries that no longer matched
 	Remaining     *int64          `json:"remaining"`       // nil: being counted
-	RatePerSecond *int            `json:"rate_per_second"` // nil: as fast as it goes
+	RatePerSecond *int            `json:"rate_per_second"` // nil: unlimited
 	Filter        json.RawMessage `json:"filter,omitempty"`
 	CreatedAt     time.Time       `json:"created_at"`
 	UpdatedAt     time.Time       `json:"updated_at"`
 
-	DryRun bool `json:"dry_run,omitempty"` // it is none: see Bulk.DryRun
+	DryRun bool `json:"dry_run,omitempty"` // no job was started, see Bulk.DryRun
 }
 
 // The statuses of a Job.
@@ -54,13 +52,12 @@ const (
 	JobCanceled = "canceled"
 )
 
-// StartReplay begins to try dead letters again, each with a new budget of
-// attempts.
+// StartReplay starts a job that replays dead letters, each with a new budget of attempts.
 func (c *Client) StartReplay(ctx context.Context, b Bulk) (Job, error) {
 	return c.startBulk(ctx, "/v1/dead-letters/replay", b)
 }
 
-// CancelAll begins to cancel pending deliveries.
+// CancelAll starts a job that cancels pending deliveries.
 func (c *Client) CancelAll(ctx context.Context, b Bulk) (Job, error) {
 	return c.startBulk(ctx, "/v1/deliveries/cancel", b)
 }
@@ -71,7 +68,7 @@ func (c *Client) startBulk(ctx context.Context, path string, b Bulk) (Job, error
 	}
 	in := struct {
 		DryRun        bool              `json:"dry_run,omitempty"`
-		Filter        map[string]string `json:"filter"` // {} is everything, and has to be said
+		Filter        map[string]string `json:"filter"` // required; {} matches everything
 		RatePerSecond int               `json:"rate_per_second,omitempty"`
 	}{b.DryRun, b.Filter.fields(), b.RatePerSecond}
 	var j Job
@@ -79,7 +76,7 @@ func (c *Client) startBulk(ctx context.Context, path string, b Bulk) (Job, error
 	return j, err
 }
 
-// Purge begins to remove dead letters for good.
+// Purge starts a job that permanently deletes dead letters.
 func (c *Client) Purge(ctx context.Context, b Bulk) (Job, error) {
 	if err := b.check(); err != nil {
 		return Job{}, fmt.Errorf("client: DELETE /v1/dead-letters: %w", err)
@@ -89,7 +86,7 @@ func (c *Client) Purge(ctx context.Context, b Bulk) (Job, error) {
 	return j, err
 }
 
-// query says all of it in the query: a body of a DELETE may be lost on the way.
+// query encodes b as a URL query, because proxies may drop the body of a DELETE.
 func (b Bulk) query() string {
 	q := url.Values{}
 	for name, value := range b.Filter.fields() {
@@ -111,13 +108,13 @@ func (b Bulk) check() error {
 	conditions := len(b.Filter.fields())
 	switch {
 	case b.Filter.Limit != 0 || b.Filter.Cursor != "":
-		return errors.New("the filter of a bulk operation has no Limit and no Cursor")
+		return errors.New("the filter of a bulk operation must not set Limit or Cursor")
 	case conditions == 0 && !b.All:
-		return errors.New("the filter has no conditions; Bulk.All says that everything is meant")
+		return errors.New("the filter has no conditions: set Bulk.All to select everything")
 	case conditions > 0 && b.All:
-		return errors.New("Bulk.All is set beside a filter with conditions")
+		return errors.New("Bulk.All cannot be combined with filter conditions")
 	case b.RatePerSecond < 0:
-		return fmt.Errorf("RatePerSecond is %d", b.RatePerSecond)
+		return fmt.Errorf("RatePerSecond %d is negative", b.RatePerSecond)
 	}
 	return nil
 }
@@ -129,25 +126,24 @@ func (c *Client) Jobs(ctx context.Context) ([]Job, error) {
 	return list.Data, err
 }
 
-// Job looks one job up.
+// Job returns one job.
 func (c *Client) Job(ctx context.Context, id string) (Job, error) {
 	var j Job
 	err := c.do(ctx, http.MethodGet, "/v1/jobs/"+url.PathEscape(id), nil, &j)
 	return j, err
 }
 
-// CancelJob stops a job. What it has done stays done.
+// CancelJob stops a job without undoing its changes.
 func (c *Client) CancelJob(ctx context.Context, id string) (Job, error) {
 	var j Job
 	err := c.do(ctx, http.MethodPost, "/v1/jobs/"+url.PathEscape(id)+"/cancel", nil, &j)
 	return j, err
 }
 
-// WaitJob waits until a job has ended, and returns it as it is then: done or
-// canceled. It calls progress, if not nil, with each state that it sees, the
-// given and the last included. The server may be away for up to a minute, for a
-// restart: jobs survive that, and so does waiting. With an error it returns the
-// last state that it saw; the job goes on.
+// WaitJob polls until the job is done or canceled and returns its final state. It calls progress,
+// if not nil, with every state it sees, including j and the last. It tolerates up to a minute of
+// server downtime, since jobs survive restarts. On error it returns the last state seen, and the
+// job continues.
 func (c *Client) WaitJob(ctx context.Context, j Job, progress func(Job)) (Job, error) {
 	return poll(ctx, j, func(ctx context.Context) (Job, error) { return c.Job(ctx, j.JobID) }, func(j Job) bool {
 		if progress != nil {

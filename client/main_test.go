@@ -37,8 +37,7 @@ func TestMain(m *testing.M) {
 
 var started *live.Server
 
-// theServer is one server for all examples and tests that want a real one,
-// started when the first asks.
+// theServer returns the server shared by examples and tests. It starts on first use.
 var theServer = sync.OnceValue(func() *live.Server {
 	s, err := live.Start()
 	if err != nil {

@@ -7,51 +7,50 @@ import (
 	"time"
 )
 
-// The pauses of poll. They grow: most of what is waited for ends in the first
-// second, and the rest may take hours.
+// The polling interval grows, because most waits end within a second and some take hours.
 const (
 	pollPauseFirst = 50 * time.Millisecond
 	pollPauseLast  = time.Second
-	pollPatience   = time.Minute
+	maxDowntime    = time.Minute
 )
 
-// poll looks until ended says so, and returns the last that it saw. The server may
-// be away for as long as pollPatience: what is waited for survives a restart.
-func poll[T any](ctx context.Context, seen T, look func(context.Context) (T, error), ended func(T) bool) (T, error) {
-	var away time.Time      // since when the server has not answered
-	var asked time.Duration // by the server, to be left alone
+// poll calls fetch until ended reports true, and returns the last value seen. It tolerates
+// temporary errors for maxDowntime, so that it survives a server restart.
+func poll[T any](ctx context.Context, seen T, fetch func(context.Context) (T, error), ended func(T) bool) (T, error) {
+	var downSince time.Time
+	var retryAfter time.Duration // from the last 429
 	for pause := pollPauseFirst; ; pause = min(pause*3/2, pollPauseLast) {
 		if ended(seen) {
 			return seen, nil
 		}
-		if !wait(ctx, max(pause, asked)) {
+		if !wait(ctx, max(pause, retryAfter)) {
 			return seen, ctx.Err()
 		}
-		latest, err := look(ctx)
+		latest, err := fetch(ctx)
 		switch {
 		case err == nil:
-			seen, away = latest, time.Time{}
+			seen, downSince = latest, time.Time{}
 		case ctx.Err() != nil:
 			return seen, ctx.Err()
-		case !passing(err):
+		case !isTemporary(err):
 			return seen, err
-		case away.IsZero():
-			away = time.Now()
-		case time.Since(away) > pollPatience:
+		case downSince.IsZero():
+			downSince = time.Now()
+		case time.Since(downSince) > maxDowntime:
 			return seen, err
 		}
-		asked = 0
+		retryAfter = 0
 		if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusTooManyRequests {
-			asked = min(e.RetryAfter, pollPatience)
+			retryAfter = min(e.RetryAfter, maxDowntime)
 		}
 	}
 }
 
-// passing tells whether an error is one that a restart of the server explains.
-func passing(err error) bool {
+// isTemporary reports whether err may be caused by a server restart or overload.
+func isTemporary(err error) bool {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Temporary()
 	}
-	_, lost := errors.AsType[unanswered](err)
+	_, lost := errors.AsType[noResponse](err)
 	return lost
 }

@@ -8,15 +8,13 @@ import (
 	"time"
 )
 
-// unanswered is an error after which nothing is known: the request may have
-// arrived, and its answer is lost.
-type unanswered struct{ error }
+// noResponse wraps an error that leaves the outcome unknown: the request may have arrived.
+type noResponse struct{ error }
 
-func (u unanswered) Unwrap() error { return u.error }
+func (u noResponse) Unwrap() error { return u.error }
 
-// retry calls try again while it fails in a way that may pass, if that is safe,
-// until as much is spent as the options allow. It returns the last error of try,
-// also when the context ends a pause.
+// retry calls try, and if safe is set, retries temporary failures until *spent reaches
+// Options.Retries. It returns try's last error, even if ctx ends during a delay.
 func (c *Client) retry(ctx context.Context, safe bool, spent *int, try func() error) error {
 	for ; ; *spent++ {
 		err := try()
@@ -30,34 +28,32 @@ func (c *Client) retry(ctx context.Context, safe bool, spent *int, try func() er
 	}
 }
 
-// retryWait reports whether what ended so may be repeated, and how long after
-// the n-th retry, counted from 0.
+// retryWait returns the delay before retry n, counted from 0, and whether err is retryable.
 func (c *Client) retryWait(err error, n int) (time.Duration, bool) {
 	if e, ok := errors.AsType[*Error](err); ok {
 		if e.RetryAfter > 0 {
-			return e.RetryAfter + draw(e.RetryAfter/10), e.Temporary() && e.RetryAfter <= c.options.MaxRetryAfter
+			return e.RetryAfter + jitter(e.RetryAfter/10), e.Temporary() && e.RetryAfter <= c.options.MaxRetryAfter
 		}
 		return c.retryPause(n), e.Temporary()
 	}
-	_, lost := errors.AsType[unanswered](err)
+	_, lost := errors.AsType[noResponse](err)
 	return c.retryPause(n), lost
 }
 
-// retryPause is RetryDelay doubled n times, less up to a half by chance.
+// retryPause returns RetryDelay doubled n times, minus up to half as jitter.
 func (c *Client) retryPause(n int) time.Duration {
 	pause := c.options.RetryDelay
 	for ; n > 0 && pause < c.options.MaxRetryAfter; n-- {
 		pause *= 2
 	}
 	pause = min(pause, c.options.MaxRetryAfter)
-	return pause - draw(pause/2)
+	return pause - jitter(pause/2)
 }
 
-// draw is a random duration from 0 to most.
-func draw(most time.Duration) time.Duration { return rand.N(most + 1) }
+// jitter returns a random duration in [0, limit].
+func jitter(limit time.Duration) time.Duration { return rand.N(limit + 1) }
 
-// Temporary tells whether the same request may succeed later: after 429, 502,
-// 503, 504 and 507.
+// Temporary reports whether the request may succeed later: after 429, 502, 503, 504 and 507.
 func (e *Error) Temporary() bool {
 	switch e.Status {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable,
@@ -67,8 +63,7 @@ func (e *Error) Temporary() bool {
 	return false
 }
 
-// sleep is wait, unless the context ends before the wait would: then there is
-// no point in beginning it.
+// sleep is like wait, but returns false immediately if ctx would expire first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	if end, ok := ctx.Deadline(); ok && time.Until(end) < d {
 		return false
@@ -76,7 +71,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	return wait(ctx, d)
 }
 
-// wait waits for so long, or until the context ends, and reports which.
+// wait blocks for d. It returns false if ctx ends first.
 func wait(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -18,12 +18,12 @@ import (
 // script is a transport without a network, so that the waits between the
 // requests can run in a synctest bubble's time.
 type script struct {
-	t       *testing.T
-	mu      sync.Mutex
-	answers []answer
-	at      []time.Duration // when each request came, after begin
-	bodies  []string
-	begin   time.Time
+	t         *testing.T
+	mu        sync.Mutex
+	responses []response
+	at        []time.Duration // when each request came, after begin
+	bodies    []string
+	begin     time.Time
 }
 
 func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -38,11 +38,11 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 	defer s.mu.Unlock()
 	s.at = append(s.at, time.Since(s.begin))
 	s.bodies = append(s.bodies, string(body))
-	if len(s.answers) == 0 {
+	if len(s.responses) == 0 {
 		s.t.Fatal("one request too many")
 	}
-	a := s.answers[0]
-	s.answers = s.answers[1:]
+	a := s.responses[0]
+	s.responses = s.responses[1:]
 	if a == lost {
 		return nil, errors.New("connection reset")
 	}
@@ -55,12 +55,11 @@ func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
 
 const accepted = `{"queue_id":"hr_1","status":"queued"}`
 
-// sends makes one send in a bubble and checks how it ends and when its
-// requests are made: so long after the one before.
-func sends(t *testing.T, o client.Options, send client.Send, deadline time.Duration, answers []answer, wantStatus int, gaps ...time.Duration) {
+// sends makes one send in a synctest bubble. It checks the result and the gaps between requests.
+func sends(t *testing.T, o client.Options, send client.Send, deadline time.Duration, responses []response, wantStatus int, gaps ...time.Duration) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{t: t, answers: answers, begin: time.Now()}
+		s := &script{t: t, responses: responses, begin: time.Now()}
 		o.HTTPClient = &http.Client{Transport: s}
 		c, err := client.New("https://harepost.example", "k", o)
 		if err != nil {
@@ -97,31 +96,31 @@ func sends(t *testing.T, o client.Options, send client.Send, deadline time.Durat
 	})
 }
 
-func TestSendsAreRepeatedOnlyWhenThatIsAskedForAndSafe(t *testing.T) {
+func TestSendRetriesOnlyIfEnabledAndKeyed(t *testing.T) {
 	keyed := client.Send{Target: "t", IdempotencyKey: "k"}
 	thrice := client.Options{Retries: 2}
-	ok := answer{202, "", accepted}
-	busy := func(status int, retryAfter string) answer { return answer{status, retryAfter, `{"error":"busy"}`} }
+	ok := response{202, "", accepted}
+	busy := func(status int, retryAfter string) response { return response{status, retryAfter, `{"error":"busy"}`} }
 
-	sends(t, thrice, keyed, 0, []answer{busy(503, "2"), busy(429, "5"), ok}, 202, 2*time.Second, 5*time.Second)
-	sends(t, thrice, keyed, 0, []answer{busy(507, "1"), busy(503, "1"), busy(503, "1")}, 503, time.Second, time.Second)
-	sends(t, client.Options{}, keyed, 0, []answer{busy(503, "1")}, 503)
-	sends(t, thrice, client.Send{Target: "t"}, 0, []answer{busy(503, "1")}, 503) // no key: it might be sent twice
-	sends(t, thrice, keyed, 0, []answer{busy(503, "31")}, 503)                   // longer than it waits
-	sends(t, client.Options{Retries: 1, MaxRetryAfter: time.Minute}, keyed, 0, []answer{busy(503, "31"), ok}, 202, 31*time.Second)
-	sends(t, thrice, keyed, 0, []answer{busy(500, "1")}, 500)
-	sends(t, thrice, keyed, 0, []answer{busy(400, "1")}, 400)
-	sends(t, thrice, keyed, time.Second, []answer{busy(503, "2")}, 503) // the context would end first
+	sends(t, thrice, keyed, 0, []response{busy(503, "2"), busy(429, "5"), ok}, 202, 2*time.Second, 5*time.Second)
+	sends(t, thrice, keyed, 0, []response{busy(507, "1"), busy(503, "1"), busy(503, "1")}, 503, time.Second, time.Second)
+	sends(t, client.Options{}, keyed, 0, []response{busy(503, "1")}, 503)
+	sends(t, thrice, client.Send{Target: "t"}, 0, []response{busy(503, "1")}, 503) // no key: it might be sent twice
+	sends(t, thrice, keyed, 0, []response{busy(503, "31")}, 503)                   // above MaxRetryAfter
+	sends(t, client.Options{Retries: 1, MaxRetryAfter: time.Minute}, keyed, 0, []response{busy(503, "31"), ok}, 202, 31*time.Second)
+	sends(t, thrice, keyed, 0, []response{busy(500, "1")}, 500)
+	sends(t, thrice, keyed, 0, []response{busy(400, "1")}, 400)
+	sends(t, thrice, keyed, time.Second, []response{busy(503, "2")}, 503) // the context would end first
 
 	generated := thrice
 	generated.GenerateKeys = true
-	sends(t, generated, client.Send{Target: "t"}, 0, []answer{busy(503, "1"), ok}, 202, time.Second)
+	sends(t, generated, client.Send{Target: "t"}, 0, []response{busy(503, "1"), ok}, 202, time.Second)
 }
 
-// scripted is a client whose answers are scripted, in a bubble.
-func scripted(t *testing.T, o client.Options, answers ...answer) (*client.Client, *script) {
+// scripted returns a client with scripted responses, for use in a synctest bubble.
+func scripted(t *testing.T, o client.Options, responses ...response) (*client.Client, *script) {
 	t.Helper()
-	s := &script{t: t, answers: answers, begin: time.Now()}
+	s := &script{t: t, responses: responses, begin: time.Now()}
 	o.HTTPClient = &http.Client{Transport: s}
 	c, err := client.New("https://harepost.example", "k", o)
 	if err != nil {
@@ -130,13 +129,13 @@ func scripted(t *testing.T, o client.Options, answers ...answer) (*client.Client
 	return c, s
 }
 
-// lost is an exchange that breaks off.
-var lost = answer{status: -1}
+// lost simulates a connection reset.
+var lost = response{status: -1}
 
-func TestWithoutAnAnswerReadsAreRepeatedEverLater(t *testing.T) {
+func TestReadsWithoutResponseRetryWithBackoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := scripted(t, client.Options{Retries: 4, RetryDelay: time.Second, MaxRetryAfter: 4 * time.Second},
-			lost, answer{502, "", "<html>"}, lost, lost, answer{200, "", `{"signing_secret":"whsec_x"}`})
+			lost, response{502, "", "<html>"}, lost, lost, response{200, "", `{"signing_secret":"whsec_x"}`})
 		secret, err := c.SigningSecret(t.Context())
 		same(t, secret, err, "whsec_x")
 		for i, whole := range []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 4 * time.Second} {
@@ -147,7 +146,7 @@ func TestWithoutAnAnswerReadsAreRepeatedEverLater(t *testing.T) {
 	})
 }
 
-func TestWhatChangesSomethingIsNeverRepeated(t *testing.T) {
+func TestMutatingCallsAreNotRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := map[string]func(*client.Client, context.Context) error{
 			"replay": func(c *client.Client, ctx context.Context) error { _, err := c.Replay(ctx, "hr_1"); return err },
@@ -159,7 +158,7 @@ func TestWhatChangesSomethingIsNeverRepeated(t *testing.T) {
 			"rotate": func(c *client.Client, ctx context.Context) error { _, err := c.RotateSigningSecret(ctx, 0); return err },
 		}
 		for name, call := range calls {
-			for _, a := range []answer{lost, {503, "1", `{"error":"outcome unknown"}`}} {
+			for _, a := range []response{lost, {503, "1", `{"error":"outcome unknown"}`}} {
 				c, s := scripted(t, client.Options{Retries: 5, GenerateKeys: true}, a)
 				if err := call(c, t.Context()); err == nil || len(s.at) != 1 {
 					t.Errorf("%s: %v after %d requests", name, err, len(s.at))
@@ -169,9 +168,9 @@ func TestWhatChangesSomethingIsNeverRepeated(t *testing.T) {
 	})
 }
 
-func TestAContextEndsAPause(t *testing.T) {
+func TestContextCancelsRetryDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, s := scripted(t, client.Options{Retries: 1}, answer{503, "20", `{"error":"busy"}`})
+		c, s := scripted(t, client.Options{Retries: 1}, response{503, "20", `{"error":"busy"}`})
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(3*time.Second, cancel)
 		_, err := c.SigningSecret(ctx)
@@ -183,7 +182,7 @@ func TestAContextEndsAPause(t *testing.T) {
 
 func TestGeneratedKeysDiffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, s := scripted(t, client.Options{GenerateKeys: true}, answer{202, "", accepted}, answer{202, "", accepted}, answer{202, "", accepted})
+		c, s := scripted(t, client.Options{GenerateKeys: true}, response{202, "", accepted}, response{202, "", accepted}, response{202, "", accepted})
 		for _, key := range []string{"", "", "mine"} {
 			if _, err := c.Send(t.Context(), client.Send{Target: "t", IdempotencyKey: key}); err != nil {
 				t.Fatal(err)
@@ -195,13 +194,12 @@ func TestGeneratedKeysDiffer(t *testing.T) {
 	})
 }
 
-// A server, or a proxy before it, may ask for patience by a date, or for more
-// of it than fits a duration.
+// Retry-After may be a date, or too large for a time.Duration.
 func TestRetryAfterIsReadInEveryForm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // whose clock begins with a whole second
+	synctest.Test(t, func(t *testing.T) { // its clock starts on a whole second
 		f := func(value string, want time.Duration) {
 			t.Helper()
-			c, _ := scripted(t, client.Options{}, answer{503, value, "{}"})
+			c, _ := scripted(t, client.Options{}, response{503, value, "{}"})
 			_, err := c.SigningSecret(t.Context())
 			if e, ok := errors.AsType[*client.Error](err); !ok || e.RetryAfter != want {
 				t.Errorf("%q: %#v, want %v", value, err, want)
@@ -223,12 +221,12 @@ func TestRetryAfterIsReadInEveryForm(t *testing.T) {
 		<-time.After(300 * time.Millisecond)
 		f(in(9700*time.Millisecond).Format(http.TimeFormat), 10*time.Second) // up to whole seconds
 
-		// One that asks for more than MaxRetryAfter is not repeated, least of all at once.
-		c, s := scripted(t, client.Options{Retries: 3}, answer{503, "4294967296", "{}"})
+		// A huge Retry-After must not overflow into an immediate retry.
+		c, s := scripted(t, client.Options{Retries: 3}, response{503, "4294967296", "{}"})
 		if _, err := c.SigningSecret(t.Context()); err == nil || len(s.at) != 1 {
 			t.Errorf("%v after %d requests", err, len(s.at))
 		}
-		c, _ = scripted(t, client.Options{}, answer{202, "", `{"results":[{"error":"x","status":503,"retry_after":99999999999999}]}`})
+		c, _ = scripted(t, client.Options{}, response{202, "", `{"results":[{"error":"x","status":503,"retry_after":99999999999999}]}`})
 		results, err := c.SendBatch(t.Context(), make([]client.Send, 1))
 		if e, ok := errors.AsType[*client.Error](results[0].Err); err != nil || !ok || e.RetryAfter != longest {
 			t.Errorf("%#v, %v", results, err)

@@ -16,18 +16,16 @@ import (
 	"unicode/utf8"
 )
 
-// A Send asks for one HTTP request to be delivered. Only Target is needed.
+// A Send describes one HTTP request to deliver. Only Target is required.
 type Send struct {
 	Target  string            `json:"target"`
 	Method  string            `json:"method,omitempty"` // default POST
 	Headers map[string]string `json:"headers,omitempty"`
 
-	// Body is what the target receives. A string or a []byte goes out as it
-	// is, whatever its bytes are. Anything else goes out as the JSON that
-	// encoding/json makes of it, with a matching Content-Type unless Headers
-	// has one: a type of yours that is a string, or a *string, goes out in
-	// quotes. A json.RawMessage loses its insignificant white space. nil, and
-	// what is null in JSON, is an empty body.
+	// Body is the request body. A string or []byte is delivered byte for byte. Any other value is
+	// encoded by encoding/json and gets a JSON Content-Type unless Headers has one. A named string
+	// type or a *string is therefore delivered in quotes, and a json.RawMessage is compacted. nil,
+	// or a value that encodes as null, gives an empty body.
 	Body any `json:"body,omitempty"`
 
 	Delivery       *Policy         `json:"delivery,omitempty"`
@@ -36,29 +34,25 @@ type Send struct {
 	Metadata       json.RawMessage `json:"metadata,omitempty"` // an object, kept for the caller
 	Labels         []string        `json:"labels,omitempty"`
 
-	DelayMS   int64     `json:"delay_ms,omitempty"`  // before the first attempt
-	NotBefore time.Time `json:"not_before,omitzero"` // of the first attempt
-	ExpiresAt time.Time `json:"expires_at,omitzero"` // not tried any more from then on
+	DelayMS   int64     `json:"delay_ms,omitempty"`  // delay of the first attempt
+	NotBefore time.Time `json:"not_before,omitzero"` // earliest time of the first attempt
+	ExpiresAt time.Time `json:"expires_at,omitzero"` // no attempt starts after this time
 
-	// Sends with one ordering key are delivered one after another, in the order in
-	// which the server accepts them: Client.SendBatch has one, concurrent calls of
-	// Client.Send have none. OnFailure says what a send that ends dead means for
-	// those after it: "block", the default, holds them until it is replayed and
-	// delivered, or purged; "skip" lets them go on.
+	// Sends with the same OrderingKey are delivered one at a time, in the order accepted.
+	// Client.SendBatch preserves order; concurrent calls of Client.Send do not. OnFailure applies
+	// when a send becomes a dead letter. "block", the default, delays later sends until it is
+	// replayed and delivered, or purged. "skip" lets them continue.
 	OrderingKey string `json:"ordering_key,omitempty"`
 	OnFailure   string `json:"on_failure,omitempty"`
 
-	// FlowKey puts the send into one lane with all others of the same key,
-	// whatever their targets. Rate, of attempts started per second, and
-	// Parallelism, of attempts at once, are the flow's limits from then on; 0:
-	// as they are.
+	// FlowKey groups sends into one destination, regardless of their targets. Rate (attempts per
+	// second) and Parallelism (concurrent attempts) set the flow's limits; 0 leaves them unchanged.
 	FlowKey     string  `json:"flow_key,omitempty"`
 	Rate        float64 `json:"rate,omitempty"`
 	Parallelism int     `json:"parallelism,omitempty"`
 }
 
-// A Policy says how often, when and for how long to try. A zero field is the
-// server's default.
+// A Policy configures retries and timeouts. Zero fields use the server's defaults.
 type Policy struct {
 	MaxAttempts       int    `json:"max_attempts,omitempty"`
 	Backoff           string `json:"backoff,omitempty"` // exponential or fixed
@@ -68,27 +62,25 @@ type Policy struct {
 	TimeoutMS         int64  `json:"timeout_ms,omitempty"`
 	RespectRetryAfter *bool  `json:"respect_retry_after,omitempty"`
 
-	// RetryOn lists 4xx statuses that mean "try again later" to this target, as in
-	// &[]int{409, 423}. Others than 408 and 429 reject the delivery without it. A
-	// pointer, so that policies can be compared with ==.
+	// RetryOn lists 4xx statuses to retry, as in &[]int{409, 423}. By default, every 4xx except 408
+	// and 429 rejects the delivery. It is a pointer so that policies can be compared with ==.
 	RetryOn *[]int `json:"retry_on,omitempty"`
 }
 
-// A Receipt says that a send is accepted: it is durable, and will be delivered
-// or end up among the dead letters.
+// A Receipt confirms that a send is durable. It will be delivered or become a dead letter.
 type Receipt struct {
 	QueueID        string    `json:"queue_id"`
 	Status         string    `json:"status"`
 	CreatedAt      time.Time `json:"created_at"`
 	IdempotencyKey string    `json:"idempotency_key,omitempty"`
-	Duplicate      bool      `json:"duplicate,omitempty"` // of an earlier send; nothing new is queued
+	Duplicate      bool      `json:"duplicate,omitempty"` // the idempotency key was used before; nothing new is queued
 	Warnings       []string  `json:"warnings,omitempty"`
 }
 
-// errNotText says that a body that is to go out as JSON is not UTF-8.
+// errNotText is returned for a JSON body that is not valid UTF-8.
 var errNotText = errors.New("body is not UTF-8")
 
-// MarshalJSON is the request as the API takes it.
+// MarshalJSON encodes the API request.
 func (s Send) MarshalJSON() ([]byte, error) {
 	type plain Send // without this method
 	p := struct {
@@ -103,8 +95,7 @@ func (s Send) MarshalJSON() ([]byte, error) {
 	case []byte:
 		p.Body, p.BodyEncoding = textBody(string(body))
 	default:
-		// A string in the API's body is bare text, so one that is meant as
-		// JSON goes into another.
+		// The API delivers a string body without quotes, so a JSON string is encoded twice.
 		var text json.RawMessage
 		text, err = jsonText(body)
 		if p.Body = text; len(text) == 0 {
@@ -119,17 +110,17 @@ func (s Send) MarshalJSON() ([]byte, error) {
 	return encode(p)
 }
 
-// textBody returns the API's fields body and body_encoding for a body that goes out as it
-// is. A JSON string cannot carry bytes that are not UTF-8, so these are in base64.
+// textBody returns the API fields body and body_encoding for a verbatim body. It uses base64 for
+// invalid UTF-8, which a JSON string cannot carry.
 func textBody(text string) (body any, encoding string) {
 	if utf8.ValidString(text) {
 		return text, ""
 	}
-	return []byte(text), "base64" // encoding/json writes it so
+	return []byte(text), "base64" // encoding/json writes []byte as base64
 }
 
-// jsonText is a body in JSON. Where all of it is one string, encoding/json must
-// not mend it.
+// jsonText encodes body as JSON. It rejects a string with invalid UTF-8, which encoding/json would
+// silently alter.
 func jsonText(body any) ([]byte, error) {
 	if raw, ok := body.(json.RawMessage); ok && len(raw) == 0 {
 		return nil, nil
@@ -151,14 +142,14 @@ func jsonText(body any) ([]byte, error) {
 	return bytes.TrimSuffix(text, []byte("\n")), nil
 }
 
-// jsonHeaders says of a body what the server says of one that it sees to be JSON.
+// jsonHeaders returns the headers with the default Content-Type that the server gives JSON bodies.
 func (s Send) jsonHeaders() map[string]string {
 	for name := range s.Headers {
 		if strings.EqualFold(name, "Content-Type") {
 			return s.Headers
 		}
 	}
-	if s.Method == http.MethodGet { // which has no body
+	if s.Method == http.MethodGet { // GET has no body
 		return s.Headers
 	}
 	headers := map[string]string{"Content-Type": "application/json"}
@@ -166,8 +157,7 @@ func (s Send) jsonHeaders() map[string]string {
 	return headers
 }
 
-// encoded is the request of a send, which gets an idempotency key if it has
-// none and Options.GenerateKeys says so. The line ends with its only newline.
+// encoded returns s as one line of JSON, after applying Options.GenerateKeys.
 func (c *Client) encoded(s Send) (line []byte, keyed bool, err error) {
 	if s.IdempotencyKey == "" && c.options.GenerateKeys {
 		s.IdempotencyKey = "gen_" + rand.Text()
@@ -176,13 +166,13 @@ func (c *Client) encoded(s Send) (line []byte, keyed bool, err error) {
 	return line, s.IdempotencyKey != "", err
 }
 
-// Send asks for a delivery. It is repeated only as Options.Retries says.
+// Send submits a delivery. See Options.Retries for when it is retried.
 func (c *Client) Send(ctx context.Context, s Send) (Receipt, error) {
 	body, keyed, err := c.encoded(s)
 	if err != nil {
 		return Receipt{}, fmt.Errorf("client: encode send: %w", err)
 	}
 	var r Receipt
-	err = c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/send", bearer: c.key, body: body, out: &r, repeatable: keyed})
+	err = c.roundTrip(ctx, call{method: http.MethodPost, path: "/v1/send", bearer: c.key, body: body, out: &r, retryable: keyed})
 	return r, err
 }

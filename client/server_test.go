@@ -16,9 +16,8 @@ import (
 	"github.com/harepost/harepost/engine/backup"
 )
 
-// TestARealServerUnderstandsEveryCall goes through all of them once: that the
-// answers of the other tests are those of a server, and as documented.
-func TestARealServerUnderstandsEveryCall(t *testing.T) {
+// Making every call against a real server validates the scripted responses of the other tests.
+func TestRealServerUnderstandsEveryCall(t *testing.T) {
 	document, err := apitest.New(api.OpenAPI())
 	if err != nil {
 		t.Fatal(err)
@@ -200,10 +199,9 @@ func checkAccounts(t *testing.T, operator, c *client.Client, made client.NewAcco
 	}
 }
 
-// What the client reads of the answer to a batch is bounded by the batch. Here is
-// what makes an answer longest: sixteen names that are no fields, of characters
-// that an answer has to escape twice; a field of one letter; a key.
-func TestAServersAnswerToABatchIsInProportion(t *testing.T) {
+// The client limits a batch response relative to the request. These inputs maximize the response:
+// sixteen unknown fields whose names are escaped twice, a one-letter field, and a key.
+func TestServerBatchResponseFitsClientLimit(t *testing.T) {
 	operator, err := client.New(theServer().URL, "", client.Options{AdminToken: live.AdminToken})
 	if err != nil {
 		t.Fatal(err)
@@ -213,8 +211,8 @@ func TestAServersAnswerToABatchIsInProportion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answered := 0
-	c, err := client.New(theServer().URL, made.APIKey, client.Options{Answered: func(body []byte) { answered = len(body) }})
+	responseBytes := 0
+	c, err := client.New(theServer().URL, made.APIKey, client.Options{Answered: func(body []byte) { responseBytes = len(body) }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -226,11 +224,11 @@ func TestAServersAnswerToABatchIsInProportion(t *testing.T) {
 		if err != nil || len(results) != 100 {
 			t.Fatalf("%s: %d results, %v", name, len(results), err)
 		}
-		// The 16 MiB of any answer are there beside: 1.6 KiB for each of 10,000.
-		if most := 8*len(lines) + 100*1600; answered > most {
-			t.Errorf("%s: %d bytes were sent, %d answered: %s", name, len(lines), answered, results[0].Receipt.Warnings)
+		// The base limit of 16 MiB adds 1.6 KiB for each of 10,000 sends.
+		if maxBytes := 8*len(lines) + 100*1600; responseBytes > maxBytes {
+			t.Errorf("%s: %d bytes were sent, %d answered: %s", name, len(lines), responseBytes, results[0].Receipt.Warnings)
 		}
-		t.Logf("%s: %d bytes were sent, %d answered", name, len(lines), answered)
+		t.Logf("%s: %d bytes were sent, %d answered", name, len(lines), responseBytes)
 	}
 	const target = `{"target":"http://127.0.0.1:9999/","delay_ms":3600000`
 	unknown := func(name string) string {

@@ -1,5 +1,5 @@
-// Package webhook is for programs that receive what Harepost delivers: it
-// verifies the signatures. It needs nothing but the standard library.
+// Package webhook verifies the signatures of Harepost deliveries. It depends only on the standard
+// library.
 //
 //	v, err := webhook.New(webhook.Options{Secrets: []string{secret}})
 //	http.Handle("POST /hook", v.Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -7,33 +7,28 @@
 //		...
 //	})))
 //
-// Behind [Verifier.Middleware] a handler sees only requests that were signed
-// with one of the secrets, not long ago. It reads the body as if nobody had.
-// Others are answered 401, too large ones 413. Both make Harepost give the
-// delivery up: it is kept as a dead letter, and can be replayed once the
-// receiver knows the right secret.
+// A handler behind [Verifier.Middleware] sees only requests that were recently signed with one of
+// the secrets, and reads the body as usual. Other requests get 401, or 413 if too large. Harepost
+// does not retry either status: the delivery becomes a dead letter, which can be replayed once the
+// receiver has the right secret.
 //
 // # Schemes
 //
-// Harepost signs in two ways, see [VerifyHarepost] and [VerifyStandard]. At
-// least one signature must be there, and what is there must be right. Signatures
-// are compared in constant time, and their time must be within five minutes of
-// the receiver's clock, unless [Options.Tolerance] says otherwise.
+// Harepost signs with two schemes, see [VerifyHarepost] and [VerifyStandard]. At least one must be
+// present, and each one present must be valid. Signatures are compared in constant time. Their
+// timestamp must be within [Options.Tolerance] of the receiver's clock, five minutes by default.
 //
 // # Rotation
 //
-// A Verifier takes several secrets. To rotate: make the new secret ("harepost
-// secret rotate"), give it to receivers beside the old one, with
-// [Verifier.SetSecrets] or a restart, and take the old one away when its overlap
-// is over. Within the overlap Harepost signs with both, so that a receiver that
-// knows either goes on.
+// A Verifier accepts several secrets. To rotate, run "harepost secret rotate", add the new secret
+// to the receivers with [Verifier.SetSecrets] or a restart, and remove the old one after the
+// overlap. During the overlap Harepost signs with both, so either secret works.
 //
-// # The same delivery again
+// # Duplicates
 //
-// A delivery may arrive more than once: after a lost answer or a crash, or from
-// somebody who saw it and plays it again while its time is within the
-// tolerance. No signature can tell; keeping the ids of what was done can, and is
-// the receiver's to do. [Delivery.ID] is the same for all attempts and, where
-// [Delivery.Signed], nobody can change it. Keep ids for longer than deliveries
-// are tried, and remember one in the same transaction as what it caused.
+// A delivery may arrive more than once: after a lost response or a crash, or because an attacker
+// replays it within the tolerance. Signatures cannot detect this, so the receiver must deduplicate
+// by id. [Delivery.ID] is the same for all attempts, and cannot be forged if [Delivery.Signed] is
+// true. Store each id in the same transaction as its effects, and keep it for longer than
+// deliveries are retried.
 package webhook

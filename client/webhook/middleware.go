@@ -9,15 +9,12 @@ import (
 	"net/http"
 )
 
-// Middleware lets requests through to next that are signed as they have to be.
-// It reads the body, up to Options.MaxBodyBytes, and next reads it again. A
-// request without a right signature is answered 401, one with too large a body
-// 413, one whose body does not come in time or breaks off 408, after which
-// Harepost tries again; next never sees them. FromContext tells next which
-// delivery it has.
+// Middleware passes only correctly signed requests to next. It buffers the body, up to
+// Options.MaxBodyBytes, so next can read it as usual. It responds with 401 to an invalid signature,
+// 413 to an oversized body, and 408, which Harepost retries, if reading the body fails. next can
+// get the delivery from FromContext.
 //
-// A replayed request, with its signature as it was, gets through while it is
-// within the tolerance: see the package's comment.
+// A replayed request passes while its timestamp is within the tolerance; see the package comment.
 func (v *Verifier) Middleware(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := v.read(w, r)
@@ -52,8 +49,7 @@ func (v *Verifier) read(w http.ResponseWriter, r *http.Request) ([]byte, error) 
 	return body, nil
 }
 
-// refuse answers with no more than the status says: what exactly is wrong with
-// a signature helps who forges one.
+// refuse responds with the status text only, because details would help a forger.
 func (v *Verifier) refuse(w http.ResponseWriter, r *http.Request, reason error) {
 	if v.options.Refused != nil {
 		v.options.Refused(r, reason)

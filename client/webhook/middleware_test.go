@@ -18,7 +18,7 @@ import (
 	"github.com/harepost/harepost/client/webhook"
 )
 
-// verifierOf is a Verifier whose clock stands at the time of the signatures.
+// verifierOf returns a Verifier whose clock is fixed at the signing time.
 func verifierOf(t testing.TB, change func(*webhook.Options), secrets ...string) *webhook.Verifier {
 	t.Helper()
 	o := webhook.Options{Secrets: secrets, Now: func() time.Time { return signedAt }}
@@ -32,8 +32,8 @@ func verifierOf(t testing.TB, change func(*webhook.Options), secrets ...string) 
 	return v
 }
 
-// receive passes a request through the middleware, and returns the status and
-// what the handler behind it saw.
+// receive passes a request through the middleware. It returns the status, and the delivery and body
+// that reached the handler.
 func receive(t testing.TB, v *webhook.Verifier, h http.Header, content io.Reader) (status int, seen *webhook.Delivery, got []byte) {
 	t.Helper()
 	r := httptest.NewRequest("POST", "/hook", content)
@@ -54,7 +54,7 @@ func receive(t testing.TB, v *webhook.Verifier, h http.Header, content io.Reader
 	return w.Code, seen, got
 }
 
-func TestAHandlerSeesWhatWasSigned(t *testing.T) {
+func TestMiddlewarePassesSignedDelivery(t *testing.T) {
 	h := signed(t, secret)
 	h.Set("X-Harepost-Delivery", "hr_forged") // not signed: Webhook-Id counts
 	h.Set("X-Harepost-Attempt", "3")
@@ -66,7 +66,7 @@ func TestAHandlerSeesWhatWasSigned(t *testing.T) {
 	}
 }
 
-func TestAnIdIsCalledSignedOnlyIfItIs(t *testing.T) {
+func TestDeliverySignedRequiresStandardSignature(t *testing.T) {
 	h := signed(t, secret)
 	for _, name := range []string{"webhook-id", "webhook-timestamp", "webhook-signature"} {
 		h.Del(name)
@@ -79,7 +79,7 @@ func TestAnIdIsCalledSignedOnlyIfItIs(t *testing.T) {
 	}
 }
 
-func TestWhatIsTamperedWithDoesNotGetThrough(t *testing.T) {
+func TestMiddlewareRefusesTamperedRequests(t *testing.T) {
 	check := func(why string, wantStatus int, want error, o func(*webhook.Options), change func(http.Header), content io.Reader) {
 		t.Helper()
 		var reason error
@@ -119,20 +119,20 @@ func TestWhatIsTamperedWithDoesNotGetThrough(t *testing.T) {
 		o.Now = func() time.Time { return signedAt.Add(-6 * time.Minute) }
 	}, nil, whole())
 	small := func(o *webhook.Options) { o.MaxBodyBytes = int64(len(body)) - 1 }
-	check("too large, as it says", 413, webhook.ErrBodyTooLarge, small, nil, whole())
-	check("too large, as it shows", 413, webhook.ErrBodyTooLarge, small, nil, io.MultiReader(whole()))
+	check("too large by Content-Length", 413, webhook.ErrBodyTooLarge, small, nil, whole())
+	check("too large without Content-Length", 413, webhook.ErrBodyTooLarge, small, nil, io.MultiReader(whole()))
 	check("larger than 1 MiB", 413, webhook.ErrBodyTooLarge, nil, nil, io.MultiReader(bytes.NewReader(make([]byte, 1<<20+1))))
 	check("broken off", 408, webhook.ErrBodyUnread, nil, nil, io.MultiReader(whole(), iotest.ErrReader(errors.New("reset"))))
 }
 
-func TestABodyOfExactlyTheLimitGetsThrough(t *testing.T) {
+func TestBodyOfExactlyTheLimitGetsThrough(t *testing.T) {
 	v := verifierOf(t, func(o *webhook.Options) { o.MaxBodyBytes = int64(len(body)) }, secret)
 	if status, _, _ := receive(t, v, signed(t, secret), io.MultiReader(bytes.NewReader(body))); status != 204 {
 		t.Errorf("%d", status)
 	}
 }
 
-func TestABodyThatSaysItIsTooLargeIsNotRead(t *testing.T) {
+func TestBodyWithOversizedContentLengthIsNotRead(t *testing.T) {
 	r := httptest.NewRequest("POST", "/", iotest.ErrReader(errors.New("it was read")))
 	r.ContentLength = 1<<20 + 1
 	w := httptest.NewRecorder()
@@ -142,7 +142,7 @@ func TestABodyThatSaysItIsTooLargeIsNotRead(t *testing.T) {
 	}
 }
 
-func TestARefusalSaysNothingButItsStatus(t *testing.T) {
+func TestRefusalRevealsOnlyStatus(t *testing.T) {
 	w := httptest.NewRecorder()
 	r := httptest.NewRequest("POST", "/", bytes.NewReader(body))
 	r.Header = signed(t, rotated)
@@ -152,7 +152,7 @@ func TestARefusalSaysNothingButItsStatus(t *testing.T) {
 	}
 }
 
-// A rotation, step by step: at no step is a delivery turned away that counts.
+// No valid delivery is refused at any step of a rotation.
 func TestSecretsRotateWithoutARestart(t *testing.T) {
 	v := verifierOf(t, nil, secret)
 	check := func(want int, signers ...string) {
@@ -172,7 +172,7 @@ func TestSecretsRotateWithoutARestart(t *testing.T) {
 	set(rotated, secret)
 	check(204, rotated, secret)
 	check(204, rotated) // the overlap is over
-	check(204, secret)  // and what was signed before is still under way
+	check(204, secret)  // a request signed earlier is still in transit
 	set(rotated)
 	check(204, rotated)
 	check(401, secret)
@@ -180,10 +180,10 @@ func TestSecretsRotateWithoutARestart(t *testing.T) {
 	if err := v.SetSecrets(rotated, "whsec_!"); !errors.Is(err, webhook.ErrBadSecret) || strings.Contains(err.Error(), "!") {
 		t.Errorf("a bad secret: %v", err)
 	}
-	check(204, rotated) // those of before count
+	check(204, rotated) // the previous secrets still apply
 }
 
-func TestNewRefusesWhatCannotWork(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	for _, o := range []webhook.Options{
 		{}, {Secrets: []string{""}}, {Secrets: []string{"whsec_"}}, {Secrets: []string{secret, "secret"}},
 		{Secrets: []string{strings.TrimPrefix(secret, "whsec_")}}, {Secrets: make([]string, 9)},
@@ -200,14 +200,13 @@ func TestNewRefusesWhatCannotWork(t *testing.T) {
 	}
 }
 
-func TestAContextOfItsOwnHasNoDelivery(t *testing.T) {
+func TestFromContextWithoutMiddlewareReturnsFalse(t *testing.T) {
 	if d, ok := webhook.FromContext(context.Background()); ok {
 		t.Errorf("%+v", d)
 	}
 }
 
-// FuzzHarepostHeader: a header is right only if the one right MAC for its time
-// is in it, whatever else is.
+// FuzzHarepostHeader checks that a header is accepted only if it contains the correct MAC.
 func FuzzHarepostHeader(f *testing.F) {
 	right := harepostMAC(secret, timestamp, body)
 	for _, seed := range []string{

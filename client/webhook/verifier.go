@@ -11,25 +11,22 @@ import (
 	"time"
 )
 
-// Options are what a Verifier works with.
+// Options configure a Verifier.
 type Options struct {
-	// Secrets are the account's signing secrets that count: one, or two
-	// while one is being rotated. At least one, at most eight. There may be
-	// no white space in them: trim what comes from a file.
+	// Secrets lists one to eight accepted signing secrets: normally one, or two during a rotation.
+	// They must not contain white space, so trim secrets read from a file.
 	Secrets []string
 
-	// Tolerance is how far the time of a signature may be from the clock,
-	// either way. Default DefaultTolerance, 5 minutes. It cannot be switched
-	// off here: see Verify for that.
+	// Tolerance is the maximum difference between a signature's timestamp and the clock. Default 5
+	// minutes. Only the function Verify can disable the check.
 	Tolerance time.Duration
 
-	// MaxBodyBytes is the largest body that Middleware takes. Default 1 MiB,
-	// which no delivery of a server with default limits exceeds.
+	// MaxBodyBytes is the largest body that Middleware accepts. The default of 1 MiB fits every
+	// delivery from a server with default limits.
 	MaxBodyBytes int64
 
-	// Refused is told of each request that Middleware turns away, and why,
-	// for a log or a counter. It is called by the request's goroutine.
-	// Default nil: nobody is.
+	// Refused, if set, is called for each request that Middleware refuses, in the request's
+	// goroutine. Use it for logs or metrics.
 	Refused func(r *http.Request, reason error)
 
 	// Now is the clock. Default time.Now.
@@ -39,8 +36,7 @@ type Options struct {
 // maxSecrets bounds the work that one request can cause.
 const maxSecrets = 8
 
-// defaultBodyBytes is the server's limit for a request to send, of which the
-// body is a part.
+// defaultBodyBytes equals the server's default limit for a whole send request.
 const defaultBodyBytes = 1 << 20
 
 // A Verifier checks requests against an account's signing secrets. It is safe
@@ -50,8 +46,7 @@ type Verifier struct {
 	secrets atomic.Pointer[[]string]
 }
 
-// New returns a Verifier. A secret that could never match is an error here, and
-// not when the first delivery comes.
+// New returns a Verifier, or an error if a secret is malformed or an option is invalid.
 func New(o Options) (*Verifier, error) {
 	switch {
 	case o.Tolerance < 0:
@@ -72,11 +67,11 @@ func New(o Options) (*Verifier, error) {
 	return v, nil
 }
 
-// SetSecrets replaces the secrets, for rotation without a restart. It takes all
-// of them or, with an error, none.
+// SetSecrets atomically replaces the secrets, for rotation without a restart. On error they are
+// unchanged.
 func (v *Verifier) SetSecrets(secrets ...string) error {
 	if len(secrets) == 0 || len(secrets) > maxSecrets {
-		return fmt.Errorf("webhook: %w: there are %d, not 1 to %d", ErrBadSecret, len(secrets), maxSecrets)
+		return fmt.Errorf("webhook: %w: got %d secrets, want 1 to %d", ErrBadSecret, len(secrets), maxSecrets)
 	}
 	for i, secret := range secrets {
 		if err := checkSpace(secret); err != nil {
@@ -93,28 +88,26 @@ func (v *Verifier) SetSecrets(secrets ...string) error {
 	return nil
 }
 
-// A Delivery is what a verified request says about itself.
+// A Delivery holds the metadata of a verified request.
 type Delivery struct {
 	// ID is the delivery's queue id, the same for all attempts. See Signed.
 	ID string
 
-	// Signed tells that the id was part of what was signed. It is, unless
-	// the request has the signature X-Harepost-Signature only: then whoever
-	// played it again could have changed the id.
+	// Signed is true if the signature covers ID. It is false if the request has only
+	// X-Harepost-Signature; an attacker replaying it could then have changed the id.
 	Signed bool
 
 	// SignedAt is when this attempt was signed, in whole seconds.
 	SignedAt time.Time
 
-	// Attempt counts from 1; 0: not said. It is not signed.
+	// Attempt counts from 1, or is 0 if the header is missing. It is not signed.
 	Attempt int
 
 	// IdempotencyKey is the sender's, if it gave one. It is not signed.
 	IdempotencyKey string
 }
 
-// Verify checks a request by its headers and the exact bytes of its body, for
-// those who do not use Middleware.
+// Verify checks a request's headers and exact body bytes. It is an alternative to Middleware.
 func (v *Verifier) Verify(h http.Header, body []byte) (Delivery, error) {
 	if err := Verify(h, body, *v.secrets.Load(), v.options.Tolerance, v.options.Now()); err != nil {
 		return Delivery{}, err
@@ -122,8 +115,7 @@ func (v *Verifier) Verify(h http.Header, body []byte) (Delivery, error) {
 	return deliveryOf(h), nil
 }
 
-// deliveryOf reads the headers of a request that is verified: what has a
-// signature is well formed.
+// deliveryOf parses the headers of a verified request, whose signed headers are well formed.
 func deliveryOf(h http.Header) Delivery {
 	d := Delivery{ID: h.Get(headerDelivery), IdempotencyKey: h.Get(headerIdempotencyKey)}
 	timestamp := ""

@@ -18,8 +18,7 @@ import (
 // receiver's clock, either way.
 const DefaultTolerance = 5 * time.Minute
 
-// What can be wrong with a signature. Errors of this package's verification
-// wrap one of them.
+// Every verification error wraps one of these.
 var (
 	ErrNoSignature        = errors.New("no signature")
 	ErrMalformedSignature = errors.New("malformed signature")
@@ -29,7 +28,7 @@ var (
 	ErrBadSecret          = errors.New("signing secret is not usable")
 )
 
-// Why Middleware did not come to verify a request.
+// Errors that keep Middleware from verifying a request.
 var (
 	ErrBodyTooLarge = errors.New("webhook: body is too large")
 	ErrBodyUnread   = errors.New("webhook: body cannot be read")
@@ -50,16 +49,13 @@ const (
 	headerStandardSignature = "Webhook-Signature"
 )
 
-// Verify checks that a request was signed by Harepost with one of the secrets,
-// of which there are two while one is being rotated. Harepost signs in two
-// ways, see VerifyHarepost and VerifyStandard: at least one must be there, and
-// what is there must be right. The body is the exact bytes received, now the
-// receiver's clock. A tolerance of 0 is DefaultTolerance; a negative one lets
-// signatures of any time pass, and so any request be played again.
+// Verify checks that a request was signed with one of the secrets. At least one of the two schemes
+// (VerifyHarepost, VerifyStandard) must be present, and each one present must be valid. body is the
+// exact bytes received. A tolerance of 0 means DefaultTolerance. A negative tolerance disables the
+// timestamp check, which allows replays at any time.
 //
-// A delivery may arrive again, from Harepost or from somebody who saw it. What
-// must not be done twice is told by Webhook-Id, which is signed and stays the
-// same; X-Harepost-Delivery is the same id, but not signed.
+// Harepost or an attacker may send a delivery again. Deduplicate by Webhook-Id, which is signed and
+// the same for all attempts. X-Harepost-Delivery has the same value but is not signed.
 func Verify(h http.Header, body []byte, secrets []string, tolerance time.Duration, now time.Time) error {
 	harepost := VerifyHarepost(h, body, secrets, tolerance, now)
 	if harepost != nil && !errors.Is(harepost, ErrNoSignature) {
@@ -110,14 +106,13 @@ func verifyHarepost(h http.Header, body []byte, secrets []string, tolerance time
 	return check(signed.timestamp+".", body, signed.timestamp, keys, signed.macs, tolerance, now)
 }
 
-// A harepostSignature is the value of the header, taken apart.
+// A harepostSignature is a parsed X-Harepost-Signature header.
 type harepostSignature struct {
 	timestamp string
-	macs      [][]byte // those of v1 that are hex
+	macs      [][]byte // the v1 values that are valid hex
 }
 
-// parseHarepost takes the header apart. What is neither t nor v1 is of a version
-// to come, and passed over.
+// parseHarepost parses the header. It ignores unknown fields, for forward compatibility.
 func parseHarepost(value string) (harepostSignature, error) {
 	var s harepostSignature
 	for part := range strings.SplitSeq(value, ",") {
@@ -141,9 +136,8 @@ func parseHarepost(value string) (harepostSignature, error) {
 //
 //	v1,<base64>[ v1,<base64>...]
 //
-// v1 is HMAC-SHA256 over id, timestamp and body with full stops in between; its
-// key is what the secret's base64, after "whsec_", stands for. Signatures of
-// other versions are passed over.
+// v1 is HMAC-SHA256 over id, timestamp and body, joined by dots. Its key is the base64-decoded part
+// of the secret after "whsec_". Signatures of other versions are ignored.
 func VerifyStandard(h http.Header, body []byte, secrets []string, tolerance time.Duration, now time.Time) error {
 	if err := verifyStandard(h, body, secrets, tolerance, now); err != nil {
 		return fmt.Errorf("webhook: %s: %w", strings.ToLower(headerStandardSignature), err)
@@ -158,11 +152,11 @@ func verifyStandard(h http.Header, body []byte, secrets []string, tolerance time
 	}
 	id, err := onlyValue(h, headerStandardID)
 	if err != nil {
-		return fmt.Errorf("%w: without its webhook-id", ErrMalformedSignature)
+		return fmt.Errorf("%w: webhook-id is missing or repeated", ErrMalformedSignature)
 	}
 	timestamp, err := onlyValue(h, headerStandardTimestamp)
 	if err != nil {
-		return fmt.Errorf("%w: without its webhook-timestamp", ErrMalformedSignature)
+		return fmt.Errorf("%w: webhook-timestamp is missing or repeated", ErrMalformedSignature)
 	}
 	var given [][]byte
 	for part := range strings.FieldsSeq(value) {
@@ -189,8 +183,8 @@ func verifyStandard(h http.Header, body []byte, secrets []string, tolerance time
 	return check(id+"."+timestamp+".", body, timestamp, keys, given, tolerance, now)
 }
 
-// checkSpace refuses what a line of a file has and no secret. Decoding base64
-// passes over it, and in the other scheme it would be a part of the key.
+// checkSpace rejects a secret with white space, such as a newline from a file. Base64 decoding
+// would ignore a newline, but the other scheme would make it part of the key.
 func checkSpace(secret string) error {
 	if strings.ContainsFunc(secret, unicode.IsSpace) {
 		return fmt.Errorf("%w: there is white space in it", ErrBadSecret)
@@ -198,8 +192,8 @@ func checkSpace(secret string) error {
 	return nil
 }
 
-// onlyValue returns the value of a header that must be there once: of two, one
-// may be the sender's and the other a forger's.
+// onlyValue returns the value of a header that must occur exactly once. A second value could be
+// forged.
 func onlyValue(h http.Header, name string) (string, error) {
 	values := h.Values(name)
 	switch {
@@ -211,15 +205,15 @@ func onlyValue(h http.Header, name string) (string, error) {
 	return values[0], nil
 }
 
-// check compares the given signatures of prefix and body with those by each
-// key, and then the time: a request is called too old only if it is authentic.
+// check verifies the signatures of prefix and body against each key. It checks the timestamp last,
+// so that only authentic requests are reported as too old.
 func check(prefix string, body []byte, timestamp string, keys, given [][]byte, tolerance time.Duration, now time.Time) error {
 	signedAt, err := parseTime(timestamp)
 	if err != nil {
 		return err
 	}
 	if len(given) > maxSignatures {
-		return fmt.Errorf("%w: %d of them", ErrMalformedSignature, len(given))
+		return fmt.Errorf("%w: %d signatures are too many", ErrMalformedSignature, len(given))
 	}
 	match := false
 	for _, key := range keys {
@@ -255,9 +249,9 @@ func checkTime(signed time.Time, tolerance time.Duration, now time.Time) error {
 	}
 	switch {
 	case now.Sub(signed) > tolerance:
-		return fmt.Errorf("%w: of %s", ErrSignatureTooOld, signed.UTC().Format(time.RFC3339))
+		return fmt.Errorf("%w: signed at %s", ErrSignatureTooOld, signed.UTC().Format(time.RFC3339))
 	case signed.Sub(now) > tolerance:
-		return fmt.Errorf("%w: of %s", ErrSignatureTooNew, signed.UTC().Format(time.RFC3339))
+		return fmt.Errorf("%w: signed at %s", ErrSignatureTooNew, signed.UTC().Format(time.RFC3339))
 	}
 	return nil
 }

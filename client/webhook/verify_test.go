@@ -47,7 +47,7 @@ func standardSignature(t testing.TB, secret, id string, at time.Time, body []byt
 	return s
 }
 
-// signed are the headers of a delivery that Harepost signs with the secrets.
+// signed returns the headers of a delivery signed with the secrets.
 func signed(t testing.TB, secrets ...string) http.Header {
 	t.Helper()
 	harepost, standard := "t="+timestamp, ""
@@ -63,7 +63,7 @@ func signed(t testing.TB, secrets ...string) http.Header {
 	return h
 }
 
-func TestTheExampleOfTheContractVerifies(t *testing.T) {
+func TestExampleOfTheContractVerifies(t *testing.T) {
 	// printf '1781100130.{"order": 123}' | openssl dgst -sha256 -hmac whsec_test
 	const mac = "fb91f264bed9b43c46054d4948114cab59ae1f219ac968a22824f59ef6c1c95f"
 	h := http.Header{"X-Harepost-Signature": {"t=1781100130,v1=" + mac}}
@@ -96,7 +96,7 @@ var verifiers = map[string]verifier{
 	"VerifyStandard": webhook.VerifyStandard,
 }
 
-func TestWhatIsNotFromHarepostIsRefused(t *testing.T) {
+func TestVerifyRefusesInvalidSignatures(t *testing.T) {
 	check := func(why string, want error, change func(h http.Header, b *[]byte, secrets *[]string)) {
 		t.Helper()
 		for name, verify := range verifiers {
@@ -161,7 +161,7 @@ func TestMalformedHarepostSignatures(t *testing.T) {
 	}
 	check("t="+timestamp+",v1="+mac, nil)
 	check("v1="+mac+",t="+timestamp, nil)               // in any order
-	check("t="+timestamp+",v2=x,v1="+mac+",k=v=w", nil) // what is to come is passed over
+	check("t="+timestamp+",v2=x,v1="+mac+",k=v=w", nil) // unknown fields are ignored
 	check("v1="+mac, webhook.ErrMalformedSignature)
 	check("t="+timestamp+",t="+timestamp+",v1="+mac, webhook.ErrMalformedSignature)
 	check("t=1,t="+timestamp+",v1="+mac, webhook.ErrMalformedSignature)
@@ -169,7 +169,7 @@ func TestMalformedHarepostSignatures(t *testing.T) {
 	check("nonsense", webhook.ErrMalformedSignature)
 }
 
-func TestASignatureIsGoodForFiveMinutes(t *testing.T) {
+func TestSignatureIsGoodForFiveMinutes(t *testing.T) {
 	check := func(age, tolerance time.Duration, want error) {
 		t.Helper()
 		for name, verify := range verifiers {
@@ -187,7 +187,7 @@ func TestASignatureIsGoodForFiveMinutes(t *testing.T) {
 	check(1000*time.Hour, -1, nil)
 }
 
-func TestAnOldForgeryIsCalledForged(t *testing.T) {
+func TestVerifyChecksSignatureBeforeTimestamp(t *testing.T) {
 	for name, verify := range verifiers {
 		if err := verify(signed(t, rotated), body, []string{secret}, 0, signedAt.Add(time.Hour)); !errors.Is(err, webhook.ErrWrongSignature) {
 			t.Errorf("%s: %v", name, err)
@@ -195,7 +195,7 @@ func TestAnOldForgeryIsCalledForged(t *testing.T) {
 	}
 }
 
-func TestVerifyTakesEitherSignatureAndNoWrongOne(t *testing.T) {
+func TestVerifyAcceptsEitherSchemeUnlessOneIsWrong(t *testing.T) {
 	check := func(want error, change func(http.Header)) {
 		t.Helper()
 		h := signed(t, secret)
@@ -212,7 +212,7 @@ func TestVerifyTakesEitherSignatureAndNoWrongOne(t *testing.T) {
 	check(webhook.ErrMalformedSignature, func(h http.Header) { h.Del("webhook-timestamp") })
 }
 
-func TestASecretThatIsNotBase64CannotBeAStandardOne(t *testing.T) {
+func TestVerifyStandardRequiresBase64Secret(t *testing.T) {
 	h := signed(t, secret)
 	for _, bad := range []string{"whsec_", "whsec_!", "plain text"} {
 		if err := webhook.VerifyStandard(h, body, []string{bad}, 0, signedAt); !errors.Is(err, webhook.ErrBadSecret) {
@@ -221,7 +221,7 @@ func TestASecretThatIsNotBase64CannotBeAStandardOne(t *testing.T) {
 	}
 }
 
-func TestErrorsDoNotTellTheSecret(t *testing.T) {
+func TestErrorsDoNotRevealSecret(t *testing.T) {
 	const bad = "whsec_sesame!"
 	for name, verify := range verifiers {
 		err := verify(signed(t, secret), body, []string{bad}, 0, signedAt)
@@ -231,9 +231,8 @@ func TestErrorsDoNotTellTheSecret(t *testing.T) {
 	}
 }
 
-// TestTheReferenceLibraryAgrees: what one of the two accepts, the other does,
-// on headers that are near right.
-func TestTheReferenceLibraryAgrees(t *testing.T) {
+// This package and the reference library agree on valid and nearly valid headers.
+func TestReferenceLibraryAgrees(t *testing.T) {
 	reference, err := standardwebhooks.NewWebhook(secret)
 	if err != nil {
 		t.Fatal(err)
@@ -262,9 +261,8 @@ func TestTheReferenceLibraryAgrees(t *testing.T) {
 	}
 }
 
-// TestWhatOneKeyMeansInTwoSchemes pins that Harepost's key is the whole text
-// of the secret, and the standard's the bytes its base64 stands for.
-func TestWhatOneKeyMeansInTwoSchemes(t *testing.T) {
+// Harepost's scheme uses the secret's text as the key, and Standard Webhooks its decoded bytes.
+func TestSchemesDeriveDifferentKeysFromSecret(t *testing.T) {
 	raw, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
 	if err != nil {
 		t.Fatal(err)
@@ -294,7 +292,7 @@ func FuzzVerify(f *testing.F) {
 		h.Set("webhook-timestamp", at)
 		h.Set("webhook-signature", standard)
 		for name, verify := range verifiers {
-			// Nobody signs for a secret that he does not know.
+			// No input may verify against a secret that did not sign it.
 			if err := verify(h, body, []string{rotated}, -1, signedAt); err == nil {
 				t.Errorf("%s: %v forged", name, h)
 			}
@@ -303,24 +301,24 @@ func FuzzVerify(f *testing.F) {
 	})
 }
 
-// base64 passes over the end of a line, which a secret out of a file may have,
-// and the other scheme's key is the whole text: such a secret could never match.
-func TestASecretWithWhiteSpaceIsRefused(t *testing.T) {
+// A secret read from a file may end in a newline. Base64 ignores it, but Harepost's scheme would
+// never match.
+func TestSecretWithWhiteSpaceIsRefused(t *testing.T) {
 	h := signed(t, secret)
 	for _, bad := range []string{secret + "\n", secret + "\r\n", " " + secret, "whsec_ " + secret[6:], secret[:20] + "\n" + secret[20:], secret + "\u00a0"} {
 		if _, err := webhook.New(webhook.Options{Secrets: []string{bad}}); !errors.Is(err, webhook.ErrBadSecret) || !strings.Contains(err.Error(), "white space") {
-			t.Errorf("New takes %q: %v", bad, err)
+			t.Errorf("New accepts %q: %v", bad, err)
 		}
 		v, err := webhook.New(webhook.Options{Secrets: []string{secret}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := v.SetSecrets(secret, bad); !errors.Is(err, webhook.ErrBadSecret) {
-			t.Errorf("SetSecrets takes %q: %v", bad, err)
+			t.Errorf("SetSecrets accepts %q: %v", bad, err)
 		}
 		for name, verify := range verifiers {
 			if err := verify(h, body, []string{bad}, 0, signedAt); !errors.Is(err, webhook.ErrBadSecret) || !strings.Contains(err.Error(), "white space") {
-				t.Errorf("%s takes %q: %v", name, bad, err)
+				t.Errorf("%s accepts %q: %v", name, bad, err)
 			}
 		}
 	}

@@ -1,13 +1,12 @@
-// Package live runs a whole server in the process, on loopback, with its data in
-// a temporary directory: for the examples and tests of the packages above it,
-// which themselves know nothing of a server's inside.
+// Package live runs an in-process server on loopback, with its data in a temporary directory. It
+// lets the client's examples and tests run without importing server packages.
 //
 //	s, err := live.Start()
 //	c, err := client.New(s.URL, s.APIKey, client.Options{})
 //	...
 //	err = s.Close()
 //
-// It is as with "harepost serve --dev": targets on loopback need no domain.
+// As with "harepost serve --dev", loopback targets need no verified domain.
 package live
 
 import (
@@ -27,7 +26,7 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// AdminToken is that of every server.
+// AdminToken is the admin token of every Server.
 const AdminToken = "admin-token-of-a-test"
 
 // A Server runs from Start to Close.
