@@ -1,6 +1,5 @@
-# What one may want of this work tree, by name. `make` alone lists it.
-# Needs Go and make, nothing else: the other tools are pinned in tools/go.mod
-# and built when they are first used.
+# Build, test and benchmark targets. `make` alone lists them.
+# Only Go and make are required. Other tools are pinned in tools/go.mod and built on first use.
 
 FUZZTIME   ?= 30s
 N          ?= 30
@@ -16,14 +15,13 @@ OLD        ?=
 OTHER      ?=
 NEW        ?= out/bench.txt
 
-# With -trimpath, a fresh clone uses what another one has compiled.
-# A profile would have every package compiled twice, so only `make build` uses it.
+# -trimpath lets clones share the build cache.
+# PGO would compile every package a second time, so only `make build` uses it.
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off
 
 TOOL := go tool -modfile=tools/go.mod
 
-# The race detector needs cgo and a C compiler. Without them the tests still
-# run, and say loudly what was not looked for.
+# The race detector needs cgo and a C compiler. Without them, tests run with a warning.
 HAVE_RACE := $(shell test "$$(go env CGO_ENABLED)" = 1 && command -v $$(go env CC) >/dev/null 2>&1 && echo yes)
 ifeq ($(HAVE_RACE),yes)
 RACE := -race
@@ -41,19 +39,18 @@ help: ## list the targets
 	@echo "           N=30 (crash, torture)  N=200 (cluster-torture)  N=1000000 (retention, cluster-catchup)  STEPS=1000000 (model)  COUNT=5 (race)  COUNT=10 (microbench)"
 	@echo "           BENCH=Apply (microbench)  OLD=before.txt NEW=out/bench.txt (benchstat)  BENCHFLAGS='--rounds 5 --html out/report.html'"
 
-demo: build ## everything on one screen: server, receiver, deliveries, retries, dead letters
+demo: build ## show a server, a receiver, deliveries, retries and dead letters on one screen
 	bin/harepost demo
 
-demo-cluster: build ## three nodes whose leader is killed under load: everything that was accepted arrives
+demo-cluster: build ## kill the leader of three nodes under load, and show that nothing is lost
 	bin/harepost demo --cluster
 
 build: ## build bin/harepost
 	stamp=$$(tools/version.sh) && go build -pgo=auto -ldflags="$$stamp" -o bin/harepost ./cmd/harepost
 
-# The race detector makes a test up to ten times slower, Pebble's own checks included. The
-# quick tests have it where goroutines of our own share memory. Those of PROCESSES start the
-# program, wait for it most of the time, and so run more tests at once than there are
-# processors.
+# The race detector makes tests up to ten times slower, including Pebble's own checks, so the
+# quick tests use it only for the concurrent packages in RACED. Tests in PROCESSES mostly wait
+# for server processes, so they run with more parallelism than there are CPUs.
 RACED     := ./client ./engine ./internal/... ./raftstore/... ./transport ./wal
 PROCESSES := ./bench ./cmd/harepost ./docs
 OTHERS     = $(shell go list ./... | grep -vxF "$$(go list $(RACED) $(PROCESSES))")
@@ -74,7 +71,7 @@ ifeq ($(PKG),./...)
 else
 	go test $(RACE) -parallel 4 -timeout 40m $(TESTFLAGS) $(PKG)
 endif
-	go test -count=1 ./internal/tcp # makes other calls under the race detector
+	go test -count=1 ./internal/tcp # uses different system calls under the race detector
 	go test -count=1 -run TestNodeReusesAnotherNodesAddress ./raftstore/internal/membership # raft has a race there
 	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
 
@@ -97,15 +94,15 @@ test-portable: ## the socket and file code of macOS and Windows, tested here wit
 	go test -tags portable -short $(TESTFLAGS) ./internal/osfile ./internal/tcp ./transport ./wal
 	go test -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./cmd/harepost
 
-# The program as tests start it. An unchanged one keeps its time, so that results in the
-# test cache stay valid.
+# The binary that tests run. An unchanged binary keeps its modification time, so that cached
+# test results stay valid.
 export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/harepost
 program:
 	@mkdir -p bin/test
 	@go build -trimpath -o bin/test/new ./cmd/harepost
 	@if cmp -s bin/test/new bin/test/harepost; then rm bin/test/new; else mv bin/test/new bin/test/harepost; fi
 
-race: ## the tests under the race detector, COUNT=5 times over
+race: ## run the tests COUNT=5 times under the race detector
 ifneq ($(HAVE_RACE),yes)
 	@echo "make race needs cgo and a C compiler (CGO_ENABLED=$$(go env CGO_ENABLED), CC=$$(go env CC))" >&2; exit 1
 endif
@@ -115,12 +112,12 @@ no-race:
 ifneq ($(HAVE_RACE),yes)
 	@echo
 	@echo "*** NOT LOOKING FOR DATA RACES: no C compiler, or CGO_ENABLED=0."
-	@echo "*** The tests run without -race, and passing them says less. Install gcc for the whole check."
+	@echo "*** The tests run without -race. Install gcc to enable it."
 	@echo
 	@test "$$CI" != true
 endif
 
-lint: format vet staticcheck signs ## gofmt, vet, staticcheck, package comments; `make -k lint` shows all at once
+lint: format vet staticcheck signs ## gofmt, vet, staticcheck and tools/signs; `make -k lint` continues after a failure
 
 format:
 	@unformatted=$$(find . -name '*.go' -not -path './out/*' | xargs gofmt -l); if [ -n "$$unformatted" ]; then echo "gofmt would change:"; echo "$$unformatted"; exit 1; fi
@@ -132,13 +129,13 @@ vet:
 staticcheck:
 	$(TOOL) staticcheck ./...
 
-# Paths are printed as they are from here, whence the binary.
+# Run the binary from here, so that it prints paths relative to the repository root.
 signs:
 	@go build -C tools -o ../bin/signs ./signs
 	bin/signs .
 
 # The other tests whose names begin with TestCompat run in `make test` as well.
-compat: ## what users of the last release rely on is still there: Go names, commands, config, routes, JSON, metrics
+compat: ## check compatibility with the last release: Go names, commands, config, routes, JSON, metrics
 	@tools/released.sh; status=$$?; mkdir -p out; \
 	if [ $$status = 3 ]; then \
 		echo "*** GO NAMES ARE NOT COMPARED: the last release is not in this clone."; : >out/go-changes.txt; \
@@ -146,67 +143,66 @@ compat: ## what users of the last release rely on is still there: Go names, comm
 	else go build -C tools -o ../bin/gochanges ./gochanges && bin/gochanges out/released/source . >out/go-changes.txt; fi
 	HAREPOST_GO_CHANGES=$(CURDIR)/out/go-changes.txt go test -count=1 -run TestCompat ./internal/compat ./engine ./cmd/harepost
 
-fuzz: ## every fuzz target in turn, FUZZTIME=30s each
+fuzz: ## run every fuzz target for FUZZTIME=30s
 	tools/fuzz.sh $(FUZZTIME)
 
-crash: ## kills, power cuts and damaged bytes alone, in sizes of N=30 (a night: N=1000)
+crash: ## test kills, power cuts and corruption N=30 times (overnight: N=1000)
 	HAREPOST_CRASH_N=$(N) go test -count=1 -timeout 0 -v -run 'Crash|Kill|Cut|Torn|Flip' $(TESTFLAGS) $(PKG)
 
 .PHONY: full-disk
-full-disk: ## N=30 disks of random sizes (DISK_MIB=1024: of that size) are filled by a backlog, which must drain (as root)
+full-disk: ## fill N=30 disks of random size (or DISK_MIB=1024) with a backlog, which must drain (as root)
 	HAREPOST_CRASH_N=$(N) HAREPOST_DISK_MIB=$(DISK_MIB) go test -count=1 -timeout 0 -parallel 4 -v -run TestFullDiskCampaign $(TESTFLAGS) ./cmd/harepost
 
-cluster-torture: ## three nodes under load through N=200 kills, pauses, cuts and disk faults (as root: each with its own network, and a disk in memory, for which 200 take some 8 GiB), and upgrades to OTHER=path, a build of another version, and back
+cluster-torture: ## inject N=200 kills, pauses, partitions and disk faults into three loaded nodes; OTHER=path adds upgrades to that build and back (as root, each node gets its own network and RAM disk: about 8 GiB for N=200)
 	@mkdir -p out
 	HAREPOST_TORTURE_N=$(call GIVEN,N,200) HAREPOST_TORTURE_OTHER=$(abspath $(OTHER)) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-torture.json \
 		go test -count=1 -timeout 0 -v -run TestClusterLosesNothing $(TESTFLAGS) ./internal/torture
 
-cluster-catchup: ## a node that was away for N=1000000 sends catches up by snapshot under load, and with it and its sender killed meanwhile (2 GB of disk in TMPDIR, 2 GB of memory, a quarter of an hour)
+cluster-catchup: ## test snapshot catch-up after N=1000000 missed sends, under load and with either side killed (2 GB in TMPDIR, 2 GB of memory, 15 minutes)
 	@mkdir -p out
 	HAREPOST_TORTURE_AWAY=$(call GIVEN,N,1000000) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-catchup.json \
 		go test -count=1 -timeout 0 -v -run TestNodeCatchesUpFromSnapshot $(TESTFLAGS) ./internal/torture
 
-torture: ## N=30 seeds of three nodes in simulated time, an hour each (a night: N=2000), HAREPOST_SEED=... repeats one
+torture: ## simulate an hour of three nodes for N=30 seeds (overnight: N=2000); HAREPOST_SEED=... repeats one
 	HAREPOST_SIMULATION_N=$(N) GOGC=400 go test -count=1 -timeout 0 -v -run TestClusterSimulation $(TESTFLAGS) ./raftstore
 
-model: ## the scheduler and its wheel against their models, STEPS=1000000
+model: ## check the scheduler and its wheel against their models for STEPS=1000000
 	HAREPOST_SCHEDULER_STEPS=$(STEPS) HAREPOST_WHEEL_STEPS=$(STEPS) go test -count=1 -timeout 0 -v -run 'AtLength' $(TESTFLAGS) ./scheduler/...
 
-bench: build ## deliveries a second beside a forwarder that keeps nothing; bin/harepost bench has more scenarios
+bench: build ## compare throughput with a stateless forwarder; bin/harepost bench has more scenarios
 	@mkdir -p out
 	bin/harepost bench throughput --dir out $(BENCHFLAGS)
 
-dead-letters: build ## DEAD=1000000 dead letters: count, replay, stop, purge; and what fresh sends notice
+dead-letters: build ## count, replay, stop and purge DEAD=1000000 dead letters, and measure the effect on new sends
 	@mkdir -p out
 	bin/harepost bench dead-letters --dir out --count $(DEAD) $(BENCHFLAGS)
 
-isolation: bench-black-holes bench-noisy-tenant bench-outage bench-backlog bench-many-hosts ## what bad destinations and accounts do to others, and what millions pending cost: the five below
+isolation: bench-black-holes bench-noisy-tenant bench-outage bench-backlog bench-many-hosts ## run the five isolation and backlog benchmarks below
 
 BENCHFLAGS_black-holes := --restart
 .PHONY: isolation bench-black-holes bench-noisy-tenant bench-outage bench-backlog bench-many-hosts
-bench-black-holes: build ## a healthy host beside 999 that never answer, and after a kill, BENCHFLAGS='--healthy-rate 200'
+bench-black-holes: build ## a healthy host among 999 that never respond, also after a kill, BENCHFLAGS='--healthy-rate 200'
 bench-noisy-tenant: build ## ten accounts beside one at a hundred times their rate, BENCHFLAGS='--rounds 1'
-bench-outage: build ## a host goes away and comes back with less capacity, BENCHFLAGS='--away 20s --excess slow'
+bench-outage: build ## a host fails and recovers with less capacity, BENCHFLAGS='--away 20s --excess slow'
 bench-backlog: build ## ten million pending: memory, restart, kill -9 in the drain, BENCHFLAGS='--count 1000000'
 bench-many-hosts: build ## 100,000 host names, BENCHFLAGS='--hosts 10000 --https'
 bench-black-holes bench-noisy-tenant bench-outage bench-backlog bench-many-hosts:
 	@mkdir -p out
 	bin/harepost bench $(@:bench-%=%) --dir out --output out/$@.json --html out/$@.html $(BENCHFLAGS_$(@:bench-%=%)) $(BENCHFLAGS)
 
-retention: ## what dropping N=1000000 finished deliveries writes, and how long it takes
+retention: ## measure the time and disk writes of dropping N=1000000 finished deliveries
 	HAREPOST_RETAIN_N=$(if $(filter file,$(origin N)),1000000,$(N)) go test -count=1 -timeout 0 -v -run TestRetentionWritesNextToNothing ./engine/state
 
 profile: build ## one round of bench, with CPU profiles of server and forwarder into PROFILES=out/profiles
 	@mkdir -p $(PROFILES)
 	bin/harepost bench throughput --dir out --rounds 1 --profile-dir $(PROFILES) $(BENCHFLAGS)
 
-# Found and not listed, so that none is left out. go runs the benchmarks of several
-# packages one after the other. Compare runs of an otherwise idle machine only:
-# benchstat takes a neighbour's load for a change.
+# Packages with benchmarks are discovered, so that none is missed. go runs them sequentially.
+# Compare only runs from an idle machine: benchstat would report other load as a change.
 BENCHED = $(shell grep -rl --include='*_test.go' --exclude-dir=tools --exclude-dir=out '^func Benchmark' . | xargs -n1 dirname | sort -u)
 GIVEN   = $(if $(filter file,$(origin $(1))),$(2),$($(1)))
 
-# tee hides the status of what it reads from: microbench.ok is there only after success.
+# tee hides the exit status of go test, so microbench.ok records success.
 microbench: ## Go benchmarks matching BENCH=. of all packages or PKG=./wal, COUNT=10 times each, into out/bench.txt
 	@mkdir -p out
 	@rm -f out/microbench.ok
@@ -214,22 +210,22 @@ microbench: ## Go benchmarks matching BENCH=. of all packages or PKG=./wal, COUN
 		&& touch out/microbench.ok) | tee out/bench.txt
 	@rm out/microbench.ok 2>/dev/null || { echo "*** a benchmark failed: see above" >&2; exit 1; }
 
-microbench-smoke: ## every Go benchmark once, to see that it runs, and the tests of allocations without -race
+microbench-smoke: ## run every Go benchmark once, and the allocation tests without -race
 	go test -count=1 -run Alloc -bench . -benchtime 1x -benchmem $(TESTFLAGS) $(call GIVEN,PKG,$(BENCHED))
 
-benchstat: ## what moved from OLD=before.txt to NEW=out/bench.txt, beyond the noise
+benchstat: ## compare OLD=before.txt with NEW=out/bench.txt
 	@if [ ! -f "$(OLD)" ] || [ ! -f "$(NEW)" ]; then \
 		echo "usage: make benchstat OLD=before.txt NEW=out/bench.txt, both from make microbench" >&2; exit 1; fi
 	$(TOOL) benchstat $(OLD) $(NEW)
 
-vuln: ## known vulnerabilities in what we call, from the Go vulnerability database
+vuln: ## check reachable code against the Go vulnerability database
 	tools/vuln.sh
 
-openapi-client: ## a client generated from api/openapi.json with npm, at work on a server
+openapi-client: ## generate a client from api/openapi.json with npm and run it against a server
 	tools/openapi-client/run.sh
 
-api-docs: ## docs/api-reference.md from api/openapi.json
+api-docs: ## generate docs/api-reference.md from api/openapi.json
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 
-clean: ## remove what the targets above made
+clean: ## remove build and test output
 	rm -rf bin out tools/openapi-client/node_modules tools/openapi-client/out

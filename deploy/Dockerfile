@@ -14,12 +14,12 @@ ARG COMMIT
 RUN stamp=$(sh tools/version.sh) && CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags="-s -w $stamp" -o /out/harepost ./cmd/harepost \
  && mkdir -p /out/root && mkdir -m 0700 /out/root/data
 
-# Nothing but the program, the authorities that targets may have, and an empty
-# data directory that belongs to the user it runs as.
+# The image contains only the program, the CA certificates and an empty data directory
+# owned by the runtime user.
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/harepost /harepost
-# By way of its parent: not every builder gives the mode to the directory itself.
+# Copy the parent, because some builders do not apply the mode to the top directory.
 COPY --from=build --chown=65532:65532 /out/root /
 USER 65532:65532
 ENV HAREPOST_DATA_DIR=/data \
@@ -27,8 +27,8 @@ ENV HAREPOST_DATA_DIR=/data \
 VOLUME /data
 EXPOSE 8080
 STOPSIGNAL SIGTERM
-# There is no shell in here: the program asks itself, by the variables above,
-# HAREPOST_TLS_CERT and HAREPOST_UNIX_SOCKET, or HAREPOST_URL.
+# The image has no shell, so the program checks itself. It finds the server from the
+# variables above, HAREPOST_TLS_CERT and HAREPOST_UNIX_SOCKET, or HAREPOST_URL.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["/harepost", "health", "--timeout", "4s"]
 ENTRYPOINT ["/harepost"]
 CMD ["serve"]

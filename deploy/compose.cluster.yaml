@@ -1,11 +1,11 @@
-# Three nodes on one machine, to try a cluster out, and to copy a node's part from
-# where each has a machine of its own.
+# Three nodes on one machine, for trying out a cluster. In production, copy each node's
+# service to its own machine.
 #
 #	export HAREPOST_ADMIN_TOKEN=$(openssl rand -hex 24) HAREPOST_JOIN_TOKEN=$(openssl rand -hex 24)
 #	docker compose -f deploy/compose.cluster.yaml up --build
 #
-# The service certs makes a CA, and the nodes' certificates anew at each start. On
-# machines of your own make them once, elsewhere, and keep the CA's key there.
+# The certs service creates a CA and reissues the node certificates at each start. In
+# production, create them once on a separate machine and keep the CA key there.
 x-node: &node
   build:
     context: ..
@@ -16,7 +16,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   ulimits:
     nofile: 65536
-  # Longer than --drain-timeout (30 s) and the 2 s it may go over.
+  # Longer than --drain-timeout (30 s) plus 2 s of possible overrun.
   stop_grace_period: 40s
   depends_on:
     certs:
@@ -49,7 +49,7 @@ services:
       HAREPOST_CLUSTER_ADVERTISE: n1:7400
       HAREPOST_CLUSTER_CERT: /certs/nodes/n1.pem
       HAREPOST_CLUSTER_KEY: /certs/nodes/n1-key.pem
-    # Only this machine reaches it: put a proxy that speaks TLS in front.
+    # Published on loopback only. Put a TLS proxy in front.
     ports:
       - "127.0.0.1:8080:8080"
     volumes:

@@ -7,7 +7,7 @@ services:
     restart: unless-stopped
     environment:
       HAREPOST_ADMIN_TOKEN: ${HAREPOST_ADMIN_TOKEN:?set it, as in openssl rand -hex 24}
-    # Only this machine reaches it: put a proxy that speaks TLS in front.
+    # Published on loopback only. Put a TLS proxy in front.
     ports:
       - "127.0.0.1:8080:8080"
     volumes:
@@ -17,7 +17,7 @@ services:
     security_opt: ["no-new-privileges:true"]
     ulimits:
       nofile: 65536
-    # Longer than --drain-timeout (30 s) and the 2 s it may go over.
+    # Longer than --drain-timeout (30 s) plus 2 s of possible overrun.
     stop_grace_period: 40s
 volumes:
   data:

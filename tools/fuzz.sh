@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs every fuzz target of the module in turn: tools/fuzz.sh FUZZTIME.
-# Go fuzzes one target of one package at a time, so they are found by name. What
-# a target finds is left in testdata/fuzz beside it, and ends the run.
+# Go fuzzes one target at a time, so this script finds them by name. A failing input is
+# saved in the package's testdata/fuzz and stops the run.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

@@ -2,7 +2,7 @@
 # Builds the last release, for tests that compare this work tree with it:
 # tools/released.sh [COMMIT]. Its source is then in out/released/source, and the
 # program is out/released/harepost. Both are reused while the commit is the same.
-# The exit status is 3 if the commit cannot be had, as in a clone without its history.
+# The exit status is 3 if the commit is unavailable, as in a shallow clone.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -20,8 +20,8 @@ if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
 	fi
 fi
 
-# Built beside its place and then moved there, so that two runs at once do not disturb
-# each other: the first that ends stays.
+# Build in a temporary directory and rename it, so that concurrent runs do not interfere.
+# The first to finish wins.
 mkdir -p out
 new=$(mktemp -d out/released.XXXXXX)
 trap 'rm -rf "$new"' EXIT

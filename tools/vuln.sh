@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Looks for known vulnerabilities in the code that we call. Findings fail. The
-# one thing that does not fail is a machine from which the database cannot be
-# fetched: then nothing was checked, and that is said.
+# Checks reachable code for known vulnerabilities, and fails if it finds any. If the
+# database is unreachable, it prints a warning and succeeds.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 

@@ -1,4 +1,4 @@
-# Three nodes, each with a disk of its own, of which any one may be away.
+# Three nodes, each with its own disk. The cluster tolerates the loss of any one.
 #
 #	harepost cluster certs --out certs --node harepost-0 --node harepost-1 --node harepost-2
 #	mv certs/ca-key.pem somewhere-safe/
@@ -7,7 +7,7 @@
 #	  --from-literal=join-token=$(openssl rand -hex 24)
 #	kubectl apply -f deploy/kubernetes/cluster.yaml
 #
-# Clients use the service harepost: any node takes everything.
+# Clients use the service harepost. Every node accepts every request.
 apiVersion: v1
 kind: Service
 metadata:
@@ -20,7 +20,7 @@ spec:
       port: 80
       targetPort: http
 ---
-# By this one the nodes find each other, also before they are ready.
+# Nodes find each other through this headless service, even before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -43,9 +43,9 @@ metadata:
 spec:
   serviceName: harepost-nodes
   replicas: 3
-  # All at once: a node of a new cluster is ready only when the others are there.
+  # Start all pods together: a node of a new cluster is not ready without the others.
   podManagementPolicy: Parallel
-  # An update goes on to the next node when the one before has caught up.
+  # A rolling update continues when the updated node has caught up.
   minReadySeconds: 10
   selector:
     matchLabels: {app.kubernetes.io/name: harepost}
@@ -58,8 +58,8 @@ spec:
         prometheus.io/path: /metrics
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false # their variables begin with HAREPOST_ as ours do
-      # --drain-delay, --drain-timeout, and the 2 s it may go over.
+      enableServiceLinks: false # service links would set HAREPOST_ variables
+      # --drain-delay, --drain-timeout, plus 2 s of possible overrun.
       terminationGracePeriodSeconds: 50
       topologySpreadConstraints:
         - maxSkew: 1
@@ -76,7 +76,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: harepost
-          image: harepost:latest # yours, by digest
+          image: harepost:latest # replace with your image, pinned by digest
           args: [serve]
           env:
             - name: HAREPOST_NODE_ID
@@ -96,7 +96,7 @@ spec:
             - {name: HAREPOST_LISTEN, value: ":8080"}
             - {name: HAREPOST_LOG_FORMAT, value: json}
             - {name: HAREPOST_DRAIN_DELAY, value: 5s}
-            # 96 MiB: the leader may have as much again from each of the others.
+            # 96 MiB. Each follower may forward the same amount to the leader.
             - {name: HAREPOST_MAX_BODY_BYTES_IN_FLIGHT, value: "100663296"}
             - name: HAREPOST_ADMIN_TOKEN
               valueFrom:
@@ -105,14 +105,14 @@ spec:
           ports:
             - {name: http, containerPort: 8080}
             - {name: cluster, containerPort: 7400}
-          # A node of a new cluster waits for the others; one that comes back replays
-          # its log, or receives the state of another.
+          # A new node waits for the others. A restarted node replays its log or
+          # receives a snapshot.
           startupProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             failureThreshold: 450
-          # Not ready for a moment is every node while one is elected: three
-          # failures are longer than that.
+          # Every node is briefly unready during an election. Three failed probes
+          # take longer than that.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2

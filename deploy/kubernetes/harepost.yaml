@@ -34,8 +34,8 @@ spec:
         prometheus.io/path: /metrics
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false # their variables begin with HAREPOST_ as ours do
-      # --drain-delay, --drain-timeout, and the 2 s it may go over.
+      enableServiceLinks: false # service links would set HAREPOST_ variables
+      # --drain-delay, --drain-timeout, plus 2 s of possible overrun.
       terminationGracePeriodSeconds: 50
       securityContext:
         runAsNonRoot: true
@@ -46,7 +46,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: harepost
-          image: harepost:latest # yours, by digest
+          image: harepost:latest # replace with your image, pinned by digest
           args: [serve]
           env:
             - {name: HAREPOST_DATA_DIR, value: /data/harepost}
@@ -59,7 +59,7 @@ spec:
             - {name: GOMEMLIMIT, value: 900MiB}
           ports:
             - {name: http, containerPort: 8080}
-          # Recovery replays the log before it answers: give it time.
+          # Allow time for recovery, which replays the log before the server responds.
           startupProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
@@ -88,7 +88,7 @@ spec:
         resources:
           requests: {storage: 20Gi}
 ---
-# A drain of the node waits until somebody has made room for it.
+# Draining the Kubernetes node blocks until an operator moves this pod.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -1,6 +1,6 @@
-# What to be woken for, and what to look at in the morning. Written for one job
-# named harepost, which is one server or one cluster; docs/operating.md says what
-# to do about each. Unit tests: promtool test rules tests/*.yml
+# Urgent and non-urgent alerts for one job named harepost, which is one server or one
+# cluster. docs/operating.md explains how to respond to each.
+# Unit tests: promtool test rules tests/*.yml
 groups:
   - name: harepost
     rules:
@@ -9,7 +9,7 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: Harepost does not answer on {{ $labels.instance }}
+          summary: Harepost does not respond on {{ $labels.instance }}
       - alert: HarepostFallsBehind
         expr: harepost_dispatch_lag_seconds > 60
         for: 5m
@@ -21,7 +21,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "Sends are refused for {{ $labels.reason }}: overload is too many at once, or a full disk; storage is --max-data-bytes"
+          summary: "Sends are refused for {{ $labels.reason }}: overload means too many concurrent sends or a full disk; storage means --max-data-bytes"
       - alert: HarepostTakesNoSends
         # A single server or a leader. Other nodes have HarepostNoLeader and HarepostNodeNotReady.
         expr: harepost_accepting_sends == 0 unless harepost_cluster_leads == 0
@@ -35,7 +35,7 @@ groups:
         annotations:
           summary: A state file is damaged and some deliveries cannot be read; the log names the file
       - alert: HarepostDataNearLimit
-        # Without --max-data-bytes the limit is 0, and there is nothing to be near to.
+        # Without --max-data-bytes the limit is 0, and this alert never fires.
         expr: harepost_data_bytes / (harepost_data_limit_bytes > 0) > 0.9
         for: 15m
         labels: {severity: ticket}
@@ -46,13 +46,13 @@ groups:
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: The API's certificate is good for another {{ $value | humanizeDuration }}
+          summary: The API's certificate expires in {{ $value | humanizeDuration }}
       - alert: HarepostClusterCertificateExpires
         expr: harepost_cluster_certificate_not_after_timestamp_seconds - time() < 14 * 86400
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: The cluster certificate of {{ $labels.instance }}, or its authority, is good for another {{ $value | humanizeDuration }}; then other nodes refuse it
+          summary: The cluster certificate of {{ $labels.instance }}, or its authority, expires in {{ $value | humanizeDuration }}; then other nodes refuse it
       - alert: HarepostServerErrors
         expr: sum by (instance, route) (rate(harepost_api_requests_total{code="500"}[5m])) > 0
         labels: {severity: page}
@@ -88,13 +88,13 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: Large requests are refused, there are too many at once of one account or of all
+          summary: Large requests are refused because too many are in progress, for one account or in total
       - alert: HarepostNoLeader
         expr: harepost_cluster_has_leader == 0
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: The node has known of no leader for 30 s; nothing is accepted and nothing delivered
+          summary: The node has had no leader for 30 s; sends and deliveries have stopped
       - alert: HarepostNodeNotReady
         expr: harepost_accepting_sends == 0 and harepost_cluster_leads == 0 and harepost_cluster_has_leader == 1
         for: 5m
@@ -106,7 +106,7 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: Node {{ $labels.node }} has not answered the leader for two minutes; one more, and a cluster of three stands still
+          summary: Node {{ $labels.node }} has not responded to the leader for two minutes; a three-node cluster stops if another node fails
       - alert: HarepostNodeFallsBehind
         expr: harepost_cluster_peer_lag_entries > 10000
         for: 10m
@@ -117,4 +117,4 @@ groups:
         expr: sum by (job) (increase(harepost_cluster_reigns_total[30m])) > 5
         labels: {severity: ticket}
         annotations:
-          summary: Nodes have begun to lead {{ $value | humanize }} times in half an hour
+          summary: A leader was elected {{ $value | humanize }} times in half an hour

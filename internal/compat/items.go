@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// Items are what users rely on: things by their names, each with facts about it.
+// Items maps the name of each public feature to the facts that users rely on.
 //
 //	harepost send --data: value, -d, $HAREPOST_SEND_DATA
 //
-// A fact must stay true, except a burden on the user. That is a fact that begins
-// with "requires " or "may " (as in "may be null"): it may go and must not come.
+// A fact must not disappear, unless it is a burden on the user: one that begins with "requires " or
+// "may ", as in "may be null". A burden may be removed but not added.
 type Items map[string][]string
 
-// Add adds a thing, or further facts about it.
+// Add adds an item, or further facts about it.
 func (items Items) Add(name string, facts ...string) {
 	for _, fact := range facts {
 		if !slices.Contains(items[name], fact) {
@@ -27,7 +27,7 @@ func (items Items) Add(name string, facts ...string) {
 	}
 }
 
-// String returns the items as a list has them: sorted, one in a line.
+// String returns the items sorted, one per line.
 func (items Items) String() string {
 	var text strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(items)) {
@@ -40,7 +40,7 @@ func (items Items) String() string {
 	return text.String()
 }
 
-// parseItems reads what String returns.
+// parseItems is the inverse of String.
 func parseItems(text string) Items {
 	items := Items{}
 	for line := range strings.Lines(text) {
@@ -55,12 +55,12 @@ func parseItems(text string) Items {
 
 // A Break is a difference that programs written against a release may not survive.
 type Break struct {
-	Item   string // the thing, or the thing and one fact, as a list has them
-	Change string // what happened to it
+	Item   string // the item's name, optionally with one fact
+	Change string // description of the change
 }
 
-// Breaks returns what the released items have and the current ones lack, and the
-// burdens that came to released things. Parts of a thing that is gone are left out.
+// Breaks returns the removed items and facts, and the burdens added to released items. The parts of
+// a removed item are not listed separately.
 func Breaks(released, current Items) []Break {
 	var breaks []Break
 	var gone []string

@@ -20,10 +20,10 @@ var (
 //
 //	harepost version .revision: string
 //
-// What a type's own MarshalJSON writes is not known, and left out.
+// The fields of types that implement json.Marshaler are unknown and omitted.
 func (items Items) AddJSON(name string, t reflect.Type) { items.addJSON(name+" ", t, nil) }
 
-// addJSON adds a type that is part of the types within.
+// addJSON adds t. within lists the enclosing types.
 func (items Items) addJSON(name string, t reflect.Type, within []reflect.Type) {
 	at := strings.TrimSpace(name)
 	items.Add(at)
@@ -44,7 +44,7 @@ func (items Items) addJSON(name string, t reflect.Type, within []reflect.Type) {
 	case reflect.Struct:
 		items.Add(at, "object")
 		if slices.Contains(within, t) {
-			return // a value of its own kind, which is listed further out
+			return // recursive type
 		}
 		within = append(slices.Clone(within), t)
 		for field := range t.Fields() {

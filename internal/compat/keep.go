@@ -44,7 +44,7 @@ func Report(t testing.TB, list string, breaks []Break) {
 	}
 }
 
-// judge returns what is wrong, or "".
+// judge returns a message about unaccepted breaks or unused exceptions, or "".
 func judge(list string, breaks []Break, exceptions []exception) string {
 	accepted := map[string]bool{} // false: the exception was not needed yet
 	for _, e := range exceptions {

@@ -14,8 +14,8 @@ var (
 // openLabels have values that depend on the traffic, the machine, or the routes.
 var openLabels = []string{"account", "code", "destination", "le", "node", "route"}
 
-// AddMetrics adds the metrics of a page in the text format of Prometheus, with their
-// labels, and the words that a label has: alerts match them.
+// AddMetrics adds the metrics of a Prometheus text page with their labels and fixed label values,
+// which alerts depend on.
 //
 //	harepost_sends_refused_total: reason, reason="overload", reason="storage"
 func (items Items) AddMetrics(page string) {

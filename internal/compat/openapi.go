@@ -10,8 +10,8 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// API returns what an OpenAPI document promises: routes with their statuses and
-// parameters, and the fields of requests and responses with their types.
+// API returns the contract of an OpenAPI document: routes with their statuses and parameters, and
+// the typed fields of requests and responses.
 //
 //	POST /v1/send: 202, 400, apiKey, requires a body
 //	POST /v1/send body .target: string
@@ -117,11 +117,11 @@ func (v apiValue) addContent(content openapi3.Content) {
 	}
 }
 
-// add adds the value at a path such as ".data[].queue_id", and what it is made of.
+// add recursively adds the value at a path such as ".data[].queue_id".
 func (v apiValue) add(path string, ref *openapi3.SchemaRef) {
 	s := ref.Value
 	if slices.Contains(v.within, s) {
-		return // a value of its own kind, which is listed further out
+		return // recursive schema
 	}
 	v.within = append(slices.Clone(v.within), s)
 	v.items.Add(v.at(path), v.types(s)...)
@@ -164,8 +164,8 @@ func (v apiValue) add(path string, ref *openapi3.SchemaRef) {
 
 func (v apiValue) at(path string) string { return strings.TrimSpace(v.name + " " + path) }
 
-// types are the types of a value. A request may have any of them, so each has to
-// stay; of a response a client knows only these.
+// types returns the facts about a value's types. A request may gain types, so each is a separate
+// fact. A response may not, so they form one fact.
 func (v apiValue) types(s *openapi3.Schema) []string {
 	if v.request {
 		return s.Type.Slice()

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The tests of package api hold the document against a real server.
+// The tests of package api check the document against a real server.
 func TestCompatAPIIsKept(t *testing.T) {
 	document, err := os.ReadFile(filepath.Join(Root(t), "api", "openapi.json"))
 	if err != nil {
@@ -38,7 +38,7 @@ func TestCompatGoNamesAreKept(t *testing.T) {
 	Report(t, "go", breaks)
 }
 
-// An exception of a list that there is not would never be looked at.
+// An exception for an unknown list would be silently ignored.
 func TestExceptionsAreOfKnownLists(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(Root(t), exceptionsFile))
 	if err != nil {

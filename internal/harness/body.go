@@ -12,9 +12,8 @@ import (
 	"time"
 )
 
-// text is what bodies are cut from: words and random letters in turns, always the same.
-// It compresses to about half, as payloads do. One of equal letters would vanish in a
-// log that compresses.
+// text is the fixed source of bodies: alternating words and random letters. It compresses to about
+// half, like real payloads. Repeated letters would take almost no space in the compressed log.
 var text = sync.OnceValue(func() []byte {
 	const size = 1 << 20
 	words := []string{"order ", "customer ", "invoice ", "paid ", "created ", "amount ", "currency ", "updated "}
@@ -33,8 +32,8 @@ var text = sync.OnceValue(func() []byte {
 // AppendText appends size bytes of text that belong to a number, the same in every run.
 func AppendText(b []byte, number, size int) []byte {
 	all := text()
-	// The golden section of the text: it keeps a thousand numbers in a row apart, so
-	// that what is logged together does not repeat itself.
+	// A golden-ratio step spreads consecutive numbers over the text, so that bodies in one log
+	// frame do not overlap.
 	const step = 648_055
 	for from := number * step % len(all); size > 0; from = 0 {
 		part := all[from:min(len(all), from+size)]
@@ -58,7 +57,7 @@ func SizedBody(number, size int) string {
 	return string(AppendText(append(b, ' '), number, size))
 }
 
-// BodyNumber returns the number of a Body; false if the body is damaged or another one.
+// BodyNumber returns the number in a Body, or false if body is not an intact Body.
 func BodyNumber(body []byte) (number int, ok bool) {
 	first, rest, _ := bytes.Cut(body, []byte(" "))
 	second, _, _ := bytes.Cut(rest, []byte(" "))

@@ -22,8 +22,7 @@ type ClusterOptions struct {
 	Flags   []string // of every node
 	Group   bool     // see Command
 
-	// AdminToken is the operator's token of every node, and what nodes join with.
-	// Default: one that is the same in every run.
+	// AdminToken is every node's admin token and join token. Default: a fixed value.
 	AdminToken string
 }
 
@@ -104,8 +103,8 @@ func (c *Cluster) Start(ctx context.Context, nodes ...*Server) error {
 	return nil
 }
 
-// Stop ends all running nodes with SIGTERM. They end concurrently: one after the other,
-// each would wait for another node to take over the leadership.
+// Stop sends SIGTERM to all running nodes concurrently and waits. If they stopped in sequence, each
+// would wait to transfer the leadership.
 func (c *Cluster) Stop(ctx context.Context) error {
 	errs := make([]error, len(c.Nodes))
 	var ending sync.WaitGroup
@@ -125,7 +124,7 @@ func (c *Cluster) Kill() {
 	}
 }
 
-// Status returns what a node knows of the cluster.
+// Status returns a node's view of the cluster.
 func (c *Cluster) Status(ctx context.Context, n *Server) (status client.ClusterStatus, err error) {
 	err = n.operate(func(api *client.Client) (err error) {
 		status, err = api.Cluster(ctx)
@@ -142,7 +141,7 @@ func (c *Cluster) Available() []*Server {
 // RoleLeader is the role that a leader reports in its status.
 const RoleLeader = "leader"
 
-// pollInterval is the pause between two looks at a cluster.
+// pollInterval is the delay between status requests.
 const pollInterval = 20 * time.Millisecond
 
 // Leader waits until all available nodes agree on a leader, which confirms it, and
@@ -150,7 +149,7 @@ const pollInterval = 20 * time.Millisecond
 func (c *Cluster) Leader(ctx context.Context) (leader *Server, err error) {
 	seen := ""
 	err = Poll(ctx, pollInterval, func() (bool, error) {
-		leader, seen = c.look(ctx)
+		leader, seen = c.agreedLeader(ctx)
 		return leader != nil, nil
 	})
 	if err != nil {
@@ -159,8 +158,8 @@ func (c *Cluster) Leader(ctx context.Context) (leader *Server, err error) {
 	return leader, nil
 }
 
-// look returns the leader, if all available nodes agree, and what each of them reports.
-func (c *Cluster) look(ctx context.Context) (leader *Server, seen string) {
+// agreedLeader returns the leader if all available nodes agree. Otherwise it describes their views.
+func (c *Cluster) agreedLeader(ctx context.Context) (leader *Server, seen string) {
 	nodes := c.Available()
 	agreed := 0
 	var reports []string
@@ -206,7 +205,7 @@ func (c *Cluster) Transfer(ctx context.Context, to *Server) error {
 	return nil
 }
 
-// CaughtUp waits until all available nodes have applied what the leader has committed.
+// CaughtUp waits until all available nodes have applied the leader's commit index.
 func (c *Cluster) CaughtUp(ctx context.Context) error {
 	leader, err := c.Leader(ctx)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package harness runs Harepost servers as processes and checks what they
-// deliver. Tests, benchmarks, torture runs and the demo share it.
+// Package harness runs Harepost servers as processes and checks their
+// deliveries. Tests, benchmarks, torture runs and the demo share it.
 //
 //   - [Process] is one run of a program: start, wait until it serves, stop, kill,
 //     pause, and read its output.
@@ -8,7 +8,7 @@
 //   - [Receiver] is the target of deliveries, an HTTP server that knows when a
 //     killed server's last requests have been handled.
 //   - [Ledger] records every send and every arrival by number, and adds them up
-//     to what was lost, unexpected or repeated. [SequenceSet] does so for
+//     to lost, unexpected and repeated deliveries. [SequenceSet] does so for
 //     benchmarks, which count tens of millions in two processes.
 //   - [NameServer] answers DNS for the names that a test makes up.
 //

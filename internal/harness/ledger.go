@@ -14,7 +14,7 @@ const (
 	keptProblems = 20
 )
 
-// An Outcome is what a sender knows about its send.
+// An Outcome is the result of a send as its sender saw it.
 type Outcome uint8
 
 // The outcomes of a send.
@@ -29,7 +29,7 @@ const (
 // A SentRecord is one send, as both ends of a server saw it.
 type SentRecord struct {
 	Outcome   Outcome
-	Delivered bool          // the receiver has answered an attempt with success
+	Delivered bool          // the receiver responded to an attempt with success
 	ID        uint64        // of the 202, hashed by [HashID]; 0 without one
 	ArrivedID uint64        // of the first arrival, hashed; 0 without one
 	Began     time.Duration // when the request began that got the response
@@ -41,7 +41,7 @@ type SentRecord struct {
 type Arrival struct {
 	Attempt  int32
 	At       time.Duration
-	Answered time.Duration // 0 until the receiver has answered
+	Answered time.Duration // 0 until the receiver has responded
 }
 
 // LastAttempt returns the number of the last attempt that has arrived; 0 without one.
@@ -52,9 +52,9 @@ func (s *SentRecord) LastAttempt() (last int) {
 	return last
 }
 
-// A Ledger records what senders were told and what a receiver got, by the number of the
-// send. It lives outside the servers, so that it survives whatever happens to them.
-// Times are since it was opened. All methods may be called concurrently.
+// A Ledger records the responses to senders and the arrivals at a receiver, by send number. It
+// lives outside the servers, so it survives their crashes. Times are relative to its creation. It
+// is safe for concurrent use.
 type Ledger struct {
 	opened time.Time
 
@@ -163,7 +163,7 @@ func (l *Ledger) Arrive(d Delivery) (first bool, repeated *Arrival) {
 	}
 	for i := range s.Arrivals {
 		if before := s.Arrivals[i]; before.Attempt == int32(d.Attempt) {
-			repeated = &before // of several the last
+			repeated = &before // keep the latest
 		}
 	}
 	s.Arrivals = append(s.Arrivals, Arrival{Attempt: int32(d.Attempt), At: l.Now()})
@@ -177,8 +177,7 @@ func (l *Ledger) Delivered(number int) bool {
 	return number >= 0 && number < l.sends && l.recordLocked(number).Delivered
 }
 
-// Answer records the receiver's answer to an attempt that has arrived; of several
-// arrivals of the attempt, to the first without one.
+// Answer records the receiver's response to the first arrival of the attempt that has none.
 func (l *Ledger) Answer(d Delivery, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -230,7 +229,7 @@ func (l *Ledger) Missing(before time.Duration) (count, example int) {
 	return count, example
 }
 
-// A Balance is what a ledger adds up to.
+// A Balance holds the totals of a ledger.
 type Balance struct {
 	Sent         int
 	Acknowledged int

@@ -27,7 +27,7 @@ func post(t *testing.T, url, id, attempt, body string) (status int) {
 	return resp.StatusCode
 }
 
-func TestLedgerAddsUpWhatBothEndsSaw(t *testing.T) {
+func TestLedgerBalancesSendsAndArrivals(t *testing.T) {
 	l := NewLedger()
 	r, err := NewReceiver("127.0.0.1", l.Handler(1, http.StatusServiceUnavailable)) // every first attempt fails
 	if err != nil {

@@ -45,8 +45,8 @@ func NewNameServer(host string) (*NameServer, error) {
 	return n, nil
 }
 
-// listenUDPAndTCP listens on one port over both. The kernel picks it for UDP, so that
-// it may be taken for TCP.
+// listenUDPAndTCP listens on the same port for both protocols. It retries if the port that the
+// kernel chose for UDP is in use for TCP.
 func listenUDPAndTCP(host string) (net.PacketConn, net.Listener, error) {
 	var last error
 	for range 20 {
@@ -114,8 +114,7 @@ func (n *NameServer) SetType(name, rrtype string, values ...string) error {
 	return nil
 }
 
-// Fail has every query for name answered with a response code, such as
-// dns.RcodeServerFailure; 0 ends that.
+// Fail makes queries for name return rcode, such as dns.RcodeServerFailure. 0 clears it.
 func (n *NameServer) Fail(name string, rcode int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -163,7 +162,7 @@ func (n *NameServer) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 	m := new(dns.Msg).SetReply(q) // answer may have changed the question
 	m.RecursionAvailable = true
 	if len(q.Question) == 1 {
-		n.look(m, fqdn(q.Question[0].Name), q.Question[0].Qtype)
+		n.fillResponse(m, fqdn(q.Question[0].Name), q.Question[0].Qtype)
 	} else {
 		m.Rcode = dns.RcodeFormatError
 	}
@@ -189,9 +188,9 @@ func (n *NameServer) count(q *dns.Msg, network string) func(dns.ResponseWriter, 
 	return n.answer
 }
 
-// look fills in a response from the records. It does not follow aliases: that is up to
+// fillResponse fills in a response from the records. It does not follow aliases: that is up to
 // the client, and part of what clients are tested for.
-func (n *NameServer) look(m *dns.Msg, name string, qtype uint16) {
+func (n *NameServer) fillResponse(m *dns.Msg, name string, qtype uint16) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	records, exists := n.records[name]

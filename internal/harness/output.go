@@ -10,8 +10,8 @@ import (
 // maxOutputBytes is how much of a process's output is kept at least.
 const maxOutputBytes = 4 << 20
 
-// An Output keeps the end of what a process writes. Its zero value is ready, and its
-// methods may be called at any time.
+// An Output keeps the tail of a process's output. The zero value is ready, and it is safe for
+// concurrent use.
 type Output struct {
 	mu      sync.Mutex
 	text    []byte
@@ -56,7 +56,7 @@ func (o *Output) String() string {
 	return string(o.text)
 }
 
-// After returns what was written after the first occurrence of text; "" without one.
+// After returns the output after the first occurrence of text, or "" if there is none.
 func (o *Output) After(text string) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -94,10 +94,10 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 // Args returns the program and its arguments.
 func (p *Process) Args() []string { return p.cmd.Args }
 
-// Done returns a channel that is closed when the process has ended.
+// Done returns a channel that is closed when the process has exited.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Running reports whether the process has not ended.
+// Running reports whether the process has not exited.
 func (p *Process) Running() bool {
 	select {
 	case <-p.done:
@@ -115,7 +115,7 @@ func (p *Process) State() string {
 	return p.cmd.ProcessState.String()
 }
 
-// ExitCode returns the exit status of a process that has ended; -1 if a signal ended it.
+// ExitCode returns the exit status, or -1 if a signal killed the process.
 func (p *Process) ExitCode() int { return p.cmd.ProcessState.ExitCode() }
 
 // Serving waits until a server logs that it serves, and returns the URL of its API.
@@ -167,7 +167,7 @@ func probe(ctx context.Context, url string) error {
 	return nil
 }
 
-// Wait waits until the process has ended.
+// Wait waits for the process to exit.
 func (p *Process) Wait(ctx context.Context) error {
 	select {
 	case <-p.done:
@@ -177,10 +177,10 @@ func (p *Process) Wait(ctx context.Context) error {
 	}
 }
 
-// Stop asks the process to end with SIGTERM and waits. It fails if the exit status is
-// not 0, and kills the process when ctx is done first.
+// Stop sends SIGTERM and waits. It fails if the exit status is not 0, and kills the process if ctx
+// ends first.
 func (p *Process) Stop(ctx context.Context) error {
-	_ = p.Signal(syscall.SIGTERM) // if it has ended, its state says so
+	_ = p.Signal(syscall.SIGTERM) // the exit status is checked below
 	if err := p.Wait(ctx); err != nil {
 		p.Kill()
 		return err
@@ -191,8 +191,7 @@ func (p *Process) Stop(ctx context.Context) error {
 	return nil
 }
 
-// Kill ends the process with SIGKILL and waits until it has ended. It may be called
-// again.
+// Kill sends SIGKILL and waits for the process to exit. It may be called more than once.
 func (p *Process) Kill() {
 	_ = p.cmd.Process.Kill() // fails if it has ended
 	<-p.done

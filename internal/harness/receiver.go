@@ -55,9 +55,9 @@ func (r *Receiver) URL() string { return "http://" + r.addr.String() }
 // Port returns the port on which the receiver listens.
 func (r *Receiver) Port() int { return r.addr.Port }
 
-// Settle waits until everything has been handled that was sent by servers which have
-// ended. Connections are accepted in order, so that all of theirs have been accepted
-// when a later one is answered, and each is closed after its last request.
+// Settle waits until all requests from exited servers have been handled. Connections are accepted
+// in order, so a response to a new one proves that theirs were accepted. Settle then waits for all
+// to close.
 func (r *Receiver) Settle(ctx context.Context) error {
 	if err := probe(ctx, r.URL()+settlePath); err != nil {
 		return fmt.Errorf("harness: receiver: %w", err)

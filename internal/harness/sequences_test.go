@@ -48,7 +48,7 @@ type filled struct {
 }
 
 func fill(t *rapid.T, numbers []uint32) filled {
-	s := &SequenceSet{words: NewSequenceSet().words[:8]} // scanning all of it is for a round's end
+	s := &SequenceSet{words: NewSequenceSet().words[:8]} // small, so that scans are fast
 	model := map[uint32]bool{}
 	for _, n := range numbers {
 		if fresh := s.Add(n); fresh == model[n] {

@@ -10,7 +10,7 @@ harepost_lane_pending{destination="a b"} 1
 harepost_log_commit_bytes_sum 2
 harepost_lane_pending{destination="c"} 3
 harepost_log_commit_bytes_count 4`
-	const want = `# HELP harepost_lane_pending Pending deliveries, for the ten destinations with the most.
+	const want = `# HELP harepost_lane_pending Pending deliveries, for the ten destinations with the largest backlog.
 # TYPE harepost_lane_pending gauge
 harepost_lane_pending{destination="a b"} 1
 harepost_lane_pending{destination="c"} 3

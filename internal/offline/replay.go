@@ -32,7 +32,7 @@ type Gap struct {
 	Before time.Time `json:"before,omitzero"`
 }
 
-// A Result is what Replay could and could not apply.
+// A Result reports the entries that Replay applied and lost.
 type Result struct {
 	Entries      int64 `json:"saved_entries"`
 	Gaps         []Gap `json:"lost"`

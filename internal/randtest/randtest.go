@@ -53,7 +53,7 @@ func fixed(t testing.TB) (seed uint64, given bool) {
 	return seed, true
 }
 
-// Each runs f in subtests with so many random seeds, or once with HAREPOST_SEED.
+// Each runs f in a subtest for each of runs random seeds, or once with HAREPOST_SEED.
 func Each(t *testing.T, runs int, f func(t *testing.T, seed uint64)) {
 	t.Helper()
 	if seed, given := fixed(t); given {
@@ -66,8 +66,8 @@ func Each(t *testing.T, runs int, f func(t *testing.T, seed uint64)) {
 	}
 }
 
-// Runs returns how often a test repeats its experiment: normally as often as named, at
-// least HAREPOST_CRASH_N times where that is set.
+// Runs returns the number of repetitions for a test: normal, reduced by -short, and at least
+// HAREPOST_CRASH_N.
 func Runs(t testing.TB, normal int) int {
 	t.Helper()
 	return max(Number(t, sizeVariable, 0), shorter(normal))

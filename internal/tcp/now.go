@@ -1,7 +1,7 @@
 package tcp
 
-// ErrWouldBlock is what a read that must not wait returns when there is nothing. It is
-// a temporary net.Error, so that crypto/tls does not remember it.
+// ErrWouldBlock is returned by a non-blocking read that finds no data. It is a temporary net.Error,
+// so that crypto/tls does not treat it as fatal.
 var ErrWouldBlock error = wouldBlock{}
 
 type wouldBlock struct{}

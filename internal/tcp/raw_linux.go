@@ -107,9 +107,8 @@ func (t *transfer) send(fd uintptr) bool {
 	return true
 }
 
-// receive reads what is there into p, which must not be empty, without waiting:
-// EAGAIN if there is nothing, 0 bytes at the end of the stream. flags may have
-// MSG_PEEK.
+// receive reads into p, which must not be empty, without blocking. It returns EAGAIN if there is no
+// data, and 0 bytes at the end of the stream. flags may include MSG_PEEK.
 func receive(fd uintptr, p []byte, flags int) (int, syscall.Errno) {
 	return call(unix.SYS_RECVFROM, fd, p, flags|unix.MSG_DONTWAIT)
 }

@@ -1,13 +1,10 @@
-// Package tcp reads and writes TCP connections at a lower price.
+// Package tcp reads and writes TCP connections with less CPU overhead than package net.
 //
-// A Read of a net.TCPConn is the system call read, which goes through the
-// kernel's file layer, and which the Go runtime prepares to see block: it gives
-// up its processor for the time and takes it back, and its monitor, which looks
-// after processors that do not come back, is kept awake. A socket of Go's never
-// blocks. So a [Conn] makes the calls recv and send instead, and says nothing to
-// the runtime about them; where one would have to wait, it waits by the
-// runtime's poller as usual. It is a net.Conn in everything else: deadlines,
-// Close, errors that tell a timeout, an end and a reset.
+// net.TCPConn uses the read and write system calls, which pass through the kernel's file layer. The
+// Go runtime also assumes that they may block: it prepares to hand off the processor and keeps its
+// monitor thread awake. But Go's sockets never block. A [Conn] therefore calls recv and send as raw
+// system calls, without notifying the runtime, and waits in the network poller as usual. Deadlines,
+// Close and errors behave as for any net.Conn.
 //
 // Only Linux has this path. On other systems, and with the build tag "portable", a Conn
 // reads and writes as a net.TCPConn does.
@@ -28,7 +25,7 @@ type Conn struct {
 	transfers
 }
 
-// New wraps c. c must not be used beside it.
+// New wraps c, which must not be used directly afterwards.
 func New(c *net.TCPConn) (*Conn, error) {
 	raw, err := c.SyscallConn()
 	if err != nil {

@@ -45,8 +45,7 @@ func pair(t *testing.T) (*Conn, *net.TCPConn) {
 	return c, far.(*net.TCPConn)
 }
 
-// What is written arrives, whatever the sizes, through a socket that is full
-// most of the time.
+// Writes of any size arrive intact through a socket that is usually full.
 func TestEverythingArrives(t *testing.T) {
 	c, far := pair(t)
 	c.SetWriteBuffer(16 << 10)
@@ -94,7 +93,7 @@ func TestEverythingArrives(t *testing.T) {
 	}
 }
 
-// Errors tell what an ordinary connection's tell.
+// Errors match those of net.TCPConn.
 func TestErrors(t *testing.T) {
 	one := make([]byte, 1)
 	t.Run("timeout", func(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package textfile reads text files as people save them.
+// Package textfile reads text files in the encodings that common editors write.
 //
 // Editors and shells on Windows put a byte order mark before a text or write it
 // in UTF-16. [NewReader] and [UTF8] return the same UTF-8 text for each of these
@@ -47,7 +47,7 @@ func UTF8(text []byte) []byte {
 		return text
 	}
 	if e := utf16Of(text); e != nil {
-		text, _ = e.NewDecoder().Bytes(text) // what is not UTF-16 becomes U+FFFD
+		text, _ = e.NewDecoder().Bytes(text) // invalid UTF-16 becomes U+FFFD
 		return text
 	}
 	return bytes.TrimPrefix(text, []byte(utf8Mark))
@@ -57,7 +57,7 @@ func UTF8(text []byte) []byte {
 // first Read waits for three bytes of r, or for the end.
 func NewReader(r io.Reader) io.Reader { return &reader{from: r} }
 
-// A reader decides at the first Read in which form its text is.
+// A reader detects the encoding at its first Read.
 type reader struct {
 	from io.Reader
 	text io.Reader // nil before the first Read
@@ -96,10 +96,9 @@ func Read(name string, limit int64) ([]byte, error) {
 	return UTF8(text), nil
 }
 
-// ReadPEM is [Read] for a file of certificates or keys. Blanks around a line, its end and
-// the case of a BEGIN or END line have no meaning there, but encoding/pem passes over a
-// block whose first line differs in any of them. Certificates in DER, as Windows exports
-// them, are returned in PEM.
+// ReadPEM is like [Read] for certificates or keys. It normalizes white space, line endings and the
+// case of BEGIN and END lines, because encoding/pem skips blocks that deviate. DER certificates,
+// which Windows exports, are converted to PEM.
 func ReadPEM(name string, limit int64) ([]byte, error) {
 	text, err := Read(name, limit)
 	if err != nil {

@@ -52,7 +52,7 @@ func TestEveryEncodingGivesTheSameText(t *testing.T) {
 	}
 }
 
-// A reader returns the error of the reader below it, and what came before.
+// A reader returns the data read so far, then the underlying reader's error.
 func TestReaderReturnsErrors(t *testing.T) {
 	broken := io.MultiReader(strings.NewReader("{}"), iotest.ErrReader(os.ErrDeadlineExceeded))
 	if got, err := io.ReadAll(NewReader(broken)); string(got) != "{}" || err != os.ErrDeadlineExceeded {

@@ -1,7 +1,7 @@
-// Command apidocs writes the API reference from the OpenAPI file, so that the
-// two cannot differ. Usage: apidocs OPENAPI.JSON > REFERENCE.MD. Its test
-// fails while docs/api-reference.md is not what it would write now; the make
-// target api-docs writes it.
+// Command apidocs generates the API reference from the OpenAPI file.
+//
+// Usage: apidocs OPENAPI.JSON > REFERENCE.MD. Its test fails if docs/api-reference.md is stale;
+// `make api-docs` regenerates it.
 package main
 
 import (

@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// An object is a JSON object whose members stay in the order they were written
-// in: that order is the author's.
+// An object is a JSON object that preserves the order of its members.
 type object struct {
 	names  []string
 	values map[string]json.RawMessage
@@ -18,7 +17,7 @@ type object struct {
 func (o *object) UnmarshalJSON(text []byte) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
-		return fmt.Errorf("%.40s is no object", text)
+		return fmt.Errorf("%.40s is not an object", text)
 	}
 	o.values = map[string]json.RawMessage{}
 	for d.More() {
@@ -36,7 +35,7 @@ func (o *object) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// get is the object under a path of names; an empty one when there is none.
+// get returns the object at a path of names, or an empty object.
 func (o *object) get(path ...string) *object {
 	for _, name := range path {
 		var next object
@@ -48,16 +47,16 @@ func (o *object) get(path ...string) *object {
 	return o
 }
 
-// list are the objects of an array.
+// list returns the objects of an array member.
 func (o *object) list(name string) []*object {
 	var found []*object
 	if o.values[name] != nil {
-		_ = json.Unmarshal(o.values[name], &found) // of another type: nothing to show
+		_ = json.Unmarshal(o.values[name], &found) // ignore other types
 	}
 	return found
 }
 
-// text is a string member, or the JSON of any other; empty when there is none.
+// text returns a string member's value, another member's JSON, or "" if it is absent.
 func (o *object) text(name string) string {
 	raw := o.values[name]
 	var s string
@@ -67,7 +66,7 @@ func (o *object) text(name string) string {
 	return string(raw)
 }
 
-// has tells whether an array of strings holds word.
+// has reports whether an array of strings contains word.
 func (o *object) has(name, word string) bool {
 	var words []string
 	return o.values[name] != nil && json.Unmarshal(o.values[name], &words) == nil && contains(words, word)
@@ -82,7 +81,7 @@ func contains(words []string, word string) bool {
 	return false
 }
 
-// target follows a reference; the name is that of what was referred to.
+// target resolves a $ref and returns its target with the target's name.
 func (d *document) target(o *object) (*object, string) {
 	ref := o.text("$ref")
 	if ref == "" {

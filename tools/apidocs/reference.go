@@ -14,10 +14,10 @@ type document struct {
 	page bytes.Buffer
 }
 
-// blankLines are more than one, where a description was empty.
+// blankLines matches the runs of blank lines that empty descriptions leave.
 var blankLines = regexp.MustCompile(`\n{3,}`)
 
-// reference makes the page.
+// reference renders the reference page.
 func reference(openapi []byte) ([]byte, error) {
 	d := &document{root: &object{}}
 	if err := json.Unmarshal(openapi, d.root); err != nil {
@@ -29,7 +29,7 @@ func reference(openapi []byte) ([]byte, error) {
 	d.printf("# API reference\n\n")
 	d.printf("Generated from [api/openapi.json](../api/openapi.json) by `make api-docs`: do not edit. A server has the file under `/v1/openapi.json`.\n\n")
 	d.printf("%s\n\n", d.root.get("info").text("description"))
-	d.printf("Routes that say *key* want `Authorization: Bearer hp_live_...`; *admin* is the server's admin token.\n\n")
+	d.printf("Routes that say *key* require `Authorization: Bearer hp_live_...`; *admin* is the server's admin token.\n\n")
 	for _, tag := range d.root.list("tags") {
 		d.tag(tag)
 	}
@@ -40,7 +40,7 @@ func reference(openapi []byte) ([]byte, error) {
 
 func (d *document) printf(format string, args ...any) { fmt.Fprintf(&d.page, format, args...) }
 
-// tag writes the routes that carry it.
+// tag writes the section for the routes with the given tag.
 func (d *document) tag(tag *object) {
 	d.printf("## %s\n\n%s\n\n", tag.text("name"), tag.text("description"))
 	paths := d.root.get("paths")
@@ -54,8 +54,8 @@ func (d *document) tag(tag *object) {
 	}
 }
 
-// operation leaves out the parameters of the path: they are those of every
-// request, which the introduction has.
+// operation writes one route. It omits path-level parameters, which apply to every request and are
+// described in the introduction.
 func (d *document) operation(path, method string, op *object) {
 	d.printf("### %s %s\n\n%s%s.\n\n", method, path, op.text("summary"), access(op))
 	if text := op.text("description"); text != "" {
@@ -70,7 +70,7 @@ func (d *document) operation(path, method string, op *object) {
 	d.responses(op.get("responses"))
 }
 
-// access says who may call.
+// access lists the credentials that an operation accepts.
 func access(op *object) string {
 	words := []string{}
 	for _, way := range op.list("security") {
@@ -96,7 +96,7 @@ func (d *document) parameters(list []*object) {
 		p, _ = d.target(p)
 		name := "`" + p.text("name") + "`"
 		if p.text("required") == "true" && p.text("in") != "path" {
-			name += ", needed"
+			name += ", required"
 		}
 		d.printf("| %s | %s | %s | %s |\n", name, p.text("in"), cell(d.kind(p.get("schema"))), cell(p.text("description")))
 	}
@@ -104,7 +104,7 @@ func (d *document) parameters(list []*object) {
 }
 
 func (d *document) responses(list *object) {
-	d.printf("| status | answer | |\n| --- | --- | --- |\n")
+	d.printf("| status | response | |\n| --- | --- | --- |\n")
 	for _, status := range list.names {
 		r, _ := d.target(list.get(status))
 		answer := ""
@@ -154,7 +154,7 @@ func (d *document) fields(schema *object) {
 func examples(schema *object) []string {
 	var raw []json.RawMessage
 	if schema.values["examples"] != nil {
-		_ = json.Unmarshal(schema.values["examples"], &raw) // of another form: nothing to show
+		_ = json.Unmarshal(schema.values["examples"], &raw) // ignore other types
 	}
 	var texts []string
 	for _, r := range raw {
@@ -166,14 +166,14 @@ func examples(schema *object) []string {
 	return texts
 }
 
-// bounds are the words of a schema that limit a value, and how they read.
+// bounds lists the schema keywords that constrain a value, with their display formats.
 var bounds = []struct{ name, format string }{
 	{"enum", "one of %s"}, {"const", "always %s"}, {"format", "%s"}, {"minimum", "from %s"}, {"maximum", "to %s"},
 	{"minLength", "at least %s characters"}, {"maxLength", "at most %s characters"}, {"minItems", "at least %s"},
 	{"maxItems", "at most %s"}, {"maxProperties", "at most %s"}, {"pattern", "as in `%s`"}, {"default", "default %s"},
 }
 
-// kind is a type in words, with its bounds.
+// kind describes a schema's type and constraints.
 func (d *document) kind(schema *object) string {
 	if _, name := d.target(schema); name != "" {
 		return "[" + name + "](#" + strings.ToLower(name) + ")"
@@ -203,12 +203,12 @@ func (d *document) kind(schema *object) string {
 	return strings.TrimPrefix(word, ", ")
 }
 
-// listed are the elements of an array of strings, or the text that is none.
+// listed joins the elements of a JSON string array with between.
 func listed(text, between string) string {
 	return strings.NewReplacer(`"`, "", "[", "", "]", "", ", ", between, ",", between).Replace(text)
 }
 
-// cell keeps text inside its cell of a table.
+// cell escapes text for a Markdown table cell.
 func cell(text string) string {
 	return strings.TrimSpace(strings.NewReplacer("|", `\|`, "\n", " ").Replace(text))
 }

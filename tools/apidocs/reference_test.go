@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestReferenceIsFresh fails while the page is not what the file says.
+// TestReferenceIsFresh checks that the committed page matches the OpenAPI file.
 func TestReferenceIsFresh(t *testing.T) {
 	openapi, err := os.ReadFile("../../api/openapi.json")
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package deploy holds the files under deploy/ against the types and parsers of
-// the programs that read them: a field that Kubernetes does not know, or a query
-// that Prometheus cannot parse, fails here and not on somebody's cluster.
+// Package deploy checks the files under deploy/ with the types and parsers of the programs that
+// read them. An unknown Kubernetes field or an invalid Prometheus query fails here rather than in
+// production.
 package deploy
 
 import (
@@ -39,7 +39,7 @@ func file(t *testing.T, path ...string) []byte {
 
 // The rules are read as Prometheus reads them: the form, every query, and every
 // template.
-func TestPrometheusTakesTheRules(t *testing.T) {
+func TestPrometheusAcceptsRules(t *testing.T) {
 	log := slog.New(slog.DiscardHandler)
 	groups, errs := rulefmt.Parse(file(t, "prometheus", "rules.yml"), false, model.UTF8Validation, parser.NewParser(parser.Options{}), log)
 	for _, err := range errs {
@@ -50,11 +50,11 @@ func TestPrometheusTakesTheRules(t *testing.T) {
 	}
 }
 
-// Grafana's variables stand for these.
+// variables substitutes sample values for Grafana's variables.
 var variables = strings.NewReplacer("$__rate_interval", "5m", "$__interval", "1m", "$instance", "x")
 
 // Every panel has queries, and Prometheus can parse each.
-func TestPrometheusTakesTheDashboardsQueries(t *testing.T) {
+func TestPrometheusAcceptsDashboardQueries(t *testing.T) {
 	var dashboard struct {
 		Panels []struct {
 			Title   string
@@ -82,7 +82,7 @@ func TestPrometheusTakesTheDashboardsQueries(t *testing.T) {
 	}
 }
 
-// manifests are the documents of a file, strictly of Kubernetes' types.
+// manifests holds a file's documents, decoded strictly into Kubernetes types.
 type manifests struct {
 	service  corev1.Service
 	headless corev1.Service // of cluster.yaml
@@ -90,7 +90,7 @@ type manifests struct {
 	budget   policyv1.PodDisruptionBudget
 }
 
-// alone and clustered are what the two files have, by kind and name.
+// alone and clustered list the expected documents of the two files by kind and name.
 func (m *manifests) alone() map[string]any {
 	return map[string]any{"Service/harepost": &m.service, "StatefulSet/harepost": &m.set, "PodDisruptionBudget/harepost": &m.budget}
 }
@@ -143,7 +143,7 @@ func readManifests(t *testing.T, name string, into map[string]any) {
 }
 
 // One server: two cannot share a data directory.
-func TestKubernetesTakesTheManifests(t *testing.T) {
+func TestKubernetesAcceptsManifests(t *testing.T) {
 	var m manifests
 	readManifests(t, "harepost.yaml", m.alone())
 	m.check(t)
@@ -155,9 +155,9 @@ func TestKubernetesTakesTheManifests(t *testing.T) {
 	}
 }
 
-// Three nodes, which find each other by name before they are ready, of which one at
-// a time may be away, each on a machine of its own.
-func TestKubernetesTakesTheManifestsOfACluster(t *testing.T) {
+// Three nodes run on separate machines and find each other by name before they are ready. At most
+// one may be unavailable.
+func TestKubernetesAcceptsClusterManifests(t *testing.T) {
 	var m manifests
 	readManifests(t, "cluster.yaml", m.clustered())
 	m.check(t)
@@ -185,14 +185,14 @@ func TestKubernetesTakesTheManifestsOfACluster(t *testing.T) {
 		addresses = append(addresses, fmt.Sprintf("%s-%d.%s:%d", m.set.Name, i, m.headless.Name, m.headless.Spec.Ports[0].Port))
 	}
 	must(env["HAREPOST_JOIN"].Value == strings.Join(addresses, ","), "the nodes look for others elsewhere: "+env["HAREPOST_JOIN"].Value)
-	must("harepost-0"+strings.TrimPrefix(env["HAREPOST_CLUSTER_ADVERTISE"].Value, "$(HAREPOST_NODE_ID)") == addresses[0], "a node is elsewhere than the others look for it")
-	must(env["HAREPOST_BOOTSTRAP_EXPECT"].Value == "3", "it does not begin with three")
+	must("harepost-0"+strings.TrimPrefix(env["HAREPOST_CLUSTER_ADVERTISE"].Value, "$(HAREPOST_NODE_ID)") == addresses[0], "the advertised address differs from the join address")
+	must(env["HAREPOST_BOOTSTRAP_EXPECT"].Value == "3", "HAREPOST_BOOTSTRAP_EXPECT is not 3")
 	must(env["HAREPOST_JOIN_TOKEN"].ValueFrom.SecretKeyRef != nil, "the join token is in clear text")
 	must(spec.Template.Spec.Volumes[0].Secret != nil && *spec.Template.Spec.Volumes[0].Secret.DefaultMode == 0o440, "the keys can be read by everyone, or not by the nodes")
 }
 
-// check holds what is so of one server as of many: they fit to each other, are no
-// root, can write to their volume only, and have time to drain.
+// check verifies the properties common to both deployments: consistent references, a non-root user,
+// a read-only root file system and enough time to drain.
 func (m *manifests) check(t *testing.T) {
 	t.Helper()
 	pod := m.set.Spec.Template.Spec
@@ -226,7 +226,7 @@ func (m *manifests) check(t *testing.T) {
 	must(len(c.SecurityContext.Capabilities.Drop) == 1 && c.SecurityContext.Capabilities.Drop[0] == "ALL", "it keeps capabilities")
 	must(*pod.TerminationGracePeriodSeconds > 5+30+2, "it is killed while it drains")
 	must(len(m.set.Spec.VolumeClaimTemplates) == 1 &&
-		c.VolumeMounts[0].Name == m.set.Spec.VolumeClaimTemplates[0].Name, "the volume is another")
+		c.VolumeMounts[0].Name == m.set.Spec.VolumeClaimTemplates[0].Name, "the mount does not match the volume claim")
 	for _, e := range c.Env {
 		must(e.Name != "HAREPOST_ADMIN_TOKEN" || e.ValueFrom != nil && e.ValueFrom.SecretKeyRef != nil, "the admin token is in clear text")
 	}
@@ -243,7 +243,7 @@ func subset(of, labels map[string]string) bool {
 
 // The compose file of a cluster has three nodes with names, certificates and volumes
 // of their own.
-func TestComposeTakesTheFileOfACluster(t *testing.T) {
+func TestComposeAcceptsClusterFile(t *testing.T) {
 	project, err := loader.LoadWithContext(t.Context(), compose.ConfigDetails{
 		WorkingDir:  ".",
 		ConfigFiles: []compose.ConfigFile{{Filename: "compose.cluster.yaml", Content: file(t, "compose.cluster.yaml")}},
@@ -279,9 +279,8 @@ func TestComposeTakesTheFileOfACluster(t *testing.T) {
 	}
 }
 
-// The compose file is one, asks for an admin token, and listens for this machine
-// only.
-func TestComposeTakesTheFile(t *testing.T) {
+// The compose file is valid, requires an admin token and listens on loopback only.
+func TestComposeAcceptsFile(t *testing.T) {
 	load := func(env compose.Mapping) (*compose.Project, error) {
 		return loader.LoadWithContext(t.Context(), compose.ConfigDetails{
 			WorkingDir:  ".",

@@ -1,6 +1,6 @@
-// A client as a stock generator makes it from api/openapi.json, at work on a
-// real server: what it calls and reads is typed, so that this does not compile
-// when the document lacks it, and ends with status 1 when the server differs.
+// Calls a real server through a client generated from api/openapi.json. Compilation fails
+// if the document lacks a route or field used here. The program exits with status 1 if
+// the server behaves differently.
 //
 //   HAREPOST_URL, HAREPOST_API_KEY   the server and an account
 //   TARGET                           a target that answers 410

@@ -4,7 +4,7 @@
 set -eu
 cd "$(dirname "$0")"
 
-# missing ends the script for what its argument says is missing: with CI=true it has failed.
+# missing reports a missing requirement and exits. With CI=true that is a failure.
 missing() {
 	echo "SKIPPED: $1, so no client was generated from api/openapi.json" >&2
 	if [ "${CI:-}" = true ]; then exit 1; fi

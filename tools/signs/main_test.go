@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Marks of unfinished work are written in two halves, so that this file is none.
+// The marker is split, so that a search for unfinished work does not find this file.
 const todo = "TO" + "DO"
 
 func TestFindings(t *testing.T) {

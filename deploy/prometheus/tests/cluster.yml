@@ -48,7 +48,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: harepost, instance: n1, severity: page}
             exp_annotations:
-              summary: "The node has known of no leader for 30 s; nothing is accepted and nothing delivered"
+              summary: "The node has had no leader for 30 s; sends and deliveries have stopped"
 
   - name: the leader's disk is full
     interval: 1m

@@ -1,8 +1,7 @@
-// Package harnesstest has what package harness offers to tests, with a testing.TB:
-// the program, built once, and servers that end with their test.
+// Package harnesstest adapts package harness to testing.TB. It builds the program once and stops
+// servers when their test ends.
 //
-// It also decides what happens where a test lacks a tool, a right or a feature of the
-// kernel. [Need], [NeedMounts] and [Missing] skip the test and say what is missing;
-// [LeaveOut] is for a test that can do without a part. Where the environment has
-// CI=true all of them fail the test instead, so that CI never passes without it.
+// It also handles missing tools, privileges and kernel features. [Need], [NeedMounts] and [Missing]
+// skip the test with a reason; [LeaveOut] reports a skipped part of a test. With CI=true they fail
+// the test instead, so that CI cannot pass without running it.
 package harnesstest

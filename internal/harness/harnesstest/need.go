@@ -11,13 +11,13 @@ import (
 // inCI reports whether every test has to run, and in full.
 func inCI() bool { return os.Getenv("CI") == "true" }
 
-// Missing skips the test for what the text says is missing. Where CI is true it fails
+// Missing skips the test with a message that names the missing requirement. With CI=true it fails
 // the test.
 func Missing(t testing.TB, format string, args ...any) {
 	t.Helper()
 	text := fmt.Sprintf(format, args...)
 	if inCI() {
-		t.Fatal("not to be skipped with CI=true: " + text)
+		t.Fatal("cannot be skipped with CI=true: " + text)
 	}
 	t.Skip(text)
 }
@@ -28,7 +28,7 @@ func LeaveOut(t testing.TB, format string, args ...any) {
 	t.Helper()
 	text := fmt.Sprintf(format, args...)
 	if inCI() {
-		t.Error("not to be left out with CI=true: " + text)
+		t.Error("cannot be left out with CI=true: " + text)
 		return
 	}
 	t.Log("left out: " + text)

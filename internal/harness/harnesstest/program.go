@@ -40,8 +40,8 @@ var Build = sync.OnceValues(func() (string, error) {
 	return path, err
 })
 
-// build builds bin/test/harepost. An unchanged program stays the file that it is,
-// and one that is being executed is replaced, not written over.
+// build builds bin/test/harepost. It leaves an identical file untouched, and otherwise renames over
+// it, because the old file may be running.
 func build() (path string, err error) {
 	root, err := moduleRoot()
 	if err != nil {

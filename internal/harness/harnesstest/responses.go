@@ -12,15 +12,15 @@ import (
 //go:embed testdata/responses.json
 var responseCases []byte
 
-// A ResponseCase is a raw response that real receivers send, and what a delivery makes of it with 4
-// attempts, a base delay of 300 ms and no jitter.
+// A ResponseCase is a raw response seen from real receivers, with the expected result of a delivery
+// that has 4 attempts, a base delay of 300 ms and no jitter.
 type ResponseCase struct {
 	Name     string
 	Response string  // the bytes that the receiver writes
 	Then     string  // the response from the second attempt on; empty: the same
-	Status   string  // of the delivery in the end
-	Attempts int     // until then
-	Gap      float64 // the least time between two attempts, in seconds
+	Status   string  // final status of the delivery
+	Attempts int     // total number of attempts
+	Gap      float64 // minimum time between attempts, in seconds
 }
 
 // ResponseCases returns the cases in testdata/responses.json. There, responses are Latin-1 text
