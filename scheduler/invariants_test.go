@@ -77,9 +77,9 @@ func invariants(s *Scheduler) error {
 	if !slices.Equal(got, want) {
 		return fmt.Errorf("counts are %v, want %v", got, want)
 	}
-	for b := range s.turns {
-		if int(s.turns[b].flights) != banded[b] {
-			return fmt.Errorf("band %d counts %d flights, its URLs have %d", b, s.turns[b].flights, banded[b])
+	for b := range s.fair.turns {
+		if int(s.fair.turns[b].flights) != banded[b] {
+			return fmt.Errorf("band %d counts %d flights, its URLs have %d", b, s.fair.turns[b].flights, banded[b])
 		}
 	}
 	return turnInvariants(s, ready)
@@ -139,7 +139,7 @@ func heapInvariants(s *Scheduler, r urlRef, u *url) (int, error) {
 			return fmt.Errorf("item %d: ranks do not lean left", i)
 		case n.state == itemYoung && n.logIndex == 0:
 			return fmt.Errorf("item %d is on disk and young", i)
-		case n.state == itemStored && !s.onDisk(n.logIndex):
+		case n.state == itemStored && !s.heads.onDisk(n.logIndex):
 			return fmt.Errorf("item %d may not be on disk yet", i)
 		case n.state == itemStored && u.onDisk && u.page != pageOut && u.diskNext.Compare(n.position()) <= 0:
 			return fmt.Errorf("item %d is kept past diskNext", i)
@@ -173,11 +173,11 @@ func heapInvariants(s *Scheduler, r urlRef, u *url) (int, error) {
 
 // urlInvariants checks that the URL is in the structures it belongs to.
 func urlInvariants(s *Scheduler, r urlRef, u *url, l *lane) error {
-	due, waits := s.first(u)
-	_, startable := s.choose(u)
+	due, waits := s.heads.first(u)
+	_, startable := s.heads.choose(u)
 	now := s.now
 	s.now = 1 << 60
-	_, inMemory := s.choose(u) // at any time: the clock may have gone back since
+	_, inMemory := s.heads.choose(u) // at any time: the clock may have gone back since
 	s.now = now
 	inHeap := *s.duePlaces.at(uint32(r)) != 0
 	inWheel := inWheel(s.wheel, uint32(r))
@@ -222,8 +222,8 @@ func urlInvariants(s *Scheduler, r urlRef, u *url, l *lane) error {
 // turnInvariants checks that every ready URL of an open lane has one turn, in its band.
 func turnInvariants(s *Scheduler, ready int) error {
 	seen := 0
-	for b := range s.turns {
-		t := &s.turns[b]
+	for b := range s.fair.turns {
+		t := &s.fair.turns[b]
 		before := seen
 		for i, e := range t.accounts.entries {
 			ash := &s.accounts.at(accountRef(e.ref)).shares[b]
@@ -233,7 +233,7 @@ func turnInvariants(s *Scheduler, ready int) error {
 			for j, e := range ash.ready.entries {
 				l := s.lanes.at(laneRef(e.ref))
 				sh := &l.shares[b]
-				if *s.lanePlaces[b].at(e.ref) != uint32(j+1) || e.key != sh.tag || !l.open || len(sh.ready.entries) == 0 || ash.ready.entries[max(j-1, 0)/4].key > e.key {
+				if *s.fair.lanePlaces[b].at(e.ref) != uint32(j+1) || e.key != sh.tag || !l.open || len(sh.ready.entries) == 0 || ash.ready.entries[max(j-1, 0)/4].key > e.key {
 					return fmt.Errorf("band %d: lane %d has an invalid fair-queue entry: %+v", b, e.ref, e)
 				}
 				seen += len(sh.ready.entries)
@@ -249,7 +249,7 @@ func turnInvariants(s *Scheduler, ready int) error {
 		for b := range l.shares {
 			for j, e := range l.shares[b].ready.entries {
 				u := s.urls.at(urlRef(e.ref))
-				if *s.urlPlaces.at(e.ref) != uint32(j+1) || e.key != u.tag || !u.ready || u.band != band(b) || l.shares[b].ready.entries[max(j-1, 0)/4].key > e.key {
+				if *s.fair.urlPlaces.at(e.ref) != uint32(j+1) || e.key != u.tag || !u.ready || u.band != band(b) || l.shares[b].ready.entries[max(j-1, 0)/4].key > e.key {
 					return fmt.Errorf("band %d: URL %d has an invalid fair-queue entry: %+v", b, e.ref, e)
 				}
 				inLanes++
@@ -263,7 +263,7 @@ func turnInvariants(s *Scheduler, ready int) error {
 		return fmt.Errorf("%d URLs have turns, %d are ready; %d in open lanes, of which %d can be found", inLanes, ready, inOpen, seen)
 	}
 	young := map[uint64]int{}
-	for i := s.young.head; i != 0; i = s.items.at(i).next {
+	for i := s.heads.young.head; i != 0; i = s.items.at(i).next {
 		young[s.lanes.at(s.urls.at(s.items.at(i).url).lane).key.Account]++
 	}
 	for id, a := range s.byAccount {

@@ -1,10 +1,10 @@
 package scheduler
 
-// itemRef is the index of an item in Scheduler.items; 0 is none.
+// itemRef is the index of an item in registry.items; 0 is none.
 type itemRef uint32
 
 // itemState is the state of an item. A waiting item is in its URL's heap and in one list:
-// Scheduler.young or its URL's stored list.
+// queueHeads.young or its URL's stored list.
 type itemState uint8
 
 const (
@@ -24,7 +24,7 @@ type item struct {
 	url      urlRef
 
 	left, right, parent itemRef // in the URL's heap of waiting items
-	prev, next          itemRef // links in Scheduler.young, url.stored or Scheduler.flying
+	prev, next          itemRef // links in queueHeads.young, url.stored or Scheduler.flying
 	rank                uint8   // leftist heap: steps to the nearest missing child, plus one
 	state               itemState
 	class               Class

@@ -1,9 +1,9 @@
 package scheduler
 
-// laneRef is the index of a lane in Scheduler.lanes; 0 is none.
+// laneRef is the index of a lane in registry.lanes; 0 is none.
 type laneRef uint32
 
-// accountRef is the index of an account in Scheduler.accounts; 0 is none.
+// accountRef is the index of an account in registry.accounts; 0 is none.
 type accountRef uint32
 
 // lane holds the state shared by one account's URLs on one host, or in one flow.
@@ -53,16 +53,11 @@ type account struct {
 	shares    [bands]share
 }
 
-// isPaused reports whether the lane is paused or its account suspended.
-func (s *Scheduler) isPaused(l *lane) bool {
-	return l.limits.set.Paused || s.accounts.at(l.account).suspended
-}
-
 // refreshLane adds the lane to the fair queues if it may start an attempt, or removes it.
 func (s *Scheduler) refreshLane(r laneRef, l *lane) {
 	if s.isPaused(l) {
 		s.laneWheel.cancel(uint32(r))
-		s.setOpen(r, l, false)
+		s.fair.setOpen(r, l, false)
 		return
 	}
 	held := Time(0)
@@ -77,7 +72,7 @@ func (s *Scheduler) refreshLane(r laneRef, l *lane) {
 		s.refreshURLs(r, l) // they may want pages, and belong to another band
 	}
 	l.blocked = blocked
-	s.setOpen(r, l, held <= s.now && l.flights < s.laneLimit(l))
+	s.fair.setOpen(r, l, held <= s.now && l.flights < s.laneLimit(l))
 	if held > s.now && l.due > 0 {
 		s.laneWheel.set(uint32(r), held)
 	} else {
@@ -95,76 +90,6 @@ func (s *Scheduler) refreshURLs(lr laneRef, l *lane) {
 		}
 		r = next
 	}
-}
-
-// laneHeldUntil returns the earliest start that the lane's time-based limits allow. Call it only
-// when an item is due, see control.heldUntil.
-func (s *Scheduler) laneHeldUntil(l *lane) Time {
-	l.resumeAt = min(l.resumeAt, s.now+maxHoldMs) // in case the clock was set back
-	return max(l.resumeAt, l.control.heldUntil(s.now), l.limits.heldUntil(s.now))
-}
-
-// maxInFlight returns the lane's concurrency limit while its host is healthy.
-func (s *Scheduler) maxInFlight(l *lane) int32 {
-	if set := l.limits.set.Parallelism; set > 0 {
-		return int32(min(set, 1<<30))
-	}
-	return int32(s.opts.LaneConcurrency)
-}
-
-// lateShare bounds a lane's attempts, including hanging ones, as a multiple of its limit.
-const lateShare = 4
-
-// laneLimit returns how many attempts of the lane may be in flight. Unless parallelism is
-// configured, hanging attempts do not count, up to lateShare. Otherwise a hundred unresponsive URLs
-// would block a host's other URLs until their attempts time out.
-func (s *Scheduler) laneLimit(l *lane) int32 {
-	limit := s.maxInFlight(l)
-	if l.breaker.state != Closed {
-		return l.control.concurrency(limit)
-	}
-	if l.limits.set.Parallelism == 0 && l.urls-l.idle > 1 {
-		limit += min(l.late, (lateShare-1)*limit)
-	}
-	return limit
-}
-
-// laneFor returns the lane for k, creating it if needed. The caller must add a URL to a new lane.
-func (s *Scheduler) laneFor(k LaneKey) (laneRef, *lane) {
-	if r, ok := s.byKey[k]; ok {
-		return r, s.lanes.at(r)
-	}
-	a, ok := s.byAccount[k.Account]
-	if !ok {
-		a = s.accounts.take()
-		_, suspended := s.suspended[k.Account]
-		s.accounts.at(a).id, s.accounts.at(a).suspended = k.Account, suspended
-		s.byAccount[k.Account] = a
-	}
-	s.accounts.at(a).lanes++
-	r := s.lanes.take()
-	l := s.lanes.at(r)
-	l.key, l.account, l.limits.set = k, a, s.limits[k]
-	l.control = newControl(&s.opts)
-	s.byKey[k] = r
-	s.laneOrder.ReplaceOrInsert(r, struct{}{})
-	return r, l
-}
-
-// removeLane forgets a lane that has no URLs.
-func (s *Scheduler) removeLane(r laneRef, l *lane) {
-	s.laneWheel.cancel(uint32(r))
-	s.broken -= int(b2i(l.unreachable))
-	delete(s.byKey, l.key)
-	s.laneOrder.Delete(r)
-	ar := l.account
-	if a := s.accounts.at(ar); a.lanes > 1 {
-		a.lanes--
-	} else {
-		delete(s.byAccount, a.id)
-		s.accounts.put(ar)
-	}
-	s.lanes.put(r)
 }
 
 // breakerState returns the state of the lane's combined breaker as an event kind, see LaneView.
@@ -205,4 +130,14 @@ func b2i(b bool) int32 {
 		return 1
 	}
 	return 0
+}
+
+// hasReady reports whether a URL of the lane is ready.
+func (l *lane) hasReady() bool {
+	for b := range l.shares {
+		if len(l.shares[b].ready.entries) > 0 {
+			return true
+		}
+	}
+	return false
 }

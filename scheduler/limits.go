@@ -78,3 +78,66 @@ func (s *Scheduler) SetURLLimits(account, hash uint64, set LaneLimits, now Time)
 		s.refresh(r, u)
 	})
 }
+
+// isPaused reports whether the lane is paused or its account suspended.
+func (g *registry) isPaused(l *lane) bool {
+	return l.limits.set.Paused || g.accounts.at(l.account).suspended
+}
+
+// laneHeldUntil returns the earliest start that the lane's time-based limits allow. Call it only
+// when an item is due, see control.heldUntil.
+func (g *registry) laneHeldUntil(l *lane) Time {
+	l.resumeAt = min(l.resumeAt, g.now+maxHoldMs) // in case the clock was set back
+	return max(l.resumeAt, l.control.heldUntil(g.now), l.limits.heldUntil(g.now))
+}
+
+// urlHeldUntil returns the earliest start that the URL's time-based limits allow. Call it only when
+// an item is due, see control.heldUntil.
+func (g *registry) urlHeldUntil(u *url) Time {
+	return max(u.control.heldUntil(g.now), u.limits.heldUntil(g.now))
+}
+
+// maxInFlight returns the lane's concurrency limit while its host is healthy.
+func (g *registry) maxInFlight(l *lane) int32 {
+	if set := l.limits.set.Parallelism; set > 0 {
+		return int32(min(set, 1<<30))
+	}
+	return int32(g.opts.LaneConcurrency)
+}
+
+// lateShare bounds a lane's attempts, including hanging ones, as a multiple of its limit.
+const lateShare = 4
+
+// laneLimit returns how many attempts of the lane may be in flight. Unless parallelism is
+// configured, hanging attempts do not count, up to lateShare. Otherwise a hundred unresponsive URLs
+// would block a host's other URLs until their attempts time out.
+func (g *registry) laneLimit(l *lane) int32 {
+	limit := g.maxInFlight(l)
+	if l.breaker.state != Closed {
+		return l.control.concurrency(limit)
+	}
+	if l.limits.set.Parallelism == 0 && l.urls-l.idle > 1 {
+		limit += min(l.late, (lateShare-1)*limit)
+	}
+	return limit
+}
+
+// shareOfFree limits a URL's attempts in flight to a multiple of the lane's free slots, while other
+// URLs are active. However many URLs hang, a slot remains for another (Choudhury and Hahne,
+// "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998). With 3, one URL gets
+// three quarters of the lane, and a second gets three quarters of the remainder.
+const shareOfFree = 3
+
+// urlLimit is how many attempts of the URL may be in flight.
+func (g *registry) urlLimit(u *url, l *lane) int32 {
+	maxInFlight := g.maxInFlight(l)
+	limit := u.control.concurrency(maxInFlight)
+	if set := u.limits.set.Parallelism; set > 0 {
+		limit = min(limit, int32(min(set, 1<<30)))
+	}
+	if l.urls-l.idle > 1 {
+		free := g.laneLimit(l) - l.flights
+		limit = min(limit, max(1, shareOfFree*(free+u.flights)/(shareOfFree+1)))
+	}
+	return limit
+}

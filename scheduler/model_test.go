@@ -412,7 +412,7 @@ func (m *model) check() error {
 			}
 			continue
 		}
-		if d.logIndex >= m.s.storedBelow || d.returned {
+		if d.logIndex >= m.s.heads.storedBelow || d.returned {
 			young++
 		}
 		if inMemory {
@@ -425,7 +425,7 @@ func (m *model) check() error {
 		rest := m.s.urls.at(l.rest)
 		isAhead := func(u *url) bool { return u.onDisk && d.item.Position().Compare(u.diskNext) >= 0 }
 		switch {
-		case d.logIndex >= m.s.storedBelow:
+		case d.logIndex >= m.s.heads.storedBelow:
 			return fmt.Errorf("%x is young and not in memory", id)
 		case !isAhead(u) && !isAhead(rest) && !(l.missing && d.item.Position().Compare(l.missingFrom) >= 0):
 			return fmt.Errorf("%x due %d of URL %d in lane %v is neither in memory nor where its URL (on disk %t from %d) or its lane (%t from %d, missing %t from %d) will look for it", id, d.item.Due, d.item.URL, d.k, u.onDisk, u.diskNext.Due, rest.onDisk, rest.diskNext.Due, l.missing, l.missingFrom.Due)
@@ -433,7 +433,7 @@ func (m *model) check() error {
 			return fmt.Errorf("%x is not in memory and not on disk", id)
 		}
 	}
-	if st := m.s.Stats(); !m.s.unsettled() && st.YoungItems > young {
+	if st := m.s.Stats(); !m.s.heads.unsettled() && st.YoungItems > young {
 		return fmt.Errorf("%d young items in memory, %d may be", st.YoungItems, young)
 	}
 	return m.checkOldest()
@@ -457,7 +457,7 @@ func (m *model) checkOldest() error {
 	got, ok := m.s.OldestDue(m.now)
 	want, any := Time(0), false
 	for _, r := range m.s.byURL {
-		due, waits := m.s.first(m.s.urls.at(r))
+		due, waits := m.s.heads.first(m.s.urls.at(r))
 		if inHeap := *m.s.duePlaces.at(uint32(r)) != 0; waits && due <= m.now && inHeap && (!any || due < want) {
 			want, any = due, true
 		}

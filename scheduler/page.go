@@ -27,12 +27,6 @@ type page struct {
 	recorded map[ID]struct{}
 }
 
-// pageItems returns the size of the next page. It is at most half a head, so that the page and the
-// remaining items fit together.
-func (s *Scheduler) pageItems(u *url) int {
-	return min(s.opts.PageItems, firstPage<<u.pageSize, s.headItems(u)/2)
-}
-
 // resizePage adapts the URL's page size to its rate of consumption.
 func (s *Scheduler) resizePage(u *url) {
 	switch age := s.now - u.pagedAt; {
@@ -62,13 +56,13 @@ func (s *Scheduler) rewind(u *url, l *lane) {
 	if u.hash != 0 || !l.missing || l.missingFrom.Due > s.now || u.page != pageNone || u.onDisk && u.diskNext.Due <= s.now {
 		return
 	}
-	_, isBusy := s.choose(u)
+	_, isBusy := s.heads.choose(u)
 	if pause := s.now - l.rewoundAt; isBusy && pause >= 0 && pause < rewindPause {
 		return
 	}
 	u.onDisk, u.diskNext = true, l.missingFrom
 	l.missing, l.rewoundAt = false, s.now
-	s.sweep(u)
+	s.heads.sweep(u)
 }
 
 // pageNeeded reports whether the URL has due items on disk and few left in memory. Reading a
@@ -77,7 +71,7 @@ func (s *Scheduler) pageNeeded(u *url, l *lane) bool {
 	if !u.onDisk || u.diskNext.Due > s.now {
 		return false
 	}
-	return int(u.stored.count) <= s.pageItems(u)/4 || u.hash == 0 && l.urls > 1
+	return int(u.stored.count) <= s.heads.pageItems(u)/4 || u.hash == 0 && l.urls > 1
 }
 
 // wantPage queues a page request if the URL needs one. If the request has to wait, wantPage returns
@@ -88,7 +82,7 @@ func (s *Scheduler) wantPage(r urlRef, u *url, l *lane) Time {
 		return 0
 	case u.pageAt > s.now:
 		return u.pageAt
-	case u.hash == 0 && l.urls > 1 && (l.flights > 0 || s.hasReady(l)) && s.now-u.pagedAt < restPause && u.pagedAt <= s.now:
+	case u.hash == 0 && l.urls > 1 && (l.flights > 0 || l.hasReady()) && s.now-u.pagedAt < restPause && u.pagedAt <= s.now:
 		return u.pagedAt + restPause
 	}
 	u.page = pageWanted
@@ -129,7 +123,7 @@ func (s *Scheduler) NextPage() (PageRequest, bool) {
 		l.restPage++
 	}
 	s.pages[r] = &page{from: u.diskNext, recorded: make(map[ID]struct{})}
-	return PageRequest{Lane: s.lanes.at(u.lane).key, URL: u.hash, From: u.diskNext, Limit: s.pageItems(u)}, true
+	return PageRequest{Lane: s.lanes.at(u.lane).key, URL: u.hash, From: u.diskNext, Limit: s.heads.pageItems(u)}, true
 }
 
 // AddPage completes a page request. p must come from one snapshot taken after NextPage. Items that
@@ -160,7 +154,7 @@ func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 			continue
 		}
 		if u.hash != 0 || it.URL == 0 {
-			s.enqueue(u, s.newItem(r, it, 0))
+			s.heads.enqueue(u, s.heads.newItem(r, it, 0))
 		} else {
 			s.routeItem(req.Lane, it, out.from)
 		}
@@ -169,8 +163,8 @@ func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 	if u.hash != 0 && p.More && len(p.Items) < req.Limit {
 		s.joinRest(u, req.Lane)
 	}
-	s.sweep(u)
-	s.trimNext()
+	s.heads.sweep(u)
+	s.heads.trimNext()
 	s.refresh(r, u)
 }
 
@@ -179,7 +173,7 @@ func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 func (s *Scheduler) routeItem(k LaneKey, it Item, from Position) {
 	r, u := s.urlFor(k, it.URL)
 	p, l := it.Position(), s.lanes.at(u.lane)
-	enough := int(u.stored.count) >= s.headItems(u)/2
+	enough := int(u.stored.count) >= s.heads.headItems(u)/2
 	if u.hash == 0 && enough {
 		l.leaveOut(p)
 		return
@@ -192,14 +186,14 @@ func (s *Scheduler) routeItem(k LaneKey, it Item, from Position) {
 			return // earlier items may still be on disk
 		case enough:
 			u.onDisk, u.diskNext, u.leftAt = true, p, l.restPage
-			s.sweep(u)
+			s.heads.sweep(u)
 			s.refresh(r, u)
 			return
 		case readsItself:
 			u.diskNext = p.successor()
 		}
 	}
-	s.enqueue(u, s.newItem(r, it, 0))
+	s.heads.enqueue(u, s.heads.newItem(r, it, 0))
 	if u.hash != 0 {
 		s.refresh(r, u)
 	}
@@ -214,7 +208,7 @@ func (s *Scheduler) joinRest(u *url, k LaneKey) {
 	}
 	if !rest.onDisk || u.diskNext.Compare(rest.diskNext) < 0 {
 		rest.onDisk, rest.diskNext = true, u.diskNext
-		s.sweep(rest)
+		s.heads.sweep(rest)
 	}
 	u.onDisk = false
 	s.refresh(r, rest)
@@ -228,7 +222,7 @@ func (s *Scheduler) FailPage(req PageRequest, now Time) {
 		return
 	}
 	u.page, u.pageAt = pageNone, now+pageRetryMs
-	s.sweep(u)
+	s.heads.sweep(u)
 	s.refresh(r, u)
 }
 
@@ -257,20 +251,6 @@ func (s *Scheduler) noteRecorded(k LaneKey, id ID) {
 	}
 }
 
-// sweep drops the items that were kept only because a page was being read.
-func (s *Scheduler) sweep(u *url) {
-	for i := u.stored.head; i != 0; {
-		n := s.items.at(i)
-		next := n.next
-		if s.leftToDisk(u, n.position()) {
-			s.dequeue(u, i)
-			s.forget(i)
-		}
-		i = next
-	}
-	s.trim(u)
-}
-
 // Restore registers a lane that has a queue on disk at startup. first is at or before the queue's
 // first entry, and nothing is read until it is due. Call Restore before the first NextPage: it
 // panics if it would move the cursor of an outstanding page.
@@ -284,6 +264,6 @@ func (s *Scheduler) Restore(k LaneKey, first Position, now Time) {
 		panic(fmt.Sprintf("scheduler: restore of lane %x at %+v while its page from %+v is out", k, first, u.diskNext))
 	}
 	u.onDisk, u.diskNext = true, first
-	s.sweep(u)
+	s.heads.sweep(u)
 	s.refresh(r, u)
 }

@@ -4,80 +4,44 @@ import "fmt"
 
 // A Scheduler decides which attempt starts next. It is not safe for concurrent use.
 type Scheduler struct {
-	opts Options
-	now  Time // the most recent now argument
+	registry
+	heads queueHeads
+	fair  fairQueue
 
-	items    itemHeap
-	urls     slab[urlRef, url]
-	lanes    slab[laneRef, lane]
-	accounts slab[accountRef, account]
-
-	byID      map[ID]itemRef // items in memory, waiting and busy
-	byURL     map[urlKey]urlRef
-	byKey     map[LaneKey]laneRef
-	laneOrder laneOrder // the lanes of byKey, for lists
-	byAccount map[uint64]accountRef
-	suspended map[uint64]struct{} // accounts, with lanes or without
-
-	turns      [bands]turns  // fair queues of ready URLs
-	bandTurn   band          // the band served last
-	urlPlaces  places        // heap indexes of URLs within their lanes
-	lanePlaces [bands]places // heap indexes of lanes within their accounts
-	due        keyHeap       // URLs with due items, by earliest due time
-	duePlaces  places
-	wheel      *wheel // when to refresh each URL
-	laneWheel  *wheel // when to refresh each delayed lane
-
-	limits    map[LaneKey]LaneLimits // configured limits of lanes
-	urlLimits map[LaneKey]LaneLimits // by account and hash of the URL
-	events    []Event                // queue for NextEvent, at most maxEvents
-	flying    itemList               // attempts in flight in start order, except late ones
-
-	firstIdle, lastIdle urlRef // list of idle URLs, oldest first
-	idleURLs            int
-	idleLanes           int // lanes whose URLs are all idle
-	dueLanes            int // lanes with a due item
-	broken              int // URLs whose breaker is not closed, and unreachable lanes
-
-	storedBelow uint64   // items of log entries before it are on disk
-	young       itemList // waiting items not known to be on disk, in log order
-	stored      int      // waiting items in memory that are on disk
-	hand        urlRef   // the URL that trimNext trimmed last
-	scratch     []itemRef
+	events []Event  // queue for NextEvent, at most maxEvents
+	flying itemList // attempts in flight in start order, except late ones
 
 	pages                   map[urlRef]*page // requests being read
 	firstWanted, lastWanted urlRef           // queue for NextPage
 	pagesWanted             int
 
-	busy, flights int
-
-	youngAccounts int // accounts with unflushed items
-	youngFast     int // unflushed items of URLs in the fast band
+	busy int // items returned by Next and not yet recorded
 }
 
 // New returns an empty scheduler.
 func New(o Options) *Scheduler {
-	s := &Scheduler{
-		opts:        o.withDefaults(),
-		items:       itemHeap{newSlab[itemRef, item]()},
-		urls:        newSlab[urlRef, url](),
-		lanes:       newSlab[laneRef, lane](),
-		accounts:    newSlab[accountRef, account](),
-		byID:        make(map[ID]itemRef),
-		byURL:       make(map[urlKey]urlRef),
-		byKey:       make(map[LaneKey]laneRef),
-		byAccount:   make(map[uint64]accountRef),
-		suspended:   make(map[uint64]struct{}),
-		limits:      make(map[LaneKey]LaneLimits),
-		urlLimits:   make(map[LaneKey]LaneLimits),
-		wheel:       newWheel(0),
-		laneWheel:   newWheel(0),
-		storedBelow: 1, // log index 0: on disk already
-		pages:       make(map[urlRef]*page),
-	}
-	s.turns[bandFast].maxFlights = int32(s.opts.Slots)
-	s.turns[bandUnknown].maxFlights = int32(max(1, s.opts.Slots/2))
-	s.turns[bandSlow].maxFlights = int32(max(1, s.opts.Slots/4))
+	s := &Scheduler{registry: registry{
+		opts:      o.withDefaults(),
+		items:     itemHeap{newSlab[itemRef, item]()},
+		urls:      newSlab[urlRef, url](),
+		lanes:     newSlab[laneRef, lane](),
+		accounts:  newSlab[accountRef, account](),
+		byID:      make(map[ID]itemRef),
+		byURL:     make(map[urlKey]urlRef),
+		byKey:     make(map[LaneKey]laneRef),
+		byAccount: make(map[uint64]accountRef),
+		suspended: make(map[uint64]struct{}),
+		limits:    make(map[LaneKey]LaneLimits),
+		urlLimits: make(map[LaneKey]LaneLimits),
+		wheel:     newWheel(0),
+		laneWheel: newWheel(0),
+	}}
+	s.heads = queueHeads{registry: &s.registry, storedBelow: 1} // log index 0: on disk already
+	s.fair = fairQueue{registry: &s.registry}
+	s.pages = make(map[urlRef]*page)
+	s.fair.turns[bandFast].maxFlights = int32(s.opts.Slots)
+	s.fair.turns[bandUnknown].maxFlights = int32(max(1, s.opts.Slots/2))
+	s.fair.turns[bandSlow].maxFlights = int32(max(1, s.opts.Slots/4))
 	s.laneOrder.init(&s.lanes)
 	return s
 }
@@ -91,18 +55,18 @@ func New(o Options) *Scheduler {
 func (s *Scheduler) Add(k LaneKey, it Item, logIndex uint64, now Time) {
 	s.now = now
 	s.settle(settleAtAdd)
-	s.trimNext()
+	s.heads.trimNext()
 	if i, ok := s.byID[it.ID]; ok && !s.replaced(i, it) {
 		return
 	}
-	onDisk := s.onDisk(logIndex)
+	onDisk := s.heads.onDisk(logIndex)
 	if onDisk && s.leaveFar(k, it.Position()) {
 		return
 	}
 	r, u := s.urlFor(k, it.URL)
-	if !onDisk || !s.leftToDisk(u, it.Position()) {
-		s.enqueue(u, s.newItem(r, it, logIndex))
-		s.trim(u)
+	if !onDisk || !s.heads.leftToDisk(u, it.Position()) {
+		s.heads.enqueue(u, s.heads.newItem(r, it, logIndex))
+		s.heads.trim(u)
 	}
 	s.refresh(r, u)
 }
@@ -122,19 +86,11 @@ func (s *Scheduler) replaced(i itemRef, it Item) bool {
 	return true
 }
 
-func (s *Scheduler) newItem(r urlRef, it Item, logIndex uint64) itemRef {
-	i := s.items.take()
-	n := s.items.at(i)
-	n.id, n.due, n.attempt, n.class, n.url, n.logIndex = it.ID, it.Due, it.Attempt, it.Class, r, logIndex
-	s.byID[it.ID] = i
-	return i
-}
-
 // StoredBelow reports that the items of all log entries before index are on disk. A lower index
 // than before is ignored. Each call does a bounded amount of work; Add and Wake finish it, and
 // NextWake schedules that.
 func (s *Scheduler) StoredBelow(index uint64) {
-	s.storedBelow = max(s.storedBelow, index)
+	s.heads.storedBelow = max(s.heads.storedBelow, index)
 	s.settle(settleItems)
 }
 
@@ -143,13 +99,13 @@ func (s *Scheduler) StoredBelow(index uint64) {
 func (s *Scheduler) Next(now Time) (Dispatch, bool) {
 	s.now = now
 	for {
-		r, ok := s.nextTurn()
+		r, ok := s.fair.nextTurn()
 		if !ok {
 			return Dispatch{}, false
 		}
 		u := s.urls.at(r)
 		l := s.lanes.at(u.lane)
-		if c, ok := s.choose(u); ok && max(s.urlHeldUntil(u), s.laneHeldUntil(l)) <= now && u.flights < s.urlLimit(u, l) {
+		if c, ok := s.heads.choose(u); ok && max(s.urlHeldUntil(u), s.laneHeldUntil(l)) <= now && u.flights < s.urlLimit(u, l) {
 			d := s.take(r, u, l, c)
 			s.refresh(r, u)
 			return d, true
@@ -166,17 +122,17 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	u.turn = (u.turn + 1) % uint8(len(classTurns))
 	i := u.waiting[c]
 	n := s.items.at(i)
-	s.dequeue(u, i)
-	s.serve(u, l)
+	s.heads.dequeue(u, i)
+	s.fair.serve(u, l)
 	n.start(s.now, u.cost())
-	s.charge(r, u, l, u.cost())
+	s.fair.charge(r, u, l, u.cost())
 	s.items.append(&s.flying, i)
 	u.busy++
 	u.flights++
 	l.flights++
 	s.busy++
-	s.flights++
-	s.turns[u.band].flights++
+	s.fair.flights++
+	s.fair.turns[u.band].flights++
 	u.control.attemptStarted(s.now)
 	u.limits.attemptStarted(s.now)
 	l.control.attemptStarted(s.now)
@@ -214,7 +170,7 @@ func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 	}
 	begun, expected := n.begun(now)
 	s.endAttempt(u, i)
-	s.charge(r, u, l, max(e.Took.Microseconds(), minCost)-expected)
+	s.fair.charge(r, u, l, max(e.Took.Microseconds(), minCost)-expected)
 	s.applyVerdict(u, l, id, begun, e)
 	s.refresh(r, u)
 }
@@ -230,8 +186,8 @@ func (s *Scheduler) endAttempt(u *url, i itemRef) {
 	n.endAttempt()
 	u.flights--
 	s.lanes.at(u.lane).flights--
-	s.flights--
-	s.turns[u.band].flights--
+	s.fair.flights--
+	s.fair.turns[u.band].flights--
 }
 
 // applyVerdict passes the result of an attempt to the controls of its URL and lane.
@@ -254,7 +210,7 @@ func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
 	}
 	s.broken += l.count(u, marks{tried: u.endedAt != 0, broken: u.breaker.state != Closed, throttled: u.isThrottled(s.now)})
 	if u.breaker.state == Open || l.breaker.state == Open {
-		s.shrink(u)
+		s.heads.shrink(u)
 	}
 	if is := s.breakerState(l); is != was {
 		s.report(l.key, is)
@@ -296,11 +252,11 @@ func (s *Scheduler) drop(i itemRef) {
 	n := s.items.at(i)
 	u := s.urls.at(n.url)
 	if n.waiting() {
-		s.dequeue(u, i)
+		s.heads.dequeue(u, i)
 	} else {
 		s.unbusy(u, i)
 	}
-	s.forget(i)
+	s.heads.forget(i)
 }
 
 func (s *Scheduler) unbusy(u *url, i itemRef) {
@@ -330,11 +286,11 @@ func (s *Scheduler) Return(k LaneKey, id ID, resume, now Time) {
 	}
 	s.unbusy(u, i)
 	l.resumeAt = max(l.resumeAt, resume)
-	if s.onDisk(n.logIndex) && s.leftToDisk(u, n.position()) {
-		s.forget(i)
+	if s.heads.onDisk(n.logIndex) && s.heads.leftToDisk(u, n.position()) {
+		s.heads.forget(i)
 	} else {
-		s.enqueue(u, i)
-		s.trim(u)
+		s.heads.enqueue(u, i)
+		s.heads.trim(u)
 	}
 	s.refresh(r, u)
 }
@@ -376,7 +332,7 @@ func wakeUp(w *wheel, now Time, fn func(key uint32)) {
 // NextWake returns when to call Wake next, or false if no timer is pending. Any other call may make
 // that time earlier. A time at or before now means that work remains.
 func (s *Scheduler) NextWake() (Time, bool) {
-	if s.unsettled() {
+	if s.heads.unsettled() {
 		return s.now, true
 	}
 	at, ok := s.wheel.next()
@@ -423,20 +379,20 @@ func (s *Scheduler) Stats() Stats {
 		Accounts:    len(s.byAccount),
 		Lanes:       len(s.byKey) - s.idleLanes,
 		IdleLanes:   s.idleLanes,
-		ReadyLanes:  s.startableURLs(),
+		ReadyLanes:  s.fair.startableURLs(),
 		DueLanes:    s.dueLanes,
-		Items:       s.stored + int(s.young.count),
-		YoungItems:  int(s.young.count),
-		YoungSwift:  s.youngFast,
+		Items:       s.heads.stored + int(s.heads.young.count),
+		YoungItems:  int(s.heads.young.count),
+		YoungSwift:  s.heads.youngFast,
 		Busy:        s.busy,
-		InFlight:    s.flights,
+		InFlight:    s.fair.flights,
 		PagesWanted: s.pagesWanted,
 		PagesOut:    len(s.pages),
 	}
 }
 
 // Unrecorded is how many attempts have ended and are not recorded.
-func (s *Scheduler) Unrecorded() int { return s.busy - s.flights }
+func (s *Scheduler) Unrecorded() int { return s.busy - s.fair.flights }
 
 // OldestDue returns the earliest due time of the overdue items, as of the latest Wake. Its distance
 // from now is the dispatch lag.

@@ -354,7 +354,7 @@ func (w *sim) record(d *simDelivery, e Ended) {
 func (w *sim) mayStart(l *simLane, d *simDelivery) {
 	w.Helper()
 	sl := w.s.urls.at(w.s.byURL[urlKey{l.key, 0}])
-	t := &w.s.turns[sl.band]
+	t := &w.s.fair.turns[sl.band]
 	parallel := w.opts.LaneConcurrency
 	if l.limits.Parallelism > 0 {
 		parallel = l.limits.Parallelism

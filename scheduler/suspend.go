@@ -50,12 +50,3 @@ func (s *Scheduler) setSuspended(account uint64, suspended bool) {
 		s.refresh(r, u)
 	})
 }
-
-// eachURL calls fn with every URL of an account. fn may remove it, and its lane.
-func (s *Scheduler) eachURL(account uint64, fn func(r urlRef, u *url)) {
-	for r := urlRef(1); r <= s.urls.last; r++ {
-		if u := s.urls.at(r); u.lane != 0 && s.lanes.at(u.lane).key.Account == account {
-			fn(r, u)
-		}
-	}
-}

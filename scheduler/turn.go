@@ -32,14 +32,25 @@ type turns struct {
 	maxFlights int32
 }
 
+// A fairQueue picks the next ready URL and divides the slots among the bands.
+type fairQueue struct {
+	*registry
+
+	turns      [bands]turns  // fair queues of ready URLs
+	bandTurn   band          // the band served last
+	urlPlaces  places        // heap indexes of URLs within their lanes
+	lanePlaces [bands]places // heap indexes of lanes within their accounts
+	flights    int           // attempts in flight in all bands
+}
+
 // hasSlot reports whether a URL of the band may start an attempt. The slow band can exceed its
 // limit, because URLs move there with their attempts in flight. The combined check keeps the last
 // quarter of the slots for fast URLs.
-func (s *Scheduler) hasSlot(b band) bool {
-	if s.turns[b].flights >= s.turns[b].maxFlights {
+func (q *fairQueue) hasSlot(b band) bool {
+	if q.turns[b].flights >= q.turns[b].maxFlights {
 		return false
 	}
-	return b == bandFast || int(s.turns[bandUnknown].flights+s.turns[bandSlow].flights) < max(1, s.opts.Slots*3/4)
+	return b == bandFast || int(q.turns[bandUnknown].flights+q.turns[bandSlow].flights) < max(1, q.opts.Slots*3/4)
 }
 
 // A share is the fair-queueing state of an account or lane in one band.
@@ -50,55 +61,39 @@ type share struct {
 }
 
 // makeReady adds the URL to its band's fair queue.
-func (s *Scheduler) makeReady(r urlRef, u *url) {
+func (q *fairQueue) makeReady(r urlRef, u *url) {
 	if u.ready {
 		return
 	}
 	u.ready = true
-	l := s.lanes.at(u.lane)
+	l := q.lanes.at(u.lane)
 	sh := &l.shares[u.band]
 	u.tag = max(u.tag, sh.now)
-	sh.ready.set(&s.urlPlaces, uint32(r), u.tag)
+	sh.ready.set(&q.urlPlaces, uint32(r), u.tag)
 	if l.open {
-		s.turns[u.band].ready++
+		q.turns[u.band].ready++
 		if len(sh.ready.entries) == 1 {
-			s.enterTurns(u.lane, l, u.band)
+			q.enterTurns(u.lane, l, u.band)
 		}
 	}
 }
 
-// unready removes the URL from the fair queue, and its lane and account if they become empty.
-func (s *Scheduler) unready(r urlRef, u *url) {
-	if !u.ready {
-		return
-	}
+// remove removes a ready URL from the fair queue, and its lane and account if they become empty.
+func (q *fairQueue) remove(r urlRef, u *url) {
 	u.ready = false
-	l := s.lanes.at(u.lane)
+	l := q.lanes.at(u.lane)
 	sh := &l.shares[u.band]
-	sh.ready.remove(&s.urlPlaces, uint32(r))
+	sh.ready.remove(&q.urlPlaces, uint32(r))
 	if l.open {
-		s.turns[u.band].ready--
+		q.turns[u.band].ready--
 		if len(sh.ready.entries) == 0 {
-			s.leaveTurns(u.lane, l, u.band)
+			q.leaveTurns(u.lane, l, u.band)
 		}
 	}
-	if l.rest != 0 && !s.hasReady(l) {
-		s.wantSharedPage(l)
-	}
-}
-
-// hasReady reports whether a URL of the lane is ready.
-func (s *Scheduler) hasReady(l *lane) bool {
-	for b := range l.shares {
-		if len(l.shares[b].ready.entries) > 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // setOpen adds a lane's ready URLs to the fair queues, or removes them.
-func (s *Scheduler) setOpen(r laneRef, l *lane, open bool) {
+func (q *fairQueue) setOpen(r laneRef, l *lane, open bool) {
 	if l.open == open {
 		return
 	}
@@ -108,28 +103,28 @@ func (s *Scheduler) setOpen(r laneRef, l *lane, open bool) {
 		switch {
 		case n == 0:
 		case open:
-			s.turns[b].ready += n
-			s.enterTurns(r, l, band(b))
+			q.turns[b].ready += n
+			q.enterTurns(r, l, band(b))
 		default:
-			s.turns[b].ready -= n
-			s.leaveTurns(r, l, band(b))
+			q.turns[b].ready -= n
+			q.leaveTurns(r, l, band(b))
 		}
 	}
 }
 
-func (s *Scheduler) enterTurns(r laneRef, l *lane, b band) {
-	t, sh, ash := &s.turns[b], &l.shares[b], &s.accounts.at(l.account).shares[b]
+func (q *fairQueue) enterTurns(r laneRef, l *lane, b band) {
+	t, sh, ash := &q.turns[b], &l.shares[b], &q.accounts.at(l.account).shares[b]
 	sh.tag = max(sh.tag, ash.now)
-	ash.ready.set(&s.lanePlaces[b], uint32(r), sh.tag)
+	ash.ready.set(&q.lanePlaces[b], uint32(r), sh.tag)
 	if len(ash.ready.entries) == 1 {
 		ash.tag = max(ash.tag, t.now)
 		t.accounts.set(&t.places, uint32(l.account), ash.tag)
 	}
 }
 
-func (s *Scheduler) leaveTurns(r laneRef, l *lane, b band) {
-	t, ash := &s.turns[b], &s.accounts.at(l.account).shares[b]
-	ash.ready.remove(&s.lanePlaces[b], uint32(r))
+func (q *fairQueue) leaveTurns(r laneRef, l *lane, b band) {
+	t, ash := &q.turns[b], &q.accounts.at(l.account).shares[b]
+	ash.ready.remove(&q.lanePlaces[b], uint32(r))
 	if len(ash.ready.entries) == 0 {
 		t.accounts.remove(&t.places, uint32(l.account))
 	}
@@ -137,19 +132,19 @@ func (s *Scheduler) leaveTurns(r laneRef, l *lane, b band) {
 
 // nextTurn returns the next URL to serve. It rotates over the bands that have a ready URL and a
 // free slot.
-func (s *Scheduler) nextTurn() (urlRef, bool) {
-	if s.flights >= s.opts.Slots {
+func (q *fairQueue) nextTurn() (urlRef, bool) {
+	if q.flights >= q.opts.Slots {
 		return 0, false
 	}
 	for range bands {
-		s.bandTurn = (s.bandTurn + 1) % bands
-		b := s.bandTurn
-		if !s.hasSlot(b) {
+		q.bandTurn = (q.bandTurn + 1) % bands
+		b := q.bandTurn
+		if !q.hasSlot(b) {
 			continue
 		}
-		if a, ok := s.turns[b].accounts.first(); ok {
-			l, _ := s.accounts.at(accountRef(a.ref)).shares[b].ready.first()
-			u, _ := s.lanes.at(laneRef(l.ref)).shares[b].ready.first()
+		if a, ok := q.turns[b].accounts.first(); ok {
+			l, _ := q.accounts.at(accountRef(a.ref)).shares[b].ready.first()
+			u, _ := q.lanes.at(laneRef(l.ref)).shares[b].ready.first()
 			return urlRef(u.ref), true
 		}
 	}
@@ -157,8 +152,8 @@ func (s *Scheduler) nextTurn() (urlRef, bool) {
 }
 
 // serve advances virtual time to the tags of the URL being served.
-func (s *Scheduler) serve(u *url, l *lane) {
-	t, sh, ash := &s.turns[u.band], &l.shares[u.band], &s.accounts.at(l.account).shares[u.band]
+func (q *fairQueue) serve(u *url, l *lane) {
+	t, sh, ash := &q.turns[u.band], &l.shares[u.band], &q.accounts.at(l.account).shares[u.band]
 	t.now = max(t.now, ash.tag)
 	ash.now = max(ash.now, sh.tag)
 	sh.now = max(sh.now, u.tag)
@@ -166,60 +161,32 @@ func (s *Scheduler) serve(u *url, l *lane) {
 
 // charge adds cost, in microseconds and possibly negative, to the tags of a URL, its lane and its
 // account.
-func (s *Scheduler) charge(r urlRef, u *url, l *lane, cost int64) {
+func (q *fairQueue) charge(r urlRef, u *url, l *lane, cost int64) {
 	b := u.band
-	t, sh, ash := &s.turns[b], &l.shares[b], &s.accounts.at(l.account).shares[b]
+	t, sh, ash := &q.turns[b], &l.shares[b], &q.accounts.at(l.account).shares[b]
 	u.tag = min(u.tag+cost, sh.now+maxLag)
 	sh.tag = min(sh.tag+cost, ash.now+maxLag)
 	ash.tag = min(ash.tag+cost, t.now+maxLag)
 	if u.ready {
-		sh.ready.set(&s.urlPlaces, uint32(r), u.tag)
+		sh.ready.set(&q.urlPlaces, uint32(r), u.tag)
 	}
 	if l.open && len(sh.ready.entries) > 0 {
-		ash.ready.set(&s.lanePlaces[b], uint32(u.lane), sh.tag)
+		ash.ready.set(&q.lanePlaces[b], uint32(u.lane), sh.tag)
 	}
 	if len(ash.ready.entries) > 0 {
 		t.accounts.set(&t.places, uint32(l.account), ash.tag)
 	}
 }
 
-// reband moves the URL to the band that it belongs to.
-func (s *Scheduler) reband(r urlRef, u *url) {
-	b := u.targetBand(s.lanes.at(u.lane))
-	if b == u.band {
-		return
-	}
-	s.unready(r, u)
-	s.turns[u.band].flights -= u.flights
-	s.turns[b].flights += u.flights
-	if b == bandFast {
-		s.youngFast += int(u.young)
-	} else if u.band == bandFast {
-		s.youngFast -= int(u.young)
-	}
-	u.band, u.tag = b, 0 // restart at the new band's virtual time
-}
-
-// targetBand returns the band that matches the URL's recent attempts.
-func (u *url) targetBand(l *lane) band {
-	switch {
-	case u.control.isSlow() || l.unreachable:
-		return bandSlow
-	case u.latency == 0:
-		return bandUnknown
-	}
-	return bandFast
-}
-
 // startableURLs returns the number of URLs from which Next could take an item.
-func (s *Scheduler) startableURLs() int {
-	if s.flights >= s.opts.Slots {
+func (q *fairQueue) startableURLs() int {
+	if q.flights >= q.opts.Slots {
 		return 0
 	}
 	n := 0
-	for b := range s.turns {
-		if s.hasSlot(band(b)) {
-			n += s.turns[b].ready
+	for b := range q.turns {
+		if q.hasSlot(band(b)) {
+			n += q.turns[b].ready
 		}
 	}
 	return n

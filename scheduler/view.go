@@ -267,7 +267,7 @@ func (s *Scheduler) viewURL(u *url, l *lane, now Time) URLView {
 			v.Waiting = s.items.at(i).id
 		}
 	}
-	if v.OldestDue, v.Waits = s.first(u); v.Waits {
+	if v.OldestDue, v.Waits = s.heads.first(u); v.Waits {
 		v.Reason, v.HeldBy = s.WaitingForURL(l.key, u.hash, v.OldestDue, now)
 	}
 	return v

@@ -1,0 +1,243 @@
+package scheduler
+
+import "slices"
+
+// queueHeads keeps the in-memory head of each URL's queue within the memory limits.
+type queueHeads struct {
+	*registry
+
+	storedBelow   uint64   // items of log entries before it are on disk
+	young         itemList // waiting items not known to be on disk, in log order
+	youngAccounts int      // accounts with unflushed items
+	youngFast     int      // unflushed items of URLs in the fast band
+	stored        int      // waiting items in memory that are on disk
+	hand          urlRef   // the URL that trimNext trimmed last
+	scratch       []itemRef
+}
+
+func (h *queueHeads) newItem(r urlRef, it Item, logIndex uint64) itemRef {
+	i := h.items.take()
+	n := h.items.at(i)
+	n.id, n.due, n.attempt, n.class, n.url, n.logIndex = it.ID, it.Due, it.Attempt, it.Class, r, logIndex
+	h.byID[it.ID] = i
+	return i
+}
+
+// enqueue adds an unlinked item to its URL's queue.
+func (h *queueHeads) enqueue(u *url, i itemRef) {
+	n := h.items.at(i)
+	u.waiting[n.class] = h.items.push(u.waiting[n.class], i)
+	if h.onDisk(n.logIndex) {
+		n.state = itemStored
+		h.items.append(&u.stored, i)
+		h.stored++
+	} else {
+		n.state = itemYoung
+		h.countYoung(u, +1)
+		h.items.append(&h.young, i)
+	}
+}
+
+// dequeue removes a waiting item from its queue. The item stays in the slab.
+func (h *queueHeads) dequeue(u *url, i itemRef) {
+	n := h.items.at(i)
+	u.waiting[n.class] = h.items.remove(u.waiting[n.class], i)
+	if n.state == itemStored {
+		h.items.unlink(&u.stored, i)
+		h.stored--
+	} else {
+		h.countYoung(u, -1)
+		h.items.unlink(&h.young, i)
+	}
+}
+
+// forget frees an item that is in no heap or list.
+func (h *queueHeads) forget(i itemRef) {
+	delete(h.byID, h.items.at(i).id)
+	h.items.put(i)
+}
+
+// countYoung adds n, which may be negative, to the counts of unflushed items.
+func (h *queueHeads) countYoung(u *url, n int32) {
+	u.young += n
+	if u.band == bandFast {
+		h.youngFast += int(n)
+	}
+	a := h.accounts.at(h.lanes.at(u.lane).account)
+	before := a.young
+	a.young += n
+	switch {
+	case before == 0:
+		h.youngAccounts++
+	case a.young == 0:
+		h.youngAccounts--
+	}
+}
+
+// first returns when the URL's first waiting item is due, in memory or on
+// disk; false if none waits.
+func (h *queueHeads) first(u *url) (due Time, ok bool) {
+	if u.onDisk {
+		due, ok = u.diskNext.Due, true
+	}
+	if u.hash == 0 {
+		if l := h.lanes.at(u.lane); l.missing && (!ok || l.missingFrom.Due < due) {
+			due, ok = l.missingFrom.Due, true
+		}
+	}
+	for _, i := range u.waiting {
+		if i == 0 {
+			continue
+		}
+		if n := h.items.at(i); !ok || n.due < due {
+			due, ok = n.due, true
+		}
+	}
+	return due, ok
+}
+
+// classTurns is the weighted round robin of a URL's classes. Classes with nothing due are skipped.
+var classTurns = [...]Class{Fresh, Retry, Fresh, Replay, Fresh, Retry, Fresh}
+
+// choose returns the class to serve next, or false if no item in memory is due. Retries and replays
+// wait until all earlier items have been read from disk. Fresh items do not, so that a backlog of
+// retries cannot delay first attempts.
+func (h *queueHeads) choose(u *url) (Class, bool) {
+	var can [classes]bool
+	any := false
+	for c, i := range u.waiting {
+		if i == 0 {
+			continue
+		}
+		n := h.items.at(i)
+		if n.due <= h.now && (!u.onDisk || Class(c) == Fresh || n.position().Compare(u.diskNext) < 0) {
+			can[c], any = true, true
+		}
+	}
+	if !any {
+		return 0, false
+	}
+	for at := int(u.turn); ; at++ {
+		if c := classTurns[at%len(classTurns)]; can[c] {
+			return c, true
+		}
+	}
+}
+
+// nextInMemory returns the earlier of wake and the next due time in memory. It is for URLs whose
+// only due items are on disk.
+func (h *queueHeads) nextInMemory(u *url, wake Time) Time {
+	for _, i := range u.waiting {
+		if i == 0 {
+			continue
+		}
+		if due := h.items.at(i).due; due > h.now && (wake <= h.now || due < wake) {
+			wake = due
+		}
+	}
+	return wake
+}
+
+// onDisk reports whether the items of a log entry are certainly on disk.
+func (h *queueHeads) onDisk(logIndex uint64) bool { return logIndex < h.storedBelow }
+
+// unsettled reports whether the first item of h.young has reached the disk.
+func (h *queueHeads) unsettled() bool {
+	return h.young.head != 0 && h.onDisk(h.items.at(h.young.head).logIndex)
+}
+
+// leftToDisk reports whether a stored item at p can be dropped from memory, because a later read
+// from diskNext will find it. That is unsafe while a page is being read: the snapshot may lack the
+// item, and AddPage may move diskNext past it.
+func (h *queueHeads) leftToDisk(u *url, p Position) bool {
+	if !u.onDisk || u.page == pageOut || p.Compare(u.diskNext) < 0 {
+		return false
+	}
+	u.leftAt = h.lanes.at(u.lane).restPage
+	return true
+}
+
+// usualHead is the head that any URL may have while there is space.
+const usualHead = 256
+
+// headItems returns how many stored items a URL may keep in memory: two of its pages, or usualHead
+// if that is more and memory is at most half full.
+func (h *queueHeads) headItems(u *url) int {
+	limit := min(h.opts.HeadItems, 2*firstPage<<u.pageSize)
+	if h.stored <= h.opts.MemoryItems/2 {
+		return max(limit, min(h.opts.HeadItems, usualHead))
+	}
+	return limit
+}
+
+// pageItems returns the size of the next page. It is at most half a head, so that the page and the
+// remaining items fit together.
+func (h *queueHeads) pageItems(u *url) int {
+	return min(h.opts.PageItems, firstPage<<u.pageSize, h.headItems(u)/2)
+}
+
+// shrink drops all of a URL's head but one small page.
+func (h *queueHeads) shrink(u *url) {
+	u.pageSize = 0
+	h.trimTo(u, minHeadItems)
+}
+
+// trim drops the last stored items of an oversized head. It cuts to half the limit, which amortizes
+// the sort to O(log n) per item. The earliest items stay, so the URL's due time is unchanged.
+func (h *queueHeads) trim(u *url) { h.trimTo(u, h.headItems(u)) }
+
+func (h *queueHeads) trimTo(u *url, limit int) {
+	if int(u.stored.count) <= limit || u.page == pageOut {
+		return
+	}
+	all := h.scratch[:0]
+	for i := u.stored.head; i != 0; i = h.items.at(i).next {
+		all = append(all, i)
+	}
+	slices.SortFunc(all, func(a, b itemRef) int {
+		return h.items.at(a).position().Compare(h.items.at(b).position())
+	})
+	drop := all[limit/2:]
+	first := h.items.at(drop[0]).position()
+	if l := h.lanes.at(u.lane); u.hash == 0 && l.urls > 1 {
+		l.leaveOut(first)
+	} else {
+		if !u.onDisk || first.Compare(u.diskNext) < 0 {
+			u.onDisk, u.diskNext = true, first
+		}
+		u.leftAt = l.restPage
+	}
+	for _, i := range drop {
+		h.dequeue(u, i)
+		h.forget(i)
+	}
+	h.scratch = all[:0]
+}
+
+// trimNext trims one URL, round robin, if memory is more than half full. Heads filled while memory
+// was plentiful thus shrink without a scan of all URLs.
+func (h *queueHeads) trimNext() {
+	if h.stored <= h.opts.MemoryItems/2 {
+		return
+	}
+	if h.hand++; h.hand > h.urls.last {
+		h.hand = 1
+	}
+	if u := h.urls.at(h.hand); u.lane != 0 {
+		h.trim(u)
+	}
+}
+
+// sweep drops the items that were kept only because a page was being read.
+func (h *queueHeads) sweep(u *url) {
+	for i := u.stored.head; i != 0; {
+		n := h.items.at(i)
+		next := n.next
+		if h.leftToDisk(u, n.position()) {
+			h.dequeue(u, i)
+			h.forget(i)
+		}
+		i = next
+	}
+	h.trim(u)
+}

@@ -1,0 +1,247 @@
+package scheduler
+
+import "time"
+
+// A registry stores the items, URLs, lanes and accounts with their indexes and timers. It creates
+// URLs, lanes and accounts on demand and removes them when they have been idle.
+type registry struct {
+	opts Options
+	now  Time // the most recent now argument
+
+	items    itemHeap
+	urls     slab[urlRef, url]
+	lanes    slab[laneRef, lane]
+	accounts slab[accountRef, account]
+
+	byID      map[ID]itemRef // items in memory, waiting and busy
+	byURL     map[urlKey]urlRef
+	byKey     map[LaneKey]laneRef
+	laneOrder laneOrder // the lanes of byKey, for lists
+	byAccount map[uint64]accountRef
+
+	suspended map[uint64]struct{}    // accounts, with lanes or without
+	limits    map[LaneKey]LaneLimits // configured limits of lanes
+	urlLimits map[LaneKey]LaneLimits // by account and hash of the URL
+
+	due       keyHeap // URLs with due items, by earliest due time
+	duePlaces places
+	wheel     *wheel // when to refresh each URL
+	laneWheel *wheel // when to refresh each delayed lane
+
+	firstIdle, lastIdle urlRef // list of idle URLs, oldest first
+	idleURLs            int
+	idleLanes           int // lanes whose URLs are all idle
+	dueLanes            int // lanes with a due item
+	broken              int // URLs whose breaker is not closed, and unreachable lanes
+}
+
+// laneFor returns the lane for k, creating it if needed. The caller must add a URL to a new lane.
+func (g *registry) laneFor(k LaneKey) (laneRef, *lane) {
+	if r, ok := g.byKey[k]; ok {
+		return r, g.lanes.at(r)
+	}
+	a, ok := g.byAccount[k.Account]
+	if !ok {
+		a = g.accounts.take()
+		_, suspended := g.suspended[k.Account]
+		g.accounts.at(a).id, g.accounts.at(a).suspended = k.Account, suspended
+		g.byAccount[k.Account] = a
+	}
+	g.accounts.at(a).lanes++
+	r := g.lanes.take()
+	l := g.lanes.at(r)
+	l.key, l.account, l.limits.set = k, a, g.limits[k]
+	l.control = newControl(&g.opts)
+	g.byKey[k] = r
+	g.laneOrder.ReplaceOrInsert(r, struct{}{})
+	return r, l
+}
+
+// removeLane forgets a lane that has no URLs.
+func (g *registry) removeLane(r laneRef, l *lane) {
+	g.laneWheel.cancel(uint32(r))
+	g.broken -= int(b2i(l.unreachable))
+	delete(g.byKey, l.key)
+	g.laneOrder.Delete(r)
+	ar := l.account
+	if a := g.accounts.at(ar); a.lanes > 1 {
+		a.lanes--
+	} else {
+		delete(g.byAccount, a.id)
+		g.accounts.put(ar)
+	}
+	g.lanes.put(r)
+}
+
+// urlFor returns the state of a URL, creating it if needed. If the lane is full, it returns the
+// shared queue.
+func (g *registry) urlFor(k LaneKey, hash uint64) (urlRef, *url) {
+	key := urlKey{k, hash}
+	if r, ok := g.byURL[key]; ok {
+		return r, g.urls.at(r)
+	}
+	lr, l := g.laneFor(k)
+	if hash != 0 && l.urls >= int32(g.opts.URLs) && !g.forgetIdleURL(l) {
+		return g.urlFor(k, 0)
+	}
+	r := g.urls.take()
+	u := g.urls.at(r)
+	u.hash, u.lane, u.limits.set = hash, lr, g.urlLimits[LaneKey{k.Account, hash}]
+	u.control = newControl(&g.opts)
+	u.band = bandUnknown
+	if u.next = l.firstURL; u.next != 0 {
+		g.urls.at(u.next).prev = r
+	}
+	l.firstURL = r
+	if l.idle > 0 && l.idle == l.urls {
+		g.idleLanes--
+	}
+	l.urls++
+	if hash == 0 {
+		l.rest = r
+	}
+	g.byURL[key] = r
+	g.duePlaces.grow(uint32(r))
+	return r, u
+}
+
+// forgetIdleURL tries to evict an idle URL from a full lane. Each call examines a few URLs,
+// starting where the previous call stopped.
+func (g *registry) forgetIdleURL(l *lane) bool {
+	for range 16 {
+		if l.hand == 0 {
+			l.hand = l.firstURL
+		}
+		r := l.hand
+		u := g.urls.at(r)
+		l.hand = u.next
+		if u.isIdle && u.hash != 0 && u.breaker.state == Closed {
+			g.removeURL(r, u)
+			return true
+		}
+	}
+	return false
+}
+
+// removeURL deletes a URL that is neither ready nor due, and its lane if that becomes empty.
+func (g *registry) removeURL(r urlRef, u *url) {
+	g.unidle(r, u)
+	g.wheel.cancel(uint32(r))
+	lr := u.lane
+	l := g.lanes.at(lr)
+	delete(g.byURL, urlKey{l.key, u.hash})
+	if u.prev == 0 {
+		l.firstURL = u.next
+	} else {
+		g.urls.at(u.prev).next = u.next
+	}
+	if u.next != 0 {
+		g.urls.at(u.next).prev = u.prev
+	}
+	if u.hash == 0 {
+		l.rest = 0
+	}
+	if l.hand == r {
+		l.hand = u.next
+	}
+	g.broken += l.count(u, marks{})
+	g.urls.put(r)
+	if l.urls--; l.urls == 0 {
+		g.removeLane(lr, l)
+	} else if l.idle == l.urls {
+		g.idleLanes++
+	}
+}
+
+// eachURL calls fn with every URL of an account. fn may remove it, and its lane.
+func (g *registry) eachURL(account uint64, fn func(r urlRef, u *url)) {
+	for r := urlRef(1); r <= g.urls.last; r++ {
+		if u := g.urls.at(r); u.lane != 0 && g.lanes.at(u.lane).key.Account == account {
+			fn(r, u)
+		}
+	}
+}
+
+const (
+	// idleFor is how long the state of a URL without deliveries is kept.
+	idleFor = Time(time.Minute / time.Millisecond)
+	// brokenFor is how long an idle URL with an open breaker is kept past its probe time.
+	brokenFor = Time(10 * time.Minute / time.Millisecond)
+)
+
+// idle moves an empty URL to the idle list, or removes it if its state has expired.
+func (g *registry) idle(r urlRef, u *url) {
+	l := g.lanes.at(u.lane)
+	until := max(u.limits.heldUntil(g.now), u.control.rememberedUntil(g.now))
+	if l.urls == 1 { // removing the URL would remove the lane
+		until = max(until, l.resumeAt, l.limits.heldUntil(g.now), l.control.rememberedUntil(g.now))
+	}
+	if until <= g.now {
+		g.removeURL(r, u)
+		return
+	}
+	g.wheel.set(uint32(r), until)
+	if u.isIdle {
+		return
+	}
+	u.isIdle, u.idlePrev = true, g.lastIdle
+	if g.lastIdle == 0 {
+		g.firstIdle = r
+	} else {
+		g.urls.at(g.lastIdle).idleNext = r
+	}
+	g.lastIdle = r
+	if l.idle++; l.idle == l.urls {
+		g.idleLanes++
+	}
+	if g.idleURLs++; g.idleURLs > g.opts.IdleLanes {
+		g.removeURL(g.firstIdle, g.urls.at(g.firstIdle))
+	}
+}
+
+// unidle takes the URL out of the list of idle ones.
+func (g *registry) unidle(r urlRef, u *url) {
+	if !u.isIdle {
+		return
+	}
+	if u.idlePrev == 0 {
+		g.firstIdle = u.idleNext
+	} else {
+		g.urls.at(u.idlePrev).idleNext = u.idleNext
+	}
+	if u.idleNext == 0 {
+		g.lastIdle = u.idlePrev
+	} else {
+		g.urls.at(u.idleNext).idlePrev = u.idlePrev
+	}
+	u.isIdle, u.idlePrev, u.idleNext = false, 0, 0
+	l := g.lanes.at(u.lane)
+	if l.idle == l.urls {
+		g.idleLanes--
+	}
+	l.idle--
+	g.idleURLs--
+}
+
+// setDue updates the due heap and the counts of due URLs and lanes.
+func (g *registry) setDue(r urlRef, u *url, due Time, isDue bool) {
+	if isDue {
+		g.due.set(&g.duePlaces, uint32(r), int64(due))
+	} else if u.isDue {
+		g.due.remove(&g.duePlaces, uint32(r))
+	}
+	if isDue == u.isDue {
+		return
+	}
+	u.isDue = isDue
+	l := g.lanes.at(u.lane)
+	if isDue {
+		if l.due++; l.due == 1 {
+			g.dueLanes++
+		}
+		return
+	}
+	if l.due--; l.due == 0 {
+		g.dueLanes--
+	}
+}
