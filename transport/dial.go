@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/syserr"
+	"github.com/harepost/harepost/transport/internal/dnsclient"
 )
 
 const (
@@ -115,7 +116,7 @@ func (d *dialer) addrsBy(host string, port uint16, resolve func() ([]netip.Addr,
 		return nil, renew, faultBlocked
 	}
 	if d.proxy != nil && d.proxy.resolves {
-		return nil, time.Now().Add(maxTTL), nil // the proxy may connect elsewhere by then
+		return nil, time.Now().Add(dnsclient.MaxTTL), nil // the proxy may connect elsewhere by then
 	}
 	if addrs, renew, err = resolve(); err != nil {
 		return nil, renew, err

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/harepost/harepost/transport/internal/hostname"
 )
 
 // script is a connection that returns fixed bytes and then EOF.
@@ -107,9 +109,9 @@ func FuzzHost(f *testing.F) {
 	}
 	f.Add("a.example.com")
 	f.Fuzz(func(t *testing.T, host string) {
-		host = normalHost(host)
+		host = hostname.Normalize(host)
 		a, isAddr := ParseLiteral(host)
-		isName := validName(host)
+		isName := hostname.Valid(host)
 		if isAddr && isName {
 			t.Fatalf("%q is both a name and %v", host, a)
 		}

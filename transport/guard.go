@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"github.com/harepost/harepost/transport/internal/hostname"
 )
 
 // BlockedError reports that connections to a host are not allowed. Its text names neither the
@@ -189,72 +191,11 @@ func (g *guard) localAddrs(port uint16) []netip.Addr {
 	return out
 }
 
-// localSuffixes are the suffixes of names in private networks.
-var localSuffixes = []string{".localhost", ".local", ".internal", ".svc", ".home.arpa"}
-
-// localName reports whether host has a meaning only inside a network.
-func localName(host string) bool {
-	if !strings.Contains(host, ".") {
-		return true
-	}
-	for _, s := range localSuffixes {
-		if strings.HasSuffix(host, s) {
-			return true
-		}
-	}
-	return false
-}
-
 // mayLookUp reports whether host may be resolved. Local names are resolved only if the operator
 // allows some private addresses. Otherwise they would be unusable anyway, and a lookup would reveal
 // to an account which of them exist.
 func (g *guard) mayLookUp(host string) bool {
-	return validName(host) && (len(g.allow) > 0 || !localName(host))
-}
-
-// validName reports whether host, in lower case and without trailing dot, is a name
-// in plain host characters that does not end in a number. The last rule refuses 127.1,
-// 0x7f.0.0.1 and their like, which some resolvers take for addresses.
-func validName(host string) bool {
-	if len(host) == 0 || len(host) > 253 {
-		return false
-	}
-	label := 0
-	for i := 0; i < len(host); i++ {
-		c := host[i]
-		switch {
-		case c == '.':
-			if label == 0 {
-				return false
-			}
-			label = 0
-			continue
-		case 'a' <= c && c <= 'z', '0' <= c && c <= '9', c == '-', c == '_':
-		default:
-			return false
-		}
-		if label++; label > 63 {
-			return false
-		}
-	}
-	return label > 0 && !numeric(host[strings.LastIndexByte(host, '.')+1:])
-}
-
-// numeric reports whether a label is a number in the sense of the WHATWG URL
-// standard: digits, or 0x and hexadecimal digits.
-func numeric(label string) bool {
-	digits := label
-	hex := strings.HasPrefix(label, "0x")
-	if hex {
-		digits = label[2:]
-	}
-	for i := 0; i < len(digits); i++ {
-		c := digits[i]
-		if !('0' <= c && c <= '9' || hex && 'a' <= c && c <= 'f') {
-			return false
-		}
-	}
-	return true
+	return hostname.Valid(host) && (len(g.allow) > 0 || !hostname.IsLocal(host))
 }
 
 // ParseLiteral parses a normalized host, without IPv6 brackets, as an IP address. It returns false
@@ -266,16 +207,4 @@ func ParseLiteral(host string) (netip.Addr, bool) {
 	}
 	a, err := netip.ParseAddr(host)
 	return a, err == nil
-}
-
-// normalHost returns host in lower case, without a trailing dot, and without
-// the brackets of an IPv6 literal. It allocates only for upper case.
-func normalHost(host string) string {
-	if n := len(host); n > 1 && host[n-1] == '.' {
-		host = host[:n-1]
-	}
-	if n := len(host); n > 2 && host[0] == '[' && host[n-1] == ']' {
-		host = host[1 : n-1]
-	}
-	return strings.ToLower(host)
 }

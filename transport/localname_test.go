@@ -1,15 +1,10 @@
 package transport
 
 import (
-	"context"
 	"errors"
 	"net/netip"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // With EgressAllow, a private name is judged by its address.
@@ -46,42 +41,5 @@ func TestReasonNamesTheFlagThatAllowsTheAddress(t *testing.T) {
 		if got := blocked.Reason(); got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
-	}
-}
-
-// The search list applies only to local names.
-func TestLocalNamesUseTheSearchList(t *testing.T) {
-	dns := serveDNS(t)
-	dns.set("orders.shop.svc.cluster.local", "10.0.0.1")
-	dns.set("orders.cluster.local", "10.0.0.2")
-	dns.set("plain", "10.0.0.3")
-	dns.set("www.example.com.cluster.local", "10.0.0.4")
-	c := &dnsClient{system: &systemConfig{
-		checked: time.Now().Add(time.Hour), nservers: []string{dns.addr},
-		suffixes: []string{"shop.svc.cluster.local", "svc.cluster.local", "cluster.local"}}}
-	for name, want := range map[string]string{
-		"orders": "10.0.0.1", "orders.shop.svc": "10.0.0.1", "plain": "10.0.0.3", "absent": "", "www.example.com": "",
-	} {
-		got, err := c.localAddresses(context.Background(), name)
-		addrs := got.addrs
-		if want == "" {
-			if !errors.Is(err, errNoRecord) {
-				t.Errorf("%s: %v, %v", name, addrs, err)
-			}
-		} else if err != nil || len(addrs) != 1 || addrs[0].String() != want {
-			t.Errorf("%s: %v, %v, want %s", name, addrs, err, want)
-		}
-	}
-}
-
-func TestReadServersReadsTheSearchList(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "resolv.conf")
-	text := "nameserver 10.96.0.10\nsearch shop.svc.cluster.local svc.cluster.local Cluster.Local. bad/name\noptions ndots:5\n"
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	servers, search := readServers(path)
-	if !slices.Equal(servers, []string{"10.96.0.10:53"}) || !slices.Equal(search, []string{"shop.svc.cluster.local", "svc.cluster.local", "cluster.local"}) {
-		t.Errorf("servers %q, search %q", servers, search)
 	}
 }

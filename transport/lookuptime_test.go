@@ -8,12 +8,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/harepost/harepost/transport/internal/dnsclient"
 )
 
 // silence returns a client of three name servers whose dials hang until their context ends.
-func silence() *dnsClient {
-	c := &dnsClient{system: &systemConfig{checked: time.Now(), nservers: []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}}}
-	c.dialer = net.Dialer{ControlContext: func(ctx context.Context, _, _ string, _ syscall.RawConn) error {
+func silence() *dnsclient.Client {
+	c := dnsclient.New("127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3")
+	c.Dialer = net.Dialer{ControlContext: func(ctx context.Context, _, _ string, _ syscall.RawConn) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}}

@@ -11,19 +11,15 @@ import (
 
 	"github.com/miekg/dns"
 	"golang.org/x/time/rate"
+
+	"github.com/harepost/harepost/transport/internal/dnsclient"
 )
 
 const (
-	lookupTimeout   = 5 * time.Second        // for one name, all servers and tries
-	familyGrace     = 500 * time.Millisecond // for the second of A and AAAA
 	minTTL          = time.Second
-	maxTTL          = time.Minute
 	halfTTL         = 5 * time.Second // TTL if A or AAAA failed; doubles with each further failure
-	hostsTTL        = 5 * time.Second // TTL of entries from the hosts file
 	notFoundTTL     = 5 * time.Second
 	lookupFailedTTL = time.Second
-	maxAddrs        = 64  // per name; further addresses are ignored
-	maxTXTRecords   = 128 // per name
 )
 
 // LookupError reports that a name could not be resolved: it has no such record (NotFound),
@@ -45,14 +41,9 @@ func (e *LookupError) Error() string {
 func (e *LookupError) Unwrap() error { return e.Err }
 
 var (
-	errNoRecord        = errors.New("no such record")
-	errLookupsFull     = errors.New("too many lookups are waiting")
-	errResolverClosed  = errors.New("resolver is closed")
-	errTooManyAliases  = errors.New("alias chain is too long")
-	errNoUsableAnswer  = errors.New("no server gave a usable answer")
-	errBadName         = errors.New("name is not a domain name")
-	errAnswerMalformed = errors.New("answer is malformed")
-	errTruncated       = errors.New("response is truncated")
+	errLookupsFull    = errors.New("too many lookups are waiting")
+	errResolverClosed = errors.New("resolver is closed")
+	errBadName        = errors.New("name is not a domain name")
 )
 
 // resolver resolves names. It makes one lookup of a name at a time, and caches answers for
@@ -65,7 +56,7 @@ var (
 // A lookup runs in a goroutine of its own, because it outlives the caller that
 // asked first when others wait for it too. close ends them all and waits.
 type resolver struct {
-	client *dnsClient
+	client *dnsclient.Client
 	slots  chan struct{} // one per lookup on the wire
 	rate   *rate.Limiter // of lookups
 
@@ -96,7 +87,7 @@ type lookupCall struct {
 	result cached
 }
 
-func newResolver(client *dnsClient, lookups, perSecond, entries int) *resolver {
+func newResolver(client *dnsclient.Client, lookups, perSecond, entries int) *resolver {
 	r := &resolver{
 		client:   client,
 		slots:    make(chan struct{}, lookups),
@@ -180,18 +171,18 @@ func (r *resolver) startLocked(name string) (*lookupCall, error) {
 
 func (r *resolver) run(name string, call *lookupCall) {
 	a, err := r.lookup(name)
-	call.result = cached{addrs: a.addrs, err: err}
+	call.result = cached{addrs: a.Addrs, err: err}
 	r.mu.Lock()
 	previous, _ := r.cachedLocked(name)
-	if a.half {
-		call.result.halfTTL = min(max(halfTTL, 2*previous.halfTTL), maxTTL)
-		a.ttl = min(a.ttl, call.result.halfTTL)
+	if a.Partial {
+		call.result.halfTTL = min(max(halfTTL, 2*previous.halfTTL), dnsclient.MaxTTL)
+		a.TTL = min(a.TTL, call.result.halfTTL)
 	}
 	now := time.Now()
-	call.result.renew, call.result.expires = now.Add(a.ttl-a.ttl/4), now.Add(a.ttl)
-	if err != nil && !errors.Is(err, errNoRecord) && len(previous.addrs) > 0 && now.Before(previous.expires) {
+	call.result.renew, call.result.expires = now.Add(a.TTL-a.TTL/4), now.Add(a.TTL)
+	if err != nil && !errors.Is(err, dnsclient.ErrNoRecord) && len(previous.addrs) > 0 && now.Before(previous.expires) {
 		call.result = previous // a failure does not end the TTL
-		call.result.renew = now.Add(a.ttl)
+		call.result.renew = now.Add(a.TTL)
 	}
 	delete(r.calls, name)
 	r.cache.set(name, call.result)
@@ -201,24 +192,24 @@ func (r *resolver) run(name string, call *lookupCall) {
 }
 
 // lookup waits for a slot and asks the name servers. The TTL is set for errors too.
-func (r *resolver) lookup(name string) (answer, error) {
-	ctx, cancel := context.WithTimeout(r.ctx, lookupTimeout)
+func (r *resolver) lookup(name string) (dnsclient.Answer, error) {
+	ctx, cancel := context.WithTimeout(r.ctx, dnsclient.LookupTimeout)
 	defer cancel()
 	if err := r.slot(ctx); err != nil {
-		return answer{}, &LookupError{Name: name, Err: err}
+		return dnsclient.Answer{}, &LookupError{Name: name, Err: err}
 	}
 	defer func() { <-r.slots }()
 	r.lookups.Add(1)
 
-	a, err := r.client.localAddresses(ctx, name)
+	a, err := r.client.Addresses(ctx, name)
 	switch {
 	case err == nil:
-		a.ttl = min(max(a.ttl, minTTL), maxTTL)
+		a.TTL = min(max(a.TTL, minTTL), dnsclient.MaxTTL)
 		return a, nil
-	case errors.Is(err, errNoRecord):
-		return answer{ttl: notFoundTTL}, &LookupError{Name: name, NotFound: true, Err: err}
+	case errors.Is(err, dnsclient.ErrNoRecord):
+		return dnsclient.Answer{TTL: notFoundTTL}, &LookupError{Name: name, NotFound: true, Err: err}
 	}
-	return answer{ttl: lookupFailedTTL}, &LookupError{Name: name, Err: err}
+	return dnsclient.Answer{TTL: lookupFailedTTL}, &LookupError{Name: name, Err: err}
 }
 
 // slot acquires a lookup slot and waits for the rate limiter.
@@ -241,7 +232,7 @@ func (r *resolver) txt(ctx context.Context, name string) ([]string, error) {
 	if _, ok := dns.IsDomainName(name); !ok || name == "" {
 		return nil, &LookupError{Name: name, Err: errBadName}
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dnsclient.LookupTimeout)
 	defer cancel()
 	defer context.AfterFunc(r.ctx, cancel)()
 	if err := r.slot(ctx); err != nil {
@@ -250,9 +241,9 @@ func (r *resolver) txt(ctx context.Context, name string) ([]string, error) {
 	defer func() { <-r.slots }()
 	r.lookups.Add(1)
 
-	records, err := r.client.txt(ctx, name)
+	records, err := r.client.TXT(ctx, name)
 	if err != nil {
-		return nil, &LookupError{Name: name, NotFound: errors.Is(err, errNoRecord), Err: err}
+		return nil, &LookupError{Name: name, NotFound: errors.Is(err, dnsclient.ErrNoRecord), Err: err}
 	}
 	return records, nil
 }

@@ -15,6 +15,8 @@ import (
 	"unsafe"
 
 	"github.com/miekg/dns"
+
+	"github.com/harepost/harepost/transport/internal/dnsclient"
 )
 
 func lookup(t *testing.T, tr *Transport, name string) []string {
@@ -69,7 +71,7 @@ func TestAddressLookups(t *testing.T) {
 		many = append(many, fmt.Sprintf("8.8.%d.%d", i, i))
 	}
 	s.set("many.example", many...)
-	check("many.example", many[:maxAddrs]...)
+	check("many.example", many[:dnsclient.MaxAddrs]...)
 	if s.QueriesFor("many.example A tcp") == 0 {
 		t.Error("an answer that did not fit was not asked for again over TCP")
 	}
@@ -119,54 +121,6 @@ func TestLookupFailures(t *testing.T) {
 	}
 }
 
-// Packets that do not match the query are ignored.
-func TestForgedAnswersAreIgnored(t *testing.T) {
-	s := serveDNS(t)
-	tr := open(t, s.use)
-	s.set("real.example", "8.8.8.8")
-	s.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
-		forged := func(change func(*dns.Msg)) {
-			m := new(dns.Msg).SetReply(q)
-			m.RecursionAvailable = true
-			rr, _ := dns.NewRR(q.Question[0].Name + " 60 IN A 6.6.6.6")
-			m.Answer = []dns.RR{rr}
-			change(m)
-			w.WriteMsg(m)
-		}
-		forged(func(m *dns.Msg) { m.Id++ })
-		forged(func(m *dns.Msg) { m.Response = false })
-		forged(func(m *dns.Msg) { m.Question[0].Name = "other.example." })
-		forged(func(m *dns.Msg) { m.Question = nil })
-		w.Write([]byte{1, 2, 3})
-		return false
-	})
-	if got := lookup(t, tr, "real.example"); !slices.Equal(got, []string{"8.8.8.8"}) {
-		t.Errorf("accepted %v", got)
-	}
-}
-
-// A server that does not know EDNS0 is asked without it; one that echoes the
-// question in another case has still answered it.
-func TestOldServers(t *testing.T) {
-	for _, rcode := range []int{dns.RcodeFormatError, dns.RcodeNotImplemented} {
-		s := serveDNS(t)
-		tr := open(t, s.use)
-		s.set("old.example", "8.8.8.8")
-		s.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
-			if q.IsEdns0() != nil {
-				w.WriteMsg(new(dns.Msg).SetRcode(q, rcode))
-				return true
-			}
-			q.Question[0].Name = strings.ToUpper(q.Question[0].Name)
-			return false
-		})
-		s.records("OLD.EXAMPLE", "OLD.EXAMPLE. 60 IN A 8.8.8.8")
-		if got := lookup(t, tr, "old.example"); !slices.Equal(got, []string{"8.8.8.8"}) {
-			t.Errorf("after %s: got %v", dns.RcodeToString[rcode], got)
-		}
-	}
-}
-
 // A name whose servers never answer for AAAA is not held up by it for long.
 func TestSilenceForAAAA(t *testing.T) {
 	t.Parallel()
@@ -176,69 +130,18 @@ func TestSilenceForAAAA(t *testing.T) {
 	s.Handle(func(_ dns.ResponseWriter, q *dns.Msg) bool { return q.Question[0].Qtype == dns.TypeAAAA })
 	began := time.Now()
 	got := lookup(t, tr, "half.example")
-	if took := time.Since(began); !slices.Equal(got, []string{"8.8.8.8"}) || took > familyGrace+tolerance {
+	if took := time.Since(began); !slices.Equal(got, []string{"8.8.8.8"}) || took > dnsclient.FamilyGrace+tolerance {
 		t.Errorf("got %v after %v", got, took)
 	}
 }
 
-// The next server is asked when one is silent, refuses, or is not there.
-func TestSeveralServers(t *testing.T) {
-	t.Parallel()
-	dead, refusing, good := serveDNS(t), serveDNS(t), serveDNS(t)
-	refusing.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
-		w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeRefused))
-		return true
-	})
-	dead.Handle(func(dns.ResponseWriter, *dns.Msg) bool { return true })
-	good.set("a.example", "8.8.8.8")
-	system := &systemConfig{checked: time.Now(), nservers: []string{refusing.addr, dead.addr, good.addr}}
-	c := &dnsClient{system: system}
-	got, err := c.addresses(context.Background(), "a.example")
-	if err != nil || len(got.addrs) != 1 {
-		t.Errorf("%v, %v", got.addrs, err)
+// The hosts file comes first, and its addresses are checked like others.
+func TestGuardChecksAddressesFromHostsFile(t *testing.T) {
+	hosts := filepath.Join(t.TempDir(), "hosts")
+	if err := os.WriteFile(hosts, []byte("10.9.9.9 db.example.com\n"), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	if refusing.QueriesFor("a.example A ") != 1 || dead.QueriesFor("a.example A ") != 1 || good.QueriesFor("a.example A ") != 1 {
-		t.Error("the servers were not asked in turn")
-	}
-}
-
-// The machine's own files are read, and read again when they change.
-func TestSystemFiles(t *testing.T) {
-	dir := t.TempDir()
-	conf, hosts := filepath.Join(dir, "resolv.conf"), filepath.Join(dir, "hosts")
-	write := func(path, text string) {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write(conf, "# comment\nnameserver 10.0.0.1\nnameserver fd00::1\nsearch example.com\nnameserver 10.0.0.3\nnameserver 10.0.0.4\n")
-	write(hosts, "# comment\n10.9.9.9 Db.Example.COM db # here\nfd00::9 db.example.com\nnonsense x\n\n10.9.9.8\n")
-	s := newSystemConfig(conf, hosts)
-	now := time.Now()
-	at := func(d time.Duration) *systemConfig { s.refreshLocked(now.Add(d)); return s }
-	if got := at(0).nservers; !slices.Equal(got, []string{"10.0.0.1:53", "[fd00::1]:53", "10.0.0.3:53"}) {
-		t.Errorf("servers %v", got)
-	}
-	if got := fmt.Sprint(s.names["db.example.com"], s.names["db"], s.names["x"]); got != "[10.9.9.9 fd00::9] [10.9.9.9] []" {
-		t.Errorf("hosts %s", got)
-	}
-	write(conf, "nameserver 10.0.0.200\n")
-	write(hosts, "")
-	if got := at(systemConfigAge - time.Millisecond).nservers; len(got) != 3 {
-		t.Errorf("read again too early: %v", got)
-	}
-	if got := at(systemConfigAge).nservers; !slices.Equal(got, []string{"10.0.0.200:53"}) || len(s.names) != 0 {
-		t.Errorf("not read again: %v %v", got, s.names)
-	}
-	os.Remove(conf)
-	os.Remove(hosts)
-	if got := at(2 * systemConfigAge).nservers; !slices.Equal(got, []string{"127.0.0.1:53"}) {
-		t.Errorf("without a file: %v", got)
-	}
-
-	// The hosts file comes first, and its addresses are checked like others.
-	write(hosts, "10.9.9.9 db.example.com\n")
-	d := &dialer{guard: newGuard(nil, nil), resolver: newResolver(&dnsClient{system: newSystemConfig(conf, hosts)}, 1, 1000, 1)}
+	d := &dialer{guard: newGuard(nil, nil), resolver: newResolver(dnsclient.FromFiles("", hosts), 1, 1000, 1)}
 	defer d.resolver.close()
 	if _, _, err := d.addrs(context.Background(), "db.example.com", 443); !errors.Is(err, faultBlocked) {
 		t.Errorf("a private address of the hosts file: %v", err)
@@ -321,7 +224,7 @@ func TestTTLs(t *testing.T) {
 	s.records("minute.example", "minute.example. 60 IN A 8.8.8.8")
 	keeps("minute.example", time.Minute)
 	s.records("day.example", "day.example. 86400 IN A 8.8.8.8")
-	keeps("day.example", maxTTL)
+	keeps("day.example", dnsclient.MaxTTL)
 	s.records("chain.example", "chain.example. 30 IN CNAME end.example.", "end.example. 90 IN A 8.8.8.8")
 	keeps("chain.example", 30*time.Second)
 	keeps("absent.example", notFoundTTL)
@@ -406,11 +309,11 @@ func TestTXT(t *testing.T) {
 		t.Error("a long record did not come over TCP")
 	}
 	var many []string
-	for i := range maxTXTRecords + 10 {
+	for i := range dnsclient.MaxTXTRecords + 10 {
 		many = append(many, fmt.Sprintf("many.example. 60 IN TXT n%d", i))
 	}
 	s.records("many.example", many...)
-	if got, err := tr.LookupTXT(context.Background(), "many.example"); err != nil || len(got) != maxTXTRecords {
+	if got, err := tr.LookupTXT(context.Background(), "many.example"); err != nil || len(got) != dnsclient.MaxTXTRecords {
 		t.Errorf("%d records, %v", len(got), err)
 	}
 
@@ -480,7 +383,7 @@ func TestPartialDNSAnswerExpiresEarly(t *testing.T) {
 					if got := lookup(t, tr, "both.example"); !slices.Equal(got, want) {
 						t.Errorf("got %v, want %v", got, want)
 					}
-					if took := time.Since(began); took > familyGrace+tolerance {
+					if took := time.Since(began); took > dnsclient.FamilyGrace+tolerance {
 						t.Errorf("took %s", took)
 					}
 					r := tr.resolver
@@ -497,42 +400,6 @@ func TestPartialDNSAnswerExpiresEarly(t *testing.T) {
 				check(10*time.Second, addrs[good]) // the TTL doubles after another failure
 				s.Handle(nil)
 				check(time.Minute, "8.8.8.8", "2606:4700::1")
-			})
-		}
-	}
-}
-
-// A UDP response that ends inside its records is asked for again over TCP, whether or
-// not it says that it is truncated.
-func TestCutResponseIsAskedForOverTCP(t *testing.T) {
-	t.Parallel()
-	want := []string{"8.8.8.8", "8.8.4.4", "1.1.1.1"}
-	for name, less := range map[string]int{"inside a record": 7, "between two records": 16} {
-		for _, truncated := range []bool{true, false} {
-			t.Run(fmt.Sprintf("%s, truncated bit %t", name, truncated), func(t *testing.T) {
-				s := serveDNS(t)
-				tr := open(t, s.use)
-				s.set("cut.example", want...)
-				s.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
-					if w.RemoteAddr().Network() != "udp" || q.Question[0].Qtype != dns.TypeA {
-						return false
-					}
-					m := new(dns.Msg).SetReply(q)
-					m.Truncated, m.RecursionAvailable, m.Compress = truncated, true, true
-					for _, a := range want {
-						rr, _ := dns.NewRR(q.Question[0].Name + " 60 IN A " + a)
-						m.Answer = append(m.Answer, rr)
-					}
-					packet, err := m.Pack()
-					if err != nil {
-						t.Error(err)
-					}
-					w.Write(packet[:len(packet)-less])
-					return true
-				})
-				if got := lookup(t, tr, "cut.example"); !slices.Equal(got, want) {
-					t.Errorf("got %v, want %v", got, want)
-				}
 			})
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/tcp"
+	"github.com/harepost/harepost/transport/internal/dnsclient"
+	"github.com/harepost/harepost/transport/internal/hostname"
 )
 
 // Transport makes delivery attempts. It is safe for concurrent use.
@@ -45,7 +47,11 @@ func New(options Options) (*Transport, error) {
 		stop:    make(chan struct{}),
 		done:    make(chan struct{}),
 	}
-	t.resolver = newResolver(newDNSClient(o.Resolver), o.Lookups, o.LookupsPerSecond, o.DNSEntries)
+	var servers []string
+	if o.Resolver != "" {
+		servers = []string{o.Resolver}
+	}
+	t.resolver = newResolver(dnsclient.New(servers...), o.Lookups, o.LookupsPerSecond, o.DNSEntries)
 	t.dialer = newDialer(o, t.guard, t.resolver)
 	go t.sweepIdle()
 	return t, nil
@@ -111,7 +117,7 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 		timeout = defaultTimeout
 	}
 	deadline := res.Started.Add(timeout)
-	dest := destination{host: normalHost(req.Host), port: req.Port, tls: req.Scheme == "https"}
+	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https"}
 
 	for {
 		c, f := t.connection(dest, deadline, res)
@@ -221,13 +227,13 @@ const renewWait = 500 * time.Millisecond
 // addresses. It returns a *LookupError if host does not resolve, which may be temporary, and
 // ctx.Err() if ctx ends first. It shares the DNS cache with attempts.
 func (t *Transport) CheckHost(ctx context.Context, host string, port uint16) error {
-	_, _, err := t.dialer.addrs(ctx, normalHost(host), port)
+	_, _, err := t.dialer.addrs(ctx, hostname.Normalize(host), port)
 	return t.checked(host, err)
 }
 
 // CheckKnown is like CheckHost, but never starts a lookup. known is false if one is needed.
 func (t *Transport) CheckKnown(host string, port uint16) (known bool, err error) {
-	err = t.dialer.checkKnown(normalHost(host), port)
+	err = t.dialer.checkKnown(hostname.Normalize(host), port)
 	if err == errNotKnown {
 		return false, nil
 	}

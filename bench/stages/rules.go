@@ -62,6 +62,7 @@ var rules = []rule{
 	{Record, "engine.(*engineMetrics).observeAttempt", ""},
 	{Background, "transport.(*Transport).sweepIdle", ""},
 	{Outbound, "transport.", ""},
+	{Outbound, "transport/internal/dnsclient.", ""},
 	{Outbound, "engine.(*Engine).attempt", ""},
 
 	{Background, "engine.(*Engine).keep", ""},

@@ -1,4 +1,9 @@
-package transport
+// Package dnsclient is a stub resolver (RFC 1034 section 5.3.1) for address and TXT records.
+//
+// Unlike net.Resolver, it returns TTLs, and it applies the search list only to local names. It
+// ignores packets that do not match the query and bounds the size of every result. It has no
+// cache. An address lookup runs two goroutines, which end before it returns.
+package dnsclient
 
 import (
 	"context"
@@ -13,7 +18,17 @@ import (
 	"github.com/miekg/dns"
 )
 
+// Limits of a lookup.
 const (
+	LookupTimeout = 5 * time.Second        // deadline that callers should set, for all servers and tries
+	FamilyGrace   = 500 * time.Millisecond // wait for the second of A and AAAA
+	MaxTTL        = time.Minute
+	MaxAddrs      = 64  // per name; further addresses are ignored
+	MaxTXTRecords = 128 // per name
+)
+
+const (
+	hostsTTL        = 5 * time.Second         // TTL of entries from the hosts file
 	exchangeTimeout = 1500 * time.Millisecond // one server, one try
 	exchangeTries   = 2                       // rounds over the servers
 	maxAliases      = 12                      // CNAMEs followed for one name
@@ -22,34 +37,51 @@ const (
 	maxStrayPackets = 32                      // unrelated packets ignored per try
 )
 
-// dnsClient is a stub resolver (RFC 1034 section 5.3.1): it sends recursive
-// queries to the configured servers and accepts only responses to them. Names are
-// always absolute; search domains are never used.
-type dnsClient struct {
-	server string        // the only server to query; "" uses the system's servers
-	system *systemConfig // nil when server is set
-	dialer net.Dialer
+// ErrNoRecord means that the name does not exist or has no record of the requested type.
+var ErrNoRecord = errors.New("no such record")
+
+var (
+	errTooManyAliases  = errors.New("alias chain is too long")
+	errNoUsableAnswer  = errors.New("no server gave a usable answer")
+	errAnswerMalformed = errors.New("answer is malformed")
+	errTruncated       = errors.New("response is truncated")
+)
+
+// A Client sends recursive queries to name servers. It is safe for concurrent use.
+type Client struct {
+	// Dialer opens the sockets. It must not be changed after the first lookup.
+	Dialer net.Dialer
+
+	servers []string
+	system  *systemConfig // nil if servers is set
 }
 
-func newDNSClient(server string) *dnsClient {
-	if server != "" {
-		return &dnsClient{server: server}
+// New returns a client that queries the servers, given as host:port, in order. Without servers it
+// uses this machine's name servers, search list and hosts file.
+func New(servers ...string) *Client {
+	if len(servers) == 0 {
+		return &Client{system: machineConfig()}
 	}
-	return &dnsClient{system: machineConfig()}
+	return &Client{servers: servers}
 }
 
-// An answer holds the addresses of a name.
-type answer struct {
-	addrs []netip.Addr  // IPv4 first
-	ttl   time.Duration // the shortest of the records used
-	half  bool          // the A or the AAAA query failed
+// FromFiles returns a client that is configured by a resolv.conf and a hosts file.
+func FromFiles(resolvConf, hosts string) *Client {
+	return &Client{system: newSystemConfig(resolvConf, hosts)}
 }
 
-// addresses returns the addresses of name.
-func (c *dnsClient) addresses(ctx context.Context, name string) (answer, error) {
+// An Answer holds the addresses of a name.
+type Answer struct {
+	Addrs   []netip.Addr  // IPv4 first
+	TTL     time.Duration // the shortest of the records used
+	Partial bool          // the A or the AAAA query failed
+}
+
+// addresses returns the addresses of an absolute name.
+func (c *Client) addresses(ctx context.Context, name string) (Answer, error) {
 	if c.system != nil {
 		if addrs := c.system.hostAddrs(name); len(addrs) > 0 {
-			return answer{addrs: addrs, ttl: hostsTTL}, nil
+			return Answer{Addrs: addrs, TTL: hostsTTL}, nil
 		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -62,9 +94,9 @@ func (c *dnsClient) addresses(ctx context.Context, name string) (answer, error) 
 	first := <-responses
 	// Some name servers never respond to AAAA queries. Once one family has an address, the other
 	// gets only a short grace period.
-	grace := lookupTimeout
+	grace := LookupTimeout
 	if first.err == nil {
-		grace = familyGrace
+		grace = FamilyGrace
 	}
 	timer := time.NewTimer(grace)
 	defer timer.Stop()
@@ -84,25 +116,25 @@ type family struct {
 }
 
 // join merges the results of both queries. If one failed, the other's addresses are still returned.
-// If there are no addresses, a failure takes precedence over errNoRecord.
-func join(a, b family) (answer, error) {
+// If there are no addresses, a failure takes precedence over ErrNoRecord.
+func join(a, b family) (Answer, error) {
 	if a.err != nil || b.err == nil && a.addrs[0].Is6() {
 		a, b = b, a
 	}
 	switch {
 	case a.err == nil && b.err == nil:
-		return answer{addrs: clip(append(a.addrs, b.addrs...)), ttl: min(a.ttl, b.ttl)}, nil
+		return Answer{Addrs: clip(append(a.addrs, b.addrs...)), TTL: min(a.ttl, b.ttl)}, nil
 	case a.err == nil:
-		return answer{addrs: clip(a.addrs), ttl: a.ttl, half: !errors.Is(b.err, errNoRecord)}, nil
-	case errors.Is(a.err, errNoRecord):
-		return answer{}, b.err
+		return Answer{Addrs: clip(a.addrs), TTL: a.ttl, Partial: !errors.Is(b.err, ErrNoRecord)}, nil
+	case errors.Is(a.err, ErrNoRecord):
+		return Answer{}, b.err
 	}
-	return answer{}, a.err
+	return Answer{}, a.err
 }
 
-func clip(addrs []netip.Addr) []netip.Addr { return addrs[:min(len(addrs), maxAddrs)] }
+func clip(addrs []netip.Addr) []netip.Addr { return addrs[:min(len(addrs), MaxAddrs)] }
 
-func (c *dnsClient) family(ctx context.Context, name string, qtype uint16) family {
+func (c *Client) family(ctx context.Context, name string, qtype uint16) family {
 	records, ttl, err := c.resolve(ctx, name, qtype)
 	if err != nil {
 		return family{err: err}
@@ -121,25 +153,25 @@ func (c *dnsClient) family(ctx context.Context, name string, qtype uint16) famil
 		}
 	}
 	if len(f.addrs) == 0 {
-		return family{err: errNoRecord}
+		return family{err: ErrNoRecord}
 	}
 	return f
 }
 
-// txt returns the joined strings of every TXT record of name.
-func (c *dnsClient) txt(ctx context.Context, name string) ([]string, error) {
+// TXT returns the joined strings of every TXT record of name.
+func (c *Client) TXT(ctx context.Context, name string) ([]string, error) {
 	records, _, err := c.resolve(ctx, name, dns.TypeTXT)
 	if err != nil {
 		return nil, err
 	}
 	var out []string
-	for _, rr := range records[:min(len(records), maxTXTRecords)] {
+	for _, rr := range records[:min(len(records), MaxTXTRecords)] {
 		if t, ok := rr.(*dns.TXT); ok {
 			out = append(out, unescapeTXT(strings.Join(t.Txt, "")))
 		}
 	}
 	if len(out) == 0 {
-		return nil, errNoRecord
+		return nil, ErrNoRecord
 	}
 	return out, nil
 }
@@ -169,9 +201,9 @@ func unescapeTXT(s string) string {
 
 // resolve returns the records of type qtype at the end of name's CNAME chain. Servers usually send
 // the whole chain in one response; a partial chain takes further queries.
-func (c *dnsClient) resolve(ctx context.Context, name string, qtype uint16) ([]dns.RR, time.Duration, error) {
+func (c *Client) resolve(ctx context.Context, name string, qtype uint16) ([]dns.RR, time.Duration, error) {
 	name = dns.CanonicalName(name)
-	ttl := maxTTL
+	ttl := MaxTTL
 	for range maxRequeries {
 		msg, err := c.ask(ctx, name, qtype)
 		if err != nil {
@@ -186,7 +218,7 @@ func (c *dnsClient) resolve(ctx context.Context, name string, qtype uint16) ([]d
 			return records, ttl, nil
 		}
 		if final == name || msg.Rcode == dns.RcodeNameError {
-			return nil, 0, errNoRecord
+			return nil, 0, ErrNoRecord
 		}
 		name = final
 	}
@@ -196,7 +228,7 @@ func (c *dnsClient) resolve(ctx context.Context, name string, qtype uint16) ([]d
 // follow walks the CNAMEs of an answer from name and returns where they end,
 // the records of type qtype there, and the shortest TTL on the way.
 func follow(answer []dns.RR, name string, qtype uint16) (string, []dns.RR, time.Duration, error) {
-	ttl := maxTTL
+	ttl := MaxTTL
 	shorten := func(rr dns.RR) { ttl = min(ttl, time.Duration(rr.Header().Ttl)*time.Second) }
 	for range maxAliases {
 		var records []dns.RR
@@ -223,8 +255,8 @@ func follow(answer []dns.RR, name string, qtype uint16) (string, []dns.RR, time.
 
 // ask queries the servers in order until one gives a conclusive response: records, no records, or
 // no such name.
-func (c *dnsClient) ask(ctx context.Context, name string, qtype uint16) (*dns.Msg, error) {
-	servers := []string{c.server}
+func (c *Client) ask(ctx context.Context, name string, qtype uint16) (*dns.Msg, error) {
+	servers := c.servers
 	if c.system != nil {
 		servers = c.system.servers()
 	}
@@ -262,7 +294,7 @@ func conclusive(msg *dns.Msg) bool {
 
 // exchange queries one server over UDP with EDNS0. It retries without EDNS0 if the server does not
 // support it, and over TCP if the response is truncated.
-func (c *dnsClient) exchange(ctx context.Context, server, name string, qtype uint16) (*dns.Msg, error) {
+func (c *Client) exchange(ctx context.Context, server, name string, qtype uint16) (*dns.Msg, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	query := new(dns.Msg).SetQuestion(name, qtype)
@@ -282,8 +314,8 @@ func (c *dnsClient) exchange(ctx context.Context, server, name string, qtype uin
 
 // roundTrip sends query from a new socket, hence a random port, and waits for a response with the
 // same id and question. Stray and forged packets are ignored.
-func (c *dnsClient) roundTrip(ctx context.Context, network, server string, query *dns.Msg) (*dns.Msg, error) {
-	raw, err := c.dialer.DialContext(ctx, network, server)
+func (c *Client) roundTrip(ctx context.Context, network, server string, query *dns.Msg) (*dns.Msg, error) {
+	raw, err := c.Dialer.DialContext(ctx, network, server)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package transport
+package dnsclient
 
 import (
 	"bufio"
@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/harepost/harepost/transport/internal/hostname"
 )
 
 // systemConfig is the name resolution settings of the machine: the servers of
@@ -107,7 +109,7 @@ func readServers(path string) (servers, search []string) {
 		servers = append(servers, net.JoinHostPort(server, config.Port))
 	}
 	for _, suffix := range config.Search[:min(len(config.Search), maxSearch)] {
-		if suffix = normalHost(suffix); validName(suffix) {
+		if suffix = hostname.Normalize(suffix); hostname.Valid(suffix) {
 			search = append(search, suffix)
 		}
 	}
@@ -134,8 +136,8 @@ func readHosts(path string) map[string][]netip.Addr {
 			continue
 		}
 		for _, name := range fields[1:] {
-			name = normalHost(name)
-			if len(names[name]) < maxAddrs {
+			name = hostname.Normalize(name)
+			if len(names[name]) < MaxAddrs {
 				names[name] = append(names[name], addr)
 			}
 		}

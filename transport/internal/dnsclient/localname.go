@@ -1,21 +1,23 @@
-package transport
+package dnsclient
 
 import (
 	"context"
 	"errors"
 	"strings"
+
+	"github.com/harepost/harepost/transport/internal/hostname"
 )
 
-// localAddresses is like addresses, but applies the resolv.conf search list to local names, such as
-// "orders" in Compose or "orders.shop.svc" in Kubernetes.
-func (c *dnsClient) localAddresses(ctx context.Context, name string) (answer, error) {
-	if c.system == nil || !localName(name) {
+// Addresses returns the addresses of a normalized name. The resolv.conf search list applies only
+// to local names, such as "orders" in Compose or "orders.shop.svc" in Kubernetes.
+func (c *Client) Addresses(ctx context.Context, name string) (Answer, error) {
+	if c.system == nil || !hostname.IsLocal(name) {
 		return c.addresses(ctx, name)
 	}
-	var a answer
-	err := errNoRecord
+	var a Answer
+	err := ErrNoRecord
 	for _, candidate := range searchNames(name, c.system.search()) {
-		if a, err = c.addresses(ctx, candidate); !errors.Is(err, errNoRecord) {
+		if a, err = c.addresses(ctx, candidate); !errors.Is(err, ErrNoRecord) {
 			break
 		}
 	}

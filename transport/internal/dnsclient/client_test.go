@@ -1,0 +1,145 @@
+package dnsclient
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+	"go.uber.org/goleak"
+
+	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// setA replaces the A records of name.
+func setA(t *testing.T, s *harness.NameServer, name string, addrs ...string) {
+	t.Helper()
+	if err := s.SetType(name, "A", addrs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func lookup(t *testing.T, c *Client, name string) (addrs []string) {
+	t.Helper()
+	got, err := c.Addresses(t.Context(), name)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	for _, a := range got.Addrs {
+		addrs = append(addrs, a.String())
+	}
+	return addrs
+}
+
+// Packets that do not match the query are ignored.
+func TestForgedAnswersAreIgnored(t *testing.T) {
+	s := harnesstest.NameServer(t)
+	c := New(s.Addr())
+	setA(t, s, "real.example", "8.8.8.8")
+	s.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
+		forged := func(change func(*dns.Msg)) {
+			m := new(dns.Msg).SetReply(q)
+			m.RecursionAvailable = true
+			rr, _ := dns.NewRR(q.Question[0].Name + " 60 IN A 6.6.6.6")
+			m.Answer = []dns.RR{rr}
+			change(m)
+			w.WriteMsg(m)
+		}
+		forged(func(m *dns.Msg) { m.Id++ })
+		forged(func(m *dns.Msg) { m.Response = false })
+		forged(func(m *dns.Msg) { m.Question[0].Name = "other.example." })
+		forged(func(m *dns.Msg) { m.Question = nil })
+		w.Write([]byte{1, 2, 3})
+		return false
+	})
+	if got := lookup(t, c, "real.example"); !slices.Equal(got, []string{"8.8.8.8"}) {
+		t.Errorf("accepted %v", got)
+	}
+}
+
+// A server that does not know EDNS0 is asked without it; one that echoes the
+// question in another case has still answered it.
+func TestOldServers(t *testing.T) {
+	for _, rcode := range []int{dns.RcodeFormatError, dns.RcodeNotImplemented} {
+		s := harnesstest.NameServer(t)
+		c := New(s.Addr())
+		setA(t, s, "old.example", "8.8.8.8")
+		s.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
+			if q.IsEdns0() != nil {
+				w.WriteMsg(new(dns.Msg).SetRcode(q, rcode))
+				return true
+			}
+			q.Question[0].Name = strings.ToUpper(q.Question[0].Name)
+			return false
+		})
+		if err := s.Set("OLD.EXAMPLE", "OLD.EXAMPLE. 60 IN A 8.8.8.8"); err != nil {
+			t.Fatal(err)
+		}
+		if got := lookup(t, c, "old.example"); !slices.Equal(got, []string{"8.8.8.8"}) {
+			t.Errorf("after %s: got %v", dns.RcodeToString[rcode], got)
+		}
+	}
+}
+
+// The next server is asked when one is silent, refuses, or is not there.
+func TestSeveralServers(t *testing.T) {
+	t.Parallel()
+	dead, refusing, good := harnesstest.NameServer(t), harnesstest.NameServer(t), harnesstest.NameServer(t)
+	refusing.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
+		w.WriteMsg(new(dns.Msg).SetRcode(q, dns.RcodeRefused))
+		return true
+	})
+	dead.Handle(func(dns.ResponseWriter, *dns.Msg) bool { return true })
+	setA(t, good, "a.example", "8.8.8.8")
+	system := &systemConfig{checked: time.Now(), nservers: []string{refusing.Addr(), dead.Addr(), good.Addr()}}
+	c := &Client{system: system}
+	got, err := c.addresses(context.Background(), "a.example")
+	if err != nil || len(got.Addrs) != 1 {
+		t.Errorf("%v, %v", got.Addrs, err)
+	}
+	if refusing.QueriesFor("a.example A ") != 1 || dead.QueriesFor("a.example A ") != 1 || good.QueriesFor("a.example A ") != 1 {
+		t.Error("the servers were not asked in turn")
+	}
+}
+
+// A UDP response that ends inside its records is asked for again over TCP, whether or
+// not it says that it is truncated.
+func TestCutResponseIsAskedForOverTCP(t *testing.T) {
+	t.Parallel()
+	want := []string{"8.8.8.8", "8.8.4.4", "1.1.1.1"}
+	for name, less := range map[string]int{"inside a record": 7, "between two records": 16} {
+		for _, truncated := range []bool{true, false} {
+			t.Run(fmt.Sprintf("%s, truncated bit %t", name, truncated), func(t *testing.T) {
+				s := harnesstest.NameServer(t)
+				c := New(s.Addr())
+				setA(t, s, "cut.example", want...)
+				s.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
+					if w.RemoteAddr().Network() != "udp" || q.Question[0].Qtype != dns.TypeA {
+						return false
+					}
+					m := new(dns.Msg).SetReply(q)
+					m.Truncated, m.RecursionAvailable, m.Compress = truncated, true, true
+					for _, a := range want {
+						rr, _ := dns.NewRR(q.Question[0].Name + " 60 IN A " + a)
+						m.Answer = append(m.Answer, rr)
+					}
+					packet, err := m.Pack()
+					if err != nil {
+						t.Error(err)
+					}
+					w.Write(packet[:len(packet)-less])
+					return true
+				})
+				if got := lookup(t, c, "cut.example"); !slices.Equal(got, want) {
+					t.Errorf("got %v, want %v", got, want)
+				}
+			})
+		}
+	}
+}
