@@ -1,12 +1,13 @@
-// Command signs checks the house rules that vet and staticcheck do not know:
+// Command signs checks the project rules that vet and staticcheck do not cover:
 //
-//   - every package has a doc comment, directly above its package clause: a blank
-//     line between the two and it is no doc comment any more;
-//   - no comment marks unfinished work;
-//   - no test waits by time.Sleep, unless its file uses testing/synctest, where
-//     sleeping is stepping the clock.
+//   - Every package has a doc comment directly above its package clause.
+//   - No directory has more than 25 non-test Go files, counting all platforms.
+//   - No comment marks unfinished work.
+//   - No comment uses "whoever", "nobody", "somebody", "who leads" or "what waits", except in
+//     double quotes.
+//   - No test calls time.Sleep, unless its file uses the fake clock of testing/synctest.
 //
-// Usage: signs DIR. It reads every Go file below DIR, but not testdata, vendor,
-// hidden directories or other modules, prints what it finds as FILE:LINE: TEXT
-// and exits 1 if there is anything.
+// Usage: signs DIR. It reads every Go file below DIR, except in testdata, vendor, hidden
+// directories and other modules. It prints findings as FILE:LINE: TEXT and exits with status 1 if
+// there are any.
 package main

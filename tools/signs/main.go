@@ -31,17 +31,20 @@ func main() {
 	}
 }
 
-// A checker gathers what it finds in one tree.
+// maxFiles is the maximum number of non-test Go files in a directory.
+const maxFiles = 25
+
+// A checker collects the findings of one tree.
 type checker struct {
-	files    *token.FileSet
-	unsigned map[string]string // directory to one of its files, until a sign is seen
-	signed   map[string]bool
-	findings []string
+	files      *token.FileSet
+	sources    map[string][]string // non-test files by directory
+	documented map[string]bool     // directories with a package comment
+	findings   []string
 }
 
-// check returns the findings below root, in the order of the files.
+// check returns the sorted findings below root.
 func check(root string) ([]string, error) {
-	c := &checker{files: token.NewFileSet(), unsigned: map[string]string{}, signed: map[string]bool{}}
+	c := &checker{files: token.NewFileSet(), sources: map[string][]string{}, documented: map[string]bool{}}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -54,16 +57,19 @@ func check(root string) ([]string, error) {
 		}
 		return nil
 	})
-	for dir, file := range c.unsigned {
-		if !c.signed[dir] {
-			c.findings = append(c.findings, file+":1: package without a doc comment directly above package")
+	for dir, files := range c.sources {
+		if !c.documented[dir] {
+			c.findings = append(c.findings, files[0]+":1: package without a doc comment directly above package")
+		}
+		if len(files) > maxFiles {
+			c.findings = append(c.findings, fmt.Sprintf("%s:1: the directory has %d non-test Go files, at most %d are allowed: split the package", files[0], len(files), maxFiles))
 		}
 	}
 	slices.Sort(c.findings)
 	return c.findings, err
 }
 
-// enter skips directories that are no part of the module.
+// enter skips directories that are not part of the module.
 func (c *checker) enter(root, path, name string) error {
 	if path == root {
 		return nil
@@ -84,14 +90,13 @@ func (c *checker) file(path string) error {
 	}
 	if !strings.HasSuffix(path, "_test.go") {
 		dir := filepath.Dir(path)
-		if _, known := c.unsigned[dir]; !known {
-			c.unsigned[dir] = path
-		}
-		c.signed[dir] = c.signed[dir] || file.Doc != nil && strings.TrimSpace(file.Doc.Text()) != ""
+		c.sources[dir] = append(c.sources[dir], path)
+		c.documented[dir] = c.documented[dir] || file.Doc != nil && strings.TrimSpace(file.Doc.Text()) != ""
 	} else if !imports(file, "testing/synctest") {
 		c.sleeps(file)
 	}
 	c.unfinished(file)
+	c.vagueWording(file)
 	return nil
 }
 
@@ -107,6 +112,22 @@ func (c *checker) unfinished(file *ast.File) {
 			if mark := unfinished.FindString(comment.Text); mark != "" {
 				c.report(comment.Pos(), "unfinished work: "+mark)
 			}
+		}
+	}
+}
+
+// vague matches pronouns and clauses that take the place of a named subject, also across a line
+// break. It is case-sensitive after the first letter, so that http.NoBody passes.
+var vague = regexp.MustCompile(`\b([Ww]hoever|[Nn]obody|[Ss]omebody|[Ww]ho\s+leads|[Ww]hat\s+waits)\b`)
+
+// quoted matches quoted text, which may be a literal such as a Unix user name.
+var quoted = regexp.MustCompile(`"[^"\n]*"`)
+
+func (c *checker) vagueWording(file *ast.File) {
+	for _, group := range file.Comments {
+		for _, match := range vague.FindAllString(quoted.ReplaceAllString(group.Text(), `""`), -1) {
+			phrase := strings.Join(strings.Fields(match), " ")
+			c.report(group.Pos(), fmt.Sprintf("vague %q in a comment: name the subject, such as the caller or the leader", phrase))
 		}
 	}
 }

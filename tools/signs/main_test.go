@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -31,23 +32,40 @@ func TestFindings(t *testing.T) {
 			t.Errorf("%s: %q, %v; want %q", name, findings, err, want)
 		}
 	}
-	const sign = "== doc.go\n// Package p is signed.\npackage p\n"
-	const noSign = ":1: package without a doc comment directly above package"
-	check("signed", sign+"== a.go\npackage p\n")
-	check("unsigned", "== a.go\npackage p\n", "a.go"+noSign)
-	check("lost to a blank line", "== a.go\n// Package p is lost.\n\npackage p\n", "a.go"+noSign)
-	check("only a directive", "== a.go\n//go:build linux\npackage p\n", "a.go"+noSign)
-	check("a directory without a sign", sign+"== sub/b.go\npackage b\n", "sub/b.go"+noSign)
+	const doc = "== doc.go\n// Package p is documented.\npackage p\n"
+	const noDoc = ":1: package without a doc comment directly above package"
+	check("documented", doc+"== a.go\npackage p\n")
+	check("undocumented", "== a.go\npackage p\n", "a.go"+noDoc)
+	check("lost to a blank line", "== a.go\n// Package p is lost.\n\npackage p\n", "a.go"+noDoc)
+	check("only a directive", "== a.go\n//go:build linux\npackage p\n", "a.go"+noDoc)
+	check("a directory without a doc comment", doc+"== sub/b.go\npackage b\n", "sub/b.go"+noDoc)
 	check("only tests", "== a_test.go\npackage p\n")
-	check("what is not the module's",
-		sign+"== testdata/b.go\npackage b\n== vendor/b.go\npackage b\n== .x/b.go\npackage b\n== other/go.mod\nmodule other\n== other/b.go\npackage b\n")
-	check("unfinished", sign+"== a.go\npackage p\n\n// "+todo+": more\nvar x = 1\n", "a.go:3: unfinished work: "+todo)
-	check("a word that only looks like it", sign+"== a.go\npackage p\n\nvar x = \""+todo+"\" // mastodons\n")
+	check("files outside the module",
+		doc+"== testdata/b.go\npackage b\n== vendor/b.go\npackage b\n== .x/b.go\npackage b\n== other/go.mod\nmodule other\n== other/b.go\npackage b\n")
+	check("unfinished", doc+"== a.go\npackage p\n\n// "+todo+": more\nvar x = 1\n", "a.go:3: unfinished work: "+todo)
+	check("a word that only looks like it", doc+"== a.go\npackage p\n\nvar x = \""+todo+"\" // mastodons\n")
 	const sleep = "package p\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"
-	check("a test that sleeps", sign+"== a_test.go\n"+sleep,
+	check("a test that sleeps", doc+"== a_test.go\n"+sleep,
 		"a_test.go:5: a test that sleeps: step a clock, use testing/synctest, or wait for a condition")
-	check("code may sleep", sign+"== a.go\n"+sleep)
-	check("a test in a bubble", sign+"== a_test.go\n"+strings.Replace(sleep, "\"time\"", "(\n\"testing/synctest\"\n\"time\"\n)", 1))
+	check("code may sleep", doc+"== a.go\n"+sleep)
+	check("a test in a bubble", doc+"== a_test.go\n"+strings.Replace(sleep, "\"time\"", "(\n\"testing/synctest\"\n\"time\"\n)", 1))
+
+	vagueAt := func(place, phrase string) string {
+		return fmt.Sprintf("%s: vague %q in a comment: name the subject, such as the caller or the leader", place, phrase)
+	}
+	for _, phrase := range []string{"whoever", "nobody", "Somebody", "who leads", "What waits"} {
+		check(phrase, doc+"== a.go\npackage p\n\nvar x = 1 // "+phrase+" reads x\n", vagueAt("a.go:3", phrase))
+	}
+	check("a wrapped phrase in a test", "== a_test.go\npackage p\n\n// x is who\n// leads.\nvar x = 1\n", vagueAt("a_test.go:3", "who leads"))
+	check("literals and identifiers", doc+"== a.go\npackage p\n\nvar x = \"nobody\" // user \"nobody\" sends http.NoBody\n")
+
+	full := doc
+	for i := range 24 {
+		full += fmt.Sprintf("== f%d.go\npackage p\n", i)
+	}
+	check("25 files, a test and a subpackage", full+"== a_test.go\npackage p\n== sub/b.go\n// Package b.\npackage b\n")
+	check("26 files", full+"== a_windows.go\npackage p\n",
+		"a_windows.go:1: the directory has 26 non-test Go files, at most 25 are allowed: split the package")
 }
 
 // checkTree is check with the names relative to the tree.
