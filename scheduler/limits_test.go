@@ -39,7 +39,7 @@ func TestSetRateIsNotExceeded(t *testing.T) {
 		for range int(2 * span * rate) {
 			w.send(l, Fresh, 0)
 		}
-		w.run(span) // sim.keepsRate looks at every stretch of it
+		w.run(span) // sim.keepsRate checks every interval
 		if got := float64(l.starts) / span; got > rate*1.02+0.6 || got < rate*0.97-0.2 {
 			t.Errorf("%v per second set, %.2f started", rate, got)
 		}

@@ -36,7 +36,7 @@ type model struct {
 
 	weighted []int // actions, repeated by weight
 	hot      int   // the lane that gets most sends; 4 and above: none
-	urls     int   // of a lane, besides the one without a hash
+	urls     int   // URLs per lane, besides the shared queue
 
 	started, stale int // attempts; page entries that were finished or busy on arrival
 }

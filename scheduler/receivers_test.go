@@ -40,7 +40,7 @@ const (
 // receiverResult holds the measurements of one run.
 type receiverResult struct {
 	successes float64 // fraction of the receiver's capacity
-	refused   float64 // of all attempts
+	refused   float64 // fraction of all attempts
 	recovery  float64 // seconds
 }
 
@@ -173,7 +173,7 @@ func (c *receiverCase) run(t *testing.T, seed uint64) receiverResult {
 	// Full speed means 84 % of capacity over a second, or over the time of ten successes.
 	got := receiverResult{recovery: 1e9}
 	span := max(1, 10/c.capacity)
-	var ends []int64 // of successes within the last span
+	var ends []int64 // end times of the successes within the last span
 	w.onEnd = func(_ *simLane, _ *simDelivery, e Ended) {
 		if e.Verdict != Healthy {
 			return

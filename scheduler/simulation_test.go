@@ -58,7 +58,7 @@ type simLane struct {
 
 	starts, healthy, refused, failed int
 	worker                           int64   // worker time of finished attempts, in microseconds
-	waits                            []int64 // of started first attempts, in microseconds, from when they were due
+	waits                            []int64 // dispatch delays of first attempts, in microseconds
 
 	// State for checking starts independently of the scheduler.
 	holdUntil int64 // real time; of the latest Retry-After

@@ -24,7 +24,7 @@ type LaneView struct {
 	Slow      bool
 
 	FailingSince        Time // the first failure after the last success; 0: none
-	Successes, Failures int  // of the last minute
+	Successes, Failures int  // in the last minute
 	P50, P99            time.Duration
 
 	URLs int // URLs with deliveries

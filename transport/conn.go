@@ -93,7 +93,7 @@ func (c *conn) batch(b *tcp.Batcher, requestBytes int) bool {
 	if requestBytes+tlsRecordOverhead > tcp.MaxBatchedBytes {
 		return c.fresh()
 	}
-	if c.tls != nil && !c.fresh() { // b sees neither buffered records nor what kind they are
+	if c.tls != nil && !c.fresh() { // b cannot see buffered TLS records or record types
 		return false
 	}
 	c.socket.BatchRequest(b)

@@ -52,7 +52,7 @@
 // # HTTP/2
 //
 // HTTP/1.1 is preferred, because its path here is the fast one. HTTP/2 is used with servers
-// that offer nothing else; http2.go has how that is found out. Its connections are made,
+// that offer nothing else; see http2.go for the detection. Its connections are made,
 // checked and pooled like the others and carry one request at a time. Requests and responses
 // are converted from and to those of HTTP/1.1, so that both have the same headers, bounds and
 // outcomes.
@@ -78,6 +78,6 @@
 // # Bounds
 //
 // Idle connections beyond HostConns or IdleConns are closed instead of kept. Destinations
-// beyond Hosts and names beyond DNSEntries replace those used longest ago. Lookups beyond
+// beyond Hosts and names beyond DNSEntries evict the least recently used. Lookups beyond
 // sixteen times Lookups fail as dns_failure, which is retried.
 package transport

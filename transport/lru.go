@@ -1,7 +1,6 @@
 package transport
 
-// lru is a bounded map that evicts the entry used longest ago. It has no lock;
-// its owner's lock guards it.
+// lru is a bounded map that evicts the least recently used entry. Its owner provides locking.
 type lru[K comparable, V any] struct {
 	max   int
 	items map[K]*lruItem[K, V]
@@ -35,8 +34,8 @@ func (l *lru[K, V]) get(key K) (value V, ok bool) {
 	return it.value, true
 }
 
-// set stores value under key as the newest. When that put the map over its
-// bound, evicted is the oldest value, now gone, and full is true.
+// set stores value as the newest entry. If that exceeds the bound, it evicts and returns the oldest
+// value, and full is true.
 func (l *lru[K, V]) set(key K, value V) (evicted V, full bool) {
 	if it, ok := l.items[key]; ok {
 		it.value = value

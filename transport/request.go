@@ -90,7 +90,7 @@ type Timing struct {
 // Result is how an attempt ended.
 type Result struct {
 	Outcome Outcome
-	Status  int    // of the final response head; 0 when there was none
+	Status  int    // final HTTP status; 0 if there was no response
 	Code    Code   // "" when delivered
 	Local   bool   // the failure has a local cause, such as running out of sockets
 	Detail  string // human-readable; contains no peer data except names from a refused certificate

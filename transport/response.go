@@ -28,7 +28,7 @@ var (
 // ambiguous, close is set.
 type responseHead struct {
 	status  int
-	length  int64 // of the body; -1: unknown
+	length  int64 // body length; -1: unknown
 	chunked bool
 	close   bool // the connection cannot carry another request
 

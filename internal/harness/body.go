@@ -73,8 +73,8 @@ func checksum(number int) uint32 { return crc32.ChecksumIEEE([]byte(strconv.Itoa
 
 // A Delivery is one attempt as it arrived at a Receiver.
 type Delivery struct {
-	Number     int    // of the send; -1 if its body is not a [Body]
-	ID         string // of the delivery
+	Number     int    // send number; -1 if the body is not a [Body]
+	ID         string // delivery id
 	Attempt    int
 	RemoteAddr string
 }

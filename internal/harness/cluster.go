@@ -16,10 +16,10 @@ import (
 
 // ClusterOptions describe a cluster of processes on this machine.
 type ClusterOptions struct {
-	Program []string // of every node; see Server
+	Program []string // see Server.Program
 	Dir     string   // the nodes' data directories are made in it, named by node id
 	Nodes   int      // default 3
-	Flags   []string // of every node
+	Flags   []string // passed to every node
 	Group   bool     // see Command
 
 	// AdminToken is every node's admin token and join token. Default: a fixed value.
@@ -50,8 +50,7 @@ func NewCluster(o ClusterOptions) (*Cluster, error) {
 	return c, nil
 }
 
-// Add adds a node that has not been started. At each start a node learns the addresses
-// that all Nodes have then.
+// Add adds a node without starting it. Each start passes it the current addresses of all Nodes.
 func (c *Cluster) Add(id string, flags ...string) (*Server, error) {
 	peer, err := FreeAddress("127.0.0.1")
 	if err != nil {

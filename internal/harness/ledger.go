@@ -30,8 +30,8 @@ const (
 type SentRecord struct {
 	Outcome   Outcome
 	Delivered bool          // the receiver responded to an attempt with success
-	ID        uint64        // of the 202, hashed by [HashID]; 0 without one
-	ArrivedID uint64        // of the first arrival, hashed; 0 without one
+	ID        uint64        // [HashID] of the id in the 202; 0 if none
+	ArrivedID uint64        // [HashID] of the id in the first arrival; 0 if none
 	Began     time.Duration // when the request began that got the response
 	Ended     time.Duration // when the response came
 	Arrivals  []Arrival     // in order

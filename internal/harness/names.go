@@ -73,9 +73,9 @@ func (n *NameServer) Close() error {
 	return err
 }
 
-// Set replaces all records of name by these, each in zone file form, such as
-// "www.example.com. 60 IN CNAME example.com.". Records of other names are part of the
-// answer, too. Without records the name exists and has none.
+// Set replaces all records of name. Each is in zone file form, such as "www.example.com. 60 IN
+// CNAME example.com.". Records for other names are included in the response. With no records, the
+// name exists but is empty.
 func (n *NameServer) Set(name string, records ...string) error {
 	var parsed []dns.RR
 	for _, text := range records {
@@ -91,8 +91,7 @@ func (n *NameServer) Set(name string, records ...string) error {
 	return nil
 }
 
-// SetType replaces the records of one type, such as "A" or "TXT", that name has. They
-// have a TTL of 0, so that no answer is cached.
+// SetType replaces name's records of one type, such as "A" or "TXT". Their TTL is 0.
 func (n *NameServer) SetType(name, rrtype string, values ...string) error {
 	var parsed []dns.RR
 	for _, value := range values {
@@ -129,15 +128,15 @@ func (n *NameServer) Handle(answer func(w dns.ResponseWriter, q *dns.Msg) bool) 
 	n.answer = answer
 }
 
-// Queries returns how many queries have come.
+// Queries returns the number of queries received.
 func (n *NameServer) Queries() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.total
 }
 
-// QueriesFor returns how many queries have come that start with prefix, written as
-// "www.example.com A udp".
+// QueriesFor counts the queries whose description, such as "www.example.com A udp", starts with
+// prefix.
 func (n *NameServer) QueriesFor(prefix string) (count int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -188,8 +187,8 @@ func (n *NameServer) count(q *dns.Msg, network string) func(dns.ResponseWriter, 
 	return n.answer
 }
 
-// fillResponse fills in a response from the records. It does not follow aliases: that is up to
-// the client, and part of what clients are tested for.
+// fillResponse fills in a response from the records. It does not follow aliases, so that tests can
+// check that the client does.
 func (n *NameServer) fillResponse(m *dns.Msg, name string, qtype uint16) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

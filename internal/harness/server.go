@@ -21,10 +21,10 @@ const requestTimeout = 10 * time.Second
 type Server struct {
 	ID      string   // in errors; the node id in a cluster
 	Program []string // the program, with arguments before "serve"
-	Address string   // of the API, HOST:PORT
-	Peer    string   // of the cluster port, HOST:PORT; empty for a server that is no node
+	Address string   // API address, HOST:PORT
+	Peer    string   // cluster address, HOST:PORT; empty for a standalone server
 	DataDir string
-	Flags   []string // of every start, besides those for the fields above
+	Flags   []string // extra flags for every start
 	Env     []string
 
 	AdminToken string // must be among Flags too
