@@ -1,7 +1,5 @@
-// Package account has the nouns around an account, and their bytes: the
-// account itself, its API keys and its destination domains. Like package
-// delivery it holds values only; the encodings are part of the log's and the
-// state's format.
+// Package account defines accounts, API keys and destination domains, and their encodings. The
+// encodings are part of the log and state formats.
 package account
 
 import (
@@ -25,18 +23,17 @@ type ID uint64
 // lower-case base32.
 type KeyID uint64
 
-// ErrInvalidID says that a text is not the form of an id.
+// ErrInvalidID means that a string is not a valid id.
 var ErrInvalidID = errors.New("invalid id")
 
 var crockford = base32.NewEncoding("0123456789abcdefghjkmnpqrstvwxyz").WithPadding(base32.NoPadding)
 
-// FormatID is the text form of an id: the prefix and 13 characters of lower-case
-// base32.
+// FormatID returns the text form of an id: the prefix and 13 characters of lower-case base32.
 func FormatID(prefix string, v uint64) string {
 	return prefix + crockford.EncodeToString(binary.BigEndian.AppendUint64(nil, v))
 }
 
-// ParseIDText reads what FormatID wrote, in that one spelling.
+// ParseIDText parses the output of FormatID. It accepts only that canonical form.
 func ParseIDText(prefix, s string) (uint64, error) {
 	var b [8]byte
 	if len(s) != len(prefix)+crockford.EncodedLen(len(b)) || s[:len(prefix)] != prefix {
@@ -46,86 +43,85 @@ func ParseIDText(prefix, s string) (uint64, error) {
 		return 0, ErrInvalidID
 	}
 	v := binary.BigEndian.Uint64(b[:])
-	if FormatID(prefix, v) != s { // a second spelling, see delivery.ParseID
+	if FormatID(prefix, v) != s { // not canonical; see delivery.ParseID
 		return 0, ErrInvalidID
 	}
 	return v, nil
 }
 
-// String is the public form.
+// String returns the text form of the id.
 func (id ID) String() string { return FormatID("acc_", uint64(id)) }
 
-// LogValue is the public form: what the logs name can be looked up.
+// LogValue returns the text form, so that logs show the same id as the API.
 func (id ID) LogValue() slog.Value { return slog.StringValue(id.String()) }
 
-// String is the public form.
+// String returns the text form of the id.
 func (id KeyID) String() string { return FormatID("key_", uint64(id)) }
 
-// ParseID reads the public form of an account's id.
+// ParseID parses the text form of an account id.
 func ParseID(s string) (ID, error) {
 	v, err := ParseIDText("acc_", s)
 	return ID(v), err
 }
 
-// ParseKeyID reads the public form of a key's id.
+// ParseKeyID parses the text form of a key id.
 func ParseKeyID(s string) (KeyID, error) {
 	v, err := ParseIDText("key_", s)
 	return KeyID(v), err
 }
 
-// An Account is the customer of a send: everything else belongs to one.
+// An Account is a tenant. It owns API keys, domains and deliveries.
 type Account struct {
 	ID            ID
 	Name          string
 	CreatedAt     time.Time // whole milliseconds
-	RatePerMinute int       // 0: the server's default; NoRateLimit: none
+	RatePerMinute int       // 0 for the server's default, or NoRateLimit
 	Suspended     bool      // sends are refused, attempts wait
 
 	// Trusted accounts may send to every address that the server may connect to, without
 	// a verified domain, and with credentials.
 	Trusted bool
 
-	// Secrets sign the deliveries, the newest first: that is the one shown.
-	// The slice is shared and must not be changed, see WithSecret.
+	// Secrets are the signing secrets, newest first. The API shows the first. The slice is shared
+	// and must not be modified; use WithSecret.
 	Secrets []Secret
 }
 
-// NoRateLimit is the RatePerMinute of an account that has none, whatever the
-// server's default is.
+// NoRateLimit is the RatePerMinute that exempts an account from the server's default limit.
 const NoRateLimit = -1
 
-// A Secret signs deliveries until it ends.
+// A Secret signs deliveries until it expires.
 type Secret struct {
-	Text      string // "whsec_" and base64 of 32 bytes
+	Text      string // "whsec_" and base64 of 24 to 64 bytes; 32 if generated
 	CreatedAt time.Time
-	ExpiresAt time.Time // zero: no end
+	ExpiresAt time.Time // zero if it never expires
 }
 
-// LiveAt reports whether the secret signs at the moment t.
+// LiveAt reports whether the secret is still valid at t.
 func (s *Secret) LiveAt(t time.Time) bool { return s.ExpiresAt.IsZero() || t.Before(s.ExpiresAt) }
 
-// A Key is an API key without its secret, of which only the hash is kept.
+// A Key is a stored API key. Only the hash of its text is kept.
 type Key struct {
 	Account   ID
 	ID        KeyID
 	Hash      [sha256.Size]byte
 	Prefix    string // first characters, for recognition
 	CreatedAt time.Time
-	LastUsed  time.Time // as it was last kept; zero: not yet
+	LastUsed  time.Time // the last recorded use; zero if none
 }
 
 // A Domain is a destination domain of an account.
 type Domain struct {
 	Account    ID
 	Name       string
-	Token      string // what the TXT record has after "harepost-verify="
+	Token      string // the value after "harepost-verify=" in the TXT record
 	CreatedAt  time.Time
 	VerifiedAt time.Time // zero while pending
 }
 
-// The versions of the encodings. Those of a first version are still read: an
-// account had one secret without an end, a key no last use. An account has the
-// trusted version only if it is trusted: nodes of an earlier release do not read that.
+// Versions of the encodings. Version 1 can still be read: it has one non-expiring secret per
+// account and no last use per key. Only trusted accounts are written as version 3, because the
+// previous release cannot read it.
 const (
 	accountVersion        = 2
 	trustedAccountVersion = 3 // otherwise as version 2
@@ -133,10 +129,10 @@ const (
 	domainVersion         = 1
 )
 
-// mostKeptSecrets bounds the secrets of one account in its bytes.
-const mostKeptSecrets = 64
+// maxKeptSecrets is the decoder's limit on the secrets of one account.
+const maxKeptSecrets = 64
 
-// Append appends the bytes of a.
+// Append appends the encoding of a.
 func (a *Account) Append(dst []byte) []byte {
 	version := byte(accountVersion)
 	if a.Trusted {
@@ -157,7 +153,7 @@ func (a *Account) Append(dst []byte) []byte {
 	return dst
 }
 
-// Read takes an account off r. Strings alias r's input.
+// Read decodes an account from r. Strings alias r's input.
 func (a *Account) Read(r *wire.Reader) {
 	v := r.Byte()
 	if v < 1 || v > trustedAccountVersion {
@@ -170,7 +166,7 @@ func (a *Account) Read(r *wire.Reader) {
 	}
 	a.RatePerMinute = int(r.Varint())
 	a.Suspended = r.Bool()
-	for n := r.Int(mostKeptSecrets); n > 0 && r.Err() == nil; n-- {
+	for n := r.Int(maxKeptSecrets); n > 0 && r.Err() == nil; n-- {
 		a.Secrets = append(a.Secrets, Secret{Text: r.String(), CreatedAt: readTime(r), ExpiresAt: readOptionalTime(r)})
 	}
 	if len(a.Secrets) == 0 || a.RatePerMinute < NoRateLimit {
@@ -178,7 +174,7 @@ func (a *Account) Read(r *wire.Reader) {
 	}
 }
 
-// Append appends the bytes of k.
+// Append appends the encoding of k.
 func (k *Key) Append(dst []byte) []byte {
 	dst = append(dst, keyVersion)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(k.Account))
@@ -189,7 +185,7 @@ func (k *Key) Append(dst []byte) []byte {
 	return appendTime(dst, k.LastUsed)
 }
 
-// Read takes a key off r. Strings alias r's input.
+// Read decodes a key from r. Strings alias r's input.
 func (k *Key) Read(r *wire.Reader) {
 	v := r.Byte()
 	if v < 1 || v > keyVersion {
@@ -206,7 +202,7 @@ func (k *Key) Read(r *wire.Reader) {
 	}
 }
 
-// Append appends the bytes of d.
+// Append appends the encoding of d.
 func (d *Domain) Append(dst []byte) []byte {
 	dst = append(dst, domainVersion)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(d.Account))
@@ -216,7 +212,7 @@ func (d *Domain) Append(dst []byte) []byte {
 	return appendTime(dst, d.VerifiedAt)
 }
 
-// Read takes a domain off r. Strings alias r's input.
+// Read decodes a domain from r. Strings alias r's input.
 func (d *Domain) Read(r *wire.Reader) {
 	if r.Byte() != domainVersion {
 		r.Fail()
@@ -255,11 +251,10 @@ const (
 	secretBytes  = 32
 )
 
-// NewKey draws an API key from random, which must be cryptographically
-// secure: "hp_live_" and 32 characters of base62, 190 bits. The text is not
-// kept anywhere.
+// NewKey generates an API key and returns it with its text, which is stored nowhere. The text is
+// "hp_live_" and 32 characters of base62 (190 bits). random must be cryptographically secure.
 func NewKey(random io.Reader, owner ID, now time.Time) (Key, string, error) {
-	id, err := drawUint64(random)
+	id, err := randomID(random)
 	if err != nil {
 		return Key{}, "", err
 	}
@@ -267,9 +262,9 @@ func NewKey(random io.Reader, owner ID, now time.Time) (Key, string, error) {
 	var b [1]byte
 	for len(text) < len(keyPrefix)+keyChars {
 		if _, err := io.ReadFull(random, b[:]); err != nil {
-			return Key{}, "", fmt.Errorf("account: draw a key: %w", err)
+			return Key{}, "", fmt.Errorf("account: generate a key: %w", err)
 		}
-		if b[0] < 248 { // 4 * 62: no character is likelier than another
+		if b[0] < 248 { // 4 * 62, to avoid modulo bias
 			text = append(text, base62[b[0]%62])
 		}
 	}
@@ -277,13 +272,13 @@ func NewKey(random io.Reader, owner ID, now time.Time) (Key, string, error) {
 	return k, string(text), nil
 }
 
-// HashKey is the hash under which a key is kept. A key has 190 random bits,
-// so that no salt and no slow hash is needed.
+// HashKey returns the stored hash of a key. With 190 random bits, a key needs neither a salt nor a
+// slow hash.
 func HashKey(text []byte) [sha256.Size]byte { return sha256.Sum256(text) }
 
-// New draws an account with its signing secret.
+// New creates an account with a random id and signing secret.
 func New(random io.Reader, name string, now time.Time) (Account, error) {
-	id, err := drawUint64(random)
+	id, err := randomID(random)
 	if err != nil {
 		return Account{}, err
 	}
@@ -294,21 +289,21 @@ func New(random io.Reader, name string, now time.Time) (Account, error) {
 	return Account{ID: ID(id), Name: name, CreatedAt: now, Secrets: []Secret{secret}}, nil
 }
 
-// NewDomain draws the token of a domain.
+// NewDomain creates an unverified domain with a random token.
 func NewDomain(random io.Reader, owner ID, name string, now time.Time) (Domain, error) {
 	var token [16]byte
 	if _, err := io.ReadFull(random, token[:]); err != nil {
-		return Domain{}, fmt.Errorf("account: draw a token: %w", err)
+		return Domain{}, fmt.Errorf("account: generate a token: %w", err)
 	}
 	return Domain{Account: owner, Name: name, Token: crockford.EncodeToString(token[:]), CreatedAt: now}, nil
 }
 
-// drawUint64 draws a number that is not zero.
-func drawUint64(random io.Reader) (uint64, error) {
+// randomID returns a random non-zero number.
+func randomID(random io.Reader) (uint64, error) {
 	var b [8]byte
 	for {
 		if _, err := io.ReadFull(random, b[:]); err != nil {
-			return 0, fmt.Errorf("account: draw an id: %w", err)
+			return 0, fmt.Errorf("account: generate an id: %w", err)
 		}
 		if v := binary.BigEndian.Uint64(b[:]); v != 0 {
 			return v, nil

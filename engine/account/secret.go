@@ -9,32 +9,31 @@ import (
 	"time"
 )
 
-// MostSecrets is how many secrets of an account may sign at one time. Each is
-// a signature in every request, and headers have bounds.
+// MostSecrets is the maximum number of live secrets per account. Each adds a signature to every
+// request, and receivers limit the size of headers.
 const MostSecrets = 4
 
-// ErrTooManySecrets says that an account has MostSecrets live ones.
+// ErrTooManySecrets means that an account already has MostSecrets live secrets.
 var ErrTooManySecrets = errors.New("too many signing secrets are live")
 
-// NewSecret draws a signing secret.
+// NewSecret generates a signing secret.
 func NewSecret(random io.Reader, now time.Time) (Secret, error) {
 	var secret [secretBytes]byte
 	if _, err := io.ReadFull(random, secret[:]); err != nil {
-		return Secret{}, fmt.Errorf("account: draw a secret: %w", err)
+		return Secret{}, fmt.Errorf("account: generate a secret: %w", err)
 	}
 	return Secret{Text: secretPrefix + base64.StdEncoding.EncodeToString(secret[:]), CreatedAt: now}, nil
 }
 
-// IsSecret reports whether a text that somebody chose has the form of a secret:
-// what receivers verify with takes 24 to 64 bytes.
+// IsSecret reports whether a user-supplied text is a valid secret. The verification libraries of
+// receivers accept 24 to 64 bytes.
 func IsSecret(text string) bool {
 	encoded, ok := strings.CutPrefix(text, secretPrefix)
 	secret, err := base64.StdEncoding.Strict().DecodeString(encoded)
 	return ok && err == nil && len(secret) >= 24 && len(secret) <= 64
 }
 
-// LiveSecrets appends the texts of the secrets that sign at the moment now,
-// the newest first.
+// LiveSecrets appends the texts of the secrets that are valid at now, newest first.
 func (a *Account) LiveSecrets(dst []string, now time.Time) []string {
 	for i := range a.Secrets {
 		if a.Secrets[i].LiveAt(now) {
@@ -44,10 +43,9 @@ func (a *Account) LiveSecrets(dst []string, now time.Time) []string {
 	return dst
 }
 
-// WithSecret is the account with s as its newest secret. No earlier one lives
-// longer than overlap from now on, so that with none a leaked secret ends at
-// once, whichever it is; those that have ended are left out. The error is
-// ErrTooManySecrets.
+// WithSecret returns a copy of the account with s as its newest secret, or ErrTooManySecrets. All
+// earlier secrets expire within overlap, so an overlap of 0 revokes a leaked secret immediately.
+// Expired secrets are removed.
 func (a Account) WithSecret(s Secret, overlap time.Duration, now time.Time) (Account, error) {
 	end := now.Add(max(overlap, 0))
 	secrets := []Secret{s}
@@ -66,7 +64,7 @@ func (a Account) WithSecret(s Secret, overlap time.Duration, now time.Time) (Acc
 	return a, nil
 }
 
-// WithoutEnded is the account without the secrets that have ended.
+// WithoutEnded returns a copy of the account without its expired secrets.
 func (a Account) WithoutEnded(now time.Time) Account {
 	live := make([]Secret, 0, len(a.Secrets))
 	for i := range a.Secrets {
@@ -74,6 +72,6 @@ func (a Account) WithoutEnded(now time.Time) Account {
 			live = append(live, a.Secrets[i])
 		}
 	}
-	a.Secrets = live // the newest has no end
+	a.Secrets = live // never empty: the newest secret does not expire
 	return a
 }

@@ -1,19 +1,16 @@
-// Package backup is the form of a backup: a tar stream that says of itself
-// whether it is whole.
+// Package backup reads and writes backups, which are tar streams with checksums:
 //
-//	manifest.json    what it is a backup of, see Manifest; always first
+//	manifest.json    see Manifest; always first
 //	state/...        the files of a Pebble checkpoint
 //	wal/...          the files of a log, from the oldest entry that the state needs
 //	SHA256SUMS       a line for each file above, as sha256sum prints it; always last
 //
-// A stream that was cut off has no SHA256SUMS, one that was changed does not fit
-// to it, and one with a file too many or too few does not either. So a backup can
-// be checked with `tar xf` and `sha256sum -c` where no harepost is at hand. The
-// sums are against accidents, not against people: whoever can change a backup
-// can write sums for it.
+// SHA256SUMS is missing from a truncated stream, and does not match if a file was changed, added
+// or removed. So `tar xf` and `sha256sum -c` can check a backup without harepost. The sums detect
+// accidents, not tampering, since an attacker can recompute them.
 //
-// What a backup holds is as secret as the data directory. Under
-// --encryption-key-file it is as sealed, too; the key file is not in it.
+// A backup is as sensitive as the data directory. With --encryption-key-file it is encrypted in the
+// same way. It does not contain the key file.
 package backup
 
 import (
@@ -32,10 +29,10 @@ import (
 	"time"
 )
 
-// Format is the version of the form that this package writes and reads.
+// Format is the format version that this package writes and reads.
 const Format = 1
 
-// The directories inside a backup, which are the engine's own.
+// The directories in a backup. They have the same names as in the data directory.
 const (
 	StateDir = "state"
 	LogDir   = "wal"
@@ -45,22 +42,21 @@ const (
 	manifestName = "manifest.json"
 	sumsName     = "SHA256SUMS"
 
-	mostManifestBytes = 64 << 10
-	mostSumsBytes     = 64 << 20
+	maxManifestBytes = 64 << 10
+	maxSumsBytes     = 64 << 20
 )
 
-// A Manifest says what a backup is of.
+// A Manifest describes a backup.
 type Manifest struct {
 	Format    int       `json:"format"`
 	Version   string    `json:"harepost_version,omitempty"`
 	CreatedAt time.Time `json:"created_at"`
-	// Index is the log index that the backup is as of: everything acknowledged up
-	// to it is in it, and nothing else.
+	// Index is the last log index in the backup. It holds exactly the entries up to that index.
 	Index     uint64 `json:"log_index"`
-	Encrypted bool   `json:"encrypted"` // needs the key file to be opened
+	Encrypted bool   `json:"encrypted"` // the data can be read only with the key file
 }
 
-// bytes is the manifest as it is written.
+// bytes returns the encoded manifest.
 func (m Manifest) bytes() ([]byte, error) {
 	m.Format = Format
 	b, err := json.MarshalIndent(m, "", "  ")
@@ -70,8 +66,7 @@ func (m Manifest) bytes() ([]byte, error) {
 	return append(b, '\n'), nil
 }
 
-// ErrDamaged says that a backup is not what was written: it was cut off or
-// changed. Errors that wrap it name the place.
+// ErrDamaged means that a backup was truncated or modified. The wrapping error says where.
 var ErrDamaged = errors.New("the backup is damaged")
 
 // A Writer writes a backup.
@@ -91,7 +86,7 @@ func NewWriter(w io.Writer, m Manifest) (*Writer, error) {
 	return bw, bw.Add(manifestName, int64(len(b)), bytes.NewReader(b))
 }
 
-// Add writes a file of so many bytes. The name is a path with slashes.
+// Add writes a file of the given size. The name is a slash-separated path.
 func (w *Writer) Add(name string, size int64, from io.Reader) error {
 	sum := sha256.New()
 	if err := w.header(name, size); err != nil {
@@ -112,8 +107,8 @@ func (w *Writer) header(name string, size int64) error {
 	return nil
 }
 
-// Close ends the backup: without it, what was written is none. It does not
-// close what is below.
+// Close writes the checksums, without which the backup is invalid. It does not close the underlying
+// writer.
 func (w *Writer) Close() error {
 	if err := w.header(sumsName, int64(w.sums.Len())); err != nil {
 		return err
@@ -127,13 +122,13 @@ func (w *Writer) Close() error {
 	return nil
 }
 
-// A File is one that a backup is going to have.
+// A File is the name and size of a file to back up.
 type File struct {
 	Name  string
 	Bytes int64
 }
 
-// Size is how many bytes a Writer writes of a manifest and these files.
+// Size returns the exact size of a backup with this manifest and these files.
 func Size(m Manifest, files []File) (int64, error) {
 	b, err := m.bytes()
 	if err != nil {
@@ -142,7 +137,7 @@ func Size(m Manifest, files []File) (int64, error) {
 	var size, sums int64
 	add := func(name string, bytes int64) error {
 		var n counter
-		head := Writer{tar: tar.NewWriter(&n), at: m.CreatedAt} // one for each: it wants to be given the file
+		head := Writer{tar: tar.NewWriter(&n), at: m.CreatedAt} // a reused writer would expect the previous file's content
 		if err := head.header(name, bytes); err != nil {
 			return err
 		}
@@ -172,34 +167,33 @@ func (c *counter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Summary is what Read has seen.
+// A Summary is the result of Read.
 type Summary struct {
 	Manifest Manifest
 	Files    int
-	Bytes    int64 // of the files in it
-	Padding  int64 // zeros behind its end, which a Writer does not write
+	Bytes    int64 // total size of the files
+	Padding  int64 // trailing zeros, which a Writer does not write
 }
 
-// Read reads a backup to its end and checks all of it. create, if not nil, is
-// called for each file of the directories, and what it returns gets the file's
-// bytes and is closed; its names are one of the directories and a plain file name.
-// Nothing that was written is known to be good before Read returns without an
-// error. An error that wraps ErrDamaged is about the backup; others are about r
-// or what create has made.
+// Read reads and verifies a whole backup. If create is not nil, Read calls it for each state and
+// log file, copies the file to the returned writer, and closes that. Names are always StateDir or
+// LogDir, a slash and a plain file name. The files must not be trusted unless Read succeeds.
+//
+// A truncated or modified backup yields an error that wraps ErrDamaged.
 func Read(r io.Reader, create func(name string) (io.WriteCloser, error)) (Summary, error) {
 	buffered := bufio.NewReaderSize(r, 256<<10)
 	rd := &reader{tar: tar.NewReader(buffered), create: create, sums: make(map[string]string)}
 	if err := rd.run(); err != nil {
 		return rd.seen, err
 	}
-	// tar ends with zeros; anything else behind it is not ours.
+	// Only zero padding may follow the archive.
 	rest, err := io.Copy(io.Discard, zeros{buffered})
 	rd.seen.Padding = rest
 	switch {
 	case errors.Is(err, errNotZero):
-		return rd.seen, damaged("the backup is whole, but other bytes follow its end after %d of padding: was something appended to it?", rest)
+		return rd.seen, damaged("the backup is complete, but other data follows it after %d bytes of padding: was something appended to it?", rest)
 	case err != nil:
-		return rd.seen, readError("behind the last file", err)
+		return rd.seen, readError("after the last file", err)
 	}
 	return rd.seen, nil
 }
@@ -208,7 +202,7 @@ func damaged(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrDamaged, fmt.Sprintf(format, args...))
 }
 
-// zeros reads zeros, and errNotZero where there is anything else.
+// zeros is a reader that fails with errNotZero at the first non-zero byte.
 type zeros struct{ r io.Reader }
 
 var errNotZero = errors.New("not zero")
@@ -232,14 +226,14 @@ func (r *reader) run() error {
 	for first := true; ; first = false {
 		h, err := r.tar.Next()
 		if errors.Is(err, io.EOF) {
-			return damaged("it ends without %s: it was cut off", sumsName)
+			return damaged("%s is missing: the archive was cut off", sumsName)
 		}
 		if err != nil {
 			return readError("between files", err)
 		}
 		switch {
 		case first && h.Name != manifestName:
-			return fmt.Errorf("this is no backup of harepost: it begins with %q, not with %s", h.Name, manifestName)
+			return fmt.Errorf("this is not a harepost backup: it begins with %q, not with %s", h.Name, manifestName)
 		case first:
 			err = r.manifest(h)
 		case h.Name == sumsName:
@@ -247,7 +241,7 @@ func (r *reader) run() error {
 				return err
 			}
 			if _, err := r.tar.Next(); !errors.Is(err, io.EOF) {
-				return damaged("it goes on after %s", sumsName)
+				return damaged("unexpected data after %s", sumsName)
 			}
 			return nil
 		default:
@@ -259,7 +253,7 @@ func (r *reader) run() error {
 	}
 }
 
-// readError tells damage of the archive from an error of what it is read from.
+// readError distinguishes a damaged archive from an error of the underlying reader.
 func readError(where string, err error) error {
 	if errors.Is(err, tar.ErrHeader) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return damaged("%s: %v", where, err)
@@ -268,7 +262,7 @@ func readError(where string, err error) error {
 }
 
 func (r *reader) manifest(h *tar.Header) error {
-	b, err := r.whole(h, mostManifestBytes)
+	b, err := r.readAll(h, maxManifestBytes)
 	if err != nil {
 		return err
 	}
@@ -284,10 +278,10 @@ func (r *reader) manifest(h *tar.Header) error {
 	return nil
 }
 
-// whole reads a small file into memory.
-func (r *reader) whole(h *tar.Header, most int64) ([]byte, error) {
-	if h.Typeflag != tar.TypeReg || h.Size > most {
-		return nil, damaged("%s is not a file of at most %d bytes", h.Name, most)
+// readAll reads a small file into memory.
+func (r *reader) readAll(h *tar.Header, limit int64) ([]byte, error) {
+	if h.Typeflag != tar.TypeReg || h.Size > limit {
+		return nil, damaged("%s is not a file of at most %d bytes", h.Name, limit)
 	}
 	b, err := io.ReadAll(r.tar)
 	if err != nil {
@@ -297,11 +291,11 @@ func (r *reader) whole(h *tar.Header, most int64) ([]byte, error) {
 }
 
 func (r *reader) file(h *tar.Header) error {
-	if h.Typeflag != tar.TypeReg || !isOurs(h.Name) {
-		return damaged("%q is not a file that a backup has", h.Name)
+	if h.Typeflag != tar.TypeReg || !validName(h.Name) {
+		return damaged("unexpected file %q", h.Name)
 	}
 	if _, twice := r.sums[h.Name]; twice {
-		return damaged("%q is in it twice", h.Name)
+		return damaged("duplicate file %q", h.Name)
 	}
 	sum := sha256.New()
 	if err := r.copy(h, sum); err != nil {
@@ -314,17 +308,17 @@ func (r *reader) file(h *tar.Header) error {
 }
 
 func (r *reader) copy(h *tar.Header, sum io.Writer) (err error) {
-	out := &outlet{w: io.Discard}
+	out := &errWriter{w: io.Discard}
 	if r.create != nil {
 		f, createErr := r.create(h.Name)
 		if createErr != nil {
 			return createErr
 		}
-		// Close is where a restored file is synced.
+		// Close syncs a restored file, so its error matters.
 		defer func() { err = errors.Join(err, f.Close()) }()
 		out.w = f
 	}
-	// The sum first: not every Write leaves its argument alone.
+	// Hash first, because some writers modify their argument.
 	if _, err := io.Copy(io.MultiWriter(sum, out), r.tar); out.err != nil {
 		return out.err
 	} else if err != nil {
@@ -333,13 +327,13 @@ func (r *reader) copy(h *tar.Header, sum io.Writer) (err error) {
 	return nil
 }
 
-// outlet remembers that it was writing that failed, not reading.
-type outlet struct {
+// An errWriter records a write error, to distinguish it from a read error.
+type errWriter struct {
 	w   io.Writer
 	err error
 }
 
-func (o *outlet) Write(p []byte) (int, error) {
+func (o *errWriter) Write(p []byte) (int, error) {
 	n, err := o.w.Write(p)
 	if err != nil {
 		o.err = err
@@ -347,8 +341,8 @@ func (o *outlet) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// isOurs keeps a hostile archive from writing anywhere else.
-func isOurs(name string) bool {
+// validName reports whether name is a plain file in StateDir or LogDir. It prevents path traversal.
+func validName(name string) bool {
 	dir, file := path.Split(name)
 	if dir != StateDir+"/" && dir != LogDir+"/" || file == "" || file[0] == '.' {
 		return false
@@ -363,27 +357,27 @@ func isOurs(name string) bool {
 	return len(file) <= 255
 }
 
-// check holds the sums against what was read.
+// check compares SHA256SUMS with the files that were read.
 func (r *reader) check(h *tar.Header) error {
-	b, err := r.whole(h, mostSumsBytes)
+	b, err := r.readAll(h, maxSumsBytes)
 	if err != nil {
 		return err
 	}
 	for line := range strings.Lines(string(b)) {
 		sum, name, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "  ")
-		got, there := r.sums[name]
+		got, exists := r.sums[name]
 		switch {
 		case !ok:
-			return damaged("%s has a line that is none: %q", sumsName, line)
-		case !there:
+			return damaged("%s has a malformed line: %q", sumsName, line)
+		case !exists:
 			return damaged("%s is missing", name)
 		case got != sum:
-			return damaged("%s has another checksum than when it was written", name)
+			return damaged("%s does not match its checksum", name)
 		}
 		delete(r.sums, name)
 	}
 	for name := range r.sums {
-		return damaged("%s is in it, and not in %s", name, sumsName)
+		return damaged("%s is not listed in %s", name, sumsName)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ type kept struct{ bytes.Buffer }
 
 func (*kept) Close() error { return nil }
 
-func TestWhatIsWrittenIsRead(t *testing.T) {
+func TestArchiveRoundTrip(t *testing.T) {
 	files := map[string]*kept{}
 	seen, err := Read(bytes.NewReader(sample(t)), func(name string) (io.WriteCloser, error) {
 		files[name] = new(kept)
@@ -59,15 +59,15 @@ var errUnsynced = errors.New("sync: input/output error")
 
 func (*unsynced) Close() error { return errUnsynced }
 
-// A file that cannot be closed, which is when it is synced, was not restored.
-func TestAFailedCloseIsAFailedRead(t *testing.T) {
+// Close syncs a restored file, so a failed Close must fail the restore.
+func TestReadFailsIfCloseFails(t *testing.T) {
 	_, err := Read(bytes.NewReader(sample(t)), func(string) (io.WriteCloser, error) { return new(unsynced), nil })
 	if !errors.Is(err, errUnsynced) {
 		t.Errorf("%v", err)
 	}
 }
 
-// Wherever a backup is cut off, it is noticed.
+// Truncation is detected at every offset.
 func TestEveryCutIsFound(t *testing.T) {
 	whole := sample(t)
 	end := len(bytes.TrimRight(whole, "\x00"))
@@ -78,8 +78,8 @@ func TestEveryCutIsFound(t *testing.T) {
 	}
 }
 
-// Whichever bit of a file's contents flips, it is noticed. In the padding and in
-// what tar has about a file beside name and size, a flip may be harmless.
+// Every flipped bit in a file's content is detected. A flip in padding, or in tar metadata other
+// than name and size, may be harmless.
 func TestFlippedBitsAreFoundOrHarmless(t *testing.T) {
 	whole := sample(t)
 	want := map[string]string{}
@@ -99,11 +99,11 @@ func TestFlippedBitsAreFoundOrHarmless(t *testing.T) {
 			continue
 		}
 		if len(got) != len(want) {
-			t.Fatalf("byte %d: %d files, %d are wanted", i, len(got), len(want))
+			t.Fatalf("byte %d: %d files, want %d", i, len(got), len(want))
 		}
 		for name, text := range want {
 			if got[name] != text {
-				t.Fatalf("byte %d: %s changed, and nobody noticed", i, name)
+				t.Fatalf("byte %d: %s changed without an error", i, name)
 			}
 		}
 	}
@@ -120,7 +120,7 @@ type named struct {
 
 func (n *named) Close() error { n.to[n.name] = n.String(); return nil }
 
-// An archive that somebody made to write elsewhere is refused before it does.
+// A path outside the backup's directories is rejected before any file is created.
 func TestHostileNamesAreRefused(t *testing.T) {
 	for _, name := range []string{
 		"../x", "state/../../x", "/etc/passwd", "state/", "state", "state/a/b", "wal/.hidden", "wal/a b", "other/x", "x",
@@ -132,11 +132,11 @@ func TestHostileNamesAreRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := w.Add(name, 1, strings.NewReader("x")); err != nil {
-			continue // tar itself will not have it
+			continue // archive/tar cannot write this name
 		}
 		w.Close()
 		_, err = Read(&out, func(name string) (io.WriteCloser, error) {
-			t.Errorf("%q is made", name)
+			t.Errorf("%q was created", name)
 			return new(kept), nil
 		})
 		if !errors.Is(err, ErrDamaged) {
@@ -156,7 +156,7 @@ func TestHostileNamesAreRefused(t *testing.T) {
 	}
 }
 
-func TestOtherFilesAreNoBackups(t *testing.T) {
+func TestReadRejectsOtherFiles(t *testing.T) {
 	noise := make([]byte, 4096)
 	rand.NewChaCha8([32]byte{}).Read(noise)
 	var other bytes.Buffer
@@ -187,19 +187,19 @@ func FuzzRead(f *testing.F) {
 	f.Add(sample(f))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		_, err := Read(bytes.NewReader(b), func(name string) (io.WriteCloser, error) {
-			if !isOurs(name) {
-				t.Fatalf("%q is made", name)
+			if !validName(name) {
+				t.Fatalf("%q was created", name)
 			}
 			return new(kept), nil
 		})
 		if err != nil && err.Error() == "" {
-			t.Fatal("an error without words")
+			t.Fatal("empty error message")
 		}
 	})
 }
 
 // The size of a backup is known before its files are read.
-func TestTheSizeIsKnownBefore(t *testing.T) {
+func TestSizeMatchesWrittenBytes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for n := range 50 {
 		m := Manifest{Version: "v1", CreatedAt: time.Unix(1_800_000_000, int64(n%2)*1000), Index: rng.Uint64() >> rng.IntN(64)}
@@ -221,13 +221,12 @@ func TestTheSizeIsKnownBefore(t *testing.T) {
 			t.Fatal(err)
 		}
 		if int64(out.Len()) != want {
-			t.Errorf("%d files take %d bytes, not %d as was said", n, out.Len(), want)
+			t.Errorf("%d files take %d bytes, but Size returned %d", n, out.Len(), want)
 		}
 	}
 }
 
-// Padding that a writer does not write is told.
-func TestPaddingIsTold(t *testing.T) {
+func TestReadReportsPadding(t *testing.T) {
 	for n := range 3 {
 		seen, err := Read(bytes.NewReader(append(sample(t), make([]byte, n)...)), nil)
 		if err != nil || seen.Padding != int64(n) {

@@ -7,8 +7,8 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// AppendPutAccount appends the command that replaces an account's own row. Its
-// keys and domains stay as they are.
+// AppendPutAccount appends the command that replaces an account's row. It does not affect the
+// account's keys and domains.
 func AppendPutAccount(dst []byte, a *account.Account) []byte {
 	return a.Append(head(dst, KindPutAccount))
 }
@@ -19,20 +19,18 @@ func ReadPutAccount(r *wire.Reader) (a account.Account, err error) {
 	return a, finish(r)
 }
 
-// A KeyUse says when a key was last used.
+// A KeyUse records when a key was last used.
 type KeyUse struct {
 	Account account.ID
 	Key     account.KeyID
 	At      int64 // Unix milliseconds
 }
 
-// MostKeyUses bounds one command of them, so that it holds up the log for a few
-// milliseconds at most.
+// MostKeyUses is the maximum number of uses per command, which then applies in a few milliseconds.
 const MostKeyUses = 4096
 
-// AppendTouchKeys appends the command that notes when keys were last used; no
-// more than MostKeyUses. Payload: their number, then of each account and key,
-// 8 bytes each, and the moment in zigzag milliseconds.
+// AppendTouchKeys appends the command that records up to MostKeyUses key uses. The payload is their
+// number, then for each the account and key (8 bytes each) and the time (zigzag milliseconds).
 func AppendTouchKeys(dst []byte, uses []KeyUse) []byte {
 	dst = binary.AppendUvarint(head(dst, KindTouchKeys), uint64(len(uses)))
 	for _, u := range uses {
@@ -51,9 +49,8 @@ func ReadTouchKeys(r *wire.Reader) (uses []KeyUse, err error) {
 	return uses, finish(r)
 }
 
-// AppendDeleteAccount appends the command that ends an account: from then on
-// it has no keys, no domains and no secret, and nothing is accepted for it. at
-// is when, in Unix milliseconds.
+// AppendDeleteAccount appends the command that deletes an account with its keys, domains and
+// secrets. Later sends are ignored. at is the time in Unix milliseconds.
 func AppendDeleteAccount(dst []byte, a account.ID, at int64) []byte {
 	dst = binary.BigEndian.AppendUint64(head(dst, KindDeleteAccount), uint64(a))
 	return binary.AppendVarint(dst, at)
@@ -65,12 +62,11 @@ func ReadDeleteAccount(r *wire.Reader) (a account.ID, at int64, err error) {
 	return a, at, finish(r)
 }
 
-// MostSwept bounds a step of a sweep.
-const MostSwept = 1 << 20
+// MaxSwept is the maximum limit of a sweep command.
+const MaxSwept = 1 << 20
 
-// AppendSweepAccount appends the command that drops up to limit pending
-// deliveries of a deleted account; the step that finds fewer drops all that is
-// left of it.
+// AppendSweepAccount appends the command that drops up to limit pending deliveries of a deleted
+// account. If it finds fewer, it drops all the account's remaining data.
 func AppendSweepAccount(dst []byte, a account.ID, limit int) []byte {
 	dst = binary.BigEndian.AppendUint64(head(dst, KindSweepAccount), uint64(a))
 	return binary.AppendUvarint(dst, uint64(limit))
@@ -78,7 +74,7 @@ func AppendSweepAccount(dst []byte, a account.ID, limit int) []byte {
 
 // ReadSweepAccount decodes the payload.
 func ReadSweepAccount(r *wire.Reader) (a account.ID, limit int, err error) {
-	a, limit = account.ID(r.Uint64()), r.Int(MostSwept)
+	a, limit = account.ID(r.Uint64()), r.Int(MaxSwept)
 	if limit == 0 {
 		r.Fail()
 	}

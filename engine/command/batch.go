@@ -6,11 +6,10 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// batchMark is the first byte of a batch, which no command begins with.
+// batchMark is the first byte of a batch. No command begins with it.
 const batchMark = 0xB1
 
-// A Batch is several commands that a replicated log orders as one entry, and
-// what they were proposed with. Bytes:
+// A Batch is the header of several commands that share one entry of a replicated log. Encoding:
 //
 //	mark       byte, 0xB1
 //	version    byte, 1
@@ -19,20 +18,18 @@ const batchMark = 0xB1
 //	number     uvarint
 //	commands   strings, to the end
 //
-// A batch is void unless the log's entry has the batch's term: what one leader
-// decided by what it knew never takes effect in the reign of another, or in a
-// later one of its own, between which others may have decided.
+// A batch is ignored unless its term equals the term of its log entry. A leader validates commands
+// against its own state, which another leader may have changed by any later term.
 type Batch struct {
-	Term     uint64 // of the reign in which it was proposed
-	Proposer uint64 // one life of one node, by chance
+	Term     uint64 // the term in which it was proposed
+	Proposer uint64 // random id of the proposing node's incarnation
 	Number   uint64 // counts the proposer's batches
 }
 
-// MostBatchHead is the most bytes that a batch takes beside its commands and
-// their lengths.
+// MostBatchHead is the maximum size of a batch header.
 const MostBatchHead = 2 + 8 + 2*binary.MaxVarintLen64
 
-// AppendBatchHead begins a batch.
+// AppendBatchHead appends the header of a batch.
 func AppendBatchHead(dst []byte, b Batch) []byte {
 	dst = append(dst, batchMark, version)
 	dst = binary.AppendUvarint(dst, b.Term)
@@ -40,14 +37,13 @@ func AppendBatchHead(dst []byte, b Batch) []byte {
 	return binary.AppendUvarint(dst, b.Number)
 }
 
-// AppendToBatch adds a command to a batch that has been begun.
+// AppendToBatch appends a command to a batch, after its header.
 func AppendToBatch(dst, cmd []byte) []byte {
 	return wire.AppendBytes(dst, cmd)
 }
 
-// Each calls fn with each command of a log entry of a term: with those of a
-// batch unless it is void, or with the entry itself, which then is a command. What
-// fn gets is a part of entry.
+// Each calls fn with each command in a log entry, which is either a batch or a single command. It
+// skips a batch whose term is not the given term. cmd aliases entry.
 func Each(entry []byte, term uint64, fn func(cmd []byte) error) error {
 	if len(entry) == 0 || entry[0] != batchMark {
 		return fn(entry)
@@ -68,7 +64,8 @@ func Each(entry []byte, term uint64, fn func(cmd []byte) error) error {
 	return nil
 }
 
-// ParseBatch takes the head off a batch. It is wire.ErrMalformed for what is none.
+// ParseBatch splits a batch into header and commands. It returns wire.ErrMalformed if entry is not
+// a batch.
 func ParseBatch(entry []byte) (b Batch, commands []byte, err error) {
 	if len(entry) < 2 || entry[0] != batchMark || entry[1] != version {
 		return Batch{}, nil, wire.ErrMalformed
@@ -78,14 +75,13 @@ func ParseBatch(entry []byte) (b Batch, commands []byte, err error) {
 	return b, r.Rest(), r.Err()
 }
 
-// Alone reports whether a command needs an entry of the log to itself: applying
-// it reads what the commands before it wrote, so that it has a batch of the
-// state's own, and an index is applied as a whole or not at all.
+// Alone reports whether a command needs a log entry to itself. An entry is applied atomically, so a
+// command that needs its own state batch cannot share one. See [OwnBatch].
 func Alone(cmd []byte) bool { return len(cmd) >= 2 && OwnBatch(Kind(cmd[1])) }
 
-// OwnBatch reports whether commands of a kind look at ranges of keys, or make
-// and end accounts: whether there is one to accept a send for is decided before
-// the rest of the send's batch.
+// OwnBatch reports whether the state must apply commands of a kind in a batch of their own. These
+// commands either read the writes of earlier commands, or create or delete accounts. The latter
+// matters because the accounts of sends are checked before the rest of their batch is applied.
 func OwnBatch(k Kind) bool {
 	switch k {
 	case KindCreateAccount, KindRetain, KindTrim, KindDropBodies, KindControl,
@@ -95,5 +91,5 @@ func OwnBatch(k Kind) bool {
 	return false
 }
 
-// IsAccept reports whether a command makes a delivery of a send.
+// IsAccept reports whether cmd is an Accept command.
 func IsAccept(cmd []byte) bool { return len(cmd) >= 2 && Kind(cmd[1]) == KindAccept }

@@ -1,17 +1,16 @@
-// Package command has the commands that go through the engine's log, and
-// their bytes. A command carries every choice that was made for it (ids,
-// times, jitter), so that applying it needs no clock and no randomness: the
-// same log gives the same state on every node and at every replay.
+// Package command defines the commands in the engine's log, and their encodings. A command carries
+// all its ids, times and jitter, so applying it needs no clock and no randomness. The same log
+// therefore gives the same state on every node and in every replay.
 //
-// # Bytes
+// # Encoding
 //
 //	version   byte, 1
 //	kind      byte, see [Kind]
 //	payload   see the command
 //
-// Numbers and strings are as in package wire. A decoder accepts exactly what
-// its encoder writes; a version or kind that it does not know is an error, and
-// the node refuses to go on: skipping a command would lose what it says.
+// Numbers and strings are encoded as in package wire. A decoder accepts exactly the output of its
+// encoder. An unknown version or kind is an error that stops the node, because skipping a command
+// would lose data.
 package command
 
 import (
@@ -24,7 +23,7 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// Kind says what a command does.
+// Kind is the type of a command.
 type Kind uint8
 
 // The kinds. Their numbers are part of the log's format.
@@ -34,25 +33,25 @@ const (
 	KindCreateAccount Kind = 3
 	KindCreateKey     Kind = 4
 	KindRevokeKey     Kind = 5
-	KindPutDomain     Kind = 6 // added, or verified
+	KindPutDomain     Kind = 6 // a domain was added or verified
 	KindDeleteDomain  Kind = 7
-	KindRetain        Kind = 8 // drop what is older
+	KindRetain        Kind = 8 // drop expired data
 
 	KindControl Kind = 9  // replay, cancel or purge deliveries
-	KindPutJob  Kind = 10 // made, counted or cancelled
+	KindPutJob  Kind = 10 // a job was created, counted or cancelled
 
 	KindPutAccount    Kind = 14 // an account's own settings and secrets changed
 	KindTouchKeys     Kind = 15 // when keys were last used
 	KindDeleteAccount Kind = 16
-	KindSweepAccount  Kind = 17 // drop a part of what a deleted account has left
+	KindSweepAccount  Kind = 17 // drop part of a deleted account's data
 
-	KindTrim       Kind = 18 // drop what finished, for its size
-	KindDropBodies Kind = 19 // drop the bodies of what was delivered
+	KindTrim       Kind = 18 // drop finished deliveries to free space
+	KindDropBodies Kind = 19 // drop the bodies of delivered and cancelled deliveries
 
 	KindPutDataKey Kind = 20
 
-	KindReleaseOrder Kind = 24 // let an ordering key go on whose dead letter is gone
-	KindPutLane      Kind = 21 // limits of a lane, or its pause
+	KindReleaseOrder Kind = 24 // unblock an ordering key whose dead letter was dropped
+	KindPutLane      Kind = 21 // set the limits of a lane, or pause it
 )
 
 const version = 1
@@ -84,12 +83,10 @@ var known = [256]bool{
 	KindPutLane:      true,
 }
 
-// ErrUnknown says that a command is of a version or kind that this program
-// does not know.
+// ErrUnknown means that a command has a version or kind that this program does not know.
 var ErrUnknown = errors.New("unknown command")
 
-// Parse takes the head off a command and returns its kind and a reader of
-// its payload.
+// Parse returns the kind of a command and a reader of its payload.
 func Parse(b []byte) (Kind, wire.Reader, error) {
 	if len(b) < 2 {
 		return 0, wire.Reader{}, wire.ErrMalformed
@@ -103,7 +100,7 @@ func Parse(b []byte) (Kind, wire.Reader, error) {
 
 func head(dst []byte, k Kind) []byte { return append(dst, version, byte(k)) }
 
-// finish makes sure that nothing is left over.
+// finish returns the reader's error. Unread bytes are an error too.
 func finish(r *wire.Reader) error {
 	if len(r.Rest()) > 0 {
 		r.Fail()
@@ -111,22 +108,20 @@ func finish(r *wire.Reader) error {
 	return r.Err()
 }
 
-// An Accept makes a delivery of a send. Payload:
+// An Accept creates a delivery from a send. Payload:
 //
-//	flags        byte: 1 stored at once, 2 idempotent, 4 ordered, 8 body apart
+//	flags        byte: 1 stored, 2 idempotent, 4 ordered, 8 body apart
 //	idempotency  16 bytes, if idempotent: hash of key, target, method and body
 //	order        16 bytes, if ordered: hash of the ordering key
 //	destination  8 bytes: the lane within the account
 //	record       string, see package delivery
 //	body         the rest
 //
-// Stored at once says that the delivery goes straight to the disk queue,
-// because its first attempt is too far off to be worth memory, or because it has
-// an ordering key: whether another of its key is before it is then to be read.
+// Stored sends the delivery directly to the disk queue. It is set if the first attempt is too far
+// off to be worth the memory, and for an ordering key, whose order is kept in Pebble.
 //
-// Body apart says that the body is kept beside the delivery's row, however short it
-// is, so that a DropBodies finds it: which bodies go, and with that which deliveries
-// can be replayed, is the same wherever the log is applied.
+// Apart stores even a short body outside the row, so that DropBodies can drop it. The flag is in
+// the command because all nodes must agree on which deliveries can still be replayed.
 type Accept struct {
 	Stored      bool
 	Idempotent  bool
@@ -200,8 +195,8 @@ func ReadAccept(r *wire.Reader) (Accept, error) {
 //
 //	account      8 bytes
 //	id           16 bytes
-//	number       of the attempt, so that a second report of it is known as such
-//	status       byte: of the delivery from now on
+//	number       of the attempt, to detect duplicates
+//	status       byte: the delivery's new status
 //	updated      zigzag milliseconds
 //	next         zigzag milliseconds: when the next attempt is due, if retrying
 //	record       the rest, see delivery.AppendAttempt
@@ -248,8 +243,7 @@ func ReadAttempt(r *wire.Reader) (Attempt, error) {
 	return a, r.Err()
 }
 
-// AppendCreateAccount appends the command that makes an account together
-// with its first key.
+// AppendCreateAccount appends the command that creates an account with its first key.
 func AppendCreateAccount(dst []byte, a *account.Account, k *account.Key) []byte {
 	return k.Append(a.Append(head(dst, KindCreateAccount)))
 }
@@ -261,7 +255,7 @@ func ReadCreateAccount(r *wire.Reader) (a account.Account, k account.Key, err er
 	return a, k, finish(r)
 }
 
-// AppendCreateKey appends the command that makes a key.
+// AppendCreateKey appends the command that creates a key.
 func AppendCreateKey(dst []byte, k *account.Key) []byte {
 	return k.Append(head(dst, KindCreateKey))
 }
@@ -272,7 +266,7 @@ func ReadCreateKey(r *wire.Reader) (k account.Key, err error) {
 	return k, finish(r)
 }
 
-// AppendRevokeKey appends the command that ends a key.
+// AppendRevokeKey appends the command that revokes a key.
 func AppendRevokeKey(dst []byte, a account.ID, k account.KeyID) []byte {
 	dst = binary.BigEndian.AppendUint64(head(dst, KindRevokeKey), uint64(a))
 	return binary.BigEndian.AppendUint64(dst, uint64(k))
@@ -308,8 +302,7 @@ func ReadDeleteDomain(r *wire.Reader) (a account.ID, name string, err error) {
 	return a, name, finish(r)
 }
 
-// AppendPutDataKey appends the command that gives an account its data key,
-// wrapped, or replaces it.
+// AppendPutDataKey appends the command that sets or replaces an account's wrapped data key.
 func AppendPutDataKey(dst []byte, a account.ID, wrapped []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(head(dst, KindPutDataKey), uint64(a))
 	return wire.AppendBytes(dst, wrapped)
@@ -321,11 +314,9 @@ func ReadPutDataKey(r *wire.Reader) (a account.ID, wrapped []byte, err error) {
 	return a, wrapped, finish(r)
 }
 
-// A Retain drops what the accounts from First to Last, both included, have
-// that is older than its bounds, all in Unix milliseconds. A pass over many
-// accounts is several commands, so that none of them holds up the log for
-// long. Payload: First and Last, 8 bytes each, then the bounds as zigzag
-// varints.
+// A Retain drops the data of the accounts in [First, Last] that is older than its bounds, which are
+// in Unix milliseconds. A pass over many accounts takes several commands, so that none delays the
+// log for long. Payload: First and Last, 8 bytes each, then the bounds as zigzag varints.
 type Retain struct {
 	First, Last account.ID
 	Finished    int64 // delivered and cancelled deliveries
@@ -349,9 +340,9 @@ func ReadRetain(r *wire.Reader) (c Retain, err error) {
 	return c, finish(r)
 }
 
-// A DropBodies drops the bodies that are kept beside their rows of the deliveries
-// of the accounts from First to Last, both included, that were delivered or
-// cancelled before a moment. The rows stay. Payload: as of a Trim.
+// A DropBodies drops separately stored bodies in the accounts [First, Last] and keeps their rows.
+// It affects deliveries that were delivered or cancelled earlier than Before. The payload is the
+// same as a Trim's.
 type DropBodies struct {
 	First, Last account.ID
 	Before      int64 // Unix milliseconds
@@ -368,19 +359,18 @@ func ReadDropBodies(r *wire.Reader) (c DropBodies, err error) {
 	return c, finish(r)
 }
 
-func appendSpan(dst []byte, first, last account.ID, moment int64) []byte {
+func appendSpan(dst []byte, first, last account.ID, at int64) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(first))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(last))
-	return binary.AppendVarint(dst, moment)
+	return binary.AppendVarint(dst, at)
 }
 
-func readSpan(r *wire.Reader) (first, last account.ID, moment int64) {
+func readSpan(r *wire.Reader) (first, last account.ID, at int64) {
 	return account.ID(r.Uint64()), account.ID(r.Uint64()), r.Varint()
 }
 
-// A Trim drops the finished deliveries, whatever their status, of the accounts
-// from First to Last, both included, that were accepted before a moment. Payload:
-// First and Last, 8 bytes each, then the moment as a zigzag varint.
+// A Trim drops all finished deliveries of the accounts in [First, Last] that were accepted before
+// Accepted. Payload: First and Last, 8 bytes each, then the time as a zigzag varint.
 type Trim struct {
 	First, Last account.ID
 	Accepted    int64 // Unix milliseconds

@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// A send with 300 bytes of JSON and the headers of a usual one.
+// benchRecord returns a send with 300 bytes of JSON and typical headers.
 func benchRecord() (rec delivery.Record, body []byte) {
 	body = []byte(`{"id":"ord_123","event":"order.paid","note":"` + strings.Repeat("n", 253) + `"}`)
 	return delivery.Record{
@@ -32,7 +32,7 @@ func benchAttempt() delivery.Attempt {
 	}
 }
 
-// encoder has room for both commands, as their encoders' callers have.
+// An encoder reuses its buffers, as the engine does.
 type encoder struct {
 	record, command []byte
 	rec             delivery.Record
@@ -58,7 +58,7 @@ func (e *encoder) attempted() []byte {
 	return e.command
 }
 
-// decodeAccept reads a command with all that is in it.
+// decodeAccept decodes an accept command, including its record.
 func decodeAccept(t testing.TB, b []byte, rec *delivery.Record) {
 	kind, r, err := Parse(b)
 	if err != nil || kind != KindAccept {
@@ -70,7 +70,7 @@ func decodeAccept(t testing.TB, b []byte, rec *delivery.Record) {
 	}
 	w := delivery.Row{Record: a.Record}
 	if err := w.DecodeRecord(rec); err != nil || delivery.BodyCRC(a.Body) != rec.BodyCRC {
-		t.Fatal("another record", err)
+		t.Fatal("decoded a different record", err)
 	}
 }
 
@@ -84,8 +84,7 @@ func decodeAttempt(t testing.TB, b []byte) {
 	}
 }
 
-// BenchmarkEncode makes the command of a send of 300 bytes, its record included,
-// and that of an attempt which delivered.
+// BenchmarkEncode encodes a 300-byte send with its record, and a successful attempt.
 func BenchmarkEncode(b *testing.B) {
 	e := newEncoder()
 	for name, encode := range map[string]func() []byte{"accept": e.accept, "attempt": e.attempted} {
@@ -99,7 +98,7 @@ func BenchmarkEncode(b *testing.B) {
 	}
 }
 
-// BenchmarkDecode reads the same.
+// BenchmarkDecode decodes the commands of BenchmarkEncode.
 func BenchmarkDecode(b *testing.B) {
 	e := newEncoder()
 	b.Run("accept", func(b *testing.B) {
@@ -121,12 +120,11 @@ func BenchmarkDecode(b *testing.B) {
 	})
 }
 
-// Commands are encoded into room that the caller has, and decoded without any.
 func TestCommandsDoNotAllocate(t *testing.T) {
 	e := newEncoder()
 	accept, attempt := append([]byte(nil), e.accept()...), append([]byte(nil), e.attempted()...)
 	var rec delivery.Record
-	decodeAccept(t, accept, &rec) // from here on its headers have room
+	decodeAccept(t, accept, &rec) // allocates the headers for reuse
 	for name, f := range map[string]func(){
 		"encode an accept":  func() { e.accept() },
 		"encode an attempt": func() { e.attempted() },

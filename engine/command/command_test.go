@@ -15,7 +15,7 @@ import (
 
 var when = time.Date(2026, 6, 10, 14, 22, 10, 0, time.UTC)
 
-// reencode decodes a command of any kind and encodes what it found.
+// reencode decodes a command of any kind and encodes it again.
 func reencode(b []byte) ([]byte, error) {
 	kind, r, err := Parse(b)
 	if err != nil {
@@ -91,7 +91,7 @@ func reencode(b []byte) ([]byte, error) {
 	return nil, errors.New("a kind without a decoder")
 }
 
-// samples has a command of every kind.
+// samples returns a command of every kind.
 func samples() map[Kind][]byte {
 	rec := sampleRecord()
 	attempt := delivery.Attempt{
@@ -165,7 +165,7 @@ func sampleRecord() delivery.Record {
 	}
 }
 
-func TestEveryKindSurvivesItsBytes(t *testing.T) {
+func TestEveryKindRoundTrips(t *testing.T) {
 	all := samples()
 	for n := range known {
 		k := Kind(n)
@@ -182,7 +182,7 @@ func TestEveryKindSurvivesItsBytes(t *testing.T) {
 		}
 		for n := range len(b) {
 			if k == KindAccept && n >= len(b)-len(`{"a": 1}`) {
-				break // the body is what is left, of any length; the record knows which
+				break // a truncated body still decodes, because only the record has its length
 			}
 			if _, err := reencode(b[:n]); err == nil {
 				t.Errorf("kind %d: decodes though cut at %d of %d", k, n, len(b))
@@ -194,8 +194,7 @@ func TestEveryKindSurvivesItsBytes(t *testing.T) {
 	}
 }
 
-// A log and a state of the first release are read: its accounts had one secret
-// and its keys no last use.
+// Version 1 has one secret per account and no last use per key.
 func TestFirstVersionIsRead(t *testing.T) {
 	old := append([]byte{1, byte(KindCreateAccount)}, // version and kind
 		1, 0, 0, 0, 0, 0, 0, 0, 5, // version and id of the account
@@ -221,7 +220,7 @@ func TestFirstVersionIsRead(t *testing.T) {
 	}
 }
 
-func TestRecordSurvivesItsBytes(t *testing.T) {
+func TestRecordRoundTrips(t *testing.T) {
 	want := sampleRecord()
 	w := delivery.Row{Record: delivery.AppendRecord(nil, &want)}
 	var got delivery.Record
@@ -233,7 +232,7 @@ func TestRecordSurvivesItsBytes(t *testing.T) {
 	}
 }
 
-func TestParseRefusesWhatItDoesNotKnow(t *testing.T) {
+func TestParseRejectsUnknownVersionAndKind(t *testing.T) {
 	for name, b := range map[string][]byte{
 		"a later version": {2, byte(KindAccept)},
 		"a later kind":    {1, 255},
@@ -245,8 +244,7 @@ func TestParseRefusesWhatItDoesNotKnow(t *testing.T) {
 	}
 }
 
-// FuzzCommand: no bytes make a decoder panic, and what decodes means the same
-// after it was encoded again.
+// FuzzCommand checks that decoders never panic and that re-encoding is stable.
 func FuzzCommand(f *testing.F) {
 	for _, b := range samples() {
 		f.Add(b)
@@ -263,7 +261,7 @@ func FuzzCommand(f *testing.F) {
 	})
 }
 
-// FuzzRow is the same for the rows that the state keeps.
+// FuzzRow is like FuzzCommand for the state's rows.
 func FuzzRow(f *testing.F) {
 	rec := sampleRecord()
 	w := delivery.Row{UpdatedAt: 5, Record: delivery.AppendRecord(nil, &rec), HasBody: true, Body: []byte("x")}

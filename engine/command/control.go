@@ -9,20 +9,19 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// MostControlled bounds the deliveries of one Control, so that it holds up
-// the log for a few milliseconds at most.
-const MostControlled = 500
+// MaxControlled is the maximum number of deliveries per Control, which then applies in a few
+// milliseconds.
+const MaxControlled = 500
 
-// A Control replays, cancels or purges deliveries: one that somebody named, or
-// a step of a job. What has changed since they were chosen is skipped when the
-// command is applied. Payload:
+// A Control replays, cancels or purges deliveries, on a direct request or as a step of a job. It
+// skips deliveries whose status no longer allows the operation. Payload:
 //
 //	kind     byte, see package job
 //	account  8 bytes
 //	at       zigzag milliseconds
-//	job      8 bytes: the job whose step it is, 0: none
-//	after    16 bytes: up to where the job has come with it
-//	last     byte: 1, the job is done with it
+//	job      8 bytes: the job that this step belongs to, or 0
+//	after    16 bytes: the job's cursor after this step
+//	last     byte: 1 if this is the job's last step
 //	ids      16 bytes each, to the end
 type Control struct {
 	Kind    job.Kind
@@ -57,7 +56,7 @@ func ReadControl(r *wire.Reader) (c Control, err error) {
 	copy(c.After[:], r.Fixed(len(c.After)))
 	c.Last = r.Bool()
 	n := len(r.Rest()) / len(delivery.ID{})
-	if !c.Kind.Valid() || n > MostControlled {
+	if !c.Kind.Valid() || n > MaxControlled {
 		r.Fail()
 	}
 	for r.Err() == nil && len(r.Rest()) > 0 {
@@ -68,7 +67,7 @@ func ReadControl(r *wire.Reader) (c Control, err error) {
 	return c, r.Err()
 }
 
-// AppendPutJob appends the command that makes a job or replaces it.
+// AppendPutJob appends the command that creates or replaces a job.
 func AppendPutJob(dst []byte, j *job.Job) []byte { return j.Append(head(dst, KindPutJob)) }
 
 // ReadPutJob decodes the payload. Strings alias it.

@@ -5,8 +5,8 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// AppendPutLane appends the command that replaces what is set for a lane; one of
-// nothing takes it away. Payload: see lane.Setting.
+// AppendPutLane appends the command that replaces a lane's setting. An empty setting removes it.
+// See lane.Setting for the payload.
 func AppendPutLane(dst []byte, s *lane.Setting) []byte {
 	return s.Append(head(dst, KindPutLane))
 }

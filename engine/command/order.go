@@ -8,10 +8,9 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// A ReleaseOrder lets the deliveries of an ordering key go on that wait for a dead
-// letter which retention has dropped. It does nothing if that one is still there,
-// or if the key waits for another by now. Payload: account and number, 8 bytes
-// each, the hash, 16 bytes, and the moment in zigzag milliseconds.
+// A ReleaseOrder unblocks an ordering key whose dead letter was dropped by retention. It does
+// nothing if the dead letter still exists or no longer blocks the key. Payload: account and number
+// (8 bytes each), hash (16 bytes), and time (zigzag milliseconds).
 type ReleaseOrder struct {
 	Account account.ID
 	Number  uint64 // of the dead letter, see delivery.Row

@@ -9,8 +9,8 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// A Timing says where the time of an attempt went. A phase that did not
-// happen (a reused connection has no dial) is zero.
+// A Timing holds the durations of an attempt's phases. A skipped phase, such as the dial of a
+// reused connection, is zero.
 type Timing struct {
 	DNS, Connect, TLS, FirstByte time.Duration
 	Reused                       bool // an idle connection was reused
@@ -31,12 +31,12 @@ type Attempt struct {
 	ResponseBody  []byte // failures only
 	BodyTruncated bool   // the response had more than ResponseBody holds
 
-	// ResponseHeaders are those that explain a failure: lines of "Name: value" with a
-	// line feed. See transport.Result.
+	// ResponseHeaders holds the headers that help explain a failure, as "Name: value\n" lines. See
+	// transport.Result.
 	ResponseHeaders []byte
 }
 
-// AppendAttempt appends the bytes of a. Times are kept in milliseconds,
+// AppendAttempt appends the encoding of a. Times are kept in milliseconds,
 // durations in microseconds.
 func AppendAttempt(dst []byte, a *Attempt) []byte {
 	var buf [256]byte
@@ -60,7 +60,7 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	b = wire.AppendString(b, a.RemoteIP)
 	b = wire.AppendBool(b, a.BodyTruncated)
 	b = wire.AppendBytes(b, a.ResponseBody)
-	if len(a.ResponseHeaders) > 0 { // nodes of the last release pass over what follows the body
+	if len(a.ResponseHeaders) > 0 { // the previous release ignores fields after the body
 		b = wire.AppendBytes(b, a.ResponseHeaders)
 	}
 	return wire.AppendBytes(dst, b)
@@ -70,7 +70,7 @@ func appendMicros(dst []byte, d time.Duration) []byte {
 	return binary.AppendUvarint(dst, uint64(max(d.Microseconds(), 0)))
 }
 
-// ReadAttempt takes an attempt off r. Strings and bytes alias r's input.
+// ReadAttempt decodes an attempt from r. Strings and bytes alias r's input.
 func ReadAttempt(r *wire.Reader) Attempt {
 	in := wire.NewReader(r.Bytes())
 	var a Attempt
@@ -81,7 +81,7 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	a.Latency = readMicros(&in)
 	ended := in.Varint()
 	a.CreatedAt = time.UnixMilli(ended).UTC()
-	if next := in.Int(mostMillis); next != 0 {
+	if next := in.Int(maxMillis); next != 0 {
 		a.NextAttemptAt = time.UnixMilli(ended + int64(next) - 1).UTC()
 	}
 	a.Timing.Reused = in.Bool()
@@ -118,8 +118,7 @@ func (a *Attempt) Headers() iter.Seq2[string, string] {
 	}
 }
 
-// ResponseHeader returns the value of a name in ResponseHeaders, written as there; "" if there is
-// none.
+// ResponseHeader returns the value of a header in ResponseHeaders, or "". name is case-sensitive.
 func (a *Attempt) ResponseHeader(name string) string {
 	for n, value := range a.Headers() {
 		if n == name {

@@ -12,8 +12,7 @@ type ClientErrors [2]uint64
 
 const firstClientError, lastClientError = 400, 499
 
-// Add adds a status. It leaves out 408 and 429, which are retried in any case, and whatever is no
-// 4xx.
+// Add adds a status. It ignores statuses outside 4xx, and 408 and 429, which are always retried.
 func (s *ClientErrors) Add(status int) {
 	if status < firstClientError || status > lastClientError || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests {
 		return

@@ -2,8 +2,8 @@ package delivery
 
 import "time"
 
-// A Delivery is one accepted send with its history, as a reader sees it. The
-// value is the caller's to keep; its strings and bytes alias immutable memory.
+// A Delivery is the decoded view of an accepted send and its attempts. The caller may keep it; its
+// strings and bytes alias immutable memory.
 type Delivery struct {
 	ID             ID
 	Status         Status
@@ -13,7 +13,7 @@ type Delivery struct {
 	LastStatus     int // HTTP status of the last attempt, 0: none
 	IdempotencyKey string
 	OrderingKey    string // empty: none
-	SkipFailed     bool   // the others of the key do not wait if this one ends dead
+	SkipFailed     bool   // as a dead letter it does not block its ordering key
 	CreatedAt      time.Time
 	UpdatedAt      time.Time
 	NextAttemptAt  time.Time // zero when final
@@ -25,14 +25,14 @@ type Delivery struct {
 	Metadata       []byte // raw JSON, nil: none
 	Labels         []string
 	Attempts       []Attempt
-	WaitsForOrder  bool   // behind another of its key; only of a delivery that was looked up
-	WaitingFor     string // why the next attempt is not under way; empty: it is, or there is none
-	HeldBy         string // where that lies: "url", "host" or "flow"; empty: in none of them
+	WaitsForOrder  bool   // it waits behind another delivery of its key; not set in lists
+	WaitingFor     string // why the next attempt has not started; empty if in flight or final
+	HeldBy         string // scope of WaitingFor: "url", "host", "flow" or empty
 
-	// Only when asked for.
+	// Set only on request.
 	Headers     []Header
 	Body        []byte
-	BodyDropped bool // retention has taken the body
+	BodyDropped bool // retention dropped the body
 }
 
 // View decodes a row into a delivery, without its body. Strings and bytes
@@ -78,8 +78,7 @@ func View(status Status, w *Row) (Delivery, error) {
 	return d, nil
 }
 
-// NextDue is when the next attempt of a pending delivery is due, in Unix
-// milliseconds.
+// NextDue returns the due time of a pending delivery's next attempt, in Unix milliseconds.
 func (w *Row) NextDue(rec *Record, attempts []Attempt) int64 {
 	n := len(attempts)
 	switch {
@@ -132,10 +131,9 @@ func (f *Filter) Match(d *Delivery) bool {
 	return false
 }
 
-// A Page is one page of a list, newest first. Next is the id to go on after,
-// zero on the last page. A page may hold fewer deliveries than asked for, even
-// none, while Next is not zero: a filter that matches little is bounded by the
-// rows that a page may examine.
+// A Page is one page of a list, newest first. Next is the cursor for the following page, or zero on
+// the last. A page examines a bounded number of rows, so with a filter it may be short or empty
+// although Next is set.
 type Page struct {
 	Deliveries []Delivery
 	Next       ID

@@ -7,8 +7,8 @@ import (
 
 var benchID = MakeID(Sequence(time.Date(2026, 6, 10, 14, 22, 10, 0, time.UTC)), 0x9e3779b97f4a7c15)
 
-// BenchmarkID writes the public form of an id, as every answer and every attempt
-// does, and reads it, as every lookup does.
+// BenchmarkID formats an id, as every response and attempt does, and parses it, as every lookup
+// does.
 func BenchmarkID(b *testing.B) {
 	b.Run("append", func(b *testing.B) {
 		buf := make([]byte, 0, 64)
@@ -36,7 +36,6 @@ func BenchmarkID(b *testing.B) {
 	})
 }
 
-// An id is written into room that the caller has.
 func TestAppendingAnIDDoesNotAllocate(t *testing.T) {
 	buf := make([]byte, 0, 64)
 	if n := testing.AllocsPerRun(100, func() { buf = benchID.Append(buf[:0]) }); n != 0 {

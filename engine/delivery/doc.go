@@ -1,23 +1,20 @@
-// Package delivery has the nouns of the engine's main job, and their bytes:
-// the [ID] of a delivery, its [Status], the [Record] that a send became, the
-// [Attempt] that was made of it, and the [Row] in which the state keeps both.
+// Package delivery defines deliveries and their encodings. A delivery has an [ID], a [Status], the
+// [Record] of its send, and an [Attempt] for each try. The state stores it as a [Row].
 //
-// Everything here is a value: no clock, no randomness, no I/O. The encodings
-// are part of the log's and the state's format; a change of one needs a new
-// version byte, and the decoders keep reading the old.
+// The package uses no clock, randomness or I/O. The encodings are part of the log and state
+// formats: a change needs a new version byte, and decoders must keep reading the old versions.
 //
-// # Bytes of a record
+// # Encoding of a record
 //
-// A record is what the caller asked for, encoded once when the send is
-// accepted; the same bytes go into the log, and from there into the state.
-// Numbers are uvarints unless said otherwise, strings have their length before
-// them (see package wire).
+// A record is encoded once, when the send is accepted. The same bytes go into the log and from
+// there into the state. Numbers are uvarints unless noted, and strings are length-prefixed (see
+// package wire).
 //
 //	version     byte: 1; 2 if it is sealed; 3 if it has further parts, sealed or not.
 //	            A record is written in the lowest version that can hold it.
 //	flags       byte: 1 sign, 2 respect Retry-After, 4 fixed backoff, 8 no jitter,
 //	            16 sealed (version 3), 32 it has a flow key, 64 it has an ordering key,
-//	            128 the others of its ordering key do not wait if it ends dead
+//	            128 as a dead letter it does not block its ordering key
 //	id          16 bytes
 //	account     8 bytes, big-endian
 //	not before  milliseconds after the id's time
@@ -32,11 +29,11 @@
 //	body crc    4 bytes, CRC32C of the body: checked when the body is sent
 //	flow key      string, if there is one
 //	ordering key  string, if there is one
-//	parts         version 3: byte, 1 statuses to retry: a string, a byte for each, less 400
+//	parts         version 3: byte, 1 statuses to retry: a string, a byte for each, minus 400
 //
-// # Bytes of an attempt
+// # Encoding of an attempt
 //
-//	length      of what follows
+//	length      of the following fields
 //	number
 //	outcome     byte
 //	status      HTTP status, 0: none
@@ -49,10 +46,10 @@
 //	body        flags byte (1 truncated), string
 //	headers     string, if there are any
 //
-// A reader skips what follows the parts that it knows, up to the length. So an attempt may
-// get parts at its end that nodes of the last release do not know.
+// A decoder skips unknown bytes up to the length, so new fields can be appended without breaking
+// the previous release.
 //
-// # Bytes of a row
+// # Encoding of a row
 //
 //	version     byte, 1
 //	flags       byte: 1 the body is inside the row, 2 replayed, 4 it has an ordering key

@@ -7,31 +7,29 @@ import (
 	"time"
 )
 
-// An ID identifies a delivery. The first 48 bits are the time of acceptance in
-// Unix milliseconds, the next 16 count within the millisecond, the last 64 are
-// random; so ids sort by time. Those of one process differ in the first half
-// already, unless its clock is set back.
+// An ID identifies a delivery. The first 48 bits are the time of acceptance in Unix milliseconds,
+// the next 16 are a counter, and the last 64 are random. So ids sort by time. The first half is
+// unique within a process, unless its clock is set back.
 //
-// Its text form, the public queue_id, is "hr_" and 26 characters of lower-case
-// Crockford base32.
+// Its text form, the public queue_id, is "hr_" and 26 characters of lower-case Crockford base32.
 type ID [16]byte
 
-// ErrInvalidID says that a text is not the form of an id.
+// ErrInvalidID means that a string is not a valid delivery id.
 var ErrInvalidID = errors.New("invalid delivery id")
 
 const (
 	idPrefix = "hr_"
 	idChars  = 26 // 5 bits each
 
-	// alphabet is that of ULIDs in lower case: it sorts as the bytes do and has
-	// no letter that reads like a digit.
+	// alphabet is the ULID alphabet in lower case. It preserves byte order and has no letter that
+	// looks like a digit.
 	alphabet = "0123456789abcdefghjkmnpqrstvwxyz"
 )
 
-// crockford reads what Append writes.
+// crockford decodes the output of Append.
 var crockford = base32.NewEncoding(alphabet).WithPadding(base32.NoPadding)
 
-// MakeID joins a sequence number, see [Sequence], and random bits.
+// MakeID builds an id from a [Sequence] number and random bits.
 func MakeID(sequence, random uint64) ID {
 	var id ID
 	binary.BigEndian.PutUint64(id[:8], sequence)
@@ -39,38 +37,38 @@ func MakeID(sequence, random uint64) ID {
 	return id
 }
 
-// Sequence is the first half of an id whose time is t: the smallest one of
-// that millisecond. Times before 1970 or after the year 10889 are clamped.
+// Sequence returns the smallest first half of an id in t's millisecond. Times before 1970 or after
+// the year 10889 are clamped.
 func Sequence(t time.Time) uint64 {
 	ms := min(max(t.UnixMilli(), 0), 1<<48-1)
 	return uint64(ms) << 16
 }
 
-// FirstID is the smallest id of time t; ids made before t are all below it.
+// FirstID returns the smallest id of time t. All earlier ids sort before it.
 func FirstID(t time.Time) ID { return MakeID(Sequence(t), 0) }
 
-// Sequence is the first half of the id.
+// Sequence returns the first half of the id.
 func (id ID) Sequence() uint64 { return binary.BigEndian.Uint64(id[:8]) }
 
-// UnixMilli is the time of acceptance in milliseconds.
+// UnixMilli returns the time of acceptance in Unix milliseconds.
 func (id ID) UnixMilli() int64 { return int64(id.Sequence() >> 16) }
 
-// Time is the time of acceptance.
+// Time returns the time of acceptance.
 func (id ID) Time() time.Time { return time.UnixMilli(id.UnixMilli()).UTC() }
 
-// IsZero reports whether the id is no id.
+// IsZero reports whether id is the zero ID.
 func (id ID) IsZero() bool { return id == ID{} }
 
-// String is the public form.
+// String returns the text form of the id.
 func (id ID) String() string {
 	var text [len(idPrefix) + idChars]byte
 	return string(id.Append(text[:0]))
 }
 
-// Append appends the public form to dst.
+// Append appends the text form to dst.
 func (id ID) Append(dst []byte) []byte {
-	// By hand: every answer and every attempt has one, and the encoder of
-	// encoding/base32 allocates.
+	// Encoded by hand, because every response and attempt needs an id and encoding/base32
+	// allocates.
 	hi, lo := binary.BigEndian.Uint64(id[:8]), binary.BigEndian.Uint64(id[8:])
 	var text [idChars]byte
 	text[idChars-1] = alphabet[lo&7<<2] // the last three bits
@@ -83,7 +81,7 @@ func (id ID) Append(dst []byte) []byte {
 	return append(dst, text[:]...)
 }
 
-// ParseID reads the public form. The error is [ErrInvalidID].
+// ParseID parses the text form, or returns [ErrInvalidID].
 func ParseID(s string) (ID, error) {
 	var id ID
 	if len(s) != len(idPrefix)+crockford.EncodedLen(len(id)) || s[:len(idPrefix)] != idPrefix {
@@ -92,8 +90,7 @@ func ParseID(s string) (ID, error) {
 	if n, err := crockford.Decode(id[:], []byte(s[len(idPrefix):])); err != nil || n != len(id) {
 		return ID{}, ErrInvalidID
 	}
-	// 26 characters hold 130 bits: a text whose last two bits are not zero is
-	// a second spelling of the same id, and not one that we ever gave out.
+	// 26 characters hold 130 bits. Reject non-canonical forms, whose last two bits are not zero.
 	if id.String() != s {
 		return ID{}, ErrInvalidID
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// Backoff is how the ceiling of the delay grows from attempt to attempt.
+// Backoff selects how the ceiling of the retry delay grows with each attempt.
 type Backoff uint8
 
 // The two forms of backoff.
@@ -20,7 +20,7 @@ const (
 	Fixed
 )
 
-// Jitter is how the delay is drawn below its ceiling.
+// Jitter selects how the retry delay is randomized below its ceiling.
 type Jitter uint8
 
 // The two forms of jitter.
@@ -29,36 +29,35 @@ const (
 	NoJitter                 // exactly the ceiling
 )
 
-// A Policy says how often, how fast and how patiently to try.
+// A Policy holds the retry and timeout settings of a delivery.
 type Policy struct {
-	MaxAttempts       int // the first included
+	MaxAttempts       int // including the first
 	Backoff           Backoff
 	Jitter            Jitter
 	BaseDelay         time.Duration // whole milliseconds
 	MaxDelay          time.Duration // whole milliseconds; caps both forms of backoff
 	Timeout           time.Duration // of one attempt, whole milliseconds
 	RespectRetryAfter bool
-	RetryOn           ClientErrors // statuses to retry that else reject the delivery
+	RetryOn           ClientErrors // statuses to retry instead of rejecting the delivery
 }
 
 // A Header is one header field, as the caller wrote it.
 type Header struct{ Name, Value string }
 
-// A Target is a destination URL in the parts in which it goes out. It is
-// parsed once, by the API; no other parser ever sees the URL.
+// A Target is a parsed destination URL. Only the API parses the URL, so no second parser can
+// interpret it differently.
 type Target struct {
 	URL    string // as the caller gave it, for display
 	Scheme string // "https" or "http"
 	Host   string // ASCII, lower case, no trailing dot, no port; an IPv6 literal without brackets
-	Port   uint16 // explicit, or the scheme's
+	Port   uint16 // explicit, or the scheme's default
 	URI    string // path and query as they go on the wire; begins with "/"
 }
 
-// Destination is a hash of scheme, host and port. Two destinations of one
-// account that collide share a lane, which costs them isolation from each
-// other and nothing else: every delivery still goes to its own target.
+// Destination returns a hash of scheme, host and port. Two destinations of an account with the same
+// hash share a lane. They lose their isolation, but each delivery still reaches its own target.
 func (t *Target) Destination() uint64 {
-	var buf [96]byte // of most hosts; a longer one allocates
+	var buf [96]byte // enough for most hosts; longer ones allocate
 	return xxhash.Sum64(t.appendOrigin(buf[:0]))
 }
 
@@ -69,8 +68,8 @@ func (t *Target) appendOrigin(dst []byte) []byte {
 	return binary.BigEndian.AppendUint16(dst, t.Port)
 }
 
-// FlowDestination is the hash of a flow key. No target's Destination hashes the
-// same text: a scheme has no NUL in it.
+// FlowDestination returns the hash of a flow key. Its input differs from that of every
+// Target.Destination, because a scheme contains no NUL.
 func FlowDestination(key string) uint64 {
 	var d xxhash.Digest
 	d.Reset()
@@ -79,11 +78,11 @@ func FlowDestination(key string) uint64 {
 	return d.Sum64()
 }
 
-// A Record is what a send asked for, as it was accepted. It does not change.
+// A Record holds the parameters of an accepted send. It is immutable.
 type Record struct {
 	ID             ID
 	Account        uint64
-	NotBefore      int64 // Unix milliseconds; the first attempt is not before it
+	NotBefore      int64 // earliest time of the first attempt, Unix milliseconds
 	ExpiresAt      int64 // Unix milliseconds, 0: never
 	Method         string
 	Target         Target
@@ -95,21 +94,20 @@ type Record struct {
 	Labels         []string
 	BodyBytes      int
 	BodyCRC        uint32 // CRC32C of the body as it is stored
-	FlowKey        string // of the lane, if it is not the target's; empty: it is
+	FlowKey        string // if set, selects the lane instead of the target
 
-	// OrderingKey is the key whose deliveries go out one after another, empty: none.
-	// SkipFailed says that the others of the key do not wait if this one ends dead.
+	// Deliveries with the same non-empty OrderingKey are sent one after another. With SkipFailed,
+	// this delivery does not block the key if it becomes a dead letter.
 	OrderingKey string
 	SkipFailed  bool
 
-	// Sealed says that headers, body and what is kept of responses are
-	// encrypted, see package seal. Headers is empty then until OpenHeaders.
+	// Sealed means that headers, body and stored responses are encrypted; see package seal. Headers
+	// is then empty until OpenHeaders is called.
 	Sealed        bool
 	SealedHeaders []byte
 }
 
-// Destination names the lane within the account: that of the flow key, or of the
-// target.
+// Destination identifies the lane within the account, by the flow key or else by the target.
 func (r *Record) Destination() uint64 {
 	if r.FlowKey != "" {
 		return FlowDestination(r.FlowKey)
@@ -117,7 +115,7 @@ func (r *Record) Destination() uint64 {
 	return r.Target.Destination()
 }
 
-// StoredBodyBytes is the length of the body as it is stored.
+// StoredBodyBytes returns the length of the stored body, including encryption overhead.
 func (r *Record) StoredBodyBytes() int {
 	if r.Sealed && r.BodyBytes > 0 {
 		return r.BodyBytes + seal.Overhead
@@ -125,7 +123,7 @@ func (r *Record) StoredBodyBytes() int {
 	return r.BodyBytes
 }
 
-// SealHeaders replaces the headers by sealed ones.
+// SealHeaders encrypts Headers into SealedHeaders and clears Headers.
 func (r *Record) SealHeaders(d seal.Delivery) {
 	r.Sealed = true
 	if len(r.Headers) > 0 {
@@ -134,7 +132,7 @@ func (r *Record) SealHeaders(d seal.Delivery) {
 	r.Headers = nil
 }
 
-// OpenHeaders puts the headers back that SealHeaders took.
+// OpenHeaders decrypts SealedHeaders into Headers.
 func (r *Record) OpenHeaders(d seal.Delivery) error {
 	plain, err := d.Open(seal.Headers, r.SealedHeaders)
 	if err != nil || len(plain) == 0 {
@@ -150,13 +148,13 @@ func (r *Record) OpenHeaders(d seal.Delivery) error {
 
 const (
 	recordVersion   = 1
-	sealedVersion   = 2 // the same with SealedHeaders, a string, for the headers
-	extendedVersion = 3 // with flagSealed, and at the end a byte that says which further parts follow
+	sealedVersion   = 2 // SealedHeaders, a string, replaces the headers
+	extendedVersion = 3 // adds flagSealed, and a trailing bit set of optional parts
 
-	mostHeaders = 1 << 10
-	mostLabels  = 1 << 8
-	mostBody    = 1 << 30
-	mostMillis  = 1 << 50
+	maxHeaders = 1 << 10
+	maxLabels  = 1 << 8
+	maxBody    = 1 << 30
+	maxMillis  = 1 << 50
 )
 
 // The flags of a record.
@@ -172,17 +170,17 @@ const (
 	flagFlow       = 1 << 5 // the flow key follows BodyCRC
 )
 
-// The further parts of an extended record.
+// The optional parts of an extended record.
 const (
-	partRetryOn = 1 << iota // Policy.RetryOn: a string with a byte for each status, less 400
+	partRetryOn = 1 << iota // Policy.RetryOn: a string with a byte for each status, minus 400
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// BodyCRC is the checksum of a body that a record carries.
+// BodyCRC returns the checksum for Record.BodyCRC.
 func BodyCRC(body []byte) uint32 { return crc32.Checksum(body, castagnoli) }
 
-// AppendRecord appends the bytes of r.
+// AppendRecord appends the encoding of r.
 func AppendRecord(dst []byte, r *Record) []byte {
 	flags := byte(0)
 	if r.Sign {
@@ -268,8 +266,8 @@ func AppendRecord(dst []byte, r *Record) []byte {
 	return dst
 }
 
-// ReadRecord takes a record off r into rec, whose Headers and Labels are
-// reused if they have room. Strings and bytes of the record alias r's input.
+// ReadRecord decodes a record from r into rec, reusing the capacity of Headers and Labels. Strings
+// and bytes of the record alias r's input.
 func ReadRecord(r *wire.Reader, rec *Record) {
 	version := r.Byte()
 	if version < recordVersion || version > extendedVersion {
@@ -291,9 +289,9 @@ func ReadRecord(r *wire.Reader, rec *Record) {
 	copy(rec.ID[:], r.Fixed(len(rec.ID)))
 	rec.Account = r.Uint64()
 	created := rec.ID.UnixMilli()
-	rec.NotBefore = created + int64(r.Int(mostMillis))
+	rec.NotBefore = created + int64(r.Int(maxMillis))
 	rec.ExpiresAt = 0
-	if v := r.Int(mostMillis); v != 0 {
+	if v := r.Int(maxMillis); v != 0 {
 		rec.ExpiresAt = created + int64(v) - 1
 	}
 	rec.Method = r.String()
@@ -314,10 +312,10 @@ func ReadRecord(r *wire.Reader, rec *Record) {
 	rec.IdempotencyKey = r.String()
 	rec.Metadata = r.Bytes()
 	rec.Labels = rec.Labels[:0]
-	for n := r.Int(mostLabels); n > 0 && r.Err() == nil; n-- {
+	for n := r.Int(maxLabels); n > 0 && r.Err() == nil; n-- {
 		rec.Labels = append(rec.Labels, r.String())
 	}
-	rec.BodyBytes = r.Int(mostBody)
+	rec.BodyBytes = r.Int(maxBody)
 	rec.BodyCRC = r.Uint32()
 	if rec.FlowKey = ""; flags&flagFlow != 0 {
 		rec.FlowKey = r.String()
@@ -347,9 +345,9 @@ func appendHeaders(dst []byte, headers []Header) []byte {
 	return dst
 }
 
-// readHeaders appends to headers what it reads.
+// readHeaders decodes headers from r and appends them.
 func readHeaders(r *wire.Reader, headers []Header) []Header {
-	for n := r.Int(mostHeaders); n > 0 && r.Err() == nil; n-- {
+	for n := r.Int(maxHeaders); n > 0 && r.Err() == nil; n-- {
 		headers = append(headers, Header{Name: r.String(), Value: r.String()})
 	}
 	return headers

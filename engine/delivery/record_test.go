@@ -15,7 +15,7 @@ func clientErrors(statuses ...int) (s ClientErrors) {
 	return s
 }
 
-func TestClientErrorsHoldsOnlyWhatItChanges(t *testing.T) {
+func TestClientErrorsIgnoresAlwaysRetriedStatuses(t *testing.T) {
 	s := clientErrors(499, 409, 400, 409, 463, 464, 408, 429, 399, 500, 200, -1)
 	if got, want := s.Append(nil), []int{400, 409, 463, 464, 499}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
@@ -88,7 +88,7 @@ func readAttemptOfLastRelease(r *wire.Reader) (number int, body []byte) {
 	return number, body
 }
 
-// A node of the last release reads attempts with response headers, and passes over these.
+// The previous release can decode an attempt with response headers, and ignores them.
 func TestAttemptWithHeadersIsReadByLastRelease(t *testing.T) {
 	first := Attempt{Number: 1, Outcome: OutcomeFailed, HTTPStatus: 307, ResponseBody: []byte("moved"), ResponseHeaders: []byte("Location: /new\n")}
 	second := Attempt{Number: 2, Outcome: OutcomeDelivered, HTTPStatus: 200}

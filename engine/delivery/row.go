@@ -10,7 +10,7 @@ import (
 const (
 	rowVersion = 1
 
-	mostAttempts = 1 << 16
+	maxAttempts = 1 << 16
 )
 
 // The flags of a row.
@@ -20,10 +20,8 @@ const (
 	rowOrdered              // then OrderNumber, as a varint
 )
 
-// A Row is a delivery as the state keeps it under its key, which has account
-// and status: the record, the attempts so far and, where it is short, the
-// body. Its parts are encoded bytes, so that moving a delivery from one status
-// to the next copies and does not decode.
+// A Row is the stored form of a delivery: its record, its attempts and, if short, its body. The
+// status is in the row's key. The parts stay encoded, so a change of status only copies them.
 type Row struct {
 	UpdatedAt int64  // Unix milliseconds
 	Record    []byte // see AppendRecord
@@ -32,19 +30,17 @@ type Row struct {
 	HasBody   bool   // the body is inside the row
 	Body      []byte
 
-	// Replayed says that the budget of attempts began anew after attempt Base,
-	// and that the one after it is due at ReplayDue. A delivery that was replayed
-	// does not expire any more.
+	// Replayed means that the retry budget restarted after attempt Base, and that attempt Base+1 is
+	// due at ReplayDue. A replayed delivery no longer expires.
 	Replayed  bool
 	Base      int
 	ReplayDue int64 // Unix milliseconds
 
-	// OrderNumber is the place of a delivery with an ordering key among the others
-	// of its key: they go out in the order of their numbers. 0: it has no key.
+	// OrderNumber orders the deliveries of an ordering key. It is 0 for a delivery without one.
 	OrderNumber uint64
 }
 
-// AppendRow appends the bytes of w.
+// AppendRow appends the encoding of w.
 func AppendRow(dst []byte, w *Row) []byte {
 	flags := byte(0)
 	if w.HasBody {
@@ -75,7 +71,7 @@ func AppendRow(dst []byte, w *Row) []byte {
 	return dst
 }
 
-// DecodeRow reads the bytes of a row. The parts alias b.
+// DecodeRow decodes a row. The parts alias b.
 func DecodeRow(b []byte) (Row, error) {
 	r := wire.NewReader(b)
 	if r.Byte() != rowVersion {
@@ -87,7 +83,7 @@ func DecodeRow(b []byte) (Row, error) {
 	}
 	w := Row{UpdatedAt: r.Varint(), HasBody: flags&rowBody != 0, Replayed: flags&rowReplayed != 0}
 	if w.Replayed {
-		w.Base, w.ReplayDue = r.Int(mostAttempts), r.Varint()
+		w.Base, w.ReplayDue = r.Int(maxAttempts), r.Varint()
 	}
 	if flags&rowOrdered != 0 {
 		if w.OrderNumber = r.Uvarint(); w.OrderNumber == 0 {
@@ -95,7 +91,7 @@ func DecodeRow(b []byte) (Row, error) {
 		}
 	}
 	w.Record = r.Bytes()
-	w.Count = r.Int(mostAttempts)
+	w.Count = r.Int(maxAttempts)
 	w.Attempts = r.Bytes()
 	if w.HasBody {
 		w.Body = r.Rest()

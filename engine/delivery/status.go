@@ -1,24 +1,24 @@
 package delivery
 
-// Status is where a delivery stands. The zero Status is none.
+// Status is the stage of a delivery's life cycle. The zero Status is invalid.
 type Status uint8
 
 // The statuses. Their numbers are part of the state's format.
 const (
 	Queued     Status = 1 + iota // accepted, no attempt finished yet
 	Retrying                     // at least one attempt failed, more to come
-	Delivered                    // final: the target answered 2xx
-	Rejected                     // final: the target, or a rule, refused it for good
+	Delivered                    // final: the target responded with 2xx
+	Rejected                     // final: the target or a rule refused it permanently
 	DeadLetter                   // final: attempts used up, or expired
 	Canceled                     // final: the account cancelled it
 )
 
-// Statuses are all of them, in the order of their numbers.
+// Statuses lists all statuses in numeric order.
 var Statuses = [...]Status{Queued, Retrying, Delivered, Rejected, DeadLetter, Canceled}
 
 var statusNames = [...]string{"", "queued", "retrying", "delivered", "rejected", "dead_letter", "canceled"}
 
-// String is the public word.
+// String returns the name used in the API.
 func (s Status) String() string {
 	if int(s) < len(statusNames) {
 		return statusNames[s]
@@ -26,7 +26,7 @@ func (s Status) String() string {
 	return "invalid"
 }
 
-// ParseStatus reads the public word.
+// ParseStatus parses the output of String.
 func ParseStatus(word string) (Status, bool) {
 	for _, s := range Statuses {
 		if statusNames[s] == word {
@@ -50,12 +50,12 @@ type Outcome uint8
 
 // The outcomes. Their numbers are part of the state's format.
 const (
-	OutcomeDelivered Outcome = 1 + iota // the target answered 2xx
+	OutcomeDelivered Outcome = 1 + iota // the target responded with 2xx
 	OutcomeFailed                       // may be tried again
 	OutcomeRejected                     // final, not tried again
 )
 
-// String is the public word.
+// String returns the name used in the API.
 func (o Outcome) String() string {
 	switch o {
 	case OutcomeDelivered:

@@ -9,21 +9,20 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// Path is the URL's path, without its query.
+// Path returns the URL's path without its query.
 func (t *Target) Path() string {
 	path, _, _ := strings.Cut(t.URI, "?")
 	return path
 }
 
-// URLHash is a hash of scheme, host, port and path, and never 0. The scheduler keeps a state for
-// each. The query does not count: it often differs from delivery to delivery.
+// URLHash returns a non-zero hash of scheme, host, port and path, by which the scheduler tracks
+// URLs. It excludes the query, which often differs between deliveries.
 func (t *Target) URLHash() uint64 {
-	var buf [192]byte // of most URLs; a longer one allocates
+	var buf [192]byte // enough for most URLs; longer ones allocate
 	return max(1, xxhash.Sum64(append(t.appendOrigin(buf[:0]), t.Path()...)))
 }
 
-// ReadURLHash returns the URLHash of an encoded record, of which it reads no more than the
-// target.
+// ReadURLHash returns the URLHash of an encoded record. It decodes only the target.
 func ReadURLHash(record []byte) (uint64, error) {
 	r := wire.NewReader(record)
 	r.Fixed(1 + 1 + len(ID{}) + 8) // version, flags, id, account

@@ -1,5 +1,4 @@
-// Package job has bulk operations on an account's deliveries, and their bytes.
-// Like package delivery it holds values only.
+// Package job defines bulk operations on an account's deliveries, and their encoding.
 package job
 
 import (
@@ -20,39 +19,38 @@ type ID uint64
 
 const idPrefix = "job_"
 
-// String is the public form.
+// String returns the text form of the id.
 func (id ID) String() string { return account.FormatID(idPrefix, uint64(id)) }
 
-// LogValue is the public form.
+// LogValue returns the text form of the id.
 func (id ID) LogValue() slog.Value { return slog.StringValue(id.String()) }
 
-// ParseID reads the public form.
+// ParseID parses the text form of a job id.
 func ParseID(s string) (ID, error) {
 	v, err := account.ParseIDText(idPrefix, s)
 	return ID(v), err
 }
 
-// NewID draws an id.
+// NewID returns a random id.
 func NewID() (ID, error) {
 	var b [8]byte
 	if _, err := rand.Read(b[:]); err != nil {
-		return 0, fmt.Errorf("job: draw an id: %w", err)
+		return 0, fmt.Errorf("job: generate an id: %w", err)
 	}
 	return ID(max(binary.BigEndian.Uint64(b[:]), 1)), nil
 }
 
-// Kind is what a job does with each delivery. The numbers are part of the
-// format.
+// Kind is the operation that a job applies to each delivery. The numbers are part of the format.
 type Kind uint8
 
 // The kinds.
 const (
 	Replay Kind = 1 // dead letters are tried again
-	Cancel Kind = 2 // pending deliveries end
+	Cancel Kind = 2 // pending deliveries are cancelled
 	Purge  Kind = 3 // dead letters are removed
 )
 
-// String is the public word.
+// String returns the name used in the API.
 func (k Kind) String() string {
 	switch k {
 	case Replay:
@@ -65,10 +63,10 @@ func (k Kind) String() string {
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
 
-// Valid reports whether k is a kind.
+// Valid reports whether k is a known kind.
 func (k Kind) Valid() bool { return k >= Replay && k <= Purge }
 
-// Status is how a job stands. The numbers are part of the format.
+// Status is the state of a job. The numbers are part of the format.
 type Status uint8
 
 // The statuses.
@@ -78,7 +76,7 @@ const (
 	Canceled Status = 3
 )
 
-// String is the public word.
+// String returns the name used in the API.
 func (s Status) String() string {
 	switch s {
 	case Running:
@@ -91,26 +89,24 @@ func (s Status) String() string {
 	return fmt.Sprintf("Status(%d)", uint8(s))
 }
 
-// A Job is one bulk operation. It goes through the deliveries that its filter
-// matches and that were accepted before it began, from the newest to the
-// oldest, each once.
+// A Job is one bulk operation. It visits each delivery that matches its filter and was accepted
+// before the job began, once and newest first.
 type Job struct {
 	ID            ID
 	Account       account.ID
 	Kind          Kind
 	Filter        delivery.Filter
-	RatePerSecond int // deliveries; 0: as fast as bounded steps go
+	RatePerSecond int // deliveries per second; 0 for no limit
 	Status        Status
-	Matched       int64       // by the filter when the job began; -1 while they are counted
-	Done          int64       // changed by this job
-	Skipped       int64       // came to the job when they had changed already
-	After         delivery.ID // the last one that was looked at; zero: none
+	Matched       int64       // deliveries that matched at the start; -1 while being counted
+	Done          int64       // deliveries that the job changed
+	Skipped       int64       // deliveries that had changed before the job reached them
+	After         delivery.ID // the last delivery visited; zero if none
 	CreatedAt     time.Time
 	UpdatedAt     time.Time
 }
 
-// Remaining is how many deliveries the job still has to look at, as far as is
-// known; of one that was cancelled, how many it has not looked at.
+// Remaining estimates how many matching deliveries the job has not visited.
 func (j *Job) Remaining() int64 {
 	if j.Status == Done {
 		return 0
@@ -120,10 +116,10 @@ func (j *Job) Remaining() int64 {
 
 const (
 	version        = 1
-	orderedVersion = 2 // the same, and the last of the filter's strings is an ordering key
+	orderedVersion = 2 // adds the ordering key to the filter's strings
 )
 
-// Append appends the bytes of j.
+// Append appends the encoding of j.
 func (j *Job) Append(dst []byte) []byte {
 	f := &j.Filter
 	strings := []string{f.TargetPrefix, f.Host, f.Label, f.IdempotencyKey}
@@ -152,7 +148,7 @@ func (j *Job) Append(dst []byte) []byte {
 	return appendTime(appendTime(dst, f.Since), f.Until)
 }
 
-// Read takes a job off r. Strings alias r's input.
+// Read decodes a job from r. Strings alias r's input.
 func (j *Job) Read(r *wire.Reader) {
 	version := r.Byte()
 	if version < 1 || version > orderedVersion {
@@ -177,8 +173,7 @@ func (j *Job) Read(r *wire.Reader) {
 	f.Since, f.Until = readTime(r), readTime(r)
 }
 
-// appendTime appends a time in nanoseconds, which may be zero: a filter is
-// kept as exactly as it was given.
+// appendTime appends a time that may be zero. It keeps nanoseconds, so a filter is stored exactly.
 func appendTime(dst []byte, t time.Time) []byte {
 	dst = wire.AppendBool(dst, !t.IsZero())
 	if t.IsZero() {

@@ -10,8 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// A job keeps its filter; one without an ordering key is kept as the first release
-// kept it, which could not filter by one.
+// A job's filter survives encoding. Without an ordering key it is written in version 1.
 func TestFilterIsKept(t *testing.T) {
 	at := time.UnixMilli(1781101330000).UTC()
 	for key, version := range map[string]byte{"": version, "customer-7": orderedVersion} {
@@ -30,8 +29,8 @@ func TestFilterIsKept(t *testing.T) {
 	}
 }
 
-// What the logs call a job is what the API calls it.
-func TestIDsAreLoggedAsTheyAreShown(t *testing.T) {
+// Logs show the same job id as the API.
+func TestIDsAreLoggedInTextForm(t *testing.T) {
 	var logs bytes.Buffer
 	id := ID(58919590004529082)
 	slog.New(slog.NewJSONHandler(&logs, nil)).Info("job ended", "job", id)
@@ -40,7 +39,7 @@ func TestIDsAreLoggedAsTheyAreShown(t *testing.T) {
 	}
 }
 
-// A job that was stopped says how much is left, one that is done that nothing is.
+// A cancelled job reports its unvisited deliveries, and a completed job reports 0.
 func TestRemaining(t *testing.T) {
 	f := func(s Status, matched, done, skipped, want int64) {
 		t.Helper()

@@ -1,5 +1,5 @@
-// Package lane has the nouns of lanes: what a lane is called, and the limits
-// that were set for it. What a lane does is package scheduler's.
+// Package lane defines the names and settings of lanes. A lane is one account's traffic to one
+// destination. Package scheduler runs the lanes.
 package lane
 
 import (
@@ -14,16 +14,16 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// Kind says what a lane gathers.
+// Kind is the way in which a lane groups deliveries.
 type Kind uint8
 
 // The kinds. Their numbers are part of the encodings.
 const (
-	Host Kind = 1 // what goes to one scheme, host and port
-	Flow Kind = 2 // what was sent with one flow key
+	Host Kind = 1 // by scheme, host and port
+	Flow Kind = 2 // by flow key
 )
 
-// String is the public word.
+// String returns the name used in the API.
 func (k Kind) String() string {
 	if k == Flow {
 		return "flow"
@@ -33,16 +33,16 @@ func (k Kind) String() string {
 
 func (k Kind) valid() bool { return k == Host || k == Flow }
 
-// A Name is what a lane is called. The zero Name is unknown.
+// A Name is the readable name of a lane. The zero Name means unknown.
 type Name struct {
 	Kind Kind
 	Text string // "https://host:port", or the flow key
 }
 
-// FlowPrefix marks the name of a flow where that of a host could stand.
+// FlowPrefix distinguishes the name of a flow from the name of a host.
 const FlowPrefix = "flow:"
 
-// String tells flows and hosts apart: a flow's key has FlowPrefix before it.
+// String returns the name's text, with FlowPrefix for a flow.
 func (n Name) String() string {
 	if n.Kind == Flow {
 		return FlowPrefix + n.Text
@@ -50,7 +50,7 @@ func (n Name) String() string {
 	return n.Text
 }
 
-// HostName is the name of the lane to a target.
+// HostName returns the name of a target's lane.
 func HostName(t *delivery.Target) Name {
 	var b strings.Builder
 	b.Grow(len(t.Scheme) + len("://") + len(t.Host) + len("[]:65535"))
@@ -60,8 +60,8 @@ func HostName(t *delivery.Target) Name {
 	return Name{Host, b.String()}
 }
 
-// URLName is the name of one URL of a lane, without its query. Its kind is Host: a setting
-// for a URL is stored as one for a host, which releases that know no such settings can read.
+// URLName returns the name of a single URL, without its query. Its kind is Host, so that releases
+// without URL settings can still decode such a setting.
 func URLName(t *delivery.Target) Name {
 	n := HostName(t)
 	n.Text += t.Path()
@@ -74,7 +74,7 @@ func (n Name) IsURL() bool {
 	return n.Kind == Host && strings.Contains(rest, "/")
 }
 
-// Host is the host in the name of a lane to one; of a flow, nothing.
+// Host returns the host in the name, or "" for a flow.
 func (n Name) Host() string {
 	_, rest, _ := strings.Cut(n.Text, "://")
 	if n.Kind != Host {
@@ -88,7 +88,7 @@ func (n Name) Host() string {
 	return host
 }
 
-// Port is the port in the name of a lane to a host; 0: there is none.
+// Port returns the port in the name, or 0 if it has none.
 func (n Name) Port() uint16 {
 	_, rest, _ := strings.Cut(n.Text, "://")
 	authority, _, _ := strings.Cut(rest, "/")
@@ -97,8 +97,7 @@ func (n Name) Port() uint16 {
 	return uint16(number)
 }
 
-// NameOf is the name of the lane that a delivery is in. It refers to nothing of
-// the record.
+// NameOf returns the name of a delivery's lane. The result does not alias the record.
 func NameOf(r *delivery.Record) Name {
 	if r.FlowKey != "" {
 		return Name{Flow, strings.Clone(r.FlowKey)}
@@ -106,12 +105,12 @@ func NameOf(r *delivery.Record) Name {
 	return HostName(&r.Target)
 }
 
-// Append appends the bytes of n: kind, byte; text, string.
+// Append appends the encoding of n: the kind as a byte, then the text as a string.
 func (n Name) Append(dst []byte) []byte {
 	return wire.AppendString(append(dst, byte(n.Kind)), n.Text)
 }
 
-// ReadName takes a name off r. Its text aliases r's input.
+// ReadName decodes a name from r. Its text aliases r's input.
 func ReadName(r *wire.Reader) Name {
 	n := Name{Kind(r.Byte()), r.String()}
 	if !n.Kind.valid() {
@@ -120,27 +119,27 @@ func ReadName(r *wire.Reader) Name {
 	return n
 }
 
-// Bounds of what may be set.
+// The minimum and maximum values of a Setting.
 const (
 	LeastRate       = 0.001
 	MostRate        = 100_000
 	MostParallelism = 10_000
 )
 
-// A Setting is what somebody set for one lane.
+// A Setting holds the configured limits of one lane.
 type Setting struct {
 	Account     account.ID
 	Destination uint64 // the lane within the account
 	Name        Name
 	Rate        float64 // attempts started per second; 0: not set
-	Parallelism int     // attempts at once; 0: not set
+	Parallelism int     // concurrent attempts; 0: not set
 	Paused      bool    // no attempt is started
 
-	// Set by an operator, which no send changes any more.
+	// A pinned value was set by an operator, and sends cannot override it.
 	PinnedRate, PinnedParallelism bool
 }
 
-// IsNothing reports whether nothing is set, so that there is nothing to keep.
+// IsNothing reports whether the setting is empty and need not be stored.
 func (s *Setting) IsNothing() bool {
 	return s.Rate == 0 && s.Parallelism == 0 && !s.Paused && !s.PinnedRate && !s.PinnedParallelism
 }
@@ -155,8 +154,8 @@ const (
 	flagEnd
 )
 
-// Append appends the bytes of s: version, byte; account and destination, 8 bytes
-// each; the name; flags, byte; rate, 8 bytes of its IEEE 754 form; parallelism.
+// Append appends the encoding of s: version (1 byte), account and destination (8 bytes each), name,
+// flags (1 byte), rate (8 bytes, IEEE 754) and parallelism (uvarint).
 func (s *Setting) Append(dst []byte) []byte {
 	flags := byte(0)
 	if s.Paused {
@@ -177,7 +176,7 @@ func (s *Setting) Append(dst []byte) []byte {
 	return binary.AppendUvarint(dst, uint64(s.Parallelism))
 }
 
-// Read takes a setting off r. Its name aliases r's input.
+// Read decodes a setting from r. Its name aliases r's input.
 func (s *Setting) Read(r *wire.Reader) {
 	if r.Byte() != settingVersion {
 		r.Fail()
@@ -191,7 +190,7 @@ func (s *Setting) Read(r *wire.Reader) {
 	s.PinnedRate = flags&flagPinnedRate != 0
 	s.PinnedParallelism = flags&flagPinnedParallelism != 0
 	s.Rate = math.Float64frombits(r.Uint64())
-	if !(s.Rate == 0 || s.Rate >= LeastRate && s.Rate <= MostRate) { // not a number neither
+	if !(s.Rate == 0 || s.Rate >= LeastRate && s.Rate <= MostRate) { // also rejects NaN
 		r.Fail()
 	}
 	s.Parallelism = r.Int(MostParallelism)

@@ -10,8 +10,7 @@ import (
 	"strings"
 )
 
-// A Box seals and opens with the data key of one account. It is for any
-// goroutine.
+// A Box encrypts and decrypts with the data key of one account. It is safe for concurrent use.
 type Box struct {
 	data []byte
 	text cipher.AEAD
@@ -26,10 +25,10 @@ const (
 	ResponseHeaders byte = 4
 )
 
-// Overhead is how much longer sealed bytes are.
+// Overhead is the number of bytes that sealing adds.
 const Overhead = boxOverhead
 
-// What keys are derived for.
+// The HKDF labels of derived keys.
 const (
 	forDelivery = "harepost delivery "
 	forText     = "harepost text"
@@ -60,7 +59,7 @@ func (b *Box) derive(purpose string) ([]byte, error) {
 // A Delivery seals and opens the fields of one delivery.
 type Delivery struct{ aead cipher.AEAD }
 
-// Delivery derives the key of a delivery: some microseconds.
+// Delivery derives the key of a delivery, which takes a few microseconds.
 func (b *Box) Delivery(id [16]byte) (Delivery, error) {
 	key, err := b.derive(forDelivery + string(id[:]))
 	if err != nil {
@@ -70,7 +69,7 @@ func (b *Box) Delivery(id [16]byte) (Delivery, error) {
 	return Delivery{aead}, err
 }
 
-// Seal returns the sealed bytes of a field. Nothing stays nothing.
+// Seal encrypts a field. It returns nil for empty input.
 func (d Delivery) Seal(field byte, plain []byte) []byte {
 	if len(plain) == 0 {
 		return nil
@@ -78,7 +77,7 @@ func (d Delivery) Seal(field byte, plain []byte) []byte {
 	return d.aead.Seal(make([]byte, 0, len(plain)+Overhead), nil, plain, []byte{field})
 }
 
-// Open returns what Seal was given; ErrOpen.
+// Open decrypts the output of Seal, or returns an error that wraps ErrOpen.
 func (d Delivery) Open(field byte, sealed []byte) ([]byte, error) {
 	if len(sealed) == 0 {
 		return nil, nil
@@ -90,8 +89,8 @@ func (d Delivery) Open(field byte, sealed []byte) ([]byte, error) {
 	return plain, nil
 }
 
-// Hash replaces a hash by one that only the owner of the data key can compute,
-// so that nobody can try whether a known payload is behind it.
+// Hash returns a keyed hash of h. Without the data key, an attacker cannot use the result to
+// confirm a guessed payload.
 func (b *Box) Hash(h [16]byte) (keyed [16]byte) {
 	m := hmac.New(sha256.New, b.hash)
 	m.Write(h[:])
@@ -99,11 +98,11 @@ func (b *Box) Hash(h [16]byte) (keyed [16]byte) {
 	return keyed
 }
 
-// textPrefix marks sealed texts. No clear text begins with it: those are
-// signing secrets, "whsec_...".
+// textPrefix marks sealed texts. It is unambiguous, because the plaintexts are signing secrets and
+// begin with "whsec_".
 const textPrefix = "sealed:"
 
-// SealText seals a short text into a text.
+// SealText encrypts a short string and returns it in printable form.
 func (b *Box) SealText(plain string) string {
 	return textPrefix + base64.RawStdEncoding.EncodeToString(b.text.Seal(nil, nil, []byte(plain), nil))
 }
@@ -111,7 +110,7 @@ func (b *Box) SealText(plain string) string {
 // IsSealedText reports whether SealText made s.
 func IsSealedText(s string) bool { return strings.HasPrefix(s, textPrefix) }
 
-// OpenText returns what SealText was given; ErrOpen.
+// OpenText decrypts the output of SealText, or returns an error that wraps ErrOpen.
 func (b *Box) OpenText(s string) (string, error) {
 	sealed, err := base64.RawStdEncoding.DecodeString(strings.TrimPrefix(s, textPrefix))
 	if err == nil {

@@ -19,11 +19,11 @@ import (
 const (
 	keyBytes = 32
 
-	// mostKeys bounds a key file: one key is active, the others are for data
+	// maxKeys bounds a key file: one key is active, the others are for data
 	// keys that have not been rewrapped yet.
-	mostKeys    = 16
-	mostKeyID   = 64
-	mostKeyFile = 64 << 10
+	maxKeys     = 16
+	maxKeyID    = 64
+	maxKeyFile  = 64 << 10
 	wrapVersion = 1
 	wrapPurpose = "harepost data key"
 	boxOverhead = 12 + 16 // nonce and tag
@@ -31,16 +31,15 @@ const (
 )
 
 var (
-	// ErrUnknownKey says that a data key is wrapped with a master key that the
-	// key file does not have.
+	// ErrUnknownKey means that the master key of a wrapped data key is not in the key file.
 	ErrUnknownKey = errors.New("the key file does not have the master key")
 
-	// ErrOpen says that bytes are not what was sealed with this key: damaged,
-	// exchanged, or sealed with another key of the same name.
-	ErrOpen = errors.New("sealed bytes do not open")
+	// ErrOpen means that decryption failed. The data was damaged or swapped, or was sealed with a
+	// different key of the same name.
+	ErrOpen = errors.New("decryption failed")
 )
 
-// A Keyring is the master keys of a key file. It does not change.
+// A Keyring holds the master keys of a key file. It is immutable.
 type Keyring struct {
 	active string
 	keys   map[string]cipher.AEAD
@@ -61,13 +60,12 @@ func OpenKeyring(path string) (*Keyring, error) {
 	if info.IsDir() {
 		return nil, fmt.Errorf("seal: %s is a directory, not a file of keys", path)
 	}
-	// Windows has access lists, and reports every file as readable by all.
 	// Windows has access lists instead of modes, and reports every file as readable by all.
-	if runtime.GOOS != "windows" && info.Mode().Perm()&worldAccess != 0 && runtime.GOOS != "windows" {
+	if runtime.GOOS != "windows" && info.Mode().Perm()&worldAccess != 0 {
 		return nil, fmt.Errorf("seal: %s is open to every user of this machine (mode %04o): chmod 600 %s, or 640 for its group",
 			path, info.Mode().Perm(), path)
 	}
-	text, err := io.ReadAll(io.LimitReader(f, mostKeyFile+1))
+	text, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
 	if err != nil {
 		return nil, fmt.Errorf("seal: read %s: %w", path, err)
 	}
@@ -78,13 +76,12 @@ func OpenKeyring(path string) (*Keyring, error) {
 	return k, nil
 }
 
-// ParseKeyring reads the text of a key file: a line "id:key" for each master
-// key, the active one first. The id is of letters, digits, '-', '_' and '.';
-// the key is base64 of 32 bytes. Empty lines and lines that begin with # are
-// skipped. Errors name the line and never its content.
+// ParseKeyring parses a key file, which has a line "id:key" for each master key, the active key
+// first. The id consists of letters, digits, '-', '_' and '.'; the key is base64 of 32 bytes. Empty
+// lines and lines that begin with # are skipped. Errors give the line number, never the key.
 func ParseKeyring(text []byte) (*Keyring, error) {
-	if len(text) > mostKeyFile {
-		return nil, fmt.Errorf("it is longer than %d bytes", mostKeyFile)
+	if len(text) > maxKeyFile {
+		return nil, fmt.Errorf("the file is longer than %d bytes", maxKeyFile)
 	}
 	k := &Keyring{keys: make(map[string]cipher.AEAD)}
 	number := 0
@@ -100,7 +97,7 @@ func ParseKeyring(text []byte) (*Keyring, error) {
 		}
 	}
 	if k.active == "" {
-		return nil, errors.New("it has no key: make a line with `harepost encryption-key`")
+		return nil, errors.New("the file has no key: generate one with `harepost encryption-key`")
 	}
 	return k, nil
 }
@@ -109,17 +106,17 @@ func (k *Keyring) add(line string) error {
 	id, encoded, ok := strings.Cut(line, ":")
 	id, encoded = strings.TrimSpace(id), strings.TrimSpace(encoded)
 	if !ok || !validKeyID(id) {
-		return errors.New("it must be an id, a colon and base64 of 32 bytes")
+		return errors.New("expected an id, a colon and base64 of 32 bytes")
 	}
 	key, err := base64.StdEncoding.Strict().DecodeString(encoded)
 	if err != nil || len(key) != keyBytes {
 		return fmt.Errorf("key %s is not base64 of %d bytes", id, keyBytes)
 	}
 	if k.keys[id] != nil {
-		return fmt.Errorf("key %s is there twice: the new one needs another name (harepost encryption-key --id NAME), the old one keeps its own", id)
+		return fmt.Errorf("key %s appears twice: give the new key a different id (harepost encryption-key --id NAME) and keep the old key's id", id)
 	}
-	if len(k.keys) == mostKeys {
-		return fmt.Errorf("there are more than %d keys", mostKeys)
+	if len(k.keys) == maxKeys {
+		return fmt.Errorf("there are more than %d keys", maxKeys)
 	}
 	if k.keys[id], err = newAEAD(key); err != nil {
 		return err
@@ -138,7 +135,7 @@ func validKeyID(id string) bool {
 			return false
 		}
 	}
-	return id != "" && len(id) <= mostKeyID
+	return id != "" && len(id) <= maxKeyID
 }
 
 func newAEAD(key []byte) (cipher.AEAD, error) {
@@ -153,27 +150,27 @@ func newAEAD(key []byte) (cipher.AEAD, error) {
 	return aead, nil
 }
 
-// NewKeyLine draws a master key from random, which must be cryptographically
-// secure, and returns its line for a key file.
+// NewKeyLine generates a master key and returns its line for a key file. random must be
+// cryptographically secure.
 func NewKeyLine(random io.Reader, id string) (string, error) {
 	if !validKeyID(id) {
-		return "", fmt.Errorf("seal: a key's id must have 1 to %d letters, digits, '-', '_' or '.'", mostKeyID)
+		return "", fmt.Errorf("seal: a key's id must have 1 to %d letters, digits, '-', '_' or '.'", maxKeyID)
 	}
 	var key [keyBytes]byte
 	if _, err := io.ReadFull(random, key[:]); err != nil {
-		return "", fmt.Errorf("seal: draw a key: %w", err)
+		return "", fmt.Errorf("seal: generate a key: %w", err)
 	}
 	return id + ":" + base64.StdEncoding.EncodeToString(key[:]), nil
 }
 
-// Active is the id of the key that wraps.
+// Active returns the id of the master key that wraps new data keys.
 func (k *Keyring) Active() string { return k.active }
 
-// NewDataKey draws a data key for an account, and returns it wrapped.
+// NewDataKey generates a data key for an account and returns it wrapped.
 func (k *Keyring) NewDataKey(random io.Reader, owner uint64) ([]byte, error) {
 	var key [keyBytes]byte
 	if _, err := io.ReadFull(random, key[:]); err != nil {
-		return nil, fmt.Errorf("seal: draw a data key: %w", err)
+		return nil, fmt.Errorf("seal: generate a data key: %w", err)
 	}
 	return k.wrap(owner, key[:]), nil
 }
@@ -193,8 +190,8 @@ func wrapContext(owner uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte(wrapPurpose), owner)
 }
 
-// Unwrap returns the box of an account's wrapped data key. Errors:
-// ErrUnknownKey, ErrOpen.
+// Unwrap returns the box for an account's wrapped data key, or an error that wraps ErrUnknownKey or
+// ErrOpen.
 func (k *Keyring) Unwrap(owner uint64, wrapped []byte) (*Box, error) {
 	key, _, err := k.unwrap(owner, wrapped)
 	if err != nil {
@@ -203,8 +200,7 @@ func (k *Keyring) Unwrap(owner uint64, wrapped []byte) (*Box, error) {
 	return newBox(key)
 }
 
-// Rewrap wraps a data key with the active master key. It is nil when that is
-// what it is wrapped with already.
+// Rewrap wraps a data key with the active master key. It returns nil if that key already wraps it.
 func (k *Keyring) Rewrap(owner uint64, wrapped []byte) ([]byte, error) {
 	key, id, err := k.unwrap(owner, wrapped)
 	if err != nil || id == k.active {

@@ -31,7 +31,7 @@ func keyring(t *testing.T, lines ...string) *Keyring {
 	return k
 }
 
-// dataKey is a fresh account's wrapped key and its box.
+// dataKey returns a new wrapped data key and its box.
 func dataKey(t *testing.T, k *Keyring, owner uint64) ([]byte, *Box) {
 	t.Helper()
 	wrapped, err := k.NewDataKey(rand.Reader, owner)
@@ -54,7 +54,7 @@ func deliveryOf(t *testing.T, b *Box, n byte) Delivery {
 	return d
 }
 
-func TestSealedBytesOpenOnlyAsWhatTheyAre(t *testing.T) {
+func TestOpenRequiresSameKeyDeliveryAndField(t *testing.T) {
 	k := keyring(t, keyLine(t, "a"))
 	_, box := dataKey(t, k, 1)
 	_, stranger := dataKey(t, k, 2)
@@ -65,7 +65,7 @@ func TestSealedBytesOpenOnlyAsWhatTheyAre(t *testing.T) {
 		t.Fatalf("sealed as %x", sealed)
 	}
 	if again := d.Seal(Body, plain); bytes.Equal(again, sealed) {
-		t.Error("the same bytes are sealed the same twice")
+		t.Error("sealing twice gave the same ciphertext")
 	}
 	if got, err := d.Open(Body, sealed); err != nil || !bytes.Equal(got, plain) {
 		t.Fatalf("opens as %q, %v", got, err)
@@ -86,7 +86,7 @@ func TestSealedBytesOpenOnlyAsWhatTheyAre(t *testing.T) {
 		refuses(fmt.Sprintf("byte %d changed", i), d, Body, flipped)
 	}
 	if b := d.Seal(Body, nil); b != nil {
-		t.Errorf("nothing is sealed as %x", b)
+		t.Errorf("empty input was sealed as %x", b)
 	}
 }
 
@@ -150,7 +150,7 @@ func TestRotation(t *testing.T) {
 	}
 	for i := range again {
 		if _, err := after.Unwrap(7, again[:i]); err == nil {
-			t.Errorf("cut at %d it unwraps", i)
+			t.Errorf("Unwrap accepted a key truncated to %d bytes", i)
 		}
 	}
 }
@@ -161,12 +161,12 @@ func TestKeyFiles(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
 		"empty":       {"", "no key"},
 		"comments":    {"# none\n\n", "no key"},
-		"no colon":    {key, "line 1: it must be an id"},
-		"no id":       {":" + key, "line 1: it must be an id"},
-		"odd id":      {"a b:" + key, "line 1: it must be an id"},
+		"no colon":    {key, "line 1: expected an id"},
+		"no id":       {":" + key, "line 1: expected an id"},
+		"odd id":      {"a b:" + key, "line 1: expected an id"},
 		"short key":   {"# one\nk1:" + base64.StdEncoding.EncodeToString(make([]byte, 31)), "line 2: key k1 is not base64 of 32 bytes"},
 		"not base64":  {"k1:" + key[:43] + "!", "not base64"},
-		"twice":       {good + "\n" + keyLine(t, "k1"), "line 2: key k1 is there twice: the new one needs another name (harepost encryption-key --id"},
+		"twice":       {good + "\n" + keyLine(t, "k1"), "line 2: key k1 appears twice: give the new key a different id (harepost encryption-key --id"},
 		"cut in half": {good[:20], "not base64"},
 	} {
 		_, err := ParseKeyring([]byte(c.text))

@@ -12,13 +12,13 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-func (s *State) putAccount(b *applying, a account.Account) error {
+func (s *State) putAccount(b *writeBatch, a account.Account) error {
 	s.dir.putAccount(a)
 	return b.Set(appendAccount(nil, spaceAccount, a.ID), a.Append(nil), nil)
 }
 
-// changeAccount replaces an account's row. One that is deleted stays so.
-func (s *State) changeAccount(b *applying, e *Entry, a account.Account) error {
+// changeAccount replaces an account's row. It ignores a deleted account.
+func (s *State) changeAccount(b *writeBatch, e *Entry, a account.Account) error {
 	if e.Ignored = !s.dir.Has(a.ID); e.Ignored {
 		return nil
 	}
@@ -26,12 +26,12 @@ func (s *State) changeAccount(b *applying, e *Entry, a account.Account) error {
 	return s.putAccount(b, a)
 }
 
-func (s *State) putKey(b *applying, k account.Key) error {
+func (s *State) putKey(b *writeBatch, k account.Key) error {
 	s.dir.putKey(k)
 	return b.Set(appendAPIKey(nil, k.Account, k.ID), k.Append(nil), nil)
 }
 
-func (s *State) putDomain(b *applying, e *Entry, d account.Domain) error {
+func (s *State) putDomain(b *writeBatch, e *Entry, d account.Domain) error {
 	if e.Ignored = !s.dir.Has(d.Account); e.Ignored {
 		return nil
 	}
@@ -39,9 +39,8 @@ func (s *State) putDomain(b *applying, e *Entry, d account.Domain) error {
 	return b.Set(appendDomain(nil, d.Account, d.Name), d.Append(nil), nil)
 }
 
-// touchKeys notes when keys were last used. What was revoked meanwhile is
-// passed over, and a moment never goes back.
-func (s *State) touchKeys(b *applying, uses []command.KeyUse) error {
+// touchKeys records when keys were last used. It skips revoked keys and never moves a time back.
+func (s *State) touchKeys(b *writeBatch, uses []command.KeyUse) error {
 	for _, u := range uses {
 		k, ok := s.dir.Key(u.Account, u.Key)
 		at := time.UnixMilli(u.At).UTC()
@@ -56,16 +55,16 @@ func (s *State) touchKeys(b *applying, uses []command.KeyUse) error {
 	return nil
 }
 
-// deleteAccount ends an account, see the package comment. Its young are
-// stored, as an eviction would have done sooner or later, and not dropped: how
-// many there are is not the same on every node, what a sweep finds must be.
-func (s *State) deleteAccount(b *applying, e *Entry, a account.ID, at int64) error {
+// deleteAccount starts the deletion of an account; see the package comment. It stores the account's
+// in-memory deliveries instead of dropping them: their number differs between nodes, and a sweep
+// must find the same rows on every node.
+func (s *State) deleteAccount(b *writeBatch, e *Entry, a account.ID, at int64) error {
 	if e.Ignored = !s.dir.Has(a); e.Ignored {
 		return nil
 	}
 	e.Changed = a
 	s.dir.deleteAccount(a)
-	for _, y := range s.young.of(a) {
+	for _, y := range s.young.ofAccount(a) {
 		if err := s.store(b, y); err != nil {
 			return err
 		}
@@ -83,10 +82,10 @@ func (s *State) deleteAccount(b *applying, e *Entry, a account.ID, at int64) err
 	return b.Set(appendAccount(nil, spaceTombstone, a), binary.AppendVarint(nil, at), nil)
 }
 
-// sweepAccount drops up to limit pending deliveries of a deleted account, and
-// when there are no more all the rest. The pending are counted one by one,
-// because State.pending is; their bodies and queue positions go with the rest.
-func (s *State) sweepAccount(b *applying, e *Entry, a account.ID, limit int) error {
+// sweepAccount drops up to limit pending deliveries of a deleted account. Once none are left, it
+// drops all the account's other data, including bodies and queue positions. Pending rows are
+// counted one by one to keep State.Pending exact.
+func (s *State) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int) error {
 	if e.Ignored = !s.dir.IsDeleted(a); e.Ignored {
 		return nil
 	}
@@ -115,13 +114,11 @@ func (s *State) sweepAccount(b *applying, e *Entry, a account.ID, limit int) err
 	return b.Delete(appendAccount(nil, spaceTombstone, a), nil)
 }
 
-// sweptSpaces are the key spaces in which an account's keys begin with it, but
-// for those that are dropped when it is deleted.
+// sweptSpaces are the per-account key spaces that deleteAccount leaves to the sweep.
 var sweptSpaces = [...]byte{spaceRow, spaceLateRow, spaceBody, spaceLateBody, spaceQueue, spaceBacklog, spaceOrder, spaceTurn, spaceHeld}
 
-// dropFirst drops the first keys with a prefix, at most limit, by one range
-// tombstone, and returns how many there were.
-func (s *State) dropFirst(b *applying, prefix []byte, limit int) (n int, err error) {
+// dropFirst drops up to limit keys with a prefix by one range tombstone, and returns their number.
+func (s *State) dropFirst(b *writeBatch, prefix []byte, limit int) (n int, err error) {
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: successor(prefix)})
 	if err != nil {
 		return 0, err

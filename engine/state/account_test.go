@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 )
 
-// deliverTo gives an account pending deliveries, and another one one.
+// deliverTo gives account a some pending deliveries, and a neighbouring account a single one.
 func deliverTo(t testing.TB, s *State, h *history, a account.ID, pending int) {
 	t.Helper()
 	h.accounts = []account.ID{a}
@@ -21,8 +21,8 @@ func deliverTo(t testing.TB, s *State, h *history, a account.ID, pending int) {
 	applyAll(t, s, h.rng, h.log, 100)
 }
 
-// A sweep drops no more in one step than it may, keeps the count of what is
-// pending, and leaves not one key of the account.
+// A sweep respects its limit in each step, keeps the pending count exact, and leaves no key of the
+// account.
 func TestSweepIsBounded(t *testing.T) {
 	s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 50})
 	h := newHistory(12)
@@ -43,7 +43,7 @@ func TestSweepIsBounded(t *testing.T) {
 		t.Errorf("deleted: %+v", e)
 	}
 	if s.Young() > 1 {
-		t.Errorf("%d are young, one of them the neighbour's", s.Young())
+		t.Errorf("%d deliveries in memory, want at most the other account's one", s.Young())
 	}
 	for step, want := range []int64{71, 41, 11, 1} {
 		if got, deleted := s.Pending()-30, s.Directory().IsDeleted(3); got > want && !deleted {
@@ -58,7 +58,7 @@ func TestSweepIsBounded(t *testing.T) {
 		}
 	}
 	if e := apply(command.AppendSweepAccount(nil, 3, 30)); !e.Ignored {
-		t.Error("it is swept twice")
+		t.Error("a sweep of a fully swept account was not ignored")
 	}
 	it, err := s.db.NewIter(&pebble.IterOptions{})
 	if err != nil {

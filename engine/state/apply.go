@@ -24,9 +24,8 @@ type Entry struct {
 	// Young is the delivery that the command accepts. If nil, it is decoded from the command.
 	Young *Young
 
-	// Ignored is set by Apply when the command changed nothing: a second report
-	// of an attempt, or one for a delivery that has ended meanwhile, or anything
-	// for an account that is deleted.
+	// Ignored is set by Apply when the command changed nothing. That is the case for a duplicate
+	// attempt, an attempt of a finished delivery, and any command for a deleted account.
 	Ignored bool
 
 	// Changed is set by Apply to the account that the command changed, deleted, finished sweeping
@@ -104,7 +103,7 @@ func (s *State) Stage(entries []Entry) (Staged, error) {
 	if err != nil {
 		return Staged{}, err
 	}
-	accepted, err := s.takeAccepts(entries)
+	accepted, err := s.stageAccepts(entries)
 	if err != nil {
 		return Staged{}, applyError(entries, err)
 	}
@@ -134,8 +133,8 @@ func applyError(entries []Entry, err error) error {
 	return fmt.Errorf("state: apply %d to %d: %w", entries[0].Index, entries[len(entries)-1].Index, err)
 }
 
-// parseBatch parses and returns the entries of the next batch. A command that reads what earlier
-// entries wrote gets a batch of its own.
+// parseBatch parses and returns the entries of the next batch. A command that reads the writes of
+// earlier entries gets a batch of its own.
 func parseBatch(entries []Entry) (batch []Entry, err error) {
 	for i := range entries {
 		e := &entries[i]
@@ -149,8 +148,8 @@ func parseBatch(entries []Entry) (batch []Entry, err error) {
 	return entries, nil
 }
 
-// applying is a Pebble batch being built.
-type applying struct {
+// writeBatch is a Pebble batch being built.
+type writeBatch struct {
 	*pebble.Batch
 	leaving      []*Young // in-memory deliveries that this batch writes
 	leavingBytes int64
@@ -170,14 +169,14 @@ type applying struct {
 	measure *int64 // in a dry run, sums the disk size of the ranges; otherwise nil
 }
 
-func (b *applying) leave(y *Young) {
-	y.gone = true
+func (b *writeBatch) leave(y *Young) {
+	y.written = true
 	b.leaving = append(b.leaving, y)
 	b.leavingBytes += y.bytes()
 }
 
 // reportTurns adds the ordered deliveries that an entry unblocked to its Effect.
-func (b *applying) reportTurns(e *Entry) {
+func (b *writeBatch) reportTurns(e *Entry) {
 	if len(b.turns) == 0 {
 		return
 	}
@@ -218,7 +217,7 @@ func (s *State) GiveUp() error {
 		}
 	})
 	for _, y := range ended {
-		y.gone = true
+		y.written = true
 	}
 	s.young.remove(ended)
 	pending := int64(s.young.len())
@@ -230,7 +229,7 @@ func (s *State) GiveUp() error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("state: give up what is lost up to %d: %w", s.applied, err)
+		return fmt.Errorf("state: discard lost entries up to %d: %w", s.applied, err)
 	}
 	s.pending.Store(pending)
 	return nil
@@ -240,16 +239,16 @@ func (s *State) GiveUp() error {
 // With its default of 1 MiB, each batch of large bodies grows a new buffer by doubling.
 var keepBatchBuffer = pebble.WithMaxRetainedSizeBytes(8 << 20)
 
-func (s *State) beginBatch() *applying {
+func (s *State) beginBatch() *writeBatch {
 	clear(s.touched)
 	clear(s.orders)
 	clear(s.backlogs.changes)
 	s.young.storedLow = 0
-	return &applying{Batch: s.db.NewBatch(keepBatchBuffer)}
+	return &writeBatch{Batch: s.db.NewBatch(keepBatchBuffer)}
 }
 
 // commit writes the batch to Pebble together with the applied index.
-func (s *State) commit(b *applying) error {
+func (s *State) commit(b *writeBatch) error {
 	if err := s.evict(b); err != nil {
 		return err
 	}
@@ -266,7 +265,7 @@ func (s *State) commit(b *applying) error {
 		return err
 	}
 	s.pending.Store(pending)
-	s.backlogs.show()
+	s.backlogs.publish()
 	if b.stepped != nil {
 		s.jobs.put(*b.stepped)
 	}
@@ -275,9 +274,9 @@ func (s *State) commit(b *applying) error {
 	return nil
 }
 
-// takeAccepts adds the accepted deliveries to memory and returns their number. It can run before
+// stageAccepts adds the accepted deliveries to memory and returns their number. It can run before
 // the rest of the batch, because no command that affects a delivery precedes its accept.
-func (s *State) takeAccepts(entries []Entry) (int, error) {
+func (s *State) stageAccepts(entries []Entry) (int, error) {
 	var fresh []*Young
 	for i := range entries {
 		e := &entries[i]
@@ -309,7 +308,7 @@ func (s *State) takeAccepts(entries []Entry) (int, error) {
 	return len(fresh), nil
 }
 
-func (s *State) applyEntry(b *applying, e *Entry) error {
+func (s *State) applyEntry(b *writeBatch, e *Entry) error {
 	r := e.payload
 	switch e.kind {
 	case command.KindAccept:
@@ -441,7 +440,7 @@ func (s *State) applyEntry(b *applying, e *Entry) error {
 	panic(fmt.Sprintf("state: command kind %d parsed and not applied", e.kind))
 }
 
-func (s *State) applyAccept(b *applying, y *Young) error {
+func (s *State) applyAccept(b *writeBatch, y *Young) error {
 	if y.Accept.Idempotent {
 		s.key = appendIdempotency(s.key[:0], bucketOf(y.ID.UnixMilli()), y.Account, y.Accept.Hash)
 		if err := b.Set(s.key, y.ID[:], nil); err != nil {
@@ -456,7 +455,7 @@ func (s *State) applyAccept(b *applying, y *Young) error {
 
 // store writes an in-memory delivery to the disk queue of its lane, or of its ordering key if it
 // must wait there.
-func (s *State) store(b *applying, y *Young) error {
+func (s *State) store(b *writeBatch, y *Young) error {
 	w, body := y.row()
 	if y.Accept.Ordered {
 		s.ordered++
@@ -470,7 +469,7 @@ func (s *State) store(b *applying, y *Young) error {
 	s.touched[y.ID] = pendingRow{status: delivery.Queued, row: row, body: body}
 	b.leave(y)
 	if y.Accept.Ordered {
-		return s.join(b, Order{y.Account, y.Accept.OrderHash}, turn{
+		return s.joinOrder(b, Order{y.Account, y.Accept.OrderHash}, turn{
 			number: w.OrderNumber, id: y.ID, destination: y.Accept.Destination, due: y.Due, attempt: 1,
 		})
 	}
@@ -479,7 +478,7 @@ func (s *State) store(b *applying, y *Young) error {
 }
 
 // put writes a delivery's row, and its body if that is stored separately.
-func (s *State) put(b *applying, p *place, row, body []byte) error {
+func (s *State) put(b *writeBatch, p *place, row, body []byte) error {
 	s.key = p.appendRow(s.key[:0])
 	if err := b.Set(s.key, row, nil); err != nil {
 		return err
@@ -503,7 +502,7 @@ func (s *State) get(key []byte) ([]byte, error) {
 
 // evict writes the oldest in-memory deliveries to the disk queue until the rest are within bounds.
 // Deliveries of one index leave together, because Low cannot point into an index.
-func (s *State) evict(b *applying) error {
+func (s *State) evict(b *writeBatch) error {
 	for index := uint64(0); ; {
 		y := s.young.oldest()
 		if y == nil {
@@ -554,7 +553,7 @@ func (s *State) Rebuild(e Entry) error {
 		}
 		// The same condition as in applyAttempt.
 		if y := s.young.byID[c.ID]; y != nil && c.Number == 1 && c.Account == y.Account {
-			y.gone = true
+			y.written = true
 			s.young.remove([]*Young{y})
 		}
 	}

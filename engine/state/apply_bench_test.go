@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// A traffic makes entries as the engine hands them to Apply: accepts that carry
-// their young delivery, and the attempts that come after.
+// A traffic generates entries as the engine passes them to Apply: accepts with Entry.Young set,
+// followed by their attempts.
 type traffic struct {
 	state *State
 	index uint64
@@ -23,14 +23,13 @@ type traffic struct {
 	keyed bool // the accepts have idempotency keys, see hashOf
 }
 
-// hashOf is what the nth delivery was accepted under.
+// hashOf returns the idempotency hash of the nth delivery.
 func hashOf(n uint64) (hash [16]byte) {
-	binary.BigEndian.PutUint64(hash[:], n*0x9e3779b97f4a7c15) // as scattered as a hash is
+	binary.BigEndian.PutUint64(hash[:], n*0x9e3779b97f4a7c15) // scatter like a real hash
 	return hash
 }
 
-// newTraffic begins with an account, in a state whose memtables are as large as
-// in production.
+// newTraffic opens a state with large memtables and creates an account.
 func newTraffic(t testing.TB) *traffic {
 	f := &traffic{state: openState(t, vfs.NewMem(), Options{MemTableBytes: 64 << 20, CacheBytes: 64 << 20}), noise: make([]byte, 1<<20)}
 	rand.NewChaCha8([32]byte{1}).Read(f.noise)
@@ -39,7 +38,7 @@ func newTraffic(t testing.TB) *traffic {
 	return f
 }
 
-// apply gives the entries their places in the log and applies them as one frame.
+// apply assigns indexes to the entries and applies them as one frame.
 func (f *traffic) apply(t testing.TB, entries []Entry) {
 	for i := range entries {
 		f.index++
@@ -55,8 +54,8 @@ func (f *traffic) apply(t testing.TB, entries []Entry) {
 	}
 }
 
-// accepts are n sends of 300 bytes, of which compression saves half, as of JSON.
-// Those that are stored go to the disk queue at once.
+// accepts returns n sends of 300 bytes that compress to half, like JSON. If stored is set, they go
+// directly to the disk queue.
 func (f *traffic) accepts(t testing.TB, n int, stored bool) []Entry {
 	entries := make([]Entry, n)
 	rec := delivery.Record{
@@ -89,7 +88,7 @@ func (f *traffic) accepts(t testing.TB, n int, stored bool) []Entry {
 	return entries
 }
 
-// attempts are the records of an attempt of each delivery that was accepted.
+// attempts returns an attempt command for each accept.
 func attempts(accepts []Entry, number int, status delivery.Status) []Entry {
 	at := delivery.Attempt{
 		Number: number, Outcome: delivery.OutcomeDelivered, HTTPStatus: 200, Latency: time.Millisecond,
@@ -109,8 +108,7 @@ func attempts(accepts []Entry, number int, status delivery.Status) []Entry {
 	return entries
 }
 
-// BenchmarkApply is what the state costs, per frame; ns/delivery is what to
-// compare. How the entries are made is not counted.
+// BenchmarkApply measures Apply per frame, without the encoding of entries. Compare ns/delivery.
 func BenchmarkApply(b *testing.B) {
 	for _, n := range []int{1, 100, 1000} {
 		// A delivery that ends with its first attempt: a frame with its accept, one
@@ -142,8 +140,7 @@ func BenchmarkApply(b *testing.B) {
 			return [][]Entry{attempts(accepts, 2, delivery.Retrying)}
 		})
 	})
-	// A frame as under load: accepts, between them the attempts of what the frame
-	// before accepted.
+	// A frame as under load: accepts interleaved with the attempts for the previous frame.
 	b.Run("mixed/frame=1000", func(b *testing.B) {
 		var before []Entry
 		benchApply(b, 500, func(f *traffic) [][]Entry {
@@ -165,13 +162,13 @@ func mixed(accepts, attempts []Entry) (frame []Entry) {
 	return frame
 }
 
-// benchApply applies what make makes of n deliveries.
-func benchApply(b *testing.B, n int, make func(*traffic) [][]Entry) {
+// benchApply applies the frames that generate returns, which cover n deliveries.
+func benchApply(b *testing.B, n int, generate func(*traffic) [][]Entry) {
 	f := newTraffic(b)
 	b.ReportAllocs()
 	for b.Loop() {
 		b.StopTimer()
-		frames := make(f)
+		frames := generate(f)
 		b.StartTimer()
 		for _, frame := range frames {
 			f.apply(b, frame)
@@ -180,8 +177,7 @@ func benchApply(b *testing.B, n int, make func(*traffic) [][]Entry) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*n), "ns/delivery")
 }
 
-// BenchmarkFindPending reads what an attempt is made of: of a delivery in memory,
-// and of one in the disk queue.
+// BenchmarkFindPending reads a pending delivery from memory and from the disk queue.
 func BenchmarkFindPending(b *testing.B) {
 	for name, stored := range map[string]bool{"young": false, "stored": true} {
 		b.Run(name, func(b *testing.B) {
@@ -201,8 +197,7 @@ func BenchmarkFindPending(b *testing.B) {
 	}
 }
 
-// BenchmarkIdempotent looks for a key beside 200,000 others, which most sends do
-// not find, and finds one.
+// BenchmarkIdempotent measures a miss, the common case, and a hit among 200,000 keys.
 func BenchmarkIdempotent(b *testing.B) {
 	f := newTraffic(b)
 	f.keyed = true
@@ -228,19 +223,19 @@ func BenchmarkIdempotent(b *testing.B) {
 	}
 }
 
-// What applying costs in allocations: a dozen for two frames, and for a delivery
-// that ends at once none. The bounds leave room for a map that grows.
+// Two frames cost about a dozen allocations, and a delivery that succeeds immediately costs none.
+// The limits allow for a growing map.
 func TestApplyAllocations(t *testing.T) {
 	if raceEnabled {
-		t.Skip("the race detector makes sync.Pool drop what it is given")
+		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	const runs, n = 50, 100
 	for name, c := range map[string]struct {
 		status delivery.Status
-		most   float64 // for two frames of 100
+		limit  float64 // for two frames of 100
 	}{
-		"finished at once": {delivery.Delivered, 20},
-		"fails first":      {delivery.Retrying, 120}, // the row, which the rest of the batch may ask for
+		"succeeds first": {delivery.Delivered, 20},
+		"fails first":    {delivery.Retrying, 120}, // one row each, kept for the rest of the batch
 	} {
 		f := newTraffic(t)
 		var frames [][]Entry
@@ -256,8 +251,8 @@ func TestApplyAllocations(t *testing.T) {
 		for range runs - 1 { // maps and buffers grow
 			next()
 		}
-		if got := testing.AllocsPerRun(runs, next); got > c.most {
-			t.Errorf("%s: %.0f allocations for %d deliveries, want at most %.0f", name, got, n, c.most)
+		if got := testing.AllocsPerRun(runs, next); got > c.limit {
+			t.Errorf("%s: %.0f allocations for %d deliveries, want at most %.0f", name, got, n, c.limit)
 		}
 	}
 }

@@ -10,13 +10,12 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// applyAttempt records an attempt. It reports true for one that changes
-// nothing.
-func (s *State) applyAttempt(b *applying, c *command.Attempt) (ignored bool, err error) {
-	s.young.mu.RLock() // cheap here, and the race detector knows who reads what
+// applyAttempt records an attempt and reports whether it was ignored as stale or duplicate.
+func (s *State) applyAttempt(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
+	s.young.mu.RLock()
 	y := s.young.byID[c.ID]
 	s.young.mu.RUnlock()
-	if y != nil && !y.gone {
+	if y != nil && !y.written {
 		if c.Number != 1 || c.Account != y.Account {
 			return true, nil
 		}
@@ -25,23 +24,23 @@ func (s *State) applyAttempt(b *applying, c *command.Attempt) (ignored bool, err
 	return s.recordStored(b, c)
 }
 
-// finishYoung records the first attempt of a young delivery: the only write
-// that it costs, if the attempt was the last as well.
-func (s *State) finishYoung(b *applying, y *Young, c *command.Attempt) error {
+// finishYoung records the first attempt of an in-memory delivery. If the attempt is final, this is
+// the delivery's only write to Pebble.
+func (s *State) finishYoung(b *writeBatch, y *Young, c *command.Attempt) error {
 	w, body := y.row()
 	w.UpdatedAt, w.Count, w.Attempts = c.UpdatedAt, 1, c.Record
 	b.leave(y)
-	return s.settle(b, c, &w, body, y.Accept.Destination)
+	return s.writeAttemptResult(b, c, &w, body, y.Accept.Destination)
 }
 
 // recordStored records an attempt of a delivery that is in the disk queue.
-func (s *State) recordStored(b *applying, c *command.Attempt) (ignored bool, err error) {
+func (s *State) recordStored(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
 	was := place{account: c.Account, status: delivery.Retrying, id: c.ID}
 	if c.Number == 1 {
 		was.status = delivery.Queued
 	}
 	encoded, ok, err := s.pendingRow(&was)
-	if err == nil && !ok && c.Number == 1 { // cancelled before it, and replayed
+	if err == nil && !ok && c.Number == 1 { // replayed after an early cancellation
 		was.status = delivery.Retrying
 		encoded, ok, err = s.pendingRow(&was)
 	}
@@ -70,7 +69,7 @@ func (s *State) recordStored(b *applying, c *command.Attempt) (ignored bool, err
 	if w.OrderNumber != 0 {
 		var ok bool
 		if due, ok, err = s.queuedAt(orderOf(c.Account, &rec), &w, due); err != nil || !ok {
-			return true, err // cancelled, and replayed, during the attempt: its turn is to come
+			return true, err // cancelled and replayed during the attempt; it is waiting again
 		}
 	}
 	lane := Lane{c.Account, rec.Destination()}
@@ -78,8 +77,8 @@ func (s *State) recordStored(b *applying, c *command.Attempt) (ignored bool, err
 	if err := b.SingleDelete(s.key, nil); err != nil {
 		return false, err
 	}
-	s.taken(lane)
-	var body []byte // if it has to move
+	s.countDequeued(lane)
+	var body []byte // set only if the body must move
 	if c.Status.Final() && !w.HasBody {
 		if body, err = s.pendingBody(&was); err != nil {
 			return false, fmt.Errorf("body of %s: %w", c.ID, err)
@@ -89,27 +88,26 @@ func (s *State) recordStored(b *applying, c *command.Attempt) (ignored bool, err
 		return false, err
 	}
 	if c.Status.Final() {
-		// Pebble shows the row until the batch is committed; a second report
-		// within the batch must not.
+		// Pebble shows the old row until the commit. Hide it from a duplicate in this batch.
 		s.touched[c.ID] = pendingRow{status: c.Status}
 	}
 	w.UpdatedAt, w.Count = c.UpdatedAt, c.Number
 	w.Attempts = append(bytes.Clone(w.Attempts), c.Record...)
-	if err := s.settle(b, c, &w, body, lane.Destination); err != nil || !c.Status.Final() || w.OrderNumber == 0 {
+	if err := s.writeAttemptResult(b, c, &w, body, lane.Destination); err != nil || !c.Status.Final() || w.OrderNumber == 0 {
 		return false, err
 	}
 	return false, s.endOrdered(b, orderOf(c.Account, &rec), &w, &rec, c.Status)
 }
 
 // removePending removes a row that will be written elsewhere.
-func (s *State) removePending(b *applying, was *place, next delivery.Status, bodyMoves bool) error {
+func (s *State) removePending(b *writeBatch, was *place, next delivery.Status, bodyMoves bool) error {
 	s.key = was.appendRow(s.key[:0])
 	switch {
-	case was.status == delivery.Queued: // set once
+	case was.status == delivery.Queued: // written once, so SingleDelete is safe
 		if err := b.SingleDelete(s.key, nil); err != nil {
 			return err
 		}
-	case next != was.status: // set at each attempt
+	case next != was.status: // rewritten by each attempt
 		if err := b.Delete(s.key, nil); err != nil {
 			return err
 		}
@@ -121,9 +119,8 @@ func (s *State) removePending(b *applying, was *place, next delivery.Status, bod
 	return b.SingleDelete(s.key, nil)
 }
 
-// settle writes the row where it belongs now, and the next attempt into the
-// disk queue if there is to be one.
-func (s *State) settle(b *applying, c *command.Attempt, w *delivery.Row, body []byte, destination uint64) error {
+// writeAttemptResult writes the row under its new status and queues the next attempt, if any.
+func (s *State) writeAttemptResult(b *writeBatch, c *command.Attempt, w *delivery.Row, body []byte, destination uint64) error {
 	p := placeOf(c.Account, c.Status, c.ID, c.UpdatedAt)
 	if c.Status.Final() {
 		b.pending--
@@ -135,7 +132,7 @@ func (s *State) settle(b *applying, c *command.Attempt, w *delivery.Row, body []
 		return err
 	}
 	if body == nil {
-		body = s.touched[c.ID].body // stays
+		body = s.touched[c.ID].body // the body does not move
 	}
 	s.touched[c.ID] = pendingRow{status: c.Status, row: row, body: body}
 	_, err := s.enqueue(b, Lane{c.Account, destination}, Position{c.NextDue, c.ID, uint32(c.Number) + 1}, w.Record)
@@ -154,7 +151,7 @@ func (s *State) pendingRow(p *place) (row []byte, ok bool, err error) {
 	return row, err == nil, err
 }
 
-// pendingBody reads the body that a pending delivery has beside its row.
+// pendingBody reads the separately stored body of a pending delivery.
 func (s *State) pendingBody(p *place) ([]byte, error) {
 	if t := s.touched[p.id]; t.body != nil {
 		return t.body, nil

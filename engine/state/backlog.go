@@ -13,22 +13,22 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// A Backlog is what a lane has in the disk queue.
+// A Backlog summarizes the disk queue of a lane.
 type Backlog struct {
-	Pending int64 // attempts that are queued
+	Pending int64 // queued attempts
 	Name    lane.Name
 }
 
-// backlogs are the lanes that have something in the disk queue: in memory, and a
-// row each. The applier writes, any goroutine reads.
+// backlogs caches the Backlog rows of all lanes with a non-empty disk queue. The applier writes it,
+// and any goroutine may read it.
 type backlogs struct {
 	mu sync.RWMutex
 	m  map[Lane]Backlog
 
-	all bool // the rows are still to be written, all of them, see countBacklogs
+	writeAll bool // the next batch must write every row; see countBacklogs
 
-	// The applier's own: what the batch that is being built changes. A lane costs
-	// a write once a batch, however much of it is queued and taken.
+	// changes collects the changes of the current batch, so that each lane's row is written once
+	// per batch. Owned by the applier.
 	changes map[Lane]backlogChange
 }
 
@@ -42,8 +42,7 @@ func (l *backlogs) init() {
 	l.changes = make(map[Lane]backlogChange)
 }
 
-// Backlog is what a lane has in the disk queue; of one that has nothing there,
-// false.
+// Backlog returns the backlog of a lane, or false if its disk queue is empty.
 func (s *State) Backlog(l Lane) (Backlog, bool) {
 	s.backlogs.mu.RLock()
 	defer s.backlogs.mu.RUnlock()
@@ -55,12 +54,12 @@ func (s *State) Backlog(l Lane) (Backlog, bool) {
 func (l *backlogs) unwritten() bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.all
+	return l.writeAll
 }
 
-// queued counts an attempt that this batch puts into the disk queue. record is
-// the delivery's, which names a lane that had nothing there.
-func (s *State) queued(l Lane, record []byte) error {
+// countEnqueued counts an attempt that this batch adds to the disk queue. If the queue was empty,
+// the lane's name is taken from the delivery's record.
+func (s *State) countEnqueued(l Lane, record []byte) error {
 	c := s.backlogs.change(l)
 	if c.name == (lane.Name{}) {
 		var rec delivery.Record
@@ -90,19 +89,19 @@ func (s *State) pendingRecord(a account.ID, id delivery.ID) ([]byte, error) {
 	}
 	w, err := delivery.DecodeRow(row)
 	if err != nil || !ok {
-		return nil, fmt.Errorf("row of %s: there %t: %w", id, ok, err)
+		return nil, fmt.Errorf("row of %s: found %t: %w", id, ok, err)
 	}
 	return w.Record, nil
 }
 
-// taken counts an attempt that this batch takes out of the disk queue.
-func (s *State) taken(l Lane) {
+// countDequeued counts an attempt that this batch removes from the disk queue.
+func (s *State) countDequeued(l Lane) {
 	c := s.backlogs.change(l)
 	c.pending--
 	s.backlogs.changes[l] = c
 }
 
-// change is what the batch has changed of a lane so far.
+// change returns the current batch's change to a lane.
 func (l *backlogs) change(k Lane) backlogChange {
 	c, ok := l.changes[k]
 	if !ok {
@@ -112,8 +111,8 @@ func (l *backlogs) change(k Lane) backlogChange {
 }
 
 // writeBacklogs writes the rows of the lanes that the batch has changed.
-func (s *State) writeBacklogs(b *applying) error {
-	if s.backlogs.all {
+func (s *State) writeBacklogs(b *writeBatch) error {
+	if s.backlogs.writeAll {
 		for k, was := range s.backlogs.m {
 			if _, ok := s.backlogs.changes[k]; !ok {
 				s.backlogs.changes[k] = backlogChange{name: was.Name}
@@ -121,7 +120,7 @@ func (s *State) writeBacklogs(b *applying) error {
 		}
 	}
 	for k, c := range s.backlogs.changes {
-		if c.pending == 0 && !s.backlogs.all {
+		if c.pending == 0 && !s.backlogs.writeAll {
 			continue
 		}
 		s.key = appendBacklog(s.key[:0], k)
@@ -140,14 +139,14 @@ func (s *State) writeBacklogs(b *applying) error {
 	return nil
 }
 
-// showBacklogs shows readers what the batch has changed, once it is committed.
-func (l *backlogs) show() {
-	if len(l.changes) == 0 && !l.all {
+// publish makes the changes of a committed batch visible to readers.
+func (l *backlogs) publish() {
+	if len(l.changes) == 0 && !l.writeAll {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.all = false
+	l.writeAll = false
 	for k, c := range l.changes {
 		now := Backlog{l.m[k].Pending + c.pending, c.name}
 		if now.Pending <= 0 {
@@ -158,7 +157,7 @@ func (l *backlogs) show() {
 	}
 }
 
-// forget drops what an account had, of which nothing is left.
+// forget drops the backlogs of a fully swept account.
 func (l *backlogs) forget(a account.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -173,7 +172,7 @@ func appendBacklog(dst []byte, l Lane) []byte {
 	return binary.BigEndian.AppendUint64(appendAccount(dst, spaceBacklog, l.Account), l.Destination)
 }
 
-// eachBacklog calls fn with every row.
+// eachBacklog calls fn with every stored backlog row.
 func (s *State) eachBacklog(fn func(l Lane, b Backlog) error) error {
 	return s.scan([]byte{spaceBacklog}, []byte{spaceBacklog + 1}, func(key, value []byte) error {
 		r := wire.NewReader(append([]byte(nil), value...))
@@ -191,7 +190,7 @@ func laneOf(key []byte) Lane {
 }
 
 func (s *State) loadBacklogs() error {
-	if s.backlogs.all {
+	if s.backlogs.writeAll {
 		return s.countBacklogs()
 	}
 	return s.eachBacklog(func(l Lane, b Backlog) error {
@@ -200,8 +199,8 @@ func (s *State) loadBacklogs() error {
 	})
 }
 
-// countBacklogs makes the backlogs of a state that has none, because it is of an
-// earlier version: from the queue itself, key by key. The next batch writes them.
+// countBacklogs computes the backlogs by scanning the disk queue, for a state whose format version
+// has no backlog rows. The next batch writes them.
 func (s *State) countBacklogs() error {
 	return s.scan([]byte{spaceQueue}, []byte{spaceQueue + 1}, func(key, _ []byte) error {
 		l, p, ok := parseQueue(key)
@@ -221,8 +220,8 @@ func (s *State) countBacklogs() error {
 	})
 }
 
-// nameOf is the name of a lane by a position in its disk queue. Of an account that
-// is deleted the delivery may be gone before its position is.
+// nameOf derives a lane's name from the delivery at a position in its disk queue. In a deleted
+// account, the sweep may have dropped that delivery already.
 func (s *State) nameOf(l Lane, p Position) (lane.Name, error) {
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
 		f, err := findAt(s.db, place{account: l.Account, status: st, id: p.ID})

@@ -14,9 +14,8 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// What readers see of the backlogs is what is in the disk queue, by lane, with
-// the name of the lane; also after a start.
-func TestBacklogsAreWhatIsQueued(t *testing.T) {
+// Each lane's backlog has the right name and matches its disk queue, also after a restart.
+func TestBacklogsMatchDiskQueue(t *testing.T) {
 	randtest.Each(t, 4, func(t *testing.T, seed uint64) {
 		h := newHistory(seed)
 		h.changeAccounts, h.control = seed%2 == 0, true
@@ -24,7 +23,7 @@ func TestBacklogsAreWhatIsQueued(t *testing.T) {
 			h.step()
 		}
 		fs := vfs.NewMem()
-		// Nothing stays young, so that all that is pending is in the disk queue.
+		// Keep nothing in memory, so that every pending delivery is in the disk queue.
 		s := openState(t, fs, Options{YoungDeliveries: 1, YoungBytes: 1})
 		applyAll(t, s, rand.New(rand.NewPCG(seed, 2)), h.log, 30)
 		want := make(map[Lane]Backlog)
@@ -32,7 +31,7 @@ func TestBacklogsAreWhatIsQueued(t *testing.T) {
 			at := Lane{account.ID(m.rec.Account), m.rec.Destination()}
 			want[at] = Backlog{want[at].Pending + 1, lane.NameOf(&m.rec)}
 		}
-		for _, a := range h.deleted { // their positions go with the last step of the sweep
+		for _, a := range h.deleted { // the last sweep drops their queue keys
 			maps.DeleteFunc(want, func(l Lane, _ Backlog) bool { return l.Account == a })
 		}
 		check := func(s *State) {
@@ -56,8 +55,7 @@ func TestBacklogsAreWhatIsQueued(t *testing.T) {
 	})
 }
 
-// A state of the first version has no rows of backlogs. They are counted when it
-// is opened, and written with the next batch.
+// A version 1 state has no backlog rows. Open computes them, and the next batch writes them.
 func TestBacklogsOfTheFirstVersionAreCounted(t *testing.T) {
 	h := newHistory(7)
 	for range 300 {
@@ -72,7 +70,7 @@ func TestBacklogsOfTheFirstVersionAreCounted(t *testing.T) {
 	}
 	b := s.db.NewBatch()
 	row := meta{applied: s.applied, low: s.Low(), pending: s.Pending()}.append(nil)
-	row[0] = 1 // the first version's
+	row[0] = 1 // the format version
 	err := errors.Join(b.DeleteRange([]byte{spaceBacklog}, []byte{spaceBacklog + 1}, nil),
 		b.Set([]byte{spaceMeta}, row, nil), b.Commit(pebble.NoSync), s.Flush(), s.Close())
 	if err != nil {
@@ -98,7 +96,7 @@ func TestBacklogsOfTheFirstVersionAreCounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = openState(t, fs, Options{})
-	if s.backlogs.all || !maps.Equal(s.backlogs.m, want) {
+	if s.backlogs.writeAll || !maps.Equal(s.backlogs.m, want) {
 		t.Fatalf("after the next start %v, want %v", s.backlogs.m, want)
 	}
 }

@@ -12,36 +12,35 @@ import (
 	"github.com/harepost/harepost/engine/job"
 )
 
-// A Requeued is a delivery that has been put into the disk queue by a replay, or
-// because it has its turn by its ordering key.
+// A Requeued is a delivery that entered the disk queue through a replay, or by becoming the head of
+// its ordering key.
 type Requeued struct {
 	Lane Lane
 	Position
 	URL uint64 // Target.URLHash of the delivery
 }
 
-// Effect is what a command on deliveries has done, for its waiter and for the
-// scheduler.
+// An Effect reports a command's changes to deliveries, for its waiter and for the scheduler.
 type Effect struct {
 	Changed  int
 	Requeued []Requeued
-	Canceled []Requeued // taken out of the disk queue, or from among the young
+	Canceled []Requeued // removed from the disk queue or from memory
 }
 
-// mostReplayed is how many attempts a delivery may have and still be replayed:
-// a row must stay readable.
-const mostReplayed = 10_000
+// maxReplayAttempts is the number of attempts above which a delivery cannot be replayed. It keeps
+// rows within the decoder's limits.
+const maxReplayAttempts = 10_000
 
-// applyControl does a control command. It has a batch of its own, so that
-// Pebble shows what all commands before it have done.
-func (s *State) applyControl(b *applying, c *command.Control) (*Effect, error) {
+// applyControl applies a replay, cancellation or purge. The command has a batch of its own, so
+// Pebble shows the writes of all earlier commands.
+func (s *State) applyControl(b *writeBatch, c *command.Control) (*Effect, error) {
 	effect := new(Effect)
 	if _, ok := s.dir.Account(c.Account); !ok {
-		return effect, nil // deleted meanwhile
+		return effect, nil // the account was deleted
 	}
 	j, isStep := s.jobs.get(c.Account, c.Job)
 	if c.Job != 0 && (!isStep || j.Status != job.Running) {
-		return effect, nil // cancelled before this step of it
+		return effect, nil // the job was cancelled before this step
 	}
 	if err := s.controlAll(b, c, effect); err != nil {
 		return nil, err
@@ -60,7 +59,7 @@ func (s *State) applyControl(b *applying, c *command.Control) (*Effect, error) {
 	return effect, b.Set(appendJob(nil, j.Account, j.ID), j.Append(nil), nil)
 }
 
-func (s *State) controlAll(b *applying, c *command.Control, effect *Effect) (err error) {
+func (s *State) controlAll(b *writeBatch, c *command.Control, effect *Effect) (err error) {
 	if c.Kind == job.Purge {
 		if effect.Changed, err = s.purge(b, c); err != nil {
 			return fmt.Errorf("%s: %w", c.Kind, err)
@@ -84,7 +83,7 @@ func (s *State) controlAll(b *applying, c *command.Control, effect *Effect) (err
 	return nil
 }
 
-func (s *State) controlOne(b *applying, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
+func (s *State) controlOne(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
 	switch c.Kind {
 	case job.Replay:
 		return s.replay(b, c, id, effect)
@@ -94,8 +93,8 @@ func (s *State) controlOne(b *applying, c *command.Control, id delivery.ID, effe
 	panic(fmt.Sprintf("state: control of kind %d", c.Kind))
 }
 
-// finished finds a delivery that has ended.
-func (s *State) finished(c *command.Control, id delivery.ID) (Stored, bool, error) {
+// findFinished finds a delivery that has a final status.
+func (s *State) findFinished(c *command.Control, id delivery.ID) (Stored, bool, error) {
 	for _, st := range delivery.Statuses {
 		if !st.Final() {
 			continue
@@ -112,19 +111,18 @@ func (s *State) finished(c *command.Control, id delivery.ID) (Stored, bool, erro
 	return f, err == nil, err
 }
 
-// replay puts a finished delivery back into the disk queue, with the next
-// number of attempt and a budget that begins anew. A replay by a job is of dead
-// letters only.
-func (s *State) replay(b *applying, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
-	f, ok, err := s.finished(c, id)
-	if err != nil || !ok || c.Job != 0 && !f.Status.Dead() || f.Row.Count > mostReplayed {
+// replay puts a finished delivery back into the disk queue, with the next attempt number and a
+// fresh retry budget. A job replays only dead letters.
+func (s *State) replay(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
+	f, ok, err := s.findFinished(c, id)
+	if err != nil || !ok || c.Job != 0 && !f.Status.Dead() || f.Row.Count > maxReplayAttempts {
 		return false, err
 	}
 	w := f.Row
 	var body []byte
 	if !w.HasBody {
 		if body, err = s.Body(&f); errors.Is(err, ErrNotFound) {
-			return false, nil // retention took it
+			return false, nil // retention dropped the body
 		} else if err != nil {
 			return false, err
 		}
@@ -145,7 +143,7 @@ func (s *State) replay(b *applying, c *command.Control, id delivery.ID, effect *
 	b.pending++
 	s.touched[id] = pendingRow{status: p.status, row: row, body: body}
 	if w.OrderNumber != 0 {
-		return true, s.join(b, orderOf(c.Account, &rec), turn{
+		return true, s.joinOrder(b, orderOf(c.Account, &rec), turn{
 			number: w.OrderNumber, id: id, destination: rec.Destination(), due: w.ReplayDue, attempt: uint32(w.Count) + 1,
 		})
 	}
@@ -162,7 +160,7 @@ func (s *State) replay(b *applying, c *command.Control, id delivery.ID, effect *
 
 // remove removes the row of a finished delivery, and its body if it is not in
 // the row.
-func (s *State) remove(b *applying, p *place, body bool) error {
+func (s *State) remove(b *writeBatch, p *place, body bool) error {
 	s.key = p.appendRow(s.key[:0])
 	if err := b.Delete(s.key, nil); err != nil || !body {
 		return err
@@ -171,12 +169,12 @@ func (s *State) remove(b *applying, p *place, body bool) error {
 	return b.Delete(s.key, nil)
 }
 
-// cancel ends a pending delivery.
-func (s *State) cancel(b *applying, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
+// cancel cancels a pending delivery and reports whether it found one.
+func (s *State) cancel(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
 	s.young.mu.RLock()
 	y := s.young.byID[id]
 	s.young.mu.RUnlock()
-	if y != nil && !y.gone && y.Account == c.Account {
+	if y != nil && !y.written && y.Account == c.Account {
 		w, body := y.row()
 		w.UpdatedAt = c.At
 		b.leave(y)
@@ -196,7 +194,7 @@ func (s *State) cancel(b *applying, c *command.Control, id delivery.ID, effect *
 	return false, nil
 }
 
-func (s *State) cancelStored(b *applying, c *command.Control, f *Stored, effect *Effect) error {
+func (s *State) cancelStored(b *writeBatch, c *command.Control, f *Stored, effect *Effect) error {
 	w := f.Row
 	var rec delivery.Record
 	attempts, err := w.DecodeAttempts()
@@ -214,10 +212,10 @@ func (s *State) cancelStored(b *applying, c *command.Control, f *Stored, effect 
 		if at.Due, inLane, err = s.queuedAt(k, &w, at.Due); err != nil {
 			return err
 		}
-		if err := s.leave(b, k, w.OrderNumber, c.At); err != nil {
+		if err := s.leaveOrder(b, k, w.OrderNumber, c.At); err != nil {
 			return err
 		}
-		b.turns = slices.DeleteFunc(b.turns, func(r Requeued) bool { return r == at }) // by this very command
+		b.turns = slices.DeleteFunc(b.turns, func(r Requeued) bool { return r == at }) // this command may have unblocked it
 	}
 	if inLane {
 		effect.Canceled = append(effect.Canceled, at)
@@ -225,7 +223,7 @@ func (s *State) cancelStored(b *applying, c *command.Control, f *Stored, effect 
 		if err := b.SingleDelete(s.key, nil); err != nil {
 			return err
 		}
-		s.taken(at.Lane)
+		s.countDequeued(at.Lane)
 	}
 	var body []byte
 	if !w.HasBody {
@@ -240,18 +238,18 @@ func (s *State) cancelStored(b *applying, c *command.Control, f *Stored, effect 
 	return s.putCanceled(b, c, rec.ID, &w, body)
 }
 
-func (s *State) putCanceled(b *applying, c *command.Control, id delivery.ID, w *delivery.Row, body []byte) error {
+func (s *State) putCanceled(b *writeBatch, c *command.Control, id delivery.ID, w *delivery.Row, body []byte) error {
 	b.pending--
 	p := placeOf(c.Account, delivery.Canceled, id, c.At)
 	return s.put(b, &p, delivery.AppendRow(nil, w), body)
 }
 
-// recordCanceled records an attempt that was under way when its delivery was
-// cancelled: it changes nothing, but every attempt is on record.
-func (s *State) recordCanceled(b *applying, c *command.Attempt) error {
+// recordCanceled records an attempt that was in flight when its delivery was cancelled. The status
+// does not change.
+func (s *State) recordCanceled(b *writeBatch, c *command.Attempt) error {
 	p := place{account: c.Account, status: delivery.Canceled, id: c.ID}
 	f, err := findAt(s.db, p)
-	// It was cancelled while the attempt was made, which takes less than a day.
+	// An attempt takes less than a day, so the cancellation was on its day or the day before.
 	for _, day := range [...]uint32{dayOf(c.UpdatedAt), dayOf(c.UpdatedAt - dayMillis)} {
 		if !errors.Is(err, pebble.ErrNotFound) {
 			break

@@ -11,10 +11,9 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// A worker that is about to make an attempt meets the cancellation of its
-// delivery: it has ended, and is not damaged.
-func TestAPendingDeliveryIsCancelledWhileItIsRead(t *testing.T) {
-	e := newEnded(t, Options{}) // the body is beside the row
+// If a delivery is cancelled while a worker reads it, FindPending reports ErrNotFound, not damage.
+func TestFindPendingDuringCancellation(t *testing.T) {
+	e := newFixture(t, Options{})
 	for range randtest.Scaled(t, 2000) {
 		id := e.add(delivery.Retrying, false, 2000)
 		at := delivery.Attempt{Number: 1, Outcome: delivery.OutcomeFailed, HTTPStatus: 500, StartedAt: epoch, CreatedAt: epoch, NextAttemptAt: epoch}
@@ -36,9 +35,9 @@ func TestAPendingDeliveryIsCancelledWhileItIsRead(t *testing.T) {
 	}
 }
 
-// Who sees that a job has ended sees what it did, too.
-func TestAJobIsSeenToEndAfterItsDeliveries(t *testing.T) {
-	e := newEnded(t, Options{})
+// A reader that sees a finished job also sees its effects.
+func TestJobIsPublishedAfterItsEffects(t *testing.T) {
+	e := newFixture(t, Options{})
 	for n := range randtest.Scaled(t, 300) {
 		var ids []delivery.ID
 		for range 16 {

@@ -69,7 +69,7 @@ func TestCompactionPausesAtDamage(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			fs, _ := damagedState(t, percent)
 			s := openState(t, fs, Options{Failed: func(err error) { t.Errorf("damage at %d%%: %v", percent, err) }})
-			const rounds = 2 * mostBackgroundErrors
+			const rounds = 2 * maxBackgroundErrors
 			for range rounds {
 				flushTable(t, s, spaceIdempotency)
 				flushTable(t, s, spaceBody)

@@ -1,6 +1,6 @@
 package state
 
-// QueuePage is QueuedTo for all URLs, without them.
+// QueuePage is like QueuedTo for all URLs, but returns only the positions.
 //
 // Deprecated: use [State.QueuedTo].
 func (s *State) QueuePage(l Lane, from Position, limit int) (page []Position, more bool, err error) {
@@ -10,3 +10,8 @@ func (s *State) QueuePage(l Lane, from Position, limit int) (page []Position, mo
 	}
 	return page, more, err
 }
+
+// MostJobs is the old name of MaxJobs.
+//
+// Deprecated: use [MaxJobs].
+const MostJobs = MaxJobs

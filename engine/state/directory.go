@@ -13,23 +13,23 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 )
 
-// Directory is the accounts with their keys and domains, all in memory: they
-// are looked at by every request. The applier writes it, any goroutine reads.
+// A Directory holds all accounts with their keys, domains and lane settings. It is kept in memory
+// because every request reads it. The applier writes it, and any goroutine may read it.
 type Directory struct {
 	mu       sync.RWMutex
 	accounts map[account.ID]*entry
 	keys     map[[sha256.Size]byte]keyRef
 	dataKeys map[account.ID][]byte   // wrapped
-	deleted  map[account.ID]struct{} // and not swept yet
+	deleted  map[account.ID]struct{} // deleted accounts that are not swept yet
 }
 
 type entry struct {
 	account account.Account
 	keys    map[account.KeyID]account.Key
 	domains map[string]account.Domain
-	lanes   map[uint64]lane.Setting // by destination; nil until there is one
+	lanes   map[uint64]lane.Setting // by destination; allocated on first use
 
-	laneOrder *destinationSet // the keys of lanes; nil while that is
+	laneOrder *destinationSet // the sorted keys of lanes; nil while lanes is nil
 }
 
 type keyRef struct {
@@ -46,9 +46,8 @@ func newDirectory() *Directory {
 	}
 }
 
-// Authenticate finds the account of a key by the key's hash. The look-up's
-// time says nothing about a key: what is compared is a hash, and the last
-// comparison is in constant time.
+// Authenticate finds an API key and its account by the key's hash. Its timing reveals nothing about
+// a key: only hashes are compared, the last time in constant time.
 func (d *Directory) Authenticate(hash [sha256.Size]byte) (account.ID, account.KeyID, bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -60,7 +59,7 @@ func (d *Directory) Authenticate(hash [sha256.Size]byte) (account.ID, account.Ke
 	return ref.account, ref.id, subtle.ConstantTimeCompare(k.Hash[:], hash[:]) == 1
 }
 
-// Account is an account.
+// Account returns the account with the given id.
 func (d *Directory) Account(id account.ID) (account.Account, bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -71,14 +70,14 @@ func (d *Directory) Account(id account.ID) (account.Account, bool) {
 	return e.account, true
 }
 
-// Has reports whether there is such an account. One that is deleted is not.
+// Has reports whether the account exists and is not deleted.
 func (d *Directory) Has(id account.ID) bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return d.accounts[id] != nil
 }
 
-// Suspended are the accounts that are suspended.
+// Suspended returns the ids of the suspended accounts.
 func (d *Directory) Suspended() (ids []account.ID) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -90,15 +89,14 @@ func (d *Directory) Suspended() (ids []account.ID) {
 	return ids
 }
 
-// Deleted are the accounts that are deleted and still have something to be
-// swept, sorted.
+// Deleted returns the sorted ids of the deleted accounts that are not fully swept.
 func (d *Directory) Deleted() []account.ID {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return slices.Sorted(maps.Keys(d.deleted))
 }
 
-// IsDeleted reports whether the account is one of Deleted.
+// IsDeleted reports whether the account is deleted but not fully swept.
 func (d *Directory) IsDeleted(id account.ID) bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -106,15 +104,15 @@ func (d *Directory) IsDeleted(id account.ID) bool {
 	return ok
 }
 
-// Accounts are the ids of all accounts, sorted.
+// Accounts returns the sorted ids of all accounts.
 func (d *Directory) Accounts() []account.ID {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return slices.Sorted(maps.Keys(d.accounts))
 }
 
-// AccountsAfter are up to limit accounts whose ids are above after, by
-// ascending id, and whether there are others.
+// AccountsAfter returns up to limit accounts with ids above after, in ascending order, and whether
+// more follow.
 func (d *Directory) AccountsAfter(after account.ID, limit int) (page []account.Account, more bool) {
 	ids := d.Accounts()
 	from, found := slices.BinarySearch(ids, after)
@@ -128,14 +126,14 @@ func (d *Directory) AccountsAfter(after account.ID, limit int) (page []account.A
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	for _, id := range ids {
-		if e := d.accounts[id]; e != nil { // else deleted this moment
+		if e := d.accounts[id]; e != nil { // nil if it was just deleted
 			page = append(page, e.account)
 		}
 	}
 	return page, more
 }
 
-// Key is a key of an account.
+// Key returns an API key of an account.
 func (d *Directory) Key(a account.ID, id account.KeyID) (account.Key, bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -147,7 +145,7 @@ func (d *Directory) Key(a account.ID, id account.KeyID) (account.Key, bool) {
 	return k, ok
 }
 
-// Keys are the keys of an account, oldest first.
+// Keys returns the API keys of an account, oldest first.
 func (d *Directory) Keys(id account.ID) []account.Key {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -165,7 +163,7 @@ func (d *Directory) Keys(id account.ID) []account.Key {
 	return keys
 }
 
-// Domain is a domain of an account, by its normalised name.
+// Domain returns a domain of an account by its normalised name.
 func (d *Directory) Domain(id account.ID, name string) (account.Domain, bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -177,7 +175,7 @@ func (d *Directory) Domain(id account.ID, name string) (account.Domain, bool) {
 	return dom, ok
 }
 
-// Domains are the domains of an account, oldest first.
+// Domains returns the domains of an account, oldest first.
 func (d *Directory) Domains(id account.ID) []account.Domain {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -195,8 +193,7 @@ func (d *Directory) Domains(id account.ID) []account.Domain {
 	return domains
 }
 
-// Covers reports whether a verified domain of the account covers the host:
-// the domain itself and every name below it.
+// Covers reports whether host is a verified domain of the account or a subdomain of one.
 func (d *Directory) Covers(id account.ID, host string) bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -216,15 +213,14 @@ func (d *Directory) Covers(id account.ID, host string) bool {
 	}
 }
 
-// DataKey is the wrapped data key of an account, nil if it has none. It must
-// not be changed.
+// DataKey returns the wrapped data key of an account, or nil. The caller must not modify it.
 func (d *Directory) DataKey(id account.ID) []byte {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	return d.dataKeys[id]
 }
 
-// DataKeys are all wrapped data keys.
+// DataKeys returns the wrapped data keys of all accounts.
 func (d *Directory) DataKeys() map[account.ID][]byte {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -237,8 +233,7 @@ func (d *Directory) putDataKey(id account.ID, wrapped []byte) {
 	d.dataKeys[id] = wrapped
 }
 
-// putAccount adds an account, or replaces what it is itself: its keys and
-// domains stay.
+// putAccount adds or updates an account. An update keeps its keys, domains and settings.
 func (d *Directory) putAccount(a account.Account) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -253,7 +248,7 @@ func (d *Directory) putAccount(a account.Account) {
 	}
 }
 
-// deleteAccount takes an account out with all that it has.
+// deleteAccount removes an account with its keys, domains and settings, and marks it for sweeping.
 func (d *Directory) deleteAccount(id account.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -266,7 +261,7 @@ func (d *Directory) deleteAccount(id account.ID) {
 	d.deleted[id] = struct{}{}
 }
 
-// forget is for a deleted account of which nothing is left.
+// forget removes the mark and the data key of a fully swept account.
 func (d *Directory) forget(id account.ID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -10,12 +10,12 @@ import (
 	"github.com/harepost/harepost/engine/job"
 )
 
-// MostJobs is how many jobs of an account are kept: those that run, and the
-// youngest of those that have ended.
-const MostJobs = 100
+// MaxJobs is how many jobs are kept per account. The oldest finished jobs are dropped first, and
+// running jobs never.
+const MaxJobs = 100
 
-// jobs are all jobs, in memory: few, and looked at often. The applier writes,
-// any goroutine reads.
+// jobs caches all jobs, which are few and often read. The applier writes it, and any goroutine may
+// read it.
 type jobs struct {
 	mu sync.RWMutex
 	m  map[account.ID]map[job.ID]job.Job
@@ -36,18 +36,18 @@ func (js *jobs) put(j job.Job) {
 	if js.m == nil {
 		js.m = make(map[account.ID]map[job.ID]job.Job)
 	}
-	of := js.m[j.Account]
-	if of == nil {
-		of = make(map[job.ID]job.Job)
-		js.m[j.Account] = of
+	byID := js.m[j.Account]
+	if byID == nil {
+		byID = make(map[job.ID]job.Job)
+		js.m[j.Account] = byID
 	}
-	if of[j.ID].Status == job.Running {
+	if byID[j.ID].Status == job.Running {
 		js.running--
 	}
 	if j.Status == job.Running {
 		js.running++
 	}
-	of[j.ID] = j
+	byID[j.ID] = j
 }
 
 // drop removes all jobs of an account.
@@ -68,10 +68,10 @@ func (js *jobs) remove(a account.ID, id job.ID) {
 	delete(js.m[a], id)
 }
 
-// Job is a job of an account.
+// Job returns a job of an account.
 func (s *State) Job(a account.ID, id job.ID) (job.Job, bool) { return s.jobs.get(a, id) }
 
-// Jobs are the jobs of an account, the youngest first.
+// Jobs returns the jobs of an account, newest first.
 func (s *State) Jobs(a account.ID) []job.Job {
 	s.jobs.mu.RLock()
 	defer s.jobs.mu.RUnlock()
@@ -85,14 +85,14 @@ func (s *State) Jobs(a account.ID) []job.Job {
 	return list
 }
 
-// CountRunningJobs is how many jobs of all accounts run.
+// CountRunningJobs returns the number of running jobs in all accounts.
 func (s *State) CountRunningJobs() int {
 	s.jobs.mu.RLock()
 	defer s.jobs.mu.RUnlock()
 	return s.jobs.running
 }
 
-// RunningJobs are the jobs of all accounts that run, the oldest first.
+// RunningJobs returns the running jobs of all accounts, oldest first.
 func (s *State) RunningJobs() []job.Job {
 	s.jobs.mu.RLock()
 	defer s.jobs.mu.RUnlock()
@@ -100,8 +100,8 @@ func (s *State) RunningJobs() []job.Job {
 		return nil
 	}
 	var list []job.Job
-	for _, of := range s.jobs.m {
-		for _, j := range of {
+	for _, byID := range s.jobs.m {
+		for _, j := range byID {
 			if j.Status == job.Running {
 				list = append(list, j)
 			}
@@ -113,15 +113,14 @@ func (s *State) RunningJobs() []job.Job {
 	return list
 }
 
-// putJob keeps a job, and lets go of the oldest ended ones of its account when
-// there are too many.
-func (s *State) putJob(b *applying, j job.Job) error {
+// putJob stores a job and drops the account's oldest finished jobs beyond MaxJobs.
+func (s *State) putJob(b *writeBatch, j job.Job) error {
 	s.jobs.put(j)
 	if err := b.Set(appendJob(nil, j.Account, j.ID), j.Append(nil), nil); err != nil {
 		return err
 	}
 	list := s.Jobs(j.Account)
-	for i := len(list) - 1; i >= 0 && len(list) > MostJobs; i-- {
+	for i := len(list) - 1; i >= 0 && len(list) > MaxJobs; i-- {
 		if list[i].Status == job.Running {
 			continue
 		}
@@ -134,15 +133,14 @@ func (s *State) putJob(b *applying, j job.Job) error {
 	return nil
 }
 
-// replaceJob applies a PutJob. What the steps have counted is the state's own:
-// a job that is there keeps it.
-func (s *State) replaceJob(b *applying, j job.Job) error {
+// replaceJob applies a PutJob command. An existing job keeps the progress that its steps recorded.
+func (s *State) replaceJob(b *writeBatch, j job.Job) error {
 	if _, ok := s.dir.Account(j.Account); !ok {
-		return nil // deleted meanwhile
+		return nil // the account was deleted
 	}
 	if old, ok := s.jobs.get(j.Account, j.ID); ok {
 		if old.Status != job.Running {
-			return nil // it has ended meanwhile
+			return nil // the job has already finished
 		}
 		j.Done, j.Skipped, j.After = old.Done, old.Skipped, old.After
 		if j.Matched < 0 {

@@ -31,12 +31,12 @@ const (
 )
 
 const (
-	// lateAfter is how long after its acceptance a delivery may end and still
-	// be kept under its id alone.
+	// lateAfter is the time after acceptance from which a finishing delivery counts as late. The
+	// key of a late delivery includes the day on which it finished.
 	lateAfter = time.Hour
 
-	// idempotencyBucket is the range in which idempotency keys are dropped. A
-	// look-up asks two buckets more than the window has.
+	// idempotencyBucket is the time span of idempotency keys that are dropped together. A lookup
+	// reads two more buckets than the window spans.
 	idempotencyBucket = 6 * time.Hour
 
 	dayMillis = 24 * 60 * 60 * 1000
@@ -72,7 +72,7 @@ func appendDomain(dst []byte, a account.ID, name string) []byte {
 	return append(appendAccount(dst, spaceDomain, a), name...)
 }
 
-// A place says where a delivery's row and body are kept.
+// A place determines the keys of a delivery's row and body.
 type place struct {
 	account account.ID
 	status  delivery.Status
@@ -81,7 +81,7 @@ type place struct {
 	id      delivery.ID
 }
 
-// placeOf is where a delivery belongs whose status changed at updated.
+// placeOf returns the place of a delivery that got status s at updated, in Unix milliseconds.
 func placeOf(a account.ID, s delivery.Status, id delivery.ID, updated int64) place {
 	p := place{account: a, status: s, id: id}
 	if s.Final() && updated-id.UnixMilli() > lateAfter.Milliseconds() {
@@ -182,8 +182,8 @@ func appendIdempotency(dst []byte, bucket uint32, a account.ID, hash [16]byte) [
 	return append(dst, hash[:]...)
 }
 
-// successor is the smallest key that is after every key with this prefix.
-// Every prefix here begins with a letter, so there is one.
+// successor returns the smallest key after all keys with the prefix. It always exists, because
+// every prefix begins with a letter.
 func successor(prefix []byte) []byte {
 	s := append([]byte(nil), prefix...)
 	for i := len(s) - 1; i >= 0; i-- {

@@ -10,19 +10,18 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// mostExamined bounds the rows that one page reads: a filter that matches
-// little returns a short page and where to go on, and never holds a reader for
-// as long as an account is large.
-const mostExamined = 2000
+// maxExamined bounds the rows read for one page. A selective filter yields a short page and a
+// cursor, so the time of a call does not grow with the account.
+const maxExamined = 2000
 
-// List reads a page of an account's deliveries, newest first, beginning after
-// the id after (zero: at the newest). Its cost is what it returns, and the
-// rows a filter made it pass, at most mostExamined.
+// List reads a page of an account's deliveries, newest first. It starts after the given id, or at
+// the newest delivery if after is zero. It examines a bounded number of rows, so a filtered page
+// may be short although more follow.
 func (s *State) List(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
 	l := lister{filter: f, limit: limit}
 	l.bounds(after)
-	// The young before the snapshot: what leaves them in between is in both,
-	// and never in neither.
+	// Read memory before taking the snapshot. A delivery that moves to Pebble in between then
+	// appears in both, and is never missed.
 	if f.Wants(delivery.Queued) {
 		l.addYoung(s, a)
 	}
@@ -48,13 +47,12 @@ type lister struct {
 	page    delivery.Page
 }
 
-// A source is deliveries of one status in descending order of their ids: a
-// range of Pebble's, or young ones.
+// A source iterates over deliveries of one status by descending id, in Pebble or in memory.
 type source struct {
 	status delivery.Status
-	id     delivery.ID // of the delivery that comes next
+	id     delivery.ID // the current delivery
 
-	it    *pebble.Iterator // nil for young ones
+	it    *pebble.Iterator // nil for in-memory deliveries
 	young []delivery.Delivery
 }
 
@@ -75,14 +73,13 @@ func (l *lister) bounds(after delivery.ID) {
 	}
 }
 
-// addYoung copies what a page can need of the account's young, newest first:
-// one more than it examines, so that a page that examined all it may knows that
-// there are more.
+// addYoung adds a copy of the account's newest in-memory deliveries as a source. It copies one more
+// than maxExamined, so that run can detect that more follow.
 func (l *lister) addYoung(s *State, a account.ID) {
 	var records []youngRecord
 	s.young.mu.RLock()
 	if list := s.young.lists[a]; list != nil {
-		for y := list.last; y != nil && len(records) <= mostExamined && compareIDs(y.ID, l.lower) >= 0; y = y.prev {
+		for y := list.last; y != nil && len(records) <= maxExamined && compareIDs(y.ID, l.lower) >= 0; y = y.prev {
 			if compareIDs(y.ID, l.upper) < 0 {
 				records = append(records, youngRecord{y.ID, y.Accept.Record})
 			}
@@ -94,7 +91,7 @@ func (l *lister) addYoung(s *State, a account.ID) {
 		w := delivery.Row{UpdatedAt: r.id.UnixMilli(), Record: r.record}
 		d, err := delivery.View(delivery.Queued, &w)
 		if err != nil {
-			panic(fmt.Sprintf("state: young %s was accepted and cannot be decoded: %v", r.id, err))
+			panic(fmt.Sprintf("state: in-memory delivery %s cannot be decoded: %v", r.id, err))
 		}
 		src.young = append(src.young, d)
 	}
@@ -143,15 +140,15 @@ func (l *lister) addRange(snap *pebble.Snapshot, p place) error {
 		return err
 	}
 	src := &source{status: p.status, it: it}
-	if !src.take(it.Last()) {
+	if !src.loadID(it.Last()) {
 		return errors.Join(it.Error(), it.Close())
 	}
 	l.sources = append(l.sources, src)
 	return nil
 }
 
-// take notes the id that the iterator stands on.
-func (s *source) take(ok bool) bool {
+// loadID reads the id at the iterator's position if ok is true, and returns ok.
+func (s *source) loadID(ok bool) bool {
 	if ok {
 		key := s.it.Key()
 		copy(s.id[:], key[len(key)-len(s.id):])
@@ -159,10 +156,10 @@ func (s *source) take(ok bool) bool {
 	return ok
 }
 
-// next moves to the delivery after this one; false when there is none.
+// next advances the source and reports whether it has another delivery.
 func (s *source) next() bool {
 	if s.it != nil {
-		return s.take(s.it.Prev())
+		return s.loadID(s.it.Prev())
 	}
 	s.young = s.young[1:]
 	if len(s.young) == 0 {
@@ -187,12 +184,11 @@ func (s *source) view() (delivery.Delivery, error) {
 	return delivery.View(s.status, &w)
 }
 
-// run fills the page. To know whether it is the last it looks for one
-// delivery more than it returns.
+// run fills the page. It looks for one extra delivery to learn whether the page is the last.
 func (l *lister) run() error {
 	var last delivery.ID
 	for examined := 0; len(l.sources) > 0; examined++ {
-		if examined == mostExamined {
+		if examined == maxExamined {
 			l.page.Next = last
 			return nil
 		}
@@ -217,8 +213,8 @@ func (l *lister) run() error {
 	return nil
 }
 
-// largest is the source whose next delivery is the newest. Of a delivery that
-// is young in memory and stored in the snapshot, the stored one counts.
+// largest returns the index of the source with the newest delivery. If that delivery is both in
+// memory and in the snapshot, the snapshot wins.
 func (l *lister) largest() int {
 	best := 0
 	for i, src := range l.sources[1:] {
@@ -229,7 +225,7 @@ func (l *lister) largest() int {
 	return best
 }
 
-// skip moves every source that stands on id.
+// skip advances every source that is positioned at id.
 func (l *lister) skip(id delivery.ID) error {
 	for i := 0; i < len(l.sources); {
 		src := l.sources[i]

@@ -39,8 +39,8 @@ func BenchmarkListOfYoung(b *testing.B) {
 	}
 }
 
-// BenchmarkFinishAtOnce is what the state costs a delivery that ends with its
-// first attempt: an accept and an attempt, in batches as the log makes them.
+// BenchmarkFinishAtOnce measures a delivery that succeeds on its first attempt: an accept and an
+// attempt, batched as the log batches them.
 func BenchmarkFinishAtOnce(b *testing.B) {
 	s := openState(b, vfs.NewMem(), Options{MemTableBytes: 64 << 20, CacheBytes: 64 << 20})
 	b.ReportAllocs()
@@ -48,7 +48,7 @@ func BenchmarkFinishAtOnce(b *testing.B) {
 	fillFinished(b, s, b.N)
 }
 
-// fillFinished applies n deliveries of account 1 that end at once.
+// fillFinished applies n deliveries of account 1 that succeed on their first attempt.
 func fillFinished(b testing.TB, s *State, n int) {
 	a := account.Account{ID: 1, CreatedAt: epoch, Secrets: []account.Secret{{Text: "whsec_x", CreatedAt: epoch}}}
 	k := account.Key{Account: 1, ID: 1}
@@ -62,7 +62,7 @@ func fillFinished(b testing.TB, s *State, n int) {
 		Target: delivery.Target{URL: "https://a.example/hook", Scheme: "https", Host: "a.example", Port: 443, URI: "/hook"},
 		Policy: delivery.Policy{MaxAttempts: 5, Timeout: 10 * time.Second},
 	}
-	// Bodies of which compression saves half, as of JSON.
+	// The bodies compress to half, like JSON.
 	noise := make([]byte, 1<<20)
 	rand.NewChaCha8([32]byte{1}).Read(noise)
 	for done := 0; done < n; done += batch {

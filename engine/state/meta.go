@@ -12,14 +12,14 @@ import (
 type meta struct {
 	applied, low uint64
 	pending      int64
-	ordered      uint64 // see State.ordered
-	noBacklogs   bool   // the lanes have no rows of what they have in the disk queue
+	ordered      uint64 // see applier.ordered
+	noBacklogs   bool   // the format version has no backlog rows
 }
 
-// The versions. Those before the present one are still read.
+// Versions of the meta row. All of them can be read.
 const (
-	firstMetaVersion   = 1 // neither ordered nor rows of backlogs
-	orderedMetaVersion = 2 // ordered
+	firstMetaVersion   = 1 // no ordering keys and no backlog rows
+	orderedMetaVersion = 2 // adds meta.ordered
 	metaVersion        = 3
 )
 
@@ -63,12 +63,12 @@ func (s *State) loadMeta() error {
 	s.applied = m.applied
 	s.pending.Store(m.pending)
 	s.ordered = m.ordered
-	s.backlogs.all = m.noBacklogs
+	s.backlogs.writeAll = m.noBacklogs
 	s.young.setLow(m.low)
 	return nil
 }
 
-// durableMeta reads what a crash at this moment would leave.
+// durableMeta reads the meta row that would survive a crash.
 func (s *State) durableMeta() (m meta, ok bool, err error) {
 	it, err := s.db.NewIter(&pebble.IterOptions{
 		OnlyReadGuaranteedDurable: true,
@@ -85,7 +85,7 @@ func (s *State) durableMeta() (m meta, ok bool, err error) {
 	return m, ok, errors.Join(err, it.Close())
 }
 
-// reportDurable tells the owner of the log what it may drop, after each flush.
+// reportDurable calls Options.Durable after each flush, so that the log can be truncated.
 func (s *State) reportDurable() {
 	for {
 		select {
@@ -98,7 +98,7 @@ func (s *State) reportDurable() {
 		}
 		m, ok, err := s.durableMeta()
 		if err != nil {
-			s.opts.Logger.Error("state: read the durable index; the log keeps more than it needs", "error", err)
+			s.opts.Logger.Error("state: cannot read the durable index; the log is not truncated until the next flush", "error", err)
 			continue
 		}
 		if ok {

@@ -18,11 +18,10 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 )
 
-// epoch is when the histories of these tests begin.
+// epoch is the start time of all histories.
 var epoch = time.Date(2026, 6, 10, 14, 0, 0, 0, time.UTC)
 
-// history draws random logs, and knows what the state must say after each
-// entry of theirs.
+// A history generates a random log and models the expected state after each entry.
 type history struct {
 	rng      *rand.Rand
 	now      int64 // Unix milliseconds
@@ -37,28 +36,28 @@ type history struct {
 	rows           map[account.ID]account.Account
 	keys           map[account.ID]account.Key
 	settings       map[Lane]lane.Setting
-	deleted        []account.ID // and not swept
+	deleted        []account.ID // not yet fully swept
 	gone           []account.ID
 
 	// For histories in which deliveries are replayed, cancelled and purged.
 	control bool
-	jobs    map[account.ID]job.Job // one each, running
+	jobs    map[account.ID]job.Job // the running job of each account
 
 	// For histories in which some deliveries have an ordering key.
 	ordered bool
 	orders  map[Order]*modelOrder
 	numbers uint64
 
-	// For histories in which short bodies are kept apart, too, and bodies are dropped.
+	// For histories that store some short bodies separately, and drop bodies.
 	bodies bool
 }
 
-// A modelDelivery is what the state must know of a delivery.
+// A modelDelivery is the expected state of a delivery.
 type modelDelivery struct {
 	rec      delivery.Record
 	body     []byte
 	apart    bool // the body can be dropped
-	dropped  bool // it is
+	dropped  bool // the body was dropped
 	status   delivery.Status
 	updated  int64
 	due      int64
@@ -68,12 +67,12 @@ type modelDelivery struct {
 	base      int
 	replayDue int64
 
-	number uint64 // in its order, 0: it has none
-	waits  bool   // for its turn
-	turn   int64  // when it is due in its lane, as long as its budget has not begun
+	number uint64 // number in its order; 0 without an ordering key
+	waits  bool   // it is not the head of its order
+	turn   int64  // due time of the retry budget's first attempt
 }
 
-// queuedAt is when the next attempt is due in the delivery's lane.
+// queuedAt returns the due time in the delivery's queue key.
 func (m *modelDelivery) queuedAt() int64 {
 	if m.number != 0 && len(m.attempts) == m.base {
 		return m.turn
@@ -134,7 +133,7 @@ func (h *history) accountStep() {
 		h.accounts = append(slices.Clone(h.accounts[:i]), h.accounts[i+1:]...)
 		h.accounts = append(h.accounts, account.ID(h.rng.Uint64N(1<<40)+8))
 		h.createAccount(h.accounts[len(h.accounts)-1])
-		acc := h.rows[a] // on its way meanwhile
+		acc := h.rows[a] // an update that raced with the deletion
 		h.add(command.AppendPutAccount(nil, &acc))
 		delete(h.rows, a)
 		delete(h.keys, a)
@@ -145,7 +144,7 @@ func (h *history) accountStep() {
 	}
 }
 
-// setLane sets or takes away the limits of a lane.
+// setLane sets or clears the limits of a lane.
 func (h *history) setLane(a account.ID) {
 	key := fmt.Sprint("flow-", h.rng.IntN(4))
 	set := lane.Setting{Account: a, Destination: delivery.FlowDestination(key), Name: lane.Name{Kind: lane.Flow, Text: key}}
@@ -192,7 +191,7 @@ func (h *history) sweep() {
 	}
 }
 
-// acceptLate adds a send that was on its way while its account was deleted.
+// acceptLate adds a send that raced with the deletion of its account.
 func (h *history) acceptLate() {
 	late := append(slices.Clone(h.deleted), h.gone...)
 	if len(late) == 0 {
@@ -234,7 +233,7 @@ func (h *history) step() {
 	case p < 45 || len(h.live) == 0:
 		h.accept()
 	case p < 95:
-		if m := h.whoseTurn(h.live[h.rng.IntN(len(h.live))]); m != nil {
+		if m := h.headFor(h.live[h.rng.IntN(len(h.live))]); m != nil {
 			h.attempt(m)
 		}
 	case p < 97: // reported a second time, as after a change of leader
@@ -268,7 +267,7 @@ func (h *history) accept() {
 	}
 	m.body = make([]byte, h.rng.IntN(64))
 	if h.rng.IntN(8) == 0 {
-		m.body = make([]byte, 1000+h.rng.IntN(3000)) // some are kept beside the row
+		m.body = make([]byte, 1000+h.rng.IntN(3000)) // too long for the row
 	}
 	for i := range m.body {
 		m.body[i] = byte(h.rng.Uint32())
@@ -328,13 +327,13 @@ func (h *history) attempt(m *modelDelivery) {
 	if status.Final() {
 		h.live = slices.DeleteFunc(h.live, func(l *modelDelivery) bool { return l == m })
 		if !(status.Dead() && !m.rec.SkipFailed) && !slices.Contains(h.deleted, c.Account) {
-			h.left(m, h.now)
+			h.leave(m, h.now)
 		}
 	}
 }
 
-// controlStep adds a replay, a cancellation or a purge of a few deliveries of an
-// account, one by one or as the step of a job; now and then the job itself.
+// controlStep adds a replay, cancellation or purge of a few deliveries, directly or as a step of a
+// job. Sometimes it creates a job instead.
 func (h *history) controlStep() {
 	a := h.accounts[h.rng.IntN(len(h.accounts))]
 	var own []*modelDelivery
@@ -363,9 +362,9 @@ func (h *history) controlStep() {
 	}
 	chosen := make([]*modelDelivery, 0, len(own))
 	if c.Kind == job.Purge && h.rng.IntN(2) == 0 {
-		// Neighbours: they are removed by range.
+		// Adjacent deliveries are removed by range.
 		from := h.rng.IntN(len(own) + 1)
-		chosen = append(chosen, own[from:min(len(own), from+command.MostControlled)]...)
+		chosen = append(chosen, own[from:min(len(own), from+command.MaxControlled)]...)
 	} else {
 		for range min(len(own), 1+h.rng.IntN(6)) {
 			chosen = append(chosen, own[h.rng.IntN(len(own))])
@@ -392,14 +391,14 @@ func (h *history) controlOne(c *command.Control, m *modelDelivery) {
 	case c.Kind == job.Cancel && !m.status.Final():
 		m.status, m.updated = delivery.Canceled, c.At
 		h.live = slices.DeleteFunc(h.live, func(l *modelDelivery) bool { return l == m })
-		h.left(m, c.At)
+		h.leave(m, c.At)
 	case c.Kind == job.Purge && m.status.Dead():
-		h.left(m, c.At)
+		h.leave(m, c.At)
 		delete(h.model, m.rec.ID)
 	}
 }
 
-// dropBodies adds a command that drops the bodies of what ended a while ago.
+// dropBodies adds a command that drops the bodies of older finished deliveries.
 func (h *history) dropBodies() {
 	c := command.DropBodies{Last: 1<<64 - 1, Before: h.now - h.rng.Int64N(4*time.Hour.Milliseconds())}
 	h.add(command.AppendDropBodies(nil, &c))
@@ -413,8 +412,7 @@ func (h *history) dropBodies() {
 	}
 }
 
-// retain adds a retention pass that drops what is more than a day old. The
-// model does not know of it.
+// retain adds a retention command for data older than a day. It does not update the model.
 func (h *history) retain() {
 	bound := h.now - 24*time.Hour.Milliseconds()
 	switch h.rng.IntN(4) {
@@ -428,7 +426,7 @@ func (h *history) retain() {
 	h.add(command.AppendRetain(nil, &command.Retain{Last: 1<<64 - 1, Finished: bound, Dead: bound - h.rng.Int64N(1e8), Idempotency: bound}))
 }
 
-// repeat reports an attempt once more that is on record.
+// repeat adds a duplicate of the latest attempt command.
 func (h *history) repeat() {
 	for i := len(h.log) - 1; i >= 0; i-- {
 		if kind, _, _ := command.Parse(h.log[i].Command); kind == command.KindAttempt {
@@ -438,7 +436,7 @@ func (h *history) repeat() {
 	}
 }
 
-// dump is the whole logical state as text, one line a delivery, in order.
+// dump returns the expected state as sorted lines of text.
 func (h *history) dump() string {
 	var lines []string
 	for a, row := range h.rows {
@@ -452,7 +450,7 @@ func (h *history) dump() string {
 	}
 	for _, m := range h.model {
 		if slices.Contains(h.deleted, account.ID(m.rec.Account)) {
-			continue // what is left of it nobody sees
+			continue // readers cannot see a deleted account
 		}
 		w := delivery.Row{UpdatedAt: m.updated, Record: delivery.AppendRecord(nil, &m.rec), Count: len(m.attempts),
 			Replayed: m.replayed, Base: m.base, ReplayDue: m.replayDue, OrderNumber: m.number}
@@ -490,7 +488,7 @@ func dumpDelivery(a account.ID, d *delivery.Delivery, body []byte) string {
 
 func dumpQueued(l Lane, p Position) string { return fmt.Sprintf("queue %+v %+v", l, p) }
 
-// dumpState is the same of a state, through the doors that its readers use.
+// dumpState returns the actual state in the format of dump, using the exported read methods.
 func dumpState(t testing.TB, s *State) string {
 	t.Helper()
 	var lines []string
@@ -550,7 +548,7 @@ func dumpState(t testing.TB, s *State) string {
 	return strings.Join(lines, "\n")
 }
 
-// diff is the first line in which two dumps differ.
+// diff describes the first line in which two dumps differ.
 func diff(got, want string) string {
 	if got == want {
 		return ""

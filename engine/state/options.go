@@ -12,30 +12,30 @@ import (
 // previous release cannot open.
 const FormatVersion = pebble.FormatValueSeparation
 
-// Options of a State. The zero value of a field means its default.
+// Options configures a State. The zero value of a field selects its default.
 type Options struct {
-	FS            vfs.FS // default: the machine's, with Pebble's disk-health checks
+	FS            vfs.FS // default: the OS file system with Pebble's disk-health checks
 	ReadOnly      bool   // nothing is written; Apply must not be called
 	MustExist     bool   // Open fails instead of creating a new state
 	NoCompactions bool   // existing tables are never rewritten; for short offline work
 	CacheBytes    int64  // block cache; default 64 MiB
-	MemTableBytes int64  // of one memtable, of which there may be four; default 32 MiB
+	MemTableBytes int64  // size of each of up to four memtables; default 32 MiB
 	OpenFiles     int    // about how many files stay open, at least 74; default 1,000
 
 	// BaseLevelBytes is the size of the level that flushed tables are compacted into.
 	// The sizes of files and of compactions follow it. Default: 64 MiB.
 	BaseLevelBytes int64
 
-	// Bounds of what is young, see the package comment. Defaults: 65,536
-	// deliveries, 32 MiB of records and bodies, 128 MiB of log. What is above them
-	// waits for longer than a second, and is not worth its place: with the
-	// scheduler's part each costs some 700 bytes where the payload has 300.
+	// Limits on in-memory deliveries; see the package comment. Defaults: 65,536 deliveries, 32 MiB
+	// of records and bodies, 128 MiB of log. A delivery beyond them waits longer than a second and
+	// is not worth its memory: about 700 bytes for a 300-byte payload, including the scheduler's
+	// share.
 	YoungDeliveries int
 	YoungBytes      int64
 	YoungLogBytes   int64
 
-	// Durable is called on the state's own goroutine when more has become
-	// durable: the log is needed only from low on. Calls do not overlap.
+	// Durable is called on the state's own goroutine after a flush. Log entries before low are no
+	// longer needed. Calls do not overlap.
 	Durable func(applied, low uint64)
 
 	// Failed is called, once or more, when Pebble cannot write for about a second.

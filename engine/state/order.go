@@ -14,7 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// An Order is the deliveries of an account that have one ordering key.
+// An Order identifies the deliveries of an account that share an ordering key.
 type Order struct {
 	Account account.ID
 	Hash    delivery.OrderHash
@@ -24,21 +24,21 @@ func orderOf(a account.ID, rec *delivery.Record) Order {
 	return Order{a, delivery.HashOrder(rec.OrderingKey)}
 }
 
-// An orderHead is the row of an order: the one of its deliveries that is in the
-// queue of its lane or has an attempt under way, or the dead one that holds the
-// others. An order without such a one has no row, and nobody waits in it.
+// An orderHead is the stored row of an order. It names the head: the only delivery of the order
+// that is queued or in flight, or the dead letter that blocks the order. An order without a head
+// has no row and no waiting deliveries.
 type orderHead struct {
 	number uint64
-	low    uint64 // no one that waits has a lower number
+	low    uint64 // lower bound for the numbers of waiting deliveries
 	id     delivery.ID
-	due    int64 // the attempt with which its budget begins, Unix milliseconds
+	due    int64 // due time of the retry budget's first attempt, Unix milliseconds
 
-	held   bool            // it ended dead, and holds the others
+	held   bool            // the head is a dead letter that blocks the order
 	status delivery.Status // only if held
 	ended  int64           // only if held, Unix milliseconds
 }
 
-// place is where the row of a dead one that holds the others is.
+// place returns the place of a held head's row.
 func (h *orderHead) place(a account.ID) place { return placeOf(a, h.status, h.id, h.ended) }
 
 func (h *orderHead) append(dst []byte) []byte {
@@ -72,13 +72,12 @@ func decodeOrderHead(b []byte) (h orderHead, err error) {
 	return h, r.Err()
 }
 
-// A turn is a delivery that is to have its turn in its order, with what is needed
-// to put it into the queue of its lane.
+// A turn is a delivery waiting in an order, with the data needed to queue it in its lane.
 type turn struct {
 	number      uint64
 	id          delivery.ID
 	destination uint64
-	due         int64 // not before, Unix milliseconds
+	due         int64 // earliest due time, Unix milliseconds
 	attempt     uint32
 }
 
@@ -102,24 +101,23 @@ func decodeTurn(number uint64, b []byte) (turn, error) {
 	return t, r.Err()
 }
 
-// An order is what the batch being built has made of an Order, which Pebble does
-// not show before the commit.
+// An order is the state of an Order in the current batch, which Pebble shows only after the commit.
 type order struct {
 	Order
-	taken   bool // there is a head
+	hasHead bool
 	head    orderHead
-	joined  []turn          // wait since this batch, by number
-	removed map[uint64]bool // do not wait any more
+	joined  []turn          // turns added by this batch, sorted by number
+	removed map[uint64]bool // numbers of the turns removed by this batch
 }
 
-// orderAt is an order as of this point of the batch.
+// orderAt returns an order as of this point in the batch.
 func (s *State) orderAt(k Order) (*order, error) {
 	if o := s.orders[k]; o != nil {
 		return o, nil
 	}
 	o := &order{Order: k}
 	var err error
-	if o.head, o.taken, err = readOrderHead(s.db, k); err != nil {
+	if o.head, o.hasHead, err = readOrderHead(s.db, k); err != nil {
 		return nil, err
 	}
 	if s.orders == nil {
@@ -143,21 +141,21 @@ func readOrderHead(r pebble.Reader, k Order) (h orderHead, ok bool, err error) {
 	return h, true, nil
 }
 
-// join gives a delivery its turn at once if its order has no head, or if it is
-// the head, dead until now. Else it waits.
-func (s *State) join(b *applying, k Order, t turn) error {
+// joinOrder adds a delivery to its order. The delivery is queued immediately if the order has no
+// head, or if it is the held head being replayed. Otherwise it waits.
+func (s *State) joinOrder(b *writeBatch, k Order, t turn) error {
 	o, err := s.orderAt(k)
 	if err != nil {
 		return err
 	}
-	if !o.taken {
-		return s.lead(b, o, t, t.due, t.number+1)
+	if !o.hasHead {
+		return s.makeHead(b, o, t, t.due, t.number+1)
 	}
 	if o.head.held && o.head.number == t.number {
 		if err := s.unhold(b, o); err != nil {
 			return err
 		}
-		return s.lead(b, o, t, t.due, o.head.low)
+		return s.makeHead(b, o, t, t.due, o.head.low)
 	}
 	if err := b.Set(appendTurn(nil, k, t.number), t.append(nil), nil); err != nil {
 		return err
@@ -168,16 +166,15 @@ func (s *State) join(b *applying, k Order, t turn) error {
 	if t.number > o.head.low {
 		return nil
 	}
-	o.head.low = t.number // it was replayed
+	o.head.low = t.number // a replayed delivery keeps its old number
 	return s.putHead(b, o)
 }
 
 func compareTurn(t turn, number uint64) int { return cmp.Compare(t.number, number) }
 
-// lead makes a delivery the head of its order and puts it into the queue of its
-// lane.
-func (s *State) lead(b *applying, o *order, t turn, due int64, low uint64) error {
-	o.taken = true
+// makeHead makes a delivery the head of its order and queues it in its lane.
+func (s *State) makeHead(b *writeBatch, o *order, t turn, due int64, low uint64) error {
+	o.hasHead = true
 	o.head = orderHead{number: t.number, low: low, id: t.id, due: due}
 	if err := s.putHead(b, o); err != nil {
 		return err
@@ -194,40 +191,39 @@ func (s *State) lead(b *applying, o *order, t turn, due int64, low uint64) error
 	return nil
 }
 
-func (s *State) putHead(b *applying, o *order) error {
+func (s *State) putHead(b *writeBatch, o *order) error {
 	return b.Set(appendOrder(nil, spaceOrder, o.Order), o.head.append(nil), nil)
 }
 
-// leave takes a pending delivery that ends out of its order, and gives the next
-// its turn if it was the head.
-func (s *State) leave(b *applying, k Order, number uint64, at int64) error {
+// leaveOrder removes a pending delivery from its order. If it was the head, the order advances.
+func (s *State) leaveOrder(b *writeBatch, k Order, number uint64, at int64) error {
 	o, err := s.orderAt(k)
 	if err != nil {
 		return err
 	}
-	if !o.taken || o.head.number != number {
+	if !o.hasHead || o.head.number != number {
 		return s.removeTurn(b, o, number)
 	}
 	return s.advance(b, o, at)
 }
 
-// advance gives the next of an order its turn, whose head is over.
-func (s *State) advance(b *applying, o *order, at int64) error {
+// advance replaces a finished head with the next waiting delivery, if any.
+func (s *State) advance(b *writeBatch, o *order, at int64) error {
 	next, ok, err := s.nextTurn(o)
 	if err != nil {
 		return err
 	}
 	if !ok {
-		o.taken = false
+		o.hasHead = false
 		return b.Delete(appendOrder(nil, spaceOrder, o.Order), nil)
 	}
 	if err := s.removeTurn(b, o, next.number); err != nil {
 		return err
 	}
-	return s.lead(b, o, next, max(next.due, at), next.number+1)
+	return s.makeHead(b, o, next, max(next.due, at), next.number+1)
 }
 
-func (s *State) removeTurn(b *applying, o *order, number uint64) error {
+func (s *State) removeTurn(b *writeBatch, o *order, number uint64) error {
 	if i, ok := slices.BinarySearchFunc(o.joined, number, compareTurn); ok {
 		o.joined = slices.Delete(o.joined, i, i+1)
 	}
@@ -238,13 +234,12 @@ func (s *State) removeTurn(b *applying, o *order, number uint64) error {
 	return b.SingleDelete(appendTurn(nil, o.Order, number), nil)
 }
 
-// nextTurn is the first that waits, as of this point of the batch.
+// nextTurn returns the first waiting delivery as of this point in the batch.
 func (s *State) nextTurn(o *order) (t turn, ok bool, err error) {
 	if len(o.joined) > 0 {
 		t, ok = o.joined[0], true
 	}
-	// From low on: what had its turn lies before it, and would all be stepped over
-	// until it is compacted.
+	// Start at low to skip the tombstones of earlier turns, which stay until they are compacted.
 	it, err := s.db.NewIter(&pebble.IterOptions{
 		LowerBound: appendTurn(nil, o.Order, o.head.low),
 		UpperBound: successor(appendOrder(nil, spaceTurn, o.Order)),
@@ -270,9 +265,9 @@ func (s *State) nextTurn(o *order) (t turn, ok bool, err error) {
 	return t, ok, errors.Join(err, it.Error(), it.Close())
 }
 
-// endOrdered follows the end of an order's head: it holds the others if it is
-// dead and they are not to go on, else the next has its turn.
-func (s *State) endOrdered(b *applying, k Order, w *delivery.Row, rec *delivery.Record, status delivery.Status) error {
+// endOrdered updates an order whose head has finished. A dead letter blocks the order unless it has
+// SkipFailed. In all other cases the order advances.
+func (s *State) endOrdered(b *writeBatch, k Order, w *delivery.Row, rec *delivery.Record, status delivery.Status) error {
 	if !s.dir.Has(k.Account) {
 		return nil // the account is being swept, and its orders with it
 	}
@@ -290,14 +285,14 @@ func (s *State) endOrdered(b *applying, k Order, w *delivery.Row, rec *delivery.
 	return b.Set(appendOrder(nil, spaceHeld, k), nil, nil)
 }
 
-func (s *State) unhold(b *applying, o *order) error {
+func (s *State) unhold(b *writeBatch, o *order) error {
 	return b.Delete(appendOrder(nil, spaceHeld, o.Order), nil)
 }
 
-// release lets an order go on if it is held by the dead one with a number.
-func (s *State) release(b *applying, k Order, number uint64, at int64) error {
+// release advances an order if the dead letter with the given number blocks it.
+func (s *State) release(b *writeBatch, k Order, number uint64, at int64) error {
 	o, err := s.orderAt(k)
-	if err != nil || !o.taken || !o.head.held || o.head.number != number {
+	if err != nil || !o.hasHead || !o.head.held || o.head.number != number {
 		return err
 	}
 	if err := s.unhold(b, o); err != nil {
@@ -306,15 +301,15 @@ func (s *State) release(b *applying, k Order, number uint64, at int64) error {
 	return s.advance(b, o, at)
 }
 
-// applyReleaseOrder lets an order go on whose dead one is gone. It has a batch of
-// its own, so that Pebble shows whether that is so.
-func (s *State) applyReleaseOrder(b *applying, c *command.ReleaseOrder) error {
+// applyReleaseOrder advances an order if its blocking dead letter no longer exists. The command has
+// a batch of its own, so Pebble is up to date for that check.
+func (s *State) applyReleaseOrder(b *writeBatch, c *command.ReleaseOrder) error {
 	if !s.dir.Has(c.Account) {
-		return nil // deleted meanwhile: what waits may be swept already
+		return nil // the account was deleted, and its waiting deliveries may be swept
 	}
 	k := Order{c.Account, c.Hash}
 	o, err := s.orderAt(k)
-	if err != nil || !o.taken || !o.head.held {
+	if err != nil || !o.hasHead || !o.head.held {
 		return err
 	}
 	p := o.head.place(k.Account)
@@ -324,18 +319,18 @@ func (s *State) applyReleaseOrder(b *applying, c *command.ReleaseOrder) error {
 	return s.release(b, k, c.Number, c.At)
 }
 
-// queuedAt is under which moment the next attempt of a pending delivery is in the
-// queue of its lane; false if it waits for its turn. next is what its row says.
+// queuedAt returns the due time in the queue key of an ordered delivery's next attempt, or false if
+// the delivery is not the head. next is the due time according to its row.
 func (s *State) queuedAt(k Order, w *delivery.Row, next int64) (due int64, ok bool, err error) {
 	o, err := s.orderAt(k)
-	if err != nil || !o.taken || o.head.number != w.OrderNumber {
+	if err != nil || !o.hasHead || o.head.number != w.OrderNumber {
 		return 0, false, err
 	}
 	return o.head.queuedAt(w, next), true, nil
 }
 
-// queuedAt: the attempt with which a budget begins may have waited for its turn,
-// which the delivery's row does not know.
+// queuedAt returns the due time in the head's queue key. The first attempt of a retry budget may
+// have waited in the order, and only the orderHead records that delay.
 func (h *orderHead) queuedAt(w *delivery.Row, next int64) int64 {
 	if w.Count == w.Base {
 		return h.due
@@ -343,8 +338,7 @@ func (h *orderHead) queuedAt(w *delivery.Row, next int64) int64 {
 	return next
 }
 
-// WaitsForOrder reports whether a pending delivery that Find found waits for
-// another with the same ordering key.
+// WaitsForOrder reports whether the delivery f is waiting for another with the same ordering key.
 func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool, error) {
 	if f.Status.Final() || f.Row.OrderNumber == 0 {
 		return false, nil
@@ -356,9 +350,10 @@ func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool
 	return ok && h.number != f.Row.OrderNumber, nil
 }
 
-// Abandoned looks at up to limit orders that are held by a dead letter, after the
-// order after (zero: from the first), and returns what lets those go on whose
-// dead letter is gone, but for the moment. next is where to go on, zero at the end.
+// Abandoned finds orders that are blocked by a dead letter that no longer exists. It returns a
+// command to release each, in which the caller must set At. It examines up to limit held orders
+// after the given one, or from the start if after is zero. next is the cursor for the following
+// call, and zero at the end.
 func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {
 	lower := []byte{spaceHeld}
 	if after != (Order{}) {
@@ -392,11 +387,11 @@ func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, 
 
 func (s *State) abandoned(k Order) (c command.ReleaseOrder, lost bool, err error) {
 	if !s.dir.Has(k.Account) {
-		return c, false, nil // to be swept
+		return c, false, nil // the sweep drops it
 	}
 	h, ok, err := readOrderHead(s.db, k)
 	if err != nil || !ok || !h.held {
-		return c, false, err // it has changed since the iterator was made
+		return c, false, err // the order changed after the iterator was created
 	}
 	_, err = findAt(s.db, h.place(k.Account))
 	if !errors.Is(err, pebble.ErrNotFound) {

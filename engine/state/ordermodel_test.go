@@ -11,9 +11,9 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// A modelOrder is what the state must know of an ordering key.
+// A modelOrder is the expected state of an ordering key.
 type modelOrder struct {
-	head    *modelDelivery // nil: nobody is before whoever comes next
+	head    *modelDelivery // nil if the order is empty
 	waiting []*modelDelivery
 }
 
@@ -27,7 +27,7 @@ func (h *history) orderOf(m *modelDelivery) *modelOrder {
 	return h.orders[k]
 }
 
-// join has a delivery that was accepted or replayed wait for its turn, or gives it.
+// join adds an accepted or replayed delivery to its order.
 func (h *history) join(m *modelDelivery) {
 	if m.rec.OrderingKey == "" {
 		return
@@ -42,8 +42,8 @@ func (h *history) join(m *modelDelivery) {
 	slices.SortFunc(o.waiting, func(a, b *modelDelivery) int { return int(a.number) - int(b.number) })
 }
 
-// left follows the end, or the purge, of a delivery.
-func (h *history) left(m *modelDelivery, at int64) {
+// leave removes a finished or purged delivery from its order.
+func (h *history) leave(m *modelDelivery, at int64) {
 	if m.rec.OrderingKey == "" {
 		return
 	}
@@ -60,8 +60,8 @@ func (h *history) left(m *modelDelivery, at int64) {
 	o.head.waits, o.head.turn = false, max(o.head.due, at)
 }
 
-// whoseTurn is m, or the delivery that m waits for; nil if that one is dead.
-func (h *history) whoseTurn(m *modelDelivery) *modelDelivery {
+// headFor returns m, or the head that m waits for. It returns nil if that head is not pending.
+func (h *history) headFor(m *modelDelivery) *modelDelivery {
 	if !m.waits {
 		return m
 	}
@@ -71,8 +71,8 @@ func (h *history) whoseTurn(m *modelDelivery) *modelDelivery {
 	return nil
 }
 
-// releaseStep adds a command that lets a held order go on. The model's dead letters
-// are all still there, so there it does nothing.
+// releaseStep adds a release command for a held order. It has no effect on the model, which never
+// drops dead letters.
 func (h *history) releaseStep() {
 	var held []*modelDelivery
 	for _, o := range h.orders {
@@ -111,8 +111,7 @@ func (h *history) dumpOrders() (lines []string) {
 	return lines
 }
 
-// dumpOrders is the same of a state, and finds fault with what the dump does not
-// show.
+// dumpOrders returns the state's orders in the model's format, and checks the index of held orders.
 func dumpOrders(t testing.TB, s *State) (lines []string) {
 	t.Helper()
 	held := 0

@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// loaded is how many bytes of blocks Pebble's iterators have loaded, from disk or
-// cache; not those of flushes and compactions.
+// loaded returns the block bytes that iterators have loaded from disk or cache, excluding flushes
+// and compactions.
 func (s *State) loaded() (n uint64) {
 	for _, c := range s.Metrics().CategoryStats {
 		if c.Category == 0 {
@@ -24,8 +24,8 @@ func (s *State) loaded() (n uint64) {
 	return n
 }
 
-// fillEnded applies n deliveries of account 1 that end at once, of which one in
-// rare is rejected.
+// fillEnded applies n deliveries of account 1 that finish on their first attempt. One in every rare
+// is rejected.
 func fillEnded(t *testing.T, s *State, n, rare int) {
 	a := account.Account{ID: 1, CreatedAt: epoch, Secrets: []account.Secret{{Text: "whsec_x", CreatedAt: epoch}}}
 	k := account.Key{Account: 1, ID: 1}
@@ -35,7 +35,7 @@ func fillEnded(t *testing.T, s *State, n, rare int) {
 		Target: delivery.Target{URL: "https://a.example/hook", Scheme: "https", Host: "a.example", Port: 443, URI: "/hook"},
 		Policy: delivery.Policy{MaxAttempts: 5, Timeout: 10 * time.Second},
 	}
-	body := make([]byte, 400) // beside it nothing of a row stays in a compressed block
+	body := make([]byte, 400) // random, so that blocks do not compress well
 	noise := rand.NewChaCha8([32]byte{})
 	apply := func() {
 		for i := range entries {
@@ -67,20 +67,19 @@ func fillEnded(t *testing.T, s *State, n, rare int) {
 	apply()
 }
 
-// A page costs what it returns: for a page of 25, of all or of one status, from
-// the newest on or from an older one on, Pebble loads a few blocks, of 100,000
-// deliveries as of 1,000.
-func TestAPageCostsWhatItReturns(t *testing.T) {
+// A page of 25 loads only a few blocks, whether the account has 1,000 or 100,000 deliveries. That
+// holds with and without a status filter or a cursor.
+func TestListCostIsIndependentOfAccountSize(t *testing.T) {
 	harnesstest.Long(t)
 	pages := []struct {
 		name   string
 		filter delivery.Filter
-		most   uint64 // bytes: a few blocks of 32 KiB for each status, and for each of up to four sublevels
+		limit  uint64 // bytes: a few blocks of 32 KiB for each status, and for each of up to four sublevels
 	}{
 		{"all", delivery.Filter{}, 768 << 10},
 		{"delivered", delivery.Filter{Status: delivery.Delivered}, 256 << 10},
-		{"rejected, which few are", delivery.Filter{Status: delivery.Rejected}, 256 << 10},
-		{"pending, which none is", delivery.Filter{Pending: true}, 256 << 10},
+		{"rejected (few matches)", delivery.Filter{Status: delivery.Rejected}, 256 << 10},
+		{"pending (no matches)", delivery.Filter{Pending: true}, 256 << 10},
 	}
 	const few, many = 1000, 100_000
 	for _, n := range []int{few, many} {
@@ -98,9 +97,9 @@ func TestAPageCostsWhatItReturns(t *testing.T) {
 				if err != nil || !p.filter.Pending && len(page.Deliveries) != 25 {
 					t.Fatalf("%s, %s: %d deliveries, %v", p.name, where, len(page.Deliveries), err)
 				}
-				if cost := s.loaded() - before; cost == 0 && !p.filter.Pending || cost > p.most {
-					t.Errorf("a page of %s, %s, of %d deliveries loads %d bytes of blocks, want up to %d: it costs more than it returns",
-						p.name, where, n, cost, p.most)
+				if cost := s.loaded() - before; cost == 0 && !p.filter.Pending || cost > p.limit {
+					t.Errorf("a page of %s, %s, of %d deliveries loads %d bytes of blocks, want up to %d",
+						p.name, where, n, cost, p.limit)
 				}
 			}
 		}

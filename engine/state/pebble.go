@@ -32,7 +32,7 @@ func (s *State) pebbleOptions() *pebble.Options {
 		CompactionConcurrencyRange:  s.compactionConcurrency,
 		DisableAutomaticCompactions: s.opts.NoCompactions,
 		ErrorIfNotExists:            s.opts.MustExist,
-		Logger:                      pebbleLogger{s.opts.Logger, s.stuckWith},
+		Logger:                      pebbleLogger{s.opts.Logger, s.failAndBlock},
 	}
 	if s.opts.NoCompactions {
 		o.DisableTableStats = true // only compactions use them
@@ -56,11 +56,11 @@ func (s *State) pebbleOptions() *pebble.Options {
 	return o
 }
 
-// tableEnd is tableOfItsOwn, and also ends a table at the bounds of a large backlog.
-// A table with both its tombstones and finished deliveries would tie the two together:
-// to free the backlog's space, a compaction would have to rewrite all that has finished.
+// tableEnd ends a table at the end of its key space, or at the bounds of a large backlog. If one
+// table held both the backlog's tombstones and finished deliveries, a compaction would have to
+// rewrite those deliveries to free the backlog's space.
 func (s *State) tableEnd(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
-	policy, end, err = tableOfItsOwn(start)
+	policy, end, err = keySpaceEnd(start)
 	if bounds := s.backlogBounds.Load(); bounds != nil {
 		for _, bound := range *bounds {
 			if bytes.Compare(start, bound) < 0 && bytes.Compare(bound, end) < 0 {
@@ -71,12 +71,10 @@ func (s *State) tableEnd(start []byte) (policy pebble.SpanPolicy, end []byte, er
 	return policy, end, err
 }
 
-// tableOfItsOwn ends a table where the next space of keys begins. What is written
-// with every batch, as the applied index is, then lies in small tables by itself.
-// In one table with rows it would span from the oldest of them to the newest, so
-// that each flush overlapped all before it, and every finished row was compacted
-// though nothing of it had changed.
-func tableOfItsOwn(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+// keySpaceEnd ends a table where the next key space begins. Keys that every batch writes, such as
+// the applied index, then get small tables of their own. If they shared a table with rows, each
+// flush would overlap all earlier flushes, and unchanged rows would be compacted repeatedly.
+func keySpaceEnd(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
 	if len(start) == 0 || start[0] == 0xff {
 		return policy, nil, nil
 	}
@@ -84,9 +82,9 @@ func tableOfItsOwn(start []byte) (policy pebble.SpanPolicy, end []byte, err erro
 }
 
 const (
-	// A flush or compaction that fails is tried again by Pebble at once, with
-	// new files. After mostBackgroundErrors in a row it is not going to succeed.
-	mostBackgroundErrors = 20
+	// Pebble retries a failed flush or compaction immediately, with new files. After
+	// maxBackgroundErrors consecutive failures the error counts as permanent.
+	maxBackgroundErrors  = 20
 	backgroundErrorPause = 50 * time.Millisecond
 )
 
@@ -102,11 +100,10 @@ func (s *State) eventListener(fs *narrowFS) *pebble.EventListener {
 		},
 		BackgroundError: func(err error) {
 			if syserr.DiskFull(err) {
-				// A full disk is not a broken one: there may be room again. Until
-				// then memtables fill up, then Apply waits, then the log's queue
-				// fills up, and sends are refused long before.
+				// A full disk is not fatal, because space may be freed. Until then the memtables
+				// fill up and writes block. The engine refuses sends long before that.
 				if s.NoSpace() == nil {
-					s.opts.Logger.Error("state: no room for background work, it is tried again", "error", err)
+					s.opts.Logger.Error("state: the disk is full; flushes and compactions are retried until you free some space", "error", err)
 				}
 				s.fullAt.Store(time.Now().UnixNano())
 				time.Sleep(backgroundErrorPause)
@@ -116,27 +113,27 @@ func (s *State) eventListener(fs *narrowFS) *pebble.EventListener {
 				return
 			}
 			switch n := failures.Add(1); {
-			case n < mostBackgroundErrors:
-				s.opts.Logger.Error("state: background work failed, it is tried again", "error", err)
-				// Pebble holds its lock here. That is wanted: without the pause it
-				// would try, and log, some 20,000 times a second.
+			case n < maxBackgroundErrors:
+				s.opts.Logger.Error("state: a flush or compaction failed and will be retried; check the disk", "error", err)
+				// Pebble holds its lock during this pause, which is intended: it would otherwise
+				// retry and log about 20,000 times a second.
 				time.Sleep(backgroundErrorPause)
-			case n == mostBackgroundErrors:
-				s.breakDown(fmt.Errorf("state: background work fails again and again: %w", err))
+			case n == maxBackgroundErrors:
+				s.fail(fmt.Errorf("state: flushes or compactions keep failing: %w", err))
 			}
 		},
 		DataCorruption: s.noteDamage,
 	}
 }
 
-// ErrNoSpace says that the disk has no room for what Pebble has to write.
+// ErrNoSpace means that Pebble cannot write because the disk is full.
 var ErrNoSpace = errors.New("state: no space left on the disk")
 
-// noSpaceFor is how long a write that found no room is remembered. Pebble
-// tries again many times within it.
+// noSpaceFor is how long the disk counts as full after a failed write. Pebble retries many times in
+// that period.
 const noSpaceFor = 5 * time.Second
 
-// NoSpace is ErrNoSpace while Pebble finds no room for what it has to write.
+// NoSpace returns ErrNoSpace while Pebble's writes fail on a full disk, and otherwise nil.
 func (s *State) NoSpace() error {
 	if at := s.fullAt.Load(); at != 0 && time.Since(time.Unix(0, at)) < noSpaceFor {
 		return ErrNoSpace
@@ -144,25 +141,23 @@ func (s *State) NoSpace() error {
 	return nil
 }
 
-func (s *State) breakDown(err error) {
+func (s *State) fail(err error) {
 	s.breakOnce.Do(func() { close(s.broken) })
 	s.opts.Failed(err)
 }
 
-// ErrBroken says that the state cannot be written any more.
+// ErrBroken means that the state can no longer be written.
 var ErrBroken = errors.New("state: broken")
 
-// stuckWith breaks the state down from inside Pebble, which holds its locks and
-// must not go on, and ends when the process does.
-func (s *State) stuckWith(err error) {
+// failAndBlock reports a fatal error from inside Pebble, which holds its locks and must not
+// continue. It blocks until the process exits.
+func (s *State) failAndBlock(err error) {
 	s.stuck.Store(true)
-	s.breakDown(err)
+	s.fail(err)
 	select {}
 }
 
-// pebbleLogger passes Pebble's log on. Pebble's Fatalf must not return: it
-// says that a write to the state failed, after which memory and disk may
-// differ, or that Pebble itself is wrong.
+// pebbleLogger forwards Pebble's log to slog.
 type pebbleLogger struct {
 	*slog.Logger
 	diskFailed func(error) // does not return
@@ -176,9 +171,8 @@ func (l pebbleLogger) Errorf(format string, args ...any) {
 	l.Error("state: " + fmt.Sprintf(format, args...))
 }
 
-// Fatalf is for the disk's owner if the disk is the reason: a full one deserves
-// a sentence, and the status of a storage failure. All else is a bug of ours or
-// of Pebble's, and its stack is wanted.
+// Fatalf must not return, because memory and disk may now differ. It reports a system error, such
+// as a full disk, as a storage failure. Any other cause is a bug, so it panics to show the stack.
 func (l pebbleLogger) Fatalf(format string, args ...any) {
 	text := "state: " + fmt.Sprintf(format, args...)
 	for _, arg := range args {
@@ -191,7 +185,7 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	panic(text)
 }
 
-// A diskError is what Pebble said in its own words, and the system's reason.
+// A diskError is a message of Pebble with the system error that caused it.
 type diskError struct {
 	text  string
 	errno syscall.Errno

@@ -11,17 +11,15 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// purgeRun is how many neighbours go with one tombstone for their range. Fewer
-// get one each: a range costs more to read past than a key.
+// purgeRun is the minimum number of adjacent keys that share a range tombstone. Shorter runs are
+// deleted key by key, because a range tombstone slows reads more.
 const purgeRun = 16
 
-// purge removes those of a command's deliveries that are dead letters, and
-// returns how many that were. Each is looked at, so the count is right whatever
-// has vanished or come back meanwhile; but neighbours in the key space with no
-// other dead letter between them are removed by range, which writes next to
-// nothing. What lies between is what the state shows before this command, which
-// has a batch of its own: the same wherever the log is applied.
-func (s *State) purge(b *applying, c *command.Control) (purged int, err error) {
+// purge removes the dead letters among a command's deliveries and returns their number. It reads
+// each row, so the count is exact even if some were dropped or replayed since the proposal.
+// Adjacent dead letters are removed by range, which writes very little. The command has a batch of
+// its own, so every node finds the same ranges.
+func (s *State) purge(b *writeBatch, c *command.Control) (purged int, err error) {
 	ids := slices.Clone(c.IDs)
 	slices.SortFunc(ids, compareIDs)
 	ids = slices.Compact(ids)
@@ -47,7 +45,7 @@ func (s *State) purge(b *applying, c *command.Control) (purged int, err error) {
 	return w.purged, nil
 }
 
-// deadDays are the days under which the account has late dead letters.
+// deadDays returns the days under which the account has late dead letters.
 func (s *State) deadDays(c *command.Control) ([]uint32, error) {
 	var days []uint32
 	for _, st := range deadStatuses {
@@ -61,26 +59,26 @@ func (s *State) deadDays(c *command.Control) ([]uint32, error) {
 	return slices.Compact(days), nil
 }
 
-// deadStatuses are those whose deliveries are dead letters. Their bodies are
-// kept together, so a range of bodies has to be free of both.
+// deadStatuses are the statuses of dead letters. Their bodies share a key range, so a surviving
+// delivery of either status ends a run.
 var deadStatuses = [...]delivery.Status{delivery.DeadLetter, delivery.Rejected}
 
 // purger walks over dead letters in the order of their ids and removes those
 // that are in ids.
 type purger struct {
 	state  *State
-	batch  *applying
+	batch  *writeBatch
 	ids    []delivery.ID // sorted
-	at     int64         // when, Unix milliseconds
+	at     int64         // time of the purge, Unix milliseconds
 	purged int
 
-	// The keys of the run that the walk is in, in order.
+	// The keys of the current run, in order.
 	rows   [len(deadStatuses)][][]byte
 	bodies [][]byte
 }
 
-// walk removes what is kept beside at. It looks at the deliveries in ids, and
-// at one other for each gap between them at most.
+// walk purges the key ranges of at's account and day. It visits the deliveries in ids, and at most
+// one other delivery per gap between them.
 func (w *purger) walk(at place) (err error) {
 	var sources [len(deadStatuses)]*source
 	defer func() {
@@ -102,7 +100,7 @@ func (w *purger) walk(at place) (err error) {
 			return err
 		}
 		sources[i] = &source{status: st, it: it}
-		ok[i] = sources[i].take(it.First())
+		ok[i] = sources[i].loadID(it.First())
 	}
 	ids := w.ids
 	for ok[0] || ok[1] {
@@ -111,20 +109,20 @@ func (w *purger) walk(at place) (err error) {
 			i = 1
 		}
 		src := sources[i]
-		n, meant := slices.BinarySearchFunc(ids, src.id, compareIDs)
-		if ids = ids[n:]; meant {
+		n, listed := slices.BinarySearchFunc(ids, src.id, compareIDs)
+		if ids = ids[n:]; listed {
 			at.status, at.id = src.status, src.id
-			if err := w.take(i, at, src.it); err != nil {
+			if err := w.addToRun(i, at, src.it); err != nil {
 				return err
 			}
-			ok[i] = src.take(src.it.Next())
+			ok[i] = src.loadID(src.it.Next())
 			continue
 		}
 		if err := w.endRun(); err != nil {
 			return err
 		}
-		at.status, at.id = src.status, ids[0] // the bounds say that there is one
-		ok[i] = src.take(src.it.SeekGE(at.appendRow(nil)))
+		at.status, at.id = src.status, ids[0] // the upper bound guarantees that ids is not empty
+		ok[i] = src.loadID(src.it.SeekGE(at.appendRow(nil)))
 	}
 	for _, src := range sources {
 		if err := src.it.Error(); err != nil {
@@ -134,8 +132,8 @@ func (w *purger) walk(at place) (err error) {
 	return w.endRun()
 }
 
-// take adds the delivery that it stands on to the run.
-func (w *purger) take(i int, at place, it *pebble.Iterator) error {
+// addToRun adds the delivery at the iterator's position to the current run.
+func (w *purger) addToRun(i int, at place, it *pebble.Iterator) error {
 	v, err := it.ValueAndErr()
 	if err != nil {
 		return err
@@ -157,7 +155,7 @@ func (w *purger) take(i int, at place, it *pebble.Iterator) error {
 	return nil
 }
 
-// release lets the others of a dead letter's ordering key go on that wait for it.
+// release advances the order that a purged dead letter blocks.
 func (w *purger) release(row *delivery.Row) error {
 	var rec delivery.Record
 	if err := row.DecodeRecord(&rec); err != nil {
@@ -166,7 +164,7 @@ func (w *purger) release(row *delivery.Row) error {
 	return w.state.release(w.batch, orderOf(account.ID(rec.Account), &rec), row.OrderNumber, w.at)
 }
 
-// endRun removes the run.
+// endRun deletes the keys of the current run.
 func (w *purger) endRun() error {
 	for i := range w.rows {
 		if err := w.remove(w.rows[i]); err != nil {

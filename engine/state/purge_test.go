@@ -16,24 +16,24 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// ended is deliveries of account 1 that ended as a test wants them to.
-type ended struct {
+// A fixture is a state with account 1, to which a test adds deliveries of any status.
+type fixture struct {
 	t     testing.TB
 	state *State
 	index uint64
 	ids   []delivery.ID // in order
-	body  func([]byte)  // fills a body; nil: zeros
+	body  func([]byte)  // fills a body; if nil, bodies are zeros
 }
 
-func newEnded(t testing.TB, o Options) *ended {
-	e := &ended{t: t, state: openState(t, vfs.NewMem(), o)}
+func newFixture(t testing.TB, o Options) *fixture {
+	e := &fixture{t: t, state: openState(t, vfs.NewMem(), o)}
 	a := account.Account{ID: 1, CreatedAt: epoch, Secrets: []account.Secret{{Text: "whsec_x", CreatedAt: epoch}}}
 	k := account.Key{Account: 1, ID: 1}
 	e.apply(command.AppendCreateAccount(nil, &a, &k))
 	return e
 }
 
-func (e *ended) apply(cmd ...[]byte) []Entry {
+func (e *fixture) apply(cmd ...[]byte) []Entry {
 	e.t.Helper()
 	var entries []Entry
 	for _, c := range cmd {
@@ -46,9 +46,8 @@ func (e *ended) apply(cmd ...[]byte) []Entry {
 	return entries
 }
 
-// add makes a delivery that ends at once or, if it is late, a day after. Its
-// body is kept beside the row if it is larger than the state keeps in there.
-func (e *ended) add(st delivery.Status, late bool, bodyBytes int) delivery.ID {
+// add creates a delivery. If st is final, it finishes immediately, or a day later if late is set.
+func (e *fixture) add(st delivery.Status, late bool, bodyBytes int) delivery.ID {
 	id := delivery.MakeID(delivery.Sequence(epoch)+uint64(len(e.ids)), 7)
 	body := make([]byte, bodyBytes)
 	if e.body != nil {
@@ -73,14 +72,14 @@ func (e *ended) add(st delivery.Status, late bool, bodyBytes int) delivery.ID {
 }
 
 // purge applies a command and returns how many deliveries it removed.
-func (e *ended) purge(ids ...delivery.ID) int {
+func (e *fixture) purge(ids ...delivery.ID) int {
 	e.t.Helper()
 	c := command.Control{Kind: job.Purge, Account: 1, At: epoch.UnixMilli(), IDs: ids}
 	return e.apply(command.AppendControl(nil, &c))[0].Effect.Changed
 }
 
-// has reports whether a delivery is there, with its body.
-func (e *ended) has(id delivery.ID) bool {
+// has reports whether a delivery exists, and checks that it has its body.
+func (e *fixture) has(id delivery.ID) bool {
 	e.t.Helper()
 	f, err := e.state.Find(1, id)
 	if err == ErrNotFound {
@@ -90,19 +89,18 @@ func (e *ended) has(id delivery.ID) bool {
 		_, err = e.state.Body(&f)
 	}
 	if err != nil {
-		e.t.Errorf("%s is there, and not whole: %v", id, err)
+		e.t.Errorf("%s exists but cannot be read: %v", id, err)
 	}
 	return true
 }
 
-// Whatever lies where, a purge removes the dead letters that it names, and
-// nothing else: not those between them, nor deliveries of another status, nor a
-// body of theirs.
-func TestPurgeRemovesWhatItNamesAndNothingElse(t *testing.T) {
+// A purge removes exactly the listed dead letters. Unlisted dead letters between them and
+// deliveries of other statuses keep their rows and bodies.
+func TestPurgeRemovesOnlyListedDeadLetters(t *testing.T) {
 	randtest.Each(t, 20, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 11))
-		e := newEnded(t, Options{})
-		there := map[delivery.ID]bool{}
+		e := newFixture(t, Options{})
+		exists := map[delivery.ID]bool{}
 		dead := map[delivery.ID]bool{}
 		statuses := []delivery.Status{
 			delivery.DeadLetter, delivery.DeadLetter, delivery.Rejected, delivery.Rejected, delivery.Delivered, delivery.Queued,
@@ -110,11 +108,10 @@ func TestPurgeRemovesWhatItNamesAndNothingElse(t *testing.T) {
 		for range 300 {
 			st := statuses[rng.IntN(len(statuses))]
 			id := e.add(st, rng.IntN(5) == 0, []int{10, 2000}[rng.IntN(2)])
-			there[id], dead[id] = true, st.Dead()
+			exists[id], dead[id] = true, st.Dead()
 		}
 		for range 6 {
-			// A stretch, all of it or with gaps; some that have vanished already,
-			// some twice, from the newest to the oldest.
+			// Choose a range, newest first. It may have gaps, duplicates and purged deliveries.
 			from := rng.IntN(len(e.ids))
 			ids := slices.Clone(e.ids[from:min(len(e.ids), from+1+rng.IntN(150))])
 			if rng.IntN(2) == 0 {
@@ -123,9 +120,9 @@ func TestPurgeRemovesWhatItNamesAndNothingElse(t *testing.T) {
 			slices.Reverse(ids)
 			want := 0
 			for _, id := range ids {
-				if there[id] && dead[id] {
+				if exists[id] && dead[id] {
 					want++
-					delete(there, id)
+					delete(exists, id)
 				}
 			}
 			if len(ids) > 0 && rng.IntN(3) == 0 {
@@ -135,17 +132,17 @@ func TestPurgeRemovesWhatItNamesAndNothingElse(t *testing.T) {
 				t.Fatalf("%d purged, want %d", got, want)
 			}
 			for _, id := range e.ids {
-				if got := e.has(id); got != there[id] {
-					t.Fatalf("%s is there: %t, want %t", id, got, there[id])
+				if got := e.has(id); got != exists[id] {
+					t.Fatalf("%s exists: %t, want %t", id, got, exists[id])
 				}
 			}
 		}
-		left := 0 // bodies of what is gone
+		left := 0 // bodies of purged deliveries
 		for _, space := range []byte{spaceBody, spaceLateBody} {
 			if err := e.state.scan([]byte{space}, []byte{space + 1}, func(key, _ []byte) error {
 				var id delivery.ID
 				copy(id[:], key[len(key)-len(id):])
-				if !there[id] {
+				if !exists[id] {
 					left++
 				}
 				return nil
@@ -154,21 +151,21 @@ func TestPurgeRemovesWhatItNamesAndNothingElse(t *testing.T) {
 			}
 		}
 		if left > 0 {
-			t.Errorf("%d bodies are left of what was purged", left)
+			t.Errorf("%d bodies of purged deliveries remain", left)
 		}
 	})
 }
 
-// Neighbours are removed by range: a tombstone for each status and one for the
-// bodies, however many they are. One that stays makes it two ranges.
-func TestPurgeOfNeighboursWritesNextToNothing(t *testing.T) {
-	e := newEnded(t, Options{})
+// Any number of adjacent dead letters costs one tombstone per status and one for the bodies. A
+// survivor among them splits each range in two.
+func TestPurgeDeletesAdjacentRowsByRange(t *testing.T) {
+	e := newFixture(t, Options{})
 	for i := range 400 {
 		e.add([...]delivery.Status{delivery.DeadLetter, delivery.Rejected}[i%2], false, 2000)
 	}
 	check := func(ids []delivery.ID, want uint32) {
 		t.Helper()
-		b := applying{Batch: e.state.db.NewBatch()}
+		b := writeBatch{Batch: e.state.db.NewBatch()}
 		defer b.Close()
 		n, err := e.state.purge(&b, &command.Control{Kind: job.Purge, Account: 1, IDs: ids})
 		if err != nil || n != len(ids) {
@@ -188,7 +185,7 @@ func BenchmarkPurge(b *testing.B) {
 	const n = 100_000
 	for b.Loop() {
 		b.StopTimer()
-		e := newEnded(b, Options{MemTableBytes: 16 << 20, CacheBytes: 64 << 20})
+		e := newFixture(b, Options{MemTableBytes: 16 << 20, CacheBytes: 64 << 20})
 		for range n {
 			e.add(delivery.DeadLetter, false, 300)
 		}
@@ -197,8 +194,8 @@ func BenchmarkPurge(b *testing.B) {
 		}
 		before := flushed(e.state.Metrics())
 		b.StartTimer()
-		for to := n; to > 0; to -= command.MostControlled {
-			if got := e.purge(e.ids[to-command.MostControlled : to]...); got != command.MostControlled {
+		for to := n; to > 0; to -= command.MaxControlled {
+			if got := e.purge(e.ids[to-command.MaxControlled : to]...); got != command.MaxControlled {
 				b.Fatalf("%d purged", got)
 			}
 		}
@@ -209,8 +206,7 @@ func BenchmarkPurge(b *testing.B) {
 	}
 }
 
-// flushed is what memtables have written. Compactions are left out: how many
-// run meanwhile is chance.
+// flushed returns the bytes written by flushes. It excludes compactions, whose timing varies.
 func flushed(m *pebble.Metrics) (n uint64) {
 	for _, l := range m.Levels {
 		n += l.TableBytesFlushed

@@ -13,16 +13,15 @@ import (
 // A Queued is an attempt in the disk queue of a lane.
 type Queued struct {
 	Position
-	URL uint64 // Target.URLHash of the delivery; 0: it has ended meanwhile
+	URL uint64 // Target.URLHash of the delivery, or 0 if it has finished
 }
 
-// queueScan bounds the attempts to other URLs that one page for a URL passes over, for each
-// that it may return.
+// queueScan is how many attempts QueuedTo may examine per requested attempt.
 const queueScan = 16
 
-// QueuedTo reads up to limit attempts of a lane's disk queue, from a position on: those to
-// one URL, or all if url is 0. more reports whether there may be others, from next on. A
-// page for one URL is short if the queue is mostly of others.
+// QueuedTo reads up to limit attempts from a lane's disk queue, starting at from. If url is not 0,
+// it returns only attempts with that URL hash, and the page may be short. more reports whether
+// further attempts may follow, starting at next.
 func (s *State) QueuedTo(l Lane, url uint64, from Position, limit int) (page []Queued, next Position, more bool, err error) {
 	snapshot := s.db.NewSnapshot()
 	defer func() { err = errors.Join(err, snapshot.Close()) }()
@@ -59,8 +58,8 @@ func (s *State) QueuedTo(l Lane, url uint64, from Position, limit int) (page []Q
 	return page, next, false, nil
 }
 
-// queuedURL returns the URL of an attempt in the disk queue: the value of its key, or that
-// of the delivery where the key has none, as in data that 979b2cd wrote.
+// queuedURL returns the URL hash of a queued attempt. Release 979b2cd stored no hash in the queue,
+// so an empty value falls back to the delivery's record.
 func queuedURL(r pebble.Reader, l Lane, p Position, value []byte) (uint64, error) {
 	if len(value) == 8 {
 		return binary.BigEndian.Uint64(value), nil
@@ -78,8 +77,8 @@ func queuedURL(r pebble.Reader, l Lane, p Position, value []byte) (uint64, error
 	return 0, nil
 }
 
-// enqueue puts an attempt into the disk queue of its lane. record is the delivery's.
-func (s *State) enqueue(b *applying, l Lane, p Position, record []byte) (url uint64, err error) {
+// enqueue adds an attempt to its lane's disk queue and returns the URL hash from record.
+func (s *State) enqueue(b *writeBatch, l Lane, p Position, record []byte) (url uint64, err error) {
 	if url, err = delivery.ReadURLHash(record); err != nil {
 		return 0, err
 	}
@@ -88,5 +87,5 @@ func (s *State) enqueue(b *applying, l Lane, p Position, record []byte) (url uin
 	if err := b.Set(s.key, s.queueValue, nil); err != nil {
 		return 0, err
 	}
-	return url, s.queued(l, record)
+	return url, s.countEnqueued(l, record)
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// A page for one URL has its attempts only, also those whose keys have no value, as in data of
-// 979b2cd; and it ends early where the queue is of others.
+// A page for one URL has exactly its attempts, including those that release 979b2cd queued without
+// a URL hash.
 func TestQueuedToReadsOneURL(t *testing.T) {
-	o := newOrderStory(t)
+	o := newOrderFixture(t)
 	queueOne := func(to delivery.Target) Lane {
 		t.Helper()
 		o.n++

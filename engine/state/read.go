@@ -11,11 +11,10 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// ErrNotFound says that a delivery is not there, or is another account's.
+// ErrNotFound means that a delivery does not exist or belongs to another account.
 var ErrNotFound = errors.New("state: not found")
 
-// A Stored is a delivery as it is kept: its status, its row, and how to get
-// its body.
+// A Stored is a delivery's status and row. [State.Body] returns its body.
 type Stored struct {
 	Status delivery.Status
 	Row    delivery.Row
@@ -24,10 +23,9 @@ type Stored struct {
 
 // Find finds a delivery of an account.
 //
-// A reader looks at the young first and at Pebble second, and the applier
-// commits to Pebble first and removes from the young second; so a delivery
-// that moves meanwhile is found in at least one of them. Between two places in
-// Pebble it moves in one batch, and the snapshot sees it in one of them.
+// It cannot miss a delivery that is moving. Find reads memory before Pebble, and the applier
+// commits to Pebble before it removes from memory. A move within Pebble is one batch, so a snapshot
+// sees either the old or the new row.
 func (s *State) Find(a account.ID, id delivery.ID) (Stored, error) {
 	if owner, record, body, ok := s.young.get(id); ok {
 		if owner != a {
@@ -43,7 +41,7 @@ func (s *State) Find(a account.ID, id delivery.ID) (Stored, error) {
 	return findStored(snap, a, id)
 }
 
-// findStored finds a delivery of an account that is not young.
+// findStored finds a delivery of an account in Pebble.
 func findStored(r pebble.Reader, a account.ID, id delivery.ID) (Stored, error) {
 	for _, st := range [...]delivery.Status{
 		delivery.Delivered, delivery.Retrying, delivery.DeadLetter,
@@ -98,8 +96,8 @@ func getFrom(r pebble.Reader, key []byte) ([]byte, error) {
 	return own, closer.Close()
 }
 
-// Body returns the body of what Find found. It is [ErrNotFound] when the
-// delivery has moved since, or lost its body to retention.
+// Body returns the body of a delivery that Find returned. It returns [ErrNotFound] if the delivery
+// has moved since, or if retention has dropped the body.
 func (s *State) Body(f *Stored) ([]byte, error) { return bodyOf(s.db, f) }
 
 func bodyOf(r pebble.Reader, f *Stored) ([]byte, error) {
@@ -113,9 +111,8 @@ func bodyOf(r pebble.Reader, f *Stored) ([]byte, error) {
 	return b, err
 }
 
-// FindPending finds a delivery of which attempt n is to be made, with its
-// body: the young, or the one row that such a delivery can have. It is
-// [ErrNotFound] when the delivery has ended.
+// FindPending returns a pending delivery whose next attempt has number n, and its body. It returns
+// [ErrNotFound] if the delivery has finished or that attempt is already recorded.
 func (s *State) FindPending(a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
 	if n == 1 {
 		if owner, record, body, ok := s.young.get(id); ok && owner == a {
@@ -129,15 +126,15 @@ func (s *State) FindPending(a account.ID, id delivery.ID, n uint32) (Stored, []b
 	if !errors.Is(err, errNoBody) {
 		return f, body, err
 	}
-	// Cancelled between the two reads, or damaged: a snapshot tells. Every attempt
-	// would have to pay for one.
+	// Either the delivery was cancelled between the two reads, or the state is damaged. A snapshot
+	// distinguishes the two, but costs too much to take for every attempt.
 	snap := s.db.NewSnapshot()
 	defer snap.Close()
 	return findPending(snap, a, id, n)
 }
 
-// errNoBody does not wrap [ErrNotFound]: where row and body were read at one
-// moment it is damage, and not a delivery that has ended.
+// errNoBody deliberately does not wrap [ErrNotFound]. In a snapshot, a missing body means damage
+// and must not pass for a finished delivery.
 var errNoBody = errors.New("a pending delivery has no body")
 
 func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
@@ -146,7 +143,7 @@ func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Store
 		p.status = delivery.Queued
 	}
 	f, err := findAt(r, p)
-	if n == 1 && errors.Is(err, pebble.ErrNotFound) { // cancelled before it, and replayed
+	if n == 1 && errors.Is(err, pebble.ErrNotFound) { // replayed after an early cancellation
 		p.status = delivery.Retrying
 		f, err = findAt(r, p)
 	}
@@ -163,15 +160,14 @@ func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Store
 	return f, body, err
 }
 
-// Idempotent finds the delivery that was first accepted under a hash within
-// the window before now. A send may have taken its time a little before the
-// one that it repeats was accepted, and a clock may be set back: so the bucket
-// after now's is looked at too.
+// Idempotent finds the delivery that was accepted with an idempotency hash within the window before
+// now. It also reads the bucket after now, because a duplicate may have read the clock before the
+// original did, and because the clock may be set back.
 func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window time.Duration) (delivery.ID, bool, error) {
 	since := now.Add(-window).UnixMilli()
 	newest, oldest := bucketOf(now.UnixMilli())+1, bucketOf(since)
-	// One iterator for all buckets, and the filters of the last level too, which
-	// Get does not ask: most keys are not there.
+	// Most keys are absent. So use one iterator for all buckets, and consult the bloom filters of
+	// the last level, which Get skips.
 	it, err := s.db.NewIter(&pebble.IterOptions{
 		LowerBound:   appendIdempotency(nil, oldest, 0, [16]byte{}),
 		UpperBound:   appendIdempotency(nil, newest+1, 0, [16]byte{}),
@@ -184,7 +180,7 @@ func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window ti
 	for back := range newest - oldest + 1 {
 		key = appendIdempotency(key[:0], newest-back, a, hash)
 		if !it.SeekPrefixGE(key) {
-			if err := it.Error(); err != nil { // the next seek forgets it
+			if err := it.Error(); err != nil { // the next seek would clear the error
 				return delivery.ID{}, false, errors.Join(fmt.Errorf("state: idempotency key: %w", err), it.Close())
 			}
 			continue
@@ -201,8 +197,8 @@ func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window ti
 	return delivery.ID{}, false, nil
 }
 
-// Lanes calls fn with every lane that has a disk queue, and its first
-// position: one seek a lane, whatever the length of the queues.
+// Lanes calls fn with every lane that has a disk queue, and its first position. It costs one seek
+// per lane.
 func (s *State) Lanes(fn func(l Lane, first Position)) error {
 	it, err := s.db.NewIter(&pebble.IterOptions{
 		LowerBound: []byte{spaceQueue},
@@ -222,18 +218,17 @@ func (s *State) Lanes(fn func(l Lane, first Position)) error {
 	return it.Close()
 }
 
-// EachYoung calls fn with every young delivery in log order. Only for the
-// applier.
+// EachYoung calls fn with every in-memory delivery in log order. Only the applier may call it.
 func (s *State) EachYoung(fn func(y *Young)) {
 	for _, y := range s.young.queue[s.young.front:] {
-		if y != nil && !y.gone {
+		if y != nil && !y.written {
 			fn(y)
 		}
 	}
 }
 
-// lateDays are the days under which an account has late deliveries of a
-// status. There are at most as many as retention keeps.
+// lateDays returns the days under which an account has late deliveries of a status. Retention
+// bounds their number.
 func lateDays(r pebble.Reader, a account.ID, st delivery.Status) ([]uint32, error) {
 	prefix := append(appendAccount(nil, spaceLateRow, a), byte(st))
 	it, err := r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: successor(prefix)})

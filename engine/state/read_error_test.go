@@ -15,8 +15,8 @@ import (
 	"github.com/harepost/harepost/engine/command"
 )
 
-// A disk error while a key is looked for must not read as "no such key".
-func TestAReadErrorIsNoAbsentKey(t *testing.T) {
+// A disk error during a lookup must not be reported as an absent key.
+func TestIdempotentReportsReadErrors(t *testing.T) {
 	mem := vfs.NewMem()
 	h := newHistory(31)
 	for i := range 6000 {
@@ -62,7 +62,7 @@ func TestAReadErrorIsNoAbsentKey(t *testing.T) {
 		_, found, err := s2.Idempotent(a, [16]byte{3000 & 255, 3000 >> 8}, at.Add(time.Hour), 24*time.Hour)
 		failed := hit.Load()
 		if failed != nil && err == nil && !found {
-			t.Errorf("read %d failed (%s): found %v, err %v: the send would be taken twice", n, *failed, found, err)
+			t.Errorf("read %d failed (%s): found %v, err %v: the send would be accepted twice", n, *failed, found, err)
 		}
 		s2.Close()
 		if failed == nil {
@@ -71,8 +71,8 @@ func TestAReadErrorIsNoAbsentKey(t *testing.T) {
 	}
 }
 
-// A copy that the disk does not take whole is an error, at whatever write it fails, and the state goes on.
-func TestACheckpointThatTheDiskDoesNotTake(t *testing.T) {
+// Whichever write of a checkpoint fails, Checkpoint returns the error and the state stays usable.
+func TestCheckpointReportsWriteErrors(t *testing.T) {
 	broken := errors.New("the disk is broken")
 	var left atomic.Int64
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -103,6 +103,6 @@ func TestACheckpointThatTheDiskDoesNotTake(t *testing.T) {
 		}
 	}
 	if n < 8 {
-		t.Errorf("a copy is made of %d writes", n)
+		t.Errorf("a checkpoint took %d writes, want at least 8", n)
 	}
 }

@@ -14,10 +14,9 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// A delivery that was cancelled while it was young does not come back with a
-// restart, also when retention has dropped it meanwhile and an older one is
-// young all that time, as those of a suspended account are.
-func TestWhatWasCancelledAndDroppedStaysSo(t *testing.T) {
+// A delivery that was cancelled in memory and then dropped by retention does not reappear after a
+// restart. That holds even if an older delivery has had no attempt, as in a suspended account.
+func TestRebuildSkipsCancelledAndDroppedDelivery(t *testing.T) {
 	const last = 1<<64 - 1
 	until := epoch.UnixMilli() + 10*dayMillis
 	for name, drop := range map[string][]byte{
@@ -27,7 +26,7 @@ func TestWhatWasCancelledAndDroppedStaysSo(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fs := vfs.NewMem()
 			s := openState(t, fs, Options{})
-			e := &ended{t: t, state: s}
+			e := &fixture{t: t, state: s}
 			var log []Entry
 			do := func(cmd []byte) {
 				log = append(log, Entry{Index: uint64(len(log) + 1), Command: cmd})
@@ -76,14 +75,14 @@ func TestWhatWasCancelledAndDroppedStaysSo(t *testing.T) {
 			}
 			check(s)
 			if s.Young() != 1 {
-				t.Errorf("%d young: what came after the cancelled one may stay so", s.Young())
+				t.Errorf("%d in memory, want only the delivery after the cancelled one", s.Young())
 			}
 		})
 	}
 }
 
-// Where the end of the log is lost, and nobody has it, what was young by it is lost too.
-// All else is there as it was, once, and is counted right.
+// Losing the end of the log loses only the in-memory deliveries that it accepted. All others keep
+// their status and are counted once.
 func TestGiveUp(t *testing.T) {
 	randtest.Each(t, 10, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 5))
@@ -100,7 +99,7 @@ func TestGiveUp(t *testing.T) {
 		}
 		s = openState(t, fs, Options{})
 		applied := s.Applied()
-		lost := s.Low() + rng.Uint64N(applied+2-s.Low()) // and what follows
+		lost := s.Low() + rng.Uint64N(applied+2-s.Low()) // the first lost index
 		known := make(map[delivery.ID]bool)
 		for _, e := range h.log[:lost-1] {
 			if e.Index >= s.Low() {
@@ -124,7 +123,7 @@ func TestGiveUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		if s.Applied() != applied || s.Low() != applied+1 || s.Young() != 0 {
-			t.Errorf("at %d the log is needed from %d, and %d are young", s.Applied(), s.Low(), s.Young())
+			t.Errorf("at %d the log is needed from %d, and %d are in memory", s.Applied(), s.Low(), s.Young())
 		}
 		pending := int64(0)
 		for id, m := range h.model {

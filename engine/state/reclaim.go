@@ -20,7 +20,7 @@ func (s *State) Reclaim(ctx context.Context) error {
 		for _, space := range sweptSpaces {
 			prefix := appendAccount(nil, space, a)
 			if err := s.reclaim(ctx, prefix, successor(prefix)); err != nil {
-				return fmt.Errorf("state: reclaim room of %s: %w", a, err)
+				return fmt.Errorf("state: reclaim space of %s: %w", a, err)
 			}
 		}
 	}
@@ -91,7 +91,7 @@ func (s *State) reclaim(ctx context.Context, lower, upper []byte) error {
 	return s.db.Compact(ctx, lower, upper, false)
 }
 
-// between is a key half way between two; nil if they are next to each other.
+// between returns a key halfway between two keys, or nil if they are too close.
 func between(lower, upper []byte) []byte {
 	same := 0
 	for same < min(len(lower), len(upper)) && lower[same] == upper[same] {

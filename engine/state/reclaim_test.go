@@ -14,15 +14,14 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// What was cancelled and then dropped gives its room back, and what is pending
-// beside it stays.
-func TestReclaimGivesRoomBack(t *testing.T) {
+// Reclaim frees the space of dropped deliveries and keeps the pending deliveries between them.
+func TestReclaimFreesSpace(t *testing.T) {
 	harnesstest.Long(t)
-	e := newEnded(t, Options{MemTableBytes: 8 << 20, YoungBytes: 1}) // all are in the disk queue
+	e := newFixture(t, Options{MemTableBytes: 8 << 20, YoungBytes: 1}) // all are in the disk queue
 	noise := rand.NewChaCha8([32]byte{1})
 	e.body = func(b []byte) { noise.Read(b) }
 	var cancelled, kept []delivery.ID
-	for n := range 2000 { // more than the base level takes, or Pebble would do it by the way
+	for n := range 2000 { // more than the base level, or Pebble would free it unasked
 		id := e.add(delivery.Queued, false, 40<<10)
 		if n%250 == 0 {
 			kept = append(kept, id)
@@ -38,8 +37,8 @@ func TestReclaimGivesRoomBack(t *testing.T) {
 	if err := e.state.Reclaim(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	held := e.state.DiskBytes() // Pebble removes files some moments after it has let go of them
-	for give := time.Now().Add(30 * time.Second); held > 2<<20 && time.Now().Before(give); held = e.state.DiskBytes() {
+	held := e.state.DiskBytes() // Pebble deletes obsolete files asynchronously
+	for deadline := time.Now().Add(30 * time.Second); held > 2<<20 && time.Now().Before(deadline); held = e.state.DiskBytes() {
 		<-time.After(2 * time.Millisecond)
 	}
 	if held > 2<<20 {
@@ -54,7 +53,7 @@ func TestReclaimGivesRoomBack(t *testing.T) {
 
 func TestReclaimPendingDoesNotRewriteFinishedDeliveries(t *testing.T) {
 	const count, bodyBytes = 128, 32 << 10
-	e := newEnded(t, Options{BaseLevelBytes: 1 << 20, YoungBytes: 1, NoCompactions: true})
+	e := newFixture(t, Options{BaseLevelBytes: 1 << 20, YoungBytes: 1, NoCompactions: true})
 	noise := rand.NewChaCha8([32]byte{1})
 	e.body = func(b []byte) { noise.Read(b) }
 	ids := make([]delivery.ID, count)
@@ -87,7 +86,7 @@ func TestReclaimPendingDoesNotRewriteFinishedDeliveries(t *testing.T) {
 	}
 }
 
-// A range is halved until the halves are next to each other.
+// The result lies strictly between the bounds, and exists for distant bounds.
 func TestBetween(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 10_000 {

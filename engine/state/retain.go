@@ -14,9 +14,9 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// applyRetain drops what ended before the bounds, a range per account and
-// status. A range that holds nothing gets no tombstone.
-func (s *State) applyRetain(b *applying, c command.Retain) error {
+// applyRetain drops deliveries that finished before the command's bounds, with one range per
+// account and status. An empty range gets no tombstone.
+func (s *State) applyRetain(b *writeBatch, c command.Retain) error {
 	for _, a := range s.dir.Accounts() {
 		if a < c.First || a > c.Last {
 			continue
@@ -44,22 +44,21 @@ func (s *State) applyRetain(b *applying, c command.Retain) error {
 		binary.BigEndian.AppendUint32([]byte{spaceIdempotency}, bucketOf(c.Idempotency)))
 }
 
-func (s *State) dropRows(b *applying, a account.ID, st delivery.Status, bound int64) error {
+func (s *State) dropRows(b *writeBatch, a account.ID, st delivery.Status, bound int64) error {
 	row := append(appendAccount(nil, spaceRow, a), byte(st))
 	late := append(appendAccount(nil, spaceLateRow, a), byte(st))
 	return s.dropOlder(b, row, late, bound)
 }
 
-func (s *State) dropBodies(b *applying, a account.ID, cl class, bound int64) error {
+func (s *State) dropBodies(b *writeBatch, a account.ID, cl class, bound int64) error {
 	body := append(appendAccount(nil, spaceBody, a), byte(cl))
 	late := append(appendAccount(nil, spaceLateBody, a), byte(cl))
 	return s.dropOlder(b, body, late, bound)
 }
 
-// dropOlder drops what ended before bound. Of what ended within lateAfter of
-// its acceptance, that is what was accepted so much earlier; of the rest, the
-// days that are over.
-func (s *State) dropOlder(b *applying, onTime, late []byte, bound int64) error {
+// dropOlder drops deliveries that finished before bound. Under the prefix onTime, it drops ids
+// older than bound minus lateAfter. Under late, it drops the whole days before bound.
+func (s *State) dropOlder(b *writeBatch, onTime, late []byte, bound int64) error {
 	id := delivery.FirstID(time.UnixMilli(bound).Add(-lateAfter))
 	if err := s.dropRange(b, onTime, append(onTime[:len(onTime):len(onTime)], id[:]...)); err != nil {
 		return err
@@ -68,13 +67,13 @@ func (s *State) dropOlder(b *applying, onTime, late []byte, bound int64) error {
 }
 
 // dropRange drops [lower, upper) if there is anything in it.
-func (s *State) dropRange(b *applying, lower, upper []byte) error {
+func (s *State) dropRange(b *writeBatch, lower, upper []byte) error {
 	first, err := s.firstKey(lower, upper)
 	if err != nil || first == nil {
 		return err
 	}
 	if b.measure != nil {
-		// What an earlier pass dropped lies before first until it is compacted.
+		// Measure from first, because keys dropped by earlier passes take space until compacted.
 		n, err := s.db.EstimateDiskUsage(first, upper)
 		if err != nil {
 			return err
@@ -84,9 +83,9 @@ func (s *State) dropRange(b *applying, lower, upper []byte) error {
 	return b.DeleteRange(lower, upper, nil)
 }
 
-// applyDropBodies drops the bodies that are apart from their rows of what was
-// delivered or cancelled before a moment.
-func (s *State) applyDropBodies(b *applying, c command.DropBodies) error {
+// applyDropBodies drops the separately stored bodies of deliveries that were delivered or cancelled
+// before c.Before.
+func (s *State) applyDropBodies(b *writeBatch, c command.DropBodies) error {
 	for _, a := range s.dir.Accounts() {
 		if a < c.First || a > c.Last {
 			continue
@@ -98,7 +97,7 @@ func (s *State) applyDropBodies(b *applying, c command.DropBodies) error {
 	return nil
 }
 
-// firstKey is the first key in [lower, upper), nil if there is none.
+// firstKey returns the first key in [lower, upper), or nil.
 func (s *State) firstKey(lower, upper []byte) ([]byte, error) {
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
@@ -111,8 +110,8 @@ func (s *State) firstKey(lower, upper []byte) ([]byte, error) {
 	return key, errors.Join(it.Error(), it.Close())
 }
 
-// applyTrim drops what finished of that was accepted before a moment.
-func (s *State) applyTrim(b *applying, c command.Trim) error {
+// applyTrim drops the finished deliveries that were accepted before c.Accepted.
+func (s *State) applyTrim(b *writeBatch, c command.Trim) error {
 	cut := delivery.FirstID(time.UnixMilli(c.Accepted))
 	for _, a := range s.dir.Accounts() {
 		if a < c.First || a > c.Last {
@@ -128,9 +127,9 @@ func (s *State) applyTrim(b *applying, c command.Trim) error {
 	return nil
 }
 
-// eachFinished calls fn with the prefix of every range of an account that has rows
-// or bodies of finished deliveries by id: one a status or class, and one a day
-// for those that ended late.
+// eachFinished calls fn with the prefix of each range of an account's finished rows or bodies. An
+// id follows the prefix. There is one range per status or class, and one more per day with late
+// deliveries.
 func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 	var onTime, late [][]byte
 	for _, st := range delivery.Statuses {
@@ -168,26 +167,26 @@ func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 	return nil
 }
 
-// Finished is where an account's finished deliveries lie, as of one moment.
+// Finished describes the key ranges that held finished deliveries when it was created.
 type Finished struct {
-	Oldest, Newest int64 // when they were accepted, Unix milliseconds
+	Oldest, Newest int64 // acceptance times, Unix milliseconds
 
 	state  *State
 	ranges []finishedRange
 }
 
 type finishedRange struct {
-	bucket []byte // what every key begins with; an id follows
+	bucket []byte // the common prefix of the keys; an id follows it
 	first  []byte // the first key
 }
 
-// Finished looks for the finished deliveries of all accounts; nil if there is
-// none. It costs some seeks an account.
+// Finished locates the finished deliveries of all accounts, or returns nil if there are none. It
+// costs a few seeks per account.
 func (s *State) Finished() (*Finished, error) {
 	f := &Finished{state: s, Oldest: math.MaxInt64, Newest: math.MinInt64}
 	for _, a := range s.dir.Accounts() {
 		err := s.eachFinished(a, func(bucket []byte) error {
-			first, last, err := s.ends(bucket, successor(bucket))
+			first, last, err := s.firstAndLastKey(bucket, successor(bucket))
 			if err != nil || len(first) != len(bucket)+len(delivery.ID{}) || len(last) != len(first) {
 				return err
 			}
@@ -206,8 +205,7 @@ func (s *State) Finished() (*Finished, error) {
 	return f, nil
 }
 
-// DiskBytes is about how much those take on disk that were accepted before a
-// moment.
+// DiskBytes estimates the disk size of the deliveries accepted before until, in Unix milliseconds.
 func (f *Finished) DiskBytes(until int64) (sum int64, err error) {
 	cut := delivery.FirstID(time.UnixMilli(until))
 	for _, r := range f.ranges {
@@ -217,15 +215,15 @@ func (f *Finished) DiskBytes(until int64) (sum int64, err error) {
 		}
 		n, err := f.state.db.EstimateDiskUsage(r.first, upper)
 		if err != nil {
-			return 0, fmt.Errorf("state: size of what is finished: %w", err)
+			return 0, fmt.Errorf("state: size of finished deliveries: %w", err)
 		}
 		sum += int64(n)
 	}
 	return sum, nil
 }
 
-// ends are the first and the last key in [lower, upper), nil if there is none.
-func (s *State) ends(lower, upper []byte) (first, last []byte, err error) {
+// firstAndLastKey returns the first and the last key in [lower, upper), or nil if it is empty.
+func (s *State) firstAndLastKey(lower, upper []byte) (first, last []byte, err error) {
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
 		return nil, nil, err
@@ -239,28 +237,27 @@ func (s *State) ends(lower, upper []byte) (first, last []byte, err error) {
 	return first, last, errors.Join(it.Error(), it.Close())
 }
 
-// DiskBytes is what the state takes on disk, also what it is about to give back.
+// DiskBytes returns the size of the state on disk, including files that are about to be deleted.
 func (s *State) DiskBytes() int64 { return int64(s.db.Metrics().DiskSpaceUsage()) }
 
-// NeedsRetain reports whether a retention pass with these bounds would find
-// anything, so that none goes into the log for nothing, and about how many bytes
-// on disk that is.
+// NeedsRetain reports whether the command would drop anything, and estimates the disk size of that
+// data. It lets the caller keep useless commands out of the log.
 func (s *State) NeedsRetain(c command.Retain) (needed bool, diskBytes int64, err error) {
-	return s.rehearse(func(b *applying) error { return s.applyRetain(b, c) })
+	return s.dryRun(func(b *writeBatch) error { return s.applyRetain(b, c) })
 }
 
-// NeedsTrim is NeedsRetain for a trim.
+// NeedsTrim is like NeedsRetain for a Trim command.
 func (s *State) NeedsTrim(c command.Trim) (needed bool, diskBytes int64, err error) {
-	return s.rehearse(func(b *applying) error { return s.applyTrim(b, c) })
+	return s.dryRun(func(b *writeBatch) error { return s.applyTrim(b, c) })
 }
 
-// NeedsDropBodies is NeedsRetain for bodies.
+// NeedsDropBodies is like NeedsRetain for a DropBodies command.
 func (s *State) NeedsDropBodies(c command.DropBodies) (needed bool, diskBytes int64, err error) {
-	return s.rehearse(func(b *applying) error { return s.applyDropBodies(b, c) })
+	return s.dryRun(func(b *writeBatch) error { return s.applyDropBodies(b, c) })
 }
 
-func (s *State) rehearse(apply func(*applying) error) (needed bool, diskBytes int64, err error) {
-	b := applying{Batch: s.db.NewBatch(), measure: &diskBytes}
+func (s *State) dryRun(apply func(*writeBatch) error) (needed bool, diskBytes int64, err error) {
+	b := writeBatch{Batch: s.db.NewBatch(), measure: &diskBytes}
 	defer b.Close()
 	if err := apply(&b); err != nil {
 		return false, 0, err

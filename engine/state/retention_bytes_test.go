@@ -12,10 +12,9 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 )
 
-// Dropping finished deliveries writes next to nothing: a command to the log and
-// some range tombstones, and no row is copied to be rid of its neighbours.
-// HAREPOST_RETAIN_N is how many (quick: 50,000); it prints what they took, what
-// their end wrote until Pebble had come to rest, and how long that was.
+// Retention writes only a command and a few range tombstones, and rewrites no rows.
+// HAREPOST_RETAIN_N sets the number of deliveries (default 50,000). The test logs their size, the
+// bytes written to drop them, and the time until Pebble is idle.
 func TestRetentionWritesNextToNothing(t *testing.T) {
 	harnesstest.Long(t)
 	n := 50_000
@@ -52,19 +51,19 @@ func TestRetentionWritesNextToNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	extra := written() - before + int64(len(cmd))
-	left := s.DiskBytes() // Pebble removes files some moments after it has let go of them
-	// A table that begins or ends with what stays keeps its file until it is
-	// rewritten: some MiB, however much was dropped.
-	most := held/4 + 8<<20
-	for give := time.Now().Add(30 * time.Second); left > most && time.Now().Before(give); left = s.DiskBytes() {
+	left := s.DiskBytes() // Pebble deletes obsolete files asynchronously
+	// A table with surviving keys keeps its file until it is rewritten. That costs a few MiB,
+	// however much was dropped.
+	limit := held/4 + 8<<20
+	for deadline := time.Now().Add(30 * time.Second); left > limit && time.Now().Before(deadline); left = s.DiskBytes() {
 		<-time.After(2 * time.Millisecond)
 	}
-	t.Logf("%d finished deliveries, %d bytes on disk: dropped in %s (%s until at rest), %d bytes written (%.4f %%), %d bytes left on disk",
+	t.Logf("%d finished deliveries, %d bytes on disk: dropped in %s (%s until idle), %d bytes written (%.4f %%), %d bytes left on disk",
 		n, held, applied, time.Since(begin), extra, 100*float64(extra)/float64(held), left)
 	if extra > held/100 {
 		t.Errorf("%d bytes written to drop %d: more than 1 %%", extra, held)
 	}
-	if left > most {
+	if left > limit {
 		t.Errorf("%d of %d bytes are still on disk", left, held)
 	}
 	if names, err := filepath.Glob("state/*.sst"); err != nil || len(names) > 20 {
@@ -72,8 +71,7 @@ func TestRetentionWritesNextToNothing(t *testing.T) {
 	}
 }
 
-// waitQuiet waits until Pebble has found nothing to compact for a while. A part
-// of level 0 that is not worth it yet stays as it is.
+// waitQuiet waits until Pebble has been idle for a while. Some tables may remain in level 0.
 func (s *State) waitQuiet(t *testing.T) {
 	t.Helper()
 	quiet := 0
@@ -85,7 +83,7 @@ func (s *State) waitQuiet(t *testing.T) {
 		if quiet == 100 {
 			return
 		}
-		<-time.After(2 * time.Millisecond) // Pebble's compactions tell nobody who asks
+		<-time.After(2 * time.Millisecond) // Pebble has no way to wait for idleness
 	}
-	t.Fatal("Pebble does not come to rest")
+	t.Fatal("Pebble did not become idle")
 }

@@ -10,21 +10,21 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// grouped gives some entries in a row one index, as a log does that orders whole
-// batches; those that have a batch of their own keep one of their own.
+// grouped gives runs of entries the same index, as the replicated log does. A command that needs
+// its own batch gets its own index.
 func grouped(t testing.TB, log []Entry, rng *rand.Rand) (groups [][]Entry) {
 	t.Helper()
-	room := 0
+	remaining := 0
 	for _, e := range log {
 		kind, _, err := command.Parse(e.Command)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if room--; room < 0 || command.OwnBatch(kind) {
-			groups, room = append(groups, nil), rng.IntN(12)
+		if remaining--; remaining < 0 || command.OwnBatch(kind) {
+			groups, remaining = append(groups, nil), rng.IntN(12)
 		}
 		if command.OwnBatch(kind) {
-			room = 0
+			remaining = 0
 		}
 		i := len(groups) - 1
 		groups[i] = append(groups[i], Entry{Index: uint64(i) + 1, Command: e.Command})

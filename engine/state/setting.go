@@ -11,8 +11,8 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 )
 
-// putLane replaces what is set for a lane.
-func (s *State) putLane(b *applying, e *Entry, set lane.Setting) error {
+// putLane replaces the setting of a lane.
+func (s *State) putLane(b *writeBatch, e *Entry, set lane.Setting) error {
 	if e.Ignored = !s.dir.Has(set.Account); e.Ignored {
 		return nil
 	}
@@ -29,7 +29,7 @@ func appendSetting(dst []byte, l Lane) []byte {
 	return binary.BigEndian.AppendUint64(appendAccount(dst, spaceSetting, l.Account), l.Destination)
 }
 
-// putLane keeps what is set for a lane, or forgets it if that is nothing.
+// putLane stores the setting of a lane, or removes it if it is empty.
 func (d *Directory) putLane(set lane.Setting) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -55,8 +55,8 @@ func (d *Directory) putLane(set lane.Setting) {
 // A destinationSet is an ordered set of destinations.
 type destinationSet = btreemap.BTreeMap[uint64, struct{}]
 
-// SettingsAfter returns the destinations of up to n settings of l's account above l's,
-// ascending. Settings of single URLs are among them.
+// SettingsAfter returns up to n destinations after l that have a setting in l's account, in
+// ascending order. It includes the settings of single URLs.
 func (d *Directory) SettingsAfter(l Lane, n int) (destinations []uint64) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -73,7 +73,7 @@ func (d *Directory) SettingsAfter(l Lane, n int) (destinations []uint64) {
 	return destinations
 }
 
-// Setting is what is set for a lane; false: nothing.
+// Setting returns the setting of a lane, or false if it has none.
 func (d *Directory) Setting(l Lane) (lane.Setting, bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -85,8 +85,7 @@ func (d *Directory) Setting(l Lane) (lane.Setting, bool) {
 	return set, ok
 }
 
-// Settings are the lanes of an account for which something is set, by
-// destination.
+// Settings returns the lane settings of an account, sorted by destination.
 func (d *Directory) Settings(a account.ID) []lane.Setting {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
@@ -102,7 +101,7 @@ func (d *Directory) Settings(a account.ID) []lane.Setting {
 	return list
 }
 
-// EachSetting calls fn with what is set for the lanes of all accounts.
+// EachSetting calls fn with every lane setting of every account.
 func (d *Directory) EachSetting(fn func(lane.Setting)) {
 	for _, a := range d.Accounts() {
 		for _, set := range d.Settings(a) {
@@ -111,7 +110,7 @@ func (d *Directory) EachSetting(fn func(lane.Setting)) {
 	}
 }
 
-// CountSettings is for how many lanes of an account something is set.
+// CountSettings returns the number of lane settings of an account.
 func (d *Directory) CountSettings(a account.ID) int {
 	d.mu.RLock()
 	defer d.mu.RUnlock()

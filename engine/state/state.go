@@ -47,8 +47,8 @@ type State struct {
 
 	flushed   chan struct{} // written by Pebble's flushes, read by reportDurable
 	stop      chan struct{}
-	broken    chan struct{} // closed by breakDown
-	stuck     atomic.Bool   // Pebble's locks are held for good, see stuckWith
+	broken    chan struct{} // closed by fail
+	stuck     atomic.Bool   // Pebble's locks are held for good, see failAndBlock
 	fullAt    atomic.Int64  // Unix nanoseconds of the latest write without room, see NoSpace
 	breakOnce sync.Once
 	reporter  sync.WaitGroup
@@ -56,7 +56,7 @@ type State struct {
 	closeErr  error
 }
 
-// Open opens the state in dir, or makes it.
+// Open opens the state in dir, creating it if necessary.
 func Open(dir string, o Options) (*State, error) {
 	o.withDefaults()
 	s := &State{
@@ -89,9 +89,8 @@ func Open(dir string, o Options) (*State, error) {
 	return s, nil
 }
 
-// Close stops what runs and closes Pebble without flushing: what is not
-// flushed is in the log. Call Flush before for a fast next start. It may be
-// called twice.
+// Close closes the state without flushing, since unflushed entries are in the log. Call Flush first
+// for a faster next start. Close may be called twice.
 func (s *State) Close() error {
 	s.closeOnce.Do(func() {
 		close(s.stop)
@@ -102,9 +101,8 @@ func (s *State) Close() error {
 		s.reporter.Wait()
 		s.closeErr = s.db.Close()
 		if syserr.DiskFull(s.closeErr) {
-			// Pebble ends a log of its own that has nothing in it. What is not flushed
-			// is in ours.
-			s.opts.Logger.Warn("state: no room to close it in order, which loses nothing", "error", s.closeErr)
+			// Only Pebble's own log, which is empty, failed to close.
+			s.opts.Logger.Warn("state: the disk was full during shutdown; no data is lost, but free some space before the next start", "error", s.closeErr)
 			s.closeErr = nil
 		}
 		s.cache.Unref()
@@ -112,12 +110,11 @@ func (s *State) Close() error {
 	return s.closeErr
 }
 
-// Flush makes all that is applied durable; when others apply at the same time,
-// what was applied before it was called.
+// Flush makes all entries durable that were applied before the call.
 func (s *State) Flush() error { return s.FlushContext(context.Background()) }
 
-// FlushContext is Flush, and gives up waiting when ctx ends: the flush goes on. On
-// a full disk it would wait until there is room.
+// FlushContext is like Flush, but stops waiting when ctx is done. The flush itself continues. On a
+// full disk it lasts until space is freed.
 func (s *State) FlushContext(ctx context.Context) error {
 	done, err := s.db.AsyncFlush()
 	if err != nil {
@@ -133,9 +130,8 @@ func (s *State) FlushContext(ctx context.Context) error {
 	}
 }
 
-// FlushSoon starts a flush and does not wait for it, if none is on its way. On a
-// full disk one is for as long as that lasts, and Pebble makes whoever asks for
-// more wait, with the applier behind it.
+// FlushSoon starts a flush unless one is running, and does not wait for it. On a full disk a flush
+// never finishes, and requesting another would block both the caller and the applier.
 func (s *State) FlushSoon() error {
 	if s.db.Metrics().MemTable.Count > 1 {
 		return nil
@@ -146,12 +142,11 @@ func (s *State) FlushSoon() error {
 	return nil
 }
 
-// Checkpoint makes a copy of what is durable in dir, which must not exist, out of
-// hard links where it can. The copy holds everything up to applied, and may hold
-// more; low is the first index that a log must have which is to go with it, or one
-// before that. For any goroutine.
+// Checkpoint copies the durable state to dir, using hard links where possible. dir must not exist.
+// The copy holds at least the entries up to applied, and needs no log entry before low. Any
+// goroutine may call it.
 func (s *State) Checkpoint(dir string) (applied, low uint64, err error) {
-	// They only ever ascend: what is read before the copy is not beyond it.
+	// Both indexes only grow, so reading them first gives lower bounds for the copy.
 	applied, low, err = s.Durable()
 	if err != nil {
 		return 0, 0, fmt.Errorf("state: checkpoint: %w", err)
@@ -179,9 +174,8 @@ func checkpoint(db *pebble.DB, dir string) (err error) {
 	return db.Checkpoint(dir)
 }
 
-// Durable is the index up to which a crash at this moment would leave everything,
-// and the first one that the log must still have for what it leaves. For any
-// goroutine.
+// Durable returns the values of Applied and Low that would survive a crash. Any goroutine may call
+// it.
 func (s *State) Durable() (applied, low uint64, err error) {
 	m, ok, err := s.durableMeta()
 	if err != nil || !ok {
@@ -190,24 +184,23 @@ func (s *State) Durable() (applied, low uint64, err error) {
 	return m.applied, m.low, nil
 }
 
-// Applied is the last index whose effect the state holds. Only for the
-// applier.
+// Applied returns the last applied index. Only the applier may call it.
 func (s *State) Applied() uint64 { return s.applied }
 
-// Low is the first index that the log must still have for this state: the
-// oldest young delivery's, or the one after Applied.
+// Low returns the first log index that the state still needs: the index of the oldest in-memory
+// delivery, or else Applied+1. Only the applier may call it.
 func (s *State) Low() uint64 { return s.young.low(s.applied + 1) }
 
-// Pending is the number of deliveries that are not final.
+// Pending returns the number of deliveries that are not final.
 func (s *State) Pending() int64 { return s.pending.Load() }
 
-// Young is the number of deliveries that are only in the log and in memory.
+// Young returns the number of in-memory deliveries.
 func (s *State) Young() int { return s.young.len() }
 
-// Directory is the accounts with their keys and domains.
+// Directory returns the directory of accounts.
 func (s *State) Directory() *Directory { return s.dir }
 
-// Metrics are Pebble's.
+// Metrics returns Pebble's metrics.
 func (s *State) Metrics() *pebble.Metrics { return s.db.Metrics() }
 
 // scan calls fn with every key and value in [lower, upper).

@@ -45,13 +45,12 @@ func openState(t testing.TB, fs vfs.FS, o Options) *State {
 	return s
 }
 
-// applyAll applies entries in batches of random length, and returns what Apply has
-// noted in them.
-func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, most int) (applied []Entry) {
+// applyAll applies entries in batches of random length, and returns them with Apply's results.
+func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int) (applied []Entry) {
 	t.Helper()
 	for len(entries) > 0 {
-		n := min(1+rng.IntN(most), len(entries))
-		batch := make([]Entry, n) // Apply notes its findings in there
+		n := min(1+rng.IntN(limit), len(entries))
+		batch := make([]Entry, n) // a copy, because Apply modifies it
 		for i, e := range entries[:n] {
 			batch[i] = Entry{Index: e.Index, Command: e.Command}
 		}
@@ -64,8 +63,8 @@ func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, most int)
 	return applied
 }
 
-// told is what Apply says of an entry.
-func told(e *Entry) string {
+// formatResult formats the fields that Apply sets in an entry.
+func formatResult(e *Entry) string {
 	var effect Effect
 	if e.Effect != nil {
 		effect = *e.Effect
@@ -73,9 +72,8 @@ func told(e *Entry) string {
 	return fmt.Sprintf("ignored %t changed %s set %+v %t %+v", e.Ignored, e.Changed, e.Set, e.Effect != nil, effect)
 }
 
-// The same log gives the same state, and says the same of each entry, however it is
-// cut into batches, however long deliveries stay young, and whatever bodies are
-// dropped; and the state is what the model says.
+// A log yields the model's state and the same result for each entry, regardless of batch boundaries
+// and of how long deliveries stay in memory.
 func TestApplyIsDeterministic(t *testing.T) {
 	randtest.Each(t, 6, func(t *testing.T, seed uint64) {
 		h := newHistory(seed)
@@ -86,22 +84,22 @@ func TestApplyIsDeterministic(t *testing.T) {
 		want := h.dump()
 		var first []Entry
 		for name, c := range map[string]struct {
-			most int
-			opts Options
+			limit int
+			opts  Options
 		}{
-			"one by one":       {1, Options{}},
-			"all at once":      {len(h.log), Options{}},
-			"never young":      {7, Options{YoungDeliveries: 1, YoungBytes: 1}},
-			"soon old":         {40, Options{YoungDeliveries: 20}},
-			"old by log bytes": {3, Options{YoungLogBytes: 3000}},
+			"one by one":           {1, Options{}},
+			"one batch":            {len(h.log), Options{}},
+			"evicted immediately":  {7, Options{YoungDeliveries: 1, YoungBytes: 1}},
+			"evicted by count":     {40, Options{YoungDeliveries: 20}},
+			"evicted by log bytes": {3, Options{YoungLogBytes: 3000}},
 		} {
 			s := openState(t, vfs.NewMem(), c.opts)
-			applied := applyAll(t, s, rand.New(rand.NewPCG(seed, 2)), h.log, c.most)
+			applied := applyAll(t, s, rand.New(rand.NewPCG(seed, 2)), h.log, c.limit)
 			if first == nil {
 				first = applied
 			}
 			for i := range applied {
-				if got, want := told(&applied[i]), told(&first[i]); got != want {
+				if got, want := formatResult(&applied[i]), formatResult(&first[i]); got != want {
 					t.Fatalf("%s: entry %d:\n got %s\nwant %s", name, i+1, got, want)
 				}
 			}
@@ -118,9 +116,8 @@ func TestApplyIsDeterministic(t *testing.T) {
 	})
 }
 
-// A crash leaves an exact prefix of the log in the state, and replaying the
-// log from Low brings everything back, young deliveries and dropped ranges
-// included; also when the replay is cut off by another crash.
+// After a crash the state holds an exact prefix of the log. Replaying from Low restores the rest,
+// including in-memory deliveries and dropped ranges, even if another crash interrupts the replay.
 func TestReplayAfterCrash(t *testing.T) {
 	randtest.Each(t, 20, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 3))
@@ -170,16 +167,15 @@ func TestReplayAfterCrash(t *testing.T) {
 	})
 }
 
-// reference is the dump of a state that has applied a log entry by entry, and
-// never crashed.
+// reference returns the dump of a state that applied the log entry by entry without a crash.
 func reference(t *testing.T, log []Entry) string {
 	s := openState(t, vfs.NewMem(), Options{})
 	applyAll(t, s, rand.New(rand.NewPCG(0, 0)), log, 1)
 	return dumpState(t, s)
 }
 
-// What Durable reports is what a crash would leave: the log may be cut there.
-func TestDurableIsWhatACrashLeaves(t *testing.T) {
+// The indexes passed to Options.Durable survive a crash, so the log may be truncated there.
+func TestDurableIndexesSurviveCrash(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	reports := make(chan [2]uint64, 100)
 	s := openState(t, fs, Options{Durable: func(applied, low uint64) { reports <- [2]uint64{applied, low} }})
@@ -203,7 +199,7 @@ func TestDurableIsWhatACrashLeaves(t *testing.T) {
 	}
 }
 
-func TestVerifyFindsWhatDoesNotFit(t *testing.T) {
+func TestVerifyFindsInconsistencies(t *testing.T) {
 	h := newHistory(41)
 	for range 300 {
 		h.step()
@@ -227,9 +223,9 @@ func TestVerifyFindsWhatDoesNotFit(t *testing.T) {
 	for name, damage := range map[string]func(b *pebble.Batch) error{
 		"a queued attempt is gone": func(b *pebble.Batch) error { return b.Delete(next, nil) },
 		"a pending row is gone":    func(b *pebble.Batch) error { return b.Delete(at.appendRow(nil), nil) },
-		"a row is not a row":       func(b *pebble.Batch) error { return b.Set(at.appendRow(nil), []byte("x"), nil) },
+		"a row is malformed":       func(b *pebble.Batch) error { return b.Set(at.appendRow(nil), []byte("x"), nil) },
 		"a pending body is gone":   func(b *pebble.Batch) error { return b.Delete(withBody.appendBody(nil), nil) },
-		"a body is another one":    func(b *pebble.Batch) error { return b.Set(withBody.appendBody(nil), []byte("x"), nil) },
+		"a body was changed":       func(b *pebble.Batch) error { return b.Set(withBody.appendBody(nil), []byte("x"), nil) },
 		"a row under another's key": func(b *pebble.Batch) error {
 			at := at
 			at.account = other
@@ -257,9 +253,8 @@ func TestVerifyFindsWhatDoesNotFit(t *testing.T) {
 	}
 }
 
-// A delivery that ends with its first attempt costs one key, whatever it
-// would have cost to index it.
-func TestFinishedAtOnceIsWrittenOnce(t *testing.T) {
+// A delivery that succeeds on its first attempt costs one key.
+func TestFirstAttemptSuccessWritesOneKey(t *testing.T) {
 	h := newHistory(5)
 	before := len(h.log)
 	h.accept()
@@ -287,7 +282,7 @@ func TestFinishedAtOnceIsWrittenOnce(t *testing.T) {
 		t.Errorf("an accepted delivery has %d keys, want none before its first attempt", n)
 	}
 	if s.Young() != 1 {
-		t.Errorf("%d young, want 1", s.Young())
+		t.Errorf("%d in memory, want 1", s.Young())
 	}
 	applyAll(t, s, h.rng, h.log[before+1:], 1)
 	if n := keys(); n != 1 {
@@ -308,7 +303,7 @@ func TestRetention(t *testing.T) {
 	if needed, _, err := s.NeedsRetain(bounds); needed || err != nil {
 		t.Fatalf("retention is needed: %t, %v, though nothing is old", needed, err)
 	}
-	// Half of the time is over for the finished, none for the dead.
+	// Expire the older half of the finished deliveries, and no dead letters.
 	bounds.Finished = (epoch.UnixMilli() + h.now) / 2
 	if needed, _, err := s.NeedsRetain(bounds); !needed || err != nil {
 		t.Fatalf("retention is needed: %t, %v, want true", needed, err)
@@ -338,7 +333,7 @@ func TestRetention(t *testing.T) {
 				t.Errorf("%s is kept and its body is not: %v", m.rec.ID, err)
 			}
 			kept++
-			// On time: dropped an hour late at most. Late: within its day.
+			// Retention may lag by an hour, or by a day for late deliveries.
 			if m.updated < bounds.Finished-25*time.Hour.Milliseconds() {
 				old++
 			}
@@ -359,7 +354,7 @@ func TestRetention(t *testing.T) {
 			t.Errorf("%s: %d of %d kept, want all", st, kept, all)
 		}
 	}
-	// At the end of all time only what is pending is left.
+	// Once everything has expired, only pending deliveries remain.
 	end := h.now + 400*dayMillis
 	bounds = command.Retain{Last: 1<<64 - 1, Finished: end, Dead: end, Idempotency: end}
 	retain(bounds)
@@ -471,7 +466,7 @@ func TestIdempotent(t *testing.T) {
 		now     time.Time
 		found   bool
 	}{
-		{"at once", a, [16]byte{9}, at, true},
+		{"immediately", a, [16]byte{9}, at, true},
 		{"at the window's end", a, [16]byte{9}, at.Add(window - time.Millisecond), true},
 		{"after the window", a, [16]byte{9}, at.Add(window), false},
 		{"by a clock that was set back", a, [16]byte{9}, at.Add(-idempotencyBucket), true},
@@ -485,13 +480,12 @@ func TestIdempotent(t *testing.T) {
 	}
 }
 
-// A page that examined as many young deliveries as it may says where to go on,
-// also when nothing but young ones follows.
-func TestListGoesOnThroughManyYoung(t *testing.T) {
+// A page that reaches maxExamined returns a cursor, even if only in-memory deliveries follow.
+func TestListPagesThroughInMemoryDeliveries(t *testing.T) {
 	s := openState(t, vfs.NewMem(), Options{})
 	h := newHistory(32)
 	h.accounts = h.accounts[:1]
-	const young = mostExamined + 100
+	const young = maxExamined + 100
 	log := slices.Clone(h.log) // the accounts
 	for accounts := len(log); len(log) < young+accounts; {
 		h.accept()
@@ -517,13 +511,12 @@ func TestListGoesOnThroughManyYoung(t *testing.T) {
 		after, more = page.Next, !page.Next.IsZero()
 	}
 	if pages != 2 {
-		t.Errorf("%d pages that examine %d each, for %d young", pages, mostExamined, young)
+		t.Errorf("%d pages that examine %d each, for %d in memory", pages, maxExamined, young)
 	}
 }
 
-// A pending delivery whose body is gone is damage, and is not taken for one
-// that has ended.
-func TestMissingBodyIsNotAnEnd(t *testing.T) {
+// A pending delivery without its body is reported as damage, not as finished.
+func TestFindPendingReportsMissingBody(t *testing.T) {
 	s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 1})
 	h := newHistory(33)
 	for range 100 {
@@ -549,9 +542,9 @@ func TestMissingBodyIsNotAnEnd(t *testing.T) {
 	}
 }
 
-// Where one index has several accepts, those that are young after a crash are
-// those that were before: none is in the disk queue as well.
-func TestYoungOfOneIndexLeaveTogether(t *testing.T) {
+// If several accepts share an index, a restart rebuilds the same in-memory deliveries, and none
+// that is also in the disk queue.
+func TestDeliveriesOfOneIndexAreEvictedTogether(t *testing.T) {
 	fs := vfs.NewMem()
 	o := Options{YoungDeliveries: 55}
 	s := openState(t, fs, o)
@@ -582,6 +575,6 @@ func TestYoungOfOneIndexLeaveTogether(t *testing.T) {
 		}
 	}
 	if got := s.Young(); got != want || want == 0 {
-		t.Errorf("%d young after the restart, %d before", got, want)
+		t.Errorf("%d in memory after the restart, %d before", got, want)
 	}
 }

@@ -12,36 +12,37 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 )
 
-// A Report is what Verify found.
+// A Report is the result of Verify.
 type Report struct {
-	Deliveries map[delivery.Status]int64 // in Pebble; the young are in the log
-	Bodies     int64                     // kept beside their rows
+	Deliveries map[delivery.Status]int64 // in Pebble; excludes in-memory deliveries
+	Bodies     int64                     // bodies stored separately from their rows
 	Queued     int64                     // attempts in the lanes' disk queues
 	Lanes      int64
 	Waiting    int64   // deliveries that wait for others with their ordering key
-	Held       int64   // ordering keys that a dead letter holds
-	Deleted    int64   // accounts of which something is left to sweep
-	Leaving    int64   // their deliveries; in none of the other counts
-	Findings   []error // at most mostFindings
+	Held       int64   // ordering keys that a dead letter blocks
+	Deleted    int64   // deleted accounts that are not fully swept
+	Leaving    int64   // deliveries of those accounts; in no other count
+	Findings   []error // inconsistencies, at most 100
 
 	leavingPending int64
 	queuedIn       map[Lane]int64
 }
 
-// mostFindings bounds a report on a badly damaged state.
-const mostFindings = 100
+// maxFindings bounds a report on a badly damaged state.
+const maxFindings = 100
 
-func (r *Report) find(format string, args ...any) {
-	if len(r.Findings) < mostFindings {
+func (r *Report) addFinding(format string, args ...any) {
+	if len(r.Findings) < maxFindings {
 		r.Findings = append(r.Findings, fmt.Errorf("state: "+format, args...))
 	}
 }
 
-// Verify reads everything and checks that it fits together: every row decodes
-// and belongs to its key, every body is there and is the one that was
-// accepted, and the disk queue has exactly the next attempts of what is
-// pending and does not wait for its turn by an ordering key, in lanes that are counted and called right. Of a deleted account it expects no more than that what is left is
-// its own. The error is for what could not be read.
+// Verify reads the whole state and checks its consistency. Every row must decode and match its key,
+// and every body must match its checksum. The disk queue must hold exactly the next attempt of each
+// pending delivery that is not waiting in an order, and the backlog rows must agree with it. The
+// remaining data of deleted accounts is only counted.
+//
+// Inconsistencies are listed in the report. An error means that a read failed.
 func (s *State) Verify() (Report, error) {
 	r := Report{Deliveries: make(map[delivery.Status]int64), queuedIn: make(map[Lane]int64)}
 	err := errors.Join(
@@ -71,15 +72,15 @@ func (s *State) Verify() (Report, error) {
 	r.Deleted = int64(len(s.dir.Deleted()))
 	stored := r.Deliveries[delivery.Queued] + r.Deliveries[delivery.Retrying]
 	if all := stored + r.leavingPending; all > s.Pending() {
-		r.find("%d pending deliveries are stored, the count says %d with the young", all, s.Pending())
+		r.addFinding("%d pending deliveries are stored, but the total including in-memory deliveries is only %d", all, s.Pending())
 	}
 	if r.Queued+r.Waiting != stored {
-		r.find("%d attempts are queued and %d wait for their turn, for %d stored pending deliveries", r.Queued, r.Waiting, stored)
+		r.addFinding("%d attempts are queued and %d wait on ordering keys, for %d stored pending deliveries", r.Queued, r.Waiting, stored)
 	}
 	return r, nil
 }
 
-// verifyOwned looks at the owners of a key space.
+// verifyOwned checks that every key in a key space belongs to an account.
 func (s *State) verifyOwned(r *Report, space byte) error {
 	return s.scan([]byte{space}, []byte{space + 1}, func(key, _ []byte) error {
 		s.owned(r, key)
@@ -87,11 +88,11 @@ func (s *State) verifyOwned(r *Report, space byte) error {
 	})
 }
 
-// owned reports whether a key belongs to an account that is there. That it
-// belongs to none is a finding, unless the account is deleted and not swept.
+// owned reports whether a key belongs to an existing account. If not, it adds a finding, unless the
+// account is being swept.
 func (s *State) owned(r *Report, key []byte) bool {
 	if len(key) < 9 {
-		r.find("key %x: malformed", key)
+		r.addFinding("key %x: malformed", key)
 		return false
 	}
 	a := account.ID(binary.BigEndian.Uint64(key[1:]))
@@ -99,7 +100,7 @@ func (s *State) owned(r *Report, key []byte) bool {
 		return true
 	}
 	if !s.dir.IsDeleted(a) {
-		r.find("key %x: there is no account %s", key, a)
+		r.addFinding("key %x: there is no account %s", key, a)
 	}
 	return false
 }
@@ -119,7 +120,7 @@ func (s *State) verifyRow(r *Report, key, value []byte) error {
 	}
 	attempts, err2 := w.DecodeAttempts()
 	if err := errors.Join(err, err2); err != nil {
-		r.find("row %x: %v", key, err)
+		r.addFinding("row %x: %v", key, err)
 		return nil
 	}
 	p := place{account: account.ID(rec.Account), id: rec.ID}
@@ -127,12 +128,12 @@ func (s *State) verifyRow(r *Report, key, value []byte) error {
 		p.status = delivery.Status(key[9])
 	}
 	if !p.status.Valid() {
-		r.find("row %x: no such status", key)
+		r.addFinding("row %x: no such status", key)
 		return nil
 	}
 	p = placeOf(p.account, p.status, p.id, w.UpdatedAt)
 	if !bytes.Equal(p.appendRow(nil), key) {
-		r.find("row %x: its record belongs under %x", key, p.appendRow(nil))
+		r.addFinding("row %x: its record belongs under %x", key, p.appendRow(nil))
 		return nil
 	}
 	r.Deliveries[p.status]++
@@ -142,11 +143,11 @@ func (s *State) verifyRow(r *Report, key, value []byte) error {
 	case errors.Is(err, ErrNotFound) && p.status.Final():
 		// Retention may drop bodies before rows.
 	case errors.Is(err, ErrNotFound):
-		r.find("pending delivery %s has no body", rec.ID)
+		r.addFinding("pending delivery %s has no body", rec.ID)
 	case err != nil:
 		return err
 	case delivery.BodyCRC(body) != rec.BodyCRC:
-		r.find("the body of %s is not the one that was accepted", rec.ID)
+		r.addFinding("the body of %s does not match its checksum", rec.ID)
 	}
 	if w.OrderNumber != 0 {
 		return s.verifyOrdered(r, &f, &rec, w.NextDue(&rec, attempts))
@@ -157,11 +158,11 @@ func (s *State) verifyRow(r *Report, key, value []byte) error {
 	at := Lane{p.account, rec.Destination()}
 	next := Position{w.NextDue(&rec, attempts), rec.ID, uint32(len(attempts)) + 1}
 	if b, ok := s.Backlog(at); ok && b.Name != lane.NameOf(&rec) {
-		r.find("the lane of %s is called %q, not %q", rec.ID, b.Name.Text, lane.NameOf(&rec).Text)
+		r.addFinding("the destination of %s is named %q, want %q", rec.ID, b.Name.Text, lane.NameOf(&rec).Text)
 	}
 	_, closer, err := s.db.Get(appendQueue(nil, at, next))
 	if errors.Is(err, pebble.ErrNotFound) {
-		r.find("attempt %d of pending delivery %s is not queued", next.Attempt, rec.ID)
+		r.addFinding("attempt %d of pending delivery %s is not queued", next.Attempt, rec.ID)
 		return nil
 	}
 	if err != nil {
@@ -180,7 +181,7 @@ func (s *State) verifyQueued(r *Report, key []byte) error {
 	}
 	r.Queued++
 	if !ok {
-		r.find("queue key %x: malformed", key)
+		r.addFinding("queue key %x: malformed", key)
 		return nil
 	}
 	at := place{account: l.Account, status: delivery.Retrying, id: p.ID}
@@ -188,12 +189,12 @@ func (s *State) verifyQueued(r *Report, key []byte) error {
 		at.status = delivery.Queued
 	}
 	_, closer, err := s.db.Get(at.appendRow(nil))
-	if p.Attempt == 1 && errors.Is(err, pebble.ErrNotFound) { // cancelled before it, and replayed
+	if p.Attempt == 1 && errors.Is(err, pebble.ErrNotFound) { // replayed after an early cancellation
 		at.status = delivery.Retrying
 		_, closer, err = s.db.Get(at.appendRow(nil))
 	}
 	if errors.Is(err, pebble.ErrNotFound) {
-		r.find("attempt %d of %s is queued, and no such delivery is pending", p.Attempt, p.ID)
+		r.addFinding("attempt %d of %s is queued, and no such delivery is pending", p.Attempt, p.ID)
 		return nil
 	}
 	if err != nil {
@@ -202,21 +203,21 @@ func (s *State) verifyQueued(r *Report, key []byte) error {
 	return closer.Close()
 }
 
-// verifyBacklogs compares what the lanes' rows say with what was found in the
-// disk queue. A state of an earlier version has no rows yet.
+// verifyBacklogs compares the backlog rows with the counts from the disk queue. It skips a state
+// whose format version has no such rows.
 func (s *State) verifyBacklogs(r *Report) error {
 	if s.backlogs.unwritten() {
 		return nil
 	}
 	err := s.eachBacklog(func(l Lane, b Backlog) error {
 		if n := r.queuedIn[l]; n != b.Pending {
-			r.find("lane %x of %s (%s) has %d attempts queued, its row says %d", l.Destination, l.Account, b.Name.Text, n, b.Pending)
+			r.addFinding("destination %x of %s (%s) has %d attempts queued, its row says %d", l.Destination, l.Account, b.Name.Text, n, b.Pending)
 		}
 		delete(r.queuedIn, l)
 		return nil
 	})
 	for l, n := range r.queuedIn {
-		r.find("lane %x of %s has %d attempts queued and no row", l.Destination, l.Account, n)
+		r.addFinding("destination %x of %s has %d attempts queued and no row", l.Destination, l.Account, n)
 	}
 	return err
 }

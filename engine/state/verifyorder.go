@@ -8,24 +8,24 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// verifyOrdered checks that a delivery with an ordering key, whose next attempt
-// is due at next by its row, has the place in its order that its status says.
+// verifyOrdered checks that an ordered delivery's position in its order matches its status. next is
+// the due time according to its row.
 func (s *State) verifyOrdered(r *Report, f *Stored, rec *delivery.Record, next int64) error {
 	k := orderOf(f.place.account, rec)
-	h, taken, err := readOrderHead(s.db, k)
+	h, hasHead, err := readOrderHead(s.db, k)
 	if err != nil {
-		r.find("%v", err)
+		r.addFinding("%v", err)
 		return nil
 	}
-	isHead := taken && h.number == f.Row.OrderNumber
+	isHead := hasHead && h.number == f.Row.OrderNumber
 	switch {
 	case f.Status.Dead() && !rec.SkipFailed && !(isHead && h.held && h.place(k.Account) == f.place):
-		r.find("%s is dead and does not hold its ordering key", rec.ID)
+		r.addFinding("%s is a dead letter but does not block its ordering key", rec.ID)
 		return nil
 	case f.Status.Final():
 		return nil
-	case !taken || isHead && h.held:
-		r.find("pending delivery %s has no place in the order of its key", rec.ID)
+	case !hasHead || isHead && h.held:
+		r.addFinding("pending delivery %s is missing from its ordering key", rec.ID)
 		return nil
 	}
 	lane := Lane{k.Account, rec.Destination()}
@@ -35,20 +35,20 @@ func (s *State) verifyOrdered(r *Report, f *Stored, rec *delivery.Record, next i
 		if ok, err := s.has(key); err != nil || ok {
 			return err
 		}
-		r.find("attempt %d of %s is not queued, though it is its turn", attempt, rec.ID)
+		r.addFinding("attempt %d of %s is not queued, although it is the head of its ordering key", attempt, rec.ID)
 		return nil
 	}
 	want := turn{f.Row.OrderNumber, rec.ID, lane.Destination, next, attempt}
 	v, err := getFrom(s.db, appendTurn(nil, k, f.Row.OrderNumber))
 	if errors.Is(err, pebble.ErrNotFound) || f.Row.OrderNumber < h.low {
-		r.find("pending delivery %s does not wait for its turn", rec.ID)
+		r.addFinding("pending delivery %s is missing from the waiting list of its ordering key", rec.ID)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	if t, err := decodeTurn(want.number, v); err != nil || t != want {
-		r.find("%s waits for its turn as %+v, not as %+v: %v", rec.ID, t, want, err)
+		r.addFinding("%s has the waiting entry %+v, want %+v: %v", rec.ID, t, want, err)
 	}
 	return nil
 }
@@ -64,9 +64,8 @@ func (s *State) has(key []byte) (bool, error) {
 	return true, closer.Close()
 }
 
-// verifyOrders counts what the orders say, and checks that whatever waits has
-// something to wait for. That each row has its place verifyOrdered has seen; with
-// this, no place is without its row.
+// verifyOrders counts heads and turns. It checks that every turn has a head, and that each refers
+// to a delivery. verifyOrdered checks the opposite direction.
 func (s *State) verifyOrders(r *Report) error {
 	err := errors.Join(
 		s.scan([]byte{spaceOrder}, []byte{spaceOrder + 1}, func(key, value []byte) error {
@@ -84,7 +83,7 @@ func (s *State) verifyOrders(r *Report) error {
 		return nil
 	}))
 	if held != r.Held {
-		r.find("%d ordering keys are listed as held, %d are", held, r.Held)
+		r.addFinding("%d ordering keys are listed as held, but %d are held", held, r.Held)
 	}
 	return err
 }
@@ -95,20 +94,20 @@ func (s *State) verifyHead(r *Report, key, value []byte) error {
 	}
 	k, err := parseOrder(key)
 	if err != nil {
-		r.find("%v", err)
+		r.addFinding("%v", err)
 		return nil
 	}
 	h, err := decodeOrderHead(value)
 	switch {
 	case err != nil:
-		r.find("ordering key %x: %v", key, err)
+		r.addFinding("ordering key %x: %v", key, err)
 	case h.number > s.ordered:
-		r.find("ordering key %x: number %d of %d", key, h.number, s.ordered)
+		r.addFinding("ordering key %x: number %d exceeds the last assigned number %d", key, h.number, s.ordered)
 	case h.held:
 		r.Held++
 		ok, err := s.has(appendOrder(nil, spaceHeld, k))
 		if err == nil && !ok {
-			r.find("ordering key %x is held and not listed as such", key)
+			r.addFinding("ordering key %x is held and not listed as such", key)
 		}
 		return err
 	default:
@@ -123,7 +122,7 @@ func (s *State) verifyTurn(r *Report, key []byte) error {
 	}
 	r.Waiting++
 	if len(key) != orderKeyBytes+8 {
-		r.find("key %x: malformed", key)
+		r.addFinding("key %x: malformed", key)
 		return nil
 	}
 	k, err := parseOrder(key[:orderKeyBytes])
@@ -137,21 +136,21 @@ func (s *State) verifyTurn(r *Report, key []byte) error {
 	}
 	t, err := decodeTurn(number, v)
 	if err != nil {
-		r.find("turn %x: %v", key, err)
+		r.addFinding("waiting entry %x: %v", key, err)
 		return nil
 	}
-	_, taken, err := readOrderHead(s.db, k)
-	if err == nil && !taken {
-		r.find("turn %x: nothing is before it", key)
+	_, hasHead, err := readOrderHead(s.db, k)
+	if err == nil && !hasHead {
+		r.addFinding("waiting entry %x: its ordering key has no head", key)
 	}
 	if err != nil {
-		r.find("turn %x: %v", key, err)
+		r.addFinding("waiting entry %x: %v", key, err)
 		return nil
 	}
 	return s.verifyPending(r, key, k, t.id, number)
 }
 
-// verifyPending checks that a place in an order is that of a pending delivery.
+// verifyPending checks that a head or turn refers to a pending delivery.
 func (s *State) verifyPending(r *Report, key []byte, k Order, id delivery.ID, number uint64) error {
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
 		f, err := findAt(s.db, place{account: k.Account, status: st, id: id})
@@ -162,6 +161,6 @@ func (s *State) verifyPending(r *Report, key []byte, k Order, id delivery.ID, nu
 			return err
 		}
 	}
-	r.find("%x is the place of %s, which is not pending", key, id)
+	r.addFinding("key %x refers to %s, which is not pending", key, id)
 	return nil
 }

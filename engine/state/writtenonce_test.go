@@ -6,9 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// What an account's deliveries leave, one after the other, is written to tables
-// once: their rows lie behind each other, and what is written with every batch
-// does not lie between them.
+// The rows of consecutive deliveries are written to tables only once. They are in key order, and
+// share no table with the keys that every batch writes.
 func TestFinishedRowsAreWrittenOnce(t *testing.T) {
 	s := openState(t, vfs.NewMem(), Options{MemTableBytes: 1 << 20, CacheBytes: 16 << 20})
 	fillEnded(t, s, 40_000, 1<<30)

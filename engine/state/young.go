@@ -8,43 +8,43 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// A Young is a delivery that is in the log and in memory only. Make one with
-// [NewYoung] and hand it to Apply with the entry that accepts it.
+// A Young is an in-memory delivery: it is in the log, but not yet in Pebble. Create it with
+// [NewYoung] and pass it to Apply in the entry that accepts it.
 type Young struct {
 	ID      delivery.ID
 	Account account.ID
-	Due     int64 // of its first attempt, Unix milliseconds
+	Due     int64 // due time of the first attempt, Unix milliseconds
 	Accept  command.Accept
 
 	// Set by the state.
 	index      uint64
-	position   int64 // see State.logBytes
+	position   int64 // see applier.logBytes
 	list       *youngList
 	prev, next *Young // neighbours in list, by id
-	gone       bool   // written to Pebble, in a batch that may not be committed yet
+	written    bool   // added to a Pebble batch that may not be committed yet
 }
 
-// Lane is the lane of its deliveries.
+// Lane returns the delivery's lane.
 func (y *Young) Lane() Lane { return Lane{y.Account, y.Accept.Destination} }
 
-// URL is the delivery's Target.URLHash.
+// URL returns the delivery's Target.URLHash.
 func (y *Young) URL() uint64 {
 	hash, _ := delivery.ReadURLHash(y.Accept.Record) // a record that cannot be read fails its attempt
 	return hash
 }
 
-// Index is the index of the entry that accepted it.
+// Index returns the index of the entry that accepted the delivery.
 func (y *Young) Index() uint64 { return y.index }
 
 func (y *Young) bytes() int64 { return int64(len(y.Accept.Record) + len(y.Accept.Body)) }
 
-// inlineBodyBytes is the longest body that is kept inside its row, where it costs no
-// key of its own but is read by every list that passes it. It is no option: what can be
-// dropped before its row is the same on all nodes.
+// inlineBodyBytes is the longest body that is stored inside its row. Such a body needs no key of
+// its own, but every listing reads it. The limit is fixed because all nodes must agree on which
+// bodies retention can drop separately.
 const inlineBodyBytes = 1 << 10
 
-// row is the delivery's row and the body that goes elsewhere, if it does: where it is
-// from then on, whatever becomes of the delivery.
+// row returns the delivery's row, and its body if that is stored separately. This choice holds for
+// the lifetime of the delivery.
 func (y *Young) row() (delivery.Row, []byte) {
 	w, body := delivery.Row{UpdatedAt: y.ID.UnixMilli(), Record: y.Accept.Record}, y.Accept.Body
 	if len(body) > inlineBodyBytes || y.Accept.Apart && len(body) > 0 {
@@ -54,11 +54,11 @@ func (y *Young) row() (delivery.Row, []byte) {
 	return w, nil
 }
 
-// youngList is the young of one account, in the order of their ids.
+// A youngList links the in-memory deliveries of one account in id order.
 type youngList struct{ first, last *Young }
 
-// insert puts y in its place. Ids are drawn just before the log orders the
-// sends, so the place is at the end or a few steps before it.
+// insert adds y in id order. It searches from the end, because ids are generated just before the
+// log orders the sends.
 func (l *youngList) insert(y *Young) {
 	at := l.last
 	for at != nil && compareIDs(at.ID, y.ID) > 0 {
@@ -91,19 +91,19 @@ func (l *youngList) remove(y *Young) {
 	y.prev, y.next, y.list = nil, nil, nil
 }
 
-// youngSet is all the young: by id and by account for readers, and in log
-// order for the applier.
+// A youngSet holds all in-memory deliveries. Readers find them by id or account, and the applier in
+// log order.
 type youngSet struct {
 	mu    sync.RWMutex
 	byID  map[delivery.ID]*Young
 	lists map[account.ID]*youngList
 
-	// The applier's own: all in log order; those that are gone stay until they
-	// come to the front.
+	// Owned by the applier. queue is in log order; a removed delivery stays in it until it reaches
+	// the front.
 	queue     []*Young
 	front     int
 	bytes     int64
-	storedLow uint64 // low as Pebble has it; what Rebuild starts from
+	storedLow uint64 // Low as loaded from Pebble, where Rebuild starts
 }
 
 func (s *youngSet) init() {
@@ -139,8 +139,8 @@ func (s *youngSet) add(ys []*Young) {
 	}
 }
 
-// remove takes out what Pebble has by now. Applier only, after the commit: a
-// reader that does not find a delivery here finds it there.
+// remove removes deliveries that are now in Pebble. The applier must call it after the commit, so
+// that a reader always finds a delivery in one of the two.
 func (s *youngSet) remove(ys []*Young) {
 	if len(ys) == 0 {
 		return
@@ -154,13 +154,13 @@ func (s *youngSet) remove(ys []*Young) {
 		if l.first == nil {
 			delete(s.lists, y.Account)
 		}
-		// The queue may hold y for a while; its bytes it need not.
+		// The queue may keep y for a while, so release its buffers now.
 		s.bytes -= y.bytes()
 		y.Accept.Record, y.Accept.Body = nil, nil
 	}
 }
 
-// get returns the row of a young delivery, and its body.
+// get returns the account, record and body of an in-memory delivery.
 func (s *youngSet) get(id delivery.ID) (a account.ID, record, body []byte, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -171,13 +171,13 @@ func (s *youngSet) get(id delivery.ID) (a account.ID, record, body []byte, ok bo
 	return y.Account, y.Accept.Record, y.Accept.Body, true
 }
 
-// of are the young of an account that are not gone, by id. Applier only.
-func (s *youngSet) of(a account.ID) (ys []*Young) {
+// ofAccount returns the account's deliveries that are not yet written, by id. Applier only.
+func (s *youngSet) ofAccount(a account.ID) (ys []*Young) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if l := s.lists[a]; l != nil {
 		for y := l.first; y != nil; y = y.next {
-			if !y.gone {
+			if !y.written {
 				ys = append(ys, y)
 			}
 		}
@@ -185,11 +185,10 @@ func (s *youngSet) of(a account.ID) (ys []*Young) {
 	return ys
 }
 
-// oldest is the first in log order that is not gone, nil if there is none.
-// Applier only.
+// oldest returns the first delivery in log order that is not yet written, or nil. Applier only.
 func (s *youngSet) oldest() *Young {
 	for s.front < len(s.queue) {
-		if y := s.queue[s.front]; !y.gone {
+		if y := s.queue[s.front]; !y.written {
 			return y
 		}
 		s.queue[s.front] = nil
@@ -199,7 +198,7 @@ func (s *youngSet) oldest() *Young {
 	return nil
 }
 
-// compact keeps the queue's slice from growing at its end for ever.
+// compact moves the queue to the start of its slice, so that the slice does not grow forever.
 func (s *youngSet) compact() {
 	if s.front > 1024 && s.front > len(s.queue)/2 {
 		n := copy(s.queue, s.queue[s.front:])
@@ -208,7 +207,7 @@ func (s *youngSet) compact() {
 	}
 }
 
-// low is the index of the oldest, or next if there is none. Applier only.
+// low returns the index of the oldest delivery, or next if the set is empty. Applier only.
 func (s *youngSet) low(next uint64) uint64 {
 	if s.storedLow != 0 { // not rebuilt yet
 		return s.storedLow

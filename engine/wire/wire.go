@@ -1,12 +1,9 @@
-// Package wire is the byte encoding that the engine's records and commands
-// are made of: unsigned and zigzag varints, fixed 64-bit big-endian numbers,
-// single bytes, and byte strings with a uvarint length before them.
+// Package wire implements the encoding of the engine's records and commands: unsigned and zigzag
+// varints, fixed-size big-endian numbers, single bytes, and strings with a uvarint length prefix.
 //
-// Appending is plain append-style functions. Reading is a [Reader] that keeps
-// the first error and from then on returns zero values, so that a decoder
-// reads all its fields and looks at the error once, at the end. A Reader never
-// panics, never allocates and never hands out more bytes than it was given:
-// what it returns aliases its input.
+// Encoding uses append-style functions. A [Reader] keeps its first error and then returns zero
+// values, so a decoder can read all fields and check the error once. A Reader never panics on bad
+// input and never allocates: its results alias the input.
 package wire
 
 import (
@@ -15,7 +12,7 @@ import (
 	"unsafe"
 )
 
-// ErrMalformed says that the bytes end too early or hold a number out of range.
+// ErrMalformed means that the input is truncated or holds a value out of range.
 var ErrMalformed = errors.New("wire: malformed bytes")
 
 // AppendBytes appends b with its length.
@@ -38,20 +35,19 @@ func AppendBool(dst []byte, v bool) []byte {
 	return append(dst, 0)
 }
 
-// A Reader takes fields off the front of a byte slice. Its zero value reads
-// nothing; make one with [NewReader].
+// A Reader decodes consecutive fields from a byte slice. Create it with [NewReader].
 type Reader struct {
 	b   []byte
 	err error
 }
 
-// NewReader returns a reader of b. What the reader returns aliases b.
+// NewReader returns a reader of b. Its results alias b.
 func NewReader(b []byte) Reader { return Reader{b: b} }
 
-// Err is the first error, nil if every field was there.
+// Err returns the first error, or nil.
 func (r *Reader) Err() error { return r.err }
 
-// Rest is what has not been read.
+// Rest returns the unread bytes.
 func (r *Reader) Rest() []byte { return r.b }
 
 // Fail makes the reader fail, for a decoder that finds a value out of range.
@@ -72,10 +68,10 @@ func (r *Reader) Uvarint() uint64 {
 	return v
 }
 
-// Int reads an unsigned varint that must not be above most.
-func (r *Reader) Int(most int) int {
+// Int reads an unsigned varint that must not exceed limit.
+func (r *Reader) Int(limit int) int {
 	v := r.Uvarint()
-	if v > uint64(most) {
+	if v > uint64(limit) {
 		r.Fail()
 		return 0
 	}
@@ -129,7 +125,7 @@ func (r *Reader) Bool() bool {
 	return v == 1
 }
 
-// Fixed reads n bytes; nil when they are not there.
+// Fixed reads n bytes. It fails and returns nil if fewer remain.
 func (r *Reader) Fixed(n int) []byte {
 	if len(r.b) < n {
 		r.Fail()
@@ -140,7 +136,7 @@ func (r *Reader) Fixed(n int) []byte {
 	return v
 }
 
-// Bytes reads a byte string; nil for an empty one.
+// Bytes reads a length-prefixed byte string. It returns nil for an empty string.
 func (r *Reader) Bytes() []byte {
 	n := r.Uvarint()
 	if n > uint64(len(r.b)) {
