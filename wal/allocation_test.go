@@ -6,8 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// What the writer's own work for a frame of 100 entries allocates, once its
-// buffers have grown: nothing.
+// Encoding a frame allocates nothing once the writer's buffers have grown.
 func TestFrameEncodingDoesNotAllocate(t *testing.T) {
 	for _, c := range []Compression{CompressionS2, CompressionNone} {
 		w, batch, _ := benchWriter(t, c)
@@ -25,7 +24,6 @@ func TestFrameEncodingDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// What replay allocates for such a frame: nothing either.
 func TestFrameDecodingDoesNotAllocate(t *testing.T) {
 	for _, c := range []Compression{CompressionS2, CompressionNone} {
 		r, _ := oneFrame(t, c)
@@ -37,13 +35,13 @@ func TestFrameDecodingDoesNotAllocate(t *testing.T) {
 	}
 }
 
-// What a commit allocates, however many entries it has, with the mark after it.
+// A commit and its mark allocate a constant amount, regardless of the number of entries.
 func TestCommitAllocations(t *testing.T) {
 	if raceDetector {
 		t.Skip("the race detector allocates")
 	}
 	done := make(chan struct{}, 1)
-	left := 0 // the writer's
+	left := 0 // owned by the writer
 	l := mustOpen(t, Options{FS: vfs.NewMem(), SegmentBytes: 32 << 20, Logger: quiet, Committed: func(e []Entry) {
 		if left += len(e); left == 100 {
 			left = 0
@@ -64,7 +62,7 @@ func TestCommitAllocations(t *testing.T) {
 	commit()
 	n := testing.AllocsPerRun(200, commit)
 	mustClose(t, l)
-	if n > 2 { // both are the mark's, where there is one
+	if n > 2 { // both come from the mark, if one is written
 		t.Errorf("%.0f allocations for a commit of 100 entries, want at most 2", n)
 	}
 }

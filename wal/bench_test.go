@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// sendEntry is about what the engine logs for a send with a small JSON body.
+// sendEntry approximates the engine's entry for a send with a small JSON body.
 func sendEntry(rng *rand.Rand) []byte {
 	return fmt.Appendf(nil, `%016x%016x{"account":"acct_%08x","target":"https://hooks.example-%d.com/in/%x","method":"POST","headers":{"content-type":"application/json","x-trace":"%016x"},"policy":{"max_attempts":12,"timeout_ms":15000},"body":{"type":"invoice.paid","created":%d,"customer":"cus_%012x","amount":%d,"currency":"eur","lines":[{"sku":"s-%d","n":%d}]},"metadata":{"order":"%d"}}`,
 		rng.Uint64(), rng.Uint64(), rng.Uint32(), rng.IntN(50), rng.Uint32(), rng.Uint64(), 1_790_000_000+rng.IntN(1e6),
@@ -26,8 +26,8 @@ func sendEntries(n int) []Entry {
 	return entries
 }
 
-// BenchmarkAppend has writers that wait for each entry, as requests do, on a real disk: what matters is
-// entries/s, and how many share a sync.
+// BenchmarkAppend runs producers that wait for each entry, as requests do, on a real disk. Compare
+// entries/s and entries/sync.
 func BenchmarkAppend(b *testing.B) {
 	for _, c := range []Compression{CompressionS2, CompressionNone} {
 		for _, writers := range []int{1, 64, 256} {
@@ -87,7 +87,7 @@ func benchAppend(b *testing.B, c Compression, writers int) {
 	b.ReportMetric(float64(stored)/float64(raw), "stored/raw")
 }
 
-// BenchmarkFrame is the writer's own work for a batch of 100, without a disk.
+// BenchmarkFrame encodes a frame of 100 entries, without a disk.
 func BenchmarkFrame(b *testing.B) {
 	for _, c := range []Compression{CompressionS2, CompressionNone} {
 		b.Run(c.String(), func(b *testing.B) {
@@ -120,7 +120,7 @@ func benchWriter(b testing.TB, c Compression) (*writer, []Entry, int64) {
 	return &writer{l: &Log{o: o}}, batch, bytes
 }
 
-// BenchmarkDecode is replay's work for the same frame.
+// BenchmarkDecode decodes the frame of BenchmarkFrame.
 func BenchmarkDecode(b *testing.B) {
 	for _, c := range []Compression{CompressionS2, CompressionNone} {
 		b.Run(c.String(), func(b *testing.B) {
@@ -136,8 +136,7 @@ func BenchmarkDecode(b *testing.B) {
 	}
 }
 
-// oneFrame is a file in memory with a frame of 100 entries, and how many bytes
-// these have.
+// oneFrame returns an in-memory file with a frame of 100 entries, and their total size.
 func oneFrame(t testing.TB, c Compression) (*frameReader, int64) {
 	w, batch, bytes := benchWriter(t, c)
 	w.gather(batch)
@@ -162,7 +161,7 @@ func decodeFrame(t testing.TB, r *frameReader, d *decoder) {
 	}
 }
 
-// BenchmarkOpen recovers and replays a log of 128 MiB that was not closed in time to be truncated.
+// BenchmarkOpen recovers and replays a log of 128 MiB.
 func BenchmarkOpen(b *testing.B) {
 	dir := filepath.Join(b.TempDir(), "wal")
 	l, err := Open(dir, Options{Logger: quiet, Compression: CompressionNone})

@@ -15,18 +15,18 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// Directories that were tampered with, or that lost something: each is refused, with the place.
-func TestRefused(t *testing.T) {
+// Open refuses modified or incomplete directories, and its error locates the problem.
+func TestOpenRefusesDamagedDirectory(t *testing.T) {
 	built, want, base := builtLog(t, rand.New(rand.NewPCG(1, 2)))
 	names := built.segments()
 	last := Index(len(want))
 	reseal := func(b []byte) { putPageCRC(b) }
 
-	columns := []struct {
-		name   string
-		change func(m image, o *Options)
-		is     error  // errors.Is, or nil for any CorruptionError
-		says   string // part of the message
+	cases := []struct {
+		name    string
+		change  func(m image, o *Options)
+		is      error  // errors.Is, or nil for any CorruptionError
+		message string // part of the message
 	}{
 		{"missing middle segment", func(m image, o *Options) { delete(m, names[1]) }, nil, "segment is missing"},
 		{"missing first segment", func(m image, o *Options) { delete(m, names[0]) }, nil, "segment is missing"},
@@ -34,7 +34,7 @@ func TestRefused(t *testing.T) {
 		{"missing meta", func(m image, o *Options) { delete(m, metaName) }, nil, "missing, but there are segments"},
 		{"both slots of meta damaged", func(m image, o *Options) { m[metaName][30] ^= 1; m[metaName][headerBytes+30] ^= 1 }, nil, "no valid slot"},
 		{"empty meta", func(m image, o *Options) { m[metaName] = nil }, nil, "no valid slot"},
-		{"everything gone, the state is not", func(m image, o *Options) { clear(m); o.AppliedIndex = 1 }, ErrBehind, "log ends with 0"},
+		{"empty directory with an applied index", func(m image, o *Options) { clear(m); o.AppliedIndex = 1 }, ErrBehind, "log ends with 0"},
 		{"state ahead of the log", func(m image, o *Options) { o.AppliedIndex = last + 1 }, ErrBehind, "applied entry"},
 		{"wrong identity", func(m image, o *Options) { o.Identity = [16]byte{9} }, ErrIdentity, "another identity"},
 		{"a segment of another log", func(m image, o *Options) { b := m[names[1]]; b[24] ^= 1; reseal(b) }, ErrIdentity, names[1]},
@@ -49,9 +49,9 @@ func TestRefused(t *testing.T) {
 		{"duplicate segment number", func(m image, o *Options) {
 			m["00000000000000000777"+names[1][20:]] = m[names[1]]
 		}, nil, "exists twice"},
-		{"segment under another's name", func(m image, o *Options) { m[names[1]], m[names[2]] = m[names[2]], m[names[1]] }, nil, "header is that of"},
+		{"segment under another's name", func(m image, o *Options) { m[names[1]], m[names[2]] = m[names[2]], m[names[1]] }, nil, "header belongs to"},
 		{"segment far beyond meta", func(m image, o *Options) { m["00000000000000000900-000000ff.wal"] = m[names[1]] }, nil, "newer than meta"},
-		{"a name that is none of ours", func(m image, o *Options) { m["copy.wal"] = nil }, nil, "not as this log names them"},
+		{"malformed segment name", func(m image, o *Options) { m["copy.wal"] = nil }, nil, "invalid segment file name"},
 		{"segment cut to its header", func(m image, o *Options) { m[names[0]] = m[names[0]][:headerBytes] }, nil, "ends within"},
 		{"segment cut within its header", func(m image, o *Options) { m[names[0]] = m[names[0]][:100] }, nil, "header page"},
 		{"meta has forgotten the last segment", func(m image, o *Options) {
@@ -65,7 +65,7 @@ func TestRefused(t *testing.T) {
 			frames := m.frames(t, names[len(names)-1])
 			m[names[len(names)-1]][frames[0].off+50] ^= 1
 		}, nil, "was synced"},
-		{"frame that follows another one", func(m image, o *Options) {
+		{"frame with a broken checksum chain", func(m image, o *Options) {
 			meta, _ := parseMeta(m[metaName][:headerBytes])
 			name := names[len(names)-1]
 			f := m.frames(t, name)[1]
@@ -77,7 +77,7 @@ func TestRefused(t *testing.T) {
 			m[names[0]][frames[1].off+45] ^= 4
 		}, nil, "(entries "},
 	}
-	for _, c := range columns {
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			m, o := built.clone(), base
 			c.change(m, &o)
@@ -89,22 +89,22 @@ func TestRefused(t *testing.T) {
 			if c.is == nil && !errors.As(err, &damage) || c.is != nil && !errors.Is(err, c.is) {
 				t.Errorf("refused with the wrong error: %v", err)
 			}
-			if !strings.Contains(err.Error(), c.says) {
-				t.Errorf("%q does not say %q", err, c.says)
+			if !strings.Contains(err.Error(), c.message) {
+				t.Errorf("%q does not contain %q", err, c.message)
 			}
 		})
 	}
 }
 
-// Directories that look odd and are fine.
-func TestAccepted(t *testing.T) {
+// Open accepts directories that are unusual but intact.
+func TestOpenAcceptsIntactDirectory(t *testing.T) {
 	built, want, base := builtLog(t, rand.New(rand.NewPCG(1, 2)))
 	names := built.segments()
-	columns := []struct {
+	cases := []struct {
 		name   string
 		change func(m image, o *Options)
 	}{
-		{"as it is", func(m image, o *Options) {}},
+		{"unchanged", func(m image, o *Options) {}},
 		{"state exactly at the end", func(m image, o *Options) { o.AppliedIndex = Index(len(want)) }},
 		{"one slot of meta damaged", func(m image, o *Options) { m[metaName][30] ^= 1 }},
 		{"the other slot damaged", func(m image, o *Options) { m[metaName][headerBytes+30] ^= 1 }},
@@ -113,8 +113,8 @@ func TestAccepted(t *testing.T) {
 			m["tail.tmp"] = m[names[1]]
 			m["meta.tmp"] = []byte("half")
 		}},
-		{"other people's files", func(m image, o *Options) { m["lost+found"] = nil; m[".nfs01"] = nil }},
-		{"a segment that was being made", func(m image, o *Options) {
+		{"unrelated files", func(m image, o *Options) { m["lost+found"] = nil; m[".nfs01"] = nil }},
+		{"unfinished segment", func(m image, o *Options) {
 			h := segmentHeader{version: formatVersion, number: uint32(len(names) + 1), first: Index(len(want) + 1), identity: base.Identity,
 				previous: uint32(len(names)), previousEnd: 5000}
 			meta, _ := parseMeta(m[metaName][:headerBytes])
@@ -127,14 +127,14 @@ func TestAccepted(t *testing.T) {
 			o.Now = func() time.Time { return time.Unix(0, 0) }
 		}},
 		{"another segment size", func(m image, o *Options) { o.SegmentBytes = 1 << 20 }},
-		{"old life's bytes behind the end", func(m image, o *Options) {
+		{"stale bytes after the end", func(m image, o *Options) {
 			b := m[names[len(names)-1]]
 			frames := m.frames(t, names[len(names)-1])
 			end := frames[len(frames)-1].end()
 			copy(b[end:], m[names[0]][headerBytes:])
 		}},
 	}
-	for _, c := range columns {
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			m, o := built.clone(), base
 			c.change(m, &o)
@@ -149,7 +149,7 @@ func TestAccepted(t *testing.T) {
 				}
 			}
 			if err == nil {
-				err = goesOn(disk, o, got)
+				err = checkAppendable(disk, o, got)
 			}
 			if err != nil {
 				t.Error(err)
@@ -158,7 +158,7 @@ func TestAccepted(t *testing.T) {
 	}
 }
 
-// The frame that proves a damage may lie far behind it.
+// The frame that proves damage may be far after the damaged offset.
 func TestDamageInALargeFrameIsFound(t *testing.T) {
 	fs := vfs.NewMem()
 	w := newWitness()
@@ -185,8 +185,8 @@ func TestDamageInALargeFrameIsFound(t *testing.T) {
 	}
 }
 
-// A file that becomes a segment again keeps the frames of its earlier lives behind the new ones. Cut off
-// anywhere, the log never takes one of them for its own.
+// A recycled file has stale frames after the new ones. Wherever the new frames end, recovery never
+// accepts a stale frame.
 func TestRecycledSegmentDoesNotBringBackOldFrames(t *testing.T) {
 	rng := randtest.Source(t)
 	fs := vfs.NewMem()
@@ -195,7 +195,8 @@ func TestRecycledSegmentDoesNotBringBackOldFrames(t *testing.T) {
 	l := mustOpen(t, o)
 	l.Start()
 	var appended []Entry
-	// Whether the preparer recycles a file or makes one is a matter of timing; go on until it did.
+	// Whether the preparer recycles or creates a file depends on timing, so append until it
+	// recycles.
 	recycled := func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -225,11 +226,11 @@ func TestRecycledSegmentDoesNotBringBackOldFrames(t *testing.T) {
 	first := frames[0].first
 	end := int(frames[len(frames)-1].end())
 	if nonZero(m[name][end:]) == 0 {
-		t.Fatal("nothing old lies behind the new frames: the test shows nothing")
+		t.Fatal("no stale data follows the new frames: the test shows nothing")
 	}
 	for _, f := range frames {
 		c := m.clone()
-		clear(c[name][f.off:end]) // what came after was never written; the old life is still behind it
+		clear(c[name][f.off:end]) // erase the later new frames; the stale frames remain
 		got, err := recovered(c.disk(t), Options{SegmentBytes: MinSegmentBytes})
 		if err != nil {
 			t.Fatalf("cut at %d: %v", f.off, err)
@@ -254,8 +255,8 @@ func nonZero(b []byte) int {
 	return n
 }
 
-// Two logs on one directory, in one process and in two.
-func TestLockKeepsTheSecondOut(t *testing.T) {
+// A second Open of a directory fails, both in the same process and in another.
+func TestSecondOpenIsLockedOut(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "wal")
 	if os.Getenv("HAREPOST_WAL_LOCK_DIR") != "" {
 		_, err := Open(os.Getenv("HAREPOST_WAL_LOCK_DIR"), Options{Logger: quiet})
@@ -272,9 +273,9 @@ func TestLockKeepsTheSecondOut(t *testing.T) {
 		t.Errorf("the same process got %v", err)
 	}
 	if _, err := Verify(nil, dir); !errors.Is(err, ErrLocked) {
-		t.Errorf("Verify of an open log gave %v", err)
+		t.Errorf("Verify of an open log returned %v", err)
 	}
-	other := exec.Command(os.Args[0], "-test.run=^TestLockKeepsTheSecondOut$")
+	other := exec.Command(os.Args[0], "-test.run=^TestSecondOpenIsLockedOut$")
 	other.Env = append(os.Environ(), "HAREPOST_WAL_LOCK_DIR="+dir)
 	if out, err := other.CombinedOutput(); err != nil {
 		t.Errorf("second process: %v\n%s", err, out)

@@ -7,8 +7,8 @@ import (
 	"github.com/klauspost/compress/s2"
 )
 
-// codec is how a frame's payload is stored. 2 and 3 are set aside for zstd without and with a
-// dictionary; this version refuses them.
+// A codec is the encoding of a frame's payload. Values 2 and 3 are reserved for zstd without and
+// with a dictionary; this version rejects them.
 type codec uint8
 
 const (
@@ -16,27 +16,27 @@ const (
 	codecS2  codec = 1
 )
 
-// Compression says how frames of entries are stored. Readers accept all of them at any time.
+// Compression selects how new frames are stored. Readers accept all encodings.
 type Compression uint8
 
 const (
 	// CompressionDefault is CompressionS2.
 	CompressionDefault Compression = iota
-	// CompressionS2 stores a frame with s2, or raw when it is below 256 bytes or s2 saves less than a tenth.
-	// It is the default by measurement: entries of about 430 bytes of JSON, 100 to a frame, take 0.32 of
-	// their size for 0.26 µs more of each entry's time (0.32 against 0.07 µs to encode, 0.11 against 0.07
-	// to decode; BenchmarkFrame, BenchmarkDecode, 2-core AMD EPYC). At 40,000 entries/s that is one
-	// hundredth of a core for two thirds of the log's writing.
+	// CompressionS2 compresses a frame with s2, unless it is below 256 bytes or s2 saves less than
+	// a tenth. Frames of 100 JSON entries of about 430 bytes shrink to 0.32 of their size. Per
+	// entry, encoding takes 0.32 µs instead of 0.07, and decoding 0.11 instead of 0.07
+	// (BenchmarkFrame, BenchmarkDecode, 2-core AMD EPYC). At 40,000 entries/s, 1% of a core saves
+	// two thirds of the bytes written.
 	CompressionS2
 	// CompressionNone stores every frame raw.
 	CompressionNone
 )
 
-// minCompressBytes: below this, 40 bytes of frame header outweigh what s2 could save.
+// minCompressBytes is the smallest payload worth compressing, given the 40-byte frame header.
 const minCompressBytes = 256
 
-// compressFrame stores the payload of frame (header room and payload) with s2 in dst, again after
-// room for a header. It answers false, and dst is of no use, when that is not worth it.
+// compressFrame compresses the payload of frame into dst. Both begin with space for a header. If
+// compression saves too little, it returns false and the content of dst is undefined.
 func compressFrame(dst, frame []byte) ([]byte, bool) {
 	raw := frame[frameHeaderBytes:]
 	if len(raw) < minCompressBytes {
@@ -44,7 +44,7 @@ func compressFrame(dst, frame []byte) ([]byte, bool) {
 	}
 	need := frameHeaderBytes + s2.MaxEncodedLen(len(raw))
 	if cap(dst) < need {
-		// A little more than asked for, so that slowly growing frames do not allocate each time.
+		// Over-allocate, so that slowly growing frames do not allocate each time.
 		dst = make([]byte, need+need/4)
 	}
 	dst = dst[:need]
@@ -57,19 +57,19 @@ func compressFrame(dst, frame []byte) ([]byte, bool) {
 
 var errCodec = errors.New("unknown codec")
 
-// decodePayload gives a frame's uncompressed payload: stored itself, or bytes in scratch, which is
-// grown as needed and returned for the next call. The frame's checksum was verified before.
+// decodePayload returns a frame's uncompressed payload, which aliases stored or scratch. It also
+// returns scratch, grown as needed, for reuse. The caller must have verified the checksum.
 func decodePayload(h *frameHeader, stored, scratch []byte) (raw, grown []byte, err error) {
 	switch h.codec {
 	case codecRaw:
 		if len(stored) != int(h.rawBytes) {
-			return nil, scratch, errors.New("raw payload has another length than its header says")
+			return nil, scratch, errors.New("raw payload length does not match the frame header")
 		}
 		return stored, scratch, nil
 	case codecS2:
 		n, err := s2.DecodedLen(stored)
 		if err != nil || n != int(h.rawBytes) || n > maxFrameBytes {
-			return nil, scratch, errors.New("compressed payload has another length than its header says")
+			return nil, scratch, errors.New("compressed payload length does not match the frame header")
 		}
 		if cap(scratch) < n {
 			scratch = make([]byte, n+n/4)

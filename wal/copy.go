@@ -12,17 +12,16 @@ func (l *Log) CopyTo(dir string, from Index) (last Index, err error) {
 	return l.CopyRange(dir, from, math.MaxUint64)
 }
 
-// CopyRange writes the durable entries from index from up to last, or to the end where that comes first,
-// into a new log in dir, which must not exist yet, and answers the index of the last one, from-1 if there
-// is none. The copy is closed and whole on disk, and has this log's identity and stable bytes. It needs no
-// goroutine and waits for nothing: when the disk has no room, that is its error. What is appended meanwhile
-// is not in it. On error, what is in dir is for the caller to remove.
+// CopyRange copies the durable entries in [from, last] to a new log in dir, which must not exist.
+// It returns the last index copied, or from-1 if there is none. The copy is synced and closed, and
+// has this log's identity and stable bytes.
 //
-// The entries must be there when it begins, and stay there however long it takes.
+// The entries are pinned during the call, and later appends are not copied. A full disk fails the
+// copy immediately. After an error the caller must remove dir.
 func (l *Log) CopyRange(dir string, from, last Index) (copied Index, err error) {
 	fail := func(err error) (Index, error) { return 0, fmt.Errorf("wal: copy to %s: %w", dir, err) }
 	if exists(l.o.FS, dir) {
-		return fail(errors.New("it exists"))
+		return fail(errors.New("the directory already exists"))
 	}
 	sources, err := l.pin(from)
 	if err != nil {
@@ -52,8 +51,8 @@ func (l *Log) CopyRange(dir string, from, last Index) (copied Index, err error) 
 	return c.next - 1, nil
 }
 
-// fillFrom writes pieces of another log into this one, which is new and was not started: a segment for
-// each piece, and an empty one if there is none, whose header says where the log goes on.
+// fillFrom copies each source into a segment of l, which must be new and not started. Without
+// sources it writes an empty segment, whose header records the next index.
 func (l *Log) fillFrom(from *Log, sources []source) error {
 	if len(sources) == 0 {
 		if err := l.beginCopy("copy", 0, nil); err != nil {
@@ -68,7 +67,7 @@ func (l *Log) fillFrom(from *Log, sources []source) error {
 	return l.w.mark(true)
 }
 
-// beginCopy ends the segment before and makes the next one, with room for frames of so many bytes.
+// beginCopy seals the active segment and starts the next, sized for the given bytes of frames.
 func (l *Log) beginCopy(name string, frames int64, fill func() error) error {
 	w, open := &l.w, l.w.file != nil
 	if err := w.seal(); err != nil {
@@ -118,8 +117,8 @@ func (l *Log) copySource(from *Log, s *source) (err error) {
 	})
 }
 
-// copyEntries writes those entries of a frame that the source covers. A whole frame is copied as it is,
-// but it is decoded before: what is handed on as a copy is known to be readable.
+// copyEntries writes the entries of a frame that the source covers. A fully covered frame is copied
+// verbatim, but is still decoded first to prove that the copy is readable.
 func (w *writer) copyEntries(f *frame, s *source, d *decoder) (bad string, err error) {
 	first := w.l.next
 	next := first
@@ -146,6 +145,6 @@ func (w *writer) copyEntries(f *frame, s *source, d *decoder) (bad string, err e
 	if err := w.put(frame, &h); err != nil {
 		return "", err
 	}
-	w.synced = w.end // true as soon as the file has its name
+	w.synced = w.end // the file is synced before it is renamed
 	return "", w.publish(next-1, at)
 }

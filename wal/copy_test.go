@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// A copy has exactly the entries from the index on, wherever in a frame or a segment that is, opens
-// without anything to repair, and can be written to.
+// A copy from any index has exactly the entries from that index on, needs no repair, and accepts
+// appends.
 func TestCopyFromEveryIndex(t *testing.T) {
 	fs := vfs.NewMem()
 	const entries = 160
@@ -37,7 +37,7 @@ func TestCopyFromEveryIndex(t *testing.T) {
 		if err := l.Append(Entry{Term: uint64(i) / 50, Type: 3, Ext: []byte{byte(i)}, Data: data(i)}); err != nil {
 			t.Fatal(err)
 		}
-		if i%7 == 0 { // let the writer make a frame of what there is
+		if i%7 == 0 { // end the current frame
 			for got := Index(0); got < i; {
 				e := <-g.entered
 				got = e[len(e)-1].Index
@@ -81,18 +81,18 @@ func TestCopyFromEveryIndex(t *testing.T) {
 		}
 		mustClose(t, c)
 		if c.LastIndex() != entries+1 {
-			t.Fatalf("from %d: what was appended to the copy got index %d", from, c.LastIndex())
+			t.Fatalf("from %d: the entry appended to the copy got index %d", from, c.LastIndex())
 		}
 	}
 	if _, err := l.CopyTo("copy-beyond", entries+2); !errors.Is(err, ErrNotFound) {
 		t.Errorf("from beyond the end: %v", err)
 	}
 	if _, err := l.CopyTo("copy-1", 1); err == nil {
-		t.Error("a copy went into a directory that was there")
+		t.Error("CopyTo accepted an existing directory")
 	}
 }
 
-// A copy leaves out what a truncation took back.
+// A copy omits truncated entries.
 func TestCopyAfterTruncation(t *testing.T) {
 	fs := vfs.NewMem()
 	l := mustOpen(t, Options{FS: fs, SegmentBytes: MinSegmentBytes, Logger: quiet})
@@ -111,7 +111,7 @@ func TestCopyAfterTruncation(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := l.TruncateBack(75); err != nil { // and a barrier: everything before is committed
+	if err := l.TruncateBack(75); err != nil { // also waits until all earlier entries are committed
 		t.Fatal(err)
 	}
 	if last, err := l.CopyTo("copy", 31); err != nil || last != 75 {
@@ -139,7 +139,7 @@ func TestCopyAfterTruncation(t *testing.T) {
 	}
 }
 
-// A full disk ends a copy at once, and not the log that is copied.
+// A full disk fails the copy immediately, but not the source log.
 func TestCopyOntoAFullDisk(t *testing.T) {
 	full := false
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -166,12 +166,12 @@ func TestCopyOntoAFullDisk(t *testing.T) {
 		t.Errorf("the log that was copied: %v", err)
 	}
 	if last, err := l.CopyTo("copy-again", 1); err != nil || last != 50 {
-		t.Errorf("with room: last %d, %v", last, err)
+		t.Errorf("with free space: last %d, %v", last, err)
 	}
 }
 
-// A copy that is to end before the log does ends exactly there, and goes on with the next index.
-func TestCopyRangeEndsWhereItIsTold(t *testing.T) {
+// A partial copy ends exactly at last, and its next index follows that.
+func TestCopyRangeStopsAtLast(t *testing.T) {
 	fs := vfs.NewMem()
 	w := newWitness()
 	l := mustOpen(t, w.watch(Options{FS: fs, SegmentBytes: MinSegmentBytes, Compression: CompressionNone}))

@@ -12,8 +12,8 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// builtLog is a log with a bit of everything in it: segments sealed by being full, left by a restart and
-// ended by a truncation, and a tail with a mark. It gives the image of its directory and its entries.
+// builtLog returns the image and entries of a varied log. Its segments were ended by a seal, a
+// restart and a truncation, and its tail has a mark.
 func builtLog(t testing.TB, rng *rand.Rand) (image, []Entry, Options) {
 	t.Helper()
 	return builtLogOf(t, rng, 1500)
@@ -25,14 +25,14 @@ func builtLogOf(t testing.TB, rng *rand.Rand, payloadBytes int) (image, []Entry,
 	w := newWitness()
 	o := w.watch(Options{FS: fs, SegmentBytes: MinSegmentBytes, Identity: [16]byte{1, 2, 3}})
 	var appended []Entry
-	for life := range 3 {
+	for run := range 3 {
 		l := mustOpen(t, o)
 		l.Start()
 		s := script{rounds: 6, perRound: 5, bytes: payloadBytes}
 		if err := s.playFrom(l, w, rng, &appended); err != nil {
 			t.Fatal(err)
 		}
-		if life == 1 {
+		if run == 1 {
 			if err := l.TruncateBack(Index(len(appended) - 3)); err != nil {
 				t.Fatal(err)
 			}
@@ -44,7 +44,7 @@ func builtLogOf(t testing.TB, rng *rand.Rand, payloadBytes int) (image, []Entry,
 	return imageOf(t, fs), appended, o
 }
 
-// playFrom is play for a witness that has seen other entries than the log now holds.
+// playFrom is like play, but first drops truncated entries from the witness.
 func (s script) playFrom(l *Log, w *witness, rng *rand.Rand, appended *[]Entry) error {
 	w.mu.Lock()
 	w.acked = w.acked[:min(len(w.acked), len(*appended))]
@@ -52,8 +52,8 @@ func (s script) playFrom(l *Log, w *witness, rng *rand.Rand, appended *[]Entry) 
 	return s.play(l, w, rng, appended)
 }
 
-// One flipped bit anywhere is either found, or changes nothing that the log gives back. That holds for
-// the whole of a log that was closed or idle: its mark covers the last commit.
+// A flipped bit is either detected or changes no entry. This includes the last commit of a closed
+// or idle log, which the mark covers.
 func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
 	rng := randtest.Source(t)
 	refused, harmless := 0, 0
@@ -102,14 +102,14 @@ func (m image) flip(t testing.TB, rng *rand.Rand) (name string, at, bit int) {
 		}
 	}
 	at, bit = rng.IntN(end), rng.IntN(8)
-	if rng.IntN(2) == 0 && name != metaName && end > headerBytes { // as many in frames as in header pages
+	if rng.IntN(2) == 0 && name != metaName && end > headerBytes { // favour frames over header pages
 		at = headerBytes + rng.IntN(end-headerBytes)
 	}
 	b[at] ^= 1 << bit
 	return name, at, bit
 }
 
-// Runs of garbage and zeros, as disks rather make them than flipped bits.
+// Disks produce sectors of garbage or zeros more often than flipped bits.
 func TestDamagedBlockIsFoundOrHarmless(t *testing.T) {
 	rng := randtest.Source(t)
 	built, want, o := builtLog(t, rng)
@@ -126,8 +126,8 @@ func TestDamagedBlockIsFoundOrHarmless(t *testing.T) {
 				block[i] = byte(rng.Uint32())
 			}
 		}
-		// 512 bytes may hold the last commit and its mark together: then it looks like a torn tail, and
-		// only the state knows better.
+		// One sector may hold both the last commit and its mark. Only AppliedIndex can then
+		// distinguish the damage from a torn tail.
 		o.AppliedIndex = Index(len(want))
 		got, err := recovered(m.disk(t), o)
 		var damage *CorruptionError
@@ -143,7 +143,7 @@ func TestDamagedBlockIsFoundOrHarmless(t *testing.T) {
 	}
 }
 
-// Verify finds in a damaged log what Open refuses it for, and changes nothing.
+// Verify reports the same damage as Open, and changes nothing.
 func TestVerifyAgreesWithOpen(t *testing.T) {
 	rng := randtest.Source(t)
 	built, want, o := builtLog(t, rng)
@@ -163,13 +163,13 @@ func TestVerifyAgreesWithOpen(t *testing.T) {
 		}
 		_, err = recovered(disk, o)
 		if (err == nil) != (len(report.Findings) == 0) {
-			t.Fatalf("flip in %s: Open says %v, Verify found %v", name, err, report.Findings)
+			t.Fatalf("flip in %s: Open returned %v, Verify found %v", name, err, report.Findings)
 		}
 		if err == nil && (report.First != 1 || report.Last != Index(len(want))) {
 			t.Fatalf("Verify counts entries %d to %d, the log holds 1 to %d", report.First, report.Last, len(want))
 		}
 		if err != nil && report.Findings[0].Error() != err.Error() {
-			t.Fatalf("flip in %s: Open says %v, Verify %v", name, err, report.Findings[0])
+			t.Fatalf("flip in %s: Open returned %v, Verify %v", name, err, report.Findings[0])
 		}
 	}
 }
@@ -183,7 +183,7 @@ func (m image) equal(other image) bool {
 	return len(m) == len(other)
 }
 
-// A damaged log that is opened is refused without a change, so that the evidence stays.
+// Open leaves a damaged log unchanged, which preserves the evidence.
 func TestRefusalChangesNothing(t *testing.T) {
 	rng := randtest.Source(t)
 	built, _, o := builtLog(t, rng)

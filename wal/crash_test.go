@@ -13,9 +13,8 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// A write that a crash cut off at any byte costs the entries of that write at most, and all of them or
-// none; everything acknowledged before is there, and what is appended afterwards never meets the rest
-// of it.
+// A write torn at any byte loses all its entries or none. Earlier entries survive, and later
+// appends never revive the remains of that write.
 func TestTornTailAtEveryByte(t *testing.T) {
 	rng := randtest.Source(t)
 	for range times(t, 50) {
@@ -39,11 +38,11 @@ func tornTail(t *testing.T, rng *rand.Rand) {
 	name := whole.segments()[0]
 	frames := whole.frames(t, name)
 	last := frames[len(frames)-1]
-	if last.kind == kindMark { // what comes after the last commit is not of interest here
+	if last.kind == kindMark { // tear the last commit, not its mark
 		last = frames[len(frames)-2]
 	}
 	acked := int(last.first) - 1
-	stale := make([]byte, len(whole[name])) // what was in the file before: zeros, or an old life
+	stale := make([]byte, len(whole[name])) // the file's earlier content: zeros or stale data
 	if rng.IntN(2) == 0 {
 		for i := range stale {
 			stale[i] = byte(rng.Uint32())
@@ -65,7 +64,7 @@ func tornTail(t *testing.T, rng *rand.Rand) {
 			err = fmt.Errorf("half a commit came back: %d entries of %d or %d", len(got), acked, len(appended))
 		}
 		if err == nil && cut%5 == 0 {
-			err = goesOn(disk, o, got)
+			err = checkAppendable(disk, o, got)
 		}
 		if err != nil {
 			t.Fatalf("frame at %d to %d cut at %d: %v", last.off, last.end(), cut, err)
@@ -73,9 +72,9 @@ func tornTail(t *testing.T, rng *rand.Rand) {
 	}
 }
 
-// goesOn appends an entry to a recovered log and looks whether, after two more restarts, exactly that
-// was added.
-func goesOn(fs vfs.FS, o Options, have []Entry) error {
+// checkAppendable appends an entry to a recovered log, and checks over two restarts that exactly
+// that entry was added.
+func checkAppendable(fs vfs.FS, o Options, have []Entry) error {
 	o.FS = fs
 	w := newWitness()
 	l, err := Open(testDir, w.watch(o))
@@ -106,8 +105,8 @@ func goesOn(fs vfs.FS, o Options, have []Entry) error {
 	return nil
 }
 
-// A power cut before any operation on the disk, with any part of the unsynced blocks and names lost,
-// leaves a log that opens, holds all that was acknowledged, and nothing that was not appended.
+// Power is cut before each disk operation, losing a random part of the unsynced data. The log must
+// open, with every acknowledged entry and only appended entries.
 func TestPowerCutBeforeEveryOperation(t *testing.T) {
 	rng := randtest.Source(t)
 	cuts := 0
@@ -124,7 +123,7 @@ type cutDisk struct {
 	fs    *vfs.MemFS
 	op    string
 	acked int
-	low   Index // what is below may have been dropped
+	low   Index // entries below it may have been dropped
 	have  int   // appended so far
 }
 
@@ -134,7 +133,7 @@ func powerCuts(t *testing.T, rng *rand.Rand) int {
 	var cuts []cutDisk
 	var appended []Entry
 	var low Index
-	choice := rand.New(rand.NewPCG(rng.Uint64(), 0)) // the writer's and the preparer's hook share it, under w.mu
+	choice := rand.New(rand.NewPCG(rng.Uint64(), 0)) // shared by the writer and the preparer; guarded by w.mu
 	hook := func(op errorfs.Op) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -144,16 +143,16 @@ func powerCuts(t *testing.T, rng *rand.Rand) int {
 		return nil
 	}
 	o := w.watch(Options{FS: onWrite(mem, hook), SegmentBytes: MinSegmentBytes, Compression: CompressionNone, Identity: [16]byte{1}})
-	if err := liveAndCut(o, w, rng, &appended, &low); err != nil {
+	if err := runWorkload(o, w, rng, &appended, &low); err != nil {
 		t.Fatal(err)
 	}
 	for i, c := range cuts {
 		got, err := recovered(c.fs, Options{SegmentBytes: MinSegmentBytes, AppliedIndex: Index(c.acked)})
 		if err == nil {
-			err = window(got, appended[:c.have], c.low, c.acked)
+			err = prefixAfterDrop(got, appended[:c.have], c.low, c.acked)
 		}
 		if err == nil && i%8 == 0 && (len(got) == 0 || got[0].Index == 1) {
-			err = goesOn(c.fs, Options{SegmentBytes: MinSegmentBytes}, got)
+			err = checkAppendable(c.fs, Options{SegmentBytes: MinSegmentBytes}, got)
 		}
 		if err != nil {
 			t.Fatalf("power cut %d, before %s: %v", i, c.op, err)
@@ -162,11 +161,11 @@ func powerCuts(t *testing.T, rng *rand.Rand) int {
 	return len(cuts)
 }
 
-// Recovery may itself be cut off, anywhere, and again: the next one comes to the same state.
+// Recovery may crash at any operation, repeatedly, and still reaches the same state.
 func TestCrashDuringRecoveryAtEveryOperation(t *testing.T) {
 	rng := randtest.Source(t)
 	cuts := 0
-	// A disk whose recovery writes nothing gives no crash, so how many there are is chance.
+	// The number of crash points varies, because some disks need no writes to recover.
 	for round := 0; round < times(t, 20) || cuts < 20; round++ {
 		if round == 100 {
 			t.Fatalf("only %d crashes during recovery in %d rounds", cuts, round)
@@ -178,7 +177,7 @@ func TestCrashDuringRecoveryAtEveryOperation(t *testing.T) {
 	t.Logf("%d crashes during recovery", cuts)
 }
 
-// tornDisks are disks as power cuts within a commit, a rotation and a truncation leave them.
+// tornDisks returns disks after power cuts during a commit, a rotation and a truncation.
 func tornDisks(t *testing.T, rng *rand.Rand) []*vfs.MemFS {
 	mem := vfs.NewCrashableMem()
 	w := newWitness()

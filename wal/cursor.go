@@ -5,33 +5,31 @@ import (
 	"fmt"
 )
 
-// A Cursor reads single entries, for callers that ask for one after the other: it keeps the file open
-// and the last frame decoded, so that entries n, n+1, n+2 cost together about what Replay costs, where
-// Read begins each time at the nearest point of the offset table. Any other order is right too, and costs
-// what Read costs.
+// A Cursor reads single entries and is fast for consecutive indexes. It keeps the file open and the
+// last frame decoded, so sequential reads cost about as much as Replay. Other orders work too, at
+// the cost of [Log.Read], which starts from the offset table each time.
 //
-// Between two calls it holds nothing back: a segment that it last read may be dropped and recycled. What
-// it keeps in memory is a window of its file and one decoded frame; where a frame was larger than
-// cursorKeepBytes, not even that.
+// A cursor pins no segment between calls. It keeps a read buffer and one decoded frame, unless they
+// exceed 8 MiB.
 //
-// A Cursor is for one goroutine at a time. It may be used while others append and truncate: an entry comes
-// as it was at some moment of the call.
+// A Cursor is not safe for concurrent use, but other goroutines may append and truncate. Read
+// returns the entry as it was at some point during the call.
 type Cursor struct {
 	l *Log
 	d decoder
 
-	segment *segment // where reader stands; nil: nowhere
+	segment *segment // the segment that reader has open, or nil
 	reader  *frameReader
-	off     int64          // of the frame after the decoded one
-	at      int64          // of the decoded one
-	first   Index          // the decoded frame has first to last; first 0: none
-	last    Index          //
-	marks   []entryDecoder // before every markEntries-th of its entries, as far as they were decoded
+	off     int64          // offset of the next frame
+	at      int64          // offset of the decoded frame
+	first   Index          // first index of the decoded frame; 0 if there is none
+	last    Index          // its last index
+	marks   []entryDecoder // saved decoder state for every markEntries-th entry so far
 	next    entryDecoder   // where decoding stopped
-	found   segmentWindow  // of the call under way
+	found   segmentWindow  // valid during a call
 }
 
-// A segmentWindow is what a call may see of the pinned segment.
+// A segmentWindow is the part of a pinned segment that one call may read.
 type segmentWindow struct {
 	segment *segment
 	last    Index
@@ -40,16 +38,16 @@ type segmentWindow struct {
 }
 
 const (
-	// markEntries is how far apart the places in a decoded frame lie at which decoding can begin.
+	// markEntries is the number of entries between the restart points in a decoded frame.
 	markEntries = 64
-	// cursorKeepBytes is the largest window and decoded frame that a cursor keeps from call to call.
+	// cursorKeepBytes is the largest buffer that a cursor keeps between calls.
 	cursorKeepBytes = 8 << 20
 )
 
-// Cursor makes a cursor. Close it when it is no longer needed; the log does not know of it.
+// Cursor returns a new cursor. The caller must close it; closing the log does not.
 func (l *Log) Cursor() *Cursor { return &Cursor{l: l} }
 
-// Close gives back the file. The cursor can be used again, it then begins anew.
+// Close releases the cursor's file and buffers. The cursor remains usable.
 func (c *Cursor) Close() error {
 	r := c.reader
 	c.segment, c.reader, c.first, c.marks, c.next, c.d = nil, nil, 0, nil, entryDecoder{}, decoder{}
@@ -59,8 +57,8 @@ func (c *Cursor) Close() error {
 	return r.close()
 }
 
-// Read gives one durable entry, as a copy that is the caller's, or ErrNotFound or ErrClosed. Any other
-// error means that the log cannot be read there, and a CorruptionError that it is damaged.
+// Read returns a copy of a durable entry, or ErrNotFound or ErrClosed. A CorruptionError means that
+// the log is damaged, and any other error that the read failed.
 func (c *Cursor) Read(i Index) (Entry, error) {
 	if err := c.pin(i); err != nil {
 		return Entry{}, err
@@ -95,20 +93,20 @@ func (c *Cursor) pin(i Index) error {
 	if first == 0 || i < first || i >= l.next {
 		return fmt.Errorf("%w: %d, the log holds %d to %d", ErrNotFound, i, first, l.next-1)
 	}
-	// Where the segment of the last call still has the entry, what was read there is still right: a truncation
-	// ends a segment, so that an index which is given again lies in a later one, and this one no longer reaches
-	// up to it. A dropped one is left as it was by truncations, and after a reset its indexes may come again.
+	// If the previous segment still covers i, the cached frame is valid: a truncation ends a
+	// segment and lowers its last index, so a reused index is always in a later segment. Dropped
+	// segments are the exception, because truncations and resets no longer update them.
 	s := c.segment
 	if s == nil || s.dropped || i < s.start || i > s.last {
-		s = l.holderLocked(i)
+		s = l.segmentOfLocked(i)
 	}
 	s.pins++
 	c.found = segmentWindow{segment: s, last: s.last, from: s.from(i), end: s.end}
 	return nil
 }
 
-// holderLocked is the segment of an entry that the log holds.
-func (l *Log) holderLocked(i Index) *segment {
+// segmentOfLocked returns the segment that holds entry i, which must exist.
+func (l *Log) segmentOfLocked(i Index) *segment {
 	for _, s := range l.segments {
 		if s.start <= i && i <= s.last {
 			return s
@@ -124,7 +122,7 @@ func (c *Cursor) unpin() {
 	c.found.segment.pins--
 	if len(l.drops) > 0 {
 		l.dropsDue = true
-		l.chores.Broadcast()
+		l.sparesChanged.Broadcast()
 	}
 	c.found = segmentWindow{}
 }
@@ -136,7 +134,7 @@ func (c *Cursor) read(i Index) (Entry, error) {
 			return Entry{}, err
 		}
 	}
-	c.reader.size = w.end // so that the window never has bytes from before they were written
+	c.reader.size = w.end // never buffer bytes that are not written yet
 	if c.first == 0 || i < c.first || i > c.last {
 		if err := c.seek(i); err != nil {
 			return Entry{}, err
@@ -150,7 +148,7 @@ func (c *Cursor) open(s *segment) error {
 		old := c.reader
 		c.segment, c.reader = nil, nil
 		if err := old.close(); err != nil {
-			return fmt.Errorf("wal: close a segment that was read: %w", err)
+			return fmt.Errorf("wal: close segment after reading: %w", err)
 		}
 	}
 	r, err := openFrameReader(c.l.d.fs, c.l.d.path(s.name))
@@ -162,8 +160,8 @@ func (c *Cursor) open(s *segment) error {
 	return nil
 }
 
-// seek decodes the frame that holds an entry: from where the last one ended if that is on the way, else
-// from the nearest point of the offset table.
+// seek decodes the frame that holds entry i. It starts from the end of the previous frame or from
+// the offset table, whichever is closer.
 func (c *Cursor) seek(i Index) error {
 	w := &c.found
 	onward := c.first != 0 && i > c.last && c.off >= w.from
@@ -204,9 +202,9 @@ func (c *Cursor) decode(f *frame, i Index) error {
 	return nil
 }
 
-// entry gives one of the decoded frame's entries.
+// entry returns entry i of the decoded frame.
 func (c *Cursor) entry(i Index) (Entry, error) {
-	if i < c.next.next { // back, to the mark before it
+	if i < c.next.next { // rewind to the preceding restart point
 		c.next = c.marks[(i-c.first)/markEntries]
 	}
 	if known := Index(len(c.marks)); known > 0 {

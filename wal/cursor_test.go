@@ -12,16 +12,16 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// Whatever is appended, cut at either end or reset between two calls, a cursor gives what the log holds
-// at that moment, wherever it read before, and never what was there earlier at the same index.
-func TestCursorReadsWhatIsThere(t *testing.T) {
+// After any appends, truncations and resets, a cursor returns the current entry at an index and
+// never a stale one.
+func TestCursorReadsCurrentEntries(t *testing.T) {
 	rng := randtest.Source(t)
 	for range times(t, 20) {
-		cursorStory(t, rng)
+		checkRandomCursorReads(t, rng)
 	}
 }
 
-func cursorStory(t *testing.T, rng *rand.Rand) {
+func checkRandomCursorReads(t *testing.T, rng *rand.Rand) {
 	w := newWitness()
 	l := mustOpen(t, w.watch(Options{FS: vfs.NewMem(), SegmentBytes: MinSegmentBytes, Compression: Compression(1 + rng.IntN(2))}))
 	defer mustClose(t, l)
@@ -83,11 +83,11 @@ func cursorStory(t *testing.T, rng *rand.Rand) {
 			switch {
 			case ok && first > 0 && at >= first:
 				if err != nil || !sameEntry(e, want) {
-					t.Fatalf("Read(%d) gave entry %d of term %d (%v), want term %d", at, e.Index, e.Term, err, want.Term)
+					t.Fatalf("Read(%d) returned entry %d of term %d (%v), want term %d", at, e.Index, e.Term, err, want.Term)
 				}
 				reads++
 			case !errors.Is(err, ErrNotFound):
-				t.Fatalf("Read(%d) of %d to %d gave %v, %v", at, first, next-1, e.Index, err)
+				t.Fatalf("Read(%d) of %d to %d returned %v, %v", at, first, next-1, e.Index, err)
 			}
 			switch rng.IntN(6) {
 			case 0:
@@ -109,8 +109,7 @@ func cursorStory(t *testing.T, rng *rand.Rand) {
 	}
 }
 
-// A cursor keeps nothing of the log in place: segments that it read are recycled when they were dropped,
-// while it stands in them.
+// An idle cursor does not keep a dropped segment from being recycled.
 func TestCursorHoldsNoSegment(t *testing.T) {
 	fs := vfs.NewMem()
 	w := newWitness()
@@ -141,10 +140,10 @@ func TestCursorHoldsNoSegment(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := c.Read(1); !errors.Is(err, ErrNotFound) {
-		t.Errorf("a dropped entry gave %v", err)
+		t.Errorf("a dropped entry returned %v", err)
 	}
 	if e, err := c.Read(40); err != nil || e.Index != 40 {
-		t.Errorf("the last entry gave %d, %v", e.Index, err)
+		t.Errorf("the last entry returned %d, %v", e.Index, err)
 	}
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
@@ -155,7 +154,7 @@ func TestCursorHoldsNoSegment(t *testing.T) {
 	}
 }
 
-// An index that was dropped, and after a reset is given again, is not read where it was.
+// An index that is reused after a reset is not read from its dropped segment.
 func TestCursorAfterDropAndReset(t *testing.T) {
 	w := newWitness()
 	l := mustOpen(t, w.watch(Options{FS: vfs.NewMem(), SegmentBytes: MinSegmentBytes, Compression: CompressionNone}))
@@ -185,17 +184,16 @@ func TestCursorAfterDropAndReset(t *testing.T) {
 	}
 	fill(2, 40)
 	if e, err := c.Read(1); err != nil || e.Term != 2 {
-		t.Errorf("Read(1) gave term %d, %v", e.Term, err)
+		t.Errorf("Read(1) returned term %d, %v", e.Term, err)
 	}
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// Cursors read while the log is appended to, cut at the end and dropped at the front: each entry is one
-// that was appended at that index, and after a cut never one from before an entry that the reader has
-// already seen there.
-func TestCursorBesideAppendAndTruncate(t *testing.T) {
+// Cursors read concurrently with appends and truncations. Each entry was appended at its index, and
+// is never older than an entry that the reader has already seen there.
+func TestCursorDuringAppendAndTruncate(t *testing.T) {
 	seed := randtest.Source(t).Uint64()
 	w := newWitness()
 	l := mustOpen(t, w.watch(Options{FS: vfs.NewMem(), SegmentBytes: MinSegmentBytes}))
@@ -260,16 +258,16 @@ func readAlong(l *Log, done chan struct{}, rng *rand.Rand) error {
 		}
 		want := payload(int(e.Term), 1, len(e.Data))
 		if e.Index != at || string(want) != string(e.Data) {
-			return fmt.Errorf("Read(%d) gave entry %d of term %d with other bytes", at, e.Index, e.Term)
+			return fmt.Errorf("Read(%d) returned entry %d of term %d with other bytes", at, e.Index, e.Term)
 		}
 		if e.Term < seen[at] {
-			return fmt.Errorf("Read(%d) gave term %d after term %d", at, e.Term, seen[at])
+			return fmt.Errorf("Read(%d) returned term %d after term %d", at, e.Term, seen[at])
 		}
 		seen[at] = e.Term
 	}
 }
 
-// Damage that comes after the log was opened is found by the read that meets it.
+// A read detects damage that occurred after Open.
 func TestCursorFindsDamage(t *testing.T) {
 	fs := vfs.NewMem()
 	w := newWitness()
@@ -296,6 +294,6 @@ func TestCursorFindsDamage(t *testing.T) {
 	}
 	var damage *CorruptionError
 	if _, err := l.Cursor().Read(1); !errors.As(err, &damage) || damage.Segment != 1 || damage.First != 1 {
-		t.Errorf("Read gave %v", err)
+		t.Errorf("Read returned %v", err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A directory is the log's place on disk, as a name; it holds nothing open.
+// A directory is the location of a log. It holds no open files.
 type directory struct {
 	fs  vfs.FS
 	dir string
@@ -21,7 +21,7 @@ func (d directory) path(name string) string { return d.fs.PathJoin(d.dir, name) 
 // sync makes creations, renames and removals in the directory durable.
 func (d directory) sync() error { return SyncDir(d.fs, d.dir) }
 
-// parent is the directory around it.
+// parent returns the path of the parent directory.
 func (d directory) parent() string {
 	if p := d.fs.PathDir(d.dir); p != "" {
 		return p
@@ -41,7 +41,7 @@ func SyncDir(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// writeFull treats a short write as the error it is.
+// writeFull writes b at off and reports a short write as an error.
 func writeFull(f vfs.File, b []byte, off int64) error {
 	n, err := f.WriteAt(b, off)
 	if err != nil {
@@ -53,16 +53,16 @@ func writeFull(f vfs.File, b []byte, off int64) error {
 	return nil
 }
 
-// fillChunkBytes is written, and synced, at a time while a segment is prepared: small enough that a
-// commit beside it does not queue behind a whole segment in the disk.
+// fillChunkBytes is the size of each write and sync while a segment is zero-filled. It is small, so
+// that a concurrent commit does not wait for a whole segment.
 const fillChunkBytes = 1 << 20
 
-// hasRoom is ENOSPC when less than that is free. To fill the disk and then give up would take the room
-// from others again and again, from those too that are about to make some.
-func (d directory) hasRoom(bytes int64) error {
+// checkFreeSpace returns ENOSPC if fewer bytes are free. Finding out by writing would repeatedly
+// fill the disk and starve other writers, including those that are about to free space.
+func (d directory) checkFreeSpace(bytes int64) error {
 	usage, err := d.fs.GetDiskUsage(d.dir)
 	if err != nil {
-		return nil // not every file system can tell; writing will
+		return nil // not every file system reports usage; the write will fail if it is full
 	}
 	if usage.AvailBytes < uint64(bytes) {
 		return fmt.Errorf("%d bytes are free, %d are needed: %w", usage.AvailBytes, bytes, syscall.ENOSPC)
@@ -70,9 +70,8 @@ func (d directory) hasRoom(bytes int64) error {
 	return nil
 }
 
-// createFilled makes a zero-filled, synced file of that size, ready to be overwritten: only blocks that
-// were written before are overwritten without the filesystem's own journal. stop is asked now and then.
-// On error no file is left, if it can be helped.
+// createFilled creates a zero-filled, synced file. Overwriting its blocks later does not involve
+// the file system's journal. It polls stop between chunks. On error it tries to remove the file.
 func (d directory) createFilled(name string, size int64, stop func() bool) (vfs.File, error) {
 	f, err := d.fs.Create(d.path(name), vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -118,11 +117,11 @@ func fillZero(f vfs.File, size int64, stop func() bool) error {
 	return f.Sync()
 }
 
-// listing is what lies in the directory, sorted by what it is.
+// A listing holds the names of a directory's files by kind.
 type listing struct {
 	segments  []string
-	spares    []string // prepared or recycled, and unfinished files: never part of the log
-	strangers []string // names ending like a segment's that are none
+	spares    []string // prepared, recycled and temporary files, which are not part of the log
+	malformed []string // malformed names with the segment suffix
 	meta      bool
 }
 
@@ -142,7 +141,7 @@ func (d directory) list() (listing, error) {
 			if _, _, ok := parseSegmentName(name); ok {
 				l.segments = append(l.segments, name)
 			} else {
-				l.strangers = append(l.strangers, name)
+				l.malformed = append(l.malformed, name)
 			}
 		}
 	}

@@ -1,49 +1,49 @@
-// Package wal is the write-ahead log: it makes entries durable, many at a time, and gives them back
+// Package wal is a write-ahead log. It makes entries durable in group commits and replays them
 // after a restart.
 //
 //	log, err := wal.Open(dir, wal.Options{AppliedIndex: applied, Committed: ..., Failed: ...})
 //	err = log.Replay(applied+1, apply) // bring the state up to the log
 //	log.Start()
-//	err = log.Append(wal.Entry{...})   // returns at once; Committed tells when it is durable
-//	err = log.TruncateFront(flushed+1) // when the state has what is below
-//	e, err := log.Cursor().Read(i)     // any entry, best one after the other
+//	err = log.Append(wal.Entry{...})   // does not block; Committed reports when it is durable
+//	err = log.TruncateFront(flushed+1) // once the state no longer needs them
+//	e, err := log.Cursor().Read(i)     // any entry; fastest in sequence
 //	err = log.Close()
 //
-// # What it guarantees
+// # Guarantees
 //
-// An entry that Committed has seen is there after any crash, kill or power cut, at the same index, with
-// the same bytes. Entries are committed in the order in which they were appended, without gaps. What was
-// appended and not yet committed when the process ends is there or not, as a prefix of what was waiting.
+// An entry that was passed to Committed survives any crash, kill or power cut, with the same index
+// and bytes. Entries are committed in append order, without gaps. Of the uncommitted entries, a
+// crash keeps some prefix.
 //
-// Damage is found and never skipped: Open either gives the whole log or refuses, with the file and the
-// offset. The one thing it drops is the torn tail, that is, what the last, never acknowledged write left
-// behind. It knows it by this: one write is outstanding at a time, each frame says how far the segment
-// was synced when it was built, and so a bad place that a later frame calls synced, that lies in a
-// segment which another follows, or that holds entries which the state has applied (AppliedIndex), was
-// acknowledged. What remains is damage to the very last commit of a log that had no time for even one
-// more frame; an idle log writes a mark to close that gap.
+// Open never skips damage. It either recovers the whole log or fails with the file and offset. It
+// drops only a torn tail, the remains of the last, unacknowledged write. It can tell the two apart
+// because one write is outstanding at a time and each frame records how far the segment was synced.
+// A bad frame is damage if a later frame records it as synced, if it is not in the newest segment,
+// or if the state has applied its entries (AppliedIndex). Only damage to the very last frame looks
+// like a torn tail, so an idle log writes a mark frame after its last commit.
 //
-// The first failed write, sync, allocation or directory operation ends the log for good (ErrFailed). It
-// is not tried again, because kernels report success the second time and have lost the bytes. What was
-// waiting is unknown. The next Open copies whatever it reads beyond the last proven sync into a new,
-// synced segment before it trusts it. It does so after every stop, not only when the note of a failure
-// (the file DIR.FAILED beside the log's directory) is there: the note is written to a disk that just
-// failed, and a tail is at most one commit long.
+// The first failed write, sync, allocation or directory operation fails the log permanently
+// (ErrFailed). There is no retry, because the kernel may report success the second time although it
+// has dropped the data. Queued entries may or may not be on disk. The next Open copies all entries
+// after the last proven sync into a new, synced segment before it trusts them. It does so even
+// without the failure marker (the file DIR.FAILED beside the log's directory), because a failing
+// disk may lose the marker, and the tail is at most one commit long.
 //
-// The disk is trusted in one point: to write a sector anew with the same bytes in part of it does not
-// lose these when the power goes.
+// The log makes one assumption about the disk: if power fails while a sector is rewritten, the
+// bytes that the write leaves unchanged are preserved.
 //
-// # What it refuses
+// # Errors
 //
-// Two owners (ErrLocked), another identity (ErrIdentity), a newer format (ErrVersion), a log that ends
-// before the state does (ErrBehind), a full queue (ErrQueueFull).
+// Open refuses a directory that is in use (ErrLocked), has a different identity (ErrIdentity) or a
+// newer format (ErrVersion), or ends before the applied index (ErrBehind). Append refuses entries
+// while the queue is full (ErrQueueFull).
 //
 // # Goroutines
 //
-// Start begins two, Close ends both. The writer owns the active segment; Append wakes it, and it calls
-// Committed, Observe and Failed. The preparer keeps one zero-filled segment file ready and recycles those
-// that TruncateFront gave up; the writer taking one, or TruncateFront, wakes it. If the disk is too full
-// for the next segment, NoSpace says so while the active one still has room.
+// Start starts two goroutines, and Close stops them. The writer owns the active segment and calls
+// Committed, Observe and Failed. The preparer keeps one zero-filled segment file ready and recycles
+// the files that TruncateFront drops. If the disk is too full for the next segment, NoSpace reports
+// that while the active segment still has space.
 //
 // # Files
 //
@@ -51,28 +51,28 @@
 //	meta                             identity, first and last segment, the bytes of SetStable
 //	00000000000000000001-00000001.wal   segment 1, begins with entry 1
 //	00000000000000004212-00000002.wal   segment 2, begins with entry 4212
-//	00000003.spare                   prepared or recycled, no part of the log
+//	00000003.spare                   prepared or recycled; not part of the log
 //
-// A segment is written only in the life of the process that began it. After a restart the first append
-// begins the next one, however empty the last one was: so nothing is ever written where a torn write may
-// have left pieces. Its header says at which offset, and with which checksum, the segment before it
-// ends; what lies beyond is void. That makes every segment but the newest exact to the byte, and it
-// makes recovery's copy of the tail, and a truncation, take effect at one point in time: when meta
-// names the new segment, after its header, its name and the directory were synced.
+// A segment is written only by the Log that created it. The first append after a restart starts a
+// new segment, so nothing is ever written over the remains of a torn write. A segment's header
+// records the end offset and last checksum of the previous segment, and bytes beyond that offset
+// are ignored. So every segment but the newest has an exact length. This also makes truncation and
+// recovery's copy of the tail atomic: they take effect when meta lists the new segment, after its
+// header, its name and the directory are synced.
 //
-// Segments are numbered without gaps, and meta has the first and the last number. A missing one is
-// therefore known, at either end and in the middle. Files below the first are garbage of a truncation.
-// One file above the last may be there: a segment that was being made when the process stopped.
+// Segments are numbered consecutively, and meta holds the first and last number, so any missing
+// segment is detected. Files below the first number are left over from a truncation. One file above
+// the last may exist if the process stopped while creating it.
 //
-// # Bytes
+// # Encoding
 //
-// All numbers are little-endian, all checksums CRC32C. FORMAT.md has the layout of each structure, with
-// an example.
+// All numbers are little-endian, and all checksums are CRC32C. FORMAT.md has the layout of each
+// structure, with an example.
 //
-// # Where this differs from its models
+// # Prior art
 //
-// The frames follow LevelDB's and Pebble's record log (the synced offset, the checksum tied to the file)
-// and etcd's (checksums chained, segments prepared ahead). Different here: the frame's seed has a secret
-// salt beside the segment number (see frameSeed); meta's two slots hold the same state instead of
-// alternating (see metaFile); a new segment per life instead of an append behind the tail.
+// Synced offsets and per-file checksums come from the record logs of LevelDB and Pebble; chained
+// checksums and prepared segments come from etcd. This log differs in three ways. The checksum seed
+// includes a secret salt (see frameSeed). Both meta slots hold the same state instead of
+// alternating (see metaFile). And each Open starts a new segment instead of appending to the last.
 package wal

@@ -13,18 +13,17 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// The real thing: ext4 on a loop device whose backing file lies on a full tmpfs. fdatasync fails with
-// EIO, the second one would succeed with nothing written, and reads show what is not there. The log
-// fails at the first error, and after a restart on the repaired device everything acknowledged is there.
+// This test uses ext4 on a loop device whose backing file is on a full tmpfs. fdatasync fails with
+// EIO, a retry would succeed without writing, and reads return unwritten data. The log must fail at
+// the first error, and have every acknowledged entry once the device is repaired.
 func TestRealDiskThatLosesWrites(t *testing.T) {
 	t.Run("while a segment is prepared", func(t *testing.T) {
 		loseWrites(t, 24<<20, func(t *testing.T, back string) {}, false)
 	})
 	t.Run("while entries are committed", func(t *testing.T) {
-		// The prepared zeros lose their place in the backing file, and a filler takes it. Here the disk also
-		// lies: the loop driver takes a write for complete of which the backing file had room for the first
-		// pages only, so that a commit may be synced, as far as anyone can tell, and be gone. That no log can
-		// prevent; but it must not open as if nothing were missing.
+		// Punch the prepared zeros out of the backing file and fill the freed space. The loop
+		// driver then reports partial writes as complete, so even a synced commit may be lost. No
+		// log can prevent that, but Open must detect it.
 		loseWrites(t, 2<<20, func(t *testing.T, back string) {
 			run(t, false, "sync")
 			run(t, true, "fallocate", "--dig-holes", back)
@@ -61,7 +60,7 @@ func loseWrites(t *testing.T, segmentBytes int64, spoil func(t *testing.T, back 
 		t.Errorf("the log failed for another reason: %v", failure)
 	}
 
-	// The device gets its room back; the page cache goes, as in a power cut.
+	// Free space on the device and drop the page cache, as a power cut would.
 	run(t, false, "umount", mnt)
 	run(t, false, "rm", "-f", filepath.Join(pool, "filler"))
 	run(t, false, "mount", "-o", "remount,size=100m", pool)
@@ -108,7 +107,7 @@ func fillUntilFailure(t *testing.T, dir string, segmentBytes int64, spoil func()
 		}
 	}
 	if err := l.Close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("Close of the failed log gave %v", err)
+		t.Errorf("Close of the failed log returned %v", err)
 	}
 	if w.late {
 		t.Error("something was acknowledged after the failure")
@@ -116,8 +115,8 @@ func fillUntilFailure(t *testing.T, dir string, segmentBytes int64, spoil func()
 	return w.count(), failure
 }
 
-// run returns a command's output. mayMiss says that the machine may not allow the command:
-// then the test cannot run.
+// run returns a command's output. If mayMiss is set, a failure means that the machine cannot run
+// the test.
 func run(t *testing.T, mayMiss bool, name string, args ...string) string {
 	t.Helper()
 	out, err := exec.Command(name, args...).CombinedOutput()

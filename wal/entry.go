@@ -8,32 +8,32 @@ import (
 // Index is the position of an entry in the log. The first entry has index 1; 0 means "none".
 type Index uint64
 
-// EntryType tells the log's user what an entry holds. The log stores it and does not look at it.
+// EntryType is a tag for the log's user. The log stores it without interpreting it.
 type EntryType uint8
 
 // An Entry is one record of the log.
 type Entry struct {
-	Index  Index     // assigned by Append; when set by the caller it must be the next one
-	Term   uint64    // stored; the log gives it no meaning
-	Type   EntryType // stored
-	Ext    []byte    // stored beside Data; for small facts about it
-	Data   []byte    // kept by reference until Committed returns or the log has failed: not to be changed before
-	Cookie any       // not stored; handed back to Committed with the entry
+	Index  Index     // assigned by Append; if the caller sets it, it must be the next index
+	Term   uint64    // stored but not interpreted
+	Type   EntryType // stored but not interpreted
+	Ext    []byte    // small metadata, stored with Data
+	Data   []byte    // not copied; must not change until Committed returns or the log fails
+	Cookie any       // not stored; passed to Committed with the entry
 }
 
-// An entry inside a frame's payload:
+// maxEntryOverheadBytes bounds the encoded size of an entry without Ext and Data. The encoding is:
 //
 //	uvarint  length of data
-//	uvarint  term, less the term of the entry before it in the frame (modulo 2^64; 0 before the first)
+//	uvarint  term minus the previous entry's term (modulo 2^64; 0 before the first)
 //	byte     type
 //	uvarint  length of ext
 //	bytes    ext, then data
 //
-// The frame header has the index of the first; the others count on from it.
+// Indexes are consecutive, starting with the index in the frame header.
 const maxEntryOverheadBytes = 3*binary.MaxVarintLen64 + 1
 
-// entrySlotBytes is what a waiting entry is charged beyond its bytes, so that a flood of empty
-// entries is bounded as well. It is about the size of an Entry.
+// entrySlotBytes is the queue space charged per entry in addition to its bytes, so that empty
+// entries are bounded too. It is about the size of an Entry.
 const entrySlotBytes = 96
 
 func (e *Entry) bytes() int64 { return int64(len(e.Ext)) + int64(len(e.Data)) }
@@ -49,10 +49,10 @@ func appendEntry(dst []byte, e *Entry, previousTerm uint64) []byte {
 	return append(dst, e.Data...)
 }
 
-var errEntryBytes = errors.New("entry does not decode")
+var errEntryBytes = errors.New("malformed entry")
 
-// An entryDecoder walks the entries of one uncompressed payload. Ext and Data of what it hands out
-// alias the payload.
+// An entryDecoder iterates over the entries of an uncompressed payload. Their Ext and Data alias
+// the payload.
 type entryDecoder struct {
 	rest []byte
 	next Index

@@ -6,32 +6,34 @@ import (
 )
 
 var (
-	// ErrQueueFull is returned by Append when the entry would push the waiting bytes past
-	// Options.QueueBytes. Nothing was kept; the caller may answer "busy" or try again.
+	// ErrQueueFull is returned by Append if the entry would exceed Options.QueueBytes. Nothing was
+	// queued, and the caller may retry.
 	ErrQueueFull = errors.New("wal: queue full")
 
-	// ErrClosed is returned once Close was called. Nothing was kept.
+	// ErrClosed is returned after Close was called. Nothing was queued.
 	ErrClosed = errors.New("wal: closed")
 
-	// ErrFailed is wrapped by every error that follows the first failed write, sync or directory
-	// operation. It is final: whether the entries then waiting are on disk is unknown until the log
-	// is opened again.
+	// ErrFailed is wrapped by every error after the first failed write, sync or directory
+	// operation. It is permanent. Only the next Open can tell which queued entries reached the
+	// disk.
 	ErrFailed = errors.New("wal: log has failed")
 
-	// ErrTooLarge is returned by Append for an entry above Options.MaxEntryBytes. Nothing was kept.
+	// ErrTooLarge is returned by Append for an entry above Options.MaxEntryBytes. Nothing was
+	// queued.
 	ErrTooLarge = errors.New("wal: entry too large")
 
-	// ErrTruncating is returned by Append while TruncateBack or Reset is under way: the index that
-	// the entry would get is not known yet. Nothing was kept.
-	ErrTruncating = errors.New("wal: truncation under way")
+	// ErrTruncating is returned by Append during TruncateBack or Reset, when the next index is not
+	// known. Nothing was queued.
+	ErrTruncating = errors.New("wal: truncation in progress")
 
-	// ErrIndex is returned by Append when Entry.Index is set and is not the next one. Nothing was kept.
-	ErrIndex = errors.New("wal: entry is not the next one")
+	// ErrIndex is returned by Append if Entry.Index is set but is not the next index. Nothing was
+	// queued.
+	ErrIndex = errors.New("wal: entry index is not the next index")
 
 	// ErrNotFound is returned by Read and Replay for an index that the log does not hold.
 	ErrNotFound = errors.New("wal: no such entry")
 
-	// ErrLocked means that another process, or another Log of this one, has the directory.
+	// ErrLocked means that another Log, in this or another process, has the directory open.
 	ErrLocked = errors.New("wal: directory is in use")
 
 	// ErrIdentity means that the directory belongs to another node or cluster.
@@ -44,15 +46,14 @@ var (
 	ErrBehind = errors.New("wal: log ends before the applied index")
 )
 
-// A CorruptionError names the place where the log is not what was written. Nothing was changed on
-// disk when it is returned.
+// A CorruptionError locates damage in the log. The call that returns it has not modified the log.
 type CorruptionError struct {
 	Segment uint32 // segment number, 0 when the damage is not in a segment
 	File    string // file name inside the log's directory
-	Offset  int64  // byte offset in the file, -1 when the file as a whole is meant
-	First   Index  // first index at stake, 0 when unknown
-	Last    Index  // last index at stake, 0 when unknown
-	Reason  string // what does not fit, in words
+	Offset  int64  // byte offset in the file, or -1 for the whole file
+	First   Index  // first affected index, 0 when unknown
+	Last    Index  // last affected index, 0 when unknown
+	Reason  string // description of the damage
 	Err     error  // a sentinel such as ErrBehind, or nil
 }
 
@@ -72,5 +73,5 @@ func (e *CorruptionError) Error() string {
 	return s
 }
 
-// Unwrap gives the sentinel, if there is one.
+// Unwrap returns e.Err.
 func (e *CorruptionError) Unwrap() error { return e.Err }

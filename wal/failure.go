@@ -8,13 +8,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// After a failed write or sync nothing is certain: the kernel may have dropped the bytes and report
-// success the next time, while reads still show them. So there is no second try. The log fails for
-// good, leaves a note, and the next Open copies what was not yet known to be synced to a new place.
+// After a failed write or sync, the kernel may drop the data, report success on a retry, and still
+// serve the data from its cache. So the log never retries. It fails permanently and writes a
+// failure marker, and the next Open copies the entries that are not known to be synced.
 
-// fail makes err the end of the log, unless it has ended before, and gives the error that everyone
-// gets. Where the writer runs, it does the rest when it comes to it, so that Failed never overtakes a
-// Committed.
+// fail marks the log as failed and returns its first failure. If the writer is running, the cleanup
+// is left to it, so that Failed is never called before an outstanding Committed.
 func (l *Log) fail(err error) error {
 	l.mu.Lock()
 	first, writer := l.failed == nil, l.started && !l.idle
@@ -25,13 +24,13 @@ func (l *Log) fail(err error) error {
 	err = l.failed
 	l.mu.Unlock()
 	if first && !writer {
-		l.bury()
+		l.finishFailure()
 	}
 	return err
 }
 
-// bury is the last act on a failed log: queue and waiters go, a note stays.
-func (l *Log) bury() {
+// finishFailure drops the queue, wakes all waiters, writes the failure marker and calls Failed.
+func (l *Log) finishFailure() {
 	l.mu.Lock()
 	err, r := l.failed, l.request
 	l.queue.TakeAll(nil)
@@ -40,28 +39,27 @@ func (l *Log) bury() {
 	l.idle = true
 	l.wakeLocked()
 	l.mu.Unlock()
-	l.leaveNote(err)
+	l.recordFailure(err)
 	if r != nil {
 		r.done <- err
 	}
 	l.o.Failed(err)
 }
 
-// failedPath is the note's place: beside the log's directory, not in it, since that one just failed.
+// failedPath returns the path of the failure marker. It is outside the directory that just failed.
 func (d directory) failedPath() string {
 	return d.fs.PathJoin(d.parent(), d.fs.PathBase(d.dir)+failedSuffix)
 }
 
-// leaveNote writes the note, as well as it can: on a disk that just failed, that may be not at all,
-// and nothing depends on it (recovery distrusts the unproven tail in any case). It tells the operator,
-// and the next start, what happened.
-func (l *Log) leaveNote(failure error) {
-	if err := writeNote(l.d, fmt.Sprintf("%s %v\n", l.o.Now().UTC().Format(time.RFC3339), failure)); err != nil {
-		l.o.Logger.Warn("wal: could not leave a note of the failure", "path", l.d.failedPath(), "error", err)
+// recordFailure writes the failure marker for the operator and the next Open. It is best effort,
+// since recovery copies the unproven tail with or without a marker.
+func (l *Log) recordFailure(failure error) {
+	if err := writeFailureMarker(l.d, fmt.Sprintf("%s %v\n", l.o.Now().UTC().Format(time.RFC3339), failure)); err != nil {
+		l.o.Logger.Warn("wal: cannot write the failure marker; recovery does not need it, but check the disk", "path", l.d.failedPath(), "error", err)
 	}
 }
 
-func writeNote(d directory, text string) error {
+func writeFailureMarker(d directory, text string) error {
 	f, err := d.fs.Create(d.failedPath(), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
@@ -76,8 +74,8 @@ func writeNote(d directory, text string) error {
 	return SyncDir(d.fs, d.parent())
 }
 
-// readNote gives the note of an earlier failure, "" if there is none.
-func readNote(d directory) string {
+// readFailureMarker returns the text of the failure marker, or "" if there is none.
+func readFailureMarker(d directory) string {
 	f, err := d.fs.Open(d.failedPath())
 	if err != nil {
 		return ""
@@ -90,7 +88,7 @@ func readNote(d directory) string {
 	return string(buf[:n])
 }
 
-func removeNote(d directory) error {
+func removeFailureMarker(d directory) error {
 	if err := d.fs.Remove(d.failedPath()); err != nil {
 		return err
 	}

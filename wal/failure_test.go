@@ -15,13 +15,13 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// The disk fails at operation number n of a log's life, once or from then on, for every n. From that
-// moment nothing is acknowledged any more, Failed is called once, and what was acknowledged before is
-// there at the next start, whether the page cache survived or not.
+// The disk fails at operation n, once or permanently, for every n. Nothing is acknowledged
+// afterwards, and Failed is called once. Acknowledged entries survive a restart with or without the
+// page cache.
 func TestDiskFailsAtEveryOperation(t *testing.T) {
 	rng := randtest.Source(t)
 	seed := rng.Uint64()
-	total := failAt(t, seed, -1, false) // how many operations there are
+	total := failAt(t, seed, -1, false) // count the operations
 	if total < 300 {
 		t.Fatalf("the trace has only %d operations", total)
 	}
@@ -35,14 +35,14 @@ func TestDiskFailsAtEveryOperation(t *testing.T) {
 	t.Logf("%d failures in a trace of %d operations", n, total)
 }
 
-func failAt(t *testing.T, seed uint64, at int, forEver bool) (operations int) {
+func failAt(t *testing.T, seed uint64, at int, permanent bool) (operations int) {
 	t.Helper()
 	mem := vfs.NewCrashableMem()
 	var count atomic.Int64
 	var failed atomic.Value
 	disk := onWrite(mem, func(op errorfs.Op) error {
 		n := int(count.Add(1)) - 1
-		if at >= 0 && (n == at || forEver && n > at) {
+		if at >= 0 && (n == at || permanent && n > at) {
 			failed.CompareAndSwap(nil, fmt.Sprintf("operation %d (%d on %s)", n, op.Kind, op.Path))
 			return syscall.EIO
 		}
@@ -52,31 +52,31 @@ func failAt(t *testing.T, seed uint64, at int, forEver bool) (operations int) {
 	o := w.watch(Options{FS: disk, SegmentBytes: MinSegmentBytes, Identity: [16]byte{1}})
 	var appended []Entry
 	var low Index
-	err := liveAndCut(o, w, rand.New(rand.NewPCG(seed, 0)), &appended, &low)
+	err := runWorkload(o, w, rand.New(rand.NewPCG(seed, 0)), &appended, &low)
 	if failed.Load() == nil {
 		if err != nil {
-			t.Fatalf("nothing failed, and yet: %v", err)
+			t.Fatalf("error without an injected fault: %v", err)
 		}
 		return int(count.Load())
 	}
 	what := failed.Load()
 	if err == nil {
-		t.Fatalf("%v failed, and nobody was told", what)
+		t.Fatalf("%v failed, but no error was returned", what)
 	}
 	w.mu.Lock()
-	acked, late, told := len(w.acked), w.late, w.failed
+	acked, late, reported := len(w.acked), w.late, w.failed
 	w.mu.Unlock()
 	if late {
 		t.Fatalf("%v failed: something was acknowledged afterwards", what)
 	}
-	if told != nil && !errors.Is(told, ErrFailed) || told != nil && !errors.Is(told, syscall.EIO) {
-		t.Fatalf("%v failed: Failed was told %v", what, told)
+	if reported != nil && !errors.Is(reported, ErrFailed) || reported != nil && !errors.Is(reported, syscall.EIO) {
+		t.Fatalf("%v failed: Failed received %v", what, reported)
 	}
 	for name, after := range map[string]*vfs.MemFS{"restart": mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))}),
 		"power cut": mem.CrashClone(vfs.CrashCloneCfg{})} {
 		got, err := recovered(after, Options{SegmentBytes: MinSegmentBytes, AppliedIndex: Index(acked)})
 		if err == nil {
-			err = window(got, appended, low, acked)
+			err = prefixAfterDrop(got, appended, low, acked)
 		}
 		if err != nil {
 			t.Fatalf("%v failed, then a %s: %v", what, name, err)
@@ -85,8 +85,8 @@ func failAt(t *testing.T, seed uint64, at int, forEver bool) (operations int) {
 	return 0
 }
 
-// window is prefixOf for a log whose oldest entries may have been dropped, up to low.
-func window(got, appended []Entry, low Index, acked int) error {
+// prefixAfterDrop is like prefixOf for a log that may have dropped the entries below low.
+func prefixAfterDrop(got, appended []Entry, low Index, acked int) error {
 	if len(got) == 0 {
 		if acked > 0 {
 			return fmt.Errorf("%d entries were acknowledged, none came back", acked)
@@ -100,16 +100,16 @@ func window(got, appended []Entry, low Index, acked int) error {
 	return prefixOf(got, appended[first-1:], acked-int(first-1))
 }
 
-// liveAndCut is two lives of a log with everything in them: appends, truncation at both ends (of what
-// was appended anew at once), stable bytes, restarts.
-func liveAndCut(o Options, w *witness, rng *rand.Rand, appended *[]Entry, low *Index) error {
+// runWorkload opens a log twice. Each time it appends, truncates at both ends and sets stable
+// bytes.
+func runWorkload(o Options, w *witness, rng *rand.Rand, appended *[]Entry, low *Index) error {
 	for range 2 {
 		l, err := Open(testDir, o)
 		if err != nil {
 			return err
 		}
 		l.Start()
-		err = cutAndGoOn(l, w, rng, appended, low)
+		err = appendAndTruncate(l, w, rng, appended, low)
 		if err := errors.Join(err, l.Close()); err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func liveAndCut(o Options, w *witness, rng *rand.Rand, appended *[]Entry, low *I
 	return nil
 }
 
-func cutAndGoOn(l *Log, w *witness, rng *rand.Rand, appended *[]Entry, low *Index) error {
+func appendAndTruncate(l *Log, w *witness, rng *rand.Rand, appended *[]Entry, low *Index) error {
 	s := script{rounds: 10, perRound: 5, bytes: 2500}
 	for range 2 {
 		if err := s.play(l, w, rng, appended); err != nil {
@@ -136,8 +136,8 @@ func cutAndGoOn(l *Log, w *witness, rng *rand.Rand, appended *[]Entry, low *Inde
 	return s.play(l, w, rng, appended)
 }
 
-// cutLast truncates the last entry and appends the same again: whatever happens on the way, what comes
-// back must be a prefix of what was appended.
+// cutLast truncates the last entry and appends it again. So the log is a prefix of appended at
+// every point.
 func cutLast(l *Log, w *witness, appended []Entry) error {
 	w.mu.Lock()
 	w.acked = w.acked[:len(w.acked)-1]
@@ -153,9 +153,8 @@ func cutLast(l *Log, w *witness, appended []Entry) error {
 	return w.wait(acked + 1)
 }
 
-// After a failed sync the kernel may say yes the next time and have lost the bytes: the page cache shows
-// the frame, the disk does not have it. Recovery copies it, so that a later power cut cannot take back
-// what a restart has shown.
+// After a failed sync a frame may be in the page cache but not on disk. Recovery copies it, so that
+// a later power cut cannot lose an entry that was already replayed.
 func TestUnsyncedTailIsCopiedBeforeItIsTrusted(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	var failing atomic.Bool
@@ -177,23 +176,23 @@ func TestUnsyncedTailIsCopiedBeforeItIsTrusted(t *testing.T) {
 	if err := w.wait(1); err != nil {
 		t.Fatal(err)
 	}
-	l.waitPrepared() // or it is the spare whose sync fails
+	l.waitPrepared() // otherwise the spare's sync would fail first
 	failing.Store(true)
 	append1(2)
 	if err := w.wait(2); !errors.Is(err, syscall.EIO) {
-		t.Fatalf("Failed was told %v", err)
+		t.Fatalf("Failed received %v", err)
 	}
 	if err := l.Append(Entry{}); !errors.Is(err, ErrFailed) {
-		t.Errorf("Append on a failed log gave %v", err)
+		t.Errorf("Append on a failed log returned %v", err)
 	}
 	if err := l.AppendWait(Entry{}); !errors.Is(err, ErrFailed) {
-		t.Errorf("AppendWait on a failed log gave %v", err)
+		t.Errorf("AppendWait on a failed log returned %v", err)
 	}
 	if err := l.TruncateBack(1); !errors.Is(err, ErrFailed) {
-		t.Errorf("TruncateBack on a failed log gave %v", err)
+		t.Errorf("TruncateBack on a failed log returned %v", err)
 	}
 	if err := l.Close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("Close of a failed log gave %v", err)
+		t.Errorf("Close of a failed log returned %v", err)
 	}
 	if w.count() != 1 {
 		t.Errorf("%d entries were acknowledged, one was synced", w.count())
@@ -214,7 +213,7 @@ func TestUnsyncedTailIsCopiedBeforeItIsTrusted(t *testing.T) {
 	if err != nil || len(shown) != 2 {
 		t.Fatalf("replayed %d entries, %v", len(shown), err)
 	}
-	cut := mem.CrashClone(vfs.CrashCloneCfg{}) // the power goes, the page cache with it
+	cut := mem.CrashClone(vfs.CrashCloneCfg{}) // a power cut loses the page cache
 	mustClose(t, again)
 	l, err = Open(testDir, Options{FS: cut, SegmentBytes: MinSegmentBytes, Logger: quiet})
 	if err != nil {
@@ -232,12 +231,12 @@ func TestUnsyncedTailIsCopiedBeforeItIsTrusted(t *testing.T) {
 		t.Errorf("after a power cut: %v", err)
 	}
 	if report, err := Verify(mem, testDir); err != nil || report.Failure != "" {
-		t.Errorf("the note of the failure is still there: %q, %v", report.Failure, err)
+		t.Errorf("the failure marker still exists: %q, %v", report.Failure, err)
 	}
 }
 
-// A truncation that failed half-way, with its frame written and no segment behind it, has not happened.
-func TestFailedTruncationHasNotHappened(t *testing.T) {
+// A truncation has no effect if its frame was written but the next segment was not.
+func TestFailedTruncationHasNoEffect(t *testing.T) {
 	mem := vfs.NewMem()
 	var failing atomic.Bool
 	disk := onWrite(mem, func(op errorfs.Op) error {
@@ -255,10 +254,10 @@ func TestFailedTruncationHasNotHappened(t *testing.T) {
 	}
 	failing.Store(true)
 	if err := l.TruncateBack(2); !errors.Is(err, syscall.EIO) || !errors.Is(err, ErrFailed) {
-		t.Errorf("TruncateBack gave %v", err)
+		t.Errorf("TruncateBack returned %v", err)
 	}
 	if err := l.Close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("Close gave %v", err)
+		t.Errorf("Close returned %v", err)
 	}
 	m := imageOf(t, mem)
 	frames := m.frames(t, m.segments()[0])
@@ -274,13 +273,13 @@ func TestFailedTruncationHasNotHappened(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := goesOn(mem, Options{SegmentBytes: MinSegmentBytes}, appended); err != nil {
+	if err := checkAppendable(mem, Options{SegmentBytes: MinSegmentBytes}, appended); err != nil {
 		t.Error(err)
 	}
 }
 
-// A failure elsewhere, here of meta, while a commit is with the disk: that commit is not acknowledged,
-// although its sync succeeds.
+// If a write of meta fails during a commit, the commit is not acknowledged although its sync
+// succeeds.
 func TestNothingIsAcknowledgedAfterAFailureElsewhere(t *testing.T) {
 	var failing atomic.Bool
 	entered, open := make(chan struct{}), make(chan struct{})
@@ -289,7 +288,7 @@ func TestNothingIsAcknowledgedAfterAFailureElsewhere(t *testing.T) {
 		case !failing.Load():
 		case op.Kind == errorfs.OpFileWriteAt && strings.HasSuffix(op.Path, metaName):
 			return syscall.EIO
-		case op.Kind == errorfs.OpFileSyncData && strings.HasSuffix(op.Path, spareSuffix): // the segment, as it was called
+		case op.Kind == errorfs.OpFileSyncData && strings.HasSuffix(op.Path, spareSuffix): // the segment was opened under its spare name
 			close(entered)
 			<-open
 		}
@@ -311,14 +310,14 @@ func TestNothingIsAcknowledgedAfterAFailureElsewhere(t *testing.T) {
 	}
 	<-entered
 	if err := l.SetStable([]byte("vote")); !errors.Is(err, ErrFailed) || !errors.Is(err, syscall.EIO) {
-		t.Errorf("SetStable gave %v", err)
+		t.Errorf("SetStable returned %v", err)
 	}
 	close(open)
 	if err := w.wait(2); !errors.Is(err, syscall.EIO) {
-		t.Errorf("Failed was told %v", err)
+		t.Errorf("Failed received %v", err)
 	}
 	if err := l.Close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("Close gave %v", err)
+		t.Errorf("Close returned %v", err)
 	}
 	if w.count() != 1 || w.late {
 		t.Errorf("%d entries were acknowledged, want the one before the failure", w.count())
@@ -328,7 +327,7 @@ func TestNothingIsAcknowledgedAfterAFailureElsewhere(t *testing.T) {
 	}
 }
 
-// A write that wrote less than it was given, without an error of its own.
+// A short write fails the log even if the file system reports no error.
 func TestShortWriteIsAFailure(t *testing.T) {
 	disk := &shortDisk{FS: vfs.NewMem()}
 	w := newWitness()
@@ -347,10 +346,10 @@ func TestShortWriteIsAFailure(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := w.wait(4); err == nil || !strings.Contains(err.Error(), "short write") {
-		t.Errorf("Failed was told %v", err)
+		t.Errorf("Failed received %v", err)
 	}
 	if err := l.Close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("Close gave %v", err)
+		t.Errorf("Close returned %v", err)
 	}
 }
 
@@ -395,7 +394,8 @@ func TestInterruptedPreallocationIsRepeated(t *testing.T) {
 	}
 }
 
-// A full disk is a warning while the active segment has room, and the end when the next one is needed.
+// A full disk is a warning while the active segment has space, and a failure when the next is
+// needed.
 func TestFullDiskWarnsBeforeItFails(t *testing.T) {
 	mem := vfs.NewMem()
 	var full atomic.Bool
@@ -422,7 +422,7 @@ func TestFullDiskWarnsBeforeItFails(t *testing.T) {
 	}
 	l.waitPrepared()
 	full.Store(true)
-	// The prepared segment is taken, and there is none behind it.
+	// Use up the prepared segment.
 	for l.waitPrepared(); l.NoSpace() == nil; l.waitPrepared() {
 		if err := add(3000); err != nil {
 			t.Fatalf("the log failed before it warned: %v", err)
@@ -432,10 +432,10 @@ func TestFullDiskWarnsBeforeItFails(t *testing.T) {
 		}
 	}
 	if !errors.Is(l.NoSpace(), syscall.ENOSPC) {
-		t.Errorf("NoSpace gave %v", l.NoSpace())
+		t.Errorf("NoSpace returned %v", l.NoSpace())
 	}
 	if err := add(10); err != nil {
-		t.Fatalf("the active segment has room, but: %v", err)
+		t.Fatalf("the active segment has space, but: %v", err)
 	}
 	acked := n
 	var err error
@@ -443,10 +443,10 @@ func TestFullDiskWarnsBeforeItFails(t *testing.T) {
 		err = add(3000)
 	}
 	if !errors.Is(err, syscall.ENOSPC) || !errors.Is(err, ErrFailed) {
-		t.Errorf("without a segment to go to, the log gave %v", err)
+		t.Errorf("without a next segment, the log returned %v", err)
 	}
 	if err := l.Close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("Close gave %v", err)
+		t.Errorf("Close returned %v", err)
 	}
 	full.Store(false)
 	got, err := recovered(mem, Options{SegmentBytes: MinSegmentBytes, AppliedIndex: Index(w.count())})
@@ -455,8 +455,8 @@ func TestFullDiskWarnsBeforeItFails(t *testing.T) {
 	}
 }
 
-// What was truncated makes room: the warning goes away without a restart.
-func TestTruncationEndsTheWarningOfAFullDisk(t *testing.T) {
+// Truncation frees files, so NoSpace clears without a restart.
+func TestTruncateFrontClearsNoSpace(t *testing.T) {
 	mem := vfs.NewMem()
 	var full atomic.Bool
 	disk := onWrite(mem, func(op errorfs.Op) error {
@@ -493,7 +493,7 @@ func TestTruncationEndsTheWarningOfAFullDisk(t *testing.T) {
 		}
 		l.waitFor(func() bool { return l.spares.ready != nil })
 		if err := l.NoSpace(); err != nil {
-			t.Fatalf("a segment is ready, and yet: %v", err)
+			t.Fatalf("a segment is ready, but NoSpace returned: %v", err)
 		}
 		add()
 	}
@@ -501,17 +501,17 @@ func TestTruncationEndsTheWarningOfAFullDisk(t *testing.T) {
 	mustClose(t, l)
 }
 
-// waitPrepared returns when the preparer has a segment ready, or cannot have one.
+// waitPrepared waits until the preparer has a segment ready or has found the disk full.
 func (l *Log) waitPrepared() {
 	l.waitFor(func() bool { return l.spares.ready != nil || l.spares.noSpace != nil })
 }
 
-// waitFor returns when the preparer has brought something about, or the log has failed.
+// waitFor waits until the preparer makes done true, or the log fails.
 func (l *Log) waitFor(done func() bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for !done() && l.failed == nil {
-		l.chores.Wait()
+		l.sparesChanged.Wait()
 	}
 }
 

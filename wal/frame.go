@@ -5,35 +5,36 @@ import (
 	"hash/crc32"
 )
 
-// frameKind says what a frame is for.
+// frameKind is the type of a frame.
 type frameKind uint8
 
 const (
 	kindEntries  frameKind = 1 // entries: one group commit
 	kindTruncate frameKind = 2 // the log's next index is now this frame's first index; ends the segment
 	kindSeal     frameKind = 3 // the segment is complete; payload is its offset table; ends the segment
-	kindMark     frameKind = 4 // no entries; says that what lies before it is synced
+	kindMark     frameKind = 4 // no entries; records that the earlier frames are synced
 )
 
-// flagReset, on a truncation: every entry before it is gone, also those below the new next index.
+// flagReset makes a truncation remove all earlier entries, even those below the new next index.
 const flagReset uint16 = 1
 
 const (
 	frameHeaderBytes = 40
 	frameAlignBytes  = 8
 
-	// maxFrameBytes bounds a frame's payload, stored and uncompressed, in the format itself: no reader
-	// allocates more than this for a frame, whatever the header says.
+	// maxFrameBytes is the format's limit on a payload, both stored and uncompressed. It bounds a
+	// reader's allocations even if a header is damaged.
 	maxFrameBytes = 64 << 20
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// frameSeed is where the checksum of every frame of a segment starts. For one salt different numbers
-// give different seeds, and a CRC is a bijection of its seed: so a frame left over from an earlier
-// life of the file never verifies under the new number, which is certain and not merely likely. The
-// salt is random and secret: without it, a payload could carry the image of a valid frame, and a
-// power cut at the right moment would make recovery refuse because of it.
+// frameSeed returns the initial checksum value for the frames of a segment.
+//
+// With the same salt, different segment numbers give different seeds, and a CRC is a bijection of
+// its seed. So a stale frame in a recycled file can never verify under the new number. The salt is
+// random and secret. Without it, a payload could embed a valid frame, which would make recovery
+// fail after a power cut at the wrong moment.
 func frameSeed(salt uint64, number uint32) uint32 {
 	var b [12]byte
 	binary.LittleEndian.PutUint64(b[:8], salt)
@@ -95,9 +96,8 @@ func parseFrameHeader(b []byte) frameHeader {
 	}
 }
 
-// finishFrame completes a frame whose payload already lies in b after room for the header: it fills
-// in the stored length, writes header and checksum, and pads with zeros. It returns the bytes to write
-// and the frame's checksum.
+// finishFrame writes the header and checksum of the frame in b, and pads it with zeros. b holds
+// space for the header, then the payload. It returns the bytes to write and the checksum.
 func finishFrame(b []byte, h *frameHeader, seed uint32) ([]byte, uint32) {
 	h.storedBytes = uint32(len(b) - frameHeaderBytes)
 	h.put(b)
@@ -109,9 +109,9 @@ func finishFrame(b []byte, h *frameHeader, seed uint32) ([]byte, uint32) {
 	return b, h.crc
 }
 
-// plausible tells why a header cannot belong to a frame at off in a segment of size bytes, before its
-// checksum is looked at; "" if it can. It is what keeps a damaged length from being believed.
-func (h *frameHeader) plausible(off, size int64) string {
+// validate returns why h cannot be a frame header at off in a segment of the given size, or "". It
+// runs before the checksum, so that a damaged length is never used.
+func (h *frameHeader) validate(off, size int64) string {
 	switch {
 	case h.kind < kindEntries || h.kind > kindMark:
 		return "no frame here"
@@ -122,14 +122,14 @@ func (h *frameHeader) plausible(off, size int64) string {
 	case h.synced < headerBytes || h.synced > off || h.synced%frameAlignBytes != 0:
 		return "frame's synced offset is impossible"
 	case (h.kind == kindEntries) != (h.count > 0):
-		return "frame's entry count does not fit its kind"
+		return "frame's entry count does not match its kind"
 	case h.first == 0:
 		return "frame has no index"
 	}
 	return ""
 }
 
-// frameBytes is what a frame with a payload of n bytes takes in the segment.
+// frameBytes returns the size on disk of a frame with a payload of n bytes.
 func frameBytes(n int) int64 {
 	return (frameHeaderBytes + int64(n) + frameAlignBytes - 1) &^ (frameAlignBytes - 1)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// mend gives every frame of a damaged segment the checksums that its bytes ask for, so that the fuzzer
-// gets past the first check, as a bug of ours would.
+// mend recomputes the checksums of a damaged segment, so that the fuzzer reaches the checks behind
+// them, as a bug in the writer would.
 func mend(b []byte, h segmentHeader) {
 	seed, previous := frameSeed(h.salt, h.number), h.crc
 	for off := headerBytes; off+frameHeaderBytes <= len(b); {
@@ -28,8 +28,8 @@ func mend(b []byte, h segmentHeader) {
 	}
 }
 
-// FuzzSegment reads arbitrary bytes as the newest segment: no panic, no memory beyond the file's size
-// and the format's bound, and whatever is accepted makes sense.
+// FuzzSegment scans arbitrary bytes as the newest segment. The scan must not panic, must use
+// bounded memory, and must report offsets within the file.
 func FuzzSegment(f *testing.F) {
 	built, _, _ := builtLogOf(f, rand.New(rand.NewPCG(3, 3)), 40)
 	for _, name := range built.segments() {
@@ -58,7 +58,7 @@ func FuzzSegment(f *testing.F) {
 		err = s.newest()
 		var damage *CorruptionError
 		if err != nil && !errors.As(err, &damage) {
-			t.Fatalf("neither taken nor refused as damaged: %v", err)
+			t.Fatalf("neither accepted nor refused as damaged: %v", err)
 		}
 		if damage != nil && (damage.Offset < headerBytes || damage.Offset > int64(len(b))) {
 			t.Fatalf("damage outside the file: %v", damage)
@@ -72,8 +72,8 @@ func FuzzSegment(f *testing.F) {
 	})
 }
 
-// FuzzOpen damages the newest segment and meta of a real log: Open takes it or refuses it, a second Open
-// of what was taken gives the same, and Verify agrees.
+// FuzzOpen damages the newest segment and meta of a real log. If Open accepts it, Verify must agree
+// and a second Open must return the same entries.
 func FuzzOpen(f *testing.F) {
 	built, _, o := builtLogOf(f, rand.New(rand.NewPCG(4, 4)), 40)
 	names := built.segments()
@@ -116,13 +116,13 @@ func FuzzOpen(f *testing.F) {
 			err = prefixOf(again, got, len(got))
 		}
 		if err != nil {
-			t.Fatalf("the second Open gave something else: %v", err)
+			t.Fatalf("the second Open returned something else: %v", err)
 		}
 	})
 }
 
-// FuzzEntries decodes arbitrary bytes as a frame's entries: no panic, and what is decoded and encoded
-// again decodes to the same.
+// FuzzEntries decodes arbitrary bytes as entries. It must not panic, and the entries must
+// round-trip.
 func FuzzEntries(f *testing.F) {
 	b := appendEntry(nil, &Entry{Term: 5, Type: 2, Ext: []byte("ext"), Data: []byte("data")}, 0)
 	f.Add(appendEntry(b, &Entry{Term: 4, Data: bytes.Repeat([]byte("x"), 300)}, 5))

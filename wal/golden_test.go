@@ -13,9 +13,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// testdata/v1 is a directory as the first release writes it: three segments, sealed, truncated and
-// open, in part compressed. Every later version must read it. HAREPOST_GOLDEN=1 writes it anew, which is
-// right only before a release.
+// testdata/v1 was written by the first release, and every later version must read it. It has a
+// sealed, a truncated and an open segment, partly compressed. HAREPOST_GOLDEN=1 regenerates it,
+// which is valid only for an unreleased format.
 func TestReadsTheFirstFormat(t *testing.T) {
 	const dir = "testdata/v1"
 	var want []Entry
@@ -93,7 +93,7 @@ func goldenLog(t *testing.T) ([]Entry, image) {
 	for name, b := range m {
 		_, _, segment := parseSegmentName(name)
 		switch {
-		case segment: // the zeros behind the end say nothing
+		case segment: // trim the trailing zeros
 			m[name] = b[:max(headerBytes, (len(bytes.TrimRight(b, "\x00"))+headerBytes-1)&^(headerBytes-1))]
 		case name != metaName:
 			delete(m, name)

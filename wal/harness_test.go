@@ -33,7 +33,7 @@ func times(t testing.TB, normal int) int {
 	return randtest.Scaled(t, normal)
 }
 
-// payload is what entry i carries in round r: anyone can tell whether it came back right.
+// payload returns deterministic data for entry i in round r.
 func payload(r int, i Index, n int) []byte {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%d/%d", r, i)
@@ -45,13 +45,13 @@ func payload(r int, i Index, n int) []byte {
 	return b
 }
 
-// A witness stands where the engine would: it is told what was committed and whether the log failed.
+// A witness records the log's calls of Committed and Failed.
 type witness struct {
 	mu      sync.Mutex
 	changed sync.Cond
 	acked   []Entry // copies
 	failed  error
-	late    bool // committed after failed
+	late    bool // Committed was called after Failed
 }
 
 func newWitness() *witness {
@@ -116,7 +116,7 @@ func mustClose(t testing.TB, l *Log) {
 	}
 }
 
-// replayed gives copies of everything in the log.
+// replayed returns copies of all entries in the log.
 func replayed(l *Log) ([]Entry, error) {
 	var all []Entry
 	err := l.Replay(0, func(e Entry) error {
@@ -127,7 +127,7 @@ func replayed(l *Log) ([]Entry, error) {
 	return all, err
 }
 
-// recovered opens what lies on a disk, gives its entries, and closes it again.
+// recovered opens the log on fs, returns its entries and closes it.
 func recovered(fs vfs.FS, o Options) ([]Entry, error) {
 	o.FS, o.Logger = fs, quiet
 	l, err := Open(testDir, o)
@@ -142,7 +142,7 @@ func sameEntry(a, b Entry) bool {
 	return a.Index == b.Index && a.Term == b.Term && a.Type == b.Type && bytes.Equal(a.Ext, b.Ext) && bytes.Equal(a.Data, b.Data)
 }
 
-// prefixOf says what is wrong when got is not appended[:n] for some n from acked to all.
+// prefixOf returns an error unless got is a prefix of appended with at least acked entries.
 func prefixOf(got, appended []Entry, acked int) error {
 	if len(got) < acked {
 		return fmt.Errorf("%d entries were acknowledged, %d came back", acked, len(got))
@@ -158,7 +158,7 @@ func prefixOf(got, appended []Entry, acked int) error {
 	return nil
 }
 
-// An image is a directory's files by name, to be damaged at will.
+// An image holds the files of a directory by name, so that a test can damage them.
 type image map[string][]byte
 
 func imageOf(t testing.TB, fs vfs.FS) image {
@@ -207,7 +207,7 @@ func (m image) disk(t testing.TB) *vfs.MemFS {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = f.Write(bytes.Clone(b)) // under the race detector, this disk scrambles what it was given
+		_, err = f.Write(bytes.Clone(b)) // under the race detector, MemFS scrambles the argument
 		if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -220,7 +220,7 @@ func (m image) disk(t testing.TB) *vfs.MemFS {
 	return fs
 }
 
-// segments are the names of the image's segments in order of their numbers.
+// segments returns the names of the image's segments, ordered by number.
 func (m image) segments() []string {
 	names := map[uint32]string{}
 	for name := range m {
@@ -238,7 +238,7 @@ func (m image) segments() []string {
 	return sorted
 }
 
-// frames lists the frames of a segment as they lie there, valid ones only.
+// frames returns the leading valid frames of a segment.
 func (m image) frames(t testing.TB, name string) []frame {
 	t.Helper()
 	r := &frameReader{file: vfs.NewMemFile(m[name]), size: int64(len(m[name]))}
@@ -260,7 +260,7 @@ func (m image) frames(t testing.TB, name string) []frame {
 	}
 }
 
-// onWrite is a disk that calls hook before each operation that changes something.
+// onWrite returns a file system that calls hook before each modifying operation.
 func onWrite(fs vfs.FS, hook func(errorfs.Op) error) vfs.FS {
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind.ReadOrWrite() != errorfs.OpIsWrite {
@@ -270,15 +270,15 @@ func onWrite(fs vfs.FS, hook func(errorfs.Op) error) vfs.FS {
 	}))
 }
 
-// A script is a life of a log: what to append, cut and drop, the same for the same seed.
+// A script is a seeded sequence of appends and SetStable calls.
 type script struct {
 	rounds   int
 	perRound int
 	bytes    int // largest payload
 }
 
-// play runs the script on an open log until it ends or the log fails. appended has, at any time, what
-// the log may hold; what the witness has seen is what it must hold.
+// play runs the script until it ends or the log fails. At any time the log may hold the entries in
+// appended, and must hold those that the witness has seen.
 func (s script) play(l *Log, w *witness, rng *rand.Rand, appended *[]Entry) error {
 	for range s.rounds {
 		n := 1 + rng.IntN(s.perRound)

@@ -32,12 +32,12 @@ const (
 //	  16  u64 first index: of the next entry when the segment began
 //	  24  16 bytes identity
 //	  40  u64 salt of the checksums
-//	  48  u32 number of the segment before, 0 for the first of all
+//	  48  u32 number of the segment before, 0 for the very first
 //	  52  u32 CRC of that segment's last frame
-//	  56  u64 offset at which that segment ends: frames there and beyond are void
+//	  56  u64 offset at which that segment ends: frames there and beyond are ignored
 //	  64  u32 dictionary id, 0
 //	  68  u32 0
-//	  72  i64 created, nanoseconds of Unix time; for people, nothing depends on it
+//	  72  i64 created, nanoseconds of Unix time; informational
 //	4092  u32 CRC32C over the page before it
 type segmentHeader struct {
 	version     uint32
@@ -53,7 +53,7 @@ type segmentHeader struct {
 	crc         uint32
 }
 
-// encode fills the page and notes its checksum, which the first frame refers to.
+// encode writes the page to b and sets h.crc, to which the first frame is chained.
 func (h *segmentHeader) encode(b []byte) {
 	clear(b[:headerBytes])
 	le := binary.LittleEndian
@@ -96,7 +96,7 @@ func (h *segmentHeader) fileName() string {
 	return fmt.Sprintf("%020d-%08x%s", uint64(h.first), h.number, segmentSuffix)
 }
 
-// parseSegmentName is strict: what it accepts is exactly what fileName writes.
+// parseSegmentName accepts exactly the names that fileName returns.
 func parseSegmentName(name string) (first Index, number uint32, ok bool) {
 	stem, found := strings.CutSuffix(name, segmentSuffix)
 	if !found || len(stem) != 29 {
@@ -111,8 +111,9 @@ func parseSegmentName(name string) (first Index, number uint32, ok bool) {
 	return h.first, h.number, h.fileName() == name
 }
 
-// A page (segment header or meta slot) ends with a CRC32C of what comes before it. Later formats keep
-// magic, version and checksum where they are, so that an old program can tell "newer" from "damaged".
+// putPageCRC writes the checksum at the end of a segment header or meta slot. Later formats must
+// keep the positions of magic, version and checksum, so that an old program can tell a newer page
+// from a damaged one.
 func putPageCRC(b []byte) uint32 {
 	crc := crc32.Checksum(b[:headerBytes-4], castagnoli)
 	binary.LittleEndian.PutUint32(b[headerBytes-4:], crc)
@@ -124,16 +125,16 @@ var errPage = errors.New("header page")
 func checkPage(b []byte, magic string) error {
 	le := binary.LittleEndian
 	if len(b) < headerBytes {
-		return fmt.Errorf("%w: it is short", errPage)
+		return fmt.Errorf("%w: too short", errPage)
 	}
 	if crc32.Checksum(b[:headerBytes-4], castagnoli) != le.Uint32(b[headerBytes-4:]) {
-		return fmt.Errorf("%w: its checksum does not fit", errPage)
+		return fmt.Errorf("%w: checksum mismatch", errPage)
 	}
 	if string(b[:8]) != magic {
-		return fmt.Errorf("%w: it is of another kind", errPage)
+		return fmt.Errorf("%w: wrong magic number", errPage)
 	}
 	if v := le.Uint32(b[8:]); v != formatVersion {
-		return fmt.Errorf("%w: %w: version %d, known is %d", errPage, ErrVersion, v, formatVersion)
+		return fmt.Errorf("%w: %w: version %d, but this program reads %d", errPage, ErrVersion, v, formatVersion)
 	}
 	return nil
 }

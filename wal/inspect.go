@@ -10,30 +10,30 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// An inspection reads a directory as it is and changes nothing. Open and Verify both begin with one,
-// so that what the second reports is what the first would do.
+// An inspection reads and checks a directory without changing it. Open and Verify share it, so that
+// Verify predicts the result of Open.
 type inspection struct {
 	d       directory
-	collect bool // Verify: go on after a finding where that makes sense
+	collect bool // continue after a finding where possible; set by Verify
 	visit   func(*segmentScan, *frame) error
 
 	listing  listing
-	fresh    bool // nothing here yet
+	fresh    bool // the directory holds no log yet
 	meta     metaState
 	metaSlot int
 	headers  []segmentHeader // of the live segments, by number
 	segments []*segment
 	last     *segmentScan // of the newest segment
-	dead     []string     // segments that front truncation gave up
-	leftover string       // a segment that was being made, and never used
+	dead     []string     // segments that TruncateFront dropped
+	leftover string       // a segment whose creation was interrupted
 
 	frames   int64
-	entries  int64 // as stored, also those that a truncation cut
+	entries  int64 // including truncated entries
 	findings []error
 }
 
-// find notes a problem, or hands it back when the first one is to end the inspection.
-func (p *inspection) find(err error) error {
+// addFinding records err if findings are collected, and otherwise returns it.
+func (p *inspection) addFinding(err error) error {
 	if !p.collect {
 		return err
 	}
@@ -46,21 +46,21 @@ func (p *inspection) run() error {
 	if p.listing, err = p.d.list(); err != nil {
 		return fmt.Errorf("wal: list %s: %w", p.d.dir, err)
 	}
-	for _, name := range p.listing.strangers {
-		err := &CorruptionError{File: name, Offset: -1, Reason: "file is named like a segment, but not as this log names them"}
-		if err := p.find(err); err != nil {
+	for _, name := range p.listing.malformed {
+		err := &CorruptionError{File: name, Offset: -1, Reason: "invalid segment file name"}
+		if err := p.addFinding(err); err != nil {
 			return err
 		}
 	}
 	if !p.listing.meta {
 		if len(p.listing.segments) > 0 {
-			return p.find(&CorruptionError{File: metaName, Offset: -1, Reason: "missing, but there are segments"})
+			return p.addFinding(&CorruptionError{File: metaName, Offset: -1, Reason: "missing, but there are segments"})
 		}
 		p.fresh = true
 		return nil
 	}
 	if p.meta, p.metaSlot, err = readMeta(p.d.fs, p.d.path(metaName)); err != nil {
-		return p.find(err)
+		return p.addFinding(err)
 	}
 	if err := p.selectSegments(); err != nil {
 		return err
@@ -68,8 +68,7 @@ func (p *inspection) run() error {
 	return p.scanAll()
 }
 
-// selectSegments sorts the files by number into those that are part of the log, older ones that were
-// being removed, and at most one that was being made.
+// selectSegments classifies the segment files by number as live, dropped, or the single leftover.
 func (p *inspection) selectSegments() error {
 	byNumber := make(map[uint32]string, len(p.listing.segments))
 	for _, name := range p.listing.segments {
@@ -80,7 +79,7 @@ func (p *inspection) selectSegments() error {
 			continue
 		case twice:
 			err := &CorruptionError{Segment: number, File: name, Offset: -1, Reason: "segment number exists twice, also as " + other}
-			if err := p.find(err); err != nil {
+			if err := p.addFinding(err); err != nil {
 				return err
 			}
 		case number == p.meta.lastSegment+1:
@@ -88,7 +87,7 @@ func (p *inspection) selectSegments() error {
 		case number > p.meta.lastSegment:
 			err := &CorruptionError{Segment: number, File: name, Offset: -1,
 				Reason: fmt.Sprintf("segment is newer than meta, which ends with %d", p.meta.lastSegment)}
-			if err := p.find(err); err != nil {
+			if err := p.addFinding(err); err != nil {
 				return err
 			}
 		}
@@ -110,11 +109,11 @@ func (p *inspection) selectSegments() error {
 
 func (p *inspection) addHeader(number uint32, name string) error {
 	if name == "" {
-		return p.find(p.missing(number))
+		return p.addFinding(p.missing(number))
 	}
 	h, err := p.readHeader(name)
 	if err != nil {
-		return p.find(err)
+		return p.addFinding(err)
 	}
 	p.headers = append(p.headers, h)
 	return nil
@@ -129,8 +128,8 @@ func (p *inspection) missing(number uint32) error {
 	return e
 }
 
-// readHeader reads a segment's first page and holds it against name and meta. A header is synced
-// before the file gets its name, so that a bad one is never an unfinished start.
+// readHeader reads a segment's header and checks it against the file name and meta. A header is
+// synced before the file is renamed, so a bad header is always damage.
 func (p *inspection) readHeader(name string) (segmentHeader, error) {
 	first, number, _ := parseSegmentName(name)
 	bad := func(reason string, err error) error {
@@ -150,7 +149,7 @@ func (p *inspection) readHeader(name string) (segmentHeader, error) {
 	case err != nil:
 		return segmentHeader{}, fmt.Errorf("wal: read segment %d: %w", number, err)
 	case h.number != number || h.first != first:
-		return segmentHeader{}, bad(fmt.Sprintf("header is that of %s", h.fileName()), nil)
+		return segmentHeader{}, bad(fmt.Sprintf("header belongs to %s", h.fileName()), nil)
 	case h.identity != p.meta.identity:
 		return segmentHeader{}, bad("segment belongs to another log", ErrIdentity)
 	case h.salt != p.meta.salt:
@@ -179,7 +178,7 @@ func (p *inspection) scanAll() error {
 
 func (p *inspection) scanOne(h, after *segmentHeader) (err error) {
 	if after != nil && after.number != h.number+1 {
-		return nil // the gap was found before
+		return nil // the gap is already reported
 	}
 	r, err := openFrameReader(p.d.fs, p.d.path(h.fileName()))
 	if err != nil {
@@ -192,7 +191,7 @@ func (p *inspection) scanOne(h, after *segmentHeader) (err error) {
 		if after != nil && damage.First > 0 {
 			damage.Last = after.first - 1
 		}
-		err = p.find(damage)
+		err = p.addFinding(damage)
 	} else if err != nil {
 		return fmt.Errorf("wal: read segment %d: %w", h.number, err)
 	}
@@ -213,14 +212,14 @@ func (p *inspection) scan(r *frameReader, h, after *segmentHeader) (*segmentScan
 		s.visit = func(f *frame) error { return p.visit(s, f) }
 	}
 	if after != nil {
-		return s, p.joined(s, after)
+		return s, p.scanSealed(s, after)
 	}
 	p.last = s
 	return s, s.newest()
 }
 
-// joined scans a sealed segment and checks that the next one begins where it ends.
-func (p *inspection) joined(s *segmentScan, after *segmentHeader) error {
+// scanSealed scans a sealed segment and checks that the next segment continues its indexes.
+func (p *inspection) scanSealed(s *segmentScan, after *segmentHeader) error {
 	if err := s.sealed(after); err != nil {
 		return err
 	}
@@ -244,14 +243,13 @@ func (p *inspection) add(s *segmentScan, h, after *segmentHeader) {
 	cutAll(p.segments, s.truncate.next, s.truncate.reset)
 }
 
-// checkLeftover makes sure that the segment beyond meta's last holds nothing of its own. Meta is
-// written before the first frame of a new segment is acknowledged, so that such a file is an unfinished
-// start (or recovery's copy of the tail, which is still where it was) and may be thrown away. If it has
-// more than that, meta has gone back in time.
+// checkLeftover checks that the segment after meta's last can be deleted. Meta is written before a
+// new segment's first frame is acknowledged. So the file is either empty or recovery's copy of a
+// tail that still exists. If it has further entries, meta is stale.
 func (p *inspection) checkLeftover() error {
 	h, err := p.readHeader(p.leftover)
 	if err != nil {
-		return p.find(err)
+		return p.addFinding(err)
 	}
 	r, err := openFrameReader(p.d.fs, p.d.path(p.leftover))
 	if err != nil {
@@ -267,12 +265,12 @@ func (p *inspection) checkLeftover() error {
 		err = s.corrupt(headerBytes, fmt.Sprintf("meta ends with segment %d, but this one holds entries to %d", p.meta.lastSegment, s.at.next-1))
 	}
 	if err != nil {
-		return p.find(err)
+		return p.addFinding(err)
 	}
 	return nil
 }
 
-// next is the index after the last entry, the unproven tail included.
+// next returns the index after the last entry, including the unproven tail.
 func (p *inspection) next() Index {
 	if p.last == nil {
 		return 1
@@ -280,7 +278,7 @@ func (p *inspection) next() Index {
 	return p.last.end()
 }
 
-// checkApplied compares with what the state already holds.
+// checkApplied checks that the log reaches the applied index.
 func (p *inspection) checkApplied(applied Index) error {
 	if p.next() > applied {
 		return nil

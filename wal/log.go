@@ -30,10 +30,10 @@ type Log struct {
 	segments []*segment // live, by number; the last one is the newest
 	next     Index      // index after the last durable entry
 
-	chores   sync.Cond // wakes the preparer, and the writer when it waits for a segment
-	spares   spares
-	drops    []*segment // dropped by TruncateFront, still on disk
-	dropsDue bool       // the preparer should check drops again
+	sparesChanged sync.Cond // wakes the preparer, and the writer when it waits for a segment
+	spares        spares
+	drops         []*segment // dropped by TruncateFront, still on disk
+	dropsDue      bool       // the preparer should check drops again
 
 	started bool
 	closing bool
@@ -160,7 +160,7 @@ func (l *Log) firstLocked() Index {
 	return 0
 }
 
-// LastIndex is the index of the last durable entry, 0 when there is none.
+// LastIndex returns the index of the last durable entry, or 0 if the log is empty.
 func (l *Log) LastIndex() Index {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -177,7 +177,7 @@ func (l *Log) NextIndex() Index {
 	return l.next
 }
 
-// SizeBytes is the size of the files that hold live entries.
+// SizeBytes returns the total size of the live segment files.
 func (l *Log) SizeBytes() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -205,10 +205,10 @@ func (l *Log) BytesFrom(i Index) int64 {
 // Identity returns the identity with which the directory was created.
 func (l *Log) Identity() [16]byte { return l.identity }
 
-// Recovery reports what Open found.
+// Recovery returns the result of the recovery in Open.
 func (l *Log) Recovery() Recovery { return l.recovery }
 
-// Err is nil, or the failure that ended the log.
+// Err returns the error that failed the log, or nil.
 func (l *Log) Err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -308,5 +308,5 @@ func (l *Log) close() error {
 func (l *Log) wakeLocked() {
 	l.queue.WakeAll()
 	l.truncated.Broadcast()
-	l.chores.Broadcast()
+	l.sparesChanged.Broadcast()
 }

@@ -21,11 +21,11 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 )
 
-func TestEntriesComeBackAfterEveryRestart(t *testing.T) {
+func TestEntriesSurviveRestarts(t *testing.T) {
 	fs := vfs.NewMem()
 	acked := 0
 	o := Options{FS: fs, SegmentBytes: 64 << 10, Logger: quiet, Committed: func(e []Entry) { acked += len(e) }}
-	for life := range 4 {
+	for run := range 4 {
 		l := mustOpen(t, o)
 		n := 0
 		err := l.Replay(0, func(e Entry) error {
@@ -35,8 +35,8 @@ func TestEntriesComeBackAfterEveryRestart(t *testing.T) {
 			}
 			return nil
 		})
-		if err != nil || n != life*100 {
-			t.Fatalf("life %d: replayed %d entries, %v", life, n, err)
+		if err != nil || n != run*100 {
+			t.Fatalf("run %d: replayed %d entries, %v", run, n, err)
 		}
 		l.Start()
 		for i := range 100 {
@@ -45,8 +45,8 @@ func TestEntriesComeBackAfterEveryRestart(t *testing.T) {
 			}
 		}
 		mustClose(t, l)
-		if want := (life + 1) * 100; acked != want || l.LastIndex() != Index(want) {
-			t.Fatalf("life %d: acknowledged %d, last %d, want %d", life, acked, l.LastIndex(), want)
+		if want := (run + 1) * 100; acked != want || l.LastIndex() != Index(want) {
+			t.Fatalf("run %d: acknowledged %d, last %d, want %d", run, acked, l.LastIndex(), want)
 		}
 	}
 }
@@ -77,18 +77,18 @@ func queueIsBounded(t *testing.T) {
 	if err := l.Append(entry); err != nil {
 		t.Fatal(err)
 	}
-	<-g.entered // the writer is held; what it holds still counts
+	<-g.entered // the writer is blocked, and its entry still counts against the queue
 	for i := range 4 {
 		if err := l.Append(entry); err != nil {
 			t.Fatalf("entry %d of 5: %v", i+2, err)
 		}
 	}
 	if err := l.Append(entry); err != ErrQueueFull {
-		t.Fatalf("the sixth of five entries gave %v", err)
+		t.Fatalf("the sixth of five entries returned %v", err)
 	}
 	waited := make(chan error)
 	go func() { waited <- l.AppendWait(entry) }()
-	synctest.Wait() // until it waits
+	synctest.Wait() // until AppendWait blocks
 	if err := l.Append(Entry{}); err != ErrQueueFull {
 		t.Errorf("Append went before a waiter: %v", err)
 	}
@@ -122,22 +122,22 @@ func TestAppendRefuses(t *testing.T) {
 		{Entry{Index: 2}, nil},
 	} {
 		if err := l.Append(c.e); !errors.Is(err, c.is) {
-			t.Errorf("Append of index %d, %d bytes gave %v, want %v", c.e.Index, c.e.bytes(), err, c.is)
+			t.Errorf("Append of index %d, %d bytes returned %v, want %v", c.e.Index, c.e.bytes(), err, c.is)
 		}
 	}
-	mustClose(t, l) // never started: Close writes what waits
+	mustClose(t, l) // never started, so Close writes the queue
 	for name, err := range map[string]error{"Append": l.Append(Entry{}), "AppendWait": l.AppendWait(Entry{}), "TruncateFront": l.TruncateFront(1),
 		"TruncateBack": l.TruncateBack(1), "Reset": l.Reset(1), "SetStable": l.SetStable(nil), "Replay": l.Replay(0, nil)} {
 		if !errors.Is(err, ErrClosed) {
-			t.Errorf("%s after Close gave %v", name, err)
+			t.Errorf("%s after Close returned %v", name, err)
 		}
 	}
 	if got, err := recovered(fs, Options{SegmentBytes: MinSegmentBytes}); err != nil || len(got) != 2 {
-		t.Errorf("%d entries came back, want the 2 that were taken: %v", len(got), err)
+		t.Errorf("%d entries came back, want the 2 that were accepted: %v", len(got), err)
 	}
 }
 
-func TestOptionsThatContradictEachOther(t *testing.T) {
+func TestOpenRejectsInvalidOptions(t *testing.T) {
 	for _, o := range []Options{
 		{SegmentBytes: 4096},
 		{SegmentBytes: 8 << 30},
@@ -149,14 +149,14 @@ func TestOptionsThatContradictEachOther(t *testing.T) {
 	} {
 		o.FS = vfs.NewMem()
 		if l, err := Open(testDir, o); err == nil {
-			t.Errorf("%+v was taken", o)
+			t.Errorf("%+v was accepted", o)
 			mustClose(t, l)
 		}
 	}
 }
 
-// While the disk works the next batch forms: what comes during one commit is the next one, whole.
-func TestOneFrameTakesAllThatWaits(t *testing.T) {
+// All entries appended during one commit form the next commit.
+func TestQueuedEntriesShareOneFrame(t *testing.T) {
 	g := newGate()
 	var commits []Commit
 	o := Options{FS: vfs.NewMem(), SegmentBytes: 1 << 20, Logger: quiet, Committed: g.committed, Observe: func(c Commit) { commits = append(commits, c) }}
@@ -182,9 +182,9 @@ func TestOneFrameTakesAllThatWaits(t *testing.T) {
 	}
 }
 
-// FrameBytes bounds a frame; an entry above it travels alone, also one that does not fit into the small
-// first segment.
-func TestLargeEntriesTravelAlone(t *testing.T) {
+// An entry above FrameBytes gets its own frame, even if it does not fit into the small first
+// segment.
+func TestLargeEntryGetsItsOwnFrame(t *testing.T) {
 	g := newGate()
 	close(g.open)
 	fs := vfs.NewMem()
@@ -205,7 +205,7 @@ func TestLargeEntriesTravelAlone(t *testing.T) {
 	if fmt.Sprint(frames) != "[1 1 3 1 1 1]" {
 		t.Errorf("entries per frame: %v", frames)
 	}
-	got, err := recovered(fs, Options{SegmentBytes: MinSegmentBytes}) // a smaller segment size reads it all the same
+	got, err := recovered(fs, Options{SegmentBytes: MinSegmentBytes}) // reading does not depend on SegmentBytes
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -216,8 +216,7 @@ func TestLargeEntriesTravelAlone(t *testing.T) {
 	}
 }
 
-// An append on an idle log costs one write and one sync; the mark comes afterwards, without a sync, and
-// once.
+// An append to an idle log costs one write and one sync. A single mark follows, without a sync.
 func TestIdleLogIsMarkedWithoutASync(t *testing.T) {
 	mem := vfs.NewMem()
 	var counting atomic.Bool
@@ -264,8 +263,8 @@ func TestIdleLogIsMarkedWithoutASync(t *testing.T) {
 	})
 }
 
-// What nobody waits for shares a frame with what comes next, waits for Later at most, and goes at once when
-// there is no room for more, or when the log closes.
+// A deferred entry shares the frame of the next urgent entry and waits at most Options.Later. It is
+// written immediately when the queue is full or the log closes.
 func TestAppendLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWitness()
@@ -294,11 +293,11 @@ func TestAppendLater(t *testing.T) {
 		if err := errors.Join(later(), later()); err != nil {
 			t.Fatal(err)
 		}
-		expect("nobody waits", 0)
+		expect("only deferred entries", 0)
 		if err := l.Append(Entry{Data: []byte("waited for")}); err != nil {
 			t.Fatal(err)
 		}
-		expect("somebody waits", 0, 3)
+		expect("an urgent entry", 0, 3)
 		if err := later(); err != nil {
 			t.Fatal(err)
 		}
@@ -311,21 +310,20 @@ func TestAppendLater(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		expect("the fifth found no room", defaultLater, 4)
+		expect("the queue is full", defaultLater, 4)
 		mustClose(t, l)
 		expect("closed", defaultLater, 1)
 	})
 }
 
-// An entry that found no room, or a truncation under way, is committed as soon as it has been taken: nothing
-// that came between may leave the writer asleep.
-func TestAppendWaitIsNotForgotten(t *testing.T) {
+// An entry that waited for queue space or for a truncation wakes the writer when it is queued.
+func TestAppendWaitWakesWriter(t *testing.T) {
 	t.Run("full queue", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			goOn, commits := make(chan struct{}), 0
+			resume, commits := make(chan struct{}), 0
 			l := mustOpen(t, Options{FS: vfs.NewMem(), SegmentBytes: MinSegmentBytes, Later: time.Hour, MaxEntryBytes: 1000, QueueBytes: 1100, Committed: func([]Entry) {
 				if commits++; commits == 1 {
-					<-goOn
+					<-resume
 				}
 			}})
 			l.Start()
@@ -335,7 +333,7 @@ func TestAppendWaitIsNotForgotten(t *testing.T) {
 			done := make(chan error, 1)
 			go func() { done <- l.AppendWait(Entry{Data: make([]byte, 1000)}) }()
 			synctest.Wait()
-			close(goOn)
+			close(resume)
 			if err := <-done; err != nil {
 				t.Fatal(err)
 			}
@@ -353,7 +351,7 @@ func TestAppendWaitIsNotForgotten(t *testing.T) {
 			inside := make(chan struct{})
 			var hook atomic.Bool
 			o := Options{FS: vfs.NewMem(), SegmentBytes: MinSegmentBytes, Committed: func(e []Entry) { got.Add(int64(len(e))) }}
-			o.Now = func() time.Time { // asked for while the truncation makes its segment
+			o.Now = func() time.Time { // called while the truncation creates its segment
 				if hook.Swap(false) {
 					close(inside)
 					for waiting := 0; waiting == 0; { // until the entry waits, which synctest cannot see from here
@@ -394,8 +392,8 @@ func TestAppendWaitIsNotForgotten(t *testing.T) {
 	})
 }
 
-// Close with work in the queue, from many goroutines at once, twice: all of it is committed, everyone
-// gets the same answer, and waiters are let go.
+// Concurrent calls of Close commit the whole queue, return the same result and release blocked
+// appends.
 func TestCloseDrains(t *testing.T) {
 	g := newGate()
 	fs := vfs.NewMem()
@@ -411,7 +409,7 @@ func TestCloseDrains(t *testing.T) {
 	for range 3 {
 		late.Go(func() {
 			if err := l.AppendWait(Entry{Data: make([]byte, 1000)}); err != nil && err != ErrClosed {
-				t.Errorf("AppendWait gave %v", err)
+				t.Errorf("AppendWait returned %v", err)
 			}
 		})
 	}
@@ -419,7 +417,7 @@ func TestCloseDrains(t *testing.T) {
 	for range 4 {
 		closers.Go(func() {
 			if err := l.Close(); err != nil {
-				t.Errorf("Close gave %v", err)
+				t.Errorf("Close returned %v", err)
 			}
 		})
 	}
@@ -437,7 +435,7 @@ func (o Options) withoutHooks() Options {
 	return o
 }
 
-// Many producers: every entry is committed once, in index order, and lies where its index says.
+// With many producers, every entry is committed once, and each producer's order is preserved.
 func TestManyProducers(t *testing.T) {
 	fs := vfs.NewMem()
 	w := newWitness()
@@ -476,9 +474,8 @@ func TestManyProducers(t *testing.T) {
 	}
 }
 
-// A replay reads what it began with, while the log goes on, drops that from the front and uses the files
-// again.
-func TestReplayWhileTheLogGoesOn(t *testing.T) {
+// A replay returns its original range while the log appends, drops segments and recycles files.
+func TestReplayDuringAppendAndTruncate(t *testing.T) {
 	w := newWitness()
 	l := mustOpen(t, w.watch(Options{FS: vfs.NewMem(), SegmentBytes: MinSegmentBytes, Compression: CompressionNone}))
 	l.Start()
@@ -508,18 +505,18 @@ func TestReplayWhileTheLogGoesOn(t *testing.T) {
 		t.Errorf("replayed %d of %d entries: %v", seen, had, err)
 	}
 	if err := l.Replay(1, nil); !errors.Is(err, ErrNotFound) {
-		t.Errorf("Replay from an entry that was dropped gave %v", err)
+		t.Errorf("Replay from an entry that was dropped returned %v", err)
 	}
 	if err := l.Replay(l.NextIndex(), nil); err != nil {
-		t.Errorf("Replay from the next entry gave %v", err)
+		t.Errorf("Replay from the next entry returned %v", err)
 	}
 	if err := l.Replay(l.NextIndex()+1, nil); !errors.Is(err, ErrNotFound) {
-		t.Errorf("Replay from behind the next entry gave %v", err)
+		t.Errorf("Replay from behind the next entry returned %v", err)
 	}
 	mustClose(t, l)
 }
 
-// TruncateFront gives the disk back: files are used again, and their number stays small.
+// TruncateFront recycles files, so their number stays small.
 func TestTruncatedSegmentsAreRecycled(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "wal")
 	w := newWitness()
@@ -557,7 +554,7 @@ func TestTruncatedSegmentsAreRecycled(t *testing.T) {
 	if made.Load() > named.Load()/2 {
 		t.Errorf("%d segments were begun, %d files made for them", named.Load(), made.Load())
 	}
-	again, err := Open(dir, o) // which removes what Close left
+	again, err := Open(dir, o) // Open removes the spares
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -600,8 +597,7 @@ func TestCommitDoesNotAllocatePerEntry(t *testing.T) {
 	}
 }
 
-// A panic of the log's user on the writer's goroutine ends the process; it is not swallowed. So the test
-// looks at it from a goroutine of its own.
+// A panic in Committed must propagate. The test runs the writer itself to recover it.
 func TestPanicInCommittedIsNotSwallowed(t *testing.T) {
 	l := mustOpen(t, Options{FS: vfs.NewMem(), SegmentBytes: MinSegmentBytes, Logger: quiet, Committed: func([]Entry) { panic("apply is broken") }})
 	if err := l.Append(Entry{}); err != nil {
@@ -622,7 +618,7 @@ func TestPanicInCommittedIsNotSwallowed(t *testing.T) {
 	l.w.run()
 }
 
-// An entry that comes while the tail is being truncated would get an index that nobody can know.
+// The next index is unknown during a truncation, so Append must refuse.
 func TestAppendDuringTruncationIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGate()
@@ -637,7 +633,7 @@ func TestAppendDuringTruncationIsRefused(t *testing.T) {
 		go func() { truncated <- l.TruncateBack(1) }()
 		synctest.Wait()
 		if err := l.Append(Entry{}); err != ErrTruncating {
-			t.Errorf("Append gave %v", err)
+			t.Errorf("Append returned %v", err)
 		}
 		go func() { waited <- l.AppendWait(Entry{}) }()
 		synctest.Wait()
@@ -652,7 +648,7 @@ func TestAppendDuringTruncationIsRefused(t *testing.T) {
 	})
 }
 
-// How much the entries from an index on take is known to within what lies between two points of the offset table.
+// BytesFrom is accurate to the distance between two points of the offset table.
 func TestBytesFromAnIndex(t *testing.T) {
 	w := newWitness()
 	l := mustOpen(t, w.watch(Options{FS: vfs.NewMem(), SegmentBytes: 1 << 20, Compression: CompressionNone}))
@@ -675,14 +671,14 @@ func TestBytesFromAnIndex(t *testing.T) {
 		}
 	}
 	for i := Index(1); i <= entries+1; i++ {
-		least := int64(entries+1-i) * size
-		// A frame and the entries in it have heads; and a segment's last frame may be begun before the point.
-		most := least + least/50 + pointBytes + (together+1)*size
+		lower := int64(entries+1-i) * size
+		// Allow for frame and entry headers, and for one frame beyond the distance between points.
+		upper := lower + lower/50 + pointBytes + (together+1)*size
 		if i > entries {
-			most = 0
+			upper = 0
 		}
-		if n := l.BytesFrom(i); n < least || n > most {
-			t.Fatalf("%d bytes from %d, want %d to %d", n, i, least, most)
+		if n := l.BytesFrom(i); n < lower || n > upper {
+			t.Fatalf("%d bytes from %d, want %d to %d", n, i, lower, upper)
 		}
 	}
 	if err := l.TruncateFront(entries); err != nil {
@@ -693,8 +689,8 @@ func TestBytesFromAnIndex(t *testing.T) {
 	}
 }
 
-// What comes while the log is being closed is kept or refused as by a closed log, and is no failure of it.
-func TestSetStableWhileTheLogIsClosed(t *testing.T) {
+// A SetStable that races with Close succeeds or returns ErrClosed, and never fails the log.
+func TestSetStableDuringClose(t *testing.T) {
 	for range 300 {
 		l := mustOpen(t, Options{FS: vfs.NewMem(), SegmentBytes: MinSegmentBytes, Failed: func(err error) { t.Error(err) }})
 		l.Start()
@@ -711,7 +707,7 @@ func TestSetStableWhileTheLogIsClosed(t *testing.T) {
 		<-begun
 		mustClose(t, l)
 		if err := <-ended; !errors.Is(err, ErrClosed) {
-			t.Errorf("the last one: %v", err)
+			t.Errorf("SetStable returned %v, want ErrClosed", err)
 		}
 	}
 }

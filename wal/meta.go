@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// MaxStableBytes is the most that SetStable keeps.
+// MaxStableBytes is the maximum length that SetStable accepts.
 const MaxStableBytes = headerBytes - 64 - 4
 
 const (
@@ -18,11 +18,11 @@ const (
 	metaSlots = 2
 )
 
-// metaState is what one slot of the meta file says. Layout, little-endian; the rest is zero:
+// metaState is the content of a meta slot. It is little-endian, and unused bytes are zero:
 //
 //	   0  magic "haremet\n"
 //	   8  u32 format version
-//	  16  u64 sequence: the higher of two valid slots counts
+//	  16  u64 sequence: the higher of two valid slots wins
 //	  24  16 bytes identity
 //	  40  u64 salt of the checksums
 //	  48  u32 number of the first segment that is still part of the log, 0 when none was made yet
@@ -74,8 +74,8 @@ func parseMeta(b []byte) (metaState, error) {
 	return m, nil
 }
 
-// readMeta gives the newer of the two slots and which it was. A log always has one that is valid: an
-// update writes and syncs one slot before it touches the other.
+// readMeta returns the newest valid slot and its number. A crash always leaves a valid slot,
+// because an update syncs one slot before it writes the other.
 func readMeta(fs vfs.FS, path string) (m metaState, slot int, err error) {
 	f, err := fs.Open(path)
 	if err != nil {
@@ -84,7 +84,7 @@ func readMeta(fs vfs.FS, path string) (m metaState, slot int, err error) {
 	buf := make([]byte, metaSlots*headerBytes)
 	n, err := f.ReadAt(buf, 0)
 	if err == io.EOF {
-		err = nil // a short file fails by its checksums
+		err = nil // a short file fails the checksums below
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return metaState{}, 0, fmt.Errorf("wal: read meta: %w", err)
@@ -108,21 +108,20 @@ func readMeta(fs vfs.FS, path string) (m metaState, slot int, err error) {
 	return m, slot, nil
 }
 
-// A metaFile is the open meta file. An update is written to both slots, each synced before the next is
-// touched, so that one slot may be torn or rot later without an acknowledged update being lost. (With
-// slots that merely alternate, a rotten newer slot would bring back the older state, such as a vote
-// that was already given away.)
+// A metaFile is the open meta file. An update writes and syncs both slots in turn, so an
+// acknowledged update survives later damage to either. With alternating slots, damage to the newer
+// slot would restore an old state, and a node could vote twice.
 type metaFile struct {
 	file vfs.File
 
-	mu     sync.Mutex // held across the writes: updates are rare and must not mix
+	mu     sync.Mutex // serializes updates, which are rare; held across the writes
 	state  metaState
 	newest int // a slot that holds state durably; the other one is written first
 	page   [headerBytes]byte
 	closed bool
 }
 
-// close ends updates, of which one that is under way is waited for.
+// close waits for a running update and closes the file.
 func (m *metaFile) close() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -130,7 +129,7 @@ func (m *metaFile) close() error {
 	return m.file.Close()
 }
 
-// update changes the state and makes it durable. After an error, but for ErrClosed, the file must not be used again.
+// update changes the state durably. After any error except ErrClosed, the file must not be used.
 func (m *metaFile) update(change func(*metaState)) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -159,8 +158,8 @@ func (m *metaFile) get() metaState {
 	return m.state
 }
 
-// createMeta makes the first meta file under another name and moves it into place, so that a meta file
-// without a valid slot is always damage and never an unfinished start.
+// createMeta writes the first meta file under a temporary name and renames it. A meta file without
+// a valid slot is therefore always damage.
 func createMeta(d directory, m metaState) error {
 	path := d.path(metaName)
 	f, err := d.fs.Create(path+tempSuffix, vfs.WriteCategoryUnspecified)

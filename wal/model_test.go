@@ -13,8 +13,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A modelLog runs the log beside what it ought to be: a slice of entries with an index for the first.
-// Crashes may take what was not acknowledged, and bring back what was dropped from the front.
+// A modelLog pairs a log with its expected entries. A crash may lose unacknowledged entries and
+// restore entries that were dropped from the front.
 type modelLog struct {
 	fs     *vfs.MemFS
 	o      Options
@@ -22,12 +22,12 @@ type modelLog struct {
 	w      *witness
 	round  int
 	next   Index           // of the next entry to append
-	have   map[Index]Entry // all that may be read
-	low    Index           // at most this is the first index; what is below may be dropped any time
-	acked  Index           // all up to here must be there
+	have   map[Index]Entry // every entry that may be readable
+	low    Index           // entries below it may be dropped at any time
+	acked  Index           // entries up to it must survive
 	stable []byte
 	rng    *rand.Rand
-	seen   int // entries that the witness had when this life began
+	seen   int // entries appended since the last open
 }
 
 func (m *modelLog) open(t *rapid.T) {
@@ -47,7 +47,7 @@ func (m *modelLog) open(t *rapid.T) {
 	m.seen = 0
 }
 
-// adopt takes over what the log holds after a restart, as far as the promises leave it open.
+// adopt updates the model after a restart with the unacknowledged entries that survived.
 func (m *modelLog) adopt(t *rapid.T) {
 	next := m.l.NextIndex()
 	if next <= m.acked || next > m.next {
@@ -69,7 +69,7 @@ func (m *modelLog) check(t *rapid.T) {
 	want := max(m.low, 1)
 	for i, e := range got {
 		if e.Index != got[0].Index+Index(i) || !sameEntry(e, m.have[e.Index]) {
-			t.Fatalf("entry %d at place %d is not what was appended", e.Index, i)
+			t.Fatalf("entry %d at place %d differs from the appended entry", e.Index, i)
 		}
 	}
 	switch {
@@ -106,8 +106,8 @@ func (m *modelLog) sync(t *rapid.T) {
 	m.acked = m.next - 1
 }
 
-// Append, truncate at both ends, reset, read, crash with any part of the unsynced lost, restart: in any
-// order the log is what the model is.
+// The log matches the model after any sequence of appends, truncations, resets, reads, crashes and
+// restarts.
 func TestModel(t *testing.T) {
 	set := func(name, value string) {
 		if err := flag.Set(name, value); err != nil {
@@ -126,7 +126,7 @@ func TestModel(t *testing.T) {
 			o: Options{SegmentBytes: MinSegmentBytes, Identity: [16]byte{1}}}
 		m.rng = rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		m.open(t)
-		defer func() { _ = m.l.Close() }() // again, for a case that rapid gives up in the middle
+		defer func() { _ = m.l.Close() }() // in case rapid aborts the run
 		count := func(f func(*rapid.T)) func(*rapid.T) { return func(t *rapid.T) { steps++; f(t) } }
 		t.Repeat(map[string]func(*rapid.T){
 			"append": count(func(t *rapid.T) { m.append(t, rapid.IntRange(1, 12).Draw(t, "n")); m.sync(t) }),
@@ -205,19 +205,18 @@ func (m *modelLog) read(t *rapid.T) {
 	switch want, ok := m.have[i]; {
 	case ok && i >= first && first > 0:
 		if err != nil || !sameEntry(e, want) {
-			t.Fatalf("Read(%d) gave %v, %v", i, e.Index, err)
+			t.Fatalf("Read(%d) returned %v, %v", i, e.Index, err)
 		}
 	case !errors.Is(err, ErrNotFound):
-		t.Fatalf("Read(%d) of %d to %d gave %v, %v", i, first, m.l.LastIndex(), e.Index, err)
+		t.Fatalf("Read(%d) of %d to %d returned %v, %v", i, first, m.l.LastIndex(), e.Index, err)
 	}
 }
 
-// crash clones the disk as a power cut would leave it, with the old log still running, and goes on with
-// the clone.
+// crash simulates a power cut by cloning the disk of the running log, and continues with the clone.
 func (m *modelLog) crash(t *rapid.T) {
 	percent := rapid.SampledFrom([]int{0, 20, 80, 100}).Draw(t, "unsynced")
 	m.w.mu.Lock()
-	// What is acknowledged in this life, as of the cut: the rest may be there or not.
+	// Only the entries acknowledged before the clone must survive.
 	acked := m.next - 1 - Index(m.seen-len(m.w.acked))
 	clone := m.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: m.rng})
 	m.w.mu.Unlock()
@@ -228,7 +227,6 @@ func (m *modelLog) crash(t *rapid.T) {
 	m.open(t)
 }
 
-// The model of a short fixed story, as an example of what the promises are.
 func TestTruncateBackThenAppendGivesTheNewEntries(t *testing.T) {
 	fs := vfs.NewMem()
 	w := newWitness()

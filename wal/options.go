@@ -23,76 +23,73 @@ const (
 	// MinSegmentBytes is the smallest Options.SegmentBytes.
 	MinSegmentBytes = 16 << 10
 
-	// firstSegmentBytes is the size of the first segment that a life of the log prepares: the first
-	// commit after a start must not wait until a whole one is zeroed.
+	// firstSegmentBytes is the size of the first segment after Open. It is small, so that the first
+	// commit does not wait for a full segment to be zeroed.
 	firstSegmentBytes = 1 << 20
 )
 
-// Options are the log's settings. The zero value is good for production, except for Committed and
-// Failed, which a user of Append needs.
+// Options configures a Log. The defaults suit production, but callers of Append must set Committed
+// and Failed.
 type Options struct {
-	// FS is the disk. Default: the real one.
+	// FS is the file system. Default: the operating system's.
 	FS vfs.FS
 
 	// SegmentBytes is the size of a segment file. Default 64 MiB, at least MinSegmentBytes. It may
 	// differ from one start to the next.
 	SegmentBytes int64
 
-	// FrameBytes is the most payload that is gathered into one frame, that is into one write and one
-	// sync. A larger entry travels alone. Default 4 MiB, or a quarter of a segment if that is less.
+	// FrameBytes is the maximum payload of a frame, which costs one write and one sync. A larger
+	// entry gets its own frame. Default 4 MiB, or a quarter of a segment if that is less.
 	FrameBytes int
 
-	// MaxEntryBytes is the largest Ext and Data together that Append takes. Default 32 MiB, or what
-	// fits into a segment if that is less.
+	// MaxEntryBytes is the maximum combined size of Ext and Data. Default 32 MiB, or the capacity
+	// of a segment if that is less.
 	MaxEntryBytes int
 
-	// QueueBytes bounds what Append has taken and Committed has not given back: entries' bytes plus 96
-	// for each. Default 64 MiB, at least the largest entry.
+	// QueueBytes bounds the entries between Append and the return of Committed. Each counts with
+	// its size plus 96 bytes. Default 64 MiB; it must hold the largest entry.
 	QueueBytes int64
 
-	// Later is how long what nobody waits for is held back, so that it shares a frame and a sync with
-	// what comes next: entries of AppendLater, and the mark. Default 5 ms.
+	// Later is how long AppendLater entries and the idle mark may be delayed to share a frame and a
+	// sync with the next urgent entry. Default 5 ms.
 	Later time.Duration
 
 	// Spares is how many segment files, prepared or recycled, are kept for later. Default 2.
 	Spares int
 
-	// Identity names the node or cluster that the log belongs to. Zero: taken from the directory, or
-	// made up when that is new. Another one than the directory's is refused.
+	// Identity identifies the node or cluster that owns the log. Open refuses a directory with a
+	// different identity. If zero, it is read from the directory, or generated for a new log.
 	Identity [16]byte
 
-	// AppliedIndex is what the state already holds. Open refuses a log that ends before it.
+	// AppliedIndex is the last index that the state holds. Open refuses a log that ends before it.
 	AppliedIndex Index
 
-	// ReserveBytes is what preparing a segment ahead leaves free on the disk, for what else writes to it:
-	// where there is less, NoSpace says so, and the segment is made only when it is needed. Default 0.
+	// ReserveBytes is the disk space that preparing a segment must leave free for other writers.
+	// With less, NoSpace returns an error and the segment is created only when needed. Default 0.
 	ReserveBytes int64
 
 	// Compression of new frames. Default s2.
 	Compression Compression
 
-	// Committed is called with every group commit after its sync, in index order, on the writer's
-	// goroutine: while it runs the disk rests. The slice and what it points to belong to the log again
-	// when it returns. It must not wait for the log (AppendWait, TruncateBack, Reset, Close); Append is
-	// fine.
+	// Committed is called with each group commit after its sync, in index order. It runs on the
+	// writer's goroutine and delays the next write. It must not keep the slice. It may call Append,
+	// but no method that waits for the writer (AppendWait, TruncateBack, Reset, Close).
 	Committed func([]Entry)
 
-	// Failed is called once, when the log has failed for good, on the goroutine that met the error.
-	// What waits then, and what Append took since the last Committed, is unknown: it may or may not be
-	// there at the next Open. It must not call Close.
+	// Failed is called once when the log fails permanently. Entries that were not passed to
+	// Committed may or may not be present after the next Open. It must not call Close.
 	Failed func(error)
 
 	// Observe is called after every group commit, before Committed, on the writer's goroutine.
 	Observe func(Commit)
 
-	// Logger gets what an operator should know. Default: slog.Default.
+	// Logger receives messages for the operator. Default: slog.Default.
 	Logger *slog.Logger
 
-	// Now is the clock for file headers, for people to read; the log's work does not depend on it.
-	// Default: time.Now.
+	// Now provides the timestamps in file headers, which are informational. Default: time.Now.
 	Now func() time.Time
 
-	// Rand gives a new log's identity and salt. Default: crypto/rand.
+	// Rand provides a new log's identity and salt. Default: crypto/rand.
 	Rand io.Reader
 }
 
@@ -100,12 +97,12 @@ type Options struct {
 type Commit struct {
 	Entries     int
 	RawBytes    int64 // payload before compression
-	StoredBytes int64 // what the frame takes in the segment
+	StoredBytes int64 // size of the frame on disk
 	Write       time.Duration
 	Sync        time.Duration
 }
 
-// withDefaults fills in what is not set and refuses what contradicts itself.
+// withDefaults fills in the defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
 	if o.FS == nil {
 		o.FS = osfile.FS
@@ -115,7 +112,7 @@ func (o Options) withDefaults() (Options, error) {
 		return o, fmt.Errorf("wal: SegmentBytes %d is not between %d and 4 GiB", o.SegmentBytes, MinSegmentBytes)
 	}
 	o.SegmentBytes &^= headerBytes - 1 // whole pages
-	fits := min(roomBytes(o.SegmentBytes), maxFrameBytes) - frameHeaderBytes - frameAlignBytes - maxEntryOverheadBytes
+	fits := min(capacityBytes(o.SegmentBytes), maxFrameBytes) - frameHeaderBytes - frameAlignBytes - maxEntryOverheadBytes
 	setDefault(&o.FrameBytes, int(min(defaultFrameBytes, o.SegmentBytes/4)))
 	setDefault(&o.MaxEntryBytes, int(min(defaultMaxEntryBytes, fits)))
 	setDefault(&o.QueueBytes, defaultQueueBytes)

@@ -23,27 +23,26 @@ func (s *spare) close() error {
 	return s.file.Close()
 }
 
-// spares is the preparer's stock, guarded by Log.mu.
+// spares is the preparer's state, guarded by Log.mu.
 type spares struct {
-	ready    *spare   // one, open, for the writer to take
-	recycled []string // names of files of SegmentBytes, at most Options.Spares
-	wanted   bool     // the writer waits
-	whole    bool     // the small first one was made
-	noSpace  error    // why the last try to make one failed for want of space
-	retryDue bool
-	retry    *time.Timer
-	made     uint64 // for names
+	ready     *spare   // an open file for the writer's next segment
+	recycled  []string // names of files of SegmentBytes, at most Options.Spares
+	wanted    bool     // the writer is waiting for a file
+	pastFirst bool     // the small first segment has been prepared
+	noSpace   error    // set if the last attempt failed on a full disk
+	retryDue  bool
+	retry     *time.Timer
+	serial    uint64 // counter for file names
 }
 
-// spaceRetry is how long the preparer waits before it asks a full disk again.
+// spaceRetry is how long the preparer waits before it retries on a full disk.
 const spaceRetry = time.Second
 
-// prepare is the preparer's goroutine: it keeps a segment file ready, so that the writer need not wait
-// for zeros to be written, and turns those that were given up into the next ones. (The model is etcd's
-// file pipeline.)
+// prepare is the preparer's loop. It keeps a segment file ready, so that the writer need not wait
+// for zero-filling, and recycles dropped segments. It is modelled on etcd's file pipeline.
 func (l *Log) prepare() {
 	for {
-		drops, make, ok := l.nextChore()
+		drops, needSpare, ok := l.waitForPreparerWork()
 		if !ok {
 			return
 		}
@@ -52,14 +51,14 @@ func (l *Log) prepare() {
 				l.fail(err)
 			}
 		}
-		if make {
+		if needSpare {
 			l.makeSpare()
 		}
 	}
 }
 
-// nextChore waits for work. It answers false when the writer is gone.
-func (l *Log) nextChore() (drops []*segment, makeSpare, ok bool) {
+// waitForPreparerWork waits for work. ok is false once the writer has exited or the log has failed.
+func (l *Log) waitForPreparerWork() (drops []*segment, makeSpare, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for {
@@ -75,11 +74,11 @@ func (l *Log) nextChore() (drops []*segment, makeSpare, ok bool) {
 		if len(drops) > 0 || makeSpare {
 			return drops, makeSpare, true
 		}
-		l.chores.Wait()
+		l.sparesChanged.Wait()
 	}
 }
 
-// droppableLocked takes the dropped segments that nobody reads any more.
+// droppableLocked removes and returns the dropped segments that no reader has pinned.
 func (l *Log) droppableLocked() []*segment {
 	if !l.dropsDue {
 		return nil
@@ -97,8 +96,8 @@ func (l *Log) droppableLocked() []*segment {
 	return free
 }
 
-// dropSegments lets files go that are no longer part of the log. Meta says so first: what is left of
-// them after a crash is then known to be garbage, in whatever order the removals reached the disk.
+// dropSegments recycles or deletes dropped segments. It updates meta first, so that recovery
+// ignores any that survive a crash, in whatever order the removals reached the disk.
 func (l *Log) dropSegments(drops []*segment) error {
 	l.mu.Lock()
 	first := l.segments[0].number
@@ -117,12 +116,13 @@ func (l *Log) dropSegments(drops []*segment) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.spares.noSpace != nil {
-		l.spares.retryDue = true // what was dropped may have made room
+		l.spares.retryDue = true // the drop may have freed space
 	}
 	return nil
 }
 
-// recycle keeps the file as a spare, or removes it when there are enough or it has another size.
+// recycle keeps a segment's file as a spare. It deletes the file if there are enough spares or its
+// size differs from SegmentBytes.
 func (l *Log) recycle(s *segment) error {
 	l.mu.Lock()
 	enough := len(l.spares.recycled) >= l.o.Spares || s.bytes != l.o.SegmentBytes
@@ -144,13 +144,12 @@ func (l *Log) recycle(s *segment) error {
 }
 
 func (l *Log) spareNameLocked() string {
-	l.spares.made++
-	return fmt.Sprintf("%08x%s", l.spares.made, spareSuffix)
+	l.spares.serial++
+	return fmt.Sprintf("%08x%s", l.spares.serial, spareSuffix)
 }
 
-// makeSpare gets a file ready, a recycled one if there is one. A full disk is not the end yet: nothing
-// that was acknowledged is touched, and the active segment still has room. It becomes the end when the
-// writer needs the file and cannot have it.
+// makeSpare prepares the next segment file, preferring a recycled file. A full disk fails the log
+// only if the writer is waiting for the file. Until then the active segment has space.
 func (l *Log) makeSpare() {
 	l.mu.Lock()
 	p := &l.spares
@@ -158,10 +157,10 @@ func (l *Log) makeSpare() {
 	name := l.spareNameLocked()
 	if n := len(p.recycled); n > 0 {
 		recycled, p.recycled = p.recycled[n-1], p.recycled[:n-1]
-	} else if !p.whole {
+	} else if !p.pastFirst {
 		size = min(size, firstSegmentBytes)
 	}
-	p.whole, p.retryDue = true, false
+	p.pastFirst, p.retryDue = true, false
 	reserve := l.o.ReserveBytes
 	if p.wanted {
 		reserve = 0
@@ -178,14 +177,14 @@ func (l *Log) makeSpare() {
 	case err == nil:
 		p.ready, p.noSpace = s, nil
 	case full && !p.wanted:
-		l.o.Logger.Warn("wal: no space for the next segment", "error", err)
+		l.o.Logger.Warn("wal: no space for the next segment; free some disk space before the active segment is full", "error", err)
 		p.noSpace, p.retry = err, time.AfterFunc(spaceRetry, l.retrySpace)
 	default:
 		l.mu.Unlock()
 		l.fail(fmt.Errorf("prepare a segment: %w", err))
 		return
 	}
-	l.chores.Broadcast()
+	l.sparesChanged.Broadcast()
 	l.mu.Unlock()
 }
 
@@ -197,7 +196,7 @@ func (l *Log) openSpare(recycled, name string, size, reserve int64) (*spare, err
 		}
 		return &spare{f, recycled, size}, nil
 	}
-	if err := l.d.hasRoom(size + reserve); err != nil {
+	if err := l.d.checkFreeSpace(size + reserve); err != nil {
 		return nil, err
 	}
 	f, err := l.d.createFilled(name, size, l.stopping)
@@ -217,19 +216,19 @@ func (l *Log) retrySpace() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.spares.retryDue = true
-	l.chores.Broadcast()
+	l.sparesChanged.Broadcast()
 }
 
-// NoSpace is the error that keeps the log from preparing its next segment because the disk is full, nil
-// when there is none. The log still takes entries until the active segment is full, then it fails: a
-// warning to stop accepting, to truncate, and to finish what can be finished.
+// NoSpace returns an error while the disk is too full to prepare the next segment. The log accepts
+// entries until the active segment is full, and then fails. So the caller should stop accepting new
+// work and truncate the log.
 func (l *Log) NoSpace() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.spares.noSpace
 }
 
-// takeSpare gives the writer a file with room for a frame of need bytes, and waits for it if it must.
+// takeSpare waits for a prepared file with space for a frame of need bytes.
 func (l *Log) takeSpare(need int64) (*spare, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -242,16 +241,16 @@ func (l *Log) takeSpare(need int64) (*spare, error) {
 		}
 		s := p.ready
 		if s == nil {
-			l.chores.Broadcast()
-			l.chores.Wait()
+			l.sparesChanged.Broadcast()
+			l.sparesChanged.Wait()
 			continue
 		}
 		p.ready = nil
-		l.chores.Broadcast()
-		if roomBytes(s.bytes) >= need {
+		l.sparesChanged.Broadcast()
+		if capacityBytes(s.bytes) >= need {
 			return s, nil
 		}
-		// The small first one, and a large entry.
+		// The frame does not fit into the small first segment.
 		l.mu.Unlock()
 		err := errors.Join(s.close(), l.d.fs.Remove(l.d.path(s.name)))
 		l.mu.Lock()

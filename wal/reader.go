@@ -13,8 +13,8 @@ import (
 // segment's scan to stay in the cache.
 const windowBytes = 256 << 10
 
-// A frameReader reads one segment file front to back through one window of memory. The window grows
-// to the largest frame met, which is bounded by the file and by maxFrameBytes.
+// A frameReader reads a segment file sequentially through a buffer, the window. The window grows to
+// the largest frame read, which is bounded by the file size and by maxFrameBytes.
 type frameReader struct {
 	file   vfs.File
 	size   int64
@@ -38,7 +38,7 @@ func openFrameReader(fs vfs.FS, path string) (*frameReader, error) {
 
 func (r *frameReader) close() error { return r.file.Close() }
 
-// header reads and checks the segment's first page, and sets the seed by it.
+// header reads and checks the segment header, and derives the checksum seed from it.
 func (r *frameReader) header() (segmentHeader, error) {
 	if r.size < headerBytes {
 		return segmentHeader{}, fmt.Errorf("%w: file has %d bytes", errPage, r.size)
@@ -54,7 +54,7 @@ func (r *frameReader) header() (segmentHeader, error) {
 	return h, err
 }
 
-// view gives n bytes at off, which must lie within the file. They are valid until the next view.
+// view returns n bytes at off, which must be within the file. They are valid until the next call.
 func (r *frameReader) view(off int64, n int) ([]byte, error) {
 	if off < r.base || off+int64(n) > r.base+int64(len(r.window)) {
 		if err := r.fill(off, n); err != nil {
@@ -89,7 +89,7 @@ func (r *frameReader) fill(off int64, n int) error {
 	return fmt.Errorf("read %d bytes at %d: %w", want, off, err)
 }
 
-// A frame is one as it lies in the file. The payload is valid until the reader moves on.
+// A frame is a frame read from a file. Its payload is valid until the reader's next read.
 type frame struct {
 	frameHeader
 	off     int64
@@ -98,8 +98,8 @@ type frame struct {
 
 func (f *frame) end() int64 { return f.off + frameBytes(len(f.payload)) }
 
-// frameAt reads the frame at off and verifies it by itself; how it fits to its neighbours is for the
-// caller. A non-empty bad says why there is no valid frame; err is for reads that failed.
+// frameAt reads and verifies the frame at off, but does not check it against its neighbours. If
+// there is no valid frame, bad gives the reason. err reports a failed read.
 func (r *frameReader) frameAt(off int64) (f frame, bad string, err error) {
 	if off+frameHeaderBytes > r.size {
 		return frame{}, "segment ends within a frame header", nil
@@ -109,7 +109,7 @@ func (r *frameReader) frameAt(off int64) (f frame, bad string, err error) {
 		return frame{}, "", err
 	}
 	h := parseFrameHeader(b)
-	if bad := h.plausible(off, r.size); bad != "" {
+	if bad := h.validate(off, r.size); bad != "" {
 		return frame{}, bad, nil
 	}
 	b, err = r.view(off, frameHeaderBytes+int(h.storedBytes))
@@ -117,15 +117,15 @@ func (r *frameReader) frameAt(off int64) (f frame, bad string, err error) {
 		return frame{}, "", err
 	}
 	if crc32.Update(r.seed, castagnoli, b[4:]) != h.crc {
-		return frame{}, "frame checksum does not fit", nil
+		return frame{}, "frame checksum mismatch", nil
 	}
 	return frame{frameHeader: h, off: off, payload: b[frameHeaderBytes:]}, "", nil
 }
 
-// lookAhead searches from off to the end of the file for a valid frame that promises that more than
-// bad bytes were synced: then what was found damaged at bad had been acknowledged. Indexes below next
-// cannot be in such a frame; to ask for that before its checksum keeps the search short in a recycled
-// file full of old frames, or in a payload made to look like them.
+// lookAhead searches from off for a valid frame whose synced offset is above bad. Such a frame
+// proves that the damaged data at bad was acknowledged. It cannot hold indexes below next. Checking
+// that before the checksum keeps the search fast in a recycled file full of old frames, or in a
+// payload that imitates them.
 func (r *frameReader) lookAhead(off, bad int64, next Index) (at int64, found bool, err error) {
 	const stepBytes = 64 << 10
 	for ; off+frameHeaderBytes <= r.size; off += stepBytes {
@@ -134,7 +134,7 @@ func (r *frameReader) lookAhead(off, bad int64, next Index) (at int64, found boo
 			return 0, false, err
 		}
 		for i := 0; i+frameHeaderBytes <= len(b) && i < stepBytes; i += frameAlignBytes {
-			// Zeros, which are most of what is here, end at the kind.
+			// Most of this data is zeros, which the check of the kind rejects cheaply.
 			if k := frameKind(b[i+32]); k < kindEntries || k > kindMark || !mayProve(b[i:], off+int64(i), r.size, bad, next) {
 				continue
 			}
@@ -153,11 +153,11 @@ func (r *frameReader) lookAhead(off, bad int64, next Index) (at int64, found boo
 	return 0, false, nil
 }
 
-// mayProve tells whether the header at b is worth a checksum in lookAhead.
+// mayProve reports whether lookAhead should verify the checksum of the header in b.
 func mayProve(b []byte, off, size, bad int64, next Index) bool {
 	const indexSpan = 1 << 32 // more entries than a segment can hold
 	h := parseFrameHeader(b)
-	if h.synced <= bad || h.plausible(off, size) != "" {
+	if h.synced <= bad || h.validate(off, size) != "" {
 		return false
 	}
 	return h.kind == kindTruncate || h.first >= next && h.first-next <= indexSpan

@@ -8,24 +8,24 @@ import (
 	"time"
 )
 
-// Recovery is what Open found and did.
+// Recovery describes the findings and repairs of Open.
 type Recovery struct {
 	Segments      int
 	Frames        int64
 	Entries       int64
 	TornTail      bool   // an unfinished write was found and dropped
-	TornSegment   uint32 // where
+	TornSegment   uint32 // with TornOffset, the position of the torn tail
 	TornOffset    int64
-	CopiedEntries int64  // of the last write, which was not yet known to be synced
-	Failure       string // the note that a failed log had left, "" if none
+	CopiedEntries int64  // entries of the last write, copied because its sync was unproven
+	Failure       string // text of the failure marker, "" if none
 	Duration      time.Duration
 }
 
-// Open locks the directory, makes it if it is not there, reads and checks everything in it, and gives
-// the log. Nothing of the log changes on disk while it checks: a directory that is refused (with a
-// CorruptionError, ErrBehind, ErrIdentity, ErrVersion or ErrLocked) is left as it was.
+// Open locks dir, creating it if necessary, and checks and recovers the log. If it refuses the
+// directory with a CorruptionError, ErrBehind, ErrIdentity, ErrVersion or ErrLocked, the log is
+// unchanged.
 //
-// No goroutine runs yet: that is Start's. Before it, Replay brings the state up to the log.
+// Open starts no goroutines. Call Replay to bring the state up to date, and then Start.
 func Open(dir string, options Options) (*Log, error) {
 	o, err := options.withDefaults()
 	if err != nil {
@@ -52,14 +52,14 @@ func Open(dir string, options Options) (*Log, error) {
 
 func makeDirectory(d directory) error {
 	if err := d.fs.MkdirAll(d.dir, 0o755); err != nil {
-		return fmt.Errorf("wal: make %s: %w", d.dir, err)
+		return fmt.Errorf("wal: create %s: %w", d.dir, err)
 	}
 	return nil
 }
 
-// syncAncestors makes the directory's own name durable, and those of the directories above that may
-// have been made with it (in this life or in one that was killed before it came to here). Those further
-// up may not be ours to open; they were there before.
+// syncAncestors syncs all parents of the directory, because this process, or an earlier one that
+// was killed, may have just created them. It stops at a higher ancestor that it cannot open, which
+// must have existed before.
 func syncAncestors(d directory) error {
 	parent := d.parent()
 	for dir, below := parent, ""; dir != below && dir != ""; dir, below = d.fs.PathDir(dir), dir {
@@ -88,7 +88,7 @@ func open(d directory, o Options) (*Log, error) {
 	if err := p.checkApplied(o.AppliedIndex); err != nil {
 		return nil, err
 	}
-	// From here on the directory is ours to change.
+	// All checks have passed, so the directory may be modified.
 	if err := p.clean(); err != nil {
 		return nil, fmt.Errorf("wal: recover %s: %w", d.dir, err)
 	}
@@ -101,7 +101,7 @@ func open(d directory, o Options) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := l.settle(p); err != nil {
+	if err := l.finishRecovery(p); err != nil {
 		return nil, errors.Join(fmt.Errorf("wal: recover %s: %w", d.dir, err), l.w.close(), l.meta.close())
 	}
 	return l, nil
@@ -114,17 +114,17 @@ func (p *inspection) checkIdentity(want [16]byte) error {
 	return nil
 }
 
-// create makes meta for a new log.
+// create creates the meta file of a new log.
 func (p *inspection) create(o Options) error {
 	m := metaState{sequence: 1, identity: o.Identity}
 	var salt [8]byte
 	if _, err := io.ReadFull(o.Rand, salt[:]); err != nil {
-		return fmt.Errorf("wal: make salt: %w", err)
+		return fmt.Errorf("wal: generate salt: %w", err)
 	}
 	m.salt = binary.LittleEndian.Uint64(salt[:])
 	if m.identity == [16]byte{} {
 		if _, err := io.ReadFull(o.Rand, m.identity[:]); err != nil {
-			return fmt.Errorf("wal: make identity: %w", err)
+			return fmt.Errorf("wal: generate identity: %w", err)
 		}
 	}
 	p.meta = m
@@ -140,10 +140,10 @@ func newLog(d directory, o Options, p *inspection) (*Log, error) {
 		return nil, err
 	}
 	l := &Log{o: o, d: d, meta: meta, identity: p.meta.identity, salt: p.meta.salt, segments: p.segments, next: 1}
-	l.truncated.L, l.chores.L = &l.mu, &l.mu
+	l.truncated.L, l.sparesChanged.L = &l.mu, &l.mu
 	l.queue.Init(&l.mu, o.QueueBytes, o.Later)
 	l.w.l = l
-	l.recovery = Recovery{Segments: len(p.segments), Frames: p.frames, Entries: p.entries, Failure: readNote(d)}
+	l.recovery = Recovery{Segments: len(p.segments), Frames: p.frames, Entries: p.entries, Failure: readFailureMarker(d)}
 	if p.last != nil {
 		l.next = p.last.proven.next
 		l.recovery.TornTail, l.recovery.TornSegment, l.recovery.TornOffset = p.last.torn, p.last.number, p.last.bad
@@ -151,14 +151,14 @@ func newLog(d directory, o Options, p *inspection) (*Log, error) {
 	return l, nil
 }
 
-// What was found is made durable, whatever the last life left half done, before anyone builds on it.
-// Each step may be cut short by a crash and is then done again by the next Open with the same result:
+// clean is the first of the steps that make the recovered log durable before it is used. If a crash
+// interrupts a step, the next Open repeats it with the same result:
 //
-//  1. clean: sync the directory, since its names may have come from memory only; remove what is not
-//     part of the log: old segments, spares, a segment that was being made
-//  2. settle: write meta, both slots
-//  3. copy the unproven tail to a new segment, which becomes the newest by the same steps as always
-//  4. remove the note of a failure
+//  1. clean: sync the directory, since its entries may exist only in the cache; then remove
+//     dropped segments, spares and an unfinished segment
+//  2. finishRecovery: write meta, both slots
+//  3. copy the unproven tail to a new segment, using the same steps as a rotation
+//  4. remove the failure marker
 func (p *inspection) clean() error {
 	if err := p.d.sync(); err != nil {
 		return err
@@ -183,7 +183,7 @@ func (p *inspection) garbage() []string {
 	return names
 }
 
-func (l *Log) settle(p *inspection) error {
+func (l *Log) finishRecovery(p *inspection) error {
 	if err := l.meta.update(func(*metaState) {}); err != nil {
 		return err
 	}
@@ -194,15 +194,15 @@ func (l *Log) settle(p *inspection) error {
 	}
 	l.nextAppend = l.next
 	if l.recovery.Failure != "" {
-		return removeNote(l.d)
+		return removeFailureMarker(l.d)
 	}
 	return nil
 }
 
-// copyTail writes the frames that were not yet known to be synced into a new segment. They are read
-// through the page cache, and after a failed sync that is no proof of what the disk has; what is
-// synced here is. The old segment stays as it is: the new one's header says where it ends. The mark at
-// the end is true as soon as the file has its name, so that a second crash finds nothing left to do.
+// copyTail copies the frames that are not known to be synced into a new segment. After a failed
+// sync they may exist only in the page cache. The old segment is not modified, since the new header
+// records where it ends. The file is synced before it is renamed, so the final mark is truthful,
+// and the next recovery has nothing to copy.
 func (l *Log) copyTail(s *segmentScan) (err error) {
 	r, err := openFrameReader(l.d.fs, l.d.path(s.name))
 	if err != nil {
@@ -236,7 +236,7 @@ func (w *writer) copyFrame(r *frameReader, off int64) error {
 		return err
 	}
 	if bad != "" {
-		return fmt.Errorf("frame at %d was whole a moment ago: %s", off, bad)
+		return fmt.Errorf("frame at %d became invalid after the scan: %s", off, bad)
 	}
 	h := f.frameHeader
 	w.frame = append(append(w.frame[:0], make([]byte, frameHeaderBytes)...), f.payload...)
@@ -252,7 +252,7 @@ func (w *writer) copyFrame(r *frameReader, off int64) error {
 func (l *Log) logRecovery() {
 	r := &l.recovery
 	if r.Failure != "" {
-		l.o.Logger.Warn("wal: the last run ended with a failed write", "note", r.Failure)
+		l.o.Logger.Warn("wal: the last run ended with a failed write; check the disk", "note", r.Failure)
 	}
 	if r.TornTail {
 		l.o.Logger.Info("wal: dropped an unfinished write", "segment", r.TornSegment, "offset", r.TornOffset)

@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// A source is a pinned piece of the log: the entries first to last of one segment, which end before end.
+// A source is a pinned part of one segment: the entries [first, last] within the offsets [from,
+// end).
 type source struct {
 	segment     *segment
 	name        string
@@ -13,10 +14,10 @@ type source struct {
 	from, end   int64
 }
 
-// Replay calls fn with the durable entries from index from (0: the oldest) to the last one there is when
-// it begins, in order. What an entry points to is valid during the call only. It ends with fn's error,
-// as it is. An index below the oldest entry, or behind the next one, is ErrNotFound; the next one itself
-// is not, and gives nothing.
+// Replay calls fn with the entries that are durable when it begins, in order, starting at from, or
+// at the oldest if from is 0. An entry's bytes are valid only during the call of fn. An error from
+// fn stops the replay and is returned. Replay returns ErrNotFound if from is below the oldest entry
+// or above NextIndex.
 func (l *Log) Replay(from Index, fn func(Entry) error) error {
 	sources, err := l.pin(from)
 	if err != nil {
@@ -32,7 +33,7 @@ func (l *Log) Replay(from Index, fn func(Entry) error) error {
 	return nil
 }
 
-// Read gives one durable entry, as a copy that is the caller's, or ErrNotFound.
+// Read returns a copy of a durable entry, or ErrNotFound.
 func (l *Log) Read(i Index) (Entry, error) {
 	sources, err := l.pin(i)
 	if err != nil {
@@ -52,17 +53,18 @@ func (l *Log) Read(i Index) (Entry, error) {
 		return nil
 	})
 	if err == nil && found.Index != i {
-		err = &CorruptionError{Segment: s.segment.number, File: s.name, Offset: s.from, First: i, Last: i, Reason: "entry is not where the offset table says"}
+		err = &CorruptionError{Segment: s.segment.number, File: s.name, Offset: s.from, First: i, Last: i, Reason: "entry not found at its position in the offset table"}
 	}
 	return found, err
 }
 
-// pin collects what holds the entries from an index on, and keeps the files from being recycled.
+// pin returns the sources of all entries from an index on, and keeps their files from being
+// recycled.
 func (l *Log) pin(from Index) ([]source, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closing {
-		return nil, ErrClosed // the directory may be another's by now
+		return nil, ErrClosed // another Log may own the directory by now
 	}
 	first := l.firstLocked()
 	if from == 0 {
@@ -90,11 +92,11 @@ func (l *Log) unpin(sources []source) {
 	}
 	if len(l.drops) > 0 {
 		l.dropsDue = true
-		l.chores.Broadcast()
+		l.sparesChanged.Broadcast()
 	}
 }
 
-// A decoder holds the memory that frames are decompressed into, from one to the next.
+// A decoder holds a reusable buffer for decompression.
 type decoder struct {
 	scratch []byte
 	ahead   int
@@ -130,7 +132,7 @@ func (l *Log) replayOne(s *source, d *decoder, fn func(Entry) error) (err error)
 	return nil
 }
 
-// frame hands out the entries of one frame that the source covers.
+// frame calls fn with the entries of f that the source covers.
 func (d *decoder) frame(f *frame, s *source, next *Index, fn func(Entry) error) (bad string, err error) {
 	if f.kind != kindEntries {
 		return "", nil
@@ -150,7 +152,7 @@ func (d *decoder) frame(f *frame, s *source, next *Index, fn func(Entry) error) 
 			return err.Error(), nil
 		}
 		if e.Index != *next || e.Index > s.last {
-			continue // before the first one asked for, or cut off by a truncation
+			continue // before the requested range, or truncated
 		}
 		*next++
 		if err := fn(e); err != nil {
@@ -158,7 +160,7 @@ func (d *decoder) frame(f *frame, s *source, next *Index, fn func(Entry) error) 
 		}
 	}
 	if !entries.done() {
-		return "frame has bytes behind its last entry", nil
+		return "frame has bytes after its last entry", nil
 	}
 	return "", nil
 }

@@ -6,10 +6,10 @@ import (
 	"math"
 )
 
-// pointBytes is how far apart the points of a segment's offset table lie at least.
+// pointBytes is the minimum distance between the points of a segment's offset table.
 const pointBytes = 64 << 10
 
-// A point says where the frame beginning with an index lies.
+// A point maps the first index of a frame to its offset.
 type point struct {
 	first Index
 	off   int64
@@ -22,8 +22,8 @@ type boundary struct {
 	next Index
 }
 
-// maxUnprovenFrames: one write is outstanding at a time, and each frame says what was synced before
-// it, so that more than a mark and the frame after it never lack that word.
+// maxUnprovenFrames bounds the frames that no later frame records as synced. With one write
+// outstanding at a time, only a mark and the frame after it should ever be unproven.
 const maxUnprovenFrames = 4
 
 // A segmentScan walks the frames of one segment in order and checks each against its neighbours.
@@ -33,30 +33,30 @@ type segmentScan struct {
 	number uint32
 
 	at       boundary
-	proven   boundary   // everything before it was synced, as a later frame says
-	unproven []boundary // starts of the valid frames from there on
-	tail     []point    // frames of entries among these
+	proven   boundary   // a later frame records everything before it as synced
+	unproven []boundary // starts of the valid frames after proven
+	tail     []point    // the unproven frames that hold entries
 	points   []point
-	truncate *truncation // the frame that ended the segment by cutting the log, if one did
+	truncate *truncation // the truncation that ends the segment, if any
 	ended    bool
 
 	frames  int64
 	entries int64
-	visit   func(*frame) error // sees every valid frame, may be nil
+	visit   func(*frame) error // called with every valid frame; may be nil
 
 	bad    int64 // newest segment: where valid frames end
-	torn   bool  // newest segment: something of an unfinished write lies there
+	torn   bool  // newest segment: an incomplete write starts at bad
 	reason string
 }
 
 type truncation struct {
 	off    int64
-	before Index // the next index as it was
-	next   Index // and as it is from here
+	before Index // the next index before the truncation
+	next   Index // the next index after it
 	reset  bool
 }
 
-// end is the next index that the segment's own entries lead to, without a truncation behind them.
+// end returns the index after the segment's last entry, ignoring a final truncation.
 func (s *segmentScan) end() Index {
 	if s.truncate != nil {
 		return s.truncate.before
@@ -73,9 +73,9 @@ func (s *segmentScan) corrupt(off int64, reason string) *CorruptionError {
 	return &CorruptionError{Segment: s.number, File: s.name, Offset: off, First: s.at.next, Reason: reason}
 }
 
-// sealed walks a segment that another follows. That one's header says where this one ends and with
-// which checksum, so there is nothing to weigh: each byte up to there must be right, and whatever lies
-// beyond is void (the torn end of an earlier life, or frames that recovery copied on).
+// sealed scans a segment that has a successor, whose header records its end offset and last
+// checksum. Every frame before that offset must be valid. Later bytes are ignored: they are a torn
+// tail, or frames that recovery has copied.
 func (s *segmentScan) sealed(after *segmentHeader) error {
 	for s.at.off < after.previousEnd {
 		f, bad, err := s.r.frameAt(s.at.off)
@@ -90,16 +90,15 @@ func (s *segmentScan) sealed(after *segmentHeader) error {
 		}
 	}
 	if s.at.off != after.previousEnd || s.at.crc != after.previousCRC {
-		return s.corrupt(s.at.off, fmt.Sprintf("segment does not end as segment %d says (offset %d, checksum %08x; found %08x)",
+		return s.corrupt(s.at.off, fmt.Sprintf("segment end does not match the header of segment %d (offset %d, checksum %08x; found %08x)",
 			after.number, after.previousEnd, after.previousCRC, s.at.crc))
 	}
 	s.proven, s.unproven, s.tail = s.at, nil, nil
 	return nil
 }
 
-// newest walks the last segment to the first place without a valid frame, and tells a torn tail from
-// damage: the write that was under way when the process or the machine stopped may be missing or in
-// pieces, nothing else may be.
+// newest scans the last segment up to the first invalid frame, and distinguishes a torn tail from
+// damage. Only the write that was in progress at a crash may be missing or incomplete.
 func (s *segmentScan) newest() error {
 	for {
 		f, bad, err := s.r.frameAt(s.at.off)
@@ -119,13 +118,13 @@ func (s *segmentScan) newest() error {
 		return err
 	}
 	if found {
-		return s.corrupt(s.bad, fmt.Sprintf("%s, yet the frame at %d says that this place was synced", s.reason, at))
+		return s.corrupt(s.bad, fmt.Sprintf("%s, but the frame at %d records that this offset was synced", s.reason, at))
 	}
 	return s.noteTorn()
 }
 
-// noteTorn tells an unfinished write from a clean end, for the report only: a header that follows on
-// from the last frame was ours.
+// noteTorn distinguishes a torn write from a clean end, for reporting only. A header that chains to
+// the last valid frame is the start of a torn write.
 func (s *segmentScan) noteTorn() error {
 	if s.bad+frameHeaderBytes > s.r.size {
 		return nil
@@ -139,16 +138,16 @@ func (s *segmentScan) noteTorn() error {
 	return nil
 }
 
-// accept takes the next frame into account, or says why it cannot stand where it does. A valid frame
-// that does not follow from the one before is never a torn write: no segment is written twice.
+// accept checks a valid frame against its predecessor and advances the scan. A mismatch is never a
+// torn write, because no part of a segment is written twice.
 func (s *segmentScan) accept(f *frame) error {
 	switch {
 	case s.ended:
-		return s.corrupt(f.off, "frame behind the end of the segment")
+		return s.corrupt(f.off, "frame after the end of the segment")
 	case f.previous != s.at.crc:
 		return s.corrupt(f.off, "frame does not follow the one before it")
 	case f.synced < s.proven.off:
-		return s.corrupt(f.off, "frame knows less synced than the one before it")
+		return s.corrupt(f.off, "frame's synced offset is below the previous frame's")
 	case f.kind != kindTruncate && f.first != s.at.next:
 		return s.corrupt(f.off, fmt.Sprintf("frame begins with entry %d, expected %d", f.first, s.at.next))
 	case f.codec > codecS2 || f.flags&^flagReset != 0:
@@ -159,7 +158,7 @@ func (s *segmentScan) accept(f *frame) error {
 	if err := s.prove(f); err != nil {
 		return err
 	}
-	if err := s.take(f); err != nil {
+	if err := s.applyFrame(f); err != nil {
 		return err
 	}
 	s.frames++
@@ -170,7 +169,7 @@ func (s *segmentScan) accept(f *frame) error {
 	return nil
 }
 
-// prove moves the proven boundary to where the frame says.
+// prove advances the proven boundary to the frame's synced offset.
 func (s *segmentScan) prove(f *frame) error {
 	for i, b := range s.unproven {
 		if b.off == f.synced {
@@ -191,7 +190,7 @@ func (s *segmentScan) prove(f *frame) error {
 	return nil
 }
 
-func (s *segmentScan) take(f *frame) error {
+func (s *segmentScan) applyFrame(f *frame) error {
 	switch f.kind {
 	case kindEntries:
 		if uint64(f.count) > math.MaxUint64-uint64(s.at.next) {
@@ -204,7 +203,7 @@ func (s *segmentScan) take(f *frame) error {
 	case kindSeal:
 		s.ended = true
 		if string(f.payload) != string(appendTable(nil, s.points)) {
-			return s.corrupt(f.off, "offset table does not fit the segment")
+			return s.corrupt(f.off, "offset table does not match the segment")
 		}
 	case kindTruncate:
 		s.ended = true
@@ -218,7 +217,8 @@ func (s *segmentScan) take(f *frame) error {
 	return nil
 }
 
-// addPoint is the rule by which the writer and every reader build the same offset table.
+// addPoint adds a frame to an offset table if it is far enough from the last point. The writer and
+// recovery share it, so they build identical tables.
 func addPoint(points []point, first Index, off int64) []point {
 	if n := len(points); n > 0 && off-points[n-1].off < pointBytes {
 		return points
@@ -237,14 +237,14 @@ func appendTable(dst []byte, points []point) []byte {
 	return dst
 }
 
-// endReserveBytes is kept free at the end of a segment: for the seal with its offset table, a
-// truncation, and a mark.
+// endReserveBytes returns the space reserved at the end of a segment for the seal with its offset
+// table, a truncation and a mark.
 func endReserveBytes(segmentBytes int64) int64 {
 	points := segmentBytes/pointBytes + 1
 	return frameBytes(int(points*tablePointBytes)) + 2*frameHeaderBytes
 }
 
-// roomBytes is what a segment of that size has for frames of entries.
-func roomBytes(segmentBytes int64) int64 {
+// capacityBytes returns the space for frames of entries in a segment of the given size.
+func capacityBytes(segmentBytes int64) int64 {
 	return segmentBytes - headerBytes - endReserveBytes(segmentBytes)
 }

@@ -1,25 +1,25 @@
 package wal
 
-// A segment is what the log knows of one file that is part of it. The writer changes the newest one
-// under Log.mu; the others change only by truncation, also under it.
+// A segment describes one file of the log. It is guarded by Log.mu. The writer extends the newest
+// segment, and the others change only by truncation.
 type segment struct {
 	number uint32
 	name   string
-	start  Index // first index by header and name
+	start  Index // first index, as in the header and the file name
 	last   Index // last live entry; start-1 when there is none
-	end    int64 // frames end here, durably
+	end    int64 // end offset of the durable frames
 	crc    uint32
 	bytes  int64 // file size
 	points []point
 	pins   int // readers; a pinned file is not recycled
 
-	dropped  bool // given up; the file is another's as soon as nobody has it pinned
-	cutShort bool // the writer ended it with a truncation
+	dropped   bool // no longer part of the log; the file is recycled once it is unpinned
+	truncated bool // the writer ended it with a truncation
 }
 
 func (s *segment) empty() bool { return s.last < s.start }
 
-// cut lets entries from next on disappear, or all of them.
+// cut removes the entries from next on, or all entries if reset is set.
 func (s *segment) cut(next Index, reset bool) {
 	switch {
 	case reset || next <= s.start:
@@ -29,7 +29,7 @@ func (s *segment) cut(next Index, reset bool) {
 	}
 }
 
-// from is where to begin reading for an index.
+// from returns the offset at which to start reading for index i.
 func (s *segment) from(i Index) int64 {
 	off := int64(headerBytes)
 	for lo, hi := 0, len(s.points); lo < hi; {

@@ -2,17 +2,17 @@ package wal
 
 import "fmt"
 
-// A request asks the writer for a truncation. It is executed when everything appended before it is
-// committed; while it is pending, Append refuses.
+// A request asks the writer for a truncation. The writer first commits all earlier appends. Append
+// returns ErrTruncating while a request is pending.
 type request struct {
 	next  Index
 	reset bool
-	done  chan error // has room for the answer
+	done  chan error // buffered
 }
 
-// TruncateFront lets go of the oldest segments as far as all their entries are below keep. What it drops
-// is gone from the log at once and from the disk soon; after a crash some of it may be back. It returns
-// without waiting for the disk. The newest segment always stays.
+// TruncateFront drops the oldest segments whose entries are all below keep, except the newest
+// segment. The entries become unreadable immediately. The files are removed in the background, so
+// some entries may reappear after a crash.
 func (l *Log) TruncateFront(keep Index) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -40,18 +40,18 @@ func (l *Log) dropLocked(keep Index) {
 	l.drops = append(l.drops, l.segments[:n]...)
 	l.segments = append([]*segment(nil), l.segments[n:]...)
 	l.dropsDue = true
-	l.chores.Broadcast()
+	l.sparesChanged.Broadcast()
 }
 
-// TruncateBack removes all entries above last, durably before it returns. The next entry then gets
-// last+1. What is appended at the same time from other goroutines is refused with ErrTruncating. The
-// log must have been started. After an error the truncation may or may not have happened.
+// TruncateBack durably removes all entries above last, so that the next entry gets index last+1.
+// Concurrent calls of Append return ErrTruncating. The log must be started. After an error the
+// truncation may or may not have happened.
 func (l *Log) TruncateBack(last Index) error {
 	return l.truncate(&request{next: last + 1, done: make(chan error, 1)})
 }
 
-// Reset removes all entries, durably before it returns; the next one then gets index next, which may be
-// any from 1: for a log whose state was replaced by a newer snapshot. Otherwise as TruncateBack.
+// Reset durably removes all entries and sets the next index, which must be at least 1. It is used
+// when a snapshot replaces the state. Otherwise it behaves like TruncateBack.
 func (l *Log) Reset(next Index) error {
 	if next == 0 {
 		return fmt.Errorf("wal: reset to index 0")
@@ -82,9 +82,9 @@ func (l *Log) truncate(r *request) error {
 	return <-r.done
 }
 
-// truncate executes a request on the writer's goroutine, with the queue empty. It is never a cut in
-// place: a frame says what is gone, and a new segment begins with the next index. The new segment's
-// entry in meta is what makes it happen; after a crash before that, recovery drops the frame.
+// truncate executes a request on the writer's goroutine, with the queue empty. It never modifies
+// written data: it appends a truncation frame and starts a new segment. The truncation takes effect
+// when meta lists that segment. After an earlier crash, recovery ignores the frame.
 func (w *writer) truncate(r *request) error {
 	l := w.l
 	l.mu.Lock()
@@ -96,7 +96,7 @@ func (w *writer) truncate(r *request) error {
 		}
 	}
 	l.mu.Lock()
-	if l.failed != nil { // elsewhere, meanwhile
+	if l.failed != nil { // another goroutine failed the log meanwhile
 		l.mu.Unlock()
 		return l.failed
 	}
@@ -110,7 +110,7 @@ func (w *writer) truncate(r *request) error {
 
 func (w *writer) cut(r *request) error {
 	l := w.l
-	if w.file == nil { // nothing written in this life: the frame needs a segment to stand in
+	if w.file == nil { // nothing was written since Open, and the frame needs a segment
 		l.mu.Lock()
 		next := l.next
 		l.mu.Unlock()
@@ -126,7 +126,7 @@ func (w *writer) cut(r *request) error {
 	if err := w.write(b[:], h, nil); err != nil {
 		return fmt.Errorf("truncate to %d: %w", r.next-1, err)
 	}
-	w.segment.cutShort = true
+	w.segment.truncated = true
 	if err := w.rotate(r.next, 0); err != nil {
 		return err
 	}

@@ -9,19 +9,19 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 )
 
-// A Report is what Verify found.
+// A Report is the result of Verify.
 type Report struct {
 	Identity  [16]byte
 	Segments  []SegmentReport
 	Frames    int64
-	Entries   int64 // as stored, also those that a truncation cut
+	Entries   int64 // including truncated entries
 	First     Index // oldest live entry, 0 when there is none
-	Last      Index // last one, the unproven tail included; 0 when there is none
+	Last      Index // last entry, including the unproven tail; 0 when there is none
 	TornTail  bool  // an unfinished write follows the last frame; Open will drop it
 	Unproven  int64 // entries of the last write, which Open will copy to a new segment
 	Failure   string
 	Leftovers []string // files that Open will remove
-	Findings  []error  // what is wrong, most often *CorruptionError; none means that Open accepts the directory
+	Findings  []error  // usually of type *CorruptionError; if empty, Open accepts the directory
 }
 
 // A SegmentReport describes one file of the log.
@@ -32,13 +32,13 @@ type SegmentReport struct {
 	Last    Index
 	Frames  int64
 	Entries int64
-	Bytes   int64 // of the file
-	Used    int64 // of that, header and frames
+	Bytes   int64 // file size
+	Used    int64 // bytes taken by the header and frames
 }
 
-// Verify reads a log that nobody has open, decodes every entry, and changes nothing. fs may be nil for
-// the operating system's. Damage is in the report; the error is for a directory that cannot be read, or
-// is in use (ErrLocked).
+// Verify reads a closed log and decodes every entry, without changing anything. If fs is nil, it
+// uses the OS file system. Damage is listed in the report. An error means that the directory is
+// unreadable or in use (ErrLocked).
 func Verify(fs vfs.FS, dir string) (Report, error) {
 	if fs == nil {
 		fs = osfile.FS
@@ -47,7 +47,7 @@ func Verify(fs vfs.FS, dir string) (Report, error) {
 	if !exists(fs, dir) {
 		return Report{}, fmt.Errorf("wal: %s does not exist", dir)
 	}
-	// Where there never was a log there is no lock file either, and none is made.
+	// Do not create a lock file in a directory that never held a log.
 	if exists(fs, d.path(lockName)) {
 		lock, err := lockDirectory(d)
 		if err != nil {
@@ -65,9 +65,9 @@ func verify(d directory) (Report, error) {
 	if err := p.run(); err != nil {
 		return Report{}, err
 	}
-	r := Report{Identity: p.meta.identity, Frames: p.frames, Entries: p.entries, Findings: p.findings, Failure: readNote(d), Leftovers: p.garbage()}
+	r := Report{Identity: p.meta.identity, Frames: p.frames, Entries: p.entries, Findings: p.findings, Failure: readFailureMarker(d), Leftovers: p.garbage()}
 	for _, s := range p.segments {
-		g := v.of(s.number)
+		g := v.reportFor(s.number)
 		g.Name, g.First, g.Last, g.Bytes, g.Used = s.name, s.start, s.last, s.bytes, s.end
 		r.Segments = append(r.Segments, *g)
 		if r.First == 0 && !s.empty() {
@@ -87,13 +87,13 @@ func verify(d directory) (Report, error) {
 	return r, nil
 }
 
-// A verifier decodes what an Open only checksums.
+// A verifier decodes every frame, whereas Open only verifies checksums.
 type verifier struct {
 	d          decoder
 	perSegment map[uint32]*SegmentReport
 }
 
-func (v *verifier) of(number uint32) *SegmentReport {
+func (v *verifier) reportFor(number uint32) *SegmentReport {
 	if v.perSegment[number] == nil {
 		v.perSegment[number] = &SegmentReport{Number: number}
 	}
@@ -101,7 +101,7 @@ func (v *verifier) of(number uint32) *SegmentReport {
 }
 
 func (v *verifier) visit(s *segmentScan, f *frame) error {
-	g := v.of(s.number)
+	g := v.reportFor(s.number)
 	g.Frames++
 	g.Entries += int64(f.count)
 	if f.kind != kindEntries {

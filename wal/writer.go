@@ -36,18 +36,18 @@ type writer struct {
 
 func (w *writer) run() {
 	for {
-		batch, r, ok := w.take()
+		batch, r, ok := w.nextBatch()
 		if !ok {
 			return
 		}
-		if err := w.work(batch, r); err != nil {
+		if err := w.process(batch, r); err != nil {
 			w.l.fail(err)
 		}
 	}
 }
 
-// work commits a batch and then executes a truncation, if there is one.
-func (w *writer) work(batch []Entry, r *request) error {
+// process commits a batch and then executes a truncation, if there is one.
+func (w *writer) process(batch []Entry, r *request) error {
 	for rest := batch; len(rest) > 0; {
 		n, err := w.commit(rest)
 		if err != nil {
@@ -55,7 +55,7 @@ func (w *writer) work(batch []Entry, r *request) error {
 		}
 		rest = rest[n:]
 	}
-	w.keep(batch)
+	w.reuseBatch(batch)
 	if r == nil {
 		return nil
 	}
@@ -65,15 +65,15 @@ func (w *writer) work(batch []Entry, r *request) error {
 // keepEntries bounds the memory of a queue that was once long.
 const keepEntries = 64 << 10
 
-func (w *writer) keep(batch []Entry) {
+func (w *writer) reuseBatch(batch []Entry) {
 	if cap(batch) <= keepEntries {
 		w.spare = batch[:0]
 	}
 }
 
-// take waits for a batch or a truncation, and writes the mark while the log is idle. When the log
+// nextBatch waits for a batch or a truncation, and writes the mark while the log is idle. When the log
 // closes or fails, it cleans up and returns false.
-func (w *writer) take() ([]Entry, *request, bool) {
+func (w *writer) nextBatch() ([]Entry, *request, bool) {
 	l := w.l
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,7 +81,7 @@ func (w *writer) take() ([]Entry, *request, bool) {
 		switch {
 		case l.failed != nil:
 			l.mu.Unlock()
-			l.bury()
+			l.finishFailure()
 			l.mu.Lock()
 			return nil, nil, false
 		case w.batchReadyLocked() || l.request != nil:
@@ -172,7 +172,7 @@ func (w *writer) commit(batch []Entry) (int, error) {
 	w.l.o.Committed(batch[:n])
 	w.l.release(waited)
 	clear(batch[:n]) // the caller owns their data again
-	if most := 4 * w.l.o.FrameBytes; cap(w.frame) > most || cap(w.packed) > most {
+	if limit := 4 * w.l.o.FrameBytes; cap(w.frame) > limit || cap(w.packed) > limit {
 		w.frame, w.packed = nil, nil // do not keep the buffers of a very large entry
 	}
 	return n, nil
@@ -315,7 +315,7 @@ func (w *writer) seal() error {
 	if w.file == nil {
 		return nil
 	}
-	if !w.segment.cutShort {
+	if !w.segment.truncated {
 		w.table = append(w.table[:0], make([]byte, frameHeaderBytes)...)
 		w.table = appendTable(w.table, w.segment.points)
 		n := uint32(len(w.table) - frameHeaderBytes)
@@ -371,7 +371,7 @@ func (w *writer) begin(spare *spare, h *segmentHeader, fill func() error) error 
 	}
 	w.synced = w.end
 	if err := l.d.fs.Rename(l.d.path(spare.name), l.d.path(w.segment.name)); err != nil {
-		return fmt.Errorf("name segment %d: %w", h.number, err)
+		return fmt.Errorf("rename segment %d: %w", h.number, err)
 	}
 	if err := l.d.sync(); err != nil {
 		return err
