@@ -7,14 +7,16 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 func (s *State) putAccount(b *writeBatch, a account.Account) error {
 	s.dir.putAccount(a)
-	return b.Set(appendAccount(nil, spaceAccount, a.ID), a.Append(nil), nil)
+	return b.Set(keys.AppendAccount(nil, keys.SpaceAccount, a.ID), a.Append(nil), nil)
 }
 
 // changeAccount replaces an account's row. It ignores a deleted account.
@@ -28,7 +30,7 @@ func (s *State) changeAccount(b *writeBatch, e *Entry, a account.Account) error 
 
 func (s *State) putKey(b *writeBatch, k account.Key) error {
 	s.dir.putKey(k)
-	return b.Set(appendAPIKey(nil, k.Account, k.ID), k.Append(nil), nil)
+	return b.Set(keys.AppendAPIKey(nil, k.Account, k.ID), k.Append(nil), nil)
 }
 
 func (s *State) putDomain(b *writeBatch, e *Entry, d account.Domain) error {
@@ -36,7 +38,7 @@ func (s *State) putDomain(b *writeBatch, e *Entry, d account.Domain) error {
 		return nil
 	}
 	s.dir.putDomain(d)
-	return b.Set(appendDomain(nil, d.Account, d.Name), d.Append(nil), nil)
+	return b.Set(keys.AppendDomain(nil, d.Account, d.Name), d.Append(nil), nil)
 }
 
 // touchKeys records when keys were last used. It skips revoked keys and never moves a time back.
@@ -70,16 +72,16 @@ func (s *State) deleteAccount(b *writeBatch, e *Entry, a account.ID, at int64) e
 		}
 	}
 	s.jobs.drop(a)
-	for _, space := range [...]byte{spaceKey, spaceDomain, spaceJob, spaceSetting} {
-		lower := appendAccount(nil, space, a)
-		if err := s.dropRange(b, lower, successor(lower)); err != nil {
+	for _, space := range [...]byte{keys.SpaceKey, keys.SpaceDomain, keys.SpaceJob, keys.SpaceSetting} {
+		lower := keys.AppendAccount(nil, space, a)
+		if err := s.dropRange(b, lower, keys.Successor(lower)); err != nil {
 			return err
 		}
 	}
-	if err := b.Delete(appendAccount(nil, spaceAccount, a), nil); err != nil {
+	if err := b.Delete(keys.AppendAccount(nil, keys.SpaceAccount, a), nil); err != nil {
 		return err
 	}
-	return b.Set(appendAccount(nil, spaceTombstone, a), binary.AppendVarint(nil, at), nil)
+	return b.Set(keys.AppendAccount(nil, keys.SpaceTombstone, a), binary.AppendVarint(nil, at), nil)
 }
 
 // sweepAccount drops up to limit pending deliveries of a deleted account. Once none are left, it
@@ -90,7 +92,7 @@ func (s *State) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int) e
 		return nil
 	}
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-		n, err := s.dropFirst(b, append(appendAccount(nil, spaceRow, a), byte(st)), limit)
+		n, err := s.dropFirst(b, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)), limit)
 		if err != nil {
 			return fmt.Errorf("sweep of %s: %w", a, err)
 		}
@@ -100,30 +102,30 @@ func (s *State) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int) e
 		}
 	}
 	for _, space := range sweptSpaces {
-		lower := appendAccount(nil, space, a)
-		if err := s.dropRange(b, lower, successor(lower)); err != nil {
+		lower := keys.AppendAccount(nil, space, a)
+		if err := s.dropRange(b, lower, keys.Successor(lower)); err != nil {
 			return fmt.Errorf("sweep of %s: %w", a, err)
 		}
 	}
 	e.Changed = a
 	s.dir.forget(a)
 	s.backlogs.forget(a)
-	if err := b.Delete(appendAccount(nil, spaceDataKey, a), nil); err != nil {
+	if err := b.Delete(keys.AppendAccount(nil, keys.SpaceDataKey, a), nil); err != nil {
 		return err
 	}
-	return b.Delete(appendAccount(nil, spaceTombstone, a), nil)
+	return b.Delete(keys.AppendAccount(nil, keys.SpaceTombstone, a), nil)
 }
 
 // sweptSpaces are the per-account key spaces that deleteAccount leaves to the sweep.
-var sweptSpaces = [...]byte{spaceRow, spaceLateRow, spaceBody, spaceLateBody, spaceQueue, spaceBacklog, spaceOrder, spaceTurn, spaceHeld}
+var sweptSpaces = [...]byte{keys.SpaceRow, keys.SpaceLateRow, keys.SpaceBody, keys.SpaceLateBody, keys.SpaceQueue, keys.SpaceBacklog, keys.SpaceOrder, keys.SpaceTurn, keys.SpaceHeld}
 
 // dropFirst drops up to limit keys with a prefix by one range tombstone, and returns their number.
 func (s *State) dropFirst(b *writeBatch, prefix []byte, limit int) (n int, err error) {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: successor(prefix)})
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: keys.Successor(prefix)})
 	if err != nil {
 		return 0, err
 	}
-	upper := successor(prefix)
+	upper := keys.Successor(prefix)
 	for ok := it.First(); ok; ok = it.Next() {
 		if n == limit {
 			upper = append([]byte(nil), it.Key()...)
@@ -138,7 +140,7 @@ func (s *State) dropFirst(b *writeBatch, prefix []byte, limit int) (n int, err e
 }
 
 func (s *State) loadTombstones() error {
-	return s.scan([]byte{spaceTombstone}, []byte{spaceTombstone + 1}, func(key, _ []byte) error {
+	return s.db.Scan([]byte{keys.SpaceTombstone}, []byte{keys.SpaceTombstone + 1}, func(key, _ []byte) error {
 		if len(key) != 9 {
 			return fmt.Errorf("state: key %x: malformed", key)
 		}

@@ -5,8 +5,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // deliverTo gives account a some pending deliveries, and a neighbouring account a single one.
@@ -66,7 +68,7 @@ func TestSweepIsBounded(t *testing.T) {
 	}
 	defer it.Close()
 	for ok := it.First(); ok; ok = it.Next() {
-		if key := it.Key(); len(key) > 8 && key[0] != spaceIdempotency && key[8] == 3 {
+		if key := it.Key(); len(key) > 8 && key[0] != keys.SpaceIdempotency && key[8] == 3 {
 			t.Errorf("key %x is left", key)
 		}
 	}

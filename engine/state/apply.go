@@ -1,16 +1,17 @@
 package state
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -223,9 +224,9 @@ func (s *State) GiveUp() error {
 	pending := int64(s.young.len())
 	for _, a := range slices.Concat(s.dir.Accounts(), s.dir.Deleted()) {
 		for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-			p := place{account: a, status: st}
-			prefix := p.appendRowPrefix(nil)
-			err = errors.Join(err, s.scan(prefix, successor(prefix), func(_, _ []byte) error { pending++; return nil }))
+			p := keys.Place{Account: a, Status: st}
+			prefix := p.AppendRowPrefix(nil)
+			err = errors.Join(err, s.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error { pending++; return nil }))
 		}
 	}
 	if err != nil {
@@ -258,7 +259,7 @@ func (s *State) commit(b *writeBatch) error {
 	pending := s.pending.Load() + b.pending
 	m := meta{applied: s.applied, low: s.young.low(s.applied + 1), pending: pending, ordered: s.ordered}
 	s.buf = m.append(s.buf[:0])
-	if err := b.Set([]byte{spaceMeta}, s.buf, nil); err != nil {
+	if err := b.Set([]byte{keys.SpaceMeta}, s.buf, nil); err != nil {
 		return err
 	}
 	if err := b.Commit(pebble.NoSync); err != nil {
@@ -347,7 +348,7 @@ func (s *State) applyEntry(b *writeBatch, e *Entry) error {
 			return err
 		}
 		s.dir.deleteKey(a, k)
-		return b.Delete(appendAPIKey(nil, a, k), nil)
+		return b.Delete(keys.AppendAPIKey(nil, a, k), nil)
 	case command.KindPutDomain:
 		d, err := command.ReadPutDomain(&r)
 		if err != nil {
@@ -360,7 +361,7 @@ func (s *State) applyEntry(b *writeBatch, e *Entry) error {
 			return err
 		}
 		s.dir.deleteDomain(a, name)
-		return b.Delete(appendDomain(nil, a, name), nil)
+		return b.Delete(keys.AppendDomain(nil, a, name), nil)
 	case command.KindControl:
 		c, err := command.ReadControl(&r)
 		if err != nil {
@@ -381,7 +382,7 @@ func (s *State) applyEntry(b *writeBatch, e *Entry) error {
 		}
 		s.dir.putDataKey(a, wrapped)
 		e.Changed = a
-		return b.Set(appendAccount(nil, spaceDataKey, a), wrapped, nil)
+		return b.Set(keys.AppendAccount(nil, keys.SpaceDataKey, a), wrapped, nil)
 	case command.KindReleaseOrder:
 		c, err := command.ReadReleaseOrder(&r)
 		if err != nil {
@@ -442,7 +443,7 @@ func (s *State) applyEntry(b *writeBatch, e *Entry) error {
 
 func (s *State) applyAccept(b *writeBatch, y *Young) error {
 	if y.Accept.Idempotent {
-		s.key = appendIdempotency(s.key[:0], bucketOf(y.ID.UnixMilli()), y.Account, y.Accept.Hash)
+		s.key = keys.AppendIdempotency(s.key[:0], keys.BucketOf(y.ID.UnixMilli()), y.Account, y.Accept.Hash)
 		if err := b.Set(s.key, y.ID[:], nil); err != nil {
 			return err
 		}
@@ -461,7 +462,7 @@ func (s *State) store(b *writeBatch, y *Young) error {
 		s.ordered++
 		w.OrderNumber = s.ordered
 	}
-	p := place{account: y.Account, status: delivery.Queued, id: y.ID}
+	p := keys.Place{Account: y.Account, Status: delivery.Queued, ID: y.ID}
 	row := delivery.AppendRow(nil, &w)
 	if err := s.put(b, &p, row, body); err != nil {
 		return err
@@ -478,26 +479,16 @@ func (s *State) store(b *writeBatch, y *Young) error {
 }
 
 // put writes a delivery's row, and its body if that is stored separately.
-func (s *State) put(b *writeBatch, p *place, row, body []byte) error {
-	s.key = p.appendRow(s.key[:0])
+func (s *State) put(b *writeBatch, p *keys.Place, row, body []byte) error {
+	s.key = p.AppendRow(s.key[:0])
 	if err := b.Set(s.key, row, nil); err != nil {
 		return err
 	}
 	if body == nil {
 		return nil
 	}
-	s.key = p.appendBody(s.key[:0])
+	s.key = p.AppendBody(s.key[:0])
 	return b.Set(s.key, body, nil)
-}
-
-// get returns a copy of a key's value.
-func (s *State) get(key []byte) ([]byte, error) {
-	v, closer, err := s.db.Get(key)
-	if err != nil {
-		return nil, err
-	}
-	own := bytes.Clone(v)
-	return own, closer.Close()
 }
 
 // evict writes the oldest in-memory deliveries to the disk queue until the rest are within bounds.

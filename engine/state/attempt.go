@@ -6,8 +6,10 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // applyAttempt records an attempt and reports whether it was ignored as stale or duplicate.
@@ -35,13 +37,13 @@ func (s *State) finishYoung(b *writeBatch, y *Young, c *command.Attempt) error {
 
 // recordStored records an attempt of a delivery that is in the disk queue.
 func (s *State) recordStored(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
-	was := place{account: c.Account, status: delivery.Retrying, id: c.ID}
+	was := keys.Place{Account: c.Account, Status: delivery.Retrying, ID: c.ID}
 	if c.Number == 1 {
-		was.status = delivery.Queued
+		was.Status = delivery.Queued
 	}
 	encoded, ok, err := s.pendingRow(&was)
 	if err == nil && !ok && c.Number == 1 { // replayed after an early cancellation
-		was.status = delivery.Retrying
+		was.Status = delivery.Retrying
 		encoded, ok, err = s.pendingRow(&was)
 	}
 	if err == nil && !ok {
@@ -100,14 +102,14 @@ func (s *State) recordStored(b *writeBatch, c *command.Attempt) (ignored bool, e
 }
 
 // removePending removes a row that will be written elsewhere.
-func (s *State) removePending(b *writeBatch, was *place, next delivery.Status, bodyMoves bool) error {
-	s.key = was.appendRow(s.key[:0])
+func (s *State) removePending(b *writeBatch, was *keys.Place, next delivery.Status, bodyMoves bool) error {
+	s.key = was.AppendRow(s.key[:0])
 	switch {
-	case was.status == delivery.Queued: // written once, so SingleDelete is safe
+	case was.Status == delivery.Queued: // written once, so SingleDelete is safe
 		if err := b.SingleDelete(s.key, nil); err != nil {
 			return err
 		}
-	case next != was.status: // rewritten by each attempt
+	case next != was.Status: // rewritten by each attempt
 		if err := b.Delete(s.key, nil); err != nil {
 			return err
 		}
@@ -115,13 +117,13 @@ func (s *State) removePending(b *writeBatch, was *place, next delivery.Status, b
 	if !bodyMoves {
 		return nil
 	}
-	s.key = was.appendBody(s.key[:0])
+	s.key = was.AppendBody(s.key[:0])
 	return b.SingleDelete(s.key, nil)
 }
 
 // writeAttemptResult writes the row under its new status and queues the next attempt, if any.
 func (s *State) writeAttemptResult(b *writeBatch, c *command.Attempt, w *delivery.Row, body []byte, destination uint64) error {
-	p := placeOf(c.Account, c.Status, c.ID, c.UpdatedAt)
+	p := keys.PlaceOf(c.Account, c.Status, c.ID, c.UpdatedAt)
 	if c.Status.Final() {
 		b.pending--
 		s.buf = delivery.AppendRow(s.buf[:0], w)
@@ -140,11 +142,11 @@ func (s *State) writeAttemptResult(b *writeBatch, c *command.Attempt, w *deliver
 }
 
 // pendingRow reads the row of a pending delivery as of this point of the batch.
-func (s *State) pendingRow(p *place) (row []byte, ok bool, err error) {
-	if t, touched := s.touched[p.id]; touched {
-		return t.row, t.status == p.status, nil
+func (s *State) pendingRow(p *keys.Place) (row []byte, ok bool, err error) {
+	if t, touched := s.touched[p.ID]; touched {
+		return t.row, t.status == p.Status, nil
 	}
-	row, err = s.get(p.appendRow(nil))
+	row, err = s.db.GetCopy(p.AppendRow(nil))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false, nil
 	}
@@ -152,9 +154,9 @@ func (s *State) pendingRow(p *place) (row []byte, ok bool, err error) {
 }
 
 // pendingBody reads the separately stored body of a pending delivery.
-func (s *State) pendingBody(p *place) ([]byte, error) {
-	if t := s.touched[p.id]; t.body != nil {
+func (s *State) pendingBody(p *keys.Place) ([]byte, error) {
+	if t := s.touched[p.ID]; t.body != nil {
 		return t.body, nil
 	}
-	return s.get(p.appendBody(nil))
+	return s.db.GetCopy(p.AppendBody(nil))
 }

@@ -7,9 +7,11 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -82,7 +84,7 @@ func (s *State) pendingRecord(a account.ID, id delivery.ID) ([]byte, error) {
 			break
 		}
 		var err error
-		p := place{account: a, status: st, id: id}
+		p := keys.Place{Account: a, Status: st, ID: id}
 		if row, ok, err = s.pendingRow(&p); err != nil {
 			return nil, err
 		}
@@ -123,7 +125,7 @@ func (s *State) writeBacklogs(b *writeBatch) error {
 		if c.pending == 0 && !s.backlogs.writeAll {
 			continue
 		}
-		s.key = appendBacklog(s.key[:0], k)
+		s.key = appendLane(s.key[:0], keys.SpaceBacklog, k)
 		pending := s.backlogs.m[k].Pending + c.pending
 		if pending <= 0 {
 			if err := b.Delete(s.key, nil); err != nil {
@@ -168,25 +170,16 @@ func (l *backlogs) forget(a account.ID) {
 	}
 }
 
-func appendBacklog(dst []byte, l Lane) []byte {
-	return binary.BigEndian.AppendUint64(appendAccount(dst, spaceBacklog, l.Account), l.Destination)
-}
-
 // eachBacklog calls fn with every stored backlog row.
 func (s *State) eachBacklog(fn func(l Lane, b Backlog) error) error {
-	return s.scan([]byte{spaceBacklog}, []byte{spaceBacklog + 1}, func(key, value []byte) error {
+	return s.db.Scan([]byte{keys.SpaceBacklog}, []byte{keys.SpaceBacklog + 1}, func(key, value []byte) error {
 		r := wire.NewReader(append([]byte(nil), value...))
 		b := Backlog{int64(r.Uvarint()), lane.ReadName(&r)}
-		if r.Err() != nil || len(r.Rest()) > 0 || len(key) != lanePrefixBytes || b.Pending <= 0 {
+		if r.Err() != nil || len(r.Rest()) > 0 || len(key) != keys.LaneBytes || b.Pending <= 0 {
 			return fmt.Errorf("state: backlog %x: %w", key, wire.ErrMalformed)
 		}
 		return fn(laneOf(key), b)
 	})
-}
-
-// laneOf reads the lane in a key of q or p.
-func laneOf(key []byte) Lane {
-	return Lane{account.ID(binary.BigEndian.Uint64(key[1:])), binary.BigEndian.Uint64(key[9:])}
 }
 
 func (s *State) loadBacklogs() error {
@@ -202,7 +195,7 @@ func (s *State) loadBacklogs() error {
 // countBacklogs computes the backlogs by scanning the disk queue, for a state whose format version
 // has no backlog rows. The next batch writes them.
 func (s *State) countBacklogs() error {
-	return s.scan([]byte{spaceQueue}, []byte{spaceQueue + 1}, func(key, _ []byte) error {
+	return s.db.Scan([]byte{keys.SpaceQueue}, []byte{keys.SpaceQueue + 1}, func(key, _ []byte) error {
 		l, p, ok := parseQueue(key)
 		if !ok {
 			return fmt.Errorf("state: queue key %x: malformed", key)
@@ -224,7 +217,7 @@ func (s *State) countBacklogs() error {
 // account, the sweep may have dropped that delivery already.
 func (s *State) nameOf(l Lane, p Position) (lane.Name, error) {
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-		f, err := findAt(s.db, place{account: l.Account, status: st, id: p.ID})
+		f, err := findAt(s.db, keys.Place{Account: l.Account, Status: st, ID: p.ID})
 		if errors.Is(err, pebble.ErrNotFound) {
 			continue
 		}

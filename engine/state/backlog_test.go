@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -71,8 +72,8 @@ func TestBacklogsOfTheFirstVersionAreCounted(t *testing.T) {
 	b := s.db.NewBatch()
 	row := meta{applied: s.applied, low: s.Low(), pending: s.Pending()}.append(nil)
 	row[0] = 1 // the format version
-	err := errors.Join(b.DeleteRange([]byte{spaceBacklog}, []byte{spaceBacklog + 1}, nil),
-		b.Set([]byte{spaceMeta}, row, nil), b.Commit(pebble.NoSync), s.Flush(), s.Close())
+	err := errors.Join(b.DeleteRange([]byte{keys.SpaceBacklog}, []byte{keys.SpaceBacklog + 1}, nil),
+		b.Set([]byte{keys.SpaceMeta}, row, nil), b.Commit(pebble.NoSync), s.Flush(), s.Close())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -87,7 +89,7 @@ func TestLargeBatchReusesItsBuffer(t *testing.T) {
 	for range 50 { // a sync.Pool may drop the buffer now and then
 		runtime.ReadMemStats(&before)
 		b := s.beginBatch()
-		if err := errors.Join(b.Set([]byte{spaceBody}, value, nil), b.Close()); err != nil {
+		if err := errors.Join(b.Set([]byte{keys.SpaceBody}, value, nil), b.Close()); err != nil {
 			t.Fatal(err)
 		}
 		runtime.ReadMemStats(&after)

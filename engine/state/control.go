@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // A Requeued is a delivery that entered the disk queue through a replay, or by becoming the head of
@@ -56,7 +58,7 @@ func (s *State) applyControl(b *writeBatch, c *command.Control) (*Effect, error)
 		j.Status = job.Done
 	}
 	b.stepped = &j
-	return effect, b.Set(appendJob(nil, j.Account, j.ID), j.Append(nil), nil)
+	return effect, b.Set(keys.AppendJob(nil, j.Account, j.ID), j.Append(nil), nil)
 }
 
 func (s *State) controlAll(b *writeBatch, c *command.Control, effect *Effect) (err error) {
@@ -99,7 +101,7 @@ func (s *State) findFinished(c *command.Control, id delivery.ID) (Stored, bool, 
 		if !st.Final() {
 			continue
 		}
-		f, err := findAt(s.db, place{account: c.Account, status: st, id: id})
+		f, err := findAt(s.db, keys.Place{Account: c.Account, Status: st, ID: id})
 		if !errors.Is(err, pebble.ErrNotFound) {
 			return f, err == nil, err
 		}
@@ -135,13 +137,13 @@ func (s *State) replay(b *writeBatch, c *command.Control, id delivery.ID, effect
 		return false, err
 	}
 	w.UpdatedAt, w.Replayed, w.Base, w.ReplayDue = c.At, true, w.Count, max(c.At, 0)
-	p := place{account: c.Account, status: delivery.Retrying, id: id}
+	p := keys.Place{Account: c.Account, Status: delivery.Retrying, ID: id}
 	row := delivery.AppendRow(nil, &w)
 	if err := s.put(b, &p, row, body); err != nil {
 		return false, err
 	}
 	b.pending++
-	s.touched[id] = pendingRow{status: p.status, row: row, body: body}
+	s.touched[id] = pendingRow{status: p.Status, row: row, body: body}
 	if w.OrderNumber != 0 {
 		return true, s.joinOrder(b, orderOf(c.Account, &rec), turn{
 			number: w.OrderNumber, id: id, destination: rec.Destination(), due: w.ReplayDue, attempt: uint32(w.Count) + 1,
@@ -160,12 +162,12 @@ func (s *State) replay(b *writeBatch, c *command.Control, id delivery.ID, effect
 
 // remove removes the row of a finished delivery, and its body if it is not in
 // the row.
-func (s *State) remove(b *writeBatch, p *place, body bool) error {
-	s.key = p.appendRow(s.key[:0])
+func (s *State) remove(b *writeBatch, p *keys.Place, body bool) error {
+	s.key = p.AppendRow(s.key[:0])
 	if err := b.Delete(s.key, nil); err != nil || !body {
 		return err
 	}
-	s.key = p.appendBody(s.key[:0])
+	s.key = p.AppendBody(s.key[:0])
 	return b.Delete(s.key, nil)
 }
 
@@ -183,7 +185,7 @@ func (s *State) cancel(b *writeBatch, c *command.Control, id delivery.ID, effect
 		return true, s.putCanceled(b, c, id, &w, body)
 	}
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-		f, err := findAt(s.db, place{account: c.Account, status: st, id: id})
+		f, err := findAt(s.db, keys.Place{Account: c.Account, Status: st, ID: id})
 		if err == nil {
 			return true, s.cancelStored(b, c, &f, effect)
 		}
@@ -240,21 +242,21 @@ func (s *State) cancelStored(b *writeBatch, c *command.Control, f *Stored, effec
 
 func (s *State) putCanceled(b *writeBatch, c *command.Control, id delivery.ID, w *delivery.Row, body []byte) error {
 	b.pending--
-	p := placeOf(c.Account, delivery.Canceled, id, c.At)
+	p := keys.PlaceOf(c.Account, delivery.Canceled, id, c.At)
 	return s.put(b, &p, delivery.AppendRow(nil, w), body)
 }
 
 // recordCanceled records an attempt that was in flight when its delivery was cancelled. The status
 // does not change.
 func (s *State) recordCanceled(b *writeBatch, c *command.Attempt) error {
-	p := place{account: c.Account, status: delivery.Canceled, id: c.ID}
+	p := keys.Place{Account: c.Account, Status: delivery.Canceled, ID: c.ID}
 	f, err := findAt(s.db, p)
 	// An attempt takes less than a day, so the cancellation was on its day or the day before.
-	for _, day := range [...]uint32{dayOf(c.UpdatedAt), dayOf(c.UpdatedAt - dayMillis)} {
+	for _, day := range [...]uint32{keys.DayOf(c.UpdatedAt), keys.DayOf(c.UpdatedAt - keys.DayMillis)} {
 		if !errors.Is(err, pebble.ErrNotFound) {
 			break
 		}
-		p.late, p.day = true, day
+		p.Late, p.Day = true, day
 		f, err = findAt(s.db, p)
 	}
 	if errors.Is(err, pebble.ErrNotFound) {

@@ -9,6 +9,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 )
 
 // flushTable writes a table that overlaps all others that it has written in a key space.
@@ -30,7 +33,7 @@ func damagedState(t *testing.T, percent uint64) (fs vfs.FS, file string) {
 	t.Helper()
 	fs = vfs.NewMem()
 	s := openState(t, fs, Options{NoCompactions: true})
-	flushTable(t, s, spaceIdempotency)
+	flushTable(t, s, keys.SpaceIdempotency)
 	levels, err := s.db.SSTables()
 	if err != nil {
 		t.Fatal(err)
@@ -69,17 +72,17 @@ func TestCompactionPausesAtDamage(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			fs, _ := damagedState(t, percent)
 			s := openState(t, fs, Options{Failed: func(err error) { t.Errorf("damage at %d%%: %v", percent, err) }})
-			const rounds = 2 * maxBackgroundErrors
+			const rounds = 2 * pebbledb.MaxBackgroundErrors
 			for range rounds {
-				flushTable(t, s, spaceIdempotency)
-				flushTable(t, s, spaceBody)
+				flushTable(t, s, keys.SpaceIdempotency)
+				flushTable(t, s, keys.SpaceBody)
 				synctest.Wait()
 			}
 			if n := s.Metrics().Levels[0].TablesCount; n >= rounds+rounds/2 {
 				t.Errorf("damage at %d%%: %d tables in level 0 are not compacted", percent, n)
 			}
-			<-time.After(rounds * damagePause)
-			flushTable(t, s, spaceBody)
+			<-time.After(rounds * pebbledb.DamagePause)
+			flushTable(t, s, keys.SpaceBody)
 			if n := s.Metrics().Compact.FailedCount; n > 2*rounds {
 				t.Errorf("damage at %d%%: %d compactions failed in %d pauses", percent, n, rounds)
 			}

@@ -2,12 +2,12 @@ package state
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 	"sync"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // MaxJobs is how many jobs are kept per account. The oldest finished jobs are dropped first, and
@@ -116,7 +116,7 @@ func (s *State) RunningJobs() []job.Job {
 // putJob stores a job and drops the account's oldest finished jobs beyond MaxJobs.
 func (s *State) putJob(b *writeBatch, j job.Job) error {
 	s.jobs.put(j)
-	if err := b.Set(appendJob(nil, j.Account, j.ID), j.Append(nil), nil); err != nil {
+	if err := b.Set(keys.AppendJob(nil, j.Account, j.ID), j.Append(nil), nil); err != nil {
 		return err
 	}
 	list := s.Jobs(j.Account)
@@ -125,7 +125,7 @@ func (s *State) putJob(b *writeBatch, j job.Job) error {
 			continue
 		}
 		s.jobs.remove(j.Account, list[i].ID)
-		if err := b.Delete(appendJob(nil, j.Account, list[i].ID), nil); err != nil {
+		if err := b.Delete(keys.AppendJob(nil, j.Account, list[i].ID), nil); err != nil {
 			return err
 		}
 		list = slices.Delete(list, i, i+1)
@@ -148,8 +148,4 @@ func (s *State) replaceJob(b *writeBatch, j job.Job) error {
 		}
 	}
 	return s.putJob(b, j)
-}
-
-func appendJob(dst []byte, a account.ID, id job.ID) []byte {
-	return binary.BigEndian.AppendUint64(appendAccount(dst, spaceJob, a), uint64(id))
 }

@@ -6,8 +6,10 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // maxExamined bounds the rows read for one page. A selective filter yields a short page and a
@@ -111,7 +113,7 @@ func (l *lister) addStored(snap *pebble.Snapshot, a account.ID) error {
 		if !l.filter.Wants(st) {
 			continue
 		}
-		if err := l.addRange(snap, place{account: a, status: st}); err != nil {
+		if err := l.addRange(snap, keys.Place{Account: a, Status: st}); err != nil {
 			return err
 		}
 		if !st.Final() {
@@ -122,7 +124,7 @@ func (l *lister) addStored(snap *pebble.Snapshot, a account.ID) error {
 			return err
 		}
 		for _, day := range days {
-			if err := l.addRange(snap, place{account: a, status: st, late: true, day: day}); err != nil {
+			if err := l.addRange(snap, keys.Place{Account: a, Status: st, Late: true, Day: day}); err != nil {
 				return err
 			}
 		}
@@ -130,8 +132,8 @@ func (l *lister) addStored(snap *pebble.Snapshot, a account.ID) error {
 	return nil
 }
 
-func (l *lister) addRange(snap *pebble.Snapshot, p place) error {
-	prefix := p.appendRowPrefix(nil)
+func (l *lister) addRange(snap *pebble.Snapshot, p keys.Place) error {
+	prefix := p.AppendRowPrefix(nil)
 	it, err := snap.NewIter(&pebble.IterOptions{
 		LowerBound: append(bytes.Clone(prefix), l.lower[:]...),
 		UpperBound: append(bytes.Clone(prefix), l.upper[:]...),
@@ -139,7 +141,7 @@ func (l *lister) addRange(snap *pebble.Snapshot, p place) error {
 	if err != nil {
 		return err
 	}
-	src := &source{status: p.status, it: it}
+	src := &source{status: p.Status, it: it}
 	if !src.loadID(it.Last()) {
 		return errors.Join(it.Error(), it.Close())
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -48,7 +50,7 @@ func decodeMeta(b []byte) (meta, error) {
 }
 
 func (s *State) loadMeta() error {
-	v, closer, err := s.db.Get([]byte{spaceMeta})
+	v, closer, err := s.db.Get([]byte{keys.SpaceMeta})
 	if errors.Is(err, pebble.ErrNotFound) {
 		s.young.setLow(1)
 		return nil
@@ -72,8 +74,8 @@ func (s *State) loadMeta() error {
 func (s *State) durableMeta() (m meta, ok bool, err error) {
 	it, err := s.db.NewIter(&pebble.IterOptions{
 		OnlyReadGuaranteedDurable: true,
-		LowerBound:                []byte{spaceMeta},
-		UpperBound:                []byte{spaceMeta + 1},
+		LowerBound:                []byte{keys.SpaceMeta},
+		UpperBound:                []byte{keys.SpaceMeta + 1},
 	})
 	if err != nil {
 		return meta{}, false, err
@@ -87,22 +89,12 @@ func (s *State) durableMeta() (m meta, ok bool, err error) {
 
 // reportDurable calls Options.Durable after each flush, so that the log can be truncated.
 func (s *State) reportDurable() {
-	for {
-		select {
-		case <-s.flushed:
-		case <-s.stop:
-			return
-		}
-		if s.opts.Durable == nil {
-			continue
-		}
-		m, ok, err := s.durableMeta()
-		if err != nil {
-			s.opts.Logger.Error("state: cannot read the durable index; the log is not truncated until the next flush", "error", err)
-			continue
-		}
-		if ok {
-			s.opts.Durable(m.applied, m.low)
-		}
+	m, ok, err := s.durableMeta()
+	if err != nil {
+		s.opts.Logger.Error("state: cannot read the durable index; the log is not truncated until the next flush", "error", err)
+		return
+	}
+	if ok {
+		s.opts.Durable(m.applied, m.low)
 	}
 }

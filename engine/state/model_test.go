@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // epoch is the start time of all histories.
@@ -403,12 +404,12 @@ func (h *history) dropBodies() {
 	c := command.DropBodies{Last: 1<<64 - 1, Before: h.now - h.rng.Int64N(4*time.Hour.Milliseconds())}
 	h.add(command.AppendDropBodies(nil, &c))
 	for _, m := range h.model {
-		p := placeOf(account.ID(m.rec.Account), m.status, m.rec.ID, m.updated)
-		old := m.rec.ID.UnixMilli() < c.Before-lateAfter.Milliseconds()
-		if p.late {
-			old = p.day < dayOf(c.Before)
+		p := keys.PlaceOf(account.ID(m.rec.Account), m.status, m.rec.ID, m.updated)
+		old := m.rec.ID.UnixMilli() < c.Before-keys.LateAfter.Milliseconds()
+		if p.Late {
+			old = p.Day < keys.DayOf(c.Before)
 		}
-		m.dropped = m.dropped || old && m.apart && classOf(m.status) == classDone
+		m.dropped = m.dropped || old && m.apart && keys.ClassOf(m.status) == keys.ClassDone
 	}
 }
 
@@ -517,7 +518,7 @@ func dumpState(t testing.TB, s *State) string {
 					t.Fatalf("order of %s: %v", d.ID, err)
 				}
 				body, err := s.Body(&found)
-				if err != nil && !(errors.Is(err, ErrNotFound) && classOf(d.Status) == classDone) {
+				if err != nil && !(errors.Is(err, ErrNotFound) && keys.ClassOf(d.Status) == keys.ClassDone) {
 					t.Fatalf("body of %s: %v", d.ID, err)
 				}
 				lines = append(lines, dumpDelivery(a, d, body))

@@ -5,6 +5,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 )
 
 // FormatVersion is Pebble's on-disk format that this program writes. It is
@@ -70,5 +72,21 @@ func (o *Options) withDefaults() {
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()
+	}
+}
+
+func (o *Options) database() pebbledb.Options {
+	return pebbledb.Options{
+		Format:         FormatVersion,
+		FS:             o.FS,
+		ReadOnly:       o.ReadOnly,
+		MustExist:      o.MustExist,
+		NoCompactions:  o.NoCompactions,
+		CacheBytes:     o.CacheBytes,
+		MemTableBytes:  o.MemTableBytes,
+		BaseLevelBytes: o.BaseLevelBytes,
+		OpenFiles:      o.OpenFiles,
+		Failed:         o.Failed,
+		Logger:         o.Logger,
 	}
 }

@@ -8,9 +8,12 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 	"github.com/harepost/harepost/engine/wire"
 )
 
@@ -22,6 +25,19 @@ type Order struct {
 
 func orderOf(a account.ID, rec *delivery.Record) Order {
 	return Order{a, delivery.HashOrder(rec.OrderingKey)}
+}
+
+func appendOrder(dst []byte, space byte, k Order) []byte {
+	return keys.AppendOrder(dst, space, k.Account, k.Hash)
+}
+
+func appendTurn(dst []byte, k Order, number uint64) []byte {
+	return keys.AppendTurn(dst, k.Account, k.Hash, number)
+}
+
+func parseOrder(key []byte) (k Order, err error) {
+	k.Account, k.Hash, err = keys.ParseOrder(key)
+	return k, err
 }
 
 // An orderHead is the stored row of an order. It names the head: the only delivery of the order
@@ -39,7 +55,7 @@ type orderHead struct {
 }
 
 // place returns the place of a held head's row.
-func (h *orderHead) place(a account.ID) place { return placeOf(a, h.status, h.id, h.ended) }
+func (h *orderHead) place(a account.ID) keys.Place { return keys.PlaceOf(a, h.status, h.id, h.ended) }
 
 func (h *orderHead) append(dst []byte) []byte {
 	dst = wire.AppendBool(dst, h.held)
@@ -128,7 +144,7 @@ func (s *State) orderAt(k Order) (*order, error) {
 }
 
 func readOrderHead(r pebble.Reader, k Order) (h orderHead, ok bool, err error) {
-	v, err := getFrom(r, appendOrder(nil, spaceOrder, k))
+	v, err := pebbledb.GetFrom(r, appendOrder(nil, keys.SpaceOrder, k))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return h, false, nil
 	}
@@ -192,7 +208,7 @@ func (s *State) makeHead(b *writeBatch, o *order, t turn, due int64, low uint64)
 }
 
 func (s *State) putHead(b *writeBatch, o *order) error {
-	return b.Set(appendOrder(nil, spaceOrder, o.Order), o.head.append(nil), nil)
+	return b.Set(appendOrder(nil, keys.SpaceOrder, o.Order), o.head.append(nil), nil)
 }
 
 // leaveOrder removes a pending delivery from its order. If it was the head, the order advances.
@@ -215,7 +231,7 @@ func (s *State) advance(b *writeBatch, o *order, at int64) error {
 	}
 	if !ok {
 		o.hasHead = false
-		return b.Delete(appendOrder(nil, spaceOrder, o.Order), nil)
+		return b.Delete(appendOrder(nil, keys.SpaceOrder, o.Order), nil)
 	}
 	if err := s.removeTurn(b, o, next.number); err != nil {
 		return err
@@ -242,13 +258,13 @@ func (s *State) nextTurn(o *order) (t turn, ok bool, err error) {
 	// Start at low to skip the tombstones of earlier turns, which stay until they are compacted.
 	it, err := s.db.NewIter(&pebble.IterOptions{
 		LowerBound: appendTurn(nil, o.Order, o.head.low),
-		UpperBound: successor(appendOrder(nil, spaceTurn, o.Order)),
+		UpperBound: keys.Successor(appendOrder(nil, keys.SpaceTurn, o.Order)),
 	})
 	if err != nil {
 		return t, false, err
 	}
 	for valid := it.First(); valid; valid = it.Next() {
-		number := binary.BigEndian.Uint64(it.Key()[orderKeyBytes:])
+		number := binary.BigEndian.Uint64(it.Key()[keys.OrderBytes:])
 		if ok && t.number <= number {
 			break
 		}
@@ -282,11 +298,11 @@ func (s *State) endOrdered(b *writeBatch, k Order, w *delivery.Row, rec *deliver
 	if err := s.putHead(b, o); err != nil {
 		return err
 	}
-	return b.Set(appendOrder(nil, spaceHeld, k), nil, nil)
+	return b.Set(appendOrder(nil, keys.SpaceHeld, k), nil, nil)
 }
 
 func (s *State) unhold(b *writeBatch, o *order) error {
-	return b.Delete(appendOrder(nil, spaceHeld, o.Order), nil)
+	return b.Delete(appendOrder(nil, keys.SpaceHeld, o.Order), nil)
 }
 
 // release advances an order if the dead letter with the given number blocks it.
@@ -355,11 +371,11 @@ func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool
 // after the given one, or from the start if after is zero. next is the cursor for the following
 // call, and zero at the end.
 func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {
-	lower := []byte{spaceHeld}
+	lower := []byte{keys.SpaceHeld}
 	if after != (Order{}) {
-		lower = append(appendOrder(nil, spaceHeld, after), 0)
+		lower = append(appendOrder(nil, keys.SpaceHeld, after), 0)
 	}
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: []byte{spaceHeld + 1}})
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: []byte{keys.SpaceHeld + 1}})
 	if err != nil {
 		return nil, next, fmt.Errorf("state: held ordering keys: %w", err)
 	}

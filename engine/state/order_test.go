@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // An orderFixture is a fixture with helpers for ordering keys.
@@ -121,16 +123,16 @@ func TestOrderQueuesOneDeliveryAtATime(t *testing.T) {
 	o.want("after that", o.queued(), other, b)
 	o.want("after another", o.end(b, 1, delivery.Delivered), c)
 	o.want("after the last", o.end(c, 1, delivery.Delivered))
-	if keys := o.keys(spaceOrder) + o.keys(spaceTurn) + o.keys(spaceHeld); keys != 1 {
-		t.Errorf("%d keys of orders, want the one of the other key", keys)
+	if n := o.countKeys(keys.SpaceOrder) + o.countKeys(keys.SpaceTurn) + o.countKeys(keys.SpaceHeld); n != 1 {
+		t.Errorf("%d keys of orders, want the one of the other key", n)
 	}
 	d := o.send("k", false)
 	o.want("later", o.queued(), other, d)
 }
 
-func (o *orderFixture) keys(space byte) (n int) {
+func (o *orderFixture) countKeys(space byte) (n int) {
 	o.t.Helper()
-	if err := o.state.scan([]byte{space}, []byte{space + 1}, func(_, _ []byte) error { n++; return nil }); err != nil {
+	if err := o.state.db.Scan([]byte{space}, []byte{space + 1}, func(_, _ []byte) error { n++; return nil }); err != nil {
 		o.t.Fatal(err)
 	}
 	return n
@@ -274,25 +276,25 @@ func TestVerifyFindsInconsistentOrders(t *testing.T) {
 	k := Order{1, delivery.HashOrder("k")}
 	held := Order{1, delivery.HashOrder("held")}
 	for name, damage := range map[string]func(b *pebble.Batch) error{
-		"an order is gone": func(b *pebble.Batch) error { return b.Delete(appendOrder(nil, spaceOrder, k), nil) },
+		"an order is gone": func(b *pebble.Batch) error { return b.Delete(appendOrder(nil, keys.SpaceOrder, k), nil) },
 		"a turn is gone":   func(b *pebble.Batch) error { return b.Delete(appendTurn(nil, k, 2), nil) },
 		"a turn has no delivery": func(b *pebble.Batch) error {
 			return b.Set(appendTurn(nil, k, 9), (&turn{id: delivery.MakeID(1, 1)}).append(nil), nil)
 		},
 		"a turn is malformed":   func(b *pebble.Batch) error { return b.Set(appendTurn(nil, k, 2), []byte{1}, nil) },
-		"an order is malformed": func(b *pebble.Batch) error { return b.Set(appendOrder(nil, spaceOrder, k), []byte{1}, nil) },
+		"an order is malformed": func(b *pebble.Batch) error { return b.Set(appendOrder(nil, keys.SpaceOrder, k), []byte{1}, nil) },
 		"an order of no account": func(b *pebble.Batch) error {
-			return b.Set(appendOrder(nil, spaceOrder, Order{Account: 99}), (&orderHead{}).append(nil), nil)
+			return b.Set(appendOrder(nil, keys.SpaceOrder, Order{Account: 99}), (&orderHead{}).append(nil), nil)
 		},
-		"a held order is not listed": func(b *pebble.Batch) error { return b.Delete(appendOrder(nil, spaceHeld, held), nil) },
-		"an order is listed as held": func(b *pebble.Batch) error { return b.Set(appendOrder(nil, spaceHeld, k), nil, nil) },
+		"a held order is not listed": func(b *pebble.Batch) error { return b.Delete(appendOrder(nil, keys.SpaceHeld, held), nil) },
+		"an order is listed as held": func(b *pebble.Batch) error { return b.Set(appendOrder(nil, keys.SpaceHeld, k), nil, nil) },
 		"a dead letter does not hold": func(b *pebble.Batch) error {
-			return b.Delete(appendOrder(nil, spaceOrder, held), nil)
+			return b.Delete(appendOrder(nil, keys.SpaceOrder, held), nil)
 		},
 		"a turn is below the head's lower bound": func(b *pebble.Batch) error {
 			h, _, err := readOrderHead(b, k)
 			h.low = 3
-			return errors.Join(err, b.Set(appendOrder(nil, spaceOrder, k), h.append(nil), nil))
+			return errors.Join(err, b.Set(appendOrder(nil, keys.SpaceOrder, k), h.append(nil), nil))
 		},
 	} {
 		o := newOrderFixture(t)
@@ -320,7 +322,7 @@ func TestSweepDropsOrders(t *testing.T) {
 	for o.state.dir.IsDeleted(1) {
 		o.apply(command.AppendSweepAccount(nil, 1, 1))
 	}
-	if n := o.keys(spaceOrder) + o.keys(spaceTurn) + o.keys(spaceHeld) + o.keys(spaceQueue); n != 0 {
+	if n := o.countKeys(keys.SpaceOrder) + o.countKeys(keys.SpaceTurn) + o.countKeys(keys.SpaceHeld) + o.countKeys(keys.SpaceQueue); n != 0 {
 		t.Errorf("%d keys are left", n)
 	}
 	if n := o.state.Pending(); n != 0 {
@@ -349,7 +351,7 @@ func TestOrderOfDeletedAccountIsNotReleased(t *testing.T) {
 		t.Errorf("%v are unblocked after the deletion of their account", got)
 	}
 	o.apply(command.AppendSweepAccount(nil, 1, 1))
-	if o.state.dir.IsDeleted(1) || o.keys(spaceQueue) > 0 {
+	if o.state.dir.IsDeleted(1) || o.countKeys(keys.SpaceQueue) > 0 {
 		t.Error("the account is not swept")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // A modelOrder is the expected state of an ordering key.
@@ -116,18 +117,18 @@ func dumpOrders(t testing.TB, s *State) (lines []string) {
 	t.Helper()
 	held := 0
 	space := func(space byte, fn func(k Order, rest, value []byte) error) {
-		err := s.scan([]byte{space}, []byte{space + 1}, func(key, value []byte) error {
-			k, err := parseOrder(key[:orderKeyBytes])
+		err := s.db.Scan([]byte{space}, []byte{space + 1}, func(key, value []byte) error {
+			k, err := parseOrder(key[:keys.OrderBytes])
 			if err != nil || s.dir.IsDeleted(k.Account) {
 				return err
 			}
-			return fn(k, key[orderKeyBytes:], value)
+			return fn(k, key[keys.OrderBytes:], value)
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	space(spaceOrder, func(k Order, _, value []byte) error {
+	space(keys.SpaceOrder, func(k Order, _, value []byte) error {
 		head, err := decodeOrderHead(value)
 		lines = append(lines, dumpHead(k, head.number, head.id, head.due, head.held))
 		if head.held {
@@ -135,12 +136,12 @@ func dumpOrders(t testing.TB, s *State) (lines []string) {
 		}
 		return err
 	})
-	space(spaceTurn, func(k Order, rest, value []byte) error {
+	space(keys.SpaceTurn, func(k Order, rest, value []byte) error {
 		w, err := decodeTurn(binary.BigEndian.Uint64(rest), value)
 		lines = append(lines, dumpTurn(k, w))
 		return err
 	})
-	space(spaceHeld, func(Order, []byte, []byte) error { held--; return nil })
+	space(keys.SpaceHeld, func(Order, []byte, []byte) error { held--; return nil })
 	if held != 0 {
 		t.Fatalf("the index of held orders is %d short", held)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // A command in the log must be applied. If that needs a damaged block, the server stops, and
@@ -52,9 +53,9 @@ func (s *State) ProbeOrder(rec *delivery.Record) error {
 	if err != nil || !ok {
 		return onlyDamage(err)
 	}
-	_, err = findAt(s.db, place{account: k.Account, status: delivery.Queued, id: next.id})
+	_, err = findAt(s.db, keys.Place{Account: k.Account, Status: delivery.Queued, ID: next.id})
 	if err != nil && onlyDamage(err) == nil {
-		_, err = findAt(s.db, place{account: k.Account, status: delivery.Retrying, id: next.id})
+		_, err = findAt(s.db, keys.Place{Account: k.Account, Status: delivery.Retrying, ID: next.id})
 	}
 	return onlyDamage(err)
 }
@@ -63,8 +64,8 @@ func (s *State) ProbeOrder(rec *delivery.Record) error {
 func (s *State) ProbeSweep(a account.ID, limit int) error {
 	enough := errors.New("the limit is reached")
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-		prefix := append(appendAccount(nil, spaceRow, a), byte(st))
-		err := s.scan(prefix, successor(prefix), func(_, _ []byte) error {
+		prefix := append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st))
+		err := s.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error {
 			if limit--; limit < 0 {
 				return enough
 			}

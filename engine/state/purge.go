@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // purgeRun is the minimum number of adjacent keys that share a range tombstone. Shorter runs are
@@ -27,7 +29,7 @@ func (s *State) purge(b *writeBatch, c *command.Control) (purged int, err error)
 		return 0, nil
 	}
 	w := purger{state: s, batch: b, ids: ids, at: c.At}
-	if err := w.walk(place{account: c.Account}); err != nil {
+	if err := w.walk(keys.Place{Account: c.Account}); err != nil {
 		return 0, err
 	}
 	if w.purged == len(ids) {
@@ -38,7 +40,7 @@ func (s *State) purge(b *writeBatch, c *command.Control) (purged int, err error)
 		return 0, err
 	}
 	for _, day := range days {
-		if err := w.walk(place{account: c.Account, late: true, day: day}); err != nil {
+		if err := w.walk(keys.Place{Account: c.Account, Late: true, Day: day}); err != nil {
 			return 0, err
 		}
 	}
@@ -79,7 +81,7 @@ type purger struct {
 
 // walk purges the key ranges of at's account and day. It visits the deliveries in ids, and at most
 // one other delivery per gap between them.
-func (w *purger) walk(at place) (err error) {
+func (w *purger) walk(at keys.Place) (err error) {
 	var sources [len(deadStatuses)]*source
 	defer func() {
 		for _, src := range sources {
@@ -90,8 +92,8 @@ func (w *purger) walk(at place) (err error) {
 	}()
 	var ok [len(deadStatuses)]bool
 	for i, st := range deadStatuses {
-		at.status = st
-		prefix := at.appendRowPrefix(nil)
+		at.Status = st
+		prefix := at.AppendRowPrefix(nil)
 		it, err := w.state.db.NewIter(&pebble.IterOptions{
 			LowerBound: append(bytes.Clone(prefix), w.ids[0][:]...),
 			UpperBound: append(append(bytes.Clone(prefix), w.ids[len(w.ids)-1][:]...), 0),
@@ -111,7 +113,7 @@ func (w *purger) walk(at place) (err error) {
 		src := sources[i]
 		n, listed := slices.BinarySearchFunc(ids, src.id, compareIDs)
 		if ids = ids[n:]; listed {
-			at.status, at.id = src.status, src.id
+			at.Status, at.ID = src.status, src.id
 			if err := w.addToRun(i, at, src.it); err != nil {
 				return err
 			}
@@ -121,8 +123,8 @@ func (w *purger) walk(at place) (err error) {
 		if err := w.endRun(); err != nil {
 			return err
 		}
-		at.status, at.id = src.status, ids[0] // the upper bound guarantees that ids is not empty
-		ok[i] = src.loadID(src.it.SeekGE(at.appendRow(nil)))
+		at.Status, at.ID = src.status, ids[0] // the upper bound guarantees that ids is not empty
+		ok[i] = src.loadID(src.it.SeekGE(at.AppendRow(nil)))
 	}
 	for _, src := range sources {
 		if err := src.it.Error(); err != nil {
@@ -133,7 +135,7 @@ func (w *purger) walk(at place) (err error) {
 }
 
 // addToRun adds the delivery at the iterator's position to the current run.
-func (w *purger) addToRun(i int, at place, it *pebble.Iterator) error {
+func (w *purger) addToRun(i int, at keys.Place, it *pebble.Iterator) error {
 	v, err := it.ValueAndErr()
 	if err != nil {
 		return err
@@ -148,9 +150,9 @@ func (w *purger) addToRun(i int, at place, it *pebble.Iterator) error {
 		}
 	}
 	w.purged++
-	w.rows[i] = append(w.rows[i], at.appendRow(nil))
+	w.rows[i] = append(w.rows[i], at.AppendRow(nil))
 	if !row.HasBody {
-		w.bodies = append(w.bodies, at.appendBody(nil))
+		w.bodies = append(w.bodies, at.AppendBody(nil))
 	}
 	return nil
 }
@@ -177,12 +179,12 @@ func (w *purger) endRun() error {
 	return err
 }
 
-func (w *purger) remove(keys [][]byte) error {
-	if len(keys) >= purgeRun {
-		last := keys[len(keys)-1]
-		return w.batch.DeleteRange(keys[0], append(bytes.Clone(last), 0), nil)
+func (w *purger) remove(run [][]byte) error {
+	if len(run) >= purgeRun {
+		last := run[len(run)-1]
+		return w.batch.DeleteRange(run[0], append(bytes.Clone(last), 0), nil)
 	}
-	for _, key := range keys {
+	for _, key := range run {
 		if err := w.batch.Delete(key, nil); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -61,7 +62,7 @@ func (e *fixture) add(st delivery.Status, late bool, bodyBytes int) delivery.ID 
 	at := delivery.Attempt{Number: 1, Outcome: delivery.OutcomeFailed, HTTPStatus: 500, StartedAt: epoch, CreatedAt: epoch}
 	c := command.Attempt{Account: 1, ID: id, Number: 1, Status: st, UpdatedAt: id.UnixMilli()}
 	if late {
-		c.UpdatedAt += dayMillis
+		c.UpdatedAt += keys.DayMillis
 	}
 	e.apply(command.AppendAccept(nil, &command.Accept{Record: delivery.AppendRecord(nil, &rec), Body: body}))
 	if st.Final() {
@@ -138,8 +139,8 @@ func TestPurgeRemovesOnlyListedDeadLetters(t *testing.T) {
 			}
 		}
 		left := 0 // bodies of purged deliveries
-		for _, space := range []byte{spaceBody, spaceLateBody} {
-			if err := e.state.scan([]byte{space}, []byte{space + 1}, func(key, _ []byte) error {
+		for _, space := range []byte{keys.SpaceBody, keys.SpaceLateBody} {
+			if err := e.state.db.Scan([]byte{space}, []byte{space + 1}, func(key, _ []byte) error {
 				var id delivery.ID
 				copy(id[:], key[len(key)-len(id):])
 				if !exists[id] {

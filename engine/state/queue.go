@@ -7,8 +7,44 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
+
+// A Lane is one account's traffic to one destination.
+type Lane struct {
+	Account     account.ID
+	Destination uint64
+}
+
+// A Position is the place of an attempt in the disk queue of its lane.
+type Position struct {
+	Due     int64 // Unix milliseconds, not negative
+	ID      delivery.ID
+	Attempt uint32
+}
+
+func appendLane(dst []byte, space byte, l Lane) []byte {
+	return keys.AppendLane(dst, space, l.Account, l.Destination)
+}
+
+func appendQueue(dst []byte, l Lane, p Position) []byte {
+	return keys.AppendPosition(appendLane(dst, keys.SpaceQueue, l), p.Due, p.ID, p.Attempt)
+}
+
+// laneOf returns the lane in a queue or backlog key.
+func laneOf(key []byte) (l Lane) {
+	l.Account, l.Destination = keys.ParseLane(key)
+	return l
+}
+
+func parseQueue(key []byte) (l Lane, p Position, ok bool) {
+	if p.Due, p.ID, p.Attempt, ok = keys.ParsePosition(key); ok {
+		l = laneOf(key)
+	}
+	return l, p, ok
+}
 
 // A Queued is an attempt in the disk queue of a lane.
 type Queued struct {
@@ -27,7 +63,7 @@ func (s *State) QueuedTo(l Lane, url uint64, from Position, limit int) (page []Q
 	defer func() { err = errors.Join(err, snapshot.Close()) }()
 	it, err := snapshot.NewIter(&pebble.IterOptions{
 		LowerBound: appendQueue(nil, l, from),
-		UpperBound: successor(appendLane(nil, l)),
+		UpperBound: keys.Successor(appendLane(nil, keys.SpaceQueue, l)),
 	})
 	if err != nil {
 		return nil, from, false, fmt.Errorf("state: queue page: %w", err)
@@ -65,7 +101,7 @@ func queuedURL(r pebble.Reader, l Lane, p Position, value []byte) (uint64, error
 		return binary.BigEndian.Uint64(value), nil
 	}
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-		f, err := findAt(r, place{account: l.Account, status: st, id: p.ID})
+		f, err := findAt(r, keys.Place{Account: l.Account, Status: st, ID: p.ID})
 		if errors.Is(err, pebble.ErrNotFound) {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // A page for one URL has exactly its attempts, including those that release 979b2cd queued without
@@ -35,19 +36,19 @@ func TestQueuedToReadsOneURL(t *testing.T) {
 	for i := range sends {
 		l = queueOne(target(i))
 	}
-	var keys [][]byte
-	it, err := o.state.db.NewIter(&pebble.IterOptions{LowerBound: []byte{spaceQueue}, UpperBound: []byte{spaceQueue + 1}})
+	var queueKeys [][]byte
+	it, err := o.state.db.NewIter(&pebble.IterOptions{LowerBound: []byte{keys.SpaceQueue}, UpperBound: []byte{keys.SpaceQueue + 1}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for ok := it.First(); ok; ok = it.Next() {
-		keys = append(keys, bytes.Clone(it.Key()))
+		queueKeys = append(queueKeys, bytes.Clone(it.Key()))
 	}
 	if err := it.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for n := 0; n < len(keys); n += 2 {
-		if err := o.state.db.Set(keys[n], nil, pebble.NoSync); err != nil {
+	for n := 0; n < len(queueKeys); n += 2 {
+		if err := o.state.db.Set(queueKeys[n], nil, pebble.NoSync); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -7,8 +7,11 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 )
 
 // ErrNotFound means that a delivery does not exist or belongs to another account.
@@ -18,7 +21,7 @@ var ErrNotFound = errors.New("state: not found")
 type Stored struct {
 	Status delivery.Status
 	Row    delivery.Row
-	place  place
+	place  keys.Place
 }
 
 // Find finds a delivery of an account.
@@ -47,7 +50,7 @@ func findStored(r pebble.Reader, a account.ID, id delivery.ID) (Stored, error) {
 		delivery.Delivered, delivery.Retrying, delivery.DeadLetter,
 		delivery.Queued, delivery.Rejected, delivery.Canceled,
 	} {
-		f, err := findAt(r, place{account: a, status: st, id: id})
+		f, err := findAt(r, keys.Place{Account: a, Status: st, ID: id})
 		if !errors.Is(err, pebble.ErrNotFound) {
 			return f, err
 		}
@@ -66,7 +69,7 @@ func findLate(snap pebble.Reader, a account.ID, id delivery.ID) (Stored, error) 
 			return Stored{}, err
 		}
 		for _, day := range days {
-			f, err := findAt(snap, place{account: a, status: st, late: true, day: day, id: id})
+			f, err := findAt(snap, keys.Place{Account: a, Status: st, Late: true, Day: day, ID: id})
 			if !errors.Is(err, pebble.ErrNotFound) {
 				return f, err
 			}
@@ -75,25 +78,16 @@ func findLate(snap pebble.Reader, a account.ID, id delivery.ID) (Stored, error) 
 	return Stored{}, ErrNotFound
 }
 
-func findAt(r pebble.Reader, p place) (Stored, error) {
-	b, err := getFrom(r, p.appendRow(nil))
+func findAt(r pebble.Reader, p keys.Place) (Stored, error) {
+	b, err := pebbledb.GetFrom(r, p.AppendRow(nil))
 	if err != nil {
 		return Stored{}, err
 	}
 	w, err := delivery.DecodeRow(b)
 	if err != nil {
-		return Stored{}, fmt.Errorf("state: row of %s: %w", p.id, err)
+		return Stored{}, fmt.Errorf("state: row of %s: %w", p.ID, err)
 	}
-	return Stored{Status: p.status, Row: w, place: p}, nil
-}
-
-func getFrom(r pebble.Reader, key []byte) ([]byte, error) {
-	v, closer, err := r.Get(key)
-	if err != nil {
-		return nil, err
-	}
-	own := append([]byte(nil), v...)
-	return own, closer.Close()
+	return Stored{Status: p.Status, Row: w, place: p}, nil
 }
 
 // Body returns the body of a delivery that Find returned. It returns [ErrNotFound] if the delivery
@@ -104,7 +98,7 @@ func bodyOf(r pebble.Reader, f *Stored) ([]byte, error) {
 	if f.Row.HasBody {
 		return f.Row.Body, nil
 	}
-	b, err := getFrom(r, f.place.appendBody(nil))
+	b, err := pebbledb.GetFrom(r, f.place.AppendBody(nil))
 	if errors.Is(err, pebble.ErrNotFound) {
 		err = ErrNotFound
 	}
@@ -138,13 +132,13 @@ func (s *State) FindPending(a account.ID, id delivery.ID, n uint32) (Stored, []b
 var errNoBody = errors.New("a pending delivery has no body")
 
 func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
-	p := place{account: a, status: delivery.Retrying, id: id}
+	p := keys.Place{Account: a, Status: delivery.Retrying, ID: id}
 	if n == 1 {
-		p.status = delivery.Queued
+		p.Status = delivery.Queued
 	}
 	f, err := findAt(r, p)
 	if n == 1 && errors.Is(err, pebble.ErrNotFound) { // replayed after an early cancellation
-		p.status = delivery.Retrying
+		p.Status = delivery.Retrying
 		f, err = findAt(r, p)
 	}
 	if errors.Is(err, pebble.ErrNotFound) || err == nil && f.Row.Count != int(n)-1 {
@@ -165,12 +159,12 @@ func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Store
 // original did, and because the clock may be set back.
 func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window time.Duration) (delivery.ID, bool, error) {
 	since := now.Add(-window).UnixMilli()
-	newest, oldest := bucketOf(now.UnixMilli())+1, bucketOf(since)
+	newest, oldest := keys.BucketOf(now.UnixMilli())+1, keys.BucketOf(since)
 	// Most keys are absent. So use one iterator for all buckets, and consult the bloom filters of
 	// the last level, which Get skips.
 	it, err := s.db.NewIter(&pebble.IterOptions{
-		LowerBound:   appendIdempotency(nil, oldest, 0, [16]byte{}),
-		UpperBound:   appendIdempotency(nil, newest+1, 0, [16]byte{}),
+		LowerBound:   keys.AppendIdempotency(nil, oldest, 0, [16]byte{}),
+		UpperBound:   keys.AppendIdempotency(nil, newest+1, 0, [16]byte{}),
 		UseL6Filters: true,
 	})
 	if err != nil {
@@ -178,7 +172,7 @@ func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window ti
 	}
 	var key []byte
 	for back := range newest - oldest + 1 {
-		key = appendIdempotency(key[:0], newest-back, a, hash)
+		key = keys.AppendIdempotency(key[:0], newest-back, a, hash)
 		if !it.SeekPrefixGE(key) {
 			if err := it.Error(); err != nil { // the next seek would clear the error
 				return delivery.ID{}, false, errors.Join(fmt.Errorf("state: idempotency key: %w", err), it.Close())
@@ -201,8 +195,8 @@ func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window ti
 // per lane.
 func (s *State) Lanes(fn func(l Lane, first Position)) error {
 	it, err := s.db.NewIter(&pebble.IterOptions{
-		LowerBound: []byte{spaceQueue},
-		UpperBound: []byte{spaceQueue + 1},
+		LowerBound: []byte{keys.SpaceQueue},
+		UpperBound: []byte{keys.SpaceQueue + 1},
 	})
 	if err != nil {
 		return fmt.Errorf("state: lanes: %w", err)
@@ -213,7 +207,7 @@ func (s *State) Lanes(fn func(l Lane, first Position)) error {
 			return errors.Join(fmt.Errorf("state: queue key %x: malformed", it.Key()), it.Close())
 		}
 		fn(l, p)
-		ok = it.SeekGE(successor(appendLane(nil, l)))
+		ok = it.SeekGE(keys.Successor(appendLane(nil, keys.SpaceQueue, l)))
 	}
 	return it.Close()
 }
@@ -230,8 +224,8 @@ func (s *State) EachYoung(fn func(y *Young)) {
 // lateDays returns the days under which an account has late deliveries of a status. Retention
 // bounds their number.
 func lateDays(r pebble.Reader, a account.ID, st delivery.Status) ([]uint32, error) {
-	prefix := append(appendAccount(nil, spaceLateRow, a), byte(st))
-	it, err := r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: successor(prefix)})
+	prefix := append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st))
+	it, err := r.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: keys.Successor(prefix)})
 	if err != nil {
 		return nil, fmt.Errorf("state: late days: %w", err)
 	}
@@ -243,7 +237,7 @@ func lateDays(r pebble.Reader, a account.ID, st delivery.Status) ([]uint32, erro
 		}
 		day := binary.BigEndian.Uint32(key[len(prefix):])
 		days = append(days, day)
-		ok = it.SeekGE(successor(key[:len(prefix)+4]))
+		ok = it.SeekGE(keys.Successor(key[:len(prefix)+4]))
 	}
 	return days, it.Close()
 }

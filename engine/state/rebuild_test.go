@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -18,7 +19,7 @@ import (
 // restart. That holds even if an older delivery has had no attempt, as in a suspended account.
 func TestRebuildSkipsCancelledAndDroppedDelivery(t *testing.T) {
 	const last = 1<<64 - 1
-	until := epoch.UnixMilli() + 10*dayMillis
+	until := epoch.UnixMilli() + 10*keys.DayMillis
 	for name, drop := range map[string][]byte{
 		"trim":   command.AppendTrim(nil, &command.Trim{Last: last, Accepted: until}),
 		"retain": command.AppendRetain(nil, &command.Retain{Last: last, Finished: until}),

@@ -1,12 +1,11 @@
 package state
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // Reclaim frees the space of deleted deliveries by compacting them. Pebble does that by
@@ -18,8 +17,8 @@ func (s *State) Reclaim(ctx context.Context) error {
 	}
 	for _, a := range s.dir.Accounts() {
 		for _, space := range sweptSpaces {
-			prefix := appendAccount(nil, space, a)
-			if err := s.reclaim(ctx, prefix, successor(prefix)); err != nil {
+			prefix := keys.AppendAccount(nil, space, a)
+			if err := s.db.Reclaim(ctx, prefix, keys.Successor(prefix)); err != nil {
 				return fmt.Errorf("state: reclaim space of %s: %w", a, err)
 			}
 		}
@@ -34,7 +33,7 @@ func (s *State) ReclaimPending(ctx context.Context) error {
 		if s.NoSpace() != nil && s.db.Metrics().MemTable.Count > 1 {
 			return nil // a compaction begins with a flush, and that is stuck: see FlushSoon
 		}
-		return s.reclaim(ctx, lower, upper)
+		return s.db.Reclaim(ctx, lower, upper)
 	})
 }
 
@@ -53,7 +52,7 @@ func (s *State) MeasurePending() (sum int64, err error) {
 		}
 		return err
 	})
-	s.backlogBounds.Store(&bounds)
+	s.db.SetTableBounds(bounds)
 	return sum, err
 }
 
@@ -61,53 +60,15 @@ func (s *State) MeasurePending() (sum int64, err error) {
 func (s *State) eachPendingRange(fn func(lower, upper []byte) error) error {
 	for _, a := range s.dir.Accounts() {
 		for _, prefix := range [...][]byte{
-			append(appendAccount(nil, spaceBody, a), byte(classPending)),
-			append(appendAccount(nil, spaceRow, a), byte(delivery.Queued)),
-			append(appendAccount(nil, spaceRow, a), byte(delivery.Retrying)),
-			appendAccount(nil, spaceQueue, a),
+			append(keys.AppendAccount(nil, keys.SpaceBody, a), byte(keys.ClassPending)),
+			append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(delivery.Queued)),
+			append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(delivery.Retrying)),
+			keys.AppendAccount(nil, keys.SpaceQueue, a),
 		} {
-			if err := fn(prefix, successor(prefix)); err != nil {
+			if err := fn(prefix, keys.Successor(prefix)); err != nil {
 				return fmt.Errorf("state: pending deliveries of %s: %w", a, err)
 			}
 		}
 	}
 	return nil
-}
-
-// reclaim compacts a range, unless it is too small to be worth it. It splits a large range,
-// because a compaction writes all its output before it removes its input.
-func (s *State) reclaim(ctx context.Context, lower, upper []byte) error {
-	minBytes, maxBytes := uint64(s.opts.BaseLevelBytes/64), uint64(4*s.opts.BaseLevelBytes)
-	n, err := s.db.EstimateDiskUsage(lower, upper)
-	if err != nil || n < minBytes {
-		return err
-	}
-	if middle := between(lower, upper); n > maxBytes && middle != nil {
-		if err := s.reclaim(ctx, lower, middle); err != nil {
-			return err
-		}
-		return s.reclaim(ctx, middle, upper)
-	}
-	return s.db.Compact(ctx, lower, upper, false)
-}
-
-// between returns a key halfway between two keys, or nil if they are too close.
-func between(lower, upper []byte) []byte {
-	same := 0
-	for same < min(len(lower), len(upper)) && lower[same] == upper[same] {
-		same++
-	}
-	var l, u [8]byte
-	copy(l[:], lower[same:])
-	copy(u[:], upper[same:])
-	a, b := binary.BigEndian.Uint64(l[:]), binary.BigEndian.Uint64(u[:])
-	middle := a + (b-a)/2
-	if middle == a {
-		return nil
-	}
-	key := binary.BigEndian.AppendUint64(append([]byte(nil), lower[:same]...), middle)
-	if bytes.Compare(key, lower) <= 0 || bytes.Compare(key, upper) >= 0 {
-		return nil
-	}
-	return key
 }

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bytes"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -33,7 +33,7 @@ func TestReclaimFreesSpace(t *testing.T) {
 		c := command.Control{Kind: job.Cancel, Account: 1, At: epoch.UnixMilli(), IDs: ids}
 		e.apply(command.AppendControl(nil, &c))
 	}
-	e.apply(command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: epoch.UnixMilli() + dayMillis}))
+	e.apply(command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: epoch.UnixMilli() + keys.DayMillis}))
 	if err := e.state.Reclaim(context.Background()); err != nil {
 		t.Fatal(err)
 	}
@@ -83,31 +83,5 @@ func TestReclaimPendingDoesNotRewriteFinishedDeliveries(t *testing.T) {
 	}
 	if left, written := measure(), e.state.Metrics().Total().TableBytesCompacted; left > 4*bodyBytes || written > 4*bodyBytes {
 		t.Errorf("%d bytes of the backlog are left, and compactions wrote %d", left, written)
-	}
-}
-
-// The result lies strictly between the bounds, and exists for distant bounds.
-func TestBetween(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 2))
-	for range 10_000 {
-		keys := [2][]byte{make([]byte, 1+rng.IntN(30)), make([]byte, 1+rng.IntN(30))}
-		for _, k := range keys {
-			for i := range k {
-				k[i] = byte(rng.IntN(3) * 127)
-			}
-		}
-		lower, upper := keys[0], keys[1]
-		switch bytes.Compare(lower, upper) {
-		case 0:
-			continue
-		case 1:
-			lower, upper = upper, lower
-		}
-		if m := between(lower, upper); m != nil && (bytes.Compare(m, lower) <= 0 || bytes.Compare(m, upper) >= 0) {
-			t.Fatalf("between %x and %x: %x", lower, upper, m)
-		}
-	}
-	if m := between([]byte{1, 0}, []byte{1, 200}); len(m) == 0 {
-		t.Error("nothing between two keys that are far apart")
 	}
 }

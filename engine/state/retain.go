@@ -8,10 +8,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // applyRetain drops deliveries that finished before the command's bounds, with one range per
@@ -34,41 +34,41 @@ func (s *State) applyRetain(b *writeBatch, c command.Retain) error {
 			}
 		}
 		if err := errors.Join(
-			s.dropBodies(b, a, classDone, c.Finished),
-			s.dropBodies(b, a, classDead, c.Dead),
+			s.dropBodies(b, a, keys.ClassDone, c.Finished),
+			s.dropBodies(b, a, keys.ClassDead, c.Dead),
 		); err != nil {
 			return fmt.Errorf("retention of %s: %w", a, err)
 		}
 	}
-	return s.dropRange(b, []byte{spaceIdempotency},
-		binary.BigEndian.AppendUint32([]byte{spaceIdempotency}, bucketOf(c.Idempotency)))
+	return s.dropRange(b, []byte{keys.SpaceIdempotency},
+		binary.BigEndian.AppendUint32([]byte{keys.SpaceIdempotency}, keys.BucketOf(c.Idempotency)))
 }
 
 func (s *State) dropRows(b *writeBatch, a account.ID, st delivery.Status, bound int64) error {
-	row := append(appendAccount(nil, spaceRow, a), byte(st))
-	late := append(appendAccount(nil, spaceLateRow, a), byte(st))
+	row := append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st))
+	late := append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st))
 	return s.dropOlder(b, row, late, bound)
 }
 
-func (s *State) dropBodies(b *writeBatch, a account.ID, cl class, bound int64) error {
-	body := append(appendAccount(nil, spaceBody, a), byte(cl))
-	late := append(appendAccount(nil, spaceLateBody, a), byte(cl))
+func (s *State) dropBodies(b *writeBatch, a account.ID, cl keys.Class, bound int64) error {
+	body := append(keys.AppendAccount(nil, keys.SpaceBody, a), byte(cl))
+	late := append(keys.AppendAccount(nil, keys.SpaceLateBody, a), byte(cl))
 	return s.dropOlder(b, body, late, bound)
 }
 
 // dropOlder drops deliveries that finished before bound. Under the prefix onTime, it drops ids
-// older than bound minus lateAfter. Under late, it drops the whole days before bound.
+// older than bound minus keys.LateAfter. Under late, it drops the whole days before bound.
 func (s *State) dropOlder(b *writeBatch, onTime, late []byte, bound int64) error {
-	id := delivery.FirstID(time.UnixMilli(bound).Add(-lateAfter))
+	id := delivery.FirstID(time.UnixMilli(bound).Add(-keys.LateAfter))
 	if err := s.dropRange(b, onTime, append(onTime[:len(onTime):len(onTime)], id[:]...)); err != nil {
 		return err
 	}
-	return s.dropRange(b, late, binary.BigEndian.AppendUint32(late[:len(late):len(late)], dayOf(bound)))
+	return s.dropRange(b, late, binary.BigEndian.AppendUint32(late[:len(late):len(late)], keys.DayOf(bound)))
 }
 
 // dropRange drops [lower, upper) if there is anything in it.
 func (s *State) dropRange(b *writeBatch, lower, upper []byte) error {
-	first, err := s.firstKey(lower, upper)
+	first, err := s.db.FirstKey(lower, upper)
 	if err != nil || first == nil {
 		return err
 	}
@@ -90,24 +90,11 @@ func (s *State) applyDropBodies(b *writeBatch, c command.DropBodies) error {
 		if a < c.First || a > c.Last {
 			continue
 		}
-		if err := s.dropBodies(b, a, classDone, c.Before); err != nil {
+		if err := s.dropBodies(b, a, keys.ClassDone, c.Before); err != nil {
 			return fmt.Errorf("bodies of %s: %w", a, err)
 		}
 	}
 	return nil
-}
-
-// firstKey returns the first key in [lower, upper), or nil.
-func (s *State) firstKey(lower, upper []byte) ([]byte, error) {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-	if err != nil {
-		return nil, err
-	}
-	var key []byte
-	if it.First() {
-		key = bytes.Clone(it.Key())
-	}
-	return key, errors.Join(it.Error(), it.Close())
 }
 
 // applyTrim drops the finished deliveries that were accepted before c.Accepted.
@@ -134,13 +121,13 @@ func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 	var onTime, late [][]byte
 	for _, st := range delivery.Statuses {
 		if st.Final() {
-			onTime = append(onTime, append(appendAccount(nil, spaceRow, a), byte(st)))
-			late = append(late, append(appendAccount(nil, spaceLateRow, a), byte(st)))
+			onTime = append(onTime, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)))
+			late = append(late, append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st)))
 		}
 	}
-	for _, cl := range []class{classDone, classDead} {
-		onTime = append(onTime, append(appendAccount(nil, spaceBody, a), byte(cl)))
-		late = append(late, append(appendAccount(nil, spaceLateBody, a), byte(cl)))
+	for _, cl := range []keys.Class{keys.ClassDone, keys.ClassDead} {
+		onTime = append(onTime, append(keys.AppendAccount(nil, keys.SpaceBody, a), byte(cl)))
+		late = append(late, append(keys.AppendAccount(nil, keys.SpaceLateBody, a), byte(cl)))
 	}
 	for _, bucket := range onTime {
 		if err := fn(bucket); err != nil {
@@ -148,9 +135,9 @@ func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 		}
 	}
 	for _, prefix := range late {
-		end := successor(prefix)
+		end := keys.Successor(prefix)
 		for from := prefix; ; {
-			key, err := s.firstKey(from, end)
+			key, err := s.db.FirstKey(from, end)
 			if err != nil || key == nil {
 				if err != nil {
 					return err
@@ -161,7 +148,7 @@ func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 			if err := fn(day); err != nil {
 				return err
 			}
-			from = successor(day)
+			from = keys.Successor(day)
 		}
 	}
 	return nil
@@ -186,7 +173,7 @@ func (s *State) Finished() (*Finished, error) {
 	f := &Finished{state: s, Oldest: math.MaxInt64, Newest: math.MinInt64}
 	for _, a := range s.dir.Accounts() {
 		err := s.eachFinished(a, func(bucket []byte) error {
-			first, last, err := s.firstAndLastKey(bucket, successor(bucket))
+			first, last, err := s.db.FirstAndLastKey(bucket, keys.Successor(bucket))
 			if err != nil || len(first) != len(bucket)+len(delivery.ID{}) || len(last) != len(first) {
 				return err
 			}
@@ -220,21 +207,6 @@ func (f *Finished) DiskBytes(until int64) (sum int64, err error) {
 		sum += int64(n)
 	}
 	return sum, nil
-}
-
-// firstAndLastKey returns the first and the last key in [lower, upper), or nil if it is empty.
-func (s *State) firstAndLastKey(lower, upper []byte) (first, last []byte, err error) {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
-	if err != nil {
-		return nil, nil, err
-	}
-	if it.First() {
-		first = bytes.Clone(it.Key())
-		if it.Last() {
-			last = bytes.Clone(it.Key())
-		}
-	}
-	return first, last, errors.Join(it.Error(), it.Close())
 }
 
 // DiskBytes returns the size of the state on disk, including files that are about to be deleted.

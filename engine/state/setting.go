@@ -2,13 +2,13 @@ package state
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"github.com/RaduBerinde/btreemap"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // putLane replaces the setting of a lane.
@@ -18,15 +18,11 @@ func (s *State) putLane(b *writeBatch, e *Entry, set lane.Setting) error {
 	}
 	e.Set = Lane{set.Account, set.Destination}
 	s.dir.putLane(set)
-	key := appendSetting(nil, e.Set)
+	key := appendLane(nil, keys.SpaceSetting, e.Set)
 	if set.IsNothing() {
 		return b.Delete(key, nil)
 	}
 	return b.Set(key, set.Append(nil), nil)
-}
-
-func appendSetting(dst []byte, l Lane) []byte {
-	return binary.BigEndian.AppendUint64(appendAccount(dst, spaceSetting, l.Account), l.Destination)
 }
 
 // putLane stores the setting of a lane, or removes it if it is empty.

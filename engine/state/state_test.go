@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -212,34 +213,36 @@ func TestVerifyFindsInconsistencies(t *testing.T) {
 			queued = m
 		}
 	}
-	at := place{account: account.ID(retrying.rec.Account), status: delivery.Retrying, id: retrying.rec.ID}
+	at := keys.Place{Account: account.ID(retrying.rec.Account), Status: delivery.Retrying, ID: retrying.rec.ID}
 	other := h.accounts[0]
-	if other == at.account {
+	if other == at.Account {
 		other = h.accounts[1]
 	}
-	lane := Lane{at.account, retrying.rec.Destination()}
-	next := appendQueue(nil, lane, Position{retrying.due, at.id, uint32(len(retrying.attempts)) + 1})
-	withBody := place{account: account.ID(queued.rec.Account), status: delivery.Queued, id: queued.rec.ID}
+	lane := Lane{at.Account, retrying.rec.Destination()}
+	next := appendQueue(nil, lane, Position{retrying.due, at.ID, uint32(len(retrying.attempts)) + 1})
+	withBody := keys.Place{Account: account.ID(queued.rec.Account), Status: delivery.Queued, ID: queued.rec.ID}
 	for name, damage := range map[string]func(b *pebble.Batch) error{
 		"a queued attempt is gone": func(b *pebble.Batch) error { return b.Delete(next, nil) },
-		"a pending row is gone":    func(b *pebble.Batch) error { return b.Delete(at.appendRow(nil), nil) },
-		"a row is malformed":       func(b *pebble.Batch) error { return b.Set(at.appendRow(nil), []byte("x"), nil) },
-		"a pending body is gone":   func(b *pebble.Batch) error { return b.Delete(withBody.appendBody(nil), nil) },
-		"a body was changed":       func(b *pebble.Batch) error { return b.Set(withBody.appendBody(nil), []byte("x"), nil) },
+		"a pending row is gone":    func(b *pebble.Batch) error { return b.Delete(at.AppendRow(nil), nil) },
+		"a row is malformed":       func(b *pebble.Batch) error { return b.Set(at.AppendRow(nil), []byte("x"), nil) },
+		"a pending body is gone":   func(b *pebble.Batch) error { return b.Delete(withBody.AppendBody(nil), nil) },
+		"a body was changed":       func(b *pebble.Batch) error { return b.Set(withBody.AppendBody(nil), []byte("x"), nil) },
 		"a row under another's key": func(b *pebble.Batch) error {
 			at := at
-			at.account = other
-			return b.Set(at.appendRow(nil), []byte{1}, nil)
+			at.Account = other
+			return b.Set(at.AppendRow(nil), []byte{1}, nil)
 		},
-		"a row of no account":     func(b *pebble.Batch) error { at := at; at.account++; return b.Set(at.appendRow(nil), []byte{1}, nil) },
-		"a key of no account":     func(b *pebble.Batch) error { return b.Set(appendAPIKey(nil, 99, 1), []byte{1}, nil) },
-		"a lane is counted wrong": func(b *pebble.Batch) error { return b.Set(appendBacklog(nil, lane), []byte{99, 1, 0}, nil) },
-		"a lane is not counted":   func(b *pebble.Batch) error { return b.Delete(appendBacklog(nil, lane), nil) },
+		"a row of no account": func(b *pebble.Batch) error { at := at; at.Account++; return b.Set(at.AppendRow(nil), []byte{1}, nil) },
+		"a key of no account": func(b *pebble.Batch) error { return b.Set(keys.AppendAPIKey(nil, 99, 1), []byte{1}, nil) },
+		"a lane is counted wrong": func(b *pebble.Batch) error {
+			return b.Set(appendLane(nil, keys.SpaceBacklog, lane), []byte{99, 1, 0}, nil)
+		},
+		"a lane is not counted": func(b *pebble.Batch) error { return b.Delete(appendLane(nil, keys.SpaceBacklog, lane), nil) },
 		"a lane with nothing in it is counted": func(b *pebble.Batch) error {
-			return b.Set(appendBacklog(nil, Lane{at.account, 1}), []byte{1, 1, 0}, nil)
+			return b.Set(appendLane(nil, keys.SpaceBacklog, Lane{at.Account, 1}), []byte{1, 1, 0}, nil)
 		},
-		"a job of no account":    func(b *pebble.Batch) error { return b.Set(appendJob(nil, 99, 1), []byte{1}, nil) },
-		"a domain of no account": func(b *pebble.Batch) error { return b.Set(appendDomain(nil, 99, "x.example"), []byte{1}, nil) },
+		"a job of no account":    func(b *pebble.Batch) error { return b.Set(keys.AppendJob(nil, 99, 1), []byte{1}, nil) },
+		"a domain of no account": func(b *pebble.Batch) error { return b.Set(keys.AppendDomain(nil, 99, "x.example"), []byte{1}, nil) },
 	} {
 		s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 1, YoungBytes: 1})
 		applyAll(t, s, h.rng, h.log, 30)
@@ -269,23 +272,23 @@ func TestFirstAttemptSuccessWritesOneKey(t *testing.T) {
 	}
 	s := openState(t, vfs.NewMem(), Options{})
 	applyAll(t, s, h.rng, h.log[:before], 10)
-	keys := func() (n int) {
-		for _, space := range []byte{spaceRow, spaceLateRow, spaceBody, spaceLateBody, spaceQueue, spaceBacklog} {
-			if err := s.scan([]byte{space}, []byte{space + 1}, func(_, _ []byte) error { n++; return nil }); err != nil {
+	countKeys := func() (n int) {
+		for _, space := range []byte{keys.SpaceRow, keys.SpaceLateRow, keys.SpaceBody, keys.SpaceLateBody, keys.SpaceQueue, keys.SpaceBacklog} {
+			if err := s.db.Scan([]byte{space}, []byte{space + 1}, func(_, _ []byte) error { n++; return nil }); err != nil {
 				t.Fatal(err)
 			}
 		}
 		return n
 	}
 	applyAll(t, s, h.rng, h.log[before:before+1], 1)
-	if n := keys(); n != 0 {
+	if n := countKeys(); n != 0 {
 		t.Errorf("an accepted delivery has %d keys, want none before its first attempt", n)
 	}
 	if s.Young() != 1 {
 		t.Errorf("%d in memory, want 1", s.Young())
 	}
 	applyAll(t, s, h.rng, h.log[before+1:], 1)
-	if n := keys(); n != 1 {
+	if n := countKeys(); n != 1 {
 		t.Errorf("a delivered delivery has %d keys, want 1", n)
 	}
 }
@@ -355,11 +358,11 @@ func TestRetention(t *testing.T) {
 		}
 	}
 	// Once everything has expired, only pending deliveries remain.
-	end := h.now + 400*dayMillis
+	end := h.now + 400*keys.DayMillis
 	bounds = command.Retain{Last: 1<<64 - 1, Finished: end, Dead: end, Idempotency: end}
 	retain(bounds)
-	for _, space := range []byte{spaceLateRow, spaceLateBody, spaceIdempotency} {
-		if err := s.scan([]byte{space}, []byte{space + 1}, func(k, _ []byte) error {
+	for _, space := range []byte{keys.SpaceLateRow, keys.SpaceLateBody, keys.SpaceIdempotency} {
+		if err := s.db.Scan([]byte{space}, []byte{space + 1}, func(k, _ []byte) error {
 			return fmt.Errorf("key %x is left", k)
 		}); err != nil {
 			t.Error(err)
@@ -469,7 +472,7 @@ func TestIdempotent(t *testing.T) {
 		{"immediately", a, [16]byte{9}, at, true},
 		{"at the window's end", a, [16]byte{9}, at.Add(window - time.Millisecond), true},
 		{"after the window", a, [16]byte{9}, at.Add(window), false},
-		{"by a clock that was set back", a, [16]byte{9}, at.Add(-idempotencyBucket), true},
+		{"by a clock that was set back", a, [16]byte{9}, at.Add(-keys.IdempotencyBucket), true},
 		{"another key", a, [16]byte{8}, at, false},
 		{"another account", a + 1, [16]byte{9}, at, false},
 	} {
@@ -529,12 +532,12 @@ func TestFindPendingReportsMissingBody(t *testing.T) {
 			continue
 		}
 		missing++
-		p := place{account: account.ID(m.rec.Account), status: delivery.Queued, id: m.rec.ID}
-		if err := s.db.Delete(p.appendBody(nil), pebble.NoSync); err != nil {
+		p := keys.Place{Account: account.ID(m.rec.Account), Status: delivery.Queued, ID: m.rec.ID}
+		if err := s.db.Delete(p.AppendBody(nil), pebble.NoSync); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := s.FindPending(p.account, p.id, 1); err == nil || errors.Is(err, ErrNotFound) {
-			t.Errorf("%s without its body: %v", p.id, err)
+		if _, _, err := s.FindPending(p.Account, p.ID, 1); err == nil || errors.Is(err, ErrNotFound) {
+			t.Errorf("%s without its body: %v", p.ID, err)
 		}
 	}
 	if missing == 0 {

@@ -7,9 +7,11 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // A Report is the result of Verify.
@@ -46,20 +48,20 @@ func (r *Report) addFinding(format string, args ...any) {
 func (s *State) Verify() (Report, error) {
 	r := Report{Deliveries: make(map[delivery.Status]int64), queuedIn: make(map[Lane]int64)}
 	err := errors.Join(
-		s.scan([]byte{spaceRow}, []byte{spaceLateRow + 1}, func(key, value []byte) error {
+		s.db.Scan([]byte{keys.SpaceRow}, []byte{keys.SpaceLateRow + 1}, func(key, value []byte) error {
 			return s.verifyRow(&r, key, value)
 		}),
-		s.scan([]byte{spaceBody}, []byte{spaceLateBody + 1}, func(key, _ []byte) error {
+		s.db.Scan([]byte{keys.SpaceBody}, []byte{keys.SpaceLateBody + 1}, func(key, _ []byte) error {
 			if s.owned(&r, key) {
 				r.Bodies++
 			}
 			return nil
 		}),
-		s.verifyOwned(&r, spaceKey),
-		s.verifyOwned(&r, spaceDomain),
-		s.verifyOwned(&r, spaceJob),
-		s.verifyOwned(&r, spaceSetting),
-		s.scan([]byte{spaceQueue}, []byte{spaceQueue + 1}, func(key, _ []byte) error {
+		s.verifyOwned(&r, keys.SpaceKey),
+		s.verifyOwned(&r, keys.SpaceDomain),
+		s.verifyOwned(&r, keys.SpaceJob),
+		s.verifyOwned(&r, keys.SpaceSetting),
+		s.db.Scan([]byte{keys.SpaceQueue}, []byte{keys.SpaceQueue + 1}, func(key, _ []byte) error {
 			return s.verifyQueued(&r, key)
 		}),
 		s.Lanes(func(Lane, Position) { r.Lanes++ }),
@@ -82,7 +84,7 @@ func (s *State) Verify() (Report, error) {
 
 // verifyOwned checks that every key in a key space belongs to an account.
 func (s *State) verifyOwned(r *Report, space byte) error {
-	return s.scan([]byte{space}, []byte{space + 1}, func(key, _ []byte) error {
+	return s.db.Scan([]byte{space}, []byte{space + 1}, func(key, _ []byte) error {
 		s.owned(r, key)
 		return nil
 	})
@@ -108,7 +110,7 @@ func (s *State) owned(r *Report, key []byte) bool {
 func (s *State) verifyRow(r *Report, key, value []byte) error {
 	if !s.owned(r, key) {
 		r.Leaving++
-		if key[0] == spaceRow && len(key) > 9 && !delivery.Status(key[9]).Final() {
+		if key[0] == keys.SpaceRow && len(key) > 9 && !delivery.Status(key[9]).Final() {
 			r.leavingPending++
 		}
 		return nil
@@ -123,24 +125,24 @@ func (s *State) verifyRow(r *Report, key, value []byte) error {
 		r.addFinding("row %x: %v", key, err)
 		return nil
 	}
-	p := place{account: account.ID(rec.Account), id: rec.ID}
+	p := keys.Place{Account: account.ID(rec.Account), ID: rec.ID}
 	if len(key) > 9 {
-		p.status = delivery.Status(key[9])
+		p.Status = delivery.Status(key[9])
 	}
-	if !p.status.Valid() {
+	if !p.Status.Valid() {
 		r.addFinding("row %x: no such status", key)
 		return nil
 	}
-	p = placeOf(p.account, p.status, p.id, w.UpdatedAt)
-	if !bytes.Equal(p.appendRow(nil), key) {
-		r.addFinding("row %x: its record belongs under %x", key, p.appendRow(nil))
+	p = keys.PlaceOf(p.Account, p.Status, p.ID, w.UpdatedAt)
+	if !bytes.Equal(p.AppendRow(nil), key) {
+		r.addFinding("row %x: its record belongs under %x", key, p.AppendRow(nil))
 		return nil
 	}
-	r.Deliveries[p.status]++
-	f := Stored{Status: p.status, Row: w, place: p}
+	r.Deliveries[p.Status]++
+	f := Stored{Status: p.Status, Row: w, place: p}
 	body, err := s.Body(&f)
 	switch {
-	case errors.Is(err, ErrNotFound) && p.status.Final():
+	case errors.Is(err, ErrNotFound) && p.Status.Final():
 		// Retention may drop bodies before rows.
 	case errors.Is(err, ErrNotFound):
 		r.addFinding("pending delivery %s has no body", rec.ID)
@@ -152,10 +154,10 @@ func (s *State) verifyRow(r *Report, key, value []byte) error {
 	if w.OrderNumber != 0 {
 		return s.verifyOrdered(r, &f, &rec, w.NextDue(&rec, attempts))
 	}
-	if p.status.Final() {
+	if p.Status.Final() {
 		return nil
 	}
-	at := Lane{p.account, rec.Destination()}
+	at := Lane{p.Account, rec.Destination()}
 	next := Position{w.NextDue(&rec, attempts), rec.ID, uint32(len(attempts)) + 1}
 	if b, ok := s.Backlog(at); ok && b.Name != lane.NameOf(&rec) {
 		r.addFinding("the destination of %s is named %q, want %q", rec.ID, b.Name.Text, lane.NameOf(&rec).Text)
@@ -184,14 +186,14 @@ func (s *State) verifyQueued(r *Report, key []byte) error {
 		r.addFinding("queue key %x: malformed", key)
 		return nil
 	}
-	at := place{account: l.Account, status: delivery.Retrying, id: p.ID}
+	at := keys.Place{Account: l.Account, Status: delivery.Retrying, ID: p.ID}
 	if p.Attempt == 1 {
-		at.status = delivery.Queued
+		at.Status = delivery.Queued
 	}
-	_, closer, err := s.db.Get(at.appendRow(nil))
+	_, closer, err := s.db.Get(at.AppendRow(nil))
 	if p.Attempt == 1 && errors.Is(err, pebble.ErrNotFound) { // replayed after an early cancellation
-		at.status = delivery.Retrying
-		_, closer, err = s.db.Get(at.appendRow(nil))
+		at.Status = delivery.Retrying
+		_, closer, err = s.db.Get(at.AppendRow(nil))
 	}
 	if errors.Is(err, pebble.ErrNotFound) {
 		r.addFinding("attempt %d of %s is queued, and no such delivery is pending", p.Attempt, p.ID)
@@ -221,3 +223,8 @@ func (s *State) verifyBacklogs(r *Report) error {
 	}
 	return err
 }
+
+// VerifyFiles checks the checksum of every block, and returns an error for each file that fails.
+// It covers blocks that [State.Verify] does not read, such as filters and idempotency keys.
+// The state must be opened with ReadOnly or NoCompactions.
+func (s *State) VerifyFiles() []error { return s.db.VerifyFiles() }

@@ -5,13 +5,16 @@ import (
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 )
 
 // verifyOrdered checks that an ordered delivery's position in its order matches its status. next is
 // the due time according to its row.
 func (s *State) verifyOrdered(r *Report, f *Stored, rec *delivery.Record, next int64) error {
-	k := orderOf(f.place.account, rec)
+	k := orderOf(f.place.Account, rec)
 	h, hasHead, err := readOrderHead(s.db, k)
 	if err != nil {
 		r.addFinding("%v", err)
@@ -32,14 +35,14 @@ func (s *State) verifyOrdered(r *Report, f *Stored, rec *delivery.Record, next i
 	attempt := uint32(f.Row.Count) + 1
 	if isHead {
 		key := appendQueue(nil, lane, Position{h.queuedAt(&f.Row, next), rec.ID, attempt})
-		if ok, err := s.has(key); err != nil || ok {
+		if ok, err := s.db.Has(key); err != nil || ok {
 			return err
 		}
 		r.addFinding("attempt %d of %s is not queued, although it is the head of its ordering key", attempt, rec.ID)
 		return nil
 	}
 	want := turn{f.Row.OrderNumber, rec.ID, lane.Destination, next, attempt}
-	v, err := getFrom(s.db, appendTurn(nil, k, f.Row.OrderNumber))
+	v, err := pebbledb.GetFrom(s.db, appendTurn(nil, k, f.Row.OrderNumber))
 	if errors.Is(err, pebble.ErrNotFound) || f.Row.OrderNumber < h.low {
 		r.addFinding("pending delivery %s is missing from the waiting list of its ordering key", rec.ID)
 		return nil
@@ -53,30 +56,19 @@ func (s *State) verifyOrdered(r *Report, f *Stored, rec *delivery.Record, next i
 	return nil
 }
 
-func (s *State) has(key []byte) (bool, error) {
-	_, closer, err := s.db.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	return true, closer.Close()
-}
-
 // verifyOrders counts heads and turns. It checks that every turn has a head, and that each refers
 // to a delivery. verifyOrdered checks the opposite direction.
 func (s *State) verifyOrders(r *Report) error {
 	err := errors.Join(
-		s.scan([]byte{spaceOrder}, []byte{spaceOrder + 1}, func(key, value []byte) error {
+		s.db.Scan([]byte{keys.SpaceOrder}, []byte{keys.SpaceOrder + 1}, func(key, value []byte) error {
 			return s.verifyHead(r, key, value)
 		}),
-		s.scan([]byte{spaceTurn}, []byte{spaceTurn + 1}, func(key, _ []byte) error {
+		s.db.Scan([]byte{keys.SpaceTurn}, []byte{keys.SpaceTurn + 1}, func(key, _ []byte) error {
 			return s.verifyTurn(r, key)
 		}),
 	)
 	held := int64(0)
-	err = errors.Join(err, s.scan([]byte{spaceHeld}, []byte{spaceHeld + 1}, func(key, _ []byte) error {
+	err = errors.Join(err, s.db.Scan([]byte{keys.SpaceHeld}, []byte{keys.SpaceHeld + 1}, func(key, _ []byte) error {
 		if s.owned(r, key) {
 			held++
 		}
@@ -105,7 +97,7 @@ func (s *State) verifyHead(r *Report, key, value []byte) error {
 		r.addFinding("ordering key %x: number %d exceeds the last assigned number %d", key, h.number, s.ordered)
 	case h.held:
 		r.Held++
-		ok, err := s.has(appendOrder(nil, spaceHeld, k))
+		ok, err := s.db.Has(appendOrder(nil, keys.SpaceHeld, k))
 		if err == nil && !ok {
 			r.addFinding("ordering key %x is held and not listed as such", key)
 		}
@@ -121,16 +113,16 @@ func (s *State) verifyTurn(r *Report, key []byte) error {
 		return nil
 	}
 	r.Waiting++
-	if len(key) != orderKeyBytes+8 {
+	if len(key) != keys.OrderBytes+8 {
 		r.addFinding("key %x: malformed", key)
 		return nil
 	}
-	k, err := parseOrder(key[:orderKeyBytes])
+	k, err := parseOrder(key[:keys.OrderBytes])
 	if err != nil {
 		return err
 	}
-	number := binary.BigEndian.Uint64(key[orderKeyBytes:])
-	v, err := getFrom(s.db, key)
+	number := binary.BigEndian.Uint64(key[keys.OrderBytes:])
+	v, err := pebbledb.GetFrom(s.db, key)
 	if err != nil {
 		return err
 	}
@@ -153,7 +145,7 @@ func (s *State) verifyTurn(r *Report, key []byte) error {
 // verifyPending checks that a head or turn refers to a pending delivery.
 func (s *State) verifyPending(r *Report, key []byte, k Order, id delivery.ID, number uint64) error {
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-		f, err := findAt(s.db, place{account: k.Account, status: st, id: id})
+		f, err := findAt(s.db, keys.Place{Account: k.Account, Status: st, ID: id})
 		if err == nil && f.Row.OrderNumber == number {
 			return nil
 		}

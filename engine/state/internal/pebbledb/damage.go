@@ -1,4 +1,4 @@
-package state
+package pebbledb
 
 import (
 	"context"
@@ -35,10 +35,10 @@ type damage struct {
 }
 
 // DamagedFiles returns how many damaged files have been found since the state was opened.
-func (s *State) DamagedFiles() int { return int(s.damage.files.Load()) }
+func (db *DB) DamagedFiles() int { return int(db.damage.files.Load()) }
 
-// damagePause is the time between two tries of background work on a damaged file.
-const damagePause = 30 * time.Second
+// DamagePause is the time between two tries of background work on a damaged file.
+const DamagePause = 30 * time.Second
 
 // The functions in which Pebble reads tables in the background, without its lock.
 const (
@@ -51,41 +51,41 @@ const (
 // Pebble restarts a failed compaction of level 0 immediately, and reports the failure under its
 // lock, where a pause would stop all reads and writes. So the compaction pauses here, before it
 // fails. Its files stay reserved meanwhile, and Pebble can compact newer ones.
-func (s *State) noteDamage(info pebble.DataCorruptionInfo) {
-	if _, known := s.damage.paths.LoadOrStore(info.Path, nil); !known {
-		s.damage.files.Add(1)
-		s.opts.Logger.Error("a state file is damaged: reads of the damaged part fail, the rest is served; "+
+func (db *DB) noteDamage(info pebble.DataCorruptionInfo) {
+	if _, known := db.damage.paths.LoadOrStore(info.Path, nil); !known {
+		db.damage.files.Add(1)
+		db.opts.Logger.Error("a state file is damaged: reads of the damaged part fail, the rest is served; "+
 			"stop the server and run `harepost check` on its data directory for the steps to recover",
 			"file", info.Path, "error", info.Details.Error())
 	}
 	if calledFrom(pebbleCompaction) {
-		s.damage.paused.Add(1)
-		defer s.damage.paused.Add(-1)
-		s.pauseAfterDamage()
+		db.damage.paused.Add(1)
+		defer db.damage.paused.Add(-1)
+		db.pauseAfterDamage()
 	}
 }
 
 // tolerateDamage reports whether background work failed only because it read a damaged file.
 // It pauses the collection of table statistics, which Pebble would restart immediately.
-func (s *State) tolerateDamage(err error) bool {
+func (db *DB) tolerateDamage(err error) bool {
 	if pebble.IsCorruptionError(err) && calledFrom(pebbleStatistics) {
-		s.pauseAfterDamage()
+		db.pauseAfterDamage()
 		return true
 	}
 	_, damaged := DamagedFile(err)
 	return damaged
 }
 
-func (s *State) pauseAfterDamage() {
+func (db *DB) pauseAfterDamage() {
 	select {
-	case <-time.After(damagePause):
-	case <-s.stop:
+	case <-time.After(DamagePause):
+	case <-db.stop:
 	}
 }
 
 // compactionConcurrency allows one or two compactions beside the paused ones.
-func (s *State) compactionConcurrency() (lower, upper int) {
-	paused := int(s.damage.paused.Load())
+func (db *DB) compactionConcurrency() (lower, upper int) {
+	paused := int(db.damage.paused.Load())
 	return 1 + paused, 2 + paused
 }
 
@@ -103,20 +103,19 @@ func calledFrom(function string) bool {
 }
 
 // VerifyFiles checks the checksum of every block, and returns an error for each file that fails.
-// It covers blocks that [State.Verify] does not read, such as filters and idempotency keys.
-// The state must be opened with ReadOnly or NoCompactions.
-func (s *State) VerifyFiles() []error {
-	levels, err := s.db.SSTables()
+// No compaction may run meanwhile.
+func (db *DB) VerifyFiles() []error {
+	levels, err := db.SSTables()
 	if err != nil {
 		return []error{fmt.Errorf("state: list the files: %w", err)}
 	}
-	o := s.pebbleOptions()
+	o := db.pebbleOptions()
 	o.EnsureDefaults()
 	var findings []error
 	seen := make(map[string]bool) // several tables may share a file
 	for _, level := range levels {
 		for _, table := range level {
-			path := o.FS.PathJoin(s.path, table.BackingSSTNum.String()+".sst")
+			path := o.FS.PathJoin(db.path, table.BackingSSTNum.String()+".sst")
 			if seen[path] {
 				continue
 			}

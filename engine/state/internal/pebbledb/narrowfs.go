@@ -1,4 +1,4 @@
-package state
+package pebbledb
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
 // A narrowFS keeps compactions narrow while flushes write mostly finished deliveries.
@@ -44,9 +45,9 @@ func onlyFinished(first, last []byte) bool {
 		return false
 	}
 	switch first[0] {
-	case spaceBody, spaceLateBody:
-		return class(first[kindAt]) != classPending
-	case spaceRow, spaceLateRow:
+	case keys.SpaceBody, keys.SpaceLateBody:
+		return keys.Class(first[kindAt]) != keys.ClassPending
+	case keys.SpaceRow, keys.SpaceLateRow:
 		return delivery.Status(first[kindAt]).Final()
 	}
 	return false

@@ -1,0 +1,30 @@
+// Package keys encodes the keys under which the state stores its data in Pebble. The layout is part
+// of the on-disk format.
+//
+// Numbers are big-endian. An account has 8 bytes, an id or hash 16, and a day, bucket or n 4.
+//
+//	a account                       an account
+//	k account key                   an API key
+//	n account name                  a domain
+//	d account status id             a delivery that is pending or finished within LateAfter
+//	e account status day id         a late delivery, under the day on which it finished
+//	b account class id              a body that is stored outside its row
+//	c account class day id          the same for a late delivery
+//	q account destination due id n  queued attempt n, due in Unix milliseconds; the value is
+//	                                Target.URLHash (8 bytes), or empty in data of release 979b2cd
+//	i bucket account hash           an idempotency key, under the 6 hours of its first use
+//	w account                       the account's wrapped data key; see package seal
+//	t account                       deletion time of an unswept account, zigzag milliseconds
+//	j account job                   a bulk operation
+//	l account destination           a lane's setting; see package lane
+//	u account destination           a lane's backlog: its number of keys under q, and its name
+//	o account hash                  the head of an ordering key
+//	p account hash number           a turn: a delivery that waits behind the head
+//	h account hash                  marks an ordering key that a dead letter blocks
+//	m                               Applied, Low, the pending count and the last order number
+//
+// The keys of deliveries begin with the account and sort by time. So a page of a list reads only
+// its own rows, and retention drops one range per account and status. A late delivery has an id far
+// older than its end. Storing it under e ensures that an expired range of d never holds a recently
+// finished delivery.
+package keys

@@ -1,0 +1,164 @@
+// Package pebbledb opens and supervises the Pebble database that holds the state.
+//
+// It tunes Pebble for the state's key layout and handles errors in background work. A full disk is
+// retried and reported by [DB.NoSpace]. A damaged file fails only the reads that need it. Any other
+// persistent error is passed to Options.Failed.
+package pebbledb
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/syserr"
+)
+
+// ErrNoSpace means that Pebble cannot write because the disk is full.
+var ErrNoSpace = errors.New("state: no space left on the disk")
+
+// ErrBroken means that the state can no longer be written.
+var ErrBroken = errors.New("state: broken")
+
+// A DB is an open Pebble database without a WAL. It is safe for concurrent use.
+type DB struct {
+	*pebble.DB
+
+	opts  Options
+	path  string // the directory
+	cache *pebble.Cache
+
+	damage      damage
+	tableBounds atomic.Pointer[[][]byte] // see SetTableBounds
+
+	flushed   chan struct{} // signalled after each flush; see OnFlush
+	stop      chan struct{} // closed by Close
+	broken    chan struct{} // closed by fail
+	stuck     atomic.Bool   // Pebble's locks are held forever; see failAndBlock
+	fullAt    atomic.Int64  // when a write last failed on a full disk, Unix nanoseconds
+	breakOnce sync.Once
+	reporter  sync.WaitGroup // the goroutine of OnFlush
+	closeOnce sync.Once
+	closeErr  error
+}
+
+// Open opens the database in dir.
+func Open(dir string, o Options) (*DB, error) {
+	db := &DB{
+		opts:    o,
+		path:    dir,
+		flushed: make(chan struct{}, 1),
+		stop:    make(chan struct{}),
+		broken:  make(chan struct{}),
+		// Pebble charges its memtables to the cache and always has two. Without the extra space,
+		// none would be left for blocks.
+		cache: pebble.NewCache(o.CacheBytes + 2*o.MemTableBytes),
+	}
+	var err error
+	if db.DB, err = pebble.Open(dir, db.pebbleOptions()); err != nil {
+		db.cache.Unref()
+		return nil, err
+	}
+	return db, nil
+}
+
+// OnFlush starts a goroutine that calls fn after flushes, until Close. Several flushes may share
+// one call. OnFlush may be called only once.
+func (db *DB) OnFlush(fn func()) {
+	db.reporter.Go(func() {
+		for {
+			select {
+			case <-db.flushed:
+				fn()
+			case <-db.stop:
+				return
+			}
+		}
+	})
+}
+
+// Close stops the background work and closes Pebble without flushing. It may be called twice.
+func (db *DB) Close() error {
+	db.closeOnce.Do(func() {
+		close(db.stop)
+		if db.stuck.Load() {
+			db.closeErr = ErrBroken // closing Pebble would block forever
+			return
+		}
+		db.reporter.Wait()
+		db.closeErr = db.DB.Close()
+		if syserr.DiskFull(db.closeErr) {
+			// Only Pebble's own log, which is empty, failed to close.
+			db.opts.Logger.Warn("state: the disk was full during shutdown; no data is lost, but free some space before the next start", "error", db.closeErr)
+			db.closeErr = nil
+		}
+		db.cache.Unref()
+	})
+	return db.closeErr
+}
+
+// FlushContext flushes the memtables. It stops waiting if ctx is done or the DB fails.
+func (db *DB) FlushContext(ctx context.Context) error {
+	done, err := db.AsyncFlush()
+	if err != nil {
+		return fmt.Errorf("state: flush: %w", err)
+	}
+	select {
+	case <-done:
+		return nil
+	case <-db.broken:
+		return ErrBroken
+	case <-ctx.Done():
+		return fmt.Errorf("state: flush: %w", ctx.Err())
+	}
+}
+
+// FlushSoon starts a flush unless one is running, and does not wait for it.
+func (db *DB) FlushSoon() error {
+	if db.Metrics().MemTable.Count > 1 {
+		return nil
+	}
+	if _, err := db.AsyncFlush(); err != nil {
+		return fmt.Errorf("state: flush: %w", err)
+	}
+	return nil
+}
+
+// Checkpoint copies the flushed data to dir. Pebble panics with the error if it cannot sync dir.
+// That affects only the copy, so Checkpoint returns the error instead.
+func (db *DB) Checkpoint(dir string) (err error) {
+	defer func() {
+		switch v := recover().(type) {
+		case nil:
+		case runtime.Error:
+			panic(v)
+		case error:
+			err = v
+		default:
+			panic(v)
+		}
+	}()
+	return db.DB.Checkpoint(dir)
+}
+
+// Reclaim compacts a range, unless it is too small to be worth it. It splits a large range,
+// because a compaction writes all its output before it removes its input.
+func (db *DB) Reclaim(ctx context.Context, lower, upper []byte) error {
+	minBytes, maxBytes := uint64(db.opts.BaseLevelBytes/64), uint64(4*db.opts.BaseLevelBytes)
+	n, err := db.EstimateDiskUsage(lower, upper)
+	if err != nil || n < minBytes {
+		return err
+	}
+	if middle := keys.Between(lower, upper); n > maxBytes && middle != nil {
+		if err := db.Reclaim(ctx, lower, middle); err != nil {
+			return err
+		}
+		return db.Reclaim(ctx, middle, upper)
+	}
+	return db.Compact(ctx, lower, upper, false)
+}

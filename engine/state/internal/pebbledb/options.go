@@ -1,0 +1,95 @@
+package pebbledb
+
+import (
+	"bytes"
+	"log/slog"
+	"math"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Options configures a DB. The fields mean the same as in state.Options, which supplies the defaults.
+type Options struct {
+	FS             vfs.FS
+	Format         pebble.FormatMajorVersion
+	ReadOnly       bool
+	MustExist      bool
+	NoCompactions  bool
+	CacheBytes     int64
+	MemTableBytes  int64
+	BaseLevelBytes int64
+	OpenFiles      int
+	Failed         func(error)
+	Logger         *slog.Logger
+}
+
+func (db *DB) pebbleOptions() *pebble.Options {
+	o := &pebble.Options{
+		FS:                          db.opts.FS,
+		ReadOnly:                    db.opts.ReadOnly,
+		Cache:                       db.cache,
+		FormatMajorVersion:          db.opts.Format,
+		MaxOpenFiles:                db.opts.OpenFiles,
+		DisableWAL:                  true,
+		MemTableSize:                uint64(db.opts.MemTableBytes),
+		MemTableStopWritesThreshold: 4,
+		L0CompactionThreshold:       8,
+		L0StopWritesThreshold:       1000,
+		LBaseMaxBytes:               db.opts.BaseLevelBytes,
+		CompactionConcurrencyRange:  db.compactionConcurrency,
+		DisableAutomaticCompactions: db.opts.NoCompactions,
+		ErrorIfNotExists:            db.opts.MustExist,
+		Logger:                      pebbleLogger{db.opts.Logger, db.failAndBlock},
+	}
+	if db.opts.NoCompactions {
+		o.DisableTableStats = true // only compactions use them
+		o.L0StopWritesThreshold = math.MaxInt32
+	}
+	o.TargetFileSizes[0] = max(db.opts.BaseLevelBytes/32, 128<<10) // doubles with each level
+	fs := &narrowFS{FS: o.FS, tableBytes: uint64(o.TargetFileSizes[0])}
+	if o.FS != nil { // else Pebble sets up its own
+		o.FS = fs
+	}
+	o.EventListener = db.eventListener(fs)
+	o.Experimental.EnableDeleteOnlyCompactionExcises = func() bool { return true }
+	o.Experimental.SpanPolicyFunc = db.tableEnd
+	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
+	for i := range o.Levels {
+		o.Levels[i].BlockSize = 32 << 10
+		o.Levels[i].IndexBlockSize = 256 << 10
+		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
+		o.Levels[i].FilterType = sstable.TableFilter
+	}
+	return o
+}
+
+// SetTableBounds sets the keys at which new tables end, in addition to the ends of key spaces.
+func (db *DB) SetTableBounds(bounds [][]byte) { db.tableBounds.Store(&bounds) }
+
+// tableEnd ends a table at the end of its key space, or at the bounds of a large backlog. If one
+// table held both the backlog's tombstones and finished deliveries, a compaction would have to
+// rewrite those deliveries to free the backlog's space.
+func (db *DB) tableEnd(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+	policy, end, err = keySpaceEnd(start)
+	if bounds := db.tableBounds.Load(); bounds != nil {
+		for _, bound := range *bounds {
+			if bytes.Compare(start, bound) < 0 && bytes.Compare(bound, end) < 0 {
+				end = bound
+			}
+		}
+	}
+	return policy, end, err
+}
+
+// keySpaceEnd ends a table where the next key space begins. Keys that every batch writes, such as
+// the applied index, then get small tables of their own. If they shared a table with rows, each
+// flush would overlap all earlier flushes, and unchanged rows would be compacted repeatedly.
+func keySpaceEnd(start []byte) (policy pebble.SpanPolicy, end []byte, err error) {
+	if len(start) == 0 || start[0] == 0xff {
+		return policy, nil, nil
+	}
+	return policy, []byte{start[0] + 1}, nil
+}
