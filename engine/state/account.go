@@ -14,43 +14,47 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-func (s *State) putAccount(b *writeBatch, a account.Account) error {
-	s.dir.putAccount(a)
+// An accountWriter writes accounts with their keys, domains, jobs and lane settings, both to the
+// batch and to the caches. It is part of the applier.
+type accountWriter struct{ *core }
+
+func (aw *accountWriter) putAccount(b *writeBatch, a account.Account) error {
+	aw.dir.putAccount(a)
 	return b.Set(keys.AppendAccount(nil, keys.SpaceAccount, a.ID), a.Append(nil), nil)
 }
 
 // changeAccount replaces an account's row. It ignores a deleted account.
-func (s *State) changeAccount(b *writeBatch, e *Entry, a account.Account) error {
-	if e.Ignored = !s.dir.Has(a.ID); e.Ignored {
+func (aw *accountWriter) changeAccount(b *writeBatch, e *Entry, a account.Account) error {
+	if e.Ignored = !aw.dir.Has(a.ID); e.Ignored {
 		return nil
 	}
 	e.Changed = a.ID
-	return s.putAccount(b, a)
+	return aw.putAccount(b, a)
 }
 
-func (s *State) putKey(b *writeBatch, k account.Key) error {
-	s.dir.putKey(k)
+func (aw *accountWriter) putKey(b *writeBatch, k account.Key) error {
+	aw.dir.putKey(k)
 	return b.Set(keys.AppendAPIKey(nil, k.Account, k.ID), k.Append(nil), nil)
 }
 
-func (s *State) putDomain(b *writeBatch, e *Entry, d account.Domain) error {
-	if e.Ignored = !s.dir.Has(d.Account); e.Ignored {
+func (aw *accountWriter) putDomain(b *writeBatch, e *Entry, d account.Domain) error {
+	if e.Ignored = !aw.dir.Has(d.Account); e.Ignored {
 		return nil
 	}
-	s.dir.putDomain(d)
+	aw.dir.putDomain(d)
 	return b.Set(keys.AppendDomain(nil, d.Account, d.Name), d.Append(nil), nil)
 }
 
 // touchKeys records when keys were last used. It skips revoked keys and never moves a time back.
-func (s *State) touchKeys(b *writeBatch, uses []command.KeyUse) error {
+func (aw *accountWriter) touchKeys(b *writeBatch, uses []command.KeyUse) error {
 	for _, u := range uses {
-		k, ok := s.dir.Key(u.Account, u.Key)
+		k, ok := aw.dir.Key(u.Account, u.Key)
 		at := time.UnixMilli(u.At).UTC()
 		if !ok || !at.After(k.LastUsed) {
 			continue
 		}
 		k.LastUsed = at
-		if err := s.putKey(b, k); err != nil {
+		if err := aw.putKey(b, k); err != nil {
 			return err
 		}
 	}
@@ -60,21 +64,21 @@ func (s *State) touchKeys(b *writeBatch, uses []command.KeyUse) error {
 // deleteAccount starts the deletion of an account; see the package comment. It stores the account's
 // in-memory deliveries instead of dropping them: their number differs between nodes, and a sweep
 // must find the same rows on every node.
-func (s *State) deleteAccount(b *writeBatch, e *Entry, a account.ID, at int64) error {
-	if e.Ignored = !s.dir.Has(a); e.Ignored {
+func (ap *applier) deleteAccount(b *writeBatch, e *Entry, a account.ID, at int64) error {
+	if e.Ignored = !ap.dir.Has(a); e.Ignored {
 		return nil
 	}
 	e.Changed = a
-	s.dir.deleteAccount(a)
-	for _, y := range s.young.ofAccount(a) {
-		if err := s.store(b, y); err != nil {
+	ap.dir.deleteAccount(a)
+	for _, y := range ap.young.ofAccount(a) {
+		if err := ap.store(b, y); err != nil {
 			return err
 		}
 	}
-	s.jobs.drop(a)
+	ap.jobs.drop(a)
 	for _, space := range [...]byte{keys.SpaceKey, keys.SpaceDomain, keys.SpaceJob, keys.SpaceSetting} {
 		lower := keys.AppendAccount(nil, space, a)
-		if err := s.dropRange(b, lower, keys.Successor(lower)); err != nil {
+		if err := ap.dropRange(b, lower, keys.Successor(lower)); err != nil {
 			return err
 		}
 	}
@@ -87,12 +91,12 @@ func (s *State) deleteAccount(b *writeBatch, e *Entry, a account.ID, at int64) e
 // sweepAccount drops up to limit pending deliveries of a deleted account. Once none are left, it
 // drops all the account's other data, including bodies and queue positions. Pending rows are
 // counted one by one to keep State.Pending exact.
-func (s *State) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int) error {
-	if e.Ignored = !s.dir.IsDeleted(a); e.Ignored {
+func (aw *accountWriter) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int) error {
+	if e.Ignored = !aw.dir.IsDeleted(a); e.Ignored {
 		return nil
 	}
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-		n, err := s.dropFirst(b, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)), limit)
+		n, err := aw.dropFirst(b, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)), limit)
 		if err != nil {
 			return fmt.Errorf("sweep of %s: %w", a, err)
 		}
@@ -103,13 +107,13 @@ func (s *State) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int) e
 	}
 	for _, space := range sweptSpaces {
 		lower := keys.AppendAccount(nil, space, a)
-		if err := s.dropRange(b, lower, keys.Successor(lower)); err != nil {
+		if err := aw.dropRange(b, lower, keys.Successor(lower)); err != nil {
 			return fmt.Errorf("sweep of %s: %w", a, err)
 		}
 	}
 	e.Changed = a
-	s.dir.forget(a)
-	s.backlogs.forget(a)
+	aw.dir.forget(a)
+	aw.backlogs.forget(a)
 	if err := b.Delete(keys.AppendAccount(nil, keys.SpaceDataKey, a), nil); err != nil {
 		return err
 	}
@@ -120,8 +124,8 @@ func (s *State) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int) e
 var sweptSpaces = [...]byte{keys.SpaceRow, keys.SpaceLateRow, keys.SpaceBody, keys.SpaceLateBody, keys.SpaceQueue, keys.SpaceBacklog, keys.SpaceOrder, keys.SpaceTurn, keys.SpaceHeld}
 
 // dropFirst drops up to limit keys with a prefix by one range tombstone, and returns their number.
-func (s *State) dropFirst(b *writeBatch, prefix []byte, limit int) (n int, err error) {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: keys.Successor(prefix)})
+func (aw *accountWriter) dropFirst(b *writeBatch, prefix []byte, limit int) (n int, err error) {
+	it, err := aw.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: keys.Successor(prefix)})
 	if err != nil {
 		return 0, err
 	}

@@ -43,6 +43,33 @@ type Entry struct {
 	payload wire.Reader
 }
 
+// An applier turns log entries into Pebble batches. It writes deliveries and their disk queues, and
+// delegates the other commands. Only one goroutine may use it.
+type applier struct {
+	*core
+	accounts  accountWriter
+	ordering  orderWriter
+	retention retention
+
+	applied  uint64 // the last applied index
+	logBytes int64  // total size of the commands so far, for Options.YoungLogBytes
+	ordered  uint64 // the number of the last delivery with an ordering key
+
+	touched map[delivery.ID]pendingRow // rows changed by the current batch
+
+	key, buf, queueValue []byte // scratch buffers
+}
+
+func (ap *applier) init(c *core) {
+	*ap = applier{
+		core:      c,
+		accounts:  accountWriter{c},
+		ordering:  orderWriter{core: c, applier: ap},
+		retention: retention{c},
+		touched:   make(map[delivery.ID]pendingRow),
+	}
+}
+
 // pendingRow is a delivery's row in the current batch, which Pebble shows only after the commit.
 type pendingRow struct {
 	status delivery.Status
@@ -68,63 +95,41 @@ func decodeYoung(c command.Accept) (*Young, error) {
 	return NewYoung(rec.ID, account.ID(rec.Account), rec.NotBefore, c), nil
 }
 
-// Apply applies entries in order, by calling Stage and Write for each batch. If accepted is not
-// nil, it is called between the two. After an error the state in memory disagrees with the log,
-// and nothing more may be applied.
-func (s *State) Apply(entries []Entry, accepted func([]Entry)) error {
-	for len(entries) > 0 {
-		staged, err := s.Stage(entries)
-		if err != nil {
-			return err
-		}
-		if accepted != nil {
-			accepted(staged.Entries)
-		}
-		if err := staged.Write(); err != nil {
-			return err
-		}
-		entries = entries[len(staged.Entries):]
-	}
-	return nil
-}
-
 // Staged is a batch of entries whose accepted deliveries are readable, but which is not written.
 type Staged struct {
 	Entries []Entry // a prefix of the slice passed to Stage
 
-	state    *State
+	applier  *applier
 	accepted int // new deliveries
 }
 
-// Stage is the first step of Apply. It takes the leading entries that can share a Pebble batch, at
-// least one, and makes their accepted deliveries readable. entries must not be empty. The caller
-// must call Write before it changes the state in any other way.
-func (s *State) Stage(entries []Entry) (Staged, error) {
+// stage implements [State.Stage].
+func (ap *applier) stage(entries []Entry) (Staged, error) {
 	entries, err := parseBatch(entries)
 	if err != nil {
 		return Staged{}, err
 	}
-	accepted, err := s.stageAccepts(entries)
+	accepted, err := ap.stageAccepts(entries)
 	if err != nil {
 		return Staged{}, applyError(entries, err)
 	}
-	return Staged{Entries: entries, state: s, accepted: accepted}, nil
+	return Staged{Entries: entries, applier: ap, accepted: accepted}, nil
 }
 
 // Write is the second step of Apply. It applies the entries in one Pebble batch.
 func (st Staged) Write() error {
-	s, entries := st.state, st.Entries
-	b := s.beginBatch()
+	ap, entries := st.applier, st.Entries
+	b := ap.beginBatch()
 	defer b.Close()
 	b.pending = int64(st.accepted)
 	for i := range entries {
-		if err := s.applyEntry(b, &entries[i]); err != nil {
+		if err := ap.applyEntry(b, &entries[i]); err != nil {
 			return applyError(entries, fmt.Errorf("index %d: %w", entries[i].Index, err))
 		}
 		b.reportTurns(&entries[i])
 	}
-	s.applied = entries[len(entries)-1].Index
-	if err := s.commit(b); err != nil {
+	ap.applied = entries[len(entries)-1].Index
+	if err := ap.commit(b); err != nil {
 		return applyError(entries, err)
 	}
 	return nil
@@ -154,7 +159,7 @@ type writeBatch struct {
 	*pebble.Batch
 	leaving      []*Young // in-memory deliveries that this batch writes
 	leavingBytes int64
-	pending      int64 // change of State.pending
+	pending      int64 // change of core.pending
 
 	// storeThrough is the index up to which all in-memory deliveries must be written. Rebuild
 	// could not tell whether a cancellation affected such a delivery, since retention may have
@@ -188,29 +193,23 @@ func (b *writeBatch) reportTurns(e *Entry) {
 	b.turns = b.turns[:0]
 }
 
-// Settle writes all in-memory deliveries to the disk queue, so that no entry up to Applied is
-// needed to rebuild them. Only the applier may call it.
-func (s *State) Settle() error {
-	b := s.beginBatch()
+// settle implements [State.Settle].
+func (ap *applier) settle() error {
+	b := ap.beginBatch()
 	defer b.Close()
-	b.storeThrough = s.applied
-	if err := s.commit(b); err != nil {
-		return fmt.Errorf("state: settle at %d: %w", s.applied, err)
+	b.storeThrough = ap.applied
+	if err := ap.commit(b); err != nil {
+		return fmt.Errorf("state: settle at %d: %w", ap.applied, err)
 	}
 	return nil
 }
 
-// GiveUp lets the state continue although the last entries up to Applied are lost, and with them
-// the in-memory deliveries that they accepted. A delivery that is both in memory and in Pebble had
-// its attempt recorded by a lost entry, and is removed from memory. The pending deliveries are
-// counted again.
-//
-// Only the applier may call it, after the last Rebuild. Settle writes the result.
-func (s *State) GiveUp() error {
+// giveUp implements [State.GiveUp].
+func (ap *applier) giveUp() error {
 	var ended []*Young
 	var err error
-	s.EachYoung(func(y *Young) {
-		_, missing := findStored(s.db, y.Account, y.ID)
+	ap.young.each(func(y *Young) {
+		_, missing := findStored(ap.db, y.Account, y.ID)
 		if missing == nil {
 			ended = append(ended, y)
 		} else if !errors.Is(missing, ErrNotFound) {
@@ -220,19 +219,19 @@ func (s *State) GiveUp() error {
 	for _, y := range ended {
 		y.written = true
 	}
-	s.young.remove(ended)
-	pending := int64(s.young.len())
-	for _, a := range slices.Concat(s.dir.Accounts(), s.dir.Deleted()) {
+	ap.young.remove(ended)
+	pending := int64(ap.young.len())
+	for _, a := range slices.Concat(ap.dir.Accounts(), ap.dir.Deleted()) {
 		for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
 			p := keys.Place{Account: a, Status: st}
 			prefix := p.AppendRowPrefix(nil)
-			err = errors.Join(err, s.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error { pending++; return nil }))
+			err = errors.Join(err, ap.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error { pending++; return nil }))
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("state: discard lost entries up to %d: %w", s.applied, err)
+		return fmt.Errorf("state: discard lost entries up to %d: %w", ap.applied, err)
 	}
-	s.pending.Store(pending)
+	ap.pending.Store(pending)
 	return nil
 }
 
@@ -240,48 +239,48 @@ func (s *State) GiveUp() error {
 // With its default of 1 MiB, each batch of large bodies grows a new buffer by doubling.
 var keepBatchBuffer = pebble.WithMaxRetainedSizeBytes(8 << 20)
 
-func (s *State) beginBatch() *writeBatch {
-	clear(s.touched)
-	clear(s.orders)
-	clear(s.backlogs.changes)
-	s.young.storedLow = 0
-	return &writeBatch{Batch: s.db.NewBatch(keepBatchBuffer)}
+func (ap *applier) beginBatch() *writeBatch {
+	clear(ap.touched)
+	clear(ap.ordering.orders)
+	clear(ap.backlogs.changes)
+	ap.young.storedLow = 0
+	return &writeBatch{Batch: ap.db.NewBatch(keepBatchBuffer)}
 }
 
 // commit writes the batch to Pebble together with the applied index.
-func (s *State) commit(b *writeBatch) error {
-	if err := s.evict(b); err != nil {
+func (ap *applier) commit(b *writeBatch) error {
+	if err := ap.evict(b); err != nil {
 		return err
 	}
-	if err := s.writeBacklogs(b); err != nil {
+	if err := ap.writeBacklogs(b); err != nil {
 		return err
 	}
-	pending := s.pending.Load() + b.pending
-	m := meta{applied: s.applied, low: s.young.low(s.applied + 1), pending: pending, ordered: s.ordered}
-	s.buf = m.append(s.buf[:0])
-	if err := b.Set([]byte{keys.SpaceMeta}, s.buf, nil); err != nil {
+	pending := ap.pending.Load() + b.pending
+	m := meta{applied: ap.applied, low: ap.young.low(ap.applied + 1), pending: pending, ordered: ap.ordered}
+	ap.buf = m.append(ap.buf[:0])
+	if err := b.Set([]byte{keys.SpaceMeta}, ap.buf, nil); err != nil {
 		return err
 	}
 	if err := b.Commit(pebble.NoSync); err != nil {
 		return err
 	}
-	s.pending.Store(pending)
-	s.backlogs.publish()
+	ap.pending.Store(pending)
+	ap.backlogs.publish()
 	if b.stepped != nil {
-		s.jobs.put(*b.stepped)
+		ap.jobs.put(*b.stepped)
 	}
-	s.young.remove(b.leaving)
-	s.young.compact()
+	ap.young.remove(b.leaving)
+	ap.young.compact()
 	return nil
 }
 
 // stageAccepts adds the accepted deliveries to memory and returns their number. It can run before
 // the rest of the batch, because no command that affects a delivery precedes its accept.
-func (s *State) stageAccepts(entries []Entry) (int, error) {
+func (ap *applier) stageAccepts(entries []Entry) (int, error) {
 	var fresh []*Young
 	for i := range entries {
 		e := &entries[i]
-		s.logBytes += int64(len(e.Command))
+		ap.logBytes += int64(len(e.Command))
 		if e.kind != command.KindAccept {
 			continue
 		}
@@ -294,93 +293,93 @@ func (s *State) stageAccepts(entries []Entry) (int, error) {
 				return 0, fmt.Errorf("index %d: accept: %w", e.Index, err)
 			}
 		}
-		if !s.dir.Has(e.Young.Account) {
+		if !ap.dir.Has(e.Young.Account) {
 			// The account was deleted after the send was proposed.
 			e.Young, e.Ignored = nil, true
 			continue
 		}
-		e.Young.index, e.Young.position = e.Index, s.logBytes
+		e.Young.index, e.Young.position = e.Index, ap.logBytes
 		if fresh == nil {
 			fresh = make([]*Young, 0, len(entries)-i)
 		}
 		fresh = append(fresh, e.Young)
 	}
-	s.young.add(fresh)
+	ap.young.add(fresh)
 	return len(fresh), nil
 }
 
-func (s *State) applyEntry(b *writeBatch, e *Entry) error {
+func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 	r := e.payload
 	switch e.kind {
 	case command.KindAccept:
 		if e.Ignored {
 			return nil
 		}
-		return s.applyAccept(b, e.Young)
+		return ap.applyAccept(b, e.Young)
 	case command.KindAttempt:
 		c, err := command.ReadAttempt(&r)
 		if err != nil {
 			return err
 		}
-		e.Ignored, err = s.applyAttempt(b, &c)
+		e.Ignored, err = ap.applyAttempt(b, &c)
 		return err
 	case command.KindCreateAccount:
 		a, k, err := command.ReadCreateAccount(&r)
 		if err != nil {
 			return err
 		}
-		if err := s.putAccount(b, a); err != nil {
+		if err := ap.accounts.putAccount(b, a); err != nil {
 			return err
 		}
-		return s.putKey(b, k)
+		return ap.accounts.putKey(b, k)
 	case command.KindCreateKey:
 		k, err := command.ReadCreateKey(&r)
 		if err != nil {
 			return err
 		}
-		if e.Ignored = !s.dir.Has(k.Account); e.Ignored {
+		if e.Ignored = !ap.dir.Has(k.Account); e.Ignored {
 			return nil
 		}
-		return s.putKey(b, k)
+		return ap.accounts.putKey(b, k)
 	case command.KindRevokeKey:
 		a, k, err := command.ReadRevokeKey(&r)
 		if err != nil {
 			return err
 		}
-		s.dir.deleteKey(a, k)
+		ap.dir.deleteKey(a, k)
 		return b.Delete(keys.AppendAPIKey(nil, a, k), nil)
 	case command.KindPutDomain:
 		d, err := command.ReadPutDomain(&r)
 		if err != nil {
 			return err
 		}
-		return s.putDomain(b, e, d)
+		return ap.accounts.putDomain(b, e, d)
 	case command.KindDeleteDomain:
 		a, name, err := command.ReadDeleteDomain(&r)
 		if err != nil {
 			return err
 		}
-		s.dir.deleteDomain(a, name)
+		ap.dir.deleteDomain(a, name)
 		return b.Delete(keys.AppendDomain(nil, a, name), nil)
 	case command.KindControl:
 		c, err := command.ReadControl(&r)
 		if err != nil {
 			return err
 		}
-		e.Effect, err = s.applyControl(b, &c)
+		e.Effect, err = ap.applyControl(b, &c)
 		return err
 	case command.KindPutJob:
 		j, err := command.ReadPutJob(&r)
 		if err != nil {
 			return err
 		}
-		return s.replaceJob(b, j)
+		return ap.accounts.replaceJob(b, j)
 	case command.KindPutDataKey:
 		a, wrapped, err := command.ReadPutDataKey(&r)
 		if err != nil {
 			return err
 		}
-		s.dir.putDataKey(a, wrapped)
+		ap.dir.putDataKey(a, wrapped)
 		e.Changed = a
 		return b.Set(keys.AppendAccount(nil, keys.SpaceDataKey, a), wrapped, nil)
 	case command.KindReleaseOrder:
@@ -388,137 +387,136 @@ func (s *State) applyEntry(b *writeBatch, e *Entry) error {
 		if err != nil {
 			return err
 		}
-		return s.applyReleaseOrder(b, &c)
+		return ap.ordering.applyReleaseOrder(b, &c)
 	case command.KindPutLane:
 		set, err := command.ReadPutLane(&r)
 		if err != nil {
 			return err
 		}
-		return s.putLane(b, e, set)
+		return ap.accounts.putLane(b, e, set)
 	case command.KindRetain:
 		c, err := command.ReadRetain(&r)
 		if err != nil {
 			return err
 		}
-		return s.applyRetain(b, c)
+		return ap.retention.applyRetain(b, c)
 	case command.KindDropBodies:
 		c, err := command.ReadDropBodies(&r)
 		if err != nil {
 			return err
 		}
-		return s.applyDropBodies(b, c)
+		return ap.retention.applyDropBodies(b, c)
 	case command.KindTrim:
 		c, err := command.ReadTrim(&r)
 		if err != nil {
 			return err
 		}
-		return s.applyTrim(b, c)
+		return ap.retention.applyTrim(b, c)
 	case command.KindPutAccount:
 		a, err := command.ReadPutAccount(&r)
 		if err != nil {
 			return err
 		}
-		return s.changeAccount(b, e, a)
+		return ap.accounts.changeAccount(b, e, a)
 	case command.KindTouchKeys:
 		uses, err := command.ReadTouchKeys(&r)
 		if err != nil {
 			return err
 		}
-		return s.touchKeys(b, uses)
+		return ap.accounts.touchKeys(b, uses)
 	case command.KindDeleteAccount:
 		a, at, err := command.ReadDeleteAccount(&r)
 		if err != nil {
 			return err
 		}
-		return s.deleteAccount(b, e, a, at)
+		return ap.deleteAccount(b, e, a, at)
 	case command.KindSweepAccount:
 		a, limit, err := command.ReadSweepAccount(&r)
 		if err != nil {
 			return err
 		}
-		return s.sweepAccount(b, e, a, limit)
+		return ap.accounts.sweepAccount(b, e, a, limit)
 	}
 	panic(fmt.Sprintf("state: command kind %d parsed and not applied", e.kind))
 }
 
-func (s *State) applyAccept(b *writeBatch, y *Young) error {
+func (ap *applier) applyAccept(b *writeBatch, y *Young) error {
 	if y.Accept.Idempotent {
-		s.key = keys.AppendIdempotency(s.key[:0], keys.BucketOf(y.ID.UnixMilli()), y.Account, y.Accept.Hash)
-		if err := b.Set(s.key, y.ID[:], nil); err != nil {
+		ap.key = keys.AppendIdempotency(ap.key[:0], keys.BucketOf(y.ID.UnixMilli()), y.Account, y.Accept.Hash)
+		if err := b.Set(ap.key, y.ID[:], nil); err != nil {
 			return err
 		}
 	}
 	if y.Accept.Stored {
-		return s.store(b, y)
+		return ap.store(b, y)
 	}
 	return nil
 }
 
 // store writes an in-memory delivery to the disk queue of its lane, or of its ordering key if it
 // must wait there.
-func (s *State) store(b *writeBatch, y *Young) error {
+func (ap *applier) store(b *writeBatch, y *Young) error {
 	w, body := y.row()
 	if y.Accept.Ordered {
-		s.ordered++
-		w.OrderNumber = s.ordered
+		ap.ordered++
+		w.OrderNumber = ap.ordered
 	}
 	p := keys.Place{Account: y.Account, Status: delivery.Queued, ID: y.ID}
 	row := delivery.AppendRow(nil, &w)
-	if err := s.put(b, &p, row, body); err != nil {
+	if err := ap.put(b, &p, row, body); err != nil {
 		return err
 	}
-	s.touched[y.ID] = pendingRow{status: delivery.Queued, row: row, body: body}
+	ap.touched[y.ID] = pendingRow{status: delivery.Queued, row: row, body: body}
 	b.leave(y)
 	if y.Accept.Ordered {
-		return s.joinOrder(b, Order{y.Account, y.Accept.OrderHash}, turn{
+		return ap.ordering.joinOrder(b, Order{y.Account, y.Accept.OrderHash}, turn{
 			number: w.OrderNumber, id: y.ID, destination: y.Accept.Destination, due: y.Due, attempt: 1,
 		})
 	}
-	_, err := s.enqueue(b, y.Lane(), Position{Due: y.Due, ID: y.ID, Attempt: 1}, y.Accept.Record)
+	_, err := ap.enqueue(b, y.Lane(), Position{Due: y.Due, ID: y.ID, Attempt: 1}, y.Accept.Record)
 	return err
 }
 
 // put writes a delivery's row, and its body if that is stored separately.
-func (s *State) put(b *writeBatch, p *keys.Place, row, body []byte) error {
-	s.key = p.AppendRow(s.key[:0])
-	if err := b.Set(s.key, row, nil); err != nil {
+func (ap *applier) put(b *writeBatch, p *keys.Place, row, body []byte) error {
+	ap.key = p.AppendRow(ap.key[:0])
+	if err := b.Set(ap.key, row, nil); err != nil {
 		return err
 	}
 	if body == nil {
 		return nil
 	}
-	s.key = p.AppendBody(s.key[:0])
-	return b.Set(s.key, body, nil)
+	ap.key = p.AppendBody(ap.key[:0])
+	return b.Set(ap.key, body, nil)
 }
 
 // evict writes the oldest in-memory deliveries to the disk queue until the rest are within bounds.
 // Deliveries of one index leave together, because Low cannot point into an index.
-func (s *State) evict(b *writeBatch) error {
+func (ap *applier) evict(b *writeBatch) error {
 	for index := uint64(0); ; {
-		y := s.young.oldest()
+		y := ap.young.oldest()
 		if y == nil {
 			return nil
 		}
-		tooMany := len(s.young.queue)-s.young.front > s.opts.YoungDeliveries
-		tooOld := s.logBytes-y.position > s.opts.YoungLogBytes
-		if !tooMany && !tooOld && s.young.bytes-b.leavingBytes <= s.opts.YoungBytes && y.index != index && y.index > b.storeThrough {
+		tooMany := len(ap.young.queue)-ap.young.front > ap.opts.YoungDeliveries
+		tooOld := ap.logBytes-y.position > ap.opts.YoungLogBytes
+		if !tooMany && !tooOld && ap.young.bytes-b.leavingBytes <= ap.opts.YoungBytes && y.index != index && y.index > b.storeThrough {
 			return nil
 		}
 		index = y.index
-		if err := s.store(b, y); err != nil {
+		if err := ap.store(b, y); err != nil {
 			return err
 		}
 	}
 }
 
-// Rebuild restores the in-memory deliveries from an entry that Pebble already holds. It must be
-// called for every entry in [Low, Applied], in order, before the first Apply or Stage.
-func (s *State) Rebuild(e Entry) error {
+// rebuild implements [State.Rebuild].
+func (ap *applier) rebuild(e Entry) error {
 	kind, r, err := command.Parse(e.Command)
 	if err != nil {
 		return fmt.Errorf("state: index %d: %w", e.Index, err)
 	}
-	s.logBytes += int64(len(e.Command))
+	ap.logBytes += int64(len(e.Command))
 	switch kind {
 	case command.KindAccept:
 		c, err := command.ReadAccept(&r)
@@ -532,20 +530,20 @@ func (s *State) Rebuild(e Entry) error {
 		if err != nil {
 			return fmt.Errorf("state: index %d: accept: %w", e.Index, err)
 		}
-		if !s.dir.Has(y.Account) {
+		if !ap.dir.Has(y.Account) {
 			return nil // deleting the account stored its in-memory deliveries
 		}
-		y.index, y.position = e.Index, s.logBytes
-		s.young.add([]*Young{y})
+		y.index, y.position = e.Index, ap.logBytes
+		ap.young.add([]*Young{y})
 	case command.KindAttempt:
 		c, err := command.ReadAttempt(&r)
 		if err != nil {
 			return fmt.Errorf("state: index %d: attempt: %w", e.Index, err)
 		}
 		// The same condition as in applyAttempt.
-		if y := s.young.byID[c.ID]; y != nil && c.Number == 1 && c.Account == y.Account {
+		if y := ap.young.byID[c.ID]; y != nil && c.Number == 1 && c.Account == y.Account {
 			y.written = true
-			s.young.remove([]*Young{y})
+			ap.young.remove([]*Young{y})
 		}
 	}
 	return nil

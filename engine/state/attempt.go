@@ -13,41 +13,41 @@ import (
 )
 
 // applyAttempt records an attempt and reports whether it was ignored as stale or duplicate.
-func (s *State) applyAttempt(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
-	s.young.mu.RLock()
-	y := s.young.byID[c.ID]
-	s.young.mu.RUnlock()
+func (ap *applier) applyAttempt(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
+	ap.young.mu.RLock()
+	y := ap.young.byID[c.ID]
+	ap.young.mu.RUnlock()
 	if y != nil && !y.written {
 		if c.Number != 1 || c.Account != y.Account {
 			return true, nil
 		}
-		return false, s.finishYoung(b, y, c)
+		return false, ap.finishYoung(b, y, c)
 	}
-	return s.recordStored(b, c)
+	return ap.recordStored(b, c)
 }
 
 // finishYoung records the first attempt of an in-memory delivery. If the attempt is final, this is
 // the delivery's only write to Pebble.
-func (s *State) finishYoung(b *writeBatch, y *Young, c *command.Attempt) error {
+func (ap *applier) finishYoung(b *writeBatch, y *Young, c *command.Attempt) error {
 	w, body := y.row()
 	w.UpdatedAt, w.Count, w.Attempts = c.UpdatedAt, 1, c.Record
 	b.leave(y)
-	return s.writeAttemptResult(b, c, &w, body, y.Accept.Destination)
+	return ap.writeAttemptResult(b, c, &w, body, y.Accept.Destination)
 }
 
 // recordStored records an attempt of a delivery that is in the disk queue.
-func (s *State) recordStored(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
+func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
 	was := keys.Place{Account: c.Account, Status: delivery.Retrying, ID: c.ID}
 	if c.Number == 1 {
 		was.Status = delivery.Queued
 	}
-	encoded, ok, err := s.pendingRow(&was)
+	encoded, ok, err := ap.pendingRow(&was)
 	if err == nil && !ok && c.Number == 1 { // replayed after an early cancellation
 		was.Status = delivery.Retrying
-		encoded, ok, err = s.pendingRow(&was)
+		encoded, ok, err = ap.pendingRow(&was)
 	}
 	if err == nil && !ok {
-		err = s.recordCanceled(b, c)
+		err = ap.recordCanceled(b, c)
 	}
 	if err != nil || !ok {
 		return !ok, err
@@ -70,83 +70,83 @@ func (s *State) recordStored(b *writeBatch, c *command.Attempt) (ignored bool, e
 	due := w.NextDue(&rec, attempts)
 	if w.OrderNumber != 0 {
 		var ok bool
-		if due, ok, err = s.queuedAt(orderOf(c.Account, &rec), &w, due); err != nil || !ok {
+		if due, ok, err = ap.ordering.queuedAt(orderOf(c.Account, &rec), &w, due); err != nil || !ok {
 			return true, err // cancelled and replayed during the attempt; it is waiting again
 		}
 	}
 	lane := Lane{c.Account, rec.Destination()}
-	s.key = appendQueue(s.key[:0], lane, Position{due, c.ID, uint32(c.Number)})
-	if err := b.SingleDelete(s.key, nil); err != nil {
+	ap.key = appendQueue(ap.key[:0], lane, Position{due, c.ID, uint32(c.Number)})
+	if err := b.SingleDelete(ap.key, nil); err != nil {
 		return false, err
 	}
-	s.countDequeued(lane)
+	ap.countDequeued(lane)
 	var body []byte // set only if the body must move
 	if c.Status.Final() && !w.HasBody {
-		if body, err = s.pendingBody(&was); err != nil {
+		if body, err = ap.pendingBody(&was); err != nil {
 			return false, fmt.Errorf("body of %s: %w", c.ID, err)
 		}
 	}
-	if err := s.removePending(b, &was, c.Status, body != nil); err != nil {
+	if err := ap.removePending(b, &was, c.Status, body != nil); err != nil {
 		return false, err
 	}
 	if c.Status.Final() {
 		// Pebble shows the old row until the commit. Hide it from a duplicate in this batch.
-		s.touched[c.ID] = pendingRow{status: c.Status}
+		ap.touched[c.ID] = pendingRow{status: c.Status}
 	}
 	w.UpdatedAt, w.Count = c.UpdatedAt, c.Number
 	w.Attempts = append(bytes.Clone(w.Attempts), c.Record...)
-	if err := s.writeAttemptResult(b, c, &w, body, lane.Destination); err != nil || !c.Status.Final() || w.OrderNumber == 0 {
+	if err := ap.writeAttemptResult(b, c, &w, body, lane.Destination); err != nil || !c.Status.Final() || w.OrderNumber == 0 {
 		return false, err
 	}
-	return false, s.endOrdered(b, orderOf(c.Account, &rec), &w, &rec, c.Status)
+	return false, ap.ordering.endOrdered(b, orderOf(c.Account, &rec), &w, &rec, c.Status)
 }
 
 // removePending removes a row that will be written elsewhere.
-func (s *State) removePending(b *writeBatch, was *keys.Place, next delivery.Status, bodyMoves bool) error {
-	s.key = was.AppendRow(s.key[:0])
+func (ap *applier) removePending(b *writeBatch, was *keys.Place, next delivery.Status, bodyMoves bool) error {
+	ap.key = was.AppendRow(ap.key[:0])
 	switch {
 	case was.Status == delivery.Queued: // written once, so SingleDelete is safe
-		if err := b.SingleDelete(s.key, nil); err != nil {
+		if err := b.SingleDelete(ap.key, nil); err != nil {
 			return err
 		}
 	case next != was.Status: // rewritten by each attempt
-		if err := b.Delete(s.key, nil); err != nil {
+		if err := b.Delete(ap.key, nil); err != nil {
 			return err
 		}
 	}
 	if !bodyMoves {
 		return nil
 	}
-	s.key = was.AppendBody(s.key[:0])
-	return b.SingleDelete(s.key, nil)
+	ap.key = was.AppendBody(ap.key[:0])
+	return b.SingleDelete(ap.key, nil)
 }
 
 // writeAttemptResult writes the row under its new status and queues the next attempt, if any.
-func (s *State) writeAttemptResult(b *writeBatch, c *command.Attempt, w *delivery.Row, body []byte, destination uint64) error {
+func (ap *applier) writeAttemptResult(b *writeBatch, c *command.Attempt, w *delivery.Row, body []byte, destination uint64) error {
 	p := keys.PlaceOf(c.Account, c.Status, c.ID, c.UpdatedAt)
 	if c.Status.Final() {
 		b.pending--
-		s.buf = delivery.AppendRow(s.buf[:0], w)
-		return s.put(b, &p, s.buf, body)
+		ap.buf = delivery.AppendRow(ap.buf[:0], w)
+		return ap.put(b, &p, ap.buf, body)
 	}
 	row := delivery.AppendRow(nil, w)
-	if err := s.put(b, &p, row, body); err != nil {
+	if err := ap.put(b, &p, row, body); err != nil {
 		return err
 	}
 	if body == nil {
-		body = s.touched[c.ID].body // the body does not move
+		body = ap.touched[c.ID].body // the body does not move
 	}
-	s.touched[c.ID] = pendingRow{status: c.Status, row: row, body: body}
-	_, err := s.enqueue(b, Lane{c.Account, destination}, Position{c.NextDue, c.ID, uint32(c.Number) + 1}, w.Record)
+	ap.touched[c.ID] = pendingRow{status: c.Status, row: row, body: body}
+	_, err := ap.enqueue(b, Lane{c.Account, destination}, Position{c.NextDue, c.ID, uint32(c.Number) + 1}, w.Record)
 	return err
 }
 
 // pendingRow reads the row of a pending delivery as of this point of the batch.
-func (s *State) pendingRow(p *keys.Place) (row []byte, ok bool, err error) {
-	if t, touched := s.touched[p.ID]; touched {
+func (ap *applier) pendingRow(p *keys.Place) (row []byte, ok bool, err error) {
+	if t, touched := ap.touched[p.ID]; touched {
 		return t.row, t.status == p.Status, nil
 	}
-	row, err = s.db.GetCopy(p.AppendRow(nil))
+	row, err = ap.db.GetCopy(p.AppendRow(nil))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false, nil
 	}
@@ -154,9 +154,9 @@ func (s *State) pendingRow(p *keys.Place) (row []byte, ok bool, err error) {
 }
 
 // pendingBody reads the separately stored body of a pending delivery.
-func (s *State) pendingBody(p *keys.Place) ([]byte, error) {
-	if t := s.touched[p.ID]; t.body != nil {
+func (ap *applier) pendingBody(p *keys.Place) ([]byte, error) {
+	if t := ap.touched[p.ID]; t.body != nil {
 		return t.body, nil
 	}
-	return s.db.GetCopy(p.AppendBody(nil))
+	return ap.db.GetCopy(p.AppendBody(nil))
 }

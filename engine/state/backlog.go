@@ -45,10 +45,12 @@ func (l *backlogs) init() {
 }
 
 // Backlog returns the backlog of a lane, or false if its disk queue is empty.
-func (s *State) Backlog(l Lane) (Backlog, bool) {
-	s.backlogs.mu.RLock()
-	defer s.backlogs.mu.RUnlock()
-	b, ok := s.backlogs.m[l]
+func (s *State) Backlog(l Lane) (Backlog, bool) { return s.backlogs.get(l) }
+
+func (l *backlogs) get(k Lane) (Backlog, bool) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	b, ok := l.m[k]
 	return b, ok
 }
 
@@ -61,8 +63,8 @@ func (l *backlogs) unwritten() bool {
 
 // countEnqueued counts an attempt that this batch adds to the disk queue. If the queue was empty,
 // the lane's name is taken from the delivery's record.
-func (s *State) countEnqueued(l Lane, record []byte) error {
-	c := s.backlogs.change(l)
+func (ap *applier) countEnqueued(l Lane, record []byte) error {
+	c := ap.backlogs.change(l)
 	if c.name == (lane.Name{}) {
 		var rec delivery.Record
 		w := delivery.Row{Record: record}
@@ -72,20 +74,20 @@ func (s *State) countEnqueued(l Lane, record []byte) error {
 		c.name = lane.NameOf(&rec)
 	}
 	c.pending++
-	s.backlogs.changes[l] = c
+	ap.backlogs.changes[l] = c
 	return nil
 }
 
 // pendingRecord returns the record of a pending delivery as of this point of the batch.
-func (s *State) pendingRecord(a account.ID, id delivery.ID) ([]byte, error) {
-	row, ok := s.touched[id].row, true
+func (ap *applier) pendingRecord(a account.ID, id delivery.ID) ([]byte, error) {
+	row, ok := ap.touched[id].row, true
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
 		if row != nil {
 			break
 		}
 		var err error
 		p := keys.Place{Account: a, Status: st, ID: id}
-		if row, ok, err = s.pendingRow(&p); err != nil {
+		if row, ok, err = ap.pendingRow(&p); err != nil {
 			return nil, err
 		}
 	}
@@ -97,10 +99,10 @@ func (s *State) pendingRecord(a account.ID, id delivery.ID) ([]byte, error) {
 }
 
 // countDequeued counts an attempt that this batch removes from the disk queue.
-func (s *State) countDequeued(l Lane) {
-	c := s.backlogs.change(l)
+func (ap *applier) countDequeued(l Lane) {
+	c := ap.backlogs.change(l)
 	c.pending--
-	s.backlogs.changes[l] = c
+	ap.backlogs.changes[l] = c
 }
 
 // change returns the current batch's change to a lane.
@@ -113,28 +115,28 @@ func (l *backlogs) change(k Lane) backlogChange {
 }
 
 // writeBacklogs writes the rows of the lanes that the batch has changed.
-func (s *State) writeBacklogs(b *writeBatch) error {
-	if s.backlogs.writeAll {
-		for k, was := range s.backlogs.m {
-			if _, ok := s.backlogs.changes[k]; !ok {
-				s.backlogs.changes[k] = backlogChange{name: was.Name}
+func (ap *applier) writeBacklogs(b *writeBatch) error {
+	if ap.backlogs.writeAll {
+		for k, was := range ap.backlogs.m {
+			if _, ok := ap.backlogs.changes[k]; !ok {
+				ap.backlogs.changes[k] = backlogChange{name: was.Name}
 			}
 		}
 	}
-	for k, c := range s.backlogs.changes {
-		if c.pending == 0 && !s.backlogs.writeAll {
+	for k, c := range ap.backlogs.changes {
+		if c.pending == 0 && !ap.backlogs.writeAll {
 			continue
 		}
-		s.key = appendLane(s.key[:0], keys.SpaceBacklog, k)
-		pending := s.backlogs.m[k].Pending + c.pending
+		ap.key = appendLane(ap.key[:0], keys.SpaceBacklog, k)
+		pending := ap.backlogs.m[k].Pending + c.pending
 		if pending <= 0 {
-			if err := b.Delete(s.key, nil); err != nil {
+			if err := b.Delete(ap.key, nil); err != nil {
 				return err
 			}
 			continue
 		}
-		s.buf = c.name.Append(binary.AppendUvarint(s.buf[:0], uint64(pending)))
-		if err := b.Set(s.key, s.buf, nil); err != nil {
+		ap.buf = c.name.Append(binary.AppendUvarint(ap.buf[:0], uint64(pending)))
+		if err := b.Set(ap.key, ap.buf, nil); err != nil {
 			return err
 		}
 	}
@@ -171,8 +173,8 @@ func (l *backlogs) forget(a account.ID) {
 }
 
 // eachBacklog calls fn with every stored backlog row.
-func (s *State) eachBacklog(fn func(l Lane, b Backlog) error) error {
-	return s.db.Scan([]byte{keys.SpaceBacklog}, []byte{keys.SpaceBacklog + 1}, func(key, value []byte) error {
+func (c *core) eachBacklog(fn func(l Lane, b Backlog) error) error {
+	return c.db.Scan([]byte{keys.SpaceBacklog}, []byte{keys.SpaceBacklog + 1}, func(key, value []byte) error {
 		r := wire.NewReader(append([]byte(nil), value...))
 		b := Backlog{int64(r.Uvarint()), lane.ReadName(&r)}
 		if r.Err() != nil || len(r.Rest()) > 0 || len(key) != keys.LaneBytes || b.Pending <= 0 {

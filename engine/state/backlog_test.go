@@ -70,7 +70,7 @@ func TestBacklogsOfTheFirstVersionAreCounted(t *testing.T) {
 		t.Fatal("the history left no backlog")
 	}
 	b := s.db.NewBatch()
-	row := meta{applied: s.applied, low: s.Low(), pending: s.Pending()}.append(nil)
+	row := meta{applied: s.Applied(), low: s.Low(), pending: s.Pending()}.append(nil)
 	row[0] = 1 // the format version
 	err := errors.Join(b.DeleteRange([]byte{keys.SpaceBacklog}, []byte{keys.SpaceBacklog + 1}, nil),
 		b.Set([]byte{keys.SpaceMeta}, row, nil), b.Commit(pebble.NoSync), s.Flush(), s.Close())

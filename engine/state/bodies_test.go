@@ -88,7 +88,7 @@ func TestLargeBatchReusesItsBuffer(t *testing.T) {
 	var before, after runtime.MemStats
 	for range 50 { // a sync.Pool may drop the buffer now and then
 		runtime.ReadMemStats(&before)
-		b := s.beginBatch()
+		b := s.applier.beginBatch()
 		if err := errors.Join(b.Set([]byte{keys.SpaceBody}, value, nil), b.Close()); err != nil {
 			t.Fatal(err)
 		}

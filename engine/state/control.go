@@ -35,16 +35,16 @@ const maxReplayAttempts = 10_000
 
 // applyControl applies a replay, cancellation or purge. The command has a batch of its own, so
 // Pebble shows the writes of all earlier commands.
-func (s *State) applyControl(b *writeBatch, c *command.Control) (*Effect, error) {
+func (ap *applier) applyControl(b *writeBatch, c *command.Control) (*Effect, error) {
 	effect := new(Effect)
-	if _, ok := s.dir.Account(c.Account); !ok {
+	if _, ok := ap.dir.Account(c.Account); !ok {
 		return effect, nil // the account was deleted
 	}
-	j, isStep := s.jobs.get(c.Account, c.Job)
+	j, isStep := ap.jobs.get(c.Account, c.Job)
 	if c.Job != 0 && (!isStep || j.Status != job.Running) {
 		return effect, nil // the job was cancelled before this step
 	}
-	if err := s.controlAll(b, c, effect); err != nil {
+	if err := ap.controlAll(b, c, effect); err != nil {
 		return nil, err
 	}
 	if !isStep {
@@ -61,9 +61,9 @@ func (s *State) applyControl(b *writeBatch, c *command.Control) (*Effect, error)
 	return effect, b.Set(keys.AppendJob(nil, j.Account, j.ID), j.Append(nil), nil)
 }
 
-func (s *State) controlAll(b *writeBatch, c *command.Control, effect *Effect) (err error) {
+func (ap *applier) controlAll(b *writeBatch, c *command.Control, effect *Effect) (err error) {
 	if c.Kind == job.Purge {
-		if effect.Changed, err = s.purge(b, c); err != nil {
+		if effect.Changed, err = ap.purge(b, c); err != nil {
 			return fmt.Errorf("%s: %w", c.Kind, err)
 		}
 		return nil
@@ -74,7 +74,7 @@ func (s *State) controlAll(b *writeBatch, c *command.Control, effect *Effect) (e
 			continue
 		}
 		seen[id] = true
-		changed, err := s.controlOne(b, c, id, effect)
+		changed, err := ap.controlOne(b, c, id, effect)
 		if err != nil {
 			return fmt.Errorf("%s %s: %w", c.Kind, id, err)
 		}
@@ -85,28 +85,28 @@ func (s *State) controlAll(b *writeBatch, c *command.Control, effect *Effect) (e
 	return nil
 }
 
-func (s *State) controlOne(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
+func (ap *applier) controlOne(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
 	switch c.Kind {
 	case job.Replay:
-		return s.replay(b, c, id, effect)
+		return ap.replay(b, c, id, effect)
 	case job.Cancel:
-		return s.cancel(b, c, id, effect)
+		return ap.cancel(b, c, id, effect)
 	}
 	panic(fmt.Sprintf("state: control of kind %d", c.Kind))
 }
 
 // findFinished finds a delivery that has a final status.
-func (s *State) findFinished(c *command.Control, id delivery.ID) (Stored, bool, error) {
+func (ap *applier) findFinished(c *command.Control, id delivery.ID) (Stored, bool, error) {
 	for _, st := range delivery.Statuses {
 		if !st.Final() {
 			continue
 		}
-		f, err := findAt(s.db, keys.Place{Account: c.Account, Status: st, ID: id})
+		f, err := findAt(ap.db, keys.Place{Account: c.Account, Status: st, ID: id})
 		if !errors.Is(err, pebble.ErrNotFound) {
 			return f, err == nil, err
 		}
 	}
-	f, err := findLate(s.db, c.Account, id)
+	f, err := findLate(ap.db, c.Account, id)
 	if errors.Is(err, ErrNotFound) {
 		return f, false, nil
 	}
@@ -115,15 +115,15 @@ func (s *State) findFinished(c *command.Control, id delivery.ID) (Stored, bool, 
 
 // replay puts a finished delivery back into the disk queue, with the next attempt number and a
 // fresh retry budget. A job replays only dead letters.
-func (s *State) replay(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
-	f, ok, err := s.findFinished(c, id)
+func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
+	f, ok, err := ap.findFinished(c, id)
 	if err != nil || !ok || c.Job != 0 && !f.Status.Dead() || f.Row.Count > maxReplayAttempts {
 		return false, err
 	}
 	w := f.Row
 	var body []byte
 	if !w.HasBody {
-		if body, err = s.Body(&f); errors.Is(err, ErrNotFound) {
+		if body, err = bodyOf(ap.db, &f); errors.Is(err, ErrNotFound) {
 			return false, nil // retention dropped the body
 		} else if err != nil {
 			return false, err
@@ -133,19 +133,19 @@ func (s *State) replay(b *writeBatch, c *command.Control, id delivery.ID, effect
 	if err := w.DecodeRecord(&rec); err != nil {
 		return false, err
 	}
-	if err := s.remove(b, &f.place, !w.HasBody); err != nil {
+	if err := ap.remove(b, &f.place, !w.HasBody); err != nil {
 		return false, err
 	}
 	w.UpdatedAt, w.Replayed, w.Base, w.ReplayDue = c.At, true, w.Count, max(c.At, 0)
 	p := keys.Place{Account: c.Account, Status: delivery.Retrying, ID: id}
 	row := delivery.AppendRow(nil, &w)
-	if err := s.put(b, &p, row, body); err != nil {
+	if err := ap.put(b, &p, row, body); err != nil {
 		return false, err
 	}
 	b.pending++
-	s.touched[id] = pendingRow{status: p.Status, row: row, body: body}
+	ap.touched[id] = pendingRow{status: p.Status, row: row, body: body}
 	if w.OrderNumber != 0 {
-		return true, s.joinOrder(b, orderOf(c.Account, &rec), turn{
+		return true, ap.ordering.joinOrder(b, orderOf(c.Account, &rec), turn{
 			number: w.OrderNumber, id: id, destination: rec.Destination(), due: w.ReplayDue, attempt: uint32(w.Count) + 1,
 		})
 	}
@@ -153,7 +153,7 @@ func (s *State) replay(b *writeBatch, c *command.Control, id delivery.ID, effect
 		Lane:     Lane{c.Account, rec.Destination()},
 		Position: Position{Due: w.ReplayDue, ID: id, Attempt: uint32(w.Count) + 1},
 	}
-	if next.URL, err = s.enqueue(b, next.Lane, next.Position, w.Record); err != nil {
+	if next.URL, err = ap.enqueue(b, next.Lane, next.Position, w.Record); err != nil {
 		return false, err
 	}
 	effect.Requeued = append(effect.Requeued, next)
@@ -162,32 +162,32 @@ func (s *State) replay(b *writeBatch, c *command.Control, id delivery.ID, effect
 
 // remove removes the row of a finished delivery, and its body if it is not in
 // the row.
-func (s *State) remove(b *writeBatch, p *keys.Place, body bool) error {
-	s.key = p.AppendRow(s.key[:0])
-	if err := b.Delete(s.key, nil); err != nil || !body {
+func (ap *applier) remove(b *writeBatch, p *keys.Place, body bool) error {
+	ap.key = p.AppendRow(ap.key[:0])
+	if err := b.Delete(ap.key, nil); err != nil || !body {
 		return err
 	}
-	s.key = p.AppendBody(s.key[:0])
-	return b.Delete(s.key, nil)
+	ap.key = p.AppendBody(ap.key[:0])
+	return b.Delete(ap.key, nil)
 }
 
 // cancel cancels a pending delivery and reports whether it found one.
-func (s *State) cancel(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
-	s.young.mu.RLock()
-	y := s.young.byID[id]
-	s.young.mu.RUnlock()
+func (ap *applier) cancel(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
+	ap.young.mu.RLock()
+	y := ap.young.byID[id]
+	ap.young.mu.RUnlock()
 	if y != nil && !y.written && y.Account == c.Account {
 		w, body := y.row()
 		w.UpdatedAt = c.At
 		b.leave(y)
 		b.storeThrough = max(b.storeThrough, y.index)
 		effect.Canceled = append(effect.Canceled, Requeued{Lane: y.Lane(), Position: Position{Due: y.Due, ID: id, Attempt: 1}, URL: y.URL()})
-		return true, s.putCanceled(b, c, id, &w, body)
+		return true, ap.putCanceled(b, c, id, &w, body)
 	}
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-		f, err := findAt(s.db, keys.Place{Account: c.Account, Status: st, ID: id})
+		f, err := findAt(ap.db, keys.Place{Account: c.Account, Status: st, ID: id})
 		if err == nil {
-			return true, s.cancelStored(b, c, &f, effect)
+			return true, ap.cancelStored(b, c, &f, effect)
 		}
 		if !errors.Is(err, pebble.ErrNotFound) {
 			return false, err
@@ -196,7 +196,7 @@ func (s *State) cancel(b *writeBatch, c *command.Control, id delivery.ID, effect
 	return false, nil
 }
 
-func (s *State) cancelStored(b *writeBatch, c *command.Control, f *Stored, effect *Effect) error {
+func (ap *applier) cancelStored(b *writeBatch, c *command.Control, f *Stored, effect *Effect) error {
 	w := f.Row
 	var rec delivery.Record
 	attempts, err := w.DecodeAttempts()
@@ -211,53 +211,53 @@ func (s *State) cancelStored(b *writeBatch, c *command.Control, f *Stored, effec
 	inLane := true
 	if w.OrderNumber != 0 {
 		k := orderOf(c.Account, &rec)
-		if at.Due, inLane, err = s.queuedAt(k, &w, at.Due); err != nil {
+		if at.Due, inLane, err = ap.ordering.queuedAt(k, &w, at.Due); err != nil {
 			return err
 		}
-		if err := s.leaveOrder(b, k, w.OrderNumber, c.At); err != nil {
+		if err := ap.ordering.leaveOrder(b, k, w.OrderNumber, c.At); err != nil {
 			return err
 		}
 		b.turns = slices.DeleteFunc(b.turns, func(r Requeued) bool { return r == at }) // this command may have unblocked it
 	}
 	if inLane {
 		effect.Canceled = append(effect.Canceled, at)
-		s.key = appendQueue(s.key[:0], at.Lane, at.Position)
-		if err := b.SingleDelete(s.key, nil); err != nil {
+		ap.key = appendQueue(ap.key[:0], at.Lane, at.Position)
+		if err := b.SingleDelete(ap.key, nil); err != nil {
 			return err
 		}
-		s.countDequeued(at.Lane)
+		ap.countDequeued(at.Lane)
 	}
 	var body []byte
 	if !w.HasBody {
-		if body, err = s.Body(f); err != nil {
+		if body, err = bodyOf(ap.db, f); err != nil {
 			return err
 		}
 	}
-	if err := s.removePending(b, &f.place, delivery.Canceled, body != nil); err != nil {
+	if err := ap.removePending(b, &f.place, delivery.Canceled, body != nil); err != nil {
 		return err
 	}
 	w.UpdatedAt = c.At
-	return s.putCanceled(b, c, rec.ID, &w, body)
+	return ap.putCanceled(b, c, rec.ID, &w, body)
 }
 
-func (s *State) putCanceled(b *writeBatch, c *command.Control, id delivery.ID, w *delivery.Row, body []byte) error {
+func (ap *applier) putCanceled(b *writeBatch, c *command.Control, id delivery.ID, w *delivery.Row, body []byte) error {
 	b.pending--
 	p := keys.PlaceOf(c.Account, delivery.Canceled, id, c.At)
-	return s.put(b, &p, delivery.AppendRow(nil, w), body)
+	return ap.put(b, &p, delivery.AppendRow(nil, w), body)
 }
 
 // recordCanceled records an attempt that was in flight when its delivery was cancelled. The status
 // does not change.
-func (s *State) recordCanceled(b *writeBatch, c *command.Attempt) error {
+func (ap *applier) recordCanceled(b *writeBatch, c *command.Attempt) error {
 	p := keys.Place{Account: c.Account, Status: delivery.Canceled, ID: c.ID}
-	f, err := findAt(s.db, p)
+	f, err := findAt(ap.db, p)
 	// An attempt takes less than a day, so the cancellation was on its day or the day before.
 	for _, day := range [...]uint32{keys.DayOf(c.UpdatedAt), keys.DayOf(c.UpdatedAt - keys.DayMillis)} {
 		if !errors.Is(err, pebble.ErrNotFound) {
 			break
 		}
 		p.Late, p.Day = true, day
-		f, err = findAt(s.db, p)
+		f, err = findAt(ap.db, p)
 	}
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil
@@ -267,5 +267,5 @@ func (s *State) recordCanceled(b *writeBatch, c *command.Attempt) error {
 	}
 	w := f.Row
 	w.Count, w.Attempts = c.Number, append(append([]byte(nil), w.Attempts...), c.Record...)
-	return s.put(b, &f.place, delivery.AppendRow(nil, &w), nil)
+	return ap.put(b, &f.place, delivery.AppendRow(nil, &w), nil)
 }

@@ -57,5 +57,8 @@
 // has the next attempt number, it sets the pending body only after the previous one was deleted,
 // and its status is retrying, never queued.
 //
-// Package internal/keys describes the layout of the keys.
+// # Structure
+//
+// State delegates to an applier, a reader, retention and a verifier, which share one core. Package
+// internal/keys defines the layout of the keys, and internal/pebbledb configures Pebble.
 package state

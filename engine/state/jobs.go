@@ -72,11 +72,13 @@ func (js *jobs) remove(a account.ID, id job.ID) {
 func (s *State) Job(a account.ID, id job.ID) (job.Job, bool) { return s.jobs.get(a, id) }
 
 // Jobs returns the jobs of an account, newest first.
-func (s *State) Jobs(a account.ID) []job.Job {
-	s.jobs.mu.RLock()
-	defer s.jobs.mu.RUnlock()
-	list := make([]job.Job, 0, len(s.jobs.m[a]))
-	for _, j := range s.jobs.m[a] {
+func (s *State) Jobs(a account.ID) []job.Job { return s.jobs.list(a) }
+
+func (js *jobs) list(a account.ID) []job.Job {
+	js.mu.RLock()
+	defer js.mu.RUnlock()
+	list := make([]job.Job, 0, len(js.m[a]))
+	for _, j := range js.m[a] {
 		list = append(list, j)
 	}
 	slices.SortFunc(list, func(a, b job.Job) int {
@@ -114,17 +116,17 @@ func (s *State) RunningJobs() []job.Job {
 }
 
 // putJob stores a job and drops the account's oldest finished jobs beyond MaxJobs.
-func (s *State) putJob(b *writeBatch, j job.Job) error {
-	s.jobs.put(j)
+func (aw *accountWriter) putJob(b *writeBatch, j job.Job) error {
+	aw.jobs.put(j)
 	if err := b.Set(keys.AppendJob(nil, j.Account, j.ID), j.Append(nil), nil); err != nil {
 		return err
 	}
-	list := s.Jobs(j.Account)
+	list := aw.jobs.list(j.Account)
 	for i := len(list) - 1; i >= 0 && len(list) > MaxJobs; i-- {
 		if list[i].Status == job.Running {
 			continue
 		}
-		s.jobs.remove(j.Account, list[i].ID)
+		aw.jobs.remove(j.Account, list[i].ID)
 		if err := b.Delete(keys.AppendJob(nil, j.Account, list[i].ID), nil); err != nil {
 			return err
 		}
@@ -134,11 +136,11 @@ func (s *State) putJob(b *writeBatch, j job.Job) error {
 }
 
 // replaceJob applies a PutJob command. An existing job keeps the progress that its steps recorded.
-func (s *State) replaceJob(b *writeBatch, j job.Job) error {
-	if _, ok := s.dir.Account(j.Account); !ok {
+func (aw *accountWriter) replaceJob(b *writeBatch, j job.Job) error {
+	if _, ok := aw.dir.Account(j.Account); !ok {
 		return nil // the account was deleted
 	}
-	if old, ok := s.jobs.get(j.Account, j.ID); ok {
+	if old, ok := aw.jobs.get(j.Account, j.ID); ok {
 		if old.Status != job.Running {
 			return nil // the job has already finished
 		}
@@ -147,5 +149,5 @@ func (s *State) replaceJob(b *writeBatch, j job.Job) error {
 			j.Matched = old.Matched
 		}
 	}
-	return s.putJob(b, j)
+	return aw.putJob(b, j)
 }

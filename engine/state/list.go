@@ -16,18 +16,16 @@ import (
 // cursor, so the time of a call does not grow with the account.
 const maxExamined = 2000
 
-// List reads a page of an account's deliveries, newest first. It starts after the given id, or at
-// the newest delivery if after is zero. It examines a bounded number of rows, so a filtered page
-// may be short although more follow.
-func (s *State) List(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
+// list implements [State.List].
+func (rd *reader) list(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
 	l := lister{filter: f, limit: limit}
 	l.bounds(after)
 	// Read memory before taking the snapshot. A delivery that moves to Pebble in between then
 	// appears in both, and is never missed.
 	if f.Wants(delivery.Queued) {
-		l.addYoung(s, a)
+		l.addYoung(&rd.young, a)
 	}
-	snap := s.db.NewSnapshot()
+	snap := rd.db.NewSnapshot()
 	defer snap.Close()
 	err := l.addStored(snap, a)
 	if err == nil {
@@ -77,17 +75,17 @@ func (l *lister) bounds(after delivery.ID) {
 
 // addYoung adds a copy of the account's newest in-memory deliveries as a source. It copies one more
 // than maxExamined, so that run can detect that more follow.
-func (l *lister) addYoung(s *State, a account.ID) {
+func (l *lister) addYoung(young *youngSet, a account.ID) {
 	var records []youngRecord
-	s.young.mu.RLock()
-	if list := s.young.lists[a]; list != nil {
+	young.mu.RLock()
+	if list := young.lists[a]; list != nil {
 		for y := list.last; y != nil && len(records) <= maxExamined && compareIDs(y.ID, l.lower) >= 0; y = y.prev {
 			if compareIDs(y.ID, l.upper) < 0 {
 				records = append(records, youngRecord{y.ID, y.Accept.Record})
 			}
 		}
 	}
-	s.young.mu.RUnlock()
+	young.mu.RUnlock()
 	src := &source{status: delivery.Queued}
 	for _, r := range records {
 		w := delivery.Row{UpdatedAt: r.id.UnixMilli(), Record: r.record}

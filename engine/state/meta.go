@@ -62,9 +62,9 @@ func (s *State) loadMeta() error {
 	if err := errors.Join(err, closer.Close()); err != nil {
 		return err
 	}
-	s.applied = m.applied
+	s.applier.applied = m.applied
 	s.pending.Store(m.pending)
-	s.ordered = m.ordered
+	s.applier.ordered = m.ordered
 	s.backlogs.writeAll = m.noBacklogs
 	s.young.setLow(m.low)
 	return nil

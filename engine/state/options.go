@@ -10,7 +10,7 @@ import (
 )
 
 // FormatVersion is Pebble's on-disk format that this program writes. It is
-// pinned, so that a newer Pebble does not silently make a directory that the
+// pinned, so that a newer Pebble does not silently create a directory that the
 // previous release cannot open.
 const FormatVersion = pebble.FormatValueSeparation
 

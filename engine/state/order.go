@@ -126,20 +126,27 @@ type order struct {
 	removed map[uint64]bool // numbers of the turns removed by this batch
 }
 
+// An orderWriter maintains the heads and turns of ordering keys. It is part of the applier.
+type orderWriter struct {
+	*core
+	applier *applier         // queues each new head in its lane
+	orders  map[Order]*order // orders used by the current batch
+}
+
 // orderAt returns an order as of this point in the batch.
-func (s *State) orderAt(k Order) (*order, error) {
-	if o := s.orders[k]; o != nil {
+func (ow *orderWriter) orderAt(k Order) (*order, error) {
+	if o := ow.orders[k]; o != nil {
 		return o, nil
 	}
 	o := &order{Order: k}
 	var err error
-	if o.head, o.hasHead, err = readOrderHead(s.db, k); err != nil {
+	if o.head, o.hasHead, err = readOrderHead(ow.db, k); err != nil {
 		return nil, err
 	}
-	if s.orders == nil {
-		s.orders = make(map[Order]*order)
+	if ow.orders == nil {
+		ow.orders = make(map[Order]*order)
 	}
-	s.orders[k] = o
+	ow.orders[k] = o
 	return o, nil
 }
 
@@ -159,19 +166,19 @@ func readOrderHead(r pebble.Reader, k Order) (h orderHead, ok bool, err error) {
 
 // joinOrder adds a delivery to its order. The delivery is queued immediately if the order has no
 // head, or if it is the held head being replayed. Otherwise it waits.
-func (s *State) joinOrder(b *writeBatch, k Order, t turn) error {
-	o, err := s.orderAt(k)
+func (ow *orderWriter) joinOrder(b *writeBatch, k Order, t turn) error {
+	o, err := ow.orderAt(k)
 	if err != nil {
 		return err
 	}
 	if !o.hasHead {
-		return s.makeHead(b, o, t, t.due, t.number+1)
+		return ow.makeHead(b, o, t, t.due, t.number+1)
 	}
 	if o.head.held && o.head.number == t.number {
-		if err := s.unhold(b, o); err != nil {
+		if err := ow.unhold(b, o); err != nil {
 			return err
 		}
-		return s.makeHead(b, o, t, t.due, o.head.low)
+		return ow.makeHead(b, o, t, t.due, o.head.low)
 	}
 	if err := b.Set(appendTurn(nil, k, t.number), t.append(nil), nil); err != nil {
 		return err
@@ -183,49 +190,49 @@ func (s *State) joinOrder(b *writeBatch, k Order, t turn) error {
 		return nil
 	}
 	o.head.low = t.number // a replayed delivery keeps its old number
-	return s.putHead(b, o)
+	return ow.putHead(b, o)
 }
 
 func compareTurn(t turn, number uint64) int { return cmp.Compare(t.number, number) }
 
 // makeHead makes a delivery the head of its order and queues it in its lane.
-func (s *State) makeHead(b *writeBatch, o *order, t turn, due int64, low uint64) error {
+func (ow *orderWriter) makeHead(b *writeBatch, o *order, t turn, due int64, low uint64) error {
 	o.hasHead = true
 	o.head = orderHead{number: t.number, low: low, id: t.id, due: due}
-	if err := s.putHead(b, o); err != nil {
+	if err := ow.putHead(b, o); err != nil {
 		return err
 	}
-	record, err := s.pendingRecord(o.Account, t.id)
+	record, err := ow.applier.pendingRecord(o.Account, t.id)
 	if err != nil {
 		return err
 	}
 	next := Requeued{Lane: Lane{o.Account, t.destination}, Position: Position{Due: due, ID: t.id, Attempt: t.attempt}}
-	if next.URL, err = s.enqueue(b, next.Lane, next.Position, record); err != nil {
+	if next.URL, err = ow.applier.enqueue(b, next.Lane, next.Position, record); err != nil {
 		return err
 	}
 	b.turns = append(b.turns, next)
 	return nil
 }
 
-func (s *State) putHead(b *writeBatch, o *order) error {
+func (ow *orderWriter) putHead(b *writeBatch, o *order) error {
 	return b.Set(appendOrder(nil, keys.SpaceOrder, o.Order), o.head.append(nil), nil)
 }
 
 // leaveOrder removes a pending delivery from its order. If it was the head, the order advances.
-func (s *State) leaveOrder(b *writeBatch, k Order, number uint64, at int64) error {
-	o, err := s.orderAt(k)
+func (ow *orderWriter) leaveOrder(b *writeBatch, k Order, number uint64, at int64) error {
+	o, err := ow.orderAt(k)
 	if err != nil {
 		return err
 	}
 	if !o.hasHead || o.head.number != number {
-		return s.removeTurn(b, o, number)
+		return ow.removeTurn(b, o, number)
 	}
-	return s.advance(b, o, at)
+	return ow.advance(b, o, at)
 }
 
 // advance replaces a finished head with the next waiting delivery, if any.
-func (s *State) advance(b *writeBatch, o *order, at int64) error {
-	next, ok, err := s.nextTurn(o)
+func (ow *orderWriter) advance(b *writeBatch, o *order, at int64) error {
+	next, ok, err := o.nextTurn(ow.db)
 	if err != nil {
 		return err
 	}
@@ -233,13 +240,13 @@ func (s *State) advance(b *writeBatch, o *order, at int64) error {
 		o.hasHead = false
 		return b.Delete(appendOrder(nil, keys.SpaceOrder, o.Order), nil)
 	}
-	if err := s.removeTurn(b, o, next.number); err != nil {
+	if err := ow.removeTurn(b, o, next.number); err != nil {
 		return err
 	}
-	return s.makeHead(b, o, next, max(next.due, at), next.number+1)
+	return ow.makeHead(b, o, next, max(next.due, at), next.number+1)
 }
 
-func (s *State) removeTurn(b *writeBatch, o *order, number uint64) error {
+func (ow *orderWriter) removeTurn(b *writeBatch, o *order, number uint64) error {
 	if i, ok := slices.BinarySearchFunc(o.joined, number, compareTurn); ok {
 		o.joined = slices.Delete(o.joined, i, i+1)
 	}
@@ -251,12 +258,12 @@ func (s *State) removeTurn(b *writeBatch, o *order, number uint64) error {
 }
 
 // nextTurn returns the first waiting delivery as of this point in the batch.
-func (s *State) nextTurn(o *order) (t turn, ok bool, err error) {
+func (o *order) nextTurn(db *pebbledb.DB) (t turn, ok bool, err error) {
 	if len(o.joined) > 0 {
 		t, ok = o.joined[0], true
 	}
 	// Start at low to skip the tombstones of earlier turns, which stay until they are compacted.
-	it, err := s.db.NewIter(&pebble.IterOptions{
+	it, err := db.NewIter(&pebble.IterOptions{
 		LowerBound: appendTurn(nil, o.Order, o.head.low),
 		UpperBound: keys.Successor(appendOrder(nil, keys.SpaceTurn, o.Order)),
 	})
@@ -283,62 +290,62 @@ func (s *State) nextTurn(o *order) (t turn, ok bool, err error) {
 
 // endOrdered updates an order whose head has finished. A dead letter blocks the order unless it has
 // SkipFailed. In all other cases the order advances.
-func (s *State) endOrdered(b *writeBatch, k Order, w *delivery.Row, rec *delivery.Record, status delivery.Status) error {
-	if !s.dir.Has(k.Account) {
+func (ow *orderWriter) endOrdered(b *writeBatch, k Order, w *delivery.Row, rec *delivery.Record, status delivery.Status) error {
+	if !ow.dir.Has(k.Account) {
 		return nil // the account is being swept, and its orders with it
 	}
-	o, err := s.orderAt(k)
+	o, err := ow.orderAt(k)
 	if err != nil {
 		return err
 	}
 	if !status.Dead() || rec.SkipFailed {
-		return s.advance(b, o, w.UpdatedAt)
+		return ow.advance(b, o, w.UpdatedAt)
 	}
 	o.head.held, o.head.status, o.head.ended = true, status, w.UpdatedAt
-	if err := s.putHead(b, o); err != nil {
+	if err := ow.putHead(b, o); err != nil {
 		return err
 	}
 	return b.Set(appendOrder(nil, keys.SpaceHeld, k), nil, nil)
 }
 
-func (s *State) unhold(b *writeBatch, o *order) error {
+func (ow *orderWriter) unhold(b *writeBatch, o *order) error {
 	return b.Delete(appendOrder(nil, keys.SpaceHeld, o.Order), nil)
 }
 
 // release advances an order if the dead letter with the given number blocks it.
-func (s *State) release(b *writeBatch, k Order, number uint64, at int64) error {
-	o, err := s.orderAt(k)
+func (ow *orderWriter) release(b *writeBatch, k Order, number uint64, at int64) error {
+	o, err := ow.orderAt(k)
 	if err != nil || !o.hasHead || !o.head.held || o.head.number != number {
 		return err
 	}
-	if err := s.unhold(b, o); err != nil {
+	if err := ow.unhold(b, o); err != nil {
 		return err
 	}
-	return s.advance(b, o, at)
+	return ow.advance(b, o, at)
 }
 
 // applyReleaseOrder advances an order if its blocking dead letter no longer exists. The command has
 // a batch of its own, so Pebble is up to date for that check.
-func (s *State) applyReleaseOrder(b *writeBatch, c *command.ReleaseOrder) error {
-	if !s.dir.Has(c.Account) {
+func (ow *orderWriter) applyReleaseOrder(b *writeBatch, c *command.ReleaseOrder) error {
+	if !ow.dir.Has(c.Account) {
 		return nil // the account was deleted, and its waiting deliveries may be swept
 	}
 	k := Order{c.Account, c.Hash}
-	o, err := s.orderAt(k)
+	o, err := ow.orderAt(k)
 	if err != nil || !o.hasHead || !o.head.held {
 		return err
 	}
 	p := o.head.place(k.Account)
-	if _, err := findAt(s.db, p); !errors.Is(err, pebble.ErrNotFound) {
+	if _, err := findAt(ow.db, p); !errors.Is(err, pebble.ErrNotFound) {
 		return err
 	}
-	return s.release(b, k, c.Number, c.At)
+	return ow.release(b, k, c.Number, c.At)
 }
 
 // queuedAt returns the due time in the queue key of an ordered delivery's next attempt, or false if
 // the delivery is not the head. next is the due time according to its row.
-func (s *State) queuedAt(k Order, w *delivery.Row, next int64) (due int64, ok bool, err error) {
-	o, err := s.orderAt(k)
+func (ow *orderWriter) queuedAt(k Order, w *delivery.Row, next int64) (due int64, ok bool, err error) {
+	o, err := ow.orderAt(k)
 	if err != nil || !o.hasHead || o.head.number != w.OrderNumber {
 		return 0, false, err
 	}
@@ -354,28 +361,25 @@ func (h *orderHead) queuedAt(w *delivery.Row, next int64) int64 {
 	return next
 }
 
-// WaitsForOrder reports whether the delivery f is waiting for another with the same ordering key.
-func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool, error) {
+// waitsForOrder implements [State.WaitsForOrder].
+func (rd *reader) waitsForOrder(a account.ID, f *Stored, orderingKey string) (bool, error) {
 	if f.Status.Final() || f.Row.OrderNumber == 0 {
 		return false, nil
 	}
-	h, ok, err := readOrderHead(s.db, Order{a, delivery.HashOrder(orderingKey)})
+	h, ok, err := readOrderHead(rd.db, Order{a, delivery.HashOrder(orderingKey)})
 	if err != nil {
 		return false, fmt.Errorf("state: %w", err)
 	}
 	return ok && h.number != f.Row.OrderNumber, nil
 }
 
-// Abandoned finds orders that are blocked by a dead letter that no longer exists. It returns a
-// command to release each, in which the caller must set At. It examines up to limit held orders
-// after the given one, or from the start if after is zero. next is the cursor for the following
-// call, and zero at the end.
-func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {
+// abandoned implements [State.Abandoned].
+func (rd *reader) abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {
 	lower := []byte{keys.SpaceHeld}
 	if after != (Order{}) {
 		lower = append(appendOrder(nil, keys.SpaceHeld, after), 0)
 	}
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: []byte{keys.SpaceHeld + 1}})
+	it, err := rd.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: []byte{keys.SpaceHeld + 1}})
 	if err != nil {
 		return nil, next, fmt.Errorf("state: held ordering keys: %w", err)
 	}
@@ -387,7 +391,7 @@ func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, 
 		}
 		var c command.ReleaseOrder
 		var lost bool
-		if c, lost, err = s.abandoned(k); lost {
+		if c, lost, err = rd.checkAbandoned(k); lost {
 			gone = append(gone, c)
 		}
 		if n++; n == limit {
@@ -401,15 +405,15 @@ func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, 
 	return gone, next, nil
 }
 
-func (s *State) abandoned(k Order) (c command.ReleaseOrder, lost bool, err error) {
-	if !s.dir.Has(k.Account) {
+func (rd *reader) checkAbandoned(k Order) (c command.ReleaseOrder, lost bool, err error) {
+	if !rd.dir.Has(k.Account) {
 		return c, false, nil // the sweep drops it
 	}
-	h, ok, err := readOrderHead(s.db, k)
+	h, ok, err := readOrderHead(rd.db, k)
 	if err != nil || !ok || !h.held {
 		return c, false, err // the order changed after the iterator was created
 	}
-	_, err = findAt(s.db, h.place(k.Account))
+	_, err = findAt(rd.db, h.place(k.Account))
 	if !errors.Is(err, pebble.ErrNotFound) {
 		return c, false, err
 	}

@@ -21,21 +21,21 @@ const purgeRun = 16
 // each row, so the count is exact even if some were dropped or replayed since the proposal.
 // Adjacent dead letters are removed by range, which writes very little. The command has a batch of
 // its own, so every node finds the same ranges.
-func (s *State) purge(b *writeBatch, c *command.Control) (purged int, err error) {
+func (ap *applier) purge(b *writeBatch, c *command.Control) (purged int, err error) {
 	ids := slices.Clone(c.IDs)
 	slices.SortFunc(ids, compareIDs)
 	ids = slices.Compact(ids)
 	if len(ids) == 0 {
 		return 0, nil
 	}
-	w := purger{state: s, batch: b, ids: ids, at: c.At}
+	w := purger{applier: ap, batch: b, ids: ids, at: c.At}
 	if err := w.walk(keys.Place{Account: c.Account}); err != nil {
 		return 0, err
 	}
 	if w.purged == len(ids) {
 		return w.purged, nil
 	}
-	days, err := s.deadDays(c)
+	days, err := ap.deadDays(c)
 	if err != nil {
 		return 0, err
 	}
@@ -48,10 +48,10 @@ func (s *State) purge(b *writeBatch, c *command.Control) (purged int, err error)
 }
 
 // deadDays returns the days under which the account has late dead letters.
-func (s *State) deadDays(c *command.Control) ([]uint32, error) {
+func (ap *applier) deadDays(c *command.Control) ([]uint32, error) {
 	var days []uint32
 	for _, st := range deadStatuses {
-		d, err := lateDays(s.db, c.Account, st)
+		d, err := lateDays(ap.db, c.Account, st)
 		if err != nil {
 			return nil, err
 		}
@@ -68,11 +68,11 @@ var deadStatuses = [...]delivery.Status{delivery.DeadLetter, delivery.Rejected}
 // purger walks over dead letters in the order of their ids and removes those
 // that are in ids.
 type purger struct {
-	state  *State
-	batch  *writeBatch
-	ids    []delivery.ID // sorted
-	at     int64         // time of the purge, Unix milliseconds
-	purged int
+	applier *applier
+	batch   *writeBatch
+	ids     []delivery.ID // sorted
+	at      int64         // time of the purge, Unix milliseconds
+	purged  int
 
 	// The keys of the current run, in order.
 	rows   [len(deadStatuses)][][]byte
@@ -94,7 +94,7 @@ func (w *purger) walk(at keys.Place) (err error) {
 	for i, st := range deadStatuses {
 		at.Status = st
 		prefix := at.AppendRowPrefix(nil)
-		it, err := w.state.db.NewIter(&pebble.IterOptions{
+		it, err := w.applier.db.NewIter(&pebble.IterOptions{
 			LowerBound: append(bytes.Clone(prefix), w.ids[0][:]...),
 			UpperBound: append(append(bytes.Clone(prefix), w.ids[len(w.ids)-1][:]...), 0),
 		})
@@ -163,7 +163,7 @@ func (w *purger) release(row *delivery.Row) error {
 	if err := row.DecodeRecord(&rec); err != nil {
 		return err
 	}
-	return w.state.release(w.batch, orderOf(account.ID(rec.Account), &rec), row.OrderNumber, w.at)
+	return w.applier.ordering.release(w.batch, orderOf(account.ID(rec.Account), &rec), row.OrderNumber, w.at)
 }
 
 // endRun deletes the keys of the current run.

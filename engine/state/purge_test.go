@@ -168,7 +168,7 @@ func TestPurgeDeletesAdjacentRowsByRange(t *testing.T) {
 		t.Helper()
 		b := writeBatch{Batch: e.state.db.NewBatch()}
 		defer b.Close()
-		n, err := e.state.purge(&b, &command.Control{Kind: job.Purge, Account: 1, IDs: ids})
+		n, err := e.state.applier.purge(&b, &command.Control{Kind: job.Purge, Account: 1, IDs: ids})
 		if err != nil || n != len(ids) {
 			t.Fatalf("%d of %d purged, %v", n, len(ids), err)
 		}

@@ -55,11 +55,9 @@ type Queued struct {
 // queueScan is how many attempts QueuedTo may examine per requested attempt.
 const queueScan = 16
 
-// QueuedTo reads up to limit attempts from a lane's disk queue, starting at from. If url is not 0,
-// it returns only attempts with that URL hash, and the page may be short. more reports whether
-// further attempts may follow, starting at next.
-func (s *State) QueuedTo(l Lane, url uint64, from Position, limit int) (page []Queued, next Position, more bool, err error) {
-	snapshot := s.db.NewSnapshot()
+// queuedTo implements [State.QueuedTo].
+func (rd *reader) queuedTo(l Lane, url uint64, from Position, limit int) (page []Queued, next Position, more bool, err error) {
+	snapshot := rd.db.NewSnapshot()
 	defer func() { err = errors.Join(err, snapshot.Close()) }()
 	it, err := snapshot.NewIter(&pebble.IterOptions{
 		LowerBound: appendQueue(nil, l, from),
@@ -114,14 +112,14 @@ func queuedURL(r pebble.Reader, l Lane, p Position, value []byte) (uint64, error
 }
 
 // enqueue adds an attempt to its lane's disk queue and returns the URL hash from record.
-func (s *State) enqueue(b *writeBatch, l Lane, p Position, record []byte) (url uint64, err error) {
+func (ap *applier) enqueue(b *writeBatch, l Lane, p Position, record []byte) (url uint64, err error) {
 	if url, err = delivery.ReadURLHash(record); err != nil {
 		return 0, err
 	}
-	s.key = appendQueue(s.key[:0], l, p)
-	s.queueValue = binary.BigEndian.AppendUint64(s.queueValue[:0], url)
-	if err := b.Set(s.key, s.queueValue, nil); err != nil {
+	ap.key = appendQueue(ap.key[:0], l, p)
+	ap.queueValue = binary.BigEndian.AppendUint64(ap.queueValue[:0], url)
+	if err := b.Set(ap.key, ap.queueValue, nil); err != nil {
 		return 0, err
 	}
-	return url, s.countEnqueued(l, record)
+	return url, ap.countEnqueued(l, record)
 }

@@ -24,13 +24,12 @@ type Stored struct {
 	place  keys.Place
 }
 
-// Find finds a delivery of an account.
-//
-// It cannot miss a delivery that is moving. Find reads memory before Pebble, and the applier
-// commits to Pebble before it removes from memory. A move within Pebble is one batch, so a snapshot
-// sees either the old or the new row.
-func (s *State) Find(a account.ID, id delivery.ID) (Stored, error) {
-	if owner, record, body, ok := s.young.get(id); ok {
+// A reader looks up and lists deliveries, queues and orders. It is safe for concurrent use.
+type reader struct{ *core }
+
+// find implements [State.Find].
+func (rd *reader) find(a account.ID, id delivery.ID) (Stored, error) {
+	if owner, record, body, ok := rd.young.get(id); ok {
 		if owner != a {
 			return Stored{}, ErrNotFound
 		}
@@ -39,7 +38,7 @@ func (s *State) Find(a account.ID, id delivery.ID) (Stored, error) {
 			Row:    delivery.Row{UpdatedAt: id.UnixMilli(), Record: record, HasBody: true, Body: body},
 		}, nil
 	}
-	snap := s.db.NewSnapshot()
+	snap := rd.db.NewSnapshot()
 	defer snap.Close()
 	return findStored(snap, a, id)
 }
@@ -90,10 +89,6 @@ func findAt(r pebble.Reader, p keys.Place) (Stored, error) {
 	return Stored{Status: p.Status, Row: w, place: p}, nil
 }
 
-// Body returns the body of a delivery that Find returned. It returns [ErrNotFound] if the delivery
-// has moved since, or if retention has dropped the body.
-func (s *State) Body(f *Stored) ([]byte, error) { return bodyOf(s.db, f) }
-
 func bodyOf(r pebble.Reader, f *Stored) ([]byte, error) {
 	if f.Row.HasBody {
 		return f.Row.Body, nil
@@ -105,24 +100,23 @@ func bodyOf(r pebble.Reader, f *Stored) ([]byte, error) {
 	return b, err
 }
 
-// FindPending returns a pending delivery whose next attempt has number n, and its body. It returns
-// [ErrNotFound] if the delivery has finished or that attempt is already recorded.
-func (s *State) FindPending(a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
+// findPending implements [State.FindPending].
+func (rd *reader) findPending(a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
 	if n == 1 {
-		if owner, record, body, ok := s.young.get(id); ok && owner == a {
+		if owner, record, body, ok := rd.young.get(id); ok && owner == a {
 			return Stored{
 				Status: delivery.Queued,
 				Row:    delivery.Row{UpdatedAt: id.UnixMilli(), Record: record, HasBody: true, Body: body},
 			}, body, nil
 		}
 	}
-	f, body, err := findPending(s.db, a, id, n)
+	f, body, err := findPending(rd.db, a, id, n)
 	if !errors.Is(err, errNoBody) {
 		return f, body, err
 	}
 	// Either the delivery was cancelled between the two reads, or the state is damaged. A snapshot
 	// distinguishes the two, but costs too much to take for every attempt.
-	snap := s.db.NewSnapshot()
+	snap := rd.db.NewSnapshot()
 	defer snap.Close()
 	return findPending(snap, a, id, n)
 }
@@ -154,15 +148,13 @@ func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Store
 	return f, body, err
 }
 
-// Idempotent finds the delivery that was accepted with an idempotency hash within the window before
-// now. It also reads the bucket after now, because a duplicate may have read the clock before the
-// original did, and because the clock may be set back.
-func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window time.Duration) (delivery.ID, bool, error) {
+// idempotent implements [State.Idempotent].
+func (rd *reader) idempotent(a account.ID, hash [16]byte, now time.Time, window time.Duration) (delivery.ID, bool, error) {
 	since := now.Add(-window).UnixMilli()
 	newest, oldest := keys.BucketOf(now.UnixMilli())+1, keys.BucketOf(since)
 	// Most keys are absent. So use one iterator for all buckets, and consult the bloom filters of
 	// the last level, which Get skips.
-	it, err := s.db.NewIter(&pebble.IterOptions{
+	it, err := rd.db.NewIter(&pebble.IterOptions{
 		LowerBound:   keys.AppendIdempotency(nil, oldest, 0, [16]byte{}),
 		UpperBound:   keys.AppendIdempotency(nil, newest+1, 0, [16]byte{}),
 		UseL6Filters: true,
@@ -191,10 +183,9 @@ func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window ti
 	return delivery.ID{}, false, nil
 }
 
-// Lanes calls fn with every lane that has a disk queue, and its first position. It costs one seek
-// per lane.
-func (s *State) Lanes(fn func(l Lane, first Position)) error {
-	it, err := s.db.NewIter(&pebble.IterOptions{
+// lanes implements [State.Lanes].
+func (rd *reader) lanes(fn func(l Lane, first Position)) error {
+	it, err := rd.db.NewIter(&pebble.IterOptions{
 		LowerBound: []byte{keys.SpaceQueue},
 		UpperBound: []byte{keys.SpaceQueue + 1},
 	})
@@ -210,15 +201,6 @@ func (s *State) Lanes(fn func(l Lane, first Position)) error {
 		ok = it.SeekGE(keys.Successor(appendLane(nil, keys.SpaceQueue, l)))
 	}
 	return it.Close()
-}
-
-// EachYoung calls fn with every in-memory delivery in log order. Only the applier may call it.
-func (s *State) EachYoung(fn func(y *Young)) {
-	for _, y := range s.young.queue[s.young.front:] {
-		if y != nil && !y.written {
-			fn(y)
-		}
-	}
 }
 
 // lateDays returns the days under which an account has late deliveries of a status. Retention

@@ -12,12 +12,17 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 )
+
+// retention finds expired key ranges and adds their deletion to a batch. It has no state of its
+// own, so any goroutine may use it for a dry run.
+type retention struct{ *core }
 
 // applyRetain drops deliveries that finished before the command's bounds, with one range per
 // account and status. An empty range gets no tombstone.
-func (s *State) applyRetain(b *writeBatch, c command.Retain) error {
-	for _, a := range s.dir.Accounts() {
+func (rt *retention) applyRetain(b *writeBatch, c command.Retain) error {
+	for _, a := range rt.dir.Accounts() {
 		if a < c.First || a > c.Last {
 			continue
 		}
@@ -29,52 +34,52 @@ func (s *State) applyRetain(b *writeBatch, c command.Retain) error {
 			if st.Dead() {
 				bound = c.Dead
 			}
-			if err := s.dropRows(b, a, st, bound); err != nil {
+			if err := rt.dropRows(b, a, st, bound); err != nil {
 				return fmt.Errorf("retention of %s: %w", a, err)
 			}
 		}
 		if err := errors.Join(
-			s.dropBodies(b, a, keys.ClassDone, c.Finished),
-			s.dropBodies(b, a, keys.ClassDead, c.Dead),
+			rt.dropBodies(b, a, keys.ClassDone, c.Finished),
+			rt.dropBodies(b, a, keys.ClassDead, c.Dead),
 		); err != nil {
 			return fmt.Errorf("retention of %s: %w", a, err)
 		}
 	}
-	return s.dropRange(b, []byte{keys.SpaceIdempotency},
+	return rt.dropRange(b, []byte{keys.SpaceIdempotency},
 		binary.BigEndian.AppendUint32([]byte{keys.SpaceIdempotency}, keys.BucketOf(c.Idempotency)))
 }
 
-func (s *State) dropRows(b *writeBatch, a account.ID, st delivery.Status, bound int64) error {
+func (rt *retention) dropRows(b *writeBatch, a account.ID, st delivery.Status, bound int64) error {
 	row := append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st))
 	late := append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st))
-	return s.dropOlder(b, row, late, bound)
+	return rt.dropOlder(b, row, late, bound)
 }
 
-func (s *State) dropBodies(b *writeBatch, a account.ID, cl keys.Class, bound int64) error {
+func (rt *retention) dropBodies(b *writeBatch, a account.ID, cl keys.Class, bound int64) error {
 	body := append(keys.AppendAccount(nil, keys.SpaceBody, a), byte(cl))
 	late := append(keys.AppendAccount(nil, keys.SpaceLateBody, a), byte(cl))
-	return s.dropOlder(b, body, late, bound)
+	return rt.dropOlder(b, body, late, bound)
 }
 
 // dropOlder drops deliveries that finished before bound. Under the prefix onTime, it drops ids
 // older than bound minus keys.LateAfter. Under late, it drops the whole days before bound.
-func (s *State) dropOlder(b *writeBatch, onTime, late []byte, bound int64) error {
+func (rt *retention) dropOlder(b *writeBatch, onTime, late []byte, bound int64) error {
 	id := delivery.FirstID(time.UnixMilli(bound).Add(-keys.LateAfter))
-	if err := s.dropRange(b, onTime, append(onTime[:len(onTime):len(onTime)], id[:]...)); err != nil {
+	if err := rt.dropRange(b, onTime, append(onTime[:len(onTime):len(onTime)], id[:]...)); err != nil {
 		return err
 	}
-	return s.dropRange(b, late, binary.BigEndian.AppendUint32(late[:len(late):len(late)], keys.DayOf(bound)))
+	return rt.dropRange(b, late, binary.BigEndian.AppendUint32(late[:len(late):len(late)], keys.DayOf(bound)))
 }
 
 // dropRange drops [lower, upper) if there is anything in it.
-func (s *State) dropRange(b *writeBatch, lower, upper []byte) error {
-	first, err := s.db.FirstKey(lower, upper)
+func (c *core) dropRange(b *writeBatch, lower, upper []byte) error {
+	first, err := c.db.FirstKey(lower, upper)
 	if err != nil || first == nil {
 		return err
 	}
 	if b.measure != nil {
 		// Measure from first, because keys dropped by earlier passes take space until compacted.
-		n, err := s.db.EstimateDiskUsage(first, upper)
+		n, err := c.db.EstimateDiskUsage(first, upper)
 		if err != nil {
 			return err
 		}
@@ -85,12 +90,12 @@ func (s *State) dropRange(b *writeBatch, lower, upper []byte) error {
 
 // applyDropBodies drops the separately stored bodies of deliveries that were delivered or cancelled
 // before c.Before.
-func (s *State) applyDropBodies(b *writeBatch, c command.DropBodies) error {
-	for _, a := range s.dir.Accounts() {
+func (rt *retention) applyDropBodies(b *writeBatch, c command.DropBodies) error {
+	for _, a := range rt.dir.Accounts() {
 		if a < c.First || a > c.Last {
 			continue
 		}
-		if err := s.dropBodies(b, a, keys.ClassDone, c.Before); err != nil {
+		if err := rt.dropBodies(b, a, keys.ClassDone, c.Before); err != nil {
 			return fmt.Errorf("bodies of %s: %w", a, err)
 		}
 	}
@@ -98,14 +103,14 @@ func (s *State) applyDropBodies(b *writeBatch, c command.DropBodies) error {
 }
 
 // applyTrim drops the finished deliveries that were accepted before c.Accepted.
-func (s *State) applyTrim(b *writeBatch, c command.Trim) error {
+func (rt *retention) applyTrim(b *writeBatch, c command.Trim) error {
 	cut := delivery.FirstID(time.UnixMilli(c.Accepted))
-	for _, a := range s.dir.Accounts() {
+	for _, a := range rt.dir.Accounts() {
 		if a < c.First || a > c.Last {
 			continue
 		}
-		err := s.eachFinished(a, func(bucket []byte) error {
-			return s.dropRange(b, bucket, append(bucket[:len(bucket):len(bucket)], cut[:]...))
+		err := rt.eachFinished(a, func(bucket []byte) error {
+			return rt.dropRange(b, bucket, append(bucket[:len(bucket):len(bucket)], cut[:]...))
 		})
 		if err != nil {
 			return fmt.Errorf("trim %s: %w", a, err)
@@ -117,7 +122,7 @@ func (s *State) applyTrim(b *writeBatch, c command.Trim) error {
 // eachFinished calls fn with the prefix of each range of an account's finished rows or bodies. An
 // id follows the prefix. There is one range per status or class, and one more per day with late
 // deliveries.
-func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
+func (rt *retention) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 	var onTime, late [][]byte
 	for _, st := range delivery.Statuses {
 		if st.Final() {
@@ -137,7 +142,7 @@ func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 	for _, prefix := range late {
 		end := keys.Successor(prefix)
 		for from := prefix; ; {
-			key, err := s.db.FirstKey(from, end)
+			key, err := rt.db.FirstKey(from, end)
 			if err != nil || key == nil {
 				if err != nil {
 					return err
@@ -158,7 +163,7 @@ func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 type Finished struct {
 	Oldest, Newest int64 // acceptance times, Unix milliseconds
 
-	state  *State
+	db     *pebbledb.DB
 	ranges []finishedRange
 }
 
@@ -167,13 +172,12 @@ type finishedRange struct {
 	first  []byte // the first key
 }
 
-// Finished locates the finished deliveries of all accounts, or returns nil if there are none. It
-// costs a few seeks per account.
-func (s *State) Finished() (*Finished, error) {
-	f := &Finished{state: s, Oldest: math.MaxInt64, Newest: math.MinInt64}
-	for _, a := range s.dir.Accounts() {
-		err := s.eachFinished(a, func(bucket []byte) error {
-			first, last, err := s.db.FirstAndLastKey(bucket, keys.Successor(bucket))
+// finished implements [State.Finished].
+func (rt *retention) finished() (*Finished, error) {
+	f := &Finished{db: rt.db, Oldest: math.MaxInt64, Newest: math.MinInt64}
+	for _, a := range rt.dir.Accounts() {
+		err := rt.eachFinished(a, func(bucket []byte) error {
+			first, last, err := rt.db.FirstAndLastKey(bucket, keys.Successor(bucket))
 			if err != nil || len(first) != len(bucket)+len(delivery.ID{}) || len(last) != len(first) {
 				return err
 			}
@@ -200,7 +204,7 @@ func (f *Finished) DiskBytes(until int64) (sum int64, err error) {
 		if bytes.Compare(r.first, upper) >= 0 {
 			continue
 		}
-		n, err := f.state.db.EstimateDiskUsage(r.first, upper)
+		n, err := f.db.EstimateDiskUsage(r.first, upper)
 		if err != nil {
 			return 0, fmt.Errorf("state: size of finished deliveries: %w", err)
 		}
@@ -209,27 +213,8 @@ func (f *Finished) DiskBytes(until int64) (sum int64, err error) {
 	return sum, nil
 }
 
-// DiskBytes returns the size of the state on disk, including files that are about to be deleted.
-func (s *State) DiskBytes() int64 { return int64(s.db.Metrics().DiskSpaceUsage()) }
-
-// NeedsRetain reports whether the command would drop anything, and estimates the disk size of that
-// data. It lets the caller keep useless commands out of the log.
-func (s *State) NeedsRetain(c command.Retain) (needed bool, diskBytes int64, err error) {
-	return s.dryRun(func(b *writeBatch) error { return s.applyRetain(b, c) })
-}
-
-// NeedsTrim is like NeedsRetain for a Trim command.
-func (s *State) NeedsTrim(c command.Trim) (needed bool, diskBytes int64, err error) {
-	return s.dryRun(func(b *writeBatch) error { return s.applyTrim(b, c) })
-}
-
-// NeedsDropBodies is like NeedsRetain for a DropBodies command.
-func (s *State) NeedsDropBodies(c command.DropBodies) (needed bool, diskBytes int64, err error) {
-	return s.dryRun(func(b *writeBatch) error { return s.applyDropBodies(b, c) })
-}
-
-func (s *State) dryRun(apply func(*writeBatch) error) (needed bool, diskBytes int64, err error) {
-	b := writeBatch{Batch: s.db.NewBatch(), measure: &diskBytes}
+func (rt *retention) dryRun(apply func(*writeBatch) error) (needed bool, diskBytes int64, err error) {
+	b := writeBatch{Batch: rt.db.NewBatch(), measure: &diskBytes}
 	defer b.Close()
 	if err := apply(&b); err != nil {
 		return false, 0, err

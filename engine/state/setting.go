@@ -12,12 +12,12 @@ import (
 )
 
 // putLane replaces the setting of a lane.
-func (s *State) putLane(b *writeBatch, e *Entry, set lane.Setting) error {
-	if e.Ignored = !s.dir.Has(set.Account); e.Ignored {
+func (aw *accountWriter) putLane(b *writeBatch, e *Entry, set lane.Setting) error {
+	if e.Ignored = !aw.dir.Has(set.Account); e.Ignored {
 		return nil
 	}
 	e.Set = Lane{set.Account, set.Destination}
-	s.dir.putLane(set)
+	aw.dir.putLane(set)
 	key := appendLane(nil, keys.SpaceSetting, e.Set)
 	if set.IsNothing() {
 		return b.Delete(key, nil)

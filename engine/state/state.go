@@ -11,7 +11,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state/internal/keys"
@@ -25,25 +24,25 @@ var ErrNoSpace = pebbledb.ErrNoSpace
 // ErrBroken means that the state can no longer be written.
 var ErrBroken = pebbledb.ErrBroken
 
-// State is the state. Apply, Rebuild and Flush are for one goroutine, the
-// applier; everything else is for any.
+// A State is an open state. Only one goroutine, the applier, may call Apply, Stage, Rebuild and the
+// other methods that say so. The rest are safe for concurrent use.
 type State struct {
+	*core
+	applier   applier
+	reader    reader
+	retention retention
+}
+
+// core is the data that the parts of a State share: Pebble, and the caches that the applier keeps
+// consistent with it. Each cache has its own lock.
+type core struct {
 	opts     Options
 	db       *pebbledb.DB
 	dir      *Directory
 	jobs     jobs
 	young    youngSet
 	backlogs backlogs
-
-	pending atomic.Int64 // deliveries that are not final
-
-	// The applier's own.
-	applied              uint64
-	logBytes             int64 // sum of the commands seen so far: a position for YoungLogBytes
-	touched              map[delivery.ID]pendingRow
-	ordered              uint64 // deliveries with an ordering key so far: the number of the last one
-	orders               map[Order]*order
-	key, buf, queueValue []byte
+	pending  atomic.Int64 // deliveries that are not final
 }
 
 // Open opens the state in dir, creating it if necessary.
@@ -53,9 +52,11 @@ func Open(dir string, o Options) (*State, error) {
 	if err != nil {
 		return nil, fmt.Errorf("state: open %s: %w", dir, err)
 	}
-	s := &State{opts: o, db: db, dir: newDirectory(), touched: make(map[delivery.ID]pendingRow)}
-	s.young.init()
-	s.backlogs.init()
+	c := &core{opts: o, db: db, dir: newDirectory()}
+	c.young.init()
+	c.backlogs.init()
+	s := &State{core: c, reader: reader{c}, retention: retention{c}}
+	s.applier.init(c)
 	if err := errors.Join(s.loadMeta(), s.loadDirectory(), s.loadBacklogs()); err != nil {
 		return nil, errors.Join(fmt.Errorf("state: load %s: %w", dir, err), db.Close())
 	}
@@ -106,11 +107,11 @@ func (s *State) Durable() (applied, low uint64, err error) {
 }
 
 // Applied returns the last applied index. Only the applier may call it.
-func (s *State) Applied() uint64 { return s.applied }
+func (s *State) Applied() uint64 { return s.applier.applied }
 
 // Low returns the first log index that the state still needs: the index of the oldest in-memory
 // delivery, or else Applied+1. Only the applier may call it.
-func (s *State) Low() uint64 { return s.young.low(s.applied + 1) }
+func (s *State) Low() uint64 { return s.young.low(s.applier.applied + 1) }
 
 // Pending returns the number of deliveries that are not final.
 func (s *State) Pending() int64 { return s.pending.Load() }
@@ -120,6 +121,9 @@ func (s *State) Young() int { return s.young.len() }
 
 // Directory returns the directory of accounts.
 func (s *State) Directory() *Directory { return s.dir }
+
+// DiskBytes returns the size of the state on disk, including files that are about to be deleted.
+func (s *State) DiskBytes() int64 { return int64(s.db.Metrics().DiskSpaceUsage()) }
 
 // NoSpace returns ErrNoSpace while Pebble's writes fail on a full disk, and otherwise nil.
 func (s *State) NoSpace() error { return s.db.NoSpace() }

@@ -39,79 +39,82 @@ func (r *Report) addFinding(format string, args ...any) {
 	}
 }
 
-// Verify reads the whole state and checks its consistency. Every row must decode and match its key,
-// and every body must match its checksum. The disk queue must hold exactly the next attempt of each
-// pending delivery that is not waiting in an order, and the backlog rows must agree with it. The
-// remaining data of deleted accounts is only counted.
-//
-// Inconsistencies are listed in the report. An error means that a read failed.
-func (s *State) Verify() (Report, error) {
-	r := Report{Deliveries: make(map[delivery.Status]int64), queuedIn: make(map[Lane]int64)}
+// A verifier runs one consistency check of the state.
+type verifier struct {
+	*core
+	reader  *reader
+	ordered *uint64 // applier.ordered; read only if the state has ordering keys
+	report  Report
+}
+
+// verify implements [State.Verify].
+func (v *verifier) verify() (Report, error) {
+	v.report = Report{Deliveries: make(map[delivery.Status]int64), queuedIn: make(map[Lane]int64)}
 	err := errors.Join(
-		s.db.Scan([]byte{keys.SpaceRow}, []byte{keys.SpaceLateRow + 1}, func(key, value []byte) error {
-			return s.verifyRow(&r, key, value)
+		v.db.Scan([]byte{keys.SpaceRow}, []byte{keys.SpaceLateRow + 1}, func(key, value []byte) error {
+			return v.verifyRow(key, value)
 		}),
-		s.db.Scan([]byte{keys.SpaceBody}, []byte{keys.SpaceLateBody + 1}, func(key, _ []byte) error {
-			if s.owned(&r, key) {
-				r.Bodies++
+		v.db.Scan([]byte{keys.SpaceBody}, []byte{keys.SpaceLateBody + 1}, func(key, _ []byte) error {
+			if v.owned(key) {
+				v.report.Bodies++
 			}
 			return nil
 		}),
-		s.verifyOwned(&r, keys.SpaceKey),
-		s.verifyOwned(&r, keys.SpaceDomain),
-		s.verifyOwned(&r, keys.SpaceJob),
-		s.verifyOwned(&r, keys.SpaceSetting),
-		s.db.Scan([]byte{keys.SpaceQueue}, []byte{keys.SpaceQueue + 1}, func(key, _ []byte) error {
-			return s.verifyQueued(&r, key)
+		v.verifyOwned(keys.SpaceKey),
+		v.verifyOwned(keys.SpaceDomain),
+		v.verifyOwned(keys.SpaceJob),
+		v.verifyOwned(keys.SpaceSetting),
+		v.db.Scan([]byte{keys.SpaceQueue}, []byte{keys.SpaceQueue + 1}, func(key, _ []byte) error {
+			return v.verifyQueued(key)
 		}),
-		s.Lanes(func(Lane, Position) { r.Lanes++ }),
-		s.verifyOrders(&r),
-		s.verifyBacklogs(&r),
+		v.reader.lanes(func(Lane, Position) { v.report.Lanes++ }),
+		v.verifyOrders(),
+		v.verifyBacklogs(),
 	)
 	if err != nil {
-		return r, err
+		return v.report, err
 	}
-	r.Deleted = int64(len(s.dir.Deleted()))
-	stored := r.Deliveries[delivery.Queued] + r.Deliveries[delivery.Retrying]
-	if all := stored + r.leavingPending; all > s.Pending() {
-		r.addFinding("%d pending deliveries are stored, but the total including in-memory deliveries is only %d", all, s.Pending())
+	v.report.Deleted = int64(len(v.dir.Deleted()))
+	stored := v.report.Deliveries[delivery.Queued] + v.report.Deliveries[delivery.Retrying]
+	if all := stored + v.report.leavingPending; all > v.pending.Load() {
+		v.report.addFinding("%d pending deliveries are stored, but the total including in-memory deliveries is only %d", all, v.pending.Load())
 	}
-	if r.Queued+r.Waiting != stored {
-		r.addFinding("%d attempts are queued and %d wait on ordering keys, for %d stored pending deliveries", r.Queued, r.Waiting, stored)
+	if v.report.Queued+v.report.Waiting != stored {
+		v.report.addFinding("%d attempts are queued and %d wait on ordering keys, for %d stored pending deliveries", v.report.Queued, v.report.Waiting, stored)
 	}
-	return r, nil
+	return v.report, nil
 }
 
 // verifyOwned checks that every key in a key space belongs to an account.
-func (s *State) verifyOwned(r *Report, space byte) error {
-	return s.db.Scan([]byte{space}, []byte{space + 1}, func(key, _ []byte) error {
-		s.owned(r, key)
+func (v *verifier) verifyOwned(space byte) error {
+	return v.db.Scan([]byte{space}, []byte{space + 1}, func(key, _ []byte) error {
+		v.owned(key)
 		return nil
 	})
 }
 
 // owned reports whether a key belongs to an existing account. If not, it adds a finding, unless the
 // account is being swept.
-func (s *State) owned(r *Report, key []byte) bool {
+func (v *verifier) owned(key []byte) bool {
 	if len(key) < 9 {
-		r.addFinding("key %x: malformed", key)
+		v.report.addFinding("key %x: malformed", key)
 		return false
 	}
 	a := account.ID(binary.BigEndian.Uint64(key[1:]))
-	if s.dir.Has(a) {
+	if v.dir.Has(a) {
 		return true
 	}
-	if !s.dir.IsDeleted(a) {
-		r.addFinding("key %x: there is no account %s", key, a)
+	if !v.dir.IsDeleted(a) {
+		v.report.addFinding("key %x: there is no account %s", key, a)
 	}
 	return false
 }
 
-func (s *State) verifyRow(r *Report, key, value []byte) error {
-	if !s.owned(r, key) {
-		r.Leaving++
+func (v *verifier) verifyRow(key, value []byte) error {
+	if !v.owned(key) {
+		v.report.Leaving++
 		if key[0] == keys.SpaceRow && len(key) > 9 && !delivery.Status(key[9]).Final() {
-			r.leavingPending++
+			v.report.leavingPending++
 		}
 		return nil
 	}
@@ -122,7 +125,7 @@ func (s *State) verifyRow(r *Report, key, value []byte) error {
 	}
 	attempts, err2 := w.DecodeAttempts()
 	if err := errors.Join(err, err2); err != nil {
-		r.addFinding("row %x: %v", key, err)
+		v.report.addFinding("row %x: %v", key, err)
 		return nil
 	}
 	p := keys.Place{Account: account.ID(rec.Account), ID: rec.ID}
@@ -130,41 +133,41 @@ func (s *State) verifyRow(r *Report, key, value []byte) error {
 		p.Status = delivery.Status(key[9])
 	}
 	if !p.Status.Valid() {
-		r.addFinding("row %x: no such status", key)
+		v.report.addFinding("row %x: no such status", key)
 		return nil
 	}
 	p = keys.PlaceOf(p.Account, p.Status, p.ID, w.UpdatedAt)
 	if !bytes.Equal(p.AppendRow(nil), key) {
-		r.addFinding("row %x: its record belongs under %x", key, p.AppendRow(nil))
+		v.report.addFinding("row %x: its record belongs under %x", key, p.AppendRow(nil))
 		return nil
 	}
-	r.Deliveries[p.Status]++
+	v.report.Deliveries[p.Status]++
 	f := Stored{Status: p.Status, Row: w, place: p}
-	body, err := s.Body(&f)
+	body, err := bodyOf(v.db, &f)
 	switch {
 	case errors.Is(err, ErrNotFound) && p.Status.Final():
 		// Retention may drop bodies before rows.
 	case errors.Is(err, ErrNotFound):
-		r.addFinding("pending delivery %s has no body", rec.ID)
+		v.report.addFinding("pending delivery %s has no body", rec.ID)
 	case err != nil:
 		return err
 	case delivery.BodyCRC(body) != rec.BodyCRC:
-		r.addFinding("the body of %s does not match its checksum", rec.ID)
+		v.report.addFinding("the body of %s does not match its checksum", rec.ID)
 	}
 	if w.OrderNumber != 0 {
-		return s.verifyOrdered(r, &f, &rec, w.NextDue(&rec, attempts))
+		return v.verifyOrdered(&f, &rec, w.NextDue(&rec, attempts))
 	}
 	if p.Status.Final() {
 		return nil
 	}
 	at := Lane{p.Account, rec.Destination()}
 	next := Position{w.NextDue(&rec, attempts), rec.ID, uint32(len(attempts)) + 1}
-	if b, ok := s.Backlog(at); ok && b.Name != lane.NameOf(&rec) {
-		r.addFinding("the destination of %s is named %q, want %q", rec.ID, b.Name.Text, lane.NameOf(&rec).Text)
+	if b, ok := v.backlogs.get(at); ok && b.Name != lane.NameOf(&rec) {
+		v.report.addFinding("the destination of %s is named %q, want %q", rec.ID, b.Name.Text, lane.NameOf(&rec).Text)
 	}
-	_, closer, err := s.db.Get(appendQueue(nil, at, next))
+	_, closer, err := v.db.Get(appendQueue(nil, at, next))
 	if errors.Is(err, pebble.ErrNotFound) {
-		r.addFinding("attempt %d of pending delivery %s is not queued", next.Attempt, rec.ID)
+		v.report.addFinding("attempt %d of pending delivery %s is not queued", next.Attempt, rec.ID)
 		return nil
 	}
 	if err != nil {
@@ -173,30 +176,30 @@ func (s *State) verifyRow(r *Report, key, value []byte) error {
 	return closer.Close()
 }
 
-func (s *State) verifyQueued(r *Report, key []byte) error {
+func (v *verifier) verifyQueued(key []byte) error {
 	l, p, ok := parseQueue(key)
 	if ok {
-		r.queuedIn[l]++
+		v.report.queuedIn[l]++
 	}
-	if !s.owned(r, key) {
+	if !v.owned(key) {
 		return nil
 	}
-	r.Queued++
+	v.report.Queued++
 	if !ok {
-		r.addFinding("queue key %x: malformed", key)
+		v.report.addFinding("queue key %x: malformed", key)
 		return nil
 	}
 	at := keys.Place{Account: l.Account, Status: delivery.Retrying, ID: p.ID}
 	if p.Attempt == 1 {
 		at.Status = delivery.Queued
 	}
-	_, closer, err := s.db.Get(at.AppendRow(nil))
+	_, closer, err := v.db.Get(at.AppendRow(nil))
 	if p.Attempt == 1 && errors.Is(err, pebble.ErrNotFound) { // replayed after an early cancellation
 		at.Status = delivery.Retrying
-		_, closer, err = s.db.Get(at.AppendRow(nil))
+		_, closer, err = v.db.Get(at.AppendRow(nil))
 	}
 	if errors.Is(err, pebble.ErrNotFound) {
-		r.addFinding("attempt %d of %s is queued, and no such delivery is pending", p.Attempt, p.ID)
+		v.report.addFinding("attempt %d of %s is queued, and no such delivery is pending", p.Attempt, p.ID)
 		return nil
 	}
 	if err != nil {
@@ -207,24 +210,19 @@ func (s *State) verifyQueued(r *Report, key []byte) error {
 
 // verifyBacklogs compares the backlog rows with the counts from the disk queue. It skips a state
 // whose format version has no such rows.
-func (s *State) verifyBacklogs(r *Report) error {
-	if s.backlogs.unwritten() {
+func (v *verifier) verifyBacklogs() error {
+	if v.backlogs.unwritten() {
 		return nil
 	}
-	err := s.eachBacklog(func(l Lane, b Backlog) error {
-		if n := r.queuedIn[l]; n != b.Pending {
-			r.addFinding("destination %x of %s (%s) has %d attempts queued, its row says %d", l.Destination, l.Account, b.Name.Text, n, b.Pending)
+	err := v.eachBacklog(func(l Lane, b Backlog) error {
+		if n := v.report.queuedIn[l]; n != b.Pending {
+			v.report.addFinding("destination %x of %s (%s) has %d attempts queued, its row says %d", l.Destination, l.Account, b.Name.Text, n, b.Pending)
 		}
-		delete(r.queuedIn, l)
+		delete(v.report.queuedIn, l)
 		return nil
 	})
-	for l, n := range r.queuedIn {
-		r.addFinding("destination %x of %s has %d attempts queued and no row", l.Destination, l.Account, n)
+	for l, n := range v.report.queuedIn {
+		v.report.addFinding("destination %x of %s has %d attempts queued and no row", l.Destination, l.Account, n)
 	}
 	return err
 }
-
-// VerifyFiles checks the checksum of every block, and returns an error for each file that fails.
-// It covers blocks that [State.Verify] does not read, such as filters and idempotency keys.
-// The state must be opened with ReadOnly or NoCompactions.
-func (s *State) VerifyFiles() []error { return s.db.VerifyFiles() }

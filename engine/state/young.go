@@ -217,3 +217,12 @@ func (s *youngSet) low(next uint64) uint64 {
 	}
 	return next
 }
+
+// each calls fn with every delivery that is not yet written, in log order. Applier only.
+func (s *youngSet) each(fn func(y *Young)) {
+	for _, y := range s.queue[s.front:] {
+		if y != nil && !y.written {
+			fn(y)
+		}
+	}
+}

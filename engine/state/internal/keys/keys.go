@@ -151,7 +151,7 @@ func Successor(prefix []byte) []byte {
 			return s[:i+1]
 		}
 	}
-	panic("state: a prefix of 0xff bytes only has no Successor")
+	panic("state: a prefix of 0xff bytes only has no successor")
 }
 
 // Between returns a key halfway between two keys, or nil if they are too close.
