@@ -42,7 +42,8 @@ var (
 	// ErrVersion means that the directory was written by a newer format.
 	ErrVersion = errors.New("wal: format is newer than this program")
 
-	// ErrBehind means that the log ends before Options.AppliedIndex: acknowledged entries are missing.
+	// ErrBehind means that the log ends before Options.AppliedIndex, so acknowledged entries are
+	// missing.
 	ErrBehind = errors.New("wal: log ends before the applied index")
 )
 

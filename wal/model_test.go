@@ -154,7 +154,7 @@ func TestModel(t *testing.T) {
 				if err := m.l.Close(); err != nil {
 					t.Fatal(err)
 				}
-				m.acked = m.next - 1 // Close commits what was appended
+				m.acked = m.next - 1 // Close commits all appended entries
 				m.open(t)
 			}),
 			"crash": count(func(t *rapid.T) { m.crash(t) }),

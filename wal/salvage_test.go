@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// countIntact counts the entries that ReadIntact returns, which must be the appended ones, in order.
+// countIntact counts the entries that ReadIntact returns, and checks their content and order.
 func countIntact(t *testing.T, m image, appended []Entry) (n int, end End) {
 	t.Helper()
 	var last Index

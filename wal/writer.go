@@ -71,8 +71,8 @@ func (w *writer) reuseBatch(batch []Entry) {
 	}
 }
 
-// nextBatch waits for a batch or a truncation, and writes the mark while the log is idle. When the log
-// closes or fails, it cleans up and returns false.
+// nextBatch waits for a batch or a truncation, and writes the mark while the log is idle. When the
+// log closes or fails, it cleans up and returns false.
 func (w *writer) nextBatch() ([]Entry, *request, bool) {
 	l := w.l
 	l.mu.Lock()

@@ -59,7 +59,7 @@ func TestOpenRequiresSameKeyDeliveryAndField(t *testing.T) {
 	_, box := dataKey(t, k, 1)
 	_, stranger := dataKey(t, k, 2)
 	d := deliveryOf(t, box, 1)
-	plain := []byte("a payload that nobody is to read")
+	plain := []byte("a payload that must stay private")
 	sealed := d.Seal(Body, plain)
 	if bytes.Contains(sealed, plain[:8]) || len(sealed) != len(plain)+Overhead {
 		t.Fatalf("sealed as %x", sealed)

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Options configures a DB. The fields mean the same as in state.Options, which supplies the defaults.
+// Options configures a DB. See state.Options for the fields and their defaults.
 type Options struct {
 	FS             vfs.FS
 	Format         pebble.FormatMajorVersion
