@@ -29,7 +29,8 @@
 //	body crc    4 bytes, CRC32C of the body: checked when the body is sent
 //	flow key      string, if there is one
 //	ordering key  string, if there is one
-//	parts         version 3: byte, 1 statuses to retry: a string, a byte for each, minus 400
+//	parts         version 3: a byte of flags for the optional parts that follow
+//	retry on      if parts has flag 1: a string with one byte per status, minus 400
 //
 // # Encoding of an attempt
 //
