@@ -10,23 +10,23 @@ import (
 
 type accountsCmd struct {
 	Create accountsCreateCmd `cmd:"" help:"Create an account. Its key and signing secret are shown once."`
-	List   accountsListCmd   `cmd:"" help:"List all accounts. With --json, one in a line."`
+	List   accountsListCmd   `cmd:"" help:"List all accounts. With --json, one per line."`
 	Get    accountsGetCmd    `cmd:"" help:"Show one account."`
-	Set    accountsSetCmd    `cmd:"" help:"Change an account: its name, its rate limit, whether it is suspended or trusted."`
-	Delete accountsDeleteCmd `cmd:"" help:"Delete an account with everything it has. Its keys end at once."`
+	Set    accountsSetCmd    `cmd:"" help:"Rename, rate limit, suspend or trust an account."`
+	Delete accountsDeleteCmd `cmd:"" help:"Delete an account and all its data. Its keys stop working immediately."`
 }
 
-// An operated connection acts for the operator of the server.
+// operated holds the flags of commands that need the admin token.
 type operated struct {
 	connection `embed:""`
-	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token. Better given as the variable: command lines are visible to other users."`
+	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token. Prefer the environment variable: other users can see command lines."`
 
-	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File with the admin token."`
+	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
 func (o operated) dial() (*session, error) {
 	if o.AdminToken == "" && o.AdminTokenFile == "" {
-		return nil, usagef("no admin token: set HAREPOST_ADMIN_TOKEN to what the server was started with (--admin-token, HAREPOST_ADMIN_TOKEN)")
+		return nil, usagef("no admin token: set HAREPOST_ADMIN_TOKEN or --admin-token-file to the token that the server was started with")
 	}
 	return o.dialOptional()
 }
@@ -43,12 +43,12 @@ func (o operated) dialOptional() (*session, error) {
 type accountsCreateCmd struct {
 	operated `embed:""`
 	Name     string `arg:"" help:"Name of the account."`
-	Trusted  bool   `name:"trusted" help:"It sends to every URL whose address the server may connect to, without verified domains, and with credentials."`
+	Trusted  bool   `name:"trusted" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *accountsCreateCmd) Help() string {
-	return `Where sign-up is open (serve --dev, --open-signup) no token is needed.`
+	return `No admin token is needed if the server runs with --dev or --open-signup.`
 }
 
 // Run creates the account.
@@ -71,7 +71,7 @@ func (c *accountsCreateCmd) Run(sh *shell) error {
 		err = printNewAccount(sh, a)
 	}
 	if err != nil {
-		return fmt.Errorf("the account %[1]s was made and its key is lost, delete it (harepost accounts delete %[1]s): %[2]w", a.AccountID, err)
+		return fmt.Errorf("account %[1]s was created but its key is lost, delete it (harepost accounts delete %[1]s): %[2]w", a.AccountID, err)
 	}
 	if c.JSON {
 		return nil
@@ -135,7 +135,7 @@ func accountState(suspended bool) string {
 	return "active"
 }
 
-// rateText is a rate limit; without one of its own, an account has the server's.
+// rateText formats an account's rate limit. nil means that the server's default applies.
 func rateText(perMinute *int) string {
 	switch {
 	case perMinute == nil:
@@ -162,7 +162,7 @@ func printAccount(sh *shell, c connection, api *session, a client.Account) error
 
 type accountsGetCmd struct {
 	operated `embed:""`
-	ID       string `arg:"" help:"The account, as in acc_..."`
+	ID       string `arg:"" help:"Account id (acc_...)."`
 }
 
 // Run shows the account.
@@ -180,17 +180,17 @@ func (c *accountsGetCmd) Run(sh *shell) error {
 
 type accountsSetCmd struct {
 	operated  `embed:""`
-	ID        string  `arg:"" help:"The account, as in acc_..."`
-	Name      *string `name:"name" placeholder:"NAME" help:"Another name."`
-	RateLimit *int    `name:"rate-limit" xor:"rate" placeholder:"N" help:"Sends per minute. 0: no limit."`
-	NoRate    bool    `name:"default-rate-limit" xor:"rate" help:"Back to the server's --rate-limit."`
-	Suspend   bool    `name:"suspend" xor:"suspended" help:"Refuse its sends, and let what is pending wait."`
+	ID        string  `arg:"" help:"Account id (acc_...)."`
+	Name      *string `name:"name" placeholder:"NAME" help:"New name of the account."`
+	RateLimit *int    `name:"rate-limit" xor:"rate" placeholder:"N" help:"Maximum sends per minute. 0 means no limit."`
+	NoRate    bool    `name:"default-rate-limit" xor:"rate" help:"Use the server's --rate-limit again."`
+	Suspend   bool    `name:"suspend" xor:"suspended" help:"Refuse the account's sends and pause its pending deliveries."`
 	Resume    bool    `name:"resume" xor:"suspended" help:"Lift the suspension."`
-	Trust     bool    `name:"trusted" xor:"trust" help:"Let it send to every URL whose address the server may connect to, without verified domains, and with credentials."`
-	Untrust   bool    `name:"untrusted" xor:"trust" help:"Only to verified domains again. Pending deliveries to others are canceled."`
+	Trust     bool    `name:"trusted" xor:"trust" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
+	Untrust   bool    `name:"untrusted" xor:"trust" help:"Restrict the account to verified domains. Pending deliveries to other hosts are canceled."`
 }
 
-// Validate refuses a change of nothing.
+// Validate requires at least one valid change.
 func (c *accountsSetCmd) Validate() error {
 	switch {
 	case c.Name == nil && c.RateLimit == nil && !c.NoRate && !c.Suspend && !c.Resume && !c.Trust && !c.Untrust:
@@ -201,7 +201,7 @@ func (c *accountsSetCmd) Validate() error {
 	return nil
 }
 
-// change has what was given.
+// change converts the flags to an API request.
 func (c *accountsSetCmd) change() client.AccountChange {
 	change := client.AccountChange{Name: c.Name, RateLimitPerMinute: c.RateLimit, DefaultRateLimit: c.NoRate}
 	if c.Suspend || c.Resume {
@@ -228,11 +228,11 @@ func (c *accountsSetCmd) Run(sh *shell) error {
 
 type accountsDeleteCmd struct {
 	operated `embed:""`
-	ID       string `arg:"" help:"The account, as in acc_..."`
-	Yes      bool   `name:"yes" short:"y" help:"Do not ask. Without it a terminal is asked, and anything else is refused."`
+	ID       string `arg:"" help:"Account id (acc_...)."`
+	Yes      bool   `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
 }
 
-// Run deletes the account, after showing whose it is.
+// Run deletes the account after the user has confirmed it.
 func (c *accountsDeleteCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// announce logs what an operator wants to know about this start.
+// announce logs the server's addresses and version, and warns about risky settings.
 func (p *program) announce() {
 	b := readBuildInfo()
 	p.log.Info("serving", "url", p.url(), "addresses", p.addresses(), "version", b.Version, "revision", b.Revision,
@@ -27,7 +27,7 @@ func (p *program) announce() {
 	p.warnOfEvents()
 }
 
-// addresses are where the API is reached, as text.
+// addresses returns the addresses of the API listeners.
 func (p *program) addresses() []string {
 	var texts []string
 	for _, ln := range p.listeners.all() {
@@ -36,10 +36,9 @@ func (p *program) addresses() []string {
 	return texts
 }
 
-// curl is the beginning of a curl line that reaches path of the API from this
-// machine. The certificate of one's own, which no authority vouches for, is
-// taken for its own authority. One that is not for the address is asked for by a
-// name that it has.
+// curl returns the start of a curl command that requests path from this machine. The server's
+// certificate may be self-signed, so it is passed as the CA. If it does not cover the listen
+// address, the command uses one of its DNS names with --resolve.
 func (p *program) curl(path string) string {
 	const curl = "curl -sS "
 	if a := p.listeners.address(); !a.IsValid() {
@@ -59,7 +58,7 @@ func (p *program) curl(path string) string {
 	return curl + options + url.String() + path
 }
 
-// shellWord quotes s where a shell would not take it as one word as it is.
+// shellWord quotes s if a shell would split or expand it.
 func shellWord(s string) string {
 	odd := func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("/._-:@%+=,", r)
@@ -70,41 +69,40 @@ func shellWord(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// announceProxy logs by way of which proxy deliveries go, and that those of environment
-// variables are not used.
+// announceProxy logs the egress proxy, or warns that proxy environment variables are ignored.
 func (p *program) announceProxy(getenv func(string) string) {
 	if p.cfg.egressProxy != nil {
 		p.log.Info("deliveries go through the egress proxy", "proxy", p.cfg.egressProxy.String())
 		if p.cfg.EgressProxyDNS {
-			p.log.Warn("--egress-proxy-dns: the proxy resolves names, so the server cannot check which addresses accounts send to: the proxy has to refuse private ones")
+			p.log.Warn("--egress-proxy-dns: the proxy resolves names, so the server cannot check target addresses: configure the proxy to refuse private ones")
 		}
 		return
 	}
 	for _, name := range []string{"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"} {
 		if getenv(name) != "" {
-			p.log.Warn("deliveries connect directly: the proxy of the environment is not used, give --egress-proxy", "variable", name)
+			p.log.Warn("deliveries connect directly and ignore proxy environment variables: set --egress-proxy to use a proxy", "variable", name)
 			return
 		}
 	}
 }
 
-// warnOfExposure is about who can reach what.
+// warnOfExposure warns about unsafe network settings.
 func (p *program) warnOfExposure() {
 	if a := p.listeners.address(); a.IsValid() && !a.Addr().IsLoopback() && p.listeners.cert == nil {
-		p.log.Warn("the API is plain HTTP on an address that others may reach, and keys travel in clear: give --tls-cert and --tls-key, or put TLS in front of it", "address", a.String())
+		p.log.Warn("the API uses plain HTTP on a non-loopback address, so keys are sent unencrypted: set --tls-cert and --tls-key, or put a TLS proxy in front", "address", a.String())
 	}
 	if p.listeners.cert != nil && time.Now().After(p.listeners.cert.notAfter()) {
-		p.log.Warn("the TLS certificate has expired: clients will refuse it", "not_after", p.listeners.cert.notAfter())
+		p.log.Warn("the TLS certificate has expired and clients will reject it: renew --tls-cert", "not_after", p.listeners.cert.notAfter())
 	}
 	for _, prefix := range p.cfg.egressAllow {
 		if prefix.Bits() == 0 {
-			p.log.Warn("--egress-allow covers every address: accounts can reach this network and the cloud's metadata service", "prefix", prefix.String())
+			p.log.Warn("--egress-allow covers every address, so accounts can reach this network and the cloud's metadata service: list only the ranges you need", "prefix", prefix.String())
 		}
 	}
 }
 
-// warnOfEvents reports an --events-url to which nothing can be delivered. The server starts
-// all the same: its deliveries do not depend on it.
+// warnOfEvents logs an error if the egress rules block --events-url. The server still starts,
+// because deliveries do not depend on events.
 func (p *program) warnOfEvents() {
 	t := p.cfg.events.Target
 	if t == nil {
@@ -116,18 +114,18 @@ func (p *program) warnOfEvents() {
 	}
 }
 
-// warnOfSignUp is about who can make or use accounts.
+// warnOfSignUp warns if accounts cannot be created, or if credentials are weak.
 func (p *program) warnOfSignUp() {
 	if p.cfg.Dev {
 		return
 	}
 	if !p.cfg.OpenSignup && p.cfg.AdminToken == "" {
-		p.log.Warn("sign-up is closed: POST /v1/accounts is refused until --admin-token or --open-signup is given")
+		p.log.Warn("sign-up is closed: to create accounts, start the server with --admin-token or --open-signup")
 	}
 	if n := len(p.cfg.AdminToken); n > 0 && n < 16 {
-		p.log.Warn("the admin token is shorter than 16 characters and may be guessed")
+		p.log.Warn("the admin token is shorter than 16 characters and may be guessed: use a longer one")
 	}
 	if _, err := os.Stat(filepath.Join(p.cfg.DataDir, devAccountFile)); err == nil {
-		p.log.Warn("this directory was used with --dev: the key in its file is valid until it is revoked", "file", devAccountFile)
+		p.log.Warn("this directory was used with --dev and stores an API key in plain text: revoke the key and delete the file", "file", devAccountFile)
 	}
 }

@@ -15,24 +15,28 @@ import (
 
 type backupCmd struct {
 	operated `embed:""`
-	File     string `arg:"" help:"Where the backup goes; - is standard output."`
-	Force    bool   `name:"force" help:"Replace FILE if it is there."`
+	File     string `arg:"" help:"File to write, or - for standard output."`
+	Force    bool   `name:"force" help:"Replace FILE if it exists."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *backupCmd) Help() string {
-	return `The server goes on meanwhile. All that it had acknowledged when the backup began is in it. FILE gets its name only when all of it has arrived, fits to its checksums and is on disk.
+	return `The server keeps running during the backup, which contains everything acknowledged before it began. FILE appears only after the whole backup has been received, verified and synced to disk.
 
---timeout bounds how long the server may take to begin; there is no bound on the rest while it goes on.
+--timeout limits the wait for the backup to start, not the transfer.
 
-What a backup holds is as secret as the data directory. Under --encryption-key-file it is as sealed, and the key file is not in it: keep that elsewhere, and keep it.`
+Protect a backup as you protect the data directory. If the server uses --encryption-key-file, the backup is encrypted too and does not contain the key file. Keep that file in a separate, safe place.`
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
 }
 
 // Run takes the backup.
 func (c *backupCmd) Run(sh *shell) error {
 	if c.File == "-" {
 		if isTerminal(sh.out) {
-			return usagef("a backup is no text: give a FILE, or send standard output somewhere")
+			return usagef("cannot write a binary backup to a terminal: name a FILE or redirect standard output")
 		}
 		_, err := c.fetch(sh, sh.out)
 		return err
@@ -41,7 +45,7 @@ func (c *backupCmd) Run(sh *shell) error {
 	case err == nil && info.IsDir():
 		return usagef("%s is a directory: give the name of a file", c.File)
 	case err == nil && !c.Force:
-		return usagef("%s is there already: give another name, or --force to replace it", c.File)
+		return usagef("%s already exists: choose another name, or use --force to replace it", c.File)
 	}
 	began := time.Now()
 	seen, err := c.save(sh)
@@ -56,7 +60,7 @@ func (c *backupCmd) Run(sh *shell) error {
 	return nil
 }
 
-// save writes the file under another name first.
+// save downloads the backup to a temporary file, syncs it and renames it.
 func (c *backupCmd) save(sh *shell) (seen backup.Summary, err error) {
 	dir := filepath.Dir(c.File)
 	f, err := createUnfinished(c.File)
@@ -78,7 +82,7 @@ func (c *backupCmd) save(sh *shell) (seen backup.Summary, err error) {
 	return seen, nil
 }
 
-// fetch copies the server's backup to w, and checks it on the way.
+// fetch copies the server's backup to w and verifies it while copying.
 func (c *backupCmd) fetch(sh *shell, w io.Writer) (backup.Summary, error) {
 	api, err := c.dial()
 	if err != nil {
@@ -91,7 +95,7 @@ func (c *backupCmd) fetch(sh *shell, w io.Writer) (backup.Summary, error) {
 	go func() {
 		var damage error
 		if seen, damage = backup.Read(reading, nil); damage == nil {
-			_, damage = io.Copy(io.Discard, reading) // what may follow its end
+			_, damage = io.Copy(io.Discard, reading) // drain any bytes after the archive
 		}
 		reading.CloseWithError(damage)
 		checked <- damage
@@ -99,7 +103,7 @@ func (c *backupCmd) fetch(sh *shell, w io.Writer) (backup.Summary, error) {
 	err = api.Backup(sh.ctx, io.MultiWriter(out, writing))
 	writing.CloseWithError(err)
 	if damage := <-checked; damage != nil && out.n > 0 {
-		err = damage // what it was about to read says more
+		err = damage // the verifier's error is more specific
 	}
 	switch {
 	case out.err != nil:
@@ -109,12 +113,12 @@ func (c *backupCmd) fetch(sh *shell, w io.Writer) (backup.Summary, error) {
 	case err != nil && sh.ctx.Err() != nil:
 		return seen, sh.ctx.Err()
 	case err != nil:
-		return seen, fmt.Errorf("backup: it broke off after %s: %w\nnothing was kept; see the server's log, and try again", bytesText(out.n), err)
+		return seen, fmt.Errorf("backup: the transfer failed after %s: %w\nnothing was kept; see the server's log, and try again", bytesText(out.n), err)
 	}
 	return seen, nil
 }
 
-// outlet counts what goes through, and remembers that it was writing that failed.
+// An outlet counts the bytes written to w and records write errors.
 type outlet struct {
 	w   io.Writer
 	n   int64
@@ -130,12 +134,11 @@ func (o *outlet) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// unfinishedInfix stands between the name of a backup and a number while the
-// backup is written.
+// unfinishedInfix separates a backup's name from the random number in its temporary name.
 const unfinishedInfix = ".unfinished-"
 
-// createUnfinished creates the file that becomes file, and locks it. What a
-// backup of this name left that was killed goes first.
+// createUnfinished creates and locks a temporary file for a backup. It first removes the temporary
+// files of killed backups with the same name.
 func createUnfinished(file string) (*os.File, error) {
 	dir, prefix := filepath.Dir(file), "."+filepath.Base(file)+unfinishedInfix
 	removeUnfinished(dir, prefix)
@@ -148,20 +151,19 @@ func createUnfinished(file string) (*os.File, error) {
 		if _, err := os.Lstat(f.Name()); err == nil && claimed {
 			return f, nil
 		}
-		// Another took it for left over, before it was locked.
+		// Another backup removed the file as stale before it was locked. Try again.
 		if err := f.Close(); err != nil {
 			return nil, err
 		}
 	}
 }
 
-// removeUnfinished removes what backups left that were killed: files of just
-// this name whose lock nobody has. A file that cannot be removed is in nobody's
-// way.
+// removeUnfinished removes unlocked temporary files with the given prefix. Errors are ignored,
+// because a stale file only wastes space.
 func removeUnfinished(dir, prefix string) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		return // creating a file there tells what is wrong
+		return // the caller reports the problem when it creates its file
 	}
 	for _, entry := range entries {
 		number, ok := strings.CutPrefix(entry.Name(), prefix)

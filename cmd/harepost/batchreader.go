@@ -14,11 +14,9 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// A batch goes out in requests of so many sends and so many bytes at most: well
-// below the server's 10,000 and 16 MiB, so that progress can be shown and
-// little is in doubt when a request gets no answer. A send that is longer goes
-// out alone, for the server to say whether it takes it; what is above
-// batchLineBytes is not even kept.
+// Limits of one request. They are well below the server's 10,000 sends and 16 MiB, so that progress
+// can be shown and few sends are in doubt if a response is lost. A send above batchBytes gets its
+// own request. A send above batchLineBytes is refused without being buffered.
 const (
 	batchSends     = 1000
 	batchBytes     = 4 << 20
@@ -28,25 +26,25 @@ const (
 // A batchSend is one send of a file.
 type batchSend struct {
 	place
-	text    []byte   // ends with a newline; nil: it is refused here
-	refused *refused // why
-	spans   bool     // over several lines, so that it cannot be sent as one
-	invalid bool     // the text is not JSON, and the server is to say why
+	text    []byte   // ends with a newline; nil if the send was refused locally
+	refused *refused // set if text is nil
+	spans   bool     // the text has several lines, so it cannot be sent as NDJSON
+	invalid bool     // the text is not JSON; the server reports the details
 }
 
-// A refused send is not sent, and gets the result that the server would give.
+// A refused describes why a send was not accepted, in the server's format.
 type refused struct {
 	status          int
 	message, detail string
 }
 
-// A place is where a send is in its file.
+// A place locates a send in its file.
 type place struct {
 	line int // from 1
-	item int // of an array, from 1; 0: the send is in no array
+	item int // index in an array, from 1; 0 outside arrays
 }
 
-// String names the place in a message.
+// String formats the position for a message.
 func (p place) String() string {
 	if p.item > 0 {
 		return fmt.Sprintf("item %d (line %d)", p.item, p.line)
@@ -62,17 +60,17 @@ func (p place) number() (n int, unit string) {
 	return p.line, "line"
 }
 
-// A batchReader cuts a file into requests. The file has a send in each line, or objects
-// over several lines, or arrays of sends.
+// A batchReader splits a file into requests. The file may contain one send per line, multi-line
+// objects, or arrays of sends.
 type batchReader struct {
 	lines lineReader
-	held  *batchSend   // was read, and did not fit into the request before
+	held  *batchSend   // already read, but did not fit into the previous request
 	array *arrayReader // nil: not in an array
-	begun bool         // a send outside an array was read, behind which no array begins
-	err   error        // ended the reading; io.EOF: the file's end
+	begun bool         // a send outside an array was read, so no array can follow
+	err   error        // the error that ended reading; io.EOF at the end of the file
 
-	json jsontext.Decoder // of single lines
-	text bytes.Buffer     // what json reads
+	json jsontext.Decoder // validates single lines
+	text bytes.Buffer     // input of json
 }
 
 func newBatchReader(r io.Reader) *batchReader {
@@ -80,8 +78,7 @@ func newBatchReader(r io.Reader) *batchReader {
 	return &batchReader{lines: lineReader{in: in, most: batchLineBytes, line: 1}}
 }
 
-// next returns the sends of the next request; none with the error that ended
-// the reading, which is io.EOF where all was read.
+// next returns the sends of the next request, or io.EOF at the end of the file.
 func (b *batchReader) next() ([]batchSend, error) {
 	var sends []batchSend
 	size, spans, invalid := 0, false, false
@@ -109,11 +106,10 @@ func (b *batchReader) next() ([]batchSend, error) {
 	return sends, nil
 }
 
-// jsonOptions leave to the server what the text inside a send may be.
+// jsonOptions are lenient, because the server validates the contents of a send.
 var jsonOptions = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
-// read returns the next send; nil at an error. A line that an error cuts off is
-// no line.
+// read returns the next send, or nil after setting b.err. It drops a partially read line.
 func (b *batchReader) read() *batchSend {
 	for b.err == nil {
 		if b.array == nil && !b.begun && b.lines.skipBlanks() == '[' {
@@ -121,7 +117,7 @@ func (b *batchReader) read() *batchSend {
 		}
 		if b.array != nil {
 			s, err := b.array.next()
-			if s == nil && err == nil { // its end
+			if s == nil && err == nil { // end of the array
 				b.array = nil
 				continue
 			}
@@ -137,7 +133,7 @@ func (b *batchReader) read() *batchSend {
 			b.err = inLine(b.lines.line, err)
 			return nil
 		}
-		line = bytes.TrimPrefix(line, []byte("\ufeff")) // a mark is where files were joined
+		line = bytes.TrimPrefix(line, []byte("\ufeff")) // concatenated files have byte order marks in the middle
 		if text := bytes.TrimSpace(line); len(text) > 0 {
 			b.begun = true
 			return b.parse(at, line, text)
@@ -146,7 +142,7 @@ func (b *batchReader) read() *batchSend {
 	return nil
 }
 
-// inLine adds the line to an error that is not the file's end.
+// inLine adds the line number to any error other than io.EOF.
 func inLine(line int, err error) error {
 	if errors.Is(err, io.EOF) {
 		return err
@@ -154,7 +150,7 @@ func inLine(line int, err error) error {
 	return fmt.Errorf("line %d: %w", line, err)
 }
 
-// parse returns the send that a line has, or begins with it.
+// parse returns the send that starts on line. text is the line without surrounding space.
 func (b *batchReader) parse(at place, line, text []byte) *batchSend {
 	b.text = *bytes.NewBuffer(text)
 	b.json.Reset(&b.text, jsonOptions...)
@@ -166,7 +162,7 @@ func (b *batchReader) parse(at place, line, text []byte) *batchSend {
 	return &batchSend{place: at, text: append(bytes.Clone(text), '\n'), invalid: err != nil || more}
 }
 
-// parseObject returns the send whose object begins with a line and ends in a later one.
+// parseObject returns a send whose object starts on line and ends on a later one.
 func (b *batchReader) parseObject(at place, line []byte) *batchSend {
 	r := &valueReader{fill: b.lines.next, text: bytes.Clone(line)}
 	d := jsontext.NewDecoder(r, jsonOptions...)
@@ -181,8 +177,8 @@ func (b *batchReader) parseObject(at place, line []byte) *batchSend {
 		return &batchSend{place: at, text: append(bytes.TrimSpace(r.text[:end:end]), '\n'), spans: true}
 	}
 
-	// Continue at a line that begins an object and is indented no more than this one. Most
-	// often it is the next line, and this one was cut off.
+	// Resume at the next line that starts an object and is indented no more than this one. Usually
+	// this line was truncated, and the next send starts on the following line.
 	end := len(line)
 	for !beginsObject(r.text[end:], bytes.IndexByte(line, '{')) {
 		if end < len(r.text) {
@@ -203,8 +199,7 @@ func (b *batchReader) parseObject(at place, line []byte) *batchSend {
 		fmt.Sprintf("%s; nothing from line %d to %d was sent", reason, at.line, b.lines.line-1)}}
 }
 
-// beginsObject reports whether text begins with an object that is indented by at most so many
-// blanks.
+// beginsObject reports whether text starts with an object after at most indent spaces or tabs.
 func beginsObject(text []byte, indent int) bool {
 	rest := bytes.TrimLeft(text, " \t")
 	return len(text)-len(rest) <= indent && len(rest) > 0 && rest[0] == '{'
@@ -223,7 +218,7 @@ type arrayReader struct {
 	lines *lineReader
 	from  *valueReader
 	json  *jsontext.Decoder
-	line  int // in which from.text begins
+	line  int // number of the line on which from.text starts
 	item  int
 }
 
@@ -232,7 +227,7 @@ func newArrayReader(lines *lineReader) *arrayReader {
 	return &arrayReader{lines: lines, from: r, json: jsontext.NewDecoder(r, jsonOptions...), line: lines.line}
 }
 
-// next returns the next send, or nil behind the last one.
+// next returns the next send, or nil after the last one.
 func (a *arrayReader) next() (*batchSend, error) {
 	if a.json.StackDepth() == 0 {
 		if _, err := a.json.ReadToken(); err != nil { // the bracket
@@ -259,8 +254,8 @@ func (a *arrayReader) next() (*batchSend, error) {
 	return s, nil
 }
 
-// explain says where the array is broken. What follows cannot be told apart from what is
-// inside a send.
+// explain adds the position to a decoding error. Reading cannot resume, because the start of the
+// next send is unknown.
 func (a *arrayReader) explain(err error) error {
 	end := a.line + countLineEnds(a.from.text)
 	if a.from.err != nil && !errors.Is(a.from.err, io.EOF) {
@@ -268,18 +263,18 @@ func (a *arrayReader) explain(err error) error {
 	}
 	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok && !errors.Is(err, io.ErrUnexpectedEOF) {
 		line := a.line + countLineEnds(a.from.text[:e.ByteOffset-a.from.dropped])
-		return inLine(line, fmt.Errorf("malformed JSON behind item %d of the array: %s", a.item, syntaxText(e)))
+		return inLine(line, fmt.Errorf("malformed JSON after item %d of the array: %s", a.item, syntaxText(e)))
 	}
-	return inLine(end, fmt.Errorf("malformed JSON: the array has no end behind item %d", a.item))
+	return inLine(end, fmt.Errorf("malformed JSON: the array is not closed after item %d", a.item))
 }
 
-// A valueReader keeps what a decoder has read of a value, so that it can be given back.
+// A valueReader feeds a decoder and retains the text, so that read-ahead can be unread.
 type valueReader struct {
 	fill    func() ([]byte, error)
 	text    []byte
-	given   int   // of text, to the decoder
-	dropped int64 // before text
-	err     error // of fill
+	given   int   // bytes of text passed to the decoder
+	dropped int64 // bytes discarded before text
+	err     error // first error from fill
 }
 
 // more reads more text.
@@ -295,7 +290,7 @@ func (r *valueReader) more() error {
 	return r.err
 }
 
-// Read reads for the decoder.
+// Read implements io.Reader.
 func (r *valueReader) Read(p []byte) (int, error) {
 	if r.given == len(r.text) {
 		if err := r.more(); err != nil {
@@ -307,7 +302,7 @@ func (r *valueReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// drop forgets the text before an offset of the decoder, and returns it.
+// drop removes and returns the text before the given decoder offset.
 func (r *valueReader) drop(offset int64) []byte {
 	n := int(offset - r.dropped)
 	text := r.text[:n]

@@ -127,8 +127,8 @@ func TestBatchReaderNamesLineOfError(t *testing.T) {
 			t.Errorf("%d sends, %v; want %d and %s", len(got), err, sends, want)
 		}
 	}
-	f(strings.NewReader("[{},\n{}\n{}]"), 2, "line 3: malformed JSON behind item 2 of the array: invalid character '{' after array element (expecting ',' or ']')")
-	f(strings.NewReader("[{},\n{},\n"), 2, "line 3: malformed JSON: the array has no end behind item 2")
+	f(strings.NewReader("[{},\n{}\n{}]"), 2, "line 3: malformed JSON after item 2 of the array: invalid character '{' after array element (expecting ',' or ']')")
+	f(strings.NewReader("[{},\n{},\n"), 2, "line 3: malformed JSON: the array is not closed after item 2")
 	broken := iotest.ErrReader(errors.New("input/output error"))
 	f(io.MultiReader(strings.NewReader("[{},\n{}"), broken), 2, "line 2: input/output error")
 	f(io.MultiReader(strings.NewReader("{}\n{\n"), broken), 1, "line 3: input/output error")

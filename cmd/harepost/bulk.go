@@ -11,22 +11,22 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// A consent is the flags of commands that destroy or change many things at once.
+// consent holds the confirmation flags of destructive bulk commands.
 type consent struct {
-	Yes    bool `name:"yes" short:"y" help:"Do not ask. Without it a terminal is asked, and anything else is refused."`
-	DryRun bool `name:"dry-run" help:"Only show how many it would be."`
+	Yes    bool `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
+	DryRun bool `name:"dry-run" help:"Only count the matching deliveries."`
 }
 
-// ask returns nil when the user wants what question asks.
+// ask prompts the user and returns nil if they confirm.
 func (c consent) ask(sh *shell, question string) error {
 	if c.Yes {
 		return nil
 	}
 	if !isTerminal(sh.in) || !isTerminal(sh.err) {
-		return usagef("%s Nobody is here to ask: give --yes if that is meant", question)
+		return usagef("%s Cannot ask for confirmation without a terminal: use --yes to proceed", question)
 	}
 	fmt.Fprintf(sh.err, "%s [y/N] ", question)
-	answer, _ := bufio.NewReader(io.LimitReader(sh.input(), 64)).ReadString('\n') // the end of the input is a no
+	answer, _ := bufio.NewReader(io.LimitReader(sh.input(), 64)).ReadString('\n') // EOF means no
 	if sh.ctx.Err() != nil {
 		fmt.Fprintln(sh.err)
 		return fmt.Errorf("%w: nothing was done", errInterrupted)
@@ -38,7 +38,7 @@ func (c consent) ask(sh *shell, question string) error {
 	return exitWith(exitFailed, fmt.Errorf("nothing was done"))
 }
 
-// A tally is how far bulk work has come.
+// A tally is the progress of a bulk operation.
 type tally struct {
 	matched int64 // -1: still being counted
 	done    int64
@@ -53,7 +53,7 @@ func tallyOf(j client.Job) tally {
 	return t
 }
 
-// share is how much of the work is behind, from 0 to 1.
+// share returns the completed fraction, from 0 to 1.
 func (t tally) share() float64 {
 	if t.matched <= 0 {
 		return 0
@@ -62,19 +62,18 @@ func (t tally) share() float64 {
 }
 
 const (
-	progressCells   = 30              // of the bar
-	progressLines   = 5 * time.Second // between two lines where no terminal shows a bar
+	progressCells   = 30              // width of the bar
+	progressLines   = 5 * time.Second // interval between lines when not on a terminal
 	progressEraseTo = "\r\x1b[K"
 )
 
-// A progress shows how bulk work goes on: a bar that is drawn over on a
-// terminal, elsewhere a line now and then.
+// A progress shows a progress bar on a terminal, and periodic lines elsewhere.
 type progress struct {
 	w        io.Writer
 	terminal bool
 	verb     string
 	began    time.Time
-	first    int64 // done when we began to watch
+	first    int64 // items already processed at the first update; -1 before it
 	lastLine time.Time
 }
 
@@ -95,7 +94,7 @@ func (p *progress) show(t tally, now time.Time) {
 	}
 }
 
-// end leaves the terminal's line empty, for what is said next.
+// end erases the bar, so that later output starts on an empty line.
 func (p *progress) end() {
 	if p.terminal {
 		fmt.Fprint(p.w, progressEraseTo)
@@ -121,7 +120,7 @@ func (p *progress) text(t tally, now time.Time) string {
 	return text + fmt.Sprintf(", %s/s, %s left", countText(int64(rate)), shortDuration(max(left, 0)))
 }
 
-// countText is a number with its thousands set apart.
+// countText formats n with thousands separators.
 func countText(n int64) string {
 	digits := strconv.FormatInt(n, 10)
 	sign := ""
@@ -134,7 +133,7 @@ func countText(n int64) string {
 	return sign + digits
 }
 
-// deliveriesText is a number of deliveries.
+// deliveriesText formats a number of deliveries.
 func deliveriesText(n int64) string {
 	if n == 1 {
 		return "1 delivery"

@@ -73,7 +73,7 @@ func TestReplayResumesAfterRestartAndStops(t *testing.T) {
 	s = startServer(t, "--dev", "--data-dir", data)
 	u = newUser(t, s.URL, s.devKey())
 	u.prints(id+"|canceled", exitOK, "replays", "cancel", id)
-	u.prints("canceled before its end", exitFailed, "replays", "watch", id)
+	u.prints("canceled before it finished", exitFailed, "replays", "watch", id)
 	l.end(t)
 }
 

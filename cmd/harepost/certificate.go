@@ -14,35 +14,33 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// certificateCheck is how often, at most, the files are looked at.
+// certificateCheck is the minimum interval between checks of the files.
 const certificateCheck = time.Second
 
-// certificateBytes bounds a certificate file and a key file each.
+// certificateBytes limits the size of the certificate file and of the key file.
 const certificateBytes = 1 << 20
 
-// A certificate is the pair of --tls-cert and --tls-key, read again when the
-// files change. The handshakes look: once a second at most, one of them reads
-// both files, and compares what they hold and not what the file system says of
-// them. So a symbolic link that is swapped, as Kubernetes does it, is a change
-// like any other, and nothing runs while nobody connects.
+// A certificate holds --tls-cert and --tls-key, and reloads them when they change.
 //
-// A pair that cannot be used (one file is new and the other not yet, or it is
-// broken for good) leaves the old one in use; that is logged once for every
-// such content.
+// Handshakes check the files at most once a second, so no goroutine is needed. They compare
+// contents rather than modification times, which also detects the symlink swaps of Kubernetes.
+//
+// If the new pair is invalid, for example because only one file has been replaced so far, the old
+// pair stays in use. Each invalid pair is logged once.
 type certificate struct {
 	certFile, keyFile string
 	log               *slog.Logger
 	now               func() time.Time
 
 	current atomic.Pointer[tls.Certificate]
-	checked atomic.Int64 // Unix nanoseconds of the last look
+	checked atomic.Int64 // time of the last check, in Unix nanoseconds
 
 	mu   sync.Mutex // held by the handshake that reads the files
 	seen [sha256.Size]byte
-	lost bool // the files could not be read the last time
+	lost bool // the last read failed
 }
 
-// openCertificate reads the pair for the first time; then it has to be right.
+// openCertificate loads the initial pair, which must be valid.
 func openCertificate(certFile, keyFile string, log *slog.Logger) (*certificate, error) {
 	c := &certificate{certFile: certFile, keyFile: keyFile, log: log, now: time.Now}
 	c.checked.Store(c.now().UnixNano())
@@ -59,8 +57,7 @@ func openCertificate(certFile, keyFile string, log *slog.Logger) (*certificate, 
 	return c, nil
 }
 
-// config is what a TLS listener needs: TLS 1.2 and up, and HTTP/1.1, the only
-// version that the API speaks.
+// config returns the listener's configuration: TLS 1.2 or later, and HTTP/1.1 only.
 func (c *certificate) config() *tls.Config {
 	return &tls.Config{
 		MinVersion:     tls.VersionTLS12,
@@ -75,11 +72,10 @@ func (c *certificate) get() *tls.Certificate {
 	return c.current.Load()
 }
 
-// notAfter is when the certificate in use ends.
+// notAfter returns the expiry time of the current certificate.
 func (c *certificate) notAfter() time.Time { return c.current.Load().Leaf.NotAfter }
 
-// look reads the files when it is time, unless another handshake does: that
-// one's result is for the next.
+// look reloads the files if a check is due. It does not wait for a concurrent check.
 func (c *certificate) look() {
 	now := c.now().UnixNano()
 	if now-c.checked.Load() < int64(certificateCheck) || !c.mu.TryLock() {
@@ -103,7 +99,7 @@ func (c *certificate) load() {
 	cert, key, err := c.read()
 	if err != nil {
 		if !c.lost {
-			c.log.Error("the TLS certificate cannot be read, the old one stays in use", "error", err)
+			c.log.Error("the TLS certificate cannot be read, the old one stays in use: check --tls-cert and --tls-key", "error", err)
 		}
 		c.lost = true
 		return
@@ -116,7 +112,7 @@ func (c *certificate) load() {
 	c.seen = sum
 	pair, err := parsePair(cert, key)
 	if err != nil {
-		c.log.Error("the new TLS certificate cannot be used, the old one stays in use",
+		c.log.Error("the new TLS certificate cannot be used, the old one stays in use: check that both files are valid and match",
 			"cert", c.certFile, "key", c.keyFile, "error", err)
 		return
 	}
@@ -134,7 +130,7 @@ func (c *certificate) read() (cert, key []byte, err error) {
 	return cert, key, nil
 }
 
-// parsePair makes a pair that has its Leaf.
+// parsePair parses a certificate and its key. The result's Leaf is never nil.
 func parsePair(cert, key []byte) (*tls.Certificate, error) {
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
@@ -146,7 +142,7 @@ func parsePair(cert, key []byte) (*tls.Certificate, error) {
 	return &pair, nil
 }
 
-// digest tells two contents apart, so that the key is not kept as text.
+// digest hashes both files, to detect changes without retaining the key's text.
 func digest(cert, key []byte) [sha256.Size]byte {
 	a, b := sha256.Sum256(cert), sha256.Sum256(key)
 	return sha256.Sum256(bytes.Join([][]byte{a[:], b[:]}, nil))

@@ -378,7 +378,7 @@ func TestAnnounceWarnsOfPlainHTTPBeyondLoopback(t *testing.T) {
 		var logs bytes.Buffer
 		p := &program{log: slog.New(slog.NewTextHandler(&logs, nil)), listeners: c.listeners}
 		p.announce()
-		if got := strings.Contains(logs.String(), "the API is plain HTTP on an address that others may reach"); got != c.want {
+		if got := strings.Contains(logs.String(), "the API uses plain HTTP on a non-loopback address"); got != c.want {
 			t.Errorf("%s: warned %v, want %v:\n%s", c.name, got, c.want, logs.String())
 		}
 	}

@@ -15,17 +15,19 @@ import (
 )
 
 type checkCmd struct {
-	Path    string `arg:"" optional:"" help:"A backup, or a data directory."`
-	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" placeholder:"DIR" help:"The data directory."`
+	Path    string `arg:"" optional:"" help:"Backup file or data directory."`
+	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" placeholder:"DIR" help:"Data directory to check if no path is given."`
 	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *checkCmd) Help() string {
-	return `It reads every entry of the log and every block of the state, and counts the accounts and deliveries that a server would have after its start. A backup is read the same way, without unpacking it, after the checksums of its files. It changes nothing. Exit status 1 when there is damage. No server may have the directory open.`
+	return `Reads every log entry and every block of the state, and counts the accounts and deliveries that a server would have after starting. A backup is verified against its checksums and then read in the same way, without being unpacked.
+
+Stop the server before checking its directory. Exits with status 1 if it finds damage.`
 }
 
-// A checkReport is what check found.
+// A checkReport is the result of checking a data directory.
 type checkReport struct {
 	DataDir string       `json:"data_dir"`
 	Log     logReport    `json:"log"`
@@ -58,7 +60,7 @@ type logSegmentReport struct {
 	Used    int64  `json:"used_bytes"`
 }
 
-// Run checks the backup or the directory and prints what is in it.
+// Run checks the backup or directory and prints the report.
 func (c *checkCmd) Run(sh *shell) error {
 	if c.Path == "" && c.DataDir == "" {
 		return usagef("nothing to check: name a backup or a data directory")
@@ -110,9 +112,8 @@ func (c *checkCmd) Run(sh *shell) error {
 	return err
 }
 
-// inspect reads log and state. Damage is in the report; the error is for what
-// could not be looked at. When ctx ends, so does the reading, and what the report
-// then says means nothing.
+// inspect verifies the log and the state. It lists damage in the report, and returns an error only
+// if it cannot read the directory. If ctx is canceled, the report is meaningless.
 func inspect(ctx context.Context, fs vfs.FS, dir string) (checkReport, error) {
 	r := checkReport{DataDir: dir, Damage: []string{}}
 	disk := endingFS{fs, ctx}
@@ -134,16 +135,16 @@ func inspect(ctx context.Context, fs vfs.FS, dir string) (checkReport, error) {
 	}
 	first, next := logBounds(log)
 	if st.Applied >= next && len(log.Findings) == 0 {
-		r.Damage = append(r.Damage, fmt.Sprintf("the state holds entry %d, the log ends before it with %d", st.Applied, next-1))
+		r.Damage = append(r.Damage, fmt.Sprintf("the state has applied entry %d, but the log ends at entry %d", st.Applied, next-1))
 	}
 	if first > st.Low {
-		r.Damage = append(r.Damage, fmt.Sprintf("the state needs the log from entry %d, it begins with %d", st.Low, first))
+		r.Damage = append(r.Damage, fmt.Sprintf("the state needs the log from entry %d, but the log starts at entry %d", st.Low, first))
 	}
 	return r, nil
 }
 
-// logBounds are the index of the oldest entry and of the next to come. A log
-// without entries has a place too: the newest segment says where it goes on.
+// logBounds returns the indexes of the oldest entry and of the next entry to be written. For an
+// empty log they come from the newest segment.
 func logBounds(v wal.Report) (first, next uint64) {
 	first, next = uint64(v.First), uint64(v.Last)+1
 	if n := len(v.Segments); n > 0 {
@@ -194,18 +195,18 @@ func (r checkReport) print(sh *shell) {
 	}
 }
 
-// printNotes tells what is normal after a crash and needs nobody.
+// printNotes prints findings that are normal after a crash and need no action.
 func (r checkReport) printNotes(sh *shell) {
 	if r.Log.TornTail {
-		fmt.Fprintln(sh.out, "note: the last write was cut off, as a crash does; it was never acknowledged and is dropped at the next start")
+		fmt.Fprintln(sh.out, "note: the last write is incomplete, which is normal after a crash; it was never acknowledged and is dropped at the next start")
 	}
 	if r.Log.Unproven > 0 {
-		fmt.Fprintf(sh.out, "note: %d entries of the last write are not proven to be synced; the next start copies and syncs them\n", r.Log.Unproven)
+		fmt.Fprintf(sh.out, "note: %d entries of the last write may not be synced; the next start copies and syncs them\n", r.Log.Unproven)
 	}
 	if r.Log.Failure != "" {
-		fmt.Fprintf(sh.out, "note: the log noted a failure: %s\n", printable(r.Log.Failure))
+		fmt.Fprintf(sh.out, "note: the log recorded a failure: %s\n", printable(r.Log.Failure))
 	}
 	for _, name := range r.Log.Leftovers {
-		fmt.Fprintf(sh.out, "note: %s is not needed, a start removes it or uses it again\n", name)
+		fmt.Fprintf(sh.out, "note: %s is not needed; the next start removes or reuses it\n", name)
 	}
 }

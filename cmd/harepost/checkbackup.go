@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/internal/overlayfs"
 )
 
-// A backupReport is what check --json prints of a backup.
+// A backupReport is the result of checking a backup.
 type backupReport struct {
 	File     string          `json:"file"`
 	Manifest backup.Manifest `json:"manifest"`
@@ -90,5 +90,5 @@ func (r backupReport) print(sh *shell) {
 	fmt.Fprintf(sh.out, "%s\n\n%s in %d files, as of log index %d, taken %s by harepost %s\n", p.bold(r.File),
 		bytesText(r.Bytes), r.Files, r.Manifest.Index, r.Manifest.CreatedAt.Format(time.RFC3339), r.Manifest.Version)
 	r.State.print(sh)
-	fmt.Fprintf(sh.out, "\n%s: every file fits to its checksum, and a server can start on the data\n", p.green("sound"))
+	fmt.Fprintf(sh.out, "\n%s: every file matches its checksum, and a server can start on the data\n", p.green("sound"))
 }

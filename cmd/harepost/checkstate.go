@@ -12,20 +12,20 @@ import (
 	"github.com/harepost/harepost/internal/overlayfs"
 )
 
-// A stateReport is what a server has after its start: the counts include the readable
-// entries of the log. Applied and Low describe the state on disk.
+// A stateReport describes the state after recovery: its counts include the readable log entries.
+// Applied and Low describe the state on disk.
 type stateReport struct {
 	Applied    uint64           `json:"applied_index"`
 	Low        uint64           `json:"needed_from_index"`
 	Accounts   int              `json:"accounts"`
-	Deleted    int64            `json:"deleted_accounts"`   // of which something is left to sweep
-	Leaving    int64            `json:"leaving_deliveries"` // what is left, in none of the counts below
+	Deleted    int64            `json:"deleted_accounts"`   // deleted accounts whose data is not yet removed
+	Leaving    int64            `json:"leaving_deliveries"` // their deliveries; excluded from the counts below
 	Deliveries map[string]int64 `json:"deliveries"`         // by status
-	Bodies     int64            `json:"bodies"`             // kept beside their deliveries
+	Bodies     int64            `json:"bodies"`             // stored separately from their deliveries
 	Queued     int64            `json:"queue_positions"`
 	Lanes      int64            `json:"lanes"`
-	Waiting    int64            `json:"waiting_for_order"`  // deliveries behind another of their ordering key
-	Held       int64            `json:"held_ordering_keys"` // by a dead letter
+	Waiting    int64            `json:"waiting_for_order"`  // deliveries waiting for an earlier one with their ordering key
+	Held       int64            `json:"held_ordering_keys"` // ordering keys blocked by a dead letter
 }
 
 // openStateInMemory opens the state of a data directory so that changes stay in memory.
@@ -85,13 +85,13 @@ func verifyState(st *state.State, disk vfs.FS, logDir string) (*stateReport, []e
 
 func (r *stateReport) print(sh *shell) {
 	out, p := sh.out, painterFor(sh.out)
-	fmt.Fprintf(out, "state  applied up to entry %d, needs the log from %d; with the log: %d accounts, %d attempts queued in %d lanes\n",
+	fmt.Fprintf(out, "state  applied up to entry %d, needs the log from %d; with the log: %d accounts, %d attempts queued in %d destination queues\n",
 		r.Applied, r.Low, r.Accounts, r.Queued, r.Lanes)
 	if r.Waiting > 0 || r.Held > 0 {
-		fmt.Fprintf(out, "       %d deliveries wait for others with their ordering key; dead letters hold %d keys\n", r.Waiting, r.Held)
+		fmt.Fprintf(out, "       %d deliveries wait for others with their ordering key; dead letters block %d keys\n", r.Waiting, r.Held)
 	}
 	if r.Deleted > 0 {
-		fmt.Fprintf(out, "       %d deleted accounts with %d deliveries left, which a server goes on to drop\n", r.Deleted, r.Leaving)
+		fmt.Fprintf(out, "       %d deleted accounts with %d deliveries left, which the server removes after it starts\n", r.Deleted, r.Leaving)
 	}
 	for _, status := range delivery.Statuses {
 		if n := r.Deliveries[status.String()]; n > 0 {

@@ -9,36 +9,36 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// cli is the whole command line. kong reads it by its tags.
+// cli declares the command line for kong.
 type cli struct {
-	Help helpFlag `short:"h" help:"Show help for the command and its flags, with every default."`
+	Help helpFlag `short:"h" help:"Show help for a command, including its flags and defaults."`
 
 	Serve         serveCmd         `cmd:"" help:"Run the server."`
-	Demo          demoCmd          `cmd:"" help:"Show everything on one screen: a real server and a receiver, a delivery, retries, dead letters."`
-	Accounts      accountsCmd      `cmd:"" help:"Create and manage accounts (needs the admin token; creating does not where sign-up is open)."`
-	Keys          keysCmd          `cmd:"" help:"Make, list and revoke the account's API keys."`
+	Demo          demoCmd          `cmd:"" help:"Watch a real server deliver, retry and dead-letter webhooks."`
+	Accounts      accountsCmd      `cmd:"" help:"Create and manage accounts (needs the admin token)."`
+	Keys          keysCmd          `cmd:"" help:"Create, list and revoke the account's API keys."`
 	Secret        secretCmd        `cmd:"" help:"Show and rotate the secret that signs deliveries."`
-	Domains       domainsCmd       `cmd:"" help:"Add, verify, list and remove the domains that may be sent to."`
-	Send          sendCmd          `cmd:"" help:"Send one request to a target, or a file of many."`
-	Deliveries    deliveriesCmd    `cmd:"" help:"Look at deliveries and their attempts, replay and cancel them."`
+	Domains       domainsCmd       `cmd:"" help:"Manage the domains that the account may send to."`
+	Send          sendCmd          `cmd:"" help:"Send a request to a target, or a batch of requests from a file."`
+	Deliveries    deliveriesCmd    `cmd:"" help:"Inspect, replay and cancel deliveries."`
 	DeadLetters   deadLettersCmd   `cmd:"" help:"List, replay and purge dead letters."`
-	Destinations  destinationsCmd  `cmd:"" help:"Look at destinations and flows, pause, resume and limit them."`
-	Top           topCmd           `cmd:"" help:"Watch the destinations with the most pending."`
-	Replays       replaysCmd       `cmd:"" help:"Look at bulk operations, and stop them."`
-	Listen        listenCmd        `cmd:"" help:"Receive requests: print them, verify their signatures, fail on purpose."`
-	Bench         benchCmd         `cmd:"" help:"Measure this machine."`
-	Health        healthCmd        `cmd:"" help:"Ask a server whether it accepts sends; for health checks of containers."`
-	Backup        backupCmd        `cmd:"" help:"Copy everything that a running server holds into a file (needs the admin token)."`
-	Restore       restoreCmd       `cmd:"" help:"Make a data directory of a backup."`
-	Salvage       salvageCmd       `cmd:"" help:"Save the readable part of a data directory whose log is damaged. Offline."`
-	Cluster       clusterCmd       `cmd:"" help:"See to a cluster of several nodes (needs the admin token)."`
-	Check         checkCmd         `cmd:"" help:"Check a backup, or offline a data directory. Changes nothing."`
-	Completion    completionCmd    `cmd:"" help:"Print what makes a shell complete these commands: for bash, zsh or fish."`
-	EncryptionKey encryptionKeyCmd `cmd:"" help:"Draw a master key and print its line for --encryption-key-file."`
+	Destinations  destinationsCmd  `cmd:"" help:"Inspect, pause, resume and limit destinations and flows."`
+	Top           topCmd           `cmd:"" help:"Watch the destinations with the most pending deliveries."`
+	Replays       replaysCmd       `cmd:"" help:"Inspect and cancel bulk operations."`
+	Listen        listenCmd        `cmd:"" help:"Run a test receiver that prints requests and verifies signatures."`
+	Bench         benchCmd         `cmd:"" help:"Run benchmarks on this machine."`
+	Health        healthCmd        `cmd:"" help:"Check whether a server is ready, for container health checks."`
+	Backup        backupCmd        `cmd:"" help:"Back up a running server to a file (needs the admin token)."`
+	Restore       restoreCmd       `cmd:"" help:"Create a data directory from a backup."`
+	Salvage       salvageCmd       `cmd:"" help:"Recover the readable data from a directory with a damaged log."`
+	Cluster       clusterCmd       `cmd:"" help:"Inspect and manage a cluster."`
+	Check         checkCmd         `cmd:"" help:"Verify a backup or a stopped server's data directory. Read-only."`
+	Completion    completionCmd    `cmd:"" help:"Print a completion script for bash, zsh or fish."`
+	EncryptionKey encryptionKeyCmd `cmd:"" help:"Generate a master key for --encryption-key-file."`
 	Version       versionCmd       `cmd:"" help:"Print the version."`
 }
 
-const description = `Harepost takes HTTP requests over a REST API, makes them durable, and delivers them with retries.
+const description = `Harepost accepts HTTP requests through a REST API, stores them durably, and delivers them with retries.
 
 Try it: harepost demo`
 
@@ -48,8 +48,8 @@ Exit status: 0 done; 1 failed, or damage found; 2 flags wrong; 3 serve: storage 
 	`5 not now (unreachable, overloaded, rate limited, domain still pending); 6 --wait: ended undelivered; 7 --wait: still pending; ` +
 	`8 not found; 9 not in its present state; 10 not allowed (key, token, domain, suspended); 11 serve: the cluster does not want this node.`
 
-// parserOptions makes kong write to the shell, name the environment
-// variables, and leave ending the process to main.
+// parserOptions configures kong to write to the shell, to read HAREPOST_ variables, and never to
+// exit the process.
 func parserOptions(sh *shell) []kong.Option {
 	return []kong.Option{
 		kong.Name("harepost"),
@@ -66,14 +66,14 @@ func parserOptions(sh *shell) []kong.Option {
 
 var errHelpShown = errors.New("help shown")
 
-// helpFlag prints the help of the command it stands at and stops the parsing
-// with errHelpShown. kong's own would end the process.
+// helpFlag prints the command's help and stops parsing with errHelpShown. Kong's own help flag
+// would exit the process.
 type helpFlag bool
 
 // IgnoreDefault tells kong that the flag has no value to reset.
 func (helpFlag) IgnoreDefault() {}
 
-// BeforeReset is called by kong where the flag was given.
+// BeforeReset is the hook that kong calls when the flag is present.
 func (helpFlag) BeforeReset(ctx *kong.Context) error {
 	if err := ctx.PrintUsage(false); err != nil {
 		return err
@@ -81,8 +81,8 @@ func (helpFlag) BeforeReset(ctx *kong.Context) error {
 	return errHelpShown
 }
 
-// orderArgs returns args as kong reads them: "help" and "--version", which people try first, as
-// the flag and the command that they mean, and flags before the command behind it.
+// orderArgs normalizes args for kong. It translates "help" to "--help" and "--version" to
+// "version", and moves leading flags after the command.
 func orderArgs(root *kong.Node, args []string) []string {
 	switch {
 	case len(args) == 0:
@@ -108,8 +108,8 @@ func orderArgs(root *kong.Node, args []string) []string {
 	return slices.Concat(path, flags, args)
 }
 
-// flagWords returns how many words the flag that args begin with takes with its value; 0 if
-// they begin with none.
+// flagWords returns how many words the flag at the start of args occupies, including its value. It
+// returns 0 if args does not start with a flag.
 func flagWords(root *kong.Node, args []string) int {
 	name, isLong := strings.CutPrefix(args[0], "--")
 	if !isLong && (len(args[0]) < 2 || args[0][0] != '-') || name == "" {
@@ -128,12 +128,11 @@ func flagWords(root *kong.Node, args []string) int {
 	return 2
 }
 
-// negative is a word that is a value, although it begins as a flag does.
+// negative matches negative numbers and durations, which look like flags.
 var negative = regexp.MustCompile(`^-[0-9.]`)
 
-// joinNegatives makes negative numbers and durations the values of the flags
-// before them, as in "--rate -1": then the flag's own check answers, instead of
-// kong, which knows of no flag "-1".
+// joinNegatives rewrites "--rate -1" as "--rate=-1". The user then sees the flag's range error
+// instead of "unknown flag -1".
 func joinNegatives(args []string) []string {
 	var joined []string
 	for i, word := range args {
@@ -156,10 +155,9 @@ func joinNegatives(args []string) []string {
 	return joined
 }
 
-// nameEnvironment gives every flag its variable: HAREPOST_<FLAG> for the
-// flags of serve and for those that several commands share (their tag says so),
-// HAREPOST_<COMMAND>_<FLAG> for all others, so that HAREPOST_SEND_DATA cannot
-// be mistaken for something of the server's.
+// nameEnvironment assigns an environment variable to every flag whose tag names none:
+// HAREPOST_<FLAG> for serve, and HAREPOST_<COMMAND>_<FLAG> for other commands. The prefix keeps
+// client variables such as HAREPOST_SEND_DATA apart from server settings.
 func nameEnvironment(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
 		n, ok := node.(*kong.Node)
@@ -187,8 +185,7 @@ func environmentName(n *kong.Node, flag string) string {
 	return "HAREPOST_" + strings.ToUpper(strings.ReplaceAll(strings.Join(words, "_"), "-", "_"))
 }
 
-// parseServe parses the flags of serve alone, with their defaults, untouched
-// by the environment.
+// parseServe parses the flags of serve and applies their defaults, ignoring the environment.
 func parseServe(args ...string) (*serveCmd, error) {
 	var c struct {
 		Serve serveCmd `cmd:""`

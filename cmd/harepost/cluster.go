@@ -1,11 +1,11 @@
 package main
 
 type clusterCmd struct {
-	Status   clusterStatusCmd   `cmd:"" help:"Show the nodes, who leads, and how far the others are."`
-	Remove   clusterRemoveCmd   `cmd:"" help:"Take a node out of the cluster for good."`
-	Transfer clusterTransferCmd `cmd:"" aliases:"transfer-leader" help:"Have another node lead."`
-	Snapshot clusterSnapshotCmd `cmd:"" help:"Shorten the log of the node that is asked."`
-	Certs    clusterCertsCmd    `cmd:"" help:"Make a CA and the certificates by which the nodes of a cluster know each other."`
+	Status   clusterStatusCmd   `cmd:"" help:"Show the nodes, the leader and the replication lag."`
+	Remove   clusterRemoveCmd   `cmd:"" help:"Remove a node from the cluster permanently."`
+	Transfer clusterTransferCmd `cmd:"" aliases:"transfer-leader" help:"Transfer leadership to another node."`
+	Snapshot clusterSnapshotCmd `cmd:"" help:"Take a snapshot on one node and compact its log."`
+	Certs    clusterCertsCmd    `cmd:"" help:"Generate a CA and certificates for the nodes."`
 
 	clusterOfflineCmds `embed:""`
 }

@@ -8,28 +8,28 @@ import (
 )
 
 type clusterCertsCmd struct {
-	Out     string        `required:"" placeholder:"DIR" help:"The directory for the files. Where it has a CA of an earlier call, that one signs."`
-	Nodes   []string      `name:"node" required:"" placeholder:"ID" help:"A node's id, as in serve --node-id. Give it once for every node."`
-	Hosts   []string      `name:"host" placeholder:"HOST" help:"A name or an address that the certificates are valid for too. Nodes do not need it: they know each other by id."`
+	Out     string        `required:"" placeholder:"DIR" help:"Output directory. If it already contains a CA, that CA signs the certificates."`
+	Nodes   []string      `name:"node" required:"" placeholder:"ID" help:"Node id, as in serve --node-id. Repeat for each node."`
+	Hosts   []string      `name:"host" placeholder:"HOST" help:"Additional host name or IP address for the certificates. Optional: nodes authenticate each other by id."`
 	Valid   time.Duration `default:"8760h" help:"How long the nodes' certificates are valid."`
 	CAValid time.Duration `name:"ca-valid" default:"87600h" help:"How long a new CA is valid."`
-	Force   bool          `help:"Replace certificates of nodes that are there. The CA is never replaced."`
+	Force   bool          `help:"Replace existing node certificates. The CA is never replaced."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *clusterCertsCmd) Help() string {
-	return `Every node gets its own certificate and key, and the CA's certificate:
+	return `Each node needs its own certificate and key, and the CA's certificate:
 
     harepost cluster certs --out certs --node n1 --node n2 --node n3
     harepost serve --node-id n1 --cluster-cert n1.pem --cluster-key n1-key.pem --cluster-ca ca.pem ...
 
-ca-key.pem stays with you, away from the nodes: whoever has it can join the cluster as any node. It is needed again to add a node, or to renew a certificate: call this again with the same directory (and --force to renew), and copy the new files over the old. A server that runs notices.`
+Do not copy ca-key.pem to the nodes: anyone who has it can impersonate any node. Keep it to add nodes and renew certificates. To do either, run this command again with the same directory (and --force to renew), and copy the new files to the node. A running server reloads them automatically.`
 }
 
 // Run writes the certificates.
 func (c *clusterCertsCmd) Run(sh *shell) error {
 	if c.Valid <= 0 || c.CAValid <= 0 {
-		return usagef("--valid and --ca-valid are positive")
+		return usagef("--valid and --ca-valid must be above 0")
 	}
 	for _, id := range c.Nodes {
 		if err := raftstore.ValidNodeID(id); err != nil {
@@ -51,10 +51,10 @@ func (c *clusterCertsCmd) Run(sh *shell) error {
 		if m.NodeID == "" {
 			what, caKey = "CA", m.Key
 		}
-		fmt.Fprintf(sh.out, "%s: %s and %s, until %s\n", what, m.Cert, m.Key, m.NotAfter.UTC().Format(time.DateOnly))
+		fmt.Fprintf(sh.out, "%s: %s and %s, valid until %s\n", what, m.Cert, m.Key, m.NotAfter.UTC().Format(time.DateOnly))
 	}
 	if caKey != "" {
-		fmt.Fprintf(sh.err, "Keep %s away from the nodes: whoever has it can join the cluster as any of them.\n", caKey)
+		fmt.Fprintf(sh.err, "Keep %s away from the nodes: anyone who has it can impersonate any node.\n", caKey)
 	}
 	return err
 }

@@ -12,12 +12,12 @@ type clusterStatusCmd struct {
 	operated `embed:""`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *clusterStatusCmd) Help() string {
-	return `The node that is asked (--url) answers. How far the others are is known to the node that leads: ask that one to see it.`
+	return `Shows the cluster as seen by the node at --url. Only the leader knows the state and lag of the other nodes. Needs the admin token.`
 }
 
-// Run shows what the node knows.
+// Run prints the cluster's status.
 func (c *clusterStatusCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {
@@ -49,7 +49,7 @@ func printCluster(sh *shell, s *client.ClusterStatus) {
 			plain(printable(n.Address)), plain(textOr(n.APIURL, "-")), plain(textOr(n.Version, "-")))
 	}
 	t.write(out, p, "")
-	fmt.Fprintf(out, "\nasked %s: %s, log to %s, committed to %s, %s not applied yet, snapshot %s\n", printable(s.NodeID), s.Role,
+	fmt.Fprintf(out, "\nreported by %s: %s, last index %s, committed %s, %s not applied yet, snapshot %s\n", printable(s.NodeID), s.Role,
 		countText(int64(s.LastIndex)), countText(int64(s.CommitIndex)), entriesText(s.LagEntries), snapshotText(s))
 	if s.LeaderID != nil && *s.LeaderID != s.NodeID {
 		fmt.Fprintf(out, "Only the leader knows the state of the other nodes. Ask it:\n  harepost cluster status --url %s\n", leaderURL(s))
@@ -67,7 +67,7 @@ func leaderURL(s *client.ClusterStatus) string {
 	return placeholder
 }
 
-// nodeRole is what a member does, as far as the node that was asked knows.
+// nodeRole returns a member's role as seen by the queried node.
 func nodeRole(s *client.ClusterStatus, n *client.ClusterNode) string {
 	switch {
 	case n.NodeID == s.NodeID:
@@ -80,25 +80,25 @@ func nodeRole(s *client.ClusterStatus, n *client.ClusterNode) string {
 	return "follower"
 }
 
-// nodeState is whether a member answers.
+// nodeState describes whether a member is reachable.
 func nodeState(s *client.ClusterStatus, n *client.ClusterNode) string {
 	switch {
 	case n.NodeID == s.NodeID:
-		return "asked"
+		return "this node"
 	case n.Reachable == nil:
 		return "-"
 	case *n.Reachable:
 		return "reachable"
 	case n.ContactMS == nil:
-		return "silent"
+		return "unreachable"
 	}
-	return "silent for " + shortDuration(time.Duration(*n.ContactMS*float64(time.Millisecond)))
+	return "unreachable for " + shortDuration(time.Duration(*n.ContactMS*float64(time.Millisecond)))
 }
 
 // node colours the state of a member.
 func (p painter) node(state string) string {
 	switch state {
-	case "asked", "reachable":
+	case "this node", "reachable":
 		return p.green(state)
 	case "-":
 		return state
@@ -106,7 +106,7 @@ func (p painter) node(state string) string {
 	return p.red(state)
 }
 
-// behindText is how far a member's log is behind the leader's.
+// behindText formats a member's lag behind the leader.
 func behindText(n *client.ClusterNode) string {
 	if n.LagEntries == nil {
 		return "-"
@@ -129,7 +129,7 @@ func snapshotText(s *client.ClusterStatus) string {
 	if s.SnapshotIndex == 0 {
 		return "none"
 	}
-	return "at " + countText(int64(s.SnapshotIndex)) + " of " + timeText(s.SnapshotAt)
+	return "at " + countText(int64(s.SnapshotIndex)) + ", taken " + timeText(s.SnapshotAt)
 }
 
 func textOr(text *string, none string) string {
@@ -141,13 +141,13 @@ func textOr(text *string, none string) string {
 
 type clusterRemoveCmd struct {
 	operated `embed:""`
-	ID       string `arg:"" help:"Id of the node, as in serve --node-id."`
-	Force    bool   `name:"force" help:"Also where the nodes that are left and answer are no majority: the cluster stands still then until enough of them are back."`
+	ID       string `arg:"" help:"Node id, as in serve --node-id."`
+	Force    bool   `name:"force" help:"Remove the node even if the remaining reachable nodes are not a majority. The cluster is then unavailable until enough nodes return."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *clusterRemoveCmd) Help() string {
-	return `The node ends, and its directory is of no use any more: a node that is to come back is given an empty one, and --join.`
+	return `The removed node exits, and its data directory cannot be used again. To add the node back, start it with an empty directory and --join.`
 }
 
 // Run removes the node.
@@ -162,16 +162,16 @@ func (c *clusterRemoveCmd) Run(sh *shell) error {
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
 	}
-	_, err = fmt.Fprintf(sh.out, "%s is not part of the cluster any more\n", c.ID)
+	_, err = fmt.Fprintf(sh.out, "%s was removed from the cluster\n", c.ID)
 	return err
 }
 
 type clusterTransferCmd struct {
 	operated `embed:""`
-	ID       string `arg:"" optional:"" help:"Id of the node that is to lead. Default: the one that is furthest."`
+	ID       string `arg:"" optional:"" help:"Id of the new leader. Default: the most up-to-date follower."`
 }
 
-// Run has another node lead.
+// Run transfers leadership.
 func (c *clusterTransferCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {
@@ -185,9 +185,9 @@ func (c *clusterTransferCmd) Run(sh *shell) error {
 	case c.JSON:
 		return printJSON(sh.out, api.raw())
 	case leader == "":
-		_, err = fmt.Fprintln(sh.out, "the node that led does not any more; who does now is not known yet, see: harepost cluster status")
+		_, err = fmt.Fprintln(sh.out, "the leader has stepped down and the election is still in progress; see: harepost cluster status")
 	default:
-		_, err = fmt.Fprintf(sh.out, "%s leads\n", printable(leader))
+		_, err = fmt.Fprintf(sh.out, "%s is the leader\n", printable(leader))
 	}
 	return err
 }
@@ -196,9 +196,9 @@ type clusterSnapshotCmd struct {
 	operated `embed:""`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *clusterSnapshotCmd) Help() string {
-	return `Of the node that is asked (--url): its state is made durable, and its log needs to reach back only as far as nodes that are a little behind want it. Nodes do this by themselves; by hand it is of use before a node's volume is copied.`
+	return `The node at --url flushes its state to disk and compacts its log, keeping recent entries for lagging followers. Nodes take snapshots automatically; a manual one is useful before you copy a node's volume.`
 }
 
 // Run takes the snapshot.

@@ -263,7 +263,7 @@ func TestPlannedTransferRepeatsNothing(t *testing.T) {
 		after, _ := leader.clusterStatus()
 		logs := n.logs()
 		planned := leader != n && after.Term == before.Term+1 && !strings.Contains(response, "error") &&
-			!strings.Contains(logs, "the new leader may repeat them") && !strings.Contains(logs, "no other node takes over")
+			!strings.Contains(logs, "the new leader may repeat them") && !strings.Contains(logs, "leadership transfer failed")
 		if !planned { // on a busy machine
 			t.Logf("%s: %d repeated; term %d after term %d: %s", what, repeated, after.Term, before.Term, response)
 			continue

@@ -17,17 +17,17 @@ import (
 // clusterOfflineCmds are the commands about the directory of a node that is not
 // running.
 type clusterOfflineCmds struct {
-	Detach  clusterDetachCmd  `cmd:"" help:"Make the data directory of the only node of a cluster a single node's. Offline."`
-	Recover clusterRecoverCmd `cmd:"" help:"Go on with what one node holds when the majority of the cluster is lost for good. Offline."`
+	Detach  clusterDetachCmd  `cmd:"" help:"Convert the last node's data directory for a standalone server. Offline."`
+	Recover clusterRecoverCmd `cmd:"" help:"Rebuild a cluster from surviving nodes after losing its majority. Offline."`
 }
 
-// nodeDir names the directory that such a command works on.
+// nodeDir holds the flags of commands that work on a stopped node's directory.
 type nodeDir struct {
-	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" required:"" placeholder:"DIR" help:"The node's data directory. No server may have it open."`
+	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" required:"" placeholder:"DIR" help:"The node's data directory. The server must be stopped."`
 	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
-// lock keeps servers away from the directory until the lock is closed.
+// lock locks the directory, so that no server can open it.
 func (d *nodeDir) lock() (*osfile.DirLock, error) {
 	if restoreInterrupted(d.DataDir) {
 		return nil, interruptedRestore(d.DataDir)
@@ -41,21 +41,21 @@ func (d *nodeDir) lock() (*osfile.DirLock, error) {
 
 type clusterDetachCmd struct {
 	nodeDir `embed:""`
-	Force   bool `name:"force" help:"Also if the cluster has other members. They must be gone for good: what both hold would be delivered by both."`
+	Force   bool `name:"force" help:"Detach even if the cluster has other members. They must never start again, or pending deliveries are sent twice."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *clusterDetachCmd) Help() string {
-	return `All that was sent stays. The directory is started without the flags of a cluster then, as before it was one. Remove the other nodes first: harepost cluster remove.`
+	return `Remove the other nodes first with "harepost cluster remove". All data is kept. Afterwards, start the server without cluster flags.`
 }
 
-// A detachReport is what detach --json prints.
+// A detachReport is the output of detach --json.
 type detachReport struct {
 	DataDir  string `json:"data_dir"`
 	Detached bool   `json:"detached"`
 }
 
-// Run removes from the directory what is the cluster's.
+// Run removes the cluster metadata from the directory.
 func (c *clusterDetachCmd) Run(sh *shell) (err error) {
 	lock, err := c.lock()
 	if err != nil {
@@ -68,25 +68,27 @@ func (c *clusterDetachCmd) Run(sh *shell) (err error) {
 	if c.JSON {
 		return printJSON(sh.out, detachReport{c.DataDir, true})
 	}
-	_, err = fmt.Fprintf(sh.out, "%s is a single node's directory now: start it without --node-id, --join-token and the other flags and variables of a cluster\n", c.DataDir)
+	_, err = fmt.Fprintf(sh.out, "%s now belongs to a standalone server: start it without --node-id, --join-token and the other cluster flags and variables\n", c.DataDir)
 	return err
 }
 
 type clusterRecoverCmd struct {
 	nodeDir           `embed:""`
-	NodeID            string `name:"node-id" env:"HAREPOST_NODE_ID" required:"" placeholder:"ID" help:"The node whose directory it is."`
-	Peers             string `name:"peers" placeholder:"FILE" help:"The members from now on, as JSON: [{\"id\": \"n1\", \"address\": \"10.0.0.1:7400\"}, ...]. Default: this node alone."`
-	EncryptionKeyFile string `name:"encryption-key-file" env:"HAREPOST_ENCRYPTION_KEY_FILE" placeholder:"FILE" help:"That of serve, where the data is encrypted."`
+	NodeID            string `name:"node-id" env:"HAREPOST_NODE_ID" required:"" placeholder:"ID" help:"Id of the node that owns the directory."`
+	Peers             string `name:"peers" placeholder:"FILE" help:"JSON file that lists the new members: [{\"id\": \"n1\", \"address\": \"10.0.0.1:7400\"}, ...]. Default: this node alone."`
+	EncryptionKeyFile string `name:"encryption-key-file" env:"HAREPOST_ENCRYPTION_KEY_FILE" placeholder:"FILE" help:"The server's master key file, if the data is encrypted."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *clusterRecoverCmd) Help() string {
-	return `For when the majority is lost and does not come back: as long as it may, wait, for what this node does not hold is lost by this command. Make a copy of the directory first.
+	return `Use this only if a majority of the nodes is permanently lost: entries that this node has not received are lost too. Copy the data directory first.
 
-If several nodes are left, run it on each of them with the same --peers FILE; the one that is most up to date will lead. The cluster gets a new id: nodes of the old one that come back are refused, and join anew with an empty directory. When it was interrupted, run it again.`
+If several nodes survive, run the command on each with the same --peers FILE; the most up-to-date node becomes the leader. The cluster gets a new id, so other nodes of the old cluster must rejoin with an empty directory. If the command is interrupted, run it again.`
+	// go:DEL
+	// go:DEL
 }
 
-// A recoverReport is what recover --json prints.
+// A recoverReport is the output of recover --json.
 type recoverReport struct {
 	DataDir  string             `json:"data_dir"`
 	Old      string             `json:"old_cluster"`
@@ -116,20 +118,20 @@ func (c *clusterRecoverCmd) Run(sh *shell) error {
 		return printJSON(sh.out, recoverReport{c.DataDir, r.OldCluster, r.NewCluster, r.Servers, r.Index, r.Unproven, r.Missing, lost})
 	}
 	p := painterFor(sh.out)
-	fmt.Fprintf(sh.out, "%s  cluster %s, made of %s as of log index %d\n", p.bold(c.DataDir), r.NewCluster, r.OldCluster, r.Index)
+	fmt.Fprintf(sh.out, "%s  cluster %s, recovered from %s as of log index %d\n", p.bold(c.DataDir), r.NewCluster, r.OldCluster, r.Index)
 	for _, s := range r.Servers {
 		fmt.Fprintf(sh.out, "  member %s at %s\n", s.ID, s.Address)
 	}
-	fmt.Fprintf(sh.out, "the last %d entries may not have been acknowledged; they count now\n", r.Unproven)
+	fmt.Fprintf(sh.out, "the last %d entries may not have been acknowledged; they are now committed\n", r.Unproven)
 	if r.Missing > 0 {
-		fmt.Fprintf(sh.out, "%s: this node had got its state from another one, and %d entries that belong to it not yet; what was accepted by them, and not attempted, is not here\n", p.red("lost"), r.Missing)
+		fmt.Fprintf(sh.out, "%s: this node had received a snapshot but not %d of its log entries; sends in those entries that were not yet attempted are missing\n", p.red("lost"), r.Missing)
 	}
 	if lost > 0 {
-		fmt.Fprintf(sh.out, "%s: at least %d entries that were acknowledged are not here\n", p.red("lost"), lost)
+		fmt.Fprintf(sh.out, "%s: at least %d acknowledged entries are missing\n", p.red("lost"), lost)
 	} else if r.Missing == 0 {
-		fmt.Fprintln(sh.out, "what the lost nodes had acknowledged without this one is lost; this one knows of none")
+		fmt.Fprintln(sh.out, "no loss was detected, but any entries that only the lost nodes had received are gone")
 	}
-	_, err = fmt.Fprintln(sh.out, "start it as before, without --bootstrap-expect; add nodes with empty directories and --join")
+	_, err = fmt.Fprintln(sh.out, "start the node as before, without --bootstrap-expect; add nodes with empty directories and --join")
 	return err
 }
 
@@ -155,7 +157,7 @@ func (c *clusterRecoverCmd) options() (o raftstore.RecoverOptions, err error) {
 	return o, nil
 }
 
-// recover locks the directory, and has an engine read it that delivers nothing.
+// recover locks the directory and replays it into an engine that makes no deliveries.
 func (c *clusterRecoverCmd) recover(sh *shell, o raftstore.RecoverOptions) (r raftstore.Recovered, err error) {
 	lock, err := c.lock()
 	if err != nil {

@@ -82,7 +82,7 @@ func TestLeaderTransfersLeadershipOnSIGTERM(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	c := startTestCluster(t, 3)
-	const transferred = "another node leads now"
+	const transferred = "leadership transferred"
 	for try := 0; ; try++ {
 		n := c.leader()
 		n.stop()
@@ -169,7 +169,7 @@ func TestNodeWaitingForPeersExitsOnSIGTERM(t *testing.T) {
 	}()
 	eventually(t, "waiting for other nodes", logs.String)
 	cancel()
-	if status := <-done; status != exitOK || !strings.Contains(logs.String(), "told to end while it waited") {
+	if status := <-done; status != exitOK || !strings.Contains(logs.String(), "stopped by a signal while waiting") {
 		t.Errorf("exit status %d\n%s", status, logs.String())
 	}
 }

@@ -139,7 +139,7 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		n.DataDir = n3.DataDir
 		n.startFails(t, "n3's directory", exitExpelled, `belongs to node "n3"`, "--node-id n3")
 		alone := runProcess(t, nil, "serve", "--data-dir", n3.DataDir, "--listen", "127.0.0.1:0")
-		if alone.Status == exitOK || !strings.Contains(alone.Stderr, "belongs to a node of a cluster") {
+		if alone.Status == exitOK || !strings.Contains(alone.Stderr, "belongs to a cluster node") {
 			t.Errorf("standalone server: exit status %d: %s", alone.Status, alone.Stderr)
 		}
 	})

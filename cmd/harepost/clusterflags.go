@@ -13,19 +13,19 @@ import (
 )
 
 type clusterFlags struct {
-	NodeID           string        `name:"node-id" placeholder:"ID" help:"Makes the server a node of a cluster, by this id: a-z, 0-9 and -. It stays with the data directory."`
-	ClusterAddr      string        `name:"cluster-addr" placeholder:"HOST:PORT" help:"Address for the other nodes to connect to. On loopback only, unless the nodes have certificates."`
-	ClusterAdvertise string        `name:"cluster-advertise" placeholder:"HOST:PORT" help:"How the other nodes reach --cluster-addr; the host may be a name. Default: --cluster-addr."`
-	BootstrapExpect  int           `name:"bootstrap-expect" default:"0" help:"Begin a cluster when so many nodes have found each other by --join. Of no effect once there is one. 0: never."`
-	Join             []string      `name:"join" sep:"," placeholder:"HOST:PORT" help:"Cluster addresses of other nodes, this one's own may be among them. Where a node finds a cluster it asks to be taken in."`
-	JoinToken        string        `name:"join-token" placeholder:"TOKEN" help:"What a node has to know to be taken in. Without it a node takes in none. Better given as the variable, or by --join-token-file."`
-	JoinTokenFile    string        `name:"join-token-file" placeholder:"FILE" type:"path" help:"File with that token."`
-	ClusterCert      string        `name:"cluster-cert" placeholder:"FILE" type:"path" help:"PEM file of this node's certificate, see: harepost cluster certs. Read again when it changes."`
-	ClusterKey       string        `name:"cluster-key" placeholder:"FILE" type:"path" help:"PEM file of its key."`
-	ClusterCA        string        `name:"cluster-ca" placeholder:"FILE" type:"path" help:"PEM file of the authority that all nodes have their certificates of, and nobody else has."`
-	ElectionTimeout  time.Duration `name:"election-timeout" default:"1s" help:"How long nodes hear nothing of the one that leads before they elect another. All nodes have the same."`
-	EntryBytes       int           `name:"cluster-entry-bytes" default:"524288" help:"About how much of what waits is replicated as one entry, of which each costs every node a sync: 4096 to 4194304."`
-	EntriesInFlight  int           `name:"cluster-entries-in-flight" default:"2" help:"Entries on their way to the other nodes at once; what comes meanwhile is the next one: 1 to 64."`
+	NodeID           string        `name:"node-id" placeholder:"ID" help:"Run as a cluster node with this id (a-z, 0-9 and -). The id is stored in the data directory and cannot change."`
+	ClusterAddr      string        `name:"cluster-addr" placeholder:"HOST:PORT" help:"Address to listen on for other nodes. Must be loopback unless --cluster-cert is set."`
+	ClusterAdvertise string        `name:"cluster-advertise" placeholder:"HOST:PORT" help:"Address at which other nodes reach this one; may be a host name. Default: --cluster-addr."`
+	BootstrapExpect  int           `name:"bootstrap-expect" default:"0" help:"Create a cluster once this many nodes have found each other through --join. Ignored if the cluster exists. 0 never creates one."`
+	Join             []string      `name:"join" sep:"," placeholder:"HOST:PORT" help:"Cluster addresses of other nodes; may include this node's own. If they already form a cluster, this node joins it."`
+	JoinToken        string        `name:"join-token" placeholder:"TOKEN" help:"Shared secret for joining the cluster. Without it, this node admits no new nodes. Prefer the environment variable or --join-token-file."`
+	JoinTokenFile    string        `name:"join-token-file" placeholder:"FILE" type:"path" help:"File that contains the join token."`
+	ClusterCert      string        `name:"cluster-cert" placeholder:"FILE" type:"path" help:"PEM file with this node's certificate (see: harepost cluster certs). Reloaded when it changes."`
+	ClusterKey       string        `name:"cluster-key" placeholder:"FILE" type:"path" help:"PEM file with this node's private key."`
+	ClusterCA        string        `name:"cluster-ca" placeholder:"FILE" type:"path" help:"PEM file with the CA that signs the nodes' certificates. The CA must sign nothing else."`
+	ElectionTimeout  time.Duration `name:"election-timeout" default:"1s" help:"Time without contact from the leader before an election starts. Use the same value on all nodes."`
+	EntryBytes       int           `name:"cluster-entry-bytes" default:"524288" help:"Target size of a replicated entry, 4096 to 4194304. Each entry costs one disk sync on every node."`
+	EntriesInFlight  int           `name:"cluster-entries-in-flight" default:"2" help:"Maximum entries being replicated concurrently, 1 to 64. Further writes are batched into the next entry."`
 }
 
 // clustered reports whether the server is a node of a cluster.
@@ -33,15 +33,15 @@ func (c *clusterFlags) clustered() bool { return c.NodeID != "" }
 
 var nodeID = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
-// leastElectionTimeout is what a busy machine needs not to take a pause for an end.
+// leastElectionTimeout keeps scheduling pauses on a busy machine from triggering elections.
 const leastElectionTimeout = 100 * time.Millisecond
 
-// mostNodes is the largest --bootstrap-expect. More cost more acknowledgements for
-// each send, and make nothing safer.
+// mostNodes is the largest --bootstrap-expect. More nodes slow down every send for no practical
+// gain in safety.
 const mostNodes = 9
 
-// Bounds of an entry: less than the smallest is one for nearly each send, and more than
-// the largest is more than a frame of the log gathers, which is one write and one sync.
+// Limits of replicated entries. Below the minimum size, nearly every send needs its own entry. The
+// maximum is the size of a log frame, which takes one write and one sync.
 const (
 	leastEntryBytes     = 4 << 10
 	mostEntryBytes      = 4 << 20
@@ -68,10 +68,10 @@ func (c *clusterFlags) checkCluster() error {
 		return c.checkAlone()
 	}
 	if !nodeID.MatchString(c.NodeID) {
-		return fmt.Errorf("--node-id %q must be 1 to 63 of a-z, 0-9 and -, and not begin or end with -", c.NodeID)
+		return fmt.Errorf("--node-id %q must be 1 to 63 characters of a-z, 0-9 and -, and must not start or end with -", c.NodeID)
 	}
 	if c.ClusterAddr == "" {
-		return errors.New("--node-id makes the server a node of a cluster: give --cluster-addr, for the other nodes to connect to")
+		return errors.New("--node-id requires --cluster-addr, the address that other nodes connect to")
 	}
 	checks := []func() error{c.checkClusterAddresses, c.checkJoin, c.checkClusterFiles}
 	for _, check := range checks {
@@ -85,7 +85,7 @@ func (c *clusterFlags) checkCluster() error {
 	return errors.Join(checkEntryBytes("--cluster-entry-bytes", c.EntryBytes), checkEntriesInFlight("--cluster-entries-in-flight", c.EntriesInFlight))
 }
 
-// checkAlone refuses what only a node of a cluster has.
+// checkAlone rejects cluster flags on a standalone server.
 func (c *clusterFlags) checkAlone() error {
 	given := []struct {
 		flag  string
@@ -100,7 +100,7 @@ func (c *clusterFlags) checkAlone() error {
 	}
 	for _, g := range given {
 		if g.given {
-			return fmt.Errorf("--%s is for a node of a cluster: give --node-id too", g.flag)
+			return fmt.Errorf("--%s is a cluster flag and requires --node-id", g.flag)
 		}
 	}
 	return nil
@@ -117,7 +117,7 @@ func (c *clusterFlags) checkClusterAddresses() error {
 			return err
 		}
 		if host == "" || isUnspecified(host) || port == "0" {
-			return fmt.Errorf("--cluster-advertise %s: give the address or name of this node, and its port, as others reach them", c.ClusterAdvertise)
+			return fmt.Errorf("--cluster-advertise %s must be a specific host and port at which other nodes reach this one", c.ClusterAdvertise)
 		}
 		own, err := isLoopback("--cluster-advertise", c.ClusterAdvertise)
 		if err != nil {
@@ -125,10 +125,10 @@ func (c *clusterFlags) checkClusterAddresses() error {
 		}
 		loopback = loopback && own
 	} else if host, _, _ := net.SplitHostPort(c.ClusterAddr); host == "" || isUnspecified(host) {
-		return fmt.Errorf("--cluster-addr %s is every address of this machine: give --cluster-advertise, the one by which others reach it", c.ClusterAddr)
+		return fmt.Errorf("--cluster-addr %s listens on all interfaces: set --cluster-advertise to the address that other nodes should use", c.ClusterAddr)
 	}
 	if !loopback && c.ClusterCert == "" {
-		return fmt.Errorf("--cluster-addr %s is not only this machine, and who reaches it can read and replace everything: give --cluster-cert, --cluster-key and --cluster-ca (harepost cluster certs makes them)", c.ClusterAddr)
+		return fmt.Errorf("--cluster-addr %s is reachable from other machines, which could read and replace all data: set --cluster-cert, --cluster-key and --cluster-ca (see: harepost cluster certs)", c.ClusterAddr)
 	}
 	return nil
 }
@@ -143,18 +143,18 @@ func (c *clusterFlags) checkJoin() error {
 		if _, port, err := splitAddress("--join", address); err != nil {
 			return err
 		} else if port == "0" {
-			return fmt.Errorf("--join %s: a port is needed", address)
+			return fmt.Errorf("--join %s: the port must not be 0", address)
 		}
 	}
 	switch {
 	case c.BootstrapExpect < 0 || c.BootstrapExpect > mostNodes:
 		return fmt.Errorf("--bootstrap-expect must be from 0 to %d, not %d", mostNodes, c.BootstrapExpect)
 	case c.BootstrapExpect > 1 && len(c.Join) == 0:
-		return fmt.Errorf("--bootstrap-expect %d waits for other nodes: give their cluster addresses with --join", c.BootstrapExpect)
+		return fmt.Errorf("--bootstrap-expect %d needs other nodes: list their cluster addresses with --join", c.BootstrapExpect)
 	case c.JoinToken != "" && c.JoinTokenFile != "":
-		return errors.New("--join-token and --join-token-file are the same token: give one of them")
+		return errors.New("--join-token and --join-token-file cannot be used together")
 	case len(c.Join) > 0 && c.BootstrapExpect == 0 && c.JoinToken == "" && c.JoinTokenFile == "":
-		return errors.New("--join asks a cluster to take this node in, which needs its --join-token; for a cluster that does not exist yet give --bootstrap-expect")
+		return errors.New("--join requires --join-token to join an existing cluster, or --bootstrap-expect to create one")
 	}
 	return nil
 }
@@ -167,12 +167,12 @@ func (c *clusterFlags) checkClusterFiles() error {
 		}
 	}
 	if given != 0 && given != 3 {
-		return errors.New("--cluster-cert, --cluster-key and --cluster-ca belong together: give all or none")
+		return errors.New("--cluster-cert, --cluster-key and --cluster-ca must be used together")
 	}
 	return nil
 }
 
-// joinToken is the token of either flag.
+// joinToken returns the token from --join-token or --join-token-file.
 func (c *clusterFlags) joinToken() (string, error) {
 	if c.JoinTokenFile == "" {
 		return c.JoinToken, nil
@@ -180,20 +180,20 @@ func (c *clusterFlags) joinToken() (string, error) {
 	return readToken("--join-token-file", c.JoinTokenFile)
 }
 
-// warnings are what may be meant, and mostly is not.
+// clusterWarnings describes settings that are valid but probably mistakes.
 func (c *clusterFlags) clusterWarnings(token string) []string {
 	var list []string
 	if n := c.BootstrapExpect; n > 0 && n%2 == 0 {
-		list = append(list, fmt.Sprintf("--bootstrap-expect %d: a cluster of %d nodes stands still when %d of them are away, as one of %d does: one node less is as safe", n, n, n/2, n-1))
+		list = append(list, fmt.Sprintf("--bootstrap-expect %d: a cluster of %d nodes is unavailable when %d fail, just like a cluster of %d: use an odd number of nodes", n, n, n/2, n-1))
 	}
 	if token != "" && len(token) < 16 {
-		list = append(list, "the join token is shorter than 16 characters and may be guessed")
+		list = append(list, "the join token is shorter than 16 characters and may be guessed: use a longer one")
 	}
 	if c.ClusterCert == "" {
-		list = append(list, "the nodes have no certificates: they are not encrypted and know each other by nothing, and only this machine is listened to")
+		list = append(list, "the nodes have no certificates, so cluster traffic is unencrypted, unauthenticated and limited to loopback: see harepost cluster certs")
 	}
 	if c.ClusterAdvertise != "" && len(c.Join) > 0 && slices.Equal(c.Join, []string{c.ClusterAdvertise}) {
-		list = append(list, "--join names this node alone: it finds no other")
+		list = append(list, "--join lists only this node: add the addresses of the other nodes")
 	}
 	return list
 }

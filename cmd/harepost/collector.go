@@ -16,7 +16,7 @@ import (
 //
 // It adjusts the setting after each collection and owns no goroutine.
 type collector struct {
-	percent int // as set last; the finalizer's own
+	percent int // last value set; owned by the finalizer
 	stopped atomic.Bool
 }
 
@@ -24,8 +24,8 @@ type collector struct {
 // took twice the memory, and spent more on page faults than it saved on collections.
 const minGrowthBytes = 16 << 20
 
-// startCollector returns nil where GOGC or GOMEMLIMIT is set: who sets them has
-// chosen otherwise.
+// startCollector starts tuning the garbage collector. It returns nil if the operator has set GOGC
+// or GOMEMLIMIT.
 func startCollector() *collector {
 	for _, name := range []string{"GOGC", "GOMEMLIMIT"} {
 		if os.Getenv(name) != "" {
@@ -38,15 +38,15 @@ func startCollector() *collector {
 	return c
 }
 
-// stop leaves the heap to what was set last.
+// stop ends the tuning and leaves the last setting in place.
 func (c *collector) stop() {
 	if c != nil {
 		c.stopped.Store(true)
 	}
 }
 
-// collected is garbage at once: its finalizer runs after each collection. It has a
-// pointer, since small values without one may share a place with others.
+// A collected is always unreachable, so its finalizer runs after each collection. The pointer keeps
+// the allocator from packing it together with other tiny objects.
 type collected struct{ _ *byte }
 
 func (c *collector) lookAgain(g *collected) {
@@ -77,7 +77,7 @@ func (c *collector) look() {
 	}
 }
 
-// growthPercent is by how much a heap may grow of which so many bytes live.
+// growthPercent returns the GC percentage for a heap with the given live bytes.
 func growthPercent(live uint64) int {
 	live = max(live, 1<<20)
 	return int(max(live/2, minGrowthBytes) * 100 / live)

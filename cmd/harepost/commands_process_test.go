@@ -308,7 +308,7 @@ func TestListPrintsPartialResultsOnError(t *testing.T) {
 func TestCommandNamesServerThatDoesNotRespond(t *testing.T) {
 	t.Parallel()
 	url := strings.TrimSuffix(refusingURL(), "/")
-	newUser(t, url, "hp_live_x").prints("no answer from "+url, exitNotNow, "deliveries", "list")
+	newUser(t, url, "hp_live_x").prints("no response from "+url, exitNotNow, "deliveries", "list")
 }
 
 // The body is sent unchanged, from an argument, a file or standard input.

@@ -12,19 +12,17 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// completionCmd prints what a shell needs to complete our command line. The
-// scripts ask the program itself, which knows its commands and flags from the
-// same model that parses them: nothing has to be kept in step.
+// completionCmd prints completion scripts.
 type completionCmd struct {
 	Bash  completionBashCmd  `cmd:"" help:"For bash: source <(harepost completion bash)"`
 	Zsh   completionZshCmd   `cmd:"" help:"For zsh, after compinit: source <(harepost completion zsh)"`
 	Fish  completionFishCmd  `cmd:"" help:"For fish: harepost completion fish | source"`
-	Words completionWordsCmd `cmd:"" hidden:"" help:"What the last word may become: a word, a tab and its meaning in a line."`
+	Words completionWordsCmd `cmd:"" hidden:"" help:"Print completions for the last word, one per line with a tab before the description."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *completionCmd) Help() string {
-	return `Put the line into ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish to have it in every shell.`
+	return `To enable completion in every new shell, add the command for your shell to ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish.`
 }
 
 type completionBashCmd struct{}
@@ -47,7 +45,7 @@ func printScript(w io.Writer, script string) error {
 	return err
 }
 
-// filesWord stands for "a file's name" among the words that are offered.
+// filesWord instructs the script to complete file names.
 const filesWord = ":files"
 
 // bash splits words at "=" and ":" as well; the "=" is given as a word of its own.
@@ -102,7 +100,7 @@ type completionWordsCmd struct {
 	Words []string `arg:"" optional:"" passthrough:""`
 }
 
-// Run prints what the last of the words may become.
+// Run prints the completions of the last word.
 func (c *completionWordsCmd) Run(sh *shell, ctx *kong.Context) error {
 	words := c.Words
 	if len(words) > 0 && words[0] == "--" {
@@ -114,18 +112,18 @@ func (c *completionWordsCmd) Run(sh *shell, ctx *kong.Context) error {
 	return nil
 }
 
-// complete offers what the last word of a command line may become. It follows
-// the words before it as the parser would, and offers nothing where it is lost.
+// complete returns the completions of the last word. It interprets the preceding words as the
+// parser would.
 func complete(node *kong.Node, words []string) []string {
 	if len(words) == 0 {
 		words = []string{""}
 	}
-	var value *kong.Flag // whose value comes next
+	var value *kong.Flag // the flag whose value comes next
 	onlyArguments := false
-	arguments := 0 // that the command has already
+	arguments := 0 // positional arguments so far
 	for _, word := range words[:len(words)-1] {
 		switch {
-		case word == "=": // as bash has it, between a flag and its value
+		case word == "=": // bash passes the "=" of --flag=value as a separate word
 		case value != nil:
 			value = nil
 		case word == "--" && !onlyArguments:
@@ -146,7 +144,7 @@ func complete(node *kong.Node, words []string) []string {
 	case value != nil:
 		return offerValues(value, last)
 	case !onlyArguments && strings.HasPrefix(last, "-"):
-		if name, start, ok := strings.Cut(last, "="); ok { // one word, as zsh and fish have it
+		if name, start, ok := strings.Cut(last, "="); ok { // zsh and fish pass --flag=value as one word
 			return offerJoined(flagWithValue(node, name), name, start)
 		}
 		return offerFlags(node, last)
@@ -158,8 +156,7 @@ func complete(node *kong.Node, words []string) []string {
 	return offerCommands(node, last)
 }
 
-// takesFile tells whether the command's next argument is a file or a directory,
-// which its name says.
+// takesFile reports whether the next positional argument is a path, judging by its name.
 func takesFile(node *kong.Node, arguments int) bool {
 	if arguments >= len(node.Positional) {
 		return false
@@ -167,8 +164,8 @@ func takesFile(node *kong.Node, arguments int) bool {
 	return slices.Contains([]string{"path", "file", "dir", "new-dir"}, node.Positional[arguments].Name)
 }
 
-// offerJoined is what --flag=start may become. A file is not offered: it would
-// replace the flag.
+// offerJoined returns the completions of --flag=start. It omits files, because the shell would
+// replace the whole word.
 func offerJoined(f *kong.Flag, name, start string) []string {
 	if f == nil {
 		return nil
@@ -182,7 +179,7 @@ func offerJoined(f *kong.Flag, name, start string) []string {
 	return offers
 }
 
-// flagWithValue is the flag that word is, if its value is another word.
+// flagWithValue returns the flag named by word if it takes a value, and otherwise nil.
 func flagWithValue(node *kong.Node, word string) *kong.Flag {
 	for n := node; n != nil; n = n.Parent {
 		for _, f := range n.Flags {
@@ -207,8 +204,7 @@ func childNamed(node *kong.Node, name string) *kong.Node {
 	return nil
 }
 
-// offerValues is what a flag's value may become. That it is a file's name is
-// told by how the help calls it.
+// offerValues returns the completions of a flag's value. It recognizes paths by the placeholder.
 func offerValues(f *kong.Flag, prefix string) []string {
 	if slices.Contains([]string{"FILE", "DIR", "PATH"}, f.PlaceHolder) {
 		return []string{filesWord}
@@ -253,7 +249,7 @@ func offerCommands(node *kong.Node, prefix string) []string {
 	return offers
 }
 
-// firstSentence is what a menu has room for.
+// firstSentence shortens a help text for a completion menu.
 func firstSentence(help string) string {
 	sentence, _, _ := strings.Cut(help, ". ")
 	return strings.TrimSuffix(strings.ReplaceAll(sentence, "\n", " "), ".")

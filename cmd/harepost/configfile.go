@@ -50,13 +50,15 @@ func findFlag(node *kong.Node, name string) *kong.Flag {
 type setting struct {
 	line  int
 	value string
-	whole string // the value with quotes and comment
+	whole string // the raw value, including quotes and comment
 }
 
-// parseConfigFile reads "flag = value" lines. Empty lines are skipped. A # at the start of
-// a line or behind a blank begins a comment, except in a value in quotes. Names may be in
-// any case and have underscores for dashes. An unknown or repeated flag is an error,
-// because it is most likely a slip. Values are checked here, where their line is known.
+// parseConfigFile parses "flag = value" lines. Empty lines are skipped. A # at the start of a line
+// or after white space begins a comment, except inside quotes. Names are case-insensitive and may
+// use underscores for dashes. An unknown or repeated flag is an error.
+//
+// Kong's TOML and YAML loaders cannot replace this: existing files have unquoted values and are
+// valid in neither format. Values are validated here so that errors can name the line.
 func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 	settings := make(map[string]setting)
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
@@ -76,7 +78,7 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 			return nil, fmt.Errorf("line %d: there is no flag %q", i+1, written)
 		}
 		if first, repeated := settings[name]; repeated {
-			return nil, fmt.Errorf("line %d: %s stands there twice, first in line %d", i+1, name, first.line)
+			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, name, first.line)
 		}
 		value, err := configValue(whole)
 		if err == nil {
@@ -130,7 +132,7 @@ func enumValue(flag *kong.Flag, value string) string {
 	return value
 }
 
-// checkConfigValue reports why kong will refuse the value for the flag.
+// checkConfigValue returns the error that kong would return for the value.
 func checkConfigValue(flag *kong.Flag, value string) error {
 	if flag.Enum != "" && !slices.Contains(flag.EnumSlice(), value) {
 		return fmt.Errorf("it must be one of %s, not %q", strings.Join(flag.EnumSlice(), ", "), value)
@@ -168,8 +170,8 @@ func (c configFile) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any
 	return s.value, nil
 }
 
-// checkFormerDataDir refuses a data directory if the data is in another one, whose name
-// has the line's comment in it. Releases without comments made such directories.
+// checkFormerDataDir prevents an empty start after an upgrade. Releases without trailing comments
+// treated the comment as part of the directory's name, so the data may be stored under that name.
 func (s setting) checkFormerDataDir() error {
 	if s.whole == s.value {
 		return nil

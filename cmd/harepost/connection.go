@@ -19,29 +19,29 @@ import (
 	"github.com/harepost/harepost/internal/syserr"
 )
 
-// A connection is the flags of every command that talks to a server.
+// connection holds the flags of every command that calls a server.
 type connection struct {
-	URL     string        `name:"url" env:"HAREPOST_URL" default:"http://127.0.0.1:8080" help:"The server: http://, https://, or unix:///path/to/socket."`
-	CAFile  string        `name:"tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"PEM file of certificate authorities that the server may have, beside the system's."`
-	Timeout time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"How long one request to the server may take."`
-	JSON    bool          `name:"json" env:"HAREPOST_JSON" help:"Print the server's answer as JSON."`
+	URL     string        `name:"url" env:"HAREPOST_URL" default:"http://127.0.0.1:8080" help:"Server URL: http://, https:// or unix:///path/to/socket."`
+	CAFile  string        `name:"tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for the server's certificate."`
+	Timeout time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"Timeout for each request to the server."`
+	JSON    bool          `name:"json" env:"HAREPOST_JSON" help:"Print the server's response as JSON."`
 }
 
-// A keyed connection acts for an account.
+// keyed holds the flags of commands that need an account's API key.
 type keyed struct {
 	connection `embed:""`
-	APIKey     string `name:"api-key" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's key. Better given as the variable: command lines are visible to other users."`
+	APIKey     string `name:"api-key" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's API key. Prefer the environment variable: other users can see command lines."`
 }
 
 func (k keyed) dial() (*session, error) {
 	if k.APIKey == "" {
-		return nil, usagef("no API key: set HAREPOST_API_KEY or give --api-key (`harepost accounts create NAME` makes an account with one; `harepost serve --dev` prints one)")
+		return nil, usagef("no API key: set HAREPOST_API_KEY or --api-key (get one from `harepost accounts create NAME` or `harepost serve --dev`)")
 	}
 	return k.connection.dial(k.APIKey, "")
 }
 
-// A session is a client, and the server's last answer, which --json prints as it
-// is: there may be more in it than this program knows.
+// A session is a client that retains the last response body. --json prints that body, so fields
+// added by a newer server are not lost.
 type session struct {
 	*client.Client
 	answer []byte
@@ -58,7 +58,7 @@ func (c connection) dial(apiKey, adminToken string) (*session, error) {
 		Answered: func(body []byte) { s.answer = body },
 	})
 	if _, ok := errors.AsType[*client.KeyError](err); ok { // readAdminToken has checked the token
-		return nil, usagef("the API key has a line break or another control character in it: set HAREPOST_API_KEY or --api-key again, without that")
+		return nil, usagef("the API key has a line break or another control character in it: check HAREPOST_API_KEY or --api-key")
 	}
 	if err != nil {
 		return nil, exitWith(exitUsage, err)
@@ -66,7 +66,7 @@ func (c connection) dial(apiKey, adminToken string) (*session, error) {
 	return &s, nil
 }
 
-// raw is the last answer; {} where it was done and nothing was said.
+// raw returns the last response body, or {} if it was not JSON.
 func (s *session) raw() json.RawMessage {
 	if !json.Valid(s.answer) {
 		return json.RawMessage("{}")
@@ -74,14 +74,14 @@ func (s *session) raw() json.RawMessage {
 	return s.answer
 }
 
-// rows are the elements of a last answer that is a page of a list.
+// rows returns the elements of the last response, which must be a page of a list.
 func (s *session) rows() ([]json.RawMessage, error) {
 	var page struct{ Data []json.RawMessage }
 	err := json.Unmarshal(s.raw(), &page)
 	return page.Data, err
 }
 
-// replaceRows makes the last answer a page with other elements.
+// replaceRows replaces the elements of the retained page.
 func (s *session) replaceRows(rows []json.RawMessage) error {
 	page := map[string]any{}
 	var fields map[string]json.RawMessage
@@ -100,8 +100,7 @@ func (s *session) replaceRows(rows []json.RawMessage) error {
 	return nil
 }
 
-// http is what the flags say about reaching the server: the base of its URLs, and
-// the client for them.
+// http returns the server's base URL and an HTTP client configured by the flags.
 func (c connection) http() (base string, h *http.Client, err error) {
 	if c.Timeout <= 0 {
 		return "", nil, usagef("--timeout must be above 0, not %s", c.Timeout)
@@ -122,11 +121,10 @@ func (c connection) http() (base string, h *http.Client, err error) {
 	return base, &http.Client{Transport: t, Timeout: c.Timeout}, nil
 }
 
-// A dialContext is http.Transport's field of this name.
+// dialContext is the type of http.Transport.DialContext.
 type dialContext func(ctx context.Context, network, address string) (net.Conn, error)
 
-// endpoint takes --url apart: the base of all paths, which is the URL without /v1, and
-// for a Unix socket how to connect to it.
+// endpoint parses --url into a base URL without /v1 and, for a Unix socket, a dialer.
 func (c connection) endpoint() (base string, dialer dialContext, err error) {
 	u, err := url.Parse(c.URL)
 	switch {
@@ -142,7 +140,7 @@ func (c connection) endpoint() (base string, dialer dialContext, err error) {
 	return "", nil, usagef("--url %q is not a URL like http://127.0.0.1:8080, https://harepost.example or unix:///run/harepost.sock", c.URL)
 }
 
-// explain says what to do about a failed call, and gives it its exit status.
+// explain adds advice and an exit status to the error of an API call.
 func (c connection) explain(err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
 	if !ok {
@@ -165,8 +163,7 @@ func (c connection) explain(err error) error {
 	return exitWith(status, err)
 }
 
-// explainOf is explain for a call about one thing, which it names where the
-// server does not have it.
+// explainOf is like explain, but names the resource if it was not found.
 func (c connection) explainOf(kind, id string, err error) error {
 	if errors.Is(err, client.ErrNotFound) {
 		err = fmt.Errorf("%s %s: %w", kind, id, err)
@@ -174,30 +171,30 @@ func (c connection) explainOf(kind, id string, err error) error {
 	return c.explain(err)
 }
 
-const adviceOnKeys = "the key or token is not one of this server's, or was revoked (HAREPOST_API_KEY, HAREPOST_ADMIN_TOKEN); " +
-	"`harepost keys create` makes another key with one that works, `harepost accounts create NAME` an account with its first"
+const adviceOnKeys = "the server does not know this key or token, or it was revoked: check HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN; " +
+	"get a new key with `harepost keys create` (needs a valid key) or `harepost accounts create NAME`"
 
-// mayBeHTTPS tells whether a call in plain HTTP ended as it does where TLS is
-// spoken: the connection was closed, or the answer was a TLS alert.
+// mayBeHTTPS reports whether a plain HTTP request failed as it would against a TLS listener: with a
+// closed connection or a TLS alert.
 func (c connection) mayBeHTTPS(err error) bool {
 	plain := len(c.URL) > len("http://") && strings.EqualFold(c.URL[:len("http://")], "http://")
 	return plain && (errors.Is(err, io.EOF) || syserr.Is(err, syscall.ECONNRESET) || strings.Contains(err.Error(), `malformed HTTP response "\x15\x03`))
 }
 
-// explainSilence is about calls that got no answer, or none of ours.
+// explainSilence is explain for calls that got no API response.
 func (c connection) explainSilence(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return exitWith(exitFailed, errInterrupted)
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return exitWith(exitNotNow, fmt.Errorf("%s is not trusted: %w (a private authority is given with --tls-ca or HAREPOST_CA_FILE)", c.URL, err))
+		return exitWith(exitNotNow, fmt.Errorf("%s is not trusted: %w (for a private CA, set --tls-ca or HAREPOST_CA_FILE)", c.URL, err))
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		hint := "is a server running there? see --url"
 		if c.mayBeHTTPS(e.Err) {
-			hint = "if the server speaks HTTPS, its URL begins with https://, see --url"
+			hint = "if the server uses TLS, --url must start with https://"
 		}
-		err = fmt.Errorf("no answer from %s: %w (%s)", c.URL, e.Err, hint)
+		err = fmt.Errorf("no response from %s: %w (%s)", c.URL, e.Err, hint)
 	}
 	return exitWith(exitNotNow, err)
 }

@@ -67,7 +67,7 @@ func TestPlainHTTPToTLSPortSuggestsHTTPS(t *testing.T) {
 	f := func(url string, hinted bool) {
 		t.Helper()
 		status, _, stderr := runHere(t, "deliveries", "list", "--api-key", "k", "--url", url)
-		if status != exitNotNow || strings.Contains(stderr, "begins with https://") != hinted {
+		if status != exitNotNow || strings.Contains(stderr, "must start with https://") != hinted {
 			t.Errorf("%s: status %d\n%s", url, status, stderr)
 		}
 	}

@@ -21,26 +21,25 @@ const (
 	stateDir = "state"
 )
 
-// clusterDir is there in the directory of a node of a cluster.
+// clusterDir exists only in the data directory of a cluster node.
 const clusterDir = raftstore.ClusterDir
 
 // lostFound is in the root of a new volume, and belongs to the file system.
 const lostFound = "lost+found"
 
-// prepareDataDir makes the data directory or refuses what cannot be one before
-// anything is written there: --data-dir /home/me is a slip, and would be a mess.
+// prepareDataDir creates the data directory. It first rejects a directory with unrelated files, so
+// that a mistake such as --data-dir /home/me writes nothing.
 func prepareDataDir(dir string) error {
 	if err := checkDataDir(dir); err != nil {
 		return err
 	}
-	// Empty, where a restore came to its end but for this. It is in nobody's way.
+	// A restore that crashed at its last step leaves this directory behind, empty and harmless.
 	_ = os.Remove(filepath.Join(dir, restoringSuffix))
-	// Whoever made dir may have let everyone look in, so these are closed on
-	// their own.
+	// dir may be world-readable, so the subdirectories get their own restrictive mode.
 	for _, name := range []string{walDir, stateDir} {
 		sub := filepath.Join(dir, name)
 		if _, err := os.Stat(sub); !errors.Is(err, fs.ErrNotExist) {
-			continue // the engine tells what is wrong with it
+			continue // the engine reports any problem with it
 		}
 		if err := makeDir(sub); err != nil {
 			return fmt.Errorf("--data-dir: %w", err)
@@ -49,7 +48,7 @@ func prepareDataDir(dir string) error {
 	return nil
 }
 
-// checkDataDir refuses a directory that holds other things than ours.
+// checkDataDir rejects an incomplete restore, and a directory with only unrelated files.
 func checkDataDir(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,32 +65,30 @@ func checkDataDir(dir string) error {
 		switch name := e.Name(); name {
 		case walDir, stateDir:
 			ours = true
-		case clusterDir, stateDir + ".new", stateDir + ".old": // of a node of a cluster, and of one that takes over another state
+		case clusterDir, stateDir + ".new", stateDir + ".old": // a cluster node, possibly installing a snapshot
 			ours = true
-		case lostFound, devAccountFile, "backup.tmp", restoringSuffix: // of a mounted volume; of an earlier start; of a restore that is done
+		case lostFound, devAccountFile, "backup.tmp", restoringSuffix: // left by the file system, an earlier start or a restore
 		default:
 			foreign = name
 		}
 	}
 	if foreign != "" && !ours {
-		return fmt.Errorf("--data-dir: %s holds other things than Harepost data (%q): give an empty directory, or one that does not exist", dir, foreign)
+		return fmt.Errorf("--data-dir: %s contains files that are not Harepost data (%q): use an empty or new directory", dir, foreign)
 	}
 	return nil
 }
 
-// checkAlone refuses the directory of a node to a server that would run alone: what
-// other nodes acknowledge meanwhile would be missing here, and what this server
-// accepts there.
+// checkAlone rejects a cluster node's directory if nodeID is empty. A standalone server would
+// diverge from the other nodes.
 func checkAlone(dir, nodeID string) error {
 	if _, err := os.Lstat(filepath.Join(dir, clusterDir)); nodeID != "" || err != nil {
-		return nil // what else is wrong with it others say
+		return nil // later steps report other problems
 	}
-	return fmt.Errorf("--data-dir: %s belongs to a node of a cluster: give --node-id and --cluster-addr, or make a single server's of it with `harepost cluster detach`", dir)
+	return fmt.Errorf("--data-dir: %s belongs to a cluster node: set --node-id and --cluster-addr, or convert it for a standalone server with `harepost cluster detach`", dir)
 }
 
-// makeDir makes dir and its parents. Payloads will stand there, so only
-// the owner may look in. Each new name is synced into its parent: a power cut
-// must not take the directory away from under what was acknowledged.
+// makeDir creates dir and its parents, accessible only to the owner because they hold payloads. It
+// syncs each parent, so that a power cut cannot remove a directory with acknowledged data.
 func makeDir(dir string) error {
 	dir = filepath.Clean(dir)
 	parent := filepath.Dir(dir)
@@ -106,20 +103,18 @@ func makeDir(dir string) error {
 	return syncDir(parent)
 }
 
-// lockDataDir locks the directory itself until the lock is closed or the
-// process ends. Log and state lock files of their own inside it; but a file can
-// be deleted by who thinks that it is left over, and then two would write.
+// lockDataDir locks the directory itself until the lock is closed or the process exits. The log and
+// the state have their own lock files, but an operator might delete those as stale.
 func lockDataDir(dir string) (*osfile.DirLock, error) { return osfile.LockDir(dir) }
 
 func syncDir(dir string) error { return wal.SyncDir(osfile.FS, dir) }
 
-// explainOpen adds to an error of opening the data directory what the operator
-// can do about it.
+// explainOpen adds advice for the operator to an error from opening the data directory.
 func explainOpen(dir string, err error) error {
 	advice := ""
 	switch _, damaged := errors.AsType[*wal.CorruptionError](err); {
 	case isLocked(err):
-		advice = "another process has the directory open: stop it first, or give another --data-dir"
+		advice = "another process has the directory open: stop it first, or use another --data-dir"
 	case errors.Is(err, wal.ErrVersion):
 		advice = "a newer harepost wrote this directory: run that version or a later one"
 	case damaged:
@@ -128,17 +123,17 @@ func explainOpen(dir string, err error) error {
 		err = nameDamagedFile(err)
 		advice = fmt.Sprintf("`harepost check --data-dir %s` lists all damage.\n%s", dir, damageAdvice(dir, false))
 	case syserr.DiskFull(err):
-		advice = "the disk is full: make room, nothing was lost"
+		advice = "the disk is full: free some space and start again; nothing was lost"
 	case errors.Is(err, fs.ErrPermission):
-		advice = "this user may not read or write the directory"
+		advice = "this user may not read or write the directory: check its owner and permissions"
 	default:
-		advice = fmt.Sprintf("`harepost check --data-dir %s` tells what is in the directory", dir)
+		advice = fmt.Sprintf("run `harepost check --data-dir %s` to inspect the directory", dir)
 	}
 	return fmt.Errorf("%w\n%s", err, advice)
 }
 
-// isLocked tells whether another process has the directory. The state's lock
-// is Pebble's, which hands the system's refusal on.
+// isLocked reports whether err means that another process has the directory open. Pebble returns
+// the raw EAGAIN for its lock.
 func isLocked(err error) bool {
 	return errors.Is(err, wal.ErrLocked) || syserr.Is(err, syscall.EAGAIN)
 }

@@ -1,9 +1,9 @@
 package main
 
 type deadLettersCmd struct {
-	List   deadLettersListCmd   `cmd:"" help:"List dead letters, newest first: what ran out of attempts, and what was rejected."`
-	Replay deadLettersReplayCmd `cmd:"" help:"Try dead letters again, each with a new budget of attempts."`
-	Purge  deadLettersPurgeCmd  `cmd:"" help:"Remove dead letters for good."`
+	List   deadLettersListCmd   `cmd:"" help:"List deliveries that ran out of attempts or were rejected, newest first."`
+	Replay deadLettersReplayCmd `cmd:"" help:"Retry dead letters, each with a new budget of attempts."`
+	Purge  deadLettersPurgeCmd  `cmd:"" help:"Delete dead letters permanently."`
 }
 
 type deadLettersListCmd struct {
@@ -24,11 +24,11 @@ type deadLettersReplayCmd struct {
 	keyed       `embed:""`
 	filterFlags `embed:"" set:"statuses=dead_letter, rejected"`
 	bulk        `embed:""`
-	DryRun      bool `name:"dry-run" help:"Only show how many it would be."`
+	DryRun      bool `name:"dry-run" help:"Only count the matching deliveries."`
 }
 
-// Run replays what the filter selects. Without a filter and --all it asks first, but only at
-// a terminal: scripts rely on a replay that does not ask.
+// Run replays the matching dead letters. With neither a filter nor --all it asks for confirmation,
+// but only on a terminal: existing scripts rely on there being no prompt.
 func (c *deadLettersReplayCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {
@@ -47,7 +47,7 @@ type deadLettersPurgeCmd struct {
 	consent     `embed:""`
 }
 
-// Run purges what the filter selects.
+// Run purges the matching dead letters.
 func (c *deadLettersPurgeCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {

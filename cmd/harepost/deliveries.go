@@ -21,22 +21,22 @@ import (
 type deliveriesCmd struct {
 	Get    deliveriesGetCmd    `cmd:"" help:"Show a delivery with its attempts."`
 	List   deliveriesListCmd   `cmd:"" help:"List deliveries, newest first."`
-	Replay deliveriesReplayCmd `cmd:"" help:"Try finished deliveries again, each with a new budget of attempts."`
-	Cancel deliveriesCancelCmd `cmd:"" help:"Cancel pending deliveries, by their ids or by a filter."`
+	Replay deliveriesReplayCmd `cmd:"" help:"Retry finished deliveries, each with a new budget of attempts."`
+	Cancel deliveriesCancelCmd `cmd:"" help:"Cancel pending deliveries by id or by filter."`
 }
 
-// A waiter is the flags of commands that can wait for a delivery to end.
+// waiter holds the flags of commands that can wait for a delivery to finish.
 type waiter struct {
-	Wait        bool          `name:"wait" help:"Wait until the delivery has ended: exit status 0 when it was delivered, 6 when not, 7 when the wait was over first."`
-	WaitTimeout time.Duration `name:"wait-timeout" default:"1m" help:"How long --wait waits."`
+	Wait        bool          `name:"wait" help:"Wait for the delivery to finish. Exit status: 0 if delivered, 6 if not, 7 on timeout."`
+	WaitTimeout time.Duration `name:"wait-timeout" default:"1m" help:"Timeout for --wait."`
 }
 
-// Validate refuses a time for what is not waited for. The variable may be set
-// for the commands that wait.
+// Validate rejects --wait-timeout without --wait. It allows the environment variable, which may be
+// set for other invocations.
 func (w waiter) Validate(ctx *kong.Context) error {
 	for _, p := range ctx.Path {
 		if !w.Wait && p.Flag != nil && p.Flag.Name == "wait-timeout" {
-			return errors.New("--wait-timeout is for --wait")
+			return errors.New("--wait-timeout requires --wait")
 		}
 	}
 	return nil
@@ -45,8 +45,8 @@ func (w waiter) Validate(ctx *kong.Context) error {
 type deliveriesGetCmd struct {
 	keyed   `embed:""`
 	waiter  `embed:""`
-	QueueID string `arg:"" name:"queue_id" help:"The delivery, as in hr_..."`
-	Payload bool   `name:"payload" help:"Show the headers and the body too, while they are kept."`
+	QueueID string `arg:"" name:"queue_id" help:"Delivery id (hr_...)."`
+	Payload bool   `name:"payload" help:"Also show the headers and body, if they are still retained."`
 }
 
 // Run shows the delivery.
@@ -75,7 +75,7 @@ func (c *deliveriesGetCmd) Run(sh *shell) error {
 	return c.report(c.connection, d, waited, func() error { return c.show(sh, api, d) })
 }
 
-// show prints the delivery, and its payload where that was asked for.
+// show prints the delivery and, with --payload, its payload.
 func (c *deliveriesGetCmd) show(sh *shell, api *session, d client.Delivery) error {
 	if err := printDelivery(sh, c.connection, api, d); err != nil || c.JSON || !c.Payload {
 		return err
@@ -83,7 +83,7 @@ func (c *deliveriesGetCmd) show(sh *shell, api *session, d client.Delivery) erro
 	return printPayload(sh, d)
 }
 
-// printPayload shows what is sent: header lines, an empty line, the body.
+// printPayload prints the request's headers and body.
 func printPayload(sh *shell, d client.Delivery) error {
 	p := painterFor(sh.out)
 	body, err := d.Payload()
@@ -102,11 +102,11 @@ func printPayload(sh *shell, d client.Delivery) error {
 	return nil
 }
 
-// errStillPending says that a wait was over before the delivery ended.
+// errStillPending means that the wait timed out before the delivery finished.
 var errStillPending = errors.New("still pending")
 
-// await waits until the delivery has ended or WaitTimeout is over, which is
-// errStillPending. A server that restarts meanwhile is waited for too.
+// await waits for the delivery to finish, also across a server restart. It returns errStillPending
+// after WaitTimeout.
 func (w waiter) await(ctx context.Context, api *client.Client, d client.Delivery) (client.Delivery, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, w.WaitTimeout, errStillPending)
 	defer cancel()
@@ -117,7 +117,7 @@ func (w waiter) await(ctx context.Context, api *client.Client, d client.Delivery
 	return d, nil
 }
 
-// report shows what a wait found and turns it into an exit status.
+// report prints the result of a wait and converts it to an exit status.
 func (w waiter) report(c connection, d client.Delivery, waited error, show func() error) error {
 	pending := errors.Is(waited, errStillPending)
 	if errors.Is(waited, context.Canceled) {
@@ -144,7 +144,7 @@ func printDelivery(sh *shell, c connection, api *session, d client.Delivery) err
 	}
 	p := painterFor(sh.out)
 	fmt.Fprintf(sh.out, "%s  %s\n", p.bold(d.QueueID), p.status(d.Status))
-	if d.Target == "" { // no more than its receipt is known
+	if d.Target == "" { // only the receipt is known
 		return nil
 	}
 	fmt.Fprintf(sh.out, "%s %s\n", d.Method, printable(d.Target))
@@ -154,7 +154,7 @@ func printDelivery(sh *shell, c connection, api *session, d client.Delivery) err
 		fmt.Fprintf(sh.out, "%s %s", p.dim(", next attempt"), momentText(d.NextAttemptAt, now))
 	}
 	if d.WaitingFor != "" {
-		fmt.Fprintf(sh.out, "%s %s", p.dim(", waits for"), printable(d.WaitingFor))
+		fmt.Fprintf(sh.out, "%s %s", p.dim(", waiting for"), printable(d.WaitingFor))
 		if d.HeldBy != "" {
 			fmt.Fprintf(sh.out, " (%s)", printable(d.HeldBy))
 		}
@@ -168,8 +168,7 @@ func printDelivery(sh *shell, c connection, api *session, d client.Delivery) err
 	return nil
 }
 
-// printLastResponse shows what is kept of the response to the last attempt: the headers that
-// explain a failure, and the beginning of its body.
+// printLastResponse prints the retained headers and body of the last attempt's response.
 func printLastResponse(w io.Writer, p painter, a client.Attempt) {
 	body, err := a.Response()
 	if err != nil {
@@ -239,10 +238,10 @@ func (c *deliveriesListCmd) Run(sh *shell) error {
 
 type deliveriesReplayCmd struct {
 	keyed    `embed:""`
-	QueueIDs []string `arg:"" name:"queue_id" help:"The deliveries, as in hr_... Each is tried, whatever came of the others."`
+	QueueIDs []string `arg:"" name:"queue_id" help:"Delivery ids (hr_...). A failure for one does not stop the others."`
 }
 
-// Run replays them one after the other.
+// Run replays the deliveries in order.
 func (c *deliveriesReplayCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {
@@ -251,9 +250,8 @@ func (c *deliveriesReplayCmd) Run(sh *shell) error {
 	return changeEach(sh, c.connection, api, c.QueueIDs, api.Replay)
 }
 
-// changeEach makes one change to each delivery, tells what came of each, and
-// ends with the highest of their statuses. It stops early only where the others
-// would fare the same: without an answer, or with a key that is not taken.
+// changeEach applies change to each delivery, prints each result, and returns the highest exit
+// status. It stops early only if the server is unreachable or rejects the key.
 func changeEach(sh *shell, c connection, api *session, ids []string, change func(context.Context, string) (client.Delivery, error)) error {
 	worst := exitOK
 	for i, id := range ids {
@@ -298,18 +296,18 @@ type deliveriesCancelCmd struct {
 	filterFlags `embed:"" set:"statuses=queued, retrying"`
 	bulk        `embed:""`
 	consent     `embed:""`
-	QueueIDs    []string `arg:"" optional:"" name:"queue_id" help:"The deliveries, as in hr_...; none: those that the filter selects."`
+	QueueIDs    []string `arg:"" optional:"" name:"queue_id" help:"Delivery ids (hr_...). Without ids, the filter flags select the deliveries."`
 }
 
-// Validate refuses ids and a filter together: which of them is meant?
+// Validate rejects ids combined with the flags of a bulk operation.
 func (c *deliveriesCancelCmd) Validate() error {
 	if len(c.QueueIDs) > 0 && (c.filterFlags != filterFlags{} || c.DryRun || c.bulk != bulk{}) {
-		return errors.New("ids and a filter, --all, --dry-run, --rate or --detach exclude each other")
+		return errors.New("ids cannot be combined with a filter, --all, --dry-run, --rate or --detach")
 	}
 	return c.bulk.Validate()
 }
 
-// Run cancels them. An attempt that is under way is not cut off.
+// Run cancels the deliveries. Attempts in flight are not interrupted.
 func (c *deliveriesCancelCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {

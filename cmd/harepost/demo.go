@@ -14,21 +14,20 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// demoPatience bounds the wait for any one delivery. With the delays that the
-// demo asks for, the slowest ends in well under a second.
+// demoPatience limits the wait for one delivery. The slowest normally takes under a second.
 const demoPatience = 15 * time.Second
 
 type demoCmd struct {
-	Once    bool `name:"once" help:"End when everything was shown, instead of staying up to be tried."`
-	Cluster bool `name:"cluster" help:"Show three nodes instead, whose leader is killed while sends are under way."`
+	Once    bool `name:"once" help:"Exit after the demo instead of leaving the server running."`
+	Cluster bool `name:"cluster" help:"Run a three-node cluster and kill its leader under load."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *demoCmd) Help() string {
-	return `Starts the server that "harepost serve --dev" starts, on a free loopback port and in a temporary directory that is removed at the end, and a receiver beside it. What is printed is read back from the API. Exit status 1 when anything is not as it should be.`
+	return `Starts a development server and a receiver on free loopback ports, sends four webhooks, and shows their history as reported by the API. Data is stored in a temporary directory that is removed on exit. Exits with status 1 if any result is unexpected.`
 }
 
-// Run shows everything, and removes it again.
+// Run runs the demo and removes its data.
 func (c *demoCmd) Run(sh *shell) (err error) {
 	if c.Cluster {
 		return c.runCluster(sh)
@@ -53,22 +52,21 @@ func (c *demoCmd) Run(sh *shell) (err error) {
 	return nil
 }
 
-// A stage is what the demo plays on: a server in the form serve runs, and a
-// receiver, each on a real socket.
+// A stage is the single-server demo: a real server and a receiver on loopback sockets.
 type stage struct {
 	sh      *shell
 	dir     string
 	program *program
 	target  *demoTarget
 	account client.NewAccount
-	api     *client.Client // acting for account
+	api     *client.Client // authenticated as account
 
 	cancel context.CancelFunc // drains the server
-	ran    chan error         // how program.run ended
+	ran    chan error         // receives the result of the server's Run
 	began  time.Time
 }
 
-// openStage starts both and creates the account, over HTTP like any client.
+// openStage starts the server and the receiver, and creates an account through the API.
 func openStage(sh *shell, dir string) (*stage, error) {
 	began := time.Now()
 	cfg, err := demoConfig(sh, dir)
@@ -93,8 +91,7 @@ func openStage(sh *shell, dir string) (*stage, error) {
 	return s, nil
 }
 
-// demoConfig is what `harepost serve --dev` would run with, untouched by the
-// environment.
+// demoConfig returns the configuration of `harepost serve --dev`, ignoring the environment.
 func demoConfig(sh *shell, dir string) (config, error) {
 	serve, err := parseServe("--dev", "--listen", "127.0.0.1:0", "--data-dir", filepath.Join(dir, "data"), "--log-level", "error")
 	if err != nil {
@@ -116,8 +113,7 @@ func (s *stage) signUp() error {
 	return err
 }
 
-// close drains the server and returns what went wrong with it. It is called
-// once.
+// close stops the server and the receiver, and returns the server's error. Call it only once.
 func (s *stage) close() error {
 	s.cancel()
 	err := <-s.ran
@@ -126,12 +122,12 @@ func (s *stage) close() error {
 	return err
 }
 
-// A demoTarget is the receiver of the demo: each path behaves in its own way.
+// A demoTarget is the demo's receiver. Its response depends on the path.
 type demoTarget struct {
 	url      string
 	server   *http.Server
 	receiver *receiver
-	seen     chan *received // bounded; the play takes every request out
+	seen     chan *received // received requests; each scene consumes its own
 	done     chan struct{}
 }
 
@@ -153,12 +149,13 @@ func openDemoTarget() (*demoTarget, error) {
 	t.server = receiverServer(t.receiver, 0)
 	go func() {
 		defer close(t.done)
-		t.server.Serve(ln) // ends with ErrServerClosed by close
+		t.server.Serve(ln) // returns ErrServerClosed after close
 	}()
 	return t, nil
 }
 
-// keep drops what nobody takes: then the user is trying things out by hand.
+// keep records a request. The buffer fills only after the scenes, when the user sends requests
+// manually; those are dropped.
 func (t *demoTarget) keep(r *received) {
 	select {
 	case t.seen <- r:
@@ -166,8 +163,7 @@ func (t *demoTarget) keep(r *received) {
 	}
 }
 
-// trust sets the secret that signatures are judged with, before anything is
-// sent.
+// trust sets the secret for verifying signatures. It must be called before the first send.
 func (t *demoTarget) trust(secret string) { t.receiver.secrets = []string{secret} }
 
 func (t *demoTarget) close() {
@@ -189,16 +185,16 @@ func demoAnswer(r *received) answer {
 	return answer{Status: http.StatusOK}
 }
 
-// A scene sends one request and says how it has to end.
+// A scene is one send and its expected outcome.
 type scene struct {
 	title    string
 	send     client.Send
 	status   engine.Status
 	attempts int
-	why      string // in words
+	why      string // explanation shown to the user
 }
 
-// scenes are played in this order. Delays are short so that nobody waits.
+// scenes returns the scenes in order. Retry delays are short to keep the demo quick.
 func (s *stage) scenes() []scene {
 	policy := &client.Policy{MaxAttempts: 3, BaseDelayMS: 200, Jitter: "none"}
 	body := map[string]any{"order": "ord_123", "event": "paid"}
@@ -208,17 +204,17 @@ func (s *stage) scenes() []scene {
 	signed := send(pathOrders)
 	signed.IdempotencyKey = "ord_123-paid"
 	return []scene{
-		{"A signed webhook", signed, engine.StatusDelivered, 1, "at the first attempt"},
-		{"A receiver that fails twice", send(pathFlaky), engine.StatusDelivered, 3, "at the third attempt, after waiting 200 ms and 400 ms"},
-		{"A receiver that refuses", send(pathRefusing), engine.StatusRejected, 1, "a 4xx is final and not tried again"},
-		{"A receiver that never recovers", send(pathBroken), engine.StatusDeadLetter, 3, "its 3 attempts are used up; payload and history are kept"},
+		{"A signed webhook", signed, engine.StatusDelivered, 1, "on the first attempt"},
+		{"A receiver that fails twice", send(pathFlaky), engine.StatusDelivered, 3, "on the third attempt, after backing off for 200 ms and 400 ms"},
+		{"A receiver that rejects the request", send(pathRefusing), engine.StatusRejected, 1, "a 422 is final, so there is no retry"},
+		{"A receiver that never recovers", send(pathBroken), engine.StatusDeadLetter, 3, "all 3 attempts failed; the payload and history are kept for replay"},
 	}
 }
 
 // play runs all scenes and shows the dead letters.
 func (s *stage) play() error {
 	out, p := s.sh.out, painterFor(s.sh.out)
-	fmt.Fprintf(out, "\n%s   a server in %s, and a receiver; everything below comes from its API\n\n", p.bold("harepost demo"), s.dir)
+	fmt.Fprintf(out, "\n%s   a real server and a receiver, with data in %s\n\n", p.bold("harepost demo"), s.dir)
 	fmt.Fprintf(out, "  %s  %s   %s\n", p.dim("server  "), s.program.url(), p.dim("account "+s.account.AccountID))
 	fmt.Fprintf(out, "  %s  %s\n", p.dim("receiver"), s.target.url)
 	for i, sc := range s.scenes() {
@@ -229,7 +225,7 @@ func (s *stage) play() error {
 	if err := s.showDeadLetters(); err != nil {
 		return fmt.Errorf("dead letters: %w", err)
 	}
-	fmt.Fprintf(out, "\n%s in %s\n\n", p.green("Everything was as it should be,"), shortDuration(time.Since(s.began)))
+	fmt.Fprintf(out, "\n%s in %s\n\n", p.green("All deliveries ended as expected"), shortDuration(time.Since(s.began)))
 	return nil
 }
 
@@ -241,7 +237,7 @@ func (s *stage) playScene(number int, sc scene) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "   POST /v1/send   202 in %s, synced   %s\n", shortDuration(time.Since(asked)), receipt.QueueID)
+	fmt.Fprintf(out, "   POST /v1/send   202 in %s, synced to disk   %s\n", shortDuration(time.Since(asked)), receipt.QueueID)
 	wait := waiter{WaitTimeout: demoPatience}
 	d, err := wait.await(s.sh.ctx, s.api, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
 	if err != nil {
@@ -262,8 +258,8 @@ func (s *stage) playScene(number int, sc scene) error {
 	return nil
 }
 
-// take takes from the receiver what it got for d: one request for each
-// attempt on record, in order, each with both signatures right.
+// take returns the requests received for d. It checks that there is one per recorded attempt, in
+// order, and that both signatures of each are valid.
 func (t *demoTarget) take(d client.Delivery) ([]*received, error) {
 	var requests []*received
 	for i := range d.Attempts {
@@ -274,7 +270,7 @@ func (t *demoTarget) take(d client.Delivery) ([]*received, error) {
 			return nil, fmt.Errorf("the receiver saw %d requests, the record has %d attempts", i, len(d.Attempts))
 		}
 		if r.DeliveryID != d.QueueID || r.Attempt != d.Attempts[i].Attempt {
-			return nil, fmt.Errorf("the receiver got attempt %d of %q where attempt %d of %s was due", r.Attempt, r.DeliveryID, d.Attempts[i].Attempt, d.QueueID)
+			return nil, fmt.Errorf("the receiver got attempt %d of %q, expected attempt %d of %s", r.Attempt, r.DeliveryID, d.Attempts[i].Attempt, d.QueueID)
 		}
 		if !r.Signatures.bothValid() {
 			return nil, fmt.Errorf("attempt %d: signatures: %s", r.Attempt, r.Signatures.text(false))
@@ -284,11 +280,10 @@ func (t *demoTarget) take(d client.Delivery) ([]*received, error) {
 	return requests, nil
 }
 
-// printScene shows the attempts as the API has them, each with the moment at
-// which it reached the receiver.
+// printScene prints the recorded attempts and when each reached the receiver.
 func (s *stage) printScene(d client.Delivery, requests []*received, asked time.Time) {
 	p := painterFor(s.sh.out)
-	t := newTable("ATTEMPT", "REACHED AFTER", "OUTCOME", "STATUS", "ERROR")
+	t := newTable("ATTEMPT", "ARRIVED AFTER", "OUTCOME", "STATUS", "ERROR")
 	for i, a := range d.Attempts {
 		t.add(plain(fmt.Sprint(a.Attempt)), plain(shortDuration(requests[i].At.Sub(asked))), cell{a.Outcome, p.status},
 			plain(statusText(a.HTTPStatus)), cell{errorText(a.Error), p.dim})
@@ -296,7 +291,7 @@ func (s *stage) printScene(d client.Delivery, requests []*received, asked time.T
 	t.write(s.sh.out, p, "   ")
 }
 
-// showDeadLetters lists the two statuses that end undelivered.
+// showDeadLetters lists the dead letter and the rejected delivery.
 func (s *stage) showDeadLetters() error {
 	out, p := s.sh.out, painterFor(s.sh.out)
 	fmt.Fprintf(out, "\n%s   GET /v1/deliveries?status=dead_letter and =rejected\n", p.bold("Dead letters"))
@@ -315,7 +310,7 @@ func (s *stage) showDeadLetters() error {
 	return nil
 }
 
-// stayUp shows how to go on and waits for the user to end it.
+// stayUp prints commands to try and waits for the user to stop the demo.
 func (s *stage) stayUp() error {
 	p := painterFor(s.sh.out)
 	fmt.Fprintf(s.sh.out, `%s
@@ -326,8 +321,8 @@ func (s *stage) stayUp() error {
 
   %s
 
-`, p.bold("Still up. Go on with:"), s.program.url(), s.account.APIKey, s.program.url(), s.account.APIKey,
-		s.target.url, pathFlaky, p.dim("receiver paths: "+pathOrders+" "+pathFlaky+" "+pathRefusing+" "+pathBroken+".  Ctrl-C ends and removes everything."))
+`, p.bold("The server is still running. Try:"), s.program.url(), s.account.APIKey, s.program.url(), s.account.APIKey,
+		s.target.url, pathFlaky, p.dim("receiver paths: "+pathOrders+" "+pathFlaky+" "+pathRefusing+" "+pathBroken+".  Ctrl-C stops the demo and deletes its data."))
 	select {
 	case <-s.sh.ctx.Done():
 		return nil

@@ -18,9 +18,9 @@ import (
 const (
 	demoSendsPerSecond = 400
 	demoSenders        = 16                     // concurrent
-	demoRetryDelay     = 100 * time.Millisecond // between two requests for a send
+	demoRetryDelay     = 100 * time.Millisecond // before a failed send is repeated
 	demoLoadTime       = 3 * time.Second        // before the kill, and after another node has taken over
-	demoClusterWait    = 30 * time.Second       // for anything that a node does
+	demoClusterWait    = 30 * time.Second       // timeout for each cluster operation
 
 	// demoToken is the admin token of the demo's nodes, which listen on loopback.
 	demoToken = "admin-token-of-the-demo"
@@ -50,15 +50,15 @@ func (c *demoCmd) runCluster(sh *shell) (err error) {
 	return nil
 }
 
-// A clusterDemo is three nodes, a receiver, and the ledger of what was accepted and arrived.
+// A clusterDemo is three nodes, a receiver, and a ledger of accepted and received sends.
 type clusterDemo struct {
 	sh       *shell
 	p        painter
 	ledger   *harness.Ledger
 	receiver *harness.Receiver
 	cluster  *harness.Cluster
-	key      string           // of the account
-	clients  []*client.Client // of each node, for the account
+	key      string           // the account's API key
+	clients  []*client.Client // one per node
 
 	// Requests that had to be repeated: those that got an error, and those without a response.
 	refused, unanswered atomic.Int64
@@ -73,7 +73,7 @@ func openClusterDemo(sh *shell, dir string) (*clusterDemo, error) {
 	d := &clusterDemo{sh: sh, p: painterFor(sh.out), ledger: harness.NewLedger()}
 	d.cluster, err = harness.NewCluster(harness.ClusterOptions{
 		Program: []string{program}, Dir: dir, AdminToken: demoToken, Flags: []string{"--dev", "--log-format", "json"},
-		Group: true, // Ctrl-C reaches the demo alone, which ends them
+		Group: true, // Ctrl-C reaches only the demo, which then stops the nodes
 	})
 	if err != nil {
 		return nil, err
@@ -82,7 +82,7 @@ func openClusterDemo(sh *shell, dir string) (*clusterDemo, error) {
 	return d, err
 }
 
-// close ends the nodes and the receiver.
+// close stops the nodes and the receiver.
 func (d *clusterDemo) close() error {
 	for _, c := range d.clients {
 		c.CloseIdleConnections()
@@ -91,19 +91,19 @@ func (d *clusterDemo) close() error {
 	return d.receiver.Close()
 }
 
-// patience returns a context for one wait for the nodes.
+// patience returns a context with the timeout for one cluster operation.
 func (d *clusterDemo) patience() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(d.sh.ctx, demoClusterWait)
 }
 
-// play shows everything.
+// play runs the steps of the demo.
 func (d *clusterDemo) play() error {
 	leader, err := d.start()
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(d.sh.out, "\n%s   %s is the leader; %d sends a second go to the three nodes in turn\n\n",
-		d.p.bold("1  Everything runs"), d.p.bold(leader.ID), demoSendsPerSecond)
+		d.p.bold("1  Normal operation"), d.p.bold(leader.ID), demoSendsPerSecond)
 	sending, stop := context.WithCancel(d.sh.ctx)
 	var senders sync.WaitGroup
 	senders.Go(func() { d.send(sending) })
@@ -129,7 +129,7 @@ func (d *clusterDemo) start() (*harness.Server, error) {
 	if err := d.cluster.Start(ctx); err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(d.sh.out, "\n%s   three processes of this program, and a receiver\n\n", d.p.bold("harepost demo --cluster"))
+	fmt.Fprintf(d.sh.out, "\n%s   three server processes and a receiver\n\n", d.p.bold("harepost demo --cluster"))
 	t := newTable("NODE", "PROCESS", "API", "CLUSTER PORT")
 	for _, n := range d.cluster.Nodes {
 		t.add(plain(n.ID), plain(fmt.Sprint(n.Process.PID())), plain(n.URL()), plain(n.Peer))
@@ -152,7 +152,7 @@ func (d *clusterDemo) start() (*harness.Server, error) {
 
 // killLeader kills the leader and shows how the others continue.
 func (d *clusterDemo) killLeader(leader *harness.Server) error {
-	fmt.Fprintf(d.sh.out, "\n%s   kill -9 %d, without a warning\n\n", d.p.bold("2  "+leader.ID+" is killed"), leader.Process.PID())
+	fmt.Fprintf(d.sh.out, "\n%s   kill -9 %d\n\n", d.p.bold("2  "+leader.ID+" is killed"), leader.Process.PID())
 	refused, unanswered, killed := d.refused.Load(), d.unanswered.Load(), d.ledger.Now()
 	leader.Kill()
 	ctx, cancel := d.patience()
@@ -173,7 +173,7 @@ func (d *clusterDemo) killLeader(leader *harness.Server) error {
 			arrived = append(arrived, a.At)
 		}
 	})
-	fmt.Fprintf(d.sh.out, "\n   %s is the new leader. Nothing was accepted for %s, nothing delivered for %s.\n   %d requests got an error and %d no response: each was repeated with its idempotency key\n",
+	fmt.Fprintf(d.sh.out, "\n   %s is the new leader. Sends paused for %s, deliveries for %s.\n   %d requests failed and %d got no response; each was retried with its idempotency key.\n",
 		d.p.bold(next.ID), d.p.bold(shortDuration(longestPause(killed, accepted))), d.p.bold(shortDuration(longestPause(killed, arrived))),
 		d.refused.Load()-refused, d.unanswered.Load()-unanswered)
 	return nil
@@ -192,7 +192,7 @@ func longestPause(from time.Duration, events []time.Duration) (longest time.Dura
 
 // restart starts the killed node again and waits until it has caught up.
 func (d *clusterDemo) restart(n *harness.Server) error {
-	fmt.Fprintf(d.sh.out, "\n%s   it receives what it has missed\n\n", d.p.bold("3  "+n.ID+" is started again"))
+	fmt.Fprintf(d.sh.out, "\n%s   it catches up from the leader\n\n", d.p.bold("3  "+n.ID+" is restarted"))
 	began := time.Now()
 	ctx, cancel := d.patience()
 	defer cancel()
@@ -202,7 +202,7 @@ func (d *clusterDemo) restart(n *harness.Server) error {
 	if err := d.cluster.CaughtUp(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintf(d.sh.out, "   %s has caught up, %s after its start\n", d.p.bold(n.ID), shortDuration(time.Since(began)))
+	fmt.Fprintf(d.sh.out, "   %s has caught up in %s\n", d.p.bold(n.ID), shortDuration(time.Since(began)))
 	return nil
 }
 
@@ -215,15 +215,15 @@ func (d *clusterDemo) count() error {
 		return missing == 0, nil
 	})
 	accepted, arrived, again := d.tally()
-	fmt.Fprintf(d.sh.out, "\n%s   accepted %s, arrived %s, of these more than once %d\n", d.p.bold("4  Counted"),
+	fmt.Fprintf(d.sh.out, "\n%s   accepted %s, arrived %s, duplicates %d\n", d.p.bold("4  Result"),
 		countText(int64(accepted)), countText(int64(arrived)), again)
 	if err != nil {
 		return fmt.Errorf("%d accepted sends have not arrived: %w", accepted-arrived, err)
 	}
 	if problems, examples := d.ledger.Problems(); problems > 0 {
-		return fmt.Errorf("%d deliveries are not what was sent: %s", problems, examples[0])
+		return fmt.Errorf("%d deliveries differ from their sends: %s", problems, examples[0])
 	}
-	fmt.Fprintf(d.sh.out, "\n%s in %s\n\n", d.p.green("Everything that was accepted has arrived,"), shortDuration(d.ledger.Now()))
+	fmt.Fprintf(d.sh.out, "\n%s in %s\n\n", d.p.green("Every accepted send was delivered"), shortDuration(d.ledger.Now()))
 	return nil
 }
 
@@ -245,7 +245,7 @@ func (d *clusterDemo) tally() (accepted, arrived, again int) {
 	return accepted, arrived, again
 }
 
-// printProgress prints the state of the ledger every second, for a while.
+// printProgress prints the ledger's totals every second for the given duration.
 func (d *clusterDemo) printProgress(duration time.Duration) error {
 	second := time.NewTicker(time.Second)
 	defer second.Stop()
@@ -288,7 +288,7 @@ func (d *clusterDemo) send(ctx context.Context) {
 			return
 		}
 		select {
-		case ticks <- struct{}{}: // none begins while all senders wait for a response
+		case ticks <- struct{}{}: // blocks while all senders are busy
 		case <-ctx.Done():
 			return
 		}
@@ -299,7 +299,7 @@ func (d *clusterDemo) send(ctx context.Context) {
 func (d *clusterDemo) sendOne() {
 	number, ok := d.ledger.Begin()
 	if !ok {
-		return // the ledger holds millions
+		return // the ledger is full, which takes millions of sends
 	}
 	send := client.Send{
 		Target: d.receiver.URL() + pathOrders, Body: harness.Body(number), IdempotencyKey: fmt.Sprintf("order-%d", number),
@@ -324,12 +324,12 @@ func (d *clusterDemo) sendOne() {
 	}
 }
 
-// stayUp prints what may be tried with the cluster, and waits until the user ends the demo.
+// stayUp prints commands to try and waits for the user to stop the demo.
 func (d *clusterDemo) stayUp() {
 	nodes := d.cluster.Nodes
 	fmt.Fprintf(d.sh.out, "%s\n\n", d.p.bold("The cluster is still running. Try:"))
 	fmt.Fprintf(d.sh.out, "  HAREPOST_ADMIN_TOKEN=%s harepost cluster status --url %s\n", demoToken, nodes[0].URL())
 	fmt.Fprintf(d.sh.out, "  curl -sS %s/v1/send -H 'Authorization: Bearer %s' -d '{\"target\":\"%s%s\",\"body\":{\"hello\":\"world\"}}'\n", nodes[1].URL(), d.key, d.receiver.URL(), pathOrders)
-	fmt.Fprintf(d.sh.out, "  kill -9 %d\n\n  %s\n\n", nodes[2].Process.PID(), d.p.dim("Ctrl-C ends and removes everything."))
+	fmt.Fprintf(d.sh.out, "  kill -9 %d\n\n  %s\n\n", nodes[2].Process.PID(), d.p.dim("Ctrl-C stops the demo and deletes its data."))
 	<-d.sh.ctx.Done()
 }

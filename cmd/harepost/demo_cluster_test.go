@@ -21,8 +21,8 @@ func TestClusterDemoLosesNothingAndCleansUp(t *testing.T) {
 		t.Fatalf("exit status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	for _, want := range []string{
-		`n\d is the leader; 400 sends a second`, `(?m)^2  (n\d) is killed   kill -9 \d+`, `n\d is the new leader\. Nothing was accepted for `,
-		`n\d has caught up`, `accepted ([0-9,]*[0-9]), arrived ([0-9,]*[0-9]),`, "Everything that was accepted has arrived",
+		`n\d is the leader; 400 sends a second`, `(?m)^2  (n\d) is killed   kill -9 \d+`, `n\d is the new leader\. Sends paused for `,
+		`n\d has caught up`, `accepted ([0-9,]*[0-9]), arrived ([0-9,]*[0-9]),`, "Every accepted send was delivered",
 	} {
 		m := regexp.MustCompile(want).FindStringSubmatch(r.Stdout)
 		if m == nil || len(m) == 3 && m[1] != m[2] {
@@ -40,7 +40,7 @@ func TestClusterDemoEndsItsProcessesOnInterrupt(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()
 	demo := startProcess(t, []string{"TMPDIR=" + tmp}, nil, "demo", "--cluster")
-	eventually(t, "1  Everything runs", demo.Stdout.String)
+	eventually(t, "1  Normal operation", demo.Stdout.String)
 	nodes := regexp.MustCompile(`(?m)^  n\d +(\d+) `).FindAllStringSubmatch(demo.Stdout.String(), -1)
 	if len(nodes) != 3 {
 		t.Fatalf("%d nodes in\n%s", len(nodes), demo.Stdout.String())

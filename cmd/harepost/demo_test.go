@@ -28,9 +28,9 @@ func TestDemoShowsEverythingAndCleansUp(t *testing.T) {
 	}
 	for _, want := range []string{
 		"X-Harepost-Signature valid, webhook-signature valid",
-		"at the third attempt",
+		"on the third attempt",
 		"422", "503", "500",
-		"Everything was as it should be",
+		"All deliveries ended as expected",
 	} {
 		if !strings.Contains(r.Stdout, want) {
 			t.Errorf("%q is not in\n%s", want, r.Stdout)
@@ -62,7 +62,7 @@ func TestDemoRunsUntilInterrupt(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()
 	demo := startProcess(t, []string{"TMPDIR=" + tmp}, nil, "demo")
-	eventually(t, "Ctrl-C ends", demo.Stdout.String)
+	eventually(t, "Ctrl-C stops", demo.Stdout.String)
 
 	list := regexp.MustCompile(`curl -sS (http\S+/v1/deliveries) -H 'Authorization: (Bearer \S+)'`).FindStringSubmatch(demo.Stdout.String())
 	if list == nil {

@@ -23,8 +23,8 @@ const (
 	minConcurrency = 8
 )
 
-// A descriptorPlan divides the limit of open files. Storage that cannot open a file ends
-// the process, so its part comes first and every kind of socket is bounded by the rest.
+// A descriptorPlan divides the open file limit among its users. The process exits if storage cannot
+// open a file, so storage gets its share first and sockets share the rest.
 type descriptorPlan struct {
 	stateFiles      int
 	apiConns        int
@@ -50,7 +50,7 @@ func (c *config) planAt(stateFiles, n int) descriptorPlan {
 		lookups:    min(maxLookups, n/4),
 	}
 	d.idleTargetConns = max(d.attempts/4, 1)
-	if c.clustered() { // the clients of four followers with the same limit
+	if c.clustered() { // four followers with the same limit may forward their requests
 		d.clusterConns = raftFiles + min(4*d.apiConns, maxForwardingConns)
 	}
 	return d
@@ -65,8 +65,8 @@ func (c *config) planDescriptors(limit int) descriptorPlan {
 	return d
 }
 
-// fitDescriptors lowers the flags to what the limit of open files allows, and logs that.
-// Without a known limit it returns the zero plan, which selects all defaults.
+// fitDescriptors lowers the concurrency flags to fit the open file limit, and logs the change. If
+// the limit is unknown it returns the zero plan, which selects all defaults.
 func (c *config) fitDescriptors(log *slog.Logger) descriptorPlan {
 	const unlimited = 1 << 26
 	files, known := openFileLimit()

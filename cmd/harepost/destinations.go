@@ -14,20 +14,20 @@ import (
 )
 
 type destinationsCmd struct {
-	List   destinationsListCmd   `cmd:"" help:"List destinations and flows, those with the most pending first."`
-	Get    destinationsGetCmd    `cmd:"" help:"Show all that is known of a destination."`
-	Pause  destinationsPauseCmd  `cmd:"" help:"Start no attempts to a destination. Sends are accepted."`
-	Resume destinationsResumeCmd `cmd:"" help:"Let the attempts to a destination go on, few at first."`
-	Set    destinationsSetCmd    `cmd:"" help:"Limit the attempts to a destination."`
+	List   destinationsListCmd   `cmd:"" help:"List destinations and flows, largest backlog first."`
+	Get    destinationsGetCmd    `cmd:"" help:"Show a destination's state, limits and recent results."`
+	Pause  destinationsPauseCmd  `cmd:"" help:"Pause deliveries to a destination. Sends are still accepted."`
+	Resume destinationsResumeCmd `cmd:"" help:"Resume deliveries to a destination, ramping up gradually."`
+	Set    destinationsSetCmd    `cmd:"" help:"Set a destination's rate and concurrency limits."`
 }
 
-// An owned connection acts for an account, by its key, or for the operator.
+// owned holds the flags of commands that accept an API key, or the admin token and an account id.
 type owned struct {
 	keyed      `embed:""`
-	AccountID  string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" placeholder:"acc_..." help:"Whose destinations, with the admin token instead of a key."`
-	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Better given as the variable."`
+	AccountID  string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" placeholder:"acc_..." help:"Act on this account, using the admin token instead of an API key."`
+	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
 
-	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File with the admin token."`
+	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
 func (o owned) dial() (*session, error) {
@@ -43,18 +43,18 @@ func (o owned) dial() (*session, error) {
 
 type destinationsListCmd struct {
 	owned  `embed:""`
-	Host   string `name:"host" placeholder:"HOST" help:"Destinations at this host."`
-	Prefix string `name:"prefix" placeholder:"TEXT" help:"Destinations whose name begins so."`
-	State  string `name:"state" enum:",paused,breaker,failing,waiting" default:"" placeholder:"WORD" help:"paused, breaker (not closed), failing, or waiting (something is due)."`
-	URLs   bool   `name:"urls" help:"The URLs of each too, and what they wait for."`
-	Limit  int    `name:"limit" default:"25" help:"How many, 1 to 100."`
-	All    bool   `name:"all" help:"All of them, in no order. With --json, one in a line."`
+	Host   string `name:"host" placeholder:"HOST" help:"Only destinations on this host."`
+	Prefix string `name:"prefix" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
+	State  string `name:"state" enum:",paused,breaker,failing,waiting" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, or waiting (deliveries are due)."`
+	URLs   bool   `name:"urls" help:"Also show each destination's URLs and their state."`
+	Limit  int    `name:"limit" default:"25" help:"Number of destinations to show, 1 to 100."`
+	All    bool   `name:"all" help:"List all destinations, unsorted. With --json, one per line."`
 }
 
-// Validate refuses a page that the server would make another of.
+// Validate rejects a page size that the server would silently clamp.
 func (c *destinationsListCmd) Validate() error {
 	if c.Limit < 1 || c.Limit > client.MaxPage {
-		return fmt.Errorf("--limit must be from 1 to %d, not %d; --all has every destination", client.MaxPage, c.Limit)
+		return fmt.Errorf("--limit must be from 1 to %d, not %d; --all lists every destination", client.MaxPage, c.Limit)
 	}
 	return nil
 }
@@ -84,7 +84,7 @@ func (c *destinationsListCmd) Run(sh *shell) error {
 	return nil
 }
 
-// listAll holds one page at a time.
+// listAll prints every page, keeping only one in memory.
 func (c *destinationsListCmd) listAll(sh *shell, api *session, f client.DestinationFilter) error {
 	p := painterFor(sh.out)
 	t := newDestinationTable()
@@ -111,8 +111,8 @@ func (c *destinationsListCmd) listAll(sh *shell, api *session, f client.Destinat
 }
 
 func newDestinationTable() *table {
-	t := newTable("PENDING", "OLDEST", "AT ONCE", "STATE", "OK", "P50", "P99", "DESTINATION")
-	t.optional = []string{"P50", "P99", "AT ONCE", "OLDEST", "OK"}
+	t := newTable("PENDING", "OLDEST", "IN FLIGHT", "STATE", "OK", "P50", "P99", "DESTINATION")
+	t.optional = []string{"P50", "P99", "IN FLIGHT", "OLDEST", "OK"}
 	return t
 }
 
@@ -127,7 +127,7 @@ func addDestinations(t *table, p painter, list []client.Destination) {
 	}
 }
 
-// nameText is the destination's name; of a URL its path, below its host.
+// nameText returns a destination's name. For a URL it returns the path, indented below its host.
 func nameText(d *client.Destination) string {
 	if d.Kind != "url" {
 		return printable(d.Destination)
@@ -137,7 +137,7 @@ func nameText(d *client.Destination) string {
 	return "  /" + printable(path)
 }
 
-// destination colours the state of a destination by what it means for the reader.
+// destination colours a destination's state by severity.
 func (p painter) destination(state string) string {
 	switch state {
 	case "idle", "turn", "due":
@@ -148,7 +148,7 @@ func (p painter) destination(state string) string {
 	return p.yellow(state)
 }
 
-// stateText is what holds a destination up, or failing that how it is.
+// stateText returns the most important reason why a destination is delayed, or "idle".
 func stateText(d *client.Destination) string {
 	switch {
 	case d.Paused:
@@ -167,7 +167,7 @@ func stateText(d *client.Destination) string {
 	return "idle"
 }
 
-// ageText is for how long the oldest has been due.
+// ageText formats how long the oldest delivery has been due.
 func ageText(d *client.Destination) string {
 	if d.OldestDueAgeSeconds == nil || *d.OldestDueAgeSeconds == 0 {
 		return "-"
@@ -175,7 +175,7 @@ func ageText(d *client.Destination) string {
 	return shortDuration(time.Duration(*d.OldestDueAgeSeconds * float64(time.Second)))
 }
 
-// atOnceText is how many attempts are under way, of how many.
+// atOnceText formats the attempts in flight and their limit.
 func atOnceText(d *client.Destination) string {
 	if d.Limit == nil {
 		return strconv.Itoa(d.InFlight)
@@ -199,11 +199,11 @@ func millisText(ms *float64) string {
 
 func numberText(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 
-// A named connection is about one destination.
+// named holds the flags of commands that act on one destination.
 type named struct {
 	owned       `embed:""`
 	Destination string `arg:"" help:"A host, host:port or scheme://host:port, or flow:KEY."`
-	Path        string `name:"path" placeholder:"/PATH" help:"Only the URL with this path, without query."`
+	Path        string `name:"path" placeholder:"/PATH" help:"Act only on the URL with this path (no query string)."`
 }
 
 // Validate refuses a path that the server would refuse.
@@ -214,7 +214,7 @@ func (n named) Validate() error {
 	return nil
 }
 
-// call makes a call about the destination and shows its lanes.
+// call runs do for the destination and prints the result.
 func (n named) call(sh *shell, do func(*client.Client, context.Context, string) ([]client.Destination, error)) error {
 	api, err := n.dial()
 	if err != nil {
@@ -233,24 +233,24 @@ func (n named) call(sh *shell, do func(*client.Client, context.Context, string) 
 	return nil
 }
 
-// printDestination shows all that is known of a lane, and nothing of what is not.
+// printDestination prints every field of d that is set.
 func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 	p := painterFor(w)
 	fmt.Fprintf(w, "%s  %s\n", p.bold(printable(d.Destination)), p.destination(stateText(d)))
 	line := func(name, text string) { fmt.Fprintf(w, "  %s %s\n", p.dim(fmt.Sprintf("%-12s", name)), text) }
 	line("pending", countText(d.Pending))
-	line("under way", atOnceText(d))
+	line("in flight", atOnceText(d))
 	if d.OldestDueAt != nil {
 		line("oldest due", momentText(d.OldestDueAt, now))
 	}
 	if d.Rate != nil {
-		line("rate", numberText(*d.Rate)+" per second, as set")
+		line("rate", numberText(*d.Rate)+" per second (configured)")
 	}
 	if d.Parallelism != nil {
-		line("parallelism", strconv.Itoa(*d.Parallelism)+", as set")
+		line("parallelism", strconv.Itoa(*d.Parallelism)+" (configured)")
 	}
 	if d.Pace != nil {
-		line("pace", numberText(*d.Pace)+" per second, as found")
+		line("pace", numberText(*d.Pace)+" per second (adaptive)")
 	}
 	if d.HeldBy != nil {
 		line("held by", "its "+strings.Replace(printable(*d.HeldBy), "url", "URL", 1))
@@ -262,10 +262,10 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 		line("retry after", momentText(d.RetryAfterUntil, now))
 	}
 	if d.SuccessRatio != nil {
-		line("success", ratioText(d.SuccessRatio)+" of the last minute")
+		line("success", ratioText(d.SuccessRatio)+" in the last minute")
 	}
 	if d.P50MS != nil {
-		line("took", fmt.Sprintf("half below %s, 99 of 100 below %s", millisText(d.P50MS), millisText(d.P99MS)))
+		line("latency", fmt.Sprintf("p50 %s, p99 %s", millisText(d.P50MS), millisText(d.P99MS)))
 	}
 	if d.FailingSince != nil {
 		line("failing", "since "+momentText(d.FailingSince, now))
@@ -290,7 +290,7 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 
 type destinationsGetCmd struct {
 	named `embed:""`
-	URLs  bool `name:"urls" help:"Its URLs too, and what they wait for."`
+	URLs  bool `name:"urls" help:"Also show the destination's URLs and their state."`
 }
 
 // Run shows the destination.
@@ -321,13 +321,13 @@ func (c *destinationsResumeCmd) Run(sh *shell) error {
 
 type destinationsSetCmd struct {
 	named         `embed:""`
-	Rate          *float64 `name:"rate" xor:"rate" placeholder:"N" help:"Attempts started per second, 0.001 to 100000."`
-	NoRate        bool     `name:"no-rate" xor:"rate" help:"Take the rate away. Sends may set it again."`
-	Parallelism   *int     `name:"parallelism" xor:"parallelism" placeholder:"N" help:"Attempts at once, 1 to 10000."`
-	NoParallelism bool     `name:"no-parallelism" xor:"parallelism" help:"Take the parallelism away. Sends may set it again."`
+	Rate          *float64 `name:"rate" xor:"rate" placeholder:"N" help:"Maximum attempts per second, 0.001 to 100000."`
+	NoRate        bool     `name:"no-rate" xor:"rate" help:"Remove the rate limit. A later send may set it again."`
+	Parallelism   *int     `name:"parallelism" xor:"parallelism" placeholder:"N" help:"Maximum concurrent attempts, 1 to 10000."`
+	NoParallelism bool     `name:"no-parallelism" xor:"parallelism" help:"Remove the concurrency limit. A later send may set it again."`
 }
 
-// Validate refuses a change of nothing, and what cannot be sent.
+// Validate requires at least one valid change.
 func (c *destinationsSetCmd) Validate() error {
 	if err := c.named.Validate(); err != nil {
 		return err
@@ -335,7 +335,7 @@ func (c *destinationsSetCmd) Validate() error {
 	switch {
 	case c.Rate == nil && c.Parallelism == nil && !c.NoRate && !c.NoParallelism:
 		return errors.New("nothing to change: give --rate, --no-rate, --parallelism or --no-parallelism")
-	case c.Rate != nil && (math.IsNaN(*c.Rate) || math.IsInf(*c.Rate, 0)): // no JSON
+	case c.Rate != nil && (math.IsNaN(*c.Rate) || math.IsInf(*c.Rate, 0)): // JSON cannot encode these
 		return fmt.Errorf("--rate must be a number from 0.001 to 100000, not %v", *c.Rate)
 	}
 	return nil

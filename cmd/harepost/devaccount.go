@@ -17,22 +17,19 @@ import (
 // devAccountFile holds the account of --dev, in the data directory.
 const devAccountFile = "dev-account.json"
 
-// A devAccount is the account that serve --dev keeps for the person at the
-// keyboard. The engine has only the hash of its key, so the key stands in
-// devAccountFile.
+// A devAccount is the account that serve --dev creates for the developer. The engine stores only a
+// hash of the key, so the key itself is kept in devAccountFile and printed at every start.
 type devAccount struct {
 	AccountID string `json:"account_id"`
 	APIKey    string `json:"api_key"`
 }
 
-// devAccountName is what the account of --dev is called.
+// devAccountName is the name of the --dev account.
 const devAccountName = "dev"
 
-// openDevAccount returns the account of an earlier start: that which the file
-// names while it exists, or else that which is called so, as where a backup was
-// restored, which does not have the file. Where its key is not valid any more it
-// gets another, and note says that. Only where there is no such account, one is
-// made.
+// openDevAccount returns the --dev account with a valid key. It uses the account in the file, then
+// the oldest account named "dev" (a restored backup lacks the file), and otherwise creates one. If
+// the key or account was replaced, note explains why.
 func openDevAccount(ctx context.Context, e *engine.Engine, dataDir string) (a devAccount, id engine.AccountID, note string, err error) {
 	file := filepath.Join(dataDir, devAccountFile)
 	if a, err = readDevAccount(file); err != nil {
@@ -43,8 +40,7 @@ func openDevAccount(ctx context.Context, e *engine.Engine, dataDir string) (a de
 	} else if !errors.Is(err, engine.ErrUnauthorized) {
 		return a, 0, "", fmt.Errorf("dev account: %w", err)
 	}
-	// Written after the key is durable: a crash between the two leaves a key
-	// that nobody has, which is harmless.
+	// The file is written after the key is durable. A crash in between only leaves an unused key.
 	if id, note = findDevAccount(ctx, e, a); id != 0 {
 		_, a.APIKey, err = e.CreateKey(ctx, id)
 	} else {
@@ -59,8 +55,7 @@ func openDevAccount(ctx context.Context, e *engine.Engine, dataDir string) (a de
 	return a, id, note, writeDevAccount(file, a)
 }
 
-// findDevAccount finds the account that kept, whose key is not valid, stands
-// for. It is 0 where there is none.
+// findDevAccount returns the account to use when kept's key is invalid, or 0 if there is none.
 func findDevAccount(ctx context.Context, e *engine.Engine, kept devAccount) (id engine.AccountID, note string) {
 	if id, err := engine.ParseAccountID(kept.AccountID); err == nil {
 		if _, err := e.Account(ctx, id); err == nil {
@@ -68,21 +63,21 @@ func findDevAccount(ctx context.Context, e *engine.Engine, kept devAccount) (id 
 		}
 	}
 	if kept.AccountID != "" {
-		note = fmt.Sprintf("The account %s, which %s named, does not exist any more: ", kept.AccountID, devAccountFile)
+		note = fmt.Sprintf("The account %s in %s no longer exists: ", kept.AccountID, devAccountFile)
 	}
 	if id = oldestCalled(ctx, e, devAccountName); id != 0 {
 		if note != "" {
-			return id, note + fmt.Sprintf("this is a new key of %s, which is called %s too.", id, devAccountName)
+			return id, note + fmt.Sprintf("this is a new key for %s, which is also named %s.", id, devAccountName)
 		}
-		return id, fmt.Sprintf("There was no %s beside the account %s (%s): this is a new key of it.", devAccountFile, devAccountName, id)
+		return id, fmt.Sprintf("%s was missing: this is a new key for the existing account %s (%s).", devAccountFile, devAccountName, id)
 	}
 	if note != "" {
-		note += "this is a new account, without its deliveries."
+		note += "this is a new account, with no deliveries."
 	}
 	return 0, note
 }
 
-// oldestCalled is the oldest account of that name, 0 where there is none.
+// oldestCalled returns the oldest account with the given name, or 0.
 func oldestCalled(ctx context.Context, e *engine.Engine, name string) (oldest engine.AccountID) {
 	var since time.Time
 	for _, id := range e.Accounts() {
@@ -110,7 +105,7 @@ func readDevAccount(file string) (devAccount, error) {
 	return a, nil
 }
 
-// writeDevAccount replaces the file as a whole, readable by its owner alone.
+// writeDevAccount replaces the file atomically. Only its owner can read it.
 func writeDevAccount(file string, a devAccount) error {
 	text, err := json.Marshal(a)
 	if err != nil {
@@ -120,7 +115,7 @@ func writeDevAccount(file string, a devAccount) error {
 	if err != nil {
 		return fmt.Errorf("dev account: %w", err)
 	}
-	defer os.Remove(f.Name()) // gone already when all went well
+	defer os.Remove(f.Name()) // a no-op after the rename
 	_, err = f.Write(append(text, '\n'))
 	err = errors.Join(err, f.Sync(), f.Close())
 	if err == nil {
@@ -134,7 +129,7 @@ func writeDevAccount(file string, a devAccount) error {
 
 // showDevAccount opens the account of --dev and prints how to use it.
 func (p *program) showDevAccount(sh *shell) error {
-	ctx := context.WithoutCancel(sh.ctx) // a signal that comes now is run's to see
+	ctx := context.WithoutCancel(sh.ctx) // Run handles a signal that arrives now
 	a, id, note, err := openDevAccount(ctx, p.engine, p.cfg.DataDir)
 	if err != nil {
 		return err
@@ -150,7 +145,7 @@ func (p *program) showDevAccount(sh *shell) error {
 	return nil
 }
 
-// printDevAccount prints what to paste next.
+// printDevAccount prints the credentials and commands for a first delivery.
 func printDevAccount(w io.Writer, url, curl, note string, a devAccount, secret string) {
 	p := painterFor(w)
 	fmt.Fprintf(w, `

@@ -74,12 +74,12 @@ func TestDevAccountOutlivesItsKey(t *testing.T) {
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	same("restored without the file", "There was no dev-account.json beside the account dev ("+first.AccountID+")")
+	same("restored without the file", "dev-account.json was missing: this is a new key for the existing account dev ("+first.AccountID+")")
 	stale := devAccount{AccountID: "acc_0000000000000", APIKey: "hp_live_00000000000000000000000000000000"}
 	if err := writeDevAccount(file, stale); err != nil {
 		t.Fatal(err)
 	}
-	same("restored with the file of another account", "The account acc_0000000000000, which dev-account.json named, does not exist any more: this is a new key of "+first.AccountID)
+	same("restored with the file of another account", "The account acc_0000000000000 in dev-account.json no longer exists: this is a new key for "+first.AccountID)
 
 	s = start()
 	if status, text := s.request(http.MethodDelete, "/v1/accounts/"+first.AccountID, testAdminToken, ""); status != http.StatusNoContent && status != http.StatusAccepted {
@@ -90,7 +90,7 @@ func TestDevAccountOutlivesItsKey(t *testing.T) {
 	if status, text := s.request(http.MethodGet, "/v1/deliveries", s.devKey(), ""); status != http.StatusOK {
 		t.Errorf("the new account's key: %d %s", status, text)
 	}
-	want := "The account " + first.AccountID + ", which dev-account.json named, does not exist any more: this is a new account"
+	want := "The account " + first.AccountID + " in dev-account.json no longer exists: this is a new account"
 	if text := s.Process.Stdout.String(); !strings.Contains(text, want) || kept().AccountID == first.AccountID {
 		t.Errorf("%q is not in\n%s", want, text)
 	}

@@ -12,15 +12,15 @@ import (
 
 type domainsCmd struct {
 	Add    domainsAddCmd    `cmd:"" help:"Add a domain, and show the TXT record that proves it is yours."`
-	Verify domainsVerifyCmd `cmd:"" help:"Look the TXT record up. Exit status 5 while it is not there."`
+	Verify domainsVerifyCmd `cmd:"" help:"Verify a domain's TXT record. Exits with status 5 if it is not published yet."`
 	List   domainsListCmd   `cmd:"" help:"List the account's domains."`
 	Get    domainsGetCmd    `cmd:"" help:"Show one domain, with the TXT record while it is pending."`
-	Delete domainsDeleteCmd `cmd:"" help:"Remove a domain: later attempts to it are rejected."`
+	Delete domainsDeleteCmd `cmd:"" help:"Remove a domain. Later attempts to it are rejected."`
 }
 
 type domainsAddCmd struct {
 	keyed  `embed:""`
-	Domain string `arg:"" help:"The domain, as in your-app.com. It covers its subdomains."`
+	Domain string `arg:"" help:"Domain name, such as your-app.com. Includes its subdomains."`
 }
 
 // Run adds the domain.
@@ -54,7 +54,7 @@ func printRecord(sh *shell, r client.Record) {
 
 type domainsVerifyCmd struct {
 	keyed  `embed:""`
-	Domain string `arg:"" help:"A domain that was added."`
+	Domain string `arg:"" help:"One of the account's domains."`
 }
 
 // Run verifies the domain.
@@ -65,12 +65,12 @@ func (c *domainsVerifyCmd) Run(sh *shell) error {
 	}
 	d, err := api.VerifyDomain(sh.ctx, c.Domain)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusConflict {
-		if c.JSON && json.Valid(e.Body) { // it has the record to publish
+		if c.JSON && json.Valid(e.Body) { // the body contains the record to publish
 			if err := printJSON(sh.out, json.RawMessage(e.Body)); err != nil {
 				return err
 			}
 		}
-		return exitWith(exitNotNow, fmt.Errorf("%s is still pending: %w; DNS may take some minutes, then verify again", c.Domain, err))
+		return exitWith(exitNotNow, fmt.Errorf("%s is still pending: %w; DNS changes can take a few minutes, so try again later", c.Domain, err))
 	}
 	if err != nil {
 		return c.explainOf("domain", c.Domain, err)
@@ -110,7 +110,7 @@ func (c *domainsListCmd) Run(sh *shell) error {
 
 type domainsGetCmd struct {
 	keyed  `embed:""`
-	Domain string `arg:"" help:"A domain that was added."`
+	Domain string `arg:"" help:"One of the account's domains."`
 }
 
 // Run shows the domain.
@@ -140,7 +140,7 @@ func (c *domainsGetCmd) Run(sh *shell) error {
 
 type domainsDeleteCmd struct {
 	keyed  `embed:""`
-	Domain string `arg:"" help:"A domain that was added."`
+	Domain string `arg:"" help:"One of the account's domains."`
 }
 
 // Run removes the domain.

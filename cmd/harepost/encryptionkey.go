@@ -10,17 +10,22 @@ import (
 )
 
 type encryptionKeyCmd struct {
-	ID string `name:"id" placeholder:"NAME" help:"The key's name, of letters, digits, '-', '_' and '.'. Default: k, today's date and some random letters. Every line of a file has another."`
+	ID string `name:"id" placeholder:"NAME" help:"Key name: letters, digits, '-', '_' and '.'. Must be unique in the key file. Default: generated from today's date."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *encryptionKeyCmd) Help() string {
-	return `Keep the file where backups of the data do not go: without it the data cannot be read, with it anyone can.
+	return `Store the key file separately from your backups. The data cannot be read without it, and anyone who has both can read everything.
 
     (umask 077; harepost encryption-key > keys)
     harepost serve --encryption-key-file keys ...
 
-To rotate, put a new line before the others and start the server again; the older lines can go once it has started, but backups from before still need them. A key keeps its name for good.`
+To rotate, add a new key as the first line and restart the server. After it has started you can remove the older lines, but keep a copy for older backups. Never rename a key.`
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
 }
 
 // Run prints a new key's line.
@@ -37,8 +42,8 @@ func (c *encryptionKeyCmd) Run(sh *shell) error {
 	return err
 }
 
-// newKeyID tells when a key was made, and is another one for every key: two of a
-// day may stand in one file, and two files of a day are not taken for each other.
+// newKeyID returns a key name made of the date and a random suffix, which distinguishes keys
+// generated on the same day.
 func newKeyID(now time.Time) string {
 	const letters = 8 // 40 bits
 	return "k" + now.UTC().Format(time.DateOnly) + "-" + strings.ToLower(rand.Text()[:letters])

@@ -11,16 +11,16 @@ import (
 )
 
 type eventFlags struct {
-	EventsURL          string        `name:"events-url" placeholder:"URL" help:"Where operator events are sent to, as signed webhooks. Its host needs no verified domain. Without it they are in the log only."`
-	EventsSecret       string        `name:"events-secret" placeholder:"SECRET" help:"Signs them: whsec_ and base64 of 24 to 64 bytes. Without it the first start makes one. Better given as the variable, or by --events-secret-file."`
-	EventsSecretFile   string        `name:"events-secret-file" placeholder:"FILE" type:"path" help:"File with that secret."`
-	EventsFailingAfter string        `name:"events-failing-after" default:"1h,6h,24h" help:"After how long without a success a destination is told of, once for each. 0s: never."`
-	EventsLag          time.Duration `name:"events-lag" default:"5m" help:"Age of a due delivery above which it is told of, if nothing speaks against attempting it. 0s: never."`
-	EventsDeadLetters  int           `name:"events-dead-letters" default:"100" help:"Dead letters and rejected deliveries of all accounts within an hour above which they are told of. 0: never."`
+	EventsURL          string        `name:"events-url" placeholder:"URL" help:"URL that receives operator events as signed webhooks. Needs no verified domain. Without it, events are only logged."`
+	EventsSecret       string        `name:"events-secret" placeholder:"SECRET" help:"Signing secret for events: whsec_ followed by 24 to 64 bytes in base64. Default: generated at the first start. Prefer the environment variable or --events-secret-file."`
+	EventsSecretFile   string        `name:"events-secret-file" placeholder:"FILE" type:"path" help:"File that contains the events secret."`
+	EventsFailingAfter string        `name:"events-failing-after" default:"1h,6h,24h" help:"Report a destination that has had no success for each of these durations. 0s disables the event."`
+	EventsLag          time.Duration `name:"events-lag" default:"5m" help:"Report when a delivery that is ready to be attempted has waited this long. 0s disables the event."`
+	EventsDeadLetters  int           `name:"events-dead-letters" default:"100" help:"Report when dead letters and rejections of all accounts exceed this number in an hour. 0 disables the event."`
 }
 
-// eventOptions checks the flags and returns them as the engine takes them, where 0
-// is a default.
+// eventOptions validates and converts the event flags. The engine uses -1 for "disabled", because 0
+// selects its default.
 func (c *serveCmd) eventOptions() (o engine.EventOptions, err error) {
 	if o.Target, err = c.eventTarget(); err != nil {
 		return o, err
@@ -53,7 +53,7 @@ func (c *serveCmd) eventTimes() ([]time.Duration, error) {
 	for text := range strings.SplitSeq(c.EventsFailingAfter, ",") {
 		d, err := parseDuration(strings.TrimSpace(text))
 		if err != nil || d <= last {
-			return nil, fmt.Errorf("--events-failing-after must be durations above 0s in ascending order, as in 1h,6h, or 0s alone, which is never; not %q", c.EventsFailingAfter)
+			return nil, fmt.Errorf("--events-failing-after must be positive durations in ascending order, such as 1h,6h, or 0s to disable it; not %q", c.EventsFailingAfter)
 		}
 		times, last = append(times, d), d
 	}
@@ -75,9 +75,9 @@ func (c *serveCmd) eventSecret() (string, error) {
 	secret, flag := strings.TrimSpace(c.EventsSecret), "--events-secret"
 	switch {
 	case c.EventsURL == "" && (c.EventsSecret != "" || c.EventsSecretFile != ""):
-		return "", errors.New("--events-secret and --events-secret-file are for --events-url, which is not given")
+		return "", errors.New("--events-secret and --events-secret-file require --events-url")
 	case c.EventsSecret != "" && c.EventsSecretFile != "":
-		return "", errors.New("--events-secret and --events-secret-file are the same secret: give one of them")
+		return "", errors.New("--events-secret and --events-secret-file cannot be used together")
 	case c.EventsSecretFile != "":
 		var err error
 		flag = "--events-secret-file"

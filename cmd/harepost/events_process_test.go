@@ -84,8 +84,8 @@ func TestServeRefusesContradictingEventFlags(t *testing.T) {
 	const url = "--events-url=https://ops.example.com/harepost"
 	f("--events-url: only https", "--events-url=http://ops.example.com/")
 	f("--events-url: it does not begin with https://", "--events-url=ops.example.com")
-	f("are for --events-url", "--events-secret=whsec_x")
-	f("give one of them", url, "--events-secret=whsec_x", "--events-secret-file=x")
+	f("require --events-url", "--events-secret=whsec_x")
+	f("cannot be used together", url, "--events-secret=whsec_x", "--events-secret-file=x")
 	f("--events-secret: it is not", url, "--events-secret=whsec_x")
 	f("--events-secret-file: open", url, "--events-secret-file="+filepath.Join(t.TempDir(), "absent"))
 	f("in ascending order", "--events-failing-after=6h,1h")

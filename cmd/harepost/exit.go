@@ -6,7 +6,7 @@ import (
 	"net/http"
 )
 
-// Exit statuses, see the package comment.
+// Exit statuses. Scripts rely on these numbers; [Help] describes them.
 const (
 	exitOK            = 0
 	exitFailed        = 1
@@ -22,10 +22,10 @@ const (
 	exitExpelled      = 11
 )
 
-// An exitError ends the program with a status of its own.
+// An exitError is an error with an exit status.
 type exitError struct {
 	status int
-	err    error // nil: there is nothing left to say
+	err    error // nil if the problem has already been reported
 }
 
 func (e *exitError) Error() string {
@@ -37,16 +37,16 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// exitWith gives err a status. A nil err ends the program silently with it.
+// exitWith attaches an exit status to err. If err is nil, the program exits without a message.
 func exitWith(status int, err error) error { return &exitError{status: status, err: err} }
 
-// usagef is an error in how the command was called.
+// usagef returns an error about invalid flags or arguments.
 func usagef(format string, args ...any) error {
 	return exitWith(exitUsage, fmt.Errorf(format, args...))
 }
 
-// refusalStatuses are the exit statuses of answers that a script may want to
-// tell from others. What is not here is exitRefused, or exitNotNow from 500 on.
+// refusalStatuses maps HTTP statuses to exit statuses. Other 4xx statuses map to exit.Refused, and
+// 5xx to exit.Temporary.
 var refusalStatuses = map[int]int{
 	http.StatusUnauthorized:    exitNotAllowed,
 	http.StatusForbidden:       exitNotAllowed,
@@ -55,7 +55,7 @@ var refusalStatuses = map[int]int{
 	http.StatusTooManyRequests: exitNotNow,
 }
 
-// statusOf is the status a command that returned err ends with.
+// statusOf returns the exit status for a command's error.
 func statusOf(err error) int {
 	if err == nil {
 		return exitOK
@@ -66,7 +66,7 @@ func statusOf(err error) int {
 	return exitFailed
 }
 
-// silent tells whether everything there is to say has been said.
+// silent reports whether err carries only a status and no message.
 func silent(err error) bool {
 	e, ok := errors.AsType[*exitError](err)
 	return ok && e.err == nil

@@ -12,24 +12,24 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// filterFlags select deliveries; what is given must all match. Who embeds them
-// sets the statuses that there are to select.
+// filterFlags select the deliveries that match all given flags. The embedding struct sets
+// ${statuses} for the help text.
 type filterFlags struct {
-	Status         selector `name:"status" placeholder:"STATUS" help:"Only these: ${statuses}."`
-	Target         selector `name:"target" placeholder:"PREFIX" help:"Only targets that begin so."`
+	Status         selector `name:"status" placeholder:"STATUS" help:"Only this status: ${statuses}."`
+	Target         selector `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
 	Host           selector `name:"host" placeholder:"HOST" help:"Only this host."`
-	Label          selector `name:"label" placeholder:"LABEL" help:"Only with this label."`
-	IdempotencyKey selector `name:"idempotency-key" placeholder:"KEY" help:"Only with this key."`
-	OrderingKey    selector `name:"ordering-key" placeholder:"KEY" help:"Only with this ordering key."`
-	Since          moment   `name:"since" placeholder:"TIME" help:"Only accepted then or later: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for that long ago."`
-	Until          moment   `name:"until" placeholder:"TIME" help:"Only accepted before: as --since."`
+	Label          selector `name:"label" placeholder:"LABEL" help:"Only deliveries with this label."`
+	IdempotencyKey selector `name:"idempotency-key" placeholder:"KEY" help:"Only deliveries with this idempotency key."`
+	OrderingKey    selector `name:"ordering-key" placeholder:"KEY" help:"Only deliveries with this ordering key."`
+	Since          moment   `name:"since" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
+	Until          moment   `name:"until" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`
 }
 
-// A selector is the value of a filter's flag. It may not be empty: in a script,
-// that is a variable that was not set, and would select everything.
+// A selector is the value of a filter flag. It must not be empty, or an unset variable in a script
+// would select everything.
 type selector string
 
-// UnmarshalText reads the flag.
+// UnmarshalText parses the flag's value.
 func (s *selector) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		return errors.New("must not be empty: leave the flag out to select everything")
@@ -45,18 +45,18 @@ func (f filterFlags) filter(now time.Time) client.Filter {
 	}
 }
 
-// lister is the flags of commands that list deliveries.
+// lister holds the flags of commands that list deliveries.
 type lister struct {
 	filterFlags `embed:""`
-	Limit       int    `name:"limit" default:"25" help:"How many, 1 to 100."`
-	Cursor      string `name:"cursor" placeholder:"CURSOR" help:"Go on after the page that ended with this cursor."`
-	All         bool   `name:"all" help:"Every page. With --json, one delivery in a line."`
+	Limit       int    `name:"limit" default:"25" help:"Number of deliveries to show, 1 to 100."`
+	Cursor      string `name:"cursor" placeholder:"CURSOR" help:"Continue from the cursor printed with the previous page."`
+	All         bool   `name:"all" help:"List all pages. With --json, one delivery per line."`
 }
 
-// Validate refuses a page that the server would make another of.
+// Validate rejects a page size that the server would silently clamp.
 func (l lister) Validate() error {
 	if l.Limit < 1 || l.Limit > client.MaxPage {
-		return fmt.Errorf("--limit must be from 1 to %d, not %d; --all has every page", client.MaxPage, l.Limit)
+		return fmt.Errorf("--limit must be from 1 to %d, not %d; --all lists every page", client.MaxPage, l.Limit)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (l lister) Validate() error {
 // A pager fetches one page.
 type pager func(context.Context, client.Filter) (client.Page, error)
 
-// list prints what fetch gives: one page, or with --all each as it comes.
+// list prints one page or, with --all, each page as it arrives.
 func (l lister) list(sh *shell, c connection, api *session, fetch pager) error {
 	f := l.filter(time.Now())
 	f.Limit, f.Cursor = l.Limit, l.Cursor
@@ -84,7 +84,7 @@ func (l lister) list(sh *shell, c connection, api *session, fetch pager) error {
 	}
 	printPage(sh.out, painterFor(sh.out), "", page.Data)
 	if page.NextCursor != nil {
-		fmt.Fprintf(sh.err, "More: the same command with --all, or with --cursor %s\n", *page.NextCursor)
+		fmt.Fprintf(sh.err, "More results: repeat the command with --all or --cursor %s\n", *page.NextCursor)
 	}
 	if err != nil {
 		return c.explain(err)
@@ -92,10 +92,9 @@ func (l lister) list(sh *shell, c connection, api *session, fetch pager) error {
 	return nil
 }
 
-// fetchFull returns a page with as many deliveries as were asked for, if there are. The server
-// ends a page early where it has passed over many that do not match, so the rest may take more
-// requests. The session then has a response with all of them. With an error it returns what it
-// has read before, if that was anything: a search through millions may be interrupted.
+// fetchFull fetches until it has a full page or the list ends, and stores the merged response in
+// the session. The server returns a short page after skipping many deliveries that do not match. On
+// an error, such as an interrupted long search, it also returns the deliveries found so far.
 func (l lister) fetchFull(ctx context.Context, api *session, f client.Filter, fetch pager) (client.Page, error) {
 	full, err := fetch(ctx, f)
 	if err != nil || full.NextCursor == nil || len(full.Data) >= f.Limit {
@@ -119,7 +118,7 @@ func (l lister) fetchFull(ctx context.Context, api *session, f client.Filter, fe
 	return full, api.replaceRows(rows)
 }
 
-// listAll holds one page at a time. A page may be empty and not the last.
+// listAll prints every page, keeping only one in memory. An empty page need not be the last.
 func (l lister) listAll(sh *shell, c connection, api *session, f client.Filter, fetch pager) error {
 	f.Limit = client.MaxPage
 	p := painterFor(sh.out)
@@ -148,14 +147,14 @@ func (l lister) listAll(sh *shell, c connection, api *session, f client.Filter, 
 	}
 }
 
-// printWarnings tells what an answer says beside success.
+// printWarnings prints warnings to standard error.
 func printWarnings(sh *shell, warnings []string) {
 	for _, w := range warnings {
 		fmt.Fprintf(sh.err, "warning: %s\n", printable(w))
 	}
 }
 
-// printRows prints a page of a list, one element in a line.
+// printRows prints the last response's elements as JSON, one per line.
 func printRows(sh *shell, api *session) error {
 	rows, err := api.rows()
 	for _, row := range rows {

@@ -18,8 +18,7 @@ import (
 	"time"
 )
 
-// forwardTimeout bounds one forwarded request, a little above the longest that
-// an attempt may take.
+// forwardTimeout limits one forwarded request. It is slightly above the maximum attempt timeout.
 const forwardTimeout = 35 * time.Second
 
 // hopByHop are the headers that belong to one connection.
@@ -28,7 +27,7 @@ var hopByHop = []string{
 	"Te", "Trailer", "Transfer-Encoding", "Upgrade",
 }
 
-// A forwarder passes requests on to a local program.
+// A forwarder forwards requests to a local application.
 type forwarder struct {
 	to     *url.URL
 	client http.Client
@@ -49,8 +48,8 @@ func newForwarder(text string) (*forwarder, error) {
 	}
 	return &forwarder{to: u, client: http.Client{
 		Timeout: forwardTimeout,
-		// No proxy: the program is near. No compression of our own: what it
-		// answers is passed on as it is.
+		// The application is local, so no proxy is used. Its response is relayed without
+		// decompression.
 		Transport:     &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
@@ -58,8 +57,8 @@ func newForwarder(text string) (*forwarder, error) {
 
 func (f *forwarder) close() { f.client.CloseIdleConnections() }
 
-// refuseLoop is an error where requests would come back to own, the address that
-// they came to. A host that is not found is no loop, whatever else it is.
+// refuseLoop returns an error if the forward URL points to the listener's own address. A host that
+// does not resolve is not a loop.
 func (f *forwarder) refuseLoop(ctx context.Context, own net.Addr) error {
 	bound, ok := own.(*net.TCPAddr)
 	port := cmp.Or(f.to.Port(), map[string]string{"http": "80", "https": "443"}[f.to.Scheme])
@@ -74,14 +73,13 @@ func (f *forwarder) refuseLoop(ctx context.Context, own net.Addr) error {
 		ip = ip.Unmap()
 		to := ip.WithZone("").String()
 		if to == bound.IP.String() || (bound.IP.IsUnspecified() || ip.IsUnspecified()) && ofThisMachine(ip) {
-			return fmt.Errorf("--forward %s leads back to %s, where it listens: that would go round for ever", f.to, own)
+			return fmt.Errorf("--forward %s leads back to this listener (%s): use your application's address", f.to, own)
 		}
 	}
 	return nil
 }
 
-// ofThisMachine tells whether ip is an address that this machine has. The
-// unspecified one connects to it too.
+// ofThisMachine reports whether a connection to ip reaches this machine.
 func ofThisMachine(ip netip.Addr) bool {
 	if ip.IsLoopback() || ip.IsUnspecified() {
 		return true
@@ -96,7 +94,7 @@ func ofThisMachine(ip netip.Addr) bool {
 	})
 }
 
-// forward passes r on; where that fails, the answer is 502 and r says why.
+// forward forwards r and returns the response. On failure it sets r.ForwardError and returns a 502.
 func (f *forwarder) forward(ctx context.Context, r *received) fullAnswer {
 	answer, err := f.exchange(ctx, r)
 	if err == nil {
@@ -121,30 +119,30 @@ func (f *forwarder) exchange(ctx context.Context, r *received) (fullAnswer, erro
 	}
 	req.Header = endToEnd(r.Header)
 	if _, given := req.Header["User-Agent"]; !given {
-		req.Header["User-Agent"] = nil // none of ours
+		req.Header["User-Agent"] = nil // suppress Go's default
 	}
 	resp, err := f.client.Do(req)
 	if err != nil {
 		if e, ok := errors.AsType[*url.Error](err); ok {
-			err = e.Err // the URL is the user's own flag
+			err = e.Err // omit the URL, which the user supplied
 		}
 		return fullAnswer{}, err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, receivedBodyBytes+1))
 	if err != nil {
-		return fullAnswer{}, fmt.Errorf("read the answer: %w", err)
+		return fullAnswer{}, fmt.Errorf("read the response: %w", err)
 	}
 	if len(body) > receivedBodyBytes {
-		return fullAnswer{}, fmt.Errorf("the answer is larger than %s", bytesText(receivedBodyBytes))
+		return fullAnswer{}, fmt.Errorf("the response is larger than %s", bytesText(receivedBodyBytes))
 	}
 	header := endToEnd(resp.Header)
 	header.Set("Content-Length", strconv.Itoa(len(body)))
 	return fullAnswer{Status: resp.StatusCode, Header: header, Body: body}, nil
 }
 
-// target is where a request to uri goes: to the path that --forward names or,
-// where it names none, to its own; its query goes along.
+// target returns the URL to forward uri to. A path in --forward replaces the request's path. The
+// query is kept.
 func (f *forwarder) target(uri string) (string, error) {
 	own, err := url.ParseRequestURI(uri)
 	if err != nil {
@@ -160,8 +158,7 @@ func (f *forwarder) target(uri string) (string, error) {
 	return to.String(), nil
 }
 
-// endToEnd is h without what belongs to one connection, as RFC 9110 7.6.1 has
-// it.
+// endToEnd returns a copy of h without hop-by-hop headers (RFC 9110, section 7.6.1).
 func endToEnd(h http.Header) http.Header {
 	h = h.Clone()
 	for _, line := range h["Connection"] {
@@ -182,17 +179,17 @@ func forwardErrorText(err error) string {
 	return err.Error()
 }
 
-// wholeSeconds is a flag in seconds, as 5 or 5s.
+// wholeSeconds is a flag value in seconds, such as 5 or 5s.
 type wholeSeconds time.Duration
 
-// UnmarshalText reads the flag.
+// UnmarshalText parses the flag's value.
 func (s *wholeSeconds) UnmarshalText(text []byte) error {
 	d, err := parseDuration(string(text))
 	if n, bare := strconv.ParseUint(string(text), 10, 31); bare == nil {
 		d, err = time.Duration(n)*time.Second, nil
 	}
 	if err != nil || d < 0 || d%time.Second != 0 {
-		return fmt.Errorf("%q is not in whole seconds, as 5 or 5s", text)
+		return fmt.Errorf("%q must be whole seconds, such as 5 or 5s", text)
 	}
 	*s = wholeSeconds(d)
 	return nil

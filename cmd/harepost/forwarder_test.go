@@ -50,7 +50,7 @@ func TestListenForwardsToALocalProgram(t *testing.T) {
 		if resp.Header.Get("X-Program") != "yes" || resp.Header.Get("X-Hop") != "" {
 			t.Errorf("response headers: %v", resp.Header)
 		}
-		if status := <-l.ended; status != exitOK || !strings.Contains(l.stdout.String(), "answered 202") {
+		if status := <-l.ended; status != exitOK || !strings.Contains(l.stdout.String(), "responded 202") {
 			t.Errorf("status %d\n%s", status, l.stdout.String())
 		}
 	}

@@ -12,27 +12,29 @@ import (
 	"time"
 )
 
-// healthCmd has the flags of connection, but for where the server is: beside it,
-// in a container, it goes by what the server goes by.
+// healthCmd checks a server's readiness. It declares its own connection flags, because its default
+// URL comes from the server's environment variables.
 type healthCmd struct {
-	URL     string        `name:"url" env:"HAREPOST_URL" placeholder:"URL" help:"The server: http://, https://, or unix:///path/to/socket. Default: what HAREPOST_LISTEN, HAREPOST_TLS_CERT and HAREPOST_UNIX_SOCKET tell serve, on this machine."`
-	CAFile  string        `name:"tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"With --url: PEM file of certificate authorities that the server may have, beside the system's."`
-	Timeout time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"How long one request to the server may take."`
-	JSON    bool          `name:"json" env:"HAREPOST_JSON" help:"Print the server's answer as JSON."`
+	URL     string        `name:"url" env:"HAREPOST_URL" placeholder:"URL" help:"Server URL: http://, https:// or unix:///path/to/socket. Default: the local server, derived from HAREPOST_LISTEN, HAREPOST_TLS_CERT and HAREPOST_UNIX_SOCKET."`
+	CAFile  string        `name:"tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for the certificate of --url."`
+	Timeout time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"Timeout for the request."`
+	JSON    bool          `name:"json" env:"HAREPOST_JSON" help:"Print the server's response as JSON."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *healthCmd) Help() string {
-	return `Asks GET /readyz and needs no key. Exit status 0 when the server can be asked, also while it takes no sends for want of room, and says so; 1 when it cannot, whatever the reason: what container runtimes want of a health check.
+	return `Requests GET /readyz, which needs no key. Exits with status 0 if the server is ready and 1 otherwise, as container runtimes expect. A server that refuses sends because its storage is full still counts as ready; the output says so.
 
-Without --url it asks the server of this machine, and does not verify its certificate, which is made out to the name that others know it by: the question carries no secret. Settings that serve has from a file are not known here; then give --url.`
+Without --url, checks the local server and skips certificate verification, because the certificate is issued for its public name and the request contains no secret. If the server's address comes from flags or a config file, use --url.`
+	// go:DEL
+	// go:DEL
 }
 
-// healthAnswerBytes is more than /readyz ever says.
+// healthAnswerBytes is larger than any /readyz response.
 const healthAnswerBytes = 4 << 10
 
-// Run asks once. All but a wrong flag ends with status 1: Docker reserves the
-// others.
+// Run makes one request. Every failure except a usage error has exit status 1, because Docker
+// reserves the other statuses.
 func (c *healthCmd) Run(sh *shell) error {
 	base, h, err := c.http()
 	if err != nil {
@@ -54,7 +56,7 @@ func (c *healthCmd) Run(sh *shell) error {
 	}
 	text := printableJSON(strings.TrimSpace(string(answer)))
 	if resp.StatusCode != http.StatusOK {
-		return exitWith(exitFailed, fmt.Errorf("health: %s is not ready: /readyz answered %s %s", base, resp.Status, printable(text)))
+		return exitWith(exitFailed, fmt.Errorf("health: %s is not ready: /readyz returned %s %s", base, resp.Status, printable(text)))
 	}
 	if !c.JSON {
 		text = readiness(answer)
@@ -63,13 +65,13 @@ func (c *healthCmd) Run(sh *shell) error {
 	return err
 }
 
-// readiness is an answer of /readyz for a person.
+// readiness formats a /readyz response.
 func readiness(answer []byte) string {
 	var ready struct {
-		AcceptingSends *bool  `json:"accepting_sends"` // nil: of a server from before there was one
+		AcceptingSends *bool  `json:"accepting_sends"` // nil from older servers
 		Detail         string `json:"detail"`
 		Node           struct {
-			ID     string `json:"node_id"` // empty: it runs alone
+			ID     string `json:"node_id"` // empty for a standalone server
 			Role   string
 			Leader string `json:"leader_id"`
 		}
@@ -82,12 +84,12 @@ func readiness(answer []byte) string {
 		text += printable(fmt.Sprintf(": node %s, %s, leader %s", n.ID, n.Role, n.Leader))
 	}
 	if ready.AcceptingSends != nil && !*ready.AcceptingSends {
-		text += ", but takes no sends: " + printable(ready.Detail)
+		text += ", but not accepting sends: " + printable(ready.Detail)
 	}
 	return text
 }
 
-// http is how the server is reached.
+// http returns the server's base URL and an HTTP client for it.
 func (c *healthCmd) http() (base string, h *http.Client, err error) {
 	to := connection{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout}
 	if c.URL != "" {
@@ -103,8 +105,7 @@ func (c *healthCmd) http() (base string, h *http.Client, err error) {
 	return base, h, err
 }
 
-// ownURL is where serve listens that has these variables. They are serve's, and
-// no flags here: none of them changes what health does.
+// ownURL derives the local server's URL from the environment variables of serve.
 func ownURL(lookup func(string) (string, bool)) (string, error) {
 	listen, given := lookup("HAREPOST_LISTEN")
 	socket, _ := lookup("HAREPOST_UNIX_SOCKET")

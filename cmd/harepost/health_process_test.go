@@ -30,7 +30,7 @@ func TestHealthReportsReadiness(t *testing.T) {
 	}
 	responds("503|shutting down", exitFailed, 503, `{"error":"not ready","detail":"the server is shutting down"}`)
 	// Restarting such a server would not help.
-	responds("ready, but takes no sends|the disk is full", exitOK, 200, `{"status":"ready","accepting_sends":false,"detail":"the disk is full"}`)
+	responds("ready, but not accepting sends|the disk is full", exitOK, 200, `{"status":"ready","accepting_sends":false,"detail":"the disk is full"}`)
 	responds("ready", exitOK, 200, `{"status":"ready"}`)
 }
 

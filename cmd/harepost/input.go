@@ -12,17 +12,14 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 )
 
-// errInterrupted is what a command ends with that the user ended.
+// errInterrupted is returned by a command that the user has interrupted.
 var errInterrupted = errors.New("interrupted")
 
-// input is the standard input for whoever reads it: a read ends when the user
-// wants the command to end. A terminal or a pipe may say nothing for ever, and
-// the system's read is not to be interrupted.
+// input returns standard input as a reader that stops blocking when the command is interrupted.
 func (sh *shell) input() io.Reader { return interruptible{sh.ctx, sh.in} }
 
-// hasUnreadText reports whether a pipe or file was given as the standard input and holds
-// text that nobody has read from yet. It reads nothing: in a shell's loop the rest of the
-// input is the loop's.
+// hasUnreadText reports whether in is a pipe with data or a non-empty file at offset 0. It consumes
+// nothing, because the input may belong to an enclosing shell loop.
 func hasUnreadText(in any) bool {
 	f, ok := in.(*os.File)
 	if !ok {
@@ -35,22 +32,20 @@ func hasUnreadText(in any) bool {
 	switch {
 	case info.Mode().IsRegular():
 		at, err := f.Seek(0, io.SeekCurrent)
-		return err == nil && at == 0 && info.Size() > 0 // a loop has read a line
+		return err == nil && at == 0 && info.Size() > 0 // a shell loop would have advanced the offset
 	case info.Mode()&fs.ModeNamedPipe != 0:
 		return osfile.PipeHasData(f)
 	}
 	return false
 }
 
-// An interruptible reader reads r until ctx ends. A read that is under way then
-// goes on in a goroutine that nobody waits for: the program is about to end, and
-// what it still reads is lost, so ctx may end once and for all only.
+// An interruptible reads from r until ctx is canceled.
 type interruptible struct {
 	ctx context.Context
 	r   io.Reader
 }
 
-// Read reads into a buffer of its own: p is the caller's again when it returns.
+// Read reads through a separate buffer, so that an abandoned read cannot write to p.
 func (i interruptible) Read(p []byte) (int, error) {
 	if err := i.ctx.Err(); err != nil {
 		return 0, err
@@ -74,8 +69,8 @@ func (i interruptible) Read(p []byte) (int, error) {
 	}
 }
 
-// An endingFS lets nothing be read any more when ctx has ended: log and state
-// know of no context when they are verified, which takes minutes of a large one.
+// An endingFS fails all reads once ctx is canceled. Verifying a large log or state takes minutes
+// and has no context of its own.
 type endingFS struct {
 	vfs.FS
 	ctx context.Context
@@ -95,7 +90,7 @@ type endingFile struct {
 	ctx context.Context
 }
 
-// Read reads on.
+// Read implements io.Reader.
 func (f endingFile) Read(p []byte) (int, error) {
 	if err := f.ctx.Err(); err != nil {
 		return 0, err
@@ -103,7 +98,7 @@ func (f endingFile) Read(p []byte) (int, error) {
 	return f.File.Read(p)
 }
 
-// ReadAt reads at a place.
+// ReadAt implements io.ReaderAt.
 func (f endingFile) ReadAt(p []byte, off int64) (int, error) {
 	if err := f.ctx.Err(); err != nil {
 		return 0, err

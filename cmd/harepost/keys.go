@@ -6,16 +6,16 @@ import (
 )
 
 type keysCmd struct {
-	Create keysCreateCmd `cmd:"" help:"Make another key for the account. It is shown once."`
+	Create keysCreateCmd `cmd:"" help:"Create another API key for the account. It is shown once."`
 	List   keysListCmd   `cmd:"" help:"List the account's keys, without their secret part."`
-	Revoke keysRevokeCmd `cmd:"" help:"Make a key invalid."`
+	Revoke keysRevokeCmd `cmd:"" help:"Revoke an API key."`
 }
 
 type keysCreateCmd struct {
 	keyed `embed:""`
 }
 
-// Run makes a key.
+// Run creates a key.
 func (c *keysCreateCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {
@@ -31,7 +31,7 @@ func (c *keysCreateCmd) Run(sh *shell) error {
 		_, err = fmt.Fprintf(sh.out, "%s  %s\n", k.ID, k.APIKey)
 	}
 	if err != nil {
-		return fmt.Errorf("the key %[1]s was made and is lost, revoke it (harepost keys revoke %[1]s): %[2]w", k.ID, err)
+		return fmt.Errorf("key %[1]s was created but is lost, revoke it (harepost keys revoke %[1]s): %[2]w", k.ID, err)
 	}
 	if !c.JSON {
 		fmt.Fprintln(sh.err, "The key is not shown again.")
@@ -57,7 +57,7 @@ func (c *keysListCmd) Run(sh *shell) error {
 		return printJSON(sh.out, api.raw())
 	}
 	now := time.Now()
-	t := newTable("ID", "BEGINS", "CREATED", "LAST USED")
+	t := newTable("ID", "PREFIX", "CREATED", "LAST USED")
 	for _, k := range keys {
 		t.add(plain(k.ID), plain(k.Prefix), plain(timeText(&k.CreatedAt)), plain(momentText(k.LastUsedAt, now)))
 	}
@@ -67,7 +67,7 @@ func (c *keysListCmd) Run(sh *shell) error {
 
 type keysRevokeCmd struct {
 	keyed `embed:""`
-	ID    string `arg:"" help:"The key's id, as in key_... (see keys list)."`
+	ID    string `arg:"" help:"Key id (key_...), from keys list."`
 }
 
 // Run revokes the key.

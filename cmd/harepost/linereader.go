@@ -7,20 +7,19 @@ import (
 	"io"
 )
 
-// errLineTooLong says that a line was above the limit. It was skipped.
+// errLineTooLong means that a line exceeded the limit and was skipped.
 var errLineTooLong = errors.New("the line is longer than the limit")
 
-// A lineReader reads a text line by line or in larger chunks, and knows the number of the
-// line that it is in. Lines end with LF.
+// A lineReader reads LF-terminated lines or larger chunks, and tracks the line number.
 type lineReader struct {
 	in   *bufio.Reader
-	most int    // bytes of a line
-	back []byte // to be read before in
+	most int    // maximum line length
+	back []byte // unread text, returned before in
 	line int    // number of the line that the next byte is in, from 1
 }
 
-// next returns the next line with its end, or an error: io.EOF behind the last line. A
-// line that another error cuts off is lost.
+// next returns the next line including its LF, or io.EOF after the last line. Any other error
+// discards the partial line.
 func (l *lineReader) next() ([]byte, error) {
 	if !bytes.Contains(l.back, []byte("\n")) {
 		if err := l.fill(); err != nil {
@@ -60,8 +59,7 @@ func (l *lineReader) fill() error {
 	}
 }
 
-// chunk returns what can be read without waiting, some bytes at least. They are good until
-// the next call.
+// chunk returns the buffered bytes, waiting for at least one. They are valid until the next call.
 func (l *lineReader) chunk() ([]byte, error) {
 	text := l.back
 	if l.back = nil; len(text) == 0 {
@@ -75,14 +73,14 @@ func (l *lineReader) chunk() ([]byte, error) {
 	return text, nil
 }
 
-// unread gives back the end of what was read.
+// unread pushes back the most recently read text.
 func (l *lineReader) unread(text []byte) {
 	l.line -= countLineEnds(text)
 	l.back = append(bytes.Clone(text), l.back...)
 }
 
-// skipBlanks skips white space and returns the first byte behind it, 0 at an error, which
-// the next read returns.
+// skipBlanks skips white space and peeks at the next byte. On an error it returns 0, and the next
+// read reports the error.
 func (l *lineReader) skipBlanks() byte {
 	for {
 		text, err := l.chunk()
@@ -96,7 +94,7 @@ func (l *lineReader) skipBlanks() byte {
 	}
 }
 
-// leadingLine returns the first line of text with its end.
+// leadingLine returns the first line of text, including its LF.
 func leadingLine(text []byte) []byte {
 	if i := bytes.IndexByte(text, '\n'); i >= 0 {
 		return text[:i+1]
@@ -106,7 +104,7 @@ func leadingLine(text []byte) []byte {
 
 func countLineEnds(text []byte) int { return bytes.Count(text, []byte("\n")) }
 
-// A lineEndReader reads a text with CRLF and CR as LF. In JSON they mean the same.
+// A lineEndReader converts CRLF and CR to LF, which does not change the meaning of JSON.
 type lineEndReader struct {
 	in      io.Reader
 	afterCR bool

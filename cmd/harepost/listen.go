@@ -14,44 +14,51 @@ import (
 )
 
 type listenCmd struct {
-	Addr       string        `name:"addr" default:"127.0.0.1:9000" help:"Where to listen. Port 0 takes a free one."`
-	Secret     []string      `name:"secret" sep:"," placeholder:"whsec_..." help:"Signing secret to verify with; repeat it while a rotation lasts. Without one, signatures are shown but not judged."`
-	Tolerance  time.Duration `name:"tolerance" default:"5m" help:"How old a signature may be."`
-	Status     int           `name:"status" default:"200" help:"Status to answer with, 200 to 599."`
+	Addr       string        `name:"addr" default:"127.0.0.1:9000" help:"Address to listen on. Port 0 picks a free port."`
+	Secret     []string      `name:"secret" sep:"," placeholder:"whsec_..." help:"Signing secret to verify signatures with. Repeat it during a rotation. Without it, signatures are not checked."`
+	Tolerance  time.Duration `name:"tolerance" default:"5m" help:"Maximum age of a signature."`
+	Status     int           `name:"status" default:"200" help:"HTTP status to respond with, 200 to 599."`
 	FailFirst  int           `name:"fail-first" default:"0" help:"Fail the first N attempts of each delivery."`
-	Fail       float64       `name:"fail" aliases:"fail-rate" default:"0" help:"Fail this share of all other requests, 0 to 1."`
-	FailStatus int           `name:"fail-status" default:"503" help:"Status of a failure made on purpose."`
-	RetryAfter wholeSeconds  `name:"retry-after" default:"0s" help:"Retry-After of answers that are not 2xx, in whole seconds, as 5 or 5s. 0: none."`
-	Seed       uint64        `name:"seed" default:"0" help:"Seed of --fail. 0: a new one, which is printed."`
-	Forward    string        `name:"forward" placeholder:"URL" help:"Pass requests on to a local program and answer what it answers. With a path, they all go to it; without one, each to its own."`
-	Delay      time.Duration `name:"delay" default:"0s" help:"Wait before answering."`
-	Count      int           `name:"count" default:"0" help:"End after N requests. 0: only at Ctrl-C."`
-	BodyBytes  int           `name:"body-bytes" default:"2048" help:"How much of a body is printed."`
-	MaxBody    int64         `name:"max-body-bytes" default:"16777216" help:"Largest body that is received; larger ones are answered 413."`
-	JSON       bool          `name:"json" env:"HAREPOST_JSON" help:"Print one JSON object for each request."`
+	Fail       float64       `name:"fail" aliases:"fail-rate" default:"0" help:"Fail this fraction of the remaining requests at random, 0 to 1."`
+	FailStatus int           `name:"fail-status" default:"503" help:"HTTP status of simulated failures."`
+	RetryAfter wholeSeconds  `name:"retry-after" default:"0s" help:"Retry-After header for non-2xx responses, in whole seconds (5 or 5s). 0 omits it."`
+	Seed       uint64        `name:"seed" default:"0" help:"Random seed for --fail. 0 picks one and prints it."`
+	Forward    string        `name:"forward" placeholder:"URL" help:"Forward requests to a local application and relay its responses. A path in URL replaces the request's path."`
+	Delay      time.Duration `name:"delay" default:"0s" help:"Delay before each response."`
+	Count      int           `name:"count" default:"0" help:"Exit after N requests. 0 runs until Ctrl-C."`
+	BodyBytes  int           `name:"body-bytes" default:"2048" help:"Maximum bytes of each body to print."`
+	MaxBody    int64         `name:"max-body-bytes" default:"16777216" help:"Maximum body size. Larger requests get 413."`
+	JSON       bool          `name:"json" env:"HAREPOST_JSON" help:"Print one JSON object per request."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *listenCmd) Help() string {
-	return `For instance: harepost listen --fail 0.3 --retry-after 5
-              harepost listen --secret whsec_... --forward http://127.0.0.1:3000/webhook
+	return `Examples:
 
-Failures that are made on purpose are not forwarded.
+    harepost listen --fail 0.3 --retry-after 5
+    harepost listen --secret whsec_... --forward http://127.0.0.1:3000/webhook
 
-Exits 1 when --secret was given and a request was not rightly signed by it, so that "harepost listen --count 1 --secret ..." is a test.`
+Requests with a simulated failure are not forwarded.
+
+With --secret, exits with status 1 if any request had a missing or invalid signature, so "harepost listen --count 1 --secret ..." works as a test.`
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
 }
 
-// Validate refuses contradictions, at parse time.
+// Validate rejects out-of-range and conflicting flags.
 func (c *listenCmd) Validate() error {
 	switch {
 	case c.Status < 200 || c.Status > 599:
-		return fmt.Errorf("--status %d is not from 200 to 599", c.Status)
+		return fmt.Errorf("--status %d must be from 200 to 599", c.Status)
 	case c.FailStatus < 200 || c.FailStatus > 599:
-		return fmt.Errorf("--fail-status %d is not from 200 to 599", c.FailStatus)
+		return fmt.Errorf("--fail-status %d must be from 200 to 599", c.FailStatus)
 	case c.FailStatus/100 == 2 && c.fails():
 		return fmt.Errorf("--fail-status %d is a success: --fail-first and --fail would do nothing", c.FailStatus)
 	case !(c.Fail >= 0 && c.Fail <= 1):
-		return fmt.Errorf("--fail %v is not from 0 to 1", c.Fail)
+		return fmt.Errorf("--fail %v must be from 0 to 1", c.Fail)
 	case c.MaxBody < 1:
 		return fmt.Errorf("--max-body-bytes must be above 0, not %d", c.MaxBody)
 	case c.FailFirst < 0, c.Count < 0, c.BodyBytes < 0, c.Delay < 0, c.Tolerance <= 0:
@@ -68,20 +75,20 @@ func (c *listenCmd) Validate() error {
 	return nil
 }
 
-// fails tells whether some requests fail on purpose.
+// fails reports whether failures are simulated.
 func (c *listenCmd) fails() bool { return c.FailFirst > 0 || c.Fail > 0 }
 
-// contradiction refuses flags that would do nothing beside the others.
+// contradiction rejects flags that would have no effect in combination with the others.
 func (c *listenCmd) contradiction() error {
 	switch {
 	case c.Seed != 0 && c.Fail == 0:
-		return errors.New("--seed is for --fail, which is not given")
+		return errors.New("--seed requires --fail")
 	case c.FailStatus != 503 && !c.fails():
-		return errors.New("--fail-status is for --fail and --fail-first: to answer every request so, give --status")
+		return errors.New("--fail-status requires --fail or --fail-first: to fail every request, use --status")
 	case c.RetryAfter > 0 && c.Status/100 == 2 && !c.fails():
-		return errors.New("--retry-after is for answers that are not 2xx: give --status, --fail or --fail-first too")
+		return errors.New("--retry-after applies only to non-2xx responses: add --status, --fail or --fail-first")
 	case c.Forward != "" && c.Status != 200:
-		return errors.New("--forward answers what the program answers: --status would do nothing")
+		return errors.New("--status cannot be combined with --forward, which relays the application's response")
 	}
 	if c.Forward == "" {
 		return nil
@@ -90,7 +97,7 @@ func (c *listenCmd) contradiction() error {
 	return err
 }
 
-// Run receives until --count is reached or the user ends it.
+// Run receives requests until --count is reached or the user interrupts it.
 func (c *listenCmd) Run(sh *shell) error {
 	ln, err := listen(c.Addr)
 	if err != nil {
@@ -113,7 +120,7 @@ func (c *listenCmd) Run(sh *shell) error {
 		defer f.close()
 		r.forward = f.forward
 	}
-	fmt.Fprintf(sh.err, "Listening on http://%s, end with Ctrl-C.\n", ln.Addr())
+	fmt.Fprintf(sh.err, "Listening on http://%s, stop with Ctrl-C.\n", ln.Addr())
 
 	srv := receiverServer(r, c.Delay)
 	served := make(chan error, 1)
@@ -133,13 +140,13 @@ func (c *listenCmd) Run(sh *shell) error {
 	case 0:
 		return nil
 	case 1:
-		return exitWith(exitFailed, errors.New("listen: 1 request was not rightly signed"))
+		return exitWith(exitFailed, errors.New("listen: 1 request had a missing or invalid signature"))
 	default:
-		return exitWith(exitFailed, fmt.Errorf("listen: %d requests were not rightly signed", n))
+		return exitWith(exitFailed, fmt.Errorf("listen: %d requests had a missing or invalid signature", n))
 	}
 }
 
-// answerer decides each answer by the flags.
+// answerer returns a function that chooses each response according to the flags.
 func (c *listenCmd) answerer(notes io.Writer) func(*received) answer {
 	seed := c.Seed
 	if seed == 0 {
@@ -165,7 +172,7 @@ func (c *listenCmd) answerer(notes io.Writer) func(*received) answer {
 	}
 }
 
-// A listenPrinter writes requests one after the other and counts them.
+// A listenPrinter prints and counts requests.
 type listenPrinter struct {
 	cmd   *listenCmd
 	out   io.Writer
@@ -173,7 +180,7 @@ type listenPrinter struct {
 	paint painter
 	done  func() // called when --count is reached
 
-	mu       sync.Mutex // held while writing, so that two requests do not mix
+	mu       sync.Mutex // guards the counts and keeps output from interleaving
 	count    int
 	unsigned int
 }
@@ -195,7 +202,7 @@ func (l *listenPrinter) print(r *received) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.cmd.Count > 0 && l.count == l.cmd.Count {
-		return // came in while the last one was being answered
+		return // arrived during shutdown
 	}
 	l.count++
 	if len(l.cmd.Secret) > 0 && !r.Signatures.bothValid() {
@@ -220,9 +227,9 @@ func (l *listenPrinter) printText(r *received) {
 		status = p.red(status)
 	}
 	if r.Gone {
-		status += p.red(", but the sender had gone")
+		status += p.red(", but the sender had disconnected")
 	}
-	fmt.Fprintf(l.out, "%s  %s  answered %s\n", p.dim(r.At.Format("15:04:05.000")), p.bold(r.Method+" "+printable(r.URI)), status)
+	fmt.Fprintf(l.out, "%s  %s  responded %s\n", p.dim(r.At.Format("15:04:05.000")), p.bold(r.Method+" "+printable(r.URI)), status)
 	if r.ForwardError != nil {
 		fmt.Fprintf(l.out, "  forwarding  %s\n", p.red(printable(r.ForwardError.Error())))
 	}
@@ -243,7 +250,7 @@ func (l *listenPrinter) printText(r *received) {
 	fmt.Fprintf(l.out, "%s\n\n", bodyText(p, "  ", r.Body, l.cmd.BodyBytes))
 }
 
-// receivedJSON is one line of listen --json.
+// receivedJSON returns the value that listen --json prints for r.
 func receivedJSON(r *received) any {
 	return struct {
 		At         time.Time   `json:"at"`

@@ -128,7 +128,7 @@ func TestListenNamesBodyLimit(t *testing.T) {
 		t.Errorf("a body above the limit: %d", resp.StatusCode)
 	}
 	l.end(t)
-	if want := "POST /large was answered 413: the body has 11 bytes, and --max-body-bytes is 10\n"; !strings.Contains(l.stderr.String(), want) {
+	if want := "POST /large was refused with 413: the body has 11 bytes, and --max-body-bytes is 10\n"; !strings.Contains(l.stderr.String(), want) {
 		t.Errorf("%q is not in\n%s", want, l.stderr.String())
 	}
 }
@@ -320,7 +320,7 @@ func TestListenReportsDisconnectedSender(t *testing.T) {
 		if status := <-l.ended; status != exitOK {
 			t.Errorf("status %d", status)
 		}
-		if text := l.stdout.String(); !strings.Contains(text, "answered 200 OK, but the sender had gone") && !strings.Contains(text, `"sender_gone":true`) {
+		if text := l.stdout.String(); !strings.Contains(text, "responded 200 OK, but the sender had disconnected") && !strings.Contains(text, `"sender_gone":true`) {
 			t.Errorf("%q:\n%s", args, text)
 		}
 	}
@@ -338,8 +338,8 @@ func TestListenSummaryCountsFailures(t *testing.T) {
 			t.Errorf("status %d\n%s\nwant %q", status, l.stderr.String(), want)
 		}
 	}
-	f(1, "1 request was not rightly signed")
-	f(2, "2 requests were not rightly signed")
+	f(1, "1 request had a missing or invalid signature")
+	f(2, "2 requests had a missing or invalid signature")
 }
 
 func TestListenUsesColoursOnTerminalOnly(t *testing.T) {
@@ -348,7 +348,7 @@ func TestListenUsesColoursOnTerminalOnly(t *testing.T) {
 	args := []string{"listen", "--addr", "127.0.0.1:0", "--fail-first", "1", "--count", "2"}
 	post := func(text func() string) {
 		t.Helper()
-		eventually(t, "end with Ctrl-C", text)
+		eventually(t, "stop with Ctrl-C", text)
 		l := &listenRun{url: regexp.MustCompile(`http://[^,]+`).FindString(text())}
 		l.post(t, "/", "{}", "", 1)
 		l.post(t, "/", "{}", "", 2)

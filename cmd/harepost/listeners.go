@@ -16,21 +16,21 @@ import (
 	"github.com/harepost/harepost/internal/syserr"
 )
 
-// handshakeTimeout bounds a TLS handshake from its first byte on. The
-// connection has its place among --max-connections meanwhile.
+// handshakeTimeout limits a TLS handshake, during which the connection counts towards
+// --max-connections.
 const handshakeTimeout = 10 * time.Second
 
 // unixSocketMode lets the owner and the group connect, as a local proxy does.
 const unixSocketMode = 0o660
 
-// listeners are where the API is reached: over TCP, over a Unix socket, or both.
+// listeners are the API's TCP and Unix listeners. At least one is set.
 type listeners struct {
-	tcp  net.Listener // nil: none. With TLS it is wrapped
-	unix net.Listener // nil: none. Always plain HTTP: it does not leave the machine
-	cert *certificate // nil: TCP is plain HTTP too
+	tcp  net.Listener // optional; a tlsListener if cert is set
+	unix net.Listener // optional; always plain HTTP
+	cert *certificate // nil for plain HTTP
 }
 
-// openListeners binds what the flags ask for.
+// openListeners binds the configured addresses.
 func openListeners(cfg config) (ls listeners, err error) {
 	defer func() {
 		if err != nil {
@@ -54,7 +54,7 @@ func openListeners(cfg config) (ls listeners, err error) {
 	return ls, nil
 }
 
-// all are the listeners that there are.
+// all returns the non-nil listeners.
 func (ls listeners) all() []net.Listener {
 	var all []net.Listener
 	for _, ln := range []net.Listener{ls.tcp, ls.unix} {
@@ -65,14 +65,14 @@ func (ls listeners) all() []net.Listener {
 	return all
 }
 
-// close closes them; the socket's file goes with it. It may be called again.
+// close closes the listeners and removes the socket file. It is idempotent.
 func (ls listeners) close() {
 	for _, ln := range ls.all() {
 		ln.Close()
 	}
 }
 
-// address is where TCP is listened to; the zero value when it is not.
+// address returns the TCP address, or the zero value without a TCP listener.
 func (ls listeners) address() netip.AddrPort {
 	if ls.tcp == nil {
 		return netip.AddrPort{}
@@ -80,7 +80,7 @@ func (ls listeners) address() netip.AddrPort {
 	return ls.tcp.Addr().(*net.TCPAddr).AddrPort()
 }
 
-// url is how a client on this machine reaches the API.
+// url returns the API's URL for a client on this machine.
 func (ls listeners) url() string {
 	a := ls.address()
 	switch {
@@ -95,8 +95,7 @@ func (ls listeners) url() string {
 	return "http://" + a.String()
 }
 
-// listen binds an address of one family to that family: to the net package,
-// 0.0.0.0 is every IPv6 address too.
+// listen is like net.Listen for TCP, except that 0.0.0.0 does not also bind IPv6 addresses.
 func listen(address string) (net.Listener, error) {
 	network := "tcp"
 	host, _, _ := net.SplitHostPort(address)
@@ -106,8 +105,8 @@ func listen(address string) (net.Listener, error) {
 	return net.Listen(network, address)
 }
 
-// listenUnix binds a socket file. One that a killed server left is removed,
-// which is known by nobody answering on it; anything else there is left alone.
+// listenUnix binds a Unix socket. It replaces a stale socket that refuses connections, but never
+// any other file.
 func listenUnix(path string) (net.Listener, error) {
 	if err := removeStaleSocket(path); err != nil {
 		return nil, err
@@ -115,7 +114,7 @@ func listenUnix(path string) (net.Listener, error) {
 	ln, err := net.Listen("unix", path)
 	if err != nil {
 		if errors.Is(err, syscall.EINVAL) {
-			return nil, fmt.Errorf("%w (a socket's path has 107 bytes at most, this one %d)", err, len(path))
+			return nil, fmt.Errorf("%w (a socket path is limited to 107 bytes, and this one has %d)", err, len(path))
 		}
 		return nil, err
 	}
@@ -134,22 +133,21 @@ func removeStaleSocket(path string) error {
 	case err != nil:
 		return err
 	case info.Mode().Type() != fs.ModeSocket:
-		return fmt.Errorf("%s is there and is not a socket", path)
+		return fmt.Errorf("%s exists and is not a socket", path)
 	}
 	conn, err := net.DialTimeout("unix", path, time.Second)
 	if err == nil {
 		conn.Close()
-		return fmt.Errorf("a server answers on %s", path)
+		return fmt.Errorf("another server is listening on %s", path)
 	}
 	if !syserr.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("%s is there, and whether a server has it cannot be told: %w", path, err)
+		return fmt.Errorf("%s exists and may be in use by another server: %w", path, err)
 	}
 	return os.Remove(path)
 }
 
-// A tlsListener accepts connections whose handshake is made by whoever reads or
-// writes first: on the goroutine of the connection, so that a slow client holds
-// up nobody, and after the API has counted the connection.
+// A tlsListener defers each handshake to the connection's first read or write. A slow client
+// therefore does not block Accept, and already counts towards the connection limit.
 type tlsListener struct {
 	net.Listener
 	config *tls.Config
@@ -164,7 +162,7 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 	return &tlsConn{Conn: tls.Server(nc, l.config)}, nil
 }
 
-// A tlsConn bounds its handshake. Its CloseWrite is that of tls.Conn.
+// A tlsConn is a tls.Conn with a handshake timeout.
 type tlsConn struct {
 	*tls.Conn
 	once sync.Once
@@ -178,13 +176,13 @@ func (c *tlsConn) shake() {
 	})
 }
 
-// Read makes the handshake where it was not yet made.
+// Read completes the handshake if necessary, then reads.
 func (c *tlsConn) Read(p []byte) (int, error) {
 	c.shake()
 	return c.Conn.Read(p)
 }
 
-// Write makes the handshake where it was not yet made.
+// Write completes the handshake if necessary, then writes.
 func (c *tlsConn) Write(p []byte) (int, error) {
 	c.shake()
 	return c.Conn.Write(p)

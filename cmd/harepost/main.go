@@ -19,19 +19,18 @@ func main() {
 	os.Exit(status)
 }
 
-// A shell is everything of the outside world that a command may touch beside
-// the network and the files its flags name.
+// A shell holds a command's standard streams and signals. Tests substitute their own.
 type shell struct {
-	ctx context.Context // ends when the user wants the command to end
+	ctx context.Context // canceled when the user interrupts the command
 	in  io.Reader
-	out io.Writer // what the command was asked for
-	err io.Writer // what it says about itself: logs, warnings, errors
+	out io.Writer // results
+	err io.Writer // logs, warnings and errors
 
-	signals *signalHandler // nil: the command receives no signals
+	signals *signalHandler // nil if the command receives no signals
 }
 
-// run is the program: it parses args, runs the command they name and returns
-// the exit status. It keeps no state, so a test may call it many times.
+// run parses args, runs the selected command and returns the exit status. It keeps no state, so
+// tests may call it repeatedly.
 func run(sh *shell, args []string) int {
 	ctx, stop := context.WithCancel(sh.ctx)
 	defer stop()
@@ -56,14 +55,13 @@ func run(sh *shell, args []string) int {
 	if err != nil && !silent(err) {
 		fmt.Fprintf(sh.err, "harepost: %s\n", printableLines(err.Error()))
 		if statusOf(err) == exitUsage {
-			fmt.Fprintf(sh.err, "Run \"%s --help\" for what is accepted.\n", commandPath(parser.Model.Node, args))
+			fmt.Fprintf(sh.err, "Run \"%s --help\" for usage.\n", commandPath(parser.Model.Node, args))
 		}
 	}
 	return statusOf(err)
 }
 
-// parseFailure gives kong's errors our usage status; errors of our own hooks
-// keep theirs.
+// parseFailure marks a kong error as a usage error. Errors from hooks keep their status.
 func parseFailure(err error) error {
 	if e, ok := errors.AsType[*exitError](err); ok {
 		return e
@@ -71,8 +69,7 @@ func parseFailure(err error) error {
 	return exitWith(exitUsage, err)
 }
 
-// commandPath is the command that args name, as far as it can be told, for the
-// hint that ends a usage error.
+// commandPath returns the longest valid command at the start of args, for the usage hint.
 func commandPath(node *kong.Node, args []string) string {
 	path := node.Name
 	for _, a := range args {
@@ -84,14 +81,13 @@ func commandPath(node *kong.Node, args []string) string {
 	return path
 }
 
-// isTerminal tells whether a person reads, or writes, what is given.
+// isTerminal reports whether a reader or writer is a terminal.
 func isTerminal(stream any) bool {
 	f, ok := unwrapped(stream).(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// terminalWidth is how many characters a line of w's terminal has; 0 where
-// there is none, and lines are as long as they are.
+// terminalWidth returns the number of columns of w, or 0 if it is not a terminal.
 func terminalWidth(w io.Writer) int {
 	if !isTerminal(w) {
 		return 0

@@ -5,15 +5,14 @@ import (
 	"time"
 )
 
-// A moment is a flag that names a point in time: as RFC 3339, as a date and a
-// time in the reader's zone, or as a duration, which counts from now in the
-// direction that the flag means.
+// A moment is a flag value for a point in time: RFC 3339, a local date and time, or a duration
+// relative to now.
 type moment struct {
 	at     time.Time
 	offset time.Duration
 }
 
-// UnmarshalText reads the flag.
+// UnmarshalText parses the flag's value.
 func (m *moment) UnmarshalText(text []byte) error {
 	s := string(text)
 	*m = moment{}
@@ -33,7 +32,7 @@ func (m *moment) UnmarshalText(text []byte) error {
 	return fmt.Errorf("%q is neither a time like 2026-06-10T14:30:00Z or 2026-06-10, nor a duration like 90m", s)
 }
 
-// ago is the moment where a duration means the past; zero if none was given.
+// ago returns the time, counting a duration back from now. It is zero if the flag is unset.
 func (m moment) ago(now time.Time) time.Time {
 	if m.offset == 0 {
 		return m.at
@@ -41,7 +40,7 @@ func (m moment) ago(now time.Time) time.Time {
 	return now.Add(-m.offset)
 }
 
-// ahead is the moment where a duration means the future; zero if none was given.
+// ahead returns the time, counting a duration forward from now. It is zero if the flag is unset.
 func (m moment) ahead(now time.Time) time.Time {
 	if m.offset == 0 {
 		return m.at
@@ -49,7 +48,7 @@ func (m moment) ahead(now time.Time) time.Time {
 	return now.Add(m.offset)
 }
 
-// timeText shows a moment in the reader's zone; a dash when there is none.
+// timeText formats t in the local time zone, or returns "-" if it is unset.
 func timeText(t *time.Time) string {
 	if t == nil || t.IsZero() {
 		return "-"
@@ -57,7 +56,7 @@ func timeText(t *time.Time) string {
 	return t.Local().Format(time.DateTime)
 }
 
-// momentText is timeText with how long ago it was, or how soon it will be.
+// momentText formats t with its distance from now, such as "(5 min ago)".
 func momentText(t *time.Time, now time.Time) string {
 	if t == nil || t.IsZero() {
 		return "-"
@@ -65,7 +64,7 @@ func momentText(t *time.Time, now time.Time) string {
 	return timeText(t) + " (" + relativeText(t.Sub(now)) + ")"
 }
 
-// relativeText says how far a moment is away, in whole units.
+// relativeText formats a distance from now in whole units.
 func relativeText(d time.Duration) string {
 	form := "in %d %s"
 	if d < 0 {

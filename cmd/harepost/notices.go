@@ -5,22 +5,22 @@ import (
 	"io"
 )
 
-// A notice about each send of a file is printed the first few times only: a
-// thousand sends to a domain that is not verified are one thing to tell. As many
-// texts are known as fill a screen many times; those beyond are printed each time.
+// Repeated notices are printed noticesPrinted times and then summarized, because a thousand sends
+// often fail for one reason. At most noticesKnown distinct texts are tracked; others are always
+// printed.
 const (
 	noticesPrinted = 3
 	noticesKnown   = 1000
 )
 
-// A notice is one text about some sends.
+// A notice is a warning or error that applies to one or more sends.
 type notice struct {
 	text        string
 	sends       int
-	first, last place // of those for which it was not printed
+	first, last place // range of the sends for which it was suppressed
 }
 
-// notices are the texts that came up, in their order.
+// notices tracks distinct notices in order of appearance.
 type notices struct {
 	all    []*notice
 	byText map[string]*notice
@@ -50,7 +50,7 @@ func (n *notices) print(w io.Writer, at place, text string) bool {
 	return true
 }
 
-// sum prints for how many sends each notice was not printed.
+// sum prints a summary of the suppressed notices.
 func (n *notices) sum(w io.Writer) {
 	for _, known := range n.all {
 		switch more := known.sends - noticesPrinted; {

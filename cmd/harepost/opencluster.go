@@ -19,8 +19,8 @@ import (
 	"github.com/harepost/harepost/raftstore"
 )
 
-// openCluster opens the node's port and everything that talks over it. It returns
-// when the node belongs to a cluster, or ctx ends.
+// openCluster opens the cluster port and its services. It blocks until the node belongs to a
+// cluster or ctx is canceled.
 func openCluster(ctx context.Context, p *program) (_ *clusterNode, err error) {
 	cfg := &p.cfg
 	used, err := isUsed(cfg)
@@ -29,7 +29,7 @@ func openCluster(ctx context.Context, p *program) (_ *clusterNode, err error) {
 	}
 	identity, err := raftstore.OpenIdentity(osfile.FS, cfg.DataDir, cfg.NodeID)
 	if err == nil && used && identity.ClusterID() == "" && !identity.Converting() {
-		p.log.Info("the data of a single node becomes that of the first node of a new cluster", "dir", cfg.DataDir)
+		p.log.Info("converting a standalone server's data into the first node of a new cluster", "dir", cfg.DataDir)
 		err = identity.BeginConversion()
 	}
 	if err != nil {
@@ -45,20 +45,20 @@ func openCluster(ctx context.Context, p *program) (_ *clusterNode, err error) {
 	return &o.clusterNode, nil
 }
 
-// isUsed reports whether a server has run on the directory. If it has run alone, that
-// the directory is to become a cluster's has to be said.
+// isUsed reports whether a server has run on the directory. A standalone server's directory is an
+// error unless --bootstrap-expect 1 requests its conversion.
 func isUsed(cfg *config) (bool, error) {
 	if used, _ := filepath.Glob(filepath.Join(cfg.DataDir, walDir, "*.wal")); len(used) == 0 {
 		return false, nil
 	}
 	in, err := raftstore.InCluster(osfile.FS, cfg.DataDir)
 	if err == nil && !in && cfg.BootstrapExpect != 1 {
-		return false, usagef("--data-dir: %s was made by a server that runs alone. To make it the first node of a new cluster, which the others then join with empty directories, give --bootstrap-expect 1; else give --node-id an empty directory", cfg.DataDir)
+		return false, usagef("--data-dir: %s belongs to a standalone server. To make it the first node of a new cluster, use --bootstrap-expect 1; to join a cluster, use an empty directory", cfg.DataDir)
 	}
 	return true, err
 }
 
-// listenCluster opens the node's port. Without certificates there are none.
+// listenCluster opens the cluster port. The returned TLS state is nil without certificates.
 func listenCluster(p *program, nodeOf func(address string) (id string, ok bool)) (*raftstore.StreamLayer, *raftstore.ClusterTLS, error) {
 	cfg := &p.cfg
 	o := raftstore.StreamOptions{Bind: cfg.ClusterAddr, Advertise: cfg.ClusterAdvertise, NodeID: cfg.NodeID, NodeOf: nodeOf, Logger: p.log}
@@ -79,21 +79,21 @@ func listenCluster(p *program, nodeOf func(address string) (id string, ok bool))
 	return layer, o.TLS, nil
 }
 
-// An openedCluster is a clusterNode with what it is made of.
+// An openedCluster is a clusterNode together with its components.
 type openedCluster struct {
 	clusterNode
 	p        *program
 	identity *raftstore.Identity
 	layer    *raftstore.StreamLayer
-	certs    *raftstore.ClusterTLS // nil without
+	certs    *raftstore.ClusterTLS // nil without certificates
 	client   *raftstore.InternalClient
 	server   *raftstore.InternalServer
 	members  *raftstore.Membership
 	node     *raftstore.Node
-	stopped  chan error // room for one
+	stopped  chan error // capacity 1
 }
 
-// nodeOf is for raft, which connects to others when members is there.
+// nodeOf returns the id of the node at address. It is not called before o.members is set.
 func (o *openedCluster) nodeOf(address string) (id string, ok bool) { return o.members.NodeOf(address) }
 
 func (o *openedCluster) open(ctx context.Context) (err error) {
@@ -155,16 +155,15 @@ func (o *openedCluster) open(ctx context.Context) (err error) {
 	o.clusterNode.start = func(fit func() error) { o.members.Start(o.node.Consensus(), fit) }
 	o.clusterNode.leave = func() {
 		if err := o.members.Close(); err != nil {
-			log.Warn("what is known of other nodes was not written down", "error", err)
+			log.Warn("could not save the list of cluster members: check the disk", "error", err)
 		}
 	}
 	o.clusterNode.close = o.close
 	return nil
 }
 
-// hear answers a request of another node. What a client says in the path of a request
-// that is handed on is not to be taken for the word of that node: the path is looked at
-// as it came, since a decoded one may be any.
+// hear routes a request from another node. A forwarded client request must never reach the
+// membership handlers, so routing uses the raw path: a client could craft any decoded one.
 func (o *openedCluster) hear(ctx *fasthttp.RequestCtx) {
 	path := string(ctx.URI().PathOriginal())
 	if api.HandedOn(ctx) || !raftstore.OwnPath(path) {
@@ -177,8 +176,8 @@ func (o *openedCluster) hear(ctx *fasthttp.RequestCtx) {
 	ctx.SetBody(answer)
 }
 
-// clusterError gives an error that starting the node again does not mend its status:
-// others do not want it, or its directory does not say who it is.
+// clusterError attaches exit.Expelled to errors that a restart cannot fix: the cluster rejects the
+// node, or its identity is unusable.
 func clusterError(err error) error {
 	for _, final := range []error{raftstore.ErrRefused, raftstore.ErrIdentity, raftstore.ErrDamaged, raftstore.ErrFuture} {
 		if errors.Is(err, final) {
@@ -188,8 +187,8 @@ func clusterError(err error) error {
 	return err
 }
 
-// explainNode is explainOpen for the directory of a node. A clusterError says itself what
-// can be done.
+// explainNode is like datadir.ExplainOpen, but adds no advice to cluster errors, which have their
+// own.
 func explainNode(dir string, err error) error {
 	if final := clusterError(err); final != err {
 		return final
@@ -216,7 +215,7 @@ func (o *openedCluster) newDoor() *clusterDoor {
 	}
 }
 
-// explainMembership is an error of a Membership as the API has it.
+// explainMembership translates a membership error to the API's sentinel errors.
 func explainMembership(err error) error {
 	switch {
 	case err == nil:
@@ -233,7 +232,7 @@ func explainMembership(err error) error {
 	return err
 }
 
-// close closes what the engine has not: raft's transport is the node's.
+// close closes the cluster's components, except for raft's transport, which closes with the engine.
 func (o *openedCluster) close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeGrace)
 	defer cancel()

@@ -14,18 +14,18 @@ import (
 	"github.com/harepost/harepost/internal/syserr"
 )
 
-// An output is what a command prints to. It remembers the first error of a
-// write, so that no command has to look at each of its own: what it was asked
-// for and could not say is a failure, above all a key that is shown once.
+// An output wraps standard output and records the first write error, so that commands need not
+// check each write. Lost output must fail the command: it may contain a key that is shown only
+// once.
 type output struct {
 	w    io.Writer
-	stop context.CancelFunc // ends the command, which would go on for nobody
+	stop context.CancelFunc // cancels the command when a write fails
 
 	mu  sync.Mutex // listen prints from many connections
-	err error      // of the first write that failed; later ones are not tried
+	err error      // first write error; later writes are skipped
 }
 
-// Write writes, or fails as the first failed write did.
+// Write implements io.Writer. After a failure it keeps returning the same error.
 func (o *output) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -35,7 +35,7 @@ func (o *output) Write(p []byte) (int, error) {
 	n, err := o.w.Write(p)
 	if err != nil {
 		if e, ok := errors.AsType[*fs.PathError](err); ok {
-			err = e.Err // the name is /dev/stdout, whatever it is
+			err = e.Err // the path is always /dev/stdout, even if redirected
 		}
 		o.err = fmt.Errorf("the output could not be written: %w", err)
 		o.stop()
@@ -43,9 +43,8 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, o.err
 }
 
-// verdict is how a command ends that returned err: as it says, unless its
-// output was lost. Then err is what came of that, or says it itself. Only
-// storage that failed is the worse news.
+// verdict returns the final error of a command that returned err. A write error takes precedence
+// over everything except a storage failure.
 func (o *output) verdict(err error) error {
 	o.mu.Lock()
 	lost := o.err
@@ -54,14 +53,14 @@ func (o *output) verdict(err error) error {
 	case lost == nil || statusOf(err) == exitStorageFailed:
 		return err
 	case syserr.Is(lost, syscall.EPIPE):
-		return exitWith(exitFailed, nil) // the reader has what it wanted, as head(1)
+		return exitWith(exitFailed, nil) // the reader, such as head(1), has exited
 	case errors.Is(err, lost):
 		return exitWith(exitFailed, err)
 	}
 	return exitWith(exitFailed, lost)
 }
 
-// unwrapped is the stream behind an output, for questions about the stream.
+// unwrapped returns the stream underlying an Output, or stream itself.
 func unwrapped(stream any) any {
 	if o, ok := stream.(*output); ok {
 		return o.w
@@ -69,10 +68,10 @@ func unwrapped(stream any) any {
 	return stream
 }
 
-// printJSON prints v for programs that read one answer.
+// printJSON prints v as indented JSON.
 func printJSON(w io.Writer, v any) error { return encodeJSON(w, v, "  ") }
 
-// printJSONLine prints v for programs that read a stream, one value in a line.
+// printJSONLine prints v as JSON on one line.
 func printJSONLine(w io.Writer, v any) error { return encodeJSON(w, v, "") }
 
 func encodeJSON(w io.Writer, v any, indent string) error {

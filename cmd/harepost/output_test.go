@@ -61,10 +61,10 @@ func TestCommandFailsWhenOutputIsLost(t *testing.T) {
 		}
 	}
 	const us = "harepost: "
-	f(us+"the key key_1 was made and is lost, revoke it (harepost keys revoke key_1): ", "keys", "create")
-	f(us+"the key key_1 was made and is lost, revoke it (harepost keys revoke key_1): ", "keys", "create", "--json")
-	f(us+"the account acc_1 was made and its key is lost, delete it (harepost accounts delete acc_1): ", "accounts", "create", "zz")
-	f(us+"the account acc_1 was made and its key is lost, delete it (harepost accounts delete acc_1): ", "accounts", "create", "zz", "--json")
+	f(us+"key key_1 was created but is lost, revoke it (harepost keys revoke key_1): ", "keys", "create")
+	f(us+"key key_1 was created but is lost, revoke it (harepost keys revoke key_1): ", "keys", "create", "--json")
+	f(us+"account acc_1 was created but its key is lost, delete it (harepost accounts delete acc_1): ", "accounts", "create", "zz")
+	f(us+"account acc_1 was created but its key is lost, delete it (harepost accounts delete acc_1): ", "accounts", "create", "zz", "--json")
 	f(us, "accounts", "get", "acc_1")
 	f(us, "secret", "show")
 	f(us, "secret", "show", "--json")

@@ -12,12 +12,11 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// A painter colours words for a terminal, or leaves them as they are. Only
-// the sixteen ANSI colours are used, so that the reader's own theme decides.
+// A painter colours text if it is true, and always escapes control characters. It uses only the
+// basic ANSI colours, which follow the user's theme.
 type painter bool
 
-// painterFor paints where a person reads and NO_COLOR (no-color.org) is unset
-// or empty.
+// painterFor enables colour if w is a terminal and NO_COLOR (no-color.org) is unset or empty.
 func painterFor(w io.Writer) painter {
 	return painter(isTerminal(w) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb")
 }
@@ -36,8 +35,7 @@ func (p painter) red(s string) string    { return p.code("31", s) }
 func (p painter) green(s string) string  { return p.code("32", s) }
 func (p painter) yellow(s string) string { return p.code("33", s) }
 
-// status colours the status of a delivery, a domain, a bulk operation or an
-// account, or an attempt's outcome, by what it means for the reader.
+// status colours the status of a delivery, attempt, domain, bulk operation or account by severity.
 func (p painter) status(s string) string {
 	switch s {
 	case engine.StatusDelivered.String(), "verified", client.JobDone, "active":
@@ -50,8 +48,7 @@ func (p painter) status(s string) string {
 	return printable(s)
 }
 
-// shortDuration shows a duration as a person would say it: three digits and a
-// unit.
+// shortDuration formats d with about three digits and one unit.
 func shortDuration(d time.Duration) string {
 	switch {
 	case d < time.Millisecond:
@@ -68,7 +65,7 @@ func shortDuration(d time.Duration) string {
 	return fmt.Sprintf("%.1f days", d.Hours()/24)
 }
 
-// bytesText shows a size in binary units.
+// bytesText formats a size in binary units.
 func bytesText(n int64) string {
 	switch {
 	case n < 1<<10:
@@ -81,8 +78,8 @@ func bytesText(n int64) string {
 	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
 }
 
-// bodyText shows at most limit bytes of a body, each line after indent; bytes
-// that are no text are counted, not printed.
+// bodyText formats at most limit bytes of a body, indenting each line. For a binary body it returns
+// only the size.
 func bodyText(p painter, indent string, body []byte, limit int) string {
 	if len(body) == 0 {
 		return indent + p.dim("(no body)")

@@ -8,15 +8,14 @@ import (
 	"unicode/utf8"
 )
 
-// isHidden reports whether a terminal acts on r instead of showing it: control characters,
-// which move the cursor or colour the text; those that reverse the direction of the text;
-// and those that take no space, with which two texts that differ look the same.
+// isHidden reports whether r is invisible on a terminal: a control character, a bidirectional
+// override, or a zero-width character that makes different strings look the same.
 func isHidden(r rune) bool {
 	return unicode.IsControl(r) || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp, unicode.Other_Default_Ignorable_Code_Point)
 }
 
-// printable returns s with its hidden characters escaped, except tabs. What the commands
-// print comes from the network.
+// printable escapes the invisible characters in s, except tabs. Text from the network must pass
+// through it before it is printed.
 func printable(s string) string {
 	return escapeHidden(s, func(r rune) string {
 		if r == '\t' {
@@ -27,7 +26,7 @@ func printable(s string) string {
 	})
 }
 
-// printableLines is printable for a text of several lines.
+// printableLines is like [Printable], but keeps newlines.
 func printableLines(s string) string {
 	lines := strings.Split(s, "\n")
 	for i := range lines {
@@ -51,7 +50,7 @@ func printableJSON(text string) string {
 	})
 }
 
-// escapeHidden replaces each hidden character by what escape returns.
+// escapeHidden replaces each hidden character r with escape(r).
 func escapeHidden(s string, escape func(rune) string) string {
 	i := strings.IndexFunc(s, isHidden)
 	if i < 0 {

@@ -12,10 +12,10 @@ import (
 type profiler struct {
 	listener net.Listener
 	server   *http.Server
-	done     chan struct{} // closed when the accept loop is gone
+	done     chan struct{} // closed when the accept loop has returned
 }
 
-// openProfiler binds and serves at once; an empty address is no profiler.
+// openProfiler starts serving profiles. It returns nil if address is empty.
 func openProfiler(address string) (*profiler, error) {
 	if address == "" {
 		return nil, nil
@@ -37,7 +37,7 @@ func openProfiler(address string) (*profiler, error) {
 	}
 	go func() {
 		defer close(p.done)
-		p.server.Serve(ln) // ends with ErrServerClosed by close
+		p.server.Serve(ln) // returns ErrServerClosed after close
 	}()
 	return p, nil
 }

@@ -21,8 +21,8 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// A program is a server with all its rooms, wired. Its life is openProgram,
-// run, close. close may be called at any time after openProgram, and again.
+// A program connects the listeners, engine, API and cluster of one server process. Call [Open],
+// then Run, then Close.
 type program struct {
 	cfg config
 	log *slog.Logger
@@ -30,22 +30,21 @@ type program struct {
 	descriptors descriptorPlan
 
 	listeners listeners
-	lock      *osfile.DirLock // of the data directory
-	profiler  *profiler       // nil: none
+	lock      *osfile.DirLock // locks the data directory
+	profiler  *profiler       // nil without --pprof
 	transport *transport.Transport
-	cluster   *clusterNode // nil: the server runs alone
+	cluster   *clusterNode // nil for a standalone server
 	engine    *engine.Engine
 	api       *api.Server
 
-	failed    chan error // the engine's first and last failure; room for one
+	failed    chan error // receives the engine's fatal error; capacity 1
 	closeOnce sync.Once
 	closeErr  error
-	collector *collector // nil: none
+	collector *collector // nil if the environment configures the GC
 }
 
-// openProgram binds the listeners, then locks and recovers the data directory. A node
-// of a cluster waits for the others before, as long as ctx lasts. Nothing is answered
-// before run.
+// openProgram binds the listeners, then locks and recovers the data directory. A cluster node first
+// waits for its peers, until ctx is canceled. Clients are not served before Run.
 func openProgram(ctx context.Context, cfg config) (_ *program, err error) {
 	p := &program{cfg: cfg, log: cfg.logger, failed: make(chan error, 1)}
 	defer func() {
@@ -93,9 +92,8 @@ func openProgram(ctx context.Context, cfg config) (_ *program, err error) {
 	return p, nil
 }
 
-// openEngine waits for the data directory to be open, or for the engine to say
-// that it never will be: storage that fails during recovery may leave Open
-// waiting, and then ends the process as it would later.
+// openEngine opens the engine. It also watches for a storage failure, which can leave engine.Open
+// blocked during recovery.
 func (p *program) openEngine() (*engine.Engine, error) {
 	type opening struct {
 		engine *engine.Engine
@@ -113,7 +111,7 @@ func (p *program) openEngine() (*engine.Engine, error) {
 		}
 		return o.engine, nil
 	case err := <-p.failed:
-		if syserr.DiskFull(err) { // the same status, whichever write of the start finds it full
+		if syserr.DiskFull(err) { // a full disk has the same exit status at every stage of the start
 			return nil, explainOpen(p.cfg.DataDir, err)
 		}
 		return nil, exitWith(exitStorageFailed, explainOpen(p.cfg.DataDir, err))
@@ -139,9 +137,8 @@ func (p *program) transportOptions() transport.Options {
 	}
 }
 
-// ownAddresses are never sent to, whatever --egress-allow says: a send to our
-// own API, to the cluster port, or to the profiler, would act with the rights of this
-// machine.
+// ownAddresses returns the addresses of the API, cluster port and profiler. They are blocked
+// regardless of --egress-allow, because a delivery to them would have this machine's privileges.
 func (p *program) ownAddresses() []netip.AddrPort {
 	var own []netip.AddrPort
 	if a := p.listeners.address(); a.IsValid() {
@@ -236,21 +233,19 @@ func (p *program) writeMetrics(w io.Writer) {
 	}
 }
 
-// fail keeps the engine's failure for run. It is called on the engine's
-// goroutines and must not wait.
+// fail passes the engine's fatal error to Run. It is called by the engine and must not block.
 func (p *program) fail(err error) {
 	select {
 	case p.failed <- err:
-	default: // one is enough
+	default: // keep the first error
 	}
 }
 
-// url is where the API is reached from this machine.
+// url returns the API's URL for a client on this machine.
 func (p *program) url() string { return p.listeners.url() }
 
-// run serves until ctx ends, and then drains, or until the engine fails. The
-// caller closes, except after a failure of the engine: then the process has to
-// end as it is.
+// run serves until ctx is canceled and then drains. The caller must call Close, unless the error
+// has the status exit.StorageFailed: then the process must exit without writing.
 func (p *program) run(ctx context.Context) error {
 	p.announce()
 	p.announceCluster()
@@ -258,7 +253,7 @@ func (p *program) run(ctx context.Context) error {
 	for _, ln := range p.listeners.all() {
 		go func() { served <- p.api.Serve(ln) }()
 	}
-	var stopped <-chan error // never, of a server that runs alone
+	var stopped <-chan error // nil for a standalone server
 	if p.cluster != nil {
 		stopped = p.cluster.stopped
 	}
@@ -278,15 +273,14 @@ func (p *program) run(ctx context.Context) error {
 	}
 }
 
-// storageFailed tells of the failure and gives the status to end with.
+// storageFailed logs a storage failure and returns its exit status.
 func (p *program) storageFailed(err error) error {
-	p.log.Error("storage failed, ending at once; what was acknowledged is recovered at the next start", "error", err)
+	p.log.Error("storage failed, exiting immediately: check the disk and restart; acknowledged sends are recovered at the next start", "error", err)
 	return exitWith(exitStorageFailed, nil)
 }
 
-// drain ends what run began: readiness off, a pause for load balancers to see
-// it, leadership to another node, no new connections, the requests that are in get
-// their answer. The engine's own drain is part of close.
+// drain turns readiness off, waits for load balancers to notice, transfers leadership, stops
+// accepting connections and finishes open requests. Close drains the engine.
 func (p *program) drain(served <-chan error) error {
 	p.log.Info("draining", "delay", p.cfg.DrainDelay, "timeout", p.cfg.DrainTimeout)
 	p.api.Drain()
@@ -299,8 +293,8 @@ func (p *program) drain(served <-chan error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), p.requestDrain())
 	defer cancel()
 	if err := p.api.Shutdown(ctx); err != nil {
-		// Their senders get no answer and will ask again; what was accepted is safe.
-		p.log.Warn("some requests did not end in time", "error", err)
+		// Those clients get no response and will retry. Accepted sends are already durable.
+		p.log.Warn("some requests did not finish before shutdown: consider a longer --drain-timeout", "error", err)
 	}
 	for range p.listeners.all() {
 		<-served
@@ -308,8 +302,7 @@ func (p *program) drain(served <-chan error) error {
 	return nil
 }
 
-// failedBy is err, unless the engine has failed: then that is what counts,
-// whatever closing it returned.
+// failedBy returns the engine's storage failure if there was one, and otherwise err.
 func (p *program) failedBy(err error) error {
 	select {
 	case failure := <-p.failed:
@@ -319,22 +312,20 @@ func (p *program) failedBy(err error) error {
 	}
 }
 
-// requestDrain is the part of --drain-timeout that requests may use; attempts
-// have the rest. A request waits for one sync, an attempt for a stranger.
+// requestDrain returns the share of --drain-timeout for API requests. Attempts get the larger
+// share, because they wait for a remote server and a request only for a sync.
 func (p *program) requestDrain() time.Duration { return p.cfg.DrainTimeout / 4 }
 
-// leastDrain is what attempts have of --drain-timeout at least.
+// leastDrain is the minimum time that attempts get to finish.
 const leastDrain = 10 * time.Millisecond
 
-// closeGrace is how much longer than the drain the engine may take to close.
-// Attempts that outlive the drain are not cut off and may last 30 s more; who
-// sent SIGTERM will not wait for that.
+// closeGrace is how long the engine may take to close after the drain timeout. Unfinished attempts
+// could run for another 30 s, longer than a supervisor would wait.
 const closeGrace = 2 * time.Second
 
-// close gives everything back: attempts end or are parked, the state is
-// flushed, the directory unlocked. What the engine has not done by the end of
-// the grace is left to the end of the process: then the next start replays more
-// of the log, and makes the attempts again.
+// close waits for attempts, flushes the state and unlocks the directory. It gives up after the
+// drain timeout plus closeGrace; the next start then replays more of the log and repeats the
+// unfinished attempts. It is idempotent.
 func (p *program) close() error {
 	p.closeOnce.Do(func() {
 		p.collector.stop()
@@ -366,7 +357,7 @@ func (p *program) close() error {
 		case p.closeErr = <-closed:
 			p.closeErr = p.failedBy(p.closeErr)
 		case <-time.After(p.cfg.DrainTimeout + closeGrace):
-			p.log.Warn("attempts still under way are left behind, they are made again after the next start")
+			p.log.Warn("abandoning attempts that are still in flight; they are retried after the next start")
 		}
 	})
 	return p.closeErr

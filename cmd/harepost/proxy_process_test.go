@@ -68,8 +68,8 @@ func TestAnnounceProxy(t *testing.T) {
 		want     []string // in the log, nothing else
 	}{
 		{nil, false, "", nil},
-		{nil, false, "HTTPS_PROXY", []string{"give --egress-proxy", "HTTPS_PROXY"}},
-		{nil, false, "http_proxy", []string{"give --egress-proxy", "http_proxy"}},
+		{nil, false, "HTTPS_PROXY", []string{"set --egress-proxy", "HTTPS_PROXY"}},
+		{nil, false, "http_proxy", []string{"set --egress-proxy", "http_proxy"}},
 		{proxy, false, "HTTPS_PROXY", []string{"through the egress proxy", "http://proxy:3128"}},
 		{proxy, true, "", []string{"through the egress proxy", "the server cannot check"}},
 	} {

@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// receivedBodyBytes bounds what a receiver reads of one request. The server's
-// own limit for a payload is lower by default.
+// receivedBodyBytes is the default limit for a body. It is above the server's default payload
+// limit.
 const receivedBodyBytes = 16 << 20
 
-// A received request, as a receiver saw and answered it.
+// A received records a request and the status of its response.
 type received struct {
 	At         time.Time
 	Method     string
@@ -25,45 +25,44 @@ type received struct {
 	Header     http.Header
 	Body       []byte
 	DeliveryID string // X-Harepost-Delivery, empty when another sender made the request
-	Attempt    int    // X-Harepost-Attempt; without one, the number of the request since the start
+	Attempt    int    // X-Harepost-Attempt, or else the request's sequence number
 	Signatures signatures
-	Status     int  // what was answered
-	Gone       bool // the sender had closed the connection before the answer
+	Status     int  // status of the response
+	Gone       bool // the sender disconnected before the response
 
-	ForwardError error // why it could not be passed on; nil when it was, or was not to be
+	ForwardError error // set if forwarding failed
 }
 
-// A receiver is a target for deliveries: it reads a request, verifies its
-// signatures, tells got, and answers what answer decides. It may be called by
-// many connections at once, and calls got and answer from all of them.
+// A receiver is an HTTP handler that accepts deliveries and verifies their signatures. For each
+// request it calls Respond to choose a response, then Report. Both may be called concurrently.
 type receiver struct {
-	secrets   []string      // live signing secrets; none: signatures are not judged
-	tolerance time.Duration // how old a signature may be
+	secrets   []string      // if empty, signatures are not checked
+	tolerance time.Duration // maximum age of a signature
 	answer    func(*received) answer
 	got       func(*received)
-	forward   func(context.Context, *received) fullAnswer // where an answer says Forward
+	forward   func(context.Context, *received) fullAnswer // called if the response has Forward set
 	bodyBytes int64                                       // limit for a body; 0: receivedBodyBytes
-	refused   func(problem string)                        // is called with why a request was not read; may be nil
+	refused   func(problem string)                        // optional; reports a request that could not be read
 
 	requests atomic.Int64
 }
 
-// An answer is what a receiver does to a request.
+// A answer describes how to respond to a request.
 type answer struct {
 	Delay      time.Duration
 	Status     int
-	RetryAfter time.Duration // whole seconds; 0: no such header
-	Forward    bool          // what another program answers, instead of Status
+	RetryAfter time.Duration // whole seconds; 0 omits the header
+	Forward    bool          // relay the application's response instead of Status
 }
 
-// A fullAnswer is an answer in full.
+// An fullAnswer is a response with its headers and body.
 type fullAnswer struct {
 	Status int
 	Header http.Header
 	Body   []byte
 }
 
-// plain is the answer where no other program answers.
+// plain builds the response to a request that is not forwarded.
 func (a answer) plain() fullAnswer {
 	body := `{"received":true}`
 	if a.Status/100 != 2 {
@@ -97,7 +96,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 			}
 		}
 		if r.refused != nil {
-			r.refused(fmt.Sprintf("%s %s was answered %d: %s", req.Method, req.URL.RequestURI(), status, problem))
+			r.refused(fmt.Sprintf("%s %s was refused with %d: %s", req.Method, req.URL.RequestURI(), status, problem))
 		}
 		http.Error(w, problem, status)
 		return
@@ -123,15 +122,14 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		reply = r.forward(req.Context(), got)
 	}
 	got.Status = reply.Status
-	// It is answered even so: it may have closed its own direction only.
+	// Respond anyway: the sender may have closed only its writing side.
 	got.Gone = req.Context().Err() != nil
-	// got first: whoever sees the answer may count on the request being told.
+	// Report first, so that a sender that sees the response knows that the request was recorded.
 	r.got(got)
 	reply.write(w)
 }
 
-// receiverServer bounds a receiver's connections. The write timeout leaves
-// room for an answer that is delayed on purpose.
+// receiverServer returns an HTTP server for h whose timeouts allow for the given response delay.
 func receiverServer(h http.Handler, delay time.Duration) *http.Server {
 	return &http.Server{
 		Handler:           h,

@@ -13,7 +13,7 @@ import (
 // Its fields belong to its goroutine.
 type reloader struct {
 	*program
-	adminToken, eventSecret string // in use
+	adminToken, eventSecret string // current values
 }
 
 // reloadOn reloads for each request, until stop is called.
@@ -99,8 +99,8 @@ func (r *reloader) loadJoinToken() error {
 	return err
 }
 
-// checkMasterKey reports a new master key, which only a start puts to use. An operator
-// who took the reload for a rotation would delete the key that the data still needs.
+// checkMasterKey returns an error if the file has a new master key, which takes effect only at a
+// restart. An operator who mistook the reload for a rotation might delete the old key too early.
 func (r *reloader) checkMasterKey() error {
 	keys, err := seal.OpenKeyring(r.cfg.EncryptionKeyFile)
 	if err != nil {

@@ -9,13 +9,12 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// replaysCmd is about bulk operations: replays, and also cancels and purges,
-// which the server runs and shows in the same way.
+// replaysCmd manages bulk operations: replays, cancellations and purges.
 type replaysCmd struct {
-	List   replaysListCmd   `cmd:"" help:"List the account's bulk operations, newest first: replays, cancels, purges."`
-	Get    replaysGetCmd    `cmd:"" help:"Show how far one has come."`
-	Watch  replaysWatchCmd  `cmd:"" help:"Show its progress until it has ended. Exit status 1 when it was cancelled."`
-	Cancel replaysCancelCmd `cmd:"" help:"Stop one. What it has done stays done."`
+	List   replaysListCmd   `cmd:"" help:"List bulk replays, cancellations and purges, newest first."`
+	Get    replaysGetCmd    `cmd:"" help:"Show an operation's progress."`
+	Watch  replaysWatchCmd  `cmd:"" help:"Follow an operation until it finishes. Exits with status 1 if it is canceled."`
+	Cancel replaysCancelCmd `cmd:"" help:"Stop an operation. Completed changes are not undone."`
 }
 
 type replaysListCmd struct {
@@ -45,7 +44,7 @@ func (c *replaysListCmd) Run(sh *shell) error {
 	return nil
 }
 
-// matchedText is how many there are to do, which the server may not know yet.
+// matchedText formats a count, or returns "-" while the server is still counting.
 func matchedText(n *int64) string {
 	if n == nil {
 		return "-"
@@ -55,7 +54,7 @@ func matchedText(n *int64) string {
 
 type replaysGetCmd struct {
 	keyed `embed:""`
-	ID    string `arg:"" help:"The operation, as in job_... (see replays list)."`
+	ID    string `arg:"" help:"Operation id (job_...), from replays list."`
 }
 
 // Run shows the operation.
@@ -73,7 +72,7 @@ func (c *replaysGetCmd) Run(sh *shell) error {
 
 type replaysWatchCmd struct {
 	keyed `embed:""`
-	ID    string `arg:"" help:"The operation, as in job_... (see replays list)."`
+	ID    string `arg:"" help:"Operation id (job_...), from replays list."`
 }
 
 // Run watches the operation.
@@ -91,7 +90,7 @@ func (c *replaysWatchCmd) Run(sh *shell) error {
 
 type replaysCancelCmd struct {
 	keyed `embed:""`
-	ID    string `arg:"" help:"The operation, as in job_... (see replays list)."`
+	ID    string `arg:"" help:"Operation id (job_...), from replays list."`
 }
 
 // Run stops the operation.
@@ -116,25 +115,25 @@ func printJob(sh *shell, c connection, api *session, j client.Job) error {
 	fmt.Fprintf(sh.out, "%s  %s  %s\n", p.bold(j.JobID), j.Kind, p.status(j.Status))
 	fmt.Fprintf(sh.out, "%s %s, %s %s, %s %s, %s %s\n", p.dim("matched"), matchedText(j.Matched), p.dim("done"), countText(j.Done),
 		p.dim("skipped"), countText(j.Skipped), p.dim("remaining"), matchedText(j.Remaining))
-	fmt.Fprintf(sh.out, "%s %s, %s %s\n", p.dim("began"), momentText(&j.CreatedAt, now), p.dim("updated"), momentText(&j.UpdatedAt, now))
+	fmt.Fprintf(sh.out, "%s %s, %s %s\n", p.dim("started"), momentText(&j.CreatedAt, now), p.dim("updated"), momentText(&j.UpdatedAt, now))
 	return nil
 }
 
-// bulk is the flags of commands that start a bulk operation.
+// bulk holds the flags of commands that start a bulk operation.
 type bulk struct {
-	Rate   int  `name:"rate" default:"0" help:"At most so many in a second. 0: as fast as it goes without being in the way of other sends."`
-	All    bool `name:"all" help:"Say that there is no filter on purpose. Without a filter it is all of them anyway, and a terminal is asked."`
-	Detach bool `name:"detach" help:"Start it, print its id and return: see replays watch. Without it, wait until it has ended."`
+	Rate   int  `name:"rate" default:"0" help:"Maximum deliveries per second. 0 runs as fast as possible without delaying other sends."`
+	All    bool `name:"all" help:"Select all deliveries explicitly. This is also the default without a filter."`
+	Detach bool `name:"detach" help:"Print the operation's id and exit without waiting (see: harepost replays watch)."`
 }
 
-// An operation is what a bulk command does.
+// An operation describes one kind of bulk command.
 type operation struct {
 	verb, past string // replay, replayed
 	consent    consent
 	call       func(context.Context, client.Bulk) (client.Job, error)
 }
 
-// Validate refuses what the server would, at parse time.
+// Validate rejects a negative rate.
 func (b bulk) Validate() error {
 	if b.Rate < 0 {
 		return fmt.Errorf("--rate must not be negative, not %d", b.Rate)
@@ -142,13 +141,13 @@ func (b bulk) Validate() error {
 	return nil
 }
 
-// run counts where somebody wants to know, asks, starts the operation and
-// follows it.
+// run starts the operation and follows its progress. For a dry run or a confirmation prompt, it
+// first counts the matching deliveries.
 func (b bulk) run(sh *shell, c connection, api *session, flags filterFlags, op operation) error {
 	if b.All && flags != (filterFlags{}) {
-		return usagef("--all and a filter exclude each other")
+		return usagef("--all cannot be combined with a filter")
 	}
-	// One filter for the count and for the work: "90m" is the same moment.
+	// Build the filter once, so that "90m" means the same time for the count and the operation.
 	work := client.Bulk{Filter: flags.filter(time.Now()), All: flags == filterFlags{}, RatePerSecond: b.Rate}
 	if op.consent.DryRun || !op.consent.Yes {
 		count := work
@@ -186,7 +185,7 @@ func printDryRun(sh *shell, c connection, api *session, n int64, past string) er
 	return err
 }
 
-// printNothing answers where there is nothing to ask about.
+// printNothing reports that no delivery matches.
 func printNothing(sh *shell, c connection, api *session, past string) error {
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
@@ -195,15 +194,14 @@ func printNothing(sh *shell, c connection, api *session, past string) error {
 	return err
 }
 
-// follow shows the progress of an operation until it has ended, and then what
-// came of it.
+// follow shows an operation's progress until it finishes, then prints the result.
 func follow(sh *shell, c connection, api *session, j client.Job) error {
 	bar := newProgress(sh.err, j.Kind, time.Now())
 	j, err := api.WaitJob(sh.ctx, j, func(j client.Job) { bar.show(tallyOf(j), time.Now()) })
 	bar.end()
 	switch {
 	case errors.Is(err, context.Canceled):
-		return exitWith(exitFailed, fmt.Errorf("no longer watching; %s goes on: harepost replays watch %s, or cancel %s", j.JobID, j.JobID, j.JobID))
+		return exitWith(exitFailed, fmt.Errorf("stopped watching, but %s is still running: harepost replays watch %s, or cancel %s", j.JobID, j.JobID, j.JobID))
 	case err != nil:
 		return c.explain(err)
 	}
@@ -211,7 +209,7 @@ func follow(sh *shell, c connection, api *session, j client.Job) error {
 		return err
 	}
 	if j.Status != client.JobDone {
-		return exitWith(exitFailed, fmt.Errorf("%s is %s before its end", j.JobID, j.Status))
+		return exitWith(exitFailed, fmt.Errorf("%s was %s before it finished", j.JobID, j.Status))
 	}
 	return nil
 }

@@ -15,23 +15,24 @@ import (
 )
 
 type restoreCmd struct {
-	File string `arg:"" help:"The backup; - is standard input."`
-	Dir  string `arg:"" help:"The data directory to make, or to fill if it is there. It must be empty; the lost+found of a volume does not count."`
+	File string `arg:"" help:"Backup file, or - for standard input."`
+	Dir  string `arg:"" help:"Data directory to create. If it exists, it must be empty except for lost+found."`
 	JSON bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *restoreCmd) Help() string {
-	return `The data appears in DIR only when all of the backup is there, fits to its checksums, was read like check does, and is on disk. Until then it is in DIR/.restoring if DIR is there (the root of a volume, a link), else in DIR.restoring beside it: an interrupted restore may leave that, no server starts on it, and the next restore replaces it.
+	return `The data appears in DIR only after the whole backup has been unpacked, verified and synced to disk. Until then it is staged in DIR/.restoring if DIR exists, or else in DIR.restoring. If a restore is interrupted, run it again; a server does not start on an incomplete restore.
 
-Then: harepost serve --data-dir DIR, with the --encryption-key-file that the server had. Run restore as the user that the server runs as. What was delivered after the backup was taken is pending in it again, if it was pending then.`
+Run restore as the server's user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that were pending at the time of the backup are sent again.`
+	// go:DEL
+	// go:DEL
 }
 
-// restoringSuffix names what is being restored: a directory beside the data
-// directory, or one inside it.
+// restoringSuffix names the staging directory of a restore, next to or inside the data directory.
 const restoringSuffix = ".restoring"
 
-// Run makes a data directory of the backup.
+// Run creates a data directory from the backup.
 func (c *restoreCmd) Run(sh *shell) error {
 	if c.Dir == "" {
 		return usagef("the name of DIR is empty")
@@ -64,10 +65,10 @@ func (c *restoreCmd) Run(sh *shell) error {
 	if c.JSON {
 		return printJSON(sh.out, seen.Manifest)
 	}
-	fmt.Fprintf(sh.out, "%s  %s in %d files, as of log index %d of %s\n", painterFor(sh.out).bold(r.dir),
+	fmt.Fprintf(sh.out, "%s  %s in %d files, as of log index %d, taken %s\n", painterFor(sh.out).bold(r.dir),
 		bytesText(seen.Bytes), seen.Files, seen.Manifest.Index, seen.Manifest.CreatedAt.Format(time.RFC3339))
 	if seen.Manifest.Encrypted {
-		fmt.Fprintln(sh.err, "It is encrypted: serve it with the --encryption-key-file that the server had.")
+		fmt.Fprintln(sh.err, "The data is encrypted: start the server with the original --encryption-key-file.")
 	}
 	return nil
 }
@@ -79,28 +80,27 @@ func openInput(sh *shell, file string) (io.ReadCloser, error) {
 	return os.Open(file)
 }
 
-// A restoration makes a data directory. One that is there already is filled, and
-// not replaced: it may be the root of a volume or a link, its parent may be read-only,
-// and it has the owner that it should have.
+// A restoration creates a data directory atomically. An existing directory is filled rather than
+// replaced, because it may be a mount point or symlink, its parent may be read-only, and its owner
+// must be kept.
 //
 //	dir is absent   dir.restoring/{state,wal}  ──> dir, one rename
-//	dir is there    dir/.restoring/{state,wal} ──> dir/wal, then dir/state
+//	dir exists      dir/.restoring/{state,wal} ──> dir/wal, then dir/state
 //
-// In the second way a crash may come between the renames. Until both are made,
-// .restoring has what dir lacks: restoreInterrupted is then true, and no server
-// starts on it.
+// In the second case a crash may occur between the renames. datadir.RestoreInterrupted detects
+// this, and the server refuses to start.
 type restoration struct {
 	dir        string
-	unfinished string // where it is made, on the same file system
-	fills      bool   // dir is there
+	unfinished string // staging directory on the same file system
+	fills      bool   // dir already exists
 }
 
-// planRestore refuses what cannot be filled. It changes nothing.
+// planRestore checks that dir is absent or empty. It changes nothing.
 func planRestore(dir string) (restoration, error) {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Lstat(dir); err == nil {
-			return restoration{}, usagef("%s is a link to nothing", dir)
+			return restoration{}, usagef("%s is a broken symbolic link", dir)
 		}
 		return restoration{dir, dir + restoringSuffix, false}, nil
 	}
@@ -119,15 +119,14 @@ func planRestore(dir string) (restoration, error) {
 		case name == lostFound, name == restoringSuffix:
 		case name == walDir && restoredHalf(dir):
 		default:
-			return restoration{}, usagef("%s is not empty: the data goes into a directory of its own, nothing is ever overwritten", dir)
+			return restoration{}, usagef("%s is not empty: use an empty or new directory, because existing data is never overwritten", dir)
 		}
 	}
 	return restoration{dir, filepath.Join(dir, restoringSuffix), true}, nil
 }
 
-// begin makes the directories, so that where nothing can be written it is known
-// before the backup is read. The lock keeps other restores away until it is
-// closed.
+// begin creates the staging directories, so that permission errors surface before the backup is
+// read. The returned lock excludes other restores.
 func (r restoration) begin() (lock *osfile.DirLock, err error) {
 	info, err := os.Lstat(r.unfinished)
 	switch {
@@ -140,7 +139,7 @@ func (r restoration) begin() (lock *osfile.DirLock, err error) {
 		return nil, err
 	}
 	if lock, err = lockDataDir(r.unfinished); err != nil {
-		return nil, fmt.Errorf("another restore is at work: %w", err)
+		return nil, fmt.Errorf("another restore is in progress: %w", err)
 	}
 	if err = r.clear(); err == nil {
 		err = errors.Join(makeDir(r.part(stateDir)), makeDir(r.part(walDir)))
@@ -151,8 +150,8 @@ func (r restoration) begin() (lock *osfile.DirLock, err error) {
 	return lock, nil
 }
 
-// clear removes what an interrupted restore left. What it had moved goes first:
-// without it the rest still says that there was a restore.
+// clear removes the remains of an interrupted restore. It removes an already moved log first, so
+// that the staging directory still marks the restore as incomplete after a crash.
 func (r restoration) clear() error {
 	if r.fills && restoredHalf(r.dir) {
 		if err := os.RemoveAll(filepath.Join(r.dir, walDir)); err != nil {
@@ -168,9 +167,8 @@ func (r restoration) clear() error {
 
 func (r restoration) part(name string) string { return filepath.Join(r.unfinished, name) }
 
-// unpack writes the backup's files, synced, and reads them as check would: the
-// checksums say that they are what the server sent, and this that a server can
-// start on them.
+// unpack writes and syncs the backup's files, then verifies them as check does. The checksums prove
+// only that the transfer was intact, not that a server can start on the data.
 func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary, error) {
 	seen, err := backup.Read(interruptible{ctx, from}, func(name string) (io.WriteCloser, error) {
 		f, err := os.OpenFile(r.part(filepath.FromSlash(name)), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
@@ -189,20 +187,19 @@ func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary
 	}
 	report, err := inspect(ctx, osfile.FS, r.unfinished)
 	if err == nil && len(report.Damage) > 0 {
-		err = fmt.Errorf("a server would not start on it: %s", report.Damage[0])
+		err = fmt.Errorf("the backup contains damaged data: %s", report.Damage[0])
 	}
 	return seen, errors.Join(err, ctx.Err())
 }
 
-// A syncedFile is on disk when it is closed.
+// A syncedFile is synced when it is closed.
 type syncedFile struct{ *os.File }
 
 // Close syncs and closes.
 func (f syncedFile) Close() error { return errors.Join(f.Sync(), f.File.Close()) }
 
-// finish gives what was restored its names. Each is on disk before the next: the
-// state must never be there without its log, and the log alone is known for what
-// it is by the state that is still in .restoring.
+// finish moves the staged data into place, syncing after each rename. The log goes first: the state
+// must never appear without it, and a state still in .restoring marks the restore as incomplete.
 func (r restoration) finish() error {
 	if !r.fills {
 		if err := os.Rename(r.unfinished, r.dir); err != nil {
@@ -224,19 +221,18 @@ func (r restoration) finish() error {
 	return syncDir(r.dir)
 }
 
-// restoreInterrupted tells whether dir is what a restore that came not to its end
-// has left.
+// restoreInterrupted reports whether dir contains an incomplete restore.
 func restoreInterrupted(dir string) bool {
 	return isThere(dir, restoringSuffix) && !(isThere(dir, walDir) && isThere(dir, stateDir))
 }
 
-// interruptedRestore is why nothing works with such a directory.
+// interruptedRestore returns the error for a directory with an incomplete restore.
 func interruptedRestore(dir string) error {
-	return fmt.Errorf("%s is not complete: a restore was interrupted. Run it again, it replaces what is there: harepost restore FILE %s", dir, dir)
+	return fmt.Errorf("%s is incomplete because a restore was interrupted. Run it again: harepost restore FILE %s", dir, dir)
 }
 
-// restoredHalf tells whether a restore came as far as between its two renames.
-// Only then is anything of dir itself the restore's.
+// restoredHalf reports whether a restore stopped between its two renames. Only then does the log in
+// dir belong to the restore.
 func restoredHalf(dir string) bool {
 	unfinished := filepath.Join(dir, restoringSuffix)
 	return isThere(dir, walDir) && !isThere(dir, stateDir) && isThere(unfinished, stateDir) && !isThere(unfinished, walDir)

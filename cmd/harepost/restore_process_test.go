@@ -126,7 +126,7 @@ func TestRestoreRefusesWrongDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	u.prints("is not a directory", exitUsage, "restore", "/dev/zero", file)
-	u.prints("link to nothing", exitUsage, "restore", "/dev/zero", dangling)
+	u.prints("broken symbolic link", exitUsage, "restore", "/dev/zero", dangling)
 	u.prints("not empty", exitUsage, "restore", "/dev/zero", dir)
 	u.prints("DIR is empty", exitUsage, "restore", "/dev/zero", "")
 	u.prints("no such file", exitFailed, "restore", filepath.Join(dir, "absent.tar"), filepath.Join(dir, "new"))
@@ -164,7 +164,7 @@ func TestKilledRestoreCanBeRepeated(t *testing.T) {
 			entries, _ := os.ReadDir(filepath.Join(dir, restoringSuffix, stateDir))
 			return fmt.Sprint(entries)
 		})
-		u.prints("another restore is at work", exitFailed, "restore", file, dir)
+		u.prints("another restore is in progress", exitFailed, "restore", file, dir)
 		killEarly(t, killed)
 	}
 	refused := func(when string) {

@@ -20,21 +20,21 @@ type salvageCmd struct {
 	JSON   bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *salvageCmd) Help() string {
 	return `Copies the state and applies every log entry that is still readable, before and after the damage. Prints which entries are lost and when they were written. It needs no encryption key, and does not repair damaged state files.
 
 Run it as the user that the server runs as, with the server stopped. Then: harepost serve --data-dir NEW-DIR. If it is interrupted, run it again.`
 }
 
-// A salvageReport is what salvage saved and what it could not.
+// A salvageReport lists the saved and the lost data.
 type salvageReport struct {
 	DataDir string `json:"data_dir"`
 	offline.Result
 	State *stateReport `json:"state"`
 }
 
-// Run makes a new data directory of the readable part of a damaged one.
+// Run creates a new data directory from the readable part of a damaged one.
 func (c *salvageCmd) Run(sh *shell) error {
 	if c.Dir == "" || c.NewDir == "" {
 		return usagef("the name of a directory is empty")

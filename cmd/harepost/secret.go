@@ -6,15 +6,15 @@ import (
 )
 
 type secretCmd struct {
-	Show   secretShowCmd   `cmd:"" help:"Show the account's signing secret, as for harepost listen --secret."`
-	Rotate secretRotateCmd `cmd:"" help:"Make a new signing secret. Deliveries carry signatures of both until the overlap is over."`
+	Show   secretShowCmd   `cmd:"" help:"Show the account's signing secret."`
+	Rotate secretRotateCmd `cmd:"" help:"Generate a new signing secret. Both secrets sign deliveries during the overlap."`
 }
 
 type secretShowCmd struct {
 	keyed `embed:""`
 }
 
-// Run shows the secret, alone in a line so that a script can take it.
+// Run prints only the secret, so that scripts can capture it.
 func (c *secretShowCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {
@@ -33,13 +33,13 @@ func (c *secretShowCmd) Run(sh *shell) error {
 
 type secretRotateCmd struct {
 	keyed   `embed:""`
-	Overlap time.Duration `name:"overlap" default:"24h" help:"How long the old secret still signs, in whole seconds. 0s where it has leaked."`
+	Overlap time.Duration `name:"overlap" default:"24h" help:"How long the old secret keeps signing, in whole seconds. Use 0s if it has leaked."`
 }
 
-// Validate refuses what would be rounded.
+// Validate rejects an overlap that is negative or would be rounded.
 func (c *secretRotateCmd) Validate() error {
 	if c.Overlap < 0 || c.Overlap%time.Second != 0 {
-		return fmt.Errorf("--overlap %s is not in whole seconds from 0", c.Overlap)
+		return fmt.Errorf("--overlap %s must be whole seconds and not negative", c.Overlap)
 	}
 	return nil
 }
@@ -58,6 +58,6 @@ func (c *secretRotateCmd) Run(sh *shell) error {
 		return printJSON(sh.out, api.raw())
 	}
 	fmt.Fprintln(sh.out, r.SigningSecret)
-	fmt.Fprintf(sh.err, "Earlier secrets sign until %s. Give receivers the new one before.\n", momentText(&r.PreviousExpireAt, time.Now()))
+	fmt.Fprintf(sh.err, "Earlier secrets sign until %s. Update your receivers before then.\n", momentText(&r.PreviousExpireAt, time.Now()))
 	return nil
 }

@@ -21,43 +21,42 @@ type sendCmd struct {
 	keyed  `embed:""`
 	waiter `embed:""`
 	Target string `arg:"" optional:"" help:"The URL to send to."`
-	Batch  string `name:"batch" placeholder:"FILE" help:"Send every send of a file, each in JSON as POST /v1/send accepts it: one in a line, over several lines, or in an array. - is the standard input."`
+	Batch  string `name:"batch" placeholder:"FILE" help:"Send a file of JSON objects in the format of POST /v1/send: one per line, multi-line, or in an array. Use - for standard input."`
 
 	Method         string   `name:"method" short:"X" placeholder:"METHOD" help:"POST, PUT, PATCH, DELETE or GET. Default: POST."`
-	Data           *string  `name:"data" short:"d" xor:"data" placeholder:"TEXT" help:"The body, sent as it is. @FILE reads it from a file, - from the standard input. JSON gets its Content-Type if no header gives one."`
-	DataFile       string   `name:"data-file" xor:"data" placeholder:"FILE" help:"Read the body from a file of any kind, text or not; - is the standard input."`
+	Data           *string  `name:"data" short:"d" xor:"data" placeholder:"TEXT" help:"Request body, sent unchanged. @FILE reads a file and - reads standard input. For JSON, Content-Type defaults to application/json."`
+	DataFile       string   `name:"data-file" xor:"data" placeholder:"FILE" help:"Read the body from a text or binary file, or - for standard input."`
 	Headers        []string `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"A header for the target; may be repeated."`
-	IdempotencyKey string   `name:"idempotency-key" placeholder:"KEY" help:"Repeating the send with the same key queues it once."`
+	IdempotencyKey string   `name:"idempotency-key" placeholder:"KEY" help:"Deduplication key: repeating the send with the same key queues it only once."`
 	Sign           bool     `name:"sign" help:"Sign the delivery with the account's secret."`
-	Metadata       string   `name:"metadata" placeholder:"JSON" help:"A JSON object to keep with the delivery; not sent."`
-	Labels         []string `name:"label" sep:"none" placeholder:"LABEL" help:"A label to find the delivery by; may be repeated."`
+	Metadata       string   `name:"metadata" placeholder:"JSON" help:"JSON object stored with the delivery and not sent to the target."`
+	Labels         []string `name:"label" sep:"none" placeholder:"LABEL" help:"A label for filtering deliveries; may be repeated."`
 
-	OrderingKey string `name:"ordering-key" placeholder:"KEY" help:"Deliver after those that were accepted before it with the same key."`
-	OnFailure   string `name:"on-failure" enum:",block,skip" default:"" placeholder:"WORD" help:"block or skip: whether those after it with its ordering key wait if it ends dead. Default: block."`
+	OrderingKey string `name:"ordering-key" placeholder:"KEY" help:"Deliver sends with this key in the order in which they were accepted."`
+	OnFailure   string `name:"on-failure" enum:",block,skip" default:"" placeholder:"WORD" help:"block or skip: whether later sends with the ordering key wait if this one fails permanently. Default: block."`
 
-	MaxAttempts  int           `name:"max-attempts" placeholder:"N" help:"1 to 25. Default: the server's, 5."`
-	Backoff      string        `name:"backoff" enum:",exponential,fixed" default:"" placeholder:"WORD" help:"exponential or fixed. Default: exponential."`
+	MaxAttempts  int           `name:"max-attempts" placeholder:"N" help:"Maximum number of attempts, 1 to 25. Default: 5."`
+	Backoff      string        `name:"backoff" enum:",exponential,fixed" default:"" placeholder:"WORD" help:"Retry backoff: exponential or fixed. Default: exponential."`
 	BaseDelay    time.Duration `name:"base-delay" placeholder:"DURATION" help:"First retry delay. Default: 1s."`
 	MaxDelay     time.Duration `name:"max-delay" placeholder:"DURATION" help:"Longest retry delay. Default: 1h."`
-	Jitter       string        `name:"jitter" enum:",full,none" default:"" placeholder:"WORD" help:"full or none. Default: full."`
-	TryTimeout   time.Duration `name:"attempt-timeout" placeholder:"DURATION" help:"How long one attempt may take. Default: 10s."`
-	NoRetryAfter bool          `name:"ignore-retry-after" help:"Do not let the target's Retry-After replace the delay."`
-	RetryOn      []int         `name:"retry-on" placeholder:"STATUS" help:"Retry these 4xx statuses too, as in 409,423. Without it, those other than 408 and 429 reject the delivery."`
+	Jitter       string        `name:"jitter" enum:",full,none" default:"" placeholder:"WORD" help:"Randomization of retry delays: full or none. Default: full."`
+	TryTimeout   time.Duration `name:"attempt-timeout" placeholder:"DURATION" help:"Timeout for each attempt. Default: 10s."`
+	NoRetryAfter bool          `name:"ignore-retry-after" help:"Ignore the target's Retry-After header when scheduling retries."`
+	RetryOn      []int         `name:"retry-on" placeholder:"STATUS" help:"Additional 4xx statuses to retry, such as 409,423. By default, only 408 and 429 are retried."`
 
-	Delay     time.Duration `name:"delay" placeholder:"DURATION" help:"Do not try before this has passed."`
-	NotBefore moment        `name:"not-before" placeholder:"TIME" help:"Do not try before: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for that long from now."`
-	ExpiresAt moment        `name:"expires-at" placeholder:"TIME" help:"Do not try from then on, as --not-before: the delivery becomes a dead letter."`
+	Delay     time.Duration `name:"delay" placeholder:"DURATION" help:"Delay before the first attempt."`
+	NotBefore moment        `name:"not-before" placeholder:"TIME" help:"Earliest time of the first attempt: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
+	ExpiresAt moment        `name:"expires-at" placeholder:"TIME" help:"Time at which an undelivered send becomes a dead letter. Same format as --not-before."`
 
-	FlowKey     string  `name:"flow-key" placeholder:"KEY" help:"Share one lane and its limits with all sends of this key, whatever their targets."`
-	Rate        float64 `name:"rate" placeholder:"N" help:"Attempts of the flow started per second from now on, 0.001 to 100000. Default: as it is."`
-	Parallelism int     `name:"parallelism" placeholder:"N" help:"Attempts of the flow under way at once from now on, 1 to 10000. Default: as it is."`
+	FlowKey     string  `name:"flow-key" placeholder:"KEY" help:"Share one queue and its limits among all sends with this key, regardless of their targets."`
+	Rate        float64 `name:"rate" placeholder:"N" help:"Set the flow's maximum attempts per second, 0.001 to 100000. Default: unchanged."`
+	Parallelism int     `name:"parallelism" placeholder:"N" help:"Set the flow's maximum concurrent attempts, 1 to 10000. Default: unchanged."`
 }
 
-// sendBodyBytes bounds what is read for a body, above any server's limit that
-// makes sense for one JSON request.
+// sendBodyBytes limits the size of a body read from a file. It is above any server's limit.
 const sendBodyBytes = 64 << 20
 
-// Validate refuses a batch with what belongs to one send.
+// Validate requires either a target or --batch, and rejects per-send flags with --batch.
 func (c *sendCmd) Validate(ctx *kong.Context) error {
 	if err := c.waiter.Validate(ctx); err != nil {
 		return err
@@ -66,18 +65,18 @@ func (c *sendCmd) Validate(ctx *kong.Context) error {
 	case c.Target == "" && c.Batch == "":
 		return errors.New("expected \"<target>\", or --batch FILE")
 	case c.FlowKey == "" && (c.Rate != 0 || c.Parallelism != 0):
-		return errors.New("--rate and --parallelism are for --flow-key")
+		return errors.New("--rate and --parallelism require --flow-key")
 	case c.Batch == "":
 		return nil
 	}
 	alone := sendCmd{keyed: c.keyed, waiter: waiter{WaitTimeout: c.WaitTimeout}, Batch: c.Batch}
 	if !reflect.DeepEqual(*c, alone) {
-		return errors.New("--batch stands alone: each line of the file has its own target, body, headers and policy, and nothing is waited for")
+		return errors.New("--batch cannot be combined with a target, --wait or per-send flags: set the options of each send in the file")
 	}
 	return nil
 }
 
-// Run sends, and waits where asked to.
+// Run submits the send and, with --wait, waits for its result.
 func (c *sendCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {
@@ -99,14 +98,14 @@ func (c *sendCmd) Run(sh *shell) error {
 	}
 	warnings := append(c.clamped(), receipt.Warnings...)
 	if c.Data == nil && c.DataFile == "" && send.Method != http.MethodGet && hasUnreadText(sh.in) {
-		warnings = append(warnings, "the standard input is not sent: give --data - to send it as the body")
+		warnings = append(warnings, "the standard input is not sent: use --data - to send it as the body")
 	}
 	if text, ok := send.Body.(string); ok && !json.Valid([]byte(text)) && json.Valid(textfile.UTF8([]byte(text))) {
-		warnings = append(warnings, "the body is JSON with a byte order mark or in UTF-16, and is sent so: save the file as UTF-8 without a mark, if the target does not read that")
+		warnings = append(warnings, "the body is JSON with a byte order mark or in UTF-16, and is sent unchanged: if the target cannot read it, save the file as plain UTF-8")
 	}
 	printWarnings(sh, warnings)
 	if c.Wait {
-		fmt.Fprintf(sh.err, "%s is %s, waiting for its end\n", receipt.QueueID, receipt.Status)
+		fmt.Fprintf(sh.err, "%s is %s, waiting for the result\n", receipt.QueueID, receipt.Status)
 		d, waited := c.await(sh.ctx, api.Client, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
 		return c.report(c.connection, d, waited, func() error { return printDelivery(sh, c.connection, api, d) })
 	}
@@ -169,15 +168,15 @@ func (c *sendCmd) policy() *client.Policy {
 	return &p
 }
 
-// clamped says which flags the server takes for other numbers than they are.
+// clamped returns a warning for each flag whose value the server will clamp.
 func (c *sendCmd) clamped() (warnings []string) {
 	within := func(flag string, given, lowest, highest time.Duration) {
 		if taken := min(max(given, lowest), highest); given != 0 && taken != given {
-			warnings = append(warnings, fmt.Sprintf("%s %s counts as %s: the server allows %s to %s", flag, given, taken, lowest, highest))
+			warnings = append(warnings, fmt.Sprintf("%s %s is treated as %s: the server allows %s to %s", flag, given, taken, lowest, highest))
 		}
 	}
 	if n := c.MaxAttempts; n != 0 && (n < 1 || n > 25) {
-		warnings = append(warnings, fmt.Sprintf("--max-attempts %d counts as %d: the server allows 1 to 25", n, min(max(n, 1), 25)))
+		warnings = append(warnings, fmt.Sprintf("--max-attempts %d is treated as %d: the server allows 1 to 25", n, min(max(n, 1), 25)))
 	}
 	within("--base-delay", c.BaseDelay, 100*time.Millisecond, time.Minute)
 	within("--max-delay", c.MaxDelay, time.Second, 12*time.Hour)
@@ -185,7 +184,7 @@ func (c *sendCmd) clamped() (warnings []string) {
 	return warnings
 }
 
-// body reads the body from where the flags say.
+// body returns the body given by --data or --data-file.
 func (c *sendCmd) body(in io.Reader) (body string, given bool, err error) {
 	switch {
 	case c.DataFile != "":
@@ -222,8 +221,8 @@ func readBody(in io.Reader, flag, name string) (string, error) {
 	return string(b), nil
 }
 
-// parseHeaders reads "Name: value" lines. A name can stand once: the API's
-// headers are a JSON object.
+// parseHeaders parses "Name: value" lines. Names must be unique, because the API takes headers as a
+// JSON object.
 func parseHeaders(lines []string) (map[string]string, error) {
 	headers := make(map[string]string, len(lines)+1)
 	for _, line := range lines {

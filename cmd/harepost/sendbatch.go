@@ -21,7 +21,7 @@ import (
 // A batchOutcome is one line of send --batch --json.
 type batchOutcome struct {
 	Line   int                `json:"line"`
-	Item   int                `json:"item,omitempty"` // of an array, from 1
+	Item   int                `json:"item,omitempty"` // index in an array, from 1
 	Result client.BatchResult `json:"result"`         // as in the response of POST /v1/send/batch
 }
 
@@ -34,9 +34,9 @@ type batchSender struct {
 	accepted int64
 	repeated int64
 	refused  int64
-	reasons  notices // of refusals
+	reasons  notices // why sends were refused
 	warnings notices
-	last     *place // of the last send with a result; nil: none
+	last     *place // the last send with a result, or nil
 }
 
 // runBatch sends the file that --batch names.
@@ -72,9 +72,9 @@ func (c *sendCmd) runBatch(sh *shell, api *client.Client) error {
 	return nil
 }
 
-// sendAll sends all requests. It stops at the first one without a response, whose sends may
-// have been accepted, and at the first one of which the server refused some for now, because
-// it would refuse the next too.
+// sendAll sends all requests. It stops if a request gets no response, because its sends may have
+// been accepted. It also stops at a temporary refusal, because the next request would be refused
+// too.
 func (b *batchSender) sendAll(ctx context.Context, lines *batchReader, share func() tally) error {
 	for {
 		next, err := lines.next()
@@ -100,7 +100,7 @@ func (b *batchSender) sentText() string {
 	if b.last == nil {
 		return "nothing was sent"
 	}
-	return fmt.Sprintf("up to %s all were sent", b.last)
+	return fmt.Sprintf("everything up to %s was sent", b.last)
 }
 
 // send makes a request for some sends and reports the results. If the request is too large,
@@ -119,7 +119,7 @@ func (b *batchSender) send(ctx context.Context, sends []batchSend) error {
 		explained := b.c.explain(err)
 		doubt := ""
 		if _, answered := errors.AsType[*client.Error](err); !answered {
-			doubt = ", and these lines are in doubt"
+			doubt = ", and these lines may or may not have been accepted"
 		}
 		return exitWith(statusOf(explained), fmt.Errorf("%s: %w; %s%s", spanText(sends), explained, b.sentText(), doubt))
 	case len(results) != len(sends):
@@ -134,11 +134,11 @@ func (b *batchSender) send(ctx context.Context, sends []batchSend) error {
 	return stopped(sends, results)
 }
 
-// stopped returns an error if the server refused some sends for now. It names the first send
-// behind which none was accepted, and those that were refused before it.
+// stopped returns an error if the server refused some sends temporarily. The error says where to
+// resume, and lists earlier sends that must be repeated.
 func stopped(sends []batchSend, results []client.BatchResult) error {
-	var later []int // indexes of the sends that were refused for now
-	tail := 0       // index in later, from which on nothing was accepted
+	var later []int // indexes of temporarily refused sends
+	tail := 0       // later[tail:] come after the last accepted send
 	var wait time.Duration
 	for i, r := range results {
 		switch {
@@ -151,9 +151,9 @@ func stopped(sends []batchSend, results []client.BatchResult) error {
 	if len(later) == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("stopped: the server accepts no more for now; resume after %s", sends[len(sends)-1].place)
+	text := fmt.Sprintf("stopped: the server is temporarily refusing sends; resume after %s", sends[len(sends)-1].place)
 	if tail < len(later) {
-		text = fmt.Sprintf("stopped: the server accepts no more for now; resume with %s", sends[later[tail]].place)
+		text = fmt.Sprintf("stopped: the server is temporarily refusing sends; resume with %s", sends[later[tail]].place)
 	}
 	if wait > 0 {
 		text += fmt.Sprintf(" in %s", wait)
@@ -197,9 +197,9 @@ func spanText(sends []batchSend) string {
 	return fmt.Sprintf("%ss %d to %d", unit, first, last)
 }
 
-// request makes one request. A send that is refused here has no request.
+// request submits the sends and returns a result for each.
 func (b *batchSender) request(ctx context.Context, sends []batchSend) (results []client.BatchResult, err error) {
-	if r := sends[0].refused; r != nil { // then it is alone
+	if r := sends[0].refused; r != nil { // a locally refused send is always alone
 		return r.results()
 	}
 	spans := false
@@ -255,8 +255,7 @@ func (r *refused) results() ([]client.BatchResult, error) {
 	return results, json.Unmarshal(text, &results[0])
 }
 
-// report counts one result and prints it: with --json all of it, else the id, or why the send
-// was refused, and its warnings.
+// report counts and prints one result: as JSON, or as the id or refusal with any warnings.
 func (b *batchSender) report(at place, r client.BatchResult) error {
 	switch {
 	case r.Err != nil:
@@ -295,7 +294,7 @@ func isForNow(err error) bool {
 	return ok && (e.Temporary() || e.RetryAfter > 0)
 }
 
-// retryAfter returns how long to wait before the next try, as the server asks for.
+// retryAfter returns the Retry-After of err, or 0.
 func retryAfter(err error) time.Duration {
 	if e, ok := errors.AsType[*client.Error](err); ok {
 		return e.RetryAfter
@@ -325,7 +324,7 @@ type countingReader struct {
 	n int64
 }
 
-// Read reads on.
+// Read implements io.Reader.
 func (c *countingReader) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
 	c.n += int64(n)

@@ -60,7 +60,7 @@ func TestSendBatchSendsLinesBeforeReadError(t *testing.T) {
 	if want := strings.Replace(whole, "\n\n", "\n", 1); sent != want || status != exitFailed {
 		t.Errorf("status %d, sent %q, want %q", status, sent, want)
 	}
-	for _, want := range []string{"accepted 2, ", "line 4: input/output error", "up to line 3 all were sent"} {
+	for _, want := range []string{"accepted 2, ", "line 4: input/output error", "everything up to line 3 was sent"} {
 		if !strings.Contains(stderr, want) {
 			t.Errorf("%q is not in\n%s", want, stderr)
 		}
@@ -153,7 +153,7 @@ line 1100: storage limit reached: nothing was accepted
 line 1101: storage limit reached: nothing was accepted
 899 more from line 1102 to 2000: storage limit reached: nothing was accepted
 accepted 1,098, duplicates 0, refused 902
-harepost: stopped: the server accepts no more for now; resume with line 1099 in 10s
+harepost: stopped: the server is temporarily refusing sends; resume with line 1099 in 10s
 `
 	if errs.String() != want {
 		t.Errorf("stderr\n%s, want\n%s", errs.String(), want)
@@ -177,7 +177,7 @@ func TestSendBatchNamesLinesWithoutResponse(t *testing.T) {
 	var errs bytes.Buffer
 	in := strings.NewReader(strings.Repeat("{}\n", 3*batchSends))
 	status := run(&shell{ctx: t.Context(), in: in, out: io.Discard, err: &errs}, []string{"send", "--batch", "-", "--url", server.URL, "--api-key", "hp_live_test"})
-	for _, want := range []string{"lines 1001 to 2000: no answer", "up to line 1000 all were sent, and these lines are in doubt"} {
+	for _, want := range []string{"lines 1001 to 2000: no response", "everything up to line 1000 was sent, and these lines may or may not have been accepted"} {
 		if status != exitNotNow || requests.Load() != 2 || !strings.Contains(errs.String(), want) {
 			t.Errorf("status %d after %d requests, %q is not in\n%s", status, requests.Load(), want, errs.String())
 		}

@@ -19,104 +19,110 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// serveCmd is the flags of serve. Config turns them into what the rooms take.
+// serveCmd is the serve command and its flags.
 type serveCmd struct {
-	Config string `name:"config" placeholder:"FILE" help:"File of \"flag = value\" lines. The command line and the environment go before it."`
+	Config string `name:"config" placeholder:"FILE" help:"File of \"flag = value\" lines. Flags and environment variables override it."`
 
-	DataDir    string `name:"data-dir" required:"" placeholder:"DIR" help:"Directory of the log and the state. Made when absent."`
-	Listen     string `name:"listen" default:"127.0.0.1:8080" help:"Address of the API. Plain HTTP without --tls-cert. Empty: only --unix-socket."`
-	UnixSocket string `name:"unix-socket" placeholder:"PATH" type:"path" help:"Serve the API on this Unix socket too, for a proxy on this machine: plain HTTP, mode 0660."`
-	TLSCert    string `name:"tls-cert" placeholder:"FILE" type:"path" help:"PEM file of the certificate and its chain: the API speaks HTTPS, TLS 1.2 and up. Read again when it changes."`
-	TLSKey     string `name:"tls-key" placeholder:"FILE" type:"path" help:"PEM file of the certificate's key. Read again when it changes."`
+	DataDir    string `name:"data-dir" required:"" placeholder:"DIR" help:"Directory for all data. Created if it does not exist."`
+	Listen     string `name:"listen" default:"127.0.0.1:8080" help:"Address of the API. Serves plain HTTP unless --tls-cert is set. Leave empty to use only --unix-socket."`
+	UnixSocket string `name:"unix-socket" placeholder:"PATH" type:"path" help:"Also serve the API on this Unix socket (plain HTTP, mode 0660)."`
+	TLSCert    string `name:"tls-cert" placeholder:"FILE" type:"path" help:"PEM file with the certificate chain. Enables HTTPS (TLS 1.2 or later). Reloaded when it changes."`
+	TLSKey     string `name:"tls-key" placeholder:"FILE" type:"path" help:"PEM file with the certificate's private key. Reloaded when it changes."`
 
-	EncryptionKeyFile string `name:"encryption-key-file" placeholder:"FILE" type:"path" help:"File of master keys, the active one first: payloads, headers, kept responses and signing secrets are encrypted on disk. Make a line with: harepost encryption-key."`
+	EncryptionKeyFile string `name:"encryption-key-file" placeholder:"FILE" type:"path" help:"File of master keys, active key first (see: harepost encryption-key). Encrypts payloads, headers, stored responses and signing secrets on disk."`
 
-	Dev        bool   `name:"dev" help:"For one's own machine: loopback targets are allowed over http and count as verified, sign-up is open, and a key and a curl line are printed."`
-	DevPublic  bool   `name:"dev-public" help:"Let --dev listen on an address that is not loopback. Everyone who reaches it can send."`
-	AdminToken string `name:"admin-token" placeholder:"TOKEN" help:"Token of the operator's routes: accounts are made, listed, limited, suspended and deleted with it, and backups read, which hold everything. Better given as the variable: command lines are visible to other users."`
-	OpenSignup bool   `name:"open-signup" help:"Anyone may create accounts."`
+	Dev        bool   `name:"dev" help:"Development mode: allow loopback targets over http without verification, open sign-up, and print an API key."`
+	DevPublic  bool   `name:"dev-public" help:"Allow --dev on a non-loopback address. Anyone who can reach the server can send."`
+	AdminToken string `name:"admin-token" placeholder:"TOKEN" help:"Token for managing accounts and the cluster, and for backups of all data. Prefer the environment variable: other users can see command lines."`
+	OpenSignup bool   `name:"open-signup" help:"Let anyone create accounts."`
 
-	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" type:"path" help:"File with the admin token. Read again on SIGHUP."`
+	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" type:"path" help:"File that contains the admin token. Reloaded on SIGHUP."`
 
-	TrustedAccounts bool `name:"trusted-accounts" help:"New accounts are trusted: they send to every URL whose address may be connected to, without verified domains, and with credentials. For a server whose accounts are your own."`
+	TrustedAccounts bool `name:"trusted-accounts" help:"Trust new accounts: they may send to any allowed address, without verifying domains, and with credentials. Use only if all accounts are your own."`
 
-	EgressAllow      []string `name:"egress-allow" sep:"," placeholder:"CIDR" help:"Address ranges that may be sent to although they are private, loopback or otherwise refused."`
-	EgressCA         string   `name:"egress-ca" placeholder:"FILE" type:"path" help:"PEM file of certificate authorities that targets may have, beside the system's."`
-	EgressProxy      string   `name:"egress-proxy" placeholder:"URL" help:"Forward proxy (HTTP CONNECT) for deliveries, as http://user:password@proxy.example.com:3128. Better given as the variable: command lines are visible to other users."`
-	EgressProxyDNS   bool     `name:"egress-proxy-dns" help:"The proxy resolves the names of targets. The server cannot check then where they lead: the proxy has to refuse private addresses."`
-	AllowHTTPTargets bool     `name:"allow-http-targets" help:"Targets may be http. Without it only https (and with --dev, loopback) is."`
-	DNSRate          int      `name:"dns-lookups-per-second" default:"10000" help:"DNS lookups per second, each of two questions; more wait for their turn."`
-	DNSResolver      string   `name:"dns-resolver" placeholder:"HOST:PORT" help:"DNS server for every lookup. Default: those of resolv.conf."`
+	EgressAllow      []string `name:"egress-allow" sep:"," placeholder:"CIDR" help:"Private, loopback or otherwise blocked address ranges to allow as targets."`
+	EgressCA         string   `name:"egress-ca" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for targets."`
+	EgressProxy      string   `name:"egress-proxy" placeholder:"URL" help:"HTTP CONNECT proxy for deliveries, such as http://user:password@proxy.example.com:3128. Prefer the environment variable: other users can see command lines."`
+	EgressProxyDNS   bool     `name:"egress-proxy-dns" help:"Let the proxy resolve target names. The server then cannot check their addresses, so the proxy must refuse private ones."`
+	AllowHTTPTargets bool     `name:"allow-http-targets" help:"Allow http targets. By default, targets must use https, except loopback with --dev."`
+	DNSRate          int      `name:"dns-lookups-per-second" default:"10000" help:"Maximum DNS lookups per second, each of two queries. Further lookups wait."`
+	DNSResolver      string   `name:"dns-resolver" placeholder:"HOST:PORT" help:"DNS server for all lookups. Default: the servers in resolv.conf."`
 
 	limitFlags  `embed:"" group:"Limits"`
 	policyFlags `embed:"" group:"Deliveries"`
-	logFlags    `embed:"" group:"Running"`
+	logFlags    `embed:"" group:"Shutdown and logging"`
 	eventFlags  `embed:"" group:"Operator events"`
 
 	clusterFlags `embed:"" group:"Cluster"`
 }
 
 type limitFlags struct {
-	RateLimit       int `name:"rate-limit" default:"0" help:"Sends per minute and account. 0: no limit."`
-	LaneConcurrency int `name:"lane-concurrency" default:"160" help:"Most attempts at once from one account to one destination. Each adapts below it."`
-	BreakerFailures int `name:"breaker-failures" default:"10" help:"Failures in a row, of different deliveries, after which a destination is only probed until it answers. 0: never."`
-	MaxInFlight     int `name:"max-in-flight" default:"4096" help:"Attempts at once in all."`
-	MaxSends        int `name:"max-concurrent-sends" default:"0" help:"Sends and batches being accepted at once; more wait, up to a second and 16 times as many, and then get 503. 0: 64 per processor, at least 256."`
-	MaxRequestBytes int `name:"max-request-bytes" default:"1048576" help:"Largest request body; larger ones get 413."`
-	MaxBatchBytes   int `name:"max-batch-bytes" default:"16777216" help:"Largest body of a batch of sends; larger ones get 413. At least --max-request-bytes."`
-	MaxBatchSends   int `name:"max-batch-sends" default:"10000" help:"Most sends in a batch; more get 413."`
+	RateLimit       int `name:"rate-limit" default:"0" help:"Maximum sends per minute for each account. 0 means no limit."`
+	LaneConcurrency int `name:"lane-concurrency" default:"160" help:"Maximum concurrent attempts from one account to one destination. The actual limit adapts below this."`
+	BreakerFailures int `name:"breaker-failures" default:"10" help:"Consecutive failures of different deliveries that open a destination's circuit breaker. 0 disables the breaker."`
+	MaxInFlight     int `name:"max-in-flight" default:"4096" help:"Maximum concurrent attempts in total."`
+	MaxSends        int `name:"max-concurrent-sends" default:"0" help:"Maximum sends and batches being accepted concurrently. Up to 16 times as many wait for a second at most, then get 503. 0 means 64 per CPU, at least 256."`
+	MaxRequestBytes int `name:"max-request-bytes" default:"1048576" help:"Maximum size of a request body. Larger requests get 413."`
+	MaxBatchBytes   int `name:"max-batch-bytes" default:"16777216" help:"Maximum size of a batch request, at least --max-request-bytes. Larger batches get 413."`
+	MaxBatchSends   int `name:"max-batch-sends" default:"10000" help:"Maximum sends in a batch. Larger batches get 413."`
 
-	MaxBodyBytes        int64 `name:"max-body-bytes-in-flight" default:"268435456" help:"Request bodies above 16 KiB that are in memory at once; more get 503 before they are read."`
-	MaxAccountBodyBytes int64 `name:"max-account-body-bytes-in-flight" default:"67108864" help:"Those of one account. Within --max-body-bytes-in-flight, and one of the largest size always fits."`
-	MinBodyRate         int   `name:"min-body-bytes-per-second" default:"262144" help:"Least rate at which such bodies have to arrive, beside five seconds; slower ones get 408."`
+	MaxBodyBytes        int64 `name:"max-body-bytes-in-flight" default:"268435456" help:"Total memory for request bodies above 16 KiB. Further requests get 503 before they are read."`
+	MaxAccountBodyBytes int64 `name:"max-account-body-bytes-in-flight" default:"67108864" help:"One account's share of --max-body-bytes-in-flight. One body of the maximum size always fits."`
+	MinBodyRate         int   `name:"min-body-bytes-per-second" default:"262144" help:"Minimum upload rate for bodies above 16 KiB, with five seconds of grace. Slower requests get 408."`
 
-	MaxResponseBytes      int64         `name:"max-response-bytes-in-flight" default:"67108864" help:"Memory for responses above 16 KiB, a quarter of it for one account; further requests wait up to five seconds, then get 503."`
-	MaxAddressConnections int           `name:"max-connections-per-address" default:"0" help:"Connections to the API from one IPv4 address or IPv6 /64. 0: no limit."`
+	MaxResponseBytes      int64         `name:"max-response-bytes-in-flight" default:"67108864" help:"Total memory for responses above 16 KiB; one account may use a quarter. Further requests wait up to five seconds, then get 503."`
+	MaxAddressConnections int           `name:"max-connections-per-address" default:"0" help:"Maximum API connections from one IPv4 address or IPv6 /64. 0 means no limit."`
 	IdleTimeout           time.Duration `name:"idle-timeout" default:"75s" help:"How long an API connection stays open between requests. Set it above the idle timeout of a load balancer."`
 
-	MaxConnections   int `name:"max-connections" default:"4096" help:"Connections to the API at once; more replace idle ones or get 503, but for /healthz, /readyz and /metrics."`
-	MaxURLChars      int `name:"max-url-chars" default:"2048" help:"Longest target URL."`
-	MaxHeaders       int `name:"max-headers" default:"64" help:"Most headers in a send."`
-	MaxHeaderBytes   int `name:"max-header-bytes" default:"16384" help:"Most bytes of headers in a send."`
-	MaxMetadataBytes int `name:"max-metadata-bytes" default:"16384" help:"Most bytes of metadata in a send."`
-	MaxKeyChars      int `name:"max-idempotency-key-chars" default:"255" help:"Longest idempotency key."`
-	MaxLabels        int `name:"max-labels" default:"8" help:"Most labels of a send."`
-	MaxLabelChars    int `name:"max-label-chars" default:"64" help:"Longest label."`
+	MaxConnections   int `name:"max-connections" default:"4096" help:"Maximum API connections. Further connections replace idle ones or get 503, except for /healthz, /readyz and /metrics."`
+	MaxURLChars      int `name:"max-url-chars" default:"2048" help:"Maximum length of a target URL."`
+	MaxHeaders       int `name:"max-headers" default:"64" help:"Maximum number of headers in a send."`
+	MaxHeaderBytes   int `name:"max-header-bytes" default:"16384" help:"Maximum total size of a send's headers."`
+	MaxMetadataBytes int `name:"max-metadata-bytes" default:"16384" help:"Maximum size of a send's metadata."`
+	MaxKeyChars      int `name:"max-idempotency-key-chars" default:"255" help:"Maximum length of an idempotency key."`
+	MaxLabels        int `name:"max-labels" default:"8" help:"Maximum number of labels on a send."`
+	MaxLabelChars    int `name:"max-label-chars" default:"64" help:"Maximum length of a label."`
 }
 
 type policyFlags struct {
-	IdempotencyWindow time.Duration `name:"idempotency-window" default:"24h" help:"How long a send with the same idempotency key, target, method and body answers with the first one's id."`
-	RetentionFinished time.Duration `name:"retention-finished" default:"168h" help:"How long delivered and cancelled deliveries can be read."`
-	RetentionDead     time.Duration `name:"retention-dead" default:"720h" help:"How long dead letters and rejected deliveries can be read."`
-	RetentionPayload  time.Duration `name:"retention-payload" default:"0s" help:"How long the bodies of delivered and cancelled deliveries are kept, if less than the deliveries themselves. 0: as long."`
-	MaxDataBytes      int64         `name:"max-data-bytes" default:"0" help:"What the data directory may take. Above it the oldest finished deliveries are dropped early; when none is left, sends get 507 and deliveries go on. 0: no limit."`
+	IdempotencyWindow time.Duration `name:"idempotency-window" default:"24h" help:"How long a send with the same idempotency key, target, method and body counts as a duplicate."`
+	RetentionFinished time.Duration `name:"retention-finished" default:"168h" help:"How long to keep delivered and canceled deliveries."`
+	RetentionDead     time.Duration `name:"retention-dead" default:"720h" help:"How long to keep dead letters and rejected deliveries."`
+	RetentionPayload  time.Duration `name:"retention-payload" default:"0s" help:"How long to keep the bodies of delivered and canceled deliveries. 0 keeps them as long as the deliveries."`
+	MaxDataBytes      int64         `name:"max-data-bytes" default:"0" help:"Size limit of the data directory. Above it, the oldest finished deliveries are deleted early; if none remain, sends get 507 while deliveries continue. 0 means no limit."`
 }
 
 type logFlags struct {
-	DrainDelay   time.Duration `name:"drain-delay" default:"0s" help:"On SIGTERM, wait so long between saying not ready and refusing connections."`
-	DrainTimeout time.Duration `name:"drain-timeout" default:"30s" help:"On SIGTERM, how long requests and attempts may take to end. What is left is tried again after the next start."`
-	LogLevel     string        `name:"log-level" default:"info" enum:"debug,info,warn,error" help:"Least level that is logged: debug, info, warn, error."`
-	LogFormat    string        `name:"log-format" default:"auto" enum:"auto,text,json" help:"text, json, or auto: text on a terminal, else JSON."`
+	DrainDelay   time.Duration `name:"drain-delay" default:"0s" help:"On SIGTERM, how long to report not ready before refusing connections."`
+	DrainTimeout time.Duration `name:"drain-timeout" default:"30s" help:"On SIGTERM, how long to wait for requests and attempts. Unfinished attempts are retried after the next start."`
+	LogLevel     string        `name:"log-level" default:"info" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error."`
+	LogFormat    string        `name:"log-format" default:"auto" enum:"auto,text,json" help:"Log format: text, json, or auto (text on a terminal, otherwise JSON)."`
 	Pprof        string        `name:"pprof" placeholder:"HOST:PORT" help:"Serve Go's profiler on this loopback address."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *serveCmd) Help() string {
-	return `Without --dev nothing is open: with neither --admin-token nor --open-signup no account can be created.
+	return `To create accounts, start the server with --admin-token, --open-signup or --dev.
 
-SIGTERM and SIGINT drain and end with status 0; a second one ends at once. Nothing accepted is lost either way.
+SIGTERM or SIGINT shuts the server down gracefully with status 0. A second signal exits immediately. No accepted send is lost either way.
 
-SIGHUP reloads certificates, authorities, tokens and the events secret from their files. On a terminal it stops the server.
+SIGHUP reloads certificates, CAs, tokens and the events secret from their files. On a terminal it stops the server.
 
-GOGC and GOMEMLIMIT are honoured as in any Go program.`
+GOGC and GOMEMLIMIT work as in any Go program.`
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
 }
 
-// config is a checked serveCmd in the types of the rooms.
+// config holds the validated flags and the values parsed from them.
 type config struct {
 	serveCmd
 
 	egressAllow []netip.Prefix
-	rootCAs     *x509.CertPool   // nil: the system's
+	rootCAs     *x509.CertPool   // nil: the system's CAs
 	egressProxy *transport.Proxy // nil: connections are made directly
 	certificate *certificate     // nil: plain HTTP
 	keyring     *seal.Keyring    // nil: nothing is encrypted on disk
@@ -125,8 +131,7 @@ type config struct {
 	joinToken   string
 }
 
-// config checks the flags on their own and against each other. Nothing is
-// opened yet but the files that flags name.
+// config validates the flags and reads the files that they name. The server will log to logs.
 func (c *serveCmd) config(logs io.Writer) (config, error) {
 	cfg := config{serveCmd: *c}
 	checks := []func() error{
@@ -172,11 +177,11 @@ func loopbackPrefixes() []netip.Prefix {
 func (c *serveCmd) checkListen() error {
 	switch {
 	case c.Listen == "" && c.UnixSocket == "":
-		return errors.New("--listen is empty and there is no --unix-socket: nobody could reach the API")
+		return errors.New("the API needs an address: set --listen or --unix-socket")
 	case (c.TLSCert == "") != (c.TLSKey == ""):
-		return errors.New("--tls-cert and --tls-key belong together: give both or neither")
+		return errors.New("--tls-cert and --tls-key must be used together")
 	case c.TLSCert != "" && c.Listen == "":
-		return errors.New("--tls-cert is for --listen, which is empty: a Unix socket is plain HTTP")
+		return errors.New("--tls-cert requires --listen: a Unix socket is plain HTTP")
 	}
 	loopback := true
 	if c.Listen != "" {
@@ -187,20 +192,20 @@ func (c *serveCmd) checkListen() error {
 	}
 	switch {
 	case c.Dev && !loopback && !c.DevPublic:
-		return fmt.Errorf("--dev lets everyone who reaches the server send, and %s is not only this machine: listen on 127.0.0.1, or add --dev-public if that is meant", c.Listen)
+		return fmt.Errorf("--dev lets anyone send, and %s is reachable from other machines: listen on 127.0.0.1, or add --dev-public to allow this", c.Listen)
 	case c.DevPublic && !c.Dev:
-		return errors.New("--dev-public is only for --dev")
+		return errors.New("--dev-public requires --dev")
 	case c.TrustedAccounts && (c.OpenSignup || c.DevPublic):
 		return errors.New("--trusted-accounts would let everyone who signs up send to your own network: leave out --open-signup and --dev-public")
 	case c.Dev && c.OpenSignup:
-		return errors.New("--open-signup is part of --dev: give one of them")
+		return errors.New("--dev already includes --open-signup: remove one of them")
 	}
 	if c.Pprof == "" {
 		return nil
 	}
 	loopback, err := isLoopback("--pprof", c.Pprof)
 	if err == nil && !loopback {
-		err = fmt.Errorf("--pprof %s is not loopback: profiles show what is in memory, keys too", c.Pprof)
+		err = fmt.Errorf("--pprof %s is not loopback, and profiles can expose keys: use 127.0.0.1", c.Pprof)
 	}
 	return err
 }
@@ -208,9 +213,8 @@ func (c *serveCmd) checkListen() error {
 // leastDataBytes is the smallest --max-data-bytes.
 const leastDataBytes = 64 << 20
 
-// What the log and its records have room for, whatever flags say: an entry of
-// the log, which a batch is one of, takes 32 MiB; a record 256 labels, and 1,024
-// headers, of which one may be ours.
+// Hard limits of the storage format. A batch is one log entry, which is limited to 32 MiB. A record
+// holds 256 labels and 1,024 headers, one of which the server may add.
 const (
 	mostBodyBytes  = 16 << 20
 	mostBatchSends = 50_000
@@ -218,7 +222,7 @@ const (
 	mostHeaders    = 1000
 )
 
-// breakerFailures is the flag as the engine has it, where 0 is the default.
+// breakerFailures converts the flag for the engine, where 0 means the default and -1 disabled.
 func (c *serveCmd) breakerFailures() int {
 	if c.BreakerFailures == 0 {
 		return -1
@@ -255,11 +259,11 @@ func (c *serveCmd) checkNumbers() error {
 	}
 	for _, b := range bounded {
 		if b.value > b.most {
-			return fmt.Errorf("--%s must be at most %d, which is what the log takes, not %d", b.flag, b.most, b.value)
+			return fmt.Errorf("--%s must be at most %d (a limit of the storage format), not %d", b.flag, b.most, b.value)
 		}
 	}
 	if largest := c.largestBody(); c.MaxBodyBytes < largest || c.MaxAccountBodyBytes <= 0 {
-		return fmt.Errorf("--max-body-bytes-in-flight %d and --max-account-body-bytes-in-flight %d must be above 0, and the first one at least %d, for one body of the largest size",
+		return fmt.Errorf("--max-body-bytes-in-flight %d and --max-account-body-bytes-in-flight %d must be above 0, and the first must be at least %d to fit the largest request",
 			c.MaxBodyBytes, c.MaxAccountBodyBytes, largest)
 	}
 	durations := []struct {
@@ -286,10 +290,10 @@ func (c *serveCmd) checkNumbers() error {
 	case c.RetentionPayload < 0:
 		return fmt.Errorf("--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
 	case c.MaxDataBytes != 0 && c.MaxDataBytes < leastDataBytes:
-		return fmt.Errorf("--max-data-bytes must be 0 (no limit) or at least %d, which the log alone needs, not %d", leastDataBytes, c.MaxDataBytes)
+		return fmt.Errorf("--max-data-bytes must be 0 (no limit) or at least %d (the log needs that much), not %d", leastDataBytes, c.MaxDataBytes)
 	}
 	if c.MaxSends < 0 {
-		return fmt.Errorf("--max-concurrent-sends must not be negative (0 is by the number of processors), not %d", c.MaxSends)
+		return fmt.Errorf("--max-concurrent-sends must not be negative (0 selects the default), not %d", c.MaxSends)
 	}
 	if c.RateLimit < 0 {
 		return fmt.Errorf("--rate-limit must not be negative (0 is no limit), not %d", c.RateLimit)
@@ -298,12 +302,12 @@ func (c *serveCmd) checkNumbers() error {
 		return fmt.Errorf("--breaker-failures must not be negative (0 is never), not %d", c.BreakerFailures)
 	}
 	if c.LaneConcurrency > c.MaxInFlight {
-		return fmt.Errorf("--lane-concurrency %d is above --max-in-flight %d, which bounds it", c.LaneConcurrency, c.MaxInFlight)
+		return fmt.Errorf("--lane-concurrency %d must not exceed --max-in-flight %d", c.LaneConcurrency, c.MaxInFlight)
 	}
 	return nil
 }
 
-// largestBody is that of a batch, or of another request if that may be larger.
+// largestBody returns the maximum body size of any request.
 func (c *serveCmd) largestBody() int64 { return int64(max(c.MaxBatchBytes, c.MaxRequestBytes)) }
 
 func (c *serveCmd) checkResolver() error {
@@ -315,7 +319,7 @@ func (c *serveCmd) checkResolver() error {
 		return err
 	}
 	if _, err := netip.ParseAddr(host); err != nil {
-		return fmt.Errorf("--dns-resolver %s: the host must be an IP address, there is nobody else to ask for it", c.DNSResolver)
+		return fmt.Errorf("--dns-resolver %s: the host must be an IP address", c.DNSResolver)
 	}
 	return nil
 }
@@ -324,7 +328,7 @@ func (c *serveCmd) checkResolver() error {
 func (c *serveCmd) egressProxy() (*transport.Proxy, error) {
 	if c.EgressProxy == "" {
 		if c.EgressProxyDNS {
-			return nil, errors.New("--egress-proxy-dns is only for --egress-proxy, which is not given")
+			return nil, errors.New("--egress-proxy-dns requires --egress-proxy")
 		}
 		return nil, nil
 	}
@@ -335,7 +339,7 @@ func (c *serveCmd) egressProxy() (*transport.Proxy, error) {
 	return p, nil
 }
 
-// splitAddress takes HOST:PORT apart and checks the port.
+// splitAddress splits HOST:PORT and validates the port. Errors name the flag.
 func splitAddress(flag, address string) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(address)
 	if err != nil {
@@ -347,8 +351,8 @@ func splitAddress(flag, address string) (host, port string, err error) {
 	return host, port, nil
 }
 
-// isLoopback tells whether only this machine reaches address. A name counts
-// only when it is localhost: what others resolve to may change.
+// isLoopback reports whether address is reachable only from this machine. The only name that
+// qualifies is localhost, because other names may resolve differently later.
 func isLoopback(flag, address string) (bool, error) {
 	host, _, err := splitAddress(flag, address)
 	if err != nil {
@@ -361,8 +365,8 @@ func isLoopback(flag, address string) (bool, error) {
 	return err == nil && ip.Unmap().IsLoopback(), nil
 }
 
-// privateNames are the host name suffixes that accounts cannot send to. Where addresses of
-// private networks are allowed, names of them are accepted, and the address decides.
+// privateNames returns the blocked host name suffixes, or nil for the default list. If private
+// networks are allowed, their names are accepted too and only the resolved address is checked.
 func (c *config) privateNames() []string {
 	for _, p := range c.egressAllow {
 		if !p.Addr().IsLoopback() {
@@ -372,8 +376,8 @@ func (c *config) privateNames() []string {
 	return nil
 }
 
-// parsePrefixes reads --egress-allow. A single address is a range of one; an
-// address with bits beyond its prefix is refused, since one of the two is wrong.
+// parsePrefixes parses --egress-allow, which takes CIDR ranges and single addresses. A range with
+// host bits set is rejected as a likely typo.
 func parsePrefixes(texts []string) ([]netip.Prefix, error) {
 	var prefixes []netip.Prefix
 	for _, text := range texts {
@@ -387,7 +391,7 @@ func parsePrefixes(texts []string) ([]netip.Prefix, error) {
 			return nil, fmt.Errorf("--egress-allow %q is not a CIDR range like 10.1.0.0/16", text)
 		}
 		if prefix != prefix.Masked() {
-			return nil, fmt.Errorf("--egress-allow %s has bits set beyond /%d: %s is meant?", text, prefix.Bits(), prefix.Masked())
+			return nil, fmt.Errorf("--egress-allow %s has bits set beyond /%d: did you mean %s?", text, prefix.Bits(), prefix.Masked())
 		}
 		prefixes = append(prefixes, prefix)
 	}
@@ -397,8 +401,8 @@ func parsePrefixes(texts []string) ([]netip.Prefix, error) {
 // caBytes bounds a file of certificate authorities.
 const caBytes = 16 << 20
 
-// readCAs adds the certificates of a PEM file to the system's; without one it
-// is nil, which means the system's.
+// readCAs returns the system's CAs plus those in a PEM file. If file is empty it returns nil, which
+// selects the system's CAs.
 func readCAs(flag, file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
@@ -412,12 +416,12 @@ func readCAs(flag, file string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("%s: read the system's certificates: %w", flag, err)
 	}
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s: %s holds no certificate in PEM form", flag, file)
+		return nil, fmt.Errorf("%s: %s contains no certificate in PEM format", flag, file)
 	}
 	return pool, nil
 }
 
-// newLogger logs text for a person and JSON for a program.
+// newLogger returns a logger for --log-level and --log-format.
 func newLogger(w io.Writer, level, format string) *slog.Logger {
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(level)); err != nil {
@@ -438,7 +442,7 @@ func durationsWithUnits(_ []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// Run serves until the user ends it or the storage fails.
+// Run serves until it is interrupted or the storage fails.
 func (c *serveCmd) Run(sh *shell) error {
 	reloads := sh.reloadRequests()
 	cfg, err := c.config(sh.err)
@@ -447,7 +451,7 @@ func (c *serveCmd) Run(sh *shell) error {
 	}
 	p, err := openProgram(sh.ctx, cfg)
 	if errors.Is(err, context.Canceled) && sh.ctx.Err() != nil {
-		cfg.logger.Info("told to end while it waited for other nodes")
+		cfg.logger.Info("stopped by a signal while waiting for other nodes")
 		return nil
 	}
 	if err != nil {
@@ -462,7 +466,7 @@ func (c *serveCmd) Run(sh *shell) error {
 		stopReloading()
 	}
 	if statusOf(err) == exitStorageFailed {
-		return err // as it is: closing would write
+		return err // skip Close, which would write to the failed storage
 	}
 	if err = errors.Join(err, p.close()); err != nil {
 		return err

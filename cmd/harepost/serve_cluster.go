@@ -20,36 +20,36 @@ import (
 	"github.com/harepost/harepost/raftstore"
 )
 
-// A clusterNode is this process's part of a cluster, as the program drives it:
+// A clusterNode is this process's part of a cluster. The server uses it in this order:
 //
-//	c, err := openCluster(ctx, cfg, url) // waits until the node belongs to a cluster
+//	c, err := openCluster(ctx, srv)      // waits until the node belongs to a cluster
 //	engine.Open(... Replica: c.replica ...)
-//	api.New(... Cluster: c.door ...)
-//	c.start(fit)                         // looks after the others
-//	c.serve(api.PeerHandler())           // from here on other nodes' requests are answered
-//	c.handOver(...)                      // when it is to end: another one leads
+//	api.New(... Cluster: c.adapter ...)
+//	c.start(fit)                         // starts managing the membership
+//	c.serve(api.PeerHandler())           // starts serving forwarded requests
+//	srv.transferLeadership()             // at shutdown
 //	c.leave(); engine.Close(); c.close()
 type clusterNode struct {
 	replica engine.Replica
 	door    api.Cluster
 	metrics func(io.Writer)
-	address netip.AddrPort // of its port on this machine
-	stopped <-chan error   // the cluster does not want this node: the error says why
+	address netip.AddrPort // local address of the cluster port
+	stopped <-chan error   // receives the reason if the cluster rejects this node
 
-	peers atomic.Pointer[fasthttp.RequestHandler] // nil until the API is there
-	look  func()                                  // every second: what is to be warned of
-	start func(fit func() error)                  // when raft runs; fit: whether this node should lead
-	leave func()                                  // before the engine closes, which ends raft
-	close func() error                            // after it
+	peers atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
+	look  func()                                  // warns of expiring certificates; called every second
+	start func(fit func() error)                  // call once raft runs; fit returns nil if this node can be the leader
+	leave func()                                  // call before closing the engine, which stops raft
+	close func() error                            // call after closing the engine
 
 	reloadCerts  func() // only for a node with certificates
 	setJoinToken func(string)
 }
 
-// serve lets requests in that other nodes hand on.
+// serve sets the handler for requests forwarded by other nodes.
 func (c *clusterNode) serve(h fasthttp.RequestHandler) { c.peers.Store(&h) }
 
-// answer answers a request of another node that is not about the cluster itself.
+// answer handles an API request forwarded by another node.
 func (c *clusterNode) answer(ctx *fasthttp.RequestCtx) {
 	if h := c.peers.Load(); h != nil {
 		(*h)(ctx)
@@ -58,16 +58,16 @@ func (c *clusterNode) answer(ctx *fasthttp.RequestCtx) {
 	api.NotLeading(ctx)
 }
 
-// How long a node that leads may take to give that up.
+// Timeouts for transferring leadership.
 const (
 	transferTime = 3 * time.Second // for another node to be elected
 	handOverTime = api.QuiesceTime + transferTime
 )
 
-// raftTimeout bounds raft's messages, each of which may have some megabytes.
+// raftTimeout limits each raft RPC, which may carry several megabytes.
 const raftTimeout = 10 * time.Second
 
-// handOver has another node lead, if this one does.
+// handOver transfers leadership before shutdown, if this node is the leader.
 func (p *program) handOver() {
 	if p.cluster == nil || p.cluster.door.Reign() == 0 {
 		return
@@ -75,24 +75,23 @@ func (p *program) handOver() {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTime)
 	defer cancel()
 	if err := p.api.HandOver(ctx, ""); err != nil && p.cluster.door.Reign() != 0 {
-		p.log.Warn("no other node takes over, the others elect one when this one is gone", "error", err)
+		p.log.Warn("leadership transfer failed; the other nodes will elect a leader after this one exits", "error", err)
 		return
 	}
-	p.log.Info("another node leads now")
+	p.log.Info("leadership transferred to another node")
 }
 
-// How often a node looks after itself, and how long one that leads and whose disk is full
-// waits until it hands over again, and until it does at all after it has come to lead:
-// another one's may be full too, and the lead is not to go round.
+// Intervals of the node monitor. The delays keep leadership from circulating when the disks of
+// several nodes are full.
 const (
-	selfLook   = time.Second
-	yieldPause = 30 * time.Second
-	yieldRest  = 3 * time.Second
+	selfLook   = time.Second      // between checks
+	yieldPause = 30 * time.Second // between attempts to step down
+	yieldRest  = 3 * time.Second  // from an election to the first such attempt
 )
 
-// lookAfterNode has another node lead whenever this one does and its disk is full: it
-// would refuse every send, while others have room. And it warns of certificates that end.
-// stop ends that, and may be called again.
+// lookAfterNode starts a goroutine that warns of expiring certificates and makes an unfit leader
+// step down. A leader with a full disk would refuse sends that other nodes could accept. stop is
+// idempotent.
 func (p *program) lookAfterNode() (stop func()) {
 	if p.cluster == nil {
 		return func() {}
@@ -128,23 +127,23 @@ func (p *program) unfitLeader() bool {
 	return p.cluster.door.Reign() != 0 && (errors.Is(p.engine.Ready(), engine.ErrOverloaded) || p.engine.DamagedFiles() > 0)
 }
 
-// yield has another node lead. Attempts end first here too: room for their records is
-// kept free.
+// yield transfers leadership away from an unfit leader. Attempts in flight finish first; disk space
+// is reserved for their records.
 func (p *program) yield(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverTime)
 	defer cancel()
-	problem, remedy := "disk is full", "give it room"
+	problem, remedy := "disk is full", "free some space"
 	if p.engine.DamagedFiles() > 0 {
 		problem, remedy = "state is damaged", "remove the node, and let it join with an empty directory"
 	}
 	if err := p.api.HandOver(ctx, ""); err != nil {
-		p.log.Warn("this node's "+problem+", and no other node takes over", "error", err)
+		p.log.Warn("this node's "+problem+", and leadership transfer failed: "+remedy, "error", err)
 		return
 	}
-	p.log.Warn("another node leads now, since this one's " + problem + ": " + remedy)
+	p.log.Warn("leadership transferred because this node's " + problem + ": " + remedy)
 }
 
-// handOverTime is what handOver takes at most.
+// handOverTime returns the share of --drain-timeout reserved for transferring leadership.
 func (p *program) handOverTime() time.Duration {
 	if !p.cfg.clustered() {
 		return 0
@@ -152,34 +151,33 @@ func (p *program) handOverTime() time.Duration {
 	return handOverTime
 }
 
-// expelled tells why the cluster does not want the node, and gives the status to end
-// with.
+// expelled logs why the cluster rejects this node, and returns the exit status.
 func (p *program) expelled(err error) error {
-	p.log.Error("this node cannot go on in its cluster, and starting it again does not help", "node", p.cfg.NodeID, "error", err)
+	p.log.Error("the cluster rejects this node, and a restart will not help", "node", p.cfg.NodeID, "error", err)
 	return exitWith(exitExpelled, nil)
 }
 
-// announceCluster logs where the node stands and how to see more.
+// announceCluster logs the node's role and any warnings about the cluster flags.
 func (p *program) announceCluster() {
 	if p.cluster == nil {
 		return
 	}
 	st := p.cluster.door.Standing()
-	p.log.Info("node of a cluster", "node", st.Node, "role", st.Role, "leader", st.Leader, "term", st.Term,
+	p.log.Info("running as a cluster node", "node", st.Node, "role", st.Role, "leader", st.Leader, "term", st.Term,
 		"cluster_address", p.cfg.advertised(), "see", "harepost cluster status --url "+p.url())
 	if p.cfg.Dev {
-		p.log.Info("sign-up is open on every node, and no account is made at the start", "try", "harepost accounts create NAME --url "+p.url())
+		p.log.Info("sign-up is open, but --dev creates no account in a cluster", "try", "harepost accounts create NAME --url "+p.url())
 	}
 	for _, text := range p.cfg.clusterWarnings(p.cfg.joinToken) {
 		p.log.Warn(text)
 	}
 }
 
-// advertised is how other nodes reach this one's cluster port.
+// advertised returns the address at which other nodes reach the cluster port.
 func (c *clusterFlags) advertised() string { return cmp.Or(c.ClusterAdvertise, c.ClusterAddr) }
 
-// advertisedAPI is the URL of this node's API as it is shown to others: on a machine
-// that listens everywhere, by the name that its cluster port has.
+// advertisedAPI returns the API URL announced to other nodes. If the API listens on all interfaces,
+// the host comes from the advertised cluster address.
 func (p *program) advertisedAPI() string {
 	a := p.listeners.address()
 	if !a.IsValid() {
@@ -196,7 +194,7 @@ func (p *program) advertisedAPI() string {
 	return scheme + net.JoinHostPort(host, fmt.Sprint(a.Port()))
 }
 
-// A clusterLog is what the door needs of a raftstore.Node.
+// A clusterLog is the part of raftstore.Node that clusterAdapter uses.
 type clusterLog interface {
 	Term() uint64
 	Certain() bool
@@ -206,22 +204,22 @@ type clusterLog interface {
 	Snapshot() (index uint64, err error)
 }
 
-// A clusterDoor is the cluster as the API has it. Its funcs are set when it is made.
+// A clusterDoor implements api.Cluster on top of raftstore. Its fields are immutable.
 type clusterDoor struct {
 	id  string
 	log clusterLog
 
 	ask      func(ctx context.Context, address string, req *fasthttp.Request, resp *fasthttp.Response) error
-	about    func(id string) (api, version string) // of another node, as it has told
+	about    func(id string) (api, version string) // API URL and version reported by a node
 	cluster  func() string                         // id of the cluster
 	remove   func(ctx context.Context, id string, force bool) error
 	transfer func(ctx context.Context, id string) error
 
 	transferable func(id string) error
-	explain      func(error) error // an error of remove or transfer as the API has it
+	explain      func(error) error // translates membership errors for the API
 }
 
-// reachableWithin is how long ago a node may have answered that counts as reachable.
+// reachableWithin is how long a node counts as reachable after its last response.
 const reachableWithin = 3 * time.Second
 
 // Reign implements api.Cluster.
@@ -236,7 +234,7 @@ func (d *clusterDoor) Leader() (id string, self bool, changed <-chan struct{}) {
 	return string(leader), string(leader) == d.id, changed
 }
 
-// Ask implements api.Cluster. It gives up on a leader that has fallen silent.
+// Ask implements api.Cluster. It gives up if contact with the leader is lost.
 func (d *clusterDoor) Ask(ctx context.Context, id string, req *fasthttp.Request, resp *fasthttp.Response) error {
 	st := d.log.Status()
 	address := ""
@@ -280,7 +278,7 @@ func (d *clusterDoor) standing(st *raftstore.Status) api.Standing {
 	return s
 }
 
-// role is what the node does.
+// role returns this node's role as named by the API.
 func (d *clusterDoor) role(st *raftstore.Status) string {
 	switch st.Role {
 	case raft.Leader:
@@ -328,8 +326,8 @@ func (d *clusterDoor) Remove(ctx context.Context, id string, force bool) error {
 	return d.explain(d.remove(ctx, id, force))
 }
 
-// Transfer implements api.Cluster. Who was told to lead still has to be elected,
-// which is waited for a while, so that whoever asks next is told who leads.
+// Transfer implements api.Cluster. It waits briefly for the election, so that the next status
+// request names the new leader.
 func (d *clusterDoor) Transfer(ctx context.Context, id string) error {
 	if err := d.transfer(ctx, id); err != nil {
 		return d.explain(err)
@@ -355,9 +353,8 @@ func (d *clusterDoor) Transferable(id string) error { return d.explain(d.transfe
 // Snapshot implements api.Cluster.
 func (d *clusterDoor) Snapshot(context.Context) (uint64, error) { return d.log.Snapshot() }
 
-// writeClusterMetrics writes where the node stands, in Prometheus text format. How
-// far the others are only the node that leads knows; there are as many series as
-// members.
+// writeClusterMetrics writes the node's status in Prometheus text format. Only the leader has the
+// per-peer series.
 func writeClusterMetrics(w io.Writer, s *api.ClusterStatus) {
 	flag := func(b bool) int {
 		if b {

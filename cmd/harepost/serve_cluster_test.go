@@ -113,7 +113,7 @@ func TestOnlyPermanentErrorsExitAsExpelled(t *testing.T) {
 	for _, final := range []error{raftstore.ErrIdentity, raftstore.ErrRefused, raftstore.ErrDamaged, raftstore.ErrFuture} {
 		f(explainNode("d", fmt.Errorf("x: %w", final)), exitExpelled)
 	}
-	f(explainNode("d", fmt.Errorf("x: %w", syscall.ENOSPC)), exitFailed, "make room")
+	f(explainNode("d", fmt.Errorf("x: %w", syscall.ENOSPC)), exitFailed, "free some space")
 	f(explainNode("d", fmt.Errorf("x: %w", syscall.EROFS)), exitFailed, "harepost check")
 
 	var p program
@@ -152,8 +152,8 @@ func TestHealthDescribesNodeState(t *testing.T) {
 		}
 	}
 	f("ready", `{"status":"ready","accepting_sends":true}`)
-	f("ready, but takes no sends: full", `{"status":"ready","accepting_sends":false,"detail":"full"}`)
+	f("ready, but not accepting sends: full", `{"status":"ready","accepting_sends":false,"detail":"full"}`)
 	f("ready: node n2, follower, leader n1", `{"status":"ready","accepting_sends":true,"node":{"node_id":"n2","role":"follower","leader_id":"n1"}}`)
-	f("ready: node n1, leader, leader n1, but takes no sends: full", `{"accepting_sends":false,"detail":"full","node":{"node_id":"n1","role":"leader","leader_id":"n1"}}`)
+	f("ready: node n1, leader, leader n1, but not accepting sends: full", `{"accepting_sends":false,"detail":"full","node":{"node_id":"n1","role":"leader","leader_id":"n1"}}`)
 	f("ready", `{`)
 }

@@ -86,7 +86,7 @@ func TestServeRefusesForeignDirectoryUnchanged(t *testing.T) {
 			t.Errorf("%s: status %d:\n%s", data, r.Status, r.Stderr)
 		}
 	}
-	f("holds other things", dir)
+	f("contains files that are not Harepost data", dir)
 	f("not a directory", thesis)
 	entries, err := os.ReadDir(dir)
 	if err != nil || len(entries) != 1 {

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// signalEcho is how long after the first signal another one counts as the same:
-// timeout(1) and some supervisors signal the process and then its group.
+// signalEcho is the period after the first signal in which further signals are ignored: timeout(1)
+// and some supervisors signal the process and then its group.
 const signalEcho = 100 * time.Millisecond
 
 // A signalHandler turns the process's signals into requests to stop or to reload.

@@ -8,14 +8,14 @@ import (
 	"github.com/harepost/harepost/client/webhook"
 )
 
-// A verdict is what is known about one signature.
+// A verdict is the result of verifying one signature.
 type verdict struct {
 	present bool
 	judged  bool
 	err     error
 }
 
-// String is the verdict in words.
+// String returns the verdict as shown in text and JSON output.
 func (v verdict) String() string {
 	switch {
 	case !v.present:
@@ -28,7 +28,7 @@ func (v verdict) String() string {
 	return "valid"
 }
 
-// reason is the error without the name of the header, which stands beside it.
+// reason returns err's text without the header name, which the caller prints.
 func reason(err error) string {
 	if inner := errors.Unwrap(err); inner != nil {
 		err = inner
@@ -43,7 +43,7 @@ type signatures struct {
 	Standard verdict // webhook-signature
 }
 
-// bothValid tells whether both were there and right.
+// bothValid reports whether both signatures are present and valid.
 func (s signatures) bothValid() bool {
 	return s.Harepost.String() == "valid" && s.Standard.String() == "valid"
 }
@@ -64,8 +64,8 @@ func (s signatures) text(p painter) string {
 	return "X-Harepost-Signature " + paint(s.Harepost) + ", webhook-signature " + paint(s.Standard)
 }
 
-// verifySignatures judges both signatures of a request. Without secrets it
-// only tells which are there.
+// verifySignatures verifies both signatures of a request. Without secrets it only records which are
+// present.
 func verifySignatures(h http.Header, body []byte, secrets []string, tolerance time.Duration, now time.Time) signatures {
 	s := signatures{
 		Harepost: verdict{present: h.Get("X-Harepost-Signature") != ""},

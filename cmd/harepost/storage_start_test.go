@@ -37,7 +37,7 @@ func TestServeStartedOnFullDiskReportsIt(t *testing.T) {
 	if status := full.wait(); status != exitFailed {
 		t.Fatalf("exit status %d, want %d\n%s", status, exitFailed, full.logs())
 	}
-	if logs := full.logs(); !strings.Contains(logs, "the disk is full: make room") || strings.Contains(logs, "goroutine ") {
+	if logs := full.logs(); !strings.Contains(logs, "the disk is full: free some space") || strings.Contains(logs, "goroutine ") {
 		t.Errorf("the server logged:\n%s", logs)
 	}
 

@@ -16,20 +16,22 @@ type cell struct {
 
 func plain(text string) cell { return cell{text: text} }
 
-// A table aligns its columns. The widths are counted before painting, which
-// is what text/tabwriter cannot do. On a terminal it first leaves out optional columns, and
-// then cuts the last column, where a line would be broken.
+// A table prints aligned columns. On a narrow terminal it hides optional columns and then truncates
+// the last one.
+//
+// text/tabwriter is not used because it counts colour codes as width, cannot hide columns, and
+// cannot keep widths across the pages of a streamed list.
 type table struct {
 	head     []string
 	rows     [][]cell
-	least    []int    // widths that columns have at least; nil: none
-	headless bool     // without the line of heads
-	optional []string // columns that may be left out, the least important one first
-	hidden   []string // those that are
-	whole    bool     // nothing is cut: the cells are for copying
+	least    []int    // optional minimum width of each column
+	headless bool     // omit the header row
+	optional []string // columns that may be hidden, least important first
+	hidden   []string // columns currently hidden
+	whole    bool     // never truncate, because users copy the cells
 }
 
-// next is an empty table that continues below t, with the same columns at least as wide.
+// next returns an empty table that continues t, with columns at least as wide.
 func (t *table) next() *table {
 	return &table{head: t.head, least: t.widths(), headless: true, hidden: t.hidden}
 }
@@ -61,9 +63,9 @@ func (t *table) widths() []int {
 	return w
 }
 
-// The last column has what the reader looks for, a target for instance. Optional columns are
-// left out until it has room for enoughLastColumn characters. It is not cut below
-// leastLastColumn, even if lines are broken then.
+// The last column is the most important one, such as a target URL. Optional columns are hidden
+// until it has enoughLastColumn characters. It is never truncated below leastLastColumn, even if
+// lines wrap.
 const (
 	enoughLastColumn = 28
 	leastLastColumn  = 12
@@ -80,8 +82,7 @@ func (t *table) lastWidth(width int) int {
 	return width
 }
 
-// fit leaves out columns and cuts the cells of the last one, so that lines have at most
-// width characters; 0 is no bound.
+// fit hides and truncates columns so that lines have at most width characters. 0 means no limit.
 func (t *table) fit(width int) {
 	if width == 0 || len(t.head) == 0 {
 		return
@@ -101,13 +102,12 @@ func (t *table) fit(width int) {
 	}
 }
 
-// write prints the table, each line after indent. Without rows it prints
-// only the head: an empty answer is an answer.
+// write prints the table, indenting each line. An empty table prints only its header.
 func (t *table) write(w io.Writer, p painter, indent string) {
 	t.writeWithin(terminalWidth(w), w, p, indent)
 }
 
-// writeWithin is write for lines of width characters; 0 is no bound.
+// writeWithin is like Write with an explicit line width. 0 means no limit.
 func (t *table) writeWithin(width int, w io.Writer, p painter, indent string) {
 	if width > 0 && !t.whole {
 		t.fit(max(width-len(indent), 1))

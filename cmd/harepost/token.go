@@ -25,13 +25,14 @@ func readToken(flag, file string) (string, error) {
 	return token, nil
 }
 
-// readAdminToken returns the token of --admin-token or --admin-token-file; "" without both.
+// readAdminToken returns the token from --admin-token or --admin-token-file, or "" if neither is
+// set.
 func readAdminToken(value, file string) (token string, err error) {
 	flag := "--admin-token (HAREPOST_ADMIN_TOKEN)"
 	token = strings.TrimSpace(value)
 	switch {
 	case value != "" && file != "":
-		return "", errors.New(flag + " and --admin-token-file are the same token: give one of them")
+		return "", errors.New(flag + " and --admin-token-file cannot be used together")
 	case value != "" && token == "":
 		return "", errors.New(flag + " is only white space: give a token, or leave it out")
 	case file != "":

@@ -68,7 +68,7 @@ func TestAdminTokenErrorsNameTheFlag(t *testing.T) {
 	f("line break", "--admin-token-file", tempFile(t, "s3cret\ns3cret"))
 	f("is empty", "--admin-token-file", tempFile(t, "\n"))
 	f("-file: open", "--admin-token-file", filepath.Join(t.TempDir(), "absent"))
-	f("give one of them", "--admin-token", "s3cret", "--admin-token-file", tempFile(t, "s3cret"))
+	f("cannot be used together", "--admin-token", "s3cret", "--admin-token-file", tempFile(t, "s3cret"))
 }
 
 func TestRestartWithNewAdminTokenRevokesOperatorKeys(t *testing.T) {

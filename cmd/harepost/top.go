@@ -16,21 +16,30 @@ import (
 
 type topCmd struct {
 	owned    `embed:""`
-	Interval time.Duration `name:"interval" default:"1s" help:"How often to look, at least 100ms."`
-	Rows     int           `name:"rows" placeholder:"N" help:"How many destinations, 1 to 100. Default: as many as the terminal shows, or 20."`
-	URLs     bool          `name:"urls" help:"The URLs of each too, and what they wait for."`
-	Once     bool          `name:"once" help:"Look once. With --json this is the server's answer."`
+	Interval time.Duration `name:"interval" default:"1s" help:"Refresh interval, at least 100ms."`
+	Rows     int           `name:"rows" placeholder:"N" help:"Number of destinations to show, 1 to 100. Default: fit the terminal, or 20."`
+	URLs     bool          `name:"urls" help:"Also show each destination's URLs and their state."`
+	Once     bool          `name:"once" help:"Print one snapshot and exit."`
 }
 
-// Help is shown by kong under the usage line.
+// Help returns the text that kong shows below the usage line.
 func (c *topCmd) Help() string {
-	return `Ends on Ctrl-C, and on q at a terminal. Where the output is no terminal, each look is printed below the one before.`
+	return `Press q or Ctrl-C to quit. If the output is not a terminal, each refresh is appended.
+
+Columns:
+
+    PENDING    deliveries that are not finished
+    OLDEST     how long the oldest due delivery has waited
+    IN FLIGHT  concurrent attempts, and their current limit
+    STATE      why deliveries are waiting, if any are
+    OK         successful attempts in the last minute
+    P50, P99   latency of attempts`
 }
 
-// leastInterval keeps a slip of the finger from asking a server all the time.
+// leastInterval keeps a typo from flooding the server with requests.
 const leastInterval = 100 * time.Millisecond
 
-// Validate refuses what the server would not take.
+// Validate rejects out-of-range and conflicting flags.
 func (c *topCmd) Validate() error {
 	switch {
 	case c.Interval < leastInterval:
@@ -38,12 +47,12 @@ func (c *topCmd) Validate() error {
 	case c.Rows < 0 || c.Rows > client.MaxPage:
 		return fmt.Errorf("--rows must be from 1 to %d, not %d", client.MaxPage, c.Rows)
 	case c.JSON && !c.Once:
-		return fmt.Errorf("--json is for --once")
+		return fmt.Errorf("--json requires --once")
 	}
 	return nil
 }
 
-// Run looks until the user has seen enough.
+// Run refreshes the display until the user quits.
 func (c *topCmd) Run(sh *shell) error {
 	api, err := c.dial()
 	if err != nil {
@@ -83,8 +92,7 @@ func (c *topCmd) once(sh *shell, api *session) error {
 	return err
 }
 
-// look draws one frame. A server that does not answer at the moment is shown as
-// such, and asked again.
+// look fetches and draws one frame. A temporary error is displayed instead of returned.
 func (c *topCmd) look(ctx context.Context, api *session, s *screen) error {
 	page, err := api.DestinationsPage(ctx, c.filter(s.out))
 	switch {
@@ -102,7 +110,7 @@ func (c *topCmd) look(ctx context.Context, api *session, s *screen) error {
 	return nil
 }
 
-// topRows is how many destinations are shown where there is no terminal.
+// topRows is the default number of rows when the output is not a terminal.
 const topRows = 20
 
 func (c *topCmd) filter(out io.Writer) client.DestinationFilter {
@@ -116,10 +124,10 @@ func (c *topCmd) filter(out io.Writer) client.DestinationFilter {
 	return client.DestinationFilter{ByPending: true, Limit: rows, URLs: c.URLs}
 }
 
-// topHeadLines are the lines of a frame beside its destinations, and the cursor's.
+// topHeadLines counts a frame's header lines plus one for the cursor.
 const topHeadLines = 4
 
-// topFrame is what is shown of one look.
+// topFrame renders one frame.
 func topFrame(p painter, width int, url string, now time.Time, list []client.Destination) string {
 	var b strings.Builder
 	pending, flying := int64(0), 0
@@ -127,11 +135,11 @@ func topFrame(p painter, width int, url string, now time.Time, list []client.Des
 		pending += list[i].Pending
 		flying += list[i].InFlight
 	}
-	shown := "1 destination" // of how many the server does not say
+	shown := "1 destination" // the server does not report the total
 	if len(list) != 1 {
 		shown = fmt.Sprintf("%d destinations", len(list))
 	}
-	head := fmt.Sprintf("%s  %s  %s: %s pending, %s under way", now.Format(time.TimeOnly), url, shown, countText(pending), countText(int64(flying)))
+	head := fmt.Sprintf("%s  %s  %s: %s pending, %s in flight", now.Format(time.TimeOnly), url, shown, countText(pending), countText(int64(flying)))
 	if width > 0 && utf8.RuneCountInString(head) > width {
 		head = string([]rune(head)[:width])
 	}
@@ -142,7 +150,7 @@ func topFrame(p painter, width int, url string, now time.Time, list []client.Des
 	return b.String()
 }
 
-// terminalHeight is how many lines w's terminal has; 0 where there is none.
+// terminalHeight returns the number of rows of w, or 0 if it is not a terminal.
 func terminalHeight(w io.Writer) int {
 	if !isTerminal(w) {
 		return 0
@@ -154,22 +162,20 @@ func terminalHeight(w io.Writer) int {
 	return height
 }
 
-// A screen shows one frame in place of the one before, at a terminal; elsewhere
-// below it.
+// A screen redraws frames in place on a terminal, and appends them to any other output.
 type screen struct {
 	out     io.Writer
 	painter painter
-	live    bool // at a terminal that is not dumb
+	live    bool // the output supports cursor control
 
 	cancel   context.CancelFunc
 	keyboard *os.File // nil: no keys are read
 	before   *term.State
-	done     chan struct{} // closed when the keys are not read any more
+	done     chan struct{} // closed when readKeys returns
 }
 
-// What a terminal does: clears the screen, hides the cursor or shows it, and cuts
-// what is wider than it is or goes on in the next line. A table has a least width,
-// and on a narrow terminal its lines would push the head of the frame out.
+// ANSI control sequences. Line wrapping is turned off because wrapped rows would push the header
+// off a narrow terminal.
 const (
 	clearScreen = "\x1b[H\x1b[2J"
 	hideCursor  = "\x1b[?25l"
@@ -178,8 +184,8 @@ const (
 	wrapLines   = "\x1b[?7h"
 )
 
-// openScreen takes the terminal over, until close. The context ends when the user
-// wants no more.
+// openScreen takes control of the terminal until Close. The returned context is canceled when the
+// user quits.
 func openScreen(sh *shell) (context.Context, *screen, error) {
 	ctx, cancel := context.WithCancel(sh.ctx)
 	s := &screen{out: sh.out, painter: painterFor(sh.out), live: isTerminal(sh.out) && os.Getenv("TERM") != "dumb", cancel: cancel}
@@ -218,7 +224,7 @@ func (s *screen) readKeys(ctx context.Context) {
 // draw shows a frame.
 func (s *screen) draw(frame string) {
 	switch {
-	case s.keyboard != nil: // raw: a new line is no return
+	case s.keyboard != nil: // raw mode needs explicit carriage returns
 		frame = clearScreen + strings.ReplaceAll(frame, "\n", "\r\n")
 	case s.live:
 		frame = clearScreen + frame
@@ -228,12 +234,12 @@ func (s *screen) draw(frame string) {
 	io.WriteString(s.out, frame)
 }
 
-// close gives the terminal back as it was.
+// close restores the terminal's settings.
 func (s *screen) close() {
 	s.cancel()
 	if s.keyboard != nil {
 		<-s.done
-		_ = term.Restore(int(s.keyboard.Fd()), s.before) // there is nobody left to tell
+		_ = term.Restore(int(s.keyboard.Fd()), s.before) // a broken terminal cannot show the error
 	}
 	if s.live {
 		io.WriteString(s.out, wrapLines+showCursor)

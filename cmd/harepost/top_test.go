@@ -17,10 +17,10 @@ func TestTopOnce(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	status, stdout, stderr := runHere(t, "top", "--once")
-	want := regexp.MustCompile(`^\d\d:\d\d:\d\d  http://127\.0\.0\.1:\d+  1 destination: 1,234 pending, 2 under way
+	want := regexp.MustCompile(`^\d\d:\d\d:\d\d  http://127\.0\.0\.1:\d+  1 destination: 1,234 pending, 2 in flight
 
-PENDING  OLDEST  AT ONCE  STATE         OK  P50  P99  DESTINATION
-1,234    -       2 of 4   breaker open  -   -    -    https://your-app.com:443
+PENDING  OLDEST  IN FLIGHT  STATE         OK  P50  P99  DESTINATION
+1,234    -       2 of 4     breaker open  -   -    -    https://your-app.com:443
 $`)
 	if status != exitOK || stderr != "" || !want.MatchString(stdout) {
 		t.Errorf("status %d, %s\n%s", status, stderr, stdout)

@@ -33,7 +33,7 @@ func TestServeOnAUnixSocket(t *testing.T) {
 	overTCP.prints("DOMAIN", exitOK, "domains", "list")
 
 	second := runProcess(t, nil, "serve", "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0", "--unix-socket", path)
-	if second.Status != exitFailed || !strings.Contains(second.Stderr, "a server answers on") {
+	if second.Status != exitFailed || !strings.Contains(second.Stderr, "another server is listening on") {
 		t.Errorf("a second server on the socket: status %d\n%s", second.Status, second.Stderr)
 	}
 	overSocket.run(exitOK, "domains", "list")
@@ -42,7 +42,7 @@ func TestServeOnAUnixSocket(t *testing.T) {
 	if _, err := os.Lstat(path); err != nil {
 		t.Fatalf("a killed server removed its socket: %v", err)
 	}
-	overSocket.prints("no answer from unix://", exitNotNow, "domains", "list")
+	overSocket.prints("no response from unix://", exitNotNow, "domains", "list")
 	only := startServer(t, "--dev", "--unix-socket", path, "--listen", "", "--data-dir", s.DataDir)
 	if only.URL != "unix://"+path {
 		t.Errorf("the server logged the URL %s", only.URL)

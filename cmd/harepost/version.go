@@ -57,7 +57,7 @@ func (b *buildInfo) override(linked buildInfo) {
 
 func (b buildInfo) shortRevision() string { return b.Revision[:min(len(b.Revision), 12)] }
 
-// fill sets the version and the commit as the toolchain wrote them.
+// fill copies the version and commit recorded by the Go toolchain.
 func (b *buildInfo) fill(info *debug.BuildInfo) {
 	if v := info.Main.Version; v != "" && v != "(devel)" {
 		b.Version = strings.TrimPrefix(v, "v")
@@ -77,7 +77,7 @@ func (b *buildInfo) fill(info *debug.BuildInfo) {
 	}
 }
 
-// String is the line that a bug report should begin with.
+// String formats the build on one line.
 func (b buildInfo) String() string {
 	s := "harepost " + b.Version
 	if !strings.Contains(b.Version, b.shortRevision()) { // a pseudo-version has it
