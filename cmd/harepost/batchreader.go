@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/internal/textfile"
 )
 
@@ -26,16 +27,10 @@ const (
 // A batchSend is one send of a file.
 type batchSend struct {
 	place
-	text    []byte   // ends with a newline; nil if the send was refused locally
-	refused *refused // set if text is nil
-	spans   bool     // the text has several lines, so it cannot be sent as NDJSON
-	invalid bool     // the text is not JSON; the server reports the details
-}
-
-// A refused describes why a send was not accepted, in the server's format.
-type refused struct {
-	status          int
-	message, detail string
+	text    []byte        // ends with a newline; nil if the send was refused locally
+	refused *client.Error // set if text is nil
+	spans   bool          // the text has several lines, so it cannot be sent as NDJSON
+	invalid bool          // the text is not JSON; the server reports the details
 }
 
 // A place locates a send in its file.
@@ -127,7 +122,10 @@ func (b *batchReader) read() *batchSend {
 		at := place{line: b.lines.line}
 		line, err := b.lines.next()
 		if errors.Is(err, errLineTooLong) {
-			return &batchSend{place: at, refused: &refused{http.StatusRequestEntityTooLarge, "send is too large", fmt.Sprintf("it may have %d bytes", batchLineBytes)}}
+			return &batchSend{place: at, refused: &client.Error{
+				Status: http.StatusRequestEntityTooLarge, Message: "send is too large",
+				Detail: fmt.Sprintf("it may have %d bytes", batchLineBytes),
+			}}
 		}
 		if err != nil {
 			b.err = inLine(b.lines.line, err)
@@ -195,8 +193,10 @@ func (b *batchReader) parseObject(at place, line []byte) *batchSend {
 	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok && !errors.Is(err, io.ErrUnexpectedEOF) {
 		reason = fmt.Sprintf("%s in line %d", syntaxText(e), at.line+countLineEnds(r.text[:e.ByteOffset]))
 	}
-	return &batchSend{place: at, refused: &refused{http.StatusBadRequest, "malformed JSON",
-		fmt.Sprintf("%s; nothing from line %d to %d was sent", reason, at.line, b.lines.line-1)}}
+	return &batchSend{place: at, refused: &client.Error{
+		Status: http.StatusBadRequest, Message: "malformed JSON",
+		Detail: fmt.Sprintf("%s; nothing from line %d to %d was sent", reason, at.line, b.lines.line-1),
+	}}
 }
 
 // beginsObject reports whether text starts with an object after at most indent spaces or tabs.

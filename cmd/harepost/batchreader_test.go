@@ -28,7 +28,7 @@ func readBatch(r io.Reader) (sends []string, err error) {
 		for _, s := range request {
 			text := strings.TrimSuffix(string(s.text), "\n")
 			if s.refused != nil {
-				text = s.refused.message + ": " + s.refused.detail
+				text = s.refused.Message + ": " + s.refused.Detail
 			}
 			sends = append(sends, s.place.String()+" "+text)
 		}

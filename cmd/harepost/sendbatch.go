@@ -200,7 +200,7 @@ func spanText(sends []batchSend) string {
 // request submits the sends and returns a result for each.
 func (b *batchSender) request(ctx context.Context, sends []batchSend) (results []client.BatchResult, err error) {
 	if r := sends[0].refused; r != nil { // a locally refused send is always alone
-		return r.results()
+		return refusalResults(r, 1)
 	}
 	spans := false
 	var text []byte
@@ -215,11 +215,11 @@ func (b *batchSender) request(ctx context.Context, sends []batchSend) (results [
 		results, err = b.api.SendLines(ctx, text)
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && len(sends) == 1 && errors.Is(e, client.ErrTooLarge) {
-		r := refused{http.StatusRequestEntityTooLarge, e.Message, e.Detail}
-		return r.results()
+		return refusalResults(e, 1)
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && refusesWholeBatch(e) {
-		return resultsOfRefusal(e, len(sends))
+		e.Detail = "this send was not accepted"
+		return refusalResults(e, len(sends))
 	}
 	return results, err
 }
@@ -229,12 +229,15 @@ func refusesWholeBatch(e *client.Error) bool {
 	return e.Status == http.StatusServiceUnavailable && (e.Message == "overloaded" || e.Message == "shutting down")
 }
 
-// resultsOfRefusal returns e as the result of n sends, so that they are reported and
+// refusalResults returns e as the result of n sends, so that they are reported and
 // resumed like sends that were refused one by one.
-func resultsOfRefusal(e *client.Error, n int) ([]client.BatchResult, error) {
-	text, err := json.Marshal(map[string]any{
-		"error": e.Message, "detail": "this send was not accepted", "status": e.Status, "retry_after": int64(e.RetryAfter / time.Second),
-	})
+func refusalResults(e *client.Error, n int) ([]client.BatchResult, error) {
+	fields := map[string]any{"error": e.Message, "detail": e.Detail, "status": e.Status}
+	if e.Status == http.StatusServiceUnavailable {
+		fields["retry_after"] = int64(e.RetryAfter / time.Second)
+	}
+	// Decoding gives the result the JSON text that --json prints.
+	text, err := json.Marshal(fields)
 	if err != nil {
 		return nil, err
 	}
@@ -243,16 +246,6 @@ func resultsOfRefusal(e *client.Error, n int) ([]client.BatchResult, error) {
 		return nil, err
 	}
 	return slices.Repeat([]client.BatchResult{result}, n), nil
-}
-
-// results are those of a batch of this send alone.
-func (r *refused) results() ([]client.BatchResult, error) {
-	text, err := json.Marshal(map[string]any{"error": r.message, "detail": r.detail, "status": r.status})
-	if err != nil {
-		return nil, err
-	}
-	results := make([]client.BatchResult, 1)
-	return results, json.Unmarshal(text, &results[0])
 }
 
 // report counts and prints one result: as JSON, or as the id or refusal with any warnings.
