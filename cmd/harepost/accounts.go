@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
+// accountsCmd implements "harepost accounts".
 type accountsCmd struct {
 	Create accountsCreateCmd `cmd:"" help:"Create an account. Its key and signing secret are shown once."`
 	List   accountsListCmd   `cmd:"" help:"List all accounts. With --json, one per line."`
@@ -16,15 +17,15 @@ type accountsCmd struct {
 	Delete accountsDeleteCmd `cmd:"" help:"Delete an account and all its data. Its keys stop working immediately."`
 }
 
-// operated holds the flags of commands that need the admin token.
-type operated struct {
-	connection `embed:""`
-	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token. Prefer the environment variable: other users can see command lines."`
+// adminFlags holds the flags of commands that need the admin token.
+type adminFlags struct {
+	connectionFlags `embed:""`
+	AdminToken      string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token. Prefer the environment variable: other users can see command lines."`
 
 	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
-func (o operated) dial() (*session, error) {
+func (o adminFlags) dial() (*session, error) {
 	if o.AdminToken == "" && o.AdminTokenFile == "" {
 		return nil, usagef("no admin token: set HAREPOST_ADMIN_TOKEN or --admin-token-file to the token that the server was started with")
 	}
@@ -32,18 +33,18 @@ func (o operated) dial() (*session, error) {
 }
 
 // dialOptional is dial for a request that may not need the admin token.
-func (o operated) dialOptional() (*session, error) {
+func (o adminFlags) dialOptional() (*session, error) {
 	token, err := readAdminToken(o.AdminToken, o.AdminTokenFile)
 	if err != nil {
 		return nil, exitWith(exitUsage, err)
 	}
-	return o.connection.dial("", token)
+	return o.connectionFlags.dial("", token)
 }
 
 type accountsCreateCmd struct {
-	operated `embed:""`
-	Name     string `arg:"" help:"Name of the account."`
-	Trusted  bool   `name:"trusted" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
+	adminFlags `embed:""`
+	Name       string `arg:"" help:"Name of the account."`
+	Trusted    bool   `name:"trusted" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -92,7 +93,7 @@ func printNewAccount(sh *shell, a client.NewAccount) error {
 }
 
 type accountsListCmd struct {
-	operated `embed:""`
+	adminFlags `embed:""`
 }
 
 // Run lists the accounts, one page in memory at a time.
@@ -115,7 +116,7 @@ func (c *accountsListCmd) Run(sh *shell) error {
 			}
 		} else if first || len(page.Data) > 0 {
 			for _, a := range page.Data {
-				t.add(plain(a.AccountID), cell{accountState(a.Suspended), p.status}, plain(rateText(a.RateLimitPerMinute)),
+				t.add(plain(a.AccountID), painted(accountState(a.Suspended), p.status), plain(rateText(a.RateLimitPerMinute)),
 					plain(timeText(&a.CreatedAt)), plain(printable(a.Name)))
 			}
 			t.write(sh.out, p, "")
@@ -146,7 +147,7 @@ func rateText(perMinute *int) string {
 	return countText(int64(*perMinute))
 }
 
-func printAccount(sh *shell, c connection, api *session, a client.Account) error {
+func printAccount(sh *shell, c connectionFlags, api *session, a client.Account) error {
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
 	}
@@ -161,8 +162,8 @@ func printAccount(sh *shell, c connection, api *session, a client.Account) error
 }
 
 type accountsGetCmd struct {
-	operated `embed:""`
-	ID       string `arg:"" help:"Account id (acc_...)."`
+	adminFlags `embed:""`
+	ID         string `arg:"" help:"Account id (acc_...)."`
 }
 
 // Run shows the account.
@@ -173,21 +174,21 @@ func (c *accountsGetCmd) Run(sh *shell) error {
 	}
 	a, err := api.Account(sh.ctx, c.ID)
 	if err != nil {
-		return c.explainOf("account", c.ID, err)
+		return c.explainFor("account", c.ID, err)
 	}
-	return printAccount(sh, c.connection, api, a)
+	return printAccount(sh, c.connectionFlags, api, a)
 }
 
 type accountsSetCmd struct {
-	operated  `embed:""`
-	ID        string  `arg:"" help:"Account id (acc_...)."`
-	Name      *string `name:"name" placeholder:"NAME" help:"New name of the account."`
-	RateLimit *int    `name:"rate-limit" xor:"rate" placeholder:"N" help:"Maximum sends per minute. 0 means no limit."`
-	NoRate    bool    `name:"default-rate-limit" xor:"rate" help:"Use the server's --rate-limit again."`
-	Suspend   bool    `name:"suspend" xor:"suspended" help:"Refuse the account's sends and pause its pending deliveries."`
-	Resume    bool    `name:"resume" xor:"suspended" help:"Lift the suspension."`
-	Trust     bool    `name:"trusted" xor:"trust" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
-	Untrust   bool    `name:"untrusted" xor:"trust" help:"Restrict the account to verified domains. Pending deliveries to other hosts are canceled."`
+	adminFlags `embed:""`
+	ID         string  `arg:"" help:"Account id (acc_...)."`
+	Name       *string `name:"name" placeholder:"NAME" help:"New name of the account."`
+	RateLimit  *int    `name:"rate-limit" xor:"rate" placeholder:"N" help:"Maximum sends per minute. 0 means no limit."`
+	NoRate     bool    `name:"default-rate-limit" xor:"rate" help:"Use the server's --rate-limit again."`
+	Suspend    bool    `name:"suspend" xor:"suspended" help:"Refuse the account's sends and pause its pending deliveries."`
+	Resume     bool    `name:"resume" xor:"suspended" help:"Lift the suspension."`
+	Trust      bool    `name:"trusted" xor:"trust" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
+	Untrust    bool    `name:"untrusted" xor:"trust" help:"Restrict the account to verified domains. Pending deliveries to other hosts are canceled."`
 }
 
 // Validate requires at least one valid change.
@@ -221,15 +222,15 @@ func (c *accountsSetCmd) Run(sh *shell) error {
 	}
 	a, err := api.ChangeAccount(sh.ctx, c.ID, c.change())
 	if err != nil {
-		return c.explainOf("account", c.ID, err)
+		return c.explainFor("account", c.ID, err)
 	}
-	return printAccount(sh, c.connection, api, a)
+	return printAccount(sh, c.connectionFlags, api, a)
 }
 
 type accountsDeleteCmd struct {
-	operated `embed:""`
-	ID       string `arg:"" help:"Account id (acc_...)."`
-	Yes      bool   `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
+	adminFlags `embed:""`
+	ID         string `arg:"" help:"Account id (acc_...)."`
+	Yes        bool   `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
 }
 
 // Run deletes the account after the user has confirmed it.
@@ -240,14 +241,14 @@ func (c *accountsDeleteCmd) Run(sh *shell) error {
 	}
 	a, err := api.Account(sh.ctx, c.ID)
 	if err != nil {
-		return c.explainOf("account", c.ID, err)
+		return c.explainFor("account", c.ID, err)
 	}
 	question := fmt.Sprintf("This would delete %s (%s) with all its deliveries, domains and keys.", a.AccountID, printable(a.Name))
-	if err := (consent{Yes: c.Yes}).ask(sh, question); err != nil {
+	if err := (confirmFlags{Yes: c.Yes}).confirm(sh, question); err != nil {
 		return err
 	}
 	if err := api.DeleteAccount(sh.ctx, c.ID); err != nil {
-		return c.explainOf("account", c.ID, err)
+		return c.explainFor("account", c.ID, err)
 	}
 	if c.JSON {
 		return printJSON(sh.out, api.raw())

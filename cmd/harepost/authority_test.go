@@ -22,6 +22,7 @@ type authority struct {
 	pem  []byte
 }
 
+// newAuthority creates a self-signed authority that is valid for an hour.
 func newAuthority(t testing.TB) *authority {
 	t.Helper()
 	a := &authority{t: t, key: newKey(t)}
@@ -108,6 +109,7 @@ func (a *authority) pairFor(pair tls.Certificate) (cert, key []byte) {
 	return pemText("CERTIFICATE", pair.Certificate[0]), pemText("PRIVATE KEY", private)
 }
 
+// pool returns a pool that contains only this authority.
 func (a *authority) pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	pool.AddCert(a.cert)

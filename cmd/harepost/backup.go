@@ -13,10 +13,11 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 )
 
+// backupCmd implements "harepost backup".
 type backupCmd struct {
-	operated `embed:""`
-	File     string `arg:"" help:"File to write, or - for standard output."`
-	Force    bool   `name:"force" help:"Replace FILE if it exists."`
+	adminFlags `embed:""`
+	File       string `arg:"" help:"File to write, or - for standard output."`
+	Force      bool   `name:"force" help:"Replace FILE if it exists."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -48,38 +49,38 @@ func (c *backupCmd) Run(sh *shell) error {
 		return usagef("%s already exists: choose another name, or use --force to replace it", c.File)
 	}
 	began := time.Now()
-	seen, err := c.save(sh)
+	summary, err := c.save(sh)
 	if err != nil {
 		return err
 	}
 	if c.JSON {
-		return printJSON(sh.out, seen.Manifest)
+		return printJSON(sh.out, summary.Manifest)
 	}
 	fmt.Fprintf(sh.out, "%s  %s in %d files, as of log index %d, took %s\n", painterFor(sh.out).bold(c.File),
-		bytesText(seen.Bytes), seen.Files, seen.Manifest.Index, time.Since(began).Round(time.Millisecond))
+		bytesText(summary.Bytes), summary.Files, summary.Manifest.Index, time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
 // save downloads the backup to a temporary file, syncs it and renames it.
-func (c *backupCmd) save(sh *shell) (seen backup.Summary, err error) {
+func (c *backupCmd) save(sh *shell) (summary backup.Summary, err error) {
 	dir := filepath.Dir(c.File)
 	f, err := createUnfinished(c.File)
 	if err != nil {
-		return seen, fmt.Errorf("backup: %w", err)
+		return summary, fmt.Errorf("backup: %w", err)
 	}
-	if seen, err = c.fetch(sh, f); err != nil {
-		return seen, errors.Join(err, osfile.Release(f, os.Remove))
+	if summary, err = c.fetch(sh, f); err != nil {
+		return summary, errors.Join(err, osfile.Release(f, os.Remove))
 	}
 	if err := f.Sync(); err != nil {
-		return seen, fmt.Errorf("backup: %w", errors.Join(err, osfile.Release(f, os.Remove)))
+		return summary, fmt.Errorf("backup: %w", errors.Join(err, osfile.Release(f, os.Remove)))
 	}
 	if err := osfile.Release(f, func(name string) error { return os.Rename(name, c.File) }); err != nil {
-		return seen, fmt.Errorf("backup: %w", errors.Join(err, os.Remove(f.Name())))
+		return summary, fmt.Errorf("backup: %w", errors.Join(err, os.Remove(f.Name())))
 	}
 	if err := syncDir(dir); err != nil {
-		return seen, fmt.Errorf("backup: %w", err)
+		return summary, fmt.Errorf("backup: %w", err)
 	}
-	return seen, nil
+	return summary, nil
 }
 
 // fetch copies the server's backup to w and verifies it while copying.
@@ -88,13 +89,13 @@ func (c *backupCmd) fetch(sh *shell, w io.Writer) (backup.Summary, error) {
 	if err != nil {
 		return backup.Summary{}, err
 	}
-	out := &outlet{w: w}
+	out := &countingWriter{w: w}
 	reading, writing := io.Pipe()
-	var seen backup.Summary
+	var summary backup.Summary
 	checked := make(chan error, 1)
 	go func() {
 		var damage error
-		if seen, damage = backup.Read(reading, nil); damage == nil {
+		if summary, damage = backup.Read(reading, nil); damage == nil {
 			_, damage = io.Copy(io.Discard, reading) // drain any bytes after the archive
 		}
 		reading.CloseWithError(damage)
@@ -107,25 +108,25 @@ func (c *backupCmd) fetch(sh *shell, w io.Writer) (backup.Summary, error) {
 	}
 	switch {
 	case out.err != nil:
-		return seen, fmt.Errorf("backup: %w", out.err)
+		return summary, fmt.Errorf("backup: %w", out.err)
 	case err != nil && out.n == 0:
-		return seen, c.explain(err)
+		return summary, c.explain(err)
 	case err != nil && sh.ctx.Err() != nil:
-		return seen, sh.ctx.Err()
+		return summary, sh.ctx.Err()
 	case err != nil:
-		return seen, fmt.Errorf("backup: the transfer failed after %s: %w\nnothing was kept; see the server's log, and try again", bytesText(out.n), err)
+		return summary, fmt.Errorf("backup: the transfer failed after %s: %w\nnothing was kept; see the server's log, and try again", bytesText(out.n), err)
 	}
-	return seen, nil
+	return summary, nil
 }
 
-// An outlet counts the bytes written to w and records write errors.
-type outlet struct {
+// A countingWriter counts the bytes written to w and records write errors.
+type countingWriter struct {
 	w   io.Writer
 	n   int64
 	err error
 }
 
-func (o *outlet) Write(p []byte) (int, error) {
+func (o *countingWriter) Write(p []byte) (int, error) {
 	n, err := o.w.Write(p)
 	o.n += int64(n)
 	if err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/engine/backup"
 )
@@ -33,9 +35,8 @@ func TestBackupRefusesDirectoryBeforeDownload(t *testing.T) {
 	}
 }
 
-// serveEmptyBackup points commands at a server that runs the callback and then returns a valid,
-// empty backup.
-func serveEmptyBackup(t *testing.T, first func() error) {
+// emptyBackupCmd returns a command whose server calls first and then sends a valid, empty backup.
+func emptyBackupCmd(t *testing.T, first func() error) *backupCmd {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		err := first()
@@ -48,24 +49,24 @@ func serveEmptyBackup(t *testing.T, first func() error) {
 		}
 	}))
 	t.Cleanup(server.Close)
-	t.Setenv("HAREPOST_URL", server.URL)
-	t.Setenv("HAREPOST_ADMIN_TOKEN", testAdminToken)
+	return &backupCmd{adminFlags: adminFlags{connectionFlags: connectionFlags{URL: server.URL, Timeout: time.Minute}, AdminToken: "token"}}
 }
 
 // If the output name is taken during the download, the command reports only that error.
 func TestBackupReportsNameTakenDuringDownload(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "x.tar")
-	serveEmptyBackup(t, func() error { return os.Mkdir(file, 0o700) })
-	status, _, stderr := runHere(t, "backup", file)
-	if status != exitFailed || strings.Contains(stderr, "already closed") || !strings.Contains(stderr, "file exists") {
-		t.Errorf("status %d\n%s", status, stderr)
+	c := emptyBackupCmd(t, func() error { return os.Mkdir(file, 0o700) })
+	c.File = file
+	err := c.Run(&shell{ctx: t.Context(), out: io.Discard})
+	if statusOf(err) != exitFailed || strings.Contains(err.Error(), "already closed") || !strings.Contains(err.Error(), "file exists") {
+		t.Errorf("status %d: %v", statusOf(err), err)
 	}
 }
 
 // A killed backup leaves a temporary file, which may be large and contain secrets. The next backup
 // to the same name removes it, but keeps the files of running backups and files with similar names.
 func TestBackupRemovesLeftoversOfKilledBackup(t *testing.T) {
-	serveEmptyBackup(t, func() error { return nil })
+	c := emptyBackupCmd(t, func() error { return nil })
 	dir := t.TempDir()
 	file := filepath.Join(dir, "x.tar")
 	// Closing the file releases its lock, as killing the process would.
@@ -98,9 +99,10 @@ func TestBackupRemovesLeftoversOfKilledBackup(t *testing.T) {
 	keep[".x.tar.unfinished-2"], keep[".x.tar.unfinished-3"] = true, true
 	writeFile(t, filepath.Join(dir, ".x.tar.unfinished-4"), []byte("left"))
 
+	c.File, c.Force = file, true
 	for range 2 {
-		if status, _, stderr := runHere(t, "backup", "--force", file); status != exitOK {
-			t.Fatalf("status %d\n%s", status, stderr)
+		if err := c.Run(&shell{ctx: t.Context(), out: io.Discard}); err != nil {
+			t.Fatal(err)
 		}
 	}
 	entries, err := os.ReadDir(dir)

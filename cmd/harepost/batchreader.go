@@ -21,16 +21,16 @@ import (
 const (
 	batchSends     = 1000
 	batchBytes     = 4 << 20
-	batchLineBytes = sendBodyBytes
+	batchLineBytes = 64 << 20
 )
 
 // A batchSend is one send of a file.
 type batchSend struct {
 	place
-	text    []byte        // ends with a newline; nil if the send was refused locally
-	refused *client.Error // set if text is nil
-	spans   bool          // the text has several lines, so it cannot be sent as NDJSON
-	invalid bool          // the text is not JSON; the server reports the details
+	text      []byte        // ends with a newline; nil if the send was refused locally
+	refusal   *client.Error // set if text is nil
+	multiLine bool          // the text has several lines, so it cannot be sent as NDJSON
+	invalid   bool          // the text is not JSON; the server reports the details
 }
 
 // A place locates a send in its file.
@@ -68,9 +68,10 @@ type batchReader struct {
 	text bytes.Buffer     // input of json
 }
 
+// newBatchReader returns a Reader for a file in UTF-8 or UTF-16.
 func newBatchReader(r io.Reader) *batchReader {
 	in := bufio.NewReaderSize(&lineEndReader{in: textfile.NewReader(r)}, 64<<10)
-	return &batchReader{lines: lineReader{in: in, most: batchLineBytes, line: 1}}
+	return &batchReader{lines: lineReader{in: in, maxBytes: batchLineBytes, line: 1}}
 }
 
 // next returns the sends of the next request, or io.EOF at the end of the file.
@@ -85,7 +86,7 @@ func (b *batchReader) next() ([]batchSend, error) {
 		if s == nil {
 			break
 		}
-		size, spans, invalid = size+len(s.text), spans || s.spans, invalid || s.invalid
+		size, spans, invalid = size+len(s.text), spans || s.multiLine, invalid || s.invalid
 		if len(sends) > 0 && (size > batchBytes || s.text == nil || spans && invalid) {
 			break
 		}
@@ -122,7 +123,7 @@ func (b *batchReader) read() *batchSend {
 		at := place{line: b.lines.line}
 		line, err := b.lines.next()
 		if errors.Is(err, errLineTooLong) {
-			return &batchSend{place: at, refused: &client.Error{
+			return &batchSend{place: at, refusal: &client.Error{
 				Status: http.StatusRequestEntityTooLarge, Message: "send is too large",
 				Detail: fmt.Sprintf("it may have %d bytes", batchLineBytes),
 			}}
@@ -172,7 +173,7 @@ func (b *batchReader) parseObject(at place, line []byte) *batchSend {
 	if err == nil {
 		end := d.InputOffset()
 		b.lines.unread(r.text[end:])
-		return &batchSend{place: at, text: append(bytes.TrimSpace(r.text[:end:end]), '\n'), spans: true}
+		return &batchSend{place: at, text: append(bytes.TrimSpace(r.text[:end:end]), '\n'), multiLine: true}
 	}
 
 	// Resume at the next line that starts an object and is indented no more than this one. Usually
@@ -193,7 +194,7 @@ func (b *batchReader) parseObject(at place, line []byte) *batchSend {
 	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok && !errors.Is(err, io.ErrUnexpectedEOF) {
 		reason = fmt.Sprintf("%s in line %d", syntaxText(e), at.line+countLineEnds(r.text[:e.ByteOffset]))
 	}
-	return &batchSend{place: at, refused: &client.Error{
+	return &batchSend{place: at, refusal: &client.Error{
 		Status: http.StatusBadRequest, Message: "malformed JSON",
 		Detail: fmt.Sprintf("%s; nothing from line %d to %d was sent", reason, at.line, b.lines.line-1),
 	}}
@@ -249,7 +250,7 @@ func (a *arrayReader) next() (*batchSend, error) {
 	end := a.json.InputOffset()
 	a.line += countLineEnds(a.from.drop(end - int64(len(value))))
 	a.item++
-	s := &batchSend{place: place{a.line, a.item}, text: text, spans: countLineEnds(text) > 1}
+	s := &batchSend{place: place{a.line, a.item}, text: text, multiLine: countLineEnds(text) > 1}
 	a.line += countLineEnds(a.from.drop(end))
 	return s, nil
 }

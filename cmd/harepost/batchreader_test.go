@@ -27,8 +27,8 @@ func readBatch(r io.Reader) (sends []string, err error) {
 		}
 		for _, s := range request {
 			text := strings.TrimSuffix(string(s.text), "\n")
-			if s.refused != nil {
-				text = s.refused.Message + ": " + s.refused.Detail
+			if s.refusal != nil {
+				text = s.refusal.Message + ": " + s.refusal.Detail
 			}
 			sends = append(sends, s.place.String()+" "+text)
 		}

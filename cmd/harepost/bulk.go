@@ -11,14 +11,14 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// consent holds the confirmation flags of destructive bulk commands.
-type consent struct {
+// confirmFlags holds the confirmation flags of destructive bulk commands.
+type confirmFlags struct {
 	Yes    bool `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
 	DryRun bool `name:"dry-run" help:"Only count the matching deliveries."`
 }
 
-// ask prompts the user and returns nil if they confirm.
-func (c consent) ask(sh *shell, question string) error {
+// confirm prompts the user and returns nil if they confirm.
+func (c confirmFlags) confirm(sh *shell, question string) error {
 	if c.Yes {
 		return nil
 	}
@@ -26,35 +26,35 @@ func (c consent) ask(sh *shell, question string) error {
 		return usagef("%s Cannot ask for confirmation without a terminal: use --yes to proceed", question)
 	}
 	fmt.Fprintf(sh.err, "%s [y/N] ", question)
-	answer, _ := bufio.NewReader(io.LimitReader(sh.input(), 64)).ReadString('\n') // EOF means no
+	response, _ := bufio.NewReader(io.LimitReader(sh.input(), 64)).ReadString('\n') // EOF means no
 	if sh.ctx.Err() != nil {
 		fmt.Fprintln(sh.err)
 		return fmt.Errorf("%w: nothing was done", errInterrupted)
 	}
-	switch strings.ToLower(strings.TrimSpace(answer)) {
+	switch strings.ToLower(strings.TrimSpace(response)) {
 	case "y", "yes":
 		return nil
 	}
 	return exitWith(exitFailed, fmt.Errorf("nothing was done"))
 }
 
-// A tally is the progress of a bulk operation.
-type tally struct {
+// A progressCounts is the progress of a bulk operation.
+type progressCounts struct {
 	matched int64 // -1: still being counted
 	done    int64
 	skipped int64
 }
 
-func tallyOf(j client.Job) tally {
-	t := tally{matched: -1, done: j.Done, skipped: j.Skipped}
+func jobCounts(j client.Job) progressCounts {
+	t := progressCounts{matched: -1, done: j.Done, skipped: j.Skipped}
 	if j.Matched != nil {
 		t.matched = *j.Matched
 	}
 	return t
 }
 
-// share returns the completed fraction, from 0 to 1.
-func (t tally) share() float64 {
+// fraction returns the completed fraction, from 0 to 1.
+func (t progressCounts) fraction() float64 {
 	if t.matched <= 0 {
 		return 0
 	}
@@ -62,9 +62,9 @@ func (t tally) share() float64 {
 }
 
 const (
-	progressCells   = 30              // width of the bar
-	progressLines   = 5 * time.Second // interval between lines when not on a terminal
-	progressEraseTo = "\r\x1b[K"
+	progressCells        = 30              // width of the bar
+	progressLineInterval = 5 * time.Second // interval between lines when not on a terminal
+	eraseLine            = "\r\x1b[K"
 )
 
 // A progress shows a progress bar on a terminal, and periodic lines elsewhere.
@@ -81,14 +81,14 @@ func newProgress(w io.Writer, verb string, now time.Time) *progress {
 	return &progress{w: w, terminal: isTerminal(w), verb: verb, began: now, first: -1, lastLine: now}
 }
 
-func (p *progress) show(t tally, now time.Time) {
+func (p *progress) show(t progressCounts, now time.Time) {
 	if p.first < 0 {
 		p.first = t.done + t.skipped
 	}
 	switch {
 	case p.terminal:
-		fmt.Fprint(p.w, progressEraseTo+p.bar(t)+" "+p.text(t, now))
-	case now.Sub(p.lastLine) >= progressLines:
+		fmt.Fprint(p.w, eraseLine+p.bar(t)+" "+p.text(t, now))
+	case now.Sub(p.lastLine) >= progressLineInterval:
 		p.lastLine = now
 		fmt.Fprintln(p.w, p.text(t, now))
 	}
@@ -97,20 +97,20 @@ func (p *progress) show(t tally, now time.Time) {
 // end erases the bar, so that later output starts on an empty line.
 func (p *progress) end() {
 	if p.terminal {
-		fmt.Fprint(p.w, progressEraseTo)
+		fmt.Fprint(p.w, eraseLine)
 	}
 }
 
-func (p *progress) bar(t tally) string {
-	full := int(t.share() * progressCells)
+func (p *progress) bar(t progressCounts) string {
+	full := int(t.fraction() * progressCells)
 	return "[" + strings.Repeat("#", full) + strings.Repeat(".", progressCells-full) + "]"
 }
 
-func (p *progress) text(t tally, now time.Time) string {
+func (p *progress) text(t progressCounts, now time.Time) string {
 	if t.matched < 0 {
 		return p.verb + ": counting, " + countText(t.done) + " so far"
 	}
-	text := fmt.Sprintf("%s: %s of %s (%.0f %%)", p.verb, countText(t.done+t.skipped), countText(t.matched), 100*t.share())
+	text := fmt.Sprintf("%s: %s of %s (%.0f %%)", p.verb, countText(t.done+t.skipped), countText(t.matched), 100*t.fraction())
 	moved, took := t.done+t.skipped-p.first, now.Sub(p.began)
 	if moved <= 0 || took <= 0 {
 		return text

@@ -12,11 +12,11 @@ import (
 func TestConfirmationFailsWithoutTerminal(t *testing.T) {
 	var out, errs bytes.Buffer
 	sh := &shell{ctx: t.Context(), in: strings.NewReader("y\n"), out: &out, err: &errs}
-	err := consent{}.ask(sh, "Purge 7 deliveries?")
+	err := confirmFlags{}.confirm(sh, "Purge 7 deliveries?")
 	if statusOf(err) != exitUsage || !strings.Contains(err.Error(), "--yes") {
 		t.Errorf("%v, status %d", err, statusOf(err))
 	}
-	if err := (consent{Yes: true}).ask(sh, "Purge 7 deliveries?"); err != nil {
+	if err := (confirmFlags{Yes: true}).confirm(sh, "Purge 7 deliveries?"); err != nil {
 		t.Error(err)
 	}
 }
@@ -28,7 +28,7 @@ func TestProgressIsPeriodicWithoutTerminal(t *testing.T) {
 		began := time.Now()
 		p := newProgress(&out, "replay", began)
 		for time.Since(began) < 20*time.Second {
-			p.show(tally{20_000, time.Since(began).Milliseconds(), 0}, time.Now())
+			p.show(progressCounts{20_000, time.Since(began).Milliseconds(), 0}, time.Now())
 			<-time.After(100 * time.Millisecond)
 		}
 		p.end()

@@ -14,11 +14,11 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// certificateCheck is the minimum interval between checks of the files.
-const certificateCheck = time.Second
+// certificateCheckInterval is the minimum interval between checks of the files.
+const certificateCheckInterval = time.Second
 
-// certificateBytes limits the size of the certificate file and of the key file.
-const certificateBytes = 1 << 20
+// maxCertificateBytes limits the size of the certificate file and of the key file.
+const maxCertificateBytes = 1 << 20
 
 // A certificate holds --tls-cert and --tls-key, and reloads them when they change.
 //
@@ -35,9 +35,9 @@ type certificate struct {
 	current atomic.Pointer[tls.Certificate]
 	checked atomic.Int64 // time of the last check, in Unix nanoseconds
 
-	mu   sync.Mutex // held by the handshake that reads the files
-	seen [sha256.Size]byte
-	lost bool // the last read failed
+	mu         sync.Mutex // held by the handshake that reads the files
+	seen       [sha256.Size]byte
+	unreadable bool // the last read failed
 }
 
 // openCertificate loads the initial pair, which must be valid.
@@ -68,17 +68,17 @@ func (c *certificate) config() *tls.Config {
 
 // get returns the pair to use now.
 func (c *certificate) get() *tls.Certificate {
-	c.look()
+	c.checkFiles()
 	return c.current.Load()
 }
 
 // notAfter returns the expiry time of the current certificate.
 func (c *certificate) notAfter() time.Time { return c.current.Load().Leaf.NotAfter }
 
-// look reloads the files if a check is due. It does not wait for a concurrent check.
-func (c *certificate) look() {
+// checkFiles reloads the files if a check is due. It does not wait for a concurrent check.
+func (c *certificate) checkFiles() {
 	now := c.now().UnixNano()
-	if now-c.checked.Load() < int64(certificateCheck) || !c.mu.TryLock() {
+	if now-c.checked.Load() < int64(certificateCheckInterval) || !c.mu.TryLock() {
 		return
 	}
 	defer c.mu.Unlock()
@@ -90,7 +90,7 @@ func (c *certificate) look() {
 func (c *certificate) reload() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lost, c.seen = false, [sha256.Size]byte{}
+	c.unreadable, c.seen = false, [sha256.Size]byte{}
 	c.load()
 }
 
@@ -98,13 +98,13 @@ func (c *certificate) reload() {
 func (c *certificate) load() {
 	cert, key, err := c.read()
 	if err != nil {
-		if !c.lost {
+		if !c.unreadable {
 			c.log.Error("the TLS certificate cannot be read, the old one stays in use: check --tls-cert and --tls-key", "error", err)
 		}
-		c.lost = true
+		c.unreadable = true
 		return
 	}
-	c.lost = false
+	c.unreadable = false
 	sum := digest(cert, key)
 	if sum == c.seen {
 		return
@@ -121,10 +121,10 @@ func (c *certificate) load() {
 }
 
 func (c *certificate) read() (cert, key []byte, err error) {
-	if cert, err = textfile.ReadPEM(c.certFile, certificateBytes); err != nil {
+	if cert, err = textfile.ReadPEM(c.certFile, maxCertificateBytes); err != nil {
 		return nil, nil, fmt.Errorf("--tls-cert: %w", err)
 	}
-	if key, err = textfile.ReadPEM(c.keyFile, certificateBytes); err != nil {
+	if key, err = textfile.ReadPEM(c.keyFile, maxCertificateBytes); err != nil {
 		return nil, nil, fmt.Errorf("--tls-key: %w", err)
 	}
 	return cert, key, nil

@@ -17,6 +17,7 @@ import (
 	"time"
 )
 
+// writeFile writes a file that only its owner can read, or fails the test.
 func writeFile(t *testing.T, name string, text []byte) {
 	t.Helper()
 	if err := os.WriteFile(name, text, 0o600); err != nil {
@@ -33,6 +34,7 @@ type mountedSecret struct {
 	versions  int
 }
 
+// newMountedSecret creates an empty volume in a temporary directory.
 func newMountedSecret(t *testing.T) *mountedSecret {
 	dir := t.TempDir()
 	m := &mountedSecret{t: t, dir: dir, cert: filepath.Join(dir, "tls.crt"), key: filepath.Join(dir, "tls.key")}
@@ -44,6 +46,7 @@ func newMountedSecret(t *testing.T) *mountedSecret {
 	return m
 }
 
+// put replaces both files atomically.
 func (m *mountedSecret) put(cert, key []byte) {
 	m.t.Helper()
 	m.versions++
@@ -90,29 +93,29 @@ func TestCertificateReloadsChangedFiles(t *testing.T) {
 	newCert, newKey, second := ca.pair()
 	files.put(newCert, newKey)
 	check("within the same second", first, 0)
-	now = now.Add(certificateCheck)
+	now = now.Add(certificateCheckInterval)
 	check("a second later", second, 0)
 
 	files.put(cert, newKey)
 	for range 3 {
-		now = now.Add(certificateCheck)
+		now = now.Add(certificateCheckInterval)
 		check("a key that does not match", second, 1)
 	}
 	files.put([]byte("broken"), newKey)
 	for range 3 {
-		now = now.Add(certificateCheck)
+		now = now.Add(certificateCheckInterval)
 		check("no certificate", second, 2)
 	}
 	if err := os.Remove(files.cert); err != nil {
 		t.Fatal(err)
 	}
 	for range 3 {
-		now = now.Add(certificateCheck)
+		now = now.Add(certificateCheckInterval)
 		check("no file", second, 3)
 	}
 	writeFile(t, files.cert, cert)
 	writeFile(t, files.key, key) // in place, through the link
-	now = now.Add(certificateCheck)
+	now = now.Add(certificateCheckInterval)
 	check("whole again", first, 3)
 	if strings.Contains(logs.String(), "PRIVATE") {
 		t.Error("the key is in the log")

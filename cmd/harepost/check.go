@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
+// checkCmd implements "harepost check".
 type checkCmd struct {
 	Path    string `arg:"" optional:"" help:"Backup file or data directory."`
 	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" placeholder:"DIR" help:"Data directory to check if no path is given."`
@@ -116,7 +117,7 @@ func (c *checkCmd) Run(sh *shell) error {
 // if it cannot read the directory. If ctx is canceled, the report is meaningless.
 func inspect(ctx context.Context, fs vfs.FS, dir string) (checkReport, error) {
 	r := checkReport{DataDir: dir, Damage: []string{}}
-	disk := endingFS{fs, ctx}
+	disk := cancelableFS{fs, ctx}
 	log, err := wal.Verify(disk, fs.PathJoin(dir, walDir))
 	if err != nil {
 		return r, err

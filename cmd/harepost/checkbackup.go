@@ -51,7 +51,7 @@ func inspectBackup(ctx context.Context, f *os.File) (backupReport, error) {
 		if f, err = os.CreateTemp("", "harepost-check-"); err == nil {
 			defer os.Remove(f.Name())
 			defer f.Close()
-			_, err = io.Copy(f, interruptible{ctx, pipe})
+			_, err = io.Copy(f, newInterruptible(ctx, pipe))
 		}
 		if err == nil {
 			_, err = f.Seek(0, io.SeekStart)
@@ -60,8 +60,8 @@ func inspectBackup(ctx context.Context, f *os.File) (backupReport, error) {
 			return r, fmt.Errorf("copy the pipe %s to a temporary file: %w: name a file, or set TMPDIR", r.File, err)
 		}
 	}
-	seen, err := backup.Read(interruptible{ctx, f}, nil)
-	r.Manifest, r.Files, r.Bytes = seen.Manifest, seen.Files, seen.Bytes
+	summary, err := backup.Read(newInterruptible(ctx, f), nil)
+	r.Manifest, r.Files, r.Bytes = summary.Manifest, summary.Files, summary.Bytes
 	if err != nil {
 		r.Damage = []string{err.Error()}
 		return r, nil

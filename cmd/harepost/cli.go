@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -42,18 +43,12 @@ const description = `Harepost accepts HTTP requests through a REST API, stores t
 
 Try it: harepost demo`
 
-const exitHelp = `
-
-Exit status: 0 done; 1 failed, or damage found; 2 flags wrong; 3 serve: storage failed; 4 the server refused the request; ` +
-	`5 not now (unreachable, overloaded, rate limited, domain still pending); 6 --wait: ended undelivered; 7 --wait: still pending; ` +
-	`8 not found; 9 not in its present state; 10 not allowed (key, token, domain, suspended); 11 serve: the cluster does not want this node.`
-
 // parserOptions configures kong to write to the shell, to read HAREPOST_ variables, and never to
 // exit the process.
 func parserOptions(sh *shell) []kong.Option {
 	return []kong.Option{
 		kong.Name("harepost"),
-		kong.Description(description + exitHelp),
+		kong.Description(description),
 		kong.Writers(sh.out, sh.err),
 		kong.Exit(func(int) { panic("harepost: a flag tried to end the process") }),
 		kong.NoDefaultHelp(),
@@ -77,6 +72,9 @@ func (helpFlag) IgnoreDefault() {}
 func (helpFlag) BeforeReset(ctx *kong.Context) error {
 	if err := ctx.PrintUsage(false); err != nil {
 		return err
+	}
+	if ctx.Selected() == nil {
+		fmt.Fprint(ctx.Stdout, "\n", exitHelp)
 	}
 	return errHelpShown
 }

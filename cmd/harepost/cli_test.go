@@ -117,9 +117,6 @@ func TestDurationsHaveDaysAndWeeks(t *testing.T) {
 			t.Errorf("%q: %s", text, d)
 		}
 	}
-	if c := mustParseServe(t, "--data-dir", "x", "--retention-dead", "90d"); c.RetentionDead != 90*24*time.Hour {
-		t.Errorf("--retention-dead 90d: %s", c.RetentionDead)
-	}
 	var m moment
 	if err := m.UnmarshalText([]byte("7d")); err != nil || m.offset != 7*24*time.Hour {
 		t.Errorf("--since 7d: %s, %v", m.offset, err)

@@ -7,6 +7,7 @@ import (
 	"github.com/harepost/harepost/raftstore"
 )
 
+// clusterCertsCmd implements "harepost cluster certs".
 type clusterCertsCmd struct {
 	Out     string        `required:"" placeholder:"DIR" help:"Output directory. If it already contains a CA, that CA signs the certificates."`
 	Nodes   []string      `name:"node" required:"" placeholder:"ID" help:"Node id, as in serve --node-id. Repeat for each node."`

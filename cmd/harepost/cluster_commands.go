@@ -8,8 +8,9 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
+// clusterStatusCmd implements "harepost cluster status".
 type clusterStatusCmd struct {
-	operated `embed:""`
+	adminFlags `embed:""`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -45,7 +46,7 @@ func printCluster(sh *shell, s *client.ClusterStatus) {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		state := nodeState(s, n)
-		t.add(plain(printable(n.NodeID)), plain(nodeRole(s, n)), cell{state, p.node}, plain(behindText(n)),
+		t.add(plain(printable(n.NodeID)), plain(nodeRole(s, n)), painted(state, nodeColour(p, state)), plain(behindText(n)),
 			plain(printable(n.Address)), plain(textOr(n.APIURL, "-")), plain(textOr(n.Version, "-")))
 	}
 	t.write(out, p, "")
@@ -95,15 +96,15 @@ func nodeState(s *client.ClusterStatus, n *client.ClusterNode) string {
 	return "unreachable for " + shortDuration(time.Duration(*n.ContactMS*float64(time.Millisecond)))
 }
 
-// node colours the state of a member.
-func (p painter) node(state string) string {
+// nodeColour returns the function that colours a member's state.
+func nodeColour(p painter, state string) func(string) string {
 	switch state {
 	case "this node", "reachable":
-		return p.green(state)
+		return p.green
 	case "-":
-		return state
+		return printable
 	}
-	return p.red(state)
+	return p.red
 }
 
 // behindText formats a member's lag behind the leader.
@@ -139,10 +140,11 @@ func textOr(text *string, none string) string {
 	return printable(*text)
 }
 
+// clusterRemoveCmd implements "harepost cluster remove".
 type clusterRemoveCmd struct {
-	operated `embed:""`
-	ID       string `arg:"" help:"Node id, as in serve --node-id."`
-	Force    bool   `name:"force" help:"Remove the node even if the remaining reachable nodes are not a majority. The cluster is then unavailable until enough nodes return."`
+	adminFlags `embed:""`
+	ID         string `arg:"" help:"Node id, as in serve --node-id."`
+	Force      bool   `name:"force" help:"Remove the node even if the remaining reachable nodes are not a majority. The cluster is then unavailable until enough nodes return."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -157,7 +159,7 @@ func (c *clusterRemoveCmd) Run(sh *shell) error {
 		return err
 	}
 	if err := api.RemoveNode(sh.ctx, c.ID, c.Force); err != nil {
-		return c.explainOf("node", c.ID, err)
+		return c.explainFor("node", c.ID, err)
 	}
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
@@ -166,9 +168,10 @@ func (c *clusterRemoveCmd) Run(sh *shell) error {
 	return err
 }
 
+// clusterTransferCmd implements "harepost cluster transfer".
 type clusterTransferCmd struct {
-	operated `embed:""`
-	ID       string `arg:"" optional:"" help:"Id of the new leader. Default: the most up-to-date follower."`
+	adminFlags `embed:""`
+	ID         string `arg:"" optional:"" help:"Id of the new leader. Default: the most up-to-date follower."`
 }
 
 // Run transfers leadership.
@@ -179,7 +182,7 @@ func (c *clusterTransferCmd) Run(sh *shell) error {
 	}
 	leader, err := api.TransferLeadership(sh.ctx, c.ID)
 	if err != nil {
-		return c.explainOf("node", c.ID, err)
+		return c.explainFor("node", c.ID, err)
 	}
 	switch {
 	case c.JSON:
@@ -192,8 +195,9 @@ func (c *clusterTransferCmd) Run(sh *shell) error {
 	return err
 }
 
+// clusterSnapshotCmd implements "harepost cluster snapshot".
 type clusterSnapshotCmd struct {
-	operated `embed:""`
+	adminFlags `embed:""`
 }
 
 // Help returns the text that kong shows below the usage line.

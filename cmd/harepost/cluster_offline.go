@@ -14,21 +14,14 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// clusterOfflineCmds are the commands about the directory of a node that is not
-// running.
-type clusterOfflineCmds struct {
-	Detach  clusterDetachCmd  `cmd:"" help:"Convert the last node's data directory for a standalone server. Offline."`
-	Recover clusterRecoverCmd `cmd:"" help:"Rebuild a cluster from surviving nodes after losing its majority. Offline."`
-}
-
-// nodeDir holds the flags of commands that work on a stopped node's directory.
-type nodeDir struct {
+// nodeDirFlags holds the flags of commands that work on a stopped node's directory.
+type nodeDirFlags struct {
 	DataDir string `name:"data-dir" env:"HAREPOST_DATA_DIR" required:"" placeholder:"DIR" help:"The node's data directory. The server must be stopped."`
 	JSON    bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
 // lock locks the directory, so that no server can open it.
-func (d *nodeDir) lock() (*osfile.DirLock, error) {
+func (d *nodeDirFlags) lock() (*osfile.DirLock, error) {
 	if restoreInterrupted(d.DataDir) {
 		return nil, interruptedRestore(d.DataDir)
 	}
@@ -39,9 +32,10 @@ func (d *nodeDir) lock() (*osfile.DirLock, error) {
 	return f, err
 }
 
+// clusterDetachCmd implements "harepost cluster detach".
 type clusterDetachCmd struct {
-	nodeDir `embed:""`
-	Force   bool `name:"force" help:"Detach even if the cluster has other members. They must never start again, or pending deliveries are sent twice."`
+	nodeDirFlags `embed:""`
+	Force        bool `name:"force" help:"Detach even if the cluster has other members. They must never start again, or pending deliveries are sent twice."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -72,8 +66,12 @@ func (c *clusterDetachCmd) Run(sh *shell) (err error) {
 	return err
 }
 
+// maxPeersBytes limits the size of the --peers file.
+const maxPeersBytes = 1 << 20
+
+// clusterRecoverCmd implements "harepost cluster recover".
 type clusterRecoverCmd struct {
-	nodeDir           `embed:""`
+	nodeDirFlags      `embed:""`
 	NodeID            string `name:"node-id" env:"HAREPOST_NODE_ID" required:"" placeholder:"ID" help:"Id of the node that owns the directory."`
 	Peers             string `name:"peers" placeholder:"FILE" help:"JSON file that lists the new members: [{\"id\": \"n1\", \"address\": \"10.0.0.1:7400\"}, ...]. Default: this node alone."`
 	EncryptionKeyFile string `name:"encryption-key-file" env:"HAREPOST_ENCRYPTION_KEY_FILE" placeholder:"FILE" help:"The server's master key file, if the data is encrypted."`
@@ -138,7 +136,7 @@ func (c *clusterRecoverCmd) Run(sh *shell) error {
 func (c *clusterRecoverCmd) options() (o raftstore.RecoverOptions, err error) {
 	o = raftstore.RecoverOptions{FS: osfile.FS, Dir: c.DataDir, NodeID: c.NodeID}
 	if c.Peers != "" {
-		text, err := textfile.Read(c.Peers, configBytes)
+		text, err := textfile.Read(c.Peers, maxPeersBytes)
 		if err != nil {
 			return o, usagef("--peers: %w", err)
 		}

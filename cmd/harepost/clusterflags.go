@@ -33,31 +33,33 @@ func (c *clusterFlags) clustered() bool { return c.NodeID != "" }
 
 var nodeID = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
-// leastElectionTimeout keeps scheduling pauses on a busy machine from triggering elections.
-const leastElectionTimeout = 100 * time.Millisecond
+// minElectionTimeout keeps scheduling pauses on a busy machine from triggering elections.
+const minElectionTimeout = 100 * time.Millisecond
 
-// mostNodes is the largest --bootstrap-expect. More nodes slow down every send for no practical
+// maxNodes is the largest --bootstrap-expect. More nodes slow down every send for no practical
 // gain in safety.
-const mostNodes = 9
+const maxNodes = 9
 
 // Limits of replicated entries. Below the minimum size, nearly every send needs its own entry. The
 // maximum is the size of a log frame, which takes one write and one sync.
 const (
-	leastEntryBytes     = 4 << 10
-	mostEntryBytes      = 4 << 20
-	mostEntriesInFlight = 64
+	minEntryBytes      = 4 << 10
+	maxEntryBytes      = 4 << 20
+	maxEntriesInFlight = 64
 )
 
+// checkEntryBytes validates a value for --cluster-entry-bytes. The error names flag.
 func checkEntryBytes(flag string, n int) error {
-	if n < leastEntryBytes || n > mostEntryBytes {
-		return fmt.Errorf("%s must be from %d to %d, not %d", flag, leastEntryBytes, mostEntryBytes, n)
+	if n < minEntryBytes || n > maxEntryBytes {
+		return fmt.Errorf("%s must be from %d to %d, not %d", flag, minEntryBytes, maxEntryBytes, n)
 	}
 	return nil
 }
 
+// checkEntriesInFlight validates a value for --cluster-entries-in-flight. The error names flag.
 func checkEntriesInFlight(flag string, n int) error {
-	if n < 1 || n > mostEntriesInFlight {
-		return fmt.Errorf("%s must be from 1 to %d, not %d", flag, mostEntriesInFlight, n)
+	if n < 1 || n > maxEntriesInFlight {
+		return fmt.Errorf("%s must be from 1 to %d, not %d", flag, maxEntriesInFlight, n)
 	}
 	return nil
 }
@@ -65,7 +67,7 @@ func checkEntriesInFlight(flag string, n int) error {
 // checkCluster checks the flags of a cluster against each other.
 func (c *clusterFlags) checkCluster() error {
 	if !c.clustered() {
-		return c.checkAlone()
+		return c.checkStandalone()
 	}
 	if !nodeID.MatchString(c.NodeID) {
 		return fmt.Errorf("--node-id %q must be 1 to 63 characters of a-z, 0-9 and -, and must not start or end with -", c.NodeID)
@@ -79,14 +81,14 @@ func (c *clusterFlags) checkCluster() error {
 			return err
 		}
 	}
-	if c.ElectionTimeout < leastElectionTimeout {
-		return fmt.Errorf("--election-timeout must be at least %s, not %s", leastElectionTimeout, c.ElectionTimeout)
+	if c.ElectionTimeout < minElectionTimeout {
+		return fmt.Errorf("--election-timeout must be at least %s, not %s", minElectionTimeout, c.ElectionTimeout)
 	}
 	return errors.Join(checkEntryBytes("--cluster-entry-bytes", c.EntryBytes), checkEntriesInFlight("--cluster-entries-in-flight", c.EntriesInFlight))
 }
 
-// checkAlone rejects cluster flags on a standalone server.
-func (c *clusterFlags) checkAlone() error {
+// checkStandalone rejects cluster flags on a standalone server.
+func (c *clusterFlags) checkStandalone() error {
 	given := []struct {
 		flag  string
 		given bool
@@ -147,8 +149,8 @@ func (c *clusterFlags) checkJoin() error {
 		}
 	}
 	switch {
-	case c.BootstrapExpect < 0 || c.BootstrapExpect > mostNodes:
-		return fmt.Errorf("--bootstrap-expect must be from 0 to %d, not %d", mostNodes, c.BootstrapExpect)
+	case c.BootstrapExpect < 0 || c.BootstrapExpect > maxNodes:
+		return fmt.Errorf("--bootstrap-expect must be from 0 to %d, not %d", maxNodes, c.BootstrapExpect)
 	case c.BootstrapExpect > 1 && len(c.Join) == 0:
 		return fmt.Errorf("--bootstrap-expect %d needs other nodes: list their cluster addresses with --join", c.BootstrapExpect)
 	case c.JoinToken != "" && c.JoinTokenFile != "":

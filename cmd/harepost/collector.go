@@ -8,14 +8,14 @@ import (
 	"sync/atomic"
 )
 
-// A collector sets how far Go's heap may grow between garbage collections.
+// A gcTuner sets how far Go's heap may grow between garbage collections.
 //
 // The heap grows by half of the live memory, and by minGrowthBytes at least. With Go's default,
 // a busy server with little live memory would collect many times a second, and one with millions
 // of pending deliveries would take twice their size.
 //
 // It adjusts the setting after each collection and owns no goroutine.
-type collector struct {
+type gcTuner struct {
 	percent int // last value set; owned by the finalizer
 	stopped atomic.Bool
 }
@@ -24,41 +24,41 @@ type collector struct {
 // took twice the memory, and spent more on page faults than it saved on collections.
 const minGrowthBytes = 16 << 20
 
-// startCollector starts tuning the garbage collector. It returns nil if the operator has set GOGC
+// startGCTuner starts tuning the garbage collector. It returns nil if the operator has set GOGC
 // or GOMEMLIMIT.
-func startCollector() *collector {
+func startGCTuner() *gcTuner {
 	for _, name := range []string{"GOGC", "GOMEMLIMIT"} {
 		if os.Getenv(name) != "" {
 			return nil
 		}
 	}
-	c := new(collector)
-	c.look()
-	c.lookAgain(new(collected))
+	c := new(gcTuner)
+	c.adjust()
+	c.adjustAfterNextGC(new(gcSentinel))
 	return c
 }
 
 // stop ends the tuning and leaves the last setting in place.
-func (c *collector) stop() {
+func (c *gcTuner) stop() {
 	if c != nil {
 		c.stopped.Store(true)
 	}
 }
 
-// A collected is always unreachable, so its finalizer runs after each collection. The pointer keeps
+// A gcSentinel is always unreachable, so its finalizer runs after each collection. The pointer keeps
 // the allocator from packing it together with other tiny objects.
-type collected struct{ _ *byte }
+type gcSentinel struct{ _ *byte }
 
-func (c *collector) lookAgain(g *collected) {
-	runtime.SetFinalizer(g, func(g *collected) {
+func (c *gcTuner) adjustAfterNextGC(g *gcSentinel) {
+	runtime.SetFinalizer(g, func(g *gcSentinel) {
 		if !c.stopped.Load() {
-			c.look()
-			c.lookAgain(g)
+			c.adjust()
+			c.adjustAfterNextGC(g)
 		}
 	})
 }
 
-func (c *collector) look() {
+func (c *gcTuner) adjust() {
 	// Go applies the percentage to the sum of these.
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}}
 	metrics.Read(samples)

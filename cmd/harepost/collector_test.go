@@ -22,9 +22,9 @@ func TestCollectorTracksHeapSize(t *testing.T) {
 	t.Setenv("GOGC", "")
 	t.Setenv("GOMEMLIMIT", "")
 	looked := make(chan struct{}, 1)
-	g := &collected{}
-	runtime.SetFinalizer(g, func(*collected) { looked <- struct{}{} })
-	c := startCollector()
+	g := &gcSentinel{}
+	runtime.SetFinalizer(g, func(*gcSentinel) { looked <- struct{}{} })
+	c := startGCTuner()
 	defer c.stop()
 	runtime.GC()
 	select {
@@ -33,9 +33,9 @@ func TestCollectorTracksHeapSize(t *testing.T) {
 		t.Fatal("no finalizer has run after a collection")
 	}
 	t.Setenv("GOGC", "100")
-	if startCollector() != nil {
+	if startGCTuner() != nil {
 		t.Error("a collector was started although GOGC is set")
 	}
-	var none *collector
+	var none *gcTuner
 	none.stop()
 }

@@ -136,7 +136,7 @@ func serveFlags(t *testing.T, file, line string) map[string]*kong.Flag {
 		return nil
 	}
 	flags := map[string]*kong.Flag{}
-	for _, flag := range childNamed(k.Model.Node, "serve").Flags {
+	for _, flag := range k.Model.Children[0].Flags {
 		flags[flag.Name] = flag
 	}
 	return flags
@@ -163,12 +163,12 @@ func TestCompatExitStatusesAreKept(t *testing.T) {
 		"--wait, ended undelivered":           exitUndelivered,
 		"--wait, still pending":               exitStillPending,
 		"serve, the cluster refuses the node": exitExpelled,
-		"no response":                         statusOf(connection{}.explain(errors.New("connection refused"))),
+		"no response":                         statusOf(connectionFlags{}.explain(errors.New("connection refused"))),
 	} {
 		items.Add(when, fmt.Sprint("status ", status))
 	}
 	for _, code := range []int{400, 401, 403, 404, 405, 408, 409, 413, 415, 429, 431, 500, 502, 503, 504, 507} {
-		status := statusOf(connection{}.explain(&client.Error{Status: code}))
+		status := statusOf(connectionFlags{}.explain(&client.Error{Status: code}))
 		items.Add(fmt.Sprint("HTTP ", code), fmt.Sprint("status ", status))
 	}
 	compat.Keep(t, "exit-statuses", items)

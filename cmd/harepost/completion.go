@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -12,7 +11,11 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 )
 
-// completionCmd prints completion scripts.
+// completionCmd prints completion scripts. The scripts call "harepost completion words", which
+// derives its suggestions from the parser's own model.
+//
+// The kong-completion library is not used: it shows no descriptions in zsh and fish, and its
+// command syntax would break the "source <(harepost completion bash)" in users' startup files.
 type completionCmd struct {
 	Bash  completionBashCmd  `cmd:"" help:"For bash: source <(harepost completion bash)"`
 	Zsh   completionZshCmd   `cmd:"" help:"For zsh, after compinit: source <(harepost completion zsh)"`
@@ -210,7 +213,7 @@ func offerValues(f *kong.Flag, prefix string) []string {
 		return []string{filesWord}
 	}
 	values := f.EnumSlice()
-	if f.Name == "status" && f.Target.Type() == reflect.TypeFor[selector]() {
+	if f.Tag.Get("complete") == "statuses" {
 		values = nil
 		for _, status := range delivery.Statuses {
 			values = append(values, status.String())

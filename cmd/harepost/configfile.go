@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// configBytes bounds the file that --config names.
-const configBytes = 1 << 20
+// maxConfigBytes bounds the file that --config names.
+const maxConfigBytes = 1 << 20
 
 // BeforeResolve is called by kong when the command line and the environment
 // have been read: it adds the file that --config names, if any.
@@ -25,7 +25,7 @@ func (c *serveCmd) BeforeResolve(ctx *kong.Context) error {
 	if name == "" {
 		return nil
 	}
-	text, err := textfile.Read(name, configBytes)
+	text, err := textfile.Read(name, maxConfigBytes)
 	if err != nil {
 		return usagef("--config: %w", err)
 	}
@@ -50,7 +50,7 @@ func findFlag(node *kong.Node, name string) *kong.Flag {
 type setting struct {
 	line  int
 	value string
-	whole string // the raw value, including quotes and comment
+	raw   string // the raw value, including quotes and comment
 }
 
 // parseConfigFile parses "flag = value" lines. Empty lines are skipped. A # at the start of a line
@@ -173,14 +173,14 @@ func (c configFile) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any
 // checkFormerDataDir prevents an empty start after an upgrade. Releases without trailing comments
 // treated the comment as part of the directory's name, so the data may be stored under that name.
 func (s setting) checkFormerDataDir() error {
-	if s.whole == s.value {
+	if s.raw == s.value {
 		return nil
 	}
 	for _, sub := range []string{walDir, stateDir} {
-		if _, err := os.Stat(filepath.Join(s.whole, sub)); err == nil {
+		if _, err := os.Stat(filepath.Join(s.raw, sub)); err == nil {
 			return fmt.Errorf("data-dir is %q, and the rest of the line is a comment. But the directory %q holds data of an earlier release, "+
 				"for which the comment was a part of the name. Rename that directory to %q, or write its whole name in quotes",
-				s.value, s.whole, s.value)
+				s.value, s.raw, s.value)
 		}
 	}
 	return nil

@@ -19,35 +19,35 @@ import (
 	"github.com/harepost/harepost/internal/syserr"
 )
 
-// connection holds the flags of every command that calls a server.
-type connection struct {
+// connectionFlags holds the flags of every command that calls a server.
+type connectionFlags struct {
 	URL     string        `name:"url" env:"HAREPOST_URL" default:"http://127.0.0.1:8080" help:"Server URL: http://, https:// or unix:///path/to/socket."`
 	CAFile  string        `name:"tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for the server's certificate."`
 	Timeout time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"Timeout for each request to the server."`
 	JSON    bool          `name:"json" env:"HAREPOST_JSON" help:"Print the server's response as JSON."`
 }
 
-// keyed holds the flags of commands that need an account's API key.
-type keyed struct {
-	connection `embed:""`
-	APIKey     string `name:"api-key" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's API key. Prefer the environment variable: other users can see command lines."`
+// accountFlags holds the flags of commands that need an account's API key.
+type accountFlags struct {
+	connectionFlags `embed:""`
+	APIKey          string `name:"api-key" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's API key. Prefer the environment variable: other users can see command lines."`
 }
 
-func (k keyed) dial() (*session, error) {
+func (k accountFlags) dial() (*session, error) {
 	if k.APIKey == "" {
 		return nil, usagef("no API key: set HAREPOST_API_KEY or --api-key (get one from `harepost accounts create NAME` or `harepost serve --dev`)")
 	}
-	return k.connection.dial(k.APIKey, "")
+	return k.connectionFlags.dial(k.APIKey, "")
 }
 
 // A session is a client that retains the last response body. --json prints that body, so fields
 // added by a newer server are not lost.
 type session struct {
 	*client.Client
-	answer []byte
+	lastBody []byte
 }
 
-func (c connection) dial(apiKey, adminToken string) (*session, error) {
+func (c connectionFlags) dial(apiKey, adminToken string) (*session, error) {
 	base, h, err := c.http()
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (c connection) dial(apiKey, adminToken string) (*session, error) {
 	var s session
 	s.Client, err = client.New(base, apiKey, client.Options{
 		AdminToken: adminToken, HTTPClient: h, UserAgent: "harepost-cli/" + readBuildInfo().Version,
-		Answered: func(body []byte) { s.answer = body },
+		Answered: func(body []byte) { s.lastBody = body },
 	})
 	if _, ok := errors.AsType[*client.KeyError](err); ok { // readAdminToken has checked the token
 		return nil, usagef("the API key has a line break or another control character in it: check HAREPOST_API_KEY or --api-key")
@@ -68,10 +68,10 @@ func (c connection) dial(apiKey, adminToken string) (*session, error) {
 
 // raw returns the last response body, or {} if it was not JSON.
 func (s *session) raw() json.RawMessage {
-	if !json.Valid(s.answer) {
+	if !json.Valid(s.lastBody) {
 		return json.RawMessage("{}")
 	}
-	return s.answer
+	return s.lastBody
 }
 
 // rows returns the elements of the last response, which must be a page of a list.
@@ -96,12 +96,12 @@ func (s *session) replaceRows(rows []json.RawMessage) error {
 	if err := encodeJSON(&text, page, ""); err != nil {
 		return err
 	}
-	s.answer = text.Bytes()
+	s.lastBody = text.Bytes()
 	return nil
 }
 
 // http returns the server's base URL and an HTTP client configured by the flags.
-func (c connection) http() (base string, h *http.Client, err error) {
+func (c connectionFlags) http() (base string, h *http.Client, err error) {
 	if c.Timeout <= 0 {
 		return "", nil, usagef("--timeout must be above 0, not %s", c.Timeout)
 	}
@@ -125,7 +125,7 @@ func (c connection) http() (base string, h *http.Client, err error) {
 type dialContext func(ctx context.Context, network, address string) (net.Conn, error)
 
 // endpoint parses --url into a base URL without /v1 and, for a Unix socket, a dialer.
-func (c connection) endpoint() (base string, dialer dialContext, err error) {
+func (c connectionFlags) endpoint() (base string, dialer dialContext, err error) {
 	u, err := url.Parse(c.URL)
 	switch {
 	case err != nil:
@@ -141,10 +141,10 @@ func (c connection) endpoint() (base string, dialer dialContext, err error) {
 }
 
 // explain adds advice and an exit status to the error of an API call.
-func (c connection) explain(err error) error {
+func (c connectionFlags) explain(err error) error {
 	refused, ok := errors.AsType[*client.Error](err)
 	if !ok {
-		return c.explainSilence(err)
+		return c.explainNoResponse(err)
 	}
 	status, named := refusalStatuses[refused.Status]
 	switch {
@@ -156,33 +156,33 @@ func (c connection) explain(err error) error {
 	}
 	switch {
 	case refused.Status == http.StatusUnauthorized:
-		err = fmt.Errorf("%w: %s", err, adviceOnKeys)
+		err = fmt.Errorf("%w: %s", err, unauthorizedAdvice)
 	case status == exitNotNow && refused.RetryAfter > 0:
 		err = fmt.Errorf("%w; try again in %s", err, refused.RetryAfter)
 	}
 	return exitWith(status, err)
 }
 
-// explainOf is like explain, but names the resource if it was not found.
-func (c connection) explainOf(kind, id string, err error) error {
+// explainFor is like explain, but names the resource if it was not found.
+func (c connectionFlags) explainFor(kind, id string, err error) error {
 	if errors.Is(err, client.ErrNotFound) {
 		err = fmt.Errorf("%s %s: %w", kind, id, err)
 	}
 	return c.explain(err)
 }
 
-const adviceOnKeys = "the server does not know this key or token, or it was revoked: check HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN; " +
+const unauthorizedAdvice = "the server does not know this key or token, or it was revoked: check HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN; " +
 	"get a new key with `harepost keys create` (needs a valid key) or `harepost accounts create NAME`"
 
 // mayBeHTTPS reports whether a plain HTTP request failed as it would against a TLS listener: with a
 // closed connection or a TLS alert.
-func (c connection) mayBeHTTPS(err error) bool {
+func (c connectionFlags) mayBeHTTPS(err error) bool {
 	plain := len(c.URL) > len("http://") && strings.EqualFold(c.URL[:len("http://")], "http://")
 	return plain && (errors.Is(err, io.EOF) || syserr.Is(err, syscall.ECONNRESET) || strings.Contains(err.Error(), `malformed HTTP response "\x15\x03`))
 }
 
-// explainSilence is explain for calls that got no API response.
-func (c connection) explainSilence(err error) error {
+// explainNoResponse is explain for calls that got no API response.
+func (c connectionFlags) explainNoResponse(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return exitWith(exitFailed, errInterrupted)
 	}

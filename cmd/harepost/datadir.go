@@ -78,9 +78,9 @@ func checkDataDir(dir string) error {
 	return nil
 }
 
-// checkAlone rejects a cluster node's directory if nodeID is empty. A standalone server would
+// checkStandalone rejects a cluster node's directory if nodeID is empty. A standalone server would
 // diverge from the other nodes.
-func checkAlone(dir, nodeID string) error {
+func checkStandalone(dir, nodeID string) error {
 	if _, err := os.Lstat(filepath.Join(dir, clusterDir)); nodeID != "" || err != nil {
 		return nil // later steps report other problems
 	}
@@ -107,6 +107,7 @@ func makeDir(dir string) error {
 // the state have their own lock files, but an operator might delete those as stale.
 func lockDataDir(dir string) (*osfile.DirLock, error) { return osfile.LockDir(dir) }
 
+// syncDir makes the entries of a directory durable.
 func syncDir(dir string) error { return wal.SyncDir(osfile.FS, dir) }
 
 // explainOpen adds advice for the operator to an error from opening the data directory.

@@ -1,5 +1,6 @@
 package main
 
+// deadLettersCmd implements "harepost dead-letters".
 type deadLettersCmd struct {
 	List   deadLettersListCmd   `cmd:"" help:"List deliveries that ran out of attempts or were rejected, newest first."`
 	Replay deadLettersReplayCmd `cmd:"" help:"Retry dead letters, each with a new budget of attempts."`
@@ -7,8 +8,8 @@ type deadLettersCmd struct {
 }
 
 type deadLettersListCmd struct {
-	keyed  `embed:""`
-	lister `embed:"" set:"statuses=dead_letter, rejected"`
+	accountFlags `embed:""`
+	listFlags    `embed:"" set:"statuses=dead_letter, rejected"`
 }
 
 // Run lists dead letters.
@@ -17,14 +18,14 @@ func (c *deadLettersListCmd) Run(sh *shell) error {
 	if err != nil {
 		return err
 	}
-	return c.list(sh, c.connection, api, api.DeadLettersPage)
+	return c.list(sh, c.connectionFlags, api, api.DeadLettersPage)
 }
 
 type deadLettersReplayCmd struct {
-	keyed       `embed:""`
-	filterFlags `embed:"" set:"statuses=dead_letter, rejected"`
-	bulk        `embed:""`
-	DryRun      bool `name:"dry-run" help:"Only count the matching deliveries."`
+	accountFlags `embed:""`
+	filterFlags  `embed:"" set:"statuses=dead_letter, rejected"`
+	bulkFlags    `embed:""`
+	DryRun       bool `name:"dry-run" help:"Only count the matching deliveries."`
 }
 
 // Run replays the matching dead letters. With neither a filter nor --all it asks for confirmation,
@@ -34,17 +35,17 @@ func (c *deadLettersReplayCmd) Run(sh *shell) error {
 	if err != nil {
 		return err
 	}
-	meant := c.All || c.filterFlags != filterFlags{} || !isTerminal(sh.in) || !isTerminal(sh.err)
-	return c.run(sh, c.connection, api, c.filterFlags, operation{
-		verb: "replay", past: "replayed", consent: consent{Yes: meant, DryRun: c.DryRun}, call: api.StartReplay,
+	confirmed := c.All || c.filterFlags != filterFlags{} || !isTerminal(sh.in) || !isTerminal(sh.err)
+	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
+		verb: "replay", past: "replayed", confirmation: confirmFlags{Yes: confirmed, DryRun: c.DryRun}, call: api.StartReplay,
 	})
 }
 
 type deadLettersPurgeCmd struct {
-	keyed       `embed:""`
-	filterFlags `embed:"" set:"statuses=dead_letter, rejected"`
-	bulk        `embed:""`
-	consent     `embed:""`
+	accountFlags `embed:""`
+	filterFlags  `embed:"" set:"statuses=dead_letter, rejected"`
+	bulkFlags    `embed:""`
+	confirmFlags `embed:""`
 }
 
 // Run purges the matching dead letters.
@@ -53,7 +54,7 @@ func (c *deadLettersPurgeCmd) Run(sh *shell) error {
 	if err != nil {
 		return err
 	}
-	return c.run(sh, c.connection, api, c.filterFlags, operation{
-		verb: "purge", past: "purged", consent: c.consent, call: api.Purge,
+	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
+		verb: "purge", past: "purged", confirmation: c.confirmFlags, call: api.Purge,
 	})
 }

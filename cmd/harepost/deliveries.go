@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
+// deliveriesCmd implements "harepost deliveries".
 type deliveriesCmd struct {
 	Get    deliveriesGetCmd    `cmd:"" help:"Show a delivery with its attempts."`
 	List   deliveriesListCmd   `cmd:"" help:"List deliveries, newest first."`
@@ -25,15 +26,15 @@ type deliveriesCmd struct {
 	Cancel deliveriesCancelCmd `cmd:"" help:"Cancel pending deliveries by id or by filter."`
 }
 
-// waiter holds the flags of commands that can wait for a delivery to finish.
-type waiter struct {
+// waitFlags holds the flags of commands that can wait for a delivery to finish.
+type waitFlags struct {
 	Wait        bool          `name:"wait" help:"Wait for the delivery to finish. Exit status: 0 if delivered, 6 if not, 7 on timeout."`
 	WaitTimeout time.Duration `name:"wait-timeout" default:"1m" help:"Timeout for --wait."`
 }
 
 // Validate rejects --wait-timeout without --wait. It allows the environment variable, which may be
 // set for other invocations.
-func (w waiter) Validate(ctx *kong.Context) error {
+func (w waitFlags) Validate(ctx *kong.Context) error {
 	for _, p := range ctx.Path {
 		if !w.Wait && p.Flag != nil && p.Flag.Name == "wait-timeout" {
 			return errors.New("--wait-timeout requires --wait")
@@ -43,10 +44,10 @@ func (w waiter) Validate(ctx *kong.Context) error {
 }
 
 type deliveriesGetCmd struct {
-	keyed   `embed:""`
-	waiter  `embed:""`
-	QueueID string `arg:"" name:"queue_id" help:"Delivery id (hr_...)."`
-	Payload bool   `name:"payload" help:"Also show the headers and body, if they are still retained."`
+	accountFlags `embed:""`
+	waitFlags    `embed:""`
+	QueueID      string `arg:"" name:"queue_id" help:"Delivery id (hr_...)."`
+	Payload      bool   `name:"payload" help:"Also show the headers and body, if they are still retained."`
 }
 
 // Run shows the delivery.
@@ -61,23 +62,23 @@ func (c *deliveriesGetCmd) Run(sh *shell) error {
 	}
 	d, err := get(sh.ctx, c.QueueID)
 	if err != nil {
-		return c.explainOf("delivery", c.QueueID, err)
+		return c.explainFor("delivery", c.QueueID, err)
 	}
 	if !c.Wait {
 		return c.show(sh, api, d)
 	}
-	d, waited := c.await(sh.ctx, api.Client, d)
-	if c.Payload && (waited == nil || errors.Is(waited, errStillPending)) {
+	d, waitErr := c.await(sh.ctx, api.Client, d)
+	if c.Payload && (waitErr == nil || errors.Is(waitErr, errStillPending)) {
 		if d, err = api.DeliveryWithPayload(sh.ctx, c.QueueID); err != nil {
-			return c.explainOf("delivery", c.QueueID, err)
+			return c.explainFor("delivery", c.QueueID, err)
 		}
 	}
-	return c.report(c.connection, d, waited, func() error { return c.show(sh, api, d) })
+	return c.report(c.connectionFlags, d, waitErr, func() error { return c.show(sh, api, d) })
 }
 
 // show prints the delivery and, with --payload, its payload.
 func (c *deliveriesGetCmd) show(sh *shell, api *session, d client.Delivery) error {
-	if err := printDelivery(sh, c.connection, api, d); err != nil || c.JSON || !c.Payload {
+	if err := printDelivery(sh, c.connectionFlags, api, d); err != nil || c.JSON || !c.Payload {
 		return err
 	}
 	return printPayload(sh, d)
@@ -107,7 +108,7 @@ var errStillPending = errors.New("still pending")
 
 // await waits for the delivery to finish, also across a server restart. It returns errStillPending
 // after WaitTimeout.
-func (w waiter) await(ctx context.Context, api *client.Client, d client.Delivery) (client.Delivery, error) {
+func (w waitFlags) await(ctx context.Context, api *client.Client, d client.Delivery) (client.Delivery, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, w.WaitTimeout, errStillPending)
 	defer cancel()
 	d, err := api.WaitDelivery(ctx, d)
@@ -118,13 +119,13 @@ func (w waiter) await(ctx context.Context, api *client.Client, d client.Delivery
 }
 
 // report prints the result of a wait and converts it to an exit status.
-func (w waiter) report(c connection, d client.Delivery, waited error, show func() error) error {
-	pending := errors.Is(waited, errStillPending)
-	if errors.Is(waited, context.Canceled) {
+func (w waitFlags) report(c connectionFlags, d client.Delivery, waitErr error, show func() error) error {
+	pending := errors.Is(waitErr, errStillPending)
+	if errors.Is(waitErr, context.Canceled) {
 		return exitWith(exitFailed, fmt.Errorf("%w; the server continues to deliver: harepost deliveries get %s --wait", errInterrupted, d.QueueID))
 	}
-	if waited != nil && !pending {
-		return c.explain(waited)
+	if waitErr != nil && !pending {
+		return c.explain(waitErr)
 	}
 	if err := show(); err != nil {
 		return err
@@ -138,7 +139,7 @@ func (w waiter) report(c connection, d client.Delivery, waited error, show func(
 	return nil
 }
 
-func printDelivery(sh *shell, c connection, api *session, d client.Delivery) error {
+func printDelivery(sh *shell, c connectionFlags, api *session, d client.Delivery) error {
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
 	}
@@ -202,12 +203,13 @@ func printAttempts(w io.Writer, p painter, indent string, d client.Delivery) {
 	t := newTable("ATTEMPT", "OUTCOME", "STATUS", "LATENCY", "STARTED", "ERROR")
 	t.optional = []string{"STARTED", "LATENCY"}
 	for _, a := range d.Attempts {
-		t.add(plain(strconv.Itoa(a.Attempt)), cell{a.Outcome, p.status}, plain(statusText(a.HTTPStatus)),
-			plain(shortDuration(time.Duration(a.LatencyMS)*time.Millisecond)), plain(timeText(&a.StartedAt)), cell{errorText(a.Error), p.dim})
+		t.add(plain(strconv.Itoa(a.Attempt)), painted(a.Outcome, p.status), plain(statusText(a.HTTPStatus)),
+			plain(shortDuration(time.Duration(a.LatencyMS)*time.Millisecond)), plain(timeText(&a.StartedAt)), painted(errorText(a.Error), p.dim))
 	}
 	t.write(w, p, indent)
 }
 
+// statusText formats an HTTP status, or returns "-" if there is none.
 func statusText(status *int) string {
 	if status == nil || *status == 0 {
 		return "-"
@@ -215,6 +217,7 @@ func statusText(status *int) string {
 	return strconv.Itoa(*status)
 }
 
+// errorText formats an attempt's optional error.
 func errorText(text *string) string {
 	if text == nil {
 		return ""
@@ -223,8 +226,8 @@ func errorText(text *string) string {
 }
 
 type deliveriesListCmd struct {
-	keyed  `embed:""`
-	lister `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled"`
+	accountFlags `embed:""`
+	listFlags    `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled"`
 }
 
 // Run lists deliveries.
@@ -233,12 +236,12 @@ func (c *deliveriesListCmd) Run(sh *shell) error {
 	if err != nil {
 		return err
 	}
-	return c.list(sh, c.connection, api, api.DeliveriesPage)
+	return c.list(sh, c.connectionFlags, api, api.DeliveriesPage)
 }
 
 type deliveriesReplayCmd struct {
-	keyed    `embed:""`
-	QueueIDs []string `arg:"" name:"queue_id" help:"Delivery ids (hr_...). A failure for one does not stop the others."`
+	accountFlags `embed:""`
+	QueueIDs     []string `arg:"" name:"queue_id" help:"Delivery ids (hr_...). A failure for one does not stop the others."`
 }
 
 // Run replays the deliveries in order.
@@ -247,12 +250,12 @@ func (c *deliveriesReplayCmd) Run(sh *shell) error {
 	if err != nil {
 		return err
 	}
-	return changeEach(sh, c.connection, api, c.QueueIDs, api.Replay)
+	return changeEach(sh, c.connectionFlags, api, c.QueueIDs, api.Replay)
 }
 
 // changeEach applies change to each delivery, prints each result, and returns the highest exit
 // status. It stops early only if the server is unreachable or rejects the key.
-func changeEach(sh *shell, c connection, api *session, ids []string, change func(context.Context, string) (client.Delivery, error)) error {
+func changeEach(sh *shell, c connectionFlags, api *session, ids []string, change func(context.Context, string) (client.Delivery, error)) error {
 	worst := exitOK
 	for i, id := range ids {
 		d, err := change(sh.ctx, id)
@@ -268,7 +271,7 @@ func changeEach(sh *shell, c connection, api *session, ids []string, change func
 		}
 		fmt.Fprintln(sh.err, printableLines(explained.Error()))
 		worst = max(worst, statusOf(explained))
-		if _, answered := errors.AsType[*client.Error](err); answered && !errors.Is(err, client.ErrUnauthorized) {
+		if _, responded := errors.AsType[*client.Error](err); responded && !errors.Is(err, client.ErrUnauthorized) {
 			continue
 		}
 		if rest := ids[i+1:]; len(rest) > 0 {
@@ -282,7 +285,7 @@ func changeEach(sh *shell, c connection, api *session, ids []string, change func
 	return nil
 }
 
-func printChanged(sh *shell, c connection, api *session, d client.Delivery) error {
+func printChanged(sh *shell, c connectionFlags, api *session, d client.Delivery) error {
 	if c.JSON {
 		return printJSONLine(sh.out, api.raw())
 	}
@@ -292,19 +295,19 @@ func printChanged(sh *shell, c connection, api *session, d client.Delivery) erro
 }
 
 type deliveriesCancelCmd struct {
-	keyed       `embed:""`
-	filterFlags `embed:"" set:"statuses=queued, retrying"`
-	bulk        `embed:""`
-	consent     `embed:""`
-	QueueIDs    []string `arg:"" optional:"" name:"queue_id" help:"Delivery ids (hr_...). Without ids, the filter flags select the deliveries."`
+	accountFlags `embed:""`
+	filterFlags  `embed:"" set:"statuses=queued, retrying"`
+	bulkFlags    `embed:""`
+	confirmFlags `embed:""`
+	QueueIDs     []string `arg:"" optional:"" name:"queue_id" help:"Delivery ids (hr_...). Without ids, the filter flags select the deliveries."`
 }
 
 // Validate rejects ids combined with the flags of a bulk operation.
 func (c *deliveriesCancelCmd) Validate() error {
-	if len(c.QueueIDs) > 0 && (c.filterFlags != filterFlags{} || c.DryRun || c.bulk != bulk{}) {
+	if len(c.QueueIDs) > 0 && (c.filterFlags != filterFlags{} || c.DryRun || c.bulkFlags != bulkFlags{}) {
 		return errors.New("ids cannot be combined with a filter, --all, --dry-run, --rate or --detach")
 	}
-	return c.bulk.Validate()
+	return c.bulkFlags.Validate()
 }
 
 // Run cancels the deliveries. Attempts in flight are not interrupted.
@@ -314,9 +317,9 @@ func (c *deliveriesCancelCmd) Run(sh *shell) error {
 		return err
 	}
 	if len(c.QueueIDs) > 0 {
-		return changeEach(sh, c.connection, api, c.QueueIDs, api.Cancel)
+		return changeEach(sh, c.connectionFlags, api, c.QueueIDs, api.Cancel)
 	}
-	return c.run(sh, c.connection, api, c.filterFlags, operation{
-		verb: "cancel", past: "cancelled", consent: c.consent, call: api.CancelAll,
+	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
+		verb: "cancel", past: "cancelled", confirmation: c.confirmFlags, call: api.CancelAll,
 	})
 }

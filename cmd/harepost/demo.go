@@ -14,9 +14,10 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// demoPatience limits the wait for one delivery. The slowest normally takes under a second.
-const demoPatience = 15 * time.Second
+// deliveryTimeout limits the wait for one delivery. The slowest normally takes under a second.
+const deliveryTimeout = 15 * time.Second
 
+// demoCmd implements "harepost demo".
 type demoCmd struct {
 	Once    bool `name:"once" help:"Exit after the demo instead of leaving the server running."`
 	Cluster bool `name:"cluster" help:"Run a three-node cluster and kill its leader under load."`
@@ -38,7 +39,7 @@ func (c *demoCmd) Run(sh *shell) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 
-	s, err := openStage(sh, dir)
+	s, err := openServerDemo(sh, dir)
 	if err != nil {
 		return fmt.Errorf("demo: %w", err)
 	}
@@ -52,8 +53,8 @@ func (c *demoCmd) Run(sh *shell) (err error) {
 	return nil
 }
 
-// A stage is the single-server demo: a real server and a receiver on loopback sockets.
-type stage struct {
+// A serverDemo is the single-server demo: a real server and a receiver on loopback sockets.
+type serverDemo struct {
 	sh      *shell
 	dir     string
 	program *program
@@ -66,8 +67,8 @@ type stage struct {
 	began  time.Time
 }
 
-// openStage starts the server and the receiver, and creates an account through the API.
-func openStage(sh *shell, dir string) (*stage, error) {
+// openServerDemo starts the server and the receiver, and creates an account through the API.
+func openServerDemo(sh *shell, dir string) (*serverDemo, error) {
 	began := time.Now()
 	cfg, err := demoConfig(sh, dir)
 	if err != nil {
@@ -83,7 +84,7 @@ func openStage(sh *shell, dir string) (*stage, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(sh.ctx))
-	s := &stage{sh: sh, dir: dir, program: p, target: target, cancel: cancel, ran: make(chan error, 1), began: began}
+	s := &serverDemo{sh: sh, dir: dir, program: p, target: target, cancel: cancel, ran: make(chan error, 1), began: began}
 	go func() { s.ran <- p.run(ctx) }()
 	if err := s.signUp(); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -100,21 +101,21 @@ func demoConfig(sh *shell, dir string) (config, error) {
 	return serve.config(sh.err)
 }
 
-func (s *stage) signUp() error {
-	open, err := client.New(s.program.url(), "", client.Options{Timeout: demoPatience})
+func (s *serverDemo) signUp() error {
+	open, err := client.New(s.program.url(), "", client.Options{Timeout: deliveryTimeout})
 	if err != nil {
 		return err
 	}
 	if s.account, err = open.CreateAccount(s.sh.ctx, "demo"); err != nil {
 		return fmt.Errorf("create an account: %w", err)
 	}
-	s.target.trust(s.account.SigningSecret)
-	s.api, err = client.New(s.program.url(), s.account.APIKey, client.Options{Timeout: demoPatience})
+	s.target.setSecret(s.account.SigningSecret)
+	s.api, err = client.New(s.program.url(), s.account.APIKey, client.Options{Timeout: deliveryTimeout})
 	return err
 }
 
 // close stops the server and the receiver, and returns the server's error. Call it only once.
-func (s *stage) close() error {
+func (s *serverDemo) close() error {
 	s.cancel()
 	err := <-s.ran
 	s.program.close()
@@ -145,7 +146,7 @@ func openDemoTarget() (*demoTarget, error) {
 		return nil, err
 	}
 	t := &demoTarget{url: "http://" + ln.Addr().String(), seen: make(chan *received, 64), done: make(chan struct{})}
-	t.receiver = &receiver{tolerance: time.Minute, answer: demoAnswer, got: t.keep}
+	t.receiver = &receiver{tolerance: time.Minute, respond: demoResponse, report: t.record}
 	t.server = receiverServer(t.receiver, 0)
 	go func() {
 		defer close(t.done)
@@ -154,24 +155,24 @@ func openDemoTarget() (*demoTarget, error) {
 	return t, nil
 }
 
-// keep records a request. The buffer fills only after the scenes, when the user sends requests
+// record records a request. The buffer fills only after the scenes, when the user sends requests
 // manually; those are dropped.
-func (t *demoTarget) keep(r *received) {
+func (t *demoTarget) record(r *received) {
 	select {
 	case t.seen <- r:
 	default:
 	}
 }
 
-// trust sets the secret for verifying signatures. It must be called before the first send.
-func (t *demoTarget) trust(secret string) { t.receiver.secrets = []string{secret} }
+// setSecret sets the secret for verifying signatures. It must be called before the first send.
+func (t *demoTarget) setSecret(secret string) { t.receiver.secrets = []string{secret} }
 
 func (t *demoTarget) close() {
 	t.server.Close()
 	<-t.done
 }
 
-func demoAnswer(r *received) answer {
+func demoResponse(r *received) answer {
 	switch r.URI {
 	case pathFlaky:
 		if r.Attempt <= 2 {
@@ -195,7 +196,7 @@ type scene struct {
 }
 
 // scenes returns the scenes in order. Retry delays are short to keep the demo quick.
-func (s *stage) scenes() []scene {
+func (s *serverDemo) scenes() []scene {
 	policy := &client.Policy{MaxAttempts: 3, BaseDelayMS: 200, Jitter: "none"}
 	body := map[string]any{"order": "ord_123", "event": "paid"}
 	send := func(path string) client.Send {
@@ -212,7 +213,7 @@ func (s *stage) scenes() []scene {
 }
 
 // play runs all scenes and shows the dead letters.
-func (s *stage) play() error {
+func (s *serverDemo) play() error {
 	out, p := s.sh.out, painterFor(s.sh.out)
 	fmt.Fprintf(out, "\n%s   a real server and a receiver, with data in %s\n\n", p.bold("harepost demo"), s.dir)
 	fmt.Fprintf(out, "  %s  %s   %s\n", p.dim("server  "), s.program.url(), p.dim("account "+s.account.AccountID))
@@ -229,25 +230,26 @@ func (s *stage) play() error {
 	return nil
 }
 
-func (s *stage) playScene(number int, sc scene) error {
+func (s *serverDemo) playScene(number int, sc scene) error {
 	out, p := s.sh.out, painterFor(s.sh.out)
 	fmt.Fprintf(out, "\n%s\n", p.bold(fmt.Sprintf("%d  %s", number, sc.title)))
-	asked := time.Now()
+	sentAt := time.Now()
 	receipt, err := s.api.Send(s.sh.ctx, sc.send)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "   POST /v1/send   202 in %s, synced to disk   %s\n", shortDuration(time.Since(asked)), receipt.QueueID)
-	wait := waiter{WaitTimeout: demoPatience}
-	d, err := wait.await(s.sh.ctx, s.api, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
+	fmt.Fprintf(out, "   POST /v1/send   202 in %s, synced to disk   %s\n", shortDuration(time.Since(sentAt)), receipt.QueueID)
+	ctx, cancel := context.WithTimeout(s.sh.ctx, deliveryTimeout)
+	defer cancel()
+	d, err := s.api.WaitDelivery(ctx, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
 	if err != nil {
-		return err
+		return fmt.Errorf("wait for %s: %w", receipt.QueueID, err)
 	}
 	requests, err := s.target.take(d)
 	if err != nil {
 		return err
 	}
-	s.printScene(d, requests, asked)
+	s.printScene(d, requests, sentAt)
 	if d.Status != sc.status.String() || len(d.Attempts) != sc.attempts {
 		return fmt.Errorf("%s is %s after %d attempts, not %s after %d", d.QueueID, d.Status, len(d.Attempts), sc.status, sc.attempts)
 	}
@@ -281,18 +283,18 @@ func (t *demoTarget) take(d client.Delivery) ([]*received, error) {
 }
 
 // printScene prints the recorded attempts and when each reached the receiver.
-func (s *stage) printScene(d client.Delivery, requests []*received, asked time.Time) {
+func (s *serverDemo) printScene(d client.Delivery, requests []*received, sentAt time.Time) {
 	p := painterFor(s.sh.out)
 	t := newTable("ATTEMPT", "ARRIVED AFTER", "OUTCOME", "STATUS", "ERROR")
 	for i, a := range d.Attempts {
-		t.add(plain(fmt.Sprint(a.Attempt)), plain(shortDuration(requests[i].At.Sub(asked))), cell{a.Outcome, p.status},
-			plain(statusText(a.HTTPStatus)), cell{errorText(a.Error), p.dim})
+		t.add(plain(fmt.Sprint(a.Attempt)), plain(shortDuration(requests[i].At.Sub(sentAt))), painted(a.Outcome, p.status),
+			plain(statusText(a.HTTPStatus)), painted(errorText(a.Error), p.dim))
 	}
 	t.write(s.sh.out, p, "   ")
 }
 
 // showDeadLetters lists the dead letter and the rejected delivery.
-func (s *stage) showDeadLetters() error {
+func (s *serverDemo) showDeadLetters() error {
 	out, p := s.sh.out, painterFor(s.sh.out)
 	fmt.Fprintf(out, "\n%s   GET /v1/deliveries?status=dead_letter and =rejected\n", p.bold("Dead letters"))
 	var found []client.Summary
@@ -311,7 +313,7 @@ func (s *stage) showDeadLetters() error {
 }
 
 // stayUp prints commands to try and waits for the user to stop the demo.
-func (s *stage) stayUp() error {
+func (s *serverDemo) stayUp() error {
 	p := painterFor(s.sh.out)
 	fmt.Fprintf(s.sh.out, `%s
 

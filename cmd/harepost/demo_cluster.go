@@ -61,7 +61,7 @@ type clusterDemo struct {
 	clients  []*client.Client // one per node
 
 	// Requests that had to be repeated: those that got an error, and those without a response.
-	refused, unanswered atomic.Int64
+	refused, noResponse atomic.Int64
 }
 
 // openClusterDemo starts the receiver. The nodes are started by play.
@@ -91,8 +91,8 @@ func (d *clusterDemo) close() error {
 	return d.receiver.Close()
 }
 
-// patience returns a context with the timeout for one cluster operation.
-func (d *clusterDemo) patience() (context.Context, context.CancelFunc) {
+// withTimeout returns a context with the timeout for one cluster operation.
+func (d *clusterDemo) withTimeout() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(d.sh.ctx, demoClusterWait)
 }
 
@@ -124,7 +124,7 @@ func (d *clusterDemo) play() error {
 
 // start starts the nodes, creates an account and returns the leader.
 func (d *clusterDemo) start() (*harness.Server, error) {
-	ctx, cancel := d.patience()
+	ctx, cancel := d.withTimeout()
 	defer cancel()
 	if err := d.cluster.Start(ctx); err != nil {
 		return nil, err
@@ -153,9 +153,9 @@ func (d *clusterDemo) start() (*harness.Server, error) {
 // killLeader kills the leader and shows how the others continue.
 func (d *clusterDemo) killLeader(leader *harness.Server) error {
 	fmt.Fprintf(d.sh.out, "\n%s   kill -9 %d\n\n", d.p.bold("2  "+leader.ID+" is killed"), leader.Process.PID())
-	refused, unanswered, killed := d.refused.Load(), d.unanswered.Load(), d.ledger.Now()
+	refused, noResponse, killed := d.refused.Load(), d.noResponse.Load(), d.ledger.Now()
 	leader.Kill()
-	ctx, cancel := d.patience()
+	ctx, cancel := d.withTimeout()
 	defer cancel()
 	next, err := d.cluster.Leader(ctx)
 	if err != nil {
@@ -175,7 +175,7 @@ func (d *clusterDemo) killLeader(leader *harness.Server) error {
 	})
 	fmt.Fprintf(d.sh.out, "\n   %s is the new leader. Sends paused for %s, deliveries for %s.\n   %d requests failed and %d got no response; each was retried with its idempotency key.\n",
 		d.p.bold(next.ID), d.p.bold(shortDuration(longestPause(killed, accepted))), d.p.bold(shortDuration(longestPause(killed, arrived))),
-		d.refused.Load()-refused, d.unanswered.Load()-unanswered)
+		d.refused.Load()-refused, d.noResponse.Load()-noResponse)
 	return nil
 }
 
@@ -194,7 +194,7 @@ func longestPause(from time.Duration, events []time.Duration) (longest time.Dura
 func (d *clusterDemo) restart(n *harness.Server) error {
 	fmt.Fprintf(d.sh.out, "\n%s   it catches up from the leader\n\n", d.p.bold("3  "+n.ID+" is restarted"))
 	began := time.Now()
-	ctx, cancel := d.patience()
+	ctx, cancel := d.withTimeout()
 	defer cancel()
 	if err := d.cluster.Start(ctx, n); err != nil {
 		return err
@@ -208,7 +208,7 @@ func (d *clusterDemo) restart(n *harness.Server) error {
 
 // count waits until all accepted sends have arrived, and prints the result.
 func (d *clusterDemo) count() error {
-	ctx, cancel := d.patience()
+	ctx, cancel := d.withTimeout()
 	defer cancel()
 	err := harness.Poll(ctx, 20*time.Millisecond, func() (bool, error) {
 		missing, _ := d.ledger.Missing(d.ledger.Now())
@@ -256,7 +256,7 @@ func (d *clusterDemo) printProgress(duration time.Duration) error {
 		case <-second.C:
 			accepted, arrived, _ := d.tally()
 			fmt.Fprintf(d.sh.out, "   %s  accepted %6d   delivered %6d   repeated requests %d\n", d.p.dim(fmt.Sprintf("%5.1f s", d.ledger.Now().Seconds())),
-				accepted, arrived, d.refused.Load()+d.unanswered.Load())
+				accepted, arrived, d.refused.Load()+d.noResponse.Load())
 		case <-end.C:
 			return nil
 		case <-d.sh.ctx.Done():
@@ -315,7 +315,7 @@ func (d *clusterDemo) sendOne() {
 		if _, responded := errors.AsType[*client.Error](err); responded {
 			d.refused.Add(1)
 		} else {
-			d.unanswered.Add(1)
+			d.noResponse.Add(1)
 		}
 		select {
 		case <-time.After(demoRetryDelay):

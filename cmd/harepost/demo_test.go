@@ -107,11 +107,11 @@ func TestDemoIgnoresEnvironment(t *testing.T) {
 
 // The demo must fail if a receiver does not behave as the narration describes.
 func TestDemoFailsWhenReceiverMisbehaves(t *testing.T) {
-	f := func(name, want string, spoil func(*stage)) {
+	f := func(name, want string, spoil func(*serverDemo)) {
 		t.Helper()
 		var out, errs harness.Output
 		sh := &shell{ctx: t.Context(), in: strings.NewReader(""), out: &out, err: &errs}
-		s, err := openStage(sh, t.TempDir())
+		s, err := openServerDemo(sh, t.TempDir())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,9 +124,9 @@ func TestDemoFailsWhenReceiverMisbehaves(t *testing.T) {
 			t.Errorf("%s: play returned %v, want %q", name, err, want)
 		}
 	}
-	f("another secret", "signatures", func(s *stage) { s.target.trust("whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA") })
-	f("always 200", "is delivered after 1 attempts, not", func(s *stage) {
-		s.target.receiver.answer = func(*received) answer { return answer{Status: 200} }
+	f("another secret", "signatures", func(s *serverDemo) { s.target.setSecret("whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA") })
+	f("always 200", "is delivered after 1 attempts, not", func(s *serverDemo) {
+		s.target.receiver.respond = func(*received) answer { return answer{Status: 200} }
 	})
-	f("a request that is not recorded", "the receiver saw 0 requests", func(s *stage) { s.target.receiver.got = func(*received) {} })
+	f("a request that is not recorded", "the receiver saw 0 requests", func(s *serverDemo) { s.target.receiver.report = func(*received) {} })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
+// destinationsCmd implements "harepost destinations".
 type destinationsCmd struct {
 	List   destinationsListCmd   `cmd:"" help:"List destinations and flows, largest backlog first."`
 	Get    destinationsGetCmd    `cmd:"" help:"Show a destination's state, limits and recent results."`
@@ -21,20 +22,20 @@ type destinationsCmd struct {
 	Set    destinationsSetCmd    `cmd:"" help:"Set a destination's rate and concurrency limits."`
 }
 
-// owned holds the flags of commands that accept an API key, or the admin token and an account id.
-type owned struct {
-	keyed      `embed:""`
-	AccountID  string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" placeholder:"acc_..." help:"Act on this account, using the admin token instead of an API key."`
-	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
+// accountOrAdminFlags holds the flags of commands that accept an API key, or the admin token and an account id.
+type accountOrAdminFlags struct {
+	accountFlags `embed:""`
+	AccountID    string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" placeholder:"acc_..." help:"Act on this account, using the admin token instead of an API key."`
+	AdminToken   string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
 
 	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
-func (o owned) dial() (*session, error) {
+func (o accountOrAdminFlags) dial() (*session, error) {
 	if o.AccountID == "" {
-		return o.keyed.dial()
+		return o.accountFlags.dial()
 	}
-	s, err := operated{connection: o.connection, AdminToken: o.AdminToken, AdminTokenFile: o.AdminTokenFile}.dial()
+	s, err := adminFlags{connectionFlags: o.connectionFlags, AdminToken: o.AdminToken, AdminTokenFile: o.AdminTokenFile}.dial()
 	if err == nil {
 		s.Client = s.ForAccount(o.AccountID)
 	}
@@ -42,13 +43,13 @@ func (o owned) dial() (*session, error) {
 }
 
 type destinationsListCmd struct {
-	owned  `embed:""`
-	Host   string `name:"host" placeholder:"HOST" help:"Only destinations on this host."`
-	Prefix string `name:"prefix" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
-	State  string `name:"state" enum:",paused,breaker,failing,waiting" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, or waiting (deliveries are due)."`
-	URLs   bool   `name:"urls" help:"Also show each destination's URLs and their state."`
-	Limit  int    `name:"limit" default:"25" help:"Number of destinations to show, 1 to 100."`
-	All    bool   `name:"all" help:"List all destinations, unsorted. With --json, one per line."`
+	accountOrAdminFlags `embed:""`
+	Host                string `name:"host" placeholder:"HOST" help:"Only destinations on this host."`
+	Prefix              string `name:"prefix" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
+	State               string `name:"state" enum:",paused,breaker,failing,waiting" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, or waiting (deliveries are due)."`
+	URLs                bool   `name:"urls" help:"Also show each destination's URLs and their state."`
+	Limit               int    `name:"limit" default:"25" help:"Number of destinations to show, 1 to 100."`
+	All                 bool   `name:"all" help:"List all destinations, unsorted. With --json, one per line."`
 }
 
 // Validate rejects a page size that the server would silently clamp.
@@ -88,7 +89,7 @@ func (c *destinationsListCmd) Run(sh *shell) error {
 func (c *destinationsListCmd) listAll(sh *shell, api *session, f client.DestinationFilter) error {
 	p := painterFor(sh.out)
 	t := newDestinationTable()
-	t.least = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
+	t.minWidths = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
 	for first := true; ; first = false {
 		page, err := api.DestinationsPage(sh.ctx, f)
 		if err != nil {
@@ -119,7 +120,8 @@ func newDestinationTable() *table {
 func addDestinations(t *table, p painter, list []client.Destination) {
 	for i := range list {
 		d := &list[i]
-		t.add(plain(countText(d.Pending)), plain(ageText(d)), plain(atOnceText(d)), cell{stateText(d), p.destination},
+		state := stateText(d)
+		t.add(plain(countText(d.Pending)), plain(ageText(d)), plain(inFlightText(d)), painted(state, stateColour(p, state)),
 			plain(ratioText(d.SuccessRatio)), plain(millisText(d.P50MS)), plain(millisText(d.P99MS)), plain(nameText(d)))
 		if d.URLs != nil {
 			addDestinations(t, p, d.URLs.Data)
@@ -137,15 +139,15 @@ func nameText(d *client.Destination) string {
 	return "  /" + printable(path)
 }
 
-// destination colours a destination's state by severity.
-func (p painter) destination(state string) string {
+// stateColour returns the function that colours a destination's state.
+func stateColour(p painter, state string) func(string) string {
 	switch state {
 	case "idle", "turn", "due":
-		return state
+		return printable
 	case "paused", "breaker open":
-		return p.red(state)
+		return p.red
 	}
-	return p.yellow(state)
+	return p.yellow
 }
 
 // stateText returns the most important reason why a destination is delayed, or "idle".
@@ -175,8 +177,8 @@ func ageText(d *client.Destination) string {
 	return shortDuration(time.Duration(*d.OldestDueAgeSeconds * float64(time.Second)))
 }
 
-// atOnceText formats the attempts in flight and their limit.
-func atOnceText(d *client.Destination) string {
+// inFlightText formats the attempts in flight and their limit.
+func inFlightText(d *client.Destination) string {
 	if d.Limit == nil {
 		return strconv.Itoa(d.InFlight)
 	}
@@ -199,15 +201,15 @@ func millisText(ms *float64) string {
 
 func numberText(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 
-// named holds the flags of commands that act on one destination.
-type named struct {
-	owned       `embed:""`
-	Destination string `arg:"" help:"A host, host:port or scheme://host:port, or flow:KEY."`
-	Path        string `name:"path" placeholder:"/PATH" help:"Act only on the URL with this path (no query string)."`
+// destinationFlags holds the flags of commands that act on one destination.
+type destinationFlags struct {
+	accountOrAdminFlags `embed:""`
+	Destination         string `arg:"" help:"A host, host:port or scheme://host:port, or flow:KEY."`
+	Path                string `name:"path" placeholder:"/PATH" help:"Act only on the URL with this path (no query string)."`
 }
 
 // Validate refuses a path that the server would refuse.
-func (n named) Validate() error {
+func (n destinationFlags) Validate() error {
 	if n.Path != "" && (n.Path[0] != '/' || strings.ContainsAny(n.Path, "?#")) {
 		return fmt.Errorf("--path must begin with / and have no query, not %q", n.Path)
 	}
@@ -215,14 +217,14 @@ func (n named) Validate() error {
 }
 
 // call runs do for the destination and prints the result.
-func (n named) call(sh *shell, do func(*client.Client, context.Context, string) ([]client.Destination, error)) error {
+func (n destinationFlags) call(sh *shell, do func(*client.Client, context.Context, string) ([]client.Destination, error)) error {
 	api, err := n.dial()
 	if err != nil {
 		return err
 	}
 	list, err := do(api.ForPath(n.Path), sh.ctx, n.Destination)
 	if err != nil {
-		return n.explainOf("destination", strings.TrimSuffix(n.Destination, "/")+n.Path, err)
+		return n.explainFor("destination", strings.TrimSuffix(n.Destination, "/")+n.Path, err)
 	}
 	if n.JSON {
 		return printJSON(sh.out, api.raw())
@@ -236,10 +238,11 @@ func (n named) call(sh *shell, do func(*client.Client, context.Context, string) 
 // printDestination prints every field of d that is set.
 func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 	p := painterFor(w)
-	fmt.Fprintf(w, "%s  %s\n", p.bold(printable(d.Destination)), p.destination(stateText(d)))
+	state := stateText(d)
+	fmt.Fprintf(w, "%s  %s\n", p.bold(printable(d.Destination)), stateColour(p, state)(state))
 	line := func(name, text string) { fmt.Fprintf(w, "  %s %s\n", p.dim(fmt.Sprintf("%-12s", name)), text) }
 	line("pending", countText(d.Pending))
-	line("in flight", atOnceText(d))
+	line("in flight", inFlightText(d))
 	if d.OldestDueAt != nil {
 		line("oldest due", momentText(d.OldestDueAt, now))
 	}
@@ -289,8 +292,8 @@ func printDestination(w io.Writer, d *client.Destination, now time.Time) {
 }
 
 type destinationsGetCmd struct {
-	named `embed:""`
-	URLs  bool `name:"urls" help:"Also show the destination's URLs and their state."`
+	destinationFlags `embed:""`
+	URLs             bool `name:"urls" help:"Also show the destination's URLs and their state."`
 }
 
 // Run shows the destination.
@@ -302,7 +305,7 @@ func (c *destinationsGetCmd) Run(sh *shell) error {
 }
 
 type destinationsPauseCmd struct {
-	named `embed:""`
+	destinationFlags `embed:""`
 }
 
 // Run pauses the destination.
@@ -311,7 +314,7 @@ func (c *destinationsPauseCmd) Run(sh *shell) error {
 }
 
 type destinationsResumeCmd struct {
-	named `embed:""`
+	destinationFlags `embed:""`
 }
 
 // Run resumes the destination.
@@ -320,16 +323,16 @@ func (c *destinationsResumeCmd) Run(sh *shell) error {
 }
 
 type destinationsSetCmd struct {
-	named         `embed:""`
-	Rate          *float64 `name:"rate" xor:"rate" placeholder:"N" help:"Maximum attempts per second, 0.001 to 100000."`
-	NoRate        bool     `name:"no-rate" xor:"rate" help:"Remove the rate limit. A later send may set it again."`
-	Parallelism   *int     `name:"parallelism" xor:"parallelism" placeholder:"N" help:"Maximum concurrent attempts, 1 to 10000."`
-	NoParallelism bool     `name:"no-parallelism" xor:"parallelism" help:"Remove the concurrency limit. A later send may set it again."`
+	destinationFlags `embed:""`
+	Rate             *float64 `name:"rate" xor:"rate" placeholder:"N" help:"Maximum attempts per second, 0.001 to 100000."`
+	NoRate           bool     `name:"no-rate" xor:"rate" help:"Remove the rate limit. A later send may set it again."`
+	Parallelism      *int     `name:"parallelism" xor:"parallelism" placeholder:"N" help:"Maximum concurrent attempts, 1 to 10000."`
+	NoParallelism    bool     `name:"no-parallelism" xor:"parallelism" help:"Remove the concurrency limit. A later send may set it again."`
 }
 
 // Validate requires at least one valid change.
 func (c *destinationsSetCmd) Validate() error {
-	if err := c.named.Validate(); err != nil {
+	if err := c.destinationFlags.Validate(); err != nil {
 		return err
 	}
 	switch {

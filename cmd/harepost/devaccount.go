@@ -65,7 +65,7 @@ func findDevAccount(ctx context.Context, e *engine.Engine, kept devAccount) (id 
 	if kept.AccountID != "" {
 		note = fmt.Sprintf("The account %s in %s no longer exists: ", kept.AccountID, devAccountFile)
 	}
-	if id = oldestCalled(ctx, e, devAccountName); id != 0 {
+	if id = oldestNamed(ctx, e, devAccountName); id != 0 {
 		if note != "" {
 			return id, note + fmt.Sprintf("this is a new key for %s, which is also named %s.", id, devAccountName)
 		}
@@ -77,8 +77,8 @@ func findDevAccount(ctx context.Context, e *engine.Engine, kept devAccount) (id 
 	return 0, note
 }
 
-// oldestCalled returns the oldest account with the given name, or 0.
-func oldestCalled(ctx context.Context, e *engine.Engine, name string) (oldest engine.AccountID) {
+// oldestNamed returns the oldest account with the given name, or 0.
+func oldestNamed(ctx context.Context, e *engine.Engine, name string) (oldest engine.AccountID) {
 	var since time.Time
 	for _, id := range e.Accounts() {
 		a, err := e.Account(ctx, id)

@@ -24,9 +24,16 @@ func TestDevAccountOutlivesItsKey(t *testing.T) {
 		t.Helper()
 		return startServer(t, "--dev", "--data-dir", data, "--admin-token", testAdminToken)
 	}
-	kept := func() devAccount {
+	type account struct {
+		AccountID string `json:"account_id"`
+		APIKey    string `json:"api_key"`
+	}
+	kept := func() (a account) {
 		t.Helper()
-		a, err := readDevAccount(file)
+		text, err := os.ReadFile(file)
+		if err == nil {
+			err = json.Unmarshal(text, &a)
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -75,10 +82,7 @@ func TestDevAccountOutlivesItsKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	same("restored without the file", "dev-account.json was missing: this is a new key for the existing account dev ("+first.AccountID+")")
-	stale := devAccount{AccountID: "acc_0000000000000", APIKey: "hp_live_00000000000000000000000000000000"}
-	if err := writeDevAccount(file, stale); err != nil {
-		t.Fatal(err)
-	}
+	writeFile(t, file, []byte(`{"account_id":"acc_0000000000000","api_key":"hp_live_00000000000000000000000000000000"}`))
 	same("restored with the file of another account", "The account acc_0000000000000 in dev-account.json no longer exists: this is a new key for "+first.AccountID)
 
 	s = start()

@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
+// domainsCmd implements "harepost domains".
 type domainsCmd struct {
 	Add    domainsAddCmd    `cmd:"" help:"Add a domain, and show the TXT record that proves it is yours."`
 	Verify domainsVerifyCmd `cmd:"" help:"Verify a domain's TXT record. Exits with status 5 if it is not published yet."`
@@ -19,8 +20,8 @@ type domainsCmd struct {
 }
 
 type domainsAddCmd struct {
-	keyed  `embed:""`
-	Domain string `arg:"" help:"Domain name, such as your-app.com. Includes its subdomains."`
+	accountFlags `embed:""`
+	Domain       string `arg:"" help:"Domain name, such as your-app.com. Includes its subdomains."`
 }
 
 // Run adds the domain.
@@ -47,14 +48,14 @@ func (c *domainsAddCmd) Run(sh *shell) error {
 
 func printRecord(sh *shell, r client.Record) {
 	t := newTable("TYPE", "NAME", "VALUE")
-	t.whole = true
+	t.noTruncate = true
 	t.add(plain(r.Type), plain(r.Name), plain(r.Value))
 	t.write(sh.out, painterFor(sh.out), "")
 }
 
 type domainsVerifyCmd struct {
-	keyed  `embed:""`
-	Domain string `arg:"" help:"One of the account's domains."`
+	accountFlags `embed:""`
+	Domain       string `arg:"" help:"One of the account's domains."`
 }
 
 // Run verifies the domain.
@@ -73,7 +74,7 @@ func (c *domainsVerifyCmd) Run(sh *shell) error {
 		return exitWith(exitNotNow, fmt.Errorf("%s is still pending: %w; DNS changes can take a few minutes, so try again later", c.Domain, err))
 	}
 	if err != nil {
-		return c.explainOf("domain", c.Domain, err)
+		return c.explainFor("domain", c.Domain, err)
 	}
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
@@ -83,7 +84,7 @@ func (c *domainsVerifyCmd) Run(sh *shell) error {
 }
 
 type domainsListCmd struct {
-	keyed `embed:""`
+	accountFlags `embed:""`
 }
 
 // Run lists the domains.
@@ -102,15 +103,15 @@ func (c *domainsListCmd) Run(sh *shell) error {
 	p := painterFor(sh.out)
 	t := newTable("DOMAIN", "STATUS", "ADDED", "VERIFIED")
 	for _, d := range domains {
-		t.add(plain(d.Domain), cell{d.Status, p.status}, plain(timeText(&d.CreatedAt)), plain(timeText(d.VerifiedAt)))
+		t.add(plain(d.Domain), painted(d.Status, p.status), plain(timeText(&d.CreatedAt)), plain(timeText(d.VerifiedAt)))
 	}
 	t.write(sh.out, p, "")
 	return nil
 }
 
 type domainsGetCmd struct {
-	keyed  `embed:""`
-	Domain string `arg:"" help:"One of the account's domains."`
+	accountFlags `embed:""`
+	Domain       string `arg:"" help:"One of the account's domains."`
 }
 
 // Run shows the domain.
@@ -121,7 +122,7 @@ func (c *domainsGetCmd) Run(sh *shell) error {
 	}
 	d, err := api.Domain(sh.ctx, c.Domain)
 	if err != nil {
-		return c.explainOf("domain", c.Domain, err)
+		return c.explainFor("domain", c.Domain, err)
 	}
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
@@ -139,8 +140,8 @@ func (c *domainsGetCmd) Run(sh *shell) error {
 }
 
 type domainsDeleteCmd struct {
-	keyed  `embed:""`
-	Domain string `arg:"" help:"One of the account's domains."`
+	accountFlags `embed:""`
+	Domain       string `arg:"" help:"One of the account's domains."`
 }
 
 // Run removes the domain.
@@ -150,7 +151,7 @@ func (c *domainsDeleteCmd) Run(sh *shell) error {
 		return err
 	}
 	if err := api.DeleteDomain(sh.ctx, c.Domain); err != nil {
-		return c.explainOf("domain", c.Domain, err)
+		return c.explainFor("domain", c.Domain, err)
 	}
 	if c.JSON {
 		return printJSON(sh.out, api.raw())

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/seal"
 )
 
+// encryptionKeyCmd implements "harepost encryption-key".
 type encryptionKeyCmd struct {
 	ID string `name:"id" placeholder:"NAME" help:"Key name: letters, digits, '-', '_' and '.'. Must be unique in the key file. Default: generated from today's date."`
 }

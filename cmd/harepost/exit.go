@@ -22,7 +22,23 @@ const (
 	exitExpelled      = 11
 )
 
-// An exitError is an error with an exit status.
+// exitHelp describes the statuses for `harepost --help`.
+const exitHelp = `Exit status:
+   0  success
+   1  failure, or check found damage
+   2  invalid flags or arguments
+   3  serve: storage failed
+   4  the server refused the request; retrying will not help
+   5  try again later: unreachable, overloaded, rate limited, or domain pending
+   6  --wait: the delivery finished without being delivered
+   7  --wait: timed out while the delivery was pending
+   8  not found
+   9  conflict with the current state, such as replaying a pending delivery
+  10  not allowed: invalid key or token, unverified domain, or suspended account
+  11  serve: the cluster rejects this node; restarting will not help
+`
+
+// A exitError is an error with an exit status.
 type exitError struct {
 	status int
 	err    error // nil if the problem has already been reported
@@ -70,4 +86,12 @@ func statusOf(err error) int {
 func silent(err error) bool {
 	e, ok := errors.AsType[*exitError](err)
 	return ok && e.err == nil
+}
+
+// parseFailure marks err as a usage error, unless it already has a status.
+func parseFailure(err error) error {
+	if e, ok := errors.AsType[*exitError](err); ok {
+		return e
+	}
+	return exitWith(exitUsage, err)
 }

@@ -15,7 +15,7 @@ import (
 // filterFlags select the deliveries that match all given flags. The embedding struct sets
 // ${statuses} for the help text.
 type filterFlags struct {
-	Status         selector `name:"status" placeholder:"STATUS" help:"Only this status: ${statuses}."`
+	Status         selector `name:"status" placeholder:"STATUS" complete:"statuses" help:"Only this status: ${statuses}."`
 	Target         selector `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
 	Host           selector `name:"host" placeholder:"HOST" help:"Only this host."`
 	Label          selector `name:"label" placeholder:"LABEL" help:"Only deliveries with this label."`
@@ -45,8 +45,8 @@ func (f filterFlags) filter(now time.Time) client.Filter {
 	}
 }
 
-// lister holds the flags of commands that list deliveries.
-type lister struct {
+// listFlags holds the flags of commands that list deliveries.
+type listFlags struct {
 	filterFlags `embed:""`
 	Limit       int    `name:"limit" default:"25" help:"Number of deliveries to show, 1 to 100."`
 	Cursor      string `name:"cursor" placeholder:"CURSOR" help:"Continue from the cursor printed with the previous page."`
@@ -54,7 +54,7 @@ type lister struct {
 }
 
 // Validate rejects a page size that the server would silently clamp.
-func (l lister) Validate() error {
+func (l listFlags) Validate() error {
 	if l.Limit < 1 || l.Limit > client.MaxPage {
 		return fmt.Errorf("--limit must be from 1 to %d, not %d; --all lists every page", client.MaxPage, l.Limit)
 	}
@@ -65,7 +65,7 @@ func (l lister) Validate() error {
 type pager func(context.Context, client.Filter) (client.Page, error)
 
 // list prints one page or, with --all, each page as it arrives.
-func (l lister) list(sh *shell, c connection, api *session, fetch pager) error {
+func (l listFlags) list(sh *shell, c connectionFlags, api *session, fetch pager) error {
 	f := l.filter(time.Now())
 	f.Limit, f.Cursor = l.Limit, l.Cursor
 	if l.All {
@@ -95,7 +95,7 @@ func (l lister) list(sh *shell, c connection, api *session, fetch pager) error {
 // fetchFull fetches until it has a full page or the list ends, and stores the merged response in
 // the session. The server returns a short page after skipping many deliveries that do not match. On
 // an error, such as an interrupted long search, it also returns the deliveries found so far.
-func (l lister) fetchFull(ctx context.Context, api *session, f client.Filter, fetch pager) (client.Page, error) {
+func (l listFlags) fetchFull(ctx context.Context, api *session, f client.Filter, fetch pager) (client.Page, error) {
 	full, err := fetch(ctx, f)
 	if err != nil || full.NextCursor == nil || len(full.Data) >= f.Limit {
 		return full, err
@@ -119,7 +119,7 @@ func (l lister) fetchFull(ctx context.Context, api *session, f client.Filter, fe
 }
 
 // listAll prints every page, keeping only one in memory. An empty page need not be the last.
-func (l lister) listAll(sh *shell, c connection, api *session, f client.Filter, fetch pager) error {
+func (l listFlags) listAll(sh *shell, c connectionFlags, api *session, f client.Filter, fetch pager) error {
 	f.Limit = client.MaxPage
 	p := painterFor(sh.out)
 	t := newSummaryTable()
@@ -171,11 +171,12 @@ func newSummaryTable() *table {
 
 func addSummaries(t *table, p painter, deliveries []client.Summary) {
 	for _, d := range deliveries {
-		t.add(plain(d.QueueID), cell{d.Status, p.status}, plain(statusText(d.LastStatus)), plain(strconv.Itoa(d.Attempts)),
+		t.add(plain(d.QueueID), painted(d.Status, p.status), plain(statusText(d.LastStatus)), plain(strconv.Itoa(d.Attempts)),
 			plain(timeText(&d.UpdatedAt)), plain(d.Method+" "+printable(d.Target)))
 	}
 }
 
+// printPage prints deliveries as a table.
 func printPage(w io.Writer, p painter, indent string, deliveries []client.Summary) {
 	t := newSummaryTable()
 	addSummaries(t, p, deliveries)

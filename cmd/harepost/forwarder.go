@@ -57,9 +57,9 @@ func newForwarder(text string) (*forwarder, error) {
 
 func (f *forwarder) close() { f.client.CloseIdleConnections() }
 
-// refuseLoop returns an error if the forward URL points to the listener's own address. A host that
+// checkLoop returns an error if the forward URL points to the listener's own address. A host that
 // does not resolve is not a loop.
-func (f *forwarder) refuseLoop(ctx context.Context, own net.Addr) error {
+func (f *forwarder) checkLoop(ctx context.Context, own net.Addr) error {
 	bound, ok := own.(*net.TCPAddr)
 	port := cmp.Or(f.to.Port(), map[string]string{"http": "80", "https": "443"}[f.to.Scheme])
 	if !ok || port != strconv.Itoa(bound.Port) {
@@ -72,15 +72,15 @@ func (f *forwarder) refuseLoop(ctx context.Context, own net.Addr) error {
 	for _, ip := range ips {
 		ip = ip.Unmap()
 		to := ip.WithZone("").String()
-		if to == bound.IP.String() || (bound.IP.IsUnspecified() || ip.IsUnspecified()) && ofThisMachine(ip) {
+		if to == bound.IP.String() || (bound.IP.IsUnspecified() || ip.IsUnspecified()) && isLocalAddress(ip) {
 			return fmt.Errorf("--forward %s leads back to this listener (%s): use your application's address", f.to, own)
 		}
 	}
 	return nil
 }
 
-// ofThisMachine reports whether a connection to ip reaches this machine.
-func ofThisMachine(ip netip.Addr) bool {
+// isLocalAddress reports whether a connection to ip reaches this machine.
+func isLocalAddress(ip netip.Addr) bool {
 	if ip.IsLoopback() || ip.IsUnspecified() {
 		return true
 	}
@@ -95,27 +95,27 @@ func ofThisMachine(ip netip.Addr) bool {
 }
 
 // forward forwards r and returns the response. On failure it sets r.ForwardError and returns a 502.
-func (f *forwarder) forward(ctx context.Context, r *received) fullAnswer {
-	answer, err := f.exchange(ctx, r)
+func (f *forwarder) forward(ctx context.Context, r *received) httpResponse {
+	response, err := f.exchange(ctx, r)
 	if err == nil {
-		return answer
+		return response
 	}
 	r.ForwardError = err
 	text, err := json.Marshal(map[string]string{"error": "forwarding failed", "detail": r.ForwardError.Error()})
 	if err != nil {
 		text = []byte(`{"error":"forwarding failed"}`)
 	}
-	return fullAnswer{Status: http.StatusBadGateway, Header: http.Header{"Content-Type": {"application/json"}}, Body: append(text, '\n')}
+	return httpResponse{Status: http.StatusBadGateway, Header: http.Header{"Content-Type": {"application/json"}}, Body: append(text, '\n')}
 }
 
-func (f *forwarder) exchange(ctx context.Context, r *received) (fullAnswer, error) {
+func (f *forwarder) exchange(ctx context.Context, r *received) (httpResponse, error) {
 	target, err := f.target(r.URI)
 	if err != nil {
-		return fullAnswer{}, err
+		return httpResponse{}, err
 	}
 	req, err := http.NewRequestWithContext(ctx, r.Method, target, bytes.NewReader(r.Body))
 	if err != nil {
-		return fullAnswer{}, err
+		return httpResponse{}, err
 	}
 	req.Header = endToEnd(r.Header)
 	if _, given := req.Header["User-Agent"]; !given {
@@ -126,19 +126,19 @@ func (f *forwarder) exchange(ctx context.Context, r *received) (fullAnswer, erro
 		if e, ok := errors.AsType[*url.Error](err); ok {
 			err = e.Err // omit the URL, which the user supplied
 		}
-		return fullAnswer{}, err
+		return httpResponse{}, err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, receivedBodyBytes+1))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, defaultMaxBodyBytes+1))
 	if err != nil {
-		return fullAnswer{}, fmt.Errorf("read the response: %w", err)
+		return httpResponse{}, fmt.Errorf("read the response: %w", err)
 	}
-	if len(body) > receivedBodyBytes {
-		return fullAnswer{}, fmt.Errorf("the response is larger than %s", bytesText(receivedBodyBytes))
+	if len(body) > defaultMaxBodyBytes {
+		return httpResponse{}, fmt.Errorf("the response is larger than %s", bytesText(defaultMaxBodyBytes))
 	}
 	header := endToEnd(resp.Header)
 	header.Set("Content-Length", strconv.Itoa(len(body)))
-	return fullAnswer{Status: resp.StatusCode, Header: header, Body: body}, nil
+	return httpResponse{Status: resp.StatusCode, Header: header, Body: body}, nil
 }
 
 // target returns the URL to forward uri to. A path in --forward replaces the request's path. The

@@ -78,7 +78,7 @@ func TestListenReturns502WhenForwardingFails(t *testing.T) {
 }
 
 // Forwarding to listen's own address would loop forever.
-func TestListenDoesNotForwardToItself(t *testing.T) {
+func TestForwarderDetectsLoops(t *testing.T) {
 	f := func(to, own string, loop bool) {
 		t.Helper()
 		forward, err := newForwarder(to)
@@ -89,7 +89,7 @@ func TestListenDoesNotForwardToItself(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := forward.refuseLoop(t.Context(), address); (err != nil) != loop {
+		if err := forward.checkLoop(t.Context(), address); (err != nil) != loop {
 			t.Errorf("%s from %s: %v, want a loop: %v", to, own, err, loop)
 		}
 	}
@@ -106,7 +106,9 @@ func TestListenDoesNotForwardToItself(t *testing.T) {
 	f("http://127.0.0.2:9000", "127.0.0.1:9000", false)
 	f("http://[::1]:9000", "127.0.0.1:9000", false)
 	f("http://192.0.2.1:9000", "0.0.0.0:9000", false)
+}
 
+func TestListenDoesNotForwardToItself(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

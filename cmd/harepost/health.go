@@ -30,8 +30,8 @@ Without --url, checks the local server and skips certificate verification, becau
 	// go:DEL
 }
 
-// healthAnswerBytes is larger than any /readyz response.
-const healthAnswerBytes = 4 << 10
+// maxHealthBytes is larger than any /readyz response.
+const maxHealthBytes = 4 << 10
 
 // Run makes one request. Every failure except a usage error has exit status 1, because Docker
 // reserves the other statuses.
@@ -50,23 +50,23 @@ func (c *healthCmd) Run(sh *shell) error {
 		return exitWith(exitFailed, fmt.Errorf("health: %w", err))
 	}
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, healthAnswerBytes))
+	response, err := io.ReadAll(io.LimitReader(resp.Body, maxHealthBytes))
 	if err != nil {
 		return exitWith(exitFailed, fmt.Errorf("health: %w", err))
 	}
-	text := printableJSON(strings.TrimSpace(string(answer)))
+	text := printableJSON(strings.TrimSpace(string(response)))
 	if resp.StatusCode != http.StatusOK {
 		return exitWith(exitFailed, fmt.Errorf("health: %s is not ready: /readyz returned %s %s", base, resp.Status, printable(text)))
 	}
 	if !c.JSON {
-		text = readiness(answer)
+		text = readiness(response)
 	}
 	_, err = fmt.Fprintln(sh.out, text)
 	return err
 }
 
 // readiness formats a /readyz response.
-func readiness(answer []byte) string {
+func readiness(response []byte) string {
 	var ready struct {
 		AcceptingSends *bool  `json:"accepting_sends"` // nil from older servers
 		Detail         string `json:"detail"`
@@ -77,7 +77,7 @@ func readiness(answer []byte) string {
 		}
 	}
 	text := "ready"
-	if json.Unmarshal(answer, &ready) != nil {
+	if json.Unmarshal(response, &ready) != nil {
 		return text
 	}
 	if n := ready.Node; n.ID != "" {
@@ -91,11 +91,11 @@ func readiness(answer []byte) string {
 
 // http returns the server's base URL and an HTTP client for it.
 func (c *healthCmd) http() (base string, h *http.Client, err error) {
-	to := connection{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout}
+	to := connectionFlags{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout}
 	if c.URL != "" {
 		return to.http()
 	}
-	if to.URL, err = ownURL(os.LookupEnv); err != nil {
+	if to.URL, err = localURL(os.LookupEnv); err != nil {
 		return "", nil, err
 	}
 	if base, h, err = to.http(); err == nil {
@@ -105,8 +105,8 @@ func (c *healthCmd) http() (base string, h *http.Client, err error) {
 	return base, h, err
 }
 
-// ownURL derives the local server's URL from the environment variables of serve.
-func ownURL(lookup func(string) (string, bool)) (string, error) {
+// localURL derives the local server's URL from the environment variables of serve.
+func localURL(lookup func(string) (string, bool)) (string, error) {
 	listen, given := lookup("HAREPOST_LISTEN")
 	socket, _ := lookup("HAREPOST_UNIX_SOCKET")
 	cert, _ := lookup("HAREPOST_TLS_CERT")

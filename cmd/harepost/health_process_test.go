@@ -60,8 +60,12 @@ func TestHealthReadsVariablesOfServe(t *testing.T) {
 	startServer(t, "--dev", "--listen", "", "--unix-socket", socket)
 	ready("HAREPOST_LISTEN=", "HAREPOST_UNIX_SOCKET="+socket)
 
+	user{t, []string{"HAREPOST_LISTEN=8080"}}.prints("HAREPOST_LISTEN|HOST:PORT", exitUsage, "health")
+}
+
+func TestLocalURLFollowsListenAddress(t *testing.T) {
 	for listen, want := range map[string]string{"[::]:81": "http://127.0.0.1:81", "192.0.2.7:81": "http://192.0.2.7:81", "none": "http://127.0.0.1:8080"} {
-		got, err := ownURL(func(name string) (string, bool) {
+		got, err := localURL(func(name string) (string, bool) {
 			if name != "HAREPOST_LISTEN" || listen == "none" {
 				return "", false
 			}
@@ -71,5 +75,4 @@ func TestHealthReadsVariablesOfServe(t *testing.T) {
 			t.Errorf("%s: %s, %v; want %s", listen, got, err, want)
 		}
 	}
-	user{t, []string{"HAREPOST_LISTEN=8080"}}.prints("HAREPOST_LISTEN|HOST:PORT", exitUsage, "health")
 }

@@ -16,7 +16,7 @@ import (
 var errInterrupted = errors.New("interrupted")
 
 // input returns standard input as a reader that stops blocking when the command is interrupted.
-func (sh *shell) input() io.Reader { return interruptible{sh.ctx, sh.in} }
+func (sh *shell) input() io.Reader { return newInterruptible(sh.ctx, sh.in) }
 
 // hasUnreadText reports whether in is a pipe with data or a non-empty file at offset 0. It consumes
 // nothing, because the input may belong to an enclosing shell loop.
@@ -39,7 +39,11 @@ func hasUnreadText(in any) bool {
 	return false
 }
 
-// An interruptible reads from r until ctx is canceled.
+// newInterruptible returns a reader that reads from r until ctx is canceled. A blocked read(2)
+// cannot be interrupted, so it is abandoned in a goroutine and its data is lost. Use it only where
+// cancellation ends the command.
+func newInterruptible(ctx context.Context, r io.Reader) io.Reader { return interruptible{ctx, r} }
+
 type interruptible struct {
 	ctx context.Context
 	r   io.Reader
@@ -69,29 +73,29 @@ func (i interruptible) Read(p []byte) (int, error) {
 	}
 }
 
-// An endingFS fails all reads once ctx is canceled. Verifying a large log or state takes minutes
+// A cancelableFS fails all reads once ctx is canceled. Verifying a large log or state takes minutes
 // and has no context of its own.
-type endingFS struct {
+type cancelableFS struct {
 	vfs.FS
 	ctx context.Context
 }
 
 // Open opens a file for reading.
-func (fs endingFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+func (fs cancelableFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := fs.FS.Open(name, opts...)
 	if err != nil {
 		return nil, err
 	}
-	return endingFile{f, fs.ctx}, nil
+	return cancelableFile{f, fs.ctx}, nil
 }
 
-type endingFile struct {
+type cancelableFile struct {
 	vfs.File
 	ctx context.Context
 }
 
 // Read implements io.Reader.
-func (f endingFile) Read(p []byte) (int, error) {
+func (f cancelableFile) Read(p []byte) (int, error) {
 	if err := f.ctx.Err(); err != nil {
 		return 0, err
 	}
@@ -99,7 +103,7 @@ func (f endingFile) Read(p []byte) (int, error) {
 }
 
 // ReadAt implements io.ReaderAt.
-func (f endingFile) ReadAt(p []byte, off int64) (int, error) {
+func (f cancelableFile) ReadAt(p []byte, off int64) (int, error) {
 	if err := f.ctx.Err(); err != nil {
 		return 0, err
 	}

@@ -92,7 +92,7 @@ func TestInterruptStopsCheck(t *testing.T) {
 }
 
 func TestInterruptibleReaderReturnsAllData(t *testing.T) {
-	got, err := io.ReadAll(interruptible{t.Context(), strings.NewReader(strings.Repeat("text ", 10_000))})
+	got, err := io.ReadAll(newInterruptible(t.Context(), strings.NewReader(strings.Repeat("text ", 10_000))))
 	if err != nil || string(got) != strings.Repeat("text ", 10_000) {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}

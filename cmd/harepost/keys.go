@@ -5,6 +5,7 @@ import (
 	"time"
 )
 
+// keysCmd implements "harepost keys".
 type keysCmd struct {
 	Create keysCreateCmd `cmd:"" help:"Create another API key for the account. It is shown once."`
 	List   keysListCmd   `cmd:"" help:"List the account's keys, without their secret part."`
@@ -12,7 +13,7 @@ type keysCmd struct {
 }
 
 type keysCreateCmd struct {
-	keyed `embed:""`
+	accountFlags `embed:""`
 }
 
 // Run creates a key.
@@ -40,7 +41,7 @@ func (c *keysCreateCmd) Run(sh *shell) error {
 }
 
 type keysListCmd struct {
-	keyed `embed:""`
+	accountFlags `embed:""`
 }
 
 // Run lists the keys.
@@ -66,8 +67,8 @@ func (c *keysListCmd) Run(sh *shell) error {
 }
 
 type keysRevokeCmd struct {
-	keyed `embed:""`
-	ID    string `arg:"" help:"Key id (key_...), from keys list."`
+	accountFlags `embed:""`
+	ID           string `arg:"" help:"Key id (key_...), from keys list."`
 }
 
 // Run revokes the key.
@@ -77,7 +78,7 @@ func (c *keysRevokeCmd) Run(sh *shell) error {
 		return err
 	}
 	if err := api.DeleteKey(sh.ctx, c.ID); err != nil {
-		return c.explainOf("key", c.ID, err)
+		return c.explainFor("key", c.ID, err)
 	}
 	if c.JSON {
 		return printJSON(sh.out, api.raw())

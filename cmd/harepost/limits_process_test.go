@@ -66,7 +66,7 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	c := mustParseServe(t, "--data-dir", "x", "--rate-limit", "2", "--lane-concurrency", "3", "--max-in-flight", "4",
 		"--max-request-bytes", "5", "--max-connections", "6", "--max-url-chars", "7", "--max-headers", "8", "--max-header-bytes", "9",
 		"--max-metadata-bytes", "10", "--idempotency-window", "11s", "--retention-finished", "12s", "--retention-dead", "13s",
-		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(leastDataBytes+15), "--max-idempotency-key-chars", "16",
+		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(minDataBytes+15), "--max-idempotency-key-chars", "16",
 		"--idle-timeout", "17s", "--max-connections-per-address", "18", "--max-response-bytes-in-flight", "19")
 	p := &program{cfg: config{serveCmd: *c}}
 	e, a := p.engineOptions(), p.apiOptions()
@@ -93,7 +93,7 @@ func TestFlagsReachTheirOwnSettings(t *testing.T) {
 	f("RetainDead", e.RetainDead, 13*time.Second)
 	f("RetainPayload", e.RetainPayload, 14*time.Second)
 	f("IdempotencyKeyChars", a.IdempotencyKeyChars, 16)
-	f("MaxDataBytes", e.MaxDataBytes, int64(leastDataBytes+15))
+	f("MaxDataBytes", e.MaxDataBytes, int64(minDataBytes+15))
 }
 
 // A second send is a duplicate within --idempotency-window, and a new delivery after it.

@@ -12,33 +12,33 @@ var errLineTooLong = errors.New("the line is longer than the limit")
 
 // A lineReader reads LF-terminated lines or larger chunks, and tracks the line number.
 type lineReader struct {
-	in   *bufio.Reader
-	most int    // maximum line length
-	back []byte // unread text, returned before in
-	line int    // number of the line that the next byte is in, from 1
+	in         *bufio.Reader
+	maxBytes   int    // maximum line length
+	pushedBack []byte // unread text, returned before in
+	line       int    // number of the line that the next byte is in, from 1
 }
 
 // next returns the next line including its LF, or io.EOF after the last line. Any other error
 // discards the partial line.
 func (l *lineReader) next() ([]byte, error) {
-	if !bytes.Contains(l.back, []byte("\n")) {
+	if !bytes.Contains(l.pushedBack, []byte("\n")) {
 		if err := l.fill(); err != nil {
 			return nil, err
 		}
 	}
-	line := leadingLine(l.back)
-	l.back = l.back[len(line):]
+	line := leadingLine(l.pushedBack)
+	l.pushedBack = l.pushedBack[len(line):]
 	l.line += countLineEnds(line)
 	return line, nil
 }
 
 // fill appends the text up to the next LF to back, or empties back at an error.
 func (l *lineReader) fill() error {
-	text, tooLong := l.back, false
-	l.back = nil
+	text, tooLong := l.pushedBack, false
+	l.pushedBack = nil
 	for {
 		part, err := l.in.ReadSlice('\n')
-		if tooLong = tooLong || len(text)+len(part) > l.most; tooLong {
+		if tooLong = tooLong || len(text)+len(part) > l.maxBytes; tooLong {
 			text = nil
 		} else {
 			text = append(text, part...)
@@ -54,15 +54,15 @@ func (l *lineReader) fill() error {
 		case len(text) == 0:
 			return io.EOF
 		}
-		l.back = text
+		l.pushedBack = text
 		return nil
 	}
 }
 
 // chunk returns the buffered bytes, waiting for at least one. They are valid until the next call.
 func (l *lineReader) chunk() ([]byte, error) {
-	text := l.back
-	if l.back = nil; len(text) == 0 {
+	text := l.pushedBack
+	if l.pushedBack = nil; len(text) == 0 {
 		if _, err := l.in.Peek(1); err != nil {
 			return nil, err
 		}
@@ -76,7 +76,7 @@ func (l *lineReader) chunk() ([]byte, error) {
 // unread pushes back the most recently read text.
 func (l *lineReader) unread(text []byte) {
 	l.line -= countLineEnds(text)
-	l.back = append(bytes.Clone(text), l.back...)
+	l.pushedBack = append(bytes.Clone(text), l.pushedBack...)
 }
 
 // skipBlanks skips white space and peeks at the next byte. On an error it returns 0, and the next

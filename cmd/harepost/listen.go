@@ -13,6 +13,7 @@ import (
 	"time"
 )
 
+// listenCmd implements "harepost listen".
 type listenCmd struct {
 	Addr       string        `name:"addr" default:"127.0.0.1:9000" help:"Address to listen on. Port 0 picks a free port."`
 	Secret     []string      `name:"secret" sep:"," placeholder:"whsec_..." help:"Signing secret to verify signatures with. Repeat it during a rotation. Without it, signatures are not checked."`
@@ -64,7 +65,7 @@ func (c *listenCmd) Validate() error {
 	case c.FailFirst < 0, c.Count < 0, c.BodyBytes < 0, c.Delay < 0, c.Tolerance <= 0:
 		return errors.New("numbers and durations must not be negative, and --tolerance must be above 0")
 	}
-	if err := c.contradiction(); err != nil {
+	if err := c.checkConflicts(); err != nil {
 		return err
 	}
 	for _, s := range c.Secret {
@@ -78,8 +79,8 @@ func (c *listenCmd) Validate() error {
 // fails reports whether failures are simulated.
 func (c *listenCmd) fails() bool { return c.FailFirst > 0 || c.Fail > 0 }
 
-// contradiction rejects flags that would have no effect in combination with the others.
-func (c *listenCmd) contradiction() error {
+// checkConflicts rejects flags that would have no effect in combination with the others.
+func (c *listenCmd) checkConflicts() error {
 	switch {
 	case c.Seed != 0 && c.Fail == 0:
 		return errors.New("--seed requires --fail")
@@ -107,11 +108,11 @@ func (c *listenCmd) Run(sh *shell) error {
 	defer done()
 	p := painterFor(sh.out)
 	show := &listenPrinter{cmd: c, out: sh.out, notes: sh.err, paint: p, done: done}
-	r := &receiver{secrets: c.Secret, tolerance: c.Tolerance, answer: c.answerer(sh.err), got: show.print, bodyBytes: c.MaxBody, refused: show.printRefused}
+	r := &receiver{secrets: c.Secret, tolerance: c.Tolerance, respond: c.responder(sh.err), report: show.print, bodyBytes: c.MaxBody, refused: show.printRefused}
 	if c.Forward != "" {
 		f, err := newForwarder(c.Forward)
 		if err == nil {
-			err = f.refuseLoop(sh.ctx, ln.Addr())
+			err = f.checkLoop(sh.ctx, ln.Addr())
 		}
 		if err != nil {
 			ln.Close()
@@ -136,7 +137,7 @@ func (c *listenCmd) Run(sh *shell) error {
 		srv.Close()
 	}
 	<-served
-	switch n := show.wrong(); n {
+	switch n := show.invalidCount(); n {
 	case 0:
 		return nil
 	case 1:
@@ -146,8 +147,8 @@ func (c *listenCmd) Run(sh *shell) error {
 	}
 }
 
-// answerer returns a function that chooses each response according to the flags.
-func (c *listenCmd) answerer(notes io.Writer) func(*received) answer {
+// responder returns a function that chooses each response according to the flags.
+func (c *listenCmd) responder(notes io.Writer) func(*received) answer {
 	seed := c.Seed
 	if seed == 0 {
 		seed = rand.Uint64()
@@ -180,15 +181,15 @@ type listenPrinter struct {
 	paint painter
 	done  func() // called when --count is reached
 
-	mu       sync.Mutex // guards the counts and keeps output from interleaving
-	count    int
-	unsigned int
+	mu      sync.Mutex // guards the counts and keeps output from interleaving
+	count   int
+	invalid int
 }
 
-func (l *listenPrinter) wrong() int {
+func (l *listenPrinter) invalidCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.unsigned
+	return l.invalid
 }
 
 // printRefused prints why a request was not read. It does not count as received.
@@ -206,7 +207,7 @@ func (l *listenPrinter) print(r *received) {
 	}
 	l.count++
 	if len(l.cmd.Secret) > 0 && !r.Signatures.bothValid() {
-		l.unsigned++
+		l.invalid++
 	}
 	if l.cmd.JSON {
 		printJSONLine(l.out, receivedJSON(r))

@@ -168,7 +168,7 @@ type tlsConn struct {
 	once sync.Once
 }
 
-func (c *tlsConn) shake() {
+func (c *tlsConn) handshake() {
 	c.once.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 		defer cancel()
@@ -178,12 +178,12 @@ func (c *tlsConn) shake() {
 
 // Read completes the handshake if necessary, then reads.
 func (c *tlsConn) Read(p []byte) (int, error) {
-	c.shake()
+	c.handshake()
 	return c.Conn.Read(p)
 }
 
 // Write completes the handshake if necessary, then writes.
 func (c *tlsConn) Write(p []byte) (int, error) {
-	c.shake()
+	c.handshake()
 	return c.Conn.Write(p)
 }

@@ -34,7 +34,7 @@ type shell struct {
 func run(sh *shell, args []string) int {
 	ctx, stop := context.WithCancel(sh.ctx)
 	defer stop()
-	out := &output{w: sh.out, stop: stop}
+	out := newOutput(sh.out, stop)
 	sh = &shell{ctx: ctx, in: sh.in, out: out, err: sh.err, signals: sh.signals}
 	var c cli
 	parser, err := kong.New(&c, parserOptions(sh)...)
@@ -51,7 +51,7 @@ func run(sh *shell, args []string) int {
 	default:
 		err = kctx.Run(sh)
 	}
-	err = out.verdict(err)
+	err = out.result(err)
 	if err != nil && !silent(err) {
 		fmt.Fprintf(sh.err, "harepost: %s\n", printableLines(err.Error()))
 		if statusOf(err) == exitUsage {
@@ -59,14 +59,6 @@ func run(sh *shell, args []string) int {
 		}
 	}
 	return statusOf(err)
-}
-
-// parseFailure marks a kong error as a usage error. Errors from hooks keep their status.
-func parseFailure(err error) error {
-	if e, ok := errors.AsType[*exitError](err); ok {
-		return e
-	}
-	return exitWith(exitUsage, err)
 }
 
 // commandPath returns the longest valid command at the start of args, for the usage hint.

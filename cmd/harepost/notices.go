@@ -5,12 +5,12 @@ import (
 	"io"
 )
 
-// Repeated notices are printed noticesPrinted times and then summarized, because a thousand sends
-// often fail for one reason. At most noticesKnown distinct texts are tracked; others are always
+// Repeated notices are printed maxNoticeRepeats times and then summarized, because a thousand sends
+// often fail for one reason. At most maxNotices distinct texts are tracked; others are always
 // printed.
 const (
-	noticesPrinted = 3
-	noticesKnown   = 1000
+	maxNoticeRepeats = 3
+	maxNotices       = 1000
 )
 
 // A notice is a warning or error that applies to one or more sends.
@@ -29,7 +29,7 @@ type notices struct {
 // print prints a notice unless it was printed often enough, and reports whether it did.
 func (n *notices) print(w io.Writer, at place, text string) bool {
 	known := n.byText[text]
-	if known == nil && len(n.all) < noticesKnown {
+	if known == nil && len(n.all) < maxNotices {
 		if n.byText == nil {
 			n.byText = make(map[string]*notice)
 		}
@@ -38,8 +38,8 @@ func (n *notices) print(w io.Writer, at place, text string) bool {
 		n.all = append(n.all, known)
 	}
 	if known != nil {
-		if known.sends++; known.sends > noticesPrinted {
-			if known.sends == noticesPrinted+1 {
+		if known.sends++; known.sends > maxNoticeRepeats {
+			if known.sends == maxNoticeRepeats+1 {
 				known.first = at
 			}
 			known.last = at
@@ -50,10 +50,10 @@ func (n *notices) print(w io.Writer, at place, text string) bool {
 	return true
 }
 
-// sum prints a summary of the suppressed notices.
-func (n *notices) sum(w io.Writer) {
+// summarize prints a summary of the suppressed notices.
+func (n *notices) summarize(w io.Writer) {
 	for _, known := range n.all {
-		switch more := known.sends - noticesPrinted; {
+		switch more := known.sends - maxNoticeRepeats; {
 		case more == 1:
 			fmt.Fprintf(w, "%s: %s\n", known.first, printable(known.text))
 		case more > 1:

@@ -110,7 +110,7 @@ func (o *openedCluster) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	o.server = raftstore.ServeInternal(o.layer.HTTPListener(), o.hear, raftstore.InternalServerOptions{Logger: log})
+	o.server = raftstore.ServeInternal(o.layer.HTTPListener(), o.route, raftstore.InternalServerOptions{Logger: log})
 	if o.identity.ClusterID() == "" {
 		log.Info("waiting for other nodes", "node", cfg.NodeID, "address", address, "join", cfg.Join, "expect", cfg.BootstrapExpect)
 	}
@@ -137,7 +137,7 @@ func (o *openedCluster) open(ctx context.Context) (err error) {
 		Logger: log,
 	})
 	o.clusterNode.replica = o.node
-	o.clusterNode.door = o.newDoor()
+	o.clusterNode.adapter = o.newAdapter()
 	o.clusterNode.address = o.layer.BoundAddr().(*net.TCPAddr).AddrPort()
 	o.clusterNode.metrics = func(w io.Writer) {
 		o.node.WriteMetrics(w)
@@ -145,7 +145,7 @@ func (o *openedCluster) open(ctx context.Context) (err error) {
 			metrics.WriteGaugeUint64(w, "harepost_cluster_certificate_not_after_timestamp_seconds", uint64(max(o.certs.NotAfter().Unix(), 0)))
 		}
 	}
-	o.clusterNode.look = func() {
+	o.clusterNode.checkCerts = func() {
 		if o.certs != nil {
 			o.certs.WarnOfEnd()
 		}
@@ -162,18 +162,18 @@ func (o *openedCluster) open(ctx context.Context) (err error) {
 	return nil
 }
 
-// hear routes a request from another node. A forwarded client request must never reach the
+// route routes a request from another node. A forwarded client request must never reach the
 // membership handlers, so routing uses the raw path: a client could craft any decoded one.
-func (o *openedCluster) hear(ctx *fasthttp.RequestCtx) {
+func (o *openedCluster) route(ctx *fasthttp.RequestCtx) {
 	path := string(ctx.URI().PathOriginal())
 	if api.HandedOn(ctx) || !raftstore.OwnPath(path) {
-		o.answer(ctx)
+		o.serveForwarded(ctx)
 		return
 	}
-	status, answer := o.members.Handle(context.Background(), path, raftstore.PeerOf(ctx), ctx.PostBody())
+	status, response := o.members.Handle(context.Background(), path, raftstore.PeerOf(ctx), ctx.PostBody())
 	ctx.SetStatusCode(status)
 	ctx.SetContentType("application/json")
-	ctx.SetBody(answer)
+	ctx.SetBody(response)
 }
 
 // clusterError attaches exit.Expelled to errors that a restart cannot fix: the cluster rejects the
@@ -196,10 +196,10 @@ func explainNode(dir string, err error) error {
 	return explainOpen(dir, err)
 }
 
-func (o *openedCluster) newDoor() *clusterDoor {
-	return &clusterDoor{
-		id: o.p.cfg.NodeID, log: o.node, ask: o.client.Do, cluster: o.identity.ClusterID,
-		about: func(id string) (api, version string) {
+func (o *openedCluster) newAdapter() *clusterAdapter {
+	return &clusterAdapter{
+		id: o.p.cfg.NodeID, log: o.node, forward: o.client.Do, clusterID: o.identity.ClusterID,
+		memberInfo: func(id string) (api, version string) {
 			for _, m := range o.members.Members() {
 				if m.ID == id {
 					return m.API, m.Version

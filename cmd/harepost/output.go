@@ -25,6 +25,9 @@ type output struct {
 	err error      // first write error; later writes are skipped
 }
 
+// newOutput wraps w. It calls stop when a write fails.
+func newOutput(w io.Writer, stop context.CancelFunc) *output { return &output{w: w, stop: stop} }
+
 // Write implements io.Writer. After a failure it keeps returning the same error.
 func (o *output) Write(p []byte) (int, error) {
 	o.mu.Lock()
@@ -43,9 +46,9 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, o.err
 }
 
-// verdict returns the final error of a command that returned err. A write error takes precedence
+// result returns the final error of a command that returned err. A write error takes precedence
 // over everything except a storage failure.
-func (o *output) verdict(err error) error {
+func (o *output) result(err error) error {
 	o.mu.Lock()
 	lost := o.err
 	o.mu.Unlock()
@@ -74,6 +77,7 @@ func printJSON(w io.Writer, v any) error { return encodeJSON(w, v, "  ") }
 // printJSONLine prints v as JSON on one line.
 func printJSONLine(w io.Writer, v any) error { return encodeJSON(w, v, "") }
 
+// encodeJSON writes v as JSON with the given indent, escaping invisible characters.
 func encodeJSON(w io.Writer, v any, indent string) error {
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)

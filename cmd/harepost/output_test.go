@@ -107,10 +107,12 @@ func TestOutputVerdict(t *testing.T) {
 		defer stop()
 		o := &output{w: io.Discard, stop: stop}
 		if lost {
-			o.w = &fullDisk{err: syscall.ENOSPC}
+			r, w := io.Pipe()
+			r.CloseWithError(syscall.ENOSPC)
+			o.w = w
 		}
 		io.WriteString(o, "x")
-		if got := statusOf(o.verdict(err)); got != want || (ctx.Err() != nil) != lost {
+		if got := statusOf(o.result(err)); got != want || (ctx.Err() != nil) != lost {
 			t.Errorf("%s: status %d, want %d; ended %v", name, got, want, ctx.Err())
 		}
 	}

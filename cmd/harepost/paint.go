@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// A painter colours text if it is true, and always escapes control characters. It uses only the
+// A painter escapes control characters and, if enabled, colours text. It uses only the
 // basic ANSI colours, which follow the user's theme.
 type painter bool
 
@@ -29,10 +29,19 @@ func (p painter) code(sgr, s string) string {
 	return "\x1b[" + sgr + "m" + s + "\x1b[0m"
 }
 
-func (p painter) bold(s string) string   { return p.code("1", s) }
-func (p painter) dim(s string) string    { return p.code("2", s) }
-func (p painter) red(s string) string    { return p.code("31", s) }
-func (p painter) green(s string) string  { return p.code("32", s) }
+// bold returns s in bold.
+func (p painter) bold(s string) string { return p.code("1", s) }
+
+// dim returns s dimmed.
+func (p painter) dim(s string) string { return p.code("2", s) }
+
+// red returns s in red.
+func (p painter) red(s string) string { return p.code("31", s) }
+
+// green returns s in green.
+func (p painter) green(s string) string { return p.code("32", s) }
+
+// yellow returns s in yellow.
 func (p painter) yellow(s string) string { return p.code("33", s) }
 
 // status colours the status of a delivery, attempt, domain, bulk operation or account by severity.

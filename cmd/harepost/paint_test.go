@@ -13,9 +13,9 @@ import (
 func TestColumnsAlignWithColours(t *testing.T) {
 	p := painter(true)
 	tab := newTable("ID", "STATUS", "TARGET")
-	tab.add(plain("ä"), cell{"delivered", p.status}, plain("x"))
-	tab.add(plain("longer"), cell{"rejected", p.status}, plain("y"))
-	tab.add(plain(""), cell{"", p.status}, plain("z"))
+	tab.add(plain("ä"), painted("delivered", p.status), plain("x"))
+	tab.add(plain("longer"), painted("rejected", p.status), plain("y"))
+	tab.add(plain(""), painted("", p.status), plain("z"))
 	var out strings.Builder
 	tab.write(&out, p, "  ")
 	bare := regexp.MustCompile(`\x1b\[[0-9;]*m`).ReplaceAllString(out.String(), "")

@@ -40,7 +40,7 @@ type program struct {
 	failed    chan error // receives the engine's fatal error; capacity 1
 	closeOnce sync.Once
 	closeErr  error
-	collector *collector // nil if the environment configures the GC
+	gcTuner   *gcTuner // nil if the environment configures the GC
 }
 
 // openProgram binds the listeners, then locks and recovers the data directory. A cluster node first
@@ -59,7 +59,7 @@ func openProgram(ctx context.Context, cfg config) (_ *program, err error) {
 	if p.profiler, err = openProfiler(cfg.Pprof); err != nil {
 		return nil, err
 	}
-	if err = checkAlone(cfg.DataDir, cfg.NodeID); err != nil {
+	if err = checkStandalone(cfg.DataDir, cfg.NodeID); err != nil {
 		return nil, err
 	}
 	if err = prepareDataDir(cfg.DataDir); err != nil {
@@ -68,7 +68,7 @@ func openProgram(ctx context.Context, cfg config) (_ *program, err error) {
 	if p.lock, err = lockDataDir(cfg.DataDir); err != nil {
 		return nil, explainOpen(cfg.DataDir, err)
 	}
-	p.collector = startCollector()
+	p.gcTuner = startGCTuner()
 	if cfg.clustered() {
 		if p.cluster, err = openCluster(ctx, p); err != nil {
 			return nil, err
@@ -174,7 +174,7 @@ func (p *program) engineOptions() engine.Options {
 		RetainDead:        p.cfg.RetentionDead,
 		RetainPayload:     p.cfg.RetentionPayload,
 		MaxDataBytes:      p.cfg.MaxDataBytes,
-		DrainTimeout:      max(p.cfg.DrainTimeout-p.requestDrain()-p.handOverTime(), leastDrain),
+		DrainTimeout:      max(p.cfg.DrainTimeout-p.requestDrain()-p.transferBudget(), minDrain),
 		Events:            p.cfg.events,
 		AdminToken:        &p.cfg.AdminToken,
 		Failed:            p.fail,
@@ -185,7 +185,7 @@ func (p *program) engineOptions() engine.Options {
 func (p *program) apiOptions() api.Options {
 	var cluster api.Cluster
 	if p.cluster != nil {
-		cluster = p.cluster.door
+		cluster = p.cluster.adapter
 	}
 	return api.Options{
 		Cluster:             cluster,
@@ -225,7 +225,7 @@ func (p *program) writeMetrics(w io.Writer) {
 	metrics.WriteProcessMetrics(w)
 	if p.cluster != nil {
 		p.cluster.metrics(w)
-		st := p.cluster.door.Status()
+		st := p.cluster.adapter.Status()
 		writeClusterMetrics(w, &st)
 	}
 	if p.cfg.certificate != nil {
@@ -257,16 +257,16 @@ func (p *program) run(ctx context.Context) error {
 	if p.cluster != nil {
 		stopped = p.cluster.stopped
 	}
-	stopLooking := p.lookAfterNode()
-	defer stopLooking()
+	stopMonitor := p.monitorNode()
+	defer stopMonitor()
 	select {
 	case <-ctx.Done():
-		stopLooking()
+		stopMonitor()
 		return p.drain(served)
 	case err := <-p.failed:
 		return p.storageFailed(err)
 	case err := <-stopped:
-		stopLooking()
+		stopMonitor()
 		return errors.Join(p.expelled(err), p.drain(served))
 	case err := <-served:
 		return fmt.Errorf("the API stopped: %w", err)
@@ -289,7 +289,7 @@ func (p *program) drain(served <-chan error) error {
 	case err := <-p.failed:
 		return p.storageFailed(err)
 	}
-	p.handOver()
+	p.transferLeadership()
 	ctx, cancel := context.WithTimeout(context.Background(), p.requestDrain())
 	defer cancel()
 	if err := p.api.Shutdown(ctx); err != nil {
@@ -302,8 +302,8 @@ func (p *program) drain(served <-chan error) error {
 	return nil
 }
 
-// failedBy returns the engine's storage failure if there was one, and otherwise err.
-func (p *program) failedBy(err error) error {
+// storageFailureOr returns the engine's storage failure if there was one, and otherwise err.
+func (p *program) storageFailureOr(err error) error {
 	select {
 	case failure := <-p.failed:
 		return p.storageFailed(failure)
@@ -316,8 +316,8 @@ func (p *program) failedBy(err error) error {
 // share, because they wait for a remote server and a request only for a sync.
 func (p *program) requestDrain() time.Duration { return p.cfg.DrainTimeout / 4 }
 
-// leastDrain is the minimum time that attempts get to finish.
-const leastDrain = 10 * time.Millisecond
+// minDrain is the minimum time that attempts get to finish.
+const minDrain = 10 * time.Millisecond
 
 // closeGrace is how long the engine may take to close after the drain timeout. Unfinished attempts
 // could run for another 30 s, longer than a supervisor would wait.
@@ -328,7 +328,7 @@ const closeGrace = 2 * time.Second
 // unfinished attempts. It is idempotent.
 func (p *program) close() error {
 	p.closeOnce.Do(func() {
-		p.collector.stop()
+		p.gcTuner.stop()
 		p.listeners.close() // already closed by the API, if it ran
 		p.profiler.close()
 		if p.cluster != nil {
@@ -355,7 +355,7 @@ func (p *program) close() error {
 		}()
 		select {
 		case p.closeErr = <-closed:
-			p.closeErr = p.failedBy(p.closeErr)
+			p.closeErr = p.storageFailureOr(p.closeErr)
 		case <-time.After(p.cfg.DrainTimeout + closeGrace):
 			p.log.Warn("abandoning attempts that are still in flight; they are retried after the next start")
 		}

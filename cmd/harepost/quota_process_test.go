@@ -20,7 +20,7 @@ import (
 func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	const limit = leastDataBytes
+	const limit = minDataBytes
 	up := startListen(t)
 	s := startServer(t, "--dev", "--max-data-bytes", fmt.Sprint(limit))
 	key := s.devKey()

@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// receivedBodyBytes is the default limit for a body. It is above the server's default payload
+// defaultMaxBodyBytes is the default limit for a body. It is above the server's default payload
 // limit.
-const receivedBodyBytes = 16 << 20
+const defaultMaxBodyBytes = 16 << 20
 
 // A received records a request and the status of its response.
 type received struct {
@@ -38,11 +38,11 @@ type received struct {
 type receiver struct {
 	secrets   []string      // if empty, signatures are not checked
 	tolerance time.Duration // maximum age of a signature
-	answer    func(*received) answer
-	got       func(*received)
-	forward   func(context.Context, *received) fullAnswer // called if the response has Forward set
-	bodyBytes int64                                       // limit for a body; 0: receivedBodyBytes
-	refused   func(problem string)                        // optional; reports a request that could not be read
+	respond   func(*received) answer
+	report    func(*received)
+	forward   func(context.Context, *received) httpResponse // called if the response has Forward set
+	bodyBytes int64                                         // limit for a body; 0: defaultMaxBodyBytes
+	refused   func(problem string)                          // optional; reports a request that could not be read
 
 	requests atomic.Int64
 }
@@ -55,27 +55,27 @@ type answer struct {
 	Forward    bool          // relay the application's response instead of Status
 }
 
-// An fullAnswer is a response with its headers and body.
-type fullAnswer struct {
+// An httpResponse is a response with its headers and body.
+type httpResponse struct {
 	Status int
 	Header http.Header
 	Body   []byte
 }
 
 // plain builds the response to a request that is not forwarded.
-func (a answer) plain() fullAnswer {
+func (a answer) plain() httpResponse {
 	body := `{"received":true}`
 	if a.Status/100 != 2 {
 		body = `{"error":"refused on purpose"}`
 	}
-	r := fullAnswer{Status: a.Status, Header: http.Header{"Content-Type": {"application/json"}}, Body: []byte(body + "\n")}
+	r := httpResponse{Status: a.Status, Header: http.Header{"Content-Type": {"application/json"}}, Body: []byte(body + "\n")}
 	if a.RetryAfter > 0 {
 		r.Header.Set("Retry-After", strconv.Itoa(int(a.RetryAfter/time.Second)))
 	}
 	return r
 }
 
-func (r fullAnswer) write(w http.ResponseWriter) {
+func (r httpResponse) write(w http.ResponseWriter) {
 	maps.Copy(w.Header(), r.Header)
 	w.WriteHeader(r.Status)
 	if r.Status != http.StatusNoContent && r.Status != http.StatusNotModified {
@@ -86,7 +86,7 @@ func (r fullAnswer) write(w http.ResponseWriter) {
 // ServeHTTP receives one request.
 func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	number := r.requests.Add(1)
-	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, cmp.Or(r.bodyBytes, receivedBodyBytes)))
+	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, cmp.Or(r.bodyBytes, defaultMaxBodyBytes)))
 	if err != nil {
 		status, problem := http.StatusBadRequest, err.Error()
 		if e, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
@@ -110,7 +110,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 	got.Signatures = verifySignatures(req.Header, body, r.secrets, r.tolerance, got.At)
 
-	a := r.answer(got)
+	a := r.respond(got)
 	if a.Delay > 0 {
 		select {
 		case <-time.After(a.Delay):
@@ -125,7 +125,7 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	// Respond anyway: the sender may have closed only its writing side.
 	got.Gone = req.Context().Err() != nil
 	// Report first, so that a sender that sees the response knows that the request was recorded.
-	r.got(got)
+	r.report(got)
 	reply.write(w)
 }
 

@@ -18,7 +18,7 @@ type replaysCmd struct {
 }
 
 type replaysListCmd struct {
-	keyed `embed:""`
+	accountFlags `embed:""`
 }
 
 // Run lists the operations.
@@ -37,7 +37,7 @@ func (c *replaysListCmd) Run(sh *shell) error {
 	p := painterFor(sh.out)
 	t := newTable("ID", "KIND", "STATUS", "MATCHED", "DONE", "SKIPPED", "CREATED")
 	for _, j := range jobs {
-		t.add(plain(j.JobID), plain(j.Kind), cell{j.Status, p.status}, plain(matchedText(j.Matched)), plain(countText(j.Done)),
+		t.add(plain(j.JobID), plain(j.Kind), painted(j.Status, p.status), plain(matchedText(j.Matched)), plain(countText(j.Done)),
 			plain(countText(j.Skipped)), plain(timeText(&j.CreatedAt)))
 	}
 	t.write(sh.out, p, "")
@@ -53,8 +53,8 @@ func matchedText(n *int64) string {
 }
 
 type replaysGetCmd struct {
-	keyed `embed:""`
-	ID    string `arg:"" help:"Operation id (job_...), from replays list."`
+	accountFlags `embed:""`
+	ID           string `arg:"" help:"Operation id (job_...), from replays list."`
 }
 
 // Run shows the operation.
@@ -65,14 +65,14 @@ func (c *replaysGetCmd) Run(sh *shell) error {
 	}
 	j, err := api.Job(sh.ctx, c.ID)
 	if err != nil {
-		return c.explainOf("operation", c.ID, err)
+		return c.explainFor("operation", c.ID, err)
 	}
-	return printJob(sh, c.connection, api, j)
+	return printJob(sh, c.connectionFlags, api, j)
 }
 
 type replaysWatchCmd struct {
-	keyed `embed:""`
-	ID    string `arg:"" help:"Operation id (job_...), from replays list."`
+	accountFlags `embed:""`
+	ID           string `arg:"" help:"Operation id (job_...), from replays list."`
 }
 
 // Run watches the operation.
@@ -83,14 +83,14 @@ func (c *replaysWatchCmd) Run(sh *shell) error {
 	}
 	j, err := api.Job(sh.ctx, c.ID)
 	if err != nil {
-		return c.explainOf("operation", c.ID, err)
+		return c.explainFor("operation", c.ID, err)
 	}
-	return follow(sh, c.connection, api, j)
+	return follow(sh, c.connectionFlags, api, j)
 }
 
 type replaysCancelCmd struct {
-	keyed `embed:""`
-	ID    string `arg:"" help:"Operation id (job_...), from replays list."`
+	accountFlags `embed:""`
+	ID           string `arg:"" help:"Operation id (job_...), from replays list."`
 }
 
 // Run stops the operation.
@@ -101,12 +101,12 @@ func (c *replaysCancelCmd) Run(sh *shell) error {
 	}
 	j, err := api.CancelJob(sh.ctx, c.ID)
 	if err != nil {
-		return c.explainOf("operation", c.ID, err)
+		return c.explainFor("operation", c.ID, err)
 	}
-	return printJob(sh, c.connection, api, j)
+	return printJob(sh, c.connectionFlags, api, j)
 }
 
-func printJob(sh *shell, c connection, api *session, j client.Job) error {
+func printJob(sh *shell, c connectionFlags, api *session, j client.Job) error {
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
 	}
@@ -119,8 +119,8 @@ func printJob(sh *shell, c connection, api *session, j client.Job) error {
 	return nil
 }
 
-// bulk holds the flags of commands that start a bulk operation.
-type bulk struct {
+// bulkFlags holds the flags of commands that start a bulk operation.
+type bulkFlags struct {
 	Rate   int  `name:"rate" default:"0" help:"Maximum deliveries per second. 0 runs as fast as possible without delaying other sends."`
 	All    bool `name:"all" help:"Select all deliveries explicitly. This is also the default without a filter."`
 	Detach bool `name:"detach" help:"Print the operation's id and exit without waiting (see: harepost replays watch)."`
@@ -128,13 +128,13 @@ type bulk struct {
 
 // An operation describes one kind of bulk command.
 type operation struct {
-	verb, past string // replay, replayed
-	consent    consent
-	call       func(context.Context, client.Bulk) (client.Job, error)
+	verb, past   string // replay, replayed
+	confirmation confirmFlags
+	call         func(context.Context, client.Bulk) (client.Job, error)
 }
 
 // Validate rejects a negative rate.
-func (b bulk) Validate() error {
+func (b bulkFlags) Validate() error {
 	if b.Rate < 0 {
 		return fmt.Errorf("--rate must not be negative, not %d", b.Rate)
 	}
@@ -143,13 +143,13 @@ func (b bulk) Validate() error {
 
 // run starts the operation and follows its progress. For a dry run or a confirmation prompt, it
 // first counts the matching deliveries.
-func (b bulk) run(sh *shell, c connection, api *session, flags filterFlags, op operation) error {
+func (b bulkFlags) run(sh *shell, c connectionFlags, api *session, flags filterFlags, op operation) error {
 	if b.All && flags != (filterFlags{}) {
 		return usagef("--all cannot be combined with a filter")
 	}
 	// Build the filter once, so that "90m" means the same time for the count and the operation.
 	work := client.Bulk{Filter: flags.filter(time.Now()), All: flags == filterFlags{}, RatePerSecond: b.Rate}
-	if op.consent.DryRun || !op.consent.Yes {
+	if op.confirmation.DryRun || !op.confirmation.Yes {
 		count := work
 		count.DryRun = true
 		counted, err := op.call(sh.ctx, count)
@@ -157,13 +157,13 @@ func (b bulk) run(sh *shell, c connection, api *session, flags filterFlags, op o
 			return c.explain(err)
 		}
 		n := *counted.Matched
-		if op.consent.DryRun {
+		if op.confirmation.DryRun {
 			return printDryRun(sh, c, api, n, op.past)
 		}
 		if n == 0 {
 			return printNothing(sh, c, api, op.past)
 		}
-		if err := op.consent.ask(sh, fmt.Sprintf("This would %s %s.", op.verb, deliveriesText(n))); err != nil {
+		if err := op.confirmation.confirm(sh, fmt.Sprintf("This would %s %s.", op.verb, deliveriesText(n))); err != nil {
 			return err
 		}
 	}
@@ -177,7 +177,7 @@ func (b bulk) run(sh *shell, c connection, api *session, flags filterFlags, op o
 	return follow(sh, c, api, j)
 }
 
-func printDryRun(sh *shell, c connection, api *session, n int64, past string) error {
+func printDryRun(sh *shell, c connectionFlags, api *session, n int64, past string) error {
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
 	}
@@ -186,7 +186,7 @@ func printDryRun(sh *shell, c connection, api *session, n int64, past string) er
 }
 
 // printNothing reports that no delivery matches.
-func printNothing(sh *shell, c connection, api *session, past string) error {
+func printNothing(sh *shell, c connectionFlags, api *session, past string) error {
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
 	}
@@ -195,9 +195,9 @@ func printNothing(sh *shell, c connection, api *session, past string) error {
 }
 
 // follow shows an operation's progress until it finishes, then prints the result.
-func follow(sh *shell, c connection, api *session, j client.Job) error {
+func follow(sh *shell, c connectionFlags, api *session, j client.Job) error {
 	bar := newProgress(sh.err, j.Kind, time.Now())
-	j, err := api.WaitJob(sh.ctx, j, func(j client.Job) { bar.show(tallyOf(j), time.Now()) })
+	j, err := api.WaitJob(sh.ctx, j, func(j client.Job) { bar.show(jobCounts(j), time.Now()) })
 	bar.end()
 	switch {
 	case errors.Is(err, context.Canceled):

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/internal/osfile"
 )
 
+// restoreCmd implements "harepost restore".
 type restoreCmd struct {
 	File string `arg:"" help:"Backup file, or - for standard input."`
 	Dir  string `arg:"" help:"Data directory to create. If it exists, it must be empty except for lost+found."`
@@ -51,9 +52,9 @@ func (c *restoreCmd) Run(sh *shell) error {
 		return fmt.Errorf("restore: %w", err)
 	}
 	defer lock.Close()
-	seen, err := r.unpack(sh.ctx, in)
+	summary, err := r.unpack(sh.ctx, in)
 	if err != nil {
-		err = errors.Join(fmt.Errorf("restore: %w", err), os.RemoveAll(r.unfinished))
+		err = errors.Join(fmt.Errorf("restore: %w", err), os.RemoveAll(r.staging))
 		if sh.ctx.Err() != nil {
 			return fmt.Errorf("%w: nothing was restored", errInterrupted)
 		}
@@ -63,11 +64,11 @@ func (c *restoreCmd) Run(sh *shell) error {
 		return fmt.Errorf("restore: %w", err)
 	}
 	if c.JSON {
-		return printJSON(sh.out, seen.Manifest)
+		return printJSON(sh.out, summary.Manifest)
 	}
 	fmt.Fprintf(sh.out, "%s  %s in %d files, as of log index %d, taken %s\n", painterFor(sh.out).bold(r.dir),
-		bytesText(seen.Bytes), seen.Files, seen.Manifest.Index, seen.Manifest.CreatedAt.Format(time.RFC3339))
-	if seen.Manifest.Encrypted {
+		bytesText(summary.Bytes), summary.Files, summary.Manifest.Index, summary.Manifest.CreatedAt.Format(time.RFC3339))
+	if summary.Manifest.Encrypted {
 		fmt.Fprintln(sh.err, "The data is encrypted: start the server with the original --encryption-key-file.")
 	}
 	return nil
@@ -90,9 +91,9 @@ func openInput(sh *shell, file string) (io.ReadCloser, error) {
 // In the second case a crash may occur between the renames. datadir.RestoreInterrupted detects
 // this, and the server refuses to start.
 type restoration struct {
-	dir        string
-	unfinished string // staging directory on the same file system
-	fills      bool   // dir already exists
+	dir     string
+	staging string // staging directory on the same file system
+	exists  bool   // dir already exists
 }
 
 // planRestore checks that dir is absent or empty. It changes nothing.
@@ -117,7 +118,7 @@ func planRestore(dir string) (restoration, error) {
 	for _, e := range entries {
 		switch name := e.Name(); {
 		case name == lostFound, name == restoringSuffix:
-		case name == walDir && restoredHalf(dir):
+		case name == walDir && stoppedBetweenRenames(dir):
 		default:
 			return restoration{}, usagef("%s is not empty: use an empty or new directory, because existing data is never overwritten", dir)
 		}
@@ -128,17 +129,17 @@ func planRestore(dir string) (restoration, error) {
 // begin creates the staging directories, so that permission errors surface before the backup is
 // read. The returned lock excludes other restores.
 func (r restoration) begin() (lock *osfile.DirLock, err error) {
-	info, err := os.Lstat(r.unfinished)
+	info, err := os.Lstat(r.staging)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		err = makeDir(r.unfinished)
+		err = makeDir(r.staging)
 	case err == nil && !info.IsDir():
-		err = fmt.Errorf("%s is not a directory", r.unfinished)
+		err = fmt.Errorf("%s is not a directory", r.staging)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if lock, err = lockDataDir(r.unfinished); err != nil {
+	if lock, err = lockDataDir(r.staging); err != nil {
 		return nil, fmt.Errorf("another restore is in progress: %w", err)
 	}
 	if err = r.clear(); err == nil {
@@ -153,43 +154,43 @@ func (r restoration) begin() (lock *osfile.DirLock, err error) {
 // clear removes the remains of an interrupted restore. It removes an already moved log first, so
 // that the staging directory still marks the restore as incomplete after a crash.
 func (r restoration) clear() error {
-	if r.fills && restoredHalf(r.dir) {
+	if r.exists && stoppedBetweenRenames(r.dir) {
 		if err := os.RemoveAll(filepath.Join(r.dir, walDir)); err != nil {
 			return err
 		}
 	}
-	entries, err := os.ReadDir(r.unfinished)
+	entries, err := os.ReadDir(r.staging)
 	for _, e := range entries {
 		err = errors.Join(err, os.RemoveAll(r.part(e.Name())))
 	}
 	return err
 }
 
-func (r restoration) part(name string) string { return filepath.Join(r.unfinished, name) }
+func (r restoration) part(name string) string { return filepath.Join(r.staging, name) }
 
 // unpack writes and syncs the backup's files, then verifies them as check does. The checksums prove
 // only that the transfer was intact, not that a server can start on the data.
 func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary, error) {
-	seen, err := backup.Read(interruptible{ctx, from}, func(name string) (io.WriteCloser, error) {
+	summary, err := backup.Read(newInterruptible(ctx, from), func(name string) (io.WriteCloser, error) {
 		f, err := os.OpenFile(r.part(filepath.FromSlash(name)), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
 			return nil, err
 		}
 		return syncedFile{f}, nil
 	})
-	for _, dir := range []string{r.part(stateDir), r.part(walDir), r.unfinished} {
+	for _, dir := range []string{r.part(stateDir), r.part(walDir), r.staging} {
 		if err == nil {
 			err = syncDir(dir)
 		}
 	}
 	if err != nil {
-		return seen, err
+		return summary, err
 	}
-	report, err := inspect(ctx, osfile.FS, r.unfinished)
+	report, err := inspect(ctx, osfile.FS, r.staging)
 	if err == nil && len(report.Damage) > 0 {
 		err = fmt.Errorf("the backup contains damaged data: %s", report.Damage[0])
 	}
-	return seen, errors.Join(err, ctx.Err())
+	return summary, errors.Join(err, ctx.Err())
 }
 
 // A syncedFile is synced when it is closed.
@@ -201,8 +202,8 @@ func (f syncedFile) Close() error { return errors.Join(f.Sync(), f.File.Close())
 // finish moves the staged data into place, syncing after each rename. The log goes first: the state
 // must never appear without it, and a state still in .restoring marks the restore as incomplete.
 func (r restoration) finish() error {
-	if !r.fills {
-		if err := os.Rename(r.unfinished, r.dir); err != nil {
+	if !r.exists {
+		if err := os.Rename(r.staging, r.dir); err != nil {
 			return err
 		}
 		return syncDir(filepath.Dir(r.dir))
@@ -211,11 +212,11 @@ func (r restoration) finish() error {
 		if err := os.Rename(r.part(name), filepath.Join(r.dir, name)); err != nil {
 			return err
 		}
-		if err := errors.Join(syncDir(r.dir), syncDir(r.unfinished)); err != nil {
+		if err := errors.Join(syncDir(r.dir), syncDir(r.staging)); err != nil {
 			return err
 		}
 	}
-	if err := os.Remove(r.unfinished); err != nil {
+	if err := os.Remove(r.staging); err != nil {
 		return err
 	}
 	return syncDir(r.dir)
@@ -231,13 +232,14 @@ func interruptedRestore(dir string) error {
 	return fmt.Errorf("%s is incomplete because a restore was interrupted. Run it again: harepost restore FILE %s", dir, dir)
 }
 
-// restoredHalf reports whether a restore stopped between its two renames. Only then does the log in
+// stoppedBetweenRenames reports whether a restore stopped between its two renames. Only then does the log in
 // dir belong to the restore.
-func restoredHalf(dir string) bool {
+func stoppedBetweenRenames(dir string) bool {
 	unfinished := filepath.Join(dir, restoringSuffix)
 	return isThere(dir, walDir) && !isThere(dir, stateDir) && isThere(unfinished, stateDir) && !isThere(unfinished, walDir)
 }
 
+// isThere reports whether dir has an entry with the given name.
 func isThere(dir, name string) bool {
 	_, err := os.Lstat(filepath.Join(dir, name))
 	return err == nil

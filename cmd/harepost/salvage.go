@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
+// salvageCmd implements "harepost salvage".
 type salvageCmd struct {
 	Dir    string `arg:"" help:"The data directory with the damaged log. It is not changed."`
 	NewDir string `arg:"" help:"The data directory to create. If it exists, it must be empty."`
@@ -61,7 +62,7 @@ func (c *salvageCmd) salvage(ctx context.Context) (report salvageReport, err err
 	if !isThere(c.Dir, walDir) || !isThere(c.Dir, stateDir) {
 		return report, fmt.Errorf("%s is not a data directory: it must contain %s and %s", c.Dir, walDir, stateDir)
 	}
-	source, err := (&nodeDir{DataDir: c.Dir}).lock()
+	source, err := (&nodeDirFlags{DataDir: c.Dir}).lock()
 	if err != nil {
 		return report, err
 	}
@@ -76,7 +77,7 @@ func (c *salvageCmd) salvage(ctx context.Context) (report salvageReport, err err
 	}
 	defer target.Close()
 	if report, err = c.fill(ctx, r); err != nil {
-		return report, errors.Join(err, os.RemoveAll(r.unfinished))
+		return report, errors.Join(err, os.RemoveAll(r.staging))
 	}
 	return report, r.finish()
 }
@@ -84,7 +85,7 @@ func (c *salvageCmd) salvage(ctx context.Context) (report salvageReport, err err
 // fill writes the new state and an empty log, and checks them.
 func (c *salvageCmd) fill(ctx context.Context, r restoration) (salvageReport, error) {
 	report := salvageReport{DataDir: r.dir}
-	disk := endingFS{osfile.FS, ctx}
+	disk := cancelableFS{osfile.FS, ctx}
 	// The log is applied in memory: on a full disk Pebble would wait for space, where a copy fails.
 	st, files, err := openStateInMemory(disk, c.Dir)
 	if err != nil {
@@ -105,7 +106,7 @@ func (c *salvageCmd) fill(ctx context.Context, r restoration) (salvageReport, er
 	if err := wal.CreateAt(osfile.FS, r.part(walDir), next); err != nil {
 		return report, err
 	}
-	checked, err := inspect(ctx, osfile.FS, r.unfinished)
+	checked, err := inspect(ctx, osfile.FS, r.staging)
 	if err == nil && len(checked.Damage) > 0 {
 		err = fmt.Errorf("the readable part is inconsistent: %s\n%s", checked.Damage[0], damageAdvice(c.Dir, false))
 	}

@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
+// secretCmd implements "harepost secret".
 type secretCmd struct {
 	Show   secretShowCmd   `cmd:"" help:"Show the account's signing secret."`
 	Rotate secretRotateCmd `cmd:"" help:"Generate a new signing secret. Both secrets sign deliveries during the overlap."`
 }
 
 type secretShowCmd struct {
-	keyed `embed:""`
+	accountFlags `embed:""`
 }
 
 // Run prints only the secret, so that scripts can capture it.
@@ -32,8 +33,8 @@ func (c *secretShowCmd) Run(sh *shell) error {
 }
 
 type secretRotateCmd struct {
-	keyed   `embed:""`
-	Overlap time.Duration `name:"overlap" default:"24h" help:"How long the old secret keeps signing, in whole seconds. Use 0s if it has leaked."`
+	accountFlags `embed:""`
+	Overlap      time.Duration `name:"overlap" default:"24h" help:"How long the old secret keeps signing, in whole seconds. Use 0s if it has leaked."`
 }
 
 // Validate rejects an overlap that is negative or would be rounded.

@@ -17,11 +17,12 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
+// sendCmd implements "harepost send".
 type sendCmd struct {
-	keyed  `embed:""`
-	waiter `embed:""`
-	Target string `arg:"" optional:"" help:"The URL to send to."`
-	Batch  string `name:"batch" placeholder:"FILE" help:"Send a file of JSON objects in the format of POST /v1/send: one per line, multi-line, or in an array. Use - for standard input."`
+	accountFlags `embed:""`
+	waitFlags    `embed:""`
+	Target       string `arg:"" optional:"" help:"The URL to send to."`
+	Batch        string `name:"batch" placeholder:"FILE" help:"Send a file of JSON objects in the format of POST /v1/send: one per line, multi-line, or in an array. Use - for standard input."`
 
 	Method         string   `name:"method" short:"X" placeholder:"METHOD" help:"POST, PUT, PATCH, DELETE or GET. Default: POST."`
 	Data           *string  `name:"data" short:"d" xor:"data" placeholder:"TEXT" help:"Request body, sent unchanged. @FILE reads a file and - reads standard input. For JSON, Content-Type defaults to application/json."`
@@ -53,12 +54,12 @@ type sendCmd struct {
 	Parallelism int     `name:"parallelism" placeholder:"N" help:"Set the flow's maximum concurrent attempts, 1 to 10000. Default: unchanged."`
 }
 
-// sendBodyBytes limits the size of a body read from a file. It is above any server's limit.
-const sendBodyBytes = 64 << 20
+// maxSendBodyBytes limits the size of a body read from a file. It is above any server's limit.
+const maxSendBodyBytes = 64 << 20
 
 // Validate requires either a target or --batch, and rejects per-send flags with --batch.
 func (c *sendCmd) Validate(ctx *kong.Context) error {
-	if err := c.waiter.Validate(ctx); err != nil {
+	if err := c.waitFlags.Validate(ctx); err != nil {
 		return err
 	}
 	switch {
@@ -69,7 +70,7 @@ func (c *sendCmd) Validate(ctx *kong.Context) error {
 	case c.Batch == "":
 		return nil
 	}
-	alone := sendCmd{keyed: c.keyed, waiter: waiter{WaitTimeout: c.WaitTimeout}, Batch: c.Batch}
+	alone := sendCmd{accountFlags: c.accountFlags, waitFlags: waitFlags{WaitTimeout: c.WaitTimeout}, Batch: c.Batch}
 	if !reflect.DeepEqual(*c, alone) {
 		return errors.New("--batch cannot be combined with a target, --wait or per-send flags: set the options of each send in the file")
 	}
@@ -106,8 +107,8 @@ func (c *sendCmd) Run(sh *shell) error {
 	printWarnings(sh, warnings)
 	if c.Wait {
 		fmt.Fprintf(sh.err, "%s is %s, waiting for the result\n", receipt.QueueID, receipt.Status)
-		d, waited := c.await(sh.ctx, api.Client, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
-		return c.report(c.connection, d, waited, func() error { return printDelivery(sh, c.connection, api, d) })
+		d, waitErr := c.await(sh.ctx, api.Client, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
+		return c.report(c.connectionFlags, d, waitErr, func() error { return printDelivery(sh, c.connectionFlags, api, d) })
 	}
 	if c.JSON {
 		return printJSON(sh.out, api.raw())
@@ -211,12 +212,12 @@ func readBody(in io.Reader, flag, name string) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	b, err := io.ReadAll(io.LimitReader(in, sendBodyBytes+1))
+	b, err := io.ReadAll(io.LimitReader(in, maxSendBodyBytes+1))
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", flag, err)
 	}
-	if len(b) > sendBodyBytes {
-		return "", fmt.Errorf("%s: more than %s", flag, bytesText(sendBodyBytes))
+	if len(b) > maxSendBodyBytes {
+		return "", fmt.Errorf("%s: more than %s", flag, bytesText(maxSendBodyBytes))
 	}
 	return string(b), nil
 }

@@ -28,7 +28,7 @@ type batchOutcome struct {
 // A batchSender sends a file and counts the results.
 type batchSender struct {
 	sh       *shell
-	c        connection
+	c        connectionFlags
 	api      *client.Client
 	bar      *progress
 	accepted int64
@@ -55,13 +55,13 @@ func (c *sendCmd) runBatch(sh *shell, api *client.Client) error {
 		}
 	}
 	read := &countingReader{r: in}
-	b := &batchSender{sh: sh, c: c.connection, api: api, bar: newProgress(sh.err, "bytes sent", time.Now())}
-	err := b.sendAll(sh.ctx, newBatchReader(read), func() tally {
-		return tally{matched: size, done: min(read.n, max(size, 0))}
+	b := &batchSender{sh: sh, c: c.connectionFlags, api: api, bar: newProgress(sh.err, "bytes sent", time.Now())}
+	err := b.sendAll(sh.ctx, newBatchReader(read), func() progressCounts {
+		return progressCounts{matched: size, done: min(read.n, max(size, 0))}
 	})
 	b.bar.end()
-	b.warnings.sum(sh.err)
-	b.reasons.sum(sh.err)
+	b.warnings.summarize(sh.err)
+	b.reasons.summarize(sh.err)
 	fmt.Fprintf(sh.err, "accepted %s, duplicates %s, refused %s\n", countText(b.accepted), countText(b.repeated), countText(b.refused))
 	switch {
 	case err != nil:
@@ -75,7 +75,7 @@ func (c *sendCmd) runBatch(sh *shell, api *client.Client) error {
 // sendAll sends all requests. It stops if a request gets no response, because its sends may have
 // been accepted. It also stops at a temporary refusal, because the next request would be refused
 // too.
-func (b *batchSender) sendAll(ctx context.Context, lines *batchReader, share func() tally) error {
+func (b *batchSender) sendAll(ctx context.Context, lines *batchReader, share func() progressCounts) error {
 	for {
 		next, err := lines.next()
 		switch {
@@ -118,7 +118,7 @@ func (b *batchSender) send(ctx context.Context, sends []batchSend) error {
 	case err != nil:
 		explained := b.c.explain(err)
 		doubt := ""
-		if _, answered := errors.AsType[*client.Error](err); !answered {
+		if _, responded := errors.AsType[*client.Error](err); !responded {
 			doubt = ", and these lines may or may not have been accepted"
 		}
 		return exitWith(statusOf(explained), fmt.Errorf("%s: %w; %s%s", spanText(sends), explained, b.sentText(), doubt))
@@ -131,12 +131,12 @@ func (b *batchSender) send(ctx context.Context, sends []batchSend) error {
 		}
 	}
 	b.last = &sends[len(sends)-1].place
-	return stopped(sends, results)
+	return resumeError(sends, results)
 }
 
-// stopped returns an error if the server refused some sends temporarily. The error says where to
+// resumeError returns an error if the server refused some sends temporarily. The error says where to
 // resume, and lists earlier sends that must be repeated.
-func stopped(sends []batchSend, results []client.BatchResult) error {
+func resumeError(sends []batchSend, results []client.BatchResult) error {
 	var later []int // indexes of temporarily refused sends
 	tail := 0       // later[tail:] come after the last accepted send
 	var wait time.Duration
@@ -144,7 +144,7 @@ func stopped(sends []batchSend, results []client.BatchResult) error {
 		switch {
 		case r.Err == nil:
 			tail = len(later)
-		case isForNow(r.Err):
+		case isTemporary(r.Err):
 			later, wait = append(later, i), max(wait, retryAfter(r.Err))
 		}
 	}
@@ -199,7 +199,7 @@ func spanText(sends []batchSend) string {
 
 // request submits the sends and returns a result for each.
 func (b *batchSender) request(ctx context.Context, sends []batchSend) (results []client.BatchResult, err error) {
-	if r := sends[0].refused; r != nil { // a locally refused send is always alone
+	if r := sends[0].refusal; r != nil { // a locally refused send is always alone
 		return refusalResults(r, 1)
 	}
 	spans := false
@@ -207,7 +207,7 @@ func (b *batchSender) request(ctx context.Context, sends []batchSend) (results [
 	raw := make([]json.RawMessage, len(sends))
 	for i, s := range sends {
 		text = append(text, s.text...)
-		raw[i], spans = s.text, spans || s.spans
+		raw[i], spans = s.text, spans || s.multiLine
 	}
 	if spans {
 		results, err = b.api.SendRaw(ctx, raw)
@@ -281,8 +281,8 @@ func (b *batchSender) notice(n *notices, at place, text string) {
 	}
 }
 
-// isForNow reports whether the server may accept the send later.
-func isForNow(err error) bool {
+// isTemporary reports whether the server may accept the send later.
+func isTemporary(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && (e.Temporary() || e.RetryAfter > 0)
 }

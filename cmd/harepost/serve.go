@@ -210,16 +210,16 @@ func (c *serveCmd) checkListen() error {
 	return err
 }
 
-// leastDataBytes is the smallest --max-data-bytes.
-const leastDataBytes = 64 << 20
+// minDataBytes is the smallest --max-data-bytes.
+const minDataBytes = 64 << 20
 
 // Hard limits of the storage format. A batch is one log entry, which is limited to 32 MiB. A record
 // holds 256 labels and 1,024 headers, one of which the server may add.
 const (
-	mostBodyBytes  = 16 << 20
-	mostBatchSends = 50_000
-	mostLabels     = 256
-	mostHeaders    = 1000
+	maxBodyBytes  = 16 << 20
+	maxBatchSends = 50_000
+	maxLabels     = 256
+	maxHeaders    = 1000
 )
 
 // breakerFailures converts the flag for the engine, where 0 means the default and -1 disabled.
@@ -250,16 +250,16 @@ func (c *serveCmd) checkNumbers() error {
 		}
 	}
 	bounded := []struct {
-		flag        string
-		value, most int
+		flag         string
+		value, limit int
 	}{
-		{"max-request-bytes", c.MaxRequestBytes, mostBodyBytes}, {"max-batch-bytes", c.MaxBatchBytes, mostBodyBytes},
-		{"max-batch-sends", c.MaxBatchSends, mostBatchSends}, {"max-labels", c.MaxLabels, mostLabels},
-		{"max-headers", c.MaxHeaders, mostHeaders},
+		{"max-request-bytes", c.MaxRequestBytes, maxBodyBytes}, {"max-batch-bytes", c.MaxBatchBytes, maxBodyBytes},
+		{"max-batch-sends", c.MaxBatchSends, maxBatchSends}, {"max-labels", c.MaxLabels, maxLabels},
+		{"max-headers", c.MaxHeaders, maxHeaders},
 	}
 	for _, b := range bounded {
-		if b.value > b.most {
-			return fmt.Errorf("--%s must be at most %d (a limit of the storage format), not %d", b.flag, b.most, b.value)
+		if b.value > b.limit {
+			return fmt.Errorf("--%s must be at most %d (a limit of the storage format), not %d", b.flag, b.limit, b.value)
 		}
 	}
 	if largest := c.largestBody(); c.MaxBodyBytes < largest || c.MaxAccountBodyBytes <= 0 {
@@ -289,8 +289,8 @@ func (c *serveCmd) checkNumbers() error {
 		return fmt.Errorf("--max-connections-per-address must not be negative (0 is no limit), not %d", c.MaxAddressConnections)
 	case c.RetentionPayload < 0:
 		return fmt.Errorf("--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
-	case c.MaxDataBytes != 0 && c.MaxDataBytes < leastDataBytes:
-		return fmt.Errorf("--max-data-bytes must be 0 (no limit) or at least %d (the log needs that much), not %d", leastDataBytes, c.MaxDataBytes)
+	case c.MaxDataBytes != 0 && c.MaxDataBytes < minDataBytes:
+		return fmt.Errorf("--max-data-bytes must be 0 (no limit) or at least %d (the log needs that much), not %d", minDataBytes, c.MaxDataBytes)
 	}
 	if c.MaxSends < 0 {
 		return fmt.Errorf("--max-concurrent-sends must not be negative (0 selects the default), not %d", c.MaxSends)
@@ -398,8 +398,8 @@ func parsePrefixes(texts []string) ([]netip.Prefix, error) {
 	return prefixes, nil
 }
 
-// caBytes bounds a file of certificate authorities.
-const caBytes = 16 << 20
+// maxCABytes bounds a file of certificate authorities.
+const maxCABytes = 16 << 20
 
 // readCAs returns the system's CAs plus those in a PEM file. If file is empty it returns nil, which
 // selects the system's CAs.
@@ -407,7 +407,7 @@ func readCAs(flag, file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
-	pem, err := textfile.ReadPEM(file, caBytes)
+	pem, err := textfile.ReadPEM(file, maxCABytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flag, err)
 	}

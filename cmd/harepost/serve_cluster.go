@@ -31,16 +31,16 @@ import (
 //	c.leave(); engine.Close(); c.close()
 type clusterNode struct {
 	replica engine.Replica
-	door    api.Cluster
+	adapter api.Cluster
 	metrics func(io.Writer)
 	address netip.AddrPort // local address of the cluster port
 	stopped <-chan error   // receives the reason if the cluster rejects this node
 
-	peers atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
-	look  func()                                  // warns of expiring certificates; called every second
-	start func(fit func() error)                  // call once raft runs; fit returns nil if this node can be the leader
-	leave func()                                  // call before closing the engine, which stops raft
-	close func() error                            // call after closing the engine
+	peers      atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
+	checkCerts func()                                  // warns of expiring certificates; called every second
+	start      func(fit func() error)                  // call once raft runs; fit returns nil if this node can be the leader
+	leave      func()                                  // call before closing the engine, which stops raft
+	close      func() error                            // call after closing the engine
 
 	reloadCerts  func() // only for a node with certificates
 	setJoinToken func(string)
@@ -49,8 +49,8 @@ type clusterNode struct {
 // serve sets the handler for requests forwarded by other nodes.
 func (c *clusterNode) serve(h fasthttp.RequestHandler) { c.peers.Store(&h) }
 
-// answer handles an API request forwarded by another node.
-func (c *clusterNode) answer(ctx *fasthttp.RequestCtx) {
+// serveForwarded handles an API request forwarded by another node.
+func (c *clusterNode) serveForwarded(ctx *fasthttp.RequestCtx) {
 	if h := c.peers.Load(); h != nil {
 		(*h)(ctx)
 		return
@@ -60,21 +60,21 @@ func (c *clusterNode) answer(ctx *fasthttp.RequestCtx) {
 
 // Timeouts for transferring leadership.
 const (
-	transferTime = 3 * time.Second // for another node to be elected
-	handOverTime = api.QuiesceTime + transferTime
+	electionWait    = 3 * time.Second // for another node to be elected
+	transferTimeout = api.QuiesceTime + electionWait
 )
 
 // raftTimeout limits each raft RPC, which may carry several megabytes.
 const raftTimeout = 10 * time.Second
 
-// handOver transfers leadership before shutdown, if this node is the leader.
-func (p *program) handOver() {
-	if p.cluster == nil || p.cluster.door.Reign() == 0 {
+// transferLeadership transfers leadership before shutdown, if this node is the leader.
+func (p *program) transferLeadership() {
+	if p.cluster == nil || p.cluster.adapter.Reign() == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), handOverTime)
+	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
 	defer cancel()
-	if err := p.api.HandOver(ctx, ""); err != nil && p.cluster.door.Reign() != 0 {
+	if err := p.api.HandOver(ctx, ""); err != nil && p.cluster.adapter.Reign() != 0 {
 		p.log.Warn("leadership transfer failed; the other nodes will elect a leader after this one exits", "error", err)
 		return
 	}
@@ -84,34 +84,34 @@ func (p *program) handOver() {
 // Intervals of the node monitor. The delays keep leadership from circulating when the disks of
 // several nodes are full.
 const (
-	selfLook   = time.Second      // between checks
-	yieldPause = 30 * time.Second // between attempts to step down
-	yieldRest  = 3 * time.Second  // from an election to the first such attempt
+	monitorInterval  = time.Second      // between checks
+	stepDownInterval = 30 * time.Second // between attempts to step down
+	minLeaderTime    = 3 * time.Second  // from an election to the first such attempt
 )
 
-// lookAfterNode starts a goroutine that warns of expiring certificates and makes an unfit leader
+// monitorNode starts a goroutine that warns of expiring certificates and makes an unfit leader
 // step down. A leader with a full disk would refuse sends that other nodes could accept. stop is
 // idempotent.
-func (p *program) lookAfterNode() (stop func()) {
+func (p *program) monitorNode() (stop func()) {
 	if p.cluster == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	var looking sync.WaitGroup
-	looking.Go(func() {
-		look := time.NewTicker(selfLook)
-		defer look.Stop()
-		var last, leads time.Time
-		var reign uint64
+	var running sync.WaitGroup
+	running.Go(func() {
+		ticker := time.NewTicker(monitorInterval)
+		defer ticker.Stop()
+		var last, elected time.Time
+		var term uint64
 		for {
 			select {
-			case now := <-look.C:
-				p.cluster.look()
-				if r := p.cluster.door.Reign(); r != reign {
-					reign, leads = r, now
+			case now := <-ticker.C:
+				p.cluster.checkCerts()
+				if r := p.cluster.adapter.Reign(); r != term {
+					term, elected = r, now
 				}
-				if p.unfitLeader() && now.Sub(last) >= yieldPause && now.Sub(leads) >= yieldRest {
-					p.yield(ctx)
+				if p.unfitLeader() && now.Sub(last) >= stepDownInterval && now.Sub(elected) >= minLeaderTime {
+					p.stepDown(ctx)
 					last = now
 				}
 			case <-ctx.Done():
@@ -119,18 +119,18 @@ func (p *program) lookAfterNode() (stop func()) {
 			}
 		}
 	})
-	return func() { cancel(); looking.Wait() }
+	return func() { cancel(); running.Wait() }
 }
 
 // unfitLeader reports whether this node is the leader and has a full disk or a damaged state file.
 func (p *program) unfitLeader() bool {
-	return p.cluster.door.Reign() != 0 && (errors.Is(p.engine.Ready(), engine.ErrOverloaded) || p.engine.DamagedFiles() > 0)
+	return p.cluster.adapter.Reign() != 0 && (errors.Is(p.engine.Ready(), engine.ErrOverloaded) || p.engine.DamagedFiles() > 0)
 }
 
-// yield transfers leadership away from an unfit leader. Attempts in flight finish first; disk space
+// stepDown transfers leadership away from an unfit leader. Attempts in flight finish first; disk space
 // is reserved for their records.
-func (p *program) yield(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, handOverTime)
+func (p *program) stepDown(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	problem, remedy := "disk is full", "free some space"
 	if p.engine.DamagedFiles() > 0 {
@@ -143,12 +143,12 @@ func (p *program) yield(ctx context.Context) {
 	p.log.Warn("leadership transferred because this node's " + problem + ": " + remedy)
 }
 
-// handOverTime returns the share of --drain-timeout reserved for transferring leadership.
-func (p *program) handOverTime() time.Duration {
+// transferBudget returns the share of --drain-timeout reserved for transferring leadership.
+func (p *program) transferBudget() time.Duration {
 	if !p.cfg.clustered() {
 		return 0
 	}
-	return handOverTime
+	return transferTimeout
 }
 
 // expelled logs why the cluster rejects this node, and returns the exit status.
@@ -162,7 +162,7 @@ func (p *program) announceCluster() {
 	if p.cluster == nil {
 		return
 	}
-	st := p.cluster.door.Standing()
+	st := p.cluster.adapter.Standing()
 	p.log.Info("running as a cluster node", "node", st.Node, "role", st.Role, "leader", st.Leader, "term", st.Term,
 		"cluster_address", p.cfg.advertised(), "see", "harepost cluster status --url "+p.url())
 	if p.cfg.Dev {
@@ -204,16 +204,16 @@ type clusterLog interface {
 	Snapshot() (index uint64, err error)
 }
 
-// A clusterDoor implements api.Cluster on top of raftstore. Its fields are immutable.
-type clusterDoor struct {
+// A clusterAdapter implements api.Cluster on top of raftstore. Its fields are immutable.
+type clusterAdapter struct {
 	id  string
 	log clusterLog
 
-	ask      func(ctx context.Context, address string, req *fasthttp.Request, resp *fasthttp.Response) error
-	about    func(id string) (api, version string) // API URL and version reported by a node
-	cluster  func() string                         // id of the cluster
-	remove   func(ctx context.Context, id string, force bool) error
-	transfer func(ctx context.Context, id string) error
+	forward    func(ctx context.Context, address string, req *fasthttp.Request, resp *fasthttp.Response) error
+	memberInfo func(id string) (api, version string) // API URL and version reported by a node
+	clusterID  func() string                         // id of the cluster
+	remove     func(ctx context.Context, id string, force bool) error
+	transfer   func(ctx context.Context, id string) error
 
 	transferable func(id string) error
 	explain      func(error) error // translates membership errors for the API
@@ -223,19 +223,19 @@ type clusterDoor struct {
 const reachableWithin = 3 * time.Second
 
 // Reign implements api.Cluster.
-func (d *clusterDoor) Reign() uint64 { return d.log.Term() }
+func (d *clusterAdapter) Reign() uint64 { return d.log.Term() }
 
 // Certain implements api.Cluster.
-func (d *clusterDoor) Certain() bool { return d.log.Certain() }
+func (d *clusterAdapter) Certain() bool { return d.log.Certain() }
 
 // Leader implements api.Cluster.
-func (d *clusterDoor) Leader() (id string, self bool, changed <-chan struct{}) {
+func (d *clusterAdapter) Leader() (id string, self bool, changed <-chan struct{}) {
 	leader, changed := d.log.Leader()
 	return string(leader), string(leader) == d.id, changed
 }
 
 // Ask implements api.Cluster. It gives up if contact with the leader is lost.
-func (d *clusterDoor) Ask(ctx context.Context, id string, req *fasthttp.Request, resp *fasthttp.Response) error {
+func (d *clusterAdapter) Ask(ctx context.Context, id string, req *fasthttp.Request, resp *fasthttp.Response) error {
 	st := d.log.Status()
 	address := ""
 	for _, m := range st.Peers {
@@ -251,7 +251,7 @@ func (d *clusterDoor) Ask(ctx context.Context, id string, req *fasthttp.Request,
 	if ctx.Err() != nil {
 		return fmt.Errorf("%w: %w", api.ErrNotSent, context.Cause(ctx))
 	}
-	err := d.ask(ctx, address, req, resp)
+	err := d.forward(ctx, address, req, resp)
 	switch {
 	case err == nil:
 		return nil
@@ -262,12 +262,12 @@ func (d *clusterDoor) Ask(ctx context.Context, id string, req *fasthttp.Request,
 }
 
 // Standing implements api.Cluster.
-func (d *clusterDoor) Standing() api.Standing {
+func (d *clusterAdapter) Standing() api.Standing {
 	st := d.log.Status()
 	return d.standing(&st)
 }
 
-func (d *clusterDoor) standing(st *raftstore.Status) api.Standing {
+func (d *clusterAdapter) standing(st *raftstore.Status) api.Standing {
 	s := api.Standing{
 		Node: d.id, Role: d.role(st), Term: st.Term, Leader: string(st.Leader), Commit: st.Committed, Applied: st.Applied,
 		CatchingUp: st.CatchingUp,
@@ -279,7 +279,7 @@ func (d *clusterDoor) standing(st *raftstore.Status) api.Standing {
 }
 
 // role returns this node's role as named by the API.
-func (d *clusterDoor) role(st *raftstore.Status) string {
+func (d *clusterAdapter) role(st *raftstore.Status) string {
 	switch st.Role {
 	case raft.Leader:
 		return api.RoleLeader
@@ -297,18 +297,18 @@ func (d *clusterDoor) role(st *raftstore.Status) string {
 }
 
 // Status implements api.Cluster.
-func (d *clusterDoor) Status() api.ClusterStatus {
+func (d *clusterAdapter) Status() api.ClusterStatus {
 	st := d.log.Status()
-	s := api.ClusterStatus{Standing: d.standing(&st), ClusterID: d.cluster(), Last: st.LastIndex, SnapshotIndex: st.Snapshot.Index, SnapshotAt: st.Snapshot.Created}
+	s := api.ClusterStatus{Standing: d.standing(&st), ClusterID: d.clusterID(), Last: st.LastIndex, SnapshotIndex: st.Snapshot.Index, SnapshotAt: st.Snapshot.Created}
 	for i := range st.Peers {
 		s.Members = append(s.Members, d.member(&st, &st.Peers[i]))
 	}
 	return s
 }
 
-func (d *clusterDoor) member(st *raftstore.Status, p *raftstore.PeerStatus) api.Member {
+func (d *clusterAdapter) member(st *raftstore.Status, p *raftstore.PeerStatus) api.Member {
 	m := api.Member{ID: string(p.ID), Address: string(p.Address), Voter: p.Voter}
-	m.API, m.Version = d.about(m.ID)
+	m.API, m.Version = d.memberInfo(m.ID)
 	if m.ID != d.id && st.Role != raft.Leader {
 		return m
 	}
@@ -322,17 +322,17 @@ func (d *clusterDoor) member(st *raftstore.Status, p *raftstore.PeerStatus) api.
 }
 
 // Remove implements api.Cluster.
-func (d *clusterDoor) Remove(ctx context.Context, id string, force bool) error {
+func (d *clusterAdapter) Remove(ctx context.Context, id string, force bool) error {
 	return d.explain(d.remove(ctx, id, force))
 }
 
 // Transfer implements api.Cluster. It waits briefly for the election, so that the next status
 // request names the new leader.
-func (d *clusterDoor) Transfer(ctx context.Context, id string) error {
+func (d *clusterAdapter) Transfer(ctx context.Context, id string) error {
 	if err := d.transfer(ctx, id); err != nil {
 		return d.explain(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, transferTime)
+	ctx, cancel := context.WithTimeout(ctx, electionWait)
 	defer cancel()
 	for {
 		leader, self, changed := d.Leader()
@@ -348,10 +348,10 @@ func (d *clusterDoor) Transfer(ctx context.Context, id string) error {
 }
 
 // Transferable implements api.Cluster.
-func (d *clusterDoor) Transferable(id string) error { return d.explain(d.transferable(id)) }
+func (d *clusterAdapter) Transferable(id string) error { return d.explain(d.transferable(id)) }
 
 // Snapshot implements api.Cluster.
-func (d *clusterDoor) Snapshot(context.Context) (uint64, error) { return d.log.Snapshot() }
+func (d *clusterAdapter) Snapshot(context.Context) (uint64, error) { return d.log.Snapshot() }
 
 // writeClusterMetrics writes the node's status in Prometheus text format. Only the leader has the
 // per-peer series.

@@ -31,9 +31,9 @@ func (l *fakeRaftLog) LeaderContext(ctx context.Context, _ raft.ServerID) (conte
 	return context.WithCancel(ctx)
 }
 
-func newFakeCluster(role raft.RaftState, leader raft.ServerID) *clusterDoor {
+func newFakeCluster(role raft.RaftState, leader raft.ServerID) *clusterAdapter {
 	now := time.Now()
-	return &clusterDoor{
+	return &clusterAdapter{
 		id: "n1",
 		log: &fakeRaftLog{raftstore.Status{
 			Role: role, Term: 7, Leader: leader, LastIndex: 100, Committed: 98, Applied: 95, Contact: now.Add(-time.Minute),
@@ -43,8 +43,8 @@ func newFakeCluster(role raft.RaftState, leader raft.ServerID) *clusterDoor {
 				{ID: "n3", Address: "a3:1"},
 			},
 		}},
-		about:   func(id string) (string, string) { return "http://" + id, "v1" },
-		cluster: func() string { return "c1" },
+		memberInfo: func(id string) (string, string) { return "http://" + id, "v1" },
+		clusterID:  func() string { return "c1" },
 	}
 }
 
@@ -77,7 +77,7 @@ func TestForwardingDistinguishesUnsentFromUnknown(t *testing.T) {
 	f := func(id string, err, want error) {
 		t.Helper()
 		address := ""
-		d.ask = func(_ context.Context, a string, _ *fasthttp.Request, _ *fasthttp.Response) error {
+		d.forward = func(_ context.Context, a string, _ *fasthttp.Request, _ *fasthttp.Response) error {
 			address = a
 			return err
 		}

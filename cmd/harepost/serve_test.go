@@ -286,7 +286,7 @@ func TestConfigFileMistakesAreNamedByLine(t *testing.T) {
 	if c, err := parseServe("--config", file); err != nil || len(c.AdminToken) != 100_000 {
 		t.Errorf("a long line: %.200v", err)
 	}
-	writeFile(t, file, make([]byte, configBytes+1))
+	writeFile(t, file, make([]byte, 1<<20+1))
 	if status, _, stderr := runHere(t, "serve", "--config", file); status != exitUsage || !strings.Contains(stderr, "is larger than 1048576 bytes") {
 		t.Errorf("a large file: status %d, %.200s", status, stderr)
 	}
@@ -356,5 +356,11 @@ func TestStandaloneServerRefusesNodeDirectory(t *testing.T) {
 	status, _, stderr := runHere(t, "serve", "--data-dir", dir, "--listen", "127.0.0.1:0")
 	if status != exitFailed || !strings.Contains(stderr, "harepost cluster detach") || !strings.Contains(stderr, "--node-id") {
 		t.Errorf("status %d, stderr %q", status, stderr)
+	}
+}
+
+func TestDurationFlagsAcceptDays(t *testing.T) {
+	if c := mustParseServe(t, "--data-dir", "x", "--retention-dead", "90d"); c.RetentionDead != 90*24*time.Hour {
+		t.Errorf("--retention-dead 90d: %s", c.RetentionDead)
 	}
 }

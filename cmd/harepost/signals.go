@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// signalEcho is the period after the first signal in which further signals are ignored: timeout(1)
+// duplicateSignalWindow is the period after the first signal in which further signals are ignored: timeout(1)
 // and some supervisors signal the process and then its group.
-const signalEcho = 100 * time.Millisecond
+const duplicateSignalWindow = 100 * time.Millisecond
 
 // A signalHandler turns the process's signals into requests to stop or to reload.
 type signalHandler struct {
@@ -36,7 +36,7 @@ func handleSignals(stop context.CancelFunc) *signalHandler {
 			case first.IsZero():
 				first = time.Now()
 				stop()
-			case time.Since(first) >= signalEcho:
+			case time.Since(first) >= duplicateSignalWindow:
 				os.Exit(128 + int(s.(syscall.Signal)))
 			}
 		}

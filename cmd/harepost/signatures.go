@@ -11,7 +11,7 @@ import (
 // A verdict is the result of verifying one signature.
 type verdict struct {
 	present bool
-	judged  bool
+	checked bool
 	err     error
 }
 
@@ -20,7 +20,7 @@ func (v verdict) String() string {
 	switch {
 	case !v.present:
 		return "absent"
-	case !v.judged:
+	case !v.checked:
 		return "not checked"
 	case v.err != nil:
 		return "wrong: " + reason(v.err)
@@ -48,13 +48,14 @@ func (s signatures) bothValid() bool {
 	return s.Harepost.String() == "valid" && s.Standard.String() == "valid"
 }
 
+// text formats both verdicts on one line.
 func (s signatures) text(p painter) string {
 	if !s.Harepost.present && !s.Standard.present {
 		return p.dim("none")
 	}
 	paint := func(v verdict) string {
 		switch {
-		case !v.judged:
+		case !v.checked:
 			return p.dim(v.String())
 		case v.err != nil || !v.present:
 			return p.red(v.String())
@@ -74,7 +75,7 @@ func verifySignatures(h http.Header, body []byte, secrets []string, tolerance ti
 	if len(secrets) == 0 {
 		return s
 	}
-	s.Harepost.judged, s.Standard.judged = true, true
+	s.Harepost.checked, s.Standard.checked = true, true
 	s.Harepost.err = webhook.VerifyHarepost(h, body, secrets, tolerance, now)
 	s.Standard.err = webhook.VerifyStandard(h, body, secrets, tolerance, now)
 	return s

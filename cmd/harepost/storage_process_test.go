@@ -90,7 +90,7 @@ func TestStorageFailureExitsWithStatusThree(t *testing.T) {
 		t.Errorf("the reason was not logged:\n%s", logs.String())
 	}
 	// A real server would exit here; the test must clean up.
-	ctx, cancel := context.WithTimeout(t.Context(), processTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := errors.Join(p.api.Shutdown(ctx), p.close()); err != nil {
 		t.Error(err)

@@ -14,7 +14,11 @@ type cell struct {
 	paint func(string) string
 }
 
+// plain returns an uncoloured cell.
 func plain(text string) cell { return cell{text: text} }
+
+// painted returns a cell whose text is coloured by paint.
+func painted(text string, paint func(string) string) cell { return cell{text, paint} }
 
 // A table prints aligned columns. On a narrow terminal it hides optional columns and then truncates
 // the last one.
@@ -22,20 +26,21 @@ func plain(text string) cell { return cell{text: text} }
 // text/tabwriter is not used because it counts colour codes as width, cannot hide columns, and
 // cannot keep widths across the pages of a streamed list.
 type table struct {
-	head     []string
-	rows     [][]cell
-	least    []int    // optional minimum width of each column
-	headless bool     // omit the header row
-	optional []string // columns that may be hidden, least important first
-	hidden   []string // columns currently hidden
-	whole    bool     // never truncate, because users copy the cells
+	head       []string
+	rows       [][]cell
+	minWidths  []int    // optional minimum width of each column
+	headless   bool     // omit the header row
+	optional   []string // columns that may be hidden, least important first
+	hidden     []string // columns currently hidden
+	noTruncate bool     // never truncate, because users copy the cells
 }
 
 // next returns an empty table that continues t, with columns at least as wide.
 func (t *table) next() *table {
-	return &table{head: t.head, least: t.widths(), headless: true, hidden: t.hidden}
+	return &table{head: t.head, minWidths: t.widths(), headless: true, hidden: t.hidden}
 }
 
+// newTable returns an empty table with the given column names.
 func newTable(head ...string) *table { return &table{head: head} }
 
 // add appends a row.
@@ -51,8 +56,8 @@ func (t *table) widths() []int {
 	w := make([]int, len(t.head))
 	for i, h := range t.head {
 		w[i] = utf8.RuneCountInString(h)
-		if i < len(t.least) {
-			w[i] = max(w[i], t.least[i])
+		if i < len(t.minWidths) {
+			w[i] = max(w[i], t.minWidths[i])
 		}
 	}
 	for _, row := range t.rows {
@@ -64,11 +69,11 @@ func (t *table) widths() []int {
 }
 
 // The last column is the most important one, such as a target URL. Optional columns are hidden
-// until it has enoughLastColumn characters. It is never truncated below leastLastColumn, even if
+// until it has preferredLastColumn characters. It is never truncated below minLastColumn, even if
 // lines wrap.
 const (
-	enoughLastColumn = 28
-	leastLastColumn  = 12
+	preferredLastColumn = 28
+	minLastColumn       = 12
 )
 
 // lastWidth returns how wide the last column may be in lines of width characters.
@@ -89,15 +94,15 @@ func (t *table) fit(width int) {
 	}
 	last := len(t.head) - 1
 	for _, column := range t.optional {
-		if t.lastWidth(width) >= min(t.widths()[last], enoughLastColumn) {
+		if t.lastWidth(width) >= min(t.widths()[last], preferredLastColumn) {
 			break
 		}
 		t.hidden = append(t.hidden, column)
 	}
-	room := max(t.lastWidth(width), leastLastColumn)
+	available := max(t.lastWidth(width), minLastColumn)
 	for _, row := range t.rows {
-		if last < len(row) && utf8.RuneCountInString(row[last].text) > room {
-			row[last].text = string([]rune(row[last].text)[:room-1]) + "…"
+		if last < len(row) && utf8.RuneCountInString(row[last].text) > available {
+			row[last].text = string([]rune(row[last].text)[:available-1]) + "…"
 		}
 	}
 }
@@ -109,7 +114,7 @@ func (t *table) write(w io.Writer, p painter, indent string) {
 
 // writeWithin is like Write with an explicit line width. 0 means no limit.
 func (t *table) writeWithin(width int, w io.Writer, p painter, indent string) {
-	if width > 0 && !t.whole {
+	if width > 0 && !t.noTruncate {
 		t.fit(max(width-len(indent), 1))
 	}
 	widths := t.widths()
@@ -117,7 +122,7 @@ func (t *table) writeWithin(width int, w io.Writer, p painter, indent string) {
 	if !t.headless {
 		head := make([]cell, len(t.head))
 		for i, h := range t.head {
-			head[i] = cell{h, p.dim}
+			head[i] = painted(h, p.dim)
 		}
 		rows = append([][]cell{head}, rows...)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// A terminal is a pseudo-terminal on which a command runs.
-type terminal struct {
+// A terminalProcess is a pseudo-terminal on which a command runs.
+type terminalProcess struct {
 	t      *testing.T
 	master *os.File
 	cmd    *exec.Cmd
@@ -25,13 +25,13 @@ type terminal struct {
 }
 
 // startAtTerminal runs the program on a terminal with a number of columns.
-func startAtTerminal(t *testing.T, columns int, env []string, args ...string) *terminal {
+func startAtTerminal(t *testing.T, columns int, env []string, args ...string) *terminalProcess {
 	t.Helper()
 	master, slave := openTerminal(t, columns)
 	defer slave.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), processTimeout)
 	t.Cleanup(cancel)
-	term := &terminal{t: t, master: master, cmd: exec.CommandContext(ctx, harnesstest.Program(t), args...), read: make(chan struct{})}
+	term := &terminalProcess{t: t, master: master, cmd: exec.CommandContext(ctx, harnesstest.Program(t), args...), read: make(chan struct{})}
 	term.cmd.Env = append(harness.Environment(), append([]string{"TERM=xterm", "NO_COLOR="}, env...)...)
 	term.cmd.Stdin, term.cmd.Stdout, term.cmd.Stderr = slave, slave, slave
 	term.cmd.SysProcAttr = harness.ProcessAttributes(false)
@@ -45,7 +45,7 @@ func startAtTerminal(t *testing.T, columns int, env []string, args ...string) *t
 	return term
 }
 
-func (term *terminal) answer(text string) {
+func (term *terminalProcess) answer(text string) {
 	term.t.Helper()
 	if _, err := term.master.WriteString(text); err != nil {
 		term.t.Fatal(err)
@@ -53,7 +53,7 @@ func (term *terminal) answer(text string) {
 }
 
 // end waits for the command, and returns its exit status and everything on the screen.
-func (term *terminal) end() (status int, screen string) {
+func (term *terminalProcess) end() (status int, screen string) {
 	term.t.Helper()
 	err := term.cmd.Wait()
 	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {

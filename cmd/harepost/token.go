@@ -9,12 +9,12 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// tokenBytes bounds a file with a token or secret.
-const tokenBytes = 64 << 10
+// maxTokenBytes bounds a file with a token or secret.
+const maxTokenBytes = 64 << 10
 
 // readToken returns the token or secret in a file, without white space around it.
 func readToken(flag, file string) (string, error) {
-	text, err := textfile.Read(file, tokenBytes)
+	text, err := textfile.Read(file, maxTokenBytes)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", flag, err)
 	}

@@ -14,12 +14,13 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
+// topCmd implements "harepost top".
 type topCmd struct {
-	owned    `embed:""`
-	Interval time.Duration `name:"interval" default:"1s" help:"Refresh interval, at least 100ms."`
-	Rows     int           `name:"rows" placeholder:"N" help:"Number of destinations to show, 1 to 100. Default: fit the terminal, or 20."`
-	URLs     bool          `name:"urls" help:"Also show each destination's URLs and their state."`
-	Once     bool          `name:"once" help:"Print one snapshot and exit."`
+	accountOrAdminFlags `embed:""`
+	Interval            time.Duration `name:"interval" default:"1s" help:"Refresh interval, at least 100ms."`
+	Rows                int           `name:"rows" placeholder:"N" help:"Number of destinations to show, 1 to 100. Default: fit the terminal, or 20."`
+	URLs                bool          `name:"urls" help:"Also show each destination's URLs and their state."`
+	Once                bool          `name:"once" help:"Print one snapshot and exit."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -36,14 +37,14 @@ Columns:
     P50, P99   latency of attempts`
 }
 
-// leastInterval keeps a typo from flooding the server with requests.
-const leastInterval = 100 * time.Millisecond
+// minInterval keeps a typo from flooding the server with requests.
+const minInterval = 100 * time.Millisecond
 
 // Validate rejects out-of-range and conflicting flags.
 func (c *topCmd) Validate() error {
 	switch {
-	case c.Interval < leastInterval:
-		return fmt.Errorf("--interval must be at least %s, not %s", leastInterval, c.Interval)
+	case c.Interval < minInterval:
+		return fmt.Errorf("--interval must be at least %s, not %s", minInterval, c.Interval)
 	case c.Rows < 0 || c.Rows > client.MaxPage:
 		return fmt.Errorf("--rows must be from 1 to %d, not %d", client.MaxPage, c.Rows)
 	case c.JSON && !c.Once:
@@ -69,7 +70,7 @@ func (c *topCmd) Run(sh *shell) error {
 	tick := time.NewTicker(c.Interval)
 	defer tick.Stop()
 	for {
-		if err := c.look(ctx, api, screen); err != nil {
+		if err := c.refresh(ctx, api, screen); err != nil {
 			return err
 		}
 		select {
@@ -92,8 +93,8 @@ func (c *topCmd) once(sh *shell, api *session) error {
 	return err
 }
 
-// look fetches and draws one frame. A temporary error is displayed instead of returned.
-func (c *topCmd) look(ctx context.Context, api *session, s *screen) error {
+// refresh fetches and draws one frame. A temporary error is displayed instead of returned.
+func (c *topCmd) refresh(ctx context.Context, api *session, s *screen) error {
 	page, err := api.DestinationsPage(ctx, c.filter(s.out))
 	switch {
 	case ctx.Err() != nil:
@@ -106,7 +107,7 @@ func (c *topCmd) look(ctx context.Context, api *session, s *screen) error {
 		s.draw(fmt.Sprintf("%s  %v\n", time.Now().Format(time.TimeOnly), explained))
 		return nil
 	}
-	s.draw(topFrame(s.painter, terminalWidth(s.out), c.URL, time.Now(), page.Data))
+	s.draw(topFrame(painterFor(s.out), terminalWidth(s.out), c.URL, time.Now(), page.Data))
 	return nil
 }
 
@@ -130,16 +131,16 @@ const topHeadLines = 4
 // topFrame renders one frame.
 func topFrame(p painter, width int, url string, now time.Time, list []client.Destination) string {
 	var b strings.Builder
-	pending, flying := int64(0), 0
+	pending, inFlight := int64(0), 0
 	for i := range list {
 		pending += list[i].Pending
-		flying += list[i].InFlight
+		inFlight += list[i].InFlight
 	}
 	shown := "1 destination" // the server does not report the total
 	if len(list) != 1 {
 		shown = fmt.Sprintf("%d destinations", len(list))
 	}
-	head := fmt.Sprintf("%s  %s  %s: %s pending, %s in flight", now.Format(time.TimeOnly), url, shown, countText(pending), countText(int64(flying)))
+	head := fmt.Sprintf("%s  %s  %s: %s pending, %s in flight", now.Format(time.TimeOnly), url, shown, countText(pending), countText(int64(inFlight)))
 	if width > 0 && utf8.RuneCountInString(head) > width {
 		head = string([]rune(head)[:width])
 	}
@@ -164,9 +165,8 @@ func terminalHeight(w io.Writer) int {
 
 // A screen redraws frames in place on a terminal, and appends them to any other output.
 type screen struct {
-	out     io.Writer
-	painter painter
-	live    bool // the output supports cursor control
+	out  io.Writer
+	live bool // the output supports cursor control
 
 	cancel   context.CancelFunc
 	keyboard *os.File // nil: no keys are read
@@ -188,7 +188,7 @@ const (
 // user quits.
 func openScreen(sh *shell) (context.Context, *screen, error) {
 	ctx, cancel := context.WithCancel(sh.ctx)
-	s := &screen{out: sh.out, painter: painterFor(sh.out), live: isTerminal(sh.out) && os.Getenv("TERM") != "dumb", cancel: cancel}
+	s := &screen{out: sh.out, live: isTerminal(sh.out) && os.Getenv("TERM") != "dumb", cancel: cancel}
 	if !s.live {
 		return ctx, s, nil
 	}
@@ -212,7 +212,7 @@ func openScreen(sh *shell) (context.Context, *screen, error) {
 func (s *screen) readKeys(ctx context.Context) {
 	defer close(s.done)
 	defer s.cancel()
-	keys := interruptible{ctx, s.keyboard}
+	keys := newInterruptible(ctx, s.keyboard)
 	for {
 		var key [1]byte
 		if n, err := keys.Read(key[:]); n == 0 || err != nil || key[0] == 'q' || key[0] == 'Q' || key[0] == '\x03' {

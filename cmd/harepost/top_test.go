@@ -31,7 +31,8 @@ $`)
 // and restore the terminal.
 func TestTopAtATerminal(t *testing.T) {
 	t.Parallel()
-	f := func(end func(*terminal), variable string) {
+	const hideCursor, showCursor, cutLines, wrapLines, clearScreen = "\x1b[?25l", "\x1b[?25h", "\x1b[?7l", "\x1b[?7h", "\x1b[H\x1b[2J"
+	f := func(end func(*terminalProcess), variable string) {
 		t.Helper()
 		_, env := cannedAPI(t, map[string][]string{"GET /v1/destinations?limit=36&sort=pending": {
 			topAnswer, `503 {"error":"overloaded"}`, strings.Replace(topAnswer, "1234", "1233", 1),
@@ -57,9 +58,9 @@ func TestTopAtATerminal(t *testing.T) {
 			}
 		}
 	}
-	f(func(term *terminal) { term.answer("xq") }, "NO_COLOR=")
-	f(func(term *terminal) { term.answer("\x03") }, "NO_COLOR=1")
-	f(func(term *terminal) { term.cmd.Process.Signal(os.Interrupt) }, "NO_COLOR=1")
+	f(func(term *terminalProcess) { term.answer("xq") }, "NO_COLOR=")
+	f(func(term *terminalProcess) { term.answer("\x03") }, "NO_COLOR=1")
+	f(func(term *terminalProcess) { term.cmd.Process.Signal(os.Interrupt) }, "NO_COLOR=1")
 }
 
 // top exits with the status for a rejected API key.

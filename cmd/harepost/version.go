@@ -25,6 +25,7 @@ type buildInfo struct {
 	Platform string `json:"platform"`
 }
 
+// readBuildInfo returns the running program's build information.
 func readBuildInfo() buildInfo {
 	b := buildInfo{Version: "devel", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	if info, ok := debug.ReadBuildInfo(); ok {
@@ -92,6 +93,7 @@ func (b buildInfo) String() string {
 	return fmt.Sprintf("%s (%s, %s)", s, b.Go, b.Platform)
 }
 
+// versionCmd implements "harepost version".
 type versionCmd struct {
 	JSON bool `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
