@@ -92,7 +92,7 @@ test-portable: export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/portable/harep
 test-portable: ## the socket and file code of macOS and Windows, tested here with the build tag portable
 	go build -tags portable -o "$$HAREPOST_TEST_PROGRAM" ./cmd/harepost
 	go test -tags portable -short $(TESTFLAGS) ./internal/osfile ./internal/tcp ./transport ./wal
-	go test -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./cmd/harepost
+	go test -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./cmd/harepost/...
 
 # The binary that tests run. An unchanged binary keeps its modification time, so that cached
 # test results stay valid.
@@ -141,7 +141,7 @@ compat: ## check compatibility with the last release: Go names, commands, config
 		echo "*** GO NAMES ARE NOT COMPARED: the last release is not in this clone."; : >out/go-changes.txt; \
 	elif [ $$status != 0 ]; then exit $$status; \
 	else go build -C tools -o ../bin/gochanges ./gochanges && bin/gochanges out/released/source . >out/go-changes.txt; fi
-	HAREPOST_GO_CHANGES=$(CURDIR)/out/go-changes.txt go test -count=1 -run TestCompat ./internal/compat ./engine ./cmd/harepost
+	HAREPOST_GO_CHANGES=$(CURDIR)/out/go-changes.txt go test -count=1 -run TestCompat ./internal/compat ./engine ./cmd/harepost/...
 
 fuzz: ## run every fuzz target for FUZZTIME=30s
 	tools/fuzz.sh $(FUZZTIME)

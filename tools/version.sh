@@ -24,4 +24,5 @@ case $version$commit in
 	exit 1
 	;;
 esac
-echo "-X main.linkedVersion=$version -X main.linkedCommit=$commit -X main.linkedTime=$time -X main.linkedModified=$modified"
+package=github.com/harepost/harepost/cmd/harepost/internal/version
+echo "-X $package.linkedVersion=$version -X $package.linkedCommit=$commit -X $package.linkedTime=$time -X $package.linkedModified=$modified"

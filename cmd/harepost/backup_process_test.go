@@ -17,6 +17,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
@@ -42,15 +46,15 @@ func TestBackupsUnderLoadHoldEverything(t *testing.T) {
 			s.waitAcknowledged(s.server.logs)
 		}
 		before = append(before, acknowledgedIDs(s.ledger))
-		admin.prints("as of log index", exitOK, "backup", filepath.Join(dir, fmt.Sprint(i, ".tar")))
+		admin.prints("as of log index", exit.OK, "backup", filepath.Join(dir, fmt.Sprint(i, ".tar")))
 	}
 	s.finishAndCheck() // the backups have caused no loss and no repeated attempt
 
 	for i, hashes := range before {
 		file, data := filepath.Join(dir, fmt.Sprint(i, ".tar")), filepath.Join(dir, fmt.Sprint("data", i))
-		admin.prints("sound", exitOK, "check", file)
-		admin.prints("as of log index", exitOK, "restore", file, data)
-		admin.prints("sound", exitOK, "check", data)
+		admin.prints("sound", exit.OK, "check", file)
+		admin.prints("as of log index", exit.OK, "restore", file, data)
+		admin.prints("sound", exit.OK, "check", data)
 		restored := startServer(t, "--dev", "--data-dir", data)
 		reader := restored.at(s.key)
 		ids := map[uint64]string{}
@@ -86,10 +90,10 @@ func TestKillDuringABackup(t *testing.T) {
 	u := newUser(t, s.URL, s.devKey())
 	body := noise(800_000) // incompressible, and in total larger than the socket buffers
 	file := filepath.Join(t.TempDir(), "body")
-	writeFile(t, file, []byte(body))
+	cmdtest.WriteFile(t, file, []byte(body))
 	var ids []string
 	for i := range 20 {
-		ids = append(ids, u.sent(exitOK, fmt.Sprint(refusingURL(), i), "--delay", "1h", "-d", "@"+file))
+		ids = append(ids, u.sent(exit.OK, fmt.Sprint(refusingURL(), i), "--delay", "1h", "-d", "@"+file))
 	}
 	conn, err := net.Dial("tcp", strings.TrimPrefix(s.URL, "http://"))
 	if err != nil {
@@ -122,9 +126,9 @@ func TestKillDuringABackup(t *testing.T) {
 	s.start()
 	checkAbsent(t, "after a restart", unfinished)
 	for _, id := range ids {
-		u.prints("queued", exitOK, "deliveries", "get", id)
+		u.prints("queued", exit.OK, "deliveries", "get", id)
 	}
-	operatorOf(t, s.URL).prints("as of log index", exitOK, "backup", filepath.Join(t.TempDir(), "x.tar"))
+	operatorOf(t, s.URL).prints("as of log index", exit.OK, "backup", filepath.Join(t.TempDir(), "x.tar"))
 }
 
 // An incomplete download leaves no file and does not change the previous backup.
@@ -158,13 +162,13 @@ func TestIncompleteBackupLeavesNoFile(t *testing.T) {
 			defer server.Close()
 			dir := t.TempDir()
 			old := filepath.Join(dir, "old.tar")
-			writeFile(t, old, []byte("the old one"))
+			cmdtest.WriteFile(t, old, []byte("the old one"))
 			for _, args := range [][]string{{"backup", filepath.Join(dir, "new.tar")}, {"backup", "--force", old}} {
 				var out, errOut bytes.Buffer
-				sh := &shell{ctx: context.Background(), in: strings.NewReader(""), out: &out, err: &errOut}
+				sh := &terminal.Shell{Ctx: context.Background(), In: strings.NewReader(""), Out: &out, Err: &errOut}
 				t.Setenv("HAREPOST_URL", server.URL)
 				t.Setenv("HAREPOST_ADMIN_TOKEN", testAdminToken)
-				if status := run(sh, args); status == exitOK {
+				if status := run(sh, args); status == exit.OK {
 					t.Errorf("%q: status 0\n%s", args, out.String())
 				}
 				t.Log(strings.TrimSpace(errOut.String()))
@@ -185,11 +189,11 @@ func TestDamagedBackupIsNotRestored(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--dev", "--admin-token", testAdminToken)
 	u := newUser(t, s.URL, s.devKey())
-	u.sent(exitOK, refusingURL(), "--delay", "1h", "-d", "precious")
+	u.sent(exit.OK, refusingURL(), "--delay", "1h", "-d", "precious")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "x.tar")
 	admin := operatorOf(t, s.URL)
-	admin.run(exitOK, "backup", file)
+	admin.run(exit.OK, "backup", file)
 	whole, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -202,13 +206,13 @@ func TestDamagedBackupIsNotRestored(t *testing.T) {
 	damaged[i] ^= 1
 	for name, b := range map[string][]byte{"flipped": damaged, "cut": whole[:len(whole)*2/3]} {
 		bad := filepath.Join(dir, name)
-		writeFile(t, bad, b)
-		admin.prints("damaged", exitFailed, "check", bad)
-		admin.prints("damaged", exitFailed, "restore", bad, filepath.Join(dir, "made"))
-		for _, left := range []string{"made", "made" + restoringSuffix} {
+		cmdtest.WriteFile(t, bad, b)
+		admin.prints("damaged", exit.Failed, "check", bad)
+		admin.prints("damaged", exit.Failed, "restore", bad, filepath.Join(dir, "made"))
+		for _, left := range []string{"made", "made" + datadir.RestoringSuffix} {
 			checkAbsent(t, name, filepath.Join(dir, left))
 		}
 	}
-	admin.prints("not empty", exitUsage, "restore", file, dir)
-	admin.prints("as of log index", exitOK, "restore", file, filepath.Join(dir, "made"))
+	admin.prints("not empty", exit.Usage, "restore", file, dir)
+	admin.prints("as of log index", exit.OK, "restore", file, filepath.Join(dir, "made"))
 }

@@ -1,19 +1,14 @@
 package main
 
 import (
-	"errors"
-	"io"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // A directory is refused as the output file before any request is made, even with --force.
@@ -26,94 +21,11 @@ func TestBackupRefusesDirectoryBeforeDownload(t *testing.T) {
 	dir := t.TempDir()
 	for _, args := range [][]string{{"backup", dir}, {"backup", "--force", dir}, {"backup", "--force", filepath.Join(dir, "absent", "x.tar")}} {
 		status, _, stderr := runHere(t, args...)
-		if status == exitOK || asked != 0 || strings.Count(stderr, "\n") > 2 || strings.Contains(stderr, "already closed") {
+		if status == exit.OK || asked != 0 || strings.Count(stderr, "\n") > 2 || strings.Contains(stderr, "already closed") {
 			t.Errorf("%q: status %d after %d requests\n%s", args, status, asked, stderr)
 		}
 	}
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 0 {
 		t.Errorf("leftover files: %v, %v", entries, err)
-	}
-}
-
-// emptyBackupCmd returns a command whose server calls first and then sends a valid, empty backup.
-func emptyBackupCmd(t *testing.T, first func() error) *backupCmd {
-	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		err := first()
-		b, writeErr := backup.NewWriter(w, backup.Manifest{})
-		if writeErr == nil {
-			writeErr = b.Close()
-		}
-		if err := errors.Join(err, writeErr); err != nil {
-			t.Error(err)
-		}
-	}))
-	t.Cleanup(server.Close)
-	return &backupCmd{adminFlags: adminFlags{connectionFlags: connectionFlags{URL: server.URL, Timeout: time.Minute}, AdminToken: "token"}}
-}
-
-// If the output name is taken during the download, the command reports only that error.
-func TestBackupReportsNameTakenDuringDownload(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "x.tar")
-	c := emptyBackupCmd(t, func() error { return os.Mkdir(file, 0o700) })
-	c.File = file
-	err := c.Run(&shell{ctx: t.Context(), out: io.Discard})
-	if statusOf(err) != exitFailed || strings.Contains(err.Error(), "already closed") || !strings.Contains(err.Error(), "file exists") {
-		t.Errorf("status %d: %v", statusOf(err), err)
-	}
-}
-
-// A killed backup leaves a temporary file, which may be large and contain secrets. The next backup
-// to the same name removes it, but keeps the files of running backups and files with similar names.
-func TestBackupRemovesLeftoversOfKilledBackup(t *testing.T) {
-	c := emptyBackupCmd(t, func() error { return nil })
-	dir := t.TempDir()
-	file := filepath.Join(dir, "x.tar")
-	// Closing the file releases its lock, as killing the process would.
-	left, err := createUnfinished(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := left.Close(); err != nil {
-		t.Fatal(err)
-	}
-	busy, err := createUnfinished(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer busy.Close()
-	if _, err := os.Stat(left.Name()); err == nil {
-		t.Errorf("%s was not removed", left.Name())
-	}
-	keep := map[string]bool{"x.tar": true, filepath.Base(busy.Name()): true}
-	for _, name := range []string{".x.tar.1", ".x.tar.unfinished-", ".x.tar.unfinished-1a", ".y.tar.unfinished-1", "x.tar.unfinished-1", ".ax.tar.unfinished-1"} {
-		writeFile(t, filepath.Join(dir, name), nil)
-		keep[name] = true
-	}
-	if err := os.Mkdir(filepath.Join(dir, ".x.tar.unfinished-2"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(busy.Name(), filepath.Join(dir, ".x.tar.unfinished-3")); err != nil {
-		t.Fatal(err)
-	}
-	keep[".x.tar.unfinished-2"], keep[".x.tar.unfinished-3"] = true, true
-	writeFile(t, filepath.Join(dir, ".x.tar.unfinished-4"), []byte("left"))
-
-	c.File, c.Force = file, true
-	for range 2 {
-		if err := c.Run(&shell{ctx: t.Context(), out: io.Discard}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var names []string
-	for _, entry := range entries {
-		names = append(names, entry.Name())
-	}
-	if want := slices.Sorted(maps.Keys(keep)); !slices.Equal(names, want) {
-		t.Errorf("files are %q, want %q", names, want)
 	}
 }

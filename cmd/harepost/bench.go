@@ -8,6 +8,8 @@ import (
 
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/version"
 )
 
 type benchCmd struct {
@@ -52,7 +54,7 @@ type benchFlags struct {
 }
 
 // options are the flags in bench's words.
-func (f *benchFlags) options(sh *shell) bench.Options {
+func (f *benchFlags) options(sh *terminal.Shell) bench.Options {
 	warmup := time.Duration(0) // bench's word for its default
 	if f.Warmup != nil {
 		if warmup = *f.Warmup; warmup <= 0 {
@@ -64,13 +66,13 @@ func (f *benchFlags) options(sh *shell) bench.Options {
 		Systems: f.Systems, EngineFlags: f.EngineFlags, Dir: f.Dir,
 		URL: f.URL, Keys: f.APIKeys, CA: string(f.CA), ReceiverListen: f.ReceiverListen, ReceiverURL: f.ReceiverURL,
 		JSON: f.JSON, HTML: f.HTML, Output: f.Output,
-		Versions: readBuildInfo().versions(),
-		Command:  commandLine(os.Args[1:]), Progress: sh.err, Terminal: isTerminal(sh.err),
+		Versions: versionsOf(version.Read()),
+		Command:  commandLine(os.Args[1:]), Progress: sh.Err, Terminal: terminal.IsTerminal(sh.Err),
 	}
 }
 
-// versions are what a report says of a build.
-func (b buildInfo) versions() report.Versions {
+// versionsOf describes a build for a report.
+func versionsOf(b version.Info) report.Versions {
 	return report.Versions{Harepost: b.Version, Commit: b.Revision, Go: b.Go}
 }
 
@@ -120,13 +122,13 @@ type benchThroughputCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchThroughputCmd) Run(sh *shell) error {
+func (c *benchThroughputCmd) Run(sh *terminal.Shell) error {
 	o, err := c.options(sh)
 	if err != nil {
 		return err
 	}
 	o.ProfileDir = c.ProfileDir
-	return bench.Run(sh.ctx, &bench.Throughput{Options: o, Traffic: c.traffic(), Connections: c.Connections}, sh.out)
+	return bench.Run(sh.Ctx, &bench.Throughput{Options: o, Traffic: c.traffic(), Connections: c.Connections}, sh.Out)
 }
 
 type benchBatchCmd struct {
@@ -139,15 +141,15 @@ type benchBatchCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchBatchCmd) Run(sh *shell) error {
+func (c *benchBatchCmd) Run(sh *terminal.Shell) error {
 	o, err := c.options(sh)
 	if err != nil {
 		return err
 	}
-	return bench.Run(sh.ctx, &bench.Batch{
+	return bench.Run(sh.Ctx, &bench.Batch{
 		Options: o, Traffic: bench.Traffic{Payload: c.Payload, Accounts: c.Accounts, Hosts: c.Hosts, HTTPS: c.HTTPS},
 		Sizes: c.Sizes, Connections: c.Connections, SingleConnections: c.SingleConnections,
-	}, sh.out)
+	}, sh.Out)
 }
 
 type benchLatencyCmd struct {
@@ -160,15 +162,15 @@ type benchLatencyCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchLatencyCmd) Run(sh *shell) error {
+func (c *benchLatencyCmd) Run(sh *terminal.Shell) error {
 	o, err := c.options(sh)
 	if err != nil {
 		return err
 	}
-	return bench.Run(sh.ctx, &bench.Latency{
+	return bench.Run(sh.Ctx, &bench.Latency{
 		Options: o, Traffic: c.traffic(), Connections: c.Connections,
 		OverloadConnections: c.OverloadConnections, Saturation: c.Saturation, Shares: c.Shares,
-	}, sh.out)
+	}, sh.Out)
 }
 
 type benchPayloadCmd struct {
@@ -179,14 +181,14 @@ type benchPayloadCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchPayloadCmd) Run(sh *shell) error {
+func (c *benchPayloadCmd) Run(sh *terminal.Shell) error {
 	o, err := c.options(sh)
 	if err != nil {
 		return err
 	}
-	return bench.Run(sh.ctx, &bench.Payload{
+	return bench.Run(sh.Ctx, &bench.Payload{
 		Options: o, Traffic: bench.Traffic{Accounts: c.Accounts, Hosts: c.Hosts, HTTPS: c.HTTPS}, Connections: c.Connections, Sizes: c.Sizes,
-	}, sh.out)
+	}, sh.Out)
 }
 
 type benchDeadLettersCmd struct {
@@ -203,11 +205,11 @@ type benchDeadLettersCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchDeadLettersCmd) Run(sh *shell) error {
+func (c *benchDeadLettersCmd) Run(sh *terminal.Shell) error {
 	f := benchFlags{Quick: c.Quick, EngineFlags: c.EngineFlags, Dir: c.Dir, JSON: c.JSON, HTML: c.HTML, Output: c.Output}
-	return bench.Run(sh.ctx, &bench.DeadLetters{
+	return bench.Run(sh.Ctx, &bench.DeadLetters{
 		Options: f.options(sh), Count: c.Count, ReplayRate: c.ReplayRate, FreshRate: c.FreshRate, Alone: c.Alone,
-	}, sh.out)
+	}, sh.Out)
 }
 
 type benchCompareCmd struct {
@@ -218,7 +220,7 @@ type benchCompareCmd struct {
 
 // Run compares the reports. What is worse is said, and is no failure: how much
 // of it matters is the reader's to decide.
-func (c *benchCompareCmd) Run(sh *shell) error {
+func (c *benchCompareCmd) Run(sh *terminal.Shell) error {
 	before, err := readReport(c.Before)
 	if err != nil {
 		return err
@@ -232,9 +234,9 @@ func (c *benchCompareCmd) Run(sh *shell) error {
 		return err
 	}
 	if c.JSON {
-		return comparison.WriteJSON(sh.out)
+		return comparison.WriteJSON(sh.Out)
 	}
-	return comparison.WriteText(sh.out)
+	return comparison.WriteText(sh.Out)
 }
 
 func readReport(path string) (*report.Report, error) {
@@ -255,4 +257,6 @@ type benchChildCmd struct {
 }
 
 // Run plays the role until the standard input ends.
-func (c *benchChildCmd) Run(sh *shell) error { return bench.Child(sh.ctx, c.Role, sh.in, sh.out) }
+func (c *benchChildCmd) Run(sh *terminal.Shell) error {
+	return bench.Child(sh.Ctx, c.Role, sh.In, sh.Out)
+}

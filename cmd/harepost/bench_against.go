@@ -9,6 +9,9 @@ import (
 
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/version"
 )
 
 // comparisonFlags are the common flags of scenarios that can measure another build beside
@@ -21,7 +24,7 @@ type comparisonFlags struct {
 
 // options are the flags in bench's words. It returns an error if --against does not name
 // another build.
-func (f *comparisonFlags) options(sh *shell) (bench.Options, error) {
+func (f *comparisonFlags) options(sh *terminal.Shell) (bench.Options, error) {
 	o := f.benchFlags.options(sh)
 	o.AgainstFlags = f.AgainstFlags
 	if f.Against == "" {
@@ -47,29 +50,29 @@ const programPath = "github.com/harepost/harepost/cmd/harepost"
 func otherBuild(path string) (v report.Versions, err error) {
 	file, err := os.Stat(path)
 	if err != nil {
-		return v, usagef("--against: %w", err)
+		return v, exit.Usagef("--against: %w", err)
 	}
 	if !file.Mode().IsRegular() || file.Mode()&0o111 == 0 {
-		return v, usagef("--against: %s is not an executable file", path)
+		return v, exit.Usagef("--against: %s is not an executable file", path)
 	}
 	info, err := buildinfo.ReadFile(path)
 	if err == nil && info.Path != programPath {
 		err = fmt.Errorf("it is built from %s", info.Path)
 	}
 	if err != nil {
-		return v, usagef("--against: %s is not a build of harepost: %w", path, err)
+		return v, exit.Usagef("--against: %s is not a build of harepost: %w", path, err)
 	}
 	for _, s := range info.Settings {
 		if s.Key == "GOOS" && s.Value != runtime.GOOS || s.Key == "GOARCH" && s.Value != runtime.GOARCH {
-			return v, usagef("--against: %s is built for %s, this program for %s/%s", path, s.Value, runtime.GOOS, runtime.GOARCH)
+			return v, exit.Usagef("--against: %s is built for %s, this program for %s/%s", path, s.Value, runtime.GOOS, runtime.GOARCH)
 		}
 	}
 	if self, err := os.Executable(); err == nil {
 		if running, err := os.Stat(self); err == nil && os.SameFile(file, running) {
-			return v, usagef("--against: %s is the running program itself: name another build", path)
+			return v, exit.Usagef("--against: %s is the running program itself: name another build", path)
 		}
 	}
-	b := buildInfo{Version: "devel", Go: info.GoVersion}
-	b.fill(info)
-	return b.versions(), nil
+	b := version.Info{Version: "devel", Go: info.GoVersion}
+	b.Fill(info)
+	return versionsOf(b), nil
 }

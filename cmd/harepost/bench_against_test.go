@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -65,8 +66,8 @@ func TestBenchAgainstRefusesWhatIsNoOtherBuild(t *testing.T) {
 	check := func(path, want string) {
 		t.Helper()
 		r := runProcess(t, nil, "bench", "throughput", "--dir", dir, "--against", path)
-		if r.Status != exitUsage || !strings.Contains(r.Stderr, path) || !strings.Contains(r.Stderr, want) {
-			t.Errorf("--against %s: status %d, want %d and %q:\n%s", path, r.Status, exitUsage, want, r.Stderr)
+		if r.Status != exit.Usage || !strings.Contains(r.Stderr, path) || !strings.Contains(r.Stderr, want) {
+			t.Errorf("--against %s: status %d, want %d and %q:\n%s", path, r.Status, exit.Usage, want, r.Stderr)
 		}
 	}
 	check(filepath.Join(dir, "missing"), "no such file")

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 type benchBacklogCmd struct {
@@ -17,8 +18,8 @@ type benchBacklogCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchBacklogCmd) Run(sh *shell) error {
-	return bench.Run(sh.ctx, &bench.Backlog{
+func (c *benchBacklogCmd) Run(sh *terminal.Shell) error {
+	return bench.Run(sh.Ctx, &bench.Backlog{
 		Options: c.options(sh), Count: c.Count, Lanes: c.Lanes, Slow: c.Slow, Delivery: c.Delivery, Drain: c.Drain, Finish: c.Finish,
-	}, sh.out)
+	}, sh.Out)
 }

@@ -1,6 +1,11 @@
 package main
 
-import "github.com/harepost/harepost/bench"
+import (
+	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
 
 type benchClusterCmd struct {
 	benchFlags   `embed:""`
@@ -12,19 +17,19 @@ type benchClusterCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchClusterCmd) Run(sh *shell) error {
+func (c *benchClusterCmd) Run(sh *terminal.Shell) error {
 	for _, n := range c.EntryBytes {
-		if err := checkEntryBytes("--entry-bytes", int(n)); err != nil {
-			return exitWith(exitUsage, err)
+		if err := server.CheckEntryBytes("--entry-bytes", int(n)); err != nil {
+			return exit.With(exit.Usage, err)
 		}
 	}
 	for _, n := range c.InFlight {
-		if err := checkEntriesInFlight("--in-flight", n); err != nil {
-			return exitWith(exitUsage, err)
+		if err := server.CheckEntriesInFlight("--in-flight", n); err != nil {
+			return exit.With(exit.Usage, err)
 		}
 	}
-	return bench.Run(sh.ctx, &bench.Cluster{
+	return bench.Run(sh.Ctx, &bench.Cluster{
 		Options: c.options(sh), Traffic: c.traffic(), Connections: c.Connections, Failovers: c.Failovers,
 		EntryBytes: c.EntryBytes, InFlight: c.InFlight,
-	}, sh.out)
+	}, sh.Out)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -15,7 +16,7 @@ func TestBenchDeadLettersAddsUp(t *testing.T) {
 	t.Parallel()
 	r := runProcess(t, nil, "bench", "dead-letters", "--count", "2000", "--replay-rate", "2000", "--fresh-rate", "100",
 		"--alone", "100ms", "--dir", t.TempDir(), "--json")
-	if r.Status != exitOK {
+	if r.Status != exit.OK {
 		t.Fatalf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	var found report.Report
@@ -39,7 +40,7 @@ func TestBenchDeadLettersAddsUp(t *testing.T) {
 			t.Errorf("%s: %+v", r.Load.Variant, r)
 		}
 	}
-	if r := runProcess(t, nil, "bench", "dead-letters", "--count", "-5"); r.Status == exitOK {
+	if r := runProcess(t, nil, "bench", "dead-letters", "--count", "-5"); r.Status == exit.OK {
 		t.Error("a negative count is taken")
 	}
 }

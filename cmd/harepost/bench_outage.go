@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 type benchOutageCmd struct {
@@ -23,9 +24,9 @@ type benchOutageCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchOutageCmd) Run(sh *shell) error {
-	return bench.Run(sh.ctx, &bench.Outage{
+func (c *benchOutageCmd) Run(sh *terminal.Shell) error {
+	return bench.Run(sh.Ctx, &bench.Outage{
 		Options: c.options(sh), Rate: c.Rate, Before: c.Before, Away: c.Away, After: c.After, Capacity: c.Capacity, Excess: c.Excess, Beside: c.Beside,
 		Back: c.Back, KeepSending: c.KeepSending, How: c.How, Delivery: c.Delivery, Connections: c.Connections,
-	}, sh.out)
+	}, sh.Out)
 }

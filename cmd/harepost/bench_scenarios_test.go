@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -22,7 +23,7 @@ func TestBenchScenariosRun(t *testing.T) {
 			args := append([]string{"bench", name, "--quick", "--rounds", "1", "--warmup", "50ms", "--duration", "1s",
 				"--dir", t.TempDir(), "--output", file, "--html", page}, flags...)
 			r := runProcess(t, nil, args...)
-			if r.Status != exitOK {
+			if r.Status != exit.OK {
 				t.Fatalf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 			}
 			found, err := readReport(file)
@@ -51,7 +52,7 @@ func TestBenchScenariosRun(t *testing.T) {
 			if html, err := os.ReadFile(page); err != nil || !strings.Contains(string(html), "</html>") {
 				t.Errorf("the page: %v, %.200s", err, html)
 			}
-			if r := runProcess(t, nil, "bench", "compare", file, file); r.Status != exitOK {
+			if r := runProcess(t, nil, "bench", "compare", file, file); r.Status != exit.OK {
 				t.Errorf("a report compared with itself: status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 			}
 		})
@@ -69,7 +70,7 @@ func TestBenchRefusesFlagsThatMakeNoSense(t *testing.T) {
 	check := func(want string, args ...string) {
 		t.Helper()
 		r := runProcess(t, nil, append([]string{"bench"}, args...)...)
-		if r.Status == exitOK || !strings.Contains(r.Stderr, want) {
+		if r.Status == exit.OK || !strings.Contains(r.Stderr, want) {
 			t.Errorf("%q: status %d, %q; want an error with %q", args, r.Status, r.Stderr, want)
 		}
 	}

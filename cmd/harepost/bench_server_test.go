@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // Any server can be measured, also one that sends to verified names over https
@@ -33,7 +34,7 @@ func TestBenchMeasuresAServerAsItRunsElsewhere(t *testing.T) {
 	srv := &http.Server{Handler: proxy}
 	var done sync.WaitGroup
 	done.Go(func() {
-		srv.Serve(tls.NewListener(front, &tls.Config{Certificates: []tls.Certificate{w.ca.valid(host)}}))
+		srv.Serve(tls.NewListener(front, &tls.Config{Certificates: []tls.Certificate{w.ca.Valid(host)}}))
 	})
 	t.Cleanup(func() { srv.Close(); done.Wait(); wires.CloseIdleConnections() })
 
@@ -43,7 +44,7 @@ func TestBenchMeasuresAServerAsItRunsElsewhere(t *testing.T) {
 			"--connections", "4", "--systems", "server", "--dir", t.TempDir(), "--output", file, "--url", w.server.URL, "--api-key", key,
 			"--receiver-listen", receiver, "--receiver-url", w.name(host, front.Addr())+"/in")
 	}
-	if r := bench(key); r.Status != exitOK {
+	if r := bench(key); r.Status != exit.OK {
 		t.Fatalf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	found, err := readReport(file)
@@ -55,7 +56,7 @@ func TestBenchMeasuresAServerAsItRunsElsewhere(t *testing.T) {
 			t.Errorf("%v, first failure %q", v, round.FirstFailure)
 		}
 	}
-	if r := bench("hp_live_nobody"); r.Status == exitOK || !strings.Contains(r.Stderr, "nothing was accepted") {
+	if r := bench("hp_live_nobody"); r.Status == exit.OK || !strings.Contains(r.Stderr, "nothing was accepted") {
 		t.Errorf("with a key of nobody's: status %d\n%s", r.Status, r.Stderr)
 	}
 }

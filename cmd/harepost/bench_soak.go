@@ -1,6 +1,9 @@
 package main
 
-import "github.com/harepost/harepost/bench"
+import (
+	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
 
 type benchSoakCmd struct {
 	benchFlags  `embed:""`
@@ -12,8 +15,8 @@ type benchSoakCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchSoakCmd) Run(sh *shell) error {
-	return bench.Run(sh.ctx, &bench.Soak{
+func (c *benchSoakCmd) Run(sh *terminal.Shell) error {
+	return bench.Run(sh.Ctx, &bench.Soak{
 		Options: c.options(sh), Rate: c.Rate, Hosts: c.Hosts, Accounts: c.Accounts, Connections: c.Connections, Seed: c.Seed,
-	}, sh.out)
+	}, sh.Out)
 }

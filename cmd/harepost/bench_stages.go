@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench/stages"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 type benchStagesCmd struct {
@@ -21,7 +22,7 @@ type benchStagesCmd struct {
 const mostProfiles = 8
 
 // Run reads the profiles and prints them side by side.
-func (c *benchStagesCmd) Run(sh *shell) error {
+func (c *benchStagesCmd) Run(sh *terminal.Shell) error {
 	if err := c.validate(); err != nil {
 		return err
 	}
@@ -37,9 +38,9 @@ func (c *benchStagesCmd) Run(sh *shell) error {
 		}
 	}
 	if c.JSON {
-		return stages.WriteJSON(sh.out, columns)
+		return stages.WriteJSON(sh.Out, columns)
 	}
-	return stages.WriteText(sh.out, columns)
+	return stages.WriteText(sh.Out, columns)
 }
 
 func (c *benchStagesCmd) validate() error {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/pprof/profile"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // writeProfile writes a CPU profile in which one function ran for so long.
@@ -41,7 +43,7 @@ func TestBenchStagesSetsProfilesSideBySide(t *testing.T) {
 	after := writeProfile(t, filepath.Join(dir, "after", "engine.prof"), "github.com/harepost/harepost/scheduler.(*Scheduler).Next", 4e9)
 
 	status, stdout, stderr := runHere(t, "bench", "stages", "--cpu-us", "35.2,27.2", before, after)
-	if status != exitOK || stderr != "" {
+	if status != exit.OK || stderr != "" {
 		t.Fatalf("status %d, %s", status, stderr)
 	}
 	for _, want := range []string{
@@ -59,7 +61,7 @@ func TestBenchStagesSetsProfilesSideBySide(t *testing.T) {
 		Name string  `json:"name"`
 		US   float64 `json:"cpu_us_per_delivery"`
 	}
-	if err := json.Unmarshal([]byte(stdout), &columns); err != nil || status != exitOK || len(columns) != 1 || columns[0].US != 20 || columns[0].Name != "engine" {
+	if err := json.Unmarshal([]byte(stdout), &columns); err != nil || status != exit.OK || len(columns) != 1 || columns[0].US != 20 || columns[0].Name != "engine" {
 		t.Errorf("status %d, %v: %s%s", status, err, stdout, stderr)
 	}
 }
@@ -74,7 +76,7 @@ func TestBenchStagesRefuses(t *testing.T) {
 	f := func(want string, args ...string) {
 		t.Helper()
 		status, stdout, stderr := runHere(t, append([]string{"bench", "stages"}, args...)...)
-		if status == exitOK || stdout != "" || !strings.Contains(stderr, want) {
+		if status == exit.OK || stdout != "" || !strings.Contains(stderr, want) {
 			t.Errorf("%q: status %d, %s%s; want %q", args, status, stdout, stderr, want)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 type benchStoreSizeCmd struct {
@@ -14,8 +15,8 @@ type benchStoreSizeCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchStoreSizeCmd) Run(sh *shell) error {
-	return bench.Run(sh.ctx, &bench.StoreSize{
+func (c *benchStoreSizeCmd) Run(sh *terminal.Shell) error {
+	return bench.Run(sh.Ctx, &bench.StoreSize{
 		Options: c.options(sh), Count: c.Count, Connections: c.Connections, Rest: c.Rest,
-	}, sh.out)
+	}, sh.Out)
 }

@@ -1,6 +1,9 @@
 package main
 
-import "github.com/harepost/harepost/bench"
+import (
+	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
 
 type benchRetryStormCmd struct {
 	benchFlags  `embed:""`
@@ -14,11 +17,11 @@ type benchRetryStormCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchRetryStormCmd) Run(sh *shell) error {
-	return bench.Run(sh.ctx, &bench.RetryStorm{
+func (c *benchRetryStormCmd) Run(sh *terminal.Shell) error {
+	return bench.Run(sh.Ctx, &bench.RetryStorm{
 		Options: c.options(sh), Healthy: c.Healthy, Storm: c.Storm, Share: c.Share, Fails: c.Fails,
 		Delivery: c.Delivery, Connections: c.Connections, Seed: c.Seed,
-	}, sh.out)
+	}, sh.Out)
 }
 
 type benchBlackHolesCmd struct {
@@ -32,10 +35,10 @@ type benchBlackHolesCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchBlackHolesCmd) Run(sh *shell) error {
-	return bench.Run(sh.ctx, &bench.BlackHoles{
+func (c *benchBlackHolesCmd) Run(sh *terminal.Shell) error {
+	return bench.Run(sh.Ctx, &bench.BlackHoles{
 		Options: c.options(sh), Healthy: c.Healthy, Times: c.Times, Holes: c.Holes, Delivery: c.Delivery, Connections: c.Connections, Restart: c.Restart,
-	}, sh.out)
+	}, sh.Out)
 }
 
 type benchNoisyTenantCmd struct {
@@ -49,11 +52,11 @@ type benchNoisyTenantCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchNoisyTenantCmd) Run(sh *shell) error {
-	return bench.Run(sh.ctx, &bench.NoisyTenant{
+func (c *benchNoisyTenantCmd) Run(sh *terminal.Shell) error {
+	return bench.Run(sh.Ctx, &bench.NoisyTenant{
 		Options: c.options(sh), Accounts: c.Accounts, Quiet: c.Quiet, QuietConnections: c.Connections,
 		Times: c.Times, NoisyConnections: c.NoisyConnections, Flood: c.Flood,
-	}, sh.out)
+	}, sh.Out)
 }
 
 type benchManyHostsCmd struct {
@@ -65,6 +68,6 @@ type benchManyHostsCmd struct {
 }
 
 // Run measures and prints the report.
-func (c *benchManyHostsCmd) Run(sh *shell) error {
-	return bench.Run(sh.ctx, &bench.ManyHosts{Options: c.options(sh), Hosts: c.Hosts, HTTPS: c.HTTPS, Addresses: c.Addresses, Connections: c.Connections}, sh.out)
+func (c *benchManyHostsCmd) Run(sh *terminal.Shell) error {
+	return bench.Run(sh.Ctx, &bench.ManyHosts{Options: c.options(sh), Hosts: c.Hosts, HTTPS: c.HTTPS, Addresses: c.Addresses, Connections: c.Connections}, sh.Out)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -13,7 +14,7 @@ func playScenario(t *testing.T, args ...string) (report.Report, map[string]float
 	t.Helper()
 	args = append([]string{"bench", args[0], "--quick", "--rounds=1", "--json", "--dir", t.TempDir()}, args[1:]...)
 	r := runProcess(t, nil, args...)
-	if r.Status != exitOK {
+	if r.Status != exit.OK {
 		t.Fatalf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	var found report.Report

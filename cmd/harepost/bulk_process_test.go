@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // sent sends one delivery with args, and returns its id.
@@ -32,29 +35,29 @@ func TestDeadLettersAreReplayed(t *testing.T) {
 	u := newUser(t, s.URL, s.devKey())
 	var ids []string
 	for range 3 {
-		ids = append(ids, u.sent(exitUndelivered, l.url, "--label", "orders", "-d", "{}", "--wait"))
+		ids = append(ids, u.sent(exit.Undelivered, l.url, "--label", "orders", "-d", "{}", "--wait"))
 	}
-	other := u.sent(exitUndelivered, l.url, "--label", "others", "-d", "{}", "--wait")
-	u.prints(strings.Join(ids, "|")+"|rejected", exitOK, "dead-letters", "list", "--label", "orders")
-	u.prints("3 deliveries would be replayed", exitOK, "dead-letters", "replay", "--label", "orders", "--dry-run")
-	u.prints("0 deliveries would be", exitOK, "dead-letters", "replay", "--label", "orders", "--until", "1h", "--dry-run")
+	other := u.sent(exit.Undelivered, l.url, "--label", "others", "-d", "{}", "--wait")
+	u.prints(strings.Join(ids, "|")+"|rejected", exit.OK, "dead-letters", "list", "--label", "orders")
+	u.prints("3 deliveries would be replayed", exit.OK, "dead-letters", "replay", "--label", "orders", "--dry-run")
+	u.prints("0 deliveries would be", exit.OK, "dead-letters", "replay", "--label", "orders", "--until", "1h", "--dry-run")
 
-	done := u.prints("replay|done|matched 3, done 3", exitOK, "dead-letters", "replay", "--label", "orders")
+	done := u.prints("replay|done|matched 3, done 3", exit.OK, "dead-letters", "replay", "--label", "orders")
 	for _, id := range ids {
-		u.prints("delivered|200", exitOK, "deliveries", "get", id, "--wait")
+		u.prints("delivered|200", exit.OK, "deliveries", "get", id, "--wait")
 	}
-	u.prints("rejected", exitOK, "deliveries", "get", other)
+	u.prints("rejected", exit.OK, "deliveries", "get", other)
 	id := jobOf(t, done)
-	u.prints(id+"|replay|done", exitOK, "replays", "list")
-	u.prints(id+"|done 3", exitOK, "replays", "get", id)
-	u.prints(id, exitOK, "replays", "watch", id)
-	u.prints("409", exitConflict, "replays", "cancel", id)
-	u.prints("404", exitNotFound, "replays", "get", "job_0000000000000")
-	u.prints("400", exitRefused, "dead-letters", "replay", "--status", "delivered")
+	u.prints(id+"|replay|done", exit.OK, "replays", "list")
+	u.prints(id+"|done 3", exit.OK, "replays", "get", id)
+	u.prints(id, exit.OK, "replays", "watch", id)
+	u.prints("409", exit.Conflict, "replays", "cancel", id)
+	u.prints("404", exit.NotFound, "replays", "get", "job_0000000000000")
+	u.prints("400", exit.Refused, "dead-letters", "replay", "--status", "delivered")
 
-	u.prints(other+"|retrying", exitOK, "deliveries", "replay", other)
-	u.prints("delivered", exitOK, "deliveries", "get", other, "--wait")
-	u.prints("QUEUE_ID", exitOK, "dead-letters", "list")
+	u.prints(other+"|retrying", exit.OK, "deliveries", "replay", other)
+	u.prints("delivered", exit.OK, "deliveries", "get", other, "--wait")
+	u.prints("QUEUE_ID", exit.OK, "dead-letters", "list")
 	l.end(t)
 }
 
@@ -66,14 +69,14 @@ func TestReplayResumesAfterRestartAndStops(t *testing.T) {
 	s := startServer(t, "--dev", "--data-dir", data)
 	u := newUser(t, s.URL, s.devKey())
 	for range 4 {
-		u.sent(exitUndelivered, l.url, "-d", "{}", "--wait")
+		u.sent(exit.Undelivered, l.url, "-d", "{}", "--wait")
 	}
-	id := jobOf(t, u.prints("running", exitOK, "dead-letters", "replay", "--rate", "1", "--detach", "--host", "127.0.0.1"))
+	id := jobOf(t, u.prints("running", exit.OK, "dead-letters", "replay", "--rate", "1", "--detach", "--host", "127.0.0.1"))
 	s.Kill()
 	s = startServer(t, "--dev", "--data-dir", data)
 	u = newUser(t, s.URL, s.devKey())
-	u.prints(id+"|canceled", exitOK, "replays", "cancel", id)
-	u.prints("canceled before it finished", exitFailed, "replays", "watch", id)
+	u.prints(id+"|canceled", exit.OK, "replays", "cancel", id)
+	u.prints("canceled before it finished", exit.Failed, "replays", "watch", id)
 	l.end(t)
 }
 
@@ -82,24 +85,24 @@ func TestPendingDeliveriesAreCanceled(t *testing.T) {
 	s := startServer(t, "--dev")
 	u := newUser(t, s.URL, s.devKey())
 	later := func(label string) string {
-		return u.sent(exitOK, refusingURL(), "--delay", "1h", "--label", label)
+		return u.sent(exit.OK, refusingURL(), "--delay", "1h", "--label", label)
 	}
 	one := later("one")
-	u.prints("409|pending", exitConflict, "deliveries", "replay", one)
-	u.prints(one+"|canceled", exitOK, "deliveries", "cancel", one)
-	u.prints("409", exitConflict, "deliveries", "cancel", one)
-	u.prints("404", exitNotFound, "deliveries", "cancel", "hr_00000000000000000000000000")
+	u.prints("409|pending", exit.Conflict, "deliveries", "replay", one)
+	u.prints(one+"|canceled", exit.OK, "deliveries", "cancel", one)
+	u.prints("409", exit.Conflict, "deliveries", "cancel", one)
+	u.prints("404", exit.NotFound, "deliveries", "cancel", "hr_00000000000000000000000000")
 
 	ids := []string{later("many"), later("many"), later("many")}
 	kept := later("kept")
-	u.prints("3 deliveries would be cancelled", exitOK, "deliveries", "cancel", "--label", "many", "--dry-run")
-	u.prints("This would cancel 3 deliveries.|--yes", exitUsage, "deliveries", "cancel", "--label", "many")
-	u.prints("queued", exitOK, "deliveries", "get", ids[0])
-	u.prints("done 3", exitOK, "deliveries", "cancel", "--label", "many", "--yes")
+	u.prints("3 deliveries would be cancelled", exit.OK, "deliveries", "cancel", "--label", "many", "--dry-run")
+	u.prints("This would cancel 3 deliveries.|--yes", exit.Usage, "deliveries", "cancel", "--label", "many")
+	u.prints("queued", exit.OK, "deliveries", "get", ids[0])
+	u.prints("done 3", exit.OK, "deliveries", "cancel", "--label", "many", "--yes")
 	for _, id := range ids {
-		u.prints("canceled", exitOK, "deliveries", "get", id)
+		u.prints("canceled", exit.OK, "deliveries", "get", id)
 	}
-	u.prints("queued", exitOK, "deliveries", "get", kept)
+	u.prints("queued", exit.OK, "deliveries", "get", kept)
 }
 
 func TestDeadLettersArePurged(t *testing.T) {
@@ -108,16 +111,16 @@ func TestDeadLettersArePurged(t *testing.T) {
 	s := startServer(t, "--dev")
 	u := newUser(t, s.URL, s.devKey())
 	for n := range 3 {
-		u.sent(exitUndelivered, l.url, "-d", "{}", "--wait", "--label", fmt.Sprint("label-", n))
+		u.sent(exit.Undelivered, l.url, "-d", "{}", "--wait", "--label", fmt.Sprint("label-", n))
 	}
-	u.prints("This would purge 3 deliveries.", exitUsage, "dead-letters", "purge")
-	u.prints("done 1", exitOK, "dead-letters", "purge", "--label", "label-0", "--yes")
+	u.prints("This would purge 3 deliveries.", exit.Usage, "dead-letters", "purge")
+	u.prints("done 1", exit.OK, "dead-letters", "purge", "--label", "label-0", "--yes")
 	var list struct{ Data []json.RawMessage }
-	if err := json.Unmarshal([]byte(u.run(exitOK, "dead-letters", "list", "--json").Stdout), &list); err != nil || len(list.Data) != 2 {
+	if err := json.Unmarshal([]byte(u.run(exit.OK, "dead-letters", "list", "--json").Stdout), &list); err != nil || len(list.Data) != 2 {
 		t.Errorf("%d are left, want 2: %v", len(list.Data), err)
 	}
-	u.prints("done 2", exitOK, "dead-letters", "purge", "--yes")
-	if all := u.run(exitOK, "dead-letters", "list", "--all", "--json"); all.Stdout != "" {
+	u.prints("done 2", exit.OK, "dead-letters", "purge", "--yes")
+	if all := u.run(exit.OK, "dead-letters", "list", "--all", "--json"); all.Stdout != "" {
 		t.Errorf("after the purge of everything:\n%s", all.Stdout)
 	}
 	l.end(t)
@@ -134,20 +137,20 @@ func TestSendBatchNamesRefusedLines(t *testing.T) {
 	}
 	text.WriteString("\nnonsense\n" + `{"target":17}` + "\n" + `{"target":"https://not-verified.example/"}` + "\n")
 	file := filepath.Join(t.TempDir(), "sends.ndjson")
-	writeFile(t, file, []byte(text.String()))
+	cmdtest.WriteFile(t, file, []byte(text.String()))
 
-	r := u.prints("accepted 2,500, duplicates 0, refused 3|line 2502: |line 2503: |line 2504: ", exitRefused, "send", "--batch", file)
+	r := u.prints("accepted 2,500, duplicates 0, refused 3|line 2502: |line 2503: |line 2504: ", exit.Refused, "send", "--batch", file)
 	ids := strings.Fields(r.Stdout)
 	if len(ids) != 2500 {
 		t.Fatalf("%d ids", len(ids))
 	}
-	u.prints(`{"n": 2499}`, exitOK, "deliveries", "get", ids[2499], "--payload")
-	u.prints("2,500 deliveries would be cancelled", exitOK, "deliveries", "cancel", "--label", "batch", "--dry-run")
+	u.prints(`{"n": 2499}`, exit.OK, "deliveries", "get", ids[2499], "--payload")
+	u.prints("2,500 deliveries would be cancelled", exit.OK, "deliveries", "cancel", "--label", "batch", "--dry-run")
 
 	once := filepath.Join(t.TempDir(), "once.ndjson")
-	writeFile(t, once, []byte(sendBody(refusingURL(), `"idempotency_key":"k","delay_ms":3600000`)+"\n"))
-	u.prints("accepted 1, duplicates 0, refused 0", exitOK, "send", "--batch", once)
-	again := u.prints("accepted 0, duplicates 1, refused 0", exitOK, "send", "--batch", once, "--json")
+	cmdtest.WriteFile(t, once, []byte(sendBody(refusingURL(), `"idempotency_key":"k","delay_ms":3600000`)+"\n"))
+	u.prints("accepted 1, duplicates 0, refused 0", exit.OK, "send", "--batch", once)
+	again := u.prints("accepted 0, duplicates 1, refused 0", exit.OK, "send", "--batch", once, "--json")
 	var line struct {
 		Line   int
 		Result struct {
@@ -169,8 +172,8 @@ func TestSendBatchRefusesHugeLineAlone(t *testing.T) {
 		return sendBody(refusingURL(), `"delay_ms":3600000,"body":"`+strings.Repeat("x", n)+`"`) + "\n"
 	}
 	file := filepath.Join(t.TempDir(), "sends.ndjson")
-	writeFile(t, file, []byte(strings.Repeat(line(10), 3)+line(17<<20)+line(2<<20)+line(10)))
-	r := u.prints("accepted 4, duplicates 0, refused 2|line 4: request body is too large|line 5: send is too large", exitRefused, "send", "--batch", file)
+	cmdtest.WriteFile(t, file, []byte(strings.Repeat(line(10), 3)+line(17<<20)+line(2<<20)+line(10)))
+	r := u.prints("accepted 4, duplicates 0, refused 2|line 4: request body is too large|line 5: send is too large", exit.Refused, "send", "--batch", file)
 	if ids := strings.Fields(r.Stdout); len(ids) != 4 {
 		t.Errorf("%d ids, want 4", len(ids))
 	}

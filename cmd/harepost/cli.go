@@ -8,35 +8,45 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/commands"
+	"github.com/harepost/harepost/cmd/harepost/internal/demo"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/listen"
+	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/cmd/harepost/internal/version"
 )
 
 // cli declares the command line for kong.
 type cli struct {
 	Help helpFlag `short:"h" help:"Show help for a command, including its flags and defaults."`
 
-	Serve         serveCmd         `cmd:"" help:"Run the server."`
-	Demo          demoCmd          `cmd:"" help:"Watch a real server deliver, retry and dead-letter webhooks."`
-	Accounts      accountsCmd      `cmd:"" help:"Create and manage accounts (needs the admin token)."`
-	Keys          keysCmd          `cmd:"" help:"Create, list and revoke the account's API keys."`
-	Secret        secretCmd        `cmd:"" help:"Show and rotate the secret that signs deliveries."`
-	Domains       domainsCmd       `cmd:"" help:"Manage the domains that the account may send to."`
-	Send          sendCmd          `cmd:"" help:"Send a request to a target, or a batch of requests from a file."`
-	Deliveries    deliveriesCmd    `cmd:"" help:"Inspect, replay and cancel deliveries."`
-	DeadLetters   deadLettersCmd   `cmd:"" help:"List, replay and purge dead letters."`
-	Destinations  destinationsCmd  `cmd:"" help:"Inspect, pause, resume and limit destinations and flows."`
-	Top           topCmd           `cmd:"" help:"Watch the destinations with the most pending deliveries."`
-	Replays       replaysCmd       `cmd:"" help:"Inspect and cancel bulk operations."`
-	Listen        listenCmd        `cmd:"" help:"Run a test receiver that prints requests and verifies signatures."`
-	Bench         benchCmd         `cmd:"" help:"Run benchmarks on this machine."`
-	Health        healthCmd        `cmd:"" help:"Check whether a server is ready, for container health checks."`
-	Backup        backupCmd        `cmd:"" help:"Back up a running server to a file (needs the admin token)."`
-	Restore       restoreCmd       `cmd:"" help:"Create a data directory from a backup."`
-	Salvage       salvageCmd       `cmd:"" help:"Recover the readable data from a directory with a damaged log."`
-	Cluster       clusterCmd       `cmd:"" help:"Inspect and manage a cluster."`
-	Check         checkCmd         `cmd:"" help:"Verify a backup or a stopped server's data directory. Read-only."`
-	Completion    completionCmd    `cmd:"" help:"Print a completion script for bash, zsh or fish."`
-	EncryptionKey encryptionKeyCmd `cmd:"" help:"Generate a master key for --encryption-key-file."`
-	Version       versionCmd       `cmd:"" help:"Print the version."`
+	Serve         server.Cmd               `cmd:"" help:"Run the server."`
+	Demo          demo.Cmd                 `cmd:"" help:"Watch a real server deliver, retry and dead-letter webhooks."`
+	Accounts      commands.AccountsCmd     `cmd:"" help:"Create and manage accounts (needs the admin token)."`
+	Keys          commands.KeysCmd         `cmd:"" help:"Create, list and revoke the account's API keys."`
+	Secret        commands.SecretCmd       `cmd:"" help:"Show and rotate the secret that signs deliveries."`
+	Domains       commands.DomainsCmd      `cmd:"" help:"Manage the domains that the account may send to."`
+	Send          commands.SendCmd         `cmd:"" help:"Send a request to a target, or a batch of requests from a file."`
+	Deliveries    commands.DeliveriesCmd   `cmd:"" help:"Inspect, replay and cancel deliveries."`
+	DeadLetters   commands.DeadLettersCmd  `cmd:"" help:"List, replay and purge dead letters."`
+	Destinations  commands.DestinationsCmd `cmd:"" help:"Inspect, pause, resume and limit destinations and flows."`
+	Top           commands.TopCmd          `cmd:"" help:"Watch the destinations with the most pending deliveries."`
+	Replays       commands.ReplaysCmd      `cmd:"" help:"Inspect and cancel bulk operations."`
+	Listen        listen.Cmd               `cmd:"" help:"Run a test receiver that prints requests and verifies signatures."`
+	Bench         benchCmd                 `cmd:"" help:"Run benchmarks on this machine."`
+	Health        commands.HealthCmd       `cmd:"" help:"Check whether a server is ready, for container health checks."`
+	Backup        commands.BackupCmd       `cmd:"" help:"Back up a running server to a file (needs the admin token)."`
+	Restore       offline.RestoreCmd       `cmd:"" help:"Create a data directory from a backup."`
+	Salvage       offline.SalvageCmd       `cmd:"" help:"Recover the readable data from a directory with a damaged log."`
+	Cluster       clusterCmd               `cmd:"" help:"Inspect and manage a cluster."`
+	Check         offline.CheckCmd         `cmd:"" help:"Verify a backup or a stopped server's data directory. Read-only."`
+	Completion    completionCmd            `cmd:"" help:"Print a completion script for bash, zsh or fish."`
+	EncryptionKey offline.EncryptionKeyCmd `cmd:"" help:"Generate a master key for --encryption-key-file."`
+	Version       version.Cmd              `cmd:"" help:"Print the version."`
 }
 
 const description = `Harepost accepts HTTP requests through a REST API, stores them durably, and delivers them with retries.
@@ -45,16 +55,16 @@ Try it: harepost demo`
 
 // parserOptions configures kong to write to the shell, to read HAREPOST_ variables, and never to
 // exit the process.
-func parserOptions(sh *shell) []kong.Option {
+func parserOptions(sh *terminal.Shell) []kong.Option {
 	return []kong.Option{
 		kong.Name("harepost"),
 		kong.Description(description),
-		kong.Writers(sh.out, sh.err),
+		kong.Writers(sh.Out, sh.Err),
 		kong.Exit(func(int) { panic("harepost: a flag tried to end the process") }),
 		kong.NoDefaultHelp(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 110}),
 		kong.PostBuild(nameEnvironment),
-		durationFlags,
+		flagvalue.DurationMapper,
 		kong.Bind(sh),
 	}
 }
@@ -74,7 +84,7 @@ func (helpFlag) BeforeReset(ctx *kong.Context) error {
 		return err
 	}
 	if ctx.Selected() == nil {
-		fmt.Fprint(ctx.Stdout, "\n", exitHelp)
+		fmt.Fprint(ctx.Stdout, "\n", exit.Help)
 	}
 	return errHelpShown
 }
@@ -181,17 +191,4 @@ func environmentName(n *kong.Node, flag string) string {
 		}
 	}
 	return "HAREPOST_" + strings.ToUpper(strings.ReplaceAll(strings.Join(words, "_"), "-", "_"))
-}
-
-// parseServe parses the flags of serve and applies their defaults, ignoring the environment.
-func parseServe(args ...string) (*serveCmd, error) {
-	var c struct {
-		Serve serveCmd `cmd:""`
-	}
-	parser, err := kong.New(&c, kong.NoDefaultHelp(), durationFlags)
-	if err != nil {
-		return nil, err
-	}
-	_, err = parser.Parse(append([]string{"serve"}, args...))
-	return &c.Serve, err
 }

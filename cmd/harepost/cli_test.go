@@ -4,9 +4,12 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 func TestUsageErrorsAreExplainedWithStatusTwo(t *testing.T) {
@@ -14,7 +17,7 @@ func TestUsageErrorsAreExplainedWithStatusTwo(t *testing.T) {
 	f := func(want string, args ...string) {
 		t.Helper()
 		status, _, stderr := runHere(t, args...)
-		if status != exitUsage || !strings.Contains(stderr, want) {
+		if status != exit.Usage || !strings.Contains(stderr, want) {
 			t.Errorf("%q: status %d, stderr %q; want status 2 and %q", args, status, stderr, want)
 		}
 	}
@@ -68,7 +71,7 @@ func TestUsageErrorsAreExplainedWithStatusTwo(t *testing.T) {
 
 func TestFlagsMayPrecedeCommand(t *testing.T) {
 	var c cli
-	k, err := kong.New(&c, parserOptions(&shell{out: os.Stdout, err: os.Stderr})...)
+	k, err := kong.New(&c, parserOptions(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,33 +96,8 @@ func TestFlagsMayPrecedeCommand(t *testing.T) {
 
 func TestVersionFlag(t *testing.T) {
 	t.Parallel()
-	if status, stdout, stderr := runHere(t, "--version"); status != exitOK || !strings.HasPrefix(stdout, "harepost ") {
+	if status, stdout, stderr := runHere(t, "--version"); status != exit.OK || !strings.HasPrefix(stdout, "harepost ") {
 		t.Errorf("status %d, stdout %q, stderr %q", status, stdout, stderr)
-	}
-}
-
-func TestDurationsHaveDaysAndWeeks(t *testing.T) {
-	t.Parallel()
-	f := func(text string, want time.Duration) {
-		t.Helper()
-		if got, err := parseDuration(text); got != want || err != nil {
-			t.Errorf("%s: %s, %v, want %s", text, got, err, want)
-		}
-	}
-	f("7d", 7*24*time.Hour)
-	f("1d12h", 36*time.Hour)
-	f("2w", 14*24*time.Hour)
-	f("0.5d", 12*time.Hour)
-	f("-1d", -24*time.Hour)
-	f("1h30m", 90*time.Minute)
-	for _, text := range []string{"", "7", "d", "7 days", "1.2.3d"} {
-		if d, err := parseDuration(text); err == nil {
-			t.Errorf("%q: %s", text, d)
-		}
-	}
-	var m moment
-	if err := m.UnmarshalText([]byte("7d")); err != nil || m.offset != 7*24*time.Hour {
-		t.Errorf("--since 7d: %s, %v", m.offset, err)
 	}
 }
 
@@ -141,7 +119,7 @@ func TestHelpExitsWithStatusZero(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{nil, {"--help"}, {"-h"}, {"version", "--help"}, {"serve", "-h"}, {"domains", "--help"}} {
 		status, stdout, stderr := runHere(t, args...)
-		if status != exitOK || stderr != "" || !strings.Contains(stdout, "Usage: harepost") {
+		if status != exit.OK || stderr != "" || !strings.Contains(stdout, "Usage: harepost") {
 			t.Errorf("%q: status %d, stdout %q, stderr %q", args, status, stdout, stderr)
 		}
 	}
@@ -156,7 +134,7 @@ func TestEveryFlagHasItsVariable(t *testing.T) {
 	}
 	owner := make(map[string]string)
 	var c cli
-	k, err := kong.New(&c, parserOptions(&shell{out: os.Stdout, err: os.Stderr})...)
+	k, err := kong.New(&c, parserOptions(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +175,7 @@ func TestHelpShowsDefaultsAndVariables(t *testing.T) {
 // kong shows a flag's default as its placeholder, so a custom placeholder would hide the default.
 func TestHelpHidesNoDefault(t *testing.T) {
 	var c cli
-	k, err := kong.New(&c, parserOptions(&shell{out: os.Stdout, err: os.Stderr})...)
+	k, err := kong.New(&c, parserOptions(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -247,10 +225,10 @@ func visitFlags(k *kong.Kong, see func(*kong.Node, *kong.Flag)) {
 }
 
 // parsedServe parses a whole command line, environment and file included.
-func parsedServe(t *testing.T, args ...string) *serveCmd {
+func parsedServe(t *testing.T, args ...string) *server.Cmd {
 	t.Helper()
 	var c cli
-	k, err := kong.New(&c, parserOptions(&shell{out: os.Stdout, err: os.Stderr})...)
+	k, err := kong.New(&c, parserOptions(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
 	if err != nil {
 		t.Fatal(err)
 	}

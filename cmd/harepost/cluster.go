@@ -1,12 +1,17 @@
 package main
 
+import (
+	"github.com/harepost/harepost/cmd/harepost/internal/commands"
+	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+)
+
 // clusterCmd implements "harepost cluster".
 type clusterCmd struct {
-	Status   clusterStatusCmd   `cmd:"" help:"Show the nodes, the leader and the replication lag."`
-	Remove   clusterRemoveCmd   `cmd:"" help:"Remove a node from the cluster permanently."`
-	Transfer clusterTransferCmd `cmd:"" aliases:"transfer-leader" help:"Transfer leadership to another node."`
-	Snapshot clusterSnapshotCmd `cmd:"" help:"Take a snapshot on one node and compact its log."`
-	Certs    clusterCertsCmd    `cmd:"" help:"Generate a CA and certificates for the nodes."`
-	Detach   clusterDetachCmd   `cmd:"" help:"Convert the last node's data directory for a standalone server. Offline."`
-	Recover  clusterRecoverCmd  `cmd:"" help:"Rebuild a cluster from surviving nodes after losing its majority. Offline."`
+	Status   commands.ClusterStatusCmd   `cmd:"" help:"Show the nodes, the leader and the replication lag."`
+	Remove   commands.ClusterRemoveCmd   `cmd:"" help:"Remove a node from the cluster permanently."`
+	Transfer commands.ClusterTransferCmd `cmd:"" aliases:"transfer-leader" help:"Transfer leadership to another node."`
+	Snapshot commands.ClusterSnapshotCmd `cmd:"" help:"Take a snapshot on one node and compact its log."`
+	Certs    offline.ClusterCertsCmd     `cmd:"" help:"Generate a CA and certificates for the nodes."`
+	Detach   offline.ClusterDetachCmd    `cmd:"" help:"Convert the last node's data directory for a standalone server. Offline."`
+	Recover  offline.ClusterRecoverCmd   `cmd:"" help:"Rebuild a cluster from surviving nodes after losing its majority. Offline."`
 }

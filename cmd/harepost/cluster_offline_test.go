@@ -8,6 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/raftstore"
 )
@@ -16,7 +19,7 @@ import (
 func runOffline(t *testing.T, args ...string) (int, string) {
 	t.Helper()
 	var printed bytes.Buffer
-	status := run(&shell{ctx: context.Background(), in: strings.NewReader(""), out: &printed, err: &printed}, args)
+	status := run(&terminal.Shell{Ctx: context.Background(), In: strings.NewReader(""), Out: &printed, Err: &printed}, args)
 	return status, printed.String()
 }
 
@@ -42,27 +45,27 @@ func TestOfflineClusterCommandsRefuse(t *testing.T) {
 		status int
 		words  string
 	}{
-		{[]string{"detach", "--data-dir", single}, exitFailed, "not the directory of a node of a cluster"},
-		{[]string{"detach"}, exitUsage, "--data-dir"},
-		{[]string{"recover", "--data-dir", single, "--node-id", "n1"}, exitFailed, "not the directory of a node of a cluster"},
-		{[]string{"recover", "--data-dir", founding, "--node-id", "n2"}, exitFailed, `belongs to node "n1"`},
-		{[]string{"recover", "--data-dir", founding, "--node-id", "n1"}, exitFailed, "its cluster was not made yet"},
-		{[]string{"recover", "--data-dir", founding, "--node-id", "n1", "--peers", peers}, exitUsage, "names no node"},
-		{[]string{"recover", "--data-dir", founding, "--node-id", "n1", "--peers", peers + "x"}, exitUsage, "no such file"},
+		{[]string{"detach", "--data-dir", single}, exit.Failed, "not the directory of a node of a cluster"},
+		{[]string{"detach"}, exit.Usage, "--data-dir"},
+		{[]string{"recover", "--data-dir", single, "--node-id", "n1"}, exit.Failed, "not the directory of a node of a cluster"},
+		{[]string{"recover", "--data-dir", founding, "--node-id", "n2"}, exit.Failed, `belongs to node "n1"`},
+		{[]string{"recover", "--data-dir", founding, "--node-id", "n1"}, exit.Failed, "its cluster was not made yet"},
+		{[]string{"recover", "--data-dir", founding, "--node-id", "n1", "--peers", peers}, exit.Usage, "names no node"},
+		{[]string{"recover", "--data-dir", founding, "--node-id", "n1", "--peers", peers + "x"}, exit.Usage, "no such file"},
 	} {
 		status, printed := runOffline(t, append([]string{"cluster"}, c.args...)...)
 		if status != c.status || !strings.Contains(printed, c.words) {
 			t.Errorf("cluster %s: status %d, output %q", strings.Join(c.args, " "), status, printed)
 		}
 	}
-	lock, err := lockDataDir(founding)
+	lock, err := datadir.Lock(founding)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer lock.Close()
 	for _, args := range [][]string{{"detach"}, {"recover", "--node-id", "n1"}} {
 		status, printed := runOffline(t, append(append([]string{"cluster"}, args...), "--data-dir", founding)...)
-		if status != exitFailed || !strings.Contains(printed, "stop it first") {
+		if status != exit.Failed || !strings.Contains(printed, "stop it first") {
 			t.Errorf("with a running server: status %d, output %q", status, printed)
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -112,10 +114,10 @@ func TestRemovedNodeExitsWithItsOwnStatus(t *testing.T) {
 	if r := others[0].at(worldAdminToken).call(t, http.MethodDelete, "/v1/cluster/nodes/"+removed.ID, ""); r.status != http.StatusNoContent && r.status != http.StatusNotFound {
 		t.Fatalf("%d %s", r.status, r.body)
 	}
-	if status := removed.wait(); status != exitExpelled || !strings.Contains(removed.logs(), "was removed from the cluster") {
+	if status := removed.wait(); status != exit.Expelled || !strings.Contains(removed.logs(), "was removed from the cluster") {
 		t.Errorf("exit status %d\n%s", status, removed.logs())
 	}
-	removed.startFails(t, "started again", exitExpelled, "--join")
+	removed.startFails(t, "started again", exit.Expelled, "--join")
 	for _, n := range others {
 		until(t, n.ID+" knows", func() (bool, string) {
 			status, _ := n.clusterStatus()
@@ -162,14 +164,14 @@ func TestNodeWaitingForPeersExitsOnSIGTERM(t *testing.T) {
 	var out, logs harness.Output
 	done := make(chan int, 1)
 	go func() {
-		done <- run(&shell{ctx: ctx, in: strings.NewReader(""), out: &out, err: &logs}, []string{
+		done <- run(&terminal.Shell{Ctx: ctx, In: strings.NewReader(""), Out: &out, Err: &logs}, []string{
 			"serve", "--dev", "--node-id", "n1", "--cluster-addr", "127.0.0.1:0", "--bootstrap-expect", "3",
 			"--join", ln.Addr().String(), "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0",
 		})
 	}()
 	eventually(t, "waiting for other nodes", logs.String)
 	cancel()
-	if status := <-done; status != exitOK || !strings.Contains(logs.String(), "stopped by a signal while waiting") {
+	if status := <-done; status != exit.OK || !strings.Contains(logs.String(), "stopped by a signal while waiting") {
 		t.Errorf("exit status %d\n%s", status, logs.String())
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -169,9 +170,9 @@ func TestEveryNodeRespondsForCluster(t *testing.T) {
 		c.catchUp()
 		file, data := filepath.Join(t.TempDir(), "b.tar"), filepath.Join(t.TempDir(), "restored")
 		admin := user{t, []string{"HAREPOST_URL=" + others[1].URL, "HAREPOST_ADMIN_TOKEN=" + worldAdminToken}}
-		admin.prints("as of log index", exitOK, "backup", file)
-		admin.prints("sound", exitOK, "check", file)
-		admin.prints("as of log index", exitOK, "restore", file, data)
+		admin.prints("as of log index", exit.OK, "backup", file)
+		admin.prints("sound", exit.OK, "check", file)
+		admin.prints("as of log index", exit.OK, "restore", file, data)
 		alone := startServer(t, "--dev", "--data-dir", data)
 		w := &world{t: t, server: alone, client: newAPIClient(t)}
 		own := &tenant{w: w, key: c.key}
@@ -221,7 +222,7 @@ func TestNodeWithoutEncryptionKeysExitsWhenElected(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "keys")
 	r := runProcess(t, nil, "encryption-key", "--id", "k1")
-	if r.Status != exitOK {
+	if r.Status != exit.OK {
 		t.Fatal(r.Stderr)
 	}
 	if err := os.WriteFile(file, []byte(r.Stdout), 0o600); err != nil {

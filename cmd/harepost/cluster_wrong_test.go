@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -65,7 +68,7 @@ func (s *serverProcess) startWaits(t *testing.T, what string, words ...string) {
 func (c *testCluster) replace(t *testing.T, n *serverProcess) {
 	t.Helper()
 	admin := user{t, []string{"HAREPOST_URL=" + c.leader().URL, "HAREPOST_ADMIN_TOKEN=" + worldAdminToken}}
-	admin.run(exitOK, "cluster", "remove", n.ID)
+	admin.run(exit.OK, "cluster", "remove", n.ID)
 	n.DataDir = filepath.Join(c.t.TempDir(), n.ID)
 	n.start()
 	c.catchUp()
@@ -104,8 +107,8 @@ func editJSON(t *testing.T, file string, change func(map[string]any)) (restore f
 	if err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, file, changed)
-	return func() { writeFile(t, file, text) }
+	cmdtest.WriteFile(t, file, changed)
+	return func() { cmdtest.WriteFile(t, file, text) }
 }
 
 // A node with a wrong directory, id, token or address is refused with advice, and the other nodes
@@ -123,13 +126,13 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 
 	t.Run("join token", func(t *testing.T) {
 		n := c.outsider(t, "n4", "--join-token", "not-the-token-at-all")
-		n.startFails(t, "another token", exitExpelled, "token")
+		n.startFails(t, "another token", exit.Expelled, "token")
 		n.Flags = append(n.Flags, "--join-token=")
-		n.startFails(t, "no token", exitUsage, "--join-token")
+		n.startFails(t, "no token", exit.Usage, "--join-token")
 	})
 	t.Run("id of a running node", func(t *testing.T) {
 		n := c.outsider(t, "n2")
-		n.startFails(t, "n2 is running", exitExpelled, "node n2 is running at "+c.nodes[1].Peer, "leave it running", n.Peer+" has an empty directory")
+		n.startFails(t, "n2 is running", exit.Expelled, "node n2 is running at "+c.nodes[1].Peer, "leave it running", n.Peer+" has an empty directory")
 		delivers()
 	})
 	n3 := c.nodes[2]
@@ -137,23 +140,23 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		n3.stop()
 		n := c.outsider(t, "n4")
 		n.DataDir = n3.DataDir
-		n.startFails(t, "n3's directory", exitExpelled, `belongs to node "n3"`, "--node-id n3")
+		n.startFails(t, "n3's directory", exit.Expelled, `belongs to node "n3"`, "--node-id n3")
 		alone := runProcess(t, nil, "serve", "--data-dir", n3.DataDir, "--listen", "127.0.0.1:0")
-		if alone.Status == exitOK || !strings.Contains(alone.Stderr, "belongs to a cluster node") {
+		if alone.Status == exit.OK || !strings.Contains(alone.Stderr, "belongs to a cluster node") {
 			t.Errorf("standalone server: exit status %d: %s", alone.Status, alone.Stderr)
 		}
 	})
 	t.Run("directory of a later version", func(t *testing.T) {
-		identity := filepath.Join(n3.DataDir, clusterDir, "node.json")
+		identity := filepath.Join(n3.DataDir, datadir.Cluster, "node.json")
 		restore := editJSON(t, identity, func(f map[string]any) { f["version"] = 99 })
-		n3.startFails(t, "node.json", exitExpelled, "a newer harepost wrote the file", "run the later version")
+		n3.startFails(t, "node.json", exit.Expelled, "a newer harepost wrote the file", "run the later version")
 		restore()
 		restore = editJSON(t, identity, func(f map[string]any) { f["content"] = map[string]any{} })
-		n3.startFails(t, "node.json that was edited", exitExpelled, "damaged", "cluster remove")
+		n3.startFails(t, "node.json that was edited", exit.Expelled, "damaged", "cluster remove")
 		restore()
-		if metas := glob(t, filepath.Join(n3.DataDir, clusterDir, "snapshots", "*", "meta.json")); len(metas) > 0 {
+		if metas := glob(t, filepath.Join(n3.DataDir, datadir.Cluster, "snapshots", "*", "meta.json")); len(metas) > 0 {
 			restore = editJSON(t, metas[len(metas)-1], func(f map[string]any) { f["format"], f["version"] = 99, 99 })
-			n3.startFails(t, "a snapshot", exitFailed, "meta.json")
+			n3.startFails(t, "a snapshot", exit.Failed, "meta.json")
 			restore()
 		}
 	})
@@ -207,8 +210,8 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		delivers()
 		own := n3.DataDir
 		n3.DataDir = old
-		n3.startFails(t, "an old copy", exitExpelled, "older copy", "cluster remove n3", "empty the directory", "--join")
-		n3.startFails(t, "an old copy, again", exitExpelled, "older copy")
+		n3.startFails(t, "an old copy", exit.Expelled, "older copy", "cluster remove n3", "empty the directory", "--join")
+		n3.startFails(t, "an old copy, again", exit.Expelled, "older copy")
 		// A peer that briefly trusted the copy treats the original directory as outdated, because
 		// the copy may have voted.
 		n3.DataDir = own
@@ -227,7 +230,7 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		twin.Process, twin.DataDir = nil, filepath.Join(t.TempDir(), "twin")
 		twin.Address, twin.Peer = harnesstest.Address(t), harnesstest.Address(t)
 		copyDir(t, n3.DataDir, twin.DataDir)
-		c.wrap(&twin).startFails(t, "a twin", exitExpelled, "n3")
+		c.wrap(&twin).startFails(t, "a twin", exit.Expelled, "n3")
 		delivers()
 		if !n3.Running() {
 			t.Errorf("the original node exited:\n%s", n3.logs())
@@ -236,7 +239,7 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 	t.Run("emptied directory", func(t *testing.T) {
 		n3.stop()
 		n3.DataDir = filepath.Join(t.TempDir(), "empty")
-		n3.startFails(t, "an empty directory", exitExpelled, "n3", "cluster remove")
+		n3.startFails(t, "an empty directory", exit.Expelled, "n3", "cluster remove")
 		delivers()
 		c.replace(t, n3)
 		delivers()
@@ -250,7 +253,7 @@ func TestClusterRefusesWrongCertificates(t *testing.T) {
 	ours, theirs := filepath.Join(t.TempDir(), "ours"), filepath.Join(t.TempDir(), "theirs")
 	for _, dir := range []string{ours, theirs} {
 		r := runProcess(t, nil, "cluster", "certs", "--out", dir, "--node", "n1", "--node", "n2", "--node", "n3")
-		if r.Status != exitOK {
+		if r.Status != exit.OK {
 			t.Fatal(r.Stderr)
 		}
 	}
@@ -279,9 +282,9 @@ func TestClusterRefusesWrongCertificates(t *testing.T) {
 		other = "n2"
 	}
 	n.Flags = with(without[n], ours, "n9")
-	n.startFails(t, "a certificate that does not exist", exitUsage, "--cluster-cert")
+	n.startFails(t, "a certificate that does not exist", exit.Usage, "--cluster-cert")
 	n.Flags = with(without[n], ours, other)
-	n.startFails(t, "another node's certificate", exitUsage, "is the certificate of node "+other, "--node-id is "+n.ID)
+	n.startFails(t, "another node's certificate", exit.Usage, "is the certificate of node "+other, "--node-id is "+n.ID)
 	n.Flags = with(without[n], theirs, n.ID)
 	n.startWaits(t, "another authority's certificate", "cannot connect to another node", "certificate signed by unknown authority")
 	n.Flags = without[n]

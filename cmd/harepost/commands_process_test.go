@@ -8,8 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -49,7 +51,7 @@ func TestCommandsCreateFirstAccount(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--admin-token", "a-long-and-secret-token", "--open-signup=false")
 	admin := user{t, []string{"HAREPOST_URL=" + s.URL, "HAREPOST_ADMIN_TOKEN=a-long-and-secret-token"}}
-	r := admin.run(exitOK, "accounts", "create", "My team", "--json")
+	r := admin.run(exit.OK, "accounts", "create", "My team", "--json")
 	var made struct {
 		APIKey        string `json:"api_key"`
 		SigningSecret string `json:"signing_secret"`
@@ -59,12 +61,12 @@ func TestCommandsCreateFirstAccount(t *testing.T) {
 		t.Fatalf("%v in\n%s", err, r.Stdout)
 	}
 	u := newUser(t, s.URL, made.APIKey)
-	u.prints("DOMAIN", exitOK, "domains", "list")
-	admin.prints("hp_live_|whsec_|not shown again", exitOK, "accounts", "create", "Another")
+	u.prints("DOMAIN", exit.OK, "domains", "list")
+	admin.prints("hp_live_|whsec_|not shown again", exit.OK, "accounts", "create", "Another")
 
 	nobody := newUser(t, s.URL, "hp_live_00000000000000000000000000000000")
-	nobody.prints("401|HAREPOST_API_KEY|keys create", exitNotAllowed, "domains", "list")
-	nobody.prints("401|HAREPOST_ADMIN_TOKEN", exitNotAllowed, "accounts", "create", "Mine")
+	nobody.prints("401|HAREPOST_API_KEY|keys create", exit.NotAllowed, "domains", "list")
+	nobody.prints("401|HAREPOST_ADMIN_TOKEN", exit.NotAllowed, "accounts", "create", "Mine")
 }
 
 func TestCommandsOfOperator(t *testing.T) {
@@ -72,7 +74,7 @@ func TestCommandsOfOperator(t *testing.T) {
 	l := startListen(t)
 	s := startServer(t, "--dev", "--admin-token", "a-long-and-secret-token", "--rate-limit", "100")
 	admin := user{t, []string{"HAREPOST_URL=" + s.URL, "HAREPOST_ADMIN_TOKEN=a-long-and-secret-token"}}
-	made := admin.run(exitOK, "accounts", "create", "shop", "--json")
+	made := admin.run(exit.OK, "accounts", "create", "shop", "--json")
 	var shop struct {
 		ID  string `json:"account_id"`
 		Key string `json:"api_key"`
@@ -81,35 +83,35 @@ func TestCommandsOfOperator(t *testing.T) {
 		t.Fatal(err)
 	}
 	u := newUser(t, s.URL, shop.Key)
-	admin.prints(shop.ID+"|shop|active|default|dev", exitOK, "accounts", "list")
-	admin.prints(shop.ID+"|shop|created", exitOK, "accounts", "get", shop.ID)
-	admin.prints("1,200", exitOK, "accounts", "set", shop.ID, "--rate-limit", "1200", "--name", "The shop")
-	admin.prints("no limit|The shop", exitOK, "accounts", "set", shop.ID, "--rate-limit", "0")
-	admin.prints("default", exitOK, "accounts", "set", shop.ID, "--default-rate-limit")
-	admin.prints("trusted", exitOK, "accounts", "set", shop.ID, "--trusted")
-	if r := admin.run(exitOK, "accounts", "set", shop.ID, "--untrusted"); strings.Contains(r.Stdout, "trusted") {
+	admin.prints(shop.ID+"|shop|active|default|dev", exit.OK, "accounts", "list")
+	admin.prints(shop.ID+"|shop|created", exit.OK, "accounts", "get", shop.ID)
+	admin.prints("1,200", exit.OK, "accounts", "set", shop.ID, "--rate-limit", "1200", "--name", "The shop")
+	admin.prints("no limit|The shop", exit.OK, "accounts", "set", shop.ID, "--rate-limit", "0")
+	admin.prints("default", exit.OK, "accounts", "set", shop.ID, "--default-rate-limit")
+	admin.prints("trusted", exit.OK, "accounts", "set", shop.ID, "--trusted")
+	if r := admin.run(exit.OK, "accounts", "set", shop.ID, "--untrusted"); strings.Contains(r.Stdout, "trusted") {
 		t.Errorf("still trusted: %s", r.Stdout)
 	}
-	admin.prints("harepost send", exitOK, "accounts", "create", "own", "--trusted")
-	admin.prints("suspended", exitOK, "accounts", "set", shop.ID, "--suspend")
-	u.prints("403|suspended", exitNotAllowed, "send", l.url, "-d", "x")
-	admin.prints("active", exitOK, "accounts", "set", shop.ID, "--resume")
-	u.run(exitOK, "send", l.url, "-d", "x", "--wait")
-	admin.prints("400", exitRefused, "accounts", "set", shop.ID, "--name", "")
+	admin.prints("harepost send", exit.OK, "accounts", "create", "own", "--trusted")
+	admin.prints("suspended", exit.OK, "accounts", "set", shop.ID, "--suspend")
+	u.prints("403|suspended", exit.NotAllowed, "send", l.url, "-d", "x")
+	admin.prints("active", exit.OK, "accounts", "set", shop.ID, "--resume")
+	u.run(exit.OK, "send", l.url, "-d", "x", "--wait")
+	admin.prints("400", exit.Refused, "accounts", "set", shop.ID, "--name", "")
 
-	old := strings.TrimSpace(u.run(exitOK, "secret", "show").Stdout)
-	rotated := strings.TrimSpace(u.prints("sign until", exitOK, "secret", "rotate", "--overlap", "1h").Stdout)
-	if now := strings.TrimSpace(u.run(exitOK, "secret", "show").Stdout); rotated == old || now != rotated {
+	old := strings.TrimSpace(u.run(exit.OK, "secret", "show").Stdout)
+	rotated := strings.TrimSpace(u.prints("sign until", exit.OK, "secret", "rotate", "--overlap", "1h").Stdout)
+	if now := strings.TrimSpace(u.run(exit.OK, "secret", "show").Stdout); rotated == old || now != rotated {
 		t.Errorf("%q became %q, and %q is shown", old, rotated, now)
 	}
 
-	admin.prints("--yes", exitUsage, "accounts", "delete", shop.ID)
-	u.run(exitOK, "deliveries", "list")
-	admin.prints("is deleted", exitOK, "accounts", "delete", shop.ID, "--yes")
-	u.run(exitNotAllowed, "deliveries", "list")
-	admin.prints("404", exitNotFound, "accounts", "get", shop.ID)
-	u.prints("no admin token", exitUsage, "accounts", "list")
-	user{t, []string{"HAREPOST_URL=" + s.URL, "HAREPOST_ADMIN_TOKEN=another"}}.prints("401|HAREPOST_ADMIN_TOKEN", exitNotAllowed, "accounts", "list")
+	admin.prints("--yes", exit.Usage, "accounts", "delete", shop.ID)
+	u.run(exit.OK, "deliveries", "list")
+	admin.prints("is deleted", exit.OK, "accounts", "delete", shop.ID, "--yes")
+	u.run(exit.NotAllowed, "deliveries", "list")
+	admin.prints("404", exit.NotFound, "accounts", "get", shop.ID)
+	u.prints("no admin token", exit.Usage, "accounts", "list")
+	user{t, []string{"HAREPOST_URL=" + s.URL, "HAREPOST_ADMIN_TOKEN=another"}}.prints("401|HAREPOST_ADMIN_TOKEN", exit.NotAllowed, "accounts", "list")
 	l.end(t)
 }
 
@@ -117,13 +119,13 @@ func TestRevokedKeyIsRefused(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--dev")
 	u := newUser(t, s.URL, s.devKey())
-	made := u.prints("hp_live_|not shown again", exitOK, "keys", "create")
+	made := u.prints("hp_live_|not shown again", exit.OK, "keys", "create")
 	id, key := strings.Fields(made.Stdout)[0], strings.Fields(made.Stdout)[1]
-	u.prints(id+"|LAST USED", exitOK, "keys", "list")
-	newUser(t, s.URL, key).run(exitOK, "deliveries", "list")
-	u.prints(id+" is revoked", exitOK, "keys", "revoke", id)
-	newUser(t, s.URL, key).run(exitNotAllowed, "deliveries", "list")
-	u.run(exitNotFound, "keys", "revoke", id)
+	u.prints(id+"|LAST USED", exit.OK, "keys", "list")
+	newUser(t, s.URL, key).run(exit.OK, "deliveries", "list")
+	u.prints(id+" is revoked", exit.OK, "keys", "revoke", id)
+	newUser(t, s.URL, key).run(exit.NotAllowed, "deliveries", "list")
+	u.run(exit.NotFound, "keys", "revoke", id)
 }
 
 func TestDomainIsPendingUntilRecordIsPublished(t *testing.T) {
@@ -131,17 +133,17 @@ func TestDomainIsPendingUntilRecordIsPublished(t *testing.T) {
 	names := harnesstest.NameServer(t)
 	s := startServer(t, "--dev", "--dns-resolver", names.Addr())
 	u := newUser(t, s.URL, s.devKey())
-	r := u.run(exitOK, "domains", "add", "your-app.com", "--json")
+	r := u.run(exit.OK, "domains", "add", "your-app.com", "--json")
 	var added struct {
 		Record struct{ Name, Value string }
 	}
 	if err := json.Unmarshal([]byte(r.Stdout), &added); err != nil || added.Record.Value == "" {
 		t.Fatalf("%v in\n%s", err, r.Stdout)
 	}
-	u.prints("_harepost-challenge.your-app.com|TXT|"+added.Record.Value, exitOK, "domains", "add", "your-app.com")
-	u.prints("still pending", exitNotNow, "domains", "verify", "your-app.com")
-	u.prints("pending", exitOK, "domains", "list")
-	u.prints("not verified", exitNotAllowed, "send", "https://your-app.com/hook", "-d", "{}")
+	u.prints("_harepost-challenge.your-app.com|TXT|"+added.Record.Value, exit.OK, "domains", "add", "your-app.com")
+	u.prints("still pending", exit.Temporary, "domains", "verify", "your-app.com")
+	u.prints("pending", exit.OK, "domains", "list")
+	u.prints("not verified", exit.NotAllowed, "send", "https://your-app.com/hook", "-d", "{}")
 
 	if err := names.SetType(added.Record.Name, "TXT", added.Record.Value); err != nil {
 		t.Fatal(err)
@@ -150,12 +152,12 @@ func TestDomainIsPendingUntilRecordIsPublished(t *testing.T) {
 	eventually(t, "is verified", func() string {
 		return runProcess(t, u.env, "domains", "verify", "your-app.com").Stdout
 	})
-	u.prints("your-app.com|verified", exitOK, "domains", "list")
-	u.prints("is verified|added", exitOK, "domains", "get", "your-app.com")
-	u.prints("400", exitRefused, "domains", "add", "*.your-app.com")
-	u.prints("404", exitNotFound, "domains", "verify", "never-added.com")
-	u.prints("is removed", exitOK, "domains", "delete", "your-app.com")
-	u.prints("404", exitNotFound, "domains", "get", "your-app.com")
+	u.prints("your-app.com|verified", exit.OK, "domains", "list")
+	u.prints("is verified|added", exit.OK, "domains", "get", "your-app.com")
+	u.prints("400", exit.Refused, "domains", "add", "*.your-app.com")
+	u.prints("404", exit.NotFound, "domains", "verify", "never-added.com")
+	u.prints("is removed", exit.OK, "domains", "delete", "your-app.com")
+	u.prints("404", exit.NotFound, "domains", "get", "your-app.com")
 }
 
 func TestSendCommand(t *testing.T) {
@@ -170,7 +172,7 @@ func TestSendCommand(t *testing.T) {
 	if err := os.WriteFile(file, []byte(body), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := u.prints("delivered|200|ATTEMPT", exitOK, "send", l.url+"/orders?x=1", "--data-file", file, "--sign", "--wait",
+	r := u.prints("delivered|200|ATTEMPT", exit.OK, "send", l.url+"/orders?x=1", "--data-file", file, "--sign", "--wait",
 		"-H", "X-Trace: abc", "-X", "PUT", "--idempotency-key", "ord_1", "--label", "orders", "--metadata", `{"a":1}`)
 	id := strings.Fields(r.Stdout)[0]
 
@@ -189,25 +191,25 @@ func TestSendCommand(t *testing.T) {
 		t.Errorf("received %+v", got)
 	}
 
-	u.prints(id+"|duplicate", exitOK, "send", l.url+"/orders?x=1", "--data-file", file, "-X", "PUT", "--idempotency-key", "ord_1")
+	u.prints(id+"|duplicate", exit.OK, "send", l.url+"/orders?x=1", "--data-file", file, "-X", "PUT", "--idempotency-key", "ord_1")
 	image := []byte("\x89PNG\r\n\x1a\n\x00\xff")
-	writeFile(t, file, image)
-	u.prints("delivered", exitOK, "send", l.url+"/image", "--data-file", file, "--wait")
+	cmdtest.WriteFile(t, file, image)
+	u.prints("delivered", exit.OK, "send", l.url+"/image", "--data-file", file, "--wait")
 	if want := fmt.Sprintf(`"body_base64":%q`, base64.StdEncoding.EncodeToString(image)); !strings.Contains(l.stdout.String(), want) {
 		t.Errorf("%s is not in\n%s", want, l.stdout.String())
 	}
-	u.prints("warning: |Authorization", exitOK, "send", l.url, "-H", "Authorization: Bearer x")
-	u.prints(id+"|delivered", exitOK, "deliveries", "get", id)
-	u.prints(id, exitOK, "deliveries", "list", "--label", "orders", "--status", "delivered")
-	u.prints(`"attempts": [`, exitOK, "deliveries", "get", id, "--json")
-	u.prints("X-Trace: abc|"+strings.TrimSpace(body), exitOK, "deliveries", "get", id, "--payload")
-	u.prints("whsec_", exitOK, "secret", "show")
-	u.prints("queued", exitOK, "send", l.url, "--not-before", "1h", "--expires-at", "2h", "--ignore-retry-after")
-	u.prints("expires_at", exitRefused, "send", l.url, "--not-before", "2h", "--expires-at", "1h")
-	u.prints("404", exitNotFound, "deliveries", "get", "hr_00000000000000000000000000")
-	u.prints("400", exitRefused, "deliveries", "list", "--status", "lost")
-	u.prints("400", exitRefused, "send", s.URL) // a server refuses to send to itself
-	if status := l.end(t); status != exitFailed {
+	u.prints("warning: |Authorization", exit.OK, "send", l.url, "-H", "Authorization: Bearer x")
+	u.prints(id+"|delivered", exit.OK, "deliveries", "get", id)
+	u.prints(id, exit.OK, "deliveries", "list", "--label", "orders", "--status", "delivered")
+	u.prints(`"attempts": [`, exit.OK, "deliveries", "get", id, "--json")
+	u.prints("X-Trace: abc|"+strings.TrimSpace(body), exit.OK, "deliveries", "get", id, "--payload")
+	u.prints("whsec_", exit.OK, "secret", "show")
+	u.prints("queued", exit.OK, "send", l.url, "--not-before", "1h", "--expires-at", "2h", "--ignore-retry-after")
+	u.prints("expires_at", exit.Refused, "send", l.url, "--not-before", "2h", "--expires-at", "1h")
+	u.prints("404", exit.NotFound, "deliveries", "get", "hr_00000000000000000000000000")
+	u.prints("400", exit.Refused, "deliveries", "list", "--status", "lost")
+	u.prints("400", exit.Refused, "send", s.URL) // a server refuses to send to itself
+	if status := l.end(t); status != exit.Failed {
 		t.Errorf("listen --secret exited with status %d after unsigned requests, want 1", status)
 	}
 }
@@ -218,11 +220,11 @@ func TestWaitReportsHowDeliveryEnded(t *testing.T) {
 	failing := startListen(t, "--status", "500")
 	s := startServer(t, "--dev")
 	u := newUser(t, s.URL, s.devKey())
-	u.prints(`rejected|422|response to attempt 1|{"error":"refused on purpose"}`, exitUndelivered, "send", refusing.url, "--wait")
-	u.prints("dead_letter|500", exitUndelivered, "send", failing.url, "--wait", "--max-attempts", "2", "--base-delay", "100ms")
-	r := u.prints("still retrying", exitStillPending, "send", failing.url, "--wait", "--wait-timeout", "300ms", "--base-delay", "1m", "--jitter", "none")
+	u.prints(`rejected|422|response to attempt 1|{"error":"refused on purpose"}`, exit.Undelivered, "send", refusing.url, "--wait")
+	u.prints("dead_letter|500", exit.Undelivered, "send", failing.url, "--wait", "--max-attempts", "2", "--base-delay", "100ms")
+	r := u.prints("still retrying", exit.StillPending, "send", failing.url, "--wait", "--wait-timeout", "300ms", "--base-delay", "1m", "--jitter", "none")
 	id := strings.Fields(r.Stdout)[0]
-	u.prints(id+"|still retrying", exitStillPending, "deliveries", "get", id, "--wait", "--wait-timeout", "100ms")
+	u.prints(id+"|still retrying", exit.StillPending, "deliveries", "get", id, "--wait", "--wait-timeout", "100ms")
 	refusing.end(t)
 	failing.end(t)
 }
@@ -233,22 +235,22 @@ func TestListContinuesAtCursor(t *testing.T) {
 	s := startServer(t, "--dev")
 	u := newUser(t, s.URL, s.devKey())
 	for range 3 {
-		u.run(exitOK, "send", l.url, "-d", "x")
+		u.run(exit.OK, "send", l.url, "-d", "x")
 	}
-	u.prints("TARGET", exitOK, "deliveries", "list", "--until", "1h")
-	if none := u.run(exitOK, "deliveries", "list", "--until", "1h"); strings.Contains(none.Stdout, "hr_") {
+	u.prints("TARGET", exit.OK, "deliveries", "list", "--until", "1h")
+	if none := u.run(exit.OK, "deliveries", "list", "--until", "1h"); strings.Contains(none.Stdout, "hr_") {
 		t.Errorf("want no deliveries older than an hour:\n%s", none.Stdout)
 	}
-	all := u.run(exitOK, "deliveries", "list", "--all", "--json", "--since", "1h")
+	all := u.run(exit.OK, "deliveries", "list", "--all", "--json", "--since", "1h")
 	if lines := strings.Split(strings.TrimSpace(all.Stdout), "\n"); len(lines) != 3 || !json.Valid([]byte(lines[2])) {
 		t.Errorf("--all --json:\n%s", all.Stdout)
 	}
-	if n := strings.Count(u.run(exitOK, "deliveries", "list", "--all").Stdout, "\n"); n != 4 {
+	if n := strings.Count(u.run(exit.OK, "deliveries", "list", "--all").Stdout, "\n"); n != 4 {
 		t.Errorf("--all printed %d lines, want a header and 3 rows", n)
 	}
-	first := u.prints("--cursor ", exitOK, "deliveries", "list", "--limit", "2")
+	first := u.prints("--cursor ", exit.OK, "deliveries", "list", "--limit", "2")
 	cursor := strings.Fields(first.Stderr[strings.Index(first.Stderr, "--cursor "):])[1]
-	second := u.run(exitOK, "deliveries", "list", "--limit", "2", "--cursor", cursor)
+	second := u.run(exit.OK, "deliveries", "list", "--limit", "2", "--cursor", cursor)
 	if a, b := strings.Count(first.Stdout, "hr_"), strings.Count(second.Stdout, "hr_"); a != 2 || b != 1 {
 		t.Errorf("pages of %d and %d deliveries, want 2 and 1:\n%s%s", a, b, first.Stdout, second.Stdout)
 	}
@@ -273,7 +275,7 @@ func TestListFetchesPagesUntilEnoughMatches(t *testing.T) {
 		for _, flags := range [][]string{nil, {"--json"}} {
 			_, env := cannedAPI(t, pages())
 			r := runProcess(t, env, append([]string{command, "list", "--label", "rare", "--limit", "3"}, flags...)...)
-			if r.Status != exitOK || strings.Count(r.Stdout, "hr_") != 3 || strings.Count(r.Stderr, "warning: w") != 1 {
+			if r.Status != exit.OK || strings.Count(r.Stdout, "hr_") != 3 || strings.Count(r.Stderr, "warning: w") != 1 {
 				t.Errorf("%s %q: status %d\n%s%s", command, flags, r.Status, r.Stdout, r.Stderr)
 			}
 			if flags == nil {
@@ -300,7 +302,7 @@ func TestListPrintsPartialResultsOnError(t *testing.T) {
 		"GET /v1/deliveries?cursor=c1&limit=24": {`503 {"error":"overloaded"}`},
 	})
 	r := runProcess(t, env, "deliveries", "list")
-	if r.Status != exitNotNow || !strings.Contains(r.Stdout, "hr_1") || !strings.Contains(r.Stderr, "--cursor c1") || !strings.Contains(r.Stderr, "overloaded") {
+	if r.Status != exit.Temporary || !strings.Contains(r.Stdout, "hr_1") || !strings.Contains(r.Stderr, "--cursor c1") || !strings.Contains(r.Stderr, "overloaded") {
 		t.Errorf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 }
@@ -308,35 +310,7 @@ func TestListPrintsPartialResultsOnError(t *testing.T) {
 func TestCommandNamesServerThatDoesNotRespond(t *testing.T) {
 	t.Parallel()
 	url := strings.TrimSuffix(refusingURL(), "/")
-	newUser(t, url, "hp_live_x").prints("no response from "+url, exitNotNow, "deliveries", "list")
-}
-
-// The body is sent unchanged, from an argument, a file or standard input.
-func TestSendKeepsBodyUnchanged(t *testing.T) {
-	text := func(s string) *string { return &s }
-	f := func(name string, c sendCmd, stdin string, want any, contentType string) {
-		t.Helper()
-		got, err := c.build(strings.NewReader(stdin), time.Now())
-		if err != nil || got.Body != want || got.Headers["Content-Type"] != contentType {
-			t.Errorf("%s: %+v, %v; want body %q and Content-Type %q", name, got, err, want, contentType)
-		}
-	}
-	f("none", sendCmd{}, "unread", nil, "")
-	f("empty", sendCmd{Data: text("")}, "", "", "")
-	f("JSON with its blanks", sendCmd{Data: text(" {\"a\": 1}\n")}, "", " {\"a\": 1}\n", "application/json")
-	f("no JSON", sendCmd{Data: text("a=1")}, "", "a=1", "")
-	f("the caller's type", sendCmd{Data: text("{}"), Headers: []string{"content-type: text/x"}}, "", "{}", "")
-	file := filepath.Join(t.TempDir(), "body")
-	writeFile(t, file, []byte("[2]\n"))
-	f("a file", sendCmd{Data: text("@" + file)}, "", "[2]\n", "application/json")
-	f("standard input as data", sendCmd{Data: text("-")}, "[1]\n", "[1]\n", "application/json")
-	f("standard input with an @", sendCmd{Data: text("@-")}, "[1]\n", "[1]\n", "application/json")
-	f("standard input", sendCmd{DataFile: "-"}, "[1]\n", "[1]\n", "application/json")
-
-	f("bytes that are not text", sendCmd{DataFile: "-"}, "\x89PNG\r\n\x00\xff", "\x89PNG\r\n\x00\xff", "")
-	if _, err := (&sendCmd{DataFile: filepath.Join(t.TempDir(), "absent")}).build(nil, time.Now()); err == nil {
-		t.Error("a file that does not exist was accepted")
-	}
+	newUser(t, url, "hp_live_x").prints("no response from "+url, exit.Temporary, "deliveries", "list")
 }
 
 func TestSendReportsRateLimit(t *testing.T) {
@@ -344,8 +318,8 @@ func TestSendReportsRateLimit(t *testing.T) {
 	l := startListen(t)
 	s := startServer(t, "--dev", "--rate-limit", "1")
 	u := newUser(t, s.URL, s.devKey())
-	u.run(exitOK, "send", l.url, "-d", "x")
-	u.prints("429|try again in", exitNotNow, "send", l.url, "-d", "x")
+	u.run(exit.OK, "send", l.url, "-d", "x")
+	u.prints("429|try again in", exit.Temporary, "send", l.url, "-d", "x")
 	l.end(t)
 }
 
@@ -354,14 +328,14 @@ func TestCheckOfSoundDirectory(t *testing.T) {
 	s := startServer(t, "--dev")
 	s.send(s.devKey(), refusingURL())
 	locked := runProcess(t, nil, "check", "--data-dir", s.DataDir)
-	if locked.Status != exitFailed || !strings.Contains(locked.Stderr, "a server has") {
+	if locked.Status != exit.Failed || !strings.Contains(locked.Stderr, "a server has") {
 		t.Errorf("under a running server: status %d\n%s%s", locked.Status, locked.Stdout, locked.Stderr)
 	}
 	s.Kill()
 	for range 2 { // check must not change the directory
 		r := runProcess(t, nil, "check", "--data-dir", s.DataDir, "--json")
-		var report checkReport
-		if err := json.Unmarshal([]byte(r.Stdout), &report); err != nil || r.Status != exitOK {
+		var report offline.CheckReport
+		if err := json.Unmarshal([]byte(r.Stdout), &report); err != nil || r.Status != exit.OK {
 			t.Fatalf("status %d, %v:\n%s%s", r.Status, err, r.Stdout, r.Stderr)
 		}
 		if report.Log.Entries < 2 || len(report.Damage) != 0 || report.State == nil {
@@ -369,10 +343,10 @@ func TestCheckOfSoundDirectory(t *testing.T) {
 		}
 	}
 	text := runProcess(t, []string{"HAREPOST_DATA_DIR=" + s.DataDir}, "check")
-	if text.Status != exitOK || !strings.Contains(text.Stdout, "sound") {
+	if text.Status != exit.OK || !strings.Contains(text.Stdout, "sound") {
 		t.Errorf("status %d\n%s%s", text.Status, text.Stdout, text.Stderr)
 	}
-	if r := runProcess(t, nil, "check", "--data-dir", t.TempDir()); r.Status != exitFailed || !strings.Contains(r.Stderr, "is not a data directory") {
+	if r := runProcess(t, nil, "check", "--data-dir", t.TempDir()); r.Status != exit.Failed || !strings.Contains(r.Stderr, "is not a data directory") {
 		t.Errorf("an empty directory: status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 }

@@ -11,6 +11,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/commands"
+	"github.com/harepost/harepost/cmd/harepost/internal/listen"
+	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/compat"
 )
@@ -20,16 +24,16 @@ var jsonOutputs = map[string]struct {
 	command string
 	value   any
 }{
-	"backupCmd.Run":         {"harepost backup", backup.Manifest{}},
-	"batchSender.report":    {"harepost send --batch", batchOutcome{}},
-	"checkCmd.Run":          {"harepost check DIR", checkReport{}},
-	"checkCmd.checkBackup":  {"harepost check BACKUP", backupReport{}},
-	"clusterDetachCmd.Run":  {"harepost cluster detach", detachReport{}},
-	"clusterRecoverCmd.Run": {"harepost cluster recover", recoverReport{}},
-	"listenPrinter.print":   {"harepost listen", receivedJSON(&received{})},
-	"restoreCmd.Run":        {"harepost restore", backup.Manifest{}},
-	"salvageCmd.Run":        {"harepost salvage", salvageReport{}},
-	"versionCmd.Run":        {"harepost version", buildInfo{}},
+	"commands.BackupCmd.Run":        {"harepost backup", backup.Manifest{}},
+	"commands.batchSender.report":   {"harepost send --batch", commands.BatchOutcome{}},
+	"offline.CheckCmd.Run":          {"harepost check DIR", offline.CheckReport{}},
+	"offline.CheckCmd.checkBackup":  {"harepost check BACKUP", offline.BackupReport{}},
+	"offline.ClusterDetachCmd.Run":  {"harepost cluster detach", offline.DetachReport{}},
+	"offline.ClusterRecoverCmd.Run": {"harepost cluster recover", offline.RecoverReport{}},
+	"listen.listenPrinter.print":    {"harepost listen", listen.RequestJSON(&listen.Request{})},
+	"offline.RestoreCmd.Run":        {"harepost restore", backup.Manifest{}},
+	"offline.SalvageCmd.Run":        {"harepost salvage", offline.SalvageReport{}},
+	"version.Cmd.Run":               {"harepost version", version.Info{}},
 }
 
 func TestCompatJSONOutputIsKept(t *testing.T) {
@@ -40,18 +44,22 @@ func TestCompatJSONOutputIsKept(t *testing.T) {
 	compat.Keep(t, "json-output", items)
 }
 
-// responses are the arguments of printJSON that are responses of the API.
+// responses are the arguments of PrintJSON that are responses of the API.
 var responses = []string{"api.raw()", "row", "json.RawMessage(e.Body)"}
 
-// TestCompatKnowsEveryJSONOutput looks for calls of printJSON and printJSONLine in
+// TestCompatKnowsEveryJSONOutput looks for calls of PrintJSON and PrintJSONLine in
 // functions that jsonOutputs does not have.
 func TestCompatKnowsEveryJSONOutput(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
+	internal, err := filepath.Glob("internal/*/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
 	found := map[string]bool{}
-	for _, name := range files {
+	for _, name := range append(files, internal...) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}
@@ -61,7 +69,7 @@ func TestCompatKnowsEveryJSONOutput(t *testing.T) {
 		}
 		for _, declaration := range file.Decls {
 			if f, ok := declaration.(*ast.FuncDecl); ok && f.Body != nil && printsOwnJSON(f) {
-				found[functionName(f)] = true
+				found[file.Name.Name+"."+functionName(f)] = true
 			}
 		}
 	}
@@ -81,14 +89,14 @@ func printsOwnJSON(f *ast.FuncDecl) (own bool) {
 	ast.Inspect(f.Body, func(n ast.Node) bool {
 		if call, ok := n.(*ast.CallExpr); ok && len(call.Args) == 2 {
 			function := types.ExprString(call.Fun)
-			own = own || (function == "printJSON" || function == "printJSONLine") && !slices.Contains(responses, types.ExprString(call.Args[1]))
+			own = own || (function == "terminal.PrintJSON" || function == "terminal.PrintJSONLine") && !slices.Contains(responses, types.ExprString(call.Args[1]))
 		}
 		return true
 	})
 	return own
 }
 
-// functionName returns a name such as "versionCmd.Run".
+// functionName returns a name such as "Cmd.Run".
 func functionName(f *ast.FuncDecl) string {
 	if f.Recv == nil {
 		return f.Name.Name

@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/delivery"
 )
 
@@ -31,17 +32,17 @@ func (c *completionCmd) Help() string {
 type completionBashCmd struct{}
 
 // Run prints the script.
-func (*completionBashCmd) Run(sh *shell) error { return printScript(sh.out, bashCompletion) }
+func (*completionBashCmd) Run(sh *terminal.Shell) error { return printScript(sh.Out, bashCompletion) }
 
 type completionZshCmd struct{}
 
 // Run prints the script.
-func (*completionZshCmd) Run(sh *shell) error { return printScript(sh.out, zshCompletion) }
+func (*completionZshCmd) Run(sh *terminal.Shell) error { return printScript(sh.Out, zshCompletion) }
 
 type completionFishCmd struct{}
 
 // Run prints the script.
-func (*completionFishCmd) Run(sh *shell) error { return printScript(sh.out, fishCompletion) }
+func (*completionFishCmd) Run(sh *terminal.Shell) error { return printScript(sh.Out, fishCompletion) }
 
 func printScript(w io.Writer, script string) error {
 	_, err := io.WriteString(w, script)
@@ -104,13 +105,13 @@ type completionWordsCmd struct {
 }
 
 // Run prints the completions of the last word.
-func (c *completionWordsCmd) Run(sh *shell, ctx *kong.Context) error {
+func (c *completionWordsCmd) Run(sh *terminal.Shell, ctx *kong.Context) error {
 	words := c.Words
 	if len(words) > 0 && words[0] == "--" {
 		words = words[1:]
 	}
 	for _, offer := range complete(ctx.Model.Node, words) {
-		fmt.Fprintln(sh.out, offer)
+		fmt.Fprintln(sh.Out, offer)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -15,7 +16,7 @@ import (
 func completionWords(t *testing.T, line ...string) []string {
 	t.Helper()
 	status, stdout, stderr := runHere(t, append([]string{"completion", "words", "--"}, line...)...)
-	if status != exitOK || stderr != "" {
+	if status != exit.OK || stderr != "" {
 		t.Fatalf("%q: status %d, %s", line, status, stderr)
 	}
 	var words []string

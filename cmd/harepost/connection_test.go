@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // A key read from a file with CRLF line endings is reported as a usage error, not a server error.
@@ -16,7 +18,7 @@ func TestKeyWithLineBreakIsUsageError(t *testing.T) {
 		t.Setenv("HAREPOST_API_KEY", "hp_live_x\r")
 		t.Setenv("HAREPOST_ADMIN_TOKEN", "open\nsesame")
 		status, _, stderr := runHere(t, args...)
-		if status != exitUsage || !strings.Contains(stderr, variable) || !strings.Contains(stderr, flag) || !strings.Contains(stderr, "line break") {
+		if status != exit.Usage || !strings.Contains(stderr, variable) || !strings.Contains(stderr, flag) || !strings.Contains(stderr, "line break") {
 			t.Errorf("%q: status %d\n%s", args, status, stderr)
 		}
 		if strings.Contains(stderr, "hp_live_x") || strings.Contains(stderr, "sesame") {
@@ -67,7 +69,7 @@ func TestPlainHTTPToTLSPortSuggestsHTTPS(t *testing.T) {
 	f := func(url string, hinted bool) {
 		t.Helper()
 		status, _, stderr := runHere(t, "deliveries", "list", "--api-key", "k", "--url", url)
-		if status != exitNotNow || strings.Contains(stderr, "must start with https://") != hinted {
+		if status != exit.Temporary || strings.Contains(stderr, "must start with https://") != hinted {
 			t.Errorf("%s: status %d\n%s", url, status, stderr)
 		}
 	}
@@ -88,10 +90,10 @@ func TestURLMayEndInVersion(t *testing.T) {
 	}))
 	defer server.Close()
 	for _, end := range []string{"", "/", "/v1", "/v1/", "//v1//"} {
-		if status, _, stderr := runHere(t, "deliveries", "list", "--api-key", "k", "--url", server.URL+end); status != exitOK {
+		if status, _, stderr := runHere(t, "deliveries", "list", "--api-key", "k", "--url", server.URL+end); status != exit.OK {
 			t.Errorf("%q: status %d\n%s", end, status, stderr)
 		}
-		if status, _, stderr := runHere(t, "health", "--url", server.URL+end); status != exitOK {
+		if status, _, stderr := runHere(t, "health", "--url", server.URL+end); status != exit.OK {
 			t.Errorf("health, %q: status %d\n%s", end, status, stderr)
 		}
 	}

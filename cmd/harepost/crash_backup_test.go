@@ -17,6 +17,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
@@ -177,8 +180,8 @@ func TestKillDuringABackupUnderLoad(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "x.tar")
 	admin := operatorOf(t, s.server.URL)
-	admin.prints("as of log index", exitOK, "backup", file)
-	admin.prints("sound", exitOK, "check", file)
+	admin.prints("as of log index", exit.OK, "backup", file)
+	admin.prints("sound", exit.OK, "check", file)
 	s.stopAndCheck()
 }
 
@@ -193,7 +196,7 @@ func smallBackup(t *testing.T) (s *serverProcess, file string, whole []byte) {
 		}
 	}
 	file = filepath.Join(t.TempDir(), "whole.tar")
-	operatorOf(t, s.URL).prints("as of log index", exitOK, "backup", file)
+	operatorOf(t, s.URL).prints("as of log index", exit.OK, "backup", file)
 	whole, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -223,7 +226,7 @@ func TestKilledBackupCommandLeavesNoPartialFile(t *testing.T) {
 	})
 	dir := t.TempDir()
 	old := filepath.Join(dir, "old.tar")
-	writeFile(t, old, []byte("the old one"))
+	cmdtest.WriteFile(t, old, []byte("the old one"))
 	for _, args := range [][]string{{"backup", filepath.Join(dir, "new.tar")}, {"backup", "--force", old}} {
 		base := filepath.Base(args[len(args)-1])
 		client := startProcess(t, operatorOf(t, halfway.URL()).env, nil, args...)
@@ -245,7 +248,7 @@ func TestKilledBackupCommandLeavesNoPartialFile(t *testing.T) {
 	random, hits, rounds := randtest.Source(t), 0, randtest.Runs(t, 4)
 	began := time.Now()
 	admin := operatorOf(t, s.URL)
-	admin.prints("as of log index", exitOK, "backup", filepath.Join(dir, "new.tar"))
+	admin.prints("as of log index", exit.OK, "backup", filepath.Join(dir, "new.tar"))
 	took := time.Since(began)
 	for i := range rounds {
 		file := filepath.Join(dir, fmt.Sprint("random", i))
@@ -256,14 +259,14 @@ func TestKilledBackupCommandLeavesNoPartialFile(t *testing.T) {
 			hits++
 		}
 		if _, err := os.Stat(file); err == nil {
-			admin.prints("sound", exitOK, "check", file)
+			admin.prints("sound", exit.OK, "check", file)
 		}
 		// The server notices that the client has gone, and makes the next backup.
 		until(t, "the server makes another backup", func() (bool, string) {
 			r := runProcess(t, admin.env, "backup", "--force", file)
-			return r.Status == exitOK, r.Stderr
+			return r.Status == exit.OK, r.Stderr
 		})
-		admin.prints("sound", exitOK, "check", file)
+		admin.prints("sound", exit.OK, "check", file)
 	}
 	t.Logf("%d of %d random kills came while the client wrote", hits, rounds)
 	s.stop()
@@ -289,9 +292,9 @@ func TestKilledRestoreLeavesNoPartialDirectory(t *testing.T) {
 	u := user{t, nil}
 	restore := func(data string) {
 		t.Helper()
-		u.prints("as of log index", exitOK, "restore", file, data)
-		u.prints("sound", exitOK, "check", data)
-		checkAbsent(t, "after a restore", data+restoringSuffix)
+		u.prints("as of log index", exit.OK, "restore", file, data)
+		u.prints("sound", exit.OK, "check", data)
+		checkAbsent(t, "after a restore", data+datadir.RestoringSuffix)
 	}
 
 	data := filepath.Join(dir, "halfway")
@@ -308,7 +311,7 @@ func TestKilledRestoreLeavesNoPartialDirectory(t *testing.T) {
 	killEarly(t, half)
 	writing.Close()
 	checkAbsent(t, "after the restore was killed", data)
-	if _, err := os.Stat(data + restoringSuffix); err != nil {
+	if _, err := os.Stat(data + datadir.RestoringSuffix); err != nil {
 		t.Errorf("the kill was meant to leave an unfinished directory: %v", err)
 	}
 	restore(data)
@@ -322,11 +325,11 @@ func TestKilledRestoreLeavesNoPartialDirectory(t *testing.T) {
 		killed := startProcess(t, nil, nil, "restore", file, data)
 		<-time.After(time.Duration(random.Int64N(int64(took)))) // vary the timing of the fault
 		killed.Kill()
-		if _, err := os.Stat(data + restoringSuffix); err == nil {
+		if _, err := os.Stat(data + datadir.RestoringSuffix); err == nil {
 			hits++
 		}
 		if _, err := os.Stat(data); err == nil {
-			u.prints("sound", exitOK, "check", data)
+			u.prints("sound", exit.OK, "check", data)
 			continue
 		}
 		restore(data)

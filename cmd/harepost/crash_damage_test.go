@@ -11,6 +11,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // A frameOnDisk is a frame in a segment of the log; see the log's FORMAT.md.
@@ -48,7 +51,7 @@ func framesOf(t testing.TB, file string) (frames []frameOnDisk) {
 // segmentsOf returns the files of the log, oldest first.
 func segmentsOf(t testing.TB, dataDir string) []string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dataDir, walDir, "*.wal"))
+	files, err := filepath.Glob(filepath.Join(dataDir, datadir.WAL, "*.wal"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no segments in %s: %v", dataDir, err)
 	}
@@ -95,17 +98,17 @@ func newKilledDirectory(t *testing.T) killedDirectory {
 // damage, and change nothing.
 func (d killedDirectory) checkRefused(t *testing.T, file string, offset int64) {
 	t.Helper()
-	before := contentsOf(t, filepath.Join(d.dir, walDir))
+	before := contentsOf(t, filepath.Join(d.dir, datadir.WAL))
 	place := fmt.Sprintf("%s at offset %d: ", filepath.Base(file), offset)
 	r := runProcess(t, nil, "serve", "--data-dir", d.dir, "--listen", "127.0.0.1:0")
-	if r.Status != exitFailed || !strings.Contains(r.Stderr, place) || !strings.Contains(r.Stderr, "harepost check") {
+	if r.Status != exit.Failed || !strings.Contains(r.Stderr, place) || !strings.Contains(r.Stderr, "harepost check") {
 		t.Errorf("serve: exit status %d, want 1 and %q:\n%s", r.Status, place, r.Stderr)
 	}
 	r = runProcess(t, nil, "check", "--data-dir", d.dir)
-	if r.Status != exitFailed || !strings.Contains(r.Stdout, place) {
+	if r.Status != exit.Failed || !strings.Contains(r.Stdout, place) {
 		t.Errorf("check: exit status %d, want 1 and %q:\n%s%s", r.Status, place, r.Stdout, r.Stderr)
 	}
-	after := contentsOf(t, filepath.Join(d.dir, walDir))
+	after := contentsOf(t, filepath.Join(d.dir, datadir.WAL))
 	for name, text := range before {
 		if !bytes.Equal(after[name], text) {
 			t.Errorf("%s was changed", name)
@@ -184,7 +187,7 @@ func TestCrashedLogsWithDamageAreRefused(t *testing.T) {
 		}
 		for _, args := range [][]string{{"serve", "--listen", "127.0.0.1:0"}, {"check"}} {
 			r := runProcess(t, nil, append(args, "--data-dir", d.dir)...)
-			if r.Status != exitFailed || !strings.Contains(r.Stdout+r.Stderr, "-00000001.wal: segment is missing") {
+			if r.Status != exit.Failed || !strings.Contains(r.Stdout+r.Stderr, "-00000001.wal: segment is missing") {
 				t.Errorf("%s: exit status %d:\n%s%s", args, r.Status, r.Stdout, r.Stderr)
 			}
 		}
@@ -205,7 +208,7 @@ func TestCrashedLogsWithATornTailStart(t *testing.T) {
 			segments := segmentsOf(t, d.dir)
 			tear(t, segments[1], framesOf(t, segments[1]))
 			r := runProcess(t, nil, "check", "--data-dir", d.dir)
-			if r.Status != exitOK {
+			if r.Status != exit.OK {
 				t.Errorf("check: exit status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
 			}
 			d.checkComplete(t)

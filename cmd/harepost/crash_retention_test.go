@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/server"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -89,7 +90,7 @@ func (s *crashServer) dropEntries() (entries []dropEntry) {
 func TestKillDuringRetention(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	s := startCrashServer(t, "--max-data-bytes", fmt.Sprint(minDataBytes))
+	s := startCrashServer(t, "--max-data-bytes", fmt.Sprint(server.MinDataBytes))
 	const pending = 50
 	waiting := s.sendBatch(batchOf(pending, s.target("/later"), func(i int) string {
 		return fmt.Sprintf(`"body":"%d","labels":["pending"],"delay_ms":3600000`, i)
@@ -112,13 +113,13 @@ func TestKillDuringRetention(t *testing.T) {
 	// logged, while files are being deleted.
 	s.repeatKill("the dropping of finished deliveries", 2, func(round int) (inside bool) {
 		if round%2 == 0 {
-			until(t, "the data exceeds its limit", func() (bool, string) { return s.exceeds(minDataBytes), s.server.logs() })
+			until(t, "the data exceeds its limit", func() (bool, string) { return s.exceeds(server.MinDataBytes), s.server.logs() })
 			s.pauseUpTo(1200 * time.Millisecond)
 		} else {
 			until(t, "deliveries are dropped", func() (bool, string) { return len(s.dropEntries()) > 0, s.server.logs() })
 			s.pauseUpTo(20 * time.Millisecond)
 		}
-		inside = s.exceeds(minDataBytes)
+		inside = s.exceeds(server.MinDataBytes)
 		s.kill()
 		readDrops()
 		s.restart()

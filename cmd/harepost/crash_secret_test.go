@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client/webhook"
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -149,7 +151,7 @@ func TestKillDuringARotation(t *testing.T) {
 func newKeyLine(t *testing.T, id string) string {
 	t.Helper()
 	r := runProcess(t, nil, "encryption-key", "--id", id)
-	if r.Status != exitOK {
+	if r.Status != exit.OK {
 		t.Fatalf("exit status %d: %s", r.Status, r.Stderr)
 	}
 	return r.Stdout
@@ -162,7 +164,7 @@ func TestKillDuringAMasterKeyRotation(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "keys")
-	writeKeys := func(lines ...string) { writeFile(t, file, []byte(strings.Join(lines, ""))) }
+	writeKeys := func(lines ...string) { cmdtest.WriteFile(t, file, []byte(strings.Join(lines, ""))) }
 	old := newKeyLine(t, "k0")
 	writeKeys(old)
 	s := startCrashServer(t, "--encryption-key-file", file)

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -266,5 +267,5 @@ func (s *crashServer) drain(labels ...string) {
 func (s *crashServer) stopAndCheck() {
 	s.t.Helper()
 	s.server.stop()
-	newUser(s.t, s.server.URL, s.key).prints("sound", exitOK, "check", s.server.DataDir)
+	newUser(s.t, s.server.URL, s.key).prints("sound", exit.OK, "check", s.server.DataDir)
 }

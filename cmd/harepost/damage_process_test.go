@@ -14,13 +14,15 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
 // damageDeliveries damages a state file with rows of deliveries, and returns its name.
 func damageDeliveries(t *testing.T, dataDir string) string {
 	t.Helper()
-	db, err := pebble.Open(filepath.Join(dataDir, stateDir), &pebble.Options{ReadOnly: true})
+	db, err := pebble.Open(filepath.Join(dataDir, datadir.State), &pebble.Options{ReadOnly: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +31,7 @@ func damageDeliveries(t *testing.T, dataDir string) string {
 	for _, level := range levels {
 		if len(level) > 0 {
 			name := level[0].BackingSSTNum.String() + ".sst"
-			flipByte(t, filepath.Join(dataDir, stateDir, name), 8)
+			flipByte(t, filepath.Join(dataDir, datadir.State, name), 8)
 			return name
 		}
 	}
@@ -52,17 +54,17 @@ func TestServerWithDamagedStateFileKeepsServing(t *testing.T) {
 	t.Parallel()
 	s, file := serveDamagedState(t)
 	u := newUser(t, s.URL, s.devKey())
-	u.prints(file+"|harepost check", exitNotNow, "deliveries", "list", "--all")
-	u.run(exitOK, "send", "--wait", startReceiver(t, nil).URL())
+	u.prints(file+"|harepost check", exit.Temporary, "deliveries", "list", "--all")
+	u.run(exit.OK, "send", "--wait", startReceiver(t, nil).URL())
 	if _, text := s.request(http.MethodGet, "/metrics", testAdminToken, ""); !strings.Contains(text, "\nharepost_state_damaged_files 1\n") {
 		t.Errorf("the metrics do not count the file:\n%s", text)
 	}
 	s.stop()
-	if r := u.prints(file+"|harepost restore", exitFailed, "check", s.DataDir); strings.Contains(r.Stdout, "salvage") {
+	if r := u.prints(file+"|harepost restore", exit.Failed, "check", s.DataDir); strings.Contains(r.Stdout, "salvage") {
 		t.Errorf("salvage cannot help, but is advised:\n%s", r.Stdout)
 	}
 	parent := t.TempDir()
-	u.prints(file+"|harepost restore", exitFailed, "salvage", s.DataDir, filepath.Join(parent, "new"))
+	u.prints(file+"|harepost restore", exit.Failed, "salvage", s.DataDir, filepath.Join(parent, "new"))
 	if left, _ := os.ReadDir(parent); len(left) > 0 {
 		t.Errorf("a failed salvage left %v", left)
 	}
@@ -72,18 +74,18 @@ func TestCheckFindsDamagedStateFileInBackup(t *testing.T) {
 	t.Parallel()
 	s, file := serveDamagedState(t)
 	admin, archive := operatorOf(t, s.URL), filepath.Join(t.TempDir(), "backup.tar")
-	admin.run(exitOK, "backup", archive)
-	admin.prints("damaged|"+file, exitFailed, "check", archive)
-	admin.prints(file, exitFailed, "restore", archive, filepath.Join(t.TempDir(), "new"))
+	admin.run(exit.OK, "backup", archive)
+	admin.prints("damaged|"+file, exit.Failed, "check", archive)
+	admin.prints(file, exit.Failed, "restore", archive, filepath.Join(t.TempDir(), "new"))
 }
 
 // expectUnchanged returns a function that fails the test if a data directory has changed.
 func expectUnchanged(t *testing.T, dir string) func() {
-	log, state := contentsOf(t, filepath.Join(dir, walDir)), contentsOf(t, filepath.Join(dir, stateDir))
+	log, state := contentsOf(t, filepath.Join(dir, datadir.WAL)), contentsOf(t, filepath.Join(dir, datadir.State))
 	return func() {
 		t.Helper()
-		if !maps.EqualFunc(log, contentsOf(t, filepath.Join(dir, walDir)), bytes.Equal) ||
-			!maps.EqualFunc(state, contentsOf(t, filepath.Join(dir, stateDir)), bytes.Equal) {
+		if !maps.EqualFunc(log, contentsOf(t, filepath.Join(dir, datadir.WAL)), bytes.Equal) ||
+			!maps.EqualFunc(state, contentsOf(t, filepath.Join(dir, datadir.State)), bytes.Equal) {
 			t.Errorf("%s was changed", dir)
 		}
 	}
@@ -101,15 +103,15 @@ func TestCheckCountsDeliveriesThatAreOnlyInTheLog(t *testing.T) {
 	s.Kill()
 	const want = "sound|1 accounts, 7 attempts queued"
 	unchanged := expectUnchanged(t, s.DataDir)
-	user{t, nil}.prints(want, exitOK, "check", s.DataDir)
+	user{t, nil}.prints(want, exit.OK, "check", s.DataDir)
 	unchanged()
 
 	s.start()
 	admin, archive, restored := operatorOf(t, s.URL), filepath.Join(t.TempDir(), "backup.tar"), t.TempDir()
-	admin.run(exitOK, "backup", archive)
-	admin.prints(want, exitOK, "check", archive)
-	admin.run(exitOK, "restore", archive, restored)
-	admin.prints(want, exitOK, "check", restored)
+	admin.run(exit.OK, "backup", archive)
+	admin.prints(want, exit.OK, "check", archive)
+	admin.run(exit.OK, "restore", archive, restored)
+	admin.prints(want, exit.OK, "check", restored)
 
 	if runtime.GOOS != "windows" {
 		piped := bytes.NewReader(contentsOf(t, filepath.Dir(archive))["backup.tar"])
@@ -132,17 +134,17 @@ func TestSalvageSavesAllButTheDamagedEntry(t *testing.T) {
 	}
 	flipByte(t, segment, frames[len(frames)-3].end-1) // each send has a frame of its own
 	advice := "harepost salvage " + d.dir + "|harepost restore|since the backup are lost"
-	u.prints(advice, exitFailed, "serve", "--data-dir", d.dir, "--listen", "127.0.0.1:0")
-	u.prints(advice, exitFailed, "check", d.dir)
+	u.prints(advice, exit.Failed, "serve", "--data-dir", d.dir, "--listen", "127.0.0.1:0")
+	u.prints(advice, exit.Failed, "check", d.dir)
 
 	unchanged := expectUnchanged(t, d.dir)
-	u.prints("is not empty", exitUsage, "salvage", d.dir, d.dir)
-	u.prints("9 queued|lost: entries|after the send of|before the send of", exitOK, "salvage", d.dir, t.TempDir())
+	u.prints("is not empty", exit.Usage, "salvage", d.dir, d.dir)
+	u.prints("9 queued|lost: entries|after the send of|before the send of", exit.OK, "salvage", d.dir, t.TempDir())
 	saved := filepath.Join(t.TempDir(), "new")
 	var report struct {
 		Lost []struct{ After, Before time.Time }
 	}
-	out := u.run(exitOK, "salvage", "--json", d.dir, saved).Stdout
+	out := u.run(exit.OK, "salvage", "--json", d.dir, saved).Stdout
 	if err := json.Unmarshal([]byte(out), &report); err != nil || len(report.Lost) != 1 || report.Lost[0].After.IsZero() || report.Lost[0].Before.IsZero() {
 		t.Fatalf("want one gap with its times: %v\n%s", err, out)
 	}
@@ -150,7 +152,7 @@ func TestSalvageSavesAllButTheDamagedEntry(t *testing.T) {
 
 	d.dir, d.ids = saved, append(d.ids[:2], d.ids[3:]...)
 	d.checkComplete(t)
-	u.prints("sound|10 attempts queued", exitOK, "check", saved) // with the send of checkComplete
+	u.prints("sound|10 attempts queued", exit.OK, "check", saved) // with the send of checkComplete
 }
 
 func TestLeaderWithDamagedStateFileTransfersLeadership(t *testing.T) {

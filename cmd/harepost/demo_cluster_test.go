@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -17,7 +18,7 @@ func TestClusterDemoLosesNothingAndCleansUp(t *testing.T) {
 	t.Parallel()
 	tmp := t.TempDir()
 	r := runProcess(t, []string{"TMPDIR=" + tmp}, "demo", "--cluster", "--once")
-	if r.Status != exitOK || r.Stderr != "" {
+	if r.Status != exit.OK || r.Stderr != "" {
 		t.Fatalf("exit status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	for _, want := range []string{
@@ -51,7 +52,7 @@ func TestClusterDemoEndsItsProcessesOnInterrupt(t *testing.T) {
 	if err := demo.Wait(timeoutContext(t)); err != nil {
 		t.Fatal(err)
 	}
-	if demo.ExitCode() != exitFailed || demo.Stderr.String() != "harepost: demo: interrupted\n" {
+	if demo.ExitCode() != exit.Failed || demo.Stderr.String() != "harepost: demo: interrupted\n" {
 		t.Errorf("exit status %d: %s", demo.ExitCode(), demo.Stderr.String())
 	}
 	for _, node := range nodes {

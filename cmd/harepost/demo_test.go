@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 func TestDemoShowsEverythingAndCleansUp(t *testing.T) {
@@ -17,7 +17,7 @@ func TestDemoShowsEverythingAndCleansUp(t *testing.T) {
 	tmp := t.TempDir()
 	began := time.Now()
 	r := runProcess(t, []string{"TMPDIR=" + tmp}, "demo", "--once")
-	if r.Status != exitOK {
+	if r.Status != exit.OK {
 		t.Fatalf("status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	if took := time.Since(began); took > 10*time.Second {
@@ -91,7 +91,7 @@ func TestDemoRunsUntilInterrupt(t *testing.T) {
 	if err := demo.Wait(timeoutContext(t)); err != nil {
 		t.Fatal(err)
 	}
-	if status := demo.ExitCode(); status != exitOK || demo.Stderr.String() != "" {
+	if status := demo.ExitCode(); status != exit.OK || demo.Stderr.String() != "" {
 		t.Errorf("exit status %d, stderr %q", status, demo.Stderr.String())
 	}
 	checkEmpty(t, tmp)
@@ -100,33 +100,7 @@ func TestDemoRunsUntilInterrupt(t *testing.T) {
 func TestDemoIgnoresEnvironment(t *testing.T) {
 	t.Parallel()
 	r := runProcess(t, []string{"TMPDIR=" + t.TempDir(), "HAREPOST_LISTEN=192.0.2.1:1", "HAREPOST_MAX_REQUEST_BYTES=1"}, "demo", "--once")
-	if r.Status != exitOK {
+	if r.Status != exit.OK {
 		t.Errorf("status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
-}
-
-// The demo must fail if a receiver does not behave as the narration describes.
-func TestDemoFailsWhenReceiverMisbehaves(t *testing.T) {
-	f := func(name, want string, spoil func(*serverDemo)) {
-		t.Helper()
-		var out, errs harness.Output
-		sh := &shell{ctx: t.Context(), in: strings.NewReader(""), out: &out, err: &errs}
-		s, err := openServerDemo(sh, t.TempDir())
-		if err != nil {
-			t.Fatal(err)
-		}
-		spoil(s)
-		err = s.play()
-		if closeErr := s.close(); closeErr != nil {
-			t.Error(closeErr)
-		}
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: play returned %v, want %q", name, err, want)
-		}
-	}
-	f("another secret", "signatures", func(s *serverDemo) { s.target.setSecret("whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA") })
-	f("always 200", "is delivered after 1 attempts, not", func(s *serverDemo) {
-		s.target.receiver.respond = func(*received) answer { return answer{Status: 200} }
-	})
-	f("a request that is not recorded", "the receiver saw 0 requests", func(s *serverDemo) { s.target.receiver.report = func(*received) {} })
 }

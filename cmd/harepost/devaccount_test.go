@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -19,7 +21,7 @@ import (
 func TestDevAccountOutlivesItsKey(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
-	file := filepath.Join(data, devAccountFile)
+	file := filepath.Join(data, datadir.DevAccountFile)
 	start := func() *serverProcess {
 		t.Helper()
 		return startServer(t, "--dev", "--data-dir", data, "--admin-token", testAdminToken)
@@ -82,7 +84,7 @@ func TestDevAccountOutlivesItsKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	same("restored without the file", "dev-account.json was missing: this is a new key for the existing account dev ("+first.AccountID+")")
-	writeFile(t, file, []byte(`{"account_id":"acc_0000000000000","api_key":"hp_live_00000000000000000000000000000000"}`))
+	cmdtest.WriteFile(t, file, []byte(`{"account_id":"acc_0000000000000","api_key":"hp_live_00000000000000000000000000000000"}`))
 	same("restored with the file of another account", "The account acc_0000000000000 in dev-account.json no longer exists: this is a new key for "+first.AccountID)
 
 	s = start()
@@ -104,15 +106,15 @@ func TestDevAccountOutlivesItsKey(t *testing.T) {
 func TestDevPrintsWorkingCurlLine(t *testing.T) {
 	t.Parallel()
 	harnesstest.Need(t, "curl")
-	ca := newAuthority(t)
+	ca := cmdtest.NewAuthority(t)
 	tls := func(host string) []string {
-		cert, key := ca.pairFor(ca.sign(host, time.Now().Add(time.Hour)))
+		cert, key := ca.PairFor(ca.Sign(host, time.Now().Add(time.Hour)))
 		dir := filepath.Join(t.TempDir(), "it's here")
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		writeFile(t, filepath.Join(dir, "cert.pem"), cert)
-		writeFile(t, filepath.Join(dir, "key.pem"), key)
+		cmdtest.WriteFile(t, filepath.Join(dir, "cert.pem"), cert)
+		cmdtest.WriteFile(t, filepath.Join(dir, "key.pem"), key)
 		return []string{"--tls-cert", filepath.Join(dir, "cert.pem"), "--tls-key", filepath.Join(dir, "key.pem")}
 	}
 	f := func(name string, args ...string) {
@@ -130,8 +132,8 @@ func TestDevPrintsWorkingCurlLine(t *testing.T) {
 		s.stop()
 	}
 	f("over TCP")
-	f("over TCP and a Unix socket", "--unix-socket", filepath.Join(socketDir(t), "api.sock"))
-	f("over a Unix socket", "--listen", "", "--unix-socket", filepath.Join(socketDir(t), "our api.sock"))
+	f("over TCP and a Unix socket", "--unix-socket", filepath.Join(cmdtest.SocketDir(t), "api.sock"))
+	f("over a Unix socket", "--listen", "", "--unix-socket", filepath.Join(cmdtest.SocketDir(t), "our api.sock"))
 	f("over TLS", tls("127.0.0.1")...)
 	f("over TLS with a name", tls("harepost.example")...)
 	f("over TLS with any name", tls("*.harepost.example")...)

@@ -60,7 +60,7 @@ func (w *world) inbox(t testing.TB, host string, answer func(n int, rw http.Resp
 	}
 	ln := listenLoopback(t, "127.0.0.1:0")
 	in.url = w.name(host, ln.Addr())
-	serving := tls.NewListener(ln, &tls.Config{Certificates: []tls.Certificate{w.ca.valid(host)}})
+	serving := tls.NewListener(ln, &tls.Config{Certificates: []tls.Certificate{w.ca.Valid(host)}})
 	var done sync.WaitGroup
 	done.Go(func() { srv.Serve(serving) })
 	t.Cleanup(func() { srv.Close(); done.Wait() })
@@ -116,7 +116,7 @@ func (in *inbox) empty(t testing.TB) {
 // handshake and one request. The connection is closed when serve returns.
 func (w *world) target(t testing.TB, host string, serve func(*tls.Conn)) (url string) {
 	t.Helper()
-	return w.targetWith(t, host, w.ca.valid(host), serve)
+	return w.targetWith(t, host, w.ca.Valid(host), serve)
 }
 
 // targetWith is target with any certificate.

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 )
 
 // twoAttempts is a policy with two quick attempts.
@@ -136,13 +138,13 @@ func TestOutcomesWithoutResponse(t *testing.T) {
 	f("invalid_response", "long-head", rawTarget(writeForever("HTTP/1.1 200 OK\r\n", "X-More: and more\r\n")))
 	f("invalid_response", "not-http", rawTarget(writeAndWait("220 mail.your-app.com ESMTP\r\n")))
 	f("tls_failure", "unknown-ca", func(t *testing.T, host string) string {
-		return w.targetWith(t, host, newAuthority(t).valid(host), writeAndClose("HTTP/1.1 200 OK\r\n\r\n"))
+		return w.targetWith(t, host, cmdtest.NewAuthority(t).Valid(host), writeAndClose("HTTP/1.1 200 OK\r\n\r\n"))
 	})
 	f("tls_failure", "wrong-name", func(t *testing.T, host string) string {
-		return w.targetWith(t, host, w.ca.valid("right.your-app.com"), writeAndClose("HTTP/1.1 200 OK\r\n\r\n"))
+		return w.targetWith(t, host, w.ca.Valid("right.your-app.com"), writeAndClose("HTTP/1.1 200 OK\r\n\r\n"))
 	})
 	f("tls_failure", "expired", func(t *testing.T, host string) string {
-		return w.targetWith(t, host, w.ca.sign(host, time.Now().Add(-time.Hour)), writeAndClose("HTTP/1.1 200 OK\r\n\r\n"))
+		return w.targetWith(t, host, w.ca.Sign(host, time.Now().Add(-time.Hour)), writeAndClose("HTTP/1.1 200 OK\r\n\r\n"))
 	})
 	f("tls_failure", "no-tls", func(t *testing.T, host string) string {
 		return w.name(host, serveConns(t, "127.0.0.1:0", func(c net.Conn) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/api/apitest"
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -27,7 +28,7 @@ const worldAdminToken = "admin-token-of-the-tests"
 type world struct {
 	t      testing.TB
 	names  *harness.NameServer
-	ca     *authority
+	ca     *cmdtest.Authority
 	server *serverProcess
 	client *http.Client
 }
@@ -36,9 +37,9 @@ type world struct {
 // authority.
 func startWorld(t testing.TB, flags ...string) *world {
 	t.Helper()
-	w := &world{t: t, names: harnesstest.NameServer(t), ca: newAuthority(t)}
+	w := &world{t: t, names: harnesstest.NameServer(t), ca: cmdtest.NewAuthority(t)}
 	caFile := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(caFile, w.ca.pem, 0o600); err != nil {
+	if err := os.WriteFile(caFile, w.ca.PEM, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	flags = append([]string{

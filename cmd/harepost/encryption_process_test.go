@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/engine/seal"
 )
 
@@ -40,15 +41,15 @@ func TestEncryptedDataNeedsItsKeyFile(t *testing.T) {
 			t.Errorf("%s: status %d:\n%s", what, r.Status, r.Stderr)
 		}
 	}
-	refused("without the key file", "the data is encrypted", exitFailed)
+	refused("without the key file", "the data is encrypted", exit.Failed)
 	write(line("k1"))
-	refused("with another key of the same name", "another key of the same name", exitFailed, "--encryption-key-file", file)
+	refused("with another key of the same name", "another key of the same name", exit.Failed, "--encryption-key-file", file)
 	write(newer)
-	refused("with another key", `does not have the master key "k1"`, exitFailed, "--encryption-key-file", file)
+	refused("with another key", `does not have the master key "k1"`, exit.Failed, "--encryption-key-file", file)
 	if err := os.Chmod(file, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	refused("with a key file that others may read", "chmod 600", exitUsage, "--encryption-key-file", file)
+	refused("with a key file that others may read", "chmod 600", exit.Usage, "--encryption-key-file", file)
 	if err := os.Chmod(file, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +70,7 @@ func TestKeysOfOneDayHaveDifferentIDs(t *testing.T) {
 	newKey := func() string {
 		t.Helper()
 		status, line, stderr := runHere(t, "encryption-key")
-		if status != exitOK || !strings.HasPrefix(line, "k20") {
+		if status != exit.OK || !strings.HasPrefix(line, "k20") {
 			t.Fatalf("status %d: %s%s", status, line, stderr)
 		}
 		return line

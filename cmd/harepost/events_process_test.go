@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client/webhook"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // Dead letters trigger a signed webhook to the operator. The webhook is a delivery in the account
@@ -77,7 +78,7 @@ func TestServeRefusesContradictingEventFlags(t *testing.T) {
 	f := func(want string, args ...string) {
 		t.Helper()
 		args = append([]string{"serve", "--data-dir", filepath.Join(t.TempDir(), "data")}, args...)
-		if status, _, stderr := runHere(t, args...); status != exitUsage || !strings.Contains(stderr, want) {
+		if status, _, stderr := runHere(t, args...); status != exit.Usage || !strings.Contains(stderr, want) {
 			t.Errorf("%q: status %d, stderr %q; want status 2 and %q", args, status, stderr, want)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // listen forwards the request to the program and returns its response, without hop-by-hop headers.
@@ -50,7 +52,7 @@ func TestListenForwardsToALocalProgram(t *testing.T) {
 		if resp.Header.Get("X-Program") != "yes" || resp.Header.Get("X-Hop") != "" {
 			t.Errorf("response headers: %v", resp.Header)
 		}
-		if status := <-l.ended; status != exitOK || !strings.Contains(l.stdout.String(), "responded 202") {
+		if status := <-l.ended; status != exit.OK || !strings.Contains(l.stdout.String(), "responded 202") {
 			t.Errorf("status %d\n%s", status, l.stdout.String())
 		}
 	}
@@ -77,37 +79,6 @@ func TestListenReturns502WhenForwardingFails(t *testing.T) {
 	}
 }
 
-// Forwarding to listen's own address would loop forever.
-func TestForwarderDetectsLoops(t *testing.T) {
-	f := func(to, own string, loop bool) {
-		t.Helper()
-		forward, err := newForwarder(to)
-		if err != nil {
-			t.Fatal(err)
-		}
-		address, err := net.ResolveTCPAddr("tcp", own)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := forward.checkLoop(t.Context(), address); (err != nil) != loop {
-			t.Errorf("%s from %s: %v, want a loop: %v", to, own, err, loop)
-		}
-	}
-	f("http://127.0.0.1:9000", "127.0.0.1:9000", true)
-	f("http://127.0.0.1:9000/hook", "127.0.0.1:9000", true)
-	f("http://localhost:9000/", "127.0.0.1:9000", true)
-	f("http://[::ffff:127.0.0.1]:9000/", "127.0.0.1:9000", true)
-	f("http://127.0.0.1/", "127.0.0.1:80", true)
-	f("https://127.0.0.1/", "127.0.0.1:443", true)
-	f("http://127.0.0.1:9000/", "0.0.0.0:9000", true)
-	f("http://0.0.0.0:9000/", "127.0.0.1:9000", true)
-	f("http://[::1]:9000/", "[::]:9000", true)
-	f("http://127.0.0.1:3000", "127.0.0.1:9000", false)
-	f("http://127.0.0.2:9000", "127.0.0.1:9000", false)
-	f("http://[::1]:9000", "127.0.0.1:9000", false)
-	f("http://192.0.2.1:9000", "0.0.0.0:9000", false)
-}
-
 func TestListenDoesNotForwardToItself(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -115,7 +86,7 @@ func TestListenDoesNotForwardToItself(t *testing.T) {
 	}
 	address := ln.Addr().String()
 	ln.Close()
-	if status, _, stderr := runHere(t, "listen", "--addr", address, "--forward", "http://"+address); status != exitUsage || !strings.Contains(stderr, "leads back") {
+	if status, _, stderr := runHere(t, "listen", "--addr", address, "--forward", "http://"+address); status != exit.Usage || !strings.Contains(stderr, "leads back") {
 		t.Errorf("status %d: %s", status, stderr)
 	}
 }

@@ -13,6 +13,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 // A cannedServer returns scripted API responses, so that command output is deterministic. The
@@ -94,7 +97,7 @@ func playScript(t *testing.T, script string) {
 		}
 	}
 	if os.Getenv("HAREPOST_GOLDEN") == "write" {
-		writeFile(t, script, []byte(played.String()))
+		cmdtest.WriteFile(t, script, []byte(played.String()))
 		return
 	}
 	if played.String() != string(text) {
@@ -119,7 +122,7 @@ func playCommand(t *testing.T, played *strings.Builder, url string, api *cannedS
 		t.Setenv(name, value)
 	}
 	var out, errs bytes.Buffer
-	status := run(&shell{ctx: t.Context(), in: strings.NewReader(input), out: &out, err: &errs}, args)
+	status := run(&terminal.Shell{Ctx: t.Context(), In: strings.NewReader(input), Out: &out, Err: &errs}, args)
 	for _, asked := range api.takeRequests() {
 		fmt.Fprintf(played, "> %s\n", maskTimes(strings.ReplaceAll(asked, "\n", `\n`)))
 	}

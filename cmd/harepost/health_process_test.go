@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // A container runtime needs exit status 0 or 1, without an API key.
@@ -13,11 +16,11 @@ func TestHealthReportsReadiness(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, "--dev")
 	u := newUser(t, s.URL, "")
-	u.prints("ready", exitOK, "health")
-	u.prints(`{"status":"ready","accepting_sends":true}`, exitOK, "health", "--json")
+	u.prints("ready", exit.OK, "health")
+	u.prints(`{"status":"ready","accepting_sends":true}`, exit.OK, "health", "--json")
 	s.Kill()
-	u.prints("refused", exitFailed, "health")
-	u.run(exitUsage, "health", "--timeout", "0s")
+	u.prints("refused", exit.Failed, "health")
+	u.run(exit.Usage, "health", "--timeout", "0s")
 
 	responds := func(wants string, exit, status int, body string) {
 		t.Helper()
@@ -28,10 +31,10 @@ func TestHealthReportsReadiness(t *testing.T) {
 		defer other.Close()
 		newUser(t, other.URL, "").prints(wants, exit, "health")
 	}
-	responds("503|shutting down", exitFailed, 503, `{"error":"not ready","detail":"the server is shutting down"}`)
+	responds("503|shutting down", exit.Failed, 503, `{"error":"not ready","detail":"the server is shutting down"}`)
 	// Restarting such a server would not help.
-	responds("ready, but not accepting sends|the disk is full", exitOK, 200, `{"status":"ready","accepting_sends":false,"detail":"the disk is full"}`)
-	responds("ready", exitOK, 200, `{"status":"ready"}`)
+	responds("ready, but not accepting sends|the disk is full", exit.OK, 200, `{"status":"ready","accepting_sends":false,"detail":"the disk is full"}`)
+	responds("ready", exit.OK, 200, `{"status":"ready"}`)
 }
 
 // health finds the server through the environment variables of `harepost serve`.
@@ -39,7 +42,7 @@ func TestHealthReadsVariablesOfServe(t *testing.T) {
 	t.Parallel()
 	ready := func(env ...string) {
 		t.Helper()
-		user{t, env}.prints("ready", exitOK, "health")
+		user{t, env}.prints("ready", exit.OK, "health")
 	}
 	plain := startServer(t, "--dev")
 	address := strings.TrimPrefix(plain.URL, "http://")
@@ -49,30 +52,16 @@ func TestHealthReadsVariablesOfServe(t *testing.T) {
 	ready("HAREPOST_LISTEN=" + port)
 	ready("HAREPOST_LISTEN="+refusingAddr().String(), "HAREPOST_URL="+plain.URL)
 
-	files := newMountedSecret(t)
-	cert, key, _ := newAuthority(t).pair()
-	files.put(cert, key)
-	secure := startServer(t, "--dev", "--tls-cert", files.cert, "--tls-key", files.key)
-	ready("HAREPOST_LISTEN="+strings.TrimPrefix(secure.URL, "https://"), "HAREPOST_TLS_CERT="+files.cert)
-	newUser(t, secure.URL, "").prints("certificate", exitFailed, "health")
+	files := cmdtest.NewMountedSecret(t)
+	cert, key, _ := cmdtest.NewAuthority(t).Pair()
+	files.Put(cert, key)
+	secure := startServer(t, "--dev", "--tls-cert", files.Cert, "--tls-key", files.Key)
+	ready("HAREPOST_LISTEN="+strings.TrimPrefix(secure.URL, "https://"), "HAREPOST_TLS_CERT="+files.Cert)
+	newUser(t, secure.URL, "").prints("certificate", exit.Failed, "health")
 
-	socket := filepath.Join(socketDir(t), "api.sock")
+	socket := filepath.Join(cmdtest.SocketDir(t), "api.sock")
 	startServer(t, "--dev", "--listen", "", "--unix-socket", socket)
 	ready("HAREPOST_LISTEN=", "HAREPOST_UNIX_SOCKET="+socket)
 
-	user{t, []string{"HAREPOST_LISTEN=8080"}}.prints("HAREPOST_LISTEN|HOST:PORT", exitUsage, "health")
-}
-
-func TestLocalURLFollowsListenAddress(t *testing.T) {
-	for listen, want := range map[string]string{"[::]:81": "http://127.0.0.1:81", "192.0.2.7:81": "http://192.0.2.7:81", "none": "http://127.0.0.1:8080"} {
-		got, err := localURL(func(name string) (string, bool) {
-			if name != "HAREPOST_LISTEN" || listen == "none" {
-				return "", false
-			}
-			return listen, true
-		})
-		if got != want || err != nil {
-			t.Errorf("%s: %s, %v; want %s", listen, got, err, want)
-		}
-	}
+	user{t, []string{"HAREPOST_LISTEN=8080"}}.prints("HAREPOST_LISTEN|HOST:PORT", exit.Usage, "health")
 }

@@ -8,6 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 // A stalledReader returns some data and then blocks until the test ends.
@@ -34,7 +39,7 @@ func interruptedAt(t *testing.T, input string, args ...string) (status int, stde
 	ended := make(chan struct{})
 	defer close(ended)
 	var out, errs bytes.Buffer
-	sh := &shell{ctx: ctx, in: &stalledReader{strings.NewReader(input), interrupt, ended}, out: &out, err: &errs}
+	sh := &terminal.Shell{Ctx: ctx, In: &stalledReader{strings.NewReader(input), interrupt, ended}, Out: &out, Err: &errs}
 	status = run(sh, args)
 	return status, errs.String()
 }
@@ -51,7 +56,7 @@ func TestInterruptStopsBlockedRead(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "restored")
 	f := func(input, want string, args ...string) {
 		t.Helper()
-		if status, stderr := interruptedAt(t, input, args...); status != exitFailed || !strings.Contains(stderr, want) {
+		if status, stderr := interruptedAt(t, input, args...); status != exit.Failed || !strings.Contains(stderr, want) {
 			t.Errorf("%q: status %d\n%s", args, status, stderr)
 		}
 	}
@@ -65,7 +70,7 @@ func TestInterruptStopsBlockedRead(t *testing.T) {
 		t.Errorf("after an interrupt: %q", asked)
 	}
 	f("", "interrupted: nothing was restored", "restore", "-", dir)
-	for _, name := range []string{dir, dir + restoringSuffix} {
+	for _, name := range []string{dir, dir + datadir.RestoringSuffix} {
 		if _, err := os.Stat(name); err == nil {
 			t.Errorf("%s was left", name)
 		}
@@ -75,25 +80,18 @@ func TestInterruptStopsBlockedRead(t *testing.T) {
 // An interrupted check stops and does not report damage.
 func TestInterruptStopsCheck(t *testing.T) {
 	dir := t.TempDir()
-	if err := prepareDataDir(dir); err != nil {
+	if err := datadir.Prepare(dir); err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "x.tar")
-	writeFile(t, file, []byte("anything"))
+	cmdtest.WriteFile(t, file, []byte("anything"))
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	for _, path := range []string{dir, file} {
 		var out, errs bytes.Buffer
-		status := run(&shell{ctx: ctx, in: strings.NewReader(""), out: &out, err: &errs}, []string{"check", path})
-		if status != exitFailed || out.Len() != 0 || errs.String() != "harepost: interrupted\n" {
+		status := run(&terminal.Shell{Ctx: ctx, In: strings.NewReader(""), Out: &out, Err: &errs}, []string{"check", path})
+		if status != exit.Failed || out.Len() != 0 || errs.String() != "harepost: interrupted\n" {
 			t.Errorf("%s: status %d\n%s%s", path, status, out.String(), errs.String())
 		}
-	}
-}
-
-func TestInterruptibleReaderReturnsAllData(t *testing.T) {
-	got, err := io.ReadAll(newInterruptible(t.Context(), strings.NewReader(strings.Repeat("text ", 10_000))))
-	if err != nil || string(got) != strings.Repeat("text ", 10_000) {
-		t.Errorf("%d bytes, %v", len(got), err)
 	}
 }

@@ -61,41 +61,6 @@ func TestLimitFlagsAreEnforced(t *testing.T) {
 	}
 }
 
-// The test reads the settings directly, because some take an hour to have a visible effect.
-func TestFlagsReachTheirOwnSettings(t *testing.T) {
-	c := mustParseServe(t, "--data-dir", "x", "--rate-limit", "2", "--lane-concurrency", "3", "--max-in-flight", "4",
-		"--max-request-bytes", "5", "--max-connections", "6", "--max-url-chars", "7", "--max-headers", "8", "--max-header-bytes", "9",
-		"--max-metadata-bytes", "10", "--idempotency-window", "11s", "--retention-finished", "12s", "--retention-dead", "13s",
-		"--retention-payload", "14s", "--max-data-bytes", fmt.Sprint(minDataBytes+15), "--max-idempotency-key-chars", "16",
-		"--idle-timeout", "17s", "--max-connections-per-address", "18", "--max-response-bytes-in-flight", "19")
-	p := &program{cfg: config{serveCmd: *c}}
-	e, a := p.engineOptions(), p.apiOptions()
-	f := func(setting string, got, want any) {
-		t.Helper()
-		if got != want {
-			t.Errorf("%s is %v, want the flag's value %v", setting, got, want)
-		}
-	}
-	f("RatePerMinute", e.RatePerMinute, 2)
-	f("LaneConcurrency", e.LaneConcurrency, 3)
-	f("MaxInFlight", e.MaxInFlight, 4)
-	f("RequestBytes", a.RequestBytes, 5)
-	f("Connections", a.Connections, 6)
-	f("IdleTimeout", a.IdleTimeout, 17*time.Second)
-	f("AddressConnections", a.AddressConnections, 18)
-	f("ResponseBytes", a.ResponseBytes, int64(19))
-	f("URLChars", a.URLChars, 7)
-	f("Headers", a.Headers, 8)
-	f("HeadersBytes", a.HeadersBytes, 9)
-	f("MetadataBytes", a.MetadataBytes, 10)
-	f("IdempotencyWindow", e.IdempotencyWindow, 11*time.Second)
-	f("RetainFinished", e.RetainFinished, 12*time.Second)
-	f("RetainDead", e.RetainDead, 13*time.Second)
-	f("RetainPayload", e.RetainPayload, 14*time.Second)
-	f("IdempotencyKeyChars", a.IdempotencyKeyChars, 16)
-	f("MaxDataBytes", e.MaxDataBytes, int64(minDataBytes+15))
-}
-
 // A second send is a duplicate within --idempotency-window, and a new delivery after it.
 func TestIdempotencyWindow(t *testing.T) {
 	t.Parallel()

@@ -11,7 +11,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -19,6 +18,8 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/harness"
 )
 
@@ -39,7 +40,7 @@ func startListen(t *testing.T, args ...string) *listenRun {
 	l := &listenRun{stop: cancel, ended: make(chan int, 1), stdout: new(harness.Output), stderr: new(harness.Output)}
 	line := &firstLine{w: l.stderr, line: make(chan string, 1)}
 	go func() {
-		sh := &shell{ctx: ctx, in: strings.NewReader(""), out: l.stdout, err: line}
+		sh := &terminal.Shell{Ctx: ctx, In: strings.NewReader(""), Out: l.stdout, Err: line}
 		l.ended <- run(sh, append([]string{"listen", "--addr", "127.0.0.1:0"}, args...))
 	}()
 	t.Cleanup(cancel)
@@ -139,7 +140,7 @@ func TestListenPrintsARequestAndVerifiesBothSignatures(t *testing.T) {
 	if resp := l.post(t, "/orders?id=1", `{"order":1}`, testSecret, 1); resp.StatusCode != http.StatusOK {
 		t.Errorf("status %d", resp.StatusCode)
 	}
-	if status := l.end(t); status != exitOK {
+	if status := l.end(t); status != exit.OK {
 		t.Errorf("status %d", status)
 	}
 	for _, want := range []string{"POST /orders?id=1", "hr_test, attempt 1", "X-Harepost-Signature valid, webhook-signature valid", `{"order":1}`} {
@@ -165,7 +166,7 @@ func TestListenExitsWithStatusOneAfterWrongSignature(t *testing.T) {
 			t.Fatal(err)
 		}
 		resp.Body.Close()
-		if status := <-l.ended; status != exitFailed {
+		if status := <-l.ended; status != exit.Failed {
 			t.Errorf("%s: status %d, want 1\n%s", name, status, l.stdout.String())
 		}
 	}
@@ -193,7 +194,7 @@ func TestListenFailsTheFirstAttemptsOfEveryDelivery(t *testing.T) {
 	f(2, 429, "3")
 	f(3, 201, "")
 	f(1, 429, "3")
-	if status := l.end(t); status != exitOK {
+	if status := l.end(t); status != exit.OK {
 		t.Errorf("status %d", status)
 	}
 }
@@ -224,7 +225,7 @@ func TestListenExitsAfterCountAndPrintsJSON(t *testing.T) {
 	l := startListen(t, "--count", "2", "--json", "--secret", testSecret)
 	l.post(t, "/a", "one", testSecret, 1)
 	l.post(t, "/b", "two", testSecret, 2)
-	if status := <-l.ended; status != exitOK {
+	if status := <-l.ended; status != exit.OK {
 		t.Fatalf("status %d: %s", status, l.stderr.String())
 	}
 	lines := bytes.Split(bytes.TrimSpace([]byte(l.stdout.String())), []byte("\n"))
@@ -283,27 +284,9 @@ func TestListenDelaysResponses(t *testing.T) {
 	if took := time.Since(began); resp.StatusCode != http.StatusOK || took < delay {
 		t.Errorf("status %d after %s, want 200 after %s at least", resp.StatusCode, took, delay)
 	}
-	if status := l.end(t); status != exitOK {
+	if status := l.end(t); status != exit.OK {
 		t.Errorf("status %d", status)
 	}
-}
-
-// The body of a deliberate failure says that it is deliberate and does not claim success.
-func TestListenResponseBodyMatchesStatus(t *testing.T) {
-	f := func(status int, want string) {
-		t.Helper()
-		w := httptest.NewRecorder()
-		answer{Status: status}.plain().write(w)
-		if got := strings.TrimSpace(w.Body.String()); w.Code != status || got != want {
-			t.Errorf("configured status %d: got %d %s, want %s", status, w.Code, got, want)
-		}
-	}
-	f(200, `{"received":true}`)
-	f(202, `{"received":true}`)
-	f(204, "")
-	f(302, `{"error":"refused on purpose"}`)
-	f(404, `{"error":"refused on purpose"}`)
-	f(503, `{"error":"refused on purpose"}`)
 }
 
 // If the sender disconnects during the delay, listen stops waiting and reports the disconnect.
@@ -317,7 +300,7 @@ func TestListenReportsDisconnectedSender(t *testing.T) {
 		}
 		fmt.Fprint(conn, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 2\r\n\r\n{}")
 		conn.Close()
-		if status := <-l.ended; status != exitOK {
+		if status := <-l.ended; status != exit.OK {
 			t.Errorf("status %d", status)
 		}
 		if text := l.stdout.String(); !strings.Contains(text, "responded 200 OK, but the sender had disconnected") && !strings.Contains(text, `"sender_gone":true`) {
@@ -334,7 +317,7 @@ func TestListenSummaryCountsFailures(t *testing.T) {
 		for range count {
 			l.post(t, "/", "{}", "", 1)
 		}
-		if status := <-l.ended; status != exitFailed || !strings.Contains(l.stderr.String(), want) {
+		if status := <-l.ended; status != exit.Failed || !strings.Contains(l.stderr.String(), want) {
 			t.Errorf("status %d\n%s\nwant %q", status, l.stderr.String(), want)
 		}
 	}
@@ -358,7 +341,7 @@ func TestListenUsesColoursOnTerminalOnly(t *testing.T) {
 		term := startAtTerminal(t, 120, []string{variable}, args...)
 		post(term.screen.String)
 		status, screen := term.end()
-		if status != exitOK || strings.Contains(screen, green) != colours || strings.Contains(screen, red) != colours || strings.Contains(screen, "\x1b[") != colours {
+		if status != exit.OK || strings.Contains(screen, green) != colours || strings.Contains(screen, red) != colours || strings.Contains(screen, "\x1b[") != colours {
 			t.Errorf("%s: status %d, want colours %v\n%q", variable, status, colours, screen)
 		}
 	}

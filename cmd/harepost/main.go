@@ -4,38 +4,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/alecthomas/kong"
-	"golang.org/x/term"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 func main() {
 	ctx, stop := context.WithCancel(context.Background())
-	sh := &shell{ctx: ctx, in: os.Stdin, out: os.Stdout, err: os.Stderr, signals: handleSignals(stop)}
+	sh := &terminal.Shell{Ctx: ctx, In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Signals: terminal.HandleSignals(stop)}
 	status := run(sh, os.Args[1:])
 	stop()
 	os.Exit(status)
 }
 
-// A shell holds a command's standard streams and signals. Tests substitute their own.
-type shell struct {
-	ctx context.Context // canceled when the user interrupts the command
-	in  io.Reader
-	out io.Writer // results
-	err io.Writer // logs, warnings and errors
-
-	signals *signalHandler // nil if the command receives no signals
-}
-
 // run parses args, runs the selected command and returns the exit status. It keeps no state, so
 // tests may call it repeatedly.
-func run(sh *shell, args []string) int {
-	ctx, stop := context.WithCancel(sh.ctx)
+func run(sh *terminal.Shell, args []string) int {
+	ctx, stop := context.WithCancel(sh.Ctx)
 	defer stop()
-	out := newOutput(sh.out, stop)
-	sh = &shell{ctx: ctx, in: sh.in, out: out, err: sh.err, signals: sh.signals}
+	out := terminal.NewOutput(sh.Out, stop)
+	sh = &terminal.Shell{Ctx: ctx, In: sh.In, Out: out, Err: sh.Err, Signals: sh.Signals}
 	var c cli
 	parser, err := kong.New(&c, parserOptions(sh)...)
 	if err != nil {
@@ -47,18 +38,18 @@ func run(sh *shell, args []string) int {
 	case errors.Is(err, errHelpShown):
 		err = nil
 	case err != nil:
-		err = parseFailure(err)
+		err = exit.AsUsage(err)
 	default:
 		err = kctx.Run(sh)
 	}
-	err = out.result(err)
-	if err != nil && !silent(err) {
-		fmt.Fprintf(sh.err, "harepost: %s\n", printableLines(err.Error()))
-		if statusOf(err) == exitUsage {
-			fmt.Fprintf(sh.err, "Run \"%s --help\" for usage.\n", commandPath(parser.Model.Node, args))
+	err = out.Result(err)
+	if err != nil && !exit.Silent(err) {
+		fmt.Fprintf(sh.Err, "harepost: %s\n", terminal.PrintableLines(err.Error()))
+		if exit.StatusOf(err) == exit.Usage {
+			fmt.Fprintf(sh.Err, "Run \"%s --help\" for usage.\n", commandPath(parser.Model.Node, args))
 		}
 	}
-	return statusOf(err)
+	return exit.StatusOf(err)
 }
 
 // commandPath returns the longest valid command at the start of args, for the usage hint.
@@ -71,22 +62,4 @@ func commandPath(node *kong.Node, args []string) string {
 		path += " " + node.Name
 	}
 	return path
-}
-
-// isTerminal reports whether a reader or writer is a terminal.
-func isTerminal(stream any) bool {
-	f, ok := unwrapped(stream).(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
-}
-
-// terminalWidth returns the number of columns of w, or 0 if it is not a terminal.
-func terminalWidth(w io.Writer) int {
-	if !isTerminal(w) {
-		return 0
-	}
-	width, _, err := term.GetSize(int(unwrapped(w).(*os.File).Fd()))
-	if err != nil {
-		return 0
-	}
-	return width
 }

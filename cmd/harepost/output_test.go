@@ -2,9 +2,6 @@ package main
 
 import (
 	"bytes"
-	"context"
-	"errors"
-	"io"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -12,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -54,8 +53,8 @@ func TestCommandFailsWhenOutputIsLost(t *testing.T) {
 			want string
 		}{{syscall.ENOSPC, want + "the output could not be written: no space left on device\n"}, {syscall.EPIPE, ""}} {
 			var errs bytes.Buffer
-			status := run(&shell{ctx: t.Context(), in: strings.NewReader(""), out: &fullDisk{err: c.err}, err: &errs}, args)
-			if status != exitFailed || errs.String() != c.want {
+			status := run(&terminal.Shell{Ctx: t.Context(), In: strings.NewReader(""), Out: &fullDisk{err: c.err}, Err: &errs}, args)
+			if status != exit.Failed || errs.String() != c.want {
 				t.Errorf("%q, %v: status %d, want 1\n%q, want\n%q", args, c.err, status, errs.String(), c.want)
 			}
 		}
@@ -88,39 +87,14 @@ func TestListEndsWhenOutputFails(t *testing.T) {
 	server := httptest.NewServer(api)
 	defer server.Close()
 	var errs bytes.Buffer
-	sh := &shell{ctx: t.Context(), in: strings.NewReader(""), out: &fullDisk{writes: 2, err: syscall.ENOSPC}, err: &errs}
+	sh := &terminal.Shell{Ctx: t.Context(), In: strings.NewReader(""), Out: &fullDisk{writes: 2, err: syscall.ENOSPC}, Err: &errs}
 	status := run(sh, []string{"deliveries", "list", "--all", "--limit", "100", "--url", server.URL, "--api-key", "k"})
-	if status != exitFailed || !strings.Contains(errs.String(), "no space left on device") {
+	if status != exit.Failed || !strings.Contains(errs.String(), "no space left on device") {
 		t.Errorf("status %d\n%s", status, errs.String())
 	}
 	if asked := api.takeRequests(); len(asked) != 2 {
 		t.Errorf("requests %q, although the second page could not be printed", asked)
 	}
-}
-
-// A failed write to the output changes the exit status, unless storage has failed.
-func TestOutputVerdict(t *testing.T) {
-	refused := exitWith(exitRefused, errors.New("400 no"))
-	f := func(name string, lost bool, err error, want int) {
-		t.Helper()
-		ctx, stop := context.WithCancel(t.Context())
-		defer stop()
-		o := &output{w: io.Discard, stop: stop}
-		if lost {
-			r, w := io.Pipe()
-			r.CloseWithError(syscall.ENOSPC)
-			o.w = w
-		}
-		io.WriteString(o, "x")
-		if got := statusOf(o.result(err)); got != want || (ctx.Err() != nil) != lost {
-			t.Errorf("%s: status %d, want %d; ended %v", name, got, want, ctx.Err())
-		}
-	}
-	f("done", false, nil, exitOK)
-	f("refused", false, refused, exitRefused)
-	f("done, and lost", true, nil, exitFailed)
-	f("refused, and lost", true, refused, exitFailed)
-	f("the storage failed, and lost", true, exitWith(exitStorageFailed, nil), exitStorageFailed)
 }
 
 func TestCommandFailsOnFullDevice(t *testing.T) {
@@ -139,7 +113,7 @@ func TestCommandFailsOnFullDevice(t *testing.T) {
 		cmd.Env = append(harness.Environment(), u.env...)
 		cmd.Stdout, cmd.Stderr = full, &errs
 		cmd.Run() // its error is the exit status
-		if status := cmd.ProcessState.ExitCode(); status != exitFailed || !strings.Contains(errs.String(), "no space left on device") {
+		if status := cmd.ProcessState.ExitCode(); status != exit.Failed || !strings.Contains(errs.String(), "no space left on device") {
 			t.Errorf("%q: status %d, want 1\n%s", args, status, errs.String())
 		}
 	}

@@ -4,13 +4,10 @@ import (
 	"bufio"
 	"encoding/json"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/harepost/harepost/transport"
 )
 
 // Deliveries go through --egress-proxy, whose credentials are in no log and no response.
@@ -52,43 +49,5 @@ func TestDeliveryThroughEgressProxy(t *testing.T) {
 	s.stop()
 	if log := s.logs(); !strings.Contains(log, "http://"+proxy) || strings.Contains(log, "sesame") || strings.Contains(log, "aGFyZTpzZXNhbWU=") {
 		t.Errorf("logged: %s", log)
-	}
-}
-
-// At startup the server logs which proxy it uses, and that it ignores proxy environment variables.
-func TestAnnounceProxy(t *testing.T) {
-	proxy, err := transport.ParseProxy("http://u:secret@proxy:3128")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tc := range []struct {
-		proxy    *transport.Proxy
-		resolves bool
-		variable string
-		want     []string // in the log, nothing else
-	}{
-		{nil, false, "", nil},
-		{nil, false, "HTTPS_PROXY", []string{"set --egress-proxy", "HTTPS_PROXY"}},
-		{nil, false, "http_proxy", []string{"set --egress-proxy", "http_proxy"}},
-		{proxy, false, "HTTPS_PROXY", []string{"through the egress proxy", "http://proxy:3128"}},
-		{proxy, true, "", []string{"through the egress proxy", "the server cannot check"}},
-	} {
-		var log strings.Builder
-		p := &program{log: slog.New(slog.NewTextHandler(&log, nil))}
-		p.cfg.egressProxy, p.cfg.EgressProxyDNS = tc.proxy, tc.resolves
-		p.announceProxy(func(name string) string {
-			if name == tc.variable {
-				return "http://u:secret@proxy:3128"
-			}
-			return ""
-		})
-		for _, want := range tc.want {
-			if !strings.Contains(log.String(), want) {
-				t.Errorf("%+v: logged %q, want %q", tc, log.String(), want)
-			}
-		}
-		if tc.want == nil && log.Len() > 0 || strings.Contains(log.String(), "secret") {
-			t.Errorf("%+v: logged %q", tc, log.String())
-		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/server"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -20,7 +22,7 @@ import (
 func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	const limit = minDataBytes
+	const limit = server.MinDataBytes
 	up := startListen(t)
 	s := startServer(t, "--dev", "--max-data-bytes", fmt.Sprint(limit))
 	key := s.devKey()
@@ -67,7 +69,7 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 	u := newUser(t, s.URL, key)
 	sent := 0
 	// Nothing is delivered while the destination is paused, so that the directory fills up.
-	u.run(exitOK, "destinations", "pause", up.url)
+	u.run(exit.OK, "destinations", "pause", up.url)
 	refusal := ""
 	// A single refusal may be temporary, until the log is truncated.
 	for inARow := 0; inARow < 15; {
@@ -82,8 +84,8 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 	if !strings.Contains(refusal, "this send was not accepted") || !strings.Contains(refusal, "507") {
 		t.Errorf("unexpected refusal: %s", refusal)
 	}
-	u.prints("507|storage limit reached", exitNotNow, "send", up.url, "-d", "x")
-	u.run(exitOK, "destinations", "resume", up.url)
+	u.prints("507|storage limit reached", exit.Temporary, "send", up.url, "-d", "x")
+	u.run(exit.OK, "destinations", "resume", up.url)
 	for sent < limit*3/2 {
 		n, _ := batch(up.url)
 		if sent += n * 60 << 10; n == 0 {
@@ -99,7 +101,7 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 		wait("the directory is near its limit")
 	}
 	// Finished deliveries are also dropped to make space for pending ones.
-	u.run(exitOK, "destinations", "pause", up.url)
+	u.run(exit.OK, "destinations", "pause", up.url)
 	for taken := 0; taken < 2; {
 		n, _ := batch(up.url)
 		if taken += n / 100; n == 0 {

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/raftstore"
 )
@@ -40,22 +42,22 @@ func TestSIGHUPReloadsSecretFiles(t *testing.T) {
 	}
 	_, oldKey, _ := runHere(t, "encryption-key", "--id", "old")
 	_, newKey, _ := runHere(t, "encryption-key", "--id", "new")
-	tokenFile, secretFile, keyFile := tempFile(t, "first"), tempFile(t, secret("a")), tempFile(t, oldKey)
+	tokenFile, secretFile, keyFile := cmdtest.TempFile(t, "first"), cmdtest.TempFile(t, secret("a")), cmdtest.TempFile(t, oldKey)
 	s := startServer(t, "--dev", "--events-url", startReceiver(t, nil).URL(),
 		"--admin-token-file", tokenFile, "--events-secret-file", secretFile, "--encryption-key-file", keyFile)
 	operator := s.createKey("first")
 
-	writeFile(t, tokenFile, nil)
-	writeFile(t, secretFile, []byte(secret("b")))
-	writeFile(t, keyFile, []byte(newKey+oldKey))
+	cmdtest.WriteFile(t, tokenFile, nil)
+	cmdtest.WriteFile(t, secretFile, []byte(secret("b")))
+	cmdtest.WriteFile(t, keyFile, []byte(newKey+oldKey))
 	if logs := s.reload(); !strings.Contains(logs, tokenFile+" is empty") || !strings.Contains(logs, "needs a restart") {
 		t.Errorf("the empty token file or the new master key is not reported:\n%s", logs)
 	}
 	s.wantAccess("old token, empty file", "first", http.StatusOK)
 	s.wantAccess("operator's key, empty file", operator, http.StatusOK)
 
-	writeFile(t, tokenFile, []byte("second\n"))
-	writeFile(t, secretFile, []byte("not a secret"))
+	cmdtest.WriteFile(t, tokenFile, []byte("second\n"))
+	cmdtest.WriteFile(t, secretFile, []byte("not a secret"))
 	s.reload()
 	s.wantAccess("old token", "first", http.StatusUnauthorized)
 	s.wantAccess("operator's key", operator, http.StatusUnauthorized)
@@ -68,20 +70,20 @@ func TestSIGHUPReloadsSecretFiles(t *testing.T) {
 
 func TestSIGHUPReloadsEgressCA(t *testing.T) {
 	t.Parallel()
-	ca, other := newAuthority(t), newAuthority(t)
+	ca, other := cmdtest.NewAuthority(t), cmdtest.NewAuthority(t)
 	target := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Connection", "close")
 	}))
-	target.TLS = &tls.Config{Certificates: []tls.Certificate{ca.valid("127.0.0.1")}}
+	target.TLS = &tls.Config{Certificates: []tls.Certificate{ca.Valid("127.0.0.1")}}
 	target.StartTLS()
 	defer target.Close()
-	file := tempFile(t, string(other.pem))
+	file := cmdtest.TempFile(t, string(other.PEM))
 	s := startServer(t, "--dev", "--egress-ca", file)
 	for _, step := range []struct {
 		pem  []byte
 		want string
-	}{{ca.pem, `"status":"delivered"`}, {[]byte("broken"), `"status":"delivered"`}, {other.pem, "tls_"}} {
-		writeFile(t, file, step.pem)
+	}{{ca.PEM, `"status":"delivered"`}, {[]byte("broken"), `"status":"delivered"`}, {other.PEM, "tls_"}} {
+		cmdtest.WriteFile(t, file, step.pem)
 		s.reload()
 		id := s.send(s.devKey(), target.URL)
 		eventually(t, step.want, func() string {
@@ -120,14 +122,14 @@ func TestSIGHUPReloadsTokensInCluster(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	events, peer := "--events-url="+startReceiver(t, nil).URL(), harnesstest.Address(t)
-	joinFile, adminFile := tempFile(t, "old"), tempFile(t, "first")
+	joinFile, adminFile := cmdtest.TempFile(t, "old"), cmdtest.TempFile(t, "first")
 	n1 := startServer(t, "--dev", events, "--node-id=n1", "--cluster-addr", peer, "--bootstrap-expect=1", "--admin-token=first", "--join-token-file", joinFile)
 	eventually(t, "whsec_", func() string { _, text := n1.request("GET", "/v1/signing-secret", "first", ""); return text })
 	operator := n1.createKey("first")
-	writeFile(t, joinFile, []byte("new"))
+	cmdtest.WriteFile(t, joinFile, []byte("new"))
 	n1.reload()
 	n2 := startServer(t, "--dev", events, "--node-id=n2", "--cluster-addr", harnesstest.Address(t), "--join", peer, "--join-token=new\n", "--admin-token-file", adminFile)
-	writeFile(t, adminFile, []byte("second"))
+	cmdtest.WriteFile(t, adminFile, []byte("second"))
 	n2.reload()
 	eventually(t, "status 401", func() string {
 		n1.request("POST", "/v1/cluster/transfer", "first", "{}") // refused until n2 has a vote
@@ -147,7 +149,7 @@ func TestSIGHUPStopsServerOnTerminal(t *testing.T) {
 	if err := term.cmd.Process.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
-	if status, screen := term.end(); status != exitOK {
+	if status, screen := term.end(); status != exit.OK {
 		t.Errorf("exit status %d:\n%s", status, screen)
 	}
 }

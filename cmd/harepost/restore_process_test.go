@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -20,9 +23,9 @@ func takeBackup(t *testing.T) (file, id, key string) {
 	t.Helper()
 	s := startServer(t, "--dev", "--admin-token", testAdminToken)
 	key = s.devKey()
-	id = newUser(t, s.URL, key).sent(exitOK, refusingURL(), "--delay", "1h", "-d", "precious")
+	id = newUser(t, s.URL, key).sent(exit.OK, refusingURL(), "--delay", "1h", "-d", "precious")
 	file = filepath.Join(t.TempDir(), "x.tar")
-	operatorOf(t, s.URL).run(exitOK, "backup", file)
+	operatorOf(t, s.URL).run(exit.OK, "backup", file)
 	s.stop()
 	return file, id, key
 }
@@ -31,15 +34,15 @@ func takeBackup(t *testing.T) (file, id, key string) {
 func checkRestored(t *testing.T, dir, id, key string) {
 	t.Helper()
 	s := startServer(t, "--dev", "--data-dir", dir)
-	newUser(t, s.URL, key).prints("queued", exitOK, "deliveries", "get", id)
+	newUser(t, s.URL, key).prints("queued", exit.OK, "deliveries", "get", id)
 	s.stop()
 }
 
 // checkNoLeftovers fails the test if a restore has left temporary files.
 func checkNoLeftovers(t *testing.T, dir string) {
 	t.Helper()
-	checkAbsent(t, "after a restore", filepath.Join(dir, restoringSuffix))
-	checkAbsent(t, "after a restore", dir+restoringSuffix)
+	checkAbsent(t, "after a restore", filepath.Join(dir, datadir.RestoringSuffix))
+	checkAbsent(t, "after a restore", dir+datadir.RestoringSuffix)
 }
 
 // An existing directory is filled and not replaced: it may be a link, the root of a volume, or
@@ -53,7 +56,7 @@ func TestRestoreFillsAnEmptyDirectory(t *testing.T) {
 	if err := os.Symlink(real, link); err != nil {
 		t.Fatal(err)
 	}
-	u.prints("as of log index", exitOK, "restore", file, link)
+	u.prints("as of log index", exit.OK, "restore", file, link)
 	checkRestored(t, link, id, key)
 	checkRestored(t, real, id, key)
 	checkNoLeftovers(t, real)
@@ -62,9 +65,9 @@ func TestRestoreFillsAnEmptyDirectory(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(volume, "lost+found"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	u.prints("as of log index", exitOK, "restore", file, volume)
+	u.prints("as of log index", exit.OK, "restore", file, volume)
 	checkRestored(t, volume, id, key)
-	u.prints("not empty", exitUsage, "restore", file, volume)
+	u.prints("not empty", exit.Usage, "restore", file, volume)
 	checkRestored(t, volume, id, key)
 
 	here := t.TempDir()
@@ -121,16 +124,16 @@ func TestRestoreRefusesWrongDirectory(t *testing.T) {
 	u := user{t, nil}
 	dir := t.TempDir()
 	file, dangling := filepath.Join(dir, "file"), filepath.Join(dir, "dangling")
-	writeFile(t, file, []byte("x"))
+	cmdtest.WriteFile(t, file, []byte("x"))
 	if err := os.Symlink(filepath.Join(dir, "absent"), dangling); err != nil {
 		t.Fatal(err)
 	}
-	u.prints("is not a directory", exitUsage, "restore", "/dev/zero", file)
-	u.prints("broken symbolic link", exitUsage, "restore", "/dev/zero", dangling)
-	u.prints("not empty", exitUsage, "restore", "/dev/zero", dir)
-	u.prints("DIR is empty", exitUsage, "restore", "/dev/zero", "")
-	u.prints("no such file", exitFailed, "restore", filepath.Join(dir, "absent.tar"), filepath.Join(dir, "new"))
-	checkAbsent(t, "after an absent backup", filepath.Join(dir, "new"+restoringSuffix))
+	u.prints("is not a directory", exit.Usage, "restore", "/dev/zero", file)
+	u.prints("broken symbolic link", exit.Usage, "restore", "/dev/zero", dangling)
+	u.prints("not empty", exit.Usage, "restore", "/dev/zero", dir)
+	u.prints("DIR is empty", exit.Usage, "restore", "/dev/zero", "")
+	u.prints("no such file", exit.Failed, "restore", filepath.Join(dir, "absent.tar"), filepath.Join(dir, "new"))
+	checkAbsent(t, "after an absent backup", filepath.Join(dir, "new"+datadir.RestoringSuffix))
 }
 
 // The server refuses the directory of a killed restore, and the next restore replaces it.
@@ -143,7 +146,7 @@ func TestKilledRestoreCanBeRepeated(t *testing.T) {
 	}
 	u := user{t, nil}
 	dir := t.TempDir()
-	left := filepath.Join(dir, restoringSuffix, "left")
+	left := filepath.Join(dir, datadir.RestoringSuffix, "left")
 	startAndKill := func() {
 		t.Helper()
 		reading, writing, err := os.Pipe()
@@ -161,42 +164,42 @@ func TestKilledRestoreCanBeRepeated(t *testing.T) {
 			if _, err := os.Stat(left); err == nil {
 				return "it has not begun"
 			}
-			entries, _ := os.ReadDir(filepath.Join(dir, restoringSuffix, stateDir))
+			entries, _ := os.ReadDir(filepath.Join(dir, datadir.RestoringSuffix, datadir.State))
 			return fmt.Sprint(entries)
 		})
-		u.prints("another restore is in progress", exitFailed, "restore", file, dir)
+		u.prints("another restore is in progress", exit.Failed, "restore", file, dir)
 		killEarly(t, killed)
 	}
 	refused := func(when string) {
 		t.Helper()
 		for _, args := range [][]string{{"serve", "--data-dir", dir, "--listen", "127.0.0.1:0"}, {"check", dir}} {
 			r := runProcess(t, nil, args...)
-			if r.Status != exitFailed || !strings.Contains(r.Stderr, "restore was interrupted") || !strings.Contains(r.Stderr, "harepost restore") {
+			if r.Status != exit.Failed || !strings.Contains(r.Stderr, "restore was interrupted") || !strings.Contains(r.Stderr, "harepost restore") {
 				t.Errorf("%s: %q: status %d\n%s%s", when, args, r.Status, r.Stdout, r.Stderr)
 			}
 		}
 	}
 	startAndKill()
 	refused("killed while it unpacked")
-	writeFile(t, left, nil)
+	cmdtest.WriteFile(t, left, nil)
 	startAndKill() // again, on the leftovers of the first
 	refused("killed again")
-	u.prints("as of log index", exitOK, "restore", file, dir)
+	u.prints("as of log index", exit.OK, "restore", file, dir)
 
 	// Killed between the two renames at the end.
-	unfinished := filepath.Join(dir, restoringSuffix)
-	if err := errors.Join(os.Mkdir(unfinished, 0o700), os.Rename(filepath.Join(dir, stateDir), filepath.Join(unfinished, stateDir))); err != nil {
+	unfinished := filepath.Join(dir, datadir.RestoringSuffix)
+	if err := errors.Join(os.Mkdir(unfinished, 0o700), os.Rename(filepath.Join(dir, datadir.State), filepath.Join(unfinished, datadir.State))); err != nil {
 		t.Fatal(err)
 	}
 	refused("killed while it finished")
-	u.prints("as of log index", exitOK, "restore", file, dir)
+	u.prints("as of log index", exit.OK, "restore", file, dir)
 	checkNoLeftovers(t, dir)
 
 	// Killed after them: the restore is complete.
 	if err := os.Mkdir(unfinished, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	u.prints("not empty", exitUsage, "restore", file, dir)
+	u.prints("not empty", exit.Usage, "restore", file, dir)
 	checkRestored(t, dir, id, key)
 	checkNoLeftovers(t, dir)
 }
@@ -209,8 +212,8 @@ func TestDamagedBackupLeavesDirectoryEmpty(t *testing.T) {
 		t.Fatal(err)
 	}
 	bad, dir := filepath.Join(t.TempDir(), "bad"), t.TempDir()
-	writeFile(t, bad, bytes.Clone(whole[:len(whole)/2]))
-	user{t, nil}.prints("damaged", exitFailed, "restore", bad, dir)
+	cmdtest.WriteFile(t, bad, bytes.Clone(whole[:len(whole)/2]))
+	user{t, nil}.prints("damaged", exit.Failed, "restore", bad, dir)
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 0 {
 		t.Errorf("leftover files: %v, %v", entries, err)
 	}

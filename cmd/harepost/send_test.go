@@ -9,6 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 // sendAPI accepts every send.
@@ -36,7 +40,7 @@ func TestSendWarnsOfUnreadInput(t *testing.T) {
 		t.Helper()
 		var out, errs strings.Builder
 		args = append([]string{"send", "https://a.example/", "--url", server.URL, "--api-key", "k"}, args...)
-		if status := run(&shell{ctx: t.Context(), in: in, out: &out, err: &errs}, args); status != exitOK || strings.Contains(errs.String(), warning) != warned {
+		if status := run(&terminal.Shell{Ctx: t.Context(), In: in, Out: &out, Err: &errs}, args); status != exit.OK || strings.Contains(errs.String(), warning) != warned {
 			t.Errorf("%s: status %d, stderr %q", name, status, errs.String())
 		}
 	}
@@ -60,7 +64,7 @@ func TestSendWarnsOfUnreadInput(t *testing.T) {
 	f("a pipe beside a body", pipe(`{"a":1}`), false, "--data", "x")
 
 	name := filepath.Join(t.TempDir(), "body.json")
-	writeFile(t, name, []byte("one\ntwo\n"))
+	cmdtest.WriteFile(t, name, []byte("one\ntwo\n"))
 	file, err := os.Open(name)
 	if err != nil {
 		t.Fatal(err)
@@ -83,11 +87,11 @@ func TestSendWarnsOfUnreadInput(t *testing.T) {
 func TestSendWarnsOfByteOrderMark(t *testing.T) {
 	t.Parallel()
 	server := sendAPI(t, nil)
-	for body, warned := range map[string]bool{"\ufeff{}": true, utf16Text("{}"): true, "{}": false, "\ufefftext": false} {
+	for body, warned := range map[string]bool{"\ufeff{}": true, cmdtest.UTF16("{}"): true, "{}": false, "\ufefftext": false} {
 		file := filepath.Join(t.TempDir(), "body")
-		writeFile(t, file, []byte(body))
+		cmdtest.WriteFile(t, file, []byte(body))
 		status, _, stderr := runHere(t, "send", "https://a.example/", "--data-file", file, "--url", server.URL, "--api-key", "k")
-		if status != exitOK || strings.Contains(stderr, "byte order mark") != warned {
+		if status != exit.OK || strings.Contains(stderr, "byte order mark") != warned {
 			t.Errorf("%q: status %d, stderr %q", body, status, stderr)
 		}
 	}
@@ -103,9 +107,9 @@ func TestInterruptedWaitNamesDelivery(t *testing.T) {
 		printed = errs.String()
 		interrupt()
 	})
-	status := run(&shell{ctx: ctx, in: strings.NewReader(""), out: io.Discard, err: &errs},
+	status := run(&terminal.Shell{Ctx: ctx, In: strings.NewReader(""), Out: io.Discard, Err: &errs},
 		[]string{"send", "https://a.example/", "--wait", "--json", "--url", server.URL, "--api-key", "k"})
-	if status != exitFailed || !strings.Contains(printed, "hr_1 is queued") || !strings.Contains(errs.String(), "interrupted; ") {
+	if status != exit.Failed || !strings.Contains(printed, "hr_1 is queued") || !strings.Contains(errs.String(), "interrupted; ") {
 		t.Errorf("status %d, stderr %q before the interrupt\n%s", status, printed, errs.String())
 	}
 }

@@ -8,11 +8,16 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/batchfile"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 // A batchAPI accepts every send in batches of a limited size.
@@ -46,7 +51,7 @@ func sendBatchFile(t *testing.T, api *batchAPI, in io.Reader, args ...string) (s
 	server := httptest.NewServer(api)
 	defer server.Close()
 	var out, errs bytes.Buffer
-	status = run(&shell{ctx: t.Context(), in: in, out: &out, err: &errs}, append([]string{"send", "--batch", "-", "--url", server.URL, "--api-key", "hp_live_test"}, args...))
+	status = run(&terminal.Shell{Ctx: t.Context(), In: in, Out: &out, Err: &errs}, append([]string{"send", "--batch", "-", "--url", server.URL, "--api-key", "hp_live_test"}, args...))
 	return status, strings.Join(api.bodies, ""), out.String(), errs.String()
 }
 
@@ -57,7 +62,7 @@ func TestSendBatchSendsLinesBeforeReadError(t *testing.T) {
 	whole := "{\"target\":\"https://a.example/\"}\n\n{\"target\":\"https://b.example/\"}\n"
 	broken := io.MultiReader(strings.NewReader(whole+`{"target":"https://c.example/"}`), iotest.ErrReader(errors.New("input/output error")))
 	status, sent, _, stderr := sendBatchFile(t, &batchAPI{maxBytes: 1 << 20}, broken)
-	if want := strings.Replace(whole, "\n\n", "\n", 1); sent != want || status != exitFailed {
+	if want := strings.Replace(whole, "\n\n", "\n", 1); sent != want || status != exit.Failed {
 		t.Errorf("status %d, sent %q, want %q", status, sent, want)
 	}
 	for _, want := range []string{"accepted 2, ", "line 4: input/output error", "everything up to line 3 was sent"} {
@@ -79,7 +84,7 @@ func TestSendBatchRefusesTooLargeLineAlone(t *testing.T) {
 		api := &batchAPI{maxBytes: limit}
 		text := strings.Join([]string{line(1), line(2), line(size), line(3), line(4)}, "\n") // the last has no newline
 		status, sent, stdout, stderr := sendBatchFile(t, api, strings.NewReader(text), "--json")
-		if want := strings.Join([]string{line(1), line(2), line(3), line(4), ""}, "\n"); sent != want || status != exitRefused {
+		if want := strings.Join([]string{line(1), line(2), line(3), line(4), ""}, "\n"); sent != want || status != exit.Refused {
 			t.Errorf("%s: status %d, sent %d bytes, want %d\n%s", name, status, len(sent), len(want), stderr)
 		}
 		if !strings.Contains(stderr, "accepted 4, duplicates 0, refused 1") {
@@ -109,16 +114,16 @@ func TestSendBatchRefusesTooLargeLineAlone(t *testing.T) {
 	}
 	f("larger than a request of ours", 5<<20, 6<<20)
 	f("above a proxy's limit", 1<<20, 2<<20)
-	f("above the line length limit", 5<<20, batchLineBytes)
+	f("above the line length limit", 5<<20, batchfile.MaxSendBytes)
 }
 
 // Lines are not combined into a request that exceeds the size limit.
 func TestSendBatchLimitsRequestSize(t *testing.T) {
 	t.Parallel()
-	line := `{"target":"https://a.example/","body":"` + strings.Repeat("x", batchBytes*3/4) + "\"}\n"
-	api := &batchAPI{maxBytes: batchBytes}
+	line := `{"target":"https://a.example/","body":"` + strings.Repeat("x", batchfile.MaxRequestBytes*3/4) + "\"}\n"
+	api := &batchAPI{maxBytes: batchfile.MaxRequestBytes}
 	status, sent, _, stderr := sendBatchFile(t, api, strings.NewReader(strings.Repeat(line, 3)))
-	if status != exitOK || sent != strings.Repeat(line, 3) || len(api.bodies) != 3 {
+	if status != exit.OK || sent != strings.Repeat(line, 3) || len(api.bodies) != 3 {
 		t.Errorf("status %d, %d bytes in %d requests\n%s", status, len(sent), len(api.bodies), stderr)
 	}
 }
@@ -143,9 +148,9 @@ func TestSendBatchEndsWhenServerIsFull(t *testing.T) {
 	}))
 	defer server.Close()
 	var out, errs bytes.Buffer
-	in := strings.NewReader(strings.Repeat("{}\n", 10*batchSends))
-	status := run(&shell{ctx: t.Context(), in: in, out: &out, err: &errs}, []string{"send", "--batch", "-", "--url", server.URL, "--api-key", "hp_live_test"})
-	if status != exitNotNow || requests.Load() != 2 {
+	in := strings.NewReader(strings.Repeat("{}\n", 10*batchfile.MaxRequestSends))
+	status := run(&terminal.Shell{Ctx: t.Context(), In: in, Out: &out, Err: &errs}, []string{"send", "--batch", "-", "--url", server.URL, "--api-key", "hp_live_test"})
+	if status != exit.Temporary || requests.Load() != 2 {
 		t.Errorf("status %d after %d requests", status, requests.Load())
 	}
 	want := `line 1099: storage limit reached: nothing was accepted
@@ -175,30 +180,13 @@ func TestSendBatchNamesLinesWithoutResponse(t *testing.T) {
 	}))
 	defer server.Close()
 	var errs bytes.Buffer
-	in := strings.NewReader(strings.Repeat("{}\n", 3*batchSends))
-	status := run(&shell{ctx: t.Context(), in: in, out: io.Discard, err: &errs}, []string{"send", "--batch", "-", "--url", server.URL, "--api-key", "hp_live_test"})
+	in := strings.NewReader(strings.Repeat("{}\n", 3*batchfile.MaxRequestSends))
+	status := run(&terminal.Shell{Ctx: t.Context(), In: in, Out: io.Discard, Err: &errs}, []string{"send", "--batch", "-", "--url", server.URL, "--api-key", "hp_live_test"})
 	for _, want := range []string{"lines 1001 to 2000: no response", "everything up to line 1000 was sent, and these lines may or may not have been accepted"} {
-		if status != exitNotNow || requests.Load() != 2 || !strings.Contains(errs.String(), want) {
+		if status != exit.Temporary || requests.Load() != 2 || !strings.Contains(errs.String(), want) {
 			t.Errorf("status %d after %d requests, %q is not in\n%s", status, requests.Load(), want, errs.String())
 		}
 	}
-}
-
-func TestNumbersTextCombinesRanges(t *testing.T) {
-	t.Parallel()
-	f := func(want string, numbers ...int) {
-		t.Helper()
-		if got := numbersText(numbers); got != want {
-			t.Errorf("%v: %q, want %q", numbers, got, want)
-		}
-	}
-	f("7", 7)
-	f("1 to 3, 5, 7 to 8", 1, 2, 3, 5, 7, 8)
-	var odd []int
-	for i := range 30 {
-		odd = append(odd, 2*i+1)
-	}
-	f("1, 3, 5, 7, 9, 11, 13, 15, 17, 19, 21, 23, 25, 27, 29, 31, 33, 35, 37, 39 and 10 more, which --json lists", odd...)
 }
 
 func TestOverloadedBatchPrintsWhereToResume(t *testing.T) {
@@ -207,7 +195,51 @@ func TestOverloadedBatchPrintsWhereToResume(t *testing.T) {
 	if err := p.Wait(timeoutContext(t)); err != nil {
 		t.Fatal(err)
 	}
-	if text := p.Stderr.String(); p.ExitCode() != exitNotNow || !strings.Contains(text, "resume with line 1") {
+	if text := p.Stderr.String(); p.ExitCode() != exit.Temporary || !strings.Contains(text, "resume with line 1") {
 		t.Errorf("status %d:\n%s", p.ExitCode(), text)
 	}
+}
+
+// Warnings are shown with the line number of their send. Multi-line sends keep their bytes.
+func TestSendBatchShowsWarnings(t *testing.T) {
+	t.Parallel()
+	var bodies []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		text, _ := io.ReadAll(r.Body)
+		bodies = append(bodies, r.Header.Get("Content-Type")+" "+string(text))
+		var sends []map[string]any
+		if json.Unmarshal(text, &sends) != nil {
+			for line := range strings.Lines(string(text)) {
+				sends = append(sends, nil)
+				json.Unmarshal([]byte(line), &sends[len(sends)-1])
+			}
+		}
+		results := make([]string, len(sends))
+		for i, s := range sends {
+			results[i] = `{"queue_id":"hr_1","status":"queued"}`
+			if s["bdy"] != nil {
+				results[i] = `{"queue_id":"hr_1","status":"queued","warnings":["unknown field \"bdy\" ignored"]}`
+			}
+		}
+		w.WriteHeader(http.StatusAccepted)
+		fmt.Fprintf(w, `{"results":[%s]}`, strings.Join(results, ","))
+	}))
+	defer server.Close()
+	f := func(text, sent, printed string) {
+		t.Helper()
+		bodies = nil
+		var out, errs strings.Builder
+		status := run(&terminal.Shell{Ctx: t.Context(), In: strings.NewReader(text), Out: &out, Err: &errs},
+			[]string{"send", "--batch", "-", "--url", server.URL, "--api-key", "k"})
+		if status != exit.OK || errs.String() != printed || !slices.Equal(bodies, []string{sent}) {
+			t.Errorf("status %d, sent %q, stderr\n%s", status, bodies, errs.String())
+		}
+	}
+	const typo = `{"bdy":1}`
+	f("{}\n"+typo+"\n", "application/x-ndjson {}\n"+typo+"\n",
+		"line 2: warning: unknown field \"bdy\" ignored\naccepted 2, duplicates 0, refused 0\n")
+	f("[\n{\n\"bdy\": 1\n},"+strings.Repeat(typo+",\n", 4)+"{}]", "application/json [{\n\"bdy\": 1\n}\n"+strings.Repeat(","+typo+"\n", 4)+",{}\n]",
+		"item 1 (line 2): warning: unknown field \"bdy\" ignored\nitem 2 (line 4): warning: unknown field \"bdy\" ignored\n"+
+			"item 3 (line 5): warning: unknown field \"bdy\" ignored\n2 more from item 4 (line 6) to 5: warning: unknown field \"bdy\" ignored\n"+
+			"accepted 6, duplicates 0, refused 0\n")
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness"
 )
 
@@ -33,7 +35,7 @@ func TestDevKeyWorksAfterRestart(t *testing.T) {
 	first := startServer(t, "--dev", "--data-dir", data)
 	key := first.devKey()
 	id := first.send(key, refusingURL())
-	info, err := os.Stat(filepath.Join(data, devAccountFile))
+	info, err := os.Stat(filepath.Join(data, datadir.DevAccountFile))
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file with the key: %v, %v; want mode 0600", info, err)
 	}
@@ -57,13 +59,13 @@ func TestServeRefusesDirectoryOfRunningServer(t *testing.T) {
 	refused := func() {
 		t.Helper()
 		second := runProcess(t, nil, "serve", "--data-dir", first.DataDir, "--listen", "127.0.0.1:0")
-		if second.Status != exitFailed || !strings.Contains(second.Stderr, "another process has the directory open") {
+		if second.Status != exit.Failed || !strings.Contains(second.Stderr, "another process has the directory open") {
 			t.Errorf("exit status %d:\n%s", second.Status, second.Stderr)
 		}
 	}
 	refused()
 	// The directory stays locked even if the lock files are deleted.
-	for _, name := range []string{walDir, stateDir} {
+	for _, name := range []string{datadir.WAL, datadir.State} {
 		if err := os.Remove(filepath.Join(first.DataDir, name, "LOCK")); err != nil {
 			t.Fatal(err)
 		}
@@ -82,7 +84,7 @@ func TestServeRefusesForeignDirectoryUnchanged(t *testing.T) {
 	f := func(want, data string) {
 		t.Helper()
 		r := runProcess(t, nil, "serve", "--data-dir", data, "--listen", "127.0.0.1:0")
-		if r.Status != exitFailed || !strings.Contains(r.Stderr, want) {
+		if r.Status != exit.Failed || !strings.Contains(r.Stderr, want) {
 			t.Errorf("%s: status %d:\n%s", data, r.Status, r.Stderr)
 		}
 	}
@@ -99,7 +101,7 @@ func TestServeNamesDamagedSegment(t *testing.T) {
 	s := startServer(t, "--dev")
 	s.send(s.devKey(), refusingURL())
 	s.Kill()
-	segments, err := filepath.Glob(filepath.Join(s.DataDir, walDir, "*.wal"))
+	segments, err := filepath.Glob(filepath.Join(s.DataDir, datadir.WAL, "*.wal"))
 	if err != nil || len(segments) == 0 {
 		t.Fatalf("no segments: %v", err)
 	}
@@ -107,11 +109,11 @@ func TestServeNamesDamagedSegment(t *testing.T) {
 	overwrite(t, segments[0], 16, "garbage")
 
 	r := runProcess(t, nil, "serve", "--data-dir", s.DataDir, "--listen", "127.0.0.1:0")
-	if r.Status != exitFailed || !strings.Contains(r.Stderr, filepath.Base(segments[0])) || !strings.Contains(r.Stderr, "harepost check") {
+	if r.Status != exit.Failed || !strings.Contains(r.Stderr, filepath.Base(segments[0])) || !strings.Contains(r.Stderr, "harepost check") {
 		t.Errorf("status %d:\n%s", r.Status, r.Stderr)
 	}
 	r = runProcess(t, nil, "check", "--data-dir", s.DataDir)
-	if r.Status != exitFailed || !strings.Contains(r.Stdout, filepath.Base(segments[0])) {
+	if r.Status != exit.Failed || !strings.Contains(r.Stdout, filepath.Base(segments[0])) {
 		t.Errorf("check: status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 }
@@ -124,16 +126,16 @@ func TestCheckFindsDamagedStateTable(t *testing.T) {
 		s.send(key, refusingURL())
 	}
 	s.stop() // flushes the state to its tables
-	tables, err := filepath.Glob(filepath.Join(s.DataDir, stateDir, "*.sst"))
+	tables, err := filepath.Glob(filepath.Join(s.DataDir, datadir.State, "*.sst"))
 	if err != nil || len(tables) == 0 {
 		t.Fatalf("no tables: %v", err)
 	}
-	if r := runProcess(t, nil, "check", "--data-dir", s.DataDir); r.Status != exitOK || !strings.Contains(r.Stdout, "20 ") {
+	if r := runProcess(t, nil, "check", "--data-dir", s.DataDir); r.Status != exit.OK || !strings.Contains(r.Stdout, "20 ") {
 		t.Fatalf("before: status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	overwrite(t, tables[0], 64, "garbage") // in its first data block
 	r := runProcess(t, nil, "check", "--data-dir", s.DataDir)
-	if r.Status != exitFailed || !strings.Contains(r.Stdout, filepath.Base(tables[0])) {
+	if r.Status != exit.Failed || !strings.Contains(r.Stdout, filepath.Base(tables[0])) {
 		t.Errorf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 }
@@ -161,7 +163,7 @@ func TestServeNamesPortInUse(t *testing.T) {
 	defer ln.Close()
 	data := filepath.Join(t.TempDir(), "data")
 	r := runProcess(t, nil, "serve", "--data-dir", data, "--listen", ln.Addr().String())
-	if r.Status != exitFailed || !strings.Contains(r.Stderr, "--listen") || !strings.Contains(r.Stderr, "in use") {
+	if r.Status != exit.Failed || !strings.Contains(r.Stderr, "--listen") || !strings.Contains(r.Stderr, "in use") {
 		t.Errorf("status %d:\n%s", r.Status, r.Stderr)
 	}
 	if _, err := os.Stat(data); err == nil {
@@ -244,7 +246,7 @@ func TestDrainWaitsForAttemptAndRecordsIt(t *testing.T) {
 	s.signal(syscall.SIGTERM)
 	s.waitLog("draining")
 	close(target.respond)
-	if status := s.wait(); status != exitOK {
+	if status := s.wait(); status != exit.OK {
 		t.Fatalf("exit status %d\n%s", status, s.logs())
 	}
 	again := startServer(t, "--dev", "--data-dir", s.DataDir)

@@ -2,18 +2,18 @@ package main
 
 import (
 	"context"
-	"encoding/binary"
-	"io"
-	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf16"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/harness"
 )
 
@@ -26,7 +26,7 @@ func TestServeRefusesContradictions(t *testing.T) {
 		data := filepath.Join(dir, "data")
 		args = append([]string{"serve", "--data-dir", data}, args...)
 		status, _, stderr := runHere(t, args...)
-		if status != exitUsage || !strings.Contains(stderr, want) {
+		if status != exit.Usage || !strings.Contains(stderr, want) {
 			t.Errorf("%q:\nstatus %d, stderr %q; want status 2 and %q", args, status, stderr, want)
 		}
 		if _, err := os.Stat(data); err == nil {
@@ -114,7 +114,7 @@ func TestServeRefusesContradictions(t *testing.T) {
 func TestServeNeedsADataDirectory(t *testing.T) {
 	t.Parallel()
 	status, _, stderr := runHere(t, "serve")
-	if status != exitUsage || !strings.Contains(stderr, "--data-dir") {
+	if status != exit.Usage || !strings.Contains(stderr, "--data-dir") {
 		t.Errorf("status %d, stderr %q", status, stderr)
 	}
 }
@@ -126,33 +126,9 @@ func TestEgressCAMustHoldACertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	status, _, stderr := runHere(t, "serve", "--data-dir", t.TempDir(), "--egress-ca", file)
-	if status != exitUsage || !strings.Contains(stderr, "contains no certificate") {
+	if status != exit.Usage || !strings.Contains(stderr, "contains no certificate") {
 		t.Errorf("status %d, stderr %q", status, stderr)
 	}
-}
-
-func TestDevAllowsLoopbackAndNothingElse(t *testing.T) {
-	c := mustParseServe(t, "--data-dir", "x", "--dev", "--egress-allow", "10.1.2.3, 10.4.0.0/16")
-	cfg, err := c.config(io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := func(address string, want bool) {
-		t.Helper()
-		ip := netip.MustParseAddr(address)
-		if got := slices.ContainsFunc(cfg.egressAllow, func(p netip.Prefix) bool { return p.Contains(ip) }); got != want {
-			t.Errorf("%s allowed: %v, want %v", address, got, want)
-		}
-	}
-	f("127.0.0.1", true)
-	f("127.255.255.255", true)
-	f("::1", true)
-	f("10.1.2.3", true)
-	f("10.1.2.4", false)
-	f("10.4.255.255", true)
-	f("10.5.0.0", false)
-	f("0.0.0.0", false)
-	f("169.254.169.254", false)
 }
 
 func TestSettingPrecedence(t *testing.T) {
@@ -183,51 +159,6 @@ func TestSettingPrecedence(t *testing.T) {
 	}
 }
 
-// The config file yields the same settings in every common encoding and layout.
-func TestConfigFileIsReadInEveryForm(t *testing.T) {
-	text := "# a comment\n\ndata-dir = data\nlisten = 127.0.0.1:1\nadmin-token = a#b\nlog-level = debug\ndev = true\nunix-socket = /run/é.sock\n"
-	replaced := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(text) }
-	forms := map[string]string{
-		"as documented":        text,
-		"comments":             replaced("data\n", "data   # comment\n", "a#b", "a#b\t# a 'comment'", "127.0.0.1:1", "127.0.0.1:1 #"),
-		"double quotes":        replaced("= data\n", "= \"data\"\n", "a#b", `"a#b"  # "comment"`, "127.0.0.1:1", `"127.0.0.1:1"`, "true", `"true"`),
-		"single quotes":        replaced("= data\n", "= 'data'\n", "a#b", `'a#b'`),
-		"CRLF":                 replaced("\n", "\r\n"),
-		"CR":                   replaced("\n", "\r"),
-		"empty lines":          replaced("\n", "\n \t\n\n"),
-		"no blanks":            replaced(" = ", "="),
-		"many blanks":          replaced("\n", " \t\n\t ", " = ", "\t=\u00a0 "),
-		"no last line end":     strings.TrimSuffix(text, "\n"),
-		"upper case":           replaced("data-dir", "DATA-DIR", "listen", "Listen", "debug", "DEBUG", "true", "TRUE"),
-		"names as in Python":   replaced("data-dir", "data_dir", "admin-token", "admin_token"),
-		"a mark at the start":  "\ufeff" + text,
-		"PowerShell's Unicode": utf16Text(text),
-	}
-	dir := t.TempDir()
-	for form, text := range forms {
-		file := filepath.Join(dir, "harepost.conf")
-		writeFile(t, file, []byte(text))
-		c, err := parseServe("--config", file)
-		if err != nil {
-			t.Errorf("%s: %v", form, err)
-			continue
-		}
-		if c.DataDir != "data" || c.Listen != "127.0.0.1:1" || c.AdminToken != "a#b" || c.LogLevel != "debug" || !c.Dev || c.UnixSocket != "/run/é.sock" {
-			t.Errorf("%s: data-dir %q, listen %q, admin-token %q, log-level %q, dev %t, unix-socket %q",
-				form, c.DataDir, c.Listen, c.AdminToken, c.LogLevel, c.Dev, c.UnixSocket)
-		}
-	}
-}
-
-// utf16Text encodes text as PowerShell's output redirection does.
-func utf16Text(text string) string {
-	b := []byte{0xff, 0xfe}
-	for _, c := range utf16.Encode([]rune(text)) {
-		b = binary.LittleEndian.AppendUint16(b, c)
-	}
-	return string(b)
-}
-
 // An earlier release read a trailing comment as part of the directory name and stored its data
 // there.
 func TestServeRefusesDataDirWhoseDataIsUnderFormerName(t *testing.T) {
@@ -235,22 +166,22 @@ func TestServeRefusesDataDirWhoseDataIsUnderFormerName(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	former := data + "   # on the fast disk"
 	file := filepath.Join(t.TempDir(), "harepost.conf")
-	writeFile(t, file, []byte("data-dir = "+former+"\n"))
-	if c, err := parseServe("--config", file); err != nil || c.DataDir != data {
+	cmdtest.WriteFile(t, file, []byte("data-dir = "+former+"\n"))
+	if c, err := server.ParseFlags("--config", file); err != nil || c.DataDir != data {
 		t.Errorf("without a former directory: %v, %v", c.DataDir, err)
 	}
 	if err := os.MkdirAll(filepath.Join(former, "wal"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	status, _, stderr := runHere(t, "serve", "--config", file)
-	if status != exitUsage || !strings.Contains(stderr, strconv.Quote(data)) || !strings.Contains(stderr, strconv.Quote(former)) || !strings.Contains(stderr, "line 1") {
+	if status != exit.Usage || !strings.Contains(stderr, strconv.Quote(data)) || !strings.Contains(stderr, strconv.Quote(former)) || !strings.Contains(stderr, "line 1") {
 		t.Errorf("status %d\n%s", status, stderr)
 	}
-	if c, err := parseServe("--config", file, "--data-dir", "other"); err != nil || c.DataDir != "other" {
+	if c, err := server.ParseFlags("--config", file, "--data-dir", "other"); err != nil || c.DataDir != "other" {
 		t.Errorf("with another --data-dir: %v, %v", c.DataDir, err)
 	}
-	writeFile(t, file, []byte("data-dir = \""+former+"\"\n"))
-	if c, err := parseServe("--config", file); err != nil || c.DataDir != former {
+	cmdtest.WriteFile(t, file, []byte("data-dir = \""+former+"\"\n"))
+	if c, err := server.ParseFlags("--config", file); err != nil || c.DataDir != former {
 		t.Errorf("with the former name in quotes: %v, %v", c.DataDir, err)
 	}
 }
@@ -264,7 +195,7 @@ func TestConfigFileMistakesAreNamedByLine(t *testing.T) {
 			t.Fatal(err)
 		}
 		status, _, stderr := runHere(t, "serve", "--config", file)
-		if status != exitUsage || !strings.Contains(stderr, want) || !strings.Contains(stderr, "--config "+file) {
+		if status != exit.Usage || !strings.Contains(stderr, want) || !strings.Contains(stderr, "--config "+file) {
 			t.Errorf("%q: status %d, stderr %q; want %q", text, status, stderr, want)
 		}
 	}
@@ -282,17 +213,17 @@ func TestConfigFileMistakesAreNamedByLine(t *testing.T) {
 
 	// A line may be as long as the file.
 	file := filepath.Join(t.TempDir(), "harepost.conf")
-	writeFile(t, file, []byte("data-dir = x\nadmin-token = "+strings.Repeat("x", 100_000)))
-	if c, err := parseServe("--config", file); err != nil || len(c.AdminToken) != 100_000 {
+	cmdtest.WriteFile(t, file, []byte("data-dir = x\nadmin-token = "+strings.Repeat("x", 100_000)))
+	if c, err := server.ParseFlags("--config", file); err != nil || len(c.AdminToken) != 100_000 {
 		t.Errorf("a long line: %.200v", err)
 	}
-	writeFile(t, file, make([]byte, 1<<20+1))
-	if status, _, stderr := runHere(t, "serve", "--config", file); status != exitUsage || !strings.Contains(stderr, "is larger than 1048576 bytes") {
+	cmdtest.WriteFile(t, file, make([]byte, 1<<20+1))
+	if status, _, stderr := runHere(t, "serve", "--config", file); status != exit.Usage || !strings.Contains(stderr, "is larger than 1048576 bytes") {
 		t.Errorf("a large file: status %d, %.200s", status, stderr)
 	}
 
 	status, _, stderr := runHere(t, "serve", "--config", filepath.Join(t.TempDir(), "absent"))
-	if status != exitUsage || !strings.Contains(stderr, "--config") {
+	if status != exit.Usage || !strings.Contains(stderr, "--config") {
 		t.Errorf("status %d, stderr %q", status, stderr)
 	}
 }
@@ -303,64 +234,23 @@ func TestSignalBeforeServingDrains(t *testing.T) {
 	cancel()
 	for range 5 {
 		var out, errs harness.Output
-		sh := &shell{ctx: ctx, in: strings.NewReader(""), out: &out, err: &errs}
+		sh := &terminal.Shell{Ctx: ctx, In: strings.NewReader(""), Out: &out, Err: &errs}
 		status := run(sh, []string{"serve", "--dev", "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0"})
-		if status != exitOK || !strings.Contains(errs.String(), "everything accepted is on disk") {
+		if status != exit.OK || !strings.Contains(errs.String(), "everything accepted is on disk") {
 			t.Fatalf("status %d\n%s", status, errs.String())
 		}
 	}
-}
-
-func mustParseServe(t *testing.T, args ...string) *serveCmd {
-	t.Helper()
-	c, err := parseServe(args...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
-// Unusual cluster settings are accepted with a warning.
-func TestClusterWarnings(t *testing.T) {
-	f := func(want []string, token string, args ...string) {
-		t.Helper()
-		c := mustParseServe(t, append([]string{"--data-dir", "x", "--node-id", "n1", "--cluster-addr", "127.0.0.1:7401"}, args...)...)
-		if err := c.checkCluster(); err != nil {
-			t.Fatal(err)
-		}
-		got := c.clusterWarnings(token)
-		if len(got) != len(want) {
-			t.Fatalf("%q, want %q", got, want)
-		}
-		for i := range want {
-			if !strings.Contains(got[i], want[i]) {
-				t.Errorf("%q, want %q", got[i], want[i])
-			}
-		}
-	}
-	certs := []string{"--cluster-cert", "a", "--cluster-key", "b", "--cluster-ca", "c"}
-	f(nil, "", certs...)
-	f([]string{"no certificates"}, "a token of some length")
-	f([]string{"like a cluster of 1"}, "", append(certs, "--bootstrap-expect", "2", "--join", "127.0.0.1:7402")...)
-	f([]string{"like a cluster of 3", "may be guessed"}, "short", append(certs, "--bootstrap-expect", "4", "--join", "127.0.0.1:7402")...)
-	f([]string{"only this node"}, "", append(certs, "--cluster-advertise", "n1.example:7401", "--bootstrap-expect", "3", "--join", "n1.example:7401")...)
 }
 
 // A standalone server refuses the data directory of a cluster node.
 func TestStandaloneServerRefusesNodeDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := os.Mkdir(filepath.Join(dir, clusterDir), 0o700); err != nil {
+	if err := os.Mkdir(filepath.Join(dir, datadir.Cluster), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	status, _, stderr := runHere(t, "serve", "--data-dir", dir, "--listen", "127.0.0.1:0")
-	if status != exitFailed || !strings.Contains(stderr, "harepost cluster detach") || !strings.Contains(stderr, "--node-id") {
+	if status != exit.Failed || !strings.Contains(stderr, "harepost cluster detach") || !strings.Contains(stderr, "--node-id") {
 		t.Errorf("status %d, stderr %q", status, stderr)
-	}
-}
-
-func TestDurationFlagsAcceptDays(t *testing.T) {
-	if c := mustParseServe(t, "--data-dir", "x", "--retention-dead", "90d"); c.RetentionDead != 90*24*time.Hour {
-		t.Errorf("--retention-dead 90d: %s", c.RetentionDead)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"syscall"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // timeout(1) signals its child, and then the child's process group.
@@ -16,7 +18,7 @@ func TestTwoSimultaneousSignalsCountAsOne(t *testing.T) {
 	for _, signal := range []os.Signal{syscall.SIGSTOP, syscall.SIGTERM, syscall.SIGINT, syscall.SIGCONT} {
 		s.signal(signal)
 	}
-	if status := s.wait(); status != exitOK {
+	if status := s.wait(); status != exit.OK {
 		t.Errorf("status %d\n%s", status, s.logs())
 	}
 }

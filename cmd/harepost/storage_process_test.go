@@ -1,9 +1,7 @@
 package main
 
 import (
-	"context"
 	"encoding/base64"
-	"errors"
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
@@ -12,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -55,7 +53,7 @@ func TestServeReportsFullDisk(t *testing.T) {
 		<-time.After(20 * time.Millisecond) // the maintenance loop is in another process
 	}
 	t.Logf("%d were accepted before", accepted) // 0 if the server checked the disk first
-	want := exitStorageFailed
+	want := exit.StorageFailed
 	if status, _ := s.request(http.MethodGet, "/healthz", "", ""); status == http.StatusOK {
 		want = 0
 	}
@@ -65,57 +63,5 @@ func TestServeReportsFullDisk(t *testing.T) {
 	}
 	if !strings.Contains(s.logs(), "no space left on device") {
 		t.Errorf("the reason is not logged:\n%s", s.logs())
-	}
-}
-
-// The engine reports every failure of its storage by the same callback.
-func TestStorageFailureExitsWithStatusThree(t *testing.T) {
-	c := mustParseServe(t, "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0")
-	var logs harness.Output
-	cfg, err := c.config(&logs)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := openProgram(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.fail(errors.New("wal: sync segment 1: input/output error"))
-	p.fail(errors.New("another"))
-	err = p.run(t.Context())
-	if statusOf(err) != exitStorageFailed {
-		t.Errorf("run returned %v, status %d", err, statusOf(err))
-	}
-	if !strings.Contains(logs.String(), "input/output error") {
-		t.Errorf("the reason was not logged:\n%s", logs.String())
-	}
-	// A real server would exit here; the test must clean up.
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := errors.Join(p.api.Shutdown(ctx), p.close()); err != nil {
-		t.Error(err)
-	}
-}
-
-// The exit status is the same if the storage fails at the end of the drain.
-func TestStorageFailureWhileClosingIsReturned(t *testing.T) {
-	c := mustParseServe(t, "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen", "127.0.0.1:0")
-	var logs harness.Output
-	cfg, err := c.config(&logs)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := openProgram(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := p.run(ctx); err != nil {
-		t.Fatal(err)
-	}
-	p.fail(errors.New("wal: sync segment 1: input/output error"))
-	if err := p.close(); statusOf(err) != exitStorageFailed {
-		t.Errorf("close returned %v, status %d", err, statusOf(err))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
@@ -34,8 +35,8 @@ func TestServeStartedOnFullDiskReportsIt(t *testing.T) {
 	full := newServer(t, "--dev", "--data-dir", filepath.Join(mount, "data"))
 	full.Program = []string{"unshare", "-m", "sh", "-c", fullStartScript, mount, first.DataDir, harnesstest.Program(t)}
 	full.launch()
-	if status := full.wait(); status != exitFailed {
-		t.Fatalf("exit status %d, want %d\n%s", status, exitFailed, full.logs())
+	if status := full.wait(); status != exit.Failed {
+		t.Fatalf("exit status %d, want %d\n%s", status, exit.Failed, full.logs())
 	}
 	if logs := full.logs(); !strings.Contains(logs, "the disk is full: free some space") || strings.Contains(logs, "goroutine ") {
 		t.Errorf("the server logged:\n%s", logs)

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client/webhook"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 // format1 holds data written by the first release; see its README.md.
@@ -53,8 +54,8 @@ func TestServerOpensDataOfFormat1(t *testing.T) {
 		dir := extract(t, "backup")
 		file, restored := filepath.Join(dir, "backup.tar"), filepath.Join(dir, "restored")
 		operator := user{t, nil}
-		operator.prints("sound", exitOK, "check", file)
-		operator.prints("as of log index", exitOK, "restore", file, restored)
+		operator.prints("sound", exit.OK, "check", file)
+		operator.prints("as of log index", exit.OK, "restore", file, restored)
 		openStored(t, "clean", restored)
 	})
 }
@@ -62,7 +63,7 @@ func TestServerOpensDataOfFormat1(t *testing.T) {
 // openStored starts a server on dir and checks it against the expectations stored under name.
 func openStored(t *testing.T, name, dir string, flags ...string) {
 	t.Helper()
-	user{t, nil}.prints("sound", exitOK, "check", dir)
+	user{t, nil}.prints("sound", exit.OK, "check", dir)
 	stored := readStored(t, name)
 	// Without the retention flags finished deliveries are dropped after some days.
 	w := startWorld(t, append(flags, "--data-dir", dir, "--allow-http-targets",

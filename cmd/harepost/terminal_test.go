@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -94,12 +95,12 @@ func TestPurgeAsksForConfirmationOnTerminal(t *testing.T) {
 		}
 		return screen
 	}
-	if screen := f("\n", exitFailed, 1); !strings.Contains(screen, "This would purge 10 deliveries.") || !strings.Contains(screen, "nothing was done") {
+	if screen := f("\n", exit.Failed, 1); !strings.Contains(screen, "This would purge 10 deliveries.") || !strings.Contains(screen, "nothing was done") {
 		t.Error(screen)
 	}
-	f("n\n", exitFailed, 1)
-	f("\x04", exitFailed, 1) // the end of the input
-	screen := f("y\n", exitOK, 4)
+	f("n\n", exit.Failed, 1)
+	f("\x04", exit.Failed, 1) // the end of the input
+	screen := f("y\n", exit.OK, 4)
 	for _, want := range []string{"[...............", "[###############...............]", "5 of 10 (50 %)", "\x1b[32mdone\x1b[0m"} {
 		if !strings.Contains(screen, want) {
 			t.Errorf("%q is not in\n%q", want, screen)
@@ -119,18 +120,18 @@ func TestReplayWithoutFilterAsksAtTerminal(t *testing.T) {
 	term := startAtTerminal(t, 120, env, "dead-letters", "replay")
 	eventually(t, "This would replay 10 deliveries. [y/N]", term.screen.String)
 	term.answer("n\n")
-	if status, screen := term.end(); status != exitFailed || len(api.takeRequests()) != 1 {
+	if status, screen := term.end(); status != exit.Failed || len(api.takeRequests()) != 1 {
 		t.Errorf("status %d\n%s", status, screen)
 	}
 	for _, args := range [][]string{{"--all"}, {"--host", "a.example"}} {
 		api, env := cannedAPI(t, map[string][]string{"POST /v1/dead-letters/replay": {"202" + fmt.Sprintf(jobAnswer, "done", 10)}})
 		status, screen := startAtTerminal(t, 120, env, append([]string{"dead-letters", "replay"}, args...)...).end()
-		if status != exitOK || len(api.takeRequests()) != 1 {
+		if status != exit.OK || len(api.takeRequests()) != 1 {
 			t.Errorf("%q: status %d\n%s", args, status, screen)
 		}
 	}
 	api, env = cannedAPI(t, map[string][]string{"POST /v1/dead-letters/replay": {"202" + fmt.Sprintf(jobAnswer, "done", 10)}})
-	if r := runProcess(t, env, "dead-letters", "replay"); r.Status != exitOK || len(api.takeRequests()) != 1 {
+	if r := runProcess(t, env, "dead-letters", "replay"); r.Status != exit.OK || len(api.takeRequests()) != 1 {
 		t.Errorf("in a script: status %d\n%s", r.Status, r.Stderr)
 	}
 }
@@ -143,7 +144,7 @@ func TestTableUsesTerminalColoursAndWidth(t *testing.T) {
 		t.Helper()
 		_, env := cannedAPI(t, map[string][]string{"GET /v1/deliveries?limit=25": {page}})
 		status, screen := startAtTerminal(t, 90, append(env, variable), "deliveries", "list").end()
-		if status != exitOK || strings.Contains(screen, "\x1b[32mdelivered\x1b[0m") != colour || strings.Contains(screen, "\x1b[") != colour {
+		if status != exit.OK || strings.Contains(screen, "\x1b[32mdelivered\x1b[0m") != colour || strings.Contains(screen, "\x1b[") != colour {
 			t.Errorf("%s: status %d, want colours %v\n%q", variable, status, colour, screen)
 		}
 		for line := range strings.Lines(screen) {
@@ -164,7 +165,7 @@ func TestRecordAtTerminalIsWhole(t *testing.T) {
 	value := "harepost-verify=" + strings.Repeat("x", 43)
 	_, env := cannedAPI(t, map[string][]string{"POST /v1/domains": {`201 {"domain":"your-app.com","status":"pending",` +
 		`"record":{"type":"TXT","name":"_harepost-challenge.your-app.com","value":"` + value + `"}}`}})
-	if status, screen := startAtTerminal(t, 80, env, "domains", "add", "your-app.com").end(); status != exitOK || !strings.Contains(screen, value) {
+	if status, screen := startAtTerminal(t, 80, env, "domains", "add", "your-app.com").end(); status != exit.OK || !strings.Contains(screen, value) {
 		t.Errorf("status %d\n%s", status, screen)
 	}
 }
@@ -177,7 +178,7 @@ func TestInterruptedWatchPrintsHowToResume(t *testing.T) {
 	eventually(t, "50 %", term.screen.String)
 	term.cmd.Process.Signal(os.Interrupt)
 	status, screen := term.end()
-	if status != exitFailed || !strings.Contains(screen, "job_1 is still running: harepost replays watch job_1") {
+	if status != exit.Failed || !strings.Contains(screen, "job_1 is still running: harepost replays watch job_1") {
 		t.Errorf("status %d\n%q", status, screen)
 	}
 }
@@ -190,7 +191,7 @@ func TestInterruptAtPromptDeclines(t *testing.T) {
 	eventually(t, "[y/N]", term.screen.String)
 	term.cmd.Process.Signal(os.Interrupt)
 	status, screen := term.end()
-	if status != exitFailed || len(api.takeRequests()) != 1 || !strings.Contains(screen, "interrupted: nothing was done") {
+	if status != exit.Failed || len(api.takeRequests()) != 1 || !strings.Contains(screen, "interrupted: nothing was done") {
 		t.Errorf("status %d\n%q", status, screen)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
 const topAnswer = `200 {"data":[{"destination":"https://your-app.com:443","kind":"host","pending":1234,"in_flight":2,"limit":4,"paused":false,"breaker":"open"}],"next_cursor":null}`
@@ -22,7 +24,7 @@ func TestTopOnce(t *testing.T) {
 PENDING  OLDEST  IN FLIGHT  STATE         OK  P50  P99  DESTINATION
 1,234    -       2 of 4     breaker open  -   -    -    https://your-app.com:443
 $`)
-	if status != exitOK || stderr != "" || !want.MatchString(stdout) {
+	if status != exit.OK || stderr != "" || !want.MatchString(stdout) {
 		t.Errorf("status %d, %s\n%s", status, stderr, stdout)
 	}
 }
@@ -43,7 +45,7 @@ func TestTopAtATerminal(t *testing.T) {
 		eventually(t, "1,233", term.screen.String)
 		end(term)
 		status, screen := term.end()
-		if status != exitOK || !strings.HasPrefix(screen, hideCursor+cutLines) || !strings.HasSuffix(screen, wrapLines+showCursor) {
+		if status != exit.OK || !strings.HasPrefix(screen, hideCursor+cutLines) || !strings.HasSuffix(screen, wrapLines+showCursor) {
 			t.Errorf("status %d\n%q", status, screen)
 		}
 		if n := strings.Count(screen, clearScreen); n < 3 {
@@ -67,22 +69,7 @@ func TestTopAtATerminal(t *testing.T) {
 func TestTopExitsWhenKeyIsRejected(t *testing.T) {
 	t.Parallel()
 	_, env := cannedAPI(t, map[string][]string{"GET /v1/destinations?limit=36&sort=pending": {`401 {"error":"API key is missing or invalid"}`}})
-	if status, screen := startAtTerminal(t, 80, env, "top").end(); status != exitNotAllowed || !strings.Contains(screen, "API key") {
+	if status, screen := startAtTerminal(t, 80, env, "top").end(); status != exit.NotAllowed || !strings.Contains(screen, "API key") {
 		t.Errorf("status %d\n%q", status, screen)
 	}
-}
-
-// A ratio is shown with the server's digits, without floating-point artifacts.
-func TestRatioText(t *testing.T) {
-	f := func(ratio float64, want string) {
-		t.Helper()
-		if got := ratioText(&ratio); got != want {
-			t.Errorf("%v is shown as %q, want %q", ratio, got, want)
-		}
-	}
-	f(0.9973, "99.73 %")
-	f(0.07, "7 %")
-	f(0.5556, "55.56 %")
-	f(1, "100 %")
-	f(0, "0 %")
 }

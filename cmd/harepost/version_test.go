@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -16,24 +15,6 @@ import (
 )
 
 const exampleCommit = "0123456789abcdef0123456789abcdef01234567"
-
-func TestBuildInfoCombinesToolchainAndLinker(t *testing.T) {
-	f := func(module string, linked buildInfo, version, revision string) {
-		t.Helper()
-		b := buildInfo{Version: "devel"}
-		b.fill(&debug.BuildInfo{Main: debug.Module{Version: module}})
-		b.override(linked)
-		if b.Version != version || b.Revision != revision {
-			t.Errorf("%s with %#v: version %q, commit %q; want %q, %q", module, linked, b.Version, b.Revision, version, revision)
-		}
-	}
-	f("(devel)", buildInfo{}, "devel", "")
-	f("v1.2.0", buildInfo{}, "1.2.0", "")
-	f("v1.2.1-0.20260102030405-0123456789ab", buildInfo{}, "1.2.1-0.20260102030405-0123456789ab", "0123456789ab")
-	f("(devel)", buildInfo{Version: "v1.2.0", Revision: exampleCommit}, "1.2.0", exampleCommit)
-	f("(devel)", buildInfo{Revision: "0123456"}, "0.0.0-0123456", "0123456")
-	f("(devel)", buildInfo{Revision: exampleCommit, Time: "2026-01-02T03:04:05Z", Modified: true}, "0.0.0-20260102030405-0123456789ab+dirty", exampleCommit)
-}
 
 // The test runs the Dockerfile's build command, with the arguments that it declares.
 func TestImageBuildReportsVersionAndCommit(t *testing.T) {

@@ -1,0 +1,5 @@
+// Package batchfile reads the input of "harepost send --batch" and splits it into requests.
+//
+// A [Reader] streams the file, so its memory use does not depend on the file's size. It records the
+// position of each send for error messages, and continues after a malformed object.
+package batchfile

@@ -1,0 +1,3 @@
+// Package cmdtest provides fixtures for the tests of harepost's commands: certificates, files in
+// various encodings, and a check for leaked goroutines.
+package cmdtest

@@ -1,0 +1,261 @@
+package commands
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// AccountsCmd implements "harepost accounts".
+type AccountsCmd struct {
+	Create accountsCreateCmd `cmd:"" help:"Create an account. Its key and signing secret are shown once."`
+	List   accountsListCmd   `cmd:"" help:"List all accounts. With --json, one per line."`
+	Get    accountsGetCmd    `cmd:"" help:"Show one account."`
+	Set    accountsSetCmd    `cmd:"" help:"Rename, rate limit, suspend or trust an account."`
+	Delete accountsDeleteCmd `cmd:"" help:"Delete an account and all its data. Its keys stop working immediately."`
+}
+
+// adminFlags holds the flags of commands that need the admin token.
+type adminFlags struct {
+	connectionFlags `embed:""`
+	AdminToken      string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token. Prefer the environment variable: other users can see command lines."`
+
+	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
+}
+
+func (o adminFlags) dial() (*session, error) {
+	if o.AdminToken == "" && o.AdminTokenFile == "" {
+		return nil, exit.Usagef("no admin token: set HAREPOST_ADMIN_TOKEN or --admin-token-file to the token that the server was started with")
+	}
+	return o.dialOptional()
+}
+
+// dialOptional is dial for a request that may not need the admin token.
+func (o adminFlags) dialOptional() (*session, error) {
+	token, err := flagvalue.ReadAdminToken(o.AdminToken, o.AdminTokenFile)
+	if err != nil {
+		return nil, exit.With(exit.Usage, err)
+	}
+	return o.connectionFlags.dial("", token)
+}
+
+type accountsCreateCmd struct {
+	adminFlags `embed:""`
+	Name       string `arg:"" help:"Name of the account."`
+	Trusted    bool   `name:"trusted" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *accountsCreateCmd) Help() string {
+	return `No admin token is needed if the server runs with --dev or --open-signup.`
+}
+
+// Run creates the account.
+func (c *accountsCreateCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dialOptional()
+	if err != nil {
+		return err
+	}
+	create := api.CreateAccount
+	if c.Trusted {
+		create = api.CreateTrustedAccount
+	}
+	a, err := create(sh.Ctx, c.Name)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		err = terminal.PrintJSON(sh.Out, api.raw())
+	} else {
+		err = printNewAccount(sh, a)
+	}
+	if err != nil {
+		return fmt.Errorf("account %[1]s was created but its key is lost, delete it (harepost accounts delete %[1]s): %[2]w", a.AccountID, err)
+	}
+	if c.JSON {
+		return nil
+	}
+	next := "harepost domains add your-app.com"
+	if a.Trusted {
+		next = "harepost send https://your-app.com/hook --data '{}'"
+	}
+	fmt.Fprintf(sh.Err, "The key is not shown again. Next:\n  export HAREPOST_API_KEY=%s\n  %s\n", a.APIKey, next)
+	return nil
+}
+
+func printNewAccount(sh *terminal.Shell, a client.NewAccount) error {
+	p := terminal.PainterFor(sh.Out)
+	_, err := fmt.Fprintf(sh.Out, "%s  %s\n%s  %s\n%s  %s\n", p.Dim("account       "), a.AccountID,
+		p.Dim("API key       "), a.APIKey, p.Dim("signing secret"), a.SigningSecret)
+	return err
+}
+
+type accountsListCmd struct {
+	adminFlags `embed:""`
+}
+
+// Run lists the accounts, one page in memory at a time.
+func (c *accountsListCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	p := terminal.PainterFor(sh.Out)
+	t := terminal.NewTable("ACCOUNT", "STATE", "PER MINUTE", "CREATED", "NAME")
+	cursor := ""
+	for first := true; ; first = false {
+		page, err := api.AccountsPage(sh.Ctx, client.MaxPage, cursor)
+		if err != nil {
+			return c.explain(err)
+		}
+		if c.JSON {
+			if err := printRows(sh, api); err != nil {
+				return err
+			}
+		} else if first || len(page.Data) > 0 {
+			for _, a := range page.Data {
+				t.Add(terminal.Plain(a.AccountID), terminal.Painted(accountState(a.Suspended), p.Status), terminal.Plain(rateText(a.RateLimitPerMinute)),
+					terminal.Plain(terminal.TimeText(&a.CreatedAt)), terminal.Plain(terminal.Printable(a.Name)))
+			}
+			t.Write(sh.Out, p, "")
+			t = t.Next()
+		}
+		if page.NextCursor == nil {
+			return nil
+		}
+		cursor = *page.NextCursor
+	}
+}
+
+func accountState(suspended bool) string {
+	if suspended {
+		return "suspended"
+	}
+	return "active"
+}
+
+// rateText formats an account's rate limit. nil means that the server's default applies.
+func rateText(perMinute *int) string {
+	switch {
+	case perMinute == nil:
+		return "default"
+	case *perMinute == 0:
+		return "no limit"
+	}
+	return terminal.CountText(int64(*perMinute))
+}
+
+func printAccount(sh *terminal.Shell, c connectionFlags, api *session, a client.Account) error {
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(a.AccountID), p.Status(accountState(a.Suspended)), terminal.Printable(a.Name))
+	fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("sends per minute"), rateText(a.RateLimitPerMinute))
+	if a.Trusted {
+		fmt.Fprintf(sh.Out, "%s every address that the server may connect to\n", p.Dim("trusted         "))
+	}
+	fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("created         "), terminal.MomentText(&a.CreatedAt, time.Now()))
+	return nil
+}
+
+type accountsGetCmd struct {
+	adminFlags `embed:""`
+	ID         string `arg:"" help:"Account id (acc_...)."`
+}
+
+// Run shows the account.
+func (c *accountsGetCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	a, err := api.Account(sh.Ctx, c.ID)
+	if err != nil {
+		return c.explainFor("account", c.ID, err)
+	}
+	return printAccount(sh, c.connectionFlags, api, a)
+}
+
+type accountsSetCmd struct {
+	adminFlags `embed:""`
+	ID         string  `arg:"" help:"Account id (acc_...)."`
+	Name       *string `name:"name" placeholder:"NAME" help:"New name of the account."`
+	RateLimit  *int    `name:"rate-limit" xor:"rate" placeholder:"N" help:"Maximum sends per minute. 0 means no limit."`
+	NoRate     bool    `name:"default-rate-limit" xor:"rate" help:"Use the server's --rate-limit again."`
+	Suspend    bool    `name:"suspend" xor:"suspended" help:"Refuse the account's sends and pause its pending deliveries."`
+	Resume     bool    `name:"resume" xor:"suspended" help:"Lift the suspension."`
+	Trust      bool    `name:"trusted" xor:"trust" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
+	Untrust    bool    `name:"untrusted" xor:"trust" help:"Restrict the account to verified domains. Pending deliveries to other hosts are canceled."`
+}
+
+// Validate requires at least one valid change.
+func (c *accountsSetCmd) Validate() error {
+	switch {
+	case c.Name == nil && c.RateLimit == nil && !c.NoRate && !c.Suspend && !c.Resume && !c.Trust && !c.Untrust:
+		return errors.New("nothing to change: give --name, --rate-limit, --default-rate-limit, --suspend, --resume, --trusted or --untrusted")
+	case c.RateLimit != nil && *c.RateLimit < 0:
+		return fmt.Errorf("--rate-limit must not be negative, not %d", *c.RateLimit)
+	}
+	return nil
+}
+
+// change converts the flags to an API request.
+func (c *accountsSetCmd) change() client.AccountChange {
+	change := client.AccountChange{Name: c.Name, RateLimitPerMinute: c.RateLimit, DefaultRateLimit: c.NoRate}
+	if c.Suspend || c.Resume {
+		change.Suspended = &c.Suspend
+	}
+	if c.Trust || c.Untrust {
+		change.Trusted = &c.Trust
+	}
+	return change
+}
+
+// Run changes the account.
+func (c *accountsSetCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	a, err := api.ChangeAccount(sh.Ctx, c.ID, c.change())
+	if err != nil {
+		return c.explainFor("account", c.ID, err)
+	}
+	return printAccount(sh, c.connectionFlags, api, a)
+}
+
+type accountsDeleteCmd struct {
+	adminFlags `embed:""`
+	ID         string `arg:"" help:"Account id (acc_...)."`
+	Yes        bool   `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
+}
+
+// Run deletes the account after the user has confirmed it.
+func (c *accountsDeleteCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	a, err := api.Account(sh.Ctx, c.ID)
+	if err != nil {
+		return c.explainFor("account", c.ID, err)
+	}
+	question := fmt.Sprintf("This would delete %s (%s) with all its deliveries, domains and keys.", a.AccountID, terminal.Printable(a.Name))
+	if err := (confirmFlags{Yes: c.Yes}).confirm(sh, question); err != nil {
+		return err
+	}
+	if err := api.DeleteAccount(sh.Ctx, c.ID); err != nil {
+		return c.explainFor("account", c.ID, err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	fmt.Fprintf(sh.Out, "%s is deleted\n", c.ID)
+	return nil
+}

@@ -1,0 +1,179 @@
+package commands
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/osfile"
+)
+
+// BackupCmd implements "harepost backup".
+type BackupCmd struct {
+	adminFlags `embed:""`
+	File       string `arg:"" help:"File to write, or - for standard output."`
+	Force      bool   `name:"force" help:"Replace FILE if it exists."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *BackupCmd) Help() string {
+	return `The server keeps running during the backup, which contains everything acknowledged before it began. FILE appears only after the whole backup has been received, verified and synced to disk.
+
+--timeout limits the wait for the backup to start, not the transfer.
+
+Protect a backup as you protect the data directory. If the server uses --encryption-key-file, the backup is encrypted too and does not contain the key file. Keep that file in a separate, safe place.`
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
+}
+
+// Run takes the backup.
+func (c *BackupCmd) Run(sh *terminal.Shell) error {
+	if c.File == "-" {
+		if terminal.IsTerminal(sh.Out) {
+			return exit.Usagef("cannot write a binary backup to a terminal: name a FILE or redirect standard output")
+		}
+		_, err := c.fetch(sh, sh.Out)
+		return err
+	}
+	switch info, err := os.Lstat(c.File); {
+	case err == nil && info.IsDir():
+		return exit.Usagef("%s is a directory: give the name of a file", c.File)
+	case err == nil && !c.Force:
+		return exit.Usagef("%s already exists: choose another name, or use --force to replace it", c.File)
+	}
+	began := time.Now()
+	summary, err := c.save(sh)
+	if err != nil {
+		return err
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, summary.Manifest)
+	}
+	fmt.Fprintf(sh.Out, "%s  %s in %d files, as of log index %d, took %s\n", terminal.PainterFor(sh.Out).Bold(c.File),
+		terminal.BytesText(summary.Bytes), summary.Files, summary.Manifest.Index, time.Since(began).Round(time.Millisecond))
+	return nil
+}
+
+// save downloads the backup to a temporary file, syncs it and renames it.
+func (c *BackupCmd) save(sh *terminal.Shell) (summary backup.Summary, err error) {
+	dir := filepath.Dir(c.File)
+	f, err := createUnfinished(c.File)
+	if err != nil {
+		return summary, fmt.Errorf("backup: %w", err)
+	}
+	if summary, err = c.fetch(sh, f); err != nil {
+		return summary, errors.Join(err, osfile.Release(f, os.Remove))
+	}
+	if err := f.Sync(); err != nil {
+		return summary, fmt.Errorf("backup: %w", errors.Join(err, osfile.Release(f, os.Remove)))
+	}
+	if err := osfile.Release(f, func(name string) error { return os.Rename(name, c.File) }); err != nil {
+		return summary, fmt.Errorf("backup: %w", errors.Join(err, os.Remove(f.Name())))
+	}
+	if err := datadir.SyncDir(dir); err != nil {
+		return summary, fmt.Errorf("backup: %w", err)
+	}
+	return summary, nil
+}
+
+// fetch copies the server's backup to w and verifies it while copying.
+func (c *BackupCmd) fetch(sh *terminal.Shell, w io.Writer) (backup.Summary, error) {
+	api, err := c.dial()
+	if err != nil {
+		return backup.Summary{}, err
+	}
+	out := &countingWriter{w: w}
+	reading, writing := io.Pipe()
+	var summary backup.Summary
+	checked := make(chan error, 1)
+	go func() {
+		var damage error
+		if summary, damage = backup.Read(reading, nil); damage == nil {
+			_, damage = io.Copy(io.Discard, reading) // drain any bytes after the archive
+		}
+		reading.CloseWithError(damage)
+		checked <- damage
+	}()
+	err = api.Backup(sh.Ctx, io.MultiWriter(out, writing))
+	writing.CloseWithError(err)
+	if damage := <-checked; damage != nil && out.n > 0 {
+		err = damage // the verifier's error is more specific
+	}
+	switch {
+	case out.err != nil:
+		return summary, fmt.Errorf("backup: %w", out.err)
+	case err != nil && out.n == 0:
+		return summary, c.explain(err)
+	case err != nil && sh.Ctx.Err() != nil:
+		return summary, sh.Ctx.Err()
+	case err != nil:
+		return summary, fmt.Errorf("backup: the transfer failed after %s: %w\nnothing was kept; see the server's log, and try again", terminal.BytesText(out.n), err)
+	}
+	return summary, nil
+}
+
+// A countingWriter counts the bytes written to w and records write errors.
+type countingWriter struct {
+	w   io.Writer
+	n   int64
+	err error
+}
+
+func (o *countingWriter) Write(p []byte) (int, error) {
+	n, err := o.w.Write(p)
+	o.n += int64(n)
+	if err != nil {
+		o.err = err
+	}
+	return n, err
+}
+
+// unfinishedInfix separates a backup's name from the random number in its temporary name.
+const unfinishedInfix = ".unfinished-"
+
+// createUnfinished creates and locks a temporary file for a backup. It first removes the temporary
+// files of killed backups with the same name.
+func createUnfinished(file string) (*os.File, error) {
+	dir, prefix := filepath.Dir(file), "."+filepath.Base(file)+unfinishedInfix
+	removeUnfinished(dir, prefix)
+	for {
+		f, err := os.CreateTemp(dir, prefix+"*") // mode 0600
+		if err != nil {
+			return nil, err
+		}
+		claimed := osfile.Claim(f)
+		if _, err := os.Lstat(f.Name()); err == nil && claimed {
+			return f, nil
+		}
+		// Another backup removed the file as stale before it was locked. Try again.
+		if err := f.Close(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// removeUnfinished removes unlocked temporary files with the given prefix. Errors are ignored,
+// because a stale file only wastes space.
+func removeUnfinished(dir, prefix string) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return // the caller reports the problem when it creates its file
+	}
+	for _, entry := range entries {
+		number, ok := strings.CutPrefix(entry.Name(), prefix)
+		if !ok || number == "" || strings.Trim(number, "0123456789") != "" || !entry.Type().IsRegular() {
+			continue
+		}
+		_ = osfile.RemoveUnclaimed(filepath.Join(dir, entry.Name()))
+	}
+}

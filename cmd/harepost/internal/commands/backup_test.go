@@ -1,0 +1,103 @@
+package commands
+
+import (
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/backup"
+)
+
+// emptyBackupCmd returns a command whose server calls first and then sends a valid, empty backup.
+func emptyBackupCmd(t *testing.T, first func() error) *BackupCmd {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		err := first()
+		b, writeErr := backup.NewWriter(w, backup.Manifest{})
+		if writeErr == nil {
+			writeErr = b.Close()
+		}
+		if err := errors.Join(err, writeErr); err != nil {
+			t.Error(err)
+		}
+	}))
+	t.Cleanup(server.Close)
+	return &BackupCmd{adminFlags: adminFlags{connectionFlags: connectionFlags{URL: server.URL, Timeout: time.Minute}, AdminToken: "token"}}
+}
+
+// If the output name is taken during the download, the command reports only that error.
+func TestBackupReportsNameTakenDuringDownload(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "x.tar")
+	c := emptyBackupCmd(t, func() error { return os.Mkdir(file, 0o700) })
+	c.File = file
+	err := c.Run(&terminal.Shell{Ctx: t.Context(), Out: io.Discard})
+	if exit.StatusOf(err) != exit.Failed || strings.Contains(err.Error(), "already closed") || !strings.Contains(err.Error(), "file exists") {
+		t.Errorf("status %d: %v", exit.StatusOf(err), err)
+	}
+}
+
+// A killed backup leaves a temporary file, which may be large and contain secrets. The next backup
+// to the same name removes it, but keeps the files of running backups and files with similar names.
+func TestBackupRemovesLeftoversOfKilledBackup(t *testing.T) {
+	c := emptyBackupCmd(t, func() error { return nil })
+	dir := t.TempDir()
+	file := filepath.Join(dir, "x.tar")
+	// Closing the file releases its lock, as killing the process would.
+	left, err := createUnfinished(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := left.Close(); err != nil {
+		t.Fatal(err)
+	}
+	busy, err := createUnfinished(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer busy.Close()
+	if _, err := os.Stat(left.Name()); err == nil {
+		t.Errorf("%s was not removed", left.Name())
+	}
+	keep := map[string]bool{"x.tar": true, filepath.Base(busy.Name()): true}
+	for _, name := range []string{".x.tar.1", ".x.tar.unfinished-", ".x.tar.unfinished-1a", ".y.tar.unfinished-1", "x.tar.unfinished-1", ".ax.tar.unfinished-1"} {
+		cmdtest.WriteFile(t, filepath.Join(dir, name), nil)
+		keep[name] = true
+	}
+	if err := os.Mkdir(filepath.Join(dir, ".x.tar.unfinished-2"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(busy.Name(), filepath.Join(dir, ".x.tar.unfinished-3")); err != nil {
+		t.Fatal(err)
+	}
+	keep[".x.tar.unfinished-2"], keep[".x.tar.unfinished-3"] = true, true
+	cmdtest.WriteFile(t, filepath.Join(dir, ".x.tar.unfinished-4"), []byte("left"))
+
+	c.File, c.Force = file, true
+	for range 2 {
+		if err := c.Run(&terminal.Shell{Ctx: t.Context(), Out: io.Discard}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, entry := range entries {
+		names = append(names, entry.Name())
+	}
+	if want := slices.Sorted(maps.Keys(keep)); !slices.Equal(names, want) {
+		t.Errorf("files are %q, want %q", names, want)
+	}
+}

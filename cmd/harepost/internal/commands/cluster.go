@@ -1,0 +1,224 @@
+package commands
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// ClusterStatusCmd implements "harepost cluster status".
+type ClusterStatusCmd struct {
+	adminFlags `embed:""`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *ClusterStatusCmd) Help() string {
+	return `Shows the cluster as seen by the node at --url. Only the leader knows the state and lag of the other nodes. Needs the admin token.`
+}
+
+// Run prints the cluster's status.
+func (c *ClusterStatusCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	s, err := api.Cluster(sh.Ctx)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	printCluster(sh, &s)
+	return nil
+}
+
+func printCluster(sh *terminal.Shell, s *client.ClusterStatus) {
+	out, p := sh.Out, terminal.PainterFor(sh.Out)
+	leader := p.Red("no leader")
+	if s.LeaderID != nil {
+		leader = "leader " + p.Bold(terminal.Printable(*s.LeaderID))
+	}
+	fmt.Fprintf(out, "cluster %s   %s, term %d\n\n", terminal.Printable(s.ClusterID), leader, s.Term)
+	t := terminal.NewTable("NODE", "ROLE", "STATE", "BEHIND", "ADDRESS", "API", "VERSION")
+	for i := range s.Nodes {
+		n := &s.Nodes[i]
+		state := nodeState(s, n)
+		t.Add(terminal.Plain(terminal.Printable(n.NodeID)), terminal.Plain(nodeRole(s, n)), terminal.Painted(state, nodeColour(p, state)), terminal.Plain(behindText(n)),
+			terminal.Plain(terminal.Printable(n.Address)), terminal.Plain(textOr(n.APIURL, "-")), terminal.Plain(textOr(n.Version, "-")))
+	}
+	t.Write(out, p, "")
+	fmt.Fprintf(out, "\nreported by %s: %s, last index %s, committed %s, %s not applied yet, snapshot %s\n", terminal.Printable(s.NodeID), s.Role,
+		terminal.CountText(int64(s.LastIndex)), terminal.CountText(int64(s.CommitIndex)), entriesText(s.LagEntries), snapshotText(s))
+	if s.LeaderID != nil && *s.LeaderID != s.NodeID {
+		fmt.Fprintf(out, "Only the leader knows the state of the other nodes. Ask it:\n  harepost cluster status --url %s\n", leaderURL(s))
+	}
+}
+
+// leaderURL returns the URL of the leader's API, or a placeholder if it is not known.
+func leaderURL(s *client.ClusterStatus) string {
+	placeholder := "<URL of " + terminal.Printable(*s.LeaderID) + ">"
+	for i := range s.Nodes {
+		if n := &s.Nodes[i]; n.NodeID == *s.LeaderID {
+			return textOr(n.APIURL, placeholder)
+		}
+	}
+	return placeholder
+}
+
+// nodeRole returns a member's role as seen by the queried node.
+func nodeRole(s *client.ClusterStatus, n *client.ClusterNode) string {
+	switch {
+	case n.NodeID == s.NodeID:
+		return s.Role
+	case s.LeaderID != nil && n.NodeID == *s.LeaderID:
+		return "leader"
+	case !n.Voter:
+		return "learner"
+	}
+	return "follower"
+}
+
+// nodeState describes whether a member is reachable.
+func nodeState(s *client.ClusterStatus, n *client.ClusterNode) string {
+	switch {
+	case n.NodeID == s.NodeID:
+		return "this node"
+	case n.Reachable == nil:
+		return "-"
+	case *n.Reachable:
+		return "reachable"
+	case n.ContactMS == nil:
+		return "unreachable"
+	}
+	return "unreachable for " + terminal.ShortDuration(time.Duration(*n.ContactMS*float64(time.Millisecond)))
+}
+
+// nodeColour returns the function that colours a member's state.
+func nodeColour(p terminal.Painter, state string) func(string) string {
+	switch state {
+	case "this node", "reachable":
+		return p.Green
+	case "-":
+		return terminal.Printable
+	}
+	return p.Red
+}
+
+// behindText formats a member's lag behind the leader.
+func behindText(n *client.ClusterNode) string {
+	if n.LagEntries == nil {
+		return "-"
+	}
+	text := entriesText(*n.LagEntries)
+	if *n.LagEntries > 0 && n.LagBytes != nil {
+		text += ", " + terminal.BytesText(*n.LagBytes)
+	}
+	return text
+}
+
+func entriesText(n uint64) string {
+	if n == 1 {
+		return "1 entry"
+	}
+	return terminal.CountText(int64(n)) + " entries"
+}
+
+func snapshotText(s *client.ClusterStatus) string {
+	if s.SnapshotIndex == 0 {
+		return "none"
+	}
+	return "at " + terminal.CountText(int64(s.SnapshotIndex)) + ", taken " + terminal.TimeText(s.SnapshotAt)
+}
+
+func textOr(text *string, none string) string {
+	if text == nil || *text == "" {
+		return none
+	}
+	return terminal.Printable(*text)
+}
+
+// ClusterRemoveCmd implements "harepost cluster remove".
+type ClusterRemoveCmd struct {
+	adminFlags `embed:""`
+	ID         string `arg:"" help:"Node id, as in serve --node-id."`
+	Force      bool   `name:"force" help:"Remove the node even if the remaining reachable nodes are not a majority. The cluster is then unavailable until enough nodes return."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *ClusterRemoveCmd) Help() string {
+	return `The removed node exits, and its data directory cannot be used again. To add the node back, start it with an empty directory and --join.`
+}
+
+// Run removes the node.
+func (c *ClusterRemoveCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	if err := api.RemoveNode(sh.Ctx, c.ID, c.Force); err != nil {
+		return c.explainFor("node", c.ID, err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	_, err = fmt.Fprintf(sh.Out, "%s was removed from the cluster\n", c.ID)
+	return err
+}
+
+// ClusterTransferCmd implements "harepost cluster transfer".
+type ClusterTransferCmd struct {
+	adminFlags `embed:""`
+	ID         string `arg:"" optional:"" help:"Id of the new leader. Default: the most up-to-date follower."`
+}
+
+// Run transfers leadership.
+func (c *ClusterTransferCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	leader, err := api.TransferLeadership(sh.Ctx, c.ID)
+	if err != nil {
+		return c.explainFor("node", c.ID, err)
+	}
+	switch {
+	case c.JSON:
+		return terminal.PrintJSON(sh.Out, api.raw())
+	case leader == "":
+		_, err = fmt.Fprintln(sh.Out, "the leader has stepped down and the election is still in progress; see: harepost cluster status")
+	default:
+		_, err = fmt.Fprintf(sh.Out, "%s is the leader\n", terminal.Printable(leader))
+	}
+	return err
+}
+
+// ClusterSnapshotCmd implements "harepost cluster snapshot".
+type ClusterSnapshotCmd struct {
+	adminFlags `embed:""`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *ClusterSnapshotCmd) Help() string {
+	return `The node at --url flushes its state to disk and compacts its log, keeping recent entries for lagging followers. Nodes take snapshots automatically; a manual one is useful before you copy a node's volume.`
+}
+
+// Run takes the snapshot.
+func (c *ClusterSnapshotCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	node, index, err := api.SnapshotNode(sh.Ctx)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	_, err = fmt.Fprintf(sh.Out, "%s has a snapshot at %s\n", terminal.Printable(node), strconv.FormatUint(index, 10))
+	return err
+}

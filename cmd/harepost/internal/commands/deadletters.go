@@ -1,0 +1,62 @@
+package commands
+
+import "github.com/harepost/harepost/cmd/harepost/internal/terminal"
+
+// DeadLettersCmd implements "harepost dead-letters".
+type DeadLettersCmd struct {
+	List   deadLettersListCmd   `cmd:"" help:"List deliveries that ran out of attempts or were rejected, newest first."`
+	Replay deadLettersReplayCmd `cmd:"" help:"Retry dead letters, each with a new budget of attempts."`
+	Purge  deadLettersPurgeCmd  `cmd:"" help:"Delete dead letters permanently."`
+}
+
+type deadLettersListCmd struct {
+	accountFlags `embed:""`
+	listFlags    `embed:"" set:"statuses=dead_letter, rejected"`
+}
+
+// Run lists dead letters.
+func (c *deadLettersListCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	return c.list(sh, c.connectionFlags, api, api.DeadLettersPage)
+}
+
+type deadLettersReplayCmd struct {
+	accountFlags `embed:""`
+	filterFlags  `embed:"" set:"statuses=dead_letter, rejected"`
+	bulkFlags    `embed:""`
+	DryRun       bool `name:"dry-run" help:"Only count the matching deliveries."`
+}
+
+// Run replays the matching dead letters. With neither a filter nor --all it asks for confirmation,
+// but only on a terminal: existing scripts rely on there being no prompt.
+func (c *deadLettersReplayCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	confirmed := c.All || c.filterFlags != filterFlags{} || !terminal.IsTerminal(sh.In) || !terminal.IsTerminal(sh.Err)
+	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
+		verb: "replay", past: "replayed", confirmation: confirmFlags{Yes: confirmed, DryRun: c.DryRun}, call: api.StartReplay,
+	})
+}
+
+type deadLettersPurgeCmd struct {
+	accountFlags `embed:""`
+	filterFlags  `embed:"" set:"statuses=dead_letter, rejected"`
+	bulkFlags    `embed:""`
+	confirmFlags `embed:""`
+}
+
+// Run purges the matching dead letters.
+func (c *deadLettersPurgeCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
+		verb: "purge", past: "purged", confirmation: c.confirmFlags, call: api.Purge,
+	})
+}

@@ -1,0 +1,311 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine"
+)
+
+// DeliveriesCmd implements "harepost deliveries".
+type DeliveriesCmd struct {
+	Get    deliveriesGetCmd    `cmd:"" help:"Show a delivery with its attempts."`
+	List   deliveriesListCmd   `cmd:"" help:"List deliveries, newest first."`
+	Replay deliveriesReplayCmd `cmd:"" help:"Retry finished deliveries, each with a new budget of attempts."`
+	Cancel deliveriesCancelCmd `cmd:"" help:"Cancel pending deliveries by id or by filter."`
+}
+
+// waitFlags holds the flags of commands that can wait for a delivery to finish.
+type waitFlags struct {
+	Wait        bool          `name:"wait" help:"Wait for the delivery to finish. Exit status: 0 if delivered, 6 if not, 7 on timeout."`
+	WaitTimeout time.Duration `name:"wait-timeout" default:"1m" help:"Timeout for --wait."`
+}
+
+// Validate rejects --wait-timeout without --wait. It allows the environment variable, which may be
+// set for other invocations.
+func (w waitFlags) Validate(ctx *kong.Context) error {
+	for _, p := range ctx.Path {
+		if !w.Wait && p.Flag != nil && p.Flag.Name == "wait-timeout" {
+			return errors.New("--wait-timeout requires --wait")
+		}
+	}
+	return nil
+}
+
+type deliveriesGetCmd struct {
+	accountFlags `embed:""`
+	waitFlags    `embed:""`
+	QueueID      string `arg:"" name:"queue_id" help:"Delivery id (hr_...)."`
+	Payload      bool   `name:"payload" help:"Also show the headers and body, if they are still retained."`
+}
+
+// Run shows the delivery.
+func (c *deliveriesGetCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	get := api.Delivery
+	if c.Payload && !c.Wait {
+		get = api.DeliveryWithPayload
+	}
+	d, err := get(sh.Ctx, c.QueueID)
+	if err != nil {
+		return c.explainFor("delivery", c.QueueID, err)
+	}
+	if !c.Wait {
+		return c.show(sh, api, d)
+	}
+	d, waitErr := c.await(sh.Ctx, api.Client, d)
+	if c.Payload && (waitErr == nil || errors.Is(waitErr, errStillPending)) {
+		if d, err = api.DeliveryWithPayload(sh.Ctx, c.QueueID); err != nil {
+			return c.explainFor("delivery", c.QueueID, err)
+		}
+	}
+	return c.report(c.connectionFlags, d, waitErr, func() error { return c.show(sh, api, d) })
+}
+
+// show prints the delivery and, with --payload, its payload.
+func (c *deliveriesGetCmd) show(sh *terminal.Shell, api *session, d client.Delivery) error {
+	if err := printDelivery(sh, c.connectionFlags, api, d); err != nil || c.JSON || !c.Payload {
+		return err
+	}
+	return printPayload(sh, d)
+}
+
+// printPayload prints the request's headers and body.
+func printPayload(sh *terminal.Shell, d client.Delivery) error {
+	p := terminal.PainterFor(sh.Out)
+	body, err := d.Payload()
+	text := terminal.BodyText(p, "", body, len(body))
+	switch {
+	case errors.Is(err, client.ErrBodyDropped):
+		text = p.Dim("the body was dropped by retention")
+	case err != nil:
+		return err
+	}
+	fmt.Fprintln(sh.Out)
+	for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
+		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim(name+":"), terminal.Printable(d.Headers[name]))
+	}
+	fmt.Fprintf(sh.Out, "\n%s\n", text)
+	return nil
+}
+
+// errStillPending means that the wait timed out before the delivery finished.
+var errStillPending = errors.New("still pending")
+
+// await waits for the delivery to finish, also across a server restart. It returns errStillPending
+// after WaitTimeout.
+func (w waitFlags) await(ctx context.Context, api *client.Client, d client.Delivery) (client.Delivery, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, w.WaitTimeout, errStillPending)
+	defer cancel()
+	d, err := api.WaitDelivery(ctx, d)
+	if err != nil {
+		return d, cmp.Or(context.Cause(ctx), err)
+	}
+	return d, nil
+}
+
+// report prints the result of a wait and converts it to an exit status.
+func (w waitFlags) report(c connectionFlags, d client.Delivery, waitErr error, show func() error) error {
+	pending := errors.Is(waitErr, errStillPending)
+	if errors.Is(waitErr, context.Canceled) {
+		return exit.With(exit.Failed, fmt.Errorf("%w; the server continues to deliver: harepost deliveries get %s --wait", exit.ErrInterrupted, d.QueueID))
+	}
+	if waitErr != nil && !pending {
+		return c.explain(waitErr)
+	}
+	if err := show(); err != nil {
+		return err
+	}
+	switch {
+	case pending:
+		return exit.With(exit.StillPending, fmt.Errorf("%s is still %s after %s", d.QueueID, d.Status, w.WaitTimeout))
+	case d.Status != engine.StatusDelivered.String():
+		return exit.With(exit.Undelivered, nil)
+	}
+	return nil
+}
+
+func printDelivery(sh *terminal.Shell, c connectionFlags, api *session, d client.Delivery) error {
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	fmt.Fprintf(sh.Out, "%s  %s\n", p.Bold(d.QueueID), p.Status(d.Status))
+	if d.Target == "" { // only the receipt is known
+		return nil
+	}
+	fmt.Fprintf(sh.Out, "%s %s\n", d.Method, terminal.Printable(d.Target))
+	now := time.Now()
+	fmt.Fprintf(sh.Out, "%s %s", p.Dim("accepted"), terminal.MomentText(&d.CreatedAt, now))
+	if d.NextAttemptAt != nil {
+		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", next attempt"), terminal.MomentText(d.NextAttemptAt, now))
+	}
+	if d.WaitingFor != "" {
+		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", waiting for"), terminal.Printable(d.WaitingFor))
+		if d.HeldBy != "" {
+			fmt.Fprintf(sh.Out, " (%s)", terminal.Printable(d.HeldBy))
+		}
+	}
+	fmt.Fprintln(sh.Out)
+	if len(d.Attempts) > 0 {
+		fmt.Fprintln(sh.Out)
+		printAttempts(sh.Out, p, "", d)
+		printLastResponse(sh.Out, p, d.Attempts[len(d.Attempts)-1])
+	}
+	return nil
+}
+
+// printLastResponse prints the retained headers and body of the last attempt's response.
+func printLastResponse(w io.Writer, p terminal.Painter, a client.Attempt) {
+	body, err := a.Response()
+	if err != nil {
+		body = nil // --json has the bytes
+	}
+	if len(body) == 0 && a.ResponseHeaders == nil {
+		return
+	}
+	fmt.Fprintf(w, "\n%s\n", p.Dim(fmt.Sprintf("response to attempt %d", a.Attempt)))
+	if a.ResponseHeaders != nil {
+		for _, name := range slices.Sorted(maps.Keys(*a.ResponseHeaders)) {
+			fmt.Fprintf(w, "  %s %s\n", p.Dim(terminal.Printable(name)+":"), terminal.Printable((*a.ResponseHeaders)[name]))
+		}
+		if a.Location != "" {
+			fmt.Fprintf(w, "  %s %s\n", p.Dim("redirects are not followed: if this URL is the right one, send to"), terminal.Printable(a.Location))
+		}
+		if status := a.HTTPStatus; status != nil && a.Outcome == engine.OutcomeRejected.String() && a.ResponseHeader("Retry-After") != "" {
+			fmt.Fprintf(w, "  %s\n", p.Dim(fmt.Sprintf("a %d is final, whatever Retry-After says: send with --retry-on %d to have it retried", *status, *status)))
+		}
+		if len(body) > 0 {
+			fmt.Fprintln(w)
+		}
+	}
+	if len(body) > 0 {
+		fmt.Fprintln(w, terminal.BodyText(p, "  ", body, 1024))
+	}
+}
+
+// printAttempts shows the attempts as a table.
+func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Delivery) {
+	t := terminal.NewTable("ATTEMPT", "OUTCOME", "STATUS", "LATENCY", "STARTED", "ERROR")
+	t.Optional = []string{"STARTED", "LATENCY"}
+	for _, a := range d.Attempts {
+		t.Add(terminal.Plain(strconv.Itoa(a.Attempt)), terminal.Painted(a.Outcome, p.Status), terminal.Plain(terminal.StatusText(a.HTTPStatus)),
+			terminal.Plain(terminal.ShortDuration(time.Duration(a.LatencyMS)*time.Millisecond)), terminal.Plain(terminal.TimeText(&a.StartedAt)), terminal.Painted(terminal.ErrorText(a.Error), p.Dim))
+	}
+	t.Write(w, p, indent)
+}
+
+type deliveriesListCmd struct {
+	accountFlags `embed:""`
+	listFlags    `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled"`
+}
+
+// Run lists deliveries.
+func (c *deliveriesListCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	return c.list(sh, c.connectionFlags, api, api.DeliveriesPage)
+}
+
+type deliveriesReplayCmd struct {
+	accountFlags `embed:""`
+	QueueIDs     []string `arg:"" name:"queue_id" help:"Delivery ids (hr_...). A failure for one does not stop the others."`
+}
+
+// Run replays the deliveries in order.
+func (c *deliveriesReplayCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	return changeEach(sh, c.connectionFlags, api, c.QueueIDs, api.Replay)
+}
+
+// changeEach applies change to each delivery, prints each result, and returns the highest exit
+// status. It stops early only if the server is unreachable or rejects the key.
+func changeEach(sh *terminal.Shell, c connectionFlags, api *session, ids []string, change func(context.Context, string) (client.Delivery, error)) error {
+	worst := exit.OK
+	for i, id := range ids {
+		d, err := change(sh.Ctx, id)
+		if err == nil {
+			if err := printChanged(sh, c, api, d); err != nil {
+				return err
+			}
+			continue
+		}
+		explained := c.explain(fmt.Errorf("%s: %w", id, err))
+		if len(ids) == 1 || sh.Ctx.Err() != nil {
+			return explained
+		}
+		fmt.Fprintln(sh.Err, terminal.PrintableLines(explained.Error()))
+		worst = max(worst, exit.StatusOf(explained))
+		if _, responded := errors.AsType[*client.Error](err); responded && !errors.Is(err, client.ErrUnauthorized) {
+			continue
+		}
+		if rest := ids[i+1:]; len(rest) > 0 {
+			fmt.Fprintf(sh.Err, "not tried: %s\n", strings.Join(rest, " "))
+		}
+		break
+	}
+	if worst != exit.OK {
+		return exit.With(worst, nil)
+	}
+	return nil
+}
+
+func printChanged(sh *terminal.Shell, c connectionFlags, api *session, d client.Delivery) error {
+	if c.JSON {
+		return terminal.PrintJSONLine(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	_, err := fmt.Fprintf(sh.Out, "%s  %s\n", p.Bold(d.QueueID), p.Status(d.Status))
+	return err
+}
+
+type deliveriesCancelCmd struct {
+	accountFlags `embed:""`
+	filterFlags  `embed:"" set:"statuses=queued, retrying"`
+	bulkFlags    `embed:""`
+	confirmFlags `embed:""`
+	QueueIDs     []string `arg:"" optional:"" name:"queue_id" help:"Delivery ids (hr_...). Without ids, the filter flags select the deliveries."`
+}
+
+// Validate rejects ids combined with the flags of a bulk operation.
+func (c *deliveriesCancelCmd) Validate() error {
+	if len(c.QueueIDs) > 0 && (c.filterFlags != filterFlags{} || c.DryRun || c.bulkFlags != bulkFlags{}) {
+		return errors.New("ids cannot be combined with a filter, --all, --dry-run, --rate or --detach")
+	}
+	return c.bulkFlags.Validate()
+}
+
+// Run cancels the deliveries. Attempts in flight are not interrupted.
+func (c *deliveriesCancelCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	if len(c.QueueIDs) > 0 {
+		return changeEach(sh, c.connectionFlags, api, c.QueueIDs, api.Cancel)
+	}
+	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
+		verb: "cancel", past: "cancelled", confirmation: c.confirmFlags, call: api.CancelAll,
+	})
+}

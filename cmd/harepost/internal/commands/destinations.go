@@ -1,0 +1,355 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// DestinationsCmd implements "harepost destinations".
+type DestinationsCmd struct {
+	List   destinationsListCmd   `cmd:"" help:"List destinations and flows, largest backlog first."`
+	Get    destinationsGetCmd    `cmd:"" help:"Show a destination's state, limits and recent results."`
+	Pause  destinationsPauseCmd  `cmd:"" help:"Pause deliveries to a destination. Sends are still accepted."`
+	Resume destinationsResumeCmd `cmd:"" help:"Resume deliveries to a destination, ramping up gradually."`
+	Set    destinationsSetCmd    `cmd:"" help:"Set a destination's rate and concurrency limits."`
+}
+
+// accountOrAdminFlags holds the flags of commands that accept an API key, or the admin token and an
+// account id.
+type accountOrAdminFlags struct {
+	accountFlags `embed:""`
+	AccountID    string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" placeholder:"acc_..." help:"Act on this account, using the admin token instead of an API key."`
+	AdminToken   string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
+
+	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
+}
+
+func (o accountOrAdminFlags) dial() (*session, error) {
+	if o.AccountID == "" {
+		return o.accountFlags.dial()
+	}
+	s, err := adminFlags{connectionFlags: o.connectionFlags, AdminToken: o.AdminToken, AdminTokenFile: o.AdminTokenFile}.dial()
+	if err == nil {
+		s.Client = s.ForAccount(o.AccountID)
+	}
+	return s, err
+}
+
+type destinationsListCmd struct {
+	accountOrAdminFlags `embed:""`
+	Host                string `name:"host" placeholder:"HOST" help:"Only destinations on this host."`
+	Prefix              string `name:"prefix" placeholder:"TEXT" help:"Only destinations whose name has this prefix."`
+	State               string `name:"state" enum:",paused,breaker,failing,waiting" default:"" placeholder:"WORD" help:"Only this state: paused, breaker (open or probing), failing, or waiting (deliveries are due)."`
+	URLs                bool   `name:"urls" help:"Also show each destination's URLs and their state."`
+	Limit               int    `name:"limit" default:"25" help:"Number of destinations to show, 1 to 100."`
+	All                 bool   `name:"all" help:"List all destinations, unsorted. With --json, one per line."`
+}
+
+// Validate rejects a page size that the server would silently clamp.
+func (c *destinationsListCmd) Validate() error {
+	if c.Limit < 1 || c.Limit > client.MaxPage {
+		return fmt.Errorf("--limit must be from 1 to %d, not %d; --all lists every destination", client.MaxPage, c.Limit)
+	}
+	return nil
+}
+
+// Run lists destinations.
+func (c *destinationsListCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	f := client.DestinationFilter{Host: c.Host, Prefix: c.Prefix, State: c.State, URLs: c.URLs, ByPending: true, Limit: c.Limit}
+	if c.All {
+		f.ByPending, f.Limit = false, client.MaxPage
+		return c.listAll(sh, api, f)
+	}
+	page, err := api.DestinationsPage(sh.Ctx, f)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	t := newDestinationTable()
+	addDestinations(t, p, page.Data)
+	t.Write(sh.Out, p, "")
+	return nil
+}
+
+// listAll prints every page, keeping only one in memory.
+func (c *destinationsListCmd) listAll(sh *terminal.Shell, api *session, f client.DestinationFilter) error {
+	p := terminal.PainterFor(sh.Out)
+	t := newDestinationTable()
+	t.MinWidths = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
+	for first := true; ; first = false {
+		page, err := api.DestinationsPage(sh.Ctx, f)
+		if err != nil {
+			return c.explain(err)
+		}
+		if c.JSON {
+			if err := printRows(sh, api); err != nil {
+				return err
+			}
+		} else if first || len(page.Data) > 0 {
+			addDestinations(t, p, page.Data)
+			t.Write(sh.Out, p, "")
+			t = t.Next()
+		}
+		if page.NextCursor == nil {
+			return nil
+		}
+		f.Cursor = *page.NextCursor
+	}
+}
+
+func newDestinationTable() *terminal.Table {
+	t := terminal.NewTable("PENDING", "OLDEST", "IN FLIGHT", "STATE", "OK", "P50", "P99", "DESTINATION")
+	t.Optional = []string{"P50", "P99", "IN FLIGHT", "OLDEST", "OK"}
+	return t
+}
+
+func addDestinations(t *terminal.Table, p terminal.Painter, list []client.Destination) {
+	for i := range list {
+		d := &list[i]
+		state := stateText(d)
+		t.Add(terminal.Plain(terminal.CountText(d.Pending)), terminal.Plain(ageText(d)), terminal.Plain(inFlightText(d)), terminal.Painted(state, stateColour(p, state)),
+			terminal.Plain(ratioText(d.SuccessRatio)), terminal.Plain(millisText(d.P50MS)), terminal.Plain(millisText(d.P99MS)), terminal.Plain(nameText(d)))
+		if d.URLs != nil {
+			addDestinations(t, p, d.URLs.Data)
+		}
+	}
+}
+
+// nameText returns a destination's name. For a URL it returns the path, indented below its host.
+func nameText(d *client.Destination) string {
+	if d.Kind != "url" {
+		return terminal.Printable(d.Destination)
+	}
+	_, rest, _ := strings.Cut(d.Destination, "://")
+	_, path, _ := strings.Cut(rest, "/")
+	return "  /" + terminal.Printable(path)
+}
+
+// stateColour returns the function that colours a destination's state.
+func stateColour(p terminal.Painter, state string) func(string) string {
+	switch state {
+	case "idle", "turn", "due":
+		return terminal.Printable
+	case "paused", "breaker open":
+		return p.Red
+	}
+	return p.Yellow
+}
+
+// stateText returns the most important reason why a destination is delayed, or "idle".
+func stateText(d *client.Destination) string {
+	switch {
+	case d.Paused:
+		return "paused"
+	case d.Breaker == "open":
+		return "breaker open"
+	case d.Breaker == "half_open":
+		return "probing"
+	case d.WaitingFor != nil && *d.WaitingFor != "due" && *d.WaitingFor != "turn":
+		return terminal.Printable(strings.ReplaceAll(*d.WaitingFor, "_", " "))
+	case d.FailingSince != nil:
+		return "failing"
+	case d.WaitingFor != nil:
+		return terminal.Printable(*d.WaitingFor)
+	}
+	return "idle"
+}
+
+// ageText formats how long the oldest delivery has been due.
+func ageText(d *client.Destination) string {
+	if d.OldestDueAgeSeconds == nil || *d.OldestDueAgeSeconds == 0 {
+		return "-"
+	}
+	return terminal.ShortDuration(time.Duration(*d.OldestDueAgeSeconds * float64(time.Second)))
+}
+
+// inFlightText formats the attempts in flight and their limit.
+func inFlightText(d *client.Destination) string {
+	if d.Limit == nil {
+		return strconv.Itoa(d.InFlight)
+	}
+	return fmt.Sprintf("%d of %d", d.InFlight, *d.Limit)
+}
+
+func ratioText(ratio *float64) string {
+	if ratio == nil {
+		return "-"
+	}
+	return numberText(math.Round(10_000**ratio)/100) + " %"
+}
+
+func millisText(ms *float64) string {
+	if ms == nil {
+		return "-"
+	}
+	return terminal.ShortDuration(time.Duration(*ms * float64(time.Millisecond)))
+}
+
+func numberText(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
+
+// destinationFlags holds the flags of commands that act on one destination.
+type destinationFlags struct {
+	accountOrAdminFlags `embed:""`
+	Destination         string `arg:"" help:"A host, host:port or scheme://host:port, or flow:KEY."`
+	Path                string `name:"path" placeholder:"/PATH" help:"Act only on the URL with this path (no query string)."`
+}
+
+// Validate refuses a path that the server would refuse.
+func (n destinationFlags) Validate() error {
+	if n.Path != "" && (n.Path[0] != '/' || strings.ContainsAny(n.Path, "?#")) {
+		return fmt.Errorf("--path must begin with / and have no query, not %q", n.Path)
+	}
+	return nil
+}
+
+// call runs do for the destination and prints the result.
+func (n destinationFlags) call(sh *terminal.Shell, do func(*client.Client, context.Context, string) ([]client.Destination, error)) error {
+	api, err := n.dial()
+	if err != nil {
+		return err
+	}
+	list, err := do(api.ForPath(n.Path), sh.Ctx, n.Destination)
+	if err != nil {
+		return n.explainFor("destination", strings.TrimSuffix(n.Destination, "/")+n.Path, err)
+	}
+	if n.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	for i := range list {
+		printDestination(sh.Out, &list[i], time.Now())
+	}
+	return nil
+}
+
+// printDestination prints every field of d that is set.
+func printDestination(w io.Writer, d *client.Destination, now time.Time) {
+	p := terminal.PainterFor(w)
+	state := stateText(d)
+	fmt.Fprintf(w, "%s  %s\n", p.Bold(terminal.Printable(d.Destination)), stateColour(p, state)(state))
+	line := func(name, text string) { fmt.Fprintf(w, "  %s %s\n", p.Dim(fmt.Sprintf("%-12s", name)), text) }
+	line("pending", terminal.CountText(d.Pending))
+	line("in flight", inFlightText(d))
+	if d.OldestDueAt != nil {
+		line("oldest due", terminal.MomentText(d.OldestDueAt, now))
+	}
+	if d.Rate != nil {
+		line("rate", numberText(*d.Rate)+" per second (configured)")
+	}
+	if d.Parallelism != nil {
+		line("parallelism", strconv.Itoa(*d.Parallelism)+" (configured)")
+	}
+	if d.Pace != nil {
+		line("pace", numberText(*d.Pace)+" per second (adaptive)")
+	}
+	if d.HeldBy != nil {
+		line("held by", "its "+strings.Replace(terminal.Printable(*d.HeldBy), "url", "URL", 1))
+	}
+	if d.ProbeAt != nil {
+		line("probe", terminal.MomentText(d.ProbeAt, now))
+	}
+	if d.RetryAfterUntil != nil {
+		line("retry after", terminal.MomentText(d.RetryAfterUntil, now))
+	}
+	if d.SuccessRatio != nil {
+		line("success", ratioText(d.SuccessRatio)+" in the last minute")
+	}
+	if d.P50MS != nil {
+		line("latency", fmt.Sprintf("p50 %s, p99 %s", millisText(d.P50MS), millisText(d.P99MS)))
+	}
+	if d.FailingSince != nil {
+		line("failing", "since "+terminal.MomentText(d.FailingSince, now))
+	}
+	if e := d.LastError; e != nil {
+		text := terminal.Printable(e.Code)
+		if e.HTTPStatus != nil {
+			text += " " + strconv.Itoa(*e.HTTPStatus)
+		}
+		line("last error", text+", "+terminal.MomentText(&e.At, now))
+	}
+	if d.URLs != nil && len(d.URLs.Data) > 0 {
+		fmt.Fprintln(w)
+		t := newDestinationTable()
+		addDestinations(t, p, d.URLs.Data)
+		t.Write(w, p, "  ")
+		if d.URLs.More > 0 {
+			fmt.Fprintf(w, "  and %s more\n", terminal.CountText(int64(d.URLs.More)))
+		}
+	}
+}
+
+type destinationsGetCmd struct {
+	destinationFlags `embed:""`
+	URLs             bool `name:"urls" help:"Also show the destination's URLs and their state."`
+}
+
+// Run shows the destination.
+func (c *destinationsGetCmd) Run(sh *terminal.Shell) error {
+	if c.URLs {
+		return c.call(sh, (*client.Client).DestinationWithURLs)
+	}
+	return c.call(sh, (*client.Client).Destination)
+}
+
+type destinationsPauseCmd struct {
+	destinationFlags `embed:""`
+}
+
+// Run pauses the destination.
+func (c *destinationsPauseCmd) Run(sh *terminal.Shell) error {
+	return c.call(sh, (*client.Client).PauseDestination)
+}
+
+type destinationsResumeCmd struct {
+	destinationFlags `embed:""`
+}
+
+// Run resumes the destination.
+func (c *destinationsResumeCmd) Run(sh *terminal.Shell) error {
+	return c.call(sh, (*client.Client).ResumeDestination)
+}
+
+type destinationsSetCmd struct {
+	destinationFlags `embed:""`
+	Rate             *float64 `name:"rate" xor:"rate" placeholder:"N" help:"Maximum attempts per second, 0.001 to 100000."`
+	NoRate           bool     `name:"no-rate" xor:"rate" help:"Remove the rate limit. A later send may set it again."`
+	Parallelism      *int     `name:"parallelism" xor:"parallelism" placeholder:"N" help:"Maximum concurrent attempts, 1 to 10000."`
+	NoParallelism    bool     `name:"no-parallelism" xor:"parallelism" help:"Remove the concurrency limit. A later send may set it again."`
+}
+
+// Validate requires at least one valid change.
+func (c *destinationsSetCmd) Validate() error {
+	if err := c.destinationFlags.Validate(); err != nil {
+		return err
+	}
+	switch {
+	case c.Rate == nil && c.Parallelism == nil && !c.NoRate && !c.NoParallelism:
+		return errors.New("nothing to change: give --rate, --no-rate, --parallelism or --no-parallelism")
+	case c.Rate != nil && (math.IsNaN(*c.Rate) || math.IsInf(*c.Rate, 0)): // JSON cannot encode these
+		return fmt.Errorf("--rate must be a number from 0.001 to 100000, not %v", *c.Rate)
+	}
+	return nil
+}
+
+// Run sets the limits.
+func (c *destinationsSetCmd) Run(sh *terminal.Shell) error {
+	change := client.DestinationChange{Rate: c.Rate, Parallelism: c.Parallelism, NoRate: c.NoRate, NoParallelism: c.NoParallelism}
+	return c.call(sh, func(api *client.Client, ctx context.Context, name string) ([]client.Destination, error) {
+		return api.ChangeDestination(ctx, name, change)
+	})
+}

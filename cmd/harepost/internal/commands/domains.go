@@ -1,0 +1,163 @@
+package commands
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// DomainsCmd implements "harepost domains".
+type DomainsCmd struct {
+	Add    domainsAddCmd    `cmd:"" help:"Add a domain, and show the TXT record that proves it is yours."`
+	Verify domainsVerifyCmd `cmd:"" help:"Verify a domain's TXT record. Exits with status 5 if it is not published yet."`
+	List   domainsListCmd   `cmd:"" help:"List the account's domains."`
+	Get    domainsGetCmd    `cmd:"" help:"Show one domain, with the TXT record while it is pending."`
+	Delete domainsDeleteCmd `cmd:"" help:"Remove a domain. Later attempts to it are rejected."`
+}
+
+type domainsAddCmd struct {
+	accountFlags `embed:""`
+	Domain       string `arg:"" help:"Domain name, such as your-app.com. Includes its subdomains."`
+}
+
+// Run adds the domain.
+func (c *domainsAddCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	d, err := api.AddDomain(sh.Ctx, c.Domain)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, p.Status(d.Status))
+	if d.Record != nil && d.VerifiedAt == nil {
+		printRecord(sh, *d.Record)
+		fmt.Fprintf(sh.Err, "Publish this record, then: harepost domains verify %s\n", d.Domain)
+	}
+	return nil
+}
+
+func printRecord(sh *terminal.Shell, r client.Record) {
+	t := terminal.NewTable("TYPE", "NAME", "VALUE")
+	t.NoTruncate = true
+	t.Add(terminal.Plain(r.Type), terminal.Plain(r.Name), terminal.Plain(r.Value))
+	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
+}
+
+type domainsVerifyCmd struct {
+	accountFlags `embed:""`
+	Domain       string `arg:"" help:"One of the account's domains."`
+}
+
+// Run verifies the domain.
+func (c *domainsVerifyCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	d, err := api.VerifyDomain(sh.Ctx, c.Domain)
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusConflict {
+		if c.JSON && json.Valid(e.Body) { // the body contains the record to publish
+			if err := terminal.PrintJSON(sh.Out, json.RawMessage(e.Body)); err != nil {
+				return err
+			}
+		}
+		return exit.With(exit.Temporary, fmt.Errorf("%s is still pending: %w; DNS changes can take a few minutes, so try again later", c.Domain, err))
+	}
+	if err != nil {
+		return c.explainFor("domain", c.Domain, err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, terminal.PainterFor(sh.Out).Status(d.Status))
+	return nil
+}
+
+type domainsListCmd struct {
+	accountFlags `embed:""`
+}
+
+// Run lists the domains.
+func (c *domainsListCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	domains, err := api.Domains(sh.Ctx)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	t := terminal.NewTable("DOMAIN", "STATUS", "ADDED", "VERIFIED")
+	for _, d := range domains {
+		t.Add(terminal.Plain(d.Domain), terminal.Painted(d.Status, p.Status), terminal.Plain(terminal.TimeText(&d.CreatedAt)), terminal.Plain(terminal.TimeText(d.VerifiedAt)))
+	}
+	t.Write(sh.Out, p, "")
+	return nil
+}
+
+type domainsGetCmd struct {
+	accountFlags `embed:""`
+	Domain       string `arg:"" help:"One of the account's domains."`
+}
+
+// Run shows the domain.
+func (c *domainsGetCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	d, err := api.Domain(sh.Ctx, c.Domain)
+	if err != nil {
+		return c.explainFor("domain", c.Domain, err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, p.Status(d.Status))
+	fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("added   "), terminal.MomentText(&d.CreatedAt, time.Now()))
+	if d.VerifiedAt != nil {
+		fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("verified"), terminal.MomentText(d.VerifiedAt, time.Now()))
+	}
+	if d.Record != nil && d.VerifiedAt == nil {
+		printRecord(sh, *d.Record)
+	}
+	return nil
+}
+
+type domainsDeleteCmd struct {
+	accountFlags `embed:""`
+	Domain       string `arg:"" help:"One of the account's domains."`
+}
+
+// Run removes the domain.
+func (c *domainsDeleteCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	if err := api.DeleteDomain(sh.Ctx, c.Domain); err != nil {
+		return c.explainFor("domain", c.Domain, err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	fmt.Fprintf(sh.Out, "%s is removed\n", c.Domain)
+	return nil
+}

@@ -1,0 +1,186 @@
+package commands
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// filterFlags select the deliveries that match all given flags. The embedding struct sets
+// ${statuses} for the help text.
+type filterFlags struct {
+	Status         selector         `name:"status" placeholder:"STATUS" complete:"statuses" help:"Only this status: ${statuses}."`
+	Target         selector         `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
+	Host           selector         `name:"host" placeholder:"HOST" help:"Only this host."`
+	Label          selector         `name:"label" placeholder:"LABEL" help:"Only deliveries with this label."`
+	IdempotencyKey selector         `name:"idempotency-key" placeholder:"KEY" help:"Only deliveries with this idempotency key."`
+	OrderingKey    selector         `name:"ordering-key" placeholder:"KEY" help:"Only deliveries with this ordering key."`
+	Since          flagvalue.Moment `name:"since" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
+	Until          flagvalue.Moment `name:"until" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`
+}
+
+// A selector is the value of a filter flag. It must not be empty, or an unset variable in a script
+// would select everything.
+type selector string
+
+// UnmarshalText parses the flag's value.
+func (s *selector) UnmarshalText(text []byte) error {
+	if len(text) == 0 {
+		return errors.New("must not be empty: leave the flag out to select everything")
+	}
+	*s = selector(text)
+	return nil
+}
+
+func (f filterFlags) filter(now time.Time) client.Filter {
+	return client.Filter{
+		Status: string(f.Status), Target: string(f.Target), Host: string(f.Host), Label: string(f.Label), IdempotencyKey: string(f.IdempotencyKey), OrderingKey: string(f.OrderingKey),
+		Since: f.Since.Ago(now), Until: f.Until.Ago(now),
+	}
+}
+
+// listFlags holds the flags of commands that list deliveries.
+type listFlags struct {
+	filterFlags `embed:""`
+	Limit       int    `name:"limit" default:"25" help:"Number of deliveries to show, 1 to 100."`
+	Cursor      string `name:"cursor" placeholder:"CURSOR" help:"Continue from the cursor printed with the previous page."`
+	All         bool   `name:"all" help:"List all pages. With --json, one delivery per line."`
+}
+
+// Validate rejects a page size that the server would silently clamp.
+func (l listFlags) Validate() error {
+	if l.Limit < 1 || l.Limit > client.MaxPage {
+		return fmt.Errorf("--limit must be from 1 to %d, not %d; --all lists every page", client.MaxPage, l.Limit)
+	}
+	return nil
+}
+
+// A pager fetches one page.
+type pager func(context.Context, client.Filter) (client.Page, error)
+
+// list prints one page or, with --all, each page as it arrives.
+func (l listFlags) list(sh *terminal.Shell, c connectionFlags, api *session, fetch pager) error {
+	f := l.filter(time.Now())
+	f.Limit, f.Cursor = l.Limit, l.Cursor
+	if l.All {
+		return l.listAll(sh, c, api, f, fetch)
+	}
+	page, err := l.fetchFull(sh.Ctx, api, f, fetch)
+	if err != nil && page.NextCursor == nil { // nothing was read
+		return c.explain(err)
+	}
+	printWarnings(sh, page.Warnings)
+	switch {
+	case c.JSON && err != nil:
+		return c.explain(err)
+	case c.JSON:
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	PrintDeliveries(sh.Out, terminal.PainterFor(sh.Out), "", page.Data)
+	if page.NextCursor != nil {
+		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", *page.NextCursor)
+	}
+	if err != nil {
+		return c.explain(err)
+	}
+	return nil
+}
+
+// fetchFull fetches until it has a full page or the list ends, and stores the merged response in
+// the session. The server returns a short page after skipping many deliveries that do not match. On
+// an error, such as an interrupted long search, it also returns the deliveries found so far.
+func (l listFlags) fetchFull(ctx context.Context, api *session, f client.Filter, fetch pager) (client.Page, error) {
+	full, err := fetch(ctx, f)
+	if err != nil || full.NextCursor == nil || len(full.Data) >= f.Limit {
+		return full, err
+	}
+	rows, err := api.rows()
+	for err == nil && full.NextCursor != nil && len(full.Data) < l.Limit {
+		f.Limit, f.Cursor = l.Limit-len(full.Data), *full.NextCursor
+		var next client.Page
+		if next, err = fetch(ctx, f); err != nil {
+			return full, err
+		}
+		full.Data, full.NextCursor = append(full.Data, next.Data...), next.NextCursor
+		var more []json.RawMessage
+		more, err = api.rows()
+		rows = append(rows, more...)
+	}
+	if err != nil {
+		return full, err
+	}
+	return full, api.replaceRows(rows)
+}
+
+// listAll prints every page, keeping only one in memory. An empty page need not be the last.
+func (l listFlags) listAll(sh *terminal.Shell, c connectionFlags, api *session, f client.Filter, fetch pager) error {
+	f.Limit = client.MaxPage
+	p := terminal.PainterFor(sh.Out)
+	t := newSummaryTable()
+	for first := true; ; first = false {
+		page, err := fetch(sh.Ctx, f)
+		if err != nil {
+			return c.explain(err)
+		}
+		if first {
+			printWarnings(sh, page.Warnings)
+		}
+		if c.JSON {
+			if err := printRows(sh, api); err != nil {
+				return err
+			}
+		} else if first || len(page.Data) > 0 {
+			addSummaries(t, p, page.Data)
+			t.Write(sh.Out, p, "")
+			t = t.Next()
+		}
+		if page.NextCursor == nil {
+			return nil
+		}
+		f.Cursor = *page.NextCursor
+	}
+}
+
+// printWarnings prints warnings to standard error.
+func printWarnings(sh *terminal.Shell, warnings []string) {
+	for _, w := range warnings {
+		fmt.Fprintf(sh.Err, "warning: %s\n", terminal.Printable(w))
+	}
+}
+
+// printRows prints the last response's elements as JSON, one per line.
+func printRows(sh *terminal.Shell, api *session) error {
+	rows, err := api.rows()
+	for _, row := range rows {
+		err = errors.Join(err, terminal.PrintJSONLine(sh.Out, row))
+	}
+	return err
+}
+
+func newSummaryTable() *terminal.Table {
+	t := terminal.NewTable("QUEUE_ID", "STATUS", "LAST", "ATTEMPTS", "UPDATED", "TARGET")
+	t.Optional = []string{"UPDATED", "ATTEMPTS", "LAST"}
+	return t
+}
+
+func addSummaries(t *terminal.Table, p terminal.Painter, deliveries []client.Summary) {
+	for _, d := range deliveries {
+		t.Add(terminal.Plain(d.QueueID), terminal.Painted(d.Status, p.Status), terminal.Plain(terminal.StatusText(d.LastStatus)), terminal.Plain(strconv.Itoa(d.Attempts)),
+			terminal.Plain(terminal.TimeText(&d.UpdatedAt)), terminal.Plain(d.Method+" "+terminal.Printable(d.Target)))
+	}
+}
+
+// PrintDeliveries prints deliveries as a table.
+func PrintDeliveries(w io.Writer, p terminal.Painter, indent string, deliveries []client.Summary) {
+	t := newSummaryTable()
+	addSummaries(t, p, deliveries)
+	t.Write(w, p, indent)
+}

@@ -1,0 +1,135 @@
+package commands
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// HealthCmd checks a server's readiness. It declares its own connection flags, because its default
+// URL comes from the server's environment variables.
+type HealthCmd struct {
+	URL     string        `name:"url" env:"HAREPOST_URL" placeholder:"URL" help:"Server URL: http://, https:// or unix:///path/to/socket. Default: the local server, derived from HAREPOST_LISTEN, HAREPOST_TLS_CERT and HAREPOST_UNIX_SOCKET."`
+	CAFile  string        `name:"tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for the certificate of --url."`
+	Timeout time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"Timeout for the request."`
+	JSON    bool          `name:"json" env:"HAREPOST_JSON" help:"Print the server's response as JSON."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *HealthCmd) Help() string {
+	return `Requests GET /readyz, which needs no key. Exits with status 0 if the server is ready and 1 otherwise, as container runtimes expect. A server that refuses sends because its storage is full still counts as ready; the output says so.
+
+Without --url, checks the local server and skips certificate verification, because the certificate is issued for its public name and the request contains no secret. If the server's address comes from flags or a config file, use --url.`
+	// go:DEL
+	// go:DEL
+}
+
+// maxHealthBytes is larger than any /readyz response.
+const maxHealthBytes = 4 << 10
+
+// Run makes one request. Every failure except a usage error has exit status 1, because Docker
+// reserves the other statuses.
+func (c *HealthCmd) Run(sh *terminal.Shell) error {
+	base, h, err := c.http()
+	if err != nil {
+		return err
+	}
+	defer h.CloseIdleConnections()
+	req, err := http.NewRequestWithContext(sh.Ctx, http.MethodGet, strings.TrimRight(base, "/")+"/readyz", nil)
+	if err != nil {
+		return exit.With(exit.Usage, err)
+	}
+	resp, err := h.Do(req)
+	if err != nil {
+		return exit.With(exit.Failed, fmt.Errorf("health: %w", err))
+	}
+	defer resp.Body.Close()
+	response, err := io.ReadAll(io.LimitReader(resp.Body, maxHealthBytes))
+	if err != nil {
+		return exit.With(exit.Failed, fmt.Errorf("health: %w", err))
+	}
+	text := terminal.PrintableJSON(strings.TrimSpace(string(response)))
+	if resp.StatusCode != http.StatusOK {
+		return exit.With(exit.Failed, fmt.Errorf("health: %s is not ready: /readyz returned %s %s", base, resp.Status, terminal.Printable(text)))
+	}
+	if !c.JSON {
+		text = readiness(response)
+	}
+	_, err = fmt.Fprintln(sh.Out, text)
+	return err
+}
+
+// readiness formats a /readyz response.
+func readiness(response []byte) string {
+	var ready struct {
+		AcceptingSends *bool  `json:"accepting_sends"` // nil from older servers
+		Detail         string `json:"detail"`
+		Node           struct {
+			ID     string `json:"node_id"` // empty for a standalone server
+			Role   string
+			Leader string `json:"leader_id"`
+		}
+	}
+	text := "ready"
+	if json.Unmarshal(response, &ready) != nil {
+		return text
+	}
+	if n := ready.Node; n.ID != "" {
+		text += terminal.Printable(fmt.Sprintf(": node %s, %s, leader %s", n.ID, n.Role, n.Leader))
+	}
+	if ready.AcceptingSends != nil && !*ready.AcceptingSends {
+		text += ", but not accepting sends: " + terminal.Printable(ready.Detail)
+	}
+	return text
+}
+
+// http returns the server's base URL and an HTTP client for it.
+func (c *HealthCmd) http() (base string, h *http.Client, err error) {
+	to := connectionFlags{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout}
+	if c.URL != "" {
+		return to.http()
+	}
+	if to.URL, err = localURL(os.LookupEnv); err != nil {
+		return "", nil, err
+	}
+	if base, h, err = to.http(); err == nil {
+		h.Transport.(*http.Transport).TLSClientConfig.InsecureSkipVerify = true // see Help
+		h.Transport.(*http.Transport).Proxy = nil
+	}
+	return base, h, err
+}
+
+// localURL derives the local server's URL from the environment variables of serve.
+func localURL(lookup func(string) (string, bool)) (string, error) {
+	listen, given := lookup("HAREPOST_LISTEN")
+	socket, _ := lookup("HAREPOST_UNIX_SOCKET")
+	cert, _ := lookup("HAREPOST_TLS_CERT")
+	switch {
+	case !given:
+		listen = "127.0.0.1:8080" // serve's default
+	case listen == "" && socket != "":
+		return "unix://" + socket, nil
+	}
+	host, port, err := flagvalue.SplitAddress("HAREPOST_LISTEN", listen)
+	if err != nil {
+		return "", exit.With(exit.Usage, err)
+	}
+	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
+		host = "127.0.0.1" // [::] takes IPv4 as well
+	}
+	scheme := "http://"
+	if cert != "" {
+		scheme = "https://"
+	}
+	return scheme + net.JoinHostPort(host, port), nil
+}

@@ -1,0 +1,31 @@
+package commands
+
+import "testing"
+
+func TestHealthDescribesNodeState(t *testing.T) {
+	f := func(want, answer string) {
+		t.Helper()
+		if got := readiness([]byte(answer)); got != want {
+			t.Errorf("%s: %q, want %q", answer, got, want)
+		}
+	}
+	f("ready", `{"status":"ready","accepting_sends":true}`)
+	f("ready, but not accepting sends: full", `{"status":"ready","accepting_sends":false,"detail":"full"}`)
+	f("ready: node n2, follower, leader n1", `{"status":"ready","accepting_sends":true,"node":{"node_id":"n2","role":"follower","leader_id":"n1"}}`)
+	f("ready: node n1, leader, leader n1, but not accepting sends: full", `{"accepting_sends":false,"detail":"full","node":{"node_id":"n1","role":"leader","leader_id":"n1"}}`)
+	f("ready", `{`)
+}
+
+func TestLocalURLFollowsListenAddress(t *testing.T) {
+	for listen, want := range map[string]string{"[::]:81": "http://127.0.0.1:81", "192.0.2.7:81": "http://192.0.2.7:81", "none": "http://127.0.0.1:8080"} {
+		got, err := localURL(func(name string) (string, bool) {
+			if name != "HAREPOST_LISTEN" || listen == "none" {
+				return "", false
+			}
+			return listen, true
+		})
+		if got != want || err != nil {
+			t.Errorf("%s: %s, %v; want %s", listen, got, err, want)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package commands
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// KeysCmd implements "harepost keys".
+type KeysCmd struct {
+	Create keysCreateCmd `cmd:"" help:"Create another API key for the account. It is shown once."`
+	List   keysListCmd   `cmd:"" help:"List the account's keys, without their secret part."`
+	Revoke keysRevokeCmd `cmd:"" help:"Revoke an API key."`
+}
+
+type keysCreateCmd struct {
+	accountFlags `embed:""`
+}
+
+// Run creates a key.
+func (c *keysCreateCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	k, err := api.CreateKey(sh.Ctx)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		err = terminal.PrintJSON(sh.Out, api.raw())
+	} else {
+		_, err = fmt.Fprintf(sh.Out, "%s  %s\n", k.ID, k.APIKey)
+	}
+	if err != nil {
+		return fmt.Errorf("key %[1]s was created but is lost, revoke it (harepost keys revoke %[1]s): %[2]w", k.ID, err)
+	}
+	if !c.JSON {
+		fmt.Fprintln(sh.Err, "The key is not shown again.")
+	}
+	return nil
+}
+
+type keysListCmd struct {
+	accountFlags `embed:""`
+}
+
+// Run lists the keys.
+func (c *keysListCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	keys, err := api.Keys(sh.Ctx)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	now := time.Now()
+	t := terminal.NewTable("ID", "PREFIX", "CREATED", "LAST USED")
+	for _, k := range keys {
+		t.Add(terminal.Plain(k.ID), terminal.Plain(k.Prefix), terminal.Plain(terminal.TimeText(&k.CreatedAt)), terminal.Plain(terminal.MomentText(k.LastUsedAt, now)))
+	}
+	t.Write(sh.Out, terminal.PainterFor(sh.Out), "")
+	return nil
+}
+
+type keysRevokeCmd struct {
+	accountFlags `embed:""`
+	ID           string `arg:"" help:"Key id (key_...), from keys list."`
+}
+
+// Run revokes the key.
+func (c *keysRevokeCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	if err := api.DeleteKey(sh.Ctx, c.ID); err != nil {
+		return c.explainFor("key", c.ID, err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	fmt.Fprintf(sh.Out, "%s is revoked\n", c.ID)
+	return nil
+}

@@ -1,0 +1,32 @@
+package commands
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Without a terminal, progress is printed at intervals rather than at every poll.
+func TestProgressIsPeriodicWithoutTerminal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		began := time.Now()
+		p := newProgress(&out, "replay", began)
+		for time.Since(began) < 20*time.Second {
+			p.show(progressCounts{20_000, time.Since(began).Milliseconds(), 0}, time.Now())
+			<-time.After(100 * time.Millisecond)
+		}
+		p.end()
+		lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+		if len(lines) != 3 {
+			t.Errorf("%d lines in 20 s, want 3:\n%s", len(lines), out.String())
+		}
+		for _, want := range []string{"replay: ", " of 20,000 (", "/s, ", " left"} {
+			if !strings.Contains(lines[0], want) {
+				t.Errorf("%q is not in %q", want, lines[0])
+			}
+		}
+	})
+}

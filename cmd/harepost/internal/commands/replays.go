@@ -1,0 +1,217 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// ReplaysCmd manages bulk operations: replays, cancellations and purges.
+type ReplaysCmd struct {
+	List   replaysListCmd   `cmd:"" help:"List bulk replays, cancellations and purges, newest first."`
+	Get    replaysGetCmd    `cmd:"" help:"Show an operation's progress."`
+	Watch  replaysWatchCmd  `cmd:"" help:"Follow an operation until it finishes. Exits with status 1 if it is canceled."`
+	Cancel replaysCancelCmd `cmd:"" help:"Stop an operation. Completed changes are not undone."`
+}
+
+type replaysListCmd struct {
+	accountFlags `embed:""`
+}
+
+// Run lists the operations.
+func (c *replaysListCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	jobs, err := api.Jobs(sh.Ctx)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	t := terminal.NewTable("ID", "KIND", "STATUS", "MATCHED", "DONE", "SKIPPED", "CREATED")
+	for _, j := range jobs {
+		t.Add(terminal.Plain(j.JobID), terminal.Plain(j.Kind), terminal.Painted(j.Status, p.Status), terminal.Plain(matchedText(j.Matched)), terminal.Plain(terminal.CountText(j.Done)),
+			terminal.Plain(terminal.CountText(j.Skipped)), terminal.Plain(terminal.TimeText(&j.CreatedAt)))
+	}
+	t.Write(sh.Out, p, "")
+	return nil
+}
+
+// matchedText formats a count, or returns "-" while the server is still counting.
+func matchedText(n *int64) string {
+	if n == nil {
+		return "-"
+	}
+	return terminal.CountText(*n)
+}
+
+type replaysGetCmd struct {
+	accountFlags `embed:""`
+	ID           string `arg:"" help:"Operation id (job_...), from replays list."`
+}
+
+// Run shows the operation.
+func (c *replaysGetCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	j, err := api.Job(sh.Ctx, c.ID)
+	if err != nil {
+		return c.explainFor("operation", c.ID, err)
+	}
+	return printJob(sh, c.connectionFlags, api, j)
+}
+
+type replaysWatchCmd struct {
+	accountFlags `embed:""`
+	ID           string `arg:"" help:"Operation id (job_...), from replays list."`
+}
+
+// Run watches the operation.
+func (c *replaysWatchCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	j, err := api.Job(sh.Ctx, c.ID)
+	if err != nil {
+		return c.explainFor("operation", c.ID, err)
+	}
+	return follow(sh, c.connectionFlags, api, j)
+}
+
+type replaysCancelCmd struct {
+	accountFlags `embed:""`
+	ID           string `arg:"" help:"Operation id (job_...), from replays list."`
+}
+
+// Run stops the operation.
+func (c *replaysCancelCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	j, err := api.CancelJob(sh.Ctx, c.ID)
+	if err != nil {
+		return c.explainFor("operation", c.ID, err)
+	}
+	return printJob(sh, c.connectionFlags, api, j)
+}
+
+func printJob(sh *terminal.Shell, c connectionFlags, api *session, j client.Job) error {
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	now := time.Now()
+	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(j.JobID), j.Kind, p.Status(j.Status))
+	fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s, %s %s\n", p.Dim("matched"), matchedText(j.Matched), p.Dim("done"), terminal.CountText(j.Done),
+		p.Dim("skipped"), terminal.CountText(j.Skipped), p.Dim("remaining"), matchedText(j.Remaining))
+	fmt.Fprintf(sh.Out, "%s %s, %s %s\n", p.Dim("started"), terminal.MomentText(&j.CreatedAt, now), p.Dim("updated"), terminal.MomentText(&j.UpdatedAt, now))
+	return nil
+}
+
+// bulkFlags holds the flags of commands that start a bulk operation.
+type bulkFlags struct {
+	Rate   int  `name:"rate" default:"0" help:"Maximum deliveries per second. 0 runs as fast as possible without delaying other sends."`
+	All    bool `name:"all" help:"Select all deliveries explicitly. This is also the default without a filter."`
+	Detach bool `name:"detach" help:"Print the operation's id and exit without waiting (see: harepost replays watch)."`
+}
+
+// An operation describes one kind of bulk command.
+type operation struct {
+	verb, past   string // replay, replayed
+	confirmation confirmFlags
+	call         func(context.Context, client.Bulk) (client.Job, error)
+}
+
+// Validate rejects a negative rate.
+func (b bulkFlags) Validate() error {
+	if b.Rate < 0 {
+		return fmt.Errorf("--rate must not be negative, not %d", b.Rate)
+	}
+	return nil
+}
+
+// run starts the operation and follows its progress. For a dry run or a confirmation prompt, it
+// first counts the matching deliveries.
+func (b bulkFlags) run(sh *terminal.Shell, c connectionFlags, api *session, flags filterFlags, op operation) error {
+	if b.All && flags != (filterFlags{}) {
+		return exit.Usagef("--all cannot be combined with a filter")
+	}
+	// Build the filter once, so that "90m" means the same time for the count and the operation.
+	work := client.Bulk{Filter: flags.filter(time.Now()), All: flags == filterFlags{}, RatePerSecond: b.Rate}
+	if op.confirmation.DryRun || !op.confirmation.Yes {
+		count := work
+		count.DryRun = true
+		counted, err := op.call(sh.Ctx, count)
+		if err != nil {
+			return c.explain(err)
+		}
+		n := *counted.Matched
+		if op.confirmation.DryRun {
+			return printDryRun(sh, c, api, n, op.past)
+		}
+		if n == 0 {
+			return printNothing(sh, c, api, op.past)
+		}
+		if err := op.confirmation.confirm(sh, fmt.Sprintf("This would %s %s.", op.verb, deliveriesText(n))); err != nil {
+			return err
+		}
+	}
+	j, err := op.call(sh.Ctx, work)
+	if err != nil {
+		return c.explain(err)
+	}
+	if b.Detach {
+		return printJob(sh, c, api, j)
+	}
+	return follow(sh, c, api, j)
+}
+
+func printDryRun(sh *terminal.Shell, c connectionFlags, api *session, n int64, past string) error {
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	_, err := fmt.Fprintf(sh.Out, "%s would be %s\n", deliveriesText(n), past)
+	return err
+}
+
+// printNothing reports that no delivery matches.
+func printNothing(sh *terminal.Shell, c connectionFlags, api *session, past string) error {
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	_, err := fmt.Fprintf(sh.Out, "nothing matches, nothing was %s\n", past)
+	return err
+}
+
+// follow shows an operation's progress until it finishes, then prints the result.
+func follow(sh *terminal.Shell, c connectionFlags, api *session, j client.Job) error {
+	bar := newProgress(sh.Err, j.Kind, time.Now())
+	j, err := api.WaitJob(sh.Ctx, j, func(j client.Job) { bar.show(jobCounts(j), time.Now()) })
+	bar.end()
+	switch {
+	case errors.Is(err, context.Canceled):
+		return exit.With(exit.Failed, fmt.Errorf("stopped watching, but %s is still running: harepost replays watch %s, or cancel %s", j.JobID, j.JobID, j.JobID))
+	case err != nil:
+		return c.explain(err)
+	}
+	if err := printJob(sh, c, api, j); err != nil {
+		return err
+	}
+	if j.Status != client.JobDone {
+		return exit.With(exit.Failed, fmt.Errorf("%s was %s before it finished", j.JobID, j.Status))
+	}
+	return nil
+}

@@ -1,0 +1,66 @@
+package commands
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// SecretCmd implements "harepost secret".
+type SecretCmd struct {
+	Show   secretShowCmd   `cmd:"" help:"Show the account's signing secret."`
+	Rotate secretRotateCmd `cmd:"" help:"Generate a new signing secret. Both secrets sign deliveries during the overlap."`
+}
+
+type secretShowCmd struct {
+	accountFlags `embed:""`
+}
+
+// Run prints only the secret, so that scripts can capture it.
+func (c *secretShowCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	secret, err := api.SigningSecret(sh.Ctx)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	fmt.Fprintln(sh.Out, secret)
+	return nil
+}
+
+type secretRotateCmd struct {
+	accountFlags `embed:""`
+	Overlap      time.Duration `name:"overlap" default:"24h" help:"How long the old secret keeps signing, in whole seconds. Use 0s if it has leaked."`
+}
+
+// Validate rejects an overlap that is negative or would be rounded.
+func (c *secretRotateCmd) Validate() error {
+	if c.Overlap < 0 || c.Overlap%time.Second != 0 {
+		return fmt.Errorf("--overlap %s must be whole seconds and not negative", c.Overlap)
+	}
+	return nil
+}
+
+// Run rotates the secret.
+func (c *secretRotateCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	r, err := api.RotateSigningSecret(sh.Ctx, c.Overlap)
+	if err != nil {
+		return c.explain(err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	fmt.Fprintln(sh.Out, r.SigningSecret)
+	fmt.Fprintf(sh.Err, "Earlier secrets sign until %s. Update your receivers before then.\n", terminal.MomentText(&r.PreviousExpireAt, time.Now()))
+	return nil
+}

@@ -1,0 +1,253 @@
+package commands
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/textfile"
+)
+
+// SendCmd implements "harepost send".
+type SendCmd struct {
+	accountFlags `embed:""`
+	waitFlags    `embed:""`
+	Target       string `arg:"" optional:"" help:"The URL to send to."`
+	Batch        string `name:"batch" placeholder:"FILE" help:"Send a file of JSON objects in the format of POST /v1/send: one per line, multi-line, or in an array. Use - for standard input."`
+
+	Method         string   `name:"method" short:"X" placeholder:"METHOD" help:"POST, PUT, PATCH, DELETE or GET. Default: POST."`
+	Data           *string  `name:"data" short:"d" xor:"data" placeholder:"TEXT" help:"Request body, sent unchanged. @FILE reads a file and - reads standard input. For JSON, Content-Type defaults to application/json."`
+	DataFile       string   `name:"data-file" xor:"data" placeholder:"FILE" help:"Read the body from a text or binary file, or - for standard input."`
+	Headers        []string `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"A header for the target; may be repeated."`
+	IdempotencyKey string   `name:"idempotency-key" placeholder:"KEY" help:"Deduplication key: repeating the send with the same key queues it only once."`
+	Sign           bool     `name:"sign" help:"Sign the delivery with the account's secret."`
+	Metadata       string   `name:"metadata" placeholder:"JSON" help:"JSON object stored with the delivery and not sent to the target."`
+	Labels         []string `name:"label" sep:"none" placeholder:"LABEL" help:"A label for filtering deliveries; may be repeated."`
+
+	OrderingKey string `name:"ordering-key" placeholder:"KEY" help:"Deliver sends with this key in the order in which they were accepted."`
+	OnFailure   string `name:"on-failure" enum:",block,skip" default:"" placeholder:"WORD" help:"block or skip: whether later sends with the ordering key wait if this one fails permanently. Default: block."`
+
+	MaxAttempts  int           `name:"max-attempts" placeholder:"N" help:"Maximum number of attempts, 1 to 25. Default: 5."`
+	Backoff      string        `name:"backoff" enum:",exponential,fixed" default:"" placeholder:"WORD" help:"Retry backoff: exponential or fixed. Default: exponential."`
+	BaseDelay    time.Duration `name:"base-delay" placeholder:"DURATION" help:"First retry delay. Default: 1s."`
+	MaxDelay     time.Duration `name:"max-delay" placeholder:"DURATION" help:"Longest retry delay. Default: 1h."`
+	Jitter       string        `name:"jitter" enum:",full,none" default:"" placeholder:"WORD" help:"Randomization of retry delays: full or none. Default: full."`
+	TryTimeout   time.Duration `name:"attempt-timeout" placeholder:"DURATION" help:"Timeout for each attempt. Default: 10s."`
+	NoRetryAfter bool          `name:"ignore-retry-after" help:"Ignore the target's Retry-After header when scheduling retries."`
+	RetryOn      []int         `name:"retry-on" placeholder:"STATUS" help:"Additional 4xx statuses to retry, such as 409,423. By default, only 408 and 429 are retried."`
+
+	Delay     time.Duration    `name:"delay" placeholder:"DURATION" help:"Delay before the first attempt."`
+	NotBefore flagvalue.Moment `name:"not-before" placeholder:"TIME" help:"Earliest time of the first attempt: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes from now."`
+	ExpiresAt flagvalue.Moment `name:"expires-at" placeholder:"TIME" help:"Time at which an undelivered send becomes a dead letter. Same format as --not-before."`
+
+	FlowKey     string  `name:"flow-key" placeholder:"KEY" help:"Share one queue and its limits among all sends with this key, regardless of their targets."`
+	Rate        float64 `name:"rate" placeholder:"N" help:"Set the flow's maximum attempts per second, 0.001 to 100000. Default: unchanged."`
+	Parallelism int     `name:"parallelism" placeholder:"N" help:"Set the flow's maximum concurrent attempts, 1 to 10000. Default: unchanged."`
+}
+
+// maxSendBodyBytes limits the size of a body read from a file. It is above any server's limit.
+const maxSendBodyBytes = 64 << 20
+
+// Validate requires either a target or --batch, and rejects per-send flags with --batch.
+func (c *SendCmd) Validate(ctx *kong.Context) error {
+	if err := c.waitFlags.Validate(ctx); err != nil {
+		return err
+	}
+	switch {
+	case c.Target == "" && c.Batch == "":
+		return errors.New("expected \"<target>\", or --batch FILE")
+	case c.FlowKey == "" && (c.Rate != 0 || c.Parallelism != 0):
+		return errors.New("--rate and --parallelism require --flow-key")
+	case c.Batch == "":
+		return nil
+	}
+	alone := SendCmd{accountFlags: c.accountFlags, waitFlags: waitFlags{WaitTimeout: c.WaitTimeout}, Batch: c.Batch}
+	if !reflect.DeepEqual(*c, alone) {
+		return errors.New("--batch cannot be combined with a target, --wait or per-send flags: set the options of each send in the file")
+	}
+	return nil
+}
+
+// Run submits the send and, with --wait, waits for its result.
+func (c *SendCmd) Run(sh *terminal.Shell) error {
+	api, err := c.dial()
+	if err != nil {
+		return err
+	}
+	if c.Batch != "" {
+		return c.runBatch(sh, api.Client)
+	}
+	send, err := c.build(sh.Input(), time.Now())
+	if sh.Ctx.Err() != nil {
+		return exit.ErrInterrupted
+	}
+	if err != nil {
+		return exit.With(exit.Usage, err)
+	}
+	receipt, err := api.Send(sh.Ctx, send)
+	if err != nil {
+		return c.explain(err)
+	}
+	warnings := append(c.clamped(), receipt.Warnings...)
+	if c.Data == nil && c.DataFile == "" && send.Method != http.MethodGet && terminal.HasUnreadText(sh.In) {
+		warnings = append(warnings, "the standard input is not sent: use --data - to send it as the body")
+	}
+	if text, ok := send.Body.(string); ok && !json.Valid([]byte(text)) && json.Valid(textfile.UTF8([]byte(text))) {
+		warnings = append(warnings, "the body is JSON with a byte order mark or in UTF-16, and is sent unchanged: if the target cannot read it, save the file as plain UTF-8")
+	}
+	printWarnings(sh, warnings)
+	if c.Wait {
+		fmt.Fprintf(sh.Err, "%s is %s, waiting for the result\n", receipt.QueueID, receipt.Status)
+		d, waitErr := c.await(sh.Ctx, api.Client, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
+		return c.report(c.connectionFlags, d, waitErr, func() error { return printDelivery(sh, c.connectionFlags, api, d) })
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, api.raw())
+	}
+	p := terminal.PainterFor(sh.Out)
+	fmt.Fprintf(sh.Out, "%s  %s", p.Bold(receipt.QueueID), p.Status(receipt.Status))
+	if receipt.Duplicate {
+		fmt.Fprint(sh.Out, p.Dim("  duplicate of an earlier send, nothing new was queued"))
+	}
+	fmt.Fprintln(sh.Out)
+	return nil
+}
+
+// build turns the flags into a send.
+func (c *SendCmd) build(in io.Reader, now time.Time) (client.Send, error) {
+	headers, err := parseHeaders(c.Headers)
+	if err != nil {
+		return client.Send{}, err
+	}
+	s := client.Send{
+		Target: c.Target, Method: c.Method, Headers: headers, IdempotencyKey: c.IdempotencyKey,
+		OrderingKey: c.OrderingKey, OnFailure: c.OnFailure,
+		Sign: c.Sign, Labels: c.Labels, Delivery: c.policy(),
+		DelayMS: c.Delay.Milliseconds(), NotBefore: c.NotBefore.Ahead(now), ExpiresAt: c.ExpiresAt.Ahead(now),
+		FlowKey: c.FlowKey, Rate: c.Rate, Parallelism: c.Parallelism,
+	}
+	if c.Metadata != "" {
+		if !json.Valid([]byte(c.Metadata)) {
+			return client.Send{}, errors.New("--metadata is not JSON")
+		}
+		s.Metadata = json.RawMessage(c.Metadata)
+	}
+	body, given, err := c.body(in)
+	if err != nil || !given {
+		return s, err
+	}
+	s.Body = body
+	if !hasHeader(s.Headers, "Content-Type") && json.Valid([]byte(body)) {
+		s.Headers["Content-Type"] = "application/json"
+	}
+	return s, nil
+}
+
+func (c *SendCmd) policy() *client.Policy {
+	p := client.Policy{
+		MaxAttempts: c.MaxAttempts, Backoff: c.Backoff, Jitter: c.Jitter,
+		BaseDelayMS: c.BaseDelay.Milliseconds(), MaxDelayMS: c.MaxDelay.Milliseconds(), TimeoutMS: c.TryTimeout.Milliseconds(),
+	}
+	if c.NoRetryAfter {
+		p.RespectRetryAfter = new(bool)
+	}
+	if len(c.RetryOn) > 0 {
+		p.RetryOn = &c.RetryOn
+	}
+	if p == (client.Policy{}) {
+		return nil
+	}
+	return &p
+}
+
+// clamped returns a warning for each flag whose value the server will clamp.
+func (c *SendCmd) clamped() (warnings []string) {
+	within := func(flag string, given, lowest, highest time.Duration) {
+		if taken := min(max(given, lowest), highest); given != 0 && taken != given {
+			warnings = append(warnings, fmt.Sprintf("%s %s is treated as %s: the server allows %s to %s", flag, given, taken, lowest, highest))
+		}
+	}
+	if n := c.MaxAttempts; n != 0 && (n < 1 || n > 25) {
+		warnings = append(warnings, fmt.Sprintf("--max-attempts %d is treated as %d: the server allows 1 to 25", n, min(max(n, 1), 25)))
+	}
+	within("--base-delay", c.BaseDelay, 100*time.Millisecond, time.Minute)
+	within("--max-delay", c.MaxDelay, time.Second, 12*time.Hour)
+	within("--attempt-timeout", c.TryTimeout, time.Second, 30*time.Second)
+	return warnings
+}
+
+// body returns the body given by --data or --data-file.
+func (c *SendCmd) body(in io.Reader) (body string, given bool, err error) {
+	switch {
+	case c.DataFile != "":
+		body, err = readBody(in, "--data-file", c.DataFile)
+	case c.Data == nil:
+		return "", false, nil
+	case *c.Data == "-":
+		body, err = readBody(in, "--data", "-")
+	case strings.HasPrefix(*c.Data, "@"):
+		body, err = readBody(in, "--data", (*c.Data)[1:])
+	default:
+		body = *c.Data
+	}
+	return body, err == nil, err
+}
+
+// readBody reads a file; - is the standard input.
+func readBody(in io.Reader, flag, name string) (string, error) {
+	if name != "-" {
+		f, err := os.Open(name)
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", flag, err)
+		}
+		defer f.Close()
+		in = f
+	}
+	b, err := io.ReadAll(io.LimitReader(in, maxSendBodyBytes+1))
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", flag, err)
+	}
+	if len(b) > maxSendBodyBytes {
+		return "", fmt.Errorf("%s: more than %s", flag, terminal.BytesText(maxSendBodyBytes))
+	}
+	return string(b), nil
+}
+
+// parseHeaders parses "Name: value" lines. Names must be unique, because the API takes headers as a
+// JSON object.
+func parseHeaders(lines []string) (map[string]string, error) {
+	headers := make(map[string]string, len(lines)+1)
+	for _, line := range lines {
+		name, value, ok := strings.Cut(line, ":")
+		name = strings.TrimSpace(name)
+		if !ok || name == "" {
+			return nil, fmt.Errorf("--header %q is not NAME:VALUE", line)
+		}
+		if hasHeader(headers, name) {
+			return nil, fmt.Errorf("--header %s is given twice", name)
+		}
+		headers[name] = strings.TrimSpace(value)
+	}
+	return headers, nil
+}
+
+func hasHeader(headers map[string]string, name string) bool {
+	for n := range headers {
+		if http.CanonicalHeaderKey(n) == http.CanonicalHeaderKey(name) {
+			return true
+		}
+	}
+	return false
+}

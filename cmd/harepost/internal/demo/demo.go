@@ -1,0 +1,339 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/commands"
+	"github.com/harepost/harepost/cmd/harepost/internal/listen"
+	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine"
+)
+
+// deliveryTimeout limits the wait for one delivery. The slowest normally takes under a second.
+const deliveryTimeout = 15 * time.Second
+
+// Cmd implements "harepost demo".
+type Cmd struct {
+	Once    bool `name:"once" help:"Exit after the demo instead of leaving the server running."`
+	Cluster bool `name:"cluster" help:"Run a three-node cluster and kill its leader under load."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *Cmd) Help() string {
+	return `Starts a development server and a receiver on free loopback ports, sends four webhooks, and shows their history as reported by the API. Data is stored in a temporary directory that is removed on exit. Exits with status 1 if any result is unexpected.`
+}
+
+// Run runs the demo and removes its data.
+func (c *Cmd) Run(sh *terminal.Shell) (err error) {
+	if c.Cluster {
+		return c.runCluster(sh)
+	}
+	dir, err := os.MkdirTemp("", "harepost-demo-")
+	if err != nil {
+		return fmt.Errorf("demo: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
+	s, err := openServerDemo(sh, dir)
+	if err != nil {
+		return fmt.Errorf("demo: %w", err)
+	}
+	err = s.play()
+	if err == nil && !c.Once {
+		err = s.stayUp()
+	}
+	if err = errors.Join(err, s.close()); err != nil {
+		return fmt.Errorf("demo: %w", err)
+	}
+	return nil
+}
+
+// A serverDemo is the single-server demo: a real server and a receiver on loopback sockets.
+type serverDemo struct {
+	sh      *terminal.Shell
+	dir     string
+	server  *server.Server
+	target  *demoTarget
+	account client.NewAccount
+	api     *client.Client // authenticated as account
+
+	cancel context.CancelFunc // drains the server
+	ran    chan error         // receives the result of the server's Run
+	began  time.Time
+}
+
+// openServerDemo starts the server and the receiver, and creates an account through the API.
+func openServerDemo(sh *terminal.Shell, dir string) (*serverDemo, error) {
+	began := time.Now()
+	cfg, err := demoConfig(sh, dir)
+	if err != nil {
+		return nil, err
+	}
+	target, err := openDemoTarget()
+	if err != nil {
+		return nil, err
+	}
+	srv, err := server.Open(sh.Ctx, cfg)
+	if err != nil {
+		target.close()
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(sh.Ctx))
+	s := &serverDemo{sh: sh, dir: dir, server: srv, target: target, cancel: cancel, ran: make(chan error, 1), began: began}
+	go func() { s.ran <- srv.Run(ctx) }()
+	if err := s.signUp(); err != nil {
+		return nil, errors.Join(err, s.close())
+	}
+	return s, nil
+}
+
+// demoConfig returns the configuration of `harepost serve --dev`, ignoring the environment.
+func demoConfig(sh *terminal.Shell, dir string) (server.Config, error) {
+	serve, err := server.ParseFlags("--dev", "--listen", "127.0.0.1:0", "--data-dir", filepath.Join(dir, "data"), "--log-level", "error")
+	if err != nil {
+		return server.Config{}, err
+	}
+	return serve.Load(sh.Err)
+}
+
+func (s *serverDemo) signUp() error {
+	open, err := client.New(s.server.URL(), "", client.Options{Timeout: deliveryTimeout})
+	if err != nil {
+		return err
+	}
+	if s.account, err = open.CreateAccount(s.sh.Ctx, "demo"); err != nil {
+		return fmt.Errorf("create an account: %w", err)
+	}
+	s.target.setSecret(s.account.SigningSecret)
+	s.api, err = client.New(s.server.URL(), s.account.APIKey, client.Options{Timeout: deliveryTimeout})
+	return err
+}
+
+// close stops the server and the receiver, and returns the server's error. Call it only once.
+func (s *serverDemo) close() error {
+	s.cancel()
+	err := <-s.ran
+	s.server.Close()
+	s.target.close()
+	return err
+}
+
+// A demoTarget is the demo's receiver. Its response depends on the path.
+type demoTarget struct {
+	url      string
+	server   *http.Server
+	receiver *listen.Receiver
+	seen     chan *listen.Request // received requests; each scene consumes its own
+	done     chan struct{}
+}
+
+// The paths of the demo's receiver.
+const (
+	pathOrders   = "/orders"   // 200
+	pathFlaky    = "/flaky"    // 503 twice, then 200
+	pathRefusing = "/refusing" // 422
+	pathBroken   = "/broken"   // 500, always
+)
+
+func openDemoTarget() (*demoTarget, error) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	t := &demoTarget{url: "http://" + ln.Addr().String(), seen: make(chan *listen.Request, 64), done: make(chan struct{})}
+	t.receiver = &listen.Receiver{Tolerance: time.Minute, Respond: demoResponse, Report: t.record}
+	t.server = listen.NewServer(t.receiver, 0)
+	go func() {
+		defer close(t.done)
+		t.server.Serve(ln) // returns ErrServerClosed after close
+	}()
+	return t, nil
+}
+
+// record records a request. The buffer fills only after the scenes, when the user sends requests
+// manually; those are dropped.
+func (t *demoTarget) record(r *listen.Request) {
+	select {
+	case t.seen <- r:
+	default:
+	}
+}
+
+// setSecret sets the secret for verifying signatures. It must be called before the first send.
+func (t *demoTarget) setSecret(secret string) { t.receiver.Secrets = []string{secret} }
+
+func (t *demoTarget) close() {
+	t.server.Close()
+	<-t.done
+}
+
+func demoResponse(r *listen.Request) listen.Response {
+	switch r.URI {
+	case pathFlaky:
+		if r.Attempt <= 2 {
+			return listen.Response{Status: http.StatusServiceUnavailable}
+		}
+	case pathRefusing:
+		return listen.Response{Status: http.StatusUnprocessableEntity}
+	case pathBroken:
+		return listen.Response{Status: http.StatusInternalServerError}
+	}
+	return listen.Response{Status: http.StatusOK}
+}
+
+// A scene is one send and its expected outcome.
+type scene struct {
+	title    string
+	send     client.Send
+	status   engine.Status
+	attempts int
+	why      string // explanation shown to the user
+}
+
+// scenes returns the scenes in order. Retry delays are short to keep the demo quick.
+func (s *serverDemo) scenes() []scene {
+	policy := &client.Policy{MaxAttempts: 3, BaseDelayMS: 200, Jitter: "none"}
+	body := map[string]any{"order": "ord_123", "event": "paid"}
+	send := func(path string) client.Send {
+		return client.Send{Target: s.target.url + path, Body: body, Sign: true, Delivery: policy}
+	}
+	signed := send(pathOrders)
+	signed.IdempotencyKey = "ord_123-paid"
+	return []scene{
+		{"A signed webhook", signed, engine.StatusDelivered, 1, "on the first attempt"},
+		{"A receiver that fails twice", send(pathFlaky), engine.StatusDelivered, 3, "on the third attempt, after backing off for 200 ms and 400 ms"},
+		{"A receiver that rejects the request", send(pathRefusing), engine.StatusRejected, 1, "a 422 is final, so there is no retry"},
+		{"A receiver that never recovers", send(pathBroken), engine.StatusDeadLetter, 3, "all 3 attempts failed; the payload and history are kept for replay"},
+	}
+}
+
+// play runs all scenes and shows the dead letters.
+func (s *serverDemo) play() error {
+	out, p := s.sh.Out, terminal.PainterFor(s.sh.Out)
+	fmt.Fprintf(out, "\n%s   a real server and a receiver, with data in %s\n\n", p.Bold("harepost demo"), s.dir)
+	fmt.Fprintf(out, "  %s  %s   %s\n", p.Dim("server  "), s.server.URL(), p.Dim("account "+s.account.AccountID))
+	fmt.Fprintf(out, "  %s  %s\n", p.Dim("receiver"), s.target.url)
+	for i, sc := range s.scenes() {
+		if err := s.playScene(i+1, sc); err != nil {
+			return fmt.Errorf("%s: %w", sc.title, err)
+		}
+	}
+	if err := s.showDeadLetters(); err != nil {
+		return fmt.Errorf("dead letters: %w", err)
+	}
+	fmt.Fprintf(out, "\n%s in %s\n\n", p.Green("All deliveries ended as expected"), terminal.ShortDuration(time.Since(s.began)))
+	return nil
+}
+
+func (s *serverDemo) playScene(number int, sc scene) error {
+	out, p := s.sh.Out, terminal.PainterFor(s.sh.Out)
+	fmt.Fprintf(out, "\n%s\n", p.Bold(fmt.Sprintf("%d  %s", number, sc.title)))
+	sentAt := time.Now()
+	receipt, err := s.api.Send(s.sh.Ctx, sc.send)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "   POST /v1/send   202 in %s, synced to disk   %s\n", terminal.ShortDuration(time.Since(sentAt)), receipt.QueueID)
+	ctx, cancel := context.WithTimeout(s.sh.Ctx, deliveryTimeout)
+	defer cancel()
+	d, err := s.api.WaitDelivery(ctx, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
+	if err != nil {
+		return fmt.Errorf("wait for %s: %w", receipt.QueueID, err)
+	}
+	requests, err := s.target.take(d)
+	if err != nil {
+		return err
+	}
+	s.printScene(d, requests, sentAt)
+	if d.Status != sc.status.String() || len(d.Attempts) != sc.attempts {
+		return fmt.Errorf("%s is %s after %d attempts, not %s after %d", d.QueueID, d.Status, len(d.Attempts), sc.status, sc.attempts)
+	}
+	if number == 1 {
+		fmt.Fprintf(out, "   receiver got  %s\n   verified      %s\n", requests[0].Body, requests[0].Signatures.Text(p))
+	}
+	fmt.Fprintf(out, "   %s  %s\n", p.Status(d.Status), p.Dim(sc.why))
+	return nil
+}
+
+// take returns the requests received for d. It checks that there is one per recorded attempt, in
+// order, and that both signatures of each are valid.
+func (t *demoTarget) take(d client.Delivery) ([]*listen.Request, error) {
+	var requests []*listen.Request
+	for i := range d.Attempts {
+		var r *listen.Request
+		select {
+		case r = <-t.seen:
+		default:
+			return nil, fmt.Errorf("the receiver saw %d requests, the record has %d attempts", i, len(d.Attempts))
+		}
+		if r.DeliveryID != d.QueueID || r.Attempt != d.Attempts[i].Attempt {
+			return nil, fmt.Errorf("the receiver got attempt %d of %q, expected attempt %d of %s", r.Attempt, r.DeliveryID, d.Attempts[i].Attempt, d.QueueID)
+		}
+		if !r.Signatures.BothValid() {
+			return nil, fmt.Errorf("attempt %d: signatures: %s", r.Attempt, r.Signatures.Text(false))
+		}
+		requests = append(requests, r)
+	}
+	return requests, nil
+}
+
+// printScene prints the recorded attempts and when each reached the receiver.
+func (s *serverDemo) printScene(d client.Delivery, requests []*listen.Request, sentAt time.Time) {
+	p := terminal.PainterFor(s.sh.Out)
+	t := terminal.NewTable("ATTEMPT", "ARRIVED AFTER", "OUTCOME", "STATUS", "ERROR")
+	for i, a := range d.Attempts {
+		t.Add(terminal.Plain(fmt.Sprint(a.Attempt)), terminal.Plain(terminal.ShortDuration(requests[i].At.Sub(sentAt))), terminal.Painted(a.Outcome, p.Status),
+			terminal.Plain(terminal.StatusText(a.HTTPStatus)), terminal.Painted(terminal.ErrorText(a.Error), p.Dim))
+	}
+	t.Write(s.sh.Out, p, "   ")
+}
+
+// showDeadLetters lists the dead letter and the rejected delivery.
+func (s *serverDemo) showDeadLetters() error {
+	out, p := s.sh.Out, terminal.PainterFor(s.sh.Out)
+	fmt.Fprintf(out, "\n%s   GET /v1/deliveries?status=dead_letter and =rejected\n", p.Bold("Dead letters"))
+	var found []client.Summary
+	for _, status := range []engine.Status{engine.StatusDeadLetter, engine.StatusRejected} {
+		page, err := s.api.DeliveriesPage(s.sh.Ctx, client.Filter{Status: status.String()})
+		if err != nil {
+			return err
+		}
+		if len(page.Data) != 1 || page.Data[0].Status != status.String() {
+			return fmt.Errorf("status=%s lists %d deliveries instead of 1", status, len(page.Data))
+		}
+		found = append(found, page.Data...)
+	}
+	commands.PrintDeliveries(out, p, "   ", found)
+	return nil
+}
+
+// stayUp prints commands to try and waits for the user to stop the demo.
+func (s *serverDemo) stayUp() error {
+	p := terminal.PainterFor(s.sh.Out)
+	fmt.Fprintf(s.sh.Out, `%s
+
+  curl -sS %s/v1/deliveries -H 'Authorization: Bearer %s'
+  curl -sS %s/v1/send -H 'Authorization: Bearer %s' -H 'Content-Type: application/json' \
+    -d '{"target":"%s%s","body":{"hello":"world"},"sign":true}'
+
+  %s
+
+`, p.Bold("The server is still running. Try:"), s.server.URL(), s.account.APIKey, s.server.URL(), s.account.APIKey,
+		s.target.url, pathFlaky, p.Dim("receiver paths: "+pathOrders+" "+pathFlaky+" "+pathRefusing+" "+pathBroken+".  Ctrl-C stops the demo and deletes its data."))
+	select {
+	case <-s.sh.Ctx.Done():
+		return nil
+	case err := <-s.ran:
+		s.ran <- err // for close
+		return err
+	}
+}

@@ -1,0 +1,36 @@
+package demo
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/listen"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/harness"
+)
+
+// The demo must fail if a receiver does not behave as the narration describes.
+func TestDemoFailsWhenReceiverMisbehaves(t *testing.T) {
+	f := func(name, want string, spoil func(*serverDemo)) {
+		t.Helper()
+		var out, errs harness.Output
+		sh := &terminal.Shell{Ctx: t.Context(), In: strings.NewReader(""), Out: &out, Err: &errs}
+		s, err := openServerDemo(sh, t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		spoil(s)
+		err = s.play()
+		if closeErr := s.close(); closeErr != nil {
+			t.Error(closeErr)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: play returned %v, want %q", name, err, want)
+		}
+	}
+	f("another secret", "signatures", func(s *serverDemo) { s.target.setSecret("whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA") })
+	f("always 200", "is delivered after 1 attempts, not", func(s *serverDemo) {
+		s.target.receiver.Respond = func(*listen.Request) listen.Response { return listen.Response{Status: 200} }
+	})
+	f("a request that is not recorded", "the receiver saw 0 requests", func(s *serverDemo) { s.target.receiver.Report = func(*listen.Request) {} })
+}

@@ -1,0 +1,96 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/overlayfs"
+)
+
+// A BackupReport is the result of checking a backup.
+type BackupReport struct {
+	File     string          `json:"file"`
+	Manifest backup.Manifest `json:"manifest"`
+	Files    int             `json:"files"`
+	Bytes    int64           `json:"bytes"`
+	State    *stateReport    `json:"state"` // null when it could not be read
+	Damage   []string        `json:"damage"`
+}
+
+// checkBackup checks a backup file and prints the report.
+func (c *CheckCmd) checkBackup(sh *terminal.Shell, f *os.File) error {
+	report, err := inspectBackup(sh.Ctx, f)
+	if sh.Ctx.Err() != nil {
+		return exit.ErrInterrupted
+	}
+	if err != nil {
+		return fmt.Errorf("check: %w", err)
+	}
+	if c.JSON {
+		err = terminal.PrintJSON(sh.Out, report)
+	} else {
+		report.print(sh)
+	}
+	if len(report.Damage) > 0 {
+		return errors.Join(err, exit.With(exit.Failed, nil))
+	}
+	return err
+}
+
+// inspectBackup verifies the archive's checksums, then reads its data in place as restore does.
+// The checksums alone also match a file that was already damaged on the server.
+func inspectBackup(ctx context.Context, f *os.File) (BackupReport, error) {
+	r := BackupReport{File: f.Name()}
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		pipe := f
+		if f, err = os.CreateTemp("", "harepost-check-"); err == nil {
+			defer os.Remove(f.Name())
+			defer f.Close()
+			_, err = io.Copy(f, terminal.Interruptible(ctx, pipe))
+		}
+		if err == nil {
+			_, err = f.Seek(0, io.SeekStart)
+		}
+		if err != nil {
+			return r, fmt.Errorf("copy the pipe %s to a temporary file: %w: name a file, or set TMPDIR", r.File, err)
+		}
+	}
+	summary, err := backup.Read(terminal.Interruptible(ctx, f), nil)
+	r.Manifest, r.Files, r.Bytes = summary.Manifest, summary.Files, summary.Bytes
+	if err != nil {
+		r.Damage = []string{err.Error()}
+		return r, nil
+	}
+	files, err := overlayfs.OfTar(f)
+	if err != nil {
+		return r, err
+	}
+	data, err := inspect(ctx, files, "")
+	r.State, r.Damage = data.State, data.Damage
+	if err != nil {
+		r.Damage = append(r.Damage, err.Error())
+	}
+	return r, nil
+}
+
+func (r BackupReport) print(sh *terminal.Shell) {
+	p := terminal.PainterFor(sh.Out)
+	for _, d := range r.Damage {
+		fmt.Fprintln(sh.Out, p.Red("damaged")+": "+d)
+	}
+	if len(r.Damage) > 0 {
+		fmt.Fprintln(sh.Out, "This backup cannot be restored. Keep the older ones; if a new one is damaged too, check the server's data directory.")
+		return
+	}
+	fmt.Fprintf(sh.Out, "%s\n\n%s in %d files, as of log index %d, taken %s by harepost %s\n", p.Bold(r.File),
+		terminal.BytesText(r.Bytes), r.Files, r.Manifest.Index, r.Manifest.CreatedAt.Format(time.RFC3339), r.Manifest.Version)
+	r.State.print(sh)
+	fmt.Fprintf(sh.Out, "\n%s: every file matches its checksum, and a server can start on the data\n", p.Green("sound"))
+}

@@ -1,0 +1,230 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/osfile"
+)
+
+// RestoreCmd implements "harepost restore".
+type RestoreCmd struct {
+	File string `arg:"" help:"Backup file, or - for standard input."`
+	Dir  string `arg:"" help:"Data directory to create. If it exists, it must be empty except for lost+found."`
+	JSON bool   `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *RestoreCmd) Help() string {
+	return `The data appears in DIR only after the whole backup has been unpacked, verified and synced to disk. Until then it is staged in DIR/.restoring if DIR exists, or else in DIR.restoring. If a restore is interrupted, run it again; a server does not start on an incomplete restore.
+
+Run restore as the server's user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that were pending at the time of the backup are sent again.`
+	// go:DEL
+	// go:DEL
+}
+
+// Run creates a data directory from the backup.
+func (c *RestoreCmd) Run(sh *terminal.Shell) error {
+	if c.Dir == "" {
+		return exit.Usagef("the name of DIR is empty")
+	}
+	r, err := planRestore(filepath.Clean(c.Dir))
+	if err != nil {
+		return err
+	}
+	in, err := openInput(sh, c.File)
+	if err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
+	defer in.Close()
+	lock, err := r.begin()
+	if err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
+	defer lock.Close()
+	summary, err := r.unpack(sh.Ctx, in)
+	if err != nil {
+		err = errors.Join(fmt.Errorf("restore: %w", err), os.RemoveAll(r.staging))
+		if sh.Ctx.Err() != nil {
+			return fmt.Errorf("%w: nothing was restored", exit.ErrInterrupted)
+		}
+		return err
+	}
+	if err := r.finish(); err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
+	if c.JSON {
+		return terminal.PrintJSON(sh.Out, summary.Manifest)
+	}
+	fmt.Fprintf(sh.Out, "%s  %s in %d files, as of log index %d, taken %s\n", terminal.PainterFor(sh.Out).Bold(r.dir),
+		terminal.BytesText(summary.Bytes), summary.Files, summary.Manifest.Index, summary.Manifest.CreatedAt.Format(time.RFC3339))
+	if summary.Manifest.Encrypted {
+		fmt.Fprintln(sh.Err, "The data is encrypted: start the server with the original --encryption-key-file.")
+	}
+	return nil
+}
+
+func openInput(sh *terminal.Shell, file string) (io.ReadCloser, error) {
+	if file == "-" {
+		return io.NopCloser(sh.In), nil
+	}
+	return os.Open(file)
+}
+
+// A restoration creates a data directory atomically. An existing directory is filled rather than
+// replaced, because it may be a mount point or symlink, its parent may be read-only, and its owner
+// must be kept.
+//
+//	dir is absent   dir.restoring/{state,wal}  ──> dir, one rename
+//	dir exists      dir/.restoring/{state,wal} ──> dir/wal, then dir/state
+//
+// In the second case a crash may occur between the renames. datadir.RestoreInterrupted detects
+// this, and the server refuses to start.
+type restoration struct {
+	dir     string
+	staging string // staging directory on the same file system
+	exists  bool   // dir already exists
+}
+
+// planRestore checks that dir is absent or empty. It changes nothing.
+func planRestore(dir string) (restoration, error) {
+	info, err := os.Stat(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Lstat(dir); err == nil {
+			return restoration{}, exit.Usagef("%s is a broken symbolic link", dir)
+		}
+		return restoration{dir, dir + datadir.RestoringSuffix, false}, nil
+	}
+	if err != nil {
+		return restoration{}, fmt.Errorf("restore: %w", err)
+	}
+	if !info.IsDir() {
+		return restoration{}, exit.Usagef("%s is not a directory", dir)
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return restoration{}, fmt.Errorf("restore: %w", err)
+	}
+	for _, e := range entries {
+		switch name := e.Name(); {
+		case name == datadir.LostFound, name == datadir.RestoringSuffix:
+		case name == datadir.WAL && stoppedBetweenRenames(dir):
+		default:
+			return restoration{}, exit.Usagef("%s is not empty: use an empty or new directory, because existing data is never overwritten", dir)
+		}
+	}
+	return restoration{dir, filepath.Join(dir, datadir.RestoringSuffix), true}, nil
+}
+
+// begin creates the staging directories, so that permission errors surface before the backup is
+// read. The returned lock excludes other restores.
+func (r restoration) begin() (lock *osfile.DirLock, err error) {
+	info, err := os.Lstat(r.staging)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		err = datadir.MakeDir(r.staging)
+	case err == nil && !info.IsDir():
+		err = fmt.Errorf("%s is not a directory", r.staging)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if lock, err = datadir.Lock(r.staging); err != nil {
+		return nil, fmt.Errorf("another restore is in progress: %w", err)
+	}
+	if err = r.clear(); err == nil {
+		err = errors.Join(datadir.MakeDir(r.part(datadir.State)), datadir.MakeDir(r.part(datadir.WAL)))
+	}
+	if err != nil {
+		return nil, errors.Join(err, lock.Close())
+	}
+	return lock, nil
+}
+
+// clear removes the remains of an interrupted restore. It removes an already moved log first, so
+// that the staging directory still marks the restore as incomplete after a crash.
+func (r restoration) clear() error {
+	if r.exists && stoppedBetweenRenames(r.dir) {
+		if err := os.RemoveAll(filepath.Join(r.dir, datadir.WAL)); err != nil {
+			return err
+		}
+	}
+	entries, err := os.ReadDir(r.staging)
+	for _, e := range entries {
+		err = errors.Join(err, os.RemoveAll(r.part(e.Name())))
+	}
+	return err
+}
+
+func (r restoration) part(name string) string { return filepath.Join(r.staging, name) }
+
+// unpack writes and syncs the backup's files, then verifies them as check does. The checksums prove
+// only that the transfer was intact, not that a server can start on the data.
+func (r restoration) unpack(ctx context.Context, from io.Reader) (backup.Summary, error) {
+	summary, err := backup.Read(terminal.Interruptible(ctx, from), func(name string) (io.WriteCloser, error) {
+		f, err := os.OpenFile(r.part(filepath.FromSlash(name)), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return nil, err
+		}
+		return syncedFile{f}, nil
+	})
+	for _, dir := range []string{r.part(datadir.State), r.part(datadir.WAL), r.staging} {
+		if err == nil {
+			err = datadir.SyncDir(dir)
+		}
+	}
+	if err != nil {
+		return summary, err
+	}
+	report, err := inspect(ctx, osfile.FS, r.staging)
+	if err == nil && len(report.Damage) > 0 {
+		err = fmt.Errorf("the backup contains damaged data: %s", report.Damage[0])
+	}
+	return summary, errors.Join(err, ctx.Err())
+}
+
+// A syncedFile is synced when it is closed.
+type syncedFile struct{ *os.File }
+
+// Close syncs and closes.
+func (f syncedFile) Close() error { return errors.Join(f.Sync(), f.File.Close()) }
+
+// finish moves the staged data into place, syncing after each rename. The log goes first: the state
+// must never appear without it, and a state still in .restoring marks the restore as incomplete.
+func (r restoration) finish() error {
+	if !r.exists {
+		if err := os.Rename(r.staging, r.dir); err != nil {
+			return err
+		}
+		return datadir.SyncDir(filepath.Dir(r.dir))
+	}
+	for _, name := range []string{datadir.WAL, datadir.State} {
+		if err := os.Rename(r.part(name), filepath.Join(r.dir, name)); err != nil {
+			return err
+		}
+		if err := errors.Join(datadir.SyncDir(r.dir), datadir.SyncDir(r.staging)); err != nil {
+			return err
+		}
+	}
+	if err := os.Remove(r.staging); err != nil {
+		return err
+	}
+	return datadir.SyncDir(r.dir)
+}
+
+// stoppedBetweenRenames reports whether a restore stopped between its two renames. Only then does
+// the log in dir belong to the restore.
+func stoppedBetweenRenames(dir string) bool {
+	unfinished := filepath.Join(dir, datadir.RestoringSuffix)
+	return datadir.Has(dir, datadir.WAL) && !datadir.Has(dir, datadir.State) && datadir.Has(unfinished, datadir.State) && !datadir.Has(unfinished, datadir.WAL)
+}

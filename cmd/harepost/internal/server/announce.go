@@ -1,0 +1,133 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	neturl "net/url"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/version"
+	"github.com/harepost/harepost/transport"
+)
+
+// announce logs the server's addresses and version, and warns about risky settings.
+func (srv *Server) announce() {
+	b := version.Read()
+	srv.log.Info("serving", "url", srv.URL(), "addresses", srv.addresses(), "version", b.Version, "revision", b.Revision,
+		"dev", srv.cfg.Dev, "memory_limit_bytes", debug.SetMemoryLimit(-1))
+	warnOfPlatform(srv.log, runtime.GOOS)
+	srv.announceProxy(os.Getenv)
+	srv.warnOfExposure()
+	srv.warnOfSignUp()
+	srv.warnOfEvents()
+}
+
+// addresses returns the addresses of the API listeners.
+func (srv *Server) addresses() []string {
+	var texts []string
+	for _, ln := range srv.listeners.all() {
+		texts = append(texts, ln.Addr().String())
+	}
+	return texts
+}
+
+// curl returns the start of a curl command that requests path from this machine. The server's
+// certificate may be self-signed, so it is passed as the CA. If it does not cover the listen
+// address, the command uses one of its DNS names with --resolve.
+func (srv *Server) curl(path string) string {
+	const curl = "curl -sS "
+	if a := srv.listeners.address(); !a.IsValid() {
+		return curl + "--unix-socket " + shellWord(srv.listeners.unix.Addr().String()) + " http://localhost" + path
+	}
+	if srv.listeners.cert == nil {
+		return curl + srv.URL() + path
+	}
+	options := "--cacert " + shellWord(srv.cfg.TLSCert) + " "
+	url, err := neturl.Parse(srv.URL())
+	leaf := srv.listeners.cert.current.Load().Leaf
+	if err == nil && leaf.VerifyHostname(url.Hostname()) != nil && len(leaf.DNSNames) > 0 {
+		host := strings.Replace(leaf.DNSNames[0], "*", "harepost", 1)
+		options += fmt.Sprintf("--resolve %s:%s:%s ", host, url.Port(), url.Hostname())
+		url.Host = net.JoinHostPort(host, url.Port())
+	}
+	return curl + options + url.String() + path
+}
+
+// shellWord quotes s if a shell would split or expand it.
+func shellWord(s string) string {
+	odd := func(r rune) bool {
+		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("/._-:@%+=,", r)
+	}
+	if s != "" && !strings.ContainsFunc(s, odd) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// announceProxy logs the egress proxy, or warns that proxy environment variables are ignored.
+func (srv *Server) announceProxy(getenv func(string) string) {
+	if srv.cfg.egressProxy != nil {
+		srv.log.Info("deliveries go through the egress proxy", "proxy", srv.cfg.egressProxy.String())
+		if srv.cfg.EgressProxyDNS {
+			srv.log.Warn("--egress-proxy-dns: the proxy resolves names, so the server cannot check target addresses: configure the proxy to refuse private ones")
+		}
+		return
+	}
+	for _, name := range []string{"HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"} {
+		if getenv(name) != "" {
+			srv.log.Warn("deliveries connect directly and ignore proxy environment variables: set --egress-proxy to use a proxy", "variable", name)
+			return
+		}
+	}
+}
+
+// warnOfExposure warns about unsafe network settings.
+func (srv *Server) warnOfExposure() {
+	if a := srv.listeners.address(); a.IsValid() && !a.Addr().IsLoopback() && srv.listeners.cert == nil {
+		srv.log.Warn("the API uses plain HTTP on a non-loopback address, so keys are sent unencrypted: set --tls-cert and --tls-key, or put a TLS proxy in front", "address", a.String())
+	}
+	if srv.listeners.cert != nil && time.Now().After(srv.listeners.cert.notAfter()) {
+		srv.log.Warn("the TLS certificate has expired and clients will reject it: renew --tls-cert", "not_after", srv.listeners.cert.notAfter())
+	}
+	for _, prefix := range srv.cfg.egressAllow {
+		if prefix.Bits() == 0 {
+			srv.log.Warn("--egress-allow covers every address, so accounts can reach this network and the cloud's metadata service: list only the ranges you need", "prefix", prefix.String())
+		}
+	}
+}
+
+// warnOfEvents logs an error if the egress rules block --events-url. The server still starts,
+// because deliveries do not depend on events.
+func (srv *Server) warnOfEvents() {
+	t := srv.cfg.events.Target
+	if t == nil {
+		return
+	}
+	_, err := srv.transport.CheckKnown(t.Host, t.Port)
+	if blocked, ok := errors.AsType[*transport.BlockedError](err); ok {
+		srv.log.Error("--events-url cannot be reached: operator events are in this log only", "host", t.Host, "reason", blocked.Reason())
+	}
+}
+
+// warnOfSignUp warns if accounts cannot be created, or if credentials are weak.
+func (srv *Server) warnOfSignUp() {
+	if srv.cfg.Dev {
+		return
+	}
+	if !srv.cfg.OpenSignup && srv.cfg.AdminToken == "" {
+		srv.log.Warn("sign-up is closed: to create accounts, start the server with --admin-token or --open-signup")
+	}
+	if n := len(srv.cfg.AdminToken); n > 0 && n < 16 {
+		srv.log.Warn("the admin token is shorter than 16 characters and may be guessed: use a longer one")
+	}
+	if _, err := os.Stat(filepath.Join(srv.cfg.DataDir, datadir.DevAccountFile)); err == nil {
+		srv.log.Warn("this directory was used with --dev and stores an API key in plain text: revoke the key and delete the file", "file", datadir.DevAccountFile)
+	}
+}

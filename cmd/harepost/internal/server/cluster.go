@@ -1,0 +1,219 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/engine"
+)
+
+// A clusterNode is this process's part of a cluster. The server uses it in this order:
+//
+//	c, err := openCluster(ctx, srv)      // waits until the node belongs to a cluster
+//	engine.Open(... Replica: c.replica ...)
+//	api.New(... Cluster: c.adapter ...)
+//	c.start(fit)                         // starts managing the membership
+//	c.serve(api.PeerHandler())           // starts serving forwarded requests
+//	srv.transferLeadership()             // at shutdown
+//	c.leave(); engine.Close(); c.close()
+type clusterNode struct {
+	replica engine.Replica
+	adapter api.Cluster
+	metrics func(io.Writer)
+	address netip.AddrPort // local address of the cluster port
+	stopped <-chan error   // receives the reason if the cluster rejects this node
+
+	peers      atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
+	checkCerts func()                                  // warns of expiring certificates; called every second
+	start      func(fit func() error)                  // call once raft runs; fit returns nil if this node can be the leader
+	leave      func()                                  // call before closing the engine, which stops raft
+	close      func() error                            // call after closing the engine
+
+	reloadCerts  func() // only for a node with certificates
+	setJoinToken func(string)
+}
+
+// serve sets the handler for requests forwarded by other nodes.
+func (c *clusterNode) serve(h fasthttp.RequestHandler) { c.peers.Store(&h) }
+
+// serveForwarded handles an API request forwarded by another node.
+func (c *clusterNode) serveForwarded(ctx *fasthttp.RequestCtx) {
+	if h := c.peers.Load(); h != nil {
+		(*h)(ctx)
+		return
+	}
+	api.NotLeading(ctx)
+}
+
+// Timeouts for transferring leadership.
+const (
+	electionWait    = 3 * time.Second // for another node to be elected
+	transferTimeout = api.QuiesceTime + electionWait
+)
+
+// raftTimeout limits each raft RPC, which may carry several megabytes.
+const raftTimeout = 10 * time.Second
+
+// transferLeadership makes a leader step down before shutdown. It does nothing on other nodes.
+func (srv *Server) transferLeadership() {
+	if srv.cluster == nil || srv.cluster.adapter.Reign() == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
+	defer cancel()
+	if err := srv.api.HandOver(ctx, ""); err != nil && srv.cluster.adapter.Reign() != 0 {
+		srv.log.Warn("leadership transfer failed; the other nodes will elect a leader after this one exits", "error", err)
+		return
+	}
+	srv.log.Info("leadership transferred to another node")
+}
+
+// Intervals of the node monitor. The delays keep leadership from circulating when the disks of
+// several nodes are full.
+const (
+	monitorInterval  = time.Second      // between checks
+	stepDownInterval = 30 * time.Second // between attempts to step down
+	minLeaderTime    = 3 * time.Second  // from an election to the first such attempt
+)
+
+// monitorNode starts a goroutine that warns of expiring certificates and makes an unfit leader
+// step down. A leader with a full disk would refuse sends that other nodes could accept. stop is
+// idempotent.
+func (srv *Server) monitorNode() (stop func()) {
+	if srv.cluster == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		ticker := time.NewTicker(monitorInterval)
+		defer ticker.Stop()
+		var last, elected time.Time
+		var term uint64
+		for {
+			select {
+			case now := <-ticker.C:
+				srv.cluster.checkCerts()
+				if r := srv.cluster.adapter.Reign(); r != term {
+					term, elected = r, now
+				}
+				if srv.unfitLeader() && now.Sub(last) >= stepDownInterval && now.Sub(elected) >= minLeaderTime {
+					srv.stepDown(ctx)
+					last = now
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return func() { cancel(); running.Wait() }
+}
+
+// unfitLeader reports whether this node is the leader and has a full disk or a damaged state file.
+func (srv *Server) unfitLeader() bool {
+	return srv.cluster.adapter.Reign() != 0 && (errors.Is(srv.engine.Ready(), engine.ErrOverloaded) || srv.engine.DamagedFiles() > 0)
+}
+
+// stepDown transfers leadership away from an unfit leader. Attempts in flight finish first; disk
+// space is reserved for their records.
+func (srv *Server) stepDown(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	defer cancel()
+	problem, remedy := "disk is full", "free some space"
+	if srv.engine.DamagedFiles() > 0 {
+		problem, remedy = "state is damaged", "remove the node, and let it join with an empty directory"
+	}
+	if err := srv.api.HandOver(ctx, ""); err != nil {
+		srv.log.Warn("this node's "+problem+", and leadership transfer failed: "+remedy, "error", err)
+		return
+	}
+	srv.log.Warn("leadership transferred because this node's " + problem + ": " + remedy)
+}
+
+// transferBudget returns the share of --drain-timeout reserved for transferring leadership.
+func (srv *Server) transferBudget() time.Duration {
+	if !srv.cfg.clustered() {
+		return 0
+	}
+	return transferTimeout
+}
+
+// expelled logs why the cluster rejects this node, and returns the exit status.
+func (srv *Server) expelled(err error) error {
+	srv.log.Error("the cluster rejects this node, and a restart will not help", "node", srv.cfg.NodeID, "error", err)
+	return exit.With(exit.Expelled, nil)
+}
+
+// announceCluster logs the node's role and any warnings about the cluster flags.
+func (srv *Server) announceCluster() {
+	if srv.cluster == nil {
+		return
+	}
+	st := srv.cluster.adapter.Standing()
+	srv.log.Info("running as a cluster node", "node", st.Node, "role", st.Role, "leader", st.Leader, "term", st.Term,
+		"cluster_address", srv.cfg.advertised(), "see", "harepost cluster status --url "+srv.URL())
+	if srv.cfg.Dev {
+		srv.log.Info("sign-up is open, but --dev creates no account in a cluster", "try", "harepost accounts create NAME --url "+srv.URL())
+	}
+	for _, text := range srv.cfg.clusterWarnings(srv.cfg.joinToken) {
+		srv.log.Warn(text)
+	}
+}
+
+// advertised returns the address at which other nodes reach the cluster port.
+func (c *clusterFlags) advertised() string { return cmp.Or(c.ClusterAdvertise, c.ClusterAddr) }
+
+// advertisedAPI returns the API URL announced to other nodes. If the API listens on all interfaces,
+// the host comes from the advertised cluster address.
+func (srv *Server) advertisedAPI() string {
+	a := srv.listeners.address()
+	if !a.IsValid() {
+		return ""
+	}
+	host := a.Addr().String()
+	if a.Addr().IsUnspecified() {
+		host, _, _ = net.SplitHostPort(srv.cfg.advertised())
+	}
+	scheme := "http://"
+	if srv.listeners.cert != nil {
+		scheme = "https://"
+	}
+	return scheme + net.JoinHostPort(host, fmt.Sprint(a.Port()))
+}
+
+// writeClusterMetrics writes the node's status in Prometheus text format. Only the leader has the
+// per-peer series.
+func writeClusterMetrics(w io.Writer, s *api.ClusterStatus) {
+	flag := func(b bool) int {
+		if b {
+			return 1
+		}
+		return 0
+	}
+	fmt.Fprintf(w, "harepost_cluster_leads %d\n", flag(s.Role == api.RoleLeader))
+	fmt.Fprintf(w, "harepost_cluster_has_leader %d\n", flag(s.Leader != ""))
+	fmt.Fprintf(w, "harepost_cluster_term %d\n", s.Term)
+	fmt.Fprintf(w, "harepost_cluster_last_index %d\n", s.Last)
+	fmt.Fprintf(w, "harepost_cluster_applied_index %d\n", s.Applied)
+	fmt.Fprintf(w, "harepost_cluster_lag_entries %d\n", s.Lag())
+	fmt.Fprintf(w, "harepost_cluster_members %d\n", len(s.Members))
+	for _, m := range s.Members {
+		if m.Known && m.ID != s.Node {
+			fmt.Fprintf(w, "harepost_cluster_peer_reachable{node=%q} %d\n", m.ID, flag(m.Reachable))
+			fmt.Fprintf(w, "harepost_cluster_peer_lag_entries{node=%q} %d\n", m.ID, m.LagEntries)
+			fmt.Fprintf(w, "harepost_cluster_peer_lag_bytes{node=%q} %d\n", m.ID, m.LagBytes)
+		}
+	}
+}

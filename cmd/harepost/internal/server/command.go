@@ -1,0 +1,157 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// Cmd is the serve command and its flags.
+type Cmd struct {
+	Config string `name:"config" placeholder:"FILE" help:"File of \"flag = value\" lines. Flags and environment variables override it."`
+
+	DataDir    string `name:"data-dir" required:"" placeholder:"DIR" help:"Directory for all data. Created if it does not exist."`
+	Listen     string `name:"listen" default:"127.0.0.1:8080" help:"Address of the API. Serves plain HTTP unless --tls-cert is set. Leave empty to use only --unix-socket."`
+	UnixSocket string `name:"unix-socket" placeholder:"PATH" type:"path" help:"Also serve the API on this Unix socket (plain HTTP, mode 0660)."`
+	TLSCert    string `name:"tls-cert" placeholder:"FILE" type:"path" help:"PEM file with the certificate chain. Enables HTTPS (TLS 1.2 or later). Reloaded when it changes."`
+	TLSKey     string `name:"tls-key" placeholder:"FILE" type:"path" help:"PEM file with the certificate's private key. Reloaded when it changes."`
+
+	EncryptionKeyFile string `name:"encryption-key-file" placeholder:"FILE" type:"path" help:"File of master keys, active key first (see: harepost encryption-key). Encrypts payloads, headers, stored responses and signing secrets on disk."`
+
+	Dev        bool   `name:"dev" help:"Development mode: allow loopback targets over http without verification, open sign-up, and print an API key."`
+	DevPublic  bool   `name:"dev-public" help:"Allow --dev on a non-loopback address. Anyone who can reach the server can send."`
+	AdminToken string `name:"admin-token" placeholder:"TOKEN" help:"Token for managing accounts and the cluster, and for backups of all data. Prefer the environment variable: other users can see command lines."`
+	OpenSignup bool   `name:"open-signup" help:"Let anyone create accounts."`
+
+	AdminTokenFile string `name:"admin-token-file" placeholder:"FILE" type:"path" help:"File that contains the admin token. Reloaded on SIGHUP."`
+
+	TrustedAccounts bool `name:"trusted-accounts" help:"Trust new accounts: they may send to any allowed address, without verifying domains, and with credentials. Use only if all accounts are your own."`
+
+	EgressAllow      []string `name:"egress-allow" sep:"," placeholder:"CIDR" help:"Private, loopback or otherwise blocked address ranges to allow as targets."`
+	EgressCA         string   `name:"egress-ca" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for targets."`
+	EgressProxy      string   `name:"egress-proxy" placeholder:"URL" help:"HTTP CONNECT proxy for deliveries, such as http://user:password@proxy.example.com:3128. Prefer the environment variable: other users can see command lines."`
+	EgressProxyDNS   bool     `name:"egress-proxy-dns" help:"Let the proxy resolve target names. The server then cannot check their addresses, so the proxy must refuse private ones."`
+	AllowHTTPTargets bool     `name:"allow-http-targets" help:"Allow http targets. By default, targets must use https, except loopback with --dev."`
+	DNSRate          int      `name:"dns-lookups-per-second" default:"10000" help:"Maximum DNS lookups per second, each of two queries. Further lookups wait."`
+	DNSResolver      string   `name:"dns-resolver" placeholder:"HOST:PORT" help:"DNS server for all lookups. Default: the servers in resolv.conf."`
+
+	limitFlags  `embed:"" group:"Limits"`
+	policyFlags `embed:"" group:"Deliveries"`
+	logFlags    `embed:"" group:"Shutdown and logging"`
+	eventFlags  `embed:"" group:"Operator events"`
+
+	clusterFlags `embed:"" group:"Cluster"`
+}
+
+type limitFlags struct {
+	RateLimit       int `name:"rate-limit" default:"0" help:"Maximum sends per minute for each account. 0 means no limit."`
+	LaneConcurrency int `name:"lane-concurrency" default:"160" help:"Maximum concurrent attempts from one account to one destination. The actual limit adapts below this."`
+	BreakerFailures int `name:"breaker-failures" default:"10" help:"Consecutive failures of different deliveries that open a destination's circuit breaker. 0 disables the breaker."`
+	MaxInFlight     int `name:"max-in-flight" default:"4096" help:"Maximum concurrent attempts in total."`
+	MaxSends        int `name:"max-concurrent-sends" default:"0" help:"Maximum sends and batches being accepted concurrently. Up to 16 times as many wait for a second at most, then get 503. 0 means 64 per CPU, at least 256."`
+	MaxRequestBytes int `name:"max-request-bytes" default:"1048576" help:"Maximum size of a request body. Larger requests get 413."`
+	MaxBatchBytes   int `name:"max-batch-bytes" default:"16777216" help:"Maximum size of a batch request, at least --max-request-bytes. Larger batches get 413."`
+	MaxBatchSends   int `name:"max-batch-sends" default:"10000" help:"Maximum sends in a batch. Larger batches get 413."`
+
+	MaxBodyBytes        int64 `name:"max-body-bytes-in-flight" default:"268435456" help:"Total memory for request bodies above 16 KiB. Further requests get 503 before they are read."`
+	MaxAccountBodyBytes int64 `name:"max-account-body-bytes-in-flight" default:"67108864" help:"One account's share of --max-body-bytes-in-flight. One body of the maximum size always fits."`
+	MinBodyRate         int   `name:"min-body-bytes-per-second" default:"262144" help:"Minimum upload rate for bodies above 16 KiB, with five seconds of grace. Slower requests get 408."`
+
+	MaxResponseBytes      int64         `name:"max-response-bytes-in-flight" default:"67108864" help:"Total memory for responses above 16 KiB; one account may use a quarter. Further requests wait up to five seconds, then get 503."`
+	MaxAddressConnections int           `name:"max-connections-per-address" default:"0" help:"Maximum API connections from one IPv4 address or IPv6 /64. 0 means no limit."`
+	IdleTimeout           time.Duration `name:"idle-timeout" default:"75s" help:"How long an API connection stays open between requests. Set it above the idle timeout of a load balancer."`
+
+	MaxConnections   int `name:"max-connections" default:"4096" help:"Maximum API connections. Further connections replace idle ones or get 503, except for /healthz, /readyz and /metrics."`
+	MaxURLChars      int `name:"max-url-chars" default:"2048" help:"Maximum length of a target URL."`
+	MaxHeaders       int `name:"max-headers" default:"64" help:"Maximum number of headers in a send."`
+	MaxHeaderBytes   int `name:"max-header-bytes" default:"16384" help:"Maximum total size of a send's headers."`
+	MaxMetadataBytes int `name:"max-metadata-bytes" default:"16384" help:"Maximum size of a send's metadata."`
+	MaxKeyChars      int `name:"max-idempotency-key-chars" default:"255" help:"Maximum length of an idempotency key."`
+	MaxLabels        int `name:"max-labels" default:"8" help:"Maximum number of labels on a send."`
+	MaxLabelChars    int `name:"max-label-chars" default:"64" help:"Maximum length of a label."`
+}
+
+type policyFlags struct {
+	IdempotencyWindow time.Duration `name:"idempotency-window" default:"24h" help:"How long a send with the same idempotency key, target, method and body counts as a duplicate."`
+	RetentionFinished time.Duration `name:"retention-finished" default:"168h" help:"How long to keep delivered and canceled deliveries."`
+	RetentionDead     time.Duration `name:"retention-dead" default:"720h" help:"How long to keep dead letters and rejected deliveries."`
+	RetentionPayload  time.Duration `name:"retention-payload" default:"0s" help:"How long to keep the bodies of delivered and canceled deliveries. 0 keeps them as long as the deliveries."`
+	MaxDataBytes      int64         `name:"max-data-bytes" default:"0" help:"Size limit of the data directory. Above it, the oldest finished deliveries are deleted early; if none remain, sends get 507 while deliveries continue. 0 means no limit."`
+}
+
+type logFlags struct {
+	DrainDelay   time.Duration `name:"drain-delay" default:"0s" help:"On SIGTERM, how long to report not ready before refusing connections."`
+	DrainTimeout time.Duration `name:"drain-timeout" default:"30s" help:"On SIGTERM, how long to wait for requests and attempts. Unfinished attempts are retried after the next start."`
+	LogLevel     string        `name:"log-level" default:"info" enum:"debug,info,warn,error" help:"Minimum log level: debug, info, warn or error."`
+	LogFormat    string        `name:"log-format" default:"auto" enum:"auto,text,json" help:"Log format: text, json, or auto (text on a terminal, otherwise JSON)."`
+	Pprof        string        `name:"pprof" placeholder:"HOST:PORT" help:"Serve Go's profiler on this loopback address."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *Cmd) Help() string {
+	return `To create accounts, start the server with --admin-token, --open-signup or --dev.
+
+SIGTERM or SIGINT shuts the server down gracefully with status 0. A second signal exits immediately. No accepted send is lost either way.
+
+SIGHUP reloads certificates, CAs, tokens and the events secret from their files. On a terminal it stops the server.
+
+GOGC and GOMEMLIMIT work as in any Go program.`
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
+	// go:DEL
+}
+
+// Run serves until it is interrupted or the storage fails.
+func (c *Cmd) Run(sh *terminal.Shell) error {
+	reloads := sh.ReloadRequests()
+	cfg, err := c.Load(sh.Err)
+	if err != nil {
+		return err
+	}
+	srv, err := Open(sh.Ctx, cfg)
+	if errors.Is(err, context.Canceled) && sh.Ctx.Err() != nil {
+		cfg.logger.Info("stopped by a signal while waiting for other nodes")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if c.Dev && !c.clustered() {
+		err = srv.showDevAccount(sh)
+	}
+	if err == nil {
+		stopReloading := srv.reloadOn(reloads)
+		err = srv.Run(sh.Ctx)
+		stopReloading()
+	}
+	if exit.StatusOf(err) == exit.StorageFailed {
+		return err // skip Close, which would write to the failed storage
+	}
+	if err = errors.Join(err, srv.Close()); err != nil {
+		return err
+	}
+	srv.log.Info("closed, everything accepted is on disk")
+	return nil
+}
+
+// ParseFlags parses the flags of serve and applies their defaults, ignoring the environment.
+func ParseFlags(args ...string) (*Cmd, error) {
+	var c struct {
+		Serve Cmd `cmd:""`
+	}
+	parser, err := kong.New(&c, kong.NoDefaultHelp(), flagvalue.DurationMapper)
+	if err != nil {
+		return nil, err
+	}
+	_, err = parser.Parse(append([]string{"serve"}, args...))
+	return &c.Serve, err
+}

@@ -1,0 +1,276 @@
+package server
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/transport"
+)
+
+// Config holds the validated flags and the values parsed from them.
+type Config struct {
+	Cmd
+
+	egressAllow []netip.Prefix
+	rootCAs     *x509.CertPool   // nil: the system's CAs
+	egressProxy *transport.Proxy // nil: connections are made directly
+	certificate *certificate     // nil: plain HTTP
+	keyring     *seal.Keyring    // nil: nothing is encrypted on disk
+	logger      *slog.Logger
+	events      engine.EventOptions
+	joinToken   string
+}
+
+// Load validates the flags and reads the files that they name. The server will log to logs.
+func (c *Cmd) Load(logs io.Writer) (Config, error) {
+	cfg := Config{Cmd: *c}
+	checks := []func() error{
+		c.checkListen,
+		c.checkNumbers,
+		c.checkResolver,
+		func() (err error) { cfg.egressAllow, err = parsePrefixes(c.EgressAllow); return err },
+		func() (err error) { cfg.egressProxy, err = c.egressProxy(); return err },
+		func() (err error) { cfg.events, err = c.eventOptions(); return err },
+		func() (err error) {
+			cfg.AdminToken, err = flagvalue.ReadAdminToken(c.AdminToken, c.AdminTokenFile)
+			return err
+		},
+		c.checkCluster,
+		func() (err error) { cfg.joinToken, err = c.joinToken(); return err },
+		func() (err error) { cfg.rootCAs, err = flagvalue.ReadCAs("--egress-ca", c.EgressCA); return err },
+	}
+	for _, check := range checks {
+		if err := check(); err != nil {
+			return Config{}, exit.With(exit.Usage, err)
+		}
+	}
+	if c.Dev {
+		cfg.egressAllow = append(cfg.egressAllow, loopbackPrefixes()...)
+	}
+	if c.EncryptionKeyFile != "" {
+		var err error
+		if cfg.keyring, err = seal.OpenKeyring(c.EncryptionKeyFile); err != nil {
+			return Config{}, exit.With(exit.Usage, fmt.Errorf("--encryption-key-file: %w", err))
+		}
+	}
+	cfg.logger = newLogger(logs, c.LogLevel, c.LogFormat)
+	if c.TLSCert != "" {
+		var err error
+		if cfg.certificate, err = openCertificate(c.TLSCert, c.TLSKey, cfg.logger); err != nil {
+			return Config{}, exit.With(exit.Usage, err)
+		}
+	}
+	return cfg, nil
+}
+
+func loopbackPrefixes() []netip.Prefix {
+	return []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
+}
+
+func (c *Cmd) checkListen() error {
+	switch {
+	case c.Listen == "" && c.UnixSocket == "":
+		return errors.New("the API needs an address: set --listen or --unix-socket")
+	case (c.TLSCert == "") != (c.TLSKey == ""):
+		return errors.New("--tls-cert and --tls-key must be used together")
+	case c.TLSCert != "" && c.Listen == "":
+		return errors.New("--tls-cert requires --listen: a Unix socket is plain HTTP")
+	}
+	loopback := true
+	if c.Listen != "" {
+		var err error
+		if loopback, err = flagvalue.IsLoopback("--listen", c.Listen); err != nil {
+			return err
+		}
+	}
+	switch {
+	case c.Dev && !loopback && !c.DevPublic:
+		return fmt.Errorf("--dev lets anyone send, and %s is reachable from other machines: listen on 127.0.0.1, or add --dev-public to allow this", c.Listen)
+	case c.DevPublic && !c.Dev:
+		return errors.New("--dev-public requires --dev")
+	case c.TrustedAccounts && (c.OpenSignup || c.DevPublic):
+		return errors.New("--trusted-accounts would let everyone who signs up send to your own network: leave out --open-signup and --dev-public")
+	case c.Dev && c.OpenSignup:
+		return errors.New("--dev already includes --open-signup: remove one of them")
+	}
+	if c.Pprof == "" {
+		return nil
+	}
+	loopback, err := flagvalue.IsLoopback("--pprof", c.Pprof)
+	if err == nil && !loopback {
+		err = fmt.Errorf("--pprof %s is not loopback, and profiles can expose keys: use 127.0.0.1", c.Pprof)
+	}
+	return err
+}
+
+// MinDataBytes is the smallest --max-data-bytes.
+const MinDataBytes = 64 << 20
+
+// Hard limits of the storage format. A batch is one log entry, which is limited to 32 MiB. A record
+// holds 256 labels and 1,024 headers, one of which the server may add.
+const (
+	maxBodyBytes  = 16 << 20
+	maxBatchSends = 50_000
+	maxLabels     = 256
+	maxHeaders    = 1000
+)
+
+// breakerFailures converts the flag for the engine, where 0 means the default and -1 disabled.
+func (c *Cmd) breakerFailures() int {
+	if c.BreakerFailures == 0 {
+		return -1
+	}
+	return c.BreakerFailures
+}
+
+func (c *Cmd) checkNumbers() error {
+	positive := []struct {
+		flag  string
+		value int
+	}{
+		{"lane-concurrency", c.LaneConcurrency}, {"max-in-flight", c.MaxInFlight},
+		{"dns-lookups-per-second", c.DNSRate},
+		{"max-request-bytes", c.MaxRequestBytes}, {"max-connections", c.MaxConnections},
+		{"max-url-chars", c.MaxURLChars}, {"max-headers", c.MaxHeaders},
+		{"max-header-bytes", c.MaxHeaderBytes}, {"max-metadata-bytes", c.MaxMetadataBytes},
+		{"max-idempotency-key-chars", c.MaxKeyChars}, {"max-batch-bytes", c.MaxBatchBytes},
+		{"max-batch-sends", c.MaxBatchSends}, {"max-labels", c.MaxLabels}, {"max-label-chars", c.MaxLabelChars},
+		{"min-body-bytes-per-second", c.MinBodyRate},
+	}
+	for _, p := range positive {
+		if p.value <= 0 {
+			return fmt.Errorf("--%s must be above 0, not %d", p.flag, p.value)
+		}
+	}
+	bounded := []struct {
+		flag         string
+		value, limit int
+	}{
+		{"max-request-bytes", c.MaxRequestBytes, maxBodyBytes}, {"max-batch-bytes", c.MaxBatchBytes, maxBodyBytes},
+		{"max-batch-sends", c.MaxBatchSends, maxBatchSends}, {"max-labels", c.MaxLabels, maxLabels},
+		{"max-headers", c.MaxHeaders, maxHeaders},
+	}
+	for _, b := range bounded {
+		if b.value > b.limit {
+			return fmt.Errorf("--%s must be at most %d (a limit of the storage format), not %d", b.flag, b.limit, b.value)
+		}
+	}
+	if largest := c.largestBody(); c.MaxBodyBytes < largest || c.MaxAccountBodyBytes <= 0 {
+		return fmt.Errorf("--max-body-bytes-in-flight %d and --max-account-body-bytes-in-flight %d must be above 0, and the first must be at least %d to fit the largest request",
+			c.MaxBodyBytes, c.MaxAccountBodyBytes, largest)
+	}
+	durations := []struct {
+		flag       string
+		value, min time.Duration
+	}{
+		{"idempotency-window", c.IdempotencyWindow, time.Second},
+		{"retention-finished", c.RetentionFinished, time.Second},
+		{"retention-dead", c.RetentionDead, time.Second},
+		{"idle-timeout", c.IdleTimeout, time.Second},
+		{"drain-delay", c.DrainDelay, 0},
+		{"drain-timeout", c.DrainTimeout, 100 * time.Millisecond},
+	}
+	for _, d := range durations {
+		if d.value < d.min {
+			return fmt.Errorf("--%s must be at least %s, not %s", d.flag, d.min, d.value)
+		}
+	}
+	switch {
+	case c.MaxResponseBytes <= 0:
+		return fmt.Errorf("--max-response-bytes-in-flight must be above 0, not %d", c.MaxResponseBytes)
+	case c.MaxAddressConnections < 0:
+		return fmt.Errorf("--max-connections-per-address must not be negative (0 is no limit), not %d", c.MaxAddressConnections)
+	case c.RetentionPayload < 0:
+		return fmt.Errorf("--retention-payload must not be negative (0 is as long as the delivery), not %s", c.RetentionPayload)
+	case c.MaxDataBytes != 0 && c.MaxDataBytes < MinDataBytes:
+		return fmt.Errorf("--max-data-bytes must be 0 (no limit) or at least %d (the log needs that much), not %d", MinDataBytes, c.MaxDataBytes)
+	}
+	if c.MaxSends < 0 {
+		return fmt.Errorf("--max-concurrent-sends must not be negative (0 selects the default), not %d", c.MaxSends)
+	}
+	if c.RateLimit < 0 {
+		return fmt.Errorf("--rate-limit must not be negative (0 is no limit), not %d", c.RateLimit)
+	}
+	if c.BreakerFailures < 0 {
+		return fmt.Errorf("--breaker-failures must not be negative (0 is never), not %d", c.BreakerFailures)
+	}
+	if c.LaneConcurrency > c.MaxInFlight {
+		return fmt.Errorf("--lane-concurrency %d must not exceed --max-in-flight %d", c.LaneConcurrency, c.MaxInFlight)
+	}
+	return nil
+}
+
+// largestBody returns the maximum body size of any request.
+func (c *Cmd) largestBody() int64 { return int64(max(c.MaxBatchBytes, c.MaxRequestBytes)) }
+
+func (c *Cmd) checkResolver() error {
+	if c.DNSResolver == "" {
+		return nil
+	}
+	host, _, err := flagvalue.SplitAddress("--dns-resolver", c.DNSResolver)
+	if err != nil {
+		return err
+	}
+	if _, err := netip.ParseAddr(host); err != nil {
+		return fmt.Errorf("--dns-resolver %s: the host must be an IP address", c.DNSResolver)
+	}
+	return nil
+}
+
+// egressProxy parses --egress-proxy; nil without it.
+func (c *Cmd) egressProxy() (*transport.Proxy, error) {
+	if c.EgressProxy == "" {
+		if c.EgressProxyDNS {
+			return nil, errors.New("--egress-proxy-dns requires --egress-proxy")
+		}
+		return nil, nil
+	}
+	p, err := transport.ParseProxy(c.EgressProxy)
+	if err != nil {
+		return nil, fmt.Errorf("--egress-proxy %w", err)
+	}
+	return p, nil
+}
+
+// privateNames returns the blocked host name suffixes, or nil for the default list. If private
+// networks are allowed, their names are accepted too and only the resolved address is checked.
+func (c *Config) privateNames() []string {
+	for _, p := range c.egressAllow {
+		if !p.Addr().IsLoopback() {
+			return []string{"localhost"}
+		}
+	}
+	return nil
+}
+
+// parsePrefixes parses --egress-allow, which takes CIDR ranges and single addresses. A range with
+// host bits set is rejected as a likely typo.
+func parsePrefixes(texts []string) ([]netip.Prefix, error) {
+	var prefixes []netip.Prefix
+	for _, text := range texts {
+		text = strings.TrimSpace(text)
+		if ip, err := netip.ParseAddr(text); err == nil && ip.Zone() == "" {
+			prefixes = append(prefixes, netip.PrefixFrom(ip, ip.BitLen()))
+			continue
+		}
+		prefix, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, fmt.Errorf("--egress-allow %q is not a CIDR range like 10.1.0.0/16", text)
+		}
+		if prefix != prefix.Masked() {
+			return nil, fmt.Errorf("--egress-allow %s has bits set beyond /%d: did you mean %s?", text, prefix.Bits(), prefix.Masked())
+		}
+		prefixes = append(prefixes, prefix)
+	}
+	return prefixes, nil
+}

@@ -1,0 +1,189 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/textfile"
+)
+
+// maxConfigBytes bounds the file that --config names.
+const maxConfigBytes = 1 << 20
+
+// BeforeResolve is called by kong when the command line and the environment
+// have been read: it adds the file that --config names, if any.
+func (c *Cmd) BeforeResolve(ctx *kong.Context) error {
+	node := ctx.Selected()
+	flag := findFlag(node, "config")
+	name, _ := ctx.FlagValue(flag).(string)
+	if name == "" {
+		return nil
+	}
+	text, err := textfile.Read(name, maxConfigBytes)
+	if err != nil {
+		return exit.Usagef("--config: %w", err)
+	}
+	settings, err := parseConfigFile(string(text), node)
+	if err != nil {
+		return exit.Usagef("--config %s: %w", name, err)
+	}
+	ctx.AddResolver(configFile{name, settings})
+	return nil
+}
+
+func findFlag(node *kong.Node, name string) *kong.Flag {
+	for _, f := range node.Flags {
+		if f.Name == name {
+			return f
+		}
+	}
+	return nil
+}
+
+// A setting is one "flag = value" line of a configuration file.
+type setting struct {
+	line  int
+	value string
+	raw   string // the raw value, including quotes and comment
+}
+
+// parseConfigFile parses "flag = value" lines. Empty lines are skipped. A # at the start of a line
+// or after white space begins a comment, except inside quotes. Names are case-insensitive and may
+// use underscores for dashes. An unknown or repeated flag is an error.
+//
+// Kong's TOML and YAML loaders cannot replace this: existing files have unquoted values and are
+// valid in neither format. Values are validated here so that errors can name the line.
+func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
+	settings := make(map[string]setting)
+	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
+	for i, line := range lines {
+		line = strings.TrimSpace(line)
+		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		written, whole, ok := strings.Cut(line, "=")
+		if !ok {
+			return nil, fmt.Errorf("line %d is not \"flag = value\"", i+1)
+		}
+		written = strings.TrimSpace(written)
+		name := strings.ReplaceAll(strings.ToLower(written), "_", "-")
+		flag := findFlag(node, name)
+		if name == "config" || flag == nil {
+			return nil, fmt.Errorf("line %d: there is no flag %q", i+1, written)
+		}
+		if first, repeated := settings[name]; repeated {
+			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, name, first.line)
+		}
+		value, err := configValue(whole)
+		if err == nil {
+			value = enumValue(flag, value)
+			err = checkConfigValue(flag, value)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %s: %w", i+1, name, err)
+		}
+		settings[name] = setting{i + 1, value, strings.TrimSpace(whole)}
+	}
+	return settings, nil
+}
+
+// configValue returns the value of a line without quotes and comment. text is what follows
+// the equals sign.
+func configValue(text string) (string, error) {
+	value := strings.TrimSpace(text)
+	if value == "" || value[0] != '"' && value[0] != '\'' {
+		return strings.TrimSpace(withoutComment(text)), nil
+	}
+	quoted, rest, closed := strings.Cut(value[1:], value[:1])
+	if !closed {
+		return "", fmt.Errorf("the closing %s is missing in %s", value[:1], value)
+	}
+	if rest = strings.TrimSpace(withoutComment(rest)); rest != "" {
+		return "", fmt.Errorf("%s follows the closing quote: put the quotes around the whole value", rest)
+	}
+	return quoted, nil
+}
+
+// withoutComment cuts text at the first # that follows a blank.
+func withoutComment(text string) string {
+	for i := 1; i < len(text); i++ {
+		if text[i] == '#' && (text[i-1] == ' ' || text[i-1] == '\t') {
+			return text[:i]
+		}
+	}
+	return text
+}
+
+// enumValue returns the flag's own spelling of a value that differs in case only.
+func enumValue(flag *kong.Flag, value string) string {
+	if flag.Enum != "" {
+		for _, word := range flag.EnumSlice() {
+			if strings.EqualFold(word, value) {
+				return word
+			}
+		}
+	}
+	return value
+}
+
+// checkConfigValue returns the error that kong would return for the value.
+func checkConfigValue(flag *kong.Flag, value string) error {
+	if flag.Enum != "" && !slices.Contains(flag.EnumSlice(), value) {
+		return fmt.Errorf("it must be one of %s, not %q", strings.Join(flag.EnumSlice(), ", "), value)
+	}
+	scan := kong.ScanFromTokens(kong.Token{Type: kong.FlagValueToken, Value: value})
+	return flag.Mapper.Decode(&kong.DecodeContext{Value: flag.Value, Scan: scan}, reflect.New(flag.Target.Type()).Elem())
+}
+
+// A configFile gives kong the file's values for flags that neither the command
+// line nor the environment set. (kong would let them win over the environment.)
+type configFile struct {
+	name     string
+	settings map[string]setting
+}
+
+// Validate is part of kong.Resolver; the names were checked while reading.
+func (configFile) Validate(*kong.Application) error { return nil }
+
+// Resolve is part of kong.Resolver.
+func (c configFile) Resolve(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
+	s, ok := c.settings[flag.Name]
+	if !ok {
+		return nil, nil
+	}
+	for _, env := range flag.Envs {
+		if _, set := os.LookupEnv(env); set {
+			return nil, nil
+		}
+	}
+	if flag.Name == "data-dir" {
+		if err := s.checkFormerDataDir(); err != nil {
+			return nil, exit.Usagef("--config %s: line %d: %w", c.name, s.line, err)
+		}
+	}
+	return s.value, nil
+}
+
+// checkFormerDataDir prevents an empty start after an upgrade. Releases without trailing comments
+// treated the comment as part of the directory's name, so the data may be stored under that name.
+func (s setting) checkFormerDataDir() error {
+	if s.raw == s.value {
+		return nil
+	}
+	for _, sub := range []string{datadir.WAL, datadir.State} {
+		if _, err := os.Stat(filepath.Join(s.raw, sub)); err == nil {
+			return fmt.Errorf("data-dir is %q, and the rest of the line is a comment. But the directory %q holds data of an earlier release, "+
+				"for which the comment was a part of the name. Rename that directory to %q, or write its whole name in quotes",
+				s.value, s.raw, s.value)
+		}
+	}
+	return nil
+}

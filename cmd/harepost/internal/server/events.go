@@ -1,0 +1,95 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/engine"
+)
+
+type eventFlags struct {
+	EventsURL          string        `name:"events-url" placeholder:"URL" help:"URL that receives operator events as signed webhooks. Needs no verified domain. Without it, events are only logged."`
+	EventsSecret       string        `name:"events-secret" placeholder:"SECRET" help:"Signing secret for events: whsec_ followed by 24 to 64 bytes in base64. Default: generated at the first start. Prefer the environment variable or --events-secret-file."`
+	EventsSecretFile   string        `name:"events-secret-file" placeholder:"FILE" type:"path" help:"File that contains the events secret."`
+	EventsFailingAfter string        `name:"events-failing-after" default:"1h,6h,24h" help:"Report a destination that has had no success for each of these durations. 0s disables the event."`
+	EventsLag          time.Duration `name:"events-lag" default:"5m" help:"Report when a delivery that is ready to be attempted has waited this long. 0s disables the event."`
+	EventsDeadLetters  int           `name:"events-dead-letters" default:"100" help:"Report when dead letters and rejections of all accounts exceed this number in an hour. 0 disables the event."`
+}
+
+// eventOptions validates and converts the event flags. The engine uses -1 for "disabled", because 0
+// selects its default.
+func (c *Cmd) eventOptions() (o engine.EventOptions, err error) {
+	if o.Target, err = c.eventTarget(); err != nil {
+		return o, err
+	}
+	if o.Secret, err = c.eventSecret(); err != nil {
+		return o, err
+	}
+	if o.FailingAfter, err = c.eventTimes(); err != nil {
+		return o, err
+	}
+	if c.EventsLag < 0 || c.EventsDeadLetters < 0 {
+		return o, fmt.Errorf("--events-lag and --events-dead-letters must not be negative (0 is never), not %s and %d", c.EventsLag, c.EventsDeadLetters)
+	}
+	if o.Lag = c.EventsLag; o.Lag == 0 {
+		o.Lag = -1
+	}
+	if o.DeadLetters = c.EventsDeadLetters; o.DeadLetters == 0 {
+		o.DeadLetters = -1
+	}
+	return o, nil
+}
+
+// eventTimes reads --events-failing-after.
+func (c *Cmd) eventTimes() ([]time.Duration, error) {
+	times := []time.Duration{}
+	if c.EventsFailingAfter == "0s" || c.EventsFailingAfter == "0" {
+		return times, nil
+	}
+	last := time.Duration(0)
+	for text := range strings.SplitSeq(c.EventsFailingAfter, ",") {
+		d, err := flagvalue.ParseDuration(strings.TrimSpace(text))
+		if err != nil || d <= last {
+			return nil, fmt.Errorf("--events-failing-after must be positive durations in ascending order, such as 1h,6h, or 0s to disable it; not %q", c.EventsFailingAfter)
+		}
+		times, last = append(times, d), d
+	}
+	return times, nil
+}
+
+func (c *Cmd) eventTarget() (*engine.Target, error) {
+	if c.EventsURL == "" {
+		return nil, nil
+	}
+	t, err := api.OperatorTarget(c.EventsURL, c.AllowHTTPTargets)
+	if err != nil {
+		return nil, fmt.Errorf("--events-url: %w", err)
+	}
+	return &t, nil
+}
+
+func (c *Cmd) eventSecret() (string, error) {
+	secret, flag := strings.TrimSpace(c.EventsSecret), "--events-secret"
+	switch {
+	case c.EventsURL == "" && (c.EventsSecret != "" || c.EventsSecretFile != ""):
+		return "", errors.New("--events-secret and --events-secret-file require --events-url")
+	case c.EventsSecret != "" && c.EventsSecretFile != "":
+		return "", errors.New("--events-secret and --events-secret-file cannot be used together")
+	case c.EventsSecretFile != "":
+		var err error
+		flag = "--events-secret-file"
+		if secret, err = flagvalue.ReadToken(flag, c.EventsSecretFile); err != nil {
+			return "", err
+		}
+	case c.EventsSecret == "":
+		return "", nil
+	}
+	if err := engine.CheckSigningSecret(secret); err != nil {
+		return "", fmt.Errorf("%s: %w", flag, err)
+	}
+	return secret, nil
+}

@@ -1,0 +1,72 @@
+package server
+
+import (
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+)
+
+func TestTLSHandshakeTimesOut(t *testing.T) {
+	ca := cmdtest.NewAuthority(t)
+	files := cmdtest.NewMountedSecret(t)
+	text, key, _ := ca.Pair()
+	files.Put(text, key)
+	cert, err := openCertificate(files.Cert, files.Key, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		defer far.Close()
+		began := time.Now()
+		conn := &tlsConn{Conn: tls.Server(near, cert.config())}
+		if _, err := conn.Read(make([]byte, 1)); err == nil {
+			t.Error("a byte was read from a client that sent none")
+		}
+		if took := time.Since(began); took != handshakeTimeout {
+			t.Errorf("the handshake timed out after %s, want %s", took, handshakeTimeout)
+		}
+	})
+}
+
+// Only a socket on which no server listens is replaced.
+func TestListenUnixReplacesStaleSocketOnly(t *testing.T) {
+	dir := cmdtest.SocketDir(t)
+	file := filepath.Join(dir, "file")
+	cmdtest.WriteFile(t, file, []byte("years of work"))
+	if _, err := listenUnix(file); err == nil || !strings.Contains(err.Error(), "is not a socket") {
+		t.Errorf("a file: %v", err)
+	}
+	if text, err := os.ReadFile(file); err != nil || string(text) != "years of work" {
+		t.Errorf("the file is now %q, %v", text, err)
+	}
+	link := filepath.Join(dir, "link")
+	if err := os.Symlink(file, link); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := listenUnix(link); err == nil {
+		t.Error("a symbolic link was replaced")
+	}
+	if _, err := listenUnix(filepath.Join(dir, strings.Repeat("x", 120))); err == nil || !strings.Contains(err.Error(), "107 bytes") {
+		t.Errorf("a long path: %v", err)
+	}
+	stale, err := net.ListenUnix("unix", &net.UnixAddr{Name: filepath.Join(dir, "stale")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	stale.SetUnlinkOnClose(false)
+	stale.Close()
+	ln, err := listenUnix(filepath.Join(dir, "stale"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ln.Close()
+}

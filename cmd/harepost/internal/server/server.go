@@ -1,0 +1,367 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/version"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/syserr"
+	"github.com/harepost/harepost/transport"
+)
+
+// A Server connects the listeners, engine, API and cluster of one server process. Call [Open],
+// then Run, then Close.
+type Server struct {
+	cfg Config
+	log *slog.Logger
+
+	descriptors descriptorPlan
+
+	listeners listeners
+	lock      *osfile.DirLock // locks the data directory
+	profiler  *profiler       // nil without --pprof
+	transport *transport.Transport
+	cluster   *clusterNode // nil for a standalone server
+	engine    *engine.Engine
+	api       *api.Server
+
+	failed    chan error // receives the engine's fatal error; capacity 1
+	closeOnce sync.Once
+	closeErr  error
+	gcTuner   *gcTuner // nil if the environment configures the GC
+}
+
+// Open binds the listeners, then locks and recovers the data directory. A cluster node first
+// waits for its peers, until ctx is canceled. Clients are not served before Run.
+func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
+	srv := &Server{cfg: cfg, log: cfg.logger, failed: make(chan error, 1)}
+	defer func() {
+		if err != nil {
+			srv.Close()
+		}
+	}()
+	srv.descriptors = srv.cfg.fitDescriptors(srv.log)
+	if srv.listeners, err = openListeners(cfg); err != nil {
+		return nil, err
+	}
+	if srv.profiler, err = openProfiler(cfg.Pprof); err != nil {
+		return nil, err
+	}
+	if err = datadir.CheckStandalone(cfg.DataDir, cfg.NodeID); err != nil {
+		return nil, err
+	}
+	if err = datadir.Prepare(cfg.DataDir); err != nil {
+		return nil, err
+	}
+	if srv.lock, err = datadir.Lock(cfg.DataDir); err != nil {
+		return nil, datadir.ExplainOpen(cfg.DataDir, err)
+	}
+	srv.gcTuner = startGCTuner()
+	if cfg.clustered() {
+		if srv.cluster, err = openCluster(ctx, srv); err != nil {
+			return nil, err
+		}
+	}
+	if srv.transport, err = transport.New(srv.transportOptions()); err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	if srv.engine, err = srv.openEngine(); err != nil {
+		return nil, err
+	}
+	srv.log.Info("data directory open", "dir", cfg.DataDir, "took", time.Since(began))
+	if srv.api, err = api.New(srv.engine, srv.apiOptions()); err != nil {
+		return nil, err
+	}
+	if srv.cluster != nil {
+		srv.cluster.start(srv.engine.FitToLead)
+		srv.cluster.serve(srv.api.PeerHandler())
+	}
+	return srv, nil
+}
+
+// openEngine opens the engine. It also watches for a storage failure, which can leave engine.Open
+// blocked during recovery.
+func (srv *Server) openEngine() (*engine.Engine, error) {
+	type opening struct {
+		engine *engine.Engine
+		err    error
+	}
+	opened := make(chan opening, 1)
+	go func() {
+		e, err := engine.Open(srv.cfg.DataDir, srv.engineOptions())
+		opened <- opening{e, err}
+	}()
+	select {
+	case o := <-opened:
+		if o.err != nil {
+			return nil, explainNode(srv.cfg.DataDir, o.err)
+		}
+		return o.engine, nil
+	case err := <-srv.failed:
+		if syserr.DiskFull(err) { // a full disk has the same exit status at every stage of the start
+			return nil, datadir.ExplainOpen(srv.cfg.DataDir, err)
+		}
+		return nil, exit.With(exit.StorageFailed, datadir.ExplainOpen(srv.cfg.DataDir, err))
+	}
+}
+
+func (srv *Server) transportOptions() transport.Options {
+	return transport.Options{
+		EgressAllow: srv.cfg.egressAllow,
+		RootCAs:     srv.cfg.rootCAs,
+		Resolver:    srv.cfg.DNSResolver,
+
+		Proxy:         srv.cfg.egressProxy,
+		ProxyResolves: srv.cfg.EgressProxyDNS,
+
+		LookupsPerSecond: srv.cfg.DNSRate,
+		Lookups:          srv.descriptors.lookups,
+		IdleConns:        srv.descriptors.idleTargetConns,
+
+		UserAgent: "Harepost/" + version.Read().Version,
+		Forbidden: srv.ownAddresses(),
+		Logger:    srv.log,
+	}
+}
+
+// ownAddresses returns the addresses of the API, cluster port and profiler. They are blocked
+// regardless of --egress-allow, because a delivery to them would have this machine's privileges.
+func (srv *Server) ownAddresses() []netip.AddrPort {
+	var own []netip.AddrPort
+	if a := srv.listeners.address(); a.IsValid() {
+		own = append(own, a)
+	}
+	if srv.cluster != nil {
+		own = append(own, srv.cluster.address)
+	}
+	if srv.profiler != nil {
+		own = append(own, srv.profiler.listener.Addr().(*net.TCPAddr).AddrPort())
+	}
+	return own
+}
+
+func (srv *Server) engineOptions() engine.Options {
+	var replica engine.Replica
+	if srv.cluster != nil {
+		replica = srv.cluster.replica
+	}
+	return engine.Options{
+		Replica:           replica,
+		Transport:         srv.transport,
+		DevLoopback:       srv.cfg.Dev,
+		MaxInFlight:       srv.cfg.MaxInFlight,
+		State:             state.Options{OpenFiles: srv.descriptors.stateFiles},
+		LaneConcurrency:   srv.cfg.LaneConcurrency,
+		BreakerFailures:   srv.cfg.breakerFailures(),
+		SendsAtOnce:       srv.cfg.MaxSends,
+		RatePerMinute:     srv.cfg.RateLimit,
+		Keyring:           srv.cfg.keyring,
+		IdempotencyWindow: srv.cfg.IdempotencyWindow,
+		RetainFinished:    srv.cfg.RetentionFinished,
+		RetainDead:        srv.cfg.RetentionDead,
+		RetainPayload:     srv.cfg.RetentionPayload,
+		MaxDataBytes:      srv.cfg.MaxDataBytes,
+		DrainTimeout:      max(srv.cfg.DrainTimeout-srv.requestDrain()-srv.transferBudget(), minDrain),
+		Events:            srv.cfg.events,
+		AdminToken:        &srv.cfg.AdminToken,
+		Failed:            srv.fail,
+		Logger:            srv.log,
+	}
+}
+
+func (srv *Server) apiOptions() api.Options {
+	var cluster api.Cluster
+	if srv.cluster != nil {
+		cluster = srv.cluster.adapter
+	}
+	return api.Options{
+		Cluster:             cluster,
+		NodeID:              srv.cfg.NodeID,
+		AdminToken:          srv.cfg.AdminToken,
+		Version:             version.Read().Version,
+		OpenSignup:          srv.cfg.OpenSignup || srv.cfg.Dev,
+		TrustedAccounts:     srv.cfg.TrustedAccounts,
+		PrivateNames:        srv.cfg.privateNames(),
+		AllowHTTPTargets:    srv.cfg.AllowHTTPTargets,
+		Dev:                 srv.cfg.Dev,
+		RequestBytes:        srv.cfg.MaxRequestBytes,
+		BatchBytes:          int(srv.cfg.largestBody()),
+		BatchSends:          srv.cfg.MaxBatchSends,
+		BodyBytes:           srv.cfg.MaxBodyBytes,
+		AccountBodyBytes:    min(max(srv.cfg.MaxAccountBodyBytes, srv.cfg.largestBody()), srv.cfg.MaxBodyBytes),
+		BodyBytesPerSecond:  srv.cfg.MinBodyRate,
+		Labels:              srv.cfg.MaxLabels,
+		LabelChars:          srv.cfg.MaxLabelChars,
+		Headers:             srv.cfg.MaxHeaders,
+		HeadersBytes:        srv.cfg.MaxHeaderBytes,
+		URLChars:            srv.cfg.MaxURLChars,
+		MetadataBytes:       srv.cfg.MaxMetadataBytes,
+		IdempotencyKeyChars: srv.cfg.MaxKeyChars,
+		Connections:         srv.cfg.MaxConnections,
+		SpareConnections:    srv.descriptors.spareConns,
+		AddressConnections:  srv.cfg.MaxAddressConnections,
+		IdleTimeout:         srv.cfg.IdleTimeout,
+		ResponseBytes:       srv.cfg.MaxResponseBytes,
+		Metrics:             srv.writeMetrics,
+		Logger:              srv.log,
+	}
+}
+
+func (srv *Server) writeMetrics(w io.Writer) {
+	srv.engine.WriteMetrics(w)
+	metrics.WriteProcessMetrics(w)
+	if srv.cluster != nil {
+		srv.cluster.metrics(w)
+		st := srv.cluster.adapter.Status()
+		writeClusterMetrics(w, &st)
+	}
+	if srv.cfg.certificate != nil {
+		metrics.WriteGaugeUint64(w, "harepost_tls_certificate_not_after_timestamp_seconds", uint64(srv.cfg.certificate.notAfter().Unix()))
+	}
+}
+
+// fail passes the engine's fatal error to Run. It is called by the engine and must not block.
+func (srv *Server) fail(err error) {
+	select {
+	case srv.failed <- err:
+	default: // keep the first error
+	}
+}
+
+// URL returns the API's URL for a client on this machine.
+func (srv *Server) URL() string { return srv.listeners.url() }
+
+// Run serves until ctx is canceled and then drains. The caller must call Close, unless the error
+// has the status exit.StorageFailed: then the process must exit without writing.
+func (srv *Server) Run(ctx context.Context) error {
+	srv.announce()
+	srv.announceCluster()
+	served := make(chan error, len(srv.listeners.all()))
+	for _, ln := range srv.listeners.all() {
+		go func() { served <- srv.api.Serve(ln) }()
+	}
+	var stopped <-chan error // nil for a standalone server
+	if srv.cluster != nil {
+		stopped = srv.cluster.stopped
+	}
+	stopMonitor := srv.monitorNode()
+	defer stopMonitor()
+	select {
+	case <-ctx.Done():
+		stopMonitor()
+		return srv.drain(served)
+	case err := <-srv.failed:
+		return srv.storageFailed(err)
+	case err := <-stopped:
+		stopMonitor()
+		return errors.Join(srv.expelled(err), srv.drain(served))
+	case err := <-served:
+		return fmt.Errorf("the API stopped: %w", err)
+	}
+}
+
+// storageFailed logs a storage failure and returns its exit status.
+func (srv *Server) storageFailed(err error) error {
+	srv.log.Error("storage failed, exiting immediately: check the disk and restart; acknowledged sends are recovered at the next start", "error", err)
+	return exit.With(exit.StorageFailed, nil)
+}
+
+// drain turns readiness off, waits for load balancers to notice, transfers leadership, stops
+// accepting connections and finishes open requests. Close drains the engine.
+func (srv *Server) drain(served <-chan error) error {
+	srv.log.Info("draining", "delay", srv.cfg.DrainDelay, "timeout", srv.cfg.DrainTimeout)
+	srv.api.Drain()
+	select {
+	case <-time.After(srv.cfg.DrainDelay):
+	case err := <-srv.failed:
+		return srv.storageFailed(err)
+	}
+	srv.transferLeadership()
+	ctx, cancel := context.WithTimeout(context.Background(), srv.requestDrain())
+	defer cancel()
+	if err := srv.api.Shutdown(ctx); err != nil {
+		// Those clients get no response and will retry. Accepted sends are already durable.
+		srv.log.Warn("some requests did not finish before shutdown: consider a longer --drain-timeout", "error", err)
+	}
+	for range srv.listeners.all() {
+		<-served
+	}
+	return nil
+}
+
+// storageFailureOr returns the engine's storage failure if there was one, and otherwise err.
+func (srv *Server) storageFailureOr(err error) error {
+	select {
+	case failure := <-srv.failed:
+		return srv.storageFailed(failure)
+	default:
+		return err
+	}
+}
+
+// requestDrain returns the share of --drain-timeout for API requests. Attempts get the larger
+// share, because they wait for a remote server and a request only for a sync.
+func (srv *Server) requestDrain() time.Duration { return srv.cfg.DrainTimeout / 4 }
+
+// minDrain is the minimum time that attempts get to finish.
+const minDrain = 10 * time.Millisecond
+
+// closeGrace is how long the engine may take to close after the drain timeout. Unfinished attempts
+// could run for another 30 s, longer than a supervisor would wait.
+const closeGrace = 2 * time.Second
+
+// Close waits for attempts, flushes the state and unlocks the directory. It gives up after the
+// drain timeout plus closeGrace; the next start then replays more of the log and repeats the
+// unfinished attempts. It is idempotent.
+func (srv *Server) Close() error {
+	srv.closeOnce.Do(func() {
+		srv.gcTuner.stop()
+		srv.listeners.close() // already closed by the API, if it ran
+		srv.profiler.close()
+		if srv.cluster != nil {
+			srv.cluster.leave()
+		}
+		if srv.engine == nil {
+			if srv.cluster != nil {
+				srv.closeErr = srv.cluster.close()
+			}
+			if srv.transport != nil {
+				srv.transport.Close()
+			}
+			srv.lock.Close() // nil is fine
+			return
+		}
+		closed := make(chan error, 1)
+		go func() {
+			err := srv.engine.Close()
+			if srv.cluster != nil {
+				err = errors.Join(err, srv.cluster.close())
+			}
+			srv.transport.Close()
+			closed <- errors.Join(err, srv.lock.Close())
+		}()
+		select {
+		case srv.closeErr = <-closed:
+			srv.closeErr = srv.storageFailureOr(srv.closeErr)
+		case <-time.After(srv.cfg.DrainTimeout + closeGrace):
+			srv.log.Warn("abandoning attempts that are still in flight; they are retried after the next start")
+		}
+	})
+	return srv.closeErr
+}

@@ -1,0 +1,126 @@
+package terminal
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// ShortDuration formats d with about three digits and one unit.
+func ShortDuration(d time.Duration) string {
+	switch {
+	case d < time.Millisecond:
+		return "<1 ms"
+	case d < time.Second:
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	case d < time.Minute:
+		return fmt.Sprintf("%.1f s", d.Seconds())
+	case d < time.Hour:
+		return fmt.Sprintf("%.1f min", d.Minutes())
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%.1f h", d.Hours())
+	}
+	return fmt.Sprintf("%.1f days", d.Hours()/24)
+}
+
+// BytesText formats a size in binary units.
+func BytesText(n int64) string {
+	switch {
+	case n < 1<<10:
+		return fmt.Sprintf("%d B", n)
+	case n < 1<<20:
+		return fmt.Sprintf("%.1f KiB", float64(n)/(1<<10))
+	case n < 1<<30:
+		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
+	}
+	return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
+}
+
+// CountText formats n with thousands separators.
+func CountText(n int64) string {
+	digits := strconv.FormatInt(n, 10)
+	sign := ""
+	if n < 0 {
+		sign, digits = "-", digits[1:]
+	}
+	for i := len(digits) - 3; i > 0; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	return sign + digits
+}
+
+// TimeText formats t in the local time zone, or returns "-" if it is unset.
+func TimeText(t *time.Time) string {
+	if t == nil || t.IsZero() {
+		return "-"
+	}
+	return t.Local().Format(time.DateTime)
+}
+
+// MomentText formats t with its distance from now, such as "(5 min ago)".
+func MomentText(t *time.Time, now time.Time) string {
+	if t == nil || t.IsZero() {
+		return "-"
+	}
+	return TimeText(t) + " (" + relativeText(t.Sub(now)) + ")"
+}
+
+// relativeText formats a distance from now in whole units.
+func relativeText(d time.Duration) string {
+	form := "in %d %s"
+	if d < 0 {
+		d, form = -d, "%d %s ago"
+	}
+	switch {
+	case d < time.Second:
+		return "now"
+	case d < time.Minute:
+		return fmt.Sprintf(form, d/time.Second, "s")
+	case d < time.Hour:
+		return fmt.Sprintf(form, d/time.Minute, "min")
+	case d < 48*time.Hour:
+		return fmt.Sprintf(form, d/time.Hour, "h")
+	}
+	return fmt.Sprintf(form, d/(24*time.Hour), "days")
+}
+
+// StatusText formats an HTTP status, or returns "-" if there is none.
+func StatusText(status *int) string {
+	if status == nil || *status == 0 {
+		return "-"
+	}
+	return strconv.Itoa(*status)
+}
+
+// ErrorText formats an attempt's optional error.
+func ErrorText(text *string) string {
+	if text == nil {
+		return ""
+	}
+	return Printable(*text)
+}
+
+// BodyText formats at most limit bytes of a body, indenting each line. For a binary body it returns
+// only the size.
+func BodyText(p Painter, indent string, body []byte, limit int) string {
+	if len(body) == 0 {
+		return indent + p.Dim("(no body)")
+	}
+	if !utf8.Valid(body) {
+		return indent + p.Dim(fmt.Sprintf("(%s, not text)", BytesText(int64(len(body)))))
+	}
+	shown := body[:min(limit, len(body))]
+	for !utf8.Valid(shown) { // cut inside a character
+		shown = shown[:len(shown)-1]
+	}
+	var text strings.Builder
+	for line := range strings.Lines(string(shown)) {
+		text.WriteString(indent + Printable(strings.TrimRight(line, "\r\n")) + "\n")
+	}
+	if n := len(body) - len(shown); n > 0 {
+		text.WriteString(indent + p.Dim(fmt.Sprintf("(and %s more)", BytesText(int64(n)))) + "\n")
+	}
+	return strings.TrimRight(text.String(), "\n")
+}

@@ -1,0 +1,2 @@
+// Package version identifies the running build and implements "harepost version".
+package version
