@@ -123,14 +123,14 @@ func TestCheckFindsDamagedStateTable(t *testing.T) {
 	s := startServer(t, "--dev")
 	key := s.devKey()
 	for range 20 {
-		s.send(key, refusingURL())
+		s.request(http.MethodPost, "/v1/send", key, fmt.Sprintf(`{"target":%q,"delay_ms":3600000}`, refusingURL()))
 	}
 	s.stop() // flushes the state to its tables
 	tables, err := filepath.Glob(filepath.Join(s.DataDir, datadir.State, "*.sst"))
 	if err != nil || len(tables) == 0 {
 		t.Fatalf("no tables: %v", err)
 	}
-	if r := runProcess(t, nil, "check", "--data-dir", s.DataDir); r.Status != exit.OK || !strings.Contains(r.Stdout, "20 ") {
+	if r := runProcess(t, nil, "check", "--data-dir", s.DataDir); r.Status != exit.OK || !strings.Contains(r.Stdout, "20 queued") {
 		t.Fatalf("before: status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
 	overwrite(t, tables[0], 64, "garbage") // in its first data block
