@@ -27,9 +27,9 @@ const youngDelay = 2 * time.Second
 // [ErrOverloaded] means that it was not tried, and [ErrUnknown] that it may or may not have been
 // accepted.
 func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error) {
-	term := e.reign.Load() // first, so that all checks belong to this term
+	term := e.term.Load() // first, so that all checks belong to this term
 	if err := e.Ready(); err != nil {
-		e.metrics.notNow(err)
+		e.metrics.countOverload(err)
 		return Receipt{}, err
 	}
 	if err := e.admit(a); err != nil {
@@ -48,7 +48,7 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 	// The gate comes after the target check, whose DNS lookup may take seconds.
 	permit, err := e.gate.enter(ctx, a, unitsOf(1, len(s.Body)))
 	if err != nil {
-		e.metrics.notNow(err)
+		e.metrics.countOverload(err)
 		return Receipt{}, err
 	}
 	defer e.gate.leave(permit)
@@ -56,7 +56,7 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 		now = e.opts.Now()
 	}
 	if err := e.limitFlow(ctx, a, s, now); err != nil {
-		e.metrics.notNow(err)
+		e.metrics.countOverload(err)
 		return Receipt{}, err
 	}
 	var r Receipt
@@ -65,7 +65,7 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 	} else {
 		r, err = e.acceptOnce(ctx, a, s, now, term)
 	}
-	e.metrics.notNow(err)
+	e.metrics.countOverload(err)
 	return r, err
 }
 
@@ -74,7 +74,7 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 func (e *Engine) CheckLoad(a AccountID) error {
 	err := e.gate.refusal(a)
 	if err != nil {
-		e.metrics.notNow(err)
+		e.metrics.countOverload(err)
 	}
 	return err
 }
@@ -142,7 +142,7 @@ func (e *Engine) checkAddress(ctx context.Context, a AccountID, t *Target) (wait
 
 // covers reports whether the account may send to the host, if the address guard allows it.
 func (e *Engine) covers(a AccountID, host string) bool {
-	return e.state().Directory().Covers(a, host) || e.opts.DevLoopback && isLoopback(host) || e.isOperators(a, host) || e.Trusted(a)
+	return e.state().Directory().Covers(a, host) || e.opts.DevLoopback && isLoopback(host) || e.isEventsHost(a, host) || e.Trusted(a)
 }
 
 func isLoopback(host string) bool {
@@ -168,7 +168,7 @@ func (e *Engine) accept(a AccountID, s *Send, hash *[16]byte, now time.Time, ter
 // prepare assigns the delivery its id and encodes the command that accepts it.
 func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (proposal, error) {
 	if s.Policy.RetryOn != (delivery.ClientErrors{}) {
-		if err := e.allRead(2, "delivery.retry_on"); err != nil {
+		if err := e.requireProtocol(2, "delivery.retry_on"); err != nil {
 			return proposal{}, err
 		}
 	}
@@ -298,11 +298,11 @@ func (e *Engine) findDuplicate(a AccountID, s *Send, now time.Time, h *[16]byte)
 		return Receipt{}, false, err
 	}
 	defer e.reads.end()
-	id, found, err := e.lookSealed(a, h, now)
+	id, found, err := e.findByEitherHash(a, h, now)
 	if s.FormerIdempotencyKey != "" && err == nil && !found {
 		former := hashWithKey(s, s.FormerIdempotencyKey)
-		id, found, err = e.lookSealed(a, &former, now)
-		if e.allRead(2, "idempotency keys without quotes") != nil {
+		id, found, err = e.findByEitherHash(a, &former, now)
+		if e.requireProtocol(2, "idempotency keys without quotes") != nil {
 			*h = former // a node of the last release may lead next, and looks for this one
 		}
 	}
@@ -319,21 +319,21 @@ func (e *Engine) findDuplicate(a AccountID, s *Send, now time.Time, h *[16]byte)
 	return Receipt{ID: id, CreatedAt: id.Time(), Duplicate: true}, true, nil
 }
 
-// lookSealed is lookBefore for both the plain and the sealed hash. If it finds nothing, it sets h
+// findByEitherHash is findByHash for both the plain and the sealed hash. If it finds nothing, it sets h
 // to the hash under which to accept the send.
-func (e *Engine) lookSealed(a AccountID, h *[16]byte, now time.Time) (DeliveryID, bool, error) {
-	id, found, err := e.lookBefore(a, *h, now)
+func (e *Engine) findByEitherHash(a AccountID, h *[16]byte, now time.Time) (DeliveryID, bool, error) {
+	id, found, err := e.findByHash(a, *h, now)
 	if box := e.vault.box(a); box != nil && err == nil && !found {
 		// The first send may be from before encryption was turned on.
 		*h = box.Hash(*h)
-		id, found, err = e.lookBefore(a, *h, now)
+		id, found, err = e.findByHash(a, *h, now)
 	}
 	return id, found, err
 }
 
-// lookBefore finds the delivery accepted under a hash within the idempotency window. It ignores a
+// findByHash finds the delivery accepted under a hash within the idempotency window. It ignores a
 // purged or dropped delivery, whose id could be neither read nor delivered.
-func (e *Engine) lookBefore(a AccountID, hash [16]byte, now time.Time) (DeliveryID, bool, error) {
+func (e *Engine) findByHash(a AccountID, hash [16]byte, now time.Time) (DeliveryID, bool, error) {
 	id, found, err := e.state().Idempotent(a, hash, now, e.opts.IdempotencyWindow)
 	if err != nil || !found {
 		return DeliveryID{}, false, err

@@ -30,7 +30,7 @@ func (l *panickingLog) Append(term uint64, cmd []byte, cookie any) error {
 	return l.Log.Append(term, cmd, cookie)
 }
 
-// The API recovers from a panic in a request, so the engine must release what the send held.
+// The API recovers from a panic in a request, so the engine must release the send's key and locks.
 // A nil pointer or a panicking log stands in for the bug.
 func TestPanicDuringSendReleasesKeyAndReadLock(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})

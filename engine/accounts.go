@@ -14,11 +14,7 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// Changes of accounts, keys and domains are rare. Each looks at the directory,
-// decides, and commits, under one lock, so that no two decide on the same
-// directory.
-
-// Authenticate finds the account of an API key. The error is ErrUnauthorized.
+// Authenticate returns the account that owns an API key, or ErrUnauthorized.
 func (e *Engine) Authenticate(apiKey []byte) (AccountID, error) {
 	a, k, ok := e.state().Directory().Authenticate(account.HashKey(apiKey))
 	if !ok {
@@ -33,8 +29,8 @@ func (e *Engine) CreateAccount(ctx context.Context, name string) (NewAccount, er
 	return e.createAccount(ctx, name, false)
 }
 
-// CreateTrustedAccount creates an account that is trusted, see Account.Trusted. It fails with
-// an [*UpgradeError] while a node of the cluster runs a release that does not know them.
+// CreateTrustedAccount creates an account with Account.Trusted set. It returns an [*UpgradeError]
+// while a node of the cluster runs a release without trusted accounts.
 func (e *Engine) CreateTrustedAccount(ctx context.Context, name string) (NewAccount, error) {
 	return e.createAccount(ctx, name, true)
 }
@@ -46,7 +42,7 @@ func (e *Engine) createAccount(ctx context.Context, name string, trusted bool) (
 		return NewAccount{}, err
 	}
 	if a.Trusted = trusted; trusted {
-		if err := e.readsTrust(); err != nil {
+		if err := e.checkTrustSupported(); err != nil {
 			return NewAccount{}, err
 		}
 	}
@@ -56,7 +52,7 @@ func (e *Engine) createAccount(ctx context.Context, name string, trusted bool) (
 	}
 	e.admin.Lock()
 	defer e.admin.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	made := NewAccount{Account: a, APIKey: text, SigningSecret: a.Secrets[0].Text}
 	if err := e.addAccount(ctx, term, a, k); err != nil {
 		return NewAccount{}, err
@@ -64,7 +60,7 @@ func (e *Engine) createAccount(ctx context.Context, name string, trusted bool) (
 	return made, nil
 }
 
-// Account is an account; ErrNotFound, also of one that is deleted.
+// Account returns an account, or ErrNotFound if it is unknown or deleted.
 func (e *Engine) Account(_ context.Context, id AccountID) (Account, error) {
 	a, ok := e.state().Directory().Account(id)
 	if !ok {
@@ -73,8 +69,8 @@ func (e *Engine) Account(_ context.Context, id AccountID) (Account, error) {
 	return a, nil
 }
 
-// ListAccounts are up to limit accounts by ascending id, those after the id
-// after. next is what to list on after; 0 says that this was the last page.
+// ListAccounts returns up to limit accounts with ids above after, in ascending order. next is the
+// value of after for the next page, or 0 on the last page.
 func (e *Engine) ListAccounts(_ context.Context, after AccountID, limit int) (accounts []Account, next AccountID, err error) {
 	accounts, more := e.state().Directory().AccountsAfter(after, max(limit, 1))
 	if more && len(accounts) > 0 {
@@ -83,16 +79,16 @@ func (e *Engine) ListAccounts(_ context.Context, after AccountID, limit int) (ac
 	return accounts, next, nil
 }
 
-// An AccountChange says what of an account is to be changed; nil: not this.
+// An AccountChange describes an update of an account. Nil fields are left unchanged.
 type AccountChange struct {
 	Name          *string
-	RatePerMinute *int // 0: the server's default again; NoRateLimit: none
+	RatePerMinute *int // 0 restores the server's default; NoRateLimit removes the limit
 	Suspended     *bool
 	Trusted       *bool // see Account.Trusted
 }
 
-// readsTrust returns nil if every node reads the accounts that are trusted.
-func (e *Engine) readsTrust() error { return e.allRead(2, "trusted accounts") }
+// checkTrustSupported returns an error unless every node supports trusted accounts.
+func (e *Engine) checkTrustSupported() error { return e.requireProtocol(2, "trusted accounts") }
 
 // Trusted reports whether an account is trusted, see Account.Trusted.
 func (e *Engine) Trusted(id AccountID) bool {
@@ -100,15 +96,14 @@ func (e *Engine) Trusted(id AccountID) bool {
 	return ok && a.Trusted
 }
 
-// NoRateLimit is the RatePerMinute of an account without a limit, whatever the
-// server's default is.
+// NoRateLimit is the RatePerMinute that exempts an account from the server's default limit.
 const NoRateLimit = account.NoRateLimit
 
-// ChangeAccount changes an account and returns it as it is then. While it is
-// suspended its sends are refused and what is pending waits: nothing is lost
-// and no attempt is counted. Reading and the management of keys stay possible.
-// Errors: ErrNotFound; a rate below NoRateLimit or above MaxRatePerMinute is
-// refused.
+// ChangeAccount updates an account and returns the result. It returns ErrNotFound for an unknown
+// account, and refuses a rate below NoRateLimit or above MaxRatePerMinute.
+//
+// While an account is suspended, its sends are refused and its pending deliveries wait without
+// using up attempts. It can still read deliveries and manage keys.
 func (e *Engine) ChangeAccount(ctx context.Context, id AccountID, c AccountChange) (Account, error) {
 	return e.changeAccount(ctx, id, func(a Account) (Account, error) {
 		if c.Name != nil {
@@ -127,20 +122,19 @@ func (e *Engine) ChangeAccount(ctx context.Context, id AccountID, c AccountChang
 			a.Trusted = *c.Trusted
 		}
 		if a.Trusted {
-			return a, e.readsTrust()
+			return a, e.checkTrustSupported()
 		}
 		return a, nil
 	})
 }
 
-// DeleteAccount ends an account: its keys, domains and signing secrets are
-// gone with the return, it is not shown any more, and what is pending is not
-// attempted. Its deliveries are dropped from then on in bounded steps, which go
-// on after a restart; its idempotency keys expire by themselves. ErrNotFound.
+// DeleteAccount deletes an account, or returns ErrNotFound. Its keys, domains and signing secrets
+// are deleted immediately, and no new attempt starts. Its deliveries are dropped in the background,
+// in bounded steps that resume after a restart. Its idempotency keys expire as usual.
 func (e *Engine) DeleteAccount(ctx context.Context, id AccountID) error {
 	e.admin.Lock()
 	defer e.admin.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	if !e.state().Directory().Has(id) {
 		return ErrNotFound
 	}
@@ -151,7 +145,7 @@ func (e *Engine) DeleteAccount(ctx context.Context, id AccountID) error {
 	return nil
 }
 
-// Keys are the keys of an account, oldest first.
+// Keys returns the API keys of an account, oldest first.
 func (e *Engine) Keys(_ context.Context, a AccountID) ([]Key, error) {
 	keys := e.apiKeys(a)
 	views := make([]Key, len(keys))
@@ -161,8 +155,8 @@ func (e *Engine) Keys(_ context.Context, a AccountID) ([]Key, error) {
 	return views, nil
 }
 
-// CreateKey makes a further key and returns its text, which is not kept. The
-// error is ErrTooMany at the bound.
+// CreateKey creates an API key and returns its text, which is not stored. It returns ErrTooMany if
+// the account already has Options.KeysPerAccount keys.
 func (e *Engine) CreateKey(ctx context.Context, a AccountID) (Key, string, error) {
 	k, text, err := account.NewKey(rand.Reader, a, e.now())
 	if err != nil {
@@ -170,9 +164,9 @@ func (e *Engine) CreateKey(ctx context.Context, a AccountID) (Key, string, error
 	}
 	e.admin.Lock()
 	defer e.admin.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	if !e.state().Directory().Has(a) {
-		return Key{}, "", ErrNotFound // deleted this moment
+		return Key{}, "", ErrNotFound // deleted concurrently
 	}
 	if len(e.apiKeys(a)) >= e.opts.KeysPerAccount {
 		return Key{}, "", fmt.Errorf("%w: an account has at most %d keys", ErrTooMany, e.opts.KeysPerAccount)
@@ -183,12 +177,12 @@ func (e *Engine) CreateKey(ctx context.Context, a AccountID) (Key, string, error
 	return Key{ID: k.ID, Prefix: k.Prefix, CreatedAt: k.CreatedAt}, text, nil
 }
 
-// RevokeKey ends a key; the next request with it is unauthorized. The error is
-// ErrNotFound when the account has no such key.
+// RevokeKey revokes an API key with immediate effect. It returns ErrNotFound if the account has no
+// such key.
 func (e *Engine) RevokeKey(ctx context.Context, a AccountID, id KeyID) error {
 	e.admin.Lock()
 	defer e.admin.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	for _, k := range e.apiKeys(a) {
 		if k.ID == id {
 			if err := e.commits.propose(ctx, term, command.AppendRevokeKey(nil, a, id)); err != nil {
@@ -201,11 +195,11 @@ func (e *Engine) RevokeKey(ctx context.Context, a AccountID, id KeyID) error {
 	return ErrNotFound
 }
 
-// Accounts are the ids of all accounts.
+// Accounts returns the ids of all accounts.
 func (e *Engine) Accounts() []AccountID { return e.state().Directory().Accounts() }
 
-// AddDomain adds a destination domain by its normalised name. created is
-// false, and the domain the one that is there, when it was added before.
+// AddDomain adds a destination domain, given its normalized name. If the account already has the
+// domain, AddDomain returns it and created is false.
 func (e *Engine) AddDomain(ctx context.Context, a AccountID, name string) (d Domain, created bool, err error) {
 	fresh, err := account.NewDomain(rand.Reader, a, name, e.now())
 	if err != nil {
@@ -213,10 +207,10 @@ func (e *Engine) AddDomain(ctx context.Context, a AccountID, name string) (d Dom
 	}
 	e.admin.Lock()
 	defer e.admin.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	dir := e.state().Directory()
 	if !dir.Has(a) {
-		return Domain{}, false, ErrNotFound // deleted this moment
+		return Domain{}, false, ErrNotFound // deleted concurrently
 	}
 	if d, ok := dir.Domain(a, name); ok {
 		return d, false, nil
@@ -230,23 +224,23 @@ func (e *Engine) AddDomain(ctx context.Context, a AccountID, name string) (d Dom
 	return fresh, true, nil
 }
 
-// LooksUp reports whether the server looks a host name up at all. It does not for names of
-// private networks, unless addresses of those are allowed.
+// LooksUp reports whether the server resolves a host name. It resolves names of private networks
+// only if private addresses are allowed.
 func (e *Engine) LooksUp(host string) bool {
 	_, err := e.opts.Transport.CheckKnown(host, 443)
 	blocked, ok := errors.AsType[*transport.BlockedError](err)
 	return !ok || blocked.Address.IsValid()
 }
 
-// The TXT record that proves a domain.
+// Prefixes of the name and the value of the TXT record that proves ownership of a domain.
 const (
 	ChallengeLabel  = "_harepost-challenge."
 	ChallengePrefix = "harepost-verify="
 )
 
-// VerifyDomain looks for the domain's TXT record and marks the domain as
-// verified when it is there; the check is made once. Errors: ErrNotFound, or a
-// [*DomainPendingError] with what was found instead.
+// VerifyDomain marks a domain as verified if its TXT record exists. A verified domain is not
+// checked again. The error is ErrNotFound, or a [*DomainPendingError] that describes the result of
+// the lookup.
 func (e *Engine) VerifyDomain(ctx context.Context, a AccountID, name string) (Domain, error) {
 	d, ok := e.state().Directory().Domain(a, name)
 	if !ok {
@@ -255,7 +249,7 @@ func (e *Engine) VerifyDomain(ctx context.Context, a AccountID, name string) (Do
 	if !d.VerifiedAt.IsZero() {
 		return d, nil
 	}
-	// Without the lock: a resolver may take its time.
+	// The lookup may be slow, so it runs without the lock.
 	records, err := e.opts.Transport.LookupTXT(ctx, ChallengeLabel+name)
 	if err != nil {
 		return Domain{}, &DomainPendingError{Domain: d, Detail: lookupDetail(name, err)}
@@ -266,7 +260,7 @@ func (e *Engine) VerifyDomain(ctx context.Context, a AccountID, name string) (Do
 	}
 	e.admin.Lock()
 	defer e.admin.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	now, ok := e.state().Directory().Domain(a, name)
 	if !ok || now.Token != d.Token {
 		return Domain{}, ErrNotFound // deleted meanwhile
@@ -281,9 +275,8 @@ func (e *Engine) VerifyDomain(ctx context.Context, a AccountID, name string) (Do
 	return now, nil
 }
 
-// lookupDetail says why a lookup found no records. The customer reads it: what
-// went wrong on the way to the name server is said without the server's
-// address, which is the operator's own network.
+// lookupDetail explains a failed lookup to the customer. It omits the name server's address, which
+// would reveal the operator's network.
 func lookupDetail(name string, err error) string {
 	var lookup *transport.LookupError
 	if errors.As(err, &lookup) {
@@ -312,7 +305,7 @@ func contains(records []string, want string) bool {
 	return false
 }
 
-// Domain is a domain of an account by its normalised name; ErrNotFound.
+// Domain returns an account's domain by its normalized name, or ErrNotFound.
 func (e *Engine) Domain(_ context.Context, a AccountID, name string) (Domain, error) {
 	d, ok := e.state().Directory().Domain(a, name)
 	if !ok {
@@ -321,22 +314,22 @@ func (e *Engine) Domain(_ context.Context, a AccountID, name string) (Domain, er
 	return d, nil
 }
 
-// Domains are the domains of an account, oldest first.
+// Domains returns the domains of an account, oldest first.
 func (e *Engine) Domains(_ context.Context, a AccountID) ([]Domain, error) {
 	return e.state().Directory().Domains(a), nil
 }
 
-// DeleteDomain removes a domain. Deliveries to it that are pending are
-// rejected when their next attempt is due.
+// DeleteDomain removes a domain. Pending deliveries to it are rejected when their next attempt is
+// due.
 func (e *Engine) DeleteDomain(ctx context.Context, a AccountID, name string) error {
 	e.admin.Lock()
 	defer e.admin.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	if _, ok := e.state().Directory().Domain(a, name); !ok {
 		return ErrNotFound
 	}
 	return e.commits.propose(ctx, term, command.AppendDeleteDomain(nil, a, name))
 }
 
-// now is the clock in the precision in which times are kept.
+// now returns the current time as it is stored: in UTC and whole milliseconds.
 func (e *Engine) now() time.Time { return e.opts.Now().UTC().Truncate(time.Millisecond) }

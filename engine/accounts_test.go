@@ -13,9 +13,8 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// A customer is told why a lookup failed, and not where the operator's name
-// server is.
-func TestVerifyKeepsTheNameServerToItself(t *testing.T) {
+// The error explains why a lookup failed without revealing the name server's address.
+func TestVerifyDomainHidesNameServerAddress(t *testing.T) {
 	verify := func(server, want string) {
 		t.Helper()
 		tr, err := transport.New(transport.Options{Resolver: server, Logger: quiet})

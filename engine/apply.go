@@ -133,7 +133,7 @@ func (c *committer) startAccepted(entries []state.Entry, cookies []cookie) {
 		}
 	}
 	d.kick(accepted)
-	waiting := d.waitingForUs()
+	waiting := d.waitingForCPU()
 	d.mu.Unlock()
 	e.gate.throttle.watch(waiting)
 	e.metrics.accepted.Add(accepted)
@@ -156,14 +156,14 @@ func finishesEarly(entry *state.Entry) bool {
 func (c *committer) followSettings(entry *state.Entry) {
 	e := c.engine
 	if a := entry.Changed; a != 0 {
-		e.dispatcher().follow(a)
+		e.dispatcher().syncAccount(a)
 		wasLocked := e.Locked()
 		if err := e.vault.follow(a, e.state().Directory()); err != nil && !wasLocked {
-			e.tellLocked(err)
+			e.logLocked(err)
 		}
 	}
 	if l := entry.Set; l.Account != 0 {
-		e.dispatcher().limit(l)
+		e.dispatcher().syncLimits(l)
 	}
 }
 

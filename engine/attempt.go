@@ -17,8 +17,8 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// attempting is what a worker reuses from attempt to attempt.
-type attempting struct {
+// An attempter makes one attempt at a time, and reuses its buffers between attempts.
+type attempter struct {
 	record  delivery.Record
 	request transport.Request
 	result  transport.Result
@@ -26,31 +26,30 @@ type attempting struct {
 	secrets []string
 	retryOn []int
 
-	// The text of the address that the last attempt went to.
+	// The last attempt's remote address, with its text cached.
 	remote     netip.Addr
 	remoteText string
 
 	url uint64 // Target.URLHash
 
-	// Of a delivery that was replayed: after how many attempts its budget began
-	// anew. It does not expire any more.
+	// A replayed delivery does not expire, and its first base attempts do not count against
+	// Policy.MaxAttempts.
 	replayed bool
 	base     int
 
-	ended scheduler.Ended // what the last attempt says of its destination
+	ended scheduler.Ended // the last attempt's feedback for the scheduler
 }
 
-// The errors of attempts that were ended by a rule and not by the target.
+// Error texts of attempts that end without a request to the target.
 const (
 	errorExpired = "expired: the delivery's expires_at had passed"
 	errorRemoved = "canceled: the destination's domain is no longer verified"
 	errorDeleted = "canceled: the account was deleted"
 )
 
-// attempt makes one attempt at about the time now. It returns what is to be
-// recorded of it, nil if no attempt was made, because the delivery has ended or
-// cannot be read.
-func (e *Engine) attempt(w *attempting, next scheduler.Dispatch, now time.Time) *attempted {
+// attempt makes one attempt and returns its record. It returns nil without an attempt if the
+// delivery has finished or cannot be read. now is approximately the current time.
+func (e *Engine) attempt(w *attempter, next scheduler.Dispatch, now time.Time) *attemptResult {
 	w.ended = scheduler.Ended{}
 	a, id := AccountID(next.Lane.Account), DeliveryID(next.Item.ID)
 	found, body, err := e.findPending(a, id, next.Item.Attempt)
@@ -61,7 +60,7 @@ func (e *Engine) attempt(w *attempting, next scheduler.Dispatch, now time.Time) 
 		err = found.Row.DecodeRecord(&w.record)
 	}
 	if err == nil && delivery.BodyCRC(body) != w.record.BodyCRC {
-		err = errors.New("the body is not the one that was accepted")
+		err = errors.New("the body does not match its checksum")
 	}
 	if err == nil && w.record.OrderingKey != "" {
 		err = e.probe(func(st *state.State) error { return st.ProbeOrder(&w.record) })
@@ -72,10 +71,10 @@ func (e *Engine) attempt(w *attempting, next scheduler.Dispatch, now time.Time) 
 	}
 	var box seal.Delivery
 	if err == nil {
-		box, body, err = e.open(w, body)
+		box, body, err = e.decrypt(w, body)
 	}
 	if err != nil && !e.state().Directory().Has(a) {
-		return nil // deleted this moment, and its data key with it
+		return nil // the account and its data key were just deleted
 	}
 	if err != nil {
 		e.fail(fmt.Errorf("engine: read delivery %s for attempt %d: %w", id, next.Item.Attempt, err))
@@ -88,7 +87,7 @@ func (e *Engine) attempt(w *attempting, next scheduler.Dispatch, now time.Time) 
 	if next.NewURL {
 		e.urls.attempted(state.Lane{Account: a, Destination: w.url}, &w.record.Target)
 	}
-	record, status := e.make(w, int(next.Item.Attempt), body, now)
+	record, status := e.execute(w, int(next.Item.Attempt), body, now)
 	if w.record.Sealed {
 		record.ResponseBody = box.Seal(seal.Response, record.ResponseBody)
 		record.ResponseHeaders = box.Seal(seal.ResponseHeaders, record.ResponseHeaders)
@@ -100,7 +99,7 @@ func (e *Engine) attempt(w *attempting, next scheduler.Dispatch, now time.Time) 
 		Status:    status,
 		UpdatedAt: record.CreatedAt.UnixMilli(),
 	}
-	done := attempteds.Get().(*attempted)
+	done := attemptResults.Get().(*attemptResult)
 	done.lane, done.id, done.outcome, done.status = stateLane(next.Lane), id, record.Outcome, status
 	done.url = w.url
 	done.ordered = w.record.OrderingKey != ""
@@ -112,9 +111,8 @@ func (e *Engine) attempt(w *attempting, next scheduler.Dispatch, now time.Time) 
 	return done
 }
 
-// open opens what is sealed of the worker's record, of its body and of the
-// secrets to sign with.
-func (e *Engine) open(w *attempting, stored []byte) (box seal.Delivery, body []byte, err error) {
+// decrypt decrypts the headers in w.record, the stored body and the signing secrets.
+func (e *Engine) decrypt(w *attempter, stored []byte) (box seal.Delivery, body []byte, err error) {
 	rec := &w.record
 	w.secrets = w.secrets[:0]
 	if rec.Sign {
@@ -139,11 +137,12 @@ func (e *Engine) open(w *attempting, stored []byte) (box seal.Delivery, body []b
 	return box, body, err
 }
 
-// record queues an attempt's record for the log. It is not waited for: if it
-// is lost in a crash, the attempt is made once more. When the log has failed
-// or is closed, that is what will happen. The next of an ordering key waits until
-// the record is applied: it is not held back for company then.
-func (e *Engine) record(d *dispatcher, done *attempted) {
+// record queues an attempt's record for the log without waiting for the commit. If the record is
+// lost in a crash, or the log has failed or is closed, the attempt is repeated later.
+//
+// The final record of an ordered delivery is appended without delay, because the next delivery with
+// that ordering key waits for it.
+func (e *Engine) record(d *dispatcher, done *attemptResult) {
 	done.by = d
 	term := d.term
 	if done.ordered && done.status.Final() && e.log.Append(term, done.cmd, done) == nil {
@@ -151,7 +150,7 @@ func (e *Engine) record(d *dispatcher, done *attempted) {
 	}
 	err := e.log.AppendLater(term, done.cmd, done)
 	if errors.Is(err, ErrNotLeader) {
-		done.release() // who leads now makes it again
+		done.release() // the new leader repeats the attempt
 		return
 	}
 	if err != nil && e.ended() == nil {
@@ -167,12 +166,11 @@ func (e *Engine) findPending(a AccountID, id DeliveryID, attempt uint32) (state.
 	return e.state().FindPending(a, id, attempt)
 }
 
-// make makes attempt number of the worker's record, and says how the delivery
-// stands after it.
-func (e *Engine) make(w *attempting, number int, body []byte, now time.Time) (delivery.Attempt, Status) {
+// execute makes the given attempt for w.record, and returns the delivery's new status.
+func (e *Engine) execute(w *attempter, number int, body []byte, now time.Time) (delivery.Attempt, Status) {
 	rec := &w.record
 	if rec.ExpiresAt != 0 && !w.replayed {
-		now = e.opts.Now() // the last record may have waited for the log since
+		now = e.opts.Now() // queueing the previous record may have blocked
 		if now.UnixMilli() >= rec.ExpiresAt {
 			return endedByRule(number, now, OutcomeFailed, errorExpired), StatusDeadLetter
 		}
@@ -228,10 +226,10 @@ func (e *Engine) make(w *attempting, number int, body []byte, now time.Time) (de
 	return record, StatusRetrying
 }
 
-// verdict is what the end of an attempt says of its destination.
+// verdict converts the result of an attempt into feedback about its destination.
 func verdict(rec *delivery.Record, res *transport.Result) scheduler.Ended {
 	end := scheduler.Ended{Took: res.Latency, Verdict: scheduler.Faulty}
-	// The URLs of a flow are on several hosts, of which each finds out by itself.
+	// A flow may span several hosts, so one failed connection does not make it unreachable.
 	end.Unreachable = !res.Connected && rec.FlowKey == ""
 	switch {
 	case res.Local, res.Code == transport.CodeAddressBlocked:
@@ -241,7 +239,7 @@ func verdict(rec *delivery.Record, res *transport.Result) scheduler.Ended {
 	case res.Status == http.StatusTooManyRequests:
 		end.Verdict = scheduler.Throttled
 	case res.Status >= 400 && res.Status < 500 && res.Status != http.StatusRequestTimeout:
-		end.Verdict = scheduler.Healthy // of Policy.RetryOn: it concerns this delivery, not its URL
+		end.Verdict = scheduler.Healthy // retried by Policy.RetryOn, which concerns only this delivery
 	case res.Status == http.StatusServiceUnavailable, res.Status == http.StatusRequestTimeout, res.Code == transport.CodeTimeout,
 		res.Status == http.StatusBadGateway, res.Status == http.StatusGatewayTimeout: // a gateway whose server is down or slow
 		end.Verdict = scheduler.Overloaded
@@ -263,8 +261,8 @@ func endedByRule(number int, now time.Time, o Outcome, why string) delivery.Atte
 	return delivery.Attempt{Number: number, Outcome: o, Error: why, StartedAt: now, CreatedAt: now}
 }
 
-// deliver has the transport make the attempt.
-func (e *Engine) deliver(w *attempting, number int, body []byte) {
+// deliver sends the request through the transport.
+func (e *Engine) deliver(w *attempter, number int, body []byte) {
 	rec := &w.record
 	w.headers = w.headers[:0]
 	for _, h := range rec.Headers {
@@ -292,8 +290,7 @@ func (e *Engine) deliver(w *attempting, number int, body []byte) {
 	e.opts.Transport.Do(&w.request, &w.result)
 }
 
-// nextDue is when the next attempt is due after attempt number of the budget
-// has failed.
+// nextDue returns when to retry a failed attempt. number counts from the last replay.
 func nextDue(rec *delivery.Record, res *transport.Result, number int, ended time.Time) time.Time {
 	b := scheduler.Backoff{
 		BaseDelay:         rec.Policy.BaseDelay,

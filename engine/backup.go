@@ -13,19 +13,19 @@ import (
 	"github.com/harepost/harepost/engine/backup"
 )
 
-// backupDir is where a backup is put together, inside the engine's directory.
+// backupDir is the staging directory of a backup, inside the engine's directory.
 const backupDir = "backup.tmp"
 
 // backupFlushWait bounds how long a backup waits for a flush.
 const backupFlushWait = 5 * time.Second
 
-// A Backup is a copy of all that the engine holds, as of one index of the log:
-// what was acknowledged before Backup was called is in it, with every attempt
-// that was on record. It is made of hard links to the state's files and a copy of
-// the log from where those need it, so that it costs little room at first, and
-// more the longer it is kept open: what it links is not freed meanwhile.
+// A Backup is a copy of the engine's data as of one log index. It contains every send acknowledged
+// and every attempt recorded before [Engine.Backup] was called.
+//
+// It consists of hard links to the state's files and a copy of the log entries that they need. It
+// takes little space at first, but the linked files cannot be freed until it is closed.
 type Backup struct {
-	// Manifest goes into the backup; the owner may set the version.
+	// Manifest is written into the backup. The caller may set its version.
 	Manifest backup.Manifest
 
 	engine *Engine
@@ -40,19 +40,18 @@ type backupFile struct {
 	size int64
 }
 
-// backups is the one backup that may be open, and what it holds back.
+// backups allows one backup at a time, and defers log truncation while it is staged.
 type backups struct {
 	open sync.Mutex // held while a Backup is open
 
 	mu      sync.Mutex
 	holding bool
-	low     uint64 // what the log was asked to let go of meanwhile
+	low     uint64 // highest truncation point requested while holding
 }
 
-// Backup makes a backup of what is there now. Nothing waits for it: sends and
-// deliveries go on. Errors: ErrBackupRunning while another is open; ErrClosed; or
-// what the disk said, with which nothing is left behind. The Backup must be
-// closed.
+// Backup takes a backup without blocking sends or deliveries. The caller must close it. It returns
+// ErrBackupRunning while another backup is open, ErrClosed, or a disk error. A failed call leaves
+// no files behind.
 func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
 	if err := e.reads.begin(); err != nil {
 		return nil, err
@@ -75,8 +74,8 @@ func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
 	return b, nil
 }
 
-// collect takes the state first and the log after it: a log that is newer than
-// the state is what a crash leaves, and a start knows how to go on from there.
+// collect copies the state and then the log. The log may thus be ahead of the state, as after a
+// crash, and Open recovers from that.
 func (b *Backup) collect(ctx context.Context) error {
 	e, fs := b.engine, b.engine.opts.FS
 	dir := fs.PathJoin(e.dir, backupDir)
@@ -84,9 +83,9 @@ func (b *Backup) collect(ctx context.Context) error {
 		return err
 	}
 	e.backups.hold()
-	defer e.letGo()
-	// Not needed for the backup to be whole, but what is flushed needs no log. On
-	// a full disk it would never end.
+	defer e.resumeTruncation()
+	// The flush only shortens the log to copy. It needs a timeout, because it never finishes on a
+	// full disk.
 	flushing, cancel := context.WithTimeout(ctx, backupFlushWait)
 	defer cancel()
 	if err := e.state().FlushContext(flushing); err != nil && flushing.Err() == nil {
@@ -107,7 +106,7 @@ func (b *Backup) collect(ctx context.Context) error {
 	return errors.Join(b.list(fs, dir, stateDir, backup.StateDir), b.list(fs, dir, walDir, backup.LogDir))
 }
 
-// lockName is what both stores call the file that keeps others out.
+// lockName is the name of the lock file in both the state and the log.
 const lockName = "LOCK"
 
 func (b *Backup) list(fs vfs.FS, dir, from, as string) error {
@@ -131,7 +130,7 @@ func (b *Backup) list(fs vfs.FS, dir, from, as string) error {
 	return nil
 }
 
-// Bytes is the size of what is in the backup.
+// Bytes returns the total size of the backup's files.
 func (b *Backup) Bytes() (n int64) {
 	for _, f := range b.files {
 		n += f.size
@@ -139,9 +138,8 @@ func (b *Backup) Bytes() (n int64) {
 	return n
 }
 
-// Write writes the backup in the form of package backup. On error, also that of
-// ctx and ErrClosed when the engine ends, what was written is none, and can be
-// told from one.
+// Write writes the backup in the format of package backup. It fails if ctx ends or the engine is
+// closed. After an error the output is incomplete, which readers of the format detect.
 func (b *Backup) Write(ctx context.Context, w io.Writer) error {
 	bw, err := backup.NewWriter(w, b.Manifest)
 	if err != nil {
@@ -164,7 +162,7 @@ func (b *Backup) add(ctx context.Context, w *backup.Writer, f backupFile) (err e
 	return w.Add(f.name, f.size, &interruptible{file, ctx, b.engine})
 }
 
-// interruptible reads until its caller or the engine has had enough.
+// interruptible is a reader that fails once ctx ends or the engine stops.
 type interruptible struct {
 	io.Reader
 	ctx    context.Context
@@ -178,7 +176,7 @@ func (r *interruptible) Read(p []byte) (int, error) {
 	return r.Reader.Read(p)
 }
 
-// Close removes what the backup was put together from. It may be called twice.
+// Close removes the backup's staging directory. It may be called twice.
 func (b *Backup) Close() error {
 	b.close.Do(func() {
 		b.err = b.engine.removeBackup()
@@ -194,14 +192,14 @@ func (e *Engine) removeBackup() error {
 	return nil
 }
 
-// hold keeps the log from letting go of anything.
+// hold defers log truncation until resumeTruncation is called.
 func (b *backups) hold() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.holding, b.low = true, 0
 }
 
-// held notes what the log need not keep, and reports whether it must for now.
+// held reports whether truncation is deferred. If so, it saves low for later.
 func (b *backups) held(low uint64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -211,8 +209,8 @@ func (b *backups) held(low uint64) bool {
 	return b.holding
 }
 
-// letGo ends hold.
-func (e *Engine) letGo() {
+// resumeTruncation undoes hold and performs the deferred truncation.
+func (e *Engine) resumeTruncation() {
 	b := &e.backups
 	b.mu.Lock()
 	low := b.low

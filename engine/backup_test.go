@@ -34,11 +34,11 @@ func unpack(t testing.TB, fs vfs.FS, dir string, from io.Reader) backup.Summary 
 	return seen
 }
 
-// acknowledged is the ids of sends that were answered.
+// acknowledged collects the ids of acknowledged sends.
 type acknowledged struct {
 	mu   sync.Mutex
 	ids  []DeliveryID
-	more chan struct{} // a signal, for one
+	more chan struct{} // signaled by add; capacity 1
 }
 
 func (a *acknowledged) add(id DeliveryID) {
@@ -51,7 +51,7 @@ func (a *acknowledged) add(id DeliveryID) {
 	}
 }
 
-// wait returns what there is once it is n of them.
+// wait returns the ids once there are at least n.
 func (a *acknowledged) wait(n int) []DeliveryID {
 	for range a.more {
 		a.mu.Lock()
@@ -64,9 +64,8 @@ func (a *acknowledged) wait(n int) []DeliveryID {
 	return nil
 }
 
-// Sends, attempts and retries go on while backups are made. Each backup opens, and
-// has everything that was acknowledged before it began; so has what a power cut in
-// the middle of one leaves of the engine itself.
+// Backups are taken during sends, attempts and retries. Each contains all sends acknowledged before
+// it began, and so does the engine's directory after a power cut during the backup.
 func TestBackupUnderLoad(t *testing.T) {
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
 		if b, _ := io.ReadAll(r.Body); len(b)%3 == 0 {
@@ -89,7 +88,7 @@ func TestBackupUnderLoad(t *testing.T) {
 				s.Policy.MaxAttempts = 25
 				r, err := e.Send(ctx, a, s)
 				if ctx.Err() != nil {
-					return // it was given up at the gate, or is not looked for
+					return // the test is ending
 				}
 				if err != nil {
 					t.Errorf("send during backups: %v", err)
@@ -124,7 +123,7 @@ func TestBackupUnderLoad(t *testing.T) {
 		holdsAll(t, restored, a, before)
 		holdsAll(t, cut, a, before)
 		if names, _ := cut.List("data"); slices.Contains(names, backupDir) {
-			t.Errorf("a start leaves %s of a life that was cut short", backupDir)
+			t.Errorf("Open did not remove the %s left by a crash", backupDir)
 		}
 	}
 	if names, err := fs.List("data"); err != nil || slices.Contains(names, backupDir) {
@@ -152,9 +151,8 @@ func holdsAll(t *testing.T, fs vfs.FS, a AccountID, ids []DeliveryID) {
 	}
 }
 
-// While a backup is put together the log keeps what the state says it need not,
-// and afterwards lets go of it.
-func TestBackupHoldsTheLogBack(t *testing.T) {
+// The log is not truncated while a backup is staged, but is afterwards.
+func TestBackupDefersLogTruncation(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.LogSegmentBytes = 64 << 10
@@ -170,18 +168,18 @@ func TestBackupHoldsTheLogBack(t *testing.T) {
 		}
 		await(t, e, a, r.ID)
 	}
-	for e.backups.lowNow() < 50 { // until a flush has let go of half of it
+	for e.backups.lowNow() < 50 { // until the state no longer needs half of the log
 		if err := e.state().Flush(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	held := e.log.Bytes()
 	if held < 100*8<<10 {
-		t.Errorf("the log has %d bytes: it let go of some", held)
+		t.Errorf("the log was truncated to %d bytes during the hold", held)
 	}
-	e.letGo()
+	e.resumeTruncation()
 	if now := e.log.Bytes(); now > held/2+2*o.LogSegmentBytes {
-		t.Errorf("the log has %d bytes of %d, which it need not keep any more", now, held)
+		t.Errorf("the log still has %d of %d bytes after the hold", now, held)
 	}
 }
 
@@ -191,8 +189,7 @@ func (b *backups) lowNow() uint64 {
 	return b.low
 }
 
-// With a key file nothing in a backup is in clear text, and it opens with the key
-// only.
+// A backup of encrypted data contains no clear text and requires the key.
 func TestBackupStaysSealed(t *testing.T) {
 	const secret = "the quick brown payload"
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
@@ -220,7 +217,7 @@ func TestBackupStaysSealed(t *testing.T) {
 		t.Errorf("%+v", seen.Manifest)
 	}
 	if e, err := Open("data", testOptions(t, restored)); err == nil {
-		t.Error("it opens without the key")
+		t.Error("the backup opens without the key")
 		e.Close()
 	}
 	again := testOptions(t, restored)
@@ -232,19 +229,19 @@ func TestBackupStaysSealed(t *testing.T) {
 	}
 }
 
-// Whoever takes the backup goes away: the error is theirs, and nothing is left.
-func TestBackupWhoseReaderGoesAway(t *testing.T) {
+// Write returns the error of its writer or context, and Close leaves no files.
+func TestBackupCleansUpAfterWriteError(t *testing.T) {
 	fs := vfs.NewMem()
 	e := openEngine(t, testOptions(t, fs))
 	newAccount(t, e)
 	gone := errors.New("gone")
-	for room := range 20 {
+	for capacity := range 20 {
 		b, err := e.Backup(context.Background())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := b.Write(context.Background(), &shortWriter{room * 512, gone}); !errors.Is(err, gone) {
-			t.Errorf("room for %d bytes: %v", room*512, err)
+		if err := b.Write(context.Background(), &shortWriter{capacity * 512, gone}); !errors.Is(err, gone) {
+			t.Errorf("writer that fails after %d bytes: %v", capacity*512, err)
 		}
 		if err := b.Close(); err != nil {
 			t.Fatal(err)
@@ -265,14 +262,14 @@ func TestBackupWhoseReaderGoesAway(t *testing.T) {
 	}
 }
 
-// shortWriter takes so many bytes and no more.
+// shortWriter fails after a fixed number of bytes.
 type shortWriter struct {
-	room int
-	err  error
+	capacity int
+	err      error
 }
 
 func (n *shortWriter) Write(p []byte) (int, error) {
-	if n.room -= len(p); n.room < 0 {
+	if n.capacity -= len(p); n.capacity < 0 {
 		return 0, n.err
 	}
 	return len(p), nil

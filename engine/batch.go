@@ -14,8 +14,8 @@ type SendResult struct {
 	Err     error // see Send
 }
 
-// checksAtOnce bounds the concurrent DNS lookups of one batch.
-const checksAtOnce = lookupsPerAccount
+// maxBatchLookups bounds the concurrent DNS lookups of one batch.
+const maxBatchLookups = lookupsPerAccount
 
 // SendBatch creates a delivery for each non-nil send, and returns when all accepted sends are
 // durable. Several hundred sends share one append to the log. results[i] is the outcome of
@@ -24,7 +24,7 @@ const checksAtOnce = lookupsPerAccount
 // A refused send does not affect the others. The engine keeps no reference to the sends.
 // Idempotency keys also detect duplicates within the batch.
 func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, results []SendResult) {
-	b := batch{engine: e, account: a, term: e.reign.Load(), sends: sends, results: results, now: e.opts.Now()}
+	b := batch{engine: e, account: a, term: e.term.Load(), sends: sends, results: results, now: e.opts.Now()}
 	if err := errors.Join(e.Ready(), e.admit(a)); err != nil {
 		b.refuse(err)
 	} else {
@@ -33,7 +33,7 @@ func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, resu
 		b.accept(ctx)
 	}
 	for i := range results {
-		e.metrics.notNow(results[i].Err)
+		e.metrics.countOverload(results[i].Err)
 	}
 }
 
@@ -154,7 +154,7 @@ func (b *batch) checkTargets(ctx context.Context) {
 	})
 	work := make(chan []int)
 	var checkers sync.WaitGroup
-	for range min(checksAtOnce, len(hosts)) {
+	for range min(maxBatchLookups, len(hosts)) {
 		checkers.Go(func() {
 			for sends := range work {
 				_, err := b.engine.checkTarget(ctx, b.account, &b.sends[sends[0]].Target)

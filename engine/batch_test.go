@@ -19,8 +19,8 @@ func sendBatch(e *Engine, a AccountID, sends ...*Send) []SendResult {
 	return results
 }
 
-// Batches and single sends that race with the same keys, in different orders,
-// make one delivery of each key, also over a restart, and none waits for ever.
+// Batches and single sends race with the same keys in different orders. Each key yields one
+// delivery, also across a restart, and no send deadlocks.
 func TestBatchesRaceWithOneKeyEach(t *testing.T) {
 	var n atomic.Int64
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { n.Add(1) })
@@ -100,9 +100,8 @@ func TestBatchesRaceWithOneKeyEach(t *testing.T) {
 	}
 }
 
-// A batch that the log's queue has no room for is refused whole, and its keys
-// are free again.
-func TestBatchWithoutRoomIsNotAccepted(t *testing.T) {
+// A batch that does not fit the log's queue is refused entirely, and its keys are released.
+func TestBatchIsRefusedWhenLogQueueIsFull(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.LogQueueBytes = 300 << 10
@@ -129,7 +128,7 @@ func TestBatchWithoutRoomIsNotAccepted(t *testing.T) {
 	}
 }
 
-// A refused send does not touch the others; nil ones are passed over.
+// A refused send does not affect the others. Nil sends are skipped.
 func TestBatchChecksEachTarget(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -149,10 +148,9 @@ func TestBatchChecksEachTarget(t *testing.T) {
 	}
 }
 
-// Sends of a batch that wait one after the other, since each took the place of
-// another send with its key, are all answered when the engine fails, though the log
-// still takes what nobody will commit.
-func TestSendsThatTookAPlaceAreAnsweredAfterAFailure(t *testing.T) {
+// A batch retries its set-aside sends one by one. All of them must return when the engine fails,
+// even though the log still queues commands that it will never commit.
+func TestBatchFollowersReturnAfterFailure(t *testing.T) {
 	m := newSharedLog(1).member()
 	o := testOptions(t, vfs.NewMem())
 	o.Replica, o.Failed = m, func(error) {}
@@ -170,7 +168,7 @@ func TestSendsThatTookAPlaceAreAnsweredAfterAFailure(t *testing.T) {
 		s.IdempotencyKey = fmt.Sprint(i)
 		b.sends, b.followers = append(b.sends, s), append(b.followers, i)
 	}
-	b.term = e.reign.Load()
+	b.term = e.term.Load()
 	followed := make(chan struct{})
 	go func() {
 		defer close(followed)

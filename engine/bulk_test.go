@@ -69,8 +69,7 @@ func TestBulkReplayGetsRetries(t *testing.T) {
 	verifyState(t, e)
 }
 
-// A bulk replay of what goes to a domain that was deleted meanwhile ends:
-// every delivery is rejected by its next attempt, which reaches nobody.
+// After the domain is deleted, each replayed delivery is rejected without a request.
 func TestBulkReplayWithoutItsDomainEnds(t *testing.T) {
 	var reached atomic.Int64
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -82,7 +81,7 @@ func TestBulkReplayWithoutItsDomainEnds(t *testing.T) {
 	e := openEngine(t, o)
 	a, ctx := newAccount(t, e), context.Background()
 	verifyByHand(t, e, a, target.Host)
-	ids := dead(t, e, a, target, 100)
+	ids := makeDeadLetters(t, e, a, target, 100)
 	before := reached.Load()
 	if err := e.DeleteDomain(ctx, a, target.Host); err != nil {
 		t.Fatal(err)
@@ -109,16 +108,16 @@ func TestBulkReplayWithoutItsDomainEnds(t *testing.T) {
 	verifyState(t, e)
 }
 
-// told is a logger that says when a message was logged.
-type told struct {
+// logRecorder is a log handler that records its messages.
+type logRecorder struct {
 	slog.Handler
 	mu   sync.Mutex
 	seen []string
 }
 
-func newTold() *told { return &told{Handler: quiet.Handler()} }
+func newLogRecorder() *logRecorder { return &logRecorder{Handler: quiet.Handler()} }
 
-func (h *told) Handle(_ context.Context, r slog.Record) error {
+func (h *logRecorder) Handle(_ context.Context, r slog.Record) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	line := r.Message
@@ -127,7 +126,7 @@ func (h *told) Handle(_ context.Context, r slog.Record) error {
 	return nil
 }
 
-func (h *told) has(text string) (line string, ok bool) {
+func (h *logRecorder) has(text string) (line string, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, line := range h.seen {
@@ -138,9 +137,8 @@ func (h *told) has(text string) (line string, ok bool) {
 	return "", false
 }
 
-// A job that cannot go on, because the disk is full or the data has reached its
-// limit, does so by itself when there is room.
-func TestAJobGoesOnWhenThereIsRoom(t *testing.T) {
+// A job that is blocked by a full disk or the data limit resumes when space is freed.
+func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".spare") {
@@ -165,7 +163,7 @@ func TestAJobGoesOnWhenThereIsRoom(t *testing.T) {
 			},
 			func(e *Engine, _ AccountID) {
 				full.Store(false)
-				awaitCondition(t, "room", func() bool {
+				awaitCondition(t, "free space", func() bool {
 					if err := e.state().Flush(); err != nil {
 						t.Fatal(err)
 					}
@@ -176,29 +174,29 @@ func TestAJobGoesOnWhenThereIsRoom(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var m moody
+			var m statusReceiver
 			m.status.Store(503)
-			h := newTold()
+			h := newLogRecorder()
 			o := testOptions(t, errorfs.Wrap(vfs.NewMem(), inject))
 			o.LogSegmentBytes = 512 << 10
 			o.Logger = slog.New(h)
 			e := openEngine(t, o)
 			a, ctx := newAccount(t, e), context.Background()
-			ids := dead(t, e, a, receiver(t, m.serve), 80) // two steps
+			ids := makeDeadLetters(t, e, a, receiver(t, m.serve), 80) // two steps
 			m.status.Store(200)
 			c.lose(e, a)
-			j := newJob(t, e, a, JobReplay, -1) // StartJob would refuse it: it began before
+			j := newJob(t, e, a, JobReplay, -1) // as if started earlier; StartJob would refuse it now
 			if err := e.commits.propose(ctx, 1, command.AppendPutJob(nil, &j)); err != nil {
 				t.Fatal(err)
 			}
 			e.clerk.signal()
-			awaitCondition(t, "the job to fail for now", func() bool { _, ok := h.has("a job cannot go on"); return ok })
+			awaitCondition(t, "the job to fail for now", func() bool { _, ok := h.has("a job step failed"); return ok })
 			if now, err := e.Job(ctx, a, j.ID); err != nil || now.Status != JobRunning || now.Done != 0 {
-				t.Errorf("without room the job is %+v, %v", now, err)
+				t.Errorf("while storage is full, the job is %+v, %v", now, err)
 			}
 			c.give(e, a)
 			if j = awaitJob(t, e, a, j.ID); j.Status != JobDone || j.Done != int64(len(ids)) {
-				t.Errorf("with room again the job is %+v", j)
+				t.Errorf("after space was freed, the job is %+v", j)
 			}
 			for _, id := range ids {
 				if d := await(t, e, a, id); d.Status != StatusDelivered {

@@ -7,30 +7,28 @@ import (
 )
 
 const (
-	// checkWait bounds how long accepting a request waits for DNS, however many
-	// names it has. What is not known by then is accepted unchecked, as is what
-	// does not resolve: the attempt looks again.
+	// checkWait bounds the total time that one request waits for DNS. A host that is unresolved by
+	// then is accepted unchecked, because the attempt checks it again.
 	checkWait = 5 * time.Second
 
-	// lookupsAccepting is how many names may be looked up at once for sends that
-	// are being accepted, and lookupsPerAccount how many of those for one account:
-	// names that nobody answers for must not take the lookups of other accounts,
-	// and never those of attempts. Transport.Options.Lookups is 256 by default.
+	// lookupsAccepting bounds the concurrent lookups for incoming sends, and lookupsPerAccount
+	// those of one account. An unresponsive name server must not use up the lookups of other
+	// accounts or of attempts. The transport allows 256 by default.
 	lookupsAccepting  = 128
 	lookupsPerAccount = 16
 )
 
-// lookups hands out the right to look a name up while a send is accepted.
+// lookups limits the concurrent DNS lookups for incoming sends.
 type lookups struct {
 	all chan struct{}
 
 	mu       sync.Mutex
-	accounts map[AccountID]*lookupShare // of those that look up or wait to
+	accounts map[AccountID]*lookupShare // accounts that hold a slot or wait for one
 }
 
 type lookupShare struct {
 	slots chan struct{}
-	users int // that hold a slot or wait for one
+	users int // goroutines that hold a slot or wait for one
 }
 
 func (l *lookups) init() {
@@ -38,11 +36,10 @@ func (l *lookups) init() {
 	l.accounts = make(map[AccountID]*lookupShare)
 }
 
-// begin waits for a slot until ctx ends, and reports whether it got one, which
-// end gives back.
+// begin waits for a slot, and returns false if ctx ends first. The caller must release the slot.
 func (l *lookups) begin(ctx context.Context, a AccountID) bool {
 	if ctx.Err() != nil {
-		return false // or a free slot might be taken all the same
+		return false // the select below might still pick a free slot
 	}
 	s := l.share(a)
 	select {

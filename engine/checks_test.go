@@ -59,8 +59,8 @@ func answerLoopback(w dns.ResponseWriter, q *dns.Msg) bool {
 	return true
 }
 
-// One account's batches to names that nobody answers for take its own share of
-// the lookups, and another account's send does not wait for them.
+// Batches to unresponsive names use only their account's share of the lookups. Another account's
+// send does not wait for them.
 func TestLookupsOfOneAccountAreBounded(t *testing.T) {
 	resolver, unanswered := partialNames(t)
 	o := testOptions(t, vfs.NewMem())
@@ -76,12 +76,12 @@ func TestLookupsOfOneAccountAreBounded(t *testing.T) {
 	verifyByHand(t, e, other, "good.example")
 	to := func(host string) *Send {
 		s := sendTo(Target{URL: "https://" + host + "/", Scheme: "https", Host: host, Port: 443, URI: "/"}, "{}")
-		s.NotBefore = time.Now().Add(time.Hour) // its attempt is not what this is about
+		s.NotBefore = time.Now().Add(time.Hour) // no attempt during the test
 		return s
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var batches sync.WaitGroup
-	const n, hosts = 8, 100 // what the gate takes of one account at once
+	const n, hosts = 8, 100 // fits one account's share of the gate
 	for b := range n {
 		batches.Go(func() {
 			sends, results := make([]*Send, hosts), make([]SendResult, hosts)
@@ -100,12 +100,12 @@ func TestLookupsOfOneAccountAreBounded(t *testing.T) {
 	if _, err := e.Send(t.Context(), other, to("a.good.example")); err != nil {
 		t.Errorf("the other account: %v", err)
 	}
-	// The send above went through the server after all that were asked before it.
-	// Twice the share: on a slow machine the first may have been given up by now.
+	// The name server has seen all earlier queries by now. Allow twice the share, because the first
+	// lookups may have timed out on a slow machine.
 	if asked := unanswered.count(); asked > 2*lookupsPerAccount {
-		t.Errorf("%d names of one account are looked up at once, want at most %d", asked, lookupsPerAccount)
+		t.Errorf("%d concurrent lookups for one account, want at most %d", asked, lookupsPerAccount)
 	}
-	cancel() // what is not known is accepted all the same
+	cancel() // sends to unresolved hosts are still accepted
 	batches.Wait()
 	e.lookups.mu.Lock()
 	defer e.lookups.mu.Unlock()

@@ -7,14 +7,13 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// A first attempt is one also if it had to wait for its turn by an ordering key: it
-// does not share the small part of a lane that replays have.
-func TestTurnsAreNoReplays(t *testing.T) {
+// A first attempt that waited for its ordering key is not limited to the replays' share of a lane.
+func TestOrderedFirstAttemptIsNotClassedAsReplay(t *testing.T) {
 	d := newDispatcher(&Engine{log: walLog{}, opts: Options{MaxInFlight: 4, LaneConcurrency: 4}}, 1)
 	at := state.Lane{Account: 1, Destination: 2}
 	for attempt, want := range map[uint32]scheduler.Class{1: scheduler.Fresh, 3: scheduler.Replay} {
 		id := DeliveryID{byte(attempt)}
-		d.controlled(&state.Effect{Requeued: []state.Requeued{{Lane: at, Position: state.Position{Due: 5, ID: id, Attempt: attempt}}}}, 10)
+		d.applyEffect(&state.Effect{Requeued: []state.Requeued{{Lane: at, Position: state.Position{Due: 5, ID: id, Attempt: attempt}}}}, 10)
 		next, ok := d.sched.Next(10)
 		if !ok || DeliveryID(next.Item.ID) != id || next.Item.Class != want {
 			t.Errorf("attempt %d: %+v, %t; want one of class %d", attempt, next.Item, ok, want)
@@ -22,9 +21,9 @@ func TestTurnsAreNoReplays(t *testing.T) {
 	}
 }
 
-// What a command has put into the disk queue can be read before the scheduler is
-// told: by then a page may have brought it, and its attempt begun.
-func TestReplayThatAPageHasBrought(t *testing.T) {
+// A page read can find a requeued delivery, and start its attempt, before the applier notifies the
+// scheduler.
+func TestReplayFoundByPageReadIsAttemptedOnce(t *testing.T) {
 	for _, attempt := range []uint32{1, 3} {
 		d := newDispatcher(&Engine{log: walLog{}, opts: Options{MaxInFlight: 4, LaneConcurrency: 4}}, 1)
 		at := state.Lane{Account: 1, Destination: 2}
@@ -38,15 +37,15 @@ func TestReplayThatAPageHasBrought(t *testing.T) {
 		if _, ok := d.sched.Next(10); !ok {
 			t.Fatal("the page brought nothing")
 		}
-		d.controlled(&state.Effect{Requeued: []state.Requeued{{Lane: at, Position: p}}}, 10)
+		d.applyEffect(&state.Effect{Requeued: []state.Requeued{{Lane: at, Position: p}}}, 10)
 		if next, ok := d.sched.Next(10); ok {
 			t.Errorf("attempt %d is made twice: %+v", attempt, next)
 		}
 	}
 }
 
-// Deliveries that wait for a failing URL do not make sends wait for the processors.
-func TestDeliveriesToFailingURLsDoNotCountAsWaitingForUs(t *testing.T) {
+// A backlog for a failing URL does not trigger the throttle.
+func TestDeliveriesToFailingURLsDoNotCountAsWaitingForCPU(t *testing.T) {
 	d := newDispatcher(&Engine{log: walLog{}, opts: Options{MaxInFlight: 4, LaneConcurrency: 4}}, 1)
 	lane := scheduler.LaneKey{Account: 1, Destination: 2}
 	for n := range byte(20) {
@@ -61,13 +60,13 @@ func TestDeliveriesToFailingURLsDoNotCountAsWaitingForUs(t *testing.T) {
 		d.sched.Done(lane, next.Item.ID, scheduler.Ended{Verdict: v}, 10)
 	}
 	end(scheduler.Healthy)
-	if n := d.waitingForUs(); n != 19 {
+	if n := d.waitingForCPU(); n != 19 {
 		t.Errorf("%d wait for a first attempt, want 19", n)
 	}
 	for range 3 {
 		end(scheduler.Faulty)
 	}
-	if n := d.waitingForUs(); n != 0 {
-		t.Errorf("%d wait for us, though their URL fails", n)
+	if n := d.waitingForCPU(); n != 0 {
+		t.Errorf("%d deliveries to a failing URL count as waiting for CPU", n)
 	}
 }

@@ -10,15 +10,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// wallClock is the machine's clock, as if somebody had set it: without the
-// monotonic reading, which does not follow.
+// wallClock is the system clock with an adjustable offset and no monotonic reading.
 type wallClock struct{ ahead atomic.Int64 }
 
 func (c *wallClock) now() time.Time { return time.Now().Round(0).Add(time.Duration(c.ahead.Load())) }
 
 func (c *wallClock) set(ahead time.Duration) { c.ahead.Store(int64(ahead)) }
 
-// A clock that is set back does not hold up what is sent from then on.
+// Setting the clock back does not delay later sends.
 func TestClockSetBack(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var clock wallClock
@@ -38,7 +37,7 @@ func TestClockSetBack(t *testing.T) {
 	}
 }
 
-// A clock that is set forward is noticed though nothing else happens.
+// An idle engine notices that the clock was set forward.
 func TestClockSetForward(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var clock wallClock
@@ -59,7 +58,7 @@ func TestClockSetForward(t *testing.T) {
 		t.Fatal(err)
 	}
 	e = openEngine(t, o)
-	awaitCondition(t, "the timekeeper to sleep until the delivery is due", func() bool {
+	awaitCondition(t, "the timer to sleep until the delivery is due", func() bool {
 		e.dispatcher().mu.Lock()
 		defer e.dispatcher().mu.Unlock()
 		return e.dispatcher().armed > e.dispatcher().now()

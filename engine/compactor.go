@@ -47,7 +47,7 @@ func request(c chan<- struct{}) {
 func (e *Engine) compact() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	e.keeper.Go(func() { // interrupts a long round
+	e.background.Go(func() { // interrupts a long round
 		defer cancel()
 		select {
 		case <-e.stop:
@@ -86,7 +86,7 @@ func (e *Engine) compactRound(ctx context.Context, reclaim func(*state.State, co
 	before := e.state().DiskBytes()
 	err := reclaim(e.state(), ctx)
 	if err != nil && ctx.Err() == nil {
-		e.opts.Logger.Error("engine: compact the data to make room; it will be tried again", "error", err)
+		e.opts.Logger.Error("compaction to free disk space failed and will be retried", "error", err)
 	}
 	return err == nil && before-e.state().DiskBytes() >= before/compactGain
 }

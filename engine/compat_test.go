@@ -11,8 +11,8 @@ import (
 	"github.com/harepost/harepost/internal/compat"
 )
 
-// TestCompatLaneMetricsAreKept has the metrics that a page shows only while
-// deliveries are pending. TestCompatMetricsAreKept of cmd/harepost has all others.
+// TestCompatLaneMetricsAreKept covers the metrics that appear only while deliveries are pending.
+// TestCompatMetricsAreKept covers the others.
 func TestCompatLaneMetricsAreKept(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
@@ -24,7 +24,7 @@ func TestCompatLaneMetricsAreKept(t *testing.T) {
 	if _, err := e.Send(t.Context(), a, inFlow(target, Flow{Key: "flow"})); err != nil {
 		t.Fatal(err)
 	}
-	e.lookAtLanes()
+	e.updateLaneMetrics()
 	var page bytes.Buffer
 	e.WriteMetrics(&page)
 	items := compat.Items{}

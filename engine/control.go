@@ -10,9 +10,8 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// Replay puts a finished delivery back into its lane: the same id, attempts
-// that go on counting, a budget that begins anew. It does not expire any more.
-// Errors: ErrNotFound, ErrPending, ErrPayloadGone, ErrSuspended.
+// Replay queues a finished delivery again. It keeps its id and attempt numbering, gets a new retry
+// budget, and no longer expires. Errors: ErrNotFound, ErrPending, ErrPayloadGone, ErrSuspended.
 func (e *Engine) Replay(ctx context.Context, a AccountID, id DeliveryID) (Delivery, error) {
 	if err := e.Ready(); err != nil {
 		return Delivery{}, err
@@ -25,9 +24,8 @@ func (e *Engine) Replay(ctx context.Context, a AccountID, id DeliveryID) (Delive
 		case !f.Status.Final():
 			return ErrPending
 		case f.Status == StatusCanceled && e.dispatcher().busy(id):
-			// Its attempt is still under way. One that ended otherwise may be busy for
-			// the moment until the scheduler hears of its end, which it does before
-			// it hears of the replay.
+			// Only a canceled delivery can still have an attempt in flight. Another finished
+			// delivery may look busy briefly, but the scheduler sees its record before the replay.
 			return fmt.Errorf("%w: an attempt is under way", ErrPending)
 		}
 		if _, err := e.state().Body(f); errors.Is(err, state.ErrNotFound) {
@@ -39,8 +37,8 @@ func (e *Engine) Replay(ctx context.Context, a AccountID, id DeliveryID) (Delive
 	}, ErrPending)
 }
 
-// Cancel ends a pending delivery. An attempt that is under way goes on; it is
-// recorded, and is the last. Errors: ErrNotFound, ErrFinished.
+// Cancel cancels a pending delivery. An attempt in flight completes and is recorded, but is not
+// retried. Errors: ErrNotFound, ErrFinished.
 func (e *Engine) Cancel(ctx context.Context, a AccountID, id DeliveryID) (Delivery, error) {
 	return e.controlOne(ctx, a, id, job.Cancel, func(f *state.Stored) error {
 		if f.Status.Final() {
@@ -50,15 +48,15 @@ func (e *Engine) Cancel(ctx context.Context, a AccountID, id DeliveryID) (Delive
 	}, ErrFinished)
 }
 
-// controlOne does one thing to one delivery. late is the error when it has
-// changed between the look at it and the command.
+// controlOne replays or cancels one delivery. It returns the error late if the delivery changed
+// between the check and the commit.
 func (e *Engine) controlOne(ctx context.Context, a AccountID, id DeliveryID, k JobKind,
 	allowed func(*state.Stored) error, late error,
 ) (Delivery, error) {
 	e.control.Lock()
 	defer e.control.Unlock()
-	term := e.reign.Load()
-	err := e.look(a, id, allowed)
+	term := e.term.Load()
+	err := e.checkDelivery(a, id, allowed)
 	if err != nil {
 		return Delivery{}, err
 	}
@@ -74,8 +72,8 @@ func (e *Engine) controlOne(ctx context.Context, a AccountID, id DeliveryID, k J
 	return e.Delivery(ctx, a, id, ReadOptions{})
 }
 
-// look finds a delivery and asks whether something may be done to it.
-func (e *Engine) look(a AccountID, id DeliveryID, allowed func(*state.Stored) error) error {
+// checkDelivery looks up a delivery and returns the result of allowed for it.
+func (e *Engine) checkDelivery(a AccountID, id DeliveryID, allowed func(*state.Stored) error) error {
 	if err := e.reads.begin(); err != nil {
 		return err
 	}

@@ -14,14 +14,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A moody target answers what it is set to, and counts.
-type moody struct {
+// A statusReceiver responds with a configurable status and records the attempts.
+type statusReceiver struct {
 	status atomic.Int64
 	mu     sync.Mutex
 	got    map[string][]string // attempts by delivery
 }
 
-func (m *moody) serve(w http.ResponseWriter, r *http.Request) {
+func (m *statusReceiver) serve(w http.ResponseWriter, r *http.Request) {
 	m.mu.Lock()
 	if m.got == nil {
 		m.got = make(map[string][]string)
@@ -32,15 +32,14 @@ func (m *moody) serve(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(int(m.status.Load()))
 }
 
-func (m *moody) attempts(id DeliveryID) string {
+func (m *statusReceiver) attempts(id DeliveryID) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return strings.Join(m.got[id.String()], ",")
 }
 
-// dead makes n deliveries that end as dead letters, of which every third body is
-// kept beside its row.
-func dead(t testing.TB, e *Engine, a AccountID, target Target, n int) (ids []DeliveryID) {
+// makeDeadLetters creates n dead letters. Some bodies are too large to be stored in their rows.
+func makeDeadLetters(t testing.TB, e *Engine, a AccountID, target Target, n int) (ids []DeliveryID) {
 	t.Helper()
 	for i := range n {
 		s := sendTo(target, strings.Repeat("x", 1+i%3*1500))
@@ -83,8 +82,8 @@ func awaitJob(t testing.TB, e *Engine, a AccountID, id JobID) Job {
 	}
 }
 
-func TestReplayGoesOnCountingWithAFreshBudget(t *testing.T) {
-	var m moody
+func TestReplayKeepsAttemptNumbersAndResetsBudget(t *testing.T) {
+	var m statusReceiver
 	m.status.Store(503)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
@@ -116,7 +115,7 @@ func TestReplayGoesOnCountingWithAFreshBudget(t *testing.T) {
 		}
 		// Any finished delivery can be replayed.
 		if _, err := e.Replay(ctx, a, r.ID); err != nil {
-			t.Errorf("replay of what was delivered: %v", err)
+			t.Errorf("replay of a delivered delivery: %v", err)
 		}
 		if d := await(t, e, a, r.ID); d.Status != StatusDelivered || len(d.Attempts) != 6 {
 			t.Errorf("%s after %d attempts", d.Status, len(d.Attempts))
@@ -127,20 +126,20 @@ func TestReplayGoesOnCountingWithAFreshBudget(t *testing.T) {
 		}
 		m.status.Store(503)
 	}
-	if _, err := e.Replay(ctx, newAccount(t, e), dead(t, e, a, target, 1)[0]); !errors.Is(err, ErrNotFound) {
+	if _, err := e.Replay(ctx, newAccount(t, e), makeDeadLetters(t, e, a, target, 1)[0]); !errors.Is(err, ErrNotFound) {
 		t.Errorf("replay by another account: %v", err)
 	}
 	verifyState(t, e)
 }
 
-func TestReplayAndCancelOfWhatIsPending(t *testing.T) {
-	var m moody
+func TestPendingDeliveryCanBeCanceledButNotReplayed(t *testing.T) {
+	var m statusReceiver
 	m.status.Store(200)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
 	ctx := context.Background()
 	target := receiver(t, m.serve)
-	for _, delay := range []time.Duration{time.Second, time.Hour} { // young, and in the disk queue
+	for _, delay := range []time.Duration{time.Second, time.Hour} { // in memory, and in the disk queue
 		s := sendTo(target, strings.Repeat("b", 3000))
 		s.NotBefore = time.Now().Add(delay)
 		r, err := e.Send(ctx, a, s)
@@ -158,7 +157,7 @@ func TestReplayAndCancelOfWhatIsPending(t *testing.T) {
 			t.Errorf("cancel: %+v, %v", d, err)
 		}
 		if _, err := e.Cancel(ctx, a, r.ID); !errors.Is(err, ErrFinished) {
-			t.Errorf("cancel of what was cancelled: %v", err)
+			t.Errorf("second cancel: %v", err)
 		}
 		if n := e.state().Pending(); n != 0 {
 			t.Errorf("%d are pending", n)
@@ -173,7 +172,7 @@ func TestReplayAndCancelOfWhatIsPending(t *testing.T) {
 	verifyState(t, e)
 }
 
-// An attempt under way is not cut off, is recorded, and is the last.
+// An attempt in flight completes and is recorded, but is not retried.
 func TestCancelDuringAnAttempt(t *testing.T) {
 	started, release := make(chan struct{}), make(chan struct{})
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -193,7 +192,7 @@ func TestCancelDuringAnAttempt(t *testing.T) {
 		t.Fatalf("%+v, %v", d, err)
 	}
 	if _, err := e.Replay(ctx, a, r.ID); !errors.Is(err, ErrPending) {
-		t.Errorf("replay while the attempt is under way: %v", err)
+		t.Errorf("replay while the attempt is in flight: %v", err)
 	}
 	close(release)
 	tick := time.NewTicker(time.Millisecond)
@@ -213,7 +212,7 @@ func TestCancelDuringAnAttempt(t *testing.T) {
 	if _, err := e.Replay(ctx, a, r.ID); err != nil {
 		t.Errorf("replay after it: %v", err)
 	}
-	for range 3 { // the new budget, so that the state is at rest when it is verified
+	for range 3 { // use up the new budget, so that the state is idle when it is verified
 		<-started
 	}
 	if d := await(t, e, a, r.ID); d.Status != StatusDeadLetter || len(d.Attempts) != 4 {
@@ -223,7 +222,7 @@ func TestCancelDuringAnAttempt(t *testing.T) {
 }
 
 func TestAReplayedDeliveryDoesNotExpireAgain(t *testing.T) {
-	var m moody
+	var m statusReceiver
 	m.status.Store(200)
 	now := time.Now()
 	var skew atomic.Int64
@@ -250,7 +249,7 @@ func TestAReplayedDeliveryDoesNotExpireAgain(t *testing.T) {
 }
 
 func TestReplayWithoutItsDomainEnds(t *testing.T) {
-	var m moody
+	var m statusReceiver
 	m.status.Store(503)
 	fs := vfs.NewMem()
 	o := testOptions(t, fs)
@@ -259,9 +258,9 @@ func TestReplayWithoutItsDomainEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := newAccount(t, e)
-	id := dead(t, e, a, receiver(t, m.serve), 1)[0]
+	id := makeDeadLetters(t, e, a, receiver(t, m.serve), 1)[0]
 	closeEngine(t, e)
-	o.DevLoopback = false // the target is covered no more
+	o.DevLoopback = false // the target is no longer allowed
 	e = openEngine(t, o)
 	if _, err := e.Replay(context.Background(), a, id); err != nil {
 		t.Fatal(err)
@@ -273,15 +272,15 @@ func TestReplayWithoutItsDomainEnds(t *testing.T) {
 }
 
 func TestJobs(t *testing.T) {
-	var m moody
+	var m statusReceiver
 	m.status.Store(503)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a, stranger := newAccount(t, e), newAccount(t, e)
 	ctx := context.Background()
 	target := receiver(t, m.serve)
 	const n = 1200
-	ids := dead(t, e, a, target, n)
-	others := dead(t, e, stranger, target, 3)
+	ids := makeDeadLetters(t, e, a, target, n)
+	others := makeDeadLetters(t, e, stranger, target, 3)
 
 	count := func(want int64, k JobKind, f Filter) {
 		t.Helper()
@@ -311,7 +310,7 @@ func TestJobs(t *testing.T) {
 	count(0, JobReplay, Filter{Status: StatusRejected})
 	count(0, JobCancel, Filter{})
 
-	// They die again, and the job does not take them twice.
+	// The deliveries fail again, and the job must not replay them twice.
 	run(JobReplay, Filter{Label: "n1"}, n/2)
 	for i, id := range ids {
 		if d := await(t, e, a, id); d.Status != StatusDeadLetter || len(d.Attempts) != 1+i%2 {
@@ -357,9 +356,9 @@ func TestJobs(t *testing.T) {
 	verifyState(t, e)
 }
 
-// A job goes on after a restart where it was, and its counts say so.
-func TestAJobGoesOnAfterARestart(t *testing.T) {
-	var m moody
+// After a restart, a job resumes at its cursor with correct counts.
+func TestJobResumesAfterRestart(t *testing.T) {
+	var m statusReceiver
 	m.status.Store(503)
 	fs := vfs.NewMem()
 	o := testOptions(t, fs)
@@ -369,7 +368,7 @@ func TestAJobGoesOnAfterARestart(t *testing.T) {
 	}
 	a := newAccount(t, e)
 	const n = 300
-	ids := dead(t, e, a, receiver(t, m.serve), n)
+	ids := makeDeadLetters(t, e, a, receiver(t, m.serve), n)
 	ctx := context.Background()
 	j, err := e.StartJob(ctx, a, JobReplay, Filter{}, 500) // some steps of 50
 	if err != nil {
@@ -394,11 +393,11 @@ func TestAJobGoesOnAfterARestart(t *testing.T) {
 }
 
 func TestACancelledJobStops(t *testing.T) {
-	var m moody
+	var m statusReceiver
 	m.status.Store(503)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
-	dead(t, e, a, receiver(t, m.serve), 50)
+	makeDeadLetters(t, e, a, receiver(t, m.serve), 50)
 	ctx := context.Background()
 	j, err := e.StartJob(ctx, a, JobReplay, Filter{}, 1)
 	if err != nil {
@@ -447,16 +446,15 @@ func TestJobRate(t *testing.T) {
 			c.took(j.ID, n)
 			taken += n
 		}
-		most := max(rate/10, 1)
-		if want := rate * 10; taken < want || taken > want+most {
+		limit := max(rate/10, 1)
+		if want := rate * 10; taken < want || taken > want+limit {
 			t.Errorf("%d/s: %d in 10 s", rate, taken)
 		}
 	}
 }
 
-// verifyState reads the whole state and checks that it fits together. Attempts may
-// be recorded between two of its reads: what does not fit for that reason does
-// when it is read again.
+// verifyState checks that the state is consistent. It retries, because an attempt recorded during
+// the check can cause a false finding.
 func verifyState(t *testing.T, e *Engine) {
 	t.Helper()
 	for try := 1; ; try++ {
@@ -476,9 +474,8 @@ func verifyState(t *testing.T, e *Engine) {
 	}
 }
 
-// A job is about everything that was accepted before it began, also in the same
-// millisecond, which is all that an id tells of its time.
-func TestAJobTakesWhatWasAcceptedJustBefore(t *testing.T) {
+// A job includes the deliveries accepted earlier in the millisecond in which it starts.
+func TestJobIncludesDeliveriesOfItsFirstMillisecond(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	still := time.Now().Round(time.Millisecond)
 	o := testOptions(t, vfs.NewMem())

@@ -7,7 +7,7 @@ import (
 )
 
 // A cookie travels through the log with a command that this node proposed. It is a *waiter or an
-// *attempted.
+// *attemptResult.
 type cookie interface {
 	// delivery returns the delivery that the command accepts, or nil.
 	delivery() *state.Young
@@ -20,8 +20,8 @@ type cookie interface {
 	finish(err error)
 }
 
-// An attempted holds the result of an attempt until its record is applied.
-type attempted struct {
+// An attemptResult holds the result of an attempt until its record is applied.
+type attemptResult struct {
 	by      *dispatcher // made the attempt
 	cmd     []byte      // the record; the state keeps no reference to it
 	lane    state.Lane
@@ -33,30 +33,30 @@ type attempted struct {
 	retry   state.Position // the next attempt, if status is StatusRetrying
 }
 
-// attempteds saves an allocation for each attempt.
-var attempteds = sync.Pool{New: func() any { return new(attempted) }}
+// attemptResults saves an allocation for each attempt.
+var attemptResults = sync.Pool{New: func() any { return new(attemptResult) }}
 
-// maxPooledCommandBytes bounds the buffer that a pooled attempted keeps. A record that includes
+// maxPooledCommandBytes bounds the buffer that a pooled attemptResult keeps. A record that includes
 // the response to a failed attempt can be longer.
 const maxPooledCommandBytes = 1 << 10
 
-func (a *attempted) delivery() *state.Young { return nil }
+func (a *attemptResult) delivery() *state.Young { return nil }
 
-func (a *attempted) applied(entry *state.Entry) {
+func (a *attemptResult) applied(entry *state.Entry) {
 	if !entry.Ignored {
 		a.by.engine.metrics.countAttempt(a)
 	}
 }
 
 // finish ignores the error: the next leader repeats an attempt that was not recorded.
-func (a *attempted) finish(error) { a.release() }
+func (a *attemptResult) finish(error) { a.release() }
 
 // release returns a to the pool.
-func (a *attempted) release() {
+func (a *attemptResult) release() {
 	cmd := a.cmd[:0]
 	if cap(cmd) > maxPooledCommandBytes {
 		cmd = nil
 	}
-	*a = attempted{cmd: cmd}
-	attempteds.Put(a)
+	*a = attemptResult{cmd: cmd}
+	attemptResults.Put(a)
 }

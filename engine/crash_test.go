@@ -23,14 +23,13 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// ledger is what the clients of a crash test were told, and what the receiver
-// got.
+// ledger records the acknowledged and the received sends of a crash test.
 type ledger struct {
 	mu       sync.Mutex
 	acked    map[string]DeliveryID // by the mark in the body
 	received map[string]int
 	next     atomic.Int64
-	more     chan struct{} // one for each acknowledgement, as long as somebody listens
+	more     chan struct{} // receives a value for each acknowledgement
 }
 
 func newLedger() *ledger {
@@ -69,9 +68,8 @@ func (l *ledger) send(e *Engine, a AccountID, target Target, stop <-chan struct{
 	}
 }
 
-// A power cut at any moment, with any part of what was not synced on disk,
-// loses nothing that was acknowledged. make crash cuts more often than make
-// test.
+// A power cut loses no acknowledged send, however much unsynced data survives. "make crash" runs
+// more cuts than "make test".
 func TestPowerCutLosesNothingAcknowledged(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 5))
@@ -79,7 +77,7 @@ func TestPowerCutLosesNothingAcknowledged(t *testing.T) {
 	var down atomic.Bool
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
-		// A 503 would slow the lane down, as it should, and with it the end of the test.
+		// Respond with 500, because a 503 would slow down the lane and the test.
 		if down.Load() || b[len(b)-1]%3 == 0 && r.Header.Get("X-Harepost-Attempt") == "1" {
 			w.WriteHeader(500)
 			return
@@ -89,7 +87,7 @@ func TestPowerCutLosesNothingAcknowledged(t *testing.T) {
 		l.mu.Unlock()
 	})
 	o := testOptions(t, nil)
-	o.Failed = nil // the old timeline may end as it likes
+	o.Failed = nil // failures after the power cut do not matter
 	var a AccountID
 	fs := vfs.NewCrashableMem()
 	cuts := randtest.Runs(t, 30)
@@ -156,9 +154,8 @@ func checkReadable(t *testing.T, e *Engine, a AccountID, acked map[string]Delive
 	}
 }
 
-// The first write or sync that fails ends the engine: nothing is acknowledged
-// after it, the owner is told, and the next start has all that was
-// acknowledged before.
+// The first failed write or sync stops the engine and calls Options.Failed. No later send is
+// acknowledged, and all earlier ones survive.
 func TestFailingDiskEndsTheEngine(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 6))
@@ -205,7 +202,7 @@ func TestFailingDiskEndsTheEngine(t *testing.T) {
 		if e.Ready() == nil {
 			t.Error("ready after the failure")
 		}
-		e.Close() // whatever it says: it has failed
+		e.Close() // may return the failure
 		o.FS = mem.CrashClone(vfs.CrashCloneCfg{})
 		o.Failed = nil
 		again, err := Open("data", o)
@@ -220,7 +217,7 @@ func TestFailingDiskEndsTheEngine(t *testing.T) {
 }
 
 // On a full disk or an exhausted quota the engine refuses sends and waits for space.
-func TestFullDiskUnderTheStateIsWaitedFor(t *testing.T) {
+func TestStateWaitsForSpaceOnFullDisk(t *testing.T) {
 	t.Run("disk", func(t *testing.T) { testStateWithoutSpace(t, syscall.ENOSPC) })
 	t.Run("quota", func(t *testing.T) { testStateWithoutSpace(t, syscall.EDQUOT) })
 }
@@ -252,15 +249,15 @@ func testStateWithoutSpace(t *testing.T, noSpace error) {
 	}
 	full.Store(false)
 	if err := e.state().Flush(); err != nil {
-		t.Fatalf("a flush with room again: %v", err)
+		t.Fatalf("flush after space was freed: %v", err)
 	}
 	if err := e.ended(); err != nil {
 		t.Errorf("after the disk was full: %v", err)
 	}
 }
 
-// A disk without room for another segment refuses sends before it takes them;
-// deliveries go on, and sends are taken again when there is room.
+// Without space for another segment, sends are refused but deliveries continue. Sends are accepted
+// again when space is freed.
 func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -273,14 +270,14 @@ func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
 	free := sync.OnceFunc(func() { close(release) })
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { <-release })
 	o := testOptions(t, errorfs.Wrap(vfs.NewMem(), inject))
-	o.LogSegmentBytes = 512 << 10 // room for the sends that pass before the preparer has found out
+	o.LogSegmentBytes = 512 << 10 // holds the sends accepted before the log notices
 	e := openEngine(t, o)
-	t.Cleanup(free) // or the engine waits for the target
+	t.Cleanup(free) // otherwise Close waits for the target
 	a := newAccount(t, e)
 	full.Store(true)
 	var acked []DeliveryID
 	body := make([]byte, 2000)
-	if _, err := crand.Read(body); err != nil { // what the log cannot make shorter
+	if _, err := crand.Read(body); err != nil { // incompressible
 		t.Fatal(err)
 	}
 	for n := 0; ; n++ {
@@ -304,7 +301,7 @@ func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
 		}
 	}
 	full.Store(false)
-	// The flush that the engine asked for cuts the log, which frees a segment.
+	// A flush truncates the log, which frees a segment.
 	for e.space.short.Load() {
 		if err := e.state().Flush(); err != nil {
 			t.Fatal(err)
@@ -312,12 +309,11 @@ func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
 		e.watchSpace()
 	}
 	if _, err := e.Send(context.Background(), a, sendTo(target, "again")); err != nil {
-		t.Errorf("with room again: %v", err)
+		t.Errorf("send after space was freed: %v", err)
 	}
 }
 
-// Once the log has failed no attempt begins: nothing would keep its record, and
-// the next start would make it again.
+// After the log has failed, an attempt could not be recorded and would be repeated.
 func TestNoAttemptBeginsAfterAFailure(t *testing.T) {
 	var failing atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -330,16 +326,16 @@ func TestNoAttemptBeginsAfterAFailure(t *testing.T) {
 	o.MaxInFlight = 1
 	failed := make(chan error, 1)
 	o.Failed = func(err error) { failed <- err }
-	began, goOn := make(chan struct{}, 100), make(chan struct{})
+	began, proceed := make(chan struct{}, 100), make(chan struct{})
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {
 		began <- struct{}{}
-		<-goOn
+		<-proceed
 	})
 	e, err := Open("data", o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer e.Close() // whatever it says: it has failed
+	defer e.Close() // may return the failure
 	a := newAccount(t, e)
 	for range cap(began) {
 		if _, err := e.Send(context.Background(), a, sendTo(target, "x")); err != nil {
@@ -352,8 +348,8 @@ func TestNoAttemptBeginsAfterAFailure(t *testing.T) {
 		t.Fatalf("the send that failed got %v, want ErrUnknown", err)
 	}
 	<-failed
-	close(goOn)
-	awaitCondition(t, "the worker to rest", func() bool {
+	close(proceed)
+	awaitCondition(t, "the worker to become idle", func() bool {
 		e.dispatcher().mu.Lock()
 		defer e.dispatcher().mu.Unlock()
 		return e.dispatcher().workers == len(e.dispatcher().idle)
@@ -363,8 +359,7 @@ func TestNoAttemptBeginsAfterAFailure(t *testing.T) {
 	}
 }
 
-// A lane whose queue could not be read is read again, also when nothing else
-// happens.
+// A failed read of a lane's queue is retried, even on an idle engine.
 func TestLaneIsReadAgain(t *testing.T) {
 	var broken atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {

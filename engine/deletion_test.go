@@ -17,12 +17,12 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// swept waits until nothing is left of a deleted account, and checks that.
-func swept(t testing.TB, e *Engine, a AccountID) {
+// awaitSweep waits until all data of a deleted account is dropped.
+func awaitSweep(t testing.TB, e *Engine, a AccountID) {
 	t.Helper()
 	awaitCondition(t, "the sweep", func() bool { return len(e.state().Directory().Deleted()) == 0 })
-	// The directory forgets an account before the batch that drops its rows can be
-	// read. What is applied after it waits for that.
+	// The directory forgets an account before the deletion of its rows is visible. Committing
+	// another command waits for that.
 	if err := e.commits.propose(context.Background(), 1, command.AppendSweepAccount(nil, a, 1)); err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func verifyClosed(t testing.TB, o Options) {
 }
 
 // populate gives an account deliveries of every kind: delivered, dead, late,
-// waiting for a retry, for later, and under way.
+// waiting for a retry, for later, and in flight.
 func populate(t testing.TB, e *Engine, a AccountID, target Target) {
 	t.Helper()
 	ctx := context.Background()
@@ -91,9 +91,8 @@ func deletionTarget(t testing.TB, release chan struct{}, hanging chan struct{}) 
 	})
 }
 
-// A deleted account ends at once, and all it had with it; its neighbour notices
-// nothing.
-func TestDeletedAccountEnds(t *testing.T) {
+// Deleting an account takes effect immediately and does not affect another account.
+func TestDeleteAccountRemovesOnlyItsData(t *testing.T) {
 	release, hanging := make(chan struct{}), make(chan struct{}, 4)
 	target := deletionTarget(t, release, hanging)
 	o := testOptions(t, vfs.NewMem())
@@ -109,7 +108,7 @@ func TestDeletedAccountEnds(t *testing.T) {
 			t.Fatal(err)
 		}
 		populate(t, e, id, target)
-		<-hanging // the attempt is under way
+		<-hanging // the attempt is in flight
 	}
 	if err := e.DeleteAccount(ctx, a); err != nil {
 		t.Fatal(err)
@@ -138,9 +137,9 @@ func TestDeletedAccountEnds(t *testing.T) {
 	if err := e.DeleteAccount(ctx, a); !errors.Is(err, ErrNotFound) {
 		t.Errorf("deleted twice: %v", err)
 	}
-	close(release) // what was under way ends after the account
-	swept(t, e, a)
-	awaitCondition(t, "the neighbour's attempt under way to be used up", func() bool { return e.state().Pending() == 40 })
+	close(release) // the attempt in flight outlives the account
+	awaitSweep(t, e, a)
+	awaitCondition(t, "the neighbour's attempt in flight to be used up", func() bool { return e.state().Pending() == 40 })
 	if page, err := e.Deliveries(ctx, neighbour, Filter{}, DeliveryID{}, 100); err != nil || len(page.Deliveries) != 43 {
 		t.Errorf("the neighbour has %d deliveries, want 43: %v", len(page.Deliveries), err)
 	}
@@ -150,8 +149,8 @@ func TestDeletedAccountEnds(t *testing.T) {
 	verifyClosed(t, o)
 }
 
-// A send that was on its way while its account was deleted is refused, with an
-// idempotency key and without, and leaves nothing.
+// A send that races with the deletion of its account is refused and leaves no data, with or without
+// an idempotency key.
 func TestSendLosesTheRaceWithADeletion(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { t.Error("an attempt of a deleted account") })
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -168,7 +167,7 @@ func TestSendLosesTheRaceWithADeletion(t *testing.T) {
 	if _, err := e.acceptOnce(ctx, a, s, time.Now(), walTerm); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("with a key: %v", err)
 	}
-	swept(t, e, a)
+	awaitSweep(t, e, a)
 	if n := e.state().Pending(); n != 0 {
 		t.Errorf("%d deliveries are pending", n)
 	}
@@ -177,8 +176,7 @@ func TestSendLosesTheRaceWithADeletion(t *testing.T) {
 	}
 }
 
-// A power cut at any moment of a deletion: a deletion that was acknowledged is
-// finished after the next start, and what was not deleted is all there.
+// After a power cut, an acknowledged deletion is completed and other accounts are intact.
 func TestDeletionSurvivesPowerCuts(t *testing.T) {
 	rng := rand.New(rand.NewPCG(randtest.Seed(t), 9))
 	for run := range randtest.Runs(t, 8) {
@@ -186,7 +184,7 @@ func TestDeletionSurvivesPowerCuts(t *testing.T) {
 		target := deletionTarget(t, release, hanging)
 		fs := vfs.NewCrashableMem()
 		o := testOptions(t, fs)
-		o.Failed = nil // the old timeline may end as it likes
+		o.Failed = nil // failures after the power cut do not matter
 		o.State.YoungDeliveries = 1 + rng.IntN(60)
 		e, err := Open("data", o)
 		if err != nil {
@@ -212,7 +210,7 @@ func TestDeletionSurvivesPowerCuts(t *testing.T) {
 		if err != nil {
 			t.Fatalf("run %d: %v", run, err)
 		}
-		swept(t, again, a)
+		awaitSweep(t, again, a)
 		if page, err := again.Deliveries(ctx, neighbour, Filter{}, DeliveryID{}, 100); err != nil || len(page.Deliveries) != 43 {
 			t.Errorf("run %d: the neighbour has %d deliveries, want 43: %v", run, len(page.Deliveries), err)
 		}
@@ -237,7 +235,7 @@ func TestAccountsShareNothing(t *testing.T) {
 	for range 3 {
 		a := newAccount(t, e)
 		if _, created, err := e.AddDomain(ctx, a, "your-app.com"); err != nil || !created {
-			t.Errorf("the domain was there: %v", err)
+			t.Errorf("the domain already existed: %v", err)
 		}
 		s := sendTo(target, "x")
 		s.IdempotencyKey = "once"
@@ -283,9 +281,8 @@ func TestListAccountsByPages(t *testing.T) {
 	}
 }
 
-// A key that is revoked is refused by the next request; the account's others
-// are not.
-func TestRevokedKeyIsRefusedAtOnce(t *testing.T) {
+// Revoking a key takes effect immediately and leaves the account's other keys valid.
+func TestRevokedKeyIsRefusedImmediately(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	ctx := context.Background()
 	made, err := e.CreateAccount(ctx, "test")
@@ -321,8 +318,7 @@ func TestRevokedKeyIsRefusedAtOnce(t *testing.T) {
 	}
 }
 
-// What runs for an account when it is deleted ends with it: a job leaves
-// nothing, and does not go on for ever.
+// Deleting an account stops and deletes its jobs.
 func TestDeletionEndsJobs(t *testing.T) {
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) })
 	o := testOptions(t, vfs.NewMem())
@@ -343,7 +339,7 @@ func TestDeletionEndsJobs(t *testing.T) {
 	if err := e.DeleteAccount(ctx, a); err != nil {
 		t.Fatal(err)
 	}
-	swept(t, e, a)
+	awaitSweep(t, e, a)
 	if _, err := e.Job(ctx, a, j.ID); !errors.Is(err, ErrNotFound) {
 		t.Errorf("its job: %v", err)
 	}
@@ -388,8 +384,8 @@ func TestSuspendedAccountReplaysNothing(t *testing.T) {
 	}
 }
 
-// A send that waits, for DNS for one, while its account is deleted and swept does
-// not go into the log in clear text for want of the account's key.
+// An account and its data key may be swept while a send waits, for example for DNS. The send must
+// not be logged in clear text.
 func TestASendOfASweptAccountIsNotWritten(t *testing.T) {
 	fs := vfs.NewMem()
 	e := openWith(t, fs, newKeyring(t, newKeyLine(t, "k1")))
@@ -399,7 +395,7 @@ func TestASendOfASweptAccountIsNotWritten(t *testing.T) {
 	if err := errors.Join(e.admit(a), e.DeleteAccount(context.Background(), a)); err != nil {
 		t.Fatal(err)
 	}
-	swept(t, e, a)
+	awaitSweep(t, e, a)
 	if _, err := e.accept(a, s, nil, time.Now(), walTerm); !errors.Is(err, ErrUnauthorized) {
 		t.Errorf("accepted: %v", err)
 	}

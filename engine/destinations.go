@@ -12,44 +12,44 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// A Destination is what can be seen of one lane: an account's traffic to one
-// scheme, host and port, or what was sent with one flow key.
+// A Destination describes one lane: an account's traffic to one scheme, host and port, or with one
+// flow key.
 type Destination struct {
 	ID       uint64 // within the account
 	Name     LaneName
-	Pending  int64 // in the disk queue, also those that are InFlight, and in memory; none that waits for its turn by an ordering key
+	Pending  int64 // in memory or on disk; includes InFlight, but not deliveries behind an ordering key
 	InFlight int
-	Limit    int // of attempts in flight, as the lane has found it; 0: it has had no traffic lately
+	Limit    int // adaptive limit of attempts in flight; 0 without recent traffic
 
-	Rate        float64 // attempts started per second, as set; 0: not set
-	Parallelism int     // attempts at once, as set; 0: not set
+	Rate        float64 // configured attempts per second, or 0
+	Parallelism int     // configured limit of concurrent attempts, or 0
 	Paused      bool
-	Pace        float64 // starts per second that it is held to by its own finding; 0: none
+	Pace        float64 // adaptive limit of attempts per second, or 0
 
 	Breaker         Breaker
-	ProbeAt         time.Time // zero: the breaker is not open
-	RetryAfterUntil time.Time // zero: the destination asked for nothing
-	FailingSince    time.Time // zero: its last attempt succeeded, or there was none
+	ProbeAt         time.Time // zero unless the breaker is open
+	RetryAfterUntil time.Time // zero unless a Retry-After header is in effect
+	FailingSince    time.Time // zero unless the last attempt failed
 
-	OldestDue  time.Time // of the first that waits; zero: none does
-	WaitingFor string    // why that is not started, empty: nothing waits
-	HeldBy     string    // where that lies: "url", "host" or "flow"; empty: in none of them
+	OldestDue  time.Time // due time of the first waiting delivery; zero if none is waiting
+	WaitingFor string    // why that delivery has not started
+	HeldBy     string    // scope of that reason: "url", "host", "flow" or empty
 
-	Successes, Failures int // of the last minute
+	Successes, Failures int // in the last minute
 	P50, P99            time.Duration
 	LastError           LaneError
 
-	URLs *DestinationURLs // nil: not asked for
+	URLs *DestinationURLs // nil unless requested
 }
 
-// DestinationURLs are the URLs of a destination that have deliveries, had attempts lately, or
-// have settings. Pending says of each how many are in memory: there may be more on disk.
+// DestinationURLs lists the URLs of a destination that have deliveries, recent attempts or
+// settings. Their Pending field counts only deliveries in memory; more may be on disk.
 type DestinationURLs struct {
 	List []Destination // at most MaxURLs, those with the most pending first
-	More int           // how many others there are
+	More int           // number of URLs omitted from List
 }
 
-// OldestDueAge is for how long the first that waits has been due.
+// OldestDueAge returns how long the first waiting delivery has been due.
 func (d *Destination) OldestDueAge(now time.Time) time.Duration {
 	if d.OldestDue.IsZero() {
 		return 0
@@ -60,31 +60,30 @@ func (d *Destination) OldestDueAge(now time.Time) time.Duration {
 // A DestinationState selects lanes.
 type DestinationState uint8
 
-// The states.
+// Values of DestinationState.
 const (
 	AnyDestination DestinationState = iota
 	PausedDestination
 	BrokenDestination  // its breaker is not closed
 	FailingDestination // its last attempts failed
-	WaitingDestination // something is due and not started
+	WaitingDestination // a due delivery has not started
 )
 
 // A DestinationQuery selects the lanes of an account and their order. A zero field
 // selects all.
 type DestinationQuery struct {
-	Host      string // of lanes to hosts
-	Prefix    string // of the name; of a flow, with or without FlowPrefix
+	Host      string // matches no flows
+	Prefix    string // prefix of the name; FlowPrefix is optional
 	State     DestinationState
-	URLs      bool // with the URLs of each lane
-	ByPending bool // those with the most pending first, one page of them; else by ID
+	URLs      bool // include the URLs of each lane
+	ByPending bool // return a single page, largest backlog first; the default order is by ID
 	After     uint64
 	Limit     int
 }
 
-// Destinations are up to Limit lanes of an account, those after After. next is
-// what to list on after; 0: this was the last page. A lane is there while
-// something is pending in it or set for it, and for a while after its last
-// attempt.
+// Destinations returns a page of an account's destinations. next is q.After for the next page, or 0
+// on the last page. A destination is listed while it has pending deliveries or settings, and for a
+// while after its last attempt.
 func (e *Engine) Destinations(_ context.Context, a AccountID, q DestinationQuery) (page []Destination, next uint64, err error) {
 	if err := e.reads.begin(); err != nil {
 		return nil, 0, err
@@ -104,7 +103,7 @@ func (e *Engine) Destinations(_ context.Context, a AccountID, q DestinationQuery
 	return page, next, nil
 }
 
-// destinationPage gathers the first lanes of those that a query selects.
+// destinationPage collects the first query.Limit lanes that match a query.
 type destinationPage struct {
 	query DestinationQuery
 	now   time.Time
@@ -117,7 +116,7 @@ func (p *destinationPage) take(d *Destination) {
 		return
 	}
 	if p.more && p.compare(d, &p.list[p.query.Limit-1]) > 0 {
-		return // as many come before it as there is room for
+		return // d sorts after the end of a full page
 	}
 	p.list = append(p.list, *d)
 	if len(p.list) >= 2*p.query.Limit+1 {
@@ -125,7 +124,7 @@ func (p *destinationPage) take(d *Destination) {
 	}
 }
 
-// compare is the order of the page.
+// compare defines the order of the page.
 func (p *destinationPage) compare(x, y *Destination) int {
 	if p.query.ByPending {
 		return cmp.Or(cmp.Compare(y.Pending, x.Pending), x.OldestDue.Compare(y.OldestDue), cmp.Compare(x.ID, y.ID))
@@ -133,7 +132,7 @@ func (p *destinationPage) compare(x, y *Destination) int {
 	return cmp.Compare(x.ID, y.ID)
 }
 
-// cut lets go of what is not on the page.
+// cut sorts the list and truncates it to one page.
 func (p *destinationPage) cut() {
 	slices.SortFunc(p.list, func(x, y Destination) int { return p.compare(&x, &y) })
 	if len(p.list) > p.query.Limit {
@@ -170,18 +169,17 @@ func (q *DestinationQuery) selects(d *Destination, now time.Time) bool {
 	return true
 }
 
-// lanesAtOnce is how many places of the scheduler are looked at under its lock at
-// once: it takes less time than an attempt does.
-const lanesAtOnce = 256
+// lanesPerLock is how many lanes are read while holding the scheduler's lock once. That takes less
+// time than an attempt.
+const lanesPerLock = 256
 
-// eachView calls fn with the view of every lane, and
-// gives the scheduler's lock up in between.
+// eachView calls fn for every lane, without holding the scheduler's lock during the calls.
 func (d *dispatcher) eachView(fn func(*scheduler.LaneView)) {
 	var part []scheduler.LaneView
 	for from := uint32(0); ; {
 		part = part[:0]
 		d.mu.Lock()
-		from = d.sched.Lanes(from, lanesAtOnce, d.now(), func(v scheduler.LaneView) {
+		from = d.sched.Lanes(from, lanesPerLock, d.now(), func(v scheduler.LaneView) {
 			part = append(part, v)
 		})
 		d.mu.Unlock()
@@ -194,18 +192,18 @@ func (d *dispatcher) eachView(fn func(*scheduler.LaneView)) {
 	}
 }
 
-// view is what the scheduler knows of a lane; the zero view if nothing.
+// view returns the scheduler's view of a lane, and whether the lane is active.
 func (d *dispatcher) view(l state.Lane) (v scheduler.LaneView, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sched.Lane(laneKey(l), d.now())
 }
 
-// lanesAfter returns the IDs of the next lanes of l's account, at most lanesAtOnce.
+// lanesAfter returns the IDs of the next lanes of l's account, at most lanesPerLock.
 func (d *dispatcher) lanesAfter(l state.Lane) []uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.sched.LanesAfter(laneKey(l), lanesAtOnce)
+	return d.sched.LanesAfter(laneKey(l), lanesPerLock)
 }
 
 // eachLane calls fn with an account's lanes above the ID after, ascending, until fn
@@ -213,14 +211,14 @@ func (d *dispatcher) lanesAfter(l state.Lane) []uint64 {
 func (e *Engine) eachLane(a AccountID, after uint64, fn func(*Destination) bool) {
 	l := state.Lane{Account: a, Destination: after}
 	for {
-		ids := append(e.dispatcher().lanesAfter(l), e.state().Directory().SettingsAfter(l, lanesAtOnce)...)
+		ids := append(e.dispatcher().lanesAfter(l), e.state().Directory().SettingsAfter(l, lanesPerLock)...)
 		if len(ids) == 0 {
 			return
 		}
 		slices.Sort(ids)
 		ids = slices.Compact(ids)
-		// Beyond lanesAtOnce, either source may have IDs that it has not returned yet.
-		for _, id := range ids[:min(len(ids), lanesAtOnce)] {
+		// Beyond lanesPerLock, either source may have IDs that it has not returned yet.
+		for _, id := range ids[:min(len(ids), lanesPerLock)] {
 			l.Destination = id
 			v, active := e.dispatcher().view(l)
 			d := e.destination(l, &v)
@@ -234,9 +232,9 @@ func (e *Engine) eachLane(a AccountID, after uint64, fn func(*Destination) bool)
 	}
 }
 
-// destination brings together what is known of a lane.
+// destination combines a lane's scheduler view, backlog, settings and last error.
 func (e *Engine) destination(l state.Lane, v *scheduler.LaneView) Destination {
-	d := e.viewed(l, v)
+	d := e.fromView(l, v)
 	d.ID, d.Name, d.Pending = l.Destination, e.nameOf(l), int64(v.Young)
 	if b, ok := e.state().Backlog(l); ok {
 		d.Pending += b.Pending
@@ -244,14 +242,14 @@ func (e *Engine) destination(l state.Lane, v *scheduler.LaneView) Destination {
 	if set, ok := e.state().Directory().Setting(l); ok {
 		d.Rate, d.Parallelism, d.Paused = set.Rate, set.Parallelism, set.Paused
 	}
-	if note, ok := e.lanes.of(l); ok {
+	if note, ok := e.lanes.get(l); ok {
 		d.LastError = note.error
 	}
 	return d
 }
 
-// viewed returns what the scheduler knows of a lane, or of a URL in it.
-func (e *Engine) viewed(l state.Lane, v *scheduler.LaneView) Destination {
+// fromView converts the scheduler's view of a lane, or of one of its URLs.
+func (e *Engine) fromView(l state.Lane, v *scheduler.LaneView) Destination {
 	d := Destination{
 		InFlight: v.InFlight, Limit: v.Limit, Pace: v.Pace,
 		Breaker: v.Breaker, ProbeAt: timeOrZero(v.ProbeAt), RetryAfterUntil: timeOrZero(v.HoldUntil), FailingSince: timeOrZero(v.FailingSince),
@@ -264,7 +262,7 @@ func (e *Engine) viewed(l state.Lane, v *scheduler.LaneView) Destination {
 	return d
 }
 
-// timeOrZero is a moment of the scheduler's; its zero is none.
+// timeOrZero converts a scheduler time, and maps 0 to the zero Time.
 func timeOrZero(t scheduler.Time) time.Time {
 	if t == 0 {
 		return time.Time{}
@@ -272,8 +270,8 @@ func timeOrZero(t scheduler.Time) time.Time {
 	return time.UnixMilli(int64(t)).UTC()
 }
 
-// waitingFor returns why a delivery's attempt that is due then is not under way, and where
-// that lies; empty if it is under way.
+// waitingFor returns why a delivery's next attempt has not started, and the scope of that reason.
+// Both are empty while the attempt is in flight.
 func (e *Engine) waitingFor(l state.Lane, url uint64, id DeliveryID, due time.Time) (why, heldBy string) {
 	d := e.dispatcher()
 	d.mu.Lock()
@@ -285,7 +283,7 @@ func (e *Engine) waitingFor(l state.Lane, url uint64, id DeliveryID, due time.Ti
 	return reason.String(), e.heldBy(l, level)
 }
 
-// heldBy is the public word for where a reason to wait lies.
+// heldBy returns the API's name for the scope of a reason to wait.
 func (e *Engine) heldBy(l state.Lane, level scheduler.Level) string {
 	switch level {
 	case scheduler.URLLevel:
@@ -296,18 +294,18 @@ func (e *Engine) heldBy(l state.Lane, level scheduler.Level) string {
 	return ""
 }
 
-// LaneName is what a lane is called.
+// LaneName is the name of a destination.
 type LaneName = lane.Name
 
-// FlowPrefix marks the name of a flow where that of a host could stand.
+// FlowPrefix distinguishes the name of a flow from a host name.
 const FlowPrefix = lane.FlowPrefix
 
-// Breaker says whether a lane makes attempts.
+// Breaker is the state of a lane's circuit breaker.
 type Breaker = scheduler.Breaker
 
 // See package scheduler.
 const (
 	BreakerClosed   = scheduler.Closed
-	BreakerOpen     = scheduler.Open     // none
-	BreakerHalfOpen = scheduler.HalfOpen // one, to see how it ends
+	BreakerOpen     = scheduler.Open     // no attempts start
+	BreakerHalfOpen = scheduler.HalfOpen // one attempt probes the destination
 )

@@ -22,8 +22,7 @@ func refTo(t Target) DestinationRef {
 	return DestinationRef{Scheme: t.Scheme, Host: t.Host, Port: t.Port}
 }
 
-// A pause and limits survive a restart: nothing is started in between, and what
-// waits is seen before and after.
+// A pause and limits survive a restart. The waiting delivery stays visible and is not attempted.
 func TestSettingsSurviveARestart(t *testing.T) {
 	fs := vfs.NewMem()
 	o := testOptions(t, fs)
@@ -40,7 +39,7 @@ func TestSettingsSurviveARestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	look := func() {
+	check := func() {
 		t.Helper()
 		list, err := e.DestinationsOf(ctx, a, refTo(target))
 		if err != nil || len(list) != 1 {
@@ -55,12 +54,12 @@ func TestSettingsSurviveARestart(t *testing.T) {
 			t.Errorf("the delivery waits for %q, %v", got.WaitingFor, err)
 		}
 	}
-	look()
+	check()
 	if err := e.Close(); err != nil {
 		t.Fatal(err)
 	}
 	e = openEngine(t, o)
-	look()
+	check()
 	if len(asked) > 0 {
 		t.Error("an attempt was made of a paused destination")
 	}
@@ -93,8 +92,8 @@ func TestSettingsEndWithTheirAccount(t *testing.T) {
 	}
 }
 
-// What is pending in a lane is counted in memory and on disk.
-func TestPendingIsWhatIsInMemoryAndOnDisk(t *testing.T) {
+// Destination.Pending counts deliveries both in memory and on disk.
+func TestPendingCountsMemoryAndDisk(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.State.YoungDeliveries = 5 // the others go into the disk queue
 	e := openEngine(t, o)
@@ -118,13 +117,13 @@ func TestPendingIsWhatIsInMemoryAndOnDisk(t *testing.T) {
 		list, err := e.DestinationsOf(ctx, a, refTo(target))
 		return err == nil && len(list) == 1 && list[0].Pending == 50
 	})
-	awaitCondition(t, "some of them on disk", func() bool { // the senders are answered before
+	awaitCondition(t, "some of them on disk", func() bool { // sends return before they are written
 		b, ok := e.state().Backlog(state.Lane{Account: a, Destination: target.Destination()})
 		return ok && b.Pending > 0
 	})
 }
 
-// Metrics tell the lanes with the most pending apart, and count the others.
+// Only the lanes with the largest backlogs get their own series.
 func TestMetricsOfLanes(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
@@ -143,7 +142,7 @@ func TestMetricsOfLanes(t *testing.T) {
 			}
 		}
 	}
-	e.lookAtLanes()
+	e.updateLaneMetrics()
 	var b bytes.Buffer
 	e.WriteMetrics(&b)
 	text := b.String()
@@ -155,7 +154,7 @@ func TestMetricsOfLanes(t *testing.T) {
 	}
 	for _, name := range []string{"harepost_lane_in_flight", "harepost_lane_oldest_due_age_seconds"} {
 		if n := strings.Count(text, name+"{account="); n != topLanes {
-			t.Errorf("%s is there %d times, want %d", name, n, topLanes)
+			t.Errorf("%s appears %d times, want %d", name, n, topLanes)
 		}
 	}
 	if want := fmt.Sprintf("harepost_lanes_paused %d\n", lanes); !strings.Contains(text, want) {
@@ -163,9 +162,9 @@ func TestMetricsOfLanes(t *testing.T) {
 	}
 }
 
-// The memory of lanes is bounded, and keeps what is used.
-func TestLaneMemoryIsBounded(t *testing.T) {
-	var m laneMemory
+// The cache is bounded and keeps recently used lanes.
+func TestLaneCacheIsBounded(t *testing.T) {
+	var m laneCache
 	rec := delivery.Record{Method: "POST", Target: Target{URL: "https://a.example/", Scheme: "https", Host: "a.example", Port: 443, URI: "/"}}
 	record := delivery.AppendRecord(nil, &rec)
 	used := state.Lane{Account: 1, Destination: 1}
@@ -176,19 +175,19 @@ func TestLaneMemoryIsBounded(t *testing.T) {
 			m.learn(used, nil)
 		}
 	}
-	if n := len(m.young) + len(m.old); n > 2*laneGeneration {
+	if n := len(m.current) + len(m.previous); n > 2*laneGeneration {
 		t.Errorf("%d lanes are remembered, want at most %d", n, 2*laneGeneration)
 	}
-	note, ok := m.of(used)
+	note, ok := m.get(used)
 	if !ok || note.name != lane.HostName(&rec.Target) || note.error.Code != "timeout" {
 		t.Errorf("a lane in use is remembered as %+v", note)
 	}
-	if _, ok := m.of(state.Lane{Account: 2, Destination: 0}); ok {
-		t.Error("the first of the others is still remembered")
+	if _, ok := m.get(state.Lane{Account: 2, Destination: 0}); ok {
+		t.Error("the least recently used lane is still cached")
 	}
 }
 
-// A page has what sorting all of them would put there, in whatever order they come.
+// A page equals the start of the fully sorted list, for any input order.
 func TestPageOfDestinations(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	rnd := rand.New(rand.NewPCG(seed, 0))

@@ -10,48 +10,46 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// dispatcher lets workers make the attempts that the scheduler says are next.
-// Workers pull: one that has ended an attempt takes the next itself, under the
-// same lock, so that under load an attempt costs no wake-up.
+// A dispatcher runs the workers that make the attempts chosen by the scheduler. A worker finishes
+// one attempt and takes the next in one critical section, so under load an attempt costs no
+// wake-up.
 //
-// There is one for each reign. Between reigns there is one at rest, of term 0,
-// whose scheduler knows nothing.
+// Each term has its own dispatcher. A follower has an empty dispatcher with term 0.
 type dispatcher struct {
 	engine *Engine
 	term   uint64
 
 	mu       sync.Mutex
 	sched    *scheduler.Scheduler
-	idle     []*worker // waiting for work; the last to have worked is the last here
+	idle     []*worker // most recently used last
 	workers  int
 	waking   int  // workers that were woken and have not looked for work yet
-	pages    int  // being read
-	behind   bool // nothing was started for mostUnrecorded
-	unsure   bool // nothing was started because another node may lead
-	resting  bool // nothing is started until Resume
+	pages    int  // page reads in progress
+	behind   bool // attempts are paused because maxUnrecorded is reached
+	noLease  bool // attempts are paused because another node may be the leader
+	quiesced bool // attempts are paused until Engine.Resume
 	armed    scheduler.Time
 	stopping bool
 
-	rearm    chan struct{} // to the timekeeper: the next moment has come nearer
-	running  sync.WaitGroup
-	timing   sync.WaitGroup
-	stopOnce sync.Once
-	stopTime chan struct{}
+	rearm     chan struct{} // signals runTimer that armed has moved to an earlier time
+	running   sync.WaitGroup
+	timing    sync.WaitGroup
+	stopOnce  sync.Once
+	stopTimer chan struct{}
 }
 
-// pagesAtOnce bounds the workers that read the disk rather than deliver; there
-// are so many more than attempts may be under way.
-const pagesAtOnce = 4
+// maxPageReads bounds the workers that read disk queues. They come in addition to
+// Options.MaxInFlight.
+const maxPageReads = 4
 
-// mostUnrecorded bounds the attempts that have ended and are not on record yet:
-// a crash would repeat them. Workers that only make more take the processors from
-// the applier, and what it is behind by would grow until the log's queue is full.
-const mostUnrecorded = 4096
+// maxUnrecorded bounds the finished attempts that are not recorded yet, which a crash would repeat.
+// Without it, workers could starve the applier of CPU until the log's queue is full.
+const maxUnrecorded = 4096
 
 // A worker is a goroutine that makes attempts.
 type worker struct {
-	wake chan bool // false: end
-	attempting
+	wake chan bool // false makes the worker exit
+	attempter
 }
 
 func newDispatcher(e *Engine, term uint64) *dispatcher {
@@ -64,8 +62,8 @@ func newDispatcher(e *Engine, term uint64) *dispatcher {
 			LaneConcurrency: e.opts.LaneConcurrency,
 			TripAfter:       e.opts.BreakerFailures,
 		}),
-		rearm:    make(chan struct{}, 1),
-		stopTime: make(chan struct{}),
+		rearm:     make(chan struct{}, 1),
+		stopTimer: make(chan struct{}),
 	}
 }
 
@@ -73,11 +71,10 @@ func (d *dispatcher) now() scheduler.Time { return schedulerTime(d.engine.opts.N
 
 func schedulerTime(t time.Time) scheduler.Time { return scheduler.Time(t.UnixMilli()) }
 
-func (d *dispatcher) start() { d.timing.Go(d.keepTime) }
+func (d *dispatcher) start() { d.timing.Go(d.runTimer) }
 
-// stop lets attempts under way end, waits for them up to the timeout, and
-// reports whether all have. It may be called again: a reign may end while the engine
-// is being closed.
+// stop prevents new attempts, and reports whether those in flight finish within the timeout. It may
+// be called twice, because a term can end during Close.
 func (d *dispatcher) stop(timeout time.Duration) (drained bool) {
 	d.mu.Lock()
 	d.stopping = true
@@ -86,7 +83,7 @@ func (d *dispatcher) stop(timeout time.Duration) (drained bool) {
 	}
 	d.idle = nil
 	d.mu.Unlock()
-	d.stopOnce.Do(func() { close(d.stopTime) })
+	d.stopOnce.Do(func() { close(d.stopTimer) })
 	d.timing.Wait()
 	done := make(chan struct{})
 	go func() {
@@ -103,29 +100,26 @@ func (d *dispatcher) stop(timeout time.Duration) (drained bool) {
 	}
 }
 
-// halt lets no further attempt begin: once the log has failed nothing would
-// keep the record of it, and after the next start it would be made again.
-// Stop does the rest.
+// halt prevents new attempts without waiting. After the log has failed, they could not be recorded
+// and would be repeated. The dispatcher must still be stopped.
 func (d *dispatcher) halt() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.stopping = true
 }
 
-// rest lets no attempt begin, until it is called with false.
-func (d *dispatcher) rest(on bool) {
+// setQuiesced pauses or resumes the start of attempts.
+func (d *dispatcher) setQuiesced(on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.resting = on
+	d.quiesced = on
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
-// wait waits for attempts that outlived the drain; each ends at its own
-// deadline.
+// wait waits for the attempts that outlasted stop. Each is bounded by its own timeout.
 func (d *dispatcher) wait() { d.running.Wait() }
 
-// addYoung gives the scheduler an accepted delivery. The lock is held, or
-// nothing runs yet.
+// addYoung schedules an accepted in-memory delivery. d.mu must be held once d has started.
 func (d *dispatcher) addYoung(y *state.Young, index uint64, now scheduler.Time) {
 	d.sched.Add(laneKey(y.Lane()), scheduler.Item{
 		ID:      scheduler.ID(y.ID),
@@ -135,10 +129,9 @@ func (d *dispatcher) addYoung(y *state.Young, index uint64, now scheduler.Time) 
 	}, index, now)
 }
 
-// follow has the scheduler hold an account's attempts back, or let them go on,
-// as the account is now. Those of a deleted account wait until it is swept:
-// what it had is gone then, and nothing is attempted of it.
-func (d *dispatcher) follow(a AccountID) {
+// syncAccount suspends or resumes an account's attempts to match the state. A deleted account stays
+// suspended until it is swept, so its deliveries are never attempted.
+func (d *dispatcher) syncAccount(a AccountID) {
 	if d.term == 0 {
 		return
 	}
@@ -158,8 +151,8 @@ func (d *dispatcher) follow(a AccountID) {
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
-// limit has the scheduler keep to what is set for a lane.
-func (d *dispatcher) limit(l state.Lane) {
+// syncLimits passes a lane's stored settings to the scheduler.
+func (d *dispatcher) syncLimits(l state.Lane) {
 	if d.term == 0 {
 		return
 	}
@@ -170,8 +163,8 @@ func (d *dispatcher) limit(l state.Lane) {
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
-// setLimits sets the limits of a lane or a URL. Where nothing is set any more, it may have
-// been either. The lock is held.
+// setLimits sets the limits of a lane or a URL. A deleted setting may have belonged to either, so
+// both are cleared. d.mu must be held.
 func (d *dispatcher) setLimits(set *lane.Setting, l state.Lane, isGone bool) {
 	if isGone || set.Name.IsURL() {
 		d.sched.SetURLLimits(uint64(l.Account), l.Destination, laneLimits(set), d.now())
@@ -185,8 +178,8 @@ func laneLimits(set *lane.Setting) scheduler.LaneLimits {
 	return scheduler.LaneLimits{Parallelism: set.Parallelism, Rate: set.Rate, Paused: set.Paused}
 }
 
-// recorded tells the scheduler which attempts are on record, and what has come
-// to be on disk.
+// recorded notifies the scheduler of the attempts that a commit has recorded. Deliveries accepted
+// below the index low are now on disk.
 func (d *dispatcher) recorded(c *commit, low uint64) {
 	if d.term == 0 {
 		return
@@ -196,9 +189,9 @@ func (d *dispatcher) recorded(c *commit, low uint64) {
 	now, retries := d.now(), 0
 	for i, cookie := range c.cookies {
 		if effect := c.entries[i].Effect; effect != nil {
-			retries += d.controlled(effect, now)
+			retries += d.applyEffect(effect, now)
 		}
-		a, ok := cookie.(*attempted)
+		a, ok := cookie.(*attemptResult)
 		if !ok || a.by != d {
 			continue
 		}
@@ -209,42 +202,41 @@ func (d *dispatcher) recorded(c *commit, low uint64) {
 		}
 	}
 	d.sched.StoredBelow(low)
-	if d.behind && d.sched.Unrecorded() < mostUnrecorded {
+	if d.behind && d.sched.Unrecorded() < maxUnrecorded {
 		d.behind = false
 		retries = max(retries, len(c.cookies))
 	}
 	d.kick(retries)
 }
 
-// next is the attempt to start now; false if there is none, or none is to begin now.
-// The lock is held.
+// next returns the attempt to start now, if any. d.mu must be held.
 func (d *dispatcher) next(now time.Time) (scheduler.Dispatch, bool) {
-	if d.resting {
+	if d.quiesced {
 		return scheduler.Dispatch{}, false
 	}
-	if d.sched.Unrecorded() >= mostUnrecorded {
+	if d.sched.Unrecorded() >= maxUnrecorded {
 		d.behind = true
 		return scheduler.Dispatch{}, false
 	}
-	if d.unsure = !d.engine.log.MayDispatch(); d.unsure {
-		d.rearmBy(schedulerTime(now) + unsureWait)
+	if d.noLease = !d.engine.log.MayDispatch(); d.noLease {
+		d.rearmBy(schedulerTime(now) + leaseRetryMillis)
 		return scheduler.Dispatch{}, false
 	}
 	return d.sched.Next(schedulerTime(now))
 }
 
-// controlled tells the scheduler what a command has done to deliveries, and returns
-// how many attempts it has put into lanes. The lock is held.
-func (d *dispatcher) controlled(effect *state.Effect, now scheduler.Time) int {
+// applyEffect passes a command's canceled and requeued deliveries to the scheduler. It returns the
+// number requeued. d.mu must be held.
+func (d *dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
 	for _, c := range effect.Canceled {
 		d.sched.Cancel(laneKey(c.Lane), scheduler.ID(c.ID))
 	}
 	for _, r := range effect.Requeued {
 		it := schedulerItem(r.Position, r.URL)
 		if d.sched.Busy(it.ID) {
-			continue // it could be read before: a page has brought it
+			continue // a page read found it first, and its attempt has started
 		}
-		if it.Class != scheduler.Fresh { // else it had to wait for its turn until now
+		if it.Class != scheduler.Fresh { // a fresh item only waited for its ordering key
 			it.Class = scheduler.Replay
 		}
 		d.sched.Add(laneKey(r.Lane), it, 0, now)
@@ -252,41 +244,40 @@ func (d *dispatcher) controlled(effect *state.Effect, now scheduler.Time) int {
 	return len(effect.Requeued)
 }
 
-// waiting returns how many deliveries in memory wait for their first attempt, see
-// waitingForUs, and how many accounts have deliveries in memory.
+// waiting returns waitingForCPU and the number of accounts with in-memory deliveries.
 func (d *dispatcher) waiting() (deliveries, accounts int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.waitingForUs(), d.sched.YoungAccounts()
+	return d.waitingForCPU(), d.sched.YoungAccounts()
 }
 
-// waitingForUs returns how many deliveries in memory wait for their first attempt and may do so
-// because the processors are busy. Those to URLs that are slow or fail wait for their receivers,
-// and so may those to URLs of which nothing is known. The lock is held.
-func (d *dispatcher) waitingForUs() int { return d.sched.Stats().YoungSwift }
+// waitingForCPU returns the number of in-memory deliveries whose first attempt may be delayed by a
+// lack of CPU. It excludes deliveries to slow, failing or unknown URLs, which may be waiting for
+// their receivers. d.mu must be held.
+func (d *dispatcher) waitingForCPU() int { return d.sched.Stats().YoungSwift }
 
-// waitingOf is how many an account has.
+// waitingOf returns how many in-memory deliveries of an account await their first attempt.
 func (d *dispatcher) waitingOf(a AccountID) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sched.Young(uint64(a))
 }
 
-// busy reports whether an attempt of a delivery is under way or not recorded.
+// busy reports whether a delivery has an attempt that is in flight or not yet recorded.
 func (d *dispatcher) busy(id DeliveryID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sched.Busy(scheduler.ID(id))
 }
 
-// kick wakes or makes workers for up to n pieces of work, if there is any, and
-// the timekeeper if its next moment has come nearer. The lock is held.
+// kick wakes or starts up to n workers if there is work, and rearms the timer if necessary. d.mu
+// must be held.
 func (d *dispatcher) kick(n int) {
 	if d.stopping {
 		return
 	}
 	st := d.sched.Stats()
-	if st.ReadyLanes == 0 || d.behind || d.resting {
+	if st.ReadyLanes == 0 || d.behind || d.quiesced {
 		n = 0
 	}
 	if st.PagesWanted > 0 {
@@ -298,7 +289,7 @@ func (d *dispatcher) kick(n int) {
 			w := d.idle[k-1]
 			d.idle = d.idle[:k-1]
 			w.wake <- true
-		} else if d.workers < d.engine.opts.MaxInFlight+pagesAtOnce {
+		} else if d.workers < d.engine.opts.MaxInFlight+maxPageReads {
 			d.workers++
 			w := &worker{wake: make(chan bool, 1)}
 			d.running.Go(func() { d.work(w) })
@@ -311,7 +302,7 @@ func (d *dispatcher) kick(n int) {
 	}
 }
 
-// rearmBy has the timekeeper wake at a moment, or before. The lock is held.
+// rearmBy makes the timer fire no later than at. d.mu must be held.
 func (d *dispatcher) rearmBy(at scheduler.Time) {
 	if at < d.armed {
 		d.armed = at
@@ -322,9 +313,8 @@ func (d *dispatcher) rearmBy(at scheduler.Time) {
 	}
 }
 
-// unsureWait is how long attempts wait before it is asked again whether this node
-// leads, in milliseconds.
-const unsureWait = 50
+// leaseRetryMillis is how long attempts pause before Log.MayDispatch is called again.
+const leaseRetryMillis = 50
 
 // work is a worker's life: attempts while there are any, then waiting.
 func (d *dispatcher) work(w *worker) {
@@ -333,7 +323,7 @@ func (d *dispatcher) work(w *worker) {
 	defer func() { d.workers-- }()
 	d.waking--
 	for !d.stopping {
-		if d.pages < pagesAtOnce {
+		if d.pages < maxPageReads {
 			if req, ok := d.sched.NextPage(); ok {
 				d.readPage(req)
 				continue
@@ -362,14 +352,14 @@ func (d *dispatcher) work(w *worker) {
 // were it the other way round, the record could be applied and the retry
 // started before, and it would be the retry's slot that is freed.
 func (d *dispatcher) attempts(w *worker, next scheduler.Dispatch, now time.Time) {
-	var done *attempted // the last attempt, not queued for the log yet
+	var done *attemptResult // the last attempt, not queued for the log yet
 	for more := true; more; {
 		d.kick(1) // another attempt may be ready: let another worker take it
 		d.mu.Unlock()
 		if done != nil {
 			d.engine.record(d, done)
 		}
-		done = d.engine.attempt(&w.attempting, next, now)
+		done = d.engine.attempt(&w.attempter, next, now)
 		d.mu.Lock()
 		now = d.engine.opts.Now() // with the lock: an older time than another's would park lanes that are due
 		d.sched.Done(next.Lane, next.Item.ID, w.ended, schedulerTime(now))
@@ -395,7 +385,7 @@ func (d *dispatcher) readPage(req scheduler.PageRequest) {
 	d.mu.Unlock()
 	page, err := d.engine.queuePage(req)
 	if err != nil {
-		d.engine.opts.Logger.Error("engine: read a lane's queue; it will be tried again", "error", err)
+		d.engine.opts.Logger.Error("reading a destination's queue failed and will be retried", "account", AccountID(req.Lane.Account), "error", err)
 	}
 	d.mu.Lock()
 	d.pages--
@@ -427,13 +417,12 @@ func (e *Engine) queuePage(req scheduler.PageRequest) (page scheduler.Page, err 
 	return page, nil
 }
 
-// longestSleep bounds how late the timekeeper notices that the clock was set
-// forward, or stood still in a machine that was suspended: its timer knows of
-// neither.
-const longestSleep = time.Second
+// maxSleep bounds how late runTimer notices that the clock was set forward or the machine was
+// suspended. A timer follows neither.
+const maxSleep = time.Second
 
-// keepTime wakes the scheduler at its next moment.
-func (d *dispatcher) keepTime() {
+// runTimer wakes the scheduler whenever its next deadline passes.
+func (d *dispatcher) runTimer() {
 	const never = scheduler.Time(1<<63 - 1)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -441,7 +430,7 @@ func (d *dispatcher) keepTime() {
 		select {
 		case <-timer.C:
 		case <-d.rearm:
-		case <-d.stopTime:
+		case <-d.stopTimer:
 			return
 		}
 		d.mu.Lock()
@@ -449,12 +438,12 @@ func (d *dispatcher) keepTime() {
 		d.sched.Wake(now)
 		d.armed = never
 		next, ok := d.sched.NextWake()
-		if d.unsure && (!ok || next > now+unsureWait) {
-			next, ok = now+unsureWait, true
+		if d.noLease && (!ok || next > now+leaseRetryMillis) {
+			next, ok = now+leaseRetryMillis, true
 		}
 		if ok {
 			d.armed = next
-			sleep := min(max(next-now, 0), scheduler.Time(longestSleep.Milliseconds()))
+			sleep := min(max(next-now, 0), scheduler.Time(maxSleep.Milliseconds()))
 			timer.Reset(time.Duration(sleep) * time.Millisecond)
 		}
 		d.kick(d.sched.Stats().ReadyLanes)
@@ -462,7 +451,7 @@ func (d *dispatcher) keepTime() {
 	}
 }
 
-// trim ends the half of the idle workers that has waited longest.
+// trim stops half of the idle workers, least recently used first.
 func (d *dispatcher) trim() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -473,7 +462,7 @@ func (d *dispatcher) trim() {
 	d.idle = append(d.idle[:0], d.idle[n:]...)
 }
 
-// stats are the scheduler's counts and the age of the oldest due attempt.
+// stats returns the scheduler's counts and the age of the oldest due attempt.
 func (d *dispatcher) stats() (st scheduler.Stats, oldest time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -496,8 +485,8 @@ func schedulerPosition(p state.Position) scheduler.Position {
 	return scheduler.Position{Due: scheduler.Time(p.Due), ID: scheduler.ID(p.ID), Attempt: p.Attempt}
 }
 
-// schedulerItem is an attempt to make. Of those on disk only the number is
-// known: a replay counts among the retries once its lane has let go of it.
+// schedulerItem converts a queue position into an attempt to schedule. The disk queue stores only
+// the attempt number, so a replay read from it is classed as a retry.
 func schedulerItem(p state.Position, url uint64) scheduler.Item {
 	it := scheduler.Item{ID: scheduler.ID(p.ID), Due: scheduler.Time(p.Due), Attempt: p.Attempt, URL: url}
 	if p.Attempt > 1 {

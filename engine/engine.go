@@ -16,7 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// The directories inside the engine's.
+// Subdirectories of the engine's directory.
 const (
 	walDir   = "wal"
 	stateDir = "state"
@@ -31,7 +31,7 @@ type Engine struct {
 	commits     committer
 	stored      atomic.Pointer[state.State] // replaced by Machine.Restore
 	dispatching atomic.Pointer[dispatcher]  // replaced in each term; a follower's has term 0
-	reign       atomic.Uint64               // the current term, or 0 unless this node is the leader
+	term        atomic.Uint64               // the current term, or 0 unless this node is the leader
 	metrics     *engineMetrics
 
 	past sync.WaitGroup // dispatchers of earlier terms with attempts in flight
@@ -51,14 +51,14 @@ type Engine struct {
 	chores   sync.RWMutex // held shared by long background reads, so that Restore waits for them
 	backups  backups
 
-	keeper  sync.WaitGroup
-	started chan struct{} // closed when Open is done with the stores
-	stop    chan struct{} // closed by Close
+	background sync.WaitGroup
+	started    chan struct{} // closed when Open is done with the stores
+	stop       chan struct{} // closed by Close
 
 	space diskSpace
 
 	sweeping chan struct{} // asks the maintenance loop to sweep a deleted account
-	retained retention     // bounds of the last complete pass; owned by the maintenance loop
+	retained cutoffs       // bounds of the last complete pass; owned by the maintenance loop
 	released state.Order   // where releaseOrders resumes; owned by the maintenance loop
 	quota    quota
 
@@ -67,8 +67,8 @@ type Engine struct {
 	operator  operatorSecrets
 
 	settings   settingLocks
-	lanes      laneMemory
-	urls       laneMemory // by account and Target.URLHash
+	lanes      laneCache
+	urls       laneCache // by account and Target.URLHash
 	laneTotals laneTotals
 
 	failOnce  sync.Once
@@ -83,7 +83,7 @@ type Engine struct {
 func Open(dir string, o Options) (*Engine, error) {
 	o.withDefaults()
 	if o.Transport == nil {
-		return nil, errors.New("engine: Options.Transport is needed")
+		return nil, errors.New("engine: Options.Transport is required")
 	}
 	e := &Engine{
 		opts:    o,
@@ -113,17 +113,17 @@ func Open(dir string, o Options) (*Engine, error) {
 		return nil, err
 	}
 	if err := e.vault.unlock(e.state().Directory()); err != nil && o.Replica != nil && !o.Replica.LeadsAlone() {
-		e.tellLocked(err)
+		e.logLocked(err)
 	} else if err != nil {
 		return nil, errors.Join(err, e.log.Close(), e.state().Close())
 	}
 	e.space.short.Store(e.space.check(e) != nil) // the first periodic check is a second away
 	close(e.started)
 	e.commits.start()
-	e.keeper.Go(e.keep)
-	e.keeper.Go(e.work)
-	e.keeper.Go(e.compact)
-	e.keeper.Go(e.watchEvents)
+	e.background.Go(e.maintain)
+	e.background.Go(e.runJobs)
+	e.background.Go(e.compact)
+	e.background.Go(e.watchEvents)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -254,7 +254,7 @@ func (d *dispatcher) restore() error {
 	e := d.engine
 	dir := e.state().Directory()
 	for _, a := range slices.Concat(dir.Suspended(), dir.Deleted()) {
-		d.follow(a)
+		d.syncAccount(a)
 	}
 	dir.EachSetting(func(set lane.Setting) {
 		d.setLimits(&set, state.Lane{Account: set.Account, Destination: set.Destination}, false)
@@ -280,7 +280,7 @@ func (e *Engine) Ready() error {
 	if err := e.ended(); err != nil {
 		return err
 	}
-	if e.reign.Load() == 0 {
+	if e.term.Load() == 0 {
 		return ErrNotLeader
 	}
 	if e.space.isShort() {
@@ -292,8 +292,7 @@ func (e *Engine) Ready() error {
 	return nil
 }
 
-// ended is ErrUnknown after a failure, ErrClosed once Close has begun, and nil
-// before.
+// ended returns ErrUnknown after a failure, ErrClosed once Close has begun, and nil otherwise.
 func (e *Engine) ended() error {
 	if err := e.failedErr(); err != nil {
 		return err
@@ -330,9 +329,9 @@ func (e *Engine) fail(err error) {
 	})
 }
 
-// Close stops accepting, waits for attempts under way (at most DrainTimeout),
-// commits and applies their records, flushes the state and closes everything.
-// It may be called twice. After a failure it only closes.
+// Close stops accepting sends and waits up to DrainTimeout for the attempts in flight. It then
+// records them, flushes the state and closes the stores. After a failure it only closes the stores.
+// It may be called twice.
 func (e *Engine) Close() error {
 	e.closeOnce.Do(func() { e.closeErr = e.shutdown() })
 	return e.closeErr
@@ -340,7 +339,7 @@ func (e *Engine) Close() error {
 
 func (e *Engine) shutdown() error {
 	close(e.stop)
-	e.keeper.Wait()
+	e.background.Wait()
 	last := e.dispatcher()
 	drained := last.stop(e.opts.DrainTimeout)
 	e.saveLastUseAtClose()
@@ -352,7 +351,7 @@ func (e *Engine) shutdown() error {
 	if !drained {
 		// Their records cannot be appended, so the attempts will be repeated. Finished attempts
 		// are on disk by now, even if the caller stops waiting for Close.
-		e.opts.Logger.Warn("attempts under way were given up; they are made again after the next start")
+		e.opts.Logger.Warn("attempts in flight exceeded the drain timeout; they will be repeated after the next start")
 	}
 	last.wait()
 	if begun := e.dispatcher(); begun != last { // a term began meanwhile
@@ -395,11 +394,11 @@ type idSource struct{ last atomic.Uint64 }
 const idsAhead = time.Second
 
 func (s *idSource) next(now time.Time) DeliveryID {
-	want, most := delivery.Sequence(now), delivery.Sequence(now.Add(idsAhead))
+	want, limit := delivery.Sequence(now), delivery.Sequence(now.Add(idsAhead))
 	for {
 		last := s.last.Load()
 		seq := max(want, last+1)
-		if seq > most {
+		if seq > limit {
 			seq = want
 		}
 		if s.last.CompareAndSwap(last, seq) {

@@ -17,11 +17,11 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// rawReceiver is a target on loopback that writes one of the responses after every
-// read, the last one from then on, or 200 if there are none. It allocates nothing
-// meanwhile: what is counted or profiled beside it is the engine's. A small request
-// is one write, and so one read. It is counted before the response, so that what is
-// recorded is also counted.
+// rawReceiver starts a loopback target that writes the next response after each read. It repeats
+// the last response, which defaults to 200. A small request takes one read.
+//
+// It does not allocate per request, so allocation counts are the engine's. It counts a request
+// before responding, so every recorded attempt has been counted.
 func rawReceiver(t testing.TB, responses ...string) (target Target, received *atomic.Int64) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -57,7 +57,7 @@ func rawReceiver(t testing.TB, responses ...string) (target Target, received *at
 			})
 		}
 	})
-	// The engine and its transport, which are closed before, end the connections.
+	// The engine and its transport are closed first, which closes the connections.
 	t.Cleanup(func() { ln.Close(); running.Wait() })
 	return targetOf(t, "http://"+ln.Addr().String()+"/v1/orders"), received
 }
@@ -68,8 +68,7 @@ func benchBody() string {
 	return head + strings.Repeat("n", 300-len(head)-2) + `"}`
 }
 
-// benchOptions are as in production where that matters to the hot path: a log
-// and memtables large enough that neither ends while a benchmark runs.
+// benchOptions returns options whose log segment and memtables do not fill during a benchmark.
 func benchOptions(t testing.TB) Options {
 	o := testOptions(t, vfs.NewMem())
 	o.LogSegmentBytes = 64 << 20
@@ -89,16 +88,15 @@ func benchKeyring(t testing.TB) *seal.Keyring {
 	return k
 }
 
-// BenchmarkDelivery is the whole way of a delivery but the API and the disk: send,
-// log, apply, attempt, record; with as many senders as wait for receipts. The
-// receiver's share is in the time and not in the allocations.
+// BenchmarkDelivery measures a delivery without the API and the disk: send, log, apply, attempt and
+// record. The receiver contributes to the time but not to the allocations.
 func BenchmarkDelivery(b *testing.B) {
 	for name, c := range map[string]struct{ sign, keyed, sealed, ordered bool }{
 		"plain":  {},
 		"signed": {sign: true},
 		"keyed":  {keyed: true}, // each with an idempotency key of its own
 		"sealed": {sealed: true},
-		// Each sender with an ordering key of its own: up to 64 are under way at once.
+		// Each sender has its own ordering key, so up to 64 attempts are in flight.
 		"ordered": {ordered: true},
 	} {
 		b.Run(name, func(b *testing.B) {
@@ -129,8 +127,8 @@ func BenchmarkDelivery(b *testing.B) {
 	}
 }
 
-// sendMany sends s n times, under one key after the other if there are any, from
-// a number of senders at once, and waits until everything is delivered.
+// sendMany sends s n times from concurrent senders, and waits until all are delivered. Each send
+// uses the next idempotency key in keys, if there are any.
 func sendMany(t testing.TB, e *Engine, a AccountID, s *Send, keys []string, n, senders int) {
 	var sent atomic.Int64
 	var wg sync.WaitGroup
@@ -155,10 +153,9 @@ func sendMany(t testing.TB, e *Engine, a AccountID, s *Send, keys []string, n, s
 	awaitCondition(t, "everything is delivered", func() bool { return e.state().Pending() == 0 })
 }
 
-// What a delivery allocates from Send to the record of its attempt, in all of the
-// engine's rooms together. On a disk that syncs at once almost every command has a
-// frame of its own, and three or four of these are that frame's; beside a real one
-// they are shared.
+// This counts a delivery's allocations in all packages, from Send to the attempt's record. Syncs
+// are instant here, so almost every command has its own frame. That adds three or four allocations,
+// which commands share on a real disk.
 func TestDeliveryAllocations(t *testing.T) {
 	harnesstest.Long(t)
 	if raceEnabled {
@@ -166,8 +163,8 @@ func TestDeliveryAllocations(t *testing.T) {
 	}
 	const n = 1000
 	for name, c := range map[string]struct {
-		sign bool
-		most float64
+		sign  bool
+		limit float64
 	}{
 		"plain":  {false, 19},
 		"signed": {true, 21},
@@ -184,8 +181,8 @@ func TestDeliveryAllocations(t *testing.T) {
 		if more := received.Load() - before; more != 6*n { // and once to warm up
 			t.Errorf("%s: %d requests were received, not %d", name, more, 6*n)
 		}
-		if got > c.most {
-			t.Errorf("%s: %.1f allocations a delivery, want at most %.0f", name, got, c.most)
+		if got > c.limit {
+			t.Errorf("%s: %.1f allocations a delivery, want at most %.0f", name, got, c.limit)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func testOptions(t testing.TB, fs vfs.FS) Options {
 		FS:              fs,
 		Transport:       newTransport(t),
 		DevLoopback:     true,
-		BreakerFailures: -1, // most of what is tested fails on purpose
+		BreakerFailures: -1, // many tests fail attempts on purpose
 		LogSegmentBytes: 256 << 10,
 		State:           state.Options{CacheBytes: 1 << 20, MemTableBytes: 256 << 10},
 		Logger:          quiet,
@@ -73,10 +73,10 @@ func openEngine(t testing.TB, o Options) *Engine {
 	return e
 }
 
-// receiver is an HTTP server on loopback that hands every request to answer.
-func receiver(t testing.TB, answer http.HandlerFunc) (target Target) {
+// receiver starts an HTTP server on loopback.
+func receiver(t testing.TB, respond http.HandlerFunc) (target Target) {
 	t.Helper()
-	srv := httptest.NewServer(answer)
+	srv := httptest.NewServer(respond)
 	t.Cleanup(srv.Close)
 	return targetOf(t, srv.URL+"/hook")
 }
@@ -120,8 +120,8 @@ func sendTo(target Target, body string) *Send {
 	}
 }
 
-// patience is how long a test waits for what others bring about. It is long because the
-// machines that run tests are busy; nothing waits it out that works.
+// patience is the timeout for asynchronous results. It is long because test machines are busy; only
+// a failing test reaches it.
 const patience = time.Minute
 
 // await polls a delivery until its status is final.
@@ -178,16 +178,16 @@ func TestAttemptsEndAsTheContractSays(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
 	for name, c := range map[string]struct {
-		statuses []int // answered in turn, the last one for ever
+		statuses []int // successive responses; the last one repeats
 		status   Status
 		attempts int
 	}{
-		"delivered at once":   {[]int{200}, StatusDelivered, 1},
-		"delivered at last":   {[]int{503, 500, 204}, StatusDelivered, 3},
-		"rejected":            {[]int{404}, StatusRejected, 1},
-		"rejected on a retry": {[]int{429, 410}, StatusRejected, 2},
-		"dead letter":         {[]int{408}, StatusDeadLetter, 3},
-		"redirect is failure": {[]int{302}, StatusDeadLetter, 3},
+		"delivered immediately": {[]int{200}, StatusDelivered, 1},
+		"delivered at last":     {[]int{503, 500, 204}, StatusDelivered, 3},
+		"rejected":              {[]int{404}, StatusRejected, 1},
+		"rejected on a retry":   {[]int{429, 410}, StatusRejected, 2},
+		"dead letter":           {[]int{408}, StatusDeadLetter, 3},
+		"redirect is failure":   {[]int{302}, StatusDeadLetter, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var n atomic.Int64
@@ -411,7 +411,7 @@ func TestRateLimit(t *testing.T) {
 	}
 }
 
-// awaitCondition waits until something holds that nobody tells of.
+// awaitCondition polls until holds returns true.
 func awaitCondition(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(2 * time.Millisecond)
@@ -421,12 +421,12 @@ func awaitCondition(t testing.TB, what string, holds func() bool) {
 		select {
 		case <-tick.C:
 		case <-timeout:
-			t.Fatalf("waited in vain for %s", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
 
-func TestClosedEngineAnswersSo(t *testing.T) {
+func TestClosedEngineReturnsErrClosed(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
@@ -450,8 +450,8 @@ func TestClosedEngineAnswersSo(t *testing.T) {
 	if _, err := e.Send(ctx, a, s); !errors.Is(err, ErrClosed) {
 		t.Errorf("send: %v", err)
 	}
-	// One that was past the first check when Close began.
+	// A send that had passed the first check when Close began.
 	if _, err := e.acceptOnce(ctx, a, s, time.Now(), walTerm); !errors.Is(err, ErrClosed) {
-		t.Errorf("send under way: %v", err)
+		t.Errorf("send in flight: %v", err)
 	}
 }

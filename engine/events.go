@@ -10,28 +10,29 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// EventOptions say which trouble the operator is told of, and where. The zero value
-// of a field means its default.
+// EventOptions configure which problems are reported to the operator, and where. The zero value of
+// a field selects its default.
 type EventOptions struct {
-	// Target is what events are sent to, as deliveries of OperatorAccount. Its host
-	// needs no verified domain; the address guard holds for it as for any. Default
-	// nil: events are in the log only.
+	// Target receives the events, as deliveries of the operator's account. Its host needs no
+	// verified domain, but the address guard applies. If it is nil, events are only logged.
 	Target *Target
 
-	// Secret signs them, see CheckSigningSecret; it replaces the one that did, at
-	// once. Default: the one that did, or a new one.
+	// Secret signs the events and immediately replaces the previous secret. If it is empty, the
+	// stored secret is kept or a new one is generated.
 	Secret string
 
-	// FailingAfter is after how long without a success a destination is told of, once
-	// for each, in ascending order. Default 1 h, 6 h and 24 h; not nil and empty: never.
+	// FailingAfter lists, in ascending order, the durations without a success after which a
+	// destination is reported. Default 1 h, 6 h and 24 h. An empty non-nil slice disables the
+	// event.
 	FailingAfter []time.Duration
 
-	// Lag is the age of a due delivery above which it is told of: one that waits
-	// though nothing speaks against attempting it. Default 5 min; negative: never.
+	// Lag is how long a due delivery may wait for capacity before it is reported. Default 5 min. A
+	// negative value disables the event.
 	Lag time.Duration
 
-	// DeadLetters is how many deliveries of all accounts may become dead letters or
-	// be rejected within an hour without a word. Default 100; negative: any number.
+	// DeadLetters is how many deliveries, across all accounts, may become dead letters or be
+	// rejected within an hour before that is reported. Default 100. A negative value disables the
+	// event.
 	DeadLetters int
 }
 
@@ -43,45 +44,43 @@ func (o *EventOptions) withDefaults() {
 	setDefault(&o.DeadLetters, 100)
 }
 
-// events tells the operator of trouble: in the log, and as signed webhooks through
-// the engine itself. A goroutine looks every second, and nothing waits for it.
+// events detects problems and reports them in the log and as signed webhooks.
 //
-// What it knows is in memory: what was told before a restart may be told again, when
-// it still holds. What was accepted as a delivery survives like any.
-//
-// Events about the way of the events themselves are in the log only.
+// Its state is in memory, so a lasting problem may be reported again after a restart. An accepted
+// event is as durable as any delivery. Problems with delivering the events themselves are only
+// logged.
 type events struct {
 	engine   *Engine
-	looking  sync.Mutex // what is below is look's
-	breakers breakersTold
-	failing  failingTold
+	mu       sync.Mutex // guards the fields below
+	breakers reportedBreakers
+	failing  reportedFailures
 	lag      overLimit
 	rate     deadRate
 	deadOver overLimit
-	walked   time.Time
+	scanned  time.Time
 	budget   eventBudget
-	queue    []event // that are not accepted yet
-	dropped  int     // that were not told, since it was said last
+	queue    []event // events not yet accepted as deliveries
+	dropped  int     // events dropped since the last report of their number
 }
 
 const (
-	eventsEvery = time.Second
-	// eventsWalk is how often the lanes are looked at, all of them.
-	eventsWalk = 15 * time.Second
-	// mostEventsPerMinute bounds what is told; of the rest the number is.
-	mostEventsPerMinute = 60
-	// mostQueuedEvents bounds those that wait to be accepted.
-	mostQueuedEvents = 256
-	// mostToldLanes bounds the lanes of which is remembered what was told.
-	mostToldLanes = 4096
+	pollInterval = time.Second
+	// scanInterval is how often all lanes are scanned.
+	scanInterval = 15 * time.Second
+	// maxEventsPerMinute bounds the reported events. The others are only counted.
+	maxEventsPerMinute = 60
+	// maxQueuedEvents bounds the events that wait to be accepted.
+	maxQueuedEvents = 256
+	// maxReportedLanes bounds the lanes for which past reports are remembered.
+	maxReportedLanes = 4096
 )
 
-// eventPolicy is for a receiver that is away for a night.
+// eventPolicy retries long enough for a receiver that is down overnight.
 var eventPolicy = Policy{
 	MaxAttempts: 20, BaseDelay: time.Second, MaxDelay: time.Hour, Timeout: 10 * time.Second, RespectRetryAfter: true,
 }
 
-// An event is what the operator is told, as it is sent.
+// An event is the JSON body of a report to the operator.
 type event struct {
 	Type             string     `json:"type"`
 	At               time.Time  `json:"at"`
@@ -99,7 +98,7 @@ type event struct {
 	Threshold        int        `json:"threshold,omitempty"`
 	Count            int        `json:"count,omitempty"`
 
-	own bool // about the way of the events
+	logOnly bool // concerns the delivery of events, so it is only logged
 }
 
 // The types of events.
@@ -118,7 +117,7 @@ const (
 func (e *Engine) watchEvents() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	ticker := time.NewTicker(eventsEvery)
+	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
 	stopped := make(chan struct{})
 	defer func() { <-stopped }()
@@ -133,8 +132,8 @@ func (e *Engine) watchEvents() {
 	for {
 		select {
 		case <-ticker.C:
-			if e.leads() {
-				e.chore(func() { e.events.look(ctx, e.opts.Now()) })
+			if e.isLeader() {
+				e.withState(func() { e.events.poll(ctx, e.opts.Now()) })
 			}
 		case <-ctx.Done():
 			return
@@ -142,30 +141,30 @@ func (e *Engine) watchEvents() {
 	}
 }
 
-// look finds what there is to tell, and has it accepted.
-func (v *events) look(ctx context.Context, now time.Time) {
-	v.looking.Lock()
-	defer v.looking.Unlock()
+// poll detects new events and sends the queued ones.
+func (v *events) poll(ctx context.Context, now time.Time) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	v.takeBreakers(now)
-	if since := now.Sub(v.walked); since >= eventsWalk || since < 0 { // or the clock was set back
-		v.walked = now
-		v.walk(now)
+	if since := now.Sub(v.scanned); since >= scanInterval || since < 0 { // or the clock was set back
+		v.scanned = now
+		v.scanLanes(now)
 	}
 	v.countDead(now)
-	v.tellDropped(now)
+	v.reportDropped(now)
 	v.send(ctx)
 }
 
-// tellDropped tells how many events were not told, when there is room for it.
-func (v *events) tellDropped(now time.Time) {
-	if v.dropped > 0 && len(v.queue) < mostQueuedEvents && v.budget.take(now) {
+// reportDropped reports the number of dropped events, once the queue and the budget allow it.
+func (v *events) reportDropped(now time.Time) {
+	if v.dropped > 0 && len(v.queue) < maxQueuedEvents && v.budget.take(now) {
 		v.add(event{Type: eventDropped, At: now, Count: v.dropped})
 		v.dropped = 0
 	}
 }
 
-// tell tells an event, if not too many were told.
-func (v *events) tell(ev event) {
+// report logs and queues an event, or drops it if this minute's budget is spent.
+func (v *events) report(ev event) {
 	if v.budget.take(ev.At) {
 		v.add(ev)
 	} else {
@@ -177,20 +176,19 @@ func (v *events) add(ev event) {
 	ev.At = ev.At.UTC().Truncate(time.Millisecond)
 	body, err := json.Marshal(&ev)
 	if err != nil {
-		panic("engine: an event that is no JSON: " + err.Error()) // numbers and text only
+		panic("engine: encode an event: " + err.Error()) // numbers and text only
 	}
 	v.engine.opts.Logger.Warn("operator event", "type", ev.Type, "event", json.RawMessage(body))
 	switch {
-	case v.engine.opts.Events.Target == nil, ev.own:
-	case len(v.queue) >= mostQueuedEvents:
+	case v.engine.opts.Events.Target == nil, ev.logOnly:
+	case len(v.queue) >= maxQueuedEvents:
 		v.dropped++
 	default:
 		v.queue = append(v.queue, ev)
 	}
 }
 
-// send has what is queued accepted, in order. What there is no room for now is
-// tried again.
+// send submits the queued events in order. After a temporary error they stay queued.
 func (v *events) send(ctx context.Context) {
 	for len(v.queue) > 0 {
 		_, err := v.engine.Send(ctx, OperatorAccount, v.delivery(&v.queue[0]))
@@ -198,7 +196,7 @@ func (v *events) send(ctx context.Context) {
 			return
 		}
 		if err != nil {
-			v.engine.opts.Logger.Error("an operator event cannot be sent", "type", v.queue[0].Type, "error", err)
+			v.engine.opts.Logger.Error("an operator event cannot be sent; check the events URL", "type", v.queue[0].Type, "error", err)
 		}
 		v.queue = v.queue[1:]
 	}
@@ -208,7 +206,7 @@ func (v *events) send(ctx context.Context) {
 func (v *events) delivery(ev *event) *Send {
 	body, err := json.Marshal(ev)
 	if err != nil {
-		panic("engine: an event that is no JSON: " + err.Error())
+		panic("engine: encode an event: " + err.Error())
 	}
 	return &Send{
 		Target:  *v.engine.opts.Events.Target,
@@ -221,27 +219,27 @@ func (v *events) delivery(ev *event) *Send {
 	}
 }
 
-// takeBreakers tells which breakers have opened and closed.
+// takeBreakers reports the breakers that have opened or closed.
 func (v *events) takeBreakers(now time.Time) {
-	for range mostQueuedEvents {
+	for range maxQueuedEvents {
 		ev, view, ok := v.engine.dispatcher().nextEvent()
 		switch {
 		case !ok:
 			return
 		case ev.Kind == scheduler.BreakerOpened && v.breakers.opened(ev.Lane, now):
-			v.tell(v.about(eventBreakerOpened, view, timeOf(ev.At)))
+			v.report(v.laneEvent(eventBreakerOpened, view, timeOf(ev.At)))
 		case ev.Kind == scheduler.BreakerClosed && v.breakers.closed(ev.Lane):
-			v.tell(v.about(eventBreakerClosed, view, timeOf(ev.At)))
+			v.report(v.laneEvent(eventBreakerClosed, view, timeOf(ev.At)))
 		}
 	}
 }
 
-// walk looks at all lanes.
-func (v *events) walk(now time.Time) {
+// scanLanes checks every lane for failures and lag.
+func (v *events) scanLanes(now time.Time) {
 	worst := scheduler.LaneView{OldestDue: schedulerTime(now)}
 	v.failing.begin()
 	v.engine.dispatcher().eachView(func(l *scheduler.LaneView) {
-		v.lookAt(*l, now)
+		v.checkLane(*l, now)
 		if lags(l) && l.OldestDue < worst.OldestDue {
 			worst = *l
 		}
@@ -250,39 +248,39 @@ func (v *events) walk(now time.Time) {
 	v.breakers.prune(now)
 	age := now.Sub(timeOf(worst.OldestDue))
 	limit := v.engine.opts.Events.Lag
-	switch v.lag.look(age.Seconds(), limit.Seconds()) {
+	switch v.lag.update(age.Seconds(), limit.Seconds()) {
 	case overNow:
-		v.tell(v.lagging(eventLag, worst, age, now))
+		v.report(v.lagging(eventLag, worst, age, now))
 	case underNow:
-		v.tell(v.lagging(eventLagCleared, worst, age, now))
+		v.report(v.lagging(eventLagCleared, worst, age, now))
 	}
 }
 
-// lookAt tells what is new of a lane.
-func (v *events) lookAt(l scheduler.LaneView, now time.Time) {
-	// Their events may have been too many, or from before they might be told again.
+// checkLane reports changes in a lane's breaker and health.
+func (v *events) checkLane(l scheduler.LaneView, now time.Time) {
+	// takeBreakers misses a change if the scheduler dropped it, or it came during breakerPause.
 	switch {
 	case l.Breaker != scheduler.Closed && v.breakers.opened(l.Key, now):
-		v.tell(v.about(eventBreakerOpened, l, now))
+		v.report(v.laneEvent(eventBreakerOpened, l, now))
 	case l.Breaker == scheduler.Closed && v.breakers.closed(l.Key):
-		v.tell(v.about(eventBreakerClosed, l, now))
+		v.report(v.laneEvent(eventBreakerClosed, l, now))
 	}
 	if l.FailingSince == 0 {
-		if v.failing.well(l.Key) {
-			v.tell(v.about(eventRecovered, l, now))
+		if v.failing.recovered(l.Key) {
+			v.report(v.laneEvent(eventRecovered, l, now))
 		}
 		return
 	}
 	since := now.Sub(timeOf(l.FailingSince))
-	if after := v.failing.ill(l.Key, since, v.engine.opts.Events.FailingAfter); after > 0 {
-		ev := v.about(eventFailing, l, now)
+	if after := v.failing.failing(l.Key, since, v.engine.opts.Events.FailingAfter); after > 0 {
+		ev := v.laneEvent(eventFailing, l, now)
 		ev.ThresholdSeconds = int64(after.Seconds())
-		v.tell(ev)
+		v.report(ev)
 	}
 }
 
-// lags reports whether a lane waits though nothing speaks against an attempt: no
-// breaker, pause or Retry-After, and no rate that somebody has set.
+// lags reports whether a lane waits for capacity, rather than for a breaker, a pause, Retry-After
+// or a configured rate.
 func lags(l *scheduler.LaneView) bool {
 	if !l.Waits || AccountID(l.Key.Account) == OperatorAccount {
 		return false
@@ -306,14 +304,14 @@ func (v *events) lagging(kind string, l scheduler.LaneView, age time.Duration, n
 	return ev
 }
 
-// about is an event about a lane.
-func (v *events) about(kind string, l scheduler.LaneView, at time.Time) event {
+// laneEvent returns an event about a lane.
+func (v *events) laneEvent(kind string, l scheduler.LaneView, at time.Time) event {
 	ev := event{
 		Type: kind, At: at,
 		AccountID:   AccountID(l.Key.Account).String(),
 		Destination: v.engine.nameOf(stateLane(l.Key)).String(),
 		Failures:    &l.Failures, Successes: &l.Successes,
-		own: AccountID(l.Key.Account) == OperatorAccount,
+		logOnly: AccountID(l.Key.Account) == OperatorAccount,
 	}
 	if l.FailingSince != 0 {
 		since := timeOf(l.FailingSince)
@@ -326,12 +324,12 @@ func (v *events) about(kind string, l scheduler.LaneView, at time.Time) event {
 	return ev
 }
 
-// countDead tells when many deliveries have become dead letters within an hour.
+// countDead reports when the last hour's dead letters cross the threshold.
 func (v *events) countDead(now time.Time) {
 	n := v.rate.count(v.engine.metrics.dead.Load(), now)
 	limit := v.engine.opts.Events.DeadLetters
 	kind := ""
-	switch v.deadOver.look(float64(n), float64(limit)) {
+	switch v.deadOver.update(float64(n), float64(limit)) {
 	case overNow:
 		kind = eventDeadLetters
 	case underNow:
@@ -339,7 +337,7 @@ func (v *events) countDead(now time.Time) {
 	default:
 		return
 	}
-	v.tell(event{Type: kind, At: now, DeadLetters: &n, Threshold: limit})
+	v.report(event{Type: kind, At: now, DeadLetters: &n, Threshold: limit})
 }
 
 func timeOf(t scheduler.Time) time.Time { return time.UnixMilli(int64(t)).UTC() }

@@ -4,7 +4,7 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// nextEvent takes what happened to a lane, and how the lane is now.
+// nextEvent removes the scheduler's oldest event, and returns it with the lane's current view.
 func (d *dispatcher) nextEvent() (ev scheduler.Event, l scheduler.LaneView, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -13,7 +13,7 @@ func (d *dispatcher) nextEvent() (ev scheduler.Event, l scheduler.LaneView, ok b
 	}
 	l, known := d.sched.Lane(ev.Lane, d.now())
 	if !known {
-		l = scheduler.LaneView{Key: ev.Lane} // it has nothing any more
+		l = scheduler.LaneView{Key: ev.Lane} // the lane has been removed
 	}
 	return ev, l, true
 }

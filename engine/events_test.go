@@ -56,13 +56,13 @@ func (m *mailbox) serve(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(m.status)
 }
 
-func (m *mailbox) answer(status int) {
+func (m *mailbox) respond(status int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.status = status
 }
 
-// of are the events of a type that have arrived.
+// of returns the received events of a type.
 func (m *mailbox) of(kind string) (events []map[string]any) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -117,14 +117,14 @@ func watch(t *testing.T, options func(*Options)) *watched {
 	return w
 }
 
-// look looks now, whenever the watch does.
-func (w *watched) look() { w.events.look(context.Background(), w.clock.now()) }
+// poll checks for events without waiting for the next tick.
+func (w *watched) poll() { w.events.poll(context.Background(), w.clock.now()) }
 
-// arrives waits until so many events of a type have arrived, and returns the last.
+// arrives waits for n events of a type, and returns the last.
 func (w *watched) arrives(kind string, n int) map[string]any {
 	w.box.t.Helper()
 	awaitCondition(w.box.t, fmt.Sprintf("%d events %s", n, kind), func() bool {
-		w.look()
+		w.poll()
 		return len(w.box.of(kind)) >= n
 	})
 	got := w.box.of(kind)
@@ -149,14 +149,14 @@ func (w *watched) failing(target Target, n int) AccountID {
 	return a
 }
 
-// The operator is told when a breaker opens, how long a destination fails, and when
-// it is well again: each once, signed, and with what is needed to find it.
-func TestOperatorIsToldOfADestination(t *testing.T) {
+// An open breaker, a lasting failure and a recovery are each reported once. The events are signed
+// and identify the destination.
+func TestEventsReportFailingDestination(t *testing.T) {
 	w := watch(t, func(o *Options) {
 		o.DevLoopback = true
 		o.Events.FailingAfter = []time.Duration{time.Hour, 3 * time.Hour}
 	})
-	var m moody
+	var m statusReceiver
 	m.status.Store(500)
 	target := receiver(t, m.serve)
 	a := w.failing(target, 5)
@@ -176,7 +176,7 @@ func TestOperatorIsToldOfADestination(t *testing.T) {
 	w.arrives(eventBreakerClosed, 1)
 	awaitCondition(t, "everything is delivered", func() bool { return w.state().Pending() == 0 || w.log.count(eventRecovered) > 0 })
 	if n := len(w.box.of(eventBreakerOpened)); n != 1 {
-		t.Errorf("told %d times that the breaker has opened", n)
+		t.Errorf("the open breaker was reported %d times, want 1", n)
 	}
 	page, err := w.Deliveries(context.Background(), OperatorAccount, Filter{Label: eventFailing}, DeliveryID{}, 10)
 	if err != nil || len(page.Deliveries) != 2 {
@@ -184,32 +184,32 @@ func TestOperatorIsToldOfADestination(t *testing.T) {
 	}
 }
 
-// Many dead letters within an hour are told of once, and once that they are few
-// again; the operator's own do not count.
-func TestOperatorIsToldOfDeadLetters(t *testing.T) {
+// Crossing the dead letter threshold is reported once in each direction. The operator's own dead
+// letters do not count.
+func TestEventsReportDeadLetters(t *testing.T) {
 	w := watch(t, func(o *Options) { o.DevLoopback, o.BreakerFailures, o.Events.DeadLetters = true, -1, 4 })
-	var m moody
+	var m statusReceiver
 	m.status.Store(404)
 	a := newAccount(t, w.Engine)
 	target := receiver(t, m.serve)
-	w.box.answer(404)
-	w.events.looking.Lock()
+	w.box.respond(404)
+	w.events.mu.Lock()
 	for range 5 {
-		w.events.tell(event{Type: eventLag, At: w.clock.now()})
+		w.events.report(event{Type: eventLag, At: w.clock.now()})
 	}
-	w.events.looking.Unlock()
+	w.events.mu.Unlock()
 	awaitCondition(t, "the operator's own are rejected", func() bool {
-		w.look()
+		w.poll()
 		n, err := w.CountMatching(context.Background(), OperatorAccount, JobPurge, Filter{})
 		return err == nil && n == 5
 	})
-	w.box.answer(200)
-	dead(t, w.Engine, a, target, 4)
-	w.look()
+	w.box.respond(200)
+	makeDeadLetters(t, w.Engine, a, target, 4)
+	w.poll()
 	if n := w.log.count(eventDeadLetters); n != 0 {
-		t.Errorf("told of 4 dead letters where 4 may be")
+		t.Errorf("4 dead letters were reported with a threshold of 4")
 	}
-	dead(t, w.Engine, a, target, 2)
+	makeDeadLetters(t, w.Engine, a, target, 2)
 	if ev := w.arrives(eventDeadLetters, 1); ev["dead_letters_last_hour"] != float64(6) || ev["threshold"] != float64(4) {
 		t.Errorf("event %v", ev)
 	}
@@ -220,21 +220,21 @@ func TestOperatorIsToldOfDeadLetters(t *testing.T) {
 	w.arrives(eventDeadLetters, 1)
 }
 
-// Trouble on the way of the events is in the log, and makes no further events. What
-// could not be delivered meanwhile is delivered later, like any delivery.
+// Failures to deliver events are logged and cause no further events. The events are retried like
+// any delivery.
 func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
 	w := watch(t, func(o *Options) { o.BreakerFailures = 1 })
-	w.box.answer(500)
-	w.events.looking.Lock()
+	w.box.respond(500)
+	w.events.mu.Lock()
 	for range 3 {
-		w.events.tell(event{Type: eventLag, At: w.clock.now()})
+		w.events.report(event{Type: eventLag, At: w.clock.now()})
 	}
-	w.events.looking.Unlock()
+	w.events.mu.Unlock()
 	awaitCondition(t, "the breaker of the events' lane", func() bool {
-		w.look()
+		w.poll()
 		return w.log.count(eventBreakerOpened) > 0
 	})
-	w.box.answer(200)
+	w.box.respond(200)
 	w.clock.set(time.Hour)
 	w.arrives(eventLag, 3)
 	if n := len(w.box.of(eventBreakerOpened)) + len(w.box.of(eventFailing)); n != 0 {
@@ -242,44 +242,44 @@ func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
 	}
 }
 
-// A storm is bounded: so many a minute, and then how many were left out.
+// Events beyond the limit per minute are dropped, and their number is reported later.
 func TestEventsAreBounded(t *testing.T) {
 	w := watch(t, nil)
-	w.clock.set(time.Until(time.Now().Truncate(time.Minute).Add(time.Hour))) // the begin of a minute
-	w.events.looking.Lock()
+	w.clock.set(time.Until(time.Now().Truncate(time.Minute).Add(time.Hour))) // the start of a minute
+	w.events.mu.Lock()
 	for i := range 200 {
-		w.events.tell(w.events.about(eventBreakerOpened, scheduler.LaneView{Key: scheduler.LaneKey{Account: 7, Destination: uint64(i)}}, w.clock.now()))
+		w.events.report(w.events.laneEvent(eventBreakerOpened, scheduler.LaneView{Key: scheduler.LaneKey{Account: 7, Destination: uint64(i)}}, w.clock.now()))
 	}
-	w.events.looking.Unlock()
-	w.arrives(eventBreakerOpened, mostEventsPerMinute)
+	w.events.mu.Unlock()
+	w.arrives(eventBreakerOpened, maxEventsPerMinute)
 	if n := len(w.box.of(eventDropped)); n != 0 {
-		t.Errorf("within the minute it is told %d times that some were dropped", n)
+		t.Errorf("dropped events were reported %d times within the same minute", n)
 	}
 	w.clock.set(2 * time.Hour)
-	if ev := w.arrives(eventDropped, 1); ev["count"] != float64(200-mostEventsPerMinute) {
+	if ev := w.arrives(eventDropped, 1); ev["count"] != float64(200-maxEventsPerMinute) {
 		t.Errorf("event %v", ev)
 	}
 }
 
-// How many were left out is not left out itself while as many events wait as may.
+// The count of dropped events is kept while the queue is full.
 func TestTheCountOfDroppedEventsIsNotDropped(t *testing.T) {
 	target := targetOf(t, "http://127.0.0.1:9/events")
 	e := &Engine{opts: Options{Logger: slog.New(slog.DiscardHandler), Events: EventOptions{Target: &target}}}
 	now := time.Now()
-	v := &events{engine: e, queue: make([]event, mostQueuedEvents), dropped: 7}
-	v.tellDropped(now)
+	v := &events{engine: e, queue: make([]event, maxQueuedEvents), dropped: 7}
+	v.reportDropped(now)
 	if v.dropped != 7 {
-		t.Errorf("%d events are known to be dropped, want 7 until it can be told", v.dropped)
+		t.Errorf("%d events count as dropped while the queue is full, want 7", v.dropped)
 	}
 	v.queue = v.queue[1:]
-	v.tellDropped(now)
+	v.reportDropped(now)
 	if last := v.queue[len(v.queue)-1]; v.dropped != 0 || last.Type != eventDropped || last.Count != 7 {
-		t.Errorf("%d events left, told was %+v", v.dropped, last)
+		t.Errorf("%d events still count as dropped; last event %+v", v.dropped, last)
 	}
 }
 
-// The operator's account is made once, signs with what it is given, and keeps what
-// it has; without a target there is none.
+// The operator's account is created only if events have a target. It keeps its secret unless a new
+// one is configured.
 func TestOperatorAccount(t *testing.T) {
 	ctx := context.Background()
 	o := testOptions(t, vfs.NewMem())
@@ -303,7 +303,7 @@ func TestOperatorAccount(t *testing.T) {
 			t.Errorf("accounts %+v", accounts)
 		}
 		if keys, err := engine.Keys(ctx, OperatorAccount); err != nil || len(keys) != 0 {
-			t.Errorf("the operator's account has keys that nobody knows: %v, %v", keys, err)
+			t.Errorf("the operator's account has unexpected keys: %v, %v", keys, err)
 		}
 		if secret, err = engine.SigningSecret(ctx, OperatorAccount); err != nil {
 			t.Fatal(err)
@@ -311,7 +311,7 @@ func TestOperatorAccount(t *testing.T) {
 		return secret
 	}
 	if secret := open(EventOptions{}); secret != "" {
-		t.Error("an account that is not used")
+		t.Error("the operator's account exists without an events target")
 	}
 	made := open(EventOptions{Target: &target})
 	if CheckSigningSecret(made) != nil {

@@ -6,121 +6,117 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// breakersTold is of which lanes it was told that their breaker has opened. One
-// that opens again and again is told of once in breakerPause.
-type breakersTold struct {
-	lanes map[scheduler.LaneKey]breakerTold
+// reportedBreakers tracks the lanes whose open breaker was reported. A flapping breaker is reported
+// once per breakerPause.
+type reportedBreakers struct {
+	lanes map[scheduler.LaneKey]breakerReport
 }
 
-type breakerTold struct {
-	at   time.Time // when it was told
+type breakerReport struct {
+	at   time.Time // when it was reported
 	open bool
 }
 
 const breakerPause = 10 * time.Minute
 
-// opened reports whether it is to be told that the breaker is open.
-func (b *breakersTold) opened(k scheduler.LaneKey, now time.Time) bool {
-	told, known := b.lanes[k]
-	since := now.Sub(told.at)
+// opened notes an open breaker, and returns true if it should be reported.
+func (b *reportedBreakers) opened(k scheduler.LaneKey, now time.Time) bool {
+	reported, known := b.lanes[k]
+	since := now.Sub(reported.at)
 	switch {
-	case known && (told.open || since >= 0 && since < breakerPause):
+	case known && (reported.open || since >= 0 && since < breakerPause):
 		return false
-	case !known && len(b.lanes) >= mostToldLanes:
+	case !known && len(b.lanes) >= maxReportedLanes:
 		return false
 	case b.lanes == nil:
-		b.lanes = make(map[scheduler.LaneKey]breakerTold)
+		b.lanes = make(map[scheduler.LaneKey]breakerReport)
 	}
-	b.lanes[k] = breakerTold{at: now, open: true}
+	b.lanes[k] = breakerReport{at: now, open: true}
 	return true
 }
 
-// closed reports whether it is to be told that it has closed.
-func (b *breakersTold) closed(k scheduler.LaneKey) bool {
-	told := b.lanes[k]
-	if !told.open {
+// closed notes a closed breaker, and returns true if it should be reported.
+func (b *reportedBreakers) closed(k scheduler.LaneKey) bool {
+	reported := b.lanes[k]
+	if !reported.open {
 		return false
 	}
-	told.open = false
-	b.lanes[k] = told
+	reported.open = false
+	b.lanes[k] = reported
 	return true
 }
 
-// prune forgets what is long ago: a lane without deliveries is gone, and its
-// breaker with it.
-func (b *breakersTold) prune(now time.Time) {
-	for k, told := range b.lanes {
-		since := now.Sub(told.at)
-		if !told.open && since >= breakerPause || since >= 24*time.Hour {
+// prune deletes old entries. An idle lane may be removed without its breaker ever closing.
+func (b *reportedBreakers) prune(now time.Time) {
+	for k, reported := range b.lanes {
+		since := now.Sub(reported.at)
+		if !reported.open && since >= breakerPause || since >= 24*time.Hour {
 			delete(b.lanes, k)
 		}
 	}
 }
 
-// failingTold is of which lanes it was told that they fail, and for how long.
-type failingTold struct {
-	lanes map[scheduler.LaneKey]*failureTold
+// reportedFailures tracks the lanes that were reported as failing.
+type reportedFailures struct {
+	lanes map[scheduler.LaneKey]*failureReport
 }
 
-type failureTold struct {
-	after time.Duration // the longest that was told; 0: none
-	seen  bool          // in the walk that is under way
+type failureReport struct {
+	after time.Duration // highest threshold reported
+	seen  bool          // visited by the current scan
 }
 
-// begin begins a walk over all lanes, and end ends it: of those that were not seen
-// nothing is known any more.
-func (f *failingTold) begin() {
-	for _, told := range f.lanes {
-		told.seen = false
+// begin starts a scan of all lanes. end then forgets the lanes that the scan did not visit.
+func (f *reportedFailures) begin() {
+	for _, reported := range f.lanes {
+		reported.seen = false
 	}
 }
 
-func (f *failingTold) end() {
-	for k, told := range f.lanes {
-		if !told.seen {
+func (f *reportedFailures) end() {
+	for k, reported := range f.lanes {
+		if !reported.seen {
 			delete(f.lanes, k)
 		}
 	}
 }
 
-// ill says after how long without a success it is to be told that a lane fails; 0:
-// it is not to be told now.
-func (f *failingTold) ill(k scheduler.LaneKey, since time.Duration, after []time.Duration) time.Duration {
+// failing returns the threshold in after to report now, or 0. since is how long the lane has been
+// failing.
+func (f *reportedFailures) failing(k scheduler.LaneKey, since time.Duration, after []time.Duration) time.Duration {
 	passed := time.Duration(0)
 	for _, d := range after {
 		if since >= d {
 			passed = d
 		}
 	}
-	told := f.lanes[k]
-	if told == nil {
-		if passed == 0 || len(f.lanes) >= mostToldLanes {
+	reported := f.lanes[k]
+	if reported == nil {
+		if passed == 0 || len(f.lanes) >= maxReportedLanes {
 			return 0
 		}
 		if f.lanes == nil {
-			f.lanes = make(map[scheduler.LaneKey]*failureTold)
+			f.lanes = make(map[scheduler.LaneKey]*failureReport)
 		}
-		told = new(failureTold)
-		f.lanes[k] = told
+		reported = new(failureReport)
+		f.lanes[k] = reported
 	}
-	told.seen = true
-	if passed <= told.after {
+	reported.seen = true
+	if passed <= reported.after {
 		return 0
 	}
-	told.after = passed
+	reported.after = passed
 	return passed
 }
 
-// well reports whether it is to be told that a lane has recovered: if it was told
-// that it fails.
-func (f *failingTold) well(k scheduler.LaneKey) bool {
-	_, told := f.lanes[k]
+// recovered forgets a lane, and returns true if it had been reported as failing.
+func (f *reportedFailures) recovered(k scheduler.LaneKey) bool {
+	_, reported := f.lanes[k]
 	delete(f.lanes, k)
-	return told
+	return reported
 }
 
-// overLimit is a number that is told to be over its limit, and then to be under it
-// when it is under half of it.
+// overLimit is an alarm that fires above a limit and clears at half the limit.
 type overLimit struct{ over bool }
 
 type limitChange uint8
@@ -131,8 +127,8 @@ const (
 	underNow
 )
 
-// look looks at the number. A negative limit is none.
-func (o *overLimit) look(n, limit float64) limitChange {
+// update returns how the value n changes the alarm. A negative limit disables it.
+func (o *overLimit) update(n, limit float64) limitChange {
 	switch {
 	case limit < 0:
 		return noChange
@@ -146,14 +142,14 @@ func (o *overLimit) look(n, limit float64) limitChange {
 	return noChange
 }
 
-// deadRate counts within the last hour, in whole minutes.
+// deadRate counts the dead letters of the last hour, in one-minute buckets.
 type deadRate struct {
 	minutes [60]int
-	minute  int64 // the present one, since the epoch
+	minute  int64 // current minute since the epoch
 	total   int64 // as of the last call
 }
 
-// count is how much a total has grown within the hour.
+// count returns how much total has grown in the last hour.
 func (d *deadRate) count(total int64, now time.Time) int {
 	minute := now.Unix() / 60
 	if minute < d.minute { // the clock was set back
@@ -173,18 +169,18 @@ func (d *deadRate) count(total int64, now time.Time) int {
 	return sum
 }
 
-// eventBudget is what may be told within a minute.
+// eventBudget enforces maxEventsPerMinute.
 type eventBudget struct {
 	minute int64 // since the epoch
 	taken  int
 }
 
-// take reports whether there is room for one more.
+// take counts an event, and reports whether it is within the budget.
 func (b *eventBudget) take(now time.Time) bool {
 	if minute := now.Unix() / 60; minute != b.minute {
 		b.minute, b.taken = minute, 0
 	}
-	if b.taken >= mostEventsPerMinute {
+	if b.taken >= maxEventsPerMinute {
 		return false
 	}
 	b.taken++

@@ -9,29 +9,29 @@ import (
 
 func laneOf(n int) scheduler.LaneKey { return scheduler.LaneKey{Account: 7, Destination: uint64(n)} }
 
-// A breaker that flaps is told of once in a while, and one that is open once.
-func TestBreakersTold(t *testing.T) {
-	var b breakersTold
-	now := epochOfThrottle
-	told := func(what string, got, want bool) {
+// An open breaker is reported once, and a flapping breaker once per breakerPause.
+func TestOpenBreakerIsReportedOnce(t *testing.T) {
+	var b reportedBreakers
+	now := epoch
+	reported := func(what string, got, want bool) {
 		t.Helper()
 		if got != want {
-			t.Errorf("%s: told %t, want %t", what, got, want)
+			t.Errorf("%s: reported %t, want %t", what, got, want)
 		}
 	}
-	told("the first", b.opened(laneOf(1), now), true)
-	told("it is open still", b.opened(laneOf(1), now.Add(time.Hour)), false)
-	told("it closes", b.closed(laneOf(1)), true)
-	told("it is closed", b.closed(laneOf(1)), false)
-	told("it opens soon after", b.opened(laneOf(1), now.Add(breakerPause-1)), false)
-	told("and closes, which nobody knew was open", b.closed(laneOf(1)), false)
-	told("another one", b.opened(laneOf(2), now.Add(time.Second)), true)
-	told("it opens later", b.opened(laneOf(1), now.Add(breakerPause)), true)
-	for i := range 2 * mostToldLanes {
+	reported("the first", b.opened(laneOf(1), now), true)
+	reported("it is open still", b.opened(laneOf(1), now.Add(time.Hour)), false)
+	reported("it closes", b.closed(laneOf(1)), true)
+	reported("it is closed", b.closed(laneOf(1)), false)
+	reported("it opens soon after", b.opened(laneOf(1), now.Add(breakerPause-1)), false)
+	reported("it closes after an unreported opening", b.closed(laneOf(1)), false)
+	reported("another one", b.opened(laneOf(2), now.Add(time.Second)), true)
+	reported("it opens later", b.opened(laneOf(1), now.Add(breakerPause)), true)
+	for i := range 2 * maxReportedLanes {
 		b.opened(laneOf(i), now)
 	}
-	if len(b.lanes) != mostToldLanes {
-		t.Errorf("%d lanes are remembered, want %d", len(b.lanes), mostToldLanes)
+	if len(b.lanes) != maxReportedLanes {
+		t.Errorf("%d lanes are remembered, want %d", len(b.lanes), maxReportedLanes)
 	}
 	b.prune(now.Add(25 * time.Hour))
 	if len(b.lanes) != 0 {
@@ -39,37 +39,37 @@ func TestBreakersTold(t *testing.T) {
 	}
 }
 
-// A lane that fails is told of at each of the times, also when some have passed
-// unseen; and its recovery if it was.
-func TestFailingTold(t *testing.T) {
-	var f failingTold
+// A failing lane is reported at the highest threshold that it has newly passed. Its recovery is
+// reported only if its failure was.
+func TestFailingLaneIsReportedOncePerThreshold(t *testing.T) {
+	var f reportedFailures
 	after := []time.Duration{time.Hour, 6 * time.Hour, 24 * time.Hour}
-	ill := func(hours float64, want time.Duration) {
+	failing := func(hours float64, want time.Duration) {
 		t.Helper()
 		f.begin()
-		got := f.ill(laneOf(1), time.Duration(hours*float64(time.Hour)), after)
+		got := f.failing(laneOf(1), time.Duration(hours*float64(time.Hour)), after)
 		f.end()
 		if got != want {
-			t.Errorf("after %g hours told of %s, want %s", hours, got, want)
+			t.Errorf("after %g hours: reported threshold %s, want %s", hours, got, want)
 		}
 	}
-	ill(0.9, 0)
-	if f.well(laneOf(1)) {
-		t.Error("a recovery from what nobody was told of")
+	failing(0.9, 0)
+	if f.recovered(laneOf(1)) {
+		t.Error("a recovery was reported without a reported failure")
 	}
-	ill(1, time.Hour)
-	ill(5, 0)
-	ill(30, 24*time.Hour)
-	ill(100, 0)
-	if !f.well(laneOf(1)) || f.well(laneOf(1)) {
-		t.Error("the recovery is not told once")
+	failing(1, time.Hour)
+	failing(5, 0)
+	failing(30, 24*time.Hour)
+	failing(100, 0)
+	if !f.recovered(laneOf(1)) || f.recovered(laneOf(1)) {
+		t.Error("the recovery was not reported exactly once")
 	}
-	ill(2, time.Hour)
+	failing(2, time.Hour)
 	f.begin()
 	f.end() // the lane has gone
-	ill(2, time.Hour)
-	if got := f.ill(laneOf(2), time.Hour, []time.Duration{}); got != 0 {
-		t.Errorf("told of %s where nothing is to be told", got)
+	failing(2, time.Hour)
+	if got := f.failing(laneOf(2), time.Hour, []time.Duration{}); got != 0 {
+		t.Errorf("reported threshold %s with no thresholds configured", got)
 	}
 }
 
@@ -82,17 +82,16 @@ func TestOverLimit(t *testing.T) {
 		{10, 10, noChange}, {11, 10, overNow}, {20, 10, noChange}, {6, 10, noChange}, {5, 10, underNow}, {5, 10, noChange},
 		{11, 10, overNow}, {1e9, -1, noChange},
 	} {
-		if got := o.look(c.n, c.limit); got != c.want {
+		if got := o.update(c.n, c.limit); got != c.want {
 			t.Errorf("%d: %g of %g: %d, want %d", i, c.n, c.limit, got, c.want)
 		}
 	}
 }
 
-// The count is of the last hour, and a clock that is set anywhere spoils it for an
-// hour at most.
+// The count covers the last hour. A clock change distorts it for at most an hour.
 func TestDeadRate(t *testing.T) {
 	var d deadRate
-	now := epochOfThrottle
+	now := epoch
 	count := func(total int64, later time.Duration, want int) {
 		t.Helper()
 		now = now.Add(later)

@@ -12,19 +12,18 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// settingLocks make one decision at a time about what is set for the lanes of an
-// account: whoever changes it looks, decides and commits with the account's lock.
+// settingLocks serialize changes to an account's lane settings. A lock is held from reading the
+// settings until the change is committed.
 type settingLocks [64]sync.Mutex
 
 func (l *settingLocks) of(a AccountID) *sync.Mutex { return &l[uint64(a)%uint64(len(l))] }
 
-// limits reports whether a send says anything about its flow.
-func (f *Flow) limits() bool { return f.Key != "" && (f.Rate != 0 || f.Parallelism != 0) }
+// hasLimits reports whether f sets a rate or a parallelism.
+func (f *Flow) hasLimits() bool { return f.Key != "" && (f.Rate != 0 || f.Parallelism != 0) }
 
-// change makes of a flow's setting what a send says of it, and reports whether
-// that is another one. What an operator has set stays, and what the send does not
-// say.
-func (f *Flow) change(s *lane.Setting) bool {
+// applyTo copies the nonzero limits of f to s, and reports whether s changed. Limits that an
+// operator has pinned are kept.
+func (f *Flow) applyTo(s *lane.Setting) bool {
 	was := *s
 	if f.Rate != 0 && !s.PinnedRate {
 		s.Rate = f.Rate
@@ -35,7 +34,7 @@ func (f *Flow) change(s *lane.Setting) bool {
 	return *s != was
 }
 
-// flowSetting is what is set for a flow, and whether that is anything.
+// flowSetting returns a flow's stored setting, or an empty setting and false.
 func (e *Engine) flowSetting(a AccountID, key string) (lane.Setting, bool) {
 	at := state.Lane{Account: a, Destination: delivery.FlowDestination(key)}
 	if s, ok := e.state().Directory().Setting(at); ok {
@@ -46,18 +45,18 @@ func (e *Engine) flowSetting(a AccountID, key string) (lane.Setting, bool) {
 	}, false
 }
 
-// limitFlow sets what a send says of its flow before the send is accepted. Only
-// a change costs a command. ErrTooMany at the bound of an account's settings.
+// limitFlow stores the flow limits of a send before it is accepted. Only a change costs a command.
+// It returns ErrTooMany if the account cannot store another setting.
 func (e *Engine) limitFlow(ctx context.Context, a AccountID, s *Send, now time.Time) error {
 	f := &s.Flow
-	if !f.limits() {
+	if !f.hasLimits() {
 		return nil
 	}
-	if set, _ := e.flowSetting(a, f.Key); !f.change(&set) {
+	if set, _ := e.flowSetting(a, f.Key); !f.applyTo(&set) {
 		return nil
 	}
-	term := e.reign.Load()
-	if again, err := e.repeats(a, s, now); again || err != nil {
+	term := e.term.Load()
+	if again, err := e.isDuplicate(a, s, now); again || err != nil {
 		return err
 	}
 	c := flowChanges{engine: e, account: a, term: term}
@@ -69,9 +68,8 @@ func (e *Engine) limitFlow(ctx context.Context, a AccountID, s *Send, now time.T
 	return c.commit(ctx)
 }
 
-// repeats reports whether a send is the repetition of one that was accepted, and
-// so says nothing new of its flow.
-func (e *Engine) repeats(a AccountID, s *Send, now time.Time) (bool, error) {
+// isDuplicate reports whether s repeats an accepted send. A duplicate must not change its flow.
+func (e *Engine) isDuplicate(a AccountID, s *Send, now time.Time) (bool, error) {
 	if s.IdempotencyKey == "" {
 		return false, nil
 	}
@@ -80,15 +78,14 @@ func (e *Engine) repeats(a AccountID, s *Send, now time.Time) (bool, error) {
 	return found, err
 }
 
-// limitFlows is limitFlow for the sends of a batch. Of two that say different
-// things of one flow, the later counts.
+// limitFlows is limitFlow for a batch. If two sends disagree about a flow, the later one wins.
 func (b *batch) limitFlows(ctx context.Context) {
 	c := flowChanges{engine: b.engine, account: b.account, term: b.term}
 	b.eachUndecided(func(i int, s *Send) {
-		if !s.Flow.limits() {
+		if !s.Flow.hasLimits() {
 			return
 		}
-		again, err := b.engine.repeats(b.account, s, b.now)
+		again, err := b.engine.isDuplicate(b.account, s, b.now)
 		if err == nil && !again {
 			c.lock()
 			err = c.add(&s.Flow)
@@ -101,17 +98,17 @@ func (b *batch) limitFlows(ctx context.Context) {
 	}
 }
 
-// flowChanges are changes of what is set for flows, to be committed together.
+// flowChanges collects changes to an account's flow settings, to commit them together.
 type flowChanges struct {
 	engine   *Engine
 	account  AccountID
-	term     uint64 // of the reign in which they are decided
+	term     uint64 // in which the changes are decided
 	locked   bool
-	settings map[uint64]lane.Setting // as they are to be, by destination
-	made     int                     // of flows for which nothing was set
+	settings map[uint64]lane.Setting // new values, by destination
+	created  int                     // number of flows that had no setting
 }
 
-// lock takes the account's lock, unless it has it.
+// lock acquires the account's lock, unless c already holds it.
 func (c *flowChanges) lock() {
 	if !c.locked {
 		c.engine.settings.of(c.account).Lock()
@@ -125,20 +122,20 @@ func (c *flowChanges) unlock() {
 	}
 }
 
-// add adds what a send says of its flow.
+// add adds the limits of f to the changes. c must be locked.
 func (c *flowChanges) add(f *Flow) error {
 	s, ok := c.settings[delivery.FlowDestination(f.Key)]
 	if !ok {
 		s, ok = c.engine.flowSetting(c.account, f.Key)
 	}
-	if !f.change(&s) {
+	if !f.applyTo(&s) {
 		return nil
 	}
 	if !ok {
-		if err := c.engine.roomForSetting(c.account, c.made); err != nil {
+		if err := c.engine.checkSettingLimit(c.account, c.created); err != nil {
 			return err
 		}
-		c.made++
+		c.created++
 	}
 	if c.settings == nil {
 		c.settings = make(map[uint64]lane.Setting)
@@ -147,16 +144,16 @@ func (c *flowChanges) add(f *Flow) error {
 	return nil
 }
 
-// roomForSetting is ErrTooMany if the account may not have one setting more
-// beside those that it has and those that are on their way.
-func (e *Engine) roomForSetting(a AccountID, others int) error {
+// checkSettingLimit returns ErrTooMany if the account cannot store another setting. others is the
+// number of new settings that are about to be committed.
+func (e *Engine) checkSettingLimit(a AccountID, others int) error {
 	if e.state().Directory().CountSettings(a)+others >= e.opts.SettingsPerAccount {
 		return fmt.Errorf("%w: an account has at most %d destinations and flows with settings", ErrTooMany, e.opts.SettingsPerAccount)
 	}
 	return nil
 }
 
-// commit has the log take the changes, and waits until they are applied.
+// commit commits the changes and waits until they are applied.
 func (c *flowChanges) commit(ctx context.Context) error {
 	settings := make([]lane.Setting, 0, len(c.settings))
 	for _, s := range c.settings {
@@ -165,8 +162,7 @@ func (c *flowChanges) commit(ctx context.Context) error {
 	return c.engine.putLanes(ctx, c.term, settings)
 }
 
-// putLanes replaces what is set for lanes, with one append to the log. The lock
-// of their account is held.
+// putLanes replaces lane settings with one append to the log. The account's lock must be held.
 func (e *Engine) putLanes(ctx context.Context, term uint64, settings []lane.Setting) error {
 	cmds := make([][]byte, len(settings))
 	for i := range settings {

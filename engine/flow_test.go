@@ -20,14 +20,14 @@ func inFlow(t Target, f Flow) *Send {
 	return s
 }
 
-// setFor is what is set for a flow.
+// setFor returns a flow's stored setting.
 func setFor(e *Engine, a AccountID, key string) lane.Setting {
 	s, _ := e.state().Directory().Setting(state.Lane{Account: a, Destination: delivery.FlowDestination(key)})
 	return s
 }
 
-// Of what sends say of their flow the latest counts, and what they do not say, or
-// an operator has set, stays. It survives a restart.
+// The latest send sets its flow's limits, except those it omits or an operator has pinned. The
+// limits survive a restart.
 func TestTheLatestSendLimitsItsFlow(t *testing.T) {
 	fs := vfs.NewMem()
 	o := testOptions(t, fs)
@@ -61,7 +61,7 @@ func TestTheLatestSendLimitsItsFlow(t *testing.T) {
 	check := func() {
 		t.Helper()
 		if got := setFor(e, a, "k"); got != want {
-			t.Errorf("set is %+v, want %+v", got, want)
+			t.Errorf("the setting is %+v, want %+v", got, want)
 		}
 	}
 	check()
@@ -87,8 +87,7 @@ func TestTheLatestSendLimitsItsFlow(t *testing.T) {
 	check()
 }
 
-// A send that was accepted before is not the latest: a sender who tries again says
-// nothing new of the flow.
+// A duplicate send must not restore its outdated flow limits.
 func TestARepeatedSendDoesNotLimitItsFlow(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
@@ -118,7 +117,7 @@ func TestARepeatedSendDoesNotLimitItsFlow(t *testing.T) {
 	}
 }
 
-// A send that says what is so already costs no command.
+// A send that repeats the current limits costs no command.
 func TestOnlyAChangeOfAFlowIsACommand(t *testing.T) {
 	for _, c := range []struct {
 		flow    Flow
@@ -131,7 +130,7 @@ func TestOnlyAChangeOfAFlowIsACommand(t *testing.T) {
 		{Flow{Rate: 6, Parallelism: 3}, lane.Setting{Rate: 5, PinnedRate: true, Parallelism: 3}, false},
 		{Flow{Rate: 6, Parallelism: 3}, lane.Setting{PinnedRate: true, PinnedParallelism: true}, false},
 	} {
-		if s := c.setting; c.flow.change(&s) != c.changes {
+		if s := c.setting; c.flow.applyTo(&s) != c.changes {
 			t.Errorf("%+v of %+v: changes %t, want %t", c.flow, c.setting, !c.changes, c.changes)
 		}
 	}

@@ -174,9 +174,9 @@ func (g *gate) wait(ctx context.Context, w *queuedSend) (permit, error) {
 	return permit{}, err
 }
 
-// holdBack pauses the accounts with more than limit in-memory deliveries, until the next call. A
+// pauseAbove pauses the accounts with more than limit in-memory deliveries, until the next call. A
 // limit of 0 resumes all accounts.
-func (g *gate) holdBack(limit int) {
+func (g *gate) pauseAbove(limit int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.limit = limit

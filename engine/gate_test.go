@@ -13,9 +13,8 @@ import (
 	"time"
 )
 
-// At most so many are within at once, those who wait get in in order, and who
-// comes to a full queue, waits too long, or goes away, is told that nothing was
-// done.
+// The gate bounds concurrent sends and admits queued sends in order. A send gets ErrOverloaded if
+// the queue is full, it waits too long, or it is canceled.
 func TestGate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var g gate
@@ -63,17 +62,17 @@ func TestGate(t *testing.T) {
 		waiting.Wait()
 		for i, n := range order {
 			if i != n {
-				t.Fatalf("they get in as %v", order)
+				t.Fatalf("admitted in the order %v", order)
 			}
 		}
 		began := time.Now()
 		if _, err := enter(ctx); !errors.Is(err, ErrOverloaded) || time.Since(began) != gateWait {
-			t.Errorf("with nobody leaving: %v after %s", err, time.Since(began))
+			t.Errorf("while the gate stays full: %v after %s", err, time.Since(began))
 		}
 		gone, cancel := context.WithCancel(ctx)
 		cancel()
 		if _, err := enter(gone); !errors.Is(err, ErrOverloaded) {
-			t.Errorf("whose client is gone: %v", err)
+			t.Errorf("with a canceled context: %v", err)
 		}
 		if n := g.queued(); n != 0 {
 			t.Errorf("%d still wait", n)
@@ -94,14 +93,14 @@ func TestGate(t *testing.T) {
 	})
 }
 
-// A crowd enters a gate, leaves it, and remembers who got in.
+// A crowd drives concurrent sends through a gate and records the outcomes.
 type crowd struct {
-	t    *testing.T
-	g    *gate
-	all  sync.WaitGroup
-	mu   sync.Mutex
-	in   map[AccountID][]permit
-	told []string // "A1": the first of account A has got in; "-A1": was refused
+	t        *testing.T
+	g        *gate
+	all      sync.WaitGroup
+	mu       sync.Mutex
+	in       map[AccountID][]permit
+	outcomes []string // "A1": account A's first send was admitted; "-A1": it was refused
 }
 
 func newCrowd(t *testing.T, sendsAtOnce int) *crowd {
@@ -111,25 +110,25 @@ func newCrowd(t *testing.T, sendsAtOnce int) *crowd {
 	return c
 }
 
-// come has a send of an account come to the gate. It has come to rest on return.
-func (c *crowd) come(a AccountID, number, units int) {
+// arrive starts a send, and returns once it is admitted, refused or queued.
+func (c *crowd) arrive(a AccountID, number, units int) {
 	c.all.Go(func() {
 		permit, err := c.g.enter(context.Background(), a, units)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		name := fmt.Sprintf("%c%d", 'A'+rune(a)-1, number)
 		if err != nil {
-			c.told = append(c.told, "-"+name)
+			c.outcomes = append(c.outcomes, "-"+name)
 			return
 		}
-		c.told = append(c.told, name)
+		c.outcomes = append(c.outcomes, name)
 		c.in[a] = append(c.in[a], permit)
 	})
 	synctest.Wait()
 	checkGate(c.t, c.g)
 }
 
-// leave has the send of an account leave that has been inside for longest.
+// leave releases the account's oldest permit.
 func (c *crowd) leave(a AccountID) {
 	c.mu.Lock()
 	permit := c.in[a][0]
@@ -140,13 +139,13 @@ func (c *crowd) leave(a AccountID) {
 	checkGate(c.t, c.g)
 }
 
-// since is who got in or was refused since it was asked for the last time.
+// since returns the outcomes since the last call.
 func (c *crowd) since() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	told := c.told
-	c.told = nil
-	return told
+	outcomes := c.outcomes
+	c.outcomes = nil
+	return outcomes
 }
 
 func (c *crowd) want(what string, names ...string) {
@@ -156,7 +155,7 @@ func (c *crowd) want(what string, names ...string) {
 	}
 }
 
-// empty lets everybody leave.
+// empty releases all permits.
 func (c *crowd) empty() {
 	for inside := true; inside; {
 		inside = false
@@ -175,30 +174,28 @@ func (c *crowd) empty() {
 	}
 }
 
-// Beside an account that takes all that it gets, others enter at once, and take
-// turns when they have to wait.
+// Beside a heavy sender, other accounts enter immediately, and take turns when they must wait.
 func TestAccountsShareTheGate(t *testing.T) {
 	const a, b, c = 1, 2, 3
 	synctest.Test(t, func(t *testing.T) {
-		cr := newCrowd(t, 8) // and 2 more for those that have little
+		cr := newCrowd(t, 8) // plus a reserve of 2
 		defer cr.empty()
 		for n := range 14 {
-			cr.come(a, n+1, 1)
+			cr.arrive(a, n+1, 1)
 		}
 		cr.want("alone", "A1", "A2", "A3", "A4", "A5", "A6", "A7", "A8")
-		cr.come(b, 1, 1)
-		cr.come(c, 1, 1)
+		cr.arrive(b, 1, 1)
+		cr.arrive(c, 1, 1)
 		cr.want("beside a crowd", "B1", "C1")
-		cr.come(b, 2, 1)
-		cr.come(b, 3, 1)
-		cr.come(c, 2, 1)
+		cr.arrive(b, 2, 1)
+		cr.arrive(b, 3, 1)
+		cr.arrive(c, 2, 1)
 		cr.want("nothing is free", []string{}...)
-		// A has more than its part: what becomes free first is the reserve, for
-		// those that have less.
+		// A exceeds its share, so the first freed units go to the lighter accounts.
 		for range 3 {
 			cr.leave(a)
 		}
-		cr.want("who has less comes first", "B2", "C2")
+		cr.want("lighter accounts come first", "B2", "C2")
 		cr.leave(a)
 		cr.want("and is not passed", []string{}...)
 	})
@@ -207,14 +204,14 @@ func TestAccountsShareTheGate(t *testing.T) {
 		defer cr.empty()
 		for n := range 12 {
 			for _, account := range []AccountID{a, b} {
-				cr.come(account, n+1, 1)
+				cr.arrive(account, n+1, 1)
 			}
 		}
 		if len(cr.in[a]) != 4 || len(cr.in[b]) != 4 {
-			t.Errorf("of two that take all they get, %d and %d are inside", len(cr.in[a]), len(cr.in[b]))
+			t.Errorf("two heavy senders hold %d and %d units, want 4 each", len(cr.in[a]), len(cr.in[b]))
 		}
 		cr.since()
-		cr.come(c, 1, 1)
+		cr.arrive(c, 1, 1)
 		cr.want("a third", "C1")
 		for range 3 {
 			cr.leave(a)
@@ -226,17 +223,17 @@ func TestAccountsShareTheGate(t *testing.T) {
 	})
 }
 
-// While another account sends, one that takes all it gets has a part of the gate,
-// also between the other's sends; and all of it again some time after the last.
-func TestAnAccountHasAPartWhileOthersSend(t *testing.T) {
+// A heavy sender is limited to a share while another account is active, even between that account's
+// sends. It regains the whole gate soon afterwards.
+func TestGateLimitsAccountWhileOthersSend(t *testing.T) {
 	const a, b = 1, 2
 	synctest.Test(t, func(t *testing.T) {
 		cr := newCrowd(t, 8)
 		defer cr.empty()
-		cr.come(b, 1, 1)
+		cr.arrive(b, 1, 1)
 		cr.leave(b)
 		for n := range 12 {
-			cr.come(a, n+1, 1)
+			cr.arrive(a, n+1, 1)
 		}
 		inside := func(want int) {
 			t.Helper()
@@ -246,7 +243,7 @@ func TestAnAccountHasAPartWhileOthersSend(t *testing.T) {
 		}
 		inside(4)
 		for account := AccountID(b); account < 8; account++ { // six more
-			cr.come(account, 2, 1)
+			cr.arrive(account, 2, 1)
 			cr.leave(account)
 		}
 		cr.leave(a)
@@ -266,63 +263,62 @@ func TestAnAccountHasAPartWhileOthersSend(t *testing.T) {
 	})
 }
 
-// When the queue is full, the newest of the account of which most wait is refused,
-// and that is never the one that has few.
-func TestAFullGateRefusesWhoWaitsMost(t *testing.T) {
+// When the queue is full, the newest send of the account with the longest queue is refused.
+func TestFullGateRefusesLongestQueue(t *testing.T) {
 	const a, b, c = 1, 2, 3
 	synctest.Test(t, func(t *testing.T) {
-		cr := newCrowd(t, 1) // and 1; 4 may wait
-		cr.come(c, 1, 1)
-		cr.come(c, 2, 1)
+		cr := newCrowd(t, 1) // plus a reserve of 1; 4 may wait
+		cr.arrive(c, 1, 1)
+		cr.arrive(c, 2, 1)
 		for n := range 3 {
-			cr.come(a, n+1, 1)
+			cr.arrive(a, n+1, 1)
 		}
 		cr.want("the gate is taken", "C1", "A1")
-		cr.come(a, 4, 1) // waits with C2, A2 and A3
+		cr.arrive(a, 4, 1) // waits with C2, A2 and A3
 		if cr.g.refusal(a) == nil || cr.g.refusal(b) != nil || cr.g.refusal(c) != nil {
 			t.Error("only the account with the longest queue must be refused before decoding")
 		}
-		cr.come(b, 1, 1)
+		cr.arrive(b, 1, 1)
 		cr.want("another account's first", "-A4")
-		cr.come(a, 5, 1)
+		cr.arrive(a, 5, 1)
 		cr.want("another one of the crowd", "-A5")
-		cr.come(b, 2, 1)
-		cr.want("a second, where most have two", "-B2")
+		cr.arrive(b, 2, 1)
+		cr.want("a send that would tie with the longest queue", "-B2")
 		cr.empty()
 		got := cr.since()
 		slices.Sort(got)
 		if want := []string{"A2", "A3", "B1", "C2"}; !slices.Equal(got, want) {
-			t.Errorf("of those that waited %v got in, want %v", got, want)
+			t.Errorf("admitted from the queue: %v, want %v", got, want)
 		}
 	})
 }
 
-// What is heavy enters too, and lets others in beside it.
+// A large send is admitted and does not block other accounts.
 func TestHeavySendsAtTheGate(t *testing.T) {
 	const a, b, c = 1, 2, 3
 	synctest.Test(t, func(t *testing.T) {
-		cr := newCrowd(t, 8) // and 2
+		cr := newCrowd(t, 8) // plus a reserve of 2
 		defer cr.empty()
-		cr.come(a, 1, 6)
-		cr.come(a, 2, 6)
-		cr.come(a, 3, 1)
+		cr.arrive(a, 1, 6)
+		cr.arrive(a, 2, 6)
+		cr.arrive(a, 3, 1)
 		cr.want("a second does not fit, and is not passed", "A1")
 		for n := range 3 {
-			cr.come(b, n+1, 1)
+			cr.arrive(b, n+1, 1)
 		}
-		cr.want("what is light, of another", "B1", "B2", "B3")
+		cr.want("small sends of another account", "B1", "B2", "B3")
 		cr.leave(a)
 		cr.want("its account has nothing inside", "A2")
 		cr.leave(a)
 		cr.want("and the next", "A3")
-		cr.come(c, 1, 100) // more than there is
-		cr.want("nothing is as heavy as not to enter", "C1")
+		cr.arrive(c, 1, 100) // more than there is
+		cr.want("a send larger than the gate", "C1")
 	})
 }
 
-// Whatever comes, goes and is held back: nobody waits who could enter, units are
-// neither lost nor made, and each account's sends get in in the order they came.
-func TestGateAgainstItsPromises(t *testing.T) {
+// Under random operations, no send waits if it fits, units are conserved, and each account's sends
+// are admitted in order.
+func TestGateKeepsInvariantsUnderRandomLoad(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	synctest.Test(t, func(t *testing.T) {
@@ -332,7 +328,7 @@ func TestGateAgainstItsPromises(t *testing.T) {
 		cr.g.throttle.young = func(a AccountID) int { return busy[a] }
 		came, last := map[AccountID]int{}, map[byte]int{}
 		entered, refused := 0, 0
-		look := func() { // of those that got in at one moment, the order says nothing
+		check := func() { // sends admitted together may report in any order
 			first := maps.Clone(last)
 			for _, name := range cr.since() {
 				if name[0] == '-' {
@@ -343,7 +339,7 @@ func TestGateAgainstItsPromises(t *testing.T) {
 				var number int
 				fmt.Sscan(name[1:], &number)
 				if number <= first[name[0]] {
-					t.Errorf("%s got in after %d", name, first[name[0]])
+					t.Errorf("%s was admitted after %d", name, first[name[0]])
 				}
 				last[name[0]] = max(last[name[0]], number)
 			}
@@ -353,7 +349,7 @@ func TestGateAgainstItsPromises(t *testing.T) {
 			switch k := random.IntN(10); {
 			case k < 5:
 				came[a]++
-				cr.come(a, came[a], 1+random.IntN(2)*random.IntN(8))
+				cr.arrive(a, came[a], 1+random.IntN(2)*random.IntN(8))
 			case k < 9:
 				if len(cr.in[a]) > 0 {
 					cr.leave(a)
@@ -366,30 +362,30 @@ func TestGateAgainstItsPromises(t *testing.T) {
 				busy[a] = random.IntN(20)
 				limit := random.IntN(2) * random.IntN(20)
 				cr.g.throttle.limit.Store(int64(limit))
-				cr.g.holdBack(limit)
+				cr.g.pauseAbove(limit)
 				synctest.Wait()
 				checkGate(t, cr.g)
 			}
-			if look(); t.Failed() {
+			if check(); t.Failed() {
 				break
 			}
 		}
 		cr.g.throttle.limit.Store(0)
-		cr.g.holdBack(0)
+		cr.g.pauseAbove(0)
 		synctest.Wait()
 		cr.empty()
-		look()
+		check()
 		if entered == 0 || refused == 0 {
-			t.Errorf("%d got in, %d were refused: the test does not show what it is for", entered, refused)
+			t.Errorf("%d admitted and %d refused, want some of each", entered, refused)
 		}
 	})
 }
 
-// A turn that comes while its sender gives up is taken, or lost with its unit.
-func TestATurnAtTheLastMoment(t *testing.T) {
+// A send that is admitted while it is canceled must use its permit, or the unit would leak.
+func TestGateAdmissionWinsOverCancellation(t *testing.T) {
 	gone, cancel := context.WithCancel(context.Background())
 	cancel()
-	for range 50 { // the two are told in any order
+	for range 50 { // select picks either case
 		var g gate
 		g.init(1)
 		first, err := g.enter(context.Background(), 1, 1)
@@ -405,14 +401,14 @@ func TestATurnAtTheLastMoment(t *testing.T) {
 		g.leave(first)
 		second, err := g.wait(gone, w)
 		if err != nil {
-			t.Fatalf("it had its turn: %v", err)
+			t.Fatalf("an admitted send was refused: %v", err)
 		}
 		g.leave(second)
 		checkGate(t, &g)
 	}
 }
 
-// checkGate checks what always holds while nobody is on the way.
+// checkGate checks the invariants of a gate with no call in progress.
 func checkGate(t *testing.T, g *gate) {
 	t.Helper()
 	g.mu.Lock()
@@ -430,7 +426,7 @@ func checkGate(t *testing.T, g *gate) {
 		case s.account != a || length != s.length:
 			t.Errorf("share %+v of account %d", s, a)
 		case inRing != (length > 0 && !s.held):
-			t.Errorf("account %d, of which %d wait, held %t, has a turn: %t", a, length, s.held, inRing)
+			t.Errorf("account %d: %d queued, paused %t, in the ring %t", a, length, s.held, inRing)
 		case inRing && g.fits(s, s.first.units):
 			t.Errorf("a send of account %d waits and could enter", a)
 		}

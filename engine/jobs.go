@@ -24,10 +24,10 @@ type clerk struct {
 	paces map[JobID]pace
 }
 
-// pace is when a job with a rate may go on.
+// pace tracks the progress of a rate-limited job.
 type pace struct {
-	since time.Time // the moment from which done counts
-	done  int64     // deliveries since
+	since time.Time // start of the measurement
+	done  int64     // deliveries processed since then
 }
 
 func (c *clerk) init() {
@@ -42,21 +42,18 @@ func (c *clerk) signal() {
 	}
 }
 
-// stepEvery is how long a step of a job with a rate is meant to cover.
+// stepEvery is the intended interval between the steps of a rate-limited job.
 const stepEvery = 100 * time.Millisecond
 
-// stepMost bounds the deliveries of a step. While a step is applied no send is
-// answered: with steps of command.MostControlled, beside replays at 5,000/s the
-// 99th percentile of fresh sends was three times what it is with these.
-const stepMost = 64
+// maxStepDeliveries bounds one step, because sends wait while it is applied. With the largest
+// possible steps and 5,000 replays a second, the p99 latency of sends was three times as high.
+const maxStepDeliveries = 64
 
-// allowance is how many deliveries a job may take on now, and when it may
-// again if that is none. It keeps to the rate from the moment on at which the
-// job was first looked at; a pause (a slow disk) is not made up for beyond one
-// second's worth.
+// allowance returns how many deliveries a job may process now, or 0 and when to ask again. The rate
+// is measured from the first call. After a stall, the job catches up by at most one second.
 func (c *clerk) allowance(j *Job, now time.Time) (int, time.Time) {
 	if j.RatePerSecond == 0 {
-		return stepMost, time.Time{}
+		return maxStepDeliveries, time.Time{}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -66,9 +63,8 @@ func (c *clerk) allowance(j *Job, now time.Time) (int, time.Time) {
 		p = pace{since: now}
 		c.paces[j.ID] = p
 	}
-	// Whole steps where the rate allows: one delivery at a time would be a
-	// command each.
-	step := min(max(rate*int64(stepEvery)/int64(time.Second), 1), stepMost)
+	// Use whole steps if the rate allows, since each step costs a command.
+	step := min(max(rate*int64(stepEvery)/int64(time.Second), 1), maxStepDeliveries)
 	due := p.since.Add(perRate(p.done, rate))
 	if due.After(now) {
 		return 0, due
@@ -76,7 +72,7 @@ func (c *clerk) allowance(j *Job, now time.Time) (int, time.Time) {
 	return int(step), time.Time{}
 }
 
-// perRate is how long n deliveries take at a rate a second.
+// perRate returns how long n deliveries take at rate per second.
 func perRate(n, rate int64) time.Duration {
 	return time.Duration(n/rate)*time.Second + time.Duration(n%rate)*time.Second/time.Duration(rate)
 }
@@ -96,11 +92,11 @@ func (c *clerk) forget(id JobID) {
 	delete(c.paces, id)
 }
 
-// jobRetry is how long a job waits that could not go on.
+// jobRetry is the delay before a failed step is retried.
 const jobRetry = time.Second
 
-// work is the clerk's life.
-func (e *Engine) work() {
+// runJobs advances the running jobs until the engine stops.
+func (e *Engine) runJobs() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	timer := time.NewTimer(0)
@@ -114,26 +110,26 @@ func (e *Engine) work() {
 		case <-e.failed:
 			return
 		}
-		if next := e.round(ctx); !next.IsZero() {
+		if next := e.stepAll(ctx); !next.IsZero() {
 			timer.Reset(max(next.Sub(e.opts.Now()), 0))
 		}
 	}
 }
 
-// round does a step of every running job, and returns when there is more to do;
-// zero if no job runs.
-func (e *Engine) round(ctx context.Context) (next time.Time) {
+// stepAll runs one step of every running job. It returns when to call it again, or zero if no job
+// is running.
+func (e *Engine) stepAll(ctx context.Context) (next time.Time) {
 	earlier := func(t time.Time) {
 		if next.IsZero() || t.Before(next) {
 			next = t
 		}
 	}
 	var stuck map[JobID]bool
-	if !e.leads() {
+	if !e.isLeader() {
 		return time.Time{}
 	}
 	for _, j := range e.state().RunningJobs() {
-		if e.ended() != nil || !e.leads() {
+		if e.ended() != nil || !e.isLeader() {
 			return time.Time{}
 		}
 		due, err := e.step(ctx, &j)
@@ -141,7 +137,7 @@ func (e *Engine) round(ctx context.Context) (next time.Time) {
 		switch {
 		case err != nil && e.ended() == nil:
 			if !was {
-				e.opts.Logger.Error("a job cannot go on; it is tried again every second", "job", j.ID, "error", err)
+				e.opts.Logger.Error("a job step failed and will be retried every second", "job", j.ID, "error", err)
 			}
 			if stuck == nil {
 				stuck = make(map[JobID]bool)
@@ -150,7 +146,7 @@ func (e *Engine) round(ctx context.Context) (next time.Time) {
 			earlier(e.opts.Now().Add(jobRetry))
 		case err == nil:
 			if was {
-				e.opts.Logger.Info("a job goes on", "job", j.ID)
+				e.opts.Logger.Info("job resumed", "job", j.ID)
 			}
 			if !due.IsZero() {
 				earlier(due)
@@ -161,15 +157,14 @@ func (e *Engine) round(ctx context.Context) (next time.Time) {
 	return next
 }
 
-// step does one step of a job, and returns when the next is due; zero if it was
-// the last.
+// step runs one step of a job. It returns when the next is due, or zero after the last step.
 func (e *Engine) step(ctx context.Context, j *Job) (time.Time, error) {
 	if j.Matched < 0 {
 		return e.opts.Now(), e.countJob(ctx, j)
 	}
 	if j.Kind == JobReplay {
 		if err := e.Ready(); err != nil {
-			return time.Time{}, err // a full disk: replays would be more to keep
+			return time.Time{}, err // replays would add data to a full disk
 		}
 	}
 	limit, due := e.clerk.allowance(j, e.opts.Now())
@@ -178,10 +173,10 @@ func (e *Engine) step(ctx context.Context, j *Job) (time.Time, error) {
 	}
 	e.control.Lock()
 	defer e.control.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	now, ok := e.state().Job(j.Account, j.ID)
 	if !ok || now.Status != JobRunning {
-		e.clerk.forget(j.ID) // as when its account was deleted
+		e.clerk.forget(j.ID) // canceled, or its account was deleted
 		return time.Time{}, nil
 	}
 	page, err := e.Deliveries(ctx, now.Account, now.Filter, now.After, limit)
@@ -213,9 +208,9 @@ func (e *Engine) jobEnded(a AccountID, id JobID) {
 	}
 }
 
-// countJob counts what a job's filter matches, and commits the count.
+// countJob commits the number of deliveries that match a job's filter.
 func (e *Engine) countJob(ctx context.Context, j *Job) error {
-	term := e.reign.Load()
+	term := e.term.Load()
 	n, err := e.count(ctx, j.Account, j.Filter)
 	if err != nil {
 		return err
@@ -228,7 +223,7 @@ func (e *Engine) countJob(ctx context.Context, j *Job) error {
 // countChunk is how many deliveries are counted at a time.
 const countChunk = 2000
 
-// count counts, in bounded chunks, between any two of which the engine may end.
+// count returns the number of matching deliveries. It can be interrupted between chunks.
 func (e *Engine) count(ctx context.Context, a AccountID, f Filter) (n int64, err error) {
 	var after DeliveryID
 	for {
@@ -246,22 +241,22 @@ func (e *Engine) count(ctx context.Context, a AccountID, f Filter) (n int64, err
 	}
 }
 
-// narrow makes a filter match only what a kind of job works on.
+// narrow restricts a filter to the deliveries that a kind of job can change.
 func narrow(k JobKind, f Filter) Filter {
 	f.Dead, f.Pending = k != JobCancel, k == JobCancel
 	return f
 }
 
-// CountMatching counts what a job would work on: a dry run.
+// CountMatching returns the number of deliveries that a job would process.
 func (e *Engine) CountMatching(ctx context.Context, a AccountID, k JobKind, f Filter) (int64, error) {
 	return e.count(ctx, a, narrow(k, f))
 }
 
-// StartJob begins a bulk operation on the deliveries that the filter matches
-// and that were accepted before now: replays and purges are of dead letters,
-// cancellations of what is pending. It goes on after a restart. ErrTooMany says
-// that JobsPerAccount of the account run already, ErrSuspended that a suspended
-// account wants a replay; a replay is also refused as a send is for want of room.
+// StartJob starts a bulk operation on the matching deliveries accepted so far. Replays and purges
+// apply to dead letters, and cancellations to pending deliveries. A job resumes after a restart.
+//
+// StartJob returns ErrTooMany if the account already runs Options.JobsPerAccount jobs. Like a send,
+// a replay is refused if the account is suspended or storage is full.
 func (e *Engine) StartJob(ctx context.Context, a AccountID, k JobKind, f Filter, ratePerSecond int) (Job, error) {
 	if k == JobReplay {
 		if err := e.Ready(); err != nil {
@@ -277,8 +272,7 @@ func (e *Engine) StartJob(ctx context.Context, a AccountID, k JobKind, f Filter,
 	}
 	now := e.now()
 	f = narrow(k, f)
-	// Ids count milliseconds: what was accepted in this one, before this call,
-	// is meant too.
+	// Ids have millisecond precision, so include the current millisecond.
 	if until := now.Add(time.Millisecond); f.Until.IsZero() || f.Until.After(until) {
 		f.Until = until
 	}
@@ -288,7 +282,7 @@ func (e *Engine) StartJob(ctx context.Context, a AccountID, k JobKind, f Filter,
 	}
 	e.control.Lock()
 	defer e.control.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	running := 0
 	for _, other := range e.state().Jobs(a) {
 		if other.Status == JobRunning {
@@ -302,14 +296,14 @@ func (e *Engine) StartJob(ctx context.Context, a AccountID, k JobKind, f Filter,
 		return Job{}, err
 	}
 	if _, ok := e.state().Job(a, id); !ok {
-		return Job{}, ErrUnauthorized // the account was deleted this moment
+		return Job{}, ErrUnauthorized // the account was just deleted
 	}
 	e.opts.Logger.Info("job began", "job", j.ID, "account", a, "kind", k.String(), "rate_per_second", ratePerSecond)
 	e.clerk.signal()
 	return j, nil
 }
 
-// Job is a bulk operation of an account; ErrNotFound.
+// Job returns a bulk operation of an account, or ErrNotFound.
 func (e *Engine) Job(_ context.Context, a AccountID, id JobID) (Job, error) {
 	j, ok := e.state().Job(a, id)
 	if !ok {
@@ -318,16 +312,15 @@ func (e *Engine) Job(_ context.Context, a AccountID, id JobID) (Job, error) {
 	return j, nil
 }
 
-// Jobs are the bulk operations of an account, the youngest first: those that
-// run and the last that have ended, 100 in all.
+// Jobs returns up to 100 running and recently finished jobs of an account, newest first.
 func (e *Engine) Jobs(_ context.Context, a AccountID) ([]Job, error) { return e.state().Jobs(a), nil }
 
-// CancelJob stops a bulk operation. What it has done stays done. Errors:
-// ErrNotFound, ErrFinished.
+// CancelJob stops a bulk operation without undoing its completed steps. Errors: ErrNotFound,
+// ErrFinished.
 func (e *Engine) CancelJob(ctx context.Context, a AccountID, id JobID) (Job, error) {
 	e.control.Lock()
 	defer e.control.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	j, ok := e.state().Job(a, id)
 	if !ok {
 		return Job{}, ErrNotFound

@@ -8,15 +8,15 @@ import (
 )
 
 const (
-	watchEvery = time.Second
-	keepEvery  = time.Minute
+	watchEvery     = time.Second
+	retainInterval = time.Minute
 )
 
-// keep does what need not be done at once.
-func (e *Engine) keep() {
+// maintain is the maintenance loop. It runs periodic tasks until the engine stops.
+func (e *Engine) maintain() {
 	watch := time.NewTicker(watchEvery)
 	defer watch.Stop()
-	keep := time.NewTicker(keepEvery)
+	keep := time.NewTicker(retainInterval)
 	defer keep.Stop()
 	lanes := time.NewTicker(topEvery)
 	defer lanes.Stop()
@@ -24,19 +24,19 @@ func (e *Engine) keep() {
 	for {
 		select {
 		case <-watch.C:
-			e.chore(e.watchSpace)
-			e.chore(e.watchQuota)
+			e.withState(e.watchSpace)
+			e.withState(e.watchQuota)
 			e.gate.tidy()
 		case <-keep.C:
-			e.chore(func() { e.retainIfBelieved(&guard) })
-			e.chore(e.releaseOrders)
-			e.chore(e.keepLastUse)
+			e.withState(func() { e.retainIfClockTrusted(&guard) })
+			e.withState(e.releaseOrders)
+			e.withState(e.saveLastUseIfDue)
 			e.dispatcher().trim()
-			e.sweepSoon() // if a step has failed
+			e.sweepSoon() // retries a failed step
 		case <-lanes.C:
-			e.chore(e.lookAtLanes)
+			e.withState(e.updateLaneMetrics)
 		case <-e.sweeping:
-			e.chore(e.sweep)
+			e.withState(e.sweep)
 		case <-e.stop:
 			return
 		case <-e.failed:
@@ -45,46 +45,44 @@ func (e *Engine) keep() {
 	}
 }
 
-func (e *Engine) retainIfBelieved(g *leapGuard) {
-	if !e.leads() {
+func (e *Engine) retainIfClockTrusted(g *leapGuard) {
+	if !e.isLeader() {
 		return
 	}
 	if g.last.IsZero() {
-		// A clock is set wrong most often while a machine starts.
+		// Clocks are most often wrong after a boot, so compare with the newest delivery.
 		finished, err := e.state().Finished()
 		if err != nil {
-			e.opts.Logger.Error("engine: look for the newest delivery; retention waits", "error", err)
+			e.opts.Logger.Error("retention cannot read the newest delivery and will retry", "error", err)
 			return
 		}
 		if g.last = e.opts.Now(); finished != nil {
 			g.last = time.UnixMilli(min(finished.Newest, g.last.UnixMilli()))
 		}
 	}
-	believed, leapt := g.look(e.opts.Now())
+	trusted, leapt := g.check(e.opts.Now())
 	if leapt > 0 {
-		e.opts.Logger.Error("the clock has leapt ahead of what was last known: nothing is dropped for its age until it has stayed so for a while",
+		e.opts.Logger.Error("the clock has leapt ahead, so retention is paused; correct the clock if it is wrong",
 			"leapt", leapt, "hold", leapHold)
 	}
-	if believed {
+	if trusted {
 		e.retain()
 	}
 }
 
 const (
-	// retainStep is how finely retention cuts: once an hour there is an hour
-	// more to drop, and nothing to look for in between.
+	// retainStep is the granularity of the cutoffs. Between two steps a pass has no work.
 	retainStep = time.Hour
 
-	// retainAccounts is how many accounts one command looks at. An account
-	// takes some 16 µs of the applier's time.
+	// retainAccounts is how many accounts one command covers. Each takes the applier about 16 µs.
 	retainAccounts = 256
 )
 
-// retain drops what is past its retention, if there is anything.
+// retain drops the data that is older than its retention period.
 func (e *Engine) retain() {
 	now := e.opts.Now()
 	bound := func(age time.Duration) int64 { return now.Add(-age).Truncate(retainStep).UnixMilli() }
-	pass := retention{
+	pass := cutoffs{
 		finished:    bound(e.opts.RetainFinished),
 		dead:        bound(e.opts.RetainDead),
 		idempotency: bound(e.opts.IdempotencyWindow),
@@ -96,18 +94,18 @@ func (e *Engine) retain() {
 		return
 	}
 	if err := e.retainAll(pass); err != nil {
-		e.opts.Logger.Error("engine: retention; it will be tried again", "error", err)
+		e.opts.Logger.Error("retention failed and will be retried", "error", err)
 		return
 	}
 	e.retained = pass
 }
 
-// A retention is the bounds of one pass, in Unix milliseconds.
-type retention struct{ finished, dead, idempotency, bodies int64 }
+// cutoffs are the times before which a pass drops data, in Unix milliseconds.
+type cutoffs struct{ finished, dead, idempotency, bodies int64 }
 
-func (e *Engine) retainAll(pass retention) error {
-	term := e.reign.Load()
-	rows, bodies := int64(-1), int64(-1) // of nothing
+func (e *Engine) retainAll(pass cutoffs) error {
+	term := e.term.Load()
+	rows, bodies := int64(-1), int64(-1) // bytes dropped; -1 if no command was needed
 	err := e.eachSpan(func(first, last AccountID) error {
 		c := command.Retain{First: first, Last: last, Finished: pass.finished, Dead: pass.dead}
 		if first == 0 {
@@ -132,43 +130,42 @@ func (e *Engine) retainAll(pass retention) error {
 		})
 	}
 	if rows >= 0 {
-		e.dropped(droppedForAge, rows, time.UnixMilli(pass.finished), "dead_letters_until", time.UnixMilli(pass.dead).UTC())
+		e.reportDrop(droppedForAge, rows, time.UnixMilli(pass.finished), "dead_letters_until", time.UnixMilli(pass.dead).UTC())
 	}
 	if bodies >= 0 {
-		e.dropped(droppedBodies, bodies, time.UnixMilli(pass.bodies))
+		e.reportDrop(droppedBodies, bodies, time.UnixMilli(pass.bodies))
 	}
 	return err
 }
 
-// dropped tells what a pass has dropped, and from before when.
-func (e *Engine) dropped(why dropReason, diskBytes int64, until time.Time, more ...any) {
+// reportDrop counts and logs a pass that dropped data older than until.
+func (e *Engine) reportDrop(why dropReason, diskBytes int64, until time.Time, more ...any) {
 	e.metrics.dropped[why].passes.Inc()
 	e.metrics.dropped[why].bytes.Add(int(diskBytes))
 	e.opts.Logger.Info("retention dropped "+dropWords[why],
 		append([]any{"until", until.UTC(), "bytes_about", diskBytes}, more...)...)
 }
 
-// leapGuard keeps retention from believing a clock that was set far ahead by
-// mistake: what it drops then, nobody brings back. A leap is believed after
-// leapHold, in which it can be seen in the log and be corrected. A machine that
-// slept looks the same, and loses nothing by it.
+// leapGuard protects data from a clock that was set far ahead by mistake. After such a leap,
+// retention pauses for leapHold so that the operator can correct the clock. A suspended machine
+// also triggers it, which is harmless.
 type leapGuard struct {
-	last  time.Time // zero: none yet; after a start, of the newest delivery
-	holds int       // ticks to come in which nothing is dropped
+	last  time.Time // time of the last check; initially that of the newest delivery
+	holds int       // remaining checks in which the clock is not trusted
 }
 
 const (
-	leapMost = time.Hour // more than that between two looks, keepEvery apart, is a leap
-	leapHold = time.Hour
+	maxClockGap = time.Hour // a larger gap between two checks is a leap
+	leapHold    = time.Hour
 )
 
-// look is called every keepEvery, and reports whether the clock may be believed;
-// and how far it has just leapt, if it has.
-func (g *leapGuard) look(now time.Time) (believed bool, leapt time.Duration) {
-	now = now.Round(0) // the clock on the wall, not the time that went by
-	if ahead := now.Sub(g.last); !g.last.IsZero() && ahead > leapMost {
+// check reports whether the clock is trusted, and the size of a leap since the last call. It must
+// be called every retainInterval.
+func (g *leapGuard) check(now time.Time) (trusted bool, leapt time.Duration) {
+	now = now.Round(0) // strip the monotonic reading to compare wall clock times
+	if ahead := now.Sub(g.last); !g.last.IsZero() && ahead > maxClockGap {
 		leapt = ahead
-		g.holds = int(leapHold / keepEvery)
+		g.holds = int(leapHold / retainInterval)
 	}
 	g.last = now
 	if g.holds > 0 {
@@ -178,15 +175,14 @@ func (g *leapGuard) look(now time.Time) (believed bool, leapt time.Duration) {
 	return true, 0
 }
 
-// chore does something for which the state must not be replaced meanwhile.
-func (e *Engine) chore(do func()) {
+// withState runs fn, and prevents the state from being replaced meanwhile.
+func (e *Engine) withState(fn func()) {
 	e.chores.RLock()
 	defer e.chores.RUnlock()
-	do()
+	fn()
 }
 
-// release lets the log go of what the state has made durable. The state calls
-// it after each flush.
+// release truncates the log below low. The state calls it after each flush.
 func (e *Engine) release(_, low uint64) {
 	select {
 	case <-e.started:

@@ -11,8 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A pass over more accounts than one command takes reaches all of them, and
-// the same pass is not made twice.
+// A pass that needs several commands covers all accounts, and is not repeated.
 func TestRetentionReachesEveryAccount(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var ahead atomic.Int64

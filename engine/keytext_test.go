@@ -9,10 +9,9 @@ import (
 	"github.com/harepost/harepost/engine/seal"
 )
 
-// The text of an API key is in no file, with a key file and without one: not of
-// an account's first key, not of further ones, used, revoked or of an account
-// that is deleted. Its first characters are, for recognition, which shows that
-// the search finds what is there.
+// No file contains the text of an API key, with or without encryption. That includes used and
+// revoked keys, and those of deleted accounts. Finding the stored prefixes proves that the search
+// works.
 func TestKeyTextIsInNoFile(t *testing.T) {
 	for name, keys := range map[string]*seal.Keyring{"clear": nil, "encrypted": newKeyring(t, newKeyLine(t, "k1"))} {
 		t.Run(name, func(t *testing.T) {
@@ -49,7 +48,7 @@ func TestKeyTextIsInNoFile(t *testing.T) {
 			}
 			var secrets []string
 			for _, text := range texts {
-				secrets = append(secrets, text, text[len("hp_live_")+4:]) // without what is shown of it
+				secrets = append(secrets, text, text[len("hp_live_")+4:]) // without the visible prefix
 			}
 			for range 2 { // in the log, and after a restart in the state
 				closeEngine(t, e)

@@ -10,35 +10,34 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// laneGeneration is how many lanes one generation of a laneMemory has.
+// laneGeneration is the capacity of one generation of a laneCache.
 const laneGeneration = 65_536
 
-// A laneMemory remembers of lanes what is written nowhere, or only while they
-// have a backlog: what they are called, and how they failed last. It has the
-// lanes in two generations. What is used moves into the young one; when that is
-// full the other is let go of. So it remembers the 65,536 lanes that were used
-// last, and at most twice as many. A restart empties it.
-type laneMemory struct {
-	mu         sync.Mutex
-	young, old map[state.Lane]laneNote
+// A laneCache holds the names and last errors of recently used lanes. The state stores no errors,
+// and names only for lanes with a backlog or settings.
+//
+// Using an entry moves it to the current generation. When that is full, it replaces the previous
+// one. The cache therefore holds the last 65,536 lanes used, and at most twice as many.
+type laneCache struct {
+	mu                sync.Mutex
+	current, previous map[state.Lane]laneNote
 }
 
-// A laneNote is what is remembered of a lane.
+// A laneNote is an entry of a laneCache.
 type laneNote struct {
 	name  lane.Name
 	error LaneError
 }
 
-// A LaneError is how the last attempt of a lane that was not delivered ended.
+// A LaneError describes the last unsuccessful attempt of a lane.
 type LaneError struct {
-	Code       string    // of the attempt's error, such as "timeout"; empty: none failed since the start
+	Code       string    // such as "timeout"; empty if no attempt has failed since the start
 	HTTPStatus int       // 0: no response
 	At         time.Time // when it ended
 }
 
-// learn notes what a lane is called. record is that of a delivery in it, which is
-// only looked at if the lane is not known.
-func (m *laneMemory) learn(l state.Lane, record []byte) {
+// learn caches a lane's name. It decodes record, a delivery of that lane, only on a cache miss.
+func (m *laneCache) learn(l state.Lane, record []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, ok := m.use(l); ok {
@@ -46,13 +45,13 @@ func (m *laneMemory) learn(l state.Lane, record []byte) {
 	}
 	var rec delivery.Record
 	w := delivery.Row{Record: record}
-	if w.DecodeRecord(&rec) == nil { // else the attempt will say so
+	if w.DecodeRecord(&rec) == nil { // the attempt reports a decoding error
 		m.put(l, laneNote{name: lane.NameOf(&rec)})
 	}
 }
 
-// failed notes how an attempt failed. name is asked if the lane or URL is not known.
-func (m *laneMemory) failed(l state.Lane, name func() lane.Name, a *Attempt) {
+// failed caches the error of an attempt. It calls name only on a cache miss.
+func (m *laneCache) failed(l state.Lane, name func() lane.Name, a *Attempt) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	note, ok := m.use(l)
@@ -67,8 +66,8 @@ func (m *laneMemory) failed(l state.Lane, name func() lane.Name, a *Attempt) {
 	m.put(l, note)
 }
 
-// attempted notes what a URL is called, of which an attempt has been made.
-func (m *laneMemory) attempted(url state.Lane, t *Target) {
+// attempted caches the name of a URL.
+func (m *laneCache) attempted(url state.Lane, t *Target) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, ok := m.use(url); !ok {
@@ -76,41 +75,41 @@ func (m *laneMemory) attempted(url state.Lane, t *Target) {
 	}
 }
 
-// of is what is remembered of a lane; false: nothing.
-func (m *laneMemory) of(l state.Lane) (laneNote, bool) {
+// get returns a lane's entry without marking it as used.
+func (m *laneCache) get(l state.Lane) (laneNote, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	note, ok := m.young[l]
+	note, ok := m.current[l]
 	if !ok {
-		note, ok = m.old[l]
+		note, ok = m.previous[l]
 	}
 	return note, ok
 }
 
-// use is of, and moves the lane into the young generation. The lock is held.
-func (m *laneMemory) use(l state.Lane) (laneNote, bool) {
-	note, ok := m.young[l]
+// use returns a lane's entry and moves it to the current generation. m.mu must be held.
+func (m *laneCache) use(l state.Lane) (laneNote, bool) {
+	note, ok := m.current[l]
 	if !ok {
-		if note, ok = m.old[l]; ok {
+		if note, ok = m.previous[l]; ok {
 			m.put(l, note)
 		}
 	}
 	return note, ok
 }
 
-// put sets what is remembered of a lane. The lock is held.
-func (m *laneMemory) put(l state.Lane, note laneNote) {
-	if _, ok := m.young[l]; !ok && len(m.young) >= laneGeneration {
-		m.old, m.young = m.young, nil
+// put stores a lane's entry. m.mu must be held.
+func (m *laneCache) put(l state.Lane, note laneNote) {
+	if _, ok := m.current[l]; !ok && len(m.current) >= laneGeneration {
+		m.previous, m.current = m.current, nil
 	}
-	if m.young == nil {
-		m.young = make(map[state.Lane]laneNote)
+	if m.current == nil {
+		m.current = make(map[state.Lane]laneNote)
 	}
-	m.young[l] = note
+	m.current[l] = note
 }
 
-// learnLanes notes what the lanes of accepted deliveries are called. Of several
-// in a row that go into one lane the first is enough.
+// learnLanes caches the lane names of accepted deliveries. It visits a run of deliveries to the
+// same lane once.
 func (e *Engine) learnLanes(batch []state.Entry) {
 	var last state.Lane
 	for i := range batch {
@@ -121,7 +120,7 @@ func (e *Engine) learnLanes(batch []state.Entry) {
 	}
 }
 
-// nameOf is what a lane is called; the zero name if nobody remembers.
+// nameOf returns a lane's name, or the zero name if it is unknown.
 func (e *Engine) nameOf(l state.Lane) lane.Name {
 	if b, ok := e.state().Backlog(l); ok {
 		return b.Name
@@ -129,6 +128,6 @@ func (e *Engine) nameOf(l state.Lane) lane.Name {
 	if set, ok := e.state().Directory().Setting(l); ok {
 		return set.Name
 	}
-	note, _ := e.lanes.of(l)
+	note, _ := e.lanes.get(l)
 	return note.name
 }

@@ -10,19 +10,17 @@ import (
 )
 
 const (
-	// lastUseEvery is how often it is put on record when keys were last used.
-	// A crash forgets no more than that.
+	// lastUseEvery is how often the keys' last-use times are stored. It bounds the loss in a crash.
 	lastUseEvery = time.Hour
 
-	// lastUseAtClose bounds what Close spends on it.
+	// lastUseAtClose bounds the time spent storing them at shutdown.
 	lastUseAtClose = 5 * time.Second
 )
 
-// lastUse is when each key was last used. A request must not cost a write: so
-// it is noted in memory, and put on record once an hour and by Close.
+// lastUse tracks in memory when each key was last used, so that a request costs no write.
 type lastUse struct {
 	m     sync.Map  // KeyID to *keyUse
-	saved time.Time // the keeper's own
+	saved time.Time // owned by the maintenance loop
 }
 
 type keyUse struct {
@@ -35,13 +33,13 @@ func (l *lastUse) set(a AccountID, k KeyID, now time.Time) {
 	if !ok {
 		v, _ = l.m.LoadOrStore(k, &keyUse{account: a})
 	}
-	// Once a second is enough, and keeps the line out of the other core's way.
+	// Storing at most once a second avoids contention on the cache line.
 	if u, ms := v.(*keyUse), now.UnixMilli(); ms-u.at.Load() >= 1000 {
 		u.at.Store(ms)
 	}
 }
 
-// get is when the key was last used, recorded being what the state knows.
+// get returns when the key was last used. recorded is the time in the state.
 func (l *lastUse) get(k KeyID, recorded time.Time) time.Time {
 	if v, ok := l.m.Load(k); ok {
 		if at := time.UnixMilli(v.(*keyUse).at.Load()).UTC(); at.After(recorded) {
@@ -51,8 +49,7 @@ func (l *lastUse) get(k KeyID, recorded time.Time) time.Time {
 	return recorded
 }
 
-// changedUses are the uses that the state does not know of. What is noted of keys
-// that are gone is forgotten.
+// changedUses returns the last-use times that are not stored yet. It forgets revoked keys.
 func (e *Engine) changedUses() (uses []command.KeyUse) {
 	e.lastUse.m.Range(func(key, value any) bool {
 		k, u := key.(KeyID), value.(*keyUse)
@@ -67,9 +64,9 @@ func (e *Engine) changedUses() (uses []command.KeyUse) {
 	return uses
 }
 
-// saveLastUse puts on record when keys were last used, if that has changed.
+// saveLastUse commits the last-use times that have changed.
 func (e *Engine) saveLastUse(ctx context.Context) error {
-	term := e.reign.Load()
+	term := e.term.Load()
 	if term == 0 {
 		return nil
 	}
@@ -84,8 +81,8 @@ func (e *Engine) saveLastUse(ctx context.Context) error {
 	return nil
 }
 
-// keepLastUse is saveLastUse once an hour.
-func (e *Engine) keepLastUse() {
+// saveLastUseIfDue stores the keys' last-use times, at most once an hour.
+func (e *Engine) saveLastUseIfDue() {
 	now := e.opts.Now()
 	if e.lastUse.saved.IsZero() {
 		e.lastUse.saved = now
@@ -95,12 +92,12 @@ func (e *Engine) keepLastUse() {
 	}
 	e.lastUse.saved = now
 	if err := e.saveLastUse(context.Background()); err != nil {
-		e.opts.Logger.Error("engine: note when keys were last used; it will be tried again", "error", err)
+		e.opts.Logger.Error("storing the last-use times of API keys failed and will be retried", "error", err)
 	}
 }
 
-// saveLastUseAtClose is saveLastUse once more. That it fails costs no more than
-// a crash would.
+// saveLastUseAtClose stores the keys' last-use times at shutdown. A failure is only logged, since
+// it loses no more than a crash.
 func (e *Engine) saveLastUseAtClose() {
 	if e.ended() != ErrClosed { // failed
 		return
@@ -108,6 +105,6 @@ func (e *Engine) saveLastUseAtClose() {
 	ctx, cancel := context.WithTimeout(context.Background(), lastUseAtClose)
 	defer cancel()
 	if err := e.saveLastUse(ctx); err != nil {
-		e.opts.Logger.Warn("engine: note when keys were last used", "error", err)
+		e.opts.Logger.Warn("the last-use times of API keys were not stored at shutdown", "error", err)
 	}
 }

@@ -17,8 +17,7 @@ func lastUsed(t testing.TB, e *Engine, a AccountID) time.Time {
 	return keys[0].LastUsed
 }
 
-// When a key was last used is known after a restart; a crash forgets an hour at
-// most.
+// A key's last-use time survives a restart. A crash loses at most an hour.
 func TestLastUseIsKeptOverARestart(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	var clock wallClock
@@ -48,19 +47,19 @@ func TestLastUseIsKeptOverARestart(t *testing.T) {
 	if since := clock.now().Sub(first); since < 0 || since > time.Minute {
 		t.Errorf("a key used now was used %s ago", since)
 	}
-	e.keepLastUse()
+	e.saveLastUseIfDue()
 	clock.set(lastUseEvery - time.Second)
-	e.keepLastUse()
+	e.saveLastUseIfDue()
 	clock.set(lastUseEvery)
-	e.keepLastUse()
+	e.saveLastUseIfDue()
 	clock.set(2 * lastUseEvery)
 	before := e.log.(walLog).Log.LastIndex()
-	e.keepLastUse()
+	e.saveLastUseIfDue()
 	if after := e.log.(walLog).Log.LastIndex(); after != before {
 		t.Errorf("an hour without requests wrote %d entries to the log", after-before)
 	}
 
-	// A crash: what was put on record is known.
+	// A crash keeps the last stored time.
 	o.FS = fs.CrashClone(vfs.CrashCloneCfg{})
 	crashed, err := Open("data", o)
 	if err != nil {
@@ -73,7 +72,7 @@ func TestLastUseIsKeptOverARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// A stop: all is.
+	// Close stores the latest time.
 	second := use()
 	if err := e.Close(); err != nil {
 		t.Fatal(err)
@@ -85,15 +84,14 @@ func TestLastUseIsKeptOverARestart(t *testing.T) {
 	}
 }
 
-// What is noted of keys that are gone is forgotten: the notes are bounded by
-// the keys.
+// Forgetting revoked keys bounds the memory for last-use times.
 func TestLastUseForgetsRevokedKeys(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	e.lastUse.set(1, 2, time.Now())
 	if uses := e.changedUses(); len(uses) != 0 {
-		t.Errorf("uses of no key: %v", uses)
+		t.Errorf("uses of an unknown key: %v", uses)
 	}
 	if _, ok := e.lastUse.m.Load(KeyID(2)); ok {
-		t.Error("a key that is not there is still noted")
+		t.Error("an unknown key is still tracked")
 	}
 }

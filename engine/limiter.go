@@ -7,16 +7,13 @@ import (
 	"github.com/harepost/harepost/engine/account"
 )
 
-// limiter is a token bucket per account. It holds a bucket only for accounts
-// that have sent within the last two minutes: an older one would be full.
+// limiter is a token bucket per account. It deletes a bucket after one or two idle minutes, when it
+// would be full anyway.
 //
-// Tokens are counted in whole parts, as many to a token as a minute has
-// nanoseconds: a nanosecond then brings as many parts as the rate has tokens
-// to the minute, and nothing is ever rounded. So the wait that a refusal names
-// is exact: after it a token is there, a nanosecond before it is not.
+// A token has as many parts as a minute has nanoseconds. Each nanosecond thus adds a whole number
+// of parts, the rate per minute, and the returned waits are exact.
 type limiter struct {
-	// rate is an account's tokens to the minute, see [Options.RatePerMinute];
-	// 0 or less: it has no bound.
+	// rate returns an account's tokens per minute. Zero or less means no limit.
 	rate func(account.ID) int
 
 	mu      sync.Mutex
@@ -25,25 +22,24 @@ type limiter struct {
 }
 
 type bucket struct {
-	parts int64 // at the moment at
+	parts int64 // as of at
 	at    time.Time
 }
 
 // tokenParts is how many parts make a token.
 const tokenParts = int64(time.Minute)
 
-// MaxRatePerMinute is the highest rate limit; a higher one counts as this. It
-// keeps a full bucket's parts within an int64.
+// MaxRatePerMinute is the highest rate limit; higher values are clamped. It keeps a full token
+// bucket within an int64.
 const MaxRatePerMinute = 50_000_000
 
-// take takes a token, or says how long until there is one.
+// take takes a token and returns 0, or returns the time until one is available.
 func (l *limiter) take(a account.ID, now time.Time) time.Duration {
 	_, wait := l.takeUpTo(a, 1, now)
 	return wait
 }
 
-// takeUpTo takes n tokens, or as many as there are. wait is how long until
-// there is a further one; 0 if all n were taken.
+// takeUpTo takes up to n tokens. If it takes fewer, wait is the time until the next token.
 func (l *limiter) takeUpTo(a account.ID, n int, now time.Time) (taken int, wait time.Duration) {
 	rate := int64(min(l.rate(a), MaxRatePerMinute))
 	if rate <= 0 {
@@ -60,7 +56,7 @@ func (l *limiter) takeUpTo(a account.ID, n int, now time.Time) (taken int, wait 
 	return taken, wait
 }
 
-// bucket is the account's bucket, filled up to now. A minute fills it.
+// bucket returns the account's bucket, refilled up to now. An empty bucket fills in a minute.
 func (l *limiter) bucket(a account.ID, rate int64, now time.Time) *bucket {
 	if l.buckets == nil {
 		l.buckets = make(map[account.ID]*bucket)
@@ -74,8 +70,7 @@ func (l *limiter) bucket(a account.ID, rate int64, now time.Time) *bucket {
 		b = &bucket{parts: full, at: now}
 		l.buckets[a] = b
 	}
-	// A clock that is set back brings nothing, and must not hold up what
-	// comes from then on.
+	// If the clock was set back, add no tokens and continue from the new time.
 	gone := min(max(now.Sub(b.at), 0), time.Minute)
 	b.parts = min(full, b.parts+min(int64(gone)*rate, full))
 	b.at = now

@@ -38,8 +38,8 @@ func TestRateLimitWaitIsExact(t *testing.T) {
 	}
 }
 
-// Over any time no more passes than the rate and one full bucket, and no less.
-func TestRateLimitIsTheRate(t *testing.T) {
+// A busy sender gets exactly the rate plus one full bucket.
+func TestRateLimitAllowsRatePlusOneBucket(t *testing.T) {
 	const perMinute = 90
 	l, now, passed := limiterOf(perMinute), time.Now(), 0
 	for range 10 * 60 * 100 { // ten minutes in steps of 10 ms
@@ -53,7 +53,7 @@ func TestRateLimitIsTheRate(t *testing.T) {
 }
 
 // A batch takes as many tokens as there are.
-func TestRateLimitTakesWhatThereIs(t *testing.T) {
+func TestRateLimitGrantsPartOfBatch(t *testing.T) {
 	l, now := limiterOf(10), time.Now()
 	if taken, wait := l.takeUpTo(1, 4, now); taken != 4 || wait != 0 {
 		t.Errorf("4 of 10: %d, %s", taken, wait)
@@ -69,7 +69,7 @@ func TestRateLimitTakesWhatThereIs(t *testing.T) {
 	}
 }
 
-// A clock that is set back holds nothing up for longer than the rate says.
+// Setting the clock back does not lengthen the wait.
 func TestRateLimitSurvivesAClockSetBack(t *testing.T) {
 	l, now := limiterOf(60), time.Now()
 	l.takeUpTo(1, 60, now)

@@ -18,7 +18,7 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// wholeLog are testOptions with a log that is not cut, to be read by logged.
+// wholeLog returns testOptions with a log that is never truncated, for use with logged.
 func wholeLog(t testing.TB) Options {
 	o := testOptions(t, vfs.NewMem())
 	o.LogSegmentBytes = 32 << 20
@@ -45,17 +45,17 @@ type blockingCookie struct{ waiter }
 
 func (c *blockingCookie) finish(error) { c.done <- struct{}{} }
 
-// standStill has the applier apply a command, and then do no more until letGo is
-// called: what comes behind it becomes durable and is not answered.
-func standStill(t testing.TB, e *Engine, cmd []byte) (letGo func()) {
+// blockApplier applies cmd and then blocks the applier until unblock is called. Later commands
+// become durable, but their proposers keep waiting.
+func blockApplier(t testing.TB, e *Engine, cmd []byte) (unblock func()) {
 	t.Helper()
 	applied := &blockingCookie{waiter{done: make(chan struct{})}}
 	if err := e.log.Append(1, cmd, applied); err != nil {
 		t.Fatal(err)
 	}
-	letGo = sync.OnceFunc(func() { <-applied.done })
-	t.Cleanup(letGo) // or Close waits for the applier
-	return letGo
+	unblock = sync.OnceFunc(func() { <-applied.done })
+	t.Cleanup(unblock) // otherwise Close waits for the applier
+	return unblock
 }
 
 // countLogged is how many commands of a kind are in the log.
@@ -87,7 +87,7 @@ func metric(t testing.TB, e *Engine, name string) float64 {
 	return 0
 }
 
-// appends counts what goes into a log, by how it came.
+// appends is a Log that counts the calls of its append methods.
 type appends struct {
 	Log
 	single, batches, commands int
@@ -120,7 +120,7 @@ func tapped(e *Engine) (*Engine, *appends) {
 	beside.commits.init(beside)
 	beside.stored.Store(e.state())
 	beside.dispatching.Store(e.dispatcher())
-	beside.reign.Store(e.reign.Load())
+	beside.term.Store(e.term.Load())
 	beside.limiter.rate = e.ratePerMinute
 	beside.gate.init(e.opts.SendsAtOnce)
 	beside.gate.throttle.engine = beside
@@ -190,8 +190,7 @@ func expired(t testing.TB, e *Engine, a AccountID, target Target, n int) {
 	})
 }
 
-// newJob is a job of all that an account has, as StartJob makes it, for the test
-// to put into the log.
+// newJob returns a job over all deliveries of an account, for the test to commit.
 func newJob(t testing.TB, e *Engine, a AccountID, k JobKind, matched int64) Job {
 	t.Helper()
 	id, err := job.NewID()
@@ -204,10 +203,9 @@ func newJob(t testing.TB, e *Engine, a AccountID, k JobKind, matched int64) Job 
 	return Job{ID: id, Account: a, Kind: k, Filter: f, Status: JobRunning, Matched: matched, CreatedAt: now, UpdatedAt: now}
 }
 
-// Bulk work is done in bounded steps, and there is never more than one of a job
-// in the log: what others append meanwhile comes before the next. Here the
-// applier stands still while the first step is in the log, so that the job could
-// put all of its steps there, and a send is made.
+// A job has at most one bounded step in the log, so other commands come before its next step. The
+// test blocks the applier during the first step, which gives the job time to append more, and then
+// sends.
 func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 	for _, k := range []JobKind{JobReplay, JobPurge, JobCancel} {
 		t.Run(k.String(), func(t *testing.T) {
@@ -219,7 +217,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 				s.NotBefore = time.Now().Add(time.Hour)
 				return s
 			}
-			const n = 4*stepMost + 1
+			const n = 4*maxStepDeliveries + 1
 			if k != JobCancel {
 				expired(t, e, a, target, n)
 			} else {
@@ -232,7 +230,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 			j := newJob(t, e, a, k, n)
 			accepted := countLogged(t, e, command.KindAccept)
 			sent := make(chan error, 1)
-			letGo := standStill(t, e, command.AppendPutJob(nil, &j))
+			unblock := blockApplier(t, e, command.AppendPutJob(nil, &j))
 			awaitCondition(t, "the job to begin", func() bool { _, ok := e.state().Job(a, j.ID); return ok })
 			e.clerk.signal()
 			awaitCondition(t, "its first step", func() bool { return countLogged(t, e, command.KindControl) > 0 })
@@ -243,7 +241,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 			awaitCondition(t, "a send to be in the log beside a job", func() bool {
 				return countLogged(t, e, command.KindAccept) > accepted
 			})
-			letGo()
+			unblock()
 			if err := <-sent; err != nil {
 				t.Errorf("a send beside a job: %v", err)
 			}
@@ -261,8 +259,8 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					if len(c.IDs) > stepMost {
-						t.Errorf("a step has %d deliveries, more than %d", len(c.IDs), stepMost)
+					if len(c.IDs) > maxStepDeliveries {
+						t.Errorf("a step has %d deliveries, more than %d", len(c.IDs), maxStepDeliveries)
 					}
 					if ids += len(c.IDs); accepted < 0 {
 						after++
@@ -271,7 +269,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 					}
 				}
 			})
-			if before != 1 || after < n/stepMost {
+			if before != 1 || after < n/maxStepDeliveries {
 				t.Errorf("%d steps were in the log before the send and %d after it: it had to wait for more than one", before, after)
 			}
 			if ids != n {
@@ -281,8 +279,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 	}
 }
 
-// That a key was used costs no entry in the log: a thousand requests and an hour
-// make one, for all keys together.
+// An hour of requests costs one log entry for all keys together.
 func TestLastUseIsOneEntryAnHour(t *testing.T) {
 	var clock wallClock
 	o := wholeLog(t)
@@ -296,26 +293,26 @@ func TestLastUseIsOneEntryAnHour(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.keepLastUse() // from here on it counts the hour
+	e.saveLastUseIfDue() // starts the hour
 	entries := func() (n int) {
 		logged(t, e, func(uint64, command.Kind, []byte) { n++ })
 		return n
 	}
 	before := entries()
 	for n := range 1000 {
-		clock.set(time.Duration(n) * time.Second) // each is a use of its own
+		clock.set(time.Duration(n) * time.Second) // each request changes the last-use time
 		for _, key := range []string{made.APIKey, second} {
 			if _, err := e.Authenticate([]byte(key)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		e.keepLastUse()
+		e.saveLastUseIfDue()
 	}
 	if n := entries() - before; n != 0 {
 		t.Errorf("1000 requests within an hour put %d entries into the log", n)
 	}
 	clock.set(lastUseEvery)
-	e.keepLastUse()
+	e.saveLastUseIfDue()
 	if n, touched := entries()-before, countLogged(t, e, command.KindTouchKeys); n != 1 || touched != 1 {
 		t.Errorf("an hour of requests put %d entries into the log, want 1", n)
 	}

@@ -26,18 +26,18 @@ func (m machine) Commit(batch []Committed) {
 
 // Lead implements Machine.
 func (m machine) Lead(term uint64) error {
-	if err := m.commits.between(func() error { return m.beginReign(term) }); err != nil {
+	if err := m.commits.between(func() error { return m.beginTerm(term) }); err != nil {
 		return err
 	}
 	ctx := context.Background()
-	if err := m.keyAccounts(ctx, term); err != nil {
+	if err := m.ensureDataKeys(ctx, term); err != nil {
 		return err
 	}
-	return m.openOperator(ctx, term)
+	return m.syncOperator(ctx, term)
 }
 
 // Follow implements Machine.
-func (m machine) Follow() error { return m.commits.between(m.endReign) }
+func (m machine) Follow() error { return m.commits.between(m.endTerm) }
 
 // Lost implements Machine.
 func (m machine) Lost(cookies []any) { m.commits.drop(cookies, errLost) }
@@ -53,7 +53,7 @@ func (m machine) Settle() (applied uint64, err error) {
 	err = m.commits.between(func() error {
 		st := m.state()
 		if applied = st.Applied(); applied > m.commits.lastSeen && st.Low() <= applied {
-			return fmt.Errorf("engine: the state is at %d, and of what it has in memory only that up to %d is known", applied, m.commits.lastSeen)
+			return fmt.Errorf("engine: the state is at %d, but its in-memory deliveries are rebuilt only up to %d", applied, m.commits.lastSeen)
 		}
 		if err := st.Settle(); err != nil {
 			m.fail(fmt.Errorf("engine: %w", err))
@@ -114,7 +114,7 @@ func (m machine) Restore(dir string) error {
 	return m.commits.between(func() error {
 		err := m.replaceState(dir)
 		if err != nil {
-			err = fmt.Errorf("engine: take over the state that was received: %w", err)
+			err = fmt.Errorf("engine: restore the received state: %w", err)
 			m.fail(err)
 		}
 		return err
@@ -151,7 +151,7 @@ func (e *Engine) replaceState(dir string) error {
 	e.stored.Store(st)
 	e.commits.lastSeen = 0 // the new state has seen no entry
 	if err := e.vault.renew(st.Directory()); err != nil {
-		e.tellLocked(err)
+		e.logLocked(err)
 	}
 	return nil
 }

@@ -31,9 +31,8 @@ func openMember(t testing.TB, m *member, fs vfs.FS) *Engine {
 	return openEngine(t, o)
 }
 
-// dumped is all that the state of an engine says, as text, and fails if it does not
-// fit together. Nothing may be committed meanwhile.
-func dumped(t testing.TB, e *Engine) string {
+// dumpState verifies an engine's state and returns it as text. There must be no concurrent commits.
+func dumpState(t testing.TB, e *Engine) string {
 	t.Helper()
 	var lines []string
 	line := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
@@ -59,7 +58,7 @@ func dumped(t testing.TB, e *Engine) string {
 						return err
 					}
 					body, err := st.Body(&found)
-					if err != nil && !errors.Is(err, state.ErrNotFound) { // of what is pending, Verify finds it
+					if err != nil && !errors.Is(err, state.ErrNotFound) { // Verify reports a missing body of a pending delivery
 						return err
 					}
 					waits, err := st.WaitsForOrder(a, &found, d.OrderingKey)
@@ -95,8 +94,8 @@ func dumped(t testing.TB, e *Engine) string {
 	return strings.Join(lines, "\n")
 }
 
-// same fails where two dumps differ.
-func same(t testing.TB, what, got, want string) {
+// assertSame fails at the first line in which two dumps differ.
+func assertSame(t testing.TB, what, got, want string) {
 	t.Helper()
 	if got == want {
 		return
@@ -116,9 +115,9 @@ func same(t testing.TB, what, got, want string) {
 	}
 }
 
-// trafficOf makes sends and changes until stop is called: with and without ordering
-// keys, to a receiver that fails at times, of accounts that come and go.
-func trafficOf(t *testing.T, e *Engine, seed uint64) (stop func()) {
+// startTraffic runs random sends, replays, cancellations and account deletions until stop is
+// called. The receiver fails some attempts.
+func startTraffic(t *testing.T, e *Engine, seed uint64) (stop func()) {
 	t.Helper()
 	var answered atomic.Int64
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -161,7 +160,7 @@ func trafficOf(t *testing.T, e *Engine, seed uint64) (stop func()) {
 					case 0:
 						s.OrderingKey = fmt.Sprint("order-", rng.IntN(3))
 					case 1:
-						s.NotBefore = time.Now().Add(500 * time.Millisecond) // stays young
+						s.NotBefore = time.Now().Add(500 * time.Millisecond) // stays in memory
 					case 2:
 						s.NotBefore = time.Now().Add(time.Hour)
 					case 3:
@@ -181,7 +180,7 @@ func trafficOf(t *testing.T, e *Engine, seed uint64) (stop func()) {
 	}
 }
 
-// awaitEntries waits until the log has so many.
+// awaitEntries waits until the log has n entries.
 func awaitEntries(l *sharedLog, n uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -190,8 +189,7 @@ func awaitEntries(l *sharedLog, n uint64) {
 	}
 }
 
-// snapshot takes one of an engine, as raft has it done: nothing at or below the index
-// is needed of the log any more.
+// snapshot takes a snapshot as raft does. The state then needs no entry up to index.
 func snapshot(t testing.TB, m *member) (index uint64) {
 	t.Helper()
 	index, err := m.machine.Settle()
@@ -205,11 +203,11 @@ func snapshot(t testing.TB, m *member) (index uint64) {
 	return index
 }
 
-// received is where a state lies that has come from another node.
+// received is the directory of a state sent by another node.
 const received = "data/cluster/received"
 
-// copied is a copy of the engine's state on another disk, as a stream brings it.
-func copied(t testing.TB, m *member, from, to vfs.FS) (applied uint64) {
+// copyState copies the member's state to another disk, as a snapshot transfer does.
+func copyState(t testing.TB, m *member, from, to vfs.FS) (applied uint64) {
 	t.Helper()
 	applied, err := m.machine.Checkpoint(context.Background(), "data/checkpoint")
 	if err != nil {
@@ -227,11 +225,10 @@ func copied(t testing.TB, m *member, from, to vfs.FS) (applied uint64) {
 	return applied
 }
 
-// A follower that goes on from a copy of the leader's state comes to be as the leader
-// is: from one taken in the middle of traffic, with an index of the snapshot that is
-// behind it, so that it is told once more what it has; after it had followed for a
-// while, or had nothing; twice in a row; and after a restart in between.
-func TestAFollowerGoesOnFromACopy(t *testing.T) {
+// A follower that restores a copy of the leader's state converges with the leader. The copy is
+// taken during traffic and is ahead of its snapshot index, so some entries arrive twice. The
+// follower may start empty, restores several times, and may restart in between.
+func TestFollowerConvergesAfterRestore(t *testing.T) {
 	randtest.Each(t, 2, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 7))
 		l := newSharedLog(seed)
@@ -251,21 +248,21 @@ func TestAFollowerGoesOnFromACopy(t *testing.T) {
 			}
 		}()
 		n1.lead(t)
-		stop := trafficOf(t, first, seed)
+		stop := startTraffic(t, first, seed)
 		defer stop()
 		if rng.IntN(2) == 0 {
 			awaitEntries(l, 100)
-			n2.tellUpTo(uint64(rng.IntN(100)))
+			n2.deliverUpTo(uint64(rng.IntN(100)))
 		}
 		for round := range uint64(3) {
 			awaitEntries(l, 300*round+200)
 			index := snapshot(t, n1)
 			awaitEntries(l, 300*round+300)
-			applied := copied(t, n1, disks[0], disks[1])
+			applied := copyState(t, n1, disks[0], disks[1])
 			if applied < index {
 				t.Fatalf("the copy is at %d, its snapshot at %d", applied, index)
 			}
-			n2.takeOver(t, received, index)
+			n2.restoreFrom(t, received, index)
 			if rng.IntN(2) == 0 {
 				if err := second.Close(); err != nil {
 					t.Fatal(err)
@@ -278,13 +275,13 @@ func TestAFollowerGoesOnFromACopy(t *testing.T) {
 		awaitEntries(l, 1100)
 		stop()
 		n1.follow(t)
-		n1.tellUpTo(all)
-		n2.tellUpTo(all)
-		want := dumped(t, first)
-		same(t, "the follower", dumped(t, second), want)
-		snapshot(t, n2) // what it has heard of is all there is
-		same(t, "the follower, settled", dumped(t, second), want)
-		// It can lead.
+		n1.deliverUpTo(all)
+		n2.deliverUpTo(all)
+		want := dumpState(t, first)
+		assertSame(t, "the follower", dumpState(t, second), want)
+		snapshot(t, n2) // it has received every entry
+		assertSame(t, "the follower, settled", dumpState(t, second), want)
+		// The follower can become the leader.
 		n2.lead(t)
 		a := newAccount(t, second)
 		r, err := second.Send(context.Background(), a, sendTo(receiver(t, func(http.ResponseWriter, *http.Request) {}), "x"))
@@ -293,15 +290,14 @@ func TestAFollowerGoesOnFromACopy(t *testing.T) {
 		}
 		await(t, second, a, r.ID)
 		n2.follow(t)
-		n1.tellUpTo(all)
-		n2.tellUpTo(all)
-		same(t, "the first, following", dumped(t, first), dumped(t, second))
+		n1.deliverUpTo(all)
+		n2.deliverUpTo(all)
+		assertSame(t, "the first, following", dumpState(t, first), dumpState(t, second))
 	})
 }
 
-// Nodes whose flags differ make the same of the log, also of which bodies are dropped
-// and of what can be replayed after that.
-func TestNodesWithOtherFlagsMakeTheSame(t *testing.T) {
+// Nodes with different options derive the same state from the log, including dropped bodies.
+func TestNodesWithDifferentOptionsReachSameState(t *testing.T) {
 	l := newSharedLog(1)
 	n1, n2 := l.member(), l.member()
 	var ahead atomic.Int64
@@ -312,15 +308,15 @@ func TestNodesWithOtherFlagsMakeTheSame(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	n1.lead(t)
 	a, ctx := newAccount(t, first), context.Background()
-	leads := n1
+	leader := n1
 	change := func(next *member) {
 		t.Helper()
-		leads.follow(t)
-		n1.tellUpTo(all)
-		n2.tellUpTo(all)
-		same(t, "the second", dumped(t, second), dumped(t, first))
+		leader.follow(t)
+		n1.deliverUpTo(all)
+		n2.deliverUpTo(all)
+		assertSame(t, "the second", dumpState(t, second), dumpState(t, first))
 		next.lead(t)
-		leads = next
+		leader = next
 	}
 	send := func(e *Engine, body string) DeliveryID {
 		t.Helper()
@@ -345,7 +341,7 @@ func TestNodesWithOtherFlagsMakeTheSame(t *testing.T) {
 			}
 		}
 		if _, err := e.Replay(ctx, a, inline); err != nil {
-			t.Errorf("a replay of what was accepted by a node that drops no bodies: %v", err)
+			t.Errorf("replay of a delivery accepted without RetainPayload: %v", err)
 		}
 		await(t, e, a, inline)
 	}
@@ -356,19 +352,20 @@ func TestNodesWithOtherFlagsMakeTheSame(t *testing.T) {
 	change(n2)
 }
 
-// oneYoung is a leader with a delivery that stays young until it is let go of.
-func oneYoung(t testing.TB, fs vfs.FS) (l *sharedLog, m *member, e *Engine, letGo func()) {
+// leaderWithBlockedAttempt returns a leader with one in-memory delivery, whose attempt lasts until
+// unblock is called.
+func leaderWithBlockedAttempt(t testing.TB, fs vfs.FS) (l *sharedLog, m *member, e *Engine, unblock func()) {
 	l = newSharedLog(1)
 	m = l.member()
 	e = openMember(t, m, fs)
-	goOn := make(chan struct{})
-	letGo = sync.OnceFunc(func() { close(goOn) })
+	proceed := make(chan struct{})
+	unblock = sync.OnceFunc(func() { close(proceed) })
 	began := make(chan struct{}, 1)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {
 		began <- struct{}{}
-		<-goOn
+		<-proceed
 	})
-	t.Cleanup(letGo) // before the receiver is closed, which waits for it
+	t.Cleanup(unblock) // before the receiver is closed, which waits for it
 	m.lead(t)
 	s := sendTo(target, "x")
 	s.Policy.Timeout = time.Minute
@@ -376,27 +373,26 @@ func oneYoung(t testing.TB, fs vfs.FS) (l *sharedLog, m *member, e *Engine, letG
 		t.Fatal(err)
 	}
 	<-began
-	return l, m, e, letGo
+	return l, m, e, unblock
 }
 
-// Settling makes the log unnecessary up to the index, also that of what is only in
-// memory; it can be done again at once; and it is refused while something of the state
-// is not known yet, because it was taken over and the log has not told.
+// After Settle the state needs no earlier entry, even for in-memory deliveries. Settle can be
+// repeated. It fails on a restored state until the log has delivered the missing entries.
 func TestSettle(t *testing.T) {
 	disk := vfs.NewMem()
-	l, n1, e, letGo := oneYoung(t, disk)
+	l, n1, e, unblock := leaderWithBlockedAttempt(t, disk)
 	if _, low, err := n1.machine.Flush(context.Background()); err != nil || low > 2 {
-		t.Fatalf("the log is needed from %d, %v: nothing is young", low, err)
+		t.Fatalf("the log is needed from %d, %v: no delivery is in memory", low, err)
 	}
 	other := vfs.NewMem()
-	applied := copied(t, n1, disk, other) // with one that is young
-	before := dumped(t, e)
+	applied := copyState(t, n1, disk, other) // while one delivery is in memory
+	before := dumpState(t, e)
 	for range 2 {
 		if index := snapshot(t, n1); index != applied {
 			t.Errorf("settled at %d, not %d", index, applied)
 		}
 	}
-	same(t, "settled", dumped(t, e), before)
+	assertSame(t, "settled", dumpState(t, e), before)
 
 	n2 := l.member()
 	n2.limit = 0
@@ -405,22 +401,22 @@ func TestSettle(t *testing.T) {
 		t.Fatal(err)
 	}
 	if index, err := n2.machine.Settle(); err == nil {
-		t.Errorf("settled at %d before the log has told of what is young", index)
+		t.Errorf("settled at %d before the in-memory deliveries were rebuilt", index)
 	}
-	n2.tellUpTo(all)
+	n2.deliverUpTo(all)
 	if index := snapshot(t, n2); index != applied {
 		t.Errorf("settled at %d, not %d", index, applied)
 	}
-	same(t, "the other, settled", dumped(t, second), before)
-	letGo()
+	assertSame(t, "the other, settled", dumpState(t, second), before)
+	unblock()
 }
 
-// A state of which nobody has the log any more goes on without what was in memory only.
+// If no node has the log entries, a state can continue without its in-memory deliveries.
 func TestGiveUp(t *testing.T) {
 	disk := vfs.NewMem()
-	l, n1, e, letGo := oneYoung(t, disk)
+	l, n1, e, unblock := leaderWithBlockedAttempt(t, disk)
 	other := vfs.NewMem()
-	applied := copied(t, n1, disk, other)
+	applied := copyState(t, n1, disk, other)
 	n2 := l.member()
 	n2.limit = 0
 	second := openMember(t, n2, other)
@@ -429,7 +425,7 @@ func TestGiveUp(t *testing.T) {
 	}
 	_, low, err := n2.machine.Flush(context.Background())
 	if err != nil || low > applied {
-		t.Fatalf("the state is at %d and needs the log from %d, %v: nothing is young", applied, low, err)
+		t.Fatalf("the state is at %d and needs the log from %d, %v: no delivery is in memory", applied, low, err)
 	}
 	if n, err := n2.machine.GiveUp(); err != nil || n != applied+1-low {
 		t.Errorf("%d entries are lost, %v; the state is at %d and needs the log from %d", n, err, applied, low)
@@ -441,27 +437,26 @@ func TestGiveUp(t *testing.T) {
 		t.Errorf("%d entries more are lost, %v", n, err)
 	}
 	if e.state().Pending() != 1 || second.state().Pending() != 0 {
-		t.Errorf("%d are pending, and %d without what is lost", e.state().Pending(), second.state().Pending())
+		t.Errorf("%d pending on the leader and %d after GiveUp, want 1 and 0", e.state().Pending(), second.state().Pending())
 	}
-	dumped(t, second)
-	letGo()
+	dumpState(t, second)
+	unblock()
 }
 
-// A power cut at any step of taking over a state leaves the one that there was and the
-// one that comes, or the one that has come: the next start has the one that comes.
-func TestACrashWhileAStateIsTakenOver(t *testing.T) {
+// After a power cut at any step of Restore, the next start uses the received state.
+func TestCrashDuringRestoreKeepsReceivedState(t *testing.T) {
 	l := newSharedLog(1)
 	disk := vfs.NewMem()
 	n1 := l.member()
 	first := openMember(t, n1, disk)
 	n1.lead(t)
-	stop := trafficOf(t, first, 1)
+	stop := startTraffic(t, first, 1)
 	awaitEntries(l, 60)
 	stop()
 	n1.follow(t)
-	n1.tellUpTo(all)
+	n1.deliverUpTo(all)
 	index := snapshot(t, n1)
-	want := dumped(t, first)
+	want := dumpState(t, first)
 	randtest.Each(t, 1, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 8))
 		for at := 0; ; at++ {
@@ -474,8 +469,8 @@ func TestACrashWhileAStateIsTakenOver(t *testing.T) {
 				defer mu.Unlock()
 				if counting && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
 					if step++; step-1 == at {
-						// Pebble trusts that of two files in a directory the one that is made
-						// later does not outlive a crash alone: while it opens one, all or none.
+						// Pebble assumes that files in a directory become durable in order of
+						// creation. While it opens the state, keep all unsynced data or none.
 						percent := rng.IntN(101)
 						if in, ok := strings.CutPrefix(op.Path, "data/"+stateDir); ok && (in == "" && op.Kind != errorfs.OpRename || in != "" && in[0] == '/') {
 							percent = 100 * rng.IntN(2)
@@ -493,11 +488,11 @@ func TestACrashWhileAStateIsTakenOver(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			n2.tellUpTo(20)
+			n2.deliverUpTo(20)
 			if _, _, err := n2.machine.Flush(context.Background()); err != nil {
 				t.Fatal(err)
 			}
-			copied(t, n1, disk, fs)
+			copyState(t, n1, disk, fs)
 			for _, dir := range []string{received, "data/cluster", "data", ""} {
 				if err := wal.SyncDir(fs, dir); err != nil {
 					t.Fatal(err)
@@ -532,8 +527,8 @@ func TestACrashWhileAStateIsTakenOver(t *testing.T) {
 					names, _ := crashed.List("data/state")
 					t.Fatalf("a start (%d) after a crash at step %d: %v; %q", again+1, at, err, names)
 				}
-				n3.tellUpTo(all)
-				same(t, fmt.Sprintf("after a crash at step %d, start %d", at, again+1), dumped(t, e), want)
+				n3.deliverUpTo(all)
+				assertSame(t, fmt.Sprintf("after a crash at step %d, start %d", at, again+1), dumpState(t, e), want)
 				next := crashed.CrashClone(vfs.CrashCloneCfg{})
 				if err := e.Close(); err != nil {
 					t.Fatal(err)
@@ -547,10 +542,9 @@ func TestACrashWhileAStateIsTakenOver(t *testing.T) {
 	})
 }
 
-// A node that comes to lead and follow in turn, under sends, loses nothing that it
-// has acknowledged and acknowledges nothing twice: who waits is told that the outcome
-// is unknown, and a repetition with the key finds what there is.
-func TestReignsUnderSends(t *testing.T) {
+// A node that repeatedly gains and loses leadership neither loses nor duplicates an acknowledged
+// send. Interrupted sends get ErrUnknown and are retried with their idempotency keys.
+func TestLeadershipChangesLoseNoSend(t *testing.T) {
 	randtest.Each(t, 1, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 6))
 		var mu sync.Mutex
@@ -604,9 +598,9 @@ func TestReignsUnderSends(t *testing.T) {
 		for range 10 {
 			awaitEntries(l, m.last()+uint64(5+rng.IntN(50)))
 			l.mu.Lock()
-			m.hold = true // some are on their way, and never arrive
+			m.hold = true // queued commands will be lost
 			l.mu.Unlock()
-			awaitCondition(t, "sends to be under way", func() bool {
+			awaitCondition(t, "sends to be in flight", func() bool {
 				l.mu.Lock()
 				defer l.mu.Unlock()
 				return len(m.queue) > 0
@@ -625,7 +619,7 @@ func TestReignsUnderSends(t *testing.T) {
 		cancel()
 		senders.Wait()
 		if unknown.Load() == 0 {
-			t.Error("nobody was told that the outcome is unknown")
+			t.Error("no send got ErrUnknown")
 		}
 		ids, n := map[DeliveryID]bool{}, 0
 		for i := range acked {
@@ -645,12 +639,11 @@ func TestReignsUnderSends(t *testing.T) {
 				mu.Unlock()
 			}
 		}
-		t.Logf("%d were acknowledged, %d told that it is unknown", n, unknown.Load())
+		t.Logf("%d sends were acknowledged, %d got ErrUnknown", n, unknown.Load())
 	})
 }
 
-// No attempt begins while it is not certain that this node leads; they go on by
-// themselves when it is.
+// Attempts pause while leadership is uncertain, and resume automatically.
 func TestNoAttemptWithoutALease(t *testing.T) {
 	arrived := make(chan struct{}, 1)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { arrived <- struct{}{} })
@@ -659,7 +652,7 @@ func TestNoAttemptWithoutALease(t *testing.T) {
 	e := openMember(t, m, vfs.NewMem())
 	m.lead(t)
 	a := newAccount(t, e)
-	m.unsure.Store(true)
+	m.noLease.Store(true)
 	if _, err := e.Send(context.Background(), a, sendTo(target, "x")); err != nil {
 		t.Fatal(err)
 	}
@@ -667,19 +660,19 @@ func TestNoAttemptWithoutALease(t *testing.T) {
 		d := e.dispatcher()
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		return d.unsure && d.workers > 0 && d.workers == len(d.idle)
+		return d.noLease && d.workers > 0 && d.workers == len(d.idle)
 	})
 	if len(arrived) > 0 {
 		t.Fatal("an attempt began")
 	}
-	m.unsure.Store(false)
+	m.noLease.Store(false)
 	<-arrived
 }
 
-// Quiesce waits until the attempts under way are on record, and lets none begin until
-// Resume; sends go on.
+// Quiesce waits until the attempts in flight are recorded, and prevents new ones until Resume.
+// Sends are still accepted.
 func TestQuiesce(t *testing.T) {
-	_, _, e, letGo := oneYoung(t, vfs.NewMem())
+	_, _, e, unblock := leaderWithBlockedAttempt(t, vfs.NewMem())
 	arrived := make(chan struct{}, 1)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { arrived <- struct{}{} })
 	ctx, cancel := context.WithCancel(context.Background())
@@ -689,7 +682,7 @@ func TestQuiesce(t *testing.T) {
 		d := e.dispatcher()
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		return d.resting
+		return d.quiesced
 	})
 	a := newAccount(t, e)
 	r, err := e.Send(context.Background(), a, sendTo(target, "x"))
@@ -698,11 +691,11 @@ func TestQuiesce(t *testing.T) {
 	}
 	cancel()
 	if err := <-quiet; !errors.Is(err, context.Canceled) {
-		t.Fatalf("quiet with an attempt under way: %v", err)
+		t.Fatalf("Quiesce with an attempt in flight: %v", err)
 	}
-	letGo()
+	unblock()
 	if err := e.Quiesce(context.Background()); err != nil || e.dispatcher().unfinished() > 0 {
-		t.Errorf("%v, and %d attempts are not on record", err, e.dispatcher().unfinished())
+		t.Errorf("%v, and %d attempts are not recorded", err, e.dispatcher().unfinished())
 	}
 	if len(arrived) > 0 {
 		t.Error("an attempt began")
@@ -712,9 +705,8 @@ func TestQuiesce(t *testing.T) {
 	await(t, e, a, r.ID)
 }
 
-// Reads of every kind go on while the state is replaced, and never meet one that is
-// closed.
-func TestReadsWhileAStateIsTakenOver(t *testing.T) {
+// Reads continue during Restore and never see a closed state.
+func TestReadsContinueDuringRestore(t *testing.T) {
 	l := newSharedLog(1)
 	disk, other := vfs.NewMem(), vfs.NewMem()
 	n1, n2 := l.member(), l.member()
@@ -734,8 +726,8 @@ func TestReadsWhileAStateIsTakenOver(t *testing.T) {
 		await(t, first, a, id)
 	}
 	n1.follow(t)
-	n1.tellUpTo(all)
-	n2.tellUpTo(all)
+	n1.deliverUpTo(all)
+	n2.deliverUpTo(all)
 	ctx, cancel := context.WithCancel(context.Background())
 	var readers sync.WaitGroup
 	var rounds atomic.Int64
@@ -790,17 +782,16 @@ func TestReadsWhileAStateIsTakenOver(t *testing.T) {
 		before := rounds.Load()
 		awaitCondition(t, "readers", func() bool { return rounds.Load() > before+10 || t.Failed() })
 		index := snapshot(t, n1)
-		copied(t, n1, disk, other)
-		n2.takeOver(t, received, index)
+		copyState(t, n1, disk, other)
+		n2.restoreFrom(t, received, index)
 	}
 	cancel()
 	readers.Wait()
-	same(t, "the other", dumped(t, second), dumped(t, first))
+	assertSame(t, "the other", dumpState(t, second), dumpState(t, first))
 }
 
-// A node that lacks keys of the data notices when it hears of them, at its start, and as it
-// takes over a state; it follows all the same, but cannot lead. It goes by what the keys
-// are wrapped with now, and forgets those of accounts that are gone.
+// A node detects missing keys when it applies a command, starts, or restores a state. It still
+// replicates, but cannot be the leader. It unlocks when the affected accounts are swept.
 func TestANodeWithoutTheKeysFollows(t *testing.T) {
 	k1 := newKeyLine(t, "k1")
 	for what, other := range map[string]*seal.Keyring{
@@ -827,11 +818,11 @@ func TestANodeWithoutTheKeysFollows(t *testing.T) {
 			}
 			n1.lead(t)
 			a := newAccount(t, first)
-			n2.tellUpTo(all)
+			n2.deliverUpTo(all)
 			locked("a command has brought a key")
 			index := snapshot(t, n1)
-			copied(t, n1, disk, second)
-			n2.takeOver(t, received, index)
+			copyState(t, n1, disk, second)
+			n2.restoreFrom(t, received, index)
 			locked("a state was taken over")
 			if err := lacks.Close(); err != nil {
 				t.Fatal(err)
@@ -840,14 +831,14 @@ func TestANodeWithoutTheKeysFollows(t *testing.T) {
 			o := testOptions(t, second)
 			o.Replica, o.Keyring = n2, other
 			if _, err := Open("data", o); err == nil || !strings.Contains(err.Error(), "data key of") {
-				t.Errorf("alone it opens: %v", err)
+				t.Errorf("Open as the only node: %v, want a data key error", err)
 			}
 			n2.alone = false
 			lacks = open(other, n2, second)
 			locked("it was started")
-			same(t, "what it has", dumped(t, lacks), dumped(t, first))
+			assertSame(t, "the locked node", dumpState(t, lacks), dumpState(t, first))
 			if err := (machine{lacks}).Lead(99); err == nil || first.Locked() {
-				t.Errorf("it leads: %v; the first lacks keys: %t", err, first.Locked())
+				t.Errorf("Lead without keys: %v; the first node is locked: %t", err, first.Locked())
 			}
 			if err := first.DeleteAccount(context.Background(), a); err != nil {
 				t.Fatal(err)
@@ -857,9 +848,8 @@ func TestANodeWithoutTheKeysFollows(t *testing.T) {
 	}
 }
 
-// What the leader seals a follower can read as soon as it has heard of it, by a data
-// key that the leader has made; and whoever reads meets no moment without keys while
-// the node comes to lead or takes over a state.
+// A follower can read sealed data as soon as it has applied it. The keys stay available to readers
+// during leadership changes and Restore.
 func TestSealedReadsOnEveryNode(t *testing.T) {
 	l := newSharedLog(1)
 	keys := newKeyring(t, newKeyLine(t, "k1"))
@@ -880,7 +870,7 @@ func TestSealedReadsOnEveryNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, engines[0], a, r.ID)
-	nodes[1].tellUpTo(all)
+	nodes[1].deliverUpTo(all)
 	want, err := engines[0].Delivery(context.Background(), a, r.ID, ReadOptions{Payload: true})
 	if err != nil || len(want.Body) == 0 {
 		t.Fatalf("%q, %v", want.Body, err)
@@ -911,8 +901,8 @@ func TestSealedReadsOnEveryNode(t *testing.T) {
 		nodes[1].lead(t)
 		nodes[1].follow(t)
 		index := snapshot(t, nodes[0])
-		copied(t, nodes[0], disks[0], disks[1])
-		nodes[1].takeOver(t, received, index)
+		copyState(t, nodes[0], disks[0], disks[1])
+		nodes[1].restoreFrom(t, received, index)
 		nodes[0].lead(t)
 	}
 	cancel()

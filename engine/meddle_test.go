@@ -15,8 +15,7 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// meddler does to the deliveries of an account whatever its owner may, until the
-// engine ends or enough is done.
+// meddler performs random operations on an account's deliveries.
 type meddler struct {
 	engine  *Engine
 	account AccountID
@@ -61,9 +60,8 @@ func (m *meddler) step(ctx context.Context) error {
 	return err
 }
 
-// Whatever an owner does to ordered and other deliveries, over power cuts, the state
-// fits together, and in the end all that is pending is delivered.
-func TestNothingStaysBehindOverPowerCuts(t *testing.T) {
+// Under random operations and power cuts, the state stays consistent and every delivery finishes.
+func TestAllDeliveriesFinishDespitePowerCuts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 12))
 	ctx := context.Background()
@@ -114,7 +112,7 @@ func TestNothingStaysBehindOverPowerCuts(t *testing.T) {
 	}
 }
 
-// verifyCut fails unless the state of an engine that is not open fits together.
+// verifyCut checks the consistency of the state left by a power cut.
 func verifyCut(t *testing.T, fs vfs.FS) {
 	t.Helper()
 	s, err := state.Open("data/state", state.Options{FS: fs, Logger: quiet})
@@ -129,7 +127,7 @@ func verifyCut(t *testing.T, fs vfs.FS) {
 	}
 }
 
-// settle lets everything go on and waits until nothing is pending.
+// settle resumes all lanes and waits until no delivery is pending.
 func (m *meddler) settle(t *testing.T) {
 	t.Helper()
 	e, ctx := m.engine, context.Background()
@@ -138,7 +136,7 @@ func (m *meddler) settle(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// A dead letter may hold a key: purging it lets the others go on.
+	// A dead letter may block an ordering key until it is purged.
 	awaitCondition(t, "nothing pending", func() bool {
 		if _, err := e.StartJob(ctx, m.account, JobPurge, Filter{}, 0); err != nil && !errors.Is(err, ErrTooMany) {
 			t.Fatal(err)

@@ -12,8 +12,7 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// engineMetrics are the engine's counters. Every one is kept as things happen
-// or read in constant time; a scrape costs the same however large the state.
+// engineMetrics holds the engine's counters and histograms.
 type engineMetrics struct {
 	set *metrics.Set
 
@@ -25,7 +24,7 @@ type engineMetrics struct {
 	control    [JobPurge + 1]struct{ changed, skipped *metrics.Counter }
 	dropped    [droppedBodies + 1]struct{ passes, bytes *metrics.Counter }
 	inFlight   atomic.Int64
-	dead       atomic.Int64 // deliveries that became dead letters or were rejected, but the operator's
+	dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events
 
 	attemptSeconds *metrics.PrometheusHistogram
 	syncSeconds    *metrics.PrometheusHistogram
@@ -33,7 +32,7 @@ type engineMetrics struct {
 	commitBytes    *metrics.PrometheusHistogram
 }
 
-// refusal is why a send was refused by the engine.
+// refusal is the reason why a send was refused.
 type refusal int
 
 const (
@@ -44,7 +43,7 @@ const (
 	refusedStorage
 )
 
-// dropReason is why retention dropped something.
+// dropReason is the reason why retention dropped data.
 type dropReason int
 
 const (
@@ -54,7 +53,7 @@ const (
 )
 
 var dropWords = [...]string{
-	droppedForAge: "deliveries past their time", droppedForSize: "the oldest finished deliveries, for their size", droppedBodies: "bodies past their time",
+	droppedForAge: "expired deliveries", droppedForSize: "the oldest finished deliveries to stay within the data limit", droppedBodies: "expired bodies",
 }
 
 var (
@@ -123,8 +122,8 @@ func newEngineMetrics(e *Engine) *engineMetrics {
 	return m
 }
 
-// notNow counts a send that was refused for want of room, of whichever kind.
-func (m *engineMetrics) notNow(err error) {
+// countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.
+func (m *engineMetrics) countOverload(err error) {
 	switch {
 	case errors.Is(err, ErrOverloaded):
 		m.refused(refusedOverload)
@@ -135,7 +134,7 @@ func (m *engineMetrics) notNow(err error) {
 
 func (m *engineMetrics) refused(r refusal) { m.refusals[r].Inc() }
 
-// controlled counts what a replay, a cancellation or a purge has done.
+// controlled counts the deliveries affected by a replay, a cancellation or a purge.
 func (m *engineMetrics) controlled(k JobKind, changed, skipped int) {
 	m.control[k].changed.Add(changed)
 	m.control[k].skipped.Add(skipped)
@@ -144,7 +143,7 @@ func (m *engineMetrics) controlled(k JobKind, changed, skipped int) {
 	}
 }
 
-func (m *engineMetrics) countAttempt(a *attempted) {
+func (m *engineMetrics) countAttempt(a *attemptResult) {
 	m.attempts[a.outcome].Inc()
 	if a.status.Final() {
 		m.finished[a.status].Inc()

@@ -11,16 +11,15 @@ import (
 	"github.com/harepost/harepost/engine/command"
 )
 
-// OperatorAccount is the reserved account whose deliveries are events, see
-// EventOptions. It is there from the first start on that sends events somewhere.
-// An account that is made gets a random id, never this one.
+// OperatorAccount is the reserved account that sends operator events. It is created at the first
+// start with an events target. Other accounts get random ids that differ from it.
 const OperatorAccount AccountID = 1
 
 const operatorName = "operator"
 
 // operatorSecrets are the current values of Options.AdminToken and EventOptions.Secret.
 type operatorSecrets struct {
-	mu          sync.Mutex // held while they are applied to the account; taken before Engine.admin
+	mu          sync.Mutex // held while they are applied to the account; acquired before Service.mu
 	adminToken  *string
 	eventSecret string
 }
@@ -34,14 +33,14 @@ func (e *Engine) SetOperatorSecrets(ctx context.Context, adminToken, eventSecret
 	e.operator.mu.Lock()
 	e.operator.adminToken, e.operator.eventSecret = &adminToken, eventSecret
 	e.operator.mu.Unlock()
-	if term := e.reign.Load(); term != 0 {
-		return e.openOperator(ctx, term)
+	if term := e.term.Load(); term != 0 {
+		return e.syncOperator(ctx, term)
 	}
 	return nil
 }
 
-// openOperator brings the operator's account in line with the admin token and events secret.
-func (e *Engine) openOperator(ctx context.Context, term uint64) error {
+// syncOperator brings the operator's account in line with the admin token and events secret.
+func (e *Engine) syncOperator(ctx context.Context, term uint64) error {
 	o := &e.operator
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -98,7 +97,7 @@ func (e *Engine) createOperator(ctx context.Context, term uint64, secret string)
 	if err != nil {
 		return err
 	}
-	a.ID, a.RatePerMinute = OperatorAccount, NoRateLimit // of its events there is a bound of its own
+	a.ID, a.RatePerMinute = OperatorAccount, NoRateLimit // events have their own limit
 	if secret != "" {
 		a.Secrets[0].Text = secret
 	}
@@ -110,12 +109,12 @@ func (e *Engine) createOperator(ctx context.Context, term uint64, secret string)
 	err = e.addAccount(ctx, term, a, k)
 	e.admin.Unlock()
 	if err != nil {
-		return fmt.Errorf("engine: make the operator's account: %w", err)
+		return fmt.Errorf("engine: create the operator's account: %w", err)
 	}
 	return e.RevokeKey(ctx, a.ID, k.ID)
 }
 
-// addAccount commits a new account. The lock admin is held.
+// addAccount commits a new account. s.mu must be held.
 func (e *Engine) addAccount(ctx context.Context, term uint64, a Account, k account.Key) error {
 	if e.vault.keys != nil {
 		if err := e.addDataKey(ctx, term, a.ID); err != nil {
@@ -130,14 +129,13 @@ func (e *Engine) addAccount(ctx context.Context, term uint64, a Account, k accou
 	return e.commits.propose(ctx, term, command.AppendCreateAccount(nil, &a, &k))
 }
 
-// isOperators reports whether a host is that of the operator's events, which needs
-// no verified domain.
-func (e *Engine) isOperators(a AccountID, host string) bool {
+// isEventsHost reports whether the operator's account sends its events to host, which then needs no
+// verified domain.
+func (e *Engine) isEventsHost(a AccountID, host string) bool {
 	return a == OperatorAccount && e.opts.Events.Target != nil && e.opts.Events.Target.Host == host
 }
 
-// CheckSigningSecret says whether a text has the form of a signing secret: "whsec_"
-// and base64 of 24 to 64 bytes.
+// CheckSigningSecret returns an error unless text is "whsec_" followed by 24 to 64 bytes in base64.
 func CheckSigningSecret(text string) error {
 	if !account.IsSecret(text) {
 		return errors.New(`it is not "whsec_" and base64 of 24 to 64 bytes`)

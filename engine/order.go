@@ -8,34 +8,33 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// releaseLook is how many ordering keys that a dead letter holds the keeper looks
-// at each time, some microseconds each. It goes on there the next time.
-const releaseLook = 4096
+// releaseScanKeys is how many blocked ordering keys one call checks, at a few microseconds each.
+// The next call resumes after them.
+const releaseScanKeys = 4096
 
-// releaseOrders lets the ordering keys go on whose dead letter retention has
-// dropped: nobody could replay or purge it any more.
+// releaseOrders unblocks the ordering keys whose dead letter was dropped by retention. Such a dead
+// letter can no longer be replayed or purged.
 func (e *Engine) releaseOrders() {
-	term := e.reign.Load()
+	term := e.term.Load()
 	if term == 0 {
 		return
 	}
-	gone, next, err := e.state().Abandoned(e.released, releaseLook)
+	gone, next, err := e.state().Abandoned(e.released, releaseScanKeys)
 	if err == nil {
 		e.released = next
 		err = e.proposeReleases(term, gone)
 	}
 	if err != nil && e.ended() == nil {
-		e.opts.Logger.Error("engine: let ordering keys go on whose dead letter was dropped; it will be tried again", "error", err)
+		e.opts.Logger.Error("releasing the ordering keys of dropped dead letters failed and will be retried", "error", err)
 	}
 }
 
-// releaseAtOnce is how many of them share a commit: one by one each would wait for
-// the disk, and the keeper's other duties for all. It holds up the applier for some
-// milliseconds.
-const releaseAtOnce = 256
+// releaseBatchKeys is how many releases share a commit, which takes the applier a few milliseconds.
+// A disk sync for each key would stall the maintenance loop.
+const releaseBatchKeys = 256
 
 func (e *Engine) proposeReleases(term uint64, gone []command.ReleaseOrder) error {
-	for part := range slices.Chunk(gone, releaseAtOnce) {
+	for part := range slices.Chunk(gone, releaseBatchKeys) {
 		cmds := make([][]byte, len(part))
 		for i, c := range part {
 			c.At = e.now().UnixMilli()
@@ -46,13 +45,12 @@ func (e *Engine) proposeReleases(term uint64, gone []command.ReleaseOrder) error
 		}
 	}
 	if len(gone) > 0 {
-		e.opts.Logger.Info("retention has dropped dead letters that held ordering keys; the keys go on", "keys", len(gone))
+		e.opts.Logger.Info("ordering keys released because retention has dropped their dead letters", "keys", len(gone))
 	}
 	return nil
 }
 
-// waitsForOrder fills in whether a delivery that was looked up waits for another
-// with its ordering key.
+// waitsForOrder sets d.WaitsForOrder.
 func (e *Engine) waitsForOrder(a AccountID, found *state.Stored, d *Delivery) (err error) {
 	if d.OrderingKey == "" {
 		return nil

@@ -20,18 +20,17 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// orderLedger is what the senders of ordered deliveries were told, and what the
-// receivers got, by ordering key. The messages of a key are numbered as they are
-// sent, one after another.
+// orderLedger records acknowledged and received messages by ordering key. The messages of a key are
+// numbered in the order sent.
 type orderLedger struct {
 	mu       sync.Mutex
-	sent     map[string]int                // of each key, the last one
-	acked    map[string]map[int]DeliveryID // durable for certain
-	latest   map[string]int                // of each key, the last one that was attempted
-	received map[string]map[int]int        // how often each was taken
+	sent     map[string]int                // last number sent
+	acked    map[string]map[int]DeliveryID // known to be durable
+	latest   map[string]int                // last number attempted
+	received map[string]map[int]int        // successful attempts per message
 	repeats  int
 	faults   []string
-	frozen   bool // what is attempted now belongs to a timeline that a power cut has ended
+	frozen   bool // ignore attempts from the engine that lost power
 }
 
 func newOrderLedger() *orderLedger {
@@ -41,9 +40,8 @@ func newOrderLedger() *orderLedger {
 	}
 }
 
-// attempted notes that a message has arrived, and whether the receiver takes it.
-// What was overtaken must not be attempted any more: it was delivered, for certain
-// and on record, before the one that overtook it had its turn.
+// attempted records a message's arrival and whether the receiver accepts it. An earlier message
+// must not arrive after a later one, because its success was recorded before the later one started.
 func (l *orderLedger) attempted(key string, n int, taken bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,8 +91,8 @@ func (l *orderLedger) ack(key string, n int, id DeliveryID) {
 	l.acked[key][n] = id
 }
 
-// answer is a receiver that notes what arrives and takes it as often as taken says.
-func (l *orderLedger) answer(taken func() bool) http.HandlerFunc {
+// respond returns a handler that records each message and accepts it if taken returns true.
+func (l *orderLedger) respond(taken func() bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
 		key, number, _ := strings.Cut(string(b), " ")
@@ -112,8 +110,7 @@ func orderedSend(target Target, key string, n int) *Send {
 	return s
 }
 
-// send sends to one key until the engine refuses or stop is closed: one by one, or
-// in a batch.
+// send sends small batches with one key, until the engine refuses or sent returns false.
 func (l *orderLedger) send(e *Engine, a AccountID, key string, targets []Target, rng *rand.Rand, sent func() bool) {
 	for sent() {
 		var sends []*Send
@@ -134,8 +131,8 @@ func (l *orderLedger) send(e *Engine, a AccountID, key string, targets []Target,
 	}
 }
 
-// drain waits until nothing is pending: of a key one is under way at a time, so that
-// may take long, but something has to happen all the time.
+// drain waits until no delivery is pending. Ordered deliveries are slow, so it times out only
+// without progress.
 func drain(t *testing.T, e *Engine) {
 	t.Helper()
 	for left := e.state().Pending(); left > 0; left = e.state().Pending() {
@@ -143,7 +140,7 @@ func drain(t *testing.T, e *Engine) {
 	}
 }
 
-// check fails unless all that was acknowledged was taken and nothing was overtaken.
+// check fails unless every acknowledged message was received, in order.
 func (l *orderLedger) check(t *testing.T, e *Engine, a AccountID) {
 	t.Helper()
 	drain(t, e)
@@ -156,7 +153,7 @@ func (l *orderLedger) check(t *testing.T, e *Engine, a AccountID) {
 			}
 			l.mu.Lock()
 			if l.received[key][n] == 0 {
-				t.Errorf("message %d of %s was acknowledged and never taken", n, key)
+				t.Errorf("message %d of %s was acknowledged and never received", n, key)
 			}
 			l.mu.Unlock()
 		}
@@ -169,21 +166,20 @@ func (l *orderLedger) check(t *testing.T, e *Engine, a AccountID) {
 	if r, err := e.state().Verify(); err != nil || len(r.Findings) > 0 {
 		t.Errorf("verify: %v, %v", r.Findings, err)
 	}
-	t.Logf("%d keys, %d messages, %d taken more than once", len(l.acked), all, l.repeats)
+	t.Logf("%d keys, %d messages, %d received more than once", len(l.acked), all, l.repeats)
 }
 
-// Deliveries of a key arrive in the order in which they were accepted, whatever
-// fails at the receivers, and whenever the power goes. What a power cut repeats is
-// the message of a key that was the last to be delivered, and no other.
+// Deliveries with one key arrive in order of acceptance, despite failed attempts and power cuts. A
+// power cut repeats at most the last delivered message of each key.
 func TestOrderSurvivesPowerCuts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 9))
 	l := newOrderLedger()
 	var failing atomic.Int32 // of ten attempts
-	flaky := l.answer(func() bool { return rand.Int32N(10) >= failing.Load() })
+	flaky := l.respond(func() bool { return rand.Int32N(10) >= failing.Load() })
 	targets := []Target{receiver(t, flaky), receiver(t, flaky)}
 	o := testOptions(t, nil)
-	o.Failed = nil // the old timeline may end as it likes
+	o.Failed = nil // failures after the power cut do not matter
 	fs := vfs.NewCrashableMem()
 	var a AccountID
 	cuts := randtest.Runs(t, 20)
@@ -199,7 +195,7 @@ func TestOrderSurvivesPowerCuts(t *testing.T) {
 		}
 		l.freeze(false)
 		var sent atomic.Int64
-		most := 10 + rng.Int64N(200)
+		limit := 10 + rng.Int64N(200)
 		enough := make(chan struct{})
 		var senders sync.WaitGroup
 		for k := range 6 {
@@ -207,10 +203,10 @@ func TestOrderSurvivesPowerCuts(t *testing.T) {
 			senders.Go(func() {
 				l.send(e, a, fmt.Sprint("key-", k), targets, own, func() bool {
 					n := sent.Add(1)
-					if n == most {
+					if n == limit {
 						close(enough)
 					}
-					return n <= most+20
+					return n <= limit+20
 				})
 			})
 		}
@@ -230,13 +226,12 @@ func TestOrderSurvivesPowerCuts(t *testing.T) {
 	l.check(t, openEngine(t, o), a)
 }
 
-// Restarts in good order change nothing either, and neither do unordered
-// deliveries beside.
+// Order also holds across clean restarts and beside unordered deliveries.
 func TestOrderOverRestarts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 10))
 	l := newOrderLedger()
-	targets := []Target{receiver(t, l.answer(func() bool { return rand.IntN(3) > 0 }))}
+	targets := []Target{receiver(t, l.respond(func() bool { return rand.IntN(3) > 0 }))}
 	o := testOptions(t, vfs.NewMem())
 	var a AccountID
 	for round := range 5 {
@@ -270,18 +265,18 @@ func TestOrderOverRestarts(t *testing.T) {
 	}
 	l.check(t, openEngine(t, o), a)
 	if l.repeats > 0 {
-		t.Errorf("%d messages were taken more than once, though nothing has crashed", l.repeats)
+		t.Errorf("%d messages were received more than once without a crash", l.repeats)
 	}
 }
 
-// A delivery that waits says so; a dead letter holds its key over a restart, until
-// it is replayed and delivered.
+// A dead letter blocks its key, also across a restart, until it is replayed and delivered. The next
+// delivery reports WaitsForOrder.
 func TestDeadLetterHoldsItsKey(t *testing.T) {
 	ctx := context.Background()
 	var down atomic.Bool
 	down.Store(true)
 	l := newOrderLedger()
-	target := receiver(t, l.answer(func() bool { return !down.Load() }))
+	target := receiver(t, l.respond(func() bool { return !down.Load() }))
 	o := testOptions(t, vfs.NewMem())
 	e, err := Open("data", o)
 	if err != nil {
@@ -333,8 +328,8 @@ func TestDeadLetterHoldsItsKey(t *testing.T) {
 	}
 }
 
-// A key whose dead letter retention has dropped goes on.
-func TestKeyOfADroppedDeadLetterGoesOn(t *testing.T) {
+// A key is unblocked when retention drops its dead letter.
+func TestDroppedDeadLetterReleasesOrderingKey(t *testing.T) {
 	ctx := context.Background()
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
 		if b, _ := io.ReadAll(r.Body); strings.HasPrefix(string(b), "bad") {
@@ -370,12 +365,12 @@ func TestKeyOfADroppedDeadLetterGoesOn(t *testing.T) {
 	}
 }
 
-// What waits for its turn can be cancelled; its target never hears of it.
-func TestCancelOfOneThatWaits(t *testing.T) {
+// A delivery behind an ordering key can be canceled, and is then never attempted.
+func TestCancelDeliveryBehindOrderingKey(t *testing.T) {
 	ctx := context.Background()
-	goOn := make(chan struct{})
+	proceed := make(chan struct{})
 	l := newOrderLedger()
-	target := receiver(t, l.answer(func() bool { <-goOn; return true }))
+	target := receiver(t, l.respond(func() bool { <-proceed; return true }))
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
 	results := make([]SendResult, 3)
@@ -383,20 +378,19 @@ func TestCancelOfOneThatWaits(t *testing.T) {
 	if d, err := e.Cancel(ctx, a, results[1].Receipt.ID); err != nil || d.Status != StatusCanceled {
 		t.Fatalf("%+v, %v", d, err)
 	}
-	close(goOn)
+	close(proceed)
 	for _, i := range []int{0, 2} {
 		if d := await(t, e, a, results[i].Receipt.ID); d.Status != StatusDelivered {
 			t.Errorf("message %d ended as %s", i+1, d.Status)
 		}
 	}
 	if got := slices.Collect(maps.Keys(l.received["k"])); len(got) != 2 || l.received["k"][2] != 0 {
-		t.Errorf("messages %v were taken", got)
+		t.Errorf("messages %v were received", got)
 	}
 }
 
-// Many keys are let go on together: the keeper has other duties, and a disk that
-// takes its time for each would keep it from them.
-func TestKeysGoOnTogether(t *testing.T) {
+// Releases share commits, because a sync for each key would stall the maintenance loop.
+func TestOrderingKeyReleasesShareCommits(t *testing.T) {
 	ctx := context.Background()
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(400) })
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -431,15 +425,15 @@ func TestKeysGoOnTogether(t *testing.T) {
 	}
 }
 
-// What waits for its turn is in no lane; what has it is counted until it has ended.
-func TestPendingOfAKeyIsTheOneThatHasItsTurn(t *testing.T) {
+// Only the first delivery of an ordering key counts as pending in its lane.
+func TestPendingCountsOnlyHeadOfOrderingKey(t *testing.T) {
 	ctx := context.Background()
-	asked, answer := make(chan struct{}, 1), make(chan struct{})
+	asked, respond := make(chan struct{}, 1), make(chan struct{})
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {
 		asked <- struct{}{}
-		<-answer
+		<-respond
 	})
-	defer close(answer)
+	defer close(respond)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
 	for n := range 3 {
@@ -453,7 +447,7 @@ func TestPendingOfAKeyIsTheOneThatHasItsTurn(t *testing.T) {
 		if err != nil || len(list) != 1 || list[0].Pending != 1 || list[0].InFlight != 1 {
 			t.Errorf("the destination is %+v, %v; want 1 pending and in flight", list, err)
 		}
-		answer <- struct{}{}
+		respond <- struct{}{}
 	}
 	drain(t, e)
 }

@@ -14,14 +14,14 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// orderMix is senders of ordered deliveries that use all that a lane can do to them.
+// orderMix sends ordered deliveries with random flows, limits, delays and pauses.
 type orderMix struct {
 	*orderLedger
 	targets []Target
 	keys    []string // flow keys, with "" for the target's own lane
 }
 
-// mixed is a message with a flow, now and then with limits of it, and a delay.
+// mixed returns a send with a random flow, and sometimes with limits or a delay.
 func (m *orderMix) mixed(key string, n int, rng *rand.Rand) *Send {
 	s := orderedSend(m.targets[rng.IntN(len(m.targets))], key, n)
 	if s.Flow.Key = m.keys[rng.IntN(len(m.keys))]; s.Flow.Key != "" && rng.IntN(4) == 0 {
@@ -33,7 +33,7 @@ func (m *orderMix) mixed(key string, n int, rng *rand.Rand) *Send {
 	return s
 }
 
-// run sends, and pauses and resumes, until so many sends are acknowledged.
+// run sends, pauses and resumes until enough returns true.
 func (m *orderMix) run(t *testing.T, e *Engine, a AccountID, rng *rand.Rand, enough func(acked int64) bool) (wait func()) {
 	var acked atomic.Int64
 	var all sync.WaitGroup
@@ -90,10 +90,10 @@ func TestHeldFlowsKeepOrderOverPowerCuts(t *testing.T) {
 	rng := rand.New(rand.NewPCG(seed, 11))
 	l := newOrderLedger()
 	var failing atomic.Int32 // of ten attempts
-	flaky := l.answer(func() bool { return rand.Int32N(10) >= failing.Load() })
+	flaky := l.respond(func() bool { return rand.Int32N(10) >= failing.Load() })
 	m := &orderMix{l, []Target{receiver(t, flaky), receiver(t, flaky)}, []string{"", "x", "y", ""}}
 	o := testOptions(t, nil)
-	o.Failed = nil // the old timeline may end as it likes
+	o.Failed = nil // failures after the power cut do not matter
 	o.BreakerFailures = 3
 	fs := vfs.NewCrashableMem()
 	var a AccountID
@@ -108,13 +108,13 @@ func TestHeldFlowsKeepOrderOverPowerCuts(t *testing.T) {
 			a = newAccount(t, e)
 		}
 		l.freeze(false)
-		most, reached := 10+rng.Int64N(150), make(chan struct{})
+		limit, reached := 10+rng.Int64N(150), make(chan struct{})
 		var once sync.Once
 		wait := m.run(t, e, a, rng, func(n int64) bool {
-			if n >= most {
+			if n >= limit {
 				once.Do(func() { close(reached) })
 			}
-			return n >= most+20
+			return n >= limit+20
 		})
 		<-reached
 		acked := l.freeze(true)

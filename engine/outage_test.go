@@ -20,7 +20,7 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// A blocking logger holds whoever logs, once it is told to.
+// blocking is a log handler that blocks its callers while on is set.
 type blocking struct {
 	slog.Handler
 	on      atomic.Bool
@@ -50,8 +50,7 @@ func (w *stuckWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Whoever reads the log or the metrics may be slow: nothing is delivered twice
-// for it, and deliveries go on.
+// A slow reader of logs or metrics neither stops nor repeats deliveries.
 func TestSlowLogsAndMetricsRepeatNothing(t *testing.T) {
 	var mu sync.Mutex
 	arrived := make(map[string]int)
@@ -65,8 +64,8 @@ func TestSlowLogsAndMetricsRepeatNothing(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.Now, o.Logger = clock.now, slog.New(h)
 	e := openEngine(t, o)
-	letGo := sync.OnceFunc(func() { h.on.Store(false); close(h.release) })
-	t.Cleanup(letGo)
+	unblock := sync.OnceFunc(func() { h.on.Store(false); close(h.release) })
+	t.Cleanup(unblock)
 	a, ctx := newAccount(t, e), context.Background()
 	s := sendTo(target, "x")
 	s.NotBefore = clock.now().Add(time.Hour)
@@ -75,13 +74,13 @@ func TestSlowLogsAndMetricsRepeatNothing(t *testing.T) {
 	}
 	var stuck sync.WaitGroup
 	defer stuck.Wait()
-	defer letGo()
+	defer unblock()
 	h.on.Store(true)
 	scrape := &stuckWriter{began: make(chan struct{}, 1), release: h.release}
 	stuck.Go(func() { e.WriteMetrics(scrape) })
 	<-scrape.began
-	stuck.Go(func() { _, _ = e.StartJob(ctx, a, JobCancel, Filter{Label: "none"}, 0) }) // says that a job began
-	awaitCondition(t, "somebody to wait for the log's reader", func() bool { return h.held.Load() > 0 })
+	stuck.Go(func() { _, _ = e.StartJob(ctx, a, JobCancel, Filter{Label: "none"}, 0) }) // logs the start of the job
+	awaitCondition(t, "a goroutine to block in the logger", func() bool { return h.held.Load() > 0 })
 	ids := make([]DeliveryID, 50)
 	var sent atomic.Int64
 	stuck.Go(func() {
@@ -94,7 +93,7 @@ func TestSlowLogsAndMetricsRepeatNothing(t *testing.T) {
 			sent.Add(1)
 		}
 	})
-	awaitCondition(t, "sends to be answered while the log is held up", func() bool { return sent.Load() == int64(len(ids)) })
+	awaitCondition(t, "sends to return while the logger is blocked", func() bool { return sent.Load() == int64(len(ids)) })
 	once := func(when string) {
 		t.Helper()
 		for _, id := range ids {
@@ -110,14 +109,13 @@ func TestSlowLogsAndMetricsRepeatNothing(t *testing.T) {
 	}
 	once("while log and metrics are held up")
 	clock.set(time.Minute) // beyond any retry's delay
-	letGo()
+	unblock()
 	stuck.Wait()
 	once("afterwards")
 }
 
-// A response larger than anything that is kept of it, or than is read of it, is
-// an attempt on record like any other.
-func TestLargeResponsesAreOnRecord(t *testing.T) {
+// An attempt is recorded even if its response exceeds the limits for reading and storing.
+func TestLargeResponsesAreRecorded(t *testing.T) {
 	piece := strings.Repeat("r", 64<<10)
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -148,7 +146,7 @@ func TestLargeResponsesAreOnRecord(t *testing.T) {
 		}
 		d := await(t, e, a, r.ID)
 		if d.Status != StatusDeadLetter || len(d.Attempts) != 2 {
-			t.Errorf("large %s: %s after %d attempts, want 2 on record", what, d.Status, len(d.Attempts))
+			t.Errorf("large %s: %s after %d attempts, want 2 recorded", what, d.Status, len(d.Attempts))
 		}
 		for _, at := range d.Attempts {
 			if at.Outcome != OutcomeFailed || at.Error == "" || len(at.ResponseBody) > 64<<10 {
@@ -175,10 +173,9 @@ func unsteadyNames(t *testing.T, down *atomic.Bool) (addr string) {
 	return n.Addr()
 }
 
-// No worker gives up for ever: after an outage of DNS, or of all targets, in
-// which every worker has failed more than once, deliveries are delivered by
-// themselves.
-func TestDeliveriesGoOnAfterAnOutage(t *testing.T) {
+// Deliveries resume after an outage of DNS or of the target in which every worker has failed
+// repeatedly.
+func TestDeliveriesResumeAfterOutage(t *testing.T) {
 	for _, what := range []string{"DNS", "target"} {
 		t.Run(what, func(t *testing.T) {
 			var noDNS, noTarget atomic.Bool
@@ -186,7 +183,7 @@ func TestDeliveriesGoOnAfterAnOutage(t *testing.T) {
 			noTarget.Store(what == "target")
 			target := receiver(t, func(http.ResponseWriter, *http.Request) {
 				if noTarget.Load() {
-					panic(http.ErrAbortHandler) // the connection ends without an answer
+					panic(http.ErrAbortHandler) // closes the connection without a response
 				}
 			})
 			target.Host = "target.your-app.com"

@@ -17,50 +17,47 @@ import (
 	"github.com/harepost/harepost/internal/randtest"
 )
 
-// promises are what the clients of a crash test were told of other things than
-// single sends: each is looked at after the next start. The power is cut by the
-// client that is told one of them, at once, before the engine can do any more.
+// promises holds a check for each acknowledged operation, to run after the next start. A client
+// cuts the power immediately after an acknowledgement, before the engine can do more work.
 type promises struct {
 	mu   sync.Mutex
 	kept map[string]func(*Engine) error
 
 	fs    *vfs.MemFS
 	cfg   vfs.CrashCloneCfg
-	left  int // until the cut
+	left  int // promises until the cut
 	done  chan struct{}
 	clone *vfs.MemFS
-	then  map[string]func(*Engine) error // kept, when it was cut
+	then  map[string]func(*Engine) error // copy of kept at the cut
 }
 
-// cutAfter has the power cut when so many promises more are given.
+// cutAfter schedules a power cut after n more promises.
 func (p *promises) cutAfter(n int, fs *vfs.MemFS, cfg vfs.CrashCloneCfg) (done <-chan struct{}) {
 	p.fs, p.cfg, p.left, p.done = fs, cfg, n, make(chan struct{})
 	return p.done
 }
 
-// promise notes what was acknowledged just now.
+// promise registers the check for an operation that was just acknowledged.
 func (p *promises) promise(what string, holds func(*Engine) error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.kept[what] = holds
 	if p.left--; p.left == 0 {
-		// What is taken back meanwhile waits for the lock, and has not been asked
-		// for yet.
+		// A concurrent takeBack waits for the lock, so its operation has not started yet.
 		p.clone, p.then = p.fs.CrashClone(p.cfg), maps.Clone(p.kept)
 		close(p.done)
 	}
 }
 
-// takeBack is called before something is asked for that ends a promise: from
-// then on a power cut may find it either way.
+// takeBack removes a promise before an operation that undoes it. After a power cut, either outcome
+// is then valid.
 func (p *promises) takeBack(what string) {
 	p.mu.Lock()
 	delete(p.kept, what)
 	p.mu.Unlock()
 }
 
-// within waits until a condition holds that nobody tells of. Other than
-// awaitCondition it may be called on any goroutine.
+// within polls until holds returns true. Unlike awaitCondition, it may run on any goroutine.
 func within(what string, holds func() (bool, error)) error {
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
@@ -72,17 +69,17 @@ func within(what string, holds func() (bool, error)) error {
 		select {
 		case <-tick.C:
 		case <-timeout:
-			return fmt.Errorf("waited in vain for %s", what)
+			return fmt.Errorf("timed out waiting for %s", what)
 		}
 	}
 }
 
-// A promisedClient asks for one thing after the other for an account of its own.
+// A promisedClient performs operations one at a time on its own account.
 type promisedClient struct {
 	*promises
 	n       int
 	account AccountID
-	target  Target // answers 404
+	target  Target // responds with 404
 	serial  int
 }
 
@@ -101,7 +98,7 @@ func (c *promisedClient) send(e *Engine, body, label string, change func(*Send))
 
 func inAnHour(s *Send) { s.NotBefore = time.Now().Add(time.Hour) }
 
-// endsAs waits until a delivery has ended, after so many attempts at least.
+// endsAs waits until a delivery has the wanted status and at least that many attempts.
 func (c *promisedClient) endsAs(e *Engine, id DeliveryID, want Status, attempts int) error {
 	return within(fmt.Sprintf("%s to be %s after %d attempts", id, want, attempts), func() (bool, error) {
 		d, err := e.Delivery(context.Background(), c.account, id, ReadOptions{})
@@ -109,7 +106,7 @@ func (c *promisedClient) endsAs(e *Engine, id DeliveryID, want Status, attempts 
 	})
 }
 
-// batch: every accepted send of a batch is there.
+// batch promises that every accepted send of a batch is readable.
 func (c *promisedClient) batch(e *Engine) error {
 	name := c.name("batch")
 	var sends []*Send
@@ -138,7 +135,7 @@ func (c *promisedClient) batch(e *Engine) error {
 	return nil
 }
 
-// cancel: a cancelled delivery stays canceled.
+// cancel promises that a canceled delivery stays canceled.
 func (c *promisedClient) cancel(e *Engine) error {
 	name := c.name("cancel")
 	id, err := c.send(e, "x", "cancel", inAnHour)
@@ -152,7 +149,7 @@ func (c *promisedClient) cancel(e *Engine) error {
 	return nil
 }
 
-// replay: a replayed delivery is attempted again.
+// replay promises that a replayed delivery is attempted again.
 func (c *promisedClient) replay(e *Engine) error {
 	name := c.name("replay")
 	id, err := c.send(e, "x", "replay", func(*Send) {})
@@ -162,7 +159,7 @@ func (c *promisedClient) replay(e *Engine) error {
 	if err == nil {
 		err = within("the replay", func() (bool, error) {
 			_, err := e.Replay(context.Background(), c.account, id)
-			if errors.Is(err, ErrPending) { // its attempt is on record, and the scheduler is yet to be told
+			if errors.Is(err, ErrPending) { // the scheduler has not seen the attempt's record yet
 				return false, nil
 			}
 			return true, err
@@ -175,11 +172,11 @@ func (c *promisedClient) replay(e *Engine) error {
 	return nil
 }
 
-// jobGoesOn: a job that has begun ends, having done all of them.
-func (c *promisedClient) jobGoesOn(e *Engine) error {
+// job promises that a started job processes all its deliveries.
+func (c *promisedClient) job(e *Engine) error {
 	name := c.name("job")
 	var ids []DeliveryID
-	for range stepMost + 3 { // two steps
+	for range maxStepDeliveries + 3 { // two steps
 		id, err := c.send(e, "x", name, inAnHour)
 		if err != nil {
 			return err
@@ -190,7 +187,7 @@ func (c *promisedClient) jobGoesOn(e *Engine) error {
 	if err != nil {
 		return err
 	}
-	c.promise(name+" goes on", func(e *Engine) error {
+	c.promise(name+" finishes", func(e *Engine) error {
 		err := within("its end", func() (bool, error) {
 			now, err := e.Job(context.Background(), c.account, j.ID)
 			if err == nil && now.Status == JobDone && now.Done != int64(len(ids)) {
@@ -206,7 +203,7 @@ func (c *promisedClient) jobGoesOn(e *Engine) error {
 	return nil
 }
 
-// purge: what was purged stays gone, and its job is at its end.
+// purge promises that purged deliveries stay deleted and the job stays finished.
 func (c *promisedClient) purge(e *Engine) error {
 	name := c.name("purge")
 	var ids []DeliveryID
@@ -235,7 +232,7 @@ func (c *promisedClient) purge(e *Engine) error {
 	}
 	c.promise(name, func(e *Engine) error {
 		if ok, err := ended(e); err != nil || !ok {
-			return fmt.Errorf("its job had ended, and has not any more: %w", err)
+			return fmt.Errorf("the finished job is unfinished again: %w", err)
 		}
 		for _, id := range ids {
 			if _, err := e.Delivery(context.Background(), c.account, id, ReadOptions{}); !errors.Is(err, ErrNotFound) {
@@ -247,7 +244,7 @@ func (c *promisedClient) purge(e *Engine) error {
 	return nil
 }
 
-// keys: a key that was made authenticates, one that was revoked does not.
+// keys promises that a created key authenticates and a revoked key does not.
 func (c *promisedClient) keys(e *Engine) error {
 	name := c.name("key")
 	k, text, err := e.CreateKey(context.Background(), c.account)
@@ -274,7 +271,7 @@ func (c *promisedClient) keys(e *Engine) error {
 	return nil
 }
 
-// domains: one that was added is there, one that was deleted is not.
+// domains promises that an added domain exists and a deleted domain does not.
 func (c *promisedClient) domains(e *Engine) error {
 	name := c.name("domain")
 	domain := fmt.Sprintf("d%d.example", c.serial)
@@ -301,7 +298,7 @@ func (c *promisedClient) domains(e *Engine) error {
 	return nil
 }
 
-// rotation: the secret is the one that the last rotation returned, alone.
+// rotation promises that the last rotation's secret is the only one.
 func (c *promisedClient) rotation(e *Engine) error {
 	name := fmt.Sprint("client ", c.n, " secret")
 	c.takeBack(name)
@@ -313,16 +310,16 @@ func (c *promisedClient) rotation(e *Engine) error {
 		s, err := e.SigningSecret(context.Background(), c.account)
 		owner, _ := e.Account(context.Background(), c.account)
 		if err == nil && (s != r.SigningSecret || len(owner.Secrets) != 1) {
-			err = fmt.Errorf("it is another one, of %d", len(owner.Secrets))
+			err = fmt.Errorf("the secret differs, or the account has %d secrets instead of 1", len(owner.Secrets))
 		}
 		return err
 	})
 	return nil
 }
 
-// work asks until it is stopped.
+// work performs random operations until stop is closed.
 func (c *promisedClient) work(e *Engine, rng *rand.Rand, stop <-chan struct{}) error {
-	all := []func(*Engine) error{c.batch, c.cancel, c.replay, c.jobGoesOn, c.purge, c.keys, c.domains, c.rotation}
+	all := []func(*Engine) error{c.batch, c.cancel, c.replay, c.job, c.purge, c.keys, c.domains, c.rotation}
 	for {
 		if err := all[rng.IntN(len(all))](e); err != nil {
 			return err
@@ -335,17 +332,15 @@ func (c *promisedClient) work(e *Engine, rng *rand.Rand, stop <-chan struct{}) e
 	}
 }
 
-// A power cut at any moment, with any part of what was not synced on disk,
-// takes back nothing of what was acknowledged: the sends of a batch, a replay,
-// a cancellation, a job and its steps, a purge, a key and its end, a domain and
-// its end, a signing secret.
+// A power cut undoes no acknowledged operation, however much unsynced data survives. This covers
+// batches, replays, cancellations, jobs, purges, keys, domains and signing secrets.
 func TestPowerCutKeepsEveryPromise(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 11))
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) })
 	p := &promises{kept: make(map[string]func(*Engine) error)}
 	o := testOptions(t, nil)
-	o.Failed = nil // the old timeline may end as it likes
+	o.Failed = nil // failures after the power cut do not matter
 	o.KeysPerAccount, o.DomainsPerAccount = 1<<20, 1<<20
 	fs := vfs.NewCrashableMem()
 	var clients []*promisedClient
@@ -359,7 +354,7 @@ func TestPowerCutKeepsEveryPromise(t *testing.T) {
 		}
 		for what, holds := range p.kept {
 			if err := holds(e); err != nil {
-				t.Errorf("after cut %d: what was acknowledged does not hold: %s: %v", cut, what, err)
+				t.Errorf("after cut %d: an acknowledged change was lost: %s: %v", cut, what, err)
 			}
 		}
 		given += len(p.kept)
@@ -368,7 +363,7 @@ func TestPowerCutKeepsEveryPromise(t *testing.T) {
 			closeEngine(t, e)
 			break
 		}
-		if len(p.kept) > 1000 { // make crash: they were looked at often enough
+		if len(p.kept) > 1000 { // bounds the checks in long runs
 			clear(p.kept)
 		}
 		for n := len(clients); n < 4; n++ {
@@ -398,5 +393,5 @@ func TestPowerCutKeepsEveryPromise(t *testing.T) {
 		closeEngine(t, e)
 		fs, p.kept = p.clone, p.then
 	}
-	t.Logf("%d power cuts, %d promises looked at", cuts, given)
+	t.Logf("%d power cuts, %d promises checked", cuts, given)
 }

@@ -2,22 +2,22 @@ package engine
 
 import "fmt"
 
-// Protocol is the newest version of the log's commands that this program reads. The nodes of
-// a cluster tell each other theirs.
+// Protocol is the newest version of the log's commands that this program reads. The nodes of a
+// cluster exchange their versions.
 //
-// Version 2 adds accounts that are trusted, and statuses to retry.
+// Version 2 adds trusted accounts and Policy.RetryOn.
 const Protocol = 2
 
-// ProtocolLog is implemented by a Log on several machines, which may run two neighbouring
-// releases. OldestProtocol returns the lowest Protocol among the nodes, 0 for one that
-// has not been heard from, and the id of that node.
+// ProtocolLog is implemented by a replicated Log, whose nodes may run neighboring releases.
+// OldestProtocol returns the lowest Protocol among the nodes and that node's id. A node that has
+// not reported its version counts as 0.
 type ProtocolLog interface {
 	OldestProtocol() (protocol int, node string)
 }
 
 // UpgradeError reports that a feature needs a newer release on a node of the cluster.
 type UpgradeError struct {
-	Feature string // what was asked for, as in "trusted accounts"
+	Feature string // the requested feature, such as "trusted accounts"
 	Node    string // empty: the nodes are not known yet
 	Unheard bool   // the node has not been heard from, so its release is not known
 }
@@ -32,10 +32,10 @@ func (e *UpgradeError) Error() string {
 	return fmt.Sprintf("%s: node %s runs a release that cannot read this: upgrade it first", e.Feature, e.Node)
 }
 
-// allRead returns nil if every node of the cluster reads commands of a Protocol, and else an
-// *UpgradeError. An older node stops at a command that it cannot read, so a command
-// of the newest Protocol is written only after this.
-func (e *Engine) allRead(protocol int, feature string) error {
+// requireProtocol returns an [*UpgradeError] unless every node supports the protocol version. An
+// older node stops at a command that it cannot read, so call it before writing a new kind of
+// command.
+func (e *Engine) requireProtocol(protocol int, feature string) error {
 	l, ok := e.log.(ProtocolLog)
 	if !ok {
 		return nil

@@ -12,49 +12,45 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// A quota keeps the data within Options.MaxDataBytes: the oldest finished
-// deliveries go first, and when none is left, or they do not go fast enough,
-// sends are refused. Pending ones are never touched, and go on.
+// A quota keeps the data within a size limit by dropping the oldest finished deliveries. Sends are
+// refused if none are left or space is not freed fast enough. Pending deliveries are unaffected.
 //
-// It works in steps, each of which drops the oldest part of what is finished, and
-// then waits: the state gives the room back some moments later, and what one step
-// frees must not be missed by the next. How much a step drops goes by bytes and
-// not by the clock, which may have leapt.
+// It pauses after each step, because Pebble frees the space with a delay and the next step must see
+// the result. Steps are sized in bytes rather than time, since the clock may have leapt.
 type quota struct {
-	max int64 // 0: none
+	max int64 // 0 means no limit
 
 	full  atomic.Bool  // sends are refused
-	used  atomic.Int64 // when it was last looked at
-	since atomic.Int64 // taken since
+	used  atomic.Int64 // bytes on disk at the last check
+	since atomic.Int64 // bytes accepted since the last check
 
-	mu   sync.Mutex // one look at a time
-	wait int        // seconds before the next step
-	told bool       // full, as last logged
+	mu     sync.Mutex // held during a check; guards the rest
+	wait   int        // seconds before the next step
+	logged bool       // full, as last logged
 }
 
 const (
-	// A step drops as much as there is too much, but at least a trimLeast-th and
-	// at most a trimMost-th of what is finished.
-	trimLeast, trimMost = 64, 8
+	// A step drops the excess, clamped to between 1/minTrimPart and 1/maxTrimPart of the finished
+	// deliveries.
+	minTrimPart, maxTrimPart = 64, 8
 
-	// trimTries is how often the moment is halved up to which a step drops.
+	// trimTries bounds the binary search for a step's cutoff.
 	trimTries = 20
 
-	// trimPause is how many seconds a step is given to show on disk, and
-	// trimUrgently how many while sends are refused.
+	// trimPause is the number of seconds between steps, and trimUrgently the number while sends are
+	// refused.
 	trimPause, trimUrgently = 5, 2
 )
 
-// crowded is how full it may become while finished deliveries are being dropped,
-// and roomy where sends are taken again: otherwise they would be refused and
-// taken in turns.
-func (q *quota) crowded() int64 { return q.max + q.max/10 }
-func (q *quota) roomy() int64   { return q.max - q.max/50 }
+// Sends are refused above highWater, even while trimming, and accepted again at lowWater. The gap
+// prevents flapping.
+func (q *quota) highWater() int64 { return q.max + q.max/10 }
+func (q *quota) lowWater() int64  { return q.max - q.max/50 }
 
-// dataBytes is what the data directory takes on disk.
+// dataBytes returns the size of the log and the state on disk.
 func (e *Engine) dataBytes() int64 { return e.log.Bytes() + e.state().DiskBytes() }
 
-// watchQuota looks after the quota once a second.
+// watchQuota measures the data and trims it if necessary. It must be called once a second.
 func (e *Engine) watchQuota() {
 	q := &e.quota
 	if q.max == 0 {
@@ -63,8 +59,8 @@ func (e *Engine) watchQuota() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	used := e.dataBytes()
-	q.looked(used)
-	if used <= q.roomy() {
+	q.setUsed(used)
+	if used <= q.lowWater() {
 		e.setFull(false, used)
 	}
 	if used <= q.max && !q.full.Load() {
@@ -72,26 +68,25 @@ func (e *Engine) watchQuota() {
 		return
 	}
 	left := true
-	if q.wait--; q.wait < 0 && e.leads() {
-		if q.wait = trimPause; used > q.crowded() {
+	if q.wait--; q.wait < 0 && e.isLeader() {
+		if q.wait = trimPause; used > q.highWater() {
 			q.wait = trimUrgently
 		}
 		var err error
 		if left, err = e.trim(used); err != nil {
-			e.opts.Logger.Error("engine: trim to --max-data-bytes; it will be tried again", "error", err)
+			e.opts.Logger.Error("trimming the data to --max-data-bytes failed and will be retried", "error", err)
 		}
 	}
 	if !left {
-		e.compactor.requestAll() // what is left of what was dropped
+		e.compactor.requestAll() // dropped rows may still take space
 	}
-	if !left || used > q.crowded() {
+	if !left || used > q.highWater() {
 		e.setFull(true, used)
 	}
 }
 
-// looked notes what is used; taken adds what was taken since. Between two looks
-// the data of a second comes in, which may be a lot.
-func (q *quota) looked(used int64) {
+// setUsed stores a new measurement.
+func (q *quota) setUsed(used int64) {
 	q.used.Store(used)
 	q.since.Store(0)
 }
@@ -104,17 +99,17 @@ func (q *quota) taken(bytes int) {
 
 // isFull reports whether sends are refused.
 func (q *quota) isFull() bool {
-	return q.full.Load() || q.max > 0 && q.used.Load()+q.since.Load() > q.crowded()
+	return q.full.Load() || q.max > 0 && q.used.Load()+q.since.Load() > q.highWater()
 }
 
 func (e *Engine) setFull(full bool, used int64) {
 	q := &e.quota
 	q.full.Store(full)
-	if q.told == full {
+	if q.logged == full {
 		return
 	}
-	if q.told = full; full {
-		e.opts.Logger.Error("the data has reached its limit: sends are refused, deliveries go on", "bytes", used, "limit", q.max)
+	if q.logged = full; full {
+		e.opts.Logger.Error("the data has reached its limit: sends are refused, deliveries continue; raise --max-data-bytes or cancel pending deliveries", "bytes", used, "limit", q.max)
 		return
 	}
 	e.opts.Logger.Info("the data is below its limit again: sends are accepted", "bytes", used, "limit", q.max)
@@ -123,7 +118,7 @@ func (e *Engine) setFull(full bool, used int64) {
 // trim drops the oldest part of the finished deliveries. It reports false when
 // there are none.
 func (e *Engine) trim(used int64) (left bool, err error) {
-	// What the log still has of what is flushed goes at once.
+	// A flush lets the log be truncated immediately.
 	if err := e.state().FlushSoon(); err != nil {
 		return true, err
 	}
@@ -134,12 +129,12 @@ func (e *Engine) trim(used int64) (left bool, err error) {
 	if finished == nil {
 		return false, e.unpinLog()
 	}
-	until, err := trimUntil(finished, used-e.quota.roomy())
+	until, err := trimUntil(finished, used-e.quota.lowWater())
 	if err != nil {
 		return true, fmt.Errorf("trim: %w", err)
 	}
 	var dropped int64
-	term := e.reign.Load()
+	term := e.term.Load()
 	err = e.eachSpan(func(first, last AccountID) error {
 		c := command.Trim{First: first, Last: last, Accepted: until}
 		needed, bytes, err := e.state().NeedsTrim(c)
@@ -152,15 +147,15 @@ func (e *Engine) trim(used int64) (left bool, err error) {
 	if err != nil {
 		return true, fmt.Errorf("trim: %w", err)
 	}
-	e.dropped(droppedForSize, dropped, time.UnixMilli(until), "bytes_before", used, "limit", e.quota.max)
-	return true, e.state().FlushSoon() // a deletion frees nothing while it is in memory only
+	e.reportDrop(droppedForSize, dropped, time.UnixMilli(until), "bytes_before", used, "limit", e.quota.max)
+	return true, e.state().FlushSoon() // a deletion frees no space until it is flushed
 }
 
-// trimUntil is up to which moment a step drops what was accepted.
+// trimUntil returns a step's cutoff in Unix milliseconds. Deliveries accepted earlier are dropped.
 func trimUntil(finished *state.Finished, tooMuch int64) (until int64, err error) {
 	after, until := finished.Oldest, finished.Newest+1
 	all, err := finished.DiskBytes(until)
-	want := min(max(tooMuch, all/trimLeast), all/trimMost)
+	want := min(max(tooMuch, all/minTrimPart), all/maxTrimPart)
 	for try := 0; try < trimTries && until-after > 1 && err == nil; try++ {
 		var n int64
 		middle := after + (until-after)/2
@@ -173,17 +168,17 @@ func trimUntil(finished *state.Finished, tooMuch int64) (until int64, err error)
 	return until, err
 }
 
-// unpinLog applies a command that does nothing, if the log is what is large:
-// young deliveries that hold it leave memory for the disk queue with it.
+// unpinLog commits an empty command if the log is too large. Applying it moves the in-memory
+// deliveries that pin the log to the disk queue.
 func (e *Engine) unpinLog() error {
 	if e.log.Bytes() <= e.opts.LogBytes {
 		return nil
 	}
-	return e.commits.propose(context.Background(), e.reign.Load(), command.AppendTrim(nil, &command.Trim{}))
+	return e.commits.propose(context.Background(), e.term.Load(), command.AppendTrim(nil, &command.Trim{}))
 }
 
-// eachSpan calls fn with the accounts, retainAccounts at a time, so that no
-// command holds up the applier for long. The last span has no upper end.
+// eachSpan calls fn for ranges of retainAccounts accounts, so that no command blocks the applier
+// for long. The last range has no upper bound.
 func (e *Engine) eachSpan(fn func(first, last AccountID) error) error {
 	accounts, first := e.state().Directory().Accounts(), AccountID(0)
 	for {

@@ -17,15 +17,15 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// noise does not compress.
+// noise returns n incompressible bytes.
 func noise(seed, n int) string {
 	b := make([]byte, n)
 	rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)}).Read(b)
 	return string(b)
 }
 
-// At its limit the engine drops what finished, the oldest first, and goes on;
-// with nothing finished left it refuses sends, and goes on delivering.
+// At its limit the engine drops finished deliveries, oldest first. When none are left, it refuses
+// sends and continues to deliver.
 func TestQuota(t *testing.T) {
 	harnesstest.Long(t)
 	var down atomic.Bool
@@ -53,7 +53,7 @@ func TestQuota(t *testing.T) {
 		r, err := e.Send(ctx, a, s)
 		return r.ID, err
 	}
-	second := func() { // of the keeper, after the pause between two steps
+	second := func() { // runs the next step without its pause
 		e.quota.mu.Lock()
 		e.quota.wait = 0
 		e.quota.mu.Unlock()
@@ -76,7 +76,7 @@ func TestQuota(t *testing.T) {
 		}
 	}
 	if n := len(delivered); n < 150 {
-		t.Errorf("only %d of 300 sends were taken, though all that was there had finished", n)
+		t.Errorf("only %d of 300 sends were accepted, although all deliveries had finished", n)
 	}
 	gone := 0
 	for _, id := range delivered {
@@ -87,7 +87,7 @@ func TestQuota(t *testing.T) {
 		case err != nil:
 			t.Fatal(err)
 		default:
-			// From the first that is there on, all are: the oldest went first.
+			// The oldest are dropped first, so all newer deliveries must exist.
 			for _, newer := range delivered[gone:] {
 				if _, err := e.Delivery(ctx, a, newer, ReadOptions{}); err != nil {
 					t.Fatalf("%s is gone, the older %s is not: %v", newer, id, err)
@@ -124,7 +124,7 @@ func TestQuota(t *testing.T) {
 			second()
 		}
 		if len(pending) > 2000 {
-			t.Fatalf("%d bytes are pending, and sends are still taken", len(pending)*32<<10)
+			t.Fatalf("%d bytes are pending, and sends are still accepted", len(pending)*32<<10)
 		}
 	}
 	results := make([]SendResult, 1)
@@ -144,26 +144,25 @@ func TestQuota(t *testing.T) {
 	for _, id := range pending {
 		left[id.String()] = true
 	}
-	for len(left) > 0 { // they go on, however little room there is
+	for len(left) > 0 { // deliveries continue at the limit
 		delete(left, <-arrived)
 	}
-	for e.Ready() != nil { // finished deliveries make room
+	for e.Ready() != nil { // finished deliveries can be dropped
 		second()
 	}
 	if _, err := send(5000); err != nil {
-		t.Errorf("with room again: %v", err)
+		t.Errorf("send after space was freed: %v", err)
 	}
 }
 
-// Room that the log takes for the sake of a young delivery, which a suspended
-// account may have for weeks, is not made by dropping what finished; nor is the
-// state flushed again and again for it.
-func TestALogThatIsHeldCostsNoHistory(t *testing.T) {
+// A suspended account's in-memory delivery may pin the log for weeks. That must cause neither the
+// loss of finished deliveries nor constant flushes.
+func TestPinnedLogDropsNoFinishedDeliveries(t *testing.T) {
 	harnesstest.Long(t)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.LogSegmentBytes, o.State.MemTableBytes = 0, 0
-	o.MaxDataBytes = 64 << 20 // the least that serve takes
+	o.MaxDataBytes = 64 << 20 // the minimum that serve accepts
 	e := openEngine(t, o)
 	ctx := context.Background()
 	sleeping, a := newAccount(t, e), newAccount(t, e)
@@ -178,7 +177,7 @@ func TestALogThatIsHeldCostsNoHistory(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, e, a, first.ID)
-	for i := range 1200 { // 38 MiB: all of it fits, were the log not held
+	for i := range 1200 { // 38 MiB, which fits unless the log stays pinned
 		r, err := e.Send(ctx, a, sendTo(target, noise(i, 32<<10)))
 		if err != nil {
 			t.Fatalf("send %d with %d bytes of log: %v", i, e.log.Bytes(), err)
@@ -188,8 +187,8 @@ func TestALogThatIsHeldCostsNoHistory(t *testing.T) {
 			e.watchQuota()
 		}
 	}
-	if n, most := e.log.Bytes(), e.opts.LogBytes*5/4+4*e.opts.LogSegmentBytes; n > most {
-		t.Errorf("the log has %d bytes, want at most %d", n, most)
+	if n, limit := e.log.Bytes(), e.opts.LogBytes*5/4+4*e.opts.LogSegmentBytes; n > limit {
+		t.Errorf("the log has %d bytes, want at most %d", n, limit)
 	}
 	if n := e.state().Metrics().Flush.Count; n > 60 {
 		t.Errorf("%d flushes for 1,200 sends", n)
@@ -202,7 +201,7 @@ func TestALogThatIsHeldCostsNoHistory(t *testing.T) {
 	}
 }
 
-// A step of the quota drops as little when the clock has leapt.
+// A clock leap does not make a step of the quota drop more.
 func TestALeapDoesNotMakeTrimsLarger(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
@@ -245,8 +244,8 @@ func TestALeapDoesNotMakeTrimsLarger(t *testing.T) {
 	}
 }
 
-// Bodies go before their rows, also the short ones; what is pending or dead keeps
-// its own.
+// Bodies of any size are dropped before their rows, except those of pending deliveries and dead
+// letters.
 func TestRetainPayload(t *testing.T) {
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.Path, "dead") {
@@ -280,7 +279,7 @@ func TestRetainPayload(t *testing.T) {
 		k.id = r.ID
 		all = append(all, k)
 	}
-	look := func(dropped bool) {
+	check := func(dropped bool) {
 		t.Helper()
 		for _, k := range all {
 			d, err := e.Delivery(ctx, a, k.id, ReadOptions{Payload: true})
@@ -293,10 +292,10 @@ func TestRetainPayload(t *testing.T) {
 		}
 	}
 	e.retain()
-	look(false)
+	check(false)
 	ahead.Store(int64(4 * time.Hour))
 	e.retain()
-	look(true)
+	check(true)
 	if _, err := e.Replay(ctx, a, all[0].id); !errors.Is(err, ErrPayloadGone) {
 		t.Errorf("replay without a body: %v", err)
 	}
@@ -308,43 +307,42 @@ func TestRetainPayload(t *testing.T) {
 	}
 }
 
-// A clock that leaps ahead is not believed at once, and one that is set back
-// again in time has done no harm.
+// After a leap the clock is not trusted for an hour, so correcting it in time loses no data.
 func TestClockLeapDropsNothingForAWhile(t *testing.T) {
 	begin := time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC)
 	g := leapGuard{last: begin}
 	now := begin
-	minute := func() bool { now = now.Add(time.Minute); ok, _ := g.look(now); return ok }
+	minute := func() bool { now = now.Add(time.Minute); ok, _ := g.check(now); return ok }
 	for range 100 {
 		if !minute() {
-			t.Fatal("a clock that ticks is not believed")
+			t.Fatal("a steady clock is not trusted")
 		}
 	}
 	now = now.Add(10 * 24 * time.Hour)
-	if ok, leapt := g.look(now); ok || leapt < 10*24*time.Hour {
-		t.Errorf("a leap of ten days: believed %v, leapt %v", ok, leapt)
+	if ok, leapt := g.check(now); ok || leapt < 10*24*time.Hour {
+		t.Errorf("a leap of ten days: trusted %v, leapt %v", ok, leapt)
 	}
 	for i := range 59 {
 		if minute() {
-			t.Fatalf("it is believed after %d minutes", i+1)
+			t.Fatalf("the clock is trusted after only %d minutes", i+1)
 		}
 	}
 	now = now.Add(-10 * 24 * time.Hour) // corrected in the last minute
 	if !minute() {
-		t.Error("the clock that was set right is not believed")
+		t.Error("the corrected clock is not trusted")
 	}
-	now = now.Add(5 * time.Hour) // and one that stays
-	g.look(now)
+	now = now.Add(5 * time.Hour) // a leap that is not corrected
+	g.check(now)
 	for range 59 {
 		minute()
 	}
 	if !minute() {
-		t.Error("a leap that has lasted for an hour is not believed")
+		t.Error("the clock is not trusted an hour after the leap")
 	}
 }
 
-// A clock that is wrong from the start on is not believed either.
-func TestALeapOverARestartHoldsRetentionBack(t *testing.T) {
+// A clock that leapt while the engine was stopped is not trusted either.
+func TestClockLeapAcrossRestartPausesRetention(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var ahead atomic.Int64
 	o := testOptions(t, vfs.NewMem())
@@ -364,19 +362,19 @@ func TestALeapOverARestartHoldsRetentionBack(t *testing.T) {
 	e = openEngine(t, o)
 	var g leapGuard
 	for range 60 {
-		e.retainIfBelieved(&g)
+		e.retainIfClockTrusted(&g)
 		if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); err != nil {
-			t.Fatal(fmt.Errorf("dropped at once after a start: %w", err))
+			t.Fatal(fmt.Errorf("dropped within an hour of the start: %w", err))
 		}
 	}
-	e.retainIfBelieved(&g)
+	e.retainIfClockTrusted(&g)
 	if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); !errors.Is(err, ErrNotFound) {
-		t.Errorf("the clock has been so for an hour: %v", err)
+		t.Errorf("an hour after the start: %v, want ErrNotFound", err)
 	}
 }
 
-// The engine holds its own retention back, and says so.
-func TestLeapHoldsRetentionBack(t *testing.T) {
+// Retention pauses for an hour after a leap.
+func TestClockLeapPausesRetention(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var ahead atomic.Int64
 	o := testOptions(t, vfs.NewMem())
@@ -391,12 +389,12 @@ func TestLeapHoldsRetentionBack(t *testing.T) {
 	g := leapGuard{last: o.Now().Round(0)}
 	ahead.Store(int64(30 * 24 * time.Hour))
 	for range 60 {
-		e.retainIfBelieved(&g)
+		e.retainIfClockTrusted(&g)
 		if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); err != nil {
-			t.Fatal(fmt.Errorf("dropped at once after a leap: %w", err))
+			t.Fatal(fmt.Errorf("dropped within an hour of the leap: %w", err))
 		}
 	}
-	e.retainIfBelieved(&g)
+	e.retainIfClockTrusted(&g)
 	if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("the leap has lasted for an hour: %v", err)
 	}

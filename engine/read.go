@@ -10,8 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// findTries bounds how often a look-up follows a delivery that moves while it
-// is being read.
+// findTries bounds the retries of a lookup whose delivery changes status during the read.
 const findTries = 5
 
 // reads are the look-ups under way. Close waits for them: the state must not
@@ -39,8 +38,7 @@ func (r *reads) close() {
 	r.closed = true
 }
 
-// Delivery looks a delivery up; ErrNotFound. A delivery is found from the
-// moment on at which its Send returned.
+// Delivery returns a delivery, or ErrNotFound. A delivery is visible as soon as its Send returns.
 func (e *Engine) Delivery(_ context.Context, a AccountID, id DeliveryID, o ReadOptions) (Delivery, error) {
 	if err := e.reads.begin(); err != nil {
 		return Delivery{}, err
@@ -79,8 +77,8 @@ func (e *Engine) Delivery(_ context.Context, a AccountID, id DeliveryID, o ReadO
 		if !errors.Is(err, state.ErrNotFound) {
 			return Delivery{}, fmt.Errorf("engine: body of %s: %w", id, err)
 		}
-		// It ended between the two reads, and its body moved with it; or retention
-		// has dropped the body.
+		// Either the delivery finished between the two reads and its body moved, or retention has
+		// dropped the body.
 		if try == findTries {
 			d.BodyDropped = true
 			return d, e.openView(a, &d, &found.Row, false)
@@ -88,8 +86,8 @@ func (e *Engine) Delivery(_ context.Context, a AccountID, id DeliveryID, o ReadO
 	}
 }
 
-// Deliveries is a page of an account's deliveries, newest first, after the id
-// after (zero: from the newest on).
+// Deliveries returns a page of an account's deliveries, newest first. The page starts behind the id
+// after, or at the newest delivery if after is zero.
 func (e *Engine) Deliveries(_ context.Context, a AccountID, f Filter, after DeliveryID, limit int) (Page, error) {
 	if err := e.reads.begin(); err != nil {
 		return Page{}, err

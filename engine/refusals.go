@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	refusalEvery  = time.Hour // between two log lines about one host
-	refusalsKnown = 256       // hosts of which the last log line is remembered
+	refusalEvery    = time.Hour // between two log lines about one host
+	maxRefusedHosts = 256       // bound on refusals.logged
 )
 
-// refusals reports what the address guard refuses to those who can change it.
+// refusals explains the address guard's refusals to the operator and to trusted accounts.
 type refusals struct {
 	mu     sync.Mutex
 	logged map[string]time.Time // by host
@@ -38,7 +38,7 @@ func (r *refusals) due(host string, now time.Time) bool {
 	if last, ok := r.logged[host]; ok && now.Sub(last) < refusalEvery {
 		return false
 	}
-	if r.logged == nil || len(r.logged) >= refusalsKnown {
+	if r.logged == nil || len(r.logged) >= maxRefusedHosts {
 		r.logged = make(map[string]time.Time)
 	}
 	r.logged[strings.Clone(host)] = now // the host may alias a request
@@ -50,7 +50,7 @@ func (r *refusals) explain(e *Engine, a AccountID, t *Target, text string) strin
 	_, err := e.opts.Transport.CheckKnown(t.Host, t.Port)
 	blocked, ok := err.(*transport.BlockedError)
 	if !ok {
-		return text // the name has other addresses since
+		return text // the name now resolves to other addresses
 	}
 	if reason := r.report(e, a, blocked); reason != "" {
 		return text + ": " + reason

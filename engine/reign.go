@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// beginReign makes this node the one that accepts and delivers. The applier calls
-// it, when the state has all that was committed before.
-func (e *Engine) beginReign(term uint64) error {
+// beginTerm starts accepting and delivering as the leader. It runs on the applier, after all
+// earlier commits.
+func (e *Engine) beginTerm(term uint64) error {
 	if err := e.ended(); err != nil {
 		return err
 	}
@@ -21,21 +21,20 @@ func (e *Engine) beginReign(term uint64) error {
 	}
 	e.replaceDispatcher(d)
 	d.start()
-	e.reign.Store(term)
+	e.term.Store(term)
 	e.clerk.signal()
 	e.sweepSoon()
 	return nil
 }
 
-// endReign ends it. Attempts under way end by themselves.
-func (e *Engine) endReign() error {
-	e.reign.Store(0)
+// endTerm makes this node a follower. Attempts in flight run to completion.
+func (e *Engine) endTerm() error {
+	e.term.Store(0)
 	e.replaceDispatcher(newDispatcher(e, 0))
 	return nil
 }
 
-// replaceDispatcher puts a dispatcher in the place of the one there is, which is
-// stopped.
+// replaceDispatcher installs d and stops the previous dispatcher in the background.
 func (e *Engine) replaceDispatcher(d *dispatcher) {
 	if old := e.dispatching.Swap(d); old.term != 0 {
 		old.halt()
@@ -46,17 +45,17 @@ func (e *Engine) replaceDispatcher(d *dispatcher) {
 	}
 }
 
-// Quiesce lets no further attempt begin, and waits until those under way have ended and
-// are on record, at most until ctx ends: what another node would make again if it took
-// over before. Sends are still accepted. Resume undoes it, and so does the next reign.
+// Quiesce prevents new attempts, and waits until those in flight are recorded or ctx ends. A new
+// leader then has no attempt to repeat. Sends are still accepted. Attempts start again after Resume
+// or in the next term.
 func (e *Engine) Quiesce(ctx context.Context) error {
 	d := e.dispatcher()
-	d.rest(true)
-	look := time.NewTicker(quiesceLook)
-	defer look.Stop()
+	d.setQuiesced(true)
+	ticker := time.NewTicker(quiescePoll)
+	defer ticker.Stop()
 	for d.unfinished() > 0 {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-e.failed:
 			return fmt.Errorf("%w: %w", ErrUnknown, e.failure)
 		case <-ctx.Done():
@@ -66,18 +65,17 @@ func (e *Engine) Quiesce(ctx context.Context) error {
 	return nil
 }
 
-// Resume lets attempts begin again after Quiesce, also after one that has failed. Where
-// another node leads by now it does nothing.
-func (e *Engine) Resume() { e.dispatcher().rest(false) }
+// Resume undoes Quiesce, even if Quiesce returned an error. It has no effect on a follower.
+func (e *Engine) Resume() { e.dispatcher().setQuiesced(false) }
 
-const quiesceLook = 5 * time.Millisecond
+const quiescePoll = 5 * time.Millisecond
 
-// unfinished is how many attempts are under way or not on record.
+// unfinished returns the number of attempts that are in flight or not yet recorded.
 func (d *dispatcher) unfinished() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sched.Stats().Busy
 }
 
-// leads reports whether this node accepts and delivers.
-func (e *Engine) leads() bool { return e.reign.Load() != 0 }
+// isLeader reports whether this node is the leader.
+func (e *Engine) isLeader() bool { return e.term.Load() != 0 }

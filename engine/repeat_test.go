@@ -9,11 +9,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A repeated send is answered with the first one's delivery only while there is
-// one: what was purged is neither found nor delivered, so the send is a new one.
-// That holds for single sends and batches, also over a restart.
-func TestAKeyWhoseDeliveryIsGoneIsFree(t *testing.T) {
-	var m moody
+// A send is a duplicate only while the first delivery exists. After a purge it creates a new
+// delivery. This holds for single sends and batches, also across a restart.
+func TestPurgeFreesIdempotencyKey(t *testing.T) {
+	var m statusReceiver
 	m.status.Store(503)
 	fs := vfs.NewMem()
 	o := testOptions(t, fs)
@@ -77,7 +76,8 @@ func TestAKeyWhoseDeliveryIsGoneIsFree(t *testing.T) {
 	}
 }
 
-// A rollingUpgrade is the log of a cluster, in which nodes of the last release may be.
+// A rollingUpgrade is the log of a cluster that has a node of the previous release until done is
+// set.
 type rollingUpgrade struct {
 	*member
 	done atomic.Bool

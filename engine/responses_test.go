@@ -15,7 +15,7 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// What real receivers respond ends their deliveries as it should, after as many attempts.
+// Responses of real receivers lead to the expected status and number of attempts.
 func TestResponseCases(t *testing.T) {
 	cases := harnesstest.ResponseCases(t)
 	targets, received := make([]Target, len(cases)), make([]*atomic.Int64, len(cases))
@@ -52,7 +52,7 @@ func TestResponseCases(t *testing.T) {
 	})
 }
 
-// The headers that explain a failure are kept with its attempt; a delivery keeps none.
+// A failed attempt keeps the headers that explain it. A successful attempt keeps none.
 func TestAttemptKeepsResponseHeadersOfFailure(t *testing.T) {
 	const headers = "Location: /new\r\nX-Request-Id: r1\r\nSet-Cookie: secret\r\nContent-Length: 0\r\n\r\n"
 	target, _ := rawReceiver(t, "HTTP/1.1 307 Moved\r\n"+headers, "HTTP/1.1 200 OK\r\n"+headers)
@@ -68,7 +68,7 @@ func TestAttemptKeepsResponseHeadersOfFailure(t *testing.T) {
 	}
 }
 
-// Policy.RetryOn has a 4xx retried that rejects a delivery without it. The record survives a restart.
+// Policy.RetryOn retries a 4xx that would otherwise reject the delivery, also across a restart.
 func TestRetryOnRetriesClientErrors(t *testing.T) {
 	const locked, ok = "HTTP/1.1 423 Locked\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
 	final, _ := rawReceiver(t, locked, ok)

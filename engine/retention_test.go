@@ -14,12 +14,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// What a pass drops for its age is counted and logged, with its bounds; a pass
-// that finds nothing is neither.
-func TestRetentionForAgeIsTold(t *testing.T) {
+// A pass is counted and logged with its cutoffs, but only if it drops data.
+func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var clock wallClock
-	h := newTold()
+	h := newLogRecorder()
 	o := testOptions(t, vfs.NewMem())
 	o.Now, o.Logger = clock.now, slog.New(h)
 	e := openEngine(t, o)
@@ -36,7 +35,7 @@ func TestRetentionForAgeIsTold(t *testing.T) {
 	for _, id := range ids {
 		await(t, e, a, id)
 	}
-	if err := e.state().Flush(); err != nil { // what is in memory only takes nothing on disk
+	if err := e.state().Flush(); err != nil { // unflushed rows have no size on disk
 		t.Fatal(err)
 	}
 	e.retain()
@@ -51,7 +50,7 @@ func TestRetentionForAgeIsTold(t *testing.T) {
 	if n, b := metric(t, e, passes), metric(t, e, bytes); n != 1 || b < 50*4000/2 {
 		t.Errorf("%v passes of %v bytes are counted, want one of some 200,000", n, b)
 	}
-	line, ok := h.has("retention dropped deliveries past their time")
+	line, ok := h.has("retention dropped expired deliveries")
 	for _, part := range []string{"until=", "bytes_about=", "dead_letters_until="} {
 		if !ok || !strings.Contains(line, part) {
 			t.Errorf("the pass is logged as %q, without %s", line, part)
@@ -66,8 +65,7 @@ func TestRetentionForAgeIsTold(t *testing.T) {
 	}
 }
 
-// Retention never blocks a send: while passes drop one hour after the other,
-// sends are taken, with a key and without.
+// Sends with and without idempotency keys are accepted while retention passes run.
 func TestRetentionNeverBlocksSends(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var clock wallClock
@@ -99,8 +97,8 @@ func TestRetentionNeverBlocksSends(t *testing.T) {
 			}
 		})
 	}
-	// Passes that drop something: what is attempted while the clock is set ends in
-	// the hour after, and not every pass meets any of it.
+	// Count only the passes that drop data. An attempt that spans a clock change finishes in a
+	// later hour, so some passes find none.
 	dropped := func() float64 { return metric(t, e, `harepost_retention_passes_total{reason="age"}`) }
 	for pass := 0; dropped() < 10 && !t.Failed(); pass++ {
 		if pass == 500 {
@@ -109,7 +107,7 @@ func TestRetentionNeverBlocksSends(t *testing.T) {
 		before := taken.Load()
 		clock.set(time.Duration(pass) * 3 * time.Hour)
 		e.retain()
-		awaitCondition(t, "sends to go on beside retention", func() bool { return taken.Load() > before+2 || t.Failed() })
+		awaitCondition(t, "sends to continue during retention", func() bool { return taken.Load() > before+2 || t.Failed() })
 	}
 	close(stop)
 	senders.Wait()

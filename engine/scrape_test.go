@@ -51,7 +51,7 @@ func TestAScrapeReadsNothing(t *testing.T) {
 	if _, err := e.Deliveries(ctx, a, Filter{}, DeliveryID{}, 25); err != nil || blocksLoaded(e) == before {
 		t.Fatalf("a page loads no blocks: nothing is measured; %v", err)
 	}
-	// What else goes on after a flush ends by itself; what a scrape does would not.
+	// Background work after a flush is temporary, so retry until only the scrape is measured.
 	awaitCondition(t, "scrapes beside 5,000 deliveries that read nothing of the state and do no more than beside none", func() bool {
 		before := blocksLoaded(e)
 		many := testing.AllocsPerRun(10, scrape)

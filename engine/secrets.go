@@ -13,15 +13,15 @@ import (
 
 // A Rotation is the outcome of RotateSigningSecret.
 type Rotation struct {
-	SigningSecret    string    // the new one
-	PreviousExpireAt time.Time // by then no earlier one signs any more
+	SigningSecret    string    // the new secret
+	PreviousExpireAt time.Time // when all earlier secrets have expired
 }
 
-// RotateSigningSecret makes a new signing secret. For as long as the overlap
-// every delivery carries a signature of each secret that is live, so that
-// receivers can be moved one by one; none that was there before lives longer
-// than that. An overlap of 0 ends all of them at once, as after a leak. Errors:
-// ErrNotFound, and ErrTooMany when account.MostSecrets are live.
+// RotateSigningSecret creates a new signing secret. Earlier secrets expire within overlap. Until
+// then each delivery carries a signature for every live secret, so receivers can switch one by one.
+// An overlap of 0 revokes them immediately, as needed after a leak.
+//
+// It returns ErrNotFound, or ErrTooMany if the account has too many live secrets.
 func (e *Engine) RotateSigningSecret(ctx context.Context, a AccountID, overlap time.Duration) (Rotation, error) {
 	now := e.now()
 	secret, err := account.NewSecret(rand.Reader, now)
@@ -45,8 +45,7 @@ func (e *Engine) RotateSigningSecret(ctx context.Context, a AccountID, overlap t
 	return Rotation{SigningSecret: secret.Text, PreviousExpireAt: now.Add(max(overlap, 0))}, nil
 }
 
-// SigningSecret is the newest of the secrets with which an account's
-// deliveries are signed.
+// SigningSecret returns an account's newest signing secret.
 func (e *Engine) SigningSecret(_ context.Context, a AccountID) (string, error) {
 	owner, ok := e.state().Directory().Account(a)
 	if !ok {
@@ -55,11 +54,11 @@ func (e *Engine) SigningSecret(_ context.Context, a AccountID) (string, error) {
 	return e.openSecret(a, owner.Secrets[0].Text)
 }
 
-// changeAccount replaces an account by what change makes of it; ErrNotFound.
+// changeAccount replaces an account with the result of change, or returns ErrNotFound.
 func (e *Engine) changeAccount(ctx context.Context, a AccountID, change func(Account) (Account, error)) (Account, error) {
 	e.admin.Lock()
 	defer e.admin.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	owner, ok := e.state().Directory().Account(a)
 	if !ok {
 		return Account{}, ErrNotFound

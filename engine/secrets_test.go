@@ -124,15 +124,15 @@ func TestRotationIsBounded(t *testing.T) {
 		t.Errorf("a rotation without overlap leaves %d secrets", len(owner.Secrets))
 	}
 	if _, err := e.RotateSigningSecret(ctx, a+1, 0); !errors.Is(err, ErrNotFound) {
-		t.Errorf("of no account: %v", err)
+		t.Errorf("unknown account: %v", err)
 	}
 }
 
-// A rotation that was acknowledged is there after a crash, with its overlap.
+// An acknowledged rotation and its overlap survive a crash.
 func TestRotationSurvivesACrash(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	o := testOptions(t, fs)
-	o.Failed = nil // the old timeline may end as it likes
+	o.Failed = nil // failures after the power cut do not matter
 	e, err := Open("data", o)
 	if err != nil {
 		t.Fatal(err)

@@ -10,27 +10,27 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// A DestinationRef names lanes of an account: that of a flow, or those to a host.
+// A DestinationRef selects a flow of an account, or its lanes to one host.
 type DestinationRef struct {
-	FlowKey string // if it is not empty, the others are
+	FlowKey string // if set, the address fields must be empty
 
-	Scheme string // empty: both
-	Host   string // in the form of a Target's
-	Port   uint16 // 0: all
-	Path   string // of one URL, without query; empty: all that go there
+	Scheme string // empty matches http and https
+	Host   string // normalized like Target.Host
+	Port   uint16 // 0 matches all ports
+	Path   string // selects one URL, without its query; empty selects the whole lane
 
-	URLs bool // DestinationsOf returns them with the URLs of each
+	URLs bool // makes DestinationsOf include each lane's URLs
 }
 
-// A DestinationChange says what is to be set; nil: not this.
+// A DestinationChange describes an update of settings. Nil fields are left unchanged.
 type DestinationChange struct {
-	Rate        *float64 // 0: none; else within the bounds of package lane, and no send changes it
-	Parallelism *int     // as Rate
+	Rate        *float64 // within the bounds of package lane, and overrides sends; 0 removes the limit
+	Parallelism *int     // like Rate
 	Paused      *bool
 }
 
-// DestinationsOf are the lanes that ref names and of which anything is known, by
-// name. ErrNotFound if there is none.
+// DestinationsOf returns the known destinations that match ref, sorted by name. It returns
+// ErrNotFound if there are none.
 func (e *Engine) DestinationsOf(_ context.Context, a AccountID, ref DestinationRef) ([]Destination, error) {
 	if err := e.reads.begin(); err != nil {
 		return nil, err
@@ -51,10 +51,12 @@ func (e *Engine) DestinationsOf(_ context.Context, a AccountID, ref DestinationR
 	return list, nil
 }
 
-// ChangeDestinations changes what is set for the lanes that ref names, and returns
-// them as they are then. Where none is known it is the one that ref would make:
-// https, or http for port 80, at the scheme's port. Errors: ErrTooMany,
-// ErrUnauthorized of an account that is deleted, and those of a command.
+// ChangeDestinations updates the destinations that match ref and returns them. If none is known, it
+// creates one. The scheme then defaults to https, or http for port 80, and the port to that of the
+// scheme.
+//
+// It returns ErrTooMany at the limit of settings, ErrUnauthorized for a deleted account, or the
+// error of the commit.
 func (e *Engine) ChangeDestinations(ctx context.Context, a AccountID, ref DestinationRef, c DestinationChange) ([]Destination, error) {
 	if err := e.ended(); err != nil {
 		return nil, err
@@ -62,34 +64,34 @@ func (e *Engine) ChangeDestinations(ctx context.Context, a AccountID, ref Destin
 	mu := e.settings.of(a)
 	mu.Lock()
 	defer mu.Unlock()
-	term := e.reign.Load()
+	term := e.term.Load()
 	if !e.state().Directory().Has(a) {
 		return nil, ErrUnauthorized
 	}
 	list := e.resolve(a, &ref)
 	if len(list) == 0 {
-		list = []Destination{ref.one()}
+		list = []Destination{ref.defaultLane()}
 	}
 	hosts := list
 	if ref.Path != "" {
 		list = e.urlsTo(a, &ref, hosts)
 	}
 	var changed []lane.Setting
-	made := 0
+	created := 0
 	for i := range list {
 		l := state.Lane{Account: a, Destination: list[i].ID}
 		set, ok := e.state().Directory().Setting(l)
 		if !ok {
 			set = lane.Setting{Account: a, Destination: l.Destination, Name: list[i].Name}
 		}
-		if !c.of(&set) {
+		if !c.applyTo(&set) {
 			continue
 		}
 		if !ok {
-			if err := e.roomForSetting(a, made); err != nil {
+			if err := e.checkSettingLimit(a, created); err != nil {
 				return nil, err
 			}
-			made++
+			created++
 		}
 		changed = append(changed, set)
 	}
@@ -104,13 +106,13 @@ func (e *Engine) ChangeDestinations(ctx context.Context, a AccountID, ref Destin
 		name := list[i].Name
 		v, _ := e.dispatcher().view(l)
 		list[i] = e.destination(l, &v)
-		list[i].Name = name // also of one that nothing is set for any more
+		list[i].Name = name // the name is lost if the lane's last setting was removed
 	}
 	return list, nil
 }
 
-// of makes the change of a setting, and reports whether it is another one then.
-func (c *DestinationChange) of(s *lane.Setting) bool {
+// applyTo updates s and reports whether it changed.
+func (c *DestinationChange) applyTo(s *lane.Setting) bool {
 	was := *s
 	if c.Rate != nil {
 		s.Rate, s.PinnedRate = *c.Rate, *c.Rate != 0
@@ -124,8 +126,8 @@ func (c *DestinationChange) of(s *lane.Setting) bool {
 	return *s != was
 }
 
-// one is the lane that ref names if there is none yet.
-func (r *DestinationRef) one() Destination {
+// defaultLane returns the lane that r names, with defaults for the scheme and the port.
+func (r *DestinationRef) defaultLane() Destination {
 	if r.FlowKey != "" {
 		return Destination{ID: delivery.FlowDestination(r.FlowKey), Name: LaneName{Kind: lane.Flow, Text: r.FlowKey}}
 	}
@@ -145,23 +147,23 @@ func (r *DestinationRef) one() Destination {
 	return Destination{ID: t.Destination(), Name: lane.HostName(&t)}
 }
 
-// The ports of the schemes.
+// Default ports.
 const (
 	httpPort  = 80
 	httpsPort = 443
 )
 
-// exact are the lanes that ref names by themselves, whether they are known or not.
+// exact returns the lanes that follow from r alone, whether or not they exist.
 func (r *DestinationRef) exact() []Destination {
 	if r.FlowKey != "" || r.Scheme != "" && r.Port != 0 {
-		return []Destination{r.one()}
+		return []Destination{r.defaultLane()}
 	}
 	secure, plain := *r, *r
 	secure.Scheme, plain.Scheme = "https", "http"
-	return []Destination{secure.one(), plain.one()}
+	return []Destination{secure.defaultLane(), plain.defaultLane()}
 }
 
-// resolve finds the lanes that ref names and of which anything is known, by name.
+// resolve returns the known lanes that match ref, sorted by name.
 func (e *Engine) resolve(a AccountID, ref *DestinationRef) (list []Destination) {
 	seen := make(map[uint64]bool)
 	for _, d := range ref.exact() {

@@ -11,11 +11,11 @@ import (
 	"github.com/harepost/harepost/engine/command"
 )
 
-// A sharedLog is a log on several machines, in memory: what the member that leads
-// appends is committed at once, and told to each member in its own time.
+// A sharedLog simulates a replicated log in memory. The leader's commands commit immediately, and
+// reach each member asynchronously.
 type sharedLog struct {
 	mu      sync.Mutex
-	more    sync.Cond // something has changed for a member
+	more    sync.Cond // broadcast on every change
 	rng     *rand.Rand
 	entries [][][]byte // commands; the first has index 1
 	leader  *member
@@ -28,25 +28,25 @@ func newSharedLog(seed uint64) *sharedLog {
 	return l
 }
 
-// A member is the log as one engine has it, and what opens it.
+// A member is one engine's Log and Replica.
 type member struct {
 	shared  *sharedLog
-	restore string // what Prepare hands over
-	alone   bool   // no other can lead
+	restore string // result of Prepare
+	alone   bool   // result of LeadsAlone
 
 	machine Machine
-	first   uint64 // of its own log
-	next    uint64 // index to tell
-	limit   uint64 // tells none above it
+	first   uint64 // result of FirstIndex
+	next    uint64 // next index to deliver
+	limit   uint64 // highest index to deliver
 	busy    bool   // in Commit
-	hold    bool   // nothing is committed of what is queued
+	hold    bool   // queued commands are not committed
 	closed  bool
 	queue   []Proposal
 	cookies map[uint64][]any
-	term    uint64 // in which it leads
-	unsure  atomic.Bool
+	term    uint64 // 0 unless it is the leader
+	noLease atomic.Bool
 	older   atomic.Value // string: the id of a node of the last release, empty if there is none
-	teller  sync.WaitGroup
+	running sync.WaitGroup
 }
 
 var (
@@ -66,7 +66,7 @@ func (m *member) LeadsAlone() bool { return m.alone }
 func (m *member) OpenLog(o LogOptions) (Log, error) {
 	m.machine = o.Machine
 	m.first = max(m.first, 1)
-	m.next = max(m.first, o.Low) // as raft tells all that it has not kept a snapshot of
+	m.next = max(m.first, o.Low) // raft delivers every entry after its snapshot
 	m.closed, m.cookies, m.term, m.queue = false, make(map[uint64][]any), 0, nil
 	return m, nil
 }
@@ -75,12 +75,12 @@ func (m *member) Replay(from uint64, fn func(Committed) error) error { return ni
 func (m *member) FirstIndex() uint64                                 { return m.first }
 
 func (m *member) Start() error {
-	m.teller.Go(m.tell)
+	m.running.Go(m.run)
 	return nil
 }
 
-// tell is the life of the member's goroutine.
-func (m *member) tell() {
+// run commits and delivers entries until the member is closed.
+func (m *member) run() {
 	l := m.shared
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -89,7 +89,7 @@ func (m *member) tell() {
 			m.commitLocked()
 		}
 		if m.next <= m.limit && m.next <= uint64(len(l.entries)) {
-			m.tellOneLocked()
+			m.deliverOneLocked()
 			continue
 		}
 		if m.closed {
@@ -99,7 +99,7 @@ func (m *member) tell() {
 	}
 }
 
-// commitLocked makes an entry of some of what is queued.
+// commitLocked commits a random number of queued commands as one entry.
 func (m *member) commitLocked() {
 	l := m.shared
 	n := 1
@@ -117,7 +117,7 @@ func (m *member) commitLocked() {
 	l.more.Broadcast()
 }
 
-func (m *member) tellOneLocked() {
+func (m *member) deliverOneLocked() {
 	l := m.shared
 	index := m.next
 	var batch []Committed
@@ -168,13 +168,13 @@ func (m *member) OldestProtocol() (protocol int, node string) {
 	return Protocol, "n1"
 }
 
-func (m *member) MayDispatch() bool    { return !m.unsure.Load() }
+func (m *member) MayDispatch() bool    { return !m.noLease.Load() }
 func (m *member) Release(uint64) error { return nil }
 func (m *member) MostBytes() int       { return 1 << 20 }
 func (m *member) Bytes() int64         { return 0 }
 func (m *member) NoSpace() error       { return nil }
 
-// CopyTo makes a log with nothing in it.
+// CopyTo creates an empty log.
 func (m *member) CopyTo(dir string, from uint64) (uint64, error) {
 	return from, m.machine.(machine).opts.FS.MkdirAll(dir, 0o755)
 }
@@ -183,37 +183,37 @@ func (m *member) Close() error {
 	m.shared.mu.Lock()
 	m.closed = true
 	if m.shared.leader != m {
-		m.limit = 0 // a follower need not hear of all
+		m.limit = 0 // a follower need not catch up
 	}
 	m.shared.more.Broadcast()
 	m.shared.mu.Unlock()
-	m.teller.Wait()
+	m.running.Wait()
 	m.limit = all
 	return nil
 }
 
-// heardLocked waits until the member was told all up to its limit.
-func (m *member) heardLocked() {
+// awaitDeliveredLocked waits until the member has received all entries up to its limit.
+func (m *member) awaitDeliveredLocked() {
 	for m.busy || m.next <= m.limit && m.next <= uint64(len(m.shared.entries)) {
 		m.shared.more.Wait()
 	}
 }
 
-// tellUpTo bounds what the member is told, and waits until it was.
-func (m *member) tellUpTo(index uint64) {
+// deliverUpTo sets the member's limit and waits until it has caught up.
+func (m *member) deliverUpTo(index uint64) {
 	m.shared.mu.Lock()
 	defer m.shared.mu.Unlock()
 	m.limit = index
 	m.shared.more.Broadcast()
-	m.heardLocked()
+	m.awaitDeliveredLocked()
 }
 
-// lead makes the member's engine the one that leads, in the next term.
+// lead makes the member the leader of the next term.
 func (m *member) lead(t testing.TB) {
 	t.Helper()
 	l := m.shared
 	l.mu.Lock()
-	m.heardLocked()
+	m.awaitDeliveredLocked()
 	l.term++
 	m.term, l.leader = l.term, m
 	term := m.term
@@ -223,7 +223,7 @@ func (m *member) lead(t testing.TB) {
 	}
 }
 
-// follow ends that. What was not committed never is.
+// follow makes the member a follower. Its uncommitted commands are lost.
 func (m *member) follow(t testing.TB) {
 	t.Helper()
 	l := m.shared
@@ -241,18 +241,17 @@ func (m *member) follow(t testing.TB) {
 	m.machine.Lost(lost)
 }
 
-// takeOver has the member's engine go on from a state that came with a snapshot of an
-// index, which begins its log anew.
-func (m *member) takeOver(t testing.TB, dir string, index uint64) {
+// restoreFrom restores the state in dir, and restarts the member's log after index.
+func (m *member) restoreFrom(t testing.TB, dir string, index uint64) {
 	t.Helper()
-	m.tellUpTo(0)
+	m.deliverUpTo(0)
 	if err := m.machine.Restore(dir); err != nil {
 		t.Fatal(err)
 	}
 	m.shared.mu.Lock()
 	m.first, m.next = index+1, index+1
 	m.shared.mu.Unlock()
-	m.tellUpTo(all)
+	m.deliverUpTo(all)
 }
 
 func (m *member) last() uint64 {

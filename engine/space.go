@@ -114,16 +114,16 @@ func (e *Engine) watchSpace() {
 	switch short := err != nil; {
 	case d.logged == short:
 	case short:
-		e.opts.Logger.Error("the disk is full: sends are refused, deliveries go on", "error", err)
+		e.opts.Logger.Error("the disk is full: sends are refused, deliveries continue; free or add disk space", "error", err)
 	default:
-		e.opts.Logger.Info("the disk has room again: sends are accepted")
+		e.opts.Logger.Info("the disk has space again: sends are accepted")
 	}
 	d.logged = err != nil
 	if err == nil {
 		return
 	}
 	if err := e.state().FlushSoon(); err != nil {
-		e.opts.Logger.Error("engine: flush to make room", "error", err)
+		e.opts.Logger.Error("flush to free disk space failed and will be retried", "error", err)
 	}
 	e.compactor.requestPending()
 }

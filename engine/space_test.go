@@ -14,27 +14,27 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// A disk says how large it is and what is free, whatever is written to it.
+// A disk reports a configurable size and free space, regardless of its contents.
 type disk struct {
 	vfs.FS
-	total uint64
-	free  atomic.Uint64
-	looks atomic.Int64 // of the engine's, not of Pebble's
+	total  uint64
+	free   atomic.Uint64
+	checks atomic.Int64 // calls by the engine, excluding Pebble's
 }
 
 func (d *disk) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 	free := d.free.Load()
 	switch dir {
 	case "data":
-		d.looks.Add(1)
+		d.checks.Add(1)
 	case "data/state": // a refused compaction would keep the disk full for seconds
 		free = d.total
 	}
 	return vfs.DiskUsage{AvailBytes: free, TotalBytes: d.total, UsedBytes: d.total - free}, nil
 }
 
-// Sends are refused before the disk is full, so that what is dropped can become
-// room again, and for as long as it takes to have some to spare.
+// Sends are refused before the disk is full, so that compactions can still free space. They are
+// accepted again once there is a margin.
 func TestAPartOfTheDiskIsKeptFree(t *testing.T) {
 	d := &disk{FS: vfs.NewMem(), total: 1 << 30}
 	d.free.Store(1 << 29)
@@ -50,19 +50,19 @@ func TestAPartOfTheDiskIsKeptFree(t *testing.T) {
 			t.Errorf("with %d bytes free: %v", free, err)
 		}
 		if err == nil {
-			await(t, e, a, r.ID) // deliveries go on
+			await(t, e, a, r.ID) // deliveries continue
 		}
 	}
 	part := d.total / reservePart
 	sends(part+1<<20, true)
 	sends(part-1, false)
-	sends(part+1<<20, false) // or it would be refused and taken in turns
+	sends(part+1<<20, false) // the margin prevents flapping
 	sends(part+part/4+1<<20, true)
 	sends(0, false)
 	sends(1<<29, true)
 }
 
-// What comes in between two looks at the disk is counted.
+// Sends between two checks count against the free space.
 func TestABurstDoesNotFillTheDisk(t *testing.T) {
 	d := &disk{FS: vfs.NewMem(), total: 1 << 30}
 	part := d.total / reservePart
@@ -70,7 +70,7 @@ func TestABurstDoesNotFillTheDisk(t *testing.T) {
 	e := openEngine(t, testOptions(t, d))
 	a, ctx := newAccount(t, e), context.Background()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
-	before := d.looks.Load()
+	before := d.checks.Load()
 	e.watchSpace()
 	var taken int
 	for ; taken < 100; taken++ {
@@ -80,16 +80,15 @@ func TestABurstDoesNotFillTheDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// The keeper looks meanwhile, and this disk always has as much to spare.
-	looks := int(d.looks.Load() - before)
-	if most := looks * (6 << 20 / writtenAs / 100_000); taken == 0 || taken > most+looks {
-		t.Errorf("%d sends of 100 KB were taken with 6 MiB to spare, want up to %d", taken, most+looks)
+	// Each check by the maintenance loop renews the allowance, since the free space is constant.
+	checks := int(d.checks.Load() - before)
+	if limit := checks * (6 << 20 / writtenAs / 100_000); taken == 0 || taken > limit+checks {
+		t.Errorf("%d sends of 100 KB were accepted with 6 MiB to spare, want up to %d", taken, limit+checks)
 	}
 }
 
-// A send that is larger than a small log takes is refused by itself, and nobody
-// has to wonder what became of it.
-func TestASendThatIsTooLargeIsRefusedByItself(t *testing.T) {
+// A send that exceeds the log's limit gets ErrTooLarge and does not affect the rest of its batch.
+func TestOversizedSendIsRefusedAlone(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.LogSegmentBytes, o.MaxDataBytes = 0, 64<<20
@@ -105,13 +104,12 @@ func TestASendThatIsTooLargeIsRefusedByItself(t *testing.T) {
 	if results[0].Err != nil || !errors.Is(results[1].Err, ErrTooLarge) || results[2].Err != nil {
 		t.Errorf("a batch of three with a large one in the middle: %v, %v, %v", results[0].Err, results[1].Err, results[2].Err)
 	}
-	if _, err := e.Send(ctx, a, large); !errors.Is(err, ErrTooLarge) { // its key holds nobody up
+	if _, err := e.Send(ctx, a, large); !errors.Is(err, ErrTooLarge) { // its key was released
 		t.Errorf("again, with its key: %v", err)
 	}
 }
 
-// A backup on a full disk ends with whoever asked for it, and the next may be
-// tried at once.
+// A backup on a full disk ends with its context, and does not block the next backup.
 func TestABackupEndsOnAFullDisk(t *testing.T) {
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -137,9 +135,8 @@ func TestABackupEndsOnAFullDisk(t *testing.T) {
 	full.Store(false)
 }
 
-// While a full disk takes no table, asking for flushes again and again keeps
-// nobody waiting: accounts are made, and the engine closes.
-func TestFlushesOnAFullDiskKeepNobodyWaiting(t *testing.T) {
+// Repeated flush requests on a full disk block neither commands nor Close.
+func TestFlushRequestsOnFullDiskDoNotBlock(t *testing.T) {
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && strings.HasSuffix(op.Path, ".sst") && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
@@ -163,13 +160,13 @@ func TestFlushesOnAFullDiskKeepNobodyWaiting(t *testing.T) {
 	select {
 	case <-done:
 	case <-time.After(10 * time.Second):
-		t.Error("a flush waits for room")
+		t.Error("FlushSoon blocks on a full disk")
 		full.Store(false)
 		<-done
 	}
 }
 
-// The sizes of the log and of memtables leave a small disk to the data.
+// The log and the memtables shrink to fit a small disk.
 func TestSizesFollowASmallDisk(t *testing.T) {
 	sizes := func(total uint64, limit, segment, logBytes, reserve, memTable int64) {
 		t.Helper()

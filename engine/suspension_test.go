@@ -28,9 +28,9 @@ func readyLanes(e *Engine) int {
 	return d.sched.Stats().ReadyLanes
 }
 
-// A suspended account sends nothing and loses nothing: what is pending waits,
-// also over a restart, and goes on when the suspension is lifted.
-func TestSuspensionHoldsAttemptsBack(t *testing.T) {
+// A suspended account's deliveries wait, also across a restart, and resume when the suspension is
+// lifted.
+func TestSuspensionPausesAttempts(t *testing.T) {
 	var received atomic.Int64
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
 		if received.Add(1) == 1 {
@@ -97,7 +97,7 @@ func TestSuspensionHoldsAttemptsBack(t *testing.T) {
 	}
 }
 
-// An account's own rate limit comes before the server's.
+// An account's rate limit overrides the server's.
 func TestRateLimitOfAnAccount(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
@@ -140,7 +140,7 @@ func TestRateLimitOfAnAccount(t *testing.T) {
 	}
 	for _, rate := range []int{NoRateLimit - 1, MaxRatePerMinute + 1} {
 		if _, err := e.ChangeAccount(ctx, newAccount(t, e), AccountChange{RatePerMinute: &rate}); err == nil {
-			t.Errorf("a rate of %d is taken", rate)
+			t.Errorf("a rate of %d is accepted", rate)
 		}
 	}
 }

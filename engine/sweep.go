@@ -6,11 +6,11 @@ import (
 	"github.com/harepost/harepost/engine/command"
 )
 
-// sweepDeliveries is how many pending deliveries one step of a sweep drops: it
-// holds up the applier for some milliseconds.
+// sweepDeliveries is how many pending deliveries one step drops. That takes the applier a few
+// milliseconds.
 const sweepDeliveries = 8192
 
-// sweepSoon has the keeper look for deleted accounts.
+// sweepSoon asks the maintenance loop to sweep deleted accounts.
 func (e *Engine) sweepSoon() {
 	select {
 	case e.sweeping <- struct{}{}:
@@ -18,12 +18,11 @@ func (e *Engine) sweepSoon() {
 	}
 }
 
-// sweep makes one step of what deleting accounts leaves to do. The keeper looks
-// at its other duties between two steps, and each waits for the one before, so
-// that sends and attempts get their turns in the log.
+// sweep drops a part of a deleted account's data, and requests the next step. Only one step is in
+// the log at a time, so sends, attempts and other maintenance run in between.
 func (e *Engine) sweep() {
 	deleted := e.state().Directory().Deleted()
-	term := e.reign.Load()
+	term := e.term.Load()
 	if len(deleted) == 0 || term == 0 {
 		return
 	}
@@ -32,8 +31,8 @@ func (e *Engine) sweep() {
 		err = e.commits.propose(context.Background(), term, command.AppendSweepAccount(nil, deleted[0], sweepDeliveries))
 	}
 	if err != nil {
-		if e.ended() == nil && e.leads() {
-			e.opts.Logger.Error("engine: sweep a deleted account; it will be tried again", "account", deleted[0], "error", err)
+		if e.ended() == nil && e.isLeader() {
+			e.opts.Logger.Error("dropping a deleted account's data failed and will be retried", "account", deleted[0], "error", err)
 		}
 		return
 	}
@@ -41,6 +40,6 @@ func (e *Engine) sweep() {
 		e.sweepSoon()
 		return
 	}
-	e.opts.Logger.Info("a deleted account is swept", "account", deleted[0])
-	e.sweepSoon() // for the next
+	e.opts.Logger.Info("a deleted account's data was dropped", "account", deleted[0])
+	e.sweepSoon() // there may be another deleted account
 }

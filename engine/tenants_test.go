@@ -10,11 +10,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// The same names in two accounts do not meet: what one counts, lists, purges or
-// cancels by a label, a host or an idempotency key is its own, before a restart
-// and after it.
-func TestSameNamesOfTwoAccountsDoNotMeet(t *testing.T) {
-	var m moody
+// Two accounts use the same labels, hosts and idempotency keys. Each counts, lists, purges and
+// cancels only its own deliveries, also after a restart.
+func TestAccountsWithSameNamesAreIsolated(t *testing.T) {
+	var m statusReceiver
 	m.status.Store(404)
 	target := receiver(t, m.serve)
 	o := testOptions(t, vfs.NewMem())
@@ -32,7 +31,7 @@ func TestSameNamesOfTwoAccountsDoNotMeet(t *testing.T) {
 	}
 	for n, a := range accounts { // 5 of one, 8 of the other
 		if _, created, err := e.AddDomain(ctx, a, "your-app.com"); err != nil || !created {
-			t.Errorf("the domain of account %d was there: %v", n, err)
+			t.Errorf("the domain of account %d already existed: %v", n, err)
 		}
 		sends := make([]*Send, 5+3*n)
 		for i := range sends {
@@ -70,7 +69,7 @@ func TestSameNamesOfTwoAccountsDoNotMeet(t *testing.T) {
 	}
 	defer closeEngine(t, e)
 
-	// One purges, cancels and deletes by the names that the other has too.
+	// One account purges, cancels and deletes by the shared names.
 	a, b := accounts[0], accounts[1]
 	later := named(100)
 	later.NotBefore = time.Now().Add(time.Hour)
@@ -92,7 +91,7 @@ func TestSameNamesOfTwoAccountsDoNotMeet(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n, err := e.CountMatching(ctx, a, JobPurge, Filter{}); err != nil || n != 0 {
-		t.Errorf("%d dead letters are left of what was purged, %v", n, err)
+		t.Errorf("%d dead letters are left after the purge, %v", n, err)
 	}
 	if n, err := e.CountMatching(ctx, b, JobPurge, Filter{Label: "label"}); err != nil || n != int64(len(ids[b])) {
 		t.Errorf("the other account has %d of its %d dead letters, %v", n, len(ids[b]), err)

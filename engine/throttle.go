@@ -7,136 +7,128 @@ import (
 	"time"
 )
 
-// throttle holds sends back while accepting them would keep deliveries from being
-// made. Accepting a send costs a fraction of delivering it, so on a busy machine
-// senders that wait for nothing but the log would take the processors from the
-// attempts, and leave a growing heap of what is accepted and not delivered,
-// which then costs more: it does not fit into memory and goes by the disk.
+// A throttle delays sends while accepting them starves deliveries of CPU. Accepting is much cheaper
+// than delivering, so fast senders on a busy machine would build a backlog. That backlog would
+// spill to disk, where it costs even more.
 //
-// Sends of the accounts whose deliveries wait, those with more than an equal part
-// of throttleLow, wait as they do at the gate, while many deliveries in memory have
-// not been attempted, and goroutines that are ready to run wait for a processor. It
-// is an experiment, and its result is looked at. When the processors become free
-// while sends are held back, or the deliveries do not become fewer, then it was
-// not accepting that kept them from being made, but another program: sends go on, and the next
-// experiment is put off, for longer each time. Deliveries to URLs that are slow or fail do not
-// count: each experiment would delay everybody's sends by 50 ms. A
-// burst is taken at full speed where there is processor time to spare.
+// Throttling starts when many in-memory deliveries await their first attempt and runnable
+// goroutines wait for a processor. With CPU to spare, a burst is accepted at full speed. The gate
+// pauses only the accounts that have more than an equal part of throttleLow.
 //
-// The look, every throttleTick, is only while there are that many deliveries.
+// Each period of throttling is a trial. If the processors become idle or the backlog does not
+// shrink, sends were not the cause. They resume, and the next trial is delayed with exponential
+// backoff. Deliveries to slow or failing URLs do not count, since each useless trial would delay
+// all sends by 50 ms.
+//
+// The throttle's timer runs only while the backlog is large.
 type throttle struct {
-	engine *Engine
-	young  func(AccountID) int // deliveries of an account that wait in memory for their first attempt
-	ticks  atomic.Bool         // look is under way, or will be
-	limit  atomic.Int64        // accounts with more young deliveries are held back; 0: none is
+	engine  *Engine
+	young   func(AccountID) int // deliveries of an account that wait in memory for their first attempt
+	ticking atomic.Bool         // tick is running or scheduled
+	limit   atomic.Int64        // accounts with more in-memory deliveries are paused; 0 means no limit
 
-	// look's own.
-	view     throttling
+	// Owned by tick.
+	state    throttling
 	sample   []metrics.Sample
-	previous []uint64 // counts of the histogram at the last look
+	previous []uint64 // histogram counts at the last tick
 }
 
 const (
-	// throttleHigh and throttleLow are how many deliveries wait when sends begin
-	// to be held back, and when they go on: a part of a second's work.
+	// Throttling starts above throttleHigh waiting deliveries and stops at throttleLow. Both are a
+	// fraction of a second's work.
 	throttleHigh = 8192
 	throttleLow  = throttleHigh / 2
 	throttleTick = 10 * time.Millisecond
-	// Half of the goroutines that became ready within a tick waited longer than
-	// throttleWait for a processor: the processors are taken, and count as taken
-	// for throttleTaken.
-	throttleWait  = 100 * time.Microsecond
-	throttleTaken = 100 * time.Millisecond
-	// Sends are held back for throttleProof at a time, within which the deliveries
-	// must become fewer by this part; then some are taken for throttleOpen. It is
-	// less than gateWait, so that who waits in turn is not refused.
-	throttleProof = 500 * time.Millisecond
+	// If the median scheduling latency in a tick exceeds throttleWait, the processors count as busy
+	// for throttleBusy.
+	throttleWait = 100 * time.Microsecond
+	throttleBusy = 100 * time.Millisecond
+	// A trial lasts throttleTrial, and must shrink the backlog by 1/throttlePart. Sends are then
+	// admitted for throttleOpen. A trial is shorter than gateWait, so queued sends do not time out.
+	throttleTrial = 500 * time.Millisecond
 	throttlePart  = 64
 	throttleOpen  = 50 * time.Millisecond
-	// An experiment that failed is not made again for leastThrottlePause, and
-	// twice as long each time up to mostThrottlePause.
-	leastThrottlePause = time.Second
-	mostThrottlePause  = 30 * time.Second
+	// The pause after a failed trial doubles from minThrottlePause to maxThrottlePause.
+	minThrottlePause = time.Second
+	maxThrottlePause = 30 * time.Second
 )
 
-// throttling is what is decided by.
+// throttling is the throttle's state machine.
 type throttling struct {
-	taken   time.Time // when the processors were last seen taken
-	holding bool
-	proof   time.Time // when holding is to have shown its use
-	left    int       // deliveries that may wait then
-	pause   time.Duration
-	until   time.Time // nothing is held back before
+	busyAt   time.Time // when the processors were last seen busy
+	holding  bool
+	trialEnd time.Time // end of the current trial
+	goal     int       // the trial fails if more deliveries are waiting at its end
+	pause    time.Duration
+	until    time.Time // earliest start of the next trial
 }
 
-// hold decides whether sends are held back from now on: waiting deliveries have
-// not been attempted, and half of the goroutines waited longer than wait.
+// hold reports whether to throttle sends now. waiting is the number of deliveries without an
+// attempt, and wait is the median scheduling latency.
 func (t *throttling) hold(now time.Time, waiting int, wait time.Duration) bool {
 	if wait > throttleWait {
-		t.taken = now
+		t.busyAt = now
 	}
-	taken := now.Sub(t.taken) < throttleTaken
+	busy := now.Sub(t.busyAt) < throttleBusy
 	switch {
 	case !t.holding:
-		if waiting > throttleHigh && taken && !now.Before(t.until) {
+		if waiting > throttleHigh && busy && !now.Before(t.until) {
 			t.holding = true
-			t.proof, t.left = now.Add(throttleProof), waiting-waiting/throttlePart
+			t.trialEnd, t.goal = now.Add(throttleTrial), waiting-waiting/throttlePart
 		}
 	case waiting <= throttleLow:
 		t.holding, t.pause = false, 0
-	case !taken, !now.Before(t.proof) && waiting > t.left:
+	case !busy, !now.Before(t.trialEnd) && waiting > t.goal:
 		t.holding = false
-		t.pause = min(max(2*t.pause, leastThrottlePause), mostThrottlePause)
+		t.pause = min(max(2*t.pause, minThrottlePause), maxThrottlePause)
 		t.until = now.Add(t.pause)
-	case !now.Before(t.proof):
+	case !now.Before(t.trialEnd):
 		t.holding, t.until = false, now.Add(throttleOpen)
 	}
 	return t.holding
 }
 
-// watch has it looked at from now on if so many deliveries wait.
+// watch starts the throttle's timer if enough deliveries are waiting.
 func (t *throttle) watch(waiting int) {
-	if waiting > throttleHigh && !t.ticks.Swap(true) {
-		t.processorWait() // what was before is not looked at
-		time.AfterFunc(throttleTick, t.look)
+	if waiting > throttleHigh && !t.ticking.Swap(true) {
+		t.processorWait() // discard earlier samples
+		time.AfterFunc(throttleTick, t.tick)
 	}
 }
 
-// holds reports whether sends of an account are held back.
+// holds reports whether an account's sends are throttled.
 func (t *throttle) holds(a AccountID) bool {
 	limit := int(t.limit.Load())
 	return limit > 0 && t.young(a) > limit
 }
 
-// look decides, and comes again while there is reason to. It ends with the
-// engine: nothing waits then.
-func (t *throttle) look() {
+// tick updates the gate, and reschedules itself until the backlog is small or the engine stops.
+func (t *throttle) tick() {
 	waiting, accounts := t.engine.dispatcher().waiting()
-	hold := t.view.hold(time.Now(), waiting, t.processorWait())
+	hold := t.state.hold(time.Now(), waiting, t.processorWait())
 	stopped := t.engine.ended() != nil
 	limit := 0
 	if hold && !stopped {
 		limit = max(throttleLow/max(accounts, 1), 1)
 	}
 	if t.limit.Swap(int64(limit)) > 0 || limit > 0 {
-		t.engine.gate.holdBack(limit)
+		t.engine.gate.pauseAbove(limit)
 	}
 	if waiting <= throttleLow || stopped {
-		t.ticks.Store(false)
+		t.ticking.Store(false)
 		return
 	}
-	time.AfterFunc(throttleTick, t.look)
+	time.AfterFunc(throttleTick, t.tick)
 }
 
-// processorWait is what half of the goroutines that were started since the last
-// call had waited longer than.
+// processorWait returns the median scheduling latency of goroutines since the last call.
 func (t *throttle) processorWait() time.Duration {
 	if t.sample == nil {
 		t.sample = []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	}
 	metrics.Read(t.sample)
 	if t.sample[0].Value.Kind() != metrics.KindFloat64Histogram {
-		return 0 // a Go that does not tell: nothing is held back
+		return 0 // the runtime lacks the metric, so sends are never throttled
 	}
 	h := t.sample[0].Value.Float64Histogram()
 	if len(t.previous) != len(h.Counts) {

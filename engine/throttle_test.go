@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Sends are held back while that lets deliveries be made, and not otherwise.
+// Sends are throttled only while that helps deliveries.
 func TestThrottle(t *testing.T) {
 	const busy, free = 2 * throttleWait, time.Duration(0)
 	var v throttling
-	now := epochOfThrottle
+	now := epoch
 	waiting := 0
-	// during calls hold for d, with so many deliveries made each tick, and
-	// reports how long sends were held back.
+	// during simulates the duration d with made deliveries per tick, and returns the time
+	// throttled.
 	during := func(d time.Duration, made int, wait time.Duration) (held time.Duration) {
 		for end := now.Add(d); now.Before(end); now = now.Add(throttleTick) {
 			waiting = max(waiting-made, 0)
@@ -27,53 +27,52 @@ func TestThrottle(t *testing.T) {
 	}
 	waiting = throttleHigh
 	if held := during(time.Second, 0, busy); held != 0 {
-		t.Errorf("held back for %s with only %d waiting", held, throttleHigh)
+		t.Errorf("throttled for %s with only %d waiting", held, throttleHigh)
 	}
 	v = throttling{}
 	waiting = 20 * throttleHigh
 	if held := during(time.Second, 0, free); held != 0 {
-		t.Errorf("held back for %s while processors are free", held)
+		t.Errorf("throttled for %s while processors are idle", held)
 	}
-	// The processors are taken, and with nothing to accept they deliver: until
-	// few are left.
+	// The processors are busy, and throttling lets them drain the backlog.
 	longest := time.Duration(0)
 	for range 20 {
-		longest = max(longest, during(throttleProof, 500, busy))
+		longest = max(longest, during(throttleTrial, 500, busy))
 	}
 	if v.holding || waiting != 0 {
-		t.Errorf("still held back: %t, %d waiting", v.holding, waiting)
+		t.Errorf("still throttled: %t, %d waiting", v.holding, waiting)
 	}
-	if longest < throttleProof-2*throttleOpen || throttleProof >= gateWait {
-		t.Errorf("held back for %s of %s, which is to be less than %s", longest, throttleProof, gateWait)
+	if longest < throttleTrial-2*throttleOpen || throttleTrial >= gateWait {
+		t.Errorf("throttled for %s of a trial of %s, which must be less than %s", longest, throttleTrial, gateWait)
 	}
 	if v.pause != 0 {
-		t.Errorf("after a success the next one is put off by %s", v.pause)
+		t.Errorf("the pause after a successful trial is %s, want 0", v.pause)
 	}
-	// Nothing is delivered: the targets are dead, or another program has the
-	// processors. Half a second, then longer and longer pauses.
+	// The backlog does not shrink: the targets are down, or another program uses the CPU. One trial
+	// is followed by growing pauses.
 	waiting = 20 * throttleHigh
-	if held := during(time.Second, 0, busy); held != throttleProof {
-		t.Errorf("without any use held back for %s, want %s", held, throttleProof)
+	if held := during(time.Second, 0, busy); held != throttleTrial {
+		t.Errorf("a failed trial throttled for %s, want %s", held, throttleTrial)
 	}
-	if held := during(5*time.Minute, 0, busy); held > 15*throttleProof {
-		t.Errorf("without any use held back for %s of five minutes", held)
+	if held := during(5*time.Minute, 0, busy); held > 15*throttleTrial {
+		t.Errorf("failed trials throttled for %s of five minutes", held)
 	}
-	if v.pause != mostThrottlePause {
-		t.Errorf("the next try is put off by %s, want %s", v.pause, mostThrottlePause)
+	if v.pause != maxThrottlePause {
+		t.Errorf("the pause is %s, want %s", v.pause, maxThrottlePause)
 	}
-	// The processors become free as soon as sends are held back.
+	// The processors become idle as soon as sends are throttled.
 	v = throttling{}
 	v.hold(now, waiting, busy)
-	if held := during(time.Second, 10, free); held > throttleTaken {
-		t.Errorf("with free processors held back for %s", held)
+	if held := during(time.Second, 10, free); held > throttleBusy {
+		t.Errorf("throttled for %s after the processors became idle", held)
 	}
 }
 
-var epochOfThrottle = time.Unix(1_790_000_000, 0)
+var epoch = time.Unix(1_790_000_000, 0)
 
-// Sends of an account that is held back wait, go on when they may, and are refused
-// after a second; those of another one enter meanwhile.
-func TestGateHoldsSendsBack(t *testing.T) {
+// A throttled account's sends wait until it is resumed, for at most a second. Other accounts are
+// unaffected.
+func TestGateDelaysThrottledAccounts(t *testing.T) {
 	const busy, quiet = 1, 2
 	synctest.Test(t, func(t *testing.T) {
 		var g gate
@@ -81,7 +80,7 @@ func TestGateHoldsSendsBack(t *testing.T) {
 		g.throttle.young = func(a AccountID) int { return map[AccountID]int{busy: 100, quiet: 10}[a] }
 		hold := func(limit int) {
 			g.throttle.limit.Store(int64(limit))
-			g.holdBack(limit)
+			g.pauseAbove(limit)
 		}
 		enter := func(a AccountID) error {
 			permit, err := g.enter(context.Background(), a, 1)
@@ -96,11 +95,11 @@ func TestGateHoldsSendsBack(t *testing.T) {
 		synctest.Wait()
 		select {
 		case err := <-entered:
-			t.Fatalf("a send goes on while sends are held back: %v", err)
+			t.Fatalf("a throttled send did not wait: %v", err)
 		default:
 		}
 		if err := enter(quiet); err != nil {
-			t.Errorf("a send of an account of which few deliveries wait: %v", err)
+			t.Errorf("a send of an account with a small backlog: %v", err)
 		}
 		hold(0)
 		if err := <-entered; err != nil {
@@ -110,7 +109,7 @@ func TestGateHoldsSendsBack(t *testing.T) {
 		for _, a := range []AccountID{busy, quiet} {
 			began := time.Now()
 			if err := enter(a); !errors.Is(err, ErrOverloaded) || time.Since(began) != gateWait {
-				t.Errorf("held back for long: %v after %s", err, time.Since(began))
+				t.Errorf("a send that stays throttled: %v after %s", err, time.Since(began))
 			}
 		}
 		checkGate(t, &g)

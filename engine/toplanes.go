@@ -13,28 +13,27 @@ import (
 )
 
 const (
-	// topEvery is how often the keeper walks over the lanes.
+	// topEvery is how often the lane metrics are updated.
 	topEvery = 10 * time.Second
 
-	// topLanes is how many lanes metrics tell apart.
+	// topLanes is the number of lanes that get their own metric series.
 	topLanes = 10
 )
 
-// laneTotals is what metrics say of lanes, as of the latest walk over them: a
-// scrape costs the same however many there are.
+// laneTotals holds the lane metrics of the latest scan, so that a scrape takes constant time.
 type laneTotals struct {
-	latest atomic.Pointer[laneWalk]
+	latest atomic.Pointer[laneScan]
 }
 
-// A laneWalk is what one walk has found.
-type laneWalk struct {
+// A laneScan is the result of one scan of all lanes.
+type laneScan struct {
 	broken, paused, slow, failing int
-	top                           []topLane // with the most pending, or due for longest; most first
+	top                           []topLane // largest backlog first, then longest due
 
 	dispatchLag time.Duration // of the oldest due delivery that waits for the server
 }
 
-// A topLane is a lane with something pending.
+// A topLane is a lane with pending deliveries.
 type topLane struct {
 	key       scheduler.LaneKey
 	name      LaneName
@@ -43,10 +42,10 @@ type topLane struct {
 	oldestDue scheduler.Time // 0: nothing is due
 }
 
-// lookAtLanes walks over all lanes.
-func (e *Engine) lookAtLanes() {
+// updateLaneMetrics scans all lanes and stores their metrics.
+func (e *Engine) updateLaneMetrics() {
 	now := schedulerTime(e.opts.Now())
-	w := new(laneWalk)
+	w := new(laneScan)
 	e.state().Directory().EachSetting(func(set lane.Setting) {
 		if set.Paused && !set.Name.IsURL() {
 			w.paused++
@@ -84,7 +83,7 @@ func waitsForServer(v *scheduler.LaneView) bool {
 	return v.Reason == scheduler.Turn && !dead && !limited
 }
 
-func (w *laneWalk) count(v *scheduler.LaneView) {
+func (w *laneScan) count(v *scheduler.LaneView) {
 	if v.Breaker != scheduler.Closed {
 		w.broken++
 	}
@@ -96,14 +95,14 @@ func (w *laneWalk) count(v *scheduler.LaneView) {
 	}
 }
 
-func (w *laneWalk) take(l topLane) {
+func (w *laneScan) take(l topLane) {
 	if w.top = append(w.top, l); len(w.top) >= 4*topLanes {
 		w.cut()
 	}
 }
 
-// cut lets go of all but the first.
-func (w *laneWalk) cut() {
+// cut keeps only the topLanes largest lanes.
+func (w *laneScan) cut() {
 	slices.SortFunc(w.top, func(x, y topLane) int {
 		return cmp.Or(cmp.Compare(y.pending, x.pending), cmp.Compare(x.oldestDue, y.oldestDue),
 			cmp.Compare(x.key.Account, y.key.Account), cmp.Compare(x.key.Destination, y.key.Destination))
@@ -115,7 +114,7 @@ func (w *laneWalk) cut() {
 func (t *laneTotals) write(out io.Writer, now time.Time) {
 	w := t.latest.Load()
 	if w == nil {
-		w = new(laneWalk) // there was none yet
+		w = new(laneScan) // before the first scan
 	}
 	fmt.Fprintf(out, "harepost_lanes_breaker_open %d\nharepost_lanes_paused %d\nharepost_lanes_slow %d\nharepost_lanes_failing %d\n",
 		w.broken, w.paused, w.slow, w.failing)

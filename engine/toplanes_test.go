@@ -33,7 +33,7 @@ func TestDispatchLagGrowsOnlyWhileServerDelaysAttempts(t *testing.T) {
 	a, ctx := newAccount(t, e), t.Context()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	isZero := func(metric string) bool {
-		e.lookAtLanes()
+		e.updateLaneMetrics()
 		var page strings.Builder
 		e.WriteMetrics(&page)
 		return strings.Contains(page.String(), metric+" 0\n")

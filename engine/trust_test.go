@@ -29,7 +29,7 @@ func guarded(t *testing.T, fs vfs.FS, allow ...string) Options {
 	return o
 }
 
-// The address decides at every attempt. Only trusted accounts are told which one it was.
+// The address is checked at every attempt. Only trusted accounts see it in the error.
 func TestAttemptAtARefusedAddressNamesItForTrustedAccounts(t *testing.T) {
 	fs := vfs.NewMem()
 	var clock wallClock

@@ -11,8 +11,8 @@ import (
 	"github.com/harepost/harepost/engine/lane"
 )
 
-// The engine's nouns live in packages of their own, below the state that
-// keeps them; these are their names for the rooms above.
+// These types are defined in packages that the state can import. The aliases let callers import
+// only the engine.
 type (
 	AccountID  = account.ID
 	KeyID      = account.KeyID
@@ -68,32 +68,31 @@ const (
 	JobCanceled = job.Canceled
 )
 
-// Bounds of what may be set for a lane, see package lane.
+// Bounds of a destination's settings; see package lane.
 const (
 	LeastRate       = lane.LeastRate
 	MostRate        = lane.MostRate
 	MostParallelism = lane.MostParallelism
 )
 
-// ParseDeliveryID reads a queue_id.
+// ParseDeliveryID parses a queue_id.
 func ParseDeliveryID(s string) (DeliveryID, error) { return delivery.ParseID(s) }
 
-// ParseAccountID reads the public form of an account's id.
+// ParseAccountID parses an account id as the API shows it.
 func ParseAccountID(s string) (AccountID, error) { return account.ParseID(s) }
 
-// ParseJobID reads the public form of a job's id.
+// ParseJobID parses a job id as the API shows it.
 func ParseJobID(s string) (JobID, error) { return job.ParseID(s) }
 
-// ParseKeyID reads the public form of a key's id.
+// ParseKeyID parses a key id as the API shows it.
 func ParseKeyID(s string) (KeyID, error) { return account.ParseKeyID(s) }
 
-// ParseStatus reads the public word for a status.
+// ParseStatus parses the API's name of a status.
 func ParseStatus(word string) (Status, bool) { return delivery.ParseStatus(word) }
 
-// A Send is a validated request to deliver. The engine keeps nothing of it
-// after [Engine.Send] returns, so its slices and strings may alias the
-// request's buffers. The policy is taken as it is: ranges are the API's to
-// clamp.
+// A Send is a validated request for a delivery. The engine keeps no reference to it after
+// [Engine.Send] returns, so its slices and strings may alias the request's buffers. The caller must
+// clamp the policy to valid ranges.
 type Send struct {
 	Target         Target
 	Method         string // POST, PUT, PATCH, DELETE or GET
@@ -101,8 +100,8 @@ type Send struct {
 	Body           []byte // exact bytes to send; nil for GET
 	Policy         Policy
 	IdempotencyKey string // empty: none
-	// FormerIdempotencyKey is another form of the key, under which the last release accepts
-	// a send; empty: none. Both forms find the send.
+	// FormerIdempotencyKey is the key in the form that the previous release uses, or empty. A
+	// duplicate is found under either form.
 	FormerIdempotencyKey string
 	Sign                 bool
 	Metadata             []byte // raw JSON object, nil: none
@@ -110,27 +109,26 @@ type Send struct {
 	NotBefore            time.Time // zero: now
 	ExpiresAt            time.Time // zero: never
 	OrderingKey          string    // deliveries of one key go out one after another; empty: none
-	SkipFailed           bool      // if it ends dead, the others of its key do not wait for it
+	SkipFailed           bool      // if the delivery fails for good, it does not block its ordering key
 	Flow                 Flow      // zero: the lane is the target's
 }
 
-// A Flow puts a send into a lane of its own name, beside the others with the same
-// key, whatever their targets.
+// A Flow puts all sends with the same key into one lane, regardless of their targets.
 type Flow struct {
 	Key string // empty: none
 
-	// Limits of the flow from now on, unless an operator has set others; 0: as
-	// they are. See package lane for their bounds.
+	// New limits for the flow, within the bounds of package lane. Zero keeps the current limit.
+	// Limits set by an operator take precedence.
 	Rate        float64 // attempts started per second
-	Parallelism int     // attempts at once
+	Parallelism int     // concurrent attempts
 }
 
-// A Receipt answers a Send that is durable.
+// A Receipt confirms that a Send is durable.
 type Receipt struct {
 	ID        DeliveryID
 	CreatedAt time.Time
-	// Duplicate says that the id is of an earlier send with the same
-	// idempotency key, target, method and body.
+	// Duplicate is set if ID belongs to an earlier send with the same idempotency key, target,
+	// method and body.
 	Duplicate bool
 }
 
@@ -142,15 +140,15 @@ type Key struct {
 	LastUsed  time.Time // zero: never; a crash may forget the last hour
 }
 
-// NewAccount is what CreateAccount returns, once: of the key only a hash is
-// kept.
+// NewAccount is the result of CreateAccount. The API key cannot be read again, because only its
+// hash is stored.
 type NewAccount struct {
 	Account       Account
 	APIKey        string // "hp_live_" and 32 characters of base62
 	SigningSecret string // "whsec_" and base64 of 32 bytes
 }
 
-// ReadOptions says what Delivery reads beside the record.
+// ReadOptions select the optional parts of a delivery to read.
 type ReadOptions struct {
 	Payload bool // headers and body
 }
@@ -160,7 +158,7 @@ var (
 	ErrNotFound     = errors.New("not found")       // absent, or another account's
 	ErrUnauthorized = errors.New("invalid API key") //
 	ErrOverloaded   = errors.New("overloaded")      // nothing was accepted; try again
-	ErrUnknown      = errors.New("outcome unknown") // may or may not be durable; the process is about to end, or another node leads
+	ErrUnknown      = errors.New("outcome unknown") // may or may not be durable: the engine failed or lost leadership
 	ErrNotLeader    = errors.New("another node leads")
 	ErrClosed       = errors.New("engine is closed")
 	ErrTooMany      = errors.New("too many") // a bound on domains, keys, secrets or jobs is reached
@@ -174,8 +172,7 @@ var (
 	ErrBackupRunning = errors.New("a backup is already running") // one at a time
 )
 
-// A DomainNotVerifiedError says that the target's host is not covered by a
-// verified domain of the account.
+// A DomainNotVerifiedError reports that no verified domain of the account covers the target's host.
 type DomainNotVerifiedError struct{ Host string }
 
 func (e *DomainNotVerifiedError) Error() string {
@@ -196,17 +193,17 @@ func (e *AddressBlockedError) Error() string {
 	return fmt.Sprintf("%s is not an allowed destination", e.Host)
 }
 
-// A RateLimitedError says when the account may send again.
+// A RateLimitedError reports when the account may send again.
 type RateLimitedError struct{ RetryAfter time.Duration }
 
 func (e *RateLimitedError) Error() string {
 	return fmt.Sprintf("rate limit passed, retry after %s", e.RetryAfter)
 }
 
-// A DomainPendingError says why a domain could not be verified yet.
+// A DomainPendingError reports why a domain could not be verified yet.
 type DomainPendingError struct {
 	Domain Domain
-	Detail string // what the lookup found or why it failed
+	Detail string // the lookup's result or error
 }
 
 func (e *DomainPendingError) Error() string {

@@ -8,13 +8,12 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// However many attempts could be made, no more are than may wait for their records;
-// each record lets one more begin.
+// Attempts pause at maxUnrecorded, and each record allows one more.
 func TestAttemptsWaitForTheirRecords(t *testing.T) {
 	now := time.Now()
 	d := newDispatcher(&Engine{log: walLog{}, opts: Options{LaneConcurrency: 10}}, 1)
 	lane := scheduler.LaneKey{Account: 1, Destination: 1}
-	for n := range 2 * mostUnrecorded {
+	for n := range 2 * maxUnrecorded {
 		var id scheduler.ID
 		binary.BigEndian.PutUint64(id[:], uint64(n+1))
 		d.sched.Add(lane, scheduler.Item{ID: id, Due: schedulerTime(now), Attempt: 1}, 1, schedulerTime(now))
@@ -30,8 +29,8 @@ func TestAttemptsWaitForTheirRecords(t *testing.T) {
 	}
 	for attempt() {
 	}
-	if len(made) != mostUnrecorded || !d.behind {
-		t.Fatalf("%d attempts without a record, want %d; behind: %t", len(made), mostUnrecorded, d.behind)
+	if len(made) != maxUnrecorded || !d.behind {
+		t.Fatalf("%d attempts without a record, want %d; behind: %t", len(made), maxUnrecorded, d.behind)
 	}
 	for n := range 10 {
 		d.sched.Recorded(lane, made[n])

@@ -40,23 +40,23 @@ func (e *Engine) addURLs(a AccountID, d *Destination) {
 	}
 }
 
-// urlViews is what the scheduler knows of the URLs of a lane.
+// urlViews returns the scheduler's views of a lane's URLs.
 func (d *dispatcher) urlViews(l state.Lane) []scheduler.URLView {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sched.URLs(laneKey(l), d.now())
 }
 
-// urlDestination brings together what is known of one URL of a lane. The zero Name stands for
-// all URLs that have no state of their own.
+// urlDestination describes one URL of a lane. The zero Name stands for all URLs that the scheduler
+// does not track individually.
 func (e *Engine) urlDestination(l state.Lane, v *scheduler.URLView) Destination {
 	url := state.Lane{Account: l.Account, Destination: v.URL}
-	d := e.viewed(l, &v.LaneView)
+	d := e.fromView(l, &v.LaneView)
 	d.ID, d.Pending = v.URL, int64(v.Young+v.Held)
 	if set, ok := e.state().Directory().Setting(url); ok && v.URL != 0 {
 		d.Name, d.Rate, d.Parallelism, d.Paused = set.Name, set.Rate, set.Parallelism, set.Paused
 	}
-	if note, ok := e.urls.of(url); ok {
+	if note, ok := e.urls.get(url); ok {
 		d.Name, d.LastError = note.name, note.error
 	}
 	if d.Name == (LaneName{}) && v.URL != 0 && v.Waiting != (scheduler.ID{}) {
@@ -65,7 +65,7 @@ func (e *Engine) urlDestination(l state.Lane, v *scheduler.URLView) Destination 
 	return d
 }
 
-// urlOf is the URL of a delivery; the zero name if it cannot be read.
+// urlOf returns a delivery's URL, or the zero name if it cannot be read.
 func (e *Engine) urlOf(a AccountID, id DeliveryID) LaneName {
 	found, err := e.state().Find(a, id)
 	var rec delivery.Record
@@ -75,7 +75,7 @@ func (e *Engine) urlOf(a AccountID, id DeliveryID) LaneName {
 	return lane.URLName(&rec.Target)
 }
 
-// urlsTo are the URLs that ref names, at the hosts that list has.
+// urlsTo returns the URL with the path ref.Path at each host in list.
 func (e *Engine) urlsTo(a AccountID, ref *DestinationRef, list []Destination) []Destination {
 	urls := make([]Destination, 0, len(list))
 	for i := range list {
@@ -97,8 +97,7 @@ func (e *Engine) urlsTo(a AccountID, ref *DestinationRef, list []Destination) []
 	return urls
 }
 
-// hasURLSetting reports whether something is set for a path at the host that a lane is named
-// after.
+// hasURLSetting reports whether a path at the host has a setting.
 func (e *Engine) hasURLSetting(a AccountID, host LaneName, path string) bool {
 	t, ok := hostTarget(host, path)
 	if !ok || path == "" {
@@ -108,13 +107,13 @@ func (e *Engine) hasURLSetting(a AccountID, host LaneName, path string) bool {
 	return ok
 }
 
-// isUnknown reports whether nothing is known of a URL.
+// isUnknown reports whether a URL has no deliveries, recent attempts or settings.
 func (d *Destination) isUnknown() bool {
 	return d.Pending == 0 && d.InFlight == 0 && d.Successes+d.Failures == 0 && d.Rate == 0 && d.Parallelism == 0 &&
 		!d.Paused && d.LastError == (LaneError{}) && d.Breaker == BreakerClosed
 }
 
-// hostTarget is a path at the host that a lane is named after.
+// hostTarget returns the target for a path at a lane's host. ok is false for a flow.
 func hostTarget(n LaneName, path string) (t Target, ok bool) {
 	t.Scheme, _, ok = strings.Cut(n.Text, "://")
 	if !ok || n.Kind != lane.Host {

@@ -35,7 +35,7 @@ func TestPausedURLWaitsAloneAndSurvivesARestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	look := func() {
+	check := func() {
 		t.Helper()
 		other, err := e.Send(ctx, a, sendTo(goes, "x"))
 		if err != nil {
@@ -61,12 +61,12 @@ func TestPausedURLWaitsAloneAndSurvivesARestart(t *testing.T) {
 			t.Errorf("no paused URL with one pending in %+v", list[0].URLs.List)
 		}
 	}
-	look()
+	check()
 	if err := e.Close(); err != nil {
 		t.Fatal(err)
 	}
 	e = openEngine(t, o)
-	look()
+	check()
 	if _, err := e.ChangeDestinations(ctx, a, ref, DestinationChange{Paused: &no}); err != nil {
 		t.Fatal(err)
 	}
@@ -96,8 +96,8 @@ func TestPausedURLOfAHostWithoutTrafficIsFound(t *testing.T) {
 	}
 }
 
-// A flow keeps its rate and parallelism; a URL in it that fails does not hold back the others.
-func TestFailingURLOfAFlowDoesNotHoldBackOthers(t *testing.T) {
+// A failing URL does not delay the other URLs of its flow.
+func TestFailingURLOfFlowDoesNotDelayOthers(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.BreakerFailures = 10
 	e := openEngine(t, o)

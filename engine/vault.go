@@ -14,20 +14,19 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// vault has the data keys of the accounts, unwrapped. What it seals is sealed
-// before it enters a command, so that applying needs no key.
+// vault holds the accounts' unwrapped data keys.
 type vault struct {
-	keys  *seal.Keyring // nil: nothing is sealed
-	boxes sync.Map      // AccountID to *seal.Box; one an account
+	keys  *seal.Keyring // nil if encryption is off
+	boxes sync.Map      // AccountID to *seal.Box
 
-	lacking map[AccountID]bool // whose data key, as it is wrapped now, does not open; the applier's
-	locked  atomic.Bool        // there are such
+	lacking map[AccountID]bool // accounts whose stored data key cannot be unwrapped; owned by the applier
+	locked  atomic.Bool        // lacking is not empty
 }
 
 var errNoKeyFile = errors.New("the data is encrypted: start with the key file that it was encrypted with")
 
-// unlock unwraps every data key, so that a key file that does not fit is found
-// before anything is done. The applier calls it, or nothing runs yet.
+// unlock unwraps every data key, so that a wrong key file is detected early. It runs on the
+// applier, or before the applier starts.
 func (v *vault) unlock(dir *state.Directory) error {
 	v.lacking = make(map[AccountID]bool)
 	var failed error
@@ -40,7 +39,7 @@ func (v *vault) unlock(dir *state.Directory) error {
 	return failed
 }
 
-// open unwraps the data key of an account, and notes whether it could.
+// open unwraps an account's data key and updates v.lacking.
 func (v *vault) open(a AccountID, wrapped []byte) (err error) {
 	var box *seal.Box
 	if v.keys == nil {
@@ -57,8 +56,8 @@ func (v *vault) open(a AccountID, wrapped []byte) (err error) {
 	return nil
 }
 
-// renew makes the data keys those of another state, or of a state that may not have
-// what this node has made. Whoever opens something meanwhile has its key all the time.
+// renew reloads the data keys from dir, and drops those that it lacks, such as uncommitted ones.
+// The remaining keys stay available to concurrent readers throughout.
 func (v *vault) renew(dir *state.Directory) error {
 	err := v.unlock(dir)
 	v.boxes.Range(func(a, _ any) bool {
@@ -70,8 +69,7 @@ func (v *vault) renew(dir *state.Directory) error {
 	return err
 }
 
-// box is the account's; nil when nothing is sealed, and when the account was
-// swept this moment.
+// box returns an account's data key, or nil if encryption is off or the account was swept.
 func (v *vault) box(a AccountID) *seal.Box {
 	if v.keys == nil {
 		return nil
@@ -81,7 +79,7 @@ func (v *vault) box(a AccountID) *seal.Box {
 	return box
 }
 
-// add makes a data key for an account, and returns it wrapped.
+// add generates a data key for an account and returns it wrapped.
 func (v *vault) add(a AccountID) (wrapped []byte, err error) {
 	if wrapped, err = v.keys.NewDataKey(rand.Reader, uint64(a)); err != nil {
 		return nil, err
@@ -94,9 +92,8 @@ func (v *vault) add(a AccountID) (wrapped []byte, err error) {
 	return wrapped, nil
 }
 
-// follow takes the data key of an account from the state, which has one that another
-// node may have made, and forgets that of one that is swept. A key that was only wrapped
-// anew is the same: it serves on when the key file of this node lacks the new master key.
+// follow loads an account's data key from dir, or forgets it if the account was swept. If the key
+// was rewrapped with a master key that this node lacks, the loaded copy stays usable.
 func (v *vault) follow(a AccountID, dir *state.Directory) (err error) {
 	wrapped := dir.DataKey(a)
 	switch {
@@ -110,12 +107,12 @@ func (v *vault) follow(a AccountID, dir *state.Directory) (err error) {
 	return err
 }
 
-// Locked reports whether the data is encrypted with keys that this node does not have.
-// It follows: its copy is whole. But it cannot lead.
+// Locked reports whether the data is encrypted with keys that this node lacks. Such a node keeps a
+// complete replica, but cannot be the leader.
 func (e *Engine) Locked() bool { return e.vault.locked.Load() }
 
-// FitToLead is nil if this node would do well to lead. The error says that it lacks keys
-// of the encrypted data, see Locked, that its disk is full, or that a state file is damaged.
+// FitToLead returns an error if this node should not become the leader: it lacks encryption keys,
+// its disk is full, or a state file is damaged.
 func (e *Engine) FitToLead() error {
 	switch {
 	case e.DamagedFiles() > 0:
@@ -128,15 +125,14 @@ func (e *Engine) FitToLead() error {
 	return nil
 }
 
-// tellLocked logs what a node that follows lacks.
-func (e *Engine) tellLocked(err error) {
-	e.opts.Logger.Error("this node lacks keys of the encrypted data: it follows, and ends if it is elected; start it with the key file that the other nodes have", "error", err)
+// logLocked logs that this follower lacks encryption keys.
+func (e *Engine) logLocked(err error) {
+	e.opts.Logger.Error("this node lacks keys of the encrypted data: it runs as a follower and exits if it is elected; start it with the key file that the other nodes have", "error", err)
 }
 
-// keyAccounts gives a data key to every account that has none, as when
-// encryption was turned on just now, and rewraps those whose master key is not
-// the active one any more.
-func (e *Engine) keyAccounts(ctx context.Context, term uint64) error {
+// ensureDataKeys creates missing data keys, as after encryption is turned on. It also rewraps the
+// keys whose master key is no longer the active one.
+func (e *Engine) ensureDataKeys(ctx context.Context, term uint64) error {
 	v := &e.vault
 	if v.keys == nil {
 		return nil
@@ -167,8 +163,7 @@ func (e *Engine) keyAccounts(ctx context.Context, term uint64) error {
 	return nil
 }
 
-// addDataKey makes and commits a data key for an account. It goes before what
-// is sealed with it.
+// addDataKey generates and commits an account's data key. It must precede any data sealed with it.
 func (e *Engine) addDataKey(ctx context.Context, term uint64, a AccountID) error {
 	wrapped, err := e.vault.add(a)
 	if err == nil {
@@ -180,9 +175,8 @@ func (e *Engine) addDataKey(ctx context.Context, term uint64, a AccountID) error
 	return nil
 }
 
-// toWrite is the account's box for what is written, nil when nothing is sealed:
-// nothing goes into the log in clear text for want of a key. ErrUnauthorized: the
-// account was deleted and swept while the caller waited, for DNS for one.
+// toWrite returns the key for new data, or nil if encryption is off. It returns ErrUnauthorized if
+// the account was swept meanwhile, so a missing key never causes clear text in the log.
 func (v *vault) toWrite(a AccountID) (*seal.Box, error) {
 	box := v.box(a)
 	if box == nil && v.keys != nil {
@@ -191,8 +185,7 @@ func (v *vault) toWrite(a AccountID) (*seal.Box, error) {
 	return box, nil
 }
 
-// sealSend seals what a record carries, and returns the body as it is stored.
-// The record's headers are gone from it afterwards.
+// sealSend encrypts the headers of rec in place, and returns the body to store.
 func (e *Engine) sealSend(a AccountID, rec *delivery.Record, body []byte) ([]byte, error) {
 	box, err := e.vault.toWrite(a)
 	if err != nil || box == nil {
@@ -210,7 +203,7 @@ func (e *Engine) sealSend(a AccountID, rec *delivery.Record, body []byte) ([]byt
 
 var errNoDataKey = errors.New("the account has no data key")
 
-// sealer is what opens a sealed delivery.
+// sealer returns the cipher of a sealed delivery.
 func (e *Engine) sealer(a AccountID, id DeliveryID) (seal.Delivery, error) {
 	box := e.vault.box(a)
 	if box == nil {
@@ -219,7 +212,7 @@ func (e *Engine) sealer(a AccountID, id DeliveryID) (seal.Delivery, error) {
 	return box.Delivery(id)
 }
 
-// openView opens what a reader gets of a sealed delivery.
+// openView decrypts the responses in v, and its headers and body if payload is set.
 func (e *Engine) openView(a AccountID, v *Delivery, w *delivery.Row, payload bool) error {
 	var rec delivery.Record
 	if err := w.DecodeRecord(&rec); err != nil || !rec.Sealed {
@@ -249,7 +242,7 @@ func (e *Engine) openView(a AccountID, v *Delivery, w *delivery.Row, payload boo
 	return err
 }
 
-// sealSecret is a signing secret as it is kept.
+// sealSecret returns a signing secret in its stored form.
 func (e *Engine) sealSecret(a AccountID, secret Secret) (Secret, error) {
 	box, err := e.vault.toWrite(a)
 	if err == nil && box != nil {
@@ -258,8 +251,8 @@ func (e *Engine) sealSecret(a AccountID, secret Secret) (Secret, error) {
 	return secret, err
 }
 
-// openSecret is a signing secret as it is used. One from before encryption was
-// turned on is kept in clear text until it is rotated.
+// openSecret decrypts a stored signing secret. A secret from before encryption was turned on stays
+// in clear text until it is rotated.
 func (e *Engine) openSecret(a AccountID, kept string) (string, error) {
 	if !seal.IsSealedText(kept) {
 		return kept, nil

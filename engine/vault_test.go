@@ -34,7 +34,7 @@ func newKeyLine(t *testing.T, id string) string {
 	return line
 }
 
-// holds reports which files below dir have any of the marks in them.
+// holds returns the files below dir that contain any of the marks.
 func holds(t *testing.T, fs vfs.FS, dir string, marks ...string) (found []string) {
 	t.Helper()
 	names, err := fs.List(dir)
@@ -71,7 +71,7 @@ func holds(t *testing.T, fs vfs.FS, dir string, marks ...string) (found []string
 	return found
 }
 
-// Random marks, which no compression shortens: what is in a file is found.
+// The marks are random, so compression does not hide them from a search.
 const (
 	markBody     = "q7Zt0WmBxKpV3rLhYd9Ue"
 	markHeader   = "Jc5NfXs8GaTq1OvEw6RiP"
@@ -128,8 +128,8 @@ func checkPayload(t *testing.T, e *Engine, a AccountID, id DeliveryID) {
 	}
 }
 
-// Nothing of a payload, a header, a response or a secret is in any file, while
-// the target gets all of it, signed, and readers read it.
+// No file contains a payload, header, response or secret in clear text. The target and readers
+// still get them decrypted.
 func TestSealedPayloadsAreNowhereInClearText(t *testing.T) {
 	var mu sync.Mutex
 	var got []*http.Request
@@ -190,7 +190,7 @@ func TestSealedPayloadsAreNowhereInClearText(t *testing.T) {
 	closeEngine(t, e)
 }
 
-// The search of the test above finds what it looks for when nothing is sealed.
+// This proves that the previous test's search can find clear text.
 func TestUnsealedPayloadsAreFoundInClearText(t *testing.T) {
 	fs := vfs.NewMem()
 	e := openWith(t, fs, nil)
@@ -215,7 +215,7 @@ func TestMasterKeyRotation(t *testing.T) {
 	})
 	older, newer := newKeyLine(t, "k1"), newKeyLine(t, "k2")
 
-	// Begun without encryption; it encrypts what comes once it is turned on.
+	// Start without encryption. Only later data is encrypted.
 	e := openWith(t, fs, nil)
 	a := newAccount(t, e)
 	secret, err := e.SigningSecret(context.Background(), a)
@@ -251,7 +251,7 @@ func TestMasterKeyRotation(t *testing.T) {
 	}
 	closeEngine(t, e)
 
-	// What does not fit is refused, and loses nothing.
+	// A wrong key file is refused without damaging the data.
 	for name, k := range map[string]*seal.Keyring{
 		"no key file":           nil,
 		"the removed key":       newKeyring(t, older),
@@ -271,9 +271,7 @@ func TestMasterKeyRotation(t *testing.T) {
 	closeEngine(t, e)
 }
 
-// Rotation and deletion with encryption: a rotated secret is sealed as the
-// first was and signs as it is shown, and a deleted account's data key goes
-// with what it opened.
+// A rotated secret is encrypted and signs correctly. Deleting an account deletes its data key.
 func TestRotationAndDeletionOfSealedAccounts(t *testing.T) {
 	headers := make(chan http.Header, 1)
 	target := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
@@ -311,7 +309,7 @@ func TestRotationAndDeletionOfSealedAccounts(t *testing.T) {
 	if err := e.DeleteAccount(ctx, a); err != nil {
 		t.Fatal(err)
 	}
-	swept(t, e, a)
+	awaitSweep(t, e, a)
 	if key := e.state().Directory().DataKey(a); key != nil || e.vault.box(a) != nil {
 		t.Error("the data key of a deleted account is kept")
 	}

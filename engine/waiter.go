@@ -49,8 +49,8 @@ func (w *waiter) signal() {
 
 // A waiterPool reuses waiters, and wakes all of them when the engine fails.
 //
-// A send therefore blocks on its own channel only. A select that included Engine.failed would lock
-// that shared channel twice for every send.
+// A send therefore blocks on its own channel only. A select that included the engine's context
+// would lock that shared channel twice for every send.
 type waiterPool struct {
 	idle    sync.Pool
 	failure atomic.Pointer[error] // set by abort

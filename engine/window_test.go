@@ -15,9 +15,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 )
 
-// A second send with a key is a duplicate for 24 hours, to the millisecond, over
-// a restart too, and not for longer; and of keys that are past it nothing is
-// kept.
+// A send is a duplicate for exactly 24 hours, also across a restart. Expired keys are dropped.
 func TestIdempotencyWindowEnds(t *testing.T) {
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var now atomic.Int64
@@ -63,7 +61,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 		if again := send("just inside of 24 hours", true); again != first {
 			t.Errorf("restart %t: %s, not %s", restart, again, first)
 		}
-		e.retain() // drops nothing that is still good
+		e.retain() // must keep unexpired keys
 		if again := send("just inside of 24 hours, after a retention pass", true); again != first {
 			t.Errorf("restart %t: %s, not %s", restart, again, first)
 		}
@@ -78,7 +76,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 		if !known(began) {
 			t.Errorf("restart %t: the first key is gone already", restart)
 		}
-		now.Store(began.Add(window + 8*time.Hour).UnixMilli()) // keys are kept and dropped by six hours
+		now.Store(began.Add(window + 8*time.Hour).UnixMilli()) // keys are dropped in six-hour buckets
 		e.retain()
 		if known(began) {
 			t.Errorf("restart %t: the row of a key that is past its window is kept", restart)
@@ -98,8 +96,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 	}
 }
 
-// Two hundred sends at once with one key, a power cut, and two hundred more: one
-// delivery in the list, one arrival until the cut, one id.
+// 200 concurrent sends with one key, a power cut, and 200 more sends create a single delivery.
 func TestOneKeyOneDeliveryOverAPowerCut(t *testing.T) {
 	var arrived atomic.Int64
 	target := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
@@ -108,7 +105,7 @@ func TestOneKeyOneDeliveryOverAPowerCut(t *testing.T) {
 	})
 	fs := vfs.NewCrashableMem()
 	o := testOptions(t, fs)
-	o.Failed = nil // the old timeline may end as it likes
+	o.Failed = nil // failures after the power cut do not matter
 	e, err := Open("data", o)
 	if err != nil {
 		t.Fatal(err)
@@ -118,7 +115,7 @@ func TestOneKeyOneDeliveryOverAPowerCut(t *testing.T) {
 	s.IdempotencyKey = "ord_123"
 	race := func(e *Engine, fresh bool) (id DeliveryID, firsts int) {
 		t.Helper()
-		letGo := standStill(t, e, command.AppendDeleteDomain(nil, a, "none.example"))
+		unblock := blockApplier(t, e, command.AppendDeleteDomain(nil, a, "none.example"))
 		receipts := make([]Receipt, 200)
 		var wg sync.WaitGroup
 		for i := range receipts {
@@ -129,14 +126,14 @@ func TestOneKeyOneDeliveryOverAPowerCut(t *testing.T) {
 				}
 			})
 		}
-		// On a disk in memory the first would be answered before the second begins.
+		// With an in-memory disk, the first send would otherwise return before the second starts.
 		if fresh {
 			awaitCondition(t, "the first to be durable", func() bool { return countLogged(t, e, command.KindAccept) > 0 })
 		}
 		for range 10 * len(receipts) {
 			runtime.Gosched()
 		}
-		letGo()
+		unblock()
 		wg.Wait()
 		for _, r := range receipts {
 			if r.ID != receipts[0].ID {
@@ -156,7 +153,7 @@ func TestOneKeyOneDeliveryOverAPowerCut(t *testing.T) {
 	if firsts != 1 {
 		t.Errorf("%d sends were the first", firsts)
 	}
-	// Right after the answers: all that a cut leaves is what was synced.
+	// Cut the power right after the receipts, keeping only synced data.
 	clone := fs.CrashClone(vfs.CrashCloneCfg{})
 	if d := await(t, e, a, id); d.Status != StatusDelivered || len(d.Attempts) != 1 {
 		t.Errorf("it is %s after %d attempts", d.Status, len(d.Attempts))
