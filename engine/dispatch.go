@@ -46,12 +46,6 @@ const maxPageReads = 4
 // Without it, workers could starve the applier of CPU until the log's queue is full.
 const maxUnrecorded = 4096
 
-// A worker is a goroutine that makes attempts.
-type worker struct {
-	wake chan bool // false makes the worker exit
-	attempter
-}
-
 func newDispatcher(e *Engine, term uint64) *dispatcher {
 	return &dispatcher{
 		engine:   e,
@@ -315,107 +309,6 @@ func (d *dispatcher) rearmBy(at scheduler.Time) {
 
 // leaseRetryMillis is how long attempts pause before Log.MayDispatch is called again.
 const leaseRetryMillis = 50
-
-// work is a worker's life: attempts while there are any, then waiting.
-func (d *dispatcher) work(w *worker) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	defer func() { d.workers-- }()
-	d.waking--
-	for !d.stopping {
-		if d.pages < maxPageReads {
-			if req, ok := d.sched.NextPage(); ok {
-				d.readPage(req)
-				continue
-			}
-		}
-		now := d.engine.opts.Now()
-		if next, ok := d.next(now); ok {
-			d.attempts(w, next, now)
-			continue
-		}
-		d.idle = append(d.idle, w)
-		d.mu.Unlock()
-		goOn := <-w.wake
-		d.mu.Lock()
-		if !goOn {
-			return
-		}
-		d.waking--
-	}
-}
-
-// attempts makes one attempt after the other until there is something else to
-// do. The lock is held on entry and on return, and given up in between.
-//
-// The slot of an attempt is freed before its record is queued for the log:
-// were it the other way round, the record could be applied and the retry
-// started before, and it would be the retry's slot that is freed.
-func (d *dispatcher) attempts(w *worker, next scheduler.Dispatch, now time.Time) {
-	var done *attemptResult // the last attempt, not queued for the log yet
-	for more := true; more; {
-		d.kick(1) // another attempt may be ready: let another worker take it
-		d.mu.Unlock()
-		if done != nil {
-			d.engine.record(d, done)
-		}
-		done = d.engine.attempt(&w.attempter, next, now)
-		d.mu.Lock()
-		now = d.engine.opts.Now() // with the lock: an older time than another's would park lanes that are due
-		d.sched.Done(next.Lane, next.Item.ID, w.ended, schedulerTime(now))
-		if done == nil {
-			d.sched.Recorded(next.Lane, next.Item.ID) // there is nothing to record
-		}
-		if more = !d.stopping && d.sched.Stats().PagesWanted == 0; more {
-			next, more = d.next(now)
-		}
-	}
-	if done != nil {
-		d.mu.Unlock()
-		d.engine.record(d, done)
-		d.mu.Lock()
-	}
-}
-
-// readPage reads a part of a lane's disk queue. The lock is held on entry and
-// on return, and given up in between.
-func (d *dispatcher) readPage(req scheduler.PageRequest) {
-	d.pages++
-	d.kick(1) // this worker may have been woken for an attempt
-	d.mu.Unlock()
-	page, err := d.engine.queuePage(req)
-	if err != nil {
-		d.engine.opts.Logger.Error("reading a destination's queue failed and will be retried", "account", AccountID(req.Lane.Account), "error", err)
-	}
-	d.mu.Lock()
-	d.pages--
-	if err != nil {
-		d.sched.FailPage(req, d.now())
-		d.kick(0) // the timekeeper: the page is due again soon
-		return
-	}
-	d.sched.AddPage(req, page, d.now())
-	d.kick(len(page.Items))
-}
-
-func (e *Engine) queuePage(req scheduler.PageRequest) (page scheduler.Page, err error) {
-	if err := e.reads.begin(); err != nil {
-		return page, err
-	}
-	defer e.reads.end()
-	queued, next, more, err := e.state().QueuedTo(stateLane(req.Lane), req.URL, statePosition(req.From), req.Limit)
-	if err != nil {
-		return page, err
-	}
-	page = scheduler.Page{Items: make([]scheduler.Item, len(queued)), More: more}
-	for i, q := range queued {
-		page.Items[i] = schedulerItem(q.Position, q.URL)
-	}
-	if more {
-		page.Next = schedulerPosition(next)
-	}
-	return page, nil
-}
 
 // maxSleep bounds how late runTimer notices that the clock was set forward or the machine was
 // suspended. A timer follows neither.

@@ -1,0 +1,159 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/scheduler"
+)
+
+// A worker is a goroutine that makes attempts and reads disk queues.
+type worker struct {
+	wake chan bool // false makes the worker exit
+	attempter
+
+	next scheduler.Dispatch
+	now  time.Time // when next was assigned
+	page scheduler.PageRequest
+}
+
+// An action is a worker's next step.
+type action uint8
+
+const (
+	actionTake     action = iota // ask the scheduler for work
+	actionAttempt                // make the attempt in worker.next
+	actionReadPage               // read the page in worker.page
+	actionSleep                  // wait on worker.wake
+	actionExit
+)
+
+// work is a worker's loop. It holds no lock: take, finishAttempt and finishPage each hold d.mu for
+// their duration, and return the next action.
+func (d *dispatcher) work(w *worker) {
+	defer d.removeWorker()
+	for act := d.take(w, true); act != actionExit; {
+		switch act {
+		case actionTake:
+			act = d.take(w, false)
+		case actionAttempt:
+			// Free the slot before queueing the record. Otherwise the record could be applied and
+			// the retry started first, and finishAttempt would free the retry's slot.
+			result := d.engine.attempt(&w.attempter, w.next, w.now)
+			act = d.finishAttempt(w, result != nil)
+			if result != nil {
+				d.engine.record(d, result)
+			}
+		case actionReadPage:
+			page, err := d.engine.queuePage(w.page)
+			if err != nil {
+				d.engine.opts.Logger.Error("reading a destination's queue failed and will be retried", "account", AccountID(w.page.Lane.Account), "error", err)
+			}
+			act = d.finishPage(w, page, err)
+		case actionSleep:
+			if !<-w.wake {
+				return
+			}
+			act = d.take(w, true)
+		}
+	}
+}
+
+func (d *dispatcher) removeWorker() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.workers--
+}
+
+// take assigns work to w, or adds it to the idle workers. woken is set if kick has just woken or
+// started w.
+func (d *dispatcher) take(w *worker, woken bool) action {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if woken {
+		d.waking--
+	}
+	return d.takeLocked(w)
+}
+
+func (d *dispatcher) takeLocked(w *worker) action {
+	if d.stopping {
+		return actionExit
+	}
+	if d.pages < maxPageReads {
+		if req, ok := d.sched.NextPage(); ok {
+			w.page = req
+			d.pages++
+			d.kick(1) // w may have been woken for an attempt
+			return actionReadPage
+		}
+	}
+	if d.takeAttemptLocked(w, d.engine.opts.Now()) {
+		return actionAttempt
+	}
+	d.idle = append(d.idle, w)
+	return actionSleep
+}
+
+// takeAttemptLocked assigns the next attempt to w, and reports whether there was one.
+func (d *dispatcher) takeAttemptLocked(w *worker, now time.Time) (ok bool) {
+	if w.next, ok = d.next(now); ok {
+		w.now = now
+		d.kick(1) // another attempt may be ready for another worker
+	}
+	return ok
+}
+
+// finishAttempt frees the slot of w's attempt. Under load it also assigns the next attempt, so
+// that an attempt costs one acquisition of d.mu.
+func (d *dispatcher) finishAttempt(w *worker, hasRecord bool) action {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	// Read the clock under the lock. A time older than another worker's would park due lanes.
+	now := d.engine.opts.Now()
+	d.sched.Done(w.next.Lane, w.next.Item.ID, w.ended, schedulerTime(now))
+	if !hasRecord {
+		d.sched.Recorded(w.next.Lane, w.next.Item.ID)
+	}
+	if !d.stopping && d.sched.Stats().PagesWanted == 0 && d.takeAttemptLocked(w, now) {
+		return actionAttempt
+	}
+	if hasRecord {
+		return actionTake // queueing the record may block, so w must not be listed as idle yet
+	}
+	return d.takeLocked(w)
+}
+
+// finishPage passes the result of w's page read to the scheduler.
+func (d *dispatcher) finishPage(w *worker, page scheduler.Page, err error) action {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.pages--
+	if err != nil {
+		d.sched.FailPage(w.page, d.now())
+		d.kick(0) // arms the timer for the retry
+	} else {
+		d.sched.AddPage(w.page, page, d.now())
+		d.kick(len(page.Items))
+	}
+	return d.takeLocked(w)
+}
+
+// queuePage reads a part of a lane's disk queue.
+func (e *Engine) queuePage(req scheduler.PageRequest) (page scheduler.Page, err error) {
+	if err := e.reads.begin(); err != nil {
+		return page, err
+	}
+	defer e.reads.end()
+	queued, next, more, err := e.state().QueuedTo(stateLane(req.Lane), req.URL, statePosition(req.From), req.Limit)
+	if err != nil {
+		return page, err
+	}
+	page = scheduler.Page{Items: make([]scheduler.Item, len(queued)), More: more}
+	for i, q := range queued {
+		page.Items[i] = schedulerItem(q.Position, q.URL)
+	}
+	if more {
+		page.Next = schedulerPosition(next)
+	}
+	return page, nil
+}
