@@ -45,15 +45,7 @@ func request(c chan<- struct{}) {
 
 // compact serves the compactor's requests until the engine stops.
 func (e *Engine) compact() {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	e.background.Go(func() { // interrupts a long round
-		defer cancel()
-		select {
-		case <-e.stop:
-		case <-e.failed:
-		}
-	})
+	ctx := e.ctx
 	var nextAll, nextPending time.Time
 	pause := compactPause
 	for {

@@ -53,7 +53,9 @@ type Engine struct {
 
 	background sync.WaitGroup
 	started    chan struct{} // closed when Open is done with the stores
-	stop       chan struct{} // closed by Close
+
+	ctx    context.Context // canceled when the engine fails or is closed
+	cancel context.CancelFunc
 
 	space diskSpace
 
@@ -72,8 +74,7 @@ type Engine struct {
 	laneTotals laneTotals
 
 	failOnce  sync.Once
-	failed    chan struct{} // closed when the engine fails
-	failure   error         // set before failed is closed
+	failure   atomic.Pointer[error] // set before ctx is canceled
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -89,11 +90,10 @@ func Open(dir string, o Options) (*Engine, error) {
 		opts:    o,
 		dir:     dir,
 		started: make(chan struct{}),
-		stop:    make(chan struct{}),
-		failed:  make(chan struct{}),
 
 		sweeping: make(chan struct{}, 1),
 	}
+	e.ctx, e.cancel = context.WithCancel(context.Background())
 	e.commits.init(e)
 	e.vault.keys = o.Keyring
 	e.quota.max = o.MaxDataBytes
@@ -294,33 +294,28 @@ func (e *Engine) Ready() error {
 
 // ended returns ErrUnknown after a failure, ErrClosed once Close has begun, and nil otherwise.
 func (e *Engine) ended() error {
-	if err := e.failedErr(); err != nil {
+	stopped := e.ctx.Err() != nil // read first, so that a failure is never reported as ErrClosed
+	if err := e.failedErr(); err != nil || !stopped {
 		return err
 	}
-	select {
-	case <-e.stop:
-		return ErrClosed
-	default:
-		return nil
-	}
+	return ErrClosed
 }
 
 // failedErr returns ErrUnknown with its cause if the engine has failed, and nil otherwise.
 func (e *Engine) failedErr() error {
-	select {
-	case <-e.failed:
-		return fmt.Errorf("%w: %w", ErrUnknown, e.failure)
-	default:
-		return nil
+	if cause := e.failure.Load(); cause != nil {
+		return fmt.Errorf("%w: %w", ErrUnknown, *cause)
 	}
+	return nil
 }
 
 // fail stops the engine permanently. Waiters get ErrUnknown, no new attempt starts, and
 // Options.Failed is called.
 func (e *Engine) fail(err error) {
 	e.failOnce.Do(func() {
-		e.failure = err
-		close(e.failed)
+		cause := err
+		e.failure.Store(&cause)
+		e.cancel()
 		e.commits.waiters.abort(err)
 		e.dispatcher().halt()
 		if e.opts.Failed != nil {
@@ -338,7 +333,7 @@ func (e *Engine) Close() error {
 }
 
 func (e *Engine) shutdown() error {
-	close(e.stop)
+	e.cancel()
 	e.background.Wait()
 	last := e.dispatcher()
 	drained := last.stop(e.opts.DrainTimeout)

@@ -115,20 +115,9 @@ const (
 )
 
 func (e *Engine) watchEvents() {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
+	ctx := e.ctx
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
-	stopped := make(chan struct{})
-	defer func() { <-stopped }()
-	go func() { // ends with the engine, as this does
-		defer close(stopped)
-		select {
-		case <-e.stop:
-		case <-e.failed:
-		}
-		cancel()
-	}()
 	for {
 		select {
 		case <-ticker.C:

@@ -97,17 +97,14 @@ const jobRetry = time.Second
 
 // runJobs advances the running jobs until the engine stops.
 func (e *Engine) runJobs() {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
+	ctx := e.ctx
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
 		select {
 		case <-timer.C:
 		case <-e.clerk.wake:
-		case <-e.stop:
-			return
-		case <-e.failed:
+		case <-e.ctx.Done():
 			return
 		}
 		if next := e.stepAll(ctx); !next.IsZero() {

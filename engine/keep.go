@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
@@ -37,9 +36,7 @@ func (e *Engine) maintain() {
 			e.withState(e.updateLaneMetrics)
 		case <-e.sweeping:
 			e.withState(e.sweep)
-		case <-e.stop:
-			return
-		case <-e.failed:
+		case <-e.ctx.Done():
 			return
 		}
 	}
@@ -94,7 +91,9 @@ func (e *Engine) retain() {
 		return
 	}
 	if err := e.retainAll(pass); err != nil {
-		e.opts.Logger.Error("retention failed and will be retried", "error", err)
+		if e.ended() == nil {
+			e.opts.Logger.Error("retention failed and will be retried", "error", err)
+		}
 		return
 	}
 	e.retained = pass
@@ -116,7 +115,7 @@ func (e *Engine) retainAll(pass cutoffs) error {
 			return err
 		}
 		rows = max(rows, 0) + bytes
-		return e.commits.propose(context.Background(), term, command.AppendRetain(nil, &c))
+		return e.commits.propose(e.ctx, term, command.AppendRetain(nil, &c))
 	})
 	if err == nil && pass.bodies > 0 {
 		err = e.eachSpan(func(first, last AccountID) error {
@@ -126,7 +125,7 @@ func (e *Engine) retainAll(pass cutoffs) error {
 				return err
 			}
 			bodies = max(bodies, 0) + bytes
-			return e.commits.propose(context.Background(), term, command.AppendDropBodies(nil, &c))
+			return e.commits.propose(e.ctx, term, command.AppendDropBodies(nil, &c))
 		})
 	}
 	if rows >= 0 {

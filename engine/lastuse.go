@@ -91,7 +91,7 @@ func (e *Engine) saveLastUseIfDue() {
 		return
 	}
 	e.lastUse.saved = now
-	if err := e.saveLastUse(context.Background()); err != nil {
+	if err := e.saveLastUse(e.ctx); err != nil && e.ended() == nil {
 		e.opts.Logger.Error("storing the last-use times of API keys failed and will be retried", "error", err)
 	}
 }

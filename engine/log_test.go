@@ -115,7 +115,7 @@ func tapped(e *Engine) (*Engine, *appends) {
 	l := &appends{Log: e.log}
 	beside := &Engine{
 		opts: e.opts, metrics: e.metrics, log: l,
-		failed: e.failed, stop: e.stop,
+		ctx: e.ctx,
 	}
 	beside.commits.init(beside)
 	beside.stored.Store(e.state())

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"slices"
 
 	"github.com/harepost/harepost/engine/command"
@@ -40,7 +39,7 @@ func (e *Engine) proposeReleases(term uint64, gone []command.ReleaseOrder) error
 			c.At = e.now().UnixMilli()
 			cmds[i] = command.AppendReleaseOrder(nil, &c)
 		}
-		if err := e.commits.proposeAll(context.Background(), term, cmds); err != nil {
+		if err := e.commits.proposeAll(e.ctx, term, cmds); err != nil {
 			return err
 		}
 	}

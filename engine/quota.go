@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"sync"
@@ -73,7 +72,7 @@ func (e *Engine) watchQuota() {
 			q.wait = trimUrgently
 		}
 		var err error
-		if left, err = e.trim(used); err != nil {
+		if left, err = e.trim(used); err != nil && e.ended() == nil {
 			e.opts.Logger.Error("trimming the data to --max-data-bytes failed and will be retried", "error", err)
 		}
 	}
@@ -142,7 +141,7 @@ func (e *Engine) trim(used int64) (left bool, err error) {
 			return err
 		}
 		dropped += bytes
-		return e.commits.propose(context.Background(), term, command.AppendTrim(nil, &c))
+		return e.commits.propose(e.ctx, term, command.AppendTrim(nil, &c))
 	})
 	if err != nil {
 		return true, fmt.Errorf("trim: %w", err)
@@ -174,7 +173,7 @@ func (e *Engine) unpinLog() error {
 	if e.log.Bytes() <= e.opts.LogBytes {
 		return nil
 	}
-	return e.commits.propose(context.Background(), e.term.Load(), command.AppendTrim(nil, &command.Trim{}))
+	return e.commits.propose(e.ctx, e.term.Load(), command.AppendTrim(nil, &command.Trim{}))
 }
 
 // eachSpan calls fn for ranges of retainAccounts accounts, so that no command blocks the applier

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"fmt"
 	"time"
 )
 
@@ -56,8 +55,9 @@ func (e *Engine) Quiesce(ctx context.Context) error {
 	for d.unfinished() > 0 {
 		select {
 		case <-ticker.C:
-		case <-e.failed:
-			return fmt.Errorf("%w: %w", ErrUnknown, e.failure)
+			if err := e.failedErr(); err != nil {
+				return err
+			}
 		case <-ctx.Done():
 			return ctx.Err()
 		}

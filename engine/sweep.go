@@ -1,10 +1,6 @@
 package engine
 
-import (
-	"context"
-
-	"github.com/harepost/harepost/engine/command"
-)
+import "github.com/harepost/harepost/engine/command"
 
 // sweepDeliveries is how many pending deliveries one step drops. That takes the applier a few
 // milliseconds.
@@ -28,7 +24,7 @@ func (e *Engine) sweep() {
 	}
 	err := e.state().ProbeSweep(deleted[0], sweepDeliveries)
 	if err == nil {
-		err = e.commits.propose(context.Background(), term, command.AppendSweepAccount(nil, deleted[0], sweepDeliveries))
+		err = e.commits.propose(e.ctx, term, command.AppendSweepAccount(nil, deleted[0], sweepDeliveries))
 	}
 	if err != nil {
 		if e.ended() == nil && e.isLeader() {
