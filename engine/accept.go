@@ -2,17 +2,16 @@ package engine
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
-	"errors"
-	"fmt"
-	"sync"
+	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/transport"
 )
 
 // youngDelay is the longest delay of a first attempt for which the delivery stays in memory.
@@ -27,36 +26,36 @@ const youngDelay = 2 * time.Second
 // [ErrOverloaded] means that it was not tried, and [ErrUnknown] that it may or may not have been
 // accepted.
 func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error) {
-	term := e.term.Load() // first, so that all checks belong to this term
+	term := e.core.Term() // first, so that all checks belong to this term
 	if err := e.Ready(); err != nil {
-		e.metrics.countOverload(err)
+		e.countOverload(err)
 		return Receipt{}, err
 	}
 	if err := e.admit(a); err != nil {
 		return Receipt{}, err
 	}
 	now := e.opts.Now()
-	if wait := e.limiter.take(a, now); wait > 0 {
-		e.metrics.refused(refusedRate)
+	if wait := e.limiter.Take(a, now); wait > 0 {
+		e.core.Metrics.CountRefusal(meter.RefusedRate)
 		return Receipt{}, &RateLimitedError{RetryAfter: wait}
 	}
 	waited, err := e.checkTarget(ctx, a, &s.Target)
 	if err != nil {
-		e.metrics.refused(refusedTarget)
+		e.core.Metrics.CountRefusal(meter.RefusedTarget)
 		return Receipt{}, err
 	}
 	// The gate comes after the target check, whose DNS lookup may take seconds.
-	permit, err := e.gate.enter(ctx, a, unitsOf(1, len(s.Body)))
+	permit, err := e.gate.Enter(ctx, a, admission.UnitsOf(1, len(s.Body)))
 	if err != nil {
-		e.metrics.countOverload(err)
+		e.countOverload(err)
 		return Receipt{}, err
 	}
-	defer e.gate.leave(permit)
-	if waited || permit.waited {
+	defer e.gate.Leave(permit)
+	if waited || permit.Waited {
 		now = e.opts.Now()
 	}
 	if err := e.limitFlow(ctx, a, s, now); err != nil {
-		e.metrics.countOverload(err)
+		e.countOverload(err)
 		return Receipt{}, err
 	}
 	var r Receipt
@@ -65,16 +64,16 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 	} else {
 		r, err = e.acceptOnce(ctx, a, s, now, term)
 	}
-	e.metrics.countOverload(err)
+	e.countOverload(err)
 	return r, err
 }
 
 // CheckLoad returns [ErrOverloaded] if too many sends wait for the account to add one.
 // A caller can use it to refuse a request before it spends time on decoding it.
 func (e *Engine) CheckLoad(a AccountID) error {
-	err := e.gate.refusal(a)
+	err := e.gate.Refusal(a)
 	if err != nil {
-		e.metrics.countOverload(err)
+		e.countOverload(err)
 	}
 	return err
 }
@@ -86,7 +85,7 @@ func (e *Engine) admit(a AccountID) error {
 		return ErrUnauthorized // deleted since authentication
 	}
 	if owner.Suspended {
-		e.metrics.refused(refusedSuspended)
+		e.core.Metrics.CountRefusal(meter.RefusedSuspended)
 		return ErrSuspended
 	}
 	return nil
@@ -100,59 +99,6 @@ func (e *Engine) ratePerMinute(a AccountID) int {
 	return e.opts.RatePerMinute
 }
 
-// checkTarget checks that the account may send to the target and that its address is allowed. It
-// reports whether it waited for a DNS lookup.
-//
-// An IP literal is checked first, since no domain could cover it. A name is resolved only after it
-// is known to belong to the account. A name that does not resolve is accepted: DNS failures are
-// often temporary, and the attempt reports those that are not.
-func (e *Engine) checkTarget(ctx context.Context, a AccountID, t *Target) (waited bool, err error) {
-	_, isLiteral := transport.ParseLiteral(t.Host)
-	if isLiteral {
-		if waited, err := e.checkAddress(ctx, a, t); err != nil {
-			return waited, err
-		}
-	}
-	if !e.covers(a, t.Host) {
-		return false, &DomainNotVerifiedError{Host: t.Host}
-	}
-	if isLiteral {
-		return false, nil
-	}
-	return e.checkAddress(ctx, a, t)
-}
-
-func (e *Engine) checkAddress(ctx context.Context, a AccountID, t *Target) (waited bool, err error) {
-	known, err := e.opts.Transport.CheckKnown(t.Host, t.Port)
-	if !known {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, checkWait)
-		defer cancel()
-		if !e.lookups.begin(ctx, a) {
-			return true, nil
-		}
-		defer e.lookups.end(a)
-		err = e.opts.Transport.CheckHost(ctx, t.Host, t.Port)
-	}
-	if blocked, ok := errors.AsType[*transport.BlockedError](err); ok {
-		return !known, &AddressBlockedError{Host: t.Host, Reason: e.refusals.report(e, a, blocked)}
-	}
-	return !known, nil
-}
-
-// covers reports whether the account may send to the host, if the address guard allows it.
-func (e *Engine) covers(a AccountID, host string) bool {
-	return e.state().Directory().Covers(a, host) || e.opts.DevLoopback && isLoopback(host) || e.isEventsHost(a, host) || e.Trusted(a)
-}
-
-func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	addr, ok := transport.ParseLiteral(host)
-	return ok && addr.Unmap().IsLoopback()
-}
-
 // accept commits a delivery and waits until it is durable. hash is its idempotency hash, or nil.
 //
 // The wait cannot be canceled: the send must hold its idempotency key until the result is known.
@@ -162,14 +108,14 @@ func (e *Engine) accept(a AccountID, s *Send, hash *[16]byte, now time.Time, ter
 		return Receipt{}, err
 	}
 	e.chargeSpace(p)
-	return p.receipt(e.commits.submit(context.Background(), term, p))
+	return receipt(p, e.core.Submit(context.Background(), term, p))
 }
 
 // prepare assigns the delivery its id and encodes the command that accepts it.
-func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (proposal, error) {
+func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (core.Command, error) {
 	if s.Policy.RetryOn != (delivery.ClientErrors{}) {
-		if err := e.requireProtocol(2, "delivery.retry_on"); err != nil {
-			return proposal{}, err
+		if err := e.core.RequireProtocol(2, "delivery.retry_on"); err != nil {
+			return core.Command{}, err
 		}
 	}
 	id := e.ids.next(now)
@@ -198,9 +144,9 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (p
 	if !s.ExpiresAt.IsZero() {
 		rec.ExpiresAt = s.ExpiresAt.UnixMilli()
 	}
-	body, err := e.sealSend(a, &rec, s.Body)
+	body, err := e.vault.SealSend(a, &rec, s.Body)
 	if err != nil {
-		return proposal{}, err
+		return core.Command{}, err
 	}
 	c := command.Accept{
 		Stored:      due-id.UnixMilli() > youngDelay.Milliseconds(),
@@ -215,13 +161,13 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (p
 	}
 	cmd, recordBytes := encodeAccept(c, &rec, body)
 	if len(cmd) > e.log.MostBytes() {
-		return proposal{}, ErrTooLarge // checked here, so that the rest of a batch is accepted
+		return core.Command{}, ErrTooLarge // checked here, so that the rest of a batch is accepted
 	}
 	// Point into the command, so that the delivery keeps none of the caller's memory.
 	bodyAt := len(cmd) - len(body)
 	c.Record, c.Body = cmd[bodyAt-recordBytes:bodyAt:bodyAt], cmd[bodyAt:]
 
-	return proposal{cmd, state.NewYoung(id, a, due, c)}, nil
+	return core.Command{Data: cmd, Young: state.NewYoung(id, a, due, c)}, nil
 }
 
 // encodeAccept encodes c. The command ends with recordBytes of record, followed by the body.
@@ -232,174 +178,50 @@ func encodeAccept(c command.Accept, rec *delivery.Record, body []byte) (cmd []by
 }
 
 // chargeSpace counts a command against the free disk space and the data quota.
-func (e *Engine) chargeSpace(p proposal) {
-	e.space.taken(len(p.cmd))
-	e.quota.taken(len(p.cmd))
+func (e *Engine) chargeSpace(p core.Command) {
+	e.space.Charge(len(p.Data))
+	e.quota.Charge(len(p.Data))
 }
 
 // receipt converts the result of an accept command into the result of its send.
-func (p proposal) receipt(r commitResult) (Receipt, error) {
-	if r.err != nil {
-		return Receipt{}, r.err
+func receipt(p core.Command, r core.Result) (Receipt, error) {
+	if r.Err != nil {
+		return Receipt{}, r.Err
 	}
-	if r.ignored {
+	if r.Ignored {
 		return Receipt{}, ErrUnauthorized
 	}
-	id := p.young.ID
+	id := p.Young.ID
 	return Receipt{ID: id, CreatedAt: id.Time()}, nil
 }
 
-// acceptOnce is accept for a send with an idempotency key. Among concurrent sends with the same
-// key, target, method and body, one goes to the log and the others wait for its result. Later
-// duplicates are found in the state. The leader decides before it appends, so applying the command
-// needs no decision.
-func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.Time, term uint64) (Receipt, error) {
-	key := flightKey{a, idempotencyHash(s)}
+// idSource generates ids that ascend within the process, even if the clock jitters.
+//
+// If the clock is set back by more than idsAhead, the ids follow it. An id is also the due time of
+// the first attempt, which must not be delayed by the clock's error. The random half keeps such
+// ids distinct from earlier ones.
+type idSource struct{ last atomic.Uint64 }
+
+// idsAhead is how far the time in an id may be ahead of the clock.
+const idsAhead = time.Second
+
+func (s *idSource) next(now time.Time) DeliveryID {
+	want, limit := delivery.Sequence(now), delivery.Sequence(now.Add(idsAhead))
 	for {
-		f, leader := e.flights.join(key)
-		if leader {
-			defer e.flights.land(f)
-			f.receipt, f.err = e.acceptFirst(a, s, now, key.hash, term)
-			return f.receipt, f.err
+		last := s.last.Load()
+		seq := max(want, last+1)
+		if seq > limit {
+			seq = want
 		}
-		select {
-		case <-f.landed:
-		case <-ctx.Done():
-			return Receipt{}, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
-		}
-		if errors.Is(f.err, ErrOverloaded) {
-			continue // the other send was not accepted, so try this one
-		}
-		return Receipt{ID: f.receipt.ID, CreatedAt: f.receipt.CreatedAt, Duplicate: true}, f.err
-	}
-}
-
-func (e *Engine) acceptFirst(a AccountID, s *Send, now time.Time, hash [16]byte, term uint64) (Receipt, error) {
-	r, found, err := e.acceptedBefore(a, s, now, &hash)
-	if err != nil || found {
-		return r, err
-	}
-	return e.accept(a, s, &hash, now, term)
-}
-
-// acceptedBefore looks for the delivery of an earlier send with the hash h, and counts a
-// duplicate. If there is none, it sets h to the hash under which to accept the send.
-func (e *Engine) acceptedBefore(a AccountID, s *Send, now time.Time, h *[16]byte) (Receipt, bool, error) {
-	r, found, err := e.findDuplicate(a, s, now, h)
-	if found {
-		e.metrics.duplicates.Inc()
-	}
-	return r, found, err
-}
-
-// findDuplicate is acceptedBefore without counting the duplicate.
-func (e *Engine) findDuplicate(a AccountID, s *Send, now time.Time, h *[16]byte) (Receipt, bool, error) {
-	if err := e.reads.begin(); err != nil {
-		return Receipt{}, false, err
-	}
-	defer e.reads.end()
-	id, found, err := e.findByEitherHash(a, h, now)
-	if s.FormerIdempotencyKey != "" && err == nil && !found {
-		former := hashWithKey(s, s.FormerIdempotencyKey)
-		id, found, err = e.findByEitherHash(a, &former, now)
-		if e.requireProtocol(2, "idempotency keys without quotes") != nil {
-			*h = former // a node of the last release may lead next, and looks for this one
+		if s.last.CompareAndSwap(last, seq) {
+			return delivery.MakeID(seq, rand.Uint64())
 		}
 	}
-	if _, damaged := DamagedFile(err); damaged {
-		return Receipt{}, false, err
-	}
-	if err != nil {
-		e.fail(err)
-		return Receipt{}, false, fmt.Errorf("%w: %w", ErrUnknown, err)
-	}
-	if !found {
-		return Receipt{}, false, nil
-	}
-	return Receipt{ID: id, CreatedAt: id.Time(), Duplicate: true}, true, nil
 }
 
-// findByEitherHash is findByHash for both the plain and the sealed hash. If it finds nothing, it sets h
-// to the hash under which to accept the send.
-func (e *Engine) findByEitherHash(a AccountID, h *[16]byte, now time.Time) (DeliveryID, bool, error) {
-	id, found, err := e.findByHash(a, *h, now)
-	if box := e.vault.box(a); box != nil && err == nil && !found {
-		// The first send may be from before encryption was turned on.
-		*h = box.Hash(*h)
-		id, found, err = e.findByHash(a, *h, now)
+// observe makes later ids larger than id.
+func (s *idSource) observe(id DeliveryID) {
+	if seq := id.Sequence(); seq > s.last.Load() {
+		s.last.Store(seq)
 	}
-	return id, found, err
-}
-
-// findByHash finds the delivery accepted under a hash within the idempotency window. It ignores a
-// purged or dropped delivery, whose id could be neither read nor delivered.
-func (e *Engine) findByHash(a AccountID, hash [16]byte, now time.Time) (DeliveryID, bool, error) {
-	id, found, err := e.state().Idempotent(a, hash, now, e.opts.IdempotencyWindow)
-	if err != nil || !found {
-		return DeliveryID{}, false, err
-	}
-	_, err = e.state().Find(a, id)
-	if errors.Is(err, state.ErrNotFound) {
-		return DeliveryID{}, false, nil
-	}
-	return id, err == nil, err
-}
-
-// idempotencyHash returns the hash that duplicate sends have in common.
-func idempotencyHash(s *Send) [16]byte { return hashWithKey(s, s.IdempotencyKey) }
-
-// hashWithKey is idempotencyHash as if the send had another key.
-func hashWithKey(s *Send, key string) (hash [16]byte) {
-	h := sha256.New()
-	var n [8]byte
-	for _, part := range [...]string{key, s.Target.URL, s.Method} {
-		binary.BigEndian.PutUint64(n[:], uint64(len(part)))
-		h.Write(n[:])
-		h.Write([]byte(part))
-	}
-	h.Write(s.Body)
-	copy(hash[:], h.Sum(nil))
-	return hash
-}
-
-// flights tracks the idempotency keys of the sends being committed. The gate bounds their number.
-type flights struct {
-	mu sync.Mutex
-	m  map[flightKey]*flight
-}
-
-type flightKey struct {
-	account AccountID
-	hash    [16]byte
-}
-
-type flight struct {
-	key     flightKey
-	landed  chan struct{}
-	receipt Receipt // set before landed is closed
-	err     error
-}
-
-// join returns the flight of a key, and whether it is new. The caller of a new one sets its
-// result and defers land. After a panic, sends with the same key then get ErrUnknown.
-func (f *flights) join(key flightKey) (*flight, bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if other := f.m[key]; other != nil {
-		return other, false
-	}
-	if f.m == nil {
-		f.m = make(map[flightKey]*flight)
-	}
-	own := &flight{key: key, landed: make(chan struct{}), err: ErrUnknown}
-	f.m[key] = own
-	return own, true
-}
-
-// land releases the key, and wakes the sends that wait for its result.
-func (f *flights) land(own *flight) {
-	f.mu.Lock()
-	delete(f.m, own.key)
-	f.mu.Unlock()
-	close(own.landed)
 }

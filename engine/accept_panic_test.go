@@ -76,7 +76,7 @@ func TestPanicDuringSendReleasesKeyAndReadLock(t *testing.T) {
 				}
 			case <-time.After(time.Minute):
 				t.Error("Close waits for the read lock")
-				e.reads.end()
+				e.core.EndRead()
 			}
 		})
 	}

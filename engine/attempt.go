@@ -6,11 +6,12 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
@@ -19,6 +20,8 @@ import (
 
 // An attempter makes one attempt at a time, and reuses its buffers between attempts.
 type attempter struct {
+	engine *Engine
+
 	record  delivery.Record
 	request transport.Request
 	result  transport.Result
@@ -49,10 +52,11 @@ const (
 
 // attempt makes one attempt and returns its record. It returns nil without an attempt if the
 // delivery has finished or cannot be read. now is approximately the current time.
-func (e *Engine) attempt(w *attempter, next scheduler.Dispatch, now time.Time) *attemptResult {
+func (w *attempter) attempt(next scheduler.Dispatch, now time.Time) *attemptResult {
+	e := w.engine
 	w.ended = scheduler.Ended{}
 	a, id := AccountID(next.Lane.Account), DeliveryID(next.Item.ID)
-	found, body, err := e.findPending(a, id, next.Item.Attempt)
+	found, body, err := w.findPending(a, id, next.Item.Attempt)
 	if errors.Is(err, state.ErrNotFound) {
 		return nil
 	}
@@ -63,7 +67,7 @@ func (e *Engine) attempt(w *attempter, next scheduler.Dispatch, now time.Time) *
 		err = errors.New("the body does not match its checksum")
 	}
 	if err == nil && w.record.OrderingKey != "" {
-		err = e.probe(func(st *state.State) error { return st.ProbeOrder(&w.record) })
+		err = e.core.Read(func(st *state.State) error { return st.ProbeOrder(&w.record) })
 	}
 	if file, damaged := DamagedFile(err); damaged {
 		e.opts.Logger.Error("a delivery is not attempted because a state file is damaged; it stays pending", "delivery", id, "account", a, "file", file)
@@ -71,13 +75,13 @@ func (e *Engine) attempt(w *attempter, next scheduler.Dispatch, now time.Time) *
 	}
 	var box seal.Delivery
 	if err == nil {
-		box, body, err = e.decrypt(w, body)
+		box, body, err = w.decrypt(body)
 	}
 	if err != nil && !e.state().Directory().Has(a) {
 		return nil // the account and its data key were just deleted
 	}
 	if err != nil {
-		e.fail(fmt.Errorf("engine: read delivery %s for attempt %d: %w", id, next.Item.Attempt, err))
+		e.core.Fail(fmt.Errorf("engine: read delivery %s for attempt %d: %w", id, next.Item.Attempt, err))
 		return nil
 	}
 	w.replayed, w.base = found.Row.Replayed, found.Row.Base
@@ -85,9 +89,9 @@ func (e *Engine) attempt(w *attempter, next scheduler.Dispatch, now time.Time) *
 		w.url = w.record.Target.URLHash()
 	}
 	if next.NewURL {
-		e.urls.attempted(state.Lane{Account: a, Destination: w.url}, &w.record.Target)
+		e.destinations.NoteURL(a, w.url, &w.record.Target)
 	}
-	record, status := e.execute(w, int(next.Item.Attempt), body, now)
+	record, status := w.execute(int(next.Item.Attempt), body, now)
 	if w.record.Sealed {
 		record.ResponseBody = box.Seal(seal.Response, record.ResponseBody)
 		record.ResponseHeaders = box.Seal(seal.ResponseHeaders, record.ResponseHeaders)
@@ -100,7 +104,7 @@ func (e *Engine) attempt(w *attempter, next scheduler.Dispatch, now time.Time) *
 		UpdatedAt: record.CreatedAt.UnixMilli(),
 	}
 	done := attemptResults.Get().(*attemptResult)
-	done.lane, done.id, done.outcome, done.status = stateLane(next.Lane), id, record.Outcome, status
+	done.lane, done.id, done.outcome, done.status = schedule.StateLane(next.Lane), id, record.Outcome, status
 	done.url = w.url
 	done.ordered = w.record.OrderingKey != ""
 	if status == StatusRetrying {
@@ -112,14 +116,15 @@ func (e *Engine) attempt(w *attempter, next scheduler.Dispatch, now time.Time) *
 }
 
 // decrypt decrypts the headers in w.record, the stored body and the signing secrets.
-func (e *Engine) decrypt(w *attempter, stored []byte) (box seal.Delivery, body []byte, err error) {
+func (w *attempter) decrypt(stored []byte) (box seal.Delivery, body []byte, err error) {
+	e := w.engine
 	rec := &w.record
 	w.secrets = w.secrets[:0]
 	if rec.Sign {
 		owner, _ := e.state().Directory().Account(AccountID(rec.Account))
 		w.secrets = owner.LiveSecrets(w.secrets, e.opts.Now())
 		for i, kept := range w.secrets {
-			if w.secrets[i], err = e.openSecret(owner.ID, kept); err != nil {
+			if w.secrets[i], err = e.vault.OpenSecret(owner.ID, kept); err != nil {
 				return box, nil, err
 			}
 		}
@@ -127,7 +132,7 @@ func (e *Engine) decrypt(w *attempter, stored []byte) (box seal.Delivery, body [
 	if !rec.Sealed {
 		return box, stored, nil
 	}
-	if box, err = e.sealer(AccountID(rec.Account), rec.ID); err != nil {
+	if box, err = e.vault.Sealer(AccountID(rec.Account), rec.ID); err != nil {
 		return box, nil, err
 	}
 	if err = rec.OpenHeaders(box); err != nil {
@@ -137,37 +142,18 @@ func (e *Engine) decrypt(w *attempter, stored []byte) (box seal.Delivery, body [
 	return box, body, err
 }
 
-// record queues an attempt's record for the log without waiting for the commit. If the record is
-// lost in a crash, or the log has failed or is closed, the attempt is repeated later.
-//
-// The final record of an ordered delivery is appended without delay, because the next delivery with
-// that ordering key waits for it.
-func (e *Engine) record(d *dispatcher, done *attemptResult) {
-	done.by = d
-	term := d.term
-	if done.ordered && done.status.Final() && e.log.Append(term, done.cmd, done) == nil {
-		return
-	}
-	err := e.log.AppendLater(term, done.cmd, done)
-	if errors.Is(err, ErrNotLeader) {
-		done.release() // the new leader repeats the attempt
-		return
-	}
-	if err != nil && e.ended() == nil {
-		e.fail(err)
-	}
-}
-
-func (e *Engine) findPending(a AccountID, id DeliveryID, attempt uint32) (state.Stored, []byte, error) {
-	if err := e.reads.begin(); err != nil {
+func (w *attempter) findPending(a AccountID, id DeliveryID, attempt uint32) (state.Stored, []byte, error) {
+	e := w.engine
+	if err := e.core.BeginRead(); err != nil {
 		return state.Stored{}, nil, err
 	}
-	defer e.reads.end()
+	defer e.core.EndRead()
 	return e.state().FindPending(a, id, attempt)
 }
 
 // execute makes the given attempt for w.record, and returns the delivery's new status.
-func (e *Engine) execute(w *attempter, number int, body []byte, now time.Time) (delivery.Attempt, Status) {
+func (w *attempter) execute(number int, body []byte, now time.Time) (delivery.Attempt, Status) {
+	e := w.engine
 	rec := &w.record
 	if rec.ExpiresAt != 0 && !w.replayed {
 		now = e.opts.Now() // queueing the previous record may have blocked
@@ -181,9 +167,9 @@ func (e *Engine) execute(w *attempter, number int, body []byte, now time.Time) (
 	if !e.covers(AccountID(rec.Account), rec.Target.Host) {
 		return endedByRule(number, now, OutcomeRejected, errorRemoved), StatusRejected
 	}
-	e.metrics.inFlight.Add(1)
-	e.deliver(w, number, body)
-	e.metrics.inFlight.Add(-1)
+	e.core.Metrics.InFlight.Add(1)
+	w.deliver(number, body)
+	e.core.Metrics.InFlight.Add(-1)
 	res := &w.result
 	record := delivery.Attempt{
 		Number:        number,
@@ -209,10 +195,9 @@ func (e *Engine) execute(w *attempter, number int, body []byte, now time.Time) (
 		record.RemoteIP = w.remoteText
 	}
 	w.ended = verdict(rec, res)
-	e.metrics.observeAttempt(record.Latency)
+	e.core.Metrics.ObserveAttempt(record.Latency)
 	if record.Outcome != OutcomeDelivered {
-		e.urls.failed(state.Lane{Account: AccountID(rec.Account), Destination: w.url}, func() LaneName { return lane.URLName(&rec.Target) }, &record)
-		e.lanes.failed(state.Lane{Account: AccountID(rec.Account), Destination: rec.Destination()}, func() LaneName { return lane.NameOf(rec) }, &record)
+		e.destinations.NoteFailure(rec, w.url, &record)
 	}
 	switch {
 	case record.Outcome == OutcomeDelivered:
@@ -262,7 +247,8 @@ func endedByRule(number int, now time.Time, o Outcome, why string) delivery.Atte
 }
 
 // deliver sends the request through the transport.
-func (e *Engine) deliver(w *attempter, number int, body []byte) {
+func (w *attempter) deliver(number int, body []byte) {
+	e := w.engine
 	rec := &w.record
 	w.headers = w.headers[:0]
 	for _, h := range rec.Headers {
@@ -305,4 +291,50 @@ func nextDue(rec *delivery.Record, res *transport.Result, number int, ended time
 	}
 	due := b.Next(scheduler.Time(ended.UnixMilli()), number, res.RetryAfter, res.HasRetryAfter, rand.Uint64())
 	return time.UnixMilli(int64(due)).UTC()
+}
+
+// An attemptResult holds the result of an attempt until its record is applied.
+type attemptResult struct {
+	by      *dispatcher // made the attempt
+	cmd     []byte      // the record; the state keeps no reference to it
+	lane    state.Lane
+	url     uint64 // Target.URLHash
+	id      DeliveryID
+	outcome Outcome
+	status  Status
+	ordered bool           // deliveries with the same ordering key may be waiting for it
+	retry   state.Position // the next attempt, if status is StatusRetrying
+}
+
+// attemptResults saves an allocation for each attempt.
+var attemptResults = sync.Pool{New: func() any { return new(attemptResult) }}
+
+// maxPooledCommandBytes bounds the buffer that a pooled attemptResult keeps. A record that includes
+// the response to a failed attempt can be longer.
+const maxPooledCommandBytes = 1 << 10
+
+func (a *attemptResult) Delivery() *state.Young { return nil }
+
+func (a *attemptResult) Applied(entry *state.Entry) {
+	if entry.Ignored {
+		return
+	}
+	m := a.by.engine.core.Metrics
+	m.CountAttempt(a.outcome, a.status)
+	if a.status.Dead() && a.lane.Account != OperatorAccount {
+		m.Dead.Add(1)
+	}
+}
+
+// Finish ignores the error: the next leader repeats an attempt that was not recorded.
+func (a *attemptResult) Finish(error) { a.release() }
+
+// release returns a to the pool.
+func (a *attemptResult) release() {
+	cmd := a.cmd[:0]
+	if cap(cmd) > maxPooledCommandBytes {
+		cmd = nil
+	}
+	*a = attemptResult{cmd: cmd}
+	attemptResults.Put(a)
 }

@@ -53,11 +53,11 @@ type backups struct {
 // ErrBackupRunning while another backup is open, ErrClosed, or a disk error. A failed call leaves
 // no files behind.
 func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
-	if err := e.reads.begin(); err != nil {
+	if err := e.core.BeginRead(); err != nil {
 		return nil, err
 	}
-	defer e.reads.end()
-	if err := e.ended(); err != nil {
+	defer e.core.EndRead()
+	if err := e.core.Err(); err != nil {
 		return nil, err
 	}
 	if !e.backups.open.TryLock() {
@@ -102,7 +102,7 @@ func (b *Backup) collect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.Manifest = backup.Manifest{CreatedAt: e.now(), Index: last, Encrypted: e.opts.Keyring != nil}
+	b.Manifest = backup.Manifest{CreatedAt: e.core.Timestamp(), Index: last, Encrypted: e.opts.Keyring != nil}
 	return errors.Join(b.list(fs, dir, stateDir, backup.StateDir), b.list(fs, dir, walDir, backup.LogDir))
 }
 
@@ -170,7 +170,7 @@ type interruptible struct {
 }
 
 func (r *interruptible) Read(p []byte) (int, error) {
-	if err := errors.Join(r.ctx.Err(), r.engine.ended()); err != nil {
+	if err := errors.Join(r.ctx.Err(), r.engine.core.Err()); err != nil {
 		return 0, err
 	}
 	return r.Reader.Read(p)

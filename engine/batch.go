@@ -6,6 +6,10 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/meter"
 )
 
 // A SendResult is the outcome of one send of a batch.
@@ -15,7 +19,7 @@ type SendResult struct {
 }
 
 // maxBatchLookups bounds the concurrent DNS lookups of one batch.
-const maxBatchLookups = lookupsPerAccount
+const maxBatchLookups = admission.LookupsPerAccount
 
 // SendBatch creates a delivery for each non-nil send, and returns when all accepted sends are
 // durable. Several hundred sends share one append to the log. results[i] is the outcome of
@@ -24,7 +28,7 @@ const maxBatchLookups = lookupsPerAccount
 // A refused send does not affect the others. The engine keeps no reference to the sends.
 // Idempotency keys also detect duplicates within the batch.
 func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, results []SendResult) {
-	b := batch{engine: e, account: a, term: e.term.Load(), sends: sends, results: results, now: e.opts.Now()}
+	b := batch{engine: e, account: a, term: e.core.Term(), sends: sends, results: results, now: e.opts.Now()}
 	if err := errors.Join(e.Ready(), e.admit(a)); err != nil {
 		b.refuse(err)
 	} else {
@@ -33,7 +37,7 @@ func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, resu
 		b.accept(ctx)
 	}
 	for i := range results {
-		e.metrics.countOverload(results[i].Err)
+		e.countOverload(results[i].Err)
 	}
 }
 
@@ -47,7 +51,7 @@ type batch struct {
 	now     time.Time
 
 	// The remaining fields describe the part being accepted.
-	proposals []proposal
+	proposals []core.Command
 	at        []int     // for each proposal, its index in sends
 	flights   []*flight // for each proposal; nil without an idempotency key
 	held      []*flight // all idempotency keys that the part has to release
@@ -78,7 +82,7 @@ func (b *batch) accept(ctx context.Context) {
 	b.eachUndecided(func(i int, _ *Send) { rest = append(rest, i) })
 	for len(rest) > 0 {
 		n, units := b.part(rest)
-		permit, err := b.engine.gate.enter(ctx, b.account, units)
+		permit, err := b.engine.gate.Enter(ctx, b.account, units)
 		if err != nil {
 			for _, i := range rest {
 				b.results[i].Err = err
@@ -94,7 +98,7 @@ func (b *batch) accept(ctx context.Context) {
 func (b *batch) part(sends []int) (n, units int) {
 	bytes := 0
 	for _, i := range sends {
-		more := unitsOf(n+1, bytes+len(b.sends[i].Body))
+		more := admission.UnitsOf(n+1, bytes+len(b.sends[i].Body))
 		if n > 0 && more > maxPartUnits {
 			break
 		}
@@ -104,8 +108,8 @@ func (b *batch) part(sends []int) (n, units int) {
 }
 
 // acceptPart commits one part and returns its permit to the gate.
-func (b *batch) acceptPart(ctx context.Context, sends []int, p permit) {
-	defer b.engine.gate.leave(p)
+func (b *batch) acceptPart(ctx context.Context, sends []int, p admission.Permit) {
+	defer b.engine.gate.Leave(p)
 	b.now = b.engine.opts.Now() // DNS lookups and the gate may have taken time
 	b.proposals, b.at, b.flights, b.held, b.followers = b.proposals[:0], b.at[:0], b.flights[:0], b.held[:0], b.followers[:0]
 	b.proposals = slices.Grow(b.proposals, len(sends))
@@ -127,13 +131,13 @@ func (b *batch) acceptFirst(sends []int) {
 func (b *batch) takeTokens() {
 	n := 0
 	b.eachUndecided(func(int, *Send) { n++ })
-	taken, wait := b.engine.limiter.takeUpTo(b.account, n, b.now)
+	taken, wait := b.engine.limiter.TakeUpTo(b.account, n, b.now)
 	if taken == n {
 		return
 	}
 	b.eachUndecided(func(i int, _ *Send) {
 		if taken--; taken < 0 {
-			b.engine.metrics.refused(refusedRate)
+			b.engine.core.Metrics.CountRefusal(meter.RefusedRate)
 			b.results[i].Err = &RateLimitedError{RetryAfter: wait}
 		}
 	})
@@ -162,7 +166,7 @@ func (b *batch) checkTargets(ctx context.Context) {
 					continue
 				}
 				for _, i := range sends {
-					b.engine.metrics.refused(refusedTarget)
+					b.engine.core.Metrics.CountRefusal(meter.RefusedTarget)
 					b.results[i].Err = err
 				}
 			}
@@ -219,9 +223,9 @@ func (b *batch) propose(i int, s *Send, hash *[16]byte, f *flight) {
 
 // commit appends all commands together and waits until they are durable.
 func (b *batch) commit() {
-	b.engine.commits.submitAll(context.Background(), b.term, b.proposals, func(n int, r commitResult) bool {
+	b.engine.core.SubmitAll(context.Background(), b.term, b.proposals, func(n int, r core.Result) bool {
 		result := &b.results[b.at[n]]
-		result.Receipt, result.Err = b.proposals[n].receipt(r)
+		result.Receipt, result.Err = receipt(b.proposals[n], r)
 		if f := b.flights[n]; f != nil {
 			f.receipt, f.err = result.Receipt, result.Err
 		}
@@ -233,7 +237,7 @@ func (b *batch) commit() {
 // wait.
 func (b *batch) follow(ctx context.Context) {
 	for _, i := range b.followers {
-		if err := b.engine.ended(); err != nil {
+		if err := b.engine.core.Err(); err != nil {
 			b.results[i].Err = err
 			continue
 		}

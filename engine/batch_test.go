@@ -168,7 +168,7 @@ func TestBatchFollowersReturnAfterFailure(t *testing.T) {
 		s.IdempotencyKey = fmt.Sprint(i)
 		b.sends, b.followers = append(b.sends, s), append(b.followers, i)
 	}
-	b.term = e.term.Load()
+	b.term = e.core.Term()
 	followed := make(chan struct{})
 	go func() {
 		defer close(followed)
@@ -179,7 +179,7 @@ func TestBatchFollowersReturnAfterFailure(t *testing.T) {
 		m.shared.more.Wait()
 	}
 	m.shared.mu.Unlock()
-	e.fail(errors.New("no more"))
+	e.core.Fail(errors.New("no more"))
 	<-followed
 	for i, r := range b.results {
 		if !errors.Is(r.Err, ErrUnknown) {

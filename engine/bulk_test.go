@@ -148,17 +148,17 @@ func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
 	})
 	for name, c := range map[string]struct{ lose, give func(*Engine, AccountID) }{
 		"the data is at its limit": {
-			func(e *Engine, _ AccountID) { e.quota.full.Store(true) },
-			func(e *Engine, _ AccountID) { e.quota.full.Store(false) },
+			func(e *Engine, _ AccountID) { e.quota.SetFull(true, 0) },
+			func(e *Engine, _ AccountID) { e.quota.SetFull(false, 0) },
 		},
 		"the disk is full": {
 			func(e *Engine, a AccountID) {
 				full.Store(true)
 				for e.Ready() == nil { // until the log needs a segment that it cannot have
 					s := sendTo(targetOf(t, "http://127.0.0.1:1/"), noise(1, 2000))
-					s.NotBefore = e.now().Add(1 << 40)
+					s.NotBefore = e.core.Timestamp().Add(1 << 40)
 					_, _ = e.Send(context.Background(), a, s)
-					e.watchSpace()
+					e.space.Check()
 				}
 			},
 			func(e *Engine, _ AccountID) {
@@ -167,7 +167,7 @@ func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
 					if err := e.state().Flush(); err != nil {
 						t.Fatal(err)
 					}
-					e.watchSpace()
+					e.space.Check()
 					return e.Ready() == nil
 				})
 			},
@@ -186,10 +186,10 @@ func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
 			m.status.Store(200)
 			c.lose(e, a)
 			j := newJob(t, e, a, JobReplay, -1) // as if started earlier; StartJob would refuse it now
-			if err := e.commits.propose(ctx, 1, command.AppendPutJob(nil, &j)); err != nil {
+			if err := e.core.Propose(ctx, 1, command.AppendPutJob(nil, &j)); err != nil {
 				t.Fatal(err)
 			}
-			e.clerk.signal()
+			e.jobs.Wake()
 			awaitCondition(t, "the job to fail for now", func() bool { _, ok := h.has("a job step failed"); return ok })
 			if now, err := e.Job(ctx, a, j.ID); err != nil || now.Status != JobRunning || now.Done != 0 {
 				t.Errorf("while storage is full, the job is %+v, %v", now, err)

@@ -24,7 +24,7 @@ func TestCompatLaneMetricsAreKept(t *testing.T) {
 	if _, err := e.Send(t.Context(), a, inFlow(target, Flow{Key: "flow"})); err != nil {
 		t.Fatal(err)
 	}
-	e.updateLaneMetrics()
+	e.destinations.UpdateMetrics()
 	var page bytes.Buffer
 	e.WriteMetrics(&page)
 	items := compat.Items{}

@@ -237,10 +237,10 @@ func testStateWithoutSpace(t *testing.T, noSpace error) {
 	if err := e.state().FlushSoon(); err != nil {
 		t.Fatal(err)
 	}
-	for e.state().NoSpace() == nil && e.ended() == nil {
+	for e.state().NoSpace() == nil && e.core.Err() == nil {
 		runtime.Gosched()
 	}
-	e.watchSpace()
+	e.space.Check()
 	if _, err := e.Send(context.Background(), a, sendTo(target, "x")); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("a send on a full disk: %v", err)
 	}
@@ -251,7 +251,7 @@ func testStateWithoutSpace(t *testing.T, noSpace error) {
 	if err := e.state().Flush(); err != nil {
 		t.Fatalf("flush after space was freed: %v", err)
 	}
-	if err := e.ended(); err != nil {
+	if err := e.core.Err(); err != nil {
 		t.Errorf("after the disk was full: %v", err)
 	}
 }
@@ -281,7 +281,7 @@ func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for n := 0; ; n++ {
-		e.watchSpace()
+		e.space.Check()
 		r, err := e.Send(context.Background(), a, sendTo(target, string(body)))
 		if errors.Is(err, ErrOverloaded) {
 			break
@@ -302,11 +302,11 @@ func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
 	}
 	full.Store(false)
 	// A flush truncates the log, which frees a segment.
-	for e.space.short.Load() {
+	for e.space.IsShort() {
 		if err := e.state().Flush(); err != nil {
 			t.Fatal(err)
 		}
-		e.watchSpace()
+		e.space.Check()
 	}
 	if _, err := e.Send(context.Background(), a, sendTo(target, "again")); err != nil {
 		t.Errorf("send after space was freed: %v", err)

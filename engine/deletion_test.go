@@ -23,7 +23,7 @@ func awaitSweep(t testing.TB, e *Engine, a AccountID) {
 	awaitCondition(t, "the sweep", func() bool { return len(e.state().Directory().Deleted()) == 0 })
 	// The directory forgets an account before the deletion of its rows is visible. Committing
 	// another command waits for that.
-	if err := e.commits.propose(context.Background(), 1, command.AppendSweepAccount(nil, a, 1)); err != nil {
+	if err := e.core.Propose(context.Background(), 1, command.AppendSweepAccount(nil, a, 1)); err != nil {
 		t.Fatal(err)
 	}
 	page, err := e.Deliveries(context.Background(), a, Filter{}, DeliveryID{}, 10)

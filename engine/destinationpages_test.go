@@ -35,7 +35,7 @@ func TestDestinationPagesAreCompleteAndCostTheirSize(t *testing.T) {
 		}
 	}
 	slices.Sort(want)
-	if err := e.putLanes(t.Context(), e.term.Load(), settings); err != nil {
+	if err := putSettings(t.Context(), e, settings); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range sendBatch(e, a, sends...) {

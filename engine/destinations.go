@@ -1,298 +1,12 @@
 package engine
 
 import (
-	"cmp"
 	"context"
-	"slices"
-	"strings"
-	"time"
 
+	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
-
-// A Destination describes one lane: an account's traffic to one scheme, host and port, or with one
-// flow key.
-type Destination struct {
-	ID       uint64 // within the account
-	Name     LaneName
-	Pending  int64 // in memory or on disk; includes InFlight, but not deliveries behind an ordering key
-	InFlight int
-	Limit    int // adaptive limit of attempts in flight; 0 without recent traffic
-
-	Rate        float64 // configured attempts per second, or 0
-	Parallelism int     // configured limit of concurrent attempts, or 0
-	Paused      bool
-	Pace        float64 // adaptive limit of attempts per second, or 0
-
-	Breaker         Breaker
-	ProbeAt         time.Time // zero unless the breaker is open
-	RetryAfterUntil time.Time // zero unless a Retry-After header is in effect
-	FailingSince    time.Time // zero unless the last attempt failed
-
-	OldestDue  time.Time // due time of the first waiting delivery; zero if none is waiting
-	WaitingFor string    // why that delivery has not started
-	HeldBy     string    // scope of that reason: "url", "host", "flow" or empty
-
-	Successes, Failures int // in the last minute
-	P50, P99            time.Duration
-	LastError           LaneError
-
-	URLs *DestinationURLs // nil unless requested
-}
-
-// DestinationURLs lists the URLs of a destination that have deliveries, recent attempts or
-// settings. Their Pending field counts only deliveries in memory; more may be on disk.
-type DestinationURLs struct {
-	List []Destination // at most MaxURLs, those with the most pending first
-	More int           // number of URLs omitted from List
-}
-
-// OldestDueAge returns how long the first waiting delivery has been due.
-func (d *Destination) OldestDueAge(now time.Time) time.Duration {
-	if d.OldestDue.IsZero() {
-		return 0
-	}
-	return max(now.Sub(d.OldestDue), 0)
-}
-
-// A DestinationState selects lanes.
-type DestinationState uint8
-
-// Values of DestinationState.
-const (
-	AnyDestination DestinationState = iota
-	PausedDestination
-	BrokenDestination  // its breaker is not closed
-	FailingDestination // its last attempts failed
-	WaitingDestination // a due delivery has not started
-)
-
-// A DestinationQuery selects the lanes of an account and their order. A zero field
-// selects all.
-type DestinationQuery struct {
-	Host      string // matches no flows
-	Prefix    string // prefix of the name; FlowPrefix is optional
-	State     DestinationState
-	URLs      bool // include the URLs of each lane
-	ByPending bool // return a single page, largest backlog first; the default order is by ID
-	After     uint64
-	Limit     int
-}
-
-// Destinations returns a page of an account's destinations. next is q.After for the next page, or 0
-// on the last page. A destination is listed while it has pending deliveries or settings, and for a
-// while after its last attempt.
-func (e *Engine) Destinations(_ context.Context, a AccountID, q DestinationQuery) (page []Destination, next uint64, err error) {
-	if err := e.reads.begin(); err != nil {
-		return nil, 0, err
-	}
-	defer e.reads.end()
-	p := destinationPage{query: q, now: e.opts.Now()}
-	e.eachLane(a, q.After, func(d *Destination) bool {
-		p.take(d)
-		return q.ByPending || !p.more && len(p.list) <= q.Limit // one more shows that a page follows
-	})
-	page, next = p.done()
-	if q.URLs {
-		for i := range page {
-			e.addURLs(a, &page[i])
-		}
-	}
-	return page, next, nil
-}
-
-// destinationPage collects the first query.Limit lanes that match a query.
-type destinationPage struct {
-	query DestinationQuery
-	now   time.Time
-	list  []Destination
-	more  bool
-}
-
-func (p *destinationPage) take(d *Destination) {
-	if !p.query.selects(d, p.now) {
-		return
-	}
-	if p.more && p.compare(d, &p.list[p.query.Limit-1]) > 0 {
-		return // d sorts after the end of a full page
-	}
-	p.list = append(p.list, *d)
-	if len(p.list) >= 2*p.query.Limit+1 {
-		p.cut()
-	}
-}
-
-// compare defines the order of the page.
-func (p *destinationPage) compare(x, y *Destination) int {
-	if p.query.ByPending {
-		return cmp.Or(cmp.Compare(y.Pending, x.Pending), x.OldestDue.Compare(y.OldestDue), cmp.Compare(x.ID, y.ID))
-	}
-	return cmp.Compare(x.ID, y.ID)
-}
-
-// cut sorts the list and truncates it to one page.
-func (p *destinationPage) cut() {
-	slices.SortFunc(p.list, func(x, y Destination) int { return p.compare(&x, &y) })
-	if len(p.list) > p.query.Limit {
-		clear(p.list[p.query.Limit:])
-		p.list, p.more = p.list[:p.query.Limit], true
-	}
-}
-
-func (p *destinationPage) done() (page []Destination, next uint64) {
-	p.cut()
-	if p.more && !p.query.ByPending {
-		next = p.list[len(p.list)-1].ID
-	}
-	return p.list, next
-}
-
-func (q *DestinationQuery) selects(d *Destination, now time.Time) bool {
-	if q.Host != "" && d.Name.Host() != q.Host {
-		return false
-	}
-	if !strings.HasPrefix(d.Name.Text, q.Prefix) && !strings.HasPrefix(d.Name.String(), q.Prefix) {
-		return false
-	}
-	switch q.State {
-	case PausedDestination:
-		return d.Paused
-	case BrokenDestination:
-		return d.Breaker != scheduler.Closed
-	case FailingDestination:
-		return !d.FailingSince.IsZero()
-	case WaitingDestination:
-		return !d.OldestDue.IsZero() && !d.OldestDue.After(now)
-	}
-	return true
-}
-
-// lanesPerLock is how many lanes are read while holding the scheduler's lock once. That takes less
-// time than an attempt.
-const lanesPerLock = 256
-
-// eachView calls fn for every lane, without holding the scheduler's lock during the calls.
-func (d *dispatcher) eachView(fn func(*scheduler.LaneView)) {
-	var part []scheduler.LaneView
-	for from := uint32(0); ; {
-		part = part[:0]
-		d.mu.Lock()
-		from = d.sched.Lanes(from, lanesPerLock, d.now(), func(v scheduler.LaneView) {
-			part = append(part, v)
-		})
-		d.mu.Unlock()
-		for i := range part {
-			fn(&part[i])
-		}
-		if from == 0 {
-			return
-		}
-	}
-}
-
-// view returns the scheduler's view of a lane, and whether the lane is active.
-func (d *dispatcher) view(l state.Lane) (v scheduler.LaneView, ok bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.sched.Lane(laneKey(l), d.now())
-}
-
-// lanesAfter returns the IDs of the next lanes of l's account, at most lanesPerLock.
-func (d *dispatcher) lanesAfter(l state.Lane) []uint64 {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.sched.LanesAfter(laneKey(l), lanesPerLock)
-}
-
-// eachLane calls fn with an account's lanes above the ID after, ascending, until fn
-// returns false. They are the lanes with recent traffic or with settings.
-func (e *Engine) eachLane(a AccountID, after uint64, fn func(*Destination) bool) {
-	l := state.Lane{Account: a, Destination: after}
-	for {
-		ids := append(e.dispatcher().lanesAfter(l), e.state().Directory().SettingsAfter(l, lanesPerLock)...)
-		if len(ids) == 0 {
-			return
-		}
-		slices.Sort(ids)
-		ids = slices.Compact(ids)
-		// Beyond lanesPerLock, either source may have IDs that it has not returned yet.
-		for _, id := range ids[:min(len(ids), lanesPerLock)] {
-			l.Destination = id
-			v, active := e.dispatcher().view(l)
-			d := e.destination(l, &v)
-			if d.Name == (LaneName{}) || !active && d.Name.IsURL() {
-				continue
-			}
-			if !fn(&d) {
-				return
-			}
-		}
-	}
-}
-
-// destination combines a lane's scheduler view, backlog, settings and last error.
-func (e *Engine) destination(l state.Lane, v *scheduler.LaneView) Destination {
-	d := e.fromView(l, v)
-	d.ID, d.Name, d.Pending = l.Destination, e.nameOf(l), int64(v.Young)
-	if b, ok := e.state().Backlog(l); ok {
-		d.Pending += b.Pending
-	}
-	if set, ok := e.state().Directory().Setting(l); ok {
-		d.Rate, d.Parallelism, d.Paused = set.Rate, set.Parallelism, set.Paused
-	}
-	if note, ok := e.lanes.get(l); ok {
-		d.LastError = note.error
-	}
-	return d
-}
-
-// fromView converts the scheduler's view of a lane, or of one of its URLs.
-func (e *Engine) fromView(l state.Lane, v *scheduler.LaneView) Destination {
-	d := Destination{
-		InFlight: v.InFlight, Limit: v.Limit, Pace: v.Pace,
-		Breaker: v.Breaker, ProbeAt: timeOrZero(v.ProbeAt), RetryAfterUntil: timeOrZero(v.HoldUntil), FailingSince: timeOrZero(v.FailingSince),
-		Successes: v.Successes, Failures: v.Failures, P50: v.P50, P99: v.P99,
-	}
-	if v.Waits {
-		d.OldestDue, d.WaitingFor = timeOrZero(v.OldestDue), v.Reason.String()
-		d.HeldBy = e.heldBy(l, v.HeldBy)
-	}
-	return d
-}
-
-// timeOrZero converts a scheduler time, and maps 0 to the zero Time.
-func timeOrZero(t scheduler.Time) time.Time {
-	if t == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(int64(t)).UTC()
-}
-
-// waitingFor returns why a delivery's next attempt has not started, and the scope of that reason.
-// Both are empty while the attempt is in flight.
-func (e *Engine) waitingFor(l state.Lane, url uint64, id DeliveryID, due time.Time) (why, heldBy string) {
-	d := e.dispatcher()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.sched.Busy(scheduler.ID(id)) {
-		return "", ""
-	}
-	reason, level := d.sched.WaitingForURL(laneKey(l), url, schedulerTime(due), d.now())
-	return reason.String(), e.heldBy(l, level)
-}
-
-// heldBy returns the API's name for the scope of a reason to wait.
-func (e *Engine) heldBy(l state.Lane, level scheduler.Level) string {
-	switch level {
-	case scheduler.URLLevel:
-		return "url"
-	case scheduler.LaneLevel:
-		return e.nameOf(l).Kind.String()
-	}
-	return ""
-}
 
 // LaneName is the name of a destination.
 type LaneName = lane.Name
@@ -309,3 +23,62 @@ const (
 	BreakerOpen     = scheduler.Open     // no attempts start
 	BreakerHalfOpen = scheduler.HalfOpen // one attempt probes the destination
 )
+
+// MaxURLs is how many URLs of a destination are listed.
+const MaxURLs = destinations.MaxURLs
+
+// Values of DestinationState.
+const (
+	AnyDestination     = destinations.AnyDestination
+	PausedDestination  = destinations.PausedDestination
+	BrokenDestination  = destinations.BrokenDestination  // its breaker is not closed
+	FailingDestination = destinations.FailingDestination // its last attempts failed
+	WaitingDestination = destinations.WaitingDestination // a due delivery has not started
+)
+
+// A Destination describes one lane: an account's traffic to one scheme, host and port, or with one
+// flow key.
+type Destination = destinations.Destination
+
+// DestinationURLs lists the URLs of a destination that have deliveries, recent attempts or
+// settings. Their Pending field counts only deliveries in memory; more may be on disk.
+type DestinationURLs = destinations.DestinationURLs
+
+// A DestinationState selects lanes.
+type DestinationState = destinations.DestinationState
+
+// A DestinationQuery selects the lanes of an account and their order. A zero field
+// selects all.
+type DestinationQuery = destinations.DestinationQuery
+
+// A LaneError describes the last unsuccessful attempt of a lane.
+type LaneError = destinations.LaneError
+
+// A DestinationRef selects a flow of an account, or its lanes to one host.
+type DestinationRef = destinations.DestinationRef
+
+// A DestinationChange describes an update of settings. Nil fields are left unchanged.
+type DestinationChange = destinations.DestinationChange
+
+// Destinations returns a page of an account's destinations. next is q.After for the next page, or 0
+// on the last page. A destination is listed while it has pending deliveries or settings, and for a
+// while after its last attempt.
+func (e *Engine) Destinations(_ context.Context, a AccountID, q DestinationQuery) (page []Destination, next uint64, err error) {
+	return e.destinations.Destinations(a, q)
+}
+
+// DestinationsOf returns the known destinations that match ref, sorted by name. It returns
+// ErrNotFound if there are none.
+func (e *Engine) DestinationsOf(_ context.Context, a AccountID, ref DestinationRef) ([]Destination, error) {
+	return e.destinations.DestinationsOf(a, ref)
+}
+
+// ChangeDestinations updates the destinations that match ref and returns them. If none is known, it
+// creates one. The scheme then defaults to https, or http for port 80, and the port to that of the
+// scheme.
+//
+// It returns ErrTooMany at the limit of settings, ErrUnauthorized for a deleted account, or the
+// error of the commit.
+func (e *Engine) ChangeDestinations(ctx context.Context, a AccountID, ref DestinationRef, c DestinationChange) ([]Destination, error) {
+	return e.destinations.ChangeDestinations(ctx, a, ref, c)
+}

@@ -4,16 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -129,7 +126,7 @@ func TestMetricsOfLanes(t *testing.T) {
 	a := newAccount(t, e)
 	ctx := context.Background()
 	yes := true
-	const lanes = topLanes + 5
+	const lanes = destinations.TopLanes + 5
 	for i := range lanes {
 		f := Flow{Key: fmt.Sprintf("flow-%02d", i)}
 		if _, err := e.ChangeDestinations(ctx, a, DestinationRef{FlowKey: f.Key}, DestinationChange{Paused: &yes}); err != nil {
@@ -142,70 +139,22 @@ func TestMetricsOfLanes(t *testing.T) {
 			}
 		}
 	}
-	e.updateLaneMetrics()
+	e.destinations.UpdateMetrics()
 	var b bytes.Buffer
 	e.WriteMetrics(&b)
 	text := b.String()
 	for i := range lanes {
 		line := fmt.Sprintf("harepost_lane_pending{account=%q,destination=\"flow:flow-%02d\"} %d\n", a.String(), i, i+1)
-		if strings.Contains(text, line) != (i >= lanes-topLanes) {
-			t.Errorf("metrics have %q: %t", line, !(i >= lanes-topLanes))
+		if strings.Contains(text, line) != (i >= lanes-destinations.TopLanes) {
+			t.Errorf("metrics have %q: %t", line, !(i >= lanes-destinations.TopLanes))
 		}
 	}
 	for _, name := range []string{"harepost_lane_in_flight", "harepost_lane_oldest_due_age_seconds"} {
-		if n := strings.Count(text, name+"{account="); n != topLanes {
-			t.Errorf("%s appears %d times, want %d", name, n, topLanes)
+		if n := strings.Count(text, name+"{account="); n != destinations.TopLanes {
+			t.Errorf("%s appears %d times, want %d", name, n, destinations.TopLanes)
 		}
 	}
 	if want := fmt.Sprintf("harepost_lanes_paused %d\n", lanes); !strings.Contains(text, want) {
 		t.Errorf("metrics do not have %q", want)
-	}
-}
-
-// The cache is bounded and keeps recently used lanes.
-func TestLaneCacheIsBounded(t *testing.T) {
-	var m laneCache
-	rec := delivery.Record{Method: "POST", Target: Target{URL: "https://a.example/", Scheme: "https", Host: "a.example", Port: 443, URI: "/"}}
-	record := delivery.AppendRecord(nil, &rec)
-	used := state.Lane{Account: 1, Destination: 1}
-	m.failed(used, func() lane.Name { return lane.NameOf(&rec) }, &Attempt{Error: "timeout: of 10s", CreatedAt: time.UnixMilli(5)})
-	for i := range uint64(3 * laneGeneration) {
-		m.learn(state.Lane{Account: 2, Destination: i}, record)
-		if i%1000 == 0 {
-			m.learn(used, nil)
-		}
-	}
-	if n := len(m.current) + len(m.previous); n > 2*laneGeneration {
-		t.Errorf("%d lanes are remembered, want at most %d", n, 2*laneGeneration)
-	}
-	note, ok := m.get(used)
-	if !ok || note.name != lane.HostName(&rec.Target) || note.error.Code != "timeout" {
-		t.Errorf("a lane in use is remembered as %+v", note)
-	}
-	if _, ok := m.get(state.Lane{Account: 2, Destination: 0}); ok {
-		t.Error("the least recently used lane is still cached")
-	}
-}
-
-// A page equals the start of the fully sorted list, for any input order.
-func TestPageOfDestinations(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	rnd := rand.New(rand.NewPCG(seed, 0))
-	for range 200 {
-		p := destinationPage{query: DestinationQuery{ByPending: rnd.IntN(2) == 0, Limit: 1 + rnd.IntN(5)}}
-		var all []Destination
-		for id := range rnd.IntN(40) {
-			all = append(all, Destination{ID: uint64(id + 1), Pending: rnd.Int64N(4), OldestDue: time.UnixMilli(rnd.Int64N(3))})
-		}
-		rnd.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-		for i := range all {
-			p.take(&all[i])
-		}
-		got, next := p.done()
-		slices.SortFunc(all, func(x, y Destination) int { return p.compare(&x, &y) })
-		want := all[:min(p.query.Limit, len(all))]
-		if !slices.Equal(got, want) || (next != 0) != (len(want) < len(all) && !p.query.ByPending) {
-			t.Fatalf("seed %d: page %v, next %d of %v", seed, got, next, all)
-		}
 	}
 }

@@ -1,10 +1,12 @@
 package engine
 
 import (
+	"fmt"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
@@ -16,8 +18,9 @@ import (
 //
 // Each term has its own dispatcher. A follower has an empty dispatcher with term 0.
 type dispatcher struct {
-	engine *Engine
-	term   uint64
+	engine    *Engine
+	term      uint64
+	inspector *schedule.Inspector
 
 	mu       sync.Mutex
 	sched    *scheduler.Scheduler
@@ -47,7 +50,7 @@ const maxPageReads = 4
 const maxUnrecorded = 4096
 
 func newDispatcher(e *Engine, term uint64) *dispatcher {
-	return &dispatcher{
+	d := &dispatcher{
 		engine:   e,
 		term:     term,
 		stopping: term == 0,
@@ -59,11 +62,11 @@ func newDispatcher(e *Engine, term uint64) *dispatcher {
 		rearm:     make(chan struct{}, 1),
 		stopTimer: make(chan struct{}),
 	}
+	d.inspector = schedule.NewInspector(&d.mu, d.sched, e.opts.Now)
+	return d
 }
 
-func (d *dispatcher) now() scheduler.Time { return schedulerTime(d.engine.opts.Now()) }
-
-func schedulerTime(t time.Time) scheduler.Time { return scheduler.Time(t.UnixMilli()) }
+func (d *dispatcher) now() scheduler.Time { return schedule.Time(d.engine.opts.Now()) }
 
 func (d *dispatcher) start() { d.timing.Go(d.runTimer) }
 
@@ -115,7 +118,7 @@ func (d *dispatcher) wait() { d.running.Wait() }
 
 // addYoung schedules an accepted in-memory delivery. d.mu must be held once d has started.
 func (d *dispatcher) addYoung(y *state.Young, index uint64, now scheduler.Time) {
-	d.sched.Add(laneKey(y.Lane()), scheduler.Item{
+	d.sched.Add(schedule.LaneKey(y.Lane()), scheduler.Item{
 		ID:      scheduler.ID(y.ID),
 		Due:     scheduler.Time(y.Due),
 		Attempt: 1,
@@ -164,7 +167,7 @@ func (d *dispatcher) setLimits(set *lane.Setting, l state.Lane, isGone bool) {
 		d.sched.SetURLLimits(uint64(l.Account), l.Destination, laneLimits(set), d.now())
 	}
 	if isGone || !set.Name.IsURL() {
-		d.sched.SetLimits(laneKey(l), laneLimits(set), d.now())
+		d.sched.SetLimits(schedule.LaneKey(l), laneLimits(set), d.now())
 	}
 }
 
@@ -189,9 +192,9 @@ func (d *dispatcher) recorded(c *commit, low uint64) {
 		if !ok || a.by != d {
 			continue
 		}
-		d.sched.Recorded(laneKey(a.lane), scheduler.ID(a.id))
+		d.sched.Recorded(schedule.LaneKey(a.lane), scheduler.ID(a.id))
 		if a.status == StatusRetrying && !c.entries[i].Ignored {
-			d.sched.Add(laneKey(a.lane), schedulerItem(a.retry, a.url), 0, now)
+			d.sched.Add(schedule.LaneKey(a.lane), schedule.Item(a.retry, a.url), 0, now)
 			retries++
 		}
 	}
@@ -213,27 +216,27 @@ func (d *dispatcher) next(now time.Time) (scheduler.Dispatch, bool) {
 		return scheduler.Dispatch{}, false
 	}
 	if d.noLease = !d.engine.log.MayDispatch(); d.noLease {
-		d.rearmBy(schedulerTime(now) + leaseRetryMillis)
+		d.rearmBy(schedule.Time(now) + leaseRetryMillis)
 		return scheduler.Dispatch{}, false
 	}
-	return d.sched.Next(schedulerTime(now))
+	return d.sched.Next(schedule.Time(now))
 }
 
 // applyEffect passes a command's canceled and requeued deliveries to the scheduler. It returns the
 // number requeued. d.mu must be held.
 func (d *dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
 	for _, c := range effect.Canceled {
-		d.sched.Cancel(laneKey(c.Lane), scheduler.ID(c.ID))
+		d.sched.Cancel(schedule.LaneKey(c.Lane), scheduler.ID(c.ID))
 	}
 	for _, r := range effect.Requeued {
-		it := schedulerItem(r.Position, r.URL)
+		it := schedule.Item(r.Position, r.URL)
 		if d.sched.Busy(it.ID) {
 			continue // a page read found it first, and its attempt has started
 		}
 		if it.Class != scheduler.Fresh { // a fresh item only waited for its ordering key
 			it.Class = scheduler.Replay
 		}
-		d.sched.Add(laneKey(r.Lane), it, 0, now)
+		d.sched.Add(schedule.LaneKey(r.Lane), it, 0, now)
 	}
 	return len(effect.Requeued)
 }
@@ -285,7 +288,7 @@ func (d *dispatcher) kick(n int) {
 			w.wake <- true
 		} else if d.workers < d.engine.opts.MaxInFlight+maxPageReads {
 			d.workers++
-			w := &worker{wake: make(chan bool, 1)}
+			w := &worker{wake: make(chan bool, 1), attempter: attempter{engine: d.engine}}
 			d.running.Go(func() { d.work(w) })
 		} else {
 			break
@@ -366,28 +369,33 @@ func (d *dispatcher) stats() (st scheduler.Stats, oldest time.Duration) {
 	return d.sched.Stats(), oldest
 }
 
-func laneKey(l state.Lane) scheduler.LaneKey {
-	return scheduler.LaneKey{Account: uint64(l.Account), Destination: l.Destination}
-}
-
-func stateLane(k scheduler.LaneKey) state.Lane {
-	return state.Lane{Account: AccountID(k.Account), Destination: k.Destination}
-}
-
-func schedulerPosition(p state.Position) scheduler.Position {
-	return scheduler.Position{Due: scheduler.Time(p.Due), ID: scheduler.ID(p.ID), Attempt: p.Attempt}
-}
-
-// schedulerItem converts a queue position into an attempt to schedule. The disk queue stores only
-// the attempt number, so a replay read from it is classed as a retry.
-func schedulerItem(p state.Position, url uint64) scheduler.Item {
-	it := scheduler.Item{ID: scheduler.ID(p.ID), Due: scheduler.Time(p.Due), Attempt: p.Attempt, URL: url}
-	if p.Attempt > 1 {
-		it.Class = scheduler.Retry
+// restore loads the pending deliveries into the scheduler.
+func (d *dispatcher) restore() error {
+	e := d.engine
+	dir := e.state().Directory()
+	for _, a := range slices.Concat(dir.Suspended(), dir.Deleted()) {
+		d.syncAccount(a)
 	}
-	return it
+	dir.EachSetting(func(set lane.Setting) {
+		d.setLimits(&set, state.Lane{Account: set.Account, Destination: set.Destination}, false)
+	})
+	err := e.state().Lanes(func(l state.Lane, first state.Position) {
+		d.sched.Restore(schedule.LaneKey(l), schedule.Position(first), d.now())
+	})
+	if err != nil {
+		return fmt.Errorf("engine: %w", err)
+	}
+	e.state().EachYoung(func(y *state.Young) {
+		e.ids.observe(y.ID)
+		e.destinations.NotePending(y)
+		d.addYoung(y, y.Index(), d.now())
+	})
+	return nil
 }
 
-func statePosition(p scheduler.Position) state.Position {
-	return state.Position{Due: int64(p.Due), ID: delivery.ID(p.ID), Attempt: p.Attempt}
+// unfinished returns the number of attempts that are in flight or not yet recorded.
+func (d *dispatcher) unfinished() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.sched.Stats().Busy
 }

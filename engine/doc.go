@@ -1,42 +1,38 @@
-// Package engine is the conductor: it accepts sends, commits them to the log,
-// applies what is committed to the state, has attempts made, and records how
-// they ended.
+// Package engine accepts sends, makes them durable, and delivers them.
 //
-// [Open] it on a directory and it is at work until [Engine.Close]. A
-// [Engine.Send] returns when the send is durable. Everything the engine knows
-// survives any crash; see package state for how it is kept and package wal for
-// how the log is.
+// [Open] starts an engine in a directory, and [Engine.Close] stops it. [Engine.Send] returns when
+// the send is durable; it then survives any crash. Packages state and wal describe the storage.
 //
-// # The way of a delivery
+// # The path of a delivery
 //
-//	Send        checks, draws the id, encodes the command, queues it, waits
-//	  log       gathers what is queued into one frame, writes, syncs
-//	  applier   takes the frame's commands; the accepted deliveries are in
-//	            memory now, and the waiting Sends return
-//	dispatcher  takes the delivery when its lane's turn comes
-//	  transport makes the attempt
-//	dispatcher  queues the attempt's record for the log; nobody waits for it
-//	  log, applier as above; the state writes the delivery's row; a retry goes
-//	            back to the scheduler
+//  1. Send checks the request, assigns an id, appends a command to the log, and waits.
+//  2. The log writes the queued commands as one frame and syncs it.
+//  3. The applier adds the deliveries to the state's memory and to the scheduler. Send returns.
+//  4. A worker takes the delivery from the scheduler and makes the attempt.
+//  5. The worker appends the attempt's record to the log, without waiting for it.
+//  6. The applier writes the delivery's row, and schedules a retry if one is needed.
+//
+// This package implements that path, startup, shutdown and backups. The Engine delegates its other
+// features to the packages in the internal directory, which share package core.
 //
 // # Goroutines
 //
-//	the log's writer   calls Machine.Commit, which passes batches to the applier
-//	applier            the only one that changes the state; one
-//	workers            make attempts and read pages of lanes' queues; as many as
-//	                   there is work for, at most MaxInFlight
-//	timekeeper         sleeps until the scheduler's next moment; one
-//	keeper             every second: is there room on the disk; every minute:
-//	                   retention, idle workers; one
-//	watch of events    every second: what the operator is to be told, see events
+//	log writer        passes committed batches to the applier, through Machine.Commit
+//	applier           is the only goroutine that changes the state
+//	workers           make attempts and read disk queues; started on demand
+//	dispatch timer    wakes the scheduler at its next deadline
+//	maintenance loop  checks disk space every second, and runs retention every minute
+//	job worker        advances bulk operations
+//	compactor         frees space when storage is full
+//	event reporter    looks for problems to report to the operator
 //
-// All of them end before Close returns. Timers look at whether sends are to be
-// held back, while thousands of deliveries wait, see throttle.
+// All of them exit before Close returns. The last four share a context, which is canceled when the
+// engine is closed or fails.
 //
-// # What it refuses
+// # Overload and failure
 //
-// When the log's queue or the disk is full, when too many sends wait for their
-// turn or one has waited for a second, a send gets [ErrOverloaded] and nothing is
-// kept; deliveries go on. After a failure of the log or the state everything gets
-// [ErrUnknown] and [Options.Failed] is called: the process is to end.
+// A send gets [ErrOverloaded] if the log's queue or the disk is full, too many sends are waiting,
+// or it has waited for a second. It is not stored, and deliveries continue. After the log or the
+// state has failed, changes return [ErrUnknown] and [Options.Failed] is called. The process should
+// then exit.
 package engine

@@ -5,14 +5,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/internal/accounts"
+	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/destinations"
+	"github.com/harepost/harepost/engine/internal/events"
+	"github.com/harepost/harepost/engine/internal/jobs"
+	"github.com/harepost/harepost/engine/internal/reads"
+	"github.com/harepost/harepost/engine/internal/retention"
+	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/space"
+	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -26,57 +33,39 @@ const (
 type Engine struct {
 	opts Options
 	dir  string
+	core *core.Core
+	log  Log
 
-	log         Log
-	commits     committer
-	stored      atomic.Pointer[state.State] // replaced by Machine.Restore
-	dispatching atomic.Pointer[dispatcher]  // replaced in each term; a follower's has term 0
-	term        atomic.Uint64               // the current term, or 0 unless this node is the leader
-	metrics     *engineMetrics
-
-	past sync.WaitGroup // dispatchers of earlier terms with attempts in flight
-
-	ids      idSource
-	flights  flights
-	limiter  limiter
-	gate     gate // admission control for sends
-	lookups  lookups
+	// Admission of sends.
+	limiter  *admission.Limiter
+	lookups  *admission.Lookups
+	gate     *admission.Gate
+	space    *space.Monitor
+	quota    *retention.Quota
 	refusals refusals
-	vault    vault
-	lastUse  lastUse
-	control  sync.Mutex // one decision about deliveries at a time
-	clerk    clerk
-	admin    sync.Mutex // one change of accounts, keys or domains at a time
-	reads    reads
-	chores   sync.RWMutex // held shared by long background reads, so that Restore waits for them
-	backups  backups
 
-	background sync.WaitGroup
-	started    chan struct{} // closed when Open is done with the stores
+	// The path of a delivery.
+	ids         idSource
+	flights     flights
+	vault       *vault.Vault
+	commits     committer
+	dispatching atomic.Pointer[dispatcher] // replaced in each term; a follower's has term 0
 
-	ctx    context.Context // canceled when the engine fails or is closed
-	cancel context.CancelFunc
+	// The remaining features.
+	accounts     *accounts.Service
+	destinations *destinations.Service
+	reads        *reads.Reader
+	jobs         *jobs.Service
+	retention    *retention.Service
+	events       *events.Reporter
+	compactor    *space.Compactor
+	backups      backups
 
-	space diskSpace
-
-	sweeping chan struct{} // asks the maintenance loop to sweep a deleted account
-	retained cutoffs       // bounds of the last complete pass; owned by the maintenance loop
-	released state.Order   // where releaseOrders resumes; owned by the maintenance loop
-	quota    quota
-
-	compactor compactor
-	events    events
-	operator  operatorSecrets
-
-	settings   settingLocks
-	lanes      laneCache
-	urls       laneCache // by account and Target.URLHash
-	laneTotals laneTotals
-
-	failOnce  sync.Once
-	failure   atomic.Pointer[error] // set before ctx is canceled
-	closeOnce sync.Once
-	closeErr  error
+	started    chan struct{}  // closed when Open is done with the stores
+	background sync.WaitGroup // goroutines that exit when the core's context ends
+	past       sync.WaitGroup // dispatchers of earlier terms with attempts in flight
+	closeOnce  sync.Once
+	closeErr   error
 }
 
 // Open opens or creates the engine in dir. It returns when every acknowledged send is readable and
@@ -86,53 +75,81 @@ func Open(dir string, o Options) (*Engine, error) {
 	if o.Transport == nil {
 		return nil, errors.New("engine: Options.Transport is required")
 	}
-	e := &Engine{
-		opts:    o,
-		dir:     dir,
-		started: make(chan struct{}),
-
-		sweeping: make(chan struct{}, 1),
-	}
-	e.ctx, e.cancel = context.WithCancel(context.Background())
-	e.commits.init(e)
-	e.vault.keys = o.Keyring
-	e.quota.max = o.MaxDataBytes
-	e.limiter.rate = e.ratePerMinute
-	e.gate.init(e.opts.SendsAtOnce)
-	e.gate.throttle.engine = e
-	e.dispatching.Store(newDispatcher(e, 0))
-	e.gate.throttle.young = func(a AccountID) int { return e.dispatcher().waitingOf(a) }
-	e.clerk.init()
-	e.compactor.init()
-	e.events.engine = e
-	e.operator.adminToken, e.operator.eventSecret = o.AdminToken, o.Events.Secret
-	e.space.init()
-	e.lookups.init()
-	e.metrics = newEngineMetrics(e)
+	e := newEngine(dir, o)
 	if err := e.openStores(dir); err != nil {
 		return nil, err
 	}
-	if err := e.vault.unlock(e.state().Directory()); err != nil && o.Replica != nil && !o.Replica.LeadsAlone() {
+	if err := e.vault.Unlock(e.state().Directory()); err != nil && o.Replica != nil && !o.Replica.LeadsAlone() {
 		e.logLocked(err)
 	} else if err != nil {
 		return nil, errors.Join(err, e.log.Close(), e.state().Close())
 	}
-	e.space.short.Store(e.space.check(e) != nil) // the first periodic check is a second away
+	e.space.Init() // the first periodic check is a second away
 	close(e.started)
 	e.commits.start()
 	e.background.Go(e.maintain)
-	e.background.Go(e.runJobs)
-	e.background.Go(e.compact)
-	e.background.Go(e.watchEvents)
+	e.background.Go(e.jobs.Run)
+	e.background.Go(e.compactor.Run)
+	e.background.Go(e.events.Run)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
 	return e, nil
 }
 
-// state returns the current state. A replicated log may replace it, so a caller that reads rows
-// must hold reads or chores.
-func (e *Engine) state() *state.State { return e.stored.Load() }
+// newEngine connects the parts of an engine. openStores adds those that depend on the disk.
+func newEngine(dir string, o Options) *Engine {
+	e := &Engine{opts: o, dir: dir, started: make(chan struct{})}
+	e.core = core.New(o.Now, o.Logger, e.onFailure)
+	e.commits.init(e)
+	e.dispatching.Store(newDispatcher(e, 0))
+	inspect := func() *schedule.Inspector { return e.dispatcher().inspector }
+
+	e.limiter = admission.NewLimiter(e.ratePerMinute)
+	e.lookups = admission.NewLookups()
+	e.gate = admission.NewGate(e.core.Context(), o.SendsAtOnce, admission.Backlog{
+		Total: func() (int, int) { return e.dispatcher().waiting() },
+		Of:    func(a AccountID) int { return e.dispatcher().waitingOf(a) },
+	})
+	e.vault = vault.New(e.core, o.Keyring)
+	e.compactor = space.NewCompactor(e.core)
+	e.retention = retention.New(e.core, retention.Periods{
+		Finished:    o.RetainFinished,
+		Dead:        o.RetainDead,
+		Payload:     o.RetainPayload,
+		Idempotency: o.IdempotencyWindow,
+	})
+	e.accounts = accounts.New(e.core, e.vault, accounts.Options{
+		KeysPerAccount:    o.KeysPerAccount,
+		DomainsPerAccount: o.DomainsPerAccount,
+		SendsEvents:       o.Events.Target != nil,
+		EventSecret:       o.Events.Secret,
+		AdminToken:        o.AdminToken,
+		LookupTXT:         o.Transport.LookupTXT,
+		Deleted:           e.retention.SweepSoon,
+	})
+	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
+	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
+	e.jobs = jobs.New(e.core, e.reads, jobs.Options{
+		JobsPerAccount: o.JobsPerAccount,
+		Ready:          e.Ready,
+		Busy:           func(id DeliveryID) bool { return e.dispatcher().busy(id) },
+	})
+	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, e.sendEvent)
+	e.registerGauges()
+	return e
+}
+
+// onFailure prevents new attempts and notifies the engine's owner.
+func (e *Engine) onFailure(err error) {
+	e.dispatcher().halt()
+	if e.opts.Failed != nil {
+		e.opts.Failed(err)
+	}
+}
+
+// state returns the current state. See [core.Core.State] for when its rows may be read.
+func (e *Engine) state() *state.State { return e.core.State() }
 
 // dispatcher returns the current term's dispatcher. A follower's is empty.
 func (e *Engine) dispatcher() *dispatcher { return e.dispatching.Load() }
@@ -148,11 +165,13 @@ func (e *Engine) openStores(dir string) error {
 	if err := e.prepareState(); err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
-	e.space.reserve = e.opts.fitSizes(dir)
+	reserve := e.opts.fitSizes(dir)
+	e.space = space.NewMonitor(e.core, e.opts.FS, dir, reserve, e.compactor)
+	e.quota = retention.NewQuota(e.core, e.opts.MaxDataBytes, e.opts.LogBytes, e.compactor.RequestAll)
 	so := &e.opts.State
-	so.FS = compactionFS{e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, e.space.reserve)}
+	so.FS = space.LimitCompactions(e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, reserve))
 	so.Logger, so.Durable = e.opts.Logger, e.release
-	so.Failed = e.fail
+	so.Failed = e.core.Fail
 	st, err := state.Open(e.opts.FS.PathJoin(dir, stateDir), *so)
 	if err != nil {
 		return fmt.Errorf("engine: %w", err)
@@ -165,24 +184,24 @@ func (e *Engine) openStores(dir string) error {
 		FS:           e.opts.FS,
 		Dir:          e.opts.FS.PathJoin(dir, walDir),
 		SegmentBytes: e.opts.LogSegmentBytes,
-		ReserveBytes: e.space.reserve,
+		ReserveBytes: reserve,
 		QueueBytes:   e.opts.LogQueueBytes,
 		LogBytes:     e.opts.LogBytes,
 		Applied:      st.Applied(),
 		Low:          st.Low(),
 		Machine:      machine{e},
-		Observe:      e.metrics.observeCommit,
+		Observe:      e.core.Metrics.ObserveCommit,
 		Now:          e.opts.Now,
 		Logger:       e.opts.Logger,
 	})
 	if err != nil {
 		return errors.Join(fmt.Errorf("engine: %w", err), st.Close())
 	}
-	e.stored.Store(st)
+	e.core.SetState(st)
 	if err := e.replay(log); err != nil {
 		return errors.Join(err, log.Close(), st.Close())
 	}
-	e.log = log
+	e.log, e.core.Log = log, log
 	return nil
 }
 
@@ -249,81 +268,6 @@ func (e *Engine) replay(log Log) error {
 	return nil
 }
 
-// restore loads the pending deliveries into the scheduler.
-func (d *dispatcher) restore() error {
-	e := d.engine
-	dir := e.state().Directory()
-	for _, a := range slices.Concat(dir.Suspended(), dir.Deleted()) {
-		d.syncAccount(a)
-	}
-	dir.EachSetting(func(set lane.Setting) {
-		d.setLimits(&set, state.Lane{Account: set.Account, Destination: set.Destination}, false)
-	})
-	err := e.state().Lanes(func(l state.Lane, first state.Position) {
-		d.sched.Restore(laneKey(l), schedulerPosition(first), d.now())
-	})
-	if err != nil {
-		return fmt.Errorf("engine: %w", err)
-	}
-	e.state().EachYoung(func(y *state.Young) {
-		e.ids.observe(y.ID)
-		e.lanes.learn(y.Lane(), y.Accept.Record)
-		d.addYoung(y, y.Index(), d.now())
-	})
-	return nil
-}
-
-// Ready returns nil while sends are accepted. It returns ErrNotLeader on a follower, ErrOverloaded
-// while the disk is full, and ErrStorageFull while the data is at its limit. Any other error means
-// that the engine has failed or is closed.
-func (e *Engine) Ready() error {
-	if err := e.ended(); err != nil {
-		return err
-	}
-	if e.term.Load() == 0 {
-		return ErrNotLeader
-	}
-	if e.space.isShort() {
-		return fmt.Errorf("%w: the disk is full", ErrOverloaded)
-	}
-	if e.quota.isFull() {
-		return ErrStorageFull
-	}
-	return nil
-}
-
-// ended returns ErrUnknown after a failure, ErrClosed once Close has begun, and nil otherwise.
-func (e *Engine) ended() error {
-	stopped := e.ctx.Err() != nil // read first, so that a failure is never reported as ErrClosed
-	if err := e.failedErr(); err != nil || !stopped {
-		return err
-	}
-	return ErrClosed
-}
-
-// failedErr returns ErrUnknown with its cause if the engine has failed, and nil otherwise.
-func (e *Engine) failedErr() error {
-	if cause := e.failure.Load(); cause != nil {
-		return fmt.Errorf("%w: %w", ErrUnknown, *cause)
-	}
-	return nil
-}
-
-// fail stops the engine permanently. Waiters get ErrUnknown, no new attempt starts, and
-// Options.Failed is called.
-func (e *Engine) fail(err error) {
-	e.failOnce.Do(func() {
-		cause := err
-		e.failure.Store(&cause)
-		e.cancel()
-		e.commits.waiters.abort(err)
-		e.dispatcher().halt()
-		if e.opts.Failed != nil {
-			e.opts.Failed(err)
-		}
-	})
-}
-
 // Close stops accepting sends and waits up to DrainTimeout for the attempts in flight. It then
 // records them, flushes the state and closes the stores. After a failure it only closes the stores.
 // It may be called twice.
@@ -333,14 +277,14 @@ func (e *Engine) Close() error {
 }
 
 func (e *Engine) shutdown() error {
-	e.cancel()
+	e.core.Stop()
 	e.background.Wait()
 	last := e.dispatcher()
 	drained := last.stop(e.opts.DrainTimeout)
-	e.saveLastUseAtClose()
+	e.accounts.SaveLastUseAtClose()
 	err := e.log.Close()
 	e.commits.close()
-	if e.ended() == ErrClosed { // not failed
+	if e.core.Err() == ErrClosed { // not failed
 		err = errors.Join(err, e.flushAtClose())
 	}
 	if !drained {
@@ -354,7 +298,7 @@ func (e *Engine) shutdown() error {
 		begun.wait()
 	}
 	e.past.Wait()
-	e.reads.close()
+	e.core.CloseReads()
 	return errors.Join(err, e.state().Close())
 }
 
@@ -377,34 +321,3 @@ func (e *Engine) flushAtClose() error {
 
 // closeFlushWait is much longer than a flush takes on a disk with free space.
 const closeFlushWait = 20 * time.Second
-
-// idSource generates ids that ascend within the process, even if the clock jitters.
-//
-// If the clock is set back by more than idsAhead, the ids follow it. An id is also the due time of
-// the first attempt, which must not be delayed by the clock's error. The random half keeps such
-// ids distinct from earlier ones.
-type idSource struct{ last atomic.Uint64 }
-
-// idsAhead is how far the time in an id may be ahead of the clock.
-const idsAhead = time.Second
-
-func (s *idSource) next(now time.Time) DeliveryID {
-	want, limit := delivery.Sequence(now), delivery.Sequence(now.Add(idsAhead))
-	for {
-		last := s.last.Load()
-		seq := max(want, last+1)
-		if seq > limit {
-			seq = want
-		}
-		if s.last.CompareAndSwap(last, seq) {
-			return delivery.MakeID(seq, rand.Uint64())
-		}
-	}
-}
-
-// observe makes later ids larger than id.
-func (s *idSource) observe(id DeliveryID) {
-	if seq := id.Sequence(); seq > s.last.Load() {
-		s.last.Store(seq)
-	}
-}

@@ -159,7 +159,7 @@ func sendMany(t testing.TB, e *Engine, a AccountID, s *Send, keys []string, n, s
 func TestDeliveryAllocations(t *testing.T) {
 	harnesstest.Long(t)
 	if raceEnabled {
-		t.Skip("the race detector makes sync.Pool drop what it is given")
+		t.Skip("the race detector makes sync.Pool drop items")
 	}
 	const n = 1000
 	for name, c := range map[string]struct {

@@ -271,8 +271,8 @@ func verifyByHand(t testing.TB, e *Engine, a AccountID, name string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d.VerifiedAt = e.now()
-	if err := e.commits.propose(context.Background(), 1, command.AppendPutDomain(nil, &d)); err != nil {
+	d.VerifiedAt = e.core.Timestamp()
+	if err := e.core.Propose(context.Background(), 1, command.AppendPutDomain(nil, &d)); err != nil {
 		t.Fatal(err)
 	}
 }

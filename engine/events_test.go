@@ -16,7 +16,17 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/client/webhook"
-	"github.com/harepost/harepost/scheduler"
+)
+
+// Event types, as receivers see them.
+const (
+	eventBreakerOpened      = "destination.breaker_opened"
+	eventBreakerClosed      = "destination.breaker_closed"
+	eventFailing            = "destination.failing"
+	eventRecovered          = "destination.recovered"
+	eventLag                = "deliveries.lagging"
+	eventDeadLetters        = "dead_letters.many"
+	eventDeadLettersCleared = "dead_letters.cleared"
 )
 
 // A mailbox is a receiver of events, which verifies their signatures.
@@ -118,7 +128,16 @@ func watch(t *testing.T, options func(*Options)) *watched {
 }
 
 // poll checks for events without waiting for the next tick.
-func (w *watched) poll() { w.events.poll(context.Background(), w.clock.now()) }
+func (w *watched) poll() { w.events.Poll(context.Background(), w.clock.now()) }
+
+// sendLagEvents sends n events without a cause.
+func (w *watched) sendLagEvents(n int) {
+	for range n {
+		if err := w.sendEvent(context.Background(), eventLag, []byte(`{"type":"`+eventLag+`"}`)); err != nil {
+			w.box.t.Fatal(err)
+		}
+	}
+}
 
 // arrives waits for n events of a type, and returns the last.
 func (w *watched) arrives(kind string, n int) map[string]any {
@@ -193,11 +212,7 @@ func TestEventsReportDeadLetters(t *testing.T) {
 	a := newAccount(t, w.Engine)
 	target := receiver(t, m.serve)
 	w.box.respond(404)
-	w.events.mu.Lock()
-	for range 5 {
-		w.events.report(event{Type: eventLag, At: w.clock.now()})
-	}
-	w.events.mu.Unlock()
+	w.sendLagEvents(5)
 	awaitCondition(t, "the operator's own are rejected", func() bool {
 		w.poll()
 		n, err := w.CountMatching(context.Background(), OperatorAccount, JobPurge, Filter{})
@@ -225,11 +240,7 @@ func TestEventsReportDeadLetters(t *testing.T) {
 func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
 	w := watch(t, func(o *Options) { o.BreakerFailures = 1 })
 	w.box.respond(500)
-	w.events.mu.Lock()
-	for range 3 {
-		w.events.report(event{Type: eventLag, At: w.clock.now()})
-	}
-	w.events.mu.Unlock()
+	w.sendLagEvents(3)
 	awaitCondition(t, "the breaker of the events' lane", func() bool {
 		w.poll()
 		return w.log.count(eventBreakerOpened) > 0
@@ -239,42 +250,6 @@ func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
 	w.arrives(eventLag, 3)
 	if n := len(w.box.of(eventBreakerOpened)) + len(w.box.of(eventFailing)); n != 0 {
 		t.Errorf("%d events about events were sent", n)
-	}
-}
-
-// Events beyond the limit per minute are dropped, and their number is reported later.
-func TestEventsAreBounded(t *testing.T) {
-	w := watch(t, nil)
-	w.clock.set(time.Until(time.Now().Truncate(time.Minute).Add(time.Hour))) // the start of a minute
-	w.events.mu.Lock()
-	for i := range 200 {
-		w.events.report(w.events.laneEvent(eventBreakerOpened, scheduler.LaneView{Key: scheduler.LaneKey{Account: 7, Destination: uint64(i)}}, w.clock.now()))
-	}
-	w.events.mu.Unlock()
-	w.arrives(eventBreakerOpened, maxEventsPerMinute)
-	if n := len(w.box.of(eventDropped)); n != 0 {
-		t.Errorf("dropped events were reported %d times within the same minute", n)
-	}
-	w.clock.set(2 * time.Hour)
-	if ev := w.arrives(eventDropped, 1); ev["count"] != float64(200-maxEventsPerMinute) {
-		t.Errorf("event %v", ev)
-	}
-}
-
-// The count of dropped events is kept while the queue is full.
-func TestTheCountOfDroppedEventsIsNotDropped(t *testing.T) {
-	target := targetOf(t, "http://127.0.0.1:9/events")
-	e := &Engine{opts: Options{Logger: slog.New(slog.DiscardHandler), Events: EventOptions{Target: &target}}}
-	now := time.Now()
-	v := &events{engine: e, queue: make([]event, maxQueuedEvents), dropped: 7}
-	v.reportDropped(now)
-	if v.dropped != 7 {
-		t.Errorf("%d events count as dropped while the queue is full, want 7", v.dropped)
-	}
-	v.queue = v.queue[1:]
-	v.reportDropped(now)
-	if last := v.queue[len(v.queue)-1]; v.dropped != 0 || last.Type != eventDropped || last.Count != 7 {
-		t.Errorf("%d events still count as dropped; last event %+v", v.dropped, last)
 	}
 }
 
@@ -299,7 +274,7 @@ func TestOperatorAccount(t *testing.T) {
 		if len(accounts) == 0 {
 			return ""
 		}
-		if a := accounts[0]; len(accounts) > 1 || a.ID != OperatorAccount || a.Name != operatorName {
+		if a := accounts[0]; len(accounts) > 1 || a.ID != OperatorAccount || a.Name != "operator" {
 			t.Errorf("accounts %+v", accounts)
 		}
 		if keys, err := engine.Keys(ctx, OperatorAccount); err != nil || len(keys) != 0 {

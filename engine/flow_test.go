@@ -8,10 +8,20 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
+
+// putSettings commits lane settings without checking them.
+func putSettings(ctx context.Context, e *Engine, settings []lane.Setting) error {
+	var cmds [][]byte
+	for i := range settings {
+		cmds = append(cmds, command.AppendPutLane(nil, &settings[i]))
+	}
+	return e.core.ProposeAll(ctx, e.core.Term(), cmds)
+}
 
 // inFlow is a send that goes into a flow.
 func inFlow(t Target, f Flow) *Send {
@@ -73,7 +83,7 @@ func TestTheLatestSendLimitsItsFlow(t *testing.T) {
 	check()
 
 	want.PinnedRate, want.Rate = true, 50
-	if err := e.putLanes(ctx, 1, []lane.Setting{want}); err != nil {
+	if err := putSettings(ctx, e, []lane.Setting{want}); err != nil {
 		t.Fatal(err)
 	}
 	send(one, Flow{Key: "k", Rate: 900, Parallelism: 4})
@@ -114,25 +124,6 @@ func TestARepeatedSendDoesNotLimitItsFlow(t *testing.T) {
 	e.SendBatch(ctx, a, []*Send{keyed("second", 2000)}, results)
 	if got := setFor(e, a, "k").Rate; got != 3000 || !results[0].Receipt.Duplicate {
 		t.Errorf("after a batch of repeated sends the rate is %v, want 3000; %+v", got, results[0])
-	}
-}
-
-// A send that repeats the current limits costs no command.
-func TestOnlyAChangeOfAFlowIsACommand(t *testing.T) {
-	for _, c := range []struct {
-		flow    Flow
-		setting lane.Setting
-		changes bool
-	}{
-		{Flow{Rate: 5}, lane.Setting{}, true},
-		{Flow{Rate: 5}, lane.Setting{Rate: 5, Parallelism: 2}, false},
-		{Flow{Rate: 5, Parallelism: 3}, lane.Setting{Rate: 5, Parallelism: 2}, true},
-		{Flow{Rate: 6, Parallelism: 3}, lane.Setting{Rate: 5, PinnedRate: true, Parallelism: 3}, false},
-		{Flow{Rate: 6, Parallelism: 3}, lane.Setting{PinnedRate: true, PinnedParallelism: true}, false},
-	} {
-		if s := c.setting; c.flow.applyTo(&s) != c.changes {
-			t.Errorf("%+v of %+v: changes %t, want %t", c.flow, c.setting, !c.changes, c.changes)
-		}
 	}
 }
 

@@ -47,14 +47,14 @@ func TestLastUseIsKeptOverARestart(t *testing.T) {
 	if since := clock.now().Sub(first); since < 0 || since > time.Minute {
 		t.Errorf("a key used now was used %s ago", since)
 	}
-	e.saveLastUseIfDue()
-	clock.set(lastUseEvery - time.Second)
-	e.saveLastUseIfDue()
-	clock.set(lastUseEvery)
-	e.saveLastUseIfDue()
-	clock.set(2 * lastUseEvery)
+	e.accounts.SaveLastUseIfDue()
+	clock.set(time.Hour - time.Second)
+	e.accounts.SaveLastUseIfDue()
+	clock.set(time.Hour)
+	e.accounts.SaveLastUseIfDue()
+	clock.set(2 * time.Hour)
 	before := e.log.(walLog).Log.LastIndex()
-	e.saveLastUseIfDue()
+	e.accounts.SaveLastUseIfDue()
 	if after := e.log.(walLog).Log.LastIndex(); after != before {
 		t.Errorf("an hour without requests wrote %d entries to the log", after-before)
 	}
@@ -81,17 +81,5 @@ func TestLastUseIsKeptOverARestart(t *testing.T) {
 	e = openEngine(t, o)
 	if at := lastUsed(t, e, a); !at.Equal(second) || !second.After(first) {
 		t.Errorf("after a restart the last use is %s, want %s", at, second)
-	}
-}
-
-// Forgetting revoked keys bounds the memory for last-use times.
-func TestLastUseForgetsRevokedKeys(t *testing.T) {
-	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	e.lastUse.set(1, 2, time.Now())
-	if uses := e.changedUses(); len(uses) != 0 {
-		t.Errorf("uses of an unknown key: %v", uses)
-	}
-	if _, ok := e.lastUse.m.Load(KeyID(2)); ok {
-		t.Error("an unknown key is still tracked")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -153,10 +154,7 @@ type LogOptions struct {
 }
 
 // A Proposal is a command to append, with its cookie.
-type Proposal struct {
-	Cmd    []byte
-	Cookie any
-}
+type Proposal = core.Proposal
 
 // Committed is a durable command with its index.
 type Committed struct {
@@ -275,3 +273,15 @@ func openWAL(o LogOptions) (Log, error) {
 	}
 	return walLog{l, o.Machine}, nil
 }
+
+// Protocol is the newest version of the log's commands that this program reads. The nodes of a
+// cluster exchange their versions.
+//
+// Version 2 adds trusted accounts and Policy.RetryOn.
+const Protocol = 2
+
+// ProtocolLog is implemented by a replicated Log, whose nodes may run neighboring releases.
+type ProtocolLog = core.ProtocolLog
+
+// UpgradeError reports that a feature needs a newer release on a node of the cluster.
+type UpgradeError = core.UpgradeError

@@ -14,7 +14,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/jobs"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -41,15 +43,17 @@ func logged(t testing.TB, e *Engine, fn func(index uint64, k command.Kind, cmd [
 }
 
 // A blockingCookie blocks the applier until the test receives from done.
-type blockingCookie struct{ waiter }
+type blockingCookie struct{ done chan struct{} }
 
-func (c *blockingCookie) finish(error) { c.done <- struct{}{} }
+func (c *blockingCookie) Delivery() *state.Young { return nil }
+func (c *blockingCookie) Applied(*state.Entry)   {}
+func (c *blockingCookie) Finish(error)           { c.done <- struct{}{} }
 
 // blockApplier applies cmd and then blocks the applier until unblock is called. Later commands
 // become durable, but their proposers keep waiting.
 func blockApplier(t testing.TB, e *Engine, cmd []byte) (unblock func()) {
 	t.Helper()
-	applied := &blockingCookie{waiter{done: make(chan struct{})}}
+	applied := &blockingCookie{done: make(chan struct{})}
 	if err := e.log.Append(1, cmd, applied); err != nil {
 		t.Fatal(err)
 	}
@@ -113,17 +117,11 @@ func (l *appends) AppendBatch(term uint64, batch []Proposal) error {
 // are counted. It has no goroutines: e's do the work.
 func tapped(e *Engine) (*Engine, *appends) {
 	l := &appends{Log: e.log}
-	beside := &Engine{
-		opts: e.opts, metrics: e.metrics, log: l,
-		ctx: e.ctx,
-	}
-	beside.commits.init(beside)
-	beside.stored.Store(e.state())
-	beside.dispatching.Store(e.dispatcher())
-	beside.term.Store(e.term.Load())
-	beside.limiter.rate = e.ratePerMinute
-	beside.gate.init(e.opts.SendsAtOnce)
-	beside.gate.throttle.engine = beside
+	beside := newEngine(e.dir, e.opts)
+	beside.log, beside.core.Log = l, l
+	beside.space, beside.quota = e.space, e.quota
+	beside.core.SetState(e.state())
+	beside.core.SetTerm(e.core.Term())
 	return beside, l
 }
 
@@ -197,8 +195,8 @@ func newJob(t testing.TB, e *Engine, a AccountID, k JobKind, matched int64) Job 
 	if err != nil {
 		t.Fatal(err)
 	}
-	now := e.now()
-	f := narrow(k, Filter{})
+	now := e.core.Timestamp()
+	f := Filter{Dead: k != JobCancel, Pending: k == JobCancel}
 	f.Until = now.Add(time.Millisecond)
 	return Job{ID: id, Account: a, Kind: k, Filter: f, Status: JobRunning, Matched: matched, CreatedAt: now, UpdatedAt: now}
 }
@@ -217,7 +215,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 				s.NotBefore = time.Now().Add(time.Hour)
 				return s
 			}
-			const n = 4*maxStepDeliveries + 1
+			const n = 4*jobs.MaxStepDeliveries + 1
 			if k != JobCancel {
 				expired(t, e, a, target, n)
 			} else {
@@ -232,7 +230,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 			sent := make(chan error, 1)
 			unblock := blockApplier(t, e, command.AppendPutJob(nil, &j))
 			awaitCondition(t, "the job to begin", func() bool { _, ok := e.state().Job(a, j.ID); return ok })
-			e.clerk.signal()
+			e.jobs.Wake()
 			awaitCondition(t, "its first step", func() bool { return countLogged(t, e, command.KindControl) > 0 })
 			go func() {
 				_, err := e.Send(ctx, a, later())
@@ -259,8 +257,8 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					if len(c.IDs) > maxStepDeliveries {
-						t.Errorf("a step has %d deliveries, more than %d", len(c.IDs), maxStepDeliveries)
+					if len(c.IDs) > jobs.MaxStepDeliveries {
+						t.Errorf("a step has %d deliveries, more than %d", len(c.IDs), jobs.MaxStepDeliveries)
 					}
 					if ids += len(c.IDs); accepted < 0 {
 						after++
@@ -269,7 +267,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 					}
 				}
 			})
-			if before != 1 || after < n/maxStepDeliveries {
+			if before != 1 || after < n/jobs.MaxStepDeliveries {
 				t.Errorf("%d steps were in the log before the send and %d after it: it had to wait for more than one", before, after)
 			}
 			if ids != n {
@@ -293,7 +291,7 @@ func TestLastUseIsOneEntryAnHour(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.saveLastUseIfDue() // starts the hour
+	e.accounts.SaveLastUseIfDue() // starts the hour
 	entries := func() (n int) {
 		logged(t, e, func(uint64, command.Kind, []byte) { n++ })
 		return n
@@ -306,13 +304,13 @@ func TestLastUseIsOneEntryAnHour(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		e.saveLastUseIfDue()
+		e.accounts.SaveLastUseIfDue()
 	}
 	if n := entries() - before; n != 0 {
 		t.Errorf("1000 requests within an hour put %d entries into the log", n)
 	}
-	clock.set(lastUseEvery)
-	e.saveLastUseIfDue()
+	clock.set(time.Hour)
+	e.accounts.SaveLastUseIfDue()
 	if n, touched := entries()-before, countLogged(t, e, command.KindTouchKeys); n != 1 || touched != 1 {
 		t.Errorf("an hour of requests put %d entries into the log, want 1", n)
 	}

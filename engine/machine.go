@@ -19,7 +19,7 @@ func (m machine) Commit(batch []Committed) {
 	// The maintenance loop checks only once a second, and a fast sender can fill the rest of a
 	// segment in that time.
 	if m.log.NoSpace() != nil {
-		m.space.short.Store(true)
+		m.space.MarkShort()
 	}
 	m.commits.enqueue(batch)
 }
@@ -30,10 +30,10 @@ func (m machine) Lead(term uint64) error {
 		return err
 	}
 	ctx := context.Background()
-	if err := m.ensureDataKeys(ctx, term); err != nil {
+	if err := m.vault.EnsureDataKeys(ctx, term); err != nil {
 		return err
 	}
-	return m.syncOperator(ctx, term)
+	return m.accounts.SyncOperator(ctx, term)
 }
 
 // Follow implements Machine.
@@ -46,7 +46,7 @@ func (m machine) Lost(cookies []any) { m.commits.drop(cookies, errLost) }
 func (m machine) Refused(cookies []any) { m.commits.drop(cookies, ErrNotLeader) }
 
 // Failed implements Machine.
-func (m machine) Failed(err error) { m.fail(err) }
+func (m machine) Failed(err error) { m.core.Fail(err) }
 
 // Settle implements Machine.
 func (m machine) Settle() (applied uint64, err error) {
@@ -56,7 +56,7 @@ func (m machine) Settle() (applied uint64, err error) {
 			return fmt.Errorf("engine: the state is at %d, but its in-memory deliveries are rebuilt only up to %d", applied, m.commits.lastSeen)
 		}
 		if err := st.Settle(); err != nil {
-			m.fail(fmt.Errorf("engine: %w", err))
+			m.core.Fail(fmt.Errorf("engine: %w", err))
 			return err
 		}
 		return nil
@@ -74,7 +74,7 @@ func (m machine) GiveUp() (entries uint64, err error) {
 		}
 		entries = st.Applied() - known
 		if err := st.GiveUp(); err != nil {
-			m.fail(fmt.Errorf("engine: %w", err))
+			m.core.Fail(fmt.Errorf("engine: %w", err))
 			return err
 		}
 		m.commits.lastSeen = st.Applied()
@@ -85,10 +85,10 @@ func (m machine) GiveUp() (entries uint64, err error) {
 
 // Flush implements Machine.
 func (m machine) Flush(ctx context.Context) (applied, low uint64, err error) {
-	if err := m.reads.begin(); err != nil {
+	if err := m.core.BeginRead(); err != nil {
 		return 0, 0, err
 	}
-	defer m.reads.end()
+	defer m.core.EndRead()
 	if err := m.state().FlushContext(ctx); err != nil {
 		return 0, 0, err
 	}
@@ -97,10 +97,10 @@ func (m machine) Flush(ctx context.Context) (applied, low uint64, err error) {
 
 // Checkpoint implements Machine.
 func (m machine) Checkpoint(ctx context.Context, dir string) (applied uint64, err error) {
-	if err := m.reads.begin(); err != nil {
+	if err := m.core.BeginRead(); err != nil {
 		return 0, err
 	}
-	defer m.reads.end()
+	defer m.core.EndRead()
 	// Flushed entries need not be sent to the receiver as log.
 	if err := m.state().FlushContext(ctx); err != nil {
 		return 0, err
@@ -112,10 +112,10 @@ func (m machine) Checkpoint(ctx context.Context, dir string) (applied uint64, er
 // Restore implements Machine.
 func (m machine) Restore(dir string) error {
 	return m.commits.between(func() error {
-		err := m.replaceState(dir)
+		err := m.core.Exclusive(func() error { return m.replaceState(dir) })
 		if err != nil {
 			err = fmt.Errorf("engine: restore the received state: %w", err)
-			m.fail(err)
+			m.core.Fail(err)
 		}
 		return err
 	})
@@ -130,11 +130,6 @@ const (
 // replaceState replaces the engine's state with the state in dir. It runs on the applier. The
 // rename to newStateDir is the commit point: after a crash, adoptState completes the replacement.
 func (e *Engine) replaceState(dir string) error {
-	// Wait for running reads and chores. Later ones see the new state.
-	e.chores.Lock()
-	defer e.chores.Unlock()
-	e.reads.mu.Lock()
-	defer e.reads.mu.Unlock()
 	if err := e.offerState(dir); err != nil {
 		return err
 	}
@@ -148,9 +143,9 @@ func (e *Engine) replaceState(dir string) error {
 	if err != nil {
 		return err
 	}
-	e.stored.Store(st)
+	e.core.SetState(st)
 	e.commits.lastSeen = 0 // the new state has seen no entry
-	if err := e.vault.renew(st.Directory()); err != nil {
+	if err := e.vault.Reload(st.Directory()); err != nil {
 		e.logLocked(err)
 	}
 	return nil
@@ -171,20 +166,59 @@ func (e *Engine) offerState(dir string) error {
 // adoptState moves newStateDir into place, if it exists. The state must be closed.
 func (e *Engine) adoptState() error {
 	fs := e.opts.FS
-	now, fresh, old := fs.PathJoin(e.dir, stateDir), fs.PathJoin(e.dir, newStateDir), fs.PathJoin(e.dir, oldStateDir)
+	current, fresh, old := fs.PathJoin(e.dir, stateDir), fs.PathJoin(e.dir, newStateDir), fs.PathJoin(e.dir, oldStateDir)
 	if _, err := fs.Stat(fresh); err != nil {
 		if oserror.IsNotExist(err) {
 			return fs.RemoveAll(old)
 		}
 		return err
 	}
-	if _, err := fs.Stat(now); err == nil {
-		if err := errors.Join(fs.RemoveAll(old), fs.Rename(now, old)); err != nil {
+	if _, err := fs.Stat(current); err == nil {
+		if err := errors.Join(fs.RemoveAll(old), fs.Rename(current, old)); err != nil {
 			return err
 		}
 	}
-	if err := errors.Join(fs.Rename(fresh, now), wal.SyncDir(fs, e.dir)); err != nil {
+	if err := errors.Join(fs.Rename(fresh, current), wal.SyncDir(fs, e.dir)); err != nil {
 		return err
 	}
 	return fs.RemoveAll(old)
+}
+
+// beginTerm starts accepting and delivering as the leader. It runs on the applier, after all
+// earlier commits.
+func (e *Engine) beginTerm(term uint64) error {
+	if err := e.core.Err(); err != nil {
+		return err
+	}
+	if err := e.vault.Reload(e.state().Directory()); err != nil {
+		return err
+	}
+	d := newDispatcher(e, term)
+	if err := d.restore(); err != nil {
+		return err
+	}
+	e.replaceDispatcher(d)
+	d.start()
+	e.core.SetTerm(term)
+	e.jobs.Wake()
+	e.retention.SweepSoon()
+	return nil
+}
+
+// endTerm makes this node a follower. Attempts in flight run to completion.
+func (e *Engine) endTerm() error {
+	e.core.SetTerm(0)
+	e.replaceDispatcher(newDispatcher(e, 0))
+	return nil
+}
+
+// replaceDispatcher installs d and stops the previous dispatcher in the background.
+func (e *Engine) replaceDispatcher(d *dispatcher) {
+	if old := e.dispatching.Swap(d); old.term != 0 {
+		old.halt()
+		e.past.Go(func() {
+			old.stop(0)
+			old.wait()
+		})
+	}
 }

@@ -332,7 +332,7 @@ func TestNodesWithDifferentOptionsReachSameState(t *testing.T) {
 	inline, long := send(second, "short"), send(second, noise(1, 5000))
 	change(n1)
 	ahead.Store(int64(4 * time.Hour))
-	first.retain()
+	first.retention.DropExpired()
 	replay := func(e *Engine) {
 		t.Helper()
 		for _, id := range []DeliveryID{apart, long} {
@@ -768,10 +768,8 @@ func TestReadsContinueDuringRestore(t *testing.T) {
 		_, _, err := second.Destinations(ctx, a, DestinationQuery{Limit: 10})
 		return err
 	})
-	read("chores", func() error {
-		second.chores.RLock()
-		defer second.chores.RUnlock()
-		_, err := second.state().Finished()
+	read("background tasks", func() (err error) {
+		second.core.WithState(func() { _, err = second.state().Finished() })
 		return err
 	})
 	read("accounts", func() error {

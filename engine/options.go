@@ -8,6 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/osfile"
@@ -137,7 +139,7 @@ func (o *Options) withDefaults() {
 	setDefault(&o.MaxInFlight, 4096)
 	setDefault(&o.LaneConcurrency, 160)
 	setDefault(&o.BreakerFailures, 10)
-	setDefault(&o.SendsAtOnce, defaultSendsAtOnce())
+	setDefault(&o.SendsAtOnce, admission.DefaultSendsAtOnce())
 	setDefault(&o.IdempotencyWindow, 24*time.Hour)
 	setDefault(&o.RetainFinished, 7*24*time.Hour)
 	setDefault(&o.RetainDead, 30*24*time.Hour)
@@ -147,7 +149,6 @@ func (o *Options) withDefaults() {
 	setDefault(&o.JobsPerAccount, 16)
 	setDefault(&o.DrainTimeout, 30*time.Second)
 	setDefault(&o.LogQueueBytes, 64<<20)
-	o.Events.withDefaults()
 	if o.FS == nil {
 		o.FS = osfile.FS
 	}
@@ -171,7 +172,7 @@ func (o *Options) fitSizes(dir string) (reserve int64) {
 	}
 	if disk, err := o.FS.GetDiskUsage(dir); err == nil { // some file systems do not report it
 		capacity = min(capacity, int64(disk.TotalBytes))
-		reserve = min(int64(disk.TotalBytes/reservePart), maxReserve)
+		reserve = min(int64(disk.TotalBytes/space.ReservePart), space.MaxReserve)
 		// A compaction rewrites a few memtables and the level below. That must fit the reserve.
 		memTable = min(max(reserve/12, 256<<10), memTable)
 		setDefault(&o.State.BaseLevelBytes, 2*memTable)

@@ -351,15 +351,15 @@ func TestDroppedDeadLetterReleasesOrderingKey(t *testing.T) {
 	if d := await(t, e, a, ids[0]); !d.Status.Dead() {
 		t.Fatalf("ended as %s", d.Status)
 	}
-	e.releaseOrders()
+	e.retention.ReleaseOrders()
 	if d, err := e.Delivery(ctx, a, ids[1], ReadOptions{}); err != nil || d.Status.Final() {
 		t.Fatalf("while the dead letter is there: %+v, %v", d, err)
 	}
 	until := ids[1].Time().Add(time.Millisecond).UnixMilli()
-	if err := e.commits.propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
+	if err := e.core.Propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
 		t.Fatal(err)
 	}
-	e.releaseOrders()
+	e.retention.ReleaseOrders()
 	if d := await(t, e, a, ids[1]); d.Status != StatusDelivered {
 		t.Errorf("once it is dropped: %s", d.Status)
 	}
@@ -411,11 +411,11 @@ func TestOrderingKeyReleasesShareCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 	until := results[len(results)-1].Receipt.ID.Time().Add(time.Millisecond).UnixMilli()
-	if err := e.commits.propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
+	if err := e.core.Propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
 		t.Fatal(err)
 	}
 	before := metric(t, e, "harepost_log_commit_entries_count")
-	e.releaseOrders()
+	e.retention.ReleaseOrders()
 	if n := metric(t, e, "harepost_log_commit_entries_count") - before; n > keys/10 {
 		t.Errorf("%v commits for %d keys", n, keys)
 	}

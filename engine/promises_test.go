@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/engine/internal/jobs"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -176,7 +177,7 @@ func (c *promisedClient) replay(e *Engine) error {
 func (c *promisedClient) job(e *Engine) error {
 	name := c.name("job")
 	var ids []DeliveryID
-	for range maxStepDeliveries + 3 { // two steps
+	for range jobs.MaxStepDeliveries + 3 { // two steps
 		id, err := c.send(e, "x", name, inAnHour)
 		if err != nil {
 			return err

@@ -53,17 +53,14 @@ func TestQuota(t *testing.T) {
 		r, err := e.Send(ctx, a, s)
 		return r.ID, err
 	}
-	second := func() { // runs the next step without its pause
-		e.quota.mu.Lock()
-		e.quota.wait = 0
-		e.quota.mu.Unlock()
-		e.watchQuota()
+	step := func() { // runs the next step without its pause
+		e.quota.Check(time.Minute)
 	}
 	var delivered []DeliveryID
 	for i := range 300 { // 10 MB through 5
 		id, err := send(i)
 		if errors.Is(err, ErrStorageFull) {
-			second()
+			step()
 			continue
 		}
 		if err != nil {
@@ -72,7 +69,7 @@ func TestQuota(t *testing.T) {
 		<-arrived
 		delivered = append(delivered, id)
 		if i%10 == 9 {
-			second()
+			step()
 		}
 	}
 	if n := len(delivered); n < 150 {
@@ -101,7 +98,7 @@ func TestQuota(t *testing.T) {
 	if gone == 0 || gone == len(delivered) {
 		t.Errorf("%d of %d are gone", gone, len(delivered))
 	}
-	if n := e.metrics.dropped[droppedForSize].passes.Get(); n == 0 {
+	if n := metric(t, e, `harepost_retention_passes_total{reason="size"}`); n == 0 {
 		t.Error("no pass is counted")
 	}
 
@@ -113,7 +110,7 @@ func TestQuota(t *testing.T) {
 			if f, _ := e.state().Finished(); f == nil {
 				break
 			}
-			second() // it may have been refused only because the steps are slower
+			step() // it may have been refused only because the steps are slower
 			continue
 		}
 		if err != nil {
@@ -121,7 +118,7 @@ func TestQuota(t *testing.T) {
 		}
 		pending = append(pending, id)
 		if len(pending)%10 == 0 {
-			second()
+			step()
 		}
 		if len(pending) > 2000 {
 			t.Fatalf("%d bytes are pending, and sends are still accepted", len(pending)*32<<10)
@@ -132,7 +129,7 @@ func TestQuota(t *testing.T) {
 	if !errors.Is(results[0].Err, ErrStorageFull) || !errors.Is(e.Ready(), ErrStorageFull) {
 		t.Errorf("a batch: %v; ready: %v", results[0].Err, e.Ready())
 	}
-	if n := e.metrics.refusals[refusedStorage].Get(); n == 0 {
+	if n := metric(t, e, `harepost_sends_refused_total{reason="storage"}`); n == 0 {
 		t.Error("no refusal is counted")
 	}
 	for st, _ := e.dispatcher().stats(); st.Busy > 0; st, _ = e.dispatcher().stats() {
@@ -148,7 +145,7 @@ func TestQuota(t *testing.T) {
 		delete(left, <-arrived)
 	}
 	for e.Ready() != nil { // finished deliveries can be dropped
-		second()
+		step()
 	}
 	if _, err := send(5000); err != nil {
 		t.Errorf("send after space was freed: %v", err)
@@ -184,7 +181,7 @@ func TestPinnedLogDropsNoFinishedDeliveries(t *testing.T) {
 		}
 		await(t, e, a, r.ID)
 		if i%20 == 0 {
-			e.watchQuota()
+			e.quota.Check(checkInterval)
 		}
 	}
 	if n, limit := e.log.Bytes(), e.opts.LogBytes*5/4+4*e.opts.LogSegmentBytes; n > limit {
@@ -230,7 +227,7 @@ func TestALeapDoesNotMakeTrimsLarger(t *testing.T) {
 	if err := e.state().Flush(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := e.trim(e.dataBytes()); err != nil {
+	if _, err := e.quota.Trim(e.quota.DataBytes()); err != nil {
 		t.Fatal(err)
 	}
 	left := 0
@@ -291,10 +288,10 @@ func TestRetainPayload(t *testing.T) {
 			}
 		}
 	}
-	e.retain()
+	e.retention.DropExpired()
 	check(false)
 	ahead.Store(int64(4 * time.Hour))
-	e.retain()
+	e.retention.DropExpired()
 	check(true)
 	if _, err := e.Replay(ctx, a, all[0].id); !errors.Is(err, ErrPayloadGone) {
 		t.Errorf("replay without a body: %v", err)
@@ -302,42 +299,8 @@ func TestRetainPayload(t *testing.T) {
 	if _, err := e.Replay(ctx, a, all[2].id); err != nil {
 		t.Errorf("replay of a dead letter: %v", err)
 	}
-	if n := e.metrics.dropped[droppedBodies].passes.Get(); n != 1 {
-		t.Errorf("%d passes are counted", n)
-	}
-}
-
-// After a leap the clock is not trusted for an hour, so correcting it in time loses no data.
-func TestClockLeapDropsNothingForAWhile(t *testing.T) {
-	begin := time.Date(2026, 11, 24, 12, 0, 0, 0, time.UTC)
-	g := leapGuard{last: begin}
-	now := begin
-	minute := func() bool { now = now.Add(time.Minute); ok, _ := g.check(now); return ok }
-	for range 100 {
-		if !minute() {
-			t.Fatal("a steady clock is not trusted")
-		}
-	}
-	now = now.Add(10 * 24 * time.Hour)
-	if ok, leapt := g.check(now); ok || leapt < 10*24*time.Hour {
-		t.Errorf("a leap of ten days: trusted %v, leapt %v", ok, leapt)
-	}
-	for i := range 59 {
-		if minute() {
-			t.Fatalf("the clock is trusted after only %d minutes", i+1)
-		}
-	}
-	now = now.Add(-10 * 24 * time.Hour) // corrected in the last minute
-	if !minute() {
-		t.Error("the corrected clock is not trusted")
-	}
-	now = now.Add(5 * time.Hour) // a leap that is not corrected
-	g.check(now)
-	for range 59 {
-		minute()
-	}
-	if !minute() {
-		t.Error("the clock is not trusted an hour after the leap")
+	if n := metric(t, e, `harepost_retention_passes_total{reason="body_age"}`); n != 1 {
+		t.Errorf("%v passes are counted", n)
 	}
 }
 
@@ -360,14 +323,13 @@ func TestClockLeapAcrossRestartPausesRetention(t *testing.T) {
 	closeEngine(t, e)
 	ahead.Store(int64(30 * 24 * time.Hour))
 	e = openEngine(t, o)
-	var g leapGuard
 	for range 60 {
-		e.retainIfClockTrusted(&g)
+		e.retention.Tick()
 		if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); err != nil {
 			t.Fatal(fmt.Errorf("dropped within an hour of the start: %w", err))
 		}
 	}
-	e.retainIfClockTrusted(&g)
+	e.retention.Tick()
 	if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("an hour after the start: %v, want ErrNotFound", err)
 	}
@@ -386,15 +348,15 @@ func TestClockLeapPausesRetention(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, e, a, r.ID)
-	g := leapGuard{last: o.Now().Round(0)}
+	e.retention.Tick()
 	ahead.Store(int64(30 * 24 * time.Hour))
 	for range 60 {
-		e.retainIfClockTrusted(&g)
+		e.retention.Tick()
 		if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); err != nil {
 			t.Fatal(fmt.Errorf("dropped within an hour of the leap: %w", err))
 		}
 	}
-	e.retainIfClockTrusted(&g)
+	e.retention.Tick()
 	if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("the leap has lasted for an hour: %v", err)
 	}

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/internal/retention"
 )
 
 // A pass is counted and logged with its cutoffs, but only if it drops data.
@@ -38,7 +40,7 @@ func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 	if err := e.state().Flush(); err != nil { // unflushed rows have no size on disk
 		t.Fatal(err)
 	}
-	e.retain()
+	e.retention.DropExpired()
 	if n, b := metric(t, e, passes), metric(t, e, bytes); n != 0 || b != 0 {
 		t.Errorf("nothing was dropped: %v passes of %v bytes are counted", n, b)
 	}
@@ -46,7 +48,7 @@ func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 		t.Errorf("nothing was dropped, and it is logged: %s", line)
 	}
 	clock.set(e.opts.RetainFinished + 3*time.Hour)
-	e.retain()
+	e.retention.DropExpired()
 	if n, b := metric(t, e, passes), metric(t, e, bytes); n != 1 || b < 50*4000/2 {
 		t.Errorf("%v passes of %v bytes are counted, want one of some 200,000", n, b)
 	}
@@ -59,7 +61,7 @@ func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 	if _, err := e.Delivery(ctx, a, ids[0], ReadOptions{}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("it is counted and logged, and not dropped: %v", err)
 	}
-	e.retain()
+	e.retention.DropExpired()
 	if n := metric(t, e, passes); n != 1 {
 		t.Errorf("%v passes are counted, and the second dropped nothing", n)
 	}
@@ -106,9 +108,49 @@ func TestRetentionNeverBlocksSends(t *testing.T) {
 		}
 		before := taken.Load()
 		clock.set(time.Duration(pass) * 3 * time.Hour)
-		e.retain()
+		e.retention.DropExpired()
 		awaitCondition(t, "sends to continue during retention", func() bool { return taken.Load() > before+2 || t.Failed() })
 	}
 	close(stop)
 	senders.Wait()
+}
+
+// A pass that needs several commands covers all accounts, and is not repeated.
+func TestRetentionReachesEveryAccount(t *testing.T) {
+	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
+	var ahead atomic.Int64
+	o := testOptions(t, vfs.NewMem())
+	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	e := openEngine(t, o)
+	ctx := context.Background()
+	delivered := make(map[AccountID]DeliveryID)
+	for range retention.AccountsPerCommand + 5 {
+		a := newAccount(t, e)
+		r, err := e.Send(ctx, a, sendTo(target, "x"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		delivered[a] = r.ID
+	}
+	for a, id := range delivered {
+		await(t, e, a, id)
+	}
+	e.retention.DropExpired()
+	for a, id := range delivered {
+		if _, err := e.Delivery(ctx, a, id, ReadOptions{}); err != nil {
+			t.Fatalf("a pass when nothing is old dropped %s: %v", id, err)
+		}
+	}
+	ahead.Store(int64(e.opts.RetainFinished + 3*time.Hour))
+	e.retention.DropExpired()
+	for a, id := range delivered {
+		if _, err := e.Delivery(ctx, a, id, ReadOptions{}); !errors.Is(err, ErrNotFound) {
+			t.Fatalf("%s of %s is still there: %v", id, a, err)
+		}
+	}
+	before := e.log.(walLog).Log.LastIndex()
+	e.retention.DropExpired()
+	if after := e.log.(walLog).Log.LastIndex(); after != before {
+		t.Errorf("a second pass with the same bounds wrote %d entries to the log", after-before)
+	}
 }

@@ -139,7 +139,7 @@ func (m *member) deliverOneLocked() {
 }
 
 func (m *member) Append(term uint64, cmd []byte, cookie any) error {
-	return m.AppendBatch(term, []Proposal{{cmd, cookie}})
+	return m.AppendBatch(term, []Proposal{{Cmd: cmd, Cookie: cookie}})
 }
 
 func (m *member) AppendLater(term uint64, cmd []byte, cookie any) error {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/harepost/harepost/engine/internal/space"
 )
 
 // A disk reports a configurable size and free space, regardless of its contents.
@@ -44,7 +46,7 @@ func TestAPartOfTheDiskIsKeptFree(t *testing.T) {
 	sends := func(free uint64, taken bool) {
 		t.Helper()
 		d.free.Store(free)
-		e.watchSpace()
+		e.space.Check()
 		r, err := e.Send(ctx, a, sendTo(target, "x"))
 		if !taken && !errors.Is(err, ErrOverloaded) || taken && err != nil {
 			t.Errorf("with %d bytes free: %v", free, err)
@@ -53,7 +55,7 @@ func TestAPartOfTheDiskIsKeptFree(t *testing.T) {
 			await(t, e, a, r.ID) // deliveries continue
 		}
 	}
-	part := d.total / reservePart
+	part := d.total / space.ReservePart
 	sends(part+1<<20, true)
 	sends(part-1, false)
 	sends(part+1<<20, false) // the margin prevents flapping
@@ -65,13 +67,13 @@ func TestAPartOfTheDiskIsKeptFree(t *testing.T) {
 // Sends between two checks count against the free space.
 func TestABurstDoesNotFillTheDisk(t *testing.T) {
 	d := &disk{FS: vfs.NewMem(), total: 1 << 30}
-	part := d.total / reservePart
+	part := d.total / space.ReservePart
 	d.free.Store(part + 6<<20)
 	e := openEngine(t, testOptions(t, d))
 	a, ctx := newAccount(t, e), context.Background()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	before := d.checks.Load()
-	e.watchSpace()
+	e.space.Check()
 	var taken int
 	for ; taken < 100; taken++ {
 		if _, err := e.Send(ctx, a, sendTo(target, noise(taken, 100_000))); errors.Is(err, ErrOverloaded) {
@@ -82,7 +84,7 @@ func TestABurstDoesNotFillTheDisk(t *testing.T) {
 	}
 	// Each check by the maintenance loop renews the allowance, since the free space is constant.
 	checks := int(d.checks.Load() - before)
-	if limit := checks * (6 << 20 / writtenAs / 100_000); taken == 0 || taken > limit+checks {
+	if limit := checks * (6 << 20 / space.WriteFactor / 100_000); taken == 0 || taken > limit+checks {
 		t.Errorf("%d sends of 100 KB were accepted with 6 MiB to spare, want up to %d", taken, limit+checks)
 	}
 }
@@ -200,13 +202,13 @@ func TestReserveGrowsWithTheBacklog(t *testing.T) {
 	if err := e.state().Flush(); err != nil {
 		t.Fatal(err)
 	}
-	d.free.Store(d.total/reservePart + backlog/2)
-	e.watchSpace()
+	d.free.Store(d.total/space.ReservePart + backlog/2)
+	e.space.Check()
 	if err := e.Ready(); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("with space for half the backlog: %v", err)
 	}
-	d.free.Store(d.total/reservePart + backlog*8)
-	e.watchSpace()
+	d.free.Store(d.total/space.ReservePart + backlog*8)
+	e.space.Check()
 	if err := e.Ready(); err != nil {
 		t.Errorf("with space for the backlog: %v", err)
 	}

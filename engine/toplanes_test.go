@@ -6,34 +6,14 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/harepost/harepost/scheduler"
 )
-
-func TestWaitsForServerIgnoresTroubleOfDestination(t *testing.T) {
-	f := func(what string, want bool, v scheduler.LaneView) {
-		t.Helper()
-		v.Waits = true
-		if got := waitsForServer(&v); got != want {
-			t.Errorf("%s: %t, want %t", what, got, want)
-		}
-	}
-	for reason := scheduler.Due; reason <= scheduler.Suspended; reason++ {
-		f(reason.String(), reason == scheduler.Turn, scheduler.LaneView{Reason: reason})
-	}
-	f("fails now and then", true, scheduler.LaneView{Reason: scheduler.Turn, FailingSince: 1, Successes: 9})
-	f("dead", false, scheduler.LaneView{Reason: scheduler.Turn, FailingSince: 1})
-	f("probe is due", false, scheduler.LaneView{Reason: scheduler.Turn, Breaker: scheduler.Open})
-	f("paced", false, scheduler.LaneView{Reason: scheduler.Turn, Pace: 1})
-	f("rate is set", false, scheduler.LaneView{Reason: scheduler.Turn, Limits: scheduler.LaneLimits{Rate: 1}})
-}
 
 func TestDispatchLagGrowsOnlyWhileServerDelaysAttempts(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a, ctx := newAccount(t, e), t.Context()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	isZero := func(metric string) bool {
-		e.updateLaneMetrics()
+		e.destinations.UpdateMetrics()
 		var page strings.Builder
 		e.WriteMetrics(&page)
 		return strings.Contains(page.String(), metric+" 0\n")

@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -113,16 +111,6 @@ type Send struct {
 	Flow                 Flow      // zero: the lane is the target's
 }
 
-// A Flow puts all sends with the same key into one lane, regardless of their targets.
-type Flow struct {
-	Key string // empty: none
-
-	// New limits for the flow, within the bounds of package lane. Zero keeps the current limit.
-	// Limits set by an operator take precedence.
-	Rate        float64 // attempts started per second
-	Parallelism int     // concurrent attempts
-}
-
 // A Receipt confirms that a Send is durable.
 type Receipt struct {
 	ID        DeliveryID
@@ -130,82 +118,4 @@ type Receipt struct {
 	// Duplicate is set if ID belongs to an earlier send with the same idempotency key, target,
 	// method and body.
 	Duplicate bool
-}
-
-// A Key is an API key without its secret.
-type Key struct {
-	ID        KeyID
-	Prefix    string // first characters, for recognition
-	CreatedAt time.Time
-	LastUsed  time.Time // zero: never; a crash may forget the last hour
-}
-
-// NewAccount is the result of CreateAccount. The API key cannot be read again, because only its
-// hash is stored.
-type NewAccount struct {
-	Account       Account
-	APIKey        string // "hp_live_" and 32 characters of base62
-	SigningSecret string // "whsec_" and base64 of 32 bytes
-}
-
-// ReadOptions select the optional parts of a delivery to read.
-type ReadOptions struct {
-	Payload bool // headers and body
-}
-
-// Errors that callers branch on.
-var (
-	ErrNotFound     = errors.New("not found")       // absent, or another account's
-	ErrUnauthorized = errors.New("invalid API key") //
-	ErrOverloaded   = errors.New("overloaded")      // nothing was accepted; try again
-	ErrUnknown      = errors.New("outcome unknown") // may or may not be durable: the engine failed or lost leadership
-	ErrNotLeader    = errors.New("another node leads")
-	ErrClosed       = errors.New("engine is closed")
-	ErrTooMany      = errors.New("too many") // a bound on domains, keys, secrets or jobs is reached
-	ErrSuspended    = errors.New("account is suspended")
-	ErrPending      = errors.New("delivery is still pending")
-	ErrFinished     = errors.New("already finished")
-	ErrPayloadGone  = errors.New("payload is no longer kept")
-
-	ErrTooLarge      = errors.New("larger than the log takes")   // nothing was accepted; see Options.LogSegmentBytes
-	ErrStorageFull   = errors.New("storage limit reached")       // nothing was accepted; see Options.MaxDataBytes
-	ErrBackupRunning = errors.New("a backup is already running") // one at a time
-)
-
-// A DomainNotVerifiedError reports that no verified domain of the account covers the target's host.
-type DomainNotVerifiedError struct{ Host string }
-
-func (e *DomainNotVerifiedError) Error() string {
-	return fmt.Sprintf("no verified domain covers %s", e.Host)
-}
-
-// An AddressBlockedError reports that the target is, or resolves to, an address
-// that the server does not connect to.
-type AddressBlockedError struct {
-	Host string
-
-	// Reason names the address and the flag that would allow it. It is for trusted
-	// accounts only: to others it would describe the server's own network.
-	Reason string
-}
-
-func (e *AddressBlockedError) Error() string {
-	return fmt.Sprintf("%s is not an allowed destination", e.Host)
-}
-
-// A RateLimitedError reports when the account may send again.
-type RateLimitedError struct{ RetryAfter time.Duration }
-
-func (e *RateLimitedError) Error() string {
-	return fmt.Sprintf("rate limit passed, retry after %s", e.RetryAfter)
-}
-
-// A DomainPendingError reports why a domain could not be verified yet.
-type DomainPendingError struct {
-	Domain Domain
-	Detail string // the lookup's result or error
-}
-
-func (e *DomainPendingError) Error() string {
-	return fmt.Sprintf("domain %s is pending: %s", e.Domain.Name, e.Detail)
 }

@@ -61,7 +61,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 		if again := send("just inside of 24 hours", true); again != first {
 			t.Errorf("restart %t: %s, not %s", restart, again, first)
 		}
-		e.retain() // must keep unexpired keys
+		e.retention.DropExpired() // must keep unexpired keys
 		if again := send("just inside of 24 hours, after a retention pass", true); again != first {
 			t.Errorf("restart %t: %s, not %s", restart, again, first)
 		}
@@ -77,7 +77,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 			t.Errorf("restart %t: the first key is gone already", restart)
 		}
 		now.Store(began.Add(window + 8*time.Hour).UnixMilli()) // keys are dropped in six-hour buckets
-		e.retain()
+		e.retention.DropExpired()
 		if known(began) {
 			t.Errorf("restart %t: the row of a key that is past its window is kept", restart)
 		}
@@ -85,7 +85,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 			t.Errorf("restart %t: the second key is gone with the first", restart)
 		}
 		now.Store(began.Add(3 * window).UnixMilli())
-		e.retain()
+		e.retention.DropExpired()
 		if known(second.Time()) {
 			t.Errorf("restart %t: the row of the second key is kept", restart)
 		}

@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"errors"
 	"time"
 
+	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -38,13 +40,13 @@ func (d *dispatcher) work(w *worker) {
 		case actionAttempt:
 			// Free the slot before queueing the record. Otherwise the record could be applied and
 			// the retry started first, and finishAttempt would free the retry's slot.
-			result := d.engine.attempt(&w.attempter, w.next, w.now)
+			result := w.attempt(w.next, w.now)
 			act = d.finishAttempt(w, result != nil)
 			if result != nil {
-				d.engine.record(d, result)
+				d.record(result)
 			}
 		case actionReadPage:
-			page, err := d.engine.queuePage(w.page)
+			page, err := d.readPage(w.page)
 			if err != nil {
 				d.engine.opts.Logger.Error("reading a destination's queue failed and will be retried", "account", AccountID(w.page.Lane.Account), "error", err)
 			}
@@ -110,7 +112,7 @@ func (d *dispatcher) finishAttempt(w *worker, hasRecord bool) action {
 	defer d.mu.Unlock()
 	// Read the clock under the lock. A time older than another worker's would park due lanes.
 	now := d.engine.opts.Now()
-	d.sched.Done(w.next.Lane, w.next.Item.ID, w.ended, schedulerTime(now))
+	d.sched.Done(w.next.Lane, w.next.Item.ID, w.ended, schedule.Time(now))
 	if !hasRecord {
 		d.sched.Recorded(w.next.Lane, w.next.Item.ID)
 	}
@@ -138,22 +140,44 @@ func (d *dispatcher) finishPage(w *worker, page scheduler.Page, err error) actio
 	return d.takeLocked(w)
 }
 
-// queuePage reads a part of a lane's disk queue.
-func (e *Engine) queuePage(req scheduler.PageRequest) (page scheduler.Page, err error) {
-	if err := e.reads.begin(); err != nil {
+// readPage reads a part of a lane's disk queue.
+func (d *dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, err error) {
+	e := d.engine
+	if err := e.core.BeginRead(); err != nil {
 		return page, err
 	}
-	defer e.reads.end()
-	queued, next, more, err := e.state().QueuedTo(stateLane(req.Lane), req.URL, statePosition(req.From), req.Limit)
+	defer e.core.EndRead()
+	queued, next, more, err := e.state().QueuedTo(schedule.StateLane(req.Lane), req.URL, schedule.StatePosition(req.From), req.Limit)
 	if err != nil {
 		return page, err
 	}
 	page = scheduler.Page{Items: make([]scheduler.Item, len(queued)), More: more}
 	for i, q := range queued {
-		page.Items[i] = schedulerItem(q.Position, q.URL)
+		page.Items[i] = schedule.Item(q.Position, q.URL)
 	}
 	if more {
-		page.Next = schedulerPosition(next)
+		page.Next = schedule.Position(next)
 	}
 	return page, nil
+}
+
+// record queues an attempt's record for the log without waiting for the commit. If the record is
+// lost in a crash, or the log has failed or is closed, the attempt is repeated later.
+//
+// The final record of an ordered delivery is appended without delay, because the next delivery with
+// that ordering key waits for it.
+func (d *dispatcher) record(done *attemptResult) {
+	done.by = d
+	e, term := d.engine, d.term
+	if done.ordered && done.status.Final() && e.log.Append(term, done.cmd, done) == nil {
+		return
+	}
+	err := e.log.AppendLater(term, done.cmd, done)
+	if errors.Is(err, ErrNotLeader) {
+		done.release() // the new leader repeats the attempt
+		return
+	}
+	if err != nil && e.core.Err() == nil {
+		e.core.Fail(err)
+	}
 }

@@ -1,0 +1,33 @@
+package engine
+
+import (
+	"context"
+
+	"github.com/harepost/harepost/engine/internal/reads"
+)
+
+// ReadOptions select the optional parts of a delivery to read.
+type ReadOptions = reads.ReadOptions
+
+// Delivery returns a delivery, or ErrNotFound. A delivery is visible as soon as its Send returns.
+func (e *Engine) Delivery(_ context.Context, a AccountID, id DeliveryID, o ReadOptions) (Delivery, error) {
+	return e.reads.Delivery(a, id, o)
+}
+
+// Deliveries returns a page of an account's deliveries, newest first. The page starts behind the id
+// after, or at the newest delivery if after is zero.
+func (e *Engine) Deliveries(_ context.Context, a AccountID, f Filter, after DeliveryID, limit int) (Page, error) {
+	return e.reads.Deliveries(a, f, after, limit)
+}
+
+// Replay queues a finished delivery again. It keeps its id and attempt numbering, gets a new retry
+// budget, and no longer expires. Errors: ErrNotFound, ErrPending, ErrPayloadGone, ErrSuspended.
+func (e *Engine) Replay(ctx context.Context, a AccountID, id DeliveryID) (Delivery, error) {
+	return e.jobs.Replay(ctx, a, id)
+}
+
+// Cancel cancels a pending delivery. An attempt in flight completes and is recorded, but is not
+// retried. Errors: ErrNotFound, ErrFinished.
+func (e *Engine) Cancel(ctx context.Context, a AccountID, id DeliveryID) (Delivery, error) {
+	return e.jobs.Cancel(ctx, a, id)
+}

@@ -1,0 +1,79 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// Ready returns nil while sends are accepted. It returns ErrNotLeader on a follower, ErrOverloaded
+// while the disk is full, and ErrStorageFull while the data is at its limit. Any other error means
+// that the engine has failed or is closed.
+func (e *Engine) Ready() error {
+	if err := e.core.Err(); err != nil {
+		return err
+	}
+	if !e.core.IsLeader() {
+		return ErrNotLeader
+	}
+	if e.space.IsShort() {
+		return fmt.Errorf("%w: the disk is full", ErrOverloaded)
+	}
+	if e.quota.IsFull() {
+		return ErrStorageFull
+	}
+	return nil
+}
+
+// FitToLead returns an error if this node should not become the leader: it lacks encryption keys,
+// its disk is full, or a state file is damaged.
+func (e *Engine) FitToLead() error {
+	switch {
+	case e.DamagedFiles() > 0:
+		return errors.New("one of its state files is damaged")
+	case e.Locked():
+		return errors.New("it lacks keys of the encrypted data")
+	case e.space.IsShort():
+		return errors.New("its disk is full")
+	}
+	return nil
+}
+
+// Locked reports whether the data is encrypted with keys that this node lacks. Such a node keeps a
+// complete replica, but cannot be the leader.
+func (e *Engine) Locked() bool { return e.vault.Locked() }
+
+// DamagedFiles returns how many damaged state files reads have found since the start.
+func (e *Engine) DamagedFiles() int { return e.state().DamagedFiles() }
+
+// logLocked logs that this follower lacks encryption keys.
+func (e *Engine) logLocked(err error) {
+	e.opts.Logger.Error("this node lacks keys of the encrypted data: it runs as a follower and exits if it is elected; start it with the key file that the other nodes have", "error", err)
+}
+
+const quiescePoll = 5 * time.Millisecond
+
+// Quiesce prevents new attempts, and waits until those in flight are recorded or ctx ends. A new
+// leader then has no attempt to repeat. Sends are still accepted. Attempts start again after Resume
+// or in the next term.
+func (e *Engine) Quiesce(ctx context.Context) error {
+	d := e.dispatcher()
+	d.setQuiesced(true)
+	ticker := time.NewTicker(quiescePoll)
+	defer ticker.Stop()
+	for d.unfinished() > 0 {
+		select {
+		case <-ticker.C:
+			if err := e.core.FailedErr(); err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// Resume undoes Quiesce, even if Quiesce returned an error. It has no effect on a follower.
+func (e *Engine) Resume() { e.dispatcher().setQuiesced(false) }

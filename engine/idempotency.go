@@ -1,0 +1,168 @@
+package engine
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/harepost/harepost/engine/state"
+)
+
+// acceptOnce is accept for a send with an idempotency key. Among concurrent sends with the same
+// key, target, method and body, one goes to the log and the others wait for its result. Later
+// duplicates are found in the state. The leader decides before it appends, so applying the command
+// needs no decision.
+func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.Time, term uint64) (Receipt, error) {
+	key := flightKey{a, idempotencyHash(s)}
+	for {
+		f, leader := e.flights.join(key)
+		if leader {
+			defer e.flights.land(f)
+			f.receipt, f.err = e.acceptFirst(a, s, now, key.hash, term)
+			return f.receipt, f.err
+		}
+		select {
+		case <-f.landed:
+		case <-ctx.Done():
+			return Receipt{}, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+		}
+		if errors.Is(f.err, ErrOverloaded) {
+			continue // the other send was not accepted, so try this one
+		}
+		return Receipt{ID: f.receipt.ID, CreatedAt: f.receipt.CreatedAt, Duplicate: true}, f.err
+	}
+}
+
+func (e *Engine) acceptFirst(a AccountID, s *Send, now time.Time, hash [16]byte, term uint64) (Receipt, error) {
+	r, found, err := e.acceptedBefore(a, s, now, &hash)
+	if err != nil || found {
+		return r, err
+	}
+	return e.accept(a, s, &hash, now, term)
+}
+
+// acceptedBefore looks for the delivery of an earlier send with the hash h, and counts a
+// duplicate. If there is none, it sets h to the hash under which to accept the send.
+func (e *Engine) acceptedBefore(a AccountID, s *Send, now time.Time, h *[16]byte) (Receipt, bool, error) {
+	r, found, err := e.findDuplicate(a, s, now, h)
+	if found {
+		e.core.Metrics.Duplicates.Inc()
+	}
+	return r, found, err
+}
+
+// findDuplicate is acceptedBefore without counting the duplicate.
+func (e *Engine) findDuplicate(a AccountID, s *Send, now time.Time, h *[16]byte) (Receipt, bool, error) {
+	if err := e.core.BeginRead(); err != nil {
+		return Receipt{}, false, err
+	}
+	defer e.core.EndRead()
+	id, found, err := e.findByEitherHash(a, h, now)
+	if s.FormerIdempotencyKey != "" && err == nil && !found {
+		former := hashWithKey(s, s.FormerIdempotencyKey)
+		id, found, err = e.findByEitherHash(a, &former, now)
+		if e.core.RequireProtocol(2, "idempotency keys without quotes") != nil {
+			*h = former // a node of the last release may lead next, and looks for this one
+		}
+	}
+	if _, damaged := DamagedFile(err); damaged {
+		return Receipt{}, false, err
+	}
+	if err != nil {
+		e.core.Fail(err)
+		return Receipt{}, false, fmt.Errorf("%w: %w", ErrUnknown, err)
+	}
+	if !found {
+		return Receipt{}, false, nil
+	}
+	return Receipt{ID: id, CreatedAt: id.Time(), Duplicate: true}, true, nil
+}
+
+// findByEitherHash is findByHash for both the plain and the sealed hash. If it finds nothing, it
+// sets h to the hash under which to accept the send.
+func (e *Engine) findByEitherHash(a AccountID, h *[16]byte, now time.Time) (DeliveryID, bool, error) {
+	id, found, err := e.findByHash(a, *h, now)
+	if box := e.vault.Box(a); box != nil && err == nil && !found {
+		// The first send may be from before encryption was turned on.
+		*h = box.Hash(*h)
+		id, found, err = e.findByHash(a, *h, now)
+	}
+	return id, found, err
+}
+
+// findByHash finds the delivery accepted under a hash within the idempotency window. It ignores a
+// purged or dropped delivery, whose id could be neither read nor delivered.
+func (e *Engine) findByHash(a AccountID, hash [16]byte, now time.Time) (DeliveryID, bool, error) {
+	id, found, err := e.state().Idempotent(a, hash, now, e.opts.IdempotencyWindow)
+	if err != nil || !found {
+		return DeliveryID{}, false, err
+	}
+	_, err = e.state().Find(a, id)
+	if errors.Is(err, state.ErrNotFound) {
+		return DeliveryID{}, false, nil
+	}
+	return id, err == nil, err
+}
+
+// idempotencyHash returns the hash that duplicate sends have in common.
+func idempotencyHash(s *Send) [16]byte { return hashWithKey(s, s.IdempotencyKey) }
+
+// hashWithKey is idempotencyHash as if the send had another key.
+func hashWithKey(s *Send, key string) (hash [16]byte) {
+	h := sha256.New()
+	var n [8]byte
+	for _, part := range [...]string{key, s.Target.URL, s.Method} {
+		binary.BigEndian.PutUint64(n[:], uint64(len(part)))
+		h.Write(n[:])
+		h.Write([]byte(part))
+	}
+	h.Write(s.Body)
+	copy(hash[:], h.Sum(nil))
+	return hash
+}
+
+// flights tracks the idempotency keys of the sends being committed. The gate bounds their number.
+type flights struct {
+	mu sync.Mutex
+	m  map[flightKey]*flight
+}
+
+type flightKey struct {
+	account AccountID
+	hash    [16]byte
+}
+
+type flight struct {
+	key     flightKey
+	landed  chan struct{}
+	receipt Receipt // set before landed is closed
+	err     error
+}
+
+// join returns the flight of a key, and whether it is new. The caller of a new one sets its
+// result and defers land. After a panic, sends with the same key then get ErrUnknown.
+func (f *flights) join(key flightKey) (*flight, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if other := f.m[key]; other != nil {
+		return other, false
+	}
+	if f.m == nil {
+		f.m = make(map[flightKey]*flight)
+	}
+	own := &flight{key: key, landed: make(chan struct{}), err: ErrUnknown}
+	f.m[key] = own
+	return own, true
+}
+
+// land releases the key, and wakes the sends that wait for its result.
+func (f *flights) land(own *flight) {
+	f.mu.Lock()
+	delete(f.m, own.key)
+	f.mu.Unlock()
+	close(own.landed)
+}

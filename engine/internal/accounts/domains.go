@@ -1,0 +1,146 @@
+package accounts
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/transport"
+)
+
+// Prefixes of the name and the value of the TXT record that proves ownership of a domain.
+const (
+	ChallengeLabel  = "_harepost-challenge."
+	ChallengePrefix = "harepost-verify="
+)
+
+// A DomainPendingError reports why a domain could not be verified yet.
+type DomainPendingError struct {
+	Domain account.Domain
+	Detail string // the lookup's result or error
+}
+
+func (e *DomainPendingError) Error() string {
+	return fmt.Sprintf("domain %s is pending: %s", e.Domain.Name, e.Detail)
+}
+
+// AddDomain adds a destination domain, given its normalized name.
+func (s *Service) AddDomain(ctx context.Context, a account.ID, name string) (d account.Domain, created bool, err error) {
+	fresh, err := account.NewDomain(rand.Reader, a, name, s.core.Timestamp())
+	if err != nil {
+		return account.Domain{}, false, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.core.Term()
+	dir := s.core.State().Directory()
+	if !dir.Has(a) {
+		return account.Domain{}, false, core.ErrNotFound // deleted concurrently
+	}
+	if d, ok := dir.Domain(a, name); ok {
+		return d, false, nil
+	}
+	if len(dir.Domains(a)) >= s.opts.DomainsPerAccount {
+		return account.Domain{}, false, fmt.Errorf("%w: an account has at most %d domains", core.ErrTooMany, s.opts.DomainsPerAccount)
+	}
+	if err := s.core.Propose(ctx, term, command.AppendPutDomain(nil, &fresh)); err != nil {
+		return account.Domain{}, false, err
+	}
+	return fresh, true, nil
+}
+
+// VerifyDomain marks a domain as verified if its TXT record exists.
+func (s *Service) VerifyDomain(ctx context.Context, a account.ID, name string) (account.Domain, error) {
+	d, ok := s.core.State().Directory().Domain(a, name)
+	if !ok {
+		return account.Domain{}, core.ErrNotFound
+	}
+	if !d.VerifiedAt.IsZero() {
+		return d, nil
+	}
+	// The lookup may be slow, so it runs without the lock.
+	records, err := s.opts.LookupTXT(ctx, ChallengeLabel+name)
+	if err != nil {
+		return account.Domain{}, &DomainPendingError{Domain: d, Detail: lookupDetail(name, err)}
+	}
+	if !contains(records, ChallengePrefix+d.Token) {
+		return account.Domain{}, &DomainPendingError{Domain: d, Detail: fmt.Sprintf(
+			"%s%s has %d TXT records, none of them %s%s", ChallengeLabel, name, len(records), ChallengePrefix, d.Token)}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.core.Term()
+	current, ok := s.core.State().Directory().Domain(a, name)
+	if !ok || current.Token != d.Token {
+		return account.Domain{}, core.ErrNotFound // deleted meanwhile
+	}
+	if !current.VerifiedAt.IsZero() {
+		return current, nil
+	}
+	current.VerifiedAt = s.core.Timestamp()
+	if err := s.core.Propose(ctx, term, command.AppendPutDomain(nil, &current)); err != nil {
+		return account.Domain{}, err
+	}
+	return current, nil
+}
+
+// lookupDetail explains a failed lookup to the customer. It omits the name server's address, which
+// would reveal the operator's network.
+func lookupDetail(name string, err error) string {
+	var lookup *transport.LookupError
+	if errors.As(err, &lookup) {
+		if lookup.NotFound {
+			return fmt.Sprintf("%s%s has no TXT record yet", ChallengeLabel, name)
+		}
+		err = lookup.Err
+	}
+	reason := err.Error()
+	var network net.Error
+	if errors.As(err, &network) {
+		reason = "no name server could be reached"
+		if network.Timeout() {
+			reason = "no name server answered in time"
+		}
+	}
+	return fmt.Sprintf("looking up %s%s failed: %s", ChallengeLabel, name, reason)
+}
+
+func contains(records []string, want string) bool {
+	for _, r := range records {
+		if strings.TrimSpace(r) == want {
+			return true
+		}
+	}
+	return false
+}
+
+// Domain returns an account's domain by its normalized name, or ErrNotFound.
+func (s *Service) Domain(a account.ID, name string) (account.Domain, error) {
+	d, ok := s.core.State().Directory().Domain(a, name)
+	if !ok {
+		return account.Domain{}, core.ErrNotFound
+	}
+	return d, nil
+}
+
+// Domains returns the domains of an account, oldest first.
+func (s *Service) Domains(a account.ID) ([]account.Domain, error) {
+	return s.core.State().Directory().Domains(a), nil
+}
+
+// DeleteDomain removes a domain.
+func (s *Service) DeleteDomain(ctx context.Context, a account.ID, name string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.core.Term()
+	if _, ok := s.core.State().Directory().Domain(a, name); !ok {
+		return core.ErrNotFound
+	}
+	return s.core.Propose(ctx, term, command.AppendDeleteDomain(nil, a, name))
+}

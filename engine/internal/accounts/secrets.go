@@ -1,0 +1,59 @@
+package accounts
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/core"
+)
+
+// A Rotation is the outcome of RotateSigningSecret.
+type Rotation struct {
+	SigningSecret    string    // the new secret
+	PreviousExpireAt time.Time // when all earlier secrets have expired
+}
+
+// RotateSigningSecret creates a new signing secret.
+func (s *Service) RotateSigningSecret(ctx context.Context, a account.ID, overlap time.Duration) (Rotation, error) {
+	now := s.core.Timestamp()
+	secret, err := account.NewSecret(rand.Reader, now)
+	if err != nil {
+		return Rotation{}, err
+	}
+	_, err = s.changeAccount(ctx, a, func(owner account.Account) (account.Account, error) {
+		sealed, err := s.vault.SealSecret(a, secret)
+		if err != nil {
+			return owner, err
+		}
+		changed, err := owner.WithSecret(sealed, overlap, now)
+		if errors.Is(err, account.ErrTooManySecrets) {
+			err = fmt.Errorf("%w: an account has at most %d live signing secrets; an overlap of 0 ends the earlier ones", core.ErrTooMany, account.MostSecrets)
+		}
+		return changed, err
+	})
+	if err != nil {
+		return Rotation{}, err
+	}
+	return Rotation{SigningSecret: secret.Text, PreviousExpireAt: now.Add(max(overlap, 0))}, nil
+}
+
+// SigningSecret returns an account's newest signing secret.
+func (s *Service) SigningSecret(a account.ID) (string, error) {
+	owner, ok := s.core.State().Directory().Account(a)
+	if !ok {
+		return "", core.ErrNotFound
+	}
+	return s.vault.OpenSecret(a, owner.Secrets[0].Text)
+}
+
+// CheckSigningSecret returns an error unless text is "whsec_" followed by 24 to 64 bytes in base64.
+func CheckSigningSecret(text string) error {
+	if !account.IsSecret(text) {
+		return errors.New(`it is not "whsec_" and base64 of 24 to 64 bytes`)
+	}
+	return nil
+}

@@ -1,0 +1,157 @@
+package admission
+
+import (
+	"context"
+	"math"
+	"runtime/metrics"
+	"sync/atomic"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+)
+
+// A throttle delays sends while accepting them starves deliveries of CPU. Accepting is much cheaper
+// than delivering, so fast senders on a busy machine would build a backlog. That backlog would
+// spill to disk, where it costs even more.
+//
+// Throttling starts when many in-memory deliveries await their first attempt and runnable
+// goroutines wait for a processor. With CPU to spare, a burst is accepted at full speed. The gate
+// pauses only the accounts that have more than an equal part of throttleLow.
+//
+// Each period of throttling is a trial. If the processors become idle or the backlog does not
+// shrink, sends were not the cause. They resume, and the next trial is delayed with exponential
+// backoff. Deliveries to slow or failing URLs do not count, since each useless trial would delay
+// all sends by 50 ms.
+//
+// The throttle's timer runs only while the backlog is large.
+type throttle struct {
+	gate    *Gate
+	ctx     context.Context
+	backlog func() (deliveries, accounts int)
+	young   func(account.ID) int // deliveries of an account that wait in memory for their first attempt
+	ticking atomic.Bool          // tick is running or scheduled
+	limit   atomic.Int64         // accounts with more in-memory deliveries are paused; 0 means no limit
+
+	// Owned by tick.
+	state    throttling
+	sample   []metrics.Sample
+	previous []uint64 // histogram counts at the last tick
+}
+
+const (
+	// Throttling starts above throttleHigh waiting deliveries and stops at throttleLow. Both are a
+	// fraction of a second's work.
+	throttleHigh = 8192
+	throttleLow  = throttleHigh / 2
+	throttleTick = 10 * time.Millisecond
+	// If the median scheduling latency in a tick exceeds throttleWait, the processors count as busy
+	// for throttleBusy.
+	throttleWait = 100 * time.Microsecond
+	throttleBusy = 100 * time.Millisecond
+	// A trial lasts throttleTrial, and must shrink the backlog by 1/throttlePart. Sends are then
+	// admitted for throttleOpen. A trial is shorter than gateWait, so queued sends do not time out.
+	throttleTrial = 500 * time.Millisecond
+	throttlePart  = 64
+	throttleOpen  = 50 * time.Millisecond
+	// The pause after a failed trial doubles from minThrottlePause to maxThrottlePause.
+	minThrottlePause = time.Second
+	maxThrottlePause = 30 * time.Second
+)
+
+// throttling is the throttle's state machine.
+type throttling struct {
+	busyAt   time.Time // when the processors were last seen busy
+	holding  bool
+	trialEnd time.Time // end of the current trial
+	goal     int       // the trial fails if more deliveries are waiting at its end
+	pause    time.Duration
+	until    time.Time // earliest start of the next trial
+}
+
+// hold reports whether to throttle sends now. waiting is the number of deliveries without an
+// attempt, and wait is the median scheduling latency.
+func (t *throttling) hold(now time.Time, waiting int, wait time.Duration) bool {
+	if wait > throttleWait {
+		t.busyAt = now
+	}
+	busy := now.Sub(t.busyAt) < throttleBusy
+	switch {
+	case !t.holding:
+		if waiting > throttleHigh && busy && !now.Before(t.until) {
+			t.holding = true
+			t.trialEnd, t.goal = now.Add(throttleTrial), waiting-waiting/throttlePart
+		}
+	case waiting <= throttleLow:
+		t.holding, t.pause = false, 0
+	case !busy, !now.Before(t.trialEnd) && waiting > t.goal:
+		t.holding = false
+		t.pause = min(max(2*t.pause, minThrottlePause), maxThrottlePause)
+		t.until = now.Add(t.pause)
+	case !now.Before(t.trialEnd):
+		t.holding, t.until = false, now.Add(throttleOpen)
+	}
+	return t.holding
+}
+
+// watch starts the throttle's timer if enough deliveries are waiting.
+func (t *throttle) watch(waiting int) {
+	if waiting > throttleHigh && !t.ticking.Swap(true) {
+		t.processorWait() // discard earlier samples
+		time.AfterFunc(throttleTick, t.tick)
+	}
+}
+
+// holds reports whether an account's sends are throttled.
+func (t *throttle) holds(a account.ID) bool {
+	limit := int(t.limit.Load())
+	return limit > 0 && t.young(a) > limit
+}
+
+// tick updates the gate, and reschedules itself until the backlog is small or the engine stops.
+func (t *throttle) tick() {
+	waiting, accounts := t.backlog()
+	hold := t.state.hold(time.Now(), waiting, t.processorWait())
+	stopped := t.ctx.Err() != nil
+	limit := 0
+	if hold && !stopped {
+		limit = max(throttleLow/max(accounts, 1), 1)
+	}
+	if t.limit.Swap(int64(limit)) > 0 || limit > 0 {
+		t.gate.pauseAbove(limit)
+	}
+	if waiting <= throttleLow || stopped {
+		t.ticking.Store(false)
+		return
+	}
+	time.AfterFunc(throttleTick, t.tick)
+}
+
+// processorWait returns the median scheduling latency of goroutines since the last call.
+func (t *throttle) processorWait() time.Duration {
+	if t.sample == nil {
+		t.sample = []metrics.Sample{{Name: "/sched/latencies:seconds"}}
+	}
+	metrics.Read(t.sample)
+	if t.sample[0].Value.Kind() != metrics.KindFloat64Histogram {
+		return 0 // the runtime lacks the metric, so sends are never throttled
+	}
+	h := t.sample[0].Value.Float64Histogram()
+	if len(t.previous) != len(h.Counts) {
+		t.previous = make([]uint64, len(h.Counts))
+	}
+	total := uint64(0)
+	for i, n := range h.Counts {
+		t.previous[i] = n - t.previous[i]
+		total += t.previous[i]
+	}
+	below, at := uint64(0), 0
+	for at < len(t.previous)-1 && below+t.previous[at] <= total/2 {
+		below += t.previous[at]
+		at++
+	}
+	copy(t.previous, h.Counts)
+	if lower := h.Buckets[at]; total > 0 && !math.IsInf(lower, 0) {
+		return time.Duration(lower * float64(time.Second))
+	}
+	return 0
+}

@@ -1,0 +1,103 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// OperatorAccount is the reserved account that sends operator events.
+const OperatorAccount account.ID = 1
+
+// Log is the subset of engine.Log that the engine's parts use.
+type Log interface {
+	Append(term uint64, cmd []byte, cookie any) error
+	AppendBatch(term uint64, batch []Proposal) error
+	Bytes() int64
+	NoSpace() error
+}
+
+// Core is shared by the parts of one engine. Its methods are safe for concurrent use. Its fields
+// must not change once the engine runs.
+type Core struct {
+	Log     Log
+	Now     func() time.Time
+	Logger  *slog.Logger
+	Metrics *meter.Metrics
+
+	state atomic.Pointer[state.State]
+	term  atomic.Uint64
+
+	ctx      context.Context
+	cancel   context.CancelFunc
+	failure  atomic.Pointer[error] // set before ctx is canceled
+	onFail   func(error)
+	failOnce sync.Once
+
+	waiters waiterPool
+
+	// Long reads have their own lock, so that short reads continue while Exclusive waits for one.
+	longReads   sync.RWMutex
+	reads       sync.RWMutex
+	readsClosed bool // guarded by reads
+}
+
+// New returns the core of a follower. The caller must set its log and state. onFail is called once
+// if the engine fails.
+func New(now func() time.Time, logger *slog.Logger, onFail func(error)) *Core {
+	c := &Core{Now: now, Logger: logger, Metrics: meter.New(), onFail: onFail}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	return c
+}
+
+// Term returns the current term, or 0 unless this node is the leader.
+func (c *Core) Term() uint64 { return c.term.Load() }
+
+// SetTerm sets the result of Term.
+func (c *Core) SetTerm(term uint64) { c.term.Store(term) }
+
+// IsLeader reports whether this node is the leader.
+func (c *Core) IsLeader() bool { return c.Term() != 0 }
+
+// Timestamp returns the current time as it is stored: in UTC and whole milliseconds.
+func (c *Core) Timestamp() time.Time { return c.Now().UTC().Truncate(time.Millisecond) }
+
+// Context returns a context that is canceled by Stop and by Fail.
+func (c *Core) Context() context.Context { return c.ctx }
+
+// Stop begins an orderly shutdown.
+func (c *Core) Stop() { c.cancel() }
+
+// Fail stops the engine permanently. Current and future proposals return ErrUnknown.
+func (c *Core) Fail(err error) {
+	c.failOnce.Do(func() {
+		c.failure.Store(new(err))
+		c.cancel()
+		c.waiters.abort(err)
+		c.onFail(err)
+	})
+}
+
+// Err returns ErrUnknown after a failure, ErrClosed after Stop, and nil otherwise.
+func (c *Core) Err() error {
+	stopped := c.ctx.Err() != nil // read first, so that a failure is never reported as ErrClosed
+	if err := c.FailedErr(); err != nil || !stopped {
+		return err
+	}
+	return ErrClosed
+}
+
+// FailedErr returns ErrUnknown with its cause if the engine has failed, and nil otherwise.
+func (c *Core) FailedErr() error {
+	if cause := c.failure.Load(); cause != nil {
+		return fmt.Errorf("%w: %w", ErrUnknown, *cause)
+	}
+	return nil
+}

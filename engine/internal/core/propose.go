@@ -1,0 +1,85 @@
+package core
+
+import (
+	"context"
+
+	"github.com/harepost/harepost/engine/state"
+)
+
+// A Proposal is a command to append, with its cookie.
+type Proposal struct {
+	Cmd    []byte
+	Cookie any
+}
+
+// A Cookie travels through the log with a command that this node proposed.
+type Cookie interface {
+	// Delivery returns the delivery that the command accepts, or nil.
+	Delivery() *state.Young
+
+	// Applied reports the command's effect on the state.
+	Applied(*state.Entry)
+
+	// Finish is the last call: the cookie may be reused immediately. err is nil after Applied.
+	// Otherwise it is the reason why the log gave up the command.
+	Finish(err error)
+}
+
+// A Command is an encoded command to commit.
+type Command struct {
+	Data  []byte
+	Young *state.Young // the delivery that Data accepts, or nil; saves decoding it again
+}
+
+// Propose commits a command that was decided in the given term, and waits until it is applied. The
+// error is ErrNotLeader if that term is over, and ErrUnknown if the command may be committed.
+func (c *Core) Propose(ctx context.Context, term uint64, cmd []byte) error {
+	return c.Submit(ctx, term, Command{Data: cmd}).Err
+}
+
+// ProposeAll is Propose for several commands, with one append. It returns the first error.
+func (c *Core) ProposeAll(ctx context.Context, term uint64, cmds [][]byte) (err error) {
+	batch := make([]Command, len(cmds))
+	for i, cmd := range cmds {
+		batch[i].Data = cmd
+	}
+	c.SubmitAll(ctx, term, batch, func(_ int, r Result) bool {
+		err = r.Err
+		return err == nil
+	})
+	return err
+}
+
+// Submit appends a command to the log and waits for its result.
+func (c *Core) Submit(ctx context.Context, term uint64, p Command) Result {
+	w := c.waiters.get(p.Young)
+	if err := c.Log.Append(term, p.Data, w); err != nil {
+		c.waiters.put(w)
+		return Result{Err: err}
+	}
+	return c.waiters.wait(ctx, w)
+}
+
+// SubmitAll appends all commands or none. It passes each result to yield, in order, until yield
+// returns false.
+func (c *Core) SubmitAll(ctx context.Context, term uint64, batch []Command, yield func(int, Result) bool) {
+	if len(batch) == 0 {
+		return
+	}
+	appended := make([]Proposal, len(batch))
+	for i, p := range batch {
+		appended[i] = Proposal{p.Data, c.waiters.get(p.Young)}
+	}
+	err := c.Log.AppendBatch(term, appended)
+	for i, p := range appended {
+		result := Result{Err: err}
+		if w := p.Cookie.(*waiter); err == nil {
+			result = c.waiters.wait(ctx, w)
+		} else {
+			c.waiters.put(w)
+		}
+		if !yield(i, result) {
+			return
+		}
+	}
+}

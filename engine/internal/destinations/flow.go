@@ -1,0 +1,143 @@
+package destinations
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// A Flow puts all sends with the same key into one lane, regardless of their targets.
+type Flow struct {
+	Key string // empty: none
+
+	// New limits for the flow, within the bounds of package lane. Zero keeps the current limit.
+	// Limits set by an operator take precedence.
+	Rate        float64 // attempts started per second
+	Parallelism int     // concurrent attempts
+}
+
+// settingLocks serialize changes to an account's lane settings. A lock is held from reading the
+// settings until the change is committed.
+type settingLocks [64]sync.Mutex
+
+func (l *settingLocks) of(a account.ID) *sync.Mutex { return &l[uint64(a)%uint64(len(l))] }
+
+// HasLimits reports whether f sets a rate or a parallelism.
+func HasLimits(f *Flow) bool { return f.Key != "" && (f.Rate != 0 || f.Parallelism != 0) }
+
+// applyTo copies the nonzero limits of f to set, and reports whether set changed. Limits that an
+// operator has pinned are kept.
+func (f *Flow) applyTo(set *lane.Setting) bool {
+	was := *set
+	if f.Rate != 0 && !set.PinnedRate {
+		set.Rate = f.Rate
+	}
+	if f.Parallelism != 0 && !set.PinnedParallelism {
+		set.Parallelism = f.Parallelism
+	}
+	return *set != was
+}
+
+// flowSetting returns a flow's stored setting, or an empty setting and false.
+func (s *Service) flowSetting(a account.ID, key string) (lane.Setting, bool) {
+	at := state.Lane{Account: a, Destination: delivery.FlowDestination(key)}
+	if set, ok := s.core.State().Directory().Setting(at); ok {
+		return set, true
+	}
+	return lane.Setting{
+		Account: a, Destination: at.Destination, Name: lane.Name{Kind: lane.Flow, Text: key},
+	}, false
+}
+
+// ChangesFlow reports whether the limits of f would change the flow's stored setting.
+func (s *Service) ChangesFlow(a account.ID, f *Flow) bool {
+	set, _ := s.flowSetting(a, f.Key)
+	return f.applyTo(&set)
+}
+
+// FlowChanges collects changes to an account's flow settings, to commit them together.
+type FlowChanges struct {
+	service  *Service
+	account  account.ID
+	term     uint64 // in which the changes are decided
+	locked   bool
+	settings map[uint64]lane.Setting // new values, by destination
+	created  int                     // number of flows that had no setting
+}
+
+// NewFlowChanges begins a set of changes. The caller must close it.
+func (s *Service) NewFlowChanges(a account.ID, term uint64) FlowChanges {
+	return FlowChanges{service: s, account: a, term: term}
+}
+
+// lock acquires the account's lock, unless c already holds it.
+func (c *FlowChanges) lock() {
+	if !c.locked {
+		c.service.settings.of(c.account).Lock()
+		c.locked = true
+	}
+}
+
+// Close releases the account's lock. It must be called exactly once.
+func (c *FlowChanges) Close() {
+	if c.locked {
+		c.service.settings.of(c.account).Unlock()
+	}
+}
+
+// Add adds the limits of f to the changes. It locks the account's settings until Close.
+func (c *FlowChanges) Add(f *Flow) error {
+	c.lock()
+	set, ok := c.settings[delivery.FlowDestination(f.Key)]
+	if !ok {
+		set, ok = c.service.flowSetting(c.account, f.Key)
+	}
+	if !f.applyTo(&set) {
+		return nil
+	}
+	if !ok {
+		if err := c.service.checkSettingLimit(c.account, c.created); err != nil {
+			return err
+		}
+		c.created++
+	}
+	if c.settings == nil {
+		c.settings = make(map[uint64]lane.Setting)
+	}
+	c.settings[set.Destination] = set
+	return nil
+}
+
+// checkSettingLimit returns ErrTooMany if the account cannot store another setting. others is the
+// number of new settings that are about to be committed.
+func (s *Service) checkSettingLimit(a account.ID, others int) error {
+	if s.core.State().Directory().CountSettings(a)+others >= s.maxSettings {
+		return fmt.Errorf("%w: an account has at most %d destinations and flows with settings", core.ErrTooMany, s.maxSettings)
+	}
+	return nil
+}
+
+// Commit commits the changes and waits until they are applied.
+func (c *FlowChanges) Commit(ctx context.Context) error {
+	settings := make([]lane.Setting, 0, len(c.settings))
+	for _, set := range c.settings {
+		settings = append(settings, set)
+	}
+	return c.service.putLanes(ctx, c.term, settings)
+}
+
+// putLanes replaces lane settings with one append to the log. The account's lock must be held.
+func (s *Service) putLanes(ctx context.Context, term uint64, settings []lane.Setting) error {
+	cmds := make([][]byte, len(settings))
+	for i := range settings {
+		cmds[i] = command.AppendPutLane(nil, &settings[i])
+	}
+	return s.core.ProposeAll(ctx, term, cmds)
+}

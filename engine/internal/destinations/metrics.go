@@ -1,0 +1,127 @@
+package destinations
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/scheduler"
+)
+
+const (
+	// MetricsInterval is how often the lane metrics are updated.
+	MetricsInterval = 10 * time.Second
+
+	// TopLanes is the number of lanes that get their own metric series.
+	TopLanes = 10
+)
+
+// A laneScan is the result of one scan of all lanes.
+type laneScan struct {
+	broken, paused, slow, failing int
+	top                           []topLane // largest backlog first, then longest due
+
+	dispatchLag time.Duration // of the oldest due delivery that waits for the server
+}
+
+// A topLane is a lane with pending deliveries.
+type topLane struct {
+	key       scheduler.LaneKey
+	name      lane.Name
+	pending   int64
+	inFlight  int
+	oldestDue scheduler.Time // 0: nothing is due
+}
+
+// UpdateMetrics scans all lanes and stores their metrics.
+func (s *Service) UpdateMetrics() {
+	now := schedule.Time(s.core.Now())
+	w := new(laneScan)
+	s.core.State().Directory().EachSetting(func(set lane.Setting) {
+		if set.Paused && !set.Name.IsURL() {
+			w.paused++
+		}
+	})
+	s.inspect().EachLane(func(v *scheduler.LaneView) {
+		w.count(v)
+		l := topLane{key: v.Key, pending: int64(v.Young), inFlight: v.InFlight}
+		if b, ok := s.core.State().Backlog(schedule.StateLane(v.Key)); ok {
+			l.pending += b.Pending
+		}
+		if v.Waits && v.OldestDue <= now {
+			l.oldestDue = v.OldestDue
+			if waitsForServer(v) {
+				w.dispatchLag = max(w.dispatchLag, schedule.WallTime(now).Sub(schedule.WallTime(v.OldestDue)))
+			}
+		}
+		if l.pending > 0 || l.inFlight > 0 {
+			w.add(l)
+		}
+	})
+	w.cut()
+	for i := range w.top {
+		w.top[i].name = s.NameOf(schedule.StateLane(w.top[i].key))
+	}
+	s.lastScan.Store(w)
+}
+
+// waitsForServer reports whether only the server's capacity delays a lane's oldest delivery.
+// A dead or rate-limited lane also waits for its turn at times, but the age of its
+// backlog says nothing about the server.
+func waitsForServer(v *scheduler.LaneView) bool {
+	dead := v.Breaker != scheduler.Closed || v.FailingSince != 0 && v.Successes == 0
+	limited := v.Limits.Rate != 0 || v.Pace != 0
+	return v.Reason == scheduler.Turn && !dead && !limited
+}
+
+func (w *laneScan) count(v *scheduler.LaneView) {
+	if v.Breaker != scheduler.Closed {
+		w.broken++
+	}
+	if v.Slow {
+		w.slow++
+	}
+	if v.FailingSince != 0 {
+		w.failing++
+	}
+}
+
+func (w *laneScan) add(l topLane) {
+	if w.top = append(w.top, l); len(w.top) >= 4*TopLanes {
+		w.cut()
+	}
+}
+
+// cut keeps only the TopLanes largest lanes.
+func (w *laneScan) cut() {
+	slices.SortFunc(w.top, func(x, y topLane) int {
+		return cmp.Or(cmp.Compare(y.pending, x.pending), cmp.Compare(x.oldestDue, y.oldestDue),
+			cmp.Compare(x.key.Account, y.key.Account), cmp.Compare(x.key.Destination, y.key.Destination))
+	})
+	w.top = w.top[:min(len(w.top), TopLanes)]
+}
+
+// WriteMetrics writes the metrics of lanes in Prometheus text format.
+func (s *Service) WriteMetrics(out io.Writer) {
+	w, now := s.lastScan.Load(), s.core.Now()
+	if w == nil {
+		w = new(laneScan) // before the first scan
+	}
+	fmt.Fprintf(out, "harepost_lanes_breaker_open %d\nharepost_lanes_paused %d\nharepost_lanes_slow %d\nharepost_lanes_failing %d\n",
+		w.broken, w.paused, w.slow, w.failing)
+	fmt.Fprintf(out, "harepost_dispatch_lag_seconds %g\n", w.dispatchLag.Seconds())
+	for _, l := range w.top {
+		age := 0.0
+		if l.oldestDue != 0 {
+			age = max(now.Sub(time.UnixMilli(int64(l.oldestDue))), 0).Seconds()
+		}
+		labels := fmt.Sprintf("{account=%q,destination=%q}", account.ID(l.key.Account).String(), l.name.String())
+		fmt.Fprintf(out, "harepost_lane_pending%s %d\nharepost_lane_in_flight%s %d\nharepost_lane_oldest_due_age_seconds%s %g\n",
+			labels, l.pending, labels, l.inFlight, labels, age)
+	}
+}

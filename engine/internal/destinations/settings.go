@@ -1,0 +1,184 @@
+package destinations
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/lane"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// A DestinationRef selects a flow of an account, or its lanes to one host.
+type DestinationRef struct {
+	FlowKey string // if set, the address fields must be empty
+
+	Scheme string // empty matches http and https
+	Host   string // normalized like Target.Host
+	Port   uint16 // 0 matches all ports
+	Path   string // selects one URL, without its query; empty selects the whole lane
+
+	URLs bool // makes DestinationsOf include each lane's URLs
+}
+
+// A DestinationChange describes an update of settings. Nil fields are left unchanged.
+type DestinationChange struct {
+	Rate        *float64 // within the bounds of package lane, and overrides sends; 0 removes the limit
+	Parallelism *int     // like Rate
+	Paused      *bool
+}
+
+// DestinationsOf returns the known destinations that match ref, sorted by name.
+func (s *Service) DestinationsOf(a account.ID, ref DestinationRef) ([]Destination, error) {
+	if err := s.core.BeginRead(); err != nil {
+		return nil, err
+	}
+	defer s.core.EndRead()
+	list := s.resolve(a, &ref)
+	if ref.Path != "" {
+		list = slices.DeleteFunc(s.urlsTo(a, &ref, list), func(d Destination) bool { return d.isUnknown() })
+	}
+	if len(list) == 0 {
+		return nil, core.ErrNotFound
+	}
+	for i := range list {
+		if ref.URLs && ref.Path == "" {
+			s.addURLs(a, &list[i])
+		}
+	}
+	return list, nil
+}
+
+// ChangeDestinations updates the destinations that match ref and returns them.
+func (s *Service) ChangeDestinations(ctx context.Context, a account.ID, ref DestinationRef, c DestinationChange) ([]Destination, error) {
+	if err := s.core.Err(); err != nil {
+		return nil, err
+	}
+	mu := s.settings.of(a)
+	mu.Lock()
+	defer mu.Unlock()
+	term := s.core.Term()
+	if !s.core.State().Directory().Has(a) {
+		return nil, core.ErrUnauthorized
+	}
+	list := s.resolve(a, &ref)
+	if len(list) == 0 {
+		list = []Destination{ref.defaultLane()}
+	}
+	hosts := list
+	if ref.Path != "" {
+		list = s.urlsTo(a, &ref, hosts)
+	}
+	var changed []lane.Setting
+	created := 0
+	for i := range list {
+		l := state.Lane{Account: a, Destination: list[i].ID}
+		set, ok := s.core.State().Directory().Setting(l)
+		if !ok {
+			set = lane.Setting{Account: a, Destination: l.Destination, Name: list[i].Name}
+		}
+		if !c.applyTo(&set) {
+			continue
+		}
+		if !ok {
+			if err := s.checkSettingLimit(a, created); err != nil {
+				return nil, err
+			}
+			created++
+		}
+		changed = append(changed, set)
+	}
+	if err := s.putLanes(ctx, term, changed); err != nil {
+		return nil, err
+	}
+	if ref.Path != "" {
+		return s.urlsTo(a, &ref, hosts), nil
+	}
+	for i := range list {
+		l := state.Lane{Account: a, Destination: list[i].ID}
+		name := list[i].Name
+		v, _ := s.inspect().Lane(l)
+		list[i] = s.destination(l, &v)
+		list[i].Name = name // the name is lost if the lane's last setting was removed
+	}
+	return list, nil
+}
+
+// applyTo updates s and reports whether it changed.
+func (c *DestinationChange) applyTo(s *lane.Setting) bool {
+	was := *s
+	if c.Rate != nil {
+		s.Rate, s.PinnedRate = *c.Rate, *c.Rate != 0
+	}
+	if c.Parallelism != nil {
+		s.Parallelism, s.PinnedParallelism = *c.Parallelism, *c.Parallelism != 0
+	}
+	if c.Paused != nil {
+		s.Paused = *c.Paused
+	}
+	return *s != was
+}
+
+// defaultLane returns the lane that r names, with defaults for the scheme and the port.
+func (r *DestinationRef) defaultLane() Destination {
+	if r.FlowKey != "" {
+		return Destination{ID: delivery.FlowDestination(r.FlowKey), Name: lane.Name{Kind: lane.Flow, Text: r.FlowKey}}
+	}
+	t := delivery.Target{Scheme: r.Scheme, Host: r.Host, Port: r.Port}
+	if t.Scheme == "" {
+		t.Scheme = "https"
+		if t.Port == httpPort {
+			t.Scheme = "http"
+		}
+	}
+	if t.Port == 0 {
+		t.Port = httpsPort
+		if t.Scheme == "http" {
+			t.Port = httpPort
+		}
+	}
+	return Destination{ID: t.Destination(), Name: lane.HostName(&t)}
+}
+
+// Default ports.
+const (
+	httpPort  = 80
+	httpsPort = 443
+)
+
+// exact returns the lanes that follow from r alone, whether or not they exist.
+func (r *DestinationRef) exact() []Destination {
+	if r.FlowKey != "" || r.Scheme != "" && r.Port != 0 {
+		return []Destination{r.defaultLane()}
+	}
+	secure, plain := *r, *r
+	secure.Scheme, plain.Scheme = "https", "http"
+	return []Destination{secure.defaultLane(), plain.defaultLane()}
+}
+
+// resolve returns the known lanes that match ref, sorted by name.
+func (s *Service) resolve(a account.ID, ref *DestinationRef) (list []Destination) {
+	seen := make(map[uint64]bool)
+	for _, d := range ref.exact() {
+		l := state.Lane{Account: a, Destination: d.ID}
+		v, busy := s.inspect().Lane(l)
+		if name := s.NameOf(l); busy || name != (lane.Name{}) || s.hasURLSetting(a, d.Name, ref.Path) {
+			found := s.destination(l, &v)
+			found.Name = d.Name
+			list, seen[d.ID] = append(list, found), true
+		}
+	}
+	if ref.FlowKey == "" && ref.Port == 0 { // at other ports too
+		s.eachLane(a, 0, func(d *Destination) bool {
+			if !seen[d.ID] && d.Name.Host() == ref.Host {
+				list = append(list, *d)
+			}
+			return true
+		})
+	}
+	slices.SortFunc(list, func(x, y Destination) int { return cmp.Compare(x.Name.Text, y.Name.Text) })
+	return list
+}

@@ -1,0 +1,131 @@
+package events
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// takeBreakers reports the breakers that have opened or closed.
+func (r *Reporter) takeBreakers(now time.Time) {
+	for range maxQueuedEvents {
+		ev, view, ok := r.inspect().NextEvent()
+		switch {
+		case !ok:
+			return
+		case ev.Kind == scheduler.BreakerOpened && r.breakers.opened(ev.Lane, now):
+			r.report(r.laneEvent(eventBreakerOpened, view, schedule.WallTime(ev.At)))
+		case ev.Kind == scheduler.BreakerClosed && r.breakers.closed(ev.Lane):
+			r.report(r.laneEvent(eventBreakerClosed, view, schedule.WallTime(ev.At)))
+		}
+	}
+}
+
+// scanLanes checks every lane for failures and lag.
+func (r *Reporter) scanLanes(now time.Time) {
+	worst := scheduler.LaneView{OldestDue: schedule.Time(now)}
+	r.failing.begin()
+	r.inspect().EachLane(func(l *scheduler.LaneView) {
+		r.checkLane(*l, now)
+		if lags(l) && l.OldestDue < worst.OldestDue {
+			worst = *l
+		}
+	})
+	r.failing.end()
+	r.breakers.prune(now)
+	age := now.Sub(schedule.WallTime(worst.OldestDue))
+	limit := r.opts.Lag
+	switch r.lag.update(age.Seconds(), limit.Seconds()) {
+	case overNow:
+		r.report(r.lagging(eventLag, worst, age, now))
+	case underNow:
+		r.report(r.lagging(eventLagCleared, worst, age, now))
+	}
+}
+
+// checkLane reports changes in a lane's breaker and health.
+func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
+	// takeBreakers misses a change if the scheduler dropped it, or it came during breakerPause.
+	switch {
+	case l.Breaker != scheduler.Closed && r.breakers.opened(l.Key, now):
+		r.report(r.laneEvent(eventBreakerOpened, l, now))
+	case l.Breaker == scheduler.Closed && r.breakers.closed(l.Key):
+		r.report(r.laneEvent(eventBreakerClosed, l, now))
+	}
+	if l.FailingSince == 0 {
+		if r.failing.recovered(l.Key) {
+			r.report(r.laneEvent(eventRecovered, l, now))
+		}
+		return
+	}
+	since := now.Sub(schedule.WallTime(l.FailingSince))
+	if after := r.failing.failing(l.Key, since, r.opts.FailingAfter); after > 0 {
+		ev := r.laneEvent(eventFailing, l, now)
+		ev.ThresholdSeconds = int64(after.Seconds())
+		r.report(ev)
+	}
+}
+
+// lags reports whether a lane waits for capacity, rather than for a breaker, a pause, Retry-After
+// or a configured rate.
+func lags(l *scheduler.LaneView) bool {
+	if !l.Waits || account.ID(l.Key.Account) == core.OperatorAccount {
+		return false
+	}
+	switch l.Reason {
+	case scheduler.Turn, scheduler.Concurrency:
+		return true
+	case scheduler.Rate:
+		return l.Limits.Rate == 0
+	}
+	return false
+}
+
+func (r *Reporter) lagging(kind string, l scheduler.LaneView, age time.Duration, now time.Time) event {
+	ev := event{Type: kind, At: now}
+	if l.Key != (scheduler.LaneKey{}) {
+		ev = event{Type: kind, At: now, AccountID: account.ID(l.Key.Account).String(), Destination: r.nameOf(schedule.StateLane(l.Key)).String(), WaitingFor: l.Reason.String()}
+	}
+	seconds := int64(age.Seconds())
+	ev.LagSeconds, ev.ThresholdSeconds = &seconds, int64(r.opts.Lag.Seconds())
+	return ev
+}
+
+// laneEvent returns an event about a lane.
+func (r *Reporter) laneEvent(kind string, l scheduler.LaneView, at time.Time) event {
+	ev := event{
+		Type: kind, At: at,
+		AccountID:   account.ID(l.Key.Account).String(),
+		Destination: r.nameOf(schedule.StateLane(l.Key)).String(),
+		Failures:    &l.Failures, Successes: &l.Successes,
+		logOnly: account.ID(l.Key.Account) == core.OperatorAccount,
+	}
+	if l.FailingSince != 0 {
+		since := schedule.WallTime(l.FailingSince)
+		ev.FailingSince, ev.FailingSeconds = &since, int64(at.Sub(since).Seconds())
+	}
+	if l.Breaker == scheduler.Open {
+		probe := schedule.WallTime(l.ProbeAt)
+		ev.ProbeAt = &probe
+	}
+	return ev
+}
+
+// countDead reports when the last hour's dead letters cross the threshold.
+func (r *Reporter) countDead(now time.Time) {
+	n := r.rate.count(r.core.Metrics.Dead.Load(), now)
+	limit := r.opts.DeadLetters
+	kind := ""
+	switch r.deadOver.update(float64(n), float64(limit)) {
+	case overNow:
+		kind = eventDeadLetters
+	case underNow:
+		kind = eventDeadLettersCleared
+	default:
+		return
+	}
+	r.report(event{Type: kind, At: now, DeadLetters: &n, Threshold: limit})
+}

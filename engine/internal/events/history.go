@@ -1,0 +1,188 @@
+package events
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/scheduler"
+)
+
+// reportedBreakers tracks the lanes whose open breaker was reported. A flapping breaker is reported
+// once per breakerPause.
+type reportedBreakers struct {
+	lanes map[scheduler.LaneKey]breakerReport
+}
+
+type breakerReport struct {
+	at   time.Time // when it was reported
+	open bool
+}
+
+const breakerPause = 10 * time.Minute
+
+// opened notes an open breaker, and returns true if it should be reported.
+func (b *reportedBreakers) opened(k scheduler.LaneKey, now time.Time) bool {
+	reported, known := b.lanes[k]
+	since := now.Sub(reported.at)
+	switch {
+	case known && (reported.open || since >= 0 && since < breakerPause):
+		return false
+	case !known && len(b.lanes) >= maxReportedLanes:
+		return false
+	case b.lanes == nil:
+		b.lanes = make(map[scheduler.LaneKey]breakerReport)
+	}
+	b.lanes[k] = breakerReport{at: now, open: true}
+	return true
+}
+
+// closed notes a closed breaker, and returns true if it should be reported.
+func (b *reportedBreakers) closed(k scheduler.LaneKey) bool {
+	reported := b.lanes[k]
+	if !reported.open {
+		return false
+	}
+	reported.open = false
+	b.lanes[k] = reported
+	return true
+}
+
+// prune deletes old entries. An idle lane may be removed without its breaker ever closing.
+func (b *reportedBreakers) prune(now time.Time) {
+	for k, reported := range b.lanes {
+		since := now.Sub(reported.at)
+		if !reported.open && since >= breakerPause || since >= 24*time.Hour {
+			delete(b.lanes, k)
+		}
+	}
+}
+
+// reportedFailures tracks the lanes that were reported as failing.
+type reportedFailures struct {
+	lanes map[scheduler.LaneKey]*failureReport
+}
+
+type failureReport struct {
+	after time.Duration // highest threshold reported
+	seen  bool          // visited by the current scan
+}
+
+// begin starts a scan of all lanes. end then forgets the lanes that the scan did not visit.
+func (f *reportedFailures) begin() {
+	for _, reported := range f.lanes {
+		reported.seen = false
+	}
+}
+
+func (f *reportedFailures) end() {
+	for k, reported := range f.lanes {
+		if !reported.seen {
+			delete(f.lanes, k)
+		}
+	}
+}
+
+// failing returns the threshold in after to report now, or 0. since is how long the lane has been
+// failing.
+func (f *reportedFailures) failing(k scheduler.LaneKey, since time.Duration, after []time.Duration) time.Duration {
+	passed := time.Duration(0)
+	for _, d := range after {
+		if since >= d {
+			passed = d
+		}
+	}
+	reported := f.lanes[k]
+	if reported == nil {
+		if passed == 0 || len(f.lanes) >= maxReportedLanes {
+			return 0
+		}
+		if f.lanes == nil {
+			f.lanes = make(map[scheduler.LaneKey]*failureReport)
+		}
+		reported = new(failureReport)
+		f.lanes[k] = reported
+	}
+	reported.seen = true
+	if passed <= reported.after {
+		return 0
+	}
+	reported.after = passed
+	return passed
+}
+
+// recovered forgets a lane, and returns true if it had been reported as failing.
+func (f *reportedFailures) recovered(k scheduler.LaneKey) bool {
+	_, reported := f.lanes[k]
+	delete(f.lanes, k)
+	return reported
+}
+
+// overLimit is an alarm that fires above a limit and clears at half the limit.
+type overLimit struct{ over bool }
+
+type limitChange uint8
+
+const (
+	noChange limitChange = iota
+	overNow
+	underNow
+)
+
+// update returns how the value n changes the alarm. A negative limit disables it.
+func (o *overLimit) update(n, limit float64) limitChange {
+	switch {
+	case limit < 0:
+		return noChange
+	case !o.over && n > limit:
+		o.over = true
+		return overNow
+	case o.over && n <= limit/2:
+		o.over = false
+		return underNow
+	}
+	return noChange
+}
+
+// deadRate counts the dead letters of the last hour, in one-minute buckets.
+type deadRate struct {
+	minutes [60]int
+	minute  int64 // current minute since the epoch
+	total   int64 // as of the last call
+}
+
+// count returns how much total has grown in the last hour.
+func (d *deadRate) count(total int64, now time.Time) int {
+	minute := now.Unix() / 60
+	if minute < d.minute { // the clock was set back
+		d.minute = minute
+	}
+	for range min(minute-d.minute, int64(len(d.minutes))) {
+		d.minute++
+		d.minutes[d.minute%int64(len(d.minutes))] = 0
+	}
+	d.minute = minute
+	d.minutes[minute%int64(len(d.minutes))] += int(total - d.total)
+	d.total = total
+	sum := 0
+	for _, n := range d.minutes {
+		sum += n
+	}
+	return sum
+}
+
+// eventBudget enforces maxEventsPerMinute.
+type eventBudget struct {
+	minute int64 // since the epoch
+	taken  int
+}
+
+// take counts an event, and reports whether it is within the budget.
+func (b *eventBudget) take(now time.Time) bool {
+	if minute := now.Unix() / 60; minute != b.minute {
+		b.minute, b.taken = minute, 0
+	}
+	if b.taken >= maxEventsPerMinute {
+		return false
+	}
+	b.taken++
+	return true
+}

@@ -1,0 +1,100 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/reads"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// Replay queues a finished delivery again.
+func (s *Service) Replay(ctx context.Context, a account.ID, id delivery.ID) (delivery.Delivery, error) {
+	if err := s.opts.Ready(); err != nil {
+		return delivery.Delivery{}, err
+	}
+	if owner, ok := s.core.State().Directory().Account(a); ok && owner.Suspended {
+		return delivery.Delivery{}, core.ErrSuspended
+	}
+	return s.controlOne(ctx, a, id, job.Replay, func(f *state.Stored) error {
+		switch {
+		case !f.Status.Final():
+			return core.ErrPending
+		case f.Status == delivery.Canceled && s.opts.Busy(id):
+			// Only a canceled delivery can still have an attempt in flight. Another finished
+			// delivery may look busy briefly, but the scheduler sees its record before the replay.
+			return fmt.Errorf("%w: an attempt is under way", core.ErrPending)
+		}
+		if _, err := s.core.State().Body(f); errors.Is(err, state.ErrNotFound) {
+			return core.ErrPayloadGone
+		} else if err != nil {
+			return fmt.Errorf("engine: body of %s: %w", id, err)
+		}
+		return nil
+	}, core.ErrPending)
+}
+
+// Cancel cancels a pending delivery.
+func (s *Service) Cancel(ctx context.Context, a account.ID, id delivery.ID) (delivery.Delivery, error) {
+	return s.controlOne(ctx, a, id, job.Cancel, func(f *state.Stored) error {
+		if f.Status.Final() {
+			return core.ErrFinished
+		}
+		return nil
+	}, core.ErrFinished)
+}
+
+// controlOne replays or cancels one delivery. It returns errRaced if the delivery changed
+// between the check and the commit.
+func (s *Service) controlOne(ctx context.Context, a account.ID, id delivery.ID, k job.Kind,
+	allowed func(*state.Stored) error, errRaced error,
+) (delivery.Delivery, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.core.Term()
+	err := s.checkDelivery(a, id, allowed)
+	if err != nil {
+		return delivery.Delivery{}, err
+	}
+	c := command.Control{Kind: k, Account: a, At: s.core.Timestamp().UnixMilli(), IDs: []delivery.ID{id}}
+	changed, err := s.proposeIfReadable(ctx, term, &c)
+	if err != nil {
+		return delivery.Delivery{}, err
+	}
+	if changed == 0 {
+		return delivery.Delivery{}, errRaced
+	}
+	s.core.Metrics.CountControl(k, changed, 0)
+	return s.reader.Delivery(a, id, reads.ReadOptions{})
+}
+
+// checkDelivery looks up a delivery and returns the result of allowed for it.
+func (s *Service) checkDelivery(a account.ID, id delivery.ID, allowed func(*state.Stored) error) error {
+	if err := s.core.BeginRead(); err != nil {
+		return err
+	}
+	defer s.core.EndRead()
+	found, err := s.core.State().Find(a, id)
+	if errors.Is(err, state.ErrNotFound) {
+		return core.ErrNotFound
+	}
+	if err != nil {
+		return fmt.Errorf("engine: look up %s: %w", id, err)
+	}
+	return allowed(&found)
+}
+
+// proposeIfReadable proposes a control command, unless its deliveries are in a damaged block.
+func (s *Service) proposeIfReadable(ctx context.Context, term uint64, c *command.Control) (changed int, err error) {
+	if err := s.core.Read(func(st *state.State) error { return st.ProbeControl(c) }); err != nil {
+		return 0, err
+	}
+	result := s.core.Submit(ctx, term, core.Command{Data: command.AppendControl(nil, c)})
+	return result.Changed, result.Err
+}

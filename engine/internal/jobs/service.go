@@ -1,0 +1,152 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/reads"
+	"github.com/harepost/harepost/engine/job"
+)
+
+// Options configure a Service. All fields are required.
+type Options struct {
+	JobsPerAccount int                    // bound on running jobs
+	Ready          func() error           // returns an error while replays must be refused
+	Busy           func(delivery.ID) bool // reports whether an attempt is in flight or not yet recorded
+}
+
+// A Service changes deliveries and runs jobs. It is safe for concurrent use.
+type Service struct {
+	core   *core.Core
+	reader *reads.Reader
+	opts   Options
+
+	mu    sync.Mutex // held from checking deliveries or jobs until their change is committed
+	pacer *pacer
+	wake  chan struct{}
+	stuck map[job.ID]bool // jobs whose failure has been logged; owned by Run
+}
+
+// New returns a Service. Jobs make no progress until Run is called.
+func New(c *core.Core, reader *reads.Reader, o Options) *Service {
+	return &Service{core: c, reader: reader, opts: o, pacer: newPacer(), wake: make(chan struct{}, 1)}
+}
+
+// countChunk is how many deliveries are counted at a time.
+const countChunk = 2000
+
+// count returns the number of matching deliveries. It can be interrupted between chunks.
+func (s *Service) count(ctx context.Context, a account.ID, f delivery.Filter) (n int64, err error) {
+	var after delivery.ID
+	for {
+		page, err := s.reader.Deliveries(a, f, after, countChunk)
+		if err != nil {
+			return 0, err
+		}
+		n += int64(len(page.Deliveries))
+		if after = page.Next; after.IsZero() {
+			return n, nil
+		}
+		if err := errors.Join(ctx.Err(), s.core.Err()); err != nil {
+			return 0, err
+		}
+	}
+}
+
+// narrow restricts a filter to the deliveries that a kind of job can change.
+func narrow(k job.Kind, f delivery.Filter) delivery.Filter {
+	f.Dead, f.Pending = k != job.Cancel, k == job.Cancel
+	return f
+}
+
+// CountMatching returns the number of deliveries that a job would process.
+func (s *Service) CountMatching(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter) (int64, error) {
+	return s.count(ctx, a, narrow(k, f))
+}
+
+// StartJob starts a bulk operation on the matching deliveries accepted so far.
+func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
+	if k == job.Replay {
+		if err := s.opts.Ready(); err != nil {
+			return job.Job{}, err
+		}
+		if owner, ok := s.core.State().Directory().Account(a); ok && owner.Suspended {
+			return job.Job{}, core.ErrSuspended
+		}
+	}
+	id, err := job.NewID()
+	if err != nil {
+		return job.Job{}, err
+	}
+	now := s.core.Timestamp()
+	f = narrow(k, f)
+	// Ids have millisecond precision, so include the current millisecond.
+	if until := now.Add(time.Millisecond); f.Until.IsZero() || f.Until.After(until) {
+		f.Until = until
+	}
+	j := job.Job{
+		ID: id, Account: a, Kind: k, Filter: f, RatePerSecond: ratePerSecond,
+		Status: job.Running, Matched: -1, CreatedAt: now, UpdatedAt: now,
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.core.Term()
+	running := 0
+	for _, other := range s.core.State().Jobs(a) {
+		if other.Status == job.Running {
+			running++
+		}
+	}
+	if running >= s.opts.JobsPerAccount {
+		return job.Job{}, fmt.Errorf("%w: %d bulk operations of the account run already", core.ErrTooMany, running)
+	}
+	if err := s.core.Propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
+		return job.Job{}, err
+	}
+	if _, ok := s.core.State().Job(a, id); !ok {
+		return job.Job{}, core.ErrUnauthorized // the account was just deleted
+	}
+	s.core.Logger.Info("job began", "job", j.ID, "account", a, "kind", k.String(), "rate_per_second", ratePerSecond)
+	s.Wake()
+	return j, nil
+}
+
+// Job returns a bulk operation of an account, or ErrNotFound.
+func (s *Service) Job(a account.ID, id job.ID) (job.Job, error) {
+	j, ok := s.core.State().Job(a, id)
+	if !ok {
+		return job.Job{}, core.ErrNotFound
+	}
+	return j, nil
+}
+
+// Jobs returns up to 100 running and recently finished jobs of an account, newest first.
+func (s *Service) Jobs(a account.ID) ([]job.Job, error) { return s.core.State().Jobs(a), nil }
+
+// CancelJob stops a bulk operation without undoing its completed steps.
+func (s *Service) CancelJob(ctx context.Context, a account.ID, id job.ID) (job.Job, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.core.Term()
+	j, ok := s.core.State().Job(a, id)
+	if !ok {
+		return job.Job{}, core.ErrNotFound
+	}
+	if j.Status != job.Running {
+		return job.Job{}, core.ErrFinished
+	}
+	j.Status, j.UpdatedAt = job.Canceled, s.core.Timestamp()
+	if err := s.core.Propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
+		return job.Job{}, err
+	}
+	s.jobEnded(a, id)
+	s.Wake()
+	return s.Job(a, id)
+}

@@ -1,0 +1,143 @@
+package jobs
+
+import (
+	"context"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/job"
+)
+
+// Wake makes Run look for work, as after a job has started or this node has become the leader.
+func (s *Service) Wake() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// jobRetry is the delay before a failed step is retried.
+const jobRetry = time.Second
+
+// Run advances the running jobs until the engine stops.
+func (s *Service) Run() {
+	ctx := s.core.Context()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-timer.C:
+		case <-s.wake:
+		case <-s.core.Context().Done():
+			return
+		}
+		if next := s.stepAll(ctx); !next.IsZero() {
+			timer.Reset(max(next.Sub(s.core.Now()), 0))
+		}
+	}
+}
+
+// stepAll runs one step of every running job. It returns when to call it again, or zero if no job
+// is running.
+func (s *Service) stepAll(ctx context.Context) (next time.Time) {
+	earlier := func(t time.Time) {
+		if next.IsZero() || t.Before(next) {
+			next = t
+		}
+	}
+	var stuck map[job.ID]bool
+	if !s.core.IsLeader() {
+		return time.Time{}
+	}
+	for _, j := range s.core.State().RunningJobs() {
+		if s.core.Err() != nil || !s.core.IsLeader() {
+			return time.Time{}
+		}
+		due, err := s.step(ctx, &j)
+		wasStuck := s.stuck[j.ID]
+		switch {
+		case err != nil && s.core.Err() == nil:
+			if !wasStuck {
+				s.core.Logger.Error("a job step failed and will be retried every second", "job", j.ID, "error", err)
+			}
+			if stuck == nil {
+				stuck = make(map[job.ID]bool)
+			}
+			stuck[j.ID] = true
+			earlier(s.core.Now().Add(jobRetry))
+		case err == nil:
+			if wasStuck {
+				s.core.Logger.Info("job resumed", "job", j.ID)
+			}
+			if !due.IsZero() {
+				earlier(due)
+			}
+		}
+	}
+	s.stuck = stuck
+	return next
+}
+
+// step runs one step of a job. It returns when the next is due, or zero after the last step.
+func (s *Service) step(ctx context.Context, j *job.Job) (time.Time, error) {
+	if j.Matched < 0 {
+		return s.core.Now(), s.countJob(ctx, j)
+	}
+	if j.Kind == job.Replay {
+		if err := s.opts.Ready(); err != nil {
+			return time.Time{}, err // replays would add data to a full disk
+		}
+	}
+	limit, due := s.pacer.allowance(j, s.core.Now())
+	if limit == 0 {
+		return due, nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	term := s.core.Term()
+	current, ok := s.core.State().Job(j.Account, j.ID)
+	if !ok || current.Status != job.Running {
+		s.pacer.forget(j.ID) // canceled, or its account was deleted
+		return time.Time{}, nil
+	}
+	page, err := s.reader.Deliveries(current.Account, current.Filter, current.After, limit)
+	if err != nil {
+		return time.Time{}, err
+	}
+	c := command.Control{Kind: current.Kind, Account: current.Account, At: s.core.Timestamp().UnixMilli(), Job: current.ID, After: page.Next, Last: page.Next.IsZero()}
+	for i := range page.Deliveries {
+		c.IDs = append(c.IDs, page.Deliveries[i].ID)
+	}
+	changed, err := s.proposeIfReadable(ctx, term, &c)
+	if err != nil {
+		return time.Time{}, err
+	}
+	s.pacer.charge(current.ID, len(c.IDs))
+	s.core.Metrics.CountControl(current.Kind, changed, len(c.IDs)-changed)
+	if c.Last {
+		s.jobEnded(current.Account, current.ID)
+		return time.Time{}, nil
+	}
+	return s.core.Now(), nil
+}
+
+func (s *Service) jobEnded(a account.ID, id job.ID) {
+	s.pacer.forget(id)
+	if j, ok := s.core.State().Job(a, id); ok {
+		s.core.Logger.Info("job ended", "job", j.ID, "account", j.Account, "kind", j.Kind.String(),
+			"status", j.Status.String(), "matched", j.Matched, "done", j.Done, "skipped", j.Skipped)
+	}
+}
+
+// countJob commits the number of deliveries that match a job's filter.
+func (s *Service) countJob(ctx context.Context, j *job.Job) error {
+	term := s.core.Term()
+	n, err := s.count(ctx, j.Account, j.Filter)
+	if err != nil {
+		return err
+	}
+	counted := *j
+	counted.Matched, counted.UpdatedAt = n, s.core.Timestamp()
+	return s.core.Propose(ctx, term, command.AppendPutJob(nil, &counted))
+}

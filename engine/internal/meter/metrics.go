@@ -1,0 +1,132 @@
+package meter
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/wal"
+)
+
+// Metrics holds the engine's counters and histograms.
+type Metrics struct {
+	Set *metrics.Set
+
+	Accepted   *metrics.Counter
+	Duplicates *metrics.Counter
+	refusals   [RefusedStorage + 1]*metrics.Counter
+	attempts   [delivery.OutcomeRejected + 1]*metrics.Counter
+	finished   [delivery.Canceled + 1]*metrics.Counter
+	control    [job.Purge + 1]struct{ changed, skipped *metrics.Counter }
+	dropped    [DroppedBodies + 1]struct{ passes, bytes *metrics.Counter }
+	InFlight   atomic.Int64
+	Dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events
+
+	attemptSeconds *metrics.PrometheusHistogram
+	syncSeconds    *metrics.PrometheusHistogram
+	commitEntries  *metrics.PrometheusHistogram
+	commitBytes    *metrics.PrometheusHistogram
+}
+
+// Refusal is the reason why a send was refused.
+type Refusal int
+
+// Values of Refusal.
+const (
+	RefusedRate Refusal = iota
+	RefusedTarget
+	RefusedSuspended
+	RefusedOverload
+	RefusedStorage
+)
+
+// DropReason is the reason why retention dropped data.
+type DropReason int
+
+// Values of DropReason.
+const (
+	DroppedForAge DropReason = iota
+	DroppedForSize
+	DroppedBodies
+)
+
+var (
+	secondsBuckets     = []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30}
+	syncBuckets        = []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 5}
+	commitEntryBuckets = []float64{1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 4096}
+	commitBytesBuckets = []float64{512, 4096, 16384, 65536, 262144, 1048576, 4194304}
+)
+
+// New returns zeroed metrics, registered in a new set.
+func New() *Metrics {
+	set := metrics.NewSet()
+	m := &Metrics{
+		Set:            set,
+		Accepted:       set.NewCounter("harepost_sends_accepted_total"),
+		Duplicates:     set.NewCounter("harepost_sends_duplicate_total"),
+		attemptSeconds: set.NewPrometheusHistogramExt("harepost_attempt_duration_seconds", secondsBuckets),
+		syncSeconds:    set.NewPrometheusHistogramExt("harepost_log_sync_duration_seconds", syncBuckets),
+		commitEntries:  set.NewPrometheusHistogramExt("harepost_log_commit_entries", commitEntryBuckets),
+		commitBytes:    set.NewPrometheusHistogramExt("harepost_log_commit_bytes", commitBytesBuckets),
+	}
+	for r, word := range [...]string{RefusedRate: "rate_limit", RefusedTarget: "target", RefusedSuspended: "suspended", RefusedOverload: "overload", RefusedStorage: "storage"} {
+		m.refusals[r] = set.NewCounter(fmt.Sprintf(`harepost_sends_refused_total{reason=%q}`, word))
+	}
+	for o := delivery.OutcomeDelivered; o <= delivery.OutcomeRejected; o++ {
+		m.attempts[o] = set.NewCounter(fmt.Sprintf(`harepost_attempts_total{outcome=%q}`, o))
+	}
+	for s := delivery.Delivered; s <= delivery.Canceled; s++ {
+		m.finished[s] = set.NewCounter(fmt.Sprintf(`harepost_deliveries_finished_total{status=%q}`, s))
+	}
+	for k := job.Replay; k <= job.Purge; k++ {
+		m.control[k].changed = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%q,result="changed"}`, k))
+		m.control[k].skipped = set.NewCounter(fmt.Sprintf(`harepost_deliveries_controlled_total{kind=%q,result="skipped"}`, k))
+	}
+	for r, word := range [...]string{DroppedForAge: "age", DroppedForSize: "size", DroppedBodies: "body_age"} {
+		m.dropped[r].passes = set.NewCounter(fmt.Sprintf(`harepost_retention_passes_total{reason=%q}`, word))
+		m.dropped[r].bytes = set.NewCounter(fmt.Sprintf(`harepost_retention_dropped_bytes_total{reason=%q}`, word))
+	}
+	return m
+}
+
+// CountRefusal counts a refused send.
+func (m *Metrics) CountRefusal(r Refusal) { m.refusals[r].Inc() }
+
+// CountControl counts the deliveries affected by a replay, a cancellation or a purge.
+func (m *Metrics) CountControl(k job.Kind, changed, skipped int) {
+	m.control[k].changed.Add(changed)
+	m.control[k].skipped.Add(skipped)
+	if k == job.Cancel {
+		m.finished[delivery.Canceled].Add(changed)
+	}
+}
+
+// ObserveAttempt records the latency of an attempt.
+func (m *Metrics) ObserveAttempt(latency time.Duration) {
+	m.attemptSeconds.Update(latency.Seconds())
+}
+
+// ObserveCommit records the size and sync time of a log commit.
+func (m *Metrics) ObserveCommit(c wal.Commit) {
+	m.syncSeconds.Update(c.Sync.Seconds())
+	m.commitEntries.Update(float64(c.Entries))
+	m.commitBytes.Update(float64(c.StoredBytes))
+}
+
+// CountAttempt counts a recorded attempt, and its delivery if the new status is final.
+func (m *Metrics) CountAttempt(outcome delivery.Outcome, status delivery.Status) {
+	m.attempts[outcome].Inc()
+	if status.Final() {
+		m.finished[status].Inc()
+	}
+}
+
+// CountDrop counts a retention pass that dropped about diskBytes.
+func (m *Metrics) CountDrop(why DropReason, diskBytes int64) {
+	m.dropped[why].passes.Inc()
+	m.dropped[why].bytes.Add(int(diskBytes))
+}

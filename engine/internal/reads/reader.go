@@ -1,0 +1,106 @@
+package reads
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// A WaitingFunc returns why a delivery's next attempt has not started, and the reason's scope.
+type WaitingFunc func(l state.Lane, url uint64, id delivery.ID, due time.Time) (why, heldBy string)
+
+// A Reader reads deliveries. It is safe for concurrent use.
+type Reader struct {
+	core       *core.Core
+	vault      *vault.Vault
+	waitingFor WaitingFunc
+}
+
+// New returns a Reader.
+func New(c *core.Core, v *vault.Vault, waitingFor WaitingFunc) *Reader {
+	return &Reader{core: c, vault: v, waitingFor: waitingFor}
+}
+
+// ReadOptions select the optional parts of a delivery to read.
+type ReadOptions struct {
+	Payload bool // headers and body
+}
+
+// findTries bounds the retries of a lookup whose delivery changes status during the read.
+const findTries = 5
+
+// Delivery returns a delivery, or ErrNotFound.
+func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery.Delivery, error) {
+	if err := r.core.BeginRead(); err != nil {
+		return delivery.Delivery{}, err
+	}
+	defer r.core.EndRead()
+	for try := 1; ; try++ {
+		found, err := r.core.State().Find(a, id)
+		if errors.Is(err, state.ErrNotFound) {
+			return delivery.Delivery{}, core.ErrNotFound
+		}
+		if err != nil {
+			return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
+		}
+		d, err := delivery.View(found.Status, &found.Row)
+		if err != nil {
+			return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
+		}
+		if err := r.waitsForOrder(a, &found, &d); err != nil {
+			return delivery.Delivery{}, fmt.Errorf("engine: order of %s: %w", id, err)
+		}
+		if !d.Status.Final() && !d.WaitsForOrder {
+			url, err := delivery.ReadURLHash(found.Row.Record)
+			if err != nil {
+				return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
+			}
+			d.WaitingFor, d.HeldBy = r.waitingFor(state.Lane{Account: a, Destination: d.Lane}, url, id, d.NextAttemptAt)
+		}
+		if !o.Payload {
+			d.Headers = nil
+			return d, r.vault.OpenView(a, &d, &found.Row, false)
+		}
+		d.Body, err = r.core.State().Body(&found)
+		if err == nil {
+			return d, r.vault.OpenView(a, &d, &found.Row, true)
+		}
+		if !errors.Is(err, state.ErrNotFound) {
+			return delivery.Delivery{}, fmt.Errorf("engine: body of %s: %w", id, err)
+		}
+		// Either the delivery finished between the two reads and its body moved, or retention has
+		// dropped the body.
+		if try == findTries {
+			d.BodyDropped = true
+			return d, r.vault.OpenView(a, &d, &found.Row, false)
+		}
+	}
+}
+
+// Deliveries returns a page of an account's deliveries, newest first.
+func (r *Reader) Deliveries(a account.ID, f delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
+	if err := r.core.BeginRead(); err != nil {
+		return delivery.Page{}, err
+	}
+	defer r.core.EndRead()
+	page, err := r.core.State().List(a, &f, after, limit)
+	if err != nil {
+		return delivery.Page{}, fmt.Errorf("engine: %w", err)
+	}
+	return page, nil
+}
+
+// waitsForOrder sets d.WaitsForOrder.
+func (r *Reader) waitsForOrder(a account.ID, found *state.Stored, d *delivery.Delivery) (err error) {
+	if d.OrderingKey == "" {
+		return nil
+	}
+	d.WaitsForOrder, err = r.core.State().WaitsForOrder(a, found, d.OrderingKey)
+	return err
+}

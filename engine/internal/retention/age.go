@@ -1,0 +1,108 @@
+package retention
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/meter"
+)
+
+// Tick calls DropExpired if this node is the leader and the clock is trusted. It must be called
+// every Interval.
+func (s *Service) Tick() {
+	g := &s.guard
+	if !s.core.IsLeader() {
+		return
+	}
+	if g.last.IsZero() {
+		// Clocks are most often wrong after a boot, so compare with the newest delivery.
+		finished, err := s.core.State().Finished()
+		if err != nil {
+			s.core.Logger.Error("retention cannot read the newest delivery and will retry", "error", err)
+			return
+		}
+		if g.last = s.core.Now(); finished != nil {
+			g.last = time.UnixMilli(min(finished.Newest, g.last.UnixMilli()))
+		}
+	}
+	trusted, leapt := g.check(s.core.Now())
+	if leapt > 0 {
+		s.core.Logger.Error("the clock has leapt ahead, so retention is paused; correct the clock if it is wrong",
+			"leapt", leapt, "hold", leapHold)
+	}
+	if trusted {
+		s.DropExpired()
+	}
+}
+
+const (
+	// retainStep is the granularity of the cutoffs. Between two steps a pass has no work.
+	retainStep = time.Hour
+
+	// AccountsPerCommand is how many accounts one command covers. Each takes the applier about 16
+	// µs.
+	AccountsPerCommand = 256
+)
+
+// DropExpired drops the data that is older than its retention period.
+func (s *Service) DropExpired() {
+	now := s.core.Now()
+	bound := func(age time.Duration) int64 { return now.Add(-age).Truncate(retainStep).UnixMilli() }
+	pass := cutoffs{
+		finished:    bound(s.periods.Finished),
+		dead:        bound(s.periods.Dead),
+		idempotency: bound(s.periods.Idempotency),
+	}
+	if s.periods.Payload > 0 {
+		pass.bodies = bound(s.periods.Payload)
+	}
+	if pass == s.retained {
+		return
+	}
+	if err := s.dropBefore(pass); err != nil {
+		if s.core.Err() == nil {
+			s.core.Logger.Error("retention failed and will be retried", "error", err)
+		}
+		return
+	}
+	s.retained = pass
+}
+
+// cutoffs are the times before which a pass drops data, in Unix milliseconds.
+type cutoffs struct{ finished, dead, idempotency, bodies int64 }
+
+func (s *Service) dropBefore(pass cutoffs) error {
+	term := s.core.Term()
+	rows, bodies := int64(-1), int64(-1) // bytes dropped; -1 if no command was needed
+	err := eachSpan(s.core, func(first, last account.ID) error {
+		c := command.Retain{First: first, Last: last, Finished: pass.finished, Dead: pass.dead}
+		if first == 0 {
+			c.Idempotency = pass.idempotency
+		}
+		needed, bytes, err := s.core.State().NeedsRetain(c)
+		if err != nil || !needed {
+			return err
+		}
+		rows = max(rows, 0) + bytes
+		return s.core.Propose(s.core.Context(), term, command.AppendRetain(nil, &c))
+	})
+	if err == nil && pass.bodies > 0 {
+		err = eachSpan(s.core, func(first, last account.ID) error {
+			c := command.DropBodies{First: first, Last: last, Before: pass.bodies}
+			needed, bytes, err := s.core.State().NeedsDropBodies(c)
+			if err != nil || !needed {
+				return err
+			}
+			bodies = max(bodies, 0) + bytes
+			return s.core.Propose(s.core.Context(), term, command.AppendDropBodies(nil, &c))
+		})
+	}
+	if rows >= 0 {
+		reportDrop(s.core, meter.DroppedForAge, rows, time.UnixMilli(pass.finished), "dead_letters_until", time.UnixMilli(pass.dead).UTC())
+	}
+	if bodies >= 0 {
+		reportDrop(s.core, meter.DroppedBodies, bodies, time.UnixMilli(pass.bodies))
+	}
+	return err
+}

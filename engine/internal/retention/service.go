@@ -1,0 +1,36 @@
+package retention
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// Interval is how often Service.Tick must be called.
+const Interval = time.Minute
+
+// Periods specify how long each kind of data is kept.
+type Periods struct {
+	Finished    time.Duration // delivered and canceled deliveries
+	Dead        time.Duration // dead letters
+	Payload     time.Duration // bodies of finished deliveries; 0 keeps them with the delivery
+	Idempotency time.Duration // idempotency keys
+}
+
+// A Service drops expired data and sweeps deleted accounts. Only SweepSoon is safe for concurrent
+// use.
+type Service struct {
+	core    *core.Core
+	periods Periods
+
+	guard    leapGuard
+	retained cutoffs     // of the last complete pass
+	released state.Order // where ReleaseOrders resumes
+	sweeping chan struct{}
+}
+
+// New returns a Service.
+func New(c *core.Core, p Periods) *Service {
+	return &Service{core: c, periods: p, sweeping: make(chan struct{}, 1)}
+}

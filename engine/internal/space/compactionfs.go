@@ -1,0 +1,36 @@
+package space
+
+import (
+	"fmt"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// compactionWrites is the category with which Pebble creates the output of a compaction.
+const compactionWrites vfs.DiskWriteCategory = "pebble-compaction"
+
+// A compactionFS keeps compactions from taking the last bytes of the disk. Pebble repeats
+// a compaction that finds no space, but a failed write to the log or to Pebble's manifest
+// ends the process.
+type compactionFS struct {
+	vfs.FS
+	minFree int64
+}
+
+// LimitCompactions wraps fs so that compactions wait while less than minFree bytes are free.
+func LimitCompactions(fs vfs.FS, minFree int64) vfs.FS { return compactionFS{fs, minFree} }
+
+// Create refuses a compaction's next file while less than minFree is free.
+func (fs compactionFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if category == compactionWrites {
+		if usage, err := fs.GetDiskUsage(fs.PathDir(name)); err == nil && usage.AvailBytes < uint64(fs.minFree) {
+			return nil, fmt.Errorf("a compaction waits, because %d bytes are free and %d are kept for the log: %w",
+				usage.AvailBytes, fs.minFree, syscall.ENOSPC)
+		}
+	}
+	return fs.FS.Create(name, category)
+}
+
+// Unwrap returns the wrapped file system.
+func (fs compactionFS) Unwrap() vfs.FS { return fs.FS }

@@ -1,0 +1,5 @@
+// Package space keeps the disk from filling up.
+//
+// A [Monitor] decides when sends must be refused. A [Compactor] frees the space of deleted data,
+// and [LimitCompactions] keeps compactions from using the last free bytes.
+package space

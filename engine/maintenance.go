@@ -1,0 +1,56 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/internal/destinations"
+	"github.com/harepost/harepost/engine/internal/retention"
+)
+
+// checkInterval is how often the free disk space and the data limit are checked.
+const checkInterval = time.Second
+
+// maintain is the maintenance loop. It runs periodic tasks until the engine stops.
+func (e *Engine) maintain() {
+	check := time.NewTicker(checkInterval)
+	defer check.Stop()
+	retain := time.NewTicker(retention.Interval)
+	defer retain.Stop()
+	lanes := time.NewTicker(destinations.MetricsInterval)
+	defer lanes.Stop()
+	for {
+		select {
+		case <-check.C:
+			e.core.WithState(e.space.Check)
+			e.core.WithState(func() { e.quota.Check(checkInterval) })
+			e.gate.Tidy()
+		case <-retain.C:
+			e.core.WithState(e.retention.Tick)
+			e.core.WithState(e.retention.ReleaseOrders)
+			e.core.WithState(e.accounts.SaveLastUseIfDue)
+			e.dispatcher().trim()
+			e.retention.SweepSoon() // retries a failed step
+		case <-lanes.C:
+			e.core.WithState(e.destinations.UpdateMetrics)
+		case <-e.retention.SweepRequests():
+			e.core.WithState(e.retention.Sweep)
+		case <-e.core.Context().Done():
+			return
+		}
+	}
+}
+
+// release truncates the log below low. The state calls it after each flush.
+func (e *Engine) release(_, low uint64) {
+	select {
+	case <-e.started:
+	default:
+		return // still replaying; the next flush will do it
+	}
+	if !e.backups.held(low) {
+		if err := e.log.Release(low); err != nil && e.core.Err() == nil {
+			e.core.Fail(err)
+		}
+	}
+	e.commits.flushed()
+}
