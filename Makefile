@@ -51,7 +51,7 @@ build: ## build bin/harepost
 # The race detector makes tests up to ten times slower, including Pebble's own checks, so the
 # quick tests use it only for the concurrent packages in RACED. Tests in PROCESSES mostly wait
 # for server processes, so they run with more parallelism than there are CPUs.
-RACED     := ./client ./engine ./internal/... ./raftstore/... ./transport/... ./wal
+RACED     := ./client ./engine ./engine/internal/... ./internal/... ./raftstore/... ./transport/... ./wal
 PROCESSES := ./bench ./cmd/harepost ./docs
 OTHERS     = $(shell go list ./... | grep -vxF "$$(go list $(RACED) $(PROCESSES))")
 

@@ -45,7 +45,7 @@ var rules = []rule{
 	{Decode, "api.", ""},
 
 	// The log. Handing a frame over is the applier's work already.
-	{Record, "wal.", "engine.(*Engine).record"},
+	{Record, "wal.", "engine.(*dispatcher).record"},
 	{Apply, "engine.(*committer).enqueue", ""},
 	{Log, "wal.", ""},
 
@@ -54,20 +54,21 @@ var rules = []rule{
 	{Apply, "engine.(*committer).startAccepted", ""},
 	{Apply, "engine/state.(*State).Apply", ""},
 
+	{Record, "engine.(*dispatcher).record", ""},
 	{Schedule, "scheduler.", ""},
 	{Schedule, "engine.(*dispatcher)", ""},
+	{Schedule, "engine/internal/schedule.(*Inspector)", ""},
 
 	{Record, "engine/command.AppendAttempt", ""},
-	{Record, "engine.(*Engine).record", ""},
-	{Record, "engine.(*engineMetrics).observeAttempt", ""},
+	{Record, "engine/internal/meter.(*Metrics).ObserveAttempt", ""},
 	{Background, "transport.(*Transport).sweepIdle", ""},
 	{Outbound, "transport.", ""},
 	{Outbound, "transport/internal/dnsclient.", ""},
-	{Outbound, "engine.(*Engine).attempt", ""},
+	{Outbound, "engine.(*attempter).attempt", ""},
 
-	{Background, "engine.(*Engine).keep", ""},
-	{Background, "engine.(*Engine).work", ""},
-	{Background, "engine.(*Engine).compact", ""},
+	{Background, "engine.(*Engine).maintain", ""},
+	{Background, "engine/internal/jobs.(*Service).Run", ""},
+	{Background, "engine/internal/space.(*Compactor).Run", ""},
 	{Background, "engine/state.(*State).reportDurable", ""},
 
 	// The forwarder.

@@ -98,8 +98,8 @@ func TestEverySampleIsPlacedOnce(t *testing.T) {
 	serve := []string{fasthttp + "(*Server).serveConnCounted", fasthttp + "(*workerPool).workerFunc"}
 	api := append([]string{ours + "api.(*Server).send", ours + "api.(*Server).serve"}, serve...)
 	send := append([]string{ours + "engine.(*Engine).Send"}, api...)
-	worker := []string{ours + "engine.(*dispatcher).attempts", ours + "engine.(*dispatcher).work", "sync.(*WaitGroup).Go.func1"}
-	attempt := append([]string{ours + "engine.(*Engine).attempt"}, worker...)
+	worker := []string{ours + "engine.(*dispatcher).work", "sync.(*WaitGroup).Go.func1"}
+	attempt := append([]string{ours + "engine.(*attempter).attempt"}, worker...)
 	applier := []string{ours + "engine/state.(*State).Apply", ours + "engine.(*committer).runApplier"}
 	on := func(under []string, stack ...string) []string { return append(stack, under...) }
 
@@ -112,7 +112,7 @@ func TestEverySampleIsPlacedOnce(t *testing.T) {
 	f(Decode, on(api, "bytes.Equal+"+fasthttp+"(*RequestHeader).Peek", ours+"api.bearer")...)
 	f(Decode, on(api, "crypto/sha256.Sum256", ours+"engine.(*Engine).Authenticate")...)
 	f(Accept, on(send, ours+"transport.(*Transport).CheckKnown")...)
-	f(Accept, on(send, "runtime.selectgo", ours+"engine.(*Engine).receipt")...)
+	f(Accept, on(send, "runtime.selectgo", ours+"engine.(*Engine).accept")...)
 	f(Log, on(send, "runtime.memmove", ours+"wal.(*Log).Append")...)
 	f(Log, syscall6, pebble+"/vfs.(*linuxFile).SyncData", ours+"wal.(*writer).sync", ours+"wal.(*writer).run")
 	f(Apply, ours+"engine.(*committer).enqueue", ours+"wal.(*writer).run")
@@ -123,7 +123,7 @@ func TestEverySampleIsPlacedOnce(t *testing.T) {
 	f(Outbound, on(attempt, fasthttp+"(*ResponseHeader).Read", fasthttp+"(*Response).ReadLimitBody", ours+"transport.(*exchange).readHead")...)
 	f(Outbound, on(attempt, ours+"engine/state.(*State).FindPending")...)
 	f(Record, on(attempt, ours+"engine/delivery.AppendAttempt", ours+"engine/command.AppendAttempt")...)
-	f(Record, on(worker, ours+"wal.(*Log).AppendLater", ours+"engine.(*Engine).record")...)
+	f(Record, on(worker, ours+"wal.(*Log).AppendLater", ours+"engine.(*dispatcher).record")...)
 	f(Background, "github.com/minio/minlz.encodeBlockAsm64K", pebble+".(*DB).flush1", pebble+".(*DB).flush")
 	f(Runtime, syscall6, "internal/runtime/syscall/linux.EpollWait", "runtime.netpoll", "runtime.findRunnable", "runtime.mcall")
 	f(Runtime, on(api, "runtime.gcDrainN", "runtime.gcAssistAlloc", "runtime.mallocgc")...)

@@ -77,7 +77,7 @@ type dropEntry struct {
 func (s *crashServer) dropEntries() (entries []dropEntry) {
 	for line := range strings.Lines(s.server.logs()) {
 		var e dropEntry
-		if strings.Contains(line, "for their size") && json.Unmarshal([]byte(line), &e) == nil {
+		if strings.Contains(line, "to stay within the data limit") && json.Unmarshal([]byte(line), &e) == nil {
 			entries = append(entries, e)
 		}
 	}

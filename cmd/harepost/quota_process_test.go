@@ -92,7 +92,7 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 			wait("space after finished deliveries")
 		}
 	}
-	for !strings.Contains(s.logs(), "for their size") {
+	for !strings.Contains(s.logs(), "to stay within the data limit") {
 		wait("the drop is logged")
 	}
 	// The directory may exceed the limit briefly, until the files of dropped deliveries are
