@@ -8,12 +8,11 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// againstRounds is the default number of rounds with another build: as many as it takes
-// until the order of the systems has favoured neither build, see inOrder.
+// againstRounds is the default number of rounds with --against. After four rounds the order has
+// favoured neither build; see inOrder.
 const againstRounds = 4
 
-// addAgainst sets the defaults for another build. It comes directly after the engine,
-// unless Systems names its place.
+// addAgainst inserts the other build after the engine, unless Systems already lists it.
 func (o *Options) addAgainst() {
 	if o.Against == nil {
 		return

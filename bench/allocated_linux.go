@@ -8,15 +8,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// allocatedBytes is what the files below a directory take of the disk: less than
-// their sizes where they have holes.
+// allocatedBytes returns the disk space that the files under dir occupy, not counting holes.
 func allocatedBytes(dir string) (total uint64, err error) {
 	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		var st unix.Stat_t
 		if err == nil {
 			err = unix.Lstat(path, &st)
 		}
-		total += uint64(st.Blocks) * 512 // the unit of st_blocks, whatever the file system's is
+		total += uint64(st.Blocks) * 512 // st_blocks is always in units of 512 bytes
 		return err
 	})
 	if err != nil {

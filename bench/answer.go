@@ -9,23 +9,21 @@ import (
 	"strconv"
 )
 
-// The bounds of an answer, and of its head alone. Answers to large batches are
-// the largest.
+// Size limits of a response and of its header. Batch responses are the largest.
 const (
 	answerBytes     = 8 << 20
 	answerHeadBytes = 16 << 10
 )
 
-// An answer is what the generator needs of one.
+// A response holds the parts of an HTTP response that the generator needs.
 type answer struct {
 	status  int
-	closing bool   // the connection ends with it
-	advises bool   // it says when to try again
-	body    []byte // valid until the next answer
+	closing bool // the connection cannot be reused
+	advises bool
+	body    []byte // valid until the next response is read
 }
 
-// readAnswer reads one answer into buffer, and is usually done after one read.
-// The buffer comes back, larger if it had to grow.
+// readAnswer reads one response into buffer. It also returns the buffer, which may have grown.
 func readAnswer(conn io.Reader, buffer []byte) (answer, []byte, error) {
 	have, head := 0, -1
 	var a answer
@@ -62,8 +60,7 @@ func readAnswer(conn io.Reader, buffer []byte) (answer, []byte, error) {
 	}
 }
 
-// parseHead reads an answer's head: its status, the length of its body and
-// whether the connection ends with it.
+// parseHead parses the status line and the header fields, and returns the length of the body.
 func parseHead(head []byte) (a answer, length int, err error) {
 	broken := answer{closing: true}
 	line, rest, _ := bytes.Cut(head, []byte("\r\n"))
@@ -93,13 +90,12 @@ func parseHead(head []byte) (a answer, length int, err error) {
 	return a, length, nil
 }
 
-// refusal tells the statuses by which a system says "not now".
+// refusal reports whether status asks the client to retry later.
 func refusal(status int) bool {
 	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable
 }
 
-// eachResult calls result with the status of every send of a batch, in order:
-// 202 for one that was taken.
+// eachResult calls result with the status of each send in a batch response; 202 if accepted.
 func eachResult(body []byte, result func(i, status int)) error {
 	var results []byte
 	err := eachMember(body, func(name, value []byte) error {
@@ -136,8 +132,8 @@ func eachResult(body []byte, result func(i, status int)) error {
 	}
 }
 
-// statusOfResult reads one result: its status is a number only where the send
-// was refused, and the word for the delivery's status where it was taken.
+// statusOfResult parses one result. Its "status" is a number for a rejected send, and a string such
+// as "queued" for an accepted one.
 func statusOfResult(item []byte) (status int, err error) {
 	status = http.StatusAccepted
 	err = eachMember(item, func(name, value []byte) error {

@@ -34,8 +34,7 @@ func TestResultsOfABatch(t *testing.T) {
 	}
 }
 
-// What of a batch is refused is refused, what is taken is taken, and an answer
-// that does not speak of every send has failed for the rest.
+// Sends that a batch response does not mention count as failed.
 func TestABatchTakenInPartIsCountedInParts(t *testing.T) {
 	taken, refused := `{"queue_id":"hr_1","status":"queued"}`, `{"error":"overloaded","status":503,"retry_after":1}`
 	check := func(results string, accepted, refused, failed uint64) {
@@ -60,7 +59,6 @@ func TestABatchTakenInPartIsCountedInParts(t *testing.T) {
 	check("", 0, 0, 4)
 }
 
-// The sends of a batch that were taken are those that must arrive.
 func TestTheMarksOfABatchThatWereTakenAreKept(t *testing.T) {
 	l := &load{options: GeneratorOptions{Batch: 3}, accepted: harness.NewSequenceSet()}
 	s := &sender{load: l, first: 60}

@@ -8,8 +8,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// measureCeiling takes the limit of the generator itself, with this load in a
-// closed loop, and puts it into the report.
+// measureCeiling records the generator's maximum rate for this load against a trivial server.
 func (s *session) measureCeiling(ctx context.Context, o GeneratorOptions) (err error) {
 	p, err := startPart(ctx, s.options.Child, roleTrivial, struct{}{})
 	if err != nil {
@@ -22,7 +21,7 @@ func (s *session) measureCeiling(ctx context.Context, o GeneratorOptions) (err e
 	}
 	s.progress.passing("the generator's own limit …")
 	o.URL, o.Targets, o.Rate = "http://"+ready.Addr, []string{"http://127.0.0.1:1/"}, Rate{}
-	o.Batch = 0 // the trivial server knows one answer
+	o.Batch = 0 // the trivial server has no batch API
 	o.Warmup = sized(&s.options, 100*time.Millisecond, 500*time.Millisecond)
 	o.Duration = sized(&s.options, 500*time.Millisecond, 3*time.Second)
 	g, err := startGenerator(ctx, s.options.Child, o)

@@ -13,7 +13,7 @@ import (
 	"github.com/harepost/harepost/internal/schedpolicy"
 )
 
-// The roles that Child plays.
+// The roles of a child process.
 const (
 	roleReceiver  = "receiver"
 	roleForwarder = "forwarder"
@@ -21,18 +21,17 @@ const (
 	roleTrivial   = "trivial"
 )
 
-// A request is one line from the parent to a child, after the first line, which
-// holds the options of the child's role.
+// A request is a line from the parent to a child. The first line holds the role's options instead.
 type request struct {
 	Do       string        `json:"do"`
 	Path     string        `json:"path,omitempty"`        // of a profile
 	Duration time.Duration `json:"duration_ns,omitempty"` // of a profile
 
 	Port      int    `json:"port,omitempty"`      // of a switch, see Receiver.Switch
-	Behaviour string `json:"behaviour,omitempty"` // likewise
+	Behaviour string `json:"behaviour,omitempty"` // of a switch
 	Reader    int    `json:"reader,omitempty"`    // see Receiver.Recent
 	Name      string `json:"name,omitempty"`      // of a TXT record, see Receiver.Prove
-	Text      string `json:"text,omitempty"`      // likewise
+	Text      string `json:"text,omitempty"`      // of a TXT record
 }
 
 const (
@@ -49,7 +48,7 @@ type (
 	trivialReady   struct{ Addr string }
 )
 
-// generatorSaid is one line of a generator: how far it is, or what it did.
+// generatorSaid is one line of a generator's output: its progress or its final result.
 type generatorSaid struct {
 	Generating *Generating `json:"generating,omitempty"`
 	Done       *Generated  `json:"done,omitempty"`
@@ -59,15 +58,14 @@ type forwarderStatus struct {
 	Lost uint64 `json:"lost"`
 }
 
-// Child plays one role of the harness, a process of its own, until in ends: it
-// reads requests from in and answers on out, one line of JSON each. Only the
-// harness starts it; a command line hides it.
+// Child runs one role in the current process. It reads requests from in and writes replies to out,
+// one line of JSON each, until in is closed.
 //
-// A generator and a receiver set SCHED_BATCH for the whole process. The forwarder and
-// the trivial server stand in for a measured system and keep the normal policy.
+// The generator and the receiver set SCHED_BATCH for the whole process. The forwarder and the
+// trivial server stand in for a measured system and keep the normal policy.
 func Child(ctx context.Context, role string, in io.Reader, out io.Writer) error {
 	if role == roleGenerator || role == roleReceiver {
-		_ = schedpolicy.SetBatch() // Measure has tried the same, and reports a refusal
+		_ = schedpolicy.SetBatch() // the parent makes the same call and reports a failure
 	}
 	lines := talk{json.NewDecoder(in), json.NewEncoder(out)}
 	var err error
@@ -89,13 +87,13 @@ func Child(ctx context.Context, role string, in io.Reader, out io.Writer) error 
 	return nil
 }
 
-// talk is the child's end of the conversation.
+// talk is the child's end of the pipes to its parent.
 type talk struct {
 	dec *json.Decoder
 	enc *json.Encoder
 }
 
-// serve answers requests until the parent ends the conversation.
+// serve replies to requests until the parent closes the pipe.
 func (t talk) serve(answer func(request) (any, error)) error {
 	for {
 		var r request

@@ -15,8 +15,7 @@ import (
 // clusterNodes is the number of nodes of a measured cluster.
 const clusterNodes = 3
 
-// startCluster starts a cluster on new data directories and makes accounts. The system's
-// URL is that of the leader.
+// startCluster starts a cluster in dir and creates accounts. The system's URL is the leader's.
 func startCluster(ctx context.Context, o Options, accounts int, dir string) (*system, error) {
 	c, err := openCluster(o, dir)
 	if err != nil {
@@ -63,11 +62,11 @@ func readyCluster(ctx context.Context, c *harness.Cluster) (*harness.Server, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, readyWait)
 	defer cancel()
-	return c.Leader(ctx) // on a busy machine the nodes may be electing another one
+	return c.Leader(ctx) // a busy machine may have triggered another election
 }
 
-// failOver kills the leader and returns how long it takes until another node accepts a
-// send that is made after that. Then it starts the killed node again.
+// failOver kills the leader and returns the time until another node accepts a new send. It restarts
+// the killed node before it returns.
 func failOver(ctx context.Context, c *harness.Cluster, key, target string) (time.Duration, error) {
 	leader, err := readyCluster(ctx, c)
 	if err != nil {

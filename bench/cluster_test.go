@@ -10,13 +10,12 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// One node and three take turns, and what three reach of one is said. The leader
-// is killed, and what the system costs is the sum of its processes.
+// The scenario reports ratios and failover times, and sums the memory of the three nodes.
 func TestClusterScenario(t *testing.T) {
 	t.Parallel()
 	nothing := func(f report.Finding) bool { return f.Value <= 0 }
 	var r *report.Report
-	// On a busy machine nothing may be accepted for as long as is measured.
+	// A busy machine may accept nothing in a short round.
 	for d := time.Second; d < 20*time.Second && (r == nil || slices.ContainsFunc(r.Findings, nothing)); d *= 4 {
 		r = playFor(t, &Cluster{Options: smallOptions(t), Traffic: Traffic{Rate: ConstantRate(100)}, Connections: []int{4}, Failovers: 2}, d)
 	}
@@ -24,7 +23,7 @@ func TestClusterScenario(t *testing.T) {
 	if got := played(r); !slices.Equal(got, want) {
 		t.Errorf("rounds of %q, want %q", got, want)
 	}
-	if one, three := r.Rounds[0].Values[report.RSS], r.Rounds[1].Values[report.RSS]; three < 1.4*one { // the race detector has its own use of memory
+	if one, three := r.Rounds[0].Values[report.RSS], r.Rounds[1].Values[report.RSS]; three < 1.4*one { // less than 3, because of the race detector's overhead
 		t.Errorf("one node has %g bytes in memory, three have %g", one, three)
 	}
 	var names []string
@@ -48,8 +47,7 @@ func TestClusterScenario(t *testing.T) {
 	}
 }
 
-// Settings of a cluster are measured beside the default and held against it, each in
-// nodes that have its flags.
+// Each combination of settings is compared with the default cluster.
 func TestClusterSettings(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -107,7 +105,6 @@ func TestAPlanHasFlags(t *testing.T) {
 	}
 }
 
-// What makes no sense together is refused.
 func TestClusterScenarioRefuses(t *testing.T) {
 	f := func(words string, c *Cluster) {
 		t.Helper()

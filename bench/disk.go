@@ -7,21 +7,18 @@ import (
 	"strconv"
 )
 
-// A disk is the block device below a directory, as far as Linux tells. What it
-// counts is what reached the device, from whoever on the machine: the round of
-// the forwarder, which writes nothing, shows what the others wrote meanwhile.
+// A disk is the block device that holds a directory. Its counter includes the writes of all
+// processes; a round of the forwarder, which writes nothing, shows that background level.
 //
-// The obvious source, write_bytes in /proc/<pid>/io, is of no use: the kernel
-// adds the size of the whole folio each time one is dirtied, and with ext4's
-// large folios a log that syncs 10 KiB at a time is billed megabytes for it. It
-// read 230 bytes for each byte of payload where the device had got about 2.
+// write_bytes in /proc/<pid>/io is unusable: the kernel adds a whole folio each time one is
+// dirtied, so with ext4's large folios a sync of 10 KiB counts as megabytes. It showed 230 bytes
+// per payload byte when the device had received about 2.
 type disk struct {
-	name string // empty: not known, as below overlay file systems
+	name string // empty if unknown, as under an overlay file system
 	dir  string
 }
 
-// writtenBytes is what the device has written since the machine started; 0
-// where the device is not known.
+// writtenBytes returns the bytes written to the device since boot, or 0 if it is unknown.
 func (d disk) writtenBytes() (uint64, error) {
 	if d.name == "" {
 		return 0, nil
@@ -33,8 +30,7 @@ func (d disk) writtenBytes() (uint64, error) {
 	return writtenOfStat(stat)
 }
 
-// writtenOfStat reads the seventh field of a block device's stat: sectors
-// written, of 512 bytes whatever the device's own size is.
+// writtenOfStat parses field 7 of a block device's stat file: 512-byte sectors written.
 func writtenOfStat(stat []byte) (uint64, error) {
 	fields := bytes.Fields(stat)
 	if len(fields) < 7 {

@@ -23,8 +23,7 @@ func findDisk(dir string) disk {
 	return d
 }
 
-// flush writes out everything that the file system still holds in memory, so
-// that it counts now and not in a later sample.
+// flush writes the file system's dirty pages, so that they do not count in a later sample.
 func (d disk) flush() error {
 	dir, err := os.Open(d.dir)
 	if err != nil {
@@ -36,7 +35,7 @@ func (d disk) flush() error {
 	return nil
 }
 
-// filesystem names the file system that holds dir.
+// filesystem returns the type of the file system that holds dir.
 func filesystem(dir string) string {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(dir, &fs); err != nil {

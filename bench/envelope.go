@@ -8,8 +8,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// An envelope is what the forwarder needs of a send request. Its slices point
-// into the request.
+// An envelope holds the forwarded fields of a send request. Its slices alias the request.
 type envelope struct {
 	Target []byte // as written between the quotes
 	Method []byte // empty: POST
@@ -18,10 +17,8 @@ type envelope struct {
 
 var errNoTarget = errors.New("no target")
 
-// readEnvelope finds the top-level fields of a send request. It is as cheap as
-// it can be, since the forwarder is to be the cheapest thing that delivers: it
-// finds where values end and validates nothing else. An escaped target or method
-// is refused, an escaped body is unescaped.
+// readEnvelope extracts the fields of a send request without validating the rest. It unescapes the
+// body, and rejects a target or method that contains escapes.
 func readEnvelope(request []byte) (envelope, error) {
 	var e envelope
 	if err := eachMember(request, e.set); err != nil {
@@ -33,8 +30,7 @@ func readEnvelope(request []byte) (envelope, error) {
 	return e, nil
 }
 
-// eachMember calls member with the name, in its quotes, and the value of every
-// member of an object.
+// eachMember calls member with the quoted name and the raw value of each member of an object.
 func eachMember(object []byte, member func(name, value []byte) error) error {
 	s := scanner{data: object}
 	if err := s.expect('{'); err != nil {
@@ -86,8 +82,7 @@ func plainString(value []byte) ([]byte, error) {
 	return value[1 : len(value)-1], nil
 }
 
-// bodyBytes returns what the API sends for a body: the content of a string, the
-// bytes of anything else as they came, nothing for null.
+// bodyBytes returns the bytes to deliver: a string's content, nothing for null, or the raw JSON.
 func bodyBytes(value []byte) ([]byte, error) {
 	switch {
 	case string(value) == "null":
@@ -101,7 +96,7 @@ func bodyBytes(value []byte) ([]byte, error) {
 	}
 }
 
-// A scanner walks over JSON values without reading them.
+// A scanner finds the boundaries of JSON values.
 type scanner struct {
 	data []byte
 	at   int
@@ -111,7 +106,7 @@ func (s *scanner) fault() error {
 	return fmt.Errorf("no JSON at byte %d", s.at)
 }
 
-// peek skips white space and returns the next byte without taking it.
+// peek skips white space and returns the next byte without consuming it.
 func (s *scanner) peek() (byte, error) {
 	for ; s.at < len(s.data); s.at++ {
 		switch c := s.data[s.at]; c {
@@ -131,7 +126,7 @@ func (s *scanner) expect(want byte) error {
 	return nil
 }
 
-// value takes one value and returns its bytes.
+// value consumes one value and returns its bytes.
 func (s *scanner) value() ([]byte, error) {
 	c, err := s.peek()
 	if err != nil {
@@ -162,7 +157,7 @@ func (s *scanner) skipString() error {
 	return s.fault()
 }
 
-// skipNested takes an object or array by counting brackets outside of strings.
+// skipNested consumes an object or array by counting brackets outside strings.
 func (s *scanner) skipNested() error {
 	depth := 0
 	for s.at < len(s.data) {
@@ -185,7 +180,7 @@ func (s *scanner) skipNested() error {
 	return s.fault()
 }
 
-// skipWord takes a number, true, false or null.
+// skipWord consumes a number, true, false or null.
 func (s *scanner) skipWord() error {
 	start := s.at
 	for s.at < len(s.data) && bytes.IndexByte([]byte(",:{}[]\" \t\r\n"), s.data[s.at]) < 0 {

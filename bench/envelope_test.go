@@ -42,8 +42,7 @@ func TestEnvelopeRefuses(t *testing.T) {
 	}
 }
 
-// On every request that is JSON, the cheap scanner agrees with a real parser;
-// on everything else it only has to come back.
+// The scanner agrees with a JSON parser on valid requests, and terminates on all other input.
 func FuzzEnvelope(f *testing.F) {
 	f.Add([]byte(`{"target":"http://a/","body":{"a":[1,"\"}"]},"method":"PUT"}`))
 	f.Add([]byte(`{"target":"http://a/","body":"\u00e9"}`))
@@ -63,8 +62,8 @@ func FuzzEnvelope(f *testing.F) {
 	})
 }
 
-// parseEnvelope reads the same with a JSON parser; false for what is no valid
-// request, or one whose names, target or method are escaped.
+// parseEnvelope is the reference parser. It reports false for invalid requests and for escaped
+// names, targets or methods.
 func parseEnvelope(request []byte) (e envelope, ok bool) {
 	var fields map[string]json.RawMessage
 	if !jsontext.Value(request).IsValid() || json.Unmarshal(request, &fields) != nil {
@@ -78,7 +77,7 @@ func parseEnvelope(request []byte) (e envelope, ok bool) {
 		}
 	}
 	if names != known {
-		return e, false // one is escaped, or stands elsewhere too
+		return e, false // a name is escaped or also occurs elsewhere
 	}
 	text := func(name string) ([]byte, bool) {
 		raw, has := fields[name]

@@ -14,16 +14,15 @@ import (
 )
 
 const (
-	// batchSenders is how many batches of a filler are under way at once.
+	// batchSenders is the number of concurrent batches.
 	batchSenders = 4
-	// batchSends is how many sends one of them has.
+	// batchSends is the number of sends in a batch.
 	batchSends = 1000
-	// fillPayload is the size of their payloads.
+	// fillPayload is the payload size in bytes.
 	fillPayload = 300
 )
 
-// A filler makes a number of sends by the batch API, as fast as it is let, and
-// sends again what was refused for now.
+// A filler submits a fixed number of sends through the batch API, retrying refused ones.
 type filler struct {
 	client *client.Client
 	run    uint32 // of the marks
@@ -33,7 +32,7 @@ type filler struct {
 	next      atomic.Int64 // sequence number of the next batch's first send
 	accepted  atomic.Uint64
 	refused   atomic.Uint64
-	marks     *harness.SequenceSet // of what was accepted
+	marks     *harness.SequenceSet // of accepted sends
 	latencies *latencyRecorder
 	half      atomic.Pointer[time.Time] // when half was accepted
 
@@ -63,13 +62,13 @@ func (f *filler) fill(ctx context.Context) error {
 	sending.Wait()
 	f.took = now().sub(f.began)
 	close(errs)
-	if err, failed := <-errs; failed { // the first, of which the others follow
+	if err, failed := <-errs; failed { // the first error caused the others
 		return fmt.Errorf("fill: %w", err)
 	}
 	return nil
 }
 
-// send takes batches until there are none.
+// send posts batches until none is left.
 func (f *filler) send(ctx context.Context) error {
 	for {
 		first := int(f.next.Add(batchSends)) - batchSends
@@ -89,8 +88,7 @@ func (f *filler) send(ctx context.Context) error {
 	}
 }
 
-// try posts one batch. What was refused for now is returned, after as long as
-// that asks for.
+// try posts one batch, waits for any Retry-After, and returns the sends that were refused.
 func (f *filler) try(ctx context.Context, sends []uint32) (left []uint32, err error) {
 	began := now()
 	results, err := f.client.SendLines(ctx, f.lines(sends))
@@ -122,8 +120,7 @@ func (f *filler) try(ctx context.Context, sends []uint32) (left []uint32, err er
 	return left, err
 }
 
-// refusedFor is how long to wait after a refusal; false for any other error, or
-// none.
+// refusedFor reports whether err is a 429 or 503, and how long to wait before retrying.
 func refusedFor(err error) (time.Duration, bool) {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok || e.Status != http.StatusServiceUnavailable && e.Status != http.StatusTooManyRequests {
@@ -150,13 +147,12 @@ func (f *filler) lines(sends []uint32) []byte {
 	return b
 }
 
-// generating is how far it is.
+// generating returns the counts so far.
 func (f *filler) generating() Generating {
 	return Generating{At: now(), Attempted: uint64(f.count), Accepted: f.accepted.Load(), Refused: f.refused.Load()}
 }
 
-// generated is what it did, once fill has returned. Latencies are those of whole
-// batches.
+// generated returns the totals after fill has returned. Latencies are per batch.
 func (f *filler) generated() Generated {
 	accepted := f.accepted.Load()
 	return Generated{

@@ -14,11 +14,10 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// A hesitant server refuses the first batches whole, and of each further one the
-// send that it has not seen before and whose number ends with 7.
+// hesitant refuses the first batches entirely, and then each send whose number ends in 7, once.
 type hesitant struct {
 	mu       sync.Mutex
-	refusals int // of whole batches, left
+	refusals int // whole batches still to refuse
 	seen     map[uint32]int
 	taken    map[uint32]int
 }
@@ -67,8 +66,6 @@ func fillerOf(t *testing.T, server http.RoundTripper, count int) *filler {
 	return newFiller(c, 7, "http://target.test/", count)
 }
 
-// What is refused for now is sent again, once the server's advice is kept, and
-// nothing is taken twice.
 func TestAFillerComesBackWhenItIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count = 2500
@@ -78,7 +75,7 @@ func TestAFillerComesBackWhenItIsTold(t *testing.T) {
 		if err := f.fill(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(began); took != 5*time.Second { // 3 s for the batch, 2 s for some of it
+		if took := time.Since(began); took != 5*time.Second { // 3 s for whole batches, 2 s for single sends
 			t.Errorf("filled in %s, want 5 s", took)
 		}
 		for n := range uint32(count) {
@@ -102,7 +99,6 @@ func (r refusing) RoundTrip(*http.Request) (*http.Response, error) {
 	return answered(int(r), `{"error":"no"}`), nil
 }
 
-// What will not pass ends the fill.
 func TestAFillerGivesUpOnOtherErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, status := range []int{http.StatusUnauthorized, http.StatusInsufficientStorage} {

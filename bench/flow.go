@@ -10,27 +10,24 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// A flow is the traffic of one generator to one receiver, beside others through
-// the same engine. The first goes through the engine. Flows have receivers of their own, so that their losses and
-// latencies are told apart.
+// A flow is the traffic from one generator to one receiver. Concurrent flows share an engine but
+// have separate receivers, so that losses and latencies are counted per flow.
 type flow struct {
-	at        report.Load // of its rounds
-	account   int         // its first; flows of one number share an account
-	accounts  int         // how many it has. Default: 1
+	at        report.Load // labels the flow's rounds
+	account   int         // index of its first account
+	accounts  int         // number of accounts; default 1
 	receiver  ReceiverOptions
-	behaviour string // of all its targets, see behaviour; empty: they behave well
-	// targets says which URLs are sent to, and how often, by what the receiver
-	// has. Default: all of them.
+	behaviour string // of all its targets; empty: they respond with 200
+	// targets selects the URLs to send to from the receiver's URLs. Default: all of them.
 	targets   func([]string) []string
 	generator GeneratorOptions
-	forwarded bool          // it goes through a forwarder, beside the engine
-	duration  time.Duration // of its load, after the warm-up. Default: the scenario's
-	// after is called when all loads have ended, before what is on its way is
-	// waited for. Nil: nothing is to be done.
+	forwarded bool          // use a forwarder instead of the engine; not for the first flow
+	duration  time.Duration // after the warm-up; default: the scenario's
+	// after, if set, is called when all generators have stopped, before the drain.
 	after func(*flowing) error
 }
 
-// A flowing is a flow while it runs, and what was found when it has.
+// A flowing is a flow in progress and, once finished, its results.
 type flowing struct {
 	flow
 	bout
@@ -38,8 +35,8 @@ type flowing struct {
 	round    report.Round
 }
 
-// together plays flows at once through one engine, calls during with them while
-// they run, and adds a round of each to the report. During may be nil.
+// together runs flows concurrently through one engine and adds a round for each to the report. It
+// calls during, if not nil, while they run.
 func (s *session) together(ctx context.Context, number int, flows []flow, during func(context.Context, []*flowing) error) (all []*flowing, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -91,7 +88,7 @@ func (s *session) together(ctx context.Context, number int, flows []flow, during
 	return all, nil
 }
 
-// beside is the same stage with a receiver of its own, which the caller closes.
+// beside returns a copy of the testbed with a new receiver, which the caller must close.
 func (s *stage) beside(ctx context.Context, o ReceiverOptions) (*stage, error) {
 	own := *s
 	setDefault(&o.Run, s.run)
@@ -108,7 +105,7 @@ func (s *stage) beside(ctx context.Context, o ReceiverOptions) (*stage, error) {
 	return &own, nil
 }
 
-// prepare completes what the generator is told.
+// prepare fills in the generator options of a flow.
 func (s *session) prepare(f flow, st *stage) *flowing {
 	g := f.generator
 	g.Targets = slices.Clone(st.targets)
@@ -120,7 +117,7 @@ func (s *session) prepare(f flow, st *stage) *flowing {
 			g.Targets[i] += behaviourPrefix[1:] + f.behaviour + "/"
 		}
 	}
-	if !f.forwarded { // a forwarder knows no accounts
+	if !f.forwarded { // a forwarder has no accounts
 		g.Keys = st.system.keys[f.account : f.account+max(f.accounts, 1)]
 	}
 	g.Warmup, g.Duration = s.options.Warmup, s.options.Duration
@@ -130,8 +127,7 @@ func (s *session) prepare(f flow, st *stage) *flowing {
 	return &flowing{flow: f, bout: bout{stage: st, plan: plan{system: st.system.name, load: f.at, generator: g}}}
 }
 
-// runFlows loads the engine with all flows. It returns when all have ended, and
-// ends them when one fails.
+// runFlows runs the generators of all flows and waits for them. The first error cancels the rest.
 func (s *session) runFlows(ctx context.Context, number int, all []*flowing, during func(context.Context, []*flowing) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -141,12 +137,12 @@ func (s *session) runFlows(ctx context.Context, number int, all []*flowing, duri
 		if i == 0 {
 			tell = s.progress.watch(f.plan, number)
 		}
-		go func() { results <- f.load(ctx, tell) }() // read below
+		go func() { results <- f.load(ctx, tell) }()
 	}
 	running := len(all)
 	if during != nil {
 		running++
-		go func() { results <- during(ctx, all) }() // read below
+		go func() { results <- during(ctx, all) }()
 	}
 	var first error
 	for range running {
@@ -158,7 +154,7 @@ func (s *session) runFlows(ctx context.Context, number int, all []*flowing, duri
 	return first
 }
 
-// finish waits for what is on its way, and fills the round.
+// finish waits for outstanding deliveries and computes the flow's round.
 func (f *flowing) finish(ctx context.Context, number, flows int) error {
 	if err := f.drain(ctx); err != nil {
 		return err
@@ -169,7 +165,7 @@ func (f *flowing) finish(ctx context.Context, number, flows int) error {
 	f.round = f.result(f.arrivals)
 	f.round.System, f.round.Load, f.round.Number = f.plan.system, f.at, number
 	if flows > 1 {
-		// The process and the disk are those of all flows.
+		// CPU and disk use cannot be attributed to one flow.
 		for _, name := range []string{report.CPU, report.WrittenBytes, report.WrittenPerByte} {
 			delete(f.round.Values, name)
 			for _, sample := range f.round.Timeline {
@@ -180,16 +176,14 @@ func (f *flowing) finish(ctx context.Context, number, flows int) error {
 	return nil
 }
 
-// switchTo changes how a port of the flow's receiver behaves, see Receiver.Switch,
-// and returns when it was.
+// switchTo changes the behaviour of a receiver port and returns the time of the change.
 func (f *flowing) switchTo(port int, behaviour string) (moment, error) {
 	var c ReceiverCounts
 	err := f.stage.receiver.ask(request{Do: doSwitch, Port: port, Behaviour: behaviour}, &c)
 	return c.At, err
 }
 
-// besideAlone says how many times greater a number is beside something than
-// alone: the median over the rounds, each paired with its own.
+// besideAlone adds a finding: the median ratio of a value under two loads, paired by round.
 func (s *session) besideAlone(name string, beside, alone report.Load, number func(report.Round) float64) {
 	var ratios []float64
 	with, without := s.rounds(report.Engine, beside), s.rounds(report.Engine, alone)
@@ -205,13 +199,12 @@ func (s *session) besideAlone(name string, beside, alone report.Load, number fun
 	s.find(name, median(ratios), "×", report.Lower)
 }
 
-// percentile reads a percentile of a round's latency.
+// percentile returns a function that reads a latency percentile from a round.
 func percentile(latency string, percent float64) func(report.Round) float64 {
 	return func(r report.Round) float64 { return quantile(r.Latencies[latency], percent) }
 }
 
-// engineOnly refuses what does not go with a scenario that measures an engine
-// that it starts itself.
+// engineOnly rejects --url and --systems for scenarios that must start their own engine.
 func engineOnly(o *Options) error {
 	if o.URL != "" || len(o.Systems) > 0 && !slices.Equal(o.Systems, []string{report.Engine}) {
 		return errors.New("bench: this scenario measures an engine that it starts itself")
@@ -231,8 +224,7 @@ func atLeast(least float64, numbers map[string]float64) error {
 	return errors.Join(errs...)
 }
 
-// peak is the greatest rate a second, over a window of so many steps, that began
-// between two moments.
+// peak returns the highest attempt rate of any window of steps that starts between from and to.
 func (l timeline) peak(from, to moment, window int) float64 {
 	step := moment(timelineStep)
 	first := max(int((from-l.Began)/step), 0)
@@ -248,7 +240,7 @@ func (l timeline) peak(from, to moment, window int) float64 {
 	return float64(most) / (time.Duration(window) * timelineStep).Seconds()
 }
 
-// above is how many attempts since a moment were beyond a rate, second by second.
+// above returns the number of attempts after from that exceeded rate, summed per second.
 func (l timeline) above(from moment, rate float64) (above float64) {
 	for _, n := range l.seconds(from, second) {
 		above += max(n-rate, 0)
@@ -256,8 +248,8 @@ func (l timeline) above(from moment, rate float64) (above float64) {
 	return above
 }
 
-// longestAbove is the longest time since a moment in which every second, begun at
-// any step, had more attempts than a rate.
+// longestAbove returns the longest period after from in which every one-second window exceeded
+// rate.
 func (l timeline) longestAbove(from moment, rate float64) (longest time.Duration) {
 	run := 0
 	for _, n := range l.seconds(from, 1) {
@@ -271,8 +263,7 @@ func (l timeline) longestAbove(from moment, rate float64) (longest time.Duration
 	return longest
 }
 
-// seconds are the attempts of each second that began after a moment, so many steps
-// apart.
+// seconds returns the attempts in the one-second windows that start after from, stride steps apart.
 func (l timeline) seconds(from moment, apart int) (counts []float64) {
 	first := max(int((from-l.Began)/moment(timelineStep))+1, 0)
 	for i := first; i+second <= len(l.Attempts); i += apart {
@@ -285,7 +276,7 @@ func (l timeline) seconds(from moment, apart int) (counts []float64) {
 	return counts
 }
 
-// timeline is that of all groups of a receiver.
+// timeline returns the sum of the timelines of all groups.
 func (r receiverReport) timeline() (all timeline) {
 	for _, g := range r.PerGroup {
 		all.Began = g.Timeline.Began
@@ -298,5 +289,5 @@ func (r receiverReport) timeline() (all timeline) {
 	return all
 }
 
-// second is a window of a timeline.
+// second is the number of timeline steps in a second.
 const second = int(time.Second / timelineStep)

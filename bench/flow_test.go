@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A second of silence, two of 30 attempts each, one of 10, two of 20.
+// The timeline has six seconds with 0, 30, 30, 10, 20 and 20 attempts.
 func TestTimelineAboveARate(t *testing.T) {
 	line := timeline{Began: moment(time.Hour)}
 	for _, n := range []uint32{0, 3, 3, 1, 2, 2} {
@@ -23,11 +23,11 @@ func TestTimelineAboveARate(t *testing.T) {
 			t.Errorf("from %s: above %g/s for %s, want %s", from, rate, got, longest)
 		}
 	}
-	// One step after the moment is the first that is looked at.
+	// The first window starts one step after from.
 	const after = 900 * time.Millisecond
 	check(after, 30, 0, 0)
 	check(after, 29, 2, 2*time.Second)
-	check(after, 15, 40, 2700*time.Millisecond) // until the second of which 7 tenths are after the fall to 10
+	check(after, 15, 40, 2700*time.Millisecond) // the last window reaches 0.7 s into the second with 10
 	check(after, 9, 65, 5*time.Second)
 	check(3900*time.Millisecond, 15, 10, 2*time.Second)
 	check(time.Hour, 0, 0, 0)

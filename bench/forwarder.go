@@ -16,37 +16,34 @@ import (
 
 // ForwarderOptions configure a Forwarder.
 type ForwarderOptions struct {
-	// Workers forward at the same time. Default 256.
+	// Workers is the number of concurrent outbound requests. Default: 256.
 	Workers int
-	// QueueRequests bounds the channel between the server and the workers.
-	// When it is full a request waits for room, and is answered 503 after
-	// queueWait: so what is accepted is delivered. Default 1,024.
+	// QueueRequests bounds the queue between the server and the workers. When it is full, a request
+	// waits up to queueWait and then gets a 503. Default: 1,024.
 	QueueRequests int
 	// CA is the PEM text of additional authorities that https targets may use.
 	CA string
 }
 
 const (
-	// queueWait bounds how long a request waits for room in the queue.
+	// queueWait bounds how long a request waits for space in the queue.
 	queueWait = 5 * time.Second
 	dialWait  = 5 * time.Second
 	// maxHosts bounds the destinations of one forwarder.
 	maxHosts = 1024
 )
 
-// A Forwarder is the yardstick: it takes the requests that the engine takes,
-// answers 202 at once, forwards the body to the target and keeps nothing. What
-// cannot be forwarded is lost, and counted.
+// A Forwarder accepts the engine's send requests, responds with 202 immediately and forwards each
+// body to its target. It stores nothing, so a failed request is lost.
 type Forwarder struct {
 	server  *server
 	queue   chan *forwarding
 	spare   sync.Pool // of *forwarding
 	workers sync.WaitGroup
 	closing sync.Once
-	err     error // of closing
+	err     error // returned by Close
 
-	// hosts is copied when a host is added, so that workers read it without a
-	// lock: the plain map look-up is all that a forwarding pays.
+	// hosts is copied on write, so that workers read it without a lock.
 	hosts   atomic.Pointer[map[string]*fasthttp.HostClient]
 	hostsMu sync.Mutex
 
@@ -55,8 +52,7 @@ type Forwarder struct {
 	lost     atomic.Uint64
 }
 
-// A forwarding is one request on its way. It owns its bytes, since fasthttp
-// reuses the request's after the answer.
+// A forwarding is a queued request. It owns its bytes, because fasthttp reuses its buffers.
 type forwarding struct{ target, method, body []byte }
 
 // NewForwarder listens on a free port of 127.0.0.1 and serves until Close.
@@ -89,11 +85,10 @@ func NewForwarder(o ForwarderOptions) (*Forwarder, error) {
 // Addr is the host and port the forwarder listens on.
 func (f *Forwarder) Addr() string { return f.server.listeners[0].Addr().String() }
 
-// Lost counts what was accepted and could not be forwarded.
+// Lost returns the number of accepted requests that could not be forwarded.
 func (f *Forwarder) Lost() uint64 { return f.lost.Load() }
 
-// Close stops accepting, forwards what is queued and waits for the workers. It
-// may be called twice.
+// Close stops accepting, drains the queue and waits for the workers. It may be called twice.
 func (f *Forwarder) Close() error {
 	f.closing.Do(func() {
 		f.err = f.server.close()
@@ -123,8 +118,7 @@ func (f *Forwarder) accept(ctx *fasthttp.RequestCtx) {
 	ctx.SetStatusCode(fasthttp.StatusAccepted)
 }
 
-// enqueue reports false when the queue stayed full. The timer is made only
-// then: the usual request pays one channel send.
+// enqueue reports false if the queue stayed full. The fast path creates no timer.
 func (f *Forwarder) enqueue(w *forwarding) bool {
 	select {
 	case f.queue <- w:
@@ -188,7 +182,7 @@ func hostOf(target []byte) ([]byte, error) {
 	return rest, nil
 }
 
-// client returns the client of a host, and makes it on the first use.
+// client returns the client for a host, creating it on first use.
 func (f *Forwarder) client(host []byte, isTLS bool) (*fasthttp.HostClient, error) {
 	if c := (*f.hosts.Load())[string(host)]; c != nil {
 		return c, nil
@@ -209,7 +203,7 @@ func (f *Forwarder) client(host []byte, isTLS bool) (*fasthttp.HostClient, error
 		MaxConns:  f.maxConns,
 		// fasthttp's own dialer caches addresses in a goroutine that never ends.
 		Dial: func(addr string) (net.Conn, error) { return net.DialTimeout("tcp", addr, dialWait) },
-		// One attempt, as the engine's: a resend would be a duplicate.
+		// Never resend, like the engine: that would create a duplicate.
 		RetryIfErr: func(*fasthttp.Request, int, error) (bool, bool) { return false, false },
 	}
 	hosts := make(map[string]*fasthttp.HostClient, len(old)+1)

@@ -14,7 +14,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// besides sends at the constant rate while work goes on, and makes a round of it.
+// besides makes fresh sends at a constant rate while work runs, and records them as a round.
 func (a *aftermath) besides(ctx context.Context, load report.Load, work func(context.Context) error) error {
 	a.arrival.Store(newLatencyRecorder())
 	answer := newLatencyRecorder()
@@ -42,12 +42,12 @@ func (a *aftermath) besides(ctx context.Context, load report.Load, work func(con
 	pacing.Wait()
 	close(due)
 	sending.Wait()
-	// What is on its way belongs to this phase.
+	// Deliveries still in flight belong to this phase.
 	cameBefore := a.freshSent
 	a.freshSent += sent - failed.Load()
 	underway, cancel := context.WithTimeout(ctx, arrivalWait)
 	defer cancel()
-	_ = a.until(underway, "fresh sends have arrived", func() (bool, error) { // what has not is lost
+	_ = a.until(underway, "fresh sends have arrived", func() (bool, error) { // a timeout shows as lost sends
 		return a.freshCame.Load() >= a.freshSent, nil
 	})
 	arrived := a.freshCame.Load() - cameBefore
@@ -66,10 +66,10 @@ func (a *aftermath) besides(ctx context.Context, load report.Load, work func(con
 	return errors.Join(err, ctx.Err())
 }
 
-// arrivalWait is for how long an accepted send is waited for before it is lost.
+// arrivalWait is the time after which an accepted send counts as lost.
 const arrivalWait = time.Minute
 
-// freshSenders is how many fresh sends may be on their way at once.
+// freshSenders bounds the concurrent fresh sends.
 const freshSenders = 64
 
 // pace says when each send is due, at the rate and whatever became of those before

@@ -8,21 +8,21 @@ import (
 	"time"
 )
 
-// A generation is a generator at work, in a process of its own.
+// A generation is a running generator process.
 type generation struct {
 	part *part
 	stop context.CancelFunc
-	far  atomic.Pointer[Generating] // what it said last
+	far  atomic.Pointer[Generating] // its latest progress
 
 	warm     chan struct{} // closed when the warm-up is over
-	measured chan struct{} // closed when the measuring is
+	measured chan struct{} // closed when the measurement is over
 	ended    chan struct{} // closed when the fields below are set
 	done     Generated
 	cpu      time.Duration
 	err      error
 }
 
-// startGenerator starts the load. Whoever calls it waits for its end.
+// startGenerator starts a generator process. The caller must call Wait.
 func startGenerator(ctx context.Context, child []string, o GeneratorOptions) (*generation, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Warmup+o.Duration+4*answerWait)
 	p, err := startPart(ctx, child, roleGenerator, o)
@@ -32,11 +32,11 @@ func startGenerator(ctx context.Context, child []string, o GeneratorOptions) (*g
 	}
 	g := &generation{part: p, stop: cancel, warm: make(chan struct{}), measured: make(chan struct{}), ended: make(chan struct{})}
 	g.far.Store(new(Generating))
-	go g.listen() // ends with the process; wait waits for it
+	go g.listen() // exits with the process
 	return g, nil
 }
 
-// listen hears what the generator says until it is done or gone.
+// listen reads the generator's output until it finishes or exits.
 func (g *generation) listen() {
 	defer close(g.ended)
 	defer g.stop()
@@ -60,14 +60,14 @@ func (g *generation) listen() {
 		}
 	}
 	if err := g.part.close(); err != nil {
-		g.err = err // it says why the line was not heard, too
+		g.err = err // more informative than the read error
 	}
 	if state := g.part.cmd.ProcessState; state != nil {
 		g.cpu = state.UserTime() + state.SystemTime()
 	}
 }
 
-// until waits for warm or measured.
+// until waits for reached to be closed. It returns an error if the generator exits first.
 func (g *generation) until(reached <-chan struct{}) error {
 	select {
 	case <-reached:
@@ -75,17 +75,17 @@ func (g *generation) until(reached <-chan struct{}) error {
 	case <-g.ended:
 	}
 	select {
-	case <-reached: // both at once
+	case <-reached: // both channels were ready
 		return nil
 	default:
 		return cmp.Or(g.err, errors.New("bench: the load ended early"))
 	}
 }
 
-// warmedUp waits until the measuring has begun.
+// warmedUp waits until the measurement has begun.
 func (g *generation) warmedUp() error { return g.until(g.warm) }
 
-// wait waits for the end of the load.
+// wait waits for the generator to exit and returns its result.
 func (g *generation) wait() (Generated, error) {
 	<-g.ended
 	return g.done, g.err

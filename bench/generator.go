@@ -10,59 +10,51 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// GeneratorOptions say what load to make.
+// GeneratorOptions describe the load to generate.
 type GeneratorOptions struct {
 	// URL of the system under load: scheme, host and port.
 	URL string `json:"url,omitempty"`
-	// CA is the PEM text of certificate authorities that are trusted beside those of
-	// the system.
+	// CA holds PEM certificates to trust in addition to the system's.
 	CA string `json:"ca,omitempty"`
-	// Direct posts the payloads to the targets themselves, as somebody would who
-	// has no system between. Then URL, Keys, Batch, Repeat and Delivery say nothing.
+	// Direct posts the payloads straight to the targets, ignoring URL, Keys and Delivery.
 	Direct bool `json:"direct,omitempty"`
 
-	// Keys are API keys, one of each account; sends take turns. None: no header.
+	// Keys are API keys, one per account, used round-robin. Without keys no header is sent.
 	Keys []string `json:"keys,omitempty"`
-	// Targets are the URLs to send to; the sends of an account take turns, and a
-	// URL that is there twice gets twice as much. A direct POST goes to that of its
-	// connection.
+	// Targets are used round-robin within each account; a URL listed twice gets twice the traffic.
+	// With Direct, each connection posts to one target.
 	Targets []string `json:"targets"`
 
-	// Connections to the system, one request under way on each. In an open loop
-	// they bound what is under way: what is due beyond it waits, and its waiting
-	// is part of its latency.
+	// Connections bounds the requests in flight. In an open loop, the time that a request waits for
+	// a free connection is part of its latency.
 	Connections int `json:"connections"`
-	// Rate is that of an open loop, in sends a second. Zero: a closed loop, in
-	// which each connection sends as soon as it has its answer.
+	// Rate selects an open loop. If it is zero, each connection sends as soon as it has a response.
 	Rate    Rate `json:"rate"`
 	Poisson bool `json:"poisson,omitempty"` // arrivals at random instead of evenly
 
-	Batch   int     `json:"batch,omitempty"` // sends of a batch; 0: POST /v1/send
+	Batch   int     `json:"batch,omitempty"` // sends per batch; 0: POST /v1/send
 	Payload Sizes   `json:"payload"`
-	Repeat  float64 `json:"repeat,omitempty"` // share of requests that repeat the last one, idempotency keys and all
-	// OrderingKeys is how many ordering keys the sends have, in turns. 0: none.
+	Repeat  float64 `json:"repeat,omitempty"` // share of requests that repeat the previous one exactly
+	// OrderingKeys is the number of ordering keys, used round-robin.
 	OrderingKeys int `json:"ordering_keys,omitempty"`
-	// Delivery is the JSON of every send's "delivery", its policy. Empty: none.
+	// Delivery, if set, is the JSON delivery policy of every send.
 	Delivery string `json:"delivery,omitempty"`
 
-	Warmup   time.Duration `json:"warmup_ns"`   // load before the measuring begins
-	Duration time.Duration `json:"duration_ns"` // of the measuring
+	Warmup   time.Duration `json:"warmup_ns"`   // unmeasured load at the start
+	Duration time.Duration `json:"duration_ns"` // of the measurement
 	Run      uint32        `json:"run"`         // written into every mark
 	Seed     uint64        `json:"seed"`        // of Poisson arrivals
 }
 
 const (
-	// answerWait bounds how long the generator waits for one answer, and for the
-	// backlog of an open loop at its end. The engine answers or refuses earlier.
+	// answerWait bounds the wait for one response, and for an open loop's backlog at its end.
 	answerWait = 30 * time.Second
-	// refusedPause is what a connection of a closed loop waits after 429 or 503:
-	// less than the Retry-After of whole seconds, so that the load comes back
-	// quickly, and long enough that refusals do not become the load. An open loop
-	// goes by its schedule.
+	// refusedPause is how long a closed-loop connection waits after a 429 or 503. It is shorter
+	// than Retry-After, so that the load recovers quickly, but refusals do not dominate it.
 	refusedPause = 50 * time.Millisecond
-	// failuresInRow is how many failed requests end a connection's work.
+	// failuresInRow is the number of consecutive failures after which a connection gives up.
 	failuresInRow = 10
-	// progressEvery is how often the generator says how far it is.
+	// progressEvery is the interval between progress reports.
 	progressEvery = 200 * time.Millisecond
 )
 
@@ -98,38 +90,36 @@ func (o GeneratorOptions) roots() (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// Generated says what a load did.
+// Generated holds the totals of a finished load.
 type Generated struct {
-	// Attempted sends had the sequence numbers below it.
+	// Attempted is the number of distinct sends. Their sequence numbers start at 0.
 	Attempted uint64 `json:"attempted"`
-	Accepted  uint64 `json:"accepted"`  // answered 202, each send once
-	Refused   uint64 `json:"refused"`   // answered 429 or 503
-	Unadvised uint64 `json:"unadvised"` // of those, without a Retry-After
-	Failed    uint64 `json:"failed"`    // any other answer, or none
-	Repeated  uint64 `json:"repeated"`  // made again on purpose
-	// Unsent were due, and no connection was free until the end.
+	Accepted  uint64 `json:"accepted"`  // distinct sends that got a 202
+	Refused   uint64 `json:"refused"`   // got a 429 or 503
+	Unadvised uint64 `json:"unadvised"` // refused without a Retry-After
+	Failed    uint64 `json:"failed"`    // got any other response, or none
+	Repeated  uint64 `json:"repeated"`  // repeated deliberately
+	// Unsent counts the sends that were due but never got a free connection.
 	Unsent uint64 `json:"unsent"`
-	// FirstFailure is the first reason, for the report.
+	// FirstFailure is the error of the first failed request.
 	FirstFailure string `json:"first_failure,omitempty"`
 
 	PayloadBytes     uint64        `json:"payload_bytes"`     // of accepted sends
-	MeasuredAccepted uint64        `json:"measured_accepted"` // answered while measuring, repetitions too
+	MeasuredAccepted uint64        `json:"measured_accepted"` // accepted during the measurement, with repetitions
 	MeasuredTime     time.Duration `json:"measured_ns"`
 	Began            moment        `json:"began"`
-	// AnswerLatency is of accepted requests: from when they were due in an open
-	// loop, from when they were made in a closed one.
+	// AnswerLatency covers accepted requests. In an open loop it starts when a request was due.
 	AnswerLatency report.Distribution `json:"answer_latency"`
-	// LateMax is how far the generator itself was behind its schedule: the most that
-	// a request came late for which a connection was waiting.
+	// LateMax is the generator's worst lag behind its schedule while a connection was free.
 	LateMax       time.Duration     `json:"late_max_ns"`
 	AcceptedMarks harness.Sequences `json:"accepted_marks"`
 }
 
-// Generating is what a load has done so far.
+// Generating holds the counts of a running load.
 type Generating struct {
 	At        moment `json:"at"`
 	Measuring bool   `json:"measuring,omitempty"` // the warm-up is over
-	Measured  bool   `json:"measured,omitempty"`  // and the duration too: answers under way are waited for
+	Measured  bool   `json:"measured,omitempty"`  // the measurement is over too
 	Attempted uint64 `json:"attempted"`
 	Accepted  uint64 `json:"accepted"`
 	Refused   uint64 `json:"refused"`

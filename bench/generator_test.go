@@ -16,8 +16,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// serving answers every request with answer, which gets its number and its body.
-// It closes when the test ends.
+// serving starts a server that computes each raw response from the request's number and body.
 func serving(t *testing.T, answer func(n int, body []byte) string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -66,11 +65,10 @@ func openLoad(url string, rate float64, duration time.Duration) GeneratorOptions
 	}
 }
 
-// A closed loop would show a stall in one send and send nothing meanwhile. Every
-// send that was due during it has waited, and has to say so.
+// An open loop has no coordinated omission: a stall adds to the latency of every send due in it.
 func TestAStallShowsInEverySendThatWasDue(t *testing.T) {
 	const duration, rate = 400 * time.Millisecond, 100
-	const more = 2 * time.Second // longer than a busy machine has a generator wait for its turn
+	const more = 2 * time.Second // longer than any scheduling delay on a busy machine
 	stalled := make(chan struct{})
 	url := serving(t, func(n int, _ []byte) string {
 		if n == 0 {
@@ -89,8 +87,7 @@ func TestAStallShowsInEverySendThatWasDue(t *testing.T) {
 	if g.Attempted != 40 || g.Accepted != 40 || g.Unsent != 0 || g.AnswerLatency.Count != 40 {
 		t.Fatalf("%d made, %d accepted, %d unsent, %d latencies; want all 40", g.Attempted, g.Accepted, g.Unsent, g.AnswerLatency.Count)
 	}
-	// The first one waited for all of the stall, the one in the middle for half of
-	// it. A busy machine makes it more.
+	// The first send waited for the whole stall, the middle one for half of it.
 	check := func(name string, gotMS float64, least time.Duration) {
 		t.Helper()
 		if gotMS < millis(least)*0.99 {
@@ -101,13 +98,12 @@ func TestAStallShowsInEverySendThatWasDue(t *testing.T) {
 	check("75th percentile", quantile(g.AnswerLatency, 75), duration*7/10)
 	check("median", quantile(g.AnswerLatency, 50), duration*45/100)
 	check("10th percentile", quantile(g.AnswerLatency, 10), duration*5/100)
-	// It was the server that was late.
+	// The server's stall must not count as generator lag.
 	if g.LateMax >= more {
 		t.Errorf("the generator says that it was %s late itself", g.LateMax)
 	}
 }
 
-// Sends that are due do not wait for those before them while connections are free.
 func TestAnOpenLoopHasManyUnderWay(t *testing.T) {
 	release := make(chan struct{})
 	var once sync.Once
@@ -115,7 +111,7 @@ func TestAnOpenLoopHasManyUnderWay(t *testing.T) {
 		if n == 7 {
 			once.Do(func() { close(release) })
 		}
-		<-release // none of the first 7 is answered before the eighth came
+		<-release // the first 7 responses wait for the eighth request
 		return answerAccepted
 	})
 	o := openLoad(url, 100, 200*time.Millisecond)
@@ -146,8 +142,7 @@ func TestTheWarmUpIsNotMeasured(t *testing.T) {
 	}
 }
 
-// A repeated key is the same request again, byte by byte: with any other body it
-// would be another send.
+// The API recognises a repetition only if the body is identical.
 func TestRepetitionsAreTheSameBytes(t *testing.T) {
 	var mu sync.Mutex
 	times := map[string]int{}
@@ -215,7 +210,7 @@ func TestADirectPostIsAcceptedWith200(t *testing.T) {
 		t.Errorf("%d accepted, %d marks, %v; want 20", g.Accepted, len(marks), err)
 	}
 	mu.Unlock()
-	// To the API, 200 is no acceptance.
+	// The API must respond with 202, so 200 is a failure.
 	o = openLoad(url, 200, 40*time.Millisecond)
 	if g, err := Generate(t.Context(), o, nil); err != nil || g.Accepted != 0 || g.Failed != 8 {
 		t.Errorf("%d accepted and %d failed, %v; want 8 failures", g.Accepted, g.Failed, err)
@@ -235,8 +230,6 @@ func TestASystemWithHTTPS(t *testing.T) {
 	}
 }
 
-// When nobody answers any more the load has an end, and what was due and not
-// sent is neither accepted nor forgotten.
 func TestWhatCannotBeSentIsCounted(t *testing.T) {
 	l := &load{options: GeneratorOptions{Batch: 10}, due: make(chan moment, 3), abort: make(chan struct{})}
 	l.giveUp = now() - 1

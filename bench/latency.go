@@ -9,25 +9,24 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// The range of the histograms. What is longer is counted as the longest: a
-// round does not wait longer for anything.
+// The range of a histogram. Values outside it are clamped.
 const (
 	shortestLatency = time.Microsecond
 	longestLatency  = 10 * time.Minute
 )
 
-// percents are the quantiles that a report has of a histogram.
+// percents are the percentiles in a report.
 var percents = []float64{10, 25, 50, 75, 90, 95, 99, 99.9, 99.99}
 
-// newHistogram has a resolution of so many significant digits, and at worst a
-// microsecond. Three digits take 160 KiB, two 24 KiB.
+// newHistogram returns a histogram of microseconds with the given number of significant digits.
+// Three digits take 160 KiB, two 24 KiB.
 func newHistogram(digits int) *hdrhistogram.Histogram {
 	return hdrhistogram.New(1, int64(longestLatency/shortestLatency), digits)
 }
 
 func recordLatency(h *hdrhistogram.Histogram, d time.Duration) {
 	d = min(max(d, shortestLatency), longestLatency)
-	// The value is inside the histogram's range, which is the only error.
+	// RecordValue fails only for values out of range.
 	_ = h.RecordValue(int64(d / shortestLatency))
 }
 
@@ -45,8 +44,7 @@ func distributionOf(h *hdrhistogram.Histogram) report.Distribution {
 	return d
 }
 
-// quantile is the value that percent of a distribution do not exceed; percent
-// is one of percents.
+// quantile returns a percentile of d in milliseconds, or 0 if d does not have it.
 func quantile(d report.Distribution, percent float64) float64 {
 	for _, q := range d.Quantiles {
 		if q.Percent == percent {
@@ -56,8 +54,7 @@ func quantile(d report.Distribution, percent float64) float64 {
 	return 0
 }
 
-// A latencyRecorder is a histogram that many goroutines record into. It is
-// sharded because one mutex would be the busiest word of the receiver.
+// A latencyRecorder is a histogram for concurrent use. It is sharded to avoid lock contention.
 type latencyRecorder struct {
 	shards [16]struct {
 		mu   sync.Mutex

@@ -15,17 +15,17 @@ import (
 // A load is one run of the generator.
 type load struct {
 	options  GeneratorOptions
-	roots    *x509.CertPool // nil: those of the system
+	roots    *x509.CertPool // nil: the system's
 	writer   *requestWriter
 	next     atomic.Uint64 // sequence number of the next send
 	accepted *harness.SequenceSet
 
 	measuring atomic.Bool
 	stopping  atomic.Bool
-	stop      chan struct{} // closed with stopping, for those who pause
-	abort     chan struct{} // closed when nothing is to be sent any more
+	stop      chan struct{} // closed when stopping is set, to wake paused senders
+	abort     chan struct{} // closed to drop the requests that are still due
 
-	// Of an open loop; due is nil in a closed one.
+	// These fields are used by an open loop. In a closed loop due is nil.
 	due         chan moment // from the pacer to the senders
 	measureFrom moment
 	giveUp      moment
@@ -35,11 +35,9 @@ type load struct {
 	firstFailed error
 }
 
-// Generate opens the connections, loads the system for Warmup and Duration,
-// waits for the answers under way and returns. It tells how far it is a few
-// times a second, and at both ends of the measuring, from its own goroutine; tell
-// may be nil. The error is of the load itself: refusals and failed requests
-// are counts.
+// Generate loads the system for Warmup plus Duration and waits for outstanding responses. It calls
+// notify, if not nil, a few times per second and at both ends of the measurement. Refused and
+// failed requests are counted in the result; they are not errors.
 func Generate(ctx context.Context, o GeneratorOptions, tell func(Generating)) (Generated, error) {
 	if err := o.validate(); err != nil {
 		return Generated{}, err
@@ -77,7 +75,7 @@ func Generate(ctx context.Context, o GeneratorOptions, tell func(Generating)) (G
 		running.Go(func() { errs <- s.run() })
 	}
 	ended := make(chan struct{})
-	go func() { // ends with the senders, and is waited for below
+	go func() {
 		running.Wait()
 		close(ended)
 	}()
@@ -96,7 +94,7 @@ func Generate(ctx context.Context, o GeneratorOptions, tell func(Generating)) (G
 	return l.result(senders, began, measured), failed
 }
 
-// openLoop starts the pacer, if there is to be one.
+// openLoop starts the pacer if the load is an open loop.
 func (l *load) openLoop(began moment) *sync.WaitGroup {
 	pacing := new(sync.WaitGroup)
 	o := l.options
@@ -111,8 +109,7 @@ func (l *load) openLoop(began moment) *sync.WaitGroup {
 	return pacing
 }
 
-// connect opens every connection before the load begins, so that none of it
-// meets a system still busy accepting.
+// connect opens all connections up front, so that accepting them is not part of the load.
 func (l *load) connect(ctx context.Context) ([]*sender, error) {
 	senders := make([]*sender, 0, l.options.Connections)
 	for i := range l.options.Connections {
@@ -128,8 +125,8 @@ func (l *load) connect(ctx context.Context) ([]*sender, error) {
 	return senders, nil
 }
 
-// keepTime runs the two phases, ends the load and returns how long was
-// measured. It returns early when all senders have, and when ctx ends.
+// keepTime times the warm-up and the measurement, stops the load and returns the measured time. It
+// returns early if all senders have exited or ctx is done.
 func (l *load) keepTime(ctx context.Context, senders []*sender, tell func(Generating), ended <-chan struct{}) time.Duration {
 	defer func() {
 		l.stopping.Store(true)
@@ -174,9 +171,8 @@ func (l *load) phase(ctx context.Context, d time.Duration, senders []*sender, te
 	}
 }
 
-// take returns the moment at which the next request is due, when it has come;
-// false at the end of the load. waited tells that the connection was there before
-// the moment: if the request is late nevertheless, the generator is.
+// take waits until the next request is due; ok is false at the end of the load. waited reports that
+// the sender was idle, so that any delay is the generator's own.
 func (l *load) take() (due moment, waited, ok bool) {
 	if l.due == nil {
 		return now(), false, !l.stopping.Load()
@@ -204,13 +200,13 @@ func (l *load) aborted() bool {
 	}
 }
 
-// ending tells that a lost connection is not needed again.
+// ending reports whether no requests remain, so that reconnecting is pointless.
 func (l *load) ending() bool {
 	return l.stopping.Load() && len(l.due) == 0
 }
 
-// measures tells whether a request that was due then is one of those measured.
-// A closed loop goes by when the answer came.
+// measures reports whether a request counts in the latency histogram. An open loop decides by the
+// due time, a closed loop by the time of the response.
 func (l *load) measures(due moment) bool {
 	if l.due == nil {
 		return l.measuring.Load()
@@ -218,10 +214,10 @@ func (l *load) measures(due moment) bool {
 	return due >= l.measureFrom
 }
 
-// each is how many sends one request has.
+// each returns the number of sends in a request.
 func (l *load) each() int { return max(l.options.Batch, 1) }
 
-// digits keeps the histograms of many connections within 100 MB or so.
+// digits returns a precision that keeps the histograms of all connections near 100 MB.
 func (l *load) digits() int {
 	if l.options.Connections > 512 {
 		return 2

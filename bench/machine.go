@@ -13,8 +13,7 @@ import (
 // inMemory are the file systems whose sync costs nothing.
 var inMemory = map[string]bool{"tmpfs": true, "ramfs": true}
 
-// describeMachine fills in what it can find out; what it cannot stays empty,
-// since no measurement depends on it.
+// describeMachine describes this machine. Fields that it cannot determine stay empty.
 func describeMachine(dir string) report.Machine {
 	m := report.Machine{CPUs: runtime.NumCPU(), CPU: runtime.GOARCH, Filesystem: filesystem(dir), Disk: findDisk(dir).name}
 	if info, err := os.ReadFile("/proc/cpuinfo"); err == nil {
@@ -39,9 +38,8 @@ func describeMachine(dir string) report.Machine {
 	return m
 }
 
-// setLoadPolicy gives this process SCHED_BATCH, which its generators and receivers set
-// for themselves. It needs the policy too: in some scenarios it generates load itself.
-// It returns the value of report.Machine.LoadPolicy.
+// setLoadPolicy sets SCHED_BATCH for this process, which generates load itself in some scenarios.
+// It returns the value for report.Machine.LoadPolicy.
 func setLoadPolicy() string {
 	if err := schedpolicy.SetBatch(); err != nil {
 		return err.Error()

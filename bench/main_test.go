@@ -21,8 +21,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// The test binary is also the programs that the harness starts: its own parts,
-// and a system under load that fails on purpose.
+// The test binary also acts as the child processes and as a faulty engine.
 func TestMain(m *testing.M) {
 	if runtime.GOOS != "linux" {
 		fmt.Println("skipped:", errNeedsLinux)
@@ -42,18 +41,16 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	// Under the race detector every program we start would wait a second at its
-	// end, in case a report is still being written.
+	// By default the race detector delays the exit of every child by a second.
 	os.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=20")
-	// fasthttp updates its Date header for the life of the process; its cleaners
-	// notice only at the end of a 10 s sleep that there is nothing left to clean.
+	// fasthttp's date updater never exits, and its cleaners exit only after a sleep of 10 s.
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*HostClient).connsCleaner"),
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
 }
 
-// smallOptions measure with the test binary's parts and its faulty system.
+// smallOptions returns options for a short run against the faulty engine.
 func smallOptions(t *testing.T, systems ...string) Options {
 	return Options{
 		Systems:    systems,
@@ -69,20 +66,20 @@ func smallOptions(t *testing.T, systems ...string) Options {
 	}
 }
 
-// smallThroughput is the plainest scenario in that size.
+// smallThroughput returns a Throughput scenario with smallOptions.
 func smallThroughput(t *testing.T, systems ...string) *Throughput {
 	return &Throughput{Options: smallOptions(t, systems...), Connections: []int{8}}
 }
 
-// A faulty system takes an engine's flags and answers an engine's routes, but
-// loses, repeats or delays deliveries as its further flags say.
+// faulty imitates the engine's flags and routes. Extra flags make it lose, repeat or delay
+// deliveries.
 type faulty struct {
 	node                      string // node id; empty outside a cluster
 	drop, repeat              int    // sequence numbers; -1: none
 	answerDelay, arrivalDelay time.Duration
 	client                    fasthttp.Client
 	sending                   sync.WaitGroup
-	slots                     chan struct{} // bounds what is being sent
+	slots                     chan struct{} // bounds concurrent deliveries
 }
 
 func serveFaulty(args []string) error {
@@ -155,7 +152,7 @@ func (f *faulty) send(ctx *fasthttp.RequestCtx) {
 	ctx.SetStatusCode(http.StatusAccepted)
 }
 
-// sendBatch takes a batch, but for every tenth send.
+// sendBatch accepts a batch except for every tenth send.
 func (f *faulty) sendBatch(ctx *fasthttp.RequestCtx) {
 	var sends []json.RawMessage
 	if err := json.Unmarshal(ctx.PostBody(), &sends); err != nil {
@@ -176,7 +173,7 @@ func (f *faulty) sendBatch(ctx *fasthttp.RequestCtx) {
 	ctx.SetBodyString(`{"results":[` + strings.Join(results, ",") + `]}`)
 }
 
-// deliver posts the body to the target, later.
+// deliver posts the body to the target in the background.
 func (f *faulty) deliver(e envelope) {
 	target, body := string(e.Target), append([]byte(nil), e.Body...)
 	m, _ := readMark(body)

@@ -6,7 +6,7 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// A payload is a JSON object that begins with its mark, and has text to its size:
+// A payload is a JSON object with a mark, padded with text to the requested size:
 //
 //	{"mark":"rrrrrrrrssssssssnnnnnnnnnnnnnnnn","text":"order 7gh3k2p0 paid …"}
 //	         |       |       moment of sending, ns of the system's monotonic clock
@@ -31,24 +31,21 @@ const (
 // maxSends bounds the sequence numbers of one round.
 const maxSends = harness.MaxSequence
 
-// A mark identifies one send of one run and says when it left.
+// A mark identifies one send of one run and records when it was sent.
 type mark struct {
 	Run      uint32
 	Sequence uint32
 	SentAt   moment
 }
 
-// A moment is a reading of the system's monotonic clock, comparable between
-// processes of one machine. time.Time's own monotonic reading is not: it counts
-// from the start of its process.
+// A moment is a reading of the system's monotonic clock. Unlike the monotonic reading in a
+// time.Time, it is comparable between processes.
 type moment int64
 
-// now reads the clock the way the time package does, without a system call:
-// the generator and the receiver do it for every send.
+// now returns the current moment without a system call. It is called for every send.
 func now() moment { return clock.moment + moment(time.Since(clock.read)) }
 
-// clock is one reading of the monotonic clock in both forms. time.Since is exact
-// from there on: it subtracts readings of that same clock.
+// clock pairs a time.Time with a Moment. Both use the same clock, so they do not drift apart.
 var clock = func() (c struct {
 	read   time.Time
 	moment moment
@@ -61,9 +58,8 @@ var clock = func() (c struct {
 
 func (m moment) sub(earlier moment) time.Duration { return time.Duration(m - earlier) }
 
-// appendPayload appends a payload of size bytes, at least minPayloadBytes, with
-// the mark and the text that belongs to its sequence number: the same in every
-// round and for every system.
+// appendPayload appends a payload of size bytes, which must be at least MinPayloadBytes. Its text
+// depends only on the sequence number, so every system gets the same payloads.
 func appendPayload(b []byte, size int, m mark) []byte {
 	b = append(b, markPrefix...)
 	b = appendMark(b, m)
@@ -88,7 +84,7 @@ func putHex(b []byte, v uint64) {
 	}
 }
 
-// readMark reads the mark of a payload; false where there is none.
+// readMark returns the mark of a payload, and whether it has one.
 func readMark(payload []byte) (mark, bool) {
 	if len(payload) < len(markPrefix)+markBytes || string(payload[:len(markPrefix)]) != markPrefix {
 		return mark{}, false

@@ -39,8 +39,7 @@ func TestWrittenOfStat(t *testing.T) {
 	}
 }
 
-// What is written and flushed must show in the disk's count: others may add to
-// it, nobody takes away.
+// Other processes may write too, so the test checks only a lower bound.
 func TestDiskCountsWhatIsFlushed(t *testing.T) {
 	d := findDisk(t.TempDir())
 	if d.name == "" {
@@ -85,7 +84,7 @@ func TestLatencyHistogram(t *testing.T) {
 		r.record(uint32(ms), time.Duration(ms+1)*time.Millisecond)
 	}
 	r.record(0, 0)
-	r.record(0, 100*longestLatency) // counted as the longest, not dropped
+	r.record(0, 100*longestLatency) // clamped, not dropped
 	s := r.distribution()
 	near := func(name string, got, want float64) {
 		if math.Abs(got-want) > want/100 {

@@ -84,7 +84,7 @@ type Options struct {
 	Terminal bool
 }
 
-// sized returns quick or real, whichever the size is.
+// sized returns quick with --quick, and full otherwise.
 func sized[T any](o *Options, quick, real T) T {
 	if o.Quick {
 		return quick
@@ -108,8 +108,7 @@ func (o *Options) complete() error {
 	return o.validate()
 }
 
-// measures sets the systems that are measured where none are named: a running
-// server takes the place of the engine.
+// measures sets the default for --systems. With --url, the server replaces the engine.
 func (o *Options) measures(systems ...string) {
 	switch {
 	case len(o.Systems) > 0:
@@ -126,8 +125,7 @@ func (o *Options) measures(systems ...string) {
 	o.addAgainst()
 }
 
-// measured is what of the systems is measured beside yardsticks: the engine or a
-// server.
+// measured returns the system under test: report.Engine, report.Server or "".
 func (o *Options) measured() string {
 	for _, s := range o.Systems {
 		if s == report.Engine || s == report.Server {
@@ -137,7 +135,7 @@ func (o *Options) measured() string {
 	return ""
 }
 
-// findPrograms sets the programs that the harness starts.
+// findPrograms defaults Engine and Child to the running program.
 func (o *Options) findPrograms() error {
 	if len(o.Engine) > 0 && len(o.Child) > 0 {
 		return nil
@@ -162,7 +160,7 @@ func setDefault[T comparable](field *T, value T) {
 	}
 }
 
-// systems are those that a scenario knows how to measure.
+// systems are the valid values of --systems.
 var systems = []string{report.Engine, report.Forwarder, report.Direct, report.Server, report.Cluster, report.Against}
 
 func (o *Options) validate() error {

@@ -6,23 +6,20 @@ import (
 )
 
 const (
-	// backlogRequests bounds the requests that are due and that no connection has
-	// taken yet. When it is full the pacer waits, and its moments do not: what is
-	// sent late is late by its own account.
+	// backlogRequests bounds the requests that are due and wait for a connection. At the bound the
+	// pacer blocks, but due times do not shift, so the delay still counts as latency.
 	backlogRequests = 1 << 16
-	// longestNap bounds how late the pacer notices that the load was ended.
+	// longestNap bounds how long the pacer takes to notice an abort.
 	longestNap = 50 * time.Millisecond
-	// busyNap is the least nap where sends are close to each other. Without it
-	// the pacer would cost a system call and a wake-up for each.
+	// busyNap is the minimum sleep at high rates. It avoids a system call per send.
 	busyNap = 100 * time.Microsecond
 )
 
-// pace puts the moment of each request of the open loop into due when it has
-// come, and closes due at the end of the schedule or when the load is aborted.
+// pace sends each request's due time to due when that time comes. It closes due at the end of the
+// schedule, or when abort is closed.
 //
-// It sleeps in the kernel, on a thread of its own: timers of the Go runtime come
-// up to a millisecond late where the process is idle otherwise, which is more
-// than what is measured.
+// It sleeps in the kernel on a dedicated thread. Go's timers fire up to a millisecond late in an
+// idle process, which is more than the latencies being measured.
 func (l *load) pace(s *schedule, began moment) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

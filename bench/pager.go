@@ -14,18 +14,17 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// A pager asks an idle system for pages of an account's deliveries, one after the
-// other over one connection.
+// A pager requests pages of an account's deliveries sequentially over one connection.
 type pager struct {
 	http *fasthttp.HostClient
 	url  string
 	key  string
 }
 
-// pageSize is how many deliveries a page has: the API's default.
+// pageSize is the API's default number of deliveries per page.
 const pageSize = 25
 
-// newPager connects, so that no page is waited for longer because of that.
+// newPager connects up front, so that the first page's latency excludes the dial.
 func newPager(s *system) (*pager, error) {
 	p := &pager{
 		http: &fasthttp.HostClient{Addr: strings.TrimPrefix(s.url, "http://"), MaxConns: 1, MaxIdemponentCallAttempts: 1},
@@ -39,7 +38,7 @@ func newPager(s *system) (*pager, error) {
 
 func (p *pager) close() { p.http.CloseIdleConnections() }
 
-// get makes one request and says how long its answer took.
+// get makes one request and returns the response body and the latency.
 func (p *pager) get(path string) (answer []byte, took time.Duration, err error) {
 	req, resp := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseRequest(req)
@@ -58,7 +57,7 @@ func (p *pager) get(path string) (answer []byte, took time.Duration, err error) 
 	return append(answer, resp.Body()...), took, nil
 }
 
-// page asks for a page, which must be full.
+// page requests one page and returns an error unless it is full.
 func (p *pager) page(query string) (page client.Page, took time.Duration, err error) {
 	path := fmt.Sprintf("/v1/deliveries?limit=%d%s", pageSize, query)
 	answer, took, err := p.get(path)
@@ -74,7 +73,7 @@ func (p *pager) page(query string) (page client.Page, took time.Duration, err er
 	return page, took, nil
 }
 
-// pages asks for the same page again and again. first is what the first took.
+// pages requests the same page repeatedly. It returns all latencies, and the first separately.
 func (p *pager) pages(ctx context.Context, query string, times int) (all report.Distribution, first time.Duration, err error) {
 	latency := newLatencyRecorder()
 	for n := range times {
@@ -93,8 +92,7 @@ func (p *pager) pages(ctx context.Context, query string, times int) (all report.
 	return latency.distribution(), first, nil
 }
 
-// cursorBefore is where the deliveries go on that were accepted before a moment,
-// but for the newest page of them.
+// cursorBefore returns the cursor of the second page of the deliveries accepted before at.
 func (p *pager) cursorBefore(at time.Time) (string, error) {
 	page, _, err := p.page("&until=" + url.QueryEscape(at.UTC().Format(time.RFC3339Nano)))
 	if err != nil {

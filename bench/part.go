@@ -15,19 +15,20 @@ import (
 	"github.com/harepost/harepost/internal/schedpolicy"
 )
 
-// A part is a process that plays a role of the harness, see Child.
+// A part is a child process, as seen by its parent.
 type part struct {
 	role   string
 	cmd    *exec.Cmd
 	stderr harness.Output
-	asking sync.Mutex // those who ask take turns
+	asking sync.Mutex // serializes Call
 	in     io.WriteCloser
 	enc    *json.Encoder
 	dec    *json.Decoder
 }
 
-// startPart starts the program of a role and gives it its options. It ends with ctx, by
-// SIGTERM, and is killed if it does not.
+// startPart starts a child in a role and sends it its options. If ready is not nil, it waits for
+// the child's first line and decodes it into ready. When ctx is done, the child gets SIGTERM, and
+// SIGKILL after StopWait.
 func startPart(ctx context.Context, child []string, role string, options any) (*part, error) {
 	p := &part{role: role, cmd: exec.CommandContext(ctx, child[0], append(slices.Clone(child[1:]), role)...)}
 	p.cmd.Stderr = &p.stderr
@@ -62,7 +63,7 @@ func (p *part) explain(doing string, err error) error {
 	return fmt.Errorf("bench: %s: %s: %w", p.role, doing, err)
 }
 
-// hear reads the next line that the part says.
+// hear decodes the child's next line into reply.
 func (p *part) hear(what string, answer any) error {
 	if err := p.dec.Decode(answer); err != nil {
 		return p.explain(what, err)
@@ -79,7 +80,7 @@ func (p *part) ask(r request, answer any) error {
 	return p.hear(r.Do, answer)
 }
 
-// close ends the conversation and waits for the process.
+// close closes the child's standard input and waits for it to exit.
 func (p *part) close() error {
 	err := p.in.Close()
 	if waitErr := p.cmd.Wait(); waitErr != nil {

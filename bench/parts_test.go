@@ -40,7 +40,6 @@ func TestReceiverCountsDuplicatesAndStrangers(t *testing.T) {
 	}
 }
 
-// The forwarder must hand on what the engine would: same target, method, bytes.
 func TestForwarderHandsOnTheSameBytes(t *testing.T) {
 	arrived := make(chan string, 1)
 	target := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -70,8 +69,7 @@ func TestForwarderHandsOnTheSameBytes(t *testing.T) {
 	}
 }
 
-// A full queue holds requests back instead of dropping them, and Close forwards
-// what was accepted.
+// A full queue blocks requests instead of dropping them, and Close drains it.
 func TestForwarderLosesNothingWhenItsQueueIsFull(t *testing.T) {
 	const sends = 6
 	release := make(chan struct{})
@@ -87,14 +85,13 @@ func TestForwarderLosesNothingWhenItsQueueIsFull(t *testing.T) {
 	}
 	answers := make(chan error, sends)
 	for range sends {
-		go func() { // ends with its answer, which the test waits for
+		go func() {
 			_, err := call(t.Context(), http.MethodPost, "http://"+f.Addr()+"/v1/send",
 				[]byte(`{"target":"`+target.URL+`"}`), http.StatusAccepted)
 			answers <- err
 		}()
 	}
-	// One is with the target and one is queued: both are answered. The others
-	// are held back, and are still there when the target goes on.
+	// One request is at the target and one is queued, so two get a response. The rest block.
 	<-arrived
 	for range 2 {
 		if err := <-answers; err != nil {
@@ -145,7 +142,7 @@ func TestForwarderCountsWhatItCannotForward(t *testing.T) {
 	}
 }
 
-// answering serves raw answers, one after the other, on every connection.
+// answering starts a server that calls write for each request, one connection at a time.
 func answering(t *testing.T, write func(net.Conn) error) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -247,7 +244,7 @@ func TestAnswersThatMakeNoSenseEndTheLoad(t *testing.T) {
 
 func TestCanceledLoadEndsAtOnce(t *testing.T) {
 	release := make(chan struct{})
-	addr := answering(t, func(net.Conn) error { <-release; return io.EOF }) // never answers
+	addr := answering(t, func(net.Conn) error { <-release; return io.EOF }) // never responds
 	defer close(release)
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(50*time.Millisecond, cancel)

@@ -28,7 +28,7 @@ func policiesOf(t *testing.T, pid int) (policies []uint32) {
 		}
 		attr, err := unix.SchedGetAttr(thread, 0)
 		if errors.Is(err, unix.ESRCH) {
-			continue // it has ended
+			continue // the thread has exited
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -39,8 +39,8 @@ func policiesOf(t *testing.T, pid int) (policies []uint32) {
 	return slices.Compact(policies)
 }
 
-// The policies are those under load, when the processes have all their threads. What
-// is measured has the normal one although this process, which starts it, has not.
+// The policies are checked under load, when all threads exist. The measured system must not inherit
+// SCHED_BATCH from this process.
 func TestOnlyGeneratorAndReceiverHaveBatchPolicy(t *testing.T) {
 	if got := setLoadPolicy(); got != report.BatchPolicy {
 		harnesstest.Missing(t, "run where SCHED_BATCH can be set: %s", got)

@@ -13,10 +13,9 @@ import (
 	"github.com/harepost/harepost/bench/stages"
 )
 
-// takeProfiles profiles each system in a round of its own, and finds what each
-// stage of a delivery costs. The profiler costs CPU itself, so what a delivery
-// costs is taken from the rounds before, and from the profile only how it is
-// shared out.
+// takeProfiles profiles each system in an extra round and reports the CPU per delivery stage.
+// Profiling costs CPU, so the total comes from the earlier rounds and only the shares from the
+// profile.
 func (s *session) takeProfiles(ctx context.Context) error {
 	if s.options.ProfileDir == "" {
 		return nil
@@ -39,7 +38,6 @@ func (s *session) takeProfiles(ctx context.Context) error {
 	return s.tellStages(columns)
 }
 
-// takeProfile profiles one system.
 func (s *session) takeProfile(ctx context.Context, p plan) (c stages.Column, err error) {
 	p.profile = profilePath(s.options.ProfileDir, p.system, p.generator.Connections)
 	if _, err := s.measure(ctx, p, 0); err != nil {
@@ -50,7 +48,7 @@ func (s *session) takeProfile(ctx context.Context, p plan) (c stages.Column, err
 	if err != nil {
 		return c, err
 	}
-	defer f.Close() // nothing is written to it
+	defer f.Close()
 	b, err := stages.Read(f)
 	if err != nil {
 		return c, err
@@ -61,11 +59,10 @@ func (s *session) takeProfile(ctx context.Context, p plan) (c stages.Column, err
 	}, nil
 }
 
-// leastKernel is from which on a stage's part in the kernel is a finding of its
-// own: below it rounds to nothing.
+// leastKernel is the smallest kernel time of a stage that does not round to zero in a report.
 const leastKernel = 50 * time.Nanosecond
 
-// findStages adds what the stages of a system cost to the report.
+// findStages adds the cost of each stage to the report.
 func (s *session) findStages(c *stages.Column) {
 	if c.Total.CPU == 0 || c.PerDelivery == 0 {
 		s.note("The profile of %s has no samples, or nothing was delivered: nothing is said of its stages.", c.Name)
@@ -87,7 +84,7 @@ func (s *session) findStages(c *stages.Column) {
 	s.find(c.Name+" CPU: share of the kernel", 100*float64(all.Kernel)/float64(all.CPU), "%", report.Neither)
 }
 
-// tellStages shows the stages of all systems side by side.
+// tellStages prints the stages of all systems side by side.
 func (s *session) tellStages(columns []stages.Column) error {
 	if len(columns) == 0 {
 		return nil
@@ -100,7 +97,7 @@ func (s *session) tellStages(columns []stages.Column) error {
 	return nil
 }
 
-// profilePath names the profile of a system.
+// profilePath returns the path of a system's CPU profile.
 func profilePath(dir, system string, connections int) string {
 	return filepath.Join(dir, fmt.Sprintf("%s-c%d.prof", system, connections))
 }

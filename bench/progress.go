@@ -8,21 +8,20 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// A progress tells a person how far a scenario is. On a terminal the last line
-// changes while a round runs; elsewhere there is a line for each round.
+// A progress prints a line for each round and, on a terminal, a status line while a round runs.
 type progress struct {
-	w        io.Writer // nil: nobody listens
+	w        io.Writer // nil: print nothing
 	terminal bool
 
-	mu sync.Mutex // a sampler tells of a round that runs
+	mu sync.Mutex // guards w, which samplers write to
 }
 
 const (
-	clearLine    = "\r\x1b[2K" // go to the line's beginning and clear it
+	clearLine    = "\r\x1b[2K" // moves to the start of the line and clears it
 	passingRunes = 79
 )
 
-// line says something that stays.
+// line prints a permanent line.
 func (p *progress) line(format string, args ...any) {
 	if p.w == nil {
 		return
@@ -35,7 +34,7 @@ func (p *progress) line(format string, args ...any) {
 	fmt.Fprintf(p.w, format+"\n", args...)
 }
 
-// passing says something that the next line takes the place of.
+// passing prints a status line that the next line overwrites.
 func (p *progress) passing(format string, args ...any) {
 	if p.w == nil || !p.terminal {
 		return
@@ -43,11 +42,11 @@ func (p *progress) passing(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	text := []rune(fmt.Sprintf(format, args...))
-	// A line that wraps cannot be taken back.
+	// A line that wraps cannot be overwritten.
 	fmt.Fprint(p.w, clearLine+string(text[:min(len(text), passingRunes)]))
 }
 
-// watch returns what to tell of every sample of a round.
+// watch returns a function that shows a round's samples in the status line.
 func (p *progress) watch(of plan, number int) func(report.Sample) {
 	about := fmt.Sprintf("%s, round %d, %s", of.load, number, of.name())
 	p.passing("%s: starts", about)
@@ -61,7 +60,7 @@ func (p *progress) watch(of plan, number int) func(report.Sample) {
 	}
 }
 
-// round says what a round found.
+// round prints the results of a round.
 func (p *progress) round(r report.Round) {
 	v := r.Values
 	text := fmt.Sprintf("%-30s round %d  %-9s %9.0f accepted/s %9.0f delivered/s", r.Load, r.Number, r.System, v[report.AcceptedRate], v[report.DeliveredRate])

@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// tellOfARound is what a progress writes of one round.
+// tellOfARound returns the progress output of one round.
 func tellOfARound(terminal bool) string {
 	var out bytes.Buffer
 	p := &progress{w: &out, terminal: terminal}
@@ -27,8 +27,7 @@ func TestProgressIsALineForEachRound(t *testing.T) {
 	}
 }
 
-// On a terminal each line takes the place of the one before, which it can only
-// while none is longer than the screen is wide.
+// A status line can be overwritten only if it does not wrap.
 func TestProgressOnATerminalIsOneLine(t *testing.T) {
 	got := tellOfARound(true)
 	lines := strings.Split(got, clearLine)

@@ -10,20 +10,19 @@ import (
 	"time"
 )
 
-// A Rate says how many sends a second an open loop makes, over its duration. The
-// zero Rate is a closed loop.
+// A Rate is the sends per second of an open loop over time. The zero Rate means a closed loop.
 type Rate struct {
 	steps []float64
-	ramp  bool // from the first to the second, evenly
+	ramp  bool // linear from steps[0] to steps[1]
 }
 
-// ConstantRate is the same rate all the time.
+// ConstantRate returns a rate that does not change.
 func ConstantRate(perSecond float64) Rate { return Rate{steps: []float64{perSecond}} }
 
-// maxRate bounds a rate: at this one a round of a minute reaches maxSends.
+// maxRate is the rate at which a round of one minute exhausts the sequence numbers.
 const maxRate = 1_000_000
 
-// ParseRate reads
+// ParseRate parses one of these forms:
 //
 //	2000              constant
 //	100..10000        a ramp over the whole duration
@@ -48,10 +47,10 @@ func ParseRate(text string) (Rate, error) {
 	return r, nil
 }
 
-// IsZero tells a closed loop.
+// IsZero reports whether r means a closed loop.
 func (r Rate) IsZero() bool { return len(r.steps) == 0 }
 
-// String is the text that ParseRate reads.
+// String returns r in the form that ParseRate accepts.
 func (r Rate) String() string {
 	words := make([]string, len(r.steps))
 	for i, rate := range r.steps {
@@ -63,10 +62,10 @@ func (r Rate) String() string {
 	return strings.Join(words, ",")
 }
 
-// MarshalText is String, for the way between processes.
+// MarshalText implements encoding.TextMarshaler.
 func (r Rate) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText is ParseRate; nothing is a closed loop.
+// UnmarshalText implements encoding.TextUnmarshaler. Empty text is the zero Rate.
 func (r *Rate) UnmarshalText(text []byte) (err error) {
 	if len(text) == 0 {
 		*r = Rate{}
@@ -76,17 +75,16 @@ func (r *Rate) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// A slope is a piece of time in which the rate goes evenly from one to another.
+// A slope is a period in which the rate changes linearly.
 type slope struct {
 	seconds, from, to float64
 }
 
-// sends is how many are due in it.
+// sends returns the number of sends that are due in the slope.
 func (s slope) sends() float64 { return s.seconds * (s.from + s.to) / 2 }
 
-// when is the moment in it at which count are due: the root of
-// from t + (to - from) t²/(2 seconds) = count, in a form that has no
-// cancellation and holds for equal rates too.
+// when returns the time t at which count sends are due. It solves from*t + (to-from)*t²/(2*seconds)
+// = count in a form that avoids cancellation and allows from == to.
 func (s slope) when(count float64) float64 {
 	if count <= 0 {
 		return 0
@@ -95,18 +93,16 @@ func (s slope) when(count float64) float64 {
 	return 2 * count / (s.from + math.Sqrt(max(s.from*s.from+k, 0)))
 }
 
-// A schedule says when each request of an open loop is due: all at once would
-// not be known for Poisson arrivals. It is not for several goroutines.
+// A schedule yields the due times of an open loop. It is not safe for concurrent use.
 type schedule struct {
 	slopes []slope
-	passed float64 // seconds in slopes that are over
-	count  float64 // sends due in the present slope so far
-	each   float64 // sends a request
+	passed float64 // seconds in finished slopes
+	count  float64 // sends due so far in the current slope
+	each   float64 // sends per request
 	random *rand.Rand
 }
 
-// newSchedule begins with warmup at the first rate. Poisson arrivals are those of
-// seed.
+// newSchedule returns a schedule that warms up at the first rate. seed drives Poisson arrivals.
 func newSchedule(r Rate, warmup, duration time.Duration, each int, poisson bool, seed uint64) *schedule {
 	s := &schedule{each: float64(each)}
 	if warmup > 0 {
@@ -126,9 +122,8 @@ func newSchedule(r Rate, warmup, duration time.Duration, each int, poisson bool,
 	return s
 }
 
-// next returns when the next request is due, from the beginning; false after the
-// end. A Poisson process of any rate is one of rate 1 in a time that runs as fast
-// as sends become due.
+// next returns the due time of the next request, or false after the last one. Poisson gaps are
+// drawn in units of sends and then mapped to time, which also works for a changing rate.
 func (s *schedule) next() (time.Duration, bool) {
 	for len(s.slopes) > 0 && s.count >= s.slopes[0].sends() {
 		s.count -= s.slopes[0].sends()

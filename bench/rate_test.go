@@ -73,7 +73,7 @@ func TestSchedulesMakeAsManySendsAsTheRateSays(t *testing.T) {
 			t.Fatal(err)
 		}
 		moments := momentsOf(t, newSchedule(r, warmup, 10*time.Second, 1, false, 1))
-		// One more or less: a moment may be on the border.
+		// Allow a difference of one, since a send may fall on the boundary.
 		if got := countBefore(moments, at); abs(got-wantBefore) > 1 || abs(len(moments)-want) > 1 {
 			t.Errorf("%s after %s: %d sends in %s and %d in all, want %d and %d", text, warmup, got, at, len(moments), wantBefore, want)
 		}
@@ -83,7 +83,7 @@ func TestSchedulesMakeAsManySendsAsTheRateSays(t *testing.T) {
 	}
 	check("2000", 0, 5*time.Second, 10_000, 20_000)
 	check("2000", time.Second, time.Second, 2000, 22_000)
-	// A quarter of a ramp from nothing is in its first half.
+	// A ramp from zero makes a quarter of its sends in its first half.
 	check("0.01..2000", 0, 5*time.Second, 2500, 10_000)
 	check("2000..0.01", 0, 5*time.Second, 7500, 10_000)
 	check("100..300", time.Second, 6*time.Second, 100+750, 100+2000)
@@ -93,7 +93,6 @@ func TestSchedulesMakeAsManySendsAsTheRateSays(t *testing.T) {
 
 func abs(n int) int { return max(n, -n) }
 
-// Each request of a batch stands for so many sends.
 func TestBatchesAreDueAtTheRateOfTheirSends(t *testing.T) {
 	moments := momentsOf(t, newSchedule(ConstantRate(1000), 0, time.Second, 100, false, 1))
 	if len(moments) != 10 {
@@ -104,7 +103,6 @@ func TestBatchesAreDueAtTheRateOfTheirSends(t *testing.T) {
 	}
 }
 
-// Whatever the profile, a schedule ends, goes forward and stays in its time.
 func TestSchedulesStayInTheirTime(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate := rapid.Float64Range(1, 2000)
@@ -123,8 +121,7 @@ func TestSchedulesStayInTheirTime(t *testing.T) {
 	})
 }
 
-// Gaps of a Poisson process are exponential: their variance is the square of
-// their mean, the median is ln 2 of it. Even arrivals have no variance.
+// Exponential gaps have a variance of the mean squared, and a median of ln 2 times the mean.
 func TestPoissonGapsAreExponential(t *testing.T) {
 	const rate = 1000
 	moments := momentsOf(t, newSchedule(ConstantRate(rate), 0, 200*time.Second, 1, true, 7))
@@ -156,7 +153,6 @@ func TestPoissonGapsAreExponential(t *testing.T) {
 	}
 }
 
-// A ramp's arrivals at random are as many in each part as the even ones.
 func TestPoissonArrivalsFollowTheRamp(t *testing.T) {
 	r, err := ParseRate("100..1900")
 	if err != nil {

@@ -18,25 +18,22 @@ import (
 
 // ReceiverOptions configure a Receiver.
 type ReceiverOptions struct {
-	// Run is the run whose marks are counted; all others are strangers.
+	// Run selects the marks to count. Any other request counts as a stranger.
 	Run uint32
-	// Seed decides which arrivals fail, where a behaviour lets some fail.
+	// Seed determines which requests fail under a failing behaviour.
 	Seed uint64
-	// Targets is the number of ports for http: each is a destination of its own
-	// to the engine. Default 1, if there are no TLSTargets.
+	// Targets is the number of HTTP ports, each a separate destination. Default: 1, or 0 with
+	// TLSTargets.
 	Targets int
-	// TLSTargets is the number of further ports, for https.
+	// TLSTargets is the number of HTTPS ports.
 	TLSTargets int
-	// Hosts is the number of addresses at which each port can be reached, from
-	// 127.1.0.0 up: each again a destination of its own. Default 1, 127.0.0.1.
+	// Hosts is the number of addresses per port, from 127.1.0.0 up. Default: only 127.0.0.1.
 	Hosts int
-	// Names gives each host a name, which the receiver's own name server tells.
+	// Names gives each host a DNS name, served by the receiver's name server.
 	Names bool
-	// Listen is the address, or address:port, to listen on where there is one
-	// host. Default 127.0.0.1, a free port.
+	// Listen is the address[:port] of a single host. Default: 127.0.0.1 and a free port.
 	Listen string
-	// ParkedConns bounds the connections that are never answered; beyond it they
-	// are closed. Default 16,384.
+	// ParkedConns bounds the connections held by black holes; more are closed. Default: 16,384.
 	ParkedConns int
 }
 
@@ -56,7 +53,7 @@ func (o ReceiverOptions) withDefaults() (ReceiverOptions, error) {
 	return o, nil
 }
 
-// listen is where each port listens, with port 0 for a free one.
+// listen returns the address to listen on. Port 0 selects a free port.
 func (o ReceiverOptions) listen() (netip.AddrPort, error) {
 	if o.Hosts > 1 {
 		return netip.AddrPortFrom(netip.IPv4Unspecified(), 0), nil
@@ -77,12 +74,11 @@ func (o ReceiverOptions) listen() (netip.AddrPort, error) {
 	return at, nil
 }
 
-// A Receiver answers every request as the behaviour in its path says, and 200
-// without one. It counts the marks in the payloads: how many sends arrived, how
-// many of them again, in what order, and when.
+// A Receiver responds to each request according to the behaviour in its path, by default with 200.
+// It reads the mark of each payload and records arrivals, duplicates, order and latency.
 //
-// It owns a goroutine for each door, one for each connection that is open, that of
-// the parking, and those of the name server.
+// It owns one goroutine per endpoint and per open connection, plus those of the parking lot and the
+// name server. Close waits for them.
 type Receiver struct {
 	options   ReceiverOptions
 	http      fasthttp.Server
@@ -91,31 +87,31 @@ type Receiver struct {
 	authority *authority          // nil without TLSTargets
 	names     *harness.NameServer // nil without Names
 	serving   sync.WaitGroup
-	failed    chan error    // what Serve returned, one per door
-	closing   chan struct{} // ends the delays
+	failed    chan error    // results of Serve, one per endpoint
+	closing   chan struct{} // closed to interrupt delays
 	closeOnce sync.Once
 	closeErr  error
 
 	began      moment
 	behaviours behaviours
-	seen       *harness.SequenceSet // what was answered well
+	seen       *harness.SequenceSet // sends that got a 200
 	numbers    arrivalNumbers
 	groups     [maxGroups]atomic.Pointer[tally]
-	newest     []atomic.Uint32 // sequence number seen last, plus 1, of each destination
+	newest     []atomic.Uint32 // per destination: the highest sequence number seen, plus 1
 	strangers  atomic.Uint64   // payloads without a mark of this run
 }
 
-// ReceiverCounts is what has arrived up to the moment At.
+// ReceiverCounts holds a receiver's counters at the moment At.
 type ReceiverCounts struct {
 	At moment `json:"at"`
 	Counts
 	Strangers uint64        `json:"strangers"`        // without a mark of the run
-	Open      int           `json:"open_connections"` // those that are never answered among them
-	Lookups   uint64        `json:"lookups"`          // questions that the name server was asked
-	Groups    []GroupCounts `json:"groups"`           // of which anything has arrived
+	Open      int           `json:"open_connections"` // including parked connections
+	Lookups   uint64        `json:"lookups"`          // DNS queries
+	Groups    []GroupCounts `json:"groups"`           // only groups that had requests
 }
 
-// receiverReport is the end of a round: everything a Receiver knows.
+// receiverReport holds everything that a Receiver recorded in a round.
 type receiverReport struct {
 	ReceiverCounts
 	Seen        harness.Sequences   `json:"seen"`
@@ -140,8 +136,7 @@ func NewReceiver(o ReceiverOptions) (*Receiver, error) {
 		failed: make(chan error, ports), closing: make(chan struct{}),
 		newest: make([]atomic.Uint32, ports*o.Hosts),
 	}
-	// No timeouts, because each costs a system-wide timer update per request and
-	// its only clients are our own; connections are bounded by Concurrency.
+	// There are no timeouts: each costs a timer update per request, and all clients are ours.
 	r.http = fasthttp.Server{
 		Handler: r.handle, Name: "receiver", Concurrency: 1 << 16, MaxRequestBodySize: 16 << 20,
 		NoDefaultContentType: true, DisablePreParseMultipartForm: true, Logger: quiet{},
@@ -181,8 +176,7 @@ func (r *Receiver) addDoor(index int, at netip.AddrPort) error {
 	return nil
 }
 
-// Targets returns the URLs that deliveries may go to, to which a behaviour may be
-// added: those of the first port, one for each host, then those of the next.
+// Targets returns the receiver's URLs, ordered by port and then by host.
 func (r *Receiver) Targets() []string {
 	urls := make([]string, 0, len(r.newest))
 	for i, d := range r.doors {
@@ -202,7 +196,7 @@ func (r *Receiver) Targets() []string {
 	return urls
 }
 
-// Resolver is the address of the name server; empty where there is none.
+// Resolver returns the address of the name server, or "" if there is none.
 func (r *Receiver) Resolver() string {
 	if r.names == nil {
 		return ""
@@ -210,7 +204,7 @@ func (r *Receiver) Resolver() string {
 	return r.names.Addr()
 }
 
-// Prove publishes a TXT record, as the owner of the hosts' domain does to verify it.
+// Prove publishes a TXT record for domain verification.
 func (r *Receiver) Prove(name, text string) error {
 	if r.names == nil {
 		return errors.New("bench: receiver: no names, nothing to prove")
@@ -218,8 +212,7 @@ func (r *Receiver) Prove(name, text string) error {
 	return r.names.SetType(name, "TXT", text)
 }
 
-// CA is the certificate, as PEM, that those who deliver to TLS targets have to
-// trust; empty where there are none.
+// CA returns the PEM root certificate of the HTTPS targets, or "" if there are none.
 func (r *Receiver) CA() string {
 	if r.authority == nil {
 		return ""
@@ -230,10 +223,8 @@ func (r *Receiver) CA() string {
 // Down is the behaviour, for Switch, of a host that refuses connections.
 const Down = "down"
 
-// Switch changes how the port of that number, from 0, behaves from now on:
-// [Down], any words of a behaviour ("fail=1:503") whatever the paths say, or, for
-// an empty text, as the paths say. What it was before ends: a port that was down
-// is so no more.
+// Switch overrides the behaviour of a port, numbered from 0. to is [Down], a behaviour such as
+// "fail=1:503", or "" to follow the request paths again.
 func (r *Receiver) Switch(port int, to string) error {
 	if port < 0 || port >= len(r.doors) {
 		return fmt.Errorf("bench: receiver: switch port %d of %d", port, len(r.doors))
@@ -253,7 +244,7 @@ func (r *Receiver) Switch(port int, to string) error {
 	return d.open()
 }
 
-// Counts returns what has arrived so far.
+// Counts returns the current counters.
 func (r *Receiver) Counts() ReceiverCounts {
 	c := ReceiverCounts{At: now(), Strangers: r.strangers.Load(), Open: r.parking.count()}
 	for _, d := range r.doors {
@@ -272,7 +263,7 @@ func (r *Receiver) Counts() ReceiverCounts {
 	return c
 }
 
-// Measure forgets the latencies recorded so far, those of the warm-up.
+// Measure discards the latencies recorded during the warm-up.
 func (r *Receiver) Measure() {
 	for i := range r.groups {
 		if t := r.groups[i].Load(); t != nil {
@@ -281,7 +272,7 @@ func (r *Receiver) Measure() {
 	}
 }
 
-// Recent returns the latencies of all groups since a reader, 0 or 1, last called it.
+// Recent returns the latencies of all groups since the last call by the same reader, 0 or 1.
 func (r *Receiver) Recent(reader int) report.Distribution {
 	all := newHistogram(3)
 	for i := range r.groups {
@@ -306,8 +297,8 @@ func (r *Receiver) report() receiverReport {
 	return said
 }
 
-// Close stops listening and closes the connections once their requests are
-// answered, those that wait out a delay at once. It may be called twice.
+// Close interrupts delays, finishes active requests and closes all connections. It may be called
+// twice.
 func (r *Receiver) Close() error {
 	r.closeOnce.Do(func() { r.closeErr = r.close() })
 	return r.closeErr
@@ -319,7 +310,7 @@ func (r *Receiver) close() error {
 	defer cancel()
 	err := r.http.ShutdownWithContext(ctx)
 	for _, d := range r.doors {
-		// Shutdown knows only the doors whose Serve has begun.
+		// Shutdown closes only the listeners whose Serve has started.
 		err = errors.Join(err, d.Close(), d.shut())
 	}
 	if r.names != nil {

@@ -7,8 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// BenchmarkReceiver is what a first arrival costs in the handler: it is taken from
-// the CPUs that run the system under load.
+// BenchmarkReceiver measures the handler, which competes for CPU with the measured system.
 func BenchmarkReceiver(b *testing.B) {
 	b.Run("plain", func(b *testing.B) { benchmarkReceiver(b, "/") })
 	b.Run("group", func(b *testing.B) { benchmarkReceiver(b, "/b/group=1/") })

@@ -13,43 +13,41 @@ import (
 	"time"
 )
 
-// A door is one port of a receiver, as a net.Listener that can be shut and
-// opened again while a server accepts from it.
+// An endpoint is one port of a receiver: a net.Listener that can go down and come back while a
+// server accepts from it.
 type door struct {
 	index   int
 	hosts   int
-	addr    netip.AddrPort // where it listens
-	reserve int            // a socket that is bound to the port and never listens, see newDoor
+	addr    netip.AddrPort
+	reserve int // a bound socket that never listens; see newEndpoint
 	parking *parking
-	// manners is how every arrival behaves, whatever its path says; nil: as the
-	// path says.
+	// manners, if not nil, replaces the behaviour in the request path.
 	manners atomic.Pointer[behaviour]
 
 	mu       sync.Mutex
 	changed  sync.Cond    // listener or closed has changed
-	listener net.Listener // nil while the door is shut
+	listener net.Listener // nil while the endpoint is down
 	conns    map[*doorConn]struct{}
 	closed   bool
 }
 
-// A doorConn is a connection that came in by a door.
+// An endpointConn is a connection accepted by an endpoint.
 type doorConn struct {
 	*net.TCPConn
 	door   *door
-	lane   int // which destination it came for, among all of the receiver
+	lane   int // index of its destination in the receiver
 	closed atomic.Bool
 }
 
 // maxReceiverHosts bounds the addresses of a receiver.
 const maxReceiverHosts = 1 << 20
 
-// hostAddress is the address of the host of that number, where there are
-// several: Linux answers for all of 127.0.0.0/8.
+// hostAddress returns the address of a numbered host. Linux routes all of 127.0.0.0/8 to loopback.
 func hostAddress(host int) netip.Addr {
 	return netip.AddrFrom4([4]byte{127, byte(1 + host>>16), byte(host >> 8), byte(host)})
 }
 
-// hostNumber is the inverse of hostAddress; false where it is no host's address.
+// hostNumber is the inverse of hostAddress. It reports false for any other address.
 func hostNumber(a netip.Addr, hosts int) (int, bool) {
 	if hosts == 1 {
 		return 0, true
@@ -59,7 +57,7 @@ func hostNumber(a netip.Addr, hosts int) (int, bool) {
 	return host, b[0] == 127 && host >= 0 && host < hosts
 }
 
-// open lets connections in again. Opening an open door does nothing.
+// open starts listening, unless the endpoint is already listening or closed.
 func (d *door) open() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -71,7 +69,7 @@ func (d *door) open() error {
 		err := raw.Control(func(fd uintptr) { tied = stayOnLoopback(int(fd), d.hosts) })
 		return errors.Join(err, tied)
 	}}
-	network := "tcp6" // 127.0.0.1 must not be taken from "::", too
+	network := "tcp6" // "tcp" would make "::" listen on IPv4 too
 	if d.addr.Addr().Is4() {
 		network = "tcp4"
 	}
@@ -84,7 +82,7 @@ func (d *door) open() error {
 	return nil
 }
 
-// shut refuses connections from now on and ends those there are.
+// shut refuses new connections and closes the existing ones.
 func (d *door) shut() error {
 	d.mu.Lock()
 	l := d.listener
@@ -99,13 +97,13 @@ func (d *door) shut() error {
 		err = l.Close()
 	}
 	for _, c := range conns {
-		_ = c.Close() // it may have been closed by its own side meanwhile
+		_ = c.Close() // it may be closed already
 	}
 	d.parking.clear(d)
 	return err
 }
 
-// Close ends the door; one that is shut too.
+// Close stops listening permanently and releases the port.
 func (d *door) Close() error {
 	d.mu.Lock()
 	if d.closed {
@@ -124,10 +122,10 @@ func (d *door) Close() error {
 	return err
 }
 
-// Addr is where the door listens.
+// Addr returns the listening address.
 func (d *door) Addr() net.Addr { return net.TCPAddrFromAddrPort(d.addr) }
 
-// host is the host and port at which a client reaches one of the hosts.
+// host returns the address and port of host n.
 func (d *door) host(n int) netip.AddrPort {
 	if d.hosts == 1 {
 		return d.addr
@@ -135,11 +133,10 @@ func (d *door) host(n int) netip.AddrPort {
 	return netip.AddrPortFrom(hostAddress(n), d.addr.Port())
 }
 
-// acceptPause is waited when no file descriptor is left: connections that end
-// free some.
+// acceptPause is the wait before retrying when the process is out of file descriptors.
 const acceptPause = 10 * time.Millisecond
 
-// Accept returns the next connection; it waits while the door is shut.
+// Accept returns the next connection. It blocks while the endpoint is down.
 func (d *door) Accept() (net.Conn, error) {
 	for {
 		l := d.await()
@@ -152,7 +149,7 @@ func (d *door) Accept() (net.Conn, error) {
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {
-			continue // shut, or closed: await tells
+			continue // await distinguishes down from closed
 		}
 		if err != nil {
 			return nil, fmt.Errorf("bench: receiver: accept: %w", err)
@@ -163,7 +160,7 @@ func (d *door) Accept() (net.Conn, error) {
 	}
 }
 
-// await returns the listener as soon as there is one, nil when the door is closed.
+// await waits for a listener. It returns nil once the endpoint is closed.
 func (d *door) await() net.Listener {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -173,15 +170,14 @@ func (d *door) await() net.Listener {
 	return d.listener
 }
 
-// admit registers a connection. One that the door was shut on, or that is for no
-// host of ours, is closed.
+// admit registers a connection, or closes it if the endpoint went down or the host is unknown.
 func (d *door) admit(l net.Listener, c *net.TCPConn) (net.Conn, bool) {
 	host, ok := hostNumber(c.LocalAddr().(*net.TCPAddr).AddrPort().Addr(), d.hosts)
 	conn := &doorConn{TCPConn: c, door: d, lane: d.index*d.hosts + host}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !ok || d.listener != l {
-		_ = c.Close() // nothing was said on it
+		_ = c.Close()
 		return nil, false
 	}
 	d.conns[conn] = struct{}{}
@@ -194,8 +190,7 @@ func (d *door) openConns() int {
 	return len(d.conns)
 }
 
-// Close ends the connection. It may be called again, as fasthttp does after a
-// handler has.
+// Close is idempotent, because fasthttp closes a connection again after the handler has.
 func (c *doorConn) Close() error {
 	if c.closed.Swap(true) {
 		return nil
@@ -206,13 +201,13 @@ func (c *doorConn) Close() error {
 	return c.TCPConn.Close()
 }
 
-// reset ends the connection with a RST, and drops what was not sent.
+// reset closes the connection with a RST, discarding unsent data.
 func (c *doorConn) reset() {
-	_ = c.SetLinger(0) // fails on a connection that is over, which is as good
+	_ = c.SetLinger(0) // fails only if the connection is already closed
 	_ = c.Close()
 }
 
-// doorConnOf finds the connection below that of a server, through TLS.
+// doorConnOf unwraps a server connection, which may use TLS.
 func doorConnOf(c net.Conn) *doorConn {
 	if t, ok := c.(*tls.Conn); ok {
 		c = t.NetConn()

@@ -8,9 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// newDoor opens a door on a port, or on a free one if that is 0. The port stays taken while the door is
-// shut: a socket that is bound and does not listen refuses connections, and keeps
-// the kernel from giving the port to somebody else meanwhile.
+// newDoor listens on at. A second socket stays bound without listening, so that while the endpoint
+// is down the port refuses connections but the kernel does not reassign it.
 func newDoor(index, hosts int, at netip.AddrPort, p *parking) (*door, error) {
 	d := &door{index: index, hosts: hosts, parking: p, conns: make(map[*doorConn]struct{})}
 	d.changed.L = &d.mu
@@ -63,9 +62,8 @@ func reservePort(socket, hosts int, at netip.AddrPort) (port uint16, err error) 
 // releasePort closes the socket that reserves the port.
 func (d *door) releasePort() error { return unix.Close(d.reserve) }
 
-// stayOnLoopback ties a socket that listens on every address to the loopback
-// device: nobody outside the machine is to reach it. Linux lets anybody do that
-// since 5.7.
+// stayOnLoopback binds a wildcard socket to the loopback device, so that other machines cannot
+// reach it. This needs no privileges since Linux 5.7.
 func stayOnLoopback(socket, hosts int) error {
 	if hosts == 1 {
 		return nil

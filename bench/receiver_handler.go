@@ -8,8 +8,8 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// handle is on the CPUs of what is measured: an arrival that behaves well takes
-// its mark, one bit and one lock, and parses no path.
+// handle serves one request. It shares CPUs with the measured system, so the common case only reads
+// the mark, sets a bit and takes one lock.
 func (r *Receiver) handle(ctx *fasthttp.RequestCtx) {
 	m, ok := readMark(ctx.PostBody())
 	if !ok || m.Run != r.options.Run || m.Sequence >= maxSends {
@@ -34,7 +34,7 @@ func (r *Receiver) handle(ctx *fasthttp.RequestCtx) {
 	r.behave(ctx, b, group, m, conn)
 }
 
-// group is the tally of a group, made when it is first needed.
+// group returns the statistics of group n, creating them on first use.
 func (r *Receiver) group(n int) *tally {
 	if t := r.groups[n].Load(); t != nil {
 		return t
@@ -43,7 +43,7 @@ func (r *Receiver) group(n int) *tally {
 	return r.groups[n].Load()
 }
 
-// accept files an arrival that is answered well.
+// accept records a request that gets a 200.
 func (r *Receiver) accept(group *tally, m mark, conn *doorConn) {
 	at := now()
 	if !r.seen.Add(m.Sequence) {
@@ -67,7 +67,7 @@ func (r *Receiver) overtaken(lane int, sequence uint32) bool {
 	}
 }
 
-// behave answers an arrival that may fail, or wait.
+// behave serves a request that may fail or be delayed.
 func (r *Receiver) behave(ctx *fasthttp.RequestCtx, b *behaviour, group *tally, m mark, conn *doorConn) {
 	d := dice{seed: r.options.Seed, sequence: m.Sequence}
 	if b.fails() {
@@ -101,11 +101,11 @@ func (r *Receiver) wait(d time.Duration) {
 	}
 }
 
-// half is the first half of an answer.
+// half is a response that is cut off in its header.
 const half = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Le"
 
-// answer does to the request what was decided. A connection that is parked or
-// reset is closed to fasthttp, which then fails to write its answer and goes on.
+// answer carries out an outcome. fasthttp sees a parked or reset connection as closed, and ignores
+// the failure to write its response.
 func (r *Receiver) answer(ctx *fasthttp.RequestCtx, b *behaviour, how manner, conn *doorConn) {
 	switch {
 	case how == mannerWell:
@@ -117,7 +117,7 @@ func (r *Receiver) answer(ctx *fasthttp.RequestCtx, b *behaviour, how manner, co
 	case how == mannerReset:
 		conn.reset()
 	case how == mannerHalf:
-		_, _ = ctx.Conn().Write([]byte(half)) // a client that has gone needs no half of an answer
+		_, _ = ctx.Conn().Write([]byte(half)) // the client may have disconnected
 		conn.reset()
 	default:
 		ctx.SetStatusCode(int(how))
@@ -127,8 +127,7 @@ func (r *Receiver) answer(ctx *fasthttp.RequestCtx, b *behaviour, how manner, co
 	}
 }
 
-// dripping is the body of an answer that comes byte by byte: fasthttp sends each
-// read as a chunk of its own.
+// dripping is a response body that yields one byte per Read. fasthttp sends each as a chunk.
 type dripping struct {
 	receiver *Receiver
 	drip     drip

@@ -16,8 +16,7 @@ const receiverDomain = "hosts.example.com"
 // nameTTL is how long a response may be cached, in seconds.
 const nameTTL = 60
 
-// newNameServer starts a name server for the hosts of a receiver. They are up to hundreds
-// of thousands, so that their records are computed and not stored.
+// newNameServer starts a name server that computes its records, as there may be 100,000 hosts.
 func newNameServer(hosts int) (*harness.NameServer, error) {
 	n, err := harness.NewNameServer("127.0.0.1")
 	if err != nil {
@@ -25,7 +24,7 @@ func newNameServer(hosts int) (*harness.NameServer, error) {
 	}
 	n.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {
 		if len(q.Question) != 1 || q.Question[0].Qtype == dns.TypeTXT {
-			return false // the record that verifies the domain is among the stored ones
+			return false // the domain's TXT record is stored
 		}
 		asked := q.Question[0]
 		m := new(dns.Msg).SetReply(q)
@@ -48,7 +47,7 @@ func newNameServer(hosts int) (*harness.NameServer, error) {
 // hostName returns the name of a host.
 func hostName(host int) string { return "h" + strconv.Itoa(host) + "." + receiverDomain }
 
-// hostOfName returns the number of the host with a name, as in a query.
+// hostOfName returns the host number for a fully qualified name.
 func hostOfName(name string, hosts int) (int, bool) {
 	label, ok := strings.CutSuffix(strings.ToLower(name), "."+receiverDomain+".")
 	if !ok || !strings.HasPrefix(label, "h") {

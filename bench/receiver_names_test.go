@@ -6,8 +6,7 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Each host has its address under its name, over UDP and TCP, and there are no
-// others.
+// Every host name resolves over UDP and TCP, and no other name does.
 func TestHostsHaveNames(t *testing.T) {
 	n, err := newNameServer(1000)
 	if err != nil {

@@ -8,10 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A parking keeps connections that are never answered, each at the price of a
-// file descriptor and a map entry: no goroutine, no buffer. It notices when the
-// other side gives up, and closes then. One goroutine owns the epoll set; Close
-// ends it.
+// A parking holds connections that never get a response, and closes each when its peer does. A
+// connection costs a descriptor and a map entry; one goroutine watches them all with epoll.
 type parking struct {
 	epoll, wake int
 	max         int
@@ -38,17 +36,15 @@ func newParking(most int) (*parking, error) {
 	return p, nil
 }
 
-// park takes the connection over and closes it for everybody else. Beyond the
-// bound it is closed altogether.
+// park takes over the socket of c and closes c. If the lot is full, the socket is closed too.
 func (p *parking) park(c *doorConn) {
 	defer c.Close()
 	raw, err := c.SyscallConn()
 	if err != nil {
-		return // it is over
+		return // already closed
 	}
 	fd := -1
-	// A descriptor of our own: closing the connection then closes nothing for
-	// the other side.
+	// The duplicate keeps the socket open after c is closed.
 	err = raw.Control(func(own uintptr) {
 		if n, err := unix.FcntlInt(own, unix.F_DUPFD_CLOEXEC, 0); err == nil {
 			fd = n
@@ -58,7 +54,7 @@ func (p *parking) park(c *doorConn) {
 		return
 	}
 	if !p.keep(fd, c.door) {
-		_ = unix.Close(fd) // nothing was said on it
+		_ = unix.Close(fd)
 	}
 }
 
@@ -76,14 +72,14 @@ func (p *parking) keep(fd int, d *door) bool {
 	return true
 }
 
-// count is the number of connections parked.
+// count returns the number of parked connections.
 func (p *parking) count() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.parked)
 }
 
-// clear closes the connections of a door.
+// clear closes the connections of an endpoint.
 func (p *parking) clear(d *door) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,10 +92,10 @@ func (p *parking) clear(d *door) {
 
 func (p *parking) dropLocked(fd int) {
 	delete(p.parked, fd)
-	_ = unix.Close(fd) // takes it out of the epoll set, too
+	_ = unix.Close(fd) // also removes it from the epoll set
 }
 
-// watch closes what the other side has closed, and reads away what it says.
+// watch discards incoming data and closes connections whose peer has closed.
 func (p *parking) watch() {
 	defer close(p.ended)
 	events := make([]unix.EpollEvent, 256)
@@ -118,13 +114,13 @@ func (p *parking) watch() {
 	}
 }
 
-// read takes what a connection has, and closes it at its end. It holds the lock,
-// so that the descriptor is not another one's meanwhile; it does not block.
+// read discards pending data without blocking, and closes the connection at EOF. It holds the lock
+// so that the descriptor cannot be reused meanwhile.
 func (p *parking) read(fd int, scratch []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, ok := p.parked[fd]; !ok {
-		return // cleared since
+		return // already dropped
 	}
 	n, err := unix.Read(fd, scratch)
 	if n > 0 || errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EINTR) {

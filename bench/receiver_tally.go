@@ -9,15 +9,15 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Counts are those of the arrivals that carried a mark of the run.
+// Counts classifies the requests that carried a mark of the run.
 type Counts struct {
-	Attempts   uint64 `json:"attempts"`   // all of them
-	Arrived    uint64 `json:"arrived"`    // sends that were answered well, once each
-	Duplicates uint64 `json:"duplicates"` // further arrivals of a send that had been
-	Refused    uint64 `json:"refused"`    // failed with a status, as the behaviour says
-	Broken     uint64 `json:"broken"`     // or by a reset
-	Held       uint64 `json:"held"`       // or without any answer
-	// Reordered arrivals came after one of their destination that was sent later.
+	Attempts   uint64 `json:"attempts"`   // all requests
+	Arrived    uint64 `json:"arrived"`    // distinct sends that got a 200
+	Duplicates uint64 `json:"duplicates"` // further 200s for such a send
+	Refused    uint64 `json:"refused"`    // got an error status
+	Broken     uint64 `json:"broken"`     // got a connection reset
+	Held       uint64 `json:"held"`       // got no response
+	// Reordered counts arrivals that followed a later send to the same destination.
 	Reordered uint64 `json:"reordered"`
 }
 
@@ -31,35 +31,33 @@ func (c *Counts) add(d Counts) {
 	c.Reordered += d.Reordered
 }
 
-// GroupCounts are those of one group.
+// GroupCounts are the counts of one group.
 type GroupCounts struct {
 	Group int `json:"group"`
 	Counts
 }
 
-// A groupReport is everything a Receiver knows of one group.
+// A groupReport holds everything that a Receiver recorded for one group.
 type groupReport struct {
 	GroupCounts
 	Latency  report.Distribution `json:"latency"`
 	Timeline timeline            `json:"timeline"`
 }
 
-// A timeline counts in steps of timelineStep since the receiver began.
+// A timeline counts requests per timelineStep since the receiver started.
 type timeline struct {
 	Began    moment   `json:"began"`
 	Attempts []uint32 `json:"attempts"`
-	Arrived  []uint32 `json:"arrived"` // as long as Attempts
+	Arrived  []uint32 `json:"arrived"` // same length as Attempts
 }
 
 const (
 	timelineStep = 100 * time.Millisecond
-	// timelineSteps bounds a timeline: 1.8 hours. What comes later is counted in
-	// the last step.
+	// timelineSteps bounds a timeline to 1.8 hours. Later requests count in the last step.
 	timelineSteps = 1 << 16
 )
 
-// A tally is what a Receiver knows of one group. One arrival takes one lock, of
-// one shard; only what is asked for now and then adds the shards up.
+// tally holds the statistics of one group. A request locks one shard; readers sum all shards.
 type tally struct {
 	began  moment
 	shards [8]tallyShard
@@ -68,9 +66,9 @@ type tally struct {
 type tallyShard struct {
 	mu      sync.Mutex
 	counts  Counts
-	last    moment // of the newest first arrival
+	last    moment // time of the latest arrival, ignoring duplicates
 	latency *hdrhistogram.Histogram
-	recent  [recentReaders]*hdrhistogram.Histogram // since they were last taken; nil: nobody asks
+	recent  [recentReaders]*hdrhistogram.Histogram // since each reader's last call; nil before its first
 	steps   []timelineCount
 	_       [8]byte // keep the mutexes on cache lines of their own
 }
@@ -89,7 +87,7 @@ func (t *tally) shard(sequence uint32) *tallyShard {
 	return &t.shards[sequence%uint32(len(t.shards))]
 }
 
-// arrived files the first arrival of a send that is answered well.
+// arrived records the first successful delivery of a send.
 func (t *tally) arrived(m mark, at moment, reordered bool) {
 	s := t.shard(m.Sequence)
 	s.mu.Lock()
@@ -108,7 +106,7 @@ func (t *tally) arrived(m mark, at moment, reordered bool) {
 	s.attempt(t.began, at).arrived++
 }
 
-// again files an arrival of a send that had been answered well before.
+// again records a repeated delivery of a send.
 func (t *tally) again(m mark, at moment) {
 	s := t.shard(m.Sequence)
 	s.mu.Lock()
@@ -117,7 +115,7 @@ func (t *tally) again(m mark, at moment) {
 	s.attempt(t.began, at)
 }
 
-// failed files an arrival that fails on purpose.
+// failed records a request that the receiver fails deliberately.
 func (t *tally) failed(m mark, at moment, how manner) {
 	s := t.shard(m.Sequence)
 	s.mu.Lock()
@@ -133,7 +131,7 @@ func (t *tally) failed(m mark, at moment, how manner) {
 	s.attempt(t.began, at)
 }
 
-// attempt counts any arrival, in the step of its moment.
+// attempt counts a request and returns its timeline step.
 func (s *tallyShard) attempt(began, at moment) *timelineCount {
 	s.counts.Attempts++
 	step := min(max(int(at.sub(began)/timelineStep), 0), timelineSteps-1)
@@ -154,7 +152,7 @@ func (t *tally) counts() (c Counts) {
 	return c
 }
 
-// measure forgets the latencies recorded so far.
+// measure discards the latencies recorded so far.
 func (t *tally) measure() {
 	for i := range t.shards {
 		s := &t.shards[i]
@@ -164,11 +162,10 @@ func (t *tally) measure() {
 	}
 }
 
-// recentReaders is how many may ask for recent latencies, each for its own.
+// recentReaders is the number of independent callers of Receiver.Recent.
 const recentReaders = 2
 
-// takeRecent adds to a histogram the latencies since the reader's last call; none at
-// its first, from which on they are kept.
+// takeRecent moves a reader's recent latencies to a histogram. The first call starts recording.
 func (t *tally) takeRecent(into *hdrhistogram.Histogram, reader int) {
 	for i := range t.shards {
 		s := &t.shards[i]
@@ -183,8 +180,7 @@ func (t *tally) takeRecent(into *hdrhistogram.Histogram, reader int) {
 	}
 }
 
-// addTo adds the group's latencies to a histogram, and returns its timeline and
-// the moment of its newest first arrival.
+// addTo adds the group's latencies to a histogram, and returns its timeline and latest arrival.
 func (t *tally) addTo(latency *hdrhistogram.Histogram) (line timeline, last moment) {
 	line.Began = t.began
 	for i := range t.shards {

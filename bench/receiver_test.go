@@ -50,7 +50,7 @@ func marked(sequence uint32) []byte {
 	return appendPayload(nil, 100, mark{Run: testRun, Sequence: sequence, SentAt: now()})
 }
 
-// send returns the answer with its body read, and what kept it from coming.
+// send posts a marked payload and returns the response and its body.
 func (c *caller) send(ctx context.Context, url string, sequence uint32) (*http.Response, []byte, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(marked(sequence)))
 	if err != nil {
@@ -65,7 +65,7 @@ func (c *caller) send(ctx context.Context, url string, sequence uint32) (*http.R
 	return answer, body, err
 }
 
-// status sends and wants an answer.
+// status posts a marked payload and returns the response status.
 func (c *caller) status(url string, sequence uint32) int {
 	c.t.Helper()
 	answer, _, err := c.send(c.t.Context(), url, sequence)
@@ -143,9 +143,9 @@ func TestADelayIsNeverShorter(t *testing.T) {
 func TestCloseEndsDelays(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{})
 	answered := make(chan struct{})
-	go func() { // ends with the answer, waited for below
+	go func() {
 		defer close(answered)
-		_, _, _ = c.send(t.Context(), r.Targets()[0]+"b/delay=5m/", 1) // whatever comes of it
+		_, _, _ = c.send(t.Context(), r.Targets()[0]+"b/delay=5m/", 1)
 	}()
 	until(t, "it has arrived", func() bool { return r.Counts().Arrived == 1 })
 	begin := time.Now()
@@ -158,7 +158,7 @@ func TestCloseEndsDelays(t *testing.T) {
 	}
 }
 
-// until waits for a condition that another goroutine or process brings about.
+// until polls until ok returns true.
 func until(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	ticker := time.NewTicker(time.Millisecond)
@@ -185,7 +185,6 @@ func TestAResetIsSeenAsOne(t *testing.T) {
 	}
 }
 
-// Half an answer, and then the reset: both are seen.
 func TestAResetInTheMiddleOfAnAnswer(t *testing.T) {
 	r, _ := newTestReceiver(t, ReceiverOptions{})
 	conn := dialReceiver(t, r)
@@ -197,7 +196,6 @@ func TestAResetInTheMiddleOfAnAnswer(t *testing.T) {
 	}
 }
 
-// The bytes of a drip come one by one: each is read before the next is sent.
 func TestADripComesByteByByte(t *testing.T) {
 	r, _ := newTestReceiver(t, ReceiverOptions{})
 	const pause = 20 * time.Millisecond
@@ -222,8 +220,7 @@ func TestADripComesByteByByte(t *testing.T) {
 	}
 }
 
-// A black hole takes the request, says nothing, and keeps no goroutine for it; it
-// notices when the other side has gone.
+// A black hole parks the connection, and closes it when the client does.
 func TestABlackHoleNeverAnswers(t *testing.T) {
 	const conns = 20
 	r, c := newTestReceiver(t, ReceiverOptions{Targets: 1, TLSTargets: 1})
@@ -251,14 +248,14 @@ func TestABlackHoleNeverAnswers(t *testing.T) {
 	until(t, "none is open", func() bool { return r.Counts().Open == 0 })
 }
 
-// Beyond its bound a black hole closes what it would have to keep.
+// Connections beyond ParkedConns are closed.
 func TestBlackHolesAreBounded(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{ParkedConns: 1})
 	to := r.Targets()[0] + "b/fail=1:hole/"
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	gaveUp := make(chan error)
-	go func() { // ends with cancel, waited for below
+	go func() {
 		_, _, err := c.send(ctx, to, 1)
 		gaveUp <- err
 	}()
@@ -307,7 +304,7 @@ func TestGroupsAreToldApart(t *testing.T) {
 	}
 }
 
-// Order is that of a destination: what overtakes is counted where it was passed.
+// Order is tracked per destination.
 func TestArrivalsThatWereOvertakenAreCounted(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{Targets: 2, Hosts: 2})
 	to := r.Targets()
@@ -320,7 +317,7 @@ func TestArrivalsThatWereOvertakenAreCounted(t *testing.T) {
 	c.status(to[0], 9)
 	c.status(to[0], 8)
 	c.status(to[0], 10)
-	c.status(to[0], 8) // a duplicate is no disorder
+	c.status(to[0], 8) // a duplicate does not count as reordered
 	if n := r.Counts(); n.Reordered != 1 || n.Duplicates != 1 {
 		t.Errorf("%d reordered, %d duplicates, want one of each", n.Reordered, n.Duplicates)
 	}
@@ -365,7 +362,7 @@ func TestTLSNeedsTheAuthority(t *testing.T) {
 	}
 }
 
-// A port that is down refuses, ends what was open, and is the same port after.
+// A port that is down refuses connections, and keeps its number when it comes back.
 func TestAPortGoesDownAndComesBack(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{Targets: 2})
 	to := r.Targets()
@@ -378,8 +375,8 @@ func TestAPortGoesDownAndComesBack(t *testing.T) {
 	c.status(to[0], 1)
 	for round := range uint32(3) {
 		turn(Down)
-		turn(Down)                      // already
-		c.client.CloseIdleConnections() // a request on an old one fails otherwise, or not yet
+		turn(Down)                      // idempotent
+		c.client.CloseIdleConnections() // an old connection would fail with a different error
 		if _, _, err := c.send(t.Context(), to[0], 100+round); !errors.Is(err, syscall.ECONNREFUSED) {
 			t.Errorf("a port that is down: %v, want a refusal", err)
 		}
@@ -406,12 +403,11 @@ func TestAPortGoesDownAndComesBack(t *testing.T) {
 	}
 }
 
-// A connection that waits for its answer when the port goes down sees its end.
 func TestAPortThatGoesDownEndsWhatIsUnderWay(t *testing.T) {
 	for _, path := range []string{"b/delay=5m/", "b/fail=1:hole/"} {
 		r, c := newTestReceiver(t, ReceiverOptions{})
 		ended := make(chan error)
-		go func() { // ends with the port, waited for below
+		go func() {
 			_, _, err := c.send(t.Context(), r.Targets()[0]+path, 1)
 			ended <- err
 		}()
@@ -446,10 +442,9 @@ func TestAReceiverRefusesWhatMakesNoSense(t *testing.T) {
 	check(ReceiverOptions{Hosts: 2, Listen: "127.0.0.1"}, "listen")
 	check(ReceiverOptions{Listen: "nowhere"}, "nowhere")
 	check(ReceiverOptions{Listen: "127.0.0.1:9", Targets: 2}, "one port")
-	check(ReceiverOptions{Listen: "192.0.2.1"}, "reserve a port") // an address of nobody's
+	check(ReceiverOptions{Listen: "192.0.2.1"}, "reserve a port") // not a local address
 }
 
-// An answer that no behaviour is in: the path is wrong, and both sides say so.
 func TestABehaviourThatIsNoneIsAnswered400(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{})
 	if got := c.status(r.Targets()[0]+"b/fail=2:500/", 1); got != http.StatusBadRequest {

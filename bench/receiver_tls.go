@@ -15,20 +15,18 @@ import (
 	"time"
 )
 
-// An authority signs certificates for the addresses of a receiver, on demand: no
-// certificate could name a hundred thousand of them. It lives in memory and ends
-// with the process.
+// An authority issues certificates on demand, since one could not list 100,000 addresses.
 type authority struct {
 	cert *x509.Certificate
 	pem  []byte
-	key  *ecdsa.PrivateKey // of the authority and of all certificates
+	key  *ecdsa.PrivateKey // shared by the authority and all certificates
 
 	mu     sync.Mutex
 	issued map[string]*tls.Certificate // by address, or name
 }
 
 const (
-	// maxIssued bounds the certificates kept; beyond it all are made anew.
+	// maxIssued is the size at which the certificate cache is cleared.
 	maxIssued = 4096
 	// certificateLife is longer than any run.
 	certificateLife = 30 * 24 * time.Hour
@@ -67,18 +65,18 @@ func (a *authority) config() *tls.Config {
 	}}
 }
 
-// wildcard is the certificate of all hosts that have a name.
+// wildcard returns the certificate for all named hosts.
 func (a *authority) wildcard() (*tls.Certificate, error) {
 	const name = "*." + receiverDomain
 	return a.issue(name, x509.Certificate{DNSNames: []string{name}})
 }
 
-// certificate is the one for an address.
+// certificate returns the certificate for an address.
 func (a *authority) certificate(ip net.IP) (*tls.Certificate, error) {
 	return a.issue(string(ip), x509.Certificate{IPAddresses: []net.IP{ip}})
 }
 
-// issue signs a certificate, unless it is kept from before under its key.
+// issue returns the certificate cached under key, or signs a new one.
 func (a *authority) issue(key string, template x509.Certificate) (*tls.Certificate, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

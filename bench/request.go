@@ -6,16 +6,15 @@ import (
 	"strconv"
 )
 
-// A writer of requests knows the load's parts that do not change, and is shared
-// by all senders.
+// A requestWriter builds requests from precomputed parts. All senders share it.
 type requestWriter struct {
 	options GeneratorOptions
-	heads   [][]byte // by account, or by target when direct: up to the length
-	targets [][]byte // of an item: `{"target":"…","body":`
-	tail    []byte   // of an item, without its key
+	heads   [][]byte // headers up to the content length; per account, or per target if direct
+	targets [][]byte // start of a send: `{"target":"…","body":`
+	tail    []byte   // end of a send, after its keys
 }
 
-// headRoom is what is left free before a body, for its head.
+// headRoom is the space reserved for the header in front of a body.
 const headRoom = 1 << 10
 
 func newRequestWriter(o GeneratorOptions) (*requestWriter, error) {
@@ -67,8 +66,8 @@ func requestHead(path, host, key string) []byte {
 	return []byte(h + "Content-Type: application/json\r\nContent-Length: ")
 }
 
-// write makes the request of count sends from first on in b, and returns it and
-// how many bytes of payload are in it. target is the sender's, for a direct POST.
+// write builds a request in b for count sends, numbered from first. It returns the request, the
+// buffer to reuse and the payload bytes. target selects the URL of a direct POST.
 func (w *requestWriter) write(b []byte, first uint32, count int, due moment, target int) (request, buffer []byte, payload int) {
 	if b == nil {
 		b = make([]byte, 4*headRoom)
@@ -81,7 +80,7 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due moment, tar
 		payload = w.options.Payload.of(first)
 		b = appendPayload(b, payload, m)
 	case w.options.Batch > 0:
-		// One batch is one account's.
+		// A batch belongs to one account.
 		head = w.heads[int(first)/w.options.Batch%len(w.heads)]
 		b = append(b, '[')
 		for i := range count {
@@ -107,8 +106,7 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due moment, tar
 	return b[start:], b, payload
 }
 
-// appendItem appends one send. Accounts take turns, and within an account the
-// targets do, so that every lane gets its share.
+// appendItem appends one send. It cycles through accounts, then targets, to load all lanes equally.
 func (w *requestWriter) appendItem(b []byte, m mark) ([]byte, int) {
 	size := w.options.Payload.of(m.Sequence)
 	b = append(b, w.targets[int(m.Sequence)/len(w.heads)%len(w.targets)]...)

@@ -111,7 +111,6 @@ func TestBatchesAreOfOneAccount(t *testing.T) {
 	}
 }
 
-// A direct POST is what the engine would send: the payload, to the target.
 func TestADirectPostIsThePayload(t *testing.T) {
 	w := writerOf(t, GeneratorOptions{Direct: true, Targets: []string{"http://a:1/x?y=1", "http://b:2/"}, Run: 7})
 	raw, _, payload := w.write(nil, 5, 1, 99, 1)

@@ -10,23 +10,22 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// A plan is one system under one load, which is measured in as many rounds as
-// there are to be.
+// A plan describes one system under one load. Each round measures it once.
 type plan struct {
 	system    string
-	flags     []string // of the engine, after those of the options
-	as        string   // what the report calls the system with these flags; empty: as without
+	flags     []string // extra engine flags
+	as        string   // replaces the system's name in the report, if set
 	load      report.Load
-	generator GeneratorOptions // as stage.load completes them
+	generator GeneratorOptions // completed by Testbed.StartLoad
 	receiver  ReceiverOptions
 	accounts  int
 	profile   string // path of a CPU profile to take; empty: none
 }
 
-// name is the system's in the report.
+// name returns the system's name in the report.
 func (p *plan) name() string { return cmp.Or(p.as, p.system) }
 
-// A bout is a round while it runs.
+// A bout is a round in progress.
 type bout struct {
 	plan  plan
 	stage *stage
@@ -35,12 +34,11 @@ type bout struct {
 	generatorCPU time.Duration
 	timeline     []report.Sample
 
-	// At the end of the warm-up, at that of the load, and when the system is idle
-	// again.
+	// Snapshots after the warm-up, after the load, and once the system is idle again.
 	before, loaded, settled look
 }
 
-// measure starts all processes, loads the system and ends them again.
+// measure starts all processes, runs one round and stops them.
 func (s *session) measure(ctx context.Context, p plan, number int) (r report.Round, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -57,7 +55,7 @@ func (s *session) measure(ctx context.Context, p plan, number int) (r report.Rou
 	}
 	defer func() { err = errors.Join(err, st.close()) }()
 	b := bout{plan: p, stage: st}
-	// What others left in memory is not to be written on this system's bill.
+	// Dirty pages of other processes must not count as this system's writes.
 	if err := st.disk.flush(); err != nil {
 		return r, err
 	}
@@ -77,7 +75,7 @@ func (s *session) measure(ctx context.Context, p plan, number int) (r report.Rou
 	return r, nil
 }
 
-// load runs the generator and looks at both ends of the measuring.
+// load runs the generator and takes a snapshot at both ends of the measurement.
 func (b *bout) load(ctx context.Context, tell func(report.Sample)) (err error) {
 	g, err := b.stage.load(ctx, b.plan.generator)
 	if err != nil {
@@ -95,7 +93,7 @@ func (b *bout) load(ctx context.Context, tell func(report.Sample)) (err error) {
 		profiled <- nil
 	} else {
 		d := b.plan.generator.Duration - time.Second/2
-		go func() { profiled <- b.stage.system.profile(ctx, b.plan.profile, d) }() // read below
+		go func() { profiled <- b.stage.system.profile(ctx, b.plan.profile, d) }()
 	}
 	if err == nil {
 		err = g.until(g.measured)
@@ -107,14 +105,13 @@ func (b *bout) load(ctx context.Context, tell func(report.Sample)) (err error) {
 	b.generated, loadErr = g.wait()
 	b.generatorCPU = g.cpu
 	if loadErr != nil {
-		err = loadErr // of which the others follow
+		err = loadErr // the cause of any other error
 	}
 	return errors.Join(err, <-profiled)
 }
 
-// drain waits until everything acknowledged has arrived, or nothing did for
-// DrainWait, and then until the system is idle. A duplicate that comes late
-// comes in that time.
+// drain waits until all accepted sends have arrived or none has for DrainWait. It then waits for
+// the system to become idle, which also catches late duplicates.
 func (b *bout) drain(ctx context.Context) error {
 	if err := b.stage.drain(ctx, b.generated.Accepted, b.stage.options.DrainWait); err != nil {
 		return err
@@ -130,7 +127,7 @@ func (b *bout) drain(ctx context.Context) error {
 	return err
 }
 
-// drain waits until so many sends have arrived, or nothing did for wait.
+// drain waits for the given number of arrivals, giving up after wait without progress.
 func (s *stage) drain(ctx context.Context, arrivals uint64, wait time.Duration) error {
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()
@@ -168,7 +165,7 @@ func (b *bout) result(arrivals receiverReport) report.Round {
 		Timeline:     b.timeline,
 		FirstFailure: g.FirstFailure,
 	}
-	// Of these there are usually none, and a column of zeros says nothing.
+	// These counts are usually zero, and are then omitted.
 	for name, count := range map[string]uint64{report.Unadvised: g.Unadvised, report.Unsent: g.Unsent, report.Repeated: g.Repeated} {
 		if count > 0 {
 			r.Values[name] = float64(count)
@@ -195,8 +192,7 @@ const (
 	latencyArrival = "arrival"
 )
 
-// fillCost sets what the deliveries after the warm-up cost the system's process,
-// if it is one of ours.
+// fillCost sets the CPU, memory and disk metrics, if the benchmark started the system.
 func (b *bout) fillCost(values map[string]float64, delivered float64) {
 	if b.settled.usage.RSSBytes == 0 {
 		return
@@ -216,7 +212,7 @@ func (b *bout) fillCost(values map[string]float64, delivered float64) {
 	}
 }
 
-// fillFromPages sets what the system's own metrics say of the measuring.
+// fillFromPages sets the values that come from the system's /metrics.
 func (b *bout) fillFromPages(values map[string]float64) {
 	fillFromPage(values, b.loaded.page)
 	syncs, ok := b.loaded.page.since(b.before.page, seriesSyncs)
@@ -229,8 +225,7 @@ func (b *bout) fillFromPages(values map[string]float64) {
 	}
 }
 
-// compareMarks counts losses and arrivals that should not be, mark by mark: equal
-// totals could hide one of each.
+// compareMarks counts lost and unexpected sends by mark, since equal totals could hide both.
 func compareMarks(values map[string]float64, g Generated, arrivals receiverReport) {
 	unsent := arrivals.Seen.CountFrom(g.Attempted)
 	values[report.Lost] = float64(g.AcceptedMarks.CountMissing(arrivals.Seen))

@@ -15,28 +15,26 @@ import (
 
 // The errors that Run returns after the report.
 var (
-	// ErrLost: an acknowledged send did not arrive.
+	// ErrLost means that an accepted send did not arrive.
 	ErrLost = errors.New("bench: acknowledged sends were lost")
-	// ErrNothing: of a round's sends none was accepted, so that its numbers mean
-	// nothing. The report says why the first one failed.
+	// ErrNothing means that a round had no accepted sends. The report gives the first failure.
 	ErrNothing = errors.New("bench: a round in which nothing was accepted")
 )
 
-// A Scenario is one way to use a system, which is measured. Its fields are its
-// options; those of the package are all there are.
+// A Scenario is a workload to measure. It is a pointer to a struct that embeds Options and declares
+// its own options as tagged fields; see [Prepare].
 type Scenario interface {
 	name() string
-	// complete sets the defaults, and says what contradicts.
+	// complete sets the defaults and makes the checks that tags cannot express.
 	complete() error
 	common() *Options
 	play(ctx context.Context, s *session) error
 }
 
-// common makes a struct that embeds Options half a Scenario.
+// common returns o, so that a Scenario exposes its embedded Options.
 func (o *Options) common() *Options { return o }
 
-// Run plays a scenario and writes the report: to w as text or as JSON, and to the
-// files that its options name. It returns ErrLost or ErrNothing after the report.
+// Run measures a scenario and writes the report to w and to the files named in its options.
 func Run(ctx context.Context, s Scenario, w io.Writer) error {
 	r, err := Measure(ctx, s)
 	if r == nil {
@@ -61,13 +59,11 @@ func nothing(r *report.Report) bool {
 	})
 }
 
-// errNeedsLinux refuses a measurement on another system.
+// errNeedsLinux is the error of Measure on other operating systems.
 var errNeedsLinux = errors.New("bench: cannot measure on " + runtime.GOOS + ", which has no /proc and no epoll: run it on Linux, for instance in a container")
 
-// Measure plays a scenario and returns the report. With an error there is a
-// report only if nothing but the profiles failed.
-//
-// It leaves the calling process with the scheduling policy SCHED_BATCH.
+// Measure runs a scenario and returns the report. If only profiling fails, it returns both the
+// report and an error. It leaves the calling process with the scheduling policy SCHED_BATCH.
 func Measure(ctx context.Context, sc Scenario) (*report.Report, error) {
 	if runtime.GOOS != "linux" {
 		return nil, errNeedsLinux
@@ -108,7 +104,7 @@ func Measure(ctx context.Context, sc Scenario) (*report.Report, error) {
 	return s.report, s.takeProfiles(ctx)
 }
 
-// durability is what a 202 of the measured engine means.
+// durability describes the guarantee behind a 202 of the measured system.
 func durability(o *Options) string {
 	switch {
 	case slices.Contains(o.Systems, report.Cluster):
@@ -121,7 +117,7 @@ func durability(o *Options) string {
 	return "none"
 }
 
-// lost tells whether an acknowledged send of any round did not arrive.
+// lost reports whether any round lost an accepted send.
 func lost(r *report.Report) bool {
 	return slices.ContainsFunc(r.Rounds, func(r report.Round) bool { return r.Values[report.Lost] > 0 })
 }
@@ -131,11 +127,11 @@ type session struct {
 	options  Options
 	report   *report.Report
 	progress *progress
-	profiled []plan // one of each system, for the profiles
+	profiled []plan // the first plan of each system
 }
 
-// withoutBreakers lets the engine go on with a receiver that fails on purpose,
-// if the flags do not say otherwise: what it would be spared is what is measured.
+// withoutBreakers disables circuit breakers, which would suppress the failing attempts that a
+// scenario measures. --engine-flag can override it.
 func (s *session) withoutBreakers() {
 	s.set("breakers", "off, since the receiver fails on purpose")
 	s.options.EngineFlags = append([]string{"--breaker-failures=0"}, s.options.EngineFlags...)
@@ -154,8 +150,7 @@ func (s *session) find(name string, value float64, unit string, better report.Di
 	s.report.Findings = append(s.report.Findings, report.Finding{Name: name, Value: value, Unit: unit, Better: better})
 }
 
-// interleave measures plans in turns, each round with new processes and a new data
-// directory, and adds the rounds to the report.
+// interleave measures each plan once per round, with new processes and a new data directory.
 func (s *session) interleave(ctx context.Context, plans ...plan) error {
 	for number := 1; number <= s.options.Rounds; number++ {
 		for _, p := range inOrder(plans, number) {
@@ -167,11 +162,11 @@ func (s *session) interleave(ctx context.Context, plans ...plan) error {
 	return nil
 }
 
-// inOrder returns plans in the order of a round: A B C, C B A, A C B, B C A, and again.
+// inOrder returns plans in the order of a round: A B C, C B A, A C B, B C A, and so on.
 //
-// A fixed order would favour some plans: the machine drifts, and what one plan uses of a
-// virtual machine's CPU or disk allowance is missing for the next. In four rounds, the
-// last two plans are first equally often and follow the first plan equally often.
+// A fixed order would favour some plans: the machine drifts, and one plan can use up a virtual
+// machine's CPU or disk allowance for the next. Over four rounds, the last two plans run first
+// equally often and follow the first plan equally often.
 func inOrder[T any](plans []T, number int) []T {
 	order := slices.Clone(plans)
 	if last := len(order) - 1; last > 0 && (number-1)%4 >= 2 {
@@ -197,7 +192,7 @@ func (s *session) add(ctx context.Context, p plan, number int) error {
 	return nil
 }
 
-// rounds are those of a system under a load.
+// rounds returns the finished rounds of a system under a load.
 func (s *session) rounds(system string, load report.Load) []report.Round {
 	var of []report.Round
 	for _, r := range s.report.Rounds {
@@ -208,7 +203,7 @@ func (s *session) rounds(system string, load report.Load) []report.Round {
 	return of
 }
 
-// median of values; of an even number the middle of the two in the middle.
+// median returns the median of values, or 0 if there are none.
 func median(values []float64) float64 {
 	if len(values) == 0 {
 		return 0
@@ -217,7 +212,7 @@ func median(values []float64) float64 {
 	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
-// medianOf is the median of a number over rounds.
+// medianOf returns the median of a value over rounds.
 func medianOf(rounds []report.Round, number func(report.Round) float64) float64 {
 	var values []float64
 	for _, r := range rounds {

@@ -15,8 +15,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// A harness that cannot see a loss proves nothing by reporting none. Equal
-// totals must not hide it: one send is lost, another arrives twice.
+// One send is lost and another arrives twice, so the totals alone would hide both.
 func TestLossAndDuplicateAreCountedApart(t *testing.T) {
 	t.Parallel()
 	o := smallThroughput(t, report.Engine)
@@ -79,7 +78,7 @@ func TestKnownDelayIsReportedAsThatDelay(t *testing.T) {
 	}
 }
 
-// Forwarder beside itself, as real processes: the numbers exist and agree.
+// The forwarder runs twice as a real process, and its counts must be consistent.
 func TestForwarderDeliversEverythingOnce(t *testing.T) {
 	o := smallThroughput(t, report.Forwarder, report.Forwarder)
 	o.Hosts = 2
@@ -124,8 +123,7 @@ func TestForwarderDeliversEverythingOnce(t *testing.T) {
 	}
 }
 
-// checkStages checks that the stages of the forwarder sum up to what a delivery
-// costs it.
+// checkStages checks that the forwarder's stages add up to its CPU per delivery.
 func checkStages(t *testing.T, found *report.Report) {
 	t.Helper()
 	var costs []float64

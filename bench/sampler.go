@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	// sampleEvery is the distance of the points of a timeline, sampleMost their
-	// number: a longer load has them further apart.
+	// sampleEvery is the minimum interval between samples. Long loads are limited to about
+	// MaxSamples.
 	sampleEvery = 500 * time.Millisecond
 	sampleMost  = 600
 )
 
-// A sampler makes a timeline of a stage under load.
+// A sampler records the timeline of a testbed under load.
 type sampler struct {
 	stage *stage
-	far   func() Generating // how far the load is
+	far   func() Generating // returns the generator's progress
 	tell  func(report.Sample)
 	stop  context.CancelFunc
 	ended chan struct{}
@@ -28,19 +28,19 @@ type sampler struct {
 	lastFar Generating
 }
 
-// startSampler samples until finish, of a load that takes about length. tell is
-// told of every sample, from the sampler's goroutine.
+// startSampler samples a load of about the given length until Finish is called. It calls notify
+// with each sample from its own goroutine.
 func startSampler(ctx context.Context, s *stage, length time.Duration, far func() Generating, tell func(report.Sample)) *sampler {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &sampler{stage: s, far: far, tell: tell, stop: cancel, ended: make(chan struct{}), began: now()}
-	go func() { // ends with finish or ctx, and finish waits for it
+	go func() {
 		defer close(r.ended)
 		r.run(ctx, max(sampleEvery, length/sampleMost))
 	}()
 	return r
 }
 
-// finish ends the sampling and returns the timeline.
+// finish stops sampling and returns the timeline.
 func (r *sampler) finish() []report.Sample {
 	r.stop()
 	<-r.ended
@@ -58,10 +58,9 @@ func (r *sampler) run(ctx context.Context, every time.Duration) {
 			return
 		}
 		if len(r.samples) == 4*sampleMost {
-			continue // a load that takes far longer than it should
+			continue // the load is taking far longer than expected
 		}
-		// A system that does not answer leaves a gap in its timeline, which says
-		// enough; what the round's numbers need is asked for apart from this.
+		// An unresponsive system leaves a gap. The round's totals do not depend on samples.
 		l, err := r.stage.look(ctx, doCounts)
 		if err != nil {
 			continue
@@ -96,7 +95,7 @@ func (r *sampler) sample(l look, far Generating) report.Sample {
 	if l.counts.Lookups > 0 {
 		s.Values[report.LookupRate] = float64(l.counts.Lookups-r.last.counts.Lookups) / seconds
 	}
-	// The generator speaks at moments of its own.
+	// The generator reports on its own schedule.
 	if took := far.At.sub(r.lastFar.At).Seconds(); took > 0 && r.lastFar.At > 0 {
 		s.Values[report.AcceptedRate] = float64(far.Accepted-r.lastFar.Accepted) / took
 	}
@@ -111,7 +110,7 @@ func (r *sampler) sample(l look, far Generating) report.Sample {
 	return s
 }
 
-// fillFromPage sets what a metrics page says of a moment.
+// fillFromPage copies the gauges that a report needs from a system's metrics to values.
 func fillFromPage(values map[string]float64, p page) {
 	for series, metric := range map[string]string{
 		seriesPending: report.Pending, seriesHeap: report.HeapBytes,

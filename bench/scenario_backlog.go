@@ -13,10 +13,9 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// Backlog is the scenario "backlog": millions of deliveries are pending, to hosts
-// that are dead or slow. The engine is stopped and started again, then the dead
-// hosts come back. In the middle of the drain it is killed; after the next start
-// the slow hosts are quick, and everything is to arrive.
+// Backlog queues millions of deliveries for dead and slow hosts, restarts the engine and brings the
+// dead hosts back. During the drain it kills the engine, restarts it, makes the slow hosts fast and
+// expects every delivery to arrive.
 type Backlog struct {
 	Options
 	Count    int           // deliveries. Default: 10,000,000; quick: 50,000
@@ -56,7 +55,7 @@ func (b *Backlog) play(ctx context.Context, s *session) error {
 	s.set("lanes", fmt.Sprintf("%d, half of them to hosts that refuse, half to slow ones (%s)", b.Lanes, b.Slow))
 	s.set("policy", b.Delivery)
 	s.note("A slow host has a delivery when it comes, and answers later. If that is too late for the attempt, the next one is a duplicate.")
-	// Attempts at slow hosts that are under way at a stop are made again.
+	// Do not wait for slow hosts at a stop: interrupted attempts are repeated.
 	s.options.EngineFlags = append(s.options.EngineFlags, "--drain-timeout=1s")
 	for number := 1; number <= b.Rounds; number++ {
 		if err := b.round(ctx, s, number); err != nil {
@@ -72,7 +71,7 @@ const (
 	slowPort = 1
 )
 
-// A pile is a round of a Backlog while it runs.
+// A pile is a round of Backlog in progress.
 type pile struct {
 	*Backlog
 	session *session
@@ -173,7 +172,7 @@ func (p *pile) fill(ctx context.Context) error {
 	return p.settled(ctx)
 }
 
-// settled looks again when nothing has been sent for a while.
+// settled records the RSS after a pause without sends.
 func (p *pile) settled(ctx context.Context) error {
 	if err := pause(ctx, p.SettleWait); err != nil {
 		return err
@@ -230,7 +229,7 @@ func (p *pile) appendLine(b []byte, n uint32) []byte {
 	return append(b, "}\n"...)
 }
 
-// restart stops the engine and starts it on what it has.
+// restart stops the engine gracefully and restarts it.
 func (p *pile) restart(ctx context.Context) error {
 	stopping := now()
 	ended, err := p.again(ctx, "restarted", false)
@@ -240,8 +239,8 @@ func (p *pile) restart(ctx context.Context) error {
 	return err
 }
 
-// again ends the engine and starts it, and waits for the first attempt that it
-// makes. It returns when the engine had ended.
+// again restarts the engine and waits for its first attempt. It returns when the old process
+// exited.
 func (p *pile) again(ctx context.Context, phase string, kill bool) (ended moment, err error) {
 	ended, ready, err := p.stage.restart(ctx, kill)
 	if err != nil {
@@ -268,7 +267,7 @@ func (p *pile) again(ctx context.Context, phase string, kill bool) (ended moment
 	return ended, nil
 }
 
-// drain brings the dead hosts back and watches what becomes of the backlog.
+// drain brings the dead hosts back and measures the delivery rate.
 func (p *pile) drain(ctx context.Context) error {
 	if err := p.stage.receiver.ask(request{Do: doSwitch, Port: deadPort}, new(ReceiverCounts)); err != nil {
 		return err
@@ -278,8 +277,7 @@ func (p *pile) drain(ctx context.Context) error {
 	return err
 }
 
-// kill kills the engine in the middle of the drain, and makes the slow hosts quick,
-// so that all that was accepted can arrive.
+// kill kills and restarts the engine, then makes the slow hosts fast and waits for all deliveries.
 func (p *pile) kill(ctx context.Context) error {
 	if _, err := p.again(ctx, "killed", true); err != nil {
 		return err
@@ -292,7 +290,7 @@ func (p *pile) kill(ctx context.Context) error {
 		return err
 	}
 	p.session.find("delivered/s with all hosts back", rate, "", report.Higher)
-	// What has arrived may be pending still; what is neither is lost.
+	// A send is lost only if it has not arrived and is not pending.
 	values := p.session.report.Rounds[len(p.session.report.Rounds)-1].Values
 	left := float64(p.Count) - values[report.Arrived]
 	values[report.Lost] = max(0, left-values[report.Pending])
@@ -304,8 +302,7 @@ func (p *pile) kill(ctx context.Context) error {
 	return nil
 }
 
-// watchDrain watches until everything has arrived, at most so long, and returns how
-// many arrived a second.
+// watchDrain waits up to limit for all deliveries, and returns their rate.
 func (p *pile) watchDrain(ctx context.Context, phase string, limit time.Duration) (rate float64, err error) {
 	before, err := p.stage.look(ctx, doCounts)
 	if err != nil {
@@ -329,7 +326,7 @@ func (p *pile) watchDrain(ctx context.Context, phase string, limit time.Duration
 	return rate, nil
 }
 
-// progress shows how far the drain is.
+// progress shows a sample in the status line.
 func (p *pile) progress(s report.Sample) {
 	p.session.progress.passing("draining: %.0f pending, %.0f delivered/s, RSS %.0f MiB",
 		s.Values[report.Pending], s.Values[report.DeliveredRate], s.Values[report.RSS]/(1<<20))
@@ -349,5 +346,5 @@ func (s *stage) drainFor(ctx context.Context, arrivals uint64, limit time.Durati
 	}
 }
 
-// seriesDelivered counts the attempts that delivered.
+// seriesDelivered counts successful attempts.
 const seriesDelivered = `harepost_attempts_total{outcome="delivered"}`

@@ -7,9 +7,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Batch is the scenario "batch": the batch API beside the single one and beside
-// the forwarder. The forwarder has no batches, so it gets single sends on
-// SingleConnections in each comparison, as the engine does at a batch of 1.
+// Batch compares the batch API with single sends. The forwarder always gets single sends.
 type Batch struct {
 	Options
 	Traffic

@@ -10,9 +10,8 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// BlackHoles is the scenario "black-holes": sends to one healthy host, alone, beside
-// many hosts that accept connections and never respond, and beside as many that do respond.
-// The last one tells what the load costs from what the black holes cost.
+// BlackHoles measures one healthy host three times: alone, beside many hosts that never respond,
+// and beside as many that do. The third separates the cost of the load from that of the holes.
 type BlackHoles struct {
 	Options
 	Healthy     float64 // healthy sends a second. Default: 500; quick: 150
@@ -115,18 +114,18 @@ func (b *BlackHoles) play(ctx context.Context, s *session) error {
 	return nil
 }
 
-// besideResponding is the load of the comparison: as many sends to as many hosts, all of which respond.
+// besideResponding labels the control rounds, in which all hosts respond.
 func (b *BlackHoles) besideResponding() report.Load {
 	return report.Load{Axis: "healthy", Value: b.Healthy, Unit: "/s", Variant: "beside responding hosts"}
 }
 
-// again is the load after a restart.
+// again labels the rounds after a restart.
 func (b *BlackHoles) again() report.Load {
 	return report.Load{Axis: "healthy", Value: b.Healthy, Unit: "/s", Variant: "after a restart"}
 }
 
-// restarted kills the engine, starts it again, and measures a healthy lane beside
-// what it finds. The lane has a run of its own: its sends are counted from 0 again.
+// restarted kills and restarts the engine, then measures a healthy host beside the backlog. That
+// flow needs a new run number, because its sequence numbers start at 0 again.
 func (b *BlackHoles) restarted(ctx context.Context, s *session, f *flowing, number int) (_ *report.Round, err error) {
 	if _, _, err := f.stage.restart(ctx, true); err != nil {
 		return nil, err
@@ -147,7 +146,7 @@ func (b *BlackHoles) restarted(ctx context.Context, s *session, f *flowing, numb
 	return &lane.round, nil
 }
 
-// mostOf is the greatest value of a metric in a timeline.
+// mostOf returns the maximum of a metric in a timeline.
 func mostOf(samples []report.Sample, name string) (most float64) {
 	for _, s := range samples {
 		most = max(most, s.Values[name])

@@ -11,16 +11,12 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Cluster is the scenario "cluster": three nodes on this machine beside one. In a
-// closed loop, and in an open one at a rate; then the node that leads is killed,
-// again and again, with next to no load.
+// Cluster compares three nodes with one, in closed loops and in an open loop at Rate (default
+// 1,000/s; quick: 200/s). It then kills the leader repeatedly and times the failovers. With
+// EntryBytes or InFlight, it instead compares each combination with a default cluster.
 //
-// With EntryBytes or InFlight it compares settings of a cluster instead: one of the
-// defaults, which is what the ratios are against, and one of each combination, in closed
-// loops. Of the rest there is only what is asked for.
-//
-// The machine's processors and disk are shared by the three, so that the ratio says
-// what replication costs and not what three machines can do.
+// The nodes share this machine's CPUs and disk, so the ratio shows the cost of replication and not
+// the capacity of three machines.
 type Cluster struct {
 	Options
 	Traffic           // its Rate is that of the open loop. Default: 1,000/s; quick: 200/s
@@ -66,10 +62,10 @@ func (c *Cluster) complete() error {
 	return c.Options.complete()
 }
 
-// compares reports whether settings of a cluster are compared.
+// compares reports whether the run compares cluster settings.
 func (c *Cluster) compares() bool { return len(c.EntryBytes)+len(c.InFlight) > 0 }
 
-// plans are those of a load: of the systems, and of a cluster with each of the settings.
+// plans returns a plan for each system and for each combination of settings.
 func (c *Cluster) plans(at report.Load, connections int) (plans []plan) {
 	for _, system := range c.Systems {
 		plans = append(plans, c.plan(&c.Options, system, at, connections))
@@ -79,7 +75,7 @@ func (c *Cluster) plans(at report.Load, connections int) (plans []plan) {
 	}
 	sizes, counts := c.EntryBytes, c.InFlight
 	if len(sizes) == 0 {
-		sizes = []Bytes{0} // as by default
+		sizes = []Bytes{0} // the default
 	}
 	if len(counts) == 0 {
 		counts = []int{0}
@@ -94,8 +90,7 @@ func (c *Cluster) plans(at report.Load, connections int) (plans []plan) {
 	return plans
 }
 
-// entrySetting is the name and the flags of a cluster with entries of a size and a
-// number of them in flight; 0: as by default.
+// entrySetting returns the name and flags for a combination of settings. 0 keeps a default.
 func entrySetting(size Bytes, inFlight int) (name string, flags []string) {
 	if size > 0 {
 		flags = append(flags, fmt.Sprintf("--cluster-entry-bytes=%d", size))
@@ -141,7 +136,7 @@ func (c *Cluster) play(ctx context.Context, s *session) error {
 	return c.failOver(ctx, s)
 }
 
-// findShares adds what of one node's rates three reach.
+// findShares reports the rates of three nodes relative to one node.
 func (c *Cluster) findShares(s *session, at report.Load) {
 	one, three := s.rounds(report.Engine, at), s.rounds(report.Cluster, at)
 	for _, of := range []struct{ name, rate string }{{"accepted/s", report.AcceptedRate}, {"delivered/s", report.DeliveredRate}} {
@@ -157,7 +152,7 @@ func (c *Cluster) findShares(s *session, at report.Load) {
 	}
 }
 
-// failOver kills the node that leads.
+// failOver starts an idle cluster and times its failovers.
 func (c *Cluster) failOver(ctx context.Context, s *session) (err error) {
 	if c.Failovers < 0 {
 		return nil

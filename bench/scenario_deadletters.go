@@ -18,9 +18,8 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// DeadLetters is the scenario "dead-letters": it makes dead letters, counts them,
-// replays half of them while fresh sends go on, stops that, and purges the rest.
-// What the fresh sends noticed is a round for each phase.
+// DeadLetters creates dead letters, counts them, replays half, cancels the replay and purges the
+// rest. Each phase is a round that shows the effect on concurrent fresh sends.
 type DeadLetters struct {
 	Options
 	Count      int // dead letters. Default: 1,000,000; quick: 20,000
@@ -46,7 +45,7 @@ func (d *DeadLetters) complete() error {
 	return d.Options.complete()
 }
 
-// aftermath is one run: the engine, its target, and what arrived.
+// aftermath is the state of one run of DeadLetters.
 type aftermath struct {
 	o       *DeadLetters
 	session *session
@@ -58,7 +57,7 @@ type aftermath struct {
 	replayed   atomic.Int64
 	duplicates atomic.Uint64
 	seen       *harness.SequenceSet
-	freshSent  int64 // answered with 202, of the phases that are over
+	freshSent  int64 // accepted in finished phases
 	freshCame  atomic.Int64
 	arrival    atomic.Pointer[latencyRecorder]
 	done       int64 // replays, as the engine counts them
@@ -92,7 +91,7 @@ func (d *DeadLetters) play(ctx context.Context, s *session) (err error) {
 	return a.play(ctx)
 }
 
-// receive answers 500 to what is to die, while it is broken, and counts the rest.
+// receive records fresh sends and replays. While broken is set, all but fresh sends get a 500.
 func (a *aftermath) receive(ctx *fasthttp.RequestCtx) {
 	body := ctx.PostBody()
 	if string(ctx.Path()) == "/fresh" {
@@ -155,10 +154,10 @@ func (a *aftermath) play(ctx context.Context) error {
 	return a.settle(ctx)
 }
 
-// besideReplay is the phase in which what is replayed has to arrive.
+// besideReplay names the phase that missing replays are charged to.
 const besideReplay = "beside a replay"
 
-// find adds a time that something took to the report.
+// find adds a duration to the report.
 func (a *aftermath) find(name string, took time.Duration) {
 	a.session.find(name, millis(took), "ms", report.Lower)
 	a.session.progress.line("%s took %.1f s", name, took.Seconds())
@@ -256,7 +255,7 @@ func (a *aftermath) replayHalf(ctx context.Context) error {
 	took := time.Since(begin)
 	begin = time.Now()
 	id := j.JobID
-	if j, err = a.client.CancelJob(ctx, id); errors.Is(err, client.ErrConflict) { // it has ended by itself
+	if j, err = a.client.CancelJob(ctx, id); errors.Is(err, client.ErrConflict) { // the job has already finished
 		j, err = a.client.Job(ctx, id)
 	}
 	if err != nil {
@@ -280,8 +279,7 @@ func (a *aftermath) purge(ctx context.Context) error {
 	return err
 }
 
-// settle waits for what is on its way, and counts. What was replayed and did not
-// arrive is lost, like a fresh send.
+// settle waits for pending deliveries and checks the totals. A missing replay counts as lost.
 func (a *aftermath) settle(ctx context.Context) error {
 	err := a.until(ctx, "nothing is pending", func() (bool, error) { return a.none(ctx, "queued", "retrying") })
 	if err != nil {

@@ -10,9 +10,8 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Latency is the scenario "latency": what a system adds to the time that a direct
-// POST takes, in an open loop. First at a fixed rate; then at shares of the rate
-// at which the system is saturated, which is measured before, and beyond it.
+// Latency measures the delay that a system adds to a direct POST, in an open loop. It runs at Rate
+// (default 2,000/s), and then at several percentages of the system's saturation rate.
 type Latency struct {
 	Options
 	Traffic     // its Rate is the fixed one. Default: 2,000/s
@@ -108,7 +107,7 @@ func (l *Latency) at(ctx context.Context, s *session, load report.Load, rate Rat
 	return s.interleave(ctx, plans...)
 }
 
-// saturation is the rate that the system takes and delivers in a closed loop.
+// saturation returns the rate that the system both accepts and delivers in a closed loop.
 func (l *Latency) saturation(ctx context.Context, s *session) (float64, error) {
 	rate := l.Saturation
 	if rate == 0 {
@@ -129,8 +128,7 @@ func (l *Latency) saturation(ctx context.Context, s *session) (float64, error) {
 	return rate, nil
 }
 
-// findAdded reports what the system adds to the arrival of a direct POST: the
-// median of the rounds' differences.
+// findAdded reports the median difference in arrival latency from a direct POST.
 func (l *Latency) findAdded(s *session, load report.Load) {
 	direct := map[int]report.Round{}
 	for _, r := range s.rounds(report.Direct, load) {

@@ -8,8 +8,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// ManyHosts is the scenario "many-hosts": as many destinations as a busy service
-// has, each of which gets a delivery now and then.
+// ManyHosts spreads a closed loop over so many destinations that each is rarely used.
 type ManyHosts struct {
 	Options
 	Hosts       int  // Default: 100,000; quick: 2,000

@@ -7,11 +7,9 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// NoisyTenant is the scenario "noisy-tenant": one account sends a hundred times
-// what each of some others does, and then as fast as it is answered. What do the
-// quiet ones notice? The processors are everybody's: so the same noise goes
-// through a forwarder beside the engine, too, and what is left between the two
-// is what the noise does inside the engine.
+// NoisyTenant measures quiet accounts beside one that sends a hundred times as much, and then as
+// fast as it can. As a control, the same noise also goes through a forwarder, which separates
+// contention for the CPUs from interference inside the engine.
 type NoisyTenant struct {
 	Options
 	Accounts         int     // quiet ones. Default: 10
@@ -50,12 +48,12 @@ func (n *NoisyTenant) complete() error {
 // maxQuietAccounts bounds the accounts that are made for each round.
 const maxQuietAccounts = 10_000
 
-// quietBeside is the quiet accounts' load beside something.
+// quietBeside labels the rounds of the quiet accounts.
 func (n *NoisyTenant) quietBeside(what string) report.Load {
 	return report.Load{Axis: "quiet", Value: n.Quiet * float64(n.Accounts), Unit: "/s", Variant: what}
 }
 
-// noises are what is heard beside the quiet accounts; the first is nothing.
+// noises returns the kinds of background traffic. The first is none.
 func (n *NoisyTenant) noises() []noise {
 	rate := n.Quiet * n.Times
 	noisy := openLoop(rate, n.NoisyConnections)
@@ -77,9 +75,9 @@ func (n *NoisyTenant) noises() []noise {
 	}
 }
 
-// A noise is the traffic beside that of the quiet accounts.
+// A noise is traffic that runs concurrently with the quiet accounts.
 type noise struct {
-	quiet string // what the quiet accounts' rounds are called
+	quiet string // variant of the quiet accounts' rounds
 	flows []flow
 }
 

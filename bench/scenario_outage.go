@@ -11,9 +11,8 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// Outage is the scenario "outage": a receiver goes away for a while under load,
-// and comes back able to take less than it was sent. Another host has its own load
-// all the time.
+// Outage takes a receiver down under load and brings it back with limited capacity. A second host
+// has a constant load throughout.
 type Outage struct {
 	Options
 	Rate        float64       // sends a second until it is back. Default: 2,000; quick: 300
@@ -76,7 +75,7 @@ func (o *Outage) complete() error {
 	return o.Options.complete()
 }
 
-// back is the behaviour of the receiver that is back.
+// back returns the receiver's behaviour after the outage.
 func (o *Outage) back() string {
 	if o.Back != "" {
 		return o.Back
@@ -84,15 +83,15 @@ func (o *Outage) back() string {
 	return fmt.Sprintf("capacity=%g:%s", o.Capacity, o.Excess)
 }
 
-// outageRound is what one round found.
+// outageRound holds the results of one round.
 type outageRound struct {
-	noticed, drained time.Duration // after it went, after it came back
+	noticed, drained time.Duration // since the start and since the end of the outage
 	drainedAtAll     bool
-	backlog          float64        // pending when it came back
-	spent            float64        // attempts while it was away
-	back             moment         // when it was
-	then             ReceiverCounts // what it had seen
-	beside           [3]float64     // arrival p99 of the other host before, while it was away, while it drained
+	backlog          float64        // pending at the end of the outage
+	spent            float64        // attempts during the outage
+	back             moment         // end of the outage
+	then             ReceiverCounts // the receiver's counters at that time
+	beside           [3]float64     // the other host's arrival p99: before, during the outage, during the drain
 	mostAttempts     int            // of any delivery
 	timeline         []report.Sample
 }
@@ -141,7 +140,7 @@ func (o *Outage) play(ctx context.Context, s *session) error {
 	return nil
 }
 
-// tell adds the findings: medians of the rounds.
+// tell adds the medians of the rounds as findings.
 func (o *Outage) tell(s *session, all []outageRound, ends []outageEnd) {
 	find := func(name, unit string, better report.Direction, number func(outageRound, outageEnd) float64) {
 		var numbers []float64
@@ -175,11 +174,11 @@ func (o *Outage) tell(s *session, all []outageRound, ends []outageEnd) {
 	}
 }
 
-// outageEnd is what a receiver was offered once it was back.
+// outageEnd describes the traffic that the receiver got after the outage.
 type outageEnd struct {
-	above, refused float64 // of the attempts, what was more than the capacity, and what it refused
+	above, refused float64 // shares of attempts that exceeded the capacity, and that were refused
 	longest        time.Duration
-	peak           float64 // against the capacity
+	peak           float64 // relative to the capacity
 }
 
 func (o *Outage) end(r outageRound, arrivals receiverReport) (e outageEnd) {
@@ -193,10 +192,10 @@ func (o *Outage) end(r outageRound, arrivals receiverReport) (e outageEnd) {
 	return e
 }
 
-// outagePoll is how often the outage looks at the engine's metrics.
+// outagePoll is the interval at which scenarios poll the engine and the receiver.
 const outagePoll = 50 * time.Millisecond
 
-// direct sends the receiver away and brings it back.
+// direct takes the receiver down and brings it back while the flows run.
 func (o *Outage) direct(ctx context.Context, f, other *flowing) (found outageRound, err error) {
 	if err := errors.Join(f.arrives(ctx), other.arrives(ctx)); err != nil {
 		return found, err
@@ -222,7 +221,7 @@ func (o *Outage) direct(ctx context.Context, f, other *flowing) (found outageRou
 	return found, err
 }
 
-// goAway plays the outage itself.
+// goAway takes the receiver down and waits for the length of the outage.
 func (o *Outage) goAway(ctx context.Context, f, other *flowing, found *outageRound) error {
 	before, err := f.stage.system.metrics(ctx)
 	if err != nil {
@@ -251,7 +250,7 @@ func (o *Outage) goAway(ctx context.Context, f, other *flowing, found *outageRou
 	return err
 }
 
-// comeBack lets the receiver take what it can, until the backlog has drained.
+// comeBack restores the receiver and waits until the backlog has drained.
 func (o *Outage) comeBack(ctx context.Context, f, other *flowing, found *outageRound) (err error) {
 	if found.then, err = f.stage.counts(); err != nil {
 		return err
@@ -259,8 +258,8 @@ func (o *Outage) comeBack(ctx context.Context, f, other *flowing, found *outageR
 	if found.back, err = f.switchTo(0, o.back()); err != nil {
 		return err
 	}
-	// Some of the other host's are always on their way; and while the load continues, a second
-	// of it, of which a part may be retried.
+	// Pending never reaches 0: the other host has deliveries in flight. With KeepSending, allow for
+	// one more second of load, part of which may be retrying.
 	left, limit := max(o.Beside/10, 1), o.After+o.DrainWait
 	if o.KeepSending {
 		left, limit = left+o.Rate, o.After
@@ -274,20 +273,20 @@ func (o *Outage) comeBack(ctx context.Context, f, other *flowing, found *outageR
 	return err
 }
 
-// phase is the arrival p99 since it was last called.
+// phase returns the arrival p99 since the previous call.
 func (f *flowing) phase() (float64, error) {
 	var recent report.Distribution
 	err := f.stage.receiver.ask(request{Do: doRecent, Reader: phaseReader}, &recent)
 	return quantile(recent, 99), err
 }
 
-// Who asks for the recent latencies of the other host.
+// The readers of the other host's recent latencies.
 const (
 	sampleReader = 0
 	phaseReader  = 1
 )
 
-// addRecent adds the flow's latency since the last sample to another's.
+// addRecent adds this flow's recent arrival p99 to a sample of another flow.
 func (f *flowing) addRecent(s report.Sample) {
 	var recent report.Distribution
 	if err := f.stage.receiver.ask(request{Do: doRecent, Reader: sampleReader}, &recent); err == nil && recent.Count > 0 {
@@ -295,7 +294,7 @@ func (f *flowing) addRecent(s report.Sample) {
 	}
 }
 
-// mostAttempts is the greatest number of attempts of any delivery of the account.
+// mostAttempts returns the highest attempt count among the account's deliveries.
 func (f *flowing) mostAttempts(ctx context.Context) (most int, err error) {
 	h := &http.Client{Transport: &http.Transport{}}
 	defer h.CloseIdleConnections()
@@ -312,7 +311,7 @@ func (f *flowing) mostAttempts(ctx context.Context) (most int, err error) {
 	return most, nil
 }
 
-// arrives waits for the first arrival of a flow, which is when its load has begun.
+// arrives waits for the flow's first request, which shows that its load has started.
 func (f *flowing) arrives(ctx context.Context) error {
 	for {
 		c, err := f.stage.counts()
@@ -325,8 +324,8 @@ func (f *flowing) arrives(ctx context.Context) error {
 	}
 }
 
-// watch polls the engine's metrics until they are as wanted, and returns how long
-// after a moment that was; false when it was not within limit.
+// watch polls the engine's metrics until ok returns true, and returns the time elapsed since from.
+// It reports false if limit passes first.
 func (f *flowing) watch(ctx context.Context, from moment, limit time.Duration, ok func(page) bool) (time.Duration, bool, error) {
 	for {
 		p, err := f.stage.system.metrics(ctx)
@@ -345,5 +344,5 @@ func (f *flowing) watch(ctx context.Context, from moment, limit time.Duration, o
 	}
 }
 
-// seriesFailed counts the attempts that failed and are made again.
+// seriesFailed counts failed attempts that will be retried.
 const seriesFailed = `harepost_attempts_total{outcome="failed"}`

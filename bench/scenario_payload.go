@@ -6,7 +6,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Payload is the scenario "payload": a closed loop with payloads of each size.
+// Payload runs a closed loop for each of several payload sizes.
 type Payload struct {
 	Options
 	Traffic           // without its sizes

@@ -7,9 +7,8 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// RetryStorm is the scenario "retry-storm": a receiver fails the first attempts
-// of a share of its deliveries. What does that cost it, and the healthy traffic
-// beside it?
+// RetryStorm has a receiver fail the first attempts of some deliveries. It measures the extra load
+// on that receiver and the effect on healthy traffic.
 type RetryStorm struct {
 	Options
 	Healthy     float64 // healthy sends a second. Default: 1,000; quick: 300
@@ -46,8 +45,7 @@ func (r *RetryStorm) complete() error {
 	return r.Options.complete()
 }
 
-// loads are the points of the report: the healthy traffic alone, and beside the
-// failing one.
+// loads returns the labels of the scenario's rounds.
 func (r *RetryStorm) loads() (alone, beside, storm report.Load) {
 	alone = report.Load{Axis: "healthy", Value: r.Healthy, Unit: "/s", Variant: "alone"}
 	beside = report.Load{Axis: "healthy", Value: r.Healthy, Unit: "/s", Variant: "beside the storm"}
@@ -90,7 +88,7 @@ func (r *RetryStorm) play(ctx context.Context, s *session) error {
 	return nil
 }
 
-// openLoop is a plain load of 300 bytes at a rate.
+// openLoop returns the options for 300-byte payloads at a constant rate.
 func openLoop(rate float64, connections int) GeneratorOptions {
 	return GeneratorOptions{Connections: connections, Payload: FixedSize(300), Rate: ConstantRate(rate)}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Soak is the scenario "soak": a mixed load for a long time. What grows?
+// Soak runs a mixed load for a long time and reports the growth of memory, CPU and descriptors.
 type Soak struct {
 	Options
 	Rate        float64 // sends a second. Default: 1,000; quick: 300
@@ -87,8 +87,8 @@ func (k *Soak) play(ctx context.Context, s *session) error {
 	return nil
 }
 
-// mixTargets gives every host each behaviour, as often as its weight says. Hosts
-// and behaviours both take turns, so that any stretch of them has the mix.
+// mixTargets combines every host with every behaviour in proportion to its weight. Both rotate, so
+// that any range of the result has the full mix.
 func mixTargets(hosts []string) (targets []string) {
 	var behaviours []string
 	for _, b := range soakMix {
@@ -107,8 +107,7 @@ func mixTargets(hosts []string) (targets []string) {
 	return targets
 }
 
-// trends finds how fast the process grows. The first quarter does not count:
-// caches fill in it.
+// trends reports growth per hour, ignoring the first quarter, in which caches fill.
 func (k *Soak) trends(s *session, timeline []report.Sample, descriptors series) {
 	for _, of := range []struct {
 		name, metric, unit string

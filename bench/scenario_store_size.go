@@ -12,9 +12,8 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// StoreSize is the scenario "store-size": what a delivery costs with an empty
-// store and with one that holds millions of finished deliveries of the same
-// account, in turns; and what pages of those cost.
+// StoreSize compares the cost of a delivery in an empty store and in one with millions of finished
+// deliveries of the same account. It also measures listing those deliveries.
 type StoreSize struct {
 	Options
 	Count       int           // finished deliveries. Default: 10,000,000; quick: 100,000
@@ -69,20 +68,19 @@ func (z *StoreSize) generator() GeneratorOptions {
 	return GeneratorOptions{Connections: z.Connections, Payload: FixedSize(fillPayload), Seed: 1}
 }
 
-// A keptStore is a data directory that many engines run on, one after the other.
+// A keptStore is a data directory that successive engines reuse.
 type keptStore struct {
 	*StoreSize
 	session *session
 	dir     string
 	keys    []string  // of its account
-	older   string    // cursor to its middle
-	ready   []float64 // ms that engines took to be ready on it
+	older   string    // cursor to the middle of its deliveries
+	ready   []float64 // startup times in milliseconds
 }
 
-// open is a stage whose engine runs on the store. Its close leaves the store
-// there.
+// open returns a testbed whose engine runs on the store. Closing it keeps the store.
 func (k *keptStore) open(ctx context.Context, o Options) (*stage, error) {
-	// A stage's own engine would run on a directory that ends with the stage.
+	// Start the engine separately, because a testbed deletes its own directory.
 	st, err := newStage(ctx, o, stageOptions{system: report.Direct, receiver: ReceiverOptions{Targets: 1}})
 	if err != nil {
 		return nil, err
@@ -105,8 +103,7 @@ func (k *keptStore) open(ctx context.Context, o Options) (*stage, error) {
 	return st, nil
 }
 
-// fill makes the finished deliveries. To the report it is a round like others,
-// with a generator of its own.
+// fill creates the finished deliveries and records that as a round.
 func (k *keptStore) fill(ctx context.Context) (err error) {
 	o := k.session.options
 	o.SettleWait = k.Rest
@@ -131,7 +128,7 @@ func (k *keptStore) fill(ctx context.Context) (err error) {
 		return err
 	}
 	r := b.result(arrivals)
-	delete(r.Values, report.GeneratorCPU) // it is the harness's own process
+	delete(r.Values, report.GeneratorCPU) // the filler runs in this process
 	r.System, r.Load, r.Number = report.Engine, report.Load{Axis: axisFinished, Variant: "filling"}, 1
 	k.session.report.Rounds = append(k.session.report.Rounds, r)
 	k.session.progress.round(r)
@@ -139,8 +136,7 @@ func (k *keptStore) fill(ctx context.Context) (err error) {
 	return k.findOlder(st.system, *f.half.Load())
 }
 
-// run lets the filler work, and waits until all has arrived and the engine is at
-// rest.
+// run runs the filler, then waits until all sends have arrived and the engine is idle.
 func (k *keptStore) run(ctx context.Context, b *bout, f *filler) (err error) {
 	if err := b.stage.disk.flush(); err != nil {
 		return err
@@ -148,7 +144,7 @@ func (k *keptStore) run(ctx context.Context, b *bout, f *filler) (err error) {
 	if b.before, err = b.stage.look(ctx, doMeasure); err != nil {
 		return err
 	}
-	const guessedRate = 20_000 // a second; it only sets how far apart samples are
+	const guessedRate = 20_000 // per second; only determines the sampling interval
 	length := time.Duration(k.Count) * time.Second / guessedRate
 	sampling := startSampler(ctx, b.stage, length, f.generating, func(s report.Sample) {
 		k.session.progress.passing("filling: %d of %d, %.0f delivered/s", f.accepted.Load(), k.Count, s.Values[report.DeliveredRate])
@@ -189,7 +185,7 @@ func (k *keptStore) findOlder(engine *system, before time.Time) error {
 	return err
 }
 
-// weigh finds what the store takes on disk, while no engine runs on it.
+// weigh records the store's size on disk while no engine is running.
 func (k *keptStore) weigh(context.Context) error {
 	bytes, err := allocatedBytes(k.dir)
 	if err != nil {
@@ -199,8 +195,7 @@ func (k *keptStore) weigh(context.Context) error {
 	return nil
 }
 
-// compare measures deliveries with an empty store and with the filled one, in
-// turns.
+// compare alternates rounds on an empty store and on the filled one.
 func (k *keptStore) compare(ctx context.Context) error {
 	s := k.session
 	s.note("The filled store grows by what its rounds deliver.")
@@ -230,7 +225,7 @@ func (k *keptStore) compare(ctx context.Context) error {
 
 const axisFinished = "finished"
 
-// at is the load of the rounds with so many finished deliveries.
+// at labels the rounds on a store with that many finished deliveries.
 func (k *keptStore) at(finished int) report.Load {
 	return report.Load{Axis: axisFinished, Value: float64(finished)}
 }
@@ -248,7 +243,7 @@ func (k *keptStore) round(ctx context.Context, finished, number int) (err error)
 		return err
 	}
 	defer func() { err = errors.Join(err, st.close()) }()
-	// What the start left to do is not on the deliveries' bill.
+	// Background work from startup must not count as delivery cost.
 	if err := errors.Join(st.system.settle(ctx, st.options.SettleWait), st.disk.flush()); err != nil {
 		return err
 	}
@@ -264,7 +259,7 @@ func (k *keptStore) round(ctx context.Context, finished, number int) (err error)
 	return nil
 }
 
-// findRatio finds the median of the pairs' ratios, and notes the range.
+// findRatio reports the median ratio of filled to empty, and lists all ratios in a note.
 func (k *keptStore) findRatio(name string, better report.Direction, number func(report.Round) float64) {
 	s := k.session
 	var ratios []float64
@@ -282,8 +277,7 @@ func (k *keptStore) findRatio(name string, better report.Direction, number func(
 	s.note("%s, by pairs of rounds: %.3f.", name, ratios)
 }
 
-// findOverall finds the ratio of a metric's means, in which rounds count by their
-// deliveries.
+// findOverall reports the ratio of a metric's means, weighting rounds by their deliveries.
 func (k *keptStore) findOverall(name, metric string) {
 	mean := func(finished int) float64 {
 		var sum, deliveries float64
@@ -298,11 +292,10 @@ func (k *keptStore) findOverall(name, metric string) {
 	}
 }
 
-// pageTimes is how often each page is asked for.
+// pageTimes is the number of requests for each page.
 const pageTimes = 200
 
-// pages measures what pages of the filled store take, each with an engine that
-// was just started: first while its caches fill, and then again.
+// pages measures list requests on a restarted engine, first with cold caches and then warm.
 func (k *keptStore) pages(ctx context.Context) error {
 	k.session.note("The first page after a restart finds the engine's own caches empty; the system's page cache may have the files.")
 	for _, kind := range []struct{ name, query string }{

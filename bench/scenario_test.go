@@ -11,14 +11,13 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// play runs a scenario in a small size and returns its report, as a program
-// that reads the JSON gets it.
+// play runs a scenario briefly and returns the report, parsed from its JSON output.
 func play(t *testing.T, s Scenario) *report.Report {
 	t.Helper()
 	return playFor(t, s, 150*time.Millisecond)
 }
 
-// playFor is play, and measures for so long.
+// playFor is like runScenario, but measures for d.
 func playFor(t *testing.T, s Scenario, d time.Duration) *report.Report {
 	t.Helper()
 	o := s.common()
@@ -44,7 +43,7 @@ func playFor(t *testing.T, s Scenario, d time.Duration) *report.Report {
 	return r
 }
 
-// played are the systems and loads of a report's rounds, in their order.
+// played returns the system and load of each round.
 func played(r *report.Report) []string {
 	var of []string
 	for _, round := range r.Rounds {
@@ -126,7 +125,7 @@ func TestLatencyMeasuresTheSaturationItself(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	o := smallOptions(t, report.Engine)
-	const measured = 2 * time.Second // within less a busy machine may deliver nothing
+	const measured = 2 * time.Second // a busy machine may deliver nothing in less time
 	r := playFor(t, &Latency{Options: o, Traffic: Traffic{Rate: ConstantRate(100)}, Connections: 2, Shares: []float64{10}}, measured)
 	if len(r.Rounds) != 3 || len(r.Findings) != 1 {
 		t.Fatalf("%d rounds and %d findings", len(r.Rounds), len(r.Findings))
@@ -150,8 +149,7 @@ func TestPayloadScenario(t *testing.T) {
 	}
 }
 
-// A running server is measured by its URL alone: here a forwarder that the test
-// runs, which knows no metrics and no accounts.
+// The external server is a forwarder, which has no metrics and no accounts.
 func TestARunningServerIsMeasuredByItsURL(t *testing.T) {
 	t.Parallel()
 	f, err := NewForwarder(ForwarderOptions{Workers: 2})

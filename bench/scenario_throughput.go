@@ -6,8 +6,7 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Throughput is the scenario "throughput": a closed loop with so many
-// connections, or an open loop at a rate, against each system.
+// Throughput loads each system in a closed loop, or in an open loop if Rate is set.
 type Throughput struct {
 	Options
 	Traffic

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A page is what a system's /metrics says, by the name of the series.
+// page maps the series of a /metrics response to their values.
 type page map[string]float64
 
 // The series that a report is filled from.
@@ -22,7 +22,7 @@ const (
 	seriesGoroutines = "go_goroutines"
 )
 
-// scrapeWait bounds one look at the metrics.
+// scrapeWait is the timeout of a request for /metrics.
 const scrapeWait = 5 * time.Second
 
 func scrape(ctx context.Context, url string) (page, error) {
@@ -35,7 +35,7 @@ func scrape(ctx context.Context, url string) (page, error) {
 	return readPage(text)
 }
 
-// readPage reads the text format of Prometheus, without the comments.
+// readPage parses the Prometheus text format.
 func readPage(text []byte) (page, error) {
 	p := page{}
 	for line := range bytes.Lines(text) {
@@ -43,7 +43,7 @@ func readPage(text []byte) (page, error) {
 		if len(line) == 0 || line[0] == '#' {
 			continue
 		}
-		// A label's value may have blanks, a number has none.
+		// Label values may contain spaces, so search from the end.
 		space := bytes.LastIndexByte(line, ' ')
 		if space < 0 {
 			return nil, fmt.Errorf("bench: read the metrics: no value in %.80q", line)
@@ -57,8 +57,7 @@ func readPage(text []byte) (page, error) {
 	return p, nil
 }
 
-// since is how much a counter went up from another page to this one; false where
-// one of them does not have it.
+// since returns the increase of a counter, and whether both scrapes have it.
 func (p page) since(earlier page, name string) (float64, bool) {
 	now, ok1 := p[name]
 	before, ok2 := earlier[name]

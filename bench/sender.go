@@ -15,30 +15,29 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// A sender is one connection of the generator. It speaks just enough HTTP/1.1,
-// because the generator's CPU is taken from the system it measures: the request
-// is put together by hand, and the answer is read for its status and its end.
+// A sender is one connection of the generator. It implements a minimal HTTP/1.1 client, because the
+// generator competes for CPU with the measured system.
 type sender struct {
 	load   *load
 	target int    // of a direct POST
-	url    string // of what it connects to
+	url    string // to connect to
 
-	request, buffer []byte // the request under way, and what it is made in
-	payloadBytes    int    // in it
+	request, buffer []byte // the current request and its backing buffer
+	payloadBytes    int    // in the current request
 	first           uint32 // sequence number of its first send
-	sent            bool   // there was one, and it was accepted: it may be repeated
+	sent            bool   // the request was accepted and may be repeated
 	answer          []byte // read buffer
 
 	latency *hdrhistogram.Histogram
 	lateMax time.Duration
-	draws   uint32 // choices of whether to repeat
+	draws   uint32 // counter that seeds the decision to repeat
 
-	// Read by the progress while the load runs.
+	// The atomic counters are read for progress reports while the load runs.
 	accepted, refused, failed atomic.Uint64
 	measured, payload         uint64
 	repeated, unadvised       uint64
 
-	mu          sync.Mutex // conn is replaced by run, interrupted by another
+	mu          sync.Mutex // guards conn and interrupted
 	conn        net.Conn
 	interrupted bool
 }
@@ -60,8 +59,8 @@ func newSender(l *load, number int) *sender {
 
 var errInterrupted = errors.New("interrupted")
 
-// dial replaces the connection. One deadline covers its whole life: a timer per
-// request would cost more than it shows.
+// dial replaces the connection. It sets one deadline for the whole load, to avoid a timer per
+// request.
 func (s *sender) dial(ctx context.Context) error {
 	u, err := url.Parse(s.url)
 	if err != nil {
@@ -85,7 +84,7 @@ func (s *sender) dial(ctx context.Context) error {
 	return conn.SetDeadline(time.Now().Add(o.Warmup + o.Duration + 2*answerWait))
 }
 
-// hostPort is where to connect to for a URL.
+// hostPort returns the address to dial for a URL.
 func hostPort(u *url.URL) string {
 	if u.Port() != "" {
 		return u.Host
@@ -97,7 +96,7 @@ func hostPort(u *url.URL) string {
 	return net.JoinHostPort(u.Hostname(), port)
 }
 
-// interrupt makes the request under way fail, and every later one.
+// interrupt fails the current request and all later ones.
 func (s *sender) interrupt() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,8 +110,7 @@ func (s *sender) close() {
 	s.conn.Close()
 }
 
-// run makes one request after the other until the load ends. It owns the
-// connection and closes it.
+// run makes requests until the load ends, then closes the connection.
 func (s *sender) run() error {
 	defer s.close()
 	failures := 0
@@ -169,8 +167,7 @@ func (s *sender) pause() {
 	}
 }
 
-// write makes the next request: that of new sends, or again that of the last
-// ones, byte by byte, which is what makes it a repetition to the API.
+// write builds the next request, or keeps the previous one to repeat it byte for byte.
 func (s *sender) write(due moment) error {
 	if s.sent && s.load.options.Repeat > 0 {
 		if s.draws++; fraction(s.draws) < s.load.options.Repeat {
@@ -189,7 +186,7 @@ func (s *sender) write(due moment) error {
 	return nil
 }
 
-// exchange makes one request, reads its answer and counts it.
+// exchange sends the request, reads the response and counts it.
 func (s *sender) exchange(due moment) (answer, error) {
 	if _, err := s.conn.Write(s.request); err != nil {
 		s.fail(s.load.each(), err)
@@ -214,7 +211,7 @@ func (s *sender) exchange(due moment) (answer, error) {
 	return a, nil
 }
 
-// count files an answer, and returns how many sends it accepts.
+// count updates the counters for a response and returns the number of accepted sends.
 func (s *sender) count(a answer) (accepted int) {
 	each := s.load.each()
 	taken := a.status == http.StatusAccepted || s.load.options.Direct && a.status == http.StatusOK

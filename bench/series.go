@@ -8,15 +8,14 @@ import (
 	"time"
 )
 
-// A series is a number over time.
+// A series is a sequence of values over time.
 type series struct{ seconds, values []float64 }
 
 func (v *series) add(at time.Duration, value float64) {
 	v.seconds, v.values = append(v.seconds, at.Seconds()), append(v.values, value)
 }
 
-// slope is how much the number grows a second, by least squares over all but the
-// first quarter; 0 for fewer than two points.
+// slope returns the least-squares growth per second, ignoring the first quarter of the points.
 func (v *series) slope() float64 {
 	first := len(v.values) / 4
 	x, y := v.seconds[first:], v.values[first:]
@@ -50,7 +49,7 @@ func (v *series) most() (most float64) {
 	return most
 }
 
-// countDescriptors counts the open file descriptors of a process for so long.
+// countDescriptors samples the number of open file descriptors of a process for length.
 func countDescriptors(ctx context.Context, pid int, length time.Duration) (v series, err error) {
 	began, every := now(), max(length/sampleMost, 250*time.Millisecond)
 	for {
@@ -69,7 +68,7 @@ func countDescriptors(ctx context.Context, pid int, length time.Duration) (v ser
 	}
 }
 
-// openDescriptors is how many file descriptors a process has open.
+// openDescriptors returns the number of open file descriptors of a process.
 func openDescriptors(pid int) (int, error) {
 	open, err := os.ReadDir("/proc/" + strconv.Itoa(pid) + "/fd")
 	if err != nil {

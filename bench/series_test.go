@@ -50,7 +50,7 @@ func TestPeakIsTheBusiestWindow(t *testing.T) {
 	check(9, 12, 1, 0)
 }
 
-// Any hundred targets in a row are a mix of the behaviours and of the hosts.
+// Each group of 40 targets has all hosts and the full mix of behaviours.
 func TestSoakTargetsAreMixed(t *testing.T) {
 	hosts := make([]string, 40)
 	for i := range hosts {

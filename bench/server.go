@@ -11,17 +11,16 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// A server is a plain fasthttp server on free ports of 127.0.0.1. It has no
-// timeouts, because each costs a system-wide timer update per request and its
-// only clients are our own; connections are bounded by Concurrency.
+// A server is a plain fasthttp server on free ports of 127.0.0.1. It has no timeouts: each costs a
+// timer update per request, and all clients are ours.
 type server struct {
 	http      *fasthttp.Server
 	listeners []net.Listener
 	serving   sync.WaitGroup
-	failed    chan error // what Serve returned, one per listener
+	failed    chan error // results of Serve, one per listener
 }
 
-// closeWait bounds how long a server waits for requests under way when it closes.
+// closeWait bounds how long a closing server waits for active requests.
 const closeWait = 10 * time.Second
 
 func serve(name string, ports int, handler fasthttp.RequestHandler) (*server, error) {
@@ -48,14 +47,13 @@ func serve(name string, ports int, handler fasthttp.RequestHandler) (*server, er
 	return s, nil
 }
 
-// close stops listening, waits for the requests under way and for Serve to
-// return. It may be called twice.
+// close stops listening and waits for active requests. It may be called twice.
 func (s *server) close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
 	err := s.http.ShutdownWithContext(ctx)
 	for _, l := range s.listeners {
-		// Shutdown knows only the listeners whose Serve has begun.
+		// Shutdown closes only the listeners whose Serve has started.
 		err = errors.Join(err, notClosed(l.Close()))
 	}
 	s.serving.Wait()
@@ -69,7 +67,7 @@ func (s *server) close() error {
 	}
 }
 
-// notClosed drops the error of using or closing a closed listener.
+// notClosed returns err, or nil if it is net.ErrClosed.
 func notClosed(err error) error {
 	if errors.Is(err, net.ErrClosed) {
 		return nil
@@ -77,8 +75,7 @@ func notClosed(err error) error {
 	return err
 }
 
-// quiet drops fasthttp's own log lines: a connection closed by the other side
-// is no news here, and what matters is counted.
+// quiet discards fasthttp's log, which mostly reports connections closed by the peer.
 type quiet struct{}
 
 func (quiet) Printf(string, ...any) {}

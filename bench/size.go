@@ -8,24 +8,22 @@ import (
 	"strings"
 )
 
-// maxPayloadBytes bounds a payload: with its envelope it fits into a request of
-// the engine's default size.
+// maxPayloadBytes keeps a send within the engine's default request size limit.
 const maxPayloadBytes = 1 << 19
 
-// Sizes are the sizes of payloads, in bytes, as ParseSizes reads them. They are
-// given by their quantiles, so that the size of a send follows from its sequence
-// number alone and is the same for every system.
+// Sizes is a distribution of payload sizes in bytes. A send's size depends only on its sequence
+// number, so every system gets the same sizes.
 type Sizes struct {
 	text string
 	at   func(quantile float64) float64
 }
 
-// FixedSize is one size for all payloads.
+// FixedSize returns a distribution with a single size.
 func FixedSize(bytes int) Sizes {
 	return Sizes{text: strconv.Itoa(bytes), at: func(float64) float64 { return float64(bytes) }}
 }
 
-// ParseSizes reads
+// ParseSizes parses one of these forms:
 //
 //	300                          one size
 //	uniform:100-10000            every size between the two as often
@@ -61,7 +59,6 @@ func ParseSizes(text string) (Sizes, error) {
 	return Sizes{text, at}, nil
 }
 
-// parseSize reads one size.
 func parseSize(text string) (float64, error) {
 	size, err := parseBytes(text)
 	if err != nil || !(size >= 1 && size <= maxPayloadBytes) {
@@ -70,7 +67,7 @@ func parseSize(text string) (float64, error) {
 	return size, nil
 }
 
-// parseBytes reads a number of bytes, of KiB or of MiB.
+// parseBytes parses a number with an optional KiB or MiB suffix.
 func parseBytes(text string) (float64, error) {
 	number, unit := text, 1.0
 	if n, kib := strings.CutSuffix(text, "KiB"); kib {
@@ -82,10 +79,10 @@ func parseBytes(text string) (float64, error) {
 	return n * unit, err
 }
 
-// Bytes are a number of bytes, written as 300, 64KiB or 2MiB.
+// Bytes is a size, written as 300, 64KiB or 2MiB.
 type Bytes int
 
-// UnmarshalText reads what String writes.
+// UnmarshalText implements encoding.TextUnmarshaler.
 func (b *Bytes) UnmarshalText(text []byte) error {
 	n, err := parseBytes(string(text))
 	if err != nil || !(n >= 1 && n <= math.MaxInt32) {
@@ -142,7 +139,7 @@ func parseLognormal(text string) (func(float64) float64, error) {
 }
 
 func parseMix(text string) (func(float64) float64, error) {
-	var sizes, upTo []float64 // the weights of a size and of all before it
+	var sizes, upTo []float64 // upTo holds the cumulative weights
 	total := 0.0
 	for part := range strings.SplitSeq(text, ",") {
 		first, second, ok := strings.Cut(part, "x")
@@ -174,7 +171,7 @@ func (s Sizes) of(sequence uint32) int {
 	return int(min(max(s.at(fraction(sequence)), float64(minPayloadBytes)), maxPayloadBytes))
 }
 
-// fraction spreads sequence numbers over [0, 1) as if at random: splitmix64.
+// fraction hashes a sequence number to [0, 1) with splitmix64.
 func fraction(sequence uint32) float64 {
 	z := (uint64(sequence) + 1) * 0x9e3779b97f4a7c15
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
@@ -182,13 +179,13 @@ func fraction(sequence uint32) float64 {
 	return float64((z^z>>31)>>11) / (1 << 53)
 }
 
-// String is the text that ParseSizes reads.
+// String returns s in the form that ParseSizes accepts.
 func (s Sizes) String() string { return s.text }
 
-// MarshalText is String, for the way between processes.
+// MarshalText implements encoding.TextMarshaler.
 func (s Sizes) MarshalText() ([]byte, error) { return []byte(s.text), nil }
 
-// UnmarshalText is ParseSizes. Of nothing it makes the Sizes of nothing.
+// UnmarshalText implements encoding.TextUnmarshaler. Empty text is the zero value.
 func (s *Sizes) UnmarshalText(text []byte) (err error) {
 	if len(text) == 0 {
 		*s = Sizes{}

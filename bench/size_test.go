@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// sizesOf are the sizes of the first sends.
+// sizesOf returns the sorted sizes of the first count sends.
 func sizesOf(s Sizes, count int) []int {
 	sizes := make([]int, count)
 	for i := range sizes {
@@ -92,7 +92,7 @@ func TestBytes(t *testing.T) {
 	}
 }
 
-// The options of a generator go to its process as text.
+// A generator process receives its options as JSON.
 func TestSizesAndRatesSurviveTheWayBetweenProcesses(t *testing.T) {
 	sizes, err := ParseSizes("lognormal:300,p99=64KiB")
 	if err != nil {

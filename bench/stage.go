@@ -12,16 +12,15 @@ import (
 	"github.com/harepost/harepost/client"
 )
 
-// stageOptions say what has to be there for a round.
+// stageOptions describe the processes of a round.
 type stageOptions struct {
-	system   string // a report.System
+	system   string // such as report.Engine
 	receiver ReceiverOptions
 	accounts int // default 1
 	workers  int // of the forwarder
 }
 
-// A stage is everything that a round needs but the load: the system that is
-// measured, started for it on a new data directory, and the receiver.
+// A stage is the measured system, started on a new data directory, and its receiver.
 type stage struct {
 	options  Options
 	run      uint32 // of the marks
@@ -30,11 +29,11 @@ type stage struct {
 	system   *system
 	receiver *part
 	targets  []string // URLs of the receiver
-	// manyHosts has the sampler count descriptors, which costs something for each.
+	// manyHosts makes the sampler count file descriptors, which is too costly to do always.
 	manyHosts bool
 }
 
-// newStage starts the processes. close ends them, and so does the end of ctx.
+// newStage starts the processes. The caller must call Close.
 func newStage(ctx context.Context, o Options, want stageOptions) (s *stage, err error) {
 	dir, err := os.MkdirTemp(o.Dir, "bench-*")
 	if err != nil {
@@ -115,16 +114,15 @@ func (s *stage) close() (err error) {
 	return errors.Join(err, os.RemoveAll(s.dir))
 }
 
-// restart ends the engine, by SIGTERM or by SIGKILL, and starts it on what it has.
-// It returns when it had ended, and when it was ready again. All stages that share
-// the engine see the new one.
+// restart stops or kills the engine and starts it on the same data. It returns when the old process
+// exited and when the new one was ready. Testbeds that share the engine see the new one.
 func (s *stage) restart(ctx context.Context, kill bool) (ended, ready moment, err error) {
 	old := *s.system
 	end := old.stop
 	if kill {
 		end = old.kill
 	}
-	s.system.stop = func() error { return nil } // close must not stop it again
+	s.system.stop = func() error { return nil } // do not stop it twice
 	if err := end(); err != nil {
 		return 0, 0, err
 	}
@@ -139,8 +137,7 @@ func (s *stage) restart(ctx context.Context, kill bool) (ended, ready moment, er
 	return ended, ready, nil
 }
 
-// load starts a generator against the stage's system. What o leaves open is
-// filled in: where to, with which keys, which targets, whose marks.
+// load starts a generator against the system, filling in the URL, keys, targets and run of o.
 func (s *stage) load(ctx context.Context, o GeneratorOptions) (*generation, error) {
 	o.URL, o.Direct = s.system.url, s.system.name == report.Direct
 	if o.Direct {
@@ -159,21 +156,20 @@ func (s *stage) load(ctx context.Context, o GeneratorOptions) (*generation, erro
 	return startGenerator(ctx, s.options.Child, o)
 }
 
-// counts asks the receiver what has arrived.
+// counts returns the receiver's counters.
 func (s *stage) counts() (c ReceiverCounts, err error) {
 	return c, s.receiver.ask(request{Do: doCounts}, &c)
 }
 
-// A look is what can be seen of a stage at one moment.
+// A look is the state of a testbed at one moment.
 type look struct {
 	counts  ReceiverCounts
-	usage   usage  // zero where the system is not a process of ours
-	page    page   // nil where the system has none
+	usage   usage  // zero unless the benchmark started the system
+	page    page   // nil if the system has no metrics
 	written uint64 // by the disk
 }
 
-// look looks at everything. doMeasure instead of doCounts makes the receiver
-// forget the latencies so far.
+// look reads all counters. do is child.DoCounts, or child.DoMeasure to also reset the latencies.
 func (s *stage) look(ctx context.Context, do string) (l look, err error) {
 	if err := s.receiver.ask(request{Do: do}, &l.counts); err != nil {
 		return l, err

@@ -17,19 +17,18 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// A system is what a round measures. Those that are processes are started anew
-// for every round.
+// A system is the subject of a round: an engine, a cluster, a forwarder or an external server.
 type system struct {
 	name string   // as in a report
 	url  string   // of its API; empty for the direct POST
 	keys []string // of its accounts
-	pid  int      // 0: no process of ours
-	more []int    // processes beside that one
+	pid  int      // 0 unless the benchmark started the system
+	more []int    // of the followers
 
-	// profile writes a CPU profile of the next d to path; nil: it cannot.
+	// profile, if not nil, writes a CPU profile of the next d to path.
 	profile func(ctx context.Context, path string, d time.Duration) error
 	stop    func() error
-	kill    func() error // SIGKILL; nil: it cannot
+	kill    func() error // sends SIGKILL; nil except for a single engine
 }
 
 func (s *system) usage() (usage, error) {
@@ -46,7 +45,7 @@ func (s *system) usage() (usage, error) {
 	return sum, nil
 }
 
-// pids are all processes of the system that are ours.
+// pids returns the system's local processes.
 func (s *system) pids() []int {
 	if s.pid == 0 {
 		return nil
@@ -64,8 +63,7 @@ func (s *system) settle(ctx context.Context, limit time.Duration) error {
 	return nil
 }
 
-// metrics is the system's metrics page. A server that somebody else runs may
-// keep it to itself.
+// metrics scrapes /metrics. It returns nil if the system has none or an external server denies it.
 func (s *system) metrics(ctx context.Context) (page, error) {
 	if s.url == "" || s.name == report.Forwarder {
 		return nil, nil
@@ -77,7 +75,7 @@ func (s *system) metrics(ctx context.Context) (page, error) {
 	return p, err
 }
 
-// startSystem starts the system that is wanted; dir is its own.
+// startSystem starts the requested system with its data in dir.
 func startSystem(ctx context.Context, o Options, want stageOptions, dir string) (*system, error) {
 	switch want.system {
 	case report.Direct:
@@ -121,12 +119,11 @@ func startForwarder(ctx context.Context, o Options, connections int) (*system, e
 const (
 	// readyWait bounds how long a server may take until it is ready.
 	readyWait = 30 * time.Second
-	// stopWait bounds how long a process may take to end when asked to.
+	// stopWait bounds how long a process may take to exit after SIGTERM.
 	stopWait = 30 * time.Second
 )
 
-// startEngine starts the engine, or the system of that name that is started like it, on a
-// new data directory and makes accounts.
+// startEngine starts harepost serve with its data in dir, and creates accounts.
 func startEngine(ctx context.Context, name string, o Options, accounts int, dir string) (*system, error) {
 	server, err := harness.NewServer(o.Engine, filepath.Join(dir, "data"), "--dev")
 	if err != nil {
@@ -163,8 +160,7 @@ func startEngine(ctx context.Context, name string, o Options, accounts int, dir 
 	return s, nil
 }
 
-// stopServer calls stop with a bound on its time. It does not depend on the run's
-// context, which may have ended. A server that does not end in time is a finding.
+// stopServer calls stop with a new timeout, since the run's context may already be done.
 func stopServer(stop func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopWait)
 	defer cancel()
@@ -183,7 +179,7 @@ func waitReady(ctx context.Context, servers ...*harness.Server) error {
 	return nil
 }
 
-// createAccounts makes accounts and returns their keys.
+// createAccounts creates accounts and returns their API keys.
 func createAccounts(ctx context.Context, server *harness.Server, count int) (keys []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readyWait)
 	defer cancel()
@@ -210,16 +206,16 @@ func fetchProfile(ctx context.Context, addr, path string, d time.Duration) error
 	return nil
 }
 
-// control is the client of the few calls beside the load. It keeps no
-// connection: one left open would make a server wait when it is stopped.
+// control makes the requests that are not part of the load. It keeps no idle connections, which
+// would delay a server's shutdown.
 var control = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
-// call makes one request and returns the answer of the wanted status.
+// call makes one request and returns the response body, or an error unless the status is want.
 func call(ctx context.Context, method, url string, body []byte, want int) ([]byte, error) {
 	return callAs(ctx, "", method, url, body, want)
 }
 
-// callAs is call with a key or the operator's token.
+// callAs is Call with a bearer token.
 func callAs(ctx context.Context, key, method, url string, body []byte, want int) ([]byte, error) {
 	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 	if err != nil {

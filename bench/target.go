@@ -52,25 +52,25 @@ type behaviour struct {
 	capacity   *capacity // nil: no bound
 }
 
-// A failure befalls a share of the arrivals.
+// A failure applies to a share of the requests.
 type failure struct {
 	ratio float64
 	how   manner
 }
 
-// firstFailures befall the first arrivals of a share of the sends.
+// firstFailures apply to the first attempts of a share of the sends.
 type firstFailures struct {
 	arrivals uint32 // 0: none
 	failure
 }
 
-// A drip is an answer that comes byte by byte. The zero drip is none.
+// A drip is a response that is sent byte by byte. The zero value disables it.
 type drip struct {
 	bytes int
 	pause time.Duration
 }
 
-// A manner is how an arrival is answered: by a failing status, or as below.
+// An outcome is the receiver's reaction to a request: an error status or one of the constants.
 type manner int
 
 const (
@@ -80,24 +80,24 @@ const (
 	mannerHalf  manner = 3
 )
 
-// Bounds of what a path may ask for.
+// Limits of the values in a behaviour.
 const (
 	maxGroups     = 16
 	maxDripBytes  = 64 << 10
 	maxRetryAfter = 24 * 60 * 60
-	// maxFirstFailures is below 255, where arrivals are not counted any further.
+	// maxFirstFailures must stay below 255, where the attempt counters saturate.
 	maxFirstFailures = 200
 )
 
-// behavesWell reports that nothing has to be decided or waited for.
+// behavesWell reports whether every request gets an immediate 200.
 func (b *behaviour) behavesWell() bool {
 	return b.delay.middle == 0 && b.fail.ratio == 0 && b.first.arrivals == 0 && b.drip.bytes == 0 && b.capacity == nil
 }
 
-// fails reports that arrivals have to be numbered.
+// fails reports whether the behaviour has failures, which depend on the attempt number.
 func (b *behaviour) fails() bool { return b.fail.ratio > 0 || b.first.arrivals > 0 }
 
-// manner decides about one arrival.
+// manner decides the outcome of one request.
 func (b *behaviour) manner(d dice) manner {
 	if d.arrival <= b.first.arrivals && d.ofSend() < b.first.ratio {
 		return b.first.how
@@ -110,7 +110,7 @@ func (b *behaviour) manner(d dice) manner {
 
 const behaviourPrefix = "/b/"
 
-// parseBehaviour reads the behaviour of a path.
+// parseBehaviour parses the behaviour in a request path.
 func parseBehaviour(path string) (*behaviour, error) {
 	b := new(behaviour)
 	words, ok := strings.CutPrefix(path, behaviourPrefix)
@@ -201,18 +201,17 @@ func wholeWithin(text string, least, most int) (int, error) {
 	return n, nil
 }
 
-// behaviours are those of the paths seen so far. A scenario has a handful; what
-// is beyond the bound is parsed again each time.
+// behaviours caches parsed behaviours by path. Once it is full, new paths are parsed every time.
 type behaviours struct {
-	known atomic.Pointer[map[string]*behaviour] // copied when one is added
+	known atomic.Pointer[map[string]*behaviour] // copied on write
 }
 
 const maxKnownBehaviours = 1024
 
-// well is the behaviour of most arrivals.
+// well responds with 200 immediately.
 var well = new(behaviour)
 
-// of returns the behaviour of a request's path, which it does not keep.
+// of returns the behaviour for a request path. It does not retain path.
 func (s *behaviours) of(path []byte) (*behaviour, error) {
 	if !bytes.HasPrefix(path, []byte(behaviourPrefix)) {
 		return well, nil
@@ -231,8 +230,7 @@ func (s *behaviours) of(path []byte) (*behaviour, error) {
 	return b, nil
 }
 
-// remember adds a behaviour, unless another was added meanwhile: then it is
-// parsed once more, and added then.
+// remember caches a behaviour. If it loses a race, a later request caches it instead.
 func (s *behaviours) remember(known *map[string]*behaviour, path string, b *behaviour) {
 	next := map[string]*behaviour{path: b}
 	if known != nil {

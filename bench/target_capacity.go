@@ -8,18 +8,16 @@ import (
 	"time"
 )
 
-// A capacity is how many arrivals a receiver takes a second, and what becomes of
-// more: they fail at once, or wait for their turn.
+// A capacity limits a receiver's request rate. Excess requests fail immediately or wait.
 type capacity struct {
-	every time.Duration // between two that are taken
-	how   manner        // of what is too much; mannerWell: it waits
+	every time.Duration // interval between admitted requests
+	how   manner        // for excess requests; outcomeOK makes them wait
 
 	mu   sync.Mutex
-	free moment // when the next turn is, if nothing came before
+	free moment // when the next request can be admitted
 }
 
-// capacityBurst is how much of a second's arrivals may come at once: senders
-// are not as even as a clock.
+// capacityBurst is how much unused capacity accumulates, since requests do not arrive evenly.
 const capacityBurst = 100 * time.Millisecond
 
 // parseCapacity reads 500:503, 500:429 or 500:slow.
@@ -41,7 +39,7 @@ func parseCapacity(text string) (*capacity, error) {
 	return c, nil
 }
 
-// take says how an arrival is answered, and after how long.
+// take returns the outcome of a request and how long it has to wait.
 func (c *capacity) take(at moment) (manner, time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -23,8 +23,7 @@ func TestCapacitiesAreRead(t *testing.T) {
 	}
 }
 
-// At ten times the capacity a tenth is taken, and what is saved up in a pause is a
-// tenth of a second's.
+// At ten times the capacity, a tenth is admitted. A pause saves up a burst of 100 ms.
 func TestWhatIsMoreThanTheCapacityFails(t *testing.T) {
 	c, err := parseCapacity("100:503")
 	if err != nil {
@@ -52,7 +51,6 @@ func TestWhatIsMoreThanTheCapacityFails(t *testing.T) {
 	}
 }
 
-// What is more waits for its turn: the answers are as far apart as the capacity says.
 func TestWhatIsMoreThanTheCapacityWaits(t *testing.T) {
 	c, err := parseCapacity("100:slow")
 	if err != nil {

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// A delay is a distribution of waiting times; the zero delay is none.
+// A delay is a distribution of waiting times. The zero value means no delay.
 type delay struct {
 	shape  delayShape
-	middle time.Duration // the mean; of a lognormal delay the median
-	// width is half the range of a uniform delay, sigma that of a lognormal one.
+	middle time.Duration // the mean, or the median if lognormal
+	// width is half the range of a uniform delay; sigma is the shape of a lognormal one.
 	width time.Duration
 	sigma float64
 }
@@ -26,8 +26,7 @@ const (
 	delayLognormal
 )
 
-// longestDelay bounds what a path may ask for, and the tails of distributions:
-// an arrival that waits keeps a connection.
+// longestDelay bounds all delays, because a delayed request holds a connection.
 const longestDelay = 5 * time.Minute
 
 // parseDelay reads 50ms, uniform:10ms:90ms, exp:50ms or lognormal:50ms:0.8.
@@ -86,7 +85,7 @@ func durationWithin(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// draw is the delay of one arrival.
+// draw returns the delay of one request.
 func (l delay) draw(d dice) time.Duration {
 	var factor float64
 	switch l.shape {
@@ -97,7 +96,7 @@ func (l delay) draw(d dice) time.Duration {
 	case delayExponential:
 		factor = -math.Log(1 - d.ofArrival(rollDelay))
 	case delayLognormal:
-		// Box and Muller; 1-u is above 0.
+		// Box-Muller transform; 1-u is never 0.
 		normal := math.Sqrt(-2*math.Log(1-d.ofArrival(rollDelay))) * math.Cos(2*math.Pi*d.ofArrival(rollAngle))
 		factor = math.Exp(l.sigma * normal)
 	}

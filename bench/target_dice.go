@@ -2,14 +2,14 @@ package bench
 
 import "sync/atomic"
 
-// dice decide by what they are thrown for: equal dice fall equally.
+// dice derive reproducible random numbers from a seed, a send and its attempt number.
 type dice struct {
 	seed     uint64
 	sequence uint32
-	arrival  uint32 // of that send, from 1
+	arrival  uint32 // attempt number, from 1
 }
 
-// A roll keeps the decisions about one arrival apart.
+// A roll selects one of the independent random numbers of a request.
 type roll uint64
 
 const (
@@ -19,19 +19,19 @@ const (
 	rollAngle
 )
 
-// ofSend is uniform in [0,1), the same for every arrival of a send.
+// ofSend returns a number in [0,1) that is the same for every attempt of a send.
 func (d dice) ofSend() float64 {
 	d.arrival = 0
 	return d.ofArrival(rollSend)
 }
 
-// ofArrival is uniform in [0,1).
+// ofArrival returns a number in [0,1) that differs between attempts.
 func (d dice) ofArrival(r roll) float64 {
 	x := mix(d.seed + mix(uint64(d.sequence)<<32|uint64(d.arrival)<<8|uint64(r)))
 	return float64(x>>11) / (1 << 53)
 }
 
-// mix is the finalizer of splitmix64: every bit of x changes half of the result.
+// mix is the finalizer of splitmix64.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -39,15 +39,14 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// arrivalNumbers count the arrivals of each send, a byte for each, up to 255. A
-// page is made when a send of it first meets a behaviour that can fail.
+// arrivalNumbers counts the attempts of each send in one byte. Pages are allocated on first use.
 type arrivalNumbers struct {
 	pages [maxSends / arrivalPage]atomic.Pointer[[arrivalPage / 4]atomic.Uint32]
 }
 
 const arrivalPage = 1 << 16
 
-// next numbers one more arrival of a send, from 1.
+// next counts an attempt and returns its number, from 1 to at most 255.
 func (a *arrivalNumbers) next(sequence uint32) uint32 {
 	page := &a.pages[sequence/arrivalPage]
 	for page.Load() == nil {

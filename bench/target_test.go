@@ -57,8 +57,7 @@ func TestBehavioursThatMakeNoSenseAreRefused(t *testing.T) {
 	check("drip=5", "duration")
 }
 
-// The dice are fair: over many sends the shares are those asked for, within
-// four standard deviations.
+// Over many sends, the failure ratios are within four standard deviations of the requested ones.
 func TestSharesAreThoseAskedFor(t *testing.T) {
 	const n = 100_000
 	check := func(name string, ratio float64, count int) {

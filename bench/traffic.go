@@ -39,11 +39,11 @@ func (t *Traffic) complete() error {
 	return nil
 }
 
-// plan is a round of a system under this load.
+// plan returns the plan for a system under this traffic.
 func (t *Traffic) plan(o *Options, system string, at report.Load, connections int) plan {
 	hosts := t.Hosts
 	if system == report.Direct {
-		hosts = min(hosts, connections) // each of which goes to one
+		hosts = min(hosts, connections) // each connection posts to one host
 	}
 	receiver := ReceiverOptions{Targets: hosts}
 	if t.HTTPS {

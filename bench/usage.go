@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// A usage is what a process has used since its start, from /proc.
+// usage holds the resources that a process has used since it started.
 type usage struct {
 	CPU          time.Duration // user and system, of all threads
 	RSSBytes     uint64
@@ -53,9 +53,8 @@ func readProc(pid int) (u usage, err error) {
 	return u, nil
 }
 
-// cpuOfStat reads utime and stime, fields 14 and 15 of proc_pid_stat(5). The
-// second field is the program's name, which may hold anything, so fields are
-// counted from the last bracket.
+// cpuOfStat sums utime and stime, fields 14 and 15 of proc_pid_stat(5). It counts fields from the
+// last parenthesis, because the program name in field 2 may contain anything.
 func cpuOfStat(stat []byte) (time.Duration, error) {
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 	if len(fields) < 13 {
@@ -82,9 +81,8 @@ func lineValue(text []byte, name string) (uint64, error) {
 	return 0, fmt.Errorf("no %s", name)
 }
 
-// settle waits until the process has used next to no CPU for half a second, at
-// most limit. So compaction and other work that a system puts off is part of its
-// bill.
+// settle waits up to limit until the process has been idle for half a second, so that deferred work
+// such as compaction is included in its cost.
 func settle(ctx context.Context, pid int, limit time.Duration) error {
 	const step = 250 * time.Millisecond
 	ticker := time.NewTicker(step)

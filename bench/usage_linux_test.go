@@ -14,7 +14,7 @@ func TestUsageOfThisProcess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The kernel's other account of the same is the measure of the work.
+	// getrusage is the independent reference.
 	const work = 100 * time.Millisecond
 	for start, sum := ownCPU(t), 0.0; ownCPU(t)-start < work; {
 		for range 1000 {

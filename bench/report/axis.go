@@ -7,11 +7,11 @@ import (
 	"unicode/utf8"
 )
 
-// An axis maps values to places on a plot.
+// An axis maps values to plot coordinates.
 type axis struct {
 	Title    string
 	Ticks    []tick
-	From, To float64 // the places of Low and High
+	From, To float64 // coordinates of low and high
 
 	low, high float64
 	log       bool
@@ -19,11 +19,10 @@ type axis struct {
 
 type tick struct {
 	At   float64
-	Text string // empty: a line only
+	Text string // empty: an unlabelled grid line
 }
 
-// at is the place of a value; false where it has none, as zero on a logarithmic
-// axis.
+// at returns the coordinate of v, or false if it has none, like 0 on a logarithmic axis.
 func (a axis) at(v float64) (float64, bool) {
 	if !finite(v) || a.log && v < least {
 		return 0, false
@@ -35,11 +34,10 @@ func (a axis) at(v float64) (float64, bool) {
 	return a.From + (v-low)/(high-low)*(a.To-a.From), true
 }
 
-// least is the value below which a plot shows none: nothing measured is so small.
+// epsilon is the smallest value that a plot distinguishes from zero.
 const least = 1e-12
 
-// linear is an axis from zero, or from below where values are, in steps that
-// people count in.
+// linear returns a linear axis that includes zero, with ticks at round numbers.
 func linear(title string, values []float64, s scale, from, to float64) axis {
 	low, high := bounds(values)
 	low, high = min(low, 0), max(high, 0)
@@ -56,8 +54,7 @@ func linear(title string, values []float64, s scale, from, to float64) axis {
 	return a
 }
 
-// logarithmic is an axis over the decades of the values that are above zero, of
-// which there is one.
+// logarithmic returns a logarithmic axis for the positive values. There must be at least one.
 func logarithmic(title string, values []float64, s scale, from, to float64) axis {
 	low, high := bounds(slices.DeleteFunc(slices.Clone(values), func(v float64) bool { return v < least }))
 	low, high = low*s.Factor, high*s.Factor
@@ -68,7 +65,7 @@ func logarithmic(title string, values []float64, s scale, from, to float64) axis
 			marks = append(marks, step*math.Pow10(decade))
 		}
 	}
-	// The axis ends at the marks around the values.
+	// The axis ends at the ticks that enclose the values.
 	begin := max(0, slices.IndexFunc(marks, func(m float64) bool { return m > low*(1+1e-9) })-1)
 	end := max(begin+1, slices.IndexFunc(marks, func(m float64) bool { return m >= high*(1-1e-9) }))
 	a := axis{Title: title, From: from, To: to, low: marks[begin] / s.Factor, high: marks[end] / s.Factor, log: true}
@@ -83,7 +80,7 @@ func logarithmic(title string, values []float64, s scale, from, to float64) axis
 	return a
 }
 
-// elapsed is a linear axis of times, from zero to the last of them.
+// elapsed returns a linear axis from zero to exactly the last of times.
 func elapsed(times []float64, s scale, from, to float64) axis {
 	a := linear(s.title("time"), times, s, from, to)
 	_, last := bounds(times)
@@ -100,8 +97,7 @@ func elapsed(times []float64, s scale, from, to float64) axis {
 	return full
 }
 
-// measured is an axis whose ticks are at the values themselves, where there is
-// room: those of a load are chosen by somebody, and of interest.
+// measured returns an axis with a tick at each value, labelled if there is space.
 func measured(title string, values []float64, s scale, from, to float64) axis {
 	low, high := bounds(values)
 	a := axis{Title: title, From: from, To: to, low: low, high: high, log: low > 0 && high > 10*low}
@@ -120,14 +116,14 @@ func measured(title string, values []float64, s scale, from, to float64) axis {
 		if place-half >= free && (v == last || place+half <= end) {
 			free = place + half
 		} else if text = ""; len(sorted) > maxMarks {
-			continue // lines without a label would be a hatching
+			continue // many unlabelled lines would clutter the plot
 		}
 		a.mark(v, text)
 	}
 	return a
 }
 
-// labelFrom is where the label of v begins.
+// labelFrom returns the coordinate at which the label of v starts.
 func (a axis) labelFrom(v float64, s scale) float64 {
 	place, _ := a.at(v)
 	return place - tickWidth(s.text(v))/2 - 4
@@ -153,7 +149,7 @@ func niceStep(v float64) float64 {
 	return 10 * power
 }
 
-// tickText writes v with the digits that a step needs.
+// tickText formats v with as many decimals as step needs.
 func tickText(v, step float64) string {
 	decimals := max(0, -int(math.Floor(math.Log10(step)+1e-9)))
 	if math.Abs(v) >= 1e7 || decimals > 5 {
@@ -162,7 +158,7 @@ func tickText(v, step float64) string {
 	return group(strconv.FormatFloat(v, 'f', decimals, 64))
 }
 
-// bounds are the least and the greatest finite value; 0 and 0 of none.
+// bounds returns the minimum and maximum of the finite values, or zeros if there are none.
 func bounds(values []float64) (low, high float64) {
 	low, high = math.Inf(1), math.Inf(-1)
 	for _, v := range values {
@@ -176,8 +172,7 @@ func bounds(values []float64) (low, high float64) {
 	return low, high
 }
 
-// valueAxis is logarithmic where the values ask for it: latencies that span more
-// than a decade.
+// valueAxis returns a y axis, logarithmic if mayLog is set and the values span over a decade.
 func valueAxis(title, unit string, values []float64, mayLog bool, from, to float64) (axis, scale) {
 	s := scaleFor(unit, values)
 	title = s.title(shorten(title, maxAxisRunes))
@@ -193,5 +188,5 @@ func valueAxis(title, unit string, values []float64, mayLog bool, from, to float
 	return linear(title, values, short, from, to), s
 }
 
-// maxAxisRunes bounds a title beside a plot, which does not wrap.
+// maxAxisRunes bounds an axis title, because SVG text does not wrap.
 const maxAxisRunes = 28

@@ -19,9 +19,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// looker is a page that looks at the others in a frame, one after the other, as
-// they are laid out, and writes what it does not like. It stays outside of them
-// because they allow no script.
+// looker is a page that loads each report in a frame and lists its layout faults. The reports
+// themselves allow no scripts.
 const looker = `<!doctype html><meta charset="utf-8"><title>looking</title>
 <pre id="found"></pre>
 <script>
@@ -58,7 +57,7 @@ function look(page) {
   return {Found: found, Plots: plots.length};
 }
 
-// The boxes of letters have some air above and below.
+// Text boxes have padding above and below.
 function apart(a, b) {
   return a.right <= b.left + 1 || b.right <= a.left + 1 || a.bottom <= b.top + 3 || b.bottom <= a.top + 3;
 }
@@ -69,7 +68,7 @@ addEventListener('load', async () => {
 });
 </script>`
 
-// lookedAt is what looker writes of a page in a window of some width.
+// lookedAt holds the faults of one page at one window width.
 type lookedAt struct {
 	Name  string
 	Width int
@@ -77,8 +76,7 @@ type lookedAt struct {
 	Plots int
 }
 
-// A browser has the last word on whether a page can be read: nothing reaches over
-// its edge, is cut off or lies on something else, on a screen and on a telephone.
+// No text overflows, is cut off or overlaps, at desktop and at phone width.
 func TestHTMLInChromium(t *testing.T) {
 	browser := findBrowser(t)
 	pages := pages()
@@ -128,21 +126,20 @@ func findBrowser(t *testing.T) string {
 	return ""
 }
 
-// lookAt opens the looker, returns what it found, and fails on what the browser
-// complained of.
+// lookAt opens the inspector page and returns its results. Console messages fail the test.
 func lookAt(t *testing.T, browser, url string) []lookedAt {
 	t.Helper()
-	// A browser that hangs is ended; nothing is measured by this.
+	// The timeout only stops a browser that hangs.
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	args := []string{
 		"--headless", "--disable-gpu", "--disable-dev-shm-usage", "--user-data-dir=" + t.TempDir(),
 		"--window-size=1400,1300", "--enable-logging=stderr", "--virtual-time-budget=100000", "--dump-dom",
-		// Nothing is asked outside this machine.
+		// Disable background requests to other machines.
 		"--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
 	}
 	if os.Geteuid() == 0 {
-		args = append(args, "--no-sandbox") // root has to
+		args = append(args, "--no-sandbox") // required for root
 	}
 	cmd := exec.CommandContext(ctx, browser, append(args, url)...)
 	var dom, log bytes.Buffer

@@ -7,52 +7,46 @@ import (
 	"slices"
 )
 
-// The rule of Compare. A number moved when its median did by more than leastShift
-// and, with enoughRounds on both sides, chance alone would rank the rounds as far
-// apart in less than chanceBelow of all runs (rankSum); with fewer rounds, when
-// the ranges of the rounds do not overlap. Of a single round nothing is known of
-// the noise, and nothing is said.
-//
-// leastShift is there because enough rounds show any difference, also those that
-// nobody would notice.
+// A value has changed if its median moved by more than minShift and the difference is significant.
+// With enoughRounds on both sides, that means a rank-sum p-value below alpha. With fewer, the
+// ranges must not overlap. A single round is not judged. minShift is needed because many rounds
+// make even negligible differences significant.
 const (
 	leastShift   = 0.03
 	chanceBelow  = 0.05
 	enoughRounds = 4
 )
 
-// A Comparison says what moved from report A to report B beyond the noise.
+// A Comparison lists the changes from report A to report B.
 type Comparison struct {
 	Scenario string   `json:"scenario"`
 	A        Side     `json:"a"`
 	B        Side     `json:"b"`
 	Warnings []string `json:"warnings,omitempty"`
 
-	// Ratios are those to the yardsticks of the same run, and the differences
-	// from Direct. They come first: a machine that is faster today is in both
-	// halves of them. Values are the numbers themselves, where it is not.
+	// Ratios are relative to the baselines of the same run, which cancels the machine's drift.
+	// Values are absolute and include that drift.
 	Ratios []Change `json:"ratios"`
 	Values []Change `json:"values"`
 
-	Findings []FindingChange `json:"findings,omitempty"` // not judged: one number each
-	OnlyIn   []string        `json:"only_in,omitempty"`  // what one of the reports lacks
-	// ByChance is how many of the judged numbers chance alone may call moved, at
-	// most, though nothing changed.
+	Findings []FindingChange `json:"findings,omitempty"` // single values, not judged
+	OnlyIn   []string        `json:"only_in,omitempty"`  // loads that one report lacks
+	// ByChance is an upper bound on the expected number of false positives.
 	ByChance float64 `json:"by_chance"`
 }
 
-// A Side is which run a report is of.
+// A Side identifies one of the compared runs.
 type Side struct {
 	Started  string   `json:"started"`
 	Versions Versions `json:"versions"`
 	Against  *Program `json:"against,omitempty"` // see Report.Against
 }
 
-// A Change is one number of both reports.
+// A Change compares one value between the reports.
 type Change struct {
 	System  string `json:"system"`
-	Against string `json:"against,omitempty"` // empty: the number itself
-	// Added: the difference from Against, not the ratio to it.
+	Against string `json:"against,omitempty"` // the baseline; empty for an absolute value
+	// Added is set for a difference from Against instead of a ratio.
 	Added  bool      `json:"added,omitempty"`
 	Load   Load      `json:"load"`
 	Metric string    `json:"metric"`
@@ -62,13 +56,13 @@ type Change struct {
 
 	A Range `json:"a"`
 	B Range `json:"b"`
-	// Shift is that of the median, as a share of A's; nil where that is zero.
+	// Shift is the relative change of the median, or nil if A's median is zero.
 	Shift   *float64 `json:"shift,omitempty"`
 	P       float64  `json:"p"` // of rankSum
 	Verdict Verdict  `json:"verdict"`
 }
 
-// A FindingChange is a finding of both reports.
+// A FindingChange holds a finding that both reports have.
 type FindingChange struct {
 	Name string  `json:"name"`
 	Unit string  `json:"unit,omitempty"`
@@ -76,20 +70,19 @@ type FindingChange struct {
 	B    float64 `json:"b"`
 }
 
-// A Verdict says what became of a number.
+// A Verdict classifies a Change.
 type Verdict string
 
 // The verdicts.
 const (
 	Improved Verdict = "better"
 	Worsened Verdict = "worse"
-	Moved    Verdict = "moved" // a number of which neither direction is better
-	Same     Verdict = "same"  // not beyond the noise
+	Moved    Verdict = "moved" // changed, but neither direction is better
+	Same     Verdict = "same"  // within the noise
 	Unjudged Verdict = "unjudged"
 )
 
-// Compare says what moved from a to b. It refuses reports of different scenarios,
-// and those that have no load of a system in common.
+// Compare compares two reports. They must have the same scenario and share a system and load.
 func Compare(a, b *Report) (Comparison, error) {
 	if a.Scenario != b.Scenario {
 		return Comparison{}, fmt.Errorf("report: compare: one is of %q, the other of %q", a.Scenario, b.Scenario)
@@ -130,20 +123,19 @@ func (c *Comparison) add(change Change) {
 	}
 }
 
-// chance is at most how often the rule finds rounds of the same distribution to
-// be apart.
+// chance returns the maximum false-positive rate for samples of n and m rounds.
 func chance(n, m int) float64 {
 	if min(n, m) >= enoughRounds {
 		return chanceBelow
 	}
-	ways := 1.0 // to choose n of n+m; two of them do not overlap
+	ways := 1.0 // n+m choose n; in two of these orders the ranges do not overlap
 	for i := 1; i <= n; i++ {
 		ways = ways * float64(m+i) / float64(i)
 	}
 	return min(1, 2/ways)
 }
 
-// A key names a number that both reports may have.
+// A key identifies a value across reports.
 type key struct {
 	system, against string
 	added           bool
@@ -156,7 +148,7 @@ type subject struct {
 	measure measure
 }
 
-// subjects are the numbers of a report in their order, with those of each round.
+// subjects holds the comparable values of a report, in order, with one entry per round.
 type subjects struct {
 	order  []subject
 	values map[key][]float64
@@ -187,7 +179,7 @@ func (r *Report) subjects() subjects {
 	return s
 }
 
-// judge applies the rule.
+// judge compares the rounds a and b of one value.
 func judge(s subject, a, b []float64) Change {
 	c := Change{
 		System: s.system, Against: s.against, Added: s.added, Load: s.load,
@@ -222,7 +214,7 @@ func (c Change) verdict() Verdict {
 	return c.direction()
 }
 
-// verdictOfLosses is another one: a lost send is never noise.
+// verdictOfLosses needs no statistics, because a lost send is never noise.
 func (c Change) verdictOfLosses() Verdict {
 	switch {
 	case c.A.Max == 0 && c.B.Max > 0:

@@ -30,7 +30,6 @@ func TestRankSum(t *testing.T) {
 	check(1, nil, []float64{1})
 }
 
-// Every choice counted one by one must say the same as the counting of sums.
 func TestRankSumIsThatOfAllPermutations(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 6))
 	for range 200 {
@@ -94,7 +93,7 @@ func TestNormalRankSumIsNearTheExactOne(t *testing.T) {
 	}
 }
 
-// With nothing changed, the rule may not call more changes than it says.
+// On samples from one distribution, the false-positive rate stays within chance.
 func TestRuleKeepsToItsChance(t *testing.T) {
 	random := rand.New(rand.NewPCG(9, 10))
 	for _, rounds := range []int{2, 3, 4, 5} {
@@ -109,7 +108,7 @@ func TestRuleKeepsToItsChance(t *testing.T) {
 				moved++
 			}
 		}
-		// Four deviations of a coin of that chance.
+		// Allow four standard deviations.
 		if want := chance(rounds, rounds); float64(moved) > runs*want+4*math.Sqrt(runs*want) {
 			t.Errorf("%d rounds: %d of %d moved, at most a share of %.3f should", rounds, moved, runs, want)
 		}
@@ -127,7 +126,7 @@ func TestVerdicts(t *testing.T) {
 	check(Improved, rate, []float64{100, 101, 102, 103}, []float64{110, 111, 112, 113})
 	check(Worsened, cpu, []float64{100, 101, 102, 103}, []float64{110, 111, 112, 113})
 	check(Moved, Metric{Name: SyncRate}, []float64{100, 101, 102, 103}, []float64{110, 111, 112, 113})
-	check(Same, rate, []float64{100, 101, 102, 103}, []float64{102, 103, 104, 120}) // not apart
+	check(Same, rate, []float64{100, 101, 102, 103}, []float64{102, 103, 104, 120}) // not significant
 	check(Same, rate, []float64{100, 100, 100, 100}, []float64{102, 102, 102, 102}) // less than 3 %
 	check(Worsened, rate, []float64{100, 101}, []float64{90, 91})
 	check(Same, rate, []float64{100, 101}, []float64{90, 100.5})
@@ -137,8 +136,7 @@ func TestVerdicts(t *testing.T) {
 	check(Improved, Metric{Name: Lost, Better: Lower}, []float64{1}, []float64{0})
 }
 
-// The machine slows down by a fifth and the engine by a tenth more: the ratios
-// show the engine's part, and the comparison says that the yardstick moved.
+// slowerThroughput returns a report in which the machine is 20 % slower and the engine 30 %.
 func slowerThroughput() *Report {
 	b := sampleThroughput(11)
 	for _, round := range b.Rounds {
@@ -224,7 +222,6 @@ func TestCompareRefuses(t *testing.T) {
 	}
 }
 
-// A report compared with itself moved nowhere.
 func TestNothingMovesByItself(t *testing.T) {
 	for name, r := range samples() {
 		if len(r.Rounds) == 0 {

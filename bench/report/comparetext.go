@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// WriteJSON writes the comparison for programs, with what did not move too.
+// WriteJSON writes the whole comparison as JSON, including unchanged values.
 func (c Comparison) WriteJSON(w io.Writer) error {
 	enc := json.NewEncoder(w)
 	enc.SetIndent("", "  ")
@@ -18,8 +18,7 @@ func (c Comparison) WriteJSON(w io.Writer) error {
 	return nil
 }
 
-// WriteText writes what moved, ratios first, and what was worse before what was
-// better.
+// WriteText writes the changes: ratios before absolute values, regressions before improvements.
 func (c Comparison) WriteText(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: what moved from A to B\n\n", c.Scenario)
@@ -56,7 +55,7 @@ func (c Comparison) WriteText(w io.Writer) error {
 	return nil
 }
 
-// String is the run in a line.
+// String describes the run in one line.
 func (s Side) String() string {
 	text := s.Started + ", " + s.Versions.String()
 	if s.Against != nil {
@@ -65,8 +64,7 @@ func (s Side) String() string {
 	return text
 }
 
-// writeChanges makes a table of those that moved in a direction that counts, and
-// says how many did not.
+// writeChanges writes a table of regressions and improvements, and counts the other verdicts.
 func writeChanges(b *strings.Builder, title string, changes []Change) {
 	if len(changes) == 0 {
 		return
@@ -110,7 +108,7 @@ func changeTable(changes []Change) table {
 	return table{[]column{verdict, load, what, metric}, []column{shift, p, from, to}, changeWidth}
 }
 
-// what is the system, or what it is compared with as well.
+// what returns the row label: the system and its baseline, if any.
 func (c Change) what() string {
 	switch {
 	case c.Against == "":

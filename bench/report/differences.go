@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// differences warn of what else than the code is another.
+// differences returns a warning for each difference in machine or settings between two reports.
 func differences(a, b *Report) []string {
 	var out []string
 	tell := func(what, a, b string) {
@@ -56,7 +56,7 @@ func settingNames(a, b *Report) []string {
 	return names
 }
 
-// setting is the values of that name, of which there may be several.
+// setting returns all values of the named setting, separated by commas.
 func (r *Report) setting(name string) string {
 	var values []string
 	for _, s := range r.Settings {
@@ -67,8 +67,7 @@ func (r *Report) setting(name string) string {
 	return strings.Join(values, ", ")
 }
 
-// driftWarnings say where a yardstick moved, which nobody changed: then the
-// machine did, and numbers that are no ratios moved with it.
+// driftWarnings reports baselines that changed. Their code is fixed, so the machine has drifted.
 func (c *Comparison) driftWarnings() []string {
 	var out []string
 	for _, change := range c.Values {

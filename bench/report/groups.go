@@ -6,36 +6,34 @@ import (
 	"strings"
 )
 
-// A Group is one system under one load, over its rounds.
+// A Group summarises the rounds of one system under one load.
 type Group struct {
 	System string `json:"system"`
 	Load   Load   `json:"load"`
 	Rounds int    `json:"rounds"`
-	// Values by the name of a metric, and the percentiles of latencies as
-	// arrival_p99_ms. Of what no round measured there is none.
+	// Values is keyed by metric name, or by a percentile name such as arrival_p99_ms.
 	Values map[string]Range `json:"values"`
 }
 
-// A Ratio compares a system with a yardstick under the same load. Rounds are
-// compared in pairs of the same number: they ran one after the other, so the
-// machine's drift from one pair to the next is in both halves of each.
+// A Ratio compares a system with a baseline under the same load. Rounds with the same number ran
+// back to back and are compared in pairs, which cancels the machine's drift.
 type Ratio struct {
 	System  string `json:"system"`
 	Against string `json:"against"`
 	Load    Load   `json:"load"`
 	Metric  string `json:"metric"` // as in Group.Values
 	Ratio   Range  `json:"ratio"`
-	// Added is the difference, of latencies against Direct only.
+	// Added is the difference in latency. It is set only against Direct.
 	Added *Range `json:"added_ms,omitempty"`
 }
 
 // The percentiles of a latency that tables show.
 var tablePercents = []float64{50, 90, 99, 99.9}
 
-// A measure is a number that a round may have: a metric or a percentile.
+// A measure is a metric or a latency percentile.
 type measure struct {
 	Metric
-	latency string // of which it is a percentile; empty: it is a metric
+	latency string // name of the latency; empty for a metric
 	percent float64
 }
 
@@ -45,7 +43,7 @@ func percentile(latency string, percent float64) measure {
 	return measure{Metric{name, title, "ms", Lower, true}, latency, percent}
 }
 
-// of returns the round's number; false where it has none.
+// of returns the measure's value in a round, and whether the round has one.
 func (m measure) of(r Round) (float64, bool) {
 	if m.latency == "" {
 		v, ok := r.Values[m.Name]
@@ -59,7 +57,7 @@ func (m measure) of(r Round) (float64, bool) {
 	return 0, false
 }
 
-// over collects the numbers that the rounds have.
+// over returns the measure's values in the rounds that have one.
 func (m measure) over(rounds []Round) []float64 {
 	var values []float64
 	for _, r := range rounds {
@@ -70,8 +68,8 @@ func (m measure) over(rounds []Round) []float64 {
 	return values
 }
 
-// measures are what any round has: the known metrics in their order with the
-// latencies after the rated ones, then what only a newer program has a title for.
+// measures returns the measures of all rounds: rated metrics, percentiles, other known metrics, and
+// finally unknown metrics from a newer version.
 func (r *Report) measures() []measure {
 	names, latencies := map[string]bool{}, map[string]bool{}
 	for _, round := range r.Rounds {
@@ -106,12 +104,12 @@ func (r *Report) measures() []measure {
 	return slices.Concat(rated, quantiles, rest)
 }
 
-// loads are the loads in the order in which they were first measured.
+// loads returns the loads in order of first appearance.
 func (r *Report) loads() []Load {
 	return firsts(r.Rounds, func(round Round) Load { return round.Load })
 }
 
-// systems are the systems in the order in which they were first measured.
+// systems returns the systems in order of first appearance.
 func (r *Report) systems() []string {
 	return firsts(r.Rounds, func(round Round) string { return round.System })
 }
@@ -128,7 +126,7 @@ func firsts[T comparable](rounds []Round, of func(Round) T) []T {
 	return out
 }
 
-// A cell says which rounds belong together.
+// A cell is the key by which rounds are grouped.
 type cell struct {
 	System string
 	Load   Load
@@ -143,8 +141,7 @@ func (r *Report) cells() map[cell][]Round {
 	return cells
 }
 
-// Groups are the medians and ranges: load by load, and in each the systems, all
-// in the order in which they were first measured.
+// Groups returns the medians and ranges by load and system, in order of first appearance.
 func (r *Report) Groups() []Group {
 	cells, measures := r.cells(), r.measures()
 	var groups []Group
@@ -166,9 +163,8 @@ func (r *Report) Groups() []Group {
 	return groups
 }
 
-// Ratios compare every system with each yardstick of the same run: Forwarder in all
-// rated metrics, Direct in latencies. Engine is also compared with Against, a cluster with
-// Engine, and a cluster with settings of its own with one that has the defaults.
+// Ratios compares every system with its baselines in all rated metrics; with Direct, only in
+// latency.
 func (r *Report) Ratios() []Ratio {
 	var ratios []Ratio
 	r.pairs(func(system, against string, load Load, m measure, of, added []float64) {
@@ -182,8 +178,7 @@ func (r *Report) Ratios() []Ratio {
 	return ratios
 }
 
-// pairs calls each with the ratios and the differences of every system to each
-// of its yardsticks, round by round, where there are any.
+// pairs calls each with the per-round ratios and differences of every system to its baselines.
 func (r *Report) pairs(each func(system, against string, load Load, m measure, ratios, added []float64)) {
 	cells, measures := r.cells(), r.measures()
 	for _, load := range r.loads() {
@@ -203,7 +198,7 @@ func (r *Report) pairs(each func(system, against string, load Load, m measure, r
 	}
 }
 
-// yardsticks are what a system is compared with.
+// yardsticks returns the systems that system is compared with.
 func yardsticks(system string) []string {
 	switch system {
 	case Direct:
@@ -216,12 +211,12 @@ func yardsticks(system string) []string {
 		return []string{Against, Forwarder, Direct}
 	case Against, Server:
 		return []string{Forwarder, Direct}
-	default: // a cluster of other settings
+	default: // a cluster with non-default settings
 		return []string{Cluster, Engine, Forwarder, Direct}
 	}
 }
 
-// pair compares rounds of the same number: the ratios, and the differences.
+// pair returns the ratios and differences between rounds with the same number.
 func pair(m measure, rounds, against []Round) (ratios, added []float64) {
 	other := map[int]float64{}
 	for _, r := range against {
@@ -239,7 +234,7 @@ func pair(m measure, rounds, against []Round) (ratios, added []float64) {
 	return ratios, added
 }
 
-// String is the load in a few words: 256 connections, rate 2,000/s.
+// String returns a label such as "256 connections" or "rate 2,000/s".
 func (l Load) String() string {
 	value := scale{Factor: 1, Whole: true}.text(l.Value)
 	text := value + " " + l.Axis

@@ -12,13 +12,12 @@ import (
 //go:embed page.html.tmpl
 var pageText string
 
-// Everything that comes from a report passes the escaping of this template, the
-// plots as well.
+// page escapes all text from a report, including the text in plots.
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
 	"place": func(v float64) string { return fmt.Sprintf("%.1f", v) },
 }).Parse(pageText))
 
-// pageData is what the template shows.
+// pageData is the input of the template.
 type pageData struct {
 	Title    string
 	Command  string
@@ -27,16 +26,15 @@ type pageData struct {
 	Findings []card
 	Sections []section
 	Sheets   []sheet
-	FewLoads bool // their tables are open
+	FewLoads bool // show the tables expanded
 	Notes    []string
 	Remarks  []string
 }
 
-// A card is a number that a reader came for.
+// A card is a headline figure at the top of the page.
 type card struct{ Name, Value, Range string }
 
-// WriteHTML writes the report as one page that needs nothing else: no script, no
-// style, no picture of another place.
+// WriteHTML writes the report as a self-contained page without scripts.
 func (r *Report) WriteHTML(w io.Writer) error {
 	data := pageData{
 		Title:    r.title(),
@@ -62,7 +60,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	return nil
 }
 
-// cards are the findings, and of few loads the ratios of rates and CPU.
+// cards returns the findings and, if there are few loads, the headline ratios.
 func (r *Report) cards() []card {
 	var cards []card
 	for _, f := range r.Findings {
@@ -96,13 +94,12 @@ func (r *Report) cards() []card {
 	return cards
 }
 
-// headline reports whether the ratio is among those that a reader looks for first: rate
-// and CPU of a system against the forwarder, or of the engine against another build.
+// headline reports whether r compares delivery rate or CPU with the forwarder or another build.
 func (r Ratio) headline() bool {
 	return (r.Metric == DeliveredRate || r.Metric == CPU) && (r.Against == Against || r.Against == Forwarder && r.System != Against)
 }
 
-// sheets have all numbers: a table for each load, a row for each measure.
+// sheets returns one table per load, with a row for each measure.
 func (r *Report) sheets() []sheet {
 	var sheets []sheet
 	measures, loads, of := r.measures(), r.loads(), r.rows()

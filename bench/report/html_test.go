@@ -18,7 +18,7 @@ func pageOf(t testing.TB, r *Report) string {
 	return b.String()
 }
 
-// pages are reports of every shape that a page has to take.
+// pages returns reports of every shape for the HTML tests.
 func pages() map[string]*Report {
 	all := samples()
 	all["long-sweep"] = sampleLongSweep()
@@ -27,8 +27,7 @@ func pages() map[string]*Report {
 	return all
 }
 
-// visible walks the page as a browser reads it: it reports what could run or
-// load anything, and returns the text.
+// visible returns the text of a page, and fails the test if the page could run or load anything.
 func visible(t testing.TB, page string) string {
 	t.Helper()
 	var text strings.Builder
@@ -104,8 +103,7 @@ func TestPageShowsWhatThereIs(t *testing.T) {
 	}
 }
 
-// The page of a fixed report is the same every time: nothing of it depends on the
-// order of a map.
+// The output must not depend on map iteration order.
 func TestPageIsRepeatable(t *testing.T) {
 	for name, r := range pages() {
 		first := pageOf(t, r)

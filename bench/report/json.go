@@ -8,17 +8,14 @@ import (
 	"maps"
 )
 
-// Bounds of what Read takes. A soak of a day with ten numbers a second is a fifth
-// of them.
+// Limits of Read. A one-day soak with ten values per second reaches a fifth of them.
 const (
 	maxJSONBytes = 128 << 20
 	maxRounds    = 100_000
 )
 
-// WriteJSON writes the report for programs: itself, and beside it the groups and
-// ratios that follow from its rounds. Numbers that are not finite are left out,
-// as JSON has none. It is one line: indented, a long timeline is three times as
-// large.
+// WriteJSON writes the report with its groups, ratios and warnings, omitting non-finite numbers.
+// The output is one line, because indenting would triple the size of a timeline.
 func (r *Report) WriteJSON(w io.Writer) error {
 	clean := r.finite()
 	clean.Format = FormatVersion
@@ -34,8 +31,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	return nil
 }
 
-// finite is the report without numbers that JSON cannot say. A measurement of
-// hours is not to be lost for a division by zero in one of its values.
+// finite returns a copy without NaN and infinities, so that one bad value cannot fail the encoding.
 func (r *Report) finite() *Report {
 	out := *r
 	out.Rounds = make([]Round, len(r.Rounds))
@@ -72,7 +68,7 @@ func finiteLatencies(latencies map[string]Distribution) map[string]Distribution 
 	return out
 }
 
-// check says what is wrong with a distribution, if something is.
+// check returns an error if d has non-finite values or unordered quantiles.
 func (d Distribution) check() error {
 	if !finite(d.MeanMS) || !finite(d.MaxMS) {
 		return errors.New("its mean or its greatest value is no number")
@@ -88,8 +84,7 @@ func (d Distribution) check() error {
 	return nil
 }
 
-// Read reads what WriteJSON wrote. It takes fields it does not know, and refuses
-// any other format than its own.
+// Read parses the output of WriteJSON. It ignores unknown fields and rejects other format versions.
 func Read(in io.Reader) (*Report, error) { return read(in, maxJSONBytes) }
 
 func read(in io.Reader, mostBytes int) (*Report, error) {
@@ -100,7 +95,7 @@ func read(in io.Reader, mostBytes int) (*Report, error) {
 	if len(text) > mostBytes {
 		return nil, fmt.Errorf("report: read: more than %s of JSON", quantity(float64(mostBytes), "B"))
 	}
-	// The format first: of another one, no other field may be judged.
+	// Check the version first, since the other fields may differ between versions.
 	var head struct {
 		Format *int `json:"format"`
 	}
@@ -123,7 +118,7 @@ func read(in io.Reader, mostBytes int) (*Report, error) {
 	return r, nil
 }
 
-// decode names the field of a wrong type, or the place of a syntax error.
+// decode unmarshals text. Its error names the mistyped field or the offset of a syntax error.
 func decode(text []byte, into any) error {
 	err := json.Unmarshal(text, into)
 	var wrongType *json.UnmarshalTypeError
@@ -140,7 +135,7 @@ func decode(text []byte, into any) error {
 	}
 }
 
-// validate names the first field without which nothing can be said.
+// validate returns an error for the first required field that is missing or invalid.
 func (r *Report) validate() error {
 	if r.Scenario == "" {
 		return errors.New(`the field "scenario" is missing or empty`)

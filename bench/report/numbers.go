@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A Range is the median of some rounds, with the least and the greatest value.
+// A Range is the median, minimum and maximum of a value over rounds.
 type Range struct {
 	Median float64 `json:"median"`
 	Min    float64 `json:"min"`
@@ -15,8 +15,6 @@ type Range struct {
 	Rounds int     `json:"rounds"`
 }
 
-// rangeOf summarises values; of an even number the median is the middle of the
-// two in the middle.
 func rangeOf(values []float64) Range {
 	if len(values) == 0 {
 		return Range{}
@@ -26,22 +24,20 @@ func rangeOf(values []float64) Range {
 	return Range{Median: v[(n-1)/2]/2 + v[n/2]/2, Min: v[0], Max: v[n-1], Rounds: n}
 }
 
-// greatest is beyond what anything measured can be. It keeps sums, scales and
-// axes within what a float64 can say, whatever a file holds.
+// maxValue exceeds any real measurement, and keeps sums and axes from overflowing on any input.
 const greatest = 1e18
 
-// finite reports whether v is a number to reckon with.
+// finite reports whether v is a number within ±maxValue.
 func finite(v float64) bool { return math.Abs(v) <= greatest }
 
-// A scale is the unit in which a column or an axis is read, chosen so that its
-// numbers are short.
+// A scale is the display unit of a column or axis, chosen to keep its numbers short.
 type scale struct {
 	Unit   string
-	Factor float64 // what a value is multiplied with
-	Whole  bool    // all values are whole numbers: they are counts
+	Factor float64 // converts a value to Unit
+	Whole  bool    // all values are integers
 }
 
-// scaleFor chooses the scale of values, which have unit.
+// scaleFor chooses a scale for values that are measured in unit.
 func scaleFor(unit string, values []float64) scale {
 	largest, whole := 0.0, unit == "" || unit == "B"
 	for _, v := range values {
@@ -76,7 +72,7 @@ func (s scale) title(title string) string {
 	return title + ", " + shorten(s.Unit, 12)
 }
 
-// text writes a value in the scale, without its unit.
+// text formats a value in the scale, without its unit.
 func (s scale) text(v float64) string {
 	if s.Whole && math.Abs(v) < 1e15 && v == math.Trunc(v) {
 		return group(strconv.FormatFloat(v, 'f', 0, 64))
@@ -84,7 +80,7 @@ func (s scale) text(v float64) string {
 	return number(v * s.Factor)
 }
 
-// rangeText writes a range in the scale: 43,826 (37,499 to 48,367).
+// rangeText formats a range in the scale: 43,826 (37,499 to 48,367).
 func (s scale) rangeText(r Range) string {
 	switch {
 	case r.Rounds == 0:
@@ -96,11 +92,10 @@ func (s scale) rangeText(r Range) string {
 	}
 }
 
-// missing stands where there is no number.
+// missing is shown in place of an unknown value.
 const missing = "-"
 
-// number writes a value with three digits that mean something, and those before
-// the point always: 0.0431, 0.430, 15.7, 157, 43,826.
+// number formats v with at least three significant digits: 0.0431, 0.430, 15.7, 157, 43,826.
 func number(v float64) string {
 	if !finite(v) {
 		return missing
@@ -116,18 +111,18 @@ func number(v float64) string {
 	_, e, _ := strings.Cut(strconv.FormatFloat(v, 'e', 2, 64), "e")
 	exponent, err := strconv.Atoi(e)
 	if err != nil {
-		panic("report: exponent of a number: " + e) // FormatFloat writes it
+		panic("report: exponent of a number: " + e) // unreachable
 	}
 	return group(strconv.FormatFloat(v, 'f', max(0, 2-exponent), 64))
 }
 
-// quantity writes one value with its unit: 1.20 GiB, 0.430 ms, 12,345/s.
+// quantity formats a value with its unit: 1.20 GiB, 0.430 ms, 12,345/s.
 func quantity(v float64, unit string) string {
 	s := scaleFor(unit, []float64{v})
 	return s.text(v) + suffix(s.Unit)
 }
 
-// suffix is a unit as it follows its number.
+// suffix returns unit with a leading space if it needs one.
 func suffix(unit string) string {
 	if unit == "" || strings.HasPrefix(unit, "/") || unit == "%" {
 		return unit
@@ -151,7 +146,7 @@ func group(digits string) string {
 	return sign + whole
 }
 
-// percentText writes a percentile as people say it: p50, p99, p99.9.
+// percentText formats a percentile as p50, p99 or p99.9.
 func percentText(percent float64) string {
 	return "p" + strconv.FormatFloat(percent, 'f', -1, 64)
 }

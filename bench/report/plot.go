@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// The size of a plot in its own units. It is small so that its letters can still
-// be read when it is shrunk to a telephone.
+// The size of a plot in SVG units. It is small so that the text stays readable on a phone.
 const (
 	plotWidth  = 560
 	plotHeight = 314
@@ -18,15 +17,14 @@ const (
 	bottomMargin = 52
 )
 
-// A plot is an SVG figure and the table of its numbers. The template draws it,
-// so that every text in it is escaped.
+// A plot is an SVG figure and its data table. The template draws it and escapes its text.
 type plot struct {
 	ID          string
 	Title       string
-	Description string // what one would say of it on the telephone
+	Description string // for screen readers
 	Width       float64
 	Height      float64
-	Top         float64 // where the lines of the grid begin
+	Top         float64 // upper edge of the grid
 	X, Y        axis
 	Lines       []line
 	Bars        []bar
@@ -37,8 +35,8 @@ type plot struct {
 
 // A line is one series.
 type line struct {
-	Style string // classes: the colour of the system, the dashes of the variant
-	Band  string // path of the range around it; may be empty
+	Style string // CSS classes for the system's colour and the variant's dashes
+	Band  string // SVG path of the range; may be empty
 	Path  string
 	Dots  []dot
 }
@@ -67,52 +65,50 @@ type label struct {
 
 type legend struct{ Style, Path, Text string }
 
-// A sheet is a table of an HTML page: the first column holds the row's names.
+// A sheet is an HTML table whose first column holds the row names.
 type sheet struct {
 	Caption string
 	Heads   []string
 	Rows    [][]string
 }
 
-// newPlot is an empty plot of the usual size.
+// newPlot returns an empty plot of the default size.
 func newPlot(title string) plot {
 	return plot{Title: title, Width: plotWidth, Height: plotHeight, Top: topMargin}
 }
 
-// The places at which the axes of a usual plot end.
+// The end coordinates of the axes in a plot of the default size.
 const (
 	xFrom, xTo = leftMargin, plotWidth - rightMargin
 	yFrom, yTo = plotHeight - bottomMargin, topMargin
 )
 
-// Where the template puts what is at the edges.
-
-// Bottom is the place of the x axis.
+// Bottom returns the y coordinate of the x axis.
 func (p plot) Bottom() float64 { return p.Height - bottomMargin }
 
-// TickY is that of the labels below it.
+// TickY returns the y coordinate of the x axis labels.
 func (p plot) TickY() float64 { return p.Bottom() + 22 }
 
-// TitleX and TitleY are the place of the x axis's title.
+// TitleX returns the x coordinate of the x axis title.
 func (p plot) TitleX() float64 { return (p.X.From + p.X.To) / 2 }
 
-// TitleY is the other half of it.
+// TitleY returns the y coordinate of the x axis title.
 func (p plot) TitleY() float64 { return p.Height - 6 }
 
-// LabelX is where the labels of the y axis end.
+// LabelX returns the right edge of the y axis labels.
 func (p plot) LabelX() float64 { return p.X.From - 8 }
 
-// End is the lower edge of the bar.
+// End returns the lower edge of the bar.
 func (b bar) End() float64 { return b.Y + b.Height }
 
-// WhiskerPath is a line over the range, with its ends.
+// WhiskerPath returns the SVG path of the bar's range.
 func (b bar) WhiskerPath() string {
 	const half = 5
 	return fmt.Sprintf("M%.1f %.1fH%.1fM%.1f %.1fv%dM%.1f %.1fv%d",
 		b.Low, b.Middle, b.High, b.Low, b.Middle-half, 2*half, b.High, b.Middle-half, 2*half)
 }
 
-// A point is a value with its range, and what a pointer over it says.
+// A point is a value with its range and tooltip.
 type point struct {
 	x, y, low, high float64
 	title           string
@@ -127,7 +123,7 @@ type series struct {
 	thin   bool // one of several lines of the same name
 }
 
-// maxMarks bounds the shapes on a line.
+// maxMarks bounds the markers on a line.
 const maxMarks = 20
 
 // draw adds the lines of series, and a legend with each name once.
@@ -139,7 +135,7 @@ func (p *plot) draw(all []series) {
 		}
 		l := line{Style: style, Path: p.path(s.points), Band: p.band(s.points)}
 		if s.mark != "" {
-			// Of many, some: each would hide the next.
+			// Skip markers that would overlap.
 			every := (len(s.points) + maxMarks - 1) / maxMarks
 			for i, pt := range s.points {
 				if i%every != 0 && i != len(s.points)-1 {
@@ -168,7 +164,7 @@ func (p *plot) addLegend(style, mark, name string) {
 	p.Legend = append(p.Legend, legend{style, path, name})
 }
 
-// path joins the points that have a place.
+// path returns an SVG path through the points that can be plotted.
 func (p *plot) path(points []point) string {
 	var b strings.Builder
 	for _, pt := range points {
@@ -181,8 +177,7 @@ func (p *plot) path(points []point) string {
 	return b.String()
 }
 
-// band is the outline of the ranges, there along the greatest and back along the
-// least; empty where there is none to see.
+// band returns the SVG outline of the points' ranges, or "" if all ranges are empty.
 func (p *plot) band(points []point) string {
 	var there, back []place
 	seen := false
@@ -214,7 +209,7 @@ func join(b *strings.Builder, x, y float64) {
 	fmt.Fprintf(b, "%s%.1f %.1f", command, x, y)
 }
 
-// The shapes of points, so that systems can be told apart without colours.
+// Marker shapes, which distinguish systems without colour.
 const (
 	circle   = "circle"
 	square   = "square"
@@ -222,7 +217,7 @@ const (
 	diamond  = "diamond"
 )
 
-// markPath is the outline of a shape around a place.
+// markPath returns the SVG path of a marker centred on x, y.
 func markPath(mark string, x, y float64) string {
 	switch mark {
 	case square:
@@ -236,10 +231,10 @@ func markPath(mark string, x, y float64) string {
 	}
 }
 
-// A look is the colour and the shape of a system, the same in all plots.
+// An appearance is the colour and marker of a system in all plots.
 type look struct{ style, mark string }
 
-// looks give the known systems theirs, and the others what is left.
+// looks assigns fixed appearances to the known systems and the remaining ones to others.
 func (r *Report) looks() map[string]look {
 	known := map[string]look{Engine: {"c0", circle}, Forwarder: {"c1", square}, Direct: {"c2", triangle}, Cluster: {"c4", diamond},
 		Server: {"c3", diamond}, Against: {"c3", diamond}} // never in the same report
@@ -257,7 +252,7 @@ func (r *Report) looks() map[string]look {
 	return looks
 }
 
-// dashes are the class of the n-th variant of a load.
+// dashes returns the CSS class for the nth variant of a load.
 func dashes(n int) string {
 	if n <= 0 {
 		return ""

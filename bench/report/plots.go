@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// The bounds of what is drawn: beyond them a page is no longer looked at.
+// Limits that keep a page readable.
 const (
 	maxBars          = 24
 	maxTimelineLoads = 4
@@ -20,7 +20,7 @@ type section struct {
 	Plots []plot
 }
 
-// sections are all plots that the rounds have numbers for.
+// sections returns all plots for which the report has data.
 func (r *Report) sections() []section {
 	var out []section
 	add := func(title, text string, plots []plot) {
@@ -44,13 +44,13 @@ func (r *Report) sections() []section {
 	return out
 }
 
-// barMetrics are worth a bar for each system.
+// barMetrics are the metrics that get a bar plot.
 var barMetrics = []string{DeliveredRate, AcceptedRate, CPU, PeakRSS, WrittenPerByte, DrainTime}
 
 func (r *Report) barPlots() []plot {
 	groups := r.Groups()
 	if len(groups) > maxBars || len(r.loads()) >= manyLoads && len(r.axes()) > 0 {
-		return nil // lines over the load show the same, and more
+		return nil // the line plots show the same data
 	}
 	var plots []plot
 	for _, m := range r.measures() {
@@ -71,8 +71,7 @@ const (
 	barTop    = 8
 )
 
-// barPlot has a row for each group, below a line that names their load if there
-// are several.
+// barPlot draws a bar for each group, under a heading per load if there are several.
 func (r *Report) barPlot(m measure, groups []Group) (plot, bool) {
 	var values []float64
 	for _, g := range groups {
@@ -124,7 +123,7 @@ func (p *plot) addBar(style string, y float64, v Range, rounds []float64, s scal
 	p.Texts = append(p.Texts, label{place{max(b.To, b.High) + 8, y + 14}, "start", "value", s.text(v.Median)})
 }
 
-// axes are the axes of the loads that have more than one value.
+// axes returns the load axes that have more than one value.
 func (r *Report) axes() []string {
 	values := map[string][]float64{}
 	var order []string
@@ -139,7 +138,7 @@ func (r *Report) axes() []string {
 	return slices.DeleteFunc(order, func(axis string) bool { return len(values[axis]) < 2 })
 }
 
-// loadMetrics are worth a line over the load.
+// loadMetrics are the metrics that get a line plot over the load.
 var loadMetrics = []string{DeliveredRate, AcceptedRate, CPU, PeakRSS, HeapBytes, WrittenPerByte, EntriesPerSync, DrainTime}
 
 func (r *Report) loadPlots(axis string) []plot {
@@ -172,7 +171,7 @@ func (r *Report) latencyPlots(axis string) []plot {
 	return plots
 }
 
-// valuesOver are the bounds of all groups of that axis.
+// valuesOver returns the minimum, median and maximum of every group on an axis.
 func (r *Report) valuesOver(axis string, m measure) []float64 {
 	var values []float64
 	for _, g := range r.Groups() {
@@ -207,7 +206,7 @@ func (r *Report) loadPlot(axis string, m measure, values []float64) plot {
 	return p
 }
 
-// seriesOver are the lines of each system and variant, in the order of the load.
+// seriesOver returns a series for each system and variant, sorted by load.
 func (r *Report) seriesOver(groups []Group, m measure, s scale) []series {
 	looks := r.looks()
 	var all []series
@@ -239,7 +238,7 @@ func (r *Report) seriesOver(groups []Group, m measure, s scale) []series {
 	return all
 }
 
-// some says that not every load has a plot.
+// some returns a sentence about omitted loads if there are more than limit.
 func (r *Report) some(most int) string {
 	if n := len(r.loads()); n > most {
 		return fmt.Sprintf(" Shown are %d of %d loads.", most, n)
@@ -259,7 +258,7 @@ func spread(loads []Load, n int) []Load {
 	return out
 }
 
-// shorten keeps a name within the place that a plot has for it.
+// shorten truncates text to the given number of runes.
 func shorten(text string, runes int) string {
 	if r := []rune(text); len(r) > runes {
 		return string(r[:runes-1]) + "…"

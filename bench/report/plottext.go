@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// sayGroups says the numbers of a bar plot.
+// sayGroups describes a bar plot for screen readers.
 func sayGroups(m measure, groups []Group, s scale) string {
 	var parts []string
 	for _, g := range groups {
@@ -17,7 +17,7 @@ func sayGroups(m measure, groups []Group, s scale) string {
 	return strings.Join(parts, "; ") + "."
 }
 
-// saySeries says where each line begins and ends.
+// saySeries describes the first and last point of each line for screen readers.
 func saySeries(all []series, y, x scale) string {
 	var parts []string
 	for _, s := range all {
@@ -31,7 +31,7 @@ func saySeries(all []series, y, x scale) string {
 	return strings.Join(parts, "; ") + "."
 }
 
-// groupSheet has a row for each load and a column for each system.
+// groupSheet returns a table with a row for each load and a column for each system.
 func groupSheet(m measure, groups []Group, s scale) sheet {
 	t := sheet{Caption: s.title(m.Title), Heads: []string{"load"}}
 	for _, g := range groups {

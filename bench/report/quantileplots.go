@@ -8,8 +8,7 @@ import (
 	"strconv"
 )
 
-// quantilePlots draw every latency by percentile, under the first load, the last
-// and one between.
+// quantilePlots draws every latency by percentile, for up to maxQuantileLoads loads.
 func (r *Report) quantilePlots() []plot {
 	var plots []plot
 	cells := r.cells()
@@ -40,8 +39,7 @@ func (r *Report) latencyNames() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// quantilePoints are the medians over the rounds of each percentile, at the
-// number of nines it has.
+// quantilePoints returns the median and range of each percentile over the rounds.
 func quantilePoints(name string, rounds []Round) []point {
 	values := map[float64][]float64{}
 	for _, round := range rounds {
@@ -59,8 +57,7 @@ func quantilePoints(name string, rounds []Round) []point {
 	return points
 }
 
-// nines is the place of a percentile on an axis where each step to the right is
-// ten times rarer: 90 % is at 1, 99 % at 2.
+// nines returns the position of a percentile on a logarithmic axis: 1 for 90 %, 2 for 99 %.
 func nines(percent float64) float64 { return -math.Log10(1 - percent/100) }
 
 func quantilePlot(name string, load Load, all []series) plot {
@@ -95,10 +92,10 @@ func quantilePlot(name string, load Load, all []series) plot {
 	return p
 }
 
-// quantileSheet has a row for each percentile and a column for each system.
+// quantileSheet returns a table with a row for each percentile and a column for each system.
 func quantileSheet(title string, all []series, s scale) sheet {
 	t := sheet{Caption: s.title(title), Heads: []string{"percentile"}}
-	names := map[float64]string{} // of the percentiles, by their place
+	names := map[float64]string{} // percentile names by position
 	for _, line := range all {
 		t.Heads = append(t.Heads, line.name)
 		for _, pt := range line.points {

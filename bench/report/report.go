@@ -1,11 +1,8 @@
-// Package report holds what the harness found: its numbers, their medians and
-// ranges, and the forms a person or a program reads them in.
+// Package report holds benchmark results, writes them as text, JSON or HTML, and compares them.
 //
-// A scenario fills a [Report]: one [Round] for each time that one system was
-// measured under one load. Everything else (medians, ratios, tables, plots,
-// comparisons) follows from the rounds and from [Metrics], which says of each
-// metric what it is called, its unit, and which direction is better. So a new
-// scenario needs no new form.
+// A scenario fills a [Report] with one [Round] per measurement of a system under a load. Medians,
+// ratios, tables and plots are derived from the rounds and from [Metrics], so a new scenario needs
+// no output code.
 package report
 
 import "time"
@@ -13,43 +10,41 @@ import "time"
 // The systems that a scenario measures, as named in a [Round].
 const (
 	Engine    = "engine"    // harepost serve, started by the harness
-	Against   = "against"   // the same of another build, see Report.Against
-	Forwarder = "forwarder" // the yardstick that keeps nothing
+	Against   = "against"   // another build of harepost serve; see Report.Against
+	Forwarder = "forwarder" // a baseline that forwards and stores nothing
 	Direct    = "direct"    // the generator's own POST to the receiver
 	Cluster   = "cluster"   // three nodes of harepost serve on this machine, started by the harness
 	Server    = "server"    // a running server or cluster named by its URL
 )
 
-// FormatVersion is the version of the JSON form. It changes when a reader of the
-// last one would misread the next.
+// FormatVersion is the version of the JSON format. It changes only with incompatible changes.
 const FormatVersion = 1
 
-// A Report is what one run of a scenario found.
+// A Report holds the results of one run of a scenario.
 type Report struct {
 	Format   int       `json:"format"` // FormatVersion
 	Scenario string    `json:"scenario"`
-	Quick    bool      `json:"quick"` // the laptop's size: its numbers are a smoke test
+	Quick    bool      `json:"quick"` // run with --quick, as a smoke test
 	Started  time.Time `json:"started"`
 	Command  []string  `json:"command"` // as it was typed
 
 	Versions Versions `json:"versions"`
-	// Against is the other build of harepost that was measured beside the engine, as the
-	// system of that name. Nil: none was.
+	// Against is the other build that was measured, if any.
 	Against    *Program  `json:"against,omitempty"`
 	Machine    Machine   `json:"machine"`
-	Durability string    `json:"durability"` // what a 202 of the measured engine means
-	Settings   []Setting `json:"settings"`   // of the load, in the order they are to be read
+	Durability string    `json:"durability"` // the guarantee behind a 202
+	Settings   []Setting `json:"settings"`   // in display order
 
-	// Ceiling is what the generator reached against a trivial server, in the same
-	// run: a system near it was not measured, the generator was. Nil: not measured.
+	// Ceiling is the generator's rate against a trivial server, if measured. Results near it are
+	// limited by the generator.
 	Ceiling *Ceiling `json:"ceiling,omitempty"`
 
 	Rounds   []Round   `json:"rounds"` // in the order they ran
 	Findings []Finding `json:"findings,omitempty"`
-	Notes    []string  `json:"notes,omitempty"` // what a reader must know, in sentences
+	Notes    []string  `json:"notes,omitempty"` // caveats for the reader
 }
 
-// Versions of what was measured.
+// Versions identifies a build.
 type Versions struct {
 	Harepost string `json:"harepost"`
 	Commit   string `json:"commit,omitempty"`
@@ -62,29 +57,26 @@ type Program struct {
 	Versions
 }
 
-// A Machine says where a Report was made. Numbers without it mean nothing.
+// A Machine describes the host of a run.
 type Machine struct {
 	CPU         string `json:"cpu"`
 	CPUs        int    `json:"cpus"`
 	MemoryBytes uint64 `json:"memory_bytes"`
 	Kernel      string `json:"kernel"`
 	Filesystem  string `json:"filesystem"` // of the data directories
-	Disk        string `json:"disk"`       // below it; empty: not known, and nothing is said of bytes written
-	// LoadAverage is that of the minute before: above a few tenths, somebody else
-	// was at work and the numbers are worth less.
+	Disk        string `json:"disk"`       // block device; if empty, written bytes are not reported
+	// LoadAverage is the one-minute load average before the run.
 	LoadAverage string `json:"load_average"`
-	// LoadPolicy is the scheduling policy of the generator and the receiver:
-	// BatchPolicy, or the error because of which they have the normal one. Empty: not
-	// known.
+	// LoadPolicy is BatchPolicy if the generator and the receiver had it, or else the error from
+	// setting it. It is empty if unknown.
 	LoadPolicy string `json:"load_policy,omitempty"`
 }
 
-// BatchPolicy is the Linux policy under which a process that is woken does not take the
-// CPU from the one that runs. It lets generator and receiver stand in for other
-// machines.
+// BatchPolicy is the Linux scheduling policy under which a waking process does not preempt others.
+// It lets the generator and the receiver behave more like remote machines.
 const BatchPolicy = "SCHED_BATCH"
 
-// A Setting is one choice that shaped the load.
+// A Setting is a parameter of the run.
 type Setting struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
@@ -103,12 +95,11 @@ type Load struct {
 	Axis  string  `json:"axis"`
 	Value float64 `json:"value"`
 	Unit  string  `json:"unit,omitempty"`
-	// Variant tells loads apart that share a value, as "solo" and "beside black
-	// holes" do. Usually empty.
+	// Variant distinguishes loads with the same value, such as "alone" and "beside black holes".
 	Variant string `json:"variant,omitempty"`
 }
 
-// A Round is one system under one load, once.
+// A Round is one measurement of one system under one load.
 type Round struct {
 	System string `json:"system"`
 	Load   Load   `json:"load"`
@@ -118,7 +109,7 @@ type Round struct {
 	Latencies map[string]Distribution `json:"latencies,omitempty"` // by name: "answer", "arrival", …
 	Timeline  []Sample                `json:"timeline,omitempty"`  // in order of time
 
-	// FirstFailure is why the first request failed that did, if one did.
+	// FirstFailure is the error of the first failed request, if any.
 	FirstFailure string `json:"first_failure,omitempty"`
 }
 
@@ -136,15 +127,13 @@ type Quantile struct {
 	MS      float64 `json:"ms"`
 }
 
-// A Sample is what was so, or what happened since the sample before, at a moment
-// of a round.
+// A Sample holds the gauges at one moment of a round, and the rates since the previous sample.
 type Sample struct {
 	AtMS   int64              `json:"at_ms"`  // since the round's load began
 	Values map[string]float64 `json:"values"` // by the name of a Metric
 }
 
-// A Finding is a number of the scenario as a whole: the time an outage took to
-// drain, a ratio of two percentiles.
+// A Finding is a result of the whole scenario, such as the time a backlog took to drain.
 type Finding struct {
 	Name   string    `json:"name"`
 	Value  float64   `json:"value"`
@@ -152,7 +141,7 @@ type Finding struct {
 	Better Direction `json:"better,omitempty"`
 }
 
-// A Direction says which way a number is better.
+// A Direction states whether higher or lower values are better.
 type Direction string
 
 // The directions.
@@ -165,27 +154,27 @@ const (
 // A Metric describes the values of one name.
 type Metric struct {
 	Name   string // in Round.Values and Sample.Values
-	Title  string // for people
+	Title  string // for display
 	Unit   string
 	Better Direction
-	// Rated metrics are those worth a ratio against a yardstick.
+	// Rated metrics are also reported as ratios to the baselines.
 	Rated bool
 }
 
 // The names of the metrics.
 const (
-	Accepted         = "accepted"             // sends answered 202
-	Refused          = "refused"              // answered 429 or 503
-	Failed           = "failed"               // any other answer, or none
+	Accepted         = "accepted"             // sends that got a 202
+	Refused          = "refused"              // got a 429 or 503
+	Failed           = "failed"               // got any other response, or none
 	Unadvised        = "refused_unadvised"    // refused without a Retry-After
-	Unsent           = "unsent"               // due in an open loop, and never sent for want of a connection
+	Unsent           = "unsent"               // due in an open loop, but no connection became free
 	Repeated         = "repeated"             // sent again on purpose, with the same idempotency key
 	Arrived          = "arrived"              // distinct sends that the receiver saw
-	Lost             = "lost"                 // acknowledged, and not arrived
+	Lost             = "lost"                 // accepted, but never arrived
 	Duplicates       = "duplicates"           // arrivals beyond a send's first
-	Reordered        = "reordered"            // arrivals earlier than one sent before them on their lane
-	Unacknowledged   = "unacknowledged"       // arrived, though not answered 202
-	Strangers        = "strangers"            // arrivals that are no send of the round
+	Reordered        = "reordered"            // arrived after a later send to the same destination
+	Unacknowledged   = "unacknowledged"       // arrived without having got a 202
+	Strangers        = "strangers"            // requests that match no send of the round
 	AcceptedRate     = "accepted_per_second"  // after the warm-up
 	DeliveredRate    = "delivered_per_second" // arrived, after the warm-up
 	AttemptRate      = "attempts_per_second"  // that the receiver saw, failed ones too
@@ -199,18 +188,18 @@ const (
 	WrittenPerByte   = "written_per_payload_byte"
 	SyncRate         = "syncs_per_second"
 	EntriesPerSync   = "entries_per_sync"      // of the log
-	Pending          = "pending"               // accepted and not ended
+	Pending          = "pending"               // accepted and not finished
 	Open             = "open_connections"      // of the receiver
 	GeneratorLateMax = "generator_late_max_ms" // worst lag of an open loop behind its schedule
 	RefusedRate      = "refused_by_receiver_per_second"
-	Lookups          = "dns_questions" // that the receiver's name server was asked
+	Lookups          = "dns_questions" // queries to the receiver's name server
 	LookupRate       = "dns_questions_per_second"
 	Goroutines       = "goroutines"            // of the system
 	Descriptors      = "file_descriptors"      // open, of the system
 	BesideP99        = "beside_arrival_p99_ms" // of another flow through the same engine
 )
 
-// Metrics are all metrics, in the order in which a table has them.
+// Metrics lists all metrics in table order.
 var Metrics = []Metric{
 	{DeliveredRate, "delivered/s", "", Higher, true},
 	{AcceptedRate, "accepted/s", "", Higher, true},

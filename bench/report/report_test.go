@@ -76,7 +76,7 @@ func TestText(t *testing.T) {
 	}
 }
 
-// What WriteJSON writes, Read reads as it was, less what is not finite.
+// Read restores the output of WriteJSON, except for non-finite numbers.
 func TestJSONThereAndBack(t *testing.T) {
 	for name, r := range samples() {
 		t.Run(name, func(t *testing.T) {
@@ -101,7 +101,7 @@ func TestJSONThereAndBack(t *testing.T) {
 	}
 }
 
-// The JSON of this format stays as it is: reports are kept and compared for years.
+// The format must stay stable, because reports are kept for later comparisons.
 func TestJSONOfTheFormat(t *testing.T) {
 	var text bytes.Buffer
 	if err := samples()["broken"].WriteJSON(&text); err != nil {
@@ -151,7 +151,7 @@ func TestReadNamesWhatIsWrong(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	// A small seed: what is made of it is minimised byte by byte.
+	// The seed is small because the fuzzer minimises inputs byte by byte.
 	f.Add([]byte(`{"format":1,"scenario":"x","quick":true,"machine":{"load_average":"2"},"ceiling":{"requests_per_second":9},"rounds":[` +
 		`{"system":"engine","load":{"axis":"rate","value":5,"unit":"/s"},"number":1,"values":{"lost":1,"rss_bytes":5},` +
 		`"latencies":{"answer":{"count":1,"quantiles":[{"percent":50,"ms":1}]}},"timeline":[{"at_ms":1,"values":{"pending":2}}]},` +
@@ -236,7 +236,7 @@ func TestMediansAndPairedRatios(t *testing.T) {
 	}
 }
 
-// The order within a round changes, the pairs are those of a number all the same.
+// Rounds are paired by number, regardless of their order.
 func TestEngineIsComparedWithAnotherBuild(t *testing.T) {
 	var r Report
 	add := func(system string, number int, delivered float64) {
@@ -287,7 +287,7 @@ func TestCommandLineReadsBack(t *testing.T) {
 	}
 }
 
-// A name from a file must not speak to the terminal.
+// A report file must not be able to send escape sequences to the terminal.
 func TestTextHasNoControls(t *testing.T) {
 	r := sampleThroughput(1)
 	for i := range r.Rounds {

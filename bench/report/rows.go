@@ -6,22 +6,22 @@ import (
 	"strings"
 )
 
-// A row is a group, or the ratios or differences of two.
+// A row shows a group, or the ratios or differences between two groups.
 type row struct {
 	load   Load
 	label  string
 	rounds int
 	values map[string]Range
-	plain  bool // its values have no unit: they are ratios
+	plain  bool // the values are ratios and have no unit
 }
 
-// minor reports whether a terse table leaves the row out: it compares yardsticks with
-// each other, or is the ratio to Direct, which has the difference from it as well.
+// minor reports whether short tables omit the row: it compares two baselines, or is a ratio to
+// Direct, for which the difference is shown instead.
 func (r row) minor() bool {
 	return strings.HasPrefix(r.label, Forwarder+" ") || strings.HasPrefix(r.label, Against+" ") || strings.HasSuffix(r.label, " / "+Direct)
 }
 
-// rows are those of each load: its groups, and below them their ratios.
+// rows returns the rows of each load: its groups, followed by their ratios.
 func (r *Report) rows() map[Load][]row {
 	rows := map[Load][]row{}
 	for _, g := range r.Groups() {
@@ -38,7 +38,7 @@ func (r *Report) rows() map[Load][]row {
 	return rows
 }
 
-// addTo puts a value into the row of that label, which it appends if need be.
+// addTo sets a value in the row with the label of to, appending that row if it is missing.
 func addTo(rows []row, to row, name string, value Range) []row {
 	at := slices.IndexFunc(rows, func(r row) bool { return r.label == to.label })
 	if at < 0 {
@@ -49,7 +49,7 @@ func addTo(rows []row, to row, name string, value Range) []row {
 	return rows
 }
 
-// caption says what the numbers of a block are.
+// caption states how many rounds a table summarises.
 func caption(rows []row) string {
 	least, most := 0, 0
 	for _, row := range rows {
@@ -70,13 +70,13 @@ func caption(rows []row) string {
 	}
 }
 
-// withoutRange have the range of their rates: it is not said twice.
+// withoutRange lists the counts whose range is already shown by their rates.
 var withoutRange = map[string]bool{Accepted: true, Arrived: true}
 
-// alwaysShown are worth a column even when they are zero everywhere.
+// alwaysShown lists the metrics that are shown even if all values are zero.
 var alwaysShown = map[string]bool{Lost: true, Duplicates: true}
 
-// layOut makes a table of rows with a column for each measure that they have.
+// layOut returns the text table for rows. A terse table has a load column and no ranges.
 func (r *Report) layOut(rows []row, terse bool) table {
 	t := table{width: textWidth}
 	if terse {
@@ -111,7 +111,7 @@ func loadColumn(rows []row) column {
 	return c
 }
 
-// measureColumn is false where there is nothing to see.
+// measureColumn formats a measure for each row. It reports false if there is nothing to show.
 func measureColumn(m measure, rows []row, terse bool) (column, bool) {
 	var values []float64
 	for _, row := range rows {

@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// The samples are made of nothing but their seeds, and look like what the
-// scenarios measure: noise of a few percent, a machine that drifts from round to
-// round, latencies with a long tail.
+// The sample reports are deterministic and imitate real ones: a few percent of noise, drift between
+// rounds, and long-tailed latencies.
 
 func sampleReport(scenario string) *Report {
 	return &Report{
@@ -33,7 +32,7 @@ type sampler struct{ *rand.Rand }
 
 func newSampler(seed uint64) sampler { return sampler{rand.New(rand.NewPCG(seed, seed))} }
 
-// near is v with a noise of share.
+// near returns v with relative noise of the given size.
 func (s sampler) near(v, share float64) float64 { return v * math.Exp(share*s.NormFloat64()) }
 
 // latency is a distribution around a median, with a tail of that weight.
@@ -182,8 +181,7 @@ func sampleLongSweep() *Report {
 	return sampleSweep(8, rates, 3)
 }
 
-// sampleVariants has loads of the same value, told apart by their variant, and one
-// that only a newer program knows the metric of.
+// sampleVariants has loads that differ only in their variant, and an unknown metric.
 func sampleVariants() *Report {
 	r, s := sampleReport("noisy-tenant"), newSampler(12)
 	for number := 1; number <= 3; number++ {
@@ -207,7 +205,7 @@ func sampleVariants() *Report {
 // hostileText is in every text of hostileReport.
 const hostileText = `"'><script>alert(1)</script><svg onload=alert(2)>{{.}}</title></style>` + "\x1b[2J\u202e"
 
-// hostileReport has names that would be markup, and numbers beyond all measure.
+// hostileReport has markup in every name, and extreme numbers.
 func hostileReport() *Report {
 	x := hostileText
 	r := sampleVariants()

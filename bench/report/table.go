@@ -116,8 +116,7 @@ func (c column) width() int {
 
 func spaces(n int) string { return strings.Repeat(" ", max(0, n)) }
 
-// printable keeps what a terminal would obey, rather than show, out of a text:
-// reports come from files, and their names from anywhere.
+// printable replaces control characters, since a report may come from an untrusted file.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r != '\n' && !unicode.IsPrint(r) {
@@ -127,7 +126,7 @@ func printable(text string) string {
 	}, text)
 }
 
-// wrap breaks a text into lines of the width, the later ones indented.
+// wrap writes a label and text, wrapped at textWidth with a hanging indent.
 func wrap(b *strings.Builder, label, text string) {
 	const labelWidth = 12
 	line := label + spaces(labelWidth-utf8.RuneCountInString(label))

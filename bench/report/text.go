@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// manyLoads is from how many loads on one table with a row per load reads better
-// than a block for each.
+// manyLoads is the number of loads from which one table replaces the tables per load.
 const manyLoads = 4
 
 // WriteText writes the report for a terminal.
@@ -37,10 +36,10 @@ func (r *Report) WriteText(w io.Writer) error {
 	return nil
 }
 
-// A fact is a line of the head.
+// A fact is a labelled line of text.
 type fact struct{ Name, Text string }
 
-// facts say what was measured, where, and how.
+// facts describes the build, the machine and the load.
 func (r *Report) facts() []fact {
 	facts := []fact{{"measured", r.Started.UTC().Format(time.DateTime) + " UTC"}}
 	if r.Started.IsZero() {
@@ -75,7 +74,6 @@ func (r *Report) facts() []fact {
 	return facts
 }
 
-// title is the scenario in a line.
 func (r *Report) title() string {
 	title := cmp.Or(r.Scenario, "unnamed scenario")
 	if r.Quick {
@@ -102,7 +100,7 @@ func (r *Report) writeHead(b *strings.Builder) {
 	}
 }
 
-// String is the versions in a line.
+// String returns the versions in one line.
 func (v Versions) String() string {
 	text := "harepost " + cmp.Or(v.Harepost, "of unknown version")
 	if v.Commit != "" {
@@ -111,7 +109,7 @@ func (v Versions) String() string {
 	return text + ", " + cmp.Or(v.Go, "unknown Go")
 }
 
-// String is the machine in a line.
+// String describes the machine in one line.
 func (m Machine) String() string {
 	memory := "memory unknown"
 	if m.MemoryBytes > 0 {
@@ -130,7 +128,7 @@ func (m Machine) String() string {
 	}
 }
 
-// commandLine quotes a command so that a shell reads it back as it was.
+// commandLine quotes args for a shell.
 func commandLine(args []string) string {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_=+,./:@%"
 	quoted := make([]string, len(args))

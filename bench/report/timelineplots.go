@@ -6,12 +6,10 @@ import (
 	"slices"
 )
 
-// maxPoints bounds the points of a line over time: more than a plot has places
-// for, and few enough for a page of many lines.
+// maxPoints bounds the points of a line. It is slightly more than a plot can resolve.
 const maxPoints = 480
 
-// timelinePlots draw what the samples have over time: for each load that has any,
-// a plot for each metric, with a line for each round.
+// timelinePlots draws a plot over time for each load and metric, with a line for each round.
 func (r *Report) timelinePlots() []plot {
 	var loads []Load
 	for _, load := range r.loads() {
@@ -35,9 +33,9 @@ func (r *Report) timelinePlots() []plot {
 	return plots
 }
 
-// timelineMetrics are the metrics that any sample has.
+// timelineMetrics returns the metrics that occur in any sample.
 func (r *Report) timelineMetrics() []Metric {
-	// As if each sample were a round.
+	// Treat each sample as a round, to reuse measures.
 	var samples Report
 	for _, round := range r.Rounds {
 		for _, s := range round.Timeline {
@@ -85,8 +83,8 @@ func (r *Report) timelinePlot(title string, m Metric, load Load) (plot, bool) {
 	return p, true
 }
 
-// timelinePoints are the samples that have the metric, or of many the least and
-// the greatest of each stretch: a peak of one sample must not vanish.
+// timelinePoints returns a metric's samples. It thins a long timeline to the minimum and maximum of
+// each interval, so that single peaks remain visible.
 func timelinePoints(name string, timeline []Sample) []point {
 	var points []point
 	for _, s := range timeline {
@@ -110,7 +108,7 @@ func timelinePoints(name string, timeline []Sample) []point {
 	return thinned
 }
 
-// clockScale is for times in milliseconds.
+// clockScale chooses a scale for times in milliseconds.
 func clockScale(times []float64) scale {
 	_, high := bounds(times)
 	switch {
@@ -125,7 +123,7 @@ func clockScale(times []float64) scale {
 	}
 }
 
-// timelineSheet has a row for each round: all samples would be too many to read.
+// timelineSheet returns a table that summarises the samples of each round.
 func timelineSheet(title string, rounds []Round, m Metric, load Load, s scale) sheet {
 	t := sheet{Caption: s.title(title), Heads: []string{"round", "least", "median", "greatest"}}
 	for _, round := range rounds {

@@ -8,23 +8,22 @@ import (
 )
 
 const (
-	// quietLoad is the load average above which others were at work.
+	// quietLoad is the load average above which the machine counts as busy.
 	quietLoad = 0.5
-	// nearCeiling is the share of the generator's ceiling above which the
-	// generator, on the same CPUs, shapes what is measured.
+	// nearCeiling is the share of the generator's maximum rate above which it affects results.
 	nearCeiling = 0.7
-	// fewRounds is the least number of which a range says something.
+	// fewRounds is the minimum number of rounds for a meaningful range.
 	fewRounds = 3
-	// lateMS is how far an open loop may lag before its load was another one.
+	// lateMS is the lag above which an open loop has missed its schedule.
 	lateMS = 100
-	// maxRemarks bounds the rounds that are named one by one.
+	// maxRemarks bounds the number of rounds that get a remark.
 	maxRemarks = 20
 )
 
 // inMemory are the file systems whose sync costs nothing.
 var inMemory = map[string]bool{"tmpfs": true, "ramfs": true}
 
-// Warnings say why the numbers may not mean what they seem to, the worst first.
+// Warnings returns reasons to distrust the results, the most serious first.
 func (r *Report) Warnings() []string {
 	var out []string
 	if lost := r.total(Lost); lost > 0 {
@@ -60,8 +59,7 @@ func (r *Report) Warnings() []string {
 	return out
 }
 
-// ceilingWarnings name, once each, the systems that came near what the generator
-// can send. Direct is the generator itself.
+// ceilingWarnings warns of each system, except Direct, that came near the generator's limit.
 func (r *Report) ceilingWarnings() []string {
 	if r.Ceiling == nil || r.Ceiling.RequestsPerSecond <= 0 {
 		return nil
@@ -83,7 +81,7 @@ func (r *Report) ceilingWarnings() []string {
 	return out
 }
 
-// remarks name the rounds in which something went another way than it should.
+// remarks describes the rounds that had losses, refusals, failures or unexpected arrivals.
 func (r *Report) remarks() []string {
 	var out []string
 	count := 0
@@ -142,7 +140,7 @@ func (r *Report) most(name string) (most float64) {
 	return most
 }
 
-// fewestRounds is the least number of rounds of any group.
+// fewestRounds returns the smallest number of rounds in any group.
 func (r *Report) fewestRounds() int {
 	fewest := 0
 	for _, rounds := range r.cells() {

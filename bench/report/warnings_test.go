@@ -32,8 +32,7 @@ func TestWarnings(t *testing.T) {
 	check("nothing was measured", func(r *Report) { r.Rounds = nil })
 }
 
-// The generator's ceiling counts requests: a batch of many sends is one. What the
-// generator sends itself may come near it.
+// The ceiling counts requests, so a batch counts once. Direct is exempt from the warning.
 func TestCeilingWarnings(t *testing.T) {
 	near := func(system string, load Load, rate float64) int {
 		r := &Report{
@@ -68,7 +67,6 @@ func TestRemarksAreBounded(t *testing.T) {
 	}
 }
 
-// A line of many samples is thinned, and its peak of one sample stays.
 func TestPeaksSurviveThinning(t *testing.T) {
 	var timeline []Sample
 	for i := range 100_000 {

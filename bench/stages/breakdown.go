@@ -9,15 +9,15 @@ import (
 	"github.com/google/pprof/profile"
 )
 
-// A Breakdown is the CPU time of a profile, by stages.
+// A Breakdown is the CPU time of a profile by stage.
 type Breakdown struct {
 	Costs map[Stage]Cost
 	Total Cost
 
-	other map[string]time.Duration // by outermost function: what no rule places
+	other map[string]time.Duration // unmatched samples, by outermost function
 }
 
-// A Cost is CPU time, and how much of it the kernel took.
+// A Cost is an amount of CPU time and the part of it spent in the kernel.
 type Cost struct {
 	CPU    time.Duration
 	Kernel time.Duration
@@ -30,7 +30,7 @@ func (c *Cost) add(d time.Duration, kernel bool) {
 	}
 }
 
-// breakDown places every sample. value is the index of the samples' CPU time.
+// breakDown assigns every sample to a stage. value is the index of the samples' CPU time.
 func breakDown(p *profile.Profile, value int) *Breakdown {
 	b := &Breakdown{Costs: map[Stage]Cost{}, other: map[string]time.Duration{}}
 	names := map[uint64]string{} // of functions, by their ids
@@ -54,8 +54,7 @@ func breakDown(p *profile.Profile, value int) *Breakdown {
 	return b
 }
 
-// appendStack appends the short names of a sample's functions, the innermost
-// first. A location has several where functions are inlined.
+// appendStack appends the short names of a sample's functions, innermost first, with inlined ones.
 func appendStack(stack []string, s *profile.Sample, names map[uint64]string) []string {
 	for _, l := range s.Location {
 		for _, line := range l.Line {
@@ -77,14 +76,12 @@ func inKernel(stack []string) bool {
 	return len(stack) > 0 && slices.Contains(systemCalls, stack[0])
 }
 
-// Share is a stage's part of the CPU time, from 0 to 1.
+// Share returns a stage's fraction of all CPU time.
 func (b *Breakdown) Share(s Stage) float64 { return b.part(b.Costs[s].CPU) }
 
-// KernelShare is the part of the CPU time that a stage spends in the kernel, from
-// 0 to 1.
+// KernelShare returns a stage's kernel time as a fraction of all CPU time.
 func (b *Breakdown) KernelShare(s Stage) float64 { return b.part(b.Costs[s].Kernel) }
 
-// part is d's part of all CPU time.
 func (b *Breakdown) part(d time.Duration) float64 {
 	if b.Total.CPU == 0 {
 		return 0
@@ -92,8 +89,7 @@ func (b *Breakdown) part(d time.Duration) float64 {
 	return float64(d) / float64(b.Total.CPU)
 }
 
-// Strangers are the outermost functions of up to n goroutines that no rule
-// places, those first that cost most.
+// Strangers returns up to n outermost functions of unmatched samples, the most expensive first.
 func (b *Breakdown) Strangers(n int) []string {
 	list := slices.SortedFunc(maps.Keys(b.other), func(x, y string) int {
 		return cmp.Or(cmp.Compare(b.other[y], b.other[x]), cmp.Compare(x, y))

@@ -11,18 +11,16 @@ import (
 	"github.com/google/pprof/profile"
 )
 
-// MaxBytes bounds a profile that is read, packed and unpacked. One of ten seconds
-// of the engine has some tens of KiB.
+// MaxBytes bounds a profile before and after decompression. A typical one has tens of KiB.
 const MaxBytes = 64 << 20
 
-// ErrNoCPUProfile says that what was read is no CPU profile.
+// ErrNoCPUProfile means that the input is not a CPU profile.
 var ErrNoCPUProfile = errors.New("not a CPU profile in pprof's format")
 
-// ErrTooLarge says that a profile is longer than MaxBytes.
+// ErrTooLarge means that a profile exceeds MaxBytes.
 var ErrTooLarge = fmt.Errorf("longer than %d MiB", MaxBytes>>20)
 
-// Read reads a CPU profile as runtime/pprof writes it, and breaks it down. One
-// without samples costs nothing; that is no error.
+// Read parses a runtime/pprof CPU profile and breaks it down by stage. It may have no samples.
 func Read(r io.Reader) (*Breakdown, error) { return read(r, MaxBytes) }
 
 func read(r io.Reader, limit int64) (*Breakdown, error) {
@@ -30,8 +28,7 @@ func read(r io.Reader, limit int64) (*Breakdown, error) {
 	if err != nil {
 		return nil, fmt.Errorf("stages: read a profile: %w", err)
 	}
-	// Unpacked here: the library would unpack without a bound, and takes what it
-	// does not know for one of several older formats.
+	// Decompress here: the library has no size limit, and tries legacy formats on unknown input.
 	packed, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return nil, fmt.Errorf("stages: %w: %w", ErrNoCPUProfile, err)
@@ -56,7 +53,7 @@ func read(r io.Reader, limit int64) (*Breakdown, error) {
 	return breakDown(p, value), nil
 }
 
-// readAll reads all of r, of which there must not be more than limit bytes.
+// readAll reads all of r, or returns ErrTooLarge after limit bytes.
 func readAll(r io.Reader, limit int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err == nil && int64(len(data)) > limit {
@@ -65,7 +62,7 @@ func readAll(r io.Reader, limit int64) ([]byte, error) {
 	return data, err
 }
 
-// cpuValue is the index of the samples' CPU time, -1 if they have none.
+// cpuValue returns the index of the samples' CPU time, or -1.
 func cpuValue(p *profile.Profile) int {
 	for i, t := range p.SampleType {
 		if t.Type == "cpu" && t.Unit == "nanoseconds" {
@@ -75,7 +72,7 @@ func cpuValue(p *profile.Profile) int {
 	return -1
 }
 
-// checkValues makes sure that the samples can be summed up.
+// checkValues rejects negative samples and a sum that would overflow.
 func checkValues(p *profile.Profile, value int) error {
 	left := int64(math.MaxInt64)
 	for _, s := range p.Sample {

@@ -2,23 +2,19 @@ package stages
 
 import "strings"
 
-// A rule gives a function to a stage.
+// A rule assigns a function to a stage.
 type rule struct {
 	stage Stage
-	frame string // what the function's name begins with
-	below string // what the name of one of its callers begins with; empty: they may be any
+	frame string // prefix of the function's name
+	below string // prefix of the name of any caller; empty matches all
 }
 
-// The rules. The first that fits a function counts; of a stack, the innermost
-// function that one fits. Names are as short makes them.
+// rules are tried in order for each function of a stack, innermost first. See short for the names.
 var rules = []rule{
-	// Collecting while allocating is paid by who allocates at the wrong moment,
-	// which says nothing about that stage.
+	// A GC assist hits an arbitrary allocation, so it is not charged to the allocating stage.
 	{Runtime, "runtime.gcAssistAlloc", ""},
 
-	// The API's connections. fasthttp's parts are shared with the forwarder's
-	// client, and with getters that the handler calls: only what its server calls
-	// is meant.
+	// The API's connections. The caller conditions exclude the forwarder's fasthttp client.
 	{Answer, "fasthttp.writeResponse", ""},
 	{Answer, "fasthttp.(*Response", "fasthttp.(*Server)"}, // ResponseHeader too
 	{Answer, "bufio.(*Writer)", "fasthttp.(*Server)"},
@@ -35,7 +31,7 @@ var rules = []rule{
 	{ReadRequest, "api/internal/conns.", ""},
 	{ReadRequest, "api.(*Server).limitBody", ""},
 
-	// What the handler does. What it asks the transport is a part of its checks.
+	// The handler. Its calls into the transport are validation.
 	{Decode, "engine.(*Engine).Authenticate", ""},
 	{Accept, "transport.", "engine.(*Engine).Send"},
 	{Accept, "transport.", "engine.(*batch)"},
@@ -44,12 +40,12 @@ var rules = []rule{
 	{Accept, "engine.(*batch)", ""},
 	{Decode, "api.", ""},
 
-	// The log. Handing a frame over is the applier's work already.
-	{Record, "wal.", "engine.(*dispatcher).record"},
+	// The log. Passing a frame to the applier counts as applying.
+	{Record, "wal.", "engine.(*Engine).record"},
 	{Apply, "engine.(*committer).enqueue", ""},
 	{Log, "wal.", ""},
 
-	// The applier. What it tells the scheduler is below, for it is further in.
+	// The applier. Its calls into the scheduler are inner frames and count as Schedule.
 	{Apply, "engine.(*committer).runApplier", ""},
 	{Apply, "engine.(*committer).startAccepted", ""},
 	{Apply, "engine/state.(*State).Apply", ""},
@@ -79,8 +75,7 @@ var rules = []rule{
 	{Accept, "bench.(*Forwarder)", ""},
 }
 
-// Goroutines that are nobody's part by any function above are told by their
-// outermost one.
+// roots classify the remaining stacks by their outermost function.
 var roots = []rule{
 	{Other, "runtime.main", ""},
 	{Runtime, "runtime.", ""},
@@ -88,7 +83,7 @@ var roots = []rule{
 	{Background, "pebble", ""},
 }
 
-// Functions that make system calls; their time is the kernel's.
+// systemCalls are the functions whose samples count as kernel time.
 var systemCalls = []string{
 	"internal/runtime/syscall.Syscall6",
 	"internal/runtime/syscall/linux.Syscall6",
@@ -118,10 +113,10 @@ var shorter = strings.NewReplacer(
 	"github.com/cockroachdb/pebble/v2", "pebble",
 )
 
-// short is a function's name as the rules have it.
+// short abbreviates a function name as in the rules.
 func short(name string) string { return shorter.Replace(name) }
 
-// place returns the stage of a stack, whose innermost function is the first.
+// place returns the stage of a stack that is ordered innermost first.
 func place(stack []string) Stage {
 	for i, frame := range stack {
 		for _, r := range rules {
@@ -140,8 +135,7 @@ func place(stack []string) Stage {
 	return Other
 }
 
-// reached reports whether a function with these callers was reached as the rule
-// wants it.
+// reached reports whether callers satisfy the rule's caller condition.
 func (r *rule) reached(callers []string) bool {
 	if r.below == "" {
 		return true

@@ -21,7 +21,7 @@ const (
 	syscall6 = "internal/runtime/syscall/linux.Syscall6"
 )
 
-// A maker makes a CPU profile of one location for each function.
+// A maker builds a CPU profile with one location per function.
 type maker struct {
 	p         profile.Profile
 	locations map[string]*profile.Location
@@ -57,8 +57,7 @@ func (m *maker) location(names ...string) *profile.Location {
 	return l
 }
 
-// sample adds one of so long, by a stack whose innermost function is the first.
-// "a+b" is a that is inlined into b.
+// sample adds a sample of duration d. The stack is innermost first; "a+b" means a inlined into b.
 func (m *maker) sample(d time.Duration, stack ...string) {
 	s := &profile.Sample{Value: []int64{1, int64(d)}}
 	for _, frame := range stack {
@@ -76,7 +75,6 @@ func (m *maker) bytes(t *testing.T) []byte {
 	return b.Bytes()
 }
 
-// Every stack has one stage, whatever it is made of, and the stages sum up.
 func TestEverySampleIsPlacedOnce(t *testing.T) {
 	m := newMaker("cpu", "nanoseconds")
 	want := map[Stage]Cost{}
@@ -93,7 +91,7 @@ func TestEverySampleIsPlacedOnce(t *testing.T) {
 		if got := place(shortened(stack)); got != stage {
 			t.Errorf("%q is %q, want %q", stack, got, stage)
 		}
-		next *= 2 // so that no two samples can take each other's place in a sum
+		next *= 2 // makes every sum of samples unique
 	}
 	serve := []string{fasthttp + "(*Server).serveConnCounted", fasthttp + "(*workerPool).workerFunc"}
 	api := append([]string{ours + "api.(*Server).send", ours + "api.(*Server).serve"}, serve...)
@@ -158,7 +156,7 @@ func TestEverySampleIsPlacedOnce(t *testing.T) {
 	}
 }
 
-// shortened are the functions of a stack as place takes them.
+// shortened converts a test stack to the input of classify.
 func shortened(stack []string) (frames []string) {
 	for _, frame := range stack {
 		for name := range strings.SplitSeq(frame, "+") {
@@ -168,7 +166,7 @@ func shortened(stack []string) (frames []string) {
 	return frames
 }
 
-// A rule that comes after one that fits wherever it does is dead.
+// No rule may be shadowed by an earlier one.
 func TestEveryRuleCanFit(t *testing.T) {
 	for i, late := range rules {
 		for _, early := range rules[:i] {
@@ -205,7 +203,7 @@ func TestWhatIsNoProfileIsRefused(t *testing.T) {
 	f("a heap profile", heap.bytes(t), ErrNoCPUProfile)
 	f("negative time", negative.bytes(t), ErrNoCPUProfile)
 	f("more time than there is", endless.bytes(t), ErrNoCPUProfile)
-	for n := 10; n < len(whole); n++ { // behind the head of gzip
+	for n := 10; n < len(whole); n++ { // after the gzip header
 		f("a cut profile", whole[:n], io.ErrUnexpectedEOF)
 	}
 	if _, err := Read(bytes.NewReader(whole)); err != nil {
@@ -224,7 +222,7 @@ func TestSizeIsBounded(t *testing.T) {
 	f(bytes.Repeat([]byte("x"), limit), false)
 	f(bytes.Repeat([]byte("x"), limit+1), true)
 	f(packed(t, make([]byte, limit)), false)
-	f(packed(t, make([]byte, 100*limit)), true) // small until it is unpacked
+	f(packed(t, make([]byte, 100*limit)), true) // small until it is decompressed
 }
 
 func packed(t *testing.T, data []byte) []byte {
@@ -240,7 +238,7 @@ func packed(t *testing.T, data []byte) []byte {
 	return b.Bytes()
 }
 
-// sampleColumns are two profiles, half in the log and half outbound at first.
+// sampleColumns returns two profiles. The first is half log and half outbound.
 func sampleColumns(t *testing.T) []Column {
 	t.Helper()
 	column := func(name string, log, outbound, other int, perDelivery time.Duration) Column {
@@ -311,7 +309,7 @@ func TestJSON(t *testing.T) {
 	}
 }
 
-// A profile of a process that was idle is one.
+// An idle process has a valid profile without samples.
 func TestNoSamples(t *testing.T) {
 	b, err := Read(bytes.NewReader(newMaker("cpu", "nanoseconds").bytes(t)))
 	if err != nil || b.Total.CPU != 0 || b.Share(Log) != 0 {

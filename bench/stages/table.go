@@ -13,16 +13,14 @@ import (
 type Column struct {
 	Name string
 	Breakdown
-	// PerDelivery is the CPU that a delivery costs, which the stages share out. 0:
-	// not known; then there are shares only.
+	// PerDelivery is the CPU time per delivery. If it is 0, only shares are shown.
 	PerDelivery time.Duration
 }
 
-// Of returns what a stage costs a delivery. Its zero may mean that it is not
-// known.
+// Of returns the cost of a stage per delivery, or zero if PerDelivery is unknown.
 func (c *Column) Of(s Stage) Cost { return c.perDelivery(c.Share(s), c.KernelShare(s)) }
 
-// All returns what all stages together cost a delivery.
+// All returns the cost of all stages per delivery.
 func (c *Column) All() Cost { return c.perDelivery(c.part(c.Total.CPU), c.part(c.Total.Kernel)) }
 
 func (c *Column) perDelivery(share, kernel float64) Cost {
@@ -30,12 +28,11 @@ func (c *Column) perDelivery(share, kernel float64) Cost {
 	return Cost{CPU: of(share), Kernel: of(kernel)}
 }
 
-// worthNaming is the share from which on the text names what is in Other.
+// worthNaming is the share of Other above which the text lists its functions.
 const worthNaming = 0.01
 
-// WriteText writes columns side by side: of each stage microseconds per
-// delivery, those of them in the kernel, and its share. Of two columns it adds
-// the difference.
+// WriteText prints each stage's CPU time per delivery, kernel time and share for every column. For
+// exactly two columns it adds their difference.
 func WriteText(w io.Writer, columns []Column) error {
 	var b strings.Builder
 	for i := range columns {
@@ -55,7 +52,7 @@ func WriteText(w io.Writer, columns []Column) error {
 
 func letter(i int) string { return string(rune('A' + i%26)) }
 
-// describe writes what the column is, and what of it nobody knows.
+// describe writes the legend of a column, including its unmatched functions.
 func (c *Column) describe(b *strings.Builder, letter string) {
 	fmt.Fprintf(b, "%s  %s: ", letter, c.Name)
 	if c.PerDelivery > 0 {
@@ -67,8 +64,7 @@ func (c *Column) describe(b *strings.Builder, letter string) {
 	}
 }
 
-// writeRow writes a line: a name, three cells of each column, and the change
-// where there are two.
+// writeRow writes a name, three cells per column and, for two columns, their difference.
 func writeRow(b *strings.Builder, name string, columns []Column, of func(*Column) [3]string, change string) {
 	fmt.Fprintf(b, "%-12s", name)
 	for i := range columns {
@@ -92,13 +88,13 @@ func cells(c Cost, share float64, known bool) [3]string {
 	return [3]string{micros(c.CPU), micros(c.Kernel), percent(share)}
 }
 
-// change is the difference of two columns, of which both are known.
+// change formats the difference between two columns, or "-" if it is unknown.
 func change(columns []Column, of func(*Column) Cost) string {
 	if len(columns) != 2 || columns[0].PerDelivery == 0 || columns[1].PerDelivery == 0 {
 		return "-"
 	}
 	tenths := math.Round(10 * inMicros(of(&columns[1]).CPU-of(&columns[0]).CPU))
-	return fmt.Sprintf("%+.1f", (tenths+0)/10) // + 0: what rounds to -0 is none
+	return fmt.Sprintf("%+.1f", (tenths+0)/10) // adding 0 turns -0 into 0
 }
 
 func inMicros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
@@ -113,10 +109,10 @@ type row struct {
 	US          float64 `json:"us_per_delivery,omitempty"`
 	KernelUS    float64 `json:"kernel_us_per_delivery,omitempty"`
 	Share       float64 `json:"share"`
-	KernelShare float64 `json:"kernel_share"` // of all CPU, as Share is
+	KernelShare float64 `json:"kernel_share"` // of all CPU time
 }
 
-// A profiled is a Column in the JSON form.
+// profiled is the JSON form of a Column.
 type profiled struct {
 	Name      string   `json:"name"`
 	US        float64  `json:"cpu_us_per_delivery,omitempty"`

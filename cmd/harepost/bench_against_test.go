@@ -13,7 +13,7 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// The other build is a copy of this one, so that both can do the same.
+// The other build is a copy of this one.
 func TestBenchAgainstMeasuresBothBuilds(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()

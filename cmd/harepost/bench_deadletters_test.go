@@ -9,8 +9,7 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// The scenario of many dead letters, in a small size: what it counts adds up, and
-// nothing is lost or arrives twice. What it measures is for a quiet machine.
+// The counts add up, and no delivery is lost or duplicated. Timings are not checked.
 func TestBenchDeadLettersAddsUp(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()

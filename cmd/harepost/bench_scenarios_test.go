@@ -12,8 +12,7 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// Every scenario runs from the command line with the real engine, in a small
-// size, and everything arrives. What it measures is for a quiet machine.
+// The scenarios run from the command line against the real engine, and every send arrives.
 func TestBenchScenariosRun(t *testing.T) {
 	harnesstest.Long(t)
 	check := func(name string, rounds int, flags ...string) {
@@ -36,7 +35,7 @@ func TestBenchScenariosRun(t *testing.T) {
 			for _, r := range found.Rounds {
 				v := r.Values
 				exact := v[report.Arrived] == v[report.Accepted] && v[report.Duplicates] == 0
-				if name == "cluster" && r.System != report.Engine { // on a busy machine the leader may be taken for dead
+				if name == "cluster" && r.System != report.Engine { // a busy machine may trigger an election
 					exact = v[report.Arrived] >= v[report.Accepted]
 				}
 				if v[report.Accepted] == 0 || !exact || v[report.Lost] > 0 {

@@ -14,16 +14,15 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
-// Any server can be measured, also one that sends to verified names over https
-// only: the harness names what leads to its receiver. A load of which the server
-// takes nothing is an error.
+// With --receiver-url, bench can measure a server that delivers only to verified HTTPS hosts. A run
+// in which the server accepts nothing fails.
 func TestBenchMeasuresAServerAsItRunsElsewhere(t *testing.T) {
 	t.Parallel()
 	const host = "bench.example.net"
 	w := startWorld(t)
 	key := w.tenant(t, "bench").verified(t, host).key
 
-	// The receiver's port is free now, and the harness takes it soon.
+	// Find a free port for the receiver.
 	free := listenLoopback(t, "127.0.0.1:0")
 	receiver := free.Addr().String()
 	free.Close()

@@ -18,7 +18,7 @@ type benchStagesCmd struct {
 	JSON  bool      `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
-// mostProfiles bounds a table to what a screen is wide enough for.
+// maxProfiles is the number of profiles that fit side by side on a screen.
 const mostProfiles = 8
 
 // Run reads the profiles and prints them side by side.
@@ -51,7 +51,7 @@ func (c *benchStagesCmd) validate() error {
 		return fmt.Errorf("--cpu-us has %d numbers for %d profiles", len(c.CPU), len(c.Files))
 	}
 	for _, us := range c.CPU {
-		if !(us > 0 && us < 1e9) { // what is no number is refused too
+		if !(us > 0 && us < 1e9) { // also rejects NaN
 			return errors.New("--cpu-us wants microseconds above 0")
 		}
 	}
@@ -63,7 +63,7 @@ func readProfile(path string) (*stages.Breakdown, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() // nothing is written to it
+	defer f.Close()
 	b, err := stages.Read(f)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -71,8 +71,7 @@ func readProfile(path string) (*stages.Breakdown, error) {
 	return b, nil
 }
 
-// columnNames are the files' names without their ending, and with the directory
-// where several are called the same.
+// columnNames returns the file names without ".prof". Ambiguous names keep their directory.
 func columnNames(files []string) []string {
 	name := func(file string) string { return strings.TrimSuffix(filepath.Base(file), ".prof") }
 	count := map[string]int{}

@@ -12,7 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
-// writeProfile writes a CPU profile in which one function ran for so long.
+// writeProfile writes a CPU profile in which one function ran for ns nanoseconds.
 func writeProfile(t *testing.T, path, function string, ns int64) string {
 	t.Helper()
 	f := &profile.Function{ID: 1, Name: function}

@@ -9,11 +9,10 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// A store is filled, everything of it arrives, and a round with an empty store and
-// one with the filled one follow. The pages are full, or the scenario fails.
+// The scenario has three rounds: the fill, an empty store and the filled store.
 func TestBenchStoreSize(t *testing.T) {
 	harnesstest.Long(t)
-	t.Parallel() // most of it is waiting until engines are at rest
+	t.Parallel() // the test mostly waits for idle engines
 	r, numbers := playScenario(t, "store-size", "--count=2500", "--warmup=50ms", "--duration=200ms", "--connections=4")
 	rounds := wantRounds(t, r, 3)
 	allArrived(t, rounds...)
@@ -30,7 +29,7 @@ func TestBenchStoreSize(t *testing.T) {
 	for _, name := range []string{"CPU per delivery, filled store against empty", "CPU per delivery over all rounds, filled store against empty"} {
 		wantFinding(t, numbers, name, 0.001, 1000)
 	}
-	// Of one pair of rounds, the ratio over all is that of the pair.
+	// With one pair of rounds, the overall ratio equals that pair's ratio.
 	if pair, all := numbers["CPU per delivery, filled store against empty"], numbers["CPU per delivery over all rounds, filled store against empty"]; math.Abs(pair-all) > pair/1e6 {
 		t.Errorf("one pair of rounds has a ratio of %g, and all rounds have %g", pair, all)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// playScenario runs a scenario in a small size and returns what it found.
+// playScenario runs a scenario with --quick and returns its report and its findings by name.
 func playScenario(t *testing.T, args ...string) (report.Report, map[string]float64) {
 	t.Helper()
 	args = append([]string{"bench", args[0], "--quick", "--rounds=1", "--json", "--dir", t.TempDir()}, args[1:]...)
@@ -28,8 +28,7 @@ func playScenario(t *testing.T, args ...string) (report.Report, map[string]float
 	return found, numbers
 }
 
-// allArrived holds that every accepted send of a round arrived, and that the
-// latencies are those of all that were measured.
+// allArrived checks that every accepted send arrived and that latencies were recorded.
 func allArrived(t *testing.T, rounds ...report.Round) {
 	t.Helper()
 	for _, r := range rounds {
@@ -58,7 +57,7 @@ func wantFinding(t *testing.T, numbers map[string]float64, name string, least, m
 	}
 }
 
-// Half of the storm's sends fail twice, by the seed: two attempts each, in all.
+// Half of the sends fail twice, which makes two attempts per delivery on average.
 func TestBenchRetryStorm(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -68,7 +67,7 @@ func TestBenchRetryStorm(t *testing.T) {
 	wantFinding(t, numbers, "peak rate to the failing receiver (1 s), against its sends", 0.1, 1000)
 }
 
-// What goes into black holes comes out when they begin to answer.
+// Sends to black holes arrive once those start to respond.
 func TestBenchBlackHoles(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -104,7 +103,7 @@ func TestBenchNoisyTenant(t *testing.T) {
 	}
 }
 
-// Over https, so that the engine has to be told whom to trust.
+// With HTTPS, the engine must be given the receiver's CA.
 func TestBenchManyHosts(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -112,7 +111,7 @@ func TestBenchManyHosts(t *testing.T) {
 	rounds := wantRounds(t, r, 1)
 	allArrived(t, rounds...)
 	wantFinding(t, numbers, "deliveries to each host", rounds[0].Values[report.Accepted]/50, rounds[0].Values[report.Accepted]/50)
-	wantFinding(t, numbers, "most open connections", 0, 50*128) // as many as a lane may have
+	wantFinding(t, numbers, "most open connections", 0, 50*128) // 128 is the limit per destination
 }
 
 func TestBenchThroughputDeliversOverHTTPS(t *testing.T) {
@@ -123,8 +122,7 @@ func TestBenchThroughputDeliversOverHTTPS(t *testing.T) {
 	allArrived(t, wantRounds(t, r, 3)...)
 }
 
-// The receiver is away for half a second: its share of the sends is pending then,
-// and all of them arrive, though it takes fewer from then on.
+// A backlog builds up during the outage, and drains despite the reduced capacity.
 func TestBenchOutage(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -159,8 +157,7 @@ func TestBenchOutageThatKeepsSending(t *testing.T) {
 	wantFinding(t, numbers, "share of the attempts that it refused", 0.01, 0.5)
 }
 
-// What is pending survives the restart, and all of it arrives once the dead hosts
-// are back, though the engine is killed meanwhile.
+// Pending deliveries survive a restart and a kill, and arrive once the dead hosts are back.
 func TestBenchBacklog(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
@@ -182,7 +179,7 @@ func TestBenchBacklog(t *testing.T) {
 	wantFinding(t, numbers, "lost by kill -9", 0, 0)
 }
 
-// A soak's mix has failures in it, which are made good.
+// The failures in the mix are retried until every send arrives.
 func TestBenchSoak(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
