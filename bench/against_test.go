@@ -15,7 +15,7 @@ func TestAgainstIsMeasuredDirectlyAfterTheEngine(t *testing.T) {
 		t.Helper()
 		o.Against = other
 		s := &Throughput{Options: o}
-		if err := s.complete(); err != nil {
+		if err := Prepare(s); err != nil {
 			t.Error(err)
 		}
 		if !slices.Equal(s.Systems, want) || s.Rounds != rounds {
@@ -25,32 +25,15 @@ func TestAgainstIsMeasuredDirectlyAfterTheEngine(t *testing.T) {
 	check(Options{}, []string{report.Forwarder, report.Engine, report.Against}, 4)
 	check(Options{Rounds: 3}, []string{report.Forwarder, report.Engine, report.Against}, 3)
 	check(Options{Systems: []string{report.Engine, report.Cluster}}, []string{report.Engine, report.Against, report.Cluster}, 4)
-	check(Options{Systems: []string{report.Against, report.Engine}, Quick: true}, []string{report.Against, report.Engine}, 2)
+	check(Options{Systems: []string{report.Against, report.Engine}, Basics: Basics{Quick: true}}, []string{report.Against, report.Engine}, 2)
 }
 
-func TestAgainstHasTheFlagsOfTheEngineOrItsOwn(t *testing.T) {
-	o := Options{Engine: []string{"harepost"}, EngineFlags: []string{"--new"}, Against: &report.Program{Path: "old/harepost"}}
-	check := func(own []string, want ...string) {
-		t.Helper()
-		o.AgainstFlags = own
-		if got := o.forAgainst(); !slices.Equal(got.Engine, []string{"old/harepost"}) || !slices.Equal(got.EngineFlags, want) {
-			t.Errorf("with --against-flag %q: %q serve %q, want the flags %q", own, got.Engine, got.EngineFlags, want)
-		}
-	}
-	check(nil, "--new")
-	check([]string{"--old", "--older"}, "--old", "--older")
-	check([]string{""})
-	if !slices.Equal(o.EngineFlags, []string{"--new"}) {
-		t.Errorf("the engine's flags became %q", o.EngineFlags)
-	}
-}
-
-func TestAgainstThatDoesNotStartIsNamed(t *testing.T) {
+func TestAgainstStartErrorNamesProgram(t *testing.T) {
 	o := smallThroughput(t, report.Against, report.Engine)
 	o.Against = &report.Program{Path: os.Args[0]}
 	o.AgainstFlags = []string{"--no-such-flag"}
 	_, err := Measure(t.Context(), o)
 	if err == nil || !strings.Contains(err.Error(), "against ("+os.Args[0]+")") || !strings.Contains(err.Error(), "no-such-flag") {
-		t.Errorf("Measure returned %v, want the program and what it wrote", err)
+		t.Errorf("Measure returned %v, want the program and its output", err)
 	}
 }

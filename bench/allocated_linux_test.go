@@ -1,12 +1,15 @@
 package bench
 
 import (
+	"crypto/rand"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-func TestAllocatedBytesAreThoseOfAllFiles(t *testing.T) {
+func TestAllocatedBytesSumsNestedFiles(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "below"), 0o700); err != nil {
 		t.Fatal(err)
@@ -32,6 +35,45 @@ func TestAllocatedBytesAreThoseOfAllFiles(t *testing.T) {
 		t.Errorf("two files of %d bytes take %d, %v", size, got, err)
 	}
 	if _, err := allocatedBytes(filepath.Join(dir, "none")); err == nil {
-		t.Error("a directory that is not there takes some")
+		t.Error("no error for a missing directory")
+	}
+}
+
+func TestWrittenOfStat(t *testing.T) {
+	got, err := writtenOfStat([]byte("  120 3 4096 50   80 20 2048 70 0 90 120 0 0 0 0 10 5\n"))
+	if err != nil || got != 2048*512 {
+		t.Errorf("%d, %v; want %d", got, err, 2048*512)
+	}
+	for _, bad := range []string{"", "1 2 3 4 5 6", "1 2 3 4 5 6 x"} {
+		if got, err := writtenOfStat([]byte(bad)); err == nil {
+			t.Errorf("%q: %d", bad, got)
+		}
+	}
+}
+
+// Other processes may write too, so the test checks only a lower bound.
+func TestDiskCountsFlushedBytes(t *testing.T) {
+	d := findDisk(t.TempDir())
+	if d.name == "" {
+		harnesstest.Missing(t, "set TMPDIR to a directory on a disk: no block device is known of %s", d.dir)
+	}
+	before, err := d.writtenBytes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const size = 4 << 20
+	noise := make([]byte, size)
+	if _, err := rand.Read(noise); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(d.dir, "noise"), noise, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := d.flush(); err != nil {
+		t.Fatal(err)
+	}
+	after, err := d.writtenBytes()
+	if err != nil || after < before+size {
+		t.Errorf("the disk wrote %d bytes more after %d were flushed, %v", after-before, size, err)
 	}
 }

@@ -41,19 +41,19 @@ func readAnswer(conn io.Reader, buffer []byte) (answer, []byte, error) {
 					return a, buffer, err
 				}
 			} else if have >= answerHeadBytes {
-				return answer{closing: true}, buffer, fmt.Errorf("an answer with a head of more than %d bytes", answerHeadBytes)
+				return answer{closing: true}, buffer, fmt.Errorf("response header exceeds %d bytes", answerHeadBytes)
 			}
 		}
 		if head >= 0 && have >= head+length {
 			if have > head+length {
-				return answer{closing: true}, buffer, fmt.Errorf("%d bytes after an answer", have-head-length)
+				return answer{closing: true}, buffer, fmt.Errorf("%d unexpected bytes after the response", have-head-length)
 			}
 			a.body = buffer[head:have]
 			return a, buffer, nil
 		}
 		if have == len(buffer) {
 			if have >= answerBytes {
-				return answer{closing: true}, buffer, fmt.Errorf("an answer of more than %d bytes", answerBytes)
+				return answer{closing: true}, buffer, fmt.Errorf("response exceeds %d bytes", answerBytes)
 			}
 			buffer = append(buffer, make([]byte, len(buffer))...)
 		}
@@ -65,10 +65,10 @@ func parseHead(head []byte) (a answer, length int, err error) {
 	broken := answer{closing: true}
 	line, rest, _ := bytes.Cut(head, []byte("\r\n"))
 	if len(line) < len("HTTP/1.1 200") || string(line[:8]) != "HTTP/1.1" {
-		return broken, 0, fmt.Errorf("not an HTTP/1.1 answer: %.40q", line)
+		return broken, 0, fmt.Errorf("not an HTTP/1.1 response: %.40q", line)
 	}
 	if a.status, err = strconv.Atoi(string(line[9:12])); err != nil {
-		return broken, 0, fmt.Errorf("status of an answer: %w", err)
+		return broken, 0, fmt.Errorf("invalid response status: %w", err)
 	}
 	for len(rest) > 0 {
 		line, rest, _ = bytes.Cut(rest, []byte("\r\n"))
@@ -77,14 +77,14 @@ func parseHead(head []byte) (a answer, length int, err error) {
 		switch {
 		case bytes.EqualFold(name, []byte("Content-Length")):
 			if length, err = strconv.Atoi(string(value)); err != nil || length < 0 {
-				return broken, 0, fmt.Errorf("length of an answer: %.40q", value)
+				return broken, 0, fmt.Errorf("invalid response length: %.40q", value)
 			}
 		case bytes.EqualFold(name, []byte("Connection")):
 			a.closing = bytes.EqualFold(value, []byte("close"))
 		case bytes.EqualFold(name, []byte("Retry-After")):
 			a.advises = len(value) > 0
 		case bytes.EqualFold(name, []byte("Transfer-Encoding")):
-			return broken, 0, errors.New("a chunked answer, which the generator does not read")
+			return broken, 0, errors.New("the generator does not support chunked responses")
 		}
 	}
 	return a, length, nil
@@ -107,29 +107,13 @@ func eachResult(body []byte, result func(i, status int)) error {
 	if err != nil {
 		return err
 	}
-	s := scanner{data: results}
-	if err := s.expect('['); err != nil {
-		return errors.New("the answer to a batch has no results")
-	}
-	for i := 0; ; i++ {
-		if c, err := s.peek(); err != nil || c == ']' {
-			return err
-		}
-		if i > 0 {
-			if err := s.expect(','); err != nil {
-				return err
-			}
-		}
-		item, err := s.value()
-		if err != nil {
-			return err
-		}
+	return eachElement(results, func(i int, item []byte) error {
 		status, err := statusOfResult(item)
-		if err != nil {
-			return err
+		if err == nil {
+			result(i, status)
 		}
-		result(i, status)
-	}
+		return err
+	})
 }
 
 // statusOfResult parses one result. Its "status" is a number for a rejected send, and a string such

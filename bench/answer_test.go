@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 )
 
-func TestResultsOfABatch(t *testing.T) {
+func TestEachResultParsesStatuses(t *testing.T) {
 	check := func(body string, want ...int) {
 		t.Helper()
 		var got []int
@@ -29,13 +29,13 @@ func TestResultsOfABatch(t *testing.T) {
 		{"error":"a \"status\":202","status":400},{"error":"without a number"} ] }`+"\n", 202, 503, 400, 0)
 	for _, bad := range []string{``, `[]`, `{}`, `{"results":{}}`, `{"results":[{]}`, `{"results":[{} {}]}`, `{"results":[7]}`, `{"results":[{"status":1.5}]}`} {
 		if err := eachResult([]byte(bad), func(int, int) {}); err == nil {
-			t.Errorf("%s is read", bad)
+			t.Errorf("%s was accepted", bad)
 		}
 	}
 }
 
 // Sends that a batch response does not mention count as failed.
-func TestABatchTakenInPartIsCountedInParts(t *testing.T) {
+func TestSenderCountsPartlyAcceptedBatch(t *testing.T) {
 	taken, refused := `{"queue_id":"hr_1","status":"queued"}`, `{"error":"overloaded","status":503,"retry_after":1}`
 	check := func(results string, accepted, refused, failed uint64) {
 		t.Helper()
@@ -59,7 +59,7 @@ func TestABatchTakenInPartIsCountedInParts(t *testing.T) {
 	check("", 0, 0, 4)
 }
 
-func TestTheMarksOfABatchThatWereTakenAreKept(t *testing.T) {
+func TestSenderRecordsAcceptedMarksOfBatch(t *testing.T) {
 	l := &load{options: GeneratorOptions{Batch: 3}, accepted: harness.NewSequenceSet()}
 	s := &sender{load: l, first: 60}
 	s.count(answer{status: http.StatusAccepted, body: []byte(`{"results":[{"status":"queued"},{"error":"x","status":400},{"status":"queued"}]}`)})

@@ -13,51 +13,6 @@ import (
 	"github.com/harepost/harepost/internal/schedpolicy"
 )
 
-// The roles of a child process.
-const (
-	roleReceiver  = "receiver"
-	roleForwarder = "forwarder"
-	roleGenerator = "generator"
-	roleTrivial   = "trivial"
-)
-
-// A request is a line from the parent to a child. The first line holds the role's options instead.
-type request struct {
-	Do       string        `json:"do"`
-	Path     string        `json:"path,omitempty"`        // of a profile
-	Duration time.Duration `json:"duration_ns,omitempty"` // of a profile
-
-	Port      int    `json:"port,omitempty"`      // of a switch, see Receiver.Switch
-	Behaviour string `json:"behaviour,omitempty"` // of a switch
-	Reader    int    `json:"reader,omitempty"`    // see Receiver.Recent
-	Name      string `json:"name,omitempty"`      // of a TXT record, see Receiver.Prove
-	Text      string `json:"text,omitempty"`      // of a TXT record
-}
-
-const (
-	doCounts  = "counts"  // receiver: ReceiverCounts
-	doMeasure = "measure" // receiver: the warm-up is over; ReceiverCounts
-	doReport  = "report"  // receiver: receiverReport
-	doProfile = "profile" // forwarder: forwarderStatus when it is written
-	doStatus  = "status"  // forwarder: forwarderStatus
-)
-
-// What a child says first, when it is ready.
-type (
-	forwarderReady struct{ Addr string }
-	trivialReady   struct{ Addr string }
-)
-
-// generatorSaid is one line of a generator's output: its progress or its final result.
-type generatorSaid struct {
-	Generating *Generating `json:"generating,omitempty"`
-	Done       *Generated  `json:"done,omitempty"`
-}
-
-type forwarderStatus struct {
-	Lost uint64 `json:"lost"`
-}
-
 // Child runs one role in the current process. It reads requests from in and writes replies to out,
 // one line of JSON each, until in is closed.
 //
@@ -93,8 +48,11 @@ type talk struct {
 	enc *json.Encoder
 }
 
-// serve replies to requests until the parent closes the pipe.
-func (t talk) serve(answer func(request) (any, error)) error {
+// serve writes ready, then replies to requests until the parent closes the pipe.
+func (t talk) serve(ready any, handle func(request) (any, error)) error {
+	if err := t.enc.Encode(ready); err != nil {
+		return err
+	}
 	for {
 		var r request
 		if err := t.dec.Decode(&r); err == io.EOF {
@@ -102,7 +60,7 @@ func (t talk) serve(answer func(request) (any, error)) error {
 		} else if err != nil {
 			return err
 		}
-		a, err := answer(r)
+		a, err := handle(r)
 		if err != nil {
 			return err
 		}
@@ -121,18 +79,12 @@ func (t talk) forwarder() error {
 	if err != nil {
 		return err
 	}
-	err = t.enc.Encode(forwarderReady{f.Addr()})
-	if err == nil {
-		err = t.serve(func(q request) (any, error) {
-			switch q.Do {
-			case doProfile:
-				return forwarderStatus{f.Lost()}, profileSelf(q.Path, q.Duration)
-			case doStatus:
-				return forwarderStatus{f.Lost()}, nil
-			}
-			return nil, fmt.Errorf("asked to %q", q.Do)
-		})
-	}
+	err = t.serve(serverReady{f.Addr()}, func(q request) (any, error) {
+		if q.Do == doProfile {
+			return struct{}{}, profileSelf(q.Path, q.Duration)
+		}
+		return nil, fmt.Errorf("unknown request %q", q.Do)
+	})
 	return errors.Join(err, f.Close())
 }
 
@@ -141,11 +93,11 @@ func (t talk) generator(ctx context.Context) error {
 	if err := t.dec.Decode(&o); err != nil {
 		return err
 	}
-	var said error
+	var writeErr error
 	g, err := Generate(ctx, o, func(far Generating) {
-		said = errors.Join(said, t.enc.Encode(generatorSaid{Generating: &far}))
+		writeErr = errors.Join(writeErr, t.enc.Encode(generatorSaid{Generating: &far}))
 	})
-	if err := errors.Join(err, said); err != nil {
+	if err := errors.Join(err, writeErr); err != nil {
 		return err
 	}
 	return t.enc.Encode(generatorSaid{Done: &g})
@@ -159,10 +111,7 @@ func (t talk) trivial() error {
 	if err != nil {
 		return err
 	}
-	err = t.enc.Encode(trivialReady{s.listeners[0].Addr().String()})
-	if err == nil {
-		err = t.serve(func(q request) (any, error) { return nil, fmt.Errorf("asked to %q", q.Do) })
-	}
+	err = t.serve(serverReady{s.addr(0)}, func(q request) (any, error) { return nil, fmt.Errorf("unknown request %q", q.Do) })
 	return errors.Join(err, s.close())
 }
 
@@ -178,4 +127,40 @@ func profileSelf(path string, d time.Duration) error {
 	<-time.After(d)
 	pprof.StopCPUProfile()
 	return file.Close()
+}
+
+func (t talk) receiver() error {
+	var o ReceiverOptions
+	if err := t.dec.Decode(&o); err != nil {
+		return err
+	}
+	r, err := NewReceiver(o)
+	if err != nil {
+		return err
+	}
+	err = t.serve(receiverReady{r.Targets(), r.CA(), r.Resolver()}, func(q request) (any, error) { return respond(r, q) })
+	return errors.Join(err, r.Close())
+}
+
+// respond executes one request from the parent.
+func respond(r *Receiver, q request) (any, error) {
+	switch q.Do {
+	case doMeasure:
+		r.Measure()
+		return r.Counts(), nil
+	case doCounts:
+		return r.Counts(), nil
+	case doSwitch:
+		return r.Counts(), r.Switch(q.Port, q.Behaviour)
+	case doProve:
+		return r.Counts(), r.Prove(q.Name, q.Text)
+	case doRecent:
+		if q.Reader < 0 || q.Reader >= recentReaders {
+			return nil, fmt.Errorf("unknown latency reader %d", q.Reader)
+		}
+		return r.Recent(q.Reader), nil
+	case doReport:
+		return r.report(), nil
+	}
+	return nil, fmt.Errorf("unknown request %q", q.Do)
 }

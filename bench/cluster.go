@@ -16,12 +16,12 @@ import (
 const clusterNodes = 3
 
 // startCluster starts a cluster in dir and creates accounts. The system's URL is the leader's.
-func startCluster(ctx context.Context, o Options, accounts int, dir string) (*system, error) {
+func startCluster(ctx context.Context, o systemConfig, accounts int, dir string) (*system, error) {
 	c, err := openCluster(o, dir)
 	if err != nil {
 		return nil, err
 	}
-	s := &system{name: report.Cluster, stop: func() error { return stopServer(c.Stop) }}
+	s := &system{name: report.Cluster, cluster: c, stop: func() error { return stopServer(c.Stop) }}
 	leader, err := readyCluster(ctx, c)
 	if err != nil {
 		return nil, errors.Join(err, s.stop())
@@ -39,7 +39,7 @@ func startCluster(ctx context.Context, o Options, accounts int, dir string) (*sy
 }
 
 // openCluster starts the processes of a new cluster on loopback, without certificates.
-func openCluster(o Options, dir string) (*harness.Cluster, error) {
+func openCluster(o systemConfig, dir string) (*harness.Cluster, error) {
 	c, err := harness.NewCluster(harness.ClusterOptions{
 		Program: o.Engine, Dir: dir, Nodes: clusterNodes, Flags: slices.Concat([]string{"--dev"}, o.EngineFlags),
 	})
@@ -67,7 +67,8 @@ func readyCluster(ctx context.Context, c *harness.Cluster) (*harness.Server, err
 
 // failOver kills the leader and returns the time until another node accepts a new send. It restarts
 // the killed node before it returns.
-func failOver(ctx context.Context, c *harness.Cluster, key, target string) (time.Duration, error) {
+func (s *system) failOver(ctx context.Context, target string) (time.Duration, error) {
+	c, key := s.cluster, s.keys[0]
 	leader, err := readyCluster(ctx, c)
 	if err != nil {
 		return 0, err
@@ -90,7 +91,7 @@ func failOver(ctx context.Context, c *harness.Cluster, key, target string) (time
 		<-accepted
 	}
 	if err != nil {
-		return 0, fmt.Errorf("bench: no send is accepted after the leader was killed: %w", err)
+		return 0, fmt.Errorf("bench: no send was accepted after the leader was killed: %w", err)
 	}
 	if err := c.Launch(leader); err != nil {
 		return 0, err
@@ -106,9 +107,6 @@ func sendUntilAccepted(ctx context.Context, url, key, target string) {
 		if _, err := callAs(ctx, key, http.MethodPost, url+"/v1/send", body, http.StatusAccepted); err == nil {
 			return
 		}
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
-		}
+		_ = pause(ctx, 5*time.Millisecond) // the loop checks ctx
 	}
 }

@@ -43,7 +43,7 @@ func TestClusterScenario(t *testing.T) {
 		}
 	}
 	if len(against) != 1 || !against[report.Engine] {
-		t.Errorf("the cluster is held against %v, want the engine", against)
+		t.Errorf("the cluster is compared with %v, want the engine", against)
 	}
 }
 
@@ -77,29 +77,20 @@ func TestClusterSettings(t *testing.T) {
 }
 
 // A system with flags of its own has its own name in the report.
-func TestAPlanHasFlags(t *testing.T) {
+func TestPlanFlagsOverrideEngineFlags(t *testing.T) {
 	t.Parallel()
-	s := &session{options: smallOptions(t), report: new(report.Report), progress: new(progress)}
-	s.options.EngineFlags = []string{"--repeat=1"}
-	if err := s.options.complete(); err != nil {
-		t.Fatal(err)
-	}
-	traffic := Traffic{Rate: ConstantRate(100)}
-	traffic.defaultPayload()
-	if err := traffic.complete(); err != nil {
-		t.Fatal(err)
-	}
-	with := traffic.plan(&s.options, report.Engine, report.Load{}, 2)
+	o := smallOptions(t)
+	o.EngineFlags = []string{"--repeat=1"}
+	traffic := Traffic{Rate: ConstantRate(100), Payload: FixedSize(300)}
+	with := traffic.plan(&o, report.Engine, report.Load{}, 2)
 	without := with
 	with.as, with.flags = "another", []string{"--repeat=-1"}
-	if err := s.interleave(t.Context(), with, without); err != nil {
-		t.Fatal(err)
-	}
+	found := inSession(t, o, func(s *session) error { return s.interleave(t.Context(), with, without) })
 	for i, want := range []struct {
 		system     string
 		duplicates float64
 	}{{"another", 0}, {report.Engine, 1}} {
-		if r := s.report.Rounds[i]; r.System != want.system || r.Values[report.Duplicates] != want.duplicates {
+		if r := found.Rounds[i]; r.System != want.system || r.Values[report.Duplicates] != want.duplicates {
 			t.Errorf("%s has %g duplicates, want %g of %s", r.System, r.Values[report.Duplicates], want.duplicates, want.system)
 		}
 	}
@@ -108,13 +99,13 @@ func TestAPlanHasFlags(t *testing.T) {
 func TestClusterScenarioRefuses(t *testing.T) {
 	f := func(words string, c *Cluster) {
 		t.Helper()
-		if err := c.complete(); err == nil || !strings.Contains(err.Error(), words) {
+		if err := Prepare(c); err == nil || !strings.Contains(err.Error(), words) {
 			t.Errorf("%v, want %q", err, words)
 		}
 	}
-	f("no cluster", &Cluster{Options: smallOptions(t, report.Engine)})
+	f("must include cluster", &Cluster{Options: smallOptions(t, report.Engine)})
 	f("1,000", &Cluster{Options: smallOptions(t), Failovers: 1001})
 	running := smallOptions(t)
 	running.URL, running.Keys = "http://127.0.0.1:1", []string{"x"}
-	f("names one that runs", &Cluster{Options: running})
+	f("remove --url", &Cluster{Options: running})
 }

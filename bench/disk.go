@@ -25,7 +25,7 @@ func (d disk) writtenBytes() (uint64, error) {
 	}
 	stat, err := os.ReadFile("/sys/class/block/" + d.name + "/stat")
 	if err != nil {
-		return 0, fmt.Errorf("bench: what %s wrote: %w", d.name, err)
+		return 0, fmt.Errorf("bench: read the write counter of %s: %w", d.name, err)
 	}
 	return writtenOfStat(stat)
 }

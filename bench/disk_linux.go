@@ -1,8 +1,10 @@
 package bench
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -41,20 +43,25 @@ func filesystem(dir string) string {
 	if err := unix.Statfs(dir, &fs); err != nil {
 		return "unknown"
 	}
-	switch int64(fs.Type) {
-	case unix.EXT4_SUPER_MAGIC:
-		return "ext4"
-	case unix.XFS_SUPER_MAGIC:
-		return "xfs"
-	case unix.BTRFS_SUPER_MAGIC:
-		return "btrfs"
-	case unix.TMPFS_MAGIC:
-		return "tmpfs"
-	case unix.RAMFS_MAGIC:
-		return "ramfs"
-	case unix.OVERLAYFS_SUPER_MAGIC:
-		return "overlay"
-	default:
-		return fmt.Sprintf("type %#x", fs.Type)
+	names := map[int64]string{
+		unix.EXT4_SUPER_MAGIC: "ext4", unix.XFS_SUPER_MAGIC: "xfs", unix.BTRFS_SUPER_MAGIC: "btrfs",
+		unix.TMPFS_MAGIC: "tmpfs", unix.RAMFS_MAGIC: "ramfs", unix.OVERLAYFS_SUPER_MAGIC: "overlay",
 	}
+	return cmp.Or(names[int64(fs.Type)], fmt.Sprintf("type %#x", fs.Type))
+}
+
+// allocatedBytes returns the disk space that the files under dir occupy, not counting holes.
+func allocatedBytes(dir string) (total uint64, err error) {
+	err = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		var st unix.Stat_t
+		if err == nil {
+			err = unix.Lstat(path, &st)
+		}
+		total += uint64(st.Blocks) * 512 // st_blocks is always in units of 512 bytes
+		return err
+	})
+	if err != nil {
+		return 0, fmt.Errorf("bench: measure the size of %s: %w", dir, err)
+	}
+	return total, nil
 }

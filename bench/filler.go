@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,48 +23,58 @@ const (
 
 // A filler submits a fixed number of sends through the batch API, retrying refused ones.
 type filler struct {
-	client *client.Client
-	run    uint32 // of the marks
-	target string
-	count  int
+	// eager retries individually refused sends immediately, ignoring their retry_after.
+	eager bool
+	// onBatch, if set, is called concurrently with the number of accepted sends after each batch.
+	onBatch func(accepted uint64)
+
+	client     *client.Client
+	count      int
+	appendLine func(b []byte, sequence uint32) []byte
 
 	next      atomic.Int64 // sequence number of the next batch's first send
 	accepted  atomic.Uint64
 	refused   atomic.Uint64
 	marks     *harness.SequenceSet // of accepted sends
 	latencies *latencyRecorder
-	half      atomic.Pointer[time.Time] // when half was accepted
-
-	began moment
-	took  time.Duration
+	tenths    [11]time.Time // when each tenth of the sends had been accepted; 0 is the start
+	began     moment
+	took      time.Duration
 }
 
-func newFiller(c *client.Client, run uint32, target string, count int) *filler {
-	return &filler{client: c, run: run, target: target, count: count, marks: harness.NewSequenceSet(), latencies: newLatencyRecorder()}
+// newFiller returns a filler for count sends, which appendLine encodes as lines of JSON.
+func newFiller(c *client.Client, count int, appendLine func(b []byte, sequence uint32) []byte) *filler {
+	return &filler{client: c, count: count, appendLine: appendLine, marks: harness.NewSequenceSet(), latencies: newLatencyRecorder()}
+}
+
+// markedLines returns an encoder of marked sends that cycles through targets. policy may be empty.
+func markedLines(run uint32, policy string, targets ...string) func([]byte, uint32) []byte {
+	if policy != "" {
+		policy = `"delivery":` + policy + ","
+	}
+	return func(b []byte, n uint32) []byte {
+		b = fmt.Appendf(b, `{"target":%q,%s"body":`, targets[int(n)%len(targets)], policy)
+		b = appendPayload(b, fillPayload, mark{Run: run, Sequence: n, SentAt: now()})
+		return append(b, "}\n"...)
+	}
 }
 
 // fill returns when all sends are accepted, or one failed.
 func (f *filler) fill(ctx context.Context) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	f.began = now()
-	errs := make(chan error, batchSenders)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	f.began, f.tenths[0] = now(), time.Now()
 	var sending sync.WaitGroup
 	for range batchSenders {
 		sending.Go(func() {
 			if err := f.send(ctx); err != nil {
-				errs <- err
-				cancel()
+				cancel(fmt.Errorf("fill: %w", err))
 			}
 		})
 	}
 	sending.Wait()
 	f.took = now().sub(f.began)
-	close(errs)
-	if err, failed := <-errs; failed { // the first error caused the others
-		return fmt.Errorf("fill: %w", err)
-	}
-	return nil
+	return context.Cause(ctx)
 }
 
 // send posts batches until none is left.
@@ -85,13 +94,20 @@ func (f *filler) send(ctx context.Context) error {
 				return err
 			}
 		}
+		if f.onBatch != nil {
+			f.onBatch(f.accepted.Load())
+		}
 	}
 }
 
 // try posts one batch, waits for any Retry-After, and returns the sends that were refused.
 func (f *filler) try(ctx context.Context, sends []uint32) (left []uint32, err error) {
 	began := now()
-	results, err := f.client.SendLines(ctx, f.lines(sends))
+	lines := make([]byte, 0, len(sends)*(fillPayload+128))
+	for _, n := range sends {
+		lines = f.appendLine(lines, n)
+	}
+	results, err := f.client.SendLines(ctx, lines)
 	if wait, refused := refusedFor(err); refused {
 		f.refused.Add(uint64(len(sends)))
 		return sends, pause(ctx, wait)
@@ -114,7 +130,7 @@ func (f *filler) try(ctx context.Context, sends []uint32) (left []uint32, err er
 			f.accept(sends[i])
 		}
 	}
-	if len(left) > 0 {
+	if len(left) > 0 && !f.eager {
 		err = pause(ctx, longest)
 	}
 	return left, err
@@ -123,28 +139,26 @@ func (f *filler) try(ctx context.Context, sends []uint32) (left []uint32, err er
 // refusedFor reports whether err is a 429 or 503, and how long to wait before retrying.
 func refusedFor(err error) (time.Duration, bool) {
 	e, ok := errors.AsType[*client.Error](err)
-	if !ok || e.Status != http.StatusServiceUnavailable && e.Status != http.StatusTooManyRequests {
+	if !ok || !refusal(e.Status) {
 		return 0, false
 	}
 	return max(e.RetryAfter, refusedPause), true
 }
 
-func (f *filler) accept(n uint32) {
-	f.marks.Add(n)
-	if f.accepted.Add(1) == uint64(f.count+1)/2 {
-		at := time.Now()
-		f.half.Store(&at)
+func (f *filler) accept(sequence uint32) {
+	f.marks.Add(sequence)
+	n := int(f.accepted.Add(1))
+	for i := (n-1)*10/f.count + 1; i <= n*10/f.count; i++ {
+		f.tenths[i] = time.Now() // exactly one send completes each tenth
 	}
 }
 
-func (f *filler) lines(sends []uint32) []byte {
-	b := make([]byte, 0, len(sends)*(fillPayload+128))
-	for _, n := range sends {
-		b = fmt.Appendf(b, `{"target":%q,"body":`, f.target)
-		b = appendPayload(b, fillPayload, mark{Run: f.run, Sequence: n, SentAt: now()})
-		b = append(b, "}\n"...)
-	}
-	return b
+// halfway returns when half of the sends had been accepted. Fill must have succeeded.
+func (f *filler) halfway() time.Time { return f.tenths[5] }
+
+// tenthRate returns the sends per second of tenth i, from 0. Fill must have succeeded.
+func (f *filler) tenthRate(i int) float64 {
+	return float64(f.count/10) / max(f.tenths[i+1].Sub(f.tenths[i]), time.Microsecond).Seconds()
 }
 
 // generating returns the counts so far.
@@ -164,40 +178,4 @@ func (f *filler) generated() Generated {
 		AnswerLatency:    f.latencies.distribution(),
 		AcceptedMarks:    f.marks.Export(),
 	}
-}
-
-// sendUntilTaken sends the sends from first up to end as a batch, and again and
-// again what of it was refused: at once where single ones were, and after what a
-// 503 asks for, at least the least pause, where the whole was. appendLine appends
-// a send's line.
-func sendUntilTaken(ctx context.Context, c *client.Client, first, end int, least time.Duration, appendLine func(b []byte, n uint32) []byte) error {
-	left := make([]uint32, 0, end-first)
-	for n := first; n < end; n++ {
-		left = append(left, uint32(n))
-	}
-	for len(left) > 0 {
-		var b []byte
-		for _, n := range left {
-			b = appendLine(b, n)
-		}
-		results, err := c.SendLines(ctx, b)
-		var refused *client.Error
-		switch {
-		case errors.As(err, &refused) && refused.Status == http.StatusServiceUnavailable:
-			if err := pause(ctx, max(refused.RetryAfter, least)); err != nil {
-				return err
-			}
-			continue
-		case err != nil:
-			return err
-		}
-		again := left[:0]
-		for i, r := range results {
-			if r.Err != nil {
-				again = append(again, left[i])
-			}
-		}
-		left = again
-	}
-	return nil
 }

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -35,8 +36,8 @@ func (h *hesitant) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	var results []string
 	for line := range bytes.Lines(body) {
-		e, err := readEnvelope(bytes.TrimSpace(line))
-		if err != nil {
+		var e sendItem
+		if err := json.Unmarshal(line, &e); err != nil {
 			return nil, err
 		}
 		m, _ := readMark(e.Body)
@@ -63,10 +64,10 @@ func fillerOf(t *testing.T, server http.RoundTripper, count int) *filler {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newFiller(c, 7, "http://target.test/", count)
+	return newFiller(c, count, markedLines(7, "", "http://target.test/"))
 }
 
-func TestAFillerComesBackWhenItIsTold(t *testing.T) {
+func TestFillerHonoursRetryAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count = 2500
 		server := &hesitant{refusals: 3, seen: map[uint32]int{}, taken: map[uint32]int{}}
@@ -80,15 +81,29 @@ func TestAFillerComesBackWhenItIsTold(t *testing.T) {
 		}
 		for n := range uint32(count) {
 			if server.taken[n] != 1 {
-				t.Errorf("send %d was taken %d times", n, server.taken[n])
+				t.Errorf("send %d was accepted %d times", n, server.taken[n])
 			}
 		}
 		g := f.generated()
-		if g.Accepted != count || g.Refused != count+count/10 || f.half.Load() == nil {
-			t.Errorf("%d accepted and %d refused, want %d and %d; half of them at %v", g.Accepted, g.Refused, count, count+count/10, f.half.Load())
+		if g.Accepted != count || g.Refused != count+count/10 || f.halfway().Sub(began) != 3*time.Second {
+			t.Errorf("%d accepted and %d refused, want %d and %d; half of them at %v", g.Accepted, g.Refused, count, count+count/10, f.halfway())
 		}
 		if missing := g.AcceptedMarks.CountMissing(nil); missing != count {
 			t.Errorf("%d marks of %d", missing, count)
+		}
+	})
+}
+
+func TestEagerFillerRetriesSingleSendsImmediately(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := fillerOf(t, &hesitant{refusals: 1, seen: map[uint32]int{}, taken: map[uint32]int{}}, 300)
+		f.eager = true
+		began := time.Now()
+		if err := f.fill(t.Context()); err != nil || time.Since(began) != 3*time.Second {
+			t.Errorf("filled in %s, %v; want only the 3 s of the refused batch", time.Since(began), err)
+		}
+		if accepted, rate := f.generated().Accepted, f.tenthRate(0); accepted != 300 || rate != 10 {
+			t.Errorf("%d accepted, the first tenth at %g/s; want 300 and 10/s", accepted, rate)
 		}
 	})
 }
@@ -99,7 +114,7 @@ func (r refusing) RoundTrip(*http.Request) (*http.Response, error) {
 	return answered(int(r), `{"error":"no"}`), nil
 }
 
-func TestAFillerGivesUpOnOtherErrors(t *testing.T) {
+func TestFillerStopsOnPermanentError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, status := range []int{http.StatusUnauthorized, http.StatusInsufficientStorage} {
 			err := fillerOf(t, refusing(status), 10).fill(t.Context())
@@ -108,16 +123,4 @@ func TestAFillerGivesUpOnOtherErrors(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestStoreSizeRefusesWhatContradicts(t *testing.T) {
-	check := func(z *StoreSize, want string) {
-		t.Helper()
-		if err := z.complete(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want an error with %q", err, want)
-		}
-	}
-	check(&StoreSize{Options: smallOptions(t), Count: 10}, "finished deliveries")
-	check(&StoreSize{Options: smallOptions(t), Connections: -1}, "connections")
-	check(&StoreSize{Options: Options{URL: "http://127.0.0.1:1"}}, "starts itself")
 }

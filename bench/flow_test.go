@@ -32,3 +32,20 @@ func TestTimelineAboveARate(t *testing.T) {
 	check(3900*time.Millisecond, 15, 10, 2*time.Second)
 	check(time.Hour, 0, 0, 0)
 }
+
+func TestPeakIsTheBusiestWindow(t *testing.T) {
+	l := timeline{Began: 0, Attempts: []uint32{1, 1, 9, 1, 5, 5, 1}}
+	check := func(from, to, window int, want float64) {
+		t.Helper()
+		step := moment(timelineStep)
+		if got := l.peak(moment(from)*step, moment(to)*step, window); got != want {
+			t.Errorf("peak of %d steps from %d to %d is %g a second, want %g", window, from, to, got, want)
+		}
+	}
+	check(0, 6, 1, 90)
+	check(3, 6, 1, 50)
+	check(0, 6, 2, 50)
+	check(0, 6, 3, 50)
+	check(0, 6, 10, 23) // longer than the timeline
+	check(9, 12, 1, 0)
+}

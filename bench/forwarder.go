@@ -2,10 +2,12 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -57,12 +59,8 @@ type forwarding struct{ target, method, body []byte }
 
 // NewForwarder listens on a free port of 127.0.0.1 and serves until Close.
 func NewForwarder(o ForwarderOptions) (*Forwarder, error) {
-	if o.Workers == 0 {
-		o.Workers = 256
-	}
-	if o.QueueRequests == 0 {
-		o.QueueRequests = 1024
-	}
+	o.Workers = cmp.Or(o.Workers, 256)
+	o.QueueRequests = cmp.Or(o.QueueRequests, 1024)
 	f := &Forwarder{
 		queue:    make(chan *forwarding, o.QueueRequests),
 		spare:    sync.Pool{New: func() any { return new(forwarding) }},
@@ -70,7 +68,7 @@ func NewForwarder(o ForwarderOptions) (*Forwarder, error) {
 	}
 	f.hosts.Store(&map[string]*fasthttp.HostClient{})
 	var err error
-	if f.roots, err = (GeneratorOptions{CA: o.CA}).roots(); err != nil {
+	if f.roots, err = certPool(o.CA); err != nil {
 		return nil, err
 	}
 	if f.server, err = serve("forwarder", 1, f.accept); err != nil {
@@ -83,7 +81,7 @@ func NewForwarder(o ForwarderOptions) (*Forwarder, error) {
 }
 
 // Addr is the host and port the forwarder listens on.
-func (f *Forwarder) Addr() string { return f.server.listeners[0].Addr().String() }
+func (f *Forwarder) Addr() string { return f.server.addr(0) }
 
 // Lost returns the number of accepted requests that could not be forwarded.
 func (f *Forwarder) Lost() uint64 { return f.lost.Load() }
@@ -206,10 +204,7 @@ func (f *Forwarder) client(host []byte, isTLS bool) (*fasthttp.HostClient, error
 		// Never resend, like the engine: that would create a duplicate.
 		RetryIfErr: func(*fasthttp.Request, int, error) (bool, bool) { return false, false },
 	}
-	hosts := make(map[string]*fasthttp.HostClient, len(old)+1)
-	for name, known := range old {
-		hosts[name] = known
-	}
+	hosts := maps.Clone(old)
 	hosts[string(host)] = c
 	f.hosts.Store(&hosts)
 	return c, nil

@@ -21,30 +21,28 @@ func (a *aftermath) besides(ctx context.Context, load report.Load, work func(con
 	h := &fasthttp.HostClient{Addr: strings.TrimPrefix(a.engine.url, "http://"), MaxConns: freshSenders, MaxIdemponentCallAttempts: 1}
 	defer h.CloseIdleConnections()
 	stop := make(chan struct{})
-	due := make(chan moment, 1<<16)
+	began, due := now(), paceUntil(float64(a.o.FreshRate), stop)
 	var sending sync.WaitGroup
-	var failed atomic.Int64
+	var accepted, failed atomic.Int64
 	for range freshSenders {
 		sending.Go(func() {
 			for at := range due {
-				if !a.sendFresh(h, at) {
+				if a.sendFresh(h, at) {
+					accepted.Add(1)
+				} else {
 					failed.Add(1)
 				}
 				answer.record(uint32(at), now().sub(at))
 			}
 		})
 	}
-	var pacing sync.WaitGroup
-	var sent int64
-	pacing.Go(func() { sent = pace(a.o.FreshRate, due, stop) })
 	err := work(ctx)
 	close(stop)
-	pacing.Wait()
-	close(due)
 	sending.Wait()
+	took := now().sub(began)
 	// Deliveries still in flight belong to this phase.
 	cameBefore := a.freshSent
-	a.freshSent += sent - failed.Load()
+	a.freshSent += accepted.Load()
 	underway, cancel := context.WithTimeout(ctx, arrivalWait)
 	defer cancel()
 	_ = a.until(underway, "fresh sends have arrived", func() (bool, error) { // a timeout shows as lost sends
@@ -54,15 +52,16 @@ func (a *aftermath) besides(ctx context.Context, load report.Load, work func(con
 	r := report.Round{
 		System: report.Engine, Load: load, Number: 1,
 		Values: map[string]float64{
-			report.Accepted: float64(sent - failed.Load()),
-			report.Failed:   float64(failed.Load()),
-			report.Arrived:  float64(arrived),
-			report.Lost:     float64(a.freshSent - cameBefore - arrived),
+			report.Accepted:      float64(accepted.Load()),
+			report.AcceptedRate:  perSecond(uint64(accepted.Load()), took),
+			report.DeliveredRate: perSecond(uint64(arrived), took),
+			report.Failed:        float64(failed.Load()),
+			report.Arrived:       float64(arrived),
+			report.Lost:          float64(a.freshSent - cameBefore - arrived),
 		},
 		Latencies: map[string]report.Distribution{latencyAnswer: answer.distribution(), latencyArrival: a.arrival.Load().distribution()},
 	}
-	a.session.report.Rounds = append(a.session.report.Rounds, r)
-	a.session.progress.round(r)
+	a.session.addRound(r)
 	return errors.Join(err, ctx.Err())
 }
 
@@ -72,29 +71,6 @@ const arrivalWait = time.Minute
 // freshSenders bounds the concurrent fresh sends.
 const freshSenders = 64
 
-// pace says when each send is due, at the rate and whatever became of those before
-// it, until stop; how many.
-func pace(rate int, due chan<- moment, stop <-chan struct{}) (n int64) {
-	begin, gap := now(), time.Second/time.Duration(rate)
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-stop:
-			return n
-		case <-tick.C:
-		}
-		for at := begin + moment(time.Duration(n)*gap); at <= now(); at = begin + moment(time.Duration(n)*gap) {
-			select {
-			case due <- at:
-				n++
-			case <-stop:
-				return n
-			}
-		}
-	}
-}
-
 func (a *aftermath) sendFresh(h *fasthttp.HostClient, at moment) bool {
 	req, resp := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
 	defer fasthttp.ReleaseRequest(req)
@@ -102,6 +78,6 @@ func (a *aftermath) sendFresh(h *fasthttp.HostClient, at moment) bool {
 	req.SetRequestURI(a.engine.url + "/v1/send")
 	req.Header.SetMethod(fasthttp.MethodPost)
 	req.Header.Set(fasthttp.HeaderAuthorization, "Bearer "+a.engine.keys[0])
-	req.SetBodyString(fmt.Sprintf(`{"target":"http://%s/fresh","body":"%d"}`, a.target.listeners[1].Addr(), int64(at)))
+	req.SetBodyString(fmt.Sprintf(`{"target":"http://%s/fresh","body":"%d"}`, a.target.addr(1), int64(at)))
 	return h.Do(req, resp) == nil && resp.StatusCode() == fasthttp.StatusAccepted
 }

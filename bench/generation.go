@@ -25,7 +25,7 @@ type generation struct {
 // startGenerator starts a generator process. The caller must call Wait.
 func startGenerator(ctx context.Context, child []string, o GeneratorOptions) (*generation, error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Warmup+o.Duration+4*answerWait)
-	p, err := startPart(ctx, child, roleGenerator, o)
+	p, err := startPart(ctx, child, roleGenerator, o, nil)
 	if err != nil {
 		cancel()
 		return nil, err
@@ -41,22 +41,22 @@ func (g *generation) listen() {
 	defer close(g.ended)
 	defer g.stop()
 	for {
-		var said generatorSaid
-		if g.err = g.part.hear("load", &said); g.err != nil {
+		var msg generatorSaid
+		if g.err = g.part.hear("load", &msg); g.err != nil {
 			break
 		}
-		if said.Done != nil {
-			g.done = *said.Done
+		if msg.Done != nil {
+			g.done = *msg.Done
 			break
 		}
-		if said.Generating != nil {
-			if said.Generating.Measuring && !g.far.Load().Measuring {
+		if msg.Generating != nil {
+			if msg.Generating.Measuring && !g.far.Load().Measuring {
 				close(g.warm)
 			}
-			if said.Generating.Measured {
+			if msg.Generating.Measured {
 				close(g.measured)
 			}
-			g.far.Store(said.Generating)
+			g.far.Store(msg.Generating)
 		}
 	}
 	if err := g.part.close(); err != nil {
@@ -84,6 +84,12 @@ func (g *generation) until(reached <-chan struct{}) error {
 
 // warmedUp waits until the measurement has begun.
 func (g *generation) warmedUp() error { return g.until(g.warm) }
+
+// waitMeasured waits until the measurement has ended.
+func (g *generation) waitMeasured() error { return g.until(g.measured) }
+
+// progress returns the generator's latest counts.
+func (g *generation) progress() Generating { return *g.far.Load() }
 
 // wait waits for the generator to exit and returns its result.
 func (g *generation) wait() (Generated, error) {

@@ -61,7 +61,7 @@ const (
 func (o GeneratorOptions) validate() error {
 	switch {
 	case len(o.Targets) == 0 || o.Connections < 1 || o.Duration <= 0:
-		return fmt.Errorf("bench: generator: %d targets, %d connections, %s (at least 1, 1 and some time)", len(o.Targets), o.Connections, o.Duration)
+		return fmt.Errorf("bench: generator: targets (%d), connections (%d) and duration (%s) must be positive", len(o.Targets), o.Connections, o.Duration)
 	case o.Payload.at == nil:
 		return errors.New("bench: generator: no payload sizes")
 	case o.Batch < 0 || o.Batch > 50_000:
@@ -71,21 +71,22 @@ func (o GeneratorOptions) validate() error {
 	case o.OrderingKeys < 0:
 		return fmt.Errorf("bench: generator: %d ordering keys, want 0 or more", o.OrderingKeys)
 	case !(o.Repeat >= 0 && o.Repeat < 1):
-		return fmt.Errorf("bench: generator: a share of %g repetitions, want 0 to below 1", o.Repeat)
+		return fmt.Errorf("bench: --repeat is %g, want 0 to below 1", o.Repeat)
 	}
 	return nil
 }
 
-func (o GeneratorOptions) roots() (*x509.CertPool, error) {
-	if o.CA == "" {
+// certPool returns the system's roots plus the PEM certificates in ca, or nil if ca is empty.
+func certPool(ca string) (*x509.CertPool, error) {
+	if ca == "" {
 		return nil, nil
 	}
 	pool, err := x509.SystemCertPool()
 	if err != nil {
-		return nil, fmt.Errorf("bench: generator: the system's certificates: %w", err)
+		return nil, fmt.Errorf("bench: load the system's certificates: %w", err)
 	}
-	if !pool.AppendCertsFromPEM([]byte(o.CA)) {
-		return nil, errors.New("bench: generator: no certificate in the PEM text of the authorities")
+	if !pool.AppendCertsFromPEM([]byte(ca)) {
+		return nil, errors.New("bench: --ca contains no PEM certificate")
 	}
 	return pool, nil
 }

@@ -12,8 +12,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/harepost/harepost/bench/report"
 )
 
 // serving starts a server that computes each raw response from the request's number and body.
@@ -66,7 +64,7 @@ func openLoad(url string, rate float64, duration time.Duration) GeneratorOptions
 }
 
 // An open loop has no coordinated omission: a stall adds to the latency of every send due in it.
-func TestAStallShowsInEverySendThatWasDue(t *testing.T) {
+func TestOpenLoopChargesStallToEveryDueSend(t *testing.T) {
 	const duration, rate = 400 * time.Millisecond, 100
 	const more = 2 * time.Second // longer than any scheduling delay on a busy machine
 	stalled := make(chan struct{})
@@ -91,7 +89,7 @@ func TestAStallShowsInEverySendThatWasDue(t *testing.T) {
 	check := func(name string, gotMS float64, least time.Duration) {
 		t.Helper()
 		if gotMS < millis(least)*0.99 {
-			t.Errorf("the %s is %.1f ms, at least %s were waited", name, gotMS, least)
+			t.Errorf("the %s is %.1f ms, want at least %s", name, gotMS, least)
 		}
 	}
 	check("greatest latency", g.AnswerLatency.MaxMS, duration)
@@ -100,11 +98,11 @@ func TestAStallShowsInEverySendThatWasDue(t *testing.T) {
 	check("10th percentile", quantile(g.AnswerLatency, 10), duration*5/100)
 	// The server's stall must not count as generator lag.
 	if g.LateMax >= more {
-		t.Errorf("the generator says that it was %s late itself", g.LateMax)
+		t.Errorf("the generator reports a lag of %s", g.LateMax)
 	}
 }
 
-func TestAnOpenLoopHasManyUnderWay(t *testing.T) {
+func TestOpenLoopSendsConcurrently(t *testing.T) {
 	release := make(chan struct{})
 	var once sync.Once
 	url := serving(t, func(n int, _ []byte) string {
@@ -122,7 +120,7 @@ func TestAnOpenLoopHasManyUnderWay(t *testing.T) {
 	}
 }
 
-func TestTheWarmUpIsNotMeasured(t *testing.T) {
+func TestWarmupIsNotMeasured(t *testing.T) {
 	url := serving(t, func(int, []byte) string { return answerAccepted })
 	o := openLoad(url, 200, 200*time.Millisecond)
 	o.Warmup = 300 * time.Millisecond
@@ -138,7 +136,7 @@ func TestTheWarmUpIsNotMeasured(t *testing.T) {
 		}
 	}
 	if last := said[len(said)-1]; began != 1 || !last.Measured {
-		t.Errorf("it told %d times that the measuring begins, and last %+v", began, last)
+		t.Errorf("the measurement started %d times; the last progress is %+v", began, last)
 	}
 }
 
@@ -186,12 +184,12 @@ func TestRefusalsOfAnOpenLoop(t *testing.T) {
 	if err != nil || g.Refused != 20 || g.Unadvised != 10 || g.Failed != 10 || g.Accepted != 10 {
 		t.Errorf("%d refused, %d of them without a Retry-After, %d failed, %d accepted, %v; want 20, 10, 10, 10", g.Refused, g.Unadvised, g.Failed, g.Accepted, err)
 	}
-	if want := "answered 500: \"bad\""; g.FirstFailure != want {
+	if want := "status 500: \"bad\""; g.FirstFailure != want {
 		t.Errorf("the first failure is %q, want %q", g.FirstFailure, want)
 	}
 }
 
-func TestADirectPostIsAcceptedWith200(t *testing.T) {
+func TestDirectPostIsAcceptedWith200(t *testing.T) {
 	var mu sync.Mutex
 	var marks []uint32
 	url := serving(t, func(_ int, body []byte) string {
@@ -217,12 +215,12 @@ func TestADirectPostIsAcceptedWith200(t *testing.T) {
 	}
 }
 
-func TestASystemWithHTTPS(t *testing.T) {
+func TestGeneratorVerifiesCertificate(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { w.WriteHeader(http.StatusAccepted) }))
 	defer server.Close()
 	o := openLoad(server.URL, 200, 50*time.Millisecond)
 	if _, err := Generate(t.Context(), o, nil); err == nil {
-		t.Error("a certificate of nobody known is trusted")
+		t.Error("a certificate from an unknown authority was trusted")
 	}
 	o.CA = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 	if g, err := Generate(t.Context(), o, nil); err != nil || g.Accepted != 10 {
@@ -230,7 +228,7 @@ func TestASystemWithHTTPS(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeSentIsCounted(t *testing.T) {
+func TestOpenLoopCountsUnsentRequests(t *testing.T) {
 	l := &load{options: GeneratorOptions{Batch: 10}, due: make(chan moment, 3), abort: make(chan struct{})}
 	l.giveUp = now() - 1
 	for range 3 {
@@ -238,11 +236,11 @@ func TestWhatCannotBeSentIsCounted(t *testing.T) {
 	}
 	close(l.due)
 	if _, _, ok := l.take(); ok || l.unsent.Load() != 30 {
-		t.Errorf("a load that is over takes more: %t, %d unsent, want 30", ok, l.unsent.Load())
+		t.Errorf("a finished load yields a request: %t, %d unsent, want 30", ok, l.unsent.Load())
 	}
 }
 
-func TestGeneratorRefusesWhatContradicts(t *testing.T) {
+func TestGeneratorRejectsInvalidOptions(t *testing.T) {
 	check := func(name string, change func(*GeneratorOptions)) {
 		t.Helper()
 		o := openLoad("http://127.0.0.1:1", 100, time.Second)
@@ -260,17 +258,4 @@ func TestGeneratorRefusesWhatContradicts(t *testing.T) {
 	check("no authorities", func(o *GeneratorOptions) { o.CA = "nothing" })
 	check("no URL", func(o *GeneratorOptions) { o.URL = "http://%zz" })
 	check("a key of two kilobytes", func(o *GeneratorOptions) { o.Keys = []string{fmt.Sprintf("%02000d", 7)} })
-}
-
-// The generator's own limit is measured against a server that does nothing.
-func TestCeiling(t *testing.T) {
-	o := smallOptions(t, report.Forwarder)
-	if err := o.complete(); err != nil {
-		t.Fatal(err)
-	}
-	s := &session{options: o, report: new(report.Report), progress: new(progress)}
-	err := s.measureCeiling(t.Context(), GeneratorOptions{Connections: 4, Payload: FixedSize(300), Batch: 10, Rate: ConstantRate(5)})
-	if c := s.report.Ceiling; err != nil || c == nil || c.RequestsPerSecond < 100 || c.CPUSecondsPerMillion <= 0 || c.Connections != 4 {
-		t.Errorf("%+v, %v", c, err)
-	}
 }

@@ -53,7 +53,7 @@ func Generate(ctx context.Context, o GeneratorOptions, tell func(Generating)) (G
 		stop:     make(chan struct{}),
 		abort:    make(chan struct{}),
 	}
-	if l.roots, err = o.roots(); err != nil {
+	if l.roots, err = certPool(o.CA); err != nil {
 		return Generated{}, err
 	}
 	senders, err := l.connect(ctx)
@@ -105,7 +105,7 @@ func (l *load) openLoop(began moment) *sync.WaitGroup {
 	l.measureFrom = began + moment(o.Warmup)
 	l.giveUp = l.measureFrom + moment(o.Duration+answerWait)
 	s := newSchedule(o.Rate, o.Warmup, o.Duration, l.each(), o.Poisson, o.Seed)
-	pacing.Go(func() { l.pace(s, began) })
+	pacing.Go(func() { pace(s, began, l.due, l.abort) })
 	return pacing
 }
 
@@ -184,16 +184,16 @@ func (l *load) take() (due moment, waited, ok bool) {
 			due, ok = <-l.due
 			waited = true
 		}
-		if !ok || now() < l.giveUp && !l.aborted() {
+		if !ok || now() < l.giveUp && !isClosed(l.abort) {
 			return due, waited, ok
 		}
 		l.unsent.Add(uint64(l.each()))
 	}
 }
 
-func (l *load) aborted() bool {
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-l.abort:
+	case <-c:
 		return true
 	default:
 		return false

@@ -6,12 +6,11 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/internal/schedpolicy"
 )
-
-// inMemory are the file systems whose sync costs nothing.
-var inMemory = map[string]bool{"tmpfs": true, "ramfs": true}
 
 // describeMachine describes this machine. Fields that it cannot determine stay empty.
 func describeMachine(dir string) report.Machine {
@@ -24,9 +23,9 @@ func describeMachine(dir string) report.Machine {
 			}
 		}
 	}
-	if info, err := os.ReadFile("/proc/meminfo"); err == nil {
-		if kib, err := lineValue(info, "MemTotal:"); err == nil {
-			m.MemoryBytes = kib << 10
+	if proc, err := procfs.NewDefaultFS(); err == nil {
+		if info, err := proc.Meminfo(); err == nil && info.MemTotalBytes != nil {
+			m.MemoryBytes = *info.MemTotalBytes
 		}
 	}
 	if release, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {

@@ -19,16 +19,18 @@ import (
 
 	"github.com/valyala/fasthttp"
 	"go.uber.org/goleak"
+
+	"github.com/harepost/harepost/bench/report"
 )
 
 // The test binary also acts as the child processes and as a faulty engine.
 func TestMain(m *testing.M) {
 	if runtime.GOOS != "linux" {
-		fmt.Println("skipped:", errNeedsLinux)
+		fmt.Println("skipped: the benchmark needs Linux")
 		return
 	}
 	if len(os.Args) > 2 && os.Args[1] == "play" {
-		if err := Child(context.Background(), os.Args[2], os.Stdin, os.Stdout); err != nil {
+		if err := RunChild(context.Background(), os.Args[2], os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -56,19 +58,38 @@ func smallOptions(t *testing.T, systems ...string) Options {
 		Systems:    systems,
 		Engine:     []string{os.Args[0]},
 		Child:      []string{os.Args[0], "play"},
-		Quick:      true,
+		Basics:     Basics{Quick: true, Dir: t.TempDir()},
 		Rounds:     1,
-		Warmup:     50 * time.Millisecond,
+		Warmup:     new(50 * time.Millisecond),
 		Duration:   300 * time.Millisecond,
 		DrainWait:  10 * time.Second,
 		SettleWait: 250 * time.Millisecond,
-		Dir:        t.TempDir(),
 	}
 }
 
 // smallThroughput returns a Throughput scenario with smallOptions.
 func smallThroughput(t *testing.T, systems ...string) *Throughput {
 	return &Throughput{Options: smallOptions(t, systems...), Connections: []int{8}}
+}
+
+// A funcScenario gives a test access to a session.
+type funcScenario struct {
+	Options
+	run func(*session) error
+}
+
+func (f *funcScenario) name() string                             { return "test" }
+func (f *funcScenario) complete() error                          { return nil }
+func (f *funcScenario) play(_ context.Context, s *session) error { return f.run(s) }
+
+// inSession calls run in a session with the options o, and returns the report.
+func inSession(t *testing.T, o Options, run func(*session) error) *report.Report {
+	t.Helper()
+	r, err := Measure(t.Context(), &funcScenario{o, run})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
 }
 
 // faulty imitates the engine's flags and routes. Extra flags make it lose, repeat or delay
@@ -209,7 +230,7 @@ func (f *faulty) post(target string, body []byte) error {
 		return err
 	}
 	if response.StatusCode() != http.StatusOK {
-		return errors.New("the receiver answered " + http.StatusText(response.StatusCode()))
+		return errors.New("the receiver responded with " + http.StatusText(response.StatusCode()))
 	}
 	return nil
 }

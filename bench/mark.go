@@ -1,10 +1,6 @@
 package bench
 
-import (
-	"time"
-
-	"github.com/harepost/harepost/internal/harness"
-)
+import "github.com/harepost/harepost/internal/harness"
 
 // A payload is a JSON object with a mark, padded with text to the requested size:
 //
@@ -13,12 +9,10 @@ import (
 //	         |       sequence number of the send
 //	         run
 //
-// all three in lower-case hexadecimal of fixed width, so that nobody
-// needs a JSON encoder or parser for them.
+// All three are fixed-width lower-case hexadecimal, so reading and writing them needs no JSON code.
 //
-// The text is another one in every send, half words and half random: it
-// compresses to about half, as payloads do. One of equal letters would vanish in
-// a log that compresses, and make it look better than it is.
+// The text differs between sends and compresses to about half, like real payloads. Constant text
+// would flatter a log that compresses.
 const (
 	markPrefix = `{"mark":"`
 	markMiddle = `","text":"`
@@ -37,26 +31,6 @@ type mark struct {
 	Sequence uint32
 	SentAt   moment
 }
-
-// A moment is a reading of the system's monotonic clock. Unlike the monotonic reading in a
-// time.Time, it is comparable between processes.
-type moment int64
-
-// now returns the current moment without a system call. It is called for every send.
-func now() moment { return clock.moment + moment(time.Since(clock.read)) }
-
-// clock pairs a time.Time with a Moment. Both use the same clock, so they do not drift apart.
-var clock = func() (c struct {
-	read   time.Time
-	moment moment
-}) {
-	before := systemClock()
-	c.read = time.Now()
-	c.moment = before/2 + systemClock()/2
-	return c
-}()
-
-func (m moment) sub(earlier moment) time.Duration { return time.Duration(m - earlier) }
 
 // appendPayload appends a payload of size bytes, which must be at least MinPayloadBytes. Its text
 // depends only on the sequence number, so every system gets the same payloads.

@@ -12,99 +12,60 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// Options are what all scenarios have in common. Zero fields get the defaults
-// named here, or those of the scenario.
+// Basics are the options that apply to every scenario.
+type Basics struct {
+	Quick       bool     `name:"quick" help:"Finish within half a minute: a smoke test, not a measurement."`
+	EngineFlags []string `name:"engine-flag" sep:"none" placeholder:"FLAG" help:"Extra flag for serve, such as --engine-flag=--lane-concurrency=128; may be repeated."`
+	Dir         string   `name:"dir" default:"." help:"Directory for temporary data, on the disk to measure. It is created if it does not exist."`
+	JSON        bool     `name:"json" env:"HAREPOST_JSON" help:"Print the report as JSON."`
+	HTML        string   `name:"html" placeholder:"FILE" help:"Also write the full report, with plots, to an HTML file."`
+	Output      string   `name:"output" placeholder:"FILE" help:"Also write the full report to a JSON file."`
+}
+
+// Options are the options that scenarios share. A scenario may set its own defaults.
 type Options struct {
-	// Systems to measure, in the order of one round. A system named twice is
-	// measured against itself, which shows the noise of the machine.
-	Systems []string
+	Basics
+	Rounds   int            `name:"rounds" placeholder:"N" help:"Rounds per system and load. Default: usually 3; with --quick 1 or 2."`
+	Warmup   *time.Duration `name:"warmup" placeholder:"DURATION" help:"Unmeasured load at the start of a round. Default: 2s; with --quick 500ms."`
+	Duration time.Duration  `name:"duration" placeholder:"DURATION" help:"Measured time of a round. Default: usually 10s; with --quick 2s."`
+	Systems  []string       `name:"systems" sep:"," placeholder:"NAME" help:"Systems to measure in turn: engine (one node), cluster (three nodes), forwarder (a baseline that stores nothing), direct (POST straight to the receiver), server (the one at --url)."`
 
-	// Engine is the command of the engine's program; "serve", its flags and
-	// EngineFlags are added. Default: the running program.
-	Engine      []string
-	EngineFlags []string
+	URL            string   `name:"url" placeholder:"URL" help:"Measure this running server instead of starting one. It must be able to reach the receiver."`
+	Keys           []string `name:"api-key" sep:"," placeholder:"KEY" help:"API keys for the server at --url, used in turn."`
+	CA             []byte   `name:"ca" type:"filecontent" placeholder:"FILE" help:"PEM file with extra certificate authorities to trust for --url."`
+	ReceiverListen string   `name:"receiver-listen" placeholder:"HOST[:PORT]" help:"Address for the receiver to listen on. Default: 127.0.0.1."`
+	ReceiverURL    string   `name:"receiver-url" placeholder:"URL" help:"Target URL for the server at --url, if it reaches the receiver through a TLS proxy on a verified domain."`
 
-	// Against is another build of harepost to measure beside the engine, as the system
-	// report.Against. It has the engine's flags, or AgainstFlags if there are any; an
-	// empty one of those is left out.
-	Against      *report.Program
-	AgainstFlags []string
-
-	// Child is the command that calls [Child]; a role is added. Default: the
-	// running program with "bench child".
-	Child []string
-
-	// URL names a running server, which is then measured as report.Server, with
-	// the accounts of Keys. Nothing is known of its process.
-	URL  string
-	Keys []string
-	// CA is the PEM text of authorities that its certificate may be of, beside the
-	// system's.
-	CA string
-	// ReceiverListen is the host, or host:port, at which such a server reaches the
-	// receiver. Default: 127.0.0.1.
-	ReceiverListen string
-	// ReceiverURL is what such a server is to send to, where that is not the
-	// receiver's own http address: a name that it lets its accounts send to, with
-	// whatever speaks TLS for the receiver behind it. Default: the address.
-	ReceiverURL string
-
-	Rounds   int           // of every system under every load
-	Warmup   time.Duration // load before the measuring; negative: none
-	Duration time.Duration // of the measuring
-	Quick    bool          // the size that ends within half a minute
-
-	ForwarderWorkers int // Default: as many as connections
-	QueueRequests    int // bound of the forwarder's queue. Default: 1,024
-
-	// DrainWait bounds the wait for deliveries after the load, without any
-	// arrival; what is missing then is lost. Default: 30 s.
-	DrainWait time.Duration
-	// SettleWait bounds the wait for the system to be idle. Default: 10 s.
-	SettleWait time.Duration
-
-	// Dir is where data directories are made (and removed). It should be on the
-	// disk that is to be measured. Default: the current directory.
-	Dir string
-	// ProfileDir, if set, receives a CPU profile of each system that is a process of
-	// ours, taken in one more round. It shares out among stages what the rounds
-	// before have cost.
-	ProfileDir string
-
-	Versions report.Versions // of the running program
-	Command  []string        // as it was typed
-
-	JSON   bool   // Run writes the report as JSON instead of text
-	HTML   string // file that gets the report as a page
-	Output string // file that gets the report as JSON
-
-	// Progress, if set, is told how far it is: on a terminal with a line that
-	// changes, elsewhere with a line for each round.
-	Progress io.Writer
-	Terminal bool
+	Engine       []string        `kong:"-"`                       // command that runs harepost; default: this program
+	Child        []string        `kong:"-"`                       // command that calls RunChild; default: this program's "bench child"
+	Against      *report.Program `kong:"-"`                       // another build to measure
+	AgainstFlags []string        `kong:"-"`                       // if any, replace EngineFlags for Against; "" is skipped
+	DrainWait    time.Duration   `kong:"-" default:"30s"`         // without arrivals, before the rest counts as lost
+	SettleWait   time.Duration   `kong:"-" full:"10s" quick:"2s"` // for the system to become idle
+	ProfileDir   string          `kong:"-"`                       // if set, receives a CPU profile of each system
+	Versions     report.Versions `kong:"-"`                       // of this program
+	Command      []string        `kong:"-"`                       // the command line, for the report
+	Progress     io.Writer       `kong:"-"`                       // optional
+	Terminal     bool            `kong:"-"`                       // Progress is a terminal
 }
 
 // sized returns quick with --quick, and full otherwise.
-func sized[T any](o *Options, quick, real T) T {
+func sized[T any](o *Options, quick, full T) T {
 	if o.Quick {
 		return quick
 	}
-	return real
+	return full
 }
 
-// complete sets the defaults that do not depend on the scenario.
-func (o *Options) complete() error {
+// setDefaults sets the defaults that do not depend on the scenario.
+func (o *Options) setDefaults() error {
 	if err := o.findPrograms(); err != nil {
 		return err
 	}
-	setDefault(&o.QueueRequests, 1024)
-	setDefault(&o.DrainWait, 30*time.Second)
-	setDefault(&o.SettleWait, sized(o, 2*time.Second, 10*time.Second))
 	setDefault(&o.Rounds, sized(o, 2, 3))
-	setDefault(&o.Warmup, sized(o, 500*time.Millisecond, 2*time.Second))
+	setDefault(&o.Warmup, new(sized(o, 500*time.Millisecond, 2*time.Second)))
 	setDefault(&o.Duration, sized(o, 2*time.Second, 10*time.Second))
-	setDefault(&o.Dir, ".")
-	o.Warmup = max(o.Warmup, 0)
+	o.Warmup = new(max(*o.Warmup, 0))
 	return o.validate()
 }
 
@@ -167,34 +128,76 @@ func (o *Options) validate() error {
 	errs := []error{o.checkAgainst()}
 	for _, s := range o.Systems {
 		if !slices.Contains(systems, s) {
-			errs = append(errs, fmt.Errorf("bench: no system %q (%v)", s, systems))
+			errs = append(errs, fmt.Errorf("bench: unknown system %q in --systems, want one of %v", s, systems))
 		}
 	}
 	if server := slices.Contains(o.Systems, report.Server); server && (o.URL == "" || len(o.Keys) == 0) {
-		errs = append(errs, errors.New("bench: a running server is measured by its URL and an API key"))
+		errs = append(errs, errors.New("bench: measuring a running server requires its URL (--url) and an API key (--api-key)"))
 	}
 	if o.ReceiverURL != "" {
 		u, err := url.Parse(o.ReceiverURL)
 		switch {
 		case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-			errs = append(errs, fmt.Errorf("bench: %q is no URL of a receiver", o.ReceiverURL))
+			errs = append(errs, fmt.Errorf("bench: --receiver-url %q is not an http or https URL", o.ReceiverURL))
 		case o.URL == "":
-			errs = append(errs, errors.New("bench: the receiver's URL is for a running server, and none is named"))
+			errs = append(errs, errors.New("bench: --receiver-url requires --url"))
 		}
 	}
 	if o.Rounds < 1 || o.Duration <= 0 {
-		errs = append(errs, fmt.Errorf("bench: %d rounds of %s, want at least one of some length", o.Rounds, o.Duration))
-	}
-	if o.ForwarderWorkers < 0 || o.QueueRequests < 1 {
-		errs = append(errs, errors.New("bench: a forwarder needs workers and a queue"))
+		errs = append(errs, fmt.Errorf("bench: --rounds (%d) and --duration (%s) must be positive", o.Rounds, o.Duration))
 	}
 	return errors.Join(errs...)
 }
 
-// checkConnections says what is wrong with numbers of connections.
-func checkConnections(connections ...int) error {
-	if slices.Min(connections) < 1 || slices.Max(connections) > 10_000 {
-		return fmt.Errorf("bench: connections %v, want 1 to 10,000", connections)
+// config returns the options for starting a system.
+func (o *Options) config() systemConfig {
+	return systemConfig{Engine: o.Engine, EngineFlags: o.EngineFlags, Child: o.Child, CA: string(o.CA), Pprof: o.ProfileDir != ""}
+}
+
+// againstRounds is the default number of rounds with --against. After four rounds the order has
+// favoured neither build; see inOrder.
+const againstRounds = 4
+
+// addAgainst inserts the other build after the engine, unless Systems already lists it.
+func (o *Options) addAgainst() {
+	if o.Against == nil {
+		return
+	}
+	if !o.Quick {
+		setDefault(&o.Rounds, againstRounds)
+	}
+	if slices.Contains(o.Systems, report.Against) {
+		return
+	}
+	if engine := slices.Index(o.Systems, report.Engine); engine >= 0 {
+		o.Systems = slices.Insert(slices.Clone(o.Systems), engine+1, report.Against)
+	}
+}
+
+// checkAgainst returns an error if the other build is not measured beside the engine.
+func (o *Options) checkAgainst() error {
+	measured := slices.Contains(o.Systems, report.Against)
+	switch {
+	case o.Against == nil && measured:
+		return fmt.Errorf("bench: the system %q needs --against with a program", report.Against)
+	case o.Against == nil && len(o.AgainstFlags) > 0:
+		return errors.New("bench: --against-flag needs --against with a program")
+	case o.Against == nil:
+		return nil
+	case o.URL != "":
+		return errors.New("bench: --against and --url exclude each other: --against compares two programs that are both started here")
+	case !measured || !slices.Contains(o.Systems, report.Engine):
+		return fmt.Errorf("bench: --against needs the engine to compare with, and the systems are %v", o.Systems)
 	}
 	return nil
+}
+
+// forAgainst returns the options with which the other build is started and measured like
+// the engine.
+func (o Options) forAgainst() Options {
+	o.Engine = []string{o.Against.Path}
+	if len(o.AgainstFlags) > 0 {
+		o.EngineFlags = slices.DeleteFunc(slices.Clone(o.AgainstFlags), func(flag string) bool { return flag == "" })
+	}
+	return o
 }

@@ -20,39 +20,43 @@ const (
 //
 // It sleeps in the kernel on a dedicated thread. Go's timers fire up to a millisecond late in an
 // idle process, which is more than the latencies being measured.
-func (l *load) pace(s *schedule, began moment) {
+func pace(s *schedule, began moment, due chan<- moment, abort <-chan struct{}) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	removeTimerSlack()
-	defer close(l.due)
-	gap := time.Duration(0)
+	defer close(due)
 	last := began
-	for {
-		at, ok := s.next()
-		if !ok {
+	for offset, ok := s.next(); ok; offset, ok = s.next() {
+		at := began + moment(offset)
+		if !sleepUntil(at, at.sub(last), abort) {
 			return
 		}
-		due := began + moment(at)
-		gap, last = due.sub(last), due
-		if !l.sleepUntil(due, gap) {
-			return
-		}
+		last = at
 		select {
-		case l.due <- due:
-		case <-l.abort:
+		case due <- at:
+		case <-abort:
 			return
 		}
 	}
 }
 
+// paceUntil returns a channel of due times at a constant rate. The caller must close stop and
+// then drain the channel until it is closed.
+func paceUntil(perSecond float64, stop <-chan struct{}) <-chan moment {
+	const forever = 365 * 24 * time.Hour
+	due := make(chan moment, backlogRequests)
+	go pace(newSchedule(ConstantRate(perSecond), 0, forever, 1, false, 0), now(), due, stop)
+	return due
+}
+
 // sleepUntil reports false if the load was aborted meanwhile.
-func (l *load) sleepUntil(due moment, gap time.Duration) bool {
+func sleepUntil(due moment, gap time.Duration, abort <-chan struct{}) bool {
 	for {
 		left := due.sub(now())
 		if left <= 0 {
 			return true
 		}
-		if l.aborted() {
+		if isClosed(abort) {
 			return false
 		}
 		if gap < 2*busyNap {

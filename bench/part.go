@@ -29,7 +29,7 @@ type part struct {
 // startPart starts a child in a role and sends it its options. If ready is not nil, it waits for
 // the child's first line and decodes it into ready. When ctx is done, the child gets SIGTERM, and
 // SIGKILL after StopWait.
-func startPart(ctx context.Context, child []string, role string, options any) (*part, error) {
+func startPart(ctx context.Context, child []string, role string, options, ready any) (*part, error) {
 	p := &part{role: role, cmd: exec.CommandContext(ctx, child[0], append(slices.Clone(child[1:]), role)...)}
 	p.cmd.Stderr = &p.stderr
 	p.cmd.Cancel = func() error { return p.cmd.Process.Signal(syscall.SIGTERM) }
@@ -47,7 +47,12 @@ func startPart(ctx context.Context, child []string, role string, options any) (*
 		return nil, fmt.Errorf("bench: start the %s: %w", role, err)
 	}
 	if err := p.enc.Encode(options); err != nil {
-		return nil, errors.Join(p.explain("give options", err), p.close())
+		return nil, errors.Join(p.explain("send options", err), p.close())
+	}
+	if ready != nil {
+		if err := p.hear("start", ready); err != nil {
+			return nil, errors.Join(err, p.close())
+		}
 	}
 	return p, nil
 }
@@ -84,7 +89,7 @@ func (p *part) ask(r request, answer any) error {
 func (p *part) close() error {
 	err := p.in.Close()
 	if waitErr := p.cmd.Wait(); waitErr != nil {
-		err = p.explain("end", waitErr)
+		err = p.explain("exit", waitErr)
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"context"
 	"errors"
 	"os"
 	"slices"
@@ -47,14 +48,13 @@ func TestOnlyGeneratorAndReceiverHaveBatchPolicy(t *testing.T) {
 	}
 	for _, system := range []string{report.Forwarder, report.Engine} {
 		o := smallOptions(t, system)
-		if err := o.complete(); err != nil {
-			t.Fatal(err)
-		}
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
 		st, err := newStage(t.Context(), o, stageOptions{system: system, receiver: ReceiverOptions{Targets: 1}, workers: 8})
 		if err != nil {
 			t.Fatal(err)
 		}
-		g, err := st.load(t.Context(), GeneratorOptions{Connections: 8, Payload: FixedSize(100), Warmup: 100 * time.Millisecond, Duration: time.Hour})
+		g, err := st.load(ctx, GeneratorOptions{Connections: 8, Payload: FixedSize(100), Warmup: 100 * time.Millisecond, Duration: time.Hour})
 		if err != nil {
 			t.Fatal(errors.Join(err, st.close()))
 		}
@@ -70,7 +70,7 @@ func TestOnlyGeneratorAndReceiverHaveBatchPolicy(t *testing.T) {
 		check(roleGenerator, g.part.pid(), unix.SCHED_BATCH)
 		check(roleReceiver, st.receiver.pid(), unix.SCHED_BATCH)
 		check(system, st.system.pid, unix.SCHED_NORMAL)
-		g.stop()
+		stop()
 		if _, err := g.wait(); err == nil {
 			t.Error("the load ended by itself")
 		}

@@ -21,7 +21,7 @@ func (s *session) takeProfiles(ctx context.Context) error {
 		return nil
 	}
 	if err := os.MkdirAll(s.options.ProfileDir, 0o755); err != nil {
-		return fmt.Errorf("bench: make the directory of profiles: %w", err)
+		return fmt.Errorf("bench: create --profile-dir: %w", err)
 	}
 	var columns []stages.Column
 	for _, p := range s.profiled {
@@ -65,7 +65,7 @@ const leastKernel = 50 * time.Nanosecond
 // findStages adds the cost of each stage to the report.
 func (s *session) findStages(c *stages.Column) {
 	if c.Total.CPU == 0 || c.PerDelivery == 0 {
-		s.note("The profile of %s has no samples, or nothing was delivered: nothing is said of its stages.", c.Name)
+		s.note("There are no stages for %s: its profile has no samples, or it made no deliveries.", c.Name)
 		return
 	}
 	find := func(name string, d time.Duration) {

@@ -49,10 +49,10 @@ func (p *progress) passing(format string, args ...any) {
 // watch returns a function that shows a round's samples in the status line.
 func (p *progress) watch(of plan, number int) func(report.Sample) {
 	about := fmt.Sprintf("%s, round %d, %s", of.load, number, of.name())
-	p.passing("%s: starts", about)
+	p.passing("%s: starting", about)
 	length := (of.generator.Warmup + of.generator.Duration).Milliseconds()
 	return func(s report.Sample) {
-		left := "ends"
+		left := "finishing"
 		if ms := length - s.AtMS; ms > 0 {
 			left = fmt.Sprintf("%.0f s left", float64(ms)/1000)
 		}

@@ -41,7 +41,7 @@ func TestProgressOnATerminalIsOneLine(t *testing.T) {
 	}
 }
 
-func TestNobodyListensToTheProgress(t *testing.T) {
+func TestProgressAllowsNilWriter(t *testing.T) {
 	p := new(progress)
 	p.watch(plan{}, 1)(report.Sample{})
 	p.line("nothing")

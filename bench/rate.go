@@ -47,6 +47,9 @@ func ParseRate(text string) (Rate, error) {
 	return r, nil
 }
 
+// Steps returns the rates of the steps, or both ends of a ramp.
+func (r Rate) Steps() []float64 { return r.steps }
+
 // IsZero reports whether r means a closed loop.
 func (r Rate) IsZero() bool { return len(r.steps) == 0 }
 

@@ -26,7 +26,7 @@ func TestRateGrammar(t *testing.T) {
 			}
 		}
 		if again, err := ParseRate(r.String()); err != nil || again.String() != r.String() {
-			t.Errorf("%s becomes %s, which is read as %s, %v", text, r, again, err)
+			t.Errorf("%s becomes %s, which was parsed as %s, %v", text, r, again, err)
 		}
 	}
 	check("2000", false, 2000)
@@ -35,7 +35,7 @@ func TestRateGrammar(t *testing.T) {
 	check("1000,2000,4000", false, 1000, 2000, 4000)
 	for _, bad := range []string{"", "0", "-1", "many", "1..", "..1", "1..2..3", "1,,2", "1,2..3", "NaN", "Inf", "1e9"} {
 		if r, err := ParseRate(bad); err == nil {
-			t.Errorf("%q is read as %+v", bad, r)
+			t.Errorf("%q was parsed as %+v", bad, r)
 		}
 	}
 }
@@ -65,7 +65,7 @@ func countBefore(moments []time.Duration, d time.Duration) (n int) {
 	return n
 }
 
-func TestSchedulesMakeAsManySendsAsTheRateSays(t *testing.T) {
+func TestScheduleMatchesRate(t *testing.T) {
 	check := func(text string, warmup time.Duration, at time.Duration, wantBefore, want int) {
 		t.Helper()
 		r, err := ParseRate(text)
@@ -103,7 +103,7 @@ func TestBatchesAreDueAtTheRateOfTheirSends(t *testing.T) {
 	}
 }
 
-func TestSchedulesStayInTheirTime(t *testing.T) {
+func TestScheduleStaysWithinDuration(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate := rapid.Float64Range(1, 2000)
 		r := Rate{steps: rapid.SliceOfN(rate, 1, 4).Draw(t, "steps")}

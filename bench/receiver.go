@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -39,16 +40,16 @@ type ReceiverOptions struct {
 
 func (o ReceiverOptions) withDefaults() (ReceiverOptions, error) {
 	if o.TLSTargets == 0 {
-		setDefault(&o.Targets, 1)
+		o.Targets = cmp.Or(o.Targets, 1)
 	}
-	setDefault(&o.Hosts, 1)
-	setDefault(&o.ParkedConns, 1<<14)
+	o.Hosts = cmp.Or(o.Hosts, 1)
+	o.ParkedConns = cmp.Or(o.ParkedConns, 1<<14)
 	if o.Targets < 0 || o.TLSTargets < 0 || o.Hosts < 1 || o.Hosts > maxReceiverHosts || (o.Targets+o.TLSTargets)*o.Hosts > maxReceiverHosts {
 		return o, fmt.Errorf("bench: receiver: %d http and %d https ports at %d addresses, want up to %d in all",
 			o.Targets, o.TLSTargets, o.Hosts, maxReceiverHosts)
 	}
 	if o.Listen != "" && o.Hosts > 1 {
-		return o, fmt.Errorf("bench: receiver: listen on %s, and have %d addresses", o.Listen, o.Hosts)
+		return o, fmt.Errorf("bench: receiver: cannot listen only on %s with %d hosts: remove --receiver-listen", o.Listen, o.Hosts)
 	}
 	return o, nil
 }
@@ -75,28 +76,26 @@ func (o ReceiverOptions) listen() (netip.AddrPort, error) {
 }
 
 // A Receiver responds to each request according to the behaviour in its path, by default with 200.
-// It reads the mark of each payload and records arrivals, duplicates, order and latency.
-//
-// It owns one goroutine per endpoint and per open connection, plus those of the parking lot and the
-// name server. Close waits for them.
+// It reads the mark of each payload and records arrivals, duplicates, order and latency. Close
+// waits for its goroutines: one per endpoint, one per connection, and the name server.
 type Receiver struct {
 	options   ReceiverOptions
-	http      fasthttp.Server
+	http      *fasthttp.Server
 	doors     []*door
-	parking   *parking
+	parked    atomic.Int64        // connections held by black holes
 	authority *authority          // nil without TLSTargets
 	names     *harness.NameServer // nil without Names
 	serving   sync.WaitGroup
-	failed    chan error    // results of Serve, one per endpoint
-	closing   chan struct{} // closed to interrupt delays
+	failed    chan error      // results of Serve, one per endpoint
+	closing   context.Context // canceled to interrupt delays and black holes
+	interrupt context.CancelFunc
 	closeOnce sync.Once
 	closeErr  error
 
-	began      moment
 	behaviours behaviours
 	seen       *harness.SequenceSet // sends that got a 200
 	numbers    arrivalNumbers
-	groups     [maxGroups]atomic.Pointer[tally]
+	stats      *tally
 	newest     []atomic.Uint32 // per destination: the highest sequence number seen, plus 1
 	strangers  atomic.Uint64   // payloads without a mark of this run
 }
@@ -105,10 +104,9 @@ type Receiver struct {
 type ReceiverCounts struct {
 	At moment `json:"at"`
 	Counts
-	Strangers uint64        `json:"strangers"`        // without a mark of the run
-	Open      int           `json:"open_connections"` // including parked connections
-	Lookups   uint64        `json:"lookups"`          // DNS queries
-	Groups    []GroupCounts `json:"groups"`           // only groups that had requests
+	Strangers uint64 `json:"strangers"`        // without a mark of the run
+	Open      int    `json:"open_connections"` // including parked connections
+	Lookups   uint64 `json:"lookups"`          // DNS queries
 }
 
 // receiverReport holds everything that a Receiver recorded in a round.
@@ -116,8 +114,8 @@ type receiverReport struct {
 	ReceiverCounts
 	Seen        harness.Sequences   `json:"seen"`
 	LastArrival moment              `json:"last_arrival"`
-	Latency     report.Distribution `json:"latency"` // of all groups
-	PerGroup    []groupReport       `json:"per_group"`
+	Latency     report.Distribution `json:"latency"`
+	Timeline    timeline            `json:"timeline"`
 }
 
 // NewReceiver listens on free ports and serves until Close.
@@ -132,18 +130,12 @@ func NewReceiver(o ReceiverOptions) (*Receiver, error) {
 	}
 	ports := o.Targets + o.TLSTargets
 	r := &Receiver{
-		options: o, seen: harness.NewSequenceSet(), began: now(),
-		failed: make(chan error, ports), closing: make(chan struct{}),
+		options: o, seen: harness.NewSequenceSet(), stats: newTally(now()),
+		failed: make(chan error, ports),
 		newest: make([]atomic.Uint32, ports*o.Hosts),
 	}
-	// There are no timeouts: each costs a timer update per request, and all clients are ours.
-	r.http = fasthttp.Server{
-		Handler: r.handle, Name: "receiver", Concurrency: 1 << 16, MaxRequestBodySize: 16 << 20,
-		NoDefaultContentType: true, DisablePreParseMultipartForm: true, Logger: quiet{},
-	}
-	if r.parking, err = newParking(o.ParkedConns); err != nil {
-		return nil, err
-	}
+	r.http = newHTTP("receiver", r.handle)
+	r.closing, r.interrupt = context.WithCancel(context.Background())
 	if o.TLSTargets > 0 {
 		if r.authority, err = newAuthority(); err != nil {
 			return nil, errors.Join(err, r.Close())
@@ -163,7 +155,7 @@ func NewReceiver(o ReceiverOptions) (*Receiver, error) {
 }
 
 func (r *Receiver) addDoor(index int, at netip.AddrPort) error {
-	d, err := newDoor(index, r.options.Hosts, at, r.parking)
+	d, err := newDoor(index, r.options.Hosts, at)
 	if err != nil {
 		return err
 	}
@@ -207,7 +199,7 @@ func (r *Receiver) Resolver() string {
 // Prove publishes a TXT record for domain verification.
 func (r *Receiver) Prove(name, text string) error {
 	if r.names == nil {
-		return errors.New("bench: receiver: no names, nothing to prove")
+		return errors.New("bench: receiver: cannot publish a TXT record without a name server")
 	}
 	return r.names.SetType(name, "TXT", text)
 }
@@ -246,55 +238,46 @@ func (r *Receiver) Switch(port int, to string) error {
 
 // Counts returns the current counters.
 func (r *Receiver) Counts() ReceiverCounts {
-	c := ReceiverCounts{At: now(), Strangers: r.strangers.Load(), Open: r.parking.count()}
+	c := ReceiverCounts{At: now(), Strangers: r.strangers.Load(), Counts: r.stats.counts()}
 	for _, d := range r.doors {
 		c.Open += d.openConns()
 	}
 	if r.names != nil {
 		c.Lookups = uint64(r.names.Queries())
 	}
-	for i := range r.groups {
-		if t := r.groups[i].Load(); t != nil {
-			g := GroupCounts{Group: i, Counts: t.counts()}
-			c.Groups = append(c.Groups, g)
-			c.add(g.Counts)
-		}
-	}
 	return c
 }
 
 // Measure discards the latencies recorded during the warm-up.
-func (r *Receiver) Measure() {
-	for i := range r.groups {
-		if t := r.groups[i].Load(); t != nil {
-			t.measure()
-		}
-	}
-}
+func (r *Receiver) Measure() { r.stats.each(func(s *tallyShard) { s.latency.Reset() }) }
 
-// Recent returns the latencies of all groups since the last call by the same reader, 0 or 1.
+// Recent returns the latencies since the last call by the same reader, 0 or 1. The reader's first
+// call starts the recording.
 func (r *Receiver) Recent(reader int) report.Distribution {
 	all := newHistogram(3)
-	for i := range r.groups {
-		if t := r.groups[i].Load(); t != nil {
-			t.takeRecent(all, reader)
+	r.stats.each(func(s *tallyShard) {
+		if s.recent[reader] == nil {
+			s.recent[reader] = newHistogram(3)
 		}
-	}
+		all.Merge(s.recent[reader])
+		s.recent[reader].Reset()
+	})
 	return distributionOf(all)
 }
 
+// report returns everything recorded so far.
 func (r *Receiver) report() receiverReport {
 	all := newHistogram(3)
-	said := receiverReport{ReceiverCounts: r.Counts(), Seen: r.seen.Export()}
-	for _, counts := range said.Groups {
-		own := newHistogram(3)
-		line, last := r.groups[counts.Group].Load().addTo(own)
-		all.Merge(own)
-		said.LastArrival = max(said.LastArrival, last)
-		said.PerGroup = append(said.PerGroup, groupReport{counts, distributionOf(own), line})
-	}
-	said.Latency = distributionOf(all)
-	return said
+	out := receiverReport{ReceiverCounts: r.Counts(), Seen: r.seen.Export(), Timeline: timeline{Began: r.stats.began}}
+	r.stats.each(func(s *tallyShard) {
+		all.Merge(s.latency)
+		out.LastArrival = max(out.LastArrival, s.last)
+		for step, n := range s.steps {
+			out.Timeline.Attempts = addAt(out.Timeline.Attempts, step, n)
+		}
+	})
+	out.Latency = distributionOf(all)
+	return out
 }
 
 // Close interrupts delays, finishes active requests and closes all connections. It may be called
@@ -305,7 +288,7 @@ func (r *Receiver) Close() error {
 }
 
 func (r *Receiver) close() error {
-	close(r.closing)
+	r.interrupt()
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
 	err := r.http.ShutdownWithContext(ctx)
@@ -320,5 +303,5 @@ func (r *Receiver) close() error {
 	for range r.doors {
 		err = errors.Join(err, notClosed(<-r.failed))
 	}
-	return errors.Join(err, r.parking.Close())
+	return err
 }

@@ -5,8 +5,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -20,7 +22,6 @@ type door struct {
 	hosts   int
 	addr    netip.AddrPort
 	reserve int // a bound socket that never listens; see newEndpoint
-	parking *parking
 	// manners, if not nil, replaces the behaviour in the request path.
 	manners atomic.Pointer[behaviour]
 
@@ -87,10 +88,7 @@ func (d *door) shut() error {
 	d.mu.Lock()
 	l := d.listener
 	d.listener = nil
-	conns := make([]*doorConn, 0, len(d.conns))
-	for c := range d.conns {
-		conns = append(conns, c)
-	}
+	conns := slices.Collect(maps.Keys(d.conns))
 	d.mu.Unlock()
 	var err error
 	if l != nil {
@@ -99,7 +97,6 @@ func (d *door) shut() error {
 	for _, c := range conns {
 		_ = c.Close() // it may be closed already
 	}
-	d.parking.clear(d)
 	return err
 }
 

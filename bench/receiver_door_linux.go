@@ -10,8 +10,8 @@ import (
 
 // newDoor listens on at. A second socket stays bound without listening, so that while the endpoint
 // is down the port refuses connections but the kernel does not reassign it.
-func newDoor(index, hosts int, at netip.AddrPort, p *parking) (*door, error) {
-	d := &door{index: index, hosts: hosts, parking: p, conns: make(map[*doorConn]struct{})}
+func newDoor(index, hosts int, at netip.AddrPort) (*door, error) {
+	d := &door{index: index, hosts: hosts, conns: make(map[*doorConn]struct{})}
 	d.changed.L = &d.mu
 	family := unix.AF_INET6
 	if at.Addr().Is4() {
@@ -48,7 +48,7 @@ func reservePort(socket, hosts int, at netip.AddrPort) (port uint16, err error) 
 	}
 	bound, err := unix.Getsockname(socket)
 	if err != nil {
-		return 0, fmt.Errorf("bench: receiver: which port is reserved: %w", err)
+		return 0, fmt.Errorf("bench: receiver: get the reserved port: %w", err)
 	}
 	switch b := bound.(type) {
 	case *unix.SockaddrInet4:
@@ -56,7 +56,7 @@ func reservePort(socket, hosts int, at netip.AddrPort) (port uint16, err error) 
 	case *unix.SockaddrInet6:
 		return uint16(b.Port), nil
 	}
-	return 0, fmt.Errorf("bench: receiver: which port is reserved: address %T", bound)
+	return 0, fmt.Errorf("bench: receiver: get the reserved port: address %T", bound)
 }
 
 // releasePort closes the socket that reserves the port.
@@ -69,7 +69,7 @@ func stayOnLoopback(socket, hosts int) error {
 		return nil
 	}
 	if err := unix.BindToDevice(socket, "lo"); err != nil {
-		return fmt.Errorf("bench: receiver: tie a socket to the loopback device: %w", err)
+		return fmt.Errorf("bench: receiver: bind a socket to the loopback device: %w", err)
 	}
 	return nil
 }

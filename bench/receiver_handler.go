@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"context"
 	"io"
 	"strconv"
 	"time"
@@ -23,34 +24,24 @@ func (r *Receiver) handle(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	conn := doorConnOf(ctx.Conn())
-	group := r.group(b.group)
 	if manners := conn.door.manners.Load(); manners != nil {
 		b = manners
 	}
 	if b.behavesWell() {
-		r.accept(group, m, conn)
+		r.accept(m, conn)
 		return
 	}
-	r.behave(ctx, b, group, m, conn)
-}
-
-// group returns the statistics of group n, creating them on first use.
-func (r *Receiver) group(n int) *tally {
-	if t := r.groups[n].Load(); t != nil {
-		return t
-	}
-	r.groups[n].CompareAndSwap(nil, newTally(r.began))
-	return r.groups[n].Load()
+	r.behave(ctx, b, m, conn)
 }
 
 // accept records a request that gets a 200.
-func (r *Receiver) accept(group *tally, m mark, conn *doorConn) {
+func (r *Receiver) accept(m mark, conn *doorConn) {
 	at := now()
 	if !r.seen.Add(m.Sequence) {
-		group.again(m, at)
+		r.stats.again(m, at)
 		return
 	}
-	group.arrived(m, at, r.overtaken(conn.lane, m.Sequence))
+	r.stats.arrived(m, at, r.overtaken(conn.lane, m.Sequence))
 }
 
 // overtaken reports whether the destination has seen a later send before.
@@ -68,7 +59,7 @@ func (r *Receiver) overtaken(lane int, sequence uint32) bool {
 }
 
 // behave serves a request that may fail or be delayed.
-func (r *Receiver) behave(ctx *fasthttp.RequestCtx, b *behaviour, group *tally, m mark, conn *doorConn) {
+func (r *Receiver) behave(ctx *fasthttp.RequestCtx, b *behaviour, m mark, conn *doorConn) {
 	d := dice{seed: r.options.Seed, sequence: m.Sequence}
 	if b.fails() {
 		d.arrival = r.numbers.next(m.Sequence)
@@ -78,9 +69,9 @@ func (r *Receiver) behave(ctx *fasthttp.RequestCtx, b *behaviour, group *tally, 
 		how, turn = b.capacity.take(now())
 	}
 	if how == mannerWell {
-		r.accept(group, m, conn)
+		r.accept(m, conn)
 	} else {
-		group.failed(m, now(), how)
+		r.stats.failed(m, now(), how)
 	}
 	if turn > 0 {
 		r.wait(turn)
@@ -92,12 +83,19 @@ func (r *Receiver) behave(ctx *fasthttp.RequestCtx, b *behaviour, group *tally, 
 }
 
 // wait returns after d, or when the receiver closes.
-func (r *Receiver) wait(d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-r.closing:
+func (r *Receiver) wait(d time.Duration) { _ = pause(r.closing, d) }
+
+// park discards a connection's input until the peer, the endpoint or the receiver closes it.
+func (r *Receiver) park(conn *doorConn) {
+	defer conn.Close()
+	defer r.parked.Add(-1)
+	if r.parked.Add(1) > int64(r.options.ParkedConns) {
+		return
+	}
+	defer context.AfterFunc(r.closing, func() { _ = conn.Close() })()
+	var discard [64]byte
+	for err := error(nil); err == nil; {
+		_, err = conn.Read(discard[:])
 	}
 }
 
@@ -113,7 +111,7 @@ func (r *Receiver) answer(ctx *fasthttp.RequestCtx, b *behaviour, how manner, co
 			ctx.SetBodyStream(&dripping{receiver: r, drip: b.drip}, -1)
 		}
 	case how == mannerHole:
-		r.parking.park(conn)
+		r.park(conn)
 	case how == mannerReset:
 		conn.reset()
 	case how == mannerHalf:

@@ -2,11 +2,8 @@ package bench
 
 import (
 	"sync"
-	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
-
-	"github.com/harepost/harepost/bench/report"
 )
 
 // Counts classifies the requests that carried a mark of the run.
@@ -31,33 +28,7 @@ func (c *Counts) add(d Counts) {
 	c.Reordered += d.Reordered
 }
 
-// GroupCounts are the counts of one group.
-type GroupCounts struct {
-	Group int `json:"group"`
-	Counts
-}
-
-// A groupReport holds everything that a Receiver recorded for one group.
-type groupReport struct {
-	GroupCounts
-	Latency  report.Distribution `json:"latency"`
-	Timeline timeline            `json:"timeline"`
-}
-
-// A timeline counts requests per timelineStep since the receiver started.
-type timeline struct {
-	Began    moment   `json:"began"`
-	Attempts []uint32 `json:"attempts"`
-	Arrived  []uint32 `json:"arrived"` // same length as Attempts
-}
-
-const (
-	timelineStep = 100 * time.Millisecond
-	// timelineSteps bounds a timeline to 1.8 hours. Later requests count in the last step.
-	timelineSteps = 1 << 16
-)
-
-// tally holds the statistics of one group. A request locks one shard; readers sum all shards.
+// tally holds the statistics of a receiver. A request locks one shard; readers sum all shards.
 type tally struct {
 	began  moment
 	shards [8]tallyShard
@@ -69,11 +40,9 @@ type tallyShard struct {
 	last    moment // time of the latest arrival, ignoring duplicates
 	latency *hdrhistogram.Histogram
 	recent  [recentReaders]*hdrhistogram.Histogram // since each reader's last call; nil before its first
-	steps   []timelineCount
-	_       [8]byte // keep the mutexes on cache lines of their own
+	steps   []uint32                               // requests per timeline step
+	_       [8]byte                                // keep the mutexes on cache lines of their own
 }
-
-type timelineCount struct{ attempts, arrived uint32 }
 
 func newTally(began moment) *tally {
 	t := &tally{began: began}
@@ -103,7 +72,7 @@ func (t *tally) arrived(m mark, at moment, reordered bool) {
 			recordLatency(recent, at.sub(m.SentAt))
 		}
 	}
-	s.attempt(t.began, at).arrived++
+	s.attempt(t.began, at)
 }
 
 // again records a repeated delivery of a send.
@@ -131,76 +100,35 @@ func (t *tally) failed(m mark, at moment, how manner) {
 	s.attempt(t.began, at)
 }
 
-// attempt counts a request and returns its timeline step.
-func (s *tallyShard) attempt(began, at moment) *timelineCount {
+// attempt counts a request in the totals and in the timeline.
+func (s *tallyShard) attempt(began, at moment) {
 	s.counts.Attempts++
-	step := min(max(int(at.sub(began)/timelineStep), 0), timelineSteps-1)
-	if step >= len(s.steps) {
-		s.steps = append(s.steps, make([]timelineCount, step+1-len(s.steps))...)
+	s.steps = addAt(s.steps, min(max(int(at.sub(began)/timelineStep), 0), timelineSteps-1), 1)
+}
+
+// addAt adds n to steps[i], growing steps if necessary.
+func addAt(steps []uint32, i int, n uint32) []uint32 {
+	for i >= len(steps) {
+		steps = append(steps, 0)
 	}
-	s.steps[step].attempts++
-	return &s.steps[step]
+	steps[i] += n
+	return steps
+}
+
+// each calls f for every shard while holding its lock.
+func (t *tally) each(f func(*tallyShard)) {
+	for i := range t.shards {
+		s := &t.shards[i]
+		s.mu.Lock()
+		f(s)
+		s.mu.Unlock()
+	}
 }
 
 func (t *tally) counts() (c Counts) {
-	for i := range t.shards {
-		s := &t.shards[i]
-		s.mu.Lock()
-		c.add(s.counts)
-		s.mu.Unlock()
-	}
+	t.each(func(s *tallyShard) { c.add(s.counts) })
 	return c
-}
-
-// measure discards the latencies recorded so far.
-func (t *tally) measure() {
-	for i := range t.shards {
-		s := &t.shards[i]
-		s.mu.Lock()
-		s.latency.Reset()
-		s.mu.Unlock()
-	}
 }
 
 // recentReaders is the number of independent callers of Receiver.Recent.
 const recentReaders = 2
-
-// takeRecent moves a reader's recent latencies to a histogram. The first call starts recording.
-func (t *tally) takeRecent(into *hdrhistogram.Histogram, reader int) {
-	for i := range t.shards {
-		s := &t.shards[i]
-		s.mu.Lock()
-		if recent := s.recent[reader]; recent == nil {
-			s.recent[reader] = newHistogram(3)
-		} else {
-			into.Merge(recent)
-			recent.Reset()
-		}
-		s.mu.Unlock()
-	}
-}
-
-// addTo adds the group's latencies to a histogram, and returns its timeline and latest arrival.
-func (t *tally) addTo(latency *hdrhistogram.Histogram) (line timeline, last moment) {
-	line.Began = t.began
-	for i := range t.shards {
-		s := &t.shards[i]
-		s.mu.Lock()
-		latency.Merge(s.latency)
-		last = max(last, s.last)
-		line.add(s.steps)
-		s.mu.Unlock()
-	}
-	return line, last
-}
-
-func (l *timeline) add(steps []timelineCount) {
-	if more := len(steps) - len(l.Attempts); more > 0 {
-		l.Attempts = append(l.Attempts, make([]uint32, more)...)
-		l.Arrived = append(l.Arrived, make([]uint32, more)...)
-	}
-	for i, s := range steps {
-		l.Attempts[i] += s.attempts
-		l.Arrived[i] += s.arrived
-	}
-}

@@ -111,13 +111,13 @@ func TestFailuresAreTheSameWithTheSameSeed(t *testing.T) {
 	}
 }
 
-func TestTheFirstArrivalsOfASendFail(t *testing.T) {
+func TestFailFirstFailsInitialAttempts(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{})
 	to := r.Targets()[0] + "b/fail-first=2:500/"
 	for sequence := range uint32(3) {
 		got := []int{c.status(to, sequence), c.status(to, sequence), c.status(to, sequence)}
 		if fmt.Sprint(got) != "[500 500 200]" {
-			t.Errorf("send %d is answered %v", sequence, got)
+			t.Errorf("send %d got %v", sequence, got)
 		}
 	}
 	if n := r.Counts(); n.Refused != 6 || n.Arrived != 3 {
@@ -125,7 +125,7 @@ func TestTheFirstArrivalsOfASendFail(t *testing.T) {
 	}
 }
 
-func TestADelayIsNeverShorter(t *testing.T) {
+func TestDelayIsNeverShorterThanRequested(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{})
 	const least = 60 * time.Millisecond
 	for sequence, delay := range []string{"60ms", "uniform:60ms:80ms"} {
@@ -134,27 +134,22 @@ func TestADelayIsNeverShorter(t *testing.T) {
 			t.Errorf("status %d", got)
 		}
 		if took := time.Since(begin); took < least {
-			t.Errorf("delay=%s is answered after %s", delay, took)
+			t.Errorf("delay=%s responded after %s", delay, took)
 		}
 	}
 }
 
-// A delay must not keep a receiver from closing.
-func TestCloseEndsDelays(t *testing.T) {
+// A request that waits must not keep a receiver from closing.
+func TestCloseInterruptsDelaysAndBlackHoles(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{})
-	answered := make(chan struct{})
-	go func() {
-		defer close(answered)
-		_, _, _ = c.send(t.Context(), r.Targets()[0]+"b/delay=5m/", 1)
-	}()
-	until(t, "it has arrived", func() bool { return r.Counts().Arrived == 1 })
-	begin := time.Now()
-	if err := r.Close(); err != nil {
-		t.Error(err)
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	for i, path := range []string{"b/delay=5m/", "b/fail=1:hole/"} {
+		sending.Go(func() { _, _, _ = c.send(t.Context(), r.Targets()[0]+path, uint32(i)) })
 	}
-	<-answered
-	if took := time.Since(begin); took > longestDelay/2 {
-		t.Errorf("closing took %s", took)
+	until(t, "both have arrived", func() bool { return r.Counts().Attempts == 2 })
+	if err := r.Close(); err != nil { // times out if a request still waits
+		t.Error(err)
 	}
 }
 
@@ -167,12 +162,12 @@ func until(t *testing.T, what string, ok func() bool) {
 		select {
 		case <-ticker.C:
 		case <-t.Context().Done():
-			t.Fatalf("waited in vain until %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-func TestAResetIsSeenAsOne(t *testing.T) {
+func TestResetCausesConnectionReset(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{TLSTargets: 1, Targets: 1})
 	for i, to := range r.Targets() {
 		_, _, err := c.send(t.Context(), to+"b/fail=1:reset/", uint32(i))
@@ -185,18 +180,18 @@ func TestAResetIsSeenAsOne(t *testing.T) {
 	}
 }
 
-func TestAResetInTheMiddleOfAnAnswer(t *testing.T) {
+func TestHalfSendsPartialResponseThenResets(t *testing.T) {
 	r, _ := newTestReceiver(t, ReceiverOptions{})
 	conn := dialReceiver(t, r)
 	p := marked(1)
 	fmt.Fprintf(conn, "POST /b/fail=1:half/ HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s", len(p), p)
 	got, err := io.ReadAll(conn)
 	if string(got) != half || !errors.Is(err, syscall.ECONNRESET) {
-		t.Errorf("%q, %v; want half an answer and a reset", got, err)
+		t.Errorf("%q, %v; want half a response and a reset", got, err)
 	}
 }
 
-func TestADripComesByteByByte(t *testing.T) {
+func TestDripSendsByteByByte(t *testing.T) {
 	r, _ := newTestReceiver(t, ReceiverOptions{})
 	const pause = 20 * time.Millisecond
 	conn := dialReceiver(t, r)
@@ -221,7 +216,7 @@ func TestADripComesByteByByte(t *testing.T) {
 }
 
 // A black hole parks the connection, and closes it when the client does.
-func TestABlackHoleNeverAnswers(t *testing.T) {
+func TestBlackHoleNeverResponds(t *testing.T) {
 	const conns = 20
 	r, c := newTestReceiver(t, ReceiverOptions{Targets: 1, TLSTargets: 1})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -231,17 +226,14 @@ func TestABlackHoleNeverAnswers(t *testing.T) {
 		sending.Go(func() {
 			_, _, err := c.send(ctx, r.Targets()[i%2]+"b/group=3,fail=1:hole/", uint32(i))
 			if !errors.Is(err, context.Canceled) {
-				t.Errorf("a black hole ended with %v, want that we gave up", err)
+				t.Errorf("a black hole ended with %v, want context.Canceled", err)
 			}
 		})
 	}
-	until(t, "all are held", func() bool { return r.parking.count() == conns })
+	until(t, "all are held", func() bool { return r.parked.Load() == conns })
 	n := r.Counts()
 	if n.Held != conns || n.Arrived != 0 || n.Open != conns {
 		t.Errorf("%+v, want %d held", n, conns)
-	}
-	if len(n.Groups) != 1 || n.Groups[0].Group != 3 {
-		t.Errorf("groups %+v, want the third alone", n.Groups)
 	}
 	cancel()
 	sending.Wait()
@@ -259,9 +251,9 @@ func TestBlackHolesAreBounded(t *testing.T) {
 		_, _, err := c.send(ctx, to, 1)
 		gaveUp <- err
 	}()
-	until(t, "the first is held", func() bool { return r.parking.count() == 1 })
+	until(t, "the first is held", func() bool { return r.parked.Load() == 1 })
 	if _, _, err := c.send(t.Context(), to, 2); err == nil {
-		t.Error("a black hole answers")
+		t.Error("a black hole responded")
 	}
 	cancel()
 	if err := <-gaveUp; !errors.Is(err, context.Canceled) {
@@ -269,7 +261,7 @@ func TestBlackHolesAreBounded(t *testing.T) {
 	}
 }
 
-func TestGroupsAreToldApart(t *testing.T) {
+func TestReportCountsArrivalsAndAttempts(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{})
 	to := r.Targets()[0]
 	c.status(to, 1)
@@ -277,26 +269,15 @@ func TestGroupsAreToldApart(t *testing.T) {
 	c.status(to+"b/group=2/", 3)
 	c.status(to+"b/group=2/", 3)
 	report := r.report()
-	if len(report.PerGroup) != 2 {
-		t.Fatalf("%d groups, want 2", len(report.PerGroup))
-	}
-	zero, two := report.PerGroup[0], report.PerGroup[1]
-	if zero.Group != 0 || zero.Arrived != 1 || zero.Duplicates != 0 || zero.Latency.Count != 1 {
-		t.Errorf("%+v, want one arrival", zero)
-	}
-	if two.Group != 2 || two.Arrived != 2 || two.Duplicates != 1 || two.Latency.Count != 2 {
-		t.Errorf("%+v, want two arrivals and a duplicate", two)
-	}
 	if report.Latency.Count != 3 || report.Arrived != 3 || report.Duplicates != 1 || report.Attempts != 4 {
 		t.Errorf("in all %+v, want 3 arrivals and a duplicate", report)
 	}
-	var attempts, arrived uint32
-	for i := range two.Timeline.Attempts {
-		attempts += two.Timeline.Attempts[i]
-		arrived += two.Timeline.Arrived[i]
+	var attempts uint32
+	for _, n := range report.Timeline.Attempts {
+		attempts += n
 	}
-	if attempts != 3 || arrived != 2 {
-		t.Errorf("the timeline has %d attempts and %d arrivals, want 3 and 2", attempts, arrived)
+	if attempts != 4 {
+		t.Errorf("the timeline has %d attempts, want 4", attempts)
 	}
 	r.Measure()
 	if n := r.report().Latency.Count; n != 0 {
@@ -305,7 +286,7 @@ func TestGroupsAreToldApart(t *testing.T) {
 }
 
 // Order is tracked per destination.
-func TestArrivalsThatWereOvertakenAreCounted(t *testing.T) {
+func TestReceiverCountsReorderedArrivals(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{Targets: 2, Hosts: 2})
 	to := r.Targets()
 	for _, s := range []struct{ target, sequence int }{{0, 3}, {1, 2}, {2, 1}, {3, 0}} {
@@ -333,17 +314,17 @@ func TestManyHostsAreReachedByTheirAddresses(t *testing.T) {
 	seen := make(map[string]bool)
 	for i, u := range to {
 		if seen[u] {
-			t.Fatalf("%s is there twice", u)
+			t.Fatalf("%s occurs twice", u)
 		}
 		seen[u] = true
 		if i%19_997 == 0 || i == len(to)-1 {
 			if got := c.status(u, uint32(i)); got != http.StatusOK {
-				t.Errorf("%s answers %d", u, got)
+				t.Errorf("%s responded with %d", u, got)
 			}
 		}
 	}
 	if _, _, err := c.send(t.Context(), strings.Replace(to[0], "127.1.0.0", "127.200.0.1", 1), 1); err == nil {
-		t.Error("an address that is no host's answers")
+		t.Error("an address outside the hosts responded")
 	}
 }
 
@@ -363,7 +344,7 @@ func TestTLSNeedsTheAuthority(t *testing.T) {
 }
 
 // A port that is down refuses connections, and keeps its number when it comes back.
-func TestAPortGoesDownAndComesBack(t *testing.T) {
+func TestPortGoesDownAndComesBack(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{Targets: 2})
 	to := r.Targets()
 	turn := func(what string) {
@@ -381,29 +362,29 @@ func TestAPortGoesDownAndComesBack(t *testing.T) {
 			t.Errorf("a port that is down: %v, want a refusal", err)
 		}
 		if got := c.status(to[1], 10+round); got != http.StatusOK {
-			t.Errorf("the other port answers %d", got)
+			t.Errorf("the other port responded with %d", got)
 		}
 		turn("fail=1:503")
 		if got := c.status(to[0]+"b/group=1/", 200+round); got != http.StatusServiceUnavailable {
-			t.Errorf("a port that fails answers %d", got)
+			t.Errorf("a port that fails responded with %d", got)
 		}
 		turn("")
 		if got := c.status(to[0], 20+round); got != http.StatusOK {
-			t.Errorf("a port that is back answers %d", got)
+			t.Errorf("a port that is back responded with %d", got)
 		}
 	}
 	if n := r.Counts(); n.Arrived != 7 || n.Refused != 3 || n.Duplicates != 0 {
 		t.Errorf("%+v, want 7 arrived, 3 refused", n)
 	}
 	if err := r.Switch(2, ""); err == nil {
-		t.Error("a port that is not there is switched")
+		t.Error("no error for an unknown port")
 	}
 	if err := r.Switch(0, "explode"); err == nil {
-		t.Error("a port behaves in a way that there is not")
+		t.Error("no error for an unknown behaviour")
 	}
 }
 
-func TestAPortThatGoesDownEndsWhatIsUnderWay(t *testing.T) {
+func TestPortGoingDownAbortsActiveRequests(t *testing.T) {
 	for _, path := range []string{"b/delay=5m/", "b/fail=1:hole/"} {
 		r, c := newTestReceiver(t, ReceiverOptions{})
 		ended := make(chan error)
@@ -413,25 +394,25 @@ func TestAPortThatGoesDownEndsWhatIsUnderWay(t *testing.T) {
 		}()
 		until(t, "it is there", func() bool { n := r.Counts(); return n.Attempts == 1 && n.Open == 1 })
 		if strings.Contains(path, "hole") {
-			until(t, "it is held", func() bool { return r.parking.count() == 1 })
+			until(t, "it is held", func() bool { return r.parked.Load() == 1 })
 		}
 		if err := r.Switch(0, Down); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-ended; err == nil {
-			t.Errorf("%s: answered by a port that is down", path)
+			t.Errorf("%s: got a response from a port that is down", path)
 		}
 		until(t, "nothing is open", func() bool { return r.Counts().Open == 0 })
 	}
 }
 
-func TestAReceiverRefusesWhatMakesNoSense(t *testing.T) {
+func TestReceiverRejectsInvalidOptions(t *testing.T) {
 	check := func(o ReceiverOptions, want string) {
 		t.Helper()
 		r, err := NewReceiver(o)
 		if err == nil {
 			err = r.Close()
-			t.Errorf("%+v is fine", o)
+			t.Errorf("%+v was accepted", o)
 		}
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want an error with %q", o, err, want)
@@ -445,7 +426,7 @@ func TestAReceiverRefusesWhatMakesNoSense(t *testing.T) {
 	check(ReceiverOptions{Listen: "192.0.2.1"}, "reserve a port") // not a local address
 }
 
-func TestABehaviourThatIsNoneIsAnswered400(t *testing.T) {
+func TestInvalidBehaviourGets400(t *testing.T) {
 	r, c := newTestReceiver(t, ReceiverOptions{})
 	if got := c.status(r.Targets()[0]+"b/fail=2:500/", 1); got != http.StatusBadRequest {
 		t.Errorf("status %d, want 400", got)
@@ -468,4 +449,26 @@ func dialReceiver(t *testing.T, r *Receiver) net.Conn {
 	}
 	t.Cleanup(func() { conn.Close() })
 	return conn
+}
+
+func TestReceiverCountsDuplicatesAndStrangers(t *testing.T) {
+	r, c := newTestReceiver(t, ReceiverOptions{Targets: 2})
+	urls := r.Targets()
+	postBody := func(url string, body []byte) {
+		resp, err := c.client.Post(url, "application/json", bytes.NewReader(body))
+		if err != nil || resp.StatusCode != http.StatusOK {
+			t.Fatal(resp, err)
+		}
+		resp.Body.Close()
+	}
+	post := func(url string, m mark) { postBody(url, appendPayload(nil, 100, m)) }
+	post(urls[0], mark{Run: 5, Sequence: 1, SentAt: now()})
+	post(urls[1], mark{Run: 5, Sequence: 2, SentAt: now()})
+	post(urls[1], mark{Run: 5, Sequence: 1, SentAt: now()})
+	post(urls[0], mark{Run: 6, Sequence: 3, SentAt: now()})
+	post(urls[0], mark{Run: 5, Sequence: maxSends, SentAt: now()})
+	postBody(urls[0], []byte("no mark"))
+	if c := r.Counts(); c.Arrived != 2 || c.Duplicates != 1 || c.Strangers != 3 {
+		t.Errorf("%+v, want 2 arrived, 1 duplicate, 3 strangers", c)
+	}
 }

@@ -35,7 +35,7 @@ const (
 func newAuthority() (*authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("bench: receiver: make a key: %w", err)
+		return nil, fmt.Errorf("bench: receiver: generate a key: %w", err)
 	}
 	template := x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "harepost bench"},
@@ -44,11 +44,11 @@ func newAuthority() (*authority, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &template, &template, &key.PublicKey, key)
 	if err != nil {
-		return nil, fmt.Errorf("bench: receiver: make an authority: %w", err)
+		return nil, fmt.Errorf("bench: receiver: create the CA: %w", err)
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
-		return nil, fmt.Errorf("bench: receiver: make an authority: %w", err)
+		return nil, fmt.Errorf("bench: receiver: create the CA: %w", err)
 	}
 	return &authority{
 		cert: cert, key: key, issued: make(map[string]*tls.Certificate),
@@ -88,7 +88,7 @@ func (a *authority) issue(key string, template x509.Certificate) (*tls.Certifica
 	template.KeyUsage, template.ExtKeyUsage = x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	der, err := x509.CreateCertificate(rand.Reader, &template, a.cert, &a.key.PublicKey, a.key)
 	if err != nil {
-		return nil, fmt.Errorf("bench: receiver: make a certificate for %x: %w", key, err)
+		return nil, fmt.Errorf("bench: receiver: create a certificate for %x: %w", key, err)
 	}
 	if len(a.issued) >= maxIssued {
 		clear(a.issued)

@@ -52,7 +52,7 @@ func newRequestWriter(o GeneratorOptions) (*requestWriter, error) {
 	}
 	for _, h := range w.heads {
 		if len(h) > headRoom-32 {
-			return nil, fmt.Errorf("bench: an API key or target of %d bytes", len(h))
+			return nil, fmt.Errorf("bench: the API key or URL is too long: the header has %d bytes", len(h))
 		}
 	}
 	return w, nil

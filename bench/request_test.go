@@ -82,7 +82,7 @@ func TestSingleSendsAreRequestsOfTheAPI(t *testing.T) {
 	}
 }
 
-func TestBatchesAreOfOneAccount(t *testing.T) {
+func TestBatchUsesOneAccount(t *testing.T) {
 	w := writerOf(t, GeneratorOptions{
 		URL: "https://example.com", Keys: []string{"k0", "k1"}, Targets: []string{"http://a/", "http://b/"}, Batch: 50, Run: 7,
 	})
@@ -111,7 +111,7 @@ func TestBatchesAreOfOneAccount(t *testing.T) {
 	}
 }
 
-func TestADirectPostIsThePayload(t *testing.T) {
+func TestDirectPostSendsOnlyPayload(t *testing.T) {
 	w := writerOf(t, GeneratorOptions{Direct: true, Targets: []string{"http://a:1/x?y=1", "http://b:2/"}, Run: 7})
 	raw, _, payload := w.write(nil, 5, 1, 99, 1)
 	r, body := requestOf(t, raw)

@@ -33,6 +33,7 @@ type bout struct {
 	generated    Generated
 	generatorCPU time.Duration
 	timeline     []report.Sample
+	arrivals     receiverReport
 
 	// Snapshots after the warm-up, after the load, and once the system is idle again.
 	before, loaded, settled look
@@ -63,15 +64,19 @@ func (s *session) measure(ctx context.Context, p plan, number int) (r report.Rou
 	if err := b.load(ctx, watch); err != nil {
 		return r, err
 	}
+	return b.finish(ctx, number)
+}
+
+// finish waits for outstanding deliveries, fetches the receiver's report and computes the round.
+func (b *bout) finish(ctx context.Context, number int) (r report.Round, err error) {
 	if err := b.drain(ctx); err != nil {
 		return r, err
 	}
-	var arrivals receiverReport
-	if err := st.receiver.ask(request{Do: doReport}, &arrivals); err != nil {
+	if err := b.stage.receiver.ask(request{Do: doReport}, &b.arrivals); err != nil {
 		return r, err
 	}
-	r = b.result(arrivals)
-	r.System, r.Load, r.Number = p.name(), p.load, number
+	r = b.result(b.arrivals)
+	r.System, r.Load, r.Number = b.plan.name(), b.plan.load, number
 	return r, nil
 }
 
@@ -82,7 +87,7 @@ func (b *bout) load(ctx context.Context, tell func(report.Sample)) (err error) {
 		return err
 	}
 	length := b.plan.generator.Warmup + b.plan.generator.Duration
-	sampling := startSampler(ctx, b.stage, length, func() Generating { return *g.far.Load() }, tell)
+	sampling := startSampler(ctx, b.stage, length, g.progress, tell)
 	defer func() { b.timeline = sampling.finish() }()
 	err = g.warmedUp()
 	if err == nil {
@@ -96,7 +101,7 @@ func (b *bout) load(ctx context.Context, tell func(report.Sample)) (err error) {
 		go func() { profiled <- b.stage.system.profile(ctx, b.plan.profile, d) }()
 	}
 	if err == nil {
-		err = g.until(g.measured)
+		err = g.waitMeasured()
 	}
 	if err == nil {
 		b.loaded, err = b.stage.look(ctx, doCounts)
@@ -124,26 +129,6 @@ func (b *bout) drain(ctx context.Context) error {
 	}
 	var err error
 	b.settled, err = b.stage.look(ctx, doCounts)
-	return err
-}
-
-// drain waits for the given number of arrivals, giving up after wait without progress.
-func (s *stage) drain(ctx context.Context, arrivals uint64, wait time.Duration) error {
-	ticker := time.NewTicker(20 * time.Millisecond)
-	defer ticker.Stop()
-	last, err := s.counts()
-	progress := last.At
-	for err == nil && last.Arrived < arrivals && last.At.sub(progress) < wait {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		before := last.Arrived
-		if last, err = s.counts(); last.Arrived > before {
-			progress = last.At
-		}
-	}
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +17,7 @@ import (
 )
 
 // One send is lost and another arrives twice, so the totals alone would hide both.
-func TestLossAndDuplicateAreCountedApart(t *testing.T) {
+func TestLossAndDuplicateAreCountedSeparately(t *testing.T) {
 	t.Parallel()
 	o := smallThroughput(t, report.Engine)
 	o.DrainWait = 500 * time.Millisecond
@@ -112,7 +113,7 @@ func TestForwarderDeliversEverythingOnce(t *testing.T) {
 	if c := found.Ceiling; c == nil || c.RequestsPerSecond <= 0 || c.CPUSecondsPerMillion <= 0 {
 		t.Errorf("the generator's ceiling is %+v", c)
 	}
-	profile, err := os.Stat(profilePath(o.ProfileDir, report.Forwarder, 8))
+	profile, err := os.Stat(filepath.Join(o.ProfileDir, "forwarder-c8.prof"))
 	if err != nil || profile.Size() == 0 {
 		t.Errorf("the forwarder's profile: %v, %v", profile, err)
 	}
@@ -144,12 +145,12 @@ func checkStages(t *testing.T, found *report.Report) {
 	}
 }
 
-func TestSystemThatDoesNotStartIsQuoted(t *testing.T) {
+func TestStartErrorIncludesSystemOutput(t *testing.T) {
 	o := smallThroughput(t, report.Engine)
 	o.EngineFlags = []string{"--no-such-flag"}
 	_, err := Measure(t.Context(), o)
 	if err == nil || !strings.Contains(err.Error(), "no-such-flag") {
-		t.Errorf("Measure returned %v, want what the system wrote", err)
+		t.Errorf("Measure returned %v, want the system's output", err)
 	}
 }
 
@@ -163,30 +164,20 @@ func TestCanceledMeasureEnds(t *testing.T) {
 	}
 }
 
-func TestOptionsRefuseWhatContradicts(t *testing.T) {
-	check := func(name string, change func(*Throughput), want string) {
-		t.Helper()
-		o := smallThroughput(t, report.Forwarder)
-		change(o)
-		if err := o.complete(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want an error with %q", name, err, want)
-		}
+func TestCeilingIgnoresRateAndBatch(t *testing.T) {
+	r := inSession(t, smallOptions(t, report.Forwarder), func(s *session) error {
+		return s.measureCeiling(t.Context(), GeneratorOptions{Connections: 4, Payload: FixedSize(300), Batch: 10, Rate: ConstantRate(5)})
+	})
+	if c := r.Ceiling; c == nil || c.RequestsPerSecond < 100 || c.CPUSecondsPerMillion <= 0 || c.Connections != 4 {
+		t.Errorf("ceiling is %+v", c)
 	}
-	check("unknown system", func(o *Throughput) { o.Systems = []string{"peer"} }, "peer")
-	check("no connections", func(o *Throughput) { o.Connections = []int{64, 0} }, "connections")
-	check("no rounds", func(o *Throughput) { o.Rounds = -1 }, "rounds")
-	check("no duration", func(o *Throughput) { o.Duration = -1 }, "rounds")
-	check("too many hosts", func(o *Throughput) { o.Hosts = maxHosts + 1 }, "hosts")
-	check("no accounts", func(o *Throughput) { o.Accounts = -1 }, "accounts")
-	check("Poisson in a closed loop", func(o *Throughput) { o.Poisson = true }, "rate")
-	check("no queue", func(o *Throughput) { o.QueueRequests = -1 }, "queue")
-	check("no address of the server", func(o *Throughput) { o.Systems = []string{report.Server} }, "URL")
-	check("no key for the server", func(o *Throughput) { o.Systems, o.URL = nil, "http://127.0.0.1:1" }, "key")
-	other := &report.Program{Path: "old/harepost"}
-	check("another build that is not named", func(o *Throughput) { o.Systems = []string{report.Engine, report.Against} }, "needs --against")
-	check("flags of another build that is not named", func(o *Throughput) { o.AgainstFlags = []string{"--x"} }, "needs --against")
-	check("another build without the engine", func(o *Throughput) { o.Against = other }, "needs the engine")
-	check("another build and a running server", func(o *Throughput) {
-		o.Systems, o.Against, o.URL, o.Keys = nil, other, "http://127.0.0.1:1", []string{"key"}
-	}, "--against and --url exclude each other")
+}
+
+func TestMeasureCreatesMissingDir(t *testing.T) {
+	o := smallOptions(t)
+	o.Dir = filepath.Join(o.Dir, "new", "nested")
+	inSession(t, o, func(*session) error {
+		_, err := os.Stat(o.Dir)
+		return err
+	})
 }

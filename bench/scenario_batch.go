@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 
 	"github.com/harepost/harepost/bench/report"
 )
@@ -10,46 +9,30 @@ import (
 // Batch compares the batch API with single sends. The forwarder always gets single sends.
 type Batch struct {
 	Options
-	Traffic
-	Sizes             []int // sends of a batch. Default: 100, 1,000; quick: 100
-	Connections       int   // with batches. Default: 16
-	SingleConnections int   // with single sends. Default: 256
+	Lanes
+	Payload           Sizes `name:"payload" default:"300" help:"Payload size in bytes, as in bench throughput."`
+	Sizes             []int `name:"batch" sep:"," placeholder:"N" full:"100,1000" quick:"100" range:"1..10000" help:"Sends per batch; each value is measured separately."`
+	Connections       int   `name:"connections" default:"16" range:"1..10000" help:"Connections that send batches."`
+	SingleConnections int   `name:"single-connections" default:"256" range:"1..10000" help:"Connections for the comparison with single sends."`
 }
 
+// name implements bench.Scenario.
 func (b *Batch) name() string { return "batch" }
 
+// complete implements bench.Scenario.
 func (b *Batch) complete() error {
 	b.measures(report.Forwarder, report.Engine)
-	if len(b.Sizes) == 0 {
-		b.Sizes = sized(&b.Options, []int{100}, []int{100, 1000})
-	}
 	setDefault(&b.Rounds, sized(&b.Options, 1, 3))
-	setDefault(&b.Connections, 16)
-	setDefault(&b.SingleConnections, 256)
-	for _, size := range b.Sizes {
-		if size < 1 || size > 10_000 {
-			return errors.New("bench: a batch has 1 to 10,000 sends")
-		}
-	}
-	if !b.Rate.IsZero() {
-		return errors.New("bench: batches are measured in a closed loop")
-	}
-	b.defaultPayload()
-	if err := b.Traffic.complete(); err != nil {
-		return err
-	}
-	if err := checkConnections(b.Connections, b.SingleConnections); err != nil {
-		return err
-	}
-	return b.Options.complete()
+	return nil
 }
 
+// play implements bench.Scenario.
 func (b *Batch) play(ctx context.Context, s *session) error {
-	b.describe(s)
+	b.traffic().describe(s)
 	s.set("connections with batches", b.Connections)
 	s.set("connections with single sends", b.SingleConnections)
-	s.note("An answer latency is that of a request, a batch's that of all its sends. Batch 1 is POST /v1/send; the forwarder gets single sends under every load.")
-	if err := s.measureCeiling(ctx, b.plan(&b.Options, "", report.Load{}, b.SingleConnections).generator); err != nil {
+	s.note("Response latency is per request, so it covers a whole batch. Batch 1 uses POST /v1/send. The forwarder always gets single sends.")
+	if err := s.measureCeiling(ctx, b.traffic().plan(&b.Options, "", report.Load{}, b.SingleConnections).generator); err != nil {
 		return err
 	}
 	for _, size := range append([]int{1}, b.Sizes...) {
@@ -67,9 +50,11 @@ func (b *Batch) play(ctx context.Context, s *session) error {
 func (b *Batch) batchPlan(system string, size int) plan {
 	at := report.Load{Axis: "batch", Value: float64(size), Unit: "sends"}
 	if size == 1 || system == report.Forwarder || system == report.Direct {
-		return b.plan(&b.Options, system, at, b.SingleConnections)
+		return b.traffic().plan(&b.Options, system, at, b.SingleConnections)
 	}
-	p := b.plan(&b.Options, system, at, b.Connections)
+	p := b.traffic().plan(&b.Options, system, at, b.Connections)
 	p.generator.Batch = size
 	return p
 }
+
+func (b *Batch) traffic() *Traffic { return &Traffic{Lanes: b.Lanes, Payload: b.Payload} }

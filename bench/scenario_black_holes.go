@@ -14,37 +14,22 @@ import (
 // and beside as many that do. The third separates the cost of the load from that of the holes.
 type BlackHoles struct {
 	Options
-	Healthy     float64 // healthy sends a second. Default: 500; quick: 150
-	Times       float64 // how many times as many go to the black holes. Default: 10
-	Holes       int     // black holes, each a host of its own. Default: 999
-	Delivery    string  // policy of what goes to them. Default: none; quick: attempts end after 3 s
-	Connections int     // of each generator. Default: 64
-	Restart     bool    // the engine is killed while the holes are full, and the healthy lane measured after it once more
+	Healthy     float64 `name:"healthy-rate" placeholder:"N" full:"500" quick:"150" range:"1.." help:"Sends per second to the healthy host."`
+	Times       float64 `name:"times" default:"10" help:"Rate to the black holes, as a multiple of --healthy-rate."`
+	Delivery    string  `name:"delivery" placeholder:"JSON" quick:"{\"timeout_ms\":3000}" help:"Delivery policy of the sends to the black holes."`
+	Holes       int     `name:"holes" default:"999" range:"1..1048576" help:"Hosts that never respond."`
+	Restart     bool    `name:"restart" help:"Also kill and restart the server while the black holes have a backlog, and measure the healthy host again."`
+	Connections int     `name:"connections" default:"64" range:"1..10000" help:"Connections of each generator."`
 }
 
+// name implements bench.Scenario.
 func (b *BlackHoles) name() string { return "black-holes" }
 
+// complete implements bench.Scenario.
 func (b *BlackHoles) complete() error {
-	setDefault(&b.Healthy, sized(&b.Options, 150.0, 500))
-	setDefault(&b.Times, 10)
-	setDefault(&b.Holes, 999)
-	setDefault(&b.Delivery, sized(&b.Options, `{"timeout_ms":3000}`, ""))
-	setDefault(&b.Connections, 64)
 	setDefault(&b.Duration, sized(&b.Options, 6*time.Second, 40*time.Second))
 	setDefault(&b.Rounds, sized(&b.Options, 1, 3))
-	if b.Holes < 1 || b.Holes > maxReceiverHosts {
-		return fmt.Errorf("bench: %d black holes, want 1 to %d", b.Holes, maxReceiverHosts)
-	}
-	if err := atLeast(1, map[string]float64{"the healthy rate": b.Healthy, "that of the black holes": b.Healthy * b.Times}); err != nil {
-		return err
-	}
-	if err := checkConnections(b.Connections); err != nil {
-		return err
-	}
-	if err := engineOnly(&b.Options); err != nil {
-		return err
-	}
-	return b.Options.complete()
+	return errors.Join(atLeast("--healthy-rate × --times", b.Healthy*b.Times, 1), engineOnly(&b.Options))
 }
 
 func (b *BlackHoles) loads() (alone, beside, holes report.Load) {
@@ -54,11 +39,12 @@ func (b *BlackHoles) loads() (alone, beside, holes report.Load) {
 	return alone, beside, holes
 }
 
+// play implements bench.Scenario.
 func (b *BlackHoles) play(ctx context.Context, s *session) error {
 	s.set("healthy", fmt.Sprintf("%g sends/s to 1 host", b.Healthy))
 	s.set("black holes", fmt.Sprintf("%g sends/s to %d hosts that never answer", b.Healthy*b.Times, b.Holes))
 	s.set("policy of what goes to them", cmp.Or(b.Delivery, "the default"))
-	s.note("When the load has ended, the black holes begin to answer, so that every send can be told to have arrived. A healthy one that had waited until then counts with that time.")
+	s.note("After the load, the black holes start to respond so that every send can be accounted for. A healthy send that was blocked until then counts with its full latency.")
 	alone, beside, holes := b.loads()
 	healthy := flow{generator: openLoop(b.Healthy, b.Connections)}
 	hole := flow{
@@ -84,16 +70,16 @@ func (b *BlackHoles) play(ctx context.Context, s *session) error {
 	var held, inTime []float64
 	for number = 1; number <= b.Rounds; number++ {
 		healthy.at = alone
-		if _, err := s.together(ctx, number, []flow{healthy}, nil); err != nil {
+		if _, err := together(ctx, s, number, []flow{healthy}, nil); err != nil {
 			return err
 		}
 		healthy.at = beside
-		both, err := s.together(ctx, number, []flow{healthy, hole}, nil)
+		both, err := together(ctx, s, number, []flow{healthy, hole}, nil)
 		if err != nil {
 			return err
 		}
 		healthy.at = b.besideResponding()
-		if _, err := s.together(ctx, number, []flow{healthy, busy}, nil); err != nil {
+		if _, err := together(ctx, s, number, []flow{healthy, busy}, nil); err != nil {
 			return err
 		}
 		held = append(held, mostOf(both[1].timeline, report.Open))
@@ -103,12 +89,12 @@ func (b *BlackHoles) play(ctx context.Context, s *session) error {
 		s.report.Rounds = append(s.report.Rounds, *r)
 	}
 	if b.Restart {
-		s.besideAlone("healthy arrival p99, after a restart with full holes against alone", b.again(), alone, percentile(latencyArrival, 99))
+		addSlowdown(s, "healthy arrival p99, after a restart with full holes against alone", b.again(), alone, percentile(latencyArrival, 99))
 	}
-	s.besideAlone("healthy arrival p99, beside black holes against alone", beside, alone, percentile(latencyArrival, 99))
-	s.besideAlone("healthy arrival p99, beside black holes against beside responding hosts", beside, b.besideResponding(), percentile(latencyArrival, 99))
-	s.besideAlone("healthy arrival p50, beside black holes against alone", beside, alone, percentile(latencyArrival, 50))
-	s.besideAlone("healthy answer p99, beside black holes against alone", beside, alone, percentile(latencyAnswer, 99))
+	addSlowdown(s, "healthy arrival p99, beside black holes against alone", beside, alone, percentile(latencyArrival, 99))
+	addSlowdown(s, "healthy arrival p99, beside black holes against beside responding hosts", beside, b.besideResponding(), percentile(latencyArrival, 99))
+	addSlowdown(s, "healthy arrival p50, beside black holes against alone", beside, alone, percentile(latencyArrival, 50))
+	addSlowdown(s, "healthy answer p99, beside black holes against alone", beside, alone, percentile(latencyAnswer, 99))
 	s.find("share of the healthy that had arrived at the end of the load", median(inTime), "", report.Higher)
 	s.find("most connections held by black holes", median(held), "", report.Neither)
 	return nil
@@ -135,7 +121,7 @@ func (b *BlackHoles) restarted(ctx context.Context, s *session, f *flowing, numb
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, own.receiver.close()) }()
-	lane := s.prepare(flow{at: b.again(), generator: openLoop(b.Healthy, b.Connections)}, own)
+	lane := prepareFlow(s, flow{at: b.again(), generator: openLoop(b.Healthy, b.Connections)}, own)
 	if err := lane.load(ctx, func(report.Sample) {}); err != nil {
 		return nil, err
 	}
@@ -144,12 +130,4 @@ func (b *BlackHoles) restarted(ctx context.Context, s *session, f *flowing, numb
 	}
 	s.progress.round(lane.round)
 	return &lane.round, nil
-}
-
-// mostOf returns the maximum of a metric in a timeline.
-func mostOf(samples []report.Sample, name string) (most float64) {
-	for _, s := range samples {
-		most = max(most, s.Values[name])
-	}
-	return most
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -19,19 +18,20 @@ import (
 // the capacity of three machines.
 type Cluster struct {
 	Options
-	Traffic           // its Rate is that of the open loop. Default: 1,000/s; quick: 200/s
-	Connections []int // of the closed loops. Default: 256, 64; quick: 32
-	Failovers   int   // of the node that leads; negative: none. Default: 10; quick: 1
-
-	EntryBytes []Bytes // --cluster-entry-bytes to compare
-	InFlight   []int   // --cluster-entries-in-flight to compare
+	Traffic
+	Connections []int   `name:"connections" sep:"," placeholder:"N" full:"256,64" quick:"32" range:"1..10000" help:"Connections of the closed loops; each value is measured separately."`
+	Failovers   int     `name:"failovers" placeholder:"N" help:"How many times to kill the leader; negative for never. Default: 10; with --quick 1."`
+	EntryBytes  []Bytes `name:"entry-bytes" sep:"," placeholder:"SIZE" help:"Compare these values of --cluster-entry-bytes, such as 16KiB,2MiB, with the default. The open loop and the failovers then run only with --rate and --failovers."`
+	InFlight    []int   `name:"in-flight" sep:"," placeholder:"N" help:"Compare these values of --cluster-entries-in-flight. With --entry-bytes, every combination is measured."`
 }
 
+// name implements bench.Scenario.
 func (c *Cluster) name() string { return "cluster" }
 
+// complete implements bench.Scenario.
 func (c *Cluster) complete() error {
 	if c.URL != "" {
-		return errors.New("bench: a cluster is started for the scenario, and a URL names one that runs")
+		return errors.New("bench: this scenario starts its own cluster: remove --url")
 	}
 	if c.compares() {
 		c.measures(report.Cluster)
@@ -44,22 +44,12 @@ func (c *Cluster) complete() error {
 		}
 	}
 	if !slices.Contains(c.Systems, report.Cluster) {
-		return fmt.Errorf("bench: no cluster is among %v", c.Systems)
-	}
-	if len(c.Connections) == 0 {
-		c.Connections = sized(&c.Options, []int{32}, []int{256, 64})
+		return fmt.Errorf("bench: --systems is %v, but must include cluster", c.Systems)
 	}
 	if c.Failovers > 1000 {
-		return fmt.Errorf("bench: %d failovers, want 1,000 at most", c.Failovers)
+		return fmt.Errorf("bench: --failovers is %d, want at most 1,000", c.Failovers)
 	}
-	c.defaultPayload()
-	if err := c.Traffic.complete(); err != nil {
-		return err
-	}
-	if err := checkConnections(c.Connections...); err != nil {
-		return err
-	}
-	return c.Options.complete()
+	return c.check()
 }
 
 // compares reports whether the run compares cluster settings.
@@ -67,9 +57,7 @@ func (c *Cluster) compares() bool { return len(c.EntryBytes)+len(c.InFlight) > 0
 
 // plans returns a plan for each system and for each combination of settings.
 func (c *Cluster) plans(at report.Load, connections int) (plans []plan) {
-	for _, system := range c.Systems {
-		plans = append(plans, c.plan(&c.Options, system, at, connections))
-	}
+	plans = c.Traffic.plans(&c.Options, at, connections)
 	if !c.compares() {
 		return plans
 	}
@@ -107,11 +95,12 @@ func entrySetting(size Bytes, inFlight int) (name string, flags []string) {
 	return fmt.Sprintf("%s×%d", size, inFlight), flags
 }
 
+// play implements bench.Scenario.
 func (c *Cluster) play(ctx context.Context, s *session) error {
 	c.describe(s)
-	s.note("Three nodes and the generator and the receiver share this machine. Sends go to the node that leads.")
+	s.note("The three nodes, the generator and the receiver share this machine. Sends go to the leader.")
 	if c.compares() {
-		s.note("A system that is named by the size of an entry, the number of entries in flight, or both as in 64KiB×2, is three nodes with these settings; cluster is three nodes with those that they have by default.")
+		s.note("A name such as 64KiB×2 means a cluster with that entry size and number of entries in flight. The system named cluster has the defaults.")
 	}
 	if err := s.measureCeiling(ctx, c.plan(&c.Options, "", report.Load{}, c.Connections[0]).generator); err != nil {
 		return err
@@ -128,7 +117,7 @@ func (c *Cluster) play(ctx context.Context, s *session) error {
 		c.findShares(s, at)
 	}
 	if !c.Rate.IsZero() {
-		rate := report.Load{Axis: "rate", Unit: "/s", Value: c.Rate.steps[0]}
+		rate := report.Load{Axis: "rate", Unit: "/s", Value: c.Rate.Steps()[0]}
 		if err := s.interleave(ctx, c.plans(rate, c.Connections[0])...); err != nil {
 			return err
 		}
@@ -140,14 +129,8 @@ func (c *Cluster) play(ctx context.Context, s *session) error {
 func (c *Cluster) findShares(s *session, at report.Load) {
 	one, three := s.rounds(report.Engine, at), s.rounds(report.Cluster, at)
 	for _, of := range []struct{ name, rate string }{{"accepted/s", report.AcceptedRate}, {"delivered/s", report.DeliveredRate}} {
-		var shares []float64
-		for i := range min(len(one), len(three)) {
-			if alone := one[i].Values[of.rate]; alone > 0 {
-				shares = append(shares, three[i].Values[of.rate]/alone)
-			}
-		}
-		if len(shares) > 0 {
-			s.find(fmt.Sprintf("%s of three nodes, against one, %s", of.name, at), median(shares), "×", report.Higher)
+		if shares := pairedRatios(three, one, metricOf(of.rate)); len(shares) > 0 {
+			addRatio(s, fmt.Sprintf("%s of three nodes, against one, %s", of.name, at), report.Higher, shares)
 		}
 	}
 }
@@ -159,36 +142,14 @@ func (c *Cluster) failOver(ctx context.Context, s *session) (err error) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	dir, err := os.MkdirTemp(c.Dir, "bench-*")
-	if err != nil {
-		return fmt.Errorf("bench: make a directory: %w", err)
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	target, err := startPart(ctx, c.Child, roleReceiver, ReceiverOptions{Targets: 1})
+	st, err := newStage(ctx, s.options, stageOptions{system: report.Cluster})
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, target.close()) }()
-	var ready receiverReady
-	if err := target.hear("start", &ready); err != nil {
-		return err
-	}
-	nodes, err := openCluster(c.Options, dir)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, stopServer(nodes.Stop)) }()
-	leader, err := readyCluster(ctx, nodes)
-	if err != nil {
-		return err
-	}
-	keys, err := createAccounts(ctx, leader, 1)
-	if err != nil {
-		return err
-	}
+	defer func() { err = errors.Join(err, st.close()) }()
 	var took []time.Duration
 	for range c.Failovers {
-		d, err := failOver(ctx, nodes, keys[0], ready.Targets[0])
+		d, err := st.system.failOver(ctx, st.targets[0])
 		if err != nil {
 			return err
 		}

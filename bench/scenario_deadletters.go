@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,28 +19,19 @@ import (
 // DeadLetters creates dead letters, counts them, replays half, cancels the replay and purges the
 // rest. Each phase is a round that shows the effect on concurrent fresh sends.
 type DeadLetters struct {
-	Options
-	Count      int // dead letters. Default: 1,000,000; quick: 20,000
-	ReplayRate int // a second. Default: 5,000
-	FreshRate  int // fresh sends a second beside all that. Default: 1,000
-
-	// Alone is how long the fresh sends are measured alone. Default: 10 s; quick: 3 s.
-	Alone time.Duration
+	Options    `kong:"-"`    // only the Basics apply, and the command declares those
+	Count      int           `name:"count" placeholder:"N" full:"1000000" quick:"20000" range:"100..67108864" help:"Dead letters to create."`
+	ReplayRate int           `name:"replay-rate" default:"5000" range:"1.." help:"Replays per second."`
+	FreshRate  int           `name:"fresh-rate" default:"1000" range:"1.." help:"Fresh sends per second during all phases."`
+	Alone      time.Duration `name:"alone" placeholder:"DURATION" full:"10s" quick:"3s" help:"How long to measure the fresh sends alone."`
 }
 
+// name implements bench.Scenario.
 func (d *DeadLetters) name() string { return "dead-letters" }
 
+// complete implements bench.Scenario.
 func (d *DeadLetters) complete() error {
-	d.Systems = []string{report.Engine}
-	setDefault(&d.Count, sized(&d.Options, 20_000, 1_000_000))
-	setDefault(&d.ReplayRate, 5000)
-	setDefault(&d.FreshRate, 1000)
-	setDefault(&d.Alone, sized(&d.Options, 3*time.Second, 10*time.Second))
-	if d.Count < 100 || d.Count > maxSends || d.ReplayRate < 1 || d.FreshRate < 1 {
-		return fmt.Errorf("bench: %d dead letters, %d replays and %d sends a second: must be positive, and at least 100 dead letters",
-			d.Count, d.ReplayRate, d.FreshRate)
-	}
-	return d.Options.complete()
+	return engineOnly(&d.Options)
 }
 
 // aftermath is the state of one run of DeadLetters.
@@ -63,6 +52,7 @@ type aftermath struct {
 	done       int64 // replays, as the engine counts them
 }
 
+// play implements bench.Scenario.
 func (d *DeadLetters) play(ctx context.Context, s *session) (err error) {
 	s.set("dead letters", d.Count)
 	s.set("replays", fmt.Sprintf("%d/s", d.ReplayRate))
@@ -70,7 +60,7 @@ func (d *DeadLetters) play(ctx context.Context, s *session) (err error) {
 	s.withoutBreakers()
 	dir, err := os.MkdirTemp(d.Dir, "bench-*")
 	if err != nil {
-		return fmt.Errorf("make a directory: %w", err)
+		return fmt.Errorf("create a data directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	a := &aftermath{o: d, session: s, seen: harness.NewSequenceSet()}
@@ -79,15 +69,16 @@ func (d *DeadLetters) play(ctx context.Context, s *session) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, a.target.close()) }()
-	if a.engine, err = startEngine(ctx, report.Engine, s.options, 1, dir); err != nil {
+	if a.engine, err = startEngine(ctx, report.Engine, s.options.config(), 1, dir); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, a.engine.stop()) }()
-	h := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
-	defer h.CloseIdleConnections()
-	if a.client, err = client.New(a.engine.url, a.engine.keys[0], client.Options{HTTPClient: h}); err != nil {
+	c, closeClient, err := a.engine.client()
+	if err != nil {
 		return err
 	}
+	defer closeClient()
+	a.client = c
 	return a.play(ctx)
 }
 
@@ -163,52 +154,17 @@ func (a *aftermath) find(name string, took time.Duration) {
 	a.session.progress.line("%s took %.1f s", name, took.Seconds())
 }
 
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // fill sends batches until Count deliveries are dead.
 func (a *aftermath) fill(ctx context.Context) error {
-	const lines = 2000
-	to := "http://" + a.target.listeners[0].Addr().String() + "/dead"
-	var next atomic.Int64
-	var posting sync.WaitGroup
-	errs := make(chan error, 4)
-	for range cap(errs) {
-		posting.Go(func() {
-			for {
-				first := int(next.Add(lines)) - lines
-				if first >= a.o.Count {
-					return
-				}
-				if err := a.postDead(ctx, to, first, min(first+lines, a.o.Count)); err != nil {
-					errs <- err
-					return
-				}
-			}
-		})
-	}
-	posting.Wait()
-	select {
-	case err := <-errs:
-		return err
-	default:
-	}
-	return a.until(ctx, "everything is dead", func() (bool, error) { return a.none(ctx, "queued", "retrying") })
-}
-
-// postDead sends one batch, again and again what of it was refused for now.
-func (a *aftermath) postDead(ctx context.Context, to string, first, end int) error {
-	return sendUntilTaken(ctx, a.client, first, end, 100*time.Millisecond, func(b []byte, n uint32) []byte {
+	to := "http://" + a.target.addr(0) + "/dead"
+	f := newFiller(a.client, a.o.Count, func(b []byte, n uint32) []byte {
 		return fmt.Appendf(b, `{"target":%q,"body":"%d","delivery":{"max_attempts":1}}`+"\n", to, n)
 	})
+	f.eager = true
+	if err := f.fill(ctx); err != nil {
+		return err
+	}
+	return a.until(ctx, "all deliveries are dead letters", func() (bool, error) { return a.none(ctx, "queued", "retrying") })
 }
 
 // none reports whether the account has no delivery in these statuses.
@@ -228,15 +184,10 @@ const deadLetterWait = 15 * time.Minute
 func (a *aftermath) until(ctx context.Context, what string, ok func() (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, deadLetterWait)
 	defer cancel()
-	for {
-		done, err := ok()
-		if err != nil || done {
-			return err
-		}
-		if err := pause(ctx, 50*time.Millisecond); err != nil {
-			return fmt.Errorf("wait until %s: %w", what, err)
-		}
+	if err := poll(ctx, ok); err != nil {
+		return fmt.Errorf("wait until %s: %w", what, err)
 	}
+	return nil
 }
 
 func (a *aftermath) replayHalf(ctx context.Context) error {

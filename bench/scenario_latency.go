@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/bench/report"
@@ -14,64 +15,45 @@ import (
 // (default 2,000/s), and then at several percentages of the system's saturation rate.
 type Latency struct {
 	Options
-	Traffic     // its Rate is the fixed one. Default: 2,000/s
-	Connections int
-	// OverloadConnections are those of the points beyond saturation. There are
-	// many, since a client that holds back sheds load in the system's place.
-	// Default: 4,000; quick: 1,000
-	OverloadConnections int
-	// Saturation is the rate at which the system is saturated. Default: measured,
-	// in a closed loop with Connections.
-	Saturation float64
-	Shares     []float64 // percent of it. Default: 1, 10, 50, 80, 95, 120; quick: 10, 80, 120
+	Traffic
+	Connections         int       `name:"connections" default:"256" range:"1..10000" help:"Connections of the generator, which limit the requests in flight."`
+	OverloadConnections int       `name:"overload-connections" placeholder:"N" full:"4000" quick:"1000" range:"1..10000" help:"Connections above saturation. With too few, the generator throttles the load instead of the server."`
+	Saturation          float64   `name:"saturation" placeholder:"RATE" range:"0.." help:"Sends per second at which the system is saturated. Default: measured in a closed loop."`
+	Shares              []float64 `name:"shares" sep:"," placeholder:"PERCENT" full:"1,10,50,80,95,120" quick:"10,80,120" help:"Percentages of the saturation rate to measure at."`
 }
 
+// name implements bench.Scenario.
 func (l *Latency) name() string { return "latency" }
 
+// complete implements bench.Scenario.
 func (l *Latency) complete() error {
 	l.measures(report.Direct, report.Engine)
 	if l.measured() == "" {
-		return fmt.Errorf("bench: latency is that of the engine or of a server, and none is among %v", l.Systems)
+		return fmt.Errorf("bench: --systems is %v, but must include engine or server", l.Systems)
+	}
+	if slices.ContainsFunc(l.Shares, func(share float64) bool { return !(share > 0 && share <= 1000) }) {
+		return errors.New("bench: --shares must be above 0 and at most 1,000")
 	}
 	if l.Rate.IsZero() {
 		l.Rate = ConstantRate(2000)
 	}
-	setDefault(&l.Connections, 256)
-	setDefault(&l.OverloadConnections, sized(&l.Options, 1000, 4000))
 	setDefault(&l.Rounds, sized(&l.Options, 1, 3))
-	setDefault(&l.Warmup, sized(&l.Options, 300*time.Millisecond, 2*time.Second))
+	setDefault(&l.Warmup, new(sized(&l.Options, 300*time.Millisecond, 2*time.Second)))
 	setDefault(&l.Duration, sized(&l.Options, time.Second, 10*time.Second))
-	if len(l.Shares) == 0 {
-		l.Shares = sized(&l.Options, []float64{10, 80, 120}, []float64{1, 10, 50, 80, 95, 120})
-	}
-	for _, share := range l.Shares {
-		if !(share > 0 && share <= 1000) {
-			return errors.New("bench: shares of the saturation are above 0 and at most 1,000 percent")
-		}
-	}
-	if l.Saturation < 0 {
-		return errors.New("bench: the rate of saturation must not be negative")
-	}
-	l.defaultPayload()
-	if err := l.Traffic.complete(); err != nil {
-		return err
-	}
-	if err := checkConnections(l.Connections, l.OverloadConnections); err != nil {
-		return err
-	}
-	return l.Options.complete()
+	return nil
 }
 
+// play implements bench.Scenario.
 func (l *Latency) play(ctx context.Context, s *session) error {
 	l.describe(s)
 	s.set("connections", l.Connections)
 	s.set("connections beyond saturation", l.OverloadConnections)
-	s.note("What is due while all connections wait for answers waits in the generator, and its waiting is in its latency. A client with more connections would have the server hold or refuse it.")
+	s.note("When all connections are busy, sends queue in the generator and that time counts as latency. With more connections, the server would delay or refuse them instead.")
 	if err := s.measureCeiling(ctx, l.plan(&l.Options, "", report.Load{}, l.Connections).generator); err != nil {
 		return err
 	}
-	fixed := report.Load{Axis: "rate", Unit: "/s", Value: l.Rate.steps[0]}
-	if len(l.Rate.steps) > 1 {
+	fixed := report.Load{Axis: "rate", Unit: "/s", Value: l.Rate.Steps()[0]}
+	if len(l.Rate.Steps()) > 1 {
 		fixed = report.Load{Axis: "rate", Variant: l.Rate.String() + "/s"}
 	}
 	if err := l.at(ctx, s, fixed, l.Rate, l.Connections); err != nil {
@@ -98,12 +80,9 @@ func (l *Latency) play(ctx context.Context, s *session) error {
 
 // at measures every system at a rate.
 func (l *Latency) at(ctx context.Context, s *session, load report.Load, rate Rate, connections int) error {
-	var plans []plan
-	for _, system := range l.Systems {
-		p := l.plan(&l.Options, system, load, connections)
-		p.generator.Rate = rate
-		plans = append(plans, p)
-	}
+	t := l.Traffic
+	t.Rate = rate
+	plans := t.plans(&l.Options, load, connections)
 	return s.interleave(ctx, plans...)
 }
 

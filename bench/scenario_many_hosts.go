@@ -11,30 +11,22 @@ import (
 // ManyHosts spreads a closed loop over so many destinations that each is rarely used.
 type ManyHosts struct {
 	Options
-	Hosts       int  // Default: 100,000; quick: 2,000
-	HTTPS       bool // instead of http
-	Addresses   bool // the hosts have addresses and no names
-	Connections int  // of the generator, a closed loop. Default: 256; quick: 64
+	Hosts       int  `name:"hosts" placeholder:"N" full:"100000" quick:"2000" range:"1..1048576" help:"Destinations."`
+	HTTPS       bool `name:"https" help:"Deliver over HTTPS, with certificates that the benchmark creates."`
+	Addresses   bool `name:"addresses" help:"Use IP addresses as targets, instead of names from the benchmark's name server."`
+	Connections int  `name:"connections" placeholder:"N" full:"256" quick:"64" range:"1..10000" help:"Connections of the generator, which runs a closed loop."`
 }
 
+// name implements bench.Scenario.
 func (m *ManyHosts) name() string { return "many-hosts" }
 
+// complete implements bench.Scenario.
 func (m *ManyHosts) complete() error {
-	setDefault(&m.Hosts, sized(&m.Options, 2000, 100_000))
-	setDefault(&m.Connections, sized(&m.Options, 64, 256))
 	setDefault(&m.Duration, sized(&m.Options, 4*time.Second, time.Minute))
-	if m.Hosts < 1 || m.Hosts > maxReceiverHosts {
-		return fmt.Errorf("bench: %d hosts, want 1 to %d", m.Hosts, maxReceiverHosts)
-	}
-	if err := checkConnections(m.Connections); err != nil {
-		return err
-	}
-	if err := engineOnly(&m.Options); err != nil {
-		return err
-	}
-	return m.Options.complete()
+	return engineOnly(&m.Options)
 }
 
+// play implements bench.Scenario.
 func (m *ManyHosts) play(ctx context.Context, s *session) error {
 	receiver, scheme := ReceiverOptions{Hosts: m.Hosts, Names: !m.Addresses}, "http"
 	if m.HTTPS {
@@ -51,7 +43,7 @@ func (m *ManyHosts) play(ctx context.Context, s *session) error {
 		system: report.Engine, load: at, accounts: 1, receiver: receiver,
 		generator: GeneratorOptions{
 			Connections: m.Connections, Payload: FixedSize(300),
-			Warmup: m.Warmup, Duration: m.Duration,
+			Warmup: *m.Warmup, Duration: m.Duration,
 		},
 	})
 	if err != nil {
@@ -59,7 +51,7 @@ func (m *ManyHosts) play(ctx context.Context, s *session) error {
 	}
 	rounds := s.rounds(report.Engine, at)
 	number := func(name string) float64 {
-		return medianOf(rounds, func(r report.Round) float64 { return r.Values[name] })
+		return medianOf(rounds, metricOf(name))
 	}
 	s.find("deliveries to each host", number(report.Arrived)/float64(m.Hosts), "", report.Neither)
 	most := func(name string) float64 {

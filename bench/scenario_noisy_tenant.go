@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/harepost/harepost/bench/report"
@@ -12,41 +13,25 @@ import (
 // contention for the CPUs from interference inside the engine.
 type NoisyTenant struct {
 	Options
-	Accounts         int     // quiet ones. Default: 10
-	Quiet            float64 // sends a second of each of them. Default: 50; quick: 20
-	QuietConnections int     // of all of them. Default: 16
-	Times            float64 // how many times as much the noisy account sends. Default: 100
-	NoisyConnections int     // Default: 64
-	Flood            int     // connections of the flood, a closed loop. Default: 256; quick: 64
+	Accounts         int     `name:"quiet-accounts" default:"10" range:"1..10000" help:"Quiet accounts."`
+	Quiet            float64 `name:"quiet-rate" placeholder:"N" full:"50" quick:"20" help:"Sends per second of each quiet account."`
+	QuietConnections int     `name:"quiet-connections" default:"16" range:"1..10000" help:"Connections shared by the quiet accounts."`
+	Times            float64 `name:"times" default:"100" help:"Rate of the noisy account, as a multiple of --quiet-rate."`
+	NoisyConnections int     `name:"noisy-connections" default:"64" range:"1..10000" help:"Connections of the noisy account."`
+	Flood            int     `name:"flood-connections" placeholder:"N" full:"256" quick:"64" range:"1..10000" help:"Connections of the noisy account when it sends as fast as it can."`
 }
 
+// name implements bench.Scenario.
 func (n *NoisyTenant) name() string { return "noisy-tenant" }
 
+// complete implements bench.Scenario.
 func (n *NoisyTenant) complete() error {
-	setDefault(&n.Accounts, 10)
-	setDefault(&n.Quiet, sized(&n.Options, 20.0, 50))
-	setDefault(&n.QuietConnections, 16)
-	setDefault(&n.Times, 100)
-	setDefault(&n.NoisyConnections, 64)
-	setDefault(&n.Flood, sized(&n.Options, 64, 256))
 	setDefault(&n.Rounds, sized(&n.Options, 1, 3))
-	if n.Accounts < 1 || n.Accounts > maxQuietAccounts {
-		return fmt.Errorf("bench: %d quiet accounts, want 1 to %d", n.Accounts, maxQuietAccounts)
-	}
-	if err := atLeast(1, map[string]float64{"the quiet rate": n.Quiet * float64(n.Accounts), "the noisy rate": n.Quiet * n.Times}); err != nil {
-		return err
-	}
-	if err := checkConnections(n.QuietConnections, n.NoisyConnections, n.Flood); err != nil {
-		return err
-	}
-	if err := engineOnly(&n.Options); err != nil {
-		return err
-	}
-	return n.Options.complete()
+	return errors.Join(
+		atLeast("--quiet-rate × --quiet-accounts", n.Quiet*float64(n.Accounts), 1),
+		atLeast("--quiet-rate × --times", n.Quiet*n.Times, 1),
+		engineOnly(&n.Options))
 }
-
-// maxQuietAccounts bounds the accounts that are made for each round.
-const maxQuietAccounts = 10_000
 
 // quietBeside labels the rounds of the quiet accounts.
 func (n *NoisyTenant) quietBeside(what string) report.Load {
@@ -81,16 +66,17 @@ type noise struct {
 	flows []flow
 }
 
+// play implements bench.Scenario.
 func (n *NoisyTenant) play(ctx context.Context, s *session) error {
 	s.set("quiet accounts", fmt.Sprintf("%d, %g sends/s each", n.Accounts, n.Quiet))
 	s.set("noisy account", fmt.Sprintf("%g sends/s", n.Quiet*n.Times))
 	s.set("flood", fmt.Sprintf("one account, a closed loop of %d connections", n.Flood))
-	s.note("The noise elsewhere takes a forwarder as many sends as the noisy account gives the engine: what the quiet accounts notice of it is the processors and the disk they share with it, not the engine.")
+	s.note("\"Noise elsewhere\" sends the noisy load to a forwarder instead of the engine. It shows the effect of sharing only the machine.")
 	noises := n.noises()
 	for number := 1; number <= n.Rounds; number++ {
 		for _, noise := range noises {
 			quiet := flow{at: n.quietBeside(noise.quiet), accounts: n.Accounts, generator: openLoop(n.Quiet*float64(n.Accounts), n.QuietConnections)}
-			if _, err := s.together(ctx, number, append([]flow{quiet}, noise.flows...), nil); err != nil {
+			if _, err := together(ctx, s, number, append([]flow{quiet}, noise.flows...), nil); err != nil {
 				return err
 			}
 		}
@@ -99,12 +85,12 @@ func (n *NoisyTenant) play(ctx context.Context, s *session) error {
 	for _, noise := range noises[1:] {
 		for _, latency := range []string{latencyAnswer, latencyArrival} {
 			name := fmt.Sprintf("quiet %s p99, %s against alone", latency, noise.quiet)
-			s.besideAlone(name, n.quietBeside(noise.quiet), alone, percentile(latency, 99))
+			addSlowdown(s, name, n.quietBeside(noise.quiet), alone, percentile(latency, 99))
 		}
 	}
 	for _, latency := range []string{latencyAnswer, latencyArrival} {
 		name := fmt.Sprintf("quiet %s p99, %s against %s", latency, noises[2].quiet, noises[1].quiet)
-		s.besideAlone(name, n.quietBeside(noises[2].quiet), n.quietBeside(noises[1].quiet), percentile(latency, 99))
+		addSlowdown(s, name, n.quietBeside(noises[2].quiet), n.quietBeside(noises[1].quiet), percentile(latency, 99))
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/harepost/harepost/bench/report"
@@ -15,64 +14,39 @@ import (
 // has a constant load throughout.
 type Outage struct {
 	Options
-	Rate        float64       // sends a second until it is back. Default: 2,000; quick: 300
-	Before      time.Duration // of load, after the warm-up. Default: 10 s; quick: 2 s
-	Away        time.Duration // Default: 60 s; quick: 3 s
-	Capacity    float64       // attempts a second it takes once it is back. Default: a quarter of Rate
-	Excess      string        // what becomes of more: a status, or slow. Default: 503
-	Back        string        // behaviour once it is back, see behaviour, instead of Capacity and Excess
-	KeepSending bool          // the load continues once it is back, until the end of After
-	After       time.Duration // of the other host's load, once it is back. Default: 1.5 times what the capacity needs
-	Beside      float64       // sends a second to the other host. Default: 200; quick: 50
-	How         string        // behaviour while it is away, see behaviour. Default: down, which refuses
-	Delivery    string        // policy. Default: 25 attempts, 10 s apart at most; quick: 1 s
-	Connections int           // of each generator. Default: 64
+	Rate        float64       `name:"rate" placeholder:"N" full:"2000" quick:"300" range:"1.." help:"Sends per second until the outage ends."`
+	Before      time.Duration `name:"before" placeholder:"DURATION" full:"10s" quick:"2s" range:"100ms.." help:"Length of the load before the outage."`
+	Away        time.Duration `name:"away" placeholder:"DURATION" full:"60s" quick:"3s" range:"100ms.." help:"Length of the outage."`
+	Capacity    float64       `name:"capacity" placeholder:"N" range:"1.." help:"Attempts per second that the receiver accepts after the outage. Default: a quarter of --rate."`
+	Excess      string        `name:"excess" default:"503" help:"Response to attempts above --capacity: a status from 400 to 599, or slow to delay them."`
+	After       time.Duration `name:"after" placeholder:"DURATION" range:"100ms.." help:"How long the other host's load continues after the outage. Default: 1.5 times the drain time at --capacity; with --back, the same as --away."`
+	Back        string        `name:"back" placeholder:"BEHAVIOUR" help:"Behaviour after the outage, instead of --capacity and --excess: fail=0.125:503 fails an eighth of the attempts, delay=100ms delays them."`
+	KeepSending bool          `name:"keep-sending" help:"Keep sending to the receiver after the outage, for the time of --after."`
+	Beside      float64       `name:"beside-rate" placeholder:"N" full:"200" quick:"50" range:"1.." help:"Sends per second to another host throughout."`
+	How         string        `name:"how" default:"down" help:"Behaviour during the outage: down (refuses connections), fail=1:503, fail=1:hole (never responds), fail=1:reset, delay=5s, …"`
+	Delivery    string        `name:"delivery" placeholder:"JSON" full:"{\"max_attempts\":25,\"max_delay_ms\":10000}" quick:"{\"max_attempts\":25,\"base_delay_ms\":200,\"max_delay_ms\":1000,\"timeout_ms\":1000}" help:"Delivery policy of the sends."`
+	Connections int           `name:"connections" default:"64" range:"1..10000" help:"Connections of each generator."`
 }
 
+// name implements bench.Scenario.
 func (o *Outage) name() string { return "outage" }
 
+// complete implements bench.Scenario.
 func (o *Outage) complete() error {
-	setDefault(&o.Rate, sized(&o.Options, 300.0, 2000))
-	setDefault(&o.Before, sized(&o.Options, 2*time.Second, 10*time.Second))
-	setDefault(&o.Away, sized(&o.Options, 3*time.Second, time.Minute))
+	if o.Duration != 0 {
+		return errors.New("bench: an outage has no --duration: use --before, --away and --after")
+	}
 	setDefault(&o.Capacity, o.Rate/4)
-	setDefault(&o.Excess, "503")
 	if o.Back != "" {
 		setDefault(&o.After, o.Away)
 	}
 	setDefault(&o.After, time.Duration(1.5*o.Rate/max(o.Capacity, 0.1)*float64(o.Away)))
-	setDefault(&o.Beside, sized(&o.Options, 50.0, 200))
-	setDefault(&o.How, Down)
-	setDefault(&o.Delivery, sized(&o.Options,
-		`{"max_attempts":25,"base_delay_ms":200,"max_delay_ms":1000,"timeout_ms":1000}`,
-		`{"max_attempts":25,"max_delay_ms":10000}`))
-	setDefault(&o.Connections, 64)
 	setDefault(&o.Rounds, 1)
-	if o.Duration != 0 {
-		return errors.New("bench: an outage has a length before, away and after, not one")
-	}
 	o.Duration = o.Before + o.Away + o.After
-	if o.How != Down {
-		if _, err := parseBehaviour(behaviourPrefix + o.How); err != nil {
-			return fmt.Errorf("bench: how it is away: %w", err)
-		}
-	}
-	if _, err := parseBehaviour(behaviourPrefix + o.back()); err != nil {
-		return fmt.Errorf("bench: how it is back: %w", err)
-	}
-	if err := atLeast(1, map[string]float64{"the rate": o.Rate, "the rate beside it": o.Beside, "the capacity": o.Capacity}); err != nil {
+	if err := checkBehaviour("--how", o.How); err != nil && o.How != Down {
 		return err
 	}
-	if err := atLeast(0.1, map[string]float64{"seconds before": o.Before.Seconds(), "seconds away": o.Away.Seconds(), "seconds after": o.After.Seconds()}); err != nil {
-		return err
-	}
-	if err := checkConnections(o.Connections); err != nil {
-		return err
-	}
-	if err := engineOnly(&o.Options); err != nil {
-		return err
-	}
-	return o.Options.complete()
+	return errors.Join(checkBehaviour("--back, --capacity or --excess", o.back()), engineOnly(&o.Options))
 }
 
 // back returns the receiver's behaviour after the outage.
@@ -94,8 +68,10 @@ type outageRound struct {
 	beside           [3]float64     // the other host's arrival p99: before, during the outage, during the drain
 	mostAttempts     int            // of any delivery
 	timeline         []report.Sample
+	outageEnd
 }
 
+// play implements bench.Scenario.
 func (o *Outage) play(ctx context.Context, s *session) error {
 	until := "until it is back"
 	if o.KeepSending {
@@ -119,10 +95,9 @@ func (o *Outage) play(ctx context.Context, s *session) error {
 	f.generator.Delivery = o.Delivery
 	other := flow{at: report.Load{Axis: "beside", Value: o.Beside, Unit: "/s"}, generator: openLoop(o.Beside, o.Connections)}
 	var all []outageRound
-	var ends []outageEnd
 	for number := 1; number <= o.Rounds; number++ {
 		var found outageRound
-		flows, err := s.together(ctx, number, []flow{f, other}, func(ctx context.Context, all []*flowing) (err error) {
+		flows, err := together(ctx, s, number, []flow{f, other}, func(ctx context.Context, all []*flowing) (err error) {
 			found, err = o.direct(ctx, all[0], all[1])
 			return err
 		})
@@ -133,42 +108,42 @@ func (o *Outage) play(ctx context.Context, s *session) error {
 			s.note("Round %d: the backlog had not drained %s after the receiver was back.", number, found.drained)
 		}
 		s.report.Rounds[len(s.report.Rounds)-2].Timeline = found.timeline
+		found.outageEnd = o.end(found, flows[0].arrivals)
 		all = append(all, found)
-		ends = append(ends, o.end(found, flows[0].arrivals))
 	}
-	o.tell(s, all, ends)
+	o.tell(s, all)
 	return nil
 }
 
 // tell adds the medians of the rounds as findings.
-func (o *Outage) tell(s *session, all []outageRound, ends []outageEnd) {
-	find := func(name, unit string, better report.Direction, number func(outageRound, outageEnd) float64) {
+func (o *Outage) tell(s *session, all []outageRound) {
+	find := func(name, unit string, better report.Direction, number func(outageRound) float64) {
 		var numbers []float64
 		for i := range all {
-			numbers = append(numbers, number(all[i], ends[i]))
+			numbers = append(numbers, number(all[i]))
 		}
 		s.find(name, median(numbers), unit, better)
 	}
-	find("first failed attempt, after it went", "ms", report.Lower, func(r outageRound, _ outageEnd) float64 { return millis(r.noticed) })
-	find("attempts spent while it was away", "", report.Lower, func(r outageRound, _ outageEnd) float64 { return r.spent })
-	find("backlog when it came back", "", report.Lower, func(r outageRound, _ outageEnd) float64 { return r.backlog })
-	find("backlog drained, after it came back", "ms", report.Lower, func(r outageRound, _ outageEnd) float64 { return millis(r.drained) })
-	find("the same, in backlog a second against the sends a second", "×", report.Higher, func(r outageRound, _ outageEnd) float64 {
+	find("first failed attempt, after it went", "ms", report.Lower, func(r outageRound) float64 { return millis(r.noticed) })
+	find("attempts spent while it was away", "", report.Lower, func(r outageRound) float64 { return r.spent })
+	find("backlog when it came back", "", report.Lower, func(r outageRound) float64 { return r.backlog })
+	find("backlog drained, after it came back", "ms", report.Lower, func(r outageRound) float64 { return millis(r.drained) })
+	find("the same, in backlog a second against the sends a second", "×", report.Higher, func(r outageRound) float64 {
 		return r.backlog / max(r.drained.Seconds(), 0.001) / o.Rate
 	})
-	find("share of the attempts that it refused", "", report.Lower, func(_ outageRound, e outageEnd) float64 { return e.refused })
+	find("share of the attempts that it refused", "", report.Lower, func(r outageRound) float64 { return r.refused })
 	if o.Back == "" {
-		find("backlog drained at the capacity", "ms", report.Neither, func(r outageRound, _ outageEnd) float64 { return 1000 * r.backlog / o.Capacity })
-		find("share of the attempts that were more than it takes", "", report.Lower, func(_ outageRound, e outageEnd) float64 { return e.above })
-		find("longest stretch above 1.2 times the capacity", "ms", report.Lower, func(_ outageRound, e outageEnd) float64 { return millis(e.longest) })
-		find("peak rate to it (1 s), against the capacity", "×", report.Lower, func(_ outageRound, e outageEnd) float64 { return e.peak })
+		find("backlog drained at the capacity", "ms", report.Neither, func(r outageRound) float64 { return 1000 * r.backlog / o.Capacity })
+		find("share of the attempts that were more than it takes", "", report.Lower, func(r outageRound) float64 { return r.above })
+		find("longest stretch above 1.2 times the capacity", "ms", report.Lower, func(r outageRound) float64 { return millis(r.longest) })
+		find("peak rate to it (1 s), against the capacity", "×", report.Lower, func(r outageRound) float64 { return r.peak })
 	}
-	find("most attempts of a delivery", "", report.Lower, func(r outageRound, _ outageEnd) float64 { return float64(r.mostAttempts) })
+	find("most attempts of a delivery", "", report.Lower, func(r outageRound) float64 { return float64(r.mostAttempts) })
 	for phase, name := range [...]string{"before", "while it was away", "while it drained"} {
-		find("the other host's arrival p99, "+name, "ms", report.Lower, func(r outageRound, _ outageEnd) float64 { return r.beside[phase] })
+		find("the other host's arrival p99, "+name, "ms", report.Lower, func(r outageRound) float64 { return r.beside[phase] })
 	}
 	for phase, name := range [...]string{"while it was away", "while it drained"} {
-		find("the other host's arrival p99, "+name+" against before", "×", report.Lower, func(r outageRound, _ outageEnd) float64 {
+		find("the other host's arrival p99, "+name+" against before", "×", report.Lower, func(r outageRound) float64 {
 			return r.beside[phase+1] / max(r.beside[0], 0.001)
 		})
 	}
@@ -182,7 +157,7 @@ type outageEnd struct {
 }
 
 func (o *Outage) end(r outageRound, arrivals receiverReport) (e outageEnd) {
-	line := arrivals.timeline()
+	line := arrivals.Timeline
 	if attempts := float64(arrivals.Attempts - r.then.Attempts); attempts > 0 {
 		e.refused = float64(arrivals.Refused-r.then.Refused) / attempts
 		e.above = line.above(r.back, o.Capacity) / attempts
@@ -192,15 +167,12 @@ func (o *Outage) end(r outageRound, arrivals receiverReport) (e outageEnd) {
 	return e
 }
 
-// outagePoll is the interval at which scenarios poll the engine and the receiver.
-const outagePoll = 50 * time.Millisecond
-
 // direct takes the receiver down and brings it back while the flows run.
 func (o *Outage) direct(ctx context.Context, f, other *flowing) (found outageRound, err error) {
 	if err := errors.Join(f.arrives(ctx), other.arrives(ctx)); err != nil {
 		return found, err
 	}
-	if err := pause(ctx, o.Warmup); err != nil {
+	if err := pause(ctx, *o.Warmup); err != nil {
 		return found, err
 	}
 	sampling := startSampler(ctx, f.stage, o.Duration, func() Generating { return Generating{} }, other.addRecent)
@@ -234,7 +206,7 @@ func (o *Outage) goAway(ctx context.Context, f, other *flowing, found *outageRou
 	if err != nil {
 		return err
 	}
-	found.noticed, _, err = f.watch(ctx, gone, o.Away, func(p page) bool { return p[seriesFailed] > before[seriesFailed] })
+	found.noticed, _, err = watchMetrics(ctx, f.stage, gone, o.Away, func(p page) bool { return p[seriesFailed] > before[seriesFailed] })
 	if err != nil {
 		return err
 	}
@@ -264,7 +236,7 @@ func (o *Outage) comeBack(ctx context.Context, f, other *flowing, found *outageR
 	if o.KeepSending {
 		left, limit = left+o.Rate, o.After
 	}
-	found.drained, found.drainedAtAll, err = f.watch(ctx, found.back, limit, func(p page) bool {
+	found.drained, found.drainedAtAll, err = watchMetrics(ctx, f.stage, found.back, limit, func(p page) bool {
 		return p[seriesPending] <= left
 	})
 	if err == nil {
@@ -296,12 +268,11 @@ func (f *flowing) addRecent(s report.Sample) {
 
 // mostAttempts returns the highest attempt count among the account's deliveries.
 func (f *flowing) mostAttempts(ctx context.Context) (most int, err error) {
-	h := &http.Client{Transport: &http.Transport{}}
-	defer h.CloseIdleConnections()
-	c, err := client.New(f.stage.system.url, f.stage.system.keys[0], client.Options{HTTPClient: h})
+	c, closeClient, err := f.stage.system.client()
 	if err != nil {
 		return 0, err
 	}
+	defer closeClient()
 	for d, err := range c.Deliveries(ctx, client.Filter{Limit: client.MaxPage}) {
 		if err != nil {
 			return 0, fmt.Errorf("bench: list deliveries: %w", err)
@@ -313,35 +284,10 @@ func (f *flowing) mostAttempts(ctx context.Context) (most int, err error) {
 
 // arrives waits for the flow's first request, which shows that its load has started.
 func (f *flowing) arrives(ctx context.Context) error {
-	for {
+	return poll(ctx, func() (bool, error) {
 		c, err := f.stage.counts()
-		if err != nil || c.Attempts > 0 {
-			return err
-		}
-		if err := pause(ctx, outagePoll); err != nil {
-			return err
-		}
-	}
-}
-
-// watch polls the engine's metrics until ok returns true, and returns the time elapsed since from.
-// It reports false if limit passes first.
-func (f *flowing) watch(ctx context.Context, from moment, limit time.Duration, ok func(page) bool) (time.Duration, bool, error) {
-	for {
-		p, err := f.stage.system.metrics(ctx)
-		took := now().sub(from)
-		switch {
-		case err != nil:
-			return 0, false, err
-		case ok(p):
-			return took, true, nil
-		case took > limit:
-			return took, false, nil
-		}
-		if err := pause(ctx, outagePoll); err != nil {
-			return 0, false, err
-		}
-	}
+		return c.Attempts > 0, err
+	})
 }
 
 // seriesFailed counts failed attempts that will be retried.

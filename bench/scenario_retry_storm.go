@@ -11,38 +11,21 @@ import (
 // on that receiver and the effect on healthy traffic.
 type RetryStorm struct {
 	Options
-	Healthy     float64 // healthy sends a second. Default: 1,000; quick: 300
-	Storm       float64 // sends a second to the failing receiver. Default: 2,000; quick: 500
-	Share       float64 // of those, how many fail at first. Default: 0.5
-	Fails       int     // how often each of them does. Default: 3
-	Delivery    string  // policy of the failing ones. Default: 10 attempts; quick: with short delays
-	Connections int     // of each generator. Default: 64
-	Seed        uint64  // of what fails. Default: 1
+	Healthy     float64 `name:"healthy-rate" placeholder:"N" full:"1000" quick:"300" range:"1.." help:"Sends per second to the healthy receiver."`
+	Storm       float64 `name:"storm-rate" placeholder:"N" full:"2000" quick:"500" range:"1.." help:"Sends per second to the failing receiver."`
+	Share       float64 `name:"share" default:"0.5" range:"0..1" help:"Fraction of those sends whose first attempts fail."`
+	Fails       int     `name:"fails" default:"3" range:"1..200" help:"Failed attempts of each such send."`
+	Delivery    string  `name:"delivery" placeholder:"JSON" full:"{\"max_attempts\":10}" quick:"{\"max_attempts\":10,\"base_delay_ms\":100}" help:"Delivery policy of the sends to the failing receiver."`
+	Connections int     `name:"connections" default:"64" range:"1..10000" help:"Connections of each generator."`
+	Seed        uint64  `name:"seed" default:"1" help:"Seed that selects the failing sends."`
 }
 
+// name implements bench.Scenario.
 func (r *RetryStorm) name() string { return "retry-storm" }
 
+// complete implements bench.Scenario.
 func (r *RetryStorm) complete() error {
-	setDefault(&r.Healthy, sized(&r.Options, 300.0, 1000))
-	setDefault(&r.Storm, sized(&r.Options, 500.0, 2000))
-	setDefault(&r.Share, 0.5)
-	setDefault(&r.Fails, 3)
-	setDefault(&r.Delivery, sized(&r.Options, `{"max_attempts":10,"base_delay_ms":100}`, `{"max_attempts":10}`))
-	setDefault(&r.Connections, 64)
-	setDefault(&r.Seed, 1)
-	if !(r.Share > 0 && r.Share <= 1) || r.Fails < 1 || r.Fails > maxFirstFailures {
-		return fmt.Errorf("bench: a share of %g fails %d times, want above 0 and up to 1, and 1 to %d", r.Share, r.Fails, maxFirstFailures)
-	}
-	if err := atLeast(1, map[string]float64{"the healthy rate": r.Healthy, "the failing rate": r.Storm}); err != nil {
-		return err
-	}
-	if err := checkConnections(r.Connections); err != nil {
-		return err
-	}
-	if err := engineOnly(&r.Options); err != nil {
-		return err
-	}
-	return r.Options.complete()
+	return engineOnly(&r.Options)
 }
 
 // loads returns the labels of the scenario's rounds.
@@ -53,6 +36,7 @@ func (r *RetryStorm) loads() (alone, beside, storm report.Load) {
 	return alone, beside, storm
 }
 
+// play implements bench.Scenario.
 func (r *RetryStorm) play(ctx context.Context, s *session) error {
 	s.set("healthy", fmt.Sprintf("%g sends/s", r.Healthy))
 	s.set("storm", fmt.Sprintf("%g sends/s, of which %g fail %d times with 503", r.Storm, r.Share, r.Fails))
@@ -69,26 +53,21 @@ func (r *RetryStorm) play(ctx context.Context, s *session) error {
 	var attempts, peaks []float64
 	for number := 1; number <= r.Rounds; number++ {
 		healthy.at = alone
-		if _, err := s.together(ctx, number, []flow{healthy}, nil); err != nil {
+		if _, err := together(ctx, s, number, []flow{healthy}, nil); err != nil {
 			return err
 		}
 		healthy.at = beside
-		both, err := s.together(ctx, number, []flow{healthy, failing}, nil)
+		both, err := together(ctx, s, number, []flow{healthy, failing}, nil)
 		if err != nil {
 			return err
 		}
 		c := both[1].arrivals
 		attempts = append(attempts, float64(c.Attempts)/float64(max(c.Arrived, 1)))
-		peaks = append(peaks, c.timeline().peak(0, c.At, second)/r.Storm)
+		peaks = append(peaks, c.Timeline.peak(0, c.At, second)/r.Storm)
 	}
-	s.besideAlone("healthy arrival p99, beside the storm against alone", beside, alone, percentile(latencyArrival, 99))
-	s.besideAlone("healthy answer p99, beside the storm against alone", beside, alone, percentile(latencyAnswer, 99))
+	addSlowdown(s, "healthy arrival p99, beside the storm against alone", beside, alone, percentile(latencyArrival, 99))
+	addSlowdown(s, "healthy answer p99, beside the storm against alone", beside, alone, percentile(latencyAnswer, 99))
 	s.find("attempts per delivery of the storm", median(attempts), "", report.Neither)
 	s.find("peak rate to the failing receiver (1 s), against its sends", median(peaks), "×", report.Lower)
 	return nil
-}
-
-// openLoop returns the options for 300-byte payloads at a constant rate.
-func openLoop(rate float64, connections int) GeneratorOptions {
-	return GeneratorOptions{Connections: connections, Payload: FixedSize(300), Rate: ConstantRate(rate)}
 }

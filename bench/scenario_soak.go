@@ -11,40 +11,22 @@ import (
 // Soak runs a mixed load for a long time and reports the growth of memory, CPU and descriptors.
 type Soak struct {
 	Options
-	Rate        float64 // sends a second. Default: 1,000; quick: 300
-	Hosts       int     // Default: 100
-	Accounts    int     // Default: 10
-	Connections int     // of the generator. Default: 64
-	Payload     Sizes   // Default: lognormal, 300 bytes in the middle and up to 64 KiB
-	Seed        uint64  // Default: 1
+	Rate        float64 `name:"rate" placeholder:"N" full:"1000" quick:"300" range:"1.." help:"Sends per second."`
+	Hosts       int     `name:"hosts" default:"100" range:"1.." help:"Destinations, each with a mix of behaviours."`
+	Accounts    int     `name:"accounts" default:"10" range:"1.." help:"Accounts that take turns sending."`
+	Connections int     `name:"connections" default:"64" range:"1..10000" help:"Connections of the generator."`
+	Seed        uint64  `name:"seed" default:"1" help:"Seed for random arrivals and failures."`
+	Payload     Sizes   `kong:"-" default:"lognormal:300,p99=16KiB"`
 }
 
+// name implements bench.Scenario.
 func (k *Soak) name() string { return "soak" }
 
+// complete implements bench.Scenario.
 func (k *Soak) complete() error {
-	setDefault(&k.Rate, sized(&k.Options, 300.0, 1000))
-	setDefault(&k.Hosts, 100)
-	setDefault(&k.Accounts, 10)
-	setDefault(&k.Connections, 64)
-	setDefault(&k.Seed, 1)
 	setDefault(&k.Duration, sized(&k.Options, 15*time.Second, time.Hour))
 	setDefault(&k.Rounds, 1)
-	if k.Payload.at == nil {
-		var err error
-		if k.Payload, err = ParseSizes("lognormal:300,p99=16KiB"); err != nil {
-			return err
-		}
-	}
-	if err := atLeast(1, map[string]float64{"the rate": k.Rate, "hosts": float64(k.Hosts), "accounts": float64(k.Accounts)}); err != nil {
-		return err
-	}
-	if err := checkConnections(k.Connections); err != nil {
-		return err
-	}
-	if err := engineOnly(&k.Options); err != nil {
-		return err
-	}
-	return k.Options.complete()
+	return engineOnly(&k.Options)
 }
 
 // soakMix are the behaviours of a soak's targets, each with its weight.
@@ -53,19 +35,20 @@ var soakMix = []struct {
 	weight    int
 }{
 	{"", 14},
-	{"group=1,delay=exp:50ms", 3},
-	{"group=2,fail=0.2:503", 1},
-	{"group=3,fail=0.2:reset", 1},
-	{"group=4,drip=10:5ms", 1},
+	{"delay=exp:50ms", 3},
+	{"fail=0.2:503", 1},
+	{"fail=0.2:reset", 1},
+	{"drip=10:5ms", 1},
 }
 
+// play implements bench.Scenario.
 func (k *Soak) play(ctx context.Context, s *session) error {
 	s.set("load", fmt.Sprintf("%g sends/s, Poisson, of %d accounts to %d hosts", k.Rate, k.Accounts, k.Hosts))
 	s.set("payload", k.Payload)
 	s.set("targets", "of 20: 14 healthy, 3 slow (exponential, 50 ms), 1 failing a fifth with 503, 1 resetting a fifth, 1 dripping its answers")
 	s.set("measured", k.Duration)
 	if k.Duration < 10*time.Minute {
-		s.note("Within %s caches fill: what grows then says nothing about an hour.", k.Duration)
+		s.note("Caches are still filling after %s, so the growth per hour is overstated. Use a --duration of 10m or more.", k.Duration)
 	}
 	f := flow{
 		at: report.Load{Axis: "rate", Value: k.Rate, Unit: "/s"}, receiver: ReceiverOptions{Hosts: k.Hosts, Seed: k.Seed},
@@ -75,8 +58,8 @@ func (k *Soak) play(ctx context.Context, s *session) error {
 	f.generator.Delivery = `{"max_attempts":25,"max_delay_ms":5000}`
 	var descriptors series
 	for number := 1; number <= k.Rounds; number++ {
-		all, err := s.together(ctx, number, []flow{f}, func(ctx context.Context, all []*flowing) (err error) {
-			descriptors, err = countDescriptors(ctx, all[0].stage.system.pid, k.Warmup+k.Duration)
+		all, err := together(ctx, s, number, []flow{f}, func(ctx context.Context, all []*flowing) (err error) {
+			descriptors, err = countDescriptors(ctx, all[0].stage.system.pid, *k.Warmup+k.Duration)
 			return err
 		})
 		if err != nil {
@@ -98,10 +81,7 @@ func mixTargets(hosts []string) (targets []string) {
 	}
 	for turn := range behaviours {
 		for i, h := range hosts {
-			if b := behaviours[(turn+i)%len(behaviours)]; b != "" {
-				h += behaviourPrefix[1:] + b + "/"
-			}
-			targets = append(targets, h)
+			targets = append(targets, withBehaviour(h, behaviours[(turn+i)%len(behaviours)]))
 		}
 	}
 	return targets
@@ -127,4 +107,64 @@ func (k *Soak) trends(s *session, timeline []report.Sample, descriptors series) 
 	}
 	s.find("file descriptors, growth an hour", descriptors.slope()*3600, "", report.Lower)
 	s.find("file descriptors at most", descriptors.most(), "", report.Lower)
+}
+
+// A series is a sequence of values over time.
+type series struct{ seconds, values []float64 }
+
+func (v *series) add(at time.Duration, value float64) {
+	v.seconds, v.values = append(v.seconds, at.Seconds()), append(v.values, value)
+}
+
+// slope returns the least-squares growth per second, ignoring the first quarter of the points.
+func (v *series) slope() float64 {
+	first := len(v.values) / 4
+	x, y := v.seconds[first:], v.values[first:]
+	n := float64(len(x))
+	var sx, sy float64
+	for i := range x {
+		sx, sy = sx+x[i], sy+y[i]
+	}
+	var above, below float64
+	for i := range x {
+		dx := x[i] - sx/n
+		above, below = above+dx*(y[i]-sy/n), below+dx*dx
+	}
+	if below == 0 {
+		return 0
+	}
+	return above / below
+}
+
+func (v *series) last() float64 {
+	if len(v.values) == 0 {
+		return 0
+	}
+	return v.values[len(v.values)-1]
+}
+
+func (v *series) most() (most float64) {
+	for _, n := range v.values {
+		most = max(most, n)
+	}
+	return most
+}
+
+// countDescriptors samples the number of open file descriptors of a process for length.
+func countDescriptors(ctx context.Context, pid int, length time.Duration) (v series, err error) {
+	began, every := now(), max(length/sampleMost, 250*time.Millisecond)
+	for {
+		at := now().sub(began)
+		open, err := openDescriptors(pid)
+		if err != nil {
+			return v, err
+		}
+		v.add(at, float64(open))
+		if at >= length {
+			return v, nil
+		}
+		if err := pause(ctx, every); err != nil {
+			return v, err
+		}
+	}
 }

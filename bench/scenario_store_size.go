@@ -4,46 +4,35 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"time"
 
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/client"
 )
 
 // StoreSize compares the cost of a delivery in an empty store and in one with millions of finished
 // deliveries of the same account. It also measures listing those deliveries.
 type StoreSize struct {
 	Options
-	Count       int           // finished deliveries. Default: 10,000,000; quick: 100,000
-	Connections int           // of the rounds. Default: 256
-	Rest        time.Duration // bounds the wait until a filled store is at rest. Default: 5 min; quick: 5 s
+	Count       int           `name:"count" placeholder:"N" full:"10000000" quick:"100000" range:"100..67108864" help:"Finished deliveries in the filled store."`
+	Connections int           `name:"connections" default:"256" range:"1..10000" help:"Connections of the generator."`
+	Rest        time.Duration `name:"rest" placeholder:"DURATION" full:"5m" quick:"5s" help:"Maximum wait for the engine to become idle after the fill."`
 }
 
+// name implements bench.Scenario.
 func (z *StoreSize) name() string { return "store-size" }
 
+// complete implements bench.Scenario.
 func (z *StoreSize) complete() error {
-	setDefault(&z.Count, sized(&z.Options, 100_000, 10_000_000))
-	setDefault(&z.Connections, 256)
-	setDefault(&z.Rest, sized(&z.Options, 5*time.Second, 5*time.Minute))
 	setDefault(&z.Duration, sized(&z.Options, time.Second, 10*time.Second))
-	if z.Count < 4*pageSize || z.Count > maxSends {
-		return fmt.Errorf("bench: %d finished deliveries, want %d to %d", z.Count, 4*pageSize, maxSends)
-	}
-	if err := checkConnections(z.Connections); err != nil {
-		return err
-	}
-	if err := engineOnly(&z.Options); err != nil {
-		return err
-	}
-	return z.Options.complete()
+	return engineOnly(&z.Options)
 }
 
+// play implements bench.Scenario.
 func (z *StoreSize) play(ctx context.Context, s *session) (err error) {
 	s.set("finished deliveries", fmt.Sprintf("%d of one account, of %d bytes, made by batches of %d", z.Count, fillPayload, batchSends))
 	s.set("rounds' connections", fmt.Sprintf("%d, closed loop, the same account", z.Connections))
-	s.set("warm-up", s.options.Warmup)
+	s.set("warm-up", *s.options.Warmup)
 	s.set("measured", s.options.Duration)
 	s.set("pages", fmt.Sprintf("%d deliveries, %d times each over one connection, engine idle", pageSize, pageTimes))
 	if err := s.measureCeiling(ctx, z.generator()); err != nil {
@@ -51,7 +40,7 @@ func (z *StoreSize) play(ctx context.Context, s *session) (err error) {
 	}
 	dir, err := os.MkdirTemp(z.Dir, "bench-*")
 	if err != nil {
-		return fmt.Errorf("make a directory: %w", err)
+		return fmt.Errorf("create a data directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	k := &keptStore{StoreSize: z, session: s, dir: dir}
@@ -90,7 +79,7 @@ func (k *keptStore) open(ctx context.Context, o Options) (*stage, error) {
 		accounts = 1
 	}
 	began := now()
-	engine, err := startEngine(ctx, report.Engine, o, accounts, k.dir)
+	engine, err := startEngine(ctx, report.Engine, o.config(), accounts, k.dir)
 	if err != nil {
 		return nil, errors.Join(err, st.close())
 	}
@@ -112,31 +101,28 @@ func (k *keptStore) fill(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, st.close()) }()
-	h := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: batchSenders}}
-	defer h.CloseIdleConnections()
-	c, err := client.New(st.system.url, k.keys[0], client.Options{HTTPClient: h})
+	c, closeClient, err := st.system.client()
 	if err != nil {
 		return err
 	}
-	b := bout{stage: st}
-	f := newFiller(c, st.run, st.targets[0], k.Count)
+	defer closeClient()
+	b := bout{stage: st, plan: plan{system: report.Engine, load: report.Load{Axis: axisFinished, Variant: "filling"}}}
+	f := newFiller(c, k.Count, markedLines(st.run, "", st.targets[0]))
 	if err := k.run(ctx, &b, f); err != nil {
 		return err
 	}
-	var arrivals receiverReport
-	if err := st.receiver.ask(request{Do: doReport}, &arrivals); err != nil {
+	k.session.progress.passing("filled: waiting for the engine to become idle")
+	r, err := b.finish(ctx, 1)
+	if err != nil {
 		return err
 	}
-	r := b.result(arrivals)
 	delete(r.Values, report.GeneratorCPU) // the filler runs in this process
-	r.System, r.Load, r.Number = report.Engine, report.Load{Axis: axisFinished, Variant: "filling"}, 1
-	k.session.report.Rounds = append(k.session.report.Rounds, r)
-	k.session.progress.round(r)
-	k.findFill(&b, f, arrivals)
-	return k.findOlder(st.system, *f.half.Load())
+	k.session.addRound(r)
+	k.findFill(&b)
+	return k.findOlder(st.system, f.halfway())
 }
 
-// run runs the filler, then waits until all sends have arrived and the engine is idle.
+// run runs the filler and takes a snapshot before and after.
 func (k *keptStore) run(ctx context.Context, b *bout, f *filler) (err error) {
 	if err := b.stage.disk.flush(); err != nil {
 		return err
@@ -147,7 +133,7 @@ func (k *keptStore) run(ctx context.Context, b *bout, f *filler) (err error) {
 	const guessedRate = 20_000 // per second; only determines the sampling interval
 	length := time.Duration(k.Count) * time.Second / guessedRate
 	sampling := startSampler(ctx, b.stage, length, f.generating, func(s report.Sample) {
-		k.session.progress.passing("filling: %d of %d, %.0f delivered/s", f.accepted.Load(), k.Count, s.Values[report.DeliveredRate])
+		k.session.progress.passing("filling: %d of %d, %.0f delivered/s", f.generating().Accepted, k.Count, s.Values[report.DeliveredRate])
 	})
 	err = f.fill(ctx)
 	b.timeline = sampling.finish()
@@ -155,23 +141,20 @@ func (k *keptStore) run(ctx context.Context, b *bout, f *filler) (err error) {
 		return err
 	}
 	b.generated = f.generated()
-	if b.loaded, err = b.stage.look(ctx, doCounts); err != nil {
-		return err
-	}
-	k.session.progress.passing("filled: waiting for the engine to be at rest")
-	return b.drain(ctx)
+	b.loaded, err = b.stage.look(ctx, doCounts)
+	return err
 }
 
-func (k *keptStore) findFill(b *bout, f *filler, arrivals receiverReport) {
-	s := k.session
-	took := arrivals.LastArrival.sub(f.began)
+func (k *keptStore) findFill(b *bout) {
+	s, arrivals := k.session, b.arrivals
+	took := arrivals.LastArrival.sub(b.generated.Began)
 	s.find("fill, until the last has arrived", millis(took), "ms", report.Lower)
 	s.find("fill rate", perSecond(arrivals.Arrived, took), "/s", report.Higher)
 	s.find("log after the fill", b.settled.page["harepost_log_bytes"], "B", report.Lower)
 	rest := b.settled.counts.At.sub(arrivals.LastArrival)
 	s.find("at rest, after the last has arrived", millis(rest), "ms", report.Lower)
 	if rest > k.Rest {
-		s.note("The engine was still busy %s after the fill: compactions may be part of what follows.", rest.Round(time.Second))
+		s.note("The engine was still busy %s after the fill: later rounds may include its compactions.", rest.Round(time.Second))
 	}
 }
 
@@ -198,7 +181,7 @@ func (k *keptStore) weigh(context.Context) error {
 // compare alternates rounds on an empty store and on the filled one.
 func (k *keptStore) compare(ctx context.Context) error {
 	s := k.session
-	s.note("The filled store grows by what its rounds deliver.")
+	s.note("The filled store keeps growing with each round.")
 	for number := 1; number <= s.options.Rounds; number++ {
 		for _, finished := range []int{0, k.Count} {
 			if err := k.round(ctx, finished, number); err != nil {
@@ -206,18 +189,10 @@ func (k *keptStore) compare(ctx context.Context) error {
 			}
 		}
 	}
-	for _, of := range []struct {
-		name   string
-		better report.Direction
-		number func(report.Round) float64
-	}{
-		{"CPU per delivery", report.Lower, func(r report.Round) float64 { return r.Values[report.CPU] }},
-		{"delivered/s", report.Higher, func(r report.Round) float64 { return r.Values[report.DeliveredRate] }},
-		{"arrival p99", report.Lower, percentile(latencyArrival, 99)},
-	} {
-		k.findRatio(of.name+", filled store against empty", of.better, of.number)
-	}
-	s.note("A compaction is the cost of many rounds' deliveries and falls into one of them; an empty store is too young for one. So mind the ratios over all rounds, of which there should be some.")
+	k.findRatio("CPU per delivery", report.Lower, metricOf(report.CPU))
+	k.findRatio("delivered/s", report.Higher, metricOf(report.DeliveredRate))
+	k.findRatio("arrival p99", report.Lower, percentile(latencyArrival, 99))
+	s.note("A compaction falls into one round but is caused by many, and an empty store has none. Use several rounds, and prefer the ratios over all rounds.")
 	k.findOverall("CPU per delivery over all rounds, filled store against empty", report.CPU)
 	k.findOverall("written per payload byte over all rounds, filled store against empty", report.WrittenPerByte)
 	return nil
@@ -247,33 +222,23 @@ func (k *keptStore) round(ctx context.Context, finished, number int) (err error)
 	if err := errors.Join(st.system.settle(ctx, st.options.SettleWait), st.disk.flush()); err != nil {
 		return err
 	}
-	f := s.prepare(flow{at: k.at(finished), generator: k.generator()}, st)
-	if err := s.runFlows(ctx, number, []*flowing{f}, nil); err != nil {
+	f := prepareFlow(s, flow{at: k.at(finished), generator: k.generator()}, st)
+	if err := runFlows(ctx, s, number, []*flowing{f}, nil); err != nil {
 		return err
 	}
 	if err := f.finish(ctx, number, 1); err != nil {
 		return err
 	}
-	s.report.Rounds = append(s.report.Rounds, f.round)
-	s.progress.round(f.round)
+	s.addRound(f.round)
 	return nil
 }
 
 // findRatio reports the median ratio of filled to empty, and lists all ratios in a note.
 func (k *keptStore) findRatio(name string, better report.Direction, number func(report.Round) float64) {
 	s := k.session
-	var ratios []float64
-	empty, filled := s.rounds(report.Engine, k.at(0)), s.rounds(report.Engine, k.at(k.Count))
-	for i := range min(len(empty), len(filled)) {
-		if n := number(empty[i]); n > 0 {
-			ratios = append(ratios, number(filled[i])/n)
-		}
-	}
-	if len(ratios) == 0 {
-		s.note("%s: nothing to compare with.", name)
-		return
-	}
-	s.find(name, median(ratios), "×", better)
+	name += ", filled store against empty"
+	ratios := pairedRatios(s.rounds(report.Engine, k.at(k.Count)), s.rounds(report.Engine, k.at(0)), number)
+	addRatio(s, name, better, ratios)
 	s.note("%s, by pairs of rounds: %.3f.", name, ratios)
 }
 

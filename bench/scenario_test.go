@@ -3,7 +3,6 @@ package bench
 import (
 	"bytes"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +19,7 @@ func play(t *testing.T, s Scenario) *report.Report {
 // playFor is like runScenario, but measures for d.
 func playFor(t *testing.T, s Scenario, d time.Duration) *report.Report {
 	t.Helper()
-	o := s.common()
+	o := s.Common()
 	o.JSON = true
 	o.Duration = d
 	var out bytes.Buffer
@@ -32,7 +31,7 @@ func playFor(t *testing.T, s Scenario, d time.Duration) *report.Report {
 		t.Fatal(err)
 	}
 	if r.Scenario != s.name() || !r.Quick || r.Machine.CPUs == 0 || r.Ceiling == nil || r.Durability == "" {
-		t.Errorf("the report says too little of itself: %+v", r)
+		t.Errorf("the report lacks metadata: %+v", r)
 	}
 	for _, round := range r.Rounds {
 		v := round.Values
@@ -67,20 +66,6 @@ func TestSystemsTakeTurnsInAlternatingOrder(t *testing.T) {
 	}
 }
 
-func TestNoSystemIsFavouredByTheOrder(t *testing.T) {
-	f := func(plans string, want ...string) {
-		t.Helper()
-		for i, want := range want {
-			if got := string(inOrder([]byte(plans), i+1)); got != want {
-				t.Errorf("round %d of %s has the order %s, want %s", i+1, plans, got, want)
-			}
-		}
-	}
-	f("A", "A", "A", "A")
-	f("AB", "AB", "BA", "BA", "AB", "AB")
-	f("ABC", "ABC", "CBA", "ACB", "BCA", "ABC")
-}
-
 // In the batches of the faulty system every tenth send is refused.
 func TestBatchScenario(t *testing.T) {
 	t.Parallel()
@@ -97,7 +82,7 @@ func TestBatchScenario(t *testing.T) {
 func TestLatencyScenario(t *testing.T) {
 	t.Parallel()
 	r := play(t, &Latency{
-		Options: smallOptions(t), Traffic: Traffic{Rate: ConstantRate(200), Accounts: 2}, Connections: 4, OverloadConnections: 8, Shares: []float64{50, 150}, Saturation: 400,
+		Options: smallOptions(t), Traffic: Traffic{Rate: ConstantRate(200), Lanes: Lanes{Accounts: 2}}, Connections: 4, OverloadConnections: 8, Shares: []float64{50, 150}, Saturation: 400,
 	})
 	got := played(r)
 	want := []string{
@@ -135,7 +120,7 @@ func TestLatencyMeasuresTheSaturationItself(t *testing.T) {
 	if r.Findings[0].Value != least {
 		t.Errorf("the saturation is %g, want the lesser of %g accepted/s and %g delivered/s", r.Findings[0].Value, closed[report.AcceptedRate], closed[report.DeliveredRate])
 	}
-	if sends := least / 10 * (o.Warmup + measured).Seconds(); share[report.Accepted] < sends*0.9-2 || share[report.Accepted] > sends*1.1+2 {
+	if sends := least / 10 * (*o.Warmup + measured).Seconds(); share[report.Accepted] < sends*0.9-2 || share[report.Accepted] > sends*1.1+2 {
 		t.Errorf("%g sends at a tenth of the saturation, want %.0f", share[report.Accepted], sends)
 	}
 }
@@ -150,7 +135,7 @@ func TestPayloadScenario(t *testing.T) {
 }
 
 // The external server is a forwarder, which has no metrics and no accounts.
-func TestARunningServerIsMeasuredByItsURL(t *testing.T) {
+func TestExternalServerIsMeasuredByURL(t *testing.T) {
 	t.Parallel()
 	f, err := NewForwarder(ForwarderOptions{Workers: 2})
 	if err != nil {
@@ -170,23 +155,7 @@ func TestARunningServerIsMeasuredByItsURL(t *testing.T) {
 	v := r.Rounds[1].Values
 	for _, name := range []string{report.CPU, report.RSS, report.WrittenBytes, report.SyncRate} {
 		if _, ok := v[name]; ok {
-			t.Errorf("%s of a server that is not ours: %g", name, v[name])
+			t.Errorf("%s is reported for an external server: %g", name, v[name])
 		}
 	}
-}
-
-func TestScenariosRefuseWhatContradicts(t *testing.T) {
-	check := func(s Scenario, want string) {
-		t.Helper()
-		if err := s.complete(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want an error with %q", s.name(), err, want)
-		}
-	}
-	check(&Batch{Options: smallOptions(t), Sizes: []int{0}}, "batch")
-	check(&Batch{Options: smallOptions(t), Traffic: Traffic{Rate: ConstantRate(5)}}, "closed")
-	check(&Latency{Options: smallOptions(t, report.Direct)}, "engine")
-	check(&Latency{Options: smallOptions(t), Shares: []float64{0}}, "shares")
-	check(&Latency{Options: smallOptions(t), Saturation: -1}, "saturation")
-	check(&Payload{Options: smallOptions(t), Sizes: []int{1 << 20}}, "size")
-	check(&DeadLetters{Options: smallOptions(t), Count: -5}, "dead letters")
 }

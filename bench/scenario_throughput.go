@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/harepost/harepost/bench/report"
@@ -10,36 +11,28 @@ import (
 type Throughput struct {
 	Options
 	Traffic
-	Connections []int // each is measured on its own. Default: 256, 64; quick: 64
+	Connections []int  `name:"connections" sep:"," placeholder:"N" full:"256,64" quick:"64" range:"1..10000" help:"Connections of the generator; each value is measured separately."`
+	Profiles    string `name:"profile-dir" placeholder:"DIR" help:"Run an extra round of each system and write its CPU profile to this directory."`
 }
 
+// name implements bench.Scenario.
 func (t *Throughput) name() string { return "throughput" }
 
+// complete implements bench.Scenario.
 func (t *Throughput) complete() error {
+	t.ProfileDir = cmp.Or(t.Profiles, t.ProfileDir)
 	t.measures(report.Forwarder, report.Engine)
-	if len(t.Connections) == 0 {
-		t.Connections = sized(&t.Options, []int{64}, []int{256, 64})
-	}
-	t.defaultPayload()
-	if err := t.Traffic.complete(); err != nil {
-		return err
-	}
-	if err := checkConnections(t.Connections...); err != nil {
-		return err
-	}
-	return t.Options.complete()
+	return t.check()
 }
 
+// play implements bench.Scenario.
 func (t *Throughput) play(ctx context.Context, s *session) error {
 	t.describe(s)
 	if err := s.measureCeiling(ctx, t.plan(&t.Options, "", report.Load{}, t.Connections[0]).generator); err != nil {
 		return err
 	}
 	for _, connections := range t.Connections {
-		var plans []plan
-		for _, system := range t.Systems {
-			plans = append(plans, t.plan(&t.Options, system, report.Load{Axis: "connections", Value: float64(connections)}, connections))
-		}
+		plans := t.plans(&t.Options, report.Load{Axis: "connections", Value: float64(connections)}, connections)
 		if err := s.interleave(ctx, plans...); err != nil {
 			return err
 		}

@@ -28,7 +28,7 @@ const scrapeWait = 5 * time.Second
 func scrape(ctx context.Context, url string) (page, error) {
 	ctx, cancel := context.WithTimeout(ctx, scrapeWait)
 	defer cancel()
-	text, err := call(ctx, http.MethodGet, url+"/metrics", nil, http.StatusOK)
+	text, err := callAs(ctx, "", http.MethodGet, url+"/metrics", nil, http.StatusOK)
 	if err != nil {
 		return nil, fmt.Errorf("bench: read the metrics: %w", err)
 	}

@@ -22,7 +22,7 @@ func TestMetricsPage(t *testing.T) {
 	}
 	for _, bad := range []string{"a", "a b", "a 1 x"} {
 		if p, err := readPage([]byte(bad)); err == nil {
-			t.Errorf("%q is read as %v", bad, p)
+			t.Errorf("%q was parsed as %v", bad, p)
 		}
 	}
 }

@@ -227,7 +227,7 @@ func (s *sender) count(a answer) (accepted int) {
 			s.unadvised += uint64(each)
 		}
 	default:
-		s.fail(each, fmt.Errorf("answered %d: %.200q", a.status, a.body))
+		s.fail(each, fmt.Errorf("status %d: %.200q", a.status, a.body))
 	}
 	return 0
 }
@@ -252,14 +252,14 @@ func (s *sender) countBatch(a answer) (accepted int) {
 		case refusal(status):
 			s.refused.Add(1)
 		default:
-			s.fail(1, fmt.Errorf("a send of a batch was answered %d", status))
+			s.fail(1, fmt.Errorf("a send in a batch got status %d", status))
 		}
 	})
 	if err == nil && seen != each {
 		err = fmt.Errorf("%d results for a batch of %d", seen, each)
 	}
 	if err != nil {
-		s.fail(max(each-seen, 0), fmt.Errorf("the answer to a batch: %w", err))
+		s.fail(max(each-seen, 0), fmt.Errorf("read the batch response: %w", err))
 	}
 	return accepted
 }

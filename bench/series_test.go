@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestSlopeIsThatOfTheLine(t *testing.T) {
+func TestSlopeFitsLine(t *testing.T) {
 	check := func(name string, want float64, value func(i int) float64, points int) {
 		t.Helper()
 		var v series
@@ -31,23 +31,6 @@ func TestDescriptorsAreCounted(t *testing.T) {
 	if err != nil || v.most() < 3 || v.last() != v.most() {
 		t.Errorf("%+v, %v; want one count of at least three", v, err)
 	}
-}
-
-func TestPeakIsTheBusiestWindow(t *testing.T) {
-	l := timeline{Began: 0, Attempts: []uint32{1, 1, 9, 1, 5, 5, 1}}
-	check := func(from, to, window int, want float64) {
-		t.Helper()
-		step := moment(timelineStep)
-		if got := l.peak(moment(from)*step, moment(to)*step, window); got != want {
-			t.Errorf("peak of %d steps from %d to %d is %g a second, want %g", window, from, to, got, want)
-		}
-	}
-	check(0, 6, 1, 90)
-	check(3, 6, 1, 50)
-	check(0, 6, 2, 50)
-	check(0, 6, 3, 50)
-	check(0, 6, 10, 23) // longer than the timeline
-	check(9, 12, 1, 0)
 }
 
 // Each group of 40 targets has all hosts and the full mix of behaviours.
@@ -73,29 +56,4 @@ func TestSoakTargetsAreMixed(t *testing.T) {
 			t.Errorf("from %d on: %d hosts and %d of 40 healthy, want 40 and 28", from, len(seen), healthy)
 		}
 	}
-}
-
-func TestTroublesRefuseWhatContradicts(t *testing.T) {
-	check := func(s Scenario, want string) {
-		t.Helper()
-		if err := s.complete(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s %+v: %v, want an error with %q", s.name(), s, err, want)
-		}
-	}
-	check(&RetryStorm{Share: 2}, "share")
-	check(&RetryStorm{Fails: 500}, "500 times")
-	check(&RetryStorm{Healthy: -1}, "healthy rate")
-	check(&BlackHoles{Holes: -1}, "black holes")
-	check(&BlackHoles{Connections: -1}, "connections")
-	check(&NoisyTenant{Flood: 1 << 20}, "connections")
-	check(&NoisyTenant{Options: Options{URL: "http://127.0.0.1:1"}}, "starts itself")
-	check(&ManyHosts{Hosts: maxReceiverHosts + 1}, "hosts")
-	check(&ManyHosts{Options: Options{Systems: []string{"forwarder"}}}, "starts itself")
-	check(&Outage{How: "explode"}, "no such word")
-	check(&Outage{Options: Options{Duration: time.Second}}, "before, away and after")
-	check(&Outage{Away: -time.Second}, "seconds away")
-	check(&Backlog{Count: -1}, "deliveries")
-	check(&Backlog{Lanes: 1}, "lanes")
-	check(&Backlog{Slow: "delay=soon"}, "slow")
-	check(&Soak{Rate: -1}, "rate")
 }

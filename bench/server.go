@@ -11,8 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// A server is a plain fasthttp server on free ports of 127.0.0.1. It has no timeouts: each costs a
-// timer update per request, and all clients are ours.
+// A server serves HTTP on free ports of 127.0.0.1.
 type server struct {
 	http      *fasthttp.Server
 	listeners []net.Listener
@@ -23,19 +22,18 @@ type server struct {
 // closeWait bounds how long a closing server waits for active requests.
 const closeWait = 10 * time.Second
 
-func serve(name string, ports int, handler fasthttp.RequestHandler) (*server, error) {
-	s := &server{
-		http: &fasthttp.Server{
-			Handler:                      handler,
-			Name:                         name,
-			NoDefaultContentType:         true,
-			DisablePreParseMultipartForm: true,
-			Concurrency:                  1 << 16,
-			MaxRequestBodySize:           16 << 20,
-			Logger:                       quiet{},
-		},
-		failed: make(chan error, ports),
+// newHTTP returns a fasthttp server without timeouts: each would cost a timer update per request,
+// and all clients are ours.
+func newHTTP(name string, handler fasthttp.RequestHandler) *fasthttp.Server {
+	return &fasthttp.Server{
+		Handler: handler, Name: name, Concurrency: 1 << 16, MaxRequestBodySize: 16 << 20,
+		NoDefaultContentType: true, DisablePreParseMultipartForm: true, Logger: quiet{},
 	}
+}
+
+// serve serves handler on the given number of ports.
+func serve(name string, ports int, handler fasthttp.RequestHandler) (*server, error) {
+	s := &server{http: newHTTP(name, handler), failed: make(chan error, ports)}
 	for range ports {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -79,3 +77,18 @@ func notClosed(err error) error {
 type quiet struct{}
 
 func (quiet) Printf(string, ...any) {}
+
+// addr returns the address of the nth port.
+func (s *server) addr(n int) string { return s.listeners[n].Addr().String() }
+
+// trivialAnswer resembles the engine's response to a send.
+const trivialAnswer = `{"queue_id":"hr_01k0000000000000000000000000","status":"queued","created_at":"2026-01-01T00:00:00.000Z"}` + "\n"
+
+// serveTrivial starts a server that responds with 202 to everything, to find the generator's limit.
+func serveTrivial() (*server, error) {
+	return serve("trivial", 1, func(ctx *fasthttp.RequestCtx) {
+		ctx.SetStatusCode(fasthttp.StatusAccepted)
+		ctx.SetContentType("application/json")
+		ctx.SetBodyString(trivialAnswer)
+	})
+}

@@ -26,7 +26,7 @@ func FixedSize(bytes int) Sizes {
 // ParseSizes parses one of these forms:
 //
 //	300                          one size
-//	uniform:100-10000            every size between the two as often
+//	uniform:100-10000            uniformly distributed
 //	lognormal:300,p99=64KiB      median and 99th percentile; cut off at 512 KiB
 //	mix:300x90,65536x10          sizes, each with its weight
 //
@@ -105,7 +105,7 @@ func (b Bytes) String() string {
 func parseUniform(text string) (func(float64) float64, error) {
 	from, to, ok := strings.Cut(text, "-")
 	if !ok {
-		return nil, errors.New("want uniform:LEAST-MOST")
+		return nil, errors.New("want uniform:MIN-MAX")
 	}
 	least, err1 := parseSize(from)
 	most, err2 := parseSize(to)
@@ -113,7 +113,7 @@ func parseUniform(text string) (func(float64) float64, error) {
 		return nil, err
 	}
 	if least > most {
-		return nil, errors.New("the least is above the most")
+		return nil, errors.New("the minimum is above the maximum")
 	}
 	return func(q float64) float64 { return least + q*(most-least) }, nil
 }

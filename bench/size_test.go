@@ -47,7 +47,7 @@ func TestPayloadSizes(t *testing.T) {
 	check("mix:4KiBx1", 4096, 4096, 4096, 4096)
 }
 
-func TestAMixHasItsWeights(t *testing.T) {
+func TestMixFollowsWeights(t *testing.T) {
 	s, err := ParseSizes("mix:100x1,200x2,400x7")
 	if err != nil {
 		t.Fatal(err)
@@ -62,18 +62,18 @@ func TestAMixHasItsWeights(t *testing.T) {
 		}
 	}
 	if len(counts) != 3 {
-		t.Errorf("sizes that nobody asked for: %v", counts)
+		t.Errorf("unexpected sizes: %v", counts)
 	}
 }
 
-func TestPayloadSizesThatMakeNoSense(t *testing.T) {
+func TestParseSizesRejectsInvalidInput(t *testing.T) {
 	for _, bad := range []string{
 		"", "0", "-5", "big", "300B", "1MiB", "NaN", "uniform:", "uniform:5", "uniform:500-100", "uniform:0-100",
 		"lognormal:300", "lognormal:300,p99=100", "lognormal:300,p90=4000", "lognormal:,p99=10",
 		"mix:", "mix:300", "mix:300x", "mix:300x0", "mix:300x-1", "mix:300xNaN", "mix:300x1,", "zipf:1-2",
 	} {
 		if s, err := ParseSizes(bad); err == nil {
-			t.Errorf("%q is read as %s", bad, s)
+			t.Errorf("%q was parsed as %s", bad, s)
 		}
 	}
 }
@@ -82,18 +82,18 @@ func TestBytes(t *testing.T) {
 	for _, text := range []string{"1", "300", "1KiB", "1025", "64KiB", "2MiB"} {
 		var b Bytes
 		if err := b.UnmarshalText([]byte(text)); err != nil || b.String() != text {
-			t.Errorf("%s is read as %s, %v", text, b, err)
+			t.Errorf("%s was parsed as %s, %v", text, b, err)
 		}
 	}
 	for _, bad := range []string{"", "0", "-1KiB", "NaN", "4000MiB", "3GiB", "1KiBMiB", "1MiBKiB"} {
 		if err := new(Bytes).UnmarshalText([]byte(bad)); err == nil {
-			t.Errorf("%q is read", bad)
+			t.Errorf("%q was accepted", bad)
 		}
 	}
 }
 
 // A generator process receives its options as JSON.
-func TestSizesAndRatesSurviveTheWayBetweenProcesses(t *testing.T) {
+func TestSizesAndRatesRoundTripAsJSON(t *testing.T) {
 	sizes, err := ParseSizes("lognormal:300,p99=64KiB")
 	if err != nil {
 		t.Fatal(err)

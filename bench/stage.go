@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/client"
@@ -37,7 +39,7 @@ type stage struct {
 func newStage(ctx context.Context, o Options, want stageOptions) (s *stage, err error) {
 	dir, err := os.MkdirTemp(o.Dir, "bench-*")
 	if err != nil {
-		return nil, fmt.Errorf("bench: make a directory: %w", err)
+		return nil, fmt.Errorf("bench: create a data directory: %w", err)
 	}
 	s = &stage{options: o, dir: dir, disk: findDisk(dir), run: uint32(now()) | 1, manyHosts: want.receiver.Hosts > 1}
 	defer func() {
@@ -45,18 +47,11 @@ func newStage(ctx context.Context, o Options, want stageOptions) (s *stage, err 
 			err = errors.Join(err, s.close())
 		}
 	}()
-	if want.receiver.Run == 0 {
-		want.receiver.Run = s.run
-	}
-	if want.receiver.Listen == "" {
-		want.receiver.Listen = o.ReceiverListen
-	}
+	setDefault(&want.receiver.Run, s.run)
+	setDefault(&want.receiver.Listen, o.ReceiverListen)
 	s.run = want.receiver.Run
-	if s.receiver, err = startPart(ctx, o.Child, roleReceiver, want.receiver); err != nil {
-		return s, err
-	}
 	var ready receiverReady
-	if err := s.receiver.hear("start", &ready); err != nil {
+	if s.receiver, err = startPart(ctx, o.Child, roleReceiver, want.receiver, &ready); err != nil {
 		return s, err
 	}
 	s.targets = ready.Targets
@@ -67,10 +62,10 @@ func newStage(ctx context.Context, o Options, want stageOptions) (s *stage, err 
 		if want.system == report.Server {
 			return s, errors.New("bench: the server of --url does not trust the receiver's certificate: use --receiver-url instead of --https")
 		}
-		o.CA, s.options.CA = ready.CA, ready.CA // for the forwarder and the direct POST
+		o.CA, s.options.CA = []byte(ready.CA), []byte(ready.CA) // for the forwarder and the direct POST
 		ca := filepath.Join(dir, "ca.pem")
 		if err := os.WriteFile(ca, []byte(ready.CA), 0o644); err != nil {
-			return s, fmt.Errorf("bench: keep the receiver's certificate: %w", err)
+			return s, fmt.Errorf("bench: write the receiver's certificate: %w", err)
 		}
 		o.EngineFlags = append(slices.Clone(o.EngineFlags), "--egress-ca="+ca)
 	}
@@ -127,7 +122,7 @@ func (s *stage) restart(ctx context.Context, kill bool) (ended, ready moment, er
 		return 0, 0, err
 	}
 	ended = now()
-	next, err := startEngine(ctx, report.Engine, s.options, 0, s.dir)
+	next, err := startEngine(ctx, report.Engine, s.options.config(), 0, s.dir)
 	if err != nil {
 		return 0, 0, fmt.Errorf("restart: %w", err)
 	}
@@ -143,16 +138,14 @@ func (s *stage) load(ctx context.Context, o GeneratorOptions) (*generation, erro
 	if o.Direct {
 		o.Batch, o.Repeat, o.OrderingKeys = 0, 0, 0
 	}
-	o.CA = s.options.CA
+	o.CA = string(s.options.CA)
 	if len(o.Keys) == 0 {
 		o.Keys = s.system.keys
 	}
 	if len(o.Targets) == 0 {
 		o.Targets = s.targets
 	}
-	if o.Run == 0 {
-		o.Run = s.run
-	}
+	setDefault(&o.Run, s.run)
 	return startGenerator(ctx, s.options.Child, o)
 }
 
@@ -182,4 +175,50 @@ func (s *stage) look(ctx context.Context, do string) (l look, err error) {
 	}
 	l.page, err = s.system.metrics(ctx)
 	return l, err
+}
+
+// beside returns a copy of the testbed with a new receiver, which the caller must close.
+func (s *stage) beside(ctx context.Context, o ReceiverOptions) (*stage, error) {
+	own := *s
+	setDefault(&o.Run, s.run)
+	own.run = o.Run
+	var err error
+	var ready receiverReady
+	if own.receiver, err = startPart(ctx, s.options.Child, roleReceiver, o, &ready); err != nil {
+		return nil, err
+	}
+	own.targets = ready.Targets
+	return &own, nil
+}
+
+// drain waits for the given number of arrivals, giving up after wait without progress.
+func (s *stage) drain(ctx context.Context, arrivals uint64, wait time.Duration) error {
+	last, err := s.counts()
+	progress := last.At
+	for err == nil && last.Arrived < arrivals && last.At.sub(progress) < wait {
+		if err := pause(ctx, 20*time.Millisecond); err != nil {
+			return err
+		}
+		before := last.Arrived
+		if last, err = s.counts(); last.Arrived > before {
+			progress = last.At
+		}
+	}
+	return err
+}
+
+// startSystem starts the requested system with its data in dir.
+func startSystem(ctx context.Context, o Options, want stageOptions, dir string) (*system, error) {
+	switch want.system {
+	case report.Direct:
+		return &system{name: report.Direct, stop: func() error { return nil }}, nil
+	case report.Server:
+		return &system{name: report.Server, url: strings.TrimRight(o.URL, "/"), keys: o.Keys, stop: func() error { return nil }}, nil
+	case report.Forwarder:
+		return startForwarder(ctx, o.config(), want.workers)
+	case report.Cluster:
+		return startCluster(ctx, o.config(), max(want.accounts, 1), dir)
+	default:
+		return startEngine(ctx, want.system, o.config(), max(want.accounts, 1), dir)
+	}
 }

@@ -1,29 +1,36 @@
 package bench
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/internal/harness"
 )
 
+// systemConfig holds the options for starting a system.
+type systemConfig struct {
+	Engine      []string // command that runs harepost
+	EngineFlags []string // extra flags for serve
+	Child       []string // command that runs a child process
+	CA          string   // extra PEM roots for the forwarder
+	Pprof       bool     // make the engine serve profiles
+}
+
 // A system is the subject of a round: an engine, a cluster, a forwarder or an external server.
 type system struct {
-	name string   // as in a report
-	url  string   // of its API; empty for the direct POST
-	keys []string // of its accounts
-	pid  int      // 0 unless the benchmark started the system
-	more []int    // of the followers
+	name    string           // as in a report
+	url     string           // of its API; empty for the direct POST
+	keys    []string         // of its accounts
+	pid     int              // 0 unless the benchmark started the system
+	more    []int            // of the followers
+	cluster *harness.Cluster // nil for other systems
 
 	// profile, if not nil, writes a CPU profile of the next d to path.
 	profile func(ctx context.Context, path string, d time.Duration) error
@@ -43,6 +50,13 @@ func (s *system) usage() (usage, error) {
 		sum.PeakRSSBytes += u.PeakRSSBytes
 	}
 	return sum, nil
+}
+
+// client returns an API client for the first account, and a function that closes its connections.
+func (s *system) client() (*client.Client, func(), error) {
+	h := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
+	c, err := client.New(s.url, s.keys[0], client.Options{HTTPClient: h})
+	return c, h.CloseIdleConnections, err
 }
 
 // pids returns the system's local processes.
@@ -75,31 +89,11 @@ func (s *system) metrics(ctx context.Context) (page, error) {
 	return p, err
 }
 
-// startSystem starts the requested system with its data in dir.
-func startSystem(ctx context.Context, o Options, want stageOptions, dir string) (*system, error) {
-	switch want.system {
-	case report.Direct:
-		return &system{name: report.Direct, stop: func() error { return nil }}, nil
-	case report.Server:
-		return &system{name: report.Server, url: strings.TrimRight(o.URL, "/"), keys: o.Keys, stop: func() error { return nil }}, nil
-	case report.Forwarder:
-		return startForwarder(ctx, o, want.workers)
-	case report.Cluster:
-		return startCluster(ctx, o, max(want.accounts, 1), dir)
-	default:
-		return startEngine(ctx, want.system, o, max(want.accounts, 1), dir)
-	}
-}
-
-func startForwarder(ctx context.Context, o Options, connections int) (*system, error) {
-	workers := cmp.Or(o.ForwarderWorkers, connections)
-	p, err := startPart(ctx, o.Child, roleForwarder, ForwarderOptions{Workers: workers, QueueRequests: o.QueueRequests, CA: o.CA})
+func startForwarder(ctx context.Context, o systemConfig, workers int) (*system, error) {
+	var ready serverReady
+	p, err := startPart(ctx, o.Child, roleForwarder, ForwarderOptions{Workers: workers, CA: o.CA}, &ready)
 	if err != nil {
 		return nil, err
-	}
-	var ready forwarderReady
-	if err := p.hear("start", &ready); err != nil {
-		return nil, errors.Join(err, p.close())
 	}
 	return &system{
 		name: report.Forwarder,
@@ -110,7 +104,7 @@ func startForwarder(ctx context.Context, o Options, connections int) (*system, e
 			if err != nil {
 				return err
 			}
-			return p.ask(request{Do: doProfile, Path: path, Duration: d}, new(forwarderStatus))
+			return p.ask(request{Do: doProfile, Path: path, Duration: d}, new(struct{}))
 		},
 		stop: p.close,
 	}, nil
@@ -124,14 +118,14 @@ const (
 )
 
 // startEngine starts harepost serve with its data in dir, and creates accounts.
-func startEngine(ctx context.Context, name string, o Options, accounts int, dir string) (*system, error) {
+func startEngine(ctx context.Context, name string, o systemConfig, accounts int, dir string) (*system, error) {
 	server, err := harness.NewServer(o.Engine, filepath.Join(dir, "data"), "--dev")
 	if err != nil {
 		return nil, err
 	}
 	server.ID = fmt.Sprintf("%s (%s)", name, o.Engine[0])
 	pprofAddr := ""
-	if o.ProfileDir != "" {
+	if o.Pprof {
 		if pprofAddr, err = harness.FreeAddress("127.0.0.1"); err != nil {
 			return nil, err
 		}
@@ -196,7 +190,7 @@ func createAccounts(ctx context.Context, server *harness.Server, count int) (key
 // fetchProfile writes the CPU profile of a pprof listener to path.
 func fetchProfile(ctx context.Context, addr, path string, d time.Duration) error {
 	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", addr, max(1, int(d.Seconds())))
-	profile, err := call(ctx, http.MethodGet, url, nil, http.StatusOK)
+	profile, err := callAs(ctx, "", http.MethodGet, url, nil, http.StatusOK)
 	if err != nil {
 		return fmt.Errorf("bench: profile the engine: %w", err)
 	}
@@ -204,41 +198,4 @@ func fetchProfile(ctx context.Context, addr, path string, d time.Duration) error
 		return fmt.Errorf("bench: profile the engine: %w", err)
 	}
 	return nil
-}
-
-// control makes the requests that are not part of the load. It keeps no idle connections, which
-// would delay a server's shutdown.
-var control = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-
-// call makes one request and returns the response body, or an error unless the status is want.
-func call(ctx context.Context, method, url string, body []byte, want int) ([]byte, error) {
-	return callAs(ctx, "", method, url, body, want)
-}
-
-// callAs is Call with a bearer token.
-func callAs(ctx context.Context, key, method, url string, body []byte, want int) ([]byte, error) {
-	r, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	if body != nil {
-		r.Header.Set("Content-Type", "application/json")
-	}
-	if key != "" {
-		r.Header.Set("Authorization", "Bearer "+key)
-	}
-	answer, err := control.Do(r)
-	if err != nil {
-		return nil, err
-	}
-	defer answer.Body.Close()
-	const answerLimit = 64 << 20 // a profile may be some MiB
-	text, err := io.ReadAll(io.LimitReader(answer.Body, answerLimit))
-	if err != nil {
-		return nil, err
-	}
-	if answer.StatusCode != want {
-		return nil, fmt.Errorf("%s %s: %s: %.200s", method, url, answer.Status, text)
-	}
-	return text, nil
 }

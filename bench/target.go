@@ -2,48 +2,38 @@ package bench
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 )
 
-// A behaviour is what a Receiver does to the requests of a path. It is written
-// into the path itself, so that a hundred thousand targets with behaviours of
-// their own cost the receiver nothing:
+// A behaviour determines how a Receiver responds. It is encoded in the request path, so that
+// targets need no state in the receiver:
 //
-//	/b/group=1,delay=exp:50ms,fail=0.1:503,retry-after=2/orders
+//	/b/delay=exp:50ms,fail=0.1:503,retry-after=2/orders
 //
-// A path that does not begin with /b/ behaves well: 200 at once, in group 0. The
-// words, each at most once, separated by commas; what follows them after a slash
-// is only for the eye:
+// Any path that does not start with /b/ gets an immediate 200. The options are separated by
+// commas, and the rest of the path is ignored:
 //
-//	group=N              0 to 15: its counts and latencies are told apart
-//	delay=50ms           before the answer; or
-//	  uniform:10ms:90ms    between the two
-//	  exp:50ms             exponential, with that mean
-//	  lognormal:50ms:0.8   with that median and that sigma
-//	fail=RATIO:HOW       that share of the arrivals fails, each on its own
-//	fail-first=N:HOW     the first N arrivals of every send fail; or
-//	  N:HOW:RATIO          of that share of the sends
-//	retry-after=N        seconds, the header of answers with a failing status
-//	drip=N:20ms          the answer has N bytes and a pause before each
-//	capacity=500:HOW     a second, evenly but for a tenth of it; HOW more fails: a
-//	                     status from 400 to 599, or slow: it waits for its turn
+//	delay=50ms                a constant delay before the response, or
+//	      uniform:10ms:90ms     uniformly distributed
+//	      exp:50ms              exponential with this mean
+//	      lognormal:50ms:0.8    with this median and sigma
+//	fail=RATIO:HOW            each request fails with this probability
+//	fail-first=N:HOW[:RATIO]  the first N attempts of all sends, or of this share, fail
+//	retry-after=N             the Retry-After of error responses, in seconds
+//	drip=N:20ms               a body of N bytes, with a pause before each
+//	capacity=500:STATUS|slow  requests above this rate get the status, or wait
+//	group=N                   a label from 0 to 15, without effect
 //
-// HOW an arrival fails:
-//
-//	400 to 599           that status
-//	hole                 the request is taken and never answered
-//	reset                the connection is reset before the answer
-//	half                 the same, in the middle of it
-//
-// What fails is decided by the seed of the receiver, the sequence number of the
-// send and the number of its arrival, and by nothing else: a run with the same
-// seed meets the same failures.
+// HOW is a status from 400 to 599, hole (never respond), reset (reset the connection) or half
+// (reset it in the middle of the response). Failures depend only on the receiver's seed, the
+// send's sequence number and the attempt number, so they are reproducible.
 type behaviour struct {
-	group      int
 	delay      delay
 	fail       failure
 	first      firstFailures
@@ -122,7 +112,7 @@ func parseBehaviour(path string) (*behaviour, error) {
 	for word := range strings.SplitSeq(words, ",") {
 		name, value, _ := strings.Cut(word, "=")
 		if seen[name] {
-			return nil, fmt.Errorf("behaviour %.80q: %q is there twice", path, name)
+			return nil, fmt.Errorf("behaviour %.80q: %q occurs twice", path, name)
 		}
 		seen[name] = true
 		if err := b.set(name, value); err != nil {
@@ -135,7 +125,7 @@ func parseBehaviour(path string) (*behaviour, error) {
 func (b *behaviour) set(name, value string) (err error) {
 	switch name {
 	case "group":
-		b.group, err = wholeWithin(value, 0, maxGroups-1)
+		_, err = wholeWithin(value, 0, maxGroups-1)
 	case "delay":
 		b.delay, err = parseDelay(value)
 	case "fail":
@@ -153,7 +143,7 @@ func (b *behaviour) set(name, value string) (err error) {
 	case "capacity":
 		b.capacity, err = parseCapacity(value)
 	default:
-		err = fmt.Errorf("no such word")
+		err = errors.New("unknown option")
 	}
 	return err
 }
@@ -174,7 +164,7 @@ func parseFirstFailures(value string) (firstFailures, error) {
 
 func parseFailure(ratio, how string) (f failure, err error) {
 	if f.ratio, err = strconv.ParseFloat(ratio, 64); err != nil || !(f.ratio > 0 && f.ratio <= 1) {
-		return f, fmt.Errorf("%q is no ratio above 0 and up to 1", ratio)
+		return f, fmt.Errorf("%q is not a ratio above 0 and up to 1", ratio)
 	}
 	switch how {
 	case "hole":
@@ -186,7 +176,7 @@ func parseFailure(ratio, how string) (f failure, err error) {
 	default:
 		status, err := wholeWithin(how, 400, 599)
 		if err != nil {
-			return f, fmt.Errorf("%q is no way to fail: hole, reset, half, or a status from 400 to 599", how)
+			return f, fmt.Errorf("%q is an unknown failure: want hole, reset, half, or a status from 400 to 599", how)
 		}
 		f.how = manner(status)
 	}
@@ -196,7 +186,7 @@ func parseFailure(ratio, how string) (f failure, err error) {
 func wholeWithin(text string, least, most int) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < least || n > most {
-		return 0, fmt.Errorf("%q is no number from %d to %d", text, least, most)
+		return 0, fmt.Errorf("%q is not a number from %d to %d", text, least, most)
 	}
 	return n, nil
 }
@@ -237,9 +227,23 @@ func (s *behaviours) remember(known *map[string]*behaviour, path string, b *beha
 		if len(*known) >= maxKnownBehaviours {
 			return
 		}
-		for p, k := range *known {
-			next[p] = k
-		}
+		maps.Copy(next, *known)
 	}
 	s.known.CompareAndSwap(known, &next)
+}
+
+// checkBehaviour returns an error that names flag if text is not a valid behaviour.
+func checkBehaviour(flag, text string) error {
+	if _, err := parseBehaviour(behaviourPrefix + text); err != nil {
+		return fmt.Errorf("bench: %s: %w", flag, err)
+	}
+	return nil
+}
+
+// withBehaviour adds a behaviour, unless it is empty, to one of a receiver's URLs.
+func withBehaviour(url, text string) string {
+	if text == "" {
+		return url
+	}
+	return url + behaviourPrefix[1:] + text + "/"
 }

@@ -25,7 +25,7 @@ func parseCapacity(text string) (*capacity, error) {
 	n, excess, _ := strings.Cut(text, ":")
 	rate, err := strconv.ParseFloat(n, 64)
 	if err != nil || !(rate >= 0.1 && rate <= 1e6) {
-		return nil, fmt.Errorf("%q is no rate from 0.1 to a million", n)
+		return nil, fmt.Errorf("%q is not a rate from 0.1 to a million", n)
 	}
 	c := &capacity{every: time.Duration(float64(time.Second) / rate)}
 	if excess == "slow" {
@@ -33,7 +33,7 @@ func parseCapacity(text string) (*capacity, error) {
 	}
 	status, err := wholeWithin(excess, 400, 599)
 	if err != nil {
-		return nil, fmt.Errorf("%q is not what becomes of more: slow, or a status from 400 to 599", excess)
+		return nil, fmt.Errorf("%q is invalid for excess requests: want slow or a status from 400 to 599", excess)
 	}
 	c.how = manner(status)
 	return c, nil

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestCapacitiesAreRead(t *testing.T) {
+func TestParseCapacity(t *testing.T) {
 	check := func(text string, every time.Duration, how manner) {
 		t.Helper()
 		c, err := parseCapacity(text)
@@ -18,13 +18,13 @@ func TestCapacitiesAreRead(t *testing.T) {
 	check("1000:slow", time.Millisecond, mannerWell)
 	for _, text := range []string{"", "500", "0:503", "-1:503", "NaN:503", "500:200", "500:hole"} {
 		if c, err := parseCapacity(text); err == nil {
-			t.Errorf("%q is taken as %+v", text, c)
+			t.Errorf("%q was parsed as %+v", text, c)
 		}
 	}
 }
 
 // At ten times the capacity, a tenth is admitted. A pause saves up a burst of 100 ms.
-func TestWhatIsMoreThanTheCapacityFails(t *testing.T) {
+func TestCapacityRefusesExcess(t *testing.T) {
 	c, err := parseCapacity("100:503")
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestWhatIsMoreThanTheCapacityFails(t *testing.T) {
 			case how == mannerWell && wait == 0:
 				taken++
 			case how != 503 || wait != 0:
-				t.Fatalf("answered %d after %s", how, wait)
+				t.Fatalf("outcome %d after %s", how, wait)
 			}
 			at += moment(apart)
 		}
@@ -47,11 +47,11 @@ func TestWhatIsMoreThanTheCapacityFails(t *testing.T) {
 	}
 	at, taken = at+moment(time.Hour), 0
 	if offer(1000, 0); taken != 11 {
-		t.Errorf("%d taken at once after a pause, want the burst and 1", taken)
+		t.Errorf("%d admitted immediately after a pause, want the burst and 1", taken)
 	}
 }
 
-func TestWhatIsMoreThanTheCapacityWaits(t *testing.T) {
+func TestCapacityDelaysExcess(t *testing.T) {
 	c, err := parseCapacity("100:slow")
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +61,7 @@ func TestWhatIsMoreThanTheCapacityWaits(t *testing.T) {
 		how, wait := c.take(at)
 		want := max(0, time.Duration(n-10)*10*time.Millisecond)
 		if how != mannerWell || wait != want || wait < last {
-			t.Fatalf("arrival %d: answered %d after %s, want %s", n, how, wait, want)
+			t.Fatalf("arrival %d: outcome %d after %s, want %s", n, how, wait, want)
 		}
 		last = wait
 	}

@@ -50,11 +50,11 @@ func parseDelay(text string) (delay, error) {
 			return d, err
 		}
 		if d.sigma, err = strconv.ParseFloat(sigma, 64); err != nil || !(d.sigma > 0 && d.sigma <= 5) {
-			return d, fmt.Errorf("%q is no sigma above 0 and up to 5", sigma)
+			return d, fmt.Errorf("%q is not a sigma above 0 and up to 5", sigma)
 		}
 		return d, nil
 	}
-	return delay{}, fmt.Errorf("no distribution %q", shape)
+	return delay{}, fmt.Errorf("unknown distribution %q", shape)
 }
 
 func parseUniformDelay(text string) (delay, error) {
@@ -68,7 +68,7 @@ func parseUniformDelay(text string) (delay, error) {
 		return delay{}, err
 	}
 	if least < 0 || least > most {
-		return delay{}, fmt.Errorf("from %s to %s", least, most)
+		return delay{}, fmt.Errorf("invalid range from %s to %s", least, most)
 	}
 	return delay{shape: delayUniform, middle: (least + most) / 2, width: (most - least) / 2}, nil
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestBehavioursAreRead(t *testing.T) {
+func TestParseBehaviour(t *testing.T) {
 	check := func(path string, want behaviour) {
 		t.Helper()
 		got, err := parseBehaviour(path)
@@ -17,7 +17,7 @@ func TestBehavioursAreRead(t *testing.T) {
 	}
 	check("/", behaviour{})
 	check("/orders/b/fail=1:500", behaviour{})
-	check("/b/group=15", behaviour{group: 15})
+	check("/b/group=15", behaviour{})
 	check("/b/delay=50ms/orders", behaviour{delay: delay{middle: 50 * time.Millisecond}})
 	check("/b/delay=uniform:10ms:90ms", behaviour{delay: delay{shape: delayUniform, middle: 50 * time.Millisecond, width: 40 * time.Millisecond}})
 	check("/b/delay=exp:1s", behaviour{delay: delay{shape: delayExponential, middle: time.Second}})
@@ -30,27 +30,27 @@ func TestBehavioursAreRead(t *testing.T) {
 	check("/b/drip=10:20ms", behaviour{drip: drip{10, 20 * time.Millisecond}})
 }
 
-func TestBehavioursThatMakeNoSenseAreRefused(t *testing.T) {
+func TestParseBehaviourRejectsInvalidInput(t *testing.T) {
 	check := func(words, want string) {
 		t.Helper()
 		if _, err := parseBehaviour("/b/" + words); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want an error with %q", words, err, want)
 		}
 	}
-	check("", "no such word")
-	check("explode=1", "no such word")
+	check("", "unknown option")
+	check("explode=1", "unknown option")
 	check("group=16", "from 0 to 15")
 	check("group=1,group=1", "twice")
 	check("delay=-1s", "not above 0")
 	check("delay=1h", "not above 0")
-	check("delay=gauss:1s", "no distribution")
+	check("delay=gauss:1s", "unknown distribution")
 	check("delay=uniform:90ms:10ms", "from 90ms")
 	check("delay=lognormal:1s", "sigma")
 	check("fail=0:500", "ratio")
 	check("fail=1.1:500", "ratio")
 	check("fail=NaN:500", "ratio")
-	check("fail=0.5", "no way to fail")
-	check("fail=0.5:200", "no way to fail")
+	check("fail=0.5", "unknown failure")
+	check("fail=0.5:200", "unknown failure")
 	check("fail-first=0:500", "from 1")
 	check("retry-after=0", "from 1")
 	check("drip=0:1ms", "from 1")
@@ -58,7 +58,7 @@ func TestBehavioursThatMakeNoSenseAreRefused(t *testing.T) {
 }
 
 // Over many sends, the failure ratios are within four standard deviations of the requested ones.
-func TestSharesAreThoseAskedFor(t *testing.T) {
+func TestFailuresMatchRequestedRatios(t *testing.T) {
 	const n = 100_000
 	check := func(name string, ratio float64, count int) {
 		t.Helper()
@@ -96,7 +96,7 @@ func TestSharesAreThoseAskedFor(t *testing.T) {
 	}
 }
 
-func TestDelaysAreOfTheirDistribution(t *testing.T) {
+func TestDelaysFollowDistribution(t *testing.T) {
 	const n = 100_000
 	check := func(text string, least, mean, most time.Duration) {
 		t.Helper()

@@ -2,39 +2,31 @@ package bench
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/harepost/harepost/bench/report"
 )
 
-// A Traffic is what the sends of a scenario are like.
+// Lanes selects the accounts and destinations of a load.
+type Lanes struct {
+	Accounts int  `name:"accounts" default:"1" range:"1..10000" help:"Accounts that take turns sending."`
+	Hosts    int  `name:"hosts" default:"1" range:"1..1024" help:"Destinations that each account sends to."`
+	HTTPS    bool `name:"https" help:"Deliver over HTTPS, with certificates that the benchmark creates."`
+}
+
+// Traffic describes the sends of a scenario.
 type Traffic struct {
-	Payload  Sizes   // default: 300 bytes
-	Accounts int     // default: 1
-	Hosts    int     // destinations, each a port of the receiver. Default: 1
-	HTTPS    bool    // the receiver speaks TLS
-	Rate     Rate    // zero: a closed loop
-	Poisson  bool    // with a Rate
-	Repeat   float64 // share of requests that repeat the last one with its idempotency key
-	Ordered  int     // ordering keys, which the sends have in turns. Default: none
-	Seed     uint64  // default: 1
+	Lanes
+	Payload Sizes   `name:"payload" default:"300" help:"Payload size in bytes: 300, uniform:100-10000, lognormal:300,p99=64KiB (median first), or mix:300x90,64KiBx10 (sizes and weights)."`
+	Rate    Rate    `name:"rate" placeholder:"RATE" help:"Run an open loop at this many sends per second: 2000, a ramp 100..10000, or steps 1000,2000,4000. Default: a closed loop in bench throughput, otherwise a moderate rate."`
+	Poisson bool    `name:"poisson" help:"Space the sends of an open loop randomly instead of evenly."`
+	Repeat  float64 `name:"repeat" default:"0" help:"Fraction of requests that repeat the previous one with its idempotency key: 0 to below 1."`
+	Ordered int     `name:"ordering-keys" default:"0" help:"Number of ordering keys to spread the sends over; 0 for none."`
+	Seed    uint64  `name:"seed" default:"1" help:"Seed for --poisson."`
 }
 
-func (t *Traffic) defaultPayload() {
-	if t.Payload.at == nil {
-		t.Payload = FixedSize(300)
-	}
-}
-
-func (t *Traffic) complete() error {
-	setDefault(&t.Accounts, 1)
-	setDefault(&t.Hosts, 1)
-	setDefault(&t.Seed, 1)
-	if t.Accounts < 1 || t.Accounts > 10_000 || t.Hosts < 1 || t.Hosts > maxHosts {
-		return fmt.Errorf("bench: %d accounts and %d hosts, want 1 to 10,000 and 1 to %d", t.Accounts, t.Hosts, maxHosts)
-	}
+func (t *Traffic) check() error {
 	if t.Poisson && t.Rate.IsZero() {
-		return errors.New("bench: Poisson arrivals need a rate")
+		return errors.New("bench: --poisson requires --rate")
 	}
 	return nil
 }
@@ -54,9 +46,17 @@ func (t *Traffic) plan(o *Options, system string, at report.Load, connections in
 		receiver: receiver,
 		generator: GeneratorOptions{
 			Connections: connections, Payload: t.Payload, Rate: t.Rate, Poisson: t.Poisson, Repeat: t.Repeat, OrderingKeys: t.Ordered,
-			Warmup: o.Warmup, Duration: o.Duration, Seed: t.Seed,
+			Warmup: *o.Warmup, Duration: o.Duration, Seed: t.Seed,
 		},
 	}
+}
+
+// plans returns a plan for each of the systems in o.
+func (t *Traffic) plans(o *Options, at report.Load, connections int) (plans []plan) {
+	for _, name := range o.Systems {
+		plans = append(plans, t.plan(o, name, at, connections))
+	}
+	return plans
 }
 
 // describe adds the load to the report's settings.
@@ -69,7 +69,7 @@ func (t *Traffic) describe(s *session) {
 		}
 	}
 	s.set("loop", loop)
-	if t.Payload.at != nil {
+	if t.Payload.String() != "" {
 		s.set("payload", t.Payload)
 	}
 	s.set("accounts", t.Accounts)
@@ -83,6 +83,6 @@ func (t *Traffic) describe(s *session) {
 	if t.Ordered > 0 {
 		s.set("ordering keys", t.Ordered)
 	}
-	s.set("warm-up", s.options.Warmup)
+	s.set("warm-up", *s.options.Warmup)
 	s.set("measured", s.options.Duration)
 }

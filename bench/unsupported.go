@@ -18,16 +18,6 @@ func filesystem(string) string              { return "unknown" }
 func findDisk(dir string) disk              { return disk{dir: dir} }
 func (disk) flush() error                   { return errNeedsLinux }
 
-func newDoor(int, int, netip.AddrPort, *parking) (*door, error) { return nil, errNeedsLinux }
-func stayOnLoopback(int, int) error                             { return errNeedsLinux }
-func (*door) releasePort() error                                { return errNeedsLinux }
-
-type parking struct{}
-
-func newParking(int) (*parking, error) { return nil, errNeedsLinux }
-func (*parking) park(*doorConn)        {}
-func (*parking) count() int            { return 0 }
-func (*parking) clear(*door)           {}
-
-// Close does nothing.
-func (*parking) Close() error { return nil }
+func newDoor(int, int, netip.AddrPort) (*door, error) { return nil, errNeedsLinux }
+func stayOnLoopback(int, int) error                   { return errNeedsLinux }
+func (*door) releasePort() error                      { return errNeedsLinux }

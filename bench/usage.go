@@ -1,12 +1,14 @@
 package bench
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strconv"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // usage holds the resources that a process has used since it started.
@@ -21,79 +23,30 @@ type usage struct {
 const clockTick = time.Second / 100
 
 func readUsage(pid int) (usage, error) {
-	u, err := readProc(pid)
+	p, err := procfs.NewProc(pid)
 	if err != nil {
-		return u, fmt.Errorf("bench: usage of process %d: %w", pid, err)
+		return usage{}, fmt.Errorf("bench: find process %d: %w", pid, err)
 	}
-	return u, nil
-}
-
-func readProc(pid int) (u usage, err error) {
-	dir := "/proc/" + strconv.Itoa(pid)
-	stat, err := os.ReadFile(dir + "/stat")
-	if err != nil {
-		return u, err
+	stat, err1 := p.Stat()
+	status, err2 := p.NewStatus()
+	if err := errors.Join(err1, err2); err != nil {
+		return usage{}, fmt.Errorf("bench: read the usage of process %d: %w", pid, err)
 	}
-	if u.CPU, err = cpuOfStat(stat); err != nil {
-		return u, err
+	if status.VmHWM == 0 {
+		return usage{}, fmt.Errorf("bench: process %d has exited", pid)
 	}
-	status, err := os.ReadFile(dir + "/status")
-	if err != nil {
-		return u, err
-	}
-	rss, err := lineValue(status, "VmRSS:")
-	if err != nil {
-		return u, err
-	}
-	peak, err := lineValue(status, "VmHWM:")
-	if err != nil {
-		return u, err
-	}
-	u.RSSBytes, u.PeakRSSBytes = rss<<10, peak<<10 // both are in KiB
-	return u, nil
-}
-
-// cpuOfStat sums utime and stime, fields 14 and 15 of proc_pid_stat(5). It counts fields from the
-// last parenthesis, because the program name in field 2 may contain anything.
-func cpuOfStat(stat []byte) (time.Duration, error) {
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
-	if len(fields) < 13 {
-		return 0, fmt.Errorf("stat has %d fields after the name", len(fields))
-	}
-	var ticks uint64
-	for _, field := range fields[11:13] {
-		n, err := strconv.ParseUint(string(field), 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("stat: %w", err)
-		}
-		ticks += n
-	}
-	return time.Duration(ticks) * clockTick, nil
-}
-
-// lineValue returns the number that follows name at the start of a line.
-func lineValue(text []byte, name string) (uint64, error) {
-	for line := range bytes.Lines(text) {
-		if value, ok := bytes.CutPrefix(line, []byte(name)); ok {
-			return strconv.ParseUint(string(bytes.Fields(value)[0]), 10, 64)
-		}
-	}
-	return 0, fmt.Errorf("no %s", name)
+	return usage{time.Duration(stat.UTime+stat.STime) * clockTick, status.VmRSS, status.VmHWM}, nil
 }
 
 // settle waits up to limit until the process has been idle for half a second, so that deferred work
 // such as compaction is included in its cost.
 func settle(ctx context.Context, pid int, limit time.Duration) error {
 	const step = 250 * time.Millisecond
-	ticker := time.NewTicker(step)
-	defer ticker.Stop()
 	last, err := readUsage(pid)
 	idle := 0
 	for waited := time.Duration(0); err == nil && waited < limit && idle < 2; waited += step {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := pause(ctx, step); err != nil {
+			return err
 		}
 		var u usage
 		if u, err = readUsage(pid); err != nil {
@@ -107,4 +60,13 @@ func settle(ctx context.Context, pid int, limit time.Duration) error {
 		last = u
 	}
 	return err
+}
+
+// openDescriptors returns the number of open file descriptors of a process.
+func openDescriptors(pid int) (int, error) {
+	open, err := os.ReadDir("/proc/" + strconv.Itoa(pid) + "/fd")
+	if err != nil {
+		return 0, fmt.Errorf("bench: count file descriptors: %w", err)
+	}
+	return len(open), nil
 }

@@ -24,7 +24,7 @@ type tick struct {
 
 // at returns the coordinate of v, or false if it has none, like 0 on a logarithmic axis.
 func (a axis) at(v float64) (float64, bool) {
-	if !finite(v) || a.log && v < least {
+	if !finite(v) || a.log && v < epsilon {
 		return 0, false
 	}
 	low, high := a.low, a.high
@@ -35,13 +35,13 @@ func (a axis) at(v float64) (float64, bool) {
 }
 
 // epsilon is the smallest value that a plot distinguishes from zero.
-const least = 1e-12
+const epsilon = 1e-12
 
 // linear returns a linear axis that includes zero, with ticks at round numbers.
 func linear(title string, values []float64, s scale, from, to float64) axis {
 	low, high := bounds(values)
 	low, high = min(low, 0), max(high, 0)
-	if high-low < least {
+	if high-low < epsilon {
 		high = low + 1/s.Factor
 	}
 	step := niceStep((high-low)*s.Factor/5) / s.Factor
@@ -56,7 +56,7 @@ func linear(title string, values []float64, s scale, from, to float64) axis {
 
 // logarithmic returns a logarithmic axis for the positive values. There must be at least one.
 func logarithmic(title string, values []float64, s scale, from, to float64) axis {
-	low, high := bounds(slices.DeleteFunc(slices.Clone(values), func(v float64) bool { return v < least }))
+	low, high := bounds(slices.DeleteFunc(slices.Clone(values), func(v float64) bool { return v < epsilon }))
 	low, high = low*s.Factor, high*s.Factor
 	first, last := int(math.Floor(math.Log10(low))), int(math.Ceil(math.Log10(high)))
 	var marks []float64
@@ -101,7 +101,7 @@ func elapsed(times []float64, s scale, from, to float64) axis {
 func measured(title string, values []float64, s scale, from, to float64) axis {
 	low, high := bounds(values)
 	a := axis{Title: title, From: from, To: to, low: low, high: high, log: low > 0 && high > 10*low}
-	if high-low < least {
+	if high-low < epsilon {
 		around := max(1, math.Abs(low)/10)
 		a.low, a.high, a.log = low-around, high+around, false
 	}
@@ -176,7 +176,7 @@ func bounds(values []float64) (low, high float64) {
 func valueAxis(title, unit string, values []float64, mayLog bool, from, to float64) (axis, scale) {
 	s := scaleFor(unit, values)
 	title = s.title(shorten(title, maxAxisRunes))
-	low, high := bounds(slices.DeleteFunc(slices.Clone(values), func(v float64) bool { return v < least }))
+	low, high := bounds(slices.DeleteFunc(slices.Clone(values), func(v float64) bool { return v < epsilon }))
 	if mayLog && low > 0 && high > 10*low {
 		return logarithmic(title+" (logarithmic)", values, s, from, to), s
 	}

@@ -19,9 +19,9 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// looker is a page that loads each report in a frame and lists its layout faults. The reports
+// inspectorPage is a page that loads each report in a frame and lists its layout faults. The reports
 // themselves allow no scripts.
-const looker = `<!doctype html><meta charset="utf-8"><title>looking</title>
+const inspectorPage = `<!doctype html><meta charset="utf-8"><title>looking</title>
 <pre id="found"></pre>
 <script>
 const views = %s, looks = [];
@@ -68,8 +68,8 @@ addEventListener('load', async () => {
 });
 </script>`
 
-// lookedAt holds the faults of one page at one window width.
-type lookedAt struct {
+// inspection holds the faults of one page at one window width.
+type inspection struct {
 	Name  string
 	Width int
 	Found []string
@@ -80,16 +80,16 @@ type lookedAt struct {
 func TestHTMLInChromium(t *testing.T) {
 	browser := findBrowser(t)
 	pages := pages()
-	var views []lookedAt
+	var views []inspection
 	for _, name := range slices.Sorted(maps.Keys(pages)) {
-		views = append(views, lookedAt{Name: name, Width: 1280}, lookedAt{Name: name, Width: 420})
+		views = append(views, inspection{Name: name, Width: 1280}, inspection{Name: name, Width: 420})
 	}
 	list, err := json.Marshal(views)
 	if err != nil {
 		t.Fatal(err)
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /look", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, looker, list) })
+	mux.HandleFunc("GET /look", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, inspectorPage, list) })
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 	mux.HandleFunc("GET /page/{name}", func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -100,9 +100,9 @@ func TestHTMLInChromium(t *testing.T) {
 	server := httptest.NewServer(mux)
 	defer server.Close()
 
-	looks := lookAt(t, browser, server.URL+"/look")
+	looks := inspect(t, browser, server.URL+"/look")
 	if len(looks) != len(views) {
-		t.Errorf("%d of %d views were looked at", len(looks), len(views))
+		t.Errorf("%d of %d views were inspected", len(looks), len(views))
 	}
 	for _, l := range looks {
 		for _, text := range l.Found {
@@ -126,8 +126,8 @@ func findBrowser(t *testing.T) string {
 	return ""
 }
 
-// lookAt opens the inspector page and returns its results. Console messages fail the test.
-func lookAt(t *testing.T, browser, url string) []lookedAt {
+// inspect opens the inspector page and returns its results. Console messages fail the test.
+func inspect(t *testing.T, browser, url string) []inspection {
 	t.Helper()
 	// The timeout only stops a browser that hangs.
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -149,14 +149,14 @@ func lookAt(t *testing.T, browser, url string) []lookedAt {
 	}
 	for line := range strings.Lines(log.String()) {
 		if strings.Contains(line, "CONSOLE") {
-			t.Errorf("the browser says: %s", line)
+			t.Errorf("browser console: %s", line)
 		}
 	}
 	_, rest, _ := strings.Cut(dom.String(), `<pre id="found">`)
 	text, _, _ := strings.Cut(rest, "</pre>")
-	var looks []lookedAt
+	var looks []inspection
 	if err := json.Unmarshal([]byte(html.UnescapeString(text)), &looks); err != nil {
-		t.Fatalf("what was looked at says %q: %v\n%s", text, err, log.String())
+		t.Fatalf("cannot parse the results %q: %v\n%s", text, err, log.String())
 	}
 	return looks
 }

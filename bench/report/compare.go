@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/aclements/go-moremath/mathx"
+	"github.com/aclements/go-moremath/stats"
 )
 
 // A value has changed if its median moved by more than minShift and the difference is significant.
@@ -12,8 +15,8 @@ import (
 // ranges must not overlap. A single round is not judged. minShift is needed because many rounds
 // make even negligible differences significant.
 const (
-	leastShift   = 0.03
-	chanceBelow  = 0.05
+	minShift     = 0.03
+	alpha        = 0.05
 	enoughRounds = 4
 )
 
@@ -85,7 +88,7 @@ const (
 // Compare compares two reports. They must have the same scenario and share a system and load.
 func Compare(a, b *Report) (Comparison, error) {
 	if a.Scenario != b.Scenario {
-		return Comparison{}, fmt.Errorf("report: compare: one is of %q, the other of %q", a.Scenario, b.Scenario)
+		return Comparison{}, fmt.Errorf("report: compare: the scenarios differ: %q and %q", a.Scenario, b.Scenario)
 	}
 	c := Comparison{Scenario: a.Scenario, A: a.side(), B: b.side(), Warnings: differences(a, b)}
 	ofA, ofB := a.subjects(), b.subjects()
@@ -95,7 +98,7 @@ func Compare(a, b *Report) (Comparison, error) {
 		}
 	}
 	if len(c.Values) == 0 {
-		return Comparison{}, errors.New("report: compare: no system has a load in both of them")
+		return Comparison{}, errors.New("report: compare: the reports have no system and load in common")
 	}
 	c.Warnings = append(c.Warnings, c.driftWarnings()...)
 	c.OnlyIn = append(onlyIn("A", a, b), onlyIn("B", b, a)...)
@@ -126,13 +129,9 @@ func (c *Comparison) add(change Change) {
 // chance returns the maximum false-positive rate for samples of n and m rounds.
 func chance(n, m int) float64 {
 	if min(n, m) >= enoughRounds {
-		return chanceBelow
+		return alpha
 	}
-	ways := 1.0 // n+m choose n; in two of these orders the ranges do not overlap
-	for i := 1; i <= n; i++ {
-		ways = ways * float64(m+i) / float64(i)
-	}
-	return min(1, 2/ways)
+	return min(1, 2/mathx.Choose(n+m, n)) // in two of all orders the ranges do not overlap
 }
 
 // A key identifies a value across reports.
@@ -206,9 +205,9 @@ func (c Change) verdict() Verdict {
 	case rounds < 2:
 		return Unjudged
 	case rounds >= enoughRounds:
-		apart = c.P < chanceBelow
+		apart = c.P < alpha
 	}
-	if !apart || c.A.Median == c.B.Median || c.Shift != nil && math.Abs(*c.Shift) <= leastShift {
+	if !apart || c.A.Median == c.B.Median || c.Shift != nil && math.Abs(*c.Shift) <= minShift {
 		return Same
 	}
 	return c.direction()
@@ -240,4 +239,16 @@ func (c Change) direction() Verdict {
 
 func (c Change) moved() bool {
 	return c.Verdict == Improved || c.Verdict == Worsened || c.Verdict == Moved
+}
+
+// rankSum returns the two-sided p-value of the Mann-Whitney U test, which assumes no particular
+// distribution. Four rounds against four can reach 0.029, five against five 0.008. It doubles the
+// smaller one-sided value, because with ties the distribution of U is not symmetric.
+func rankSum(a, b []float64) float64 {
+	less, err1 := stats.MannWhitneyUTest(a, b, stats.LocationLess)
+	greater, err2 := stats.MannWhitneyUTest(b, a, stats.LocationLess)
+	if err1 != nil || err2 != nil {
+		return 1 // a sample is empty, or all values are equal
+	}
+	return min(1, 2*min(less.P, greater.P))
 }

@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"math"
 	"math/rand/v2"
@@ -30,7 +31,7 @@ func TestRankSum(t *testing.T) {
 	check(1, nil, []float64{1})
 }
 
-func TestRankSumIsThatOfAllPermutations(t *testing.T) {
+func TestRankSumMatchesEnumeration(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 6))
 	for range 200 {
 		values := make([]float64, 4+random.IntN(7))
@@ -45,7 +46,12 @@ func TestRankSumIsThatOfAllPermutations(t *testing.T) {
 }
 
 func permuted(values []float64, n int) float64 {
-	ranks := doubledRanks(values)
+	ranks := make([]int, len(values)) // doubled, so that tied ranks are integers
+	for i, v := range values {
+		for _, w := range values {
+			ranks[i] += 1 + cmp.Compare(v, w)
+		}
+	}
 	sumOf := func(chosen uint) (sum, count int) {
 		for i, rank := range ranks {
 			if chosen>>i&1 == 1 {
@@ -72,29 +78,8 @@ func permuted(values []float64, n int) float64 {
 	return min(1, 2*min(below, above)/all)
 }
 
-func TestNormalRankSumIsNearTheExactOne(t *testing.T) {
-	random := rand.New(rand.NewPCG(7, 8))
-	for range 20 {
-		a, b := make([]float64, 18), make([]float64, 22)
-		for i := range a {
-			a[i] = math.Round(10*random.NormFloat64()) + 3
-		}
-		for i := range b {
-			b[i] = math.Round(10 * random.NormFloat64())
-		}
-		ranks := doubledRanks(slices.Concat(a, b))
-		observed := 0
-		for _, rank := range ranks[:len(a)] {
-			observed += rank
-		}
-		if exact, normal := rankSum(a, b), normalRankSum(ranks, len(a), observed); math.Abs(exact-normal) > 0.02 {
-			t.Errorf("exact %v, normal %v", exact, normal)
-		}
-	}
-}
-
 // On samples from one distribution, the false-positive rate stays within chance.
-func TestRuleKeepsToItsChance(t *testing.T) {
+func TestFalsePositiveRateIsBounded(t *testing.T) {
 	random := rand.New(rand.NewPCG(9, 10))
 	for _, rounds := range []int{2, 3, 4, 5} {
 		const runs = 4000
@@ -166,7 +151,7 @@ func TestComparison(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "compare.txt", text.Bytes())
-	for _, want := range []string{"Go differs: go1.26.8, go1.26.9", "setting payload differs", "number of CPUs differs: 2, 4", "the yardstick moved", "only in B"} {
+	for _, want := range []string{"Go differs: go1.26.8, go1.26.9", "setting payload differs", "number of CPUs differs: 2, 4", "the baseline changed", "only in B"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the text lacks %q:\n%s", want, text.String())
 		}
@@ -210,19 +195,19 @@ func TestComparisonNamesTheOtherBuilds(t *testing.T) {
 }
 
 func TestCompareRefuses(t *testing.T) {
-	if _, err := Compare(sampleThroughput(1), sampleOutage(1)); err == nil || !strings.Contains(err.Error(), `"throughput", the other of "outage"`) {
+	if _, err := Compare(sampleThroughput(1), sampleOutage(1)); err == nil || !strings.Contains(err.Error(), `"throughput" and "outage"`) {
 		t.Errorf("other scenarios: %v", err)
 	}
 	other := sampleThroughput(1)
 	for i := range other.Rounds {
 		other.Rounds[i].Load.Value = 64
 	}
-	if _, err := Compare(sampleThroughput(1), other); err == nil || !strings.Contains(err.Error(), "no system has a load in both") {
+	if _, err := Compare(sampleThroughput(1), other); err == nil || !strings.Contains(err.Error(), "no system and load in common") {
 		t.Errorf("other loads: %v", err)
 	}
 }
 
-func TestNothingMovesByItself(t *testing.T) {
+func TestCompareWithSelfFindsNoChange(t *testing.T) {
 	for name, r := range samples() {
 		if len(r.Rounds) == 0 {
 			continue

@@ -21,34 +21,24 @@ func (c Comparison) WriteJSON(w io.Writer) error {
 // WriteText writes the changes: ratios before absolute values, regressions before improvements.
 func (c Comparison) WriteText(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: what moved from A to B\n\n", c.Scenario)
+	fmt.Fprintf(&b, "%s: changes from A to B\n\n", c.Scenario)
 	wrap(&b, "A", c.A.String())
 	wrap(&b, "B", c.B.String())
-	wrap(&b, "rule", fmt.Sprintf("a median moved by more than %.0f %%, and the rounds are apart: p below %.2f in the "+
-		"rank-sum test of Mann and Whitney (exact, two sides) with %d rounds or more each, ranges that do not overlap with fewer",
-		100*leastShift, chanceBelow, enoughRounds))
-	if len(c.Warnings) > 0 {
-		b.WriteByte('\n')
-	}
-	for _, text := range c.Warnings {
-		wrap(&b, "WARNING", text)
-	}
-	writeChanges(&b, "against the yardsticks of the same run", c.Ratios)
-	writeChanges(&b, "the numbers themselves, which drift with the machine", c.Values)
-	fmt.Fprintf(&b, "\nOf %s judged, chance alone may move up to %.1f.\n",
+	wrap(&b, "rule", fmt.Sprintf("a change counts if the median differs by more than %.0f %% and p is below %.2f in a "+
+		"two-sided Mann-Whitney U test; with fewer than %d rounds, the ranges must not overlap instead",
+		100*minShift, alpha, enoughRounds))
+	wrapAll(&b, "WARNING", c.Warnings)
+	writeChanges(&b, "relative to the baselines of the same run", c.Ratios)
+	writeChanges(&b, "absolute values, which drift with the machine", c.Values)
+	fmt.Fprintf(&b, "\nAmong %s tested, expect up to %.1f false positives.\n",
 		plural(judged(c.Ratios)+judged(c.Values), "number"), c.ByChance)
 	if len(c.Findings) > 0 {
-		b.WriteString("\nfindings, which are one number each and not judged\n")
+		b.WriteString("\nfindings (single values, not tested)\n")
 		for _, f := range c.Findings {
 			fmt.Fprintf(&b, "  %s: %s, %s\n", f.Name, quantity(f.A, f.Unit), quantity(f.B, f.Unit))
 		}
 	}
-	if len(c.OnlyIn) > 0 {
-		b.WriteByte('\n')
-	}
-	for _, text := range c.OnlyIn {
-		wrap(&b, "NOTE", text)
-	}
+	wrapAll(&b, "NOTE", c.OnlyIn)
 	if _, err := io.WriteString(w, printable(b.String())); err != nil {
 		return fmt.Errorf("report: write the comparison as text: %w", err)
 	}
@@ -79,17 +69,13 @@ func writeChanges(b *strings.Builder, title string, changes []Change) {
 	}
 	fmt.Fprintf(b, "  %d worse, %d better, %d within the noise", len(of[Worsened]), len(of[Improved]), len(of[Same]))
 	if n := len(of[Moved]); n > 0 {
-		fmt.Fprintf(b, ", %d moved of which no direction is better", n)
+		fmt.Fprintf(b, ", %d changed but neither better nor worse", n)
 	}
 	if n := len(of[Unjudged]); n > 0 {
-		fmt.Fprintf(b, ", %d of one round only and not judged", n)
+		fmt.Fprintf(b, ", %d not tested (only one round)", n)
 	}
 	b.WriteByte('\n')
 }
-
-// changeWidth is that of the table of changes, which reads badly when its two
-// sides are not beside each other.
-const changeWidth = 138
 
 func changeTable(changes []Change) table {
 	verdict, load, what, metric := column{}, column{title: "load"}, column{title: "system"}, column{title: "metric"}
@@ -105,7 +91,7 @@ func changeTable(changes []Change) table {
 		from.cells = append(from.cells, s.rangeText(c.A))
 		to.cells = append(to.cells, s.rangeText(c.B))
 	}
-	return table{[]column{verdict, load, what, metric}, []column{shift, p, from, to}, changeWidth}
+	return table{[]column{verdict, load, what, metric}, []column{shift, p, from, to}}
 }
 
 // what returns the row label: the system and its baseline, if any.

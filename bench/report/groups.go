@@ -71,13 +71,10 @@ func (m measure) over(rounds []Round) []float64 {
 // measures returns the measures of all rounds: rated metrics, percentiles, other known metrics, and
 // finally unknown metrics from a newer version.
 func (r *Report) measures() []measure {
-	names, latencies := map[string]bool{}, map[string]bool{}
+	names := map[string]bool{}
 	for _, round := range r.Rounds {
 		for name := range round.Values {
 			names[name] = true
-		}
-		for name, d := range round.Latencies {
-			latencies[name] = latencies[name] || len(d.Quantiles) > 0
 		}
 	}
 	var rated, rest, quantiles []measure
@@ -94,7 +91,7 @@ func (r *Report) measures() []measure {
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		rest = append(rest, measure{Metric: Metric{Name: name, Title: strings.ReplaceAll(name, "_", " ")}})
 	}
-	for _, name := range slices.Sorted(maps.Keys(latencies)) {
+	for _, name := range r.latencyNames() {
 		for _, p := range tablePercents {
 			if m := percentile(name, p); len(m.over(r.Rounds)) > 0 {
 				quantiles = append(quantiles, m)
@@ -106,24 +103,24 @@ func (r *Report) measures() []measure {
 
 // loads returns the loads in order of first appearance.
 func (r *Report) loads() []Load {
-	return firsts(r.Rounds, func(round Round) Load { return round.Load })
+	return distinct(r.Rounds, func(round Round) Load { return round.Load })
 }
 
 // systems returns the systems in order of first appearance.
 func (r *Report) systems() []string {
-	return firsts(r.Rounds, func(round Round) string { return round.System })
+	return distinct(r.Rounds, func(round Round) string { return round.System })
 }
 
-func firsts[T comparable](rounds []Round, of func(Round) T) []T {
-	seen := map[T]bool{}
-	var out []T
-	for _, round := range rounds {
-		if v := of(round); !seen[v] {
-			seen[v] = true
-			out = append(out, v)
+// distinct returns the distinct keys of items in order of first appearance.
+func distinct[T any, K comparable](items []T, key func(T) K) (keys []K) {
+	seen := map[K]bool{}
+	for _, item := range items {
+		if k := key(item); !seen[k] {
+			seen[k] = true
+			keys = append(keys, k)
 		}
 	}
-	return out
+	return keys
 }
 
 // A cell is the key by which rounds are grouped.
@@ -183,7 +180,7 @@ func (r *Report) pairs(each func(system, against string, load Load, m measure, r
 	cells, measures := r.cells(), r.measures()
 	for _, load := range r.loads() {
 		for _, system := range r.systems() {
-			for _, against := range yardsticks(system) {
+			for _, against := range baselines(system) {
 				for _, m := range measures {
 					if !m.Rated || against == Direct && m.latency == "" {
 						continue
@@ -198,8 +195,8 @@ func (r *Report) pairs(each func(system, against string, load Load, m measure, r
 	}
 }
 
-// yardsticks returns the systems that system is compared with.
-func yardsticks(system string) []string {
+// baselines returns the systems that system is compared with.
+func baselines(system string) []string {
 	switch system {
 	case Direct:
 		return nil

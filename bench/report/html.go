@@ -1,7 +1,7 @@
 package report
 
 import (
-	_ "embed" // the page and its style
+	_ "embed"
 	"fmt"
 	"html/template"
 	"io"
@@ -52,7 +52,7 @@ func (r *Report) WriteHTML(w io.Writer) error {
 	}
 	var b strings.Builder
 	if err := page.Execute(&b, data); err != nil {
-		return fmt.Errorf("report: make the page: %w", err)
+		return fmt.Errorf("report: render the page: %w", err)
 	}
 	if _, err := io.WriteString(w, printable(b.String())); err != nil {
 		return fmt.Errorf("report: write as HTML: %w", err)

@@ -79,7 +79,7 @@ func TestPageIsSelfContainedAndEscaped(t *testing.T) {
 	}
 }
 
-func TestPageShowsWhatThereIs(t *testing.T) {
+func TestPageContainsExpectedSections(t *testing.T) {
 	check := func(name string, wants ...string) {
 		t.Helper()
 		text := visible(t, pageOf(t, pages()[name]))

@@ -50,7 +50,7 @@ func (r *Report) finite() *Report {
 		if finite(f.Value) {
 			out.Findings = append(out.Findings, f)
 		} else {
-			out.Notes = append(out.Notes[:len(out.Notes):len(out.Notes)], f.Name+" has no number")
+			out.Notes = append(out.Notes[:len(out.Notes):len(out.Notes)], f.Name+" is not a finite number")
 		}
 	}
 	return &out
@@ -71,7 +71,7 @@ func finiteLatencies(latencies map[string]Distribution) map[string]Distribution 
 // check returns an error if d has non-finite values or unordered quantiles.
 func (d Distribution) check() error {
 	if !finite(d.MeanMS) || !finite(d.MaxMS) {
-		return errors.New("its mean or its greatest value is no number")
+		return errors.New("the mean or maximum is not finite")
 	}
 	for i, q := range d.Quantiles {
 		if !finite(q.MS) || !(0 <= q.Percent && q.Percent <= 100) {
@@ -87,13 +87,13 @@ func (d Distribution) check() error {
 // Read parses the output of WriteJSON. It ignores unknown fields and rejects other format versions.
 func Read(in io.Reader) (*Report, error) { return read(in, maxJSONBytes) }
 
-func read(in io.Reader, mostBytes int) (*Report, error) {
-	text, err := io.ReadAll(io.LimitReader(in, int64(mostBytes)+1))
+func read(in io.Reader, maxBytes int) (*Report, error) {
+	text, err := io.ReadAll(io.LimitReader(in, int64(maxBytes)+1))
 	if err != nil {
 		return nil, fmt.Errorf("report: read: %w", err)
 	}
-	if len(text) > mostBytes {
-		return nil, fmt.Errorf("report: read: more than %s of JSON", quantity(float64(mostBytes), "B"))
+	if len(text) > maxBytes {
+		return nil, fmt.Errorf("report: read: more than %s of JSON", quantity(float64(maxBytes), "B"))
 	}
 	// Check the version first, since the other fields may differ between versions.
 	var head struct {
@@ -103,7 +103,7 @@ func read(in io.Reader, mostBytes int) (*Report, error) {
 		return nil, err
 	}
 	if head.Format == nil {
-		return nil, errors.New(`report: read: the field "format" is missing: this is no report`)
+		return nil, errors.New(`report: read: the field "format" is missing: this is not a report`)
 	}
 	if *head.Format != FormatVersion {
 		return nil, fmt.Errorf(`report: read: the field "format" is %d, and this program reads %d`, *head.Format, FormatVersion)
@@ -148,7 +148,7 @@ func (r *Report) validate() error {
 			return fmt.Errorf(`the field "rounds[%d].system" is missing or empty`, i)
 		}
 		if !finite(round.Load.Value) {
-			return fmt.Errorf(`the field "rounds[%d].load.value" is %v, beyond %v`, i, round.Load.Value, greatest)
+			return fmt.Errorf(`the field "rounds[%d].load.value" is %v, beyond %v`, i, round.Load.Value, maxValue)
 		}
 		if round.Number < 1 {
 			return fmt.Errorf(`the field "rounds[%d].number" is %d, want at least 1`, i, round.Number)

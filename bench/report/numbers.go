@@ -25,10 +25,10 @@ func rangeOf(values []float64) Range {
 }
 
 // maxValue exceeds any real measurement, and keeps sums and axes from overflowing on any input.
-const greatest = 1e18
+const maxValue = 1e18
 
 // finite reports whether v is a number within ±maxValue.
-func finite(v float64) bool { return math.Abs(v) <= greatest }
+func finite(v float64) bool { return math.Abs(v) <= maxValue }
 
 // A scale is the display unit of a column or axis, chosen to keep its numbers short.
 type scale struct {

@@ -232,19 +232,19 @@ func markPath(mark string, x, y float64) string {
 }
 
 // An appearance is the colour and marker of a system in all plots.
-type look struct{ style, mark string }
+type appearance struct{ style, mark string }
 
 // looks assigns fixed appearances to the known systems and the remaining ones to others.
-func (r *Report) looks() map[string]look {
-	known := map[string]look{Engine: {"c0", circle}, Forwarder: {"c1", square}, Direct: {"c2", triangle}, Cluster: {"c4", diamond},
+func (r *Report) looks() map[string]appearance {
+	known := map[string]appearance{Engine: {"c0", circle}, Forwarder: {"c1", square}, Direct: {"c2", triangle}, Cluster: {"c4", diamond},
 		Server: {"c3", diamond}, Against: {"c3", diamond}} // never in the same report
 	marks := []string{circle, square, triangle, diamond}
-	looks := map[string]look{}
+	looks := map[string]appearance{}
 	next := 4
 	for _, system := range r.systems() {
 		of, ok := known[system]
 		if !ok {
-			of = look{fmt.Sprintf("c%d", 4+(next-4)%4), marks[next%4]}
+			of = appearance{fmt.Sprintf("c%d", 4+(next-4)%4), marks[next%4]}
 			next++
 		}
 		looks[system] = of

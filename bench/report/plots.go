@@ -28,14 +28,14 @@ func (r *Report) sections() []section {
 			out = append(out, section{title, text, plots})
 		}
 	}
-	add("By system", "Bars are medians, lines reach from the least round to the greatest, dots are the rounds.", r.barPlots())
+	add("By system", "Bars are medians, lines span the minimum to the maximum, dots are the rounds.", r.barPlots())
 	for _, axis := range r.axes() {
 		over := cmp.Or(axis, "load")
-		add("Over "+over, "Lines are medians, bands reach from the least round to the greatest.", r.loadPlots(axis))
+		add("Over "+over, "Lines are medians, bands span the minimum to the maximum.", r.loadPlots(axis))
 		add("Latency over "+over, "One plot for each percentile, all on the same scale.", r.latencyPlots(axis))
 	}
-	add("Latency by percentile", "Lines are medians. Each step to the right is ten times rarer."+r.some(maxQuantileLoads), r.quantilePlots())
-	add("Over time", "A line for each round, since its load began."+r.some(maxTimelineLoads), r.timelinePlots())
+	add("Latency by percentile", "Lines are medians. Each step to the right is ten times rarer."+r.omittedLoads(maxQuantileLoads), r.quantilePlots())
+	add("Over time", "A line for each round, since its load began."+r.omittedLoads(maxTimelineLoads), r.timelinePlots())
 	for i := range out {
 		for j := range out[i].Plots {
 			out[i].Plots[j].ID = fmt.Sprintf("plot-%d-%d", i+1, j+1)
@@ -101,7 +101,7 @@ func (r *Report) barPlot(m measure, groups []Group) (plot, bool) {
 		y += barStep
 	}
 	p.Height = y + bottomMargin
-	p.Description = "Bar chart of " + m.Title + ". " + sayGroups(m, groups, s)
+	p.Description = "Bar chart of " + m.Title + ". " + describeGroups(m, groups, s)
 	p.Table = groupSheet(m, groups, s)
 	return p, true
 }
@@ -125,17 +125,10 @@ func (p *plot) addBar(style string, y float64, v Range, rounds []float64, s scal
 
 // axes returns the load axes that have more than one value.
 func (r *Report) axes() []string {
-	values := map[string][]float64{}
-	var order []string
-	for _, load := range r.loads() {
-		if !slices.Contains(order, load.Axis) {
-			order = append(order, load.Axis)
-		}
-		if finite(load.Value) && !slices.Contains(values[load.Axis], load.Value) {
-			values[load.Axis] = append(values[load.Axis], load.Value)
-		}
-	}
-	return slices.DeleteFunc(order, func(axis string) bool { return len(values[axis]) < 2 })
+	return slices.DeleteFunc(distinct(r.Rounds, func(round Round) string { return round.Load.Axis }), func(axis string) bool {
+		loads := slices.DeleteFunc(r.loads(), func(l Load) bool { return l.Axis != axis || !finite(l.Value) })
+		return len(distinct(loads, func(l Load) float64 { return l.Value })) < 2
+	})
 }
 
 // loadMetrics are the metrics that get a line plot over the load.
@@ -201,7 +194,7 @@ func (r *Report) loadPlot(axis string, m measure, values []float64) plot {
 	}
 	all := r.seriesOver(groups, m, s)
 	p.draw(all)
-	p.Description = fmt.Sprintf("Line chart of %s over %s. %s", m.Title, cmp.Or(axis, "load"), saySeries(all, s, xScale))
+	p.Description = fmt.Sprintf("Line chart of %s over %s. %s", m.Title, cmp.Or(axis, "load"), describeSeries(all, s, xScale))
 	p.Table = groupSheet(m, groups, s)
 	return p
 }
@@ -238,10 +231,10 @@ func (r *Report) seriesOver(groups []Group, m measure, s scale) []series {
 	return all
 }
 
-// some returns a sentence about omitted loads if there are more than limit.
-func (r *Report) some(most int) string {
-	if n := len(r.loads()); n > most {
-		return fmt.Sprintf(" Shown are %d of %d loads.", most, n)
+// omittedLoads returns a sentence about omitted loads if there are more than limit.
+func (r *Report) omittedLoads(limit int) string {
+	if n := len(r.loads()); n > limit {
+		return fmt.Sprintf(" %d of %d loads are shown.", limit, n)
 	}
 	return ""
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// sayGroups describes a bar plot for screen readers.
-func sayGroups(m measure, groups []Group, s scale) string {
+// describeGroups describes a bar plot for screen readers.
+func describeGroups(m measure, groups []Group, s scale) string {
 	var parts []string
 	for _, g := range groups {
 		if v, ok := g.Values[m.Name]; ok {
@@ -17,8 +17,8 @@ func sayGroups(m measure, groups []Group, s scale) string {
 	return strings.Join(parts, "; ") + "."
 }
 
-// saySeries describes the first and last point of each line for screen readers.
-func saySeries(all []series, y, x scale) string {
+// describeSeries describes the first and last point of each line for screen readers.
+func describeSeries(all []series, y, x scale) string {
 	var parts []string
 	for _, s := range all {
 		if len(s.points) == 0 {
@@ -33,12 +33,8 @@ func saySeries(all []series, y, x scale) string {
 
 // groupSheet returns a table with a row for each load and a column for each system.
 func groupSheet(m measure, groups []Group, s scale) sheet {
-	t := sheet{Caption: s.title(m.Title), Heads: []string{"load"}}
-	for _, g := range groups {
-		if !slices.Contains(t.Heads[1:], g.System) {
-			t.Heads = append(t.Heads, g.System)
-		}
-	}
+	systems := distinct(groups, func(g Group) string { return g.System })
+	t := sheet{Caption: s.title(m.Title), Heads: append([]string{"load"}, systems...)}
 	var at Load
 	for i, g := range groups {
 		if i == 0 || g.Load != at {

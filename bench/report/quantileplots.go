@@ -72,7 +72,7 @@ func quantilePlot(name string, load Load, all []series) plot {
 	}
 	var s scale
 	p.Y, s = valueAxis(name+" latency", "ms", values, true, yFrom, yTo)
-	p.X = axis{Title: "percent of the sends that were not slower", From: xFrom, To: xTo, high: rightmost}
+	p.X = axis{Title: "percentile", From: xFrom, To: xTo, high: rightmost}
 	p.X.mark(0, "0")
 	for _, percent := range []float64{50, 90, 99, 99.9, 99.99, 99.999} {
 		if at := nines(percent); at <= rightmost+1e-6 {

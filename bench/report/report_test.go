@@ -77,7 +77,7 @@ func TestText(t *testing.T) {
 }
 
 // Read restores the output of WriteJSON, except for non-finite numbers.
-func TestJSONThereAndBack(t *testing.T) {
+func TestJSONRoundTrip(t *testing.T) {
 	for name, r := range samples() {
 		t.Run(name, func(t *testing.T) {
 			var first, second bytes.Buffer
@@ -92,7 +92,7 @@ func TestJSONThereAndBack(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !bytes.Equal(first.Bytes(), second.Bytes()) {
-				t.Error("read and written again, it is another one")
+				t.Error("the JSON changed in a round trip")
 			}
 			if got, want := read.Groups(), r.Groups(); !reflect.DeepEqual(got, want) {
 				t.Errorf("groups are %+v, want %+v", got, want)
@@ -102,7 +102,7 @@ func TestJSONThereAndBack(t *testing.T) {
 }
 
 // The format must stay stable, because reports are kept for later comparisons.
-func TestJSONOfTheFormat(t *testing.T) {
+func TestJSONFormatIsStable(t *testing.T) {
 	var text bytes.Buffer
 	if err := samples()["broken"].WriteJSON(&text); err != nil {
 		t.Fatal(err)
@@ -110,12 +110,12 @@ func TestJSONOfTheFormat(t *testing.T) {
 	golden(t, "format-1.json", text.Bytes())
 }
 
-func TestReadNamesWhatIsWrong(t *testing.T) {
+func TestReadErrorNamesInvalidField(t *testing.T) {
 	check := func(text string, wants ...string) {
 		t.Helper()
 		_, err := Read(strings.NewReader(text))
 		if err == nil {
-			t.Errorf("%s was taken", text)
+			t.Errorf("%s was accepted", text)
 			return
 		}
 		for _, want := range wants {
@@ -174,7 +174,7 @@ func FuzzRead(f *testing.F) {
 			t.Fatal(err)
 		}
 		if _, err := Read(&again); err != nil {
-			t.Errorf("what was written cannot be read: %v", err)
+			t.Errorf("Read rejects the output of WriteJSON: %v", err)
 		}
 		if c, err := Compare(r, r); err == nil {
 			if err := errors.Join(c.WriteText(&out), c.WriteJSON(&out)); err != nil {
@@ -231,7 +231,7 @@ func TestMediansAndPairedRatios(t *testing.T) {
 	}
 	for _, ratio := range r.Ratios() {
 		if ratio.Metric == Lost || ratio.System == Direct || ratio.Against == Direct && ratio.Added == nil {
-			t.Errorf("an idle ratio: %+v", ratio)
+			t.Errorf("unexpected ratio: %+v", ratio)
 		}
 	}
 }
@@ -254,7 +254,7 @@ func TestEngineIsComparedWithAnotherBuild(t *testing.T) {
 	}
 }
 
-func TestNumbersReadWell(t *testing.T) {
+func TestQuantityFormatting(t *testing.T) {
 	check := func(v float64, unit, want string) {
 		t.Helper()
 		if got := quantity(v, unit); got != want {
@@ -280,7 +280,7 @@ func TestNumbersReadWell(t *testing.T) {
 	check(1e18, "", "1e+18")
 }
 
-func TestCommandLineReadsBack(t *testing.T) {
+func TestCommandLineQuoting(t *testing.T) {
 	got := commandLine([]string{"harepost", "bench", "--note=it's $5", "", "a-b=c"})
 	if want := `harepost bench '--note=it'\''s $5' '' a-b=c`; got != want {
 		t.Errorf("%s, want %s", got, want)

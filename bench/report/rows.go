@@ -51,22 +51,22 @@ func addTo(rows []row, to row, name string, value Range) []row {
 
 // caption states how many rounds a table summarises.
 func caption(rows []row) string {
-	least, most := 0, 0
+	low, high := 0, 0
 	for _, row := range rows {
 		if row.rounds > 0 {
-			most = max(most, row.rounds)
-			if least == 0 || row.rounds < least {
-				least = row.rounds
+			high = max(high, row.rounds)
+			if low == 0 || row.rounds < low {
+				low = row.rounds
 			}
 		}
 	}
 	switch {
-	case most == 1:
+	case high == 1:
 		return "1 round"
-	case least == most:
-		return fmt.Sprintf("medians (least to greatest) of %d rounds", most)
+	case low == high:
+		return fmt.Sprintf("medians (min to max) of %d rounds", high)
 	default:
-		return fmt.Sprintf("medians (least to greatest) of %d to %d rounds", least, most)
+		return fmt.Sprintf("medians (min to max) of %d to %d rounds", low, high)
 	}
 }
 
@@ -76,9 +76,14 @@ var withoutRange = map[string]bool{Accepted: true, Arrived: true}
 // alwaysShown lists the metrics that are shown even if all values are zero.
 var alwaysShown = map[string]bool{Lost: true, Duplicates: true}
 
-// layOut returns the text table for rows. A terse table has a load column and no ranges.
-func (r *Report) layOut(rows []row, terse bool) table {
-	t := table{width: textWidth}
+// textTitles selects the columns of the text report. The HTML and JSON reports have all measures.
+var textTitles = map[string]string{
+	DeliveredRate: "delivered/s", CPU: "CPU/delivery", arrivalP50: "p50", arrivalP99: "p99", PeakRSS: "peak RSS", Lost: "lost",
+}
+
+// textTable returns the text table for rows. A terse table has a load column and no ranges.
+func (r *Report) textTable(rows []row, terse bool) table {
+	var t table
 	if terse {
 		t.labels = append(t.labels, loadColumn(rows))
 	}
@@ -88,10 +93,9 @@ func (r *Report) layOut(rows []row, terse bool) table {
 	}
 	t.labels = append(t.labels, system)
 	for _, m := range r.measures() {
-		if m.percent == 90 {
-			continue // a terminal is narrow
-		}
-		if c, ok := measureColumn(m, rows, terse); ok {
+		title, shown := textTitles[m.Name]
+		m.Title = title
+		if c, ok := measureColumn(m, rows, terse || m.Name != DeliveredRate && m.Name != CPU); ok && shown {
 			t.columns = append(t.columns, c)
 		}
 	}
@@ -124,7 +128,7 @@ func measureColumn(m measure, rows []row, terse bool) (column, bool) {
 		return column{}, false
 	}
 	s := scaleFor(m.Unit, values)
-	c := column{title: s.title(m.Title), family: m.latency}
+	c := column{title: s.title(m.Title)}
 	for _, row := range rows {
 		v, ok := row.values[m.Name]
 		in := s

@@ -1,117 +1,55 @@
 package report
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 )
 
-// textWidth is the width that texts are laid out for: narrow enough for half a
-// screen, wide enough for six columns with ranges.
+// textWidth is the column at which text is wrapped.
 const textWidth = 118
 
-// A table is laid out for a terminal. What does not fit beside each other goes
-// below, with the labels of the rows repeated.
+// A table is a list of columns for a terminal. All columns have the same number of cells.
 type table struct {
-	labels  []column // repeated on every stripe, aligned left
+	labels  []column // aligned left
 	columns []column // aligned right
-	width   int      // of the terminal
 }
 
 type column struct {
 	title string
 	cells []string
-	// family, if set, is what columns beside each other have in common: they stay
-	// on one stripe if they can.
-	family string
 }
 
 // write appends the table's lines to b.
 func (t table) write(b *strings.Builder) {
-	for from := 0; from < len(t.columns); {
-		width := indent
-		for _, c := range t.labels {
-			width += c.width() + gap
+	lines := make([]string, 1+len(t.labels[0].cells))
+	for i, c := range slices.Concat(t.labels, t.columns) {
+		cells, width := append([]string{c.title}, c.cells...), 0
+		for _, text := range cells {
+			width = max(width, utf8.RuneCountInString(text))
 		}
-		to := from
-		for to < len(t.columns) {
-			next := t.familyEnd(to)
-			more := 0
-			for _, c := range t.columns[to:next] {
-				more += c.width() + gap
-			}
-			if to > from && width+more-gap > t.width {
-				break
-			}
-			if width+more-gap > t.width { // too wide even alone
-				next, more = to+1, t.columns[to].width()+gap
-			}
-			width, to = width+more, next
+		if i < len(t.labels) {
+			width = -width
 		}
-		if from > 0 {
-			b.WriteByte('\n')
+		for row, text := range cells {
+			lines[row] += fmt.Sprintf("  %*s", width, text)
 		}
-		t.stripe(b, t.columns[from:to])
-		from = to
+	}
+	for _, line := range lines {
+		b.WriteString(strings.TrimRight(line, " ") + "\n")
 	}
 }
 
-// familyEnd is the end of the family that begins at column from.
-func (t table) familyEnd(from int) int {
-	to := from + 1
-	for to < len(t.columns) && t.columns[from].family != "" && t.columns[to].family == t.columns[from].family {
-		to++
-	}
-	return to
-}
-
-const (
-	indent = 2
-	gap    = 2
-)
-
-func (t table) stripe(b *strings.Builder, columns []column) {
-	rows := 0
-	for _, c := range t.labels {
-		rows = max(rows, len(c.cells))
-	}
-	for row := -1; row < rows; row++ {
-		if !slices.ContainsFunc(columns, func(c column) bool { return c.at(row) != "" }) {
-			continue // a row of ratios where none of the columns has one
-		}
-		line := strings.Repeat(" ", indent)
-		for _, c := range t.labels {
-			text := c.at(row)
-			line += text + spaces(c.width()-utf8.RuneCountInString(text)+gap)
-		}
-		for _, c := range columns {
-			text := c.at(row)
-			line += spaces(c.width()-utf8.RuneCountInString(text)) + text + spaces(gap)
-		}
-		b.WriteString(strings.TrimRight(line, " "))
+// wrapAll writes a paragraph in which each of texts has the same label.
+func wrapAll(b *strings.Builder, label string, texts []string) {
+	if len(texts) > 0 {
 		b.WriteByte('\n')
 	}
-}
-
-// at is the cell of a row; row -1 is the title.
-func (c column) at(row int) string {
-	switch {
-	case row < 0:
-		return c.title
-	case row < len(c.cells):
-		return c.cells[row]
-	default:
-		return ""
+	for _, text := range texts {
+		wrap(b, label, text)
 	}
-}
-
-func (c column) width() int {
-	width := utf8.RuneCountInString(c.title)
-	for _, text := range c.cells {
-		width = max(width, utf8.RuneCountInString(text))
-	}
-	return width
 }
 
 func spaces(n int) string { return strings.Repeat(" ", max(0, n)) }

@@ -12,10 +12,12 @@ import (
 // manyLoads is the number of loads from which one table replaces the tables per load.
 const manyLoads = 4
 
-// WriteText writes the report for a terminal.
+// WriteText writes a short report for a terminal: three summary lines, warnings, the main columns
+// of each load, the findings, and the conditions of the run.
 func (r *Report) WriteText(w io.Writer) error {
 	var b strings.Builder
-	r.writeHead(&b)
+	r.writeSummary(&b)
+	wrapAll(&b, "WARNING", r.Warnings())
 	r.writeTables(&b)
 	if len(r.Findings) > 0 {
 		b.WriteString("\nfindings\n")
@@ -23,13 +25,15 @@ func (r *Report) WriteText(w io.Writer) error {
 			fmt.Fprintf(&b, "  %s: %s\n", f.Name, quantity(f.Value, f.Unit))
 		}
 	}
-	remarks := r.remarks()
-	if len(remarks)+len(r.Notes) > 0 {
-		b.WriteByte('\n')
+	wrapAll(&b, "NOTE", slices.Concat(r.Notes, r.remarks()))
+	b.WriteByte('\n')
+	if len(r.Command) > 0 {
+		b.WriteString("$ " + commandLine(r.Command) + "\n")
 	}
-	for _, text := range slices.Concat(r.Notes, remarks) {
-		wrap(&b, "NOTE", text)
+	for _, f := range r.facts() {
+		wrap(&b, f.Name, f.Text)
 	}
+	wrap(&b, "details", "add --html FILE for all metrics with plots, or --output FILE for JSON")
 	if _, err := io.WriteString(w, printable(b.String())); err != nil {
 		return fmt.Errorf("report: write as text: %w", err)
 	}
@@ -82,24 +86,6 @@ func (r *Report) title() string {
 	return title
 }
 
-func (r *Report) writeHead(b *strings.Builder) {
-	b.WriteString(r.title() + "\n")
-	if len(r.Command) > 0 {
-		b.WriteString("$ " + commandLine(r.Command) + "\n")
-	}
-	b.WriteByte('\n')
-	for _, f := range r.facts() {
-		wrap(b, f.Name, f.Text)
-	}
-	warnings := r.Warnings()
-	if len(warnings) > 0 {
-		b.WriteByte('\n')
-	}
-	for _, text := range warnings {
-		wrap(b, "WARNING", text)
-	}
-}
-
 // String returns the versions in one line.
 func (v Versions) String() string {
 	text := "harepost " + cmp.Or(v.Harepost, "of unknown version")
@@ -149,8 +135,8 @@ func (r *Report) writeTables(b *strings.Builder) {
 	of := r.rows()
 	if len(loads) < manyLoads {
 		for _, load := range loads {
-			fmt.Fprintf(b, "\n%s; %s\n", load, caption(of[load]))
-			r.layOut(of[load], false).write(b)
+			fmt.Fprintf(b, "\n%s; %s; latency from send to arrival\n", load, caption(of[load]))
+			r.textTable(slices.DeleteFunc(of[load], row.minor), false).write(b)
 		}
 		return
 	}
@@ -158,6 +144,6 @@ func (r *Report) writeTables(b *strings.Builder) {
 	for _, load := range loads {
 		rows = append(rows, slices.DeleteFunc(of[load], row.minor)...)
 	}
-	fmt.Fprintf(b, "\n%s; medians, ranges in the other forms of this report\n", plural(len(loads), "load"))
-	r.layOut(rows, true).write(b)
+	fmt.Fprintf(b, "\n%s; medians; latency from send to arrival\n", plural(len(loads), "load"))
+	r.textTable(rows, true).write(b)
 }

@@ -78,7 +78,7 @@ func (r *Report) timelinePlot(title string, m Metric, load Load) (plot, bool) {
 	p.Description = fmt.Sprintf("Line chart of %s over time, %s for %s. ", m.Title, plural(len(all), "line"), load)
 	p.Table = timelineSheet(title, r.Rounds, m, load, s)
 	for _, row := range p.Table.Rows {
-		p.Description += fmt.Sprintf("%s: least %s, median %s, greatest %s. ", row[0], row[1], row[2], row[3])
+		p.Description += fmt.Sprintf("%s: minimum %s, median %s, maximum %s. ", row[0], row[1], row[2], row[3])
 	}
 	return p, true
 }
@@ -98,12 +98,12 @@ func timelinePoints(name string, timeline []Sample) []point {
 	var thinned []point
 	stretch := (2*len(points) + maxPoints - 1) / maxPoints
 	for part := range slices.Chunk(points, stretch) {
-		least := slices.MinFunc(part, func(a, b point) int { return cmp.Compare(a.y, b.y) })
-		greatest := slices.MaxFunc(part, func(a, b point) int { return cmp.Compare(a.y, b.y) })
-		if greatest.x < least.x {
-			least, greatest = greatest, least
+		low := slices.MinFunc(part, func(a, b point) int { return cmp.Compare(a.y, b.y) })
+		high := slices.MaxFunc(part, func(a, b point) int { return cmp.Compare(a.y, b.y) })
+		if high.x < low.x {
+			low, high = high, low
 		}
-		thinned = append(thinned, least, greatest)
+		thinned = append(thinned, low, high)
 	}
 	return thinned
 }
@@ -125,7 +125,7 @@ func clockScale(times []float64) scale {
 
 // timelineSheet returns a table that summarises the samples of each round.
 func timelineSheet(title string, rounds []Round, m Metric, load Load, s scale) sheet {
-	t := sheet{Caption: s.title(title), Heads: []string{"round", "least", "median", "greatest"}}
+	t := sheet{Caption: s.title(title), Heads: []string{"round", "min", "median", "max"}}
 	for _, round := range rounds {
 		var values []float64
 		for _, sample := range round.Timeline {

@@ -33,28 +33,28 @@ func (r *Report) Warnings() []string {
 		out = append(out, "nothing was measured")
 	}
 	if strangers := r.total(Strangers); strangers > 0 {
-		out = append(out, quantity(strangers, "")+" arrivals were no send of their round: somebody else sent to the receiver")
+		out = append(out, quantity(strangers, "")+" requests matched no send: check that no other program uses the receiver's port")
 	}
 	if inMemory[r.Machine.Filesystem] {
-		out = append(out, "the data directories are in memory: syncs cost nothing here, and these numbers show nothing about a disk")
+		out = append(out, "the data directories are in memory, where syncs are free: set --dir to a directory on a disk")
 	}
 	if load, err := strconv.ParseFloat(r.Machine.LoadAverage, 64); err == nil && load > quietLoad {
-		out = append(out, fmt.Sprintf("the load average before was %s: somebody else was at work", r.Machine.LoadAverage))
+		out = append(out, fmt.Sprintf("the load average before the run was %s: repeat it on an idle machine", r.Machine.LoadAverage))
 	}
 	if p := r.Machine.LoadPolicy; p != "" && p != BatchPolicy {
-		out = append(out, fmt.Sprintf("generator and receiver could not run as %s, and take the CPU from what is measured more often than other machines would: %s", BatchPolicy, p))
+		out = append(out, fmt.Sprintf("generator and receiver could not run as %s, so they preempt the measured system and lower its results: %s", BatchPolicy, p))
 	}
 	if r.Against != nil && r.Against.Versions == r.Versions {
-		out = append(out, "the engine and the build beside it have the same version: if they are the same build, their ratio is noise")
+		out = append(out, "the engine and the --against build have the same version: if they are the same build, their ratio is noise")
 	}
 	out = append(out, r.ceilingWarnings()...)
-	if late := r.most(GeneratorLateMax); late > lateMS {
-		out = append(out, fmt.Sprintf("the generator was up to %s behind its schedule: the load was not the one asked for", quantity(late, "ms")))
+	if _, late := bounds(measure{Metric: Metric{Name: GeneratorLateMax}}.over(r.Rounds)); late > lateMS {
+		out = append(out, fmt.Sprintf("the generator was up to %s behind its schedule: lower the rate or use an idle machine", quantity(late, "ms")))
 	}
 	if r.Quick {
-		out = append(out, "the quick size: a smoke test, not a measurement")
+		out = append(out, "--quick is a smoke test: run without it for reliable figures")
 	} else if n := r.fewestRounds(); n > 0 && n < fewRounds {
-		out = append(out, fmt.Sprintf("only %s of some systems: the ranges say little about the noise", plural(n, "round")))
+		out = append(out, fmt.Sprintf("only %s of some systems: use --rounds 3 or more to estimate the noise", plural(n, "round")))
 	}
 	return out
 }
@@ -75,7 +75,7 @@ func (r *Report) ceilingWarnings() []string {
 	var out []string
 	for _, system := range r.systems() {
 		if share := nearest[system]; system != Direct && share > nearCeiling {
-			out = append(out, fmt.Sprintf("%s reached %.0f %% of what the generator can send: its numbers may be the generator's", system, 100*share))
+			out = append(out, fmt.Sprintf("%s reached %.0f %% of the generator's maximum rate: the generator may be the bottleneck", system, 100*share))
 		}
 	}
 	return out
@@ -95,24 +95,24 @@ func (r *Report) remarks() []string {
 		}
 	}
 	if count > maxRemarks {
-		out = append(out, fmt.Sprintf("and %s more of these", plural(count-maxRemarks, "round")))
+		out = append(out, fmt.Sprintf("and %s more", plural(count-maxRemarks, "round")))
 	}
 	return out
 }
 
 func (round Round) remark() string {
 	var parts []string
-	tell := func(name, words string) {
+	add := func(name, words string) {
 		if v := round.Values[name]; v > 0 {
 			parts = append(parts, quantity(v, "")+" "+words)
 		}
 	}
-	tell(Lost, "LOST")
-	tell(Refused, "refused")
-	tell(Failed, "failed")
-	tell(Duplicates, "duplicates")
-	tell(Unacknowledged, "arrived without a 202")
-	tell(Strangers, "strangers")
+	add(Lost, "LOST")
+	add(Refused, "refused")
+	add(Failed, "failed")
+	add(Duplicates, "duplicates")
+	add(Unacknowledged, "arrived without a 202")
+	add(Strangers, "unknown requests")
 	if round.FirstFailure != "" || round.Values[Failed] > 0 {
 		parts = append(parts, "first failure: "+cmp.Or(round.FirstFailure, "no reason known"))
 	}
@@ -129,15 +129,6 @@ func (r *Report) total(name string) (sum float64) {
 		}
 	}
 	return sum
-}
-
-func (r *Report) most(name string) (most float64) {
-	for _, round := range r.Rounds {
-		if v := round.Values[name]; finite(v) {
-			most = max(most, v)
-		}
-	}
-	return most
 }
 
 // fewestRounds returns the smallest number of rounds in any group.

@@ -18,9 +18,9 @@ func TestWarnings(t *testing.T) {
 		}
 	}
 	check("ACKNOWLEDGED SENDS LOST: 1", func(r *Report) { r.Rounds[7].Values[Lost] = 1 })
-	check("3 arrivals were no send", func(r *Report) { r.Rounds[2].Values[Strangers] = 3 })
+	check("3 requests matched no send", func(r *Report) { r.Rounds[2].Values[Strangers] = 3 })
 	check("in memory", func(r *Report) { r.Machine.Filesystem = "ramfs" })
-	check("somebody else was at work", func(r *Report) { r.Machine.LoadAverage = "0.51" })
+	check("repeat it on an idle machine", func(r *Report) { r.Machine.LoadAverage = "0.51" })
 	check("", func(r *Report) { r.Machine.LoadAverage = "" })
 	check("could not run as SCHED_BATCH", func(r *Report) { r.Machine.LoadPolicy = "operation not permitted" })
 	check("", func(r *Report) { r.Machine.LoadPolicy = "" }) // as in a report of an older program
@@ -46,7 +46,7 @@ func TestCeilingWarnings(t *testing.T) {
 		t.Error("70 % of the ceiling is not where the warning begins")
 	}
 	if near(Direct, connections, 990) != 0 {
-		t.Error("the generator is warned of itself")
+		t.Error("unexpected warning for Direct")
 	}
 	if near(Engine, batch, 50_000) != 0 || near(Engine, batch, 80_000) != 1 {
 		t.Error("a batch is not counted as one request")
@@ -59,7 +59,7 @@ func TestRemarksAreBounded(t *testing.T) {
 		r.Rounds = append(r.Rounds, Round{System: Engine, Number: 1, Values: map[string]float64{Failed: 2}})
 	}
 	got := r.remarks()
-	if len(got) != maxRemarks+1 || got[maxRemarks] != "and 7 rounds more of these" {
+	if len(got) != maxRemarks+1 || got[maxRemarks] != "and 7 rounds more" {
 		t.Errorf("%d remarks, the last is %q", len(got), got[len(got)-1])
 	}
 	if want := "2 failed, first failure: no reason known"; !strings.Contains(got[0], want) {

@@ -38,7 +38,7 @@ func breakDown(p *profile.Profile, value int) *Breakdown {
 	for _, s := range p.Sample {
 		stack = appendStack(stack[:0], s, names)
 		d, kernel := time.Duration(s.Value[value]), inKernel(stack)
-		stage := place(stack)
+		stage := classify(stack)
 		c := b.Costs[stage]
 		c.add(d, kernel)
 		b.Costs[stage] = c

@@ -29,12 +29,12 @@ func read(r io.Reader, limit int64) (*Breakdown, error) {
 		return nil, fmt.Errorf("stages: read a profile: %w", err)
 	}
 	// Decompress here: the library has no size limit, and tries legacy formats on unknown input.
-	packed, err := gzip.NewReader(bytes.NewReader(data))
+	gzipped, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return nil, fmt.Errorf("stages: %w: %w", ErrNoCPUProfile, err)
 	}
-	if data, err = readAll(packed, limit); err != nil {
-		return nil, fmt.Errorf("stages: unpack a profile: %w", err)
+	if data, err = readAll(gzipped, limit); err != nil {
+		return nil, fmt.Errorf("stages: decompress a profile: %w", err)
 	}
 	p, err := profile.ParseUncompressed(data)
 	if err == nil {
@@ -78,7 +78,7 @@ func checkValues(p *profile.Profile, value int) error {
 	for _, s := range p.Sample {
 		d := s.Value[value]
 		if d < 0 || d > left {
-			return fmt.Errorf("a sample of %d ns", d)
+			return fmt.Errorf("invalid sample of %d ns", d)
 		}
 		left -= d
 	}

@@ -1,12 +1,15 @@
 package stages
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // A rule assigns a function to a stage.
 type rule struct {
-	stage Stage
-	frame string // prefix of the function's name
-	below string // prefix of the name of any caller; empty matches all
+	stage  Stage
+	frame  string // prefix of the function's name
+	caller string // prefix of the name of any caller; empty matches all
 }
 
 // rules are tried in order for each function of a stack, innermost first. See short for the names.
@@ -41,7 +44,7 @@ var rules = []rule{
 	{Decode, "api.", ""},
 
 	// The log. Passing a frame to the applier counts as applying.
-	{Record, "wal.", "engine.(*Engine).record"},
+	{Record, "wal.", "engine.(*dispatcher).record"},
 	{Apply, "engine.(*committer).enqueue", ""},
 	{Log, "wal.", ""},
 
@@ -116,11 +119,11 @@ var shorter = strings.NewReplacer(
 // short abbreviates a function name as in the rules.
 func short(name string) string { return shorter.Replace(name) }
 
-// place returns the stage of a stack that is ordered innermost first.
-func place(stack []string) Stage {
+// classify returns the stage of a stack that is ordered innermost first.
+func classify(stack []string) Stage {
 	for i, frame := range stack {
 		for _, r := range rules {
-			if strings.HasPrefix(frame, r.frame) && r.reached(stack[i+1:]) {
+			if strings.HasPrefix(frame, r.frame) && r.matchesCallers(stack[i+1:]) {
 				return r.stage
 			}
 		}
@@ -135,15 +138,7 @@ func place(stack []string) Stage {
 	return Other
 }
 
-// reached reports whether callers satisfy the rule's caller condition.
-func (r *rule) reached(callers []string) bool {
-	if r.below == "" {
-		return true
-	}
-	for _, c := range callers {
-		if strings.HasPrefix(c, r.below) {
-			return true
-		}
-	}
-	return false
+// matchesCallers reports whether callers satisfy the rule's caller condition.
+func (r *rule) matchesCallers(callers []string) bool {
+	return r.caller == "" || slices.ContainsFunc(callers, func(c string) bool { return strings.HasPrefix(c, r.caller) })
 }

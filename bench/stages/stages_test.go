@@ -21,14 +21,14 @@ const (
 	syscall6 = "internal/runtime/syscall/linux.Syscall6"
 )
 
-// A maker builds a CPU profile with one location per function.
-type maker struct {
+// A profileBuilder builds a CPU profile with one location per function.
+type profileBuilder struct {
 	p         profile.Profile
 	locations map[string]*profile.Location
 }
 
-func newMaker(sampleType, unit string) *maker {
-	return &maker{
+func newProfileBuilder(sampleType, unit string) *profileBuilder {
+	return &profileBuilder{
 		p: profile.Profile{
 			SampleType: []*profile.ValueType{{Type: "samples", Unit: "count"}, {Type: sampleType, Unit: unit}},
 			PeriodType: &profile.ValueType{Type: sampleType, Unit: unit},
@@ -37,13 +37,13 @@ func newMaker(sampleType, unit string) *maker {
 	}
 }
 
-func (m *maker) function(name string) *profile.Function {
+func (m *profileBuilder) function(name string) *profile.Function {
 	f := &profile.Function{ID: uint64(len(m.p.Function) + 1), Name: name}
 	m.p.Function = append(m.p.Function, f)
 	return f
 }
 
-func (m *maker) location(names ...string) *profile.Location {
+func (m *profileBuilder) location(names ...string) *profile.Location {
 	key := strings.Join(names, " ")
 	if l, ok := m.locations[key]; ok {
 		return l
@@ -58,7 +58,7 @@ func (m *maker) location(names ...string) *profile.Location {
 }
 
 // sample adds a sample of duration d. The stack is innermost first; "a+b" means a inlined into b.
-func (m *maker) sample(d time.Duration, stack ...string) {
+func (m *profileBuilder) sample(d time.Duration, stack ...string) {
 	s := &profile.Sample{Value: []int64{1, int64(d)}}
 	for _, frame := range stack {
 		s.Location = append(s.Location, m.location(strings.Split(frame, "+")...))
@@ -66,7 +66,7 @@ func (m *maker) sample(d time.Duration, stack ...string) {
 	m.p.Sample = append(m.p.Sample, s)
 }
 
-func (m *maker) bytes(t *testing.T) []byte {
+func (m *profileBuilder) bytes(t *testing.T) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	if err := m.p.Write(&b); err != nil {
@@ -75,8 +75,8 @@ func (m *maker) bytes(t *testing.T) []byte {
 	return b.Bytes()
 }
 
-func TestEverySampleIsPlacedOnce(t *testing.T) {
-	m := newMaker("cpu", "nanoseconds")
+func TestEverySampleHasOneStage(t *testing.T) {
+	m := newProfileBuilder("cpu", "nanoseconds")
 	want := map[Stage]Cost{}
 	var total Cost
 	next := time.Millisecond
@@ -88,7 +88,7 @@ func TestEverySampleIsPlacedOnce(t *testing.T) {
 		c.add(next, kernel)
 		want[stage] = c
 		total.add(next, kernel)
-		if got := place(shortened(stack)); got != stage {
+		if got := classify(shortened(stack)); got != stage {
 			t.Errorf("%q is %q, want %q", stack, got, stage)
 		}
 		next *= 2 // makes every sum of samples unique
@@ -167,25 +167,25 @@ func shortened(stack []string) (frames []string) {
 }
 
 // No rule may be shadowed by an earlier one.
-func TestEveryRuleCanFit(t *testing.T) {
+func TestNoRuleIsShadowed(t *testing.T) {
 	for i, late := range rules {
 		for _, early := range rules[:i] {
-			if strings.HasPrefix(late.frame, early.frame) && (early.below == "" || early.below == late.below) {
-				t.Errorf("%v never fits for %v", late, early)
+			if strings.HasPrefix(late.frame, early.frame) && (early.caller == "" || early.caller == late.caller) {
+				t.Errorf("%v is shadowed by %v", late, early)
 			}
 		}
 	}
 }
 
-func TestWhatIsNoProfileIsRefused(t *testing.T) {
-	good := newMaker("cpu", "nanoseconds")
+func TestReadRejectsInvalidProfiles(t *testing.T) {
+	good := newProfileBuilder("cpu", "nanoseconds")
 	good.sample(time.Millisecond, "runtime.memmove", "runtime.mcall")
 	whole := good.bytes(t)
-	heap := newMaker("inuse_space", "bytes")
+	heap := newProfileBuilder("inuse_space", "bytes")
 	heap.sample(1, "runtime.mallocgc")
-	negative := newMaker("cpu", "nanoseconds")
+	negative := newProfileBuilder("cpu", "nanoseconds")
 	negative.sample(-1, "runtime.mcall")
-	endless := newMaker("cpu", "nanoseconds")
+	endless := newProfileBuilder("cpu", "nanoseconds")
 	endless.sample(math.MaxInt64, "runtime.mcall")
 	endless.sample(1, "runtime.mcall")
 
@@ -198,11 +198,11 @@ func TestWhatIsNoProfileIsRefused(t *testing.T) {
 	}
 	f("an empty file", nil, ErrNoCPUProfile)
 	f("text", []byte("a report, perhaps"), ErrNoCPUProfile)
-	f("packed text", packed(t, []byte("a report, perhaps")), ErrNoCPUProfile)
-	f("packed nothing", packed(t, nil), ErrNoCPUProfile)
+	f("packed text", gzipped(t, []byte("a report, perhaps")), ErrNoCPUProfile)
+	f("packed nothing", gzipped(t, nil), ErrNoCPUProfile)
 	f("a heap profile", heap.bytes(t), ErrNoCPUProfile)
 	f("negative time", negative.bytes(t), ErrNoCPUProfile)
-	f("more time than there is", endless.bytes(t), ErrNoCPUProfile)
+	f("overflowing time", endless.bytes(t), ErrNoCPUProfile)
 	for n := 10; n < len(whole); n++ { // after the gzip header
 		f("a cut profile", whole[:n], io.ErrUnexpectedEOF)
 	}
@@ -221,11 +221,11 @@ func TestSizeIsBounded(t *testing.T) {
 	}
 	f(bytes.Repeat([]byte("x"), limit), false)
 	f(bytes.Repeat([]byte("x"), limit+1), true)
-	f(packed(t, make([]byte, limit)), false)
-	f(packed(t, make([]byte, 100*limit)), true) // small until it is decompressed
+	f(gzipped(t, make([]byte, limit)), false)
+	f(gzipped(t, make([]byte, 100*limit)), true) // small until it is decompressed
 }
 
-func packed(t *testing.T, data []byte) []byte {
+func gzipped(t *testing.T, data []byte) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	w := gzip.NewWriter(&b)
@@ -242,7 +242,7 @@ func packed(t *testing.T, data []byte) []byte {
 func sampleColumns(t *testing.T) []Column {
 	t.Helper()
 	column := func(name string, log, outbound, other int, perDelivery time.Duration) Column {
-		m := newMaker("cpu", "nanoseconds")
+		m := newProfileBuilder("cpu", "nanoseconds")
 		m.sample(time.Duration(log)*time.Second, syscall6, ours+"wal.(*writer).run")
 		m.sample(time.Duration(outbound)*time.Second, ours+"transport.(*Transport).Do")
 		m.sample(time.Duration(other)*time.Second, "unheard.of")
@@ -265,7 +265,7 @@ func TestTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"A  before: 40.0 µs of CPU per delivery, shared out by a profile of 4.00 s of CPU, 50.0 % of it in the kernel\n",
+		"A  before: 40.0 µs of CPU per delivery, split by a profile of 4.00 s of CPU, 50.0 % of it in the kernel\n",
 		"\n   other is 25.0 %: unheard.of\n",
 		"\nlog           |     20.0    20.0  50.0 %  |      5.0     5.0  25.0 %  |   -15.0\n",
 		"\noutbound      |     20.0     0.0  50.0 %  |     10.0     0.0  50.0 %  |   -10.0\n",
@@ -282,7 +282,7 @@ func TestTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	if strings.Contains(b.String(), "-0.0") {
-		t.Errorf("less than nothing changed:\n%s", b.String())
+		t.Errorf("the table shows a negative zero:\n%s", b.String())
 	}
 	b.Reset()
 	columns = sampleColumns(t)
@@ -311,7 +311,7 @@ func TestJSON(t *testing.T) {
 
 // An idle process has a valid profile without samples.
 func TestNoSamples(t *testing.T) {
-	b, err := Read(bytes.NewReader(newMaker("cpu", "nanoseconds").bytes(t)))
+	b, err := Read(bytes.NewReader(newProfileBuilder("cpu", "nanoseconds").bytes(t)))
 	if err != nil || b.Total.CPU != 0 || b.Share(Log) != 0 {
 		t.Errorf("%+v, %v", b, err)
 	}

@@ -28,8 +28,8 @@ func (c *Column) perDelivery(share, kernel float64) Cost {
 	return Cost{CPU: of(share), Kernel: of(kernel)}
 }
 
-// worthNaming is the share of Other above which the text lists its functions.
-const worthNaming = 0.01
+// minListedShare is the share of Other above which the text lists its functions.
+const minListedShare = 0.01
 
 // WriteText prints each stage's CPU time per delivery, kernel time and share for every column. For
 // exactly two columns it adds their difference.
@@ -58,8 +58,8 @@ func (c *Column) describe(b *strings.Builder, letter string) {
 	if c.PerDelivery > 0 {
 		fmt.Fprintf(b, "%s µs of CPU per delivery, ", micros(c.PerDelivery))
 	}
-	fmt.Fprintf(b, "shared out by a profile of %.2f s of CPU, %s of it in the kernel\n", c.Total.CPU.Seconds(), percent(c.part(c.Total.Kernel)))
-	if share := c.Share(Other); share >= worthNaming {
+	fmt.Fprintf(b, "split by a profile of %.2f s of CPU, %s of it in the kernel\n", c.Total.CPU.Seconds(), percent(c.part(c.Total.Kernel)))
+	if share := c.Share(Other); share >= minListedShare {
 		fmt.Fprintf(b, "   other is %s: %s\n", percent(share), strings.Join(c.Strangers(3), ", "))
 	}
 }

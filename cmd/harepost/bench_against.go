@@ -14,32 +14,28 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 )
 
-// comparisonFlags are the common flags of scenarios that can measure another build beside
-// the engine.
-type comparisonFlags struct {
-	benchFlags   `embed:""`
-	Against      string   `name:"against" placeholder:"PATH" help:"Another build of harepost, such as the last release. It is measured like the engine, in the same rounds, and the report has the ratio of the two. The default of --rounds is then 4, after which the order of the rounds has favoured neither."`
-	AgainstFlags []string `name:"against-flag" sep:"none" placeholder:"FLAG" help:"A flag for serve of that build, instead of all --engine-flag, where it does not have those; may be repeated. Empty: none."`
+// benchAgainstCmd is like benchScenarioCmd, for scenarios that can also measure another build.
+type benchAgainstCmd[S any] struct {
+	Scenario     S        `embed:""`
+	Against      string   `name:"against" placeholder:"PATH" help:"Also measure another build of harepost, such as the last release, and report the ratio. --rounds then defaults to 4, so that the order favours neither build."`
+	AgainstFlags []string `name:"against-flag" sep:"none" placeholder:"FLAG" help:"Flag for the other build's serve, replacing all --engine-flag values; may be repeated. An empty value passes no flags."`
 }
 
-// options are the flags in bench's words. It returns an error if --against does not name
-// another build.
-func (f *comparisonFlags) options(sh *terminal.Shell) (bench.Options, error) {
-	o := f.benchFlags.options(sh)
-	o.AgainstFlags = f.AgainstFlags
-	if f.Against == "" {
-		return o, nil
+// Run checks the other build, measures and prints the report.
+func (c *benchAgainstCmd[S]) Run(sh *terminal.Shell) error {
+	s := any(&c.Scenario).(bench.Scenario)
+	s.Common().AgainstFlags = c.AgainstFlags
+	if path := c.Against; path != "" {
+		versions, err := otherBuild(path)
+		if err != nil {
+			return err
+		}
+		if filepath.Base(path) == path {
+			path = "." + string(filepath.Separator) + path // do not search PATH
+		}
+		s.Common().Against = &report.Program{Path: path, Versions: versions}
 	}
-	versions, err := otherBuild(f.Against)
-	if err != nil {
-		return o, err
-	}
-	path := f.Against
-	if filepath.Base(path) == path {
-		path = "." + string(filepath.Separator) + path // it is a file here, not one in PATH
-	}
-	o.Against = &report.Program{Path: path, Versions: versions}
-	return o, nil
+	return runScenario(sh, s)
 }
 
 // programPath is the package that harepost is built from.

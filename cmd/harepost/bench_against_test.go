@@ -22,7 +22,7 @@ func TestBenchAgainstMeasuresBothBuilds(t *testing.T) {
 	if text, err := exec.Command("cp", harnesstest.Program(t), other).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, text)
 	}
-	r, _ := playScenario(t, "throughput", "--against", other, "--systems=engine", "--connections=8",
+	r, _ := runQuickScenario(t, "throughput", "--against", other, "--systems=engine", "--connections=8",
 		"--warmup=100ms", "--duration=500ms", "--profile-dir", dir)
 	rounds := wantRounds(t, r, 2)
 	allArrived(t, rounds...)
@@ -49,7 +49,7 @@ func TestBenchAgainstMeasuresBothBuilds(t *testing.T) {
 	}
 }
 
-func TestBenchAgainstRefusesWhatIsNoOtherBuild(t *testing.T) {
+func TestBenchAgainstRejectsInvalidPrograms(t *testing.T) {
 	harnesstest.Need(t, "go")
 	t.Parallel()
 	dir := t.TempDir()

@@ -40,6 +40,6 @@ func TestBenchDeadLettersAddsUp(t *testing.T) {
 		}
 	}
 	if r := runProcess(t, nil, "bench", "dead-letters", "--count", "-5"); r.Status == exit.OK {
-		t.Error("a negative count is taken")
+		t.Error("a negative count was accepted")
 	}
 }

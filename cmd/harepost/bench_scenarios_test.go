@@ -42,7 +42,7 @@ func TestBenchScenariosRun(t *testing.T) {
 					t.Errorf("%s, %s: %v, first failure %q", r.System, r.Load, v, r.FirstFailure)
 				}
 				if _, heap := v[report.HeapBytes]; r.System == report.Engine && (!heap || v[report.SyncRate] == 0 || v[report.EntriesPerSync] == 0) {
-					t.Errorf("%s: of the engine's own metrics there are only %v", r.Load, v)
+					t.Errorf("%s: engine metrics are missing from %v", r.Load, v)
 				}
 			}
 			if !strings.Contains(r.Stdout, "delivered/s") || strings.Count(r.Stderr, "\n") <= rounds {
@@ -64,7 +64,7 @@ func TestBenchScenariosRun(t *testing.T) {
 	check("payload", 2, "--sizes", "100,65536", "--connections", "4", "--systems", "engine")
 }
 
-func TestBenchRefusesFlagsThatMakeNoSense(t *testing.T) {
+func TestBenchRejectsInvalidFlags(t *testing.T) {
 	t.Parallel()
 	check := func(want string, args ...string) {
 		t.Helper()
@@ -78,13 +78,13 @@ func TestBenchRefusesFlagsThatMakeNoSense(t *testing.T) {
 	check("is not a size", "cluster", "--entry-bytes", "big")
 	check("--entry-bytes must be from 4096", "cluster", "--entry-bytes", "64KiB,1KiB")
 	check("--in-flight must be from 1", "cluster", "--in-flight", "0")
-	check("no system", "throughput", "--systems", "peer")
+	check("unknown system", "throughput", "--systems", "peer")
 	check("API key", "throughput", "--url", refusingURL())
 	empty := filepath.Join(t.TempDir(), "empty.json")
 	if err := os.WriteFile(empty, []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	check("no report", "compare", empty, empty)
+	check("not a report", "compare", empty, empty)
 }
 
 // A report may be published, so it has no keys in it.
@@ -92,5 +92,12 @@ func TestBenchCommandLineHasNoKeys(t *testing.T) {
 	got := strings.Join(commandLine([]string{"bench", "--api-key", "hp_live_a", "--rounds", "1", "--api-key=hp_live_b"}), " ")
 	if want := "harepost bench --api-key … --rounds 1 --api-key=…"; got != want {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestBenchHelpShowsQuickDefaults(t *testing.T) {
+	_, stdout, _ := runHere(t, "bench", "outage", "--help")
+	if want := "Length of the outage. Default: 60s; with --quick 3s."; !strings.Contains(strings.Join(strings.Fields(stdout), " "), want) {
+		t.Errorf("the help lacks %q:\n%s", want, stdout)
 	}
 }

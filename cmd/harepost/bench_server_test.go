@@ -16,7 +16,7 @@ import (
 
 // With --receiver-url, bench can measure a server that delivers only to verified HTTPS hosts. A run
 // in which the server accepts nothing fails.
-func TestBenchMeasuresAServerAsItRunsElsewhere(t *testing.T) {
+func TestBenchMeasuresProductionServer(t *testing.T) {
 	t.Parallel()
 	const host = "bench.example.net"
 	w := startWorld(t)
@@ -55,7 +55,7 @@ func TestBenchMeasuresAServerAsItRunsElsewhere(t *testing.T) {
 			t.Errorf("%v, first failure %q", v, round.FirstFailure)
 		}
 	}
-	if r := bench("hp_live_nobody"); r.Status == exit.OK || !strings.Contains(r.Stderr, "nothing was accepted") {
-		t.Errorf("with a key of nobody's: status %d\n%s", r.Status, r.Stderr)
+	if r := bench("hp_live_unknown"); r.Status == exit.OK || !strings.Contains(r.Stderr, "nothing was accepted") {
+		t.Errorf("with an unknown key: status %d\n%s", r.Status, r.Stderr)
 	}
 }

@@ -13,13 +13,13 @@ import (
 )
 
 type benchStagesCmd struct {
-	Files []string  `arg:"" name:"profile" type:"existingfile" help:"CPU profiles, as bench throughput --profile-dir writes them."`
-	CPU   []float64 `name:"cpu-us" sep:"," placeholder:"N" help:"Microseconds of CPU that a delivery costs, as bench throughput measured it: one for each profile, in their order. Without it there are shares only."`
+	Files []string  `arg:"" name:"profile" type:"existingfile" help:"CPU profiles, such as those from bench throughput --profile-dir."`
+	CPU   []float64 `name:"cpu-us" sep:"," placeholder:"N" help:"Microseconds of CPU per delivery from bench throughput, one value per profile. Without it, only percentages are shown."`
 	JSON  bool      `name:"json" env:"HAREPOST_JSON" help:"Print JSON."`
 }
 
 // maxProfiles is the number of profiles that fit side by side on a screen.
-const mostProfiles = 8
+const maxProfiles = 8
 
 // Run reads the profiles and prints them side by side.
 func (c *benchStagesCmd) Run(sh *terminal.Shell) error {
@@ -44,15 +44,15 @@ func (c *benchStagesCmd) Run(sh *terminal.Shell) error {
 }
 
 func (c *benchStagesCmd) validate() error {
-	if len(c.Files) > mostProfiles {
-		return fmt.Errorf("%d profiles, at most %d fit side by side", len(c.Files), mostProfiles)
+	if len(c.Files) > maxProfiles {
+		return fmt.Errorf("%d profiles, at most %d fit side by side", len(c.Files), maxProfiles)
 	}
 	if len(c.CPU) > 0 && len(c.CPU) != len(c.Files) {
 		return fmt.Errorf("--cpu-us has %d numbers for %d profiles", len(c.CPU), len(c.Files))
 	}
 	for _, us := range c.CPU {
 		if !(us > 0 && us < 1e9) { // also rejects NaN
-			return errors.New("--cpu-us wants microseconds above 0")
+			return errors.New("--cpu-us must be above 0")
 		}
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 func TestBenchStoreSize(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel() // the test mostly waits for idle engines
-	r, numbers := playScenario(t, "store-size", "--count=2500", "--warmup=50ms", "--duration=200ms", "--connections=4")
+	r, numbers := runQuickScenario(t, "store-size", "--count=2500", "--warmup=50ms", "--duration=200ms", "--connections=4")
 	rounds := wantRounds(t, r, 3)
 	allArrived(t, rounds...)
 	var loads []string

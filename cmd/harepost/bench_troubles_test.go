@@ -9,8 +9,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// playScenario runs a scenario with --quick and returns its report and its findings by name.
-func playScenario(t *testing.T, args ...string) (report.Report, map[string]float64) {
+// runQuickScenario runs a scenario with --quick and returns its report and its findings by name.
+func runQuickScenario(t *testing.T, args ...string) (report.Report, map[string]float64) {
 	t.Helper()
 	args = append([]string{"bench", args[0], "--quick", "--rounds=1", "--json", "--dir", t.TempDir()}, args[1:]...)
 	r := runProcess(t, nil, args...)
@@ -50,10 +50,10 @@ func wantRounds(t *testing.T, r report.Report, n int) []report.Round {
 	return r.Rounds
 }
 
-func wantFinding(t *testing.T, numbers map[string]float64, name string, least, most float64) {
+func wantFinding(t *testing.T, numbers map[string]float64, name string, low, high float64) {
 	t.Helper()
-	if n, ok := numbers[name]; !ok || !(n >= least && n <= most) {
-		t.Errorf("%q is %g, want %g to %g; there are %v", name, n, least, most, numbers)
+	if n, ok := numbers[name]; !ok || !(n >= low && n <= high) {
+		t.Errorf("%q is %g, want %g to %g; there are %v", name, n, low, high, numbers)
 	}
 }
 
@@ -61,7 +61,7 @@ func wantFinding(t *testing.T, numbers map[string]float64, name string, least, m
 func TestBenchRetryStorm(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	r, numbers := playScenario(t, "retry-storm", "--warmup=100ms", "--duration=500ms", "--healthy-rate=100", "--storm-rate=200", "--fails=2")
+	r, numbers := runQuickScenario(t, "retry-storm", "--warmup=100ms", "--duration=500ms", "--healthy-rate=100", "--storm-rate=200", "--fails=2")
 	allArrived(t, wantRounds(t, r, 3)...)
 	wantFinding(t, numbers, "attempts per delivery of the storm", 1.6, 2.4)
 	wantFinding(t, numbers, "peak rate to the failing receiver (1 s), against its sends", 0.1, 1000)
@@ -71,7 +71,7 @@ func TestBenchRetryStorm(t *testing.T) {
 func TestBenchBlackHoles(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	r, numbers := playScenario(t, "black-holes", "--warmup=100ms", "--duration=500ms", "--healthy-rate=40", "--holes=20", "--restart",
+	r, numbers := runQuickScenario(t, "black-holes", "--warmup=100ms", "--duration=500ms", "--healthy-rate=40", "--holes=20", "--restart",
 		"--delivery", `{"timeout_ms":1000,"base_delay_ms":100}`)
 	rounds := wantRounds(t, r, 6)
 	allArrived(t, rounds[0], rounds[1], rounds[3], rounds[4], rounds[5])
@@ -87,7 +87,7 @@ func TestBenchBlackHoles(t *testing.T) {
 func TestBenchNoisyTenant(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	r, numbers := playScenario(t, "noisy-tenant", "--warmup=100ms", "--duration=500ms",
+	r, numbers := runQuickScenario(t, "noisy-tenant", "--warmup=100ms", "--duration=500ms",
 		"--quiet-accounts=4", "--quiet-rate=10", "--times=20", "--flood-connections=4")
 	rounds := wantRounds(t, r, 7)
 	allArrived(t, rounds...)
@@ -107,7 +107,7 @@ func TestBenchNoisyTenant(t *testing.T) {
 func TestBenchManyHosts(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	r, numbers := playScenario(t, "many-hosts", "--https", "--warmup=100ms", "--duration=1s", "--hosts=50", "--connections=4")
+	r, numbers := runQuickScenario(t, "many-hosts", "--https", "--warmup=100ms", "--duration=1s", "--hosts=50", "--connections=4")
 	rounds := wantRounds(t, r, 1)
 	allArrived(t, rounds...)
 	wantFinding(t, numbers, "deliveries to each host", rounds[0].Values[report.Accepted]/50, rounds[0].Values[report.Accepted]/50)
@@ -117,7 +117,7 @@ func TestBenchManyHosts(t *testing.T) {
 func TestBenchThroughputDeliversOverHTTPS(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	r, _ := playScenario(t, "throughput", "--https", "--hosts=2", "--systems=engine,forwarder,direct",
+	r, _ := runQuickScenario(t, "throughput", "--https", "--hosts=2", "--systems=engine,forwarder,direct",
 		"--warmup=100ms", "--duration=500ms", "--connections=4")
 	allArrived(t, wantRounds(t, r, 3)...)
 }
@@ -127,7 +127,7 @@ func TestBenchOutage(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
 	for _, excess := range []string{"503", "slow"} {
-		r, numbers := playScenario(t, "outage", "--warmup=100ms", "--before=300ms", "--away=500ms", "--after=1s", "--rate=100", "--beside-rate=20",
+		r, numbers := runQuickScenario(t, "outage", "--warmup=100ms", "--before=300ms", "--away=500ms", "--after=1s", "--rate=100", "--beside-rate=20",
 			"--capacity=50", "--excess", excess,
 			"--delivery", `{"max_attempts":25,"base_delay_ms":100,"max_delay_ms":1000,"timeout_ms":1000}`)
 		allArrived(t, wantRounds(t, r, 2)...)
@@ -146,7 +146,7 @@ func TestBenchOutage(t *testing.T) {
 func TestBenchOutageThatKeepsSending(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	r, numbers := playScenario(t, "outage", "--warmup=100ms", "--before=300ms", "--away=1s", "--after=5s", "--rate=50", "--beside-rate=20",
+	r, numbers := runQuickScenario(t, "outage", "--warmup=100ms", "--before=300ms", "--away=1s", "--after=5s", "--rate=50", "--beside-rate=20",
 		"--back=fail=0.125:503", "--keep-sending", "--delivery", `{"max_attempts":25,"base_delay_ms":100,"max_delay_ms":1000,"timeout_ms":1000}`)
 	rounds := wantRounds(t, r, 2)
 	allArrived(t, rounds...)
@@ -161,7 +161,7 @@ func TestBenchOutageThatKeepsSending(t *testing.T) {
 func TestBenchBacklog(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	r, numbers := playScenario(t, "backlog", "--count=1500", "--lanes=20", "--slow=delay=5ms", "--drain=300ms", "--finish=90s",
+	r, numbers := runQuickScenario(t, "backlog", "--count=1500", "--lanes=20", "--slow=delay=5ms", "--drain=300ms", "--finish=90s",
 		"--delivery", `{"max_attempts":25,"base_delay_ms":500,"max_delay_ms":1000,"timeout_ms":10000}`)
 	rounds := wantRounds(t, r, 5)
 	for _, round := range rounds[:2] {
@@ -171,7 +171,7 @@ func TestBenchBacklog(t *testing.T) {
 		}
 	}
 	if v := rounds[4].Values; v[report.Arrived] != 1500 {
-		t.Errorf("drained: %v, want that all arrived", v)
+		t.Errorf("drained: %v, want 1500 arrivals", v)
 	}
 	wantFinding(t, numbers, "restarted: ready, after the start", 0, 60_000)
 	wantFinding(t, numbers, "killed: ready, after the start", 0, 60_000)
@@ -183,7 +183,7 @@ func TestBenchBacklog(t *testing.T) {
 func TestBenchSoak(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	r, numbers := playScenario(t, "soak", "--warmup=100ms", "--duration=2s", "--rate=100", "--hosts=5", "--accounts=2")
+	r, numbers := runQuickScenario(t, "soak", "--warmup=100ms", "--duration=2s", "--rate=100", "--hosts=5", "--accounts=2")
 	allArrived(t, wantRounds(t, r, 1)...)
 	wantFinding(t, numbers, "file descriptors at most", 5, 10_000)
 	wantFinding(t, numbers, "RSS at the end", 1<<20, 1<<34)

@@ -64,6 +64,7 @@ func parserOptions(sh *terminal.Shell) []kong.Option {
 		kong.NoDefaultHelp(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 110}),
 		kong.PostBuild(nameEnvironment),
+		kong.PostBuild(describeBenchDefaults),
 		flagvalue.DurationMapper,
 		kong.Bind(sh),
 	}

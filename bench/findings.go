@@ -1,0 +1,45 @@
+package bench
+
+import "github.com/harepost/harepost/bench/report"
+
+// pairedRatios divides a value of each round by that of the base round with the same index.
+func pairedRatios(rounds, base []report.Round, value func(report.Round) float64) (ratios []float64) {
+	for i := range min(len(rounds), len(base)) {
+		if n := value(base[i]); n > 0 {
+			ratios = append(ratios, value(rounds[i])/n)
+		}
+	}
+	return ratios
+}
+
+// addRatio adds the median of ratios as a finding, or a note if there are none.
+func addRatio(s *session, name string, better report.Direction, ratios []float64) {
+	if len(ratios) == 0 {
+		s.note("%s: the baseline rounds have no value to compare with.", name)
+		return
+	}
+	s.find(name, median(ratios), "×", better)
+}
+
+// addSlowdown adds the ratio of the engine's latency under two loads as a finding.
+func addSlowdown(s *session, name string, at, base report.Load, value func(report.Round) float64) {
+	addRatio(s, name, report.Lower, pairedRatios(s.rounds(report.Engine, at), s.rounds(report.Engine, base), value))
+}
+
+// metricOf returns a function that reads a metric from a round.
+func metricOf(name string) func(report.Round) float64 {
+	return func(r report.Round) float64 { return r.Values[name] }
+}
+
+// percentile returns a function that reads a latency percentile from a round.
+func percentile(latency string, percent float64) func(report.Round) float64 {
+	return func(r report.Round) float64 { return quantile(r.Latencies[latency], percent) }
+}
+
+// mostOf returns the maximum of a metric in a timeline.
+func mostOf(samples []report.Sample, name string) (most float64) {
+	for _, s := range samples {
+		most = max(most, s.Values[name])
+	}
+	return most
+}

@@ -1,0 +1,29 @@
+package bench
+
+import (
+	"context"
+	"time"
+)
+
+// poll calls check every 50 ms until it returns true or an error.
+func poll(ctx context.Context, check func() (bool, error)) error {
+	for {
+		if done, err := check(); err != nil || done {
+			return err
+		}
+		if err := pause(ctx, 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+// watchMetrics polls the system's metrics until they satisfy want or limit has passed since from.
+// It returns the time since from, and whether they did.
+func watchMetrics(ctx context.Context, st *stage, from moment, limit time.Duration, want func(page) bool) (took time.Duration, ok bool, err error) {
+	err = poll(ctx, func() (bool, error) {
+		p, err := st.system.metrics(ctx)
+		took, ok = now().sub(from), want(p)
+		return ok || took > limit, err
+	})
+	return took, ok, err
+}
