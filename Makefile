@@ -52,7 +52,7 @@ build: ## build bin/harepost
 # quick tests use it only for the concurrent packages in RACED. Tests in PROCESSES mostly wait
 # for server processes, so they run with more parallelism than there are CPUs.
 RACED     := ./client ./engine ./engine/internal/... ./internal/... ./raftstore/... ./transport/... ./wal
-PROCESSES := ./bench ./cmd/harepost ./docs
+PROCESSES := ./bench/scenario ./cmd/harepost ./docs
 OTHERS     = $(shell go list ./... | grep -vxF "$$(go list $(RACED) $(PROCESSES))")
 
 test: format vet signs no-race program ## gofmt, vet, and the quick tests of all packages or PKG=./wal

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
 )
 
@@ -49,8 +50,8 @@ type Options struct {
 	Terminal     bool            `kong:"-"`                       // Progress is a terminal
 }
 
-// sized returns quick with --quick, and full otherwise.
-func sized[T any](o *Options, quick, full T) T {
+// Sized returns quick with --quick, and full otherwise.
+func Sized[T any](o *Options, quick, full T) T {
 	if o.Quick {
 		return quick
 	}
@@ -62,15 +63,15 @@ func (o *Options) setDefaults() error {
 	if err := o.findPrograms(); err != nil {
 		return err
 	}
-	setDefault(&o.Rounds, sized(o, 2, 3))
-	setDefault(&o.Warmup, new(sized(o, 500*time.Millisecond, 2*time.Second)))
-	setDefault(&o.Duration, sized(o, 2*time.Second, 10*time.Second))
+	SetDefault(&o.Rounds, Sized(o, 2, 3))
+	SetDefault(&o.Warmup, new(Sized(o, 500*time.Millisecond, 2*time.Second)))
+	SetDefault(&o.Duration, Sized(o, 2*time.Second, 10*time.Second))
 	o.Warmup = new(max(*o.Warmup, 0))
 	return o.validate()
 }
 
-// measures sets the default for --systems. With --url, the server replaces the engine.
-func (o *Options) measures(systems ...string) {
+// DefaultSystems sets the default for --systems. With --url, the server replaces the engine.
+func (o *Options) DefaultSystems(systems ...string) {
 	switch {
 	case len(o.Systems) > 0:
 	case o.URL == "":
@@ -86,8 +87,8 @@ func (o *Options) measures(systems ...string) {
 	o.addAgainst()
 }
 
-// measured returns the system under test: report.Engine, report.Server or "".
-func (o *Options) measured() string {
+// SystemUnderTest returns the system under test: report.Engine, report.Server or "".
+func (o *Options) SystemUnderTest() string {
 	for _, s := range o.Systems {
 		if s == report.Engine || s == report.Server {
 			return s
@@ -114,7 +115,8 @@ func (o *Options) findPrograms() error {
 	return nil
 }
 
-func setDefault[T comparable](field *T, value T) {
+// SetDefault sets *field to value if it is zero.
+func SetDefault[T comparable](field *T, value T) {
 	var zero T
 	if *field == zero {
 		*field = value
@@ -149,9 +151,9 @@ func (o *Options) validate() error {
 	return errors.Join(errs...)
 }
 
-// config returns the options for starting a system.
-func (o *Options) config() systemConfig {
-	return systemConfig{Engine: o.Engine, EngineFlags: o.EngineFlags, Child: o.Child, CA: string(o.CA), Pprof: o.ProfileDir != ""}
+// Config returns the options for starting a system.
+func (o *Options) Config() system.Config {
+	return system.Config{Engine: o.Engine, EngineFlags: o.EngineFlags, Child: o.Child, CA: string(o.CA), Pprof: o.ProfileDir != ""}
 }
 
 // againstRounds is the default number of rounds with --against. After four rounds the order has
@@ -164,7 +166,7 @@ func (o *Options) addAgainst() {
 		return
 	}
 	if !o.Quick {
-		setDefault(&o.Rounds, againstRounds)
+		SetDefault(&o.Rounds, againstRounds)
 	}
 	if slices.Contains(o.Systems, report.Against) {
 		return

@@ -16,34 +16,34 @@ import (
 // takeProfiles profiles each system in an extra round and reports the CPU per delivery stage.
 // Profiling costs CPU, so the total comes from the earlier rounds and only the shares from the
 // profile.
-func (s *session) takeProfiles(ctx context.Context) error {
-	if s.options.ProfileDir == "" {
+func (s *Session) takeProfiles(ctx context.Context) error {
+	if s.Options.ProfileDir == "" {
 		return nil
 	}
-	if err := os.MkdirAll(s.options.ProfileDir, 0o755); err != nil {
+	if err := os.MkdirAll(s.Options.ProfileDir, 0o755); err != nil {
 		return fmt.Errorf("bench: create --profile-dir: %w", err)
 	}
 	var columns []stages.Column
 	for _, p := range s.profiled {
-		if !slices.Contains([]string{report.Engine, report.Against, report.Forwarder}, p.system) {
+		if !slices.Contains([]string{report.Engine, report.Against, report.Forwarder}, p.System) {
 			continue // it cannot be profiled
 		}
 		c, err := s.takeProfile(ctx, p)
 		if err != nil {
-			return fmt.Errorf("bench: profile of %s: %w", p.system, err)
+			return fmt.Errorf("bench: profile of %s: %w", p.System, err)
 		}
-		s.findStages(&c)
+		s.addStageFindings(&c)
 		columns = append(columns, c)
 	}
-	return s.tellStages(columns)
+	return s.printStages(columns)
 }
 
-func (s *session) takeProfile(ctx context.Context, p plan) (c stages.Column, err error) {
-	p.profile = profilePath(s.options.ProfileDir, p.system, p.generator.Connections)
+func (s *Session) takeProfile(ctx context.Context, p Plan) (c stages.Column, err error) {
+	p.profile = profilePath(s.Options.ProfileDir, p.System, p.Generator.Connections)
 	if _, err := s.measure(ctx, p, 0); err != nil {
 		return c, err
 	}
-	s.progress.line("profile of %s: %s", p.system, p.profile)
+	s.Progress.Line("profile of %s: %s", p.System, p.profile)
 	f, err := os.Open(p.profile)
 	if err != nil {
 		return c, err
@@ -53,39 +53,39 @@ func (s *session) takeProfile(ctx context.Context, p plan) (c stages.Column, err
 	if err != nil {
 		return c, err
 	}
-	us := medianOf(s.rounds(p.system, p.load), func(r report.Round) float64 { return r.Values[report.CPU] })
+	us := MedianOf(s.Rounds(p.System, p.Load), func(r report.Round) float64 { return r.Values[report.CPU] })
 	return stages.Column{
-		Name: p.system, Breakdown: *b, PerDelivery: time.Duration(us * float64(time.Microsecond)),
+		Name: p.System, Breakdown: *b, PerDelivery: time.Duration(us * float64(time.Microsecond)),
 	}, nil
 }
 
-// leastKernel is the smallest kernel time of a stage that does not round to zero in a report.
-const leastKernel = 50 * time.Nanosecond
+// minKernel is the smallest kernel time of a stage that does not round to zero in a report.
+const minKernel = 50 * time.Nanosecond
 
-// findStages adds the cost of each stage to the report.
-func (s *session) findStages(c *stages.Column) {
+// addStageFindings adds the cost of each stage to the report.
+func (s *Session) addStageFindings(c *stages.Column) {
 	if c.Total.CPU == 0 || c.PerDelivery == 0 {
-		s.note("There are no stages for %s: its profile has no samples, or it made no deliveries.", c.Name)
+		s.AddNote("There are no stages for %s: its profile has no samples, or it made no deliveries.", c.Name)
 		return
 	}
 	find := func(name string, d time.Duration) {
-		s.find(c.Name+" CPU: "+name, float64(d)/float64(time.Microsecond), "µs", report.Lower)
+		s.AddFinding(c.Name+" CPU: "+name, float64(d)/float64(time.Microsecond), "µs", report.Lower)
 	}
 	for _, stage := range stages.All {
 		cost := c.Of(stage)
 		if cost.CPU > 0 {
 			find(string(stage), cost.CPU)
 		}
-		if cost.Kernel >= leastKernel {
+		if cost.Kernel >= minKernel {
 			find(string(stage)+", in the kernel", cost.Kernel)
 		}
 	}
 	all := c.All()
-	s.find(c.Name+" CPU: share of the kernel", 100*float64(all.Kernel)/float64(all.CPU), "%", report.Neither)
+	s.AddFinding(c.Name+" CPU: share of the kernel", 100*float64(all.Kernel)/float64(all.CPU), "%", report.Neither)
 }
 
-// tellStages prints the stages of all systems side by side.
-func (s *session) tellStages(columns []stages.Column) error {
+// printStages prints the stages of all systems side by side.
+func (s *Session) printStages(columns []stages.Column) error {
 	if len(columns) == 0 {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (s *session) tellStages(columns []stages.Column) error {
 	if err := stages.WriteText(&text, columns); err != nil {
 		return err
 	}
-	s.progress.line("%s", strings.TrimSuffix(text.String(), "\n"))
+	s.Progress.Line("%s", strings.TrimSuffix(text.String(), "\n"))
 	return nil
 }
 

@@ -7,108 +7,112 @@ import (
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/bench/internal/child"
+	"github.com/harepost/harepost/bench/internal/load"
+	"github.com/harepost/harepost/bench/internal/system"
+	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
 )
 
-// A plan describes one system under one load. Each round measures it once.
-type plan struct {
-	system    string
-	flags     []string // extra engine flags
-	as        string   // replaces the system's name in the report, if set
-	load      report.Load
-	generator GeneratorOptions // completed by Testbed.StartLoad
-	receiver  ReceiverOptions
-	accounts  int
+// A Plan describes one system under one load. Each round measures it once.
+type Plan struct {
+	System    string
+	Flags     []string // extra engine flags
+	Label     string   // replaces the system's name in the report, if set
+	Load      report.Load
+	Generator load.Options // completed by Testbed.StartLoad
+	Receiver  target.Options
+	Accounts  int
 	profile   string // path of a CPU profile to take; empty: none
 }
 
 // name returns the system's name in the report.
-func (p *plan) name() string { return cmp.Or(p.as, p.system) }
+func (p *Plan) name() string { return cmp.Or(p.Label, p.System) }
 
-// A bout is a round in progress.
-type bout struct {
-	plan  plan
-	stage *stage
+// A Measurement is a round in progress.
+type Measurement struct {
+	Plan    Plan
+	Testbed *Testbed
 
-	generated    Generated
+	Generated    load.Result
 	generatorCPU time.Duration
-	timeline     []report.Sample
-	arrivals     receiverReport
+	Timeline     []report.Sample
+	Arrivals     target.Report
 
 	// Snapshots after the warm-up, after the load, and once the system is idle again.
-	before, loaded, settled look
+	Before, Loaded, Settled Snapshot
 }
 
 // measure starts all processes, runs one round and stops them.
-func (s *session) measure(ctx context.Context, p plan, number int) (r report.Round, err error) {
+func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Round, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	o := s.options
-	if p.system == report.Against {
+	o := s.Options
+	if p.System == report.Against {
 		o = o.forAgainst()
 	}
-	o.EngineFlags = slices.Concat(o.EngineFlags, p.flags)
-	st, err := newStage(ctx, o, stageOptions{
-		system: p.system, receiver: p.receiver, accounts: p.accounts, workers: p.generator.Connections,
+	o.EngineFlags = slices.Concat(o.EngineFlags, p.Flags)
+	st, err := NewTestbed(ctx, o, TestbedOptions{
+		System: p.System, Receiver: p.Receiver, Accounts: p.Accounts, Workers: p.Generator.Connections,
 	})
 	if err != nil {
 		return r, err
 	}
-	defer func() { err = errors.Join(err, st.close()) }()
-	b := bout{plan: p, stage: st}
+	defer func() { err = errors.Join(err, st.Close()) }()
+	b := Measurement{Plan: p, Testbed: st}
 	// Dirty pages of other processes must not count as this system's writes.
-	if err := st.disk.flush(); err != nil {
+	if err := st.Disk.Flush(); err != nil {
 		return r, err
 	}
-	watch := s.progress.watch(p, number)
-	if err := b.load(ctx, watch); err != nil {
+	watch := s.Progress.Watch(p, number)
+	if err := b.RunLoad(ctx, watch); err != nil {
 		return r, err
 	}
-	return b.finish(ctx, number)
+	return b.Finish(ctx, number)
 }
 
-// finish waits for outstanding deliveries, fetches the receiver's report and computes the round.
-func (b *bout) finish(ctx context.Context, number int) (r report.Round, err error) {
+// Finish waits for outstanding deliveries, fetches the receiver's report and computes the round.
+func (b *Measurement) Finish(ctx context.Context, number int) (r report.Round, err error) {
 	if err := b.drain(ctx); err != nil {
 		return r, err
 	}
-	if err := b.stage.receiver.ask(request{Do: doReport}, &b.arrivals); err != nil {
+	if err := b.Testbed.Receiver.Call(child.Request{Do: child.DoReport}, &b.Arrivals); err != nil {
 		return r, err
 	}
-	r = b.result(b.arrivals)
-	r.System, r.Load, r.Number = b.plan.name(), b.plan.load, number
+	r = b.result(b.Arrivals)
+	r.System, r.Load, r.Number = b.Plan.name(), b.Plan.Load, number
 	return r, nil
 }
 
-// load runs the generator and takes a snapshot at both ends of the measurement.
-func (b *bout) load(ctx context.Context, tell func(report.Sample)) (err error) {
-	g, err := b.stage.load(ctx, b.plan.generator)
+// RunLoad runs the generator and takes a snapshot at both ends of the measurement.
+func (b *Measurement) RunLoad(ctx context.Context, notify func(report.Sample)) (err error) {
+	g, err := b.Testbed.StartLoad(ctx, b.Plan.Generator)
 	if err != nil {
 		return err
 	}
-	length := b.plan.generator.Warmup + b.plan.generator.Duration
-	sampling := startSampler(ctx, b.stage, length, g.progress, tell)
-	defer func() { b.timeline = sampling.finish() }()
-	err = g.warmedUp()
+	length := b.Plan.Generator.Warmup + b.Plan.Generator.Duration
+	sampling := StartSampler(ctx, b.Testbed, length, g.Progress, notify)
+	defer func() { b.Timeline = sampling.Finish() }()
+	err = g.WaitWarm()
 	if err == nil {
-		b.before, err = b.stage.look(ctx, doMeasure)
+		b.Before, err = b.Testbed.Snapshot(ctx, child.DoMeasure)
 	}
 	profiled := make(chan error, 1)
-	if b.plan.profile == "" || b.stage.system.profile == nil {
+	if b.Plan.profile == "" || b.Testbed.System.Profile == nil {
 		profiled <- nil
 	} else {
-		d := b.plan.generator.Duration - time.Second/2
-		go func() { profiled <- b.stage.system.profile(ctx, b.plan.profile, d) }()
+		d := b.Plan.Generator.Duration - time.Second/2
+		go func() { profiled <- b.Testbed.System.Profile(ctx, b.Plan.profile, d) }()
 	}
 	if err == nil {
-		err = g.waitMeasured()
+		err = g.WaitMeasured()
 	}
 	if err == nil {
-		b.loaded, err = b.stage.look(ctx, doCounts)
+		b.Loaded, err = b.Testbed.Snapshot(ctx, child.DoCounts)
 	}
 	var loadErr error
-	b.generated, loadErr = g.wait()
-	b.generatorCPU = g.cpu
+	b.Generated, loadErr = g.Wait()
+	b.generatorCPU = g.CPU
 	if loadErr != nil {
 		err = loadErr // the cause of any other error
 	}
@@ -117,23 +121,23 @@ func (b *bout) load(ctx context.Context, tell func(report.Sample)) (err error) {
 
 // drain waits until all accepted sends have arrived or none has for DrainWait. It then waits for
 // the system to become idle, which also catches late duplicates.
-func (b *bout) drain(ctx context.Context) error {
-	if err := b.stage.drain(ctx, b.generated.Accepted, b.stage.options.DrainWait); err != nil {
+func (b *Measurement) drain(ctx context.Context) error {
+	if err := b.Testbed.drain(ctx, b.Generated.Accepted, b.Testbed.Options.DrainWait); err != nil {
 		return err
 	}
-	if err := b.stage.system.settle(ctx, b.stage.options.SettleWait); err != nil {
+	if err := b.Testbed.System.Settle(ctx, b.Testbed.Options.SettleWait); err != nil {
 		return err
 	}
-	if err := b.stage.disk.flush(); err != nil {
+	if err := b.Testbed.Disk.Flush(); err != nil {
 		return err
 	}
 	var err error
-	b.settled, err = b.stage.look(ctx, doCounts)
+	b.Settled, err = b.Testbed.Snapshot(ctx, child.DoCounts)
 	return err
 }
 
-func (b *bout) result(arrivals receiverReport) report.Round {
-	g := b.generated
+func (b *Measurement) result(arrivals target.Report) report.Round {
+	g := b.Generated
 	r := report.Round{
 		Values: map[string]float64{
 			report.Accepted:      float64(g.Accepted),
@@ -142,12 +146,12 @@ func (b *bout) result(arrivals receiverReport) report.Round {
 			report.Arrived:       float64(arrivals.Arrived),
 			report.Duplicates:    float64(arrivals.Duplicates),
 			report.Reordered:     float64(arrivals.Reordered),
-			report.AcceptedRate:  perSecond(g.MeasuredAccepted, g.MeasuredTime),
-			report.DeliveredRate: perSecond(b.loaded.counts.Arrived-b.before.counts.Arrived, b.loaded.counts.At.sub(b.before.counts.At)),
-			report.DrainTime:     max(0, millis(arrivals.LastArrival.sub(b.loaded.counts.At))),
+			report.AcceptedRate:  PerSecond(g.MeasuredAccepted, g.MeasuredTime),
+			report.DeliveredRate: PerSecond(b.Loaded.Counts.Arrived-b.Before.Counts.Arrived, b.Loaded.Counts.At.Sub(b.Before.Counts.At)),
+			report.DrainTime:     max(0, Millis(arrivals.LastArrival.Sub(b.Loaded.Counts.At))),
 		},
-		Latencies:    map[string]report.Distribution{latencyAnswer: g.AnswerLatency, latencyArrival: arrivals.Latency},
-		Timeline:     b.timeline,
+		Latencies:    map[string]report.Distribution{LatencyResponse: g.ResponseLatency, LatencyArrival: arrivals.Latency},
+		Timeline:     b.Timeline,
 		FirstFailure: g.FirstFailure,
 	}
 	// These counts are usually zero, and are then omitted.
@@ -160,69 +164,71 @@ func (b *bout) result(arrivals receiverReport) report.Round {
 		r.Values[report.Lookups] = float64(arrivals.Lookups)
 	}
 	compareMarks(r.Values, g, arrivals)
-	b.fillCost(r.Values, float64(arrivals.Arrived-b.before.counts.Arrived))
-	b.fillFromPages(r.Values)
+	b.fillCost(r.Values, float64(arrivals.Arrived-b.Before.Counts.Arrived))
+	b.fillFromMetrics(r.Values)
 	if g.Attempted > 0 {
 		r.Values[report.GeneratorCPU] = float64(b.generatorCPU.Microseconds()) / float64(g.Attempted+g.Repeated)
 	}
-	if !b.plan.generator.Rate.IsZero() {
-		r.Values[report.GeneratorLateMax] = millis(g.LateMax)
+	if !b.Plan.Generator.Rate.IsZero() {
+		r.Values[report.GeneratorLateMax] = Millis(g.LateMax)
 	}
 	return r
 }
 
 // The names of the latencies of every round.
 const (
-	latencyAnswer  = "answer"
-	latencyArrival = "arrival"
+	LatencyResponse = "answer"
+	LatencyArrival  = "arrival"
 )
 
 // fillCost sets the CPU, memory and disk metrics, if the benchmark started the system.
-func (b *bout) fillCost(values map[string]float64, delivered float64) {
-	if b.settled.usage.RSSBytes == 0 {
+func (b *Measurement) fillCost(values map[string]float64, delivered float64) {
+	if b.Settled.Usage.RSSBytes == 0 {
 		return
 	}
-	values[report.RSS] = float64(b.loaded.usage.RSSBytes)
-	values[report.PeakRSS] = float64(b.settled.usage.PeakRSSBytes)
+	values[report.RSS] = float64(b.Loaded.Usage.RSSBytes)
+	values[report.PeakRSS] = float64(b.Settled.Usage.PeakRSSBytes)
 	if delivered > 0 {
-		values[report.CPU] = float64((b.settled.usage.CPU - b.before.usage.CPU).Microseconds()) / delivered
+		values[report.CPU] = float64((b.Settled.Usage.CPU - b.Before.Usage.CPU).Microseconds()) / delivered
 	}
-	if b.stage.disk.name == "" {
+	if b.Testbed.Disk.Name == "" {
 		return
 	}
-	written := float64(b.settled.written - b.before.written)
+	written := float64(b.Settled.written - b.Before.written)
 	values[report.WrittenBytes] = written
-	if payload := delivered * float64(b.generated.PayloadBytes) / float64(max(b.generated.Accepted, 1)); payload > 0 {
+	if payload := delivered * float64(b.Generated.PayloadBytes) / float64(max(b.Generated.Accepted, 1)); payload > 0 {
 		values[report.WrittenPerByte] = written / payload
 	}
 }
 
-// fillFromPages sets the values that come from the system's /metrics.
-func (b *bout) fillFromPages(values map[string]float64) {
-	fillFromPage(values, b.loaded.page)
-	syncs, ok := b.loaded.page.since(b.before.page, seriesSyncs)
+// fillFromMetrics sets the values that come from the system's /metrics.
+func (b *Measurement) fillFromMetrics(values map[string]float64) {
+	CopyGauges(values, b.Loaded.Metrics)
+	syncs, ok := b.Loaded.Metrics.Since(b.Before.Metrics, system.SeriesSyncs)
 	if !ok || syncs <= 0 {
 		return
 	}
-	values[report.SyncRate] = syncs / b.loaded.counts.At.sub(b.before.counts.At).Seconds()
-	if entries, ok := b.loaded.page.since(b.before.page, seriesEntries); ok {
+	values[report.SyncRate] = syncs / b.Loaded.Counts.At.Sub(b.Before.Counts.At).Seconds()
+	if entries, ok := b.Loaded.Metrics.Since(b.Before.Metrics, system.SeriesEntries); ok {
 		values[report.EntriesPerSync] = entries / syncs
 	}
 }
 
 // compareMarks counts lost and unexpected sends by mark, since equal totals could hide both.
-func compareMarks(values map[string]float64, g Generated, arrivals receiverReport) {
+func compareMarks(values map[string]float64, g load.Result, arrivals target.Report) {
 	unsent := arrivals.Seen.CountFrom(g.Attempted)
 	values[report.Lost] = float64(g.AcceptedMarks.CountMissing(arrivals.Seen))
 	values[report.Unacknowledged] = float64(arrivals.Seen.CountMissing(g.AcceptedMarks) - unsent)
 	values[report.Strangers] = float64(arrivals.Strangers + unsent)
 }
 
-func perSecond(count uint64, d time.Duration) float64 {
+// PerSecond returns count divided by d, or 0 unless d is positive.
+func PerSecond(count uint64, d time.Duration) float64 {
 	if d <= 0 {
 		return 0
 	}
 	return float64(count) / d.Seconds()
 }
 
-func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+// Millis returns d in milliseconds.
+func Millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/harepost/harepost/bench/internal/child"
+	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
 )
 
@@ -25,13 +27,13 @@ var (
 // A Scenario is a workload to measure. It is a pointer to a struct that embeds Options and declares
 // its own options as tagged fields; see [Prepare].
 type Scenario interface {
-	// name returns the name of the command and of the report.
-	name() string
-	// complete sets the defaults and makes the checks that tags cannot express.
-	complete() error
+	// Name returns the name of the command and of the report.
+	Name() string
+	// Complete sets the defaults and makes the checks that tags cannot express.
+	Complete() error
 	Common() *Options
-	// play measures the rounds and adds the findings.
-	play(ctx context.Context, s *session) error
+	// Execute measures the rounds and adds the findings.
+	Execute(ctx context.Context, s *Session) error
 }
 
 // Common returns o, so that a Scenario exposes its embedded Options.
@@ -46,16 +48,16 @@ func Run(ctx context.Context, s Scenario, w io.Writer) error {
 	if writeErr := s.Common().write(r, w); writeErr != nil {
 		err = errors.Join(err, fmt.Errorf("bench: write the report: %w", writeErr))
 	}
-	if lost(r) {
+	if hasLosses(r) {
 		err = errors.Join(err, ErrLost)
 	}
-	if nothing(r) {
+	if hasEmptyRound(r) {
 		err = errors.Join(err, ErrNothing)
 	}
 	return err
 }
 
-func nothing(r *report.Report) bool {
+func hasEmptyRound(r *report.Report) bool {
 	return slices.ContainsFunc(r.Rounds, func(round report.Round) bool {
 		accepted, known := round.Values[report.Accepted]
 		return known && accepted == 0
@@ -78,13 +80,13 @@ func Measure(ctx context.Context, sc Scenario) (*report.Report, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("bench: create --dir: %w", err)
 	}
-	machine := describeMachine(o.Dir)
-	machine.LoadPolicy = setLoadPolicy()
-	s := &session{
-		options: *o,
-		report: &report.Report{
+	machine := system.DescribeMachine(o.Dir)
+	machine.LoadPolicy = system.SetLoadPolicy()
+	s := &Session{
+		Options: *o,
+		Report: &report.Report{
 			Format:     report.FormatVersion,
-			Scenario:   sc.name(),
+			Scenario:   sc.Name(),
 			Quick:      o.Quick,
 			Started:    time.Now().UTC(),
 			Command:    o.Command,
@@ -93,18 +95,18 @@ func Measure(ctx context.Context, sc Scenario) (*report.Report, error) {
 			Machine:    machine,
 			Durability: durability(o),
 		},
-		progress: &progress{w: o.Progress, terminal: o.Terminal},
+		Progress: &Progress{w: o.Progress, terminal: o.Terminal},
 	}
 	if len(o.EngineFlags) > 0 {
-		s.set("engine flags", strings.Join(o.EngineFlags, " "))
+		s.AddSetting("engine flags", strings.Join(o.EngineFlags, " "))
 	}
 	if len(o.AgainstFlags) > 0 {
-		s.set("flags of against", strings.Join(o.AgainstFlags, " "))
+		s.AddSetting("flags of against", strings.Join(o.AgainstFlags, " "))
 	}
-	if err := sc.play(ctx, s); err != nil {
-		return nil, fmt.Errorf("bench: %s: %w", sc.name(), err)
+	if err := sc.Execute(ctx, s); err != nil {
+		return nil, fmt.Errorf("bench: %s: %w", sc.Name(), err)
 	}
-	return s.report, s.takeProfiles(ctx)
+	return s.Report, s.takeProfiles(ctx)
 }
 
 // durability describes the guarantee behind a 202 of the measured system.
@@ -120,8 +122,8 @@ func durability(o *Options) string {
 	return "none"
 }
 
-// lost reports whether any round lost an accepted send.
-func lost(r *report.Report) bool {
+// hasLosses reports whether any round lost an accepted send.
+func hasLosses(r *report.Report) bool {
 	return slices.ContainsFunc(r.Rounds, func(r report.Round) bool { return r.Values[report.Lost] > 0 })
 }
 
@@ -151,5 +153,5 @@ func writeFile(path string, write func(io.Writer) error) error {
 
 // RunChild runs a child process of the benchmark in the given role until in is closed.
 func RunChild(ctx context.Context, role string, in io.Reader, out io.Writer) error {
-	return Child(ctx, role, in, out)
+	return child.Run(ctx, role, in, out)
 }

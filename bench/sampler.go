@@ -4,6 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/harepost/harepost/bench/internal/child"
+	"github.com/harepost/harepost/bench/internal/clock"
+	"github.com/harepost/harepost/bench/internal/load"
+	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
 )
 
@@ -11,110 +15,110 @@ const (
 	// sampleEvery is the minimum interval between samples. Long loads are limited to about
 	// MaxSamples.
 	sampleEvery = 500 * time.Millisecond
-	sampleMost  = 600
+	MaxSamples  = 600
 )
 
-// A sampler records the timeline of a testbed under load.
-type sampler struct {
-	stage *stage
-	far   func() Generating // returns the generator's progress
-	tell  func(report.Sample)
-	stop  context.CancelFunc
-	ended chan struct{}
+// A Sampler records the timeline of a testbed under load.
+type Sampler struct {
+	testbed  *Testbed
+	progress func() load.Progress // returns the generator's progress
+	notify   func(report.Sample)
+	stop     context.CancelFunc
+	ended    chan struct{}
 
-	samples []report.Sample
-	began   moment
-	last    look
-	lastFar Generating
+	samples      []report.Sample
+	began        clock.Moment
+	last         Snapshot
+	lastProgress load.Progress
 }
 
-// startSampler samples a load of about the given length until Finish is called. It calls notify
+// StartSampler samples a load of about the given length until Finish is called. It calls notify
 // with each sample from its own goroutine.
-func startSampler(ctx context.Context, s *stage, length time.Duration, far func() Generating, tell func(report.Sample)) *sampler {
+func StartSampler(ctx context.Context, s *Testbed, length time.Duration, latest func() load.Progress, notify func(report.Sample)) *Sampler {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &sampler{stage: s, far: far, tell: tell, stop: cancel, ended: make(chan struct{}), began: now()}
+	r := &Sampler{testbed: s, progress: latest, notify: notify, stop: cancel, ended: make(chan struct{}), began: clock.Now()}
 	go func() {
 		defer close(r.ended)
-		r.run(ctx, max(sampleEvery, length/sampleMost))
+		r.run(ctx, max(sampleEvery, length/MaxSamples))
 	}()
 	return r
 }
 
-// finish stops sampling and returns the timeline.
-func (r *sampler) finish() []report.Sample {
+// Finish stops sampling and returns the timeline.
+func (r *Sampler) Finish() []report.Sample {
 	r.stop()
 	<-r.ended
 	return r.samples
 }
 
-func (r *sampler) run(ctx context.Context, every time.Duration) {
+func (r *Sampler) run(ctx context.Context, every time.Duration) {
 	ticker := time.NewTicker(every)
 	defer ticker.Stop()
-	r.last.counts.At = r.began
+	r.last.Counts.At = r.began
 	for {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
 			return
 		}
-		if len(r.samples) == 4*sampleMost {
+		if len(r.samples) == 4*MaxSamples {
 			continue // the load is taking far longer than expected
 		}
 		// An unresponsive system leaves a gap. The round's totals do not depend on samples.
-		l, err := r.stage.look(ctx, doCounts)
+		l, err := r.testbed.Snapshot(ctx, child.DoCounts)
 		if err != nil {
 			continue
 		}
-		sample := r.sample(l, r.far())
+		sample := r.sample(l, r.progress())
 		r.samples = append(r.samples, sample)
-		if r.tell != nil {
-			r.tell(sample)
+		if r.notify != nil {
+			r.notify(sample)
 		}
 	}
 }
 
-func (r *sampler) sample(l look, far Generating) report.Sample {
-	seconds := l.counts.At.sub(r.last.counts.At).Seconds()
-	delivered := float64(l.counts.Arrived - r.last.counts.Arrived)
+func (r *Sampler) sample(l Snapshot, latest load.Progress) report.Sample {
+	seconds := l.Counts.At.Sub(r.last.Counts.At).Seconds()
+	delivered := float64(l.Counts.Arrived - r.last.Counts.Arrived)
 	s := report.Sample{
-		AtMS: l.counts.At.sub(r.began).Milliseconds(),
+		AtMS: l.Counts.At.Sub(r.began).Milliseconds(),
 		Values: map[string]float64{
 			report.DeliveredRate: delivered / seconds,
-			report.AttemptRate:   float64(l.counts.Attempts-r.last.counts.Attempts) / seconds,
-			report.RefusedRate:   float64(l.counts.Refused-r.last.counts.Refused) / seconds,
-			report.Open:          float64(l.counts.Open),
-			report.Refused:       float64(far.Refused - r.lastFar.Refused),
-			report.Failed:        float64(far.Failed - r.lastFar.Failed),
+			report.AttemptRate:   float64(l.Counts.Attempts-r.last.Counts.Attempts) / seconds,
+			report.RefusedRate:   float64(l.Counts.Refused-r.last.Counts.Refused) / seconds,
+			report.Open:          float64(l.Counts.Open),
+			report.Refused:       float64(latest.Refused - r.lastProgress.Refused),
+			report.Failed:        float64(latest.Failed - r.lastProgress.Failed),
 		},
 	}
-	if r.stage.manyHosts {
-		if open, err := openDescriptors(r.stage.system.pid); err == nil {
+	if r.testbed.manyHosts {
+		if open, err := system.OpenDescriptors(r.testbed.System.PID); err == nil {
 			s.Values[report.Descriptors] = float64(open)
 		}
 	}
-	if l.counts.Lookups > 0 {
-		s.Values[report.LookupRate] = float64(l.counts.Lookups-r.last.counts.Lookups) / seconds
+	if l.Counts.Lookups > 0 {
+		s.Values[report.LookupRate] = float64(l.Counts.Lookups-r.last.Counts.Lookups) / seconds
 	}
 	// The generator reports on its own schedule.
-	if took := far.At.sub(r.lastFar.At).Seconds(); took > 0 && r.lastFar.At > 0 {
-		s.Values[report.AcceptedRate] = float64(far.Accepted-r.lastFar.Accepted) / took
+	if took := latest.At.Sub(r.lastProgress.At).Seconds(); took > 0 && r.lastProgress.At > 0 {
+		s.Values[report.AcceptedRate] = float64(latest.Accepted-r.lastProgress.Accepted) / took
 	}
-	if l.usage.RSSBytes > 0 {
-		s.Values[report.RSS] = float64(l.usage.RSSBytes)
-		if delivered > 0 && r.last.usage.RSSBytes > 0 {
-			s.Values[report.CPU] = float64((l.usage.CPU - r.last.usage.CPU).Microseconds()) / delivered
+	if l.Usage.RSSBytes > 0 {
+		s.Values[report.RSS] = float64(l.Usage.RSSBytes)
+		if delivered > 0 && r.last.Usage.RSSBytes > 0 {
+			s.Values[report.CPU] = float64((l.Usage.CPU - r.last.Usage.CPU).Microseconds()) / delivered
 		}
 	}
-	fillFromPage(s.Values, l.page)
-	r.last, r.lastFar = l, far
+	CopyGauges(s.Values, l.Metrics)
+	r.last, r.lastProgress = l, latest
 	return s
 }
 
-// fillFromPage copies the gauges that a report needs from a system's metrics to values.
-func fillFromPage(values map[string]float64, p page) {
+// CopyGauges copies the gauges that a report needs from a system's metrics to values.
+func CopyGauges(values map[string]float64, p system.Metrics) {
 	for series, metric := range map[string]string{
-		seriesPending: report.Pending, seriesHeap: report.HeapBytes,
-		seriesGoroutines: report.Goroutines,
+		system.SeriesPending: report.Pending, system.SeriesHeap: report.HeapBytes,
+		system.SeriesGoroutines: report.Goroutines,
 	} {
 		if v, ok := p[series]; ok {
 			values[metric] = v

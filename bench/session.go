@@ -7,48 +7,52 @@ import (
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/bench/internal/child"
+	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/report"
 )
 
-// A session is one run of a scenario.
-type session struct {
-	options  Options
-	report   *report.Report
-	progress *progress
-	profiled []plan // the first plan of each system
+// A Session is one run of a scenario.
+type Session struct {
+	Options  Options
+	Report   *report.Report
+	Progress *Progress
+	profiled []Plan // the first plan of each system
 }
 
-// withoutBreakers disables circuit breakers, which would suppress the failing attempts that a
+// DisableBreakers disables circuit breakers, which would suppress the failing attempts that a
 // scenario measures. --engine-flag can override it.
-func (s *session) withoutBreakers() {
-	s.set("breakers", "off, since the receiver fails on purpose")
-	s.options.EngineFlags = append([]string{"--breaker-failures=0"}, s.options.EngineFlags...)
+func (s *Session) DisableBreakers() {
+	s.AddSetting("breakers", "off, since the receiver fails on purpose")
+	s.Options.EngineFlags = append([]string{"--breaker-failures=0"}, s.Options.EngineFlags...)
 }
 
-// set adds a setting to the report.
-func (s *session) set(name string, value any) {
-	s.report.Settings = append(s.report.Settings, report.Setting{Name: name, Value: fmt.Sprint(value)})
+// AddSetting adds a setting to the report.
+func (s *Session) AddSetting(name string, value any) {
+	s.Report.Settings = append(s.Report.Settings, report.Setting{Name: name, Value: fmt.Sprint(value)})
 }
 
-func (s *session) note(format string, args ...any) {
-	s.report.Notes = append(s.report.Notes, fmt.Sprintf(format, args...))
+// AddNote adds a note to the report.
+func (s *Session) AddNote(format string, args ...any) {
+	s.Report.Notes = append(s.Report.Notes, fmt.Sprintf(format, args...))
 }
 
-func (s *session) find(name string, value float64, unit string, better report.Direction) {
-	s.report.Findings = append(s.report.Findings, report.Finding{Name: name, Value: value, Unit: unit, Better: better})
+// AddFinding adds a finding to the report.
+func (s *Session) AddFinding(name string, value float64, unit string, better report.Direction) {
+	s.Report.Findings = append(s.Report.Findings, report.Finding{Name: name, Value: value, Unit: unit, Better: better})
 }
 
-// addRound adds a round to the report and prints it as progress.
-func (s *session) addRound(r report.Round) {
-	s.report.Rounds = append(s.report.Rounds, r)
-	s.progress.round(r)
+// AddRound adds a round to the report and prints it as progress.
+func (s *Session) AddRound(r report.Round) {
+	s.Report.Rounds = append(s.Report.Rounds, r)
+	s.Progress.Round(r)
 }
 
-// interleave measures each plan once per round, with new processes and a new data directory.
-func (s *session) interleave(ctx context.Context, plans ...plan) error {
-	for number := 1; number <= s.options.Rounds; number++ {
+// Interleave measures each plan once per round, with new processes and a new data directory.
+func (s *Session) Interleave(ctx context.Context, plans ...Plan) error {
+	for number := 1; number <= s.Options.Rounds; number++ {
 		for _, p := range inOrder(plans, number) {
-			if err := s.add(ctx, p, number); err != nil {
+			if err := s.measureRound(ctx, p, number); err != nil {
 				return err
 			}
 		}
@@ -72,23 +76,23 @@ func inOrder[T any](plans []T, number int) []T {
 	return order
 }
 
-// add measures one round and adds it to the report.
-func (s *session) add(ctx context.Context, p plan, number int) error {
+// measureRound measures one round and adds it to the report.
+func (s *Session) measureRound(ctx context.Context, p Plan, number int) error {
 	r, err := s.measure(ctx, p, number)
 	if err != nil {
-		return fmt.Errorf("%s, %s, round %d: %w", p.name(), p.load, number, err)
+		return fmt.Errorf("%s, %s, round %d: %w", p.name(), p.Load, number, err)
 	}
-	s.addRound(r)
-	if !slices.ContainsFunc(s.profiled, func(known plan) bool { return known.system == p.system }) {
+	s.AddRound(r)
+	if !slices.ContainsFunc(s.profiled, func(known Plan) bool { return known.System == p.System }) {
 		s.profiled = append(s.profiled, p)
 	}
 	return nil
 }
 
-// rounds returns the finished rounds of a system under a load.
-func (s *session) rounds(system string, load report.Load) []report.Round {
+// Rounds returns the finished rounds of a system under a load.
+func (s *Session) Rounds(system string, load report.Load) []report.Round {
 	var of []report.Round
-	for _, r := range s.report.Rounds {
+	for _, r := range s.Report.Rounds {
 		if r.System == system && r.Load == load {
 			of = append(of, r)
 		}
@@ -96,8 +100,8 @@ func (s *session) rounds(system string, load report.Load) []report.Round {
 	return of
 }
 
-// median returns the median of values, or 0 if there are none.
-func median(values []float64) float64 {
+// Median returns the median of values, or 0 if there are none.
+func Median(values []float64) float64 {
 	if len(values) == 0 {
 		return 0
 	}
@@ -105,41 +109,41 @@ func median(values []float64) float64 {
 	return (v[(len(v)-1)/2] + v[len(v)/2]) / 2
 }
 
-// medianOf returns the median of a value over rounds.
-func medianOf(rounds []report.Round, number func(report.Round) float64) float64 {
+// MedianOf returns the median of a value over rounds.
+func MedianOf(rounds []report.Round, number func(report.Round) float64) float64 {
 	var values []float64
 	for _, r := range rounds {
 		values = append(values, number(r))
 	}
-	return median(values)
+	return Median(values)
 }
 
-// measureCeiling records the generator's maximum rate for this load against a trivial server.
-func (s *session) measureCeiling(ctx context.Context, o GeneratorOptions) (err error) {
-	var ready serverReady
-	p, err := startPart(ctx, s.options.Child, roleTrivial, struct{}{}, &ready)
+// MeasureCeiling records the generator's maximum rate for this load against a trivial server.
+func (s *Session) MeasureCeiling(ctx context.Context, o load.Options) (err error) {
+	var ready child.ServerReady
+	p, err := child.Start(ctx, s.Options.Child, child.RoleTrivial, struct{}{}, &ready)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, p.close()) }()
-	s.progress.passing("measuring the generator's limit …")
-	o.URL, o.Targets, o.Rate = "http://"+ready.Addr, []string{"http://127.0.0.1:1/"}, Rate{}
+	defer func() { err = errors.Join(err, p.Close()) }()
+	s.Progress.Status("measuring the generator's limit …")
+	o.URL, o.Targets, o.Rate = "http://"+ready.Addr, []string{"http://127.0.0.1:1/"}, load.Rate{}
 	o.Batch = 0 // the trivial server has no batch API
-	o.Warmup = sized(&s.options, 100*time.Millisecond, 500*time.Millisecond)
-	o.Duration = sized(&s.options, 500*time.Millisecond, 3*time.Second)
-	g, err := startGenerator(ctx, s.options.Child, o)
+	o.Warmup = Sized(&s.Options, 100*time.Millisecond, 500*time.Millisecond)
+	o.Duration = Sized(&s.Options, 500*time.Millisecond, 3*time.Second)
+	g, err := child.StartGenerator(ctx, s.Options.Child, o)
 	if err != nil {
 		return err
 	}
-	done, err := g.wait()
+	done, err := g.Wait()
 	if err != nil {
 		return err
 	}
-	c := &report.Ceiling{RequestsPerSecond: perSecond(done.MeasuredAccepted, done.MeasuredTime), Connections: o.Connections}
+	c := &report.Ceiling{RequestsPerSecond: PerSecond(done.MeasuredAccepted, done.MeasuredTime), Connections: o.Connections}
 	if done.Attempted > 0 {
-		c.CPUSecondsPerMillion = g.cpu.Seconds() / float64(done.Attempted) * 1e6
+		c.CPUSecondsPerMillion = g.CPU.Seconds() / float64(done.Attempted) * 1e6
 	}
-	s.report.Ceiling = c
-	s.progress.line("the generator alone reaches %.0f requests/s, at %.1f µs CPU each", c.RequestsPerSecond, c.CPUSecondsPerMillion)
+	s.Report.Ceiling = c
+	s.Progress.Line("the generator alone reaches %.0f requests/s, at %.1f µs CPU each", c.RequestsPerSecond, c.CPUSecondsPerMillion)
 	return nil
 }

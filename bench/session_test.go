@@ -41,7 +41,7 @@ func TestNoSystemIsFavouredByTheOrder(t *testing.T) {
 func TestMedian(t *testing.T) {
 	check := func(want float64, values ...float64) {
 		t.Helper()
-		if got := median(values); got != want {
+		if got := Median(values); got != want {
 			t.Errorf("median of %v is %g, want %g", values, got, want)
 		}
 	}

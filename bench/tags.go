@@ -22,13 +22,13 @@ func Prepare(s Scenario) error {
 	v := reflect.ValueOf(s).Elem()
 	fields := reflect.VisibleFields(v.Type())
 	for _, f := range fields {
-		text := cmp.Or(f.Tag.Get(sized(s.Common(), "quick", "full")), f.Tag.Get("default"))
+		text := cmp.Or(f.Tag.Get(Sized(s.Common(), "quick", "full")), f.Tag.Get("default"))
 		field := v.FieldByIndex(f.Index)
 		if text != "" && (field.IsZero() || field.Kind() == reflect.Slice && field.Len() == 0) {
 			field.Set(parseTag(text, f.Type))
 		}
 	}
-	err := s.complete()
+	err := s.Complete()
 	for _, f := range fields {
 		err = cmp.Or(err, checkRange(f.Tag, v.FieldByIndex(f.Index)))
 	}

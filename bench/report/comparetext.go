@@ -84,7 +84,7 @@ func changeTable(changes []Change) table {
 		s := scaleFor(c.Unit, []float64{c.A.Median, c.A.Max, c.B.Median, c.B.Max})
 		verdict.cells = append(verdict.cells, strings.ToUpper(string(c.Verdict)))
 		load.cells = append(load.cells, c.Load.String())
-		what.cells = append(what.cells, c.what())
+		what.cells = append(what.cells, c.label())
 		metric.cells = append(metric.cells, s.title(c.Title))
 		shift.cells = append(shift.cells, c.shiftText())
 		p.cells = append(p.cells, fmt.Sprintf("%.3f", c.P))
@@ -94,8 +94,8 @@ func changeTable(changes []Change) table {
 	return table{[]column{verdict, load, what, metric}, []column{shift, p, from, to}}
 }
 
-// what returns the row label: the system and its baseline, if any.
-func (c Change) what() string {
+// label returns the row label: the system and its baseline, if any.
+func (c Change) label() string {
 	switch {
 	case c.Against == "":
 		return c.System

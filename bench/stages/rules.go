@@ -71,11 +71,11 @@ var rules = []rule{
 	{Background, "engine/state.(*State).reportDurable", ""},
 
 	// The forwarder.
-	{Decode, "bench.readEnvelope", ""},
+	{Decode, "forwarder.ReadEnvelope", ""},
 	{Outbound, "fasthttp.(*HostClient)", ""},
-	{Outbound, "bench.(*Forwarder).forward", ""},
-	{Schedule, "bench.(*Forwarder).work", ""},
-	{Accept, "bench.(*Forwarder)", ""},
+	{Outbound, "forwarder.(*Forwarder).forward", ""},
+	{Schedule, "forwarder.(*Forwarder).work", ""},
+	{Accept, "forwarder.(*Forwarder)", ""},
 }
 
 // roots classify the remaining stacks by their outermost function.
@@ -111,6 +111,7 @@ var systemCalls = []string{
 }
 
 var shorter = strings.NewReplacer(
+	"github.com/harepost/harepost/bench/internal/", "",
 	"github.com/harepost/harepost/", "",
 	"github.com/valyala/fasthttp.", "fasthttp.",
 	"github.com/cockroachdb/pebble/v2", "pebble",

@@ -129,11 +129,11 @@ func TestEverySampleHasOneStage(t *testing.T) {
 	f(Other, "runtime.memmove", "compress/flate.(*compressor).deflate", "runtime/pprof.profileWriter")
 	f(Other, "runtime.memmove", "main.main", "runtime.main")
 
-	forwarding := []string{ours + "bench.(*Forwarder).forward", ours + "bench.(*Forwarder).work"}
+	forwarding := []string{ours + "bench/internal/forwarder.(*Forwarder).forward", ours + "bench/internal/forwarder.(*Forwarder).work"}
 	f(Outbound, on(forwarding, syscall6, "bufio.(*Writer).Flush", fasthttp+"(*HostClient).doNonNilReqResp")...)
 	f(Outbound, on(forwarding, fasthttp+"(*URI).parse", fasthttp+"(*Request).parseURI", fasthttp+"(*HostClient).Do")...)
-	f(Schedule, "runtime.chanrecv", ours+"bench.(*Forwarder).work")
-	f(Accept, on(serve, "runtime.chansend", ours+"bench.(*Forwarder).enqueue")...)
+	f(Schedule, "runtime.chanrecv", ours+"bench/internal/forwarder.(*Forwarder).work")
+	f(Accept, on(serve, "runtime.chansend", ours+"bench/internal/forwarder.(*Forwarder).enqueue")...)
 
 	b, err := Read(bytes.NewReader(m.bytes(t)))
 	if err != nil {

@@ -97,7 +97,7 @@ func TestBenchCommandLineHasNoKeys(t *testing.T) {
 
 func TestBenchHelpShowsQuickDefaults(t *testing.T) {
 	_, stdout, _ := runHere(t, "bench", "outage", "--help")
-	if want := "Length of the outage. Default: 60s; with --quick 3s."; !strings.Contains(strings.Join(strings.Fields(stdout), " "), want) {
+	if want := "Length of the outage. Default: 60s; with --quick 3s"; !strings.Contains(strings.Join(strings.Fields(stdout), " "), want) {
 		t.Errorf("the help lacks %q:\n%s", want, stdout)
 	}
 }

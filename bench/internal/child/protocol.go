@@ -1,0 +1,58 @@
+// Package child runs the generator, the receiver, the forwarder and the trivial server as child
+// processes. The parent calls [Start] and the child calls [Run]. They exchange lines of JSON over
+// standard input and output, and a child exits when it finds those pipes closed.
+package child
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/bench/internal/load"
+)
+
+// The roles of a child process.
+const (
+	RoleReceiver  = "receiver"
+	RoleForwarder = "forwarder"
+	RoleGenerator = "generator"
+	RoleTrivial   = "trivial"
+)
+
+// A Request is a line from the parent to a child. The first line holds the role's options instead.
+type Request struct {
+	Do       string        `json:"do"`
+	Path     string        `json:"path,omitempty"`        // of a profile
+	Duration time.Duration `json:"duration_ns,omitempty"` // of a profile
+
+	Port      int    `json:"port,omitempty"`      // of a switch, see Receiver.Switch
+	Behaviour string `json:"behaviour,omitempty"` // of a switch
+	Reader    int    `json:"reader,omitempty"`    // see Receiver.Recent
+	Name      string `json:"name,omitempty"`      // of a TXT record, see Receiver.PublishTXT
+	Text      string `json:"text,omitempty"`      // of a TXT record
+}
+
+// The values of Request.Do. A receiver replies with its counters unless noted otherwise.
+const (
+	DoCounts     = "counts"
+	DoMeasure    = "measure" // calls Receiver.Measure
+	DoSwitch     = "switch"  // calls Receiver.Switch
+	DoPublishTXT = "prove"   // calls Receiver.PublishTXT
+	DoRecent     = "recent"  // replies with Receiver.Recent
+	DoReport     = "report"  // replies with Receiver.Report
+	DoProfile    = "profile" // a forwarder writes a CPU profile, then replies with {}
+)
+
+// ServerReady is the first line of a forwarder or a trivial server.
+type ServerReady struct{ Addr string }
+
+// generatorMessage is one line of a generator's output: its progress or its final result.
+type generatorMessage struct {
+	Progress *load.Progress `json:"generating,omitempty"`
+	Done     *load.Result   `json:"done,omitempty"`
+}
+
+// ReceiverReady is the first line of a receiver. Its fields mirror the Receiver's methods.
+type ReceiverReady struct {
+	Targets  []string
+	CA       string
+	Resolver string
+}

@@ -1,0 +1,216 @@
+// Package forwarder is the baseline that shows the cost of HTTP alone: it has no disk, retries,
+// history, address checks or authentication. Changing its speed changes every ratio.
+package forwarder
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/bench/internal/load"
+	"github.com/harepost/harepost/bench/internal/loopback"
+)
+
+// Options configure a Forwarder.
+type Options struct {
+	// Workers is the number of concurrent outbound requests. Default: 256.
+	Workers int
+	// QueueRequests bounds the queue between the server and the workers. When it is full, a request
+	// waits up to queueWait and then gets a 503. Default: 1,024.
+	QueueRequests int
+	// CA is the PEM text of additional authorities that https targets may use.
+	CA string
+}
+
+const (
+	// queueWait bounds how long a request waits for space in the queue.
+	queueWait = 5 * time.Second
+	dialWait  = 5 * time.Second
+	// maxHosts bounds the destinations of one forwarder.
+	maxHosts = 1024
+)
+
+// A Forwarder accepts the engine's send requests, responds with 202 immediately and forwards each
+// body to its target. It stores nothing, so a failed request is lost.
+type Forwarder struct {
+	server  *loopback.Server
+	queue   chan *job
+	pool    sync.Pool // of *forwarding
+	workers sync.WaitGroup
+	closing sync.Once
+	err     error // returned by Close
+
+	// hosts is copied on write, so that workers read it without a lock.
+	hosts   atomic.Pointer[map[string]*fasthttp.HostClient]
+	hostsMu sync.Mutex
+
+	roots    *x509.CertPool // nil: the system's
+	maxConns int
+	lost     atomic.Uint64
+}
+
+// A job is a queued request. It owns its bytes, because fasthttp reuses its buffers.
+type job struct{ target, method, body []byte }
+
+// New listens on a free port of 127.0.0.1 and serves until Close.
+func New(o Options) (*Forwarder, error) {
+	o.Workers = cmp.Or(o.Workers, 256)
+	o.QueueRequests = cmp.Or(o.QueueRequests, 1024)
+	f := &Forwarder{
+		queue:    make(chan *job, o.QueueRequests),
+		pool:     sync.Pool{New: func() any { return new(job) }},
+		maxConns: o.Workers,
+	}
+	f.hosts.Store(&map[string]*fasthttp.HostClient{})
+	var err error
+	if f.roots, err = load.CertPool(o.CA); err != nil {
+		return nil, err
+	}
+	if f.server, err = loopback.Serve("forwarder", 1, f.accept); err != nil {
+		return nil, err
+	}
+	for range o.Workers {
+		f.workers.Go(f.work)
+	}
+	return f, nil
+}
+
+// Addr is the host and port the forwarder listens on.
+func (f *Forwarder) Addr() string { return f.server.Addr(0) }
+
+// Lost returns the number of accepted requests that could not be forwarded.
+func (f *Forwarder) Lost() uint64 { return f.lost.Load() }
+
+// Close stops accepting, drains the queue and waits for the workers. It may be called twice.
+func (f *Forwarder) Close() error {
+	f.closing.Do(func() {
+		f.err = f.server.Close()
+		close(f.queue)
+		f.workers.Wait()
+		for _, c := range *f.hosts.Load() {
+			c.CloseIdleConnections()
+		}
+	})
+	return f.err
+}
+
+func (f *Forwarder) accept(ctx *fasthttp.RequestCtx) {
+	e, err := ReadEnvelope(ctx.PostBody())
+	if err != nil {
+		ctx.Error(err.Error(), fasthttp.StatusBadRequest)
+		return
+	}
+	w := f.pool.Get().(*job)
+	w.target = append(w.target[:0], e.Target...)
+	w.method = append(w.method[:0], e.Method...)
+	w.body = append(w.body[:0], e.Body...)
+	if !f.enqueue(w) {
+		ctx.Error("queue is full", fasthttp.StatusServiceUnavailable)
+		return
+	}
+	ctx.SetStatusCode(fasthttp.StatusAccepted)
+}
+
+// enqueue reports false if the queue stayed full. The fast path creates no timer.
+func (f *Forwarder) enqueue(w *job) bool {
+	select {
+	case f.queue <- w:
+		return true
+	default:
+	}
+	timeout := time.NewTimer(queueWait)
+	defer timeout.Stop()
+	select {
+	case f.queue <- w:
+		return true
+	case <-timeout.C:
+		return false
+	}
+}
+
+func (f *Forwarder) work() {
+	request, response := fasthttp.AcquireRequest(), fasthttp.AcquireResponse()
+	defer fasthttp.ReleaseRequest(request)
+	defer fasthttp.ReleaseResponse(response)
+	for w := range f.queue {
+		if err := f.forward(w, request, response); err != nil {
+			f.lost.Add(1)
+		}
+		f.pool.Put(w)
+	}
+}
+
+func (f *Forwarder) forward(w *job, request *fasthttp.Request, response *fasthttp.Response) error {
+	host, err := hostOf(w.target)
+	if err != nil {
+		return err
+	}
+	client, err := f.client(host, bytes.HasPrefix(w.target, []byte("https:")))
+	if err != nil {
+		return err
+	}
+	request.Reset()
+	request.SetRequestURIBytes(w.target)
+	request.Header.SetMethod(fasthttp.MethodPost)
+	if len(w.method) > 0 {
+		request.Header.SetMethodBytes(w.method)
+	}
+	request.Header.SetContentType("application/json")
+	request.SetBodyRaw(w.body)
+	return client.Do(request, response)
+}
+
+// hostOf returns the host and port of an http or https URL.
+func hostOf(target []byte) ([]byte, error) {
+	rest, ok := bytes.CutPrefix(target, []byte("http://"))
+	if !ok {
+		rest, ok = bytes.CutPrefix(target, []byte("https://"))
+	}
+	if !ok {
+		return nil, fmt.Errorf("not an http or https target: %.80q", target)
+	}
+	if end := bytes.IndexAny(rest, "/?#"); end >= 0 {
+		rest = rest[:end]
+	}
+	return rest, nil
+}
+
+// client returns the client for a host, creating it on first use.
+func (f *Forwarder) client(host []byte, isTLS bool) (*fasthttp.HostClient, error) {
+	if c := (*f.hosts.Load())[string(host)]; c != nil {
+		return c, nil
+	}
+	f.hostsMu.Lock()
+	defer f.hostsMu.Unlock()
+	old := *f.hosts.Load()
+	if c := old[string(host)]; c != nil {
+		return c, nil
+	}
+	if len(old) == maxHosts {
+		return nil, errors.New("too many hosts")
+	}
+	c := &fasthttp.HostClient{
+		Addr:      string(host),
+		IsTLS:     isTLS,
+		TLSConfig: &tls.Config{RootCAs: f.roots},
+		MaxConns:  f.maxConns,
+		// fasthttp's own dialer caches addresses in a goroutine that never ends.
+		Dial: func(addr string) (net.Conn, error) { return net.DialTimeout("tcp", addr, dialWait) },
+		// Never resend, like the engine: that would create a duplicate.
+		RetryIfErr: func(*fasthttp.Request, int, error) (bool, bool) { return false, false },
+	}
+	hosts := maps.Clone(old)
+	hosts[string(host)] = c
+	f.hosts.Store(&hosts)
+	return c, nil
+}

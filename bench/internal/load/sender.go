@@ -1,0 +1,274 @@
+package load
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"github.com/harepost/harepost/bench/internal/clock"
+	"github.com/harepost/harepost/bench/internal/histogram"
+	"github.com/harepost/harepost/bench/internal/mark"
+)
+
+// A sender is one connection of the generator. It implements a minimal HTTP/1.1 client, because the
+// generator competes for CPU with the measured system.
+type sender struct {
+	gen    *generator
+	target int    // of a direct POST
+	url    string // to connect to
+
+	request, buffer []byte // the current request and its backing buffer
+	payloadBytes    int    // in the current request
+	first           uint32 // sequence number of its first send
+	sent            bool   // the request was accepted and may be repeated
+	readBuffer      []byte // read buffer
+
+	latency *hdrhistogram.Histogram
+	lateMax time.Duration
+	draws   uint32 // counter that seeds the decision to repeat
+
+	// The atomic counters are read for progress reports while the load runs.
+	accepted, refused, failed atomic.Uint64
+	measured, payload         uint64
+	repeated, unadvised       uint64
+
+	mu          sync.Mutex // guards conn and interrupted
+	conn        net.Conn
+	interrupted bool
+}
+
+func newSender(l *generator, number int) *sender {
+	s := &sender{
+		gen:        l,
+		target:     number % len(l.options.Targets),
+		url:        l.options.URL,
+		readBuffer: make([]byte, 4<<10),
+		latency:    histogram.New(l.digits()),
+		draws:      uint32(number) << 20,
+	}
+	if l.options.Direct {
+		s.url = l.options.Targets[s.target]
+	}
+	return s
+}
+
+var errInterrupted = errors.New("interrupted")
+
+// dial replaces the connection. It sets one deadline for the whole load, to avoid a timer per
+// request.
+func (s *sender) dial(ctx context.Context) error {
+	u, err := url.Parse(s.url)
+	if err != nil {
+		return err
+	}
+	d := net.Dialer{Timeout: ResponseWait}
+	conn, err := d.DialContext(ctx, "tcp", hostPort(u))
+	if err != nil {
+		return err
+	}
+	if u.Scheme == "https" {
+		conn = tls.Client(conn, &tls.Config{ServerName: u.Hostname(), RootCAs: s.gen.roots, NextProtos: []string{"http/1.1"}})
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.interrupted {
+		return errors.Join(errInterrupted, conn.Close())
+	}
+	s.conn = conn
+	o := s.gen.options
+	return conn.SetDeadline(time.Now().Add(o.Warmup + o.Duration + 2*ResponseWait))
+}
+
+// hostPort returns the address to dial for a URL.
+func hostPort(u *url.URL) string {
+	if u.Port() != "" {
+		return u.Host
+	}
+	port := "80"
+	if u.Scheme == "https" {
+		port = "443"
+	}
+	return net.JoinHostPort(u.Hostname(), port)
+}
+
+// interrupt fails the current request and all later ones.
+func (s *sender) interrupt() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.interrupted = true
+	s.conn.Close()
+}
+
+func (s *sender) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.conn.Close()
+}
+
+// run makes requests until the load ends, then closes the connection.
+func (s *sender) run() error {
+	defer s.close()
+	failures := 0
+	for {
+		due, waited, ok := s.gen.nextDue()
+		if !ok {
+			return nil
+		}
+		if waited && s.gen.isMeasured(due) {
+			s.lateMax = max(s.lateMax, clock.Now().Sub(due))
+		}
+		if err := s.buildRequest(due); err != nil {
+			return err
+		}
+		a, err := s.exchange(due)
+		if err == nil {
+			failures = 0
+		} else if failures++; failures == maxFailuresInRow {
+			return fmt.Errorf("bench: %d requests failed in a row: %w", failures, err)
+		}
+		if err != nil || a.closing {
+			if err := s.redial(); err != nil {
+				return err
+			}
+		}
+		if s.gen.due == nil && isRefusal(a.status) {
+			s.pause()
+		}
+	}
+}
+
+func (s *sender) redial() error {
+	s.close()
+	if s.gen.ending() {
+		return nil
+	}
+	err := s.dial(context.Background())
+	if errors.Is(err, errInterrupted) {
+		return nil // the load is being stopped
+	}
+	if err != nil {
+		return fmt.Errorf("bench: reconnect: %w", err)
+	}
+	return nil
+}
+
+func (s *sender) pause() {
+	timer := time.NewTimer(refusedPause)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-s.gen.stop:
+	case <-s.gen.abort:
+	}
+}
+
+// buildRequest builds the next request, or keeps the previous one to repeat it byte for byte.
+func (s *sender) buildRequest(due clock.Moment) error {
+	if s.sent && s.gen.options.Repeat > 0 {
+		if s.draws++; fraction(s.draws) < s.gen.options.Repeat {
+			s.repeated += uint64(s.gen.sendsPerRequest())
+			return nil
+		}
+	}
+	s.sent = false
+	each := s.gen.sendsPerRequest()
+	first := s.gen.next.Add(uint64(each)) - uint64(each)
+	if first+uint64(each) > mark.MaxSends {
+		return fmt.Errorf("bench: more than %d sends in one round", mark.MaxSends)
+	}
+	s.first = uint32(first)
+	s.request, s.buffer, s.payloadBytes = s.gen.writer.write(s.buffer, s.first, each, due, s.target)
+	return nil
+}
+
+// exchange sends the request, reads the response and counts it.
+func (s *sender) exchange(due clock.Moment) (response, error) {
+	if _, err := s.conn.Write(s.request); err != nil {
+		s.fail(s.gen.sendsPerRequest(), err)
+		return response{closing: true}, err
+	}
+	a, buffer, err := readResponse(s.conn, s.readBuffer)
+	s.readBuffer = buffer
+	if err != nil {
+		s.fail(s.gen.sendsPerRequest(), err)
+		return a, err
+	}
+	at := clock.Now()
+	if accepted := s.count(a); accepted > 0 {
+		s.sent = true
+		if s.gen.isMeasured(due) {
+			histogram.Record(s.latency, at.Sub(due))
+		}
+		if s.gen.measuring.Load() {
+			s.measured += uint64(accepted)
+		}
+	}
+	return a, nil
+}
+
+// count updates the counters for a response and returns the number of accepted sends.
+func (s *sender) count(a response) (accepted int) {
+	each := s.gen.sendsPerRequest()
+	taken := a.status == http.StatusAccepted || s.gen.options.Direct && a.status == http.StatusOK
+	switch {
+	case taken && s.gen.options.Batch > 0:
+		return s.countBatch(a)
+	case taken:
+		s.accept(s.first, s.payloadBytes)
+		return 1
+	case isRefusal(a.status):
+		s.refused.Add(uint64(each))
+		if !a.hasRetryAfter {
+			s.unadvised += uint64(each)
+		}
+	default:
+		s.fail(each, fmt.Errorf("status %d: %.200q", a.status, a.body))
+	}
+	return 0
+}
+
+func (s *sender) accept(sequence uint32, payload int) {
+	if s.gen.accepted.Add(sequence) { // a repetition is not another send
+		s.accepted.Add(1)
+		s.payload += uint64(payload)
+	}
+}
+
+func (s *sender) countBatch(a response) (accepted int) {
+	each := s.gen.sendsPerRequest()
+	seen := 0
+	err := eachResult(a.body, func(i, status int) {
+		seen++
+		switch {
+		case i >= each:
+		case status == http.StatusAccepted:
+			accepted++
+			s.accept(s.first+uint32(i), s.payloadBytes/each)
+		case isRefusal(status):
+			s.refused.Add(1)
+		default:
+			s.fail(1, fmt.Errorf("a send in a batch got status %d", status))
+		}
+	})
+	if err == nil && seen != each {
+		err = fmt.Errorf("%d results for a batch of %d", seen, each)
+	}
+	if err != nil {
+		s.fail(max(each-seen, 0), fmt.Errorf("read the batch response: %w", err))
+	}
+	return accepted
+}
+
+func (s *sender) fail(sends int, err error) {
+	s.failed.Add(uint64(sends))
+	s.gen.failure.Do(func() { s.gen.firstFailed = err })
+}

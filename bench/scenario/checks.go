@@ -1,0 +1,27 @@
+package scenario
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/bench/report"
+)
+
+// engineOnly rejects --url and --systems for scenarios that must start their own engine.
+func engineOnly(o *bench.Options) error {
+	if o.URL != "" || len(o.Systems) > 0 && !slices.Equal(o.Systems, []string{report.Engine}) {
+		return errors.New("bench: this scenario measures an engine that it starts itself: remove --url and --systems")
+	}
+	o.Systems = []string{report.Engine}
+	return nil
+}
+
+// atLeast returns an error if a value that is derived from flags is below limit.
+func atLeast(flags string, value, limit float64) error {
+	if !(value >= limit) {
+		return fmt.Errorf("bench: %s is %g, want at least %g", flags, value, limit)
+	}
+	return nil
+}
