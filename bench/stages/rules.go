@@ -70,6 +70,9 @@ var rules = []rule{
 	{Background, "engine/internal/space.(*Compactor).Run", ""},
 	{Background, "engine/state.(*State).reportDurable", ""},
 
+	// The batcher writes from its own goroutine, so the stack does not show the calling stage.
+	{BatchWrite, "internal/tcp.(*Batcher).sendAfterYield", ""},
+
 	// The forwarder.
 	{Decode, "forwarder.ReadEnvelope", ""},
 	{Outbound, "fasthttp.(*HostClient)", ""},

@@ -16,7 +16,7 @@ import (
 // The rules name functions as strings, so the compiler does not notice a rename or a move.
 func TestRulesNameExistingFunctions(t *testing.T) {
 	var names []string
-	for _, dir := range []string{"api", "bench/internal/forwarder", "engine", "scheduler", "transport", "wal"} {
+	for _, dir := range []string{"api", "bench/internal/forwarder", "engine", "internal/tcp", "scheduler", "transport", "wal"} {
 		names = append(names, functionsUnder(t, dir)...)
 	}
 	for _, r := range rules {

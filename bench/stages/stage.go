@@ -13,6 +13,7 @@ const (
 	Answer      Stage = "answer"       // build and write the response
 	Schedule    Stage = "schedule"     // lanes, turns, workers, their lock
 	Outbound    Stage = "outbound"     // load, connection, head, write, wait, parse
+	BatchWrite  Stage = "batch write"  // batched socket writes, of both responses and deliveries
 	Record      Stage = "record"       // encode the attempt, queue it for the log
 	Background  Stage = "background"   // flushes, compactions, maintenance loops
 	Runtime     Stage = "runtime"      // Go's scheduler, netpoll, garbage collection
@@ -21,5 +22,5 @@ const (
 
 // All lists the stages in table order.
 var All = []Stage{
-	ReadRequest, Decode, Accept, Log, Apply, Answer, Schedule, Outbound, Record, Background, Runtime, Other,
+	ReadRequest, Decode, Accept, Log, Apply, Answer, Schedule, Outbound, BatchWrite, Record, Background, Runtime, Other,
 }

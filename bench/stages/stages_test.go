@@ -122,6 +122,7 @@ func TestEverySampleHasOneStage(t *testing.T) {
 	f(Outbound, on(attempt, ours+"engine/state.(*State).FindPending")...)
 	f(Record, on(attempt, ours+"engine/delivery.AppendAttempt", ours+"engine/command.AppendAttempt")...)
 	f(Record, on(worker, ours+"wal.(*Log).AppendLater", ours+"engine.(*dispatcher).record")...)
+	f(BatchWrite, syscall6, ours+"internal/tcp.(*Batcher).sendAfterYield")
 	f(Background, "github.com/minio/minlz.encodeBlockAsm64K", pebble+".(*DB).flush1", pebble+".(*DB).flush")
 	f(Runtime, syscall6, "internal/runtime/syscall/linux.EpollWait", "runtime.netpoll", "runtime.findRunnable", "runtime.mcall")
 	f(Runtime, on(api, "runtime.gcDrainN", "runtime.gcAssistAlloc", "runtime.mallocgc")...)
