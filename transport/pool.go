@@ -18,7 +18,7 @@ type destination struct {
 // pool keeps idle connections, newest first: a destination that needs few
 // connections uses few, and the rest grow old and are closed.
 //
-//	shard = hash(host) ── destinations, LRU ── idle connections, a stack
+//	shard = hash(destination) ── destinations, LRU ── idle connections, a stack
 //
 // A destination is in the pool only while it has, or lately had, an idle
 // connection. Connections in use are not in it.
@@ -63,7 +63,7 @@ func newPool(o Options) *pool {
 }
 
 func (p *pool) shard(d destination) *poolShard {
-	return &p.shards[maphash.String(p.seed, d.host)%poolShards]
+	return &p.shards[maphash.Comparable(p.seed, d)%poolShards]
 }
 
 // get removes and returns the newest idle connection to d, or nil. The caller must check that it is

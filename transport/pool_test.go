@@ -125,10 +125,10 @@ func TestPoolBounds(t *testing.T) {
 	}
 
 	pt = newPoolTest(t, func(o *Options) { o.Hosts = 2 * poolShards })
-	shard := pt.p.shard(destination{host: "first"})
+	shard := pt.p.shard(destination{host: "first", port: 80})
 	var hosts []string
 	for i := 0; len(hosts) < 3; i++ {
-		if h := fmt.Sprint("h", i); pt.p.shard(destination{host: h}) == shard {
+		if h := fmt.Sprint("h", i); pt.p.shard(destination{host: h, port: 80}) == shard {
 			hosts = append(hosts, h)
 		}
 	}
@@ -154,4 +154,15 @@ func TestPoolClosed(t *testing.T) {
 		t.Error("open after close")
 	}
 	pt.p.sweep(pt.now)
+}
+
+func TestPoolKeepsConnectionsToManyPortsOfOneHost(t *testing.T) {
+	const ports = 20
+	pt := newPoolTest(t, func(o *Options) { o.Hosts = (ports - 1) * poolShards })
+	for port := range uint16(ports) {
+		c := pt.used("gateway")
+		c.dest.port = port
+		pt.p.put(c, pt.now)
+	}
+	pt.counts(ports, ports, ports)
 }
