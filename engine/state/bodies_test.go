@@ -16,8 +16,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// deliverBodies accepts n deliveries with random bodies and finishes them slightly out of order.
-func deliverBodies(t *testing.T, s *State, n, bodyBytes int) {
+// deliverBodies accepts n deliveries with partly random bodies and finishes them slightly out of order.
+func deliverBodies(t *testing.T, s *State, n, bodyBytes, randomBytes int) {
 	t.Helper()
 	random, body := rand.NewChaCha8([32]byte{}), make([]byte, bodyBytes)
 	apply := func(c []byte) {
@@ -35,7 +35,7 @@ func deliverBodies(t *testing.T, s *State, n, bodyBytes int) {
 	at := delivery.Attempt{Number: 1, Outcome: delivery.OutcomeDelivered, HTTPStatus: 200, StartedAt: epoch, CreatedAt: epoch}
 	for i := range n {
 		rec.ID = delivery.MakeID(delivery.Sequence(epoch)+uint64(i^7), 7)
-		_, _ = random.Read(body)
+		_, _ = random.Read(body[:randomBytes])
 		rec.BodyCRC = delivery.BodyCRC(body)
 		rec.NotBefore = rec.ID.UnixMilli()
 		apply(command.AppendAccept(nil, &command.Accept{Record: delivery.AppendRecord(nil, &rec), Body: body}))
@@ -54,7 +54,7 @@ func (largeDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 func TestFinishedBodiesMoveDown(t *testing.T) {
 	harnesstest.Long(t)
 	s := openState(t, largeDisk{vfs.NewMem()}, Options{MemTableBytes: 2 << 20, BaseLevelBytes: 4 << 20})
-	deliverBodies(t, s, 4000, 32<<10) // twice the 500 tables that level 0 may keep
+	deliverBodies(t, s, 4000, 32<<10, 32<<10) // twice the 500 tables that level 0 may keep
 	s.waitQuiet(t)
 	var below, compacted int64
 	for _, level := range s.Metrics().Levels[1:] {
@@ -70,14 +70,14 @@ func TestFinishedBodiesMoveDown(t *testing.T) {
 func TestFinishedRowsOutOfOrderAreNotRewritten(t *testing.T) {
 	harnesstest.Long(t)
 	s := openState(t, largeDisk{vfs.NewMem()}, Options{MemTableBytes: 2 << 20, BaseLevelBytes: 4 << 20})
-	deliverBodies(t, s, 24_000, inlineBodyBytes)
+	deliverBodies(t, s, 24_000, inlineBodyBytes, 300)
 	s.waitQuiet(t)
 	var flushed, compacted uint64
 	for _, level := range s.Metrics().Levels {
 		flushed += level.TableBytesFlushed
 		compacted += level.TableBytesCompacted
 	}
-	if flushed < 16<<20 || compacted > flushed/4 {
+	if flushed < 4<<20 || compacted > flushed/4 {
 		t.Errorf("compactions rewrote %d of %d flushed bytes", compacted, flushed)
 	}
 }
