@@ -48,6 +48,9 @@ const (
 	// for throttleBusy.
 	throttleWait = 100 * time.Microsecond
 	throttleBusy = 100 * time.Millisecond
+	// A backlog that falls by fastDrainPerTick is worth waiting for even if the processors look
+	// free. Giving up would send it through the disk queue, which halves the delivery rate.
+	fastDrainPerTick = 100
 	// A trial lasts throttleTrial, and must shrink the backlog by 1/throttlePart. Sends are then
 	// admitted for throttleOpen. A trial is shorter than gateWait, so queued sends do not time out.
 	throttleTrial = 500 * time.Millisecond
@@ -60,6 +63,7 @@ const (
 
 // throttling is the throttle's state machine.
 type throttling struct {
+	waiting  int       // deliveries at the previous tick
 	busyAt   time.Time // when the processors were last seen busy
 	holding  bool
 	trialEnd time.Time // end of the current trial
@@ -71,7 +75,9 @@ type throttling struct {
 // hold reports whether to throttle sends now. waiting is the number of deliveries without an
 // attempt, and wait is the median scheduling latency.
 func (t *throttling) hold(now time.Time, waiting int, wait time.Duration) bool {
-	if wait > throttleWait {
+	draining := t.holding && t.waiting-waiting >= fastDrainPerTick
+	t.waiting = waiting
+	if wait > throttleWait || draining {
 		t.busyAt = now
 	}
 	busy := now.Sub(t.busyAt) < throttleBusy

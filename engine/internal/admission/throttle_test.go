@@ -118,3 +118,14 @@ func TestGateDelaysThrottledAccounts(t *testing.T) {
 		checkGate(t, &g)
 	})
 }
+
+func TestThrottleKeepsHoldingWhileBacklogFallsFast(t *testing.T) {
+	var v throttling
+	now, waiting := epoch, 2*throttleHigh
+	v.hold(now, waiting, 2*throttleWait)
+	for waiting -= 400; waiting > throttleLow; waiting -= 400 {
+		if now = now.Add(throttleTick); !v.hold(now, waiting, 0) {
+			t.Fatalf("sends resumed with %d deliveries waiting", waiting)
+		}
+	}
+}
