@@ -10,7 +10,7 @@ import (
 
 // A gcTuner sets how far Go's heap may grow between garbage collections.
 //
-// The heap grows by half of the live memory, and by minGrowthBytes at least. With Go's default,
+// The heap grows by a quarter of the live memory, minGrowthBytes at least. With Go's default,
 // a busy server with little live memory would collect many times a second, and one with millions
 // of pending deliveries would take twice their size.
 //
@@ -80,5 +80,5 @@ func (c *gcTuner) adjust() {
 // growthPercent returns the GC percentage for a heap with the given live bytes.
 func growthPercent(live uint64) int {
 	live = max(live, 1<<20)
-	return int(max(live/2, minGrowthBytes) * 100 / live)
+	return int(max(live/4, minGrowthBytes) * 100 / live)
 }

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-func TestGrowthPercentAllowsHalfOfLiveHeap(t *testing.T) {
+func TestGrowthPercentAllowsQuarterOfLiveHeap(t *testing.T) {
 	for _, live := range []uint64{0, 1 << 20, 10 << 20, 96 << 20, 192 << 20, 400 << 20, 8 << 30} {
 		percent := growthPercent(live)
 		growth := max(live, 1<<20) * uint64(percent) / 100
-		maxGrowth := max(live/2, minGrowthBytes)
+		maxGrowth := max(live/4, minGrowthBytes)
 		if growth > maxGrowth || growth < maxGrowth-max(live, 1<<20)/100-1 {
 			t.Errorf("%d bytes live: %d %%, which is %d bytes more, want %d", live, percent, growth, maxGrowth)
 		}
