@@ -290,6 +290,9 @@ func (p *proxy) await(ctx context.Context, changed, transferred <-chan struct{},
 
 // copyRequest copies the client's request to req. They share the body, which must stay valid until
 // req is released.
+//
+// The request target must stay unchanged: decoded or normalized, it could become the path of an
+// internal route.
 func copyRequest(req *fasthttp.Request, client *fasthttp.RequestCtx) {
 	client.Request.Header.CopyTo(&req.Header)
 	for _, name := range hopByHopHeaders {

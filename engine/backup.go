@@ -76,6 +76,9 @@ func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
 
 // collect copies the state and then the log. The log may thus be ahead of the state, as after a
 // crash, and Open recovers from that.
+//
+// A restore therefore uses the best-tested path. Log truncation pauses only until collect returns,
+// so a slow download does not make the log grow.
 func (b *Backup) collect(ctx context.Context) error {
 	e, fs := b.engine, b.engine.opts.FS
 	dir := fs.PathJoin(e.dir, backupDir)

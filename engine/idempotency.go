@@ -96,6 +96,8 @@ func (e *Engine) findByEitherHash(a AccountID, h *[16]byte, now time.Time) (Deli
 
 // findByHash finds the delivery accepted under a hash within the idempotency window. It ignores a
 // purged or dropped delivery, whose id could be neither read nor delivered.
+//
+// Its key is then free again, because delivering a send twice is better than losing it.
 func (e *Engine) findByHash(a AccountID, hash [16]byte, now time.Time) (DeliveryID, bool, error) {
 	id, found, err := e.state().Idempotent(a, hash, now, e.opts.IdempotencyWindow)
 	if err != nil || !found {

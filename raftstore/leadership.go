@@ -12,6 +12,9 @@ import (
 
 // leaseTime is how long after contact with a quorum no other leader can be elected. Half of the
 // election timeout leaves a wide margin for clock drift.
+//
+// A much shorter lease would expire on an idle leader, whose heartbeats are up to a fifth of the
+// timeout apart.
 func (n *Node) leaseTime() time.Duration { return n.cfg.ElectionTimeout / 2 }
 
 // Leads reports whether this node's engine accepts sends and delivers them.
@@ -19,6 +22,9 @@ func (n *Node) Leads() bool { return n.readyTerm.Load() != 0 }
 
 // Certain reports whether this node is the leader and holds a valid lease. A leader that was
 // partitioned or paused loses its lease before it learns of a successor.
+//
+// raft's VerifyLeader is no substitute: it costs a round trip, and in v1.8.0 it counts the
+// responses of non-voters.
 func (n *Node) Certain() bool {
 	term := n.leaderTerm.Load()
 	if term == 0 || n.leaseSuspension.active() || n.raft.State() != raft.Leader {

@@ -23,6 +23,10 @@ const maxLag = 60_000_000
 //
 // An attempt's cost is unknown when it starts, so it is charged the URL's average latency then, and
 // the difference when it ends.
+//
+// Deficit round robin does not fit costs that range from a millisecond to half a minute. It is O(1)
+// only with a quantum as large as the longest attempt, which would let a fast lane use its whole
+// limit in one turn. A heap of start tags costs O(log n).
 type turns struct {
 	accounts   keyHeap // with a ready URL in a lane that is open, by share.tag
 	places     places

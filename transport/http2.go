@@ -21,6 +21,8 @@ import (
 // no protocol, the same attempt opens a second connection that offers both. The server's choice is
 // cached for protocolMemory. net/http does the framing and flow control. An HTTP/2 connection
 // carries one request at a time, like any other.
+//
+// That gives up multiplexing, but keeps one set of rules for pooling and deadlines.
 
 const (
 	protocolMemory = 10 * time.Minute

@@ -20,6 +20,9 @@ const batchMark = 0xB1
 //
 // A batch is ignored unless its term equals the term of its log entry. A leader validates commands
 // against its own state, which another leader may have changed by any later term.
+//
+// The check happens on applying because raft.Apply takes no expected term, and a check before that
+// call would race with an election.
 type Batch struct {
 	Term     uint64 // the term in which it was proposed
 	Proposer uint64 // random id of the proposing node's incarnation

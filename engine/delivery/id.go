@@ -12,6 +12,8 @@ import (
 // unique within a process, unless its clock is set back.
 //
 // Its text form, the public queue_id, is "hr_" and 26 characters of lower-case Crockford base32.
+//
+// Lists and retention rely on the time order. The random half keeps clients from guessing ids.
 type ID [16]byte
 
 // ErrInvalidID means that a string is not a valid delivery id.

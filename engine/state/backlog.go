@@ -16,6 +16,8 @@ import (
 )
 
 // A Backlog summarizes the disk queue of a lane.
+//
+// It is a stored count, so that listing destinations never scans millions of queued attempts.
 type Backlog struct {
 	Pending int64 // queued attempts
 	Name    lane.Name

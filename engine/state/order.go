@@ -43,6 +43,9 @@ func parseOrder(key []byte) (k Order, err error) {
 // An orderHead is the stored row of an order. It names the head: the only delivery of the order
 // that is queued or in flight, or the dead letter that blocks the order. An order without a head
 // has no row and no waiting deliveries.
+//
+// The scheduler thus knows nothing of ordering keys, and a waiting delivery costs it nothing.
+// Deliveries are numbered when they are applied, because ids follow a clock that may step back.
 type orderHead struct {
 	number uint64
 	low    uint64 // lower bound for the numbers of waiting deliveries

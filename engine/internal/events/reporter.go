@@ -18,6 +18,9 @@ import (
 // Its state is in memory, so a lasting problem may be reported again after a restart. An accepted
 // event is as durable as any delivery. Problems with delivering the events themselves are only
 // logged.
+//
+// Sending those as events would let one dead receiver cause events without end. Events are ordinary
+// deliveries of a reserved account, so there is no second outbound path to secure.
 type Reporter struct {
 	core    *core.Core
 	opts    Options

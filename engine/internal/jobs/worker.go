@@ -80,6 +80,10 @@ func (s *Service) stepAll(ctx context.Context) (next time.Time) {
 }
 
 // step runs one step of a job. It returns when the next is due, or zero after the last step.
+//
+// One command changes the deliveries and advances the job's cursor and counts, so a crash between
+// steps loses and repeats nothing. The cursor only moves to older ids, so a job never meets a
+// delivery that it has already replayed.
 func (s *Service) step(ctx context.Context, j *job.Job) (time.Time, error) {
 	if j.Matched < 0 {
 		return s.core.Now(), s.countJob(ctx, j)

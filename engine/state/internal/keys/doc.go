@@ -27,4 +27,8 @@
 // its own rows, and retention drops one range per account and status. A late delivery has an id far
 // older than its end. Storing it under e ensures that an expired range of d never holds a recently
 // finished delivery.
+//
+// Each status has its own range, so a filter or retention for one status reads no other. The disk
+// queue is per lane rather than per URL, so a host with an id in every path needs no row for each.
+// In return, reading one URL's backlog passes over the entries of the others.
 package keys
