@@ -109,7 +109,7 @@ func TestRotationIsBounded(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	ctx := context.Background()
 	a := newAccount(t, e)
-	for n := 1; n < account.MostSecrets; n++ {
+	for n := 1; n < account.MaxSecrets; n++ {
 		if _, err := e.RotateSigningSecret(ctx, a, time.Hour); err != nil {
 			t.Fatalf("rotation %d: %v", n, err)
 		}

@@ -68,9 +68,9 @@ const (
 
 // Bounds of a destination's settings; see package lane.
 const (
-	LeastRate       = lane.LeastRate
-	MostRate        = lane.MostRate
-	MostParallelism = lane.MostParallelism
+	MinRate        = lane.MinRate
+	MaxRate        = lane.MaxRate
+	MaxParallelism = lane.MaxParallelism
 )
 
 // ParseDeliveryID parses a queue_id.

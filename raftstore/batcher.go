@@ -219,7 +219,7 @@ func (b *batcher) nextEntry() (number uint64, data []byte, ok bool) {
 	f := &flight{began: time.Now()}
 	n, size := b.measureEntryLocked()
 	b.number++
-	data = make([]byte, 0, size+command.MostBatchHead)
+	data = make([]byte, 0, size+command.MaxBatchHead)
 	data = command.AppendBatchHead(data, command.Batch{Term: b.term, Proposer: b.proposer, Number: b.number})
 	for _, p := range b.queue.Items()[:n] {
 		data = command.AppendToBatch(data, p.Cmd)

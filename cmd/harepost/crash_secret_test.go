@@ -104,7 +104,7 @@ func TestKillDuringARotation(t *testing.T) {
 	answered, unanswered, made := 0, 0, 0
 	s.repeatKill("a rotation", 4, func(round int) (inside bool) {
 		for i, a := range accounts {
-			if len(a.secrets) == account.MostSecrets {
+			if len(a.secrets) == account.MaxSecrets {
 				accounts[i] = s.createAccount(fmt.Sprint("account ", i, " of round ", round))
 			}
 		}
@@ -137,7 +137,7 @@ func TestKillDuringARotation(t *testing.T) {
 
 	// The limit of valid secrets holds after the kills.
 	a := accounts[0]
-	for len(a.secrets) < account.MostSecrets {
+	for len(a.secrets) < account.MaxSecrets {
 		a.readRotated(a.rotate())
 	}
 	if r := a.rotate(); r.status != http.StatusBadRequest {

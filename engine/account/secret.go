@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// MostSecrets is the maximum number of live secrets per account. Each adds a signature to every
+// MaxSecrets is the maximum number of live secrets per account. Each adds a signature to every
 // request, and receivers limit the size of headers.
-const MostSecrets = 4
+const MaxSecrets = 4
 
-// ErrTooManySecrets means that an account already has MostSecrets live secrets.
+// ErrTooManySecrets means that an account already has MaxSecrets live secrets.
 var ErrTooManySecrets = errors.New("too many signing secrets are live")
 
 // NewSecret generates a signing secret.
@@ -57,7 +57,7 @@ func (a Account) WithSecret(s Secret, overlap time.Duration, now time.Time) (Acc
 			secrets = append(secrets, old)
 		}
 	}
-	if len(secrets) > MostSecrets {
+	if len(secrets) > MaxSecrets {
 		return a, ErrTooManySecrets
 	}
 	a.Secrets = secrets

@@ -26,10 +26,10 @@ type KeyUse struct {
 	At      int64 // Unix milliseconds
 }
 
-// MostKeyUses is the maximum number of uses per command, which then applies in a few milliseconds.
-const MostKeyUses = 4096
+// MaxKeyUses is the maximum number of uses per command, which then applies in a few milliseconds.
+const MaxKeyUses = 4096
 
-// AppendTouchKeys appends the command that records up to MostKeyUses key uses. The payload is their
+// AppendTouchKeys appends the command that records up to MaxKeyUses key uses. The payload is their
 // number, then for each the account and key (8 bytes each) and the time (zigzag milliseconds).
 func AppendTouchKeys(dst []byte, uses []KeyUse) []byte {
 	dst = binary.AppendUvarint(head(dst, KindTouchKeys), uint64(len(uses)))
@@ -43,7 +43,7 @@ func AppendTouchKeys(dst []byte, uses []KeyUse) []byte {
 
 // ReadTouchKeys decodes the payload.
 func ReadTouchKeys(r *wire.Reader) (uses []KeyUse, err error) {
-	for n := r.Int(MostKeyUses); n > 0 && r.Err() == nil; n-- {
+	for n := r.Int(MaxKeyUses); n > 0 && r.Err() == nil; n-- {
 		uses = append(uses, KeyUse{account.ID(r.Uint64()), account.KeyID(r.Uint64()), r.Varint()})
 	}
 	return uses, finish(r)

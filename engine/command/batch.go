@@ -29,8 +29,8 @@ type Batch struct {
 	Number   uint64 // counts the proposer's batches
 }
 
-// MostBatchHead is the maximum size of a batch header.
-const MostBatchHead = 2 + 8 + 2*binary.MaxVarintLen64
+// MaxBatchHead is the maximum size of a batch header.
+const MaxBatchHead = 2 + 8 + 2*binary.MaxVarintLen64
 
 // AppendBatchHead appends the header of a batch.
 func AppendBatchHead(dst []byte, b Batch) []byte {

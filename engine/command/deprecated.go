@@ -9,3 +9,13 @@ const MostControlled = MaxControlled
 //
 // Deprecated: use [MaxSwept].
 const MostSwept = MaxSwept
+
+// MostKeyUses is the old name of MaxKeyUses.
+//
+// Deprecated: use [MaxKeyUses].
+const MostKeyUses = MaxKeyUses
+
+// MostBatchHead is the old name of MaxBatchHead.
+//
+// Deprecated: use [MaxBatchHead].
+const MostBatchHead = MaxBatchHead

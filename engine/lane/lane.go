@@ -121,9 +121,9 @@ func ReadName(r *wire.Reader) Name {
 
 // The minimum and maximum values of a Setting.
 const (
-	LeastRate       = 0.001
-	MostRate        = 100_000
-	MostParallelism = 10_000
+	MinRate        = 0.001
+	MaxRate        = 100_000
+	MaxParallelism = 10_000
 )
 
 // A Setting holds the configured limits of one lane.
@@ -190,8 +190,8 @@ func (s *Setting) Read(r *wire.Reader) {
 	s.PinnedRate = flags&flagPinnedRate != 0
 	s.PinnedParallelism = flags&flagPinnedParallelism != 0
 	s.Rate = math.Float64frombits(r.Uint64())
-	if !(s.Rate == 0 || s.Rate >= LeastRate && s.Rate <= MostRate) { // also rejects NaN
+	if !(s.Rate == 0 || s.Rate >= MinRate && s.Rate <= MaxRate) { // also rejects NaN
 		r.Fail()
 	}
-	s.Parallelism = r.Int(MostParallelism)
+	s.Parallelism = r.Int(MaxParallelism)
 }

@@ -52,12 +52,12 @@ func ReadRate(d *jsondec.Decoder, field string) (rate float64, given bool, err e
 	if err != nil || v.Kind() == 'n' {
 		return 0, false, err
 	}
-	allowed := fmt.Sprintf("a number from %v to %d", engine.LeastRate, engine.MostRate)
+	allowed := fmt.Sprintf("a number from %v to %d", engine.MinRate, engine.MaxRate)
 	if v.Kind() != '0' {
 		return 0, false, problem.Invalid(field, jsondec.KindName(v), allowed)
 	}
 	rate, err = strconv.ParseFloat(string(v), 64)
-	if err != nil || rate < engine.LeastRate || rate > engine.MostRate {
+	if err != nil || rate < engine.MinRate || rate > engine.MaxRate {
 		return 0, false, problem.Invalid(field, problem.Clip(v), allowed)
 	}
 	return rate, true, nil
@@ -66,8 +66,8 @@ func ReadRate(d *jsondec.Decoder, field string) (rate float64, given bool, err e
 // ReadParallelism reads a limit on concurrent attempts; given is false for null.
 func ReadParallelism(d *jsondec.Decoder, field string) (n int, given bool, err error) {
 	v, given, err := d.ReadInt(field)
-	if err == nil && given && (v < 1 || v > engine.MostParallelism) {
-		err = problem.Invalid(field, strconv.FormatInt(v, 10), fmt.Sprintf("from 1 to %d", engine.MostParallelism))
+	if err == nil && given && (v < 1 || v > engine.MaxParallelism) {
+		err = problem.Invalid(field, strconv.FormatInt(v, 10), fmt.Sprintf("from 1 to %d", engine.MaxParallelism))
 	}
 	return int(v), given, err
 }

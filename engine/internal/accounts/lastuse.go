@@ -74,7 +74,7 @@ func (s *Service) saveLastUse(ctx context.Context) error {
 	}
 	uses := s.changedUses()
 	for len(uses) > 0 {
-		n := min(len(uses), command.MostKeyUses)
+		n := min(len(uses), command.MaxKeyUses)
 		if err := s.core.Propose(ctx, term, command.AppendTouchKeys(nil, uses[:n])); err != nil {
 			return err
 		}

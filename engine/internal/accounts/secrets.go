@@ -31,7 +31,7 @@ func (s *Service) RotateSigningSecret(ctx context.Context, a account.ID, overlap
 		}
 		changed, err := owner.WithSecret(sealed, overlap, now)
 		if errors.Is(err, account.ErrTooManySecrets) {
-			err = fmt.Errorf("%w: an account has at most %d live signing secrets; an overlap of 0 ends the earlier ones", core.ErrTooMany, account.MostSecrets)
+			err = fmt.Errorf("%w: an account has at most %d live signing secrets; an overlap of 0 ends the earlier ones", core.ErrTooMany, account.MaxSecrets)
 		}
 		return changed, err
 	})
