@@ -20,7 +20,7 @@ func TestBatchIsUnavailableOnlyIfNothingWasAccepted(t *testing.T) {
 	} {
 		err := new(Server).batchUnavailable([]engine.SendResult{{Err: engine.ErrOverloaded}, {Err: other}})
 		if (err != nil) != want {
-			t.Errorf("an overloaded send beside %v: %v", other, err)
+			t.Errorf("batch with results ErrOverloaded and %v: got %v", other, err)
 		}
 	}
 }

@@ -94,7 +94,7 @@ func (a *response) want(status int) map[string]any {
 	return object
 }
 
-// refused checks an error response: its status, its shape, and words in it.
+// refused checks an error response's status and shape, and that its body contains words.
 func (a *response) refused(status int, words ...string) map[string]any {
 	a.t.Helper()
 	object := a.want(status)

@@ -98,7 +98,7 @@ type ClusterStatus struct {
 // A Member describes one node in a ClusterStatus.
 type Member struct {
 	ID      string
-	Address string // of its cluster port
+	Address string // the node's cluster address
 	API     string // URL of its API; empty if unknown
 	Version string // its Harepost version; empty if unknown
 	Voter   bool

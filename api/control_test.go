@@ -85,7 +85,7 @@ func TestDeadLetters(t *testing.T) {
 	}
 	s.do("GET", "/v1/dead-letters?limit=x", key, "").refused(400, "limit")
 	if other := s.account(); len(idsOf(s.do("GET", "/v1/dead-letters", other, "").want(200))) != 0 {
-		t.Error("another account sees them")
+		t.Error("another account sees the dead letters")
 	}
 }
 

@@ -18,8 +18,8 @@ import (
 	"github.com/harepost/harepost/wal"
 )
 
-// A refusal, and a target that never recovers, end in the dead-letter queue
-// with all their attempts.
+// Rejected deliveries and deliveries that run out of attempts become dead letters, and keep their
+// attempt history.
 func TestFailedAttemptsAreRecorded(t *testing.T) {
 	s, key := startDev(t)
 	gone := startReceiver(t, 410)

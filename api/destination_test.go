@@ -159,7 +159,7 @@ func TestFailingDestination(t *testing.T) {
 	s.awaitFinal(key, s.sendOK(key, `{"target":"`+broken.url+`","delivery":{"max_attempts":1}}`))
 	d := s.destinations(key, "/v1/destinations?state=failing")[broken.url]
 	if d == nil {
-		t.Fatal("it is not listed as failing")
+		t.Fatal("the destination is not listed as failing")
 	}
 	last, _ := d["last_error"].(map[string]any)
 	if last["code"] != "http_status" || last["http_status"] != 500.0 || d["failing_since"] == nil || d["success_ratio"] != 0.0 || d["p50_ms"] == nil {

@@ -143,7 +143,7 @@ func TestConnectionLimit(t *testing.T) {
 		defer c.Close()
 		resp, body := ask(c, path)
 		if resp.StatusCode != 503 || resp.Header.Get("Retry-After") != "1" || !resp.Close || !strings.Contains(body, `"error":"overloaded"`) {
-			t.Errorf("one too many, %s: %d %v %s", path, resp.StatusCode, resp.Header, body)
+			t.Errorf("connection over the limit, %s: %d %v %s", path, resp.StatusCode, resp.Header, body)
 		}
 		c.Close()
 	}

@@ -140,7 +140,7 @@ func TestOpenAPIRoute(t *testing.T) {
 	}
 }
 
-// A tour provokes every documented response.
+// A tour makes requests until it has seen every documented response.
 type tour struct {
 	t    testing.TB
 	left map[string]bool // "METHOD /path status" that was not seen yet

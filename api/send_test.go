@@ -157,7 +157,7 @@ func TestSendFindsKeyStoredWithQuotes(t *testing.T) {
 	}
 }
 
-// The same key, target, method and body is the same send, also in a race.
+// Sends with the same key, target, method and body are duplicates, even if concurrent.
 func TestIdempotency(t *testing.T) {
 	s, key := startDev(t)
 	r := startReceiver(t, 200)

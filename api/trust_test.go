@@ -97,7 +97,7 @@ func TestOnlyTheOperatorTrustsAnAccount(t *testing.T) {
 	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"a","trusted":true}`).want(201)
 	path, key := "/v1/accounts/"+created["account_id"].(string), created["api_key"].(string)
 	if s.do("GET", path, adminToken, "").want(200)["trusted"] != true {
-		t.Error("it is not shown as trusted")
+		t.Error("the account is not shown as trusted")
 	}
 	s.do("POST", "/v1/send", key, `{"target":"https://other.example/"}`).want(202)
 	s.do("PATCH", path, adminToken, `{"trusted":false}`).want(200)

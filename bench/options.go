@@ -44,7 +44,7 @@ type Options struct {
 	DrainWait    time.Duration   `kong:"-" default:"30s"`         // without arrivals, before the rest counts as lost
 	SettleWait   time.Duration   `kong:"-" full:"10s" quick:"2s"` // for the system to become idle
 	ProfileDir   string          `kong:"-"`                       // if set, receives a CPU profile of each system
-	Versions     report.Versions `kong:"-"`                       // of this program
+	Versions     report.Versions `kong:"-"`                       // this program's versions
 	Command      []string        `kong:"-"`                       // the command line, for the report
 	Progress     io.Writer       `kong:"-"`                       // optional
 	Terminal     bool            `kong:"-"`                       // Progress is a terminal

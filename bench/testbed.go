@@ -24,13 +24,13 @@ type TestbedOptions struct {
 	System   string // such as report.Engine
 	Receiver target.Options
 	Accounts int // default 1
-	Workers  int // of the forwarder
+	Workers  int // number of forwarder workers
 }
 
 // A Testbed is the measured system, started on a new data directory, and its receiver.
 type Testbed struct {
 	Options  Options
-	Run      uint32 // of the marks
+	Run      uint32 // run number written into each payload
 	dir      string
 	Disk     system.Disk
 	System   *system.System

@@ -42,8 +42,8 @@ type Account struct {
 	RateLimitPerMinute *int   `json:"rate_limit_per_minute"` // 0: no limit; nil: the server's default
 	Suspended          bool   `json:"suspended"`
 
-	// Trusted accounts send to every URL whose address the server may connect to,
-	// without verified domains, and with credentials.
+	// A trusted account may send credentials, and needs no verified domains. Its targets are
+	// limited only by the addresses that the server may connect to.
 	Trusted bool `json:"trusted"`
 
 	CreatedAt time.Time `json:"created_at"`

@@ -285,7 +285,7 @@ func TestRetriedSendDoesNotDelayRestOfBatch(t *testing.T) {
 			}()
 		}
 		if first, second := <-took, <-took; first != 0 || second < 10*time.Second || second > 11*time.Second {
-			t.Errorf("answered after %v and %v", first, second)
+			t.Errorf("returned after %v and %v", first, second)
 		}
 		if err := b.Close(t.Context()); err != nil {
 			t.Error(err)

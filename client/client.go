@@ -137,7 +137,7 @@ type call struct {
 	bearer       string
 	in           any    // JSON request body; nil: none
 	body         []byte // request body that is encoded already, instead of in
-	contentType  string // of body; default JSON
+	contentType  string // the body's media type; default JSON
 	out          any    // receives the decoded 2xx response; may be nil
 	moreBytes    int64  // added to maxResponseBytes
 	retryable    bool   // the call is idempotent

@@ -322,7 +322,7 @@ func TestBackupTimeoutCoversOnlyResponseStart(t *testing.T) {
 		}); err != nil {
 			t.Error(err)
 		}
-		// The second header, after zeros that are not the end.
+		// Cut the stream after the second header. The zeros before it are not the end marker.
 		if err := backup(func(*http.Request) (*http.Response, error) {
 			return &http.Response{StatusCode: 200, Body: slowReader{bytes.NewReader(whole[:512+5120+512])}}, nil
 		}); !errors.Is(err, client.ErrBackupIncomplete) {

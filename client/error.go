@@ -75,8 +75,8 @@ func sendable(bearer string) bool {
 	return !strings.ContainsFunc(bearer, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-// PendingDomain returns the domain that VerifyDomain could not verify yet, with
-// the record to publish; false if the error is another.
+// PendingDomain returns the domain that VerifyDomain could not verify yet, with the record to
+// publish. It returns false for any other error.
 func (e *Error) PendingDomain() (Domain, bool) {
 	var d Domain
 	if e.Status != http.StatusConflict || json.Unmarshal(e.Body, &d) != nil {

@@ -226,9 +226,9 @@ func TestServerBatchResponseFitsClientLimit(t *testing.T) {
 		}
 		// The base limit of 16 MiB adds 1.6 KiB for each of 10,000 sends.
 		if maxBytes := 8*len(lines) + 100*1600; responseBytes > maxBytes {
-			t.Errorf("%s: %d bytes were sent, %d answered: %s", name, len(lines), responseBytes, results[0].Receipt.Warnings)
+			t.Errorf("%s: %d bytes were sent, %d received: %s", name, len(lines), responseBytes, results[0].Receipt.Warnings)
 		}
-		t.Logf("%s: %d bytes were sent, %d answered", name, len(lines), responseBytes)
+		t.Logf("%s: %d bytes were sent, %d received", name, len(lines), responseBytes)
 	}
 	const target = `{"target":"http://127.0.0.1:9999/","delay_ms":3600000`
 	unknown := func(name string) string {

@@ -45,7 +45,7 @@ func (e *Engine) SendBatch(ctx context.Context, a AccountID, sends []*Send, resu
 type batch struct {
 	engine  *Engine
 	account AccountID
-	term    uint64 // in which the whole batch is decided
+	term    uint64 // the term in which the whole batch is validated
 	sends   []*Send
 	results []SendResult
 	now     time.Time

@@ -27,7 +27,7 @@ func TestBulkReplayGetsRetries(t *testing.T) {
 		defer mu.Unlock()
 		id := r.Header.Get("X-Harepost-Delivery")
 		if got[id]++; fmt.Sprint(got[id]) != r.Header.Get("X-Harepost-Attempt") {
-			t.Errorf("request %d of %s says that it is attempt %s", got[id], id, r.Header.Get("X-Harepost-Attempt"))
+			t.Errorf("request %d of %s has attempt header %s", got[id], id, r.Header.Get("X-Harepost-Attempt"))
 		}
 		if got[id] < 6 {
 			w.WriteHeader(503)

@@ -89,7 +89,7 @@ func TestReplayKeepsAttemptNumbersAndResetsBudget(t *testing.T) {
 	a := newAccount(t, e)
 	ctx := context.Background()
 	target := receiver(t, m.serve)
-	for _, size := range []int{1, 5000} { // the body in the row, and beside it
+	for _, size := range []int{1, 5000} { // an inline body and a separately stored body
 		s := sendTo(target, strings.Repeat("b", size))
 		s.Policy.MaxAttempts = 2
 		r, err := e.Send(ctx, a, s)
@@ -203,7 +203,7 @@ func TestCancelDuringAnAttempt(t *testing.T) {
 			t.Fatal(err)
 		}
 		if d.Status != StatusCanceled {
-			t.Fatalf("it is %s", d.Status)
+			t.Fatalf("status %s, want canceled", d.Status)
 		}
 		if len(d.Attempts) == 1 && !e.dispatcher().busy(r.ID) {
 			break

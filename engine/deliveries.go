@@ -14,8 +14,8 @@ func (e *Engine) Delivery(_ context.Context, a AccountID, id DeliveryID, o ReadO
 	return e.reads.Delivery(a, id, o)
 }
 
-// Deliveries returns a page of an account's deliveries, newest first. The page starts behind the id
-// after, or at the newest delivery if after is zero.
+// Deliveries returns a page of an account's deliveries, newest first. The page starts after the
+// given id, or at the newest delivery if after is zero.
 func (e *Engine) Deliveries(_ context.Context, a AccountID, f Filter, after DeliveryID, limit int) (Page, error) {
 	return e.reads.Deliveries(a, f, after, limit)
 }

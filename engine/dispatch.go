@@ -280,7 +280,7 @@ func (d *dispatcher) kick(n int) {
 	if st.PagesWanted > 0 {
 		n = max(n, 1)
 	}
-	// A worker that finds work wakes the next, so those that are waking already count.
+	// A worker that finds work wakes the next, so workers that are already waking count toward n.
 	for ; d.waking < n; d.waking++ {
 		if k := len(d.idle); k > 0 {
 			w := d.idle[k-1]

@@ -302,8 +302,8 @@ func (e *Engine) shutdown() error {
 	return errors.Join(err, e.state().Close())
 }
 
-// flushAtClose saves the next start a replay. The wait is bounded, because the disk may stay full
-// and the log has everything.
+// flushAtClose flushes the state so that the next start needs no replay. The wait is bounded,
+// because the disk may stay full and the log already holds all the data.
 func (e *Engine) flushAtClose() error {
 	if e.state().NoSpace() != nil {
 		e.opts.Logger.Warn("the disk has no space to flush the state, the next start replays the log")

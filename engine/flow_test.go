@@ -63,7 +63,7 @@ func TestTheLatestSendLimitsItsFlow(t *testing.T) {
 		t.Errorf("two targets with one flow key are in lanes %x and %x, key %q", x.Lane, y.Lane, x.FlowKey)
 	}
 	if z := send(one, Flow{}); z.Lane != one.Destination() || z.FlowKey != "" {
-		t.Errorf("without a flow key the lane is %x, key %q, want that of the target", z.Lane, z.FlowKey)
+		t.Errorf("without a flow key the lane is %x, key %q, want the target's lane", z.Lane, z.FlowKey)
 	}
 	want := lane.Setting{
 		Account: a, Destination: x.Lane, Name: lane.Name{Kind: lane.Flow, Text: "k"}, Rate: 1000, Parallelism: 3,

@@ -66,7 +66,7 @@ func (e *Engine) findDuplicate(a AccountID, s *Send, now time.Time, h *[16]byte)
 		former := hashWithKey(s, s.FormerIdempotencyKey)
 		id, found, err = e.findByEitherHash(a, &former, now)
 		if e.core.RequireProtocol(2, "idempotency keys without quotes") != nil {
-			*h = former // a node of the last release may lead next, and looks for this one
+			*h = former // the next leader may run the previous release, which uses this hash
 		}
 	}
 	if _, damaged := DamagedFile(err); damaged {
@@ -127,7 +127,8 @@ func hashWithKey(s *Send, key string) (hash [16]byte) {
 	return hash
 }
 
-// flights tracks the idempotency keys of the sends being committed. The gate bounds their number.
+// flights tracks the idempotency keys of the sends being committed, so that concurrent duplicates
+// share one result. Admission control bounds their number.
 type flights struct {
 	mu sync.Mutex
 	m  map[flightKey]*flight
@@ -145,8 +146,8 @@ type flight struct {
 	err     error
 }
 
-// join returns the flight of a key, and whether it is new. The caller of a new one sets its
-// result and defers land. After a panic, sends with the same key then get ErrUnknown.
+// join returns the flight for key, and whether this call created it. If so, the caller must defer
+// land and set the result. If the caller panics first, the waiting sends get ErrUnknown.
 func (f *flights) join(key flightKey) (*flight, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

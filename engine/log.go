@@ -105,9 +105,9 @@ type Machine interface {
 	// retried.
 	Settle() (applied uint64, err error)
 
-	// GiveUp makes the state continue without the entries that it needs and the log has not
-	// delivered, so that Settle succeeds. It returns their number. Deliveries that they accepted
-	// and that had no attempt are lost, so it is only for entries that no node has.
+	// GiveUp skips the entries that the state needs but the log has not provided, so that Settle
+	// succeeds, and returns their number. Unattempted deliveries in those entries are lost, so
+	// call it only if no node has the entries.
 	GiveUp() (entries uint64, err error)
 
 	// Flush makes the state durable. It returns the durable applied index, and the lowest index

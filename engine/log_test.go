@@ -113,8 +113,8 @@ func (l *appends) AppendBatch(term uint64, batch []Proposal) error {
 	return l.Log.AppendBatch(term, batch)
 }
 
-// tapped is an engine beside e, with its state and its log, whose own appends
-// are counted. It has no goroutines: e's do the work.
+// tapped returns a second engine that shares e's state and log, and counts its own appends.
+// It starts no goroutines and relies on e's.
 func tapped(e *Engine) (*Engine, *appends) {
 	l := &appends{Log: e.log}
 	beside := newEngine(e.dir, e.opts)
@@ -241,7 +241,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 			})
 			unblock()
 			if err := <-sent; err != nil {
-				t.Errorf("a send beside a job: %v", err)
+				t.Errorf("a send during a job: %v", err)
 			}
 			if j = awaitJob(t, e, a, j.ID); j.Done != n {
 				t.Errorf("%+v", j)

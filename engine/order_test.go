@@ -175,7 +175,7 @@ func TestOrderSurvivesPowerCuts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 9))
 	l := newOrderLedger()
-	var failing atomic.Int32 // of ten attempts
+	var failing atomic.Int32 // how many attempts in ten fail
 	flaky := l.respond(func() bool { return rand.Int32N(10) >= failing.Load() })
 	targets := []Target{receiver(t, flaky), receiver(t, flaky)}
 	o := testOptions(t, nil)
@@ -226,7 +226,7 @@ func TestOrderSurvivesPowerCuts(t *testing.T) {
 	l.check(t, openEngine(t, o), a)
 }
 
-// Order also holds across clean restarts and beside unordered deliveries.
+// Order also holds across clean restarts and when mixed with unordered deliveries.
 func TestOrderOverRestarts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 10))

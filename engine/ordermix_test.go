@@ -73,7 +73,7 @@ func (m *orderMix) run(t *testing.T, e *Engine, a AccountID, rng *rand.Rand, eno
 	return func() { all.Wait(); close(done); pausing.Wait() }
 }
 
-// pause pauses or resumes the lane of a flow, or that of a target.
+// pause pauses or resumes the lane of a flow or a target.
 func (m *orderMix) pause(e *Engine, a AccountID, i int, paused bool) error {
 	ref := DestinationRef{FlowKey: m.keys[i%len(m.keys)]}
 	if ref.FlowKey == "" {
@@ -83,13 +83,13 @@ func (m *orderMix) pause(e *Engine, a AccountID, i int, paused bool) error {
 	return err
 }
 
-// Order holds in flows with limits, with delays, pauses and breakers that open,
-// over power cuts and restarts.
+// Ordering is preserved despite flow limits, delays, pauses, open breakers, power cuts and
+// restarts.
 func TestHeldFlowsKeepOrderOverPowerCuts(t *testing.T) {
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 11))
 	l := newOrderLedger()
-	var failing atomic.Int32 // of ten attempts
+	var failing atomic.Int32 // how many attempts in ten fail
 	flaky := l.respond(func() bool { return rand.Int32N(10) >= failing.Load() })
 	m := &orderMix{l, []Target{receiver(t, flaky), receiver(t, flaky)}, []string{"", "x", "y", ""}}
 	o := testOptions(t, nil)

@@ -113,7 +113,7 @@ func TestRetryOnIsNoVerdictAgainstURL(t *testing.T) {
 	}
 }
 
-// A node of the last release stops at a record with statuses to retry, so none is written for it.
+// The previous release cannot read RetryOn, so it is refused until all nodes are upgraded.
 func TestRetryOnNeedsAllNodesUpgraded(t *testing.T) {
 	target, _ := rawReceiver(t)
 	m := newSharedLog(1).member()

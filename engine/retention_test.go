@@ -59,7 +59,7 @@ func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 		}
 	}
 	if _, err := e.Delivery(ctx, a, ids[0], ReadOptions{}); !errors.Is(err, ErrNotFound) {
-		t.Errorf("it is counted and logged, and not dropped: %v", err)
+		t.Errorf("the delivery was reported as dropped but still exists: %v", err)
 	}
 	e.retention.DropExpired()
 	if n := metric(t, e, passes); n != 1 {

@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// blocksLoaded is how many bytes of blocks the state's reads have loaded, from
-// disk or cache; not those of flushes and compactions.
+// blocksLoaded returns the block bytes that reads have loaded from disk or cache, excluding flushes
+// and compactions.
 func blocksLoaded(e *Engine) (n uint64) {
 	for _, c := range e.state().Metrics().CategoryStats {
 		if c.Category == 0 {
@@ -23,8 +23,8 @@ func blocksLoaded(e *Engine) (n uint64) {
 }
 
 // A scrape of the metrics costs the same however many deliveries there are: it
-// reads nothing of the state, and makes as many allocations beside 5,000 pending
-// deliveries as beside none.
+// reads nothing of the state, and makes as many allocations with 5,000 pending
+// deliveries as with none.
 func TestAScrapeReadsNothing(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a, ctx := newAccount(t, e), context.Background()

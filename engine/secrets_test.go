@@ -44,8 +44,8 @@ func acceptedBy(secret string, h http.Header, body string) (ours, standard bool)
 	return ours, slices.Contains(strings.Fields(h.Get("Webhook-Signature")), want)
 }
 
-// During a rotation every live secret signs, so that a receiver with either
-// accepts; after the overlap only the new one does.
+// During a rotation the request verifies with either secret. After the overlap it verifies only
+// with the new secret.
 func TestRotationOverlaps(t *testing.T) {
 	const overlap = time.Hour
 	headers := make(chan http.Header, 1)
@@ -84,7 +84,7 @@ func TestRotationOverlaps(t *testing.T) {
 		t.Errorf("the secret shown is not the new one: %v", err)
 	}
 	if in := r.PreviousExpireAt.Sub(clock.now()); in > overlap || in < overlap-time.Minute {
-		t.Errorf("the previous secret is said to expire in %s", in)
+		t.Errorf("the previous secret expires in %s", in)
 	}
 	accepted("during the overlap, the old one", old, true)
 	accepted("during the overlap, the new one", r.SigningSecret, true)

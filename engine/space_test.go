@@ -107,7 +107,7 @@ func TestOversizedSendIsRefusedAlone(t *testing.T) {
 		t.Errorf("a batch of three with a large one in the middle: %v, %v, %v", results[0].Err, results[1].Err, results[2].Err)
 	}
 	if _, err := e.Send(ctx, a, large); !errors.Is(err, ErrTooLarge) { // its key was released
-		t.Errorf("again, with its key: %v", err)
+		t.Errorf("resending the large send with its idempotency key: %v", err)
 	}
 }
 
@@ -152,7 +152,7 @@ func TestFlushRequestsOnFullDiskDoNotBlock(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for range 10 { // more than Pebble keeps memtables for
+		for range 10 { // more flushes than Pebble has memtables
 			newAccount(t, e)
 			if err := e.state().FlushSoon(); err != nil {
 				t.Errorf("flush: %v", err)

@@ -80,7 +80,7 @@ const (
 )
 
 // sealedSend is a send whose body and header carry marks, long enough that the
-// body is kept beside its row if long is set.
+// body is stored separately from its row if long is set.
 func sealedSend(target Target, long bool) *Send {
 	s := sendTo(target, `{"mark":"`+markBody+`"}`)
 	if long {
@@ -118,7 +118,7 @@ func checkPayload(t *testing.T, e *Engine, a AccountID, id DeliveryID) {
 		t.Fatal(err)
 	}
 	if !bytes.HasSuffix(d.Body, []byte(markBody+`"}`)) || len(d.Headers) != 1 || d.Headers[0].Value != markHeader || d.BodyBytes != len(d.Body) {
-		t.Errorf("%s: read back as %d bytes (%d said), headers %v", id, len(d.Body), d.BodyBytes, d.Headers)
+		t.Errorf("%s: read back as %d bytes (BodyBytes %d), headers %v", id, len(d.Body), d.BodyBytes, d.Headers)
 	}
 	if len(d.Attempts) == 1 && string(d.Attempts[0].ResponseBody) != markResponse {
 		t.Errorf("%s: response read back as %q", id, d.Attempts[0].ResponseBody)

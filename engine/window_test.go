@@ -151,12 +151,12 @@ func TestOneKeyOneDeliveryOverAPowerCut(t *testing.T) {
 	}
 	id, firsts := race(e, true)
 	if firsts != 1 {
-		t.Errorf("%d sends were the first", firsts)
+		t.Errorf("%d sends were not duplicates", firsts)
 	}
 	// Cut the power right after the receipts, keeping only synced data.
 	clone := fs.CrashClone(vfs.CrashCloneCfg{})
 	if d := await(t, e, a, id); d.Status != StatusDelivered || len(d.Attempts) != 1 {
-		t.Errorf("it is %s after %d attempts", d.Status, len(d.Attempts))
+		t.Errorf("the delivery is %s after %d attempts", d.Status, len(d.Attempts))
 	}
 	closeEngine(t, e)
 	if n := arrived.Load(); n != 1 {
@@ -166,7 +166,7 @@ func TestOneKeyOneDeliveryOverAPowerCut(t *testing.T) {
 	e = openEngine(t, o)
 	again, firsts := race(e, false)
 	if again != id || firsts != 0 {
-		t.Errorf("after a power cut the key has %s, not %s; %d sends were the first", again, id, firsts)
+		t.Errorf("after a power cut the key has %s, not %s; %d sends were not duplicates", again, id, firsts)
 	}
 	if d := await(t, e, a, id); d.Status != StatusDelivered {
 		t.Errorf("after a power cut it is %s", d.Status)

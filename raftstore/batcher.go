@@ -29,7 +29,7 @@ type batcher struct {
 	queue   groupcommit.Queue[engine.Proposal] // its bound includes the commands of flights
 	flights map[uint64]*flight                 // by entry number
 
-	number  uint64    // of the last entry
+	number  uint64    // batch number of the last entry
 	landed  sync.Cond // wakes hold
 	term    uint64    // 0 unless this node is the leader
 	closing bool

@@ -144,12 +144,12 @@ func TestASingleNodeBecomesAClusterAndBack(t *testing.T) {
 		}
 		rafttest.NoError(t, e.Close())
 		if i.Converting() || i.ClusterID() == "" {
-			t.Error("it was not converted")
+			t.Error("the directory was not converted")
 		}
 
 		rafttest.NoError(t, Detach(h.fs, "data", "wal", "state", false))
 		if in, err := InCluster(h.fs, "data"); in || err != nil {
-			t.Errorf("it is still in a cluster: %v", err)
+			t.Errorf("the directory is still in a cluster: %v", err)
 		}
 	}
 	e := h.open(nil)

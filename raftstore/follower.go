@@ -11,7 +11,7 @@ import (
 
 // A leaderView tracks the leader's position on a follower.
 type leaderView struct {
-	timeout time.Duration // of silence, after which the leader's position is unknown
+	timeout time.Duration // after this long without contact, the leader's position is unknown
 
 	mu     sync.Mutex
 	heard  time.Time // when the last message arrived

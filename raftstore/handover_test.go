@@ -136,7 +136,7 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 	for _, want := range []error{nil, membership.ErrTransferFailed} {
 		switch err := l.node.Transfer(t.Context(), raft.ServerID(away.id), raft.ServerAddress(away.id)); {
 		case err == nil:
-			t.Fatal("the leadership was handed to a node that is away")
+			t.Fatal("the leadership was transferred to a disconnected node")
 		case want != nil && l.node.Term() == term && !errors.Is(err, want) && !errors.Is(err, engine.ErrNotLeader):
 			t.Errorf("a second transfer: %v", err)
 		}
@@ -144,7 +144,7 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 	close(stop)
 	<-stopped
 	if got := l.node.Term(); got != term {
-		t.Logf("term %d, it was %d: once more", got, term)
+		t.Logf("the term changed to %d from %d; retrying", got, term)
 		return false
 	}
 	if refused != nil {
@@ -155,7 +155,7 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 		for n := 0; n < 2; {
 			n = delivered(id)
 			if n < 2 && time.Now().After(deadline) {
-				t.Fatalf("%s of %d was attempted %d times", id, len(sent), n)
+				t.Fatalf("delivery %s (one of %d) was attempted %d times, want 2", id, len(sent), n)
 			}
 			if n < 2 {
 				<-time.After(5 * time.Millisecond)

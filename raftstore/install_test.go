@@ -127,7 +127,7 @@ func TestRaftInstallsSnapshots(t *testing.T) {
 			select {
 			case <-time.After(time.Millisecond):
 			case <-t.Context().Done():
-				t.Fatal("it is never caught up")
+				t.Fatal("the new node never caught up")
 			}
 		}
 		// The test may read the state only after a barrier, when the state machine is idle.

@@ -81,17 +81,17 @@ func TestRecoverQuorumFromOneNode(t *testing.T) {
 			r, err := h.recoverWith("n1", peers...)
 			rafttest.NoError(t, err)
 			if r.Index != disk.last || r.Term != 7 || r.Known != disk.last+2 || r.NewCluster == r.OldCluster || r.Unproven == 0 {
-				t.Errorf("it recovered %+v of a log up to %d", r, disk.last)
+				t.Errorf("recovery returned %+v for a log ending at %d", r, disk.last)
 			}
 			i, err := membership.ReadIdentity(h.fs, "data")
 			rafttest.NoError(t, err)
 			if s := membership.RecordOf(i); s.ClusterID != r.NewCluster || s.Recover != nil || s.Recovered != 1 {
-				t.Errorf("node.json says %+v", s)
+				t.Errorf("node.json contains %+v", s)
 			}
 			after, err := inspectLog(h.fs, "data", "wal")
 			rafttest.NoError(t, err)
 			if after.last != disk.last || len(after.configuration.Servers) != max(1, len(peers)) || after.configuration.Servers[0].ID != "n1" {
-				t.Errorf("log and snapshot say %+v", after)
+				t.Errorf("log and snapshot contain %+v", after)
 			}
 			s := openStoreOf(t, h.fs)
 			first, _ := s.FirstIndex()
@@ -132,7 +132,7 @@ func (h *dataDir) awaitReady(e *engine.Engine) {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			h.t.Fatal("it does not lead: ", e.Ready())
+			h.t.Fatal("the node did not become the leader: ", e.Ready())
 		}
 	}
 }
@@ -163,7 +163,7 @@ func TestRecoveryDiscardsLongerLogOfLowerTerm(t *testing.T) {
 	second, err := other.recoverWith("n3", peers...)
 	rafttest.NoError(t, err)
 	if first.Index >= second.Index || first.Term <= second.Term || first.NewCluster != second.NewCluster {
-		t.Fatalf("they end as %+v and %+v", first, second)
+		t.Fatalf("the recoveries returned %+v and %+v", first, second)
 	}
 	_, t1 := raft.NewInmemTransport("b1")
 	_, t3 := raft.NewInmemTransport("b3")
@@ -192,7 +192,7 @@ func TestANodeThatGotASnapshotIsRecovered(t *testing.T) {
 	r, err := h.recoverWith("n1")
 	rafttest.NoError(t, err)
 	if r.Index != disk.last+1 {
-		t.Errorf("it recovered %+v of a log up to %d", r, disk.last+1)
+		t.Errorf("recovery returned %+v for a log ending at %d", r, disk.last+1)
 	}
 	h.leadsAlone()
 }
@@ -225,7 +225,7 @@ func TestANodeWhoseStateIsAheadOfItsLogIsRecovered(t *testing.T) {
 	r, err := h.recoverWith("n1")
 	rafttest.NoError(t, err)
 	if r.Index != applied || r.Missing != applied+1-cut {
-		t.Errorf("it recovered %+v; the state was at %d and the log ended before %d", r, applied, cut)
+		t.Errorf("the node recovered %+v; the state was at %d and the log ended before %d", r, applied, cut)
 	}
 	h.acked = h.acked[:len(h.acked)-lost]
 	h.leadsAlone()
@@ -289,7 +289,7 @@ func TestInterruptedRecoveryResumes(t *testing.T) {
 	r, err := h.recoverWith("n1")
 	rafttest.NoError(t, err)
 	if len(r.Servers) != 1 || r.Servers[0].Address != "b1" {
-		t.Errorf("it recovered with %v", r.Servers)
+		t.Errorf("the node recovered with %v", r.Servers)
 	}
 	openIdentity(t, h.fs, "n1")
 }
@@ -311,7 +311,7 @@ func TestARecoveryWithoutTheKeyFile(t *testing.T) {
 	locked := func() {
 		t.Helper()
 		if _, err := h.recoverWith("n1"); err == nil || !strings.Contains(err.Error(), "key file") {
-			t.Fatalf("it recovered without the keys: %v", err)
+			t.Fatalf("the node recovered without the keys: %v", err)
 		}
 	}
 	locked()
@@ -330,7 +330,7 @@ func TestARecoveryWithoutTheKeyFile(t *testing.T) {
 	r, err := h.recoverWith("n1")
 	rafttest.NoError(t, err)
 	if r.Index != disk.last+1 {
-		t.Errorf("it recovered %+v of a log up to %d", r, disk.last+1)
+		t.Errorf("recovery returned %+v for a log ending at %d", r, disk.last+1)
 	}
 	openIdentity(t, h.fs, "n1")
 	h.leadsAlone()

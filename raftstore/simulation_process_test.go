@@ -21,8 +21,8 @@ type simNode struct {
 	w      *world
 	id     raft.ServerID
 	skew   atomic.Int64 // nanoseconds that its clock is ahead
-	set    atomic.Int64 // when it was set last, Unix nanoseconds
-	left   atomic.Bool  // it may not be a voter now
+	set    atomic.Int64 // when the clock was last set, Unix nanoseconds
+	left   atomic.Bool  // the node may have been removed from the voters
 	starts int
 
 	turn    chan struct{} // held while the node is started, stopped or crashed

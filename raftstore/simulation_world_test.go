@@ -53,7 +53,7 @@ type world struct {
 // A leadership identifies a term's leader, as observed on the network.
 type leadership struct {
 	id    raft.ServerID
-	since time.Time // of its first message
+	since time.Time // time of its first message
 }
 
 // maxEvents bounds the events kept for a failure report.

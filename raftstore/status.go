@@ -13,7 +13,7 @@ type Status struct {
 	Term      uint64
 	Leader    raft.ServerID // empty: none is known
 	LeaderAt  raft.ServerAddress
-	LastIndex uint64    // of this node's log
+	LastIndex uint64    // last entry in this node's log
 	Committed uint64    // highest known commit index; may exceed LastIndex
 	Applied   uint64    // handed to the engine
 	Contact   time.Time // a follower's last contact with the leader

@@ -34,8 +34,8 @@ func BenchmarkHotLane(b *testing.B) {
 	}
 }
 
-// BenchmarkManyLanes: the same over 100,000 lanes of 1,000 accounts, each with
-// an item that is due and one that is due tomorrow.
+// BenchmarkManyLanes is like BenchmarkHotLane with 100,000 lanes in 1,000 accounts. Each lane has
+// one item due now and one due tomorrow.
 func BenchmarkManyLanes(b *testing.B) {
 	const lanes = 100_000
 	s := New(Options{})
@@ -57,7 +57,7 @@ func BenchmarkManyLanes(b *testing.B) {
 	}
 }
 
-// BenchmarkLanesThatComeAndGo: every delivery makes its lane and ends it.
+// BenchmarkLanesThatComeAndGo creates and removes a lane for every delivery.
 func BenchmarkLanesThatComeAndGo(b *testing.B) {
 	s := New(Options{})
 	b.ReportAllocs()
@@ -68,7 +68,7 @@ func BenchmarkLanesThatComeAndGo(b *testing.B) {
 	}
 }
 
-// BenchmarkBacklog: a lane with an endless queue on disk, read in pages.
+// BenchmarkBacklog reads a lane's endless disk queue in pages.
 func BenchmarkBacklog(b *testing.B) {
 	s := New(Options{})
 	s.Restore(home, Position{Due: clock}, clock)
@@ -92,9 +92,8 @@ func BenchmarkBacklog(b *testing.B) {
 	}
 }
 
-// BenchmarkTurns: 1,000 lanes with 64 items each that are due, of one account or
-// of 100. One operation takes the next item in turn and puts another into its
-// lane, so that every lane stays as long as it is.
+// BenchmarkTurns measures fair queueing over 1,000 lanes with 64 due items each, in 1 or 100
+// accounts. Each operation replaces the item that it takes, so the lanes keep their length.
 func BenchmarkTurns(b *testing.B) {
 	for name, accounts := range map[string]int{"accounts=1": 1, "accounts=100": 100} {
 		b.Run(name, func(b *testing.B) {
@@ -133,7 +132,7 @@ func keyAt(n uint32) uint32 { return 1 + uint32(uint64(n)*7919%wheelKeys) }
 // momentAt spreads moments over the hour after now.
 func momentAt(now Time, n uint32) Time { return now + Time(n*2654435761%3_600_000) }
 
-// filledWheel has wheelKeys keys, due within an hour: in all of its levels.
+// filledWheel returns a wheel with wheelKeys keys due within an hour, which fills all levels.
 func filledWheel() *wheel {
 	w := newWheel(clock)
 	for n := range uint32(wheelKeys) {
@@ -170,8 +169,7 @@ func BenchmarkWheel(b *testing.B) {
 			}
 		}
 	})
-	// One key at a time that is due in the present 2.56 s, so that it expires
-	// from where it was set.
+	// Each key is due within the current 2.56 s, so it expires without cascading.
 	b.Run("expire", func(b *testing.B) {
 		w, now := newWheel(clock), clock
 		b.ReportAllocs()
@@ -179,7 +177,7 @@ func BenchmarkWheel(b *testing.B) {
 			now = waitOut(b, w, 1+n%wheelKeys, now, tickMs)
 		}
 	})
-	// One that is due in ten minutes and comes down through two levels.
+	// Each key is due in ten minutes and cascades through two levels.
 	b.Run("cascade", func(b *testing.B) {
 		w, now := newWheel(clock), clock
 		b.ReportAllocs()
@@ -187,7 +185,7 @@ func BenchmarkWheel(b *testing.B) {
 			now = waitOut(b, w, 1+n%wheelKeys, now, 600_000)
 		}
 	})
-	// As the scheduler uses it: set again and again, and advanced now and then.
+	// This is the scheduler's pattern: many calls to set, with an occasional advance.
 	b.Run("mixed", func(b *testing.B) {
 		w, now := filledWheel(), clock
 		b.ReportAllocs()
@@ -248,7 +246,7 @@ func TestTurnDoesNotAllocate(t *testing.T) {
 	for range 20 {
 		run()
 	}
-	// The map of the runtime reorganises itself once in a long while.
+	// Go maps occasionally allocate when they rehash.
 	if got := testing.AllocsPerRun(20, run); got > 2 {
 		t.Errorf("%v allocations for 1,000 turns", got)
 	}
@@ -267,7 +265,7 @@ func TestDeliveryAllocatesNothingOnceMemoryHasGrown(t *testing.T) {
 	for range 20 {
 		run()
 	}
-	// The map of the runtime reorganises itself once in a long while.
+	// Go maps occasionally allocate when they rehash.
 	if got := testing.AllocsPerRun(20, run); got > 2 {
 		t.Errorf("%v allocations per 1,000 deliveries", got)
 	}

@@ -21,7 +21,7 @@ func takeTurns(t *testing.T, s *Scheduler, n int, what func(LaneKey) uint64) map
 func byAccount(k LaneKey) uint64     { return k.Account }
 func byDestination(k LaneKey) uint64 { return k.Destination }
 
-// fill adds n items to a lane; from keeps their numbers apart.
+// fill adds n items to a lane, with item numbers offset by from.
 func fill(s *Scheduler, k LaneKey, from, n int) {
 	for i := range n {
 		s.Add(k, due(from+i, clock), uint64(1+i), clock)
@@ -73,8 +73,8 @@ func TestLateLaneHasItsTurnWithinOneRound(t *testing.T) {
 	}
 }
 
-// A lane at its limit leaves the round and comes back at its end: one that
-// frees a slot after every turn must not get more than its share.
+// A lane that reaches its concurrency limit leaves the fair queue and rejoins at the back. It must
+// not exceed its share even if it frees a slot after every turn.
 func TestLaneAtItsLimitGetsNoMoreThanItsShare(t *testing.T) {
 	s := New(Options{LaneConcurrency: 1})
 	fill(s, LaneKey{1, 1}, 0, 1000)

@@ -85,7 +85,7 @@ func (h *latencies) merge(o *latencies) {
 	}
 }
 
-// latencyClass is twice the logarithm, plus one in the upper half of an octave.
+// latencyClass returns d's histogram class. Each power of two is split into two classes.
 func latencyClass(d time.Duration) int {
 	ms := uint64(max(d.Milliseconds(), 0))
 	if ms == 0 {

@@ -77,7 +77,7 @@ func (m *model) lane() LaneKey {
 	return LaneKey{Account: uint64(m.pick(2)), Destination: uint64(m.pick(2))}
 }
 
-// url draws the URL of a delivery: one gets half of all.
+// url picks a delivery's URL at random. One URL gets half of the deliveries.
 func (m *model) url() uint64 {
 	if m.urls == 0 || m.pick(2) == 0 {
 		return uint64(min(m.urls, 1))
@@ -132,7 +132,7 @@ func (m *model) put(k LaneKey, it Item) {
 	m.disk[k][it.ID] = it
 }
 
-// accept is a send: in memory now, on disk when the log is applied.
+// accept models a send, which stays in memory until the log is applied.
 func (m *model) accept() error {
 	for range 1 + m.pick(20) {
 		d := &delivery{k: m.lane(), item: Item{ID: m.newID(), Due: m.soon(), Attempt: 1, URL: m.url()}, logIndex: m.next, state: itemStored}
@@ -180,7 +180,7 @@ func (m *model) startOne() error {
 	}
 	switch {
 	case l == nil:
-		return fmt.Errorf("started %v, which is over", d)
+		return fmt.Errorf("started %v, which has already finished", d)
 	case l.state != itemStored:
 		return fmt.Errorf("started %v twice", d)
 	case l.item != d.Item || l.k != d.Lane:
@@ -208,7 +208,7 @@ func (m *model) start() error {
 	return nil
 }
 
-// some returns a delivery that is alive, if one in a given state is found.
+// some looks for a live delivery in one of the given states.
 func (m *model) some(states ...itemState) *delivery {
 	if len(m.ids) == 0 {
 		return nil
@@ -434,7 +434,7 @@ func (m *model) check() error {
 		}
 	}
 	if st := m.s.Stats(); !m.s.heads.unsettled() && st.YoungItems > young {
-		return fmt.Errorf("%d young items in memory, %d may be", st.YoungItems, young)
+		return fmt.Errorf("%d young items in memory, want at most %d", st.YoungItems, young)
 	}
 	return m.checkOldest()
 }
@@ -509,7 +509,7 @@ func (m *model) settle() error {
 			max(u.control.heldUntil(m.now), l.control.heldUntil(m.now)) <= m.now-tickMs
 		rest := m.s.urls.at(l.rest)
 		if _, inMemory := m.s.byID[id]; !inMemory && (rest.onDisk && m.now <= max(rest.pageAt, rest.pagedAt+restPause)+tickMs || l.missing && m.now <= l.rewoundAt+rewindPause+tickMs) {
-			late = false // its lane has enough to start, and will soon read on
+			late = false // its lane has other items to start, and reads the next page soon
 		}
 		if d.state == itemStored && late && !m.suspended[d.k.Account] && m.flights[d.k] < m.s.opts.LaneConcurrency && (u.flights == 0 || m.urls == 0) {
 			return fmt.Errorf("%x was due at %d, its lane has space, now %d: %+v; rest on disk %t from %d, page %d at %d, paged %d, missing %t from %d, rewound %d, held %d", id, d.item.Due, m.now, *u, rest.onDisk, rest.diskNext.Due, rest.page, rest.pageAt, rest.pagedAt, l.missing, l.missingFrom.Due, l.rewoundAt, rest.stored.count)
@@ -576,7 +576,7 @@ func (m *model) run(steps, checkEvery int) error {
 	return m.drain()
 }
 
-// tight are bounds that a small model reaches.
+// tight has limits low enough for a small model to reach them.
 var tight = Options{LaneConcurrency: 5, InitialConcurrency: 5, HeadItems: 16, PageItems: 6, MemoryItems: 60, URLs: 3}
 
 func TestEveryDeliveryIsStartedOnceAndNoneIsLost(t *testing.T) {
@@ -592,9 +592,8 @@ func TestEveryDeliveryIsStartedOnceAndNoneIsLost(t *testing.T) {
 	})
 }
 
-// TestEveryDeliveryIsStartedOnceAtLength is the same with long histories,
-// without the means to shrink them. HAREPOST_SCHEDULER_STEPS sets how many
-// steps, HAREPOST_SEED repeats one history.
+// TestEveryDeliveryIsStartedOnceAtLength runs the model with long histories and does not shrink
+// failures. HAREPOST_SCHEDULER_STEPS sets the number of steps; HAREPOST_SEED repeats a history.
 func TestEveryDeliveryIsStartedOnceAtLength(t *testing.T) {
 	steps := randtest.Number(t, "HAREPOST_SCHEDULER_STEPS", 40_000)
 	seed := randtest.Seed(t)

@@ -7,16 +7,16 @@ import (
 
 // The figures in these comments come from running TestReceivers with other values.
 const (
-	// A destination gets at least minPace starts per second, and after a pause or an
-	// outage at most startPace and at least a tenth of it.
+	// minPace is the lowest pace, in starts per second. After a pause or an outage, the pace
+	// restarts between startPace/10 and startPace.
 	minPace   = 0.5
 	startPace = 50
 	// Without refusals, the pace grows by a factor of e every climbTime, so it doubles twice a
 	// second: from startPace to 3,000/s in three seconds.
 	climbTime = 700 // ms
 
-	// A smaller share of refused attempts counts as minChance. With 0.01 a token bucket
-	// of 1/s takes 32 s to full speed instead of 10.
+	// minChance is the lowest baseline refusal rate that the pacer assumes. With 0.01, a token
+	// bucket of 1/s takes 32 s to reach full speed instead of 10.
 	minChance = 0.003
 	// maxChance is the highest refusal rate that is attributed to chance. It is above one half, so
 	// that a destination that randomly refuses half of its attempts gets full speed.
@@ -32,11 +32,11 @@ const (
 	sample     = 20
 	sampleTime = 5000 // ms
 
-	// A refused raise may cost one attempt in raiseEvery. With 50 a bucket of 1/s refuses
+	// Failed raises may cause one refusal per raiseEvery attempts. With 50, a bucket of 1/s refuses
 	// more than 2 %.
 	raiseEvery = 100
-	// Where a refusal brings a Retry-After, refused raises may cost one part in
-	// pauseShare of the time. With 5 a bucket of 500/s gives 89 % instead of 96.
+	// Retry-After pauses caused by failed raises may take up 1/pauseShare of the time. With 5, a
+	// bucket of 500/s gives 89 % instead of 96.
 	pauseShare = 20
 	// raiseStep is the smallest raise. With 0.2 a bucket of 1/s with Retry-After gives
 	// 86 % instead of 93, and takes 74 s to full speed.
@@ -67,7 +67,7 @@ type phase uint8
 
 const (
 	climbing phase = iota // raising the level quickly: no limit is known
-	checking              // after a cut: is less refused at the lower level?
+	checking              // after a cut: testing whether the refusal rate has dropped
 	holding               // staying at a level that the destination accepts
 	raising               // trying a slightly higher level
 	easing                // trying half the concurrency: do more succeed?
@@ -79,12 +79,13 @@ type level struct {
 	window float32 // attempts in flight
 }
 
-// A pacer finds the level at which the most attempts succeed. It compares the share
-// of refused attempts at different levels. A limit refuses a smaller share at a lower
-// level; chance refuses the same share at any level. Each comparison is a sequential
-// probability ratio test (Wald, 1945) and ends as soon as the attempts are enough to
-// tell: after two refusals where there were none before, after a hundred attempts
-// where half of them are refused anyway.
+// A pacer finds the level at which the most attempts succeed, by comparing refusal rates at
+// different levels. If the receiver has a limit, the refusal rate drops at a lower level. If it
+// fails at random, the rate is the same at every level.
+//
+// Each comparison is a sequential probability ratio test (Wald, 1945), which ends as soon as the
+// evidence suffices. That takes two refusals if there were none before, or a hundred attempts if
+// half are normally refused.
 type pacer struct {
 	level
 	gate    gate // spaces the starts by the pace
@@ -248,8 +249,8 @@ func (p *pacer) share(r *result) float32 {
 
 func (p *pacer) lasted(now Time) float32 { return float32(max(now-p.since, 0)) / 1000 }
 
-// enough reports whether the attempts are enough to cut the level. Where nothing
-// succeeds there is no level to find, and the breaker opens.
+// enough reports whether there is enough evidence to cut the level. A destination without any
+// successes is left to the breaker.
 func (p *pacer) enough(now Time, r *result) bool {
 	if !r.throttled && p.refused == p.attempts {
 		return false
@@ -257,8 +258,8 @@ func (p *pacer) enough(now Time, r *result) bool {
 	return p.attempts >= sample || now-p.since >= sampleTime || r.hold > 0
 }
 
-// watch looks for more refusals than chance explains, and for the time to raise a
-// level that is held.
+// watch checks whether refusals exceed the random baseline, and whether it is time to raise the
+// level.
 func (p *pacer) watch(now Time, r *result) {
 	switch {
 	case p.phase == holding && r.hold > 0 && r.hold <= 4*p.lasted(now):
@@ -350,7 +351,7 @@ func (p *pacer) check(now Time, r *result) {
 		p.cut(now, r) // the limit is lower still
 	case fewer:
 		p.limited = false
-		// A limit that was just exceeded refuses a few more.
+		// Allow for the few further refusals that follow an exceeded limit.
 		if p.attempts < 2*sample || p.chance == 0 && p.attempts < 10*sample {
 			share = min(share, p.chance)
 		}
@@ -367,7 +368,7 @@ func (p *pacer) check(now Time, r *result) {
 
 // raise increases the pace or the window, whichever delays attempts. If both do, it alternates.
 func (p *pacer) raise(now Time, r *result) {
-	// A raise that lived off a burst allowance is detected only during the next raise.
+	// A raise that only succeeded on a burst allowance is detected only during the next raise.
 	if p.phase == raising {
 		p.proven = p.safe
 	} else {
@@ -491,8 +492,8 @@ func (p *pacer) clockSetBack(now Time) {
 	p.since, p.succeededAt = min(p.since, now), min(p.succeededAt, now)
 }
 
-// A meter measures how many attempts are started per second, over a second, or over
-// eight attempts where these take longer.
+// A meter measures attempts started per second. Its period is one second or eight attempts,
+// whichever is longer.
 type meter struct {
 	since Time
 	last  float32 // in the period before

@@ -71,7 +71,7 @@ func (s *Scheduler) Add(k LaneKey, it Item, logIndex uint64, now Time) {
 	s.refresh(r, u)
 }
 
-// replaced drops item i unless it has the same position as it, and reports whether it did.
+// replaced drops item i if the new item has a different position, and reports whether it did.
 func (s *Scheduler) replaced(i itemRef, it Item) bool {
 	n := s.items.at(i)
 	if n.position() == it.Position() {
@@ -226,7 +226,7 @@ func (s *Scheduler) Recorded(k LaneKey, id ID) {
 	}
 	i, ok := s.byID[id]
 	if !ok {
-		return // it is on disk only, or not at all
+		return // the item is not in memory
 	}
 	r := s.items.at(i).url
 	s.drop(i)

@@ -31,8 +31,8 @@ type sim struct {
 	live        map[ID]*simDelivery
 	nextID      uint64
 	incarnation int // incremented at each restart, which invalidates earlier events
-	reading     int // pages on their way
-	pages       int // read
+	reading     int // pages being read
+	pages       int // pages read so far
 	flights     int
 
 	attempts     int   // maximum per delivery; 0: unlimited
@@ -61,7 +61,7 @@ type simLane struct {
 	waits                            []int64 // dispatch delays of first attempts, in microseconds
 
 	// State for checking starts independently of the scheduler.
-	holdUntil int64 // real time; of the latest Retry-After
+	holdUntil int64 // when the latest Retry-After ends, in real time
 	opened    int64 // when the breaker opened
 	isOpen    bool
 	probedAt  int64 // when an attempt was made while it was open
@@ -318,7 +318,7 @@ func (w *sim) ended(d *simDelivery, e Ended) {
 	default:
 		l.refused++
 	}
-	if e.RetryAfter > 0 && d.item.URL == 0 { // else it holds the URL
+	if e.RetryAfter > 0 && d.item.URL == 0 { // otherwise Retry-After delays only the URL
 		l.holdUntil = max(l.holdUntil, w.at+min(e.RetryAfter, time.Hour).Microseconds())
 	}
 	w.s.Done(l.key, d.id, e, w.clock())
@@ -333,7 +333,7 @@ func (w *sim) ended(d *simDelivery, e Ended) {
 	})
 }
 
-// record ends the delivery, or has it tried again.
+// record finishes the delivery or schedules its retry.
 func (w *sim) record(d *simDelivery, e Ended) {
 	d.busy = false
 	w.s.Recorded(d.lane.key, d.id)

@@ -52,7 +52,7 @@ func TestSuspendedAccountIsRememberedWithoutLanes(t *testing.T) {
 }
 
 // A queue on disk is not read while the account is suspended, and a page that
-// was on its way is kept.
+// was being read is kept.
 func TestSuspendedAccountsQueueIsNotRead(t *testing.T) {
 	st := backlog(t)
 	st.page()
@@ -84,7 +84,7 @@ func TestForgottenAccountLeavesNothing(t *testing.T) {
 	st.s.Forget(home.Account, st.now)
 	st.checkInvariants()
 	if got := st.s.Stats(); got.Items != 0 || got.Busy != 1 {
-		t.Errorf("it has %+v", got)
+		t.Errorf("stats %+v, want 0 items and 1 busy", got)
 	}
 	st.recorded(100)
 	st.over()

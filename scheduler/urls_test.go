@@ -55,7 +55,7 @@ func urlsOfHost(t *testing.T, urls int, rate, length float64, receiverOf func(ur
 	return waits, left
 }
 
-// Whatever the failing URLs of a host do, the deliveries to its others start immediately.
+// A host's failing URLs do not delay the deliveries to its healthy URLs.
 func TestFailingURLsDoNotDelayOthersOfTheirHost(t *testing.T) {
 	for name, failing := range map[string]receiver{
 		"500":        refuses(Faulty, 0),
@@ -84,7 +84,7 @@ func TestFailingURLsDoNotDelayOthersOfTheirHost(t *testing.T) {
 	}
 }
 
-// A host with more URLs than have their own state delivers to all of them.
+// All URLs of a host get their deliveries, even beyond the limit on tracked URLs.
 func TestLaneWithManyURLsForgetsIdleOnes(t *testing.T) {
 	w := newSim(t, 1, Options{URLs: 50})
 	l := w.lane(home, steady(5*time.Millisecond))
@@ -173,7 +173,7 @@ func TestLimitOfAHostIsFoundThoughItsURLsShareIt(t *testing.T) {
 	healthy, refused = l.healthy-healthy, l.refused-refused
 	t.Logf("%d healthy, %d refused in 120 s", healthy, refused)
 	if healthy < 84*limit*120/100 || refused*10 > healthy {
-		t.Errorf("%d were taken of %d, and %d refused", healthy, limit*120, refused)
+		t.Errorf("%d accepted out of %d, and %d refused", healthy, limit*120, refused)
 	}
 }
 

@@ -140,8 +140,7 @@ func (w *wheel) takeExpired() (key uint32, ok bool) {
 	return key, true
 }
 
-// next returns when advance has something to do, an expiry or a cascade;
-// false if the wheel is empty.
+// next returns the time of the next expiry or cascade, or false if the wheel is empty.
 func (w *wheel) next() (Time, bool) {
 	if w.lists[listExpired].head != 0 {
 		return w.now.start(), true

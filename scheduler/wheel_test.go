@@ -163,8 +163,8 @@ func TestWheelIsASortedListAtLength(t *testing.T) {
 	}
 }
 
-// expireOne follows next until key expires, and returns when, and after how
-// many calls of advance.
+// expireOne advances the wheel from event to event until key expires. It returns the expiry time
+// and the number of calls to advance.
 func expireOne(t *testing.T, w *wheel, key uint32) (Time, int) {
 	t.Helper()
 	for calls := 1; calls < 100; calls++ {

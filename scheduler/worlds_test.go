@@ -158,8 +158,8 @@ func (w *world) trouble() {
 	}
 }
 
-// wrongClock sets the clock an hour forward or back, or right again, or has it
-// stand still.
+// wrongClock steps the clock an hour forward or back, restores the correct time, or freezes
+// the clock.
 func (w *world) wrongClock() {
 	if float64(w.at) > w.length*1e6 {
 		return

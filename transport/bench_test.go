@@ -9,7 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// fastReceiver is a fasthttp server that answers 200 with an empty body.
+// fastReceiver is a fasthttp server that returns 200 with an empty body.
 func fastReceiver(b testing.TB) netip.AddrPort {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

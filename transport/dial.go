@@ -263,9 +263,9 @@ func (d *dialer) connectOne(ctx context.Context, to netip.AddrPort, share time.D
 		}
 		return d.proxy.connect(ctx, to.String())
 	}
-	// Not DialTCP: it binds the socket to no address first, and then the kernel
-	// looks for a port that is free for every destination, among some 28,000.
-	// Unbound, a port needs to be free for this destination only.
+	// Avoid DialTCP, which binds the socket before it connects. The kernel must then find a port,
+	// among some 28,000, that is free for every destination. An unbound socket only needs a port
+	// that is free for this destination.
 	c, err := d.net.DialContext(ctx, "tcp", to.String())
 	if err != nil {
 		return nil, err

@@ -184,8 +184,8 @@ func waitClosed(c net.Conn) {
 	raw.Read(func(fd uintptr) bool { return socketHungUp(fd) })
 }
 
-// Whatever a receiver does, the attempt ends in the right class, within its
-// time, and leaves nothing behind.
+// With any faulty receiver, the attempt is classified correctly, meets its deadline and leaks
+// nothing.
 func TestFaultyReceivers(t *testing.T) {
 	ca := newAuthority(t)
 	config := &tls.Config{Certificates: []tls.Certificate{ca.issue(nil, "127.0.0.1")}}

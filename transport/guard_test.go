@@ -106,8 +106,8 @@ func TestGuardTable(t *testing.T) {
 	}
 }
 
-// No spelling of a forbidden address passes, before or at an attempt, and the
-// refusal says nothing about it.
+// Every spelling of a forbidden address is refused, both by the early check and during an attempt.
+// The error does not reveal the address.
 func TestGuardBlocksEverySpellingOfAddress(t *testing.T) {
 	tr := open(t, func(o *Options) { o.EgressAllow = nil; o.Resolver = serveDNS(t).addr })
 	tested := 0
@@ -181,7 +181,7 @@ func TestCheckKnown(t *testing.T) {
 		check(host, true, host[0] == 'i')
 	}
 	if n := tr.Stats().Lookups; n != 2 {
-		t.Errorf("%d lookups, want those of CheckHost", n)
+		t.Errorf("%d lookups, want only CheckHost's lookups", n)
 	}
 }
 

@@ -159,8 +159,8 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 		return false, f
 	}
 	if res.Outcome == Delivered && len(bodyOf(req)) > http2Window {
-		// As over HTTP/1.1, a success does not count when the request did not arrive whole.
-		// A smaller body is on its way, whether the server waited for it or not.
+		// As with HTTP/1.1, a success counts only if the whole request was written. A body that
+		// fits in the flow-control window is sent without waiting, so it needs no check.
 		select {
 		case err = <-written:
 		case <-ctx.Done():

@@ -148,9 +148,8 @@ func theTrapWorks(t *testing.T, trap *trap) {
 	t.Logf("note: excepted, %d of %d forbidden addresses were reached; the rest the kernel itself refuses", reached, tested)
 }
 
-// unconnectable reports whether the kernel refuses TCP to a, or sends it
-// elsewhere: nothing at all, broadcast, multicast, and link-local without an
-// interface.
+// unconnectable reports whether the kernel refuses or redirects TCP connections to a. That applies
+// to unspecified, broadcast and multicast addresses, and link-local addresses without a zone.
 func unconnectable(a netip.Addr) bool {
 	return a.IsUnspecified() || a.IsMulticast() || a.IsLinkLocalUnicast() && a.Is6() ||
 		a == netip.AddrFrom4([4]byte{255, 255, 255, 255}) || a == netip.AddrFrom4([4]byte{127, 255, 255, 255}) || a.Is4() && a.As4()[0] == 0 ||

@@ -44,8 +44,8 @@ type Options struct {
 	// IdleConns is the maximum total number of idle connections. Further connections are closed
 	// after their attempt. Default 16384.
 	IdleConns int
-	// IdleConnDuration is how long a connection is kept without use. Common
-	// servers close theirs after 5 s; being first avoids the race. Default 4 s.
+	// IdleConnDuration is how long an idle connection is kept. Common servers close idle
+	// connections after 5 s, and closing earlier avoids a race with them. Default 4 s.
 	IdleConnDuration time.Duration
 	// ConnDuration is the maximum age at which a connection is reused. If its host stops resolving
 	// to its address, it is closed sooner: within the DNS TTL, or a minute at most. Default 5 min.

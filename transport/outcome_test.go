@@ -53,7 +53,7 @@ func TestStatusDecidesTheOutcome(t *testing.T) {
 	check(Failed, 500, 501, 502, 503, 504, 507, 511, 520, 599)
 
 	if s := tr.Stats(); s.Dials != 1 || s.Reuses < 50 {
-		t.Errorf("in-order answers cost connections: %+v", s)
+		t.Errorf("the connection was not reused after well-formed responses: %+v", s)
 	}
 	if res := do(tr, to(addr, "POST", "/503", "{}")); res.Error() != "http_status: 503 Service Unavailable" {
 		t.Errorf("error text %q", res.Error())
@@ -162,12 +162,12 @@ func TestFailureBodies(t *testing.T) {
 	dials := tr.Stats().Dials
 	check("after 64 KiB", reply(500, "oh"), "oh", false)
 	if got := tr.Stats().Dials; got != dials || dials != 1 {
-		t.Errorf("bodies that were read whole cost %d connections", got)
+		t.Errorf("%d dials after fully read bodies, want 1", got)
 	}
 	check("more than 64 KiB", reply(500, x), x[:4096], true)
 	check("after more", reply(500, "oh"), "oh", false)
 	if got := tr.Stats().Dials; got != dials+1 {
-		t.Errorf("a body that was not read whole left its connection in use: %d dials", got)
+		t.Errorf("the connection was reused after a partly read body: %d dials", got)
 	}
 	check("encoded", reply(500, "\x1f\x8b not really", "Content-Encoding: gzip"), "\x1f\x8b not really", false)
 	check("binary", reply(500, "\x00\xff\xfe"), "\x00\xff\xfe", false)

@@ -19,7 +19,7 @@ type testProxy struct {
 	t        *testing.T
 	addr     netip.AddrPort
 	receiver netip.AddrPort
-	respond  func(c net.Conn) bool // instead of connecting; nil: never
+	respond  func(c net.Conn) bool // if set and it returns true, the proxy does not connect
 
 	mu    sync.Mutex
 	asked []string // targets, each with the credentials
@@ -117,8 +117,8 @@ func TestProxyIsAskedForCheckedAddress(t *testing.T) {
 	}
 }
 
-// The guard holds with a proxy as without: it is never asked for a forbidden address, nor,
-// when it resolves names, for a private name.
+// The egress guard also applies with a proxy. The proxy gets no CONNECT for a forbidden address
+// or, with ProxyResolves, for a private name.
 func TestProxyIsNotAskedForForbiddenTargets(t *testing.T) {
 	dns := serveDNS(t)
 	for _, resolves := range []bool{false, true} {
@@ -147,12 +147,12 @@ func TestProxyIsNotAskedForForbiddenTargets(t *testing.T) {
 			check(host)
 		}
 		if asked := proxy.targets(); len(asked) > 0 {
-			t.Errorf("the proxy resolves %t: asked for %q", resolves, asked)
+			t.Errorf("ProxyResolves=%t: CONNECT targets %q, want none", resolves, asked)
 		}
 	}
 }
 
-// With ProxyResolves the proxy is asked for names, and no name server is.
+// With ProxyResolves, CONNECT carries the host name and the transport makes no DNS query.
 func TestProxyResolvesNames(t *testing.T) {
 	dns := serveDNS(t)
 	addr := receiver(t, responding(always(reply(200, ""))))
@@ -193,7 +193,7 @@ func TestProxyIsFoundByName(t *testing.T) {
 	}
 }
 
-// Loopback is this machine, which a proxy elsewhere cannot reach.
+// Loopback targets bypass the proxy, because a remote proxy cannot reach them.
 func TestLoopbackIsReachedWithoutProxy(t *testing.T) {
 	proxy := serveProxy(t, netip.AddrPort{})
 	tr := open(t, proxy.use, func(o *Options) { o.EgressAllow = loopback })
@@ -205,7 +205,7 @@ func TestLoopbackIsReachedWithoutProxy(t *testing.T) {
 	}
 }
 
-// An attempt says whether the proxy or the target is to blame.
+// An attempt's error distinguishes a failure of the proxy from a failure of the target.
 func TestProxyFailures(t *testing.T) {
 	t.Parallel()
 	say := func(text string) func(net.Conn) bool {

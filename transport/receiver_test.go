@@ -17,8 +17,8 @@ import (
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 
-// open returns a Transport that may reach this machine; it is closed, and
-// must have closed everything, at the end of the test.
+// open returns a Transport that may connect to loopback. Test cleanup closes it and checks
+// that no connection is left open.
 func open(t testing.TB, change ...func(*Options)) *Transport {
 	t.Helper()
 	o := Options{EgressAllow: loopback}
@@ -92,7 +92,7 @@ func receiverOn(t testing.TB, ln net.Listener, serve func(net.Conn)) netip.AddrP
 	return ln.Addr().(*net.TCPAddr).AddrPort()
 }
 
-// to is an attempt to the receiver at addr.
+// to returns a request for the receiver at addr.
 func to(addr netip.AddrPort, method, uri, body string) *Request {
 	return &Request{
 		Scheme: "http", Host: addr.Addr().String(), Port: addr.Port(), URI: uri,
@@ -133,7 +133,7 @@ func responding(response func(r *http.Request, body string) string) func(net.Con
 	}
 }
 
-// reply is a plain response.
+// reply returns a raw HTTP response.
 func reply(status int, body string, headers ...string) string {
 	var b strings.Builder
 	b.WriteString("HTTP/1.1 " + strconv.Itoa(status) + " Whatever\r\n")

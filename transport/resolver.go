@@ -58,7 +58,7 @@ var (
 type resolver struct {
 	client *dnsclient.Client
 	slots  chan struct{} // one per lookup on the wire
-	rate   *rate.Limiter // of lookups
+	rate   *rate.Limiter // limits lookups
 
 	ctx    context.Context // ends with close
 	cancel context.CancelFunc

@@ -73,7 +73,7 @@ func TestAddressLookups(t *testing.T) {
 	s.set("many.example", many...)
 	check("many.example", many[:dnsclient.MaxAddrs]...)
 	if s.QueriesFor("many.example A tcp") == 0 {
-		t.Error("an answer that did not fit was not asked for again over TCP")
+		t.Error("the query with a truncated answer was not retried over TCP")
 	}
 }
 
@@ -121,7 +121,7 @@ func TestLookupFailures(t *testing.T) {
 	}
 }
 
-// A name whose servers never answer for AAAA is not held up by it for long.
+// A lookup does not wait long for an AAAA query that gets no answer.
 func TestSilenceForAAAA(t *testing.T) {
 	t.Parallel()
 	s := serveDNS(t)

@@ -138,7 +138,7 @@ func TestNoResponseIsMisattributed(t *testing.T) {
 					return
 				}
 				if res.Outcome != Failed || res.Status != 500 || string(res.Body) != token {
-					t.Errorf("request %s was answered %v %q with %q", token, res.Outcome, res.Error(), res.Body)
+					t.Errorf("request %s got response %v %q with %q", token, res.Outcome, res.Error(), res.Body)
 					return
 				}
 				<-mine.quiet
@@ -175,8 +175,8 @@ func closeWrite(c net.Conn) {
 	c.(*net.TCPConn).CloseWrite()
 }
 
-// A server that closes idle connections costs a dial, never an attempt, and
-// nothing is sent twice.
+// If the server closes an idle connection, the transport dials again. The attempt does not fail,
+// and nothing is sent twice.
 func TestStaleConnectionsAreReplaced(t *testing.T) {
 	ca := newAuthority(t)
 	for _, scheme := range []string{"http", "https"} {
@@ -264,8 +264,8 @@ func TestNothingIsResent(t *testing.T) {
 	}
 }
 
-// Session tickets wait in the socket of an idle TLS 1.3 connection. They are
-// no reason to close it, and they are taken for the next session.
+// Unread TLS 1.3 session tickets do not cause an idle connection to be closed. They are used to
+// resume the next session.
 func TestSessionTicketsDoNotMakeConnectionStale(t *testing.T) {
 	ca := newAuthority(t)
 	ready := make(chan struct{})

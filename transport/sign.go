@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// signers makes the signature headers. Two schemes, over one secret:
+// signers builds the signature headers. Each secret signs in two schemes:
 //
 //	X-Harepost-Signature: t=<unix>,v1=<hex>[,v1=<hex>]
 //	    HMAC-SHA256 over "<t>.<body>", key: the whole text "whsec_..."
@@ -20,7 +20,7 @@ import (
 //	    HMAC-SHA256 over "<id>.<t>.<body>", key: the base64 after "whsec_", decoded
 //
 // The second is Standard Webhooks 1.0.0. With several secrets (a rotation) each
-// header carries an entry of every one. A secret that is not base64 has no key
+// header carries one entry per secret. A secret that is not base64 has no key
 // for the second scheme and is left out of it.
 //
 // Keyed HMAC states are kept per secret, because setting one up costs as much
@@ -30,8 +30,8 @@ type signers struct {
 	cache *lru[string, *signer]
 }
 
-// signerEntries is how many secrets have their states kept: one per account
-// that signs, or two while it rotates.
+// signerEntries is the number of secrets whose HMAC states are cached. A signing account uses
+// one entry, or two during a rotation.
 const signerEntries = 4096
 
 func newSigners() *signers {

@@ -42,7 +42,7 @@ func received(t *testing.T, change func(*Request)) (*http.Request, string) {
 	return a.r, a.body
 }
 
-// harepostVerifies is the published verifier, with the whole text as the key.
+// harepostVerifies is the published verifier, with the secret's full text as the key.
 func harepostVerifies(header, secret, body string) bool {
 	t, match := "", false
 	var sums []string
@@ -93,7 +93,7 @@ func TestSignaturesVerify(t *testing.T) {
 	}
 }
 
-// During a rotation a receiver with either secret is satisfied.
+// During a rotation the request verifies with either secret.
 func TestEveryLiveSecretSigns(t *testing.T) {
 	r, body := received(t, func(req *Request) { req.Secrets = []string{secretA, secretB} })
 	header := r.Header.Get("X-Harepost-Signature")
@@ -116,7 +116,7 @@ func TestSignatureInputs(t *testing.T) {
 		t.Errorf("timestamp %q", r.Header.Get("Webhook-Timestamp"))
 	}
 	if !strings.HasPrefix(r.Header.Get("X-Harepost-Signature"), fmt.Sprintf("t=%d,", at)) {
-		t.Errorf("%q is not of %d", r.Header.Get("X-Harepost-Signature"), at)
+		t.Errorf("signature %q does not have timestamp %d", r.Header.Get("X-Harepost-Signature"), at)
 	}
 
 	r, _ = received(t, func(*Request) {})
@@ -142,15 +142,15 @@ func TestSignatureInputs(t *testing.T) {
 		t.Errorf("%v", r.Header)
 	}
 
-	// An id with a full stop could be read as another id and time.
+	// A dot in the id would make the signed "id.timestamp.body" ambiguous.
 	r, _ = received(t, func(req *Request) { req.DeliveryID = "a.1"; req.Secrets = []string{secretA} })
 	if r.Header.Get("Webhook-Id") != "" || r.Header.Get("X-Harepost-Signature") == "" {
 		t.Errorf("%v", r.Header)
 	}
 }
 
-// States are shared between goroutines and kept for a bounded number of
-// secrets; neither shows in a signature.
+// Signatures stay correct when goroutines share the cache of HMAC states, and the cache stays
+// within its size limit.
 func TestSignersAreSharedSafely(t *testing.T) {
 	s := newSigners()
 	var wg sync.WaitGroup

@@ -16,8 +16,7 @@ func socketHungUp(fd uintptr) bool {
 	return err == nil && n > 0 && fds[0].Revents&(unix.POLLRDHUP|unix.POLLHUP|unix.POLLERR) != 0
 }
 
-// arrived returns when everything written to c is in the other side's socket,
-// or the other side has gone.
+// arrived waits until the peer has received everything written to c, or has disconnected.
 func arrived(t *testing.T, c net.Conn) {
 	if tc, ok := c.(*tls.Conn); ok {
 		c = tc.NetConn()

@@ -130,7 +130,7 @@ func TestFastResponsesAreAccepted(t *testing.T) {
 		}
 		req.URI, req.Body = "/early", make([]byte, 300<<10)
 		if res := do(tr, req); res.Status != 413 || !res.Timing.Reused {
-			t.Errorf("%s, answered early: %v %s", scheme, res.Outcome, res.Error())
+			t.Errorf("%s, early response: %v %s", scheme, res.Outcome, res.Error())
 		}
 	}
 }

@@ -89,7 +89,7 @@ var errStopped = errors.New("stopped")
 func preallocate(f vfs.File, size int64) error {
 	for {
 		switch err := f.Preallocate(0, size); {
-		case errors.Is(err, syscall.EINTR): // any signal can cause it, also those of Go's scheduler
+		case errors.Is(err, syscall.EINTR): // any signal can cause it, even the Go scheduler's
 		case errors.Is(err, errors.ErrUnsupported):
 			return nil
 		default:

@@ -46,7 +46,7 @@ func frameSeed(salt uint64, number uint32) uint32 {
 //
 //	 0  u32 CRC32C over bytes 4.. of the header and the payload, seeded by frameSeed
 //	 4  u32 stored payload length
-//	 8  u64 first index: of the first entry, or the next index where there is none
+//	 8  u64 index of the first entry, or the next index if there is none
 //	16  u32 entry count
 //	20  u32 uncompressed payload length
 //	24  u64 synced offset: everything before it was synced when the frame was built

@@ -24,8 +24,8 @@ const testDir = "data/wal"
 
 var quiet = slog.New(slog.DiscardHandler)
 
-// times returns a test's number of steps. Under the race detector each step costs ten
-// times as much and races show early, so that there are fewer.
+// times returns a test's number of steps. It returns fewer under the race detector, where each step
+// costs ten times as much and races appear early.
 func times(t testing.TB, normal int) int {
 	if raceDetector {
 		normal = (normal + 4) / 5

@@ -29,7 +29,7 @@ const (
 //	   0  magic "harewal\n"
 //	   8  u32 format version
 //	  12  u32 segment number, from 1
-//	  16  u64 first index: of the next entry when the segment began
+//	  16  u64 first index: the log's next index when the segment began
 //	  24  16 bytes identity
 //	  40  u64 salt of the checksums
 //	  48  u32 number of the segment before, 0 for the very first

@@ -21,9 +21,9 @@ type inspection struct {
 	fresh    bool // the directory holds no log yet
 	meta     metaState
 	metaSlot int
-	headers  []segmentHeader // of the live segments, by number
+	headers  []segmentHeader // headers of the live segments, by number
 	segments []*segment
-	last     *segmentScan // of the newest segment
+	last     *segmentScan // scan of the newest segment
 	dead     []string     // segments that TruncateFront dropped
 	leftover string       // a segment whose creation was interrupted
 

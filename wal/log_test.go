@@ -257,7 +257,7 @@ func TestIdleLogIsMarkedWithoutASync(t *testing.T) {
 		frames := m.frames(t, m.segments()[0])
 		last := frames[len(frames)-1]
 		if last.kind != kindMark || last.synced != last.off {
-			t.Errorf("the last frame is of kind %d and says %d of %d synced", last.kind, last.synced, last.off)
+			t.Errorf("the last frame has kind %d and records %d of %d bytes as synced", last.kind, last.synced, last.off)
 		}
 		mustClose(t, l)
 	})
@@ -511,7 +511,7 @@ func TestReplayDuringAppendAndTruncate(t *testing.T) {
 		t.Errorf("Replay from the next entry returned %v", err)
 	}
 	if err := l.Replay(l.NextIndex()+1, nil); !errors.Is(err, ErrNotFound) {
-		t.Errorf("Replay from behind the next entry returned %v", err)
+		t.Errorf("Replay from beyond the next entry returned %v", err)
 	}
 	mustClose(t, l)
 }
@@ -643,7 +643,7 @@ func TestAppendDuringTruncationIsRefused(t *testing.T) {
 		}
 		mustClose(t, l)
 		if l.LastIndex() != 2 {
-			t.Errorf("the log ends with %d, want the one kept and the one after", l.LastIndex())
+			t.Errorf("the log ends with %d, want the kept entry plus one appended entry", l.LastIndex())
 		}
 	})
 }

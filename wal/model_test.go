@@ -21,7 +21,7 @@ type modelLog struct {
 	l      *Log
 	w      *witness
 	round  int
-	next   Index           // of the next entry to append
+	next   Index           // index of the next entry to append
 	have   map[Index]Entry // every entry that may be readable
 	low    Index           // entries below it may be dropped at any time
 	acked  Index           // entries up to it must survive

@@ -18,7 +18,7 @@ type point struct {
 // A boundary is a place between two frames, and the state of the log there.
 type boundary struct {
 	off  int64
-	crc  uint32 // of the frame that ends here, or of the segment header
+	crc  uint32 // checksum of the frame that ends here, or of the segment header
 	next Index
 }
 

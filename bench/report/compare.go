@@ -61,7 +61,7 @@ type Change struct {
 	B Range `json:"b"`
 	// Shift is the relative change of the median, or nil if A's median is zero.
 	Shift   *float64 `json:"shift,omitempty"`
-	P       float64  `json:"p"` // of rankSum
+	P       float64  `json:"p"` // p-value from rankSum
 	Verdict Verdict  `json:"verdict"`
 }
 

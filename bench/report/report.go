@@ -63,7 +63,7 @@ type Machine struct {
 	CPUs        int    `json:"cpus"`
 	MemoryBytes uint64 `json:"memory_bytes"`
 	Kernel      string `json:"kernel"`
-	Filesystem  string `json:"filesystem"` // of the data directories
+	Filesystem  string `json:"filesystem"` // holds the data directories
 	Disk        string `json:"disk"`       // block device; if empty, written bytes are not reported
 	// LoadAverage is the one-minute load average before the run.
 	LoadAverage string `json:"load_average"`
@@ -85,7 +85,7 @@ type Setting struct {
 // A Ceiling is the limit of the generator itself.
 type Ceiling struct {
 	RequestsPerSecond    float64 `json:"requests_per_second"`
-	CPUSecondsPerMillion float64 `json:"cpu_seconds_per_million"` // of the generator
+	CPUSecondsPerMillion float64 `json:"cpu_seconds_per_million"` // used by the generator
 	Connections          int     `json:"connections"`
 }
 
@@ -103,7 +103,7 @@ type Load struct {
 type Round struct {
 	System string `json:"system"`
 	Load   Load   `json:"load"`
-	Number int    `json:"number"` // of this system under this load, from 1
+	Number int    `json:"number"` // counts this system's rounds under this load, from 1
 
 	Values    map[string]float64      `json:"values"`              // by the name of a Metric
 	Latencies map[string]Distribution `json:"latencies,omitempty"` // by name: "answer", "arrival", …
@@ -177,9 +177,9 @@ const (
 	Strangers        = "strangers"            // requests that match no send of the round
 	AcceptedRate     = "accepted_per_second"  // after the warm-up
 	DeliveredRate    = "delivered_per_second" // arrived, after the warm-up
-	AttemptRate      = "attempts_per_second"  // that the receiver saw, failed ones too
+	AttemptRate      = "attempts_per_second"  // seen by the receiver, including failures
 	DrainTime        = "drain_ms"             // last arrival after the end of the load
-	CPU              = "cpu_us_per_delivery"  // of the system, until it is idle
+	CPU              = "cpu_us_per_delivery"  // used by the system until it is idle
 	GeneratorCPU     = "generator_cpu_us_per_send"
 	RSS              = "rss_bytes"
 	PeakRSS          = "peak_rss_bytes"
@@ -187,16 +187,16 @@ const (
 	WrittenBytes     = "written_bytes"
 	WrittenPerByte   = "written_per_payload_byte"
 	SyncRate         = "syncs_per_second"
-	EntriesPerSync   = "entries_per_sync"      // of the log
+	EntriesPerSync   = "entries_per_sync"      // log entries
 	Pending          = "pending"               // accepted and not finished
-	Open             = "open_connections"      // of the receiver
+	Open             = "open_connections"      // counted at the receiver
 	GeneratorLateMax = "generator_late_max_ms" // worst lag of an open loop behind its schedule
 	RefusedRate      = "refused_by_receiver_per_second"
 	Lookups          = "dns_questions" // queries to the receiver's name server
 	LookupRate       = "dns_questions_per_second"
-	Goroutines       = "goroutines"            // of the system
+	Goroutines       = "goroutines"            // in the system under test
 	Descriptors      = "file_descriptors"      // open, of the system
-	BesideP99        = "beside_arrival_p99_ms" // of another flow through the same engine
+	BesideP99        = "beside_arrival_p99_ms" // for another flow through the same engine
 )
 
 // Metrics lists all metrics in table order.

@@ -142,7 +142,7 @@ func (s sampler) sweepRound(system string, rate float64, number int, drift float
 	}
 }
 
-// sampleOutage is the timeline of a receiver that is away for 20 s of 90.
+// sampleOutage is the timeline of a receiver that is down for 20 s of a 90 s run.
 func sampleOutage(seed uint64) *Report {
 	r, s := sampleReport("outage"), newSampler(seed)
 	for number := 1; number <= 3; number++ {

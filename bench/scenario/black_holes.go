@@ -12,8 +12,9 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// BlackHoles measures one healthy host three times: alone, beside many hosts that never respond,
-// and beside as many that do. The third separates the cost of the load from that of the holes.
+// BlackHoles measures how hosts that never respond (black holes) affect a healthy host. It measures
+// that host alone, with the black holes, and with the same number of responding hosts. The last run
+// is the control: it shows the cost of the extra load alone.
 type BlackHoles struct {
 	bench.Options
 	Healthy     float64 `name:"healthy-rate" placeholder:"N" full:"500" quick:"150" range:"1.." help:"Sends per second to the healthy host."`

@@ -22,7 +22,7 @@ type flow struct {
 	account   int         // index of its first account
 	accounts  int         // number of accounts; default 1
 	receiver  target.Options
-	behaviour string // of all its targets; empty: they respond with 200
+	behaviour string // how its targets respond; empty means 200
 	// targets selects the URLs to send to from the receiver's URLs. Default: all of them.
 	targets   func([]string) []string
 	generator load.Options

@@ -73,7 +73,7 @@ type outageRound struct {
 	back             clock.Moment    // end of the outage
 	then             target.Counters // the receiver's counters at that time
 	beside           [3]float64      // the other host's arrival p99: before, during the outage, during the drain
-	maxAttempts      int             // of any delivery
+	maxAttempts      int             // highest attempt count of any delivery
 	timeline         []report.Sample
 	outageEnd
 }

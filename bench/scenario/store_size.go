@@ -69,7 +69,7 @@ type filledStore struct {
 	*StoreSize
 	session *bench.Session
 	dir     string
-	keys    []string  // of its account
+	keys    []string  // the account's API keys
 	older   string    // cursor to the middle of its deliveries
 	ready   []float64 // startup times in milliseconds
 }

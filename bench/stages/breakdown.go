@@ -33,7 +33,7 @@ func (c *Cost) add(d time.Duration, kernel bool) {
 // breakDown assigns every sample to a stage. value is the index of the samples' CPU time.
 func breakDown(p *profile.Profile, value int) *Breakdown {
 	b := &Breakdown{Costs: map[Stage]Cost{}, other: map[string]time.Duration{}}
-	names := map[uint64]string{} // of functions, by their ids
+	names := map[uint64]string{} // function names by id
 	var stack []string
 	for _, s := range p.Sample {
 		stack = appendStack(stack[:0], s, names)

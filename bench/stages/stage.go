@@ -9,7 +9,7 @@ const (
 	Decode      Stage = "decode"       // route, authenticate, decode JSON, parse the target
 	Accept      Stage = "accept"       // validate, encode the command, wait until it is durable
 	Log         Stage = "log"          // queue, compress, write, sync
-	Apply       Stage = "apply"        // to the state, down to Pebble's memtable; wake the senders
+	Apply       Stage = "apply"        // write to the state and Pebble's memtable; wake the senders
 	Answer      Stage = "answer"       // build and write the response
 	Schedule    Stage = "schedule"     // lanes, turns, workers, their lock
 	Outbound    Stage = "outbound"     // load, connection, head, write, wait, parse

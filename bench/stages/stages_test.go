@@ -150,7 +150,7 @@ func TestEverySampleHasOneStage(t *testing.T) {
 		shares += b.Share(s)
 	}
 	if sum != total || b.Total != total || math.Abs(shares-1) > 1e-9 {
-		t.Errorf("the stages sum up to %v and %g, the profile says %v, want %v", sum, shares, b.Total, total)
+		t.Errorf("the stages sum up to %v and %g, the profile reports %v, want %v", sum, shares, b.Total, total)
 	}
 	if got := b.Strangers(5); len(got) != 2 || got[0] != "runtime.main" || got[1] != "runtime/pprof.profileWriter" {
 		t.Errorf("strangers %q", got)

@@ -109,7 +109,7 @@ type row struct {
 	US          float64 `json:"us_per_delivery,omitempty"`
 	KernelUS    float64 `json:"kernel_us_per_delivery,omitempty"`
 	Share       float64 `json:"share"`
-	KernelShare float64 `json:"kernel_share"` // of all CPU time
+	KernelShare float64 `json:"kernel_share"` // fraction of all CPU time
 }
 
 // profiled is the JSON form of a Column.

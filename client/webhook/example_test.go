@@ -51,7 +51,7 @@ func ExampleVerifier_SetSecrets() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// "harepost secret rotate" printed a new one: take both.
+	// "harepost secret rotate" printed a new secret. Accept both during the overlap.
 	fmt.Println(v.SetSecrets("whsec_bmV3", "whsec_b2xk"))
 	// Once the overlap is over:
 	fmt.Println(v.SetSecrets("whsec_bmV3"))

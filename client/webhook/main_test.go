@@ -11,8 +11,7 @@ import (
 	"github.com/harepost/harepost/client/internal/live"
 )
 
-// running stops the server of the examples after the tests, before goroutines
-// are counted.
+// running stops the examples' server after the tests and before the goroutine leak check.
 type running struct{ *testing.M }
 
 func (r running) Run() int {

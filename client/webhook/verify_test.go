@@ -33,7 +33,7 @@ func harepostMAC(secret, t string, body []byte) string {
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// standardSignature asks the reference library.
+// standardSignature computes a signature with the reference library.
 func standardSignature(t testing.TB, secret, id string, at time.Time, body []byte) string {
 	t.Helper()
 	wh, err := standardwebhooks.NewWebhook(secret)

@@ -28,7 +28,7 @@ func TestBenchAgainstMeasuresBothBuilds(t *testing.T) {
 	allArrived(t, rounds...)
 	for i, system := range []string{report.Engine, report.Against} {
 		if rounds[i].System != system {
-			t.Errorf("round %d is of the system %q, want %q", i, rounds[i].System, system)
+			t.Errorf("round %d measured system %q, want %q", i, rounds[i].System, system)
 		}
 		for _, name := range []string{report.DeliveredRate, report.CPU, report.PeakRSS, report.SyncRate} {
 			if rounds[i].Values[name] <= 0 {

@@ -92,7 +92,7 @@ func TestBenchNoisyTenant(t *testing.T) {
 	rounds := wantRounds(t, r, 7)
 	allArrived(t, rounds...)
 	if rounds[2].System != report.Forwarder || rounds[4].System != report.Engine {
-		t.Errorf("the noise went through the %s, then through the %s", rounds[2].System, rounds[4].System)
+		t.Errorf("the noisy account's sends went through the %s, then through the %s", rounds[2].System, rounds[4].System)
 	}
 	if quiet, noisy := rounds[3].Values[report.Accepted], rounds[4].Values[report.Accepted]; noisy != 5*quiet {
 		t.Errorf("%g quiet sends, %g noisy ones", quiet, noisy)

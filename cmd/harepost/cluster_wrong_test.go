@@ -64,7 +64,7 @@ func (s *serverProcess) startWaits(t *testing.T, what string, words ...string) {
 	}
 }
 
-// replace removes a stopped node from the cluster, and has it join with an empty directory.
+// replace removes a stopped node from the cluster, and rejoins it with an empty directory.
 func (c *testCluster) replace(t *testing.T, n *serverProcess) {
 	t.Helper()
 	admin := user{t, []string{"HAREPOST_URL=" + c.leader().URL, "HAREPOST_ADMIN_TOKEN=" + worldAdminToken}}

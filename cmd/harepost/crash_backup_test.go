@@ -106,7 +106,7 @@ func TestKillDuringABackupUnderLoad(t *testing.T) {
 	t.Parallel()
 	s := startCrashServer(t, "--admin-token", testAdminToken)
 	var mu sync.Mutex
-	bodies := map[string]string{} // of acknowledged sends, by id
+	bodies := map[string]string{} // bodies of acknowledged sends, by id
 	text := noise(400 << 10)
 	send := func(body string) {
 		r := s.callAs(s.key, "POST", "/v1/send", sendBody(s.target("/later"), `"delay_ms":3600000,"body":"`+body+`"`), nil)

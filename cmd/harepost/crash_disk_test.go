@@ -143,7 +143,7 @@ func TestPurgeFreesFullDisk(t *testing.T) {
 			t.Fatalf("%d %s\n%s", status, text, s.logs())
 		}
 		if accepted > 400 {
-			t.Fatal("a disk of 48 MiB took 400 sends of 400 KiB")
+			t.Fatal("a disk of 48 MiB accepted 400 sends of 400 KiB")
 		}
 	}
 	t.Logf("%d sends of 400 KiB were accepted", accepted)

@@ -30,7 +30,7 @@ type attemptRecorder struct {
 // A recordedAttempt is one request of the server.
 type recordedAttempt struct {
 	run    int32
-	id     string // of the delivery
+	id     string // delivery id
 	number int
 	path   string
 	text   string // the beginning of the body

@@ -8,8 +8,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// The challenge is found in several strings, among other records, and behind an alias. A
-// different text is not accepted.
+// Verification finds a challenge that is split into several strings, is one of several TXT records,
+// or is reached through a CNAME. The value must match exactly.
 func TestVerifyFindsChallengeInAnyRecord(t *testing.T) {
 	t.Parallel()
 	w := startWorld(t)

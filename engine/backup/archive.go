@@ -157,7 +157,7 @@ func Size(m Manifest, files []File) (int64, error) {
 
 const (
 	tarBlock = 512
-	tarEnd   = 2 * tarBlock // of zeros
+	tarEnd   = 2 * tarBlock // two zero blocks end an archive
 )
 
 type counter int64

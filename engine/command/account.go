@@ -26,7 +26,7 @@ type KeyUse struct {
 	At      int64 // Unix milliseconds
 }
 
-// MaxKeyUses is the maximum number of uses per command, which then applies in a few milliseconds.
+// MaxKeyUses limits the uses per command, so that applying one takes only a few milliseconds.
 const MaxKeyUses = 4096
 
 // AppendTouchKeys appends the command that records up to MaxKeyUses key uses. The payload is their

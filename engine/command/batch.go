@@ -18,8 +18,8 @@ const batchMark = 0xB1
 //	number     uvarint
 //	commands   strings, to the end
 //
-// A batch is ignored unless its term equals the term of its log entry. A leader validates commands
-// against its own state, which another leader may have changed by any later term.
+// A batch is ignored unless its term equals the term of its log entry. The leader validated the
+// commands against its state in that term, and another leader may have changed the state since.
 //
 // The check happens on applying because raft.Apply takes no expected term, and a check before that
 // call would race with an election.

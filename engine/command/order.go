@@ -13,7 +13,7 @@ import (
 // (8 bytes each), hash (16 bytes), and time (zigzag milliseconds).
 type ReleaseOrder struct {
 	Account account.ID
-	Number  uint64 // of the dead letter, see delivery.Row
+	Number  uint64 // the dead letter's number, see delivery.Row
 	Hash    delivery.OrderHash
 	At      int64 // Unix milliseconds
 }

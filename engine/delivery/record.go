@@ -36,7 +36,7 @@ type Policy struct {
 	Jitter            Jitter
 	BaseDelay         time.Duration // whole milliseconds
 	MaxDelay          time.Duration // whole milliseconds; caps both forms of backoff
-	Timeout           time.Duration // of one attempt, whole milliseconds
+	Timeout           time.Duration // per attempt, in whole milliseconds
 	RespectRetryAfter bool
 	RetryOn           ClientErrors // statuses to retry instead of rejecting the delivery
 }

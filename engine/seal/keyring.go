@@ -178,8 +178,8 @@ func (k *Keyring) NewDataKey(random io.Reader, owner uint64) ([]byte, error) {
 // wrap encrypts a data key with the active master key:
 //
 //	version   byte, 1
-//	length    byte: of the id
-//	id        of the master key
+//	length    byte, the length of id
+//	id        the master key's id
 //	sealed    nonce, key and tag: 60 bytes
 func (k *Keyring) wrap(owner uint64, key []byte) []byte {
 	b := append([]byte{wrapVersion, byte(len(k.active))}, k.active...)

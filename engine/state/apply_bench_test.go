@@ -112,8 +112,8 @@ func attempts(accepts []Entry, number int, status delivery.Status) []Entry {
 // BenchmarkApply measures Apply per frame, without the encoding of entries. Compare ns/delivery.
 func BenchmarkApply(b *testing.B) {
 	for _, n := range []int{1, 100, 1000} {
-		// A delivery that ends with its first attempt: a frame with its accept, one
-		// with its attempt.
+		// Each delivery finishes on its first attempt. One frame holds its accept command, and
+		// another its attempt record.
 		b.Run(fmt.Sprintf("finished-at-once/frame=%d", n), func(b *testing.B) {
 			benchApply(b, n, func(f *traffic) [][]Entry {
 				accepts := f.accepts(b, n, false)

@@ -14,7 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 )
 
-// flushTable writes a table that overlaps all others that it has written in a key space.
+// flushTable writes a table that overlaps all its earlier tables in the given key space.
 func flushTable(t *testing.T, s *State, space byte) {
 	t.Helper()
 	for i := range byte(10) {
@@ -28,7 +28,7 @@ func flushTable(t *testing.T, s *State, space byte) {
 }
 
 // damagedState returns a state with one table of idempotency keys, in which a bit is flipped
-// after a percentage of the file.
+// at the given percentage of the file's length.
 func damagedState(t *testing.T, percent uint64) (fs vfs.FS, file string) {
 	t.Helper()
 	fs = vfs.NewMem()

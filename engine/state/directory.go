@@ -47,7 +47,7 @@ func newDirectory() *Directory {
 }
 
 // Authenticate finds an API key and its account by the key's hash. Its timing reveals nothing about
-// a key: only hashes are compared, the last time in constant time.
+// a key: only hashes are compared, and the final comparison takes constant time.
 func (d *Directory) Authenticate(hash [sha256.Size]byte) (account.ID, account.KeyID, bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()

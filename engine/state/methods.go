@@ -49,10 +49,10 @@ func (s *State) Settle() error {
 	return s.applier.settle()
 }
 
-// GiveUp lets the state continue although the last entries up to Applied are lost, and with them
-// the in-memory deliveries that they accepted. A delivery that is both in memory and in Pebble had
-// its attempt recorded by a lost entry, and is removed from memory. The pending deliveries are
-// counted again.
+// GiveUp makes the state usable after the last log entries up to Applied were lost. The in-memory
+// deliveries that those entries accepted are lost too. If a delivery is both in memory and in
+// Pebble, a lost entry recorded its attempt, so GiveUp removes it from memory. It then recounts the
+// pending deliveries.
 //
 // Only the applier may call it, after the last Rebuild. Settle writes the result.
 func (s *State) GiveUp() error {
@@ -113,8 +113,8 @@ func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool
 	return s.reader.waitsForOrder(a, f, orderingKey)
 }
 
-// Abandoned finds orders that are blocked by a dead letter that no longer exists. It returns a
-// command to release each, in which the caller must set At. It examines up to limit held orders
+// Abandoned finds ordering keys that are blocked by a dead letter that no longer exists. It returns
+// a command to release each, in which the caller must set At. It examines up to limit blocked keys
 // after the given one, or from the start if after is zero. next is the cursor for the following
 // call, and zero at the end.
 func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {

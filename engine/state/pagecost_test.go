@@ -24,8 +24,8 @@ func (s *State) loaded() (n uint64) {
 	return n
 }
 
-// fillEnded applies n deliveries of account 1 that finish on their first attempt. One in every rare
-// is rejected.
+// fillEnded applies n deliveries of account 1 that finish on their first attempt. A fraction of
+// 1/rare is rejected.
 func fillEnded(t *testing.T, s *State, n, rare int) {
 	a := account.Account{ID: 1, CreatedAt: epoch, Secrets: []account.Secret{{Text: "whsec_x", CreatedAt: epoch}}}
 	k := account.Key{Account: 1, ID: 1}

@@ -541,7 +541,7 @@ func TestFindPendingReportsMissingBody(t *testing.T) {
 		}
 	}
 	if missing == 0 {
-		t.Error("no body is kept beside its row: nothing was tested")
+		t.Error("no body is stored separately from its row: nothing was tested")
 	}
 }
 

@@ -91,8 +91,8 @@ func isBurden(fact string) bool {
 	return strings.HasPrefix(fact, "requires ") || strings.HasPrefix(fact, "may ")
 }
 
-// isPart reports whether a name continues that of a whole, as "harepost send --data"
-// continues "harepost send".
+// isPart reports whether name is a sub-item of whole. For example, "harepost send --data"
+// is part of "harepost send".
 func isPart(name, whole string) bool {
 	rest, found := strings.CutPrefix(name, whole)
 	return found && rest != "" && strings.ContainsRune(" .[{", rune(rest[0]))

@@ -8,10 +8,9 @@ import (
 	"testing"
 )
 
-// Keep fails the test if items lacks anything that is on the list of the last
-// release, unless exceptions.txt accepts it. The name is that of the list's file
-// in testdata, without its extension. With HAREPOST_COMPAT=write Keep writes the
-// list instead.
+// Keep fails the test if items lacks an item of the last release, unless exceptions.txt allows
+// that. list names the release's file in testdata, without its extension. With
+// HAREPOST_COMPAT=write, Keep writes the file instead.
 func Keep(t testing.TB, list string, items Items) {
 	t.Helper()
 	file := filepath.Join(Root(t), "internal", "compat", "testdata", list+".txt")

@@ -29,7 +29,7 @@ var text = sync.OnceValue(func() []byte {
 	return b[:size]
 })
 
-// AppendText appends size bytes of text that belong to a number, the same in every run.
+// AppendText appends size bytes of text that depend only on number.
 func AppendText(b []byte, number, size int) []byte {
 	all := text()
 	// A golden-ratio step spreads consecutive numbers over the text, so that bodies in one log
@@ -43,7 +43,7 @@ func AppendText(b []byte, number, size int) []byte {
 	return b
 }
 
-// maxBodyBytes bounds the text in a Body. Sizes differ, so that log frames do.
+// maxBodyBytes bounds the text in a Body. Body sizes vary in order to vary log frame sizes.
 const maxBodyBytes = 1200
 
 // Body returns the body that carries a send's number through a server.

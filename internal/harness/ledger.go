@@ -177,7 +177,7 @@ func (l *Ledger) Delivered(number int) bool {
 	return number >= 0 && number < l.sends && l.recordLocked(number).Delivered
 }
 
-// Answer records the receiver's response to the first arrival of the attempt that has none.
+// Answer records the receiver's response on the attempt's earliest arrival without a response.
 func (l *Ledger) Answer(d Delivery, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -137,12 +137,12 @@ func TestLedgerAnswersRepeatedArrivalsInOrder(t *testing.T) {
 	l.Arrive(d)
 	for answers := range 3 {
 		if got := l.Delivered(number); got != (answers == 2) {
-			t.Errorf("after %d answers, of which the second is a success, Delivered returns %v", answers, got)
+			t.Errorf("after %d responses, of which the second is a success, Delivered returns %v", answers, got)
 		}
 		l.Each(func(_ int, s *SentRecord) {
 			for i, a := range s.Arrivals {
 				if (a.Answered != 0) != (i < answers) {
-					t.Errorf("after %d answers, arrival %d was answered at %s", answers, i, a.Answered)
+					t.Errorf("after %d responses, arrival %d got its response at %s", answers, i, a.Answered)
 				}
 			}
 		})

@@ -131,7 +131,7 @@ func (p *Process) Serving(ctx context.Context) (url string, err error) {
 	}
 }
 
-// Ready waits until the server at url answers /readyz with 200.
+// Ready waits until the server at url responds to /readyz with 200.
 func (p *Process) Ready(ctx context.Context, url string) error {
 	last := errors.New("not asked yet")
 	err := Poll(ctx, 20*time.Millisecond, func() (bool, error) {

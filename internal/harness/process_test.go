@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// playServer logs and ends as `harepost serve` does.
+// playServer imitates the log output and exit of `harepost serve`.
 func playServer(role string) (status int) {
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM)
@@ -74,7 +74,7 @@ func TestServerStartsAgainOnItsAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 		if url, err := s.Process.Serving(ctx); err != nil || url != s.URL() {
-			t.Errorf("it serves at %q, want %q: %v", url, s.URL(), err)
+			t.Errorf("the process serves at %q, want %q: %v", url, s.URL(), err)
 		}
 		if err := s.Start(ctx); err == nil {
 			t.Error("a running server was started again")
@@ -86,7 +86,7 @@ func TestServerStartsAgainOnItsAddress(t *testing.T) {
 			t.Errorf("after Stop its state is %q", s.Process.State())
 		}
 		if got := s.Process.Stdout.String(); got != "HAREPOST_TEST_LEAK=\n" {
-			t.Errorf("it printed %q: variables of the program reach it", got)
+			t.Errorf("the child printed %q: it inherited HAREPOST_ variables", got)
 		}
 	}
 }
@@ -166,7 +166,7 @@ func TestOutputKeepsItsEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := len(o.String()); got < maxOutputBytes || got > 3*maxOutputBytes {
-		t.Errorf("it keeps %d bytes, want %d to three times that", got, maxOutputBytes)
+		t.Errorf("the output buffer keeps %d bytes, want %d to three times that", got, maxOutputBytes)
 	}
 	if got := o.Tail(1); got != "last" {
 		t.Errorf("the last line is %q", got)

@@ -68,7 +68,7 @@ func (s Sequences) CountFrom(n uint64) (count uint64) {
 	return count
 }
 
-const hexDigits = 16 // of a word
+const hexDigits = 16 // digits per word
 
 // MarshalText encodes the words as hexadecimal digits.
 func (s Sequences) MarshalText() ([]byte, error) {

@@ -74,7 +74,7 @@ func (s *Server) Start(ctx context.Context, flags ...string) error {
 	return err
 }
 
-// Ready waits until the server answers /readyz with 200.
+// Ready waits until the server responds to /readyz with 200.
 func (s *Server) Ready(ctx context.Context) error { return s.Process.Ready(ctx, s.URL()) }
 
 // Running reports whether the server has a process.

@@ -74,7 +74,7 @@ type replayer struct {
 	dataKeys map[account.ID]bool // seen in the log, and possibly not applied yet
 
 	batch []state.Entry
-	bytes int // of batch
+	bytes int // size of batch
 }
 
 // skipTo records a gap if entries are missing before index.

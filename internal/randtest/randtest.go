@@ -73,8 +73,8 @@ func Runs(t testing.TB, normal int) int {
 	return max(Number(t, sizeVariable, 0), shorter(normal))
 }
 
-// Scaled returns the number of steps of a test that has many short ones. At
-// HAREPOST_CRASH_N=300 they are ten times the normal number.
+// Scaled returns the step count for a test with many short steps. HAREPOST_CRASH_N=300 gives ten
+// times the normal count.
 func Scaled(t testing.TB, normal int) int {
 	t.Helper()
 	if n := Number(t, sizeVariable, 0); n > 0 {
@@ -90,7 +90,7 @@ func shorter(normal int) int {
 	return normal
 }
 
-// Number returns the number in an environment variable, or otherwise if it is not set.
+// Number returns the number in an environment variable. The last argument is the default.
 func Number(t testing.TB, variable string, otherwise int) int {
 	t.Helper()
 	text := os.Getenv(variable)

@@ -43,8 +43,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// startThreads starts n threads, which stay until the process ends, and calls
-// meanwhile when half of them run.
+// startThreads starts n threads that live until the process exits. It calls the function meanwhile
+// after half of them have started.
 func startThreads(n int, meanwhile func()) {
 	var first, all sync.WaitGroup
 	first.Add(n / 2)
@@ -87,7 +87,7 @@ func policies() []string {
 	return slices.Compact(seen)
 }
 
-// runChild returns what this binary prints in a role, and its failure if it fails.
+// runChild runs the test binary in a role and returns its output and any error text.
 func runChild(role string, start func(*exec.Cmd) error) string {
 	var out strings.Builder
 	cmd := exec.Command(os.Args[0])
@@ -122,7 +122,7 @@ func TestSetBatchReportsThatTheKernelRefuses(t *testing.T) {
 	}
 }
 
-// forbidSetAttr has sched_setattr fail with EPERM in this process, as sandboxes do.
+// forbidSetAttr makes sched_setattr fail with EPERM in this process, as sandboxes do.
 func forbidSetAttr() error {
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // the number of the system call

@@ -23,7 +23,7 @@ const pollReadable = 0x100 // POLLRDNORM
 // bytes stay in the socket. It returns ErrWouldBlock when there is nothing and io.EOF
 // when the peer has closed.
 func ReceiveNow(fd uintptr, p []byte, peek bool) (int, error) {
-	// Go's sockets are in blocking mode here, so the read must be known to return.
+	// Go's sockets are in blocking mode on Windows, so poll first to avoid a blocking read.
 	request := pollRequest{socket: fd, events: pollReadable}
 	switch ready, _, err := wsaPoll.Call(uintptr(unsafe.Pointer(&request)), 1, 0); {
 	case int32(ready) < 0:

@@ -30,7 +30,7 @@ type ledger struct {
 	leaderSince time.Duration // when it was first seen
 	elections   int           // leader changes between events, the first leader included
 
-	window  *window       // of the current event; nil between events
+	window  *window       // the current event's window; nil between events
 	recent  []arrival     // the newest arrivals, in order
 	durable time.Duration // start of the latest request acknowledged between events
 	suspect []repetition  // repetitions between events that a leader change may yet explain
@@ -42,7 +42,7 @@ type Counts struct {
 	Acknowledged int `json:"acknowledged"`
 	Refused      int `json:"refused"`   // sends without a key: any response but a 202
 	Unknown      int `json:"unknown"`   // sends without a key: no response, or "outcome unknown"
-	Requests     int `json:"asked"`     // of all sends
+	Requests     int `json:"asked"`     // total over all sends
 	Retried      int `json:"retried"`   // requests that repeat one with the same key
 	Rechecked    int `json:"rechecked"` // requests that repeat an acknowledged one, and were acknowledged
 	Repeated     int `json:"repeated"`  // arrivals of an attempt that had arrived before

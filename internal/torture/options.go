@@ -25,7 +25,7 @@ type Options struct {
 
 	Events int    // Default: 10
 	Kinds  []Kind // events are drawn from these. Default: all that are possible here
-	Seed   uint64 // of all random choices
+	Seed   uint64 // seeds all random choices
 	Rate   int    // sends per second. Default: 300
 
 	// MaxFault bounds how long a node is cut off or paused. Default: 30 s.
@@ -79,7 +79,7 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// possibleKinds returns those of o.Kinds that the other options allow.
+// possibleKinds returns the kinds in o.Kinds that the other options allow.
 func (o *Options) possibleKinds() (possible []Kind) {
 	for _, name := range o.Kinds {
 		if k := findKind(name); k != nil && o.allows(k) {

@@ -85,7 +85,7 @@ func TestPrometheusAcceptsDashboardQueries(t *testing.T) {
 // manifests holds a file's documents, decoded strictly into Kubernetes types.
 type manifests struct {
 	service  corev1.Service
-	headless corev1.Service // of cluster.yaml
+	headless corev1.Service // from cluster.yaml
 	set      appsv1.StatefulSet
 	budget   policyv1.PodDisruptionBudget
 }
@@ -122,7 +122,7 @@ func readManifests(t *testing.T, name string, into map[string]any) {
 		}
 		object, ok := into[kind.Kind+"/"+kind.Metadata.Name]
 		if !ok {
-			t.Fatalf("a %s %q, or a second one", kind.Kind, kind.Metadata.Name)
+			t.Fatalf("unexpected or duplicate %s %q", kind.Kind, kind.Metadata.Name)
 		}
 		delete(into, kind.Kind+"/"+kind.Metadata.Name)
 		document, err := strict.YAMLToJSONStrict(text[:n])

@@ -29,7 +29,7 @@ func main() {
 	}
 }
 
-// compare returns the incompatible changes from released to current, which it changes.
+// compare returns the incompatible changes from released to current. It modifies current.
 func compare(released, current *apidiff.Module) []string {
 	restoreNames(released, current)
 	var changes []string
@@ -43,7 +43,7 @@ func compare(released, current *apidiff.Module) []string {
 	return changes
 }
 
-// moduleChanges keeps standard output for the result: apidiff prints doubts there.
+// moduleChanges runs apidiff and keeps its warnings off standard output, which holds the result.
 func moduleChanges(released, current *apidiff.Module) apidiff.Report {
 	defer func(out *os.File) { os.Stdout = out }(os.Stdout)
 	os.Stdout = os.Stderr

@@ -93,6 +93,6 @@ func TestCompareLeavesOutWhatCannotBeImported(t *testing.T) {
 
 func TestLoadRefusesWhatDoesNotCompile(t *testing.T) {
 	if m, err := loadText(t, "== p/p.go\npackage p\n\nfunc F() int {}\n"); err == nil {
-		t.Errorf("%v, and no error", m.Packages)
+		t.Errorf("loaded %v, want an error", m.Packages)
 	}
 }

@@ -7,10 +7,9 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// restoreNames gives the types of current that are known by an alias in the place of
-// a released type that type's package and name. To apidiff, which compares types of
-// different packages by name, they are different types otherwise, here and in every
-// function that uses them.
+// restoreNames gives each moved or renamed type its released package and name, if that name is now
+// an alias of it. apidiff matches types across packages by name, so it would otherwise report the
+// type, and every function that uses it, as changed.
 func restoreNames(released, current *apidiff.Module) {
 	before := byPath(released)
 	for _, pkg := range current.Packages {
@@ -50,8 +49,8 @@ func isDefinedType(pkg *types.Package, name string) bool {
 	return object != nil && !object.IsAlias()
 }
 
-// rename changes what Pkg and Name of an object return. go/types has no function for
-// it, and the other way is a copy of every type that refers to the object.
+// rename changes an object's package and name in place. go/types has no API for this, and the
+// alternative is to copy every type that refers to the object.
 func rename(object *types.TypeName, pkg *types.Package, name string) {
 	fields := reflect.ValueOf(object).Elem().FieldByName("object")
 	*(**types.Package)(fields.FieldByName("pkg").Addr().UnsafePointer()) = pkg

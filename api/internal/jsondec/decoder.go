@@ -23,7 +23,7 @@ type Decoder struct {
 	src     []byte         // UTF-8 without a byte order mark
 	Lenient bool           // half a surrogate pair is allowed
 	Scratch []byte         // scratch buffer for unescaped strings
-	objects [2]memberNames // of the objects being read, the outer one first
+	objects [2]memberNames // names seen in the objects being read, outer object first
 	depth   int
 	Item    int // position in a batch, from 1; 0 if the input is a whole request body
 	Warnings

@@ -23,7 +23,7 @@ func TestCursor(t *testing.T) {
 	}
 	for _, bad := range []string{"", "x", text + "A", text[1:], id.String()} {
 		if _, ok := parseCursor(bad); ok {
-			t.Errorf("%q is a cursor", bad)
+			t.Errorf("invalid cursor %q was accepted", bad)
 		}
 	}
 }

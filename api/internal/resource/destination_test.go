@@ -18,7 +18,7 @@ func TestParseDestination(t *testing.T) {
 	f("A.Example:8443", engine.DestinationRef{Host: "a.example", Port: 8443})
 	f("https://a.example", engine.DestinationRef{Scheme: "https", Host: "a.example", Port: 443})
 	f("http://a.example:8080/", engine.DestinationRef{Scheme: "http", Host: "a.example", Port: 8080})
-	f("orders:81", engine.DestinationRef{Host: "orders", Port: 81}) // of a trusted account
+	f("orders:81", engine.DestinationRef{Host: "orders", Port: 81}) // a trusted account's host
 	f("10.0.0.1", engine.DestinationRef{Host: "10.0.0.1"})
 	f("::1", engine.DestinationRef{Host: "::1"})
 	f("[::1]:8080", engine.DestinationRef{Host: "::1", Port: 8080})

@@ -51,7 +51,7 @@ func TestDecoderNamesNestingLimit(t *testing.T) {
 	mustRefuse(t, with(`"body":`+strings.Repeat("[", 20_000)+strings.Repeat("]", 20_000)), "malformed JSON", "nested", "10000")
 }
 
-// body_encoding carries any bytes, whichever of the two fields comes first.
+// A base64 body can hold any bytes. body and body_encoding may appear in either order.
 func TestSendBodyEncoding(t *testing.T) {
 	all := make([]byte, 256)
 	for i := range all {

@@ -111,7 +111,7 @@ func (r *Request) readField(name []byte) (err error) {
 		err = r.readPolicy()
 	case "idempotency_key":
 		if r.key, _, err = r.ReadString("idempotency_key"); r.Lenient && bytes.ContainsRune(r.key, utf8.RuneError) {
-			// Keys that differ only there would become the same key.
+			// Keys that differ only in the truncated character would collide.
 			err = problem.Refused("idempotency_key", "it has half a surrogate pair, where a character was cut")
 		}
 	case "ordering_key":

@@ -20,14 +20,14 @@ const (
 // A Request is a line from the parent to a child. The first line holds the role's options instead.
 type Request struct {
 	Do       string        `json:"do"`
-	Path     string        `json:"path,omitempty"`        // of a profile
-	Duration time.Duration `json:"duration_ns,omitempty"` // of a profile
+	Path     string        `json:"path,omitempty"`        // the profile's file
+	Duration time.Duration `json:"duration_ns,omitempty"` // how long to profile
 
-	Port      int    `json:"port,omitempty"`      // of a switch, see Receiver.Switch
-	Behaviour string `json:"behaviour,omitempty"` // of a switch
+	Port      int    `json:"port,omitempty"`      // argument of Receiver.Switch
+	Behaviour string `json:"behaviour,omitempty"` // argument of Receiver.Switch
 	Reader    int    `json:"reader,omitempty"`    // see Receiver.Recent
-	Name      string `json:"name,omitempty"`      // of a TXT record, see Receiver.PublishTXT
-	Text      string `json:"text,omitempty"`      // of a TXT record
+	Name      string `json:"name,omitempty"`      // argument of Receiver.PublishTXT
+	Text      string `json:"text,omitempty"`      // argument of Receiver.PublishTXT
 }
 
 // The values of Request.Do. A receiver replies with its counters unless noted otherwise.

@@ -38,7 +38,7 @@ type Filler struct {
 	next      atomic.Int64 // sequence number of the next batch's first send
 	accepted  atomic.Uint64
 	refused   atomic.Uint64
-	marks     *harness.SequenceSet // of accepted sends
+	marks     *harness.SequenceSet // sequence numbers of accepted sends
 	latencies *histogram.Recorder
 	tenths    [11]time.Time // when each tenth of the sends had been accepted; 0 is the start
 	began     clock.Moment

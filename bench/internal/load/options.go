@@ -42,9 +42,9 @@ type Options struct {
 	Delivery string `json:"delivery,omitempty"`
 
 	Warmup   time.Duration `json:"warmup_ns"`   // unmeasured load at the start
-	Duration time.Duration `json:"duration_ns"` // of the measurement
+	Duration time.Duration `json:"duration_ns"` // how long to measure
 	Run      uint32        `json:"run"`         // written into every mark
-	Seed     uint64        `json:"seed"`        // of Poisson arrivals
+	Seed     uint64        `json:"seed"`        // seeds the Poisson arrivals
 }
 
 const (
@@ -106,7 +106,7 @@ type Result struct {
 	// FirstFailure is the error of the first failed request.
 	FirstFailure string `json:"first_failure,omitempty"`
 
-	PayloadBytes     uint64        `json:"payload_bytes"`     // of accepted sends
+	PayloadBytes     uint64        `json:"payload_bytes"`     // total over accepted sends
 	MeasuredAccepted uint64        `json:"measured_accepted"` // accepted during the measurement, with repetitions
 	MeasuredTime     time.Duration `json:"measured_ns"`
 	Began            clock.Moment  `json:"began"`

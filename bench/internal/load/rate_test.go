@@ -141,7 +141,7 @@ func TestPoissonGapsAreExponential(t *testing.T) {
 	mean := sum / n
 	variance := squares/n - mean*mean
 	if math.Abs(mean-1) > 0.01 || math.Abs(variance-1) > 0.03 || math.Abs(float64(shorter)/n-0.5) > 0.005 {
-		t.Errorf("gaps have a mean of %.4f and a variance of %.4f of the rate's, %.4f are below ln 2; want 1, 1, 0.5",
+		t.Errorf("gaps have normalized mean %.4f and variance %.4f, and %.4f are below ln 2; want 1, 1, 0.5",
 			mean, variance, float64(shorter)/n)
 	}
 	again := momentsOf(t, newSchedule(ConstantRate(rate), 0, 200*time.Second, 1, true, 7))

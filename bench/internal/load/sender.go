@@ -23,7 +23,7 @@ import (
 // generator competes for CPU with the measured system.
 type sender struct {
 	gen    *generator
-	target int    // of a direct POST
+	target int    // index of the target of a direct POST
 	url    string // to connect to
 
 	request, buffer []byte // the current request and its backing buffer

@@ -30,10 +30,10 @@ type Config struct {
 // A System is the subject of a round: an engine, a cluster, a forwarder or an external server.
 type System struct {
 	Name      string           // as in a report
-	URL       string           // of its API; empty for the direct POST
-	Keys      []string         // of its accounts
+	URL       string           // the API's URL; empty for the direct POST
+	Keys      []string         // the accounts' API keys
 	PID       int              // 0 unless the benchmark started the system
-	followers []int            // of the followers
+	followers []int            // the followers' process ids
 	cluster   *harness.Cluster // nil for other systems
 
 	// Profile, if not nil, writes a CPU profile of the next d to path.

@@ -24,7 +24,7 @@ import (
 
 // Options configure a Receiver.
 type Options struct {
-	// Run selects the marks to count. Any other request counts as a stranger.
+	// Run is the run number that payloads must carry. Other requests count as Strangers.
 	Run uint32
 	// Seed determines which requests fail under a failing behaviour.
 	Seed uint64
@@ -109,7 +109,7 @@ type Receiver struct {
 type Counters struct {
 	At clock.Moment `json:"at"`
 	Counts
-	Strangers uint64 `json:"strangers"`        // without a mark of the run
+	Strangers uint64 `json:"strangers"`        // requests that do not belong to this run
 	Open      int    `json:"open_connections"` // including parked connections
 	Lookups   uint64 `json:"lookups"`          // DNS queries
 }

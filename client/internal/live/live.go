@@ -32,7 +32,7 @@ const AdminToken = "admin-token-of-a-test"
 // A Server runs from Start to Close.
 type Server struct {
 	URL    string
-	APIKey string // of an account
+	APIKey string // an account's key
 	Secret string // its signing secret
 
 	dir       string

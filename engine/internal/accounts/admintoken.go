@@ -49,7 +49,7 @@ func (s *Service) bindOperatorKeys(ctx context.Context, term uint64, token strin
 		if sum, err := fingerprint(token, old.ID); err != nil || sum == old.Hash {
 			return err
 		}
-		// The old fingerprint goes last, so that the work resumes after a crash.
+		// The old fingerprint is deleted last, so that the work resumes after a crash.
 		keys := s.apiKeys(core.OperatorAccount)
 		for _, k := range append(keys, old) {
 			if err := s.core.Propose(ctx, term, command.AppendRevokeKey(nil, core.OperatorAccount, k.ID)); err != nil {

@@ -26,7 +26,7 @@ import (
 //   - While several accounts send, each holds at most an equal part of the units, or a quarter if
 //     that is more. This bounds how long it delays the others in the log and on the CPU.
 //   - The reserve is for accounts that hold less than an equal part. A light sender therefore
-//     enters immediately beside any number of heavy senders.
+//     enters immediately despite any number of heavy senders.
 //   - When the queue is full, the newest send of the account with the longest queue is refused.
 //
 // An account that sends alone can use all units but the reserve.
@@ -58,7 +58,7 @@ const (
 	gateWait = time.Second
 	// gateQueue is the number of queued sends allowed for each unit, across all accounts.
 	// With the defaults every API connection can wait. A waiting send costs no CPU, whereas a
-	// refused one comes back: with 4 here, 4,000 connections left almost none for deliveries.
+	// refused send is retried. With a value of 4, 4,000 connections starved deliveries of CPU.
 	gateQueue = 16
 	// gateReserve sets the size of the reserve: units/gateReserve.
 	gateReserve = 4

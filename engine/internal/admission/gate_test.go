@@ -177,7 +177,7 @@ func (c *crowd) empty() {
 	}
 }
 
-// Beside a heavy sender, other accounts enter immediately, and take turns when they must wait.
+// Despite a heavy sender, other accounts enter immediately, and take turns when they must wait.
 func TestAccountsShareTheGate(t *testing.T) {
 	const a, b, c = 1, 2, 3
 	synctest.Test(t, func(t *testing.T) {

@@ -66,7 +66,7 @@ func (s *Service) ChangesFlow(a account.ID, f *Flow) bool {
 type FlowChanges struct {
 	service  *Service
 	account  account.ID
-	term     uint64 // in which the changes are decided
+	term     uint64 // the term in which the changes are validated
 	locked   bool
 	settings map[uint64]lane.Setting // new values, by destination
 	created  int                     // number of flows that had no setting

@@ -26,7 +26,7 @@ type laneScan struct {
 	broken, paused, slow, failing int
 	top                           []topLane // largest backlog first, then longest due
 
-	dispatchLag time.Duration // of the oldest due delivery that waits for the server
+	dispatchLag time.Duration // delay of the oldest due delivery that waits for the server
 }
 
 // A topLane is a lane with pending deliveries.

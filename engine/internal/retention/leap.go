@@ -6,7 +6,7 @@ import "time"
 // retention pauses for leapHold so that the operator can correct the clock. A suspended machine
 // also triggers it, which is harmless.
 type leapGuard struct {
-	last  time.Time // time of the last check; initially that of the newest delivery
+	last  time.Time // time of the last check; initially the newest delivery's time
 	holds int       // remaining checks in which the clock is not trusted
 }
 

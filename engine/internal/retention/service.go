@@ -25,7 +25,7 @@ type Service struct {
 	periods Periods
 
 	guard    leapGuard
-	retained cutoffs     // of the last complete pass
+	retained cutoffs     // cutoffs used by the last complete pass
 	released state.Order // where ReleaseOrders resumes
 	sweeping chan struct{}
 }

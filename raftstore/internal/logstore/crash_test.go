@@ -157,7 +157,7 @@ func (p promise) check(fs vfs.FS) error {
 	case p.cut > 0 && last != p.cut-1 && last != p.acked:
 		return fmt.Errorf("the log ends with %d: half a suffix was deleted (%d to %d)", last, p.cut, p.acked)
 	case p.acked > 0 && first > max(p.low, 1):
-		return fmt.Errorf("the log begins with %d, needed are entries from %d", first, p.low)
+		return fmt.Errorf("the log begins with %d, want entries from %d", first, p.low)
 	}
 	for i := first; i <= last && i > 0; i++ {
 		var l raft.Log

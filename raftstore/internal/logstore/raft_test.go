@@ -162,7 +162,7 @@ func (c *trio) compare() {
 			rafttest.NoError(c.t, a.s.GetLog(i, &x))
 			rafttest.NoError(c.t, b.s.GetLog(i, &y))
 			if !reflect.DeepEqual(x, y) {
-				c.t.Errorf("entry %d of %s has term %d, that of %s term %d", i, a.id, x.Term, b.id, y.Term)
+				c.t.Errorf("entry %d of %s has term %d, but on %s it has term %d", i, a.id, x.Term, b.id, y.Term)
 			}
 		}
 	}

@@ -40,7 +40,7 @@ func TestStoredEntriesComeBack(t *testing.T) {
 			o.CacheBytes = cache
 			s := mustOpenStore(t, o)
 			var logs []*raft.Log
-			for i := uint64(1); i <= 7; i++ { // of every type, with and without bytes
+			for i := uint64(1); i <= 7; i++ { // entries of every type, with and without data
 				l := &raft.Log{Index: i, Term: 2 + i/4, Type: raft.LogType(i - 1)}
 				if i > 2 {
 					l.Data, l.Extensions = content(1, i, 20), content(2, i, 3)

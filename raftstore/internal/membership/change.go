@@ -213,7 +213,7 @@ func (m *Membership) transferFailed(id raft.ServerID) bool {
 	return ok && r.TransferFailed(id)
 }
 
-// alive counts the live voters, including this node and excluding the node without.
+// alive counts the live voters, including this node. It skips the voter whose id equals without.
 func (m *Membership) alive(c *configuration, without string) (n int) {
 	for _, s := range c.servers {
 		if id := string(s.ID); id != without && s.Suffrage == raft.Voter && (id == m.identity.NodeID() || m.isAlive(id)) {

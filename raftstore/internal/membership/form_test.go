@@ -44,7 +44,7 @@ func oneCluster(t *testing.T, founders []string, nodes ...*testNode) {
 			ids = append(ids, f.ID)
 		}
 		if first := nodes[0].identity.get(); s.ClusterID == "" || s.ClusterID != first.ClusterID || !slices.Equal(ids, founders) {
-			t.Errorf("node %s is of the cluster %q with %v, node %s of %q; want founders %v",
+			t.Errorf("node %s is in cluster %q with %v, node %s in %q; want founders %v",
 				s.NodeID, s.ClusterID, ids, first.NodeID, first.ClusterID, founders)
 		}
 	}
@@ -125,7 +125,7 @@ func TestNodesThatExpectDifferentNumbersFoundNothing(t *testing.T) {
 		for _, x := range []*testNode{a, b} {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 			if err := x.Form(ctx); !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("it formed: %v", err)
+				t.Errorf("Form returned %v, want a timeout", err)
 			}
 			cancel()
 		}

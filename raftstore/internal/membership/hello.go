@@ -32,7 +32,7 @@ type Hello struct {
 	Since     uint64 `json:"since,omitempty"` // index of the configuration that added the node
 	Lives     []Life `json:"lives"`           // incarnations, oldest first
 
-	LastIndex uint64 `json:"last_index,omitempty"` // of its log or its snapshot
+	LastIndex uint64 `json:"last_index,omitempty"` // last index in the node's log or snapshot
 	LastTerm  uint64 `json:"last_term,omitempty"`
 
 	Address string `json:"address"`       // for other nodes

@@ -72,7 +72,7 @@ func TestOpenIdentityRefusesUnusableDirectories(t *testing.T) {
 			before := rafttest.ReadFile(t, fs, "data/cluster/node.json")
 			_, err := OpenIdentity(fs, "data", c.id)
 			if c.kind == nil && err == nil {
-				t.Fatal("it was opened")
+				t.Fatal("the unusable directory was opened")
 			} else if c.kind != nil {
 				rafttest.ErrorContains(t, err, c.kind, c.words...)
 			}
@@ -96,7 +96,7 @@ func TestIdentityDamageIsDetected(t *testing.T) {
 			rafttest.NoError(t, replaceFile(fs, i.path, bad))
 			got, err := ReadIdentity(fs, "data")
 			if err == nil && !reflect.DeepEqual(got.record, i.record) {
-				t.Fatalf("byte %d xor %#x is not found: %+v", k, flip, got.record)
+				t.Fatalf("byte %d xor %#x was not detected: %+v", k, flip, got.record)
 			}
 			if err != nil {
 				found++
@@ -104,7 +104,7 @@ func TestIdentityDamageIsDetected(t *testing.T) {
 		}
 	}
 	if found < len(good) {
-		t.Errorf("only %d of %d flips were found", found, 3*len(good))
+		t.Errorf("only %d of %d flips were detected", found, 3*len(good))
 	}
 }
 

@@ -285,7 +285,7 @@ func TestANodeJoinsAndGetsAVote(t *testing.T) {
 					eventually(t, "a vote of n4 that "+q.id+" knows of", func() bool { return q.voterAt("n4", "a4") })
 				}
 				if s := p.identity.get(); s.ClusterID != ps[0].identity.ClusterID() || s.Since < 2 {
-					t.Errorf("n4 says that it is of %q since %d", s.ClusterID, s.Since)
+					t.Errorf("n4 reports membership of cluster %q since %d", s.ClusterID, s.Since)
 				}
 				// The node is still a member after a restart.
 				p.down(t)
@@ -442,7 +442,7 @@ func TestRemovingLeaderTransfersLeadership(t *testing.T) {
 		rafttest.ErrorContains(t, ps[0].Remove(t.Context(), ps[0].id, false), ErrNotLeading, "ask again")
 		rest := leaderFirst(t, ps)
 		if rest[0] == ps[0] {
-			t.Fatal("it still leads")
+			t.Fatal("the leader did not change")
 		}
 		awaitLiveVoters(t, rest[0], ps[0].id, 2)
 		rafttest.NoError(t, rest[0].Remove(t.Context(), ps[0].id, false))

@@ -34,7 +34,7 @@ type network struct {
 	cut   map[[2]string]bool // from, to
 	calls map[string]int     // by path
 
-	peers    []*peerNode                    // those with raft
+	peers    []*peerNode                    // the nodes that run raft
 	transmit func(ctx context.Context) bool // delays a message; returns false to drop it
 
 	rewrite func(from string, message []byte) []byte // optional; modifies messages in transit
@@ -231,7 +231,7 @@ func TestRestartedNodesAreTrusted(t *testing.T) {
 
 func TestOldCopiesAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
-		last uint64                                       // of the copy's log
+		last uint64                                       // last index of the copy's log
 		make func(t *testing.T, older, now vfs.FS) vfs.FS // returns the disk that must be refused
 	}{
 		"an older copy":            {20, func(_ *testing.T, older, _ vfs.FS) vfs.FS { return older }},
@@ -650,7 +650,7 @@ func TestAdjacentProtocolVersionsAreAdmitted(t *testing.T) {
 					var response joinResponse
 					rafttest.NoError(t, b.call(t.Context(), "a1", pathJoin, joinRequest{Hello: b.hello(), Token: "secret"}, &response))
 					if strings.Contains(response.Refused, "one release at a time") == meets || response.Final == meets {
-						t.Errorf("it asks to join and gets %+v", response)
+						t.Errorf("the join request got %+v", response)
 					}
 				})
 			})
@@ -699,7 +699,7 @@ func TestStartingNodeDoesNotReportEmptyLog(t *testing.T) {
 	b := n.startNode(vfs.NewMem(), "n2", "a2")
 	rafttest.NoError(t, b.identity.join("c", 1))
 	if r := a.sendHello(t.Context(), "a2"); r.err == nil || !strings.Contains(r.err.Error(), "starting") {
-		t.Errorf("it answered %+v", r)
+		t.Errorf("unexpected response %+v", r)
 	}
 }
 

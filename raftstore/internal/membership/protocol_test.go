@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The leader writes a new encoding only when every member has said that it reads it.
+// The leader writes a new encoding only when every member has reported support for it.
 func TestOldestProtocolIsThatOfTheLastNodeToBeUpgraded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)

@@ -257,6 +257,6 @@ func TestCertificateExpiresWithItsCA(t *testing.T) {
 	leaf := loadCA(t, dir).issue(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(1000 * time.Hour) }, "n1.harepost.internal").Leaf
 	ends, err := c.verify([]*x509.Certificate{leaf}, c.current.Load().roots, x509.ExtKeyUsageServerAuth)
 	if err != nil || ends.After(time.Now().Add(25*time.Hour)) {
-		t.Errorf("it ends %s, %v", ends, err)
+		t.Errorf("the certificate expires at %s, %v", ends, err)
 	}
 }

@@ -467,7 +467,7 @@ func TestInternalQueue(t *testing.T) {
 	p.callers++ // simulate a waiting call
 	c.mu.Unlock()
 	if _, _, err := post(t.Context(), c, o.address, "x"); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "1 calls wait") {
-		t.Errorf("one too many: %v", err)
+		t.Errorf("call over the waiter limit: %v", err)
 	}
 	c.removeCaller(o.address, p)
 	call() // waits until another call returns its connection
@@ -574,7 +574,7 @@ func TestInternalOutcomesAreTrue(t *testing.T) {
 					}
 					_, body, err := post(t.Context(), c, address, fmt.Sprintf("%d %s", i, strings.Repeat("x", size)))
 					if outcomes[i] = err; err == nil && body != strconv.Itoa(i) {
-						t.Errorf("request %d was answered %q", i, body)
+						t.Errorf("request %d got response %q", i, body)
 					}
 					ended <- struct{}{}
 				}
@@ -604,7 +604,7 @@ func TestInternalOutcomesAreTrue(t *testing.T) {
 			case err == nil:
 				answered++
 				if n != 1 {
-					t.Errorf("request %d was answered and handled %d times", i, n)
+					t.Errorf("request %d got a response and was handled %d times", i, n)
 				}
 			case errors.Is(err, ErrNotSent):
 				notSent++

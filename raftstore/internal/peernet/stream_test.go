@@ -360,7 +360,7 @@ func TestStreamChecksNodeIDOnlyForRaft(t *testing.T) {
 	}
 	defer c.Close()
 	if got := talk(t, c); got != "n2:hello" || PeerID(c) != "n1" {
-		t.Errorf("node %q answers %q", PeerID(c), got)
+		t.Errorf("node %q responded with %q", PeerID(c), got)
 	}
 	if _, err := n2.Dial(raft.ServerAddress(n1.Addr().String()), 10*time.Second); err == nil || !strings.Contains(err.Error(), `for node "n1" and not for "n3"`) {
 		t.Errorf("raft dial to the wrong node returned %v", err)
@@ -420,7 +420,7 @@ func TestStreamRefusesGarbage(t *testing.T) {
 			c.SetDeadline(time.Now().Add(10 * time.Second))
 			io.WriteString(c, garbage)
 			if text, err := io.ReadAll(c); errors.Is(err, os.ErrDeadlineExceeded) || bytes.Contains(text, []byte{accepted}) {
-				t.Errorf("%.10q was answered %q, %v", garbage, text, err)
+				t.Errorf("%.10q got response %q, %v", garbage, text, err)
 			}
 			c.Close()
 		}

@@ -110,7 +110,7 @@ func TestOnlyTheNewestIsKept(t *testing.T) {
 
 // The higher term wins over the higher index, including when a restart finds both snapshots.
 func TestAHigherTermIsNewer(t *testing.T) {
-	m, stream := leaderSnapshot(t) // of term 3
+	m, stream := leaderSnapshot(t) // taken in term 3
 	fs := vfs.NewMem()
 	s := openSnapshots(t, fs)
 	rafttest.NoError(t, s.Publish(130, 2, oneVoter, 1, 130))
@@ -489,7 +489,7 @@ func TestFailedCheckpointIsNotSent(t *testing.T) {
 			}
 		}
 		if calls != 1 {
-			t.Errorf("it was tried %d times", calls)
+			t.Errorf("%d calls, want 1", calls)
 		}
 		time.Sleep(checkpointPause)
 		result = nil

@@ -63,8 +63,8 @@ func TestForgedAnswersAreIgnored(t *testing.T) {
 	}
 }
 
-// A server that does not know EDNS0 is asked without it; one that echoes the
-// question in another case has still answered it.
+// The client retries without EDNS0 if the server does not support it. It accepts an answer that
+// echoes the question in a different letter case.
 func TestOldServers(t *testing.T) {
 	for _, rcode := range []int{dns.RcodeFormatError, dns.RcodeNotImplemented} {
 		s := harnesstest.NameServer(t)

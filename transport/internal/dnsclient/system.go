@@ -24,9 +24,9 @@ type systemConfig struct {
 
 	mu       sync.Mutex
 	checked  time.Time
-	stamps   [2]fileStamp // of resolvConf and hosts, as last read
+	stamps   [2]fileStamp // versions of resolvConf and hosts, as last read
 	nservers []string
-	suffixes []string // of resolv.conf's search list
+	suffixes []string // resolv.conf's search list
 	names    map[string][]netip.Addr
 }
 
@@ -34,7 +34,7 @@ const (
 	systemConfigAge = 5 * time.Second
 	maxServers      = 3       // as the C library
 	maxSearch       = 6       // as Kubernetes writes and the C library once allowed
-	maxHostsBytes   = 4 << 20 // of the hosts file
+	maxHostsBytes   = 4 << 20 // size limit for the hosts file
 )
 
 // A fileStamp identifies a version of a file.

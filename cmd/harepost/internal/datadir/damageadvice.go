@@ -15,7 +15,7 @@ func NameDamagedFile(err error) error {
 }
 
 // DamageAdvice returns the ways to recover from damage in a data directory, and what each loses.
-// onlyLog says that the state is not known to be damaged, so that salvage can help.
+// onlyLog means that the state is not known to be damaged, so that salvage can help.
 func DamageAdvice(dir string, onlyLog bool) string {
 	advice := "Keep the directory, and check the disk and the kernel's log. To recover:\n"
 	if Has(dir, Cluster) {

@@ -89,7 +89,8 @@ func (c *SalvageCmd) salvage(ctx context.Context) (report SalvageReport, err err
 func (c *SalvageCmd) fill(ctx context.Context, r restoration) (SalvageReport, error) {
 	report := SalvageReport{DataDir: r.dir}
 	disk := cancelableFS{osfile.FS, ctx}
-	// The log is applied in memory: on a full disk Pebble would wait for space, where a copy fails.
+	// Apply the log in memory and copy the result. On a full disk the copy fails, whereas Pebble
+	// would wait for space.
 	st, files, err := openStateInMemory(disk, c.Dir)
 	if err != nil {
 		return report, fmt.Errorf("%w\n%s", err, datadir.DamageAdvice(c.Dir, false))

@@ -83,7 +83,7 @@ func (db *DB) pauseAfterDamage() {
 	}
 }
 
-// compactionConcurrency allows one or two compactions beside the paused ones.
+// compactionConcurrency allows one or two compactions in addition to the paused ones.
 func (db *DB) compactionConcurrency() (lower, upper int) {
 	paused := int(db.damage.paused.Load())
 	return 1 + paused, 2 + paused
