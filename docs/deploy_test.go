@@ -131,7 +131,7 @@ var (
 	alertRow  = regexp.MustCompile(`(?m)^\| (Harepost\w+) \| \S`)
 )
 
-// TestAlertTable checks that operating.md has instructions for exactly the alerts that exist.
+// TestAlertTable checks that monitor.md has instructions for exactly the alerts that exist.
 func TestAlertTable(t *testing.T) {
 	names := func(file string, re *regexp.Regexp) map[string]bool {
 		t.Helper()
@@ -145,15 +145,15 @@ func TestAlertTable(t *testing.T) {
 		}
 		return names
 	}
-	alerts, rows := names(filepath.Join("..", "deploy", "prometheus", "rules.yml"), alertName), names("operating.md", alertRow)
+	alerts, rows := names(filepath.Join("..", "deploy", "prometheus", "rules.yml"), alertName), names("monitor.md", alertRow)
 	for name := range alerts {
 		if !rows[name] {
-			t.Errorf("operating.md does not say what to do about %s", name)
+			t.Errorf("monitor.md does not say what to do about %s", name)
 		}
 	}
 	for name := range rows {
 		if !alerts[name] {
-			t.Errorf("%s is in operating.md but not in rules.yml", name)
+			t.Errorf("%s is in monitor.md but not in rules.yml", name)
 		}
 	}
 	if len(alerts) < 5 {

@@ -18,7 +18,7 @@ var (
 // A flag is a flag's environment variable and default value.
 type flag struct{ env, value string }
 
-// TestFlagTable checks that the table in operating.md has the same flags, variables and defaults as
+// TestFlagTable checks that the table in configure.md has the same flags, variables and defaults as
 // `harepost serve --help`.
 func TestFlagTable(t *testing.T) {
 	help, err := exec.CommandContext(t.Context(), harepost, "serve", "--help").Output()
@@ -43,7 +43,7 @@ func TestFlagTable(t *testing.T) {
 		}
 		want[name] = flag{env[1], value}
 	}
-	text, err := os.ReadFile("operating.md")
+	text, err := os.ReadFile("configure.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,12 +53,12 @@ func TestFlagTable(t *testing.T) {
 	}
 	for name, w := range want {
 		if g, ok := got[name]; !ok || g != w {
-			t.Errorf("--%s: operating.md has %q, the help %q", name, g, w)
+			t.Errorf("--%s: configure.md has %q, the help %q", name, g, w)
 		}
 	}
 	for name := range got {
 		if _, ok := want[name]; !ok {
-			t.Errorf("--%s is in operating.md and not in the help", name)
+			t.Errorf("--%s is in configure.md and not in the help", name)
 		}
 	}
 	if len(want) < 10 {

@@ -8,13 +8,13 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// operating.md must show the correct id of the operator's account.
+// monitor.md must show the correct id of the operator's account.
 func TestOperatorAccount(t *testing.T) {
-	text, err := os.ReadFile("operating.md")
+	text, err := os.ReadFile("monitor.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if id := "`" + engine.OperatorAccount.String() + "`"; !strings.Contains(string(text), id) {
-		t.Errorf("operating.md does not name the operator's account, %s", id)
+		t.Errorf("monitor.md does not name the operator's account, %s", id)
 	}
 }

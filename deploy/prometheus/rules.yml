@@ -1,5 +1,5 @@
 # Urgent and non-urgent alerts for one job named harepost, which is one server or one
-# cluster. docs/operating.md explains how to respond to each.
+# cluster. docs/monitor.md explains how to respond to each.
 # Unit tests: promtool test rules tests/*.yml
 groups:
   - name: harepost
