@@ -135,7 +135,7 @@ func TestGoCompiles(t *testing.T) {
 
 // TestLinks checks that relative links point to existing files and headings.
 func TestLinks(t *testing.T) {
-	for _, file := range documents(t) {
+	for _, file := range append(documents(t), filepath.Join("..", "ARCHITECTURE.md")) {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
