@@ -301,21 +301,19 @@ func (c *InternalClient) put(p *addressPool, conn *peerConn) bool {
 
 // sweepIdle closes expired idle connections and schedules the next sweep.
 func (c *InternalClient) sweepIdle() {
-	expired, next := c.removeExpired(time.Now())
-	closeIdle(expired)
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	expired, next := c.removeExpiredLocked(time.Now())
 	c.sweep = nil
 	if next > 0 && !c.closed {
 		c.sweep = time.AfterFunc(next, c.sweepIdle)
 	}
+	c.mu.Unlock()
+	closeIdle(expired)
 }
 
-// removeExpired removes the connections that have been idle too long. next is the time until
+// removeExpiredLocked removes connections that have been idle too long. next is the time until
 // another expires, or 0 if none is idle.
-func (c *InternalClient) removeExpired(now time.Time) (expired []idleConn, next time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (c *InternalClient) removeExpiredLocked(now time.Time) (expired []idleConn, next time.Duration) {
 	for address, p := range c.pools {
 		n := 0
 		for n < len(p.idle) && now.Sub(p.idle[n].since) >= c.o.IdleDuration {
