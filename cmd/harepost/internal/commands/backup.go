@@ -30,10 +30,6 @@ func (c *BackupCmd) Help() string {
 --timeout limits the wait for the backup to start, not the transfer.
 
 Protect a backup as you protect the data directory. If the server uses --encryption-key-file, the backup is encrypted too and does not contain the key file. Keep that file in a separate, safe place.`
-	// go:DEL
-	// go:DEL
-	// go:DEL
-	// go:DEL
 }
 
 // Run takes the backup.

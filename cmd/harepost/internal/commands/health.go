@@ -30,8 +30,6 @@ func (c *HealthCmd) Help() string {
 	return `Requests GET /readyz, which needs no key. Exits with status 0 if the server is ready and 1 otherwise, as container runtimes expect. A server that refuses sends because its storage is full still counts as ready; the output says so.
 
 Without --url, checks the local server and skips certificate verification, because the certificate is issued for its public name and the request contains no secret. If the server's address comes from flags or a config file, use --url.`
-	// go:DEL
-	// go:DEL
 }
 
 // maxHealthBytes is larger than any /readyz response.

@@ -47,11 +47,6 @@ func (c *Cmd) Help() string {
 Requests with a simulated failure are not forwarded.
 
 With --secret, exits with status 1 if any request had a missing or invalid signature, so "harepost listen --count 1 --secret ..." works as a test.`
-	// go:DEL
-	// go:DEL
-	// go:DEL
-	// go:DEL
-	// go:DEL
 }
 
 // Validate rejects out-of-range and conflicting flags.

@@ -85,8 +85,6 @@ func (c *ClusterRecoverCmd) Help() string {
 	return `Use this only if a majority of the nodes is permanently lost: entries that this node has not received are lost too. Copy the data directory first.
 
 If several nodes survive, run the command on each with the same --peers FILE; the most up-to-date node becomes the leader. The cluster gets a new id, so other nodes of the old cluster must rejoin with an empty directory. If the command is interrupted, run it again.`
-	// go:DEL
-	// go:DEL
 }
 
 // A RecoverReport is the output of recover --json.

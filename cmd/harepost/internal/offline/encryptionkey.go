@@ -24,11 +24,6 @@ func (c *EncryptionKeyCmd) Help() string {
     harepost serve --encryption-key-file keys ...
 
 To rotate, add a new key as the first line and restart the server. After it has started you can remove the older lines, but keep a copy for older backups. Never rename a key.`
-	// go:DEL
-	// go:DEL
-	// go:DEL
-	// go:DEL
-	// go:DEL
 }
 
 // Run prints a new key's line.

@@ -29,8 +29,6 @@ func (c *RestoreCmd) Help() string {
 	return `The data appears in DIR only after the whole backup has been unpacked, verified and synced to disk. Until then it is staged in DIR/.restoring if DIR exists, or else in DIR.restoring. If a restore is interrupted, run it again; a server does not start on an incomplete restore.
 
 Run restore as the server's user. Then run "harepost serve --data-dir DIR", with the original --encryption-key-file if there was one. Deliveries that were pending at the time of the backup are sent again.`
-	// go:DEL
-	// go:DEL
 }
 
 // Run creates a data directory from the backup.

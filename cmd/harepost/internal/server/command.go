@@ -102,12 +102,6 @@ SIGTERM or SIGINT shuts the server down gracefully with status 0. A second signa
 SIGHUP reloads certificates, CAs, tokens and the events secret from their files. On a terminal it stops the server.
 
 GOGC and GOMEMLIMIT work as in any Go program.`
-	// go:DEL
-	// go:DEL
-	// go:DEL
-	// go:DEL
-	// go:DEL
-	// go:DEL
 }
 
 // Run serves until it is interrupted or the storage fails.
