@@ -44,8 +44,9 @@ type flight struct {
 	began   time.Time
 }
 
-// Defaults for Config, as measured (bench/RESULTS.md, "Three nodes"). The leader's disk writes one
-// entry while the followers write another. More entries in flight would only be smaller.
+// Defaults for Config. The leader's disk writes one entry while the followers write another. More
+// entries in flight would only be smaller: in "harepost bench cluster", four were no faster than
+// two, and entry sizes from 16 KiB to 2 MiB made no difference.
 const (
 	DefaultEntryBytes      = 512 << 10
 	DefaultEntriesInFlight = 2

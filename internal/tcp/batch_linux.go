@@ -21,7 +21,7 @@ const (
 // A Batcher collects small writes of many connections and sends them back to back.
 //
 // Sending one message between the handling of two requests runs the kernel's TCP code with
-// cold CPU caches. Sending many in a row saves a busy server a tenth of its CPU time.
+// cold CPU caches. Sending many in a row saves a busy server 5 to 10 % of its CPU time.
 //
 // There is no timer. A batch is sent when it is full, or by a short-lived goroutine that first
 // lets the other runnable goroutines add their writes. The zero value is ready to use.
