@@ -30,7 +30,7 @@ type committer struct {
 const commitsAhead = 4
 
 // errLost is the result of a command that may or may not be committed by the next leader.
-var errLost = fmt.Errorf("%w: this node does not lead any more; try again, with an idempotency key if it must not be done twice", ErrUnknown)
+var errLost = fmt.Errorf("%w: this node is no longer the leader; retry, with an idempotency key to prevent a duplicate", ErrUnknown)
 
 func (c *committer) init(e *Engine) {
 	c.engine = e

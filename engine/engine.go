@@ -313,7 +313,7 @@ func (e *Engine) flushAtClose() error {
 	defer cancel()
 	err := e.state().FlushContext(ctx)
 	if ctx.Err() != nil {
-		e.opts.Logger.Warn("the state is not flushed in time, the next start replays the log", "no_space", e.state().NoSpace() != nil)
+		e.opts.Logger.Warn("flushing the state timed out, the next start replays the log", "no_space", e.state().NoSpace() != nil)
 		return nil
 	}
 	return err

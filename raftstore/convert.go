@@ -50,7 +50,7 @@ func (r *Rebase) run(ctx context.Context) (Rebased, error) {
 		return Rebased{}, err
 	}
 	if durable < applied || low <= applied {
-		return Rebased{}, fmt.Errorf("the state is durable up to %d and needs the log from %d, not up to %d", durable, low, applied)
+		return Rebased{}, fmt.Errorf("the state is durable up to %d and needs the log from %d, but must be complete up to %d", durable, low, applied)
 	}
 	end, err := r.end(durable)
 	if err != nil || end.Index == 0 {
@@ -166,7 +166,7 @@ func mayDetach(fs vfs.FS, dir, walDir, stateDir string, force bool) error {
 	}
 	s := membership.RecordOf(i)
 	pending := func(what string) error {
-		return fmt.Errorf("%w: in %s %s: start it as node %s of its cluster once, and stop it, before it is detached", ErrIdentity, dir, what, s.NodeID)
+		return fmt.Errorf("%w: %s: %s: start it once as node %s of its cluster, stop it, then detach it", ErrIdentity, dir, what, s.NodeID)
 	}
 	if s.Recover != nil {
 		return fmt.Errorf("%w: `harepost cluster recover` was interrupted in %s: run it again first", ErrIdentity, dir)

@@ -122,7 +122,7 @@ func (s *ownSnapshot) Persist(sink raft.SnapshotSink) error {
 	defer cancel()
 	applied, low, err := s.machine.Flush(ctx)
 	if err == nil && (applied < s.applied || low <= s.applied) {
-		err = fmt.Errorf("raftstore: the state is durable up to %d and needs the log from %d, not up to %d", applied, low, s.applied)
+		err = fmt.Errorf("raftstore: the state is durable up to %d and needs the log from %d, but must be complete up to %d", applied, low, s.applied)
 	}
 	if err != nil {
 		return errors.Join(err, sink.Cancel())

@@ -236,7 +236,7 @@ func (n *Node) checkConsistency() error {
 	}
 	switch {
 	case ok && applied < newest.Applied && (first > applied+1 || last < newest.Applied):
-		return fmt.Errorf("raftstore: the newest snapshot requires index %d, but the log ends at %d and the state at %d: they are older. Remove this node from the cluster, empty its directory and let it join again", newest.Applied, last, applied)
+		return fmt.Errorf("raftstore: the newest snapshot requires index %d, but the log ends at %d and the state at %d: both are older than the snapshot. Remove this node from the cluster, empty its directory and let it join again", newest.Applied, last, applied)
 	case first > covered+1:
 		return fmt.Errorf("raftstore: the log begins at %d and the state ends at %d: entries are missing. Remove this node from the cluster, empty its directory and let it join again", first, applied)
 	case applied > max(last, newest.Index, newest.Applied):

@@ -73,7 +73,7 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 	case me.Unusable != "":
 		return r, fmt.Errorf("%w: %s: %s", ErrIdentity, o.Dir, me.Unusable)
 	case me.ClusterID == "" || me.Founders != nil || me.Convert:
-		return r, fmt.Errorf("%w: there is nothing to recover in %s, its cluster was not made yet", ErrIdentity, o.Dir)
+		return r, fmt.Errorf("%w: there is nothing to recover in %s, its cluster has not been founded yet", ErrIdentity, o.Dir)
 	}
 	walDir := o.FS.PathJoin(o.Dir, "wal")
 	servers, err := o.servers(me.Recover)
@@ -133,7 +133,7 @@ func (o *RecoverOptions) servers(begun *membership.Recovery) ([]Server, error) {
 				return []Server{{ID: o.NodeID, Address: string(s.Address)}}, nil
 			}
 		}
-		return nil, fmt.Errorf("%w: node %s is not in the last configuration of its log: name it, and its address, in a file of --peers", ErrIdentity, o.NodeID)
+		return nil, fmt.Errorf("%w: node %s is not in the last configuration of its log: list its id and address in the --peers file", ErrIdentity, o.NodeID)
 	}
 	slices.SortFunc(list, func(a, b Server) int { return cmp.Compare(a.ID, b.ID) })
 	self := false
@@ -152,7 +152,7 @@ func (o *RecoverOptions) servers(begun *membership.Recovery) ([]Server, error) {
 		self = self || s.ID == o.NodeID && !s.NonVoter
 	}
 	if !self {
-		return nil, fmt.Errorf("raftstore: --peers: node %s, whose directory this is, is not in it as a voter", o.NodeID)
+		return nil, fmt.Errorf("raftstore: --peers: the file must list node %s, which owns this directory, as a voter", o.NodeID)
 	}
 	return list, nil
 }
@@ -192,7 +192,7 @@ func (r *Recovered) rebase(ctx context.Context, o *RecoverOptions, mark func() e
 		}
 		b := Rebase{Machine: m, Store: replica.store, Snapshots: replica.snapshots, Configuration: serversConfiguration(r.Servers)}
 		if r.Rebased, err = b.run(ctx); err == nil && r.Index == 0 {
-			err = errors.New("there is nothing in its log, no snapshot and no state")
+			err = errors.New("the node has no log entries, no snapshot and no state")
 		}
 		return err
 	}

@@ -116,7 +116,7 @@ func (n *Node) transfer(id raft.ServerID, address raft.ServerAddress) error {
 	// raft refuses entries during a transfer. If it refused an attempt's record and this node
 	// stayed the leader, that delivery would not be retried.
 	if !n.batcher.hold(drainTimeout) {
-		return errors.New("raftstore: transfer: entries are on their way for too long; try again")
+		return errors.New("raftstore: transfer: timed out waiting for the entries in flight; try again")
 	}
 	defer n.batcher.release()
 	var f raft.Future

@@ -76,7 +76,7 @@ func refuse(rpc *raft.RPC, err error) {
 }
 
 // errNoVote refuses a vote request that arrives just after a start. The candidate retries.
-var errNoVote = errors.New("raftstore: this node has just started, and may have told a leader before that it follows")
+var errNoVote = errors.New("raftstore: vote refused: this node has just started, and a leader may still rely on its last heartbeat response")
 
 func (t *trackingTransport) checkRequest(rpc *raft.RPC) error {
 	switch rpc.Command.(type) {

@@ -30,14 +30,14 @@ func ParseProxy(raw string) (*Proxy, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" {
 		// Do not quote the input: any part of a malformed URL may be the password.
-		return nil, errors.New("is not a proxy's URL, as http://user:password@proxy.example.com:3128 is; special characters in the user name and password have to be percent-encoded")
+		return nil, errors.New("is not a proxy URL like http://user:password@proxy.example.com:3128; special characters in the user name and password must be percent-encoded")
 	}
 	shown := u.Scheme + "://" + u.Host
 	if u.Scheme != "http" {
 		return nil, fmt.Errorf("%q is not an http:// URL; an HTTP proxy with CONNECT is used for https targets too", shown)
 	}
 	if port, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || port == 0 {
-		return nil, fmt.Errorf("%q has no port, as in http://proxy.example.com:3128", shown)
+		return nil, fmt.Errorf("%q has no port: use a URL like http://proxy.example.com:3128", shown)
 	}
 	p := &Proxy{address: u.Host}
 	if u.User != nil {

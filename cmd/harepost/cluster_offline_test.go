@@ -49,7 +49,7 @@ func TestOfflineClusterCommandsRefuse(t *testing.T) {
 		{[]string{"detach"}, exit.Usage, "--data-dir"},
 		{[]string{"recover", "--data-dir", single, "--node-id", "n1"}, exit.Failed, "not the directory of a node of a cluster"},
 		{[]string{"recover", "--data-dir", founding, "--node-id", "n2"}, exit.Failed, `belongs to node "n1"`},
-		{[]string{"recover", "--data-dir", founding, "--node-id", "n1"}, exit.Failed, "its cluster was not made yet"},
+		{[]string{"recover", "--data-dir", founding, "--node-id", "n1"}, exit.Failed, "its cluster has not been founded yet"},
 		{[]string{"recover", "--data-dir", founding, "--node-id", "n1", "--peers", peers}, exit.Usage, "names no node"},
 		{[]string{"recover", "--data-dir", founding, "--node-id", "n1", "--peers", peers + "x"}, exit.Usage, "no such file"},
 	} {

@@ -170,7 +170,7 @@ func TestClusterRefusesWrongNodes(t *testing.T) {
 		defer n3.Kill()
 		until(t, "the node names the other cluster", func() (bool, string) {
 			text := n3.logs()
-			return strings.Contains(text, "is of the cluster") && strings.Contains(text, "correct --join"), text
+			return strings.Contains(text, "belongs to the cluster") && strings.Contains(text, "correct --join"), text
 		})
 	})
 	// knows waits until the leader lists the current addresses of nodes.

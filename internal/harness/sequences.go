@@ -82,7 +82,7 @@ func (s Sequences) MarshalText() ([]byte, error) {
 // UnmarshalText is the inverse of MarshalText.
 func (s *Sequences) UnmarshalText(text []byte) error {
 	if len(text)%hexDigits != 0 || len(text) > MaxSequence/64*hexDigits {
-		return fmt.Errorf("harness: a set of %d hexadecimal digits", len(text))
+		return fmt.Errorf("harness: a sequence set has an invalid length of %d hexadecimal digits", len(text))
 	}
 	*s = make(Sequences, len(text)/hexDigits)
 	for i := range *s {

@@ -34,7 +34,7 @@ func NewPager(s *System) (*Pager, error) {
 		url:  s.URL, key: s.Keys[0],
 	}
 	if _, _, err := p.get("/readyz"); err != nil {
-		return nil, fmt.Errorf("connect for pages: %w", err)
+		return nil, fmt.Errorf("connect to list deliveries: %w", err)
 	}
 	return p, nil
 }
@@ -103,7 +103,7 @@ func (p *Pager) CursorBefore(at time.Time) (string, error) {
 		return "", fmt.Errorf("find an older page: %w", err)
 	}
 	if page.NextCursor == nil {
-		return "", fmt.Errorf("find an older page: none before that of %s", at)
+		return "", fmt.Errorf("find an older page: the deliveries accepted before %s fill only one page", at)
 	}
 	return *page.NextCursor, nil
 }

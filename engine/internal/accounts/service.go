@@ -127,7 +127,7 @@ func (s *Service) ChangeAccount(ctx context.Context, id account.ID, c AccountCha
 		}
 		if c.RatePerMinute != nil {
 			if *c.RatePerMinute < account.NoRateLimit || *c.RatePerMinute > admission.MaxRatePerMinute {
-				return a, fmt.Errorf("engine: a rate of %d a minute is not within %d and %d", *c.RatePerMinute, account.NoRateLimit, admission.MaxRatePerMinute)
+				return a, fmt.Errorf("engine: a rate of %d a minute is not between %d and %d", *c.RatePerMinute, account.NoRateLimit, admission.MaxRatePerMinute)
 			}
 			a.RatePerMinute = *c.RatePerMinute
 		}

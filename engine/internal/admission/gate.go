@@ -181,7 +181,7 @@ func (g *Gate) wait(ctx context.Context, w *queuedSend) (Permit, error) {
 	case admitted := <-w.admitted:
 		return w.outcome(admitted)
 	case <-timeout.C:
-		err = fmt.Errorf("%w: no turn within %s", core.ErrOverloaded, gateWait)
+		err = fmt.Errorf("%w: not admitted within %s", core.ErrOverloaded, gateWait)
 	case <-ctx.Done():
 		err = fmt.Errorf("%w: %w", core.ErrOverloaded, ctx.Err())
 	}

@@ -33,7 +33,7 @@ type queuedSend struct {
 // outcome converts the gate's decision into the result of Enter.
 func (w *queuedSend) outcome(admitted bool) (Permit, error) {
 	if !admitted {
-		return Permit{}, fmt.Errorf("%w: too many sends of the account wait to be accepted", core.ErrOverloaded)
+		return Permit{}, fmt.Errorf("%w: the account has too many sends waiting for admission", core.ErrOverloaded)
 	}
 	return Permit{share: w.share, units: w.units, Waited: true}, nil
 }
@@ -120,7 +120,7 @@ func (g *Gate) queueFull(queued int) error {
 	if g.waiting < g.maxWaiting || g.longest().length > queued+1 {
 		return nil
 	}
-	return fmt.Errorf("%w: %d sends wait to be accepted, %d of them the account's", core.ErrOverloaded, g.waiting, queued)
+	return fmt.Errorf("%w: %d sends are waiting for admission, %d of them from this account", core.ErrOverloaded, g.waiting, queued)
 }
 
 // Refusal returns an error if Enter would refuse any send of the account immediately.

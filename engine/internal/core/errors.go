@@ -8,7 +8,7 @@ var (
 	ErrUnauthorized = errors.New("invalid API key")
 	ErrOverloaded   = errors.New("overloaded")
 	ErrUnknown      = errors.New("outcome unknown")
-	ErrNotLeader    = errors.New("another node leads")
+	ErrNotLeader    = errors.New("another node is the leader")
 	ErrClosed       = errors.New("engine is closed")
 	ErrTooMany      = errors.New("too many")
 	ErrSuspended    = errors.New("account is suspended")
@@ -16,7 +16,7 @@ var (
 	ErrFinished     = errors.New("already finished")
 	ErrPayloadGone  = errors.New("payload is no longer kept")
 
-	ErrTooLarge      = errors.New("larger than the log takes")
+	ErrTooLarge      = errors.New("too large for the log")
 	ErrStorageFull   = errors.New("storage limit reached")
 	ErrBackupRunning = errors.New("a backup is already running")
 )

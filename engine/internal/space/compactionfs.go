@@ -25,7 +25,7 @@ func LimitCompactions(fs vfs.FS, minFree int64) vfs.FS { return compactionFS{fs,
 func (fs compactionFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if category == compactionWrites {
 		if usage, err := fs.GetDiskUsage(fs.PathDir(name)); err == nil && usage.AvailBytes < uint64(fs.minFree) {
-			return nil, fmt.Errorf("a compaction waits, because %d bytes are free and %d are kept for the log: %w",
+			return nil, fmt.Errorf("compaction delayed: %d bytes are free and %d are reserved for the log: %w",
 				usage.AvailBytes, fs.minFree, syscall.ENOSPC)
 		}
 	}

@@ -97,7 +97,7 @@ func (m *Monitor) measure() error {
 		want += m.reserve / 4
 	}
 	if free < want {
-		return fmt.Errorf("%d bytes are free and %d must be, %d of them to finish the pending deliveries: %w",
+		return fmt.Errorf("%d bytes are free but %d are required, %d of them to finish the pending deliveries: %w",
 			free, want, forPending, syscall.ENOSPC)
 	}
 	return nil

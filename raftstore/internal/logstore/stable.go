@@ -120,7 +120,7 @@ func takeBytes(b []byte, maxBytes uint64) (value, rest []byte, err error) {
 // see the package comment.
 func (s *Store) Set(key, value []byte) error {
 	if len(key) == 0 || len(key) > MaxKeyBytes || len(value) > MaxValueBytes {
-		return fmt.Errorf("raftstore: set %.64q: %d bytes of key and %d of value, 1 to %d and at most %d are possible",
+		return fmt.Errorf("raftstore: set %.64q: the key has %d bytes and the value %d, want 1 to %d for the key and at most %d for the value",
 			key, len(key), len(value), MaxKeyBytes, MaxValueBytes)
 	}
 	refused, failed := s.set(string(key), append([]byte{}, value...))

@@ -16,7 +16,7 @@ var (
 	// ErrNoMember means that no member has the id.
 	ErrNoMember = errors.New("no such member")
 	// ErrNotLeading means that this node is not the leader. Send the request to the leader.
-	ErrNotLeading = errors.New("this node does not lead")
+	ErrNotLeading = errors.New("this node is not the leader")
 	// ErrUnsafe means that the cluster would lose its majority.
 	ErrUnsafe = errors.New("the cluster would be left without a majority")
 	// ErrNoHeir means that the requested node cannot become the leader, or that no node can.
@@ -108,7 +108,7 @@ func (m *Membership) Remove(ctx context.Context, id string, force bool) error {
 		if err := m.transfer(ctx, r, &c, ""); err != nil {
 			return err
 		}
-		return fmt.Errorf("%w: node %s was to remove itself and has handed over: ask again", ErrNotLeading, id)
+		return fmt.Errorf("%w: node %s transferred the leadership so that it can be removed: repeat the request", ErrNotLeading, id)
 	}
 	f := r.RemoveServer(s.ID, c.index, m.o.ChangeTimeout)
 	if err := await(ctx, f); err != nil {

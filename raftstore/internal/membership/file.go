@@ -74,7 +74,7 @@ func readChecked(fs vfs.FS, path string, version int, content any) (ok bool, err
 	}
 	sum, err := contentSum(s.Content)
 	if err == nil && (sum != s.CRC32C || s.Version < 1) {
-		err = fmt.Errorf("its checksum is %s, the file says %q", sum, s.CRC32C)
+		err = fmt.Errorf("its checksum is %s, but the stored checksum is %q", sum, s.CRC32C)
 	}
 	if err == nil {
 		err = json.Unmarshal(s.Content, content)

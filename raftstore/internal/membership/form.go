@@ -185,7 +185,7 @@ func (f *formation) coordinate(ctx context.Context, me *Record, others map[strin
 		if a.Promised {
 			continue
 		}
-		f.logWaiting("node %s does not take part: %s", founder.ID, a.Why)
+		f.logWaiting("node %s declined to found the cluster: %s", founder.ID, a.Why)
 		if a.To == "" || a.To < me.NodeID {
 			return m.identity.release(p)
 		}
@@ -251,7 +251,7 @@ func (m *Membership) handlePromise(r *promiseRequest) (promiseResponse, error) {
 	case r.Hello.NodeID != p.Coordinator.ID || r.Hello.Directory != p.Coordinator.Directory || len(p.ClusterID) != len(randomID()):
 		return promiseResponse{}, &badRequest{fmt.Errorf("raftstore: the proposal is not from node %s", r.Hello.NodeID)}
 	case !slices.Contains(p.Founders, mine):
-		return promiseResponse{Why: fmt.Sprintf("the proposal is not about node %s at %s", me.NodeID, m.o.Address)}, nil
+		return promiseResponse{Why: fmt.Sprintf("the proposal does not include node %s at %s", me.NodeID, m.o.Address)}, nil
 	case me.ClusterID == p.ClusterID, me.Promise.same(p):
 		return promiseResponse{Promised: true}, nil
 	case me.ClusterID != "":
@@ -270,7 +270,7 @@ func (m *Membership) handlePromise(r *promiseRequest) (promiseResponse, error) {
 		case old.Coordinator.Directory == p.Coordinator.Directory && old.Number < p.Number: // replaced by its coordinator
 		case old.Coordinator.Directory == s.Directory && p.Coordinator.ID < s.NodeID: // this node yields
 		default:
-			a = promiseResponse{Why: fmt.Sprintf("it takes part in the cluster that node %s founds", old.Coordinator.ID), To: old.Coordinator.ID}
+			a = promiseResponse{Why: fmt.Sprintf("it has promised to join the cluster that node %s is founding", old.Coordinator.ID), To: old.Coordinator.ID}
 			return errSuperseded
 		}
 		s.Promise = p

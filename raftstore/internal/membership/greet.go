@@ -232,7 +232,7 @@ func (m *Membership) warn(message string, r *helloResult, why string) {
 // markRemoved durably records that the node was removed, and returns the error to exit with.
 func (m *Membership) markRemoved(by string) error {
 	id := m.identity.NodeID()
-	why := fmt.Sprintf("node %s was removed from the cluster (node %s knows). To have it back, empty its directory and start it with --join", id, by)
+	why := fmt.Sprintf("node %s was removed from the cluster (reported by node %s). To add it again, empty its directory and start it with --join", id, by)
 	return errors.Join(fmt.Errorf("%w: %s", ErrRefused, why), m.identity.markUnusable(why))
 }
 

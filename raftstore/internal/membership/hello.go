@@ -62,7 +62,7 @@ func (h *Hello) check() error {
 		return err
 	}
 	if h.Directory == "" || len(h.Lives) == 0 || len(h.Lives) > maxIncarnations || h.Address == "" || h.incarnation().ID == "" {
-		return errors.New("raftstore: the hello says not who it is from")
+		return errors.New("raftstore: the hello does not identify its sender")
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ type HelloAnswer struct {
 	Configuration uint64 `json:"configuration,omitempty"`
 }
 
-const staleDirectoryFormat = "%s: node %s knows that its log went to %d and its life was number %d. Its directory is an older copy, or was emptied: " +
+const staleDirectoryFormat = "%s: node %s recorded that its log reached index %d and its incarnation was %d. Its directory is an older copy, or was emptied: " +
 	"run `harepost cluster remove %s` on another node, empty the directory and start it with --join"
 
 // verify returns the reason to refuse h, or nil. It changes nothing and calls no other node.
@@ -105,7 +105,7 @@ func (m *Membership) verify(h *Hello) *Refusal {
 	me := m.identity.get()
 	switch {
 	case h.Protocol < Protocol-1 || h.Protocol > Protocol+1:
-		return &Refusal{Why: fmt.Sprintf("node %s runs version %s (protocol %d) and node %s version %s (protocol %d): upgrade one release at a time, all nodes before the next",
+		return &Refusal{Why: fmt.Sprintf("node %s runs version %s (protocol %d) and node %s version %s (protocol %d): upgrade one release at a time, and finish all nodes before the next release",
 			h.NodeID, h.Version, h.Protocol, me.NodeID, m.o.Version, Protocol)}
 	case h.NodeID == me.NodeID && h.ClusterID == "" && me.ClusterID != "":
 		return idTaken(h.NodeID, m.o.Address, h.Address, hasEmptyDirectory)
@@ -117,10 +117,10 @@ func (m *Membership) verify(h *Hello) *Refusal {
 	case h.ClusterID == "" || me.ClusterID == "":
 		return nil
 	case h.ClusterID != me.ClusterID:
-		return &Refusal{Why: fmt.Sprintf("node %s at %s is of the cluster %s, node %s of %s: correct --join; where the cluster was recovered or restored meanwhile, empty the directory of the node that is still of the former one",
+		return &Refusal{Why: fmt.Sprintf("node %s at %s belongs to the cluster %s, but node %s to %s: correct --join; if the cluster was recovered or restored, empty the directory of the node that still belongs to the old cluster",
 			h.NodeID, h.Address, h.ClusterID, me.NodeID, me.ClusterID)}
 	case h.Address == m.o.Address:
-		return &Refusal{Why: fmt.Sprintf("the nodes %s and %s both say that they are at %s: correct --cluster-advertise", h.NodeID, me.NodeID, h.Address)}
+		return &Refusal{Why: fmt.Sprintf("the nodes %s and %s both advertise %s: correct --cluster-advertise", h.NodeID, me.NodeID, h.Address)}
 	}
 	return m.verifyHistory(h, me.NodeID)
 }
@@ -183,12 +183,12 @@ func (m *Membership) checkAddress(ctx context.Context, h *Hello) *Refusal {
 	if reachable && other.NodeID == h.NodeID && other.incarnation() == h.incarnation() {
 		return nil
 	}
-	answers := "nobody answers"
+	occupant := "no node responds"
 	if reachable {
-		answers = fmt.Sprintf("node %s answers", other.NodeID)
+		occupant = fmt.Sprintf("node %s responds", other.NodeID)
 	}
-	return &Refusal{Why: fmt.Sprintf("node %s says that it is at %s, which is the address of node %s, and %s there: correct --cluster-advertise",
-		h.NodeID, h.Address, owner, answers)}
+	return &Refusal{Why: fmt.Sprintf("node %s advertises %s, which is the address of node %s, and %s there: correct --cluster-advertise",
+		h.NodeID, h.Address, owner, occupant)}
 }
 
 // nodeAt returns the id of the node known at address, ignoring except; "" if none.

@@ -43,7 +43,7 @@ func (f *formation) join(ctx context.Context, others map[string]*Hello) error {
 		}
 	}
 	if len(clusters) > 1 {
-		return fmt.Errorf("%w: the addresses of --join lead to %d clusters, with the nodes %s: give those of one",
+		return fmt.Errorf("%w: the addresses of --join lead to %d clusters, with the nodes %s: list the addresses of one cluster only",
 			ErrRefused, len(clusters), strings.Join(slices.Sorted(maps.Values(clusters)), " and "))
 	}
 	var final error
@@ -87,16 +87,16 @@ func (m *Membership) handleJoin(ctx context.Context, r *joinRequest, peer string
 	me := m.identity.get()
 	switch {
 	case me.ClusterID == "":
-		return notJoined(false, "node %s is a member of no cluster yet", me.NodeID), nil
+		return notJoined(false, "node %s is not a member of a cluster yet", me.NodeID), nil
 	case m.token() == "":
-		return notJoined(true, "node %s has no --join-token, so nobody is taken in: start it with one", me.NodeID), nil
+		return notJoined(true, "node %s has no --join-token, so it accepts no new nodes: start it with one", me.NodeID), nil
 	case r.Token == "":
-		return notJoined(true, "there is a cluster already, and it takes in who knows its --join-token: give it"), nil
+		return notJoined(true, "the cluster already exists: set --join-token to join it"), nil
 	case !sameToken(strings.TrimSpace(r.Token), strings.TrimSpace(m.token())):
 		m.o.Logger.Warn("refused a node with a wrong join token: give all nodes the same --join-token", "node", r.Hello.NodeID, "address", r.Hello.Address)
-		return notJoined(true, "the --join-token is not that of node %s", me.NodeID), nil
+		return notJoined(true, "the --join-token does not match the token of node %s", me.NodeID), nil
 	case r.Hello.ClusterID != "" && r.Hello.ClusterID != me.ClusterID:
-		return notJoined(true, "the directory belongs to the cluster %s, this is %s: give an empty one", r.Hello.ClusterID, me.ClusterID), nil
+		return notJoined(true, "the directory belongs to the cluster %s, not to %s: use an empty directory", r.Hello.ClusterID, me.ClusterID), nil
 	case r.Hello.Protocol < Protocol-1 || r.Hello.Protocol > Protocol+1:
 		return notJoined(true, "%s", m.verify(&r.Hello).Why), nil
 	}
@@ -115,7 +115,7 @@ func (m *Membership) handleJoin(ctx context.Context, r *joinRequest, peer string
 	passed.Passed = true
 	var a joinResponse
 	if err := m.callWithTimeout(ctx, m.o.ChangeTimeout, string(leader), pathJoin, passed, &a); err != nil {
-		return notJoined(false, "node %s, which leads, does not answer: %v", id, err), nil
+		return notJoined(false, "the leader %s does not respond: %v", id, err), nil
 	}
 	return a, nil
 }
@@ -142,7 +142,7 @@ func sameToken(a, b string) bool {
 // response may be lost.
 func (m *Membership) addNode(ctx context.Context, r Consensus, h *Hello) (joinResponse, error) {
 	if err := m.beginChange(ctx); err != nil {
-		return notJoined(false, "another change of the configuration is under way: %v", err), nil
+		return notJoined(false, "another configuration change is in progress: %v", err), nil
 	}
 	defer m.endChange()
 	c, known := m.configuration()
@@ -169,7 +169,7 @@ func (m *Membership) addNode(ctx context.Context, r Consensus, h *Hello) (joinRe
 		}
 	}
 	if len(c.servers) >= maxMembers {
-		return notJoined(true, "the cluster has %d members, more it may not have", len(c.servers)), nil
+		return notJoined(true, "the cluster has %d members, which is the maximum", len(c.servers)), nil
 	}
 	newcomer := *h
 	newcomer.Since, newcomer.LastIndex = 0, 0
@@ -178,7 +178,7 @@ func (m *Membership) addNode(ctx context.Context, r Consensus, h *Hello) (joinRe
 	}
 	f := r.AddNonvoter(raft.ServerID(h.NodeID), raft.ServerAddress(h.Address), c.index, m.o.ChangeTimeout)
 	if err := await(ctx, f); err != nil {
-		return notJoined(false, "node %s could not be taken in: %v", h.NodeID, err), nil
+		return notJoined(false, "node %s could not be added: %v", h.NodeID, err), nil
 	}
 	m.o.Logger.Info("added a node to the cluster", "node", h.NodeID, "address", h.Address, "index", f.Index())
 	return joinResponse{ClusterID: me.ClusterID, Since: f.Index()}, nil

@@ -323,7 +323,7 @@ func TestJoinIsDisabledWithoutToken(t *testing.T) {
 		rafttest.NoError(t, p.up(t, n, "a1", func(o *MembershipOptions) { o.Expect = 1 }))
 		defer p.down(t)
 		leaderFirst(t, []*peerNode{p})
-		rafttest.ErrorContains(t, newPeerNode("n2").up(t, n, "a2", joining("", "a1")), ErrRefused, "--join-token", "nobody is taken in")
+		rafttest.ErrorContains(t, newPeerNode("n2").up(t, n, "a2", joining("", "a1")), ErrRefused, "--join-token", "accepts no new nodes")
 	})
 }
 
@@ -439,7 +439,7 @@ func awaitLiveVoters(t *testing.T, leader *peerNode, without string, voters int)
 func TestRemovingLeaderTransfersLeadership(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
 		ps := startCluster(t, n)
-		rafttest.ErrorContains(t, ps[0].Remove(t.Context(), ps[0].id, false), ErrNotLeading, "ask again")
+		rafttest.ErrorContains(t, ps[0].Remove(t.Context(), ps[0].id, false), ErrNotLeading, "repeat the request")
 		rest := leaderFirst(t, ps)
 		if rest[0] == ps[0] {
 			t.Fatal("the leader did not change")

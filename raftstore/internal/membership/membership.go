@@ -293,7 +293,7 @@ func (m *Membership) Admit(id string) error {
 		return nil
 	}
 	m.signal()
-	return fmt.Errorf("raftstore: node %s has not been met yet", id)
+	return fmt.Errorf("raftstore: node %s has not been contacted yet", id)
 }
 
 // Observe records a node's AppendEntries response. Liveness and promotion depend on these calls,

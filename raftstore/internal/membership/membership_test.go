@@ -493,11 +493,11 @@ func TestTwoNodesAtOneAddress(t *testing.T) {
 					return b, b.Greet(t.Context())
 				}
 				b, err := start(advertising("a3"))
-				rafttest.ErrorContains(t, err, ErrRefused, "node n2", "a3", "node n3 answers", "--cluster-advertise")
+				rafttest.ErrorContains(t, err, ErrRefused, "node n2", "a3", "node n3 responds", "--cluster-advertise")
 				b.shutDown()
 				c.shutDown()
 				b, err = start(advertising("a3"))
-				rafttest.ErrorContains(t, err, ErrRefused, "node n2", "a3", "nobody answers", "--cluster-advertise")
+				rafttest.ErrorContains(t, err, ErrRefused, "node n2", "a3", "no node responds", "--cluster-advertise")
 				b.shutDown()
 				b, err = start(advertising("a1"))
 				rafttest.ErrorContains(t, err, ErrRefused, "nodes n2 and n1", "a1", "--cluster-advertise")

@@ -117,7 +117,7 @@ func (p *peers) trust(h *Hello, now time.Time) error {
 	if k == nil {
 		if len(p.known) >= maxPeers {
 			p.mu.Unlock()
-			return fmt.Errorf("raftstore: %d other nodes are known already", maxPeers)
+			return fmt.Errorf("raftstore: the limit of %d known peers is reached", maxPeers)
 		}
 		k = &peer{}
 		p.known[h.NodeID] = k

@@ -19,7 +19,7 @@ var (
 	ErrNotSent = errors.New("raftstore: the request was not sent")
 	// ErrUnknown means that at least part of the request was sent, but no complete response
 	// arrived. The server may have processed it, or may still do so.
-	ErrUnknown = errors.New("raftstore: the request was sent and not answered")
+	ErrUnknown = errors.New("raftstore: the request was sent but got no response")
 )
 
 // InternalClientOptions sets the limits and timeouts of an InternalClient.

@@ -232,7 +232,7 @@ func (a streamAddr) String() string { return string(a) }
 func advertised(address string, bound *net.TCPAddr) (streamAddr, error) {
 	if address == "" {
 		if bound.IP.IsUnspecified() {
-			return "", fmt.Errorf("raftstore: %s is every address of this machine: give --cluster-advertise, the one by which the other nodes reach it", bound)
+			return "", fmt.Errorf("raftstore: %s is a wildcard address: set --cluster-advertise to the address that other nodes should use", bound)
 		}
 		return streamAddr(bound.String()), nil
 	}
