@@ -27,7 +27,7 @@ type simNode struct {
 
 	turn    chan struct{} // held while the node is started, stopped or crashed
 	mem     *vfs.MemFS
-	process atomic.Pointer[process] // nil: it is down
+	process atomic.Pointer[process] // nil while the node is down
 }
 
 func (n *simNode) address() raft.ServerAddress { return raft.ServerAddress(n.id) + ".sim" }
@@ -52,7 +52,7 @@ type process struct {
 
 	closed bool // shut down gracefully; guarded by the node's turn
 
-	up    atomic.Bool   // it was opened
+	up    atomic.Bool   // the engine was opened
 	dead  atomic.Bool   // crashed: its messages and writes are discarded
 	died  chan struct{} // closed when it is dead
 	held  atomic.Pointer[chan struct{}]

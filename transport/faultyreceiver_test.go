@@ -26,7 +26,7 @@ type faultyReceiver struct {
 
 	outcome Outcome
 	status  int    // 0: none
-	want    *fault // nil: the status decides
+	want    *fault // nil if the status code determines the outcome
 	slow    bool   // may use the whole timeout; else it must end well before
 	plain   bool   // over http only
 	detail  bool   // want's detail must match too, not only its code

@@ -16,7 +16,7 @@ type destination struct {
 }
 
 // pool keeps idle connections, newest first: a destination that needs few
-// connections uses few, and the rest grow old and are closed.
+// connections uses few, and the rest reach the idle timeout.
 //
 //	shard = hash(destination) ── destinations, LRU ── idle connections, a stack
 //

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// idleConn is a connection to a listener that never says anything.
+// idleConn returns a connection to a listener that never writes.
 func idleConn(t *testing.T, ln net.Listener, host string) *conn {
 	t.Helper()
 	raw, err := net.Dial("tcp", ln.Addr().String())
@@ -64,8 +64,8 @@ func (pt *poolTest) counts(open, idle, hosts int64) {
 	}
 }
 
-// The newest connection is used first; the oldest grow old and are closed at
-// their time, not before.
+// The newest idle connection is reused first. The others are closed when their idle timeout
+// expires, and no earlier.
 func TestPoolUsesTheNewestAndClosesTheOldest(t *testing.T) {
 	pt := newPoolTest(t, func(o *Options) { o.IdleConnDuration = 4 * time.Second })
 	var conns []*conn
@@ -97,7 +97,7 @@ func TestPoolUsesTheNewestAndClosesTheOldest(t *testing.T) {
 	pt.counts(0, 0, 0)
 }
 
-// A connection is not reused beyond its age, so that DNS changes arrive.
+// A connection is not reused beyond its maximum age, so that DNS changes take effect.
 func TestPoolRetiresByAge(t *testing.T) {
 	pt := newPoolTest(t, func(o *Options) { o.ConnDuration = time.Minute })
 	c := pt.used("a")

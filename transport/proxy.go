@@ -71,8 +71,7 @@ func newProxyDialer(o Options) *proxyDialer {
 	return d
 }
 
-// connect returns a connection to target, HOST:PORT, that the proxy has made. Errors are
-// faults.
+// connect opens a tunnel through the proxy to target, HOST:PORT. Any error is a *fault.
 func (d *proxyDialer) connect(ctx context.Context, target string) (*net.TCPConn, error) {
 	c, err := d.net.DialContext(ctx, "tcp", d.address)
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// TestResponseCases reads each response from a socket that stays open: the status line decides,
-// long before the timeout.
+// TestResponseCases reads each response from a socket that stays open. The status line must
+// determine the outcome without waiting for the timeout.
 func TestResponseCases(t *testing.T) {
 	tr := open(t)
 	for _, c := range harnesstest.ResponseCases(t) {
@@ -204,7 +204,7 @@ func TestFailureBodyIsCutBetweenCharacters(t *testing.T) {
 			}
 		}
 	}
-	response.set(reply(500, "\xd0")) // whole, and no text
+	response.set(reply(500, "\xd0")) // a complete body that is not valid UTF-8
 	if res := do(tr, to(addr, "POST", "/", "{}")); string(res.Body) != "\xd0" || res.BodyTruncated {
 		t.Errorf("a whole body lost a byte: %q", res.Body)
 	}
@@ -243,7 +243,7 @@ func TestFailureBodyBecomesUTF8(t *testing.T) {
 	}
 }
 
-// The sender knows which 4xx are temporary; Retry-After counts for these too.
+// A 4xx listed in RetryOn is retried, and its Retry-After is honored.
 func TestRetryOnStatuses(t *testing.T) {
 	tr := open(t)
 	addr := receiver(t, responding(always(reply(409, "", "Retry-After: 7"))))

@@ -195,7 +195,7 @@ const (
 	Lookups          = "dns_questions" // queries to the receiver's name server
 	LookupRate       = "dns_questions_per_second"
 	Goroutines       = "goroutines"            // in the system under test
-	Descriptors      = "file_descriptors"      // open, of the system
+	Descriptors      = "file_descriptors"      // open in the system under test
 	BesideP99        = "beside_arrival_p99_ms" // for another flow through the same engine
 )
 

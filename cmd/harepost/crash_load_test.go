@@ -48,7 +48,7 @@ func newCrashLoad(t *testing.T) *crashLoad {
 		t: t, ledger: harness.NewLedger(), timeout: processTimeout, acks: make(chan struct{}, 1), ended: make(chan struct{}), refusals: map[string]int{},
 	}
 	l.end = sync.OnceFunc(func() { close(l.ended) })
-	for range 4 { // after a 503 the servers would send more slowly
+	for range 4 { // targets fail with 500, because a 503 would throttle the servers
 		l.targets = append(l.targets, startReceiver(t, l.ledger.Handler(8, http.StatusInternalServerError).ServeHTTP))
 	}
 	t.Cleanup(func() { l.end(); l.senders.Wait() }) // the test's context has already canceled their requests

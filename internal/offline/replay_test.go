@@ -76,7 +76,7 @@ func recordHistory(t *testing.T) (history []state.Entry) {
 	return history
 }
 
-// logWithout writes a log with a segment for each entry, and removes the segment of one.
+// logWithout writes a log with one segment per entry, then removes the lost entry's segment.
 func logWithout(t *testing.T, history []state.Entry, lost int) vfs.FS {
 	fs := vfs.NewMem()
 	for _, e := range history {

@@ -82,7 +82,7 @@ func TestCompare(t *testing.T) {
 		"q.List: changed from func() []p.Item to func() []p.Entry")
 }
 
-func TestCompareLeavesOutWhatCannotBeImported(t *testing.T) {
+func TestCompareSkipsUnimportablePackages(t *testing.T) {
 	const hidden = "== internal/a.go\npackage a\n\nfunc F() {}\n== p/internal/q/b.go\npackage q\n\nfunc F() {}\n== cmd/c.go\npackage main\n\nfunc F() {}\n\nfunc main() {}\n" +
 		"== bench/d.go\npackage bench\n\nfunc F() {}\n== bench/report/e.go\npackage report\n\nfunc F() {}\n== api/apitest/f.go\npackage apitest\n\nfunc F() {}\n== docs/g_test.go\npackage docs\n"
 	changes := compare(mustLoad(t, hidden+"== p/p.go\npackage p\n\nfunc F() {}\n"), mustLoad(t, "== p/p.go\npackage p\n"))
@@ -91,7 +91,7 @@ func TestCompareLeavesOutWhatCannotBeImported(t *testing.T) {
 	}
 }
 
-func TestLoadRefusesWhatDoesNotCompile(t *testing.T) {
+func TestLoadRejectsCompileErrors(t *testing.T) {
 	if m, err := loadText(t, "== p/p.go\npackage p\n\nfunc F() int {}\n"); err == nil {
 		t.Errorf("loaded %v, want an error", m.Packages)
 	}

@@ -101,7 +101,7 @@ func (s *Service) SaveLastUseIfDue() {
 // SaveLastUseAtClose stores the keys' last-use times at shutdown. A failure is only logged, since
 // it loses no more than a crash.
 func (s *Service) SaveLastUseAtClose() {
-	if s.core.Err() != core.ErrClosed { // failed
+	if s.core.Err() != core.ErrClosed { // the engine has failed
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lastUseAtClose)

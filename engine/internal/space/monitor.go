@@ -49,8 +49,8 @@ const (
 	// attempt and the tombstones of its pending keys.
 	finishBytes = 256
 
-	// WriteFactor is how many bytes a byte of a send counts for until the next check:
-	// in the log, in the state, and in the reserve for the backlog.
+	// WriteFactor estimates the disk space used per accepted byte until the next check: one byte
+	// each in the log, the state and the reserve for the backlog.
 	WriteFactor = 3
 
 	// Measuring the backlog takes longer the more accounts there are. The pause after it

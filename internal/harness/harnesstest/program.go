@@ -34,8 +34,8 @@ var Build = sync.OnceValues(func() (string, error) {
 			return "", fmt.Errorf("harnesstest: build the program: %w", err)
 		}
 	}
-	// Looking at the file also makes it an input of the test, so that `go test` takes no
-	// result from its cache after the program has changed.
+	// Stat also registers the file as a test input, so that `go test` does not reuse a cached
+	// result after the program has changed.
 	_, err := os.Stat(path)
 	return path, err
 })

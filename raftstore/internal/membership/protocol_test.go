@@ -11,7 +11,7 @@ import (
 )
 
 // The leader writes a new encoding only when every member has reported support for it.
-func TestOldestProtocolIsThatOfTheLastNodeToBeUpgraded(t *testing.T) {
+func TestOldestProtocolIsMinimumOverMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
 		older := map[string]bool{"a2": true, "a3": true} // addresses of nodes of the last release
