@@ -19,9 +19,13 @@ type health struct {
 	draining *atomic.Bool // set by Server.Drain
 }
 
-// healthz handles GET /healthz: the process is alive.
+// healthz handles GET /healthz: the process is alive. The response identifies the build.
 func (h *health) healthz(c *call) error {
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, []byte(`{"status":"ok"}`+"\n"))
+	b := []byte(`{"status":"ok","version":`)
+	b = jsonenc.AppendStringOrNull(b, h.o.Version)
+	b = append(b, `,"revision":`...)
+	b = jsonenc.AppendStringOrNull(b, h.o.Revision)
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
 	return nil
 }
 

@@ -15,8 +15,11 @@ import (
 
 // Options configure a Server. A zero field selects the default at the end of its comment.
 type Options struct {
-	// Version is the server's version, shown in backups and the cluster status.
+	// Version is the server's version, shown in /healthz, backups and the cluster status.
 	Version string
+
+	// Revision is the commit that the server was built from, shown in /healthz.
+	Revision string
 
 	// AdminToken is the bearer token for the admin routes. If it is empty, they are disabled,
 	// except for POST /v1/accounts with OpenSignup.

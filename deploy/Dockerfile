@@ -2,8 +2,8 @@
 #
 #	docker build -f deploy/Dockerfile -t harepost .
 #
-# Version and commit come from the clone. To set them, or to build from a source
-# archive, add --build-arg VERSION=1.2.0 --build-arg COMMIT=<hash>.
+# Version and commit come from the source. To override them, add
+# --build-arg VERSION=1.2.0 --build-arg COMMIT=<hash>.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./

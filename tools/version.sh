@@ -18,7 +18,6 @@ if [ -z "$commit" ] && [ -e .git ] && commit=$(git rev-parse --verify --quiet HE
 fi
 
 case $version$commit in
-"") echo "version.sh: no git history here, so the version is \"devel\": set VERSION and COMMIT" >&2 ;;
 *[!0-9A-Za-z.+_-]*)
 	echo "version.sh: VERSION \"$version\" and COMMIT \"$commit\" may contain only letters, digits and .+_-" >&2
 	exit 1

@@ -2,8 +2,10 @@ package main
 
 import (
 	"debug/buildinfo"
+	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 
@@ -42,7 +44,7 @@ func (c *benchAgainstCmd[S]) Run(sh *terminal.Shell) error {
 const programPath = "github.com/harepost/harepost/cmd/harepost"
 
 // otherBuild returns the version of the harepost program at path. It returns an error if
-// the file is anything else, or the running program. It does not run the file.
+// the file is anything else, or the running program. It runs the file only after these checks.
 func otherBuild(path string) (v report.Versions, err error) {
 	file, err := os.Stat(path)
 	if err != nil {
@@ -68,7 +70,14 @@ func otherBuild(path string) (v report.Versions, err error) {
 			return v, exit.Usagef("--against: %s is the running program itself: name another build", path)
 		}
 	}
-	b := version.Info{Version: "devel", Go: info.GoVersion}
-	b.Fill(info)
+	// The toolchain records neither the version number nor the values given to the linker.
+	var b version.Info
+	text, err := exec.Command(path, "version", "--json").Output()
+	if err == nil {
+		err = json.Unmarshal(text, &b)
+	}
+	if err != nil {
+		return v, fmt.Errorf("--against: read the version of %s: %w", path, err)
+	}
 	return versionsOf(b), nil
 }

@@ -195,6 +195,7 @@ func (srv *Server) apiOptions() api.Options {
 		NodeID:              srv.cfg.NodeID,
 		AdminToken:          srv.cfg.AdminToken,
 		Version:             version.Read().Version,
+		Revision:            version.Read().Revision,
 		OpenSignup:          srv.cfg.OpenSignup || srv.cfg.Dev,
 		TrustedAccounts:     srv.cfg.TrustedAccounts,
 		PrivateNames:        srv.cfg.privateNames(),

@@ -1,15 +1,21 @@
 package version
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
-	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
+
+// number is the version of this source: the first heading of CHANGELOG.md.
+const number = "0.2.0"
+
+// archivedCommit is replaced with the commit by `git archive`; see .gitattributes.
+const archivedCommit = "$Format:%H$"
 
 // The linker sets these with the flags that tools/version.sh prints.
 var linkedVersion, linkedCommit, linkedTime, linkedModified string
@@ -19,7 +25,7 @@ var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12})$`)
 
 // Info identifies a build of the program.
 type Info struct {
-	Version  string `json:"version"`  // "devel" when neither version nor commit is known
+	Version  string `json:"version"`  // "1.2.0" for a release, otherwise "1.2.0+COMMIT"
 	Revision string `json:"revision"` // commit, empty when unknown
 	Modified bool   `json:"modified"` // the work tree had changes
 	Time     string `json:"time"`     // of the commit, RFC 3339, empty when unknown
@@ -29,44 +35,44 @@ type Info struct {
 
 // Read returns the running program's build information.
 func Read() Info {
-	b := Info{Version: "devel", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	b := Info{Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	if info, ok := debug.ReadBuildInfo(); ok {
-		b.Fill(info)
+		b.fill(info)
 	}
-	b.override(Info{Version: linkedVersion, Revision: linkedCommit, Time: linkedTime, Modified: linkedModified == "true"})
+	linked := Info{Version: linkedVersion, Revision: linkedCommit, Time: linkedTime, Modified: linkedModified == "true"}
+	if linked.Revision == "" && !strings.HasPrefix(archivedCommit, "$") {
+		linked.Revision = archivedCommit
+	}
+	b.override(linked)
 	return b
 }
 
-// override applies the values given to the linker. A build that has only a commit gets
-// a version made of it, because nodes and metrics report the version alone.
+// override applies the values given to the linker. The version of a build that is not a release
+// includes the commit, because cluster nodes and backups report the version alone.
 func (b *Info) override(linked Info) {
 	if linked.Revision != "" && linked.Revision != b.Revision {
-		b.Version, b.Revision, b.Time, b.Modified = "devel", linked.Revision, linked.Time, linked.Modified
+		b.Version, b.Revision, b.Time, b.Modified = "", linked.Revision, linked.Time, linked.Modified
 	}
 	switch {
 	case linked.Version != "":
 		b.Version = strings.TrimPrefix(linked.Version, "v")
-	case b.Version == "devel" && b.Revision != "":
-		b.Version = "0.0.0-"
-		if at, err := time.Parse(time.RFC3339, b.Time); err == nil {
-			b.Version += at.Format("20060102150405-")
-		}
-		b.Version += b.shortRevision()
+	case b.Version == "":
+		b.Version = number + "+" + cmp.Or(b.shortRevision(), "unknown")
 		if b.Modified {
-			b.Version += "+dirty"
+			b.Version += ".dirty"
 		}
 	}
 }
 
 func (b Info) shortRevision() string { return b.Revision[:min(len(b.Revision), 12)] }
 
-// Fill copies the version and commit recorded by the Go toolchain.
-func (b *Info) Fill(info *debug.BuildInfo) {
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		b.Version = strings.TrimPrefix(v, "v")
-	}
-	if m := pseudoVersion.FindStringSubmatch(b.Version); m != nil {
+// fill copies the release tag and the commit recorded by the Go toolchain.
+func (b *Info) fill(info *debug.BuildInfo) {
+	v := info.Main.Version
+	if m := pseudoVersion.FindStringSubmatch(v); m != nil {
 		b.Revision = m[1] // `go install ...@commit` records it nowhere else
+	} else if v != "(devel)" && !strings.HasSuffix(v, "+dirty") {
+		b.Version = strings.TrimPrefix(v, "v")
 	}
 	for _, s := range info.Settings {
 		switch s.Key {
@@ -83,7 +89,7 @@ func (b *Info) Fill(info *debug.BuildInfo) {
 // String formats the build on one line.
 func (b Info) String() string {
 	s := "harepost " + b.Version
-	if !strings.Contains(b.Version, b.shortRevision()) { // a pseudo-version has it
+	if !strings.Contains(b.Version, b.shortRevision()) {
 		s += " " + b.shortRevision()
 		if b.Modified {
 			s += "+changes"
