@@ -13,10 +13,11 @@ PKG        ?= ./...
 BENCH      ?= .
 OLD        ?=
 OTHER      ?=
+PGO        ?= auto
 NEW        ?= out/bench.txt
 
 # -trimpath lets clones share the build cache.
-# PGO would compile every package a second time, so only `make build` uses it.
+# PGO would compile every package a second time, so only `make build` and `make dist` use it.
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off
 
 TOOL := go tool -modfile=tools/go.mod
@@ -35,18 +36,23 @@ endif
 help: ## list the targets
 	@awk -F ' ## ' '/^[a-z-]+:.* ## / { sub(/:.*/, "", $$1); printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
-	@echo "Variables: PKG=./wal  TESTFLAGS='-run Torn -v'  FUZZTIME=30s"
+	@echo "Variables: PKG=./wal  TESTFLAGS='-run Torn -v'  FUZZTIME=30s  PGO=off (build, dist)"
 	@echo "           N=30 (crash, torture)  N=200 (cluster-torture)  N=1000000 (retention, cluster-catchup)  STEPS=1000000 (model)  COUNT=5 (race)  COUNT=10 (microbench)"
 	@echo "           BENCH=Apply (microbench)  OLD=before.txt NEW=out/bench.txt (benchstat)  BENCHFLAGS='--rounds 5 --html out/report.html'"
 
-demo: build ## show a server, a receiver, deliveries, retries and dead letters on one screen
+demo: build ## watch a real server deliver, retry and replay webhooks
 	bin/harepost demo
 
 demo-cluster: build ## kill the leader of three nodes under load, and show that nothing is lost
 	bin/harepost demo --cluster
 
 build: ## build bin/harepost
-	stamp=$$(tools/version.sh) && go build -pgo=auto -ldflags="$$stamp" -o bin/harepost ./cmd/harepost
+	@echo "Building bin/harepost. The first build takes one to three minutes on two cores."
+	@stamp=$$(tools/version.sh) && tools/progress.sh go build -pgo=$(PGO) -ldflags="$$stamp" -o bin/harepost ./cmd/harepost
+
+.PHONY: dist
+dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with checksums in out/dist
+	tools/dist.sh out/dist
 
 # The race detector makes tests up to ten times slower, including Pebble's own checks, so the
 # quick tests use it only for the concurrent packages in RACED. Tests in PROCESSES mostly wait
