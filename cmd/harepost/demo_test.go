@@ -40,6 +40,8 @@ func TestDemoShowsEverythingAndCleansUp(t *testing.T) {
 		`(?m)^ +hr_\w+ +dead_letter +500 +3 .*/broken$`,
 		`(?m)^ +hr_\w+ +rejected +422 +1 .*/refusing$`,
 		`(?m)^ +3 +\d+ ms +delivered +200$`,
+		`(?m)/replay\n.*\n +4 .* delivered +200$`,
+		` serve --dev --data-dir ./data\s*$`,
 	} {
 		if !regexp.MustCompile(line).MatchString(r.Stdout) {
 			t.Errorf("no line matches %s in\n%s", line, r.Stdout)

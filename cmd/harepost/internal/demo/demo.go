@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -21,6 +22,9 @@ import (
 // deliveryTimeout limits the wait for one delivery. The slowest normally takes under a second.
 const deliveryTimeout = 15 * time.Second
 
+// readingPause separates the scenes on a terminal, so that each can be read.
+const readingPause = 3 * time.Second
+
 // Cmd implements "harepost demo".
 type Cmd struct {
 	Once    bool `name:"once" help:"Exit after the demo instead of leaving the server running."`
@@ -29,7 +33,7 @@ type Cmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *Cmd) Help() string {
-	return `Starts a development server and a receiver on free loopback ports, sends four webhooks, and shows their history as reported by the API. Data is stored in a temporary directory that is removed on exit. Exits with status 1 if any result is unexpected.`
+	return `Starts a development server and a receiver on free loopback ports, sends four webhooks, replays one, and shows their history as reported by the API. Data is stored in a temporary directory that is removed on exit. Exits with status 1 if any result is unexpected.`
 }
 
 // Run runs the demo and removes its data.
@@ -47,9 +51,16 @@ func (c *Cmd) Run(sh *terminal.Shell) (err error) {
 	if err != nil {
 		return fmt.Errorf("demo: %w", err)
 	}
-	err = s.play()
-	if err == nil && !c.Once {
+	if !c.Once && terminal.IsTerminal(sh.Out) {
+		s.pause = readingPause
+	}
+	switch err = s.play(); {
+	case err == nil && c.Once:
+		s.printNext("Next, start your own server:")
+	case err == nil:
 		err = s.stayUp()
+	case !c.Once && sh.Ctx.Err() != nil:
+		err = nil // Ctrl-C is the normal way to stop
 	}
 	if err = errors.Join(err, s.close()); err != nil {
 		return fmt.Errorf("demo: %w", err)
@@ -68,12 +79,11 @@ type serverDemo struct {
 
 	cancel context.CancelFunc // drains the server
 	ran    chan error         // receives the result of the server's Run
-	began  time.Time
+	pause  time.Duration      // before each scene
 }
 
 // openServerDemo starts the server and the receiver, and creates an account through the API.
 func openServerDemo(sh *terminal.Shell, dir string) (*serverDemo, error) {
-	began := time.Now()
 	cfg, err := demoConfig(sh, dir)
 	if err != nil {
 		return nil, err
@@ -88,7 +98,7 @@ func openServerDemo(sh *terminal.Shell, dir string) (*serverDemo, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(sh.Ctx))
-	s := &serverDemo{sh: sh, dir: dir, server: srv, target: target, cancel: cancel, ran: make(chan error, 1), began: began}
+	s := &serverDemo{sh: sh, dir: dir, server: srv, target: target, cancel: cancel, ran: make(chan error, 1)}
 	go func() { s.ran <- srv.Run(ctx) }()
 	if err := s.signUp(); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -134,6 +144,7 @@ type demoTarget struct {
 	receiver *listen.Receiver
 	seen     chan *listen.Request // received requests; each scene consumes its own
 	done     chan struct{}
+	repaired atomic.Bool // pathBroken responds with 200
 }
 
 // The paths of the demo's receiver.
@@ -141,7 +152,7 @@ const (
 	pathOrders   = "/orders"   // 200
 	pathFlaky    = "/flaky"    // 503 twice, then 200
 	pathRefusing = "/refusing" // 422
-	pathBroken   = "/broken"   // 500, always
+	pathBroken   = "/broken"   // 500, except during the replay
 )
 
 func openDemoTarget() (*demoTarget, error) {
@@ -150,7 +161,7 @@ func openDemoTarget() (*demoTarget, error) {
 		return nil, err
 	}
 	t := &demoTarget{url: "http://" + ln.Addr().String(), seen: make(chan *listen.Request, 64), done: make(chan struct{})}
-	t.receiver = &listen.Receiver{Tolerance: time.Minute, Respond: demoResponse, Report: t.record}
+	t.receiver = &listen.Receiver{Tolerance: time.Minute, Respond: t.respond, Report: t.record}
 	t.server = listen.NewServer(t.receiver, 0)
 	go func() {
 		defer close(t.done)
@@ -176,7 +187,7 @@ func (t *demoTarget) close() {
 	<-t.done
 }
 
-func demoResponse(r *listen.Request) listen.Response {
+func (t *demoTarget) respond(r *listen.Request) listen.Response {
 	switch r.URI {
 	case pathFlaky:
 		if r.Attempt <= 2 {
@@ -185,7 +196,9 @@ func demoResponse(r *listen.Request) listen.Response {
 	case pathRefusing:
 		return listen.Response{Status: http.StatusUnprocessableEntity}
 	case pathBroken:
-		return listen.Response{Status: http.StatusInternalServerError}
+		if !t.repaired.Load() {
+			return listen.Response{Status: http.StatusInternalServerError}
+		}
 	}
 	return listen.Response{Status: http.StatusOK}
 }
@@ -212,14 +225,16 @@ func (s *serverDemo) scenes() []scene {
 		{"A signed webhook", signed, engine.StatusDelivered, 1, "on the first attempt"},
 		{"A receiver that fails twice", send(pathFlaky), engine.StatusDelivered, 3, "on the third attempt, after backing off for 200 ms and 400 ms"},
 		{"A receiver that rejects the request", send(pathRefusing), engine.StatusRejected, 1, "a 422 is final, so there is no retry"},
-		{"A receiver that never recovers", send(pathBroken), engine.StatusDeadLetter, 3, "all 3 attempts failed; the payload and history are kept for replay"},
+		{"A receiver that is down", send(pathBroken), engine.StatusDeadLetter, 3, "all 3 attempts failed; the payload and history are kept for replay"},
 	}
 }
 
-// play runs all scenes and shows the dead letters.
+// play runs all scenes, lists the dead letters and replays one.
 func (s *serverDemo) play() error {
 	out, p := s.sh.Out, terminal.PainterFor(s.sh.Out)
 	fmt.Fprintf(out, "\n%s   a real server and a receiver, with data in %s\n\n", p.Bold("harepost demo"), s.dir)
+	fmt.Fprint(out, "  Your application posts a webhook to Harepost once. Harepost stores it, signs it,\n",
+		"  retries it when the receiver fails, and records every attempt.\n\n")
 	fmt.Fprintf(out, "  %s  %s   %s\n", p.Dim("server  "), s.server.URL(), p.Dim("account "+s.account.AccountID))
 	fmt.Fprintf(out, "  %s  %s\n", p.Dim("receiver"), s.target.url)
 	for i, sc := range s.scenes() {
@@ -227,16 +242,30 @@ func (s *serverDemo) play() error {
 			return fmt.Errorf("%s: %w", sc.title, err)
 		}
 	}
-	if err := s.showDeadLetters(); err != nil {
+	dead, err := s.showDeadLetters()
+	if err != nil {
 		return fmt.Errorf("dead letters: %w", err)
 	}
-	fmt.Fprintf(out, "\n%s in %s\n\n", p.Green("All deliveries ended as expected"), terminal.ShortDuration(time.Since(s.began)))
+	if err := s.replay(dead); err != nil {
+		return fmt.Errorf("replay %s: %w", dead.QueueID, err)
+	}
+	fmt.Fprintf(out, "\n%s\n\n", p.Green("All deliveries ended as expected."))
 	return nil
+}
+
+// beginScene pauses and prints a title. After Ctrl-C it prints nothing, and the scene's first
+// request fails.
+func (s *serverDemo) beginScene(title string) {
+	select {
+	case <-time.After(s.pause):
+		fmt.Fprintf(s.sh.Out, "\n%s\n", terminal.PainterFor(s.sh.Out).Bold(title))
+	case <-s.sh.Ctx.Done():
+	}
 }
 
 func (s *serverDemo) playScene(number int, sc scene) error {
 	out, p := s.sh.Out, terminal.PainterFor(s.sh.Out)
-	fmt.Fprintf(out, "\n%s\n", p.Bold(fmt.Sprintf("%d  %s", number, sc.title)))
+	s.beginScene(fmt.Sprintf("%d  %s", number, sc.title))
 	sentAt := time.Now()
 	receipt, err := s.api.Send(s.sh.Ctx, sc.send)
 	if err != nil {
@@ -297,23 +326,59 @@ func (s *serverDemo) printScene(d client.Delivery, requests []*listen.Request, s
 	t.Write(s.sh.Out, p, "   ")
 }
 
-// showDeadLetters lists the dead letter and the rejected delivery.
-func (s *serverDemo) showDeadLetters() error {
+// showDeadLetters lists the dead letter and the rejected delivery, and returns the former.
+func (s *serverDemo) showDeadLetters() (dead client.Summary, err error) {
 	out, p := s.sh.Out, terminal.PainterFor(s.sh.Out)
-	fmt.Fprintf(out, "\n%s   GET /v1/deliveries?status=dead_letter and =rejected\n", p.Bold("Dead letters"))
+	s.beginScene("5  Failed deliveries are kept as dead letters")
 	var found []client.Summary
 	for _, status := range []engine.Status{engine.StatusDeadLetter, engine.StatusRejected} {
 		page, err := s.api.DeliveriesPage(s.sh.Ctx, client.Filter{Status: status.String()})
 		if err != nil {
-			return err
+			return dead, err
 		}
 		if len(page.Data) != 1 || page.Data[0].Status != status.String() {
-			return fmt.Errorf("status=%s lists %d deliveries instead of 1", status, len(page.Data))
+			return dead, fmt.Errorf("status=%s lists %d deliveries instead of 1", status, len(page.Data))
 		}
 		found = append(found, page.Data...)
 	}
 	commands.PrintDeliveries(out, p, "   ", found)
+	return found[0], nil
+}
+
+// replay repairs the receiver, replays a dead letter, and checks that one attempt delivers it.
+func (s *serverDemo) replay(dead client.Summary) error {
+	out, p := s.sh.Out, terminal.PainterFor(s.sh.Out)
+	s.beginScene("6  The receiver is back: replay its dead letter")
+	s.target.repaired.Store(true)
+	defer s.target.repaired.Store(false)
+	ctx, cancel := context.WithTimeout(s.sh.Ctx, deliveryTimeout)
+	defer cancel()
+	sentAt := time.Now()
+	d, err := s.api.Replay(ctx, dead.QueueID)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "   POST /v1/deliveries/%s/replay\n", dead.QueueID)
+	if d, err = s.api.WaitDelivery(ctx, d); err != nil {
+		return err
+	}
+	if d.Status != engine.StatusDelivered.String() || len(d.Attempts) != dead.Attempts+1 {
+		return fmt.Errorf("it is %s after %d attempts, not delivered after %d", d.Status, len(d.Attempts), dead.Attempts+1)
+	}
+	d.Attempts = d.Attempts[dead.Attempts:]
+	requests, err := s.target.take(d)
+	if err != nil {
+		return err
+	}
+	s.printScene(d, requests, sentAt)
+	fmt.Fprintf(out, "   %s  %s\n", p.Status(d.Status), p.Dim("with the same id and payload"))
 	return nil
+}
+
+// printNext prints the command to type after the demo. It names the program as the user did,
+// because the program may not be in PATH.
+func (s *serverDemo) printNext(title string) {
+	fmt.Fprintf(s.sh.Out, "%s\n\n  %s serve --dev --data-dir ./data\n\n", terminal.PainterFor(s.sh.Out).Bold(title), os.Args[0])
 }
 
 // stayUp prints commands to try and waits for the user to stop the demo.
@@ -327,8 +392,9 @@ func (s *serverDemo) stayUp() error {
 
   %s
 
-`, p.Bold("The server is still running. Try:"), s.server.URL(), s.account.APIKey, s.server.URL(), s.account.APIKey,
-		s.target.url, pathFlaky, p.Dim("receiver paths: "+pathOrders+" "+pathFlaky+" "+pathRefusing+" "+pathBroken+".  Ctrl-C stops the demo and deletes its data."))
+`, p.Bold("The server is still running. Try it from another terminal:"), s.server.URL(), s.account.APIKey, s.server.URL(), s.account.APIKey,
+		s.target.url, pathFlaky, p.Dim("receiver paths: "+pathOrders+" "+pathFlaky+" "+pathRefusing+" "+pathBroken))
+	s.printNext("Ctrl-C stops the demo and deletes its data. Next, start your own server:")
 	select {
 	case <-s.sh.Ctx.Done():
 		return nil

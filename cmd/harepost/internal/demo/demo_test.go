@@ -32,5 +32,13 @@ func TestDemoFailsWhenReceiverMisbehaves(t *testing.T) {
 	f("always 200", "is delivered after 1 attempts, not", func(s *serverDemo) {
 		s.target.receiver.Respond = func(*listen.Request) listen.Response { return listen.Response{Status: 200} }
 	})
+	f("the replay is rejected", "is rejected after 4 attempts", func(s *serverDemo) {
+		s.target.receiver.Respond = func(r *listen.Request) listen.Response {
+			if s.target.repaired.Load() {
+				return listen.Response{Status: 400}
+			}
+			return s.target.respond(r)
+		}
+	})
 	f("a request that is not recorded", "the receiver saw 0 requests", func(s *serverDemo) { s.target.receiver.Report = func(*listen.Request) {} })
 }
