@@ -157,7 +157,7 @@ func printDelivery(sh *terminal.Shell, c connectionFlags, api *session, d client
 		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", next attempt"), terminal.MomentText(d.NextAttemptAt, now))
 	}
 	if d.WaitingFor != "" {
-		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", waiting for"), terminal.Printable(d.WaitingFor))
+		fmt.Fprintf(sh.Out, "%s %s", p.Dim(", reason for waiting:"), terminal.Printable(d.WaitingFor))
 		if d.HeldBy != "" {
 			fmt.Fprintf(sh.Out, " (%s)", terminal.Printable(d.HeldBy))
 		}

@@ -175,14 +175,22 @@ func reportLog(v wal.Report) logReport {
 func (r CheckReport) print(sh *terminal.Shell) {
 	out, p := sh.Out, terminal.PainterFor(sh.Out)
 	fmt.Fprintf(out, "%s\n\n", p.Bold(r.DataDir))
-	fmt.Fprintf(out, "log    entries %d to %d in %d frames, node %s\n", r.Log.First, r.Log.Last, r.Log.Frames, r.Log.Identity)
+	entries := fmt.Sprintf("entries %d to %d in %d frames", r.Log.First, r.Log.Last, r.Log.Frames)
+	if r.Log.Last == 0 {
+		entries = "no entries"
+	}
+	fmt.Fprintf(out, "log    %s, node %s\n", entries, r.Log.Identity)
 	if r.State != nil {
 		r.State.print(sh)
 	}
 	fmt.Fprintln(out)
 	t := terminal.NewTable("SEGMENT", "FIRST", "LAST", "FRAMES", "ENTRIES", "USED", "SIZE")
 	for _, s := range r.Log.Segments {
-		t.Add(terminal.Plain(s.Name), terminal.Plain(fmt.Sprint(s.First)), terminal.Plain(fmt.Sprint(s.Last)), terminal.Plain(fmt.Sprint(s.Frames)),
+		first, last := fmt.Sprint(s.First), fmt.Sprint(s.Last)
+		if s.Entries == 0 {
+			first, last = "-", "-"
+		}
+		t.Add(terminal.Plain(s.Name), terminal.Plain(first), terminal.Plain(last), terminal.Plain(fmt.Sprint(s.Frames)),
 			terminal.Plain(fmt.Sprint(s.Entries)), terminal.Plain(terminal.BytesText(s.Used)), terminal.Plain(terminal.BytesText(s.Bytes)))
 	}
 	t.Write(out, p, "")
