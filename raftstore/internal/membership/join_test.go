@@ -171,7 +171,9 @@ func startCluster(t *testing.T, n *network) []*peerNode {
 			p.down(t)
 		}
 	})
-	return leaderFirst(t, ps)
+	ordered := leaderFirst(t, ps)
+	awaitLiveVoters(t, ordered[0], "", len(ordered)) // Remove and Transfer require it
+	return ordered
 }
 
 func leaderFirst(t *testing.T, ps []*peerNode) []*peerNode {
@@ -463,6 +465,7 @@ func TestTransfer(t *testing.T) {
 		rafttest.NoError(t, ps[0].Transfer(ctx, ps[2].id))
 		eventually(t, "the new leader", func() bool { return ps[2].raft.State() == raft.Leader })
 		now := leaderFirst(t, ps)
+		awaitLiveVoters(t, now[0], "", len(now))
 		rafttest.NoError(t, now[0].Transfer(ctx, ""))
 		eventually(t, "another leader", func() bool { return now[0].raft.State() != raft.Leader })
 		now = leaderFirst(t, ps)
