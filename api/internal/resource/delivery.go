@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -125,24 +124,11 @@ func (q *listQuery) parameter(name, value string) (err error) {
 		if q.after, ok = parseCursor(value); !ok {
 			return problem.Invalid("cursor", problem.Quote([]byte(value)), "the next_cursor of the previous page, unchanged")
 		}
-	case "target":
-		f.TargetPrefix = value
-	case "host":
-		if f.Host, err = targeturl.ParseHost(value); err != nil {
-			return problem.RefusedValue("host", value, err.Error())
-		}
-	case "label":
-		f.Label = value
-	case "idempotency_key":
-		f.IdempotencyKey = value
-	case "ordering_key":
-		f.OrderingKey = value
-	case "since":
-		f.Since, err = parseQueryTime(name, value)
-	case "until":
-		f.Until, err = parseQueryTime(name, value)
 	default:
-		q.UnknownParameter(name)
+		var known bool
+		if known, err = setFilterField(f, name, value); !known {
+			q.UnknownParameter(name)
+		}
 	}
 	return err
 }

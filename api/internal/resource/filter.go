@@ -51,14 +51,25 @@ func (k *bulkRequest) setField(name, value string) (err error) {
 	if value == "" {
 		return problem.Refused("filter", "field "+problem.Quote([]byte(name))+" is empty; leave it out to mean any")
 	}
-	switch name {
-	case "status":
+	if name == "status" {
 		f.Status, err = k.status(value)
+		return err
+	}
+	known, err := setFilterField(f, name, value)
+	if !known {
+		return unknownFilterField(name) // ignoring it would widen the filter
+	}
+	return err
+}
+
+// setFilterField sets a field that lists and bulk operations share. known is false for other names.
+func setFilterField(f *engine.Filter, name, value string) (known bool, err error) {
+	switch name {
 	case "target":
 		f.TargetPrefix = value
 	case "host":
 		if f.Host, err = targeturl.ParseHost(value); err != nil {
-			return problem.RefusedValue("host", value, err.Error())
+			return true, problem.RefusedValue("host", value, err.Error())
 		}
 	case "label":
 		f.Label = value
@@ -71,9 +82,9 @@ func (k *bulkRequest) setField(name, value string) (err error) {
 	case "until":
 		f.Until, err = parseQueryTime(name, value)
 	default:
-		return unknownFilterField(name) // ignoring it would widen the filter
+		return false, nil
 	}
-	return err
+	return true, err
 }
 
 func isFilterField(name string) bool {
