@@ -1,0 +1,73 @@
+package fanout
+
+import (
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+)
+
+// An App is an application: one customer of an account.
+type App struct {
+	ID        ID
+	UID       string // optional; unique within the account
+	Name      string
+	Rate      int // messages per second, or 0; stored but not enforced
+	Metadata  map[string]string
+	CreatedAt time.Time
+	UpdatedAt time.Time
+
+	// TokenGeneration is copied into the application's tokens. Increasing it revokes them.
+	TokenGeneration uint64
+}
+
+// An Endpoint is a URL that receives an application's messages.
+type Endpoint struct {
+	ID          ID
+	App         ID
+	UID         string // optional; unique within the application
+	Description string
+	Target      delivery.Target
+	UserInfo    string   // "user:password" from the URL, still escaped; Target does not contain it
+	EventTypes  []string // empty: all
+	Channels    []string // empty: all
+	Headers     []delivery.Header
+	Secrets     []account.Secret // newest first; "whsec_" for HMAC, "whsk_" for Ed25519
+	Rate        int              // attempts per second, or 0 for no limit
+	Version     int              // has no meaning, but older client libraries require it
+	Metadata    map[string]string
+	Disabled    bool
+	Deleted     bool // kept only so that the history of messages can name it
+	CreatedAt   time.Time
+	UpdatedAt   time.Time
+
+	// ByCustomer means that an application's token created or changed the endpoint. The account's
+	// own exceptions from the address guard then do not apply.
+	ByCustomer bool
+
+	// FailingSince is when a message first used up its attempts after the last success, or zero.
+	FailingSince time.Time
+}
+
+// Subscribes reports whether a message passes the endpoint's filters.
+func (e *Endpoint) Subscribes(eventType string, channels []string) bool {
+	if len(e.EventTypes) > 0 && !slices.Contains(e.EventTypes, eventType) {
+		return false
+	}
+	return len(e.Channels) == 0 || slices.ContainsFunc(channels, func(c string) bool {
+		return slices.Contains(e.Channels, c)
+	})
+}
+
+// An EventType describes one kind of message of an account.
+type EventType struct {
+	Name        string
+	Description string
+	Schemas     []byte // a JSON object from versions to schemas, or nil
+	FeatureFlag string // if set, an application's token needs this flag to see the type
+	Archived    bool
+	Deprecated  bool
+	CreatedAt   time.Time
+	UpdatedAt   time.Time
+}

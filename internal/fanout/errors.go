@@ -1,0 +1,19 @@
+package fanout
+
+import "errors"
+
+// Errors that the API translates. The engine wraps them with the name of the object.
+var (
+	ErrNotFound    = errors.New("not found")
+	ErrConflict    = errors.New("already in use")
+	ErrLimit       = errors.New("limit reached")
+	ErrPayloadGone = errors.New("the payload has expired or was expunged")
+)
+
+// A FieldError reports a value that is well-formed but conflicts with the account's state.
+type FieldError struct {
+	Field  string // as the API spells it, such as "eventTypes"
+	Reason string // names the value and what to do
+}
+
+func (e *FieldError) Error() string { return e.Field + ": " + e.Reason }

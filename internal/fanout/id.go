@@ -1,0 +1,110 @@
+package fanout
+
+import (
+	"bytes"
+	"encoding/binary"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/engine/delivery"
+)
+
+// An ID identifies an organization, application, endpoint, message, attempt or task.
+//
+// It has the layout of Svix's ids, so imported ids stay valid: 4 bytes of seconds since idEpoch,
+// 1 byte of milliseconds divided by four, and 15 further bytes. Ids sort by time, as bytes and as
+// text.
+type ID [20]byte
+
+// A Prefix begins the text form of an id and names its kind.
+type Prefix string
+
+// The prefixes of ids.
+const (
+	OrgPrefix      Prefix = "org_"
+	AppPrefix      Prefix = "app_"
+	EndpointPrefix Prefix = "ep_"
+	MessagePrefix  Prefix = "msg_"
+	AttemptPrefix  Prefix = "atmpt_"
+	TaskPrefix     Prefix = "qtask_"
+)
+
+const (
+	idEpoch = 1_400_000_000 // Unix seconds
+	idChars = 27
+	base62  = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+)
+
+// IDOf converts an id from the engine's generator. It preserves the order and the millisecond.
+func IDOf(d delivery.ID) ID {
+	var id ID
+	ms := d.UnixMilli()
+	binary.BigEndian.PutUint32(id[:], uint32(ms/1000-idEpoch))
+	id[4], id[5] = byte(ms%1000/4), byte(ms%4)
+	copy(id[6:], d[6:])
+	return id
+}
+
+// Short reverses IDOf. If IDOf cannot return id, exact is false and d is an id of the same time.
+func (id ID) Short() (d delivery.ID, exact bool) {
+	d = delivery.FirstID(id.Time())
+	copy(d[6:], id[6:])
+	return d, IDOf(d) == id
+}
+
+// Time returns when the id was created. For an imported id it may be off by up to 3 ms.
+func (id ID) Time() time.Time {
+	seconds := binary.BigEndian.Uint32(id[:]) + idEpoch // wraps, which covers 1970 to 2106
+	return time.UnixMilli(int64(seconds)*1000 + int64(id[4])*4 + int64(min(id[5], 3))).UTC()
+}
+
+// IsZero reports whether id is the zero ID.
+func (id ID) IsZero() bool { return id == ID{} }
+
+// Compare returns -1, 0 or 1 if id sorts before, with or after other.
+func (id ID) Compare(other ID) int { return bytes.Compare(id[:], other[:]) }
+
+// Format returns the text form of id.
+func (p Prefix) Format(id ID) string {
+	var buf [len(AttemptPrefix) + idChars]byte
+	return string(p.Append(buf[:0], id))
+}
+
+// Append appends the text form of id: the prefix and 27 digits of base 62.
+func (p Prefix) Append(dst []byte, id ID) []byte {
+	var text [idChars]byte
+	for i := idChars - 1; i >= 0; i-- {
+		rest := uint64(0)
+		for at := 0; at < len(id); at += 4 {
+			rest = rest<<32 | uint64(binary.BigEndian.Uint32(id[at:]))
+			binary.BigEndian.PutUint32(id[at:], uint32(rest/62))
+			rest %= 62
+		}
+		text[i] = base62[rest]
+	}
+	return append(append(dst, p...), text[:]...)
+}
+
+// Parse parses the text form of an id with this prefix.
+func (p Prefix) Parse(text string) (id ID, ok bool) {
+	digits, ok := strings.CutPrefix(text, string(p))
+	if !ok || len(digits) != idChars {
+		return ID{}, false
+	}
+	for i := range len(digits) {
+		digit := strings.IndexByte(base62, digits[i])
+		if digit < 0 {
+			return ID{}, false
+		}
+		carry := uint64(digit)
+		for at := len(id) - 4; at >= 0; at -= 4 {
+			carry += uint64(binary.BigEndian.Uint32(id[at:])) * 62
+			binary.BigEndian.PutUint32(id[at:], uint32(carry))
+			carry >>= 32
+		}
+		if carry != 0 {
+			return ID{}, false
+		}
+	}
+	return id, true
+}

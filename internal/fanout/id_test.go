@@ -1,0 +1,56 @@
+package fanout
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/harepost/harepost/engine/delivery"
+)
+
+func TestIDMatchesKnownText(t *testing.T) {
+	const text = "msg_371bc3eSyvxDvEKfbE4Lxogo9K2"
+	id := IDOf(delivery.FirstID(time.UnixMilli(1766073600123)))
+	for i := range 15 {
+		id[5+i] = byte(i)
+	}
+	if got := MessagePrefix.Format(id); got != text {
+		t.Errorf("Format = %s, want %s", got, text)
+	}
+	if got, ok := MessagePrefix.Parse(text); !ok || got != id {
+		t.Errorf("Parse = %x, %t, want %x", got, ok, id)
+	}
+	if _, exact := id.Short(); exact {
+		t.Error("Short reports a foreign id as exact")
+	}
+}
+
+func TestParseRejectsMalformedIDs(t *testing.T) {
+	for _, text := range []string{
+		"", "msg_", "app_371bc3eSyvxDvEKfbE4Lxogo9K2", "msg_371bc3eSyvxDvEKfbE4Lxogo9K",
+		"msg_371bc3eSyvxDvEKfbE4Lxogo9K-", "msg_" + strings.Repeat("z", idChars),
+	} {
+		if _, ok := MessagePrefix.Parse(text); ok {
+			t.Errorf("Parse accepts %q", text)
+		}
+	}
+}
+
+func TestIDOfIsReversibleAndKeepsOrder(t *testing.T) {
+	ids := rapid.Custom(func(t *rapid.T) delivery.ID {
+		sequence := rapid.Uint64Range(idEpoch*1000<<16, 4e12<<16).Draw(t, "sequence")
+		return delivery.MakeID(sequence, rapid.Uint64().Draw(t, "random"))
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		a, b := ids.Draw(t, "a"), ids.Draw(t, "b")
+		if back, exact := IDOf(a).Short(); !exact || back != a {
+			t.Fatalf("%s came back as %s", a, back)
+		}
+		got := strings.Compare(AppPrefix.Format(IDOf(a)), AppPrefix.Format(IDOf(b)))
+		if want := strings.Compare(a.String(), b.String()); got != want {
+			t.Fatalf("%s and %s compare as %d, want %d", a, b, got, want)
+		}
+	})
+}
