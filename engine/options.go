@@ -58,6 +58,9 @@ type Options struct {
 	// Events configures the reports to the operator.
 	Events EventOptions
 
+	// FanOut configures applications, endpoints and messages.
+	FanOut FanOutOptions
+
 	// AdminToken is the token with which the API acts for OperatorAccount, or empty. When
 	// it differs from the last leader's, that account's keys are revoked. Default nil: the
 	// token is not known, and the keys stay.
@@ -135,7 +138,44 @@ type Options struct {
 	Logger *slog.Logger // default slog.Default()
 }
 
+// FanOutOptions configure the delivery of messages to endpoints. The zero value of a field selects
+// its default.
+type FanOutOptions struct {
+	// RetrySchedule lists the delays between a message's attempts at one endpoint. An empty list
+	// that is not nil means one attempt. Default 5 s, 5 min, 30 min, 2 h, 5 h, 10 h and 10 h.
+	RetrySchedule []time.Duration
+
+	// Timeout bounds one attempt. Default 30 s.
+	Timeout time.Duration
+
+	// DisableAfter is how long an endpoint may fail before it is disabled. Default 120 h. With a
+	// negative value, failures disable no endpoint.
+	DisableAfter time.Duration
+
+	// RetainMessages is how long messages and their attempts stay readable. Default 90 days.
+	RetainMessages time.Duration
+
+	// Ed25519 makes generated secrets Ed25519 keys instead of HMAC secrets.
+	Ed25519 bool
+
+	// EndpointsPerApp bounds the endpoints of one application. Default 1,000.
+	EndpointsPerApp int
+}
+
+func (o *FanOutOptions) withDefaults() {
+	if o.RetrySchedule == nil {
+		o.RetrySchedule = []time.Duration{
+			5 * time.Second, 5 * time.Minute, 30 * time.Minute, 2 * time.Hour, 5 * time.Hour, 10 * time.Hour, 10 * time.Hour,
+		}
+	}
+	setDefault(&o.Timeout, 30*time.Second)
+	setDefault(&o.DisableAfter, 120*time.Hour)
+	setDefault(&o.RetainMessages, 90*24*time.Hour)
+	setDefault(&o.EndpointsPerApp, 1000)
+}
+
 func (o *Options) withDefaults() {
+	o.FanOut.withDefaults()
 	setDefault(&o.MaxInFlight, 4096)
 	setDefault(&o.LaneConcurrency, 160)
 	setDefault(&o.BreakerFailures, 10)
