@@ -186,7 +186,7 @@ func (w *attempter) execute(number int, body []byte, now time.Time) (delivery.At
 		ResponseHeaders: res.Headers,
 	}
 	if res.Code == transport.CodeAddressBlocked {
-		record.Error = e.refusals.explain(e, AccountID(rec.Account), &rec.Target, record.Error)
+		record.Error = e.refusals.explain(e, AccountID(rec.Account), &rec.Target, res)
 	}
 	if res.RemoteIP.IsValid() {
 		if res.RemoteIP != w.remote {

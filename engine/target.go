@@ -89,14 +89,20 @@ const (
 // refusals explains the address guard's refusals to the operator and to trusted accounts.
 type refusals struct {
 	mu     sync.Mutex
-	logged map[string]time.Time // by host
+	logged map[refusedHost]time.Time
+}
+
+// A refusedHost is the subject of a log line. A restricted request needs a different flag.
+type refusedHost struct {
+	name       string
+	restricted bool
 }
 
 // report logs a refusal, at most once an hour for a host, and returns the reason for a
 // trusted account, "" for others.
 func (r *refusals) report(e *Engine, a AccountID, blocked *transport.BlockedError) string {
 	reason := blocked.Reason()
-	if r.due(blocked.Host, e.opts.Now()) {
+	if r.due(refusedHost{blocked.Host, blocked.Restricted}, e.opts.Now()) {
 		e.opts.Logger.Warn("the address guard refused a destination", "host", blocked.Host, "account", a, "reason", reason)
 	}
 	if !e.Trusted(a) {
@@ -105,21 +111,27 @@ func (r *refusals) report(e *Engine, a AccountID, blocked *transport.BlockedErro
 	return reason
 }
 
-func (r *refusals) due(host string, now time.Time) bool {
+func (r *refusals) due(host refusedHost, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if last, ok := r.logged[host]; ok && now.Sub(last) < refusalEvery {
 		return false
 	}
 	if r.logged == nil || len(r.logged) >= maxRefusedHosts {
-		r.logged = make(map[string]time.Time)
+		r.logged = make(map[refusedHost]time.Time)
 	}
-	r.logged[strings.Clone(host)] = now // the host may alias a request
+	host.name = strings.Clone(host.name) // it may alias a request
+	r.logged[host] = now
 	return true
 }
 
 // explain returns the error text of an attempt that the address guard refused.
-func (r *refusals) explain(e *Engine, a AccountID, t *Target, text string) string {
+func (r *refusals) explain(e *Engine, a AccountID, t *Target, res *transport.Result) string {
+	text := res.Error()
+	if res.Blocked != nil {
+		r.report(e, a, res.Blocked) // a customer reads the text, so only the log has the address
+		return text
+	}
 	_, err := e.opts.Transport.CheckKnown(t.Host, t.Port)
 	blocked, ok := err.(*transport.BlockedError)
 	if !ok {

@@ -5,6 +5,7 @@
 package transport
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
@@ -38,5 +39,20 @@ func TestExchangeAllocations(t *testing.T) {
 		if n := testing.AllocsPerRun(200, exchange); n > limit {
 			t.Errorf("%s: %.0f allocations, want at most %.0f", name, n, limit)
 		}
+	}
+}
+
+func TestSigningMessageWithNewSecretDoesNotAllocate(t *testing.T) {
+	const runs = 200
+	var secrets []string
+	for i := range runs + 1 {
+		secrets = append(secrets, fmt.Sprintf("whsec_%0100d", i))
+	}
+	buf, body := make([]byte, 0, 1024), []byte(messageBody)
+	if n := testing.AllocsPerRun(runs, func() {
+		buf = appendMessageSignatures(buf[:0], secrets[:1], messageID, body, time.Unix(1700000000, 0))
+		secrets = secrets[1:]
+	}); n != 0 {
+		t.Errorf("%v allocations, want 0", n)
 	}
 }

@@ -55,6 +55,21 @@ func newDialer(o Options, g *guard, r *resolver) *dialer {
 	return d
 }
 
+// newRestrictedDialer returns the dialer for Restricted requests. Sharing r is safe, because it
+// caches unfiltered addresses and each dialer checks them at every use.
+func newRestrictedDialer(o Options, r *resolver) *dialer {
+	o.ProxyResolves = false
+	return newDialer(o, newGuard(o.PortalEgressAllow, o.Forbidden), r)
+}
+
+// dialerOf returns the dialer whose guard applies to dest.
+func (t *Transport) dialerOf(dest destination) *dialer {
+	if dest.restricted {
+		return t.restricted
+	}
+	return t.dialer
+}
+
 // trust sets the root CAs for later handshakes and clears the session cache.
 func (d *dialer) trust(roots *x509.CertPool) {
 	d.tls.Store(&tls.Config{
@@ -65,7 +80,10 @@ func (d *dialer) trust(roots *x509.CertPool) {
 }
 
 // SetRootCAs replaces Options.RootCAs for new connections to targets. Open ones stay in use.
-func (t *Transport) SetRootCAs(roots *x509.CertPool) { t.dialer.trust(roots) }
+func (t *Transport) SetRootCAs(roots *x509.CertPool) {
+	t.dialer.trust(roots)
+	t.restricted.trust(roots)
+}
 
 // control checks the address that the kernel is about to connect to. addrs has checked
 // it already, so a refusal here means that the code between the two is wrong.

@@ -23,6 +23,8 @@
 //     was checked, and the dialer's control hook checks the one that the kernel gets.
 //     Redirects are not followed. A proxy (Options.Proxy) is asked for the checked
 //     address, and for a name only with Options.ProxyResolves.
+//   - Restricted requests have their own guard, dialer and idle connections, so an exception
+//     for other requests never applies to them. Their names are always resolved here.
 //   - A kept connection is closed when its address is no longer one of the host's. The
 //     name is resolved again when the TTL of its records is over, and after a minute at
 //     the latest.
@@ -39,8 +41,8 @@
 //   - Everything that a target controls is bounded: head 64 KiB (also each of at most 100
 //     interim ones), body 64 KiB and one second, of which 4 KiB are kept, addresses,
 //     aliases, cached names, TLS sessions, connections. Only the part of a body that is
-//     kept is decompressed, into 4 KiB. No text in a Result comes from a target, except
-//     Body, Headers and the names in a refused certificate.
+//     kept is decompressed, into 4 KiB (both 20,000 bytes for a message). No text in a Result
+//     comes from a target, except Body, Headers and the names in a refused certificate.
 //
 // # Restrictions
 //

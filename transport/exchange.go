@@ -21,6 +21,9 @@ const (
 	framingBytes = 64 << 10 // limit on chunk framing and trailers
 	headLeft     = 2 << 20  // limit on all interim and final heads after the first read
 
+	// maxMessageKeptBytes replaces maxKeptBytes for the response to a message.
+	maxMessageKeptBytes = 20_000
+
 	// earlyResponseWait is how long to wait for a response after writing the request failed.
 	earlyResponseWait = 100 * time.Millisecond
 )
@@ -134,7 +137,7 @@ func (x *exchange) run(t *Transport, c *conn, req *Request, res *Result, deadlin
 	if f := classify(&x.head, req, res, now); f != nil {
 		return false, f
 	}
-	whole := x.readBody(c, res, now, deadline, t.options.BodyDuration)
+	whole := x.readBody(c, req, res, now, deadline, t.options.BodyDuration)
 	c.reused = true
 	return whole && x.reusable(), nil
 }
@@ -223,19 +226,16 @@ func (x *exchange) readEarlyResponse(c *conn, req *Request, res *Result, writeEr
 		*res = Result{Connected: true, Started: res.Started, Timing: res.Timing, RemoteIP: res.RemoteIP}
 		return faultResetInRequest
 	}
-	x.readBody(c, res, now, deadline, bodyTime)
+	x.readBody(c, req, res, now, deadline, bodyTime)
 	return nil
 }
 
 // readBody reads the response body up to maxBodyBytes, the deadline and bodyTime, and
 // reports whether it reached the end, so that the connection can be used again. It
-// keeps the beginning if the attempt did not deliver. The outcome does not depend on it.
-func (x *exchange) readBody(c *conn, res *Result, now, deadline time.Time, bodyTime time.Duration) (whole bool) {
+// keeps the beginning as keptBytes decides. The outcome does not depend on it.
+func (x *exchange) readBody(c *conn, req *Request, res *Result, now, deadline time.Time, bodyTime time.Duration) (whole bool) {
 	x.body = x.head.body(x.br)
-	kept := 0
-	if res.Outcome != Delivered {
-		kept = maxKeptBytes
-	}
+	kept := keptBytes(req, res)
 	limit, length := maxBodyBytes, x.head.length
 	if length > maxBodyBytes { // the connection cannot be used again
 		if kept == 0 {
@@ -252,9 +252,20 @@ func (x *exchange) readBody(c *conn, res *Result, now, deadline time.Time, bodyT
 	whole, total := x.drain(res, kept, limit)
 	if kept > 0 {
 		res.BodyTruncated = !whole || total > len(res.Body)
-		x.finishBody(res)
+		x.finishBody(res, kept)
 	}
 	return whole
+}
+
+// keptBytes returns how much of the response body the result keeps.
+func keptBytes(req *Request, res *Result) int {
+	switch {
+	case req.MessageID != "":
+		return maxMessageKeptBytes
+	case res.Outcome != Delivered:
+		return maxKeptBytes
+	}
+	return 0
 }
 
 // drain reads at most limit bytes of the body and keeps the first kept of them.
@@ -278,16 +289,16 @@ func (x *exchange) drain(res *Result, kept, limit int) (whole bool, total int) {
 
 // finishBody decompresses the kept part of the body, converts it to UTF-8 and truncates it at a
 // character boundary.
-func (x *exchange) finishBody(res *Result) {
+func (x *exchange) finishBody(res *Result, limit int) {
 	if x.head.encoding != notEncoded && len(res.Body) > 0 {
-		text, more := decompress(res.Body, x.head.encoding, maxKeptBytes)
+		text, more := decompress(res.Body, x.head.encoding, limit)
 		res.Body, res.BodyTruncated = text, res.BodyTruncated || more
 	}
 	if res.BodyTruncated {
 		res.Body = trimPartialRune(res.Body)
 	}
 	if !utf8.Valid(res.Body) {
-		text, more := toUTF8(res.Body, headerValue(res.Headers, "Content-Type"), maxKeptBytes, !res.BodyTruncated)
+		text, more := toUTF8(res.Body, headerValue(res.Headers, "Content-Type"), limit, !res.BodyTruncated)
 		res.Body, res.BodyTruncated = text, res.BodyTruncated || more
 	}
 }

@@ -44,7 +44,7 @@ func parse(data []byte) (keep bool, res *Result, f *fault) {
 	if f := classify(&x.head, req, res, now); f != nil {
 		return false, res, f
 	}
-	whole := x.readBody(c, res, now, now.Add(time.Hour), time.Hour)
+	whole := x.readBody(c, req, res, now, now.Add(time.Hour), time.Hour)
 	return whole && x.reusable(), res, nil
 }
 

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"net"
 	"net/netip"
 	"strconv"
@@ -17,6 +18,24 @@ type BlockedError struct {
 
 	// Address is the refused address. It is invalid if the name itself was refused. See Reason.
 	Address netip.Addr
+
+	// Restricted is true if the request was; see Request.Restricted.
+	Restricted bool
+}
+
+// The server's flags for Options.EgressAllow and Options.PortalEgressAllow.
+const (
+	egressFlag       = "--egress-allow"
+	portalEgressFlag = "--portal-egress-allow"
+)
+
+// newBlockedError describes err, with which a dialer refused host.
+func newBlockedError(host string, err error, restricted bool) *BlockedError {
+	blocked := &BlockedError{Host: host, Restricted: restricted}
+	if r, ok := errors.AsType[*refusal](err); ok {
+		blocked.Address = r.address
+	}
+	return blocked
 }
 
 func (e *BlockedError) Error() string {
@@ -26,14 +45,18 @@ func (e *BlockedError) Error() string {
 // Reason returns the refused address and the flag that would allow it. Show it only to the operator
 // and trusted accounts.
 func (e *BlockedError) Reason() string {
+	flag := egressFlag
+	if e.Restricted {
+		flag = portalEgressFlag
+	}
 	if !e.Address.IsValid() {
-		return strconv.Quote(e.Host) + " is a private name: start the server with --egress-allow and the range of its address, as in --egress-allow 10.0.0.0/8"
+		return strconv.Quote(e.Host) + " is a private name: start the server with " + flag + " and the range of its address, as in " + flag + " 10.0.0.0/8"
 	}
 	where := "address " + e.Address.String()
 	if _, literal := ParseLiteral(e.Host); !literal {
 		where = strconv.Quote(e.Host) + " has the " + where
 	}
-	return where + ", which is not public: start the server with --egress-allow " + allowanceFor(e.Address).String()
+	return where + ", which is not public: start the server with " + flag + " " + allowanceFor(e.Address).String()
 }
 
 // allowanceFor returns the range that an operator most likely means to allow: the whole private

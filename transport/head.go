@@ -24,7 +24,7 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 	b = appendHeader(b, "User-Agent", agentOf(req, userAgent))
 	for i := range req.Headers {
 		h := &req.Headers[i]
-		if (!reserved(h.Name) || req.Credentials && credential(h.Name)) && validHeader(h.Name, h.Value) {
+		if forwards(req, h.Name) && validHeader(h.Name, h.Value) {
 			b = appendHeader(b, h.Name, h.Value)
 		}
 	}
@@ -38,7 +38,9 @@ func appendHead(b []byte, req *Request, dest destination, userAgent string, sign
 		b = appendHeader(b, "X-Harepost-Idempotency-Key", req.IdempotencyKey)
 	}
 	body := bodyOf(req)
-	if len(req.Secrets) > 0 {
+	if req.MessageID != "" {
+		b = appendMessageSignatures(b, req.Secrets, req.MessageID, body, now)
+	} else if len(req.Secrets) > 0 {
 		b = signers.appendHeaders(b, req.Secrets, req.DeliveryID, body, now)
 	}
 	if !bodyless(req.Method) {
@@ -105,6 +107,18 @@ var reservedHeaders = []string{
 
 var reservedPrefixes = []string{"X-Harepost-", "Webhook-", "Proxy-"}
 
+// forwards reports whether the header of req with this name is sent.
+func forwards(req *Request, name string) bool {
+	if req.MessageID != "" && hasPrefixFold(name, "Svix-") {
+		return false
+	}
+	return !reserved(name) || req.Credentials && credential(name)
+}
+
+func hasPrefixFold(name, prefix string) bool {
+	return len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
+}
+
 // credential reports whether a reserved header is sent with Request.Credentials.
 func credential(name string) bool {
 	return strings.EqualFold(name, "Authorization") || strings.EqualFold(name, "Cookie")
@@ -117,7 +131,7 @@ func reserved(name string) bool {
 		}
 	}
 	for _, p := range reservedPrefixes {
-		if len(name) >= len(p) && strings.EqualFold(name[:len(p)], p) {
+		if hasPrefixFold(name, p) {
 			return true
 		}
 	}

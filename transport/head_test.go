@@ -104,12 +104,12 @@ func TestHostHeader(t *testing.T) {
 		dest destination
 		want string
 	}{
-		{destination{"a.example.com", 443, true}, "a.example.com"},
-		{destination{"a.example.com", 80, false}, "a.example.com"},
-		{destination{"a.example.com", 80, true}, "a.example.com:80"},
-		{destination{"a.example.com", 8443, true}, "a.example.com:8443"},
-		{destination{"2606:4700::1", 443, true}, "[2606:4700::1]"},
-		{destination{"2606:4700::1", 8080, false}, "[2606:4700::1]:8080"},
+		{destination{host: "a.example.com", port: 443, tls: true}, "a.example.com"},
+		{destination{host: "a.example.com", port: 80, tls: false}, "a.example.com"},
+		{destination{host: "a.example.com", port: 80, tls: true}, "a.example.com:80"},
+		{destination{host: "a.example.com", port: 8443, tls: true}, "a.example.com:8443"},
+		{destination{host: "2606:4700::1", port: 443, tls: true}, "[2606:4700::1]"},
+		{destination{host: "2606:4700::1", port: 8080, tls: false}, "[2606:4700::1]:8080"},
 	} {
 		if got := string(appendHost(nil, tc.dest)); got != tc.want {
 			t.Errorf("%+v: %q, want %q", tc.dest, got, tc.want)
@@ -167,7 +167,7 @@ func TestRequestCannotBeSplit(t *testing.T) {
 		if !sendable(req) {
 			rt.Skip("not sendable")
 		}
-		b := appendHead(nil, req, destination{"example.com", 80, false}, "Harepost", newSigners(), time.Now())
+		b := appendHead(nil, req, destination{host: "example.com", port: 80, tls: false}, "Harepost", newSigners(), time.Now())
 		b = append(b, bodyOf(req)...)
 		br := bufio.NewReader(bytes.NewReader(b))
 		r, body, err := readRequest(br)

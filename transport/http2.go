@@ -171,7 +171,7 @@ func (x *exchange) runHTTP2(t *Transport, c *conn, req *Request, res *Result, de
 			return false, faultResetInRequest
 		}
 	}
-	whole := x.readBody(c, res, now, deadline, t.options.BodyDuration)
+	whole := x.readBody(c, req, res, now, deadline, t.options.BodyDuration)
 	c.reused = true
 	return whole && body.sent(), nil
 }

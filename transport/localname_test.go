@@ -32,10 +32,10 @@ func TestPrivateNamesWorkWithEgressAllow(t *testing.T) {
 
 func TestReasonNamesTheFlagThatAllowsTheAddress(t *testing.T) {
 	for want, blocked := range map[string]BlockedError{
-		`"a.example" has the address 10.1.2.3, which is not public: start the server with --egress-allow 10.0.0.0/8`:                     {"a.example", netip.MustParseAddr("10.1.2.3")},
-		`address 172.20.0.3, which is not public: start the server with --egress-allow 172.16.0.0/12`:                                    {"172.20.0.3", netip.MustParseAddr("172.20.0.3")},
-		`address 169.254.1.1, which is not public: start the server with --egress-allow 169.254.1.1/32`:                                  {"169.254.1.1", netip.MustParseAddr("169.254.1.1")},
-		`address fd00::5, which is not public: start the server with --egress-allow fd00::5/128`:                                         {"fd00::5", netip.MustParseAddr("fd00::5")},
+		`"a.example" has the address 10.1.2.3, which is not public: start the server with --egress-allow 10.0.0.0/8`:                     {Host: "a.example", Address: netip.MustParseAddr("10.1.2.3")},
+		`address 172.20.0.3, which is not public: start the server with --egress-allow 172.16.0.0/12`:                                    {Host: "172.20.0.3", Address: netip.MustParseAddr("172.20.0.3")},
+		`address 169.254.1.1, which is not public: start the server with --egress-allow 169.254.1.1/32`:                                  {Host: "169.254.1.1", Address: netip.MustParseAddr("169.254.1.1")},
+		`address fd00::5, which is not public: start the server with --egress-allow fd00::5/128`:                                         {Host: "fd00::5", Address: netip.MustParseAddr("fd00::5")},
 		`"orders" is a private name: start the server with --egress-allow and the range of its address, as in --egress-allow 10.0.0.0/8`: {Host: "orders"},
 	} {
 		if got := blocked.Reason(); got != want {

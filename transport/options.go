@@ -16,7 +16,9 @@ type Options struct {
 	// EgressAllow are exceptions to the address guard: an address inside one
 	// of these prefixes may be dialled although the block list has it.
 	EgressAllow []netip.Prefix
-	// Forbidden lists addresses that are refused regardless of EgressAllow: the server's own
+	// PortalEgressAllow replaces EgressAllow for requests that are Restricted.
+	PortalEgressAllow []netip.Prefix
+	// Forbidden lists addresses that are refused regardless of these exceptions: the server's own
 	// listeners and cluster peers. An unspecified address (0.0.0.0, ::) forbids its port on every
 	// address of this machine.
 	Forbidden []netip.AddrPort
@@ -30,7 +32,8 @@ type Options struct {
 	// proxy is asked for an address.
 	Proxy *Proxy
 	// ProxyResolves makes Proxy resolve names. The address guard then checks names and IP literals,
-	// but not the addresses that names resolve to.
+	// but not the addresses that names resolve to. It does not apply to Restricted requests, because
+	// the proxy cannot tell them from the others.
 	ProxyResolves bool
 	// UserAgent is sent with every request that has none of its own. Default
 	// "Harepost".
@@ -72,6 +75,11 @@ func (o Options) withDefaults() (Options, error) {
 	for _, p := range o.EgressAllow {
 		if !p.IsValid() {
 			return o, errors.New("transport: EgressAllow has an invalid prefix")
+		}
+	}
+	for _, p := range o.PortalEgressAllow {
+		if !p.IsValid() {
+			return o, errors.New("transport: PortalEgressAllow has an invalid prefix")
 		}
 	}
 	for _, p := range o.Forbidden {

@@ -13,6 +13,9 @@ type destination struct {
 	host string // normal form
 	port uint16
 	tls  bool
+
+	// restricted separates the connections of Restricted requests, which pass a different guard.
+	restricted bool
 }
 
 // pool keeps idle connections, newest first: a destination that needs few

@@ -34,6 +34,13 @@ type Request struct {
 
 	// RetryOn lists 4xx statuses that mean Failed instead of Rejected.
 	RetryOn []int
+
+	// MessageID makes the request a message to an endpoint. It is signed with this id in the svix-
+	// and webhook- headers, and Secrets may be Ed25519 keys (whsk_...). Its outcome is never
+	// Rejected, and Result.Body keeps up to 20,000 bytes, also after a success.
+	MessageID string
+	// Restricted applies Options.PortalEgressAllow instead of Options.EgressAllow.
+	Restricted bool
 }
 
 // defaultTimeout applies to requests without a Timeout. It equals the API's default.
@@ -104,9 +111,12 @@ type Result struct {
 	Timing   Timing
 	RemoteIP netip.Addr // connected to, or tried last; never a blocked one
 
+	// Blocked explains to the operator why the address guard refused a Restricted request.
+	Blocked *BlockedError
+
 	// Body is the first 4 KiB of the response body if the attempt did not deliver. It is
 	// decompressed (gzip, deflate), converted to UTF-8 from a declared charset, and truncated at a
-	// character boundary. The caller owns it.
+	// character boundary. The caller owns it. See also Request.MessageID.
 	Body          []byte
 	BodyTruncated bool // the response had, or announced, more than Body
 
@@ -138,6 +148,7 @@ func (f *fault) Error() string { return "transport: " + string(f.code) + ": " + 
 
 var (
 	faultBlocked        = &fault{CodeAddressBlocked, "the target's address is not allowed"}
+	faultRestricted     = &fault{CodeAddressBlocked, "an endpoint that a customer created or changed reaches only public addresses, and those in the server's " + portalEgressFlag}
 	faultTimeoutDNS     = &fault{CodeTimeout, "no address of the target within the timeout"}
 	faultTimeoutConnect = &fault{CodeTimeout, "no connection within the timeout"}
 	faultTimeoutTLS     = &fault{CodeTimeout, "no TLS session within the timeout"}

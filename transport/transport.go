@@ -16,13 +16,14 @@ import (
 
 // Transport makes delivery attempts. It is safe for concurrent use.
 type Transport struct {
-	writes   tcp.Batcher
-	options  Options
-	guard    *guard
-	resolver *resolver
-	dialer   *dialer
-	pool     *pool
-	signers  *signers
+	writes     tcp.Batcher
+	options    Options
+	guard      *guard
+	resolver   *resolver
+	dialer     *dialer
+	restricted *dialer // for Restricted requests
+	pool       *pool
+	signers    *signers
 
 	dials, reuses, stale, blocked atomic.Uint64
 
@@ -53,6 +54,7 @@ func New(options Options) (*Transport, error) {
 	}
 	t.resolver = newResolver(dnsclient.New(servers...), o.Lookups, o.LookupsPerSecond, o.DNSEntries)
 	t.dialer = newDialer(o, t.guard, t.resolver)
+	t.restricted = newRestrictedDialer(o, t.resolver)
 	go t.sweepIdle()
 	return t, nil
 }
@@ -97,10 +99,22 @@ func (t *Transport) Do(req *Request, res *Result) {
 	res.Outcome, res.Code, res.Detail = Failed, f.code, f.detail
 	res.Local = f == faultNoResources || f == faultClosed
 	if f.code == CodeAddressBlocked {
-		res.Outcome = Rejected
-		t.blocked.Add(1)
+		t.noteBlocked(req, res)
 	}
 	res.Latency = time.Since(res.Started)
+}
+
+// noteBlocked completes the result of an attempt that the address guard refused.
+func (t *Transport) noteBlocked(req *Request, res *Result) {
+	t.blocked.Add(1)
+	if req.MessageID == "" {
+		res.Outcome = Rejected
+	}
+	if req.Restricted {
+		res.Detail = faultRestricted.detail
+		err := t.restricted.checkKnown(hostname.Normalize(req.Host), req.Port)
+		res.Blocked = newBlockedError(req.Host, err, true)
+	}
 }
 
 // attempt makes the attempt. It returns nil when there is a response with a
@@ -117,7 +131,7 @@ func (t *Transport) attempt(req *Request, res *Result) *fault {
 		timeout = defaultTimeout
 	}
 	deadline := res.Started.Add(timeout)
-	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https"}
+	dest := destination{host: hostname.Normalize(req.Host), port: req.Port, tls: req.Scheme == "https", restricted: req.Restricted}
 
 	for {
 		c, f := t.connection(dest, deadline, res)
@@ -162,7 +176,7 @@ func (t *Transport) attemptOn(c *conn, req *Request, res *Result, deadline time.
 		return faultStale
 	}
 	if f == faultHTTP2 {
-		t.dialer.protocols.set(c.dest, bothHTTPs, time.Now())
+		t.dialerOf(c.dest).protocols.set(c.dest, bothHTTPs, time.Now())
 	}
 	return f
 }
@@ -185,7 +199,7 @@ func (t *Transport) connection(dest destination, deadline time.Time, res *Result
 		t.pool.drop(c)
 	}
 	t.dials.Add(1)
-	c, f := t.dialer.dial(dest, deadline, &res.Timing, &res.RemoteIP)
+	c, f := t.dialerOf(dest).dial(dest, deadline, &res.Timing, &res.RemoteIP)
 	if f != nil {
 		return nil, f
 	}
@@ -207,7 +221,7 @@ func (t *Transport) current(c *conn, deadline time.Time, res *Result) bool {
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	addrs, renew, err := t.dialer.addrs(ctx, c.dest.host, c.dest.port)
+	addrs, renew, err := t.dialerOf(c.dest).addrs(ctx, c.dest.host, c.dest.port)
 	now := time.Now()
 	res.Timing.DNS += now.Sub(began)
 	if err == nil {
@@ -243,11 +257,7 @@ func (t *Transport) CheckKnown(host string, port uint16) (known bool, err error)
 func (t *Transport) checked(host string, err error) error {
 	if errors.Is(err, faultBlocked) {
 		t.blocked.Add(1)
-		blocked := &BlockedError{Host: host}
-		if r, ok := errors.AsType[*refusal](err); ok {
-			blocked.Address = r.address
-		}
-		return blocked
+		return newBlockedError(host, err, false)
 	}
 	return err
 }

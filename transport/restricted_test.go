@@ -1,0 +1,81 @@
+package transport
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// asCustomer returns a copy of req as a message to an endpoint that a customer created.
+func asCustomer(req Request) *Request {
+	req.MessageID, req.Restricted = messageID, true
+	return &req
+}
+
+func checkRestricted(t *testing.T, res *Result) {
+	t.Helper()
+	if res.Outcome != Failed || res.Code != CodeAddressBlocked || res.Connected || res.RemoteIP.IsValid() {
+		t.Fatalf("a restricted request was not blocked: %+v", res)
+	}
+	for _, text := range []string{res.Detail, res.Blocked.Reason()} {
+		if !strings.Contains(text, "--portal-egress-allow") || strings.Contains(text, "--egress-allow") {
+			t.Errorf("%q names the wrong flag", text)
+		}
+	}
+}
+
+// An ordinary request goes first, and leaves a cached name and an idle connection.
+func TestRestrictedRequestIgnoresEgressAllow(t *testing.T) {
+	ca, dns := newAuthority(t), serveDNS(t)
+	dns.set("hooks.example.com", "127.0.0.1")
+	dns.set("erp.internal", "127.0.0.1")
+	for _, c := range []struct{ host, protocol string }{
+		{"127.0.0.1", ""}, {"localhost", ""}, {"erp.internal", ""}, {"hooks.example.com", ""},
+		{"hooks.example.com", "http/1.1"}, {"hooks.example.com", "h2"},
+	} {
+		t.Run(c.host+" "+c.protocol, func(t *testing.T) {
+			req := to(receiver(t, responding(always(reply(200, "")))), "POST", "/", "{}")
+			if c.protocol != "" {
+				addr, _ := serveHTTP2(t, ca, func(http.ResponseWriter, *http.Request) {}, c.protocol)
+				req = overTLS(to(addr, "POST", "/", "{}"))
+			}
+			req.Host = c.host
+			tr := open(t, dns.use, trust(ca))
+			if res := do(tr, req); res.Outcome != Delivered {
+				t.Fatalf("ordinary request: %+v", res)
+			}
+			checkRestricted(t, do(tr, asCustomer(*req)))
+
+			tr = open(t, dns.use, trust(ca), func(o *Options) { o.EgressAllow, o.PortalEgressAllow = nil, loopback })
+			if res := do(tr, asCustomer(*req)); res.Outcome != Delivered {
+				t.Errorf("restricted request with PortalEgressAllow: %+v", res)
+			}
+			if res := do(tr, req); res.Code != CodeAddressBlocked {
+				t.Errorf("ordinary request with PortalEgressAllow: %+v", res)
+			}
+		})
+	}
+}
+
+func TestRestrictedRequestIsCheckedBeforeProxy(t *testing.T) {
+	dns := serveDNS(t)
+	dns.set("hooks.example.com", "127.0.0.1")
+	addr := receiver(t, responding(always(reply(200, ""))))
+	proxy := serveProxy(t, addr)
+	tr := open(t, dns.use, proxy.use, func(o *Options) { o.EgressAllow, o.ProxyResolves = loopback, true })
+	req := to(addr, "POST", "/", "{}")
+	req.Host = "hooks.example.com"
+	if res := do(tr, req); res.Outcome != Delivered || len(proxy.targets()) != 1 {
+		t.Fatalf("ordinary request through the proxy: %+v", res)
+	}
+	checkRestricted(t, do(tr, asCustomer(*req)))
+	if asked := proxy.targets(); len(asked) > 0 {
+		t.Errorf("the proxy was asked for %q", asked)
+	}
+}
+
+func TestRestrictedRequestCannotReachOwnListener(t *testing.T) {
+	addr := receiver(t, responding(always(reply(200, ""))))
+	tr := open(t, func(o *Options) { o.PortalEgressAllow, o.Forbidden = loopback, append(o.Forbidden, addr) })
+	checkRestricted(t, do(tr, asCustomer(*to(addr, "POST", "/", "{}"))))
+}

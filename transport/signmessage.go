@@ -1,0 +1,92 @@
+package transport
+
+import (
+	"crypto/ed25519"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/base64"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// appendMessageSignatures appends the signature headers of a message to an endpoint:
+//
+//	svix-id, svix-timestamp, svix-signature
+//	webhook-id, webhook-timestamp, webhook-signature
+//
+// Both families have the same values, so each secret signs "<id>.<timestamp>.<body>" only once.
+func appendMessageSignatures(b []byte, secrets []string, id string, body []byte, now time.Time) []byte {
+	if !validID(id) {
+		return b
+	}
+	var prefixBuf [64]byte
+	prefix := append(append(prefixBuf[:0], id...), '.')
+	prefix = append(strconv.AppendInt(prefix, now.Unix(), 10), '.')
+	timestamp := prefix[len(id)+1 : len(prefix)-1]
+
+	var entriesBuf [256]byte
+	entries := entriesBuf[:0]
+	for _, secret := range secrets {
+		entries = appendMessageSignature(entries, secret, prefix, body)
+	}
+	if len(entries) == 0 {
+		return b
+	}
+	for _, family := range [...]string{"svix-", "webhook-"} {
+		b = appendHeader(append(b, family...), "id", id)
+		b = append(append(b, family...), "timestamp: "...)
+		b = append(append(b, timestamp...), "\r\n"...)
+		b = append(append(b, family...), "signature:"...)
+		b = append(append(b, entries...), "\r\n"...)
+	}
+	return b
+}
+
+// appendMessageSignature appends a space and the signature of prefix and body. It appends nothing
+// if the secret is malformed.
+func appendMessageSignature(b []byte, secret string, prefix, body []byte) []byte {
+	if text, ok := strings.CutPrefix(secret, "whsk_"); ok {
+		key, err := base64.StdEncoding.DecodeString(text)
+		if err != nil || len(key) != ed25519.PrivateKeySize {
+			return b
+		}
+		signature := ed25519.Sign(key, slices.Concat(prefix, body))
+		return base64.StdEncoding.AppendEncode(append(b, " v1a,"...), signature)
+	}
+	var keyBuf [96]byte
+	key, err := base64.StdEncoding.AppendDecode(keyBuf[:0], []byte(strings.TrimPrefix(secret, "whsec_")))
+	if err != nil || len(key) == 0 {
+		return b
+	}
+	sum := hmacSHA256(key, prefix, body)
+	return base64.StdEncoding.AppendEncode(append(b, " v1,"...), sum[:])
+}
+
+// The pads of RFC 2104.
+var (
+	innerPad = slices.Repeat([]byte{0x36}, sha256.BlockSize)
+	outerPad = slices.Repeat([]byte{0x5c}, sha256.BlockSize)
+)
+
+// hmacSHA256 returns the HMAC of prefix followed by body, without allocating. Package hmac
+// allocates a state for each key, and endpoints have too many keys to cache those as signers does.
+func hmacSHA256(key, prefix, body []byte) [sha256.Size]byte {
+	var padded [sha256.BlockSize]byte
+	if len(key) > len(padded) {
+		hashed := sha256.Sum256(key)
+		key = hashed[:]
+	}
+	copy(padded[:], key)
+
+	var buf [sha256.BlockSize + sha256.Size]byte
+	block := buf[:sha256.BlockSize]
+	subtle.XORBytes(block, padded[:], innerPad)
+	inner := sha256.New()
+	inner.Write(block)
+	inner.Write(prefix)
+	inner.Write(body)
+	subtle.XORBytes(block, padded[:], outerPad)
+	return sha256.Sum256(inner.Sum(block))
+}
