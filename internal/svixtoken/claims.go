@@ -1,0 +1,101 @@
+// Package svixtoken signs and verifies JSON Web Tokens in the format of Svix's server.
+//
+// An organization's token has the organization's id as its subject. An application's token has
+// the application's id as its subject, and the organization's in the claim "org". The claims
+// "capabilities" and "generation" are Harepost's own. The package has no I/O and no goroutines.
+package svixtoken
+
+import (
+	"errors"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+const (
+	orgLifetime = 10 * 365 * 24 * time.Hour
+
+	// clockSkew is how far the issuer's clock may be ahead. It does not extend a token's life.
+	clockSkew = 15 * time.Minute
+)
+
+// Errors of Key.Verify. The last three imply a valid signature.
+var (
+	ErrInvalid   = errors.New("the token is malformed, has expired or has a wrong signature")
+	ErrNoSubject = errors.New("the token has no `sub` claim")
+	ErrOrgClaim  = errors.New("the `sub` claim must be an organization's id (org_...)")
+	ErrAppClaims = errors.New("the `sub` claim must be an application's id (app_...), and the `org` claim an organization's (org_...)")
+)
+
+// Claims are the content of a token.
+type Claims struct {
+	Org       fanout.ID
+	ExpiresAt time.Time // zero: never
+
+	// The remaining fields are zero in an organization's token.
+	App          fanout.ID
+	FeatureFlags []string
+	Capabilities []string // nil: all
+	Generation   uint64   // see fanout.App.TokenGeneration
+}
+
+// OrgClaims returns the claims of an organization's token that is valid for ten years.
+func OrgClaims(org fanout.ID, now time.Time) Claims {
+	return Claims{Org: org, ExpiresAt: now.Add(orgLifetime)}
+}
+
+// Expired reports whether the token's life has ended.
+func (c *Claims) Expired(now time.Time) bool {
+	return !c.ExpiresAt.IsZero() && !now.Before(c.ExpiresAt)
+}
+
+// payload is the JSON form of Claims.
+type payload struct {
+	jwt.RegisteredClaims
+	Org          *string  `json:"org,omitempty"`
+	FeatureFlags []string `json:"feature_flags,omitempty"`
+	Capabilities []string `json:"capabilities,omitzero"`
+	Generation   uint64   `json:"generation,omitempty"`
+}
+
+func (c *Claims) encode(now time.Time) *payload {
+	p := &payload{FeatureFlags: c.FeatureFlags, Capabilities: c.Capabilities, Generation: c.Generation}
+	p.Issuer, p.Subject = "svix-server", fanout.OrgPrefix.Format(c.Org)
+	p.IssuedAt, p.NotBefore = jwt.NewNumericDate(now), jwt.NewNumericDate(now)
+	if !c.ExpiresAt.IsZero() {
+		p.ExpiresAt = jwt.NewNumericDate(c.ExpiresAt)
+	}
+	if !c.App.IsZero() {
+		p.Org, p.Subject = new(p.Subject), fanout.AppPrefix.Format(c.App)
+	}
+	return p
+}
+
+func (p *payload) decode(now time.Time) (Claims, error) {
+	switch {
+	case p.ExpiresAt != nil && !now.Before(p.ExpiresAt.Time), p.NotBefore != nil && p.NotBefore.After(now.Add(clockSkew)):
+		return Claims{}, ErrInvalid
+	case p.Subject == "":
+		return Claims{}, ErrNoSubject
+	}
+	var c Claims
+	if p.ExpiresAt != nil {
+		c.ExpiresAt = p.ExpiresAt.Time
+	}
+	var ok bool
+	if p.Org == nil {
+		if c.Org, ok = fanout.OrgPrefix.Parse(p.Subject); !ok {
+			return Claims{}, ErrOrgClaim
+		}
+		return c, nil
+	}
+	c.Org, ok = fanout.OrgPrefix.Parse(*p.Org)
+	// The zero id is well-formed, but would turn this into an organization's token.
+	if c.App, _ = fanout.AppPrefix.Parse(p.Subject); !ok || c.App.IsZero() {
+		return Claims{}, ErrAppClaims
+	}
+	c.FeatureFlags, c.Capabilities, c.Generation = p.FeatureFlags, p.Capabilities, p.Generation
+	return c, nil
+}
