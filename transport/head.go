@@ -112,6 +112,10 @@ func forwards(req *Request, name string) bool {
 	if req.MessageID != "" && hasPrefixFold(name, "Svix-") {
 		return false
 	}
+	if req.MessageID != "" && hasPrefixFold(name, "Webhook-") { // endpoints use names like Webhook-Token
+		part := name[len("Webhook-"):]
+		return !strings.EqualFold(part, "id") && !strings.EqualFold(part, "timestamp") && !strings.EqualFold(part, "signature")
+	}
 	return !reserved(name) || req.Credentials && credential(name)
 }
 

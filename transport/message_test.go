@@ -65,9 +65,10 @@ func TestMessageIsSignedByEachValidSecret(t *testing.T) {
 func TestMessageHeadersKeepCaseAndCannotReplaceSignatures(t *testing.T) {
 	head := messageHead(7, []Header{
 		{"SVIX-Signature", "forged"}, {"svix-id", "forged"}, {"Webhook-Timestamp", "forged"},
-		{"X-Split", "1\r\nsvix-id: forged"}, {"x-REGION", "eu"}, {"authorization", "Bearer 1"},
+		{"WEBHOOK-ID", "forged"}, {"webhook-signature", "forged"},
+		{"X-Split", "1\r\nsvix-id: forged"}, {"webhook-REGION", "eu"}, {"authorization", "Bearer 1"},
 	}, messageSecret)
-	if strings.Contains(head, "forged") || !strings.Contains(head, "\r\nx-REGION: eu\r\nauthorization: Bearer 1\r\n") {
+	if strings.Contains(head, "forged") || !strings.Contains(head, "\r\nwebhook-REGION: eu\r\nauthorization: Bearer 1\r\n") {
 		t.Errorf("head %q", head)
 	}
 	if !forwards(&Request{}, "svix-id") {
