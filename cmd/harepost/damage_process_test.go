@@ -101,7 +101,7 @@ func TestCheckCountsDeliveriesThatAreOnlyInTheLog(t *testing.T) {
 		s.send(s.devKey(), hanging.URL())
 	}
 	s.Kill()
-	const want = "sound|1 accounts, 7 attempts queued"
+	const want = "sound|1 account, 7 attempts queued"
 	unchanged := expectUnchanged(t, s.DataDir)
 	user{t, nil}.prints(want, exit.OK, "check", s.DataDir)
 	unchanged()

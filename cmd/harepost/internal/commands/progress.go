@@ -93,9 +93,4 @@ func (p *progress) text(t progressCounts, now time.Time) string {
 }
 
 // deliveriesText formats a number of deliveries.
-func deliveriesText(n int64) string {
-	if n == 1 {
-		return "1 delivery"
-	}
-	return terminal.CountText(n) + " deliveries"
-}
+func deliveriesText(n int64) string { return terminal.Plural(n, "delivery", "deliveries") }

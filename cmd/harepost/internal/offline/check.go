@@ -175,7 +175,7 @@ func reportLog(v wal.Report) logReport {
 func (r CheckReport) print(sh *terminal.Shell) {
 	out, p := sh.Out, terminal.PainterFor(sh.Out)
 	fmt.Fprintf(out, "%s\n\n", p.Bold(r.DataDir))
-	entries := fmt.Sprintf("entries %d to %d in %d frames", r.Log.First, r.Log.Last, r.Log.Frames)
+	entries := fmt.Sprintf("entries %d to %d in %s", r.Log.First, r.Log.Last, terminal.Plural(r.Log.Frames, "frame", "frames"))
 	if r.Log.Last == 0 {
 		entries = "no entries"
 	}
@@ -213,7 +213,8 @@ func (r CheckReport) printNotes(sh *terminal.Shell) {
 		fmt.Fprintln(sh.Out, "note: the last write is incomplete, which is normal after a crash; it was never acknowledged and is dropped at the next start")
 	}
 	if r.Log.Unproven > 0 {
-		fmt.Fprintf(sh.Out, "note: %d entries of the last write may not be synced; the next start copies and syncs them\n", r.Log.Unproven)
+		fmt.Fprintf(sh.Out, "note: %s of the last write may not be synced; the next start copies and syncs that write\n",
+			terminal.Plural(r.Log.Unproven, "entry", "entries"))
 	}
 	if r.Log.Failure != "" {
 		fmt.Fprintf(sh.Out, "note: the log recorded a failure: %s\n", terminal.Printable(r.Log.Failure))

@@ -87,13 +87,16 @@ func verifyState(st *state.State, disk vfs.FS, logDir string) (*stateReport, []e
 
 func (r *stateReport) print(sh *terminal.Shell) {
 	out, p := sh.Out, terminal.PainterFor(sh.Out)
-	fmt.Fprintf(out, "state  applied up to entry %d, needs the log from %d; with the log: %d accounts, %d attempts queued in %d destination queues\n",
-		r.Applied, r.Low, r.Accounts, r.Queued, r.Lanes)
+	fmt.Fprintf(out, "state  applied up to entry %d, needs the log from %d; with the log: %s, %s queued in %s\n",
+		r.Applied, r.Low, terminal.Plural(r.Accounts, "account", "accounts"), terminal.Plural(r.Queued, "attempt", "attempts"),
+		terminal.Plural(r.Lanes, "destination queue", "destination queues"))
 	if r.Waiting > 0 || r.Held > 0 {
-		fmt.Fprintf(out, "       %d deliveries wait for others with their ordering key; dead letters block %d keys\n", r.Waiting, r.Held)
+		fmt.Fprintf(out, "       %s for others with the same ordering key; dead letters block %s\n",
+			terminal.Plural(r.Waiting, "delivery waits", "deliveries wait"), terminal.Plural(r.Held, "key", "keys"))
 	}
 	if r.Deleted > 0 {
-		fmt.Fprintf(out, "       %d deleted accounts with %d deliveries left, which the server removes after it starts\n", r.Deleted, r.Leaving)
+		fmt.Fprintf(out, "       %s with %s left, which the server removes after it starts\n",
+			terminal.Plural(r.Deleted, "deleted account", "deleted accounts"), terminal.Plural(r.Leaving, "delivery", "deliveries"))
 	}
 	for _, status := range delivery.Statuses {
 		if n := r.Deliveries[status.String()]; n > 0 {

@@ -51,6 +51,14 @@ func CountText(n int64) string {
 	return sign + digits
 }
 
+// Plural formats n with the singular or plural form of the words that follow it.
+func Plural[N int | int64 | uint64](n N, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return CountText(int64(n)) + " " + many
+}
+
 // TimeText formats t in the local time zone, or returns "-" if it is unset.
 func TimeText(t *time.Time) string {
 	if t == nil || t.IsZero() {
