@@ -1,6 +1,7 @@
 package sendreq
 
 import (
+	"fmt"
 	"strconv"
 	"time"
 
@@ -8,7 +9,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// Ranges of the delivery policy. Numbers outside are clamped, never an error.
+// Ranges of the delivery policy. Numbers outside are clamped with a warning, never an error.
 const (
 	minAttempts, MaxAttempts   = 1, 25
 	minBaseDelay, maxBaseDelay = 100, 60_000       // ms
@@ -78,6 +79,9 @@ func (r *Request) readClamped(field string, n *int64, lowest, highest int64) err
 	v, given, err := r.ReadInt(field)
 	if given {
 		*n = min(max(v, lowest), highest)
+		if *n != v {
+			r.Warn(fmt.Sprintf("%s is treated as %d: the range is %d to %d", field, *n, lowest, highest))
+		}
 	}
 	return err
 }

@@ -100,7 +100,7 @@ func (c *SendCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return c.explain(err)
 	}
-	warnings := append(c.clamped(), receipt.Warnings...)
+	warnings := receipt.Warnings
 	if c.Data == nil && c.DataFile == "" && send.Method != http.MethodGet && terminal.HasUnreadText(sh.In) {
 		warnings = append(warnings, "the standard input is not sent: use --data - to send it as the body")
 	}
@@ -170,22 +170,6 @@ func (c *SendCmd) policy() *client.Policy {
 		return nil
 	}
 	return &p
-}
-
-// clamped returns a warning for each flag whose value the server will clamp.
-func (c *SendCmd) clamped() (warnings []string) {
-	within := func(flag string, given, lowest, highest time.Duration) {
-		if taken := min(max(given, lowest), highest); given != 0 && taken != given {
-			warnings = append(warnings, fmt.Sprintf("%s %s is treated as %s: the server allows %s to %s", flag, given, taken, lowest, highest))
-		}
-	}
-	if n := c.MaxAttempts; n != 0 && (n < 1 || n > 25) {
-		warnings = append(warnings, fmt.Sprintf("--max-attempts %d is treated as %d: the server allows 1 to 25", n, min(max(n, 1), 25)))
-	}
-	within("--base-delay", c.BaseDelay, 100*time.Millisecond, time.Minute)
-	within("--max-delay", c.MaxDelay, time.Second, 12*time.Hour)
-	within("--attempt-timeout", c.TryTimeout, time.Second, 30*time.Second)
-	return warnings
 }
 
 // body returns the body given by --data or --data-file.
