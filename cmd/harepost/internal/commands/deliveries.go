@@ -227,6 +227,7 @@ func (c *deliveriesListCmd) Run(sh *terminal.Shell) error {
 
 type deliveriesReplayCmd struct {
 	accountFlags `embed:""`
+	waitFlags    `embed:""`
 	QueueIDs     []string `arg:"" name:"queue_id" help:"Delivery ids (hr_...). A failure for one does not stop the others."`
 }
 
@@ -236,17 +237,60 @@ func (c *deliveriesReplayCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	return changeEach(sh, c.connectionFlags, api, c.QueueIDs, api.Replay)
+	if c.Wait {
+		return c.replayAndWait(sh, api)
+	}
+	return changeEach(sh, c.connectionFlags, c.QueueIDs, api.Replay, func(d client.Delivery) error {
+		return printChanged(sh, c.connectionFlags, api, d)
+	})
 }
 
-// changeEach applies change to each delivery, prints each result, and returns the highest exit
-// status. It stops early only if the server is unreachable or rejects the key.
-func changeEach(sh *terminal.Shell, c connectionFlags, api *session, ids []string, change func(context.Context, string) (client.Delivery, error)) error {
+// replayAndWait replays all deliveries first, and then waits for them within one timeout.
+func (c *deliveriesReplayCmd) replayAndWait(sh *terminal.Shell, api *session) error {
+	var replayed []client.Delivery
+	err := changeEach(sh, c.connectionFlags, c.QueueIDs, api.Replay, func(d client.Delivery) error {
+		fmt.Fprintf(sh.Err, "%s is %s, waiting for the result\n", terminal.Printable(d.QueueID), terminal.Printable(d.Status))
+		replayed = append(replayed, d)
+		return nil
+	})
+	if err != nil && !exit.Silent(err) {
+		return err
+	}
+	worst := exit.StatusOf(err)
+	ctx, cancel := context.WithTimeoutCause(sh.Ctx, c.WaitTimeout, errStillPending)
+	defer cancel()
+	for _, d := range replayed {
+		d, waitErr := c.await(ctx, api.Client, d)
+		if errors.Is(waitErr, errStillPending) { // an earlier delivery may have used up the time
+			if d, waitErr = api.Delivery(sh.Ctx, d.QueueID); waitErr == nil && !d.Ended() {
+				waitErr = errStillPending
+			}
+		}
+		err := c.report(c.connectionFlags, d, waitErr, func() error {
+			if c.JSON || len(c.QueueIDs) > 1 {
+				return printChanged(sh, c.connectionFlags, api, d)
+			}
+			return printDelivery(sh, c.connectionFlags, api, d)
+		})
+		if len(c.QueueIDs) == 1 || err != nil && sh.Ctx.Err() != nil {
+			return err
+		}
+		if err != nil && !exit.Silent(err) {
+			fmt.Fprintln(sh.Err, terminal.PrintableLines(err.Error()))
+		}
+		worst = max(worst, exit.StatusOf(err))
+	}
+	return exit.With(worst, nil)
+}
+
+// changeEach applies change to each delivery, passes each result to changed, and returns the
+// highest exit status. It stops early only if the server is unreachable or rejects the key.
+func changeEach(sh *terminal.Shell, c connectionFlags, ids []string, change func(context.Context, string) (client.Delivery, error), changed func(client.Delivery) error) error {
 	worst := exit.OK
 	for i, id := range ids {
 		d, err := change(sh.Ctx, id)
 		if err == nil {
-			if err := printChanged(sh, c, api, d); err != nil {
+			if err := changed(d); err != nil {
 				return err
 			}
 			continue
@@ -303,7 +347,9 @@ func (c *deliveriesCancelCmd) Run(sh *terminal.Shell) error {
 		return err
 	}
 	if len(c.QueueIDs) > 0 {
-		return changeEach(sh, c.connectionFlags, api, c.QueueIDs, api.Cancel)
+		return changeEach(sh, c.connectionFlags, c.QueueIDs, api.Cancel, func(d client.Delivery) error {
+			return printChanged(sh, c.connectionFlags, api, d)
+		})
 	}
 	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
 		verb: "cancel", past: "cancelled", confirmation: c.confirmFlags, call: api.CancelAll,
