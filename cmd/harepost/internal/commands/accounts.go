@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -20,34 +19,10 @@ type AccountsCmd struct {
 	Delete accountsDeleteCmd `cmd:"" help:"Delete an account and all its data. Its keys stop working immediately."`
 }
 
-// adminFlags holds the flags of commands that need the admin token.
-type adminFlags struct {
-	connectionFlags `embed:""`
-	AdminToken      string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token. Prefer the environment variable: other users can see command lines."`
-
-	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
-}
-
-func (o adminFlags) dial() (*session, error) {
-	if o.AdminToken == "" && o.AdminTokenFile == "" {
-		return nil, exit.Usagef("no admin token: set HAREPOST_ADMIN_TOKEN or --admin-token-file to the token that the server was started with")
-	}
-	return o.dialOptional()
-}
-
-// dialOptional is dial for a request that may not need the admin token.
-func (o adminFlags) dialOptional() (*session, error) {
-	token, err := flagvalue.ReadAdminToken(o.AdminToken, o.AdminTokenFile)
-	if err != nil {
-		return nil, exit.With(exit.Usage, err)
-	}
-	return o.connectionFlags.dial("", token)
-}
-
 type accountsCreateCmd struct {
-	adminFlags `embed:""`
-	Name       string `arg:"" help:"Name of the account."`
-	Trusted    bool   `name:"trusted" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
+	remote.AdminFlags `embed:""`
+	Name              string `arg:"" help:"Name of the account."`
+	Trusted           bool   `name:"trusted" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -57,7 +32,7 @@ func (c *accountsCreateCmd) Help() string {
 
 // Run creates the account.
 func (c *accountsCreateCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dialOptional()
+	api, err := c.DialOptional()
 	if err != nil {
 		return err
 	}
@@ -67,10 +42,10 @@ func (c *accountsCreateCmd) Run(sh *terminal.Shell) error {
 	}
 	a, err := create(sh.Ctx, c.Name)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		err = terminal.PrintJSON(sh.Out, api.raw())
+		err = terminal.PrintJSON(sh.Out, api.Raw())
 	} else {
 		err = printNewAccount(sh, a)
 	}
@@ -96,12 +71,12 @@ func printNewAccount(sh *terminal.Shell, a client.NewAccount) error {
 }
 
 type accountsListCmd struct {
-	adminFlags `embed:""`
+	remote.AdminFlags `embed:""`
 }
 
 // Run lists the accounts, one page in memory at a time.
 func (c *accountsListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
@@ -111,7 +86,7 @@ func (c *accountsListCmd) Run(sh *terminal.Shell) error {
 	for first := true; ; first = false {
 		page, err := api.AccountsPage(sh.Ctx, client.MaxPage, cursor)
 		if err != nil {
-			return c.explain(err)
+			return c.Explain(err)
 		}
 		if c.JSON {
 			if err := printRows(sh, api); err != nil {
@@ -150,9 +125,9 @@ func rateText(perMinute *int) string {
 	return terminal.CountText(int64(*perMinute))
 }
 
-func printAccount(sh *terminal.Shell, c connectionFlags, api *session, a client.Account) error {
+func printAccount(sh *terminal.Shell, c remote.Flags, api *remote.Session, a client.Account) error {
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(a.AccountID), p.Status(accountState(a.Suspended)), terminal.Printable(a.Name))
@@ -165,33 +140,33 @@ func printAccount(sh *terminal.Shell, c connectionFlags, api *session, a client.
 }
 
 type accountsGetCmd struct {
-	adminFlags `embed:""`
-	ID         string `arg:"" help:"Account id (acc_...)."`
+	remote.AdminFlags `embed:""`
+	ID                string `arg:"" help:"Account id (acc_...)."`
 }
 
 // Run shows the account.
 func (c *accountsGetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	a, err := api.Account(sh.Ctx, c.ID)
 	if err != nil {
-		return c.explainFor("account", c.ID, err)
+		return c.ExplainFor("account", c.ID, err)
 	}
-	return printAccount(sh, c.connectionFlags, api, a)
+	return printAccount(sh, c.Flags, api, a)
 }
 
 type accountsSetCmd struct {
-	adminFlags `embed:""`
-	ID         string  `arg:"" help:"Account id (acc_...)."`
-	Name       *string `name:"name" placeholder:"NAME" help:"New name of the account."`
-	RateLimit  *int    `name:"rate-limit" xor:"rate" placeholder:"N" help:"Maximum sends per minute. 0 means no limit."`
-	NoRate     bool    `name:"default-rate-limit" xor:"rate" help:"Use the server's --rate-limit again."`
-	Suspend    bool    `name:"suspend" xor:"suspended" help:"Refuse the account's sends and pause its pending deliveries."`
-	Resume     bool    `name:"resume" xor:"suspended" help:"Lift the suspension."`
-	Trust      bool    `name:"trusted" xor:"trust" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
-	Untrust    bool    `name:"untrusted" xor:"trust" help:"Restrict the account to verified domains. Pending deliveries to other hosts are canceled."`
+	remote.AdminFlags `embed:""`
+	ID                string  `arg:"" help:"Account id (acc_...)."`
+	Name              *string `name:"name" placeholder:"NAME" help:"New name of the account."`
+	RateLimit         *int    `name:"rate-limit" xor:"rate" placeholder:"N" help:"Maximum sends per minute. 0 means no limit."`
+	NoRate            bool    `name:"default-rate-limit" xor:"rate" help:"Use the server's --rate-limit again."`
+	Suspend           bool    `name:"suspend" xor:"suspended" help:"Refuse the account's sends and pause its pending deliveries."`
+	Resume            bool    `name:"resume" xor:"suspended" help:"Lift the suspension."`
+	Trust             bool    `name:"trusted" xor:"trust" help:"Let the account send to any address that the server may connect to, without verifying domains, and with credentials."`
+	Untrust           bool    `name:"untrusted" xor:"trust" help:"Restrict the account to verified domains. Pending deliveries to other hosts are canceled."`
 }
 
 // Validate requires at least one valid change.
@@ -219,42 +194,42 @@ func (c *accountsSetCmd) change() client.AccountChange {
 
 // Run changes the account.
 func (c *accountsSetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	a, err := api.ChangeAccount(sh.Ctx, c.ID, c.change())
 	if err != nil {
-		return c.explainFor("account", c.ID, err)
+		return c.ExplainFor("account", c.ID, err)
 	}
-	return printAccount(sh, c.connectionFlags, api, a)
+	return printAccount(sh, c.Flags, api, a)
 }
 
 type accountsDeleteCmd struct {
-	adminFlags `embed:""`
-	ID         string `arg:"" help:"Account id (acc_...)."`
-	Yes        bool   `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
+	remote.AdminFlags `embed:""`
+	ID                string `arg:"" help:"Account id (acc_...)."`
+	Yes               bool   `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
 }
 
 // Run deletes the account after the user has confirmed it.
 func (c *accountsDeleteCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	a, err := api.Account(sh.Ctx, c.ID)
 	if err != nil {
-		return c.explainFor("account", c.ID, err)
+		return c.ExplainFor("account", c.ID, err)
 	}
 	question := fmt.Sprintf("This would delete %s (%s) with all its deliveries, domains and keys.", a.AccountID, terminal.Printable(a.Name))
-	if err := (confirmFlags{Yes: c.Yes}).confirm(sh, question); err != nil {
+	if err := sh.Confirm(c.Yes, question); err != nil {
 		return err
 	}
 	if err := api.DeleteAccount(sh.Ctx, c.ID); err != nil {
-		return c.explainFor("account", c.ID, err)
+		return c.ExplainFor("account", c.ID, err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	fmt.Fprintf(sh.Out, "%s is deleted\n", c.ID)
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/osfile"
@@ -18,9 +19,9 @@ import (
 
 // BackupCmd implements "harepost backup".
 type BackupCmd struct {
-	adminFlags `embed:""`
-	File       string `arg:"" help:"File to write, or - for standard output."`
-	Force      bool   `name:"force" help:"Replace FILE if it exists."`
+	remote.AdminFlags `embed:""`
+	File              string `arg:"" help:"File to write, or - for standard output."`
+	Force             bool   `name:"force" help:"Replace FILE if it exists."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -84,7 +85,7 @@ func (c *BackupCmd) save(sh *terminal.Shell) (summary backup.Summary, err error)
 
 // fetch copies the server's backup to w and verifies it while copying.
 func (c *BackupCmd) fetch(sh *terminal.Shell, w io.Writer) (backup.Summary, error) {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return backup.Summary{}, err
 	}
@@ -109,7 +110,7 @@ func (c *BackupCmd) fetch(sh *terminal.Shell, w io.Writer) (backup.Summary, erro
 	case out.err != nil:
 		return summary, fmt.Errorf("backup: %w", out.err)
 	case err != nil && out.n == 0:
-		return summary, c.explain(err)
+		return summary, c.Explain(err)
 	case err != nil && sh.Ctx.Err() != nil:
 		return summary, sh.Ctx.Err()
 	case err != nil:

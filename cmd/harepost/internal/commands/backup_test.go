@@ -15,6 +15,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
 )
@@ -33,7 +34,7 @@ func emptyBackupCmd(t *testing.T, first func() error) *BackupCmd {
 		}
 	}))
 	t.Cleanup(server.Close)
-	return &BackupCmd{adminFlags: adminFlags{connectionFlags: connectionFlags{URL: server.URL, Timeout: time.Minute}, AdminToken: "token"}}
+	return &BackupCmd{AdminFlags: remote.AdminFlags{Flags: remote.Flags{URL: server.URL, Timeout: time.Minute}, AdminToken: "token"}}
 }
 
 // If the output name is taken during the download, the command reports only that error.

@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 // ClusterStatusCmd implements "harepost cluster status".
 type ClusterStatusCmd struct {
-	adminFlags `embed:""`
+	remote.AdminFlags `embed:""`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -21,16 +22,16 @@ func (c *ClusterStatusCmd) Help() string {
 
 // Run prints the cluster's status.
 func (c *ClusterStatusCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	s, err := api.Cluster(sh.Ctx)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	printCluster(sh, &s)
 	return nil
@@ -143,9 +144,9 @@ func textOr(text *string, none string) string {
 
 // ClusterRemoveCmd implements "harepost cluster remove".
 type ClusterRemoveCmd struct {
-	adminFlags `embed:""`
-	ID         string `arg:"" help:"Node id, as in serve --node-id."`
-	Force      bool   `name:"force" help:"Remove the node even if the remaining reachable nodes are not a majority. The cluster is then unavailable until enough nodes return."`
+	remote.AdminFlags `embed:""`
+	ID                string `arg:"" help:"Node id, as in serve --node-id."`
+	Force             bool   `name:"force" help:"Remove the node even if the remaining reachable nodes are not a majority. The cluster is then unavailable until enough nodes return."`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -155,15 +156,15 @@ func (c *ClusterRemoveCmd) Help() string {
 
 // Run removes the node.
 func (c *ClusterRemoveCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	if err := api.RemoveNode(sh.Ctx, c.ID, c.Force); err != nil {
-		return c.explainFor("node", c.ID, err)
+		return c.ExplainFor("node", c.ID, err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	_, err = fmt.Fprintf(sh.Out, "%s was removed from the cluster\n", c.ID)
 	return err
@@ -171,23 +172,23 @@ func (c *ClusterRemoveCmd) Run(sh *terminal.Shell) error {
 
 // ClusterTransferCmd implements "harepost cluster transfer".
 type ClusterTransferCmd struct {
-	adminFlags `embed:""`
-	ID         string `arg:"" optional:"" help:"Id of the new leader. Default: the most up-to-date follower."`
+	remote.AdminFlags `embed:""`
+	ID                string `arg:"" optional:"" help:"Id of the new leader. Default: the most up-to-date follower."`
 }
 
 // Run transfers leadership.
 func (c *ClusterTransferCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	leader, err := api.TransferLeadership(sh.Ctx, c.ID)
 	if err != nil {
-		return c.explainFor("node", c.ID, err)
+		return c.ExplainFor("node", c.ID, err)
 	}
 	switch {
 	case c.JSON:
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	case leader == "":
 		_, err = fmt.Fprintln(sh.Out, "the leader has stepped down and the election is still in progress; see: harepost cluster status")
 	default:
@@ -198,7 +199,7 @@ func (c *ClusterTransferCmd) Run(sh *terminal.Shell) error {
 
 // ClusterSnapshotCmd implements "harepost cluster snapshot".
 type ClusterSnapshotCmd struct {
-	adminFlags `embed:""`
+	remote.AdminFlags `embed:""`
 }
 
 // Help returns the text that kong shows below the usage line.
@@ -208,16 +209,16 @@ func (c *ClusterSnapshotCmd) Help() string {
 
 // Run takes the snapshot.
 func (c *ClusterSnapshotCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	node, index, err := api.SnapshotNode(sh.Ctx)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	_, err = fmt.Fprintf(sh.Out, "%s has a snapshot at %s\n", terminal.Printable(node), strconv.FormatUint(index, 10))
 	return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/internal/compat"
 )
 
@@ -21,12 +22,12 @@ func TestCompatExitStatusesAreKept(t *testing.T) {
 		"--wait, ended undelivered":           exit.Undelivered,
 		"--wait, still pending":               exit.StillPending,
 		"serve, the cluster refuses the node": exit.Expelled,
-		"no response":                         exit.StatusOf(connectionFlags{}.explain(errors.New("connection refused"))),
+		"no response":                         exit.StatusOf(remote.Flags{}.Explain(errors.New("connection refused"))),
 	} {
 		items.Add(when, fmt.Sprint("status ", status))
 	}
 	for _, code := range []int{400, 401, 403, 404, 405, 408, 409, 413, 415, 429, 431, 500, 502, 503, 504, 507} {
-		status := exit.StatusOf(connectionFlags{}.explain(&client.Error{Status: code}))
+		status := exit.StatusOf(remote.Flags{}.Explain(&client.Error{Status: code}))
 		items.Add(fmt.Sprint("HTTP ", code), fmt.Sprint("status ", status))
 	}
 	compat.Keep(t, "exit-statuses", items)

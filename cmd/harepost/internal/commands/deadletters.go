@@ -1,6 +1,9 @@
 package commands
 
-import "github.com/harepost/harepost/cmd/harepost/internal/terminal"
+import (
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
 
 // DeadLettersCmd implements "harepost dead-letters".
 type DeadLettersCmd struct {
@@ -10,53 +13,53 @@ type DeadLettersCmd struct {
 }
 
 type deadLettersListCmd struct {
-	accountFlags `embed:""`
-	listFlags    `embed:"" set:"statuses=dead_letter, rejected"`
+	remote.AccountFlags `embed:""`
+	listFlags           `embed:"" set:"statuses=dead_letter, rejected"`
 }
 
 // Run lists dead letters.
 func (c *deadLettersListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
-	return c.list(sh, c.connectionFlags, api, api.DeadLettersPage)
+	return c.list(sh, c.Flags, api, api.DeadLettersPage)
 }
 
 type deadLettersReplayCmd struct {
-	accountFlags `embed:""`
-	filterFlags  `embed:"" set:"statuses=dead_letter, rejected"`
-	bulkFlags    `embed:""`
-	DryRun       bool `name:"dry-run" help:"Only count the matching deliveries."`
+	remote.AccountFlags `embed:""`
+	filterFlags         `embed:"" set:"statuses=dead_letter, rejected"`
+	bulkFlags           `embed:""`
+	DryRun              bool `name:"dry-run" help:"Only count the matching deliveries."`
 }
 
 // Run replays the matching dead letters. With neither a filter nor --all it asks for confirmation,
 // but only on a terminal: existing scripts rely on there being no prompt.
 func (c *deadLettersReplayCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	confirmed := c.All || c.filterFlags != filterFlags{} || !terminal.IsTerminal(sh.In) || !terminal.IsTerminal(sh.Err)
-	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
+	return c.run(sh, c.Flags, api, c.filterFlags, operation{
 		verb: "replay", past: "replayed", confirmation: confirmFlags{Yes: confirmed, DryRun: c.DryRun}, call: api.StartReplay,
 	})
 }
 
 type deadLettersPurgeCmd struct {
-	accountFlags `embed:""`
-	filterFlags  `embed:"" set:"statuses=dead_letter, rejected"`
-	bulkFlags    `embed:""`
-	confirmFlags `embed:""`
+	remote.AccountFlags `embed:""`
+	filterFlags         `embed:"" set:"statuses=dead_letter, rejected"`
+	bulkFlags           `embed:""`
+	confirmFlags        `embed:""`
 }
 
 // Run purges the matching dead letters.
 func (c *deadLettersPurgeCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
-	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
+	return c.run(sh, c.Flags, api, c.filterFlags, operation{
 		verb: "purge", past: "purged", confirmation: c.confirmFlags, call: api.Purge,
 	})
 }

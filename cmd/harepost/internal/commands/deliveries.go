@@ -16,6 +16,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
 )
@@ -46,15 +47,15 @@ func (w waitFlags) Validate(ctx *kong.Context) error {
 }
 
 type deliveriesGetCmd struct {
-	accountFlags `embed:""`
-	waitFlags    `embed:""`
-	QueueID      string `arg:"" name:"queue_id" help:"Delivery id (hr_...)."`
-	Payload      bool   `name:"payload" help:"Also show the headers and body, if they are still retained."`
+	remote.AccountFlags `embed:""`
+	waitFlags           `embed:""`
+	QueueID             string `arg:"" name:"queue_id" help:"Delivery id (hr_...)."`
+	Payload             bool   `name:"payload" help:"Also show the headers and body, if they are still retained."`
 }
 
 // Run shows the delivery.
 func (c *deliveriesGetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
@@ -64,7 +65,7 @@ func (c *deliveriesGetCmd) Run(sh *terminal.Shell) error {
 	}
 	d, err := get(sh.Ctx, c.QueueID)
 	if err != nil {
-		return c.explainFor("delivery", c.QueueID, err)
+		return c.ExplainFor("delivery", c.QueueID, err)
 	}
 	if !c.Wait {
 		return c.show(sh, api, d)
@@ -72,15 +73,15 @@ func (c *deliveriesGetCmd) Run(sh *terminal.Shell) error {
 	d, waitErr := c.await(sh.Ctx, api.Client, d)
 	if c.Payload && (waitErr == nil || errors.Is(waitErr, errStillPending)) {
 		if d, err = api.DeliveryWithPayload(sh.Ctx, c.QueueID); err != nil {
-			return c.explainFor("delivery", c.QueueID, err)
+			return c.ExplainFor("delivery", c.QueueID, err)
 		}
 	}
-	return c.report(c.connectionFlags, d, waitErr, func() error { return c.show(sh, api, d) })
+	return c.report(c.Flags, d, waitErr, func() error { return c.show(sh, api, d) })
 }
 
 // show prints the delivery and, with --payload, its payload.
-func (c *deliveriesGetCmd) show(sh *terminal.Shell, api *session, d client.Delivery) error {
-	if err := printDelivery(sh, c.connectionFlags, api, d); err != nil || c.JSON || !c.Payload {
+func (c *deliveriesGetCmd) show(sh *terminal.Shell, api *remote.Session, d client.Delivery) error {
+	if err := printDelivery(sh, c.Flags, api, d); err != nil || c.JSON || !c.Payload {
 		return err
 	}
 	return printPayload(sh, d)
@@ -121,13 +122,13 @@ func (w waitFlags) await(ctx context.Context, api *client.Client, d client.Deliv
 }
 
 // report prints the result of a wait and converts it to an exit status.
-func (w waitFlags) report(c connectionFlags, d client.Delivery, waitErr error, show func() error) error {
+func (w waitFlags) report(c remote.Flags, d client.Delivery, waitErr error, show func() error) error {
 	pending := errors.Is(waitErr, errStillPending)
 	if errors.Is(waitErr, context.Canceled) {
 		return exit.With(exit.Failed, fmt.Errorf("%w; the server continues to deliver: harepost deliveries get %s --wait", exit.ErrInterrupted, d.QueueID))
 	}
 	if waitErr != nil && !pending {
-		return c.explain(waitErr)
+		return c.Explain(waitErr)
 	}
 	if err := show(); err != nil {
 		return err
@@ -141,9 +142,9 @@ func (w waitFlags) report(c connectionFlags, d client.Delivery, waitErr error, s
 	return nil
 }
 
-func printDelivery(sh *terminal.Shell, c connectionFlags, api *session, d client.Delivery) error {
+func printDelivery(sh *terminal.Shell, c remote.Flags, api *remote.Session, d client.Delivery) error {
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	fmt.Fprintf(sh.Out, "%s  %s\n", p.Bold(d.QueueID), p.Status(d.Status))
@@ -212,43 +213,43 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 }
 
 type deliveriesListCmd struct {
-	accountFlags `embed:""`
-	listFlags    `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled"`
+	remote.AccountFlags `embed:""`
+	listFlags           `embed:"" set:"statuses=queued, retrying, delivered, rejected, dead_letter, canceled"`
 }
 
 // Run lists deliveries.
 func (c *deliveriesListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
-	return c.list(sh, c.connectionFlags, api, api.DeliveriesPage)
+	return c.list(sh, c.Flags, api, api.DeliveriesPage)
 }
 
 type deliveriesReplayCmd struct {
-	accountFlags `embed:""`
-	waitFlags    `embed:""`
-	QueueIDs     []string `arg:"" name:"queue_id" help:"Delivery ids (hr_...). A failure for one does not stop the others."`
+	remote.AccountFlags `embed:""`
+	waitFlags           `embed:""`
+	QueueIDs            []string `arg:"" name:"queue_id" help:"Delivery ids (hr_...). A failure for one does not stop the others."`
 }
 
 // Run replays the deliveries in order.
 func (c *deliveriesReplayCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	if c.Wait {
 		return c.replayAndWait(sh, api)
 	}
-	return changeEach(sh, c.connectionFlags, c.QueueIDs, api.Replay, func(d client.Delivery) error {
-		return printChanged(sh, c.connectionFlags, api, d)
+	return changeEach(sh, c.Flags, c.QueueIDs, api.Replay, func(d client.Delivery) error {
+		return printChanged(sh, c.Flags, api, d)
 	})
 }
 
 // replayAndWait replays all deliveries first, and then waits for them within one timeout.
-func (c *deliveriesReplayCmd) replayAndWait(sh *terminal.Shell, api *session) error {
+func (c *deliveriesReplayCmd) replayAndWait(sh *terminal.Shell, api *remote.Session) error {
 	var replayed []client.Delivery
-	err := changeEach(sh, c.connectionFlags, c.QueueIDs, api.Replay, func(d client.Delivery) error {
+	err := changeEach(sh, c.Flags, c.QueueIDs, api.Replay, func(d client.Delivery) error {
 		fmt.Fprintf(sh.Err, "%s is %s, waiting for the result\n", terminal.Printable(d.QueueID), terminal.Printable(d.Status))
 		replayed = append(replayed, d)
 		return nil
@@ -266,11 +267,11 @@ func (c *deliveriesReplayCmd) replayAndWait(sh *terminal.Shell, api *session) er
 				waitErr = errStillPending
 			}
 		}
-		err := c.report(c.connectionFlags, d, waitErr, func() error {
+		err := c.report(c.Flags, d, waitErr, func() error {
 			if c.JSON || len(c.QueueIDs) > 1 {
-				return printChanged(sh, c.connectionFlags, api, d)
+				return printChanged(sh, c.Flags, api, d)
 			}
-			return printDelivery(sh, c.connectionFlags, api, d)
+			return printDelivery(sh, c.Flags, api, d)
 		})
 		if len(c.QueueIDs) == 1 || err != nil && sh.Ctx.Err() != nil {
 			return err
@@ -285,7 +286,7 @@ func (c *deliveriesReplayCmd) replayAndWait(sh *terminal.Shell, api *session) er
 
 // changeEach applies change to each delivery, passes each result to changed, and returns the
 // highest exit status. It stops early only if the server is unreachable or rejects the key.
-func changeEach(sh *terminal.Shell, c connectionFlags, ids []string, change func(context.Context, string) (client.Delivery, error), changed func(client.Delivery) error) error {
+func changeEach(sh *terminal.Shell, c remote.Flags, ids []string, change func(context.Context, string) (client.Delivery, error), changed func(client.Delivery) error) error {
 	worst := exit.OK
 	for i, id := range ids {
 		d, err := change(sh.Ctx, id)
@@ -295,7 +296,7 @@ func changeEach(sh *terminal.Shell, c connectionFlags, ids []string, change func
 			}
 			continue
 		}
-		explained := c.explain(fmt.Errorf("%s: %w", id, err))
+		explained := c.Explain(fmt.Errorf("%s: %w", id, err))
 		if len(ids) == 1 || sh.Ctx.Err() != nil {
 			return explained
 		}
@@ -315,9 +316,9 @@ func changeEach(sh *terminal.Shell, c connectionFlags, ids []string, change func
 	return nil
 }
 
-func printChanged(sh *terminal.Shell, c connectionFlags, api *session, d client.Delivery) error {
+func printChanged(sh *terminal.Shell, c remote.Flags, api *remote.Session, d client.Delivery) error {
 	if c.JSON {
-		return terminal.PrintJSONLine(sh.Out, api.raw())
+		return terminal.PrintJSONLine(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	_, err := fmt.Fprintf(sh.Out, "%s  %s\n", p.Bold(d.QueueID), p.Status(d.Status))
@@ -325,11 +326,11 @@ func printChanged(sh *terminal.Shell, c connectionFlags, api *session, d client.
 }
 
 type deliveriesCancelCmd struct {
-	accountFlags `embed:""`
-	filterFlags  `embed:"" set:"statuses=queued, retrying"`
-	bulkFlags    `embed:""`
-	confirmFlags `embed:""`
-	QueueIDs     []string `arg:"" optional:"" name:"queue_id" help:"Delivery ids (hr_...). Without ids, the filter flags select the deliveries."`
+	remote.AccountFlags `embed:""`
+	filterFlags         `embed:"" set:"statuses=queued, retrying"`
+	bulkFlags           `embed:""`
+	confirmFlags        `embed:""`
+	QueueIDs            []string `arg:"" optional:"" name:"queue_id" help:"Delivery ids (hr_...). Without ids, the filter flags select the deliveries."`
 }
 
 // Validate rejects ids combined with the flags of a bulk operation.
@@ -342,16 +343,16 @@ func (c *deliveriesCancelCmd) Validate() error {
 
 // Run cancels the deliveries. Attempts in flight are not interrupted.
 func (c *deliveriesCancelCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	if len(c.QueueIDs) > 0 {
-		return changeEach(sh, c.connectionFlags, c.QueueIDs, api.Cancel, func(d client.Delivery) error {
-			return printChanged(sh, c.connectionFlags, api, d)
+		return changeEach(sh, c.Flags, c.QueueIDs, api.Cancel, func(d client.Delivery) error {
+			return printChanged(sh, c.Flags, api, d)
 		})
 	}
-	return c.run(sh, c.connectionFlags, api, c.filterFlags, operation{
+	return c.run(sh, c.Flags, api, c.filterFlags, operation{
 		verb: "cancel", past: "cancelled", confirmation: c.confirmFlags, call: api.CancelAll,
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -26,18 +27,18 @@ type DestinationsCmd struct {
 // accountOrAdminFlags holds the flags of commands that accept an API key, or the admin token and an
 // account id.
 type accountOrAdminFlags struct {
-	accountFlags `embed:""`
-	AccountID    string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" placeholder:"acc_..." help:"Act on this account, using the admin token instead of an API key."`
-	AdminToken   string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
+	remote.AccountFlags `embed:""`
+	AccountID           string `name:"account-id" env:"HAREPOST_ACCOUNT_ID" placeholder:"acc_..." help:"Act on this account, using the admin token instead of an API key."`
+	AdminToken          string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token, for --account-id. Prefer the environment variable."`
 
 	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
-func (o accountOrAdminFlags) dial() (*session, error) {
+func (o accountOrAdminFlags) Dial() (*remote.Session, error) {
 	if o.AccountID == "" {
-		return o.accountFlags.dial()
+		return o.AccountFlags.Dial()
 	}
-	s, err := adminFlags{connectionFlags: o.connectionFlags, AdminToken: o.AdminToken, AdminTokenFile: o.AdminTokenFile}.dial()
+	s, err := remote.AdminFlags{Flags: o.Flags, AdminToken: o.AdminToken, AdminTokenFile: o.AdminTokenFile}.Dial()
 	if err == nil {
 		s.Client = s.ForAccount(o.AccountID)
 	}
@@ -64,7 +65,7 @@ func (c *destinationsListCmd) Validate() error {
 
 // Run lists destinations.
 func (c *destinationsListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
@@ -75,10 +76,10 @@ func (c *destinationsListCmd) Run(sh *terminal.Shell) error {
 	}
 	page, err := api.DestinationsPage(sh.Ctx, f)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	t := newDestinationTable()
@@ -88,14 +89,14 @@ func (c *destinationsListCmd) Run(sh *terminal.Shell) error {
 }
 
 // listAll prints every page, keeping only one in memory.
-func (c *destinationsListCmd) listAll(sh *terminal.Shell, api *session, f client.DestinationFilter) error {
+func (c *destinationsListCmd) listAll(sh *terminal.Shell, api *remote.Session, f client.DestinationFilter) error {
 	p := terminal.PainterFor(sh.Out)
 	t := newDestinationTable()
 	t.MinWidths = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
 	for first := true; ; first = false {
 		page, err := api.DestinationsPage(sh.Ctx, f)
 		if err != nil {
-			return c.explain(err)
+			return c.Explain(err)
 		}
 		if c.JSON {
 			if err := printRows(sh, api); err != nil {
@@ -220,16 +221,16 @@ func (n destinationFlags) Validate() error {
 
 // call runs do for the destination and prints the result.
 func (n destinationFlags) call(sh *terminal.Shell, do func(*client.Client, context.Context, string) ([]client.Destination, error)) error {
-	api, err := n.dial()
+	api, err := n.Dial()
 	if err != nil {
 		return err
 	}
 	list, err := do(api.ForPath(n.Path), sh.Ctx, n.Destination)
 	if err != nil {
-		return n.explainFor("destination", strings.TrimSuffix(n.Destination, "/")+n.Path, err)
+		return n.ExplainFor("destination", strings.TrimSuffix(n.Destination, "/")+n.Path, err)
 	}
 	if n.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	for i := range list {
 		printDestination(sh.Out, &list[i], time.Now())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -22,22 +23,22 @@ type DomainsCmd struct {
 }
 
 type domainsAddCmd struct {
-	accountFlags `embed:""`
-	Domain       string `arg:"" help:"Domain name, such as your-app.com. Includes its subdomains."`
+	remote.AccountFlags `embed:""`
+	Domain              string `arg:"" help:"Domain name, such as your-app.com. Includes its subdomains."`
 }
 
 // Run adds the domain.
 func (c *domainsAddCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	d, err := api.AddDomain(sh.Ctx, c.Domain)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, p.Status(d.Status))
@@ -56,13 +57,13 @@ func printRecord(sh *terminal.Shell, r client.Record) {
 }
 
 type domainsVerifyCmd struct {
-	accountFlags `embed:""`
-	Domain       string `arg:"" help:"One of the account's domains."`
+	remote.AccountFlags `embed:""`
+	Domain              string `arg:"" help:"One of the account's domains."`
 }
 
 // Run verifies the domain.
 func (c *domainsVerifyCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
@@ -76,31 +77,31 @@ func (c *domainsVerifyCmd) Run(sh *terminal.Shell) error {
 		return exit.With(exit.Temporary, fmt.Errorf("%s is still pending: %w; DNS changes can take a few minutes, so try again later", c.Domain, err))
 	}
 	if err != nil {
-		return c.explainFor("domain", c.Domain, err)
+		return c.ExplainFor("domain", c.Domain, err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, terminal.PainterFor(sh.Out).Status(d.Status))
 	return nil
 }
 
 type domainsListCmd struct {
-	accountFlags `embed:""`
+	remote.AccountFlags `embed:""`
 }
 
 // Run lists the domains.
 func (c *domainsListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	domains, err := api.Domains(sh.Ctx)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	t := terminal.NewTable("DOMAIN", "STATUS", "ADDED", "VERIFIED")
@@ -112,22 +113,22 @@ func (c *domainsListCmd) Run(sh *terminal.Shell) error {
 }
 
 type domainsGetCmd struct {
-	accountFlags `embed:""`
-	Domain       string `arg:"" help:"One of the account's domains."`
+	remote.AccountFlags `embed:""`
+	Domain              string `arg:"" help:"One of the account's domains."`
 }
 
 // Run shows the domain.
 func (c *domainsGetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	d, err := api.Domain(sh.Ctx, c.Domain)
 	if err != nil {
-		return c.explainFor("domain", c.Domain, err)
+		return c.ExplainFor("domain", c.Domain, err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, p.Status(d.Status))
@@ -142,21 +143,21 @@ func (c *domainsGetCmd) Run(sh *terminal.Shell) error {
 }
 
 type domainsDeleteCmd struct {
-	accountFlags `embed:""`
-	Domain       string `arg:"" help:"One of the account's domains."`
+	remote.AccountFlags `embed:""`
+	Domain              string `arg:"" help:"One of the account's domains."`
 }
 
 // Run removes the domain.
 func (c *domainsDeleteCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	if err := api.DeleteDomain(sh.Ctx, c.Domain); err != nil {
-		return c.explainFor("domain", c.Domain, err)
+		return c.ExplainFor("domain", c.Domain, err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	fmt.Fprintf(sh.Out, "%s is removed\n", c.Domain)
 	return nil

@@ -11,33 +11,21 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 // filterFlags select the deliveries that match all given flags. The embedding struct sets
 // ${statuses} for the help text.
 type filterFlags struct {
-	Status         selector         `name:"status" placeholder:"STATUS" complete:"statuses" help:"Only this status: ${statuses}."`
-	Target         selector         `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
-	Host           selector         `name:"host" placeholder:"HOST" help:"Only this host."`
-	Label          selector         `name:"label" placeholder:"LABEL" help:"Only deliveries with this label."`
-	IdempotencyKey selector         `name:"idempotency-key" placeholder:"KEY" help:"Only deliveries with this idempotency key."`
-	OrderingKey    selector         `name:"ordering-key" placeholder:"KEY" help:"Only deliveries with this ordering key."`
-	Since          flagvalue.Moment `name:"since" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
-	Until          flagvalue.Moment `name:"until" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`
-}
-
-// A selector is the value of a filter flag. It must not be empty, or an unset variable in a script
-// would select everything.
-type selector string
-
-// UnmarshalText parses the flag's value.
-func (s *selector) UnmarshalText(text []byte) error {
-	if len(text) == 0 {
-		return errors.New("must not be empty: leave the flag out to select everything")
-	}
-	*s = selector(text)
-	return nil
+	Status         flagvalue.Selector `name:"status" placeholder:"STATUS" complete:"statuses" help:"Only this status: ${statuses}."`
+	Target         flagvalue.Selector `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
+	Host           flagvalue.Selector `name:"host" placeholder:"HOST" help:"Only this host."`
+	Label          flagvalue.Selector `name:"label" placeholder:"LABEL" help:"Only deliveries with this label."`
+	IdempotencyKey flagvalue.Selector `name:"idempotency-key" placeholder:"KEY" help:"Only deliveries with this idempotency key."`
+	OrderingKey    flagvalue.Selector `name:"ordering-key" placeholder:"KEY" help:"Only deliveries with this ordering key."`
+	Since          flagvalue.Moment   `name:"since" placeholder:"TIME" help:"Only deliveries accepted at or after this time: 2026-06-10T14:30:00Z, 2026-06-10, or 90m for 90 minutes ago."`
+	Until          flagvalue.Moment   `name:"until" placeholder:"TIME" help:"Only deliveries accepted before this time. Same format as --since."`
 }
 
 func (f filterFlags) filter(now time.Time) client.Filter {
@@ -67,7 +55,7 @@ func (l listFlags) Validate() error {
 type pager func(context.Context, client.Filter) (client.Page, error)
 
 // list prints one page or, with --all, each page as it arrives.
-func (l listFlags) list(sh *terminal.Shell, c connectionFlags, api *session, fetch pager) error {
+func (l listFlags) list(sh *terminal.Shell, c remote.Flags, api *remote.Session, fetch pager) error {
 	f := l.filter(time.Now())
 	f.Limit, f.Cursor = l.Limit, l.Cursor
 	if l.All {
@@ -75,21 +63,21 @@ func (l listFlags) list(sh *terminal.Shell, c connectionFlags, api *session, fet
 	}
 	page, err := l.fetchFull(sh.Ctx, api, f, fetch)
 	if err != nil && page.NextCursor == nil { // nothing was read
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	printWarnings(sh, page.Warnings)
 	switch {
 	case c.JSON && err != nil:
-		return c.explain(err)
+		return c.Explain(err)
 	case c.JSON:
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	PrintDeliveries(sh.Out, terminal.PainterFor(sh.Out), "", page.Data)
 	if page.NextCursor != nil {
 		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", *page.NextCursor)
 	}
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	return nil
 }
@@ -97,12 +85,12 @@ func (l listFlags) list(sh *terminal.Shell, c connectionFlags, api *session, fet
 // fetchFull fetches until it has a full page or the list ends, and stores the merged response in
 // the session. The server returns a short page after skipping many deliveries that do not match. On
 // an error, such as an interrupted long search, it also returns the deliveries found so far.
-func (l listFlags) fetchFull(ctx context.Context, api *session, f client.Filter, fetch pager) (client.Page, error) {
+func (l listFlags) fetchFull(ctx context.Context, api *remote.Session, f client.Filter, fetch pager) (client.Page, error) {
 	full, err := fetch(ctx, f)
 	if err != nil || full.NextCursor == nil || len(full.Data) >= f.Limit {
 		return full, err
 	}
-	rows, err := api.rows()
+	rows, err := api.Rows()
 	for err == nil && full.NextCursor != nil && len(full.Data) < l.Limit {
 		f.Limit, f.Cursor = l.Limit-len(full.Data), *full.NextCursor
 		var next client.Page
@@ -111,24 +99,24 @@ func (l listFlags) fetchFull(ctx context.Context, api *session, f client.Filter,
 		}
 		full.Data, full.NextCursor = append(full.Data, next.Data...), next.NextCursor
 		var more []json.RawMessage
-		more, err = api.rows()
+		more, err = api.Rows()
 		rows = append(rows, more...)
 	}
 	if err != nil {
 		return full, err
 	}
-	return full, api.replaceRows(rows)
+	return full, api.ReplaceRows(rows)
 }
 
 // listAll prints every page, keeping only one in memory. An empty page need not be the last.
-func (l listFlags) listAll(sh *terminal.Shell, c connectionFlags, api *session, f client.Filter, fetch pager) error {
+func (l listFlags) listAll(sh *terminal.Shell, c remote.Flags, api *remote.Session, f client.Filter, fetch pager) error {
 	f.Limit = client.MaxPage
 	p := terminal.PainterFor(sh.Out)
 	t := newSummaryTable()
 	for first := true; ; first = false {
 		page, err := fetch(sh.Ctx, f)
 		if err != nil {
-			return c.explain(err)
+			return c.Explain(err)
 		}
 		if first {
 			printWarnings(sh, page.Warnings)
@@ -157,8 +145,8 @@ func printWarnings(sh *terminal.Shell, warnings []string) {
 }
 
 // printRows prints the last response's elements as JSON, one per line.
-func printRows(sh *terminal.Shell, api *session) error {
-	rows, err := api.rows()
+func printRows(sh *terminal.Shell, api *remote.Session) error {
+	rows, err := api.Rows()
 	for _, row := range rows {
 		err = errors.Join(err, terminal.PrintJSONLine(sh.Out, row))
 	}

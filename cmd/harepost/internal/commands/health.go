@@ -13,6 +13,7 @@ import (
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -38,7 +39,7 @@ const maxHealthBytes = 4 << 10
 // Run makes one request. Every failure except a usage error has exit status 1, because Docker
 // reserves the other statuses.
 func (c *HealthCmd) Run(sh *terminal.Shell) error {
-	base, h, err := c.http()
+	base, h, err := c.HTTP()
 	if err != nil {
 		return err
 	}
@@ -91,16 +92,16 @@ func readiness(response []byte) string {
 	return text
 }
 
-// http returns the server's base URL and an HTTP client for it.
-func (c *HealthCmd) http() (base string, h *http.Client, err error) {
-	to := connectionFlags{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout}
+// HTTP returns the server's base URL and an HTTP client for it.
+func (c *HealthCmd) HTTP() (base string, h *http.Client, err error) {
+	to := remote.Flags{URL: c.URL, CAFile: c.CAFile, Timeout: c.Timeout}
 	if c.URL != "" {
-		return to.http()
+		return to.HTTP()
 	}
 	if to.URL, err = localURL(os.LookupEnv); err != nil {
 		return "", nil, err
 	}
-	if base, h, err = to.http(); err == nil {
+	if base, h, err = to.HTTP(); err == nil {
 		h.Transport.(*http.Transport).TLSClientConfig.InsecureSkipVerify = true // see Help
 		h.Transport.(*http.Transport).Proxy = nil
 	}

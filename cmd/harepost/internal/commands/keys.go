@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -15,21 +16,21 @@ type KeysCmd struct {
 }
 
 type keysCreateCmd struct {
-	accountFlags `embed:""`
+	remote.AccountFlags `embed:""`
 }
 
 // Run creates a key.
 func (c *keysCreateCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	k, err := api.CreateKey(sh.Ctx)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		err = terminal.PrintJSON(sh.Out, api.raw())
+		err = terminal.PrintJSON(sh.Out, api.Raw())
 	} else {
 		_, err = fmt.Fprintf(sh.Out, "%s  %s\n", k.ID, k.APIKey)
 	}
@@ -43,21 +44,21 @@ func (c *keysCreateCmd) Run(sh *terminal.Shell) error {
 }
 
 type keysListCmd struct {
-	accountFlags `embed:""`
+	remote.AccountFlags `embed:""`
 }
 
 // Run lists the keys.
 func (c *keysListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	keys, err := api.Keys(sh.Ctx)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	now := time.Now()
 	t := terminal.NewTable("ID", "PREFIX", "CREATED", "LAST USED")
@@ -69,21 +70,21 @@ func (c *keysListCmd) Run(sh *terminal.Shell) error {
 }
 
 type keysRevokeCmd struct {
-	accountFlags `embed:""`
-	ID           string `arg:"" help:"Key id (key_...), from keys list."`
+	remote.AccountFlags `embed:""`
+	ID                  string `arg:"" help:"Key id (key_...), from keys list."`
 }
 
 // Run revokes the key.
 func (c *keysRevokeCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	if err := api.DeleteKey(sh.Ctx, c.ID); err != nil {
-		return c.explainFor("key", c.ID, err)
+		return c.ExplainFor("key", c.ID, err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	fmt.Fprintf(sh.Out, "%s is revoked\n", c.ID)
 	return nil

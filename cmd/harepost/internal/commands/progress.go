@@ -33,45 +33,30 @@ func (t progressCounts) fraction() float64 {
 	return min(1, float64(t.done+t.skipped)/float64(t.matched))
 }
 
-const (
-	progressCells        = 30              // width of the bar
-	progressLineInterval = 5 * time.Second // interval between lines when not on a terminal
-	eraseLine            = "\r\x1b[K"
-)
+// progressCells is the width of the bar.
+const progressCells = 30
 
 // A progress shows a progress bar on a terminal, and periodic lines elsewhere.
 type progress struct {
-	w        io.Writer
-	terminal bool
-	verb     string
-	began    time.Time
-	first    int64 // items already processed at the first update; -1 before it
-	lastLine time.Time
+	line  *terminal.StatusLine
+	verb  string
+	began time.Time
+	first int64 // items already processed at the first update; -1 before it
 }
 
 func newProgress(w io.Writer, verb string, now time.Time) *progress {
-	return &progress{w: w, terminal: terminal.IsTerminal(w), verb: verb, began: now, first: -1, lastLine: now}
+	return &progress{line: terminal.NewStatusLine(w, now), verb: verb, began: now, first: -1}
 }
 
 func (p *progress) show(t progressCounts, now time.Time) {
 	if p.first < 0 {
 		p.first = t.done + t.skipped
 	}
-	switch {
-	case p.terminal:
-		fmt.Fprint(p.w, eraseLine+p.bar(t)+" "+p.text(t, now))
-	case now.Sub(p.lastLine) >= progressLineInterval:
-		p.lastLine = now
-		fmt.Fprintln(p.w, p.text(t, now))
-	}
+	p.line.Show(p.bar(t)+" ", p.text(t, now), now)
 }
 
 // end erases the bar, so that later output starts on an empty line.
-func (p *progress) end() {
-	if p.terminal {
-		fmt.Fprint(p.w, eraseLine)
-	}
-}
+func (p *progress) end() { p.line.Erase() }
 
 func (p *progress) bar(t progressCounts) string {
 	full := int(t.fraction() * progressCells)

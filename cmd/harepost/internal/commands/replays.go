@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -20,21 +21,21 @@ type ReplaysCmd struct {
 }
 
 type replaysListCmd struct {
-	accountFlags `embed:""`
+	remote.AccountFlags `embed:""`
 }
 
 // Run lists the operations.
 func (c *replaysListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	jobs, err := api.Jobs(sh.Ctx)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	t := terminal.NewTable("ID", "KIND", "STATUS", "MATCHED", "DONE", "SKIPPED", "CREATED")
@@ -55,62 +56,62 @@ func matchedText(n *int64) string {
 }
 
 type replaysGetCmd struct {
-	accountFlags `embed:""`
-	ID           string `arg:"" help:"Operation id (job_...), from replays list."`
+	remote.AccountFlags `embed:""`
+	ID                  string `arg:"" help:"Operation id (job_...), from replays list."`
 }
 
 // Run shows the operation.
 func (c *replaysGetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	j, err := api.Job(sh.Ctx, c.ID)
 	if err != nil {
-		return c.explainFor("operation", c.ID, err)
+		return c.ExplainFor("operation", c.ID, err)
 	}
-	return printJob(sh, c.connectionFlags, api, j)
+	return printJob(sh, c.Flags, api, j)
 }
 
 type replaysWatchCmd struct {
-	accountFlags `embed:""`
-	ID           string `arg:"" help:"Operation id (job_...), from replays list."`
+	remote.AccountFlags `embed:""`
+	ID                  string `arg:"" help:"Operation id (job_...), from replays list."`
 }
 
 // Run watches the operation.
 func (c *replaysWatchCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	j, err := api.Job(sh.Ctx, c.ID)
 	if err != nil {
-		return c.explainFor("operation", c.ID, err)
+		return c.ExplainFor("operation", c.ID, err)
 	}
-	return follow(sh, c.connectionFlags, api, j)
+	return follow(sh, c.Flags, api, j)
 }
 
 type replaysCancelCmd struct {
-	accountFlags `embed:""`
-	ID           string `arg:"" help:"Operation id (job_...), from replays list."`
+	remote.AccountFlags `embed:""`
+	ID                  string `arg:"" help:"Operation id (job_...), from replays list."`
 }
 
 // Run stops the operation.
 func (c *replaysCancelCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	j, err := api.CancelJob(sh.Ctx, c.ID)
 	if err != nil {
-		return c.explainFor("operation", c.ID, err)
+		return c.ExplainFor("operation", c.ID, err)
 	}
-	return printJob(sh, c.connectionFlags, api, j)
+	return printJob(sh, c.Flags, api, j)
 }
 
-func printJob(sh *terminal.Shell, c connectionFlags, api *session, j client.Job) error {
+func printJob(sh *terminal.Shell, c remote.Flags, api *remote.Session, j client.Job) error {
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	now := time.Now()
@@ -119,6 +120,12 @@ func printJob(sh *terminal.Shell, c connectionFlags, api *session, j client.Job)
 		p.Dim("skipped"), terminal.CountText(j.Skipped), p.Dim("remaining"), matchedText(j.Remaining))
 	fmt.Fprintf(sh.Out, "%s %s, %s %s\n", p.Dim("started"), terminal.MomentText(&j.CreatedAt, now), p.Dim("updated"), terminal.MomentText(&j.UpdatedAt, now))
 	return nil
+}
+
+// confirmFlags holds the confirmation flags of destructive bulk commands.
+type confirmFlags struct {
+	Yes    bool `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
+	DryRun bool `name:"dry-run" help:"Only count the matching deliveries."`
 }
 
 // bulkFlags holds the flags of commands that start a bulk operation.
@@ -145,7 +152,7 @@ func (b bulkFlags) Validate() error {
 
 // run starts the operation and follows its progress. For a dry run or a confirmation prompt, it
 // first counts the matching deliveries.
-func (b bulkFlags) run(sh *terminal.Shell, c connectionFlags, api *session, flags filterFlags, op operation) error {
+func (b bulkFlags) run(sh *terminal.Shell, c remote.Flags, api *remote.Session, flags filterFlags, op operation) error {
 	if b.All && flags != (filterFlags{}) {
 		return exit.Usagef("--all cannot be combined with a filter")
 	}
@@ -156,7 +163,7 @@ func (b bulkFlags) run(sh *terminal.Shell, c connectionFlags, api *session, flag
 		count.DryRun = true
 		counted, err := op.call(sh.Ctx, count)
 		if err != nil {
-			return c.explain(err)
+			return c.Explain(err)
 		}
 		n := *counted.Matched
 		if op.confirmation.DryRun {
@@ -165,13 +172,13 @@ func (b bulkFlags) run(sh *terminal.Shell, c connectionFlags, api *session, flag
 		if n == 0 {
 			return printNothing(sh, c, api, op.past)
 		}
-		if err := op.confirmation.confirm(sh, fmt.Sprintf("This would %s %s.", op.verb, deliveriesText(n))); err != nil {
+		if err := sh.Confirm(op.confirmation.Yes, fmt.Sprintf("This would %s %s.", op.verb, deliveriesText(n))); err != nil {
 			return err
 		}
 	}
 	j, err := op.call(sh.Ctx, work)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if b.Detach {
 		return printJob(sh, c, api, j)
@@ -179,25 +186,25 @@ func (b bulkFlags) run(sh *terminal.Shell, c connectionFlags, api *session, flag
 	return follow(sh, c, api, j)
 }
 
-func printDryRun(sh *terminal.Shell, c connectionFlags, api *session, n int64, past string) error {
+func printDryRun(sh *terminal.Shell, c remote.Flags, api *remote.Session, n int64, past string) error {
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	_, err := fmt.Fprintf(sh.Out, "%s would be %s\n", deliveriesText(n), past)
 	return err
 }
 
 // printNothing reports that no delivery matches.
-func printNothing(sh *terminal.Shell, c connectionFlags, api *session, past string) error {
+func printNothing(sh *terminal.Shell, c remote.Flags, api *remote.Session, past string) error {
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	_, err := fmt.Fprintf(sh.Out, "nothing matches, nothing was %s\n", past)
 	return err
 }
 
 // follow shows an operation's progress until it finishes, then prints the result.
-func follow(sh *terminal.Shell, c connectionFlags, api *session, j client.Job) error {
+func follow(sh *terminal.Shell, c remote.Flags, api *remote.Session, j client.Job) error {
 	bar := newProgress(sh.Err, j.Kind, time.Now())
 	j, err := api.WaitJob(sh.Ctx, j, func(j client.Job) { bar.show(jobCounts(j), time.Now()) })
 	bar.end()
@@ -205,7 +212,7 @@ func follow(sh *terminal.Shell, c connectionFlags, api *session, j client.Job) e
 	case errors.Is(err, context.Canceled):
 		return exit.With(exit.Failed, fmt.Errorf("stopped watching, but %s is still running: harepost replays watch %s, or cancel %s", j.JobID, j.JobID, j.JobID))
 	case err != nil:
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if err := printJob(sh, c, api, j); err != nil {
 		return err

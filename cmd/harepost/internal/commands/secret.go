@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -14,29 +15,29 @@ type SecretCmd struct {
 }
 
 type secretShowCmd struct {
-	accountFlags `embed:""`
+	remote.AccountFlags `embed:""`
 }
 
 // Run prints only the secret, so that scripts can capture it.
 func (c *secretShowCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	secret, err := api.SigningSecret(sh.Ctx)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	fmt.Fprintln(sh.Out, secret)
 	return nil
 }
 
 type secretRotateCmd struct {
-	accountFlags `embed:""`
-	Overlap      time.Duration `name:"overlap" default:"24h" help:"How long the old secret keeps signing, in whole seconds. Use 0s if it has leaked."`
+	remote.AccountFlags `embed:""`
+	Overlap             time.Duration `name:"overlap" default:"24h" help:"How long the old secret keeps signing, in whole seconds. Use 0s if it has leaked."`
 }
 
 // Validate rejects an overlap that is negative or would be rounded.
@@ -49,16 +50,16 @@ func (c *secretRotateCmd) Validate() error {
 
 // Run rotates the secret.
 func (c *secretRotateCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
 	r, err := api.RotateSigningSecret(sh.Ctx, c.Overlap)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	fmt.Fprintln(sh.Out, r.SigningSecret)
 	fmt.Fprintf(sh.Err, "Earlier secrets sign until %s. Update your receivers before then.\n", terminal.MomentText(&r.PreviousExpireAt, time.Now()))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"reflect"
 	"strings"
 	"time"
@@ -16,16 +15,17 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/textfile"
 )
 
 // SendCmd implements "harepost send".
 type SendCmd struct {
-	accountFlags `embed:""`
-	waitFlags    `embed:""`
-	Target       string `arg:"" optional:"" help:"The URL to send to."`
-	Batch        string `name:"batch" placeholder:"FILE" help:"Send a file of JSON objects in the format of POST /v1/send: one per line, multi-line, or in an array. Use - for standard input."`
+	remote.AccountFlags `embed:""`
+	waitFlags           `embed:""`
+	Target              string `arg:"" optional:"" help:"The URL to send to."`
+	Batch               string `name:"batch" placeholder:"FILE" help:"Send a file of JSON objects in the format of POST /v1/send: one per line, multi-line, or in an array. Use - for standard input."`
 
 	Method         string   `name:"method" short:"X" placeholder:"METHOD" help:"POST, PUT, PATCH, DELETE or GET. Default: POST."`
 	Data           *string  `name:"data" short:"d" xor:"data" placeholder:"TEXT" help:"Request body, sent unchanged. @FILE reads a file and - reads standard input. For JSON, Content-Type defaults to application/json."`
@@ -57,9 +57,6 @@ type SendCmd struct {
 	Parallelism int     `name:"parallelism" placeholder:"N" help:"Set the flow's maximum concurrent attempts, 1 to 10000. Default: unchanged."`
 }
 
-// maxSendBodyBytes limits the size of a body read from a file. It is above any server's limit.
-const maxSendBodyBytes = 64 << 20
-
 // Validate requires either a target or --batch, and rejects per-send flags with --batch.
 func (c *SendCmd) Validate(ctx *kong.Context) error {
 	if err := c.waitFlags.Validate(ctx); err != nil {
@@ -73,7 +70,7 @@ func (c *SendCmd) Validate(ctx *kong.Context) error {
 	case c.Batch == "":
 		return nil
 	}
-	alone := SendCmd{accountFlags: c.accountFlags, waitFlags: waitFlags{WaitTimeout: c.WaitTimeout}, Batch: c.Batch}
+	alone := SendCmd{AccountFlags: c.AccountFlags, waitFlags: waitFlags{WaitTimeout: c.WaitTimeout}, Batch: c.Batch}
 	if !reflect.DeepEqual(*c, alone) {
 		return errors.New("--batch cannot be combined with a target, --wait or per-send flags: set the options of each send in the file")
 	}
@@ -82,7 +79,7 @@ func (c *SendCmd) Validate(ctx *kong.Context) error {
 
 // Run submits the send and, with --wait, waits for its result.
 func (c *SendCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
@@ -98,7 +95,7 @@ func (c *SendCmd) Run(sh *terminal.Shell) error {
 	}
 	receipt, err := api.Send(sh.Ctx, send)
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	warnings := receipt.Warnings
 	if c.Data == nil && c.DataFile == "" && send.Method != http.MethodGet && terminal.HasUnreadText(sh.In) {
@@ -111,10 +108,10 @@ func (c *SendCmd) Run(sh *terminal.Shell) error {
 	if c.Wait {
 		fmt.Fprintf(sh.Err, "%s is %s, waiting for the result\n", receipt.QueueID, receipt.Status)
 		d, waitErr := c.await(sh.Ctx, api.Client, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
-		return c.report(c.connectionFlags, d, waitErr, func() error { return printDelivery(sh, c.connectionFlags, api, d) })
+		return c.report(c.Flags, d, waitErr, func() error { return printDelivery(sh, c.Flags, api, d) })
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
 	fmt.Fprintf(sh.Out, "%s  %s", p.Bold(receipt.QueueID), p.Status(receipt.Status))
@@ -127,7 +124,7 @@ func (c *SendCmd) Run(sh *terminal.Shell) error {
 
 // build turns the flags into a send.
 func (c *SendCmd) build(in io.Reader, now time.Time) (client.Send, error) {
-	headers, err := parseHeaders(c.Headers)
+	headers, err := flagvalue.ParseHeaders(c.Headers)
 	if err != nil {
 		return client.Send{}, err
 	}
@@ -149,7 +146,7 @@ func (c *SendCmd) build(in io.Reader, now time.Time) (client.Send, error) {
 		return s, err
 	}
 	s.Body = body
-	if !hasHeader(s.Headers, "Content-Type") && json.Valid([]byte(body)) {
+	if !flagvalue.HasHeader(s.Headers, "Content-Type") && json.Valid([]byte(body)) {
 		s.Headers["Content-Type"] = "application/json"
 	}
 	return s, nil
@@ -176,62 +173,15 @@ func (c *SendCmd) policy() *client.Policy {
 func (c *SendCmd) body(in io.Reader) (body string, given bool, err error) {
 	switch {
 	case c.DataFile != "":
-		body, err = readBody(in, "--data-file", c.DataFile)
+		body, err = flagvalue.ReadBody(in, "--data-file", c.DataFile)
 	case c.Data == nil:
 		return "", false, nil
 	case *c.Data == "-":
-		body, err = readBody(in, "--data", "-")
+		body, err = flagvalue.ReadBody(in, "--data", "-")
 	case strings.HasPrefix(*c.Data, "@"):
-		body, err = readBody(in, "--data", (*c.Data)[1:])
+		body, err = flagvalue.ReadBody(in, "--data", (*c.Data)[1:])
 	default:
 		body = *c.Data
 	}
 	return body, err == nil, err
-}
-
-// readBody reads a file; - is the standard input.
-func readBody(in io.Reader, flag, name string) (string, error) {
-	if name != "-" {
-		f, err := os.Open(name)
-		if err != nil {
-			return "", fmt.Errorf("%s: %w", flag, err)
-		}
-		defer f.Close()
-		in = f
-	}
-	b, err := io.ReadAll(io.LimitReader(in, maxSendBodyBytes+1))
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", flag, err)
-	}
-	if len(b) > maxSendBodyBytes {
-		return "", fmt.Errorf("%s: more than %s", flag, terminal.BytesText(maxSendBodyBytes))
-	}
-	return string(b), nil
-}
-
-// parseHeaders parses "Name: value" lines. Names must be unique, because the API takes headers as a
-// JSON object.
-func parseHeaders(lines []string) (map[string]string, error) {
-	headers := make(map[string]string, len(lines)+1)
-	for _, line := range lines {
-		name, value, ok := strings.Cut(line, ":")
-		name = strings.TrimSpace(name)
-		if !ok || name == "" {
-			return nil, fmt.Errorf("--header %q is not NAME:VALUE", line)
-		}
-		if hasHeader(headers, name) {
-			return nil, fmt.Errorf("--header %s is given twice", name)
-		}
-		headers[name] = strings.TrimSpace(value)
-	}
-	return headers, nil
-}
-
-func hasHeader(headers map[string]string, name string) bool {
-	for n := range headers {
-		if http.CanonicalHeaderKey(n) == http.CanonicalHeaderKey(name) {
-			return true
-		}
-	}
-	return false
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/batchfile"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -31,7 +32,7 @@ type BatchOutcome struct {
 // A batchSender sends a file and counts the results.
 type batchSender struct {
 	sh       *terminal.Shell
-	c        connectionFlags
+	c        remote.Flags
 	api      *client.Client
 	bar      *progress
 	accepted int64
@@ -58,7 +59,7 @@ func (c *SendCmd) runBatch(sh *terminal.Shell, api *client.Client) error {
 		}
 	}
 	read := &countingReader{r: in}
-	b := &batchSender{sh: sh, c: c.connectionFlags, api: api, bar: newProgress(sh.Err, "bytes sent", time.Now())}
+	b := &batchSender{sh: sh, c: c.Flags, api: api, bar: newProgress(sh.Err, "bytes sent", time.Now())}
 	err := b.sendAll(sh.Ctx, batchfile.NewReader(read), func() progressCounts {
 		return progressCounts{matched: size, done: min(read.n, max(size, 0))}
 	})
@@ -119,7 +120,7 @@ func (b *batchSender) send(ctx context.Context, sends []batchfile.Send) error {
 		}
 		return b.send(ctx, sends[half:])
 	case err != nil:
-		explained := b.c.explain(err)
+		explained := b.c.Explain(err)
 		doubt := ""
 		if _, responded := errors.AsType[*client.Error](err); !responded {
 			doubt = ", and these lines may or may not have been accepted"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
@@ -54,7 +55,7 @@ func (c *TopCmd) Validate() error {
 
 // Run refreshes the display until the user quits.
 func (c *TopCmd) Run(sh *terminal.Shell) error {
-	api, err := c.dial()
+	api, err := c.Dial()
 	if err != nil {
 		return err
 	}
@@ -80,26 +81,26 @@ func (c *TopCmd) Run(sh *terminal.Shell) error {
 	}
 }
 
-func (c *TopCmd) once(sh *terminal.Shell, api *session) error {
+func (c *TopCmd) once(sh *terminal.Shell, api *remote.Session) error {
 	page, err := api.DestinationsPage(sh.Ctx, c.filter(sh.Out))
 	if err != nil {
-		return c.explain(err)
+		return c.Explain(err)
 	}
 	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.raw())
+		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	_, err = io.WriteString(sh.Out, topFrame(terminal.PainterFor(sh.Out), terminal.Width(sh.Out), c.URL, time.Now(), page.Data))
 	return err
 }
 
 // refresh fetches and draws one frame. A temporary error is displayed instead of returned.
-func (c *TopCmd) refresh(ctx context.Context, api *session, s *terminal.Screen) error {
+func (c *TopCmd) refresh(ctx context.Context, api *remote.Session, s *terminal.Screen) error {
 	page, err := api.DestinationsPage(ctx, c.filter(s.Out))
 	switch {
 	case ctx.Err() != nil:
 		return nil
 	case err != nil:
-		explained := c.explain(err)
+		explained := c.Explain(err)
 		if exit.StatusOf(explained) != exit.Temporary {
 			return explained
 		}

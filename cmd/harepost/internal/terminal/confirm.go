@@ -1,4 +1,4 @@
-package commands
+package terminal
 
 import (
 	"bufio"
@@ -7,21 +7,14 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
-// confirmFlags holds the confirmation flags of destructive bulk commands.
-type confirmFlags struct {
-	Yes    bool `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
-	DryRun bool `name:"dry-run" help:"Only count the matching deliveries."`
-}
-
-// confirm prompts the user and returns nil if they confirm.
-func (c confirmFlags) confirm(sh *terminal.Shell, question string) error {
-	if c.Yes {
+// Confirm prompts the user, unless yes is set, and returns nil if they confirm.
+func (sh *Shell) Confirm(yes bool, question string) error {
+	if yes {
 		return nil
 	}
-	if !terminal.IsTerminal(sh.In) || !terminal.IsTerminal(sh.Err) {
+	if !IsTerminal(sh.In) || !IsTerminal(sh.Err) {
 		return exit.Usagef("%s Cannot ask for confirmation without a terminal: use --yes to proceed", question)
 	}
 	fmt.Fprintf(sh.Err, "%s [y/N] ", question)

@@ -1,4 +1,4 @@
-package commands
+package terminal
 
 import (
 	"bytes"
@@ -6,18 +6,17 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
 // Without a terminal the command cannot ask for confirmation, so it refuses to delete.
 func TestConfirmationFailsWithoutTerminal(t *testing.T) {
 	var out, errs bytes.Buffer
-	sh := &terminal.Shell{Ctx: t.Context(), In: strings.NewReader("y\n"), Out: &out, Err: &errs}
-	err := confirmFlags{}.confirm(sh, "Purge 7 deliveries?")
+	sh := &Shell{Ctx: t.Context(), In: strings.NewReader("y\n"), Out: &out, Err: &errs}
+	err := sh.Confirm(false, "Purge 7 deliveries?")
 	if exit.StatusOf(err) != exit.Usage || !strings.Contains(err.Error(), "--yes") {
 		t.Errorf("%v, status %d", err, exit.StatusOf(err))
 	}
-	if err := (confirmFlags{Yes: true}).confirm(sh, "Purge 7 deliveries?"); err != nil {
+	if err := sh.Confirm(true, "Purge 7 deliveries?"); err != nil {
 		t.Error(err)
 	}
 }

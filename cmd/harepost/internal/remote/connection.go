@@ -1,0 +1,124 @@
+package remote
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/version"
+)
+
+// Flags holds the flags of every command that calls a server.
+type Flags struct {
+	URL     string        `name:"url" env:"HAREPOST_URL" default:"http://127.0.0.1:8080" help:"Server URL: http://, https:// or unix:///path/to/socket."`
+	CAFile  string        `name:"tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for the server's certificate."`
+	Timeout time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"Timeout for each request to the server."`
+	JSON    bool          `name:"json" env:"HAREPOST_JSON" help:"Print the server's response as JSON."`
+}
+
+// AccountFlags holds the flags of commands that need an account's API key.
+type AccountFlags struct {
+	Flags  `embed:""`
+	APIKey string `name:"api-key" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's API key. Prefer the environment variable: other users can see command lines."`
+}
+
+// Dial returns a session that uses the API key.
+func (k AccountFlags) Dial() (*Session, error) {
+	if k.APIKey == "" {
+		return nil, exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key (get one from `harepost accounts create NAME` or `harepost serve --dev`)")
+	}
+	return k.Flags.Dial(k.APIKey, "")
+}
+
+// AdminFlags holds the flags of commands that need the admin token.
+type AdminFlags struct {
+	Flags      `embed:""`
+	AdminToken string `name:"admin-token" env:"HAREPOST_ADMIN_TOKEN" placeholder:"TOKEN" help:"The server's admin token. Prefer the environment variable: other users can see command lines."`
+
+	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
+}
+
+// Dial returns a session that uses the admin token.
+func (o AdminFlags) Dial() (*Session, error) {
+	if o.AdminToken == "" && o.AdminTokenFile == "" {
+		return nil, exit.Usagef("no admin token: set HAREPOST_ADMIN_TOKEN or --admin-token-file to the token that the server was started with")
+	}
+	return o.DialOptional()
+}
+
+// DialOptional is Dial for a request that may not need the admin token.
+func (o AdminFlags) DialOptional() (*Session, error) {
+	token, err := flagvalue.ReadAdminToken(o.AdminToken, o.AdminTokenFile)
+	if err != nil {
+		return nil, exit.With(exit.Usage, err)
+	}
+	return o.Flags.Dial("", token)
+}
+
+// Dial returns a session that uses the given credentials.
+func (c Flags) Dial(apiKey, adminToken string) (*Session, error) {
+	base, h, err := c.HTTP()
+	if err != nil {
+		return nil, err
+	}
+	var s Session
+	s.Client, err = client.New(base, apiKey, client.Options{
+		AdminToken: adminToken, HTTPClient: h, UserAgent: "harepost-cli/" + version.Read().Version,
+		Answered: func(body []byte) { s.lastBody = body },
+	})
+	if _, ok := errors.AsType[*client.KeyError](err); ok { // ReadAdminToken has checked the token
+		return nil, exit.Usagef("the API key has a line break or another control character in it: check HAREPOST_API_KEY or --api-key")
+	}
+	if err != nil {
+		return nil, exit.With(exit.Usage, err)
+	}
+	return &s, nil
+}
+
+// HTTP returns the server's base URL and an HTTP client configured by the flags.
+func (c Flags) HTTP() (base string, h *http.Client, err error) {
+	if c.Timeout <= 0 {
+		return "", nil, exit.Usagef("--timeout must be above 0, not %s", c.Timeout)
+	}
+	base, dialer, err := c.endpoint()
+	if err != nil {
+		return "", nil, err
+	}
+	cas, err := flagvalue.ReadCAs("--tls-ca", c.CAFile)
+	if err != nil {
+		return "", nil, exit.With(exit.Usage, err)
+	}
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.TLSClientConfig = &tls.Config{RootCAs: cas}
+	if dialer != nil {
+		t.DialContext, t.Proxy = dialer, nil
+	}
+	return base, &http.Client{Transport: t, Timeout: c.Timeout}, nil
+}
+
+// dialContext is the type of http.Transport.DialContext.
+type dialContext func(ctx context.Context, network, address string) (net.Conn, error)
+
+// endpoint parses --url into a base URL without /v1 and, for a Unix socket, a dialer.
+func (c Flags) endpoint() (base string, dialer dialContext, err error) {
+	u, err := url.Parse(c.URL)
+	switch {
+	case err != nil:
+	case u.Scheme == "unix" && u.Host == "" && u.Path != "":
+		return "http://localhost", func(ctx context.Context, _, _ string) (net.Conn, error) {
+			var d net.Dialer
+			return d.DialContext(ctx, "unix", u.Path)
+		}, nil
+	case u.Host != "" && (u.Scheme == "http" || u.Scheme == "https"):
+		return strings.TrimRight(strings.TrimSuffix(strings.TrimRight(c.URL, "/"), "/v1"), "/"), nil, nil
+	}
+	return "", nil, exit.Usagef("--url %q is not a URL like http://127.0.0.1:8080, https://harepost.example or unix:///run/harepost.sock", c.URL)
+}

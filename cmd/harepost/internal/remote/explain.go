@@ -1,0 +1,86 @@
+package remote
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"syscall"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/syserr"
+)
+
+// Explain adds advice and an exit status to the error of an API call.
+func (c Flags) Explain(err error) error {
+	refused, ok := errors.AsType[*client.Error](err)
+	if !ok {
+		return c.explainNoResponse(err)
+	}
+	status, named := refusalStatuses[refused.Status]
+	switch {
+	case named:
+	case refused.Status >= 500:
+		status = exit.Temporary
+	default:
+		status = exit.Refused
+	}
+	switch {
+	case refused.Status == http.StatusUnauthorized:
+		err = fmt.Errorf("%w: %s", err, unauthorizedAdvice)
+	case status == exit.Temporary && refused.RetryAfter > 0:
+		err = fmt.Errorf("%w; try again in %s", err, refused.RetryAfter)
+	}
+	return exit.With(status, err)
+}
+
+// ExplainFor is like Explain, but names the resource if it was not found.
+func (c Flags) ExplainFor(kind, id string, err error) error {
+	if errors.Is(err, client.ErrNotFound) {
+		err = fmt.Errorf("%s %s: %w", kind, id, err)
+	}
+	return c.Explain(err)
+}
+
+const unauthorizedAdvice = "the server does not know this key or token, or it was revoked: check HAREPOST_API_KEY or HAREPOST_ADMIN_TOKEN; " +
+	"get a new key with `harepost keys create` (needs a valid key) or `harepost accounts create NAME`"
+
+// mayBeHTTPS reports whether a plain HTTP request failed as it would against a TLS listener: with a
+// closed connection or a TLS alert.
+func (c Flags) mayBeHTTPS(err error) bool {
+	plain := len(c.URL) > len("http://") && strings.EqualFold(c.URL[:len("http://")], "http://")
+	return plain && (errors.Is(err, io.EOF) || syserr.Is(err, syscall.ECONNRESET) || strings.Contains(err.Error(), `malformed HTTP response "\x15\x03`))
+}
+
+// explainNoResponse is Explain for calls that got no API response.
+func (c Flags) explainNoResponse(err error) error {
+	if errors.Is(err, context.Canceled) {
+		return exit.With(exit.Failed, exit.ErrInterrupted)
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return exit.With(exit.Temporary, fmt.Errorf("%s is not trusted: %w (for a private CA, set --tls-ca or HAREPOST_CA_FILE)", c.URL, err))
+	}
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		hint := "is a server running there? see --url"
+		if c.mayBeHTTPS(e.Err) {
+			hint = "if the server uses TLS, --url must start with https://"
+		}
+		err = fmt.Errorf("no response from %s: %w (%s)", c.URL, e.Err, hint)
+	}
+	return exit.With(exit.Temporary, err)
+}
+
+// refusalStatuses maps HTTP statuses to exit statuses. Other 4xx statuses map to exit.Refused, and
+// 5xx to exit.Temporary.
+var refusalStatuses = map[int]int{
+	http.StatusUnauthorized:    exit.NotAllowed,
+	http.StatusForbidden:       exit.NotAllowed,
+	http.StatusNotFound:        exit.NotFound,
+	http.StatusConflict:        exit.Conflict,
+	http.StatusTooManyRequests: exit.Temporary,
+}
