@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 
+	"github.com/harepost/harepost/engine/internal/history"
 	"github.com/harepost/harepost/engine/internal/reads"
 )
 
@@ -19,6 +20,12 @@ func (e *Engine) Delivery(_ context.Context, a AccountID, id DeliveryID, o ReadO
 func (e *Engine) Deliveries(_ context.Context, a AccountID, f Filter, after DeliveryID, limit int) (Page, error) {
 	return e.reads.Deliveries(a, f, after, limit)
 }
+
+// History reads and expunges the messages of applications and their attempts.
+type History = history.Service
+
+// History returns the engine's History.
+func (e *Engine) History() *History { return e.history }
 
 // Replay queues a finished delivery again. It keeps its id and attempt numbering, gets a new retry
 // budget, and no longer expires. Errors: ErrNotFound, ErrPending, ErrPayloadGone, ErrSuspended.

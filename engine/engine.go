@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/events"
+	"github.com/harepost/harepost/engine/internal/history"
 	"github.com/harepost/harepost/engine/internal/jobs"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/internal/retention"
@@ -55,6 +56,7 @@ type Engine struct {
 	accounts     *accounts.Service
 	destinations *destinations.Service
 	reads        *reads.Reader
+	history      *history.Service
 	jobs         *jobs.Service
 	retention    *retention.Service
 	events       *events.Reporter
@@ -130,6 +132,7 @@ func newEngine(dir string, o Options) *Engine {
 	})
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
+	e.history = history.New(e.core, e.vault)
 	e.jobs = jobs.New(e.core, e.reads, jobs.Options{
 		JobsPerAccount: o.JobsPerAccount,
 		Ready:          e.Ready,

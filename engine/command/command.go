@@ -48,6 +48,9 @@ const (
 	KindTrim       Kind = 18 // drop finished deliveries to free space
 	KindDropBodies Kind = 19 // drop the bodies of delivered and cancelled deliveries
 
+	KindExpunge     Kind = 35 // erase a payload or a response
+	KindDropHistory Kind = 36 // drop old messages and attempts
+
 	KindPutDataKey Kind = 20
 
 	KindReleaseOrder Kind = 24 // unblock an ordering key whose dead letter was dropped
@@ -76,6 +79,8 @@ var known = [256]bool{
 
 	KindTrim:       true,
 	KindDropBodies: true,
+
+	KindExpunge: true,
 
 	KindPutDataKey: true,
 

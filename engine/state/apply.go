@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/history"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
 )
@@ -50,6 +51,7 @@ type applier struct {
 	accounts  accountWriter
 	ordering  orderWriter
 	retention retention
+	history   history.Writer
 
 	applied  uint64 // the last applied index
 	logBytes int64  // total size of the commands so far, for Options.YoungLogBytes
@@ -66,6 +68,7 @@ func (ap *applier) init(c *core) {
 		accounts:  accountWriter{c},
 		ordering:  orderWriter{core: c, applier: ap},
 		retention: retention{c},
+		history:   history.NewWriter(c.db),
 		touched:   make(map[delivery.ID]pendingRow),
 	}
 }
@@ -255,6 +258,9 @@ func (ap *applier) commit(b *writeBatch) error {
 	if err := ap.writeBacklogs(b); err != nil {
 		return err
 	}
+	if err := ap.history.Flush(b.Batch); err != nil {
+		return err
+	}
 	pending := ap.pending.Load() + b.pending
 	m := meta{applied: ap.applied, low: ap.young.low(ap.applied + 1), pending: pending, ordered: ap.ordered}
 	ap.buf = m.append(ap.buf[:0])
@@ -406,6 +412,8 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 			return err
 		}
 		return ap.retention.applyDropBodies(b, c)
+	case command.KindExpunge:
+		return eraser{ap}.applyExpunge(b, e)
 	case command.KindTrim:
 		c, err := command.ReadTrim(&r)
 		if err != nil {

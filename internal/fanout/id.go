@@ -108,3 +108,15 @@ func (p Prefix) Parse(text string) (id ID, ok bool) {
 	}
 	return id, true
 }
+
+// AttemptID returns the id of a delivery's attempt. Such ids sort by the time at which the attempt
+// ended. Within a millisecond, they follow the order of recent deliveries and of their attempts.
+func AttemptID(d delivery.ID, at *delivery.Attempt) ID {
+	const mix = 0x9e3779b97f4a7c15
+	age := min(max(at.CreatedAt.UnixMilli()-d.UnixMilli(), 0), 0xffff)
+	hash := (d.Sequence()*mix ^ binary.BigEndian.Uint64(d[8:])) * mix >> 17
+	return IDOf(delivery.MakeID(
+		delivery.Sequence(at.CreatedAt)|uint64(0xffff-age),
+		d.Sequence()<<48|(hash+uint64(at.Number)),
+	))
+}

@@ -23,6 +23,8 @@
 //	h account hash                  marks an ordering key that a dead letter blocks
 //	m                               Applied, Low, the pending count and the last order number
 //
+// Capital letters belong to package history.
+//
 // The keys of deliveries begin with the account and sort by time. So a page of a list reads only
 // its own rows, and retention drops one range per account and status. A late delivery has an id far
 // older than its end. Storing it under e ensures that an expired range of d never holds a recently

@@ -34,6 +34,7 @@ func (db *DB) pebbleOptions() *pebble.Options {
 		FormatMajorVersion:          db.opts.Format,
 		MaxOpenFiles:                db.opts.OpenFiles,
 		DisableWAL:                  true,
+		Merger:                      countMerger,
 		MemTableSize:                uint64(db.opts.MemTableBytes),
 		MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold:       8,

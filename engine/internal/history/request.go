@@ -1,0 +1,152 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+const (
+	// defaultLimit is the size of a page whose cursor has no limit.
+	defaultLimit = 50
+
+	// maxPayloadBytes ends a page early. The payload that crosses it is still in the page.
+	maxPayloadBytes = 1 << 20
+)
+
+// A request is one read within an application.
+type request struct {
+	vault  *vault.Vault
+	stored state.HistoryReader
+	query  state.HistoryQuery
+
+	payloadBytes int // read so far
+}
+
+// read calls fn while the state is open.
+func read[T any](s *Service, a account.ID, app fanout.ID, f fanout.Filter, c Cursor, fn func(*request) (T, error)) (result T, err error) {
+	if c.Limit <= 0 {
+		c.Limit = defaultLimit
+	}
+	q := state.HistoryQuery{Account: a, App: app, Filter: f, Cursor: c, Now: s.core.Now()}
+	err = s.core.Read(func(st *state.State) error {
+		result, err = fn(&request{vault: s.vault, stored: st.History(), query: q})
+		return err
+	})
+	return result, err
+}
+
+// readPage lists stored items and converts each with open.
+func readPage[S, T any](s *Service, a account.ID, app fanout.ID, f fanout.Filter, c Cursor,
+	open func(*request, *S) (T, error), list func(*request) (fanout.Page[S], error),
+) (fanout.Page[T], error) {
+	return read(s, a, app, f, c, func(r *request) (fanout.Page[T], error) {
+		stored, err := list(r)
+		page := fanout.Page[T]{Items: make([]T, len(stored.Items)), Done: stored.Done}
+		ascending := r.query.Ascending()
+		if ascending {
+			slices.Reverse(stored.Items)
+		}
+		for i := 0; i < len(page.Items) && err == nil; i++ {
+			if r.payloadBytes > maxPayloadBytes {
+				page.Items, page.Done = page.Items[:i], false
+				break
+			}
+			page.Items[i], err = open(r, &stored.Items[i])
+		}
+		if ascending {
+			slices.Reverse(page.Items)
+		}
+		return page, err
+	})
+}
+
+// resolve finds a message by its id or eventId.
+func (r *request) resolve(ref string) (state.StoredMessage, error) {
+	if id, ok := fanout.MessagePrefix.Parse(ref); ok {
+		return r.message(id)
+	}
+	m, err := r.stored.EventID(r.query.Account, r.query.App, ref)
+	if err != nil {
+		return m, fmt.Errorf("message %q: %w", ref, err)
+	}
+	return m, nil
+}
+
+func (r *request) message(id fanout.ID) (state.StoredMessage, error) {
+	short, exact := id.Short()
+	m, err := r.stored.Message(r.query.Account, short)
+	if err == nil && (!exact || m.App != r.query.App) {
+		err = fanout.ErrNotFound
+	}
+	if err != nil {
+		return state.StoredMessage{}, fmt.Errorf("message %s: %w", fanout.MessagePrefix.Format(id), err)
+	}
+	return m, nil
+}
+
+func (r *request) attempt(message, id fanout.ID) (state.StoredAttempt, error) {
+	m, err := r.message(message)
+	if err != nil {
+		return state.StoredAttempt{}, err
+	}
+	short, exact := id.Short()
+	at, err := r.stored.Attempt(m.Account, m.ID, short, r.query.Filter.WithContent)
+	if err == nil && !exact {
+		err = fanout.ErrNotFound
+	}
+	if err != nil {
+		return state.StoredAttempt{}, fmt.Errorf("attempt %s: %w", fanout.AttemptPrefix.Format(id), err)
+	}
+	return at, nil
+}
+
+// openMessage converts a message, and adds its decrypted payload if the request asks for content.
+func (r *request) openMessage(m *state.StoredMessage) (view fanout.Message, err error) {
+	if view = m.View(r.query.Now); !r.query.Filter.WithContent {
+		return view, nil
+	}
+	view.Payload, err = r.stored.PayloadOf(m, r.query.Now.UnixMilli())
+	if errors.Is(err, fanout.ErrPayloadGone) {
+		view.Expired = true
+		return view, nil
+	}
+	r.payloadBytes += len(view.Payload)
+	if err == nil && m.Sealed {
+		view.Payload, err = r.decrypt(m.ID, seal.Body, view.Payload)
+	}
+	if err != nil {
+		return view, fmt.Errorf("payload of %s: %w", fanout.MessagePrefix.Format(view.ID), err)
+	}
+	return view, nil
+}
+
+func (r *request) openAttempt(at *state.StoredAttempt) (view fanout.Attempt, err error) {
+	if view = at.Attempt; !at.Sealed || view.Response == nil {
+		return view, nil
+	}
+	if view.Response, err = r.decrypt(at.Delivery, seal.Response, at.Response); err != nil {
+		return view, fmt.Errorf("response of %s: %w", fanout.AttemptPrefix.Format(view.ID), err)
+	}
+	return view, nil
+}
+
+func (r *request) openProgress(p *state.StoredProgress) (fanout.Progress, error) {
+	m, err := r.openMessage(&p.Message)
+	return fanout.Progress{Message: m, Endpoint: p.Endpoint, Last: p.Last, Next: p.Next}, err
+}
+
+func (r *request) decrypt(id delivery.ID, field byte, sealed []byte) ([]byte, error) {
+	cipher, err := r.vault.Sealer(r.query.Account, id)
+	if err != nil {
+		return nil, err
+	}
+	return cipher.Open(field, sealed)
+}

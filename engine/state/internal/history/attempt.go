@@ -1,0 +1,122 @@
+package history
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// An Attempt is a stored attempt.
+type Attempt struct {
+	fanout.Attempt
+
+	// Delivery is the delivery that made the attempt. It is stored only with a response body.
+	Delivery delivery.ID
+	Sealed   bool // the response is encrypted under the id Delivery
+
+	apart bool // the response has a key of its own
+}
+
+// inlineResponseBytes is the longest response that is stored inside its attempt.
+const inlineResponseBytes = 256
+
+// The flags of an attempt.
+const (
+	attemptFailed = 1 << iota
+	attemptManual
+	attemptExpunged
+	attemptSealed
+	attemptApart
+	attemptHasNext
+	attemptHasDelivery
+	attemptFlagsEnd
+)
+
+func (at *Attempt) append(dst []byte) []byte {
+	dst = append(dst, flagIf(at.Status == fanout.Fail, attemptFailed)|flagIf(at.Manual, attemptManual)|
+		flagIf(at.Expunged, attemptExpunged)|flagIf(at.Sealed, attemptSealed)|flagIf(at.apart, attemptApart)|
+		flagIf(!at.Next.IsZero(), attemptHasNext)|flagIf(!at.Delivery.IsZero(), attemptHasDelivery))
+	dst = binary.AppendUvarint(dst, uint64(at.HTTPStatus))
+	dst = wire.AppendString(dst, at.URL)
+	dst = binary.AppendUvarint(dst, uint64(max(at.Duration.Milliseconds(), 0)))
+	if !at.Next.IsZero() {
+		dst = binary.AppendVarint(dst, at.Next.UnixMilli())
+	}
+	if !at.Delivery.IsZero() {
+		dst = append(dst, at.Delivery[:]...)
+	}
+	if at.apart {
+		return dst
+	}
+	return append(dst, at.Response...)
+}
+
+// decodeAttempt decodes an attempt. Its URL and response alias value.
+func decodeAttempt(key, value []byte) (at Attempt, err error) {
+	at.ID, at.Message, at.Endpoint = fanout.IDOf(lastID(key)), fanout.IDOf(messageOf(key)), fanout.ID(key[messageEnd:])
+	r := wire.NewReader(value)
+	flags := r.Byte()
+	if flags >= attemptFlagsEnd {
+		r.Fail()
+	}
+	if flags&attemptFailed != 0 {
+		at.Status = fanout.Fail
+	}
+	at.Manual, at.Expunged = flags&attemptManual != 0, flags&attemptExpunged != 0
+	at.Sealed, at.apart = flags&attemptSealed != 0, flags&attemptApart != 0
+	at.HTTPStatus = r.Int(1 << 16)
+	at.URL = r.String()
+	at.Duration = time.Duration(r.Int(1<<41)) * time.Millisecond
+	if flags&attemptHasNext != 0 {
+		at.Next = time.UnixMilli(r.Varint()).UTC()
+	}
+	if flags&attemptHasDelivery != 0 {
+		copy(at.Delivery[:], r.Fixed(idBytes))
+	}
+	if len(r.Rest()) > 0 {
+		if at.apart {
+			r.Fail()
+		}
+		at.Response = r.Rest()
+	}
+	return at, r.Err()
+}
+
+// class returns the attempt's class in the index: the first digit of the HTTP status, and a bit
+// for failure. That bit is also the attempt's position in a counter.
+func (at *Attempt) class() byte {
+	return byte(min(at.HTTPStatus/100, 9))<<1 | flagIf(at.Status == fanout.Fail, attemptFailed)
+}
+
+// attemptClasses returns a test for the classes of the attempts that f selects.
+func attemptClasses(f *fanout.Filter) func(class byte) bool {
+	return func(class byte) bool {
+		status := fanout.Success
+		if class&attemptFailed != 0 {
+			status = fanout.Fail
+		}
+		return (f.Status == nil || *f.Status == status) && (f.StatusClass == nil || *f.StatusClass == int(class>>1)*100)
+	}
+}
+
+// The classes of a message at an endpoint. A message only moves to a higher class.
+const (
+	unattempted byte = iota // not in the index
+	sending                 // every attempt has failed, and a retry is planned
+	failed                  // a delivery has ended, and no attempt has succeeded
+	succeeded
+)
+
+// progressClasses returns a test for the classes of the attempted messages that f selects.
+func progressClasses(f *fanout.Filter) func(class byte) bool {
+	if f.Status == nil {
+		return anyClass
+	}
+	want := map[fanout.Status]byte{fanout.Sending: sending, fanout.Fail: failed, fanout.Success: succeeded}[*f.Status]
+	return func(class byte) bool { return class == want }
+}
+
+func anyClass(byte) bool { return true }

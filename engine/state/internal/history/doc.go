@@ -1,0 +1,43 @@
+// Package history stores messages and their attempts in the state's Pebble database.
+//
+// The applier writes through a [Writer], in the same batch as the delivery's row. Any goroutine may
+// use a [Reader]. The package starts no goroutines and reads no clock.
+//
+// # Keys
+//
+// The layout is part of the on-disk format. Each key begins with its letter and 8 bytes of account.
+// Numbers are big-endian. The id of an endpoint has 20 bytes; other ids, hashes and lists have 16.
+//
+//	M message                    a message
+//	P days message               its payload, under the days for which it is kept (2 bytes)
+//	A message endpoint attempt   an attempt, with its response if that is short
+//	R message endpoint attempt   a longer response
+//	W message endpoint delivery  a hold: a pending delivery in Pebble; the value is its due time
+//	E period hash                an application's eventId; the value is the message's id
+//	L day list class type id     index of an application's messages
+//	I day list class type id     index of an endpoint's attempts; the value is the message's id
+//	G day list class type id     index of the messages attempted at an endpoint
+//	C day list minute            an endpoint's successes and failures in a minute of the day
+//	H                            the horizon: the cutoff of the last pass that dropped data
+//
+// Values sort by message id, so new ones are appended and retention drops ranges. The indexes begin
+// with the day of their id (4 bytes) for the same reason.
+//
+// # Lists
+//
+// A list is the hash of an application, an endpoint or none, and a channel or none. An item is in
+// the list without a channel, and in one list for each of its channels. The class (1 byte) holds
+// what the status filters select, and the type is 8 bytes of the event type's hash. The keys that
+// differ only in their id form a series.
+//
+// Every filter selects whole series, so a page reads no item that the filter rejects. It costs its
+// items, plus about two seeks for each series of its list in the days that it passes.
+//
+// The attempts of one message have no index. They are adjacent, and a page reads them all.
+//
+// # Retention
+//
+// The leader plans deletions with [Reader.PlanDrop], and the applier makes them with [Writer.Drop].
+// A message with a pending delivery leaves the lists, but keeps its row, payload and attempts. An
+// index entry may outlive its message, so readers skip entries that lead nowhere.
+package history

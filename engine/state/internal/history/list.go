@@ -1,0 +1,155 @@
+package history
+
+import (
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// fillPage loads the first limit items that still exist.
+func fillPage[K, T any](found iter.Seq[K], limit int, reverse bool, load func(K) (T, bool)) fanout.Page[T] {
+	page := fanout.Page[T]{Done: true}
+	for k := range found {
+		item, ok := load(k)
+		if !ok {
+			continue
+		}
+		if len(page.Items) == limit {
+			page.Done = false
+			break
+		}
+		page.Items = append(page.Items, item)
+	}
+	if reverse {
+		slices.Reverse(page.Items)
+	}
+	return page
+}
+
+// searchPage reads a query's page through an index.
+func searchPage[T any](r Reader, q *Query, s search, load func(*view, hit) (T, bool)) (page fanout.Page[T], err error) {
+	err = r.read(q.Account, func(v *view) {
+		limit := q.Cursor.Limit
+		page = fillPage(v.hits(s, limit+1), limit, s.ascending, func(h hit) (T, bool) { return load(v, h) })
+	})
+	return page, err
+}
+
+// Messages returns a page of an application's messages.
+func (r Reader) Messages(q *Query) (fanout.Page[Message], error) {
+	s := q.search(keys.SpaceMessageIndex, fanout.ID{}, anyClass)
+	return searchPage(r, q, s, func(v *view, h hit) (Message, bool) { return v.message(h.id) })
+}
+
+// AttemptsOfEndpoint returns a page of an endpoint's attempts.
+func (r Reader) AttemptsOfEndpoint(q *Query, endpoint fanout.ID) (fanout.Page[Attempt], error) {
+	s := q.search(keys.SpaceAttemptIndex, endpoint, attemptClasses(&q.Filter))
+	return searchPage(r, q, s, func(v *view, h hit) (Attempt, bool) {
+		return v.attempt(withID(endpointPrefix(keys.SpaceAttempt, q.Account, h.message, endpoint), h.id), q.Filter.WithContent)
+	})
+}
+
+// MessagesOfEndpoint returns a page of the messages that have an attempt at an endpoint.
+func (r Reader) MessagesOfEndpoint(q *Query, endpoint fanout.ID) (fanout.Page[Progress], error) {
+	s := q.search(keys.SpaceProgressIndex, endpoint, progressClasses(&q.Filter))
+	return searchPage(r, q, s, func(v *view, h hit) (Progress, bool) {
+		m, ok := v.message(h.id)
+		if !ok {
+			return Progress{}, false
+		}
+		return v.progress(&m, endpoint)
+	})
+}
+
+// AttemptsOfMessage returns a page of a message's attempts.
+func (r Reader) AttemptsOfMessage(q *Query, m *Message) (page fanout.Page[Attempt], err error) {
+	f := &q.Filter
+	if len(f.EventTypes) > 0 && !slices.Contains(f.EventTypes, m.EventType) ||
+		f.Channel != "" && !slices.Contains(m.Channels, f.Channel) {
+		return fanout.Page[Attempt]{Done: true}, nil
+	}
+	err = r.read(m.Account, func(v *view) {
+		c, w, selects := v.in(keys.SpaceAttempt), q.window(), attemptClasses(f)
+		best := ranking{limit: q.Cursor.Limit + 1, ascending: w.ascending}
+		for key := range c.under(endpointPrefix(keys.SpaceAttempt, m.Account, m.ID, f.Endpoint)) {
+			if at := c.attempt(); w.contains(lastID(key)) && selects(at.class()) {
+				best.offer(hit{id: lastID(key), endpoint: at.Endpoint})
+			}
+		}
+		page = fillPage(slices.Values(best.hits), q.Cursor.Limit, w.ascending, func(h hit) (Attempt, bool) {
+			return v.attempt(withID(endpointPrefix(keys.SpaceAttempt, m.Account, m.ID, h.endpoint), h.id), f.WithContent)
+		})
+	})
+	return page, err
+}
+
+// Destinations returns a page of the endpoints at which a message has an attempt, ordered by id.
+func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fanout.Page[Progress], err error) {
+	err = r.read(m.Account, func(v *view) {
+		endpoints := v.endpoints(m.ID, at.From, at.Back == at.Descending)
+		page = fillPage(endpoints, at.Limit, at.Back, func(e fanout.ID) (Progress, bool) { return v.progress(m, e) })
+	})
+	return page, err
+}
+
+// endpoints yields the endpoints of a message's attempts beyond from, or all if from is zero.
+func (v *view) endpoints(message delivery.ID, from fanout.ID, ascending bool) iter.Seq[fanout.ID] {
+	return func(yield func(fanout.ID) bool) {
+		c := v.in(keys.SpaceAttempt)
+		lower := withID(c.prefix, message)
+		upper := keys.Successor(lower)
+		for passed := !from.IsZero(); ; passed = true {
+			if prefix := append(withID(c.prefix, message), from[:]...); passed && ascending {
+				lower = keys.Successor(prefix)
+			} else if passed {
+				upper = prefix
+			}
+			if ascending && !c.first(lower, upper) || !ascending && !c.last(lower, upper) {
+				return
+			}
+			if from = fanout.ID(c.key()[messageEnd:]); !yield(from) {
+				return
+			}
+		}
+	}
+}
+
+// Recoverable returns up to limit messages that have a failed attempt at an endpoint from since to
+// until, and no successful one in that time. They are ordered by their first failure.
+func (r Reader) Recoverable(a account.ID, app, endpoint fanout.ID, since, until time.Time, limit int) (messages []delivery.ID, err error) {
+	s := search{
+		window:  between(since, until),
+		space:   keys.SpaceAttemptIndex,
+		list:    hashOf(app, endpoint, ""),
+		classes: func(class byte) bool { return class&attemptFailed != 0 },
+	}
+	err = r.read(a, func(v *view) {
+		for h := range v.hits(s, 256) {
+			if len(messages) == limit {
+				return
+			}
+			if v.startsFailures(h, endpoint, s.window) {
+				messages = append(messages, h.message)
+			}
+		}
+	})
+	return messages, err
+}
+
+// startsFailures reports whether h is the first of its message's attempts at an endpoint in w, and
+// all of them have failed.
+func (v *view) startsFailures(h hit, endpoint fanout.ID, w window) (found bool) {
+	c, prefix := v.in(keys.SpaceAttempt), endpointPrefix(keys.SpaceAttempt, v.account, h.message, endpoint)
+	for key := range c.scan(withID(prefix, w.lower), withID(prefix, w.upper), true) {
+		if !found && lastID(key) != h.id || c.attempt().Status == fanout.Success {
+			return false
+		}
+		found = true
+	}
+	return found
+}

@@ -1,0 +1,97 @@
+package history
+
+import (
+	"encoding/binary"
+	"math"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A Message is a stored message without its payload.
+type Message struct {
+	Account   account.ID
+	ID        delivery.ID
+	App       fanout.ID
+	EventID   string
+	EventType string
+	Channels  []string
+	ExpiresAt int64 // of the payload, Unix milliseconds
+	Raw       bool
+	Sealed    bool // the payload is encrypted under the message's id
+	Expunged  bool
+}
+
+// The flags of a message.
+const (
+	messageRaw = 1 << iota
+	messageSealed
+	messageExpunged
+	messageFlagsEnd
+)
+
+func flagIf(set bool, flag byte) byte {
+	if set {
+		return flag
+	}
+	return 0
+}
+
+func (m *Message) append(dst []byte) []byte {
+	dst = append(dst, flagIf(m.Raw, messageRaw)|flagIf(m.Sealed, messageSealed)|flagIf(m.Expunged, messageExpunged))
+	dst = append(dst, m.App[:]...)
+	dst = binary.AppendVarint(dst, m.ExpiresAt-m.ID.UnixMilli())
+	dst = wire.AppendString(wire.AppendString(dst, m.EventType), m.EventID)
+	for _, c := range m.Channels {
+		dst = wire.AppendString(dst, c)
+	}
+	return dst
+}
+
+// decodeMessage decodes a message. Its strings alias value.
+func decodeMessage(a account.ID, id delivery.ID, value []byte) (Message, error) {
+	r := wire.NewReader(value)
+	flags := r.Byte()
+	if flags >= messageFlagsEnd {
+		r.Fail()
+	}
+	m := Message{Account: a, ID: id}
+	m.Raw, m.Sealed, m.Expunged = flags&messageRaw != 0, flags&messageSealed != 0, flags&messageExpunged != 0
+	copy(m.App[:], r.Fixed(len(m.App)))
+	m.ExpiresAt = id.UnixMilli() + r.Varint()
+	m.EventType, m.EventID = r.String(), r.String()
+	for len(r.Rest()) > 0 {
+		m.Channels = append(m.Channels, r.String())
+	}
+	return m, r.Err()
+}
+
+func (m *Message) appendPayloadKey(dst []byte) []byte {
+	days := min(keys.DayOf(m.ExpiresAt-m.ID.UnixMilli()+keys.DayMillis-1), math.MaxUint16)
+	dst = binary.BigEndian.AppendUint16(keys.AppendAccount(dst, keys.SpacePayload, m.Account), uint16(days))
+	return append(dst, m.ID[:]...)
+}
+
+func (m *Message) appendEventIDKey(dst []byte) []byte {
+	return appendList(dst, keys.SpaceEventID, m.Account, dayOf(m.ID)/periodDays, hashOf(m.App, fanout.ID{}, m.EventID))
+}
+
+func (m *Message) payloadGone(now int64) bool { return m.Expunged || now >= m.ExpiresAt }
+
+// View returns the message as the API shows it at time now, without its payload.
+func (m *Message) View(now time.Time) fanout.Message {
+	return fanout.Message{
+		ID:        fanout.IDOf(m.ID),
+		App:       m.App,
+		EventID:   m.EventID,
+		EventType: m.EventType,
+		Channels:  m.Channels,
+		ExpiresAt: time.UnixMilli(m.ExpiresAt).UTC(),
+		Raw:       m.Raw,
+		Expired:   m.payloadGone(now.UnixMilli()),
+	}
+}

@@ -1,0 +1,180 @@
+package history
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/state/internal/pebbledb"
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A Reader reads committed messages and attempts. It is safe for concurrent use, and its results
+// belong to the caller.
+type Reader struct {
+	db    *pebbledb.DB
+	moves *int // if not nil, counts the seeks and steps of cursors
+}
+
+// NewReader returns a Reader of db.
+func NewReader(db *pebbledb.DB) Reader { return Reader{db: db} }
+
+// Message returns a message, or fanout.ErrNotFound.
+func (r Reader) Message(a account.ID, id delivery.ID) (Message, error) {
+	value, err := r.db.GetCopy(appendMessageKey(nil, keys.SpaceMessage, a, id))
+	if errors.Is(err, pebble.ErrNotFound) {
+		return Message{}, fanout.ErrNotFound
+	}
+	if err != nil {
+		return Message{}, fmt.Errorf("history: read a message: %w", err)
+	}
+	return decodeMessage(a, id, value)
+}
+
+// Payload returns a message's stored payload, or fanout.ErrPayloadGone. now is in Unix
+// milliseconds.
+func (r Reader) Payload(a account.ID, id delivery.ID, now int64) (payload []byte, sealed bool, err error) {
+	m, err := r.Message(a, id)
+	if errors.Is(err, fanout.ErrNotFound) {
+		return nil, false, fanout.ErrPayloadGone
+	}
+	if err == nil {
+		payload, err = r.PayloadOf(&m, now)
+	}
+	return payload, m.Sealed, err
+}
+
+// PayloadOf is like Payload for a message that was already read.
+func (r Reader) PayloadOf(m *Message, now int64) ([]byte, error) {
+	if m.payloadGone(now) {
+		return nil, fanout.ErrPayloadGone
+	}
+	payload, err := r.db.GetCopy(m.appendPayloadKey(nil))
+	if errors.Is(err, pebble.ErrNotFound) {
+		err = fanout.ErrPayloadGone
+	}
+	return payload, err
+}
+
+// EventID returns the message of an application that has an eventId, or fanout.ErrNotFound.
+func (r Reader) EventID(a account.ID, app fanout.ID, eventID string) (m Message, err error) {
+	found := false
+	err = r.read(a, func(v *view) {
+		name := hashOf(app, fanout.ID{}, eventID)
+		for period := range v.in(keys.SpaceEventID).days(0, math.MaxUint32, false) {
+			// Most lookups find nothing, and Get uses the Bloom filters.
+			key := appendList(nil, keys.SpaceEventID, a, period, name)
+			id, err := r.db.GetCopy(key)
+			if errors.Is(err, pebble.ErrNotFound) {
+				continue
+			}
+			if err == nil && len(id) != idBytes {
+				err = wire.ErrMalformed
+			}
+			if !v.check(key, err) {
+				return
+			}
+			if m, found = v.message(delivery.ID(id)); found {
+				return
+			}
+		}
+	})
+	return m, orNotFound(err, found)
+}
+
+func orNotFound(err error, found bool) error {
+	if err == nil && !found {
+		return fanout.ErrNotFound
+	}
+	return err
+}
+
+// Attempt returns an attempt of a message, or fanout.ErrNotFound.
+func (r Reader) Attempt(a account.ID, message, id delivery.ID, withResponse bool) (at Attempt, err error) {
+	found := false
+	err = r.read(a, func(v *view) {
+		for endpoint := range v.in(keys.SpaceAttempt).groups(appendMessageKey(nil, keys.SpaceAttempt, a, message), endpointEnd) {
+			if at, found = v.attempt(withID(endpoint, id), withResponse); found {
+				return
+			}
+		}
+	})
+	return at, orNotFound(err, found)
+}
+
+// Held returns a message's pending deliveries to an endpoint, or to all if endpoint is zero. It
+// does not know in-memory deliveries.
+func (r Reader) Held(a account.ID, message delivery.ID, endpoint fanout.ID) (ids []delivery.ID, err error) {
+	err = r.read(a, func(v *view) {
+		for key := range v.in(keys.SpaceHold).under(endpointPrefix(keys.SpaceHold, a, message, endpoint)) {
+			ids = append(ids, lastID(key))
+		}
+	})
+	return ids, err
+}
+
+func (v *view) message(id delivery.ID) (Message, bool) {
+	c := v.in(keys.SpaceMessage)
+	if !c.find(withID(c.prefix, id)) {
+		return Message{}, false
+	}
+	m, err := decodeMessage(v.account, id, bytes.Clone(c.value()))
+	return m, v.check(c.key(), err)
+}
+
+// attempt decodes the attempt at the cursor. The result is valid until the next move.
+func (c *cursor) attempt() Attempt {
+	at, err := decodeAttempt(c.key(), c.value())
+	c.view.check(c.key(), err)
+	return at
+}
+
+func (v *view) attempt(key []byte, withResponse bool) (Attempt, bool) {
+	c := v.in(keys.SpaceAttempt)
+	if !c.find(key) {
+		return Attempt{}, false
+	}
+	at, err := decodeAttempt(key, bytes.Clone(c.value()))
+	if !withResponse {
+		at.Response = nil
+	} else if at.apart {
+		if responses := v.in(keys.SpaceResponse); responses.find(inSpace(keys.SpaceResponse, key)) {
+			at.Response = bytes.Clone(responses.value())
+		}
+	}
+	return at, v.check(key, err)
+}
+
+// Progress summarizes the attempts of a message at an endpoint.
+type Progress struct {
+	Message  Message
+	Endpoint fanout.ID
+	Last     fanout.Status // of the last attempt
+	Next     time.Time     // when the next attempt is due, or zero
+}
+
+// progress reports false if the message has no attempt at the endpoint.
+func (v *view) progress(m *Message, endpoint fanout.ID) (Progress, bool) {
+	attempts, prefix := v.in(keys.SpaceAttempt), endpointPrefix(keys.SpaceAttempt, v.account, m.ID, endpoint)
+	if !attempts.last(prefix, keys.Successor(prefix)) {
+		return Progress{}, false
+	}
+	p := Progress{Message: *m, Endpoint: endpoint, Last: attempts.attempt().Status}
+	if p.Last == fanout.Success {
+		return p, true
+	}
+	if holds := v.in(keys.SpaceHold); holds.find(inSpace(keys.SpaceHold, prefix)) {
+		due := wire.NewReader(holds.value())
+		p.Next = time.UnixMilli(due.Varint()).UTC()
+		v.check(holds.key(), due.Err())
+	}
+	return p, true
+}

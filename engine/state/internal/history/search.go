@@ -1,0 +1,110 @@
+package history
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A search selects entries of one list in an index.
+type search struct {
+	window
+	space   byte
+	list    hash
+	classes func(class byte) bool
+	types   map[typeHash]bool // empty: all
+}
+
+// search returns the search for a query's page. endpoint is zero for the application's messages.
+func (q *Query) search(space byte, endpoint fanout.ID, classes func(byte) bool) search {
+	types := make(map[typeHash]bool)
+	for _, name := range q.Filter.EventTypes {
+		types[hashType(name)] = true
+	}
+	return search{q.window(), space, hashOf(q.App, endpoint, q.Filter.Channel), classes, types}
+}
+
+// series yields the prefixes of the selected series in a day.
+func (s *search) series(c *cursor, day uint32) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for prefix := range c.groups(appendList(nil, s.space, c.view.account, day, s.list), seriesEnd) {
+			selected := s.classes(prefix[listEnd]) && (len(s.types) == 0 || s.types[typeHash(prefix[listEnd+1:])])
+			if selected && !yield(prefix) {
+				return
+			}
+		}
+	}
+}
+
+// A hit is an item that a search has found.
+type hit struct {
+	id       delivery.ID
+	message  delivery.ID // only from the index of attempts
+	endpoint fanout.ID   // only from the attempts of a message
+}
+
+// A ranking keeps the hits that come first in a direction.
+type ranking struct {
+	hits      []hit // sorted
+	limit     int
+	ascending bool
+}
+
+// offer reports whether h is among the first hits so far.
+func (r *ranking) offer(h hit) bool {
+	i, known := slices.BinarySearchFunc(r.hits, h, func(a, b hit) int {
+		if r.ascending {
+			return compareIDs(a.id, b.id)
+		}
+		return compareIDs(b.id, a.id)
+	})
+	if i < r.limit && !known {
+		r.hits = slices.Insert(r.hits[:min(len(r.hits), r.limit-1)], i, h)
+	}
+	return i < r.limit
+}
+
+// hits yields the entries that s selects, in its direction. It finds them in rounds, of which the
+// first has the expected number.
+func (v *view) hits(s search, expected int) iter.Seq[hit] {
+	const maxRound = 1024
+	return func(yield func(hit) bool) {
+		for limit := expected; !s.empty(); limit = min(2*limit, maxRound) {
+			hits := v.firstHits(&s, limit)
+			for _, h := range hits {
+				if s.pass(h.id); !yield(h) {
+					return
+				}
+			}
+			if len(hits) < limit {
+				return
+			}
+		}
+	}
+}
+
+// firstHits merges the series of s. It reads them in turn, each only as long as its entries make
+// the ranking. So one Pebble iterator serves any number of series.
+func (v *view) firstHits(s *search, limit int) []hit {
+	c, best := v.in(s.space), ranking{limit: limit, ascending: s.ascending}
+	for day := range c.days(dayOf(s.lower), dayOf(s.upper), s.ascending) {
+		for prefix := range s.series(c, day) {
+			for key := range c.scan(withID(prefix, s.lower), withID(prefix, s.upper), s.ascending) {
+				h := hit{id: lastID(key)}
+				if s.space == keys.SpaceAttemptIndex {
+					h.message = c.idValue()
+				}
+				if !best.offer(h) {
+					break
+				}
+			}
+		}
+		if len(best.hits) == limit {
+			break
+		}
+	}
+	return best.hits
+}

@@ -1,0 +1,57 @@
+package history
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/state/internal/pebbledb"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// Stats counts an endpoint's attempts from since to until, both included. It reads a counter for
+// each whole minute with attempts, and the index for the partial minutes at both ends.
+func (r Reader) Stats(a account.ID, app, endpoint fanout.ID, since, until time.Time) (fanout.Stats, error) {
+	w := between(since, until)
+	from, to := w.lower.UnixMilli(), w.upper.UnixMilli()
+	wholeFrom := min((from+minuteMillis-1)/minuteMillis*minuteMillis, to)
+	wholeTo := max(to/minuteMillis*minuteMillis, wholeFrom)
+	list := hashOf(app, endpoint, "")
+	var sum pebbledb.Counts
+	err := r.read(a, func(v *view) {
+		v.countEntries(&sum, list, from, wholeFrom)
+		v.countMinutes(&sum, list, wholeFrom, wholeTo)
+		v.countEntries(&sum, list, wholeTo, to)
+	})
+	return fanout.Stats{Success: int64(sum[0]), Fail: int64(sum[attemptFailed])}, err
+}
+
+// countEntries adds the attempts in [from, to), which lies within one minute.
+func (v *view) countEntries(sum *pebbledb.Counts, list hash, from, to int64) {
+	if from >= to {
+		return
+	}
+	s := search{space: keys.SpaceAttemptIndex, list: list, classes: anyClass}
+	c := v.in(s.space)
+	for prefix := range s.series(c, keys.DayOf(from)) {
+		for range c.scan(withID(prefix, firstID(from)), withID(prefix, firstID(to)), true) {
+			sum[prefix[listEnd]&attemptFailed]++
+		}
+	}
+}
+
+// countMinutes adds the counters in [from, to), which consists of whole minutes.
+func (v *view) countMinutes(sum *pebbledb.Counts, list hash, from, to int64) {
+	if from >= to {
+		return
+	}
+	c := v.in(keys.SpaceCounter)
+	for day := range c.days(keys.DayOf(from), keys.DayOf(to-1), true) {
+		start := int64(day) * keys.DayMillis
+		first := appendCounterKey(nil, v.account, list, max(from, start))
+		last := appendCounterKey(nil, v.account, list, min(to, start+keys.DayMillis)-1)
+		for key := range c.scan(first, keys.Successor(last), true) {
+			v.check(key, sum.Add(c.value()))
+		}
+	}
+}

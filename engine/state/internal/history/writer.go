@@ -1,0 +1,274 @@
+package history
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/state/internal/pebbledb"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A Delivery describes the delivery of a message to an endpoint.
+type Delivery struct {
+	Account       account.ID
+	ID, Message   delivery.ID
+	App, Endpoint fanout.ID
+	EventType     string
+	Channels      []string
+	Manual        bool // created by a resend, which cancels the scheduled delivery
+	Sealed        bool // response bodies are encrypted under ID
+	Stored        bool // it had a pending row in Pebble, and so a hold
+	Irregular     bool // it was replayed or canceled, so it may not be the only one with attempts
+}
+
+func (d *Delivery) appendKey(dst []byte, space byte, id delivery.ID) []byte {
+	dst = append(appendMessageKey(dst, space, d.Account, d.Message), d.Endpoint[:]...)
+	return append(dst, id[:]...)
+}
+
+// A Writer adds messages and attempts to the applier's batches. The result does not depend on where
+// a batch ends. Only one goroutine may use it, and it keeps none of its arguments.
+type Writer struct {
+	db *pebbledb.DB
+
+	// Changes of the current batch.
+	counts   map[counter]pebbledb.Counts
+	progress map[destination]byte
+
+	lists      []hash // the lists of the current item; the first has no channel
+	key, value []byte // scratch buffers
+}
+
+// A counter identifies the counts of an endpoint in one minute.
+type counter struct {
+	account account.ID
+	list    hash
+	start   int64 // Unix milliseconds
+}
+
+// A destination is a message at an endpoint.
+type destination struct {
+	account account.ID
+	message delivery.ID
+	list    hash
+}
+
+// NewWriter returns a Writer for batches of db.
+func NewWriter(db *pebbledb.DB) Writer {
+	return Writer{db: db, counts: make(map[counter]pebbledb.Counts), progress: make(map[destination]byte)}
+}
+
+// Flush completes a batch. The batch must be committed before the Writer is used again.
+func (w *Writer) Flush(b *pebble.Batch) error {
+	for c, n := range w.counts {
+		w.key, w.value = appendCounterKey(w.key[:0], c.account, c.list, c.start), n.Append(w.value[:0])
+		if err := b.Merge(w.key, w.value, nil); err != nil {
+			return err
+		}
+	}
+	clear(w.counts)
+	clear(w.progress)
+	return nil
+}
+
+// PutMessage stores a new message.
+func (w *Writer) PutMessage(b *pebble.Batch, m *Message, payload []byte) error {
+	w.key, w.value = appendMessageKey(w.key[:0], keys.SpaceMessage, m.Account, m.ID), m.append(w.value[:0])
+	if err := b.Set(w.key, w.value, nil); err != nil {
+		return err
+	}
+	w.key = m.appendPayloadKey(w.key[:0])
+	if err := b.Set(w.key, payload, nil); err != nil {
+		return err
+	}
+	if m.EventID != "" {
+		w.key = m.appendEventIDKey(w.key[:0])
+		if err := b.Set(w.key, m.ID[:], nil); err != nil {
+			return err
+		}
+	}
+	w.setLists(m.App, fanout.ID{}, m.Channels)
+	return w.index(b, &entry{keys.SpaceMessageIndex, m.Account, 0, hashType(m.EventType), m.ID}, nil)
+}
+
+// PutAttempt stores an attempt and updates the delivery's hold. retrying means that the delivery is
+// still pending. PutAttempt reads from Pebble only for a manual or irregular delivery.
+func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *delivery.Attempt, retrying bool) (err error) {
+	at := newAttempt(d, url, made)
+	next := failed
+	switch {
+	case at.Status == fanout.Success:
+		next = succeeded
+	case retrying:
+		next, at.Next = sending, made.NextAttemptAt
+	}
+	id, _ := fanout.AttemptID(d.ID, made).Short()
+	if err := w.putValues(b, d, id, &at); err != nil {
+		return err
+	}
+
+	w.setLists(d.App, d.Endpoint, d.Channels)
+	eventType := hashType(d.EventType)
+	if err := w.index(b, &entry{keys.SpaceAttemptIndex, d.Account, at.class(), eventType, id}, d.Message[:]); err != nil {
+		return err
+	}
+	c := counter{d.Account, w.lists[0], id.UnixMilli() / minuteMillis * minuteMillis}
+	n := w.counts[c]
+	n[at.class()&attemptFailed]++
+	w.counts[c] = n
+
+	progress := entry{keys.SpaceProgressIndex, d.Account, unattempted, eventType, d.Message}
+	if d.Manual || d.Irregular {
+		if progress.class, err = w.findClass(progress); err != nil {
+			return err
+		}
+	} else if made.Number > 1 {
+		progress.class = sending
+	}
+	if err := w.advance(b, progress, next); err != nil {
+		return err
+	}
+	if retrying {
+		return w.Hold(b, d, made.NextAttemptAt.UnixMilli())
+	}
+	return w.release(b, d)
+}
+
+func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
+	at.URL, at.HTTPStatus, at.Duration, at.Manual = url, made.HTTPStatus, made.Latency, d.Manual
+	if made.Outcome != delivery.OutcomeDelivered {
+		at.Status = fanout.Fail
+	}
+	if made.HTTPStatus == 0 {
+		at.Response = []byte(made.Error)
+	} else if len(made.ResponseBody) > 0 {
+		at.Response, at.Delivery, at.Sealed = made.ResponseBody, d.ID, d.Sealed
+	}
+	at.apart = len(at.Response) > inlineResponseBytes
+	return at
+}
+
+// putValues writes an attempt and its response.
+func (w *Writer) putValues(b *pebble.Batch, d *Delivery, id delivery.ID, at *Attempt) error {
+	w.key, w.value = d.appendKey(w.key[:0], keys.SpaceAttempt, id), at.append(w.value[:0])
+	if err := b.Set(w.key, w.value, nil); err != nil || !at.apart {
+		return err
+	}
+	w.key[0] = keys.SpaceResponse
+	return b.Set(w.key, at.Response, nil)
+}
+
+// Hold notes that a delivery is pending in Pebble, which protects its message from retention. due
+// is the time of its next attempt in Unix milliseconds.
+func (w *Writer) Hold(b *pebble.Batch, d *Delivery, due int64) error {
+	w.key, w.value = d.appendKey(w.key[:0], keys.SpaceHold, d.ID), binary.AppendVarint(w.value[:0], due)
+	return b.Set(w.key, w.value, nil)
+}
+
+// release removes a delivery's hold, if it has one.
+func (w *Writer) release(b *pebble.Batch, d *Delivery) error {
+	if !d.Stored {
+		return nil
+	}
+	w.key = d.appendKey(w.key[:0], keys.SpaceHold, d.ID)
+	return b.Delete(w.key, nil)
+}
+
+// End notes that a delivery has ended without a further attempt.
+func (w *Writer) End(b *pebble.Batch, d *Delivery) (err error) {
+	// Only a stored, scheduled delivery can have been waiting for a retry.
+	if err := w.release(b, d); err != nil || !d.Stored || d.Manual {
+		return err
+	}
+	w.setLists(d.App, d.Endpoint, d.Channels)
+	progress := entry{keys.SpaceProgressIndex, d.Account, unattempted, hashType(d.EventType), d.Message}
+	if progress.class, err = w.findClass(progress); err != nil || progress.class != sending {
+		return err
+	}
+	return w.advance(b, progress, failed)
+}
+
+func (w *Writer) setLists(app, endpoint fanout.ID, channels []string) {
+	w.lists = append(w.lists[:0], hashOf(app, endpoint, ""))
+	for _, c := range channels {
+		w.lists = append(w.lists, hashOf(app, endpoint, c))
+	}
+}
+
+// index adds an entry to the current lists.
+func (w *Writer) index(b *pebble.Batch, e *entry, value []byte) error {
+	for _, list := range w.lists {
+		w.key = e.appendKey(w.key[:0], list)
+		if err := b.Set(w.key, value, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findClass returns the class of a message at the current endpoint, as of this point of the batch.
+func (w *Writer) findClass(e entry) (byte, error) {
+	if class, ok := w.progress[destination{e.account, e.id, w.lists[0]}]; ok {
+		return class, nil
+	}
+	for e.class = succeeded; e.class > unattempted; e.class-- {
+		w.key = e.appendKey(w.key[:0], w.lists[0])
+		if found, err := w.db.Has(w.key); found || err != nil {
+			return e.class, err
+		}
+	}
+	return unattempted, nil
+}
+
+// advance moves a message at the current endpoint to the class next, if that is higher.
+func (w *Writer) advance(b *pebble.Batch, e entry, next byte) error {
+	if next <= e.class {
+		return nil
+	}
+	if e.class != unattempted {
+		for _, list := range w.lists {
+			w.key = e.appendKey(w.key[:0], list)
+			if err := b.Delete(w.key, nil); err != nil {
+				return err
+			}
+		}
+	}
+	e.class = next
+	w.progress[destination{e.account, e.id, w.lists[0]}] = next
+	return w.index(b, &e, nil)
+}
+
+// ExpungePayload erases a message's payload, or returns fanout.ErrNotFound. It sees only committed
+// batches.
+func (w *Writer) ExpungePayload(b *pebble.Batch, a account.ID, message delivery.ID) error {
+	m, err := NewReader(w.db).Message(a, message)
+	if err != nil {
+		return err
+	}
+	m.Expunged = true
+	return errors.Join(
+		b.Delete(m.appendPayloadKey(nil), nil),
+		b.Set(appendMessageKey(nil, keys.SpaceMessage, a, message), m.append(nil), nil),
+	)
+}
+
+// ExpungeResponse erases an attempt's response, or returns fanout.ErrNotFound. If there was a
+// response body, it returns the delivery that received it. It sees only committed batches.
+func (w *Writer) ExpungeResponse(b *pebble.Batch, a account.ID, message, attempt delivery.ID) (delivery.ID, error) {
+	at, err := NewReader(w.db).Attempt(a, message, attempt, false)
+	if err != nil {
+		return delivery.ID{}, err
+	}
+	key := withID(endpointPrefix(keys.SpaceAttempt, a, message, at.Endpoint), attempt)
+	if at.apart {
+		err = b.Delete(inSpace(keys.SpaceResponse, key), nil)
+	}
+	erased := Attempt{Attempt: at.Attempt}
+	erased.Expunged = true
+	return at.Delivery, errors.Join(err, b.Set(key, erased.append(nil), nil))
+}

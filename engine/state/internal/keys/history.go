@@ -1,0 +1,22 @@
+package keys
+
+// The key spaces of messages and their attempts. Package history has their layout.
+const (
+	SpaceAttempt       = 'A'
+	SpaceCounter       = 'C'
+	SpaceEventID       = 'E'
+	SpaceProgressIndex = 'G'
+	SpaceHorizon       = 'H'
+	SpaceAttemptIndex  = 'I'
+	SpaceMessageIndex  = 'L'
+	SpaceMessage       = 'M'
+	SpacePayload       = 'P'
+	SpaceResponse      = 'R'
+	SpaceHold          = 'W'
+)
+
+// HistorySpaces lists the key spaces of messages and their attempts.
+var HistorySpaces = []byte{
+	SpaceAttempt, SpaceCounter, SpaceEventID, SpaceProgressIndex, SpaceHorizon, SpaceAttemptIndex,
+	SpaceMessageIndex, SpaceMessage, SpacePayload, SpaceResponse, SpaceHold,
+}
