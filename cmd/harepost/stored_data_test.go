@@ -1,9 +1,7 @@
 package main
 
 import (
-	"archive/tar"
 	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,6 +21,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client/webhook"
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 )
 
@@ -36,22 +35,22 @@ func TestServerOpensDataOfFormat1(t *testing.T) {
 	t.Parallel()
 	t.Run("after SIGTERM", func(t *testing.T) {
 		t.Parallel()
-		dir := extract(t, "clean")
+		dir := cmdtest.Extract(t, format1+"/clean.tar.gz")
 		openStored(t, "clean", filepath.Join(dir, "clean"))
 	})
 	t.Run("encrypted", func(t *testing.T) {
 		t.Parallel()
-		dir := extract(t, "encrypted")
+		dir := cmdtest.Extract(t, format1+"/encrypted.tar.gz")
 		openStored(t, "encrypted", filepath.Join(dir, "encrypted"), "--encryption-key-file", filepath.Join(dir, "encryption-keys"))
 	})
 	t.Run("after SIGKILL", func(t *testing.T) {
 		t.Parallel()
-		dir := extract(t, "killed")
+		dir := cmdtest.Extract(t, format1+"/killed.tar.gz")
 		openStored(t, "killed", filepath.Join(dir, "killed"))
 	})
 	t.Run("restored backup", func(t *testing.T) {
 		t.Parallel()
-		dir := extract(t, "backup")
+		dir := cmdtest.Extract(t, format1+"/backup.tar.gz")
 		file, restored := filepath.Join(dir, "backup.tar"), filepath.Join(dir, "restored")
 		operator := user{t, nil}
 		operator.prints("sound", exit.OK, "check", file)
@@ -117,7 +116,7 @@ func readStored(t *testing.T, name string) (s storedData) {
 		t.Fatal(err)
 	}
 	s.accounts = directory.Accounts
-	for d := json.NewDecoder(gunzip(t, "responses.jsonl.gz")); ; {
+	for d := json.NewDecoder(cmdtest.Gunzip(t, format1+"/responses.jsonl.gz")); ; {
 		var r storedResponse
 		if err := d.Decode(&r); errors.Is(err, io.EOF) {
 			break
@@ -298,63 +297,4 @@ func startStoredTarget(t *testing.T) (address string, requests *sync.Map) {
 	srv.Start()
 	t.Cleanup(srv.Close)
 	return address, requests
-}
-
-func gunzip(t *testing.T, name string) io.Reader {
-	t.Helper()
-	f, err := os.Open(filepath.Join(format1, name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { f.Close() })
-	r, err := gzip.NewReader(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r
-}
-
-// extract unpacks an archive of format1 into a new directory.
-func extract(t *testing.T, name string) (dir string) {
-	t.Helper()
-	dir = t.TempDir()
-	for r := tar.NewReader(gunzip(t, name+".tar.gz")); ; {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return dir
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		path := filepath.Join(dir, h.Name)
-		if h.Typeflag == tar.TypeDir {
-			err = os.Mkdir(path, h.FileInfo().Mode().Perm())
-		} else {
-			err = writeSparse(path, h.FileInfo(), r)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-// writeSparse writes a file with holes where r has only zeros. Log segments are mostly preallocated
-// space.
-func writeSparse(path string, info os.FileInfo, r io.Reader) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, info.Mode().Perm())
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	var zeros, block [32 << 10]byte
-	for at := int64(0); at < info.Size(); at += int64(len(block)) {
-		n, err := io.ReadFull(r, block[:min(int64(len(block)), info.Size()-at)])
-		if err == nil && !bytes.Equal(block[:n], zeros[:n]) {
-			_, err = f.WriteAt(block[:n], at)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return f.Truncate(info.Size())
 }
