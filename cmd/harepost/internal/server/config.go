@@ -21,6 +21,9 @@ import (
 type Config struct {
 	Cmd
 
+	// Now is the engine's clock. It is nil, which means time.Now, except in tests.
+	Now func() time.Time
+
 	egressAllow []netip.Prefix
 	rootCAs     *x509.CertPool   // nil: the system's CAs
 	egressProxy *transport.Proxy // nil: connections are made directly

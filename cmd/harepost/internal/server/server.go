@@ -163,6 +163,7 @@ func (srv *Server) engineOptions() engine.Options {
 	}
 	return engine.Options{
 		Replica:           replica,
+		Now:               srv.cfg.Now,
 		Transport:         srv.transport,
 		DevLoopback:       srv.cfg.Dev,
 		MaxInFlight:       srv.cfg.MaxInFlight,
