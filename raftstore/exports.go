@@ -92,7 +92,7 @@ var ErrDamaged = membership.ErrDamaged
 // ErrFuture means that a newer version of the program wrote the file.
 var ErrFuture = membership.ErrFuture
 
-// Protocol is the version of the messages between nodes and of the commands in their log.
+// Protocol is the version of the messages between nodes. See engine.Protocol for the commands.
 const Protocol = membership.Protocol
 
 // ErrRefused means that other nodes rejected this node.

@@ -104,7 +104,7 @@ func (l replicatedLog) OldestProtocol() (protocol int, node string) {
 	if m, ok := l.cfg.Members.(interface{ OldestProtocol() (int, string) }); ok {
 		return m.OldestProtocol()
 	}
-	return Protocol, ""
+	return engine.Protocol, ""
 }
 
 // MostBytes implements engine.Log.

@@ -1,22 +1,22 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/raftstore/internal/peernet"
 )
 
-// Protocol is the version of the messages between nodes and of the commands in their log. A node
-// accepts peers that are one version older or newer, so a cluster can be upgraded node by node, one
-// release at a time. A release that adds a message or an encoding raises Protocol by one, and still
-// sends and reads the previous version.
+// Protocol is the version of the messages between nodes. A node accepts peers that are one version
+// older or newer, so a cluster can be upgraded node by node, one release at a time. A release that
+// changes a message raises Protocol by one, and still sends and reads the previous version.
 //
-// A leader uses a new encoding only while Membership.OldestProtocol shows that all nodes read it.
-const Protocol = engine.Protocol
+// The commands in the log have their own version, Hello.Commands, for which no peer is refused. A
+// leader uses a new command only while Membership.OldestProtocol shows that all nodes read it.
+const Protocol = 2
 
 // ErrRefused means that other nodes rejected this node. The process should exit.
 var ErrRefused = errors.New("raftstore: refused by the cluster")
@@ -25,6 +25,10 @@ var ErrRefused = errors.New("raftstore: refused by the cluster")
 type Hello struct {
 	Protocol int    `json:"protocol"`
 	Version  string `json:"version"` // the program's version, for display
+
+	// Commands is the node's engine.Protocol. Nodes below version 3 neither send nor read this
+	// field; their commands have the version in Protocol.
+	Commands int `json:"commands,omitempty"`
 
 	ClusterID string `json:"cluster_id,omitempty"` // empty if the node has no cluster yet
 	NodeID    string `json:"node_id"`
@@ -55,6 +59,9 @@ type Hello struct {
 const helloPeers = 64
 
 func (h *Hello) incarnation() Life { return h.Lives[len(h.Lives)-1] }
+
+// commandVersion returns the newest version of commands that the node reads.
+func (h *Hello) commandVersion() int { return cmp.Or(h.Commands, h.Protocol) }
 
 // check rejects a malformed hello.
 func (h *Hello) check() error {

@@ -320,7 +320,7 @@ func (m *Membership) consensus() Consensus {
 func (m *Membership) hello() Hello {
 	me := m.identity.get()
 	h := Hello{
-		Protocol: Protocol, Version: m.o.Version,
+		Protocol: Protocol, Commands: commandVersion, Version: m.o.Version,
 		ClusterID: me.ClusterID, NodeID: me.NodeID, Directory: me.Directory, Since: me.Since, Lives: me.Lives,
 		Address: m.o.Address, API: m.o.API, Promise: me.Promise,
 		Peers: m.peers.addresses(),

@@ -33,7 +33,7 @@ type peer struct {
 	admitted bool      // verified since this node started
 	unsaved  bool      // its incarnation is not on disk yet, so Admit refuses it
 	version  string    // its program's version
-	protocol int       // see Protocol
+	protocol int       // see Hello.Commands
 	unfit    string    // why it should not lead; empty if it may
 	last     uint64    // the last log index that it reported
 	heard    time.Time // time of its last hello or AppendEntries response
@@ -132,7 +132,7 @@ func (p *peers) trust(h *Hello, now time.Time) error {
 		p.dirty = true
 	}
 	k.Since, k.Incarnation, k.Life, k.Address, k.API = h.Since, incarnation.Incarnation, incarnation.ID, h.Address, h.API
-	k.admitted, k.version, k.protocol, k.unfit, k.heard = true, h.Version, h.Protocol, h.Unfit, now
+	k.admitted, k.version, k.protocol, k.unfit, k.heard = true, h.Version, h.commandVersion(), h.Unfit, now
 	k.last = max(k.last, h.LastIndex)
 	if fresh {
 		k.last = h.LastIndex

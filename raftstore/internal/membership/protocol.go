@@ -1,6 +1,11 @@
 package membership
 
-// OldestProtocol returns the lowest protocol version among the members, and that member's id. A
+import "github.com/harepost/harepost/engine"
+
+// commandVersion is the newest version of commands that this node reads.
+const commandVersion = engine.Protocol
+
+// OldestProtocol returns the lowest command version among the members, and that member's id. A
 // member that has sent no hello since this node started counts as version 0. If the configuration
 // is unknown, the result is 0 and "".
 func (m *Membership) OldestProtocol() (protocol int, node string) {
@@ -9,7 +14,7 @@ func (m *Membership) OldestProtocol() (protocol int, node string) {
 		return 0, ""
 	}
 	self := m.identity.NodeID()
-	protocol, node = Protocol, self
+	protocol, node = commandVersion, self
 	for _, s := range c.servers {
 		id := string(s.ID)
 		if id == self {

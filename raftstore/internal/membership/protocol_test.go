@@ -14,12 +14,13 @@ import (
 func TestOldestProtocolIsMinimumOverMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t)
-		older := map[string]bool{"a2": true, "a3": true} // addresses of nodes of the last release
+		older := map[string]int{"a2": 1, "a3": 2} // the protocols of nodes that lack Hello.Commands
 		n.rewrite = func(from string, message []byte) []byte {
-			if !older[from] {
+			if older[from] == 0 {
 				return message
 			}
-			return bytes.Replace(message, fmt.Appendf(nil, `"protocol":%d,`, Protocol), fmt.Appendf(nil, `"protocol":%d,`, Protocol-1), 1)
+			message = bytes.Replace(message, fmt.Appendf(nil, `"commands":%d,`, commandVersion), nil, 1)
+			return bytes.Replace(message, fmt.Appendf(nil, `"protocol":%d,`, Protocol), fmt.Appendf(nil, `"protocol":%d,`, older[from]), 1)
 		}
 		leader := n.startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10)
 		want := func(protocol int, node string) {
@@ -42,13 +43,23 @@ func TestOldestProtocolIsMinimumOverMembers(t *testing.T) {
 		second := start("n2", "a2", disk)
 		want(0, "n3")
 		start("n3", "a3", vfs.NewMem())
-		want(Protocol-1, "n2")
+		want(1, "n2")
 
 		second.shutDown()
-		older["a2"] = false
+		delete(older, "a2")
 		start("n2", "a2", disk)
-		want(Protocol-1, "n3")
+		want(2, "n3")
 		leader.Configured(6, raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "a1"}, {ID: "n2", Address: "a2"}}})
-		want(Protocol, "n1")
+		want(commandVersion, "n1")
+	})
+}
+
+// The last release speaks protocol 1 and refuses a peer above 2, whatever commands it reads.
+func TestHelloStaysAcceptableToLastRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newNetwork(t).startNode(vfs.NewMem(), "n1", "a1").member("c", 1, 10).hello()
+		if h.Protocol > 2 || h.Commands < 3 {
+			t.Errorf("hello has protocol %d and commands %d, want at most 2 and at least 3", h.Protocol, h.Commands)
+		}
 	})
 }
