@@ -19,7 +19,7 @@ func (mixedCluster) Configured(uint64, raft.Configuration)          {}
 func (mixedCluster) Admit(string) error                             { return nil }
 func (mixedCluster) Observe(id string, a raftstore.Acknowledgement) {}
 func (mixedCluster) Greet(context.Context) error                    { return nil }
-func (mixedCluster) OldestProtocol() (protocol int, node string)    { return engine.Protocol - 1, "n2" }
+func (mixedCluster) OldestProtocol() (protocol int, node string)    { return 1, "n2" }
 
 // duringUpgrade requests features that a node of the previous release cannot read.
 func (r *tour) duringUpgrade() {

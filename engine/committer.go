@@ -220,15 +220,22 @@ func finishesEarly(entry *state.Entry) bool {
 	return entry.Young != nil && !entry.Young.Accept.Idempotent
 }
 
-// followSettings passes a change of an account or a lane to the dispatcher and the vault.
+// followSettings passes a change of an account, a lane or records to the parts that cache them.
 func (c *committer) followSettings(entry *state.Entry) {
 	e := c.engine
 	if a := entry.Changed; a != 0 {
 		e.dispatcher().syncAccount(a)
+		if e.state().Directory().IsDeleted(a) {
+			e.catalog.InvalidateAll()
+		}
 		wasLocked := e.Locked()
 		if err := e.vault.SyncAccount(a, e.state().Directory()); err != nil && !wasLocked {
 			e.logLocked(err)
 		}
+	}
+	if entry.Records != nil {
+		e.catalog.Invalidate(entry.Records)
+		e.dispatcher().syncRates(entry.Records)
 	}
 	if l := entry.Set; l.Account != 0 {
 		e.dispatcher().syncLimits(l)

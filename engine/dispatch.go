@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
@@ -21,6 +23,7 @@ type dispatcher struct {
 	engine    *Engine
 	term      uint64
 	inspector *schedule.Inspector
+	rates     catalog.Rates // of endpoints; owned by the applier
 
 	mu       sync.Mutex
 	sched    *scheduler.Scheduler
@@ -53,6 +56,7 @@ func newDispatcher(e *Engine, term uint64) *dispatcher {
 	d := &dispatcher{
 		engine:   e,
 		term:     term,
+		rates:    make(catalog.Rates),
 		stopping: term == 0,
 		sched: scheduler.New(scheduler.Options{
 			Slots:           e.opts.MaxInFlight,
@@ -141,6 +145,7 @@ func (d *dispatcher) syncAccount(a AccountID) {
 		return
 	}
 	if !ok {
+		delete(d.rates, a)
 		d.sched.Forget(uint64(a), d.now())
 		return
 	}
@@ -160,6 +165,13 @@ func (d *dispatcher) syncLimits(l state.Lane) {
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
+// syncRates passes the rates of endpoints that a command has changed to the scheduler.
+func (d *dispatcher) syncRates(c *command.Records) {
+	if d.term != 0 {
+		d.rates.Follow(c, d.syncLimits)
+	}
+}
+
 // setLimits sets the limits of a lane or a URL. A deleted setting may have belonged to either, so
 // both are cleared. d.mu must be held.
 func (d *dispatcher) setLimits(set *lane.Setting, l state.Lane, isGone bool) {
@@ -167,7 +179,9 @@ func (d *dispatcher) setLimits(set *lane.Setting, l state.Lane, isGone bool) {
 		d.sched.SetURLLimits(uint64(l.Account), l.Destination, laneLimits(set), d.now())
 	}
 	if isGone || !set.Name.IsURL() {
-		d.sched.SetLimits(schedule.LaneKey(l), laneLimits(set), d.now())
+		limits := laneLimits(set)
+		limits.Rate = d.rates.Limit(l, set.Rate)
+		d.sched.SetLimits(schedule.LaneKey(l), limits, d.now())
 	}
 }
 
@@ -376,10 +390,16 @@ func (d *dispatcher) restore() error {
 	for _, a := range slices.Concat(dir.Suspended(), dir.Deleted()) {
 		d.syncAccount(a)
 	}
+	err := d.rates.Load(e.state().Records(), func(l state.Lane) { d.setLimits(&lane.Setting{}, l, false) })
+	if _, damaged := state.DamagedFile(err); damaged {
+		e.opts.Logger.Error("the rates of some endpoints cannot be read and are not enforced", "error", err)
+	} else if err != nil {
+		return fmt.Errorf("engine: read the rates of endpoints: %w", err)
+	}
 	dir.EachSetting(func(set lane.Setting) {
 		d.setLimits(&set, state.Lane{Account: set.Account, Destination: set.Destination}, false)
 	})
-	err := e.state().Lanes(func(l state.Lane, first state.Position) {
+	err = e.state().Lanes(func(l state.Lane, first state.Position) {
 		d.sched.Restore(schedule.LaneKey(l), schedule.Position(first), d.now())
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/accounts"
 	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/events"
@@ -22,6 +23,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
 // Subdirectories of the engine's directory.
@@ -54,6 +56,7 @@ type Engine struct {
 
 	// The remaining features.
 	accounts     *accounts.Service
+	catalog      *catalog.Service
 	destinations *destinations.Service
 	reads        *reads.Reader
 	history      *history.Service
@@ -129,6 +132,16 @@ func newEngine(dir string, o Options) *Engine {
 		AdminToken:        o.AdminToken,
 		LookupTXT:         o.Transport.LookupTXT,
 		Deleted:           e.retention.SweepSoon,
+	})
+	e.catalog = catalog.New(e.core, e.vault, catalog.Options{
+		EndpointsPerApp: o.FanOut.EndpointsPerApp,
+		Ed25519:         o.FanOut.Ed25519,
+		RetainDeleted:   o.FanOut.RetainMessages,
+		NewID:           func() fanout.ID { return fanout.IDOf(e.ids.next(o.Now())) },
+		Covers:          e.covers,
+		Ready:           e.Ready,
+		Charge:          e.chargeSpace,
+		CreateAccount:   e.accounts.CreateOrgAccount,
 	})
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)

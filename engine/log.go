@@ -277,8 +277,8 @@ func openWAL(o LogOptions) (Log, error) {
 // Protocol is the newest version of the log's commands that this program reads. The nodes of a
 // cluster exchange their versions.
 //
-// Version 2 adds trusted accounts and Policy.RetryOn.
-const Protocol = 2
+// Version 2 adds trusted accounts and Policy.RetryOn. Version 3 adds records and messages.
+const Protocol = core.RecordsProtocol
 
 // ProtocolLog is implemented by a replicated Log, whose nodes may run neighboring releases.
 type ProtocolLog = core.ProtocolLog

@@ -144,6 +144,7 @@ func (e *Engine) replaceState(dir string) error {
 		return err
 	}
 	e.core.SetState(st)
+	e.catalog.InvalidateAll()
 	e.commits.lastSeen = 0 // the new state has seen no entry
 	if err := e.vault.Reload(st.Directory()); err != nil {
 		e.logLocked(err)
@@ -193,6 +194,7 @@ func (e *Engine) beginTerm(term uint64) error {
 	if err := e.vault.Reload(e.state().Directory()); err != nil {
 		return err
 	}
+	e.catalog.InvalidateAll()
 	d := newDispatcher(e, term)
 	if err := d.restore(); err != nil {
 		return err
@@ -208,6 +210,7 @@ func (e *Engine) beginTerm(term uint64) error {
 // endTerm makes this node a follower. Attempts in flight run to completion.
 func (e *Engine) endTerm() error {
 	e.core.SetTerm(0)
+	e.catalog.InvalidateAll()
 	e.replaceDispatcher(newDispatcher(e, 0))
 	return nil
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/retention"
 )
@@ -18,6 +19,7 @@ func (e *Engine) maintain() {
 	defer retain.Stop()
 	lanes := time.NewTicker(destinations.MetricsInterval)
 	defer lanes.Stop()
+	expirer := catalog.NewExpirer(e.catalog)
 	for {
 		select {
 		case <-check.C:
@@ -27,6 +29,9 @@ func (e *Engine) maintain() {
 		case <-retain.C:
 			e.core.WithState(e.retention.Tick)
 			e.core.WithState(e.retention.ReleaseOrders)
+			if e.core.IsLeader() && e.retention.TrustsClock() {
+				e.core.WithState(expirer.Step)
+			}
 			e.core.WithState(e.accounts.SaveLastUseIfDue)
 			e.dispatcher().trim()
 			e.retention.SweepSoon() // retries a failed step

@@ -92,7 +92,7 @@ func (u *rollingUpgrade) OldestProtocol() (protocol int, node string) {
 	if u.done.Load() {
 		return Protocol, "n1"
 	}
-	return Protocol - 1, "n2"
+	return 1, "n2"
 }
 
 // A send whose key has a former form is found by each node that may lead, before, during and

@@ -163,7 +163,7 @@ func (m *member) AppendBatch(term uint64, batch []Proposal) error {
 // OldestProtocol implements ProtocolLog.
 func (m *member) OldestProtocol() (protocol int, node string) {
 	if older, _ := m.older.Load().(string); older != "" {
-		return Protocol - 1, older
+		return 1, older
 	}
 	return Protocol, "n1"
 }

@@ -52,6 +52,7 @@ const (
 	KindDropHistory Kind = 36 // drop old messages and attempts
 
 	KindPutDataKey Kind = 20
+	KindRecords    Kind = 30 // change applications, endpoints and other records
 
 	KindReleaseOrder Kind = 24 // unblock an ordering key whose dead letter was dropped
 	KindPutLane      Kind = 21 // set the limits of a lane, or pause it
@@ -83,6 +84,7 @@ var known = [256]bool{
 	KindExpunge: true,
 
 	KindPutDataKey: true,
+	KindRecords:    true,
 
 	KindReleaseOrder: true,
 	KindPutLane:      true,

@@ -60,6 +60,9 @@ func reencode(b []byte) ([]byte, error) {
 	case KindPutDataKey:
 		a, wrapped, err := ReadPutDataKey(&r)
 		return AppendPutDataKey(nil, a, wrapped), err
+	case KindRecords:
+		c, err := ReadRecords(&r)
+		return AppendRecords(nil, &c), err
 	case KindPutLane:
 		s, err := ReadPutLane(&r)
 		return AppendPutLane(nil, &s), err
@@ -131,6 +134,9 @@ func samples() map[Kind][]byte {
 			Filter: delivery.Filter{Dead: true, Host: "your-app.com", OrderingKey: "customer-7", Since: when.Add(time.Nanosecond)},
 		}),
 		KindPutDataKey: AppendPutDataKey(nil, 5, []byte("wrapped")),
+		KindRecords: AppendRecords(nil, &Records{Account: 5, Changes: []RecordChange{
+			{PutRecord, []byte("a"), []byte("value")}, {DeleteRecord, []byte("b"), nil}, {DeleteRecords, []byte("c"), []byte("d")},
+		}}),
 		KindPutLane: AppendPutLane(nil, &lane.Setting{
 			Account: 5, Destination: 9, Name: lane.Name{Kind: lane.Flow, Text: "shop"}, Rate: 0.5, Parallelism: 3, Paused: true, PinnedRate: true,
 		}),

@@ -23,6 +23,7 @@ const (
 	Body            byte = 2
 	Response        byte = 3 // the body of a response
 	ResponseHeaders byte = 4
+	Record          byte = 5 // the confidential part of a record, whose hashed key serves as the id
 )
 
 // Overhead is the number of bytes that sealing adds.

@@ -35,6 +35,8 @@ type Entry struct {
 	Changed account.ID
 	// Set is set by Apply to the lane whose settings the command changed.
 	Set Lane
+	// Records is set by Apply to the command if it changed records.
+	Records *command.Records
 	// Effect is set by Apply for a control command, and for a command that unblocks deliveries
 	// with an ordering key. Otherwise it is nil.
 	Effect *Effect
@@ -394,6 +396,8 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 			return err
 		}
 		return ap.ordering.applyReleaseOrder(b, &c)
+	case command.KindRecords:
+		return ap.accounts.changeRecords(b, e)
 	case command.KindPutLane:
 		set, err := command.ReadPutLane(&r)
 		if err != nil {

@@ -43,6 +43,8 @@ type core struct {
 	young    youngSet
 	backlogs backlogs
 	pending  atomic.Int64 // deliveries that are not final
+
+	recordsUsed atomic.Bool // see Records.Used
 }
 
 // Open opens the state in dir, creating it if necessary.
@@ -57,7 +59,7 @@ func Open(dir string, o Options) (*State, error) {
 	c.backlogs.init()
 	s := &State{core: c, reader: reader{c}, retention: retention{c}}
 	s.applier.init(c)
-	if err := errors.Join(s.loadMeta(), s.loadDirectory(), s.loadBacklogs()); err != nil {
+	if err := errors.Join(s.loadMeta(), s.loadDirectory(), s.loadBacklogs(), s.loadRecordsUsed()); err != nil {
 		return nil, errors.Join(fmt.Errorf("state: load %s: %w", dir, err), db.Close())
 	}
 	if o.Durable != nil {

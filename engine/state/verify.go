@@ -64,6 +64,7 @@ func (v *verifier) verify() (Report, error) {
 		v.verifyOwned(keys.SpaceDomain),
 		v.verifyOwned(keys.SpaceJob),
 		v.verifyOwned(keys.SpaceSetting),
+		v.verifyRecords(),
 		v.db.Scan([]byte{keys.SpaceQueue}, []byte{keys.SpaceQueue + 1}, func(key, _ []byte) error {
 			return v.verifyQueued(key)
 		}),

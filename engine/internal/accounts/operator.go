@@ -95,15 +95,5 @@ func (s *Service) createOperator(ctx context.Context, term uint64, secret string
 	if secret != "" {
 		a.Secrets[0].Text = secret
 	}
-	k, _, err := account.NewKey(rand.Reader, a.ID, now)
-	if err != nil {
-		return err
-	}
-	s.mu.Lock()
-	err = s.addAccount(ctx, term, a, k)
-	s.mu.Unlock()
-	if err != nil {
-		return fmt.Errorf("engine: create the operator's account: %w", err)
-	}
-	return s.RevokeKey(ctx, a.ID, k.ID)
+	return s.addWithoutKey(ctx, term, a)
 }

@@ -84,6 +84,31 @@ func (s *Service) createAccount(ctx context.Context, name string, trusted bool) 
 	return created, nil
 }
 
+// CreateOrgAccount creates the trusted account of an organization, without an API key.
+func (s *Service) CreateOrgAccount(ctx context.Context, term uint64, id account.ID, name string) error {
+	a, err := account.New(rand.Reader, name, s.core.Timestamp())
+	if err != nil {
+		return err
+	}
+	a.ID, a.Trusted = id, true
+	return s.addWithoutKey(ctx, term, a)
+}
+
+// addWithoutKey commits a new account, and revokes the API key that the command requires.
+func (s *Service) addWithoutKey(ctx context.Context, term uint64, a account.Account) error {
+	k, _, err := account.NewKey(rand.Reader, a.ID, a.CreatedAt)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	err = s.addAccount(ctx, term, a, k)
+	s.mu.Unlock()
+	if err != nil {
+		return fmt.Errorf("engine: create the account %q: %w", a.Name, err)
+	}
+	return s.RevokeKey(ctx, a.ID, k.ID)
+}
+
 // Account returns an account, or ErrNotFound if it is unknown or deleted.
 func (s *Service) Account(id account.ID) (account.Account, error) {
 	a, ok := s.core.State().Directory().Account(id)

@@ -9,6 +9,9 @@ type ProtocolLog interface {
 	OldestProtocol() (protocol int, node string)
 }
 
+// RecordsProtocol is the version that adds records and messages.
+const RecordsProtocol = 3
+
 // UpgradeError reports that a feature needs a newer release on a node of the cluster.
 type UpgradeError struct {
 	Feature string // the requested feature, such as "trusted accounts"
@@ -36,6 +39,11 @@ func (c *Core) RequireProtocol(protocol int, feature string) error {
 	}
 	oldest, node := l.OldestProtocol()
 	if oldest >= protocol {
+		return nil
+	}
+	// A stored record proves that all nodes have announced its version before. Without this rule, a
+	// restarted leader would refuse messages for as long as another node is down.
+	if oldest == 0 && protocol <= RecordsProtocol && c.State().Records().Used() {
 		return nil
 	}
 	return &UpgradeError{Feature: feature, Node: node, Unheard: oldest == 0}

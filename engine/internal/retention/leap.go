@@ -30,3 +30,6 @@ func (g *leapGuard) check(now time.Time) (trusted bool, leapt time.Duration) {
 	}
 	return true, 0
 }
+
+// TrustsClock reports whether the last Tick found the clock fit for dropping data by age.
+func (s *Service) TrustsClock() bool { return !s.guard.last.IsZero() && s.guard.holds == 0 }

@@ -15,6 +15,7 @@
 //	i bucket account hash           an idempotency key, under the 6 hours of its first use
 //	w account                       the account's wrapped data key; see package seal
 //	t account                       deletion time of an unswept account, zigzag milliseconds
+//	r account key                   an application, endpoint or other record; see package record
 //	j account job                   a bulk operation
 //	l account destination           a lane's setting; see package lane
 //	u account destination           a lane's backlog: its number of keys under q, and its name

@@ -22,6 +22,7 @@ const (
 	SpaceQueue       = 'q'
 	SpaceIdempotency = 'i'
 	SpaceMeta        = 'm'
+	SpaceRecord      = 'r'
 	SpaceJob         = 'j'
 	SpaceDataKey     = 'w'
 	SpaceTombstone   = 't'
@@ -79,6 +80,14 @@ func AppendAPIKey(dst []byte, a account.ID, k account.KeyID) []byte {
 // AppendDomain appends the key of a domain.
 func AppendDomain(dst []byte, a account.ID, name string) []byte {
 	return append(AppendAccount(dst, SpaceDomain, a), name...)
+}
+
+// RecordPrefixBytes is the length of the prefix that Record adds.
+const RecordPrefixBytes = 1 + 8
+
+// Record returns the full key of an account's record.
+func Record(a account.ID, key []byte) []byte {
+	return append(AppendAccount(make([]byte, 0, RecordPrefixBytes+len(key)), SpaceRecord, a), key...)
 }
 
 // A Place determines the keys of a delivery's row and body.

@@ -1,0 +1,221 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"maps"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// apps is the part of a Service that manages applications.
+type apps struct{ *store }
+
+// App returns an application.
+func (s apps) App(_ context.Context, a account.ID, ref string) (fanout.App, error) {
+	snap, err := s.Subscribers(a, ref)
+	if err != nil {
+		return fanout.App{}, err
+	}
+	return cloneApp(snap.App), nil
+}
+
+func cloneApp(app fanout.App) fanout.App {
+	app.Metadata = maps.Clone(app.Metadata)
+	return app
+}
+
+// Apps returns a page of an account's applications.
+func (s apps) Apps(_ context.Context, a account.ID, c fanout.Cursor[fanout.ID]) (fanout.Page[fanout.App], error) {
+	l := listing[fanout.App]{decode: record.DecodeApp}
+	l.lower, l.upper = record.App.Range()
+	return readPage(s.store, a, l, c, c.From[:])
+}
+
+// CreateApp creates an application. It keeps ID and CreatedAt if they are set. An id or uid in use
+// is an ErrConflict, except that getIfExists returns the uid's application unchanged.
+func (s apps) CreateApp(ctx context.Context, a account.ID, app fanout.App, getIfExists bool) (_ fanout.App, created bool, err error) {
+	getIfExists = getIfExists && app.UID != ""
+	for range maxRaces {
+		if getIfExists {
+			if existing, err := s.App(ctx, a, app.UID); !errors.Is(err, fanout.ErrNotFound) {
+				return existing, false, err
+			}
+		}
+		var added fanout.App
+		if added, err = s.addApp(ctx, a, app); !getIfExists || !errors.Is(err, fanout.ErrConflict) {
+			return added, err == nil, err
+		}
+	}
+	return fanout.App{}, false, err
+}
+
+// maxRaces bounds how often an operation starts again because another created its application.
+const maxRaces = 8
+
+func (s apps) addApp(ctx context.Context, a account.ID, app fanout.App) (fanout.App, error) {
+	imported := !app.ID.IsZero()
+	if !imported {
+		app.ID = s.opts.NewID()
+	}
+	defer s.appLocks.lock(a, app.ID[:]).Unlock()
+	w, err := s.begin(ctx, a)
+	if err != nil {
+		return fanout.App{}, err
+	}
+	if imported {
+		if _, err := s.SubscribersByID(a, app.ID); err == nil {
+			return fanout.App{}, conflict("application id", fanout.AppPrefix.Format(app.ID))
+		} else if !errors.Is(err, fanout.ErrNotFound) {
+			return fanout.App{}, err
+		}
+	}
+	err = s.commitApp(w, nil, &app)
+	return app, err
+}
+
+// UpdateApp stores the result of change, which gets a copy of the application and may run more than
+// once. With upsert, a missing application is created from the zero value as by CreateApp.
+func (s apps) UpdateApp(ctx context.Context, a account.ID, ref string, upsert bool, change func(*fanout.App) error) (app fanout.App, created bool, err error) {
+	for range maxRaces {
+		found := false
+		err = s.withAppRef(ctx, a, ref, func(w *write, old *Snapshot) error {
+			app, found = cloneApp(old.App), true
+			if err := change(&app); err != nil {
+				return err
+			}
+			return s.commitApp(w, &old.App, &app)
+		})
+		if found || !upsert || !errors.Is(err, fanout.ErrNotFound) {
+			return app, false, err
+		}
+		app = fanout.App{}
+		if err := change(&app); err != nil {
+			return fanout.App{}, false, err
+		}
+		takesRef := hasRef(&app, ref)
+		if app, err = s.addApp(ctx, a, app); !takesRef || !errors.Is(err, fanout.ErrConflict) {
+			return app, err == nil, err
+		}
+	}
+	return fanout.App{}, false, err
+}
+
+func hasRef(app *fanout.App, ref string) bool {
+	return ref == app.UID || ref == fanout.AppPrefix.Format(app.ID)
+}
+
+// commitApp completes app and commits it together with its uid. old is nil for a new application.
+// The application's lock must be held.
+func (s apps) commitApp(w *write, old, app *fanout.App) error {
+	oldUID, oldBytes, createdAt := "", 0, w.now
+	if old != nil {
+		app.ID, oldUID, oldBytes, createdAt = old.ID, old.UID, len(record.EncodeApp(old)), old.CreatedAt
+	}
+	if app.CreatedAt.IsZero() {
+		app.CreatedAt = createdAt
+	}
+	app.UpdatedAt = w.now
+	value := record.EncodeApp(app)
+	if err := w.resize("application", oldBytes, len(value)); err != nil {
+		return err
+	}
+	w.Put(record.App.Key(app.ID), value)
+	if oldUID != app.UID && oldUID != "" {
+		// This needs no lock: others find the uid in use until the deletion is applied.
+		w.Delete(record.AppUID.Named(oldUID))
+	}
+	if oldUID != app.UID && app.UID != "" {
+		key := record.AppUID.Named(app.UID)
+		defer s.nameLocks.lock(w.Account, key).Unlock()
+		if owner, err := s.get(w.Account, key); err != nil {
+			return err
+		} else if owner != nil {
+			return conflict("application uid", app.UID)
+		}
+		w.Put(key, app.ID[:])
+	}
+	return s.commit(w)
+}
+
+// DeleteApp deletes an application with its endpoints, and frees its uid.
+func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
+	return s.withAppRef(ctx, a, ref, func(w *write, app *Snapshot) error {
+		w.Delete(record.App.Key(app.ID))
+		if app.UID != "" {
+			w.Delete(record.AppUID.Named(app.UID))
+		}
+		for i := range app.Endpoints {
+			w.deleteEndpoint(&app.Endpoints[i])
+		}
+		lower, upper := record.DeletedEndpoint.Range(app.ID)
+		if err := s.dropRange(w, lower, upper); err != nil {
+			return err
+		}
+		return s.commit(w)
+	})
+}
+
+// OperationalApp returns the hidden application that receives an account's operational webhooks.
+// Without create, it returns ErrNotFound if there is none. Both results are cached.
+func (s apps) OperationalApp(ctx context.Context, a account.ID, create bool) (fanout.App, error) {
+	if app, err := s.operationalApp(a); !create || !errors.Is(err, fanout.ErrNotFound) {
+		return app, err
+	}
+	key := record.OperationalApp.Key()
+	defer s.nameLocks.lock(a, key).Unlock()
+	w, err := s.begin(ctx, a)
+	if err != nil {
+		return fanout.App{}, err
+	}
+	if app, err := s.operationalApp(a); !errors.Is(err, fanout.ErrNotFound) {
+		return app, err
+	}
+	app := fanout.App{ID: s.opts.NewID(), Name: "Operational webhooks", CreatedAt: w.now, UpdatedAt: w.now}
+	w.Put(key, record.EncodeApp(&app))
+	w.grows = true
+	return app, s.commit(w)
+}
+
+var errNoOperationalApp = notFound("application", "operational webhooks")
+
+func (s apps) operationalApp(a account.ID) (fanout.App, error) {
+	value, err := s.lookUp(a, record.OperationalApp.Key())
+	if err != nil {
+		return fanout.App{}, err
+	}
+	if value == nil {
+		return fanout.App{}, errNoOperationalApp
+	}
+	return record.DecodeApp(value)
+}
+
+// withApp locks an application, and calls fn with a new write and the current snapshot.
+func (s *store) withApp(ctx context.Context, a account.ID, id fanout.ID, fn func(*write, *Snapshot) error) error {
+	defer s.appLocks.lock(a, id[:]).Unlock()
+	w, err := s.begin(ctx, a)
+	if err != nil {
+		return err
+	}
+	snap, err := s.SubscribersByID(a, id)
+	if err != nil {
+		return err
+	}
+	return fn(w, snap)
+}
+
+// withAppRef is withApp for a ref. It does not find the hidden application.
+func (s apps) withAppRef(ctx context.Context, a account.ID, ref string, fn func(*write, *Snapshot) error) error {
+	id, err := s.resolve(a, ref)
+	if err != nil {
+		return err
+	}
+	return s.withApp(ctx, a, id, func(w *write, snap *Snapshot) error {
+		if snap.Operational || !hasRef(&snap.App, ref) { // the uid may have changed before the lock
+			return notFound("application", ref)
+		}
+		return fn(w, snap)
+	})
+}

@@ -1,0 +1,122 @@
+package catalog
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// blobs is the part of a Service that keeps confidential bytes: responses and the token secret.
+type blobs struct{ *store }
+
+// Response returns the data that SaveResponse has stored under hash in the last 12 hours.
+func (s blobs) Response(_ context.Context, a account.ID, hash [16]byte) (data []byte, found bool, err error) {
+	now := s.core.Now()
+	oldest := now.Add(-record.ResponseWindow)
+	for _, bucket := range [...]time.Time{now, oldest} {
+		key := record.ResponseKey(bucket, hash)
+		value, err := s.get(a, key)
+		if err != nil {
+			return nil, false, err
+		}
+		if value == nil {
+			continue
+		}
+		storedAt, private, err := record.DecodeBlob(value)
+		if err != nil || !storedAt.After(oldest) {
+			return nil, false, err
+		}
+		data, err = s.vault.OpenRecord(a, key, private)
+		return data, err == nil, err
+	}
+	return nil, false, nil
+}
+
+// SaveResponse stores the response to an idempotent request. It does not keep data.
+func (s blobs) SaveResponse(ctx context.Context, a account.ID, hash [16]byte, data []byte) error {
+	// A client that has given up is the most likely to repeat its request.
+	w, err := s.begin(context.WithoutCancel(ctx), a)
+	if err != nil {
+		return err
+	}
+	w.grows = true
+	return s.commitBlob(w, record.ResponseKey(w.now, hash), data)
+}
+
+func (s blobs) commitBlob(w *write, key, data []byte) error {
+	private, err := s.vault.SealRecord(w.Account, key, data)
+	if err != nil {
+		return err
+	}
+	w.Put(key, record.EncodeBlob(w.now, private))
+	return s.commit(w)
+}
+
+// tokenSecretBytes is enough for HS512.
+const tokenSecretBytes = 64
+
+// StoredTokenSecret returns the secret that signs tokens, or ErrNotFound. It writes nothing, so it
+// suits requests that are not authenticated yet.
+func (s blobs) StoredTokenSecret(context.Context) ([]byte, error) {
+	secret, _, err := s.readTokenSecret()
+	return secret, err
+}
+
+// TokenSecret returns the secret that signs tokens, and generates it on first use. It also seals a
+// secret from before encryption was turned on.
+func (s blobs) TokenSecret(ctx context.Context) ([]byte, error) {
+	if secret, current, err := s.readTokenSecret(); current {
+		return secret, err
+	}
+	key := record.TokenSecret.Key()
+	defer s.nameLocks.lock(command.ServerAccount, key).Unlock()
+	w, err := s.begin(ctx, command.ServerAccount)
+	if err != nil {
+		return nil, err
+	}
+	secret, current, err := s.readTokenSecret()
+	if errors.Is(err, fanout.ErrNotFound) {
+		secret = make([]byte, tokenSecretBytes)
+		rand.Read(secret)
+	} else if err != nil || current {
+		return secret, err
+	}
+	if err := s.admit(w); err != nil {
+		return nil, err
+	}
+	if s.vault.Enabled() && s.core.State().Directory().DataKey(w.Account) == nil {
+		if err := s.vault.AddDataKey(context.WithoutCancel(ctx), w.term, w.Account); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.commitBlob(w, key, secret); err != nil {
+		return nil, err
+	}
+	return secret, nil
+}
+
+// readTokenSecret returns the secret, and whether it is stored in the form that it would get now.
+func (s blobs) readTokenSecret() (secret []byte, current bool, err error) {
+	key := record.TokenSecret.Key()
+	value, err := s.lookUp(command.ServerAccount, key)
+	if err != nil {
+		return nil, false, err
+	}
+	if value == nil {
+		return nil, false, fmt.Errorf("token secret: %w", fanout.ErrNotFound)
+	}
+	_, private, err := record.DecodeBlob(value)
+	if err != nil {
+		return nil, false, err
+	}
+	secret, err = s.vault.OpenRecord(command.ServerAccount, key, private)
+	return bytes.Clone(secret), private.Sealed == s.vault.Enabled(), err
+}

@@ -1,0 +1,189 @@
+package catalog
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// An endpointEdit describes the creation or update of an endpoint.
+type endpointEdit struct {
+	ref      string // empty matches no endpoint
+	upsert   bool
+	imported bool
+	change   func(*fanout.Endpoint) error
+}
+
+// edit checks and commits an edit, and then calls the hook.
+func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e endpointEdit) (ep fanout.Endpoint, created bool, err error) {
+	var owner *Snapshot
+	var old *fanout.Endpoint
+	err = s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
+		if owner, old = snap, snap.find(e.ref); old != nil {
+			ep = cloneEndpoint(*old)
+		} else if !e.upsert {
+			return notFound("endpoint", e.ref)
+		}
+		if err := e.change(&ep); err != nil {
+			return err
+		}
+		if old == nil && !ep.ID.IsZero() {
+			e.imported = true
+			defer s.nameLocks.lock(a, ep.ID[:]).Unlock()
+			if err := s.claimID(w, app, ep.ID); err != nil {
+				return err
+			}
+		}
+		ep.App = app
+		s.complete(old, &ep, w.now)
+		if err := s.check(a, snap, old, &ep, e.imported); err != nil {
+			return err
+		}
+		return s.commitEndpoint(w, old, &ep)
+	})
+	switch {
+	case err != nil:
+		return fanout.Endpoint{}, false, err
+	case old == nil:
+		s.notify(ctx, a, fanout.EndpointCreated, owner, &ep)
+	case isReported(old, ep):
+		s.notify(ctx, a, fanout.EndpointUpdated, owner, &ep)
+	}
+	return ep, old == nil, nil
+}
+
+// isReported reports whether an update has changed more than headers and bookkeeping.
+func isReported(old *fanout.Endpoint, ep fanout.Endpoint) bool {
+	ep.UpdatedAt, ep.ByCustomer, ep.FailingSince = old.UpdatedAt, old.ByCustomer, old.FailingSince
+	return ep.UserInfo != old.UserInfo || ep.Secrets[0].Text != old.Secrets[0].Text ||
+		!bytes.Equal(record.EncodeEndpoint(old, record.Private{}), record.EncodeEndpoint(&ep, record.Private{}))
+}
+
+// claimID checks that no endpoint of the account has an imported id. The id's lock must be held.
+func (s *endpoints) claimID(w *write, app, id fanout.ID) error {
+	owner, err := s.get(w.Account, record.EndpointApp.Key(id))
+	if owner != nil {
+		return conflict("endpoint id", fanout.EndpointPrefix.Format(id))
+	}
+	w.Delete(record.DeletedEndpoint.Key(app, id))
+	return err
+}
+
+// complete sets the fields that the catalog maintains. old is nil for a new endpoint.
+func (s *endpoints) complete(old, ep *fanout.Endpoint, now time.Time) {
+	ep.UpdatedAt, ep.Deleted = now, false
+	createdAt := now
+	if old != nil {
+		ep.ID, createdAt = old.ID, old.CreatedAt
+		if len(ep.Secrets) == 0 {
+			ep.Secrets = slices.Clone(old.Secrets)
+		}
+		if old.Disabled && !ep.Disabled {
+			ep.FailingSince = time.Time{} // or the next failure would disable it again
+		}
+	}
+	if ep.ID.IsZero() {
+		ep.ID = s.opts.NewID()
+	}
+	if ep.CreatedAt.IsZero() {
+		ep.CreatedAt = createdAt
+	}
+	ep.Secrets = slices.DeleteFunc(ep.Secrets, func(secret account.Secret) bool { return !secret.LiveAt(now) })
+	if len(ep.Secrets) == 0 {
+		ep.Secrets = []account.Secret{{Text: fanout.NewSecret(s.opts.Ed25519)}}
+	}
+	if ep.Secrets[0].CreatedAt.IsZero() {
+		ep.Secrets[0].CreatedAt = now
+	}
+}
+
+// check compares an endpoint with the account's state. It skips unchanged values, so an endpoint
+// can still be edited after its domain was removed or one of its event types was archived.
+func (s *endpoints) check(a account.ID, app *Snapshot, old, ep *fanout.Endpoint, imported bool) error {
+	if other := app.find(ep.UID); other != nil && other != old {
+		return conflict("endpoint uid", ep.UID)
+	}
+	if old == nil && len(app.Endpoints) >= s.opts.EndpointsPerApp {
+		return fmt.Errorf("%w: an application has at most %d endpoints", fanout.ErrLimit, s.opts.EndpointsPerApp)
+	}
+	if (old == nil || old.Target != ep.Target) && !s.opts.Covers(a, ep.Target.Host) {
+		return &fanout.FieldError{Field: "url", Reason: fmt.Sprintf(
+			"the host %q is outside the account's verified domains: verify its domain, or ask the operator to make the account trusted", ep.Target.Host)}
+	}
+	for _, name := range ep.EventTypes {
+		if imported || old != nil && slices.Contains(old.EventTypes, name) {
+			continue
+		}
+		if err := s.checkEventType(a, app, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkEventType returns an error unless an endpoint of app can subscribe to the event type.
+func (s *endpoints) checkEventType(a account.ID, app *Snapshot, name string) error {
+	refuse := func(reason string) error {
+		return &fanout.FieldError{Field: "eventTypes", Reason: fmt.Sprintf("the event type %q %s", name, reason)}
+	}
+	if app.Operational {
+		if !slices.ContainsFunc(operationalTypes, func(t fanout.EventType) bool { return t.Name == name }) {
+			return refuse("is not a type of operational webhooks")
+		}
+		return nil
+	}
+	t, err := s.eventType(a, name)
+	switch {
+	case errors.Is(err, fanout.ErrNotFound):
+		return refuse("does not exist: create it first")
+	case err == nil && t.Archived:
+		return refuse("is archived: create it again first")
+	}
+	return err
+}
+
+// commitEndpoint commits an endpoint together with its rate. old is nil for a new endpoint.
+func (s *endpoints) commitEndpoint(w *write, old, ep *fanout.Endpoint) error {
+	oldRate, oldBytes := 0, 0
+	if old != nil {
+		oldRate, oldBytes = old.Rate, clearBytes(old)
+	} else {
+		w.Put(record.EndpointApp.Key(ep.ID), ep.App[:])
+	}
+	if err := w.resize("endpoint", oldBytes, clearBytes(ep)); err != nil {
+		return err
+	}
+	key := record.Endpoint.Key(ep.App, ep.ID)
+	credentials, err := s.vault.SealRecord(w.Account, key, record.EncodeCredentials(ep))
+	if err != nil {
+		return err
+	}
+	w.Put(key, record.EncodeEndpoint(ep, credentials))
+	if ep.Rate != oldRate && ep.Rate > 0 {
+		w.Put(record.RateKey(ep.ID), record.EncodeNumber(uint64(ep.Rate)))
+	} else if ep.Rate != oldRate {
+		w.Delete(record.RateKey(ep.ID))
+	}
+	return s.commit(w)
+}
+
+// clearBytes returns the size of an endpoint's record without encryption.
+func clearBytes(ep *fanout.Endpoint) int {
+	return len(record.EncodeEndpoint(ep, record.Private{Data: record.EncodeCredentials(ep)}))
+}
+
+// deleteEndpoint adds the deletion of the records that commitEndpoint has written.
+func (w *write) deleteEndpoint(ep *fanout.Endpoint) {
+	w.Delete(record.Endpoint.Key(ep.App, ep.ID))
+	w.Delete(record.EndpointApp.Key(ep.ID))
+	if ep.Rate > 0 {
+		w.Delete(record.RateKey(ep.ID))
+	}
+}

@@ -1,0 +1,188 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// endpoints is the part of a Service that manages endpoints.
+type endpoints struct {
+	*store
+	hook EndpointHook
+}
+
+// An EndpointHook is notified of a created, updated or deleted endpoint. It runs after the commit
+// and without locks, and must not modify its arguments.
+type EndpointHook func(ctx context.Context, a account.ID, eventType string, app *fanout.App, ep *fanout.Endpoint)
+
+// OnEndpointChange sets the hook, before the Service is used. The hook is not called for a change
+// of headers alone, nor for the hidden application.
+func (s *endpoints) OnEndpointChange(hook EndpointHook) { s.hook = hook }
+
+func (s *endpoints) notify(ctx context.Context, a account.ID, eventType string, app *Snapshot, ep *fanout.Endpoint) {
+	if s.hook != nil && !app.Operational {
+		s.hook(ctx, a, eventType, &app.App, ep)
+	}
+}
+
+// Endpoint returns an endpoint of an application.
+func (s *endpoints) Endpoint(_ context.Context, a account.ID, app fanout.ID, ref string) (fanout.Endpoint, error) {
+	snap, err := s.SubscribersByID(a, app)
+	if err != nil {
+		return fanout.Endpoint{}, err
+	}
+	ep := snap.find(ref)
+	if ep == nil {
+		return fanout.Endpoint{}, notFound("endpoint", ref)
+	}
+	return cloneEndpoint(*ep), nil
+}
+
+func cloneEndpoint(ep fanout.Endpoint) fanout.Endpoint {
+	ep.EventTypes, ep.Channels = slices.Clone(ep.EventTypes), slices.Clone(ep.Channels)
+	ep.Headers, ep.Secrets = slices.Clone(ep.Headers), slices.Clone(ep.Secrets)
+	ep.Metadata = maps.Clone(ep.Metadata)
+	return ep
+}
+
+// EndpointOrDeleted is like Endpoint, but also finds a deleted endpoint, without its credentials.
+func (s *endpoints) EndpointOrDeleted(_ context.Context, a account.ID, app, id fanout.ID) (fanout.Endpoint, error) {
+	snap, err := s.SubscribersByID(a, app)
+	if err != nil {
+		return fanout.Endpoint{}, err
+	}
+	if ep := snap.Endpoint(id); ep != nil {
+		return cloneEndpoint(*ep), nil
+	}
+	value, err := s.get(a, record.DeletedEndpoint.Key(app, id))
+	if err != nil {
+		return fanout.Endpoint{}, err
+	}
+	if value == nil {
+		return fanout.Endpoint{}, notFound("endpoint", fanout.EndpointPrefix.Format(id))
+	}
+	ep, _, err := record.DecodeEndpoint(value)
+	return ep, err
+}
+
+// Endpoints returns a page of an application's endpoints.
+func (s *endpoints) Endpoints(_ context.Context, a account.ID, app fanout.ID, c fanout.Cursor[fanout.ID]) (fanout.Page[fanout.Endpoint], error) {
+	if _, err := s.SubscribersByID(a, app); err != nil {
+		return fanout.Page[fanout.Endpoint]{}, err
+	}
+	l := listing[fanout.Endpoint]{decode: func(value []byte) (fanout.Endpoint, error) { return s.openEndpoint(a, value) }}
+	l.lower, l.upper = record.Endpoint.Range(app)
+	return readPage(s.store, a, l, c, c.From[:])
+}
+
+// CreateEndpoint creates an endpoint, with a generated secret if it has none. It keeps ID and
+// CreatedAt if they are set. An endpoint with an ID counts as imported; see ImportEndpoint.
+func (s *endpoints) CreateEndpoint(ctx context.Context, a account.ID, app fanout.ID, ep fanout.Endpoint) (fanout.Endpoint, error) {
+	created, _, err := s.edit(ctx, a, app, endpointEdit{upsert: true, change: replaceWith(ep)})
+	return created, err
+}
+
+// ImportEndpoint creates or replaces the endpoint with ep's id. It does not check the event types,
+// because an endpoint keeps the names of types that were archived or expunged later.
+func (s *endpoints) ImportEndpoint(ctx context.Context, a account.ID, app fanout.ID, ep fanout.Endpoint) (_ fanout.Endpoint, created bool, err error) {
+	ref := fanout.EndpointPrefix.Format(ep.ID)
+	return s.edit(ctx, a, app, endpointEdit{ref: ref, upsert: true, imported: true, change: func(dst *fanout.Endpoint) error {
+		// A repeated import must not lift the address guard from a URL that a customer has chosen.
+		ep.ByCustomer = ep.ByCustomer || dst.ByCustomer && dst.Target == ep.Target
+		return replaceWith(ep)(dst)
+	}})
+}
+
+func replaceWith(ep fanout.Endpoint) func(*fanout.Endpoint) error {
+	return func(dst *fanout.Endpoint) error {
+		*dst = cloneEndpoint(ep)
+		return nil
+	}
+}
+
+// UpdateEndpoint stores the result of change, which gets a copy of the endpoint. With upsert, a
+// missing endpoint is created from the zero value as by CreateEndpoint.
+func (s *endpoints) UpdateEndpoint(ctx context.Context, a account.ID, app fanout.ID, ref string, upsert bool, change func(*fanout.Endpoint) error) (_ fanout.Endpoint, created bool, err error) {
+	return s.edit(ctx, a, app, endpointEdit{ref: ref, upsert: upsert, change: change})
+}
+
+// RotateSecret makes key, or a generated secret if it is empty, an endpoint's newest secret. All
+// earlier secrets expire within grace, so a grace of 0 revokes them. It returns ErrLimit if more
+// than fanout.MaxOldSecrets would remain.
+func (s *endpoints) RotateSecret(ctx context.Context, a account.ID, app fanout.ID, ref, key string, grace time.Duration, byCustomer bool) error {
+	if key == "" {
+		key = fanout.NewSecret(s.opts.Ed25519)
+	}
+	key, err := fanout.ParseSecret(key)
+	if err != nil {
+		return &fanout.FieldError{Field: "key", Reason: err.Error()}
+	}
+	_, _, err = s.UpdateEndpoint(ctx, a, app, ref, false, func(ep *fanout.Endpoint) error {
+		now := s.core.Timestamp()
+		secrets := []account.Secret{{Text: key, CreatedAt: now}}
+		for _, old := range ep.Secrets {
+			if end := now.Add(grace); old.LiveAt(end) {
+				old.ExpiresAt = end
+			}
+			if old.LiveAt(now) && old.Text != key {
+				secrets = append(secrets, old)
+			}
+		}
+		if len(secrets) > 1+fanout.MaxOldSecrets {
+			return fmt.Errorf("%w: %d earlier secrets still sign: wait until one expires, or rotate without a grace period", fanout.ErrLimit, fanout.MaxOldSecrets)
+		}
+		ep.Secrets, ep.ByCustomer = secrets, ep.ByCustomer || byCustomer
+		return nil
+	})
+	return err
+}
+
+// UpdateHealth stores the values that change gives to FailingSince and Disabled, if they differ. It
+// calls no hook, and works while the disk is full.
+func (s *endpoints) UpdateHealth(ctx context.Context, a account.ID, app, id fanout.ID, change func(*fanout.Endpoint)) (ep fanout.Endpoint, err error) {
+	err = s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
+		old := snap.Endpoint(id)
+		if old == nil {
+			return notFound("endpoint", fanout.EndpointPrefix.Format(id))
+		}
+		changed := cloneEndpoint(*old)
+		change(&changed)
+		ep = cloneEndpoint(*old)
+		ep.Disabled, ep.FailingSince = changed.Disabled, changed.FailingSince
+		if ep.Disabled != old.Disabled {
+			ep.UpdatedAt = w.now
+		} else if ep.FailingSince.Equal(old.FailingSince) {
+			return nil
+		}
+		return s.commitEndpoint(w, old, &ep)
+	})
+	return ep, err
+}
+
+// DeleteEndpoint deletes an endpoint with its credentials and its rate, and frees its uid.
+func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout.ID, ref string) error {
+	var owner *Snapshot
+	var deleted fanout.Endpoint
+	err := s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
+		ep := snap.find(ref)
+		if ep == nil {
+			return notFound("endpoint", ref)
+		}
+		owner, deleted = snap, *ep
+		deleted.Deleted, deleted.UpdatedAt = true, w.now
+		w.deleteEndpoint(ep)
+		w.Put(record.DeletedEndpoint.Key(app, ep.ID), record.EncodeEndpoint(&deleted, record.Private{}))
+		return s.commit(w)
+	})
+	if err == nil {
+		s.notify(ctx, a, fanout.EndpointDeleted, owner, &deleted)
+	}
+	return err
+}

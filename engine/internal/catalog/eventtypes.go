@@ -1,0 +1,118 @@
+package catalog
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// eventTypes is the part of a Service that manages event types.
+type eventTypes struct{ *store }
+
+// operationalTypes are the event types of operational webhooks.
+var operationalTypes = []fanout.EventType{
+	{Name: fanout.EndpointCreated, Description: "An endpoint was created."},
+	{Name: fanout.EndpointUpdated, Description: "An endpoint was changed, or its secret was rotated."},
+	{Name: fanout.EndpointDeleted, Description: "An endpoint was deleted."},
+	{Name: fanout.EndpointDisabled, Description: "An endpoint was disabled because it kept failing."},
+	{Name: fanout.AttemptFailing, Description: "A message has failed four times at an endpoint and will be retried."},
+	{Name: fanout.AttemptExhausted, Description: "A message has used up its attempts at an endpoint."},
+	{Name: fanout.AttemptRecovered, Description: "A message was delivered after four or more failures."},
+}
+
+// EventType returns an event type, even if it is archived.
+func (s eventTypes) EventType(_ context.Context, a account.ID, name string) (fanout.EventType, error) {
+	return s.eventType(a, name)
+}
+
+func (s *store) eventType(a account.ID, name string) (fanout.EventType, error) {
+	value, err := s.get(a, record.EventType.Named(name))
+	if err != nil {
+		return fanout.EventType{}, err
+	}
+	if value == nil {
+		return fanout.EventType{}, notFound("event type", name)
+	}
+	return record.DecodeEventType(value)
+}
+
+// EventTypes returns a page of the event types for which keep is true. A nil keep selects all.
+// keep must not call the Service.
+func (s eventTypes) EventTypes(_ context.Context, a account.ID, c fanout.Cursor[string], keep func(*fanout.EventType) bool) (fanout.Page[fanout.EventType], error) {
+	l := listing[fanout.EventType]{decode: record.DecodeEventType, keep: keep}
+	l.lower, l.upper = record.EventType.Range()
+	return readPage(s.store, a, l, c, []byte(c.From))
+}
+
+// CreateEventType creates an event type or replaces an archived one. Any other type with the same
+// name is an ErrConflict.
+func (s eventTypes) CreateEventType(ctx context.Context, a account.ID, t fanout.EventType) (fanout.EventType, error) {
+	created, _, err := s.UpdateEventType(ctx, a, t.Name, true, func(old *fanout.EventType) error {
+		if !old.CreatedAt.IsZero() && !old.Archived {
+			return conflict("event type", t.Name)
+		}
+		*old = t
+		return nil
+	})
+	return created, err
+}
+
+// UpdateEventType stores the result of change, which cannot rename the type. With upsert, a missing
+// type is created from the zero value.
+func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name string, upsert bool, change func(*fanout.EventType) error) (t fanout.EventType, created bool, err error) {
+	key := record.EventType.Named(name)
+	defer s.nameLocks.lock(a, key).Unlock()
+	w, err := s.begin(ctx, a)
+	if err != nil {
+		return t, false, err
+	}
+	old, err := s.eventType(a, name)
+	if created = upsert && errors.Is(err, fanout.ErrNotFound); created {
+		old.CreatedAt = w.now
+	} else if err != nil {
+		return t, false, err
+	} else {
+		t = old
+		t.Schemas = bytes.Clone(old.Schemas)
+	}
+	if err := change(&t); err != nil {
+		return fanout.EventType{}, false, err
+	}
+	t.Name, t.UpdatedAt = name, w.now
+	if t.CreatedAt.IsZero() {
+		t.CreatedAt = old.CreatedAt
+	}
+	value := record.EncodeEventType(&t)
+	w.Put(key, value)
+	w.grows = created || len(value) > len(record.EncodeEventType(&old))
+	if err := s.commit(w); err != nil {
+		return fanout.EventType{}, false, err
+	}
+	return t, created, nil
+}
+
+// DeleteEventType archives an event type, or with expunge deletes it. Endpoints keep its name.
+func (s eventTypes) DeleteEventType(ctx context.Context, a account.ID, name string, expunge bool) error {
+	if !expunge {
+		_, _, err := s.UpdateEventType(ctx, a, name, false, func(t *fanout.EventType) error {
+			t.Archived = true
+			return nil
+		})
+		return err
+	}
+	key := record.EventType.Named(name)
+	defer s.nameLocks.lock(a, key).Unlock()
+	w, err := s.begin(ctx, a)
+	if err != nil {
+		return err
+	}
+	if _, err := s.eventType(a, name); err != nil {
+		return err
+	}
+	w.Delete(key)
+	return s.commit(w)
+}

@@ -1,0 +1,109 @@
+package catalog
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// orgs is the part of a Service that links organizations to accounts.
+type orgs struct{ *store }
+
+// derivedOrg and an account's id form the organization of an account that was not created for one.
+// Such an organization needs no record. Its fifth byte is above 249, unlike that of a generated id.
+const derivedOrg = "\x10\x00\x00\x00\xffaccount"
+
+var errNoOrg = fmt.Errorf("organization: %w", fanout.ErrNotFound)
+
+// OrgOf returns an account's organization. It writes nothing.
+func (s orgs) OrgOf(_ context.Context, a account.ID) (fanout.ID, error) {
+	value, err := s.lookUp(a, record.AccountOrg.Key())
+	switch {
+	case err != nil:
+		return fanout.ID{}, err
+	case !s.core.State().Directory().Has(a):
+		return fanout.ID{}, notFound("account", a.String())
+	case value != nil:
+		return record.DecodeID(value)
+	}
+	return fanout.ID(binary.BigEndian.AppendUint64([]byte(derivedOrg), uint64(a))), nil
+}
+
+// AccountOfOrg returns an organization's account, or ErrNotFound. Both results are cached.
+//
+// With create, an organization without an account gets a new, trusted one, also after its account
+// was deleted. The exception is an organization that was derived from the deleted account.
+func (s orgs) AccountOfOrg(ctx context.Context, org fanout.ID, create bool) (account.ID, error) {
+	if string(org[:len(derivedOrg)]) == derivedOrg {
+		a := account.ID(binary.BigEndian.Uint64(org[len(derivedOrg):]))
+		if !s.core.State().Directory().Has(a) {
+			return 0, errNoOrg
+		}
+		return a, nil
+	}
+	a, complete, err := s.link(org)
+	switch {
+	case err != nil || complete:
+		return a, err
+	case !create:
+		return 0, errNoOrg
+	}
+	return s.createOrg(ctx, org)
+}
+
+// link returns the account id that is reserved for org, or 0, and whether the account links back.
+func (s orgs) link(org fanout.ID) (a account.ID, complete bool, err error) {
+	value, err := s.lookUp(command.ServerAccount, record.OrgAccount.Key(org))
+	if err != nil || value == nil {
+		return 0, false, err
+	}
+	id, err := record.DecodeNumber(value)
+	if err != nil {
+		return 0, false, err
+	}
+	back, err := s.lookUp(account.ID(id), record.AccountOrg.Key())
+	return account.ID(id), back != nil, err
+}
+
+// createOrg reserves an id, creates the account, and links it back to the organization. After a
+// crash between these steps, the next call continues with the same account.
+func (s orgs) createOrg(ctx context.Context, org fanout.ID) (account.ID, error) {
+	key := record.OrgAccount.Key(org)
+	defer s.nameLocks.lock(command.ServerAccount, key).Unlock()
+	w, err := s.begin(ctx, command.ServerAccount)
+	if err != nil {
+		return 0, err
+	}
+	a, complete, err := s.link(org)
+	if err != nil || complete {
+		return a, err
+	}
+	w.grows = true
+	if !s.core.State().Directory().Has(a) {
+		const first = core.OperatorAccount + 1
+		a = first + rand.N(command.ServerAccount-first)
+		w.Put(key, record.EncodeNumber(uint64(a)))
+		if err := s.commit(w); err != nil {
+			return 0, err
+		}
+		if err := s.opts.CreateAccount(context.WithoutCancel(ctx), w.term, a, fanout.OrgPrefix.Format(org)); err != nil {
+			return 0, err
+		}
+	}
+	w.Records = command.Records{Account: a}
+	w.Put(record.AccountOrg.Key(), org[:])
+	if org == fanout.ManagementOrg {
+		for _, t := range operationalTypes {
+			t.CreatedAt, t.UpdatedAt = w.now, w.now
+			w.Put(record.EventType.Named(t.Name), record.EncodeEventType(&t))
+		}
+	}
+	return a, s.commit(w)
+}

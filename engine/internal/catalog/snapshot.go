@@ -1,0 +1,122 @@
+package catalog
+
+import (
+	"sort"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A Snapshot is an application with its decrypted endpoints. It is shared and must not be modified.
+type Snapshot struct {
+	fanout.App
+	Endpoints   []fanout.Endpoint // ascending by id; includes disabled ones and expired secrets
+	Operational bool              // it is the account's hidden application
+}
+
+// Endpoint returns the endpoint with the given id, or nil.
+func (s *Snapshot) Endpoint(id fanout.ID) *fanout.Endpoint {
+	i, found := sort.Find(len(s.Endpoints), func(i int) int { return id.Compare(s.Endpoints[i].ID) })
+	if !found {
+		return nil
+	}
+	return &s.Endpoints[i]
+}
+
+// find returns the endpoint with the given id or uid, or nil.
+func (s *Snapshot) find(ref string) *fanout.Endpoint {
+	if id, ok := fanout.EndpointPrefix.Parse(ref); ok {
+		return s.Endpoint(id)
+	}
+	for i := range s.Endpoints {
+		if ref != "" && s.Endpoints[i].UID == ref {
+			return &s.Endpoints[i]
+		}
+	}
+	return nil
+}
+
+// Subscribers returns the snapshot of an application. It does not find the hidden application.
+func (s *store) Subscribers(a account.ID, ref string) (*Snapshot, error) {
+	id, err := s.resolve(a, ref)
+	if err != nil {
+		return nil, err
+	}
+	snap, err := s.SubscribersByID(a, id)
+	if err == nil && snap.Operational {
+		return nil, notFound("application", ref)
+	}
+	return snap, err
+}
+
+// SubscribersByID returns the snapshot of an application, which may be the hidden one.
+func (s *store) SubscribersByID(a account.ID, app fanout.ID) (*Snapshot, error) {
+	return s.snapshots.get(a, record.App.Key(app), func() (*Snapshot, int, error) { return s.loadSnapshot(a, app) })
+}
+
+// resolve returns the id that an application's ref stands for. The application may not exist.
+func (s *store) resolve(a account.ID, ref string) (fanout.ID, error) {
+	if id, ok := fanout.AppPrefix.Parse(ref); ok {
+		return id, nil
+	}
+	value, err := s.lookUp(a, record.AppUID.Named(ref))
+	if err != nil {
+		return fanout.ID{}, err
+	}
+	if value == nil {
+		return fanout.ID{}, notFound("application", ref)
+	}
+	return record.DecodeID(value)
+}
+
+// Estimates of the memory that decoded values take besides their encoding.
+const (
+	appBytes      = 512
+	endpointBytes = 768
+	itemBytes     = 64 // one element of a list or map
+)
+
+// loadSnapshot reads a snapshot and estimates its size. It reads the application last, so that a
+// concurrent deletion cannot make it appear without its endpoints.
+func (s *store) loadSnapshot(a account.ID, id fanout.ID) (snap *Snapshot, bytes int, err error) {
+	snap = new(Snapshot)
+	lower, upper := record.Endpoint.Range(id)
+	err = s.scan(a, lower, upper, false, func(_, value []byte) (bool, error) {
+		ep, err := s.openEndpoint(a, value)
+		snap.Endpoints = append(snap.Endpoints, ep)
+		bytes += endpointBytes + 2*len(value) + itemBytes*(len(ep.Metadata)+len(ep.Headers)+len(ep.EventTypes))
+		return true, err
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	value, err := s.get(a, record.App.Key(id))
+	if err == nil && value == nil {
+		snap.Operational = true
+		value, err = s.lookUp(a, record.OperationalApp.Key())
+	}
+	if err == nil && value != nil {
+		snap.App, err = record.DecodeApp(value)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	if value == nil || snap.ID != id {
+		return nil, 0, notFound("application", fanout.AppPrefix.Format(id))
+	}
+	return snap, bytes + appBytes + len(value) + itemBytes*len(snap.Metadata), nil
+}
+
+// openEndpoint decodes and decrypts an endpoint that is not deleted.
+func (s *store) openEndpoint(a account.ID, value []byte) (fanout.Endpoint, error) {
+	ep, private, err := record.DecodeEndpoint(value)
+	if err != nil {
+		return ep, err
+	}
+	credentials, err := s.vault.OpenRecord(a, record.Endpoint.Key(ep.App, ep.ID), private)
+	if err == nil {
+		err = record.DecodeCredentials(&ep, credentials)
+	}
+	return ep, err
+}

@@ -1,0 +1,190 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A store reads, caches and commits records for the parts of a Service.
+type store struct {
+	core  *core.Core
+	vault *vault.Vault
+	opts  Options
+
+	appLocks, nameLocks locks
+
+	snapshots cache[*Snapshot] // by the application's key
+	lookups   cache[[]byte]    // small records that requests read often; nil for a missing record
+}
+
+// stripes is large enough that hundreds of concurrent changes rarely wait for each other's sync.
+const stripes = 4096
+
+func stripeOf(a account.ID, key []byte) uint64 { return (xxhash.Sum64(key) ^ uint64(a)) % stripes }
+
+// locks serialize the changes to a key.
+type locks [stripes]sync.Mutex
+
+// lock returns the key's mutex, locked.
+func (l *locks) lock(a account.ID, key []byte) *sync.Mutex {
+	mu := &l[stripeOf(a, key)]
+	mu.Lock()
+	return mu
+}
+
+// A write is a command that is being decided.
+type write struct {
+	command.Records
+	term  uint64
+	now   time.Time
+	grows bool // it adds or enlarges a record
+}
+
+// begin starts a write. It must precede the reads on which the write depends.
+func (s *store) begin(ctx context.Context, a account.ID) (*write, error) {
+	w := &write{Records: command.Records{Account: a}, term: s.core.Term(), now: s.core.Timestamp()}
+	if err := s.core.Err(); err != nil {
+		return nil, err
+	}
+	if w.term == 0 {
+		return nil, core.ErrNotLeader
+	}
+	return w, ctx.Err()
+}
+
+// admit returns an error if w must not be appended to the log.
+func (s *store) admit(w *write) error {
+	if err := s.core.RequireProtocol(core.RecordsProtocol, "applications, endpoints and event types"); err != nil || !w.grows {
+		return err
+	}
+	return s.opts.Ready()
+}
+
+// commit appends w and waits for its result. The wait cannot be canceled, because the caller's
+// locks must outlast it.
+func (s *store) commit(w *write) error {
+	if err := s.admit(w); err != nil {
+		return err
+	}
+	cmd := core.Command{Data: command.AppendRecords(nil, &w.Records)}
+	if w.grows {
+		s.opts.Charge(cmd)
+	}
+	result := s.core.Submit(context.Background(), w.term, cmd)
+	if result.Ignored {
+		return core.ErrUnauthorized // the account was deleted
+	}
+	return result.Err
+}
+
+// maxRecordBytes bounds an application or endpoint, and with that the size of a snapshot.
+const maxRecordBytes = 64 << 10
+
+// resize notes that a record changes its size, and refuses growth beyond maxRecordBytes.
+func (w *write) resize(what string, from, to int) error {
+	if w.grows = to > from; w.grows && to > maxRecordBytes {
+		return fmt.Errorf("%w: the fields of an %s may take %d bytes, not %d", fanout.ErrLimit, what, maxRecordBytes, to)
+	}
+	return nil
+}
+
+// get returns a record's value from the state, or nil.
+func (s *store) get(a account.ID, key []byte) ([]byte, error) {
+	if err := s.core.BeginRead(); err != nil {
+		return nil, err
+	}
+	defer s.core.EndRead()
+	return s.core.State().Records().Get(a, key)
+}
+
+// lookUp is get with a cache. The caller must not modify the value.
+func (s *store) lookUp(a account.ID, key []byte) ([]byte, error) {
+	return s.lookups.get(a, key, func() ([]byte, int, error) {
+		value, err := s.get(a, key)
+		return value, len(value), err
+	})
+}
+
+// scan is [state.Records.Scan] on the current state. fn must not read other records.
+func (s *store) scan(a account.ID, lower, upper []byte, descending bool, fn func(key, value []byte) (bool, error)) error {
+	return s.core.Read(func(st *state.State) error { return st.Records().Scan(a, lower, upper, descending, fn) })
+}
+
+// dropRange adds the deletion of [lower, upper) to w unless that range is empty. Each range
+// tombstone slows down reads until the next flush.
+func (s *store) dropRange(w *write, lower, upper []byte) error {
+	return s.scan(w.Account, lower, upper, false, func(_, _ []byte) (bool, error) {
+		w.DeleteRange(lower, upper)
+		return false, nil
+	})
+}
+
+// Invalidate drops the cached data that an applied command has changed. Only the applier may call
+// it. Records that are deleted by range are never cached.
+func (s *store) Invalidate(c *command.Records) {
+	for _, change := range c.Changes {
+		if app, ok := record.AppOf(change.Key); ok {
+			s.snapshots.drop(c.Account, record.App.Key(app))
+		} else {
+			s.lookups.drop(c.Account, change.Key)
+		}
+	}
+}
+
+// InvalidateAll empties the caches.
+func (s *store) InvalidateAll() {
+	s.snapshots.dropAll()
+	s.lookups.dropAll()
+}
+
+// A listing describes a list of records whose keys are lower followed by the list's sort key.
+type listing[T any] struct {
+	lower, upper []byte
+	decode       func(value []byte) (T, error)
+	keep         func(*T) bool // nil keeps all
+}
+
+// readPage reads one page of a list. from is c.From as it appears in keys.
+func readPage[T any, K comparable](s *store, a account.ID, l listing[T], c fanout.Cursor[K], from []byte) (fanout.Page[T], error) {
+	descending := c.Descending != c.Back
+	var none K
+	if c.From != none && descending {
+		l.upper = slices.Concat(l.lower, from)
+	} else if c.From != none {
+		l.lower = slices.Concat(l.lower, from, []byte{0})
+	}
+	page := fanout.Page[T]{Done: true}
+	err := s.scan(a, l.lower, l.upper, descending, func(_, value []byte) (bool, error) {
+		item, err := l.decode(value)
+		if err != nil || l.keep != nil && !l.keep(&item) {
+			return true, err
+		}
+		if len(page.Items) >= max(c.Limit, 1) {
+			page.Done = false
+			return false, nil
+		}
+		page.Items = append(page.Items, item)
+		return true, nil
+	})
+	if c.Back {
+		slices.Reverse(page.Items)
+	}
+	return page, err
+}
+
+func notFound(what, ref string) error { return fmt.Errorf("%s %q: %w", what, ref, fanout.ErrNotFound) }
+
+func conflict(what, ref string) error { return fmt.Errorf("%s %q: %w", what, ref, fanout.ErrConflict) }

@@ -1,0 +1,131 @@
+package state
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+)
+
+// changeRecords applies a Records command. It reads nothing from Pebble, so it can share a batch.
+func (aw *accountWriter) changeRecords(b *writeBatch, e *Entry) error {
+	r := e.payload
+	c, err := command.ReadRecords(&r)
+	if err != nil {
+		return err
+	}
+	if e.Ignored = !aw.ownsRecords(c.Account); e.Ignored {
+		return nil
+	}
+	e.Records = &c
+	aw.recordsUsed.Store(true)
+	for _, change := range c.Changes {
+		switch key := keys.Record(c.Account, change.Key); change.Op {
+		case command.PutRecord:
+			err = b.Set(key, change.Value, nil)
+		case command.DeleteRecord:
+			err = b.Delete(key, nil)
+		case command.DeleteRecords:
+			err = b.DeleteRange(key, keys.Record(c.Account, change.Value), nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ownsRecords reports whether an account can have records.
+func (c *core) ownsRecords(a account.ID) bool { return a == command.ServerAccount || c.dir.Has(a) }
+
+// loadRecordsUsed notes whether any record exists. A damaged one does not prevent the start.
+func (c *core) loadRecordsUsed() error {
+	_, found, err := Records{c}.NextOwner(0)
+	c.recordsUsed.Store(found)
+	if _, damaged := DamagedFile(err); damaged {
+		return nil
+	}
+	return err
+}
+
+// Records reads the values that [command.Records] has written. A deleted account has none.
+type Records struct{ core *core }
+
+// Records returns a reader of records, for any goroutine.
+func (s *State) Records() Records { return Records{s.core} }
+
+// Used reports whether a record has existed since the state was opened. It does not read Pebble.
+func (r Records) Used() bool { return r.core.recordsUsed.Load() }
+
+// Get returns a copy of a record's value, or nil.
+func (r Records) Get(a account.ID, key []byte) ([]byte, error) {
+	if !r.core.ownsRecords(a) {
+		return nil, nil
+	}
+	value, err := r.core.db.GetCopy(keys.Record(a, key))
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, nil
+	}
+	return value, err
+}
+
+// Scan calls fn with the records in [lower, upper) until it returns false or an error. fn may keep
+// the value, but not the key.
+func (r Records) Scan(a account.ID, lower, upper []byte, descending bool, fn func(key, value []byte) (more bool, err error)) error {
+	if !r.core.ownsRecords(a) {
+		return nil
+	}
+	it, err := r.core.db.NewIter(&pebble.IterOptions{LowerBound: keys.Record(a, lower), UpperBound: keys.Record(a, upper)})
+	if err != nil {
+		return err
+	}
+	first, next := it.First, it.Next
+	if descending {
+		first, next = it.Last, it.Prev
+	}
+	for more := first(); more; more = more && err == nil && next() {
+		var value []byte
+		if value, err = it.ValueAndErr(); err == nil {
+			more, err = fn(it.Key()[keys.RecordPrefixBytes:], bytes.Clone(value))
+		}
+	}
+	return errors.Join(err, it.Close())
+}
+
+// NextOwner returns the first account above after that has records, even if it is being swept.
+func (r Records) NextOwner(after account.ID) (a account.ID, found bool, err error) {
+	if after == command.ServerAccount {
+		return 0, false, nil
+	}
+	key, err := r.core.db.FirstKey(keys.Record(after+1, nil), []byte{keys.SpaceRecord + 1})
+	if len(key) < keys.RecordPrefixBytes {
+		return 0, false, err
+	}
+	return account.ID(binary.BigEndian.Uint64(key[1:])), true, err
+}
+
+// verifyRecords checks that each record has an owner, decodes, and agrees with its indexes.
+func (v *verifier) verifyRecords() error {
+	server := keys.Record(command.ServerAccount, nil)
+	return v.db.Scan([]byte{keys.SpaceRecord}, []byte{keys.SpaceRecord + 1}, func(key, value []byte) (err error) {
+		if !bytes.HasPrefix(key, server) && !v.owned(key) {
+			return nil
+		}
+		a := account.ID(binary.BigEndian.Uint64(key[1:]))
+		finding := record.Check(key[keys.RecordPrefixBytes:], value, func(other []byte) []byte {
+			value, readErr := Records{v.core}.Get(a, other)
+			err = errors.Join(err, readErr)
+			return value
+		})
+		if finding != nil && err == nil {
+			v.report.addFinding("record %x: %v", key, finding)
+		}
+		return err
+	})
+}
