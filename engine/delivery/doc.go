@@ -31,6 +31,8 @@
 //	ordering key  string, if there is one
 //	parts         version 3: a byte of flags for the optional parts that follow
 //	retry on      if parts has flag 1: a string with one byte per status, minus 400
+//	message       if parts has flag 2: its id (16 bytes), application and endpoint (20 each),
+//	              manual (a byte), event type, and the count and names of its channels
 //
 // # Encoding of an attempt
 //

@@ -105,6 +105,8 @@ type Record struct {
 	// is then empty until OpenHeaders is called.
 	Sealed        bool
 	SealedHeaders []byte
+
+	Message MessagePart
 }
 
 // Destination identifies the lane within the account, by the flow key or else by the target.
@@ -173,6 +175,7 @@ const (
 // The optional parts of an extended record.
 const (
 	partRetryOn = 1 << iota // Policy.RetryOn: a string with a byte for each status, minus 400
+	partMessage // Record.Message
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -209,6 +212,9 @@ func AppendRecord(dst []byte, r *Record) []byte {
 	if r.Policy.RetryOn != (ClientErrors{}) {
 		parts |= partRetryOn
 	}
+	if r.OfMessage() {
+parts |= partMessage
+}
 	switch {
 	case parts != 0:
 		version = extendedVersion
@@ -263,6 +269,9 @@ func AppendRecord(dst []byte, r *Record) []byte {
 	if parts&partRetryOn != 0 {
 		dst = appendClientErrors(dst, r.Policy.RetryOn)
 	}
+if parts&partMessage != 0 {
+dst = appendMessagePart(dst, &r.Message)
+}
 	return dst
 }
 
@@ -325,12 +334,16 @@ func ReadRecord(r *wire.Reader, rec *Record) {
 		rec.OrderingKey = r.String()
 	}
 	rec.Policy.RetryOn = ClientErrors{}
+rec.Message = MessagePart{Channels: rec.Message.Channels[:0]}
 	if version == extendedVersion {
 		parts := r.Byte()
 		if parts&partRetryOn != 0 {
 			rec.Policy.RetryOn = readClientErrors(r)
 		}
-		if parts > partRetryOn {
+		if parts&partMessage != 0 {
+readMessagePart(r, &rec.Message)
+}
+if parts > partRetryOn|partMessage {
 			r.Fail()
 		}
 	}

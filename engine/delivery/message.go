@@ -1,0 +1,55 @@
+package delivery
+
+import (
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/harepost/harepost/engine/wire"
+)
+
+// A MessagePart links a delivery to the message that it carries to one endpoint. Such a delivery
+// stores no body, because the payload is stored once with the message.
+type MessagePart struct {
+	ID            ID // the message; zero for the delivery of a send
+	App, Endpoint [20]byte
+	Manual        bool // caused by a resend or a recovery
+
+	// Copied from the message, so that an attempt need not read it.
+	EventType string
+	Channels  []string
+}
+
+// OfMessage reports whether the delivery carries a message.
+func (r *Record) OfMessage() bool { return !r.Message.ID.IsZero() }
+
+// ForEndpoint returns the id of the delivery that the message with this id creates for an endpoint.
+// Deriving it lets a resend cancel that delivery without an index.
+func (id ID) ForEndpoint(endpoint [20]byte) ID {
+	return MakeID(id.Sequence(), binary.BigEndian.Uint64(id[8:])^xxhash.Sum64(endpoint[:]))
+}
+
+func appendMessagePart(dst []byte, m *MessagePart) []byte {
+	dst = append(append(append(dst, m.ID[:]...), m.App[:]...), m.Endpoint[:]...)
+	dst = wire.AppendBool(dst, m.Manual)
+	dst = wire.AppendString(dst, m.EventType)
+	dst = binary.AppendUvarint(dst, uint64(len(m.Channels)))
+	for _, c := range m.Channels {
+		dst = wire.AppendString(dst, c)
+	}
+	return dst
+}
+
+func readMessagePart(r *wire.Reader, m *MessagePart) {
+	copy(m.ID[:], r.Fixed(len(m.ID)))
+	copy(m.App[:], r.Fixed(len(m.App)))
+	copy(m.Endpoint[:], r.Fixed(len(m.Endpoint)))
+	m.Manual = r.Bool()
+	m.EventType = r.String()
+	for n := r.Int(maxLabels); n > 0 && r.Err() == nil; n-- {
+		m.Channels = append(m.Channels, r.String())
+	}
+	if m.ID.IsZero() {
+		r.Fail()
+	}
+}
