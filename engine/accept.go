@@ -36,9 +36,8 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 		return Receipt{}, err
 	}
 	now := e.opts.Now()
-	if wait := e.limiter.Take(a, now); wait > 0 {
-		e.core.Metrics.CountRefusal(meter.RefusedRate)
-		return Receipt{}, &RateLimitedError{RetryAfter: wait}
+	if err := e.takeToken(a, now); err != nil {
+		return Receipt{}, err
 	}
 	waited, err := e.checkTarget(ctx, a, &s.Target)
 	if err != nil {
@@ -88,6 +87,15 @@ func (e *Engine) admit(a AccountID) error {
 	if owner.Suspended {
 		e.core.Metrics.CountRefusal(meter.RefusedSuspended)
 		return ErrSuspended
+	}
+	return nil
+}
+
+// takeToken counts one request against the account's rate limit.
+func (e *Engine) takeToken(a AccountID, now time.Time) error {
+	if wait := e.limiter.Take(a, now); wait > 0 {
+		e.core.Metrics.CountRefusal(meter.RefusedRate)
+		return &RateLimitedError{RetryAfter: wait}
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
@@ -28,6 +29,9 @@ type attempter struct {
 	headers []transport.Header
 	secrets []string
 	retryOn []int
+
+	message        messageAttempt
+	messageRequest messages.Request
 
 	// The last attempt's remote address, with its text cached.
 	remote     netip.Addr
@@ -54,7 +58,7 @@ const (
 // delivery has finished or cannot be read. now is approximately the current time.
 func (w *attempter) attempt(next scheduler.Dispatch, now time.Time) *attemptResult {
 	e := w.engine
-	w.ended = scheduler.Ended{}
+	w.ended, w.message = scheduler.Ended{}, messageAttempt{}
 	a, id := AccountID(next.Lane.Account), DeliveryID(next.Item.ID)
 	found, body, err := w.findPending(a, id, next.Item.Attempt)
 	if errors.Is(err, state.ErrNotFound) {
@@ -69,13 +73,16 @@ func (w *attempter) attempt(next scheduler.Dispatch, now time.Time) *attemptResu
 	if err == nil && w.record.OrderingKey != "" {
 		err = e.core.Read(func(st *state.State) error { return st.ProbeOrder(&w.record) })
 	}
-	if file, damaged := DamagedFile(err); damaged {
-		e.opts.Logger.Error("a delivery is not attempted because a state file is damaged; it stays pending", "delivery", id, "account", a, "file", file)
-		return nil
-	}
 	var box seal.Delivery
 	if err == nil {
 		box, body, err = w.decrypt(body)
+	}
+	if err == nil && w.record.OfMessage() {
+		body, err = w.loadMessage(&found, now)
+	}
+	if file, damaged := DamagedFile(err); damaged {
+		e.opts.Logger.Error("a delivery is not attempted because a state file is damaged; it stays pending", "delivery", id, "account", a, "file", file)
+		return nil
 	}
 	if err != nil && !e.state().Directory().Has(a) {
 		return nil // the account and its data key were just deleted
@@ -95,6 +102,7 @@ func (w *attempter) attempt(next scheduler.Dispatch, now time.Time) *attemptResu
 	if w.record.Sealed {
 		record.ResponseBody = box.Seal(seal.Response, record.ResponseBody)
 		record.ResponseHeaders = box.Seal(seal.ResponseHeaders, record.ResponseHeaders)
+		w.message.response = box.Seal(seal.Response, w.message.response)
 	}
 	c := command.Attempt{
 		Account:   a,
@@ -102,10 +110,12 @@ func (w *attempter) attempt(next scheduler.Dispatch, now time.Time) *attemptResu
 		Number:    record.Number,
 		Status:    status,
 		UpdatedAt: record.CreatedAt.UnixMilli(),
+		URL:       w.message.url,
+		Response:  w.message.response,
 	}
 	done := attemptResults.Get().(*attemptResult)
 	done.lane, done.id, done.outcome, done.status = schedule.StateLane(next.Lane), id, record.Outcome, status
-	done.url = w.url
+	done.url, done.webhooks = w.url, w.message.webhooks
 	done.ordered = w.record.OrderingKey != ""
 	if status == StatusRetrying {
 		c.NextDue = record.NextAttemptAt.UnixMilli()
@@ -164,13 +174,31 @@ func (w *attempter) execute(number int, body []byte, now time.Time) (delivery.At
 	if !e.state().Directory().Has(AccountID(rec.Account)) {
 		return endedByRule(number, now, OutcomeRejected, errorDeleted), StatusRejected
 	}
+	if rec.OfMessage() {
+		return w.executeMessage(number, body, now)
+	}
 	if !e.covers(AccountID(rec.Account), rec.Target.Host) {
 		return endedByRule(number, now, OutcomeRejected, errorRemoved), StatusRejected
 	}
 	e.core.Metrics.InFlight.Add(1)
 	w.deliver(number, body)
 	e.core.Metrics.InFlight.Add(-1)
-	res := &w.result
+	record := w.noteResult(number, &rec.Target)
+	switch {
+	case record.Outcome == OutcomeDelivered:
+		return record, StatusDelivered
+	case record.Outcome == OutcomeRejected:
+		return record, StatusRejected
+	case number-w.base >= rec.Policy.MaxAttempts:
+		return record, StatusDeadLetter
+	}
+	record.NextAttemptAt = nextDue(rec, &w.result, number-w.base, record.CreatedAt)
+	return record, StatusRetrying
+}
+
+// noteResult reports the result of a request to target, and returns the record of the attempt.
+func (w *attempter) noteResult(number int, target *Target) delivery.Attempt {
+	e, rec, res := w.engine, &w.record, &w.result
 	record := delivery.Attempt{
 		Number:        number,
 		Outcome:       outcomes[res.Outcome],
@@ -186,7 +214,7 @@ func (w *attempter) execute(number int, body []byte, now time.Time) (delivery.At
 		ResponseHeaders: res.Headers,
 	}
 	if res.Code == transport.CodeAddressBlocked {
-		record.Error = e.refusals.explain(e, AccountID(rec.Account), &rec.Target, res)
+		record.Error = e.refusals.explain(e, AccountID(rec.Account), target, res)
 	}
 	if res.RemoteIP.IsValid() {
 		if res.RemoteIP != w.remote {
@@ -199,16 +227,7 @@ func (w *attempter) execute(number int, body []byte, now time.Time) (delivery.At
 	if record.Outcome != OutcomeDelivered {
 		e.destinations.NoteFailure(rec, w.url, &record)
 	}
-	switch {
-	case record.Outcome == OutcomeDelivered:
-		return record, StatusDelivered
-	case record.Outcome == OutcomeRejected:
-		return record, StatusRejected
-	case number-w.base >= rec.Policy.MaxAttempts:
-		return record, StatusDeadLetter
-	}
-	record.NextAttemptAt = nextDue(rec, res, number-w.base, record.CreatedAt)
-	return record, StatusRetrying
+	return record
 }
 
 // verdict converts the result of an attempt into feedback about its destination.
@@ -304,6 +323,8 @@ type attemptResult struct {
 	status  Status
 	ordered bool           // deliveries with the same ordering key may be waiting for it
 	retry   state.Position // the next attempt, if status is StatusRetrying
+
+	webhooks [][]byte // commands of the operational webhooks about the attempt
 }
 
 // attemptResults saves an allocation for each attempt.

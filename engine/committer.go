@@ -199,6 +199,10 @@ func (c *committer) startAccepted(entries []state.Entry, cookies []core.Cookie) 
 			}
 			accepted++
 		}
+		for _, y := range entries[i].Deliveries {
+			d.addYoung(y, entries[i].Index, now)
+			accepted++
+		}
 	}
 	d.kick(accepted)
 	waiting := d.waitingForCPU()
@@ -215,7 +219,8 @@ func (c *committer) startAccepted(entries []state.Entry, cookies []core.Cookie) 
 }
 
 // finishesEarly reports whether the proposer may continue before the entry is written. A send with
-// an idempotency key waits until the key is in Pebble, where the next send looks it up.
+// an idempotency key waits until the key is in Pebble, where the next send looks it up. A
+// message waits too, because it is read from Pebble.
 func finishesEarly(entry *state.Entry) bool {
 	return entry.Young != nil && !entry.Young.Accept.Idempotent
 }

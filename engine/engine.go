@@ -17,6 +17,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/events"
 	"github.com/harepost/harepost/engine/internal/history"
 	"github.com/harepost/harepost/engine/internal/jobs"
+	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/internal/retention"
 	"github.com/harepost/harepost/engine/internal/schedule"
@@ -50,6 +51,8 @@ type Engine struct {
 	// The path of a delivery.
 	ids         idSource
 	flights     flights
+	messages    *messages.Service
+	monitor     *messages.Monitor
 	vault       *vault.Vault
 	commits     committer
 	dispatching atomic.Pointer[dispatcher] // replaced in each term; a follower's has term 0
@@ -122,7 +125,7 @@ func newEngine(dir string, o Options) *Engine {
 		Finished:    o.RetainFinished,
 		Dead:        o.RetainDead,
 		Payload:     o.RetainPayload,
-		Idempotency: o.IdempotencyWindow,
+		Idempotency: max(o.IdempotencyWindow, messages.IdempotencyWindow),
 	})
 	e.accounts = accounts.New(e.core, e.vault, accounts.Options{
 		KeysPerAccount:    o.KeysPerAccount,
@@ -152,6 +155,14 @@ func newEngine(dir string, o Options) *Engine {
 		Busy:           func(id DeliveryID) bool { return e.dispatcher().busy(id) },
 	})
 	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, e.sendEvent)
+	e.messages = messages.New(e.core, e.vault, e.catalog, messages.Options{
+		Intake:   intake{e},
+		Gate:     e.gate,
+		Schedule: o.FanOut.RetrySchedule,
+		Timeout:  o.FanOut.Timeout,
+	})
+	e.monitor = messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
+	e.catalog.OnEndpointChange(e.monitor.EndpointChanged)
 	e.registerGauges()
 	return e
 }

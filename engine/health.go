@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+var errDiskFull = fmt.Errorf("%w: the disk is full", ErrOverloaded)
+
 // Ready returns nil while sends are accepted. It returns ErrNotLeader on a follower, ErrOverloaded
 // while the disk is full, and ErrStorageFull while the data is at its limit. Any other error means
 // that the engine has failed or is closed.
@@ -18,7 +20,7 @@ func (e *Engine) Ready() error {
 		return ErrNotLeader
 	}
 	if e.space.IsShort() {
-		return fmt.Errorf("%w: the disk is full", ErrOverloaded)
+		return errDiskFull
 	}
 	if e.quota.IsFull() {
 		return ErrStorageFull

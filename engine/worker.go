@@ -172,7 +172,7 @@ func (d *dispatcher) record(done *attemptResult) {
 	if done.ordered && done.status.Final() && e.log.Append(term, done.cmd, done) == nil {
 		return
 	}
-	err := e.log.AppendLater(term, done.cmd, done)
+	err := d.appendRecord(done)
 	if errors.Is(err, ErrNotLeader) {
 		done.release() // the new leader repeats the attempt
 		return
@@ -180,4 +180,15 @@ func (d *dispatcher) record(done *attemptResult) {
 	if err != nil && e.core.Err() == nil {
 		e.core.Fail(err)
 	}
+}
+
+// appendRecord queues an attempt's record after its operational webhooks. A crash between the two
+// repeats a webhook instead of losing it.
+func (d *dispatcher) appendRecord(done *attemptResult) error {
+	for _, cmd := range done.webhooks {
+		if err := d.engine.log.AppendLater(d.term, cmd, nil); err != nil {
+			return err
+		}
+	}
+	return d.engine.log.AppendLater(d.term, done.cmd, done)
 }

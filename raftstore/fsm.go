@@ -80,7 +80,7 @@ func (f *fsm) decodeEntry(l *raft.Log) error {
 	for i := range commands {
 		if cookies != nil {
 			commands[i].Cookie = cookies[i]
-		} else if command.IsAccept(commands[i].Cmd) {
+		} else if command.IsAccept(commands[i].Cmd) || command.IsMessage(commands[i].Cmd) {
 			// The command stays in memory until its first attempt and must not pin the whole entry.
 			commands[i].Cmd = bytes.Clone(commands[i].Cmd)
 		}

@@ -87,10 +87,8 @@ func Alone(cmd []byte) bool { return len(cmd) >= 2 && OwnBatch(Kind(cmd[1])) }
 // matters because the accounts of sends are checked before the rest of their batch is applied.
 func OwnBatch(k Kind) bool {
 	switch k {
-	case KindExpunge, KindDropHistory:
-		return true
 	case KindCreateAccount, KindRetain, KindTrim, KindDropBodies, KindControl,
-		KindDeleteAccount, KindSweepAccount, KindReleaseOrder:
+		KindDeleteAccount, KindSweepAccount, KindReleaseOrder, KindResend, KindExpunge, KindDropHistory:
 		return true
 	}
 	return false
@@ -98,3 +96,6 @@ func OwnBatch(k Kind) bool {
 
 // IsAccept reports whether cmd is an Accept command.
 func IsAccept(cmd []byte) bool { return len(cmd) >= 2 && Kind(cmd[1]) == KindAccept }
+
+// IsMessage reports whether cmd is a Message command.
+func IsMessage(cmd []byte) bool { return len(cmd) >= 2 && Kind(cmd[1]) == KindMessage }

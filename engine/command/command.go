@@ -54,6 +54,10 @@ const (
 	KindPutDataKey Kind = 20
 	KindRecords    Kind = 30 // change applications, endpoints and other records
 
+	KindMessage        Kind = 31 // a message became a delivery for each of its endpoints
+	KindMessageAttempt Kind = 32 // an attempt ended that belongs in the history of a message
+	KindResend         Kind = 33
+
 	KindReleaseOrder Kind = 24 // unblock an ordering key whose dead letter was dropped
 	KindPutLane      Kind = 21 // set the limits of a lane, or pause it
 )
@@ -85,6 +89,10 @@ var known = [256]bool{
 
 	KindPutDataKey: true,
 	KindRecords:    true,
+
+	KindMessage:        true,
+	KindMessageAttempt: true,
+	KindResend:         true,
 
 	KindReleaseOrder: true,
 	KindPutLane:      true,
@@ -207,6 +215,8 @@ func ReadAccept(r *wire.Reader) (Accept, error) {
 //	updated      zigzag milliseconds
 //	next         zigzag milliseconds: when the next attempt is due, if retrying
 //	record       the rest, see delivery.AppendAttempt
+//
+// With a URL, the kind is KindMessageAttempt, and URL and Response precede the payload as strings.
 type Attempt struct {
 	Account   account.ID
 	ID        delivery.ID
@@ -215,11 +225,19 @@ type Attempt struct {
 	UpdatedAt int64 // Unix milliseconds
 	NextDue   int64 // Unix milliseconds, only if Status is Retrying
 	Record    []byte
+
+	// For the history of a message. URL is empty for a send, and for a delivery that was dropped.
+	URL      string // the endpoint's URL at the time of the attempt
+	Response []byte // the response body; Record has less of it, or none
 }
 
 // AppendAttempt appends the command for an attempt.
 func AppendAttempt(dst []byte, a *Attempt, record *delivery.Attempt) []byte {
-	dst = head(dst, KindAttempt)
+	if a.URL == "" {
+		dst = head(dst, KindAttempt)
+	} else {
+		dst = wire.AppendBytes(wire.AppendString(head(dst, KindMessageAttempt), a.URL), a.Response)
+	}
 	dst = binary.BigEndian.AppendUint64(dst, uint64(a.Account))
 	dst = append(dst, a.ID[:]...)
 	dst = binary.AppendUvarint(dst, uint64(a.Number))

@@ -25,8 +25,18 @@ func reencode(b []byte) ([]byte, error) {
 	case KindAccept:
 		c, err := ReadAccept(&r)
 		return AppendAccept(nil, &c), err
-	case KindAttempt:
-		c, err := ReadAttempt(&r)
+	case KindMessage:
+		m, err := ReadMessage(&r)
+		return AppendMessage(nil, &m), err
+	case KindResend:
+		c, err := ReadResend(&r)
+		return AppendResend(nil, &c), err
+	case KindAttempt, KindMessageAttempt:
+		read := ReadAttempt
+		if kind == KindMessageAttempt {
+			read = ReadMessageAttempt
+		}
+		c, err := read(&r)
 		if err != nil {
 			return nil, err
 		}
@@ -120,6 +130,14 @@ func samples() map[Kind][]byte {
 			Idempotent: true, Hash: [16]byte{1}, Stored: true, Ordered: true, OrderHash: delivery.OrderHash{2}, Apart: true, Destination: 9,
 			Record: delivery.AppendRecord(nil, &rec), Body: []byte(`{"a": 1}`),
 		}),
+		KindMessage: AppendMessage(nil, &Message{
+			Idempotent: true, Hash: [16]byte{1}, Account: 5, ID: rec.ID, App: [20]byte{2}, ExpiresAt: 3, EventID: "evt-1",
+			EventType: "order.paid", Channels: []string{"eu"}, Records: [][]byte{{4}, {5}}, Raw: true, Sealed: true, Payload: []byte("x"),
+		}),
+		KindMessageAttempt: AppendAttempt(nil, &Attempt{
+			Account: 5, ID: rec.ID, Number: 2, Status: delivery.DeadLetter, URL: "https://a.example/", Response: []byte("busy"),
+		}, &attempt),
+		KindResend: AppendResend(nil, &Resend{Account: 5, At: 7, Records: [][]byte{{4}, {5}}}),
 		KindAttempt: AppendAttempt(nil, &Attempt{
 			Account: 5, ID: rec.ID, Number: 2, Status: delivery.Retrying, UpdatedAt: 7, NextDue: 8,
 		}, &attempt),
@@ -273,6 +291,7 @@ func FuzzRow(f *testing.F) {
 	w := delivery.Row{UpdatedAt: 5, Record: delivery.AppendRecord(nil, &rec), HasBody: true, Body: []byte("x")}
 	f.Add(delivery.AppendRow(nil, &w))
 	rec.Policy.RetryOn.Add(409)
+	rec.Message = delivery.MessagePart{ID: rec.ID, Manual: true, EventType: "order.paid", Channels: []string{"eu"}}
 	w.Record = delivery.AppendRecord(nil, &rec)
 	f.Add(delivery.AppendRow(nil, &w))
 	f.Fuzz(func(t *testing.T, b []byte) {

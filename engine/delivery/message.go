@@ -23,6 +23,9 @@ type MessagePart struct {
 // OfMessage reports whether the delivery carries a message.
 func (r *Record) OfMessage() bool { return !r.Message.ID.IsZero() }
 
+// HasParts reports whether an encoded record has optional parts, without decoding it.
+func HasParts(record []byte) bool { return len(record) > 0 && record[0] == extendedVersion }
+
 // ForEndpoint returns the id of the delivery that the message with this id creates for an endpoint.
 // Deriving it lets a resend cancel that delivery without an index.
 func (id ID) ForEndpoint(endpoint [20]byte) ID {

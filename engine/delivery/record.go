@@ -175,7 +175,7 @@ const (
 // The optional parts of an extended record.
 const (
 	partRetryOn = 1 << iota // Policy.RetryOn: a string with a byte for each status, minus 400
-	partMessage // Record.Message
+	partMessage             // Record.Message
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -213,8 +213,8 @@ func AppendRecord(dst []byte, r *Record) []byte {
 		parts |= partRetryOn
 	}
 	if r.OfMessage() {
-parts |= partMessage
-}
+		parts |= partMessage
+	}
 	switch {
 	case parts != 0:
 		version = extendedVersion
@@ -269,9 +269,9 @@ parts |= partMessage
 	if parts&partRetryOn != 0 {
 		dst = appendClientErrors(dst, r.Policy.RetryOn)
 	}
-if parts&partMessage != 0 {
-dst = appendMessagePart(dst, &r.Message)
-}
+	if parts&partMessage != 0 {
+		dst = appendMessagePart(dst, &r.Message)
+	}
 	return dst
 }
 
@@ -334,16 +334,16 @@ func ReadRecord(r *wire.Reader, rec *Record) {
 		rec.OrderingKey = r.String()
 	}
 	rec.Policy.RetryOn = ClientErrors{}
-rec.Message = MessagePart{Channels: rec.Message.Channels[:0]}
+	rec.Message = MessagePart{Channels: rec.Message.Channels[:0]}
 	if version == extendedVersion {
 		parts := r.Byte()
 		if parts&partRetryOn != 0 {
 			rec.Policy.RetryOn = readClientErrors(r)
 		}
 		if parts&partMessage != 0 {
-readMessagePart(r, &rec.Message)
-}
-if parts > partRetryOn|partMessage {
+			readMessagePart(r, &rec.Message)
+		}
+		if parts > partRetryOn|partMessage {
 			r.Fail()
 		}
 	}

@@ -26,6 +26,9 @@ type Entry struct {
 	// Young is the delivery that the command accepts. If nil, it is decoded from the command.
 	Young *Young
 
+	// Deliveries is set by Stage to the deliveries that a message or a resend creates.
+	Deliveries []*Young
+
 	// Ignored is set by Apply when the command changed nothing. That is the case for a duplicate
 	// attempt, an attempt of a finished delivery, and any command for a deleted account.
 	Ignored bool
@@ -44,6 +47,7 @@ type Entry struct {
 	// The parsed command, set by Stage.
 	kind    command.Kind
 	payload wire.Reader
+	message *command.Message
 }
 
 // An applier turns log entries into Pebble batches. It writes deliveries and their disk queues, and
@@ -51,6 +55,7 @@ type Entry struct {
 type applier struct {
 	*core
 	accounts  accountWriter
+	messages  messageWriter
 	ordering  orderWriter
 	retention retention
 	history   history.Writer
@@ -68,6 +73,7 @@ func (ap *applier) init(c *core) {
 	*ap = applier{
 		core:      c,
 		accounts:  accountWriter{c},
+		messages:  messageWriter{applier: ap},
 		ordering:  orderWriter{core: c, applier: ap},
 		retention: retention{c},
 		history:   history.NewWriter(c.db),
@@ -289,6 +295,12 @@ func (ap *applier) stageAccepts(entries []Entry) (int, error) {
 	for i := range entries {
 		e := &entries[i]
 		ap.logBytes += int64(len(e.Command))
+		if e.kind == command.KindMessage || e.kind == command.KindResend {
+			if err := ap.messages.decode(e); err != nil {
+				return 0, fmt.Errorf("index %d: message: %w", e.Index, err)
+			}
+			fresh = append(fresh, e.Deliveries...)
+		}
 		if e.kind != command.KindAccept {
 			continue
 		}
@@ -324,8 +336,12 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 			return nil
 		}
 		return ap.applyAccept(b, e.Young)
-	case command.KindAttempt:
-		c, err := command.ReadAttempt(&r)
+	case command.KindMessage:
+		return ap.messages.applyMessage(b, e)
+	case command.KindResend:
+		return ap.messages.applyResend(b, e)
+	case command.KindAttempt, command.KindMessageAttempt:
+		c, err := readAttempt(e.kind, &r)
 		if err != nil {
 			return err
 		}
@@ -485,6 +501,9 @@ func (ap *applier) store(b *writeBatch, y *Young) error {
 			number: w.OrderNumber, id: y.ID, destination: y.Accept.Destination, due: y.Due, attempt: 1,
 		})
 	}
+	if err := ap.messages.noteQueued(b, &w, y.Due); err != nil {
+		return err
+	}
 	_, err := ap.enqueue(b, y.Lane(), Position{Due: y.Due, ID: y.ID, Attempt: 1}, y.Accept.Record)
 	return err
 }
@@ -547,8 +566,16 @@ func (ap *applier) rebuild(e Entry) error {
 		}
 		y.index, y.position = e.Index, ap.logBytes
 		ap.young.add([]*Young{y})
-	case command.KindAttempt:
-		c, err := command.ReadAttempt(&r)
+	case command.KindMessage:
+		e.kind, e.payload = kind, r
+		if err := ap.messages.decode(&e); err != nil {
+			return fmt.Errorf("state: index %d: message: %w", e.Index, err)
+		}
+		if !e.Ignored {
+			ap.young.add(e.Deliveries)
+		}
+	case command.KindAttempt, command.KindMessageAttempt:
+		c, err := readAttempt(kind, &r)
 		if err != nil {
 			return fmt.Errorf("state: index %d: attempt: %w", e.Index, err)
 		}

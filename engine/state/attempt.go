@@ -10,7 +10,16 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/wire"
 )
+
+// readAttempt decodes either kind of attempt.
+func readAttempt(kind command.Kind, r *wire.Reader) (command.Attempt, error) {
+	if kind == command.KindMessageAttempt {
+		return command.ReadMessageAttempt(r)
+	}
+	return command.ReadAttempt(r)
+}
 
 // applyAttempt records an attempt and reports whether it was ignored as stale or duplicate.
 func (ap *applier) applyAttempt(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
@@ -32,6 +41,11 @@ func (ap *applier) finishYoung(b *writeBatch, y *Young, c *command.Attempt) erro
 	w, body := y.row()
 	w.UpdatedAt, w.Count, w.Attempts = c.UpdatedAt, 1, c.Record
 	b.leave(y)
+	if y.message != nil {
+		if err := ap.messages.noteAttempt(b, c, &w, fromMemory); err != nil {
+			return err
+		}
+	}
 	return ap.writeAttemptResult(b, c, &w, body, y.Accept.Destination)
 }
 
@@ -93,6 +107,9 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 		// Pebble shows the old row until the commit. Hide it from a duplicate in this batch.
 		ap.touched[c.ID] = pendingRow{status: c.Status}
 	}
+	if err := ap.messages.noteAttempt(b, c, &w, fromDiskQueue); err != nil {
+		return false, err
+	}
 	w.UpdatedAt, w.Count = c.UpdatedAt, c.Number
 	w.Attempts = append(bytes.Clone(w.Attempts), c.Record...)
 	if err := ap.writeAttemptResult(b, c, &w, body, lane.Destination); err != nil || !c.Status.Final() || w.OrderNumber == 0 {
@@ -127,6 +144,9 @@ func (ap *applier) writeAttemptResult(b *writeBatch, c *command.Attempt, w *deli
 	if c.Status.Final() {
 		b.pending--
 		ap.buf = delivery.AppendRow(ap.buf[:0], w)
+		if c.Status == delivery.Canceled { // for findCanceled
+			ap.touched[c.ID] = pendingRow{status: c.Status, row: bytes.Clone(ap.buf)}
+		}
 		return ap.put(b, &p, ap.buf, body)
 	}
 	row := delivery.AppendRow(nil, w)

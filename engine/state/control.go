@@ -149,6 +149,9 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, eff
 			number: w.OrderNumber, id: id, destination: rec.Destination(), due: w.ReplayDue, attempt: uint32(w.Count) + 1,
 		})
 	}
+	if err := ap.messages.noteQueued(b, &w, w.ReplayDue); err != nil {
+		return false, err
+	}
 	next := Requeued{
 		Lane:     Lane{c.Account, rec.Destination()},
 		Position: Position{Due: w.ReplayDue, ID: id, Attempt: uint32(w.Count) + 1},
@@ -182,6 +185,9 @@ func (ap *applier) cancel(b *writeBatch, c *command.Control, id delivery.ID, eff
 		b.leave(y)
 		b.storeThrough = max(b.storeThrough, y.index)
 		effect.Canceled = append(effect.Canceled, Requeued{Lane: y.Lane(), Position: Position{Due: y.Due, ID: id, Attempt: 1}, URL: y.URL()})
+		if err := ap.messages.noteEnded(b, &w, fromMemory); err != nil {
+			return false, err
+		}
 		return true, ap.putCanceled(b, c, id, &w, body)
 	}
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
@@ -237,6 +243,9 @@ func (ap *applier) cancelStored(b *writeBatch, c *command.Control, f *Stored, ef
 		return err
 	}
 	w.UpdatedAt = c.At
+	if err := ap.messages.noteEnded(b, &w, fromDiskQueue); err != nil {
+		return err
+	}
 	return ap.putCanceled(b, c, rec.ID, &w, body)
 }
 
@@ -249,6 +258,29 @@ func (ap *applier) putCanceled(b *writeBatch, c *command.Control, id delivery.ID
 // recordCanceled records an attempt that was in flight when its delivery was cancelled. The status
 // does not change.
 func (ap *applier) recordCanceled(b *writeBatch, c *command.Attempt) error {
+	f, err := ap.findCanceled(c)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil
+	}
+	if err != nil || f.Row.Count != c.Number-1 {
+		return err
+	}
+	w := f.Row
+	if err := ap.messages.noteAttempt(b, c, &w, fromCanceled); err != nil {
+		return err
+	}
+	w.Count, w.Attempts = c.Number, append(append([]byte(nil), w.Attempts...), c.Record...)
+	row := delivery.AppendRow(nil, &w)
+	ap.touched[c.ID] = pendingRow{status: delivery.Canceled, row: row}
+	return ap.put(b, &f.place, row, nil)
+}
+
+// findCanceled finds the cancelled delivery of an attempt, as of this point of the batch.
+func (ap *applier) findCanceled(c *command.Attempt) (Stored, error) {
+	if t := ap.touched[c.ID]; t.status == delivery.Canceled {
+		w, err := delivery.DecodeRow(t.row)
+		return Stored{Status: t.status, Row: w, place: keys.PlaceOf(c.Account, t.status, c.ID, w.UpdatedAt)}, err
+	}
 	p := keys.Place{Account: c.Account, Status: delivery.Canceled, ID: c.ID}
 	f, err := findAt(ap.db, p)
 	// An attempt takes less than a day, so the cancellation was on its day or the day before.
@@ -259,13 +291,5 @@ func (ap *applier) recordCanceled(b *writeBatch, c *command.Attempt) error {
 		p.Late, p.Day = true, day
 		f, err = findAt(ap.db, p)
 	}
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil
-	}
-	if err != nil || f.Row.Count != c.Number-1 {
-		return err
-	}
-	w := f.Row
-	w.Count, w.Attempts = c.Number, append(append([]byte(nil), w.Attempts...), c.Record...)
-	return ap.put(b, &f.place, delivery.AppendRow(nil, &w), nil)
+	return f, err
 }

@@ -22,6 +22,12 @@
 // Batch boundaries affect when a delivery is written, but not where. Reads show in-memory
 // deliveries as queued, so two states that have applied the same log look the same.
 //
+// # Messages
+//
+// A message is written to the history when it is applied, and creates an in-memory delivery for
+// each endpoint. Their rows have an empty body. They share the payload of the command while they
+// are in memory, and read it from the history afterwards; see [State.Payload].
+//
 // # Durability
 //
 // Pebble runs without its own WAL. Every batch carries Applied, and memtables are flushed whole and

@@ -24,6 +24,8 @@ type Stored struct {
 	Status delivery.Status
 	Row    delivery.Row
 	place  keys.Place
+
+	message *command.Message // of an in-memory delivery; see [State.Payload]
 }
 
 // A reader looks up and lists deliveries, queues and orders. It is safe for concurrent use.
@@ -31,14 +33,11 @@ type reader struct{ *core }
 
 // find implements [State.Find].
 func (rd *reader) find(a account.ID, id delivery.ID) (Stored, error) {
-	if owner, record, body, ok := rd.young.get(id); ok {
+	if owner, f, ok := rd.young.get(id); ok {
 		if owner != a {
 			return Stored{}, ErrNotFound
 		}
-		return Stored{
-			Status: delivery.Queued,
-			Row:    delivery.Row{UpdatedAt: id.UnixMilli(), Record: record, HasBody: true, Body: body},
-		}, nil
+		return f, nil
 	}
 	snap := rd.db.NewSnapshot()
 	defer snap.Close()
@@ -105,11 +104,8 @@ func bodyOf(r pebble.Reader, f *Stored) ([]byte, error) {
 // findPending implements [State.FindPending].
 func (rd *reader) findPending(a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
 	if n == 1 {
-		if owner, record, body, ok := rd.young.get(id); ok && owner == a {
-			return Stored{
-				Status: delivery.Queued,
-				Row:    delivery.Row{UpdatedAt: id.UnixMilli(), Record: record, HasBody: true, Body: body},
-			}, body, nil
+		if owner, f, ok := rd.young.get(id); ok && owner == a {
+			return f, f.Row.Body, nil
 		}
 	}
 	f, body, err := findPending(rd.db, a, id, n)

@@ -17,6 +17,7 @@ type Young struct {
 	Accept  command.Accept
 
 	// Set by the state.
+	message    *command.Message // shared by the deliveries of a message; nil for a send
 	index      uint64
 	position   int64 // see applier.logBytes
 	list       *youngList
@@ -36,7 +37,23 @@ func (y *Young) URL() uint64 {
 // Index returns the index of the entry that accepted the delivery.
 func (y *Young) Index() uint64 { return y.index }
 
-func (y *Young) bytes() int64 { return int64(len(y.Accept.Record) + len(y.Accept.Body)) }
+// MessageID returns the id of the delivery's message, or zero for a send.
+func (y *Young) MessageID() delivery.ID {
+	if y.message == nil {
+		return delivery.ID{}
+	}
+	return y.message.ID
+}
+
+// bytes returns the delivery's memory, with its share of a message's payload. One delivery keeps
+// the whole message alive, but Options.YoungLogBytes bounds that.
+func (y *Young) bytes() int64 {
+	n := len(y.Accept.Record) + len(y.Accept.Body)
+	if m := y.message; m != nil {
+		n += len(m.Payload) / len(m.Records)
+	}
+	return int64(n)
+}
 
 // inlineBodyBytes is the longest body that is stored inside its row. Such a body needs no key of
 // its own, but every listing reads it. The limit is fixed because all nodes must agree on which
@@ -156,19 +173,20 @@ func (s *youngSet) remove(ys []*Young) {
 		}
 		// The queue may keep y for a while, so release its buffers now.
 		s.bytes -= y.bytes()
-		y.Accept.Record, y.Accept.Body = nil, nil
+		y.Accept.Record, y.Accept.Body, y.message = nil, nil, nil
 	}
 }
 
-// get returns the account, record and body of an in-memory delivery.
-func (s *youngSet) get(id delivery.ID) (a account.ID, record, body []byte, ok bool) {
+// get returns an in-memory delivery and its account.
+func (s *youngSet) get(id delivery.ID) (a account.ID, f Stored, ok bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	y := s.byID[id]
 	if y == nil {
-		return 0, nil, nil, false
+		return 0, Stored{}, false
 	}
-	return y.Account, y.Accept.Record, y.Accept.Body, true
+	row := delivery.Row{UpdatedAt: id.UnixMilli(), Record: y.Accept.Record, HasBody: true, Body: y.Accept.Body}
+	return y.Account, Stored{Status: delivery.Queued, Row: row, message: y.message}, true
 }
 
 // ofAccount returns the account's deliveries that are not yet written, by id. Applier only.

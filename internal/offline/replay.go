@@ -121,7 +121,8 @@ func (r *replayer) applyBatch() error {
 		return err
 	}
 	for _, e := range r.batch {
-		if e.Ignored && command.IsAccept(e.Command) && len(r.Gaps) > 0 && e.Index > r.Gaps[0].First {
+		isSend := command.IsAccept(e.Command) || command.IsMessage(e.Command)
+		if e.Ignored && isSend && len(r.Gaps) > 0 && e.Index > r.Gaps[0].First {
 			r.DroppedSends++
 		}
 	}
@@ -153,6 +154,15 @@ func (r *replayer) examine(cmd []byte) (usable bool, err error) {
 			return false, err
 		}
 		return r.examineSend(&delivery.Row{Record: accept.Record})
+	case command.KindMessage:
+		m, err := command.ReadMessage(&fields)
+		return err == nil && r.noteSend(m.Account, m.ID, m.Sealed), err
+	case command.KindResend:
+		c, err := command.ReadResend(&fields)
+		if err != nil || len(c.Records) == 0 {
+			return false, err
+		}
+		return r.examineSend(&delivery.Row{Record: c.Records[0]}) // all are sealed, or none
 	}
 	return true, nil
 }
@@ -162,15 +172,20 @@ func (r *replayer) examineSend(row *delivery.Row) (usable bool, err error) {
 	if err := row.DecodeRecord(&rec); err != nil {
 		return false, err
 	}
-	r.lastSend = rec.ID.Time().UTC()
+	return r.noteSend(account.ID(rec.Account), rec.ID, rec.Sealed), nil
+}
+
+// noteSend notes the time of a send or a message, and reports whether it can be decrypted.
+func (r *replayer) noteSend(a account.ID, id delivery.ID, sealed bool) (usable bool) {
+	r.lastSend = id.Time().UTC()
 	for i := len(r.Gaps) - 1; i >= 0 && r.Gaps[i].Before.IsZero(); i-- {
 		r.Gaps[i].Before = r.lastSend
 	}
-	if rec.Sealed && r.dataKeyLost(account.ID(rec.Account)) {
+	if sealed && r.dataKeyLost(a) {
 		r.DroppedSends++
-		return false, nil
+		return false
 	}
-	return true, nil
+	return true
 }
 
 func (r *replayer) secretsReadable(a *account.Account) bool {

@@ -53,6 +53,9 @@ func (s *Service) NoteAccepted(batch []state.Entry) {
 			last = y.Lane()
 			s.lanes.learn(last, y.Accept.Record)
 		}
+		for _, y := range batch[i].Deliveries {
+			s.NotePending(y)
+		}
 	}
 }
 

@@ -31,12 +31,7 @@ func (s *Service) Replay(ctx context.Context, a account.ID, id delivery.ID) (del
 			// delivery may look busy briefly, but the scheduler sees its record before the replay.
 			return fmt.Errorf("%w: an attempt is under way", core.ErrPending)
 		}
-		if _, err := s.core.State().Body(f); errors.Is(err, state.ErrNotFound) {
-			return core.ErrPayloadGone
-		} else if err != nil {
-			return fmt.Errorf("engine: body of %s: %w", id, err)
-		}
-		return nil
+		return s.reader.CheckBody(f)
 	}, core.ErrPending)
 }
 

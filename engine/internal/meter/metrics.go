@@ -26,6 +26,10 @@ type Metrics struct {
 	InFlight   atomic.Int64
 	Dead       atomic.Int64 // dead letters and rejected deliveries, excluding the operator's events
 
+	Messages          *metrics.Counter
+	EndpointsDisabled *metrics.Counter
+	OperationalLost   *metrics.Counter
+
 	attemptSeconds *metrics.PrometheusHistogram
 	syncSeconds    *metrics.PrometheusHistogram
 	commitEntries  *metrics.PrometheusHistogram
@@ -72,6 +76,10 @@ func New() *Metrics {
 		syncSeconds:    set.NewPrometheusHistogramExt("harepost_log_sync_duration_seconds", syncBuckets),
 		commitEntries:  set.NewPrometheusHistogramExt("harepost_log_commit_entries", commitEntryBuckets),
 		commitBytes:    set.NewPrometheusHistogramExt("harepost_log_commit_bytes", commitBytesBuckets),
+
+		Messages:          set.NewCounter("harepost_messages_accepted_total"),
+		EndpointsDisabled: set.NewCounter("harepost_endpoints_disabled_total"),
+		OperationalLost:   set.NewCounter("harepost_operational_webhooks_lost_total"),
 	}
 	for r, word := range [...]string{RefusedRate: "rate_limit", RefusedTarget: "target", RefusedSuspended: "suspended", RefusedOverload: "overload", RefusedStorage: "storage"} {
 		m.refusals[r] = set.NewCounter(fmt.Sprintf(`harepost_sends_refused_total{reason=%q}`, word))

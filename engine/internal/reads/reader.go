@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A WaitingFunc returns why a delivery's next attempt has not started, and the reason's scope.
@@ -69,7 +70,11 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 		}
 		d.Body, err = r.core.State().Body(&found)
 		if err == nil {
-			return d, r.vault.OpenView(a, &d, &found.Row, true)
+			if err := r.vault.OpenView(a, &d, &found.Row, true); err != nil {
+				return d, err
+			}
+			err = r.addPayload(&found, &d)
+			return d, err
 		}
 		if !errors.Is(err, state.ErrNotFound) {
 			return delivery.Delivery{}, fmt.Errorf("engine: body of %s: %w", id, err)
@@ -81,6 +86,48 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 			return d, r.vault.OpenView(a, &d, &found.Row, false)
 		}
 	}
+}
+
+// addPayload sets the body of d to the payload of its message, if it has one.
+func (r *Reader) addPayload(found *state.Stored, d *delivery.Delivery) (err error) {
+	var rec delivery.Record
+	if err := found.Row.DecodeRecord(&rec); err != nil || !rec.OfMessage() {
+		return err
+	}
+	d.Body, err = r.Payload(found, &rec, r.core.Now())
+	if d.BodyDropped = errors.Is(err, fanout.ErrPayloadGone); d.BodyDropped {
+		return nil
+	}
+	return err
+}
+
+// Payload returns the decrypted payload for a delivery of a message, or fanout.ErrPayloadGone. The
+// caller must have begun a read, and must not change the result.
+func (r *Reader) Payload(found *state.Stored, rec *delivery.Record, now time.Time) ([]byte, error) {
+	stored, sealed, err := r.core.State().Payload(found, rec, now)
+	if err != nil {
+		return nil, err
+	}
+	return r.vault.OpenPayload(account.ID(rec.Account), rec.Message.ID, stored, sealed)
+}
+
+// CheckBody returns core.ErrPayloadGone if a delivery's body is no longer kept. The caller must
+// have begun a read.
+func (r *Reader) CheckBody(found *state.Stored) error {
+	var rec delivery.Record
+	err := found.Row.DecodeRecord(&rec)
+	if err == nil && rec.OfMessage() {
+		_, err = r.Payload(found, &rec, r.core.Now())
+	} else if err == nil {
+		_, err = r.core.State().Body(found)
+	}
+	if errors.Is(err, state.ErrNotFound) || errors.Is(err, fanout.ErrPayloadGone) {
+		return core.ErrPayloadGone
+	}
+	if err != nil {
+		return fmt.Errorf("engine: body of %s: %w", rec.ID, err)
+	}
+	return nil
 }
 
 // Deliveries returns a page of an account's deliveries, newest first.

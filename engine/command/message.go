@@ -1,0 +1,148 @@
+package command
+
+import (
+	"encoding/binary"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/wire"
+)
+
+// A Message stores a message and creates one delivery for each chosen endpoint. Payload:
+//
+//	flags        byte: 1 idempotent, 2 raw, 4 sealed
+//	idempotency  16 bytes, if idempotent
+//	account      8 bytes
+//	id           16 bytes
+//	application  20 bytes
+//	expires      zigzag milliseconds
+//	event id, event type: strings
+//	channels     count, then each
+//	records      count, then each as a string; see package delivery
+//	payload      string
+type Message struct {
+	Idempotent bool
+	Hash       [16]byte
+	Account    account.ID
+	ID         delivery.ID
+	App        [20]byte
+	ExpiresAt  int64 // when the payload expires, Unix milliseconds
+	EventID    string
+	EventType  string
+	Channels   []string
+	Records    [][]byte
+	Raw        bool // the payload is arbitrary text rather than JSON
+	Sealed     bool // the payload is encrypted with the key of ID
+	Payload    []byte
+}
+
+const (
+	messageIdempotent = 1 << iota
+	messageRaw
+	messageSealed
+)
+
+// AppendMessage appends the command.
+func AppendMessage(dst []byte, m *Message) []byte {
+	flags := byte(0)
+	if m.Idempotent {
+		flags |= messageIdempotent
+	}
+	if m.Raw {
+		flags |= messageRaw
+	}
+	if m.Sealed {
+		flags |= messageSealed
+	}
+	dst = append(head(dst, KindMessage), flags)
+	if m.Idempotent {
+		dst = append(dst, m.Hash[:]...)
+	}
+	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Account))
+	dst = append(append(dst, m.ID[:]...), m.App[:]...)
+	dst = binary.AppendVarint(dst, m.ExpiresAt)
+	dst = wire.AppendString(dst, m.EventID)
+	dst = wire.AppendString(dst, m.EventType)
+	dst = binary.AppendUvarint(dst, uint64(len(m.Channels)))
+	for _, c := range m.Channels {
+		dst = wire.AppendString(dst, c)
+	}
+	return wire.AppendBytes(appendList(dst, m.Records), m.Payload)
+}
+
+// ReadMessage decodes the payload. Strings and bytes alias it.
+func ReadMessage(r *wire.Reader) (m Message, err error) {
+	flags := r.Byte()
+	if flags > messageIdempotent|messageRaw|messageSealed {
+		r.Fail()
+	}
+	m.Raw, m.Sealed = flags&messageRaw != 0, flags&messageSealed != 0
+	if m.Idempotent = flags&messageIdempotent != 0; m.Idempotent {
+		copy(m.Hash[:], r.Fixed(len(m.Hash)))
+	}
+	m.Account = account.ID(r.Uint64())
+	copy(m.ID[:], r.Fixed(len(m.ID)))
+	copy(m.App[:], r.Fixed(len(m.App)))
+	m.ExpiresAt = r.Varint()
+	m.EventID, m.EventType = r.String(), r.String()
+	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
+		m.Channels = append(m.Channels, r.String())
+	}
+	m.Records = readList(r)
+	m.Payload = r.Bytes()
+	return m, finish(r)
+}
+
+// A Resend creates further deliveries of stored messages. For each, it cancels the message's
+// original delivery to that endpoint, if that is pending. Payload:
+//
+//	account  8 bytes
+//	at       zigzag milliseconds
+//	records  count, at most MaxControlled, then each as a string; see package delivery
+type Resend struct {
+	Account account.ID
+	At      int64 // Unix milliseconds
+	Records [][]byte
+}
+
+// AppendResend appends the command.
+func AppendResend(dst []byte, c *Resend) []byte {
+	dst = binary.BigEndian.AppendUint64(head(dst, KindResend), uint64(c.Account))
+	return appendList(binary.AppendVarint(dst, c.At), c.Records)
+}
+
+// ReadResend decodes the payload. Records alias it.
+func ReadResend(r *wire.Reader) (Resend, error) {
+	c := Resend{Account: account.ID(r.Uint64()), At: r.Varint(), Records: readList(r)}
+	if len(c.Records) > MaxControlled {
+		r.Fail()
+	}
+	return c, finish(r)
+}
+
+// ReadMessageAttempt decodes the payload of KindMessageAttempt. Strings and bytes alias it.
+func ReadMessageAttempt(r *wire.Reader) (Attempt, error) {
+	url, response := r.String(), r.Bytes()
+	if url == "" {
+		r.Fail()
+	}
+	a, err := ReadAttempt(r)
+	a.URL, a.Response = url, response
+	return a, err
+}
+
+func appendList(dst []byte, items [][]byte) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(items)))
+	for _, item := range items {
+		dst = wire.AppendBytes(dst, item)
+	}
+	return dst
+}
+
+func readList(r *wire.Reader) [][]byte {
+	items := make([][]byte, r.Int(len(r.Rest())))
+	for i := range items {
+		items[i] = r.Bytes()
+	}
+	return items
+}

@@ -1,0 +1,100 @@
+package messages
+
+import (
+	"cmp"
+	"encoding/binary"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A draft is a message with its chosen endpoints, before it is in the log.
+type draft struct {
+	account     account.ID
+	app         fanout.ID
+	message     fanout.Message
+	endpoints   []*fanout.Endpoint
+	retention   time.Duration // 0: defaultRetention
+	idempotency *[16]byte     // or nil
+}
+
+// subscribers returns the enabled endpoints whose filters m passes.
+func subscribers(endpoints []fanout.Endpoint, m *fanout.Message) []*fanout.Endpoint {
+	chosen := make([]*fanout.Endpoint, 0, len(endpoints))
+	for i := range endpoints {
+		if ep := &endpoints[i]; !ep.Disabled && ep.Subscribes(m.EventType, m.Channels) {
+			chosen = append(chosen, ep)
+		}
+	}
+	return chosen
+}
+
+// encode gives the draft's message its id and expiry, and returns the command that creates it.
+func (s *Service) encode(d *draft) ([]byte, error) {
+	m, id := &d.message, s.opts.Intake.NextID(s.core.Now())
+	m.ID, m.App, m.ExpiresAt = fanout.IDOf(id), d.app, id.Time().Add(cmp.Or(d.retention, defaultRetention))
+	payload, err := s.vault.SealPayload(d.account, id, m.Payload)
+	if err != nil {
+		return nil, err
+	}
+	list := recordLists.Get().(*recordList)
+	defer list.release()
+	rec := s.recordOf(d.account, id, m)
+	for _, ep := range d.endpoints {
+		list.add(&rec, id.ForEndpoint(ep.ID), ep)
+	}
+	c := command.Message{
+		Account: d.account, ID: id, App: d.app, ExpiresAt: m.ExpiresAt.UnixMilli(),
+		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
+		Records: list.records, Raw: m.Raw, Sealed: rec.Sealed, Payload: payload,
+	}
+	if d.idempotency != nil {
+		c.Idempotent, c.Hash = true, *d.idempotency
+	}
+	const usualHeadBytes = 256
+	size := usualHeadBytes + len(list.buf) + binary.MaxVarintLen16*len(list.records) + len(payload)
+	return command.AppendMessage(make([]byte, 0, size), &c), nil
+}
+
+// recordOf returns the fields that all deliveries of a message share. The label lets lists of
+// deliveries be filtered by message.
+func (s *Service) recordOf(a account.ID, id delivery.ID, m *fanout.Message) delivery.Record {
+	return delivery.Record{
+		Account:   uint64(a),
+		Method:    http.MethodPost,
+		Policy:    delivery.Policy{MaxAttempts: len(s.opts.Schedule) + 1, Timeout: s.opts.Timeout, RespectRetryAfter: true},
+		Labels:    []string{fanout.MessagePrefix.Format(m.ID)},
+		BodyBytes: len(m.Payload),
+		Sealed:    s.vault.Enabled(),
+		Message:   delivery.MessagePart{ID: id, App: m.App, EventType: m.EventType, Channels: m.Channels},
+	}
+}
+
+// A recordList collects the encoded records of one command.
+type recordList struct {
+	buf     []byte
+	records [][]byte
+}
+
+var recordLists = sync.Pool{New: func() any { return new(recordList) }}
+
+// add completes rec as a delivery to an endpoint, and encodes it.
+func (l *recordList) add(rec *delivery.Record, id delivery.ID, ep *fanout.Endpoint) {
+	rec.ID, rec.Target, rec.Message.Endpoint = id, ep.Target, ep.ID
+	rec.FlowKey = fanout.EndpointPrefix.Format(ep.ID)
+	start := len(l.buf)
+	l.buf = delivery.AppendRecord(l.buf, rec)
+	l.records = append(l.records, l.buf[start:])
+}
+
+// release returns l to the pool.
+func (l *recordList) release() {
+	clear(l.records)
+	l.buf, l.records = l.buf[:0], l.records[:0]
+	recordLists.Put(l)
+}

@@ -1,0 +1,155 @@
+package messages
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// An event is the payload of an operational webhook.
+type event struct {
+	Type string    `json:"type"`
+	Data eventData `json:"data"`
+
+	record *delivery.Record // the delivery that it is about, or nil
+}
+
+type eventData struct {
+	AppID       string      `json:"appId"`
+	AppUID      string      `json:"appUid,omitzero"`
+	EndpointID  string      `json:"endpointId"`
+	EndpointUID string      `json:"endpointUid,omitzero"`
+	FailSince   time.Time   `json:"failSince,omitzero"`
+	MsgID       string      `json:"msgId,omitzero"`
+	MsgEventID  string      `json:"msgEventId,omitzero"`
+	LastAttempt lastAttempt `json:"lastAttempt,omitzero"`
+}
+
+type lastAttempt struct {
+	ID         string    `json:"id"`
+	HTTPStatus int       `json:"responseStatusCode"`
+	Timestamp  time.Time `json:"timestamp"`
+}
+
+func endpointEvent(eventType string, app *fanout.App, ep *fanout.Endpoint) *event {
+	return &event{Type: eventType, Data: eventData{
+		AppID: fanout.AppPrefix.Format(app.ID), AppUID: app.UID,
+		EndpointID: fanout.EndpointPrefix.Format(ep.ID), EndpointUID: ep.UID,
+	}}
+}
+
+func attemptEvent(eventType string, app *fanout.App, rec *delivery.Record, attempt *delivery.Attempt) *event {
+	id := fanout.AttemptID(rec.ID, attempt)
+	return &event{Type: eventType, record: rec, Data: eventData{
+		AppID: fanout.AppPrefix.Format(app.ID), AppUID: app.UID,
+		EndpointID:  fanout.EndpointPrefix.Format(rec.Message.Endpoint),
+		MsgID:       fanout.MessagePrefix.Format(fanout.IDOf(rec.Message.ID)),
+		LastAttempt: lastAttempt{fanout.AttemptPrefix.Format(id), attempt.HTTPStatus, id.Time()},
+	}}
+}
+
+// publish commits an account's event. It bypasses admission, because no client would retry it.
+func (s *Service) publish(a account.ID, ev *event) {
+	term := s.core.Term()
+	for _, cmd := range s.encodeEvent(a, ev) {
+		err := s.core.Propose(context.Background(), term, cmd)
+		if errors.Is(err, core.ErrOverloaded) {
+			err = s.opts.Intake.AppendLater(term, cmd)
+		}
+		if err != nil {
+			s.reportLost(a, ev, err)
+		}
+	}
+}
+
+// encodeEvent returns a command for each application that subscribes to an account's event.
+func (s *Service) encodeEvent(a account.ID, ev *event) (cmds [][]byte) {
+	for _, find := range [...]func(account.ID) (account.ID, *catalog.Snapshot, error){s.ownListener, s.managementListener} {
+		owner, app, err := find(a)
+		if errors.Is(err, fanout.ErrNotFound) {
+			continue
+		}
+		if err == nil {
+			cmds, err = s.appendEvent(cmds, ev, owner, app)
+		}
+		if err != nil {
+			s.reportLost(a, ev, err)
+		}
+	}
+	return cmds
+}
+
+// ownListener returns the account's hidden application.
+func (s *Service) ownListener(a account.ID) (owner account.ID, app *catalog.Snapshot, err error) {
+	hidden, err := s.catalog.OperationalApp(context.Background(), a, false)
+	if err != nil {
+		return 0, nil, err
+	}
+	app, err = s.catalog.SubscribersByID(a, hidden.ID)
+	return a, app, err
+}
+
+// managementListener returns the account's application in the management organization. That
+// organization has none for itself, or a failing webhook would cause further webhooks forever.
+func (s *Service) managementListener(a account.ID) (owner account.ID, app *catalog.Snapshot, err error) {
+	ctx := context.Background()
+	if owner, err = s.catalog.AccountOfOrg(ctx, fanout.ManagementOrg, false); err != nil {
+		return 0, nil, err
+	}
+	if owner == a {
+		return 0, nil, fanout.ErrNotFound
+	}
+	org, err := s.catalog.OrgOf(ctx, a)
+	if err != nil {
+		return 0, nil, err
+	}
+	app, err = s.catalog.Subscribers(owner, fanout.OrgPrefix.Format(org))
+	return owner, app, err
+}
+
+// appendEvent appends the command that sends an event to the subscribers in owner's application.
+func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *catalog.Snapshot) (_ [][]byte, err error) {
+	d := draft{account: owner, app: app.ID, message: fanout.Message{EventType: ev.Type}}
+	if d.endpoints = subscribers(app.Endpoints, &d.message); len(d.endpoints) == 0 {
+		return cmds, nil
+	}
+	if d.message.Payload, err = s.marshalEvent(ev); err != nil {
+		return cmds, err
+	}
+	cmd, err := s.encode(&d)
+	if err == nil {
+		err = s.opts.Intake.Charge(cmd)
+	}
+	if err != nil {
+		return cmds, err
+	}
+	return append(cmds, cmd), nil
+}
+
+// marshalEvent returns the JSON of ev, with the event id of its message.
+func (s *Service) marshalEvent(ev *event) ([]byte, error) {
+	if ev.record != nil {
+		err := s.core.Read(func(st *state.State) (err error) {
+			ev.Data.MsgEventID, err = st.EventID(ev.record)
+			return err
+		})
+		if err != nil && !errors.Is(err, fanout.ErrNotFound) {
+			return nil, err
+		}
+	}
+	return json.Marshal(ev)
+}
+
+func (s *Service) reportLost(a account.ID, ev *event, err error) {
+	s.core.Metrics.OperationalLost.Inc()
+	s.core.Logger.Error("an operational webhook could not be stored and may not be sent", "type", ev.Type,
+		"account", a, "endpoint", ev.Data.EndpointID, "message", ev.Data.MsgID, "error", err)
+}

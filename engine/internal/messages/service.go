@@ -1,0 +1,242 @@
+package messages
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+const (
+	// IdempotencyWindow is how long a repeated idempotency key returns the first message.
+	IdempotencyWindow = 12 * time.Hour
+
+	defaultRetention = 90 * 24 * time.Hour // of a payload
+)
+
+// An Intake is the engine's admission control, which messages share with sends.
+type Intake interface {
+	// Admit checks the engine's readiness, and the account's suspension and rate limit.
+	Admit(a account.ID) error
+
+	// Charge counts a command against the disk space and the quota. It returns an error if the
+	// command is too large for the log, or the disk is full.
+	Charge(cmd []byte) error
+
+	// CountOverload counts a refusal, if err reports overload or full storage.
+	CountOverload(err error)
+
+	// NextID returns an id that is larger than the earlier ones.
+	NextID(now time.Time) delivery.ID
+
+	// AppendLater queues a command without a waiter. It waits while the log's queue is full.
+	AppendLater(term uint64, cmd []byte) error
+}
+
+// Options configure a Service.
+type Options struct {
+	Intake   Intake
+	Gate     *admission.Gate
+	Schedule Schedule
+	Timeout  time.Duration // of one attempt
+}
+
+// A Service creates and resends messages. It is safe for concurrent use.
+type Service struct {
+	core    *core.Core
+	vault   *vault.Vault
+	catalog *catalog.Service
+	opts    Options
+
+	// A message holds its idempotency key, and then its event id, until its result is known.
+	keys     locks[idempotencyKey]
+	eventIDs locks[eventKey]
+}
+
+type idempotencyKey struct {
+	account account.ID
+	hash    [16]byte
+}
+
+type eventKey struct {
+	account account.ID
+	app     fanout.ID
+	eventID string
+}
+
+// New returns a Service.
+func New(c *core.Core, v *vault.Vault, cat *catalog.Service, o Options) *Service {
+	return &Service{core: c, vault: v, catalog: cat, opts: o}
+}
+
+// Create stores m, and creates a delivery for each enabled endpoint that subscribes to it. It
+// returns when the message is durable and readable. The engine keeps no reference to m, but the
+// result may share its memory. The payload expires after retention, or 90 days if that is zero.
+//
+// If idempotency repeats the key of an earlier message, Create returns that message and true. An
+// event id in use gives [fanout.ErrConflict]. Messages are refused for the same reasons as sends.
+func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fanout.Message, retention time.Duration, idempotency *[16]byte) (created fanout.Message, replayed bool, err error) {
+	defer func() { s.opts.Intake.CountOverload(err) }()
+	term, err := s.admit(a)
+	if err != nil {
+		return created, false, err
+	}
+	app, err := s.catalog.Subscribers(a, appRef)
+	if err != nil {
+		return created, false, err
+	}
+	return s.create(ctx, term, &draft{
+		account: a, app: app.ID, message: *m, endpoints: subscribers(app.Endpoints, m),
+		retention: retention, idempotency: idempotency,
+	})
+}
+
+// SendExample is like Create, but considers only one endpoint.
+func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint fanout.ID, m *fanout.Message) (created fanout.Message, err error) {
+	defer func() { s.opts.Intake.CountOverload(err) }()
+	term, ep, err := s.admitTo(a, app, endpoint)
+	if err != nil {
+		return created, err
+	}
+	created, _, err = s.create(ctx, term, &draft{
+		account: a, app: app, message: *m, endpoints: subscribers([]fanout.Endpoint{*ep}, m),
+	})
+	return created, err
+}
+
+// admit checks that the account may create deliveries, and returns the term for all later checks.
+func (s *Service) admit(a account.ID) (term uint64, err error) {
+	term = s.core.Term()
+	if err := s.opts.Intake.Admit(a); err != nil {
+		return 0, err
+	}
+	return term, s.core.RequireProtocol(core.RecordsProtocol, "messages")
+}
+
+// admitTo is admit for deliveries to one endpoint, which it looks up.
+func (s *Service) admitTo(a account.ID, app, endpoint fanout.ID) (term uint64, ep *fanout.Endpoint, err error) {
+	if term, err = s.admit(a); err != nil {
+		return 0, nil, err
+	}
+	snapshot, err := s.catalog.SubscribersByID(a, app)
+	if err != nil {
+		return 0, nil, err
+	}
+	if ep = snapshot.Endpoint(endpoint); ep == nil {
+		return 0, nil, fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(endpoint), fanout.ErrNotFound)
+	}
+	return term, ep, nil
+}
+
+func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.Message, replayed bool, err error) {
+	permit, err := s.opts.Gate.Enter(ctx, d.account, admission.UnitsOf(len(d.endpoints), len(d.message.Payload)))
+	if err != nil {
+		return m, false, err
+	}
+	defer s.opts.Gate.Leave(permit)
+	if d.idempotency != nil {
+		key := idempotencyKey{d.account, *d.idempotency}
+		if err := s.keys.lock(ctx, key); err != nil {
+			return m, false, err
+		}
+		defer s.keys.unlock(key)
+		if m, replayed, err = s.findDuplicate(key); replayed || err != nil {
+			return m, replayed, err
+		}
+	}
+	if d.message.EventID != "" {
+		key := eventKey{d.account, d.app, d.message.EventID}
+		if err := s.eventIDs.lock(ctx, key); err != nil {
+			return m, false, err
+		}
+		defer s.eventIDs.unlock(key)
+		if err := s.checkEventID(key); err != nil {
+			return m, false, err
+		}
+	}
+	cmd, err := s.encode(d)
+	if err != nil {
+		return m, false, err
+	}
+	if _, err := s.commit(term, cmd); err != nil {
+		return m, false, err
+	}
+	s.core.Metrics.Messages.Inc()
+	return d.message, false, nil
+}
+
+// commit waits until a command is applied, and returns how many deliveries it canceled. The wait
+// cannot be canceled, because a message must hold its keys until the result is known.
+func (s *Service) commit(term uint64, cmd []byte) (canceled int, err error) {
+	if err := s.opts.Intake.Charge(cmd); err != nil {
+		return 0, err
+	}
+	r := s.core.Submit(context.Background(), term, core.Command{Data: cmd})
+	if r.Err == nil && r.Ignored {
+		return 0, core.ErrUnauthorized // the account was just deleted
+	}
+	return r.Changed, r.Err
+}
+
+// findDuplicate returns the message that was created with a key. The key of a message that
+// retention has dropped is free again.
+func (s *Service) findDuplicate(key idempotencyKey) (m fanout.Message, found bool, err error) {
+	err = s.core.Read(func(st *state.State) error {
+		id, used, err := st.Idempotent(key.account, key.hash, s.core.Now(), IdempotencyWindow)
+		if err != nil || !used {
+			return err
+		}
+		if m, err = s.readMessage(st, key.account, id); errors.Is(err, fanout.ErrNotFound) {
+			return nil
+		}
+		found = err == nil
+		return err
+	})
+	if found {
+		s.core.Metrics.Duplicates.Inc()
+	}
+	return m, found, err
+}
+
+// checkEventID returns fanout.ErrConflict if a stored message has the event id.
+func (s *Service) checkEventID(key eventKey) error {
+	return s.core.Read(func(st *state.State) error {
+		_, err := st.History().EventID(key.account, key.app, key.eventID)
+		if errors.Is(err, fanout.ErrNotFound) {
+			return nil
+		}
+		if err == nil {
+			err = fanout.ErrConflict
+		}
+		return fmt.Errorf("eventId %q: %w", key.eventID, err)
+	})
+}
+
+// readMessage returns a stored message with its decrypted payload, unless that has expired.
+func (s *Service) readMessage(st *state.State, a account.ID, id delivery.ID) (fanout.Message, error) {
+	stored, err := st.History().Message(a, id)
+	if err != nil {
+		return fanout.Message{}, err
+	}
+	m := fanout.Message{
+		ID: fanout.IDOf(id), App: stored.App, EventID: stored.EventID, EventType: stored.EventType,
+		Channels: stored.Channels, ExpiresAt: time.UnixMilli(stored.ExpiresAt).UTC(), Raw: stored.Raw,
+	}
+	payload, sealed, err := st.History().Payload(a, id, s.core.Now().UnixMilli())
+	if m.Expired = errors.Is(err, fanout.ErrPayloadGone); m.Expired {
+		return m, nil
+	}
+	if err == nil {
+		m.Payload, err = s.vault.OpenPayload(a, id, payload, sealed)
+	}
+	return m, err
+}

@@ -1,0 +1,196 @@
+package state
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/history"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// Payload returns the stored payload for a delivery of a message, or [fanout.ErrPayloadGone]. rec
+// is the record of f. An in-memory delivery needs no read from Pebble.
+func (s *State) Payload(f *Stored, rec *delivery.Record, now time.Time) (payload []byte, sealed bool, err error) {
+	if m := f.message; m != nil && now.UnixMilli() < m.ExpiresAt {
+		return m.Payload, m.Sealed, nil
+	}
+	return s.History().Payload(account.ID(rec.Account), rec.Message.ID, now.UnixMilli())
+}
+
+// EventID returns the event id of a delivery's message. It looks in memory first, because a first
+// attempt can end before the message is written.
+func (s *State) EventID(rec *delivery.Record) (string, error) {
+	if _, f, _ := s.young.get(rec.ID); f.message != nil {
+		return f.message.EventID, nil
+	}
+	m, err := s.History().Message(account.ID(rec.Account), rec.Message.ID)
+	return m.EventID, err
+}
+
+// A messageWriter creates the deliveries of messages, and reports their progress to the history. It
+// is part of the applier.
+type messageWriter struct {
+	applier *applier
+
+	// Scratch values.
+	record   delivery.Record
+	delivery history.Delivery
+}
+
+// decode sets e.Deliveries from a Message or a Resend, or e.Ignored if the account is deleted.
+func (mw *messageWriter) decode(e *Entry) error {
+	r := e.payload
+	if e.kind == command.KindResend {
+		c, err := command.ReadResend(&r)
+		if err != nil {
+			return err
+		}
+		return mw.decodeDeliveries(e, c.Account, c.Records)
+	}
+	m, err := command.ReadMessage(&r)
+	if err != nil {
+		return err
+	}
+	e.message = &m
+	return mw.decodeDeliveries(e, m.Account, m.Records)
+}
+
+func (mw *messageWriter) decodeDeliveries(e *Entry, a account.ID, records [][]byte) error {
+	if e.Ignored = !mw.applier.dir.Has(a); e.Ignored {
+		return nil
+	}
+	e.Deliveries = make([]*Young, len(records))
+	all := make([]Young, len(records)) // one allocation
+	for i, record := range records {
+		d, err := mw.describe(record)
+		if err != nil {
+			return err
+		}
+		if d == nil || d.Account != a {
+			return fmt.Errorf("delivery %d belongs to no message of %s: %w", i, a, wire.ErrMalformed)
+		}
+		all[i] = Young{
+			ID: d.ID, Account: a, Due: mw.record.NotBefore,
+			Accept:  command.Accept{Destination: mw.record.Destination(), Record: record},
+			message: e.message, index: e.Index, position: mw.applier.logBytes,
+		}
+		e.Deliveries[i] = &all[i]
+	}
+	return nil
+}
+
+// applyMessage stores a message with its idempotency key. Its deliveries stay in memory.
+func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
+	if e.Ignored {
+		return nil
+	}
+	ap, m := mw.applier, e.message
+	if m.Idempotent {
+		ap.key = keys.AppendIdempotency(ap.key[:0], keys.BucketOf(m.ID.UnixMilli()), m.Account, m.Hash)
+		if err := b.Set(ap.key, m.ID[:], nil); err != nil {
+			return err
+		}
+	}
+	return ap.history.PutMessage(b.Batch, &history.Message{
+		Account: m.Account, ID: m.ID, App: m.App,
+		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
+		ExpiresAt: m.ExpiresAt, Raw: m.Raw, Sealed: m.Sealed,
+	}, m.Payload)
+}
+
+// applyResend cancels the original deliveries, and writes the new ones to the disk queue.
+func (mw *messageWriter) applyResend(b *writeBatch, e *Entry) error {
+	r := e.payload
+	c, err := command.ReadResend(&r)
+	if err != nil || e.Ignored {
+		return err
+	}
+	cancel := command.Control{Kind: job.Cancel, Account: c.Account, At: c.At}
+	for _, record := range c.Records {
+		d, err := mw.describe(record)
+		if err != nil {
+			return err
+		}
+		cancel.IDs = append(cancel.IDs, d.Message.ForEndpoint(d.Endpoint))
+	}
+	if e.Effect, err = mw.applier.applyControl(b, &cancel); err != nil {
+		return err
+	}
+	for _, y := range e.Deliveries {
+		if err := mw.applier.store(b, y); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// describe returns the history's view of an encoded record, or nil for the delivery of a send. The
+// result is valid until the next call.
+func (mw *messageWriter) describe(record []byte) (*history.Delivery, error) {
+	if !delivery.HasParts(record) {
+		return nil, nil
+	}
+	w, rec := delivery.Row{Record: record}, &mw.record
+	if err := w.DecodeRecord(rec); err != nil || !rec.OfMessage() {
+		return nil, err
+	}
+	m := &rec.Message
+	mw.delivery = history.Delivery{
+		Account: account.ID(rec.Account), ID: rec.ID, Message: m.ID,
+		App: fanout.ID(m.App), Endpoint: fanout.ID(m.Endpoint),
+		EventType: m.EventType, Channels: m.Channels, Manual: m.Manual, Sealed: rec.Sealed,
+	}
+	return &mw.delivery, nil
+}
+
+// An origin is where a delivery was before a command changed it.
+type origin uint8
+
+const (
+	fromMemory origin = iota
+	fromDiskQueue
+	fromCanceled
+)
+
+// noteQueued reports that a delivery entered the disk queue without an attempt.
+func (mw *messageWriter) noteQueued(b *writeBatch, w *delivery.Row, due int64) error {
+	d, err := mw.describe(w.Record)
+	if d == nil {
+		return err
+	}
+	d.Irregular = w.Replayed
+	return mw.applier.history.Hold(b.Batch, d, due)
+}
+
+// noteEnded reports that a delivery ended without a request.
+func (mw *messageWriter) noteEnded(b *writeBatch, w *delivery.Row, from origin) error {
+	d, err := mw.describe(w.Record)
+	if d == nil || from == fromCanceled {
+		return err
+	}
+	d.Stored, d.Irregular = from == fromDiskQueue, w.Replayed
+	return mw.applier.history.End(b.Batch, d)
+}
+
+// noteAttempt reports an attempt that was added to a delivery's row.
+func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *delivery.Row, from origin) error {
+	if c.URL == "" {
+		return mw.noteEnded(b, w, from)
+	}
+	d, err := mw.describe(w.Record)
+	if d == nil {
+		return err
+	}
+	d.Stored, d.Irregular = from == fromDiskQueue, w.Replayed || from == fromCanceled
+	r := wire.NewReader(c.Record)
+	attempt := delivery.ReadAttempt(&r) // validated with the command
+	attempt.ResponseBody = c.Response
+	retrying := c.Status == delivery.Retrying && from != fromCanceled
+	return mw.applier.history.PutAttempt(b.Batch, d, c.URL, &attempt, retrying)
+}
