@@ -12,7 +12,7 @@ import (
 )
 
 // deliverTo gives account a some pending deliveries, and a neighbouring account a single one.
-func deliverTo(t testing.TB, s *State, h *history, a account.ID, pending int) {
+func deliverTo(t testing.TB, s *State, h *modelLog, a account.ID, pending int) {
 	t.Helper()
 	h.accounts = []account.ID{a}
 	for range pending {
@@ -27,7 +27,7 @@ func deliverTo(t testing.TB, s *State, h *history, a account.ID, pending int) {
 // account.
 func TestSweepIsBounded(t *testing.T) {
 	s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 50})
-	h := newHistory(12)
+	h := newModelLog(12)
 	deliverTo(t, s, h, 3, 100)
 	apply := func(cmd []byte) Entry {
 		t.Helper()

@@ -18,7 +18,7 @@ import (
 // Each lane's backlog has the right name and matches its disk queue, also after a restart.
 func TestBacklogsMatchDiskQueue(t *testing.T) {
 	randtest.Each(t, 4, func(t *testing.T, seed uint64) {
-		h := newHistory(seed)
+		h := newModelLog(seed)
 		h.changeAccounts, h.control = seed%2 == 0, true
 		for range 500 {
 			h.step()
@@ -58,7 +58,7 @@ func TestBacklogsMatchDiskQueue(t *testing.T) {
 
 // A version 1 state has no backlog rows. Open computes them, and the next batch writes them.
 func TestBacklogsOfTheFirstVersionAreCounted(t *testing.T) {
-	h := newHistory(7)
+	h := newModelLog(7)
 	for range 300 {
 		h.step()
 	}

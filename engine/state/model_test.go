@@ -22,8 +22,8 @@ import (
 // epoch is the start time of all histories.
 var epoch = time.Date(2026, 6, 10, 14, 0, 0, 0, time.UTC)
 
-// A history generates a random log and models the expected state after each entry.
-type history struct {
+// A modelLog generates a random log and models the expected state after each entry.
+type modelLog struct {
 	rng      *rand.Rand
 	now      int64 // Unix milliseconds
 	seq      uint64
@@ -81,8 +81,8 @@ func (m *modelDelivery) queuedAt() int64 {
 	return m.due
 }
 
-func newHistory(seed uint64) *history {
-	h := &history{
+func newModelLog(seed uint64) *modelLog {
+	h := &modelLog{
 		rng:      rand.New(rand.NewPCG(seed, 1)),
 		now:      epoch.UnixMilli(),
 		accounts: []account.ID{3, 7, 7 << 40},
@@ -99,7 +99,7 @@ func newHistory(seed uint64) *history {
 	return h
 }
 
-func (h *history) createAccount(a account.ID) {
+func (h *modelLog) createAccount(a account.ID) {
 	acc := account.Account{
 		ID: a, Name: fmt.Sprint("account ", a), CreatedAt: epoch,
 		Secrets: []account.Secret{{Text: "whsec_x", CreatedAt: epoch}},
@@ -111,7 +111,7 @@ func (h *history) createAccount(a account.ID) {
 }
 
 // accountStep adds an entry about an account.
-func (h *history) accountStep() {
+func (h *modelLog) accountStep() {
 	i := h.rng.IntN(len(h.accounts))
 	a := h.accounts[i]
 	switch p := h.rng.IntN(10); {
@@ -146,7 +146,7 @@ func (h *history) accountStep() {
 }
 
 // setLane sets or clears the limits of a lane.
-func (h *history) setLane(a account.ID) {
+func (h *modelLog) setLane(a account.ID) {
 	key := fmt.Sprint("flow-", h.rng.IntN(4))
 	set := lane.Setting{Account: a, Destination: delivery.FlowDestination(key), Name: lane.Name{Kind: lane.Flow, Text: key}}
 	at := Lane{a, set.Destination}
@@ -159,7 +159,7 @@ func (h *history) setLane(a account.ID) {
 }
 
 // sweep adds a step of the sweep of a deleted account.
-func (h *history) sweep() {
+func (h *modelLog) sweep() {
 	if len(h.deleted) == 0 {
 		return
 	}
@@ -193,7 +193,7 @@ func (h *history) sweep() {
 }
 
 // acceptLate adds a send that raced with the deletion of its account.
-func (h *history) acceptLate() {
+func (h *modelLog) acceptLate() {
 	late := append(slices.Clone(h.deleted), h.gone...)
 	if len(late) == 0 {
 		return
@@ -208,12 +208,12 @@ func (h *history) acceptLate() {
 	delete(h.model, m.rec.ID)
 }
 
-func (h *history) add(cmd []byte) {
+func (h *modelLog) add(cmd []byte) {
 	h.log = append(h.log, Entry{Index: uint64(len(h.log)) + 1, Command: cmd})
 }
 
 // step adds one random entry.
-func (h *history) step() {
+func (h *modelLog) step() {
 	h.now += h.rng.Int64N(400)
 	if h.changeAccounts && h.rng.IntN(12) == 0 {
 		h.accountStep()
@@ -244,7 +244,7 @@ func (h *history) step() {
 	}
 }
 
-func (h *history) accept() {
+func (h *modelLog) accept() {
 	h.seq = max(h.seq+1, delivery.Sequence(time.UnixMilli(h.now)))
 	m := &modelDelivery{status: delivery.Queued}
 	m.rec = delivery.Record{
@@ -298,7 +298,7 @@ func (h *history) accept() {
 	h.live = append(h.live, m)
 }
 
-func (h *history) attempt(m *modelDelivery) {
+func (h *modelLog) attempt(m *modelDelivery) {
 	n := len(m.attempts) + 1
 	record := delivery.Attempt{
 		Number: n, Outcome: delivery.OutcomeFailed, HTTPStatus: 503, Error: "http_status: 503",
@@ -335,7 +335,7 @@ func (h *history) attempt(m *modelDelivery) {
 
 // controlStep adds a replay, cancellation or purge of a few deliveries, directly or as a step of a
 // job. Sometimes it creates a job instead.
-func (h *history) controlStep() {
+func (h *modelLog) controlStep() {
 	a := h.accounts[h.rng.IntN(len(h.accounts))]
 	var own []*modelDelivery
 	for _, m := range h.model {
@@ -382,7 +382,7 @@ func (h *history) controlStep() {
 	h.add(command.AppendControl(nil, &c))
 }
 
-func (h *history) controlOne(c *command.Control, m *modelDelivery) {
+func (h *modelLog) controlOne(c *command.Control, m *modelDelivery) {
 	switch {
 	case c.Kind == job.Replay && m.status.Final() && !m.dropped && (c.Job == 0 || m.status.Dead()):
 		m.status, m.updated, m.due = delivery.Retrying, c.At, c.At
@@ -400,7 +400,7 @@ func (h *history) controlOne(c *command.Control, m *modelDelivery) {
 }
 
 // dropBodies adds a command that drops the bodies of older finished deliveries.
-func (h *history) dropBodies() {
+func (h *modelLog) dropBodies() {
 	c := command.DropBodies{Last: 1<<64 - 1, Before: h.now - h.rng.Int64N(4*time.Hour.Milliseconds())}
 	h.add(command.AppendDropBodies(nil, &c))
 	for _, m := range h.model {
@@ -414,7 +414,7 @@ func (h *history) dropBodies() {
 }
 
 // retain adds a retention command for data older than a day. It does not update the model.
-func (h *history) retain() {
+func (h *modelLog) retain() {
 	bound := h.now - 24*time.Hour.Milliseconds()
 	switch h.rng.IntN(4) {
 	case 0:
@@ -428,7 +428,7 @@ func (h *history) retain() {
 }
 
 // repeat adds a duplicate of the latest attempt command.
-func (h *history) repeat() {
+func (h *modelLog) repeat() {
 	for i := len(h.log) - 1; i >= 0; i-- {
 		if kind, _, _ := command.Parse(h.log[i].Command); kind == command.KindAttempt {
 			h.add(h.log[i].Command)
@@ -438,7 +438,7 @@ func (h *history) repeat() {
 }
 
 // dump returns the expected state as sorted lines of text.
-func (h *history) dump() string {
+func (h *modelLog) dump() string {
 	var lines []string
 	for a, row := range h.rows {
 		lines = append(lines, dumpAccount(row, []account.Key{h.keys[a]}))

@@ -20,7 +20,7 @@ type modelOrder struct {
 
 func (o *modelOrder) held() bool { return o.head != nil && o.head.status.Dead() }
 
-func (h *history) orderOf(m *modelDelivery) *modelOrder {
+func (h *modelLog) orderOf(m *modelDelivery) *modelOrder {
 	k := orderOf(account.ID(m.rec.Account), &m.rec)
 	if h.orders[k] == nil {
 		h.orders[k] = new(modelOrder)
@@ -29,7 +29,7 @@ func (h *history) orderOf(m *modelDelivery) *modelOrder {
 }
 
 // join adds an accepted or replayed delivery to its order.
-func (h *history) join(m *modelDelivery) {
+func (h *modelLog) join(m *modelDelivery) {
 	if m.rec.OrderingKey == "" {
 		return
 	}
@@ -44,7 +44,7 @@ func (h *history) join(m *modelDelivery) {
 }
 
 // leave removes a finished or purged delivery from its order.
-func (h *history) leave(m *modelDelivery, at int64) {
+func (h *modelLog) leave(m *modelDelivery, at int64) {
 	if m.rec.OrderingKey == "" {
 		return
 	}
@@ -62,7 +62,7 @@ func (h *history) leave(m *modelDelivery, at int64) {
 }
 
 // headFor returns m, or the head that m waits for. It returns nil if that head is not pending.
-func (h *history) headFor(m *modelDelivery) *modelDelivery {
+func (h *modelLog) headFor(m *modelDelivery) *modelDelivery {
 	if !m.waits {
 		return m
 	}
@@ -74,7 +74,7 @@ func (h *history) headFor(m *modelDelivery) *modelDelivery {
 
 // releaseStep adds a release command for a held order. It has no effect on the model, which never
 // drops dead letters.
-func (h *history) releaseStep() {
+func (h *modelLog) releaseStep() {
 	var held []*modelDelivery
 	for _, o := range h.orders {
 		if o.held() {
@@ -99,7 +99,7 @@ func dumpHead(k Order, number uint64, id delivery.ID, due int64, held bool) stri
 
 func dumpTurn(k Order, t turn) string { return fmt.Sprintf("order %+v turn %+v", k, t) }
 
-func (h *history) dumpOrders() (lines []string) {
+func (h *modelLog) dumpOrders() (lines []string) {
 	for k, o := range h.orders {
 		if o.head == nil || slices.Contains(h.deleted, k.Account) || slices.Contains(h.gone, k.Account) {
 			continue

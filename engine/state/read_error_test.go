@@ -18,7 +18,7 @@ import (
 // A disk error during a lookup must not be reported as an absent key.
 func TestIdempotentReportsReadErrors(t *testing.T) {
 	mem := vfs.NewMem()
-	h := newHistory(31)
+	h := newModelLog(31)
 	for i := range 6000 {
 		h.accept()
 		_, r, err := command.Parse(h.log[len(h.log)-1].Command)
@@ -82,7 +82,7 @@ func TestCheckpointReportsWriteErrors(t *testing.T) {
 		return nil
 	}))
 	s := openState(t, fs, Options{})
-	h := newHistory(1)
+	h := newModelLog(1)
 	for range 200 {
 		h.step()
 	}

@@ -87,7 +87,7 @@ func TestRebuildSkipsCancelledAndDroppedDelivery(t *testing.T) {
 func TestGiveUp(t *testing.T) {
 	randtest.Each(t, 10, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 5))
-		h := newHistory(seed)
+		h := newModelLog(seed)
 		h.changeAccounts, h.ordered = seed%2 == 0, true
 		for range 300 {
 			h.step()

@@ -36,7 +36,7 @@ func grouped(t testing.TB, log []Entry, rng *rand.Rand) (groups [][]Entry) {
 func TestReplayOfEntriesOfOneIndex(t *testing.T) {
 	randtest.Each(t, 10, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 4))
-		h := newHistory(seed)
+		h := newModelLog(seed)
 		h.changeAccounts, h.control, h.ordered = true, true, true
 		for range 400 {
 			h.step()

@@ -77,7 +77,7 @@ func formatResult(e *Entry) string {
 // and of how long deliveries stay in memory.
 func TestApplyIsDeterministic(t *testing.T) {
 	randtest.Each(t, 6, func(t *testing.T, seed uint64) {
-		h := newHistory(seed)
+		h := newModelLog(seed)
 		h.changeAccounts, h.control, h.ordered, h.bodies = seed%2 == 0, seed%3 < 2, seed%5 < 4, seed%7 < 6
 		for range 600 {
 			h.step()
@@ -122,7 +122,7 @@ func TestApplyIsDeterministic(t *testing.T) {
 func TestReplayAfterCrash(t *testing.T) {
 	randtest.Each(t, 20, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 3))
-		h := newHistory(seed)
+		h := newModelLog(seed)
 		h.changeAccounts, h.control, h.ordered = true, true, true
 		for range 400 {
 			h.step()
@@ -180,7 +180,7 @@ func TestDurableIndexesSurviveCrash(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	reports := make(chan [2]uint64, 100)
 	s := openState(t, fs, Options{Durable: func(applied, low uint64) { reports <- [2]uint64{applied, low} }})
-	h := newHistory(1)
+	h := newModelLog(1)
 	for range 100 {
 		h.step()
 	}
@@ -201,7 +201,7 @@ func TestDurableIndexesSurviveCrash(t *testing.T) {
 }
 
 func TestVerifyFindsInconsistencies(t *testing.T) {
-	h := newHistory(41)
+	h := newModelLog(41)
 	for range 300 {
 		h.step()
 	}
@@ -258,13 +258,13 @@ func TestVerifyFindsInconsistencies(t *testing.T) {
 
 // A delivery that succeeds on its first attempt costs one key.
 func TestFirstAttemptSuccessWritesOneKey(t *testing.T) {
-	h := newHistory(5)
+	h := newModelLog(5)
 	before := len(h.log)
 	h.accept()
 	m := h.live[0]
 	m.body = m.body[:min(len(m.body), 64)]
 	for m.status != delivery.Delivered {
-		h = newHistory(h.rng.Uint64())
+		h = newModelLog(h.rng.Uint64())
 		h.accept()
 		if m = h.live[0]; len(m.body) <= 64 && m.rec.NotBefore == m.rec.ID.UnixMilli() {
 			h.attempt(m)
@@ -294,7 +294,7 @@ func TestFirstAttemptSuccessWritesOneKey(t *testing.T) {
 }
 
 func TestRetention(t *testing.T) {
-	h := newHistory(11)
+	h := newModelLog(11)
 	for range 1500 {
 		h.step()
 	}
@@ -379,7 +379,7 @@ func TestRetention(t *testing.T) {
 }
 
 func TestListFilters(t *testing.T) {
-	h := newHistory(21)
+	h := newModelLog(21)
 	for range 700 {
 		h.step()
 	}
@@ -401,7 +401,7 @@ func TestListFilters(t *testing.T) {
 }
 
 // checkList pages through a list and compares it with the model.
-func checkList(t *testing.T, s *State, h *history, f delivery.Filter, limit int) {
+func checkList(t *testing.T, s *State, h *modelLog, f delivery.Filter, limit int) {
 	t.Helper()
 	for _, a := range h.accounts {
 		want := make(map[delivery.ID]bool)
@@ -446,7 +446,7 @@ func checkList(t *testing.T, s *State, h *history, f delivery.Filter, limit int)
 
 func TestIdempotent(t *testing.T) {
 	s := openState(t, vfs.NewMem(), Options{})
-	h := newHistory(31)
+	h := newModelLog(31)
 	h.accept()
 	_, r, err := command.Parse(h.log[len(h.log)-1].Command)
 	if err != nil {
@@ -486,7 +486,7 @@ func TestIdempotent(t *testing.T) {
 // A page that reaches maxExamined returns a cursor, even if only in-memory deliveries follow.
 func TestListPagesThroughInMemoryDeliveries(t *testing.T) {
 	s := openState(t, vfs.NewMem(), Options{})
-	h := newHistory(32)
+	h := newModelLog(32)
 	h.accounts = h.accounts[:1]
 	const young = maxExamined + 100
 	log := slices.Clone(h.log) // the accounts
@@ -521,7 +521,7 @@ func TestListPagesThroughInMemoryDeliveries(t *testing.T) {
 // A pending delivery without its body is reported as damage, not as finished.
 func TestFindPendingReportsMissingBody(t *testing.T) {
 	s := openState(t, vfs.NewMem(), Options{YoungDeliveries: 1})
-	h := newHistory(33)
+	h := newModelLog(33)
 	for range 100 {
 		h.accept()
 	}
@@ -551,7 +551,7 @@ func TestDeliveriesOfOneIndexAreEvictedTogether(t *testing.T) {
 	fs := vfs.NewMem()
 	o := Options{YoungDeliveries: 55}
 	s := openState(t, fs, o)
-	h := newHistory(34)
+	h := newModelLog(34)
 	for range 100 {
 		h.accept()
 	}
