@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 )
@@ -21,17 +22,19 @@ import (
 type access uint8
 
 const (
-	public  access = iota // no key
-	account               // an API key
-	owner                 // an API key, or the admin token with the parameter account_id
-	signup                // the admin token; none for POST with open sign-up
-	admin                 // the admin token
+	public    access = iota // no key
+	account                 // an API key
+	owner                   // an API key, or the admin token with the parameter account_id
+	signup                  // the admin token; none for POST with open sign-up
+	admin                   // the admin token
+	svixToken               // an API key or a JWT, which package svix checks
 )
 
 // An authorizer checks API keys and the admin token.
 type authorizer struct {
 	ctx        context.Context // for engine calls
 	engine     *engine.Engine
+	tokens     *svix.Tokens
 	openSignup bool
 	admin      atomic.Pointer[[sha256.Size]byte] // hash of the admin token; nil if there is none
 }
@@ -117,6 +120,13 @@ func (a *authorizer) identify(c *call) engine.AccountID {
 	key := bearer(&c.HTTP.Request.Header)
 	if len(key) == 0 {
 		return conns.Anonymous
+	}
+	if c.svix {
+		id, _, _ := a.tokens.Identify(key)
+		if id != conns.Anonymous {
+			c.conn.SetAccount(id)
+		}
+		return id
 	}
 	id, err := a.engine.Authenticate(key)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -27,6 +28,7 @@ func (s *Server) limitBody(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	c, _ := ctx.Conn().(*conns.Conn)
 	if c != nil {
 		c.Body.MaxBytes, c.Body.TooLarge, c.Body.Timeout = s.o.RequestBytes, nil, 0
+		c.Body.Svix = svix.Owns(h.RequestURI())
 	}
 	n := h.ContentLength()
 	if n != chunked && n <= conns.SmallBodyBytes {
@@ -51,46 +53,59 @@ const chunked = -1
 // exceeding it. If c is nil, nothing is reserved.
 func (s *Server) reserveBody(h *fasthttp.RequestHeader, n int, c *conns.Conn) (limit int, overLimit *problem.Problem) {
 	small := min(conns.SmallBodyBytes, s.o.RequestBytes)
-	maxBytes, overLimit := s.routeBodyLimit(h)
-	if overLimit == nil {
-		return small, withBodySize(tooLarge(small, ""), n)
-	}
-	owner, p := s.sendingAccount(h)
+	a, p := s.allowBody(h)
 	switch {
 	case p != nil:
 		return small, p
-	case n > maxBytes || c == nil:
-		return maxBytes, withBodySize(overLimit, n)
+	case a.overLimit == nil:
+		return small, withBodySize(tooLarge(small, ""), n)
+	case n > a.maxBytes || c == nil:
+		return a.maxBytes, withBodySize(a.overLimit, n)
 	case c.Refusal() != nil:
 		return small, c.Refusal()
 	case n == chunked:
-		n = maxBytes
+		n = a.maxBytes
 	}
-	if !c.ReserveBody(owner, int64(n)) {
+	if !c.ReserveBody(a.owner, int64(n)) {
 		return small, s.bodiesFull()
 	}
-	return maxBytes, overLimit
+	return a.maxBytes, a.overLimit
 }
 
-// routeBodyLimit returns the body limit of the request's route and the error for exceeding it. The
-// error is nil if the route takes no large bodies.
-func (s *Server) routeBodyLimit(h *fasthttp.RequestHeader) (maxBytes int, overLimit *problem.Problem) {
+// A bodyAllowance is what a request may use for a large body.
+type bodyAllowance struct {
+	owner     engine.AccountID
+	maxBytes  int
+	overLimit *problem.Problem // nil if the route takes no large bodies
+}
+
+// allowBody returns the allowance for a request's route and credentials, or refuses the request.
+func (s *Server) allowBody(h *fasthttp.RequestHeader) (a bodyAllowance, refusal *problem.Problem) {
 	u := fasthttp.AcquireURI()
 	defer fasthttp.ReleaseURI(u)
 	if u.Parse(h.Host(), h.RequestURI()) != nil {
-		return 0, nil // the request will be rejected as malformed
+		return a, nil // the request will be rejected as malformed
 	}
-	r, _ := s.routes.find(u.PathOriginal())
-	if r == nil {
-		return 0, nil
+	switch r, _ := s.findRoute(u.PathOriginal()); {
+	case r == nil && svix.Owns(u.PathOriginal()):
+		return a, s.problemOf(svix.ErrNoRoute)
+	case r == nil:
+	case r.path == "/v1/send":
+		a.maxBytes, a.overLimit = s.o.RequestBytes, s.sendTooLarge
+		a.owner, refusal = s.sendingAccount(h)
+	case r.path == "/v1/send/batch":
+		a.maxBytes, a.overLimit = s.o.BatchBytes, s.batchTooLarge
+		a.owner, refusal = s.sendingAccount(h)
+	case r.access == svixToken:
+		var err error
+		if a, err = s.svix.allowBody(bearer(h), s.o.Cluster != nil && s.o.Cluster.Reign() == 0); err != nil {
+			refusal = s.problemOf(err)
+		}
+		if refusal != nil && refusal.Cause != nil {
+			s.log.Error("cannot check a request's token", "error", err)
+		}
 	}
-	switch r.path {
-	case "/v1/send":
-		return s.o.RequestBytes, s.sendTooLarge
-	case "/v1/send/batch":
-		return s.o.BatchBytes, s.batchTooLarge
-	}
-	return 0, nil
+	return a, refusal
 }
 
 // sendingAccount returns the request's account if it may send. It runs outside dispatch, so it

@@ -63,6 +63,10 @@ var slashes = regexp.MustCompile(`//+`)
 // checkDocumented checks a response against the OpenAPI document.
 func checkDocumented(t testing.TB, method, path string, resp *http.Response, body []byte) {
 	t.Helper()
+	if strings.HasPrefix(strings.TrimLeft(path, "/"), "api/v1/") {
+		checkSvixResponse(t, method, path, resp, body)
+		return
+	}
 	if resp.StatusCode != http.StatusNotFound { // the router ignores extra slashes
 		path = strings.TrimRight(slashes.ReplaceAllString(path, "/"), "/")
 	}

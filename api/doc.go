@@ -15,6 +15,7 @@
 //	conns      connection limits, deadlines and memory budgets
 //	sendreq    decoding and validation of sends
 //	resource   handlers for accounts, domains, deliveries, destinations and jobs
+//	svix       the routes under /api/v1, which follow Svix's conventions instead of those below
 //	targeturl  validation of URLs, hosts and domains
 //	jsondec    JSON decoding
 //	jsonenc    JSON encoding

@@ -12,7 +12,7 @@ import (
 // decide the request. fasthttp then sends the response written here and closes the connection.
 func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
 	c, _ := ctx.Conn().(*conns.Conn)
-	r, _ := s.routes.find(ctx.URI().PathOriginal())
+	r, _ := s.findRoute(ctx.URI().PathOriginal())
 	p := s.certainRefusal(ctx, c, r)
 	if p == nil {
 		return fasthttp.StatusContinue
@@ -34,6 +34,8 @@ func (s *Server) certainRefusal(ctx *fasthttp.RequestCtx, c *conns.Conn, r *rout
 		return s.readProblem(ctx, c, fasthttp.ErrBodyTooLarge)
 	case c.Refusal() != nil && (r == nil || !r.probe):
 		return c.Refusal()
+	case c != nil && c.Body.Svix:
+		return nil // authentication may write to the log, so it is left to the handler
 	case r == nil:
 		return problem.ErrNotFound
 	case r.methods[string(ctx.Method())] == nil:

@@ -35,24 +35,35 @@ func (h *health) healthz(c *call) error {
 // the purges that free space. The response and a metric show whether it accepts sends. A follower
 // is ready if it knows the leader, has caught up and could take over.
 func (h *health) readyz(c *call) error {
-	if h.draining.Load() {
-		return h.notReady("the server is shutting down")
+	refusal, err := h.check()
+	if err == nil {
+		h.writeReady(c, refusal)
 	}
-	err := h.engine.Ready()
-	switch {
-	case err == nil:
-		h.writeReady(c, "")
+	return err
+}
+
+// ready returns an error if the node is not ready.
+func (h *health) ready() error {
+	_, err := h.check()
+	return err
+}
+
+// check is like ready, and also returns the reason that a ready node refuses sends, or "".
+func (h *health) check() (refusal string, err error) {
+	if h.draining.Load() {
+		return "", h.notReady("the server is shutting down")
+	}
+	switch err := h.engine.Ready(); {
 	case refusesSends(err):
-		h.writeReady(c, err.Error())
+		return err.Error(), nil
 	case h.o.Cluster != nil && errors.Is(err, engine.ErrNotLeader):
 		if why := h.followerNotReady(); why != "" {
-			return h.notReady(why)
+			return "", h.notReady(why)
 		}
-		h.writeReady(c, "")
-	default:
-		return h.notReady(err.Error())
+	case err != nil:
+		return "", h.notReady(err.Error())
 	}
-	return nil
+	return "", nil
 }
 
 // writeReady writes a ready response. why is the reason that sends are refused, or "".

@@ -12,8 +12,8 @@ import (
 	"github.com/harepost/harepost/internal/metricdoc"
 )
 
-// codes lists the status codes of the API. Any other is counted as "other", which fixes the number
-// of series at startup.
+// codes lists the status codes of the API. Any other is counted as "other", which bounds the number
+// of series.
 var codes = []int{200, 201, 202, 204, 304, 400, 401, 403, 404, 405, 408, 409, 413, 415, 429, 431, 500, 503, 507}
 
 // latencyBounds are histogram buckets in seconds, from an in-memory read to the slowest lookup.
@@ -25,6 +25,7 @@ var latencyBounds = []float64{
 type apiMetrics struct {
 	set     *metrics.Set
 	unknown *routeMetrics // unknown paths and requests that could not be read
+	adding  sync.Mutex    // serializes addSvixRoute
 
 	// building lets one page be built at a time. A page costs milliseconds and needs no
 	// key, so concurrent requests could otherwise occupy every processor.
@@ -39,14 +40,25 @@ type routeMetrics struct {
 
 func newMetrics(routes router) *apiMetrics {
 	m := &apiMetrics{set: metrics.NewSet()}
-	m.unknown = m.newRoute("other")
+	m.unknown = m.newRoute("other", codes)
 	for _, r := range routes {
-		r.metrics = m.newRoute(r.path)
+		r.metrics.Store(m.newRoute(r.path, codes))
 	}
 	return m
 }
 
-func (m *apiMetrics) newRoute(path string) *routeMetrics {
+// addSvixRoute creates the series of a route under /api/v1 at its first request. Most servers use
+// few of these routes, and all of them would double the size of a scrape.
+func (m *apiMetrics) addSvixRoute(r *route) *routeMetrics {
+	m.adding.Lock()
+	defer m.adding.Unlock()
+	if r.metrics.Load() == nil {
+		r.metrics.Store(m.newRoute(r.path, append([]int{422, 501}, codes...)))
+	}
+	return r.metrics.Load()
+}
+
+func (m *apiMetrics) newRoute(path string, codes []int) *routeMetrics {
 	rm := &routeMetrics{}
 	other := m.set.NewCounter(fmt.Sprintf("harepost_api_requests_total{route=%q,code=%q}", path, "other"))
 	for i := range rm.codes {
@@ -65,7 +77,9 @@ func (m *apiMetrics) newRoute(path string) *routeMetrics {
 func (m *apiMetrics) observe(r *route, code int, took time.Duration) {
 	rm := m.unknown
 	if r != nil {
-		rm = r.metrics
+		if rm = r.metrics.Load(); rm == nil {
+			rm = m.addSvixRoute(r)
+		}
 	}
 	if code < 0 || code >= len(rm.codes) {
 		code = 0

@@ -254,6 +254,8 @@ func (r *tour) particular() {
 	closed := startServer(r.t, Options{}, nil)
 	closed.SetAdminToken("")
 	r.ask(closed, 403, "POST", "/v1/accounts", "", "", `{"name":"x"}`)
+	r.ask(closed, 403, "POST", "/v1/svix/token", "", adminToken, "")
+	r.ask(s, 404, "POST", "/v1/svix/token", "", adminToken, `{"account_id":"acc_04t9qm2x7c3e0"}`)
 	r.refusedAdmin(s, closed)
 	r.refusedControl()
 	r.refusedDestinations(s, closed, key)

@@ -29,6 +29,9 @@ type Options struct {
 	// TrustedAccounts makes new accounts trusted, see engine.Account.
 	TrustedAccounts bool
 
+	// Svix configures the routes under /api/v1.
+	Svix SvixOptions
+
 	AllowHTTPTargets bool // accept http targets as well as https
 	Dev              bool // accept localhost and loopback addresses as targets, also over http
 

@@ -28,7 +28,7 @@ func (s *Server) refuseUnread(ctx *fasthttp.RequestCtx, c *conns.Conn, r *route,
 			c.Linger()
 		}
 	}
-	problem.Write(ctx, p)
+	writeProblem(ctx, c != nil && c.Body.Svix, p, p)
 	s.metrics.observe(r, p.Status, 0)
 }
 

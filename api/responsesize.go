@@ -21,7 +21,7 @@ func (s *Server) estimateResponse(c *call, r *route) int64 {
 		return metricsResponseBytes
 	case r.access == public:
 		return 0
-	case c.HTTP.QueryArgs().Has("include"):
+	case r.largeReads, c.HTTP.QueryArgs().Has("include"):
 		return max(readResponseBytes, int64(s.o.RequestBytes))
 	}
 	return readResponseBytes

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"net/url"
 	"strings"
+	"sync/atomic"
 
 	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/svix"
 )
 
 // A handler writes the response to a call, or returns an error to respond with.
@@ -25,7 +27,9 @@ type route struct {
 	allow   string // value of the header Allow
 	probe   bool   // also served on spare connections
 	local   bool   // never forwarded to the leader
-	metrics *routeMetrics
+	metrics atomic.Pointer[routeMetrics]
+
+	largeReads bool // a GET may return payloads
 }
 
 // A router maps paths to routes. Its keys omit the parameter, as in "/v1/deliveries/" and
@@ -72,6 +76,7 @@ func (s *Server) routeTable() router {
 	add("/v1/signing-secret/rotate", account, byMethod{"POST": adapt(res.RotateSigningSecret)})
 	add("/v1/accounts", signup, byMethod{"GET": adapt(res.ListAccounts), "POST": adapt(res.CreateAccount)})
 	add("/v1/accounts/{id}", admin, byMethod{"GET": adapt(res.GetAccount), "PATCH": adapt(res.ChangeAccount), "DELETE": adapt(res.DeleteAccount)})
+	add("/v1/svix/token", admin, byMethod{"POST": adapt(s.svix.CreateOrgToken)})
 	add("/v1/backup", admin, byMethod{"GET": s.getBackup})
 	add("/v1/cluster", admin, byMethod{"GET": s.getCluster})
 	add("/v1/cluster/snapshot", admin, byMethod{"POST": s.snapshotCluster})
@@ -93,12 +98,20 @@ func (s *Server) routeTable() router {
 // allow returns the Allow header for methods. GET implies HEAD, and OPTIONS is always allowed.
 func allow(methods map[string]handler) string {
 	var list []string
-	for _, m := range []string{"GET", "HEAD", "POST", "PATCH", "DELETE", "OPTIONS"} {
+	for _, m := range []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"} {
 		if _, ok := methods[m]; ok || m == "OPTIONS" || m == "HEAD" && methods["GET"] != nil {
 			list = append(list, m)
 		}
 	}
 	return strings.Join(list, ", ")
+}
+
+// findRoute is like router.find, but includes the routes under /api/v1.
+func (s *Server) findRoute(path []byte) (r *route, param string) {
+	if svix.Owns(path) {
+		return s.svix.routes[s.svix.Find(path)], ""
+	}
+	return s.routes.find(path)
 }
 
 // find returns the route for a path, and its percent-decoded parameter.

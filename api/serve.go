@@ -15,6 +15,7 @@ import (
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/svix"
 )
 
 // headerRequestIDBytes is headerRequestID for SetCanonical, which skips normalization.
@@ -33,6 +34,7 @@ type call struct {
 	received  time.Time   // when the request had been read completely
 	forwarded bool        // forwarded by another node; must not be forwarded again
 	stale     bool        // may be served from this node's state
+	svix      bool        // the path is under /api/v1
 }
 
 // serve handles a request that comes directly from a client.
@@ -50,10 +52,10 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 	// fasthttp reports an empty path for a request target with control characters.
 	if path := ctx.URI().PathOriginal(); len(path) == 0 || ambiguousHead(ctx.Request.Header.RawHeaders()) {
 		ctx.SetConnectionClose()
-		problem.Write(ctx, errMalformedHTTP)
+		s.writeError(ctx, errMalformedHTTP)
 	} else {
 		var param string
-		r, param = s.routes.find(path)
+		r, param = s.findRoute(path)
 		err := conn.BeginRequest(r != nil && r.probe)
 		if err == nil {
 			err = s.dispatch(&call{Call: resource.Call{HTTP: ctx, Param: param}, conn: conn, received: start, forwarded: forwarded}, r)
@@ -82,6 +84,11 @@ func (s *Server) dispatch(c *call, r *route) (err error) {
 			err = &panicError{value: v, stack: debug.Stack()}
 		}
 	}()
+	if c.svix = svix.Owns(ctx.URI().PathOriginal()); c.svix {
+		if done, err := beginSvix(c, r); done {
+			return err
+		}
+	}
 	if r == nil {
 		return problem.ErrNotFound
 	}
@@ -138,7 +145,7 @@ func (s *Server) writeError(ctx *fasthttp.RequestCtx, err error) {
 		p = p.WithContentType(ctx.Request.Header.ContentType(), ctx.PostBody())
 	}
 	s.logProblem(ctx, err, p)
-	problem.Write(ctx, p)
+	writeProblem(ctx, svix.Owns(ctx.URI().PathOriginal()), err, p)
 }
 
 // logProblem logs err if it is an internal error.

@@ -27,6 +27,7 @@ type Server struct {
 	engine    *engine.Engine
 	auth      *authorizer
 	routes    router
+	svix      *svixRoutes
 	sends     *sendreq.Parser
 	resources *resource.Handlers
 	health    *health
@@ -64,6 +65,12 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	s.health = &health{o: &s.o, engine: e, draining: &s.draining}
 	s.sendTooLarge = tooLarge(o.RequestBytes, "--max-request-bytes")
 	s.batchTooLarge = tooLarge(o.BatchBytes, "--max-batch-bytes")
+	var err error
+	if s.svix, err = newSvixRoutes(s); err != nil {
+		s.cancel()
+		return nil, err
+	}
+	s.auth.tokens = s.svix.Tokens
 	s.routes = s.routeTable()
 	s.metrics = newMetrics(s.routes)
 	s.metrics.set.NewGauge("harepost_accepting_sends", s.health.acceptsSends)

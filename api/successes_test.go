@@ -16,6 +16,7 @@ func (r *tour) successes() {
 	r.ask(s, 200, "GET", "/v1/accounts", "", adminToken, "")
 	r.ask(s, 200, "GET", "/v1/accounts/{id}", id, adminToken, "")
 	r.ask(s, 200, "PATCH", "/v1/accounts/{id}", id, adminToken, `{"rate_limit_per_minute":0}`)
+	r.ask(s, 200, "POST", "/v1/svix/token", "", adminToken, "")
 	r.secrets(s, key)
 	r.domains(s, key)
 	r.deliveries(s, key)

@@ -162,6 +162,9 @@ func apiErrors(t *testing.T) []apiError {
 	t.Helper()
 	var found []apiError
 	err := filepath.WalkDir("../api", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Base(path) == "svix" {
+			return fs.SkipDir // errors under /api/v1 have other shapes
+		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}

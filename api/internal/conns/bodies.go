@@ -62,6 +62,7 @@ type Body struct {
 	MaxBytes int              // the limit
 	TooLarge *problem.Problem // the error for a body above the limit; nil selects the default
 	Timeout  time.Duration    // time allowed for reading it; 0 means the server's read timeout
+	Svix     bool             // the path is under /api/v1; fasthttp forgets it if the body fails
 
 	owner    engine.AccountID
 	reserved atomic.Int64 // bytes held in the bodyBudget

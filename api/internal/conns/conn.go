@@ -1,6 +1,7 @@
 package conns
 
 import (
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -84,6 +85,7 @@ func (c *Conn) BeginRequest(probe bool) error {
 
 // FinishRequest updates the budgets after the handler has built resp and before it is written.
 func (c *Conn) FinishRequest(resp *fasthttp.Response) {
+	c.Body.Svix = false
 	c.ReleaseBody()
 	c.countResponse(resp)
 	if !c.keyed.Load() {
@@ -108,6 +110,15 @@ func (c *Conn) SetAccount(a engine.AccountID) {
 
 // HasAccount reports whether SetAccount has been called.
 func (c *Conn) HasAccount() bool { return c.keyed.Load() }
+
+// IsTLS reports whether the connection is encrypted. c may be nil.
+func (c *Conn) IsTLS() bool {
+	if c == nil {
+		return false
+	}
+	_, ok := c.Conn.(*tls.Conn)
+	return ok
+}
 
 // Linger makes Close discard the unread part of the request first.
 func (c *Conn) Linger() { c.linger.Store(true) }

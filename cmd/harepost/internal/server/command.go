@@ -45,6 +45,7 @@ type Cmd struct {
 	policyFlags `embed:"" group:"Deliveries"`
 	logFlags    `embed:"" group:"Shutdown and logging"`
 	eventFlags  `embed:"" group:"Operator events"`
+	svixFlags   `embed:"" group:"Fan-out (Svix API)"`
 
 	clusterFlags `embed:"" group:"Cluster"`
 }

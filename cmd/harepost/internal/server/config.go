@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/engine"
@@ -32,6 +33,9 @@ type Config struct {
 	logger      *slog.Logger
 	events      engine.EventOptions
 	joinToken   string
+	svix        api.SvixOptions
+	fanOut      engine.FanOutOptions
+	portalAllow []netip.Prefix
 }
 
 // Load validates the flags and reads the files that they name. The server will log to logs.
@@ -41,7 +45,13 @@ func (c *Cmd) Load(logs io.Writer) (Config, error) {
 		c.checkListen,
 		c.checkNumbers,
 		c.checkResolver,
-		func() (err error) { cfg.egressAllow, err = parsePrefixes(c.EgressAllow); return err },
+		func() (err error) { cfg.egressAllow, err = parsePrefixes("--egress-allow", c.EgressAllow); return err },
+		func() (err error) {
+			cfg.portalAllow, err = parsePrefixes("--portal-egress-allow", c.PortalEgressAllow)
+			return err
+		},
+		func() (err error) { cfg.svix, err = c.svixOptions(); return err },
+		func() (err error) { cfg.fanOut, err = c.fanOutOptions(); return err },
 		func() (err error) { cfg.egressProxy, err = c.egressProxy(); return err },
 		func() (err error) { cfg.events, err = c.eventOptions(); return err },
 		func() (err error) {
@@ -256,9 +266,9 @@ func (c *Config) privateNames() []string {
 	return nil
 }
 
-// parsePrefixes parses --egress-allow, which takes CIDR ranges and single addresses. A range with
+// parsePrefixes parses a flag that takes CIDR ranges and single addresses. A range with
 // host bits set is rejected as a likely typo.
-func parsePrefixes(texts []string) ([]netip.Prefix, error) {
+func parsePrefixes(flag string, texts []string) ([]netip.Prefix, error) {
 	var prefixes []netip.Prefix
 	for _, text := range texts {
 		text = strings.TrimSpace(text)
@@ -268,10 +278,10 @@ func parsePrefixes(texts []string) ([]netip.Prefix, error) {
 		}
 		prefix, err := netip.ParsePrefix(text)
 		if err != nil {
-			return nil, fmt.Errorf("--egress-allow %q is not a CIDR range like 10.1.0.0/16", text)
+			return nil, fmt.Errorf("%s %q is not a CIDR range like 10.1.0.0/16", flag, text)
 		}
 		if prefix != prefix.Masked() {
-			return nil, fmt.Errorf("--egress-allow %s has bits set beyond /%d: did you mean %s?", text, prefix.Bits(), prefix.Masked())
+			return nil, fmt.Errorf("%s %s has bits set beyond /%d: did you mean %s?", flag, text, prefix.Bits(), prefix.Masked())
 		}
 		prefixes = append(prefixes, prefix)
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -83,6 +84,9 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, name, first.line)
 		}
 		value, err := configValue(whole)
+		if err != nil && (flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN") {
+			err = errors.New("put one pair of quotes around the whole value") // err would show the secret
+		}
 		if err == nil {
 			value = enumValue(flag, value)
 			err = checkConfigValue(flag, value)

@@ -127,6 +127,8 @@ func (srv *Server) transportOptions() transport.Options {
 		RootCAs:     srv.cfg.rootCAs,
 		Resolver:    srv.cfg.DNSResolver,
 
+		PortalEgressAllow: srv.cfg.portalAllow,
+
 		Proxy:         srv.cfg.egressProxy,
 		ProxyResolves: srv.cfg.EgressProxyDNS,
 
@@ -180,6 +182,7 @@ func (srv *Server) engineOptions() engine.Options {
 		MaxDataBytes:      srv.cfg.MaxDataBytes,
 		DrainTimeout:      max(srv.cfg.DrainTimeout-srv.requestDrain()-srv.transferBudget(), minDrain),
 		Events:            srv.cfg.events,
+		FanOut:            srv.cfg.fanOut,
 		AdminToken:        &srv.cfg.AdminToken,
 		Failed:            srv.fail,
 		Logger:            srv.log,
@@ -199,6 +202,7 @@ func (srv *Server) apiOptions() api.Options {
 		Revision:            version.Read().Revision,
 		OpenSignup:          srv.cfg.OpenSignup || srv.cfg.Dev,
 		TrustedAccounts:     srv.cfg.TrustedAccounts,
+		Svix:                srv.cfg.svix,
 		PrivateNames:        srv.cfg.privateNames(),
 		AllowHTTPTargets:    srv.cfg.AllowHTTPTargets,
 		Dev:                 srv.cfg.Dev,

@@ -1,0 +1,112 @@
+package svix
+
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+func appRoutes() []rest.Route {
+	return []rest.Route{
+		{Method: "GET", Path: "/app", Access: rest.Organization, Handler: listApps},
+		{Method: "POST", Path: "/app", Access: rest.Organization, Handler: createApp},
+		{Method: "GET", Path: "/app/{app}", Access: rest.ViewBase, Handler: getApp},
+		{Method: "PUT", Path: "/app/{app}", Access: rest.Organization, Handler: replaceApp, Flags: rest.OwnLookup},
+		{Method: "PATCH", Path: "/app/{app}", Access: rest.Organization, Handler: patchApp, Flags: rest.OwnLookup},
+		{Method: "DELETE", Path: "/app/{app}", Access: rest.Organization, Handler: deleteApp, Flags: rest.OwnLookup},
+		{Method: "PUT", Path: "/import/app/{app}", Access: rest.Organization, Handler: importApp, Flags: rest.OwnLookup},
+	}
+}
+
+func listApps(c *rest.Call) error {
+	cursor := c.Cursor(fanout.AppPrefix, c.Descending(false))
+	if err := c.Err(); err != nil {
+		return err
+	}
+	page, err := c.Engine.Catalog().Apps(c.Context, c.Account, cursor)
+	if err != nil {
+		return err
+	}
+	return rest.WritePage(c, page, func(app *fanout.App) string { return fanout.AppPrefix.Format(app.ID) }, appendApp)
+}
+
+func createApp(c *rest.Call) error {
+	given, getIfExists := c.Body().App(false), c.QueryBool("get_if_exists", false)
+	if err := c.Err(); err != nil {
+		return err
+	}
+	app, created, err := c.Engine.Catalog().CreateApp(c.Context, c.Account, given, getIfExists)
+	if err != nil {
+		return err
+	}
+	c.Reads = !created
+	return c.Write(rest.CreatedOrOK(created), appendApp(nil, &app))
+}
+
+func getApp(c *rest.Call) error { return c.Write(fasthttp.StatusOK, appendApp(nil, c.App)) }
+
+func replaceApp(c *rest.Call) error { return upsertApp(c, c.Body().App(false)) }
+
+// importApp is like replaceApp, but a new application gets the path's id and the given time.
+func importApp(c *rest.Call) error {
+	in := c.Body()
+	given := in.App(false)
+	given.CreatedAt = in.Field("createdAt").Time()
+	if given.ID, _ = fanout.AppPrefix.Parse(c.Params.App); given.ID.IsZero() {
+		return rest.Invalid("must be an application's id: app_ and 27 letters or digits", "path", "app_id")
+	}
+	return upsertApp(c, given)
+}
+
+func upsertApp(c *rest.Call, given fanout.App) error {
+	return updateApp(c, true, func(app *fanout.App) {
+		if app.ID.IsZero() {
+			app.ID, app.CreatedAt = given.ID, given.CreatedAt
+		}
+		app.Name, app.UID, app.Rate, app.Metadata = given.Name, given.UID, given.Rate, given.Metadata
+	})
+}
+
+func patchApp(c *rest.Call) error {
+	in := c.Body()
+	given := in.App(true)
+	return updateApp(c, false, func(app *fanout.App) {
+		rest.Patch(in, &app.Name, given.Name, "name")
+		rest.Patch(in, &app.UID, given.UID, "uid")
+		rest.Patch(in, &app.Rate, given.Rate, "throttleRate", "rateLimit")
+		rest.Patch(in, &app.Metadata, given.Metadata, "metadata")
+	})
+}
+
+// updateApp applies change if the request is valid, and responds with the result.
+func updateApp(c *rest.Call, upsert bool, change func(*fanout.App)) error {
+	if err := c.Err(); err != nil {
+		return err
+	}
+	app, created, err := c.Engine.Catalog().UpdateApp(c.Context, c.Account, c.Params.App, upsert, func(app *fanout.App) error {
+		change(app)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return c.Write(rest.CreatedOrOK(created), appendApp(nil, &app))
+}
+
+func deleteApp(c *rest.Call) error {
+	return c.NoContent(c.Engine.Catalog().DeleteApp(c.Context, c.Account, c.Params.App))
+}
+
+func appendApp(b []byte, app *fanout.App) []byte {
+	b = rest.AppendID(append(b, `{"id":`...), fanout.AppPrefix, app.ID)
+	b = jsonenc.AppendStringOrNull(append(b, `,"uid":`...), app.UID)
+	b = jsonenc.AppendString(append(b, `,"name":`...), app.Name)
+	b = jsonenc.AppendIntOrNull(append(b, `,"throttleRate":`...), app.Rate)
+	b = jsonenc.AppendIntOrNull(append(b, `,"rateLimit":`...), app.Rate)
+	b = rest.AppendMap(append(b, `,"metadata":`...), app.Metadata)
+	b = rest.AppendTime(append(b, `,"createdAt":`...), app.CreatedAt)
+	b = rest.AppendTime(append(b, `,"updatedAt":`...), app.UpdatedAt)
+	return append(b, '}')
+}

@@ -1,0 +1,21 @@
+package svix
+
+import "github.com/valyala/fasthttp"
+
+// AllowOrigins lets any web page read the response. That is safe because requests are authorized by
+// a token that the page must have, never by cookies.
+func AllowOrigins(ctx *fasthttp.RequestCtx) {
+	ctx.Response.Header.Set(fasthttp.HeaderAccessControlAllowOrigin, "*")
+}
+
+// Preflight responds to a browser's OPTIONS request, which carries no token.
+func Preflight(ctx *fasthttp.RequestCtx) {
+	h := &ctx.Response.Header
+	h.Set(fasthttp.HeaderAccessControlAllowMethods, "*")
+	h.Set(fasthttp.HeaderAccessControlMaxAge, "600")
+	h.Set(fasthttp.HeaderVary, fasthttp.HeaderAccessControlRequestHeaders)
+	if names := ctx.Request.Header.Peek(fasthttp.HeaderAccessControlRequestHeaders); len(names) > 0 {
+		h.SetBytesV(fasthttp.HeaderAccessControlAllowHeaders, names)
+	}
+	ctx.SetStatusCode(fasthttp.StatusOK)
+}

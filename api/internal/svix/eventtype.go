@@ -1,0 +1,163 @@
+package svix
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+func eventTypeRoutes() []rest.Route {
+	return []rest.Route{
+		{Method: "GET", Path: "/event-type", Access: rest.ViewBase, Handler: listEventTypes, Flags: rest.LargeResponse},
+		{Method: "POST", Path: "/event-type", Access: rest.Organization, Handler: createEventType},
+		{Method: "GET", Path: "/event-type/{name}", Access: rest.ViewBase, Handler: getEventType},
+		{Method: "PUT", Path: "/event-type/{name}", Access: rest.Organization, Handler: replaceEventType},
+		{Method: "PATCH", Path: "/event-type/{name}", Access: rest.Organization, Handler: patchEventType},
+		{Method: "DELETE", Path: "/event-type/{name}", Access: rest.Organization, Handler: deleteEventType},
+	}
+}
+
+// isVisible reports whether the caller may know of an event type.
+func isVisible(c *rest.Call, t *fanout.EventType) bool {
+	return !c.ByCustomer() || t.FeatureFlag == "" || slices.Contains(c.FeatureFlags, t.FeatureFlag)
+}
+
+func listEventTypes(c *rest.Call) error {
+	cursor, archived, withContent := c.NameCursor(), c.QueryBool("include_archived", false), c.QueryBool("with_content", false)
+	if err := c.Err(); err != nil {
+		return err
+	}
+	page, err := c.Engine.Catalog().EventTypes(c.Context, c.Account, cursor, func(t *fanout.EventType) bool {
+		if !withContent {
+			t.Schemas = nil
+		}
+		return (archived || !t.Archived) && isVisible(c, t)
+	})
+	if err != nil {
+		return err
+	}
+	return rest.WritePage(c, page, func(t *fanout.EventType) string { return t.Name }, appendEventType)
+}
+
+// readEventType reads every field but the name.
+func readEventType(in *rest.Object) fanout.EventType {
+	t := fanout.EventType{
+		Description: in.Field("description").Text(),
+		Archived:    in.Field("archived").Bool(),
+		Deprecated:  in.Field("deprecated").Bool(),
+		FeatureFlag: in.Field("featureFlag").Name(),
+		Schemas:     readSchemas(in.Field("schemas")),
+	}
+	// Newer libraries send a list. Ignoring it would show the type to every customer.
+	if flags := in.Field("featureFlags").Names(0, 1); len(flags) > 0 {
+		t.FeatureFlag = flags[0]
+	}
+	return t
+}
+
+func createEventType(c *rest.Call) error {
+	in := c.Body()
+	given := readEventType(in)
+	given.Name = in.Field("name").Required().Name()
+	in.Field("description").Required()
+	if err := c.Err(); err != nil {
+		return err
+	}
+	t, err := c.Engine.Catalog().CreateEventType(c.Context, c.Account, given)
+	if errors.Is(err, fanout.ErrConflict) {
+		return &rest.Error{Status: fasthttp.StatusConflict, Code: "event_type_exists", Detail: err.Error()}
+	}
+	if err != nil {
+		return err
+	}
+	return c.Write(fasthttp.StatusCreated, appendEventType(nil, &t))
+}
+
+func getEventType(c *rest.Call) error {
+	t, err := c.Engine.Catalog().EventType(c.Context, c.Account, c.Params.Name)
+	if errors.Is(err, fanout.ErrNotFound) || err == nil && !isVisible(c, &t) {
+		return rest.ErrNotFound // the same response, so that a hidden type stays hidden
+	}
+	if err != nil {
+		return err
+	}
+	return c.Write(fasthttp.StatusOK, appendEventType(nil, &t))
+}
+
+func replaceEventType(c *rest.Call) error {
+	if !rest.IsName(c.Params.Name) {
+		return rest.Invalid(rest.NameRule, "path", "event_type_name")
+	}
+	in := c.Body()
+	in.Field("description").Required()
+	given := readEventType(in)
+	return updateEventType(c, true, func(t *fanout.EventType) {
+		given.Name, given.CreatedAt, given.UpdatedAt = c.Params.Name, t.CreatedAt, t.UpdatedAt
+		*t = given
+	})
+}
+
+func patchEventType(c *rest.Call) error {
+	in := c.Body()
+	for _, name := range []string{"description", "archived", "deprecated"} {
+		in.Field(name).NotNull()
+	}
+	given := readEventType(in)
+	return updateEventType(c, false, func(t *fanout.EventType) {
+		rest.Patch(in, &t.Description, given.Description, "description")
+		rest.Patch(in, &t.Archived, given.Archived, "archived")
+		rest.Patch(in, &t.Deprecated, given.Deprecated, "deprecated")
+		rest.Patch(in, &t.FeatureFlag, given.FeatureFlag, "featureFlag", "featureFlags")
+		rest.Patch(in, &t.Schemas, given.Schemas, "schemas")
+	})
+}
+
+// updateEventType applies change if the request is valid, and responds with the result.
+func updateEventType(c *rest.Call, upsert bool, change func(*fanout.EventType)) error {
+	if err := c.Err(); err != nil {
+		return err
+	}
+	t, created, err := c.Engine.Catalog().UpdateEventType(c.Context, c.Account, c.Params.Name, upsert, func(t *fanout.EventType) error {
+		change(t)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return c.Write(rest.CreatedOrOK(created), appendEventType(nil, &t))
+}
+
+func deleteEventType(c *rest.Call) error {
+	expunge := c.QueryBool("expunge", false)
+	if err := c.Err(); err != nil {
+		return err
+	}
+	return c.NoContent(c.Engine.Catalog().DeleteEventType(c.Context, c.Account, c.Params.Name, expunge))
+}
+
+func appendEventType(b []byte, t *fanout.EventType) []byte {
+	schemas := t.Schemas
+	if len(schemas) == 0 {
+		schemas = []byte("null")
+	}
+	var flags []string
+	if t.FeatureFlag != "" {
+		flags = []string{t.FeatureFlag}
+	}
+	b = jsonenc.AppendString(append(b, `{"name":`...), t.Name)
+	b = jsonenc.AppendString(append(b, `,"description":`...), t.Description)
+	b = strconv.AppendBool(append(b, `,"archived":`...), t.Archived)
+	b = strconv.AppendBool(append(b, `,"deprecated":`...), t.Deprecated)
+	b = append(append(b, `,"schemas":`...), schemas...)
+	b = jsonenc.AppendStringOrNull(append(b, `,"featureFlag":`...), t.FeatureFlag)
+	b = rest.AppendStringsOrNull(append(b, `,"featureFlags":`...), flags)
+	b = rest.AppendTime(append(b, `,"createdAt":`...), t.CreatedAt)
+	b = rest.AppendTime(append(b, `,"updatedAt":`...), t.UpdatedAt)
+	return append(b, '}')
+}

@@ -1,0 +1,32 @@
+package svix
+
+import (
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+)
+
+func (a *API) serverRoutes() []rest.Route {
+	return []rest.Route{
+		{Method: "GET", Path: "/health", Access: rest.Public, Handler: a.health},
+		{Method: "GET", Path: "/health/ping", Access: rest.Public, Handler: noContent},
+		// In Svix's server this requeues tasks that its queue gave up on. The log has no such tasks.
+		{Method: "POST", Path: "/admin/redrive-dlq", Access: rest.Organization, Handler: noContent, Flags: rest.OwnIdempotency},
+	}
+}
+
+func noContent(c *rest.Call) error { return c.NoContent(nil) }
+
+// health reports the node's readiness for each of the three parts that clients expect. A failure
+// also has the fields of an error, which some libraries require.
+func (a *API) health(c *rest.Call) error {
+	const report = `{"database":{"status":%[1]q},"queue":{"status":%[1]q},"cache":{"status":%[1]q}%s}`
+	if err := a.ready(); err != nil {
+		fields := jsonenc.AppendString([]byte(`,"code":"server_error","detail":`), err.Error())
+		return c.Write(fasthttp.StatusInternalServerError, fmt.Appendf(nil, report, "error", fields))
+	}
+	return c.Write(fasthttp.StatusOK, fmt.Appendf(nil, report, "ok", ""))
+}

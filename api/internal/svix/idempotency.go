@@ -1,0 +1,80 @@
+package svix
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"sync"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+)
+
+// idempotencyHash identifies a POST by its key, token, path and query. It returns nil for other
+// requests, and without a key.
+func idempotencyHash(ctx *fasthttp.RequestCtx, token []byte) *[16]byte {
+	key := ctx.Request.Header.Peek("Idempotency-Key")
+	if len(key) == 0 || !ctx.IsPost() {
+		return nil
+	}
+	path, _ := trimBase(ctx.URI().PathOriginal())
+	b := make([]byte, 0, 512)
+	for _, part := range [...][]byte{key, token, path, ctx.URI().QueryString()} {
+		b = append(binary.AppendUvarint(b, uint64(len(part))), part...)
+	}
+	sum := sha256.Sum256(b)
+	return new([16]byte(sum[:16]))
+}
+
+// A replayer stores successful responses and returns them for repeated requests.
+//
+// A response is stored after the handler's own command, so a crash between the two lets a repeated
+// request run again. Messages do not have that gap: the engine stores their key with them.
+type replayer struct {
+	running sync.Map // from the hash of each running request to a channel that is closed at its end
+}
+
+// statusBytes is the size of the status that precedes the body of a stored response.
+const statusBytes = 2
+
+// once calls handle unless a request with the same hash has succeeded.
+func (r *replayer) once(c *rest.Call, handle func() error) error {
+	hash, catalog := *c.Idempotency, c.Engine.Catalog()
+	unlock, err := r.lock(c.Context, hash)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	stored, found, err := catalog.Response(c.Context, c.Account, hash)
+	if err != nil {
+		return err
+	}
+	if found && len(stored) >= statusBytes {
+		c.Reads = true
+		return c.Write(int(binary.BigEndian.Uint16(stored)), stored[statusBytes:])
+	}
+	if err := handle(); err != nil {
+		return err
+	}
+	stored = binary.BigEndian.AppendUint16(nil, uint16(c.HTTP.Response.StatusCode()))
+	// The request has taken effect. Reporting a failure here would make the client repeat it.
+	_ = catalog.SaveResponse(c.Context, c.Account, hash, append(stored, c.HTTP.Response.Body()...))
+	return nil
+}
+
+// lock waits until no other request with the hash is running.
+func (r *replayer) lock(ctx context.Context, hash [16]byte) (unlock func(), err error) {
+	done := make(chan struct{})
+	for {
+		other, taken := r.running.LoadOrStore(hash, done)
+		if !taken {
+			return func() { r.running.Delete(hash); close(done) }, nil
+		}
+		select {
+		case <-other.(chan struct{}):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package svix
+
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/internal/svixtoken"
+)
+
+// CreateOrgToken handles POST /v1/svix/token, which follows the conventions of /v1.
+func (t *Tokens) CreateOrgToken(c *resource.Call) error {
+	fields := map[string]string{}
+	warnings, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), t.cfg.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
+		field := string(name)
+		if field != "org_id" && field != "account_id" {
+			return d.SkipUnknown(name)
+		}
+		value, given, err := d.ReadString(field)
+		if given {
+			fields[field] = string(value)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	org, err := t.requestedOrg(fields)
+	if err != nil {
+		return err
+	}
+	now := t.cfg.Engine.Now()
+	token, err := t.sign(svixtoken.OrgClaims(org, now), now)
+	if err != nil {
+		return err
+	}
+	b := jsonenc.AppendString([]byte(`{"token":`), token)
+	b = rest.AppendID(append(b, `,"org_id":`...), fanout.OrgPrefix, org)
+	c.Reads = true
+	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(warnings.AppendWarnings(b), '}', '\n'))
+	return nil
+}
+
+func (t *Tokens) requestedOrg(fields map[string]string) (fanout.ID, error) {
+	if len(fields) > 1 {
+		return fanout.ID{}, problem.Invalid("org_id", "given together with account_id", "left out, because the account has an organization")
+	}
+	if text, given := fields["org_id"]; given {
+		org, ok := fanout.OrgPrefix.Parse(text)
+		if !ok {
+			return org, problem.Invalid("org_id", problem.Quote([]byte(text)), "an id such as "+fanout.OrgPrefix.Format(fanout.DefaultOrg))
+		}
+		return org, nil
+	}
+	text, given := fields["account_id"]
+	if !given {
+		return fanout.DefaultOrg, nil
+	}
+	a, err := engine.ParseAccountID(text)
+	if err != nil || a == engine.OperatorAccount {
+		return fanout.ID{}, problem.Invalid("account_id", problem.Quote([]byte(text)), "an id such as acc_..., other than the operator's")
+	}
+	if _, err := t.cfg.Engine.Account(t.cfg.Context, a); err != nil {
+		return fanout.ID{}, err
+	}
+	return t.cfg.Engine.Catalog().OrgOf(t.cfg.Context, a)
+}

@@ -1,0 +1,126 @@
+package svix
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/internal/svixtoken"
+)
+
+const (
+	// appTokenLifetime applies without "expiry". It is that of Svix's open source server.
+	appTokenLifetime = 28 * 24 * time.Hour
+	minExpirySeconds = 3600
+	maxExpirySeconds = 7 * 24 * 3600
+
+	// maxFlagsBytes keeps a token small enough for a request's headers.
+	maxFlagsBytes = 3072
+)
+
+func (t *Tokens) portalRoutes() []rest.Route {
+	return []rest.Route{
+		{Method: "POST", Path: "/auth/app-portal-access/{app}", Access: rest.Organization, Handler: t.portalAccess, Flags: rest.OwnLookup},
+		{Method: "POST", Path: "/auth/dashboard-access/{app}", Access: rest.Organization, Handler: t.portalAccess, Flags: rest.OwnLookup},
+		{Method: "POST", Path: "/auth/app/{app}/expire-all", Access: rest.Organization, Handler: expireAll, Flags: rest.OwnLookup},
+		{Method: "POST", Path: "/auth/logout", Access: rest.ViewBase, Handler: logout},
+	}
+}
+
+// portalAccess issues an application's token.
+func (t *Tokens) portalAccess(c *rest.Call) error {
+	in := c.OptionalBody()
+	claims, given := readClaims(in, c.Now), in.Field("application").App()
+	if err := c.Err(); err != nil {
+		return err
+	}
+	app, err := c.EnsureApp(given)
+	if err != nil {
+		return err
+	}
+	claims.App, claims.Generation = app.ID, app.TokenGeneration
+	if claims.Org, err = c.Engine.Catalog().OrgOf(c.Context, c.Account); err != nil {
+		return err
+	}
+	token, err := t.sign(claims, c.Now)
+	if err != nil {
+		return err
+	}
+	c.Reads = true
+	b := jsonenc.AppendString([]byte(`{"url":`), baseURL(c.HTTP)+"/console/portal#key="+token)
+	b = jsonenc.AppendString(append(b, `,"token":`...), token)
+	return c.Write(fasthttp.StatusOK, append(b, '}'))
+}
+
+// readClaims reads the fields that limit a token.
+func readClaims(in *rest.Object, now time.Time) svixtoken.Claims {
+	claims := svixtoken.Claims{ExpiresAt: now.Add(appTokenLifetime), Capabilities: readCapabilities(in)}
+	if seconds := in.Field("expiry").Int(minExpirySeconds, maxExpirySeconds); seconds > 0 {
+		claims.ExpiresAt = now.Add(time.Duration(seconds) * time.Second)
+	}
+	flags := in.Field("featureFlags")
+	claims.FeatureFlags = flags.Names(0, maxFlagsBytes)
+	if len(rest.AppendStringsOrNull(nil, claims.FeatureFlags)) > maxFlagsBytes {
+		flags.Fail("must have at most 3072 bytes as JSON, so that the token fits into a header")
+	}
+	return claims
+}
+
+// readCapabilities returns the capabilities that both "capabilities" and "readOnly" allow, or nil
+// for all. ViewBase is always included.
+func readCapabilities(in *rest.Object) []string {
+	field, readOnly := in.Field("capabilities"), in.Field("readOnly").Bool()
+	if !field.Given() && !readOnly {
+		return nil
+	}
+	names := []string{"ViewBase"}
+	for _, name := range field.Names(0, 2*len(rest.Capabilities)) {
+		access, known := rest.Capabilities[name]
+		if !known {
+			field.Fail("must contain only " + strings.Join(slices.Sorted(maps.Keys(rest.Capabilities)), ", "))
+		}
+		if access != rest.ViewBase && (!readOnly || access == rest.ViewEndpointSecret) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// expireAll revokes every token of an application immediately. Single tokens are not stored, so it
+// cannot spare any for the fields "sessionIds" and "expiry".
+func expireAll(c *rest.Call) error {
+	c.OptionalBody()
+	if err := c.Err(); err != nil {
+		return err
+	}
+	_, _, err := c.Engine.Catalog().UpdateApp(c.Context, c.Account, c.Params.App, false, func(app *fanout.App) error {
+		app.TokenGeneration++
+		return nil
+	})
+	return c.NoContent(err)
+}
+
+func logout(*rest.Call) error {
+	return &rest.Error{
+		Status: fasthttp.StatusNotImplemented,
+		Detail: "a single token cannot be revoked; POST /api/v1/auth/app/{app}/expire-all revokes all tokens of an application",
+	}
+}
+
+// HeaderScheme has the scheme that the client used. A reverse proxy or the first node sets it.
+const HeaderScheme = "X-Forwarded-Proto"
+
+// baseURL returns the server's URL as the client wrote it. The headers need no trust, because the
+// result goes back only to that client.
+func baseURL(ctx *fasthttp.RequestCtx) string {
+	if strings.HasPrefix(string(ctx.Request.Header.Peek(HeaderScheme)), "https") {
+		return "https://" + string(ctx.Host())
+	}
+	return "http://" + string(ctx.Host())
+}

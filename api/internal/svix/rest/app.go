@@ -1,0 +1,53 @@
+package rest
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// App reads the fields of an application. The name is required unless the object is a patch.
+func (o *Object) App(patch bool) fanout.App {
+	name := o.Field("name")
+	if patch {
+		name.NotNull()
+	} else {
+		name.Required()
+	}
+	if string(name.Raw) == `""` {
+		name.Fail("must not be empty")
+	}
+	return fanout.App{
+		Name:     name.Text(),
+		UID:      o.Field("uid").UID(fanout.AppPrefix),
+		Rate:     o.Field("throttleRate", "rateLimit").Rate(),
+		Metadata: o.Field("metadata").Metadata(),
+	}
+}
+
+// App reads a nested application, or returns nil.
+func (f Field) App() *fanout.App {
+	if f.RawObject() == nil {
+		return nil
+	}
+	return new(f.Object().App(false))
+}
+
+// EnsureApp returns the application of the path. If the path has an unknown uid, it creates the
+// application from the request's field "application", which may be nil.
+func (c *Call) EnsureApp(given *fanout.App) (fanout.App, error) {
+	app, err := c.Engine.Catalog().App(c.Context, c.Account, c.Params.App)
+	if given == nil || !errors.Is(err, fanout.ErrNotFound) || strings.HasPrefix(c.Params.App, string(fanout.AppPrefix)) {
+		return app, err
+	}
+	if given.UID != c.Params.App {
+		kind := "application_uid_mismatch"
+		if given.UID == "" {
+			kind = "application_uid_missing"
+		}
+		return app, invalidAs(kind, "must equal the uid in the path", "body", "application", "uid")
+	}
+	app, _, err = c.Engine.Catalog().CreateApp(c.Context, c.Account, *given, true)
+	return app, err
+}

@@ -1,0 +1,135 @@
+package rest
+
+import (
+	"cmp"
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// An Error is an error response. A 422 has Violations; any other status has a Code and a Detail.
+type Error struct {
+	Status     int
+	Code       string // empty: the usual code of the status
+	Detail     string
+	Violations []Violation
+}
+
+// A Violation describes one invalid value.
+type Violation struct {
+	Location []string // "body", "query" or "path", then the path of the field
+	Message  string
+	Type     string
+}
+
+const valueError = "value_error"
+
+// Errors that need no further detail.
+var (
+	ErrInvalidToken = &Error{Status: fasthttp.StatusUnauthorized, Detail: "Invalid token"}
+	ErrForbidden    = &Error{Status: fasthttp.StatusForbidden, Detail: "this application's token does not permit the request"}
+	ErrNotFound     = &Error{Status: fasthttp.StatusNotFound, Detail: "Entity not found"}
+)
+
+var codeOfStatus = map[int]string{
+	fasthttp.StatusUnauthorized:          "authentication_failed",
+	fasthttp.StatusForbidden:             "insufficient access",
+	fasthttp.StatusNotFound:              "not_found",
+	fasthttp.StatusMethodNotAllowed:      "method_not_allowed",
+	fasthttp.StatusConflict:              "conflict",
+	fasthttp.StatusRequestEntityTooLarge: "payload_too_large",
+	fasthttp.StatusTooManyRequests:       "rate_limited",
+	fasthttp.StatusInternalServerError:   "server_error",
+	fasthttp.StatusNotImplemented:        "not_implemented",
+	fasthttp.StatusServiceUnavailable:    "unavailable",
+	fasthttp.StatusInsufficientStorage:   "storage_full",
+}
+
+func (e *Error) Error() string {
+	if len(e.Violations) > 0 {
+		return strings.Join(e.Violations[0].Location, ".") + ": " + e.Violations[0].Message
+	}
+	return e.Detail
+}
+
+// Unwrap returns the error as a problem, from which the server learns its status.
+func (e *Error) Unwrap() error { return &problem.Problem{Status: e.Status, Message: e.Error()} }
+
+// BadRequest returns a 400. An empty code means "generic_error".
+func BadRequest(code, detail string) *Error {
+	return &Error{Status: fasthttp.StatusBadRequest, Code: code, Detail: detail}
+}
+
+// Invalid returns a 422 for the value at a location such as "body", "url".
+func Invalid(message string, location ...string) *Error {
+	return invalidAs(valueError, message, location...)
+}
+
+func invalidAs(kind, message string, location ...string) *Error {
+	return &Error{Status: fasthttp.StatusUnprocessableEntity, Violations: []Violation{{location, message, kind}}}
+}
+
+// Translate converts the engine's errors that have a form of their own under /api/v1. It returns
+// any other error unchanged.
+func Translate(err error) error {
+	if field, ok := errors.AsType[*fanout.FieldError](err); ok {
+		return Invalid(field.Reason, "body", field.Field)
+	}
+	if upgrade, ok := errors.AsType[*engine.UpgradeError](err); ok {
+		// Not 409 as under /v1: these clients read 409 as "exists already", and would drop the request.
+		return &Error{Status: fasthttp.StatusServiceUnavailable, Code: "upgrade_required", Detail: upgrade.Error()}
+	}
+	switch {
+	case errors.Is(err, fanout.ErrNotFound):
+		return &Error{Status: fasthttp.StatusNotFound, Detail: problem.Clip([]byte(err.Error()))}
+	case errors.Is(err, fanout.ErrConflict):
+		return &Error{Status: fasthttp.StatusConflict, Detail: err.Error()}
+	case errors.Is(err, fanout.ErrLimit), errors.Is(err, engine.ErrTooMany):
+		return BadRequest("limit_reached", err.Error())
+	case errors.Is(err, fanout.ErrPayloadGone):
+		return BadRequest("missing_payload", err.Error())
+	case errors.Is(err, engine.ErrUnauthorized):
+		return ErrInvalidToken
+	}
+	return err
+}
+
+// WriteError writes err if it is an Error. Otherwise it writes p, the server's general response to
+// err, in the shape of an Error.
+func WriteError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
+	e, ok := errors.AsType[*Error](err)
+	if !ok {
+		e = &Error{Status: p.Status, Detail: p.Error()}
+	}
+	if p.RetryAfter > 0 {
+		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(p.RetrySeconds(), 10))
+	}
+	if e.Status == fasthttp.StatusUnauthorized {
+		ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="harepost"`)
+	}
+	jsonenc.Write(ctx, e.Status, e.encode())
+}
+
+func (e *Error) encode() []byte {
+	if e.Status != fasthttp.StatusUnprocessableEntity {
+		b := jsonenc.AppendString([]byte(`{"code":`), cmp.Or(e.Code, codeOfStatus[e.Status], "generic_error"))
+		return append(jsonenc.AppendString(append(b, `,"detail":`...), e.Detail), '}')
+	}
+	b := []byte(`{"detail":[`)
+	for i, v := range e.Violations {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = AppendStringsOrNull(append(b, `{"loc":`...), v.Location)
+		b = jsonenc.AppendString(append(b, `,"msg":`...), v.Message)
+		b = append(jsonenc.AppendString(append(b, `,"type":`...), v.Type), '}')
+	}
+	return append(b, ']', '}')
+}

@@ -1,0 +1,208 @@
+package rest
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+const (
+	maxNameChars     = 256
+	maxTextBytes     = 64 << 10
+	maxMetadataBytes = 4096
+
+	// NameRule is the message for a text that IsName rejects.
+	NameRule = "must be 1 to 256 letters, digits, '-', '_' or '.'"
+	timeRule = "must be an RFC 3339 time such as 2026-01-31T12:00:00Z"
+)
+
+// A Field is one value of a request. Its readers return the zero value if it is absent or null.
+// They record an invalid value for Call.Err.
+type Field struct {
+	Raw    []byte // valid JSON as it was sent, or nil; aliases the request
+	parent *Object
+	name   string
+}
+
+// Present reports whether the request has the field, even as null.
+func (f Field) Present() bool { return f.Raw != nil }
+
+// Given reports whether the field has a value other than null.
+func (f Field) Given() bool { return f.Raw != nil && f.Raw[0] != 'n' }
+
+func (f Field) location() []string {
+	return append(slices.Clip(f.parent.location), problem.Clip([]byte(f.name)))
+}
+
+// Fail records that the field is invalid. The message continues its name: "must be ...".
+func (f Field) Fail(message string) { f.parent.call.addViolation(valueError, message, f.location()...) }
+
+// Required records an error if the field is absent or null.
+func (f Field) Required() Field {
+	if !f.Given() {
+		f.parent.call.addViolation("value_error.missing", "is required", f.location()...)
+	}
+	return f
+}
+
+// NotNull records an error if the field is null. It is for values that a patch cannot clear.
+func (f Field) NotNull() Field {
+	if f.Present() && !f.Given() {
+		f.Fail("must not be null")
+	}
+	return f
+}
+
+// is reports whether the value starts with first, and records an error if it has another type.
+func (f Field) is(first byte, kind string) bool {
+	if !f.Given() {
+		return false
+	}
+	if f.Raw[0] != first {
+		f.Fail("must be " + kind)
+	}
+	return f.Raw[0] == first
+}
+
+// AnyText reads a string without further rules.
+func (f Field) AnyText() string {
+	text, _ := f.text()
+	return text
+}
+
+func (f Field) text() (string, bool) {
+	if !f.is('"', "a string") {
+		return "", false
+	}
+	return string(jsondec.Unquote(f.Raw)), true
+}
+
+// Text reads a string for people, such as a description.
+func (f Field) Text() string {
+	text := f.AnyText()
+	if len(text) > maxTextBytes {
+		f.Fail(fmt.Sprintf("has %d bytes; the limit is %d", len(text), maxTextBytes))
+	} else if strings.ContainsFunc(text, func(r rune) bool { return r <= 8 }) {
+		f.Fail("must not contain the control characters U+0000 to U+0008")
+	}
+	return text
+}
+
+// IsName reports whether text is valid as a uid, event type, channel or feature flag.
+func IsName(text string) bool {
+	return text != "" && len(text) <= maxNameChars && !strings.ContainsFunc(text, func(r rune) bool {
+		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' || r == '_' || r == '.')
+	})
+}
+
+// Name reads a string that satisfies IsName.
+func (f Field) Name() string {
+	text, ok := f.text()
+	if ok && !IsName(text) {
+		f.Fail(NameRule)
+	}
+	return text
+}
+
+// UID reads a name that cannot be mistaken for an id with the given prefix.
+func (f Field) UID(p fanout.Prefix) string {
+	uid := f.Name()
+	if strings.HasPrefix(uid, string(p)) {
+		f.Fail("must not start with " + string(p) + ", which marks an id")
+	}
+	return uid
+}
+
+// Names reads a list of names, and drops repeated ones.
+func (f Field) Names(minItems, maxItems int) []string {
+	if !f.is('[', "a list") {
+		return nil
+	}
+	maxItems = min(maxItems, maxMembers)
+	list := &Object{call: f.parent.call, location: f.location()}
+	d := jsondec.Tokens(f.Raw)
+	d.ReadToken() // the bracket
+	var names []string
+	seen, count := map[string]bool{}, 0
+	for ; count <= maxItems && d.PeekKind() != ']'; count++ {
+		raw, _ := d.ReadValue() // Raw is valid
+		item := Field{Raw: raw, parent: list, name: "[" + strconv.Itoa(count) + "]"}
+		if name := item.Required().Name(); !seen[name] {
+			seen[name], names = true, append(names, name)
+		}
+	}
+	if count < minItems || count > maxItems {
+		f.Fail(fmt.Sprintf("must have %d to %d items, or be null", minItems, maxItems))
+	}
+	return names
+}
+
+// Int reads an integer within inclusive bounds.
+func (f Field) Int(low, high int) int {
+	if !f.Given() {
+		return 0
+	}
+	n, err := strconv.Atoi(string(f.Raw))
+	if err != nil || n < low || n > high {
+		f.Fail(fmt.Sprintf("must be an integer from %d to %d", low, high))
+		return 0
+	}
+	return n
+}
+
+// Rate reads a number of messages per second.
+func (f Field) Rate() int { return f.Int(1, math.MaxUint16) }
+
+// Bool reads a boolean.
+func (f Field) Bool() bool { return string(f.Raw) != "false" && f.is('t', "true or false") }
+
+// Time reads an RFC 3339 time.
+func (f Field) Time() time.Time {
+	text, given := f.text()
+	if !given {
+		return time.Time{}
+	}
+	t, ok := jsondec.ParseTime(text)
+	if !ok {
+		f.Fail(timeRule)
+	}
+	return t
+}
+
+// RawObject returns the unchanged bytes of an object. They alias the request.
+func (f Field) RawObject() []byte {
+	if !f.is('{', "an object") {
+		return nil
+	}
+	return f.Raw
+}
+
+// Object reads a nested object. The result is never nil.
+func (f Field) Object() *Object {
+	if f.RawObject() == nil {
+		return &Object{call: f.parent.call, location: f.location()}
+	}
+	return f.parent.call.parseObject(f.Raw, f.location())
+}
+
+// Metadata reads an object of strings.
+func (f Field) Metadata() map[string]string {
+	if !f.Given() {
+		return nil
+	}
+	m := map[string]string{}
+	for name, value := range f.Object().All() {
+		m[name] = value.NotNull().AnyText()
+	}
+	if n := len(AppendMap(nil, m)); n > maxMetadataBytes {
+		f.Fail(fmt.Sprintf("has %d bytes as JSON; the limit is %d", n, maxMetadataBytes))
+	}
+	return m
+}

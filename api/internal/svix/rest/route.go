@@ -1,0 +1,73 @@
+package rest
+
+import (
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A Handler writes the response to a call, or returns an error to respond with.
+type Handler func(*Call) error
+
+// A Route is one operation of the API.
+type Route struct {
+	Method  string
+	Path    string // below /api/v1, with the parameters that Params names
+	Access  Access // all that the token needs
+	Handler Handler
+	Flags   Flags
+}
+
+// Flags change how a route's handler is called.
+type Flags uint8
+
+const (
+	// OwnLookup leaves it to the handler to find {app}. It needs the access Organization.
+	OwnLookup Flags = 1 << iota
+	// OwnIdempotency leaves Call.Idempotency to the handler, so the response is not stored.
+	OwnIdempotency
+	// LargeResponse marks a GET whose response may contain payloads or responses of endpoints.
+	LargeResponse
+)
+
+// Access is a set of permissions.
+type Access uint8
+
+// The permissions. All but Organization are capabilities that an application's token can have.
+const (
+	ViewBase Access = 1 << iota
+	ViewEndpointSecret
+	ManageEndpointSecret
+	ManageEndpoint
+	ManageTransformations
+	CreateAttempts
+	Organization
+
+	AllCapabilities        = Organization - 1
+	Public          Access = 0 // needs no token
+)
+
+// Capabilities maps the names in tokens and requests to permissions.
+var Capabilities = map[string]Access{
+	"ViewBase":              ViewBase,
+	"ViewEndpointSecret":    ViewEndpointSecret,
+	"ManageEndpointSecret":  ManageEndpointSecret,
+	"ManageEndpoint":        ManageEndpoint,
+	"ManageTransformations": ManageTransformations,
+	"CreateAttempts":        CreateAttempts,
+}
+
+// A Grant describes an authenticated caller.
+type Grant struct {
+	Account engine.AccountID
+	Access  Access
+
+	// These are set for an application's token.
+	OwnApp       *fanout.App // read-only
+	FeatureFlags []string
+}
+
+// May reports whether the caller has all of the permissions.
+func (g *Grant) May(a Access) bool { return g.Access&a == a }
+
+// ByCustomer reports whether the caller has an application's token.
+func (g *Grant) ByCustomer() bool { return !g.May(Organization) }

@@ -1,0 +1,196 @@
+package svix
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/internal/svixtoken"
+)
+
+// cachedTokens is the number of verified tokens that are remembered.
+const cachedTokens = 4096
+
+var errSecretAsToken = &rest.Error{
+	Status: fasthttp.StatusUnauthorized,
+	Detail: "the JWT signing secret is not a token: create a token with `harepost svix token`",
+}
+
+// Tokens issues JWTs, and authenticates JWTs and API keys.
+//
+// A configured key that can sign is the only key, so replacing it revokes every token. Otherwise
+// the server signs with its own secret, and accepts that as well as a configured public key.
+type Tokens struct {
+	cfg      *Config
+	verified *lru.Cache[[sha256.Size]byte, *verifiedToken]
+}
+
+// A verifiedToken has a valid signature. Its expiry and revocation are checked on each use.
+type verifiedToken struct {
+	svixtoken.Claims
+	account atomic.Uint64 // the organization's account when it was last looked up, or 0
+}
+
+func newTokens(cfg *Config) *Tokens {
+	verified, _ := lru.New[[sha256.Size]byte, *verifiedToken](cachedTokens) // fails only for a size below 1
+	return &Tokens{cfg: cfg, verified: verified}
+}
+
+func (t *Tokens) usesOwnSecret() bool { return t.cfg.Key == nil || !t.cfg.Key.CanSign() }
+
+// sign returns a token. It creates the server's own secret if that is needed.
+func (t *Tokens) sign(claims svixtoken.Claims, now time.Time) (string, error) {
+	key := t.cfg.Key
+	if t.usesOwnSecret() {
+		secret, err := t.cfg.Engine.Catalog().TokenSecret(t.cfg.Context)
+		if err != nil {
+			return "", err
+		}
+		if key, err = svixtoken.NewKey("", secret); err != nil {
+			return "", err
+		}
+	}
+	return key.Sign(claims, now)
+}
+
+// verify checks a JWT's signature and times. It writes nothing to the log.
+func (t *Tokens) verify(token []byte, now time.Time) (*verifiedToken, error) {
+	hash := sha256.Sum256(token)
+	if v, ok := t.verified.Get(hash); ok && !v.Expired(now) {
+		return v, nil
+	}
+	claims, err := t.checkSignature(string(token), now)
+	switch {
+	case errors.Is(err, svixtoken.ErrInvalid):
+		return nil, t.refusal(token)
+	case errors.Is(err, svixtoken.ErrNoSubject):
+		return nil, &rest.Error{Status: fasthttp.StatusUnauthorized, Detail: err.Error()}
+	case errors.Is(err, svixtoken.ErrOrgClaim):
+		return nil, rest.BadRequest("bad_token", err.Error())
+	case errors.Is(err, svixtoken.ErrAppClaims):
+		return nil, rest.BadRequest("bad token", err.Error()) // Svix's server spells the two codes differently
+	case err != nil:
+		return nil, err
+	}
+	v := &verifiedToken{Claims: claims}
+	t.verified.Add(hash, v)
+	return v, nil
+}
+
+func (t *Tokens) checkSignature(token string, now time.Time) (svixtoken.Claims, error) {
+	if t.cfg.Key != nil {
+		if claims, err := t.cfg.Key.Verify(token, now); !errors.Is(err, svixtoken.ErrInvalid) || !t.usesOwnSecret() {
+			return claims, err
+		}
+	}
+	secret, err := t.cfg.Engine.Catalog().StoredTokenSecret(t.cfg.Context)
+	if errors.Is(err, fanout.ErrNotFound) {
+		err = svixtoken.ErrInvalid
+	}
+	if err != nil {
+		return svixtoken.Claims{}, err
+	}
+	key, err := svixtoken.NewKey("", secret)
+	if err != nil {
+		return svixtoken.Claims{}, err
+	}
+	return key.Verify(token, now)
+}
+
+// refusal returns the error for a text that is neither a valid JWT nor an API key.
+func (t *Tokens) refusal(token []byte) error {
+	if t.cfg.Key != nil && t.cfg.Key.IsSecret(token) {
+		return errSecretAsToken
+	}
+	return rest.ErrInvalidToken
+}
+
+// authenticate returns either a verified JWT or the account of an API key. It refuses the
+// operator's account, whose tokens would survive a change of the admin token.
+func (t *Tokens) authenticate(token []byte, now time.Time) (v *verifiedToken, a engine.AccountID, err error) {
+	if bytes.Count(token, []byte(".")) == 2 {
+		v, err = t.verify(token, now)
+	} else if a, err = t.cfg.Engine.Authenticate(token); err != nil || a == engine.OperatorAccount {
+		a, err = 0, t.refusal(token)
+	}
+	return v, a, err
+}
+
+// accountOf returns the account of a token's organization, or fanout.ErrNotFound.
+func (t *Tokens) accountOf(v *verifiedToken, create bool) (engine.AccountID, error) {
+	a := engine.AccountID(v.account.Load())
+	if _, err := t.cfg.Engine.Account(t.cfg.Context, a); err == nil {
+		return a, nil
+	}
+	a, err := t.cfg.Engine.Catalog().AccountOfOrg(t.cfg.Context, v.Org, create)
+	if err != nil {
+		return 0, err
+	}
+	v.account.Store(uint64(a))
+	return a, nil
+}
+
+// grant returns the permissions of a token. An organization's token creates its account if needed.
+func (t *Tokens) grant(token []byte, now time.Time) (rest.Grant, error) {
+	v, a, err := t.authenticate(token, now)
+	if v != nil && !v.App.IsZero() {
+		return t.customerGrant(v)
+	}
+	if v != nil {
+		a, err = t.accountOf(v, true)
+	}
+	if err != nil {
+		return rest.Grant{}, err
+	}
+	return rest.Grant{Account: a, Access: rest.Organization | rest.AllCapabilities}, nil
+}
+
+// customerGrant returns the permissions of an application's token. If the application does not
+// exist, the grant has neither an account nor an application.
+func (t *Tokens) customerGrant(v *verifiedToken) (rest.Grant, error) {
+	g := rest.Grant{FeatureFlags: v.FeatureFlags}
+	if v.Capabilities == nil {
+		g.Access = rest.AllCapabilities
+	}
+	for _, name := range v.Capabilities {
+		g.Access |= rest.Capabilities[name]
+	}
+	var app fanout.App
+	a, err := t.accountOf(v, false)
+	if err == nil {
+		app, err = t.cfg.Engine.Catalog().App(t.cfg.Context, a, fanout.AppPrefix.Format(v.App))
+	}
+	switch {
+	case errors.Is(err, fanout.ErrNotFound):
+		return g, nil
+	case err != nil:
+		return rest.Grant{}, err
+	case app.TokenGeneration != v.Generation:
+		return rest.Grant{}, rest.ErrInvalidToken
+	}
+	g.Account, g.OwnApp = a, &app
+	return g, nil
+}
+
+// Identify returns the account that pays for a token's memory and connections. It authorizes
+// nothing and writes nothing. The account is 0 for an organization that has none yet.
+func (t *Tokens) Identify(token []byte) (a engine.AccountID, byCustomer bool, err error) {
+	v, a, err := t.authenticate(token, t.cfg.Engine.Now())
+	if v == nil {
+		return a, false, err
+	}
+	if !v.App.IsZero() {
+		g, err := t.customerGrant(v)
+		return g.Account, true, err
+	}
+	a, _ = t.accountOf(v, false) // the request itself reports a failure
+	return a, false, nil
+}

@@ -1,0 +1,237 @@
+package api
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/engine"
+)
+
+const jwtSecret = "test value"
+
+// startSvix starts a server with the application "shop", and returns its account's API key.
+func startSvix(t testing.TB, change func(*engine.Options)) (*testServer, string) {
+	s := startServer(t, Options{Dev: true, Svix: SvixOptions{JWTSecret: jwtSecret}}, change)
+	key := s.account()
+	s.do("POST", "/api/v1/app", key, `{"name":"Shop","uid":"shop"}`).want(201)
+	return s, key
+}
+
+// portalToken returns an application's token.
+func (s *testServer) portalToken(key, app, body string) string {
+	s.t.Helper()
+	return s.do("POST", "/api/v1/auth/app-portal-access/"+app, key, body).want(200)["token"].(string)
+}
+
+// checkSvixResponse checks the rules that hold for every response under /api/v1.
+func checkSvixResponse(t testing.TB, method, path string, resp *http.Response, body []byte) {
+	t.Helper()
+	if resp.Header.Get("Access-Control-Allow-Origin") != "*" {
+		t.Errorf("%s %s: %d without a CORS header", method, path, resp.StatusCode)
+	}
+	if method != "HEAD" && method != "OPTIONS" && !hasSvixShape(resp.StatusCode, body) {
+		t.Errorf("%s %s: client libraries cannot parse %d %s", method, path, resp.StatusCode, body)
+	}
+}
+
+func hasSvixShape(status int, body []byte) bool {
+	var plain struct{ Code, Detail string }
+	var list struct {
+		Detail []struct {
+			Loc       []string
+			Msg, Type string
+		}
+	}
+	switch {
+	case status == 204:
+		return len(body) == 0
+	case status < 400:
+		return json.Valid(body)
+	case status == 422:
+		return json.Unmarshal(body, &list) == nil && len(list.Detail) > 0 && len(list.Detail[0].Loc) > 0 && list.Detail[0].Type != ""
+	}
+	return json.Unmarshal(body, &plain) == nil && plain.Code != "" && plain.Detail != ""
+}
+
+// wantCode checks the status and code of an error under /api/v1, and that its body contains words.
+func (a *response) wantCode(status int, code string, words ...string) {
+	a.t.Helper()
+	a.wantParts(status, append(words, `"code":"`+code+`"`)...)
+}
+
+// wantInvalid checks for a 422 at a location such as "body.url".
+func (a *response) wantInvalid(location string) {
+	a.t.Helper()
+	a.wantParts(422, `"loc":["`+strings.ReplaceAll(location, ".", `","`)+`"]`)
+}
+
+// wantParts checks the status, and that the body contains each part.
+func (a *response) wantParts(status int, parts ...string) {
+	a.t.Helper()
+	a.want(status)
+	for _, part := range parts {
+		if !strings.Contains(a.body, part) {
+			a.t.Errorf("%s: %s, want %s in it", a.what, a.body, part)
+		}
+	}
+}
+
+func TestSvixRouting(t *testing.T) {
+	s, key := startSvix(t, nil)
+	for _, path := range []string{"/api/v1/app/shop", "/api/v1/app/shop/", "//api/v1/app/shop", "/api/v1/app/sh%6Fp"} {
+		s.do("GET", path, key, "").wantParts(200, `"uid":"shop"`)
+	}
+	for _, path := range []string{"/api/v1/", "/api/v1/stream", "/api/v1/app//", "/api/v1/app//endpoint", "/api/v1/app/shop/integration"} {
+		s.do("GET", path, key, "").wantCode(404, "not_found", "cloud")
+	}
+	s.do("GET", "/api/v10/app", key, "").refused(404)
+	s.do("POST", "/api/v1/app/shop", key, "").wantCode(405, "method_not_allowed", "GET, HEAD, PUT, PATCH, DELETE")
+	const series = `harepost_api_requests_total{route="/api/v1/app/{app}",code="200"} 4` + "\n"
+	if page := s.do("GET", "/metrics", "", "").body; !strings.Contains(page, series) || strings.Contains(page, "/api/v1/event-type") {
+		t.Errorf("want the metric %s and none for unused routes", series)
+	}
+}
+
+func TestSvixPreflightNeedsNoToken(t *testing.T) {
+	s := startNode(t, following(""))
+	for _, path := range []string{"/api/v1/app", "/api/v1/stream"} {
+		a := s.do("OPTIONS", path, "", "", "Access-Control-Request-Headers: authorization,svix-req-id")
+		if a.status != 200 || a.header.Get("Access-Control-Allow-Headers") != "authorization,svix-req-id" || a.header.Get("Access-Control-Allow-Methods") != "*" {
+			t.Errorf("%s: %d %v", a.what, a.status, a.header)
+		}
+	}
+}
+
+func TestSvixHealthFollowsReadiness(t *testing.T) {
+	s := startServer(t, Options{}, nil)
+	s.do("GET", "/api/v1/health", "", "").wantParts(200, `"queue":{"status":"ok"}`)
+	s.Drain()
+	s.do("GET", "/api/v1/health", "", "").wantCode(500, "server_error", `"queue":{"status":"error"}`)
+	s.do("HEAD", "/api/v1/health/ping", "", "").want(204)
+}
+
+// readResponse checks the shape of each error.
+func TestSvixErrorsBeforeTheHandler(t *testing.T) {
+	s, key := startSvix(t, nil)
+	f := func(status int, path, token, rest string) {
+		t.Helper()
+		conn := s.dial()
+		defer conn.Close()
+		request := "POST /api/v1" + path + " HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + token + "\r\n" + rest
+		io.WriteString(conn, request)
+		if resp, body := readResponse(t, request, bufio.NewReader(conn)); resp.StatusCode != status {
+			t.Errorf("%q: %d %s, want %d", rest, resp.StatusCode, body, status)
+		}
+	}
+	f(400, "/app", key, " folded: line\r\n\r\n")
+	f(400, "/app", key, "Transfer-Encoding: chunked\r\n\r\nnonsense\r\n")
+	f(401, "/app", "wrong", "Content-Length: 99999\r\n\r\n")
+	f(404, "/stream", key, "Content-Length: 99999\r\n\r\n")
+	f(413, "/app", key, "Content-Length: 2097153\r\n\r\n")
+	f(413, "/app", key, "Expect: 100-continue\r\nContent-Length: 2097153\r\n\r\n")
+	f(413, "/app", key, "Transfer-Encoding: chunked\r\n\r\n200001\r\n")
+	f(413, "/app", s.portalToken(key, "shop", ""), "Content-Length: 131073\r\n\r\n")
+	f(415, "/app", key, "Content-Encoding: gzip\r\n\r\n")
+	f(100, "/app", key, "Expect: 100-continue\r\nContent-Length: 2097152\r\n\r\n")
+	s.do("POST", "/api/v1/app", defaultOrgToken(t), `{"name":"a"}`+strings.Repeat(" ", 2<<20-12)).want(201)
+}
+
+func TestFollowerForwardsSvixRequests(t *testing.T) {
+	_, follower, c, _ := startPair(t)
+	token := follower.do("POST", "/v1/svix/token", adminToken, "").want(200)["token"].(string)
+	follower.do("POST", "//api/v1/app/", token, `{"name":"a","uid":"a"}`+strings.Repeat(" ", 1<<20)).want(201)
+	follower.do("POST", "/api/v1/app", token, `{}`).wantInvalid("body.name")
+	follower.do("POST", "/api/v1/auth/dashboard-access/a", token, "").wantParts(200, "http://"+follower.addr+"/console/")
+
+	c.change(func() { c.standing.Leader = "" })
+	follower.do("GET", "/api/v1/health/ping", "", "").want(204)
+	a := follower.do("GET", "/api/v1/app", token, "")
+	a.wantCode(503, "unavailable")
+	if a.header.Get("Retry-After") == "" {
+		t.Error("a 503 without Retry-After")
+	}
+}
+
+func TestSvixReadsNeedALease(t *testing.T) {
+	c := leading()
+	s := startNode(t, c)
+	key := s.account()
+	c.change(func() { c.uncertain = true })
+	const app = `{"name":"a","uid":"a"}`
+	s.do("POST", "/api/v1/app", key, app).want(201)
+	s.do("GET", "/api/v1/app/a", key, "").wantCode(503, "unavailable")
+	s.do("POST", "/api/v1/app", key, app).wantCode(503, "unavailable")
+	s.do("POST", "/api/v1/app?get_if_exists=true", key, app).wantCode(503, "unavailable")
+	s.do("POST", "/api/v1/auth/app-portal-access/a", key, "").wantCode(503, "unavailable")
+}
+
+func TestSvixIdempotency(t *testing.T) {
+	s, key := startSvix(t, nil)
+	const header, app = "Idempotency-Key: one", `{"name":"a"}`
+	s.do("POST", "/api/v1/app", key, `{}`, header).want(422) // an error is not stored
+	var responses [8]*response
+	var wg sync.WaitGroup
+	for i := range responses {
+		wg.Go(func() { responses[i] = s.do("POST", "/api/v1/app", key, fmt.Sprintf(`{"name":"%d"}`, i), header) })
+	}
+	wg.Wait()
+	for _, a := range responses {
+		a.wantParts(201, responses[0].body)
+	}
+	secondKey := s.do("POST", "/v1/keys", key, "").want(201)["api_key"].(string)
+	s.do("POST", "/api/v1/app", secondKey, app, header).want(201)
+	s.do("POST", "/api/v1/app?x=1", key, app, header).want(201)
+	s.do("POST", "/api/v1/app", key, app, "Idempotency-Key: two").want(201)
+	if apps := s.do("GET", "/api/v1/app", key, "", header).want(200)["data"].([]any); len(apps) != 5 {
+		t.Errorf("%d applications, want the first and one for each key, token and query", len(apps))
+	}
+
+	s.do("POST", "/api/v1/auth/app/shop/expire-all", key, "{}", header).want(204)
+	token := s.portalToken(key, "shop", "")
+	s.do("POST", "/api/v1/auth/app/shop/expire-all", key, "{}", header).want(204)
+	s.do("GET", "/api/v1/app/shop", token, "").want(200)
+}
+
+// FuzzSvixRequests sends each input to every operation. No input creates an endpoint that is
+// reachable, because the account has no verified domain.
+func FuzzSvixRequests(f *testing.F) {
+	for _, body := range []string{
+		"", "null", "[]", `{"name":`, "{\"name\":\"\xff\"}", `{"name":"\ud800"}`, strings.Repeat(`{"a":`, 200),
+		`{"name":"a","description":"","schemas":{"1":{"minimum":1e999}},"metadata":{"":null},"application":{}}`,
+		`{"url":1,"headers":[],"channels":[[]],"capabilities":[null],"payload":{},"eventType":"a","since":"0000-01-01T00:00:00Z"}`,
+	} {
+		f.Add("shop", "", body)
+	}
+	f.Add("%00%ff%", "limit=-1&iterator=-&order=%ff&before=x", `{"name":"a","description":""}`)
+	f.Add(strings.Repeat("a", 5000), "", `{"name":"a","description":""}`)
+	s := startServer(f, Options{}, nil)
+	key := s.account()
+	f.Fuzz(func(t *testing.T, param, query, body string) {
+		send := func(method, target, body string) {
+			var ctx fasthttp.RequestCtx
+			ctx.Request.Header.SetMethod(method)
+			ctx.Request.Header.SetHost("x")
+			ctx.Request.Header.Set("Authorization", "Bearer "+key)
+			ctx.Request.SetRequestURI(target)
+			ctx.Request.SetBodyString(body)
+			s.Handler()(&ctx)
+			if status := ctx.Response.StatusCode(); status == 500 || !hasSvixShape(status, ctx.Response.Body()) {
+				t.Errorf("%s %.200q: %d %s", method, target, status, ctx.Response.Body())
+			}
+		}
+		for _, resource := range s.svix.Resources {
+			send("POST", "/api/v1/app", `{"name":"Shop","uid":"shop"}`) // it may have been deleted
+			for _, op := range resource.Routes {
+				send(op.Method, pathParameter.ReplaceAllLiteralString(resource.Path, param)+"?"+query, body)
+			}
+		}
+	})
+}

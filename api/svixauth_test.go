@@ -1,0 +1,236 @@
+package api
+
+import (
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/harepost/harepost/engine"
+)
+
+const (
+	defaultOrgID = "org_23rb8YdGqMT0qIzpgGwdXfHirMu"
+	foreignAppID = "app_371bcYp4X4mq1XUsH5MbXDGinue"
+)
+
+var pathParameter = regexp.MustCompile(`\{\w+\}`)
+
+func signClaims(t testing.TB, claims jwt.MapClaims) string {
+	t.Helper()
+	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(jwtSecret))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return token
+}
+
+func defaultOrgToken(t testing.TB) string { return signClaims(t, jwt.MapClaims{"sub": defaultOrgID}) }
+
+// customerOperations lists the operations that each capability permits. Every other operation needs
+// an organization's token, so a new route is closed to customers unless it is added here.
+var customerOperations = map[string][]string{
+	"ViewBase": {
+		"GET /app/*", "GET /event-type", "GET /event-type/*", "POST /auth/logout",
+		"GET /app/*/endpoint", "GET /app/*/endpoint/*", "GET /app/*/endpoint/*/headers",
+		"GET /app/*/endpoint/*/stats", "GET /app/*/endpoint/*/msg",
+		"GET /app/*/msg", "GET /app/*/msg/*", "GET /app/*/msg/*/endpoint",
+		"GET /app/*/msg/*/attempt", "GET /app/*/msg/*/attempt/*", "GET /app/*/msg/*/endpoint/*/attempt",
+		"GET /app/*/attempt/endpoint/*", "GET /app/*/attempt/msg/*",
+	},
+	"ViewEndpointSecret":   {"GET /app/*/endpoint/*/secret"},
+	"ManageEndpointSecret": {"POST /app/*/endpoint/*/secret/rotate"},
+	"ManageEndpoint": {
+		"POST /app/*/endpoint", "PUT /app/*/endpoint/*", "PATCH /app/*/endpoint/*", "DELETE /app/*/endpoint/*",
+		"PUT /app/*/endpoint/*/headers", "PATCH /app/*/endpoint/*/headers",
+	},
+	"ManageTransformations": {},
+	"CreateAttempts":        {"POST /app/*/endpoint/*/recover", "POST /app/*/msg/*/endpoint/*/resend"},
+}
+
+// eachSvixOperation calls visit for every operation but the health checks. do requests it with app
+// as the application, and with a body that changes nothing.
+func (s *testServer) eachSvixOperation(visit func(name string, do func(token, app string) *response)) {
+	for _, resource := range s.svix.Resources {
+		for _, op := range resource.Routes {
+			if strings.HasPrefix(op.Path, "/health") {
+				continue
+			}
+			visit(op.Method+" "+pathParameter.ReplaceAllString(op.Path, "*"), func(token, app string) *response {
+				path := pathParameter.ReplaceAllString(strings.Replace(resource.Path, "{app}", app, 1), "x")
+				return s.do(op.Method, path, token, "[]")
+			})
+		}
+	}
+}
+
+func TestSvixPermissions(t *testing.T) {
+	s, key := startSvix(t, nil)
+	otherID := s.do("POST", "/api/v1/app", key, `{"name":"Other","uid":"other"}`).want(201)["id"].(string)
+	view := customerOperations["ViewBase"]
+	permitted := map[string][]string{`{"readOnly":true}`: view, `{"capabilities":[]}`: view, `{"readOnly":true,"capabilities":["ManageEndpoint"]}`: view}
+	for capability, operations := range customerOperations {
+		permitted[`{"capabilities":["`+capability+`"]}`] = slices.Concat(view, operations)
+		permitted[`{}`] = append(permitted[`{}`], operations...)
+	}
+	for request, operations := range permitted {
+		token := s.portalToken(key, "shop", request)
+		s.eachSvixOperation(func(name string, do func(token, app string) *response) {
+			a, allowed := do(token, "shop"), slices.Contains(operations, name)
+			if a.status == 401 || allowed == (a.status == 403) {
+				t.Errorf("%s with a token for %s: %d %s, want allowed = %t", name, request, a.status, a.body, allowed)
+			}
+			if allowed && strings.Contains(name, " /app/*") {
+				absent := do(token, "absent").body
+				do(token, "other").wantParts(404, absent)
+				do(token, otherID).wantParts(404, absent)
+			}
+		})
+	}
+	stranger := s.account()
+	s.eachSvixOperation(func(name string, do func(token, app string) *response) {
+		do("", "shop").wantCode(401, "authentication_failed", `"Invalid token"`)
+		do(adminToken, "shop").wantCode(401, "authentication_failed")
+		if a := do(stranger, otherID); a.status == 401 || a.status == 403 || strings.Contains(a.what, otherID) && a.want2xx() {
+			t.Errorf("%s with another account's key: %d %s", name, a.status, a.body)
+		}
+	})
+}
+
+func TestJWTsDoNotWorkUnderV1(t *testing.T) {
+	s, key := startSvix(t, nil)
+	for _, token := range []string{s.portalToken(key, "shop", ""), defaultOrgToken(t)} {
+		s.do("GET", "/api/v1/event-type", token, "").want(200)
+		for _, r := range s.routes {
+			for method := range r.methods {
+				if r.access != public {
+					s.do(method, pathParameter.ReplaceAllString(r.path, "x"), token, "").refused(401)
+				}
+			}
+		}
+	}
+}
+
+func TestSvixTokenRefusals(t *testing.T) {
+	s, _ := startSvix(t, nil)
+	get := func(token string) *response { return s.do("GET", "/api/v1/app", token, "") }
+	get(jwtSecret).wantCode(401, "authentication_failed", "not a token")
+	get("a.b.c").wantCode(401, "authentication_failed", "Invalid token")
+	get(signClaims(t, jwt.MapClaims{})).wantCode(401, "authentication_failed", "sub")
+	get(signClaims(t, jwt.MapClaims{"sub": foreignAppID})).wantCode(400, "bad_token", "sub")
+	get(signClaims(t, jwt.MapClaims{"sub": foreignAppID, "org": "x"})).wantCode(400, "bad token", "org")
+}
+
+func TestSvixRefusedRequestsWriteNothing(t *testing.T) {
+	appToken := signClaims(t, jwt.MapClaims{"sub": foreignAppID, "org": defaultOrgID})
+	for _, secret := range []string{"", jwtSecret} {
+		s := startServer(t, Options{Svix: SvixOptions{JWTSecret: secret}}, nil)
+		s.eachSvixOperation(func(name string, do func(token, app string) *response) {
+			if a := do(appToken, foreignAppID); a.status != 401 && a.status != 403 && a.status != 404 {
+				t.Errorf("%s: %d %s", name, a.status, a.body)
+			}
+		})
+		s.do("GET", "/v1/accounts", adminToken, "").wantParts(200, `"data":[]`)
+		if _, err := s.engine.Catalog().StoredTokenSecret(t.Context()); err == nil {
+			t.Error("a refused request created the server's secret")
+		}
+	}
+}
+
+// Each token is used first, so that it is in the cache.
+func TestApplicationTokenEnds(t *testing.T) {
+	var ahead atomic.Int64
+	s, key := startSvix(t, func(o *engine.Options) {
+		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	})
+	f := func(status int, end func()) {
+		t.Helper()
+		token := s.portalToken(key, "shop", `{"expiry":3600}`)
+		s.do("GET", "/api/v1/app/shop", token, "").want(200)
+		end()
+		s.do("GET", "/api/v1/app/shop", token, "").want(status)
+		s.do("GET", "/api/v1/event-type", token, "").want(401)
+	}
+	f(401, func() { ahead.Add(int64(time.Hour)) })
+	f(401, func() {
+		s.do("POST", "/api/v1/auth/app/shop/expire-all", key, "{}").want(204)
+		s.do("PUT", "/api/v1/app/shop", key, `{"name":"Shop","uid":"shop"}`).want(200)
+	})
+	f(404, func() {
+		s.do("DELETE", "/api/v1/app/shop", key, "").want(204)
+		s.do("POST", "/api/v1/app", key, `{"name":"Successor","uid":"shop"}`).want(201)
+	})
+}
+
+func TestOrganizationGetsATrustedAccount(t *testing.T) {
+	s := startServer(t, Options{}, nil)
+	token := s.do("POST", "/v1/svix/token", adminToken, "").want(200)["token"].(string)
+	for range 2 { // the second time, the cached account has been deleted
+		s.do("POST", "/api/v1/app", token, `{"name":"a","uid":"a"}`).want(201)
+		accounts, _, err := s.engine.ListAccounts(t.Context(), 0, 10)
+		if err != nil || len(accounts) != 1 || !accounts[0].Trusted {
+			t.Fatalf("accounts %+v, error %v", accounts, err)
+		}
+		id := accounts[0].ID.String()
+		s.do("POST", "/v1/svix/token", adminToken, `{"account_id":"`+id+`"}`).wantParts(200, defaultOrgID)
+		s.do("DELETE", "/v1/accounts/"+id, adminToken, "").want(204)
+	}
+	for _, body := range []string{`{"org_id":""}`, `{"account_id":"x"}`, `{"org_id":"` + defaultOrgID + `","account_id":"acc_04t9qm2x7c3e0"}`} {
+		s.do("POST", "/v1/svix/token", adminToken, body).refused(400)
+	}
+}
+
+func TestPortalAccessWorksWithAPublicKey(t *testing.T) {
+	public, private, _ := ed25519.GenerateKey(nil)
+	der, _ := x509.MarshalPKIXPublicKey(public)
+	publicPEM := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
+	s := startServer(t, Options{Svix: SvixOptions{JWTSecret: string(publicPEM), JWTAlgorithm: "EdDSA"}}, nil)
+	claims := jwt.MapClaims{"sub": defaultOrgID}
+	org, _ := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims).SignedString(private)
+	token := s.portalToken(org, "new", `{"application":{"name":"New","uid":"new"}}`)
+	s.do("GET", "/api/v1/app/new", token, "").want(200)
+
+	wrongAlgorithm, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(publicPEM)
+	s.do("GET", "/api/v1/app", wrongAlgorithm, "").want(401)
+}
+
+func TestConfiguredSecretRevokesTheServersOwn(t *testing.T) {
+	s, _ := startSvix(t, nil)
+	own, err := s.engine.Catalog().TokenSecret(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	token, _ := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{"sub": defaultOrgID}).SignedString(own)
+	s.do("GET", "/api/v1/app", token, "").want(401)
+}
+
+func TestPortalAccessValidation(t *testing.T) {
+	s, key := startSvix(t, nil)
+	const path = "/api/v1/auth/app-portal-access/"
+	s.do("POST", path+"shop", key, "", "X-Forwarded-Proto: https").wantParts(200, `"https://`+s.addr+"/console/portal#key=ey")
+	s.do("POST", path+"shop", key, `{"expiry":3599}`).wantInvalid("body.expiry")
+	s.do("POST", path+"shop", key, `{"capabilities":["Organization"]}`).wantInvalid("body.capabilities")
+	s.do("POST", path+"shop", key, `{"featureFlags":["a","b c"]}`).wantInvalid("body.featureFlags.[1]")
+	s.do("POST", path+"new", key, `{"application":{"name":"a"}}`).wantParts(422, "application_uid_missing")
+	s.do("POST", path+"new", key, `{"application":{"name":"a","uid":"b"}}`).wantParts(422, "application_uid_mismatch")
+	s.do("POST", path+"new", key, "").want(404)
+
+	withFlags := func(n int) string {
+		var flags []string
+		for i := range n {
+			flags = append(flags, strings.Repeat(string(rune('a'+i)), 252))
+		}
+		body, _ := json.Marshal(map[string]any{"featureFlags": flags})
+		return string(body)
+	}
+	s.do("GET", "/api/v1/app/shop", s.portalToken(key, "shop", withFlags(12)), "").want(200)
+	s.do("POST", path+"shop", key, withFlags(13)).wantInvalid("body.featureFlags")
+}

@@ -1,0 +1,90 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/svixtoken"
+)
+
+type svixFlags struct {
+	SvixJWTSecret     string        `name:"svix-jwt-secret" placeholder:"SECRET" help:"Secret or PEM key that verifies tokens for /api/v1. Default: generated on first use. Prefer the environment variable or --svix-jwt-secret-file."`
+	SvixJWTSecretFile string        `name:"svix-jwt-secret-file" placeholder:"FILE" type:"path" help:"File that contains the JWT secret or key."`
+	SvixJWTAlgorithm  string        `name:"svix-jwt-algorithm" default:"HS256" enum:"HS256,HS384,HS512,RS256,RS384,RS512,EdDSA" help:"Algorithm of those tokens: HS256, HS384, HS512, RS256, RS384, RS512 or EdDSA."`
+	SvixRetrySchedule string        `name:"svix-retry-schedule" default:"5s,5m,30m,2h,5h,10h,10h" help:"Delays between the attempts of a message, or none for a single attempt."`
+	SvixTimeout       time.Duration `name:"svix-timeout" default:"30s" help:"Time limit for one attempt of a message."`
+	SvixDisableAfter  time.Duration `name:"svix-disable-after" default:"120h" help:"Disable an endpoint whose messages have used up their attempts for this long, without a success. 0s means never."`
+	SvixSignature     string        `name:"svix-signature" default:"hmac" enum:"hmac,ed25519" help:"Kind of the secrets that are generated for endpoints: hmac or ed25519."`
+	SvixHTTPSOnly     bool          `name:"svix-https-only" help:"Refuse http URLs for endpoints, even for trusted accounts."`
+	RetainMessages    time.Duration `name:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
+	EndpointsPerApp   int           `name:"endpoints-per-app" default:"1000" help:"Maximum endpoints of one application."`
+	PortalEgressAllow []string      `name:"portal-egress-allow" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for endpoints that a customer's token created or changed. --egress-allow does not apply to those."`
+}
+
+// Bounds of the flags.
+const (
+	maxRetries         = 49
+	maxRetryDelay      = 30 * 24 * time.Hour
+	maxSvixTimeout     = 5 * time.Minute
+	maxEndpointsPerApp = 10_000
+)
+
+// svixOptions validates and converts the flags for the API.
+func (f *svixFlags) svixOptions() (o api.SvixOptions, err error) {
+	o = api.SvixOptions{JWTAlgorithm: f.SvixJWTAlgorithm, HTTPSOnly: f.SvixHTTPSOnly}
+	if o.JWTSecret, err = flagvalue.ReadJWTSecret(f.SvixJWTSecret, f.SvixJWTSecretFile); err != nil {
+		return o, err
+	}
+	if o.JWTSecret == "" {
+		if o.JWTAlgorithm != "HS256" {
+			err = fmt.Errorf("--svix-jwt-algorithm %s requires --svix-jwt-secret or --svix-jwt-secret-file", o.JWTAlgorithm)
+		}
+		return o, err
+	}
+	if _, err := svixtoken.NewKey(o.JWTAlgorithm, []byte(o.JWTSecret)); err != nil {
+		return o, fmt.Errorf("the JWT secret does not suit --svix-jwt-algorithm %s: %w", o.JWTAlgorithm, err)
+	}
+	return o, nil
+}
+
+// fanOutOptions validates and converts the flags for the engine.
+func (f *svixFlags) fanOutOptions() (o engine.FanOutOptions, err error) {
+	o = engine.FanOutOptions{
+		Timeout: f.SvixTimeout, DisableAfter: f.SvixDisableAfter, RetainMessages: f.RetainMessages,
+		Ed25519: f.SvixSignature == "ed25519", EndpointsPerApp: f.EndpointsPerApp,
+	}
+	switch {
+	case o.Timeout < time.Millisecond || o.Timeout > maxSvixTimeout:
+		return o, fmt.Errorf("--svix-timeout must be from 1ms to %s, not %s", maxSvixTimeout, o.Timeout)
+	case o.RetainMessages < time.Second:
+		return o, fmt.Errorf("--retain-messages must be at least 1s, not %s", o.RetainMessages)
+	case o.EndpointsPerApp < 1 || o.EndpointsPerApp > maxEndpointsPerApp:
+		return o, fmt.Errorf("--endpoints-per-app must be from 1 to %d, not %d", maxEndpointsPerApp, o.EndpointsPerApp)
+	case o.DisableAfter < 0:
+		return o, fmt.Errorf("--svix-disable-after must not be negative (0 is never), not %s", o.DisableAfter)
+	case o.DisableAfter == 0:
+		o.DisableAfter = -1 // for the engine, 0 selects the default
+	}
+	o.RetrySchedule, err = parseRetrySchedule(f.SvixRetrySchedule)
+	return o, err
+}
+
+// parseRetrySchedule reads --svix-retry-schedule. For "none", the result is empty but not nil.
+func parseRetrySchedule(text string) ([]time.Duration, error) {
+	delays := []time.Duration{}
+	if text == "none" {
+		return delays, nil
+	}
+	for part := range strings.SplitSeq(text, ",") {
+		d, err := flagvalue.ParseDuration(strings.TrimSpace(part))
+		if err != nil || d < time.Millisecond || d > maxRetryDelay || len(delays) == maxRetries {
+			return nil, fmt.Errorf("--svix-retry-schedule must be none, or up to %d durations from 1ms to 30d, such as 5s,5m,2h; not %q", maxRetries, text)
+		}
+		delays = append(delays, d)
+	}
+	return delays, nil
+}
