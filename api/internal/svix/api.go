@@ -11,6 +11,8 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/svix/endpoints"
+	"github.com/harepost/harepost/api/internal/svix/messages"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/internal/fanout"
 	"github.com/harepost/harepost/internal/svixtoken"
@@ -44,6 +46,8 @@ func New(cfg Config) *API {
 func (a *API) routes() []rest.Route {
 	return slices.Concat(
 		appRoutes(),
+		endpoints.Routes(),
+		messages.Routes(),
 		eventTypeRoutes(),
 		a.portalRoutes(),
 		a.serverRoutes(),

@@ -1,0 +1,68 @@
+// Package endpoints handles the routes under /api/v1 that manage endpoints, their secrets and their
+// headers. The endpoints of operational webhooks use the same handlers.
+//
+// Every change by an application's token sets Endpoint.ByCustomer, which confines the endpoint to
+// public addresses. Only an organization's token that sets a different URL clears it: a client that
+// reads an endpoint and writes it back has not approved its address.
+package endpoints
+
+import (
+	"errors"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// Routes returns the routes of this package.
+func Routes() []rest.Route {
+	const (
+		all, one       = "/app/{app}/endpoint", "/app/{app}/endpoint/{endpoint}"
+		allOperational = "/operational-webhook/endpoint"
+		oneOperational = allOperational + "/{endpoint}"
+	)
+	return []rest.Route{
+		{Method: "GET", Path: all, Access: rest.ViewBase, Handler: list, Flags: rest.LargeResponse},
+		{Method: "POST", Path: all, Access: rest.ManageEndpoint, Handler: create},
+		{Method: "GET", Path: one, Access: rest.ViewBase, Handler: get},
+		{Method: "PUT", Path: one, Access: rest.ManageEndpoint, Handler: replace},
+		{Method: "PATCH", Path: one, Access: rest.ManageEndpoint, Handler: patch},
+		{Method: "DELETE", Path: one, Access: rest.ManageEndpoint, Handler: remove},
+		{Method: "GET", Path: one + "/secret", Access: rest.ViewEndpointSecret, Handler: getSecret},
+		{Method: "POST", Path: one + "/secret/rotate", Access: rest.ManageEndpointSecret, Handler: rotateSecret},
+		{Method: "GET", Path: one + "/headers", Access: rest.ViewBase, Handler: getHeaders},
+		{Method: "PUT", Path: one + "/headers", Access: rest.ManageEndpoint, Handler: replaceHeaders},
+		{Method: "PATCH", Path: one + "/headers", Access: rest.ManageEndpoint, Handler: patchHeaders},
+		{Method: "PUT", Path: "/import" + one, Access: rest.Organization, Handler: importEndpoint},
+
+		{Method: "GET", Path: allOperational, Access: rest.Organization, Handler: listOperational, Flags: rest.LargeResponse},
+		{Method: "POST", Path: allOperational, Access: rest.Organization, Handler: operational(create)},
+		{Method: "GET", Path: oneOperational, Access: rest.Organization, Handler: operational(get)},
+		{Method: "PUT", Path: oneOperational, Access: rest.Organization, Handler: operational(replace)},
+		{Method: "DELETE", Path: oneOperational, Access: rest.Organization, Handler: operational(remove)},
+		{Method: "GET", Path: oneOperational + "/secret", Access: rest.Organization, Handler: operational(getSecret)},
+		{Method: "POST", Path: oneOperational + "/secret/rotate", Access: rest.Organization, Handler: operational(rotateSecret)},
+		{Method: "GET", Path: oneOperational + "/headers", Access: rest.Organization, Handler: operational(getHeaders)},
+		{Method: "PUT", Path: oneOperational + "/headers", Access: rest.Organization, Handler: operational(replaceHeaders)},
+	}
+}
+
+// operational runs h on the account's hidden application, which the first POST or PUT creates.
+func operational(h rest.Handler) rest.Handler {
+	return func(c *rest.Call) error {
+		app, err := c.Engine.Catalog().OperationalApp(c.Context, c.Account, c.HTTP.IsPost() || c.HTTP.IsPut())
+		if err != nil {
+			return err
+		}
+		c.App = &app
+		return h(c)
+	}
+}
+
+// listOperational responds with an empty list until the hidden application exists.
+func listOperational(c *rest.Call) error {
+	err := operational(list)(c)
+	if errors.Is(err, fanout.ErrNotFound) {
+		return writePage(c, fanout.Page[fanout.Endpoint]{Done: true})
+	}
+	return err
+}

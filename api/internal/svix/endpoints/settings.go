@@ -1,0 +1,82 @@
+package endpoints
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+const (
+	maxEventTypes = 1024
+	maxChannels   = 10
+)
+
+// settings are the fields that a create, a replace and a patch have in common.
+type settings struct {
+	values  fanout.Endpoint
+	in      *rest.Object
+	partial bool // absent fields keep their values
+}
+
+func readSettings(c *rest.Call, in *rest.Object, partial bool) *settings {
+	if partial {
+		for _, name := range []string{"url", "description", "disabled", "version"} {
+			in.Field(name).NotNull()
+		}
+	} else {
+		in.Field("url").Required()
+	}
+	minEventTypes := 1
+	if c.ByCustomer() {
+		minEventTypes = 0 // the form of svix-react sends an empty list for "all"
+	}
+	s := &settings{in: in, partial: partial, values: fanout.Endpoint{
+		UID:         in.Field("uid").UID(fanout.EndpointPrefix),
+		Description: in.Field("description").Text(),
+		EventTypes:  in.Field("eventTypes", "filterTypes").Names(minEventTypes, maxEventTypes),
+		Channels:    in.Field("channels").Names(1, maxChannels),
+		Rate:        in.Field("throttleRate", "rateLimit").Rate(),
+		Version:     cmp.Or(in.Field("version").Int(1, math.MaxUint16), 1),
+		Metadata:    in.Field("metadata").Metadata(),
+		Disabled:    in.Field("disabled").Bool(),
+	}}
+	s.values.Target, s.values.UserInfo = readURL(c, in.Field("url"))
+	return s
+}
+
+// sets reports whether the request sets the field with these names.
+func (s *settings) sets(names ...string) bool { return !s.partial || s.in.Has(names...) }
+
+func (s *settings) apply(e *fanout.Endpoint) error {
+	v := &s.values
+	if s.sets("uid") {
+		e.UID = v.UID
+	}
+	if s.sets("description") {
+		e.Description = v.Description
+	}
+	if s.sets("eventTypes", "filterTypes") {
+		e.EventTypes = v.EventTypes
+	}
+	if s.sets("channels") {
+		e.Channels = v.Channels
+	}
+	if s.sets("throttleRate", "rateLimit") {
+		e.Rate = v.Rate
+	}
+	if s.sets("version") {
+		e.Version = v.Version
+	}
+	if s.sets("metadata") {
+		e.Metadata = v.Metadata
+	}
+	if s.sets("disabled") {
+		e.Disabled = v.Disabled
+	}
+	if s.sets("url") {
+		return setURL(e, v.Target, v.UserInfo)
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package endpoints
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// maskedUserInfo replaces the credentials in a URL for a token that may not read secrets.
+const maskedUserInfo = "***"
+
+// readURL reads an endpoint's URL. The catalog checks whether the account has verified its domain.
+func readURL(c *rest.Call, f rest.Field) (t engine.Target, userInfo string) {
+	if !f.Given() {
+		return t, ""
+	}
+	t, userInfo, err := parseURL(f.AnyText(), c.TrustedTargets)
+	switch {
+	case err != nil:
+		f.Fail("is not a valid endpoint URL: " + err.Error())
+	case c.HTTPSOnly && t.Scheme != "https":
+		f.Fail("must begin with https:// (the server's --svix-https-only)")
+	case !c.Engine.Trusted(c.Account):
+		if _, err := c.Targets.Parse(t.URL); err != nil {
+			f.Fail("needs a trusted account: " + err.Error())
+		}
+	}
+	return t, userInfo
+}
+
+// parseURL returns a URL in normal form, and separately its user name and password.
+func parseURL(raw string, rules *targeturl.Rules) (t engine.Target, userInfo string, err error) {
+	plain, _, err := targeturl.CutCredentials(raw)
+	if err != nil {
+		return t, "", err
+	}
+	if t, err = rules.Parse(plain); err != nil {
+		return t, "", err
+	}
+	if plain != raw {
+		userInfo, _, _ = strings.Cut(raw[len(t.Scheme+"://"):], "@")
+	}
+	if strings.ContainsFunc(userInfo, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
+		return t, "", errors.New("its user name or password contains white space or a control character")
+	}
+	defaultPort := ":443"
+	if t.Scheme == "http" {
+		defaultPort = ":80"
+	}
+	authority := net.JoinHostPort(t.Host, strconv.Itoa(int(t.Port)))
+	t.URL = t.Scheme + "://" + strings.TrimSuffix(authority, defaultPort) + t.URI
+	if utf8.RuneCountInString(joinURL(t.URL, userInfo)) > rules.MaxChars {
+		return t, "", fmt.Errorf("it is longer than %d characters when encoded", rules.MaxChars)
+	}
+	return t, userInfo, nil
+}
+
+// joinURL puts the user name and password back into a URL.
+func joinURL(url, userInfo string) string {
+	if userInfo == "" {
+		return url
+	}
+	return strings.Replace(url, "://", "://"+userInfo+"@", 1)
+}
+
+// shownURL returns the URL of e as the caller may see it.
+func shownURL(c *rest.Call, e *fanout.Endpoint) string {
+	if e.UserInfo != "" && !c.May(rest.ViewEndpointSecret) {
+		return joinURL(e.Target.URL, maskedUserInfo)
+	}
+	return joinURL(e.Target.URL, e.UserInfo)
+}
+
+// setURL changes the URL of e. A masked URL that is sent back unchanged keeps its credentials.
+func setURL(e *fanout.Endpoint, t engine.Target, userInfo string) error {
+	if userInfo != maskedUserInfo {
+		e.Target, e.UserInfo = t, userInfo
+	} else if t != e.Target {
+		return rest.Invalid("must have the user name and password instead of "+maskedUserInfo, "body", "url")
+	}
+	return nil
+}

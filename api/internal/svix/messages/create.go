@@ -1,0 +1,82 @@
+package messages
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+const (
+	maxChannels      = 5
+	minRetentionDays = 5
+	maxRetentionDays = 90 // also the default
+
+	day = 24 * time.Hour
+)
+
+// create is the hot path. The payload aliases the request, which the engine does not retain.
+func create(c *rest.Call) error {
+	if err := c.Engine.CheckLoad(c.Account); err != nil {
+		return err
+	}
+	in := c.Body()
+	given, retention := readMessage(in)
+	app, withContent := in.Field("application").App(), wantsContent(c)
+	if err := c.Err(); err != nil {
+		return err
+	}
+	if withContent {
+		if err := reserveResponse(c, len(given.Payload)); err != nil {
+			return err
+		}
+	}
+	if app != nil {
+		if _, err := c.EnsureApp(app); err != nil {
+			return err
+		}
+	}
+	m, replayed, err := c.Engine.Messages().Create(c.Context, c.Account, c.Params.App, &given, retention, c.Idempotency)
+	if err != nil {
+		return err
+	}
+	if replayed && withContent { // the first request may have had a larger payload
+		if err := reserveResponse(c, len(m.Payload)); err != nil {
+			return err
+		}
+	}
+	var buf [1024]byte
+	jsonenc.WriteCopy(c.HTTP, fasthttp.StatusAccepted, appendMessage(buf[:0], &m, withContent))
+	return nil
+}
+
+// readMessage reads a new message, and how long to keep its payload.
+func readMessage(in *rest.Object) (fanout.Message, time.Duration) {
+	m := fanout.Message{
+		EventType: in.Field("eventType").Required().Name(),
+		EventID:   in.Field("eventId").UID(fanout.MessagePrefix),
+		Channels:  in.Field("channels").Names(1, maxChannels),
+		Payload:   in.Field("payload", "data").Required().RawObject(),
+	}
+	if params := in.Field("transformationsParams"); params.Given() {
+		if raw := params.Object().Field("rawPayload"); raw.Given() {
+			m.Payload, m.Raw = []byte(raw.AnyText()), true
+		}
+	}
+	days := in.Field("payloadRetentionPeriod").Int(minRetentionDays, maxRetentionDays)
+	return m, time.Duration(cmp.Or(days, maxRetentionDays)) * day
+}
+
+// reserveResponse waits for memory for a response that repeats a payload, if that is large.
+func reserveResponse(c *rest.Call, payloadBytes int) error {
+	conn, ok := c.HTTP.Conn().(*conns.Conn)
+	if !ok || payloadBytes <= conns.SmallBodyBytes || conn.HasReservedResponse() {
+		return nil
+	}
+	return conn.ReserveResponse(c.Account, int64(payloadBytes))
+}

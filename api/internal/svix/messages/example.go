@@ -1,0 +1,64 @@
+package messages
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/svix/endpoints"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A ping is an example that needs no event type.
+const (
+	pingType    = "svix.ping"
+	pingPayload = `{"success":true}`
+)
+
+func sendExample(c *rest.Call) error {
+	in := c.Body()
+	name, index := in.Field("eventType").Required().Name(), in.Field("exampleIndex").Int(0, math.MaxInt32)
+	if err := c.Err(); err != nil {
+		return err
+	}
+	e, err := endpoints.Find(c)
+	if err != nil {
+		return err
+	}
+	payload, err := findExample(c, name, index)
+	if err != nil {
+		return err
+	}
+	given := fanout.Message{EventType: name, Payload: payload, Raw: payload.Kind() != '{'}
+	m, err := c.Engine.Messages().SendExample(c.Context, c.Account, c.App.ID, e.ID, &given)
+	if err != nil {
+		return err
+	}
+	return c.Write(fasthttp.StatusOK, appendMessage(nil, &m, false))
+}
+
+// findExample returns one of the examples in version 1 of an event type's schema.
+func findExample(c *rest.Call, name string, index int) (jsontext.Value, error) {
+	if name == pingType {
+		return jsontext.Value(pingPayload), nil
+	}
+	eventType, err := c.Engine.Catalog().EventType(c.Context, c.Account, name)
+	if err != nil {
+		return nil, err
+	}
+	var schemas struct {
+		First struct {
+			Examples []jsontext.Value `json:"examples"`
+		} `json:"'1'"`
+	}
+	err = json.Unmarshal(eventType.Schemas, &schemas, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if err != nil || index >= len(schemas.First.Examples) {
+		return nil, rest.BadRequest("invalid_scheme",
+			fmt.Sprintf(`event type %q has no schemas["1"].examples[%d]: add it, or send %s`, name, index, pingType))
+	}
+	return schemas.First.Examples[index], nil
+}

@@ -1,0 +1,99 @@
+package messages
+
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/svix/endpoints"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// findMessage returns the message of the path, if the parameters that were read are valid.
+func findMessage(c *rest.Call, withContent bool) (fanout.Message, error) {
+	if err := c.Err(); err != nil {
+		return fanout.Message{}, err
+	}
+	return c.Engine.History().Message(c.Context, c.Account, c.App.ID, c.Params.Message, withContent)
+}
+
+func getMessage(c *rest.Call) error {
+	withContent := wantsContent(c)
+	m, err := findMessage(c, withContent)
+	if err != nil {
+		return err
+	}
+	return c.Write(fasthttp.StatusOK, appendMessage(nil, &m, withContent))
+}
+
+func expungePayload(c *rest.Call) error {
+	m, err := findMessage(c, false)
+	if err != nil {
+		return err
+	}
+	return c.NoContent(c.Engine.History().ExpungePayload(c.Context, c.Account, c.App.ID, m.ID))
+}
+
+func listMessages(c *rest.Call) error {
+	filter, cursor := readFilter(c), c.Cursor(fanout.MessagePrefix, true)
+	if err := c.Err(); err != nil {
+		return err
+	}
+	page, err := c.Engine.History().Messages(c.Context, c.Account, c.App.ID, filter, cursor)
+	if err != nil {
+		return err
+	}
+	return rest.WritePage(c, page,
+		func(m *fanout.Message) string { return fanout.MessagePrefix.Format(m.ID) },
+		func(b []byte, m *fanout.Message) []byte { return appendMessage(b, m, filter.WithContent) })
+}
+
+func listMessagesOfEndpoint(c *rest.Call) error {
+	filter, cursor := readFilter(c), c.Cursor(fanout.MessagePrefix, true)
+	filter.Status = readStatus(c)
+	if err := c.Err(); err != nil {
+		return err
+	}
+	e, err := endpoints.Find(c)
+	if err != nil {
+		return err
+	}
+	page, err := c.Engine.History().MessagesOfEndpoint(c.Context, c.Account, c.App.ID, e.ID, filter, cursor)
+	if err != nil {
+		return err
+	}
+	key := func(p *fanout.Progress) string { return fanout.MessagePrefix.Format(p.Message.ID) }
+	return rest.WritePage(c, page, key, func(b []byte, p *fanout.Progress) []byte {
+		status := p.Last
+		if status == fanout.Fail && !p.Next.IsZero() {
+			status = fanout.Sending
+		}
+		b = appendMessageFields(append(b, '{'), &p.Message, filter.WithContent)
+		return append(appendProgress(b, status, p.Next), '}')
+	})
+}
+
+// listDestinations lists the endpoints at which a message was attempted, including deleted ones.
+func listDestinations(c *rest.Call) error {
+	cursor := c.Cursor(fanout.EndpointPrefix, false)
+	m, err := findMessage(c, false)
+	if err != nil {
+		return err
+	}
+	page, err := c.Engine.History().Destinations(c.Context, c.Account, c.App.ID, m.ID, cursor)
+	if err != nil {
+		return err
+	}
+	byID := make(map[fanout.ID]*fanout.Endpoint, len(page.Items))
+	for _, p := range page.Items {
+		e, err := c.Engine.Catalog().EndpointOrDeleted(c.Context, c.Account, c.App.ID, p.Endpoint)
+		if err != nil {
+			return err
+		}
+		byID[p.Endpoint] = &e
+	}
+	key := func(p *fanout.Progress) string { return fanout.EndpointPrefix.Format(p.Endpoint) }
+	return rest.WritePage(c, page, key, func(b []byte, p *fanout.Progress) []byte {
+		b = endpoints.AppendFields(append(b, '{'), c, byID[p.Endpoint])
+		return append(appendProgress(b, p.Last, p.Next), '}')
+	})
+}

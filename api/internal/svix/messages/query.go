@@ -1,0 +1,80 @@
+package messages
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// maxFilterTypes bounds the event types that one list is filtered by.
+const maxFilterTypes = 100
+
+func wantsContent(c *rest.Call) bool { return c.QueryBool("with_content", true) }
+
+// afterNow returns the end of a range that includes the attempts of the current millisecond.
+func afterNow(c *rest.Call) time.Time { return c.Now.Add(time.Millisecond) }
+
+// readFilter reads the parameters that all lists by time have.
+func readFilter(c *rest.Call) fanout.Filter {
+	f := fanout.Filter{
+		After:       c.QueryTime("after"),
+		Before:      c.QueryTime("before"),
+		EventTypes:  readEventTypes(c),
+		Channel:     c.Query("channel"),
+		WithContent: wantsContent(c),
+	}
+	if f.Channel != "" && !rest.IsName(f.Channel) {
+		c.InvalidQuery("channel", rest.NameRule)
+	}
+	return f
+}
+
+func readAttemptFilter(c *rest.Call) fanout.Filter {
+	f := readFilter(c)
+	f.Status = readStatus(c)
+	f.StatusClass = readChoice(c, "status_code_class", 0, 100, 200, 300, 400, 500)
+	return f
+}
+
+func readStatus(c *rest.Call) *fanout.Status {
+	return readChoice(c, "status", fanout.Success, fanout.Pending, fanout.Fail, fanout.Sending)
+}
+
+// readChoice reads a parameter that must be one of a few numbers. It returns nil if it is absent.
+func readChoice[T ~int | ~uint8](c *rest.Call, name string, choices ...T) *T {
+	text := c.Query(name)
+	if text == "" {
+		return nil
+	}
+	for _, choice := range choices {
+		if text == strconv.Itoa(int(choice)) {
+			return &choice
+		}
+	}
+	c.MalformedQuery(name, fmt.Sprintf("must be one of %d", choices))
+	return nil
+}
+
+// readEventTypes reads event_types, which may be repeated, separated by commas, or have brackets.
+func readEventTypes(c *rest.Call) []string {
+	const parameter = "event_types"
+	var names []string
+	for key, value := range c.HTTP.QueryArgs().All() {
+		if base, _, _ := strings.Cut(string(key), "["); base == parameter && len(value) > 0 {
+			names = append(names, strings.Split(string(value), ",")...)
+		}
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if len(names) > maxFilterTypes {
+		c.InvalidQuery(parameter, fmt.Sprintf("must have at most %d items", maxFilterTypes))
+	} else if slices.ContainsFunc(names, func(name string) bool { return !rest.IsName(name) }) {
+		c.InvalidQuery(parameter, rest.NameRule)
+	}
+	return names
+}

@@ -1,0 +1,43 @@
+package messages
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/svix/endpoints"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+)
+
+const (
+	defaultStatsRange = 28 * day
+	maxStatsRange     = defaultStatsRange + 5*time.Minute
+
+	// maxClockSkew is how far ahead the clock of a client may be that asks for "until now".
+	maxClockSkew = 30 * time.Second
+)
+
+func getStats(c *rest.Call) error {
+	until := cmp.Or(c.QueryTime("until"), afterNow(c))
+	since := cmp.Or(c.QueryTime("since"), until.Add(-defaultStatsRange))
+	switch err := c.Err(); {
+	case err != nil:
+		return err
+	case until.Sub(c.Now) > maxClockSkew:
+		return rest.BadRequest("invalid_range", "until must not be in the future")
+	case until.Sub(since) > maxStatsRange:
+		return rest.BadRequest("invalid_range", "since must be at most 28 days before until, which defaults to now")
+	}
+	e, err := endpoints.Find(c)
+	if err != nil {
+		return err
+	}
+	stats, err := c.Engine.History().Stats(c.Context, c.Account, c.App.ID, e.ID, since, until)
+	if err != nil {
+		return err
+	}
+	const format = `{"success":%d,"pending":0,"sending":0,"fail":%d,"canceled":0}`
+	return c.Write(fasthttp.StatusOK, fmt.Appendf(nil, format, stats.Success, stats.Fail))
+}
