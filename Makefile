@@ -199,6 +199,10 @@ bench-black-holes bench-noisy-tenant bench-outage bench-backlog bench-many-hosts
 retention: ## measure the time and disk writes of dropping N=1000000 finished deliveries
 	HAREPOST_RETAIN_N=$(if $(filter file,$(origin N)),1000000,$(N)) go test -count=1 -timeout 0 -v -run TestRetentionWritesNextToNothing ./engine/state
 
+.PHONY: history
+history: ## store N=10000000 attempts of messages, and time pages with common and rare filters
+	HAREPOST_HISTORY_N=$(call GIVEN,N,10000000) go test -run '^$$' -bench Pages -benchtime 200x -timeout 0 -v ./engine/state/internal/history
+
 profile: build ## one round of bench, with CPU profiles of server and forwarder into PROFILES=out/profiles
 	@mkdir -p $(PROFILES)
 	bin/harepost bench throughput --dir out --rounds 1 --profile-dir $(PROFILES) $(BENCHFLAGS)

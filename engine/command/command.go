@@ -85,7 +85,8 @@ var known = [256]bool{
 	KindTrim:       true,
 	KindDropBodies: true,
 
-	KindExpunge: true,
+	KindExpunge:     true,
+	KindDropHistory: true,
 
 	KindPutDataKey: true,
 	KindRecords:    true,

@@ -79,6 +79,12 @@ func reencode(b []byte) ([]byte, error) {
 	case KindDropBodies:
 		c, err := ReadDropBodies(&r)
 		return AppendDropBodies(nil, &c), err
+	case KindExpunge:
+		c, err := ReadExpunge(&r)
+		return AppendExpunge(nil, &c), err
+	case KindDropHistory:
+		c, err := ReadDropHistory(&r)
+		return AppendDropHistory(nil, &c), err
 	case KindTrim:
 		c, err := ReadTrim(&r)
 		return AppendTrim(nil, &c), err
@@ -158,6 +164,10 @@ func samples() map[Kind][]byte {
 		KindPutLane: AppendPutLane(nil, &lane.Setting{
 			Account: 5, Destination: 9, Name: lane.Name{Kind: lane.Flow, Text: "shop"}, Rate: 0.5, Parallelism: 3, Paused: true, PinnedRate: true,
 		}),
+		KindExpunge: AppendExpunge(nil, &Expunge{Account: 5, Message: delivery.ID{6}, Attempt: delivery.ID{7}, At: 8}),
+		KindDropHistory: AppendDropHistory(nil, &DropHistory{Account: 5, Before: delivery.ID{9}, Drops: []Drop{
+			{From: delivery.ID{6}, To: delivery.ID{7}, Ranges: []KeyRange{{Lower: []byte("a")}, {[]byte("b"), []byte("c")}}},
+		}}),
 		KindDropBodies:    AppendDropBodies(nil, &DropBodies{First: 1, Last: 1 << 63, Before: 5}),
 		KindTrim:          AppendTrim(nil, &Trim{First: 1, Last: 1 << 63, Accepted: 5}),
 		KindRetain:        AppendRetain(nil, &Retain{First: 1, Last: 1 << 63, Finished: 1, Dead: -2, Idempotency: 3}),

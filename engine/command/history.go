@@ -39,7 +39,7 @@ func ReadExpunge(r *wire.Reader) (c Expunge, err error) {
 //
 //	account  8 bytes
 //	before   16 bytes
-//	drops    to the end: from and to, 16 bytes each; the number of ranges; two strings for each
+//	drops    count, then for each: from and to, 16 bytes each; count; two strings per range
 type DropHistory struct {
 	Account account.ID
 	Before  delivery.ID // the cutoff of the pass that this command belongs to
@@ -60,6 +60,7 @@ type KeyRange struct{ Lower, Upper []byte }
 func AppendDropHistory(dst []byte, c *DropHistory) []byte {
 	dst = binary.BigEndian.AppendUint64(head(dst, KindDropHistory), uint64(c.Account))
 	dst = append(dst, c.Before[:]...)
+	dst = binary.AppendUvarint(dst, uint64(len(c.Drops)))
 	for _, d := range c.Drops {
 		dst = append(append(dst, d.From[:]...), d.To[:]...)
 		dst = binary.AppendUvarint(dst, uint64(len(d.Ranges)))
@@ -74,7 +75,7 @@ func AppendDropHistory(dst []byte, c *DropHistory) []byte {
 func ReadDropHistory(r *wire.Reader) (c DropHistory, err error) {
 	c.Account = account.ID(r.Uint64())
 	copy(c.Before[:], r.Fixed(len(c.Before)))
-	for len(r.Rest()) > 0 {
+	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
 		var d Drop
 		copy(d.From[:], r.Fixed(len(d.From)))
 		copy(d.To[:], r.Fixed(len(d.To)))
@@ -88,5 +89,5 @@ func ReadDropHistory(r *wire.Reader) (c DropHistory, err error) {
 		}
 		c.Drops = append(c.Drops, d)
 	}
-	return c, r.Err()
+	return c, finish(r)
 }

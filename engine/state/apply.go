@@ -434,6 +434,8 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		return ap.retention.applyDropBodies(b, c)
 	case command.KindExpunge:
 		return eraser{ap}.applyExpunge(b, e)
+	case command.KindDropHistory:
+		return eraser{ap}.applyDrop(b, e)
 	case command.KindTrim:
 		c, err := command.ReadTrim(&r)
 		if err != nil {

@@ -2,11 +2,15 @@ package state
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/history"
+	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/fanout"
 )
 
@@ -14,6 +18,7 @@ import (
 type (
 	HistoryReader  = history.Reader
 	HistoryQuery   = history.Query
+	HistoryCutoffs = history.Cutoffs
 	StoredMessage  = history.Message
 	StoredAttempt  = history.Attempt
 	StoredProgress = history.Progress
@@ -39,9 +44,75 @@ func (s *State) ProbeExpunge(c *command.Expunge) error {
 	return s.ProbeControl(&command.Control{Kind: job.Cancel, Account: c.Account, IDs: held})
 }
 
+// PlanDropHistory passes the commands that drop an account's old history to commit. It returns an
+// estimate of that data's disk size.
+func (s *State) PlanDropHistory(a account.ID, c HistoryCutoffs, commit func(*command.DropHistory) error) (diskBytes int64, err error) {
+	return s.History().PlanDrop(a, c, s.young.messages(a), commit)
+}
+
+// FinishedWithHistory is like Finished, but includes the messages without pending deliveries.
+func (s *State) FinishedWithHistory() (*Finished, error) { return s.retention.finished(true) }
+
+// addHistory adds an account's messages to f.
+func (rt *retention) addHistory(f *Finished, a account.ID) error {
+	e, err := history.NewReader(rt.db).Extent(a, rt.young.messages(a))
+	if err != nil || len(e.Prefixes) == 0 {
+		return err
+	}
+	for _, prefix := range e.Prefixes {
+		f.ranges = append(f.ranges, finishedRange{prefix, slices.Concat(prefix, e.Oldest[:])})
+	}
+	f.Oldest, f.Newest = min(f.Oldest, e.Oldest.UnixMilli()), max(f.Newest, e.Newest.UnixMilli())
+	return nil
+}
+
+// verifyHistory checks the messages and attempts of all accounts.
+func (v *verifier) verifyHistory() error {
+	check := history.Verifier{Finding: v.report.addFinding, IsPending: func(a account.ID, id delivery.ID) (bool, error) {
+		f, err := findStored(v.db, a, id)
+		if errors.Is(err, ErrNotFound) {
+			return false, nil
+		}
+		return !f.Status.Final(), err
+	}}
+	for _, a := range v.dir.Accounts() {
+		if err := check.Verify(history.NewReader(v.db), a); err != nil {
+			return fmt.Errorf("messages of %s: %w", a, err)
+		}
+	}
+	v.report.Messages, v.report.MessageAttempts = check.Messages, check.Attempts
+	for _, space := range keys.HistorySpaces {
+		if err := v.verifyOwned(space); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// verifyHold checks that a pending delivery protects its message, if it has one, from retention.
+func (v *verifier) verifyHold(rec *delivery.Record) error {
+	if !rec.OfMessage() {
+		return nil
+	}
+	held, err := history.NewReader(v.db).Held(account.ID(rec.Account), rec.Message.ID, fanout.ID(rec.Message.Endpoint))
+	if err == nil && !slices.Contains(held, rec.ID) {
+		v.report.addFinding("pending delivery %s does not hold its message", rec.ID)
+	}
+	return err
+}
+
 // An eraser applies the commands that remove history. Each has a batch of its own. The eraser is
 // part of the applier.
 type eraser struct{ applier *applier }
+
+func (er eraser) applyDrop(b *writeBatch, e *Entry) error {
+	ap, r := er.applier, e.payload
+	c, err := command.ReadDropHistory(&r)
+	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
+		return err
+	}
+	return ap.history.Drop(b.Batch, &c, ap.young.messages(c.Account))
+}
 
 func (er eraser) applyExpunge(b *writeBatch, e *Entry) error {
 	r := e.payload
@@ -72,6 +143,11 @@ func (er eraser) expungePayload(b *writeBatch, c *command.Expunge) (*Effect, err
 	pending, err := history.NewReader(ap.db).Held(c.Account, c.Message, fanout.ID{})
 	if err != nil {
 		return nil, err
+	}
+	for _, y := range ap.young.ofAccount(c.Account) {
+		if y.MessageID() == c.Message {
+			pending = append(pending, y.ID)
+		}
 	}
 	return ap.applyControl(b, &command.Control{Kind: job.Cancel, Account: c.Account, At: c.At, IDs: pending})
 }

@@ -139,7 +139,7 @@ func (s *State) ProbeSweep(a account.ID, limit int) error {
 // Finished locates the finished deliveries of all accounts, or returns nil if there are none. It
 // costs a few seeks per account.
 func (s *State) Finished() (*Finished, error) {
-	return s.retention.finished()
+	return s.retention.finished(false)
 }
 
 // NeedsRetain reports whether the command would drop anything, and estimates the disk size of that

@@ -174,7 +174,7 @@ type finishedRange struct {
 }
 
 // finished implements [State.Finished].
-func (rt *retention) finished() (*Finished, error) {
+func (rt *retention) finished(withHistory bool) (*Finished, error) {
 	f := &Finished{db: rt.db, Oldest: math.MaxInt64, Newest: math.MinInt64}
 	for _, a := range rt.dir.Accounts() {
 		err := rt.eachFinished(a, func(bucket []byte) error {
@@ -187,6 +187,9 @@ func (rt *retention) finished() (*Finished, error) {
 			f.Newest = max(f.Newest, delivery.ID(last[len(bucket):]).UnixMilli())
 			return nil
 		})
+		if err == nil && withHistory {
+			err = rt.addHistory(f, a)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("state: finished deliveries of %s: %w", a, err)
 		}

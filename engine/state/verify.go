@@ -26,6 +26,8 @@ type Report struct {
 	Leaving    int64   // deliveries of those accounts; in no other count
 	Findings   []error // inconsistencies, at most 100
 
+	Messages, MessageAttempts int64 // in the history of applications
+
 	leavingPending int64
 	queuedIn       map[Lane]int64
 }
@@ -70,6 +72,7 @@ func (v *verifier) verify() (Report, error) {
 		}),
 		v.reader.lanes(func(Lane, Position) { v.report.Lanes++ }),
 		v.verifyOrders(),
+		v.verifyHistory(),
 		v.verifyBacklogs(),
 	)
 	if err != nil {
@@ -160,6 +163,9 @@ func (v *verifier) verifyRow(key, value []byte) error {
 	}
 	if p.Status.Final() {
 		return nil
+	}
+	if err := v.verifyHold(&rec); err != nil {
+		return err
 	}
 	at := Lane{p.Account, rec.Destination()}
 	next := Position{w.NextDue(&rec, attempts), rec.ID, uint32(len(attempts)) + 1}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/harepost/harepost/engine/account"
@@ -201,6 +202,21 @@ func (s *youngSet) ofAccount(a account.ID) (ys []*Young) {
 		}
 	}
 	return ys
+}
+
+// messages returns the messages of an account's deliveries, by id.
+func (s *youngSet) messages(a account.ID) (ids []delivery.ID) {
+	s.mu.RLock()
+	if l := s.lists[a]; l != nil {
+		for y := l.first; y != nil; y = y.next {
+			if id := y.MessageID(); !id.IsZero() {
+				ids = append(ids, id)
+			}
+		}
+	}
+	s.mu.RUnlock()
+	slices.SortFunc(ids, compareIDs)
+	return slices.Compact(ids)
 }
 
 // oldest returns the first delivery in log order that is not yet written, or nil. Applier only.

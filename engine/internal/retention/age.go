@@ -17,7 +17,7 @@ func (s *Service) Tick() {
 	}
 	if g.last.IsZero() {
 		// Clocks are most often wrong after a boot, so compare with the newest delivery.
-		finished, err := s.core.State().Finished()
+		finished, err := s.core.State().FinishedWithHistory()
 		if err != nil {
 			s.core.Logger.Error("retention cannot read the newest delivery and will retry", "error", err)
 			return
@@ -48,6 +48,7 @@ const (
 // DropExpired drops the data that is older than its retention period.
 func (s *Service) DropExpired() {
 	now := s.core.Now()
+	s.dropExpiredHistory(now)
 	bound := func(age time.Duration) int64 { return now.Add(-age).Truncate(retainStep).UnixMilli() }
 	pass := cutoffs{
 		finished:    bound(s.periods.Finished),

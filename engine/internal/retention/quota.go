@@ -126,14 +126,18 @@ func (q *Quota) SetFull(full bool, used int64) {
 	q.core.Logger.Info("the data is below its limit again: sends are accepted", "bytes", used, "limit", q.max)
 }
 
-// Trim drops the oldest part of the finished deliveries. It reports false when
-// there are none.
+// Trim drops the oldest part of the finished deliveries and messages. It reports false when there
+// are none.
 func (q *Quota) Trim(used int64) (left bool, err error) {
 	// A flush lets the log be truncated immediately.
 	if err := q.core.State().FlushSoon(); err != nil {
 		return true, err
 	}
-	finished, err := q.core.State().Finished()
+	locate, withHistory := q.core.State().Finished, canDropHistory(q.core)
+	if withHistory {
+		locate = q.core.State().FinishedWithHistory
+	}
+	finished, err := locate()
 	if err != nil {
 		return true, err
 	}
@@ -155,6 +159,11 @@ func (q *Quota) Trim(used int64) (left bool, err error) {
 		dropped += bytes
 		return q.core.Propose(q.core.Context(), term, command.AppendTrim(nil, &c))
 	})
+	if err == nil && withHistory {
+		var bytes int64
+		_, bytes, err = dropHistory(q.core, state.HistoryCutoffs{Before: until, EventIDs: true})
+		dropped += bytes
+	}
 	if err != nil {
 		return true, fmt.Errorf("trim: %w", err)
 	}

@@ -16,6 +16,7 @@ type Periods struct {
 	Dead        time.Duration // dead letters
 	Payload     time.Duration // bodies of finished deliveries; 0 keeps them with the delivery
 	Idempotency time.Duration // idempotency keys
+	Messages    time.Duration // messages and their attempts; 0 keeps them
 }
 
 // A Service drops expired data and sweeps deleted accounts. Only SweepSoon is safe for concurrent
@@ -28,6 +29,8 @@ type Service struct {
 	retained cutoffs     // cutoffs used by the last complete pass
 	released state.Order // where ReleaseOrders resumes
 	sweeping chan struct{}
+
+	retainedHistory state.HistoryCutoffs // like retained, for messages
 }
 
 // New returns a Service.

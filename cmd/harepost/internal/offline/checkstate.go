@@ -28,6 +28,9 @@ type stateReport struct {
 	Lanes      int64            `json:"lanes"`
 	Waiting    int64            `json:"waiting_for_order"`  // deliveries waiting for an earlier one with their ordering key
 	Held       int64            `json:"held_ordering_keys"` // ordering keys blocked by a dead letter
+
+	Messages        int64 `json:"messages,omitzero"`
+	MessageAttempts int64 `json:"message_attempts,omitzero"`
 }
 
 // openStateInMemory opens the state of a data directory so that changes stay in memory.
@@ -76,6 +79,7 @@ func verifyState(st *state.State, disk vfs.FS, logDir string) (*stateReport, []e
 		Applied: applied, Low: low, Accounts: len(st.Directory().Accounts()),
 		Deleted: v.Deleted, Leaving: v.Leaving, Waiting: v.Waiting, Held: v.Held,
 		Deliveries: make(map[string]int64), Bodies: v.Bodies, Queued: v.Queued, Lanes: v.Lanes,
+		Messages: v.Messages, MessageAttempts: v.MessageAttempts,
 	}
 	for _, status := range delivery.Statuses {
 		if n := v.Deliveries[status]; n > 0 {
@@ -93,6 +97,10 @@ func (r *stateReport) print(sh *terminal.Shell) {
 	if r.Waiting > 0 || r.Held > 0 {
 		fmt.Fprintf(out, "       %s for others with the same ordering key; dead letters block %s\n",
 			terminal.Plural(r.Waiting, "delivery waits", "deliveries wait"), terminal.Plural(r.Held, "key", "keys"))
+	}
+	if r.Messages > 0 {
+		fmt.Fprintf(out, "       %s with %s\n",
+			terminal.Plural(r.Messages, "message", "messages"), terminal.Plural(r.MessageAttempts, "attempt", "attempts"))
 	}
 	if r.Deleted > 0 {
 		fmt.Fprintf(out, "       %s with %s left, which the server removes after it starts\n",

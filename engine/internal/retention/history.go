@@ -1,0 +1,58 @@
+package retention
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// canDropHistory reports whether every node can read the command that drops messages.
+func canDropHistory(c *core.Core) bool {
+	return c.RequireProtocol(core.RecordsProtocol, "retention of messages") == nil
+}
+
+// dropExpiredHistory drops old messages with their attempts, and expired payloads.
+func (s *Service) dropExpiredHistory(now time.Time) {
+	const day = 24 * time.Hour
+	pass := state.HistoryCutoffs{Expired: now.Truncate(retainStep).UnixMilli()}
+	if period := s.periods.Messages; period >= 7*day {
+		pass.Before = now.Add(-period).Truncate(day).UnixMilli() // whole days cost least
+	} else if period > 0 {
+		pass.Before, pass.EventIDs = now.Add(-period).Truncate(retainStep).UnixMilli(), true
+	}
+	if pass == s.retainedHistory || !canDropHistory(s.core) {
+		return
+	}
+	dropped, diskBytes, err := dropHistory(s.core, pass)
+	if dropped {
+		s.core.Metrics.CountDrop(meter.DroppedForAge, diskBytes)
+		s.core.Logger.Info("retention dropped expired messages or payloads",
+			"until", time.UnixMilli(pass.Before).UTC(), "bytes_about", diskBytes)
+	}
+	if err == nil {
+		s.retainedHistory = pass
+	} else if s.core.Err() == nil {
+		s.core.Logger.Error("retention of messages failed and will be retried", "error", err)
+	}
+}
+
+// dropHistory makes a pass over all accounts. It commits nothing if there is nothing to drop.
+func dropHistory(c *core.Core, pass state.HistoryCutoffs) (dropped bool, diskBytes int64, err error) {
+	term := c.Term()
+	for _, a := range c.State().Directory().Accounts() {
+		n, err := c.State().PlanDropHistory(a, pass, func(cmd *command.DropHistory) error {
+			err := c.Propose(c.Context(), term, command.AppendDropHistory(nil, cmd))
+			dropped = dropped || err == nil
+			return err
+		})
+		if err != nil {
+			return dropped, diskBytes, fmt.Errorf("messages of %s: %w", a, err)
+		}
+		diskBytes += n
+	}
+	return dropped, diskBytes, nil
+}

@@ -1,0 +1,185 @@
+package history
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+)
+
+// Cutoffs specify what a pass of retention drops. The times are in Unix milliseconds.
+type Cutoffs struct {
+	Before  int64 // earlier messages and attempts are dropped; a whole day costs least
+	Expired int64 // payloads that expired earlier are dropped, even with pending deliveries
+
+	// EventIDs frees the space of each dropped message's eventId, at the cost of reading the
+	// messages. Otherwise that happens when its period has passed.
+	EventIDs bool
+}
+
+const (
+	// rangesPerCommand is about how many deletions a command has, so that it applies quickly.
+	rangesPerCommand = 2048
+
+	// minRangeKeys is the minimum number of keys that share a range tombstone. Fewer are deleted
+	// one by one, because a range tombstone slows reads more.
+	minRangeKeys = 16
+)
+
+// PlanDrop finds an account's data to drop and passes it to commit in bounded commands, or in none
+// if there is no such data. inMemory lists the messages of in-memory deliveries in order. The result
+// estimates the disk size of the data.
+func (r Reader) PlanDrop(a account.ID, c Cutoffs, inMemory []delivery.ID, commit func(*command.DropHistory) error) (diskBytes int64, err error) {
+	err = r.read(a, func(v *view) {
+		p := planner{pending: pending{v, inMemory}, cutoffs: c, before: firstID(c.Before), commit: commit}
+		payloads := v.payloadPrefixes()
+		// The indexes go first, so that lists need not skip over dropped messages.
+		p.planIndexes()
+		p.planMessages(v.valuePrefixes(payloads))
+		p.planExpired(payloads)
+		p.flush()
+		diskBytes = p.diskBytes
+	})
+	return diskBytes, err
+}
+
+// payloadPrefixes returns a prefix for each number of days for which payloads are kept.
+func (v *view) payloadPrefixes() [][]byte {
+	c := v.in(keys.SpacePayload)
+	return slices.Collect(c.groups(c.prefix, keptDaysEnd))
+}
+
+// valuePrefixes returns the prefixes under which a message's data follows its id.
+func (v *view) valuePrefixes(payloads [][]byte) [][]byte {
+	prefixes := slices.Clone(payloads)
+	for _, space := range [...]byte{keys.SpaceMessage, keys.SpaceAttempt, keys.SpaceResponse} {
+		prefixes = append(prefixes, keys.AppendAccount(nil, space, v.account))
+	}
+	return prefixes
+}
+
+// A planner collects the deletions of one pass over one account.
+type planner struct {
+	pending
+	cutoffs Cutoffs
+	before  delivery.ID
+	commit  func(*command.DropHistory) error
+
+	ranges    []command.KeyRange // of the current drop
+	drops     []command.Drop     // of the current command
+	count     int                // ranges in drops
+	diskBytes int64
+}
+
+// planIndexes drops whole days with one range. The cutoff's own day takes a range for each series.
+func (p *planner) planIndexes() {
+	day := dayOf(p.before)
+	for _, space := range [...]byte{keys.SpaceMessageIndex, keys.SpaceAttemptIndex, keys.SpaceProgressIndex, keys.SpaceCounter} {
+		c, partial := p.in(space), appendDay(nil, space, p.account, day)
+		p.dropAlways(c.prefix, partial)
+		if p.before.UnixMilli()%keys.DayMillis == 0 {
+			continue
+		}
+		prefixBytes, cut := seriesEnd, p.before[:]
+		if space == keys.SpaceCounter {
+			prefixBytes, cut = listEnd, appendMinute(nil, p.before.UnixMilli())
+		}
+		for prefix := range c.groups(partial, prefixBytes) {
+			p.dropAlways(prefix, slices.Concat(prefix, cut))
+		}
+	}
+	p.dropAlways(p.in(keys.SpaceEventID).prefix, appendDay(nil, keys.SpaceEventID, p.account, day/periodDays))
+}
+
+// planMessages drops the runs of messages between those with pending deliveries.
+func (p *planner) planMessages(prefixes [][]byte) {
+	for from := (delivery.ID{}); compareIDs(from, p.before) < 0 && p.err == nil; {
+		from = p.skipPending(from, p.before)
+		to := p.firstPending(from, p.before)
+		if to == from {
+			from = nextID(from) // a pending delivery whose message is not stored
+			continue
+		}
+		if p.cutoffs.EventIDs {
+			to = p.addEventIDs(from, to)
+		}
+		for _, prefix := range prefixes {
+			p.add(withID(prefix, from), withID(prefix, to))
+		}
+		p.endDrop(from, to)
+		from = to
+	}
+}
+
+// addEventIDs adds the eventIds of the messages in [from, to), and returns the id at which it
+// stopped. They share a drop with their messages, so no newer message can own them yet.
+func (p *planner) addEventIDs(from, to delivery.ID) delivery.ID {
+	if c := p.in(keys.SpaceEventID); !c.find(c.prefix) {
+		return to
+	}
+	c := p.in(keys.SpaceMessage)
+	for key := range c.scan(withID(c.prefix, from), withID(c.prefix, to), true) {
+		if len(p.ranges) == rangesPerCommand {
+			return messageOf(key)
+		}
+		m, err := decodeMessage(p.account, messageOf(key), c.value())
+		if p.check(key, err) && m.EventID != "" {
+			p.ranges = append(p.ranges, command.KeyRange{Lower: m.appendEventIDKey(nil)})
+		}
+	}
+	return to
+}
+
+func (p *planner) planExpired(payloads [][]byte) {
+	for _, prefix := range payloads {
+		kept := int64(binary.BigEndian.Uint16(prefix[accountEnd:])) * keys.DayMillis
+		p.dropAlways(prefix, withID(prefix, firstID(p.cutoffs.Expired-kept)))
+	}
+}
+
+// add adds the keys in [lower, upper) to the current drop.
+func (p *planner) add(lower, upper []byte) {
+	c, start, size := p.in(lower[0]), len(p.ranges), 0
+	for key := range c.scan(lower, upper, true) {
+		p.ranges = append(p.ranges, command.KeyRange{Lower: bytes.Clone(key)})
+		if size += len(key) + len(c.value()); len(p.ranges)-start < minRangeKeys {
+			continue
+		}
+		// Measure from the first key, because keys of earlier passes take space until compacted.
+		n, err := p.reader.db.EstimateDiskUsage(p.ranges[start].Lower, upper)
+		p.check(lower, err)
+		p.ranges, size = append(p.ranges[:start], command.KeyRange{Lower: lower, Upper: upper}), int(n)
+		break
+	}
+	p.diskBytes += int64(size)
+}
+
+// dropAlways drops the keys in [lower, upper), whatever deliveries are pending.
+func (p *planner) dropAlways(lower, upper []byte) {
+	p.add(lower, upper)
+	p.endDrop(delivery.ID{}, delivery.ID{})
+}
+
+// endDrop completes the drop of the messages in [from, to).
+func (p *planner) endDrop(from, to delivery.ID) {
+	if len(p.ranges) == 0 {
+		return
+	}
+	p.drops = append(p.drops, command.Drop{From: from, To: to, Ranges: p.ranges})
+	p.count, p.ranges = p.count+len(p.ranges), nil
+	if p.count >= rangesPerCommand {
+		p.flush()
+	}
+}
+
+// flush commits the current command. After a failed read it does not, since a hold may be missing.
+func (p *planner) flush() {
+	if len(p.drops) > 0 && p.err == nil {
+		p.err = p.commit(&command.DropHistory{Account: p.account, Before: p.before, Drops: p.drops})
+	}
+	p.drops, p.count = nil, 0
+}
