@@ -1,0 +1,407 @@
+package history
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// The model uses the same ids in each account and application, as imports may.
+var (
+	modelAccounts  = []account.ID{testAccount, testAccount + 1}
+	modelApps      = []fanout.ID{{1}, {2}}
+	modelEndpoints = []fanout.ID{{1}, {2}, {3, 19: 0xff}}
+)
+
+// A model writes a random history, and keeps it in slices to compute the expected results.
+type model struct {
+	*fixture
+	rand     *rand.Rand
+	now      time.Time
+	messages []*modelMessage
+	pairs    []*pair
+	cutoff   time.Time // of retention
+}
+
+type modelMessage struct {
+	Message
+	pairs []*pair // by endpoint
+}
+
+// A pair is a message at an endpoint.
+type pair struct {
+	message   *modelMessage
+	scheduled Delivery
+	made      int // attempts of scheduled
+	pending   bool
+	due       time.Time // if pending and stored
+	ended     bool      // a delivery has ended after an attempt
+	attempts  []fanout.Attempt
+}
+
+func pick[T any](m *model, from ...T) T { return from[m.rand.IntN(len(from))] }
+
+func newModel(t *testing.T, seed uint64, stepsPerBatch int) *model {
+	m := &model{fixture: newFixture(t), rand: rand.New(rand.NewPCG(seed, 0)), now: start}
+	for step := range 1200 {
+		m.now = m.now.Add(pick(m, 0, time.Millisecond, time.Second, 20*time.Second, time.Hour))
+		if m.rand.IntN(50) == 0 {
+			m.now = m.now.Add(5 * day)
+		}
+		if step%8 == 0 {
+			m.addMessage()
+		} else {
+			m.advance(pick(m, m.pairs[max(len(m.pairs)-12, 0):]...))
+		}
+		if step%stepsPerBatch == 0 {
+			m.commit()
+		}
+		if step == 600 {
+			m.must(m.db.Flush())
+		}
+	}
+	m.commit()
+	return m
+}
+
+func (m *model) addMessage() {
+	msg := &modelMessage{Message: m.newMessage(m.now)}
+	msg.Account, msg.App = pick(m, modelAccounts...), pick(m, modelApps...)
+	msg.EventType, msg.Raw = pick(m, "a", "a", "b", "c"), pick(m, true, false)
+	msg.Channels = pick(m, nil, []string{"eu"}, []string{"us", "eu", "us"})
+	m.must(m.writer.PutMessage(m.batch, &msg.Message, []byte("{}")))
+	for _, endpoint := range modelEndpoints {
+		msg.pairs = append(msg.pairs, &pair{message: msg, scheduled: m.newDelivery(&msg.Message, endpoint), pending: true})
+	}
+	m.messages, m.pairs = append(m.messages, msg), append(m.pairs, msg.pairs...)
+}
+
+// advance does one of the things that the applier can do to a pair.
+func (m *model) advance(p *pair) {
+	d := &p.scheduled
+	switch n := m.rand.IntN(10); {
+	case n == 0: // resend
+		m.cancel(p)
+		manual := m.newDelivery(&p.message.Message, d.Endpoint)
+		manual.Manual, manual.Stored = true, true
+		m.must(m.writer.Hold(m.batch, &manual, m.now.UnixMilli()))
+		m.attempt(p, &manual, 1, false)
+	case n == 1:
+		m.cancel(p)
+	case n == 2 && !d.Stored: // eviction or replay
+		d.Stored, d.Irregular, p.pending, p.due = true, !p.pending, true, m.now
+		m.must(m.writer.Hold(m.batch, d, m.now.UnixMilli()))
+	case p.pending || n == 3: // the latter was in flight during a cancellation
+		p.made++
+		d.Irregular = d.Irregular || !p.pending
+		p.due = m.attempt(p, d, p.made, p.pending && n > 4)
+		p.pending, d.Stored = !p.due.IsZero(), !p.due.IsZero()
+	}
+}
+
+func (m *model) cancel(p *pair) {
+	if p.pending {
+		m.must(m.writer.End(m.batch, &p.scheduled))
+		p.pending, p.scheduled.Stored, p.due, p.ended = false, false, time.Time{}, len(p.attempts) > 0
+	}
+}
+
+// attempt records an attempt and returns the time of its retry, if any.
+func (m *model) attempt(p *pair, d *Delivery, number int, mayRetry bool) time.Time {
+	body := pick(m, nil, []byte("short"), bytes.Repeat([]byte("long"), inlineResponseBytes))
+	made := firstAttempt(m.now, pick(m, 0, 200, 204, 302, 404, 500, 503), body)
+	made.Number = number
+	want := fanout.Attempt{
+		ID: fanout.AttemptID(d.ID, &made), Message: fanout.IDOf(d.Message), Endpoint: d.Endpoint,
+		URL: testURL, HTTPStatus: made.HTTPStatus, Duration: made.Latency, Manual: d.Manual, Response: body,
+	}
+	if made.HTTPStatus == 0 {
+		want.Response = []byte(made.Error)
+	}
+	if made.HTTPStatus/100 != 2 {
+		if want.Status = fanout.Fail; mayRetry {
+			want.Next = made.NextAttemptAt
+		}
+	}
+	m.must(m.writer.PutAttempt(m.batch, d, testURL, &made, !want.Next.IsZero()))
+	p.attempts, p.ended = append(p.attempts, want), p.ended || want.Next.IsZero()
+	slices.SortFunc(p.attempts, func(a, b fanout.Attempt) int { return a.ID.Compare(b.ID) })
+	return want.Next
+}
+
+func (p *pair) status() fanout.Status {
+	switch {
+	case slices.ContainsFunc(p.attempts, isSuccess):
+		return fanout.Success
+	case p.ended:
+		return fanout.Fail
+	}
+	return fanout.Sending
+}
+
+func isSuccess(at fanout.Attempt) bool { return at.Status == fanout.Success }
+
+func (p *pair) progress() Progress {
+	want := Progress{Message: p.message.Message, Endpoint: p.scheduled.Endpoint, Last: p.attempts[len(p.attempts)-1].Status}
+	if want.Last == fanout.Fail {
+		want.Next = p.due
+	}
+	return want
+}
+
+// retain runs retention up to the middle of the history.
+func (m *model) retain() {
+	m.cutoff = m.messages[len(m.messages)/2].ID.Time()
+	for _, a := range modelAccounts {
+		m.drop(m.plan(a, Cutoffs{Before: m.cutoff.UnixMilli()}))
+	}
+	m.messages = slices.DeleteFunc(m.messages, func(msg *modelMessage) bool {
+		return msg.ID.Time().Before(m.cutoff) && !slices.ContainsFunc(msg.pairs, func(p *pair) bool { return p.scheduled.Stored })
+	})
+}
+
+// someTime returns a time at or near that of a message or an attempt.
+func (m *model) someTime() time.Time {
+	p := pick(m, m.pairs...)
+	at := p.message.ID.Time()
+	if len(p.attempts) > 0 && pick(m, true, false) {
+		at = pick(m, p.attempts...).ID.Time()
+	}
+	return at.Add(pick(m, 0, 0, time.Microsecond, -time.Millisecond, time.Minute))
+}
+
+func (m *model) someQuery() Query {
+	return Query{
+		Account: pick(m, modelAccounts...), App: pick(m, modelApps...), Now: m.now,
+		Cursor: fanout.Cursor[fanout.ID]{Limit: pick(m, 1, 3, 7, 50)},
+		Filter: fanout.Filter{
+			After:       pick(m, time.Time{}, time.Time{}, m.someTime()),
+			Before:      pick(m, time.Time{}, time.Time{}, m.someTime()),
+			EventTypes:  pick(m, nil, nil, []string{"a"}, []string{"b", "c", "unused"}),
+			Channel:     pick(m, "", "", "eu", "us"),
+			Endpoint:    pick(m, fanout.ID{}, pick(m, modelEndpoints...)),
+			Status:      pick(m, nil, new(fanout.Status(m.rand.IntN(4)))),
+			StatusClass: pick(m, nil, nil, new(100*m.rand.IntN(6))),
+			WithContent: pick(m, true, false),
+		},
+	}
+}
+
+func (msg *modelMessage) matches(q *Query) bool {
+	f := &q.Filter
+	return msg.Account == q.Account && msg.App == q.App &&
+		(f.EventTypes == nil || slices.Contains(f.EventTypes, msg.EventType)) &&
+		(f.Channel == "" || slices.Contains(msg.Channels, f.Channel))
+}
+
+// addAttempts adds the pair's attempts that pass the filter's statuses.
+func (p *pair) addAttempts(to map[fanout.ID]fanout.Attempt, f *fanout.Filter) {
+	for _, at := range p.attempts {
+		if !f.WithContent {
+			at.Response = nil
+		}
+		if (f.Status == nil || *f.Status == at.Status) && (f.StatusClass == nil || *f.StatusClass/100 == at.HTTPStatus/100) {
+			to[at.ID] = at
+		}
+	}
+}
+
+// expectedPage applies the rules of time and paging to all ids of a list.
+func expectedPage(q *Query, ids []fanout.ID) (page []fanout.ID, done bool) {
+	f, c := q.Filter, q.Cursor
+	for _, id := range ids {
+		at, end := id.Time(), q.Now
+		switch {
+		case !f.Before.IsZero():
+			end = f.Before
+		case !c.From.IsZero():
+			end = c.From.Time()
+		}
+		inTime := !at.Before(f.After) && (f.Before.IsZero() || at.Before(f.Before)) && end.Sub(at) <= 90*day
+		beyond := c.From.IsZero() || !c.Back && id.Compare(c.From) < 0 ||
+			c.Back && id.Compare(c.From) > 0 && at.Sub(c.From.Time()) < 90*day
+		if inTime && beyond {
+			page = append(page, id)
+		}
+	}
+	slices.SortFunc(page, func(a, b fanout.ID) int { return b.Compare(a) })
+	switch {
+	case len(page) <= c.Limit:
+		return page, true
+	case c.Back || c.From.IsZero() && f.Before.IsZero() && !f.After.IsZero():
+		return page[len(page)-c.Limit:], false
+	}
+	return page[:c.Limit], false
+}
+
+// checkPaging walks a list back and forth. Items before oldest have left the list.
+func checkPaging[T any](m *model, q Query, oldest time.Time, all map[fanout.ID]T, list func(*Query) (fanout.Page[T], error)) {
+	m.t.Helper()
+	maps.DeleteFunc(all, func(id fanout.ID, _ T) bool { return id.Time().Before(oldest) })
+	for range 6 {
+		ids, done := expectedPage(&q, slices.Collect(maps.Keys(all)))
+		want := fanout.Page[T]{Done: done}
+		for _, id := range ids {
+			want.Items = append(want.Items, all[id])
+		}
+		if got, err := list(&q); err != nil || !reflect.DeepEqual(got, want) {
+			m.t.Fatalf("query %+v: %v\n got %+v\nwant %+v", q, err, got, want)
+		}
+		if len(ids) == 0 {
+			return
+		}
+		if q.Cursor.From, q.Cursor.Back = ids[len(ids)-1], pick(m, false, false, true); q.Cursor.Back {
+			q.Cursor.From = ids[0]
+		}
+	}
+}
+
+func publicAttempts(stored fanout.Page[Attempt], err error) (fanout.Page[fanout.Attempt], error) {
+	page := fanout.Page[fanout.Attempt]{Done: stored.Done}
+	for _, at := range stored.Items {
+		page.Items = append(page.Items, at.Attempt)
+	}
+	return page, err
+}
+
+func (m *model) checkIndexedLists() {
+	q, n := m.someQuery(), m.rand.IntN(len(modelEndpoints))
+	messages, attempted, attempts := map[fanout.ID]Message{}, map[fanout.ID]Progress{}, map[fanout.ID]fanout.Attempt{}
+	for _, msg := range m.messages {
+		if !msg.matches(&q) {
+			continue
+		}
+		p := msg.pairs[n]
+		messages[fanout.IDOf(msg.ID)] = msg.Message
+		p.addAttempts(attempts, &q.Filter)
+		if len(p.attempts) > 0 && (q.Filter.Status == nil || *q.Filter.Status == p.status()) {
+			attempted[fanout.IDOf(msg.ID)] = p.progress()
+		}
+	}
+	checkPaging(m, q, m.cutoff, messages, m.Messages)
+	checkPaging(m, q, m.cutoff, attempted, func(q *Query) (fanout.Page[Progress], error) {
+		return m.MessagesOfEndpoint(q, modelEndpoints[n])
+	})
+	checkPaging(m, q, m.cutoff, attempts, func(q *Query) (fanout.Page[fanout.Attempt], error) {
+		return publicAttempts(m.AttemptsOfEndpoint(q, modelEndpoints[n]))
+	})
+}
+
+func (m *model) checkListsOfMessage() {
+	q, msg := m.someQuery(), pick(m, m.messages...)
+	q.Account, q.App = msg.Account, msg.App
+	attempts := map[fanout.ID]fanout.Attempt{}
+	for _, p := range msg.pairs {
+		if msg.matches(&q) && (q.Filter.Endpoint.IsZero() || q.Filter.Endpoint == p.scheduled.Endpoint) {
+			p.addAttempts(attempts, &q.Filter)
+		}
+	}
+	for id, want := range attempts {
+		short, _ := id.Short()
+		if got, err := m.Attempt(msg.Account, msg.ID, short, q.Filter.WithContent); err != nil || !reflect.DeepEqual(got.Attempt, want) {
+			m.t.Fatalf("Attempt = %+v, %v; want %+v", got, err, want)
+		}
+	}
+	checkPaging(m, q, time.Time{}, attempts, func(q *Query) (fanout.Page[fanout.Attempt], error) {
+		return publicAttempts(m.AttemptsOfMessage(q, &msg.Message))
+	})
+
+	c := fanout.Cursor[fanout.ID]{From: q.Filter.Endpoint, Limit: pick(m, 1, 2, 3)}
+	c.Back = !c.From.IsZero() && pick(m, true, false)
+	var want fanout.Page[Progress]
+	for _, p := range msg.pairs {
+		if order := p.scheduled.Endpoint.Compare(c.From); len(p.attempts) > 0 && order != 0 && order < 0 == c.Back {
+			want.Items = append(want.Items, p.progress())
+		}
+	}
+	if want.Done = len(want.Items) <= c.Limit; !want.Done && c.Back {
+		want.Items = want.Items[len(want.Items)-c.Limit:]
+	} else if !want.Done {
+		want.Items = want.Items[:c.Limit]
+	}
+	if got, err := m.Destinations(&msg.Message, c); err != nil || !reflect.DeepEqual(got, want) {
+		m.t.Fatalf("Destinations(%+v) = %+v, %v; want %+v", c, got, err, want)
+	}
+}
+
+func (m *model) checkStatsAndRecovery() {
+	q, n := Query{Account: pick(m, modelAccounts...), App: pick(m, modelApps...)}, m.rand.IntN(len(modelEndpoints))
+	since := m.someTime().Truncate(time.Millisecond)
+	until := pick(m, m.someTime(), since, since.Add(30*time.Second), m.now)
+	counts := map[fanout.Status]int64{}
+	firstFailures := map[fanout.ID]delivery.ID{}
+	for _, msg := range m.messages {
+		inside := slices.DeleteFunc(slices.Clone(msg.pairs[n].attempts), func(at fanout.Attempt) bool {
+			return !msg.matches(&q) || at.ID.Time().Before(since) || at.ID.Time().After(until)
+		})
+		for _, at := range inside {
+			counts[at.Status]++
+		}
+		if len(inside) > 0 && !slices.ContainsFunc(inside, isSuccess) {
+			firstFailures[inside[0].ID] = msg.ID
+		}
+	}
+	stats := fanout.Stats{Success: counts[fanout.Success], Fail: counts[fanout.Fail]}
+	if got, err := m.Stats(q.Account, q.App, modelEndpoints[n], since, until); err != nil || got != stats {
+		m.t.Fatalf("Stats(%v, %v) = %+v, %v; want %+v", since, until, got, err, stats)
+	}
+	var want []delivery.ID
+	limit := pick(m, 2, 1000)
+	for _, id := range slices.SortedFunc(maps.Keys(firstFailures), fanout.ID.Compare)[:min(limit, len(firstFailures))] {
+		want = append(want, firstFailures[id])
+	}
+	if got, err := m.Recoverable(q.Account, q.App, modelEndpoints[n], since, until, limit); err != nil || !slices.Equal(got, want) {
+		m.t.Fatalf("Recoverable(%v, %v) = %v, %v; want %v", since, until, got, err, want)
+	}
+}
+
+func TestReaderMatchesModel(t *testing.T) {
+	seeds := 20
+	if testing.Short() {
+		seeds = 2
+	}
+	for range seeds {
+		seed := rand.Uint64()
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			m := newModel(t, seed, 5)
+			for range 200 {
+				m.checkIndexedLists()
+				m.checkListsOfMessage()
+				m.checkStatsAndRecovery()
+			}
+			m.retain()
+			for range 100 {
+				m.checkIndexedLists()
+				m.checkListsOfMessage()
+			}
+			check := Verifier{Finding: t.Errorf, IsPending: func(_ account.ID, id delivery.ID) (bool, error) {
+				return slices.ContainsFunc(m.pairs, func(p *pair) bool { return p.pending && p.scheduled.ID == id }), nil
+			}}
+			for _, a := range modelAccounts {
+				m.must(check.Verify(m.Reader, a))
+			}
+			if int(check.Messages) != len(m.messages) {
+				t.Errorf("retention left %d messages, want %d", check.Messages, len(m.messages))
+			}
+		})
+	}
+}
+
+func TestWriterIgnoresBatchBoundaries(t *testing.T) {
+	seed := rand.Uint64()
+	want := newModel(t, seed, 1).dump()
+	for _, steps := range []int{7, 10_000} {
+		if !maps.Equal(newModel(t, seed, steps).dump(), want) {
+			t.Errorf("seed %d: batches of %d steps give other data than batches of one", seed, steps)
+		}
+	}
+}
