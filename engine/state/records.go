@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -25,14 +26,18 @@ func (aw *accountWriter) changeRecords(b *writeBatch, e *Entry) error {
 	}
 	e.Records = &c
 	aw.recordsUsed.Store(true)
+	return writeRecords(b, &c)
+}
+
+func writeRecords(w pebble.Writer, c *command.Records) (err error) {
 	for _, change := range c.Changes {
 		switch key := keys.Record(c.Account, change.Key); change.Op {
 		case command.PutRecord:
-			err = b.Set(key, change.Value, nil)
+			err = w.Set(key, change.Value, pebble.NoSync)
 		case command.DeleteRecord:
-			err = b.Delete(key, nil)
+			err = w.Delete(key, pebble.NoSync)
 		case command.DeleteRecords:
-			err = b.DeleteRange(key, keys.Record(c.Account, change.Value), nil)
+			err = w.DeleteRange(key, keys.Record(c.Account, change.Value), pebble.NoSync)
 		}
 		if err != nil {
 			return err
@@ -118,14 +123,46 @@ func (v *verifier) verifyRecords() error {
 			return nil
 		}
 		a := account.ID(binary.BigEndian.Uint64(key[1:]))
-		finding := record.Check(key[keys.RecordPrefixBytes:], value, func(other []byte) []byte {
-			value, readErr := Records{v.core}.Get(a, other)
-			err = errors.Join(err, readErr)
-			return value
-		})
+		finding := record.Check(key[keys.RecordPrefixBytes:], value, Records{v.core}.getter(a, &err))
 		if finding != nil && err == nil {
 			v.report.addFinding("record %x: %v", key, finding)
 		}
 		return err
 	})
+}
+
+// getter returns Get for one account. It adds errors to *failure.
+func (r Records) getter(a account.ID, failure *error) func(key []byte) []byte {
+	return func(key []byte) []byte {
+		value, err := r.Get(a, key)
+		*failure = errors.Join(*failure, err)
+		return value
+	}
+}
+
+// RepairRecords makes the records consistent after log entries were lost. It drops those whose
+// application or data key was lost, and rebuilds the indexes. It bypasses the log, so only offline
+// tools may call it.
+func (s *State) RepairRecords() error {
+	pass := func(a account.ID, step func(r *record.Repairer, key, value []byte)) error {
+		return s.Records().Scan(a, []byte{0}, []byte{0xff}, false, func(key, value []byte) (more bool, err error) {
+			r := record.Repairer{
+				Changes: command.Records{Account: a}, Get: s.Records().getter(a, &err), HasDataKey: s.dir.DataKey(a) != nil,
+			}
+			if step(&r, key, value); err != nil {
+				return false, err
+			}
+			return true, writeRecords(s.db, &r.Changes)
+		})
+	}
+	for _, a := range append(s.dir.Accounts(), command.ServerAccount) {
+		err := pass(a, (*record.Repairer).Prune)
+		if err == nil {
+			err = pass(a, (*record.Repairer).Reindex)
+		}
+		if err != nil {
+			return fmt.Errorf("state: repair the records of %s: %w", a, err)
+		}
+	}
+	return nil
 }

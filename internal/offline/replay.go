@@ -61,6 +61,11 @@ func Replay(st *state.State, fs vfs.FS, dir string) (Result, error) {
 	if err := r.applyBatch(); err != nil {
 		return r.Result, err
 	}
+	if len(r.Gaps) > 0 {
+		if err := st.RepairRecords(); err != nil {
+			return r.Result, err
+		}
+	}
 	return r.Result, st.Settle()
 }
 
