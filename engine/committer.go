@@ -230,7 +230,8 @@ func (c *committer) followSettings(entry *state.Entry) {
 	e := c.engine
 	if a := entry.Changed; a != 0 {
 		e.dispatcher().syncAccount(a)
-		if e.state().Directory().IsDeleted(a) {
+		// A follower may apply the deletion and the whole sweep in one commit.
+		if dir := e.state().Directory(); dir.IsDeleted(a) || !dir.Has(a) && dir.DataKey(a) == nil {
 			e.catalog.InvalidateAll()
 		}
 		wasLocked := e.Locked()

@@ -107,7 +107,7 @@ func (s *endpoints) complete(old, ep *fanout.Endpoint, now time.Time) {
 // check compares an endpoint with the account's state. It skips unchanged values, so an endpoint
 // can still be edited after its domain was removed or one of its event types was archived.
 func (s *endpoints) check(a account.ID, app *Snapshot, old, ep *fanout.Endpoint, imported bool) error {
-	if other := app.find(ep.UID); other != nil && other != old {
+	if (old == nil || old.UID != ep.UID) && app.find(ep.UID) != nil {
 		return conflict("endpoint uid", ep.UID)
 	}
 	if old == nil && len(app.Endpoints) >= s.opts.EndpointsPerApp {

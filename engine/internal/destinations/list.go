@@ -205,6 +205,9 @@ func (s *Service) destination(l state.Lane, v *scheduler.LaneView) Destination {
 	if set, ok := s.core.State().Directory().Setting(l); ok {
 		d.Rate, d.Parallelism, d.Paused = set.Rate, set.Parallelism, set.Paused
 	}
+	if v.Limits.Rate != 0 {
+		d.Rate = v.Limits.Rate // an endpoint's own rate may be below the setting
+	}
 	if note, ok := s.lanes.get(l); ok {
 		d.LastError = note.error
 	}
