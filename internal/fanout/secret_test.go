@@ -1,0 +1,54 @@
+package fanout
+
+import (
+	"crypto/ed25519"
+	"encoding/base64"
+	"strings"
+	"testing"
+)
+
+func zeros(n int) string { return base64.StdEncoding.EncodeToString(make([]byte, n)) }
+
+func TestParseSecretChecksKindAndSize(t *testing.T) {
+	hmac, private := NewSecret(false), NewSecret(true)
+	for text, want := range map[string]string{
+		hmac:                  hmac,
+		private:               private,
+		zeros(24):             "whsec_" + zeros(24),
+		"whsec_" + zeros(75):  "whsec_" + zeros(75),
+		"":                    "",
+		"whsec_" + zeros(23):  "",
+		"whsec_" + zeros(76):  "",
+		"whsec_!" + zeros(24): "",
+		"whsk_" + zeros(32):   "",
+		"whsk_" + zeros(64):   "", // its signatures would never verify
+		PublicSecret(private): "",
+	} {
+		if got, err := ParseSecret(text); got != want || (err != nil) != (want == "") {
+			t.Errorf("ParseSecret(%q) = %q, %v, want %q", text, got, err, want)
+		}
+	}
+}
+
+func TestPublicSecretVerifiesSignatures(t *testing.T) {
+	if hmac := NewSecret(false); PublicSecret(hmac) != hmac {
+		t.Error("an HMAC secret differs from its public form")
+	}
+	text := NewSecret(true)
+	private, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(text, "whsk_"))
+	public, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(PublicSecret(text), "whpk_"))
+	if !ed25519.Verify(public, nil, ed25519.Sign(private, nil)) {
+		t.Error("the public key does not verify a signature")
+	}
+}
+
+func FuzzParseSecret(f *testing.F) {
+	f.Add(NewSecret(true))
+	f.Add(zeros(24))
+	f.Fuzz(func(t *testing.T, text string) {
+		secret, err := ParseSecret(text)
+		if again, _ := ParseSecret(secret); err == nil && (again != secret || PublicSecret(secret) == "") {
+			t.Errorf("%q is parsed as %q, and that as %q", text, secret, again)
+		}
+	})
+}
