@@ -53,7 +53,7 @@ func findExample(c *rest.Call, name string, index int) (jsontext.Value, error) {
 	var schemas struct {
 		First struct {
 			Examples []jsontext.Value `json:"examples"`
-		} `json:"'1'"`
+		} `json:"1"`
 	}
 	err = json.Unmarshal(eventType.Schemas, &schemas, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	if err != nil || index >= len(schemas.First.Examples) {
