@@ -1,6 +1,8 @@
 package messages
 
 import (
+	"cmp"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
@@ -83,17 +85,17 @@ func listDestinations(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	byID := make(map[fanout.ID]*fanout.Endpoint, len(page.Items))
-	for _, p := range page.Items {
+	key := func(p *fanout.Progress) string { return fanout.EndpointPrefix.Format(p.Endpoint) }
+	// Endpoints can be large, so only one is in memory at a time. An error replaces the response.
+	var lookupErr error
+	err = rest.WritePage(c, page, key, func(b []byte, p *fanout.Progress) []byte {
 		e, err := c.Engine.Catalog().EndpointOrDeleted(c.Context, c.Account, c.App.ID, p.Endpoint)
 		if err != nil {
-			return err
+			lookupErr = err
+			return b
 		}
-		byID[p.Endpoint] = &e
-	}
-	key := func(p *fanout.Progress) string { return fanout.EndpointPrefix.Format(p.Endpoint) }
-	return rest.WritePage(c, page, key, func(b []byte, p *fanout.Progress) []byte {
-		b = endpoints.AppendFields(append(b, '{'), c, byID[p.Endpoint])
+		b = endpoints.AppendFields(append(b, '{'), c, &e)
 		return append(appendProgress(b, p.Last, p.Next), '}')
 	})
+	return cmp.Or(lookupErr, err)
 }

@@ -28,6 +28,9 @@ func readFilter(c *rest.Call) fanout.Filter {
 		Channel:     c.Query("channel"),
 		WithContent: wantsContent(c),
 	}
+	if !f.After.IsZero() && f.Before.IsZero() && c.Query("iterator") == "" {
+		c.Backward = true // the list starts with its oldest page
+	}
 	if f.Channel != "" && !rest.IsName(f.Channel) {
 		c.InvalidQuery("channel", rest.NameRule)
 	}

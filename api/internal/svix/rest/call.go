@@ -45,6 +45,9 @@ type Call struct {
 	// the leader afterwards. Otherwise the request is repeated. It is set for every GET.
 	Reads bool
 
+	// Backward means that the client continues the list with prevIterator; see WritePage.
+	Backward bool
+
 	failure    *Error // takes precedence over violations
 	violations []Violation
 }

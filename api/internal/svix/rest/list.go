@@ -14,6 +14,10 @@ const (
 	defaultLimit = 50
 	maxLimit     = 250
 
+	// maxPageBytes keeps a page near the memory that LargeResponse reserves. The item that crosses
+	// it is the last one.
+	maxPageBytes = 1 << 20
+
 	iteratorRule = "must be the iterator or prevIterator of an earlier response"
 )
 
@@ -22,6 +26,7 @@ func (c *Call) Cursor(p fanout.Prefix, descending bool) fanout.Cursor[fanout.ID]
 	cursor := fanout.Cursor[fanout.ID]{Limit: c.limit(), Descending: descending}
 	if text := c.Query("iterator"); text != "" {
 		text, cursor.Back = strings.CutPrefix(text, "-")
+		c.Backward = cursor.Back
 		var ok bool
 		if cursor.From, ok = p.Parse(text); !ok {
 			c.InvalidQuery("iterator", iteratorRule)
@@ -38,6 +43,7 @@ func (c *Call) NameCursor() fanout.Cursor[string] {
 	cursor := fanout.Cursor[string]{Limit: c.limit()}
 	if text := c.Query("iterator"); text != "" {
 		text, cursor.Back = strings.CutPrefix(text, "-")
+		c.Backward = cursor.Back
 		if cursor.From = strings.TrimPrefix(text, forwardMark); !IsName(cursor.From) {
 			c.InvalidQuery("iterator", iteratorRule)
 		}
@@ -75,9 +81,17 @@ func (c *Call) limit() int {
 }
 
 // WritePage responds with one page of a list. key returns the id or name that it is sorted by.
+// A large page loses the items furthest from the cursor, which the next page then has.
 func WritePage[T any](c *Call, page fanout.Page[T], key func(*T) string, appendItem func([]byte, *T) []byte) error {
+	if c.Backward {
+		page = lastItems(page, appendItem)
+	}
 	b := []byte(`{"data":[`)
 	for i := range page.Items {
+		if !c.Backward && len(b) >= maxPageBytes {
+			page = fanout.Page[T]{Items: page.Items[:i]}
+			break
+		}
 		if i > 0 {
 			b = append(b, ',')
 		}
@@ -94,4 +108,16 @@ func WritePage[T any](c *Call, page fanout.Page[T], key func(*T) string, appendI
 	b = jsonenc.AppendStringOrNull(append(b, `,"prevIterator":`...), previous)
 	b = strconv.AppendBool(append(b, `,"done":`...), page.Done)
 	return c.Write(fasthttp.StatusOK, append(b, '}'))
+}
+
+// lastItems shortens a page from the front to about maxPageBytes.
+func lastItems[T any](page fanout.Page[T], appendItem func([]byte, *T) []byte) fanout.Page[T] {
+	var item []byte
+	for i, size := len(page.Items)-1, 0; i > 0; i-- {
+		item = appendItem(item[:0], &page.Items[i])
+		if size += len(item); size >= maxPageBytes {
+			return fanout.Page[T]{Items: page.Items[i:]}
+		}
+	}
+	return page
 }
