@@ -1,0 +1,117 @@
+package endpoints
+
+import (
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// Find returns the endpoint of the path.
+func Find(c *rest.Call) (fanout.Endpoint, error) {
+	return c.Engine.Catalog().Endpoint(c.Context, c.Account, c.App.ID, c.Params.Endpoint)
+}
+
+func list(c *rest.Call) error {
+	cursor := c.Cursor(fanout.EndpointPrefix, c.Descending(true))
+	if err := c.Err(); err != nil {
+		return err
+	}
+	page, err := c.Engine.Catalog().Endpoints(c.Context, c.Account, c.App.ID, cursor)
+	if err != nil {
+		return err
+	}
+	return writePage(c, page)
+}
+
+func get(c *rest.Call) error {
+	e, err := Find(c)
+	if err != nil {
+		return err
+	}
+	return c.Write(fasthttp.StatusOK, appendEndpoint(nil, c, &e))
+}
+
+func create(c *rest.Call) error {
+	e, err := readNew(c, c.Body())
+	if err != nil {
+		return err
+	}
+	if e, err = c.Engine.Catalog().CreateEndpoint(c.Context, c.Account, c.App.ID, e); err != nil {
+		return err
+	}
+	return c.Write(fasthttp.StatusCreated, appendEndpoint(nil, c, &e))
+}
+
+// importEndpoint creates or replaces an endpoint that keeps its id from another server.
+func importEndpoint(c *rest.Call) error {
+	id, ok := fanout.EndpointPrefix.Parse(c.Params.Endpoint)
+	if !ok || id.IsZero() {
+		return rest.Invalid("must be an endpoint's id: ep_ and 27 letters or digits", "path", "id")
+	}
+	in := c.Body()
+	createdAt := in.Field("createdAt").Time()
+	e, err := readNew(c, in)
+	if err != nil {
+		return err
+	}
+	e.ID, e.CreatedAt = id, createdAt
+	e, created, err := c.Engine.Catalog().ImportEndpoint(c.Context, c.Account, c.App.ID, e)
+	if err != nil {
+		return err
+	}
+	return c.Write(rest.CreatedOrOK(created), appendEndpoint(nil, c, &e))
+}
+
+// readNew reads a new endpoint, which may come with a secret and headers.
+func readNew(c *rest.Call, in *rest.Object) (e fanout.Endpoint, err error) {
+	given := readSettings(c, in, false)
+	secret, headers := readSecret(in.Field("secret")), readHeaders(in.Field("headers"), false)
+	if err := c.Err(); err != nil {
+		return e, err
+	}
+	if secret != "" {
+		if !c.May(rest.ManageEndpointSecret) {
+			return e, rest.ErrForbidden
+		}
+		e.Secrets = []account.Secret{{Text: secret, CreatedAt: c.Now}}
+	}
+	e.ByCustomer = c.ByCustomer()
+	if err := given.apply(&e); err != nil {
+		return e, err
+	}
+	err = headers.apply(&e)
+	return e, err
+}
+
+func replace(c *rest.Call) error { return updateSettings(c, false) }
+func patch(c *rest.Call) error   { return updateSettings(c, true) }
+
+func updateSettings(c *rest.Call, partial bool) error {
+	given := readSettings(c, c.Body(), partial)
+	e, created, err := update(c, !partial, given.apply)
+	if err != nil {
+		return err
+	}
+	return c.Write(rest.CreatedOrOK(created), appendEndpoint(nil, c, &e))
+}
+
+// update changes the endpoint of the path if the request is valid, and maintains ByCustomer.
+func update(c *rest.Call, upsert bool, change func(*fanout.Endpoint) error) (e fanout.Endpoint, created bool, err error) {
+	if err := c.Err(); err != nil {
+		return e, false, err
+	}
+	return c.Engine.Catalog().UpdateEndpoint(c.Context, c.Account, c.App.ID, c.Params.Endpoint, upsert, func(e *fanout.Endpoint) error {
+		before := e.Target
+		if err := change(e); err != nil {
+			return err
+		}
+		e.ByCustomer = c.ByCustomer() || e.ByCustomer && e.Target == before
+		return nil
+	})
+}
+
+func remove(c *rest.Call) error {
+	return c.NoContent(c.Engine.Catalog().DeleteEndpoint(c.Context, c.Account, c.App.ID, c.Params.Endpoint))
+}

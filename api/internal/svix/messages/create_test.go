@@ -1,0 +1,52 @@
+package messages
+
+import (
+	"bytes"
+	"encoding/json"
+	"testing"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/svix/rest"
+)
+
+const plainMessage = `{"eventType":"order.paid","payload":{"id":"o_1", "total":12.0}}`
+
+func callWith(body []byte) *rest.Call {
+	c := &rest.Call{HTTP: new(fasthttp.RequestCtx)}
+	c.HTTP.Request.SetBody(body)
+	return c
+}
+
+// An accepted message keeps the bytes of its payload, and is shown with an object as its payload.
+func FuzzReadMessage(f *testing.F) {
+	f.Add([]byte(plainMessage))
+	f.Add([]byte(`{"eventType":"a","eventId":"e","channels":["c"],"data":{},"transformationsParams":{"rawPayload":"{"}}`))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		c := callWith(body)
+		m, _ := readMessage(c.Body())
+		if c.Err() != nil {
+			return
+		}
+		if !json.Valid(body) || !m.Raw && !bytes.Contains(body, m.Payload) {
+			t.Errorf("accepted with the payload %q", m.Payload)
+		}
+		var out struct{ Payload map[string]json.RawMessage }
+		shown := appendMessage(nil, &m, true)
+		if err := json.Unmarshal(shown, &out); err != nil || out.Payload == nil {
+			t.Errorf("shown as %s: %v", shown, err)
+		}
+	})
+}
+
+func TestPlainMessageNeedsFewAllocations(t *testing.T) {
+	c := callWith([]byte(plainMessage))
+	buf := make([]byte, 0, 1024)
+	n := testing.AllocsPerRun(100, func() {
+		m, _ := readMessage(c.Body())
+		appendMessage(buf, &m, wantsContent(c))
+	})
+	if err := c.Err(); err != nil || n > 3 {
+		t.Errorf("%v allocations, %v; want 3: the object, its members and the event type", n, err)
+	}
+}

@@ -1,0 +1,185 @@
+package api
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// createMessage creates a message with the given fields and returns its id.
+func (s *shopFixture) createMessage(more string) string {
+	s.t.Helper()
+	return s.do("POST", shopPath+"/msg?with_content=false", s.key, `{"eventType":"paid",`+more+`}`).want(202)["id"].(string)
+}
+
+// wantRestricted sends a message and checks whether the guard keeps it from the loopback receiver.
+func (s *shopFixture) wantRestricted(after string, want bool) {
+	s.t.Helper()
+	id := s.createMessage(`"payload":{}`)
+	var attempts []any
+	eventually(s.t, "the message is attempted", func() bool {
+		attempts = s.do("GET", shopPath+"/msg/"+id+"/endpoint/erp/attempt", s.key, "").want(200)["data"].([]any)
+		return len(attempts) > 0
+	})
+	attempt := attempts[0].(map[string]any)
+	text := attempt["response"].(string)
+	if (attempt["statusText"] == "fail") != want || strings.Contains(text, "--portal-egress-allow") != want || strings.Contains(text, "127.") {
+		s.t.Errorf("after %s: %v, want restricted %t", after, attempt, want)
+	}
+}
+
+func TestCustomerChangeRestrictsEndpoint(t *testing.T) {
+	s := startShop(t)
+	customer, body := s.customerToken("null"), s.endpointBody(`"uid":"erp"`)
+	changes := []struct {
+		method, path, body string
+		status             int
+	}{
+		{"PUT", erpPath, body, 200},
+		{"PATCH", erpPath, `{"description":"new"}`, 200},
+		{"PUT", erpPath + "/headers", `{"headers":{"X-A":"1"}}`, 204},
+		{"PATCH", erpPath + "/headers", `{"headers":{"X-A":null}}`, 204},
+		{"POST", erpPath + "/secret/rotate", ``, 204},
+	}
+	for i, c := range changes {
+		s.do("PATCH", erpPath, s.key, `{"url":"`+s.receiver.url+`/`+strconv.Itoa(i)+`"}`).want(200)
+		s.wantRestricted("the organization set a new URL", false)
+		s.do(c.method, c.path, customer, c.body).want(c.status)
+		s.wantRestricted("the customer's "+c.method+" "+c.path, true)
+	}
+	for method, path := range map[string]string{"POST": shopPath + "/endpoint", "PUT": erpPath} {
+		s.do("DELETE", erpPath, s.key, "").want(204)
+		id := s.do(method, path, customer, body).want(201)["id"].(string)
+		s.wantRestricted("the customer created it by "+method, true)
+		s.do("PUT", "/api/v1/import/app/shop/endpoint/"+id, s.key, body).want(200)
+		s.wantRestricted("an import with the same URL", true)
+	}
+	for _, c := range changes {
+		s.do(c.method, c.path, s.key, strings.Replace(c.body, "http://", "HTTP://me@", 1)).want(c.status)
+		s.wantRestricted("the organization's "+c.method+" "+c.path, true)
+	}
+	if log := s.log.String(); !strings.Contains(log, "--portal-egress-allow 127.0.0.1/32") {
+		t.Errorf("the log does not name the flag: %s", log)
+	}
+}
+
+func TestEndpointAndMessageRoutesNeedCapability(t *testing.T) {
+	s := startShop(t)
+	message := shopPath + "/msg/" + s.createMessage(`"payload":{}`)
+	const all = `["ViewBase","ViewEndpointSecret","ManageEndpointSecret","ManageEndpoint","CreateAttempts"]`
+	body := s.endpointBody(`"uid":"erp"`)
+	for _, c := range []struct {
+		needs, method, path, body string
+		status                    int // with all capabilities
+	}{
+		{"ViewEndpointSecret", "GET", erpPath + "/secret", "", 200},
+		{"ManageEndpointSecret", "POST", erpPath + "/secret/rotate", "", 204},
+		{"ManageEndpointSecret", "POST", shopPath + "/endpoint", s.endpointBody(`"secret":"` + shopSecret + `"`), 201},
+		{"CreateAttempts", "POST", message + "/endpoint/erp/resend", "", 202},
+		{"CreateAttempts", "POST", erpPath + "/recover", `{"since":"` + time.Now().Format(time.RFC3339) + `"}`, 202},
+		{"ManageEndpoint", "PUT", erpPath, body, 200},
+		{"ManageEndpoint", "PATCH", erpPath, body, 200},
+		{"ManageEndpoint", "PUT", erpPath + "/headers", `{"headers":{}}`, 204},
+		{"ManageEndpoint", "PATCH", erpPath + "/headers", `{"headers":{}}`, 204},
+		{"ManageEndpoint", "DELETE", erpPath, "", 204},
+		{"ManageEndpoint", "POST", shopPath + "/endpoint", body, 201},
+		{"", "POST", shopPath + "/msg", "", 403},
+		{"", "POST", erpPath + "/send-example", "", 403},
+		{"", "DELETE", message + "/content", "", 403},
+		{"", "DELETE", message + "/attempt/1/content", "", 403},
+		{"", "PUT", "/api/v1/import/app/shop/endpoint/erp", body, 403},
+		{"", "GET", "/api/v1/operational-webhook/endpoint", "", 403},
+	} {
+		s.do(c.method, c.path, s.customerToken(strings.Replace(all, `,"`+c.needs+`"`, "", 1)), c.body).want(403)
+		s.do(c.method, c.path, s.customerToken(all), c.body).want(c.status)
+	}
+	viewer := s.customerToken(`["ViewBase"]`)
+	for _, path := range []string{
+		erpPath, erpPath + "/headers", erpPath + "/stats", erpPath + "/msg", shopPath + "/msg",
+		shopPath + "/attempt/endpoint/erp", message, message + "/endpoint", message + "/attempt",
+	} {
+		s.do("GET", path, viewer, "").want(200)
+	}
+}
+
+func TestMessageValidationNamesField(t *testing.T) {
+	s := startShop(t)
+	for _, c := range []struct{ field, value string }{
+		{"eventType", `null`}, {"eventType", `"a b"`}, {"eventId", `"msg_1"`}, {"eventId", `""`},
+		{"payload", `null`}, {"payload", `[]`}, {"payload", `"{}"`}, {"transformationsParams", `1`},
+		{"channels", `[]`}, {"channels", `["a","b","c","d","e","f"]`}, {"application", `"shop"`},
+		{"payloadRetentionPeriod", `4`}, {"payloadRetentionPeriod", `91`},
+	} {
+		s.do("POST", shopPath+"/msg", s.key, `{"eventType":"paid","payload":{},"`+c.field+`":`+c.value+`}`).wantInvalid("body." + c.field)
+	}
+	s.do("POST", shopPath+"/msg", s.key, `{"eventType":"paid","payload":{"a":}}`).wantParts(422, "jsondecode")
+	s.do("GET", shopPath+"/msg", s.key, "").wantParts(200, `"data":[]`)
+
+	for query, status := range map[string]int{
+		"status=4": 400, "status_code_class=404": 400, "before=today": 400, "with_content=2": 400,
+		"channel=a+b": 422, "event_types[0]=a,,b": 422, "iterator=ep_371bd409BBnY7ILwr4csxLstxKj": 422,
+		"status=0&status_code_class=0&event_types=&tag=1&expanded_statuses=true": 200,
+	} {
+		s.do("GET", shopPath+"/attempt/endpoint/erp?"+query, s.key, "").want(status)
+	}
+	for _, query := range []string{"since=2001-01-01T00:00:00Z", "since=0001-01-01T00:00:01Z", "until=9999-01-01T00:00:00Z"} {
+		s.do("GET", erpPath+"/stats?"+query, s.key, "").wantParts(400, "invalid_range")
+	}
+	s.do("POST", erpPath+"/recover", s.key, `{}`).wantInvalid("body.since")
+}
+
+func TestMessagePayloadKeepsItsBytes(t *testing.T) {
+	s := startShop(t)
+	const odd = "{ \"b\" : 1.0e0,\n\t\"a\":\"\\u00e9<\\ud83d\", \"b\":18446744073709551616 }"
+	const raw = `"payload":{},"transformationsParams":{"rawPayload":`
+	for _, c := range []struct{ fields, sent, shown string }{
+		{`"payload": ` + odd + ` `, odd, odd},
+		{`"data":` + odd, odd, odd},
+		{raw + `"a=1\n"}`, "a=1\n", `{"raw":"a=1\n"}`},
+		{raw + `"{}}"}`, "{}}", `{"raw":"{}}"}`},
+		{raw + `""}`, "", `{"raw":""}`},
+		{raw + `"{\"a\": 1}"}`, `{"a": 1}`, `{"a": 1}`},
+	} {
+		id := s.createMessage(c.fields)
+		if got := s.receiver.next(t).body; got != c.sent {
+			t.Errorf("received %q, want %q", got, c.sent)
+		}
+		if got := s.do("GET", shopPath+"/msg/"+id, s.key, "").body; !strings.HasSuffix(got, `"payload":`+c.shown+`}`) {
+			t.Errorf("read %s, want the payload %s", got, c.shown)
+		}
+	}
+}
+
+func TestRepeatedMessageGetsFirstResponse(t *testing.T) {
+	s := startShop(t)
+	first := s.do("POST", shopPath+"/msg", s.key, `{"eventType":"a","eventId":"e","channels":["eu"],"payload":{"n":1}}`, "Idempotency-Key: k")
+	first.wantParts(202, `"payload":{"n":1}`)
+	s.do("POST", shopPath+"/msg", s.key, `{"eventType":"b","payload":{"n":2}}`, "Idempotency-Key: k").wantParts(202, first.body)
+}
+
+func TestExampleIsChosenByIndex(t *testing.T) {
+	s := startShop(t)
+	s.do("POST", "/api/v1/event-type", s.key, `{"name":"paid","description":"","schemas":{"1":{"examples":[{"n":0},{"n":1}]}}}`).want(201)
+	s.do("POST", erpPath+"/send-example", s.key, `{"eventType":"paid","exampleIndex":2}`).wantParts(400, "invalid_scheme")
+	s.do("POST", erpPath+"/send-example", s.key, `{"eventType":"paid","exampleIndex":1}`).want(200)
+	if got := s.receiver.next(t).body; got != `{"n":1}` {
+		t.Errorf("received %s", got)
+	}
+}
+
+func TestLargeMessagesAreListedInShortPages(t *testing.T) {
+	s := startShop(t)
+	after := time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)
+	var want []string
+	for range 7 { // small when stored, and large as JSON
+		id := s.createMessage(`"payload":{},"transformationsParams":{"rawPayload":"` + strings.Repeat(`\u001f`, 60_000) + `"}`)
+		want = slices.Insert(want, 0, id)
+	}
+	for query, iterator := range map[string]string{"limit=50": "iterator", "after=" + after: "prevIterator"} {
+		if got := s.walkPages(shopPath+"/msg?"+query, iterator, ""); !slices.Equal(got, want) {
+			t.Errorf("%s: %v, want %v", query, got, want)
+		}
+	}
+}
