@@ -126,6 +126,7 @@ func newEngine(dir string, o Options) *Engine {
 		Dead:        o.RetainDead,
 		Payload:     o.RetainPayload,
 		Idempotency: max(o.IdempotencyWindow, messages.IdempotencyWindow),
+		Messages:    o.FanOut.RetainMessages,
 	})
 	e.accounts = accounts.New(e.core, e.vault, accounts.Options{
 		KeysPerAccount:    o.KeysPerAccount,
