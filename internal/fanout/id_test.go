@@ -54,3 +54,25 @@ func TestIDOfIsReversibleAndKeepsOrder(t *testing.T) {
 		}
 	})
 }
+
+func TestAttemptIDsAscend(t *testing.T) {
+	now := time.UnixMilli(1766073600123)
+	recent := delivery.Sequence(now)
+	var last ID
+	for i, c := range []struct {
+		delivery delivery.ID
+		attempt  delivery.Attempt
+	}{
+		{delivery.MakeID(recent-1, 9), delivery.Attempt{Number: 1, CreatedAt: now}},
+		{delivery.MakeID(recent, 5), delivery.Attempt{Number: 1, CreatedAt: now}},
+		{delivery.MakeID(recent, 5), delivery.Attempt{Number: 2, CreatedAt: now}},
+		{delivery.MakeID(recent+1, 1), delivery.Attempt{Number: 1, CreatedAt: now}},
+		{delivery.MakeID(1, 1), delivery.Attempt{Number: 1, CreatedAt: now.Add(time.Millisecond)}},
+	} {
+		id := AttemptID(c.delivery, &c.attempt)
+		if id.Compare(last) <= 0 || !id.Time().Equal(c.attempt.CreatedAt) {
+			t.Errorf("id %d is %x at %v, after %x", i, id, id.Time(), last)
+		}
+		last = id
+	}
+}

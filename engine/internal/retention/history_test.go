@@ -1,0 +1,110 @@
+package retention
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/coretest"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// kept returns what is stored of a message: "all", "row" or "nothing".
+func kept(t *testing.T, c *core.Core, a account.ID, id delivery.ID) string {
+	_, _, err := c.State().History().Payload(a, id, 0)
+	if err == nil {
+		return "all"
+	}
+	if _, err = c.State().History().Message(a, id); err == nil {
+		return "row"
+	}
+	if !errors.Is(err, fanout.ErrNotFound) {
+		t.Fatal(err)
+	}
+	return "nothing"
+}
+
+func TestDropExpiredDropsPayloadsAndThenMessages(t *testing.T) {
+	const day = 24 * time.Hour
+	c := coretest.New(t)
+	s, a := New(c, Periods{Messages: 10 * day}), coretest.NewAccount(t, c)
+	id, _ := coretest.AcceptMessage(t, c, a, nil, "x")
+	before := c.State().Applied()
+	for pass, want := range []string{"all", "row", "row", "nothing", "nothing"} {
+		coretest.Advance(c, 3*day)
+		if s.DropExpired(); kept(t, c, a, id) != want {
+			t.Errorf("pass %d kept %s, want %s", pass, kept(t, c, a, id), want)
+		}
+	}
+	if n := c.State().Applied() - before; n != 2 {
+		t.Errorf("%d commands, want one for each pass that dropped data", n)
+	}
+}
+
+// A mixedLog is the log of a cluster with a node of the previous release.
+type mixedLog struct{ core.Log }
+
+func (mixedLog) OldestProtocol() (int, string) { return core.RecordsProtocol - 1, "old" }
+
+func TestRetentionOfMessagesWaitsForOlderNodes(t *testing.T) {
+	c := coretest.New(t)
+	s, a, log := New(c, Periods{Messages: time.Hour}), coretest.NewAccount(t, c), c.Log
+	id, _ := coretest.AcceptMessage(t, c, a, nil, "x")
+	coretest.Advance(c, 3*time.Hour)
+	c.Log = mixedLog{log}
+	s.DropExpired()
+	if _, err := NewQuota(c, 1, 1, nil).Trim(2); err != nil || kept(t, c, a, id) != "all" {
+		t.Errorf("an older node got a command that it cannot read; trim: %v", err)
+	}
+	c.Log = log
+	if s.DropExpired(); kept(t, c, a, id) != "nothing" {
+		t.Error("retention did not resume after the upgrade")
+	}
+}
+
+func TestTrimDropsAllMessagesExceptPendingOnes(t *testing.T) {
+	c := coretest.New(t)
+	a, want := coretest.NewAccount(t, c), make(map[delivery.ID]string)
+	for i := range 9 {
+		coretest.Advance(c, time.Second)
+		if i%3 == 2 {
+			id, _ := coretest.AcceptMessage(t, c, a, nil, "x")
+			want[id] = "nothing"
+			continue
+		}
+		id, records := coretest.AcceptMessage(t, c, a, nil, "x", fanout.ID{1})
+		if want[id] = "all"; i%3 == 1 {
+			coretest.FailAttempt(t, c, &records[0], nil, "busy")
+		}
+	}
+	q := NewQuota(c, 1, 1, nil)
+	for step, left := 0, true; left; step++ {
+		var err error
+		if left, err = q.Trim(2); err != nil || step > 3 {
+			t.Fatalf("step %d, for three messages to drop: %v", step, err)
+		}
+	}
+	for id, want := range want {
+		if got := kept(t, c, a, id); got != want {
+			t.Errorf("message of %v: kept %s, want %s", id.Time(), got, want)
+		}
+	}
+	coretest.Verify(t, c)
+}
+
+func TestSweepDropsHistoryOfDeletedAccount(t *testing.T) {
+	c := coretest.New(t)
+	a := coretest.NewAccount(t, c)
+	id, records := coretest.AcceptMessage(t, c, a, nil, "x", fanout.ID{1}, fanout.ID{2})
+	coretest.FailAttempt(t, c, &records[0], nil, "busy")
+	coretest.Commit(t, c, command.AppendDeleteAccount(nil, a, c.Now().UnixMilli()))
+	coretest.Verify(t, c)
+	if New(c, Periods{}).Sweep(); kept(t, c, a, id) != "nothing" {
+		t.Error("the message outlived its account")
+	}
+	coretest.Verify(t, c) // reports any key without an account
+}
