@@ -157,6 +157,9 @@ type listing[T any] struct {
 	keep         func(*T) bool // nil keeps all
 }
 
+// maxPageBytes ends a page of large records early.
+const maxPageBytes = 1 << 20
+
 // readPage reads one page of a list. from is c.From as it appears in keys.
 func readPage[T any, K comparable](s *store, a account.ID, l listing[T], c fanout.Cursor[K], from []byte) (fanout.Page[T], error) {
 	descending := c.Descending != c.Back
@@ -166,17 +169,17 @@ func readPage[T any, K comparable](s *store, a account.ID, l listing[T], c fanou
 	} else if c.From != none {
 		l.lower = slices.Concat(l.lower, from, []byte{0})
 	}
-	page := fanout.Page[T]{Done: true}
+	page, size := fanout.Page[T]{Done: true}, 0
 	err := s.scan(a, l.lower, l.upper, descending, func(_, value []byte) (bool, error) {
 		item, err := l.decode(value)
 		if err != nil || l.keep != nil && !l.keep(&item) {
 			return true, err
 		}
-		if len(page.Items) >= max(c.Limit, 1) {
+		if len(page.Items) >= max(c.Limit, 1) || size >= maxPageBytes {
 			page.Done = false
 			return false, nil
 		}
-		page.Items = append(page.Items, item)
+		page.Items, size = append(page.Items, item), size+len(value)
 		return true, nil
 	})
 	if c.Back {
