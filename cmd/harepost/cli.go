@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixcmd"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 )
@@ -36,6 +37,12 @@ type cli struct {
 	Destinations  commands.DestinationsCmd `cmd:"" help:"Inspect, pause, resume and limit destinations and flows."`
 	Top           commands.TopCmd          `cmd:"" help:"Watch the destinations with the most pending deliveries."`
 	Replays       commands.ReplaysCmd      `cmd:"" help:"Inspect and cancel bulk operations."`
+	Apps          svixcmd.AppsCmd          `cmd:"" help:"Manage applications: the customers who receive messages."`
+	Endpoints     svixcmd.EndpointsCmd     `cmd:"" help:"Manage the URLs that receive an application's messages."`
+	EventTypes    svixcmd.EventTypesCmd    `cmd:"" help:"Manage the event types that endpoints subscribe to."`
+	Messages      svixcmd.MessagesCmd      `cmd:"" help:"Send, inspect and resend an application's messages."`
+	Svix          svixcmd.SvixCmd          `cmd:"" help:"Create tokens for the Svix-compatible API."`
+	Import        svixcmd.ImportCmd        `cmd:"" help:"Copy data from another webhook service."`
 	Listen        listen.Cmd               `cmd:"" help:"Run a test receiver that prints requests and verifies signatures."`
 	Bench         benchCmd                 `cmd:"" help:"Run benchmarks on this machine."`
 	Health        commands.HealthCmd       `cmd:"" help:"Check whether a server is ready, for container health checks."`

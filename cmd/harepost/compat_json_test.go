@@ -11,9 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/compat"
@@ -33,6 +35,8 @@ var jsonOutputs = map[string]struct {
 	"listen.listenPrinter.print":    {"harepost listen", listen.RequestJSON(&listen.Request{})},
 	"offline.RestoreCmd.Run":        {"harepost restore", backup.Manifest{}},
 	"offline.SalvageCmd.Run":        {"harepost salvage", offline.SalvageReport{}},
+	"svixcmd.importSvixCmd.Run":     {"harepost import svix", sviximport.Summary{}},
+	"svixcmd.tokenCmd.Run":          {"harepost svix token", client.SvixToken{}},
 	"version.Cmd.Run":               {"harepost version", version.Info{}},
 }
 
@@ -45,7 +49,7 @@ func TestCompatJSONOutputIsKept(t *testing.T) {
 }
 
 // responses are the arguments of PrintJSON that are responses of the API.
-var responses = []string{"api.Raw()", "row", "json.RawMessage(e.Body)"}
+var responses = []string{"api.Raw()", "response", "row", "json.RawMessage(e.Body)"}
 
 // TestCompatKnowsEveryJSONOutput looks for calls of PrintJSON and PrintJSONLine in
 // functions that jsonOutputs does not have.

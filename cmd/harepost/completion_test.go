@@ -36,6 +36,9 @@ func TestCompletionMatchesParser(t *testing.T) {
 	}
 	f("dead-letters deliveries demo destinations", "de")
 	f("secret send serve", "se")
+	f("recover rotate-secret", "endpoints", "r")
+	f("success fail", "messages", "attempts", "shop", "msg_1", "--status", "")
+	f(":files", "import", "svix", "--secrets", "")
 	f("completion", "comp")
 	f("bash fish zsh", "completion", "")
 	f("--max-attempts --max-delay", "send", "http://a/", "--max-")

@@ -6,6 +6,7 @@
 //
 //	server    serve
 //	commands  commands that call a server's API
+//	svixcmd   commands for the Svix-compatible API
 //	offline   commands that work on data directories, backups and keys
 //	listen    a receiver for development
 //	demo      the single-server and cluster demos

@@ -22,7 +22,13 @@ type Flags struct {
 	CAFile  string        `name:"tls-ca" env:"HAREPOST_CA_FILE" placeholder:"FILE" type:"path" help:"PEM file with additional CAs to trust for the server's certificate."`
 	Timeout time.Duration `name:"timeout" env:"HAREPOST_TIMEOUT" default:"30s" help:"Timeout for each request to the server."`
 	JSON    bool          `name:"json" env:"HAREPOST_JSON" help:"Print the server's response as JSON."`
+
+	// Prefix precedes "url" and "tls-ca" in messages, for a command that calls two servers.
+	Prefix string `kong:"-"`
 }
+
+// UserAgent returns the User-Agent of the commands' requests.
+func UserAgent() string { return "harepost-cli/" + version.Read().Version }
 
 // AccountFlags holds the flags of commands that need an account's API key.
 type AccountFlags struct {
@@ -71,7 +77,7 @@ func (c Flags) Dial(apiKey, adminToken string) (*Session, error) {
 	}
 	var s Session
 	s.Client, err = client.New(base, apiKey, client.Options{
-		AdminToken: adminToken, HTTPClient: h, UserAgent: "harepost-cli/" + version.Read().Version,
+		AdminToken: adminToken, HTTPClient: h, UserAgent: UserAgent(),
 		Answered: func(body []byte) { s.lastBody = body },
 	})
 	if _, ok := errors.AsType[*client.KeyError](err); ok { // ReadAdminToken has checked the token
@@ -92,12 +98,13 @@ func (c Flags) HTTP() (base string, h *http.Client, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	cas, err := flagvalue.ReadCAs("--tls-ca", c.CAFile)
+	cas, err := flagvalue.ReadCAs("--"+c.Prefix+"tls-ca", c.CAFile)
 	if err != nil {
 		return "", nil, exit.With(exit.Usage, err)
 	}
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.TLSClientConfig = &tls.Config{RootCAs: cas}
+	t.MaxIdleConnsPerHost = t.MaxIdleConns // they all go to one host
 	if dialer != nil {
 		t.DialContext, t.Proxy = dialer, nil
 	}
@@ -120,5 +127,5 @@ func (c Flags) endpoint() (base string, dialer dialContext, err error) {
 	case u.Host != "" && (u.Scheme == "http" || u.Scheme == "https"):
 		return strings.TrimRight(strings.TrimSuffix(strings.TrimRight(c.URL, "/"), "/v1"), "/"), nil, nil
 	}
-	return "", nil, exit.Usagef("--url %q is not a URL like http://127.0.0.1:8080, https://harepost.example or unix:///run/harepost.sock", c.URL)
+	return "", nil, exit.Usagef("--%surl %q is not a URL like http://127.0.0.1:8080, https://harepost.example or unix:///run/harepost.sock", c.Prefix, c.URL)
 }

@@ -63,12 +63,12 @@ func (c Flags) explainNoResponse(err error) error {
 		return exit.With(exit.Failed, exit.ErrInterrupted)
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return exit.With(exit.Temporary, fmt.Errorf("%s is not trusted: %w (for a private CA, set --tls-ca or HAREPOST_CA_FILE)", c.URL, err))
+		return exit.With(exit.Temporary, fmt.Errorf("%s is not trusted: %w (for a private CA, set --%stls-ca or HAREPOST_CA_FILE)", c.URL, err, c.Prefix))
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
-		hint := "is a server running there? see --url"
+		hint := "is a server running there? see --" + c.Prefix + "url"
 		if c.mayBeHTTPS(e.Err) {
-			hint = "if the server uses TLS, --url must start with https://"
+			hint = "if the server uses TLS, --" + c.Prefix + "url must start with https://"
 		}
 		err = fmt.Errorf("no response from %s: %w (%s)", c.URL, e.Err, hint)
 	}

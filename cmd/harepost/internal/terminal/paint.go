@@ -40,12 +40,12 @@ func (p Painter) Green(s string) string { return p.code("32", s) }
 // Yellow returns s in yellow.
 func (p Painter) Yellow(s string) string { return p.code("33", s) }
 
-// Status colours the status of a delivery, attempt, domain, bulk operation or account by severity.
+// Status colours a status, such as a delivery's or an endpoint's, by severity.
 func (p Painter) Status(s string) string {
 	switch s {
-	case engine.StatusDelivered.String(), "verified", client.JobDone, "active":
+	case engine.StatusDelivered.String(), "verified", client.JobDone, "active", "enabled", "success":
 		return p.Green(s)
-	case engine.StatusRejected.String(), engine.StatusDeadLetter.String(), "suspended":
+	case engine.StatusRejected.String(), engine.StatusDeadLetter.String(), "suspended", "disabled", "fail":
 		return p.Red(s)
 	case engine.StatusQueued.String(), engine.StatusRetrying.String(), engine.OutcomeFailed.String(), "pending", "running":
 		return p.Yellow(s)

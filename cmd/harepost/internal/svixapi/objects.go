@@ -1,0 +1,89 @@
+package svixapi
+
+import (
+	"encoding/json"
+	"net/url"
+	"time"
+)
+
+// AppPath returns the path of an application, given its id or uid.
+func AppPath(app string) string { return "/app/" + url.PathEscape(app) }
+
+// EndpointPath returns the path of an endpoint, given ids or uids.
+func EndpointPath(app, endpoint string) string {
+	return AppPath(app) + "/endpoint/" + url.PathEscape(endpoint)
+}
+
+// EventTypePath returns the path of an event type.
+func EventTypePath(name string) string { return "/event-type/" + url.PathEscape(name) }
+
+// An App is an application.
+type App struct {
+	ID           string            `json:"id"`
+	UID          string            `json:"uid,omitempty"`
+	Name         string            `json:"name"`
+	ThrottleRate int               `json:"throttleRate,omitempty"`
+	RateLimit    int               `json:"rateLimit,omitempty"` // older name of ThrottleRate
+	Metadata     map[string]string `json:"metadata,omitempty"`
+	CreatedAt    time.Time         `json:"createdAt,omitzero"`
+}
+
+// An Endpoint receives the messages of an application.
+type Endpoint struct {
+	ID           string            `json:"id"`
+	UID          string            `json:"uid,omitempty"`
+	URL          string            `json:"url"`
+	Description  string            `json:"description"`
+	Disabled     bool              `json:"disabled"`
+	EventTypes   []string          `json:"eventTypes,omitempty"`
+	FilterTypes  []string          `json:"filterTypes,omitempty"` // older name of EventTypes
+	Channels     []string          `json:"channels,omitempty"`
+	ThrottleRate int               `json:"throttleRate,omitempty"`
+	RateLimit    int               `json:"rateLimit,omitempty"` // older name of ThrottleRate
+	Version      int               `json:"version,omitempty"`
+	Metadata     map[string]string `json:"metadata,omitempty"`
+	CreatedAt    time.Time         `json:"createdAt,omitzero"`
+}
+
+// A Secret verifies an endpoint's deliveries. For Ed25519 it is the public key (whpk_).
+type Secret struct {
+	Key string `json:"key"`
+}
+
+// Headers are the additional headers of an endpoint.
+type Headers struct {
+	Headers   map[string]string `json:"headers"`
+	Sensitive []string          `json:"sensitive"` // names of headers whose values the API hides
+}
+
+// An EventType describes one kind of message.
+type EventType struct {
+	Name         string                     `json:"name"`
+	Description  string                     `json:"description"`
+	Archived     bool                       `json:"archived"`
+	Deprecated   bool                       `json:"deprecated"`
+	Schemas      map[string]json.RawMessage `json:"schemas,omitzero"` // by version
+	FeatureFlag  string                     `json:"featureFlag,omitempty"`
+	FeatureFlags []string                   `json:"featureFlags,omitempty"` // only in Svix's cloud
+}
+
+// A Message is an event of one application.
+type Message struct {
+	ID        string          `json:"id"`
+	EventID   string          `json:"eventId"`
+	EventType string          `json:"eventType"`
+	Channels  []string        `json:"channels"`
+	Payload   json.RawMessage `json:"payload"`
+	Timestamp time.Time       `json:"timestamp"`
+}
+
+// An Attempt is one request for a message to an endpoint.
+type Attempt struct {
+	MessageID  string    `json:"msgId"`
+	EndpointID string    `json:"endpointId"`
+	Status     string    `json:"statusText"`
+	HTTPStatus int       `json:"responseStatusCode"` // 0: no response
+	DurationMS int64     `json:"responseDurationMs"`
+	Response   string    `json:"response"` // the body, or the error
+	Timestamp  time.Time `json:"timestamp"`
+}

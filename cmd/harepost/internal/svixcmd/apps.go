@@ -1,0 +1,149 @@
+package svixcmd
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// AppsCmd implements "harepost apps".
+type AppsCmd struct {
+	List   appsListCmd   `cmd:"" help:"List the applications, oldest first."`
+	Create appsCreateCmd `cmd:"" help:"Create an application for one customer."`
+	Get    appsGetCmd    `cmd:"" help:"Show one application."`
+	Update appsUpdateCmd `cmd:"" help:"Change an application's name, uid or metadata."`
+	Delete appsDeleteCmd `cmd:"" help:"Delete an application with its endpoints and messages."`
+	Portal appsPortalCmd `cmd:"" help:"Print a link that lets a customer manage their endpoints."`
+}
+
+// appArgs holds the connection flags and the argument that names an application.
+type appArgs struct {
+	apiFlags `embed:""`
+	App      ref `arg:"" help:"Application id (app_...) or uid."`
+}
+
+func (a appArgs) appPath() string { return svixapi.AppPath(string(a.App)) }
+
+// identityFlags holds the flags that applications and endpoints have in common.
+type identityFlags struct {
+	UID      *string `name:"uid" placeholder:"UID" help:"Your own unique name, usable in place of the id. An empty value removes it."`
+	Metadata *string `name:"metadata" placeholder:"JSON" help:"JSON object of strings that replaces all metadata. @FILE reads a file and - reads standard input."`
+}
+
+func (i identityFlags) fields(sh *terminal.Shell) (fields, error) {
+	f := fields{}
+	setOrClear(f, "uid", i.UID)
+	return f, f.setObject(sh, "metadata", "--metadata", i.Metadata)
+}
+
+func printApp(sh *terminal.Shell, a svixapi.App) {
+	printTitle(sh, a.ID, a.Name)
+	printField(sh, "uid", a.UID)
+	printField(sh, "created", terminal.MomentText(&a.CreatedAt, time.Now()))
+	printMetadata(sh, a.Metadata)
+}
+
+type appsListCmd struct {
+	apiFlags  `embed:""`
+	listFlags `embed:""`
+}
+
+// Run lists the applications.
+func (c *appsListCmd) Run(sh *terminal.Shell) error {
+	return listing[svixapi.App]{
+		path:     "/app",
+		columns:  []string{"ID", "UID", "CREATED", "NAME"},
+		optional: []string{"CREATED"},
+		cells: func(_ terminal.Painter, a svixapi.App) []terminal.Cell {
+			return []terminal.Cell{cell(a.ID), cell(a.UID), timeCell(a.CreatedAt), cell(a.Name)}
+		},
+	}.print(sh, c.apiFlags, c.listFlags)
+}
+
+type appsCreateCmd struct {
+	apiFlags      `embed:""`
+	Name          string `arg:"" help:"Name of the application."`
+	identityFlags `embed:""`
+	GetIfExists   bool `name:"get-if-exists" help:"If an application has this --uid, show it instead of failing."`
+}
+
+// Run creates the application.
+func (c *appsCreateCmd) Run(sh *terminal.Shell) error {
+	f, err := c.fields(sh)
+	if err != nil {
+		return err
+	}
+	f["name"] = c.Name
+	path := "/app"
+	if c.GetIfExists {
+		if f["uid"] == nil {
+			return exit.Usagef("--get-if-exists requires --uid")
+		}
+		path += "?get_if_exists=true"
+	}
+	return show(sh, c.apiFlags, http.MethodPost, path, f, printApp)
+}
+
+type appsGetCmd struct {
+	appArgs `embed:""`
+}
+
+// Run shows the application.
+func (c *appsGetCmd) Run(sh *terminal.Shell) error {
+	return show(sh, c.apiFlags, http.MethodGet, c.appPath(), nil, printApp)
+}
+
+type appsUpdateCmd struct {
+	appArgs       `embed:""`
+	Name          *string `name:"name" placeholder:"NAME" help:"New name."`
+	identityFlags `embed:""`
+}
+
+// Run changes the given fields.
+func (c *appsUpdateCmd) Run(sh *terminal.Shell) error {
+	f, err := c.fields(sh)
+	if err != nil {
+		return err
+	}
+	setField(f, "name", c.Name)
+	return update(sh, c.apiFlags, c.appPath(), f, printApp)
+}
+
+type appsDeleteCmd struct {
+	appArgs      `embed:""`
+	confirmFlags `embed:""`
+}
+
+// Run deletes the application after the user has confirmed it.
+func (c *appsDeleteCmd) Run(sh *terminal.Shell) error {
+	var a svixapi.App
+	if _, err := c.call(sh, http.MethodGet, c.appPath(), nil, &a); err != nil {
+		return err
+	}
+	if err := c.confirm(sh, "This would delete %s (%s) with all its endpoints and messages.", a.ID, a.Name); err != nil {
+		return err
+	}
+	return show(sh, c.apiFlags, http.MethodDelete, svixapi.AppPath(a.ID), nil, say("%s is deleted", a.ID))
+}
+
+type appsPortalCmd struct {
+	appArgs      `embed:""`
+	Expiry       time.Duration `name:"expiry" default:"7d" help:"How long the link works, 1h to 7d."`
+	ReadOnly     bool          `name:"read-only" help:"Do not let the customer change anything."`
+	FeatureFlags names         `name:"feature-flag" placeholder:"FLAG" help:"Also show the event types with this feature flag; may be repeated."`
+}
+
+// Run prints only the link, so that scripts can capture it.
+func (c *appsPortalCmd) Run(sh *terminal.Shell) error {
+	f := fields{"expiry": int64(c.Expiry.Seconds()), "readOnly": c.ReadOnly}
+	f.setNames("featureFlags", c.FeatureFlags)
+	path := "/auth/app-portal-access/" + url.PathEscape(string(c.App))
+	return show(sh, c.apiFlags, http.MethodPost, path, f, func(sh *terminal.Shell, access struct{ URL string }) {
+		fmt.Fprintln(sh.Out, terminal.Printable(access.URL))
+	})
+}

@@ -1,0 +1,208 @@
+package svixcmd
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// EndpointsCmd implements "harepost endpoints".
+type EndpointsCmd struct {
+	List         endpointsListCmd     `cmd:"" help:"List an application's endpoints, newest first."`
+	Create       endpointsCreateCmd   `cmd:"" help:"Add an endpoint to an application."`
+	Get          endpointsGetCmd      `cmd:"" help:"Show one endpoint."`
+	Update       endpointsUpdateCmd   `cmd:"" help:"Change an endpoint's URL, filters, rate or description."`
+	Delete       endpointsDeleteCmd   `cmd:"" help:"Delete an endpoint and drop its pending deliveries."`
+	Enable       endpointsEnableCmd   `cmd:"" help:"Send new messages to a disabled endpoint again."`
+	Disable      endpointsDisableCmd  `cmd:"" help:"Stop sending to an endpoint. Messages are not queued for it."`
+	Secret       endpointsSecretCmd   `cmd:"" help:"Print the secret or public key that verifies an endpoint's deliveries."`
+	RotateSecret endpointsRotateCmd   `cmd:"" help:"Replace an endpoint's secret. Both secrets sign during the overlap."`
+	Headers      endpointsHeadersCmd  `cmd:"" help:"Show, set or remove an endpoint's headers."`
+	Stats        endpointsStatsCmd    `cmd:"" help:"Count an endpoint's successful and failed attempts."`
+	Attempts     endpointsAttemptsCmd `cmd:"" help:"List an endpoint's attempts, newest first."`
+	Recover      endpointsRecoverCmd  `cmd:"" help:"Resend the messages that have failed at an endpoint."`
+	Test         endpointsTestCmd     `cmd:"" help:"Send a test message to one endpoint."`
+}
+
+// endpointArgs holds the connection flags and the arguments that name an endpoint.
+type endpointArgs struct {
+	appArgs  `embed:""`
+	Endpoint ref `arg:"" help:"Endpoint id (ep_...) or uid."`
+}
+
+func (e endpointArgs) endpointPath() string {
+	return svixapi.EndpointPath(string(e.App), string(e.Endpoint))
+}
+
+// endpointFlags holds the settings that both create and update take.
+type endpointFlags struct {
+	identityFlags `embed:""`
+	Description   *string `name:"description" placeholder:"TEXT" help:"Description of the endpoint."`
+	EventTypes    names   `name:"event-type" xor:"types" placeholder:"NAME" help:"Receive only these event types; may be repeated."`
+	Channels      names   `name:"channel" xor:"channels" placeholder:"NAME" help:"Receive only messages with one of these channels; may be repeated."`
+	Rate          *int    `name:"rate" placeholder:"N" help:"Maximum attempts per second, or 0 for no limit."`
+}
+
+func (e endpointFlags) fields(sh *terminal.Shell) (fields, error) {
+	f, err := e.identityFlags.fields(sh)
+	if err != nil {
+		return nil, err
+	}
+	setField(f, "description", e.Description)
+	setOrClear(f, "throttleRate", e.Rate)
+	f.setNames("eventTypes", e.EventTypes)
+	f.setNames("channels", e.Channels)
+	return f, nil
+}
+
+func endpointStatus(e svixapi.Endpoint) string {
+	if e.Disabled {
+		return "disabled"
+	}
+	return "enabled"
+}
+
+func printEndpointStatus(sh *terminal.Shell, e svixapi.Endpoint) {
+	printTitle(sh, e.ID, endpointStatus(e))
+}
+
+func printEndpoint(sh *terminal.Shell, e svixapi.Endpoint) {
+	printEndpointStatus(sh, e)
+	printField(sh, "target", redacted(e.URL))
+	printField(sh, "uid", e.UID)
+	printField(sh, "description", e.Description)
+	printField(sh, "event types", filterText(e.EventTypes))
+	printField(sh, "channels", filterText(e.Channels))
+	if e.ThrottleRate > 0 {
+		printField(sh, "rate", terminal.CountText(int64(e.ThrottleRate))+"/s")
+	}
+	printField(sh, "created", terminal.MomentText(&e.CreatedAt, time.Now()))
+	printMetadata(sh, e.Metadata)
+}
+
+type endpointsListCmd struct {
+	appArgs   `embed:""`
+	listFlags `embed:""`
+}
+
+// Run lists the endpoints.
+func (c *endpointsListCmd) Run(sh *terminal.Shell) error {
+	return listing[svixapi.Endpoint]{
+		path:     c.appPath() + "/endpoint",
+		columns:  []string{"ID", "UID", "STATUS", "EVENT TYPES", "TARGET"},
+		optional: []string{"EVENT TYPES", "UID"},
+		cells: func(p terminal.Painter, e svixapi.Endpoint) []terminal.Cell {
+			status := terminal.Painted(endpointStatus(e), p.Status)
+			return []terminal.Cell{cell(e.ID), cell(e.UID), status, cell(filterText(e.EventTypes)), cell(redacted(e.URL))}
+		},
+	}.print(sh, c.apiFlags, c.listFlags)
+}
+
+type endpointsCreateCmd struct {
+	appArgs       `embed:""`
+	Target        string `arg:"" help:"The URL that receives the messages."`
+	endpointFlags `embed:""`
+	secretFlag    `embed:""`
+	headerFlag    `embed:""`
+	Disabled      bool `name:"disabled" help:"Create the endpoint disabled."`
+}
+
+// Run creates the endpoint.
+func (c *endpointsCreateCmd) Run(sh *terminal.Shell) error {
+	f, err := c.fields(sh)
+	if err != nil {
+		return err
+	}
+	f["url"], f["disabled"] = c.Target, c.Disabled
+	if f["secret"], err = c.readSecret(sh); err != nil {
+		return err
+	}
+	if f["headers"], err = c.readHeaders(sh); err != nil {
+		return err
+	}
+	return show(sh, c.apiFlags, http.MethodPost, c.appPath()+"/endpoint", f, printEndpoint)
+}
+
+type endpointsGetCmd struct {
+	endpointArgs `embed:""`
+}
+
+// Run shows the endpoint.
+func (c *endpointsGetCmd) Run(sh *terminal.Shell) error {
+	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath(), nil, printEndpoint)
+}
+
+type endpointsUpdateCmd struct {
+	endpointArgs  `embed:""`
+	Target        *string `name:"target" placeholder:"URL" help:"New URL of the endpoint."`
+	endpointFlags `embed:""`
+	AllEventTypes bool `name:"all-event-types" xor:"types" help:"Remove the filter by event type."`
+	AllChannels   bool `name:"all-channels" xor:"channels" help:"Remove the filter by channel."`
+}
+
+// Run changes the given fields.
+func (c *endpointsUpdateCmd) Run(sh *terminal.Shell) error {
+	f, err := c.fields(sh)
+	if err != nil {
+		return err
+	}
+	setField(f, "url", c.Target)
+	if c.AllEventTypes {
+		f["eventTypes"] = nil
+	}
+	if c.AllChannels {
+		f["channels"] = nil
+	}
+	if len(f) == 0 {
+		return exit.Usagef("nothing to change: give a flag for each new value (--target sets the endpoint's URL; --url names the server)")
+	}
+	return update(sh, c.apiFlags, c.endpointPath(), f, printEndpoint)
+}
+
+type endpointsDeleteCmd struct {
+	endpointArgs `embed:""`
+	confirmFlags `embed:""`
+}
+
+// Run deletes the endpoint after the user has confirmed it.
+func (c *endpointsDeleteCmd) Run(sh *terminal.Shell) error {
+	var e svixapi.Endpoint
+	if _, err := c.call(sh, http.MethodGet, c.endpointPath(), nil, &e); err != nil {
+		return err
+	}
+	if err := c.confirm(sh, "This would delete %s (%s) and drop its pending deliveries.", e.ID, redacted(e.URL)); err != nil {
+		return err
+	}
+	return show(sh, c.apiFlags, http.MethodDelete, svixapi.EndpointPath(string(c.App), e.ID), nil, say("%s is deleted", e.ID))
+}
+
+type endpointsEnableCmd struct {
+	endpointArgs `embed:""`
+}
+
+// Run enables the endpoint.
+func (c *endpointsEnableCmd) Run(sh *terminal.Shell) error {
+	return update(sh, c.apiFlags, c.endpointPath(), fields{"disabled": false}, printEndpointStatus)
+}
+
+type endpointsDisableCmd struct {
+	endpointArgs `embed:""`
+}
+
+// Run disables the endpoint.
+func (c *endpointsDisableCmd) Run(sh *terminal.Shell) error {
+	return update(sh, c.apiFlags, c.endpointPath(), fields{"disabled": true}, printEndpointStatus)
+}
+
+type endpointsTestCmd struct {
+	endpointArgs `embed:""`
+	EventType    string `arg:"" default:"svix.ping" help:"Send the first example in this event type's schema. Default: svix.ping, which needs no schema."`
+}
+
+// Run sends the example.
+func (c *endpointsTestCmd) Run(sh *terminal.Shell) error {
+	return show(sh, c.apiFlags, http.MethodPost, c.endpointPath()+"/send-example", fields{"eventType": c.EventType}, c.printAccepted)
+}

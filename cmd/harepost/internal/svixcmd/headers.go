@@ -1,0 +1,86 @@
+package svixcmd
+
+import (
+	"bytes"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// headerFlag holds the flag that sets an endpoint's headers.
+type headerFlag struct {
+	Headers []string `name:"header" short:"H" sep:"none" placeholder:"NAME:VALUE" help:"A header for each delivery; may be repeated. @FILE or - reads one header per line."`
+}
+
+func (h headerFlag) readHeaders(sh *terminal.Shell) (map[string]string, error) {
+	var lines []string
+	for _, value := range h.Headers {
+		text, err := readText(sh, "--header", value)
+		if err != nil {
+			return nil, err
+		}
+		if len(bytes.TrimSpace(text)) == 0 {
+			return nil, exit.Usagef("--header %q is empty", value)
+		}
+		for line := range strings.Lines(string(text)) {
+			if line = strings.TrimSpace(line); line != "" {
+				lines = append(lines, line)
+			}
+		}
+	}
+	headers, err := flagvalue.ParseHeaders(lines)
+	if err != nil {
+		return nil, exit.AsUsage(err)
+	}
+	return headers, nil
+}
+
+type endpointsHeadersCmd struct {
+	endpointArgs `embed:""`
+	headerFlag   `embed:""`
+	Remove       names `name:"remove" placeholder:"NAME" help:"Remove this header; may be repeated."`
+}
+
+// Run changes the named headers, if any, and prints all headers.
+func (c *endpointsHeadersCmd) Run(sh *terminal.Shell) error {
+	headers, err := c.readHeaders(sh)
+	if err != nil {
+		return err
+	}
+	changes := fields{}
+	for name, value := range headers {
+		changes[name] = value
+	}
+	for _, name := range c.Remove {
+		if flagvalue.HasHeader(headers, name) {
+			return exit.Usagef("%s is given to both --header and --remove", name)
+		}
+		changes[name] = nil
+	}
+	path := c.endpointPath() + "/headers"
+	if len(changes) > 0 {
+		if _, err := c.call(sh, http.MethodPatch, path, fields{"headers": changes}, nil); err != nil {
+			return err
+		}
+	}
+	return show(sh, c.apiFlags, http.MethodGet, path, nil, printHeaders)
+}
+
+func printHeaders(sh *terminal.Shell, h svixapi.Headers) {
+	p := terminal.PainterFor(sh.Out)
+	t := terminal.NewTable("HEADER", "VALUE")
+	t.NoTruncate = true
+	for _, name := range slices.Sorted(maps.Keys(h.Headers)) {
+		t.Add(cell(name), terminal.Plain(h.Headers[name]))
+	}
+	for _, name := range h.Sensitive {
+		t.Add(cell(name), terminal.Painted("(hidden)", p.Dim))
+	}
+	t.Write(sh.Out, p, "")
+}

@@ -1,0 +1,170 @@
+package svixcmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// MessagesCmd implements "harepost messages".
+type MessagesCmd struct {
+	Send      messagesSendCmd      `cmd:"" aliases:"create" help:"Send a message to the subscribed endpoints of an application."`
+	List      messagesListCmd      `cmd:"" help:"List an application's messages, newest first, within 90 days."`
+	Get       messagesGetCmd       `cmd:"" help:"Show a message with its payload."`
+	Endpoints messagesEndpointsCmd `cmd:"" help:"Show a message's last result and next attempt at each endpoint."`
+	Attempts  messagesAttemptsCmd  `cmd:"" help:"List a message's attempts, newest first."`
+	Resend    messagesResendCmd    `cmd:"" help:"Make one more attempt at an endpoint, in place of any planned retries."`
+	Expunge   messagesExpungeCmd   `cmd:"" help:"Delete a message's payload permanently, and drop its retries."`
+}
+
+// messageArgs holds the connection flags and the arguments that name a message.
+type messageArgs struct {
+	appArgs `embed:""`
+	Message ref `arg:"" help:"Message id (msg_...) or event id."`
+}
+
+func (m messageArgs) messagePath() string {
+	return m.appPath() + "/msg/" + url.PathEscape(string(m.Message))
+}
+
+// printAccepted prints a new message's id, and how to follow it.
+func (a appArgs) printAccepted(sh *terminal.Shell, m svixapi.Message) {
+	printTitle(sh, m.ID, m.EventType)
+	fmt.Fprintf(sh.Err, "To see the results: harepost messages attempts %s %s\n", a.App, terminal.Printable(m.ID))
+}
+
+type messagesSendCmd struct {
+	appArgs    `embed:""`
+	EventType  string  `arg:"" help:"Event type, such as order.paid."`
+	Data       string  `name:"data" short:"d" required:"" placeholder:"JSON" help:"Payload: a JSON object, sent as written, in UTF-8. @FILE reads a file and - reads standard input."`
+	Raw        bool    `name:"raw" help:"Allow any text as the payload."`
+	EventID    *string `name:"event-id" placeholder:"ID" help:"Your own unique id for the message. A second message with it is refused with status 9."`
+	Channels   names   `name:"channel" placeholder:"NAME" help:"A channel of the message; may be repeated."`
+	RetainDays *int    `name:"retain-days" placeholder:"N" help:"Days to keep the payload, 5 to 90. Default: 90."`
+}
+
+// Run creates the message.
+func (c *messagesSendCmd) Run(sh *terminal.Shell) error {
+	body, err := c.body(sh)
+	if err != nil {
+		return err
+	}
+	return show(sh, c.apiFlags, http.MethodPost, c.appPath()+"/msg", body, c.printAccepted)
+}
+
+func (c *messagesSendCmd) body(sh *terminal.Shell) (json.RawMessage, error) {
+	f := fields{"eventType": c.EventType}
+	setField(f, "eventId", c.EventID)
+	setField(f, "payloadRetentionPeriod", c.RetainDays)
+	f.setNames("channels", c.Channels)
+	if c.Raw {
+		text, err := readText(sh, "--data", c.Data)
+		if err != nil {
+			return nil, err
+		}
+		f["payload"], f["transformationsParams"] = fields{}, fields{"rawPayload": string(text)}
+		return json.Marshal(f)
+	}
+	payload, err := readObject(sh, "--data", c.Data)
+	if err != nil {
+		return nil, err
+	}
+	body, err := json.Marshal(f)
+	if err != nil {
+		return nil, err
+	}
+	// Marshal would compact and escape the payload, which endpoints receive byte for byte.
+	return fmt.Appendf(body[:len(body)-1], `,"payload":%s}`, payload), nil
+}
+
+type messagesListCmd struct {
+	appArgs     `embed:""`
+	filterFlags `embed:""`
+	listFlags   `embed:""`
+	Payload     bool `name:"payload" help:"Include the payloads in --json."`
+}
+
+// Run lists the messages.
+func (c *messagesListCmd) Run(sh *terminal.Shell) error {
+	if c.Payload && !c.JSON {
+		return exit.Usagef("--payload requires --json; `harepost messages get` shows one payload")
+	}
+	filter := c.filter(time.Now())
+	filter.Set("with_content", strconv.FormatBool(c.Payload))
+	return listing[svixapi.Message]{
+		path:     c.appPath() + "/msg",
+		filter:   filter,
+		columns:  []string{"ID", "EVENT ID", "CHANNELS", "ACCEPTED", "EVENT TYPE"},
+		optional: []string{"CHANNELS", "EVENT ID"},
+		cells: func(_ terminal.Painter, m svixapi.Message) []terminal.Cell {
+			return []terminal.Cell{cell(m.ID), cell(m.EventID), cell(strings.Join(m.Channels, ",")), timeCell(m.Timestamp), cell(m.EventType)}
+		},
+	}.print(sh, c.apiFlags, c.listFlags)
+}
+
+type messagesGetCmd struct {
+	messageArgs `embed:""`
+}
+
+// Run shows the message.
+func (c *messagesGetCmd) Run(sh *terminal.Shell) error {
+	return show(sh, c.apiFlags, http.MethodGet, c.messagePath(), nil, func(sh *terminal.Shell, m svixapi.Message) {
+		printTitle(sh, m.ID, m.EventType)
+		printField(sh, "event id", m.EventID)
+		printField(sh, "channels", strings.Join(m.Channels, ","))
+		printField(sh, "accepted", terminal.MomentText(&m.Timestamp, time.Now()))
+		fmt.Fprintf(sh.Out, "\n%s\n", terminal.BodyText(terminal.PainterFor(sh.Out), "", m.Payload, len(m.Payload)))
+	})
+}
+
+type messagesEndpointsCmd struct {
+	messageArgs `embed:""`
+	listFlags   `embed:""`
+}
+
+// Run lists the endpoints at which the message was attempted.
+func (c *messagesEndpointsCmd) Run(sh *terminal.Shell) error {
+	type progress struct {
+		ID, URL, StatusText string
+		NextAttempt         time.Time
+	}
+	return listing[progress]{
+		path:    c.messagePath() + "/endpoint",
+		columns: []string{"ENDPOINT", "STATUS", "NEXT ATTEMPT", "TARGET"},
+		cells: func(p terminal.Painter, e progress) []terminal.Cell {
+			return []terminal.Cell{cell(e.ID), terminal.Painted(e.StatusText, p.Status), timeCell(e.NextAttempt), cell(redacted(e.URL))}
+		},
+	}.print(sh, c.apiFlags, c.listFlags)
+}
+
+type messagesResendCmd struct {
+	messageArgs `embed:""`
+	Endpoint    ref `arg:"" help:"Endpoint id (ep_...) or uid."`
+}
+
+// Run queues the attempt.
+func (c *messagesResendCmd) Run(sh *terminal.Shell) error {
+	path := c.messagePath() + "/endpoint/" + url.PathEscape(string(c.Endpoint)) + "/resend"
+	return show(sh, c.apiFlags, http.MethodPost, path, nil, say("%s is queued for %s", c.Message, c.Endpoint))
+}
+
+type messagesExpungeCmd struct {
+	messageArgs  `embed:""`
+	confirmFlags `embed:""`
+}
+
+// Run expunges the payload after the user has confirmed it.
+func (c *messagesExpungeCmd) Run(sh *terminal.Shell) error {
+	if err := c.confirm(sh, "This would delete the payload of %s, so that it cannot be retried or resent.", c.Message); err != nil {
+		return err
+	}
+	return show(sh, c.apiFlags, http.MethodDelete, c.messagePath()+"/content", nil, say("the payload of %s is expunged", c.Message))
+}

@@ -1,0 +1,87 @@
+package svixcmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// apiFlags holds the flags of commands that call /api/v1. The key may also be a token.
+type apiFlags struct {
+	remote.AccountFlags `embed:""`
+}
+
+func (f apiFlags) dial() (*svixapi.Client, error) {
+	if _, err := f.Dial(); err != nil { // checks the key and the URL
+		return nil, err
+	}
+	return newClient(f.Flags, f.APIKey)
+}
+
+// newClient returns a client for a server, whose URL may end in /api/v1.
+func newClient(server remote.Flags, token string) (*svixapi.Client, error) {
+	server.URL = strings.TrimSuffix(strings.TrimRight(server.URL, "/"), "/api/v1")
+	base, h, err := server.HTTP()
+	if err != nil {
+		return nil, err
+	}
+	return &svixapi.Client{Base: base, Token: token, HTTP: h, UserAgent: remote.UserAgent()}, nil
+}
+
+// call makes one request, and decodes the response into out unless that is nil.
+func (f apiFlags) call(sh *terminal.Shell, method, path string, in, out any) (json.RawMessage, error) {
+	api, err := f.dial()
+	if err != nil {
+		return nil, err
+	}
+	defer api.HTTP.CloseIdleConnections()
+	response, err := api.Do(sh.Ctx, method, path, in, out)
+	if err != nil {
+		return nil, f.Explain(err)
+	}
+	return response, nil
+}
+
+// show makes one request and prints the response: as JSON, or with printText.
+func show[T any](sh *terminal.Shell, f apiFlags, method, path string, in any, printText func(*terminal.Shell, T)) error {
+	var out T
+	response, err := f.call(sh, method, path, in, &out)
+	if err != nil {
+		return err
+	}
+	if f.JSON {
+		return terminal.PrintJSON(sh.Out, response)
+	}
+	printText(sh, out)
+	return nil
+}
+
+// say returns a function for show that prints one line, whatever the response.
+func say(format string, args ...any) func(*terminal.Shell, struct{}) {
+	return func(sh *terminal.Shell, _ struct{}) {
+		fmt.Fprintln(sh.Out, terminal.Printable(fmt.Sprintf(format, args...)))
+	}
+}
+
+// update is show for a PATCH, which must change something.
+func update[T any](sh *terminal.Shell, f apiFlags, path string, changes fields, printText func(*terminal.Shell, T)) error {
+	if len(changes) == 0 {
+		return exit.Usagef("nothing to change: give a flag for each new value")
+	}
+	return show(sh, f, http.MethodPatch, path, changes, printText)
+}
+
+// confirmFlags holds the flag of commands that cannot be undone.
+type confirmFlags struct {
+	Yes bool `name:"yes" short:"y" help:"Skip the confirmation prompt. Required when not on a terminal."`
+}
+
+func (c confirmFlags) confirm(sh *terminal.Shell, format string, args ...any) error {
+	return sh.Confirm(c.Yes, terminal.Printable(fmt.Sprintf(format, args...)))
+}

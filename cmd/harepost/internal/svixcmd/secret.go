@@ -1,0 +1,80 @@
+package svixcmd
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// secretFlag holds the flag that sets an endpoint's secret.
+type secretFlag struct {
+	Secret *string `name:"secret" placeholder:"SECRET" help:"Signing secret (whsec_...) or Ed25519 private key (whsk_...). @FILE reads a file and - reads standard input. Default: a new one."`
+}
+
+// readSecret returns nil if the flag was not given.
+func (s secretFlag) readSecret(sh *terminal.Shell) (*string, error) {
+	if s.Secret == nil {
+		return nil, nil
+	}
+	text, err := readText(sh, "--secret", *s.Secret)
+	if err != nil {
+		return nil, err
+	}
+	secret := strings.TrimSpace(string(text))
+	if secret == "" {
+		return nil, exit.Usagef("--secret is empty: leave it out to generate a secret")
+	}
+	return &secret, nil
+}
+
+// showSecret prints only the secret, so that scripts can capture it.
+func (e endpointArgs) showSecret(sh *terminal.Shell) error {
+	return show(sh, e.apiFlags, http.MethodGet, e.endpointPath()+"/secret", nil, func(sh *terminal.Shell, s svixapi.Secret) {
+		fmt.Fprintln(sh.Out, terminal.Printable(s.Key))
+	})
+}
+
+type endpointsSecretCmd struct {
+	endpointArgs `embed:""`
+}
+
+// Run prints the secret.
+func (c *endpointsSecretCmd) Run(sh *terminal.Shell) error { return c.showSecret(sh) }
+
+type endpointsRotateCmd struct {
+	endpointArgs `embed:""`
+	secretFlag   `embed:""`
+	Overlap      time.Duration `name:"overlap" default:"24h" help:"How long the old secret keeps signing, in whole seconds up to 7d. Use 0s if it has leaked."`
+}
+
+// Validate rejects an overlap that is negative or would be rounded.
+func (c *endpointsRotateCmd) Validate() error {
+	if c.Overlap < 0 || c.Overlap%time.Second != 0 {
+		return fmt.Errorf("--overlap %s must be whole seconds and not negative", c.Overlap)
+	}
+	return nil
+}
+
+// Run rotates the secret and prints the new one.
+func (c *endpointsRotateCmd) Run(sh *terminal.Shell) error {
+	secret, err := c.readSecret(sh)
+	if err != nil {
+		return err
+	}
+	f := fields{"key": secret, "gracePeriodSeconds": int64(c.Overlap.Seconds())}
+	if _, err := c.call(sh, http.MethodPost, c.endpointPath()+"/secret/rotate", f, nil); err != nil {
+		return err
+	}
+	if err := c.showSecret(sh); err != nil {
+		return fmt.Errorf("the secret was rotated, show it with `harepost endpoints secret %s %s`: %w", c.App, c.Endpoint, err)
+	}
+	if !c.JSON && c.Overlap > 0 {
+		fmt.Fprintf(sh.Err, "The old secret signs for another %s. Update the receiver before then.\n", terminal.ShortDuration(c.Overlap))
+	}
+	return nil
+}

@@ -1,0 +1,12 @@
+// Package sviximport copies event types, applications and endpoints from Svix to Harepost.
+//
+// It only reads the source. Each object is written by one idempotent request, and the destination
+// is the only record of progress: a run skips the objects that are there, so the next run resumes
+// after a kill.
+//
+// Svix's API hides sensitive header values and Ed25519 private keys. An endpoint that lacks one is
+// created disabled and reported. Later runs replace it only if the user supplies all its hidden
+// values, so they never erase a value that was entered in the destination.
+//
+// [Run] copies several applications concurrently, and waits for its goroutines.
+package sviximport

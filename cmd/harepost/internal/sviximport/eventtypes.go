@@ -1,0 +1,71 @@
+package sviximport
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+)
+
+func (im *importer) copyEventTypes(ctx context.Context) error {
+	filter := url.Values{"include_archived": {"true"}}
+	present, err := svixapi.All[svixapi.EventType](ctx, im.Destination, "/event-type", filter)
+	if err != nil {
+		return err
+	}
+	known := func() error { return nil }
+	for _, t := range present {
+		im.eventTypes.Store(t.Name, known)
+	}
+	filter.Set("with_content", "true")
+	for page, err := range svixapi.Pages[svixapi.EventType](ctx, im.Source, "/event-type", filter, 0) {
+		if err != nil {
+			return fromSource("the event types", err)
+		}
+		for _, t := range page.Data {
+			if _, exists := im.eventTypes.LoadOrStore(t.Name, known); exists && !im.Overwrite {
+				im.count(Subject{EventType: t.Name}, Counts{Kept: 1})
+			} else if err := im.copyEventType(ctx, t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (im *importer) copyEventType(ctx context.Context, t svixapi.EventType) error {
+	s, flags := Subject{EventType: t.Name}, t.FeatureFlags
+	if len(flags) > 0 {
+		t.FeatureFlag, t.FeatureFlags = cmp.Or(t.FeatureFlag, flags[0]), nil
+	}
+	written, err := im.write(ctx, s, svixapi.EventTypePath(t.Name), t)
+	if written && len(flags) > 1 {
+		im.report(s, featureFlags, fmt.Sprintf("only %s of the feature flags %s is kept", t.FeatureFlag, strings.Join(flags, ", ")),
+			"put that flag into the tokens of all customers who may see the type")
+	}
+	return err
+}
+
+// ensureEventTypes creates an archived type for each unknown name. In Svix, an endpoint stays
+// subscribed to a type that was expunged, but the destination accepts only types that it has.
+func (im *importer) ensureEventTypes(ctx context.Context, names []string) error {
+	for _, name := range names {
+		ensure, _ := im.eventTypes.LoadOrStore(name, sync.OnceValue(func() error {
+			t := svixapi.EventType{Name: name, Archived: true}
+			err := im.Source.Get(ctx, svixapi.EventTypePath(name), &t) // it may be newer than the list
+			if err != nil && !svixapi.HasStatus(err, http.StatusNotFound) {
+				return fromSource("the event type "+name, err)
+			}
+			return im.copyEventType(ctx, t)
+		}))
+		if err := ensure.(func() error)(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

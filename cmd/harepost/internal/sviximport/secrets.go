@@ -1,0 +1,58 @@
+package sviximport
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// Secrets holds values that the source hides and the user supplies, by endpoint id.
+type Secrets map[string]struct {
+	Secret  string            `json:"secret"` // an Ed25519 private key
+	Headers map[string]string `json:"headers"`
+}
+
+// ParseSecrets parses and checks the JSON form of Secrets. Its errors contain no secret.
+func ParseSecrets(text json.RawMessage) (Secrets, error) {
+	var secrets Secrets
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&secrets); err != nil {
+		return nil, errors.New(`the format is {"ep_...": {"headers": {"NAME": "VALUE"}, "secret": "whsk_..."}}`)
+	}
+	for id, given := range secrets {
+		if _, ok := fanout.EndpointPrefix.Parse(id); !ok {
+			return nil, fmt.Errorf("%q is not an endpoint id (ep_...)", id)
+		}
+		if _, err := fanout.ParseSecret(given.Secret); given.Secret != "" && err != nil {
+			return nil, fmt.Errorf("%s: %w", id, err)
+		}
+	}
+	return secrets, nil
+}
+
+// fill returns a copy of e with the supplied values in place of hidden ones. It ignores empty
+// values, and a private key that does not belong to the source's public key.
+func (s Secrets) fill(e endpoint) *endpoint {
+	given := s[e.ID]
+	if e.hasHiddenKey() && fanout.PublicSecret(given.Secret) == e.Secret {
+		e.Secret = given.Secret
+	}
+	e.Headers = maps.Collect(maps.All(e.Headers))
+	e.hiddenHeaders = slices.DeleteFunc(slices.Clone(e.hiddenHeaders), func(hidden string) bool {
+		for name, value := range given.Headers {
+			if strings.EqualFold(name, hidden) && value != "" {
+				e.Headers[hidden] = value
+				return true
+			}
+		}
+		return false
+	})
+	return &e
+}
