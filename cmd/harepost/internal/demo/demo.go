@@ -307,7 +307,7 @@ func (t *demoTarget) take(d client.Delivery) ([]*listen.Request, error) {
 		if r.DeliveryID != d.QueueID || r.Attempt != d.Attempts[i].Attempt {
 			return nil, fmt.Errorf("the receiver got attempt %d of %q, expected attempt %d of %s", r.Attempt, r.DeliveryID, d.Attempts[i].Attempt, d.QueueID)
 		}
-		if !r.Signatures.BothValid() {
+		if !r.Signatures.Valid() {
 			return nil, fmt.Errorf("attempt %d: signatures: %s", r.Attempt, r.Signatures.Text(false))
 		}
 		requests = append(requests, r)

@@ -206,7 +206,7 @@ func (l *listenPrinter) print(r *Request) {
 		return // arrived during shutdown
 	}
 	l.count++
-	if len(l.cmd.Secret) > 0 && !r.Signatures.BothValid() {
+	if len(l.cmd.Secret) > 0 && !r.Signatures.Valid() {
 		l.invalid++
 	}
 	if l.cmd.JSON {

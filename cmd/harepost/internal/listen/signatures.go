@@ -42,11 +42,13 @@ func reason(err error) string {
 type Signatures struct {
 	Harepost verdict // X-Harepost-Signature
 	Standard verdict // webhook-signature
+
+	message bool // a message to an endpoint, which has no X-Harepost-Signature
 }
 
-// BothValid reports whether both signatures are present and valid.
-func (s Signatures) BothValid() bool {
-	return s.Harepost.String() == "valid" && s.Standard.String() == "valid"
+// Valid reports whether all expected signatures are present and valid.
+func (s Signatures) Valid() bool {
+	return (s.message || s.Harepost.String() == "valid") && s.Standard.String() == "valid"
 }
 
 // Text formats both verdicts on one line.
@@ -63,6 +65,9 @@ func (s Signatures) Text(p terminal.Painter) string {
 		}
 		return p.Green(v.String())
 	}
+	if s.message {
+		return "webhook-signature " + paint(s.Standard)
+	}
 	return "X-Harepost-Signature " + paint(s.Harepost) + ", webhook-signature " + paint(s.Standard)
 }
 
@@ -73,6 +78,7 @@ func verifySignatures(h http.Header, body []byte, secrets []string, tolerance ti
 		Harepost: verdict{present: h.Get("X-Harepost-Signature") != ""},
 		Standard: verdict{present: h.Get("webhook-signature") != ""},
 	}
+	s.message = h.Get("svix-id") != "" && !s.Harepost.present
 	if len(secrets) == 0 {
 		return s
 	}
