@@ -1,0 +1,33 @@
+package messages
+
+import (
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/transport"
+)
+
+func TestScheduleDelay(t *testing.T) {
+	s := Schedule{10 * time.Second, time.Hour}
+	timeout := transport.Result{Code: transport.CodeTimeout}
+	after := func(d time.Duration) transport.Result { return transport.Result{RetryAfter: d, HasRetryAfter: true} }
+	for name, c := range map[string]struct {
+		failures int
+		result   transport.Result
+		random   float64
+		want     time.Duration // 0: no retry
+	}{
+		"earliest":                    {1, transport.Result{}, 0, 8 * time.Second},
+		"latest":                      {1, transport.Result{}, 0.999999, 12 * time.Second},
+		"exhausted":                   {3, after(time.Second), 0.5, 0},
+		"timeout":                     {1, timeout, 0, 48 * time.Second},
+		"timeout before a long delay": {2, timeout, 0.5, time.Hour},
+		"short Retry-After":           {1, after(time.Second), 0.5, 10 * time.Second},
+		"fitting Retry-After":         {1, after(15 * time.Second), 0.5, 15 * time.Second},
+		"long Retry-After":            {1, after(time.Hour), 0, 16 * time.Second},
+	} {
+		if got, ok := s.Delay(c.failures, &c.result, c.random); got.Round(time.Millisecond) != c.want || ok != (c.want != 0) {
+			t.Errorf("%s: %s, %t; want %s", name, got, ok, c.want)
+		}
+	}
+}

@@ -1,0 +1,131 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// listen subscribes a postbox to the account's operational webhooks.
+func (s *shop) listen(box *postbox) {
+	s.t.Helper()
+	app, err := s.e.Catalog().OperationalApp(s.t.Context(), s.a, true)
+	s.check(err)
+	_, err = s.e.Catalog().CreateEndpoint(s.t.Context(), s.a, app.ID, fanout.Endpoint{Target: box.target})
+	s.check(err)
+}
+
+// eventTypes returns the sorted types of the received operational webhooks.
+func (m *postbox) eventTypes() (types []string) {
+	for _, body := range m.received() {
+		types = append(types, strings.Split(body, `"`)[3])
+	}
+	slices.Sort(types)
+	return types
+}
+
+func TestEndpointIsDisabledByLastingFailures(t *testing.T) {
+	box, operator := newPostbox(t, 200), newPostbox(t, 200)
+	s := newShop(t, nil)
+	s.listen(operator)
+	s.addEndpoint(fanout.Endpoint{Target: box.target, UID: "erp"})
+	for _, step := range []struct {
+		what          string
+		hours, status int64
+		disabled      bool
+	}{
+		{"the first failure", 0, 500, false},
+		{"a failure within the period", 119, 500, false},
+		{"a success", 0, 200, false},
+		{"a failure after the success", 2, 500, false},
+		{"a failure after twice the period", 241, 500, false},
+		{"a failure after the period", 121, 500, true},
+	} {
+		s.skip(time.Duration(step.hours) * time.Hour)
+		box.status.Store(step.status)
+		s.create("{}")
+		s.drain()
+		s.restart()
+		if ep, err := s.e.Catalog().Endpoint(t.Context(), s.a, s.app, "erp"); err != nil || ep.Disabled != step.disabled {
+			t.Fatalf("after %s: disabled %t, %v", step.what, ep.Disabled, err)
+		}
+	}
+	want := append([]string{fanout.EndpointCreated, fanout.EndpointDisabled}, slices.Repeat([]string{fanout.AttemptExhausted}, 5)...)
+	if got := operator.eventTypes(); !slices.Equal(got, want) {
+		t.Errorf("operational webhooks %q, want %q", got, want)
+	}
+}
+
+func TestEndpointHealthIsLoggedOnlyWhenItChanges(t *testing.T) {
+	box := newPostbox(t, 200)
+	s := newShop(t, nil)
+	s.addEndpoint(fanout.Endpoint{Target: box.target})
+	writes := func() (n int) {
+		logged(t, s.e, func(_ uint64, k command.Kind, _ []byte) {
+			if k == command.KindRecords {
+				n++
+			}
+		})
+		return n
+	}
+	before := writes()
+	for _, status := range []int64{200, 200, 400, 400, 400, 200, 200} {
+		box.status.Store(status)
+		s.create("{}")
+		s.drain()
+	}
+	if n := writes() - before; n != 2 {
+		t.Errorf("%d writes, want one for the first failure and one for the success after it", n)
+	}
+}
+
+func TestOperationalWebhooksReportFailingAndRecovered(t *testing.T) {
+	box, operator := newPostbox(t, 400), newPostbox(t, 200)
+	s := newShop(t, nil, time.Millisecond, time.Millisecond, time.Millisecond, time.Hour)
+	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+	s.listen(operator)
+	m, _, err := s.tryCreate("{}", "evt-1", nil)
+	s.check(err)
+	awaitCondition(t, "the first webhook", func() bool { return len(operator.received()) > 0 })
+	box.status.Store(200)
+	s.skip(2 * time.Hour)
+	s.drain()
+	attempts := s.attempts(m.ID)
+	payload := func(eventType string, at fanout.Attempt) string {
+		return fmt.Sprintf(`{"type":%q,"data":{"appId":%q,"appUid":"shop","endpointId":%q,"msgId":%q,"msgEventId":"evt-1",`+
+			`"lastAttempt":{"id":%q,"responseStatusCode":%d,"timestamp":%q}}}`,
+			eventType, fanout.AppPrefix.Format(s.app), fanout.EndpointPrefix.Format(ep), fanout.MessagePrefix.Format(m.ID),
+			fanout.AttemptPrefix.Format(at.ID), at.HTTPStatus, at.ID.Time().Format(time.RFC3339Nano))
+	}
+	want := []string{payload(fanout.AttemptFailing, attempts[1]), payload(fanout.AttemptRecovered, attempts[0])}
+	if got := operator.received(); !slices.Equal(got, want) {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+// All receivers fail, and the management organization listens to itself too.
+func TestOperationalWebhooksDoNotLoop(t *testing.T) {
+	own, management := newPostbox(t, 400), newPostbox(t, 400)
+	s, ctx := newShop(t, nil), t.Context()
+	manager, err := s.e.Catalog().AccountOfOrg(ctx, fanout.ManagementOrg, true)
+	s.check(err)
+	for _, a := range []AccountID{manager, s.a} {
+		org, err := s.e.Catalog().OrgOf(ctx, a)
+		s.check(err)
+		app, _, err := s.e.Catalog().CreateApp(ctx, manager, fanout.App{Name: "Org", UID: fanout.OrgPrefix.Format(org)}, false)
+		s.check(err)
+		_, err = s.e.Catalog().CreateEndpoint(ctx, manager, app.ID, fanout.Endpoint{Target: management.target})
+		s.check(err)
+	}
+	s.listen(own)
+	s.addEndpoint(fanout.Endpoint{Target: own.target})
+	s.drain()
+	if want := []string{fanout.EndpointCreated}; !slices.Equal(own.eventTypes(), want) || !slices.Equal(management.eventTypes(), want) {
+		t.Errorf("the account received %q, and the management organization %q; want %q", own.eventTypes(), management.eventTypes(), want)
+	}
+}
