@@ -73,14 +73,18 @@ func (p Prefix) Format(id ID) string {
 // Append appends the text form of id: the prefix and 27 digits of base 62.
 func (p Prefix) Append(dst []byte, id ID) []byte {
 	var text [idChars]byte
-	for i := idChars - 1; i >= 0; i-- {
+	// Each long division yields five digits, because every attempt formats an id.
+	const digits, divisor = 5, 62 * 62 * 62 * 62 * 62
+	for end := idChars; end > 0; end -= digits {
 		rest := uint64(0)
 		for at := 0; at < len(id); at += 4 {
 			rest = rest<<32 | uint64(binary.BigEndian.Uint32(id[at:]))
-			binary.BigEndian.PutUint32(id[at:], uint32(rest/62))
-			rest %= 62
+			binary.BigEndian.PutUint32(id[at:], uint32(rest/divisor))
+			rest %= divisor
 		}
-		text[i] = base62[rest]
+		for i := end - 1; i >= max(end-digits, 0); i-- {
+			text[i], rest = base62[rest%62], rest/62
+		}
 	}
 	return append(append(dst, p...), text[:]...)
 }
