@@ -172,3 +172,38 @@ func TestMessageRecoverySurvivesAPowerCut(t *testing.T) {
 	}
 	s.verify()
 }
+
+func TestNextLeaderContinuesMessages(t *testing.T) {
+	box, log := newPostbox(t, 200), newSharedLog(randtest.Seed(t))
+	first, second := log.member(), log.member()
+	s := &shop{t: t, e: openMember(t, first, vfs.NewMem())}
+	next := openMember(t, second, vfs.NewMem())
+	first.lead(t)
+	s.addApp()
+	s.addEndpoint(fanout.Endpoint{Target: box.target})
+	s.check(s.e.Quiesce(t.Context()))
+	key := &[16]byte{1}
+	m, _, err := s.tryCreate(markBody, "", key)
+	s.check(err)
+	first.older.Store("n2")
+	if _, _, err := s.tryCreate("{}", "", nil); !errors.As(err, new(*UpgradeError)) {
+		t.Errorf("with a node of the last release: %v", err)
+	}
+	first.follow(t)
+	if _, _, err := s.tryCreate("{}", "", nil); !errors.Is(err, ErrNotLeader) {
+		t.Errorf("on a follower: %v", err)
+	}
+
+	previous := s.e
+	s.e = next
+	second.lead(t)
+	if again, replayed, err := s.tryCreate("{}", "", key); err != nil || !replayed || again.ID != m.ID {
+		t.Errorf("the same key at the next leader: %+v, replayed %t, %v", again, replayed, err)
+	}
+	s.drain()
+	if got := box.received(); len(got) != 1 || got[0] != markBody {
+		t.Errorf("received %q", got)
+	}
+	first.deliverUpTo(all)
+	assertSame(t, "the follower", dumpState(t, previous), dumpState(t, next))
+}

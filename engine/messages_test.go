@@ -37,11 +37,16 @@ func newShop(t testing.TB, change func(*Options), schedule ...time.Duration) *sh
 	}
 	s.opts.Now, s.opts.FanOut.RetrySchedule = s.clock.now, append([]time.Duration{}, schedule...)
 	s.e = openEngine(t, s.opts)
-	s.a = newAccount(t, s.e)
-	app, _, err := s.e.Catalog().CreateApp(t.Context(), s.a, fanout.App{Name: "Shop", UID: "shop"}, false)
+	s.addApp()
+	return s
+}
+
+func (s *shop) addApp() {
+	s.t.Helper()
+	s.a = newAccount(s.t, s.e)
+	app, _, err := s.e.Catalog().CreateApp(s.t.Context(), s.a, fanout.App{Name: "Shop", UID: "shop"}, false)
 	s.check(err)
 	s.app = app.ID
-	return s
 }
 
 func (s *shop) check(err error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
@@ -131,5 +132,21 @@ func TestReplaySurvivesLossOfAnyEntry(t *testing.T) {
 			}
 			must(t, st.Close())
 		}
+	}
+}
+
+func TestReplayDropsMessagesWhoseDataKeyIsLost(t *testing.T) {
+	owner := account.Account{ID: 7, Secrets: []account.Secret{{Text: "whsec_eA=="}}}
+	log := []state.Entry{
+		{Command: command.AppendCreateAccount(nil, &owner, &account.Key{Account: owner.ID})},
+		{Command: command.AppendPutDataKey(nil, owner.ID, []byte("wrapped"))},
+		{Command: command.AppendMessage(nil, &command.Message{Account: owner.ID, ID: [16]byte{1}, Sealed: true})},
+	}
+	for lost, what := range []string{"account", "data key"} {
+		st := stateWith(t, nil)
+		if r, err := Replay(st, logWithout(t, log, lost), "wal"); err != nil || r.DroppedSends != 1 {
+			t.Errorf("without the %s: %+v, %v", what, r, err)
+		}
+		must(t, st.Close())
 	}
 }
