@@ -3,33 +3,18 @@
 package torture
 
 import (
-	"errors"
-	"os/exec"
 	"testing"
 	"time"
 
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// releasedProgram builds the last release from the repository's history.
-func releasedProgram(t *testing.T) string {
-	t.Helper()
-	err := runCommand(exec.Command("../../tools/released.sh"))
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == 3 {
-		t.Skip("the last release is not in this clone")
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return "../../out/released/harepost"
-}
-
 // Nodes of the last release are upgraded one by one. While versions are mixed, leadership
 // alternates between them, so each version applies the other's commands.
 func TestUpgradeFromLastReleaseLosesNothing(t *testing.T) {
 	t.Parallel()
 	harnesstest.Long(t)
-	o := newOptions(t, releasedProgram(t), t.TempDir())
+	o := newOptions(t, harnesstest.Released(t), t.TempDir())
 	o.Other = harnesstest.Program(t)
 	o.Kinds, o.Events = []Kind{UpgradeAll}, 1
 	o.Rate, o.MaxFault = 100, time.Second
