@@ -58,7 +58,7 @@ dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with chec
 # quick tests use it only for the concurrent packages in RACED. Tests in PROCESSES mostly wait
 # for server processes, so they run with more parallelism than there are CPUs.
 RACED     := ./client ./engine ./engine/internal/... ./internal/... ./raftstore/... ./transport/... ./wal
-PROCESSES := ./bench/scenario ./cmd/harepost ./docs
+PROCESSES := ./bench/scenario ./cmd/harepost ./cmd/harepost/internal/svixtest ./docs
 OTHERS     = $(shell go list ./... | grep -vxF "$$(go list $(RACED) $(PROCESSES))")
 
 test: format vet signs no-race program ## gofmt, vet, and the quick tests of all packages or PKG=./wal
