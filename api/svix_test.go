@@ -144,6 +144,13 @@ func TestSvixErrorsBeforeTheHandler(t *testing.T) {
 	s.do("POST", "/api/v1/app", defaultOrgToken(t), `{"name":"a"}`+strings.Repeat(" ", 2<<20-12)).want(201)
 }
 
+func TestSvixRateLimitHasItsCode(t *testing.T) {
+	s, key := startSvix(t, func(o *engine.Options) { o.RatePerMinute = 1 })
+	const message = `{"eventType":"a","payload":{}}`
+	s.do("POST", "/api/v1/app/shop/msg", key, message).want(202)
+	s.do("POST", "/api/v1/app/shop/msg", key, message).wantCode(429, "rate_limited")
+}
+
 func TestFollowerForwardsSvixRequests(t *testing.T) {
 	_, follower, c, _ := startPair(t)
 	token := follower.do("POST", "/v1/svix/token", adminToken, "").want(200)["token"].(string)

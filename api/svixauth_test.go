@@ -188,6 +188,23 @@ func TestOrganizationGetsATrustedAccount(t *testing.T) {
 	}
 }
 
+func TestAccountTokenEndsWithItsAccount(t *testing.T) {
+	s, key := startSvix(t, nil)
+	id, _ := s.engine.Authenticate([]byte(key))
+	token := s.do("POST", "/v1/svix/token", adminToken, `{"account_id":"`+id.String()+`"}`).want(200)["token"].(string)
+	s.do("GET", "/api/v1/app/shop", token, "").want(200)
+	s.do("DELETE", "/v1/accounts/"+id.String(), adminToken, "").want(204)
+	s.do("GET", "/api/v1/app", token, "").wantCode(401, "authentication_failed")
+}
+
+func TestRevokedTokenGetsNoStoredResponse(t *testing.T) {
+	s, key := startSvix(t, nil)
+	token, body := s.portalToken(key, "shop", ""), `{"url":"`+startReceiver(t, 200).url+`"}`
+	s.do("POST", "/api/v1/app/shop/endpoint", token, body, "Idempotency-Key: one").want(201)
+	s.do("POST", "/api/v1/auth/app/shop/expire-all", key, "").want(204)
+	s.do("POST", "/api/v1/app/shop/endpoint", token, body, "Idempotency-Key: one").want(401)
+}
+
 func TestPortalAccessWorksWithAPublicKey(t *testing.T) {
 	public, private, _ := ed25519.GenerateKey(nil)
 	der, _ := x509.MarshalPKIXPublicKey(public)

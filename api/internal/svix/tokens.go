@@ -131,6 +131,9 @@ func (t *Tokens) accountOf(v *verifiedToken, create bool) (engine.AccountID, err
 		return a, nil
 	}
 	a, err := t.cfg.Engine.Catalog().AccountOfOrg(t.cfg.Context, v.Org, create)
+	if err == nil && a == engine.OperatorAccount {
+		err = fanout.ErrNotFound // see authenticate
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -145,7 +148,9 @@ func (t *Tokens) grant(token []byte, now time.Time) (rest.Grant, error) {
 		return t.customerGrant(v)
 	}
 	if v != nil {
-		a, err = t.accountOf(v, true)
+		if a, err = t.accountOf(v, true); errors.Is(err, fanout.ErrNotFound) {
+			err = rest.ErrInvalidToken // it was issued for an account that has been deleted
+		}
 	}
 	if err != nil {
 		return rest.Grant{}, err
