@@ -15,19 +15,19 @@ type svixFlags struct {
 	SvixJWTSecret     string        `name:"svix-jwt-secret" placeholder:"SECRET" help:"Secret or PEM key that verifies tokens for /api/v1. Default: generated on first use. Prefer the environment variable or --svix-jwt-secret-file."`
 	SvixJWTSecretFile string        `name:"svix-jwt-secret-file" placeholder:"FILE" type:"path" help:"File that contains the JWT secret or key."`
 	SvixJWTAlgorithm  string        `name:"svix-jwt-algorithm" default:"HS256" enum:"HS256,HS384,HS512,RS256,RS384,RS512,EdDSA" help:"Algorithm of those tokens: HS256, HS384, HS512, RS256, RS384, RS512 or EdDSA."`
-	SvixRetrySchedule string        `name:"svix-retry-schedule" default:"5s,5m,30m,2h,5h,10h,10h" help:"Delays between the attempts of a message, or none for a single attempt."`
-	SvixTimeout       time.Duration `name:"svix-timeout" default:"30s" help:"Time limit for one attempt of a message."`
+	SvixRetrySchedule string        `name:"svix-retry-schedule" default:"5s,5m,30m,2h,5h,10h,10h" help:"Up to 24 delays between the attempts of a message, or none for a single attempt."`
+	SvixTimeout       time.Duration `name:"svix-timeout" default:"30s" help:"Time limit for one attempt of a message, at most 5m."`
 	SvixDisableAfter  time.Duration `name:"svix-disable-after" default:"120h" help:"Disable an endpoint whose messages have used up their attempts for this long, without a success. 0s means never."`
 	SvixSignature     string        `name:"svix-signature" default:"hmac" enum:"hmac,ed25519" help:"Kind of the secrets that are generated for endpoints: hmac or ed25519."`
 	SvixHTTPSOnly     bool          `name:"svix-https-only" help:"Refuse http URLs for endpoints, even for trusted accounts."`
 	RetainMessages    time.Duration `name:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
-	EndpointsPerApp   int           `name:"endpoints-per-app" default:"1000" help:"Maximum endpoints of one application."`
+	EndpointsPerApp   int           `name:"endpoints-per-app" default:"1000" help:"Maximum endpoints of one application, at most 10000."`
 	PortalEgressAllow []string      `name:"portal-egress-allow" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for endpoints that a customer's token created or changed. --egress-allow does not apply to those."`
 }
 
 // Bounds of the flags.
 const (
-	maxRetries         = 49
+	maxRetries         = 24 // /v1 documents at most 25 attempts for a delivery
 	maxRetryDelay      = 30 * 24 * time.Hour
 	maxSvixTimeout     = 5 * time.Minute
 	maxEndpointsPerApp = 10_000
