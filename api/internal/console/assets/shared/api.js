@@ -1,0 +1,72 @@
+// A JSON client for this server's APIs.
+
+/** A failed request. Its message is meant for the user, and status is 0 without a response. */
+export class APIError extends Error {
+  constructor(status, message, body) {
+    super(message);
+    this.status = status;
+    this.body = body;
+  }
+}
+
+/** Returns "?a=1&b=2", or "". Empty values are left out, and an array repeats its name. */
+export function queryString(query = {}) {
+  const pairs = Object.entries(query)
+    .flatMap(([name, value]) => [value].flat().map((item) => [name, item]))
+    .filter(([, value]) => value != null && value !== "");
+  return pairs.length > 0 ? `?${new URLSearchParams(pairs)}` : "";
+}
+
+/** A template tag that escapes each value as one path segment: path`/keys/${id}`. */
+export function path(parts, ...values) {
+  return String.raw(parts, ...values.map(encodeURIComponent));
+}
+
+// Reads the errors of /v1 and those of the Svix-compatible API, whose detail may be a list.
+function errorMessage(status, body) {
+  const detail = Array.isArray(body?.detail)
+    ? body.detail.map(({ loc, msg }) => `${loc.at(-1)}: ${msg}`).join("; ")
+    : body?.detail;
+  const text = [body?.error, detail].filter(Boolean).join(": ");
+  return text ? text[0].toUpperCase() + text.slice(1) : `The server responded with ${status}.`;
+}
+
+/**
+ * Returns a client whose methods resolve to the response's JSON, or throw an APIError.
+ * @param {object} options
+ * @param {string} options.base The prefix of every path.
+ * @param {Record<string, string>} options.headers
+ * @param {RequestCredentials} [options.credentials]
+ * @param {() => object} [options.query] Returns parameters to add to every request.
+ * @param {() => void} [options.onUnauthorized] Runs after each 401.
+ */
+export function createClient({ base, headers, credentials = "omit", query, onUnauthorized }) {
+  async function request(method, route, params, body) {
+    let response, text;
+    try {
+      response = await fetch(base + route + queryString({ ...query?.(), ...params }), {
+        method,
+        credentials,
+        cache: "no-store",
+        headers: body ? { ...headers, "Content-Type": "application/json" } : headers,
+        body: body && JSON.stringify(body),
+        signal: method === "GET" ? AbortSignal.timeout(30_000) : undefined,
+      });
+      text = await response.text();
+    } catch {
+      throw new APIError(0, "The server cannot be reached.");
+    }
+    const isJSON = text && response.headers.get("Content-Type")?.includes("json");
+    const result = isJSON ? JSON.parse(text) : null;
+    if (response.ok) return result;
+    if (response.status === 401) onUnauthorized?.();
+    throw new APIError(response.status, errorMessage(response.status, result), result);
+  }
+  return {
+    get: (route, params) => request("GET", route, params),
+    delete: (route, params) => request("DELETE", route, params),
+    post: (route, body, params) => request("POST", route, params, body),
+    put: (route, body, params) => request("PUT", route, params, body),
+    patch: (route, body, params) => request("PATCH", route, params, body),
+  };
+}

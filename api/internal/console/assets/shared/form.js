@@ -1,0 +1,69 @@
+// Forms and their labelled fields.
+
+import { fill, h, uniqueID } from "./dom.js";
+import { notice } from "./widgets.js";
+
+function labelled(label, control, hint, className = "field") {
+  control.id = uniqueID();
+  if (hint) control.setAttribute("aria-describedby", `${control.id}-hint`);
+  return h("div", { class: className },
+    h("label", { for: control.id }, label),
+    control,
+    hint && h("small", { id: `${control.id}-hint` }, hint));
+}
+
+/** A text field. All options but hint are attributes of the <input>. */
+export function input(label, { hint, ...attributes }) {
+  const defaults = { type: "text", autocomplete: "off", spellcheck: "false" };
+  return labelled(label, h("input", { ...defaults, ...attributes }), hint);
+}
+
+/** A field for several lines. */
+export function textarea(label, { hint, value, ...attributes }) {
+  const control = h("textarea", { rows: 6, spellcheck: "false", ...attributes }, value);
+  return labelled(label, control, hint);
+}
+
+/** A choice among options, which are [value, text] pairs. */
+export function select(label, { hint, value, options, ...attributes }) {
+  const items = options.map(([option, text]) =>
+    h("option", { value: option, selected: option === value }, text));
+  return labelled(label, h("select", attributes, items), hint);
+}
+
+/** A checkbox. Its name is among a form's values only if it is checked. */
+export function checkbox(label, { hint, ...attributes }) {
+  return labelled(label, h("input", { type: "checkbox", ...attributes }), hint, "check");
+}
+
+/** The button that submits a form. */
+export function submitButton(label, className = "primary") {
+  return h("button", { type: "submit", class: className }, label);
+}
+
+/**
+ * A form that runs one submission at a time, and shows the error that onSubmit throws.
+ * @param {{onSubmit: (values: Record<string, string>, data: FormData) => unknown}} options
+ *   Other options are attributes of the <form>.
+ */
+export function form({ onSubmit, ...attributes }, ...children) {
+  const problem = h("div", { class: "form-error" });
+  const element = h("form", { class: "stack", onsubmit, ...attributes }, problem, children);
+  async function onsubmit(event) {
+    event.preventDefault();
+    if (element.ariaBusy) return;
+    element.ariaBusy = "true";
+    fill(problem);
+    try {
+      const data = new FormData(element);
+      await onSubmit(Object.fromEntries(data), data);
+    } catch (error) {
+      if (error instanceof TypeError) reportError(error);
+      fill(problem, notice("bad", error.message));
+      problem.scrollIntoView({ block: "nearest" });
+    } finally {
+      element.ariaBusy = null;
+    }
+  }
+  return element;
+}

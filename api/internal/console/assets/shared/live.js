@@ -1,0 +1,72 @@
+// A part of a view that keeps itself up to date.
+
+import { h, patch } from "./dom.js";
+import { button, notice } from "./widgets.js";
+
+function hasSelection(element) {
+  const selection = getSelection();
+  return !selection.isCollapsed && selection.containsNode(element, true);
+}
+
+/**
+ * Loads and renders data, now and at intervals. It holds still while it is paused, the tab is
+ * hidden, a dialog is open, or text in it is selected. An error of the first load is thrown. After
+ * a later one, the last data stays visible below a warning.
+ * @template Data
+ * @param {object} options
+ * @param {AbortSignal} options.signal Ends the updates.
+ * @param {() => Promise<Data>} options.load
+ * @param {(data: Data, refresh: () => Promise<void>) => unknown} options.render See patch in
+ *   dom.js. Forms belong outside.
+ * @param {number} [options.interval] Milliseconds between loads.
+ * @param {boolean} [options.paused] Whether to start paused.
+ * @returns {Promise<{element: HTMLElement, toggle: HTMLElement, refresh: () => Promise<void>}>}
+ *   toggle has the pause button. refresh updates at once, even while paused.
+ */
+export async function live({ signal, load, render, interval = 2000, paused = false }) {
+  const problem = h("div");
+  const content = h("div", { class: "stack" });
+  const toggle = h("div", { class: "row" });
+  let started = 0;
+  let shown = 0;
+
+  const held = () =>
+    paused || document.hidden || document.querySelector("dialog[open]") || hasSelection(content);
+  const refresh = () => update(true);
+
+  async function update(forced) {
+    const turn = ++started;
+    let data;
+    try {
+      data = await load();
+    } catch (error) {
+      patch(problem, notice("bad", `This view may be out of date. ${error.message}`));
+      return;
+    }
+    if (turn < shown || signal.aborted || (!forced && held())) return;
+    shown = turn;
+    patch(problem);
+    patch(content, render(data, refresh));
+  }
+
+  async function tick() {
+    if (signal.aborted) return;
+    if (!held()) await update(false);
+    setTimeout(tick, interval);
+  }
+
+  function renderToggle() {
+    patch(toggle,
+      h("span", { class: paused ? "live paused" : "live" }, paused ? "Not updating" : "Live"),
+      button(paused ? "Resume updates" : "Pause updates", () => {
+        paused = !paused;
+        renderToggle();
+        if (!paused) refresh();
+      }));
+  }
+
+  patch(content, render(await load(), refresh));
+  renderToggle();
+  setTimeout(tick, interval);
+  return { element: h("div", { class: "stack" }, problem, content), toggle, refresh };
+}

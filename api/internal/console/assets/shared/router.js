@@ -1,0 +1,111 @@
+// Shows the view that belongs to the URL, and follows links without loading the page again.
+
+import { fill, h } from "./dom.js";
+import { button, empty, notice, pageHeader } from "./widgets.js";
+
+/**
+ * @typedef {object} Visit
+ * @property {Record<string, string>} params The path's `:name` segments.
+ * @property {Record<string, string>} query
+ * @property {AbortSignal} signal Aborted when the user leaves the view.
+ *
+ * @typedef {(visit: Visit) => Promise<import("./dom.js").Child>} View
+ */
+
+let config;
+let controller;
+let shownPath;
+
+/**
+ * Shows the current URL's view, and from then on follows links below base.
+ * @param {object} options
+ * @param {string} options.base Such as "/console".
+ * @param {Record<string, View>} options.routes By path below base: "/", "/deliveries/:id".
+ * @param {HTMLElement} options.outlet
+ * @param {string} options.title Follows the view's heading in the document's title.
+ * @param {() => void | Promise<void>} [options.onNavigate] Runs before each view.
+ */
+export function startRouter(options) {
+  config = options;
+  addEventListener("popstate", reload);
+  addEventListener("click", followLink);
+  return reload();
+}
+
+/** Ends the current view, and stops following links. */
+export function stopRouter() {
+  controller?.abort();
+  removeEventListener("popstate", reload);
+  removeEventListener("click", followLink);
+}
+
+/** Goes to a URL of this page. */
+export function navigate(url, { replace = false } = {}) {
+  const same = new URL(url, location.href).href === location.href;
+  history[replace || same ? "replaceState" : "pushState"](null, "", url);
+  return reload();
+}
+
+/** Loads the current view again. The old one stays visible until the new one is ready. */
+export async function reload() {
+  controller?.abort();
+  controller = new AbortController();
+  const { signal } = controller;
+  config.outlet.setAttribute("aria-busy", "true");
+  const content = await load(signal).catch(errorView);
+  if (!signal.aborted) show(content);
+}
+
+async function load(signal) {
+  await config.onNavigate?.();
+  const path = location.pathname.slice(config.base.length).replace(/\/$/, "") || "/";
+  const query = Object.fromEntries(new URLSearchParams(location.search));
+  for (const [pattern, view] of Object.entries(config.routes)) {
+    const match = path.match(`^${pattern.replace(/:(\w+)/g, "(?<$1>[^/]+)")}$`);
+    if (!match) continue;
+    const params = { ...match.groups };
+    for (const name in params) params[name] = decodeURIComponent(params[name]);
+    return view({ params, query, signal });
+  }
+  return [pageHeader("Page not found"), empty("There is no page at this address")];
+}
+
+function errorView(error) {
+  if (error.status === undefined) reportError(error);
+  return [
+    pageHeader(error.status === 404 ? "Not found" : "This page could not be loaded"),
+    notice("bad", h("span", {}, error.message), button("Try again", reload)),
+  ];
+}
+
+const controlName = (element) => element.name || element.ariaLabel || element.textContent;
+
+// Focus stays on the same control when a view is reloaded, and otherwise moves to the heading,
+// which a screen reader then announces.
+function show(content) {
+  const { outlet, title } = config;
+  const samePath = shownPath === location.pathname;
+  const focused = document.activeElement;
+  if (!samePath) document.querySelector("dialog[open]")?.close();
+  fill(outlet, content);
+  outlet.removeAttribute("aria-busy");
+  const heading = outlet.querySelector("h1");
+  document.title = heading ? `${heading.textContent} · ${title}` : title;
+  if (samePath && !focused.isConnected) {
+    const candidates = [...outlet.querySelectorAll(focused.localName)];
+    (candidates.find((other) => controlName(other) === controlName(focused)) ?? heading)?.focus();
+  } else if (!samePath && shownPath) {
+    scrollTo(0, 0);
+    heading?.focus({ preventScroll: true });
+  }
+  shownPath = location.pathname;
+}
+
+function followLink(event) {
+  const link = event.target.closest("a[href]");
+  const modified = event.ctrlKey || event.metaKey || event.shiftKey || event.altKey;
+  if (!link || link.target || modified || event.defaultPrevented) return;
+  if (!link.href.startsWith(location.origin + config.base)) return;
+  event.preventDefault();
+  navigate(link.href);
+}

@@ -1,0 +1,45 @@
+// Shows times in the viewer's zone, with UTC on hover.
+
+import { h } from "./dom.js";
+
+const fields = {
+  month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", second: "2-digit",
+};
+const thisYear = new Intl.DateTimeFormat(undefined, fields);
+const otherYear = new Intl.DateTimeFormat(undefined, { ...fields, year: "numeric" });
+const relative = new Intl.RelativeTimeFormat("en");
+const units = [["day", 86400], ["hour", 3600], ["minute", 60], ["second", 1]];
+
+/** Formats a time in the viewer's zone. */
+export function localTime(value) {
+  const date = new Date(value);
+  return (date.getFullYear() === new Date().getFullYear() ? thisYear : otherYear).format(date);
+}
+
+/** Returns a <time> element, or null without a value. */
+export function time(value, format = localTime) {
+  if (!value) return null;
+  const iso = new Date(value).toISOString();
+  const title = iso.replace("T", " ").replace(/(\.000)?Z/, " UTC");
+  return h("time", { datetime: iso, title }, format(value));
+}
+
+/** Returns words such as "in 5 minutes" or "2 hours ago". */
+export function fromNow(value) {
+  const seconds = (new Date(value) - Date.now()) / 1000;
+  if (Math.abs(seconds) < 1) return "now";
+  const [unit, size] = units.find(([, size]) => Math.abs(seconds) >= 2 * size) ?? units.at(-1);
+  return relative.format(Math.round(seconds / size), unit);
+}
+
+/** Converts a time to the value of a datetime-local field, or "" if it is not a time. */
+export function toLocalInput(value) {
+  const date = new Date(value ?? NaN);
+  if (Number.isNaN(date.getTime())) return "";
+  return new Date(date - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
+}
+
+/** Converts the value of a datetime-local field to UTC, or "" if the field is empty. */
+export function fromLocalInput(value) {
+  return value ? new Date(value).toISOString() : "";
+}

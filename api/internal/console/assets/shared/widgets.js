@@ -1,0 +1,97 @@
+// The small parts that pages are made of.
+
+import { fill, h } from "./dom.js";
+
+/** @typedef {"good" | "warn" | "bad" | "info" | "neutral"} Tone */
+
+/** A view's heading, with an optional description, actions, and a link {href, label} back. */
+export function pageHeader(title, { description, actions, back } = {}) {
+  return h("div", { class: "page-header" },
+    h("div", {},
+      back && h("a", { class: "back", href: back.href }, back.label),
+      h("h1", { tabindex: -1 }, title),
+      description && h("p", { class: "muted" }, description)),
+    actions && h("div", { class: "row" }, actions));
+}
+
+/** A titled section of a view. */
+export function card({ title, description, actions }, ...children) {
+  return h("section", { class: "card stack", "data-key": title },
+    h("div", { class: "card-header" },
+      h("div", {}, h("h2", {}, title), description && h("p", { class: "muted" }, description)),
+      actions && h("div", { class: "row" }, actions)),
+    children);
+}
+
+/** @param {Tone} tone */
+export function badge(tone, text) {
+  return h("span", { class: `badge ${tone}` }, text);
+}
+
+/** A message in a box. Screen readers announce one with the tone "bad". */
+export function notice(tone, ...children) {
+  return h("div", { class: `notice ${tone}`, role: tone === "bad" && "alert" }, children);
+}
+
+/** Stands in for a list without items. The text says what to do next. */
+export function empty(title, text, ...actions) {
+  return h("div", { class: "empty" },
+    h("strong", {}, title), text && h("p", { class: "muted" }, text), actions);
+}
+
+/** A list of [name, value] pairs. Pairs without a value are left out. */
+export function facts(pairs) {
+  return h("dl", { class: "facts" }, pairs
+    .filter(([, value]) => value || value === 0)
+    .map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))));
+}
+
+/** A row of large figures, each {label, value, note}. */
+export function figures(items) {
+  return h("dl", { class: "figures" }, items.map(({ label, value, note }) =>
+    h("div", {}, h("dt", {}, label), h("dd", {}, value, note && h("small", {}, note)))));
+}
+
+/** Preformatted text that scrolls, also with the keyboard. */
+export function codeBlock(label, text) {
+  return h("pre", { tabindex: 0, role: "group", "aria-label": label }, text);
+}
+
+/** The first stop of the Tab key, which leads past the navigation. */
+export function skipLink() {
+  const onclick = (event) => {
+    event.preventDefault();
+    document.querySelector("main h1")?.focus();
+  };
+  return h("a", { class: "skip", href: "#main", onclick }, "Skip to content");
+}
+
+/**
+ * A button that ignores clicks while its action runs, and shows the action's error. It is never
+ * disabled, because that would drop the focus. Classes: primary, danger, small.
+ */
+export function button(label, action, attributes = {}) {
+  async function onclick({ currentTarget }) {
+    if (currentTarget.ariaBusy) return;
+    currentTarget.ariaBusy = "true";
+    try {
+      await action(currentTarget);
+    } catch (error) {
+      if (error instanceof TypeError) reportError(error);
+      toast(error.message, "bad");
+    } finally {
+      currentTarget.ariaBusy = null;
+    }
+  }
+  return h("button", { type: "button", onclick, ...attributes }, label);
+}
+
+const toasts = document.body.appendChild(h("div", { class: "toasts", role: "status" }));
+
+/** Reports the result of an action. An error stays until it is dismissed or replaced. */
+export function toast(text, tone = "good") {
+  const message = h("div", { class: `notice ${tone}` }, h("span", {}, text));
+  if (tone === "bad") message.append(button("Dismiss", () => message.remove(), { class: "small" }));
+  else setTimeout(() => message.remove(), 5000);
+  fill(toasts, message);
+}
