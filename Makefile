@@ -234,6 +234,10 @@ vuln: ## check reachable code against the Go vulnerability database
 openapi-client: ## generate a client from api/openapi.json with npm and run it against a server
 	tools/openapi-client/run.sh
 
+.PHONY: browser-test
+browser-test: program ## test the console and the portal in Chromium, with npm; SCREENSHOTS=out/shots keeps pictures
+	SCREENSHOTS=$(abspath $(SCREENSHOTS)) api/internal/console/browsertest/run.sh $(TESTFLAGS)
+
 api-docs: ## generate docs/api-reference.md from api/openapi.json
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 

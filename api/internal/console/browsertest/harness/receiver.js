@@ -1,0 +1,52 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+
+import { atEnd } from './cleanup.js';
+import { until } from './wait.js';
+
+/**
+ * @typedef {{method: string, path: string, headers: Record<string, string>, body: string}} Received
+ * @typedef {{status?: number, headers?: Record<string, string>, body?: string}} Reply
+ */
+
+/**
+ * Starts a webhook receiver that records its requests. A test may replace `respond`.
+ * @param {(request: Received) => Reply | Promise<Reply>} [respond] by default, 200
+ */
+export async function startReceiver(respond = () => ({})) {
+  let taken = 0;
+  const receiver = {
+    url: '',
+    respond,
+    /** @type {Received[]} */
+    requests: [],
+    /** Waits for the first request that `next` has not returned yet. */
+    async next() {
+      const index = taken++;
+      return until(`request ${index + 1} at the receiver`, () => receiver.requests[index]);
+    },
+  };
+  const server = createServer((incoming, response) => {
+    const { method, url: path, headers } = incoming;
+    const request = { method, path, headers, body: '' };
+    incoming.setEncoding('utf8').on('data', (text) => (request.body += text));
+    incoming.on('end', async () => {
+      receiver.requests.push(request);
+      const reply = await receiver.respond(request);
+      response.writeHead(reply.status ?? 200, reply.headers).end(reply.body);
+    });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  atEnd(() => server.close().closeAllConnections());
+  receiver.url = `http://127.0.0.1:${server.address().port}`;
+  return receiver;
+}
+
+/** Starts a site that serves its field `html`. For a browser, it is cross-site to the server. */
+export async function startSite() {
+  const site = { url: '', html: '' };
+  const headers = { 'Content-Type': 'text/html' };
+  const { url } = await startReceiver(() => ({ headers, body: site.html }));
+  site.url = url.replace('127.0.0.1', 'localhost');
+  return site;
+}
