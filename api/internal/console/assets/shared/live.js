@@ -20,18 +20,19 @@ function hasSelection(element) {
  *   dom.js. Forms belong outside.
  * @param {number} [options.interval] Milliseconds between loads.
  * @param {boolean} [options.paused] Whether to start paused.
+ * @param {string} [options.holdOn] A selector. Updates also wait while any content matches it.
  * @returns {Promise<{element: HTMLElement, toggle: HTMLElement, refresh: () => Promise<void>}>}
  *   toggle has the pause button. refresh updates at once, even while paused.
  */
-export async function live({ signal, load, render, interval = 2000, paused = false }) {
+export async function live({ signal, load, render, interval = 2000, paused = false, holdOn }) {
   const problem = h("div");
   const content = h("div", { class: "stack" });
   const toggle = h("div", { class: "row" });
   let started = 0;
   let shown = 0;
 
-  const held = () =>
-    paused || document.hidden || document.querySelector("dialog[open]") || hasSelection(content);
+  const inUse = () => hasSelection(content) || (holdOn && content.querySelector(holdOn));
+  const held = () => paused || inUse() || document.hidden || document.querySelector("dialog[open]");
   const refresh = () => update(true);
 
   async function update(forced) {
@@ -41,23 +42,29 @@ export async function live({ signal, load, render, interval = 2000, paused = fal
       data = await load();
     } catch (error) {
       patch(problem, notice("bad", `This view may be out of date. ${error.message}`));
+      renderToggle();
       return;
     }
     if (turn < shown || signal.aborted || (!forced && held())) return;
     shown = turn;
     patch(problem);
+    renderToggle();
     patch(content, render(data, refresh));
   }
 
   async function tick() {
     if (signal.aborted) return;
+    renderToggle();
     if (!held()) await update(false);
     setTimeout(tick, interval);
   }
 
   function renderToggle() {
+    let state = "Live";
+    if (inUse()) state = "Holding still";
+    if (paused || problem.hasChildNodes()) state = "Not updating";
     patch(toggle,
-      h("span", { class: paused ? "live paused" : "live" }, paused ? "Not updating" : "Live"),
+      h("span", { class: state === "Live" ? "live" : "live paused" }, state),
       button(paused ? "Resume updates" : "Pause updates", () => {
         paused = !paused;
         renderToggle();

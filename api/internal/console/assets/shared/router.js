@@ -27,7 +27,7 @@ let shownPath;
  */
 export function startRouter(options) {
   config = options;
-  addEventListener("popstate", reload);
+  addEventListener("popstate", followHistory);
   addEventListener("click", followLink);
   return reload();
 }
@@ -35,7 +35,7 @@ export function startRouter(options) {
 /** Ends the current view, and stops following links. */
 export function stopRouter() {
   controller?.abort();
-  removeEventListener("popstate", reload);
+  removeEventListener("popstate", followHistory);
   removeEventListener("click", followLink);
 }
 
@@ -86,7 +86,6 @@ function show(content) {
   const { outlet, title } = config;
   const samePath = shownPath === location.pathname;
   const focused = document.activeElement;
-  if (!samePath) document.querySelector("dialog[open]")?.close();
   fill(outlet, content);
   outlet.removeAttribute("aria-busy");
   const heading = outlet.querySelector("h1");
@@ -99,6 +98,11 @@ function show(content) {
     heading?.focus({ preventScroll: true });
   }
   shownPath = location.pathname;
+}
+
+function followHistory() {
+  document.querySelector("dialog[open]")?.close();
+  reload();
 }
 
 function followLink(event) {

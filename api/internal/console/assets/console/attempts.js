@@ -1,0 +1,81 @@
+// The timeline of a delivery's attempts, each with its request, response and timing.
+
+import { h, svg } from "../shared/dom.js";
+import { duration } from "../shared/format.js";
+import { time } from "../shared/time.js";
+import { badge, codeBlock } from "../shared/widgets.js";
+import { bodyView, readBody } from "./body.js";
+import { resultName, splitError } from "./words.js";
+
+const headerLines = (headers = {}) =>
+  Object.entries(headers).map(([name, value]) => `${name}: ${value}`);
+
+const pane = (title, ...children) =>
+  h("div", { class: "stack tight" }, h("h3", {}, title), children);
+
+/** Lists attempts in the given order, with the first one open. */
+export function timeline(request, attempts) {
+  return h("ol", { class: "timeline" }, attempts.map((attempt, i) => {
+    const tone = attempt.outcome === "delivered" ? "good" : "bad";
+    return h("li", { class: tone, "data-key": attempt.attempt },
+      h("details", { open: i === 0 },
+        h("summary", {},
+          h("strong", {}, `Attempt ${attempt.attempt}`), " ",
+          badge(tone, resultName(splitError(attempt.error).cause, attempt.http_status)), " ",
+          time(attempt.started_at ?? attempt.created_at)),
+        h("div", { class: "stack" },
+          h("div", { class: "columns" }, requestPane(request), responsePane(attempt)),
+          attempt.started_at && timingPane(attempt))));
+  }));
+}
+
+/** Shows a delivery's request. Its content is the result of readBody. */
+export function requestPane({ method, target, headers, content, body_dropped: dropped }) {
+  return pane("Request",
+    codeBlock("Request headers", [`${method} ${target}`, ...headerLines(headers)].join("\n")),
+    dropped
+      ? h("p", {}, "The body is no longer retained, so this delivery cannot be replayed.")
+      : bodyView("Request body", content),
+    h("small", {},
+      "Harepost's own headers and signatures are not stored. Credentials appear as ***."));
+}
+
+function responsePane(attempt) {
+  const { cause, message } = splitError(attempt.error);
+  if (!attempt.http_status) {
+    return pane("Response",
+      codeBlock("Error", message || cause),
+      h("small", {}, attempt.started_at ? "There was no response." : "Nothing was sent."));
+  }
+  const status = `HTTP ${cause === "http_status" ? message : attempt.http_status}`;
+  const body = readBody(attempt.response_body, attempt.response_body_encoding);
+  return pane("Response",
+    codeBlock("Response headers", [status, ...headerLines(attempt.response_headers)].join("\n")),
+    attempt.outcome !== "delivered" && bodyView("Response body", body),
+    h("small", {},
+      attempt.response_body_truncated && "The response was longer; only its start is kept. ",
+      "Response bodies are kept for failed attempts only."));
+}
+
+function timingPane({ timing, latency_ms: latency, remote_ip: address }) {
+  const phases = [
+    ["DNS lookup", timing.dns_ms],
+    ["Connection", timing.connect_ms],
+    ["TLS handshake", timing.tls_ms],
+    ["First byte", timing.first_byte_ms],
+  ];
+  const sum = (list) => list.reduce((total, [, ms]) => total + ms, 0);
+  const total = Math.max(latency, sum(phases));
+  const share = (ms) => `${total && (100 * ms) / total}%`;
+  const line = (name, start, ms) => [
+    h("dt", {}, name),
+    h("dd", { class: "number" }, duration(ms || null)),
+    h("dd", { "aria-hidden": "true" },
+      svg("svg", {}, svg("rect", { x: share(start), width: share(ms), height: "100%", rx: 2 }))),
+  ];
+  return pane("Timing",
+    h("dl", { class: "timing" },
+      phases.map(([name, ms], i) => line(name, sum(phases.slice(0, i)), ms)),
+      line("Total", 0, total)),
+    address && h("small", {}, `${timing.reused ? "Reused" : "New"} connection to ${address}.`));
+}

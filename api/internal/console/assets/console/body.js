@@ -1,0 +1,75 @@
+// Shows a request or response body, whether it is JSON, other text, binary or very long.
+
+import { h } from "../shared/dom.js";
+import { bytes, number } from "../shared/format.js";
+import { button, codeBlock } from "../shared/widgets.js";
+
+const maxCharacters = 20_000;
+const maxHexBytes = 512;
+const maxIndentLevels = 16;
+
+/** @typedef {{data: Uint8Array, preview: string, note?: string}} Body */
+
+/**
+ * Decodes a body of the API, and prepares the part to show.
+ * @returns {Body | null} Null for an empty body.
+ */
+export function readBody(text, encoding) {
+  if (!text) return null;
+  if (encoding === "base64") {
+    const data = Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+    const part = data.length > maxHexBytes ? `the first ${maxHexBytes} bytes` : "shown";
+    return { data, preview: hexDump(data.subarray(0, maxHexBytes)), note: `binary, ${part} in hex` };
+  }
+  const data = new TextEncoder().encode(text);
+  if (text.length > maxCharacters) {
+    const note = `only the first ${number(maxCharacters)} characters are shown`;
+    return { data, preview: text.slice(0, maxCharacters), note };
+  }
+  if (!isJSON(text)) return { data, preview: text };
+  return { data, preview: indentJSON(text), note: "JSON, indented for reading" };
+}
+
+function isJSON(text) {
+  try {
+    return typeof JSON.parse(text) === "object";
+  } catch {
+    return false;
+  }
+}
+
+// Changes only white space. JSON.stringify would round large numbers and drop repeated keys.
+function indentJSON(text) {
+  let depth = 0;
+  const newline = (level) => `\n${"  ".repeat(Math.min(level, maxIndentLevels))}`;
+  return text.replace(/"(?:[^"\\]|\\.)*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === "{" || token === "[") return token + newline(++depth);
+    if (token === "}" || token === "]") return newline(--depth) + token;
+    if (token === ",") return token + newline(depth);
+    return token === ":" ? ": " : token.trim();
+  });
+}
+
+function hexDump(data) {
+  return Array.from(data, (byte) => byte.toString(16).padStart(2, "0")).join(" ");
+}
+
+// The type keeps a browser from opening the body as a page of this site.
+function download(name, data) {
+  const url = URL.createObjectURL(new Blob([data], { type: "application/octet-stream" }));
+  h("a", { href: url, download: `${name.replace(" ", "-")}.bin` }).click();
+  setTimeout(() => URL.revokeObjectURL(url), 60_000);
+}
+
+/** Shows a Body, with a button to download its exact bytes. */
+export function bodyView(label, body) {
+  if (!body) return h("p", { class: "muted" }, "The body is empty.");
+  const name = label.toLowerCase();
+  return [
+    codeBlock(label, body.preview),
+    h("div", { class: "row spread" },
+      h("small", {}, bytes(body.data.length), body.note && ` · ${body.note}`),
+      button("Download", () => download(name, body.data),
+        { class: "small", "aria-label": `Download ${name}` })),
+  ];
+}

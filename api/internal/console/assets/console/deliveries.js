@@ -1,0 +1,109 @@
+// The list of deliveries.
+
+import { path } from "../shared/api.js";
+import { formDialog } from "../shared/dialog.js";
+import { h } from "../shared/dom.js";
+import { input } from "../shared/form.js";
+import { navigate } from "../shared/router.js";
+import { table } from "../shared/table.js";
+import { fromNow, time } from "../shared/time.js";
+import { button, codeBlock, empty, notice, pageHeader } from "../shared/widgets.js";
+import { filterForm, readFilter } from "./filters.js";
+import { liveList, pager, shorten } from "./listing.js";
+import { api, href } from "./session.js";
+import { resultName, statusBadge } from "./words.js";
+
+const pageSize = 50;
+
+// The server examines a bounded number of deliveries for each request.
+const maxRequestsPerPage = 5;
+
+const filters =
+  ["status", "destination", "target_contains", "label", "response_status", "cause", "since", "until"];
+
+const deliveryURL = (id) => href(path`/deliveries/${id}`);
+
+const columns = [
+  { title: "Status", cell: (row) => statusBadge(row.status) },
+  {
+    title: "Target",
+    class: "wide",
+    cell: (row) => h("a", { href: deliveryURL(row.queue_id) }, shorten(row.target)),
+  },
+  { title: "Last result", cell: (row) => resultName(row.cause, row.last_status) },
+  { title: "Attempts", class: "number", cell: (row) => row.attempts },
+  {
+    title: "Next attempt",
+    cell: (row) => time(row.next_attempt_at, (at) => new Date(at) > Date.now() ? fromNow(at) : "due"),
+  },
+  { title: "Created", cell: (row) => time(row.created_at) },
+];
+
+/** @type {import("../shared/router.js").View} */
+export async function deliveriesView({ query, signal }) {
+  const list = await liveList({
+    signal,
+    holdOn: "tbody a:is(:focus-visible, :hover)",
+    load: () => search(readFilter(query), query.cursor),
+    render: (page) => results(page, query),
+  });
+  return [
+    pageHeader("Deliveries", {
+      description: query.cursor ? "Older deliveries, newest first." : "Newest first.",
+      actions: [list.toggle, button("Find by id", findByID)],
+    }),
+    filterForm("/deliveries", query, filters),
+    list.element,
+  ];
+}
+
+async function search(filter, cursor) {
+  const rows = [];
+  for (let requests = 1; ; requests++) {
+    const page = await api.get("/deliveries", { ...filter, cursor, limit: pageSize - rows.length });
+    rows.push(...page.data);
+    cursor = page.next_cursor;
+    if (!cursor || rows.length === pageSize || requests === maxRequestsPerPage) {
+      return { rows, cursor, searchedUntil: page.searched_until };
+    }
+  }
+}
+
+function results({ rows, cursor, searchedUntil }, query) {
+  const unfinished = cursor && rows.length < pageSize;
+  return [
+    table({
+      label: "Deliveries",
+      columns,
+      rows,
+      key: (row) => row.queue_id,
+      empty: unfinished ? empty("No matches so far") : nothingFound(query),
+    }),
+    unfinished && notice("info",
+      h("span", {}, "Searched back to ", time(searchedUntil), ". Older deliveries may match."),
+      h("a", { class: "button", href: href("/deliveries", { ...query, cursor }) },
+        "Continue searching")),
+    pager("/deliveries", query, !unfinished && cursor, ["Newest", "Older"]),
+  ];
+}
+
+function nothingFound(query) {
+  if (query.cursor) return empty("No older deliveries match");
+  if (Object.keys(readFilter(query)).length > 0) {
+    return empty("No deliveries match", "Change or clear the filters. Text is case-sensitive.");
+  }
+  return empty("No deliveries yet", "Send a webhook, and it appears here.",
+    codeBlock("Example command", `harepost send https://your-app.com/webhook --data '{}'`));
+}
+
+async function findByID() {
+  const onSubmit = ({ id }) => api.get(path`/deliveries/${id.trim()}`);
+  const found = await formDialog({ title: "Find a delivery", submit: "Open", onSubmit },
+    input("Delivery id", {
+      name: "id",
+      required: true,
+      pattern: String.raw`\s*hr_\w+\s*`,
+      hint: "It starts with hr_. Receivers get it in the X-Harepost-Delivery header.",
+    }));
+  if (found) await navigate(deliveryURL(found.queue_id));
+}

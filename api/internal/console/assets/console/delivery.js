@@ -1,0 +1,122 @@
+// One delivery: its state, what happens next, and what the user can do about it.
+
+import { path } from "../shared/api.js";
+import { copyButton } from "../shared/copy.js";
+import { formDialog } from "../shared/dialog.js";
+import { h } from "../shared/dom.js";
+import { count } from "../shared/format.js";
+import { live } from "../shared/live.js";
+import { fromNow, time } from "../shared/time.js";
+import { button, card, codeBlock, facts, notice, pageHeader, toast } from "../shared/widgets.js";
+import { requestPane, timeline } from "./attempts.js";
+import { readBody } from "./body.js";
+import { curlCommand } from "./curl.js";
+import { destinationLink } from "./destinations.js";
+import { api, href } from "./session.js";
+import { statusBadge, statuses, waitingReason } from "./words.js";
+
+const attemptsPerPage = 25;
+
+const isPending = ({ status }) => status === "queued" || status === "retrying";
+
+/** @type {import("../shared/router.js").View} */
+export async function deliveryView({ params, signal }) {
+  const route = path`/deliveries/${params.id}`;
+  let request;
+  let shownAttempts = attemptsPerPage;
+
+  // The payload can be large and never changes, so only the first load includes it.
+  async function load() {
+    if (request) return api.get(route);
+    const delivery = await api.get(route, { include: "payload" });
+    request = { ...delivery, content: readBody(delivery.body, delivery.body_encoding) };
+    return delivery;
+  }
+
+  function attempts(all, refresh) {
+    if (all.length === 0) return card({ title: "No attempts" }, requestPane(request));
+    return card({ title: "Attempts", description: "Newest first." },
+      timeline(request, all.slice(-shownAttempts).reverse()),
+      all.length > shownAttempts && button("Show earlier attempts", () => {
+        shownAttempts += attemptsPerPage;
+        return refresh();
+      }));
+  }
+
+  const render = (delivery, refresh) => [
+    pageHeader("Delivery", {
+      back: { href: href("/deliveries"), label: "All deliveries" },
+      description: h("code", {}, delivery.queue_id),
+      actions: [
+        !request.body_dropped && copyButton("Copy as curl", () => curlCommand(request), {}),
+        isPending(delivery)
+          ? button("Cancel delivery", () => cancel(route).then(refresh), { class: "danger" })
+          : !request.body_dropped &&
+            button("Replay", () => replay(route, delivery).then(refresh), { class: "primary" }),
+      ],
+    }),
+    state(delivery),
+    details(delivery),
+    attempts(delivery.attempts, refresh),
+  ];
+  return (await live({ signal, load, render, interval: 1000 })).element;
+}
+
+function explanation(delivery) {
+  if (isPending(delivery)) return waitingReason(delivery) ?? "An attempt is in flight.";
+  return {
+    delivered: "The receiver accepted this delivery.",
+    rejected: "The last attempt failed permanently. No attempt follows unless you replay it.",
+    dead_letter: "The attempts or the time ran out. No attempt follows unless you replay it.",
+    canceled: "No attempt follows unless you replay it.",
+  }[delivery.status];
+}
+
+function state(delivery) {
+  const next = delivery.waiting_for && delivery.next_attempt_at;
+  return notice(statuses[delivery.status]?.[0] ?? "neutral",
+    h("p", { class: "state", role: "status" },
+      statusBadge(delivery.status), " ", explanation(delivery)),
+    next && h("p", {},
+      new Date(next) > Date.now() ? "Next attempt: " : "The next attempt has been due since ",
+      time(next), ` (${fromNow(next)}).`));
+}
+
+function details(delivery) {
+  const filterLink = (name, value) =>
+    value && h("a", { href: href("/deliveries", { [name]: value }) }, value);
+  const labels = delivery.labels.map((label) => filterLink("label", label));
+  return h("div", { class: "card stack", "data-key": "details" },
+    facts([
+      ["Destination", destinationLink(delivery.destination)],
+      ["Created", time(delivery.created_at)],
+      ["Expires", time(delivery.expires_at)],
+      ["Limit for each send or replay", count(delivery.max_attempts, "attempt")],
+      ["Labels", labels.length > 0 && h("span", { class: "row" }, labels)],
+      ["Idempotency key", delivery.idempotency_key],
+      ["Ordering key", filterLink("ordering_key", delivery.ordering_key)],
+    ]),
+    delivery.metadata && h("details", {},
+      h("summary", {}, "Metadata"),
+      codeBlock("Metadata", JSON.stringify(delivery.metadata, null, 2))));
+}
+
+function replay(route, { status }) {
+  async function onSubmit() {
+    await api.post(`${route}/replay`);
+    toast("The delivery is queued again.");
+  }
+  if (status !== "delivered") return onSubmit();
+  return formDialog({ title: "Replay this delivery?", submit: "Replay", onSubmit },
+    h("p", {}, "The receiver has already accepted it, and gets it again with the same id."));
+}
+
+function cancel(route) {
+  return formDialog({
+    title: "Cancel this delivery?",
+    submit: "Cancel delivery",
+    dismiss: "Keep it",
+    danger: true,
+    onSubmit: () => api.post(`${route}/cancel`),
+  }, h("p", {}, "No further attempt starts. An attempt in flight runs to its end."));
+}

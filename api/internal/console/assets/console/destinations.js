@@ -1,0 +1,157 @@
+// The list of destinations, and one destination with its URLs.
+
+import { path } from "../shared/api.js";
+import { h } from "../shared/dom.js";
+import { form, input, select, submitButton } from "../shared/form.js";
+import { count, duration, number, percent } from "../shared/format.js";
+import { live } from "../shared/live.js";
+import { navigate } from "../shared/router.js";
+import { table } from "../shared/table.js";
+import { time } from "../shared/time.js";
+import { badge, card, empty, facts, figures, notice, pageHeader } from "../shared/widgets.js";
+import { controls, describeLimits } from "./controls.js";
+import { health, lastError } from "./health.js";
+import { liveList, pager } from "./listing.js";
+import { api, href } from "./session.js";
+
+const stateChoices = [
+  ["", "Any"],
+  ["failing", "Failing"],
+  ["breaker", "Breaker open"],
+  ["waiting", "Waiting"],
+  ["paused", "Paused"],
+];
+
+const attemptsPerMinute = (row) => number(row.successes_last_minute + row.failures_last_minute);
+
+/** Returns a link to the console's page of a destination. */
+export function destinationLink(name) {
+  return h("a", { href: href("/destinations/detail", { name }) }, name);
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function destinationsView({ query, signal }) {
+  const { name, state, sort, cursor } = query;
+  const byName = name?.includes(":") ? { prefix: name } : { host: name };
+  const nothing = () => name || state || cursor
+    ? empty("No destinations match")
+    : empty("No active destinations",
+      "A destination is listed while it has pending deliveries, recent attempts or settings.");
+  const list = await liveList({
+    signal,
+    load: () => api.get("/destinations", { ...byName, state, sort, cursor, limit: 50 }),
+    render: ({ data, next_cursor: next }, refresh) => [
+      data.length > 0 ? destinationTable(sort ? data : sortByName(data), refresh) : nothing(),
+      pager("/destinations", query, next),
+    ],
+  });
+  const onSubmit = (values) => navigate(href("/destinations", values));
+  return [
+    pageHeader("Destinations", {
+      description: "Hosts and flows. Attempts and success cover the last minute.",
+      actions: list.toggle,
+    }),
+    form({ class: "card filters", role: "search", onSubmit },
+      input("Destination", { name: "name", value: name, placeholder: "host or flow:key" }),
+      select("State", { name: "state", value: state, options: stateChoices }),
+      select("Show", { name: "sort", value: sort, options: [["", "All"], ["pending", "Most pending"]] }),
+      h("div", { class: "row" }, submitButton("Apply"))),
+    list.element,
+  ];
+}
+
+function sortByName(rows) {
+  return rows.toSorted((a, b) => a.destination.localeCompare(b.destination));
+}
+
+// Lists destinations, or the URLs of parent.
+function destinationTable(rows, refresh, parent) {
+  const name = (row) => {
+    if (!parent) return destinationLink(row.destination);
+    const urlPath = row.destination.slice(parent.destination.length);
+    return urlPath === "/*" ? "All other URLs" : urlPath;
+  };
+  const state = (row) => {
+    const [tone, title, reason] = health(row);
+    return [badge(tone, title), h("small", {}, reason)];
+  };
+  const latency = (row) =>
+    [duration(row.p50_ms), row.p99_ms !== null && h("small", {}, `p99 ${duration(row.p99_ms)}`)];
+  return table({
+    label: parent ? "URLs" : "Destinations",
+    rows,
+    key: (row) => row.destination,
+    columns: [
+      {
+        title: parent ? "Path" : "Destination",
+        class: "wide",
+        cell: (row) => [name(row), h("small", {}, describeLimits(row))],
+      },
+      { title: "State", class: "wide", cell: state },
+      { title: "Pending", class: "number", cell: (row) => number(row.pending) },
+      { title: "Attempts/min", class: "number", cell: attemptsPerMinute },
+      { title: "Success", class: "number", cell: (row) => percent(row.success_ratio) },
+      { title: "Median latency", class: "number", cell: latency },
+      {
+        title: "Actions",
+        class: "actions",
+        cell: (row) => controls(row, refresh, { parent, size: "small" }),
+      },
+    ],
+  });
+}
+
+// Returns null for a destination that has been idle for so long that the server dropped it.
+async function loadDestination(name) {
+  try {
+    return (await api.get(path`/destinations/${name}`, { urls: true })).data[0];
+  } catch (error) {
+    if (error.status === 404) return null;
+    throw error;
+  }
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function destinationView({ query: { name }, signal }) {
+  if (!name) return navigate(href("/destinations"), { replace: true });
+  const listLink = (route, label) =>
+    h("a", { class: "button", href: href(route, { destination: name }) }, label);
+  const render = (destination, refresh) => [
+    pageHeader(name, {
+      back: { href: href("/destinations"), label: "All destinations" },
+      actions: [
+        listLink("/deliveries", "Show deliveries"),
+        listLink("/failures", "Show failures"),
+        controls(destination ?? { destination: name }, refresh),
+      ],
+    }),
+    destination
+      ? details(destination, refresh)
+      : empty("This destination is idle", "It has no pending deliveries or recent attempts."),
+  ];
+  return (await live({ signal, load: () => loadDestination(name), render })).element;
+}
+
+function details(destination, refresh) {
+  const [tone, title, reason] = health(destination);
+  const { urls, pace, limit, p50_ms: p50, p99_ms: p99, last_error: error } = destination;
+  const inFlight = `${number(destination.in_flight)} in flight`;
+  return [
+    notice(tone, h("p", { class: "state" }, badge(tone, title), " ", reason)),
+    figures([
+      { label: "Pending", value: number(destination.pending), note: inFlight },
+      { label: "Attempts", value: attemptsPerMinute(destination), note: "in the last minute" },
+      { label: "Success", value: percent(destination.success_ratio), note: "in the last minute" },
+      { label: "Median latency", value: duration(p50), note: p99 !== null && `p99 ${duration(p99)}` },
+    ]),
+    h("div", { class: "card" }, facts([
+      ["Your limits", describeLimits(destination) || "None"],
+      ["Automatic limits", describeLimits({ rate: pace, parallelism: limit }) || "None"],
+      ["First waiting delivery is due", time(destination.oldest_due_at)],
+      ["Last failure", error && [lastError(destination), ", ", time(error.at)]],
+    ])),
+    urls?.data.length > 0 && card(
+      { title: "URLs", description: urls.more > 0 && `Not shown: ${count(urls.more, "URL")}.` },
+      destinationTable(sortByName(urls.data), refresh, destination)),
+  ];
+}

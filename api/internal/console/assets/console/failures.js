@@ -1,0 +1,119 @@
+// Failed deliveries, grouped by destination and cause.
+
+import { path } from "../shared/api.js";
+import { h } from "../shared/dom.js";
+import { number } from "../shared/format.js";
+import { live } from "../shared/live.js";
+import { table } from "../shared/table.js";
+import { fromNow, time } from "../shared/time.js";
+import { button, empty, notice, pageHeader } from "../shared/widgets.js";
+import { destinationLink } from "./destinations.js";
+import { filterForm, readFilter } from "./filters.js";
+import { jobsCard, replayDialog } from "./jobs.js";
+import { liveList, shorten } from "./listing.js";
+import { api, href } from "./session.js";
+import { resultName, splitError } from "./words.js";
+
+const groupKey = (group) => JSON.stringify([group.destination, group.cause, group.response_status]);
+const groupSize = (group) => group.dead_letters + group.retrying;
+
+/** @type {import("../shared/router.js").View} */
+export async function failuresView({ query, signal }) {
+  const loadPage = (cursor) => api.get("/failures", { ...readFilter(query), cursor });
+
+  // Pages only add up if each continues the one before, so a continued count is not updated.
+  let pages = [];
+  async function load() {
+    const first = pages.length < 2 && await loadPage();
+    if (first && pages.length < 2) pages = [first];
+    return pages;
+  }
+  function setPages(next) {
+    pages = next;
+    return groups.refresh();
+  }
+  const actions = {
+    countMore: async () => setPages([...pages, await loadPage(pages.at(-1).next_cursor)]),
+    countAgain: () => setPages([]),
+    async replay(group) {
+      if (!(await replayDialog(group.filter))) return;
+      await Promise.all([jobs.refresh(), actions.countAgain()]);
+      jobs.element.scrollIntoView({ block: "nearest" });
+    },
+  };
+
+  const [groups, jobs] = await Promise.all([
+    liveList({
+      signal,
+      load,
+      interval: 4000,
+      render: (loaded) => [coverage(loaded, actions), groupTable(loaded, query, actions)],
+    }),
+    live({ signal, load: () => api.get("/jobs"), render: jobsCard, interval: 1000 }),
+  ]);
+  return [
+    pageHeader("Failures", {
+      description: "Dead letters wait for a replay. Retrying deliveries continue by themselves.",
+      actions: groups.toggle,
+    }),
+    filterForm("/failures", query, ["destination", "label", "since"]),
+    groups.element,
+    jobs.element,
+  ];
+}
+
+function mergeGroups(pages) {
+  const groups = new Map();
+  for (const group of pages.flatMap((page) => page.data)) {
+    const known = groups.get(groupKey(group));
+    groups.set(groupKey(group), !known ? group : {
+      ...known,
+      dead_letters: known.dead_letters + group.dead_letters,
+      retrying: known.retrying + group.retrying,
+      last_failed_at: Math.max(new Date(known.last_failed_at), new Date(group.last_failed_at)),
+    });
+  }
+  return [...groups.values()].sort((a, b) => groupSize(b) - groupSize(a));
+}
+
+function coverage(pages, { countMore, countAgain }) {
+  const last = pages.at(-1);
+  const continued = pages.length > 1;
+  return (last.next_cursor || continued) && notice("info",
+    h("span", {},
+      last.next_cursor
+        ? ["Counted back to ", time(last.searched_until), ". There may be older failures."]
+        : "All failures are counted.",
+      continued && " These counts do not update by themselves."),
+    last.next_cursor ? button("Continue counting", countMore) : button("Count again", countAgain));
+}
+
+function groupTable(pages, query, { replay }) {
+  const partial = pages.at(-1).next_cursor;
+  const amount = (value) => number(value) + (partial ? "+" : "");
+  const cause = ({ cause, response_status: status, example }) => [
+    h("a", { href: href(path`/deliveries/${example.queue_id}`), title: "Open an example" },
+      resultName(cause, status) ?? "Unknown"),
+    h("small", {}, shorten(splitError(example.error).message.replace(/^\d{3}\b ?/, ""))),
+  ];
+  const buttons = (group) => [
+    group.dead_letters > 0 && button("Replay all of these", () => replay(group), { class: "small" }),
+    h("a", { class: "button small", href: href("/deliveries", group.filter) }, "Show deliveries"),
+  ];
+  return table({
+    label: "Failures",
+    rows: mergeGroups(pages),
+    key: groupKey,
+    columns: [
+      { title: "Destination", class: "wide", cell: (group) => destinationLink(group.destination) },
+      { title: "Cause", class: "wide", cell: cause },
+      { title: "Dead letters", class: "number", cell: (group) => amount(group.dead_letters) },
+      { title: "Retrying", class: "number", cell: (group) => amount(group.retrying) },
+      { title: "Last failure", cell: (group) => time(group.last_failed_at, fromNow) },
+      { title: "Actions", class: "actions", cell: buttons },
+    ],
+    empty: Object.keys(readFilter(query)).length > 0 || partial
+      ? empty(partial ? "No matches so far" : "No failures match")
+      : empty("No failures", "There are no dead letters, and no delivery is being retried."),
+  });
+}

@@ -1,0 +1,70 @@
+// The filters of deliveries and failures. They live in the URL under the API's own names.
+
+import { h } from "../shared/dom.js";
+import { form, input, select, submitButton } from "../shared/form.js";
+import { navigate } from "../shared/router.js";
+import { fromLocalInput, time, toLocalInput } from "../shared/time.js";
+import { href } from "./session.js";
+import { causes, statuses } from "./words.js";
+
+const labels = {
+  status: "Status",
+  destination: "Destination",
+  target_contains: "Target contains",
+  label: "Label",
+  response_status: "Response status",
+  cause: "Cause",
+  since: "Created from",
+  until: "Created before",
+  target: "Target starts with",
+  ordering_key: "Ordering key",
+  idempotency_key: "Idempotency key",
+};
+
+const choices = {
+  status: Object.entries(statuses).map(([status, [, name]]) => [status, name]),
+  cause: Object.entries(causes),
+};
+
+const placeholders = { destination: "host or flow:key", response_status: "503, 5xx or none" };
+
+const isTime = (name) => name === "since" || name === "until";
+
+/** Returns the API filter for a view's query. */
+export function readFilter(query) {
+  const names = Object.keys(labels).filter((name) => query[name]);
+  const filter = Object.fromEntries(names.map((name) => [name, query[name]]));
+  const { destination, ...rest } = filter;
+  return destination && !destination.includes(":") ? { ...rest, host: destination } : filter;
+}
+
+/** Returns an API filter as pairs of a label and a readable value. */
+export function describeFilter(filter) {
+  return Object.entries(filter).map(([name, value]) => [
+    name === "host" ? "Host" : labels[name] ?? name,
+    isTime(name) ? time(value) : new Map(choices[name]).get(value) ?? value,
+  ]);
+}
+
+function field(name, value) {
+  const label = labels[name];
+  if (choices[name]) return select(label, { name, value, options: [["", "Any"], ...choices[name]] });
+  if (!isTime(name)) return input(label, { name, value, placeholder: placeholders[name] });
+  return input(label, { name, type: "datetime-local", step: 1, value: toLocalInput(value) });
+}
+
+/** Returns a form with the named filters, and with any others that the query uses. */
+export function filterForm(route, query, names) {
+  const active = Object.keys(labels).filter((name) => query[name]);
+  const onSubmit = (values) => navigate(href(route, Object.fromEntries(
+    Object.entries(values).map(([name, value]) =>
+      [name, isTime(name) ? fromLocalInput(value) : value.trim()]))));
+  const open = active.length > 0 || matchMedia("(width >= 60rem)").matches;
+  return h("details", { class: "card filter-box", open },
+    h("summary", {}, "Filters", active.length > 0 && ` (${active.length} in use)`),
+    form({ class: "filters", role: "search", onSubmit },
+      [...new Set([...names, ...active])].map((name) => field(name, query[name])),
+      h("div", { class: "row" },
+        submitButton("Apply"),
+        active.length > 0 && h("a", { class: "button", href: href(route) }, "Clear"))));
+}

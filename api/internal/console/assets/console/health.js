@@ -1,0 +1,38 @@
+// Sums up a destination's state in a word, and gives the reason.
+
+import { fromNow, time } from "../shared/time.js";
+import { resultName, waitingReason } from "./words.js";
+
+// Below this share of successful attempts, a destination is not called healthy.
+const minHealthyRatio = 0.9;
+
+/** Names the most recent failure of a destination. */
+export function lastError({ last_error: error }) {
+  return error ? resultName(error.code, error.http_status) : "Errors";
+}
+
+/** Returns the tone, the name and the reason of the most pressing state that applies. */
+export function health(destination) {
+  const { waiting_for: waitingFor, success_ratio: ratio, probe_at: probeAt } = destination;
+  const error = lastError(destination);
+  if (destination.paused) return ["warn", "Paused", "No attempt starts until you resume it."];
+  if (destination.breaker !== "closed") {
+    const probe = new Date(probeAt) > Date.now()
+      ? ["Next test attempt ", time(probeAt, fromNow), "."]
+      : "The next attempt tests whether it has recovered.";
+    return ["bad", "Breaker open", [`Keeps failing: ${error}. `, probe]];
+  }
+  if (destination.retry_after_until) {
+    const until = time(destination.retry_after_until);
+    return ["warn", "Waiting", ["The receiver asked for a pause until ", until, "."]];
+  }
+  if (waitingFor && waitingFor !== "due" && waitingFor !== "turn") {
+    return ["warn", "Waiting", waitingReason(destination)];
+  }
+  if (destination.failing_since) {
+    return ["bad", "Failing", [`${error}. Failing since `, time(destination.failing_since), "."]];
+  }
+  if (ratio === null) return ["neutral", "Idle", "No attempt ended in the last minute."];
+  if (ratio < minHealthyRatio) return ["warn", "Some failures", `Last failure: ${error}.`];
+  return ["good", "Healthy", "The last attempt succeeded."];
+}

@@ -1,0 +1,102 @@
+// Bulk jobs: starting a replay, following its progress, and canceling it.
+
+import { path } from "../shared/api.js";
+import { formDialog } from "../shared/dialog.js";
+import { fill, h } from "../shared/dom.js";
+import { input } from "../shared/form.js";
+import { count, duration, number } from "../shared/format.js";
+import { table } from "../shared/table.js";
+import { time } from "../shared/time.js";
+import { badge, button, card, facts, notice, toast } from "../shared/widgets.js";
+import { describeFilter } from "./filters.js";
+import { api } from "./session.js";
+
+const defaultRate = 50;
+const recentJobs = 5;
+
+const kinds = { replay: "Replay", cancel: "Cancellation", purge: "Purge" };
+const states = {
+  running: ["info", "Running"],
+  done: ["good", "Done"],
+  canceled: ["neutral", "Canceled"],
+};
+
+/** Counts the dead letters that match filter, and asks for a rate. Resolves to true if started. */
+export function replayDialog(filter) {
+  const post = (options) => api.post("/dead-letters/replay", { filter, ...options });
+  const summary = h("div", { role: "status" }, notice("info", "Counting the dead letters…"));
+  let matched;
+  let rate = defaultRate;
+
+  function showCount() {
+    if (matched === undefined) return;
+    fill(summary, notice("info",
+      h("strong", {}, count(matched, "dead letter")), " will be replayed.",
+      rate > 0 && matched > rate && ` That takes about ${duration((matched / rate) * 1000)}.`));
+  }
+  function oninput({ target }) {
+    rate = target.valueAsNumber;
+    showCount();
+  }
+  async function onSubmit() {
+    if (matched === undefined) throw new Error("The dead letters have not been counted yet.");
+    await post({ rate_per_second: rate });
+    toast("The replay has started.");
+  }
+
+  post({ dry_run: true }).then((result) => {
+    matched = result.matched;
+    showCount();
+  }, (error) => fill(summary, notice("bad", error.message)));
+
+  return formDialog({ title: "Replay dead letters", submit: "Start replay", onSubmit },
+    facts(describeFilter(filter)),
+    summary,
+    input("Deliveries per second", {
+      type: "number", min: 1, max: 1_000_000, value: rate, required: true, oninput,
+      hint: "Choose a rate that the receiver can handle. You can cancel the replay at any time.",
+    }));
+}
+
+function subject({ kind, filter }) {
+  return [
+    h("strong", {}, kinds[kind] ?? kind),
+    h("small", {}, describeFilter(filter).map(([name, value], i) =>
+      [i > 0 && " · ", `${name}: `, value])),
+  ];
+}
+
+function progress({ status, matched, done, skipped, rate_per_second: rate }) {
+  const counting = matched === null && status === "running";
+  return [
+    h("progress", { "aria-label": "Progress", max: matched, value: !counting && done + skipped }),
+    h("small", {},
+      counting ? "Counting…" : `${number(done)} of ${number(matched)}`,
+      skipped > 0 && `, ${number(skipped)} skipped`,
+      rate && `, at ${number(rate)}/s`),
+  ];
+}
+
+/** Shows the running and the most recent jobs of a response of GET /v1/jobs. */
+export function jobsCard({ data }, refresh) {
+  const rows = data.filter((job, i) => i < recentJobs || job.status === "running");
+  const cancelButton = (job) => job.status === "running" && button("Cancel job", async () => {
+    await api.post(path`/jobs/${job.job_id}/cancel`);
+    toast("The job is canceled. Its earlier changes stay.");
+    await refresh();
+  }, { class: "small danger" });
+  return rows.length > 0 && card(
+    { title: "Recent jobs", description: "A job continues if you close this page." },
+    table({
+      label: "Jobs",
+      rows,
+      key: (job) => job.job_id,
+      columns: [
+        { title: "Job", class: "wide", cell: subject },
+        { title: "Status", cell: (job) => badge(...states[job.status]) },
+        { title: "Progress", cell: progress },
+        { title: "Started", cell: (job) => time(job.created_at) },
+        { title: "Actions", class: "actions", cell: cancelButton },
+      ],
+    }));
+}

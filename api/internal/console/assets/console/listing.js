@@ -1,0 +1,30 @@
+// What the views with a list have in common.
+
+import { h } from "../shared/dom.js";
+import { live } from "../shared/live.js";
+import { notice } from "../shared/widgets.js";
+import { href } from "./session.js";
+
+/** Like live, but a refused filter only replaces the list, so that the user can correct it. */
+export async function liveList(options) {
+  try {
+    return await live(options);
+  } catch (error) {
+    if (error.status !== 400) throw error;
+    return { element: notice("bad", error.message) };
+  }
+}
+
+/** Returns links to the first and the next page, where they exist. */
+export function pager(route, query, nextCursor, [first, next] = ["First page", "Next page"]) {
+  const link = (label, cursor) =>
+    h("a", { class: "button", "data-key": label, href: href(route, { ...query, cursor }) }, label);
+  return h("div", { class: "row end" },
+    query.cursor && link(first, null),
+    nextCursor && link(next, nextCursor));
+}
+
+/** Shortens a URL or message for a list. The delivery's own page shows all of it. */
+export function shorten(text) {
+  return text.length > 140 ? `${text.slice(0, 140)}…` : text;
+}

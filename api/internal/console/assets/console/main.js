@@ -1,0 +1,58 @@
+// Starts the console: the sign-in form without a session, and the views with one.
+
+import { fill, h } from "../shared/dom.js";
+import { startRouter, stopRouter } from "../shared/router.js";
+import { empty, pageHeader } from "../shared/widgets.js";
+import { accountsView } from "./accounts.js";
+import { deliveriesView } from "./deliveries.js";
+import { deliveryView } from "./delivery.js";
+import { destinationsView, destinationView } from "./destinations.js";
+import { failuresView } from "./failures.js";
+import { isAccountPage, renderNavigation } from "./navigation.js";
+import { overviewView } from "./overview.js";
+import { href, onSessionEnd, openSession, selectAccount, session } from "./session.js";
+import { settingsView } from "./settings.js";
+import { signInView } from "./signin.js";
+
+const outlet = document.querySelector("main");
+
+function needsAccount(view) {
+  return (visit) => session.account ? view(visit) : [
+    pageHeader("No accounts yet"),
+    empty("This page shows the data of an account", "Create an account to start sending.",
+      h("a", { class: "button primary", href: href("/accounts") }, "Go to accounts")),
+  ];
+}
+
+function routes() {
+  return {
+    "/": overviewView,
+    "/deliveries": needsAccount(deliveriesView),
+    "/deliveries/:id": needsAccount(deliveryView),
+    "/failures": needsAccount(failuresView),
+    "/destinations": needsAccount(destinationsView),
+    "/destinations/detail": needsAccount(destinationView),
+    "/settings": needsAccount(settingsView),
+    ...(session.role === "operator" && { "/accounts": accountsView }),
+  };
+}
+
+async function showViews() {
+  await openSession();
+  const onNavigate = () => selectAccount(isAccountPage()).finally(renderNavigation);
+  await startRouter({ base: "/console", title: "Harepost", routes: routes(), outlet, onNavigate });
+}
+
+// The URL stays as it is, so that a shared link opens after the sign-in.
+function showSignIn(message) {
+  stopRouter();
+  document.querySelector("dialog[open]")?.close();
+  document.title = "Sign in · Harepost";
+  renderNavigation();
+  fill(outlet, signInView(message, showViews));
+  outlet.removeAttribute("aria-busy");
+  outlet.querySelector("input").focus();
+}
+
+onSessionEnd(() => showSignIn("Your session has ended. Sign in again to continue."));
+showViews().catch((error) => showSignIn(error.status !== 401 && error.message));

@@ -1,0 +1,52 @@
+// The bar at the top: the sections, the account, and signing out.
+
+import { h, patch } from "../shared/dom.js";
+import { navigate } from "../shared/router.js";
+import { button, skipLink } from "../shared/widgets.js";
+import { href, session, signOut } from "./session.js";
+
+const accountSections = {
+  "/deliveries": "Deliveries",
+  "/failures": "Failures",
+  "/destinations": "Destinations",
+  "/settings": "Settings",
+};
+
+const currentSection = () => `/${location.pathname.split("/")[2] ?? ""}`;
+
+/** Reports whether the current page can only show a single account. */
+export function isAccountPage() {
+  return currentSection() in accountSections;
+}
+
+/** Brings the bar up to date with the session and the URL. */
+export function renderNavigation() {
+  const bar = document.querySelector(".topbar");
+  const icon = new URL("../shared/icon.svg", import.meta.url);
+  patch(bar,
+    skipLink(),
+    h("span", { class: "brand" }, h("img", { src: icon, alt: "" }), "Harepost"),
+    session.role && [
+      sectionLinks(),
+      h("div", { class: "identity" },
+        session.role === "operator" ? accountMenu() : h("span", {}, session.account.name),
+        button("Sign out", signOut, { class: "small" })),
+    ]);
+  const menu = bar.querySelector("select");
+  if (menu) menu.value = session.account?.id ?? "";
+}
+
+function sectionLinks() {
+  const sections = { "/": "Overview", ...accountSections };
+  if (session.role === "operator") sections["/accounts"] = "Accounts";
+  return h("nav", { class: "tabs", "aria-label": "Sections" },
+    Object.entries(sections).map(([route, name]) =>
+      h("a", { href: href(route), "aria-current": route === currentSection() && "page" }, name)));
+}
+
+function accountMenu() {
+  const onchange = ({ target }) => navigate(href(currentSection(), { account_id: target.value }));
+  return h("select", { class: "small", "aria-label": "Account", onchange },
+    h("option", { value: "", disabled: isAccountPage() }, "All accounts"),
+    session.accounts.map(({ id, name }) => h("option", { value: id }, name)));
+}

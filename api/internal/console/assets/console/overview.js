@@ -1,0 +1,84 @@
+// The last 24 hours of an account or of the whole server.
+
+import { h } from "../shared/dom.js";
+import { count, duration, number } from "../shared/format.js";
+import { live } from "../shared/live.js";
+import { table } from "../shared/table.js";
+import { time } from "../shared/time.js";
+import { card, figures, notice, pageHeader } from "../shared/widgets.js";
+import { barChart } from "./chart.js";
+import { clusterCard, diskCard } from "./server.js";
+import { api, serverAPI, session } from "./session.js";
+
+/** @type {Record<string, import("./chart.js").Series[]>} */
+const charts = {
+  "Deliveries per hour": [
+    { field: "accepted", name: "Accepted", tone: "info", format: number },
+    { field: "delivered", name: "Delivered", tone: "good", format: number },
+    { field: "failed", name: "Failed", tone: "bad", format: number },
+  ],
+  "Pending deliveries": [{ field: "pending", name: "Most pending", tone: "warn", format: number }],
+  "Latency of attempts": [
+    { field: "p50_ms", name: "Median", tone: "info", format: duration },
+    { field: "p99_ms", name: "99th percentile", tone: "neutral", format: duration },
+  ],
+};
+
+/** @type {import("../shared/router.js").View} */
+export async function overviewView({ signal }) {
+  const needsServer = session.role === "operator" && session.account;
+  const load = () => Promise.all([api.get("/stats"), needsServer && serverAPI.get("/stats")]);
+  const content = await live({ signal, load, render, interval: 5000 });
+  return [
+    pageHeader("Overview", {
+      description: `The last 24 hours of ${session.account?.name ?? "all accounts"}.`,
+      actions: content.toggle,
+    }),
+    content.element,
+  ];
+}
+
+function render([stats, serverStats]) {
+  const { disk, cluster } = serverStats || stats;
+  const [traffic, ...others] = Object.entries(charts).map(([title, series]) =>
+    card({ title }, barChart(title, stats.buckets, series)));
+  return [
+    disk?.full &&
+      notice("bad", "Sends are refused, because the disk is full or the data is at its limit."),
+    totals(stats),
+    new Date(stats.counted_since) > new Date(stats.buckets[0].start) &&
+      h("small", {}, "Counting began on ", time(stats.counted_since), "."),
+    traffic,
+    h("div", { class: "columns", "data-key": "charts" }, others),
+    hourlyTable(stats.buckets),
+    disk && [diskCard(disk), clusterCard(cluster)],
+  ];
+}
+
+function totals({ totals: sums, pending }) {
+  const failedAttempts = count(sums.failed_attempts, "failed attempt");
+  return figures([
+    { label: "Accepted", value: number(sums.accepted), note: "new deliveries" },
+    { label: "Delivered", value: number(sums.delivered), note: "got a 2xx response" },
+    { label: "Failed", value: number(sums.failed), note: `dead letters; ${failedAttempts}` },
+    { label: "Pending", value: number(pending), note: "queued or retrying now" },
+    {
+      label: "Median latency",
+      value: duration(sums.p50_ms),
+      note: sums.p99_ms === null ? "no attempts" : `99% within ${duration(sums.p99_ms)}`,
+    },
+  ]);
+}
+
+function hourlyTable(buckets) {
+  const columns = Object.values(charts).flat().map(({ field, name, format }) =>
+    ({ title: name, class: "number", cell: (bucket) => format(bucket[field]) }));
+  return h("details", {},
+    h("summary", {}, "Show the charts as a table"),
+    table({
+      label: "Figures by hour",
+      rows: buckets.toReversed(),
+      key: (bucket) => bucket.start,
+      columns: [{ title: "Hour from", cell: (bucket) => time(bucket.start) }, ...columns],
+    }));
+}

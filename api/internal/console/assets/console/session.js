@@ -1,0 +1,86 @@
+// Who is signed in, the account whose data is shown, and the API clients for both.
+
+import { createClient, path, queryString } from "../shared/api.js";
+
+/** @typedef {{id: string, name: string}} Account */
+
+export const session = {
+  /** @type {"operator" | "account" | null} */
+  role: null,
+  /** @type {Account | null} Null while the operator looks at the whole server. */
+  account: null,
+  /** @type {Account[]} The operator's menu: the first page of accounts, and those opened since. */
+  accounts: [],
+};
+
+let sessionEnded;
+
+/** Sets the function to call when the server no longer accepts the session. */
+export function onSessionEnd(callback) {
+  sessionEnded = callback;
+}
+
+const clientOptions = {
+  base: "/v1",
+  headers: { "X-Harepost-Console": "1" },
+  credentials: "same-origin",
+  onUnauthorized() {
+    if (!session.role) return;
+    session.role = null;
+    sessionEnded();
+  },
+};
+
+const scope = () => (session.role === "operator" ? { account_id: session.account?.id } : {});
+
+/** The client for requests that concern the whole server. */
+export const serverAPI = createClient(clientOptions);
+
+/** The client for the data of session.account. */
+export const api = createClient({ ...clientOptions, query: scope });
+
+/** Returns the URL of a view of the current account. */
+export function href(route, query) {
+  return `/console${route}${queryString({ ...scope(), ...query })}`;
+}
+
+const toAccount = ({ account_id: id, name }) => ({ id, name });
+
+/** Reads the session that the cookie belongs to. */
+export async function openSession() {
+  const { role, account } = await serverAPI.get("/session");
+  if (role === "operator") await loadAccounts();
+  Object.assign(session, { role, account });
+}
+
+/** Reads the operator's menu of accounts. */
+export async function loadAccounts() {
+  const page = await serverAPI.get("/accounts", { limit: 100 });
+  session.accounts = page.data.map(toAccount).sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/**
+ * Makes the operator act for the account in the URL. If one is required and the URL has none, the
+ * first account is put there.
+ */
+export async function selectAccount(required) {
+  if (session.role !== "operator") return;
+  const url = new URL(location.href);
+  if (required && !url.searchParams.get("account_id") && session.accounts.length > 0) {
+    url.searchParams.set("account_id", session.accounts[0].id);
+    history.replaceState(null, "", url);
+  }
+  const id = url.searchParams.get("account_id");
+  session.account = session.accounts.find((account) => account.id === id) ?? null;
+  if (!id || session.account) return;
+  const account = toAccount(await serverAPI.get(path`/accounts/${id}`));
+  if (location.href !== url.href) return;
+  session.account = account;
+  session.accounts.push(account);
+}
+
+/** Ends the session. Loading the page again leaves none of its data in memory. */
+export async function signOut() {
+  await serverAPI.delete("/session");
+  location.assign("/console/");
+}

@@ -1,0 +1,60 @@
+// The words and colours for the API's codes. A code that is not known here is shown as it is.
+
+import { badge } from "../shared/widgets.js";
+
+/** The tone and name of each status of a delivery. */
+export const statuses = {
+  queued: ["info", "Queued"],
+  retrying: ["warn", "Retrying"],
+  delivered: ["good", "Delivered"],
+  rejected: ["bad", "Rejected"],
+  dead_letter: ["bad", "Dead letter"],
+  canceled: ["neutral", "Canceled"],
+};
+
+/** The name of each cause of a failed attempt. */
+export const causes = {
+  http_status: "HTTP error",
+  timeout: "Timeout",
+  dns_failure: "DNS failure",
+  connection_refused: "Connection refused",
+  connection_reset: "Connection reset",
+  tls_failure: "TLS failure",
+  invalid_response: "Invalid response",
+  address_blocked: "Address blocked",
+  expired: "Expired",
+  canceled: "No longer allowed",
+};
+
+/** Returns the badge of a delivery's status. */
+export function statusBadge(status) {
+  return badge(...(statuses[status] ?? ["neutral", status]));
+}
+
+/** Names the result of an attempt: "HTTP 503", "Timeout". */
+export function resultName(cause, httpStatus) {
+  if (httpStatus && (!cause || cause === "http_status")) return `HTTP ${httpStatus}`;
+  return causes[cause] ?? cause;
+}
+
+/** Splits an attempt's error into its cause and its message. */
+export function splitError(error) {
+  const [cause, ...rest] = (error ?? "").split(": ");
+  return { cause, message: rest.join(": ") };
+}
+
+/** Explains why a delivery, or the first delivery of a destination, waits. */
+export function waitingReason({ waiting_for: reason, held_by: heldBy }) {
+  const holder = { url: "The URL", host: "The host", flow: "The flow" }[heldBy] ?? "The destination";
+  return {
+    due: "The next attempt is not due yet.",
+    turn: "Other deliveries are ahead in the queue.",
+    concurrency: `${holder} is at its limit of concurrent attempts.`,
+    rate: `${holder} is at its rate limit.`,
+    retry_after: "The receiver asked for a pause with Retry-After.",
+    breaker: `${holder} keeps failing, so its circuit breaker delays attempts.`,
+    order: "An earlier delivery with the same ordering key has not been delivered.",
+    paused: `${holder} is paused.`,
+    suspended: "The account is suspended.",
+  }[reason] ?? reason;
+}
