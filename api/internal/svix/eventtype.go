@@ -2,7 +2,6 @@ package svix
 
 import (
 	"errors"
-	"slices"
 	"strconv"
 
 	"github.com/valyala/fasthttp"
@@ -23,11 +22,6 @@ func eventTypeRoutes() []rest.Route {
 	}
 }
 
-// isVisible reports whether the caller may know of an event type.
-func isVisible(c *rest.Call, t *fanout.EventType) bool {
-	return !c.ByCustomer() || t.FeatureFlag == "" || slices.Contains(c.FeatureFlags, t.FeatureFlag)
-}
-
 func listEventTypes(c *rest.Call) error {
 	cursor, archived, withContent := c.NameCursor(), c.QueryBool("include_archived", false), c.QueryBool("with_content", false)
 	if err := c.Err(); err != nil {
@@ -37,7 +31,7 @@ func listEventTypes(c *rest.Call) error {
 		if !withContent {
 			t.Schemas = nil
 		}
-		return (archived || !t.Archived) && isVisible(c, t)
+		return (archived || !t.Archived) && c.Sees(t)
 	})
 	if err != nil {
 		return err
@@ -81,7 +75,7 @@ func createEventType(c *rest.Call) error {
 
 func getEventType(c *rest.Call) error {
 	t, err := c.Engine.Catalog().EventType(c.Context, c.Account, c.Params.Name)
-	if errors.Is(err, fanout.ErrNotFound) || err == nil && !isVisible(c, &t) {
+	if errors.Is(err, fanout.ErrNotFound) || err == nil && !c.Sees(&t) {
 		return rest.ErrNotFound // the same response, so that a hidden type stays hidden
 	}
 	if err != nil {

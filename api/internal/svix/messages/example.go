@@ -41,7 +41,7 @@ func sendExample(c *rest.Call) error {
 	return c.Write(fasthttp.StatusOK, appendMessage(nil, &m, false))
 }
 
-// findExample returns one of the examples in version 1 of an event type's schema.
+// findExample returns one of an event type's examples.
 func findExample(c *rest.Call, name string, index int) (jsontext.Value, error) {
 	if name == pingType {
 		return jsontext.Value(pingPayload), nil
@@ -50,15 +50,23 @@ func findExample(c *rest.Call, name string, index int) (jsontext.Value, error) {
 	if err != nil {
 		return nil, err
 	}
+	examples := examplesOf(&eventType)
+	if index >= len(examples) {
+		return nil, rest.BadRequest("invalid_scheme",
+			fmt.Sprintf(`event type %q has no schemas["1"].examples[%d]: add it, or send %s`, name, index, pingType))
+	}
+	return examples[index], nil
+}
+
+// examplesOf returns the examples in version 1 of an event type's schema.
+func examplesOf(t *fanout.EventType) []jsontext.Value {
 	var schemas struct {
 		First struct {
 			Examples []jsontext.Value `json:"examples"`
 		} `json:"1"`
 	}
-	err = json.Unmarshal(eventType.Schemas, &schemas, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	if err != nil || index >= len(schemas.First.Examples) {
-		return nil, rest.BadRequest("invalid_scheme",
-			fmt.Sprintf(`event type %q has no schemas["1"].examples[%d]: add it, or send %s`, name, index, pingType))
+	if json.Unmarshal(t.Schemas, &schemas, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)) != nil {
+		return nil
 	}
-	return schemas.First.Examples[index], nil
+	return schemas.First.Examples
 }

@@ -7,6 +7,7 @@ package rest
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -79,4 +80,9 @@ func (c *Call) addViolation(kind, message string, location ...string) {
 	if len(c.violations) < maxViolations {
 		c.violations = append(c.violations, Violation{Location: location, Message: message, Type: kind})
 	}
+}
+
+// Sees reports whether the caller may know of an event type.
+func (c *Call) Sees(t *fanout.EventType) bool {
+	return !c.ByCustomer() || t.FeatureFlag == "" || slices.Contains(c.FeatureFlags, t.FeatureFlag)
 }

@@ -1,0 +1,100 @@
+package messages
+
+import (
+	"errors"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/valyala/fasthttp"
+	"golang.org/x/time/rate"
+
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/svix/endpoints"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// Test events are the only messages that a customer can create. They use the account's storage and
+// rate limit, so each application has a limit of its own.
+const (
+	testBurst      = 10
+	testInterval   = 6 * time.Second
+	maxTestingApps = 4096 // the least recently used limiter is dropped
+)
+
+// placeholderPayload is sent for an event type without an example.
+const placeholderPayload = `{"test":true}`
+
+// A tester sends test events. Unlike examples, they are open to customers and pass every filter.
+type tester struct {
+	limiters *lru.Cache[testingApp, *rate.Limiter]
+}
+
+type testingApp struct {
+	account engine.AccountID
+	app     fanout.ID
+}
+
+func newTester() *tester {
+	limiters, _ := lru.New[testingApp, *rate.Limiter](maxTestingApps) // fails only for a size below 1
+	return &tester{limiters}
+}
+
+func (t *tester) send(c *rest.Call) error {
+	name := c.Body().Field("eventType").Required().Name()
+	if err := c.Err(); err != nil {
+		return err
+	}
+	e, err := endpoints.Find(c)
+	if err != nil {
+		return err
+	}
+	if e.Disabled {
+		return rest.BadRequest("", "the endpoint is disabled: enable it to send a test event")
+	}
+	payload, err := testPayload(c, name)
+	if err != nil {
+		return err
+	}
+	if !t.limiter(testingApp{c.Account, c.App.ID}).AllowN(c.Now, 1) {
+		return &problem.Problem{
+			Status: fasthttp.StatusTooManyRequests, RetryAfter: testInterval,
+			Message: "too many test events: wait a few seconds",
+		}
+	}
+	given := fanout.Message{EventType: name, Payload: payload, Raw: payload.Kind() != '{'}
+	m, err := c.Engine.Messages().SendTest(c.Context, c.Account, c.App.ID, e.ID, &given)
+	if err != nil {
+		return err
+	}
+	return c.Write(fasthttp.StatusAccepted, appendMessage(nil, &m, false))
+}
+
+func (t *tester) limiter(key testingApp) *rate.Limiter {
+	fresh := rate.NewLimiter(rate.Every(testInterval), testBurst)
+	t.limiters.ContainsOrAdd(key, fresh)
+	if limiter, ok := t.limiters.Get(key); ok {
+		return limiter
+	}
+	return fresh
+}
+
+// testPayload returns the first example of an event type, or a placeholder.
+func testPayload(c *rest.Call, name string) (jsontext.Value, error) {
+	if name == pingType {
+		return jsontext.Value(pingPayload), nil
+	}
+	eventType, err := c.Engine.Catalog().EventType(c.Context, c.Account, name)
+	if errors.Is(err, fanout.ErrNotFound) || err == nil && !c.Sees(&eventType) {
+		return nil, rest.ErrNotFound // the same response, so that a hidden type stays hidden
+	}
+	if err != nil {
+		return nil, err
+	}
+	if examples := examplesOf(&eventType); len(examples) > 0 {
+		return examples[0], nil
+	}
+	return jsontext.Value(placeholderPayload), nil
+}
