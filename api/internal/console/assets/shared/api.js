@@ -39,8 +39,10 @@ function errorMessage(status, body) {
  * @param {RequestCredentials} [options.credentials]
  * @param {() => object} [options.query] Returns parameters to add to every request.
  * @param {() => void} [options.onUnauthorized] Runs after each 401.
+ * @param {Function} [options.reviver] For JSON.parse.
  */
-export function createClient({ base, headers, credentials = "omit", query, onUnauthorized }) {
+export function createClient(options) {
+  const { base, headers, credentials = "omit", query, onUnauthorized, reviver } = options;
   async function request(method, route, params, body) {
     let response, text;
     try {
@@ -57,7 +59,7 @@ export function createClient({ base, headers, credentials = "omit", query, onUna
       throw new APIError(0, "The server cannot be reached.");
     }
     const isJSON = text && response.headers.get("Content-Type")?.includes("json");
-    const result = isJSON ? JSON.parse(text) : null;
+    const result = isJSON ? JSON.parse(text, reviver) : null;
     if (response.ok) return result;
     if (response.status === 401) onUnauthorized?.();
     throw new APIError(response.status, errorMessage(response.status, result), result);

@@ -1,0 +1,122 @@
+// The form that adds or edits an endpoint.
+
+import { path } from "../shared/api.js";
+import { fill, h } from "../shared/dom.js";
+import { count } from "../shared/format.js";
+import { checkbox, form, input, submitButton } from "../shared/form.js";
+import { navigate } from "../shared/router.js";
+import { empty, pageHeader, toast } from "../shared/widgets.js";
+import { summaryOf } from "./catalog.js";
+import { href, link } from "./links.js";
+import { loadAll } from "./paging.js";
+import { api, app, may } from "./session.js";
+
+const minTypesForSearch = 8;
+
+/** The labels of the API's fields. */
+const labels = {
+  url: "Endpoint URL",
+  description: "Description",
+  eventTypes: "Event types",
+  channels: "Channels",
+  throttleRate: "Rate limit",
+};
+
+function eventTypePicker(catalog, chosen) {
+  // An endpoint keeps a type that is archived or hidden. Dropping it could mean "all types".
+  const unlisted = chosen.filter((name) => !catalog.some((type) => type.name === name))
+    .map((name) => ({ name, description: "Not in the catalog" }));
+  const boxes = [...catalog, ...unlisted].map((type) => checkbox(type.name, {
+    name: "eventTypes", value: type.name, checked: chosen.includes(type.name),
+    hint: (type.deprecated ? "Deprecated. " : "") + summaryOf(type),
+  }));
+  if (boxes.length === 0) return null;
+  const noMatch = h("p", { class: "muted", hidden: true }, "No event type matches.");
+  const list = h("div", { class: "choices stack tight", onchange: showCount }, boxes, noMatch);
+  const status = h("small", { role: "status" });
+
+  function showCount() {
+    const n = list.querySelectorAll(":checked").length;
+    fill(status, n > 0
+      ? `The endpoint receives ${count(n, "event type")}.`
+      : "With none selected, the endpoint receives all event types, including future ones.");
+  }
+  function search({ target }) {
+    const text = target.value.toLowerCase();
+    for (const box of boxes) box.hidden = !box.textContent.toLowerCase().includes(text);
+    noMatch.hidden = boxes.some((box) => !box.hidden);
+  }
+
+  showCount();
+  return h("fieldset", { class: "stack tight" },
+    h("legend", {}, labels.eventTypes),
+    boxes.length >= minTypesForSearch && h("input", {
+      type: "search", placeholder: "Search", "aria-label": "Search event types", oninput: search,
+      onkeydown: (event) => event.key === "Enter" && event.preventDefault(),
+    }),
+    list, status);
+}
+
+function readSettings(values, data) {
+  const orNull = (list) => (list.length > 0 ? list : null);
+  return {
+    url: values.url,
+    description: values.description,
+    eventTypes: orNull(data.getAll("eventTypes")),
+    channels: orNull(values.channels.split(/[\s,]+/).filter(Boolean)),
+    throttleRate: Number(values.throttleRate) || null,
+  };
+}
+
+/** Throws an error again. If it is about fields, it names them as the form does. */
+function rethrowWithLabels(error) {
+  if (error.status !== 422) throw error;
+  const sentence = ({ loc, msg }) => `${labels[loc[1]] ?? loc[1]} ${msg}.`;
+  throw new Error(error.body.detail.map(sentence).join(" "));
+}
+
+async function formView({ title, submit, cancelRoute, save }, endpoint) {
+  const header = pageHeader(title, { back: { href: href(cancelRoute), label: "Back" } });
+  if (!may("ManageEndpoint")) return [header, empty("Your access does not allow this")];
+  async function onSubmit(values, data) {
+    const { id } = await save(readSettings(values, data)).catch(rethrowWithLabels);
+    await navigate(href(path`/endpoints/${id}/settings`), { replace: true });
+    toast("The endpoint is saved.");
+  }
+  const field = (name, attributes) =>
+    input(labels[name], { name, value: endpoint[name], ...attributes });
+  return [header, form({ onSubmit, class: "card stack endpoint-form" },
+    field("url", {
+      type: "url", required: true, placeholder: "https://example.com/webhooks",
+      hint: "It receives POST requests, and must respond with a 2xx status.",
+    }),
+    field("description", { hint: "Optional. What the endpoint is for." }),
+    eventTypePicker(await loadAll(api, "/event-type"), endpoint.eventTypes ?? []),
+    field("channels", {
+      value: endpoint.channels?.join(", "),
+      hint: "Optional. Receive only messages in these channels: up to 10, separated by commas.",
+    }),
+    field("throttleRate", {
+      type: "number", min: 1, max: 65535,
+      hint: "Optional. The maximum number of messages per second. Further messages wait.",
+    }),
+    h("div", { class: "row" },
+      submitButton(submit), link(cancelRoute, "Cancel", { class: "button" })))];
+}
+
+/** @type {import("../shared/router.js").View} */
+export function newEndpointView() {
+  const save = (settings) => app.post("/endpoint", settings);
+  return formView({ title: "New endpoint", submit: "Add endpoint", cancelRoute: "/", save }, {});
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function editEndpointView({ params: { id } }) {
+  const endpoint = await app.get(path`/endpoint/${id}`);
+  // Only changes are sent, so that concurrent edits of other fields survive.
+  const isChanged = ([name, value]) => JSON.stringify(value) !== JSON.stringify(endpoint[name]);
+  const save = (settings) => app.patch(path`/endpoint/${id}`,
+    Object.fromEntries(Object.entries(settings).filter(isChanged)));
+  const cancelRoute = path`/endpoints/${id}/settings`;
+  return formView({ title: "Edit endpoint", submit: "Save", cancelRoute, save }, endpoint);
+}

@@ -1,0 +1,145 @@
+// One endpoint, with tabs for its messages, attempts and settings.
+
+import { path } from "../shared/api.js";
+import { h, patch } from "../shared/dom.js";
+import { number, percent } from "../shared/format.js";
+import { live } from "../shared/live.js";
+import { table } from "../shared/table.js";
+import { button, figures, notice, pageHeader } from "../shared/widgets.js";
+import { attemptTable } from "./attempts.js";
+import { shownURL } from "./endpoints.js";
+import {
+  filterForm, listParams, messageFields, nothingFound, resultFields, statusField,
+} from "./filters.js";
+import { headersCard } from "./headers.js";
+import { href, link, tabs } from "./links.js";
+import { messageColumns } from "./messages.js";
+import { pager } from "./paging.js";
+import { recoverDialog, resendButton } from "./resend.js";
+import { secretCard } from "./secret.js";
+import { app, may } from "./session.js";
+import { enableButton, settingsCard, stopCard } from "./settings.js";
+import { deliveryStatus } from "./status.js";
+import { testEventDialog } from "./test-event.js";
+
+const statsIntervalMs = 10_000;
+const advice = "A message appears here after the first attempt to deliver it to this endpoint.";
+
+function heading(endpoint, tab) {
+  const route = path`/endpoints/${endpoint.id}`;
+  return [
+    pageHeader(shownURL(endpoint), {
+      back: { href: href("/"), label: "All endpoints" },
+      description: endpoint.description,
+      actions: may("CreateAttempts") && !endpoint.disabled && [
+        button("Recover failed messages", () => recoverDialog(endpoint)),
+        button("Send test event", () => testEventDialog(endpoint), { class: "primary" }),
+      ],
+    }),
+    endpoint.disabled && notice("warn",
+      h("span", {}, "This endpoint is disabled and receives nothing. ",
+        "An endpoint that keeps failing is disabled automatically."),
+      may("ManageEndpoint") && enableButton(endpoint)),
+    tabs("Endpoint",
+      [[route, "Overview"], [`${route}/attempts`, "Attempts"], [`${route}/settings`, "Settings"]],
+      route + tab),
+  ];
+}
+
+/** Statistics cost the server more than a page of messages, so they are loaded less often. */
+function statsLoader(route) {
+  let last = { at: 0 };
+  return async () => {
+    if (Date.now() - last.at > statsIntervalMs) {
+      last = { stats: await app.get(`${route}/stats`), at: Date.now() };
+    }
+    return last.stats;
+  };
+}
+
+function statistics({ success, fail }) {
+  const note = "in 28 days";
+  const total = success + fail;
+  return figures([
+    { label: "Successful attempts", value: number(success), note },
+    { label: "Failed attempts", value: number(fail), note },
+    { label: "Success rate", value: percent(total > 0 ? success / total : null), note },
+  ]);
+}
+
+const listHeading = (title, list) =>
+  h("div", { class: "row spread" }, h("h2", {}, title), list.toggle);
+
+function messageTable(endpoint, page, query) {
+  return table({
+    label: "Messages",
+    rows: page.data,
+    key: (message) => message.id,
+    columns: [
+      ...messageColumns,
+      { title: "Status", cell: (message) => deliveryStatus(message, endpoint) },
+      { title: "Actions", class: "actions", cell: (m) => resendButton(m, endpoint, m.nextAttempt) },
+    ],
+    empty: nothingFound(query, "messages", advice),
+  });
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function endpointMessagesView({ params, query, signal }) {
+  const route = path`/endpoint/${params.id}`;
+  const [endpoint, fields] = await Promise.all([app.get(route), messageFields(query)]);
+  const stats = h("div");
+  const loadStats = statsLoader(route);
+  const list = await live({
+    signal,
+    load: () => Promise.all([
+      app.get(`${route}/msg`, { ...listParams(query), with_content: false }),
+      loadStats(),
+    ]),
+    render([page, counts]) {
+      patch(stats, statistics(counts));
+      return [messageTable(endpoint, page, query), pager(page, query)];
+    },
+  });
+  return [
+    heading(endpoint, ""),
+    stats,
+    listHeading("Messages", list),
+    filterForm(query, statusField(query), fields),
+    list.element,
+  ];
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function endpointAttemptsView({ params: { id }, query, signal }) {
+  const [endpoint, fields] =
+    await Promise.all([app.get(path`/endpoint/${id}`), messageFields(query)]);
+  const subject = {
+    title: "Message",
+    cell: ({ msgId }) => link(path`/messages/${msgId}`, h("code", {}, msgId)),
+  };
+  const list = await live({
+    signal,
+    load: () => app.get(path`/attempt/endpoint/${id}`, listParams(query)),
+    render: (page) => attemptTable(page, query, subject,
+      "Each request to this endpoint appears here with its response."),
+  });
+  return [
+    heading(endpoint, "/attempts"),
+    listHeading("Attempts", list),
+    filterForm(query, resultFields(query), fields),
+    list.element,
+  ];
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function endpointSettingsView({ params: { id } }) {
+  const endpoint = await app.get(path`/endpoint/${id}`);
+  return [
+    heading(endpoint, "/settings"),
+    settingsCard(endpoint),
+    secretCard(endpoint),
+    await headersCard(endpoint),
+    may("ManageEndpoint") && stopCard(endpoint),
+  ];
+}

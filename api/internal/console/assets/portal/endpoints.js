@@ -1,0 +1,72 @@
+// The list of endpoints.
+
+import { path } from "../shared/api.js";
+import { h } from "../shared/dom.js";
+import { count, percent } from "../shared/format.js";
+import { table } from "../shared/table.js";
+import { badge, empty, pageHeader } from "../shared/widgets.js";
+import { link } from "./links.js";
+import { pager, pageSize } from "./paging.js";
+import { app, may } from "./session.js";
+
+/** Returns an endpoint's URL without its password, for places where others may see the screen. */
+export function shownURL({ url }) {
+  return url.replace(/^(\w+:\/\/)[^/]*@/, "$1***@");
+}
+
+/** A link to an endpoint's view, with its description. */
+export function endpointLink(endpoint) {
+  return [
+    link(path`/endpoints/${endpoint.id}`, shownURL(endpoint)),
+    h("small", {}, endpoint.description),
+  ];
+}
+
+function subscription({ eventTypes, channels }) {
+  const brief = (names) =>
+    (names.length > 3 ? `${names[0]} and ${names.length - 1} more` : names.join(", "));
+  return [
+    eventTypes ? brief(eventTypes) : "All event types",
+    channels && h("small", {}, `Channels: ${brief(channels)}`),
+  ];
+}
+
+function successRate({ stats }) {
+  if (!stats) return h("span", { class: "muted" }, "Unknown");
+  const total = stats.success + stats.fail;
+  if (total === 0) return h("span", { class: "muted" }, "No attempts");
+  return [`${percent(stats.success / total)} succeeded`, h("small", {}, count(total, "attempt"))];
+}
+
+// The list is useful without statistics, so their failure does not fail it.
+async function withStats(endpoint) {
+  const stats = await app.get(path`/endpoint/${endpoint.id}/stats`).catch(() => null);
+  return { ...endpoint, stats };
+}
+
+/** @type {import("../shared/router.js").View} */
+export async function endpointsView({ query }) {
+  const page = await app.get("/endpoint", { limit: pageSize, iterator: query.iterator });
+  const state = (e) => (e.disabled ? badge("neutral", "Disabled") : badge("good", "Enabled"));
+  return [
+    pageHeader("Endpoints", {
+      description: "The URLs on your servers that receive webhooks.",
+      actions: may("ManageEndpoint") &&
+        link("/endpoints/new", "Add endpoint", { class: "button primary" }),
+    }),
+    table({
+      label: "Endpoints",
+      rows: await Promise.all(page.data.map(withStats)),
+      columns: [
+        { title: "Endpoint", class: "wide", cell: endpointLink },
+        { title: "Receives", class: "wide", cell: subscription },
+        { title: "Last 28 days", cell: successRate },
+        { title: "State", cell: state },
+      ],
+      empty: empty("No endpoints yet", may("ManageEndpoint")
+        ? "Add an endpoint, and each new event is sent to it as a signed POST request."
+        : "Your access does not allow adding one."),
+    }),
+    pager(page, query),
+  ];
+}

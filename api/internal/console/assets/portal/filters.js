@@ -1,0 +1,82 @@
+// The filters of messages and attempts. They stand in the URL under the API's names.
+
+import { h } from "../shared/dom.js";
+import { form, input, select, submitButton } from "../shared/form.js";
+import { navigate } from "../shared/router.js";
+import { fromLocalInput, toLocalInput } from "../shared/time.js";
+import { empty } from "../shared/widgets.js";
+import { here } from "./links.js";
+import { loadAll, pageSize } from "./paging.js";
+import { api } from "./session.js";
+import { failed, retrying, succeeded } from "./status.js";
+
+const names = ["status", "status_code_class", "event_types", "channel", "after", "before"];
+const dayMs = 86_400_000;
+
+const isFiltered = (query) => names.some((name) => query[name]);
+
+function choice(label, name, query, pairs) {
+  const options = [["", "Any"], ...pairs.map(([value, text]) => [String(value), text])];
+  return select(label, { name, value: query[name], options });
+}
+
+/** The field for the status of a message at one endpoint. */
+export function statusField(query) {
+  return choice("Status", "status", query,
+    [[succeeded, "Delivered"], [retrying, "Retrying"], [failed, "Failed"]]);
+}
+
+/** The fields for the result of an attempt. */
+export function resultFields(query) {
+  return [
+    choice("Result", "status", query, [[succeeded, "Succeeded"], [failed, "Failed"]]),
+    choice("Response", "status_code_class", query,
+      [[200, "2xx"], [300, "3xx"], [400, "4xx"], [500, "5xx"], [0, "No response"]]),
+  ];
+}
+
+/** The fields for event type, channel and time. A message's type need not be in the catalog. */
+export async function messageFields(query) {
+  const types = await loadAll(api, "/event-type");
+  const text = (label, name, attributes) => input(label, {
+    name, value: query[name], placeholder: "Any", pattern: "[\\w.\\-]{1,256}",
+    title: "Letters, digits, periods, hyphens and underscores", ...attributes,
+  });
+  const moment = (label, name) =>
+    input(label, { name, type: "datetime-local", value: toLocalInput(query[name]).slice(0, 16) });
+  return [
+    text("Event type", "event_types", { list: "event-types" }),
+    h("datalist", { id: "event-types" }, types.map(({ name }) => h("option", { value: name }))),
+    text("Channel", "channel"),
+    moment("From", "after"),
+    moment("Until", "before"),
+  ];
+}
+
+/** A form that puts its fields into the URL. On a narrow screen it is folded until it is used. */
+export function filterForm(query, ...fields) {
+  const onSubmit = ({ after, before, ...others }) =>
+    navigate(here({ ...others, after: fromLocalInput(after), before: fromLocalInput(before) }));
+  const open = isFiltered(query) || matchMedia("(width >= 60rem)").matches;
+  return h("details", { class: "filter-box", open },
+    h("summary", {}, "Filters"),
+    form({ onSubmit, class: "filters", "aria-label": "Filters" }, fields,
+      h("div", { class: "row" },
+        submitButton("Apply", ""),
+        isFiltered(query) && h("a", { href: here() }, "Clear"))));
+}
+
+/** Returns the API's parameters for the page of a list that the URL's query describes. */
+export function listParams(query) {
+  const params = Object.fromEntries(names.map((name) => [name, query[name]]));
+  // With `after` alone, the API would start with the oldest page.
+  if (params.after) params.before ||= new Date(Date.now() + dayMs).toISOString();
+  return { ...params, limit: pageSize, iterator: query.iterator };
+}
+
+/** Stands in for an empty list. The advice is for a list without filters. */
+export function nothingFound(query, things, advice) {
+  return isFiltered(query)
+    ? empty(`No ${things} match these filters`, "Change or clear the filters to see more.")
+    : empty(`No ${things} yet`, advice);
+}

@@ -1,0 +1,64 @@
+// An endpoint's custom headers. Each is changed alone, because sensitive values cannot be read.
+
+import { path } from "../shared/api.js";
+import { formDialog } from "../shared/dialog.js";
+import { h } from "../shared/dom.js";
+import { input } from "../shared/form.js";
+import { reload } from "../shared/router.js";
+import { table } from "../shared/table.js";
+import { button, card, toast } from "../shared/widgets.js";
+import { app, may } from "./session.js";
+
+async function edit(route, old) {
+  const onSubmit = ({ name, value }) => app.patch(route, { headers: { [name.trim()]: value } });
+  const title = old ? "Change header" : "Add header";
+  const done = await formDialog({ title, submit: "Save", onSubmit },
+    input("Name", { name: "name", value: old?.name, required: true, readonly: Boolean(old) }),
+    input("Value", {
+      name: "value", value: old?.value, required: true, autofocus: Boolean(old),
+      hint: "The values of Authorization, X-Api-Key and X-Auth-Token are never shown again.",
+    }));
+  if (!done) return;
+  await reload();
+  toast("The header is saved.");
+}
+
+async function remove(route, { name }) {
+  const done = await formDialog({
+    title: "Remove this header?", submit: "Remove", danger: true,
+    onSubmit: () => app.patch(route, { headers: { [name]: null } }),
+  }, h("p", {}, "Requests to this endpoint will not include ", h("code", {}, name), "."));
+  if (!done) return;
+  await reload();
+  toast("The header is removed.");
+}
+
+function shownValue({ value }) {
+  return value === undefined ? h("span", { class: "muted" }, "Hidden") : h("code", {}, value);
+}
+
+/** The card that lists and edits the headers. */
+export async function headersCard({ id }) {
+  const route = path`/endpoint/${id}/headers`;
+  const { headers, sensitive } = await app.get(route);
+  const rows = [...Object.keys(headers), ...sensitive].sort()
+    .map((name) => ({ name, value: headers[name] }));
+  const action = (label, run, header) => button(label, () => run(route, header),
+    { class: "small", "aria-label": `${label} ${header.name}` });
+  const actions = (header) =>
+    may("ManageEndpoint") && [action("Change", edit, header), action("Remove", remove, header)];
+  return card({
+    title: "Custom headers",
+    description: "Sent with each request, for example to pass your server's authentication.",
+    actions: may("ManageEndpoint") && button("Add header", () => edit(route)),
+  }, table({
+    label: "Custom headers",
+    rows,
+    columns: [
+      { title: "Name", class: "wide", cell: ({ name }) => h("code", {}, name) },
+      { title: "Value", class: "wide", cell: shownValue },
+      { title: "Actions", class: "actions", cell: actions },
+    ],
+    empty: h("p", {}, "This endpoint has no custom headers."),
+  }));
+}

@@ -1,0 +1,65 @@
+// The portal, in which a customer manages the webhooks of one application.
+
+import { fill, h, patch } from "../shared/dom.js";
+import { startRouter, stopRouter } from "../shared/router.js";
+import { badge, empty, pageHeader, skipLink } from "../shared/widgets.js";
+import { catalogView, eventTypeView } from "./catalog.js";
+import { editEndpointView, newEndpointView } from "./endpoint-form.js";
+import { endpointAttemptsView, endpointMessagesView, endpointSettingsView } from "./endpoint.js";
+import { endpointsView } from "./endpoints.js";
+import { base, tabs } from "./links.js";
+import { messageView } from "./message.js";
+import { messagesView } from "./messages.js";
+import { app, isReadOnly, startSession } from "./session.js";
+import { applyTheme, theme } from "./theme.js";
+
+const routes = {
+  "/": endpointsView,
+  "/endpoints/new": newEndpointView,
+  "/endpoints/:id": endpointMessagesView,
+  "/endpoints/:id/attempts": endpointAttemptsView,
+  "/endpoints/:id/settings": endpointSettingsView,
+  "/endpoints/:id/edit": editEndpointView,
+  "/messages": messagesView,
+  "/messages/:id": messageView,
+  "/event-types": catalogView,
+  "/event-types/:name": eventTypeView,
+};
+const sections = [["/", "Endpoints"], ["/messages", "Messages"], ["/event-types", "Event catalog"]];
+
+const header = document.querySelector("header");
+const outlet = document.querySelector("main");
+let application;
+
+async function showHeader() {
+  application ??= await app.get("");
+  const [current] = sections.findLast(([route]) => `${location.pathname}/`.startsWith(base + route));
+  const hasLogo = "logo" in document.documentElement.dataset;
+  patch(header,
+    skipLink(),
+    h("div", { class: "brand" },
+      hasLogo && h("img", { src: `${base}/logo`, alt: "" }), application.name),
+    tabs("Portal", sections, current),
+    isReadOnly() && badge("neutral", "Read-only"));
+  header.hidden = theme.hideNavigation === "true";
+}
+
+/** Replaces everything on the page, so that no data outlasts the token. */
+function showNoAccess(title, reason) {
+  stopRouter();
+  document.querySelector("dialog[open]")?.close();
+  header.remove();
+  document.title = title;
+  outlet.removeAttribute("aria-busy");
+  fill(outlet, pageHeader(title), empty(reason,
+    "Open the webhook settings again from the site that brought you here, or reload that site."));
+  if (application) outlet.querySelector("h1").focus();
+}
+
+applyTheme();
+const onExpired = () => showNoAccess("This link has expired", "You need a new link to continue");
+if (startSession(onExpired)) {
+  startRouter({ base, routes, outlet, title: "Webhooks", onNavigate: showHeader });
+} else {
+  showNoAccess("This page needs a link", "The address does not contain a valid access key");
+}

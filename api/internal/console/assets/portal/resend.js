@@ -1,0 +1,47 @@
+// Sends messages again: a single one, or all that failed at an endpoint.
+
+import { path } from "../shared/api.js";
+import { formDialog } from "../shared/dialog.js";
+import { fill, h } from "../shared/dom.js";
+import { input, select } from "../shared/form.js";
+import { fromLocalInput, toLocalInput } from "../shared/time.js";
+import { button, toast } from "../shared/widgets.js";
+import { shownURL } from "./endpoints.js";
+import { app, may } from "./session.js";
+
+const maxRecoveryHours = 14 * 24;
+const periods = [
+  ["1", "In the last hour"], ["24", "In the last 24 hours"], ["168", "In the last 7 days"],
+  [String(maxRecoveryHours), "In the last 14 days"], ["", "Since an exact time"],
+];
+
+const hoursAgo = (hours) => new Date(Date.now() - hours * 3_600_000).toISOString();
+
+/** A button that resends a message, if that is possible. It asks before it ends planned retries. */
+export function resendButton(message, endpoint, nextAttempt) {
+  if (!may("CreateAttempts") || endpoint.disabled) return null;
+  const send = () => app.post(path`/msg/${message.id}/endpoint/${endpoint.id}/resend`);
+  const ask = () => formDialog({ title: "Resend now?", submit: "Resend", onSubmit: send },
+    h("p", {}, "This makes one attempt now. It replaces the planned retries, even if it fails."));
+  return button("Resend", async () => {
+    if (await (nextAttempt ? ask() : send())) toast("The message is being sent again.");
+  }, { class: "small", "aria-label": `Resend ${message.id} to ${shownURL(endpoint)}` });
+}
+
+/** Asks for a period, and resends the messages that failed in it. */
+export async function recoverDialog({ id }) {
+  const exact = h("div");
+  const limit = (hours) => toLocalInput(hoursAgo(hours)).slice(0, 16);
+  const onchange = ({ target }) => fill(exact, !target.value && input("Since", {
+    name: "since", type: "datetime-local", required: true, hint: "At most 14 days ago.",
+    min: limit(maxRecoveryHours), max: limit(0),
+  }));
+  const onSubmit = ({ hours, since }) => app.post(path`/endpoint/${id}/recover`,
+    { since: hours ? hoursAgo(hours) : fromLocalInput(since) });
+  const done = await formDialog({ title: "Recover failed messages", submit: "Recover", onSubmit },
+    h("p", {}, "Each message that failed and has not arrived since is sent once more, up to ",
+      "10,000 messages. This replaces their planned retries, so repair your server first."),
+    select("Messages that failed", { name: "hours", value: "24", options: periods, onchange }),
+    exact);
+  if (done) toast("Recovery has started. Its results appear under Attempts.");
+}

@@ -1,0 +1,54 @@
+// An endpoint's signing secret. It is loaded only when the user asks for it.
+
+import { path } from "../shared/api.js";
+import { copyButton } from "../shared/copy.js";
+import { formDialog } from "../shared/dialog.js";
+import { h, patch } from "../shared/dom.js";
+import { input, select } from "../shared/form.js";
+import { button, card, toast } from "../shared/widgets.js";
+import { app, may } from "./session.js";
+
+const gracePeriods = [
+  ["3600", "In 1 hour"], ["86400", "In 24 hours"], ["604800", "In 7 days"], ["0", "Immediately"],
+];
+
+function rotateDialog(route) {
+  const onSubmit = ({ grace, key }) =>
+    app.post(`${route}/rotate`, { gracePeriodSeconds: Number(grace), key: key.trim() || null });
+  return formDialog({ title: "Rotate the signing secret", submit: "Rotate", onSubmit },
+    h("p", {}, "Until the old secret expires, each request is signed with both secrets. ",
+      "Give your server the new one in that time."),
+    select("The old secret expires", { name: "grace", value: "86400", options: gracePeriods }),
+    input("New secret", {
+      name: "key", placeholder: "whsec_…", hint: "Optional. Leave it empty to generate one.",
+    }));
+}
+
+/** The card that reveals and rotates the secret. */
+export function secretCard({ id }) {
+  const route = path`/endpoint/${id}/secret`;
+  const box = h("div", { class: "copyable secret" });
+  const reveal = async () => show((await app.get(route)).key);
+
+  function show(key) {
+    const toggle = { class: "small", "data-key": "toggle" };
+    patch(box,
+      h("code", { "aria-hidden": !key && "true" }, key ?? "•".repeat(16)),
+      key && copyButton("Copy secret", key),
+      key ? button("Hide secret", () => show(), toggle) : button("Reveal secret", reveal, toggle));
+  }
+
+  async function rotate() {
+    if (!(await rotateDialog(route))) return;
+    show(); // the old secret must disappear even if the new one fails to load
+    if (may("ViewEndpointSecret")) await reveal();
+    toast("The secret is rotated.");
+  }
+
+  show();
+  return card({
+    title: "Signing secret",
+    description: "Your server uses it to verify each request, with a Standard Webhooks library.",
+    actions: may("ManageEndpointSecret") && button("Rotate secret", rotate),
+  }, may("ViewEndpointSecret") ? box : h("p", {}, "Your access does not include the secret."));
+}

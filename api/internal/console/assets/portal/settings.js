@@ -1,0 +1,67 @@
+// Shows an endpoint's settings, and disables, enables or deletes it.
+
+import { path } from "../shared/api.js";
+import { formDialog } from "../shared/dialog.js";
+import { h } from "../shared/dom.js";
+import { count } from "../shared/format.js";
+import { navigate, reload } from "../shared/router.js";
+import { time } from "../shared/time.js";
+import { button, card, facts, toast } from "../shared/widgets.js";
+import { shownURL } from "./endpoints.js";
+import { href, link } from "./links.js";
+import { app, may } from "./session.js";
+
+/** The card with the endpoint's filters and rate. */
+export function settingsCard({ id, eventTypes, channels, throttleRate, createdAt }) {
+  const edit = link(path`/endpoints/${id}/edit`, "Edit endpoint", { class: "button" });
+  return card({ title: "Details", actions: may("ManageEndpoint") && edit }, facts([
+    ["Event types", eventTypes?.join(", ") ?? "All"],
+    ["Channels", channels?.join(", ") ?? "All"],
+    ["Rate limit", throttleRate ? `${count(throttleRate, "message")} per second` : "None"],
+    ["Created", time(createdAt)],
+    ["Endpoint ID", h("code", {}, id)],
+  ]));
+}
+
+/** The button that enables a disabled endpoint. */
+export function enableButton({ id }) {
+  return button("Enable", async () => {
+    await app.patch(path`/endpoint/${id}`, { disabled: false });
+    await reload();
+    toast("The endpoint is enabled.");
+  });
+}
+
+async function disable({ id }) {
+  const done = await formDialog({
+    title: "Disable this endpoint?", submit: "Disable", danger: true,
+    onSubmit: () => app.patch(path`/endpoint/${id}`, { disabled: true }),
+  }, h("p", {}, "It receives nothing until you enable it again. ",
+    "Messages and retries from the time in between are not sent afterwards."));
+  if (!done) return;
+  await reload();
+  toast("The endpoint is disabled.");
+}
+
+async function remove(endpoint) {
+  const done = await formDialog({
+    title: "Delete this endpoint?", submit: "Delete", danger: true,
+    onSubmit: () => app.delete(path`/endpoint/${endpoint.id}`),
+  }, h("p", {}, h("strong", {}, shownURL(endpoint)),
+    " receives nothing more, and its secret and headers are deleted. This cannot be undone."));
+  if (!done) return;
+  await navigate(href("/"), { replace: true });
+  toast("The endpoint is deleted.");
+}
+
+/** The card that disables or deletes the endpoint. */
+export function stopCard(endpoint) {
+  return card({
+    title: "Stop receiving",
+    description: "A disabled endpoint keeps its settings. Deleting is permanent.",
+    actions: [
+      !endpoint.disabled && button("Disable endpoint", () => disable(endpoint)),
+      button("Delete endpoint", () => remove(endpoint), { class: "danger" }),
+    ],
+  });
+}

@@ -1,0 +1,49 @@
+// Sends a test event to an endpoint.
+
+import { path } from "../shared/api.js";
+import { formDialog } from "../shared/dialog.js";
+import { fill, h } from "../shared/dom.js";
+import { select } from "../shared/form.js";
+import { navigate } from "../shared/router.js";
+import { notice } from "../shared/widgets.js";
+import { jsonBlock } from "./json.js";
+import { href } from "./links.js";
+import { loadAll } from "./paging.js";
+import { api, app } from "./session.js";
+
+const ping = "svix.ping";
+
+/** Shows the payload that the route send-test chooses for an event type. */
+async function preview(name) {
+  if (name === ping) return jsonBlock("Payload", { success: true });
+  const { schemas } = await api.get(path`/event-type/${name}`);
+  const example = schemas?.["1"]?.examples?.[0];
+  if (example !== undefined) return jsonBlock("Payload", example);
+  return [
+    jsonBlock("Payload", { test: true }),
+    h("small", {}, "This event type has no example, so the payload is a placeholder."),
+  ];
+}
+
+/** Asks for one of the endpoint's event types, sends it, and opens the new message. */
+export async function testEventDialog({ id, eventTypes }) {
+  const options = (await loadAll(api, "/event-type"))
+    .filter(({ name }) => eventTypes?.includes(name) ?? true)
+    .map(({ name }) => [name, name]);
+  options.push([ping, `${ping} (connection test)`]);
+  const payload = h("div", { class: "stack tight" }, await preview(options[0][0]));
+
+  async function onchange({ target }) {
+    const name = target.value;
+    const content = await preview(name).catch((error) => notice("bad", error.message));
+    if (target.value === name) fill(payload, content);
+  }
+
+  const onSubmit = (values) => app.post(path`/endpoint/${id}/send-test`, values);
+  const message = await formDialog({ title: "Send a test event", submit: "Send", onSubmit },
+    h("p", {}, "The event goes once to this endpoint only. ",
+      "It is signed like a real event, so your server may act on it."),
+    select("Event type", { name: "eventType", options, onchange }),
+    payload);
+  if (message) await navigate(href(path`/messages/${message.id}`));
+}
