@@ -6,11 +6,11 @@
 // SCREENSHOTS=dir        writes screenshots of each checked view
 // ASSETS=disk            serves the assets of the working tree instead of the embedded ones
 
-export { openPage, tabTo } from './browser.js';
-export { startReceiver, startSite } from './receiver.js';
-export { startServer } from './server.js';
-export { checkView } from './view.js';
-export { until } from './wait.js';
+export { openPage, tabTo } from "./browser.js";
+export { startReceiver, startSite } from "./receiver.js";
+export { startServer } from "./server.js";
+export { checkView } from "./view.js";
+export { until } from "./wait.js";
 
 /** Text that becomes an element, and fails the test, if a page treats it as HTML. */
-export const MARKUP = '<img src=x onerror=alert(1)><b>bold</b>';
+export const MARKUP = "<img src=x onerror=alert(1)><b>bold</b>";

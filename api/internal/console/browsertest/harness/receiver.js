@@ -1,8 +1,8 @@
-import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { once } from "node:events";
+import { createServer } from "node:http";
 
-import { atEnd } from './cleanup.js';
-import { until } from './wait.js';
+import { atEnd } from "./cleanup.js";
+import { until } from "./wait.js";
 
 /**
  * @typedef {{method: string, path: string, headers: Record<string, string>, body: string}} Received
@@ -16,7 +16,7 @@ import { until } from './wait.js';
 export async function startReceiver(respond = () => ({})) {
   let taken = 0;
   const receiver = {
-    url: '',
+    url: "",
     respond,
     /** @type {Received[]} */
     requests: [],
@@ -28,15 +28,15 @@ export async function startReceiver(respond = () => ({})) {
   };
   const server = createServer((incoming, response) => {
     const { method, url: path, headers } = incoming;
-    const request = { method, path, headers, body: '' };
-    incoming.setEncoding('utf8').on('data', (text) => (request.body += text));
-    incoming.on('end', async () => {
+    const request = { method, path, headers, body: "" };
+    incoming.setEncoding("utf8").on("data", (text) => (request.body += text));
+    incoming.on("end", async () => {
       receiver.requests.push(request);
       const reply = await receiver.respond(request);
       response.writeHead(reply.status ?? 200, reply.headers).end(reply.body);
     });
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await once(server.listen(0, "127.0.0.1"), "listening");
   atEnd(() => server.close().closeAllConnections());
   receiver.url = `http://127.0.0.1:${server.address().port}`;
   return receiver;
@@ -44,9 +44,9 @@ export async function startReceiver(respond = () => ({})) {
 
 /** Starts a site that serves its field `html`. For a browser, it is cross-site to the server. */
 export async function startSite() {
-  const site = { url: '', html: '' };
-  const headers = { 'Content-Type': 'text/html' };
+  const site = { url: "", html: "" };
+  const headers = { "Content-Type": "text/html" };
   const { url } = await startReceiver(() => ({ headers, body: site.html }));
-  site.url = url.replace('127.0.0.1', 'localhost');
+  site.url = url.replace("127.0.0.1", "localhost");
   return site;
 }

@@ -1,13 +1,13 @@
-import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 
-import { atEnd } from './cleanup.js';
-import { startNameServer } from './nameserver.js';
-import { until } from './wait.js';
+import { atEnd } from "./cleanup.js";
+import { startNameServer } from "./nameserver.js";
+import { until } from "./wait.js";
 
 /**
  * Starts `harepost serve --dev` with an empty data directory.
@@ -15,37 +15,37 @@ import { until } from './wait.js';
  */
 export async function startServer(...flags) {
   const program = process.env.HAREPOST_TEST_PROGRAM;
-  assert(program, 'HAREPOST_TEST_PROGRAM is not set: run `make browser-test`');
-  const dir = mkdtempSync(join(tmpdir(), 'harepost-browser-'));
+  assert(program, "HAREPOST_TEST_PROGRAM is not set: run `make browser-test`");
+  const dir = mkdtempSync(join(tmpdir(), "harepost-browser-"));
   const adminToken = randomUUID();
   const child = spawn(program, [
-    'serve', '--dev', '--listen=127.0.0.1:0', '--log-format=json', `--data-dir=${dir}`,
+    "serve", "--dev", "--listen=127.0.0.1:0", "--log-format=json", `--data-dir=${dir}`,
     `--admin-token=${adminToken}`, `--dns-resolver=${await startNameServer()}`, ...flags,
-  ], { stdio: ['ignore', 'ignore', 'pipe'] });
-  const closed = new Promise((resolve) => child.on('close', resolve));
-  process.on('exit', () => child.kill('SIGKILL')); // also if the test file fails to load
+  ], { stdio: ["ignore", "ignore", "pipe"] });
+  const closed = new Promise((resolve) => child.on("close", resolve));
+  process.on("exit", () => child.kill("SIGKILL")); // also if the test file fails to load
 
   async function stop() {
-    child.kill('SIGKILL');
+    child.kill("SIGKILL");
     await closed;
     rmSync(dir, { recursive: true, force: true });
   }
   atEnd(stop);
 
-  let log = '';
-  child.stderr.on('data', (text) => (log += text));
-  const url = await until('the server to start', () => {
+  let log = "";
+  child.stderr.on("data", (text) => (log += text));
+  const url = await until("the server to start", () => {
     assert.equal(child.exitCode, null, `the server exited:\n${log}`);
     return log.match(/"msg":"serving","url":"([^"]+)"/)?.[1];
   });
-  const account = JSON.parse(readFileSync(join(dir, 'dev-account.json'), 'utf8'));
+  const account = JSON.parse(readFileSync(join(dir, "dev-account.json"), "utf8"));
 
   /** Calls the API and returns its JSON. It throws unless the status is 2xx. */
   async function api(method, path, body, token = account.api_key) {
     const response = await fetch(url + path, {
       method,
-      headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
-      body: typeof body === 'string' ? body : JSON.stringify(body),
+      headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
+      body: typeof body === "string" ? body : JSON.stringify(body),
     });
     const text = await response.text();
     assert(response.ok, `${method} ${path}: ${response.status} ${text}`);

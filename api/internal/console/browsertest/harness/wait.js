@@ -1,4 +1,4 @@
-import { setTimeout } from 'node:timers/promises';
+import { setTimeout } from "node:timers/promises";
 
 /** The limit of every wait. It is generous, because CI machines are busy. */
 export const TIMEOUT_MS = Number(process.env.TIMEOUT_MS ?? 60_000);
