@@ -23,72 +23,124 @@ type access uint8
 
 const (
 	public    access = iota // no key
-	account                 // an API key
-	owner                   // an API key, or the admin token with the parameter account_id
+	account                 // an API key; with the console on, also the admin token with account_id
+	owner                   // like account, but account_id always works and requires the admin token
 	signup                  // the admin token; none for POST with open sign-up
 	admin                   // the admin token
 	svixToken               // an API key or a JWT, which package svix checks
 )
 
-// An authorizer checks API keys and the admin token.
+// An authorizer checks API keys, the admin token and sessions.
 type authorizer struct {
 	ctx        context.Context // for engine calls
 	engine     *engine.Engine
 	tokens     *svix.Tokens
 	openSignup bool
+	console    bool                              // see ConsoleOptions.Disabled
 	admin      atomic.Pointer[[sha256.Size]byte] // hash of the admin token; nil if there is none
 }
 
 // authorize checks the request's credentials and sets its account.
 func (a *authorizer) authorize(c *call, required access) (err error) {
+	if required == public || required == svixToken {
+		return nil
+	}
+	key := bearer(&c.HTTP.Request.Header)
+	if key == nil {
+		if key, err = a.sessionKey(&c.HTTP.Request.Header); err != nil {
+			return err
+		}
+		if key != nil { // a shared cache takes only Authorization as a sign of private data
+			c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
+		}
+	}
 	switch required {
 	case account:
-		c.Account, err = a.authenticate(bearer(&c.HTTP.Request.Header))
+		c.Account, c.onBehalf, err = a.accountOf(key, c.HTTP.URI())
 		return err
 	case owner:
-		return a.authorizeOwner(c)
+		return a.authorizeOwner(c, key)
 	case signup:
 		if c.HTTP.IsPost() {
-			return a.authorizeSignup(c)
+			return a.authorizeSignup(c, key)
 		}
-		return a.authorizeAdmin(c, errAdminClosed)
-	case admin:
-		return a.authorizeAdmin(c, errAdminClosed)
 	}
-	return nil
+	return a.authorizeAdmin(key, errAdminClosed)
+}
+
+// credential returns the request's bearer token, or else the key of its session, or nil.
+func (a *authorizer) credential(h *fasthttp.RequestHeader) ([]byte, error) {
+	if key := bearer(h); key != nil {
+		return key, nil
+	}
+	return a.sessionKey(h)
+}
+
+// accountOf returns the account of an API key, or the one that the operator names with account_id.
+// With an API key, account_id is left to the handler as an unknown parameter.
+func (a *authorizer) accountOf(key []byte, u *fasthttp.URI) (id engine.AccountID, onBehalf bool, err error) {
+	if text := accountParameter(u); len(text) > 0 && a.console && a.isAdmin(key) {
+		id, err = a.namedAccount(text)
+		return id, true, err
+	}
+	id, err = a.authenticate(key)
+	return id, false, err
 }
 
 // authorizeOwner accepts an account's key, or the admin token with ?account_id=.
-func (a *authorizer) authorizeOwner(c *call) error {
-	text := string(c.HTTP.QueryArgs().Peek("account_id"))
-	if text == "" {
-		return a.authorize(c, account)
-	}
-	if err := a.authorizeAdmin(c, errAdminClosed); err != nil {
+func (a *authorizer) authorizeOwner(c *call, key []byte) (err error) {
+	text := accountParameter(c.HTTP.URI())
+	if len(text) == 0 {
+		c.Account, err = a.authenticate(key)
 		return err
 	}
-	id, err := engine.ParseAccountID(text)
-	if err != nil {
-		return problem.Invalid("account_id", problem.Quote([]byte(text)), "an id such as acc_...")
+	if err := a.authorizeAdmin(key, errAdminClosed); err != nil {
+		return err
 	}
-	c.Account = id
-	_, err = a.engine.Account(a.ctx, id)
+	c.Account, err = a.namedAccount(text)
 	return err
 }
 
-func (a *authorizer) authorizeSignup(c *call) error {
-	if a.openSignup {
+// accountParameter returns the value of account_id, or nil.
+func accountParameter(u *fasthttp.URI) []byte {
+	if len(u.QueryString()) == 0 {
+		return nil
+	}
+	return u.QueryArgs().Peek("account_id")
+}
+
+// namedAccount returns the existing account for a value of account_id.
+func (a *authorizer) namedAccount(text []byte) (engine.AccountID, error) {
+	id, err := engine.ParseAccountID(string(text))
+	if err != nil {
+		return 0, problem.Invalid("account_id", problem.Quote(text), "an id such as acc_...")
+	}
+	_, err = a.engine.Account(a.ctx, id)
+	return id, err
+}
+
+// runOnBehalf hides account_id from a handler. It restores the parameter, because the request is
+// authorized again after a change of leader.
+func runOnBehalf(c *call, h handler) error {
+	args := c.HTTP.QueryArgs()
+	args.Del("account_id")
+	defer args.Set("account_id", c.Account.String())
+	return h(c)
+}
+
+func (a *authorizer) authorizeSignup(c *call, key []byte) error {
+	if a.openSignup && !a.isAdmin(key) {
 		return checkOrigin(c.HTTP.Request.Header.Peek(fasthttp.HeaderOrigin))
 	}
-	return a.authorizeAdmin(c, errSignupClosed)
+	return a.authorizeAdmin(key, errSignupClosed)
 }
 
 // authorizeAdmin requires the admin token. It returns closed if the server has none.
-func (a *authorizer) authorizeAdmin(c *call, closed error) error {
+func (a *authorizer) authorizeAdmin(key []byte, closed error) error {
 	if a.admin.Load() == nil {
 		return closed
 	}
-	if !a.isAdmin(bearer(&c.HTTP.Request.Header)) {
+	if !a.isAdmin(key) {
 		return errAdminToken
 	}
 	return nil
@@ -118,6 +170,9 @@ func (a *authorizer) isAdmin(token []byte) bool {
 // connection. It serves resource accounting and authorizes nothing.
 func (a *authorizer) identify(c *call) engine.AccountID {
 	key := bearer(&c.HTTP.Request.Header)
+	if key == nil && !c.svix {
+		key, _ = a.sessionKey(&c.HTTP.Request.Header) // authorize reports the error
+	}
 	if len(key) == 0 {
 		return conns.Anonymous
 	}
@@ -141,13 +196,17 @@ func (a *authorizer) identify(c *call) engine.AccountID {
 
 // CheckKey implements resource.Authorizer.
 func (a *authorizer) CheckKey(c *resource.Call) error {
-	_, err := a.authenticate(bearer(&c.HTTP.Request.Header))
+	key, err := a.credential(&c.HTTP.Request.Header)
+	if err == nil {
+		_, err = a.authenticate(key)
+	}
 	return err
 }
 
 // MayTrust implements resource.Authorizer. Without open sign-up, the route has checked the token.
 func (a *authorizer) MayTrust(c *resource.Call) bool {
-	return !a.openSignup || a.isAdmin(bearer(&c.HTTP.Request.Header))
+	key, _ := a.credential(&c.HTTP.Request.Header) // nil after an error
+	return !a.openSignup || a.isAdmin(key)
 }
 
 // checkOrigin keeps web pages out of open sign-up. With DNS rebinding, a page could obtain an API

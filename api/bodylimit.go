@@ -92,10 +92,10 @@ func (s *Server) allowBody(h *fasthttp.RequestHeader) (a bodyAllowance, refusal 
 	case r == nil:
 	case r.path == "/v1/send":
 		a.maxBytes, a.overLimit = s.o.RequestBytes, s.sendTooLarge
-		a.owner, refusal = s.sendingAccount(h)
+		a.owner, refusal = s.sendingAccount(h, u)
 	case r.path == "/v1/send/batch":
 		a.maxBytes, a.overLimit = s.o.BatchBytes, s.batchTooLarge
-		a.owner, refusal = s.sendingAccount(h)
+		a.owner, refusal = s.sendingAccount(h, u)
 	case r.access == svixToken:
 		var err error
 		if a, err = s.svix.allowBody(bearer(h), s.o.Cluster != nil && s.o.Cluster.Reign() == 0); err != nil {
@@ -110,14 +110,17 @@ func (s *Server) allowBody(h *fasthttp.RequestHeader) (a bodyAllowance, refusal 
 
 // sendingAccount returns the request's account if it may send. It runs outside dispatch, so it
 // recovers from panics itself.
-func (s *Server) sendingAccount(h *fasthttp.RequestHeader) (id engine.AccountID, p *problem.Problem) {
+func (s *Server) sendingAccount(h *fasthttp.RequestHeader, u *fasthttp.URI) (id engine.AccountID, p *problem.Problem) {
 	defer func() {
 		if v := recover(); v != nil {
 			s.log.Error("panic during authentication; please report this bug", "panic", v, "stack", string(debug.Stack()))
 			p = errUnauthorized
 		}
 	}()
-	id, err := s.auth.authenticate(bearer(h))
+	key, err := s.auth.credential(h)
+	if err == nil {
+		id, _, err = s.auth.accountOf(key, u)
+	}
 	if s.o.Cluster != nil && s.o.Cluster.Reign() == 0 {
 		if err != nil {
 			return conns.Anonymous, nil
@@ -125,7 +128,7 @@ func (s *Server) sendingAccount(h *fasthttp.RequestHeader) (id engine.AccountID,
 		return id, nil // the leader decides whether it may send
 	}
 	if err != nil {
-		return 0, errUnauthorized
+		return 0, s.problemOf(err)
 	}
 	if owner, err := s.engine.Account(s.ctx, id); err == nil && owner.Suspended {
 		return 0, s.problemOf(engine.ErrSuspended)

@@ -1,13 +1,11 @@
 package api
 
 import (
-	"bytes"
-	"crypto/sha256"
 	_ "embed"
-	"encoding/hex"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/etag"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 )
 
@@ -18,10 +16,7 @@ import (
 var openAPI []byte
 
 // openAPITag is the document's ETag. It is strong because there is only one encoding.
-var openAPITag = func() string {
-	sum := sha256.Sum256(openAPI)
-	return `"` + hex.EncodeToString(sum[:8]) + `"`
-}()
+var openAPITag = etag.Of(openAPI)
 
 // OpenAPI returns the document served at /v1/openapi.json. The caller must not modify it.
 func OpenAPI() []byte { return openAPI }
@@ -31,22 +26,10 @@ func (s *Server) getOpenAPI(c *call) error {
 	h := &c.HTTP.Response.Header
 	h.Set(fasthttp.HeaderETag, openAPITag)
 	h.Set(fasthttp.HeaderCacheControl, "public, max-age=300")
-	if hasTag(c.HTTP.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), openAPITag) {
+	if etag.Listed(c.HTTP.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), openAPITag) {
 		c.HTTP.SetStatusCode(fasthttp.StatusNotModified)
 		return nil
 	}
 	jsonenc.Write(c.HTTP, fasthttp.StatusOK, openAPI)
 	return nil
-}
-
-// hasTag reports whether the value of If-None-Match names tag. Proxies mark
-// tags as weak when they compress.
-func hasTag(list []byte, tag string) bool {
-	for one := range bytes.SplitSeq(list, []byte{','}) {
-		one = bytes.TrimSpace(one)
-		if string(one) == "*" || string(bytes.TrimPrefix(one, []byte("W/"))) == tag {
-			return true
-		}
-	}
-	return false
 }

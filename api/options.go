@@ -32,6 +32,9 @@ type Options struct {
 	// Svix configures the routes under /api/v1.
 	Svix SvixOptions
 
+	// Console configures the pages under /console.
+	Console ConsoleOptions
+
 	AllowHTTPTargets bool // accept http targets as well as https
 	Dev              bool // accept localhost and loopback addresses as targets, also over http
 

@@ -144,6 +144,9 @@ func (s *Server) handle(c *call, r *route, h handler) error {
 		if err := s.auth.authorize(c, r.access); err != nil {
 			return err
 		}
+		if c.onBehalf {
+			return runOnBehalf(c, h)
+		}
 		return h(c)
 	}
 	switch {

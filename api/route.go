@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/harepost/harepost/api/internal/console"
 	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/api/internal/svix"
 )
@@ -30,6 +31,7 @@ type route struct {
 	metrics atomic.Pointer[routeMetrics]
 
 	largeReads bool // a GET may return payloads
+	session    bool // handled by handleSession
 }
 
 // A router maps paths to routes. Its keys omit the parameter, as in "/v1/deliveries/" and
@@ -82,6 +84,7 @@ func (s *Server) routeTable() router {
 	add("/v1/cluster/snapshot", admin, byMethod{"POST": s.snapshotCluster})
 	add("/v1/cluster/transfer", admin, byMethod{"POST": s.transferCluster})
 	add("/v1/cluster/nodes/{id}", admin, byMethod{"DELETE": s.removeNode})
+	add("/v1/session", public, byMethod{"GET": s.getSession, "POST": s.createSession, "DELETE": deleteSession})
 	add("/healthz", public, byMethod{"GET": s.health.healthz})
 	add("/readyz", public, byMethod{"GET": s.health.readyz})
 	add("/metrics", public, byMethod{"GET": s.writeMetrics})
@@ -92,6 +95,7 @@ func (s *Server) routeTable() router {
 	for _, path := range []string{"/healthz", "/readyz", "/metrics", "/v1/openapi.json", "/v1/backup", "/v1/cluster", "/v1/cluster/snapshot"} {
 		table[path].local = true
 	}
+	table["/v1/session"].session = true
 	return table
 }
 
@@ -106,10 +110,13 @@ func allow(methods map[string]handler) string {
 	return strings.Join(list, ", ")
 }
 
-// findRoute is like router.find, but includes the routes under /api/v1.
+// findRoute is like router.find, but includes the routes under /api/v1 and /console.
 func (s *Server) findRoute(path []byte) (r *route, param string) {
 	if svix.Owns(path) {
 		return s.svix.routes[s.svix.Find(path)], ""
+	}
+	if console.Owns(path) {
+		return s.console, ""
 	}
 	return s.routes.find(path)
 }

@@ -35,6 +35,7 @@ type call struct {
 	forwarded bool        // forwarded by another node; must not be forwarded again
 	stale     bool        // may be served from this node's state
 	svix      bool        // the path is under /api/v1
+	onBehalf  bool        // the operator chose the account with account_id
 }
 
 // serve handles a request that comes directly from a client.
@@ -126,6 +127,9 @@ func (s *Server) dispatch(c *call, r *route) (err error) {
 	}
 	if err := s.reserveResponse(c, s.estimateResponse(c, r)); err != nil {
 		return err
+	}
+	if r.session {
+		return s.handleSession(c, r, h)
 	}
 	return s.handle(c, r, h)
 }

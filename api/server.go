@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/session"
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
 )
@@ -28,6 +29,8 @@ type Server struct {
 	auth      *authorizer
 	routes    router
 	svix      *svixRoutes
+	console   *route
+	signIns   *session.Limiter
 	sends     *sendreq.Parser
 	resources *resource.Handlers
 	health    *health
@@ -56,8 +59,13 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{o: o, engine: e, sends: newSendParser(e, &o), log: o.Logger, now: time.Now}
+	var err error
+	if s.console, err = newConsoleRoute(o.Console); err != nil {
+		return nil, err
+	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.auth = &authorizer{ctx: s.ctx, engine: e, openSignup: o.OpenSignup}
+	s.auth = &authorizer{ctx: s.ctx, engine: e, openSignup: o.OpenSignup, console: !o.Console.Disabled}
+	s.signIns = session.NewLimiter()
 	s.SetAdminToken(o.AdminToken)
 	s.resources = &resource.Handlers{
 		Engine: e, Context: s.ctx, Auth: s.auth, MaxWarnings: o.Warnings, TrustedAccounts: o.TrustedAccounts,
@@ -65,7 +73,6 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	s.health = &health{o: &s.o, engine: e, draining: &s.draining}
 	s.sendTooLarge = tooLarge(o.RequestBytes, "--max-request-bytes")
 	s.batchTooLarge = tooLarge(o.BatchBytes, "--max-batch-bytes")
-	var err error
 	if s.svix, err = newSvixRoutes(s); err != nil {
 		s.cancel()
 		return nil, err
@@ -73,6 +80,7 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	s.auth.tokens = s.svix.Tokens
 	s.routes = s.routeTable()
 	s.metrics = newMetrics(s.routes)
+	s.console.metrics.Store(s.metrics.newRoute(s.console.path, codes))
 	s.metrics.set.NewGauge("harepost_accepting_sends", s.health.acceptsSends)
 	s.conns = conns.New(connsConfig(&o), s.metrics.set)
 	s.proxy = newProxy(&s.o, s.metrics.set)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"crypto/sha256"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -80,6 +81,14 @@ func (e *Engine) Accounts() []AccountID {
 // Authenticate returns the account that owns an API key, or ErrUnauthorized.
 func (e *Engine) Authenticate(apiKey []byte) (AccountID, error) {
 	return e.accounts.Authenticate(apiKey)
+}
+
+// FindKey returns the account and the id of an API key, without recording a use.
+func (e *Engine) FindKey(apiKey []byte) (AccountID, KeyID, bool) { return e.accounts.FindKey(apiKey) }
+
+// KeyHash returns the SHA-256 hash of an API key, unless the key has been revoked.
+func (e *Engine) KeyHash(a AccountID, id KeyID) ([sha256.Size]byte, bool) {
+	return e.accounts.KeyHash(a, id)
 }
 
 // Keys returns the API keys of an account, oldest first.

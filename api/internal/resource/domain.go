@@ -142,7 +142,7 @@ func domainStatus(d *engine.Domain) string {
 
 // parseDomainBody reads {"domain": string}.
 func (h *Handlers) parseDomainBody(c *Call) (string, *jsondec.Warnings, error) {
-	text, w, err := h.stringMember(c, "domain")
+	text, w, err := h.StringMember(c, "domain")
 	if err != nil {
 		return "", nil, err
 	}

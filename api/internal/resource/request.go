@@ -14,8 +14,8 @@ func writeSecret(c *Call, status int, b []byte) {
 	jsonenc.Write(c.HTTP, status, b)
 }
 
-// stringMember reads a body whose one known member is a required string.
-func (h *Handlers) stringMember(c *Call, field string) (string, *jsondec.Warnings, error) {
+// StringMember reads a body whose one known member is a required string.
+func (h *Handlers) StringMember(c *Call, field string) (string, *jsondec.Warnings, error) {
 	text, found := "", false
 	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
 		if string(name) != field {

@@ -22,6 +22,9 @@ func (srv *Server) announce() {
 	b := version.Read()
 	srv.log.Info("serving", "url", srv.URL(), "addresses", srv.addresses(), "version", b.Version, "revision", b.Revision,
 		"dev", srv.cfg.Dev, "memory_limit_bytes", debug.SetMemoryLimit(-1))
+	if url := srv.ConsoleURL(); url != "" {
+		srv.log.Info("the web console is ready: sign in with an API key or the admin token", "console", url)
+	}
 	warnOfPlatform(srv.log, runtime.GOOS)
 	srv.announceProxy(os.Getenv)
 	srv.warnOfExposure()

@@ -47,6 +47,7 @@ type Cmd struct {
 	eventFlags  `embed:"" group:"Operator events"`
 	svixFlags   `embed:"" group:"Fan-out (Svix API)"`
 
+	consoleFlags `embed:"" group:"Console and portal"`
 	clusterFlags `embed:"" group:"Cluster"`
 }
 

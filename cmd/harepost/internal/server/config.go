@@ -34,6 +34,7 @@ type Config struct {
 	events      engine.EventOptions
 	joinToken   string
 	svix        api.SvixOptions
+	console     api.ConsoleOptions
 	fanOut      engine.FanOutOptions
 	portalAllow []netip.Prefix
 }
@@ -51,6 +52,7 @@ func (c *Cmd) Load(logs io.Writer) (Config, error) {
 			return err
 		},
 		func() (err error) { cfg.svix, err = c.svixOptions(); return err },
+		func() (err error) { cfg.console, err = c.consoleOptions(); return err },
 		func() (err error) { cfg.fanOut, err = c.fanOutOptions(); return err },
 		func() (err error) { cfg.egressProxy, err = c.egressProxy(); return err },
 		func() (err error) { cfg.events, err = c.eventOptions(); return err },

@@ -203,6 +203,7 @@ func (srv *Server) apiOptions() api.Options {
 		OpenSignup:          srv.cfg.OpenSignup || srv.cfg.Dev,
 		TrustedAccounts:     srv.cfg.TrustedAccounts,
 		Svix:                srv.cfg.svix,
+		Console:             srv.cfg.console,
 		PrivateNames:        srv.cfg.privateNames(),
 		AllowHTTPTargets:    srv.cfg.AllowHTTPTargets,
 		Dev:                 srv.cfg.Dev,

@@ -1,0 +1,63 @@
+package console
+
+import (
+	"bytes"
+	"compress/gzip"
+	"strconv"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/etag"
+)
+
+// A file is a static response.
+type file struct {
+	plain, gzipped []byte
+	contentType    string
+	policy         string // Content-Security-Policy
+	tag            string // ETag
+}
+
+func newFile(content []byte, contentType, policy string) *file {
+	var gzipped bytes.Buffer
+	w := gzip.NewWriter(&gzipped)
+	w.Write(content) // writing to a buffer cannot fail
+	w.Close()
+	return &file{
+		plain: content, gzipped: gzipped.Bytes(), contentType: contentType, policy: policy,
+		tag: etag.Of(append([]byte(policy), content...)), // a 304 would keep old headers in caches
+	}
+}
+
+// serve writes the file, or 304 if the client has it. caching is the value of Cache-Control.
+func (f *file) serve(ctx *fasthttp.RequestCtx, caching string) {
+	h := &ctx.Response.Header
+	setSecurityHeaders(h, f.policy)
+	h.Set(fasthttp.HeaderCacheControl, caching)
+	h.Set(fasthttp.HeaderVary, fasthttp.HeaderAcceptEncoding)
+	h.Set(fasthttp.HeaderETag, "W/"+f.tag) // weak, because both encodings share it
+	if etag.Listed(ctx.Request.Header.Peek(fasthttp.HeaderIfNoneMatch), f.tag) {
+		ctx.SetStatusCode(fasthttp.StatusNotModified)
+		return
+	}
+	body := f.plain
+	if len(f.gzipped) < len(body) && acceptsGzip(string(ctx.Request.Header.Peek(fasthttp.HeaderAcceptEncoding))) {
+		body = f.gzipped
+		h.SetContentEncoding("gzip")
+	}
+	h.SetContentType(f.contentType)
+	// A stream is not charged to the response budget, which anonymous clients could otherwise fill.
+	ctx.SetBodyStream(bytes.NewReader(body), len(body))
+}
+
+// acceptsGzip reports whether a value of Accept-Encoding lists gzip with a weight above zero.
+func acceptsGzip(list string) bool {
+	for item := range strings.SplitSeq(strings.ToLower(strings.ReplaceAll(list, " ", "")), ",") {
+		if name, weight, weighted := strings.Cut(item, ";q="); name == "gzip" {
+			q, _ := strconv.ParseFloat(weight, 64)
+			return !weighted || q > 0
+		}
+	}
+	return false
+}

@@ -1,0 +1,107 @@
+// Package console serves the pages of the operator's console and the customers' portal.
+//
+// The files under assets are embedded and served as they are. They are the same for every user and
+// load their data from the public API, so this package has no authentication and no state.
+package console
+
+import (
+	"bytes"
+	"strings"
+	"sync"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/problem"
+)
+
+// Root is the console's path. The portal and the assets are below it.
+const Root = "/console"
+
+const (
+	assetsPath = Root + "/assets/"
+	portalPath = Root + "/portal"
+	logoPath   = portalPath + "/logo"
+)
+
+// Values of Cache-Control.
+const (
+	cacheForever    = "public, max-age=31536000, immutable"
+	cacheRevalidate = "no-cache"
+	cacheNever      = "no-store"
+)
+
+// ErrDisabled is the response to a request for a console that is turned off.
+var ErrDisabled = &problem.Problem{
+	Status:  fasthttp.StatusNotFound,
+	Message: "not found",
+	Detail:  "this server was started with --no-console",
+}
+
+// Config configures a Site. api.ConsoleOptions describes the fields.
+type Config struct {
+	Disabled             bool
+	PortalLogo           []byte
+	PortalFrameAncestors []string
+}
+
+// A Site serves the paths under Root. It is safe for concurrent use.
+type Site struct {
+	disabled        bool
+	console, portal func() *file // built at the first request
+	logo            *file        // nil if there is none
+}
+
+// New returns a site, or an error that is written for users.
+func New(cfg Config) (*Site, error) {
+	ancestors, err := frameAncestors(cfg.PortalFrameAncestors)
+	if err != nil {
+		return nil, err
+	}
+	s := &Site{disabled: cfg.Disabled}
+	portalAttributes := ""
+	if cfg.PortalLogo != nil {
+		contentType, err := logoType(cfg.PortalLogo)
+		if err != nil {
+			return nil, err
+		}
+		s.logo, portalAttributes = newFile(cfg.PortalLogo, contentType, filePolicy), " data-logo"
+	}
+	s.console = sync.OnceValue(func() *file { return newPage("console.html", "", noAncestors) })
+	s.portal = sync.OnceValue(func() *file { return newPage("portal.html", portalAttributes, ancestors) })
+	return s, nil
+}
+
+// Owns reports whether path is Root or below it.
+func Owns(path []byte) bool {
+	rest, ok := bytes.CutPrefix(path, []byte(Root))
+	return ok && (len(rest) == 0 || rest[0] == '/')
+}
+
+// Serve responds to a GET or HEAD. A path that names no file gets a page, which selects the view.
+//
+// The path is not normalized, so a proxy that forwards only the portal never exposes the console.
+func (s *Site) Serve(ctx *fasthttp.RequestCtx) error {
+	var f *file
+	caching := cacheRevalidate
+	switch path := string(ctx.URI().PathOriginal()); {
+	case strings.HasPrefix(path, assetsPath):
+		version, name, _ := strings.Cut(path[len(assetsPath):], "/")
+		f, caching = assets().files[name], cacheForever
+		if version != assets().version {
+			caching = cacheNever // during an upgrade, the page may be from another release
+		}
+	case path == logoPath:
+		f = s.logo
+	case strings.HasPrefix(path, portalPath):
+		f = s.portal()
+	case s.disabled:
+		return ErrDisabled
+	default:
+		f = s.console()
+	}
+	if f == nil {
+		return problem.ErrNotFound
+	}
+	f.serve(ctx, caching)
+	return nil
+}
