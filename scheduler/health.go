@@ -10,6 +10,8 @@ const (
 	// healthWindow is the period over which results are counted. It has two buckets, so counts
 	// cover between half and all of it.
 	healthWindow = Time(time.Minute / time.Millisecond)
+	// minThroughputPeriod keeps the first few attempts from appearing as a high rate.
+	minThroughputPeriod = healthWindow / 12
 	// averageOver is the smoothing factor of the latency average, in attempts.
 	averageOver = 16
 	// minCost is the minimum charge for an attempt in microseconds, which represents its CPU time.
@@ -28,7 +30,7 @@ type health struct {
 }
 
 // A tally counts ended attempts.
-type tally struct{ succeeded, failed uint16 }
+type tally struct{ succeeded, failed uint32 }
 
 func add(n *uint16) { *n = min(*n, math.MaxUint16-1) + 1 }
 
@@ -41,9 +43,9 @@ func (h *health) observe(e Ended, now Time) {
 		h.before, h.now, h.windowAt = h.now, tally{}, now
 	}
 	if e.Verdict == Healthy {
-		add(&h.now.succeeded)
+		h.now.succeeded++
 	} else {
-		add(&h.now.failed)
+		h.now.failed++
 	}
 	us := min(max(e.Took.Microseconds(), 1), maxCost)
 	if h.latency == 0 {
@@ -57,6 +59,16 @@ func (h *health) observe(e Ended, now Time) {
 
 func (h *health) counts() (succeeded, failed int) {
 	return int(h.now.succeeded) + int(h.before.succeeded), int(h.now.failed) + int(h.before.failed)
+}
+
+// throughput returns the attempts per second over the period that the counts cover.
+func (h *health) throughput(now Time) float64 {
+	period := now - h.windowAt
+	if h.before != (tally{}) {
+		period += healthWindow / 2
+	}
+	succeeded, failed := h.counts()
+	return 1000 * float64(succeeded+failed) / float64(max(period, minThroughputPeriod))
 }
 
 // cost returns the expected worker time of the next attempt, in microseconds.

@@ -23,8 +23,9 @@ type LaneView struct {
 	HeldBy    Level  // the level at which Reason applies
 	Slow      bool
 
-	FailingSince        Time // the first failure after the last success; 0: none
-	Successes, Failures int  // in the last minute
+	FailingSince        Time    // the first failure after the last success; 0: none
+	Successes, Failures int     // in the last minute
+	Throughput          float64 // those attempts, per second
 	P50, P99            time.Duration
 
 	URLs int // URLs with deliveries
@@ -176,6 +177,7 @@ func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
 		v.Held += one.Held
 		v.Successes += one.Successes
 		v.Failures += one.Failures
+		v.Throughput += one.Throughput
 		times.merge(&u.times)
 		if one.Waits && (!v.Waits || one.OldestDue < v.OldestDue) {
 			v.Waits, v.OldestDue, v.Reason, v.HeldBy = true, one.OldestDue, one.Reason, one.HeldBy
@@ -261,6 +263,7 @@ func (s *Scheduler) viewURL(u *url, l *lane, now Time) URLView {
 	}
 	if now-u.windowAt < healthWindow {
 		v.Successes, v.Failures = u.counts()
+		v.Throughput = u.throughput(now)
 	}
 	for _, i := range u.waiting {
 		if i != 0 {

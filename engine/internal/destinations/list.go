@@ -37,7 +37,8 @@ type Destination struct {
 	WaitingFor string    // why that delivery has not started
 	HeldBy     string    // scope of that reason: "url", "host", "flow" or empty
 
-	Successes, Failures int // in the last minute
+	Successes, Failures int     // in the last minute
+	Throughput          float64 // those attempts, per second
 	P50, P99            time.Duration
 	LastError           LaneError
 
@@ -219,7 +220,7 @@ func (s *Service) fromView(l state.Lane, v *scheduler.LaneView) Destination {
 	d := Destination{
 		InFlight: v.InFlight, Limit: v.Limit, Pace: v.Pace,
 		Breaker: v.Breaker, ProbeAt: schedule.WallTimeOrZero(v.ProbeAt), RetryAfterUntil: schedule.WallTimeOrZero(v.HoldUntil), FailingSince: schedule.WallTimeOrZero(v.FailingSince),
-		Successes: v.Successes, Failures: v.Failures, P50: v.P50, P99: v.P99,
+		Successes: v.Successes, Failures: v.Failures, Throughput: v.Throughput, P50: v.P50, P99: v.P99,
 	}
 	if v.Waits {
 		d.OldestDue, d.WaitingFor = schedule.WallTimeOrZero(v.OldestDue), v.Reason.String()
