@@ -21,6 +21,18 @@ func (e *Engine) Deliveries(_ context.Context, a AccountID, f Filter, after Deli
 	return e.reads.Deliveries(a, f, after, limit)
 }
 
+// The result of Failures.
+type (
+	FailurePage  = reads.FailurePage
+	FailureGroup = reads.FailureGroup
+)
+
+// Failures groups an account's retrying deliveries and dead letters by destination, cause and
+// response status. Like Deliveries, it examines a bounded number, starting after the given id.
+func (e *Engine) Failures(_ context.Context, a AccountID, f Filter, after DeliveryID) (FailurePage, error) {
+	return e.reads.Failures(a, f, after)
+}
+
 // History reads and expunges the messages of applications and their attempts.
 type History = history.Service
 

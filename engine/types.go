@@ -57,6 +57,8 @@ const (
 	JitterFull = delivery.FullJitter
 	JitterNone = delivery.NoJitter
 
+	NoResponse = delivery.NoResponse
+
 	JobReplay = job.Replay
 	JobCancel = job.Cancel
 	JobPurge  = job.Purge

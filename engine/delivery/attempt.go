@@ -102,6 +102,18 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	return a
 }
 
+// ReadLatency returns the Latency of an encoded attempt, without decoding the rest. The attempt must
+// have been validated with ReadAttempt.
+func ReadLatency(attempt []byte) time.Duration {
+	r := wire.NewReader(attempt)
+	r.Uvarint() // length
+	r.Uvarint() // Number
+	r.Byte()    // Outcome
+	r.Uvarint() // HTTPStatus
+	r.Varint()  // StartedAt
+	return readMicros(&r)
+}
+
 func readMicros(r *wire.Reader) time.Duration {
 	return time.Duration(r.Int(1<<50)) * time.Microsecond
 }

@@ -1,6 +1,11 @@
 package delivery
 
-import "time"
+import (
+	"net"
+	"strconv"
+	"strings"
+	"time"
+)
 
 // A Delivery is the decoded view of an accepted send and its attempts. The caller may keep it; its
 // strings and bytes alias immutable memory.
@@ -8,7 +13,9 @@ type Delivery struct {
 	ID             ID
 	Status         Status
 	Target         string // the URL as given
+	Scheme         string
 	Host           string
+	Port           uint16
 	Method         string
 	LastStatus     int // HTTP status of the last attempt, 0: none
 	IdempotencyKey string
@@ -50,7 +57,9 @@ func View(status Status, w *Row) (Delivery, error) {
 		ID:             rec.ID,
 		Status:         status,
 		Target:         rec.Target.URL,
+		Scheme:         rec.Target.Scheme,
 		Host:           rec.Target.Host,
+		Port:           rec.Target.Port,
 		Method:         rec.Method,
 		IdempotencyKey: rec.IdempotencyKey,
 		OrderingKey:    rec.OrderingKey,
@@ -78,6 +87,23 @@ func View(status Status, w *Row) (Delivery, error) {
 	return d, nil
 }
 
+// Destination returns the name of the delivery's lane: "scheme://host:port" or "flow:KEY".
+func (d *Delivery) Destination() string {
+	if d.FlowKey != "" {
+		return "flow:" + d.FlowKey
+	}
+	return d.Scheme + "://" + net.JoinHostPort(d.Host, strconv.Itoa(int(d.Port)))
+}
+
+// Cause returns the error code of the last attempt, or "" if that succeeded or there is none.
+func (d *Delivery) Cause() string {
+	if len(d.Attempts) == 0 {
+		return ""
+	}
+	code, _, _ := strings.Cut(d.Attempts[len(d.Attempts)-1].Error, ":")
+	return code
+}
+
 // NextDue returns the due time of a pending delivery's next attempt, in Unix milliseconds.
 func (w *Row) NextDue(rec *Record, attempts []Attempt) int64 {
 	n := len(attempts)
@@ -101,11 +127,21 @@ type Filter struct {
 	Since, Until   time.Time // Since <= CreatedAt < Until
 	Dead           bool      // dead letters only: dead_letter and rejected
 	Pending        bool      // queued and retrying only
+
+	Failed         bool // retrying deliveries and dead letters only
+	TargetContains string
+	Destination    string // see Delivery.Destination
+	Cause          string // see Delivery.Cause
+	ResponseStatus string // of the last attempt: "503", a class such as "5xx", or NoResponse
 }
+
+// NoResponse is the Filter.ResponseStatus of deliveries whose last attempt got no response.
+const NoResponse = "none"
 
 // Wants reports whether deliveries of a status can pass the filter.
 func (f *Filter) Wants(s Status) bool {
-	return (f.Status == 0 || f.Status == s) && (!f.Dead || s.Dead()) && (!f.Pending || !s.Final())
+	return (f.Status == 0 || f.Status == s) && (!f.Dead || s.Dead()) && (!f.Pending || !s.Final()) &&
+		(!f.Failed || s == Retrying || s.Dead())
 }
 
 // Match reports whether d passes the filter.
@@ -117,7 +153,11 @@ func (f *Filter) Match(d *Delivery) bool {
 		f.IdempotencyKey != "" && d.IdempotencyKey != f.IdempotencyKey,
 		f.OrderingKey != "" && d.OrderingKey != f.OrderingKey,
 		!f.Since.IsZero() && d.CreatedAt.Before(f.Since),
-		!f.Until.IsZero() && !d.CreatedAt.Before(f.Until):
+		!f.Until.IsZero() && !d.CreatedAt.Before(f.Until),
+		!strings.Contains(d.Target, f.TargetContains),
+		f.Cause != "" && d.Cause() != f.Cause,
+		f.ResponseStatus != "" && !f.matchResponse(d),
+		f.Destination != "" && d.Destination() != f.Destination:
 		return false
 	}
 	if f.Label == "" {
@@ -129,6 +169,16 @@ func (f *Filter) Match(d *Delivery) bool {
 		}
 	}
 	return false
+}
+
+func (f *Filter) matchResponse(d *Delivery) bool {
+	if d.LastStatus == 0 {
+		return f.ResponseStatus == NoResponse && len(d.Attempts) > 0
+	}
+	if class, ok := strings.CutSuffix(f.ResponseStatus, "xx"); ok {
+		return class == strconv.Itoa(d.LastStatus/100)
+	}
+	return f.ResponseStatus == strconv.Itoa(d.LastStatus)
 }
 
 // A Page is one page of a list, newest first. Next is the cursor for the following page, or zero on

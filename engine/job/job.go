@@ -115,19 +115,29 @@ func (j *Job) Remaining() int64 {
 }
 
 const (
-	version        = 1
-	orderedVersion = 2 // adds the ordering key to the filter's strings
+	version         = 1
+	orderedVersion  = 2 // adds the ordering key to the filter's strings
+	extendedVersion = 3 // adds the fields of HasExtendedFilter at the end
 )
+
+// HasExtendedFilter reports whether the filter has a field that older releases lack. They
+// refuse to decode such a job, and so never run it with a wider filter.
+func (j *Job) HasExtendedFilter() bool {
+	f := &j.Filter
+	return f.Failed || f.TargetContains != "" || f.Destination != "" || f.Cause != "" || f.ResponseStatus != ""
+}
 
 // Append appends the encoding of j.
 func (j *Job) Append(dst []byte) []byte {
 	f := &j.Filter
 	strings := []string{f.TargetPrefix, f.Host, f.Label, f.IdempotencyKey}
-	if f.OrderingKey == "" {
+	switch {
+	case j.HasExtendedFilter():
+		dst, strings = append(dst, extendedVersion), append(strings, f.OrderingKey)
+	case f.OrderingKey != "":
+		dst, strings = append(dst, orderedVersion), append(strings, f.OrderingKey)
+	default:
 		dst = append(dst, version)
-	} else {
-		dst = append(dst, orderedVersion)
-		strings = append(strings, f.OrderingKey)
 	}
 	dst = binary.BigEndian.AppendUint64(dst, uint64(j.ID))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(j.Account))
@@ -145,13 +155,20 @@ func (j *Job) Append(dst []byte) []byte {
 	for _, s := range strings {
 		dst = wire.AppendString(dst, s)
 	}
-	return appendTime(appendTime(dst, f.Since), f.Until)
+	dst = appendTime(appendTime(dst, f.Since), f.Until)
+	if !j.HasExtendedFilter() {
+		return dst
+	}
+	for _, s := range []string{f.TargetContains, f.Destination, f.Cause, f.ResponseStatus} {
+		dst = wire.AppendString(dst, s)
+	}
+	return wire.AppendBool(dst, f.Failed)
 }
 
 // Read decodes a job from r. Strings alias r's input.
 func (j *Job) Read(r *wire.Reader) {
 	version := r.Byte()
-	if version < 1 || version > orderedVersion {
+	if version < 1 || version > extendedVersion {
 		r.Fail()
 	}
 	j.ID, j.Account = ID(r.Uint64()), account.ID(r.Uint64())
@@ -167,10 +184,14 @@ func (j *Job) Read(r *wire.Reader) {
 	f.Status = delivery.Status(r.Byte())
 	f.Dead, f.Pending = r.Bool(), r.Bool()
 	f.TargetPrefix, f.Host, f.Label, f.IdempotencyKey = r.String(), r.String(), r.String(), r.String()
-	if version == orderedVersion {
+	if version >= orderedVersion {
 		f.OrderingKey = r.String()
 	}
 	f.Since, f.Until = readTime(r), readTime(r)
+	if version >= extendedVersion {
+		f.TargetContains, f.Destination, f.Cause, f.ResponseStatus = r.String(), r.String(), r.String(), r.String()
+		f.Failed = r.Bool()
+	}
 }
 
 // appendTime appends a time that may be zero. It keeps nanoseconds, so a filter is stored exactly.

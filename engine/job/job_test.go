@@ -29,6 +29,24 @@ func TestFilterIsKept(t *testing.T) {
 	}
 }
 
+// Each extended field alone selects a version that older releases refuse.
+func TestExtendedFilterIsKeptInItsOwnVersion(t *testing.T) {
+	at := time.UnixMilli(1781101330000).UTC()
+	for _, f := range []delivery.Filter{
+		{Failed: true}, {TargetContains: "a"}, {Destination: "flow:a"}, {Cause: "timeout"},
+		{ResponseStatus: "5xx"}, {Cause: "timeout", OrderingKey: "k", Until: at},
+	} {
+		j := Job{ID: 1, Account: 2, Kind: Purge, Status: Running, CreatedAt: at, UpdatedAt: at, Filter: f}
+		b := j.Append(nil)
+		var got Job
+		r := wire.NewReader(b)
+		got.Read(&r)
+		if b[0] <= orderedVersion || r.Err() != nil || len(r.Rest()) > 0 || got != j {
+			t.Errorf("%+v: version %d, got %+v, %v", f, b[0], got.Filter, r.Err())
+		}
+	}
+}
+
 // Logs show the same job id as the API.
 func TestIDsAreLoggedInTextForm(t *testing.T) {
 	var logs bytes.Buffer

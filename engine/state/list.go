@@ -16,6 +16,13 @@ import (
 // cursor, so the time of a call does not grow with the account.
 const maxExamined = 2000
 
+// maxExaminedBytes ends a page earlier if its rows hold many failed responses. It applies after
+// minExamined rows, so that a page of the API is always full without a filter.
+const (
+	maxExaminedBytes = 8 << 20
+	minExamined      = 128
+)
+
 // list implements [State.List].
 func (rd *reader) list(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
 	l := lister{filter: f, limit: limit}
@@ -44,6 +51,7 @@ type lister struct {
 	lower   delivery.ID // inclusive
 	upper   delivery.ID // exclusive
 	sources []*source
+	bytes   int // size of the stored rows examined
 	page    delivery.Page
 }
 
@@ -169,7 +177,8 @@ func (s *source) next() bool {
 	return true
 }
 
-func (s *source) view() (delivery.Delivery, error) {
+// view decodes the current delivery of a source.
+func (l *lister) view(s *source) (delivery.Delivery, error) {
 	if s.it == nil {
 		return s.young[0], nil
 	}
@@ -177,6 +186,7 @@ func (s *source) view() (delivery.Delivery, error) {
 	if err != nil {
 		return delivery.Delivery{}, err
 	}
+	l.bytes += len(v)
 	w, err := delivery.DecodeRow(bytes.Clone(v))
 	if err != nil {
 		return delivery.Delivery{}, fmt.Errorf("row of %s: %w", s.id, err)
@@ -188,14 +198,14 @@ func (s *source) view() (delivery.Delivery, error) {
 func (l *lister) run() error {
 	var last delivery.ID
 	for examined := 0; len(l.sources) > 0; examined++ {
-		if examined == maxExamined {
+		if examined == maxExamined || examined >= minExamined && l.bytes > maxExaminedBytes {
 			l.page.Next = last
 			return nil
 		}
 		i := l.largest()
 		src := l.sources[i]
 		last = src.id
-		d, err := src.view()
+		d, err := l.view(src)
 		if err != nil {
 			return err
 		}

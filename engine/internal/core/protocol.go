@@ -9,7 +9,7 @@ type ProtocolLog interface {
 	OldestProtocol() (protocol int, node string)
 }
 
-// RecordsProtocol is the version that adds records and messages.
+// RecordsProtocol is the version that adds records, messages and extended job filters.
 const RecordsProtocol = 3
 
 // UpgradeError reports that a feature needs a newer release on a node of the cluster.

@@ -98,6 +98,12 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	term := s.core.Term()
+	if j.HasExtendedFilter() {
+		const feature = "a job with target_contains, destination, cause or response_status"
+		if err := s.core.RequireProtocol(core.RecordsProtocol, feature); err != nil {
+			return job.Job{}, err
+		}
+	}
 	running := 0
 	for _, other := range s.core.State().Jobs(a) {
 		if other.Status == job.Running {
