@@ -147,6 +147,7 @@ func (c *committer) apply(b *commit) error {
 		}
 		done += len(staged.Entries)
 	}
+	c.engine.stats.Count(b.entries)
 	for i, k := range b.cookies {
 		c.followSettings(&b.entries[i])
 		if k != nil {

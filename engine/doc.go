@@ -25,8 +25,9 @@
 //	job worker        advances bulk operations
 //	compactor         frees space when storage is full
 //	event reporter    looks for problems to report to the operator
+//	statistics saver  writes the counts of the last 24 hours to a file every minute
 //
-// All of them exit before Close returns. The last four share a context, which is canceled when the
+// All of them exit before Close returns. The last five share a context, which is canceled when the
 // engine is closed or fails.
 //
 // # Overload and failure

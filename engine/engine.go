@@ -22,6 +22,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/retention"
 	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/internal/space"
+	"github.com/harepost/harepost/engine/internal/stats"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
@@ -31,6 +32,7 @@ import (
 const (
 	walDir   = "wal"
 	stateDir = "state"
+	statsDir = "stats"
 )
 
 // Engine accepts sends and delivers them. It is safe for concurrent use.
@@ -67,6 +69,7 @@ type Engine struct {
 	retention    *retention.Service
 	events       *events.Reporter
 	compactor    *space.Compactor
+	stats        *stats.Collector
 	backups      backups
 
 	started    chan struct{}  // closed when Open is done with the stores
@@ -99,6 +102,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	e.background.Go(e.jobs.Run)
 	e.background.Go(e.compactor.Run)
 	e.background.Go(e.events.Run)
+	e.background.Go(e.stats.Run)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -164,6 +168,7 @@ func newEngine(dir string, o Options) *Engine {
 	})
 	e.monitor = messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
 	e.catalog.OnEndpointChange(e.monitor.EndpointChanged)
+	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(dir, statsDir))
 	e.registerGauges()
 	return e
 }
@@ -226,6 +231,7 @@ func (e *Engine) openStores(dir string) error {
 		return errors.Join(fmt.Errorf("engine: %w", err), st.Close())
 	}
 	e.core.SetState(st)
+	e.stats.Load()
 	if err := e.replay(log); err != nil {
 		return errors.Join(err, log.Close(), st.Close())
 	}
@@ -266,9 +272,12 @@ func (e *Engine) replay(log Log) error {
 		if len(batch) == 0 {
 			return nil
 		}
-		err := st.Apply(batch, nil)
+		if err := st.Apply(batch, nil); err != nil {
+			return err
+		}
+		e.stats.Count(batch)
 		batch, size = batch[:0], 0
-		return err
+		return nil
 	}
 	err := log.Replay(low, func(c Committed) error {
 		entry := state.Entry{Index: c.Index, Command: bytes.Clone(c.Cmd)}
@@ -314,6 +323,7 @@ func (e *Engine) shutdown() error {
 	e.commits.close()
 	if e.core.Err() == ErrClosed { // not failed
 		err = errors.Join(err, e.flushAtClose())
+		e.stats.Save()
 	}
 	if !drained {
 		// Their records cannot be appended, so the attempts will be repeated. Finished attempts

@@ -145,6 +145,7 @@ func (e *Engine) replaceState(dir string) error {
 	}
 	e.core.SetState(st)
 	e.catalog.InvalidateAll()
+	e.stats.MarkGap()
 	e.commits.lastSeen = 0 // the new state has seen no entry
 	if err := e.vault.Reload(st.Directory()); err != nil {
 		e.logLocked(err)
@@ -195,6 +196,7 @@ func (e *Engine) beginTerm(term uint64) error {
 		return err
 	}
 	e.catalog.InvalidateAll()
+	e.stats.MarkCaughtUp()
 	d := newDispatcher(e, term)
 	if err := d.restore(); err != nil {
 		return err

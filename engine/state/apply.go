@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -43,11 +44,21 @@ type Entry struct {
 	// Effect is set by Apply for a control command, and for a command that unblocks deliveries
 	// with an ordering key. Otherwise it is nil.
 	Effect *Effect
+	// Attempted is set by Apply for the record of an attempt.
+	Attempted Attempted
 
 	// The parsed command, set by Stage.
 	kind    command.Kind
 	payload wire.Reader
 	message *command.Message
+}
+
+// Attempted summarizes the record of an attempt.
+type Attempted struct {
+	Account account.ID
+	Status  delivery.Status // of the delivery after the attempt
+	At      int64           // Unix milliseconds
+	Latency time.Duration   // 0 if no request was made
 }
 
 // An applier turns log entries into Pebble batches. It writes deliveries and their disk queues, and
@@ -345,6 +356,7 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		if err != nil {
 			return err
 		}
+		e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record)}
 		e.Ignored, err = ap.applyAttempt(b, &c)
 		return err
 	case command.KindCreateAccount:

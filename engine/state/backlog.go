@@ -26,8 +26,9 @@ type Backlog struct {
 // backlogs caches the Backlog rows of all lanes with a non-empty disk queue. The applier writes it,
 // and any goroutine may read it.
 type backlogs struct {
-	mu sync.RWMutex
-	m  map[Lane]Backlog
+	mu   sync.RWMutex
+	m    map[Lane]Backlog
+	sums map[account.ID]int64 // of Pending in m
 
 	writeAll bool // the next batch must write every row; see countBacklogs
 
@@ -43,6 +44,7 @@ type backlogChange struct {
 
 func (l *backlogs) init() {
 	l.m = make(map[Lane]Backlog)
+	l.sums = make(map[account.ID]int64)
 	l.changes = make(map[Lane]backlogChange)
 }
 
@@ -54,6 +56,15 @@ func (l *backlogs) get(k Lane) (Backlog, bool) {
 	defer l.mu.RUnlock()
 	b, ok := l.m[k]
 	return b, ok
+}
+
+// PendingOf returns the number of an account's pending deliveries, without those that wait behind
+// an ordering key. A delivery that is just moving to the disk queue may be counted twice.
+func (s *State) PendingOf(a account.ID) int64 {
+	young := s.young.lenOf(a)
+	s.backlogs.mu.RLock()
+	defer s.backlogs.mu.RUnlock()
+	return young + s.backlogs.sums[a]
 }
 
 // unwritten reports whether the rows are still to be written.
@@ -154,12 +165,23 @@ func (l *backlogs) publish() {
 	defer l.mu.Unlock()
 	l.writeAll = false
 	for k, c := range l.changes {
-		now := Backlog{l.m[k].Pending + c.pending, c.name}
-		if now.Pending <= 0 {
-			delete(l.m, k)
-		} else if c.pending != 0 {
-			l.m[k] = now
+		if c.pending != 0 {
+			l.set(k, Backlog{max(l.m[k].Pending+c.pending, 0), c.name})
 		}
+	}
+}
+
+// set replaces the backlog of a lane. Once the state is open, the caller must hold mu.
+func (l *backlogs) set(k Lane, b Backlog) {
+	if sum := l.sums[k.Account] + b.Pending - l.m[k].Pending; sum == 0 {
+		delete(l.sums, k.Account)
+	} else {
+		l.sums[k.Account] = sum
+	}
+	if b.Pending == 0 {
+		delete(l.m, k)
+	} else {
+		l.m[k] = b
 	}
 }
 
@@ -167,6 +189,7 @@ func (l *backlogs) publish() {
 func (l *backlogs) forget(a account.ID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	delete(l.sums, a)
 	for k := range l.m {
 		if k.Account == a {
 			delete(l.m, k)
@@ -191,7 +214,7 @@ func (s *State) loadBacklogs() error {
 		return s.countBacklogs()
 	}
 	return s.eachBacklog(func(l Lane, b Backlog) error {
-		s.backlogs.m[l] = b
+		s.backlogs.set(l, b)
 		return nil
 	})
 }
@@ -212,7 +235,7 @@ func (s *State) countBacklogs() error {
 			}
 		}
 		b.Pending++
-		s.backlogs.m[l] = b
+		s.backlogs.set(l, b)
 		return nil
 	})
 }

@@ -37,9 +37,16 @@ func TestBacklogsMatchDiskQueue(t *testing.T) {
 		}
 		check := func(s *State) {
 			t.Helper()
+			sums := make(map[account.ID]int64)
 			for at, b := range want {
+				sums[at.Account] += b.Pending
 				if got, ok := s.Backlog(at); !ok || got != b {
 					t.Errorf("lane %+v: %+v, want %+v", at, got, b)
+				}
+			}
+			for a, sum := range sums {
+				if got := s.PendingOf(a); got != sum {
+					t.Errorf("%s has %d pending deliveries, want %d", a, got, sum)
 				}
 			}
 			for at, got := range s.backlogs.m {

@@ -73,11 +73,15 @@ func (y *Young) row() (delivery.Row, []byte) {
 }
 
 // A youngList links the in-memory deliveries of one account in id order.
-type youngList struct{ first, last *Young }
+type youngList struct {
+	first, last *Young
+	len         int64
+}
 
 // insert adds y in id order. It searches from the end, because ids are generated just before the
 // log orders the sends.
 func (l *youngList) insert(y *Young) {
+	l.len++
 	at := l.last
 	for at != nil && compareIDs(at.ID, y.ID) > 0 {
 		at = at.prev
@@ -96,6 +100,7 @@ func (l *youngList) insert(y *Young) {
 }
 
 func (l *youngList) remove(y *Young) {
+	l.len--
 	if y.prev == nil {
 		l.first = y.next
 	} else {
@@ -135,6 +140,15 @@ func (s *youngSet) len() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return len(s.byID)
+}
+
+func (s *youngSet) lenOf(a account.ID) int64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if l := s.lists[a]; l != nil {
+		return l.len
+	}
+	return 0
 }
 
 // add makes ys visible to readers. Applier only.

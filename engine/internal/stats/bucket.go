@@ -1,0 +1,92 @@
+package stats
+
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+	"time"
+
+	"github.com/harepost/harepost/engine/wire"
+)
+
+// A bucket holds the counts of one hour.
+type bucket struct {
+	hour int64 // since 1970
+
+	accepted, delivered, failed, failedAttempts int64
+	pending                                     int64 // the highest sample
+	latencies                                   histogram[uint32]
+}
+
+func hourOf(unixMilli int64) int64 { return unixMilli / BucketLength.Milliseconds() }
+
+func (b *bucket) numbers() [6]*int64 {
+	return [...]*int64{&b.hour, &b.accepted, &b.delivered, &b.failed, &b.failedAttempts, &b.pending}
+}
+
+// append appends the encoding of b, which is all varints: the numbers, a bit mask of the latency
+// classes in use, and their counts.
+func (b *bucket) append(dst []byte) []byte {
+	for _, n := range b.numbers() {
+		dst = binary.AppendVarint(dst, *n)
+	}
+	var used uint64
+	for class, n := range b.latencies {
+		used |= uint64(min(n, 1)) << class
+	}
+	dst = binary.AppendUvarint(dst, used)
+	for ; used != 0; used &= used - 1 {
+		dst = binary.AppendUvarint(dst, uint64(b.latencies[bits.TrailingZeros64(used)]))
+	}
+	return dst
+}
+
+func readBucket(r *wire.Reader) (b bucket) {
+	for _, n := range b.numbers() {
+		*n = r.Varint()
+	}
+	used := r.Uvarint()
+	if used>>latencyClasses != 0 {
+		r.Fail()
+		return b
+	}
+	for ; used != 0; used &= used - 1 {
+		b.latencies[bits.TrailingZeros64(used)] = uint32(r.Uvarint())
+	}
+	return b
+}
+
+// A histogram counts durations up to about a minute, in two classes for each power of two.
+type histogram[N uint32 | uint64] [latencyClasses]N
+
+const (
+	latencyClasses = 40
+	latencyUnit    = 64 * time.Microsecond // the width of the first classes
+)
+
+func classOf(d time.Duration) int {
+	units := uint64(d / latencyUnit)
+	shift := max(bits.Len64(units)-2, 0)
+	return min(2*shift+int(units>>shift), latencyClasses-1)
+}
+
+// classStart returns the shortest duration of a class.
+func classStart(class int) time.Duration {
+	shift := max(class/2-1, 0)
+	return time.Duration(class-2*shift) << shift * latencyUnit
+}
+
+// quantile returns the middle of the class that holds the quantile q, or 0 if h is empty.
+func (h *histogram[N]) quantile(q float64) time.Duration {
+	total := 0.0
+	for _, n := range h {
+		total += float64(n)
+	}
+	rank := math.Ceil(q * total)
+	for class, n := range h {
+		if rank -= float64(n); rank <= 0 && n > 0 {
+			return (classStart(class) + classStart(class+1)) / 2
+		}
+	}
+	return 0
+}

@@ -1,0 +1,164 @@
+package stats
+
+import (
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/state"
+)
+
+// Server stands for all accounts together. No account has this id.
+const Server account.ID = 0
+
+// saveInterval is how often the pending deliveries are sampled and the counts are saved.
+const saveInterval = time.Minute
+
+// A Collector keeps a node's statistics. It is safe for concurrent use, except for Load and Save.
+type Collector struct {
+	core *core.Core
+	fs   vfs.FS
+	dir  string
+
+	// The applier takes mu once for each commit. Other goroutines hold it for one series at a time.
+	mu       sync.Mutex
+	series   map[account.ID]*series
+	since    time.Time // see Report.CountedSince
+	caughtUp bool      // every further entry is new
+	dirty    bool      // changed since the last save
+
+	saveFailed bool // the last save failed, which has been logged
+}
+
+// New returns an empty Collector that keeps its file in dir.
+func New(c *core.Core, fs vfs.FS, dir string) *Collector {
+	return &Collector{core: c, fs: fs, dir: dir, series: make(map[account.ID]*series), since: c.Timestamp()}
+}
+
+// Count counts applied entries. Entries with the same index must be passed together.
+func (c *Collector) Count(entries []state.Entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// Neighbouring entries usually belong to one account, which saves the lookup.
+	server := c.seriesOf(Server)
+	last, own := Server, server
+	for i := range entries {
+		e := &entries[i]
+		ev, ok := eventOf(e)
+		if !ok {
+			continue
+		}
+		if ev.Account != last {
+			last, own = ev.Account, c.seriesOf(ev.Account)
+		}
+		for _, s := range [...]*series{server, own} {
+			if c.caughtUp || e.Index > s.loadedIndex {
+				s.index, c.dirty = e.Index, true
+				ev.addTo(s.at(hourOf(ev.At)))
+			}
+		}
+	}
+}
+
+// An event is an attempt, or the acceptance of deliveries.
+type event struct {
+	state.Attempted
+	accepted int64
+}
+
+// eventOf returns the event of an entry, or false if the entry has nothing to count.
+func eventOf(e *state.Entry) (ev event, ok bool) {
+	first, n := e.Young, 1
+	if len(e.Deliveries) > 0 {
+		first, n = e.Deliveries[0], len(e.Deliveries)
+	}
+	if first == nil {
+		return event{Attempted: e.Attempted}, e.Attempted.Account != 0 && !e.Ignored
+	}
+	ev.Account, ev.At, ev.accepted = first.Account, first.ID.UnixMilli(), int64(n)
+	return ev, true
+}
+
+func (ev *event) addTo(b *bucket) {
+	b.accepted += ev.accepted
+	switch ev.Status {
+	case delivery.Delivered:
+		b.delivered++
+	case delivery.Retrying:
+		b.failedAttempts++
+	case delivery.Rejected, delivery.DeadLetter:
+		b.failedAttempts++
+		b.failed++
+	}
+	if ev.Latency > 0 {
+		b.latencies[classOf(ev.Latency)]++
+	}
+}
+
+// seriesOf returns the series of an account, which it creates if necessary. The caller holds mu.
+func (c *Collector) seriesOf(a account.ID) *series {
+	s := c.series[a]
+	if s == nil {
+		s = new(series)
+		c.series[a] = s
+	}
+	return s
+}
+
+// MarkCaughtUp reports that the whole log has been applied. Later entries count even if the file
+// has higher indexes, as it does when the log was replaced by an older one.
+func (c *Collector) MarkCaughtUp() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.caughtUp = true
+}
+
+// MarkGap reports that this node has skipped entries by installing a snapshot.
+func (c *Collector) MarkGap() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.since, c.dirty = c.core.Timestamp(), true
+}
+
+// Run samples and saves the statistics until the engine stops.
+func (c *Collector) Run() {
+	ticker := time.NewTicker(saveInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			c.samplePending()
+			c.Save()
+		case <-c.core.Context().Done():
+			return
+		}
+	}
+}
+
+// samplePending records the current number of pending deliveries.
+func (c *Collector) samplePending() {
+	if c.pending(Server) == 0 {
+		return
+	}
+	hour := hourOf(c.core.Now().UnixMilli())
+	for _, a := range append(c.core.State().Directory().Accounts(), Server) {
+		if n := c.pending(a); n > 0 {
+			c.mu.Lock()
+			if b := c.seriesOf(a).at(hour); n > b.pending {
+				b.pending, c.dirty = n, true
+			}
+			c.mu.Unlock()
+		}
+	}
+}
+
+func (c *Collector) pending(a account.ID) int64 {
+	if a == Server {
+		return c.core.State().Pending()
+	}
+	return c.core.State().PendingOf(a)
+}

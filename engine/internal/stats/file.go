@@ -1,0 +1,139 @@
+package stats
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io"
+	"time"
+
+	"github.com/cockroachdb/errors/oserror"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/wal"
+)
+
+// The file is replaced as a whole. Its layout is:
+//
+//	version   byte
+//	since     zigzag milliseconds
+//	series    each: account (8 bytes), index (uvarint), current bucket, other buckets (string)
+//	checksum  CRC-32C of the bytes before, big endian
+const (
+	fileName    = "hours"
+	fileVersion = 1
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Load reads the saved statistics, and logs a failure. Call it before any other method.
+func (c *Collector) Load() {
+	path := c.fs.PathJoin(c.dir, fileName)
+	if err := c.readFile(path); err != nil && !oserror.IsNotExist(err) {
+		c.core.Logger.Warn("the saved statistics cannot be read and start empty; deliveries are not affected", "file", path, "error", err)
+	}
+}
+
+func (c *Collector) readFile(path string) error {
+	f, err := c.fs.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	b, err := io.ReadAll(f)
+	if err != nil {
+		return err
+	}
+	end := len(b) - crc32.Size
+	if end < 0 || crc32.Checksum(b[:end], castagnoli) != binary.BigEndian.Uint32(b[end:]) {
+		return errors.New("the checksum does not match")
+	}
+	return c.decode(b[:end])
+}
+
+// decode loads a file without its checksum. After an error, c is unchanged.
+func (c *Collector) decode(b []byte) error {
+	r := wire.NewReader(b)
+	if r.Byte() != fileVersion {
+		return errors.New("the version is unknown")
+	}
+	since, all := time.UnixMilli(r.Varint()).UTC(), make(map[account.ID]*series)
+	for len(r.Rest()) > 0 && r.Err() == nil {
+		a, index := account.ID(r.Uint64()), r.Uvarint()
+		all[a] = &series{index: index, loadedIndex: index, current: readBucket(&r), others: bytes.Clone(r.Bytes())}
+	}
+	if r.Err() == nil {
+		c.since, c.series = since, all
+	}
+	return r.Err()
+}
+
+// Save writes the statistics if they have changed, and logs a failure. Calls must not overlap.
+func (c *Collector) Save() {
+	c.mu.Lock()
+	dirty := c.dirty
+	c.dirty = false
+	c.mu.Unlock()
+	if !dirty && !c.saveFailed {
+		return
+	}
+	err := c.writeFile()
+	if err != nil && !c.saveFailed {
+		c.core.Logger.Warn("the statistics cannot be saved; deliveries are not affected", "error", err)
+	}
+	c.saveFailed = err != nil
+}
+
+func (c *Collector) writeFile() error {
+	if err := c.fs.MkdirAll(c.dir, 0o700); err != nil {
+		return err
+	}
+	path := c.fs.PathJoin(c.dir, fileName)
+	temporary := path + ".tmp"
+	f, err := c.fs.Create(temporary, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(c.encode(f), f.Sync(), f.Close()); err != nil {
+		return errors.Join(err, c.fs.Remove(temporary))
+	}
+	if err := c.fs.Rename(temporary, path); err != nil {
+		return err
+	}
+	return errors.Join(wal.SyncDir(c.fs, c.dir), wal.SyncDir(c.fs, c.fs.PathDir(c.dir)))
+}
+
+// encode writes the file's content. It drops the series that have been idle for a day.
+func (c *Collector) encode(to io.Writer) error {
+	w, sum := bufio.NewWriterSize(to, 64<<10), uint32(0)
+	write := func(b []byte) {
+		sum = crc32.Update(sum, castagnoli, b)
+		_, _ = w.Write(b) // Flush returns the error
+	}
+	hour := hourOf(c.core.Now().UnixMilli())
+	c.mu.Lock()
+	b := binary.AppendVarint([]byte{fileVersion}, c.since.UnixMilli())
+	write(b) // only fills the buffer
+	// The applier runs between two series. That is consistent, because each has its own index.
+	for a, live := range c.series {
+		s := *live
+		idle := !withinDay(s.current.hour, hour)
+		if idle {
+			delete(c.series, a)
+		}
+		c.mu.Unlock()
+		if !idle {
+			b = binary.AppendUvarint(binary.BigEndian.AppendUint64(b[:0], uint64(a)), s.index)
+			b = wire.AppendBytes(s.current.append(b), s.others)
+			write(b)
+		}
+		c.mu.Lock()
+	}
+	c.mu.Unlock()
+	write(binary.BigEndian.AppendUint32(b[:0], sum))
+	return w.Flush()
+}

@@ -1,0 +1,50 @@
+package stats
+
+import (
+	"bytes"
+
+	"github.com/harepost/harepost/engine/wire"
+)
+
+// A series holds the buckets of one account, or of the server. No two have the same hour.
+type series struct {
+	current bucket // the last one used
+	others  []byte // encoded; replaced, never changed
+
+	index       uint64 // the last entry counted
+	loadedIndex uint64 // index as read from the file
+}
+
+// buckets iterates over all buckets, in no particular order.
+func (s *series) buckets(yield func(bucket) bool) {
+	for r := wire.NewReader(s.others); len(r.Rest()) > 0 && r.Err() == nil; {
+		if !yield(readBucket(&r)) {
+			return
+		}
+	}
+	yield(s.current)
+}
+
+// at returns the bucket of an hour. It allocates only when the hour changes.
+func (s *series) at(hour int64) *bucket {
+	if s.current.hour != hour {
+		s.moveTo(hour)
+	}
+	return &s.current
+}
+
+// moveTo makes an hour current, and drops the buckets that are a day or more away from it. The hour
+// may be an earlier one, because the times in the log are not strictly in order.
+func (s *series) moveTo(hour int64) {
+	next, others := bucket{hour: hour}, make([]byte, 0, 2048)
+	for b := range s.buckets {
+		if b.hour == hour {
+			next = b
+		} else if withinDay(b.hour, hour) {
+			others = b.append(others)
+		}
+	}
+	s.current, s.others = next, bytes.Clone(others)
+}
+
+func withinDay(x, y int64) bool { return max(x-y, y-x) < Buckets }

@@ -1,0 +1,59 @@
+package engine
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// deliverCounted delivers one send, and waits until the statistics have it.
+func deliverCounted(t *testing.T, e *Engine, a AccountID) Delivery {
+	t.Helper()
+	before := e.Stats(a).Totals.Delivered
+	r, err := e.Send(t.Context(), a, sendTo(receiver(t, func(http.ResponseWriter, *http.Request) {}), "x"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	awaitCondition(t, "the delivery is counted", func() bool { return e.Stats(a).Totals.Delivered > before })
+	return await(t, e, a, r.ID)
+}
+
+func TestStatsSurviveARestartAndAPowerCut(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	e := openEngine(t, testOptions(t, fs))
+	a := newAccount(t, e)
+	took := deliverCounted(t, e, a).Attempts[0].Latency
+	if got := e.Stats(a).Totals.P50; got < took/2 || got > 2*took {
+		t.Errorf("the median is %s after one attempt of %s", got, took)
+	}
+	e.stats.Save()
+	deliverCounted(t, e, a)
+	want, cut := e.Stats(a).Totals, fs.CrashClone(vfs.CrashCloneCfg{})
+	if err := e.Close(); err != nil {
+		t.Fatal(err)
+	}
+	for name, fs := range map[string]vfs.FS{"restart": fs, "power cut": cut} {
+		if got := openEngine(t, testOptions(t, fs)).Stats(a).Totals; got != want || got.Accepted != 2 {
+			t.Errorf("after a %s: %+v, want %+v", name, got, want)
+		}
+	}
+}
+
+func TestStatsContinueOnTheNextLeader(t *testing.T) {
+	l := newSharedLog(1)
+	n1, n2 := l.member(), l.member()
+	first, second := openMember(t, n1, vfs.NewMem()), openMember(t, n2, vfs.NewMem())
+	n1.lead(t)
+	a := newAccount(t, first)
+	deliverCounted(t, first, a)
+	n1.follow(t)
+	n2.lead(t)
+	if got, want := second.Stats(a).Totals, first.Stats(a).Totals; got != want {
+		t.Errorf("the new leader has %+v, want %+v", got, want)
+	}
+	deliverCounted(t, second, a)
+	if got := second.Stats(AllAccounts).Totals; got.Accepted != 2 || got.Delivered != 2 {
+		t.Errorf("%+v, want 2 accepted and delivered", got)
+	}
+}
