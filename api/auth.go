@@ -25,6 +25,7 @@ const (
 	public    access = iota // no key
 	account                 // an API key; with the console on, also the admin token with account_id
 	owner                   // like account, but account_id always works and requires the admin token
+	overview                // like owner, but the admin token alone stands for all accounts
 	signup                  // the admin token; none for POST with open sign-up
 	admin                   // the admin token
 	svixToken               // an API key or a JWT, which package svix checks
@@ -59,6 +60,12 @@ func (a *authorizer) authorize(c *call, required access) (err error) {
 		c.Account, c.onBehalf, err = a.accountOf(key, c.HTTP.URI())
 		return err
 	case owner:
+		return a.authorizeOwner(c, key)
+	case overview:
+		if len(accountParameter(c.HTTP.URI())) == 0 && a.isAdmin(key) {
+			c.Account = engine.AllAccounts
+			return nil
+		}
 		return a.authorizeOwner(c, key)
 	case signup:
 		if c.HTTP.IsPost() {

@@ -21,6 +21,16 @@ func (s *Server) getCluster(c *call) error {
 	return nil
 }
 
+// getStats handles GET /v1/stats. The leader serves it, so its status has the lag of every node.
+func (s *Server) getStats(c *call) error {
+	return s.resources.GetStats(&c.Call, func(b []byte) []byte {
+		if s.o.Cluster == nil {
+			return append(b, "null"...)
+		}
+		return s.appendStatus(b, new(s.o.Cluster.Status()))
+	})
+}
+
 // snapshotCluster handles POST /v1/cluster/snapshot, which takes a snapshot on this node.
 func (s *Server) snapshotCluster(c *call) error {
 	if s.o.Cluster == nil {

@@ -111,9 +111,9 @@ func TestList(t *testing.T) {
 	list := func(query string) (got []string, next any) {
 		t.Helper()
 		page := s.do("GET", "/v1/deliveries"+query, key, "").want(200)
-		fields(t, "page", page, "data", "next_cursor")
+		fields(t, "page", page, "data", "next_cursor", "searched_until")
 		for _, d := range page["data"].([]any) {
-			fields(t, "item", d, "queue_id", "target", "method", "status", "last_status", "idempotency_key", "created_at", "updated_at", "attempts")
+			fields(t, "item", d, "queue_id", "target", "method", "status", "last_status", "cause", "destination", "idempotency_key", "created_at", "updated_at", "attempts", "next_attempt_at")
 			if n := d.(map[string]any)["attempts"]; n != 1.0 {
 				t.Errorf("attempts %v, want a count of 1", n)
 			}

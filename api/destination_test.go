@@ -162,7 +162,7 @@ func TestFailingDestination(t *testing.T) {
 		t.Fatal("the destination is not listed as failing")
 	}
 	last, _ := d["last_error"].(map[string]any)
-	if last["code"] != "http_status" || last["http_status"] != 500.0 || d["failing_since"] == nil || d["success_ratio"] != 0.0 || d["p50_ms"] == nil {
+	if last["code"] != "http_status" || last["http_status"] != 500.0 || d["failing_since"] == nil || d["success_ratio"] != 0.0 || d["attempts_per_second"].(float64) <= 0 || d["p50_ms"] == nil {
 		t.Errorf("failing destination: %v", d)
 	}
 }

@@ -47,12 +47,14 @@ var unbounded = func() map[string]string {
 	for why, places := range map[string][]string{
 		"clamped, never refused":                {"Policy.max_attempts", "Policy.base_delay_ms", "Policy.max_delay_ms", "Policy.timeout_ms", "parameters.Limit"},
 		"replaced when invalid, never refused":  {"parameters.RequestID"},
-		"an overlong value matches nothing":     {"Filter.target", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
+		"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
 		"limited by the request size":           {"Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
 		"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "Destination.pending", "Destination.in_flight", "Destination.limit"},
 		"as many as a host has ports in use":    {"DestinationPage.data"},
 		"as many as the account has called":     {"DestinationURLs.more"},
 		"measured":                              {"Attempt.latency_ms", "Timing.dns_ms", "Timing.connect_ms", "Timing.tls_ms", "Timing.first_byte_ms", "Destination.pace", "Destination.oldest_due_age_seconds", "Destination.p50_ms", "Destination.p99_ms", "NodeStanding.leader_contact_ms", "ClusterStatus.leader_contact_ms", "ClusterNode.contact_ms"},
+		"grows with the traffic":                {"Destination.attempts_per_second", "Stats.pending", "StatsBucket.pending", "StatsBucket.accepted", "StatsBucket.delivered", "StatsBucket.failed", "StatsBucket.failed_attempts", "StatsTotals.accepted", "StatsTotals.delivered", "StatsTotals.failed", "StatsTotals.failed_attempts"},
+		"as large as the disk":                  {"Disk.data_bytes", "Disk.limit_bytes", "Disk.free_bytes", "Disk.total_bytes"},
 		"grows with entries or elections":       {"NodeStanding.term", "NodeStanding.commit_index", "NodeStanding.applied_index", "NodeStanding.lag_entries", "ClusterStatus.term", "ClusterStatus.commit_index", "ClusterStatus.applied_index", "ClusterStatus.lag_entries", "ClusterStatus.last_index", "ClusterStatus.snapshot_index", "ClusterSnapshot.index", "ClusterNode.lag_entries", "ClusterNode.lag_bytes"},
 		"human-readable text":                   {"Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
 		"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
@@ -258,6 +260,8 @@ func (r *tour) particular() {
 	r.ask(s, 404, "POST", "/v1/svix/token", "", adminToken, `{"account_id":"acc_04t9qm2x7c3e0"}`)
 	r.refusedAdmin(s, closed)
 	r.refusedControl()
+	r.ask(closed, 403, "GET", "/v1/stats?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
+	r.ask(s, 404, "GET", "/v1/stats?account_id=acc_04t9qm2x7c3e0", "", adminToken, "")
 	r.refusedDestinations(s, closed, key)
 	r.refusedBackup(s, closed)
 	r.refusedCluster(s, closed)

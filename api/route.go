@@ -59,6 +59,8 @@ func (s *Server) routeTable() router {
 	add("/v1/deliveries/{id}/replay", account, byMethod{"POST": adapt(res.ReplayDelivery)})
 	add("/v1/dead-letters", account, byMethod{"GET": adapt(res.ListDeadLetters), "DELETE": adapt(res.PurgeDeadLetters)})
 	add("/v1/dead-letters/replay", account, byMethod{"POST": adapt(res.ReplayDeadLetters)})
+	add("/v1/failures", account, byMethod{"GET": adapt(res.ListFailures)})
+	add("/v1/stats", overview, byMethod{"GET": s.getStats})
 	add("/v1/replays", account, byMethod{"GET": adapt(res.ListReplays)})
 	add("/v1/replays/{id}", account, byMethod{"GET": adapt(res.GetReplay)})
 	add("/v1/replays/{id}/cancel", account, byMethod{"POST": adapt(res.CancelReplay)})

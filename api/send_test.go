@@ -82,7 +82,8 @@ func TestSendAndLookup(t *testing.T) {
 	d := s.awaitFinal(key, id)
 	lookup := s.do("GET", "/v1/deliveries/"+id, key, "")
 	lookup.wantBody(`{"queue_id":"` + id + `","target":"` + regexp.QuoteMeta(r.url+"/hook?a=%2F") + `","method":"PUT",` +
-		`"status":"delivered","last_status":200,"idempotency_key":"ord_123-paid","created_at":"TIME","updated_at":"TIME",` +
+		`"status":"delivered","last_status":200,"cause":null,"destination":"` + regexp.QuoteMeta(r.url) + `",` +
+		`"idempotency_key":"ord_123-paid","created_at":"TIME","updated_at":"TIME",` +
 		`"attempts":\[{"attempt":1,"outcome":"delivered","http_status":200,"latency_ms":\d+,"error":null,"created_at":"TIME",` +
 		`"started_at":"TIME","next_attempt_at":null,` +
 		`"timing":{"dns_ms":[\d.]+,"connect_ms":[\d.]+,"tls_ms":[\d.]+,"first_byte_ms":[\d.]+,"reused":(true|false)},"remote_ip":"127.0.0.1"}\],` +

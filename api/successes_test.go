@@ -56,6 +56,8 @@ func (r *tour) deliveries(s *testServer, key string) {
 	r.ask(s, 202, "POST", "/v1/send/batch", "", key, "["+strings.Repeat(later(gone.url, "")+",", 2)+`{}]`)
 	r.ask(s, 200, "GET", "/v1/deliveries/{id}?include=payload", id, key, "")
 	r.ask(s, 200, "GET", "/v1/dead-letters", "", key, "")
+	r.ask(s, 200, "GET", "/v1/failures", "", key, "")
+	r.ask(s, 200, "GET", "/v1/stats", "", key, "")
 	pending := r.ask(s, 200, "GET", "/v1/deliveries?status=queued", "", key, "").want(200)
 	r.ask(s, 200, "POST", "/v1/deliveries/{id}/cancel", idsOf(pending)[0], key, "")
 }

@@ -44,5 +44,12 @@ func (r *tour) duringUpgrade() {
 		refused(409, "delivery.retry_on", "n2", "upgrade")
 	r.ask(s, 409, "POST", "/v1/svix/token", "", adminToken, "").refused(409, "n2", "upgrade")
 	s.do("POST", "/api/v1/app", created["api_key"].(string), `{"name":"a"}`).wantCode(503, "upgrade_required", "n2")
+	key := created["api_key"].(string)
+	r.ask(s, 409, "POST", "/v1/dead-letters/replay", "", key, `{"filter":{"cause":"timeout"}}`).refused(409, "n2", "upgrade")
+	r.ask(s, 409, "POST", "/v1/deliveries/cancel", "", key, `{"filter":{"destination":"flow:a"}}`)
+	r.ask(s, 409, "DELETE", "/v1/dead-letters?response_status=5xx", "", key, "")
+	r.ask(s, 409, "DELETE", "/v1/dead-letters?target_contains=a", "", key, "")
+	r.ask(s, 200, "DELETE", "/v1/dead-letters?target_contains=a&dry_run=true", "", key, "")
+	r.ask(s, 202, "DELETE", "/v1/dead-letters?label=a", "", key, "")
 	r.ask(s, 200, "PATCH", "/v1/accounts/{id}", id, adminToken, `{"suspended":true}`)
 }

@@ -37,6 +37,8 @@ type Delivery struct {
 	OnFailure      string          `json:"on_failure,omitempty"`  // block or skip, with an ordering key
 	WaitingFor     string          `json:"waiting_for,omitempty"` // why the next attempt has not started, such as due, breaker or order
 	HeldBy         string          `json:"held_by,omitempty"`     // scope of WaitingFor: url, host or flow
+	Destination    string          `json:"destination,omitempty"` // scheme://host:port or flow:KEY
+	Cause          string          `json:"cause,omitempty"`       // error code of the last attempt, if it failed
 
 	// Only from DeliveryWithPayload; see Payload for the body.
 	Headers      map[string]string `json:"headers,omitempty"`
@@ -160,6 +162,10 @@ type Summary struct {
 	CreatedAt      time.Time `json:"created_at"`
 	UpdatedAt      time.Time `json:"updated_at"`
 	Attempts       int       `json:"attempts"`
+
+	Destination   string     `json:"destination,omitempty"`     // scheme://host:port or flow:KEY
+	Cause         string     `json:"cause,omitempty"`           // error code of the last attempt, if it failed
+	NextAttemptAt *time.Time `json:"next_attempt_at,omitempty"` // nil: no further attempt
 }
 
 // A Page is one page of deliveries, newest first. A short or empty page is not necessarily the
@@ -168,6 +174,9 @@ type Page struct {
 	Data       []Summary `json:"data"`
 	NextCursor *string   `json:"next_cursor"` // Filter.Cursor of the next page; nil: this is the last
 	Warnings   []string  `json:"warnings,omitempty"`
+
+	// SearchedUntil is the time of acceptance that the search has reached; nil on the last page.
+	SearchedUntil *time.Time `json:"searched_until,omitempty"`
 }
 
 // A Filter selects deliveries. Fields that are set must all match.
@@ -182,6 +191,11 @@ type Filter struct {
 	Until          time.Time // created before
 	Limit          int       // deliveries per page, 1 to 100; 0: the server's default, 25
 	Cursor         string    // Page.NextCursor; empty starts at the newest
+
+	TargetContains string // text anywhere in the target URL; case-sensitive
+	Destination    string // scheme://host:port or flow:KEY
+	Cause          string // error code of the last attempt, such as timeout
+	ResponseStatus string // of the last attempt: "503", a class such as "5xx", or "none"
 }
 
 // fields returns the conditions that are set, keyed by their API names.
@@ -189,6 +203,7 @@ func (f Filter) fields() map[string]string {
 	fields := make(map[string]string)
 	for name, value := range map[string]string{
 		"status": f.Status, "target": f.Target, "host": f.Host, "label": f.Label, "idempotency_key": f.IdempotencyKey, "ordering_key": f.OrderingKey,
+		"target_contains": f.TargetContains, "destination": f.Destination, "cause": f.Cause, "response_status": f.ResponseStatus,
 		"since": filterTime(f.Since), "until": filterTime(f.Until),
 	} {
 		if value != "" {

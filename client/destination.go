@@ -27,6 +27,7 @@ type Destination struct {
 	OldestDueAt         *time.Time        `json:"oldest_due_at"`
 	OldestDueAgeSeconds *float64          `json:"oldest_due_age_seconds"`
 	SuccessRatio        *float64          `json:"success_ratio"` // over the last minute
+	AttemptsPerSecond   float64           `json:"attempts_per_second,omitempty"`
 	P50MS               *float64          `json:"p50_ms"`
 	P99MS               *float64          `json:"p99_ms"`
 	FailingSince        *time.Time        `json:"failing_since"`

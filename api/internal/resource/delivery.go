@@ -56,24 +56,26 @@ func (h *Handlers) writePage(c *Call, q *listQuery) error {
 	if err != nil {
 		return err
 	}
-	b := append(make([]byte, 0, 64+320*len(page.Deliveries)), `{"data":[`...)
+	b := append(make([]byte, 0, 128+400*len(page.Deliveries)), `{"data":[`...)
 	for i := range page.Deliveries {
 		if i > 0 {
 			b = append(b, ',')
 		}
 		b = appendListItem(b, &page.Deliveries[i])
 	}
-	b = append(b, `],"next_cursor":`...)
-	if page.Next.IsZero() {
-		b = append(b, "null"...)
-	} else {
-		b = append(b, '"')
-		b = appendCursor(b, page.Next)
-		b = append(b, '"')
-	}
+	b = appendContinuation(append(b, ']'), page.Next)
 	b = q.AppendWarnings(b)
 	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
 	return nil
+}
+
+// appendContinuation appends the members that say where a page ends. next is zero on the last page.
+func appendContinuation(b []byte, next engine.DeliveryID) []byte {
+	if next.IsZero() {
+		return append(b, `,"next_cursor":null,"searched_until":null`...)
+	}
+	b = appendCursor(append(b, `,"next_cursor":"`...), next)
+	return jsonenc.AppendTime(append(b, `","searched_until":`...), next.Time())
 }
 
 // A listQuery holds the query parameters of a delivery list.
@@ -102,10 +104,10 @@ func parseListQuery(args *fasthttp.Args, maxWarnings int) (*listQuery, error) {
 // paging loop. An empty status is an error, because it usually comes from an unset variable.
 func mayBeEmpty(name string) bool {
 	switch name {
-	case "limit", "cursor", "target", "host", "prefix", "account_id", "label", "idempotency_key", "ordering_key", "since", "until":
+	case "limit", "cursor", "prefix", "account_id":
 		return true
 	}
-	return false
+	return name != "status" && isFilterField(name)
 }
 
 func (q *listQuery) parameter(name, value string) (err error) {

@@ -64,6 +64,8 @@ func appendListItem(b []byte, d *engine.Delivery) []byte {
 	b = appendDeliveryHead(b, d)
 	b = append(b, `,"attempts":`...)
 	b = strconv.AppendInt(b, int64(len(d.Attempts)), 10)
+	b = append(b, `,"next_attempt_at":`...)
+	b = jsonenc.AppendTimeOrNull(b, d.NextAttemptAt)
 	return append(b, '}')
 }
 
@@ -79,6 +81,10 @@ func appendDeliveryHead(b []byte, d *engine.Delivery) []byte {
 	b = jsonenc.AppendString(b, d.Status.String())
 	b = append(b, `,"last_status":`...)
 	b = jsonenc.AppendIntOrNull(b, d.LastStatus)
+	b = append(b, `,"cause":`...)
+	b = jsonenc.AppendStringOrNull(b, d.Cause())
+	b = append(b, `,"destination":`...)
+	b = jsonenc.AppendString(b, d.Destination())
 	b = append(b, `,"idempotency_key":`...)
 	b = jsonenc.AppendStringOrNull(b, d.IdempotencyKey)
 	b = append(b, `,"created_at":`...)

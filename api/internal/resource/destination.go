@@ -266,6 +266,8 @@ func appendDestination(b []byte, d *engine.Destination, now time.Time) []byte {
 	b = append(b, `,"success_ratio":`...)
 	attempts := d.Successes + d.Failures
 	b = jsonenc.AppendNumberOrNull(b, math.Round(10_000*float64(d.Successes)/float64(max(attempts, 1)))/10_000, attempts > 0)
+	b = append(b, `,"attempts_per_second":`...)
+	b = strconv.AppendFloat(b, math.Round(d.Throughput*1000)/1000, 'f', -1, 64)
 	b = append(b, `,"p50_ms":`...)
 	b = jsonenc.AppendMillisOrNull(b, d.P50)
 	b = append(b, `,"p99_ms":`...)

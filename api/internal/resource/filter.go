@@ -1,7 +1,10 @@
 package resource
 
 import (
+	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -67,6 +70,18 @@ func setFilterField(f *engine.Filter, name, value string) (known bool, err error
 	switch name {
 	case "target":
 		f.TargetPrefix = value
+	case "target_contains":
+		f.TargetContains = value
+	case "destination":
+		f.Destination, err = parseDestinationName(value)
+	case "cause":
+		if f.Cause = value; !causePattern.MatchString(value) {
+			err = problem.Invalid(name, problem.Quote([]byte(value)), "an error code such as timeout or http_status")
+		}
+	case "response_status":
+		if f.ResponseStatus = value; !responseStatusPattern.MatchString(value) {
+			err = problem.Invalid(name, problem.Quote([]byte(value)), "a status such as 503, a class such as 5xx, or none")
+		}
 	case "host":
 		if f.Host, err = targeturl.ParseHost(value); err != nil {
 			return true, problem.RefusedValue("host", value, err.Error())
@@ -87,17 +102,31 @@ func setFilterField(f *engine.Filter, name, value string) (known bool, err error
 	return true, err
 }
 
-func isFilterField(name string) bool {
-	switch name {
-	case "status", "target", "host", "label", "idempotency_key", "ordering_key", "since", "until":
-		return true
+var (
+	causePattern          = regexp.MustCompile(`^[a-z_]{1,64}$`)
+	responseStatusPattern = regexp.MustCompile(`^([1-9]([0-9]{0,2}|xx)|none)$`) // a receiver can respond with 042
+)
+
+// parseDestinationName returns the canonical name of exactly one destination.
+func parseDestinationName(text string) (string, error) {
+	ref, err := parseDestination(text)
+	if err != nil || ref.Scheme == "" && ref.FlowKey == "" {
+		return "", problem.Invalid("destination", problem.Quote([]byte(text)), "a name such as https://example.com:443 or flow:KEY")
 	}
-	return false
+	d := engine.Delivery{Scheme: ref.Scheme, Host: ref.Host, Port: ref.Port, FlowKey: ref.FlowKey}
+	return d.Destination(), nil
 }
+
+var filterFields = []string{
+	"status", "target", "target_contains", "host", "destination", "cause", "response_status",
+	"label", "idempotency_key", "ordering_key", "since", "until",
+}
+
+func isFilterField(name string) bool { return slices.Contains(filterFields, name) }
 
 func unknownFilterField(name string) *problem.Problem {
 	return problem.Refused("filter", "unknown field "+problem.Quote([]byte(name))+
-		"; there are status, target, host, label, idempotency_key, ordering_key, since and until")
+		"; there are "+strings.Join(filterFields, ", "))
 }
 
 func (k *bulkRequest) status(value string) (engine.Status, error) {
@@ -269,7 +298,11 @@ func appendFilter(b []byte, f *engine.Filter) []byte {
 		member("status", f.Status.String())
 	}
 	member("target", f.TargetPrefix)
+	member("target_contains", f.TargetContains)
 	member("host", f.Host)
+	member("destination", f.Destination)
+	member("cause", f.Cause)
+	member("response_status", f.ResponseStatus)
 	member("label", f.Label)
 	member("idempotency_key", f.IdempotencyKey)
 	member("ordering_key", f.OrderingKey)

@@ -1,6 +1,8 @@
 package resource
 
 import (
+	"slices"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -43,11 +45,13 @@ func missing(field string) error {
 	}
 }
 
-// warnOfParameters returns a warning for each query parameter, for routes that take none.
-func (h *Handlers) warnOfParameters(c *Call) *jsondec.Warnings {
+// warnOfParameters returns a warning for each query parameter other than the known ones.
+func (h *Handlers) warnOfParameters(c *Call, known ...string) *jsondec.Warnings {
 	w := &jsondec.Warnings{Limit: h.MaxWarnings}
 	for name := range c.HTTP.QueryArgs().All() {
-		w.UnknownParameter(string(name))
+		if !slices.Contains(known, string(name)) {
+			w.UnknownParameter(string(name))
+		}
 	}
 	return w
 }
