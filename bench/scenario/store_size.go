@@ -7,11 +7,14 @@ import (
 	"os"
 	"time"
 
+	"github.com/valyala/fasthttp"
+
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/internal/child"
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/histogram"
 	"github.com/harepost/harepost/bench/internal/load"
+	"github.com/harepost/harepost/bench/internal/loopback"
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
@@ -51,7 +54,7 @@ func (z *StoreSize) Execute(ctx context.Context, s *bench.Session) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	k := &filledStore{StoreSize: z, session: s, dir: dir}
-	for _, phase := range []func(context.Context) error{k.fill, k.measureSize, k.compare, k.pages} {
+	for _, phase := range []func(context.Context) error{k.fill, k.measureSize, k.compare, k.pages, k.console} {
 		if err := phase(ctx); err != nil {
 			return err
 		}
@@ -312,4 +315,66 @@ func (k *filledStore) addPageFindings(name string, d report.Distribution, first 
 		k.session.AddFinding(fmt.Sprintf("%s, p%g", name, percent), histogram.Quantile(d, percent), "ms", report.Lower)
 	}
 	k.session.Progress.Line("%s: the first %.3f ms, p50 %.3f ms, p99 %.3f ms", name, bench.Millis(first), histogram.Quantile(d, 50), histogram.Quantile(d, 99))
+}
+
+// consoleTimes is the number of times that each request of the console is made.
+const consoleTimes = 50
+
+// console measures the console's other requests, after it has added dead letters.
+func (k *filledStore) console(ctx context.Context) (err error) {
+	dead := min(k.Count/10, 50_000)
+	if err := k.addDeadLetters(ctx, dead); err != nil {
+		return fmt.Errorf("add dead letters: %w", err)
+	}
+	k.session.AddNote("The console's requests follow one restart, with %d dead letters added.", dead)
+	st, err := k.open(ctx, k.session.Options)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, st.Close()) }()
+	p, err := system.NewPager(st.System)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	for _, request := range []struct{ name, path string }{
+		{"failures", "/v1/failures"},
+		{"filter without a match", "/v1/deliveries?target_contains=absent&cursor=" + k.older},
+		{"statistics", "/v1/stats"},
+		{"destinations", "/v1/destinations?sort=pending"},
+	} {
+		latency, first, err := p.Gets(ctx, request.path, consoleTimes)
+		if err != nil {
+			return err
+		}
+		k.addPageFindings(request.name, latency, first)
+	}
+	return nil
+}
+
+// addDeadLetters sends n deliveries to a receiver that rejects them.
+func (k *filledStore) addDeadLetters(ctx context.Context, n int) (err error) {
+	gone, err := loopback.Serve("receiver", 1, func(c *fasthttp.RequestCtx) { c.Error("no such endpoint", fasthttp.StatusGone) })
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, gone.Close()) }()
+	st, err := k.open(ctx, k.session.Options)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, st.Close()) }()
+	c, closeClient, err := st.System.Client()
+	if err != nil {
+		return err
+	}
+	defer closeClient()
+	if err := load.NewFiller(c, n, load.MarkedLines(st.Run, "", "http://"+gone.Addr(0)+"/")).Fill(ctx); err != nil {
+		return err
+	}
+	took, ok, err := watchMetrics(ctx, st, clock.Now(), time.Minute, func(m system.Metrics) bool { return m["harepost_deliveries_pending"] == 0 })
+	if err == nil && !ok {
+		return fmt.Errorf("deliveries are still pending after %s", took)
+	}
+	return err
 }

@@ -37,6 +37,9 @@ func TestBenchStoreSize(t *testing.T) {
 	wantFinding(t, numbers, "data on disk after the fill", 2500*100, 1<<30)
 	wantFinding(t, numbers, "log after the fill", 2500*100, 1<<30)
 	wantFinding(t, numbers, "ready, after a restart on it", 1, 60_000)
+	for _, request := range []string{"failures", "filter without a match", "statistics", "destinations"} {
+		wantFinding(t, numbers, request+", the first", 0.001, 60_000)
+	}
 	for _, page := range []string{"page of the newest", "page of the newest delivered", "page from the middle, by cursor"} {
 		for _, what := range []string{", after a restart, the first", ", the first", ", p50", ", p99"} {
 			wantFinding(t, numbers, page+what, 0.001, 60_000)

@@ -79,9 +79,18 @@ func (p *Pager) page(query string) (page client.Page, took time.Duration, err er
 
 // Pages requests the same page repeatedly. It returns all latencies, and the first separately.
 func (p *Pager) Pages(ctx context.Context, query string, times int) (all report.Distribution, first time.Duration, err error) {
+	return repeat(ctx, p.page, query, times)
+}
+
+// Gets is like Pages for any path, and accepts every response with the status 200.
+func (p *Pager) Gets(ctx context.Context, path string, times int) (all report.Distribution, first time.Duration, err error) {
+	return repeat(ctx, p.get, path, times)
+}
+
+func repeat[T any](ctx context.Context, fetch func(string) (T, time.Duration, error), what string, times int) (all report.Distribution, first time.Duration, err error) {
 	latency := histogram.NewRecorder()
 	for n := range times {
-		_, took, err := p.page(query)
+		_, took, err := fetch(what)
 		if err != nil {
 			return all, 0, err
 		}
