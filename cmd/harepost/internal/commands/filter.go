@@ -20,7 +20,11 @@ import (
 type filterFlags struct {
 	Status         flagvalue.Selector `name:"status" placeholder:"STATUS" complete:"statuses" help:"Only this status: ${statuses}."`
 	Target         flagvalue.Selector `name:"target" placeholder:"PREFIX" help:"Only target URLs with this prefix."`
+	TargetContains flagvalue.Selector `name:"target-contains" placeholder:"TEXT" help:"Only target URLs that contain this text."`
 	Host           flagvalue.Selector `name:"host" placeholder:"HOST" help:"Only this host."`
+	Destination    flagvalue.Selector `name:"destination" placeholder:"NAME" help:"Only this destination: https://host:port or flow:KEY."`
+	Cause          flagvalue.Selector `name:"cause" placeholder:"CODE" help:"Only deliveries whose last attempt failed with this error code, such as timeout."`
+	ResponseStatus flagvalue.Selector `name:"response-status" placeholder:"STATUS" help:"Only deliveries whose last attempt got this response: 503, 5xx or none."`
 	Label          flagvalue.Selector `name:"label" placeholder:"LABEL" help:"Only deliveries with this label."`
 	IdempotencyKey flagvalue.Selector `name:"idempotency-key" placeholder:"KEY" help:"Only deliveries with this idempotency key."`
 	OrderingKey    flagvalue.Selector `name:"ordering-key" placeholder:"KEY" help:"Only deliveries with this ordering key."`
@@ -31,6 +35,7 @@ type filterFlags struct {
 func (f filterFlags) filter(now time.Time) client.Filter {
 	return client.Filter{
 		Status: string(f.Status), Target: string(f.Target), Host: string(f.Host), Label: string(f.Label), IdempotencyKey: string(f.IdempotencyKey), OrderingKey: string(f.OrderingKey),
+		TargetContains: string(f.TargetContains), Destination: string(f.Destination), Cause: string(f.Cause), ResponseStatus: string(f.ResponseStatus),
 		Since: f.Since.Ago(now), Until: f.Until.Ago(now),
 	}
 }
