@@ -176,3 +176,20 @@ func BenchmarkPages(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkPutAttempt stores one of the ten attempts of a message, in batches of eight messages.
+func BenchmarkPutAttempt(b *testing.B) {
+	f := openFixture(b, vfs.Default, b.TempDir(), 32<<20)
+	var m Message
+	for i := 0; b.Loop(); i++ {
+		if i%10 == 0 {
+			m = f.newMessage(start.Add(time.Duration(i/10) * time.Millisecond))
+			f.must(f.writer.PutMessage(f.batch, &m, nil))
+		}
+		d, made := f.newDelivery(&m, fanout.ID{1, byte(i * 7 % 10)}), firstAttempt(m.ID.Time(), 200, nil)
+		f.must(f.writer.PutAttempt(f.batch, &d, testURL, &made, false))
+		if i%80 == 0 {
+			f.commit()
+		}
+	}
+}

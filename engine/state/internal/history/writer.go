@@ -39,6 +39,7 @@ type Writer struct {
 	// Changes of the current batch.
 	counts   map[counter]pebbledb.Counts
 	progress map[destination]byte
+	sorted   sorter
 
 	lists      []hash // the lists of the current item; the first has no channel
 	key, value []byte // scratch buffers
@@ -73,27 +74,24 @@ func (w *Writer) Flush(b *pebble.Batch) error {
 	}
 	clear(w.counts)
 	clear(w.progress)
-	return nil
+	return w.sorted.flush(b)
 }
 
 // PutMessage stores a new message.
 func (w *Writer) PutMessage(b *pebble.Batch, m *Message, payload []byte) error {
 	w.key, w.value = appendMessageKey(w.key[:0], keys.SpaceMessage, m.Account, m.ID), m.append(w.value[:0])
-	if err := b.Set(w.key, w.value, nil); err != nil {
-		return err
-	}
+	w.sorted.set(w.key, w.value)
 	w.key = m.appendPayloadKey(w.key[:0])
 	if err := b.Set(w.key, payload, nil); err != nil {
 		return err
 	}
 	if m.EventID != "" {
 		w.key = m.appendEventIDKey(w.key[:0])
-		if err := b.Set(w.key, m.ID[:], nil); err != nil {
-			return err
-		}
+		w.sorted.set(w.key, m.ID[:])
 	}
 	w.setLists(m.App, fanout.ID{}, m.Channels)
-	return w.index(b, &entry{keys.SpaceMessageIndex, m.Account, 0, hashType(m.EventType), m.ID}, nil)
+	w.index(&entry{keys.SpaceMessageIndex, m.Account, 0, hashType(m.EventType), m.ID}, nil)
+	return nil
 }
 
 // PutAttempt stores an attempt and updates the delivery's hold. retrying means that the delivery is
@@ -114,9 +112,7 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 
 	w.setLists(d.App, d.Endpoint, d.Channels)
 	eventType := hashType(d.EventType)
-	if err := w.index(b, &entry{keys.SpaceAttemptIndex, d.Account, at.class(), eventType, id}, d.Message[:]); err != nil {
-		return err
-	}
+	w.index(&entry{keys.SpaceAttemptIndex, d.Account, at.class(), eventType, id}, d.Message[:])
 	c := counter{d.Account, w.lists[0], id.UnixMilli() / minuteMillis * minuteMillis}
 	n := w.counts[c]
 	n[at.class()&attemptFailed]++
@@ -130,9 +126,7 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 	} else if made.Number > 1 {
 		progress.class = sending
 	}
-	if err := w.advance(b, progress, next); err != nil {
-		return err
-	}
+	w.advance(progress, next)
 	if retrying {
 		return w.Hold(b, d, made.NextAttemptAt.UnixMilli())
 	}
@@ -156,8 +150,9 @@ func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
 // putValues writes an attempt and its response.
 func (w *Writer) putValues(b *pebble.Batch, d *Delivery, id delivery.ID, at *Attempt) error {
 	w.key, w.value = d.appendKey(w.key[:0], keys.SpaceAttempt, id), at.append(w.value[:0])
-	if err := b.Set(w.key, w.value, nil); err != nil || !at.apart {
-		return err
+	w.sorted.set(w.key, w.value)
+	if !at.apart {
+		return nil
 	}
 	w.key[0] = keys.SpaceResponse
 	return b.Set(w.key, at.Response, nil)
@@ -190,7 +185,8 @@ func (w *Writer) End(b *pebble.Batch, d *Delivery) (err error) {
 	if progress.class, err = w.findClass(progress); err != nil || progress.class != sending {
 		return err
 	}
-	return w.advance(b, progress, failed)
+	w.advance(progress, failed)
+	return nil
 }
 
 func (w *Writer) setLists(app, endpoint fanout.ID, channels []string) {
@@ -201,14 +197,11 @@ func (w *Writer) setLists(app, endpoint fanout.ID, channels []string) {
 }
 
 // index adds an entry to the current lists.
-func (w *Writer) index(b *pebble.Batch, e *entry, value []byte) error {
+func (w *Writer) index(e *entry, value []byte) {
 	for _, list := range w.lists {
 		w.key = e.appendKey(w.key[:0], list)
-		if err := b.Set(w.key, value, nil); err != nil {
-			return err
-		}
+		w.sorted.set(w.key, value)
 	}
-	return nil
 }
 
 // findClass returns the class of a message at the current endpoint, as of this point of the batch.
@@ -226,21 +219,19 @@ func (w *Writer) findClass(e entry) (byte, error) {
 }
 
 // advance moves a message at the current endpoint to the class next, if that is higher.
-func (w *Writer) advance(b *pebble.Batch, e entry, next byte) error {
+func (w *Writer) advance(e entry, next byte) {
 	if next <= e.class {
-		return nil
+		return
 	}
 	if e.class != unattempted {
 		for _, list := range w.lists {
 			w.key = e.appendKey(w.key[:0], list)
-			if err := b.Delete(w.key, nil); err != nil {
-				return err
-			}
+			w.sorted.delete(w.key)
 		}
 	}
 	e.class = next
 	w.progress[destination{e.account, e.id, w.lists[0]}] = next
-	return w.index(b, &e, nil)
+	w.index(&e, nil)
 }
 
 // ExpungePayload erases a message's payload, or returns fanout.ErrNotFound. It sees only committed
