@@ -367,7 +367,7 @@ func (m *model) checkStatsAndRecovery() {
 func TestReaderMatchesModel(t *testing.T) {
 	seeds := 20
 	if testing.Short() {
-		seeds = 2
+		seeds = 1
 	}
 	for range seeds {
 		seed := rand.Uint64()

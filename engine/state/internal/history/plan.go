@@ -31,8 +31,8 @@ const (
 )
 
 // PlanDrop finds an account's data to drop and passes it to commit in bounded commands, or in none
-// if there is no such data. inMemory lists the messages of in-memory deliveries in order. The result
-// estimates the disk size of the data.
+// if there is no such data. inMemory lists the messages of in-memory deliveries in order. The
+// result estimates the disk size of the data.
 func (r Reader) PlanDrop(a account.ID, c Cutoffs, inMemory []delivery.ID, commit func(*command.DropHistory) error) (diskBytes int64, err error) {
 	err = r.read(a, func(v *view) {
 		p := planner{pending: pending{v, inMemory}, cutoffs: c, before: firstID(c.Before), commit: commit}
