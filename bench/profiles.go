@@ -53,7 +53,7 @@ func (s *Session) takeProfile(ctx context.Context, p Plan) (c stages.Column, err
 	if err != nil {
 		return c, err
 	}
-	us := MedianOf(s.Rounds(p.System, p.Load), func(r report.Round) float64 { return r.Values[report.CPU] })
+	us := MedianOf(s.Rounds(p.name(), p.Load), func(r report.Round) float64 { return r.Values[report.CPU] })
 	return stages.Column{
 		Name: p.System, Breakdown: *b, PerDelivery: time.Duration(us * float64(time.Microsecond)),
 	}, nil

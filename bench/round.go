@@ -23,7 +23,8 @@ type Plan struct {
 	Generator load.Options // completed by Testbed.StartLoad
 	Receiver  target.Options
 	Accounts  int
-	profile   string // path of a CPU profile to take; empty: none
+	Setup     func(context.Context, *Testbed) error // optional; runs before the load
+	profile   string                                // path of a CPU profile to take; empty: none
 }
 
 // name returns the system's name in the report.
@@ -59,6 +60,11 @@ func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Rou
 		return r, err
 	}
 	defer func() { err = errors.Join(err, st.Close()) }()
+	if p.Setup != nil {
+		if err := p.Setup(ctx, st); err != nil {
+			return r, err
+		}
+	}
 	b := Measurement{Plan: p, Testbed: st}
 	// Dirty pages of other processes must not count as this system's writes.
 	if err := st.Disk.Flush(); err != nil {

@@ -95,6 +95,7 @@ func TestEveryScenarioHasValidDefaults(t *testing.T) {
 		for _, s := range []bench.Scenario{
 			&Throughput{}, &Batch{}, &Latency{}, &Payload{}, &DeadLetters{}, &RetryStorm{}, &BlackHoles{},
 			&NoisyTenant{}, &ManyHosts{}, &Outage{}, &Backlog{}, &Soak{}, &StoreSize{}, &Cluster{},
+			&FanOut{}, &Applications{},
 		} {
 			s.Common().Quick = quick
 			if err := bench.Prepare(s); err != nil {

@@ -223,7 +223,12 @@ func (l *generator) isMeasured(due clock.Moment) bool {
 }
 
 // sendsPerRequest returns the number of sends in a request.
-func (l *generator) sendsPerRequest() int { return max(l.options.Batch, 1) }
+func (l *generator) sendsPerRequest() int {
+	if l.options.Applications > 0 {
+		return len(l.options.Targets)
+	}
+	return max(l.options.Batch, 1)
+}
 
 // digits returns a precision that keeps the histograms of all connections near 100 MB.
 func (l *generator) digits() int {

@@ -40,6 +40,12 @@ type Options struct {
 	OrderingKeys int `json:"ordering_keys,omitempty"`
 	// Delivery, if set, is the JSON delivery policy of every send.
 	Delivery string `json:"delivery,omitempty"`
+	// Sign requests signatures for every send. Messages are always signed.
+	Sign bool `json:"sign,omitempty"`
+	// Applications, if positive, replaces sends with messages to that many applications of the first
+	// account; see CreateApplications. A message counts as one send for each target, and its mark
+	// has the first of their sequence numbers.
+	Applications int `json:"applications,omitempty"`
 
 	Warmup   time.Duration `json:"warmup_ns"`   // unmeasured load at the start
 	Duration time.Duration `json:"duration_ns"` // how long to measure
@@ -69,6 +75,8 @@ func (o Options) validate() error {
 		return fmt.Errorf("bench: generator: batches of %d, want 1 to 50,000", o.Batch)
 	case o.Direct && (o.Batch > 0 || o.Repeat > 0):
 		return errors.New("bench: generator: a direct POST has no batches and no idempotency keys")
+	case o.Applications > 0 && (o.Direct || o.Batch > 0):
+		return errors.New("bench: generator: messages cannot be posted directly or in batches")
 	case o.OrderingKeys < 0:
 		return fmt.Errorf("bench: generator: %d ordering keys, want 0 or more", o.OrderingKeys)
 	case !(o.Repeat >= 0 && o.Repeat < 1):

@@ -20,6 +20,9 @@ type requestWriter struct {
 // headerSpace is the space reserved for the header in front of a body.
 const headerSpace = 1 << 10
 
+// maxVariableHeaderBytes bounds the part of a header that is not precomputed.
+const maxVariableHeaderBytes = 160
+
 func newRequestWriter(o Options) (*requestWriter, error) {
 	w := &requestWriter{options: o}
 	for _, t := range o.Targets {
@@ -27,6 +30,9 @@ func newRequestWriter(o Options) (*requestWriter, error) {
 	}
 	if o.Delivery != "" {
 		w.tail = append(w.tail, `,"delivery":`+o.Delivery...)
+	}
+	if o.Sign {
+		w.tail = append(w.tail, `,"sign":true`...)
 	}
 	w.tail = append(w.tail, '}')
 	if o.Direct {
@@ -54,7 +60,7 @@ func newRequestWriter(o Options) (*requestWriter, error) {
 		w.heads = append(w.heads, requestHead(path, u.Host, key))
 	}
 	for _, h := range w.heads {
-		if len(h) > headerSpace-32 {
+		if len(h) > headerSpace-maxVariableHeaderBytes {
 			return nil, fmt.Errorf("bench: the API key or URL is too long: the header has %d bytes", len(h))
 		}
 	}
@@ -82,6 +88,11 @@ func (w *requestWriter) write(b []byte, first uint32, count int, due clock.Momen
 	case w.options.Direct:
 		payload = w.options.Payload.of(first)
 		b = mark.AppendPayload(b, payload, m)
+	case w.options.Applications > 0:
+		payload = w.options.Payload.of(first)
+		b = append(b, `{"eventType":"order.paid","payload":`...)
+		b = append(mark.AppendPayload(b, payload, m), '}')
+		head = w.appendMessageHead(b[:0], m) // moved into place below
 	case w.options.Batch > 0:
 		// A batch belongs to one account.
 		head = w.heads[int(first)/w.options.Batch%len(w.heads)]

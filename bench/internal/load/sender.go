@@ -223,8 +223,10 @@ func (s *sender) count(a response) (accepted int) {
 	case taken && s.gen.options.Batch > 0:
 		return s.countBatch(a)
 	case taken:
-		s.accept(s.first, s.payloadBytes)
-		return 1
+		for i := range each {
+			s.accept(s.first+uint32(i), s.payloadBytes)
+		}
+		return each
 	case isRefusal(a.status):
 		s.refused.Add(uint64(each))
 		if !a.hasRetryAfter {

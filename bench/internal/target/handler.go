@@ -16,6 +16,10 @@ import (
 // the mark, sets a bit and takes one lock.
 func (r *Receiver) handle(ctx *fasthttp.RequestCtx) {
 	m, ok := mark.Read(ctx.PostBody())
+	conn := endpointConnOf(ctx.Conn())
+	if r.options.FanOut {
+		m.Sequence += uint32(conn.lane)
+	}
 	if !ok || m.Run != r.options.Run || m.Sequence >= mark.MaxSends {
 		r.strangers.Add(1)
 		return
@@ -26,7 +30,6 @@ func (r *Receiver) handle(ctx *fasthttp.RequestCtx) {
 		ctx.Error(err.Error(), fasthttp.StatusBadRequest)
 		return
 	}
-	conn := endpointConnOf(ctx.Conn())
 	if override := conn.endpoint.override.Load(); override != nil {
 		b = override
 	}

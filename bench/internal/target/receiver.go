@@ -41,6 +41,9 @@ type Options struct {
 	Listen string
 	// ParkedConns bounds the connections held by black holes; more are closed. Default: 16,384.
 	ParkedConns int
+	// FanOut means that every destination receives each payload. The destination's index is added
+	// to the sequence number, so that each delivery is counted separately.
+	FanOut bool
 }
 
 func (o Options) withDefaults() (Options, error) {

@@ -1,0 +1,63 @@
+package load
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/bench/internal/mark"
+)
+
+// appendMessageHead appends the headers of a message to a pseudo-random application, up to the
+// content length. Like Svix's libraries, it adds an idempotency key and omits the returned payload.
+func (w *requestWriter) appendMessageHead(b []byte, m mark.Mark) []byte {
+	b = append(b, "POST /api/v1/app/customer-"...)
+	b = strconv.AppendInt(b, int64(fraction(m.Sequence)*float64(w.options.Applications)), 10)
+	b = append(b, "/msg?with_content=false HTTP/1.1\r\nIdempotency-Key: auto_"...)
+	b = mark.Append(b, m)
+	head := w.heads[0]
+	return append(b, head[bytes.IndexByte(head, '\r'):]...)
+}
+
+// CreateApplications creates the applications that [Options.Applications] needs, each with one
+// endpoint for each target. url is that of a server without TLS.
+func CreateApplications(ctx context.Context, url, key string, count int, targets []string) error {
+	const workers = 128 // enough to share the log's syncs
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	h := &fasthttp.HostClient{Addr: strings.TrimPrefix(url, "http://"), MaxConns: workers}
+	defer h.CloseIdleConnections()
+	create := func(path, body string) {
+		var req fasthttp.Request
+		var resp fasthttp.Response
+		req.SetRequestURI(url + path)
+		req.Header.SetMethod(fasthttp.MethodPost)
+		req.Header.SetContentType("application/json")
+		req.Header.Set(fasthttp.HeaderAuthorization, "Bearer "+key)
+		req.SetBodyString(body)
+		if err := h.DoTimeout(&req, &resp, ResponseWait); err != nil {
+			fail(fmt.Errorf("POST %s: %w", path, err))
+		} else if resp.StatusCode() != fasthttp.StatusCreated {
+			fail(fmt.Errorf("POST %s: status %d: %.200s", path, resp.StatusCode(), resp.Body()))
+		}
+	}
+	var running sync.WaitGroup
+	for worker := range workers {
+		running.Go(func() {
+			for i := worker; i < count && ctx.Err() == nil; i += workers {
+				uid := "customer-" + strconv.Itoa(i)
+				create("/api/v1/app", fmt.Sprintf(`{"name":%q,"uid":%[1]q}`, uid))
+				for _, target := range targets {
+					create("/api/v1/app/"+uid+"/endpoint", fmt.Sprintf(`{"url":%q}`, target))
+				}
+			}
+		})
+	}
+	running.Wait()
+	return context.Cause(ctx)
+}
