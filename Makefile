@@ -234,8 +234,12 @@ vuln: ## check reachable code against the Go vulnerability database
 openapi-client: ## generate a client from api/openapi.json with npm and run it against a server
 	tools/openapi-client/run.sh
 
+.PHONY: svix-clients
+svix-clients: program ## run Svix's client libraries and their own tests against a server; SVIX_CHECKOUT=path adds Python
+	tools/svix-clients/run.sh $(TESTFLAGS)
+
 api-docs: ## generate docs/api-reference.md from api/openapi.json
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 
 clean: ## remove build and test output
-	rm -rf bin out tools/openapi-client/node_modules tools/openapi-client/out
+	rm -rf bin out tools/openapi-client/node_modules tools/openapi-client/out tools/svix-clients/javascript/node_modules

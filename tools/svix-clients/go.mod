@@ -1,0 +1,18 @@
+module github.com/harepost/harepost/tools/svix-clients
+
+go 1.26.0
+
+replace github.com/harepost/harepost => ../..
+
+require (
+	github.com/harepost/harepost v0.0.0
+	github.com/standard-webhooks/standard-webhooks/libraries v0.0.1
+	github.com/svix/svix-webhooks v1.99.1
+)
+
+require (
+	github.com/google/uuid v1.6.0 // indirect
+	github.com/miekg/dns v1.1.73 // indirect
+	golang.org/x/net v0.62.0 // indirect
+	golang.org/x/sys v0.49.0 // indirect
+)
