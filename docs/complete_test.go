@@ -58,7 +58,7 @@ func TestLimitsPageListsEveryFlag(t *testing.T) {
 	if group == "" {
 		t.Fatal("the help of serve has no group Limits")
 	}
-	limitName := regexp.MustCompile(`^(max|min|retention)-|-(window|per-second)$`)
+	limitName := regexp.MustCompile(`^(max|min|retention|retain)-|-(window|per-second|per-app)$`)
 	var want, got []string
 	for _, m := range helpFlag.FindAllStringSubmatch(help, -1) {
 		if strings.Contains(group, m[0]) || limitName.MatchString(m[1]) {
