@@ -95,8 +95,13 @@ func TestSvixCommandsManageEndpoints(t *testing.T) {
 	u.prints("X-Region|X-New|Authorization  (hidden)", exit.OK, "endpoints", "headers", "shop", "erp", "-H", "X-New: 1")
 	u.omits("X-Region", "endpoints", "headers", "shop", "erp", "--remove", "x-region")
 	u.prints("/new|paid|5/s", exit.OK, "endpoints", "update", "shop", "erp", "--target", refusingURL()+"/new")
-	u.omits("paid", "endpoints", "update", "shop", "erp", "--all-event-types")
+	u.prints("svix.ping|(paid)", exit.Conflict, "endpoints", "test", "shop", "erp")
+	u.omits("paid", "endpoints", "update", "shop", "erp", "--all-event-types", "--channel", "eu")
+	u.prints("--channel", exit.Conflict, "endpoints", "test", "shop", "erp")
 	u.run(exit.OK, "endpoints", "disable", "shop", "erp")
+	for _, command := range []string{"endpoints test shop erp", "endpoints recover shop erp --since 1h", "messages resend shop first erp"} {
+		u.prints("endpoints enable shop erp", exit.Conflict, strings.Fields(command)...)
+	}
 	u.prints("erp|disabled", exit.OK, "endpoints", "list", "shop")
 	u.prints("enabled", exit.OK, "endpoints", "enable", "shop", "erp")
 	u.prints("/new|--yes", exit.Usage, "endpoints", "delete", "shop", "erp")

@@ -121,6 +121,9 @@ func (c *endpointsRecoverCmd) Run(sh *terminal.Shell) error {
 	if since.IsZero() {
 		return exit.Usagef("--since is required, for example --since 24h")
 	}
+	if _, err := c.readEnabled(sh); err != nil {
+		return err
+	}
 	f := fields{"since": since.UTC()}
 	if !until.IsZero() {
 		f["until"] = until.UTC()

@@ -1,7 +1,10 @@
 package svixcmd
 
 import (
+	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
@@ -35,6 +38,15 @@ type endpointArgs struct {
 
 func (e endpointArgs) endpointPath() string {
 	return svixapi.EndpointPath(string(e.App), string(e.Endpoint))
+}
+
+// readEnabled returns the endpoint, or an error if it is disabled. The API accepts a request to
+// send to a disabled endpoint, and then sends nothing.
+func (e endpointArgs) readEnabled(sh *terminal.Shell) (found svixapi.Endpoint, err error) {
+	if _, err = e.call(sh, http.MethodGet, e.endpointPath(), nil, &found); err == nil && found.Disabled {
+		err = exit.With(exit.Conflict, fmt.Errorf("the endpoint is disabled: first run `harepost endpoints enable %s %s`", e.App, e.Endpoint))
+	}
+	return found, err
 }
 
 // endpointFlags holds the settings that both create and update take.
@@ -202,7 +214,15 @@ type endpointsTestCmd struct {
 	EventType    string `arg:"" default:"svix.ping" help:"Send the first example in this event type's schema. Default: svix.ping, which needs no schema."`
 }
 
-// Run sends the example.
+// Run sends the example, unless the endpoint's filters would drop it.
 func (c *endpointsTestCmd) Run(sh *terminal.Shell) error {
+	switch e, err := c.readEnabled(sh); {
+	case err != nil:
+		return err
+	case len(e.Channels) > 0:
+		return exit.With(exit.Conflict, errors.New("the endpoint filters by channel, and a test message has none: use `harepost messages send` with --channel"))
+	case len(e.EventTypes) > 0 && !slices.Contains(e.EventTypes, c.EventType):
+		return exit.With(exit.Conflict, fmt.Errorf("the endpoint does not subscribe to %s: name one of its event types (%s)", c.EventType, filterText(e.EventTypes)))
+	}
 	return show(sh, c.apiFlags, http.MethodPost, c.endpointPath()+"/send-example", fields{"eventType": c.EventType}, c.printAccepted)
 }

@@ -152,6 +152,9 @@ type messagesResendCmd struct {
 
 // Run queues the attempt.
 func (c *messagesResendCmd) Run(sh *terminal.Shell) error {
+	if _, err := (endpointArgs{c.appArgs, c.Endpoint}).readEnabled(sh); err != nil {
+		return err
+	}
 	path := c.messagePath() + "/endpoint/" + url.PathEscape(string(c.Endpoint)) + "/resend"
 	return show(sh, c.apiFlags, http.MethodPost, path, nil, say("%s is queued for %s", c.Message, c.Endpoint))
 }
