@@ -212,7 +212,9 @@ func TestSvixImportContinuesAfterProblemsWithSingleObjects(t *testing.T) {
 		return true
 	}), "token")
 	r.run(exit.OK, "apps", "create", "Taken", "--uid", "shop-0")
-	r.check(exit.Failed, "{3 0 4} feature_flags refused refused unreadable unreadable unreadable refused transformation disabled", "--retries", "0")
+	const problems = " feature_flags refused refused unreadable unreadable unreadable refused transformation disabled"
+	r.check(exit.Failed, "{3 0 4}"+problems, "--retries", "0")
+	r.check(exit.Failed, "{0 3 4}"+problems, "--retries", "0")
 	r.prints("disabled", exit.OK, "endpoints", "list", "shop-5")
 }
 

@@ -28,9 +28,8 @@ func (im *importer) copyEventTypes(ctx context.Context) error {
 			return fromSource("the event types", err)
 		}
 		for _, t := range page.Data {
-			if _, exists := im.eventTypes.LoadOrStore(t.Name, known); exists && !im.Overwrite {
-				im.count(Subject{EventType: t.Name}, Counts{Kept: 1})
-			} else if err := im.copyEventType(ctx, t); err != nil {
+			_, exists := im.eventTypes.LoadOrStore(t.Name, known)
+			if err := im.copyEventType(ctx, t, exists); err != nil {
 				return err
 			}
 		}
@@ -38,16 +37,20 @@ func (im *importer) copyEventTypes(ctx context.Context) error {
 	return nil
 }
 
-func (im *importer) copyEventType(ctx context.Context, t svixapi.EventType) error {
+func (im *importer) copyEventType(ctx context.Context, t svixapi.EventType, exists bool) error {
 	s, flags := Subject{EventType: t.Name}, t.FeatureFlags
 	if len(flags) > 0 {
 		t.FeatureFlag, t.FeatureFlags = cmp.Or(t.FeatureFlag, flags[0]), nil
 	}
-	written, err := im.write(ctx, s, svixapi.EventTypePath(t.Name), t)
-	if written && len(flags) > 1 {
+	if len(flags) > 1 {
 		im.report(s, featureFlags, fmt.Sprintf("only %s of the feature flags %s is kept", t.FeatureFlag, strings.Join(flags, ", ")),
-			"put that flag into the tokens of all customers who may see the type")
+			"put that flag into the tokens of all customers who may see the type, and remove the others in the source")
 	}
+	if exists && !im.Overwrite {
+		im.count(s, Counts{Kept: 1})
+		return nil
+	}
+	_, err := im.write(ctx, s, svixapi.EventTypePath(t.Name), t)
 	return err
 }
 
@@ -61,7 +64,7 @@ func (im *importer) ensureEventTypes(ctx context.Context, names []string) error 
 			if err != nil && !svixapi.HasStatus(err, http.StatusNotFound) {
 				return fromSource("the event type "+name, err)
 			}
-			return im.copyEventType(ctx, t)
+			return im.copyEventType(ctx, t, false)
 		}))
 		if err := ensure.(func() error)(); err != nil {
 			return err
