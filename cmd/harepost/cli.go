@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -76,6 +77,31 @@ func parserOptions(sh *terminal.Shell) []kong.Option {
 		kong.Bind(sh),
 	}
 }
+
+// skipOtherCommands leaves out the commands other than the one that args start with. Kong parses
+// the tags of every flag in its model, which is most of the work of a short command. Help,
+// completion and a misspelled command get the whole model.
+func skipOtherCommands(args []string) kong.Option {
+	var others []string
+	selected := false
+	for field := range reflect.TypeFor[cli]().Fields() {
+		if _, isCommand := field.Tag.Lookup("cmd"); !isCommand {
+			continue
+		}
+		if len(args) > 0 && args[0] == strings.ToLower(innerCapital.ReplaceAllString(field.Name, "-$0")) {
+			selected = true
+		} else {
+			others = append(others, field.Name)
+		}
+	}
+	if !selected || args[0] == "completion" {
+		return kong.IgnoreFields()
+	}
+	return kong.IgnoreFields(`^cli\.(` + strings.Join(others, "|") + `)$`)
+}
+
+// innerCapital matches where kong puts a dash into a command's name.
+var innerCapital = regexp.MustCompile(`\B[A-Z]`)
 
 var errHelpShown = errors.New("help shown")
 

@@ -238,3 +238,18 @@ func parsedServe(t *testing.T, args ...string) *server.Cmd {
 	}
 	return &c.Serve
 }
+
+func TestParserBuildsOnlyTheSelectedCommand(t *testing.T) {
+	commandsFor := func(args ...string) []*kong.Node {
+		return kong.Must(new(cli), append(parserOptions(&terminal.Shell{}), skipOtherCommands(args))...).Model.Children
+	}
+	all := commandsFor("deadletters")
+	if len(all) < 2 {
+		t.Fatalf("a misspelled command leaves %d commands to suggest", len(all))
+	}
+	for _, command := range all {
+		if got := commandsFor(command.Name); command.Name != "completion" && (len(got) != 1 || got[0].Name != command.Name) {
+			t.Errorf("%s: the model has %d commands", command.Name, len(got))
+		}
+	}
+}

@@ -28,7 +28,7 @@ func run(sh *terminal.Shell, args []string) int {
 	out := terminal.NewOutput(sh.Out, stop)
 	sh = &terminal.Shell{Ctx: ctx, In: sh.In, Out: out, Err: sh.Err, Signals: sh.Signals}
 	var c cli
-	parser, err := kong.New(&c, parserOptions(sh)...)
+	parser, err := kong.New(&c, append(parserOptions(sh), skipOtherCommands(args))...)
 	if err != nil {
 		panic(fmt.Sprintf("harepost: command line definition: %v", err)) // a mistake in our own tags
 	}
