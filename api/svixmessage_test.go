@@ -65,6 +65,19 @@ func TestCustomerChangeRestrictsEndpoint(t *testing.T) {
 	}
 }
 
+func TestImportedEndpointIsRestrictedUnlessTrusted(t *testing.T) {
+	s := startShop(t)
+	const path = "/api/v1/import/app/shop/endpoint/ep_371bd409BBnY7ILwr4csxLstxKj"
+	s.do("DELETE", erpPath, s.key, "").want(204)
+	s.do("PUT", path, s.key, s.endpointBody(`"uid":"erp"`)).want(201)
+	s.wantRestricted("an import", true)
+	trusted := s.endpointBody(`"uid":"erp","trustUrl":true`)
+	s.do("PUT", erpPath, s.customerToken("null"), trusted).want(200)
+	s.wantRestricted("a customer's trustUrl", true)
+	s.do("PUT", path, s.key, trusted).want(200)
+	s.wantRestricted("an import with trustUrl", false)
+}
+
 func TestEndpointAndMessageRoutesNeedCapability(t *testing.T) {
 	s := startShop(t)
 	message := shopPath + "/msg/" + s.createMessage(`"payload":{}`)

@@ -74,7 +74,7 @@ func TestSvixImportCopiesAnotherServer(t *testing.T) {
 	}
 	r.check(exit.OK, "{2 0 0}", "--dry-run")
 	r.omits("shop", "apps", "list")
-	r.check(exit.OK, "{2 0 0}")
+	r.check(exit.OK, "{2 0 0}", "--trust-urls")
 	compare()
 	r.run(exit.OK, "messages", "send", "shop", "paid", "--channel", "eu", "-d", "{}")
 	eventually(t, "webhook-signature valid", l.stdout.String)

@@ -128,7 +128,7 @@ func TestImportKeepsIDsAndRefusesDuplicates(t *testing.T) {
 	ep := fanout.Endpoint{ID: fanout.ID{2}, Target: coretest.Target, EventTypes: []string{"gone"}, ByCustomer: true}
 	first := must2(f.ImportEndpoint(ctx, f.a, app.ID, ep))
 	equal(t, first.ID, ep.ID)
-	ep.ByCustomer = false
+	ep.ByCustomer, first.ByCustomer = false, false
 	equal(t, must2(f.ImportEndpoint(ctx, f.a, app.ID, ep)), first)
 	wantErr(t, errOf(f.ImportEndpoint(ctx, f.a, f.newApp(""), ep)), fanout.ErrConflict)
 }

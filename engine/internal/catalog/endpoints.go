@@ -93,11 +93,7 @@ func (s *endpoints) CreateEndpoint(ctx context.Context, a account.ID, app fanout
 // because an endpoint keeps the names of types that were archived or expunged later.
 func (s *endpoints) ImportEndpoint(ctx context.Context, a account.ID, app fanout.ID, ep fanout.Endpoint) (_ fanout.Endpoint, created bool, err error) {
 	ref := fanout.EndpointPrefix.Format(ep.ID)
-	return s.edit(ctx, a, app, endpointEdit{ref: ref, upsert: true, imported: true, change: func(dst *fanout.Endpoint) error {
-		// A repeated import must not lift the address guard from a URL that a customer has chosen.
-		ep.ByCustomer = ep.ByCustomer || dst.ByCustomer && dst.Target == ep.Target
-		return replaceWith(ep)(dst)
-	}})
+	return s.edit(ctx, a, app, endpointEdit{ref: ref, upsert: true, imported: true, change: replaceWith(ep)})
 }
 
 func replaceWith(ep fanout.Endpoint) func(*fanout.Endpoint) error {

@@ -44,19 +44,20 @@ func create(c *rest.Call) error {
 	return c.Write(fasthttp.StatusCreated, appendEndpoint(nil, c, &e))
 }
 
-// importEndpoint creates or replaces an endpoint that keeps its id from another server.
+// importEndpoint creates or replaces an endpoint that keeps its id from another server. A
+// customer may have entered its URL there, so it is restricted unless the request has "trustUrl".
 func importEndpoint(c *rest.Call) error {
 	id, ok := fanout.EndpointPrefix.Parse(c.Params.Endpoint)
 	if !ok || id.IsZero() {
 		return rest.Invalid("must be an endpoint's id: ep_ and 27 letters or digits", "path", "id")
 	}
 	in := c.Body()
-	createdAt := in.Field("createdAt").Time()
+	createdAt, trusted := in.Field("createdAt").Time(), in.Field("trustUrl").Bool()
 	e, err := readNew(c, in)
 	if err != nil {
 		return err
 	}
-	e.ID, e.CreatedAt = id, createdAt
+	e.ID, e.CreatedAt, e.ByCustomer = id, createdAt, !trusted
 	e, created, err := c.Engine.Catalog().ImportEndpoint(c.Context, c.Account, c.App.ID, e)
 	if err != nil {
 		return err

@@ -3,7 +3,8 @@
 //
 // Every change by an application's token sets Endpoint.ByCustomer, which confines the endpoint to
 // public addresses. Only an organization's token that sets a different URL clears it: a client that
-// reads an endpoint and writes it back has not approved its address.
+// reads an endpoint and writes it back has not approved its address. An import sets it too, unless
+// the request vouches for the URL.
 package endpoints
 
 import (

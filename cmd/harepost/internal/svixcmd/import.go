@@ -31,6 +31,7 @@ type importSvixCmd struct {
 
 	Secrets     string        `name:"secrets" placeholder:"FILE" help:"JSON file with the values that Svix hides, or - for standard input."`
 	Overwrite   bool          `name:"overwrite" help:"Also replace the objects that Harepost already has, to copy changes since an earlier run."`
+	TrustURLs   bool          `name:"trust-urls" help:"Let the copied endpoints reach the private addresses of the server's --egress-allow. Use it only if you chose or reviewed every URL."`
 	DryRun      bool          `name:"dry-run" help:"Write nothing. Count the objects and list the hidden values."`
 	Concurrency int           `name:"concurrency" default:"8" help:"Number of applications to copy concurrently, 1 to 64."`
 	Retries     int           `name:"retries" default:"10" help:"How often to repeat a request after a 429, a 5xx or a lost response."`
@@ -43,6 +44,8 @@ const maxImportConcurrency = 64
 // Help returns the text that kong shows below the usage line.
 func (c *importSvixCmd) Help() string {
 	return `Ids, uids, secrets and headers are kept; messages are not copied. Svix is only read. To resume an import, run it again.
+
+A customer may have entered an endpoint's URL. Without --trust-urls, copies therefore reach only public addresses and those of the server's --portal-egress-allow.
 
 Svix hides the values of sensitive headers, and Ed25519 private keys. Such endpoints are copied disabled and listed with what to do, and the exit status is 1. If you have the values, put them into the file of --secrets:
 
@@ -74,7 +77,7 @@ func (c *importSvixCmd) Run(sh *terminal.Shell) (err error) {
 		"destination", c.ToAPIKey, "--to-api-key (HAREPOST_API_KEY)",
 	}
 	progress := newImportProgress(sh.Err)
-	o := sviximport.Options{Concurrency: c.Concurrency, Overwrite: c.Overwrite, DryRun: c.DryRun, Progress: progress.show}
+	o := sviximport.Options{Concurrency: c.Concurrency, Overwrite: c.Overwrite, TrustURLs: c.TrustURLs, DryRun: c.DryRun, Progress: progress.show}
 	if o.Secrets, err = c.readSecrets(sh); err != nil {
 		return err
 	}

@@ -15,8 +15,9 @@ import (
 // An endpoint has everything that is known about an endpoint. Its JSON is the import's request.
 type endpoint struct {
 	svixapi.Endpoint
-	Secret  string            `json:"secret"`
-	Headers map[string]string `json:"headers,omitempty"`
+	Secret   string            `json:"secret"`
+	Headers  map[string]string `json:"headers,omitempty"`
+	TrustURL bool              `json:"trustUrl,omitempty"`
 
 	hiddenHeaders []string // names of the headers whose values are unknown
 	transformed   bool     // Svix's cloud runs a script on its requests
@@ -121,6 +122,7 @@ func (im *importer) writeEndpoint(ctx context.Context, s Subject, e *endpoint) e
 		return err
 	}
 	request := *e
+	request.TrustURL = im.TrustURLs
 	request.Disabled = e.Disabled || !e.isComplete()
 	if e.hasHiddenKey() {
 		request.Secret = fanout.NewSecret(true)

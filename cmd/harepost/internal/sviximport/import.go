@@ -19,6 +19,7 @@ type Options struct {
 	Concurrency int  // applications copied concurrently; at least 1
 	Overwrite   bool // replace the objects that the destination has
 	DryRun      bool // write nothing
+	TrustURLs   bool // the endpoints may reach the server's --egress-allow
 	Secrets     Secrets
 
 	// Progress is called after each object, never concurrently.
