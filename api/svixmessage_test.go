@@ -25,7 +25,7 @@ func (s *shopFixture) wantRestricted(after string, want bool) {
 	})
 	attempt := attempts[0].(map[string]any)
 	text := attempt["response"].(string)
-	if (attempt["statusText"] == "fail") != want || strings.Contains(text, "--portal-egress-allow") != want || strings.Contains(text, "127.") {
+	if (attempt["statusText"] == "fail") != want || strings.Contains(text, "public address") != want || strings.Contains(text, "--") || strings.Contains(text, "127.") {
 		s.t.Errorf("after %s: %v, want restricted %t", after, attempt, want)
 	}
 }

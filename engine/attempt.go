@@ -214,7 +214,7 @@ func (w *attempter) noteResult(number int, target *Target) delivery.Attempt {
 		ResponseHeaders: res.Headers,
 	}
 	if res.Code == transport.CodeAddressBlocked {
-		record.Error = e.refusals.explain(e, AccountID(rec.Account), target, res)
+		record.Error = e.refusals.explain(e, rec, target, res)
 	}
 	if res.RemoteIP.IsValid() {
 		if res.RemoteIP != w.remote {

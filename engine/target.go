@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -125,11 +126,12 @@ func (r *refusals) due(host refusedHost, now time.Time) bool {
 	return true
 }
 
-// explain returns the error text of an attempt that the address guard refused.
-func (r *refusals) explain(e *Engine, a AccountID, t *Target, res *transport.Result) string {
-	text := res.Error()
+// explain returns the error text of an attempt that the address guard refused. Customers read the
+// attempts of messages, so for those only the log names the address and the flag.
+func (r *refusals) explain(e *Engine, rec *delivery.Record, t *Target, res *transport.Result) string {
+	a, text := AccountID(rec.Account), res.Error()
 	if res.Blocked != nil {
-		r.report(e, a, res.Blocked) // a customer reads the text, so only the log has the address
+		r.report(e, a, res.Blocked)
 		return text
 	}
 	_, err := e.opts.Transport.CheckKnown(t.Host, t.Port)
@@ -137,7 +139,7 @@ func (r *refusals) explain(e *Engine, a AccountID, t *Target, res *transport.Res
 	if !ok {
 		return text // the name now resolves to other addresses
 	}
-	if reason := r.report(e, a, blocked); reason != "" {
+	if reason := r.report(e, a, blocked); reason != "" && !rec.OfMessage() {
 		return text + ": " + reason
 	}
 	return text

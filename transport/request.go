@@ -148,7 +148,7 @@ func (f *fault) Error() string { return "transport: " + string(f.code) + ": " + 
 
 var (
 	faultBlocked        = &fault{CodeAddressBlocked, "the target's address is not allowed"}
-	faultRestricted     = &fault{CodeAddressBlocked, "an endpoint that a customer created or changed reaches only public addresses, and those in the server's " + portalEgressFlag}
+	faultRestricted     = &fault{CodeAddressBlocked, "the endpoint must have a public address"}
 	faultTimeoutDNS     = &fault{CodeTimeout, "no address of the target within the timeout"}
 	faultTimeoutConnect = &fault{CodeTimeout, "no connection within the timeout"}
 	faultTimeoutTLS     = &fault{CodeTimeout, "no TLS session within the timeout"}

@@ -17,10 +17,11 @@ func checkRestricted(t *testing.T, res *Result) {
 	if res.Outcome != Failed || res.Code != CodeAddressBlocked || res.Connected || res.RemoteIP.IsValid() {
 		t.Fatalf("a restricted request was not blocked: %+v", res)
 	}
-	for _, text := range []string{res.Detail, res.Blocked.Reason()} {
-		if !strings.Contains(text, "--portal-egress-allow") || strings.Contains(text, "--egress-allow") {
-			t.Errorf("%q names the wrong flag", text)
-		}
+	if text := res.Blocked.Reason(); !strings.Contains(text, "--portal-egress-allow") || strings.Contains(text, "--egress-allow") {
+		t.Errorf("%q names the wrong flag", text)
+	}
+	if strings.Contains(res.Detail, "--") {
+		t.Errorf("%q shows a flag to a customer", res.Detail)
 	}
 }
 
