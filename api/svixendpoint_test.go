@@ -191,3 +191,11 @@ func TestLargeEndpointsAreListedInShortPages(t *testing.T) {
 		t.Errorf("back: %v, want %v", got, want[:7])
 	}
 }
+
+func TestDeleteHeadersTakesAnyLegalName(t *testing.T) {
+	s, path := startShop(t), erpPath+"/headers"
+	s.do("PUT", path, s.key, `{"headers":{"X+A!":"1"}}`).want(204)
+	s.do("PATCH", path, s.key, `{"deleteHeaders":["x a"]}`).want(422)
+	s.do("PATCH", path, s.key, `{"deleteHeaders":["x+a!"]}`).want(204)
+	s.do("GET", path, s.key, "").wantParts(200, `"headers":{}`)
+}

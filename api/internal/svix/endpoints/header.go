@@ -79,9 +79,17 @@ func patchHeaders(c *rest.Call) error {
 		headers.Required()
 	}
 	change := readHeaders(headers, true)
-	change.removed = append(change.removed, deleted.Names(0, maxHeaders)...)
+	change.removed = append(change.removed, deleted.Set(0, maxHeaders, readHeaderName)...)
 	_, _, err := update(c, false, change.apply)
 	return c.NoContent(err)
+}
+
+func readHeaderName(f rest.Field) string {
+	name := f.AnyText()
+	if !httpguts.ValidHeaderFieldName(name) {
+		f.Fail("is not a legal header name")
+	}
+	return name
 }
 
 // A headerChange removes headers and then sets others. Names match in any case.

@@ -121,7 +121,10 @@ func (f Field) UID(p fanout.Prefix) string {
 }
 
 // Names reads a list of names, and drops repeated ones.
-func (f Field) Names(minItems, maxItems int) []string {
+func (f Field) Names(minItems, maxItems int) []string { return f.Set(minItems, maxItems, Field.Name) }
+
+// Set reads each item of a list with read, and drops repeated ones.
+func (f Field) Set(minItems, maxItems int, read func(Field) string) []string {
 	if !f.is('[', "a list") {
 		return nil
 	}
@@ -134,7 +137,7 @@ func (f Field) Names(minItems, maxItems int) []string {
 	for ; count <= maxItems && d.PeekKind() != ']'; count++ {
 		raw, _ := d.ReadValue() // Raw is valid
 		item := Field{Raw: raw, parent: list, name: "[" + strconv.Itoa(count) + "]"}
-		if name := item.Required().Name(); !seen[name] {
+		if name := read(item.Required()); !seen[name] {
 			seen[name], names = true, append(names, name)
 		}
 	}
