@@ -199,3 +199,12 @@ func TestDeleteHeadersTakesAnyLegalName(t *testing.T) {
 	s.do("PATCH", path, s.key, `{"deleteHeaders":["x+a!"]}`).want(204)
 	s.do("GET", path, s.key, "").wantParts(200, `"headers":{}`)
 }
+
+func TestRepeatedEndpointCreateGetsTheFirstResponse(t *testing.T) {
+	s := startShop(t)
+	create := func() *response {
+		return s.do("POST", shopPath+"/endpoint", s.key, s.endpointBody(`"description":"a"`), "Idempotency-Key: one")
+	}
+	first := create()
+	create().wantParts(201, first.body)
+}

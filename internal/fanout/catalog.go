@@ -71,3 +71,10 @@ type EventType struct {
 	CreatedAt   time.Time
 	UpdatedAt   time.Time
 }
+
+// A Reply is the response to an idempotent request that creates a T. It is stored in the same log
+// entry as the T, so a request that is repeated after a crash cannot create a second one.
+type Reply[T any] struct {
+	Hash   [16]byte // identifies the request
+	Encode func(created *T) []byte
+}

@@ -37,11 +37,11 @@ func createApp(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	app, created, err := c.Engine.Catalog().CreateApp(c.Context, c.Account, given, getIfExists)
+	app, created, err := c.Engine.Catalog().CreateAppWithReply(c.Context, c.Account, given, getIfExists, rest.CreatedReply(c, appendApp))
 	if err != nil {
 		return err
 	}
-	c.Reads = !created
+	c.Reads, c.ResponseStored = !created, created
 	return c.Write(rest.CreatedOrOK(created), appendApp(nil, &app))
 }
 

@@ -30,13 +30,11 @@ func idempotencyHash(ctx *fasthttp.RequestCtx, token []byte) *[16]byte {
 // A replayer stores successful responses and returns them for repeated requests.
 //
 // A response is stored after the handler's own command, so a crash between the two lets a repeated
-// request run again. Messages do not have that gap: the engine stores their key with them.
+// request run again. Creating a message, application or endpoint has no such gap: one command
+// stores the object and its key.
 type replayer struct {
 	running sync.Map // from the hash of each running request to a channel that is closed at its end
 }
-
-// statusBytes is the size of the status that precedes the body of a stored response.
-const statusBytes = 2
 
 // once calls handle unless a request with the same hash has succeeded.
 func (r *replayer) once(c *rest.Call, handle func() error) error {
@@ -50,16 +48,16 @@ func (r *replayer) once(c *rest.Call, handle func() error) error {
 	if err != nil {
 		return err
 	}
-	if found && len(stored) >= statusBytes {
+	if status, body, ok := rest.DecodeStored(stored); found && ok {
 		c.Reads = true
-		return c.Write(int(binary.BigEndian.Uint16(stored)), stored[statusBytes:])
+		return c.Write(status, body)
 	}
-	if err := handle(); err != nil {
+	if err := handle(); err != nil || c.ResponseStored {
 		return err
 	}
-	stored = binary.BigEndian.AppendUint16(nil, uint16(c.HTTP.Response.StatusCode()))
+	stored = rest.EncodeStored(c.HTTP.Response.StatusCode(), c.HTTP.Response.Body())
 	// The request has taken effect. Reporting a failure here would make the client repeat it.
-	_ = catalog.SaveResponse(c.Context, c.Account, hash, append(stored, c.HTTP.Response.Body()...))
+	_ = catalog.SaveResponse(c.Context, c.Account, hash, stored)
 	return nil
 }
 

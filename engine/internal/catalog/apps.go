@@ -37,6 +37,11 @@ func (s apps) Apps(_ context.Context, a account.ID, c fanout.Cursor[fanout.ID]) 
 // CreateApp creates an application. It keeps ID and CreatedAt if they are set. An id or uid in use
 // is an ErrConflict, except that getIfExists returns the uid's application unchanged.
 func (s apps) CreateApp(ctx context.Context, a account.ID, app fanout.App, getIfExists bool) (_ fanout.App, created bool, err error) {
+	return s.CreateAppWithReply(ctx, a, app, getIfExists, nil)
+}
+
+// CreateAppWithReply is like CreateApp, and stores reply with a new application. reply may be nil.
+func (s apps) CreateAppWithReply(ctx context.Context, a account.ID, app fanout.App, getIfExists bool, reply *fanout.Reply[fanout.App]) (_ fanout.App, created bool, err error) {
 	getIfExists = getIfExists && app.UID != ""
 	for range maxRaces {
 		if getIfExists {
@@ -45,7 +50,7 @@ func (s apps) CreateApp(ctx context.Context, a account.ID, app fanout.App, getIf
 			}
 		}
 		var added fanout.App
-		if added, err = s.addApp(ctx, a, app); !getIfExists || !errors.Is(err, fanout.ErrConflict) {
+		if added, err = s.addApp(ctx, a, app, reply); !getIfExists || !errors.Is(err, fanout.ErrConflict) {
 			return added, err == nil, err
 		}
 	}
@@ -55,7 +60,7 @@ func (s apps) CreateApp(ctx context.Context, a account.ID, app fanout.App, getIf
 // maxRaces bounds how often an operation starts again because another created its application.
 const maxRaces = 8
 
-func (s apps) addApp(ctx context.Context, a account.ID, app fanout.App) (fanout.App, error) {
+func (s apps) addApp(ctx context.Context, a account.ID, app fanout.App, reply *fanout.Reply[fanout.App]) (fanout.App, error) {
 	imported := !app.ID.IsZero()
 	if !imported {
 		app.ID = s.opts.NewID()
@@ -72,7 +77,7 @@ func (s apps) addApp(ctx context.Context, a account.ID, app fanout.App) (fanout.
 			return fanout.App{}, err
 		}
 	}
-	err = s.commitApp(w, nil, &app)
+	err = s.commitApp(w, nil, &app, reply)
 	return app, err
 }
 
@@ -86,7 +91,7 @@ func (s apps) UpdateApp(ctx context.Context, a account.ID, ref string, upsert bo
 			if err := change(&app); err != nil {
 				return err
 			}
-			return s.commitApp(w, &old.App, &app)
+			return s.commitApp(w, &old.App, &app, nil)
 		})
 		if found || !upsert || !errors.Is(err, fanout.ErrNotFound) {
 			return app, false, err
@@ -96,7 +101,7 @@ func (s apps) UpdateApp(ctx context.Context, a account.ID, ref string, upsert bo
 			return fanout.App{}, false, err
 		}
 		takesRef := hasRef(&app, ref)
-		if app, err = s.addApp(ctx, a, app); !takesRef || !errors.Is(err, fanout.ErrConflict) {
+		if app, err = s.addApp(ctx, a, app, nil); !takesRef || !errors.Is(err, fanout.ErrConflict) {
 			return app, err == nil, err
 		}
 	}
@@ -109,7 +114,7 @@ func hasRef(app *fanout.App, ref string) bool {
 
 // commitApp completes app and commits it together with its uid. old is nil for a new application.
 // The application's lock must be held.
-func (s apps) commitApp(w *write, old, app *fanout.App) error {
+func (s apps) commitApp(w *write, old, app *fanout.App, reply *fanout.Reply[fanout.App]) error {
 	oldUID, oldBytes, createdAt := "", 0, w.now
 	if old != nil {
 		app.ID, oldUID, oldBytes, createdAt = old.ID, old.UID, len(record.EncodeApp(old)), old.CreatedAt
@@ -123,6 +128,9 @@ func (s apps) commitApp(w *write, old, app *fanout.App) error {
 		return err
 	}
 	w.Put(record.App.Key(app.ID), value)
+	if err := putReply(s.store, w, reply, app); err != nil {
+		return err
+	}
 	if oldUID != app.UID && oldUID != "" {
 		// This needs no lock: others find the uid in use until the deletion is applied.
 		w.Delete(record.AppUID.Named(oldUID))

@@ -17,7 +17,7 @@ import (
 // blobs is the part of a Service that keeps confidential bytes: responses and the token secret.
 type blobs struct{ *store }
 
-// Response returns the data that SaveResponse has stored under hash in the last 12 hours.
+// Response returns the data that was stored under hash in the last 12 hours.
 func (s blobs) Response(_ context.Context, a account.ID, hash [16]byte) (data []byte, found bool, err error) {
 	now := s.core.Now()
 	oldest := now.Add(-record.ResponseWindow)
@@ -51,13 +51,28 @@ func (s blobs) SaveResponse(ctx context.Context, a account.ID, hash [16]byte, da
 	return s.commitBlob(w, record.ResponseKey(w.now, hash), data)
 }
 
+// putReply adds the response about a created object to w, unless reply is nil.
+func putReply[T any](s *store, w *write, reply *fanout.Reply[T], created *T) error {
+	if reply == nil {
+		return nil
+	}
+	return blobs{s}.putBlob(w, record.ResponseKey(w.now, reply.Hash), reply.Encode(created))
+}
+
 func (s blobs) commitBlob(w *write, key, data []byte) error {
+	if err := s.putBlob(w, key, data); err != nil {
+		return err
+	}
+	return s.commit(w)
+}
+
+func (s blobs) putBlob(w *write, key, data []byte) error {
 	private, err := s.vault.SealRecord(w.Account, key, data)
 	if err != nil {
 		return err
 	}
 	w.Put(key, record.EncodeBlob(w.now, private))
-	return s.commit(w)
+	return nil
 }
 
 // tokenSecretBytes is enough for HS512.

@@ -280,3 +280,16 @@ func TestCachedSubscribersAllocateNothing(t *testing.T) {
 	f.newApp("shop")
 	equal(t, testing.AllocsPerRun(100, func() { must(f.Subscribers(f.a, "shop")) }), 0)
 }
+
+func TestCreateAndItsReplyAreOneLogEntry(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	before := f.core.State().Applied()
+	appReply := &fanout.Reply[fanout.App]{Hash: [16]byte{1}, Encode: func(app *fanout.App) []byte { return app.ID[:] }}
+	app := must2(f.CreateAppWithReply(ctx, f.a, fanout.App{UID: "shop"}, false, appReply))
+	wantErr(t, errOf(f.CreateAppWithReply(ctx, f.a, fanout.App{UID: "shop"}, false, appReply)), fanout.ErrConflict)
+	epReply := &fanout.Reply[fanout.Endpoint]{Hash: [16]byte{2}, Encode: func(ep *fanout.Endpoint) []byte { return ep.ID[:] }}
+	ep := must(f.CreateEndpointWithReply(ctx, f.a, app.ID, fanout.Endpoint{Target: coretest.Target}, epReply))
+	equal(t, f.core.State().Applied(), before+2)
+	equal(t, must2(f.Response(ctx, f.a, appReply.Hash)), app.ID[:])
+	equal(t, must2(f.Response(ctx, f.a, epReply.Hash)), ep.ID[:])
+}

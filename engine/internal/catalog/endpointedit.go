@@ -19,6 +19,7 @@ type endpointEdit struct {
 	upsert   bool
 	imported bool
 	change   func(*fanout.Endpoint) error
+	reply    *fanout.Reply[fanout.Endpoint] // or nil
 }
 
 // edit checks and commits an edit, and then calls the hook.
@@ -44,6 +45,9 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 		ep.App = app
 		s.complete(old, &ep, w.now)
 		if err := s.check(a, snap, old, &ep, e.imported); err != nil {
+			return err
+		}
+		if err := putReply(s.store, w, e.reply, &ep); err != nil {
 			return err
 		}
 		return s.commitEndpoint(w, old, &ep)

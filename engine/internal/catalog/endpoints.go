@@ -85,7 +85,12 @@ func (s *endpoints) Endpoints(_ context.Context, a account.ID, app fanout.ID, c 
 // CreateEndpoint creates an endpoint, with a generated secret if it has none. It keeps ID and
 // CreatedAt if they are set. An endpoint with an ID counts as imported; see ImportEndpoint.
 func (s *endpoints) CreateEndpoint(ctx context.Context, a account.ID, app fanout.ID, ep fanout.Endpoint) (fanout.Endpoint, error) {
-	created, _, err := s.edit(ctx, a, app, endpointEdit{upsert: true, change: replaceWith(ep)})
+	return s.CreateEndpointWithReply(ctx, a, app, ep, nil)
+}
+
+// CreateEndpointWithReply is like CreateEndpoint, and stores reply, which may be nil.
+func (s *endpoints) CreateEndpointWithReply(ctx context.Context, a account.ID, app fanout.ID, ep fanout.Endpoint, reply *fanout.Reply[fanout.Endpoint]) (fanout.Endpoint, error) {
+	created, _, err := s.edit(ctx, a, app, endpointEdit{upsert: true, change: replaceWith(ep), reply: reply})
 	return created, err
 }
 

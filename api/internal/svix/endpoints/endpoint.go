@@ -38,9 +38,11 @@ func create(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	if e, err = c.Engine.Catalog().CreateEndpoint(c.Context, c.Account, c.App.ID, e); err != nil {
+	reply := rest.CreatedReply(c, func(b []byte, e *fanout.Endpoint) []byte { return appendEndpoint(b, c, e) })
+	if e, err = c.Engine.Catalog().CreateEndpointWithReply(c.Context, c.Account, c.App.ID, e, reply); err != nil {
 		return err
 	}
+	c.ResponseStored = true
 	return c.Write(fasthttp.StatusCreated, appendEndpoint(nil, c, &e))
 }
 

@@ -41,6 +41,9 @@ type Call struct {
 	// otherwise.
 	Idempotency *[16]byte
 
+	// ResponseStored means that the handler's command included the response; see CreatedReply.
+	ResponseStored bool
+
 	// Reads means that the response may rest on this node's state alone, so the node must still be
 	// the leader afterwards. Otherwise the request is repeated. It is set for every GET.
 	Reads bool
