@@ -293,3 +293,17 @@ func TestCreateAndItsReplyAreOneLogEntry(t *testing.T) {
 	equal(t, must2(f.Response(ctx, f.a, appReply.Hash)), app.ID[:])
 	equal(t, must2(f.Response(ctx, f.a, epReply.Hash)), ep.ID[:])
 }
+
+func TestEndpointsOfAnApplicationHaveATotalSize(t *testing.T) {
+	f := newFixture(t)
+	f.opts.EndpointsPerApp = 1000
+	app, large := f.newApp(""), fanout.Endpoint{Description: string(make([]byte, 63<<10))}
+	must(f.newEndpoint(app, fanout.Endpoint{UID: "small"}))
+	for range 64 {
+		must(f.newEndpoint(app, large))
+	}
+	wantErr(t, errOf(f.newEndpoint(app, large)), fanout.ErrLimit)
+	wantErr(t, errOf(f.patch(app, "small", func(ep *fanout.Endpoint) { ep.Description = large.Description })), fanout.ErrLimit)
+	must(f.patch(app, "small", func(ep *fanout.Endpoint) { ep.Disabled = true }))
+	must(f.newEndpoint(f.newApp(""), large))
+}

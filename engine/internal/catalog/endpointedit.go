@@ -129,6 +129,25 @@ func (s *endpoints) check(a account.ID, app *Snapshot, old, ep *fanout.Endpoint,
 			return err
 		}
 	}
+	return s.checkTotalSize(app, old, ep)
+}
+
+// The endpoints of an application may take averageBytes for each one that is allowed, and at least
+// minTotalBytes. Every change reloads them all, and they share a cache with other applications.
+const (
+	averageBytes  = 4 << 10
+	minTotalBytes = 4 << 20
+)
+
+// checkTotalSize refuses an edit that makes the endpoints of an application too large.
+func (s *endpoints) checkTotalSize(app *Snapshot, old, ep *fanout.Endpoint) error {
+	growth := clearBytes(ep)
+	if old != nil {
+		growth -= clearBytes(old)
+	}
+	if limit := max(minTotalBytes, averageBytes*s.opts.EndpointsPerApp); growth > 0 && app.storedBytes+growth > limit {
+		return fmt.Errorf("%w: the endpoints of an application may take %d bytes together: delete or shorten some", fanout.ErrLimit, limit)
+	}
 	return nil
 }
 

@@ -13,6 +13,8 @@ type Snapshot struct {
 	fanout.App
 	Endpoints   []fanout.Endpoint // ascending by id; includes disabled ones and expired secrets
 	Operational bool              // it is the account's hidden application
+
+	storedBytes int // of the endpoints' records
 }
 
 // Endpoint returns the endpoint with the given id, or nil.
@@ -85,6 +87,7 @@ func (s *store) loadSnapshot(a account.ID, id fanout.ID) (snap *Snapshot, bytes 
 	err = s.scan(a, lower, upper, false, func(_, value []byte) (bool, error) {
 		ep, err := s.openEndpoint(a, value)
 		snap.Endpoints = append(snap.Endpoints, ep)
+		snap.storedBytes += len(value)
 		bytes += endpointBytes + 2*len(value) + itemBytes*(len(ep.Metadata)+len(ep.Headers)+len(ep.EventTypes))
 		return true, err
 	})

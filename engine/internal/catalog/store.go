@@ -90,7 +90,7 @@ func (s *store) commit(w *write) error {
 	return result.Err
 }
 
-// maxRecordBytes bounds an application or endpoint, and with that the size of a snapshot.
+// maxRecordBytes bounds an application or endpoint.
 const maxRecordBytes = 64 << 10
 
 // resize notes that a record changes its size, and refuses growth beyond maxRecordBytes.
