@@ -27,11 +27,10 @@ func (in intake) Admit(a AccountID) error {
 	if err := in.Ready(); err != nil {
 		return err
 	}
-	if err := in.admit(a); err != nil {
-		return err
-	}
-	return in.takeToken(a, in.opts.Now())
+	return in.admit(a)
 }
+
+func (in intake) TakeToken(a AccountID) error { return in.takeToken(a, in.opts.Now()) }
 
 func (in intake) Charge(cmd []byte) error {
 	if len(cmd) > in.log.MostBytes() {

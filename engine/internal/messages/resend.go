@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -16,13 +17,17 @@ import (
 )
 
 const (
-	maxRecovered   = 10_000   // messages that one recovery resends
-	maxResendBytes = 64 << 10 // a command takes no further records beyond this size
+	maxRecovered      = 10_000   // messages that one recovery resends
+	maxResendBytes    = 64 << 10 // a command takes no further records beyond this size
+	maxPendingResends = 16       // of one message at one endpoint
 )
 
 // Resend makes one more attempt of a message at an endpoint, whatever the endpoint's filters, and
-// cancels the planned retries. A disabled endpoint gets nothing. The error is [fanout.ErrNotFound]
-// or [fanout.ErrPayloadGone] if the message cannot be resent.
+// cancels the planned retries. A disabled endpoint gets nothing. The error is [fanout.ErrNotFound],
+// [fanout.ErrPayloadGone] or [fanout.ErrLimit] if the message cannot be resent.
+//
+// Like replays, resends do not count against the account's rate limit. Otherwise one customer could
+// get the messages for all others refused.
 func (s *Service) Resend(ctx context.Context, a account.ID, app, msg, endpoint fanout.ID) (err error) {
 	defer func() { s.opts.Intake.CountOverload(err) }()
 	term, ep, err := s.admitTo(a, app, endpoint)
@@ -31,7 +36,7 @@ func (s *Service) Resend(ctx context.Context, a account.ID, app, msg, endpoint f
 	}
 	var list recordList
 	if id, exact := msg.Short(); exact {
-		err = s.addResend(&list, a, id, ep)
+		err = s.addResend(&list, a, id, ep, maxPendingResends)
 	} else {
 		err = fanout.ErrNotFound
 	}
@@ -42,7 +47,7 @@ func (s *Service) Resend(ctx context.Context, a account.ID, app, msg, endpoint f
 }
 
 // Recover resends up to 10,000 messages that failed at an endpoint between since and until, and did
-// not succeed in that time. It skips messages whose payload is gone.
+// not succeed in that time. It skips messages whose payload is gone or whose resend is pending.
 //
 // It returns when all new deliveries are durable, so the task needs no state of its own. After an
 // error, some of the messages may have been resent.
@@ -52,6 +57,11 @@ func (s *Service) Recover(ctx context.Context, a account.ID, app, endpoint fanou
 	if err != nil {
 		return task, err
 	}
+	key := appKey{a, app}
+	if err := s.recoveries.lock(ctx, key); err != nil {
+		return task, err
+	}
+	defer s.recoveries.unlock(key)
 	var failed []delivery.ID
 	err = s.core.Read(func(st *state.State) (err error) {
 		failed, err = st.History().Recoverable(a, app, endpoint, since, until, maxRecovered)
@@ -62,8 +72,8 @@ func (s *Service) Recover(ctx context.Context, a account.ID, app, endpoint fanou
 	}
 	var list recordList
 	for i, id := range failed {
-		err := s.addResend(&list, a, id, ep)
-		if err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, fanout.ErrPayloadGone) {
+		err := s.addResend(&list, a, id, ep, 1)
+		if err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, fanout.ErrPayloadGone) && !errors.Is(err, fanout.ErrLimit) {
 			return task, err
 		}
 		if i == len(failed)-1 || len(list.records) == command.MaxControlled || len(list.buf) >= maxResendBytes {
@@ -76,9 +86,18 @@ func (s *Service) Recover(ctx context.Context, a account.ID, app, endpoint fanou
 	return fanout.IDOf(s.opts.Intake.NextID(s.core.Now())), nil
 }
 
-// addResend adds a delivery with one attempt to the list, unless the endpoint is disabled.
-func (s *Service) addResend(list *recordList, a account.ID, id delivery.ID, ep *fanout.Endpoint) error {
+// addResend adds a delivery with one attempt to the list, unless the endpoint is disabled. It
+// returns fanout.ErrLimit if maxPending earlier resends have not finished.
+func (s *Service) addResend(list *recordList, a account.ID, id delivery.ID, ep *fanout.Endpoint, maxPending int) error {
 	return s.core.Read(func(st *state.State) error {
+		pending, err := st.History().Held(a, id, ep.ID)
+		if err != nil {
+			return err
+		}
+		original := id.ForEndpoint(ep.ID)
+		if n := len(slices.DeleteFunc(pending, func(d delivery.ID) bool { return d == original })); n >= maxPending {
+			return fmt.Errorf("%w: %d resends to this endpoint are pending: wait for their attempts", fanout.ErrLimit, n)
+		}
 		m, err := s.readMessage(st, a, id)
 		switch {
 		case err != nil:
@@ -93,7 +112,7 @@ func (s *Service) addResend(list *recordList, a account.ID, id delivery.ID, ep *
 		rec := s.recordOf(a, id, &m)
 		rec.Message.Manual, rec.Policy.MaxAttempts = true, 1
 		list.add(&rec, s.opts.Intake.NextID(s.core.Now()), ep)
-		return st.ProbeControl(&command.Control{Kind: job.Cancel, Account: a, IDs: []delivery.ID{id.ForEndpoint(ep.ID)}})
+		return st.ProbeControl(&command.Control{Kind: job.Cancel, Account: a, IDs: []delivery.ID{original}})
 	})
 }
 

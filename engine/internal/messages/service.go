@@ -25,8 +25,11 @@ const (
 
 // An Intake is the engine's admission control, which messages share with sends.
 type Intake interface {
-	// Admit checks the engine's readiness, and the account's suspension and rate limit.
+	// Admit checks the engine's readiness, and the account's suspension.
 	Admit(a account.ID) error
+
+	// TakeToken counts a message against the account's rate limit.
+	TakeToken(a account.ID) error
 
 	// Charge counts a command against the disk space and the quota. It returns an error if the
 	// command is too large for the log, or the disk is full.
@@ -60,6 +63,14 @@ type Service struct {
 	// A message holds its idempotency key, and then its event id, until its result is known.
 	keys     locks[idempotencyKey]
 	eventIDs locks[eventKey]
+
+	// An application has one recovery at a time, so that each sees the resends of the last.
+	recoveries locks[appKey]
+}
+
+type appKey struct {
+	account account.ID
+	app     fanout.ID
 }
 
 type idempotencyKey struct {
@@ -138,6 +149,9 @@ func (s *Service) admitTo(a account.ID, app, endpoint fanout.ID) (term uint64, e
 }
 
 func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.Message, replayed bool, err error) {
+	if err := s.opts.Intake.TakeToken(d.account); err != nil {
+		return m, false, err
+	}
 	permit, err := s.opts.Gate.Enter(ctx, d.account, admission.UnitsOf(len(d.endpoints), len(d.message.Payload)))
 	if err != nil {
 		return m, false, err
