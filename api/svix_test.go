@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -205,6 +206,25 @@ func TestSvixIdempotency(t *testing.T) {
 	token := s.portalToken(key, "shop", "")
 	s.do("POST", "/api/v1/auth/app/shop/expire-all", key, "{}", header).want(204)
 	s.do("GET", "/api/v1/app/shop", token, "").want(200)
+}
+
+func TestSvixLimitsTheWritesOfEachCustomer(t *testing.T) {
+	now := time.Now()
+	s, key := startSvix(t, func(o *engine.Options) { o.Now = func() time.Time { return now } })
+	const path = "/api/v1/app/shop/endpoint/none"
+	token := s.portalToken(key, "shop", "")
+	for range 300 {
+		s.do("DELETE", path, token, "").want(404)
+	}
+	refused := s.do("DELETE", path, s.portalToken(key, "shop", `{"expiry":3600}`), "")
+	refused.wantCode(429, "rate_limited")
+	if got := refused.header.Get("Retry-After"); got != "1" {
+		t.Errorf("Retry-After is %q, want 1", got)
+	}
+	s.do("GET", path, token, "").want(404)
+	s.do("DELETE", path, key, "").want(404)
+	other := s.portalToken(key, "other", `{"application":{"name":"Other","uid":"other"}}`)
+	s.do("DELETE", "/api/v1/app/other/endpoint/none", other, "").want(404)
 }
 
 // FuzzSvixRequests sends each input to every operation. No input creates an endpoint that is

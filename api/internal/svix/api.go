@@ -33,11 +33,12 @@ type API struct {
 	env     *rest.Env
 	ready   func() error
 	replays replayer
+	writes  writeLimiter
 }
 
 // New returns an API.
 func New(cfg Config) *API {
-	a := &API{Tokens: newTokens(&cfg), env: &cfg.Env, ready: cfg.Ready}
+	a := &API{Tokens: newTokens(&cfg), env: &cfg.Env, ready: cfg.Ready, writes: newWriteLimiter()}
 	a.Router = newRouter(a.routes())
 	return a
 }
@@ -79,6 +80,9 @@ func (a *API) serve(c *rest.Call, r *rest.Route, token []byte) (err error) {
 	if c.ByCustomer() {
 		if err := confine(c); err != nil {
 			return err
+		}
+		if r.Method != fasthttp.MethodGet && !a.writes.allow(appKey{c.Account, c.OwnApp.ID}, c.Now) {
+			return errTooManyWrites
 		}
 	}
 	c.Idempotency = idempotencyHash(c.HTTP, token)
