@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/messages"
+	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
 )
@@ -124,6 +125,12 @@ func (w *attempter) executeMessage(number int, payload []byte, now time.Time) (d
 	req.Body = nil // an idle worker must not keep the payload alive
 
 	record := w.noteResult(number, &m.endpoint.Target)
+	if e.space.IsShort() {
+		cutResponse(&record, space.ResponseBytes)
+		record.ResponseHeaders = nil
+	} else if n := len(record.ResponseBody); n > space.ResponseBytes {
+		e.space.Charge(n)
+	}
 	m.response = record.ResponseBody
 	shortenResponse(&record)
 	status := w.planRetry(&record)
@@ -154,8 +161,13 @@ func shortenResponse(record *delivery.Attempt) {
 	if record.Outcome == OutcomeDelivered {
 		record.ResponseBody, record.BodyTruncated = nil, false
 	}
-	if n := maxRowResponseBytes; len(record.ResponseBody) > n {
-		for n > maxRowResponseBytes-utf8.UTFMax && !utf8.RuneStart(record.ResponseBody[n]) {
+	cutResponse(record, maxRowResponseBytes)
+}
+
+// cutResponse limits a response body to maxBytes, without splitting a character.
+func cutResponse(record *delivery.Attempt, maxBytes int) {
+	if n := maxBytes; len(record.ResponseBody) > n {
+		for n > maxBytes-utf8.UTFMax && !utf8.RuneStart(record.ResponseBody[n]) {
 			n--
 		}
 		record.ResponseBody, record.BodyTruncated = record.ResponseBody[:n], true

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/harepost/harepost/engine/internal/space"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A disk reports a configurable size and free space, regardless of its contents.
@@ -211,5 +212,30 @@ func TestReserveGrowsWithTheBacklog(t *testing.T) {
 	e.space.Check()
 	if err := e.Ready(); err != nil {
 		t.Errorf("with space for the backlog: %v", err)
+	}
+}
+
+func TestMessageBacklogDrainsWithinTheDiskReserve(t *testing.T) {
+	d := &disk{FS: vfs.NewMem(), total: 1 << 30}
+	d.free.Store(1 << 29)
+	s := newShop(t, func(o *Options) { o.FS = d })
+	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, 20_000)) })
+	s.addEndpoint(fanout.Endpoint{Target: target})
+	s.check(s.e.Quiesce(t.Context()))
+	var sent []fanout.ID
+	for range 200 {
+		sent = append(sent, s.create("{}"))
+	}
+	d.free.Store(d.total/space.ReservePart + 1000*uint64(len(sent)))
+	if s.e.space.Check(); !s.e.space.IsShort() {
+		t.Error("no space is reserved for the history of pending deliveries")
+	}
+	d.free.Store(d.total / space.ReservePart)
+	s.e.Resume()
+	s.drain()
+	for _, msg := range sent {
+		if at := s.attempts(msg)[0]; at.Status != fanout.Success || len(at.Response) > space.ResponseBytes {
+			t.Fatalf("status %d with %d bytes of response on a full disk", at.Status, len(at.Response))
+		}
 	}
 }

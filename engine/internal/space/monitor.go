@@ -49,6 +49,13 @@ const (
 	// attempt and the tombstones of its pending keys.
 	finishBytes = 256
 
+	// historyBytes is reserved in addition on a server with applications, for a message's attempt
+	// with its index entries and ResponseBytes. The state does not count such deliveries separately.
+	historyBytes = 1024
+
+	// ResponseBytes is how much of the response to a message is stored while the disk is full.
+	ResponseBytes = 128
+
 	// WriteFactor estimates the disk space used per accepted byte until the next check: one byte
 	// each in the log, the state and the reserve for the backlog.
 	WriteFactor = 3
@@ -89,7 +96,11 @@ func (m *Monitor) measure() error {
 	free := int64(min(usage.AvailBytes, math.MaxInt64))
 	accepted := m.accepted.Load()
 	m.updateBacklog(m.core.State(), free, accepted)
-	forPending := m.backlog + m.backlog/4 + finishBytes*m.core.State().Pending()
+	each := int64(finishBytes)
+	if m.core.State().Records().Used() {
+		each += historyBytes
+	}
+	forPending := m.backlog + m.backlog/4 + each*m.core.State().Pending()
 	want := m.reserve + forPending
 	m.spare.Store(free - want)
 	m.accepted.Add(-accepted)
