@@ -165,6 +165,17 @@ func (d *dispatcher) syncLimits(l state.Lane) {
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
+// probe makes a failing lane's next attempt due.
+func (d *dispatcher) probe(l state.Lane) {
+	if d.term == 0 {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.sched.Probe(schedule.LaneKey(l), d.now())
+	d.kick(1)
+}
+
 // syncRates passes the rates of endpoints that a command has changed to the scheduler.
 func (d *dispatcher) syncRates(c *command.Records) {
 	if d.term != 0 {

@@ -161,6 +161,7 @@ func newEngine(dir string, o Options) *Engine {
 		Gate:     e.gate,
 		Schedule: o.FanOut.RetrySchedule,
 		Timeout:  o.FanOut.Timeout,
+		Probe:    e.probeEndpoint,
 	})
 	e.monitor = messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
 	e.catalog.OnEndpointChange(e.monitor.EndpointChanged)

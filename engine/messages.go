@@ -52,6 +52,11 @@ func (in intake) AppendLater(term uint64, cmd []byte) error {
 	return in.log.AppendLater(term, cmd, nil)
 }
 
+// probeEndpoint implements messages.Options.Probe.
+func (e *Engine) probeEndpoint(a AccountID, endpoint fanout.ID) {
+	e.dispatcher().probe(state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))})
+}
+
 // Error texts of the deliveries of messages that are dropped without a request.
 const (
 	errorAppDeleted       = "canceled: the application was deleted"

@@ -2,8 +2,10 @@ package engine
 
 import (
 	"errors"
+	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,4 +65,42 @@ func TestResendLeavesTheAccountsRateLimitAlone(t *testing.T) {
 	ep := s.addEndpoint(fanout.Endpoint{Target: newPostbox(t, 200).target})
 	s.check(s.e.Messages().Resend(t.Context(), s.a, s.app, s.create("{}"), ep))
 	s.create("{}")
+}
+
+func TestManualActionProbesAWaitingEndpoint(t *testing.T) {
+	for name, act := range map[string]func(s *shop, msg, ep fanout.ID) error{
+		"resend": func(s *shop, msg, ep fanout.ID) error { return s.e.Messages().Resend(t.Context(), s.a, s.app, msg, ep) },
+		"recover": func(s *shop, msg, ep fanout.ID) error {
+			_, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, msg.Time(), s.e.Now())
+			return err
+		},
+		"example": func(s *shop, _, ep fanout.ID) error {
+			_, err := s.e.Messages().SendExample(t.Context(), s.a, s.app, ep, &fanout.Message{EventType: "ping", Payload: []byte("{}")})
+			return err
+		},
+		"new URL": func(s *shop, _, ep fanout.ID) error {
+			s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Target = newPostbox(s.t, 200).target })
+			return nil
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var repaired atomic.Bool
+			target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
+				if !repaired.Swap(true) {
+					w.Header().Set("Retry-After", "3600")
+					w.WriteHeader(http.StatusServiceUnavailable)
+				}
+			})
+			s := newShop(t, nil, 2*time.Hour)
+			ep := s.addEndpoint(fanout.Endpoint{Target: target})
+			msg := s.create("{}")
+			s.awaitStatus(msg, ep, StatusRetrying)
+			s.check(s.e.Quiesce(t.Context())) // waits until the scheduler has the result
+			s.e.Resume()
+			waiting := s.create("{}")
+			s.skip(time.Minute)
+			s.check(act(s, msg, ep))
+			s.awaitStatus(waiting, ep, StatusDelivered)
+		})
+	}
 }

@@ -110,6 +110,25 @@ func (b *breaker) wait(now Time) Time {
 	return min(max(minOpen, min(outage, usualOpen), outage/openShare), maxOpen)
 }
 
+// Probe ends the waits of a lane's URLs for their next probe and for a Retry-After. Open breakers
+// stay open until an attempt succeeds. Paces and configured limits still apply.
+func (s *Scheduler) Probe(k LaneKey, now Time) {
+	s.now = now
+	r, ok := s.byKey[k]
+	if !ok {
+		return
+	}
+	l := s.lanes.at(r)
+	l.control.endWait(now)
+	for u := l.firstURL; u != 0; u = s.urls.at(u).next {
+		s.urls.at(u).control.endWait(now)
+	}
+	s.refreshURLs(r, l)
+	if l.account != 0 {
+		s.refreshLane(r, l)
+	}
+}
+
 func hashOf(id ID) uint32 {
 	return max(1, binary.BigEndian.Uint32(id[12:])^binary.BigEndian.Uint32(id[4:]))
 }

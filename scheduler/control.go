@@ -142,6 +142,11 @@ func (c *control) heldUntil(now Time) Time {
 	return max(until, c.pacer.heldUntil(now, until))
 }
 
+// endWait makes the next probe due, and ends a Retry-After.
+func (c *control) endWait(now Time) {
+	c.breaker.probeAt, c.holdUntil = min(c.breaker.probeAt, now), min(c.holdUntil, now)
+}
+
 // resumed begins a slow start after a pause or an outage.
 func (c *control) resumed(now Time) { c.pacer.resumed(now) }
 

@@ -27,8 +27,10 @@ func NewMonitor(s *Service, disableAfter time.Duration) *Monitor {
 	return &Monitor{service: s, disableAfter: disableAfter}
 }
 
-// EndpointChanged commits the operational webhooks for a created, updated or deleted endpoint.
+// EndpointChanged commits the operational webhooks for a created, updated or deleted endpoint. It
+// also probes the endpoint, because pending retries share the breaker of its earlier URL.
 func (m *Monitor) EndpointChanged(_ context.Context, a account.ID, eventType string, app *fanout.App, ep *fanout.Endpoint) {
+	m.service.opts.Probe(a, ep.ID)
 	m.service.publish(a, endpointEvent(eventType, app, ep))
 }
 

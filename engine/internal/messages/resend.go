@@ -43,7 +43,11 @@ func (s *Service) Resend(ctx context.Context, a account.ID, app, msg, endpoint f
 	if err != nil {
 		return fmt.Errorf("message %s: %w", fanout.MessagePrefix.Format(msg), err)
 	}
-	return s.commitResends(ctx, term, a, &list)
+	if err := s.commitResends(ctx, term, a, &list); err != nil {
+		return err
+	}
+	s.opts.Probe(a, endpoint)
+	return nil
 }
 
 // Recover resends up to 10,000 messages that failed at an endpoint between since and until, and did
@@ -83,6 +87,7 @@ func (s *Service) Recover(ctx context.Context, a account.ID, app, endpoint fanou
 			list = recordList{}
 		}
 	}
+	s.opts.Probe(a, endpoint)
 	return fanout.IDOf(s.opts.Intake.NextID(s.core.Now())), nil
 }
 

@@ -51,6 +51,10 @@ type Options struct {
 	Gate     *admission.Gate
 	Schedule Schedule
 	Timeout  time.Duration // of one attempt
+
+	// Probe ends a failing endpoint's wait for its next attempt. A user who resends, tests or edits
+	// has probably repaired the endpoint, and is waiting for the result.
+	Probe func(a account.ID, endpoint fanout.ID)
 }
 
 // A Service creates and resends messages. It is safe for concurrent use.
@@ -121,6 +125,9 @@ func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint f
 	created, _, err = s.create(ctx, term, &draft{
 		account: a, app: app, message: *m, endpoints: subscribers([]fanout.Endpoint{*ep}, m),
 	})
+	if err == nil {
+		s.opts.Probe(a, endpoint)
+	}
 	return created, err
 }
 
