@@ -280,6 +280,15 @@ func openWAL(o LogOptions) (Log, error) {
 // Version 2 adds trusted accounts and Policy.RetryOn. Version 3 adds records and messages.
 const Protocol = core.RecordsProtocol
 
+// RequiredProtocol returns a version that each node needs to read the stored data. It detects
+// records, but not the features of version 2.
+func (e *Engine) RequiredProtocol() int {
+	if e.state().Records().Used() {
+		return core.RecordsProtocol
+	}
+	return 1
+}
+
 // ProtocolLog is implemented by a replicated Log, whose nodes may run neighboring releases.
 type ProtocolLog = core.ProtocolLog
 

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/harepost/harepost/internal/fanout"
 	"github.com/harepost/harepost/transport"
 )
@@ -102,5 +104,16 @@ func TestManualActionProbesAWaitingEndpoint(t *testing.T) {
 			s.check(act(s, msg, ep))
 			s.awaitStatus(waiting, ep, StatusDelivered)
 		})
+	}
+}
+
+func TestApplicationsRaiseTheRequiredProtocol(t *testing.T) {
+	s := &shop{t: t, opts: testOptions(t, vfs.NewMem())}
+	s.e = openEngine(t, s.opts)
+	before := s.e.RequiredProtocol()
+	s.addApp()
+	s.restart()
+	if after := s.e.RequiredProtocol(); before != 1 || after != 3 {
+		t.Errorf("protocol %d without an application and %d with one, want 1 and 3", before, after)
 	}
 }

@@ -14,8 +14,9 @@ import (
 // older or newer, so a cluster can be upgraded node by node, one release at a time. A release that
 // changes a message raises Protocol by one, and still sends and reads the previous version.
 //
-// The commands in the log have their own version, Hello.Commands, for which no peer is refused. A
-// leader uses a new command only while Membership.OldestProtocol shows that all nodes read it.
+// The commands in the log have their own version, Hello.Commands. A leader uses a new command only
+// while Membership.OldestProtocol shows that all nodes read it. After that, older nodes are
+// refused; see Membership.RequireCommands.
 const Protocol = 2
 
 // ErrRefused means that other nodes rejected this node. The process should exit.
@@ -126,6 +127,8 @@ func (m *Membership) verify(h *Hello) *Refusal {
 	case h.ClusterID != me.ClusterID:
 		return &Refusal{Why: fmt.Sprintf("node %s at %s belongs to the cluster %s, but node %s to %s: correct --join; if the cluster was recovered or restored, empty the directory of the node that still belongs to the old cluster",
 			h.NodeID, h.Address, h.ClusterID, me.NodeID, me.ClusterID)}
+	case m.required.excludes(h):
+		return tooOld(h, m.o.Version)
 	case h.Address == m.o.Address:
 		return &Refusal{Why: fmt.Sprintf("the nodes %s and %s both advertise %s: correct --cluster-advertise", h.NodeID, me.NodeID, h.Address)}
 	}

@@ -99,6 +99,8 @@ func (m *Membership) handleJoin(ctx context.Context, r *joinRequest, peer string
 		return notJoined(true, "the directory belongs to the cluster %s, not to %s: use an empty directory", r.Hello.ClusterID, me.ClusterID), nil
 	case r.Hello.Protocol < Protocol-1 || r.Hello.Protocol > Protocol+1:
 		return notJoined(true, "%s", m.verify(&r.Hello).Why), nil
+	case m.required.excludes(&r.Hello):
+		return notJoined(true, "%s", tooOld(&r.Hello, m.o.Version).Why), nil
 	}
 	c := m.consensus()
 	if c == nil {

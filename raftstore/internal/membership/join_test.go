@@ -319,6 +319,20 @@ func TestJoinRefusesInvalidNodes(t *testing.T) {
 	})
 }
 
+func TestNodeThatCannotReadTheDataIsRefused(t *testing.T) {
+	inBubble(t, func(t *testing.T, n *network) {
+		ps := startCluster(t, n)
+		require := func(version int) { ps[0].RequireCommands(func() int { return version }) }
+		ps[1].down(t)
+		ps[2].down(t)
+		require(commandVersion + 1)
+		rafttest.ErrorContains(t, newPeerNode("n4").up(t, n, "a4", joining("secret", ps[0].address)), ErrRefused, "node n4", "upgrade it")
+		rafttest.ErrorContains(t, ps[1].up(t, n, ps[1].address), ErrRefused, "node "+ps[1].id, "upgrade it")
+		require(commandVersion)
+		rafttest.NoError(t, ps[2].up(t, n, ps[2].address))
+	})
+}
+
 func TestJoinIsDisabledWithoutToken(t *testing.T) {
 	inBubble(t, func(t *testing.T, n *network) {
 		p := newPeerNode("n1")

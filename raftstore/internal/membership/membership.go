@@ -183,6 +183,7 @@ type Membership struct {
 	warnings warningFilter
 
 	newToken atomic.Pointer[string] // replaces o.Token; nil until SetToken
+	required commandFloor
 
 	trustMu sync.Mutex    // makes verifying and recording a hello atomic
 	changes chan struct{} // serializes configuration changes; waits are cancelable

@@ -1,6 +1,11 @@
 package membership
 
-import "github.com/harepost/harepost/engine"
+import (
+	"fmt"
+	"sync/atomic"
+
+	"github.com/harepost/harepost/engine"
+)
 
 // commandVersion is the newest version of commands that this node reads.
 const commandVersion = engine.Protocol
@@ -29,4 +34,23 @@ func (m *Membership) OldestProtocol() (protocol int, node string) {
 		}
 	}
 	return protocol, node
+}
+
+// RequireCommands refuses nodes whose version of commands is below version(). Call it before Start.
+func (m *Membership) RequireCommands(version func() int) { m.required.version.Store(&version) }
+
+// A commandFloor is the version of commands that the cluster's data requires. An older node would
+// stop at a new command, or ignore such data in a snapshot and then lead without it.
+type commandFloor struct{ version atomic.Pointer[func() int] }
+
+// excludes reports whether the sender of h cannot read the data.
+func (f *commandFloor) excludes(h *Hello) bool {
+	version := f.version.Load()
+	return version != nil && h.commandVersion() < (*version)()
+}
+
+// tooOld refuses a node that a commandFloor excludes. current is this program's version.
+func tooOld(h *Hello, current string) *Refusal {
+	return &Refusal{Final: true, Why: fmt.Sprintf("node %s runs version %s, which cannot read the data of features that this cluster has used: upgrade it to version %s",
+		h.NodeID, h.Version, current)}
 }

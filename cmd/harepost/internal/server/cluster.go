@@ -24,7 +24,7 @@ import (
 //	c, err := openCluster(ctx, srv)      // waits until the node belongs to a cluster
 //	engine.Open(... Replica: c.replica ...)
 //	api.New(... Cluster: c.adapter ...)
-//	c.start(fit)                         // starts managing the membership
+//	c.start(engine)                      // starts managing the membership
 //	c.serve(api.PeerHandler())           // starts serving forwarded requests
 //	srv.transferLeadership()             // at shutdown
 //	c.leave(); engine.Close(); c.close()
@@ -37,7 +37,7 @@ type clusterNode struct {
 
 	peers      atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
 	checkCerts func()                                  // warns of expiring certificates; called every second
-	start      func(fit func() error)                  // call once raft runs; fit returns nil if this node can be the leader
+	start      func(*engine.Engine)                    // call once raft runs
 	leave      func()                                  // call before closing the engine, which stops raft
 	close      func() error                            // call after closing the engine
 

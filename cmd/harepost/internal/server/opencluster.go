@@ -155,7 +155,10 @@ func (o *openedCluster) open(ctx context.Context) (err error) {
 	}
 	o.clusterNode.reloadCerts, o.clusterNode.setJoinToken = o.certs.Reload, o.members.SetToken
 	o.clusterNode.stopped = o.stopped
-	o.clusterNode.start = func(fit func() error) { o.members.Start(o.node.Consensus(), fit) }
+	o.clusterNode.start = func(e *engine.Engine) {
+		o.members.RequireCommands(e.RequiredProtocol)
+		o.members.Start(o.node.Consensus(), e.FitToLead)
+	}
 	o.clusterNode.leave = func() {
 		if err := o.members.Close(); err != nil {
 			log.Warn("could not save the list of cluster members: check the disk", "error", err)

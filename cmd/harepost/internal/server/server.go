@@ -89,7 +89,7 @@ func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 		return nil, err
 	}
 	if srv.cluster != nil {
-		srv.cluster.start(srv.engine.FitToLead)
+		srv.cluster.start(srv.engine)
 		srv.cluster.serve(srv.api.PeerHandler())
 	}
 	return srv, nil
