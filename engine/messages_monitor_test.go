@@ -129,3 +129,17 @@ func TestOperationalWebhooksDoNotLoop(t *testing.T) {
 		t.Errorf("the account received %q, and the management organization %q; want %q", own.eventTypes(), management.eventTypes(), want)
 	}
 }
+
+// A backlog behind an open breaker gives each message only a few attempts in days.
+func TestEndpointIsDisabledAlthoughThrottlingDelaysItsRetries(t *testing.T) {
+	s := newShop(t, nil, slices.Repeat([]time.Duration{4 * time.Hour}, 7)...)
+	id := s.addEndpoint(fanout.Endpoint{Target: newPostbox(t, 500).target, UID: "erp"})
+	msg := s.create("{}")
+	for i, hours := range []time.Duration{0, 10, 121, 121} {
+		s.skip(hours * time.Hour)
+		awaitCondition(t, "the next attempt", func() bool { return len(s.delivery(msg, id).Attempts) > i })
+		if ep, err := s.e.Catalog().Endpoint(t.Context(), s.a, s.app, "erp"); err != nil || ep.Disabled != (i == 3) {
+			t.Fatalf("after attempt %d: disabled %t, %v", i+1, ep.Disabled, err)
+		}
+	}
+}

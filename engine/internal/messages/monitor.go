@@ -53,6 +53,10 @@ func (m *Monitor) AttemptEnded(app *catalog.Snapshot, ep *fanout.Endpoint, rec *
 		m.noteExhausted(a, app, ep, attempt.CreatedAt)
 		eventType = fanout.AttemptExhausted
 	}
+	// Behind an open breaker, a backlog shares a few probes, so no message may use up its attempts.
+	if status == delivery.Retrying && attempt.CreatedAt.Sub(rec.ID.Time()) > m.service.opts.Schedule.overdueAfter() {
+		m.noteExhausted(a, app, ep, attempt.CreatedAt)
+	}
 	if eventType == "" || app.Operational {
 		return nil
 	}

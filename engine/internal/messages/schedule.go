@@ -30,6 +30,15 @@ func (s Schedule) Delay(failures int, res *transport.Result, random float64) (ti
 	return time.Duration(float64(delay) * (1 + jitter*(2*random-1))), true
 }
 
+// overdueAfter returns an age at which a message that is never throttled has no attempt left.
+func (s Schedule) overdueAfter() time.Duration {
+	age := time.Hour // for the attempts themselves
+	for _, delay := range s {
+		age += time.Duration(float64(delay) * (1 + jitter))
+	}
+	return age
+}
+
 // RepeatsImmediately reports whether a request is tried once more within the same attempt. That is
 // the case if its connection failed within a second.
 func RepeatsImmediately(res *transport.Result) bool {
