@@ -112,6 +112,11 @@ func (w *attempter) loadMessage(found *state.Stored, now time.Time) (payload []b
 // executeMessage is execute for the delivery of a message.
 func (w *attempter) executeMessage(number int, payload []byte, now time.Time) (delivery.Attempt, Status) {
 	e, m, rec := w.engine, &w.message, &w.record
+	if m.dropped == errorEndpointDisabled && number == 1 {
+		// The message may have waited behind an open breaker. A recovery finds it only if the
+		// history has a failed attempt.
+		m.url = m.endpoint.Target.URL
+	}
 	if m.dropped != "" {
 		return endedByRule(number, now, OutcomeRejected, m.dropped), StatusCanceled
 	}

@@ -143,3 +143,21 @@ func TestEndpointIsDisabledAlthoughThrottlingDelaysItsRetries(t *testing.T) {
 		}
 	}
 }
+
+func TestRecoveryFindsTheBacklogOfADisabledEndpoint(t *testing.T) {
+	box := newPostbox(t, 200)
+	s := newShop(t, nil, time.Hour)
+	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+	s.check(s.e.Quiesce(t.Context()))
+	msg := s.create("{}")
+	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = true })
+	s.e.Resume()
+	s.awaitStatus(msg, ep, StatusCanceled)
+	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = false })
+	_, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, msg.Time().Add(-time.Hour), s.e.Now())
+	s.check(err)
+	if s.drain(); len(box.received()) != 1 {
+		t.Errorf("received %q, want the message once", box.received())
+	}
+	s.verify()
+}
