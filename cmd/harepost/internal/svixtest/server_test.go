@@ -191,7 +191,7 @@ func bounded(t *testing.T) context.Context {
 
 func waitFor(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	if harness.Poll(bounded(t), 5*time.Millisecond, func() (bool, error) { return done(), nil }) != nil {
+	if harness.Poll(bounded(t), 20*time.Millisecond, func() (bool, error) { return done(), nil }) != nil {
 		t.Fatalf("timed out waiting for %s", what)
 	}
 }
