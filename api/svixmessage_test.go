@@ -25,7 +25,7 @@ func (s *shopFixture) wantRestricted(after string, want bool) {
 	})
 	attempt := attempts[0].(map[string]any)
 	text := attempt["response"].(string)
-	if (attempt["statusText"] == "fail") != want || strings.Contains(text, "--portal-egress-allow") != want || strings.Contains(text, "127.") {
+	if (attempt["statusText"] == "fail") != want || strings.Contains(text, "public address") != want || strings.Contains(text, "--") || strings.Contains(text, "127.") {
 		s.t.Errorf("after %s: %v, want restricted %t", after, attempt, want)
 	}
 }
@@ -63,6 +63,19 @@ func TestCustomerChangeRestrictsEndpoint(t *testing.T) {
 	if log := s.log.String(); !strings.Contains(log, "--portal-egress-allow 127.0.0.1/32") {
 		t.Errorf("the log does not name the flag: %s", log)
 	}
+}
+
+func TestImportedEndpointIsRestrictedUnlessTrusted(t *testing.T) {
+	s := startShop(t)
+	const path = "/api/v1/import/app/shop/endpoint/ep_371bd409BBnY7ILwr4csxLstxKj"
+	s.do("DELETE", erpPath, s.key, "").want(204)
+	s.do("PUT", path, s.key, s.endpointBody(`"uid":"erp"`)).want(201)
+	s.wantRestricted("an import", true)
+	trusted := s.endpointBody(`"uid":"erp","trustUrl":true`)
+	s.do("PUT", erpPath, s.customerToken("null"), trusted).want(200)
+	s.wantRestricted("a customer's trustUrl", true)
+	s.do("PUT", path, s.key, trusted).want(200)
+	s.wantRestricted("an import with trustUrl", false)
 }
 
 func TestEndpointAndMessageRoutesNeedCapability(t *testing.T) {

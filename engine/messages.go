@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/messages"
+	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
 )
@@ -27,11 +28,10 @@ func (in intake) Admit(a AccountID) error {
 	if err := in.Ready(); err != nil {
 		return err
 	}
-	if err := in.admit(a); err != nil {
-		return err
-	}
-	return in.takeToken(a, in.opts.Now())
+	return in.admit(a)
 }
+
+func (in intake) TakeToken(a AccountID) error { return in.takeToken(a, in.opts.Now()) }
 
 func (in intake) Charge(cmd []byte) error {
 	if len(cmd) > in.log.MostBytes() {
@@ -50,6 +50,11 @@ func (in intake) NextID(now time.Time) DeliveryID { return in.ids.next(now) }
 
 func (in intake) AppendLater(term uint64, cmd []byte) error {
 	return in.log.AppendLater(term, cmd, nil)
+}
+
+// probeEndpoint implements messages.Options.Probe.
+func (e *Engine) probeEndpoint(a AccountID, endpoint fanout.ID) {
+	e.dispatcher().probe(state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))})
 }
 
 // Error texts of the deliveries of messages that are dropped without a request.
@@ -107,6 +112,11 @@ func (w *attempter) loadMessage(found *state.Stored, now time.Time) (payload []b
 // executeMessage is execute for the delivery of a message.
 func (w *attempter) executeMessage(number int, payload []byte, now time.Time) (delivery.Attempt, Status) {
 	e, m, rec := w.engine, &w.message, &w.record
+	if m.dropped == errorEndpointDisabled && number == 1 {
+		// The message may have waited behind an open breaker. A recovery finds it only if the
+		// history has a failed attempt.
+		m.url = m.endpoint.Target.URL
+	}
 	if m.dropped != "" {
 		return endedByRule(number, now, OutcomeRejected, m.dropped), StatusCanceled
 	}
@@ -125,6 +135,12 @@ func (w *attempter) executeMessage(number int, payload []byte, now time.Time) (d
 	req.Body = nil // an idle worker must not keep the payload alive
 
 	record := w.noteResult(number, &m.endpoint.Target)
+	if e.space.IsShort() {
+		cutResponse(&record, space.ResponseBytes)
+		record.ResponseHeaders = nil
+	} else if n := len(record.ResponseBody); n > space.ResponseBytes {
+		e.space.Charge(n)
+	}
 	m.response = record.ResponseBody
 	shortenResponse(&record)
 	status := w.planRetry(&record)
@@ -155,8 +171,13 @@ func shortenResponse(record *delivery.Attempt) {
 	if record.Outcome == OutcomeDelivered {
 		record.ResponseBody, record.BodyTruncated = nil, false
 	}
-	if n := maxRowResponseBytes; len(record.ResponseBody) > n {
-		for n > maxRowResponseBytes-utf8.UTFMax && !utf8.RuneStart(record.ResponseBody[n]) {
+	cutResponse(record, maxRowResponseBytes)
+}
+
+// cutResponse limits a response body to maxBytes, without splitting a character.
+func cutResponse(record *delivery.Attempt, maxBytes int) {
+	if n := maxBytes; len(record.ResponseBody) > n {
+		for n > maxBytes-utf8.UTFMax && !utf8.RuneStart(record.ResponseBody[n]) {
 			n--
 		}
 		record.ResponseBody, record.BodyTruncated = record.ResponseBody[:n], true

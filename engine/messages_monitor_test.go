@@ -129,3 +129,35 @@ func TestOperationalWebhooksDoNotLoop(t *testing.T) {
 		t.Errorf("the account received %q, and the management organization %q; want %q", own.eventTypes(), management.eventTypes(), want)
 	}
 }
+
+// A backlog behind an open breaker gives each message only a few attempts in days.
+func TestEndpointIsDisabledAlthoughThrottlingDelaysItsRetries(t *testing.T) {
+	s := newShop(t, nil, slices.Repeat([]time.Duration{4 * time.Hour}, 7)...)
+	id := s.addEndpoint(fanout.Endpoint{Target: newPostbox(t, 500).target, UID: "erp"})
+	msg := s.create("{}")
+	for i, hours := range []time.Duration{0, 10, 121, 121} {
+		s.skip(hours * time.Hour)
+		awaitCondition(t, "the next attempt", func() bool { return len(s.delivery(msg, id).Attempts) > i })
+		if ep, err := s.e.Catalog().Endpoint(t.Context(), s.a, s.app, "erp"); err != nil || ep.Disabled != (i == 3) {
+			t.Fatalf("after attempt %d: disabled %t, %v", i+1, ep.Disabled, err)
+		}
+	}
+}
+
+func TestRecoveryFindsTheBacklogOfADisabledEndpoint(t *testing.T) {
+	box := newPostbox(t, 200)
+	s := newShop(t, nil, time.Hour)
+	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+	s.check(s.e.Quiesce(t.Context()))
+	msg := s.create("{}")
+	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = true })
+	s.e.Resume()
+	s.awaitStatus(msg, ep, StatusCanceled)
+	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = false })
+	_, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, msg.Time().Add(-time.Hour), s.e.Now())
+	s.check(err)
+	if s.drain(); len(box.received()) != 1 {
+		t.Errorf("received %q, want the message once", box.received())
+	}
+	s.verify()
+}

@@ -128,7 +128,7 @@ func TestImportKeepsIDsAndRefusesDuplicates(t *testing.T) {
 	ep := fanout.Endpoint{ID: fanout.ID{2}, Target: coretest.Target, EventTypes: []string{"gone"}, ByCustomer: true}
 	first := must2(f.ImportEndpoint(ctx, f.a, app.ID, ep))
 	equal(t, first.ID, ep.ID)
-	ep.ByCustomer = false
+	ep.ByCustomer, first.ByCustomer = false, false
 	equal(t, must2(f.ImportEndpoint(ctx, f.a, app.ID, ep)), first)
 	wantErr(t, errOf(f.ImportEndpoint(ctx, f.a, f.newApp(""), ep)), fanout.ErrConflict)
 }
@@ -279,4 +279,31 @@ func TestCachedSubscribersAllocateNothing(t *testing.T) {
 	f := newFixture(t)
 	f.newApp("shop")
 	equal(t, testing.AllocsPerRun(100, func() { must(f.Subscribers(f.a, "shop")) }), 0)
+}
+
+func TestCreateAndItsReplyAreOneLogEntry(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	before := f.core.State().Applied()
+	appReply := &fanout.Reply[fanout.App]{Hash: [16]byte{1}, Encode: func(app *fanout.App) []byte { return app.ID[:] }}
+	app := must2(f.CreateAppWithReply(ctx, f.a, fanout.App{UID: "shop"}, false, appReply))
+	wantErr(t, errOf(f.CreateAppWithReply(ctx, f.a, fanout.App{UID: "shop"}, false, appReply)), fanout.ErrConflict)
+	epReply := &fanout.Reply[fanout.Endpoint]{Hash: [16]byte{2}, Encode: func(ep *fanout.Endpoint) []byte { return ep.ID[:] }}
+	ep := must(f.CreateEndpointWithReply(ctx, f.a, app.ID, fanout.Endpoint{Target: coretest.Target}, epReply))
+	equal(t, f.core.State().Applied(), before+2)
+	equal(t, must2(f.Response(ctx, f.a, appReply.Hash)), app.ID[:])
+	equal(t, must2(f.Response(ctx, f.a, epReply.Hash)), ep.ID[:])
+}
+
+func TestEndpointsOfAnApplicationHaveATotalSize(t *testing.T) {
+	f := newFixture(t)
+	f.opts.EndpointsPerApp = 1000
+	app, large := f.newApp(""), fanout.Endpoint{Description: string(make([]byte, 63<<10))}
+	must(f.newEndpoint(app, fanout.Endpoint{UID: "small"}))
+	for range 64 {
+		must(f.newEndpoint(app, large))
+	}
+	wantErr(t, errOf(f.newEndpoint(app, large)), fanout.ErrLimit)
+	wantErr(t, errOf(f.patch(app, "small", func(ep *fanout.Endpoint) { ep.Description = large.Description })), fanout.ErrLimit)
+	must(f.patch(app, "small", func(ep *fanout.Endpoint) { ep.Disabled = true }))
+	must(f.newEndpoint(f.newApp(""), large))
 }

@@ -19,6 +19,7 @@ type endpointEdit struct {
 	upsert   bool
 	imported bool
 	change   func(*fanout.Endpoint) error
+	reply    *fanout.Reply[fanout.Endpoint] // or nil
 }
 
 // edit checks and commits an edit, and then calls the hook.
@@ -44,6 +45,9 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 		ep.App = app
 		s.complete(old, &ep, w.now)
 		if err := s.check(a, snap, old, &ep, e.imported); err != nil {
+			return err
+		}
+		if err := putReply(s.store, w, e.reply, &ep); err != nil {
 			return err
 		}
 		return s.commitEndpoint(w, old, &ep)
@@ -124,6 +128,25 @@ func (s *endpoints) check(a account.ID, app *Snapshot, old, ep *fanout.Endpoint,
 		if err := s.checkEventType(a, app, name); err != nil {
 			return err
 		}
+	}
+	return s.checkTotalSize(app, old, ep)
+}
+
+// The endpoints of an application may take averageBytes for each one that is allowed, and at least
+// minTotalBytes. Every change reloads them all, and they share a cache with other applications.
+const (
+	averageBytes  = 4 << 10
+	minTotalBytes = 4 << 20
+)
+
+// checkTotalSize refuses an edit that makes the endpoints of an application too large.
+func (s *endpoints) checkTotalSize(app *Snapshot, old, ep *fanout.Endpoint) error {
+	growth := clearBytes(ep)
+	if old != nil {
+		growth -= clearBytes(old)
+	}
+	if limit := max(minTotalBytes, averageBytes*s.opts.EndpointsPerApp); growth > 0 && app.storedBytes+growth > limit {
+		return fmt.Errorf("%w: the endpoints of an application may take %d bytes together: delete or shorten some", fanout.ErrLimit, limit)
 	}
 	return nil
 }

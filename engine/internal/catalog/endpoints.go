@@ -85,7 +85,12 @@ func (s *endpoints) Endpoints(_ context.Context, a account.ID, app fanout.ID, c 
 // CreateEndpoint creates an endpoint, with a generated secret if it has none. It keeps ID and
 // CreatedAt if they are set. An endpoint with an ID counts as imported; see ImportEndpoint.
 func (s *endpoints) CreateEndpoint(ctx context.Context, a account.ID, app fanout.ID, ep fanout.Endpoint) (fanout.Endpoint, error) {
-	created, _, err := s.edit(ctx, a, app, endpointEdit{upsert: true, change: replaceWith(ep)})
+	return s.CreateEndpointWithReply(ctx, a, app, ep, nil)
+}
+
+// CreateEndpointWithReply is like CreateEndpoint, and stores reply, which may be nil.
+func (s *endpoints) CreateEndpointWithReply(ctx context.Context, a account.ID, app fanout.ID, ep fanout.Endpoint, reply *fanout.Reply[fanout.Endpoint]) (fanout.Endpoint, error) {
+	created, _, err := s.edit(ctx, a, app, endpointEdit{upsert: true, change: replaceWith(ep), reply: reply})
 	return created, err
 }
 
@@ -93,11 +98,7 @@ func (s *endpoints) CreateEndpoint(ctx context.Context, a account.ID, app fanout
 // because an endpoint keeps the names of types that were archived or expunged later.
 func (s *endpoints) ImportEndpoint(ctx context.Context, a account.ID, app fanout.ID, ep fanout.Endpoint) (_ fanout.Endpoint, created bool, err error) {
 	ref := fanout.EndpointPrefix.Format(ep.ID)
-	return s.edit(ctx, a, app, endpointEdit{ref: ref, upsert: true, imported: true, change: func(dst *fanout.Endpoint) error {
-		// A repeated import must not lift the address guard from a URL that a customer has chosen.
-		ep.ByCustomer = ep.ByCustomer || dst.ByCustomer && dst.Target == ep.Target
-		return replaceWith(ep)(dst)
-	}})
+	return s.edit(ctx, a, app, endpointEdit{ref: ref, upsert: true, imported: true, change: replaceWith(ep)})
 }
 
 func replaceWith(ep fanout.Endpoint) func(*fanout.Endpoint) error {

@@ -27,8 +27,10 @@ func NewMonitor(s *Service, disableAfter time.Duration) *Monitor {
 	return &Monitor{service: s, disableAfter: disableAfter}
 }
 
-// EndpointChanged commits the operational webhooks for a created, updated or deleted endpoint.
+// EndpointChanged commits the operational webhooks for a created, updated or deleted endpoint. It
+// also probes the endpoint, because pending retries share the breaker of its earlier URL.
 func (m *Monitor) EndpointChanged(_ context.Context, a account.ID, eventType string, app *fanout.App, ep *fanout.Endpoint) {
+	m.service.opts.Probe(a, ep.ID)
 	m.service.publish(a, endpointEvent(eventType, app, ep))
 }
 
@@ -50,6 +52,10 @@ func (m *Monitor) AttemptEnded(app *catalog.Snapshot, ep *fanout.Endpoint, rec *
 	case status == delivery.DeadLetter && !rec.Message.Manual:
 		m.noteExhausted(a, app, ep, attempt.CreatedAt)
 		eventType = fanout.AttemptExhausted
+	}
+	// Behind an open breaker, a backlog shares a few probes, so no message may use up its attempts.
+	if status == delivery.Retrying && attempt.CreatedAt.Sub(rec.ID.Time()) > m.service.opts.Schedule.overdueAfter() {
+		m.noteExhausted(a, app, ep, attempt.CreatedAt)
 	}
 	if eventType == "" || app.Operational {
 		return nil

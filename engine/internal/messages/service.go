@@ -25,8 +25,11 @@ const (
 
 // An Intake is the engine's admission control, which messages share with sends.
 type Intake interface {
-	// Admit checks the engine's readiness, and the account's suspension and rate limit.
+	// Admit checks the engine's readiness, and the account's suspension.
 	Admit(a account.ID) error
+
+	// TakeToken counts a message against the account's rate limit.
+	TakeToken(a account.ID) error
 
 	// Charge counts a command against the disk space and the quota. It returns an error if the
 	// command is too large for the log, or the disk is full.
@@ -48,6 +51,10 @@ type Options struct {
 	Gate     *admission.Gate
 	Schedule Schedule
 	Timeout  time.Duration // of one attempt
+
+	// Probe ends a failing endpoint's wait for its next attempt. A user who resends, tests or edits
+	// has probably repaired the endpoint, and is waiting for the result.
+	Probe func(a account.ID, endpoint fanout.ID)
 }
 
 // A Service creates and resends messages. It is safe for concurrent use.
@@ -60,6 +67,14 @@ type Service struct {
 	// A message holds its idempotency key, and then its event id, until its result is known.
 	keys     locks[idempotencyKey]
 	eventIDs locks[eventKey]
+
+	// An application has one recovery at a time, so that each sees the resends of the last.
+	recoveries locks[appKey]
+}
+
+type appKey struct {
+	account account.ID
+	app     fanout.ID
 }
 
 type idempotencyKey struct {
@@ -110,6 +125,9 @@ func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint f
 	created, _, err = s.create(ctx, term, &draft{
 		account: a, app: app, message: *m, endpoints: subscribers([]fanout.Endpoint{*ep}, m),
 	})
+	if err == nil {
+		s.opts.Probe(a, endpoint)
+	}
 	return created, err
 }
 
@@ -138,6 +156,9 @@ func (s *Service) admitTo(a account.ID, app, endpoint fanout.ID) (term uint64, e
 }
 
 func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.Message, replayed bool, err error) {
+	if err := s.opts.Intake.TakeToken(d.account); err != nil {
+		return m, false, err
+	}
 	permit, err := s.opts.Gate.Enter(ctx, d.account, admission.UnitsOf(len(d.endpoints), len(d.message.Payload)))
 	if err != nil {
 		return m, false, err
