@@ -23,8 +23,8 @@ function groups(types) {
     link(path`/event-types/${type.name}`, type.name),
     type.deprecated && badge("warn", "Deprecated"));
   const columns = [
-    { title: "Event type", class: "wide", cell: name },
-    { title: "Description", class: "wide", cell: summaryOf },
+    { title: "Event type", class: "wide unlabelled", cell: name },
+    { title: "Description", class: "wide unlabelled", cell: summaryOf },
   ];
   return [...Map.groupBy(types, groupOf)].map(([label, rows]) =>
     h("section", { class: "stack tight" }, h("h2", {}, label), table({ label, rows, columns })));

@@ -71,8 +71,8 @@ function readSettings(values, data) {
 /** Throws an error again. If it is about fields, it names them as the form does. */
 function rethrowWithLabels(error) {
   if (error.status !== 422) throw error;
-  const sentence = ({ loc, msg }) => `${labels[loc[1]] ?? loc[1]} ${msg}.`;
-  throw new Error(error.body.detail.map(sentence).join(" "));
+  const sentence = ({ loc, msg }) => `${labels[loc[1]] ?? loc[1]}: ${msg}`;
+  throw new Error(error.body.detail.map(sentence).join("; "));
 }
 
 async function formView({ title, submit, cancelRoute, save }, endpoint) {

@@ -38,7 +38,7 @@ function heading(endpoint, tab) {
     }),
     endpoint.disabled && notice("warn",
       h("span", {}, "This endpoint is disabled and receives nothing. ",
-        "An endpoint that keeps failing is disabled automatically."),
+        "If you did not disable it, check its attempts for repeated failures."),
       may("ManageEndpoint") && enableButton(endpoint)),
     tabs("Endpoint",
       [[route, "Overview"], [`${route}/attempts`, "Attempts"], [`${route}/settings`, "Settings"]],
@@ -58,12 +58,11 @@ function statsLoader(route) {
 }
 
 function statistics({ success, fail }) {
-  const note = "in 28 days";
   const total = success + fail;
   return figures([
-    { label: "Successful attempts", value: number(success), note },
-    { label: "Failed attempts", value: number(fail), note },
-    { label: "Success rate", value: percent(total > 0 ? success / total : null), note },
+    { label: "Succeeded", value: number(success) },
+    { label: "Failed", value: number(fail) },
+    { label: "Success rate", value: percent(total > 0 ? success / total : null) },
   ]);
 }
 
@@ -103,6 +102,7 @@ export async function endpointMessagesView({ params, query, signal }) {
   });
   return [
     heading(endpoint, ""),
+    h("h2", {}, "Attempts in the last 28 days"),
     stats,
     listHeading("Messages", list),
     filterForm(query, statusField(query), fields),

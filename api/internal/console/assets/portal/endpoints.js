@@ -58,7 +58,7 @@ export async function endpointsView({ query }) {
       label: "Endpoints",
       rows: await Promise.all(page.data.map(withStats)),
       columns: [
-        { title: "Endpoint", class: "wide", cell: endpointLink },
+        { title: "Endpoint", class: "wide unlabelled", cell: endpointLink },
         { title: "Receives", class: "wide", cell: subscription },
         { title: "Last 28 days", cell: successRate },
         { title: "State", cell: state },

@@ -38,9 +38,10 @@ async function showHeader() {
   patch(header,
     skipLink(),
     h("div", { class: "brand" },
-      hasLogo && h("img", { src: `${base}/logo`, alt: "" }), application.name),
-    tabs("Portal", sections, current),
-    isReadOnly() && badge("neutral", "Read-only"));
+      hasLogo && h("img", { src: `${base}/logo`, alt: "" }),
+      application.name,
+      isReadOnly() && badge("neutral", "Read-only")),
+    tabs("Portal", sections, current));
   header.hidden = theme.hideNavigation === "true";
 }
 

@@ -47,7 +47,7 @@ function destinationTable(message, destinations, endpoints) {
     rows: destinations,
     key: (d) => d.id,
     columns: [
-      { title: "Endpoint", class: "wide", cell: name },
+      { title: "Endpoint", class: "wide unlabelled", cell: name },
       { title: "Status", cell: status },
       { title: "Actions", class: "actions", cell: action },
     ],

@@ -14,10 +14,14 @@ import { href, link } from "./links.js";
 import { pager } from "./paging.js";
 import { app } from "./session.js";
 
+const messageLink = ({ id, eventType }) => link(path`/messages/${id}`, eventType);
+const identifiers = ({ id, eventId }) =>
+  [h("code", {}, id), eventId && h("small", {}, `Event ID: ${eventId}`)];
+
 /** The columns that every table of messages has. */
 export const messageColumns = [
-  { title: "Event type", class: "wide", cell: (m) => link(path`/messages/${m.id}`, m.eventType) },
-  { title: "ID", class: "wide", cell: (m) => [h("code", {}, m.id), h("small", {}, m.eventId)] },
+  { title: "Event type", class: "wide unlabelled", cell: messageLink },
+  { title: "ID", class: "wide unlabelled", cell: identifiers },
   { title: "Created", cell: (m) => time(m.timestamp) },
 ];
 

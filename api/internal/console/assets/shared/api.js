@@ -25,7 +25,7 @@ export function path(parts, ...values) {
 // Reads the errors of /v1 and those of the Svix-compatible API, whose detail may be a list.
 function errorMessage(status, body) {
   const detail = Array.isArray(body?.detail)
-    ? body.detail.map(({ loc, msg }) => `${loc.at(-1)}: ${msg}`).join("; ")
+    ? body.detail.map(({ loc, msg }) => `${loc.at(-1)} ${msg}`).join("; ")
     : body?.detail;
   const text = [body?.error, detail].filter(Boolean).join(": ");
   return text ? text[0].toUpperCase() + text.slice(1) : `The server responded with ${status}.`;
