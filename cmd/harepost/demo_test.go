@@ -86,6 +86,7 @@ func TestDemoRunsUntilInterrupt(t *testing.T) {
 		t.Fatal(err)
 	}
 	checkDocumented(t, http.MethodGet, "/v1/deliveries", resp, text)
+	checkDemoLinks(t, demo.Stdout.String())
 
 	if err := demo.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
@@ -97,6 +98,43 @@ func TestDemoRunsUntilInterrupt(t *testing.T) {
 		t.Errorf("exit status %d, stderr %q", status, demo.Stderr.String())
 	}
 	checkEmpty(t, tmp)
+}
+
+// checkDemoLinks checks that the printed links and keys work, and lead to varied data.
+func checkDemoLinks(t *testing.T, output string) {
+	printed := regexp.MustCompile(`(?s)(http\S+)/console\n.*the key +(\S+).*operator +(\S+).*/console/portal#key=(\S+)`).FindStringSubmatch(output)
+	if printed == nil {
+		t.Fatalf("no links in\n%s", output)
+	}
+	base, key, adminToken, portalToken := printed[1], printed[2], printed[3], printed[4]
+	shows := func(path, token, want string) {
+		t.Helper()
+		eventually(t, want, func() string {
+			req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, base+path, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			req.Header.Set("Authorization", "Bearer "+token)
+			req.Close = true
+			resp, err := http.DefaultClient.Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			body, _ := io.ReadAll(resp.Body) // an incomplete body is requested again
+			return string(body)
+		})
+	}
+	shows("/console", "", "<html")
+	shows("/v1/session", adminToken, "operator")
+	shows("/api/v1/app/acme/endpoint", portalToken, "Accounting")
+	shows("/api/v1/app/acme/msg", portalToken, "invoice.paid")
+	shows("/v1/deliveries?status=retrying&limit=100", key, "/warehouse")
+	if !testing.Short() { // the timeouts take seconds
+		for _, service := range []string{"/crm", "/mailer", "/analytics", "/search"} {
+			shows("/v1/dead-letters?limit=100", key, service)
+		}
+	}
 }
 
 func TestDemoIgnoresEnvironment(t *testing.T) {

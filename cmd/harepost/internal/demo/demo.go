@@ -2,6 +2,7 @@ package demo
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -15,6 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
 )
@@ -33,7 +35,7 @@ type Cmd struct {
 
 // Help returns the text that kong shows below the usage line.
 func (c *Cmd) Help() string {
-	return `Starts a development server and a receiver on free loopback ports, sends four webhooks, replays one, and shows their history as reported by the API. Data is stored in a temporary directory that is removed on exit. Exits with status 1 if any result is unexpected.`
+	return `Starts a development server and a receiver on free loopback ports, sends four webhooks, replays one, and shows their history as reported by the API. It then stays open with sample traffic, and prints the addresses of the web console and the portal. Data is stored in a temporary directory that is removed on exit. Exits with status 1 if any result is unexpected.`
 }
 
 // Run runs the demo and removes its data.
@@ -59,7 +61,8 @@ func (c *Cmd) Run(sh *terminal.Shell) (err error) {
 		s.printNext("Next, start your own server:")
 	case err == nil:
 		err = s.stayUp()
-	case !c.Once && sh.Ctx.Err() != nil:
+	}
+	if !c.Once && sh.Ctx.Err() != nil {
 		err = nil // Ctrl-C is the normal way to stop
 	}
 	if err = errors.Join(err, s.close()); err != nil {
@@ -76,6 +79,8 @@ type serverDemo struct {
 	target  *demoTarget
 	account client.NewAccount
 	api     *client.Client // authenticated as account
+
+	adminToken string
 
 	cancel context.CancelFunc // drains the server
 	ran    chan error         // receives the result of the server's Run
@@ -98,7 +103,7 @@ func openServerDemo(sh *terminal.Shell, dir string) (*serverDemo, error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(sh.Ctx))
-	s := &serverDemo{sh: sh, dir: dir, server: srv, target: target, cancel: cancel, ran: make(chan error, 1)}
+	s := &serverDemo{sh: sh, dir: dir, server: srv, target: target, cancel: cancel, adminToken: cfg.AdminToken, ran: make(chan error, 1)}
 	go func() { s.ran <- srv.Run(ctx) }()
 	if err := s.signUp(); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -108,7 +113,8 @@ func openServerDemo(sh *terminal.Shell, dir string) (*serverDemo, error) {
 
 // demoConfig returns the configuration of `harepost serve --dev`, ignoring the environment.
 func demoConfig(sh *terminal.Shell, dir string) (server.Config, error) {
-	serve, err := server.ParseFlags("--dev", "--listen", "127.0.0.1:0", "--data-dir", filepath.Join(dir, "data"), "--log-level", "error")
+	serve, err := server.ParseFlags("--dev", "--listen", "127.0.0.1:0", "--data-dir", filepath.Join(dir, "data"), "--log-level", "error",
+		"--admin-token", rand.Text(), "--svix-retry-schedule", "5s", "--portal-egress-allow", "127.0.0.1/32")
 	if err != nil {
 		return server.Config{}, err
 	}
@@ -381,8 +387,43 @@ func (s *serverDemo) printNext(title string) {
 	fmt.Fprintf(s.sh.Out, "%s\n\n  %s serve --dev --data-dir ./data\n\n", terminal.PainterFor(s.sh.Out).Bold(title), os.Args[0])
 }
 
-// stayUp prints commands to try and waits for the user to stop the demo.
+// stayUp sends sample traffic until the user stops the demo.
 func (s *serverDemo) stayUp() error {
+	web := &http.Client{Transport: &http.Transport{}, Timeout: deliveryTimeout}
+	defer web.CloseIdleConnections()
+	traffic := &samples{api: s.api, fanOut: &svixapi.Client{Base: s.server.URL(), Token: s.account.APIKey, HTTP: web}}
+	defer traffic.close()
+	portalURL, err := traffic.start(s.sh.Ctx)
+	if err != nil {
+		return fmt.Errorf("create the sample data: %w", err)
+	}
+	s.printCommands()
+	s.printLinks(portalURL)
+	s.printNext("Ctrl-C stops the demo and deletes its data. Next, start your own server:")
+	for {
+		select {
+		case <-time.After(orderInterval):
+			_ = traffic.sendOrder(s.sh.Ctx) // the user may have suspended the account or revoked its key
+		case <-s.sh.Ctx.Done():
+			return nil
+		case err := <-s.ran:
+			s.ran <- err // for close
+			return err
+		}
+	}
+}
+
+// printLinks prints the addresses of the console and the portal, and the keys for signing in.
+func (s *serverDemo) printLinks(portalURL string) {
+	out, p := s.sh.Out, terminal.PainterFor(s.sh.Out)
+	fmt.Fprintf(out, "%s\n\n  %s\n\n", p.Bold("Open the console to watch sample traffic and replay its failures:"), s.server.ConsoleURL())
+	fmt.Fprintf(out, "  %s  %s\n", p.Dim("sign in with the key"), s.account.APIKey)
+	fmt.Fprintf(out, "  %s  %s\n\n", p.Dim("or as the operator  "), s.adminToken)
+	fmt.Fprintf(out, "%s\n\n  %s\n\n", p.Bold("Open the portal, where a customer manages endpoints:"), portalURL)
+}
+
+// printCommands prints requests to try.
+func (s *serverDemo) printCommands() {
 	p := terminal.PainterFor(s.sh.Out)
 	fmt.Fprintf(s.sh.Out, `%s
 
@@ -394,12 +435,4 @@ func (s *serverDemo) stayUp() error {
 
 `, p.Bold("The server is still running. Try it from another terminal:"), s.server.URL(), s.account.APIKey, s.server.URL(), s.account.APIKey,
 		s.target.url, pathFlaky, p.Dim("receiver paths: "+pathOrders+" "+pathFlaky+" "+pathRefusing+" "+pathBroken))
-	s.printNext("Ctrl-C stops the demo and deletes its data. Next, start your own server:")
-	select {
-	case <-s.sh.Ctx.Done():
-		return nil
-	case err := <-s.ran:
-		s.ran <- err // for close
-		return err
-	}
 }

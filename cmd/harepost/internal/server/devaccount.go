@@ -141,6 +141,9 @@ func (srv *Server) showDevAccount(sh *terminal.Shell) error {
 		note = "\n" + note + "\n"
 	}
 	printDevAccount(sh.Out, srv.URL(), srv.curl("/v1/send"), note, a, secret)
+	if url := srv.ConsoleURL(); url != "" {
+		fmt.Fprintf(sh.Out, "Sign in to the console with the key:\n\n  %s\n\n", url)
+	}
 	return nil
 }
 

@@ -1,0 +1,130 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
+)
+
+const (
+	firstOrder    = 1001
+	initialOrders = 24              // sent before the console's address is printed
+	orderInterval = 5 * time.Second // between later orders
+	sampleApp     = "acme"          // uid of the application
+)
+
+var sampleEventTypes = []struct{ name, description string }{
+	{"order.created", "A customer has placed an order."},
+	{"order.shipped", "An order has left the warehouse."},
+	{"invoice.paid", "The payment for an order has arrived."},
+}
+
+// A sampleEvent is the payload of the sample sends and messages.
+type sampleEvent struct {
+	Type       string `json:"type"`
+	Order      int    `json:"order"`
+	TotalCents int    `json:"total_cents"`
+}
+
+type object = map[string]any
+
+// samples fills the console and the portal with the traffic of a made-up shop.
+type samples struct {
+	api     *client.Client
+	fanOut  *svixapi.Client
+	targets []string // one for each of sampleServices
+	orders  int      // sent so far
+
+	receivers []*http.Server
+	serving   sync.WaitGroup
+}
+
+// start starts the receivers, creates the initial data and returns a link to the portal.
+func (s *samples) start(ctx context.Context) (portalURL string, err error) {
+	for _, service := range sampleServices {
+		url, err := s.startReceiver(service)
+		if err != nil {
+			return "", err
+		}
+		s.targets = append(s.targets, url+"/webhooks/"+service.name)
+	}
+	if err := errors.Join(s.createEventTypes(ctx), s.createApplication(ctx)); err != nil {
+		return "", err
+	}
+	for range initialOrders {
+		if err := s.sendOrder(ctx); err != nil {
+			return "", err
+		}
+	}
+	var access struct{ URL string }
+	_, err = s.fanOut.Do(ctx, http.MethodPost, "/auth/app-portal-access/"+sampleApp, object{}, &access)
+	return access.URL, err
+}
+
+func (s *samples) createEventTypes(ctx context.Context) error {
+	for _, t := range sampleEventTypes {
+		schema := object{
+			"type": "object", "examples": []sampleEvent{{t.name, firstOrder, 4990}},
+			"properties": object{
+				"type":        object{"type": "string", "description": "The event type"},
+				"order":       object{"type": "integer", "description": "The order's number"},
+				"total_cents": object{"type": "integer", "description": "The total, including tax"},
+			},
+		}
+		if err := s.post(ctx, "/event-type", object{"name": t.name, "description": t.description, "schemas": object{"1": schema}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *samples) createApplication(ctx context.Context) error {
+	url, err := s.startReceiver(http.HandlerFunc(serveCustomer))
+	if err != nil {
+		return err
+	}
+	if err := s.post(ctx, "/app", object{"name": "Acme Inc.", "uid": sampleApp}); err != nil {
+		return err
+	}
+	for _, endpoint := range []object{
+		{"url": url + "/staging", "description": "Staging", "disabled": true},
+		{"url": url + pathUnreliable, "description": "Accounting", "filterTypes": []string{"order.created", "invoice.paid"}},
+		{"url": url + "/events", "description": "Production"},
+	} {
+		if err := s.post(ctx, "/app/"+sampleApp+"/endpoint", endpoint); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendOrder sends the next order's event to every service and to the application.
+func (s *samples) sendOrder(ctx context.Context) error {
+	order := firstOrder + s.orders
+	s.orders++
+	event := sampleEvent{sampleEventTypes[order%len(sampleEventTypes)].name, order, 990 + order*37%90*100}
+	var sends []client.Send
+	for i, service := range sampleServices {
+		sends = append(sends, client.Send{Target: s.targets[i], Body: event, Sign: true, Labels: []string{event.Type}, Delivery: &service.policy})
+	}
+	results, err := s.api.SendBatch(ctx, sends)
+	for _, r := range results {
+		if r.Err != nil {
+			err = r.Err
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return s.post(ctx, "/app/"+sampleApp+"/msg", object{"eventType": event.Type, "payload": event})
+}
+
+func (s *samples) post(ctx context.Context, path string, body object) error {
+	_, err := s.fanOut.Do(ctx, http.MethodPost, path, body, nil)
+	return err
+}
