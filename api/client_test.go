@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/harepost/harepost/api/apitest"
+	"github.com/harepost/harepost/api/internal/console"
 )
 
 // Most tests send their requests over TCP to a complete server, which delivers to a loopback
@@ -51,7 +52,9 @@ func (s *testServer) do(method, path, key, body string, headers ...string) *resp
 	if err != nil {
 		s.t.Fatalf("%s %s: %v", method, path, err)
 	}
-	checkDocumented(s.t, method, path, resp, b)
+	if !console.Owns([]byte(path)) { // the pages are not part of the API
+		checkDocumented(s.t, method, path, resp, b)
+	}
 	return &response{t: s.t, what: method + " " + path, status: resp.StatusCode, header: resp.Header, body: string(b)}
 }
 

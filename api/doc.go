@@ -16,6 +16,9 @@
 //	sendreq    decoding and validation of sends
 //	resource   handlers for accounts, domains, deliveries, destinations and jobs
 //	svix       the routes under /api/v1, which follow Svix's conventions instead of those below
+//	console    the pages of the web console and the portal
+//	session    the console's cookie and its limit on failed sign-ins
+//	etag       entity tags of static responses
 //	targeturl  validation of URLs, hosts and domains
 //	jsondec    JSON decoding
 //	jsonenc    JSON encoding

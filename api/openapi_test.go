@@ -48,7 +48,7 @@ var unbounded = func() map[string]string {
 		"clamped, never refused":                {"Policy.max_attempts", "Policy.base_delay_ms", "Policy.max_delay_ms", "Policy.timeout_ms", "parameters.Limit"},
 		"replaced when invalid, never refused":  {"parameters.RequestID"},
 		"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
-		"limited by the request size":           {"Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
+		"limited by the request size":           {"SignIn.key", "Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
 		"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "Destination.pending", "Destination.in_flight", "Destination.limit"},
 		"as many as a host has ports in use":    {"DestinationPage.data"},
 		"as many as the account has called":     {"DestinationURLs.more"},
@@ -168,6 +168,7 @@ func TestEveryDocumentedResponse(t *testing.T) {
 	r.successes()
 	r.general(slices.Sorted(maps.Keys(c.Operations())))
 	r.particular()
+	r.sessions()
 	r.duringUpgrade()
 	for _, missing := range slices.Sorted(maps.Keys(r.left)) {
 		t.Errorf("never returned: %s", missing)

@@ -127,11 +127,22 @@ func (c *Checker) check(method, template string, item *openapi3.PathItem, status
 		return fmt.Errorf("Content-Type %q", header.Get("Content-Type"))
 	}
 	for name := range header {
+		if name == "Cache-Control" && header.Get(name) == "no-store" && acceptsSession(op) {
+			continue // the document's introduction describes it
+		}
 		if !slices.Contains(standardHeaders, name) && !slices.Contains(clusterHeaders, name) && !hasHeader(response.Value.Headers, name) {
 			return fmt.Errorf("the header %s is not documented", name)
 		}
 	}
 	return validate(c.spec, template, response, header, body, body == nil || head)
+}
+
+// acceptsSession reports whether op, which may be nil, accepts the console's cookie.
+func acceptsSession(op *openapi3.Operation) bool {
+	return op != nil && op.Security != nil && slices.ContainsFunc(*op.Security, func(way openapi3.SecurityRequirement) bool {
+		_, ok := way["session"]
+		return ok
+	})
 }
 
 // standardHeaders are standard headers that any response may have without documentation.

@@ -29,7 +29,7 @@ func reference(openapi []byte) ([]byte, error) {
 	d.printf("# API reference\n\n")
 	d.printf("Generated from [api/openapi.json](../api/openapi.json) by `make api-docs`: do not edit. A server has the file under `/v1/openapi.json`.\n\n")
 	d.printf("%s\n\n", d.root.get("info").text("description"))
-	d.printf("Routes that say *key* require `Authorization: Bearer hp_live_...`; *admin* is the server's admin token.\n\n")
+	d.printf("Routes that say *key* require `Authorization: Bearer hp_live_...`; *admin* is the server's admin token; *session* is a [cookie](#sessions) for either.\n\n")
 	for _, tag := range d.root.list("tags") {
 		d.tag(tag)
 	}
@@ -75,7 +75,7 @@ func access(op *object) string {
 	words := []string{}
 	for _, way := range op.list("security") {
 		for _, name := range way.names {
-			words = append(words, map[string]string{"apiKey": "key", "adminToken": "admin"}[name])
+			words = append(words, map[string]string{"apiKey": "key", "adminToken": "admin", "session": "session"}[name])
 		}
 		if len(way.names) == 0 {
 			words = append(words, "open")
