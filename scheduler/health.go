@@ -8,7 +8,7 @@ import (
 
 const (
 	// healthWindow is the period over which results are counted. It has two buckets, so counts
-	// cover between half and all of it.
+	// cover between half and all of it. A bucket that is full ends early.
 	healthWindow = Time(time.Minute / time.Millisecond)
 	// minThroughputPeriod keeps the first few attempts from appearing as a high rate.
 	minThroughputPeriod = healthWindow / 12
@@ -22,15 +22,16 @@ const (
 
 // health counts how the latest attempts of a destination ended.
 type health struct {
-	windowAt    Time   // when the present half of the window began
-	latency     uint32 // average worker time in microseconds; 0 before the first result
-	now, before tally
-	times       latencies
-	slow        bool // its attempts take long
+	windowAt     Time   // when the present half of the window began
+	latency      uint32 // average worker time in microseconds; 0 before the first result
+	now, before  tally
+	beforeMillis uint16 // the period that before covers
+	times        latencies
+	slow         bool // its attempts take long
 }
 
 // A tally counts ended attempts.
-type tally struct{ succeeded, failed uint32 }
+type tally struct{ succeeded, failed uint16 }
 
 func add(n *uint16) { *n = min(*n, math.MaxUint16-1) + 1 }
 
@@ -39,7 +40,8 @@ func (h *health) observe(e Ended, now Time) {
 	switch passed := now - h.windowAt; {
 	case passed >= healthWindow || passed < 0:
 		h.before, h.now, h.windowAt = tally{}, tally{}, now
-	case passed >= healthWindow/2:
+	case passed >= healthWindow/2 || max(h.now.succeeded, h.now.failed) == math.MaxUint16:
+		h.beforeMillis = uint16(passed)
 		h.before, h.now, h.windowAt = h.now, tally{}, now
 	}
 	if e.Verdict == Healthy {
@@ -64,11 +66,13 @@ func (h *health) counts() (succeeded, failed int) {
 // throughput returns the attempts per second over the period that the counts cover.
 func (h *health) throughput(now Time) float64 {
 	period := now - h.windowAt
-	if h.before != (tally{}) {
-		period += healthWindow / 2
+	if h.before == (tally{}) {
+		period = max(period, minThroughputPeriod)
+	} else {
+		period = max(period+Time(h.beforeMillis), 1)
 	}
 	succeeded, failed := h.counts()
-	return 1000 * float64(succeeded+failed) / float64(max(period, minThroughputPeriod))
+	return 1000 * float64(succeeded+failed) / float64(period)
 }
 
 // cost returns the expected worker time of the next attempt, in microseconds.
