@@ -104,7 +104,7 @@ func setFilterField(f *engine.Filter, name, value string) (known bool, err error
 
 var (
 	causePattern          = regexp.MustCompile(`^[a-z_]{1,64}$`)
-	responseStatusPattern = regexp.MustCompile(`^([1-9]([0-9]{0,2}|xx)|none)$`) // a receiver can respond with 042
+	responseStatusPattern = regexp.MustCompile(`^([1-9][0-9]{0,2}|[1-9]xx|none)$`) // a receiver can respond with 042
 )
 
 // parseDestinationName returns the canonical name of exactly one destination.
