@@ -22,7 +22,7 @@ const stateChoices = [
   ["paused", "Paused"],
 ];
 
-const attemptsPerMinute = (row) => number(row.successes_last_minute + row.failures_last_minute);
+const throughput = (row) => `${number(Math.round(row.attempts_per_second * 100) / 100)}/s`;
 
 /** Returns a link to the console's page of a destination. */
 export function destinationLink(name) {
@@ -89,7 +89,7 @@ function destinationTable(rows, refresh, parent) {
       },
       { title: "State", class: "wide", cell: state },
       { title: "Pending", class: "number", cell: (row) => number(row.pending) },
-      { title: "Attempts/min", class: "number", cell: attemptsPerMinute },
+      { title: "Attempts", class: "number", cell: throughput },
       { title: "Success", class: "number", cell: (row) => percent(row.success_ratio) },
       { title: "Median latency", class: "number", cell: latency },
       {
@@ -140,7 +140,7 @@ function details(destination, refresh) {
     notice(tone, h("p", { class: "state" }, badge(tone, title), " ", reason)),
     figures([
       { label: "Pending", value: number(destination.pending), note: inFlight },
-      { label: "Attempts", value: attemptsPerMinute(destination), note: "in the last minute" },
+      { label: "Attempts", value: throughput(destination), note: "in the last minute" },
       { label: "Success", value: percent(destination.success_ratio), note: "in the last minute" },
       { label: "Median latency", value: duration(p50), note: p99 !== null && `p99 ${duration(p99)}` },
     ]),

@@ -24,7 +24,10 @@ export function copyButton(label, text, attributes = { class: "small" }) {
     } catch {
       copyWithCommand(value);
     }
-    toast("Copied to the clipboard.");
+    // The page behind a dialog is dimmed, and hidden from screen readers.
+    const status = document.querySelector("dialog[open] > [role=status]");
+    if (status) status.textContent = "Copied to the clipboard.";
+    else toast("Copied to the clipboard.");
   }, attributes);
 }
 

@@ -19,6 +19,7 @@ function open(title, content) {
       oncancel: (event) => busy() && event.preventDefault(),
       onclose: () => close(),
     }, h("h2", { id }, title), content(close, () => busy() || close()));
+    dialog.append(h("small", { role: "status" }));
     document.body.append(dialog);
     dialog.showModal();
   });

@@ -5,7 +5,7 @@ import { atEnd } from "./cleanup.js";
 import { until } from "./wait.js";
 
 /**
- * @typedef {{method: string, path: string, headers: Record<string, string>, body: string}} Received
+ * @typedef {{method: string, path: string, headers: object, bytes: Buffer, body: string}} Received
  * @typedef {{status?: number, headers?: Record<string, string>, body?: string}} Reply
  */
 
@@ -28,9 +28,11 @@ export async function startReceiver(respond = () => ({})) {
   };
   const server = createServer((incoming, response) => {
     const { method, url: path, headers } = incoming;
-    const request = { method, path, headers, body: "" };
-    incoming.setEncoding("utf8").on("data", (text) => (request.body += text));
+    const chunks = [];
+    incoming.on("data", (chunk) => chunks.push(chunk));
     incoming.on("end", async () => {
+      const bytes = Buffer.concat(chunks);
+      const request = { method, path, headers, bytes, body: bytes.toString() };
       receiver.requests.push(request);
       const reply = await receiver.respond(request);
       response.writeHead(reply.status ?? 200, reply.headers).end(reply.body);

@@ -1,0 +1,308 @@
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { test } from "node:test";
+
+import {
+  button, clipboard, createAccount, field, follow, link, loaded, openConsole, replyByPath, rows,
+  see, seeRows,
+} from "./harness/console.js";
+import { checkView, MARKUP, startReceiver, startServer, tabTo } from "./harness/index.js";
+
+const server = await startServer();
+const { url } = await startReceiver(replyByPath);
+const ONCE = { delivery: { max_attempts: 1 } };
+const LATER = { delay_ms: 3_600_000 };
+
+test("with the keyboard alone: find a failure, see why, replay it, watch it arrive", async (t) => {
+  const account = await createAccount(server);
+  const receiver = await startReceiver(() => replyByPath({ path: "/500" }));
+  const target = `${receiver.url}/webhooks/billing`;
+  const id = await account.send("dead_letter", target, {
+    labels: ["billing"], idempotency_key: "in_1042-paid",
+    delivery: { max_attempts: 2, base_delay_ms: 100 },
+  });
+  await account.send("delivered", `${url}/orders`);
+  const page = await openConsole(t, server, account.key);
+  async function press(locator) {
+    await tabTo(locator);
+    await page.keyboard.press("Enter");
+    await loaded(page);
+  }
+  const focused = () => page.locator(":focus").textContent();
+
+  await press(link(page, "Deliveries"));
+  assert.equal(await focused(), "Deliveries");
+  await tabTo(field(page, "Status"));
+  await page.keyboard.type("D"); // Delivered
+  await page.keyboard.press("ArrowDown");
+  await page.keyboard.press("ArrowDown");
+  await press(button(page, "Apply"));
+  await seeRows(page, "Deliveries", 1);
+  assert.equal(await focused(), "Apply");
+  await press(link(page, target));
+  for (const text of ["HTTP 500", "the database is read-only", "req_8f2a41", "invoice.paid",
+    "First byte", "Response bodies are kept for failed attempts only"]) await see(page, text);
+  await checkView(page, "console-delivery-failed");
+
+  receiver.respond = () => ({});
+  await press(button(page, "Replay"));
+  await see(page, "The receiver accepted this delivery");
+  await see(page, "Attempt 3");
+  assert.equal(receiver.requests[2].headers["x-harepost-delivery"], id);
+
+  await press(button(page, "Replay"));
+  await see(page.getByRole("dialog"), "already accepted");
+  await page.keyboard.press("Escape");
+  assert.equal(await focused(), "Replay");
+  assert.equal(receiver.requests.length, 3);
+});
+
+test("each filter narrows the list and stands in a URL that can be shared", async (t) => {
+  const account = await createAccount(server);
+  await account.send("delivered", `${url}/orders`, { labels: ["a&b"] });
+  await account.send("rejected", `${url}/legacy/410`);
+  await account.send("dead_letter", `${url}/billing/503`, ONCE);
+  await account.send("queued", `${url}/reminders`, { ...LATER, flow_key: "mail" });
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  const targets = (of) => rows(of, "Deliveries").getByRole("link").allTextContents();
+  const all = ["/reminders", "/billing/503", "/legacy/410", "/orders"];
+  await checkView(page, "console-deliveries");
+
+  await field(page, "Response status").fill("teapot");
+  await follow(button(page, "Apply"));
+  await see(page.getByRole("alert"), "response_status");
+  await checkView(page, "console-deliveries-refused");
+
+  for (const [label, value, query, paths] of [
+    ["Label", "a&b", "label=a%26b", ["/orders"]],
+    ["Destination", "flow:mail", "destination=flow%3Amail", ["/reminders"]],
+    ["Destination", "127.0.0.1", "destination=127.0.0.1", all],
+    ["Target contains", "legacy", "target_contains=legacy", ["/legacy/410"]],
+    ["Created before", "2020-01-01T00:00", "until=2020-01-01T05%3A00%3A00.000Z", []],
+    ["Response status", "5xx", "response_status=5xx", ["/billing/503"]],
+  ]) {
+    await follow(link(page, "Clear"));
+    await field(page, label).fill(value);
+    await follow(button(page, "Apply"));
+    assert.equal(new URL(page.url()).search, `?${query}`);
+    assert.equal(await field(page, label).inputValue(), value);
+    assert.deepEqual(await targets(page), paths.map((path) => url + path));
+  }
+  const colleague = await openConsole(t, server, account.key, page.url().split("/console")[1]);
+  assert.deepEqual(await targets(colleague), [`${url}/billing/503`]);
+  await page.goBack();
+  await seeRows(page, "Deliveries", 4);
+});
+
+test("the list is live, can be paused, and leaves focus and selection alone", async (t) => {
+  const account = await createAccount(server);
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  await see(page, "No deliveries yet");
+  await checkView(page, "console-deliveries-empty");
+
+  await field(page, "Label").fill("half typed");
+  await account.send("delivered", `${url}/first`);
+  await seeRows(page, "Deliveries", 1);
+  assert.equal(await page.locator(":focus").inputValue(), "half typed");
+
+  async function assertHoldsStill(state) {
+    const before = await rows(page, "Deliveries").count();
+    await account.send("delivered", `${url}/next`);
+    await page.clock.runFor(10_000);
+    await see(page, state);
+    await page.evaluate(() => fetch("/healthz")); // gives an unwanted update time to arrive
+    assert.equal(await rows(page, "Deliveries").count(), before);
+  }
+  const first = link(page, `${url}/first`);
+  await tabTo(first);
+  await assertHoldsStill("Holding still");
+  assert.equal(await page.locator(":focus").textContent(), `${url}/first`);
+  await first.selectText();
+  await first.blur();
+  await assertHoldsStill("Holding still");
+  assert.equal(await page.evaluate(() => String(getSelection())), `${url}/first`);
+  await button(page, "Pause updates").click();
+  await page.evaluate(() => getSelection().empty());
+  await assertHoldsStill("Not updating");
+  await button(page, "Resume updates").click();
+  await seeRows(page, "Deliveries", 4);
+  assert.equal(await page.locator(":focus").textContent(), "Pause updates");
+});
+
+test("a search shows how far back it looked, and continues", async (t) => {
+  const account = await createAccount(server);
+  await account.send("queued", `${url}/needle`, LATER);
+  for (let i = 0; i < 3; i++) await account.sendMany(3500, { target: `${url}/hay`, ...LATER });
+  const page = await openConsole(t, server, account.key, "/deliveries?target_contains=needle");
+  await see(page, /Searched back to \w+ \d/);
+  await checkView(page, "console-deliveries-search");
+  await follow(link(page, "Continue searching"));
+  await see(page, `${url}/needle`);
+
+  await follow(link(page, "Clear"));
+  await follow(link(page, "Older"));
+  const { data } = await account.api("GET", "/v1/deliveries?limit=51");
+  assert.equal(await rows(page, "Deliveries").first().getAttribute("data-key"), data[50].queue_id);
+});
+
+test("a waiting delivery shows why and until when, and can be canceled", async (t) => {
+  const account = await createAccount(server);
+  const id = await account.send("queued", `${url}/later`, LATER);
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  await button(page, "Find by id").click();
+  await field(page, "Delivery id").fill(id);
+  await button(page, "Open").click();
+  await see(page, "The next attempt is not due yet");
+  const due = new Date((await account.api("GET", `/v1/deliveries/${id}`)).next_attempt_at);
+  const shown = page.getByText("Next attempt:").locator("time");
+  const local = due.toLocaleTimeString("en-US", { timeZone: "America/New_York" }).split(/\s/)[0];
+  assert.match(await shown.textContent(), new RegExp(local));
+  assert.match(await shown.getAttribute("title"), new RegExp(`${due.toJSON().slice(11, 19)}.* UTC`));
+  await checkView(page, "console-delivery-waiting");
+
+  await button(page, "Cancel delivery").click();
+  await button(page.getByRole("dialog"), "Cancel delivery").click();
+  await button(page, "Replay").waitFor();
+  assert.equal((await account.api("GET", `/v1/deliveries/${id}`)).status, "canceled");
+});
+
+test("markup in a body, header, URL, label or name stays text", async (t) => {
+  const account = await createAccount(server, MARKUP);
+  const receiver = await startReceiver(() => ({
+    status: 400, headers: { "Content-Type": "text/html", Server: MARKUP }, body: MARKUP,
+  }));
+  const target = `${receiver.url}/?q=<b>bold</b>&long=${'x'.repeat(300)}`;
+  const id = await account.send("rejected", target, {
+    body: MARKUP, headers: { "X-Note": MARKUP }, labels: [MARKUP], flow_key: MARKUP,
+    metadata: { note: MARKUP },
+  });
+  const page = await openConsole(t, server, account.key, `/deliveries/${id}`);
+  async function assertText() {
+    await see(page.getByRole("main"), "<b>bold</b>");
+    assert.equal(await page.locator('b, main img, main a:not([href^="/console/"])').count(), 0);
+  }
+  for (const part of ["Request headers", "Request body", "Response headers", "Response body"]) {
+    assert((await field(page, part).textContent()).includes(MARKUP), part);
+  }
+  await see(page, target);
+  await assertText();
+  await checkView(page, "console-delivery-markup");
+  await button(page, "Copy as curl").click();
+  await see(page, "Copied");
+  assert((await clipboard(page)).endsWith(`--data-raw '${MARKUP}'`));
+  for (const name of [`flow:${MARKUP}`, "Destinations", "Deliveries", "Failures", "Overview"]) {
+    await follow(link(page, name));
+    await assertText();
+  }
+});
+
+test("binary, huge and JSON bodies are readable, and download byte for byte", async (t) => {
+  const account = await createAccount(server);
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  for (const [name, data, preview] of [
+    ["json", Buffer.from('{"id":12345678901234567890,"s":"a, {b}"}'), /890,\n {2}"s": "a, \{b\}"/],
+    ["huge", Buffer.alloc(200_000, "x"), /^x{20000}$/],
+    ["binary", Buffer.alloc(2000, "ff00fe", "hex"), /^ff 00 fe /],
+  ]) {
+    const body = { body: data.toString("base64"), body_encoding: "base64" };
+    await page.goto(`/console/deliveries/${await account.send('delivered', url, body)}`);
+    assert.match(await field(page, "Request body").textContent(), preview);
+    const download = page.waitForEvent("download");
+    await button(page, "Download request body").click();
+    assert.deepEqual(await readFile(await (await download).path()), data);
+    if (name !== "json") await checkView(page, `console-delivery-${name}`);
+  }
+});
+
+test("a bulk replay has a dry count, a rate and progress, and can be canceled", async (t) => {
+  const account = await createAccount(server);
+  const receiver = await startReceiver(replyByPath);
+  await account.sendMany(299, { target: `${receiver.url}/404` });
+  await account.send("rejected", `${receiver.url}/404`);
+  const other = await account.send("rejected", `${receiver.url}/410`);
+  await account.send("dead_letter", `${url.replace('http', 'https')}/tls`, ONCE);
+  const page = await openConsole(t, server, server.adminToken, `/failures?account_id=${account.id}`);
+  const group = rows(page, "Failures").filter({ hasText: "HTTP 404" });
+  await see(group, /^300$/);
+  await seeRows(page, "Failures", 3);
+
+  receiver.respond = () => ({});
+  await button(group, "Replay all of these").click();
+  await field(page, "Deliveries per second").fill("1");
+  await see(page, /300 dead letters will be replayed. That takes about 5\smin/);
+  await checkView(page, "console-replay");
+  assert.equal(receiver.requests.length, 301);
+  await button(page, "Start replay").click();
+  await see(page, /[1-9]\d* of 300, at 1\/s/);
+  await checkView(page, "console-failures");
+  await button(page, "Cancel job").click();
+  await see(rows(page, "Jobs"), "Canceled");
+  const [job] = (await account.api("GET", "/v1/jobs")).data;
+
+  await button(group, "Replay all of these").click();
+  await see(page, `${job.remaining} dead letters will be replayed`);
+  await field(page, "Deliveries per second").fill("5000");
+  await button(page, "Start replay").click();
+  await see(rows(page, "Jobs"), "Done");
+  await page.clock.runFor(4000);
+  await seeRows(page, "Failures", 2);
+  assert.equal((await account.api("GET", `/v1/deliveries/${other}`)).status, "rejected");
+
+  await follow(link(page, "TLS failure"));
+  await see(page, "There was no response");
+  await checkView(page, "console-delivery-no-response");
+});
+
+test("a count of failures that stops early can be continued", async (t) => {
+  const account = await createAccount(server);
+  await account.send("rejected", `${url}/404`);
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  // A real second page takes 10,000 failures, so the only page is served twice.
+  const last = await account.api("GET", "/v1/failures");
+  const first = { ...last, next_cursor: "next", searched_until: new Date() };
+  await page.route("**/v1/failures", (route) => route.fulfill({ json: first }));
+  await page.route("**/v1/failures?cursor=next", (route) => route.fulfill({ json: last }));
+  await follow(link(page, "Failures"));
+  await see(page, "Counted back to");
+  await see(rows(page, "Failures"), /^1\+$/);
+  await button(page, "Continue counting").click();
+  await see(rows(page, "Failures"), /^2$/);
+});
+
+test("a destination shows its state, and can be paused, resumed and limited", async (t) => {
+  const account = await createAccount(server);
+  await account.send("delivered", `${url}/orders`);
+  await account.send("dead_letter", `${url}/500`, { ...ONCE, flow_key: "billing/eu" });
+  const page = await openConsole(t, server, account.key, "/destinations");
+  const stored = async () =>
+    (await account.api("GET", `/v1/destinations/${encodeURIComponent(url)}?urls=true`)).data[0];
+  async function limit(rate) {
+    await button(page, `Limit ${url}`).click();
+    await field(page, "Attempts per second").fill(rate);
+    await button(page, "Save limits").click();
+  }
+  await see(page, "HTTP 500. Failing since");
+  await button(page, `Pause ${url}`).click();
+  await see(page, "No attempt starts until you resume it");
+  await limit("2.5");
+  await see(page, "At most 2.5 per second");
+  assert.equal((await stored()).rate, 2.5);
+  await checkView(page, "console-destinations");
+
+  const id = await account.send("queued", `${url}/orders`);
+  await page.goto(`/console/deliveries/${id}`);
+  await see(page, "is paused");
+  await follow(link(page, url));
+  await button(page, `Resume ${url}`).click();
+  await see(page, "Healthy");
+  await limit("");
+  await page.getByText("2.5 per second").first().waitFor({ state: "hidden" });
+  await page.goBack();
+  await see(page, "The receiver accepted this delivery");
+  await page.goForward();
+  await button(page, `Pause ${url}/orders`).click();
+  await button(page, `Resume ${url}/orders`).waitFor();
+  const { paused, rate, urls } = await stored();
+  assert.deepEqual([paused, rate, urls.data[0].paused], [false, null, true]);
+  await checkView(page, "console-destination");
+});
