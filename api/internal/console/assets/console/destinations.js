@@ -48,7 +48,7 @@ export async function destinationsView({ query, signal }) {
   const onSubmit = (values) => navigate(href("/destinations", values));
   return [
     pageHeader("Destinations", {
-      description: "Hosts and flows. Attempts and success cover the last minute.",
+      description: "Figures cover the last minute. Success includes rejections, such as HTTP 404.",
       actions: list.toggle,
     }),
     form({ class: "card filters", role: "search", onSubmit },
@@ -141,7 +141,7 @@ function details(destination, refresh) {
     figures([
       { label: "Pending", value: number(destination.pending), note: inFlight },
       { label: "Attempts", value: throughput(destination), note: "in the last minute" },
-      { label: "Success", value: percent(destination.success_ratio), note: "in the last minute" },
+      { label: "Success", value: percent(destination.success_ratio), note: "includes rejections" },
       { label: "Median latency", value: duration(p50), note: p99 !== null && `p99 ${duration(p99)}` },
     ]),
     h("div", { class: "card" }, facts([

@@ -3,8 +3,8 @@
 import { fromNow, time } from "../shared/time.js";
 import { resultName, waitingReason } from "./words.js";
 
-// Below this share of successful attempts, a destination is not called healthy.
-const minHealthyRatio = 0.9;
+// The API's success_ratio counts rejections as successes, so only last_error reveals them.
+const failedRecently = ({ last_error: error }) => error && Date.now() - new Date(error.at) < 60_000;
 
 /** Names the most recent failure of a destination. */
 export function lastError({ last_error: error }) {
@@ -33,6 +33,6 @@ export function health(destination) {
     return ["bad", "Failing", [`${error}. Failing since `, time(destination.failing_since), "."]];
   }
   if (ratio === null) return ["neutral", "Idle", "No attempt ended in the last minute."];
-  if (ratio < minHealthyRatio) return ["warn", "Some failures", `Last failure: ${error}.`];
-  return ["good", "Healthy", "The last attempt succeeded."];
+  if (failedRecently(destination)) return ["warn", "Recent failure", `Last failure: ${error}.`];
+  return ["good", "Healthy", "The receiver is responding."];
 }
