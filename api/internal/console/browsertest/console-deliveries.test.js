@@ -157,7 +157,8 @@ test("a waiting delivery shows why and until when, and can be canceled", async (
   const shown = page.getByText("Next attempt:").locator("time");
   const local = due.toLocaleTimeString("en-US", { timeZone: "America/New_York" }).split(/\s/)[0];
   assert.match(await shown.textContent(), new RegExp(local));
-  assert.match(await shown.getAttribute("title"), new RegExp(`${due.toJSON().slice(11, 19)}.* UTC`));
+  const utc = due.toJSON().slice(11, 19);
+  assert.match(await shown.getAttribute("title"), new RegExp(`${utc}.* UTC`));
   await checkView(page, "console-delivery-waiting");
 
   await button(page, "Cancel delivery").click();
@@ -221,7 +222,8 @@ test("a bulk replay has a dry count, a rate and progress, and can be canceled", 
   await account.send("rejected", `${receiver.url}/404`);
   const other = await account.send("rejected", `${receiver.url}/410`);
   await account.send("dead_letter", `${url.replace('http', 'https')}/tls`, ONCE);
-  const page = await openConsole(t, server, server.adminToken, `/failures?account_id=${account.id}`);
+  const path = `/failures?account_id=${account.id}`;
+  const page = await openConsole(t, server, server.adminToken, path);
   const group = rows(page, "Failures").filter({ hasText: "HTTP 404" });
   await see(group, /^300$/);
   await seeRows(page, "Failures", 3);

@@ -85,7 +85,7 @@ test("the overview shows a busy day, a full disk and a lagging node", async (t) 
     const accepted = Math.round(900_000 + 600_000 * Math.sin(hour / 4));
     const failed = hour === 9 ? 400_000 : 0;
     const counts = { accepted, failed, delivered: accepted - failed };
-    Object.assign(bucket, counts, { pending: failed / 9 + 900, p50_ms: 80, p99_ms: 300 + hour * 9 });
+    Object.assign(bucket, counts, { pending: failed / 9 + 900, p50_ms: 80, p99_ms: 300 + hour });
     for (const name in counts) stats.totals[name] += counts[name];
   });
   Object.assign(stats.disk, { data_bytes: 2 ** 35, limit_bytes: 2 ** 35, full: true });

@@ -9,9 +9,9 @@ import { navigate, reload } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
 import { badge, button, empty, pageHeader, toast } from "../shared/widgets.js";
-import { showNewKey } from "./keys.js";
 import { pager } from "./listing.js";
 import { href, loadAccounts, serverAPI } from "./session.js";
+import { showNewKey } from "./settings/keys.js";
 
 const accountPath = (account) => path`/accounts/${account.account_id}`;
 
@@ -61,7 +61,8 @@ function actions(account) {
   return [
     h("a", { class: "button small", href: keys, "aria-label": `Keys of ${name}` }, "Keys"),
     button("Edit", () => edit(account), { class: "small", "aria-label": `Edit ${name}` }),
-    button("Delete", () => remove(account), { class: "small danger", "aria-label": `Delete ${name}` }),
+    button("Delete", () => remove(account),
+      { class: "small danger", "aria-label": `Delete ${name}` }),
   ];
 }
 

@@ -44,8 +44,8 @@ function responsePane(attempt) {
   const { cause, message } = splitError(attempt.error);
   if (!attempt.http_status) {
     return pane("Response",
-      codeBlock("Error", message || cause),
-      h("small", {}, attempt.started_at ? "There was no response." : "Nothing was sent."));
+      h("p", {}, attempt.started_at ? "There was no response:" : "Nothing was sent:"),
+      codeBlock("Error", message || cause));
   }
   const status = `HTTP ${cause === "http_status" ? message : attempt.http_status}`;
   const body = readBody(attempt.response_body, attempt.response_body_encoding);

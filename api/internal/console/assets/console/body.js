@@ -5,7 +5,7 @@ import { bytes, number } from "../shared/format.js";
 import { button, codeBlock } from "../shared/widgets.js";
 
 const maxCharacters = 20_000;
-const maxHexBytes = 512;
+const maxHexBytes = 256;
 const maxIndentLevels = 16;
 
 /** @typedef {{data: Uint8Array, preview: string, note?: string}} Body */
@@ -19,7 +19,8 @@ export function readBody(text, encoding) {
   if (encoding === "base64") {
     const data = Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
     const part = data.length > maxHexBytes ? `the first ${maxHexBytes} bytes` : "shown";
-    return { data, preview: hexDump(data.subarray(0, maxHexBytes)), note: `binary, ${part} in hex` };
+    const preview = hexDump(data.subarray(0, maxHexBytes));
+    return { data, preview, note: `binary, ${part} in hex` };
   }
   const data = new TextEncoder().encode(text);
   if (text.length > maxCharacters) {

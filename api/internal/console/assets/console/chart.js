@@ -8,6 +8,9 @@ import { localTime, time } from "../shared/time.js";
 const hoursPerLabel = 6;
 const clock = new Intl.DateTimeFormat(undefined, { hour: "numeric", minute: "2-digit" });
 
+// Shortens "2:00 PM" to "2 PM", so that the labels fit on a phone.
+const hourLabel = (start) => clock.format(new Date(start)).replace(/:00(?=\s)/, "");
+
 // Returns a round, even number that is at least value.
 function axisTop(value) {
   const unit = 10 ** Math.floor(Math.log10(Math.max(value, 1)));
@@ -30,7 +33,8 @@ function bars(bucket, column, series, top) {
 
 /** Draws one bar for each bucket of GET /v1/stats and each Series. */
 export function barChart(title, buckets, series) {
-  const highest = Math.max(...buckets.flatMap((bucket) => series.map(({ field }) => bucket[field])));
+  const values = buckets.flatMap((bucket) => series.map(({ field }) => bucket[field]));
+  const highest = Math.max(...values);
   if (!highest) return h("p", { class: "muted" }, "Nothing was recorded in the last 24 hours.");
   const top = axisTop(highest);
   const { format } = series[0];
@@ -42,6 +46,7 @@ export function barChart(title, buckets, series) {
       buckets.map((bucket, column) => bars(bucket, column, series, top))),
     h("div", { class: "x-axis" }, buckets
       .filter((_, i) => i % hoursPerLabel === 0)
-      .map(({ start }) => time(new Date(start), clock.format))),
-    h("div", { class: "legend row" }, series.map(({ name, tone }) => h("span", { class: tone }, name))));
+      .map(({ start }) => time(start, hourLabel))),
+    h("div", { class: "legend row" },
+      series.map(({ name, tone }) => h("span", { class: tone }, name))));
 }

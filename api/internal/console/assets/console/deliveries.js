@@ -18,10 +18,12 @@ const pageSize = 50;
 // The server examines a bounded number of deliveries for each request.
 const maxRequestsPerPage = 5;
 
-const filters =
-  ["status", "destination", "target_contains", "label", "response_status", "cause", "since", "until"];
+const filters = [
+  "status", "destination", "target_contains", "label", "response_status", "cause", "since", "until",
+];
 
 const deliveryURL = (id) => href(path`/deliveries/${id}`);
+const whenDue = (at) => (new Date(at) > Date.now() ? fromNow(at) : "due");
 
 const columns = [
   { title: "Status", cell: (row) => statusBadge(row.status) },
@@ -32,10 +34,7 @@ const columns = [
   },
   { title: "Last result", cell: (row) => resultName(row.cause, row.last_status) },
   { title: "Attempts", class: "number", cell: (row) => row.attempts },
-  {
-    title: "Next attempt",
-    cell: (row) => time(row.next_attempt_at, (at) => new Date(at) > Date.now() ? fromNow(at) : "due"),
-  },
+  { title: "Next attempt", cell: (row) => time(row.next_attempt_at, whenDue) },
   { title: "Created", cell: (row) => time(row.created_at) },
 ];
 

@@ -4,7 +4,6 @@ import { path } from "../shared/api.js";
 import { copyButton } from "../shared/copy.js";
 import { formDialog } from "../shared/dialog.js";
 import { h } from "../shared/dom.js";
-import { count } from "../shared/format.js";
 import { live } from "../shared/live.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, card, codeBlock, facts, notice, pageHeader, toast } from "../shared/widgets.js";
@@ -64,10 +63,11 @@ export async function deliveryView({ params, signal }) {
 
 function explanation(delivery) {
   if (isPending(delivery)) return waitingReason(delivery) ?? "An attempt is in flight.";
+  const ending = delivery.cause === "expired" ? "The delivery expired." : "Its attempts ran out.";
   return {
     delivered: "The receiver accepted this delivery.",
     rejected: "The last attempt failed permanently. No attempt follows unless you replay it.",
-    dead_letter: "The attempts or the time ran out. No attempt follows unless you replay it.",
+    dead_letter: `${ending} No attempt follows unless you replay it.`,
     canceled: "No attempt follows unless you replay it.",
   }[delivery.status];
 }
@@ -91,7 +91,7 @@ function details(delivery) {
       ["Destination", destinationLink(delivery.destination)],
       ["Created", time(delivery.created_at)],
       ["Expires", time(delivery.expires_at)],
-      ["Limit for each send or replay", count(delivery.max_attempts, "attempt")],
+      ["Attempts allowed", `${delivery.max_attempts} per send or replay`],
       ["Labels", labels.length > 0 && h("span", { class: "row" }, labels)],
       ["Idempotency key", delivery.idempotency_key],
       ["Ordering key", filterLink("ordering_key", delivery.ordering_key)],

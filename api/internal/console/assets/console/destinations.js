@@ -21,7 +21,9 @@ const stateChoices = [
   ["waiting", "Waiting"],
   ["paused", "Paused"],
 ];
+const sortChoices = [["", "All"], ["pending", "Most pending"]];
 
+const tailLatency = (row) => row.p99_ms !== null && `99% within ${duration(row.p99_ms)}`;
 const throughput = (row) => `${number(Math.round(row.attempts_per_second * 100) / 100)}/s`;
 
 /** Returns a link to the console's page of a destination. */
@@ -54,7 +56,7 @@ export async function destinationsView({ query, signal }) {
     form({ class: "card filters", role: "search", onSubmit },
       input("Destination", { name: "name", value: name, placeholder: "host or flow:key" }),
       select("State", { name: "state", value: state, options: stateChoices }),
-      select("Show", { name: "sort", value: sort, options: [["", "All"], ["pending", "Most pending"]] }),
+      select("Show", { name: "sort", value: sort, options: sortChoices }),
       h("div", { class: "row" }, submitButton("Apply"))),
     list.element,
   ];
@@ -75,8 +77,7 @@ function destinationTable(rows, refresh, parent) {
     const [tone, title, reason] = health(row);
     return [badge(tone, title), h("small", {}, reason)];
   };
-  const latency = (row) =>
-    [duration(row.p50_ms), row.p99_ms !== null && h("small", {}, `p99 ${duration(row.p99_ms)}`)];
+  const latency = (row) => [duration(row.p50_ms), h("small", {}, tailLatency(row))];
   return table({
     label: parent ? "URLs" : "Destinations",
     rows,
@@ -134,7 +135,7 @@ export async function destinationView({ query: { name }, signal }) {
 
 function details(destination, refresh) {
   const [tone, title, reason] = health(destination);
-  const { urls, pace, limit, p50_ms: p50, p99_ms: p99, last_error: error } = destination;
+  const { urls, pace, limit, p50_ms: p50, last_error: error } = destination;
   const inFlight = `${number(destination.in_flight)} in flight`;
   return [
     notice(tone, h("p", { class: "state" }, badge(tone, title), " ", reason)),
@@ -142,7 +143,7 @@ function details(destination, refresh) {
       { label: "Pending", value: number(destination.pending), note: inFlight },
       { label: "Attempts", value: throughput(destination), note: "in the last minute" },
       { label: "Success", value: percent(destination.success_ratio), note: "includes rejections" },
-      { label: "Median latency", value: duration(p50), note: p99 !== null && `p99 ${duration(p99)}` },
+      { label: "Median latency", value: duration(p50), note: tailLatency(destination) },
     ]),
     h("div", { class: "card" }, facts([
       ["Your limits", describeLimits(destination) || "None"],

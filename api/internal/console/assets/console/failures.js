@@ -97,7 +97,8 @@ function groupTable(pages, query, { replay }) {
     h("small", {}, shorten(splitError(example.error).message.replace(/^\d{3}\b ?/, ""))),
   ];
   const buttons = (group) => [
-    group.dead_letters > 0 && button("Replay all of these", () => replay(group), { class: "small" }),
+    group.dead_letters > 0 &&
+      button("Replay all of these", () => replay(group), { class: "small" }),
     h("a", { class: "button small", href: href("/deliveries", group.filter) }, "Show deliveries"),
   ];
   return table({

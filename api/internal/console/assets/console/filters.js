@@ -48,7 +48,8 @@ export function describeFilter(filter) {
 
 function field(name, value) {
   const label = labels[name];
-  if (choices[name]) return select(label, { name, value, options: [["", "Any"], ...choices[name]] });
+  const options = choices[name] && [["", "Any"], ...choices[name]];
+  if (options) return select(label, { name, value, options });
   if (!isTime(name)) return input(label, { name, value, placeholder: placeholders[name] });
   return input(label, { name, type: "datetime-local", step: 1, value: toLocalInput(value) });
 }

@@ -11,7 +11,7 @@ import { failuresView } from "./failures.js";
 import { isAccountPage, renderNavigation } from "./navigation.js";
 import { overviewView } from "./overview.js";
 import { href, onSessionEnd, openSession, selectAccount, session } from "./session.js";
-import { settingsView } from "./settings.js";
+import { settingsView } from "./settings/settings.js";
 import { signInView } from "./signin.js";
 
 const outlet = document.querySelector("main");

@@ -25,7 +25,7 @@ export function renderNavigation() {
   const icon = new URL("../shared/icon.svg", import.meta.url);
   patch(bar,
     skipLink(),
-    h("span", { class: "brand" }, h("img", { src: icon, alt: "" }), "Harepost"),
+    h("span", { class: "brand" }, h("img", { src: icon, alt: "" }), h("span", {}, "Harepost")),
     session.role && [
       sectionLinks(),
       h("div", { class: "identity" },

@@ -1,7 +1,7 @@
 // The last 24 hours of an account or of the whole server.
 
 import { h } from "../shared/dom.js";
-import { count, duration, number } from "../shared/format.js";
+import { duration, number } from "../shared/format.js";
 import { live } from "../shared/live.js";
 import { table } from "../shared/table.js";
 import { time } from "../shared/time.js";
@@ -17,7 +17,7 @@ const charts = {
     { field: "delivered", name: "Delivered", tone: "good", format: number },
     { field: "failed", name: "Failed", tone: "bad", format: number },
   ],
-  "Pending deliveries": [{ field: "pending", name: "Most pending", tone: "warn", format: number }],
+  "Pending deliveries": [{ field: "pending", name: "Peak pending", tone: "warn", format: number }],
   "Latency of attempts": [
     { field: "p50_ms", name: "Median", tone: "info", format: duration },
     { field: "p99_ms", name: "99th percentile", tone: "neutral", format: duration },
@@ -56,12 +56,12 @@ function render([stats, serverStats]) {
 }
 
 function totals({ totals: sums, pending }) {
-  const failedAttempts = count(sums.failed_attempts, "failed attempt");
   return figures([
     { label: "Accepted", value: number(sums.accepted), note: "new deliveries" },
     { label: "Delivered", value: number(sums.delivered), note: "got a 2xx response" },
-    { label: "Failed", value: number(sums.failed), note: `dead letters; ${failedAttempts}` },
+    { label: "Failed", value: number(sums.failed), note: "became dead letters" },
     { label: "Pending", value: number(pending), note: "queued or retrying now" },
+    { label: "Failed attempts", value: number(sums.failed_attempts), note: "including retries" },
     {
       label: "Median latency",
       value: duration(sums.p50_ms),

@@ -45,7 +45,8 @@ export function splitError(error) {
 
 /** Explains why a delivery, or the first delivery of a destination, waits. */
 export function waitingReason({ waiting_for: reason, held_by: heldBy }) {
-  const holder = { url: "The URL", host: "The host", flow: "The flow" }[heldBy] ?? "The destination";
+  const holder =
+    { url: "The URL", host: "The host", flow: "The flow" }[heldBy] ?? "The destination";
   return {
     due: "The next attempt is not due yet.",
     turn: "Other deliveries are ahead in the queue.",

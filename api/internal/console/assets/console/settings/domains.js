@@ -1,15 +1,15 @@
 // The domains that an account may send to.
 
-import { path } from "../shared/api.js";
-import { copyable } from "../shared/copy.js";
-import { formDialog } from "../shared/dialog.js";
-import { h } from "../shared/dom.js";
-import { input } from "../shared/form.js";
-import { reload } from "../shared/router.js";
-import { table } from "../shared/table.js";
-import { time } from "../shared/time.js";
-import { badge, button, card, empty, toast } from "../shared/widgets.js";
-import { api } from "./session.js";
+import { path } from "../../shared/api.js";
+import { copyable } from "../../shared/copy.js";
+import { formDialog } from "../../shared/dialog.js";
+import { h } from "../../shared/dom.js";
+import { input } from "../../shared/form.js";
+import { reload } from "../../shared/router.js";
+import { table } from "../../shared/table.js";
+import { time } from "../../shared/time.js";
+import { badge, button, card, empty, toast } from "../../shared/widgets.js";
+import { api } from "../session.js";
 
 const states = { verified: ["good", "Verified"], pending: ["warn", "Not verified"] };
 
@@ -28,7 +28,7 @@ export function domainsCard(domains) {
       { title: "Added", cell: (row) => time(row.created_at) },
       { title: "Actions", class: "actions", cell: actions },
     ],
-    empty: empty("No domains yet", "Add the domain of a receiver, and verify it with a DNS record."),
+    empty: empty("No domains yet", "Add a receiver's domain, and verify it with a DNS record."),
   }));
 }
 

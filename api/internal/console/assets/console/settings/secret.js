@@ -1,12 +1,12 @@
 // An account's signing secret. It is fetched only when the user asks for it.
 
-import { copyable } from "../shared/copy.js";
-import { formDialog, infoDialog } from "../shared/dialog.js";
-import { h } from "../shared/dom.js";
-import { select } from "../shared/form.js";
-import { time } from "../shared/time.js";
-import { button, card } from "../shared/widgets.js";
-import { api } from "./session.js";
+import { copyable } from "../../shared/copy.js";
+import { formDialog, infoDialog } from "../../shared/dialog.js";
+import { h } from "../../shared/dom.js";
+import { select } from "../../shared/form.js";
+import { time } from "../../shared/time.js";
+import { button, card } from "../../shared/widgets.js";
+import { api } from "../session.js";
 
 const hour = 3600;
 const day = 24 * hour;

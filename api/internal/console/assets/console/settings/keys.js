@@ -1,14 +1,14 @@
 // An account's API keys.
 
-import { path } from "../shared/api.js";
-import { copyable } from "../shared/copy.js";
-import { formDialog, infoDialog } from "../shared/dialog.js";
-import { h } from "../shared/dom.js";
-import { reload } from "../shared/router.js";
-import { table } from "../shared/table.js";
-import { time } from "../shared/time.js";
-import { button, card, empty, notice, toast } from "../shared/widgets.js";
-import { api } from "./session.js";
+import { path } from "../../shared/api.js";
+import { copyable } from "../../shared/copy.js";
+import { formDialog, infoDialog } from "../../shared/dialog.js";
+import { h } from "../../shared/dom.js";
+import { reload } from "../../shared/router.js";
+import { table } from "../../shared/table.js";
+import { time } from "../../shared/time.js";
+import { button, card, empty, notice, toast } from "../../shared/widgets.js";
+import { api } from "../session.js";
 
 /** Lists keys, with buttons to create and revoke them. */
 export function keysCard(keys) {
