@@ -21,8 +21,10 @@ const stateChoices = [
   ["waiting", "Waiting"],
   ["paused", "Paused"],
 ];
+const sortChoices = [["", "All"], ["pending", "Most pending"]];
 
-const attemptsPerMinute = (row) => number(row.successes_last_minute + row.failures_last_minute);
+const tailLatency = (row) => row.p99_ms !== null && `99% within ${duration(row.p99_ms)}`;
+const throughput = (row) => `${number(Math.round(row.attempts_per_second * 100) / 100)}/s`;
 
 /** Returns a link to the console's page of a destination. */
 export function destinationLink(name) {
@@ -48,13 +50,13 @@ export async function destinationsView({ query, signal }) {
   const onSubmit = (values) => navigate(href("/destinations", values));
   return [
     pageHeader("Destinations", {
-      description: "Hosts and flows. Attempts and success cover the last minute.",
+      description: "Figures cover the last minute. Success includes rejections, such as HTTP 404.",
       actions: list.toggle,
     }),
     form({ class: "card filters", role: "search", onSubmit },
       input("Destination", { name: "name", value: name, placeholder: "host or flow:key" }),
       select("State", { name: "state", value: state, options: stateChoices }),
-      select("Show", { name: "sort", value: sort, options: [["", "All"], ["pending", "Most pending"]] }),
+      select("Show", { name: "sort", value: sort, options: sortChoices }),
       h("div", { class: "row" }, submitButton("Apply"))),
     list.element,
   ];
@@ -75,8 +77,7 @@ function destinationTable(rows, refresh, parent) {
     const [tone, title, reason] = health(row);
     return [badge(tone, title), h("small", {}, reason)];
   };
-  const latency = (row) =>
-    [duration(row.p50_ms), row.p99_ms !== null && h("small", {}, `p99 ${duration(row.p99_ms)}`)];
+  const latency = (row) => [duration(row.p50_ms), h("small", {}, tailLatency(row))];
   return table({
     label: parent ? "URLs" : "Destinations",
     rows,
@@ -89,7 +90,7 @@ function destinationTable(rows, refresh, parent) {
       },
       { title: "State", class: "wide", cell: state },
       { title: "Pending", class: "number", cell: (row) => number(row.pending) },
-      { title: "Attempts/min", class: "number", cell: attemptsPerMinute },
+      { title: "Attempts", class: "number", cell: throughput },
       { title: "Success", class: "number", cell: (row) => percent(row.success_ratio) },
       { title: "Median latency", class: "number", cell: latency },
       {
@@ -134,15 +135,15 @@ export async function destinationView({ query: { name }, signal }) {
 
 function details(destination, refresh) {
   const [tone, title, reason] = health(destination);
-  const { urls, pace, limit, p50_ms: p50, p99_ms: p99, last_error: error } = destination;
+  const { urls, pace, limit, p50_ms: p50, last_error: error } = destination;
   const inFlight = `${number(destination.in_flight)} in flight`;
   return [
     notice(tone, h("p", { class: "state" }, badge(tone, title), " ", reason)),
     figures([
       { label: "Pending", value: number(destination.pending), note: inFlight },
-      { label: "Attempts", value: attemptsPerMinute(destination), note: "in the last minute" },
-      { label: "Success", value: percent(destination.success_ratio), note: "in the last minute" },
-      { label: "Median latency", value: duration(p50), note: p99 !== null && `p99 ${duration(p99)}` },
+      { label: "Attempts", value: throughput(destination), note: "in the last minute" },
+      { label: "Success", value: percent(destination.success_ratio), note: "includes rejections" },
+      { label: "Median latency", value: duration(p50), note: tailLatency(destination) },
     ]),
     h("div", { class: "card" }, facts([
       ["Your limits", describeLimits(destination) || "None"],
