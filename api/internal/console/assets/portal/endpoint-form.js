@@ -26,8 +26,10 @@ function eventTypePicker(catalog, chosen) {
   // An endpoint keeps a type that is archived or hidden. Dropping it could mean "all types".
   const unlisted = chosen.filter((name) => !catalog.some((type) => type.name === name))
     .map((name) => ({ name, description: "Not in the catalog" }));
-  const boxes = [...catalog, ...unlisted].map((type) => checkbox(type.name, {
-    name: "eventTypes", value: type.name, checked: chosen.includes(type.name),
+  const isChosen = (type) => chosen.includes(type.name);
+  const types = [...catalog, ...unlisted].sort((a, b) => isChosen(b) - isChosen(a));
+  const boxes = types.map((type) => checkbox(type.name, {
+    name: "eventTypes", value: type.name, checked: isChosen(type),
     hint: (type.deprecated ? "Deprecated. " : "") + summaryOf(type),
   }));
   if (boxes.length === 0) return null;
