@@ -40,6 +40,8 @@ test("signing in refuses a wrong key and keeps the right one from scripts", asyn
 test("views explain that they are empty, or that the server cannot be reached", async (t) => {
   const page = await openConsole(t, server, (await createAccount(server)).key, "/nowhere");
   await see(page, "Page not found");
+  await page.goto(`/console/deliveries/hr_${"0".repeat(26)}`);
+  await see(page, "This account has no such delivery");
   for (const [name, text] of [
     ["Overview", "Nothing was recorded"],
     ["Failures", "No failures"],

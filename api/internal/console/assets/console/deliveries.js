@@ -8,6 +8,7 @@ import { navigate } from "../shared/router.js";
 import { table } from "../shared/table.js";
 import { fromNow, time } from "../shared/time.js";
 import { button, codeBlock, empty, notice, pageHeader } from "../shared/widgets.js";
+import { explainMissing } from "./delivery.js";
 import { filterForm, readFilter } from "./filters.js";
 import { liveList, pager, shorten } from "./listing.js";
 import { api, href } from "./session.js";
@@ -96,7 +97,7 @@ function nothingFound(query) {
 }
 
 async function findByID() {
-  const onSubmit = ({ id }) => api.get(path`/deliveries/${id.trim()}`);
+  const onSubmit = ({ id }) => api.get(path`/deliveries/${id.trim()}`).catch(explainMissing);
   const found = await formDialog({ title: "Find a delivery", submit: "Open", onSubmit },
     input("Delivery id", {
       name: "id",

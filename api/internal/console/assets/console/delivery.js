@@ -18,6 +18,15 @@ const attemptsPerPage = 25;
 
 const isPending = ({ status }) => status === "queued" || status === "retrying";
 
+/** Throws the error of a request for a delivery, with the possible reasons for a 404. */
+export function explainMissing(error) {
+  if (error.status === 404) {
+    error.message = "This account has no such delivery. " +
+      "It may belong to another account, or retention may have removed it.";
+  }
+  throw error;
+}
+
 /** @type {import("../shared/router.js").View} */
 export async function deliveryView({ params, signal }) {
   const route = path`/deliveries/${params.id}`;
@@ -27,7 +36,7 @@ export async function deliveryView({ params, signal }) {
   // The payload can be large and never changes, so only the first load includes it.
   async function load() {
     if (request) return api.get(route);
-    const delivery = await api.get(route, { include: "payload" });
+    const delivery = await api.get(route, { include: "payload" }).catch(explainMissing);
     request = { ...delivery, content: readBody(delivery.body, delivery.body_encoding) };
     return delivery;
   }

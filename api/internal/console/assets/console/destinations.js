@@ -152,7 +152,8 @@ function details(destination, refresh) {
       ["Last failure", error && [lastError(destination), ", ", time(error.at)]],
     ])),
     urls?.data.length > 0 && card(
-      { title: "URLs", description: urls.more > 0 && `Not shown: ${count(urls.more, "URL")}.` },
-      destinationTable(sortByName(urls.data), refresh, destination)),
+      { title: "URLs", description: "A URL's pending count leaves out deliveries on disk." },
+      destinationTable(sortByName(urls.data), refresh, destination),
+      urls.more > 0 && h("small", {}, `Not shown: ${count(urls.more, "URL")}.`)),
   ];
 }

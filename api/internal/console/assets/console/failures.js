@@ -91,6 +91,10 @@ function coverage(pages, { countMore, countAgain }) {
 function groupTable(pages, query, { replay }) {
   const partial = pages.at(-1).next_cursor;
   const amount = (value) => number(value) + (partial ? "+" : "");
+  const receiver = ({ destination, example }) => [
+    destinationLink(destination),
+    destination.startsWith("flow:") && h("small", {}, `such as ${shorten(example.target)}`),
+  ];
   const cause = ({ cause, response_status: status, example }) => [
     h("a", { href: href(path`/deliveries/${example.queue_id}`), title: "Open an example" },
       resultName(cause, status) ?? "Unknown"),
@@ -106,7 +110,7 @@ function groupTable(pages, query, { replay }) {
     rows: mergeGroups(pages),
     key: groupKey,
     columns: [
-      { title: "Destination", class: "wide", cell: (group) => destinationLink(group.destination) },
+      { title: "Destination", class: "wide", cell: receiver },
       { title: "Cause", class: "wide", cell: cause },
       { title: "Dead letters", class: "number", cell: (group) => amount(group.dead_letters) },
       { title: "Retrying", class: "number", cell: (group) => amount(group.retrying) },

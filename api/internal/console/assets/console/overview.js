@@ -55,13 +55,20 @@ function render([stats, serverStats]) {
   ];
 }
 
+const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });
+
+// Millions do not fit in a figure's box, so their exact value appears on hover.
+function total(value) {
+  return value < 1e6 ? number(value) : h("span", { title: number(value) }, compact.format(value));
+}
+
 function totals({ totals: sums, pending }) {
   return figures([
-    { label: "Accepted", value: number(sums.accepted), note: "new deliveries" },
-    { label: "Delivered", value: number(sums.delivered), note: "got a 2xx response" },
-    { label: "Failed", value: number(sums.failed), note: "became dead letters" },
-    { label: "Pending", value: number(pending), note: "queued or retrying now" },
-    { label: "Failed attempts", value: number(sums.failed_attempts), note: "including retries" },
+    { label: "Accepted", value: total(sums.accepted), note: "new deliveries" },
+    { label: "Delivered", value: total(sums.delivered), note: "got a 2xx response" },
+    { label: "Failed", value: total(sums.failed), note: "became dead letters" },
+    { label: "Pending", value: total(pending), note: "right now" },
+    { label: "Failed attempts", value: total(sums.failed_attempts), note: "including retries" },
     {
       label: "Median latency",
       value: duration(sums.p50_ms),
