@@ -25,7 +25,7 @@ export async function accountsView({ query }) {
     }),
     table({
       label: "Accounts",
-      rows: page.data,
+      rows: page.data.toSorted((a, b) => a.name.localeCompare(b.name)),
       columns: [
         { title: "Account", class: "wide", cell: identity },
         { title: "Status", cell: status },
