@@ -53,7 +53,7 @@ var customerOperations = map[string][]string{
 		"PUT /app/*/endpoint/*/headers", "PATCH /app/*/endpoint/*/headers",
 	},
 	"ManageTransformations": {},
-	"CreateAttempts":        {"POST /app/*/endpoint/*/recover", "POST /app/*/msg/*/endpoint/*/resend"},
+	"CreateAttempts":        {"POST /app/*/endpoint/*/recover", "POST /app/*/msg/*/endpoint/*/resend", "POST /app/*/endpoint/*/send-test"},
 }
 
 // eachSvixOperation calls visit for every operation but the health checks. do requests it with app
