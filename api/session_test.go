@@ -2,7 +2,9 @@ package api
 
 import (
 	"context"
+	"crypto/tls"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -84,6 +86,27 @@ func TestSessionCookieIsRestricted(t *testing.T) {
 	}
 	if c := s.do("DELETE", "/v1/session", "", "").cookie(); c.Value != "" || c.MaxAge >= 0 || c.Path != "/v1" {
 		t.Errorf("signing out sets %s", c)
+	}
+}
+
+func TestSessionCookieIsSecureOverTLS(t *testing.T) {
+	s, key := startDev(t)
+	issuer := httptest.NewTLSServer(nil) // provides a certificate and a client that trusts it
+	defer issuer.Close()
+	ln, err := tls.Listen("tcp", "127.0.0.1:0", issuer.TLS)
+	if err != nil {
+		t.Fatal(err)
+	}
+	served := make(chan error)
+	go func() { served <- s.Serve(ln) }()
+	defer func() { s.Shutdown(t.Context()); <-served }()
+	resp, err := issuer.Client().Post("https://"+ln.Addr().String()+"/v1/session", "application/json", strings.NewReader(signInBody(key)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if cookies := resp.Cookies(); len(cookies) != 1 || !cookies[0].Secure {
+		t.Errorf("cookies %v", cookies)
 	}
 }
 
