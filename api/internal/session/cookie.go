@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	cookieName = "harepost_session"
+	cookieName = "harepost-session"
 
 	// headerConsole must accompany the cookie. A page of another origin can set a header only after
 	// a CORS preflight, which /v1 never approves.
