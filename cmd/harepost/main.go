@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	_ "github.com/harepost/harepost/cmd/harepost/internal/malloc" // limits the memory of Pebble's cache
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
