@@ -11,7 +11,7 @@ import (
 func TestCase76RedirectIsRecordedAndNotFollowed(t *testing.T) {
 	_, org := serve(t, retries("10ms"))
 	app, target := org.newApp(), newReceiver(t, 200)
-	app.newEndpoint(listen(t, http.RedirectHandler(target.url, 308).ServeHTTP))
+	app.newEndpoint(listen(t, http.RedirectHandler(target.url, http.StatusPermanentRedirect).ServeHTTP))
 	for _, attempt := range app.deliver("a").awaitAttempts(2).items() {
 		attempt.has(`{"status":2,"responseStatusCode":308}`)
 	}
