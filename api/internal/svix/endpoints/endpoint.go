@@ -111,6 +111,9 @@ func update(c *rest.Call, upsert bool, change func(*fanout.Endpoint) error) (e f
 			return err
 		}
 		e.ByCustomer = c.ByCustomer() || e.ByCustomer && e.Target == before
+		if c.ByCustomer() {
+			return checkMove(before, e.Target, e.Headers)
+		}
 		return nil
 	})
 }

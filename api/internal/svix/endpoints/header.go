@@ -46,6 +46,21 @@ func isReserved(name string) bool {
 	})
 }
 
+func isSensitive(h engine.Header) bool {
+	return slices.Contains(sensitiveHeaders, strings.ToLower(h.Name))
+}
+
+// checkMove refuses to take sensitive headers to another origin. A customer could otherwise read
+// their values by pointing the endpoint at a server of their own.
+func checkMove(from, to engine.Target, headers []engine.Header) error {
+	i := slices.IndexFunc(headers, isSensitive)
+	if i < 0 || from.Scheme == to.Scheme && from.Host == to.Host && from.Port == to.Port {
+		return nil
+	}
+	return rest.Invalid("cannot get another scheme, host or port while the endpoint has the hidden header "+
+		headers[i].Name+": remove the header, change the URL, and set the header again", "body", "url")
+}
+
 func getHeaders(c *rest.Call) error {
 	e, err := Find(c)
 	if err != nil {
@@ -53,7 +68,7 @@ func getHeaders(c *rest.Call) error {
 	}
 	shown, sensitive := map[string]string{}, []string(nil)
 	for _, h := range e.Headers {
-		if slices.Contains(sensitiveHeaders, strings.ToLower(h.Name)) {
+		if isSensitive(h) {
 			sensitive = append(sensitive, h.Name)
 		} else {
 			shown[h.Name] = h.Value

@@ -147,3 +147,19 @@ func TestCustomerEndpointNeedsPortalEgressAllow(t *testing.T) {
 	last := app.deliver("a")
 	r.got(first, last, last)
 }
+
+func TestCustomerCannotMoveHiddenHeadersToAnotherOrigin(t *testing.T) {
+	_, org := serve(t)
+	app := org.newApp()
+	own := app.newEndpoint("https://example.com/a", `"headers":{"X-API-Key":"hidden","X-Team":"shown"}`)
+	ep := own.as(app.customerToken())
+	for _, url := range []string{"http://example.com:443/a", "https://other.example.com/a", "https://example.com:8443/a"} {
+		ep.patch("", `{"url":%q}`, url).invalid("body", "url").mentions("X-API-Key")
+		ep.put("", `{"url":%q}`, url).invalid("body", "url")
+	}
+	ep.read("").has(`{"url":"https://example.com/a"}`)
+	ep.patch("", `{"url":"https://EXAMPLE.com:443/b"}`).is(200)
+	own.patch("", `{"url":"https://second.example.com/"}`).is(200)
+	ep.patch("/headers", `{"headers":{"X-API-Key":null}}`).is(204)
+	ep.patch("", `{"url":"https://third.example.com/"}`).is(200)
+}
