@@ -10,6 +10,7 @@ type Message struct {
 	EventType string
 	Channels  []string
 	ExpiresAt time.Time // when the payload is dropped
+	DeliverAt time.Time // optional: the earliest first attempt; stored only in the deliveries
 
 	Payload []byte // the request body of its deliveries; read only on request
 	Raw     bool   // Payload is arbitrary text rather than a JSON object

@@ -45,6 +45,9 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	list := recordLists.Get().(*recordList)
 	defer list.release()
 	rec := s.recordOf(d.account, id, m)
+	if !m.DeliverAt.IsZero() {
+		rec.NotBefore = m.DeliverAt.UnixMilli()
+	}
 	for _, ep := range d.endpoints {
 		list.add(&rec, id.ForEndpoint(ep.ID), ep)
 	}

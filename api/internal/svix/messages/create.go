@@ -18,6 +18,9 @@ const (
 	maxRetentionDays = 90 // also the default
 
 	day = 24 * time.Hour
+
+	maxDelay    = 14 * day // of deliverAt
+	retryMargin = 2 * day  // from deliverAt to the payload's expiry; covers the default retries
 )
 
 // create is the hot path. The payload aliases the request, which the engine does not retain.
@@ -27,6 +30,7 @@ func create(c *rest.Call) error {
 	}
 	in := c.Body()
 	given, retention := readMessage(in)
+	given.DeliverAt = readDeliverAt(in.Field("deliverAt"), c.Now, retention)
 	app, withContent := in.Field("application").App(), wantsContent(c)
 	if err := c.Err(); err != nil {
 		return err
@@ -70,6 +74,15 @@ func readMessage(in *rest.Object) (fanout.Message, time.Duration) {
 	}
 	days := in.Field("payloadRetentionPeriod").Int(minRetentionDays, maxRetentionDays)
 	return m, time.Duration(cmp.Or(days, maxRetentionDays)) * day
+}
+
+// readDeliverAt reads the time of a scheduled message. Its payload must outlast the wait.
+func readDeliverAt(f rest.Field, now time.Time, retention time.Duration) time.Time {
+	at := f.Time()
+	if at.After(now.Add(min(maxDelay, retention-retryMargin))) {
+		f.Fail("must be at most 14 days ahead, and at least 2 days before payloadRetentionPeriod ends")
+	}
+	return at
 }
 
 // reserveResponse waits for memory for a response that repeats a payload, if that is large.

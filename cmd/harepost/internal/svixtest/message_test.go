@@ -159,3 +159,23 @@ func TestCase72MessageCreatesGivenApplication(t *testing.T) {
 	checkCreatesApplication(org, "/app/shop/msg", `"eventType":"a","payload":{}`, 202)
 	org.read("/app/shop/msg").count(2)
 }
+
+func TestScheduledMessageWaitsOverRestart(t *testing.T) {
+	const day = 24 * time.Hour
+	s, org := serve(t)
+	app, _, r := subscribe(org, 200)
+	const body = `{"eventType":"a","payload":{},"deliverAt":%q,"payloadRetentionPeriod":%d}`
+	app.post("/msg", body, "tomorrow", 90).invalid("body", "deliverAt")
+	app.post("/msg", body, s.timeIn(15*day), 90).invalid("body", "deliverAt")
+	app.post("/msg", body, s.timeIn(4*day), 5).invalid("body", "deliverAt")
+
+	scheduled := app.send("a", member("deliverAt", s.timeIn(13*day)))
+	overdue := app.send("a", member("deliverAt", s.timeIn(-day)))
+	overdue.awaitAttempts(1)
+	s.restart()
+	r.got(overdue)
+	s.advance(13 * day)
+	s.restart() // timers do not follow the test's clock
+	scheduled.awaitAttempts(1)
+	r.got(overdue, scheduled)
+}
