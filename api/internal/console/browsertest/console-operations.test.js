@@ -37,6 +37,29 @@ test("signing in refuses a wrong key and keeps the right one from scripts", asyn
   assert.deepEqual(await page.context().cookies(), []);
 });
 
+test("a change of account in one tab reaches the other tabs", async (t) => {
+  const page = await openConsole(t, server, (await createAccount(server)).key, "/settings");
+  const other = await page.context().newPage();
+  await other.goto("/console");
+  await button(other, "Sign out").click();
+  await button(page, "Sign in").waitFor();
+  await signIn(other, (await createAccount(server, "Initech")).key);
+  await see(page, "domains of Initech");
+});
+
+test("a change of account removes the old view before the new one loads", async (t) => {
+  const [from, to] = [await createAccount(server), await createAccount(server, "Hooli")];
+  const page = await openConsole(t, server, server.adminToken, `/settings?account_id=${from.id}`);
+  let release;
+  const released = new Promise((resolve) => (release = resolve));
+  await page.route(/\/v1\/keys/, (route) => released.then(() => route.continue()));
+  assert.equal(await button(page, "Rotate secret").count(), 1);
+  await field(page, "Account").selectOption(to.id);
+  assert.equal(await button(page, "Rotate secret").count(), 0);
+  release();
+  await see(page, "domains of Hooli");
+});
+
 test("views explain that they are empty, or that the server cannot be reached", async (t) => {
   const page = await openConsole(t, server, (await createAccount(server)).key, "/nowhere");
   await see(page, "Page not found");

@@ -37,9 +37,17 @@ function routes() {
   };
 }
 
+// The old view normally stays until the next one is ready. After a change of account it must go at
+// once, because its buttons would act on the new account.
+function onNavigate() {
+  const previous = session.account?.id;
+  const selected = selectAccount(isAccountPage()); // leaves the previous account before it waits
+  if (session.account?.id !== previous) fill(outlet);
+  return selected.finally(renderNavigation);
+}
+
 async function showViews() {
   await openSession();
-  const onNavigate = () => selectAccount(isAccountPage()).finally(renderNavigation);
   await startRouter({ base: "/console", title: "Harepost", routes: routes(), outlet, onNavigate });
 }
 

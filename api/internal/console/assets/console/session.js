@@ -79,8 +79,20 @@ export async function selectAccount(required) {
   session.accounts.push(account);
 }
 
+// All tabs share the cookie. When one changes it, the others would show one account and act on
+// another, so they load again.
+const otherTabs = new BroadcastChannel("harepost-session");
+otherTabs.onmessage = () => location.reload();
+
+/** Exchanges a key for the session's cookie. */
+export async function signIn(key) {
+  await serverAPI.post("/session", { key });
+  otherTabs.postMessage("signed in");
+}
+
 /** Ends the session. Loading the page again leaves none of its data in memory. */
 export async function signOut() {
   await serverAPI.delete("/session");
+  otherTabs.postMessage("signed out");
   location.assign("/console/");
 }

@@ -3,7 +3,7 @@
 import { h } from "../shared/dom.js";
 import { form, input, submitButton } from "../shared/form.js";
 import { notice, pageHeader } from "../shared/widgets.js";
-import { serverAPI } from "./session.js";
+import { signIn } from "./session.js";
 
 const explain401 = (message) => (error) => {
   throw error.status === 401 ? new Error(message) : error;
@@ -12,7 +12,7 @@ const explain401 = (message) => (error) => {
 /** Returns the form below an optional message. onSignedIn runs once the cookie is set. */
 export function signInView(message, onSignedIn) {
   async function onSubmit({ key }) {
-    await serverAPI.post("/session", { key: key.trim() })
+    await signIn(key.trim())
       .catch(explain401("This is not an API key or the admin token of this server."));
     await onSignedIn()
       .catch(explain401("The browser did not keep the session. Allow cookies for this site."));
