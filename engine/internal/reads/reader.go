@@ -94,6 +94,8 @@ func (r *Reader) addPayload(found *state.Stored, d *delivery.Delivery) (err erro
 	if err := found.Row.DecodeRecord(&rec); err != nil || !rec.OfMessage() {
 		return err
 	}
+	// The record has no headers, but every attempt of a message sends this one.
+	d.Headers = []delivery.Header{{Name: "Content-Type", Value: "application/json"}}
 	d.Body, err = r.Payload(found, &rec, r.core.Now())
 	if d.BodyDropped = errors.Is(err, fanout.ErrPayloadGone); d.BodyDropped {
 		return nil

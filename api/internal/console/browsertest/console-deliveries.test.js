@@ -215,6 +215,20 @@ test("binary, huge and JSON bodies are readable, and download byte for byte", as
   }
 });
 
+test("the delivery of a message shows its payload and content type", async (t) => {
+  const account = await createAccount(server);
+  const { token } =
+    await server.api("POST", "/v1/svix/token", { account_id: account.id }, server.adminToken);
+  const post = (path, body) => server.api("POST", `/api/v1/app${path}`, body, token);
+  await post("", { name: "Shop", uid: "shop" });
+  await post("/shop/endpoint", { url: `${url}/shop` });
+  await post("/shop/msg", { eventType: "order.paid", payload: { order: 7 } });
+  const page = await openConsole(t, server, account.key, "/deliveries");
+  await follow(link(page, `${url}/shop`));
+  await see(page, '"order": 7');
+  assert.match(await field(page, "Request headers").textContent(), /Type: application\/json/);
+});
+
 test("a bulk replay has a dry count, a rate and progress, and can be canceled", async (t) => {
   const account = await createAccount(server);
   const receiver = await startReceiver(replyByPath);
