@@ -163,7 +163,8 @@ test("a waiting delivery shows why and until when, and can be canceled", async (
 
   await button(page, "Cancel delivery").click();
   await button(page.getByRole("dialog"), "Cancel delivery").click();
-  await button(page, "Replay").waitFor();
+  await button(page, "Replay").click();
+  await see(page.getByRole("dialog"), "ended while this page was open");
   assert.equal((await account.api("GET", `/v1/deliveries/${id}`)).status, "canceled");
 });
 

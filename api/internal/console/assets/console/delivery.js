@@ -32,6 +32,7 @@ export async function deliveryView({ params, signal }) {
   const route = path`/deliveries/${params.id}`;
   let request;
   let shownAttempts = attemptsPerPage;
+  let wasPending = false;
 
   // The payload can be large and never changes, so only the first load includes it.
   async function load() {
@@ -51,16 +52,22 @@ export async function deliveryView({ params, signal }) {
       }));
   }
 
+  function action(delivery, refresh) {
+    if (isPending(delivery)) {
+      wasPending = true;
+      return button("Cancel delivery", () => cancel(route).then(refresh), { class: "danger" });
+    }
+    return !request.body_dropped &&
+      button("Replay", () => replay(route, delivery, wasPending).then(refresh), { class: "primary" });
+  }
+
   const render = (delivery, refresh) => [
     pageHeader("Delivery", {
       back: { href: href("/deliveries"), label: "All deliveries" },
       description: h("code", {}, delivery.queue_id),
       actions: [
         !request.body_dropped && copyButton("Copy as curl", () => curlCommand(request), {}),
-        isPending(delivery)
-          ? button("Cancel delivery", () => cancel(route).then(refresh), { class: "danger" })
-          : !request.body_dropped &&
-            button("Replay", () => replay(route, delivery).then(refresh), { class: "primary" }),
+        action(delivery, refresh),
       ],
     }),
     state(delivery),
@@ -110,14 +117,17 @@ function details(delivery) {
       codeBlock("Metadata", JSON.stringify(delivery.metadata, null, 2))));
 }
 
-function replay(route, { status }) {
+/** Replays a delivery. If "Replay" has replaced "Cancel", the click may have been meant for that. */
+function replay(route, { status }, replacedCancel) {
   async function onSubmit() {
     await api.post(`${route}/replay`);
     toast("The delivery is queued again.");
   }
-  if (status !== "delivered") return onSubmit();
+  if (status !== "delivered" && !replacedCancel) return onSubmit();
   return formDialog({ title: "Replay this delivery?", submit: "Replay", onSubmit },
-    h("p", {}, "The receiver has already accepted it, and gets it again with the same id."));
+    h("p", {}, status === "delivered"
+      ? "The receiver has already accepted it, and gets it again with the same id."
+      : "It ended while this page was open. A replay sends it again."));
 }
 
 function cancel(route) {
