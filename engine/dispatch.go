@@ -48,6 +48,10 @@ type dispatcher struct {
 // Options.MaxInFlight.
 const maxPageReads = 4
 
+// maxWaking bounds the workers that are woken together. One commit can add thousands of deliveries
+// to lanes that have no free slot, and a worker for each would only go back to sleep.
+const maxWaking = 32
+
 // maxUnrecorded bounds the finished attempts that are not recorded yet, which a crash would repeat.
 // Without it, workers could starve the applier of CPU until the log's queue is full.
 const maxUnrecorded = 4096
@@ -306,7 +310,7 @@ func (d *dispatcher) kick(n int) {
 		n = max(n, 1)
 	}
 	// A worker that finds work wakes the next, so workers that are already waking count toward n.
-	for ; d.waking < n; d.waking++ {
+	for ; d.waking < min(n, maxWaking); d.waking++ {
 		if k := len(d.idle); k > 0 {
 			w := d.idle[k-1]
 			d.idle = d.idle[:k-1]

@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -905,4 +906,17 @@ func TestSealedReadsOnEveryNode(t *testing.T) {
 	}
 	cancel()
 	readers.Wait()
+}
+
+func TestKickWakesBoundedNumberOfWorkers(t *testing.T) {
+	_, _, e, unblock := leaderWithBlockedAttempt(t, vfs.NewMem())
+	defer unblock()
+	d := e.dispatcher()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.sched.Add(scheduler.LaneKey{Account: 99, Destination: 1}, scheduler.Item{ID: scheduler.ID{1}, Attempt: 1, URL: 1}, 1, d.now())
+	d.kick(1000)
+	if d.waking != maxWaking {
+		t.Errorf("%d workers are waking, want %d", d.waking, maxWaking)
+	}
 }
