@@ -123,6 +123,7 @@ func TestDevPrintsWorkingCurlLine(t *testing.T) {
 		s.devKey()
 		eventually(t, `"sign":true}'`, s.Process.Stdout.String)
 		_, text, _ := strings.Cut(s.Process.Stdout.String(), "Send in another:")
+		text, _, _ = strings.Cut(text, "Sign in to the console")
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", text)
 		cmd.Env = append(harness.Environment(), "no_proxy=*")
 		answer, err := cmd.CombinedOutput()
