@@ -1,14 +1,13 @@
 package svix
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"sync"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/internal/keylock"
 )
 
 // idempotencyHash identifies a POST by its key, token, path and query. It returns nil for other
@@ -33,17 +32,16 @@ func idempotencyHash(ctx *fasthttp.RequestCtx, token []byte) *[16]byte {
 // request run again. Creating a message, application or endpoint has no such gap: one command
 // stores the object and its key.
 type replayer struct {
-	running sync.Map // from the hash of each running request to a channel that is closed at its end
+	running keylock.Locks[[16]byte] // by the hash of each running request
 }
 
 // once calls handle unless a request with the same hash has succeeded.
 func (r *replayer) once(c *rest.Call, handle func() error) error {
 	hash, catalog := *c.Idempotency, c.Engine.Catalog()
-	unlock, err := r.lock(c.Context, hash)
-	if err != nil {
+	if err := r.running.Lock(c.Context, hash); err != nil {
 		return err
 	}
-	defer unlock()
+	defer r.running.Unlock(hash)
 	stored, found, err := catalog.Response(c.Context, c.Account, hash)
 	if err != nil {
 		return err
@@ -59,20 +57,4 @@ func (r *replayer) once(c *rest.Call, handle func() error) error {
 	// The request has taken effect. Reporting a failure here would make the client repeat it.
 	_ = catalog.SaveResponse(c.Context, c.Account, hash, stored)
 	return nil
-}
-
-// lock waits until no other request with the hash is running.
-func (r *replayer) lock(ctx context.Context, hash [16]byte) (unlock func(), err error) {
-	done := make(chan struct{})
-	for {
-		other, taken := r.running.LoadOrStore(hash, done)
-		if !taken {
-			return func() { r.running.Delete(hash); close(done) }, nil
-		}
-		select {
-		case <-other.(chan struct{}):
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
 }

@@ -62,10 +62,10 @@ func (s *Service) Recover(ctx context.Context, a account.ID, app, endpoint fanou
 		return task, err
 	}
 	key := appKey{a, app}
-	if err := s.recoveries.lock(ctx, key); err != nil {
-		return task, err
+	if err := s.recoveries.Lock(ctx, key); err != nil {
+		return task, waitError(err)
 	}
-	defer s.recoveries.unlock(key)
+	defer s.recoveries.Unlock(key)
 	var failed []delivery.ID
 	err = s.core.Read(func(st *state.State) (err error) {
 		failed, err = st.History().Recoverable(a, app, endpoint, since, until, maxRecovered)

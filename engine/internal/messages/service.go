@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/internal/keylock"
 )
 
 const (
@@ -65,11 +66,11 @@ type Service struct {
 	opts    Options
 
 	// A message holds its idempotency key, and then its event id, until its result is known.
-	keys     locks[idempotencyKey]
-	eventIDs locks[eventKey]
+	keys     keylock.Locks[idempotencyKey]
+	eventIDs keylock.Locks[eventKey]
 
 	// An application has one recovery at a time, so that each sees the resends of the last.
-	recoveries locks[appKey]
+	recoveries keylock.Locks[appKey]
 }
 
 type appKey struct {
@@ -166,20 +167,20 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 	defer s.opts.Gate.Leave(permit)
 	if d.idempotency != nil {
 		key := idempotencyKey{d.account, *d.idempotency}
-		if err := s.keys.lock(ctx, key); err != nil {
-			return m, false, err
+		if err := s.keys.Lock(ctx, key); err != nil {
+			return m, false, waitError(err)
 		}
-		defer s.keys.unlock(key)
+		defer s.keys.Unlock(key)
 		if m, replayed, err = s.findDuplicate(key); replayed || err != nil {
 			return m, replayed, err
 		}
 	}
 	if d.message.EventID != "" {
 		key := eventKey{d.account, d.app, d.message.EventID}
-		if err := s.eventIDs.lock(ctx, key); err != nil {
-			return m, false, err
+		if err := s.eventIDs.Lock(ctx, key); err != nil {
+			return m, false, waitError(err)
 		}
-		defer s.eventIDs.unlock(key)
+		defer s.eventIDs.Unlock(key)
 		if err := s.checkEventID(key); err != nil {
 			return m, false, err
 		}
@@ -194,6 +195,9 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 	s.core.Metrics.Messages.Inc()
 	return d.message, false, nil
 }
+
+// waitError wraps the error of a wait for a key, whose holder may still commit.
+func waitError(err error) error { return fmt.Errorf("%w: %w", core.ErrUnknown, err) }
 
 // commit waits until a command is applied, and returns how many deliveries it canceled. The wait
 // cannot be canceled, because a message must hold its keys until the result is known.
