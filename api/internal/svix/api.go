@@ -33,12 +33,12 @@ type API struct {
 	env     *rest.Env
 	ready   func() error
 	replays replayer
-	writes  writeLimiter
+	writes  *rest.AppLimiter
 }
 
 // New returns an API.
 func New(cfg Config) *API {
-	a := &API{Tokens: newTokens(&cfg), env: &cfg.Env, ready: cfg.Ready, writes: newWriteLimiter()}
+	a := &API{Tokens: newTokens(&cfg), env: &cfg.Env, ready: cfg.Ready, writes: rest.NewAppLimiter(customerWriteBurst, customerWriteEvery)}
 	a.Router = newRouter(a.routes())
 	return a
 }
@@ -81,7 +81,7 @@ func (a *API) serve(c *rest.Call, r *rest.Route, token []byte) (err error) {
 		if err := confine(c); err != nil {
 			return err
 		}
-		if r.Method != fasthttp.MethodGet && !a.writes.allow(appKey{c.Account, c.OwnApp.ID}, c.Now) {
+		if r.Method != fasthttp.MethodGet && !a.writes.Allow(c.Account, c.OwnApp.ID, c.Now) {
 			return errTooManyWrites
 		}
 	}

@@ -5,23 +5,19 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/valyala/fasthttp"
-	"golang.org/x/time/rate"
 
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
-	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/fanout"
 )
 
 // Test events are the only messages that a customer can create. They use the account's storage and
 // rate limit, so each application has a limit of its own.
 const (
-	testBurst      = 10
-	testInterval   = 6 * time.Second
-	maxTestingApps = 4096 // the least recently used limiter is dropped
+	testBurst    = 10
+	testInterval = 6 * time.Second
 )
 
 // placeholderPayload is sent for an event type without an example.
@@ -29,18 +25,10 @@ const placeholderPayload = `{"test":true}`
 
 // A tester sends test events. Unlike examples, they are open to customers and pass every filter.
 type tester struct {
-	limiters *lru.Cache[testingApp, *rate.Limiter]
+	limiter *rest.AppLimiter
 }
 
-type testingApp struct {
-	account engine.AccountID
-	app     fanout.ID
-}
-
-func newTester() *tester {
-	limiters, _ := lru.New[testingApp, *rate.Limiter](maxTestingApps) // fails only for a size below 1
-	return &tester{limiters}
-}
+func newTester() *tester { return &tester{rest.NewAppLimiter(testBurst, testInterval)} }
 
 func (t *tester) send(c *rest.Call) error {
 	name := c.Body().Field("eventType").Required().Name()
@@ -58,7 +46,7 @@ func (t *tester) send(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	if !t.limiter(testingApp{c.Account, c.App.ID}).AllowN(c.Now, 1) {
+	if !t.limiter.Allow(c.Account, c.App.ID, c.Now) {
 		return &problem.Problem{
 			Status: fasthttp.StatusTooManyRequests, RetryAfter: testInterval,
 			Message: "too many test events: wait a few seconds",
@@ -70,15 +58,6 @@ func (t *tester) send(c *rest.Call) error {
 		return err
 	}
 	return c.Write(fasthttp.StatusAccepted, appendMessage(nil, &m, false))
-}
-
-func (t *tester) limiter(key testingApp) *rate.Limiter {
-	fresh := rate.NewLimiter(rate.Every(testInterval), testBurst)
-	t.limiters.ContainsOrAdd(key, fresh)
-	if limiter, ok := t.limiters.Get(key); ok {
-		return limiter
-	}
-	return fresh
 }
 
 // testPayload returns the first example of an event type, or a placeholder.
