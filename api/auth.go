@@ -83,7 +83,7 @@ func (a *authorizer) credential(h *fasthttp.RequestHeader) ([]byte, error) {
 	return a.sessionKey(h)
 }
 
-// accountOf returns the account of an API key, or the one that the operator names with account_id.
+// accountOf returns an API key's account, or the account that the operator names with account_id.
 // With an API key, account_id is left to the handler as an unknown parameter.
 func (a *authorizer) accountOf(key []byte, u *fasthttp.URI) (id engine.AccountID, onBehalf bool, err error) {
 	if text := accountParameter(u); len(text) > 0 && a.console && a.isAdmin(key) {

@@ -78,7 +78,7 @@ func parserOptions(sh *terminal.Shell) []kong.Option {
 	}
 }
 
-// skipOtherCommands leaves out the commands other than the one that args start with. Kong parses
+// skipOtherCommands keeps only the command that the first argument names. Kong parses
 // the tags of every flag in its model, which is most of the work of a short command. Help,
 // completion and a misspelled command get the whole model.
 func skipOtherCommands(args []string) kong.Option {

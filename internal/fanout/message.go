@@ -2,7 +2,7 @@ package fanout
 
 import "time"
 
-// A Message is an event of one application. Its time is that of its id.
+// A Message is an event of one application. Its id contains its time.
 type Message struct {
 	ID        ID
 	App       ID
@@ -28,7 +28,7 @@ const (
 	Sending // failed so far, and a retry is planned
 )
 
-// An Attempt is one request for a message to an endpoint. Its time is that of its id.
+// An Attempt is one request for a message to an endpoint. Its id contains its time.
 type Attempt struct {
 	ID         ID
 	Message    ID

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// appTokenLifetime applies without "expiry". It is that of Svix's open source server.
+	// appTokenLifetime applies without "expiry". Svix's open source server uses the same.
 	appTokenLifetime = 28 * 24 * time.Hour
 	minExpirySeconds = 3600
 	maxExpirySeconds = 7 * 24 * 3600

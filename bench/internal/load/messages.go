@@ -25,7 +25,7 @@ func (w *requestWriter) appendMessageHead(b []byte, m mark.Mark) []byte {
 }
 
 // CreateApplications creates the applications that [Options.Applications] needs, each with one
-// endpoint for each target. url is that of a server without TLS.
+// endpoint for each target. The server at url must not use TLS.
 func CreateApplications(ctx context.Context, url, key string, count int, targets []string) error {
 	const workers = 128 // enough to share the log's syncs
 	ctx, fail := context.WithCancelCause(ctx)

@@ -17,7 +17,7 @@ import (
 type orgs struct{ *store }
 
 // derivedOrg and an account's id form the organization of an account that was not created for one.
-// Such an organization needs no record. Its fifth byte is above 249, unlike that of a generated id.
+// Such an organization needs no record. Its fifth byte is above 249, which no generated id has.
 const derivedOrg = "\x10\x00\x00\x00\xffaccount"
 
 var errNoOrg = fmt.Errorf("organization: %w", fanout.ErrNotFound)

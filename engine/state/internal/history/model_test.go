@@ -169,7 +169,7 @@ func (m *model) retain() {
 	})
 }
 
-// someTime returns a time at or near that of a message or an attempt.
+// someTime returns a time at or near a message's or an attempt's timestamp.
 func (m *model) someTime() time.Time {
 	p := pick(m, m.pairs...)
 	at := p.message.ID.Time()

@@ -22,7 +22,7 @@ function hasSelection(element) {
  * @param {boolean} [options.paused] Whether to start paused.
  * @param {string} [options.holdOn] A selector. Updates also wait while any content matches it.
  * @returns {Promise<{element: HTMLElement, toggle: HTMLElement, refresh: () => Promise<void>}>}
- *   toggle has the pause button. refresh updates at once, even while paused.
+ *   toggle has the pause button. refresh updates immediately, even while paused.
  */
 export async function live({ signal, load, render, interval = 2000, paused = false, holdOn }) {
   const problem = h("div");
