@@ -26,7 +26,11 @@ func (h *queueHeads) newItem(r urlRef, it Item, logIndex uint64) itemRef {
 // enqueue adds an unlinked item to its URL's queue.
 func (h *queueHeads) enqueue(u *url, i itemRef) {
 	n := h.items.at(i)
-	u.waiting[n.class] = h.items.push(u.waiting[n.class], i)
+	if n.class == Fresh {
+		u.waiting[Fresh], u.newest = h.items.pushAfter(u.waiting[Fresh], u.newest, i)
+	} else {
+		u.waiting[n.class] = h.items.push(u.waiting[n.class], i)
+	}
 	if h.onDisk(n.logIndex) {
 		n.state = itemStored
 		h.items.append(&u.stored, i)
@@ -42,6 +46,9 @@ func (h *queueHeads) enqueue(u *url, i itemRef) {
 func (h *queueHeads) dequeue(u *url, i itemRef) {
 	n := h.items.at(i)
 	u.waiting[n.class] = h.items.remove(u.waiting[n.class], i)
+	if i == u.newest {
+		u.newest = 0
+	}
 	if n.state == itemStored {
 		h.items.unlink(&u.stored, i)
 		h.stored--

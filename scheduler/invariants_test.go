@@ -158,6 +158,9 @@ func heapInvariants(s *Scheduler, r urlRef, u *url) (int, error) {
 			return 0, err
 		}
 	}
+	if n := s.items.at(u.newest); u.newest != 0 && (!n.waiting() || n.url != r || n.class != Fresh) {
+		return 0, fmt.Errorf("the newest item is not in the heap of first attempts: %+v", *n)
+	}
 	listed := int32(0)
 	for i := u.stored.head; i != 0; i = s.items.at(i).next {
 		listed++

@@ -124,6 +124,22 @@ func (h *itemHeap) push(root, i itemRef) itemRef {
 	return root
 }
 
+// pushAfter is push for items that mostly arrive in order. last is a recent item of the heap, or 0.
+//
+// An item that follows last becomes its only child, which changes no rank. Such items form a chain,
+// so adding and removing them is O(1) and touches no other cache lines.
+func (h *itemHeap) pushAfter(root, last, i itemRef) (newRoot, newLast itemRef) {
+	n, end := h.at(i), h.at(last)
+	switch {
+	case last == 0 || end.left != 0:
+		return h.push(root, i), i
+	case n.before(end):
+		return h.push(root, i), last
+	}
+	end.left, n.parent, n.rank = i, last, 1
+	return root, i
+}
+
 // remove takes an item out of the heap and returns the new root.
 func (h *itemHeap) remove(root, i itemRef) itemRef {
 	n := h.at(i)

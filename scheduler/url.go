@@ -26,6 +26,7 @@ type url struct {
 	prev, next urlRef // in the lane's list
 
 	waiting [classes]itemRef // heap roots of the waiting items
+	newest  itemRef          // an item in waiting[Fresh], or 0; see itemHeap.pushAfter
 	stored  itemList         // waiting items that are on disk
 	young   int32            // number of unflushed waiting items
 	busy    int32            // taken by Next, not recorded
