@@ -10,9 +10,9 @@ import (
 
 // A gcTuner sets how far Go's heap may grow between garbage collections.
 //
-// The heap grows by a quarter of the live memory, minGrowthBytes at least. With Go's default,
-// a busy server with little live memory would collect many times a second, and one with millions
-// of pending deliveries would take twice their size.
+// Go's default, a doubling, applies only to heaps of medium size. A busy server with little live
+// memory would collect many times a second, so its heap grows by minGrowthBytes. One with millions
+// of pending deliveries would take twice their size, so a large heap grows by a quarter.
 //
 // It adjusts the setting after each collection and owns no goroutine.
 type gcTuner struct {
@@ -23,6 +23,10 @@ type gcTuner struct {
 // minGrowthBytes is small enough for the heap to reuse its pages. With 96 MiB a busy server
 // took twice the memory, and spent more on page faults than it saved on collections.
 const minGrowthBytes = 16 << 20
+
+// maxDoublingBytes covers the live memory of a few thousand attempts in flight. Their goroutines'
+// stacks make each collection expensive.
+const maxDoublingBytes = 64 << 20
 
 // startGCTuner starts tuning the garbage collector. It returns nil if the operator has set GOGC
 // or GOMEMLIMIT.
@@ -80,5 +84,5 @@ func (c *gcTuner) adjust() {
 // growthPercent returns the GC percentage for a heap with the given live bytes.
 func growthPercent(live uint64) int {
 	live = max(live, 1<<20)
-	return int(max(live/4, minGrowthBytes) * 100 / live)
+	return int(max(minGrowthBytes, min(live, maxDoublingBytes), live/4) * 100 / live)
 }

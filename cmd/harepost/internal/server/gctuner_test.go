@@ -6,13 +6,10 @@ import (
 	"time"
 )
 
-func TestGrowthPercentAllowsQuarterOfLiveHeap(t *testing.T) {
-	for _, live := range []uint64{0, 1 << 20, 10 << 20, 96 << 20, 192 << 20, 400 << 20, 8 << 30} {
-		percent := growthPercent(live)
-		growth := max(live, 1<<20) * uint64(percent) / 100
-		maxGrowth := max(live/4, minGrowthBytes)
-		if growth > maxGrowth || growth < maxGrowth-max(live, 1<<20)/100-1 {
-			t.Errorf("%d bytes live: %d %%, which is %d bytes more, want %d", live, percent, growth, maxGrowth)
+func TestHeapGrowthFollowsLiveMemory(t *testing.T) {
+	for liveMiB, want := range map[uint64]int{0: 1600, 8: 200, 16: 100, 40: 100, 64: 100, 128: 50, 256: 25, 8192: 25} {
+		if got := growthPercent(liveMiB << 20); got != want {
+			t.Errorf("%d MiB live: the heap grows by %d %%, want %d %%", liveMiB, got, want)
 		}
 	}
 }
