@@ -71,14 +71,30 @@ func (s apps) addApp(ctx context.Context, a account.ID, app fanout.App, reply *f
 		return fanout.App{}, err
 	}
 	if imported {
-		if _, err := s.SubscribersByID(a, app.ID); err == nil {
-			return fanout.App{}, conflict("application id", fanout.AppPrefix.Format(app.ID))
-		} else if !errors.Is(err, fanout.ErrNotFound) {
+		if err := s.claimAppID(w, &app); err != nil {
 			return fanout.App{}, err
 		}
 	}
 	err = s.commitApp(w, nil, &app, reply)
 	return app, err
+}
+
+// claimAppID checks that an imported id is free. If a deleted application had that id, app takes
+// over its token generation, so that revoked tokens stay revoked. The id's lock must be held.
+func (s apps) claimAppID(w *write, app *fanout.App) error {
+	if _, err := s.SubscribersByID(w.Account, app.ID); err == nil {
+		return conflict("application id", fanout.AppPrefix.Format(app.ID))
+	} else if !errors.Is(err, fanout.ErrNotFound) {
+		return err
+	}
+	key := record.Revocation.Key(app.ID)
+	value, err := s.get(w.Account, key)
+	if err != nil || value == nil {
+		return err
+	}
+	w.Delete(key)
+	app.TokenGeneration, err = record.DecodeNumber(value)
+	return err
 }
 
 // UpdateApp stores the result of change, which gets a copy of the application and may run more than
@@ -154,6 +170,9 @@ func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
 		w.Delete(record.App.Key(app.ID))
 		if app.UID != "" {
 			w.Delete(record.AppUID.Named(app.UID))
+		}
+		if app.TokenGeneration != 0 { // see claimAppID
+			w.Put(record.Revocation.Key(app.ID), record.EncodeNumber(app.TokenGeneration))
 		}
 		for i := range app.Endpoints {
 			w.deleteEndpoint(&app.Endpoints[i])

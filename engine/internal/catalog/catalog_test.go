@@ -169,6 +169,25 @@ func TestHookSkipsHeadersHealthAndHiddenApp(t *testing.T) {
 	equal(t, events, []string{fanout.EndpointCreated, fanout.EndpointUpdated, fanout.EndpointUpdated, fanout.EndpointDeleted})
 }
 
+func TestRevokedTokensStayRevokedAfterDeleteAndImport(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	id := f.newApp("shop")
+	for generation := range uint64(3) {
+		wantErr(t, f.DeleteApp(ctx, f.a, "shop"), nil)
+		app, _, err := f.CreateApp(ctx, f.a, fanout.App{ID: id, UID: "shop"}, false)
+		wantErr(t, err, nil)
+		equal(t, app.TokenGeneration, generation)
+		_, _, err = f.UpdateApp(ctx, f.a, "shop", false, func(app *fanout.App) error {
+			app.TokenGeneration++
+			return nil
+		})
+		wantErr(t, err, nil)
+	}
+	wantErr(t, f.DeleteApp(ctx, f.a, "shop"), nil)
+	key := record.Revocation.Key(id)
+	wantErr(t, record.Check(key, must(f.store.get(f.a, key)), nil), nil)
+}
+
 func TestOperationalAppIsHidden(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	wantErr(t, errOf(f.OperationalApp(ctx, f.a, false)), fanout.ErrNotFound)

@@ -38,7 +38,7 @@ func Check(key, value []byte, get func(key []byte) []byte) (err error) {
 		_, err = DecodeApp(value)
 	case Response, TokenSecret:
 		_, _, err = DecodeBlob(value)
-	case Rate, OrgAccount:
+	case Rate, OrgAccount, Revocation:
 		_, err = DecodeNumber(value)
 	case AccountOrg:
 		_, err = DecodeID(value)

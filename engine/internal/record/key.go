@@ -16,6 +16,7 @@ const (
 	App             Kind = 'a'
 	OperationalApp  Kind = 'h'
 	AppUID          Kind = 'u'
+	Revocation      Kind = 'v'
 	Endpoint        Kind = 'e'
 	EndpointApp     Kind = 'p'
 	Rate            Kind = 'l'
