@@ -227,6 +227,21 @@ func TestSvixLimitsTheWritesOfEachCustomer(t *testing.T) {
 	s.do("DELETE", "/api/v1/app/other/endpoint/none", other, "").want(404)
 }
 
+func TestSvixLimitsTheReadsOfEachCustomer(t *testing.T) {
+	now := time.Now()
+	s, key := startSvix(t, func(o *engine.Options) { o.Now = func() time.Time { return now } })
+	const path = "/api/v1/app/shop/endpoint"
+	token := s.portalToken(key, "shop", "")
+	for range 1000 {
+		s.do("GET", path, token, "").want(200)
+	}
+	s.do("GET", path, token, "").wantCode(429, "rate_limited")
+	s.do("DELETE", path+"/none", token, "").want(404)
+	s.do("GET", path, key, "").want(200)
+	other := s.portalToken(key, "other", `{"application":{"name":"Other","uid":"other"}}`)
+	s.do("GET", "/api/v1/app/other/endpoint", other, "").want(200)
+}
+
 // FuzzSvixRequests sends each input to every operation. No input creates an endpoint that is
 // reachable, because the account has no verified domain.
 func FuzzSvixRequests(f *testing.F) {

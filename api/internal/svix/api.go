@@ -33,12 +33,17 @@ type API struct {
 	env     *rest.Env
 	ready   func() error
 	replays replayer
-	writes  *rest.AppLimiter
+	reads   customerLimit
+	writes  customerLimit
 }
 
 // New returns an API.
 func New(cfg Config) *API {
-	a := &API{Tokens: newTokens(&cfg), env: &cfg.Env, ready: cfg.Ready, writes: rest.NewAppLimiter(customerWriteBurst, customerWriteEvery)}
+	a := &API{
+		Tokens: newTokens(&cfg), env: &cfg.Env, ready: cfg.Ready,
+		reads:  newCustomerLimit("reads", customerBurstReads, customerReadsPerSecond),
+		writes: newCustomerLimit("changes", customerBurstWrites, customerWritesPerSecond),
+	}
 	a.Router = newRouter(a.routes())
 	return a
 }
@@ -81,8 +86,8 @@ func (a *API) serve(c *rest.Call, r *rest.Route, token []byte) (err error) {
 		if err := confine(c); err != nil {
 			return err
 		}
-		if r.Method != fasthttp.MethodGet && !a.writes.Allow(c.Account, c.OwnApp.ID, c.Now) {
-			return errTooManyWrites
+		if err := a.limitCustomer(c, r); err != nil {
+			return err
 		}
 	}
 	c.Idempotency = idempotencyHash(c.HTTP, token)
