@@ -235,6 +235,9 @@ func pair(m measure, rounds, against []Round) (ratios, added []float64) {
 func (l Load) String() string {
 	value := scale{Factor: 1, Whole: true}.text(l.Value)
 	text := value + " " + l.Axis
+	if l.Value == 1 {
+		text = strings.TrimSuffix(text, "s")
+	}
 	if l.Unit != "" {
 		text = l.Axis + " " + quantity(l.Value, l.Unit)
 	}

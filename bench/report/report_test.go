@@ -301,3 +301,11 @@ func TestTextHasNoControls(t *testing.T) {
 		t.Errorf("%q", text.String())
 	}
 }
+
+func TestLoadOfOneIsSingular(t *testing.T) {
+	for value, want := range map[float64]string{1: "1 application", 2: "2 applications"} {
+		if got := (Load{Axis: "applications", Value: value}).String(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
