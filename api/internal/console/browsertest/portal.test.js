@@ -77,6 +77,19 @@ test("a customer adds an endpoint, tests it and rotates its secret", async (t) =
   assert(!isSignedBy(third.request, second.secret), "an expired secret does not sign");
 });
 
+test("the list of endpoints appears before their statistics", async (t) => {
+  const { open, addEndpoint } = await newCustomer(server);
+  const endpoint = await addEndpoint();
+  const page = await open(t, "/messages");
+  let release;
+  const released = new Promise((resolve) => (release = resolve));
+  await page.route("**/stats", (route) => released.then(() => route.continue()));
+  await follow(page, "Endpoints");
+  await see(page, endpoint.url);
+  release();
+  await see(page, "No attempts");
+});
+
 test("a customer sees why messages failed, resends one and recovers the rest", async (t) => {
   const { open, receiver, addEndpoint, send } = await newCustomer(server);
   const endpoint = await addEndpoint({ description: "Orders for the warehouse" });

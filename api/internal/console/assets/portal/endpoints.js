@@ -1,7 +1,7 @@
 // The list of endpoints.
 
 import { path } from "../shared/api.js";
-import { h } from "../shared/dom.js";
+import { fill, h } from "../shared/dom.js";
 import { count, percent } from "../shared/format.js";
 import { table } from "../shared/table.js";
 import { badge, empty, pageHeader } from "../shared/widgets.js";
@@ -31,21 +31,31 @@ function subscription({ eventTypes, channels }) {
   ];
 }
 
-function successRate({ stats }) {
+function successRate(stats) {
   if (!stats) return h("span", { class: "muted" }, "Unknown");
   const total = stats.success + stats.fail;
   if (total === 0) return h("span", { class: "muted" }, "No attempts");
   return [`${percent(stats.success / total)} succeeded`, h("small", {}, count(total, "attempt"))];
 }
 
-// The list is useful without statistics, so their failure does not fail it.
-async function withStats(endpoint) {
-  const stats = await app.get(path`/endpoint/${endpoint.id}/stats`).catch(() => null);
-  return { ...endpoint, stats };
+// The list is useful without statistics, so it neither waits for them nor fails with them. They
+// are loaded one after another, which leaves the browser's other connections to the next view.
+function statsColumn(signal) {
+  let queue = Promise.resolve();
+  function cell({ id }) {
+    // The blank line reserves the result's height, so that rows do not move under the pointer.
+    const element = h("div", {}, h("span", { class: "muted" }, "Loading…"), h("small", {}, "\u00a0"));
+    queue = queue.then(async () => {
+      if (signal.aborted) return;
+      fill(element, successRate(await app.get(path`/endpoint/${id}/stats`).catch(() => null)));
+    });
+    return element;
+  }
+  return { title: "Last 28 days", cell };
 }
 
 /** @type {import("../shared/router.js").View} */
-export async function endpointsView({ query }) {
+export async function endpointsView({ query, signal }) {
   const page = await app.get("/endpoint", { limit: pageSize, iterator: query.iterator });
   const state = (e) => (e.disabled ? badge("neutral", "Disabled") : badge("good", "Enabled"));
   return [
@@ -56,11 +66,11 @@ export async function endpointsView({ query }) {
     }),
     table({
       label: "Endpoints",
-      rows: await Promise.all(page.data.map(withStats)),
+      rows: page.data,
       columns: [
         { title: "Endpoint", class: "wide unlabelled", cell: endpointLink },
         { title: "Receives", class: "wide", cell: subscription },
-        { title: "Last 28 days", cell: successRate },
+        statsColumn(signal),
         { title: "State", cell: state },
       ],
       empty: empty("No endpoints yet", may("ManageEndpoint")
