@@ -242,6 +242,10 @@ svix-clients: program ## run Svix's client libraries and their own tests against
 browser-test: program ## test the console and the portal in Chromium, with npm; SCREENSHOTS=out/shots keeps pictures
 	SCREENSHOTS=$(abspath $(SCREENSHOTS)) api/internal/console/browsertest/run.sh $(TESTFLAGS)
 
+.PHONY: console-timing
+console-timing: program ## store N=10000000 deliveries, and time the console and the portal in Chromium; DATA=dir keeps the store for the next run
+	N=$(call GIVEN,N,10000000) DATA=$(abspath $(DATA)) api/internal/console/browsertest/run.sh timing.js
+
 api-docs: ## generate docs/api-reference.md from api/openapi.json
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 

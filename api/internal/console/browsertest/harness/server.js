@@ -10,13 +10,14 @@ import { startNameServer } from "./nameserver.js";
 import { until } from "./wait.js";
 
 /**
- * Starts `harepost serve --dev` with an empty data directory.
+ * Starts `harepost serve --dev` with a temporary data directory, unless a flag names one.
  * @param {...string} flags additional flags
  */
 export async function startServer(...flags) {
   const program = process.env.HAREPOST_TEST_PROGRAM;
   assert(program, "HAREPOST_TEST_PROGRAM is not set: run `make browser-test`");
-  const dir = mkdtempSync(join(tmpdir(), "harepost-browser-"));
+  const kept = flags.find((flag) => flag.startsWith("--data-dir="))?.replace("--data-dir=", "");
+  const dir = kept ?? mkdtempSync(join(tmpdir(), "harepost-browser-"));
   const adminToken = randomUUID();
   const child = spawn(program, [
     "serve", "--dev", "--listen=127.0.0.1:0", "--log-format=json", `--data-dir=${dir}`,
@@ -28,7 +29,7 @@ export async function startServer(...flags) {
   async function stop() {
     child.kill("SIGKILL");
     await closed;
-    rmSync(dir, { recursive: true, force: true });
+    if (!kept) rmSync(dir, { recursive: true, force: true });
   }
   atEnd(stop);
 
