@@ -33,20 +33,11 @@ func (r *Request) Build(rec *delivery.Record, ep *fanout.Endpoint, number int, p
 		Body:        payload,
 		Timeout:     rec.Policy.Timeout,
 		DeliveryID:  rec.ID.String(),
-		MessageID:   messageID(rec),
+		MessageID:   fanout.MessagePrefix.Format(fanout.IDOf(rec.Message.ID)),
 		Attempt:     number,
 		Secrets:     secrets,
 		Restricted:  ep.ByCustomer,
 	}
-}
-
-// messageID returns the text form of the id of rec's message. Service.recordOf stores it as the
-// only label, which saves formatting it for each attempt.
-func messageID(rec *delivery.Record) string {
-	if len(rec.Labels) == 1 {
-		return rec.Labels[0]
-	}
-	return fanout.MessagePrefix.Format(fanout.IDOf(rec.Message.ID))
 }
 
 // appendHeaders appends the headers for an endpoint. Its own Authorization header takes precedence
