@@ -43,7 +43,7 @@ function successRate(stats) {
 function statsColumn(signal) {
   let queue = Promise.resolve();
   function cell({ id }) {
-    // The blank line reserves the result's height, so that rows do not move under the pointer.
+    // The blank line reserves the height of a success rate, so that most rows keep their place.
     const element = h("div", {}, h("span", { class: "muted" }, "Loading…"), h("small", {}, "\u00a0"));
     queue = queue.then(async () => {
       if (signal.aborted) return;
