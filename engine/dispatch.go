@@ -414,18 +414,34 @@ func (d *dispatcher) restore() error {
 	dir.EachSetting(func(set lane.Setting) {
 		d.setLimits(&set, state.Lane{Account: set.Account, Destination: set.Destination}, false)
 	})
+	now := d.now()
 	err = e.state().Lanes(func(l state.Lane, first state.Position) {
-		d.sched.Restore(schedule.LaneKey(l), schedule.Position(first), d.now())
+		d.sched.Restore(schedule.LaneKey(l), schedule.Position(first), now)
 	})
 	if err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
-	e.state().EachYoung(func(y *state.Young) {
-		e.ids.observe(y.ID)
-		e.destinations.NotePending(y)
-		d.addYoung(y, y.Index(), d.now())
-	})
+	d.restoreYoung(now)
 	return nil
+}
+
+// restoreYoung schedules the in-memory deliveries. Meanwhile another goroutine decodes the names of
+// their lanes, which takes half as long.
+func (d *dispatcher) restoreYoung(now scheduler.Time) {
+	e := d.engine
+	young := make([]*state.Young, 0, e.state().Young())
+	e.state().EachYoung(func(y *state.Young) { young = append(young, y) })
+	var naming sync.WaitGroup
+	naming.Go(func() {
+		for _, y := range young {
+			e.destinations.NotePending(y)
+		}
+	})
+	for _, y := range young {
+		e.ids.observe(y.ID)
+		d.addYoung(y, y.Index(), now)
+	}
+	naming.Wait()
 }
 
 // unfinished returns the number of attempts that are in flight or not yet recorded.

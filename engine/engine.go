@@ -86,6 +86,9 @@ func Open(dir string, o Options) (*Engine, error) {
 	if o.Transport == nil {
 		return nil, errors.New("engine: Options.Transport is required")
 	}
+	opened := make(chan struct{})
+	defer close(opened)
+	o.State.CompactAfter = opened
 	e := newEngine(dir, o)
 	if err := e.openStores(dir); err != nil {
 		return nil, err

@@ -75,7 +75,8 @@ type applier struct {
 	logBytes int64  // total size of the commands so far, for Options.YoungLogBytes
 	ordered  uint64 // the number of the last delivery with an ordering key
 
-	touched map[delivery.ID]pendingRow // rows changed by the current batch
+	touched    map[delivery.ID]pendingRow // rows changed by the current batch
+	prefetched map[string][]byte          // stored rows by key, valid for one batch; see prefetchRows
 
 	key, buf, queueValue []byte // scratch buffers
 }
@@ -143,6 +144,7 @@ func (st Staged) Write() error {
 	ap, entries := st.applier, st.Entries
 	b := ap.beginBatch()
 	defer b.Close()
+	defer func() { ap.prefetched = nil }()
 	b.pending = int64(st.accepted)
 	for i := range entries {
 		if err := ap.applyEntry(b, &entries[i]); err != nil {

@@ -45,9 +45,7 @@ func (f *traffic) apply(t testing.TB, entries []Entry) {
 		f.index++
 		entries[i].Index = f.index
 	}
-	if err := f.state.Apply(entries, nil); err != nil {
-		t.Fatal(err)
-	}
+	applyLive(t, f.state, entries)
 	for i := range entries {
 		if entries[i].Ignored {
 			t.Fatalf("entry %d of %d changed nothing", i, len(entries))

@@ -49,12 +49,34 @@ func (ap *applier) finishYoung(b *writeBatch, y *Young, c *command.Attempt) erro
 	return ap.writeAttemptResult(b, c, &w, body, y.Accept.Destination)
 }
 
+// placeBefore returns where a stored delivery normally is before an attempt is recorded.
+func placeBefore(c *command.Attempt) keys.Place {
+	if c.Number == 1 {
+		return keys.Place{Account: c.Account, Status: delivery.Queued, ID: c.ID}
+	}
+	return keys.Place{Account: c.Account, Status: delivery.Retrying, ID: c.ID}
+}
+
+// prefetchRows reads the stored rows that the attempts of a staged batch need. It ignores errors:
+// Write reads any row that is missing here, and then reports the error with the entry's index.
+func (ap *applier) prefetchRows(entries []Entry) {
+	var wanted [][]byte
+	for i := range entries {
+		kind, r := entries[i].kind, entries[i].payload
+		if kind != command.KindAttempt && kind != command.KindMessageAttempt {
+			continue
+		}
+		if c, err := readAttempt(kind, &r); err == nil && ap.young.byID[c.ID] == nil {
+			p := placeBefore(&c)
+			wanted = append(wanted, p.AppendRow(nil))
+		}
+	}
+	ap.prefetched, _ = ap.db.GetAll(wanted)
+}
+
 // recordStored records an attempt of a delivery that is in the disk queue.
 func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
-	was := keys.Place{Account: c.Account, Status: delivery.Retrying, ID: c.ID}
-	if c.Number == 1 {
-		was.Status = delivery.Queued
-	}
+	was := placeBefore(c)
 	encoded, ok, err := ap.pendingRow(&was)
 	if err == nil && !ok && c.Number == 1 { // replayed after an early cancellation
 		was.Status = delivery.Retrying
@@ -166,7 +188,11 @@ func (ap *applier) pendingRow(p *keys.Place) (row []byte, ok bool, err error) {
 	if t, touched := ap.touched[p.ID]; touched {
 		return t.row, t.status == p.Status, nil
 	}
-	row, err = ap.db.GetCopy(p.AppendRow(nil))
+	key := p.AppendRow(nil)
+	if row, ok := ap.prefetched[string(key)]; ok {
+		return row, true, nil
+	}
+	row, err = ap.db.GetCopy(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false, nil
 	}

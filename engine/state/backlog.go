@@ -58,6 +58,19 @@ func (l *backlogs) get(k Lane) (Backlog, bool) {
 	return b, ok
 }
 
+// sample returns one in every n lanes, chosen by the map's random order.
+func (l *backlogs) sample(n int) (lanes []Lane) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	for k := range l.m {
+		if len(lanes) == len(l.m)/n {
+			break
+		}
+		lanes = append(lanes, k)
+	}
+	return lanes
+}
+
 // PendingOf returns the number of an account's pending deliveries, without those that wait behind
 // an ordering key. A delivery that is just moving to the disk queue may be counted twice.
 func (s *State) PendingOf(a account.ID) int64 {

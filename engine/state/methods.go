@@ -13,6 +13,8 @@ import (
 // Apply applies entries in order, by calling Stage and Write for each batch. If accepted is not
 // nil, it is called between the two. After an error the state in memory disagrees with the log,
 // and nothing more may be applied.
+//
+// Apply suits the large batches of a replay: it reads the rows of a batch's attempts in parallel.
 func (s *State) Apply(entries []Entry, accepted func([]Entry)) error {
 	for len(entries) > 0 {
 		staged, err := s.Stage(entries)
@@ -22,6 +24,7 @@ func (s *State) Apply(entries []Entry, accepted func([]Entry)) error {
 		if accepted != nil {
 			accepted(staged.Entries)
 		}
+		s.applier.prefetchRows(staged.Entries)
 		if err := staged.Write(); err != nil {
 			return err
 		}
@@ -92,8 +95,8 @@ func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window ti
 	return s.reader.idempotent(a, hash, now, window)
 }
 
-// Lanes calls fn with every lane that has a disk queue, and its first position. It costs one seek
-// per lane.
+// Lanes calls fn with every lane that has a disk queue, and its first position, in order and on the
+// caller's goroutine. It costs one seek per lane.
 func (s *State) Lanes(fn func(l Lane, first Position)) error {
 	return s.reader.lanes(fn)
 }

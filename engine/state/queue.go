@@ -1,9 +1,11 @@
 package state
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -44,6 +46,31 @@ func parseQueue(key []byte) (l Lane, p Position, ok bool) {
 		l = laneOf(key)
 	}
 	return l, p, ok
+}
+
+// lanesPerRange is the average number of lanes that one goroutine seeks in a row.
+const lanesPerRange = 1024
+
+// lanes implements [State.Lanes]. With a large backlog most seeks load a block, and the server is
+// not ready until the last one. So it splits the queue at some known lanes, and seeks in parallel.
+func (rd *reader) lanes(fn func(l Lane, first Position)) error {
+	bounds := [][]byte{{keys.SpaceQueue}, {keys.SpaceQueue + 1}}
+	for _, l := range rd.backlogs.sample(lanesPerRange) {
+		bounds = append(bounds, appendLane(nil, keys.SpaceQueue, l))
+	}
+	slices.SortFunc(bounds, bytes.Compare)
+	err := rd.db.FirstOfEachGroup(bounds, keys.LaneBytes, func(key []byte) error {
+		l, first, valid := parseQueue(key)
+		if !valid {
+			return fmt.Errorf("queue key %x: malformed", key)
+		}
+		fn(l, first)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("state: lanes: %w", err)
+	}
+	return nil
 }
 
 // A Queued is an attempt in the disk queue of a lane.

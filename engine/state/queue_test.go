@@ -74,3 +74,33 @@ func TestQueuedToReadsOneURL(t *testing.T) {
 		t.Errorf("%d attempts in all, more %t, %v; want %d", len(all), more, err, sends)
 	}
 }
+
+// With enough lanes for several ranges, each lane is reported once, in order, with its first attempt.
+func TestLanesCoversEveryRange(t *testing.T) {
+	const lanes = 4 * lanesPerRange
+	o := newOrderFixture(t)
+	want := map[Lane]Position{}
+	for i := range uint64(2 * lanes) {
+		id := delivery.MakeID(delivery.Sequence(epoch)+i+1, 7)
+		rec := delivery.Record{
+			ID: id, NotBefore: id.UnixMilli(), Account: 1, Method: "POST", BodyCRC: delivery.BodyCRC(nil),
+			Target: delivery.Target{Scheme: "https", Host: fmt.Sprintf("h%d.example.com", i%lanes), Port: 443, URI: "/"},
+		}
+		accept := command.Accept{Stored: true, Destination: rec.Destination(), Record: delivery.AppendRecord(nil, &rec)}
+		applyLive(t, o.state, []Entry{{Index: o.state.Applied() + 1, Command: command.AppendAccept(nil, &accept)}})
+		if i < lanes {
+			want[Lane{1, rec.Destination()}] = Position{rec.NotBefore, id, 1}
+		}
+	}
+	var previous uint64
+	err := o.state.Lanes(func(l Lane, first Position) {
+		if first != want[l] || l.Destination <= previous {
+			t.Fatalf("lane %x after %x begins at %+v, want %+v", l.Destination, previous, first, want[l])
+		}
+		previous = l.Destination
+		delete(want, l)
+	})
+	if err != nil || len(want) > 0 {
+		t.Errorf("%d lanes are missing: %v", len(want), err)
+	}
+}

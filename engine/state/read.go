@@ -181,47 +181,6 @@ func (rd *reader) idempotent(a account.ID, hash [16]byte, now time.Time, window 
 	return delivery.ID{}, false, nil
 }
 
-// lanesAhead bounds the lanes that have been read but not yet passed to the caller.
-const lanesAhead = 4096
-
-// lanes implements [State.Lanes]. A second goroutine reads ahead, because a server is not ready
-// until its scheduler has every lane, and adding a lane there takes as long as finding it.
-func (rd *reader) lanes(fn func(l Lane, first Position)) (err error) {
-	type head struct {
-		lane  Lane
-		first Position
-	}
-	heads := make(chan head, lanesAhead)
-	go func() {
-		defer close(heads)
-		err = rd.seekLanes(func(l Lane, first Position) { heads <- head{l, first} })
-	}()
-	for h := range heads {
-		fn(h.lane, h.first)
-	}
-	return err
-}
-
-// seekLanes calls fn with the first position of each disk queue.
-func (rd *reader) seekLanes(fn func(l Lane, first Position)) error {
-	it, err := rd.db.NewIter(&pebble.IterOptions{
-		LowerBound: []byte{keys.SpaceQueue},
-		UpperBound: []byte{keys.SpaceQueue + 1},
-	})
-	if err != nil {
-		return fmt.Errorf("state: lanes: %w", err)
-	}
-	for ok := it.First(); ok; {
-		l, p, valid := parseQueue(it.Key())
-		if !valid {
-			return errors.Join(fmt.Errorf("state: queue key %x: malformed", it.Key()), it.Close())
-		}
-		fn(l, p)
-		ok = it.SeekGE(keys.Successor(appendLane(nil, keys.SpaceQueue, l)))
-	}
-	return it.Close()
-}
-
 // lateDays returns the days under which an account has late deliveries of a status. Retention
 // bounds their number.
 func lateDays(r pebble.Reader, a account.ID, st delivery.Status) ([]uint32, error) {

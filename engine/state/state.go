@@ -41,6 +41,9 @@ type Options struct {
 	MemTableBytes int64  // size of each of up to four memtables; default 32 MiB
 	OpenFiles     int    // about how many files stay open, at least 74; default 1,000
 
+	// CompactAfter, if not nil, delays compactions until it is closed, for five seconds at most.
+	CompactAfter <-chan struct{}
+
 	// BaseLevelBytes is the size of the level that flushed tables are compacted into.
 	// The sizes of files and of compactions follow it. Default: 64 MiB.
 	BaseLevelBytes int64
@@ -99,6 +102,7 @@ func (o *Options) database() pebbledb.Options {
 		ReadOnly:       o.ReadOnly,
 		MustExist:      o.MustExist,
 		NoCompactions:  o.NoCompactions,
+		CompactAfter:   o.CompactAfter,
 		CacheBytes:     o.CacheBytes,
 		MemTableBytes:  o.MemTableBytes,
 		BaseLevelBytes: o.BaseLevelBytes,

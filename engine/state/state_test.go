@@ -55,13 +55,30 @@ func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int
 		for i, e := range entries[:n] {
 			batch[i] = Entry{Index: e.Index, Command: e.Command}
 		}
-		if err := s.Apply(batch, nil); err != nil {
+		if len(entries)%2 == 0 { // only Apply prefetches rows, so cover both ways
+			applyLive(t, s, batch)
+		} else if err := s.Apply(batch, nil); err != nil {
 			t.Fatal(err)
 		}
 		applied = append(applied, batch...)
 		entries = entries[n:]
 	}
 	return applied
+}
+
+// applyLive applies entries as a running engine does, with Stage and Write.
+func applyLive(t testing.TB, s *State, entries []Entry) {
+	t.Helper()
+	for len(entries) > 0 {
+		staged, err := s.Stage(entries)
+		if err == nil {
+			err = staged.Write()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		entries = entries[len(staged.Entries):]
+	}
 }
 
 // formatResult formats the fields that Apply sets in an entry.

@@ -6,14 +6,17 @@
 package pebbledb
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/syserr"
@@ -58,6 +61,9 @@ func Open(dir string, o Options) (*DB, error) {
 		// Pebble charges its memtables to the cache and always has two. Without the extra space,
 		// none would be left for blocks.
 		cache: pebble.NewCache(o.CacheBytes + 2*o.MemTableBytes),
+	}
+	if o.CompactAfter != nil {
+		db.opts.FS = startFS{cmp.Or(o.FS, vfs.Default), o.CompactAfter, db.stop, time.Now().Add(maxCompactionDelay)}
 	}
 	var err error
 	if db.DB, err = pebble.Open(dir, db.pebbleOptions()); err != nil {

@@ -18,6 +18,7 @@ type Options struct {
 	ReadOnly       bool
 	MustExist      bool
 	NoCompactions  bool
+	CompactAfter   <-chan struct{}
 	CacheBytes     int64
 	MemTableBytes  int64
 	BaseLevelBytes int64
