@@ -194,9 +194,12 @@ func (o *Options) checkAgainst() error {
 	return nil
 }
 
-// forAgainst returns the options with which the other build is started and measured like
-// the engine.
-func (o Options) forAgainst() Options {
+// For returns the options with which a system is started. They differ from o only for the other
+// build.
+func (o Options) For(name string) Options {
+	if name != report.Against {
+		return o
+	}
 	o.Engine = []string{o.Against.Path}
 	if len(o.AgainstFlags) > 0 {
 		o.EngineFlags = slices.DeleteFunc(slices.Clone(o.AgainstFlags), func(flag string) bool { return flag == "" })

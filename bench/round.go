@@ -48,10 +48,7 @@ type Measurement struct {
 func (s *Session) measure(ctx context.Context, p Plan, number int) (r report.Round, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	o := s.Options
-	if p.System == report.Against {
-		o = o.forAgainst()
-	}
+	o := s.Options.For(p.System)
 	o.EngineFlags = slices.Concat(o.EngineFlags, p.Flags)
 	st, err := NewTestbed(ctx, o, TestbedOptions{
 		System: p.System, Receiver: p.Receiver, Accounts: p.Accounts, Workers: p.Generator.Connections,

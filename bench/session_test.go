@@ -12,7 +12,7 @@ func TestAgainstFlagsReplaceEngineFlags(t *testing.T) {
 	check := func(own []string, want ...string) {
 		t.Helper()
 		o.AgainstFlags = own
-		if got := o.forAgainst(); !slices.Equal(got.Engine, []string{"old/harepost"}) || !slices.Equal(got.EngineFlags, want) {
+		if got := o.For(report.Against); !slices.Equal(got.Engine, []string{"old/harepost"}) || !slices.Equal(got.EngineFlags, want) {
 			t.Errorf("with --against-flag %q: %q serve %q, want the flags %q", own, got.Engine, got.EngineFlags, want)
 		}
 	}

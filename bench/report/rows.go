@@ -79,6 +79,7 @@ var alwaysShown = map[string]bool{Lost: true, Duplicates: true}
 // textTitles selects the columns of the text report. The HTML and JSON reports have all measures.
 var textTitles = map[string]string{
 	DeliveredRate: "delivered/s", CPU: "CPU/delivery", arrivalP50: "p50", arrivalP99: "p99", PeakRSS: "peak RSS", Lost: "lost",
+	StartTime: "ready after",
 }
 
 // textTable returns the text table for rows. A terse table has a load column and no ranges.
@@ -95,7 +96,7 @@ func (r *Report) textTable(rows []row, terse bool) table {
 	for _, m := range r.measures() {
 		title, shown := textTitles[m.Name]
 		m.Title = title
-		if c, ok := measureColumn(m, rows, terse || m.Name != DeliveredRate && m.Name != CPU); ok && shown {
+		if c, ok := measureColumn(m, rows, terse || m.Name != DeliveredRate && m.Name != CPU && m.Name != StartTime); ok && shown {
 			t.columns = append(t.columns, c)
 		}
 	}

@@ -132,10 +132,13 @@ func (r *Report) writeTables(b *strings.Builder) {
 	if len(loads) == 0 {
 		return
 	}
-	of := r.rows()
+	of, legend := r.rows(), ""
+	if slices.ContainsFunc(r.Rounds, func(round Round) bool { return len(round.Latencies) > 0 }) {
+		legend = "; latency from send to arrival"
+	}
 	if len(loads) < manyLoads {
 		for _, load := range loads {
-			fmt.Fprintf(b, "\n%s; %s; latency from send to arrival\n", load, caption(of[load]))
+			fmt.Fprintf(b, "\n%s; %s%s\n", load, caption(of[load]), legend)
 			r.textTable(slices.DeleteFunc(of[load], row.minor), false).write(b)
 		}
 		return
@@ -144,6 +147,6 @@ func (r *Report) writeTables(b *strings.Builder) {
 	for _, load := range loads {
 		rows = append(rows, slices.DeleteFunc(of[load], row.minor)...)
 	}
-	fmt.Fprintf(b, "\n%s; medians; latency from send to arrival\n", plural(len(loads), "load"))
+	fmt.Fprintf(b, "\n%s; medians%s\n", plural(len(loads), "load"), legend)
 	r.textTable(rows, true).write(b)
 }

@@ -44,8 +44,7 @@ func (b *Backlog) Execute(ctx context.Context, s *bench.Session) error {
 	s.AddSetting("lanes", fmt.Sprintf("%d, half of them to hosts that refuse, half to slow ones (%s)", b.Lanes, b.Slow))
 	s.AddSetting("policy", b.Delivery)
 	s.AddNote("A slow host counts a delivery on arrival and responds later. If the attempt times out first, its retry is a duplicate.")
-	// Do not wait for slow hosts at a stop: interrupted attempts are repeated.
-	s.Options.EngineFlags = append(s.Options.EngineFlags, "--drain-timeout=1s")
+	s.Options.EngineFlags = append(s.Options.EngineFlags, shortDrain)
 	for number := 1; number <= b.Rounds; number++ {
 		if err := b.round(ctx, s, number); err != nil {
 			return fmt.Errorf("round %d: %w", number, err)
@@ -60,6 +59,25 @@ const (
 	slowPort = 1
 )
 
+// shortDrain keeps a stop from waiting for slow hosts. Interrupted attempts are repeated.
+const shortDrain = "--drain-timeout=1s"
+
+// backlogTestbed describes an engine, and a receiver with half of the lanes on each port.
+func backlogTestbed(lanes int) bench.TestbedOptions {
+	return bench.TestbedOptions{System: report.Engine, Receiver: target.Options{Targets: 2, Hosts: lanes / 2}}
+}
+
+// deadAndSlowTargets closes deadPort and returns all targets. Those on slowPort behave as slow says.
+func deadAndSlowTargets(st *bench.Testbed, slow string) (targets []string, err error) {
+	for i, t := range st.Targets {
+		if i >= len(st.Targets)/2 {
+			t = target.WithBehaviour(t, slow)
+		}
+		targets = append(targets, t)
+	}
+	return targets, st.Receiver.Call(child.Request{Do: child.DoSwitch, Port: deadPort, Behaviour: target.Down}, new(target.Counters))
+}
+
 // A backlogRound is a round of Backlog in progress.
 type backlogRound struct {
 	*Backlog
@@ -71,7 +89,7 @@ type backlogRound struct {
 }
 
 func (b *Backlog) round(ctx context.Context, s *bench.Session, number int) (err error) {
-	st, err := bench.NewTestbed(ctx, s.Options, bench.TestbedOptions{System: report.Engine, Receiver: target.Options{Targets: 2, Hosts: b.Lanes / 2}})
+	st, err := bench.NewTestbed(ctx, s.Options, backlogTestbed(b.Lanes))
 	if err != nil {
 		return err
 	}
@@ -82,13 +100,7 @@ func (b *Backlog) round(ctx context.Context, s *bench.Session, number int) (err 
 	}
 	defer closeClient()
 	p := &backlogRound{Backlog: b, session: s, testbed: st, number: number, client: c}
-	for i, t := range st.Targets {
-		if i >= b.Lanes/2 {
-			t = target.WithBehaviour(t, b.Slow)
-		}
-		p.targets = append(p.targets, t)
-	}
-	if err := st.Receiver.Call(child.Request{Do: child.DoSwitch, Port: deadPort, Behaviour: target.Down}, new(target.Counters)); err != nil {
+	if p.targets, err = deadAndSlowTargets(st, b.Slow); err != nil {
 		return err
 	}
 	for _, phase := range []func(context.Context) error{p.fill, p.restart, p.drain, p.kill} {

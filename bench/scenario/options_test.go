@@ -49,6 +49,7 @@ func TestScenariosRejectInvalidOptions(t *testing.T) {
 	check(&Latency{Options: smallOptions(t), Shares: []float64{0}}, "shares")
 	check(&Latency{Options: smallOptions(t), Saturation: -1}, "saturation")
 	check(&Payload{Options: smallOptions(t), Sizes: []int{1 << 20}}, "size")
+	check(&Restart{Options: bench.Options{Systems: []string{report.Forwarder}}}, `cannot restart the system "forwarder"`)
 	check(&DeadLetters{Options: smallOptions(t), Count: -5}, "--count is -5")
 }
 
@@ -95,7 +96,7 @@ func TestEveryScenarioHasValidDefaults(t *testing.T) {
 		for _, s := range []bench.Scenario{
 			&Throughput{}, &Batch{}, &Latency{}, &Payload{}, &DeadLetters{}, &RetryStorm{}, &BlackHoles{},
 			&NoisyTenant{}, &ManyHosts{}, &Outage{}, &Backlog{}, &Soak{}, &StoreSize{}, &Cluster{},
-			&FanOut{}, &Applications{},
+			&FanOut{}, &Applications{}, &Restart{},
 		} {
 			s.Common().Quick = quick
 			if err := bench.Prepare(s); err != nil {

@@ -31,6 +31,7 @@ type benchCmd struct {
 	ManyHosts    benchScenarioCmd[scenario.ManyHosts]    `cmd:"" help:"Measure deliveries to a hundred thousand destinations."`
 	Outage       benchScenarioCmd[scenario.Outage]       `cmd:"" help:"Take a receiver down under load, bring it back and measure the recovery."`
 	Backlog      benchScenarioCmd[scenario.Backlog]      `cmd:"" help:"Measure memory, restart time and drain rate with millions of pending deliveries."`
+	Restart      benchAgainstCmd[scenario.Restart]       `cmd:"" help:"Measure repeated starts on one large backlog, after a stop and after a kill."`
 	Soak         benchScenarioCmd[scenario.Soak]         `cmd:"" help:"Run a mixed load for an hour and report the growth of resource use."`
 	StoreSize    benchScenarioCmd[scenario.StoreSize]    `cmd:"" help:"Compare a store of ten million finished deliveries with an empty one."`
 	Cluster      benchClusterCmd                         `cmd:"" help:"Compare three local nodes with one, and measure the failover time."`

@@ -17,11 +17,7 @@ import (
 func TestBenchAgainstMeasuresBothBuilds(t *testing.T) {
 	harnesstest.Long(t)
 	t.Parallel()
-	dir := t.TempDir()
-	other := filepath.Join(dir, "other")
-	if text, err := exec.Command("cp", harnesstest.Program(t), other).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, text)
-	}
+	dir, other := t.TempDir(), copyOfProgram(t)
 	r, _ := runQuickScenario(t, "throughput", "--against", other, "--systems=engine", "--connections=8",
 		"--warmup=100ms", "--duration=500ms", "--profile-dir", dir)
 	rounds := wantRounds(t, r, 2)
@@ -76,4 +72,28 @@ func TestBenchAgainstRejectsInvalidPrograms(t *testing.T) {
 	check(script, "not a build of harepost")
 	check(goTool, "not a build of harepost: it is built from cmd/go")
 	check(harnesstest.Program(t), "the running program itself")
+}
+
+func TestBenchRestartStartsBothBuildsOnTheBacklog(t *testing.T) {
+	harnesstest.Long(t)
+	t.Parallel()
+	r, _ := runQuickScenario(t, "restart", "--against", copyOfProgram(t), "--count=2000", "--lanes=20", "--drain=1ms")
+	for _, round := range wantRounds(t, r, 4) {
+		if round.Values[report.StartTime] <= 0 || round.Values[report.Pending] == 0 {
+			t.Errorf("%s, %s: %v, want a start time and pending deliveries", round.System, round.Load, round.Values)
+		}
+	}
+	if ratios := r.Ratios(); len(ratios) != 2 || ratios[0].Metric != report.StartTime {
+		t.Errorf("ratios %+v, want the start times after a stop and after a kill", ratios)
+	}
+}
+
+// copyOfProgram returns the path of a copy of harepost, which stands in for another build.
+func copyOfProgram(t *testing.T) string {
+	t.Helper()
+	other := filepath.Join(t.TempDir(), "other")
+	if text, err := exec.Command("cp", harnesstest.Program(t), other).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, text)
+	}
+	return other
 }
