@@ -4,14 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/osfile"
 )
 
 // MeasureStarts stops or kills the testbed's engine, and measures how long each system takes to
@@ -54,7 +56,8 @@ func startOnCopy(ctx context.Context, o Options, name, from string) (values map[
 	return values, errors.Join(err, engine.Kill())
 }
 
-// copyData copies a directory. Pebble's tables never change, so it links them where it can.
+// copyData copies a directory. Pebble's tables never change, so it links them where it can. The
+// other files are synced, so that the measured start does not wait for their writes.
 func copyData(from, to string) error {
 	return fs.WalkDir(os.DirFS(from), ".", func(name string, entry fs.DirEntry, err error) error {
 		source, target := filepath.Join(from, name), filepath.Join(to, name)
@@ -66,20 +69,6 @@ func copyData(from, to string) error {
 		case filepath.Ext(name) == ".sst" && os.Link(source, target) == nil:
 			return nil
 		}
-		return copySynced(source, target)
+		return vfs.Copy(osfile.FS, source, target)
 	})
-}
-
-// copySynced copies a file and syncs it, so that the measured start does not wait for that write.
-func copySynced(from, to string) error {
-	source, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	target, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return errors.Join(err, source.Close())
-	}
-	_, err = io.Copy(target, source)
-	return errors.Join(err, target.Sync(), target.Close(), source.Close())
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/client"
 )
 
 // Backlog queues millions of deliveries for dead and slow hosts, restarts the engine and brings the
@@ -67,15 +66,28 @@ func backlogTestbed(lanes int) bench.TestbedOptions {
 	return bench.TestbedOptions{System: report.Engine, Receiver: target.Options{Targets: 2, Hosts: lanes / 2}}
 }
 
-// deadAndSlowTargets closes deadPort and returns all targets. Those on slowPort behave as slow says.
-func deadAndSlowTargets(st *bench.Testbed, slow string) (targets []string, err error) {
+// fillBacklog closes deadPort and sends batches to all targets until count sends are accepted. slow
+// is the behaviour of the targets on slowPort, and policy is the delivery policy of the sends.
+func fillBacklog(ctx context.Context, s *bench.Session, st *bench.Testbed, count int, slow, policy string) (*load.Filler, error) {
+	var targets []string
 	for i, t := range st.Targets {
 		if i >= len(st.Targets)/2 {
 			t = target.WithBehaviour(t, slow)
 		}
 		targets = append(targets, t)
 	}
-	return targets, st.Receiver.Call(child.Request{Do: child.DoSwitch, Port: deadPort, Behaviour: target.Down}, new(target.Counters))
+	if err := st.Receiver.Call(child.Request{Do: child.DoSwitch, Port: deadPort, Behaviour: target.Down}, new(target.Counters)); err != nil {
+		return nil, err
+	}
+	c, closeClient, err := st.System.Client()
+	if err != nil {
+		return nil, err
+	}
+	defer closeClient()
+	f := load.NewFiller(c, count, load.MarkedLines(st.Run, policy, targets...))
+	f.Eager = true
+	f.OnBatch = func(accepted uint64) { s.Progress.Status("filling: %d of %d", accepted, count) }
+	return f, f.Fill(ctx)
 }
 
 // A backlogRound is a round of Backlog in progress.
@@ -84,8 +96,6 @@ type backlogRound struct {
 	session *bench.Session
 	testbed *bench.Testbed
 	number  int
-	client  *client.Client
-	targets []string
 }
 
 func (b *Backlog) round(ctx context.Context, s *bench.Session, number int) (err error) {
@@ -94,15 +104,7 @@ func (b *Backlog) round(ctx context.Context, s *bench.Session, number int) (err 
 		return err
 	}
 	defer func() { err = errors.Join(err, st.Close()) }()
-	c, closeClient, err := st.System.Client()
-	if err != nil {
-		return err
-	}
-	defer closeClient()
-	p := &backlogRound{Backlog: b, session: s, testbed: st, number: number, client: c}
-	if p.targets, err = deadAndSlowTargets(st, b.Slow); err != nil {
-		return err
-	}
+	p := &backlogRound{Backlog: b, session: s, testbed: st, number: number}
 	for _, phase := range []func(context.Context) error{p.fill, p.restart, p.drain, p.kill} {
 		if err := phase(ctx); err != nil {
 			return err
@@ -126,10 +128,8 @@ func (p *backlogRound) add(phase string, l bench.Snapshot, values map[string]flo
 
 // fill sends batches until all are accepted.
 func (p *backlogRound) fill(ctx context.Context) error {
-	f := load.NewFiller(p.client, p.Count, load.MarkedLines(p.testbed.Run, p.Delivery, p.targets...))
-	f.Eager = true
-	f.OnBatch = func(accepted uint64) { p.session.Progress.Status("filling: %d of %d", accepted, p.Count) }
-	if err := f.Fill(ctx); err != nil {
+	f, err := fillBacklog(ctx, p.session, p.testbed, p.Count, p.Slow, p.Delivery)
+	if err != nil {
 		return err
 	}
 	full, err := p.testbed.Snapshot(ctx, child.DoCounts)

@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/internal/child"
 	"github.com/harepost/harepost/bench/internal/clock"
-	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/internal/target"
 	"github.com/harepost/harepost/bench/report"
 )
@@ -66,7 +65,7 @@ func (r *Restart) Execute(ctx context.Context, s *bench.Session) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, st.Close()) }()
-	if err := r.fill(ctx, s, st); err != nil {
+	if _, err := fillBacklog(ctx, s, st, r.Count, restartSlow, restartPolicy); err != nil {
 		return err
 	}
 	at := report.Load{Axis: "sends", Value: float64(r.Count), Variant: "stopped"}
@@ -82,21 +81,4 @@ func (r *Restart) Execute(ctx context.Context, s *bench.Session) (err error) {
 	}
 	at.Variant = "killed"
 	return s.MeasureStarts(ctx, st, at, true)
-}
-
-// fill sends batches until all are accepted.
-func (r *Restart) fill(ctx context.Context, s *bench.Session, st *bench.Testbed) error {
-	targets, err := deadAndSlowTargets(st, restartSlow)
-	if err != nil {
-		return err
-	}
-	c, closeClient, err := st.System.Client()
-	if err != nil {
-		return err
-	}
-	defer closeClient()
-	f := load.NewFiller(c, r.Count, load.MarkedLines(st.Run, restartPolicy, targets...))
-	f.Eager = true
-	f.OnBatch = func(accepted uint64) { s.Progress.Status("filling: %d of %d", accepted, r.Count) }
-	return f.Fill(ctx)
 }
