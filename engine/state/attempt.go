@@ -49,14 +49,6 @@ func (ap *applier) finishYoung(b *writeBatch, y *Young, c *command.Attempt) erro
 	return ap.writeAttemptResult(b, c, &w, body, y.Accept.Destination)
 }
 
-// placeBefore returns where a stored delivery normally is before an attempt is recorded.
-func placeBefore(c *command.Attempt) keys.Place {
-	if c.Number == 1 {
-		return keys.Place{Account: c.Account, Status: delivery.Queued, ID: c.ID}
-	}
-	return keys.Place{Account: c.Account, Status: delivery.Retrying, ID: c.ID}
-}
-
 // prefetchRows reads the stored rows that the attempts of a staged batch need. It ignores errors:
 // Write reads any row that is missing here, and then reports the error with the entry's index.
 func (ap *applier) prefetchRows(entries []Entry) {
@@ -67,7 +59,7 @@ func (ap *applier) prefetchRows(entries []Entry) {
 			continue
 		}
 		if c, err := readAttempt(kind, &r); err == nil && ap.young.byID[c.ID] == nil {
-			p := placeBefore(&c)
+			p := placeBefore(c.Account, c.ID, c.Number)
 			wanted = append(wanted, p.AppendRow(nil))
 		}
 	}
@@ -76,7 +68,7 @@ func (ap *applier) prefetchRows(entries []Entry) {
 
 // recordStored records an attempt of a delivery that is in the disk queue.
 func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool, err error) {
-	was := placeBefore(c)
+	was := placeBefore(c.Account, c.ID, c.Number)
 	encoded, ok, err := ap.pendingRow(&was)
 	if err == nil && !ok && c.Number == 1 { // replayed after an early cancellation
 		was.Status = delivery.Retrying

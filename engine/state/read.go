@@ -123,11 +123,17 @@ func (rd *reader) findPending(a account.ID, id delivery.ID, n uint32) (Stored, [
 // and must not pass for a finished delivery.
 var errNoBody = errors.New("a pending delivery has no body")
 
-func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
+// placeBefore returns where a stored delivery normally is until its attempt n is recorded.
+func placeBefore(a account.ID, id delivery.ID, n int) keys.Place {
 	p := keys.Place{Account: a, Status: delivery.Retrying, ID: id}
 	if n == 1 {
 		p.Status = delivery.Queued
 	}
+	return p
+}
+
+func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
+	p := placeBefore(a, id, int(n))
 	f, err := findAt(r, p)
 	if n == 1 && errors.Is(err, pebble.ErrNotFound) { // replayed after an early cancellation
 		p.Status = delivery.Retrying

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/syserr"
 )
 
@@ -63,7 +63,7 @@ func Open(dir string, o Options) (*DB, error) {
 		cache: pebble.NewCache(o.CacheBytes + 2*o.MemTableBytes),
 	}
 	if o.CompactAfter != nil {
-		db.opts.FS = startFS{cmp.Or(o.FS, vfs.Default), o.CompactAfter, db.stop, time.Now().Add(maxCompactionDelay)}
+		db.opts.FS = startFS{cmp.Or(o.FS, osfile.FS), o.CompactAfter, db.stop, time.Now().Add(maxCompactionDelay)}
 	}
 	var err error
 	if db.DB, err = pebble.Open(dir, db.pebbleOptions()); err != nil {
