@@ -18,19 +18,16 @@ import (
 // A Decoder reads JSON from a request body, member by member. Its results alias the body or its
 // scratch buffer, and are valid until the next Reset.
 type Decoder struct {
-	json    jsontext.Decoder
-	rd      bytes.Buffer   // wraps src, so that jsontext parses it in place
+	tokens  tokenReader // &quick or &full
+	quick   quickReader
+	full    fullReader
 	src     []byte         // UTF-8 without a byte order mark
-	Lenient bool           // half a surrogate pair is allowed
+	Lenient bool           // the text may have half a surrogate pair
 	Scratch []byte         // scratch buffer for unescaped strings
 	objects [2]memberNames // names seen in the objects being read, outer object first
 	depth   int
 	Item    int // position in a batch, from 1; 0 if the input is a whole request body
 	Warnings
-
-	noScan  bool   // disables the fast path of Payload
-	rest    []byte // jsontext's input after a payload was skipped
-	skipped int64  // offset in src minus offset in jsontext's input
 }
 
 // subject returns the name of src for an error.
@@ -78,46 +75,46 @@ func (n *memberNames) add(name []byte) bool {
 
 // Reset prepares the decoder for another request body, in any encoding that a file may
 // have: clients send files as they are.
+//
+// Decoding begins on a fast path that handles only valid JSON. The caller must therefore pass an
+// error to Retry, or call Rewind first.
 func (d *Decoder) Reset(src []byte) {
-	d.src = textfile.UTF8(src)
-	d.Item, d.noScan = 0, false
-	d.Rewind(false)
+	if d.tokens == &d.full {
+		d.full.reset(nil, false) // drops the previous body
+	}
+	d.src, d.Item = textfile.UTF8(src), 0
+	d.quick.reset(d.src)
+	d.restart(&d.quick, false)
 }
 
-// Rewind restarts decoding. With lenient, half surrogate pairs and invalid UTF-8 are accepted.
+// Rewind restarts decoding without the fast path. With lenient, half surrogate pairs and invalid
+// UTF-8 are accepted.
 func (d *Decoder) Rewind(lenient bool) {
-	d.Lenient = lenient
+	d.full.reset(d.src, lenient)
+	d.restart(&d.full, lenient)
+}
+
+func (d *Decoder) restart(tokens tokenReader, lenient bool) {
+	d.tokens, d.Lenient = tokens, lenient
 	d.Scratch = d.Scratch[:0]
 	d.Warnings.reset()
 	for i := range d.objects {
 		d.objects[i].reset()
 	}
 	d.depth = 0
-	d.setInput(d.src)
 }
 
-// setInput restarts jsontext on input, whose end must match the end of src.
-func (d *Decoder) setInput(input []byte) {
-	d.rd = *bytes.NewBuffer(input)
-	d.skipped = int64(len(d.src) - len(input))
-	// NextMember rejects duplicate names. Values that are read whole, such as body and metadata,
-	// may contain them.
-	d.json.Reset(&d.rd, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(d.Lenient))
-}
-
-// Retry reports whether err may be due to half a surrogate pair, and then rewinds the
-// decoder to allow it. JSON.stringify writes one where a text was cut inside an emoji.
-// It becomes U+FFFD in strings that are unquoted. Only a request that has one is decoded
-// twice: jsontext would also allow bytes that are not UTF-8, so src has to be checked first.
+// Retry reports whether the text must be decoded again after err, and then rewinds the decoder.
 //
-// A syntax error after a skipped payload is retried too, to report the right offset.
+// That is the case if the fast path gave up, or if err may be due to half a surrogate pair.
+// JSON.stringify writes one where a text was cut inside an emoji. It becomes U+FFFD in strings that
+// are unquoted. jsontext would then also allow bytes that are not UTF-8, so src is checked first.
 func (d *Decoder) Retry(err error) bool {
-	_, syntactic := errors.AsType[*jsontext.SyntacticError](err)
-	if syntactic && d.skipped > 0 {
-		d.noScan = true
-		d.Rewind(d.Lenient)
+	if errors.Is(err, errNotScanned) {
+		d.Rewind(false)
 		return true
 	}
+	_, syntactic := errors.AsType[*jsontext.SyntacticError](err)
 	if !syntactic || d.Lenient || !bytes.Contains(d.src, []byte(`\u`)) || !utf8.Valid(d.src) {
 		return false
 	}
@@ -154,11 +151,8 @@ func (d *Decoder) OpenBody() error {
 
 // CloseBody returns an error if anything follows the value that was read, of the given kind.
 func (d *Decoder) CloseBody(kind string) error {
-	switch _, err := d.json.ReadToken(); {
-	case errors.Is(err, io.EOF):
-		return nil
-	case err != nil:
-		return malformed(err)
+	if atEnd, err := d.tokens.atEnd(); atEnd || err != nil {
+		return err
 	}
 	subject := d.subject()
 	if d.Item == 0 {
@@ -173,20 +167,20 @@ func (d *Decoder) CloseBody(kind string) error {
 
 // OpenObject enters the next value, which must be an object; false means null.
 func (d *Decoder) OpenObject(field string) (bool, error) {
-	if d.json.PeekKind() == '{' {
-		_, err := d.json.ReadToken()
+	if d.tokens.peek() == '{' {
+		err := d.tokens.enter()
 		d.depth++
 		d.objects[d.depth-1].reset()
-		return err == nil, malformedOrNil(err)
+		return err == nil, err
 	}
 	return false, d.nullOr(field, "an object")
 }
 
 // OpenArray enters the next value, which must be an array; false means null.
 func (d *Decoder) OpenArray(field, allowed string) (bool, error) {
-	if d.json.PeekKind() == '[' {
-		_, err := d.json.ReadToken()
-		return err == nil, malformedOrNil(err)
+	if d.tokens.peek() == '[' {
+		err := d.tokens.enter()
+		return err == nil, err
 	}
 	return false, d.nullOr(field, allowed)
 }
@@ -202,10 +196,9 @@ func (d *Decoder) nullOr(field, allowed string) error {
 
 // NextMember returns the next member's name, or false at the end of the object.
 func (d *Decoder) NextMember() (name []byte, more bool, err error) {
-	if d.json.PeekKind() == '}' {
-		_, err = d.json.ReadToken()
+	if d.tokens.peek() == '}' {
 		d.depth--
-		return nil, false, malformedOrNil(err)
+		return nil, false, d.tokens.leave()
 	}
 	v, err := d.Value()
 	if err != nil {
@@ -224,52 +217,14 @@ func (d *Decoder) NextMember() (name []byte, more bool, err error) {
 
 // NextElement reports whether the array has another element, and otherwise reads its end.
 func (d *Decoder) NextElement() (bool, error) {
-	if d.json.PeekKind() != ']' {
+	if d.tokens.peek() != ']' {
 		return true, nil
 	}
-	_, err := d.json.ReadToken()
-	return false, malformedOrNil(err)
+	return false, d.tokens.leave()
 }
 
 // Value reads one whole value. The result aliases src.
-func (d *Decoder) Value() (jsontext.Value, error) {
-	v, err := d.json.ReadValue()
-	if err != nil {
-		return nil, malformed(err)
-	}
-	// v is valid only until the next read, so return the same bytes from src.
-	end := d.skipped + d.json.InputOffset()
-	return d.src[end-int64(len(v)) : end : end], nil
-}
-
-const (
-	minScanBytes = 512     // a shorter payload does not pay for restarting jsontext
-	maxRestBytes = 8 << 10 // bounds the copy of the members after a payload
-)
-
-// Payload is like Value, for a possibly large member of the outermost object. It checks the value
-// with scanValue. jsontext cannot skip input, so it restarts on a stand-in for the object so far,
-// followed by the rest of src.
-func (d *Decoder) Payload() (jsontext.Value, error) {
-	start := int(d.skipped + d.json.InputOffset())
-	if d.noScan || len(d.src)-start < minScanBytes {
-		return d.Value()
-	}
-	start = scanColon(d.src, start)
-	end := scanValue(d.src, start, 0)
-	if end == notScanned || end-start < minScanBytes || len(d.src)-end > maxRestBytes {
-		return d.Value()
-	}
-	const standIn, standInTokens = `{"":""`, 3
-	d.rest = append(append(d.rest[:0], standIn...), d.src[end:]...)
-	d.setInput(d.rest)
-	for range standInTokens {
-		if _, err := d.json.ReadToken(); err != nil {
-			return nil, malformed(err)
-		}
-	}
-	return d.src[start:end:end], nil
-}
+func (d *Decoder) Value() (jsontext.Value, error) { return d.tokens.value() }
 
 // SkipUnknown skips the value of an unknown member and warns of it.
 func (d *Decoder) SkipUnknown(name []byte) error {
@@ -332,15 +287,11 @@ func (d *Decoder) Unquote(v jsontext.Value) []byte {
 	}
 	start := len(d.Scratch)
 	// The scratch may move here; slices of its former memory stay valid.
-	d.Scratch, _ = jsontext.AppendUnquote(d.Scratch, v) // v was checked when it was read
-	return d.Scratch[start:len(d.Scratch):len(d.Scratch)]
-}
-
-func malformedOrNil(err error) error {
-	if err == nil {
-		return nil
+	var err error
+	if d.Scratch, err = jsontext.AppendUnquote(d.Scratch, v); err != nil {
+		d.Lenient = true // v was checked for everything but half a surrogate pair
 	}
-	return malformed(err)
+	return d.Scratch[start:len(d.Scratch):len(d.Scratch)]
 }
 
 // malformed is the error for text that is not JSON. Its detail is jsontext's, which has

@@ -7,9 +7,7 @@ func ParseObject(body []byte, maxWarnings int, member func(d *Decoder, name []by
 	d := &Decoder{}
 	d.Limit = maxWarnings
 	d.Reset(body)
-	if utf8.Valid(d.src) {
-		d.Rewind(true)
-	}
+	d.Rewind(utf8.Valid(d.src)) // member is called only once for each member, so there is no Retry
 	if err := d.OpenBody(); err != nil {
 		return nil, err
 	}

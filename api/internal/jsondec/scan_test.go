@@ -1,7 +1,6 @@
 package jsondec
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -44,67 +43,6 @@ func TestScanValueAgreesWithJSONText(t *testing.T) {
 func FuzzScanValue(f *testing.F) {
 	f.Add(everyJSON)
 	f.Fuzz(checkScan)
-}
-
-// readMembers reads an object as the send decoder does, and returns its members as text.
-func readMembers(d *Decoder) (members string, err error) {
-	if err := d.OpenBody(); err != nil {
-		return "", err
-	}
-	for {
-		name, more, err := d.NextMember()
-		if err != nil {
-			return "", err
-		}
-		if !more {
-			return members, d.CloseBody("object")
-		}
-		read := d.Value
-		if string(name) == "body" {
-			read = d.Payload
-		}
-		v, err := read()
-		if err != nil {
-			return "", err
-		}
-		members += fmt.Sprintf("%q=%q ", name, v)
-	}
-}
-
-func TestScannedPayloadGivesTheSameMembersOrError(t *testing.T) {
-	with := func(members string) string { return `{"target":"https://example.com/hook",` + members + `}` }
-	var d Decoder
-	decode := func(text string, noScan bool) (result string, scanned bool) {
-		d.Reset([]byte(strings.Replace(text, "@", strings.Repeat("1", minScanBytes), 1)))
-		d.noScan = noScan
-		result, err := readMembers(&d)
-		for err != nil && d.Retry(err) {
-			result, err = readMembers(&d)
-		}
-		if err != nil {
-			return err.Error(), false
-		}
-		return result, d.skipped > 0
-	}
-	for _, text := range []string{
-		with(`"body" : {"a":["@",1]} ,"labels":["x"],"bod,":2`),
-		with(`"body":"\ud83d\n@"`),
-		with(`"other":"\ud83d","body":@,"last":"\u00e9"`),
-	} {
-		if result, scanned := decode(text, false); !scanned {
-			t.Errorf("%s: the payload was left to jsontext: %s", text, result)
-		}
-		eachEdit(text, []byte("\"\\,:}]. y\xff"), func(text string) {
-			got, _ := decode(text, false)
-			if want, _ := decode(text, true); got != want {
-				t.Fatalf("%q:\n got %s\nwant %s", text, got, want)
-			}
-		})
-	}
-	text := with(`"body":"@","last":"\ud83d"`) // needs both retries
-	if got, _ := decode(text, false); strings.Contains(got, "malformed") {
-		t.Errorf("%s: %s", text, got)
-	}
 }
 
 func BenchmarkScanValue(b *testing.B) {

@@ -42,7 +42,15 @@ func SplitArray(body []byte, maxSends int) (raw [][]byte, err error) {
 	}
 	var d jsondec.Decoder
 	d.Reset(body)
-	d.Rewind(true) // the text inside a send is checked with that send
+	if raw, err = readArray(&d, maxSends); err != nil {
+		d.Rewind(true) // the text inside a send is checked with that send
+		return readArray(&d, maxSends)
+	}
+	return raw, nil
+}
+
+// readArray returns the elements of the array that is d's whole text.
+func readArray(d *jsondec.Decoder, maxSends int) (raw [][]byte, err error) {
 	const allowed = "an array of sends, or one send per line with Content-Type application/x-ndjson"
 	given, err := d.OpenArray("request body", allowed)
 	if err == nil && !given {

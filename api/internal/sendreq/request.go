@@ -168,7 +168,7 @@ func (r *Request) readMethod() error {
 // readBody reads the body field. A string is unescaped, null means no body, and any other value is
 // kept byte for byte.
 func (r *Request) readBody() error {
-	v, err := r.Payload()
+	v, err := r.Value()
 	if err != nil {
 		return err
 	}
