@@ -27,6 +27,7 @@ type conn struct {
 	deadline  time.Time     // read and write deadline; zero if they differ
 	reused    bool
 	busy      bool // it was idle for less than busyIdle before this attempt
+	quiet     bool // see checkTLSForBatch
 }
 
 // protocol returns the protocol that the server selected by ALPN; "" if none.
@@ -73,10 +74,14 @@ func (c *conn) fresh() bool {
 		_, err := c.socket.peek()
 		return err == tcp.ErrWouldBlock
 	}
-	c.socket.noWait = true
-	var b [1]byte
-	_, err := c.tls.Read(b[:])
-	c.socket.noWait = false
+	return c.noTLSData(readArrived)
+}
+
+// noTLSData reports whether the TLS layer finds neither application data nor part of a record.
+func (c *conn) noTLSData(mode readMode) bool {
+	c.socket.mode = mode
+	_, err := c.tls.Read(c.socket.one[:])
+	c.socket.mode = readWaiting
 	return errors.Is(err, tcp.ErrWouldBlock) && c.socket.records.whole()
 }
 
@@ -93,11 +98,25 @@ func (c *conn) batch(b *tcp.Batcher, requestBytes int) bool {
 	if requestBytes+tlsRecordOverhead > tcp.MaxBatchedBytes {
 		return c.fresh()
 	}
-	if c.tls != nil && !c.fresh() { // b cannot see buffered TLS records or record types
+	if c.tls != nil && !c.checkTLSForBatch() {
 		return false
 	}
 	c.socket.BatchRequest(b)
 	return true
+}
+
+// checkTLSForBatch is the part of fresh that a batch cannot do, since it sees only the socket.
+//
+// A batch gives up a connection with any pending record, even a session ticket. So the socket is
+// read here too, until it is found empty once. After that, a rare key update costs a new connection.
+func (c *conn) checkTLSForBatch() bool {
+	if c.quiet {
+		return c.noTLSData(readNothing)
+	}
+	before := c.socket.received
+	fresh := c.noTLSData(readArrived)
+	c.quiet = c.socket.received == before
+	return fresh
 }
 
 // unsolicited reports whether the server sent its response before it had received any of the
@@ -123,13 +142,23 @@ func (c *conn) abort() { c.socket.Close() }
 // retire closes an idle connection, whose send buffer is empty; over TLS with an alert.
 func (c *conn) retire() { c.Conn.Close() }
 
+// A readMode selects how a socket serves the TLS layer's reads.
+type readMode uint8
+
+const (
+	readWaiting readMode = iota
+	readArrived          // return tcp.ErrWouldBlock instead of waiting
+	readNothing          // always return tcp.ErrWouldBlock, which leaves TLS with its own buffers
+)
+
 // socket is a TCP connection that can also be read without waiting.
 type socket struct {
 	*tcp.Conn
-	records recordCounter // over TLS: the position in the record stream
-	isTLS   bool
-	noWait  bool // Read returns tcp.ErrWouldBlock instead of waiting
-	sent    int  // bytes written
+	records  recordCounter // over TLS: the position in the record stream
+	isTLS    bool
+	mode     readMode // of Read, over TLS
+	sent     int      // bytes written
+	received int      // bytes read, over TLS
 
 	// The arguments and results of receive, in fields so that a call
 	// allocates nothing.
@@ -151,19 +180,23 @@ func newSocket(c *net.TCPConn, isTLS bool) (*socket, error) {
 	return s, nil
 }
 
-// Read implements net.Conn, except that it does not wait when noWait is set.
+// Read implements net.Conn, except that it follows s.mode over TLS.
 func (s *socket) Read(p []byte) (int, error) {
 	if !s.isTLS {
 		return s.Conn.Read(p)
 	}
 	var n int
 	var err error
-	if s.noWait && len(p) > 0 {
-		n, err = s.now(p, false)
-	} else {
+	switch {
+	case s.mode == readWaiting || len(p) == 0:
 		n, err = s.Conn.Read(p)
+	case s.mode == readArrived:
+		n, err = s.now(p, false)
+	default:
+		err = tcp.ErrWouldBlock
 	}
 	s.records.add(p[:n])
+	s.received += n
 	return n, err
 }
 

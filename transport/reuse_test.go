@@ -166,6 +166,43 @@ func TestNoResponseIsMisattributed(t *testing.T) {
 	}
 }
 
+// A busy TLS connection is read only by the batch, which must still notice every fault.
+func TestQuietTLSConnectionIsReplacedAfterFault(t *testing.T) {
+	ca := newAuthority(t)
+	for _, fault := range idleFaults[1:] {
+		for _, buffered := range []bool{false, true} { // in the TLS layer, or still in the socket
+			peers := make(chan net.Conn, 2)
+			tr := open(t, trust(ca))
+			req := overTLS(to(receiver(t, secureWith(ca, func(c net.Conn) {
+				peers <- c
+				responding(always(reply(202, "")))(c)
+			})), "POST", "/", "{}"))
+			do(tr, req)
+			c := tr.pool.get(destination{host: req.Host, port: req.Port, tls: true})
+			for !c.quiet {
+				if !c.checkTLSForBatch() {
+					t.Fatal("a new connection is stale")
+				}
+			}
+			peer := <-peers
+			if buffered {
+				io.WriteString(peer, "x") // reading it makes the TLS layer buffer what follows
+			}
+			if !fault.do(peer) {
+				closeWrite(peer)
+			}
+			arrived(t, peer)
+			if buffered {
+				c.Read(make([]byte, 1))
+			}
+			tr.pool.put(c, time.Now().Add(time.Minute)) // counts as busy however slow the test is
+			if res := do(tr, req); res.Status != 202 || res.Timing.Reused {
+				t.Errorf("%s, buffered %t: status %d, reused %t: %s", fault.name, buffered, res.Status, res.Timing.Reused, res.Error())
+			}
+		}
+	}
+}
+
 // closeWrite half-closes c. Unlike Close, it keeps the socket available for arrived.
 func closeWrite(c net.Conn) {
 	if tc, ok := c.(*tls.Conn); ok {
@@ -289,10 +326,8 @@ func TestSessionTicketsDoNotMakeConnectionStale(t *testing.T) {
 	if n, err := c.socket.peek(); n == 0 {
 		t.Fatalf("no tickets are waiting (%v): the test tests nothing", err)
 	}
-	for range 2 {
-		if !c.fresh() {
-			t.Fatal("tickets were mistaken for a response")
-		}
+	if !c.checkTLSForBatch() || c.quiet || !c.fresh() {
+		t.Fatalf("tickets were mistaken for a response, or for silence: %t", c.quiet)
 	}
 	if _, err := c.socket.peek(); err != tcp.ErrWouldBlock {
 		t.Fatal("the tickets are still there")
