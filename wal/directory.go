@@ -53,9 +53,15 @@ func writeFull(f vfs.File, b []byte, off int64) error {
 	return nil
 }
 
-// fillChunkBytes is the size of each write and sync while a segment is zero-filled. It is small, so
-// that a concurrent commit does not wait for a whole segment.
-const fillChunkBytes = 1 << 20
+const (
+	// fillSyncBytes is how much of a segment is zero-filled between two syncs. It is small, so that
+	// a concurrent commit does not wait for a whole segment.
+	fillSyncBytes = 1 << 20
+	// fillWriteBytes is the size of each write of zeros. Linux caches a file in units as large as
+	// its first writes. Every later commit visits each block of its unit, and is charged with all
+	// of it in the process's I/O statistics.
+	fillWriteBytes = 32 << 10
+)
 
 // checkFreeSpace returns ENOSPC if fewer bytes are free. Finding out by writing would repeatedly
 // fill the disk and starve other writers, including those that are about to free space.
@@ -102,13 +108,17 @@ func fillZero(f vfs.File, size int64, stop func() bool) error {
 	if err := preallocate(f, size); err != nil {
 		return err
 	}
-	zeros := make([]byte, min(size, fillChunkBytes))
-	for off := int64(0); off < size; off += int64(len(zeros)) {
+	zeros := make([]byte, min(size, fillWriteBytes))
+	for off := int64(0); off < size; off += fillWriteBytes {
 		if stop() {
 			return errStopped
 		}
-		if err := writeFull(f, zeros[:min(int64(len(zeros)), size-off)], off); err != nil {
+		end := min(off+fillWriteBytes, size)
+		if err := writeFull(f, zeros[:end-off], off); err != nil {
 			return err
+		}
+		if end%fillSyncBytes != 0 && end != size {
+			continue
 		}
 		if err := f.SyncData(); err != nil {
 			return err
