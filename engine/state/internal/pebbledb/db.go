@@ -39,13 +39,14 @@ type DB struct {
 	damage      damage
 	tableBounds atomic.Pointer[[][]byte] // see SetTableBounds
 
+	toUncache chan string   // names of tables; see queueUncaching
 	flushed   chan struct{} // signalled after each flush; see OnFlush
 	stop      chan struct{} // closed by Close
 	broken    chan struct{} // closed by fail
 	stuck     atomic.Bool   // Pebble's locks are held forever; see failAndBlock
 	fullAt    atomic.Int64  // when a write last failed on a full disk, Unix nanoseconds
 	breakOnce sync.Once
-	reporter  sync.WaitGroup // the goroutine of OnFlush
+	running   sync.WaitGroup // uncacheTables, and the goroutine of OnFlush
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -53,11 +54,12 @@ type DB struct {
 // Open opens the database in dir.
 func Open(dir string, o Options) (*DB, error) {
 	db := &DB{
-		opts:    o,
-		path:    dir,
-		flushed: make(chan struct{}, 1),
-		stop:    make(chan struct{}),
-		broken:  make(chan struct{}),
+		opts:      o,
+		path:      dir,
+		toUncache: make(chan string, maxTablesToUncache),
+		flushed:   make(chan struct{}, 1),
+		stop:      make(chan struct{}),
+		broken:    make(chan struct{}),
 		// Pebble charges its memtables to the cache and always has two. Without the extra space,
 		// none would be left for blocks.
 		cache: pebble.NewCache(o.CacheBytes + 2*o.MemTableBytes),
@@ -70,13 +72,14 @@ func Open(dir string, o Options) (*DB, error) {
 		db.cache.Unref()
 		return nil, err
 	}
+	db.running.Go(db.uncacheTables)
 	return db, nil
 }
 
 // OnFlush starts a goroutine that calls fn after flushes, until Close. Several flushes may share
 // one call. OnFlush may be called only once.
 func (db *DB) OnFlush(fn func()) {
-	db.reporter.Go(func() {
+	db.running.Go(func() {
 		for {
 			select {
 			case <-db.flushed:
@@ -96,7 +99,7 @@ func (db *DB) Close() error {
 			db.closeErr = ErrBroken // closing Pebble would block forever
 			return
 		}
-		db.reporter.Wait()
+		db.running.Wait()
 		db.closeErr = db.DB.Close()
 		if syserr.DiskFull(db.closeErr) {
 			// Only Pebble's own log, which is empty, failed to close.

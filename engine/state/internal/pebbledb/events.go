@@ -28,6 +28,7 @@ func (db *DB) eventListener(fs *narrowFS) *pebble.EventListener {
 				failures.Store(0)
 				signal(db.flushed)
 				fs.noteFlush(i.Output)
+				db.queueUncaching(i.Output)
 			}
 		},
 		BackgroundError: func(err error) {
