@@ -3,6 +3,7 @@ package admission
 import (
 	"context"
 	"math"
+	"runtime"
 	"runtime/metrics"
 	"sync/atomic"
 	"time"
@@ -38,11 +39,18 @@ type throttle struct {
 	previous []uint64 // histogram counts at the last tick
 }
 
-const (
-	// Throttling starts above throttleHigh waiting deliveries and stops at throttleLow. Both are a
-	// fraction of a second's work.
-	throttleHigh = 8192
+// Throttling starts above throttleHigh waiting deliveries and stops at throttleLow.
+var (
+	throttleHigh = maxBacklog(runtime.GOMAXPROCS(0))
 	throttleLow  = throttleHigh / 2
+)
+
+// maxBacklog returns the backlog at which throttling starts. Half of it keeps the processors busy
+// for more than a tick. A longer backlog only adds latency, and its deliveries have left the CPU's
+// caches by the time of their attempt.
+func maxBacklog(processors int) int { return 1024 * min(max(processors, 2), 8) }
+
+const (
 	throttleTick = 10 * time.Millisecond
 	// If the median scheduling latency in a tick exceeds throttleWait, the processors count as busy
 	// for throttleBusy.

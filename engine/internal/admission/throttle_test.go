@@ -129,3 +129,11 @@ func TestThrottleKeepsHoldingWhileBacklogFallsFast(t *testing.T) {
 		}
 	}
 }
+
+func TestMaxBacklogGrowsWithProcessors(t *testing.T) {
+	for processors, want := range map[int]int{1: 2048, 2: 2048, 4: 4096, 8: 8192, 64: 8192} {
+		if got := maxBacklog(processors); got != want {
+			t.Errorf("%d processors: %d deliveries, want %d", processors, got, want)
+		}
+	}
+}
