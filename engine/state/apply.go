@@ -122,8 +122,7 @@ func decodeYoung(c command.Accept) (*Young, error) {
 type Staged struct {
 	Entries []Entry // a prefix of the slice passed to Stage
 
-	applier  *applier
-	accepted int // new deliveries
+	applier *applier
 }
 
 // stage implements [State.Stage].
@@ -132,11 +131,10 @@ func (ap *applier) stage(entries []Entry) (Staged, error) {
 	if err != nil {
 		return Staged{}, err
 	}
-	accepted, err := ap.stageAccepts(entries)
-	if err != nil {
+	if err := ap.stageAccepts(entries); err != nil {
 		return Staged{}, applyError(entries, err)
 	}
-	return Staged{Entries: entries, applier: ap, accepted: accepted}, nil
+	return Staged{Entries: entries, applier: ap}, nil
 }
 
 // Write is the second step of Apply. It applies the entries in one Pebble batch.
@@ -145,7 +143,6 @@ func (st Staged) Write() error {
 	b := ap.beginBatch()
 	defer b.Close()
 	defer func() { ap.prefetched = nil }()
-	b.pending = int64(st.accepted)
 	for i := range entries {
 		if err := ap.applyEntry(b, &entries[i]); err != nil {
 			return applyError(entries, fmt.Errorf("index %d: %w", entries[i].Index, err))
@@ -301,16 +298,16 @@ func (ap *applier) commit(b *writeBatch) error {
 	return nil
 }
 
-// stageAccepts adds the accepted deliveries to memory and returns their number. It can run before
+// stageAccepts adds the accepted deliveries to memory and counts them as pending. It can run before
 // the rest of the batch, because no command that affects a delivery precedes its accept.
-func (ap *applier) stageAccepts(entries []Entry) (int, error) {
+func (ap *applier) stageAccepts(entries []Entry) error {
 	var fresh []*Young
 	for i := range entries {
 		e := &entries[i]
 		ap.logBytes += int64(len(e.Command))
 		if e.kind == command.KindMessage || e.kind == command.KindResend {
 			if err := ap.messages.decode(e); err != nil {
-				return 0, fmt.Errorf("index %d: message: %w", e.Index, err)
+				return fmt.Errorf("index %d: message: %w", e.Index, err)
 			}
 			fresh = append(fresh, e.Deliveries...)
 		}
@@ -323,7 +320,7 @@ func (ap *applier) stageAccepts(entries []Entry) (int, error) {
 				e.Young, err = decodeYoung(c)
 			}
 			if err != nil {
-				return 0, fmt.Errorf("index %d: accept: %w", e.Index, err)
+				return fmt.Errorf("index %d: accept: %w", e.Index, err)
 			}
 		}
 		if !ap.dir.Has(e.Young.Account) {
@@ -338,7 +335,8 @@ func (ap *applier) stageAccepts(entries []Entry) (int, error) {
 		fresh = append(fresh, e.Young)
 	}
 	ap.young.add(fresh)
-	return len(fresh), nil
+	ap.pending.Add(int64(len(fresh)))
+	return nil
 }
 
 func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {

@@ -70,11 +70,16 @@ func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int
 func applyLive(t testing.TB, s *State, entries []Entry) {
 	t.Helper()
 	for len(entries) > 0 {
+		pending, young := s.Pending(), s.Young()
 		staged, err := s.Stage(entries)
-		if err == nil {
-			err = staged.Write()
-		}
 		if err != nil {
+			t.Fatal(err)
+		}
+		// Senders get their response here, and may read the count next.
+		if counted, added := s.Pending()-pending, s.Young()-young; counted != int64(added) {
+			t.Fatalf("Stage added %d deliveries, and counts %d of them as pending", added, counted)
+		}
+		if err := staged.Write(); err != nil {
 			t.Fatal(err)
 		}
 		entries = entries[len(staged.Entries):]
