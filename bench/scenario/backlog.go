@@ -113,6 +113,16 @@ func (b *Backlog) round(ctx context.Context, s *bench.Session, number int) (err 
 	return nil
 }
 
+// snapshot reads the arrivals after the pending deliveries. In the other order, a delivery that
+// finishes between the two readings would be in neither, and look lost.
+func (p *backlogRound) snapshot(ctx context.Context) (bench.Snapshot, error) {
+	l, err := p.testbed.Snapshot(ctx, child.DoCounts)
+	if err == nil {
+		l.Counts, err = p.testbed.Counts()
+	}
+	return l, err
+}
+
 // add adds the round of a phase to the report.
 func (p *backlogRound) add(phase string, l bench.Snapshot, values map[string]float64) {
 	values[report.RSS] = float64(l.Usage.RSSBytes)
@@ -132,7 +142,7 @@ func (p *backlogRound) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	full, err := p.testbed.Snapshot(ctx, child.DoCounts)
+	full, err := p.snapshot(ctx)
 	if err != nil {
 		return err
 	}
@@ -148,7 +158,7 @@ func (p *backlogRound) settled(ctx context.Context) error {
 	if err := clock.Sleep(ctx, p.SettleWait); err != nil {
 		return err
 	}
-	l, err := p.testbed.Snapshot(ctx, child.DoCounts)
+	l, err := p.snapshot(ctx)
 	if err == nil {
 		p.session.AddFinding("RSS when full and settled", float64(l.Usage.RSSBytes), "B", report.Lower)
 	}
@@ -181,7 +191,7 @@ func (p *backlogRound) restartEngine(ctx context.Context, phase string, kill boo
 	if !ok {
 		p.session.AddNote("%s: no attempt had finished %s after the engine was ready.", phase, first)
 	}
-	l, err := p.testbed.Snapshot(ctx, child.DoCounts)
+	l, err := p.snapshot(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -229,7 +239,7 @@ func (p *backlogRound) kill(ctx context.Context) error {
 
 // watchDrain waits up to limit for all deliveries, and returns their rate.
 func (p *backlogRound) watchDrain(ctx context.Context, phase string, limit time.Duration) (rate float64, err error) {
-	before, err := p.testbed.Snapshot(ctx, child.DoCounts)
+	before, err := p.snapshot(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -242,7 +252,7 @@ func (p *backlogRound) watchDrain(ctx context.Context, phase string, limit time.
 	if err != nil {
 		return 0, err
 	}
-	l, err := p.testbed.Snapshot(ctx, child.DoCounts)
+	l, err := p.snapshot(ctx)
 	if err != nil {
 		return 0, err
 	}
