@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // sent sends one delivery with args, and returns its id.

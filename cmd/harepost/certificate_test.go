@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 func TestServeSpeaksTLS(t *testing.T) {

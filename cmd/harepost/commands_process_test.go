@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 

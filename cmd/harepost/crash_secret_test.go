@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client/webhook"
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 

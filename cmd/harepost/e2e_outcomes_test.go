@@ -12,7 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // twoAttempts is a policy with two quick attempts.

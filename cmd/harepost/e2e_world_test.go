@@ -16,8 +16,8 @@ import (
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/api/apitest"
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // A cannedServer returns scripted API responses, so that command output is deterministic. The

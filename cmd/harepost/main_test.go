@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // TestMain checks for leaked goroutines. Tests that need a running server use [startServer]; other

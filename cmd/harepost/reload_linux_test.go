@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/raftstore"
 )

@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client/webhook"
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // format1 holds data written by the first release; see its README.md.

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // startDevUser starts a development server and returns a user with its key.

@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // createKey creates another key for the account of key.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // readBatch returns the sends of a file as "place text", and the error that ended it.

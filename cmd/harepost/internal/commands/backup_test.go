@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // emptyBackupCmd returns a command whose server calls first and then sends a valid, empty backup.

@@ -3,7 +3,7 @@ package demo
 import (
 	"testing"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 func TestMain(m *testing.M) { cmdtest.Main(m) }

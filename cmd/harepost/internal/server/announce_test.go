@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/transport"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 func mustParseServe(t *testing.T, args ...string) *Cmd {

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 func TestTLSHandshakeTimesOut(t *testing.T) {

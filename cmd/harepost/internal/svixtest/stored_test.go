@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/cmdtest"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
