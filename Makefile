@@ -98,7 +98,7 @@ test-portable: export HAREPOST_TEST_PROGRAM := $(CURDIR)/bin/test/portable/harep
 test-portable: ## the socket and file code of macOS and Windows, tested here with the build tag portable
 	go build -tags portable -o "$$HAREPOST_TEST_PROGRAM" ./cmd/harepost
 	go test -tags portable -short $(TESTFLAGS) ./internal/osfile ./internal/tcp ./transport ./wal
-	go test -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./cmd/harepost/...
+	go test -tags portable -run 'TestDemo|TestClusterDemoLoses|TestKilledServers|TestRestoreFills' $(TESTFLAGS) ./test/e2e ./cmd/harepost/internal/demo
 
 # The binary that tests run. An unchanged binary keeps its modification time, so that cached
 # test results stay valid.
@@ -157,7 +157,7 @@ crash: ## test kills, power cuts and corruption N=30 times (overnight: N=1000)
 
 .PHONY: full-disk
 full-disk: ## fill N=30 disks of random size (or DISK_MIB=1024) with a backlog, which must drain (as root)
-	HAREPOST_CRASH_N=$(N) HAREPOST_DISK_MIB=$(DISK_MIB) go test -count=1 -timeout 0 -parallel 4 -v -run TestFullDiskCampaign $(TESTFLAGS) ./cmd/harepost
+	HAREPOST_CRASH_N=$(N) HAREPOST_DISK_MIB=$(DISK_MIB) go test -count=1 -timeout 0 -parallel 4 -v -run TestFullDiskCampaign $(TESTFLAGS) ./test/e2e
 
 cluster-torture: ## inject N=200 kills, pauses, partitions and disk faults into three loaded nodes; OTHER=path adds upgrades to that build and back (as root, each node gets its own network and RAM disk: about 8 GiB for N=200)
 	@mkdir -p out

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // A key read from a file with CRLF line endings is reported as a usage error, not a server error.
@@ -76,7 +77,7 @@ func TestPlainHTTPToTLSPortSuggestsHTTPS(t *testing.T) {
 	f("http://"+hangUp.Addr().String(), true)
 	f("http://"+alert.Addr().String(), true)
 	f(silent.URL, true)
-	f(refusingURL(), false)
+	f(cmdtest.RefusingURL(), false)
 }
 
 // The base URL that the API's documentation shows ends in /v1.

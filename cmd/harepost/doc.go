@@ -16,5 +16,5 @@
 // from HAREPOST_ variables and, for serve, from a config file. Run gets its streams and context
 // from a [terminal.Shell], so tests can run the whole program in their own process.
 //
-// The tests in this package exercise the whole program, including crashes and clusters.
+// The tests in this package do so. Those that need processes are in test/smoke and test/e2e.
 package main

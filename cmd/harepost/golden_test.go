@@ -4,60 +4,16 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
-
-// A cannedServer returns scripted API responses, so that command output is deterministic. The
-// process tests and package api check the real server's responses.
-type cannedServer struct {
-	mu               sync.Mutex
-	responsesByRoute map[string][]string // by "METHOD /path?query"; served in order, the last one repeats
-	asked            []string
-}
-
-// ServeHTTP writes the next response, which is scripted as a status, a space and JSON.
-func (c *cannedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.asked = append(c.asked, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(bytes.TrimSpace(body))))
-	queue := c.responsesByRoute[r.Method+" "+r.URL.RequestURI()]
-	if len(queue) == 0 {
-		w.WriteHeader(http.StatusTeapot)
-		fmt.Fprintf(w, `{"error":"the script has no answer to %s %s"}`, r.Method, r.URL.RequestURI())
-		return
-	}
-	if len(queue) > 1 {
-		c.responsesByRoute[r.Method+" "+r.URL.RequestURI()] = queue[1:]
-	}
-	status, text, _ := strings.Cut(queue[0], " ")
-	if status == "429" || status == "503" {
-		w.Header().Set("Retry-After", "7")
-	}
-	var code int
-	fmt.Sscan(status, &code)
-	w.WriteHeader(code)
-	io.WriteString(w, text)
-}
-
-func (c *cannedServer) takeRequests() []string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	asked := c.asked
-	c.asked = nil
-	return asked
-}
 
 // Each script lists commands with the API's responses ("<"), the expected requests (">"), standard
 // output ("|"), standard error ("!") and exit status ("="). HAREPOST_GOLDEN=write updates the
@@ -77,7 +33,7 @@ func playScript(t *testing.T, script string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	api := &cannedServer{responsesByRoute: map[string][]string{}}
+	api := &cmdtest.CannedServer{ResponsesByRoute: map[string][]string{}}
 	server := httptest.NewServer(api)
 	defer server.Close()
 	var played strings.Builder
@@ -86,12 +42,12 @@ func playScript(t *testing.T, script string) {
 		switch {
 		case strings.HasPrefix(line, "< "):
 			request, answer, _ := strings.Cut(line[2:], " => ")
-			api.responsesByRoute[request] = append(api.responsesByRoute[request], answer)
+			api.ResponsesByRoute[request] = append(api.ResponsesByRoute[request], answer)
 			fmt.Fprintln(&played, line)
 		case strings.HasPrefix(line, "$ "):
 			fmt.Fprintln(&played, line)
 			playCommand(t, &played, server.URL, api, line[2:])
-			clear(api.responsesByRoute)
+			clear(api.ResponsesByRoute)
 		case line == "" || strings.HasPrefix(line, "#"):
 			fmt.Fprintln(&played, line)
 		}
@@ -108,7 +64,7 @@ func playScript(t *testing.T, script string) {
 // scriptWord matches one word of a command: space-separated or in single quotes.
 var scriptWord = regexp.MustCompile(`'[^']*'|\S+`)
 
-func playCommand(t *testing.T, played *strings.Builder, url string, api *cannedServer, command string) {
+func playCommand(t *testing.T, played *strings.Builder, url string, api *cmdtest.CannedServer, command string) {
 	var args []string
 	input := ""
 	for _, word := range scriptWord.FindAllString(command, -1) {
@@ -123,7 +79,7 @@ func playCommand(t *testing.T, played *strings.Builder, url string, api *cannedS
 	}
 	var out, errs bytes.Buffer
 	status := run(&terminal.Shell{Ctx: t.Context(), In: strings.NewReader(input), Out: &out, Err: &errs}, args)
-	for _, asked := range api.takeRequests() {
+	for _, asked := range api.TakeRequests() {
 		fmt.Fprintf(played, "> %s\n", maskTimes(strings.ReplaceAll(asked, "\n", `\n`)))
 	}
 	for _, stream := range []struct{ mark, text string }{{"|", out.String()}, {"!", errs.String()}} {

@@ -46,7 +46,7 @@ func interruptedAt(t *testing.T, input string, args ...string) (status int, stde
 
 // Ctrl-C stops a command that is blocked reading its input.
 func TestInterruptStopsBlockedRead(t *testing.T) {
-	api, env := cannedAPI(t, map[string][]string{
+	api, env := cmdtest.CannedAPI(t, map[string][]string{
 		"POST /v1/send/batch": {`202 {"results":[{"queue_id":"hr_1","status":"queued"}]}`},
 	})
 	for _, e := range env {
@@ -66,7 +66,7 @@ func TestInterruptStopsBlockedRead(t *testing.T) {
 	f("half a bo", "interrupted", "send", target, "--data-file", "-")
 	f(`{"target":"https://a.exam`, "interrupted; nothing was sent", "send", "--batch", "-")
 	f(`{"target":"https://a.example/"}`+"\n", "interrupted; nothing was sent", "send", "--batch", "-")
-	if asked := api.takeRequests(); len(asked) != 0 {
+	if asked := api.TakeRequests(); len(asked) != 0 {
 		t.Errorf("after an interrupt: %q", asked)
 	}
 	f("", "interrupted: nothing was restored", "restore", "-", dir)

@@ -21,6 +21,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 const testSecret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
@@ -113,7 +114,7 @@ func (l *listenRun) end(t *testing.T) int {
 	select {
 	case status := <-l.ended:
 		return status
-	case <-time.After(processTimeout):
+	case <-time.After(cmdtest.Timeout):
 		t.Fatal("listen did not exit")
 		return -1
 	}
@@ -323,37 +324,4 @@ func TestListenSummaryCountsFailures(t *testing.T) {
 	}
 	f(1, "1 request had a missing or invalid signature")
 	f(2, "2 requests had a missing or invalid signature")
-}
-
-func TestListenUsesColoursOnTerminalOnly(t *testing.T) {
-	t.Parallel()
-	const green, red = "\x1b[32m200 OK\x1b[0m", "\x1b[31m503 Service Unavailable\x1b[0m"
-	args := []string{"listen", "--addr", "127.0.0.1:0", "--fail-first", "1", "--count", "2"}
-	post := func(text func() string) {
-		t.Helper()
-		eventually(t, "stop with Ctrl-C", text)
-		l := &listenRun{url: regexp.MustCompile(`http://[^,]+`).FindString(text())}
-		l.post(t, "/", "{}", "", 1)
-		l.post(t, "/", "{}", "", 2)
-	}
-	f := func(variable string, colours bool) {
-		t.Helper()
-		term := startAtTerminal(t, 120, []string{variable}, args...)
-		post(term.screen.String)
-		status, screen := term.end()
-		if status != exit.OK || strings.Contains(screen, green) != colours || strings.Contains(screen, red) != colours || strings.Contains(screen, "\x1b[") != colours {
-			t.Errorf("%s: status %d, want colours %v\n%q", variable, status, colours, screen)
-		}
-	}
-	f("NO_COLOR=", true)
-	f("NO_COLOR=1", false)
-
-	piped := startProcess(t, nil, nil, args...)
-	post(piped.Stderr.String)
-	if err := piped.Wait(timeoutContext(t)); err != nil {
-		t.Fatal(err)
-	}
-	if text := piped.Stdout.String() + piped.Stderr.String(); strings.Contains(text, "\x1b") || !strings.Contains(text, "503 Service Unavailable") {
-		t.Errorf("in a pipe:\n%q", text)
-	}
 }

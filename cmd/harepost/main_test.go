@@ -10,11 +10,10 @@ import (
 	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
-// TestMain checks for leaked goroutines. Tests that need a running server use [startServer]; other
-// processes are run by [runProcess].
+// TestMain checks for leaked goroutines.
 func TestMain(m *testing.M) {
 	// A command that a test runs by mistake must not reach a developer's server.
-	if err := os.Setenv("HAREPOST_URL", refusingURL()); err != nil {
+	if err := os.Setenv("HAREPOST_URL", cmdtest.RefusingURL()); err != nil {
 		panic(err)
 	}
 	cmdtest.Main(m)

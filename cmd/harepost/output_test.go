@@ -4,15 +4,13 @@ import (
 	"bytes"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 )
 
 // A fullDisk accepts a number of writes, and fails all others as a full device does.
@@ -31,7 +29,7 @@ func (d *fullDisk) Write(p []byte) (int, error) {
 func TestCommandFailsWhenOutputIsLost(t *testing.T) {
 	page := `200 {"data":[{"queue_id":"hr_1","target":"https://your-app.com/","method":"POST","status":"delivered","created_at":"2025-06-10T14:22:10Z","updated_at":"2025-06-10T14:22:12Z","attempts":1}],"next_cursor":null}`
 	account := `{"account_id":"acc_1","name":"zz","api_key":"hp_live_x","signing_secret":"whsec_x","created_at":"2025-06-10T14:22:10Z"}`
-	api := &cannedServer{responsesByRoute: map[string][]string{
+	api := &cmdtest.CannedServer{ResponsesByRoute: map[string][]string{
 		"POST /v1/keys":               {`201 {"id":"key_1","prefix":"hp_live_abcd","api_key":"hp_live_abcdefgh","created_at":"2025-06-10T14:22:10Z"}`},
 		"POST /v1/accounts":           {"201 " + account},
 		"GET /v1/accounts/acc_1":      {"200 " + account},
@@ -83,7 +81,7 @@ func TestCommandFailsWhenOutputIsLost(t *testing.T) {
 // A list of many pages is not read further once its output fails.
 func TestListEndsWhenOutputFails(t *testing.T) {
 	const page = `200 {"data":[{"queue_id":"hr_1","target":"https://your-app.com/","method":"POST","status":"delivered","created_at":"2025-06-10T14:22:10Z","updated_at":"2025-06-10T14:22:12Z","attempts":1}],"next_cursor":"c1"}`
-	api := &cannedServer{responsesByRoute: map[string][]string{"GET /v1/deliveries?limit=100": {page}, "GET /v1/deliveries?cursor=c1&limit=100": {page}}}
+	api := &cmdtest.CannedServer{ResponsesByRoute: map[string][]string{"GET /v1/deliveries?limit=100": {page}, "GET /v1/deliveries?cursor=c1&limit=100": {page}}}
 	server := httptest.NewServer(api)
 	defer server.Close()
 	var errs bytes.Buffer
@@ -92,35 +90,7 @@ func TestListEndsWhenOutputFails(t *testing.T) {
 	if status != exit.Failed || !strings.Contains(errs.String(), "no space left on device") {
 		t.Errorf("status %d\n%s", status, errs.String())
 	}
-	if asked := api.takeRequests(); len(asked) != 2 {
+	if asked := api.TakeRequests(); len(asked) != 2 {
 		t.Errorf("requests %q, although the second page could not be printed", asked)
 	}
-}
-
-func TestCommandFailsOnFullDevice(t *testing.T) {
-	t.Parallel()
-	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
-	if err != nil {
-		harnesstest.Missing(t, "no full device: %v", err)
-	}
-	defer full.Close()
-	s := startServer(t, "--dev")
-	u := newUser(t, s.URL, s.devKey())
-	f := func(args ...string) {
-		t.Helper()
-		var errs bytes.Buffer
-		cmd := exec.CommandContext(t.Context(), harnesstest.Program(t), args...)
-		cmd.Env = append(harness.Environment(), u.env...)
-		cmd.Stdout, cmd.Stderr = full, &errs
-		cmd.Run() // its error is the exit status
-		if status := cmd.ProcessState.ExitCode(); status != exit.Failed || !strings.Contains(errs.String(), "no space left on device") {
-			t.Errorf("%q: status %d, want 1\n%s", args, status, errs.String())
-		}
-	}
-	f("keys", "create")
-	f("accounts", "create", "zz")
-	f("deliveries", "list")
-	s.stop()
-	f("check", s.DataDir)
-	f("serve", "--dev", "--data-dir", s.DataDir, "--listen", "127.0.0.1:0")
 }

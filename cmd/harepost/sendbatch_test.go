@@ -189,17 +189,6 @@ func TestSendBatchNamesLinesWithoutResponse(t *testing.T) {
 	}
 }
 
-func TestOverloadedBatchPrintsWhereToResume(t *testing.T) {
-	_, env := cannedAPI(t, map[string][]string{"POST /v1/send/batch": {`503 {"error":"overloaded"}`}})
-	p := startProcess(t, env, strings.NewReader(`{"target":"https://a.example/"}`+"\n"), "send", "--batch", "-")
-	if err := p.Wait(timeoutContext(t)); err != nil {
-		t.Fatal(err)
-	}
-	if text := p.Stderr.String(); p.ExitCode() != exit.Temporary || !strings.Contains(text, "resume with line 1") {
-		t.Errorf("status %d:\n%s", p.ExitCode(), text)
-	}
-}
-
 // Warnings are shown with the line number of their send. Multi-line sends keep their bytes.
 func TestSendBatchShowsWarnings(t *testing.T) {
 	t.Parallel()

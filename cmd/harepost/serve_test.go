@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -253,4 +254,49 @@ func TestStandaloneServerRefusesNodeDirectory(t *testing.T) {
 	if status != exit.Failed || !strings.Contains(stderr, "harepost cluster detach") || !strings.Contains(stderr, "--node-id") {
 		t.Errorf("status %d, stderr %q", status, stderr)
 	}
+}
+
+func TestNodeWaitingForPeersExitsOnSIGTERM(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var out, logs harness.Output
+	done := make(chan int, 1)
+	go func() {
+		done <- run(&terminal.Shell{Ctx: ctx, In: strings.NewReader(""), Out: &out, Err: &logs}, []string{
+			"serve", "--dev", "--node-id", "n1", "--cluster-addr", "127.0.0.1:0", "--bootstrap-expect", "3",
+			"--join", ln.Addr().String(), "--data-dir", t.TempDir(), "--listen", "127.0.0.1:0",
+		})
+	}()
+	cmdtest.Eventually(t, "waiting for other nodes", logs.String)
+	cancel()
+	if status := <-done; status != exit.OK || !strings.Contains(logs.String(), "stopped by a signal while waiting") {
+		t.Errorf("exit status %d\n%s", status, logs.String())
+	}
+}
+
+func TestServeRefusesContradictingEventFlags(t *testing.T) {
+	f := func(want string, args ...string) {
+		t.Helper()
+		args = append([]string{"serve", "--data-dir", filepath.Join(t.TempDir(), "data")}, args...)
+		if status, _, stderr := runHere(t, args...); status != exit.Usage || !strings.Contains(stderr, want) {
+			t.Errorf("%q: status %d, stderr %q; want status 2 and %q", args, status, stderr, want)
+		}
+	}
+	const url = "--events-url=https://ops.example.com/harepost"
+	f("--events-url: only https", "--events-url=http://ops.example.com/")
+	f("--events-url: it does not begin with https://", "--events-url=ops.example.com")
+	f("require --events-url", "--events-secret=whsec_x")
+	f("cannot be used together", url, "--events-secret=whsec_x", "--events-secret-file=x")
+	f("--events-secret: it is not", url, "--events-secret=whsec_x")
+	f("--events-secret-file: open", url, "--events-secret-file="+filepath.Join(t.TempDir(), "absent"))
+	f("in ascending order", "--events-failing-after=6h,1h")
+	f("in ascending order", "--events-failing-after=0s,1h")
+	f("in ascending order", "--events-failing-after=soon")
+	f("must not be negative", "--events-lag=-1s")
+	f("must not be negative", "--events-dead-letters=-1")
 }

@@ -17,4 +17,4 @@ npx openapi-typescript ../../api/openapi.json -o schema.d.ts
 npx tsc -p .
 cd ../..
 HAREPOST_GENERATED_CLIENT="$(pwd)/tools/openapi-client/out/call.js" \
-	go test ./cmd/harepost -count=1 -v -run '^TestGeneratedClient$'
+	go test ./test/e2e -count=1 -v -run '^TestGeneratedClient$'

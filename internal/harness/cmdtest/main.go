@@ -1,6 +1,8 @@
 package cmdtest
 
 import (
+	"flag"
+	"fmt"
 	"testing"
 	"time"
 
@@ -14,4 +16,14 @@ func Main(m *testing.M) {
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		// This goroutine checks only every ten seconds whether its server has stopped.
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.(*workerPool).Start.func2"))
+}
+
+// MainLong is Main for the packages in test/e2e. With -short it runs no test.
+func MainLong(m *testing.M) {
+	flag.Parse()
+	if testing.Short() {
+		fmt.Println("skipped with -short: make test-e2e runs this package")
+		return
+	}
+	Main(m)
 }

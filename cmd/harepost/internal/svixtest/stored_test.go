@@ -16,7 +16,7 @@ import (
 func TestDataOfFirstReleaseAcceptsApplications(t *testing.T) {
 	t.Parallel()
 	harnesstest.Long(t)
-	const format1 = "../../testdata/format-1/"
+	const format1 = "../../../../test/e2e/testdata/format-1/"
 	var expected map[string]json.RawMessage
 	readJSON(t, format1+"expected.json", &expected)
 	for _, name := range []string{"clean", "killed", "encrypted"} {

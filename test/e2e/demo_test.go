@@ -1,0 +1,144 @@
+package e2e
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/internal/harness/cmdtest"
+)
+
+func TestDemoShowsEverythingAndCleansUp(t *testing.T) {
+	t.Parallel()
+	tmp := t.TempDir()
+	began := time.Now()
+	r := runProcess(t, []string{"TMPDIR=" + tmp}, "demo", "--once")
+	if r.Status != exitOK {
+		t.Fatalf("status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
+	}
+	if took := time.Since(began); took > 10*time.Second {
+		t.Errorf("the demo took %s", took)
+	}
+	if r.Stderr != "" {
+		t.Errorf("unexpected output on stderr:\n%s", r.Stderr)
+	}
+	for _, want := range []string{
+		"X-Harepost-Signature valid, webhook-signature valid",
+		"on the third attempt",
+		"422", "503", "500",
+		"All deliveries ended as expected",
+	} {
+		if !strings.Contains(r.Stdout, want) {
+			t.Errorf("%q is not in\n%s", want, r.Stdout)
+		}
+	}
+	for _, line := range []string{
+		`(?m)^ +hr_\w+ +dead_letter +500 +3 .*/broken$`,
+		`(?m)^ +hr_\w+ +rejected +422 +1 .*/refusing$`,
+		`(?m)^ +3 +\d+ ms +delivered +200$`,
+		`(?m)/replay\n.*\n +4 .* delivered +200$`,
+		` serve --dev --data-dir ./data\s*$`,
+	} {
+		if !regexp.MustCompile(line).MatchString(r.Stdout) {
+			t.Errorf("no line matches %s in\n%s", line, r.Stdout)
+		}
+	}
+	if strings.Contains(r.Stdout, "\x1b") {
+		t.Error("there are colours without a terminal")
+	}
+	checkEmpty(t, tmp)
+}
+
+func checkEmpty(t *testing.T, dir string) {
+	t.Helper()
+	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
+		t.Errorf("left behind: %v, %v", left, err)
+	}
+}
+
+func TestDemoRunsUntilInterrupt(t *testing.T) {
+	t.Parallel()
+	tmp := t.TempDir()
+	demo := startProcess(t, []string{"TMPDIR=" + tmp}, nil, "demo")
+	cmdtest.Eventually(t, "Ctrl-C stops", demo.Stdout.String)
+
+	list := regexp.MustCompile(`curl -sS (http\S+/v1/deliveries) -H 'Authorization: (Bearer \S+)'`).FindStringSubmatch(demo.Stdout.String())
+	if list == nil {
+		t.Fatalf("no curl line in\n%s", demo.Stdout.String())
+	}
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, list[1], nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.Header.Set("Authorization", list[2])
+	req.Close = true
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("the printed curl line: %v, %v", resp, err)
+	}
+	text, err := io.ReadAll(resp.Body)
+	resp.Body.Close()
+	if err != nil {
+		t.Fatal(err)
+	}
+	checkDocumented(t, http.MethodGet, "/v1/deliveries", resp, text)
+	checkDemoLinks(t, demo.Stdout.String())
+
+	if err := demo.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	if err := demo.Wait(cmdtest.Context(t)); err != nil {
+		t.Fatal(err)
+	}
+	if status := demo.ExitCode(); status != exitOK || demo.Stderr.String() != "" {
+		t.Errorf("exit status %d, stderr %q", status, demo.Stderr.String())
+	}
+	checkEmpty(t, tmp)
+}
+
+// checkDemoLinks checks that the printed links and keys work, and lead to varied data.
+func checkDemoLinks(t *testing.T, output string) {
+	printed := regexp.MustCompile(`(?s)(http\S+)/console\n.*the key +(\S+).*operator +(\S+).*/console/portal#key=(\S+)`).FindStringSubmatch(output)
+	if printed == nil {
+		t.Fatalf("no links in\n%s", output)
+	}
+	base, key, adminToken, portalToken := printed[1], printed[2], printed[3], printed[4]
+	shows := func(path, token, want string) {
+		t.Helper()
+		cmdtest.Eventually(t, want, func() string {
+			req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, base+path, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			req.Header.Set("Authorization", "Bearer "+token)
+			req.Close = true
+			resp, err := http.DefaultClient.Do(req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			body, _ := io.ReadAll(resp.Body) // an incomplete body is requested again
+			return string(body)
+		})
+	}
+	shows("/console", "", "<html")
+	shows("/v1/session", adminToken, "operator")
+	shows("/api/v1/app/acme/endpoint", portalToken, "Accounting")
+	shows("/api/v1/app/acme/msg", portalToken, "invoice.paid")
+	shows("/v1/deliveries?status=retrying&limit=100", key, "/warehouse")
+	for _, service := range []string{"/crm", "/mailer", "/analytics", "/search"} {
+		shows("/v1/dead-letters?limit=100", key, service)
+	}
+}
+
+func TestDemoIgnoresEnvironment(t *testing.T) {
+	t.Parallel()
+	r := runProcess(t, []string{"TMPDIR=" + t.TempDir(), "HAREPOST_LISTEN=192.0.2.1:1", "HAREPOST_MAX_REQUEST_BYTES=1"}, "demo", "--once")
+	if r.Status != exitOK {
+		t.Errorf("status %d:\n%s%s", r.Status, r.Stdout, r.Stderr)
+	}
+}

@@ -1,0 +1,242 @@
+package docs_test
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/api"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
+)
+
+// TestErrorsPageListsEveryError compares errors.md with the errors in the API's source.
+func TestErrorsPageListsEveryError(t *testing.T) {
+	var want, got []string
+	for _, e := range apiErrors(t) {
+		want = append(want, e.status+" "+e.message)
+	}
+	variable := regexp.MustCompile(`<\w+>`)
+	for _, row := range matchesInFile(t, manual+"errors.md", "(?m)^\\| (\\d{3}) \\| `([^`]+)` \\| [^|]+ \\|$") {
+		got = append(got, row[1]+" "+variable.ReplaceAllString(row[2], "*"))
+	}
+	checkListed(t, "errors.md", got, want)
+}
+
+// TestErrorExamplesMatchSource checks the constant text of the OpenAPI document's example errors.
+func TestErrorExamplesMatchSource(t *testing.T) {
+	const quoted = `("(?:[^"\\]|\\.)*")`
+	fits := func(template, literal string) bool {
+		text, err := strconv.Unquote(literal)
+		expr := "^" + strings.ReplaceAll(regexp.QuoteMeta(template), `\*`, ".*") + "$"
+		return err == nil && regexp.MustCompile(expr).MatchString(text)
+	}
+	known := apiErrors(t)
+	for _, m := range matchesInFile(t, root+"/api/openapi.json", `"error": `+quoted+`,\s*"detail": `+quoted) {
+		if !slices.ContainsFunc(known, func(e apiError) bool { return fits(e.message, m[1]) && fits(e.detail, m[2]) }) {
+			t.Errorf("openapi.json: the API never returns the error %s with the detail %s", m[1], m[2])
+		}
+	}
+}
+
+// TestLimitsPageListsEveryFlag compares the flags and defaults in limits.md with those of serve. A
+// flag is a limit if it is in the help's group "Limits" or is named like one.
+func TestLimitsPageListsEveryFlag(t *testing.T) {
+	help := programHelp(t, "serve")
+	group := regexp.MustCompile(`(?ms)^Limits:?\n.*?^\S`).FindString(help)
+	if group == "" {
+		t.Fatal("the help of serve has no group Limits")
+	}
+	limitName := regexp.MustCompile(`^(max|min|retention|retain)-|-(window|per-second|per-app)$`)
+	var want, got []string
+	for _, m := range helpFlag.FindAllStringSubmatch(help, -1) {
+		if strings.Contains(group, m[0]) || limitName.MatchString(m[1]) {
+			want = append(want, "--"+m[1]+"="+normalizeLimit(m[2]))
+		}
+	}
+	for _, row := range matchesInFile(t, manual+"limits.md", "(?m)^\\|[^|]+\\| ([^|]+) \\| `(--[a-z-]+)` \\|") {
+		got = append(got, row[2]+"="+normalizeLimit(row[1]))
+	}
+	checkListed(t, "limits.md", got, want)
+}
+
+// TestCommandLinePageMatchesHelp compares the commands and exit statuses in command-line.md with
+// the program's help.
+func TestCommandLinePageMatchesHelp(t *testing.T) {
+	_, help, _ := strings.Cut(programHelp(t), "\nCommands:\n")
+	entry := regexp.MustCompile(`(?m)^ {2,3}(\d+|[a-z][a-z-]*(?: [a-z-]+)*)(?: \(.*?\))?(?:  |$)`)
+	var want, got []string
+	for _, m := range entry.FindAllStringSubmatch(help, -1) {
+		want = append(want, m[1])
+	}
+	for _, row := range matchesInFile(t, manual+"command-line.md", "(?m)^\\| (?:`harepost ([a-z -]+)`|(\\d+)) \\|") {
+		got = append(got, row[1]+row[2])
+	}
+	checkListed(t, "command-line.md", got, want)
+}
+
+// checkListed reports the entries that only the page, or only the program, has.
+func checkListed(t *testing.T, page string, inPage, inProgram []string) {
+	t.Helper()
+	for _, entry := range inProgram {
+		if !slices.Contains(inPage, entry) {
+			t.Errorf("%s lacks %q", page, entry)
+		}
+	}
+	for _, entry := range inPage {
+		if !slices.Contains(inProgram, entry) {
+			t.Errorf("%s lists %q, which the program does not have", page, entry)
+		}
+	}
+}
+
+// matchesInFile returns the submatches of expr in a file. It fails the test if there are none.
+func matchesInFile(t *testing.T, file, expr string) [][]string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	matches := regexp.MustCompile(expr).FindAllStringSubmatch(string(text), -1)
+	if len(matches) == 0 {
+		t.Fatalf("%s: nothing matches %s", file, expr)
+	}
+	return matches
+}
+
+// programHelp returns the output of a command's --help.
+func programHelp(t *testing.T, command ...string) string {
+	t.Helper()
+	help, err := exec.CommandContext(t.Context(), harnesstest.Program(t), append(command, "--help")...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(help)
+}
+
+// normalizeLimit gives equal values the same spelling, such as "7 days" and "168h".
+func normalizeLimit(value string) string {
+	number, unit, _ := strings.Cut(strings.ReplaceAll(value, ",", ""), " ")
+	if n, err := strconv.Atoi(number); err == nil {
+		switch unit {
+		case "KiB":
+			return strconv.Itoa(n << 10)
+		case "MiB":
+			return strconv.Itoa(n << 20)
+		case "days":
+			number, unit = strconv.Itoa(24*n), "h"
+		}
+	}
+	switch d, err := time.ParseDuration(number + unit); {
+	case value == "none", value == "automatic", err == nil && d == 0:
+		return "0"
+	case err == nil:
+		return d.String()
+	}
+	return number + unit
+}
+
+// An apiError is a Problem literal in the API's source. A "*" stands for computed text.
+type apiError struct{ status, message, detail string }
+
+// sentinelMessages has the messages that the API takes from an error, by the case that handles it.
+var sentinelMessages = map[string]string{
+	"errors.Is(err, engine.ErrPending)": engine.ErrPending.Error(),
+	"errors.Is(err, engine.ErrTooMany)": engine.ErrTooMany.Error() + ": *",
+	"errors.Is(err, ErrRefused)":        api.ErrRefused.Error() + ": *",
+}
+
+// apiErrors returns the Problem literals in package api and the packages below it.
+func apiErrors(t *testing.T) []apiError {
+	t.Helper()
+	var found []apiError
+	err := filepath.WalkDir(root+"/api", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Base(path) == "svix" {
+			return fs.SkipDir // errors under /api/v1 have other shapes
+		}
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		lastCase := ""
+		for node := range ast.Preorder(file) {
+			if clause, ok := node.(*ast.CaseClause); ok && len(clause.List) > 0 {
+				lastCase = types.ExprString(clause.List[0])
+			}
+			literal, ok := node.(*ast.CompositeLit)
+			if !ok || literal.Type == nil || strings.TrimPrefix(types.ExprString(literal.Type), "problem.") != "Problem" {
+				continue
+			}
+			e := readProblem(literal)
+			if e.message == "*" {
+				e.message = sentinelMessages[lastCase]
+			}
+			if e.message == "" {
+				t.Errorf("%s: a %s has no constant message: add it to sentinelMessages", path, e.status)
+			}
+			found = append(found, e)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+// readProblem extracts the fields of a Problem literal.
+func readProblem(literal *ast.CompositeLit) (e apiError) {
+	for _, element := range literal.Elts {
+		field, ok := element.(*ast.KeyValueExpr)
+		if !ok {
+			continue
+		}
+		switch types.ExprString(field.Key) {
+		case "Status":
+			e.status = statusNumber(types.ExprString(field.Value))
+		case "Message":
+			e.message = textTemplate(field.Value)
+		case "Detail":
+			e.detail = textTemplate(field.Value)
+		}
+	}
+	return e
+}
+
+// statusNumber converts a name such as fasthttp.StatusNotFound to "404". Other text is unchanged.
+func statusNumber(name string) string {
+	for code := 400; code < 600; code++ {
+		if name == "fasthttp.Status"+strings.ReplaceAll(http.StatusText(code), " ", "") {
+			return strconv.Itoa(code)
+		}
+	}
+	return name
+}
+
+// textTemplate evaluates a string concatenation, with "*" for each operand that is not a literal.
+func textTemplate(expr ast.Expr) string {
+	switch e := expr.(type) {
+	case *ast.BinaryExpr:
+		return textTemplate(e.X) + textTemplate(e.Y)
+	case *ast.BasicLit:
+		if text, err := strconv.Unquote(e.Value); err == nil {
+			return text
+		}
+	}
+	return "*"
+}

@@ -1,0 +1,241 @@
+package docs_test
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"io"
+	"math/big"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/internal/harness/harnesstest"
+)
+
+var (
+	metricName = regexp.MustCompile(`\bharepost_[a-z0-9_]+`)
+	exported   = regexp.MustCompile(`(?m)^((?:harepost|process|go)_[a-z0-9_]+)`)
+	monitored  = regexp.MustCompile(`\b(?:harepost|process|go)_[a-z0-9_]+`)
+)
+
+// A metricsPage holds the metric names on a page, and the label values keyed by "name{label".
+type metricsPage struct {
+	names  map[string]bool
+	values map[string]map[string]bool
+}
+
+// readMetrics returns the metrics of a new one-node cluster with TLS. Harepost exports its series
+// from startup, except those in conditionalMetrics.
+func readMetrics(t *testing.T) metricsPage {
+	t.Helper()
+	r := newReader(t)
+	writeCertificate(t, r.dir)
+	r.startTerminal("metrics", block{text: "harepost serve --dev --data-dir ./data --tls-cert cert.pem --tls-key key.pem " +
+		"--node-id n1 --cluster-addr 127.0.0.1:0 --bootstrap-expect 1"})
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	resp, err := client.Get("https://127.0.0.1:" + r.ports["8080"] + "/metrics")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown := metricsPage{map[string]bool{}, map[string]map[string]bool{}}
+	for _, m := range exported.FindAllStringSubmatch(string(page), -1) {
+		shown.names[m[1]] = true
+		shown.names[strings.TrimSuffix(m[1], "_bucket")] = true // documents also use a histogram's base name
+	}
+	for _, m := range series.FindAllStringSubmatch(string(page), -1) {
+		for _, l := range matcher.FindAllStringSubmatch(m[2], -1) {
+			of := m[1] + "{" + l[1]
+			if shown.values[of] == nil {
+				shown.values[of] = map[string]bool{}
+			}
+			shown.values[of][l[3]] = true
+		}
+	}
+	return shown
+}
+
+// writeCertificate writes a self-signed cert.pem and its key.pem to dir.
+func writeCertificate(t *testing.T, dir string) {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, b := range map[string]*pem.Block{"cert.pem": {Type: "CERTIFICATE", Bytes: cert}, "key.pem": {Type: "PRIVATE KEY", Bytes: private}} {
+		if err := os.WriteFile(filepath.Join(dir, name), pem.EncodeToMemory(b), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+var (
+	series  = regexp.MustCompile(`\b((?:harepost|process|go)_[a-z0-9_]+)\{([^}]*)\}`)
+	matcher = regexp.MustCompile(`(\w+)(=~?|!=|!~)\\?"([^"\\]*)\\?"`)
+)
+
+// TestAlertsMatchSeries checks that every label value in the alerts and the dashboard is exported;
+// otherwise an alert would never fire. It skips variables and labels that Prometheus adds.
+func TestAlertsMatchSeries(t *testing.T) {
+	shown := readMetrics(t)
+	found := 0
+	for _, file := range []string{filepath.Join(root, "deploy", "prometheus", "rules.yml"), filepath.Join(root, "deploy", "grafana", "dashboard.json")} {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range series.FindAllStringSubmatch(string(text), -1) {
+			for _, l := range matcher.FindAllStringSubmatch(m[2], -1) {
+				if l[1] == "job" || l[1] == "instance" || strings.Contains(l[3], "$") {
+					continue
+				}
+				for _, value := range strings.Split(l[3], "|") { // the =~ matchers use only alternation
+					found++
+					if !shown.values[m[1]+"{"+l[1]][value] {
+						t.Errorf("%s: no series has %s{%s=%q}", file, m[1], l[1], value)
+					}
+				}
+			}
+		}
+	}
+	if found < 4 {
+		t.Errorf("only %d label values found", found)
+	}
+}
+
+var (
+	alertName = regexp.MustCompile(`(?m)^ *- alert: (\w+)$`)
+	alertRow  = regexp.MustCompile(`(?m)^\| (Harepost\w+) \| \S`)
+)
+
+// TestAlertTable checks that monitor.md has instructions for exactly the alerts that exist.
+func TestAlertTable(t *testing.T) {
+	names := func(file string, re *regexp.Regexp) map[string]bool {
+		t.Helper()
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		names := map[string]bool{}
+		for _, m := range re.FindAllStringSubmatch(string(text), -1) {
+			names[m[1]] = true
+		}
+		return names
+	}
+	alerts, rows := names(filepath.Join(root, "deploy", "prometheus", "rules.yml"), alertName), names(manual+"monitor.md", alertRow)
+	for name := range alerts {
+		if !rows[name] {
+			t.Errorf("monitor.md does not say what to do about %s", name)
+		}
+	}
+	for name := range rows {
+		if !alerts[name] {
+			t.Errorf("%s is in monitor.md but not in rules.yml", name)
+		}
+	}
+	if len(alerts) < 5 {
+		t.Errorf("only %d alerts found", len(alerts))
+	}
+}
+
+// conditionalMetrics lists the names that an idle one-node cluster does not export.
+var conditionalMetrics = map[string]bool{
+	"harepost_signature": true, // a field of listen --json
+
+	// These need pending deliveries; package engine tests them.
+	"harepost_lane_pending": true, "harepost_lane_in_flight": true, "harepost_lane_oldest_due_age_seconds": true,
+
+	// These need peers; see TestClusterMetrics.
+	"harepost_cluster_peer_lag_entries": true, "harepost_cluster_peer_lag_bytes": true, "harepost_cluster_peer_reachable": true,
+
+	// This needs cluster certificates; see TestClusterRefusesWrongCertificates.
+	"harepost_cluster_certificate_not_after_timestamp_seconds": true,
+}
+
+// TestMetricsExist checks that a server exports every metric named in the alerts, the dashboard and
+// the documents.
+func TestMetricsExist(t *testing.T) {
+	names := readMetrics(t).names
+	checkFile := func(file string, re *regexp.Regexp) {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		found := re.FindAllString(string(text), -1)
+		if len(found) == 0 && re == monitored {
+			t.Errorf("%s names no metric", file)
+		}
+		for _, name := range found {
+			if !names[name] && !conditionalMetrics[name] {
+				t.Errorf("%s: %s is not on the metrics page", file, name)
+			}
+		}
+	}
+	checkFile(filepath.Join(root, "deploy", "prometheus", "rules.yml"), monitored)
+	checkFile(filepath.Join(root, "deploy", "grafana", "dashboard.json"), monitored)
+	for _, file := range documents(t) {
+		checkFile(file, metricName)
+	}
+}
+
+// runTool runs a validation tool and fails the test if the tool fails.
+func runTool(t *testing.T, tool string, args ...string) {
+	t.Helper()
+	harnesstest.Need(t, tool)
+	if text, err := exec.CommandContext(t.Context(), tool, args...).CombinedOutput(); err != nil {
+		t.Errorf("%s: %v\n%s", tool, err, text)
+	}
+}
+
+// TestUnit verifies the systemd unit, with its program path replaced by one that exists.
+func TestUnit(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(root, "deploy", "systemd", "harepost.service"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	unit := filepath.Join(t.TempDir(), "harepost.service")
+	if err := os.WriteFile(unit, bytes.ReplaceAll(text, []byte("/usr/local/bin/harepost"), []byte(harnesstest.Program(t))), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	runTool(t, "systemd-analyze", "verify", "--man=no", unit)
+}
+
+// A server on 0.0.0.0 cannot be reached in a network that has only IPv6.
+func TestDeploymentsListenOnBothIPVersions(t *testing.T) {
+	address := regexp.MustCompile(`HAREPOST_(?:LISTEN|CLUSTER_ADDR)(?:=|: |, value: )"?([^"\s]+)`)
+	for _, file := range []string{"Dockerfile", "compose.cluster.yaml", "kubernetes/harepost.yaml", "kubernetes/cluster.yaml"} {
+		text, err := os.ReadFile(filepath.Join(root, "deploy", file))
+		found := address.FindAllSubmatch(text, -1)
+		if len(found) == 0 {
+			t.Errorf("%s: no listen address found: %v", file, err)
+		}
+		for _, m := range found {
+			if m[1][0] != ':' {
+				t.Errorf("%s listens on %s, want a port without a host", file, m[1])
+			}
+		}
+	}
+}

@@ -1,0 +1,155 @@
+// Package docs_test checks the documentation by running it. The fenced blocks of README.md and
+// docs/*.md run in order, each document in its own directory, with a program built from this work
+// tree.
+//
+// The info string after the opening backticks determines how a block is treated:
+//
+//	sh                    run by bash; it must exit with status 0
+//	sh exit=5             it must exit with this status
+//	sh needs=node         skipped if node is not installed; with CI=true that fails the test
+//	sh server             runs in its own terminal until the document ends
+//	sh norun: reason      not run, for the given reason
+//	text, json            directly after sh: its expected output
+//	text from=serve       eventual output of the terminal whose command line has this word
+//	go file=a.go          written to that file; so are js, python, json, toml with file=
+//	go                    a whole file that must compile
+//
+// The comment <!-- stop --> stops the document's terminals as Ctrl-C would.
+//
+// Exported variables persist between blocks. A key, secret or id that ends in "..." (hp_live_...,
+// whsec_..., hr_..., job_...) is replaced by the last such value printed. Ports 8080 and 9000 to
+// 9009 are replaced by free ports. Output may differ in white space, ids and times. In expected
+// output, "..." matches any text within a line, or any lines if it is on a line by itself.
+package docs_test
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
+)
+
+// waitTimeout bounds every wait. It is long because test machines are busy.
+const waitTimeout = 60 * time.Second
+
+const (
+	root   = "../../.."      // of the repository
+	manual = root + "/docs/" // the folder of the documents
+)
+
+func TestMain(m *testing.M) {
+	// Background jobs of a shell ignore SIGINT, which these tests use to stop programs. Installing
+	// a handler restores the default for this process's children.
+	if signal.Ignored(os.Interrupt) {
+		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	}
+	cmdtest.MainLong(m)
+}
+
+// documents returns the paths of all user documentation.
+func documents(t *testing.T) []string {
+	t.Helper()
+	files, err := filepath.Glob(manual + "*.md")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no documents (%v)", err)
+	}
+	return append(files, filepath.Join(root, "README.md"))
+}
+
+func readBlocks(t *testing.T, file string) []block {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	blocks, err := parse(string(text))
+	if err != nil {
+		t.Fatalf("%s: %v", file, err)
+	}
+	return blocks
+}
+
+// TestCommands runs every document.
+func TestCommands(t *testing.T) {
+	harnesstest.Need(t, "bash")
+	for _, file := range documents(t) {
+		blocks := readBlocks(t, file)
+		if !runnable(blocks) {
+			continue
+		}
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			t.Parallel()
+			newReader(t).follow(filepath.Base(file), blocks)
+		})
+	}
+}
+
+func runnable(blocks []block) bool {
+	for _, b := range blocks {
+		if b.lang == "sh" && !b.norun {
+			return true
+		}
+	}
+	return false
+}
+
+// TestGoCompiles vets every Go block, including those that no command runs.
+func TestGoCompiles(t *testing.T) {
+	n := 0
+	for _, file := range documents(t) {
+		for _, b := range readBlocks(t, file) {
+			if b.lang != "go" {
+				continue
+			}
+			n++
+			source := filepath.Join(t.TempDir(), "snippet.go")
+			if err := os.WriteFile(source, []byte(b.text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
+			vet := exec.CommandContext(ctx, "go", "vet", source)
+			vet.Dir = root
+			text, err := vet.CombinedOutput()
+			cancel()
+			if err != nil {
+				t.Errorf("%s:%d: %v\n%s", file, b.line, err, text)
+			}
+		}
+	}
+	if n == 0 {
+		t.Error("no Go blocks in the documents")
+	}
+}
+
+// TestLinks checks that relative links point to existing files and headings.
+func TestLinks(t *testing.T) {
+	for _, file := range append(documents(t), filepath.Join(root, "ARCHITECTURE.md")) {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, link := range links(string(text)) {
+			path, fragment, _ := strings.Cut(link, "#")
+			target := file
+			if path != "" {
+				target = filepath.Join(filepath.Dir(file), path)
+			}
+			targetText, err := os.ReadFile(target)
+			if info, statErr := os.Stat(target); statErr == nil && info.IsDir() {
+				continue
+			}
+			if err != nil {
+				t.Errorf("%s: link to %s: %v", file, link, err)
+			} else if fragment != "" && !anchors(string(targetText))[fragment] {
+				t.Errorf("%s: link to %s: there is no such heading", file, link)
+			}
+		}
+	}
+}

@@ -1,0 +1,14 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
+)
+
+func TestMetricsPassPromtool(t *testing.T) {
+	harnesstest.Need(t, "promtool")
+	_, single := startServer(t).request("GET", "/metrics", "", "")
+	cmdtest.CheckMetrics(t, single)
+}
