@@ -25,6 +25,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/loopback"
 	"github.com/harepost/harepost/bench/internal/mark"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
 // The test binary also acts as the child processes and as a faulty engine.
@@ -172,7 +173,7 @@ func (f *faulty) send(ctx *fasthttp.RequestCtx) {
 	}
 	f.deliver(e)
 	if f.answerDelay > 0 {
-		<-time.After(f.answerDelay)
+		harnesstest.InjectDelay(f.answerDelay)
 	}
 	ctx.SetStatusCode(http.StatusAccepted)
 }
@@ -213,7 +214,7 @@ func (f *faulty) deliver(e forwarder.Envelope) {
 	f.sending.Go(func() {
 		defer func() { <-f.slots }()
 		if f.arrivalDelay > 0 {
-			<-time.After(f.arrivalDelay)
+			harnesstest.InjectDelay(f.arrivalDelay)
 		}
 		for range times {
 			if err := f.post(target, body); err != nil {

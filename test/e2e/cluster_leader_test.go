@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -153,7 +154,7 @@ func TestLeaderChangeKeepsOrderAndJob(t *testing.T) {
 	begun := c.leader().at(c.key).call(t, "POST", "/v1/dead-letters/replay", fmt.Sprintf(`{"filter":{"target":%q},"rate_per_second":200}`, dead.URL())).want(http.StatusAccepted)
 	job := begun["job_id"].(string)
 	for i := range randtest.Runs(t, 2) {
-		<-time.After(between(random, 300*time.Millisecond, 900*time.Millisecond)) // vary the timing of the fault
+		harnesstest.InjectDelay(between(random, 300*time.Millisecond, 900*time.Millisecond))
 		n := c.leader()
 		if i%2 == 0 {
 			n.Kill()
@@ -230,7 +231,7 @@ func TestPlannedTransferRepeatsNothing(t *testing.T) {
 	begun := make(chan struct{}, 64)
 	target := startRecorder(t, func(recordedAttempt) int {
 		begun <- struct{}{}
-		<-time.After(300 * time.Millisecond) // a slow receiver
+		harnesstest.InjectDelay(300 * time.Millisecond) // a slow receiver
 		return http.StatusOK
 	})
 	for what, change := range map[string]func(n *serverProcess) string{

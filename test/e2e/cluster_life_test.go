@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -24,7 +25,7 @@ func TestClusterUnderLoadLosesNothing(t *testing.T) {
 	s := startLoadedCluster(t)
 	s.start(16, 20*time.Millisecond)
 	for i := range randtest.Runs(t, len(clusterEvents)) {
-		<-time.After(between(random, 200*time.Millisecond, time.Second)) // vary the timing of the fault
+		harnesstest.InjectDelay(between(random, 200*time.Millisecond, time.Second))
 		s.waitAcknowledged(s.logs)
 		event := clusterEvents[i%len(clusterEvents)]
 		if i >= len(clusterEvents) {

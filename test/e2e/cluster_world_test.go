@@ -167,24 +167,23 @@ func retrying503(client *http.Client) *http.Client {
 type retryTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
-func (r retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	for began := time.Now(); ; {
-		resp, err := r.RoundTripper.RoundTrip(req)
+func (r retryTransport) RoundTrip(req *http.Request) (resp *http.Response, err error) {
+	began := time.Now()
+	err = harness.Poll(req.Context(), 20*time.Millisecond, func() (bool, error) {
+		resp, err = r.RoundTripper.RoundTrip(req)
 		if err != nil || resp.StatusCode != http.StatusServiceUnavailable || time.Since(began) > cmdtest.Timeout {
-			return resp, err
+			return true, err
 		}
 		_, err = io.Copy(io.Discard, resp.Body)
 		resp.Body.Close()
-		if err != nil {
-			return nil, err
+		if err == nil && req.GetBody != nil {
+			req = req.Clone(req.Context())
+			req.Body, err = req.GetBody()
 		}
-		<-time.After(20 * time.Millisecond) // the nodes are other processes
-		if req.GetBody != nil {
-			again := req.Clone(req.Context())
-			if again.Body, err = req.GetBody(); err != nil {
-				return resp, err
-			}
-			req = again
-		}
+		return false, err
+	})
+	if err != nil {
+		return nil, err
 	}
+	return resp, nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/harepost/harepost/engine/backup"
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -248,7 +249,7 @@ func TestKilledBackupCommandLeavesNoPartialFile(t *testing.T) {
 	for i := range rounds {
 		file := filepath.Join(dir, fmt.Sprint("random", i))
 		client := startProcess(t, admin.env, nil, "backup", file)
-		<-time.After(time.Duration(random.Int64N(int64(took)))) // vary the timing of the fault
+		harnesstest.InjectDelay(time.Duration(random.Int64N(int64(took))))
 		client.Kill()
 		if len(glob(t, filepath.Join(dir, "."+filepath.Base(file)+".*"))) > 0 {
 			hits++
@@ -317,7 +318,7 @@ func TestKilledRestoreLeavesNoPartialDirectory(t *testing.T) {
 	for i := range rounds {
 		data := filepath.Join(dir, fmt.Sprint("random", i))
 		killed := startProcess(t, nil, nil, "restore", file, data)
-		<-time.After(time.Duration(random.Int64N(int64(took)))) // vary the timing of the fault
+		harnesstest.InjectDelay(time.Duration(random.Int64N(int64(took))))
 		killed.Kill()
 		if _, err := os.Stat(data + restoringSuffix); err == nil {
 			hits++

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
 // A batchLedger records the delivery ids of batched sends. Each send's body is its name.
@@ -64,7 +66,7 @@ func TestKillDuringBatches(t *testing.T) {
 			batch, keyed := fmt.Sprintf("r%d-b%d", round, b), b%2 == 0
 			delay := time.Duration(s.random.Int64N(int64(took)))
 			load.Go(func() {
-				<-time.After(delay)
+				harnesstest.InjectDelay(delay)
 				began := time.Now()
 				r := s.callAs(s.key, "POST", "/v1/send/batch", lines(batch, keyed), nil)
 				switch {

@@ -129,22 +129,21 @@ func TestPurgeFreesFullDisk(t *testing.T) {
 	s := newSmallDisk(t, 48).newServer()
 	s.start()
 	key := s.devKey()
-	accepted := 0
-	for refused := 0; refused < 40; { // a single refusal may be temporary
+	accepted, lastAccepted := 0, time.Now()
+	// A refusal may be temporary: the maintenance loop checks the disk once a second.
+	until(t, "sends have been refused for 2 s", func() (bool, string) {
 		body := sendBody(cmdtest.RefusingURL(), `"delivery":{"max_attempts":1},"body":"`+noise(400<<10)+`"`)
-		switch status, text := s.request(http.MethodPost, "/v1/send", key, body); status {
-		case http.StatusAccepted:
-			accepted, refused = accepted+1, 0
-		case http.StatusServiceUnavailable:
-			refused++
-			<-time.After(50 * time.Millisecond) // the maintenance loop is in another process
-		default:
+		status, text := s.request(http.MethodPost, "/v1/send", key, body)
+		if status == http.StatusAccepted {
+			accepted, lastAccepted = accepted+1, time.Now()
+		} else if status != http.StatusServiceUnavailable {
 			t.Fatalf("%d %s\n%s", status, text, s.logs())
 		}
 		if accepted > 400 {
 			t.Fatal("a disk of 48 MiB accepted 400 sends of 400 KiB")
 		}
-	}
+		return time.Since(lastAccepted) > 2*time.Second, text
+	})
 	t.Logf("%d sends of 400 KiB were accepted", accepted)
 	until(t, "all deliveries are dead letters", func() (bool, string) {
 		_, text := s.request(http.MethodGet, "/v1/deliveries?status=queued&limit=1", key, "")

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -23,7 +24,7 @@ func TestKilledServersLoseNothing(t *testing.T) {
 	s := startLoadedServer(t)
 	s.start(16, 20*time.Millisecond)
 	for range kills {
-		<-time.After(between(random, 200*time.Millisecond, 1500*time.Millisecond)) // vary the timing of the fault
+		harnesstest.InjectDelay(between(random, 200*time.Millisecond, 1500*time.Millisecond))
 		if random.IntN(2) == 0 {
 			s.waitAcknowledged(s.server.logs)
 		}
@@ -41,7 +42,7 @@ func TestKillsDuringRecoveryLoseNothing(t *testing.T) {
 	s := startLoadedServer(t)
 	s.start(16, 20*time.Millisecond)
 	for range rounds {
-		<-time.After(between(random, 200*time.Millisecond, 600*time.Millisecond)) // vary the timing of the fault
+		harnesstest.InjectDelay(between(random, 200*time.Millisecond, 600*time.Millisecond))
 		s.waitAcknowledged(s.server.logs)
 		s.kill()
 		for range 1 + random.IntN(4) {
@@ -61,7 +62,7 @@ func TestKillBySIGTERMUnderLoadRepeatsNothing(t *testing.T) {
 	s := startLoadedServer(t)
 	s.start(16, 10*time.Millisecond)
 	for range rounds {
-		<-time.After(between(random, 200*time.Millisecond, 800*time.Millisecond)) // vary the timing of the fault
+		harnesstest.InjectDelay(between(random, 200*time.Millisecond, 800*time.Millisecond))
 		s.server.stop()
 		if logs := s.server.logs(); !strings.Contains(logs, "everything accepted is on disk") {
 			t.Errorf("the shutdown is not logged:\n%s", logs)

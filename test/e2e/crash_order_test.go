@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/internal/harness"
 )
 
 // An orderChecker numbers the messages of each ordering key and checks the order of their attempts.
@@ -117,16 +119,20 @@ const maxOrderedPending = 30
 
 // send sends batches of one key's messages, one batch at a time, until stop is closed.
 func (c *orderChecker) send(s *crashServer, name string, targets []string, random *rand.Rand, stop <-chan struct{}) {
-	for {
-		select {
-		case <-stop:
-			return
-		default:
-		}
-		if c.pending(name) >= maxOrderedPending {
-			<-time.After(5 * time.Millisecond) // the server is another process
-			continue
-		}
+	// await polls a condition. It reports false if the sender is stopped first.
+	await := func(condition func() bool) bool {
+		stopped := false
+		err := harness.Poll(c.t.Context(), 5*time.Millisecond, func() (bool, error) {
+			select {
+			case <-stop:
+				stopped = true
+			default:
+			}
+			return stopped || condition(), nil
+		})
+		return err == nil && !stopped
+	}
+	for await(func() bool { return c.pending(name) < maxOrderedPending }) {
 		count := 1 + random.IntN(5)
 		first := c.number(name, count)
 		lines := batchOf(count, targets[random.IntN(len(targets))], func(i int) string {
@@ -138,7 +144,10 @@ func (c *orderChecker) send(s *crashServer, name string, targets []string, rando
 		})
 		switch status, response := s.call("POST", "/v1/send/batch", lines); {
 		case status == 0: // the server was killed, or does not serve yet
-			<-time.After(5 * time.Millisecond)
+			await(func() bool {
+				status, _ := s.call("GET", "/healthz", "")
+				return status != 0
+			})
 		case status != http.StatusAccepted:
 			c.t.Errorf("a batch of %s: %d %v", name, status, response)
 			return

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/internal/randtest"
 )
 
@@ -81,7 +81,7 @@ func (s *crashServer) restartAndKill(after time.Duration) (early bool) {
 
 // pauseUpTo waits for a random time to vary the timing of a kill.
 func (s *crashServer) pauseUpTo(limit time.Duration) {
-	<-time.After(time.Duration(s.random.Int64N(max(int64(limit), 1))))
+	harnesstest.InjectDelay(time.Duration(s.random.Int64N(max(int64(limit), 1))))
 }
 
 // maxMisses bounds the rounds that repeatKill adds until a kill falls inside the operation.
@@ -156,19 +156,14 @@ func (s *crashServer) callAs(key, method, path, body string, written chan<- stru
 }
 
 // callUntil repeats a request until ok accepts the response.
-func (s *crashServer) callUntil(method, path, body string, ok func(status int, response map[string]any) bool) map[string]any {
+func (s *crashServer) callUntil(method, path, body string, ok func(status int, response map[string]any) bool) (response map[string]any) {
 	s.t.Helper()
-	deadline := time.Now().Add(cmdtest.Timeout)
-	for {
-		status, response := s.call(method, path, body)
-		if status != 0 && ok(status, response) {
-			return response
-		}
-		if time.Now().After(deadline) {
-			s.t.Fatalf("%s %s: %d %v after %s", method, path, status, response, cmdtest.Timeout)
-		}
-		<-time.After(5 * time.Millisecond) // the server is another process
-	}
+	until(s.t, method+" "+path+" has the expected response", func() (bool, string) {
+		var status int
+		status, response = s.call(method, path, body)
+		return status != 0 && ok(status, response), fmt.Sprint(status, " ", response)
+	})
+	return response
 }
 
 // get reads a resource that must exist.

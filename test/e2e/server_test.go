@@ -80,7 +80,7 @@ func (s *serverProcess) launch() {
 func (s *serverProcess) startAndKill(after time.Duration) {
 	s.t.Helper()
 	s.launch()
-	<-time.After(after) // vary the timing of the fault
+	harnesstest.InjectDelay(after)
 	s.Kill()
 	if status := s.Process.ExitCode(); status != -1 {
 		s.t.Fatalf("a start after a kill exited by itself with status %d:\n%s", status, s.logs())

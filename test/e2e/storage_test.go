@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
@@ -33,24 +32,22 @@ func TestServeReportsFullDisk(t *testing.T) {
 	payload := make([]byte, 600<<10)
 	accepted := 0
 	// Keep sending after the first refusal: the maintenance loop checks the disk once a second.
-	for !strings.Contains(s.logs(), "the disk is full") {
+	until(t, "the disk is full", func() (bool, string) {
 		random.Read(payload)
 		body := sendBody(cmdtest.RefusingURL(), `"body":"`+base64.StdEncoding.EncodeToString(payload)+`"`)
-		status, text := s.request(http.MethodPost, "/v1/send", key, body)
-		if status == http.StatusAccepted {
+		switch status, text := s.request(http.MethodPost, "/v1/send", key, body); status {
+		case http.StatusAccepted:
 			if accepted++; accepted > 12 {
 				t.Fatalf("%d sends of 800 KiB were accepted on a disk of 7 MiB", accepted)
 			}
-			continue
-		}
-		if status == 0 {
-			break // the server exited before responding
-		}
-		if status != http.StatusServiceUnavailable {
+		case 0:
+			return true, "" // the server exited before responding
+		case http.StatusServiceUnavailable:
+		default:
 			t.Fatalf("the send that found the disk full: %d %s", status, text)
 		}
-		<-time.After(20 * time.Millisecond) // the maintenance loop is in another process
-	}
+		return strings.Contains(s.logs(), "the disk is full"), s.logs()
+	})
 	t.Logf("%d were accepted before", accepted) // 0 if the server checked the disk first
 	want := exitStorageFailed
 	if status, _ := s.request(http.MethodGet, "/healthz", "", ""); status == http.StatusOK {
