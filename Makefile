@@ -20,6 +20,9 @@ NEW        ?= out/bench.txt
 # PGO would compile every package a second time, so only `make build` and `make dist` use it.
 export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off
 
+# $(call GIVEN,N,200) is N if the caller has set it, and otherwise 200.
+GIVEN = $(if $(filter file,$(origin $(1))),$(2),$($(1)))
+
 TOOL := go tool -modfile=tools/go.mod
 
 # The race detector needs cgo and a C compiler. Without them, tests run with a warning.
@@ -31,10 +34,10 @@ RACE :=
 endif
 
 .DEFAULT_GOAL := help
-.PHONY: compat demo-cluster dead-letters retention openapi-client api-docs help demo build test race lint fuzz crash torture model bench profile microbench microbench-smoke benchstat vuln clean no-race program test-long format vet staticcheck signs cluster-torture cluster-catchup
+.PHONY: compat demo-cluster dead-letters retention openapi-client api-docs help demo build test race lint fuzz crash torture model bench profile microbench microbench-smoke benchstat vuln clean no-race program test-long test-e2e format vet staticcheck signs cluster-torture cluster-catchup
 
 help: ## list the targets
-	@awk -F ' ## ' '/^[a-z-]+:.* ## / { sub(/:.*/, "", $$1); printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ' ## ' '/^[a-z0-9-]+:.* ## / { sub(/:.*/, "", $$1); printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
 	@echo "Variables: PKG=./wal  TESTFLAGS='-run Torn -v'  FUZZTIME=30s  PGO=off (build, dist)"
 	@echo "           N=30 (crash, torture)  N=200 (cluster-torture)  N=1000000 (retention, cluster-catchup)  STEPS=1000000 (model)  COUNT=5 (race)  COUNT=10 (microbench)"
@@ -54,32 +57,28 @@ build: ## build bin/harepost
 dist: ## build archives for Linux and macOS, or PLATFORMS=linux/arm64, with checksums in out/dist
 	tools/dist.sh out/dist
 
-# The race detector makes tests up to ten times slower, including Pebble's own checks, so the
-# quick tests use it only for the concurrent packages in RACED. Tests in PROCESSES mostly wait
-# for server processes, so they run with more parallelism than there are CPUs.
-RACED     := ./client ./engine ./engine/internal/... ./internal/... ./raftstore/... ./transport/... ./wal
-PROCESSES := ./bench/scenario ./cmd/harepost ./cmd/harepost/internal/svixtest ./docs
-OTHERS     = $(shell go list ./... | grep -vxF "$$(go list $(RACED) $(PROCESSES))")
+# The folder decides a test's tier: test/e2e has a target of its own. Many tests wait for sockets
+# or processes, so more of them run at a time than there are CPUs. `make lint` runs vet.
+E2E    := ./test/e2e/...
+QUICK   = $(shell go list ./... | grep -v '/test/e2e\(/\|$$\)')
+GOTEST := go test -vet=off
 
-test: format vet signs no-race program ## gofmt, vet, and the quick tests of all packages or PKG=./wal
-ifeq ($(PKG),./...)
-	go test -short $(TESTFLAGS) $(OTHERS)
-	GORACE=atexit_sleep_ms=0 go test -short $(RACE) $(TESTFLAGS) $(RACED)
-	go test -short -parallel 8 $(TESTFLAGS) $(PROCESSES)
-else
-	go test -short $(RACE) $(TESTFLAGS) $(PKG)
-endif
+test: program ## the quick tests of all packages or PKG=./wal, and smoke tests of the program
+	@$(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
-test-long: no-race program ## every test in its normal size, under the race detector: scenarios, crashes, clusters
-ifeq ($(PKG),./...)
-	go test $(RACE) -parallel 4 -timeout 40m $(TESTFLAGS) $$(go list ./... | grep -v '/scheduler$$')
-	go test $(TESTFLAGS) ./scheduler # has no goroutines, and takes ten times as long under the race detector
+test-e2e: no-race program ## the tests of test/e2e: real servers, crashes, clusters, upgrades, benchmarks and the docs
+	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(E2E))
+
+test-long: no-race program ## the tests of all packages or PKG=./wal in full size, under the race detector
+ifneq ($(PKG),./...)
+	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(PKG)
 else
-	go test $(RACE) -parallel 4 -timeout 40m $(TESTFLAGS) $(PKG)
-endif
+	@GORACE=atexit_sleep_ms=0 $(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(filter-out %/scheduler,$(QUICK))
+	$(GOTEST) $(TESTFLAGS) ./scheduler # has no goroutines, and takes ten times as long under the race detector
 	go test -count=1 ./internal/tcp # uses different system calls under the race detector
 	go test -count=1 -run TestNodeReusesAnotherNodesAddress ./raftstore/internal/membership # raft has a race there
 	go test -C tools -count=1 ./... # they read files outside their module, which the cache does not see
+endif
 
 .PHONY: cross test-portable
 # `go list -export` compiles the tests without linking them. The results are never run, so
@@ -210,7 +209,6 @@ profile: build ## one round of bench, with CPU profiles of server and forwarder 
 # Packages with benchmarks are discovered, so that none is missed. go runs them sequentially.
 # Compare only runs from an idle machine: benchstat would report other load as a change.
 BENCHED = $(shell grep -rl --include='*_test.go' --exclude-dir=tools --exclude-dir=out '^func Benchmark' . | xargs -n1 dirname | sort -u)
-GIVEN   = $(if $(filter file,$(origin $(1))),$(2),$($(1)))
 
 # tee hides the exit status of go test, so microbench.ok records success.
 microbench: ## Go benchmarks matching BENCH=. of all packages or PKG=./wal, COUNT=10 times each, into out/bench.txt

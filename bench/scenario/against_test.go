@@ -8,6 +8,7 @@ import (
 
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
 func TestAgainstIsMeasuredDirectlyAfterTheEngine(t *testing.T) {
@@ -30,6 +31,7 @@ func TestAgainstIsMeasuredDirectlyAfterTheEngine(t *testing.T) {
 }
 
 func TestAgainstStartErrorNamesProgram(t *testing.T) {
+	harnesstest.Long(t)
 	o := smallThroughput(t, report.Against, report.Engine)
 	o.Against = &report.Program{Path: os.Args[0]}
 	o.AgainstFlags = []string{"--no-such-flag"}

@@ -14,6 +14,7 @@ import (
 
 // The scenario reports ratios and failover times, and sums the memory of the three nodes.
 func TestClusterScenario(t *testing.T) {
+	harnesstest.Long(t)
 	t.Parallel()
 	nothing := func(f report.Finding) bool { return f.Value <= 0 }
 	var r *report.Report
@@ -80,6 +81,7 @@ func TestClusterSettings(t *testing.T) {
 
 // A system with flags of its own has its own name in the report.
 func TestPlanFlagsOverrideEngineFlags(t *testing.T) {
+	harnesstest.Long(t)
 	t.Parallel()
 	o := smallOptions(t)
 	o.EngineFlags = []string{"--repeat=1"}

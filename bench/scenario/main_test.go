@@ -28,7 +28,9 @@ import (
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
-// The test binary also acts as the child processes and as a faulty engine.
+// The test binary also acts as the child processes and as a faulty engine. The tests that start
+// them need bench/internal, which test/e2e cannot import, so they are marked as long instead.
+// The scenarios run against the real program in test/e2e.
 func TestMain(m *testing.M) {
 	if runtime.GOOS != "linux" {
 		fmt.Println("skipped: the benchmark needs Linux")

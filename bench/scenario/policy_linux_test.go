@@ -48,6 +48,7 @@ func policiesOf(t *testing.T, pid int) (policies []uint32) {
 // The policies are checked under load, when all threads exist. The measured system must not inherit
 // SCHED_BATCH from this process.
 func TestOnlyGeneratorAndReceiverHaveBatchPolicy(t *testing.T) {
+	harnesstest.Long(t)
 	if got := system.SetLoadPolicy(); got != report.BatchPolicy {
 		harnesstest.Missing(t, "run where SCHED_BATCH can be set: %s", got)
 	}

@@ -17,10 +17,12 @@ import (
 	"github.com/harepost/harepost/bench/internal/histogram"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/report"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
 // One send is lost and another arrives twice, so the totals alone would hide both.
 func TestLossAndDuplicateAreCountedSeparately(t *testing.T) {
+	harnesstest.Long(t)
 	t.Parallel()
 	o := smallThroughput(t, report.Engine)
 	o.DrainWait = 500 * time.Millisecond
@@ -45,6 +47,7 @@ func TestLossAndDuplicateAreCountedSeparately(t *testing.T) {
 }
 
 func TestKnownDelayIsReportedAsThatDelay(t *testing.T) {
+	harnesstest.Long(t)
 	t.Parallel()
 	const reply, arrival = 100 * time.Millisecond, 200 * time.Millisecond
 	o := smallThroughput(t, report.Engine)
@@ -84,6 +87,7 @@ func TestKnownDelayIsReportedAsThatDelay(t *testing.T) {
 
 // The forwarder runs twice as a real process, and its counts must be consistent.
 func TestForwarderDeliversEverythingOnce(t *testing.T) {
+	harnesstest.Long(t)
 	o := smallThroughput(t, report.Forwarder, report.Forwarder)
 	o.Hosts = 2
 	o.ProfileDir = t.TempDir()
@@ -149,6 +153,7 @@ func checkStages(t *testing.T, found *report.Report) {
 }
 
 func TestStartErrorIncludesSystemOutput(t *testing.T) {
+	harnesstest.Long(t)
 	o := smallThroughput(t, report.Engine)
 	o.EngineFlags = []string{"--no-such-flag"}
 	_, err := bench.Measure(t.Context(), o)
@@ -158,6 +163,7 @@ func TestStartErrorIncludesSystemOutput(t *testing.T) {
 }
 
 func TestCanceledMeasureEnds(t *testing.T) {
+	harnesstest.Long(t)
 	o := smallThroughput(t, report.Forwarder)
 	o.Duration = time.Hour
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
@@ -168,6 +174,7 @@ func TestCanceledMeasureEnds(t *testing.T) {
 }
 
 func TestCeilingIgnoresRateAndBatch(t *testing.T) {
+	harnesstest.Long(t)
 	r := inSession(t, smallOptions(t, report.Forwarder), func(s *bench.Session) error {
 		return s.MeasureCeiling(t.Context(), load.Options{Connections: 4, Payload: load.FixedSize(300), Batch: 10, Rate: load.ConstantRate(5)})
 	})

@@ -55,6 +55,7 @@ func roundLabels(r *report.Report) []string {
 }
 
 func TestSystemsTakeTurnsInAlternatingOrder(t *testing.T) {
+	harnesstest.Long(t)
 	t.Parallel()
 	s := smallThroughput(t, report.Direct, report.Engine)
 	s.Connections = []int{2, 4}
@@ -71,6 +72,7 @@ func TestSystemsTakeTurnsInAlternatingOrder(t *testing.T) {
 
 // In the batches of the faulty system every tenth send is refused.
 func TestBatchScenario(t *testing.T) {
+	harnesstest.Long(t)
 	t.Parallel()
 	r := runScenario(t, &Batch{Options: smallOptions(t), Sizes: []int{20}, Connections: 2, SingleConnections: 4})
 	if got := roundLabels(r); len(got) != 4 || got[0][:9] != "forwarder" || got[1][:6] != "engine" {
@@ -83,6 +85,7 @@ func TestBatchScenario(t *testing.T) {
 }
 
 func TestLatencyScenario(t *testing.T) {
+	harnesstest.Long(t)
 	t.Parallel()
 	r := runScenario(t, &Latency{
 		Options: smallOptions(t), Traffic: Traffic{Rate: load.ConstantRate(200), Lanes: Lanes{Accounts: 2}}, Connections: 4, OverloadConnections: 8, Shares: []float64{50, 150}, Saturation: 400,
@@ -129,6 +132,7 @@ func TestLatencyMeasuresTheSaturationItself(t *testing.T) {
 }
 
 func TestPayloadScenario(t *testing.T) {
+	harnesstest.Long(t)
 	t.Parallel()
 	r := runScenario(t, &Payload{Options: smallOptions(t, report.Forwarder), Connections: 2, Sizes: []int{102, 20_000}})
 	want := []string{"forwarder payload 102 B", "forwarder payload 19.5 KiB"}
@@ -139,6 +143,7 @@ func TestPayloadScenario(t *testing.T) {
 
 // The external server is a forwarder, which has no metrics and no accounts.
 func TestExternalServerIsMeasuredByURL(t *testing.T) {
+	harnesstest.Long(t)
 	t.Parallel()
 	f, err := forwarder.New(forwarder.Options{Workers: 2})
 	if err != nil {
