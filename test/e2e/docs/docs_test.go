@@ -130,6 +130,7 @@ func TestGoCompiles(t *testing.T) {
 
 // TestLinks checks that relative links point to existing files and headings.
 func TestLinks(t *testing.T) {
+	anchorsOf := map[string]map[string]bool{} // by file: many links lead to one long page
 	for _, file := range append(documents(t), filepath.Join(root, "ARCHITECTURE.md")) {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -147,7 +148,12 @@ func TestLinks(t *testing.T) {
 			}
 			if err != nil {
 				t.Errorf("%s: link to %s: %v", file, link, err)
-			} else if fragment != "" && !anchors(string(targetText))[fragment] {
+				continue
+			}
+			if anchorsOf[target] == nil {
+				anchorsOf[target] = anchors(string(targetText))
+			}
+			if fragment != "" && !anchorsOf[target][fragment] {
 				t.Errorf("%s: link to %s: there is no such heading", file, link)
 			}
 		}
