@@ -140,13 +140,9 @@ signs:
 	bin/signs .
 
 # The other tests whose names begin with TestCompat run in `make test` as well.
-compat: ## check compatibility with the last release: Go names, commands, config, routes, JSON, metrics
-	@tools/released.sh; status=$$?; mkdir -p out; \
-	if [ $$status = 3 ]; then \
-		echo "*** GO NAMES ARE NOT COMPARED: the last release is not in this clone."; : >out/go-changes.txt; \
-	elif [ $$status != 0 ]; then exit $$status; \
-	else go build -C tools -o ../bin/gochanges ./gochanges && bin/gochanges out/released/source . >out/go-changes.txt; fi
-	HAREPOST_GO_CHANGES=$(CURDIR)/out/go-changes.txt go test -count=1 -run TestCompat ./internal/compat ./engine ./cmd/harepost/...
+compat: ## check compatibility with every release: Go names, commands, config, routes, JSON, metrics
+	@go build -C tools -o ../bin/gochanges ./gochanges
+	HAREPOST_GOCHANGES=$(CURDIR)/bin/gochanges go test -count=1 -run TestCompat ./internal/compat ./engine ./cmd/harepost/...
 
 fuzz: ## run every fuzz target for FUZZTIME=30s
 	tools/fuzz.sh $(FUZZTIME)

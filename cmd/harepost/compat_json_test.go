@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -15,6 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/engine/backup"
@@ -36,6 +38,7 @@ var jsonOutputs = map[string]struct {
 	"offline.RestoreCmd.Run":        {"harepost restore", backup.Manifest{}},
 	"offline.SalvageCmd.Run":        {"harepost salvage", offline.SalvageReport{}},
 	"svixcmd.importSvixCmd.Run":     {"harepost import svix", sviximport.Summary{}},
+	"svixcmd.listing[T].print":      {"harepost apps|endpoints|event-types|messages list", svixapi.Page[json.RawMessage]{}},
 	"svixcmd.tokenCmd.Run":          {"harepost svix token", client.SvixToken{}},
 	"version.Cmd.Run":               {"harepost version", version.Info{}},
 }

@@ -1,18 +1,23 @@
-// Package compat compares this work tree with the last release, whose users rely
-// on more than Go names: commands and flags, exit statuses, the config file, routes
-// and fields, JSON output, and metrics.
+// Package compat compares this work tree with every release. Users rely on more than Go names:
+// commands and flags, exit statuses, the config file, routes and fields, JSON output, and metrics.
 //
-// testdata has one list of the release's items for each of these. A test collects the same [Items]
-// from the code and calls [Keep], which fails if a listed item is missing. Additions pass.
-// Comparing Go names needs the release's source, so only `make compat` does it; the other checks
-// are ordinary tests.
+// testdata/releases.txt names the releases. Each has a folder in testdata, with one list of its
+// items for each of these interfaces. A test collects the same [Items] from the code and calls
+// [Keep], which fails if a listed item is missing. Additions pass. Comparing Go names needs each
+// release's source, so only `make compat` does it; the other checks are ordinary tests.
 //
 // A break that corrects a wrong result is accepted by a line in
 // testdata/exceptions.txt, which has its reason.
 //
-// After a release, run HAREPOST_COMPAT=write make compat on its commit, which writes
-// the lists again, and name the commit in tools/released.sh. Exceptions that the new
-// lists make needless are reported, to be deleted.
+// # Closing a release
+//
+//  1. Add its version and commit to testdata/releases.txt. The cluster's upgrade test then starts
+//     from it.
+//  2. With the code of that commit, run HAREPOST_COMPAT=write make compat, which writes its lists.
+//     A list that exists is never written again.
+//  3. Put data directories that it wrote into test/e2e/testdata, with a test that opens them.
+//  4. Date its heading in CHANGELOG.md. Put the next version above it, and into
+//     cmd/harepost/internal/version.
 //
 // Only tests use this package.
 package compat

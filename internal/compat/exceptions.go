@@ -2,7 +2,10 @@ package compat
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
+	"testing"
 )
 
 const exceptionsFile = "internal/compat/testdata/exceptions.txt"
@@ -12,6 +15,19 @@ type exception struct {
 	line int    // in the file, from 1
 	list string // the break's list; "go" for Go names
 	item string // as the failed test names it
+}
+
+func readExceptions(t testing.TB) []exception {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(Root(t), exceptionsFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	exceptions, err := parseExceptions(string(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return exceptions
 }
 
 // parseExceptions reads lines like "metrics: harepost_lanes # REASON". Empty lines,

@@ -14,7 +14,7 @@ func TestExceptionsAcceptBreaks(t *testing.T) {
 	other := Break{"retries_total", "is gone"}
 	f := func(list string, breaks []Break, wants ...string) {
 		t.Helper()
-		message := judge(list, breaks, exceptions)
+		message := judge(list, map[string][]Break{"1.0.0": breaks}, exceptions)
 		if len(wants) == 0 && message != "" {
 			t.Errorf("%s %v: %s", list, breaks, message)
 		}
@@ -30,8 +30,20 @@ func TestExceptionsAcceptBreaks(t *testing.T) {
 	f("metrics", []Break{sends, other}, "metrics: retries_total", "is gone", "deprecated alias", exceptionsFile)
 	f("api", []Break{sends}, "api: sends_total") // accepted of another list
 	f("metrics", nil, exceptionsFile+":3 accepts a break that is not there")
-	if message := judge("metrics", []Break{sends, other}, exceptions); strings.Contains(message, "sends_total") {
+	if message := judge("metrics", map[string][]Break{"1.0.0": {sends, other}}, exceptions); strings.Contains(message, "sends_total") {
 		t.Errorf("an accepted break is reported: %s", message)
+	}
+}
+
+func TestBreakNamesItsRelease(t *testing.T) {
+	sends, retries := Break{"sends_total", "is gone"}, Break{"retries_total", "is gone"}
+	exceptions := []exception{{1, "metrics", sends.Item}}
+	if message := judge("metrics", map[string][]Break{"1.0.0": {sends}, "1.1.0": nil}, exceptions); message != "" {
+		t.Errorf("an exception that only the older release needs: %s", message)
+	}
+	message := judge("metrics", map[string][]Break{"1.0.0": {sends}, "1.1.0": {sends, retries}}, exceptions)
+	if !strings.Contains(message, "release 1.1.0:\n  metrics: retries_total") || strings.Contains(message, "1.0.0") {
+		t.Errorf("only release 1.1.0 is broken: %s", message)
 	}
 }
 

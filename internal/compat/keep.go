@@ -1,50 +1,64 @@
 package compat
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// Keep fails the test if items lacks an item of the last release, unless exceptions.txt allows
-// that. list names the release's file in testdata, without its extension. With
-// HAREPOST_COMPAT=write, Keep writes the file instead.
+// Keep fails the test if items lacks an item of any release, unless exceptions.txt allows that.
+// list names the file in each release's folder, without its extension. With HAREPOST_COMPAT=write,
+// Keep first writes the last release's file if that is missing.
 func Keep(t testing.TB, list string, items Items) {
 	t.Helper()
-	file := filepath.Join(Root(t), "internal", "compat", "testdata", list+".txt")
+	versions := releases(t)
 	if os.Getenv("HAREPOST_COMPAT") == "write" {
-		if err := os.WriteFile(file, []byte(items.String()), 0o644); err != nil {
+		if err := writeNewList(testdata(t, versions[len(versions)-1], list+".txt"), items); err != nil {
 			t.Fatal(err)
 		}
 	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatalf("%v (HAREPOST_COMPAT=write makes the list)", err)
+	breaks := map[string][]Break{}
+	for i, version := range versions {
+		text, err := os.ReadFile(testdata(t, version, list+".txt"))
+		if errors.Is(err, fs.ErrNotExist) && len(breaks) == 0 && i < len(versions)-1 {
+			continue // the interface is newer than this release
+		}
+		if err != nil {
+			t.Fatalf("%v (HAREPOST_COMPAT=write makes the last release's lists)", err)
+		}
+		breaks[version] = Breaks(parseItems(string(text)), items)
 	}
-	Report(t, list, Breaks(parseItems(string(text)), items))
+	report(t, list, breaks)
 }
 
-// Report fails the test if there are breaks that exceptions.txt does not accept, or
-// exceptions of this list that accept nothing.
-func Report(t testing.TB, list string, breaks []Break) {
+// writeNewList writes a list unless it exists: later code must not change what a release promised.
+func writeNewList(file string, items Items) error {
+	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(file, []byte(items.String()), 0o644)
+}
+
+// report fails the test if there are breaks that exceptions.txt does not accept, or
+// exceptions of this list that accept nothing. The keys of breaks are the versions of releases.
+func report(t testing.TB, list string, breaks map[string][]Break) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(Root(t), exceptionsFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	exceptions, err := parseExceptions(string(text))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if message := judge(list, breaks, exceptions); message != "" {
+	if message := judge(list, breaks, readExceptions(t)); message != "" {
 		t.Error(message)
 	}
 }
 
 // judge returns a message about unaccepted breaks or unused exceptions, or "".
-func judge(list string, breaks []Break, exceptions []exception) string {
+func judge(list string, breaks map[string][]Break, exceptions []exception) string {
 	accepted := map[string]bool{} // false: the exception was not needed yet
 	for _, e := range exceptions {
 		if e.list == list {
@@ -52,15 +66,19 @@ func judge(list string, breaks []Break, exceptions []exception) string {
 		}
 	}
 	var message strings.Builder
-	for _, b := range breaks {
-		if _, found := accepted[b.Item]; found {
-			accepted[b.Item] = true
-			continue
+	for _, version := range slices.Sorted(maps.Keys(breaks)) {
+		heading := "this breaks programs and scripts written for release " + version + ":\n"
+		for _, b := range breaks[version] {
+			if _, found := accepted[b.Item]; found {
+				accepted[b.Item] = true
+				continue
+			}
+			fmt.Fprintf(&message, "%s  %s: %s\n      %s\n", heading, list, b.Item, b.Change)
+			heading = ""
 		}
-		fmt.Fprintf(&message, "\n  %s: %s\n      %s", list, b.Item, b.Change)
 	}
 	if message.Len() > 0 {
-		return "this breaks programs and scripts written for the last release:" + message.String() + "\n" + advice
+		return message.String() + advice
 	}
 	for _, e := range exceptions {
 		if e.list == list && !accepted[e.item] {

@@ -2,9 +2,13 @@ package compat
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
 // The tests of package api check the document against a real server.
@@ -20,37 +24,58 @@ func TestCompatAPIIsKept(t *testing.T) {
 	Keep(t, "api", items)
 }
 
-// `make compat` lists the incompatible changes with tools/gochanges, which needs the
-// source of the last release, and names the file in HAREPOST_GO_CHANGES.
+// `make compat` builds tools/gochanges, and names the program in HAREPOST_GOCHANGES.
 func TestCompatGoNamesAreKept(t *testing.T) {
-	file := os.Getenv("HAREPOST_GO_CHANGES")
-	if file == "" {
+	program := os.Getenv("HAREPOST_GOCHANGES")
+	if program == "" {
 		t.Skip("make compat compares the Go names")
 	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
+	breaks := map[string][]Break{}
+	for _, version := range releases(t) {
+		cmd := exec.CommandContext(t.Context(), program, harnesstest.ReleasedSource(t, version), Root(t))
+		cmd.Stderr = t.Output()
+		changes, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("compare the Go names with release %s: %v", version, err)
+		}
+		for change := range strings.Lines(string(changes)) {
+			breaks[version] = append(breaks[version], Break{strings.TrimSpace(change), "programs that use it may not compile"})
+		}
 	}
-	var breaks []Break
-	for change := range strings.Lines(string(text)) {
-		breaks = append(breaks, Break{strings.TrimSpace(change), "programs that use it may not compile"})
-	}
-	Report(t, "go", breaks)
+	report(t, "go", breaks)
 }
 
 // An exception for an unknown list would be silently ignored.
 func TestExceptionsAreOfKnownLists(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(Root(t), exceptionsFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	exceptions, err := parseExceptions(string(text))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range exceptions {
-		if _, err := os.Stat(filepath.Join("testdata", e.list+".txt")); err != nil && e.list != "go" {
+	versions := releases(t)
+	for _, e := range readExceptions(t) {
+		if _, err := os.Stat(testdata(t, versions[len(versions)-1], e.list+".txt")); err != nil && e.list != "go" {
 			t.Errorf("%s:%d: there is no list %q", exceptionsFile, e.line, e.list)
 		}
+	}
+}
+
+// The lists of a release that releases.txt lacks would be silently ignored.
+func TestListsAreOfKnownReleases(t *testing.T) {
+	entries, err := os.ReadDir("testdata")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		if entry.IsDir() && !slices.Contains(releases(t), entry.Name()) {
+			t.Errorf("testdata/releases.txt lacks release %s", entry.Name())
+		}
+	}
+}
+
+func TestWrittenListIsNotReplaced(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "1.0.0", "commands.txt")
+	for _, command := range []string{"send", "post"} {
+		if err := writeNewList(file, Items{command: nil}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if text, err := os.ReadFile(file); string(text) != "send\n" {
+		t.Errorf("the list is %q, %v; want the first version", text, err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 func TestUpgradeFromLastReleaseLosesNothing(t *testing.T) {
 	t.Parallel()
 	harnesstest.Long(t)
-	o := newOptions(t, harnesstest.Released(t), t.TempDir())
+	o := newOptions(t, harnesstest.Released(t, "0.1.0"), t.TempDir())
 	o.Other = harnesstest.Program(t)
 	o.Kinds, o.Events = []Kind{UpgradeAll}, 1
 	o.Rate, o.MaxFault = 100, time.Second

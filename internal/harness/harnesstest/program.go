@@ -25,23 +25,6 @@ func Program(t testing.TB) string {
 	return path
 }
 
-// Released returns the path of the last release, which it builds from the repository's history.
-func Released(t testing.TB) string {
-	t.Helper()
-	root, err := moduleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := exec.Command(filepath.Join(root, "tools", "released.sh")).CombinedOutput()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 {
-		t.Skip("the last release is not in this clone")
-	}
-	if err != nil {
-		t.Fatalf("build the last release: %v\n%s", err, text)
-	}
-	return filepath.Join(root, "out", "released", "harepost")
-}
-
 // Build is Program for a TestMain.
 var Build = sync.OnceValues(func() (string, error) {
 	path := os.Getenv(programVariable)

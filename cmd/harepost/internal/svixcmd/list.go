@@ -55,18 +55,18 @@ func (l listing[T]) print(sh *terminal.Shell, f apiFlags, flags listFlags) error
 	if flags.All {
 		return l.printAll(sh, f, table, svixapi.Pages[json.RawMessage](sh.Ctx, api, l.path, query, 0))
 	}
-	response, err := mergePages(svixapi.Pages[json.RawMessage](sh.Ctx, api, l.path, query, flags.Limit))
+	merged, err := mergePages(svixapi.Pages[json.RawMessage](sh.Ctx, api, l.path, query, flags.Limit))
 	if err != nil {
 		return f.Explain(err)
 	}
 	if f.JSON {
-		return terminal.PrintJSON(sh.Out, response)
+		return terminal.PrintJSON(sh.Out, merged)
 	}
-	if err := l.printTable(sh, table, response.Data); err != nil {
+	if err := l.printTable(sh, table, merged.Data); err != nil {
 		return err
 	}
-	if !response.Done {
-		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", terminal.Printable(*response.Iterator))
+	if !merged.Done {
+		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", terminal.Printable(*merged.Iterator))
 	}
 	return nil
 }

@@ -161,7 +161,7 @@ func firstLogIndex(t *testing.T, n *harness.Server) (index int) {
 func TestUpgradeRefusesApplicationsUntilLastNode(t *testing.T) {
 	t.Parallel()
 	harnesstest.Long(t)
-	c := startCluster(t, harnesstest.Released(t), "--dev")
+	c := startCluster(t, harnesstest.Released(t, "0.1.0"), "--dev")
 	account, err := c.Nodes[0].CreateAccount(bounded(t), "shop")
 	must(t, err)
 	org := apiAt(t, c.Nodes[0].Address, account.APIKey)
