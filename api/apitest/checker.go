@@ -9,6 +9,8 @@
 // Unless the request could not be read, an unknown path must get the NotFound response, an unknown
 // method MethodNotAllowed, and OPTIONS the Options response.
 //
+// [SvixRoutes] lists the operations under /api/v1, which the document does not describe.
+//
 // To check every response of an http.Client, wrap its transport:
 //
 //	client.Transport = c.Transport(client.Transport, func(err error) { t.Error(err) })

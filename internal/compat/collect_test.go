@@ -72,3 +72,30 @@ harepost_sends_total: result, result="accepted", result="refused"
 		t.Errorf("got:\n%swant:\n%s", text, want)
 	}
 }
+
+func TestAddSamples(t *testing.T) {
+	const want = `list: object
+list .data: array
+list .data[]: object
+list .data[].id: integer|string
+list .data[].payload: may be absent, object
+list .data[].status: "fail", "success", string
+list .next: may be null, number
+`
+	samples := Samples{Opaque: []string{"payload"}, Enums: []string{"status"}}
+	for _, text := range []string{
+		`{"data":[{"id":"a","status":"fail","payload":{"total":1}},{"id":2,"status":"success"}],"next":0.5}`,
+		`{"data":[],"next":null}`,
+	} {
+		var value any
+		if err := json.Unmarshal([]byte(text), &value); err != nil {
+			t.Fatal(err)
+		}
+		samples.Add("list", value)
+	}
+	items := Items{}
+	items.AddSamples(&samples)
+	if text := items.String(); text != want {
+		t.Errorf("got:\n%swant:\n%s", text, want)
+	}
+}

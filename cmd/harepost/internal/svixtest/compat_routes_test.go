@@ -1,0 +1,160 @@
+package svixtest
+
+import "strings"
+
+// A route is one operation of /api/v1 with examples of its requests. TestCompatSvixAPIIsKept holds
+// only the fields and parameters that are in an example, so add new ones here.
+//
+// A word in braces stands for an object's id or for a time; see scene.value.
+type route struct {
+	name    string   // method and path, below /api/v1
+	query   string   // valid parameters; each is sent alone
+	bodies  []string // valid bodies, which together have every field under each of its names
+	refused []string // bodies that cause an error with a code of its own
+	status  int      // of a valid request, if that is not a success
+}
+
+// Fields with values other than their defaults, so that a response shows whether they took effect.
+const (
+	appFields      = `"name":"Other shop","uid":"shop","throttleRate":7,"metadata":{"plan":"gold"}`
+	endpointFields = `"uid":"erp","description":"ERP","eventTypes":["{name}"],"channels":["eu"],` +
+		`"throttleRate":70,"version":2,"metadata":{"team":"billing"}`
+	eventTypeFields = `"description":"Paid","deprecated":true,"featureFlag":"beta",` +
+		`"schemas":{"1":{"type":"object","examples":[{"order":1}]}}`
+	messageFields = `"eventType":"order.paid","eventId":"order-1","channels":["eu"],"payload":{"order":1}`
+
+	exampleURL       = `"url":"` + unusedURL + `/other"`
+	exampleSecret    = `"whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"`
+	exampleHeaders   = `"headers":{"X-Tenant":"17","Authorization":"Bearer example"}`
+	secretAndHeaders = `,"secret":` + exampleSecret + `,` + exampleHeaders
+)
+
+const (
+	pageQuery    = "limit=1&limit=250&iterator={iterator}"
+	orderQuery   = pageQuery + "&order=ascending&order=descending"
+	contentQuery = "with_content=true&with_content=false"
+	messageQuery = pageQuery + "&" + contentQuery + "&before={soon}&after={earlier}&event_types=order.paid&channel=eu"
+	statusQuery  = messageQuery + "&status=0&status=1&status=2&status=3"
+	attemptQuery = statusQuery + "&status_code_class=0&status_code_class=200&status_code_class=500"
+)
+
+func appBodies(more string) []string {
+	return []string{`{` + appFields + more + `}`, `{"name":"Shop","rateLimit":7}`, `{"name":"Shop"}`}
+}
+
+func endpointBodies(more string) []string {
+	return []string{
+		`{` + exampleURL + `,"disabled":true,` + endpointFields + more + `}`,
+		`{` + exampleURL + `,"filterTypes":["{name}"],"rateLimit":70}`,
+		`{` + exampleURL + `}`,
+	}
+}
+
+// operationalType replaces the event type in an endpoint's body with that of an operational webhook.
+func operationalType(body string) string {
+	return strings.ReplaceAll(body, "{name}", "endpoint.deleted")
+}
+
+func operationalBodies(more string) (bodies []string) {
+	for _, body := range endpointBodies(more) {
+		bodies = append(bodies, operationalType(body))
+	}
+	return bodies
+}
+
+func eventTypeBodies(more string) []string {
+	return []string{
+		`{` + eventTypeFields + more + `}`,
+		`{"description":"Paid","archived":true,"featureFlags":["beta"]` + more + `}`,
+		`{"description":"Paid"` + more + `}`,
+	}
+}
+
+func compatRoutes() []route {
+	const (
+		app         = " /app/{app}"
+		endpoint    = app + "/endpoint/{endpoint}"
+		message     = app + "/msg/{msg}"
+		operational = " /operational-webhook/endpoint"
+	)
+	rotation := []string{`{"key":` + exampleSecret + `,"gracePeriodSeconds":60}`, ``}
+	headers := []string{`{` + exampleHeaders + `}`}
+	access := []string{
+		`{"expiry":3600,"featureFlags":["beta"],"capabilities":["ViewBase","ViewEndpointSecret","ManageEndpoint",` +
+			`"ManageEndpointSecret","ManageTransformations","CreateAttempts"],"readOnly":true,"application":{` + appFields + `}}`,
+		``,
+	}
+	return []route{
+		{name: "GET /app", query: orderQuery},
+		{name: "POST /app", query: "get_if_exists=true&get_if_exists=false", bodies: appBodies("")},
+		{name: "GET" + app, query: "consistency=strong&consistency=stale"}, // the same on every GET
+		{name: "PUT" + app, bodies: appBodies("")},
+		{name: "PATCH" + app, bodies: appBodies("")},
+		{name: "DELETE" + app},
+		{name: "PUT /import/app/{app}", bodies: appBodies(`,"createdAt":"{earlier}"`)},
+
+		{name: "GET" + app + "/endpoint", query: orderQuery},
+		{name: "POST" + app + "/endpoint", bodies: endpointBodies(secretAndHeaders)},
+		{name: "GET" + endpoint},
+		{name: "PUT" + endpoint, bodies: endpointBodies("")},
+		{name: "PATCH" + endpoint, bodies: endpointBodies("")},
+		{name: "DELETE" + endpoint},
+		{name: "GET" + endpoint + "/secret"},
+		{name: "POST" + endpoint + "/secret/rotate", bodies: rotation},
+		{name: "GET" + endpoint + "/headers"},
+		{name: "PUT" + endpoint + "/headers", bodies: headers},
+		{name: "PATCH" + endpoint + "/headers", bodies: append(headers, `{"deleteHeaders":["X-Tenant"]}`)},
+		{name: "PUT /import/app/{app}/endpoint/{endpoint}", bodies: endpointBodies(secretAndHeaders + `,"createdAt":"{earlier}","trustUrl":true`)},
+
+		{name: "GET" + operational, query: orderQuery},
+		{name: "POST" + operational, bodies: operationalBodies(secretAndHeaders)},
+		{name: "GET" + operational + "/{webhook}"},
+		{name: "PUT" + operational + "/{webhook}", bodies: operationalBodies("")},
+		{name: "DELETE" + operational + "/{webhook}"},
+		{name: "GET" + operational + "/{webhook}/secret"},
+		{name: "POST" + operational + "/{webhook}/secret/rotate", bodies: rotation},
+		{name: "GET" + operational + "/{webhook}/headers"},
+		{name: "PUT" + operational + "/{webhook}/headers", bodies: headers},
+
+		{name: "POST" + app + "/msg", query: contentQuery, bodies: []string{
+			`{` + messageFields + `,"payloadRetentionPeriod":5,"deliverAt":"{soon}","application":{` + appFields + `}}`,
+			`{"eventType":"a","data":{"order":1},"transformationsParams":{"rawPayload":"text"}}`,
+			`{"eventType":"a","payload":{}}`,
+		}},
+		{name: "GET" + app + "/msg", query: messageQuery},
+		{name: "GET" + message, query: contentQuery},
+		{name: "DELETE" + message + "/content"},
+		{name: "GET" + message + "/endpoint", query: pageQuery},
+		{name: "POST" + message + "/endpoint/{endpoint}/resend"},
+		{name: "GET" + endpoint + "/msg", query: statusQuery},
+		{name: "GET" + endpoint + "/stats", query: "since={earlier}&until={earlier}&until={soon}"},
+		{name: "POST" + endpoint + "/recover", bodies: []string{`{"since":"{earlier}","until":"{soon}"}`}},
+		{name: "POST" + endpoint + "/send-test", bodies: []string{`{"eventType":"svix.ping"}`}},
+		{
+			name: "POST" + endpoint + "/send-example", bodies: []string{`{"eventType":"svix.ping","exampleIndex":0}`},
+			refused: []string{`{"eventType":"{name}"}`},
+		},
+
+		{name: "GET" + app + "/attempt/endpoint/{endpoint}", query: attemptQuery},
+		{name: "GET" + app + "/attempt/msg/{msg}", query: attemptQuery + "&endpoint_id={endpoint}"},
+		{name: "GET" + message + "/attempt", query: attemptQuery + "&endpoint_id={endpoint}"},
+		{name: "GET" + message + "/endpoint/{endpoint}/attempt", query: attemptQuery},
+		{name: "GET" + message + "/attempt/{attempt}"},
+		{name: "DELETE" + message + "/attempt/{attempt}/content"},
+
+		{name: "GET /event-type", query: pageQuery + "&" + contentQuery + "&include_archived=true&include_archived=false"},
+		{name: "POST /event-type", bodies: eventTypeBodies(`,"name":"order.paid"`)},
+		{name: "GET /event-type/{name}"},
+		{name: "PUT /event-type/{name}", bodies: eventTypeBodies("")},
+		{name: "PATCH /event-type/{name}", bodies: eventTypeBodies("")},
+		{name: "DELETE /event-type/{name}", query: "expunge=true&expunge=false"},
+
+		{name: "POST /auth/app-portal-access/{app}", bodies: access},
+		{name: "POST /auth/dashboard-access/{app}", bodies: access},
+		{name: "POST /auth/app/{app}/expire-all"},
+		{name: "POST /auth/logout", status: 501},
+		{name: "GET /health"},
+		{name: "GET /health/ping"},
+		{name: "POST /admin/redrive-dlq"},
+	}
+}

@@ -1,0 +1,98 @@
+package svixtest
+
+import (
+	"regexp"
+	"time"
+
+	"github.com/harepost/harepost/internal/harness"
+)
+
+// A scene is an organization with one object of each kind. It creates an object when a request first
+// names it. It checks as little as it can, so that a changed response is reported as a break.
+type scene struct {
+	server *testServer
+	org    resource
+	target string // the endpoint's URL
+	full   bool   // objects have their optional fields too
+	values map[string]string
+}
+
+func newScene(s *testServer, target string) *scene {
+	return &scene{server: s, org: s.newOrg(), target: target, values: map[string]string{}}
+}
+
+var placeholder = regexp.MustCompile(`\{\w+\}`)
+
+// expand replaces each word in braces with its value.
+func (s *scene) expand(text string) string { return placeholder.ReplaceAllStringFunc(text, s.value) }
+
+func (s *scene) value(name string) string {
+	if s.values[name] == "" {
+		s.values[name] = s.newValue(name)
+	}
+	return s.values[name]
+}
+
+func (s *scene) newValue(name string) string {
+	switch name {
+	case "{earlier}":
+		return s.server.timeIn(-time.Hour)
+	case "{soon}":
+		return s.server.timeIn(time.Hour)
+	case "{app}":
+		return s.create("/app", "id", `"name":"Shop"`, appFields)
+	case "{name}":
+		return s.create("/event-type", "name", `"name":"order.paid","description":"An event"`, `"name":"order.paid",`+eventTypeFields)
+	case "{endpoint}":
+		url := member("url", s.target)
+		return s.create("/app/{app}/endpoint", "id", url, url+","+endpointFields+secretAndHeaders)
+	case "{webhook}":
+		url := member("url", unusedURL)
+		return s.create("/operational-webhook/endpoint", "id", url, url+","+operationalType(endpointFields)+secretAndHeaders)
+	case "{msg}":
+		s.value("{endpoint}")
+		return s.create("/app/{app}/msg", "id", `"eventType":"order.paid","payload":{}`, messageFields)
+	case "{attempt}":
+		return s.awaitAttempts(1)[0].text("id")
+	}
+	s.org.t.Fatalf("a scene has no %s", name)
+	return ""
+}
+
+// create posts an object with its bare or its full members, and returns the response's field key.
+func (s *scene) create(path, key, bare, full string) string {
+	if s.full {
+		bare = full
+	}
+	return s.call("POST", path, "{"+bare+"}").text(key)
+}
+
+func (s *scene) awaitAttempts(n int) (attempts []response) {
+	must(s.org.t, harness.Poll(bounded(s.org.t), time.Millisecond, func() (bool, error) {
+		attempts = s.call("GET", "/app/{app}/attempt/msg/{msg}", "").items()
+		return len(attempts) >= n, nil
+	}))
+	return attempts
+}
+
+// call makes a request with the organization's token.
+func (s *scene) call(method, path, body string, headers ...string) response {
+	return s.callAs(s.org.token, method, path, body, headers...)
+}
+
+func (s *scene) callAs(token, method, path, body string, headers ...string) response {
+	res, err := s.org.as(token).try(method, s.expand(path), s.expand(body), headers...)
+	must(s.org.t, err)
+	return res
+}
+
+// customerToken returns a token of the application, with all capabilities.
+func (s *scene) customerToken() string {
+	return s.call("POST", "/auth/app-portal-access/{app}", "").text("token")
+}
+
+// fill creates every object.
+func (s *scene) fill() *scene {
+	s.expand("{name} {webhook} {attempt}")
+	return s
+}
