@@ -157,12 +157,12 @@ full-disk: ## fill N=30 disks of random size (or DISK_MIB=1024) with a backlog, 
 cluster-torture: ## inject N=200 kills, pauses, partitions and disk faults into three loaded nodes; OTHER=path adds upgrades to that build and back (as root, each node gets its own network and RAM disk: about 8 GiB for N=200)
 	@mkdir -p out
 	HAREPOST_TORTURE_N=$(call GIVEN,N,200) HAREPOST_TORTURE_OTHER=$(abspath $(OTHER)) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-torture.json \
-		go test -count=1 -timeout 0 -v -run TestClusterLosesNothing $(TESTFLAGS) ./internal/torture
+		go test -count=1 -timeout 0 -v -run TestClusterLosesNothing $(TESTFLAGS) ./test/e2e/torture
 
 cluster-catchup: ## test snapshot catch-up after N=1000000 missed sends, under load and with either side killed (2 GB in TMPDIR, 2 GB of memory, 15 minutes)
 	@mkdir -p out
 	HAREPOST_TORTURE_AWAY=$(call GIVEN,N,1000000) HAREPOST_TORTURE_JSON=$(CURDIR)/out/cluster-catchup.json \
-		go test -count=1 -timeout 0 -v -run TestNodeCatchesUpFromSnapshot $(TESTFLAGS) ./internal/torture
+		go test -count=1 -timeout 0 -v -run TestNodeCatchesUpFromSnapshot $(TESTFLAGS) ./test/e2e/torture
 
 torture: ## simulate an hour of three nodes for N=30 seeds (overnight: N=2000); HAREPOST_SEED=... repeats one
 	HAREPOST_SIMULATION_N=$(N) GOGC=400 go test -count=1 -timeout 0 -v -run TestClusterSimulation $(TESTFLAGS) ./raftstore

@@ -72,6 +72,9 @@ func init() { // the methods refer to kinds
 	}
 }
 
+// Exists reports whether k is one of the kinds of events.
+func (k Kind) Exists() bool { return findKind(k) != nil }
+
 func findKind(name Kind) *kind {
 	for i := range kinds {
 		if kinds[i].name == name {

@@ -27,6 +27,22 @@ func Isolate(cmd *exec.Cmd) {
 	}
 }
 
+// CheckIsolation returns an error if this process cannot run a command that [Isolate] has prepared.
+func CheckIsolation() error {
+	if os.Geteuid() != 0 {
+		return errors.New("only root can isolate nodes")
+	}
+	addToolsToPath()
+	for _, tool := range isolationTools {
+		if _, err := exec.LookPath(tool); err != nil {
+			return err
+		}
+	}
+	attempt := exec.Command("mount", "-t", "tmpfs", "none", "/mnt")
+	Isolate(attempt)
+	return runCommand(attempt)
+}
+
 // isolationTools are the commands that an isolated Run needs.
 var isolationTools = []string{"ip", "mkfs.ext4", "e2fsck", "mount", "umount"}
 

@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/internal/torture"
 )
 
 // Nodes of the last release are upgraded one by one. While versions are mixed, leadership
 // alternates between them, so each version applies the other's commands.
 func TestUpgradeFromLastReleaseLosesNothing(t *testing.T) {
 	t.Parallel()
-	harnesstest.Long(t)
 	o := newOptions(t, harnesstest.Released(t, "0.1.0"), t.TempDir())
 	o.Other = harnesstest.Program(t)
-	o.Kinds, o.Events = []Kind{UpgradeAll}, 1
+	o.Kinds, o.Events = []torture.Kind{torture.UpgradeAll}, 1
 	o.Rate, o.MaxFault = 100, time.Second
 	o.MaxOutage, o.MaxRetry = busyOutage, busyOutage
 	r := runAndCheck(t, o)

@@ -15,12 +15,12 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
+	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/internal/torture"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { cmdtest.MainLong(m) }
 
 const (
 	// isolatedVariable holds the program's path in a test process started by runIsolated.
@@ -46,14 +46,12 @@ func intVariable(t *testing.T, name string, byDefault uint64) uint64 {
 // Without HAREPOST_TORTURE_N it plays a few short events.
 func TestClusterLosesNothing(t *testing.T) {
 	t.Parallel()
-	harnesstest.Long(t)
 	testLosesNothing(t, 3)
 }
 
 // A standalone server gives the same guarantees while it runs.
 func TestOneNodeLosesNothing(t *testing.T) {
 	t.Parallel()
-	harnesstest.Long(t)
 	testLosesNothing(t, 1)
 }
 
@@ -61,13 +59,12 @@ func TestOneNodeLosesNothing(t *testing.T) {
 // It and the sender are killed in each phase of the transfer.
 func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 	t.Parallel()
-	harnesstest.Long(t)
 	o := newOptions(t, harnesstest.Program(t), t.TempDir())
 	o.Away = int(intVariable(t, "HAREPOST_TORTURE_AWAY", 3000))
 	o.Rate, o.MaxOutage = 100, busyOutage
 	o.RecoveryTimeout = 2*time.Minute + time.Duration(o.Away)*2*time.Millisecond
 	if len(o.Kinds) == 0 {
-		o.Kinds = []Kind{CatchUp, KillDuringCatchUp}
+		o.Kinds = []torture.Kind{torture.CatchUp, torture.KillDuringCatchUp}
 	}
 	o.Events = len(o.Kinds)
 	runAndCheck(t, o)
@@ -82,7 +79,7 @@ func testLosesNothing(t *testing.T, nodes int) {
 	isolated := program != ""
 	if !isolated {
 		program = harnesstest.Program(t)
-		err := isolationPossible()
+		err := torture.CheckIsolation()
 		if err == nil {
 			runIsolated(t, program)
 			return
@@ -95,7 +92,7 @@ func testLosesNothing(t *testing.T, nodes int) {
 	o.Rate = int(intVariable(t, "HAREPOST_TORTURE_RATE", 0))
 	o.Events = int(intVariable(t, "HAREPOST_TORTURE_N", 0))
 	if o.Events == 0 {
-		var kinds []Kind
+		var kinds []torture.Kind
 		if kinds, o.Events = quickEvents(nodes); len(o.Kinds) == 0 {
 			o.Kinds = kinds
 		}
@@ -105,17 +102,19 @@ func testLosesNothing(t *testing.T, nodes int) {
 }
 
 // quickEvents returns short kinds of events, and how many of them to play.
-func quickEvents(nodes int) (from []Kind, events int) {
+func quickEvents(nodes int) (from []torture.Kind, events int) {
 	if nodes == 1 {
-		return []Kind{KillLeader, FailingDisk}, 2
+		return []torture.Kind{torture.KillLeader, torture.FailingDisk}, 2
 	}
-	return []Kind{KillLeader, PauseLeader, UnplugLeader, OneWay, PartialCut, KillAll, Transfer}, 4
+	return []torture.Kind{
+		torture.KillLeader, torture.PauseLeader, torture.UnplugLeader, torture.OneWay, torture.PartialCut, torture.KillAll, torture.Transfer,
+	}, 4
 }
 
 // newOptions returns the options common to all runs, read from the environment.
-func newOptions(t *testing.T, program, dir string) Options {
+func newOptions(t *testing.T, program, dir string) torture.Options {
 	t.Helper()
-	o := Options{
+	o := torture.Options{
 		Program: program, Dir: dir, Seed: intVariable(t, "HAREPOST_TORTURE_SEED", uint64(rand.Uint32())),
 		LogDir: os.Getenv("HAREPOST_TORTURE_LOGS"), Progress: t.Output(),
 	}
@@ -123,19 +122,19 @@ func newOptions(t *testing.T, program, dir string) Options {
 		if name = strings.TrimSpace(name); name == "" {
 			continue
 		}
-		if findKind(Kind(name)) == nil {
+		if !torture.Kind(name).Exists() {
 			t.Fatalf("%s: there is no kind %q", kindsVariable, name)
 		}
-		o.Kinds = append(o.Kinds, Kind(name))
+		o.Kinds = append(o.Kinds, torture.Kind(name))
 	}
 	return o
 }
 
 // runAndCheck calls Run and fails the test for every violation.
-func runAndCheck(t *testing.T, o Options) *Record {
+func runAndCheck(t *testing.T, o torture.Options) *torture.Record {
 	t.Helper()
 	t.Logf("HAREPOST_TORTURE_SEED=%d", o.Seed)
-	r, err := Run(t.Context(), o)
+	r, err := torture.Run(t.Context(), o)
 	if r != nil {
 		if err := errors.Join(r.Write(t.Output()), writeJSON(r)); err != nil {
 			t.Error(err)
@@ -151,7 +150,7 @@ func runAndCheck(t *testing.T, o Options) *Record {
 }
 
 // writeJSON writes the record to the file that HAREPOST_TORTURE_JSON names.
-func writeJSON(r *Record) error {
+func writeJSON(r *torture.Record) error {
 	file := os.Getenv("HAREPOST_TORTURE_JSON")
 	if file == "" {
 		return nil
@@ -176,22 +175,6 @@ func newDir(t *testing.T, isolated bool) string {
 	return dir
 }
 
-// isolationPossible returns an error if this process cannot create namespaces.
-func isolationPossible() error {
-	if os.Geteuid() != 0 {
-		return errors.New("only root can isolate nodes")
-	}
-	addToolsToPath()
-	for _, tool := range isolationTools {
-		if _, err := exec.LookPath(tool); err != nil {
-			return err
-		}
-	}
-	attempt := exec.Command("mount", "-t", "tmpfs", "none", "/mnt")
-	Isolate(attempt)
-	return runCommand(attempt)
-}
-
 // runIsolated runs the calling test in a process with its own namespaces.
 func runIsolated(t *testing.T, program string) {
 	t.Helper()
@@ -200,7 +183,7 @@ func runIsolated(t *testing.T, program string) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=0")
 	cmd.Env = append(os.Environ(), isolatedVariable+"="+program, "TMPDIR="+t.TempDir())
-	Isolate(cmd)
+	torture.Isolate(cmd)
 	cmd.Stdout, cmd.Stderr = t.Output(), t.Output()
 	if err := cmd.Run(); err != nil {
 		t.Fatal(errors.Join(err, context.Cause(ctx)))
