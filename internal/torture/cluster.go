@@ -69,6 +69,9 @@ func newCluster(ctx context.Context, o *Options, net network, dns string) (_ *cl
 			"--max-in-flight", strconv.Itoa(maxAttemptsInFlight), "--lane-concurrency", strconv.Itoa(maxAttemptsInFlight / 2),
 			"--breaker-failures", "0", "--retention-finished", "5m", "--drain-timeout", "15s",
 		}
+		if o.MessageRate > 0 {
+			n.Flags = append(n.Flags, retrySchedule)
+		}
 		if o.Away > 0 {
 			n.Flags = append(n.Flags, "--max-data-bytes", strconv.Itoa(o.dataBytes()))
 		}

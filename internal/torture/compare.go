@@ -40,6 +40,11 @@ func (r *run) compare(ctx context.Context) error {
 		if err := r.compareNode(ctx, n, api); err != nil {
 			return err
 		}
+		if r.fanOut != nil {
+			if err := r.compareMessages(ctx, n, h); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

@@ -6,6 +6,8 @@
 // restarts and upgrades, leader changes, and lost disks. A printed seed determines the events and
 // their random parameters, but not their timing relative to the load.
 //
+// With [Options].MessageRate, messages go to applications with several endpoints, beside the sends.
+//
 // With [Options].Away, a node is down for so many sends that it needs a snapshot when it
 // returns. It and the sender are killed in each phase of the transfer.
 //
@@ -25,7 +27,7 @@
 // [Options].RecoveryTimeout. In a rolling restart or upgrade, the retries of a send are
 // accepted within [Options].MaxRetry. While the load is paused, and at the end:
 //
-//   - everything acknowledged has been received;
+//   - everything acknowledged has been received, and a message at each endpoint of its application;
 //   - one idempotency key has one delivery, whichever node responded, however often;
 //   - nothing is received that was not sent, or that was refused;
 //   - attempts are repeated only in events with a leader change, and then only those that

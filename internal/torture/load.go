@@ -27,7 +27,6 @@ type load struct {
 	http   *http.Client
 	nodes  []*client.Client
 	target string
-	rate   int // sends per second
 
 	requests atomic.Int64 // request counter, which selects the next node
 	large    atomic.Bool  // one send in largeEvery has largeBytes
@@ -49,9 +48,9 @@ const (
 	maxUnexpected = 20
 )
 
-func newLoad(l *ledger, c *cluster, target string, rate int) (*load, error) {
+func newLoad(l *ledger, c *cluster, target string) (*load, error) {
 	load := &load{
-		ledger: l, target: target, rate: rate,
+		ledger: l, target: target,
 		http: &http.Client{
 			Timeout: sendTimeout,
 			Transport: &http.Transport{
@@ -72,8 +71,8 @@ func newLoad(l *ledger, c *cluster, target string, rate int) (*load, error) {
 	return load, nil
 }
 
-// run sends until ctx is done.
-func (l *load) run(ctx context.Context) {
+// run calls send rate times a second, until ctx is done. Concurrent runs share maxInFlight.
+func (l *load) run(ctx context.Context, rate int, send func()) {
 	const interval = 10 * time.Millisecond
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -87,11 +86,11 @@ func (l *load) run(ctx context.Context) {
 			due = 0
 			continue
 		}
-		for due += float64(l.rate) * interval.Seconds(); due >= 1; due-- {
+		for due += float64(rate) * interval.Seconds(); due >= 1; due-- {
 			select {
 			case l.slots <- struct{}{}:
 				l.sending.Go(func() {
-					l.send()
+					send()
 					<-l.slots
 				})
 			default:
@@ -153,12 +152,20 @@ func (l *load) send() {
 			return
 		}
 		l.ledger.fail(number)
-		select {
-		case <-time.After(retryDelay + time.Duration(rand.Int64N(int64(retryDelay)))):
-		case <-l.closing:
+		if !l.waitToRetry() {
 			l.ledger.end(number, harness.Unknown)
 			return
 		}
+	}
+}
+
+// waitToRetry waits for the time of a retry. It returns false if the load closes first.
+func (l *load) waitToRetry() bool {
+	select {
+	case <-time.After(retryDelay + time.Duration(rand.Int64N(int64(retryDelay)))):
+		return true
+	case <-l.closing:
+		return false
 	}
 }
 

@@ -28,6 +28,10 @@ type Options struct {
 	Seed   uint64 // seeds all random choices
 	Rate   int    // sends per second. Default: 300
 
+	// MessageRate is the number of messages per second, beside the sends. Each goes to several
+	// endpoints. Default: 0, no fan-out.
+	MessageRate int
+
 	// MaxFault bounds how long a node is cut off or paused. Default: 30 s.
 	MaxFault time.Duration
 	// RecoveryTimeout bounds the wait for full recovery after an event. Default: 2 min.

@@ -28,6 +28,10 @@ type Record struct {
 	Unexpected int `json:"unexpected"`   // sends that were refused and arrived
 	Checks     int `json:"quiet_points"` // how often the nodes were compared
 
+	// These are zero without Options.MessageRate.
+	Messages     int `json:"messages,omitempty"`      // that were acknowledged
+	LostMessages int `json:"lost_messages,omitempty"` // once for each endpoint at which one never arrived
+
 	// Elections counts leader changes that no event caused, which happen on a busy machine.
 	Elections int `json:"elections_between_events"`
 
@@ -95,6 +99,9 @@ func (r *Record) Write(w io.Writer) error {
 		r.Nodes, r.Seed, len(r.Events), (time.Duration(r.TookMS) * time.Millisecond).Round(time.Second),
 		r.Counts.Sent, r.Counts.Acknowledged, r.Counts.Refused, r.Counts.Unknown,
 		r.Counts.Requests, r.Counts.Retried-r.Counts.Rechecked, r.Counts.Rechecked)
+	if r.Messages > 0 {
+		fmt.Fprintf(w, "%d messages acknowledged, each for %d endpoints; lost %d\n", r.Messages, endpointsPerApp, r.LostMessages)
+	}
 	fmt.Fprintf(w, "lost %d, unexpected %d, repeated attempts %d, broken promises %d; nodes compared %d times; %d elections between events\n\n",
 		r.Lost, r.Unexpected, r.Counts.Repeated, len(r.Broken), r.Checks, r.Elections)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)

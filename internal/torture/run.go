@@ -24,6 +24,7 @@ type run struct {
 	receiver *receiver
 	cluster  *cluster
 	load     *load
+	fanOut   *fanOut // nil without Options.MessageRate
 	watch    *watch
 	record   *Record
 	versions map[string]string // by program; nil without Options.Other
@@ -55,6 +56,11 @@ func Run(ctx context.Context, o Options) (_ *Record, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, r.cluster.close()) }()
+	defer func() {
+		if r.fanOut != nil {
+			err = errors.Join(err, r.fanOut.receiver.Close())
+		}
+	}()
 	if err := r.start(ctx); err != nil {
 		return nil, r.withOutput(err)
 	}
@@ -77,15 +83,24 @@ func (r *run) start(ctx context.Context) (err error) {
 		return err
 	}
 	r.watch = &watch{nodes: r.cluster.nodes, ledger: r.ledger}
-	r.load, err = newLoad(r.ledger, r.cluster, r.receiver.target(), r.options.Rate)
-	return err
+	r.load, err = newLoad(r.ledger, r.cluster, r.receiver.target())
+	if err != nil || r.options.MessageRate == 0 {
+		return err
+	}
+	if r.fanOut, err = newFanOut(r.cluster, r.load); err != nil {
+		return err
+	}
+	return r.fanOut.createApps(ctx)
 }
 
 // playUnderLoad plays all events, compares the nodes, and stops them.
 func (r *run) playUnderLoad(ctx context.Context) error {
 	background, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	running.Go(func() { r.load.run(background) })
+	running.Go(func() { r.load.run(background, r.options.Rate, r.load.send) })
+	if r.fanOut != nil {
+		running.Go(func() { r.load.run(background, r.options.MessageRate, r.fanOut.send) })
+	}
 	running.Go(func() { r.watch.run(background) })
 	defer r.load.close()
 	defer running.Wait()
@@ -223,6 +238,11 @@ func (r *run) check(ctx context.Context) error {
 		if err := r.missing(r.ledger.now()); err != nil {
 			return err
 		}
+		if r.fanOut != nil {
+			if err := r.fanOut.missing(); err != nil {
+				return err
+			}
+		}
 		for _, status := range []string{"queued", "retrying"} {
 			page, err := api.DeliveriesPage(ctx, client.Filter{Status: status, Limit: 1})
 			if err != nil {
@@ -291,6 +311,9 @@ func (r *run) finish() {
 	}
 	if r.record.Counts.Acknowledged == 0 {
 		r.recordViolation("no send was acknowledged: the run proves nothing")
+	}
+	if r.fanOut != nil {
+		r.finishMessages()
 	}
 }
 

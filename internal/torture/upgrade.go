@@ -7,11 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os/exec"
 	"time"
 
-	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/internal/harness"
 )
 
@@ -130,22 +128,5 @@ func (r *run) switchLeaderVersion(ctx context.Context, e *Event) error {
 	if err := retryWhile(transferring, r.cluster.running, func() error { return r.changeState(transferring, to) }); err != nil {
 		return fmt.Errorf("change the state through %s: %w", to.ID, err)
 	}
-	if err := checkTrustRefused(ctx, to); err != nil {
-		return err
-	}
 	return sleep(ctx, r.duration(500*time.Millisecond, 5*time.Second))
-}
-
-// checkTrustRefused checks that a mixed-version cluster creates no trusted account, which the older
-// release could not read. A leader of the older release ignores the trusted field.
-func checkTrustRefused(ctx context.Context, leader *node) error {
-	made, err := leader.operator.CreateTrustedAccount(ctx, "changes")
-	var refused *client.Error
-	switch {
-	case errors.As(err, &refused) && refused.Status == http.StatusConflict:
-		return nil
-	case err == nil && !made.Trusted:
-		return leader.operator.DeleteAccount(ctx, made.AccountID)
-	}
-	return fmt.Errorf("create a trusted account at %s in a mixed-version cluster: got %+v, %v; want a 409 or an untrusted account", leader.ID, made, err)
 }

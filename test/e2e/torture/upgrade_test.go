@@ -10,14 +10,15 @@ import (
 	"github.com/harepost/harepost/internal/torture"
 )
 
-// Nodes of the last release are upgraded one by one. While versions are mixed, leadership
-// alternates between them, so each version applies the other's commands.
+// Nodes of the last release are upgraded one by one, under a load of sends and messages. While
+// versions are mixed, leadership alternates between them, so each version applies the other's
+// commands.
 func TestUpgradeFromLastReleaseLosesNothing(t *testing.T) {
 	t.Parallel()
-	o := newOptions(t, harnesstest.Released(t, "0.1.0"), t.TempDir())
+	o := newOptions(t, harnesstest.LastReleased(t), t.TempDir())
 	o.Other = harnesstest.Program(t)
 	o.Kinds, o.Events = []torture.Kind{torture.UpgradeAll}, 1
-	o.Rate, o.MaxFault = 100, time.Second
+	o.Rate, o.MessageRate, o.MaxFault = 100, 30, time.Second
 	o.MaxOutage, o.MaxRetry = busyOutage, busyOutage
 	r := runAndCheck(t, o)
 	const leaders = 4 // two after each upgrade but the last
