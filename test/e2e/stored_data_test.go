@@ -32,36 +32,45 @@ const format1 = "testdata/format-1"
 // and replayed.
 func TestServerOpensDataOfFormat1(t *testing.T) {
 	t.Parallel()
+	forEachStored(t, format1, openStored)
+}
+
+// forEachStored extracts each data directory in a release's folder, and restores its backup. It runs
+// `harepost check` on each result, and calls open with the name of its expectations and its flags.
+func forEachStored(t *testing.T, folder string, open func(t *testing.T, name, dir string, flags ...string)) {
+	checkAndOpen := func(t *testing.T, name, dir string, flags ...string) {
+		user{t, nil}.prints("sound", exitOK, "check", dir)
+		open(t, name, dir, flags...)
+	}
 	t.Run("after SIGTERM", func(t *testing.T) {
 		t.Parallel()
-		dir := cmdtest.Extract(t, format1+"/clean.tar.gz")
-		openStored(t, "clean", filepath.Join(dir, "clean"))
+		dir := cmdtest.Extract(t, folder+"/clean.tar.gz")
+		checkAndOpen(t, "clean", filepath.Join(dir, "clean"))
 	})
 	t.Run("encrypted", func(t *testing.T) {
 		t.Parallel()
-		dir := cmdtest.Extract(t, format1+"/encrypted.tar.gz")
-		openStored(t, "encrypted", filepath.Join(dir, "encrypted"), "--encryption-key-file", filepath.Join(dir, "encryption-keys"))
+		dir := cmdtest.Extract(t, folder+"/encrypted.tar.gz")
+		checkAndOpen(t, "encrypted", filepath.Join(dir, "encrypted"), "--encryption-key-file", filepath.Join(dir, "encryption-keys"))
 	})
 	t.Run("after SIGKILL", func(t *testing.T) {
 		t.Parallel()
-		dir := cmdtest.Extract(t, format1+"/killed.tar.gz")
-		openStored(t, "killed", filepath.Join(dir, "killed"))
+		dir := cmdtest.Extract(t, folder+"/killed.tar.gz")
+		checkAndOpen(t, "killed", filepath.Join(dir, "killed"))
 	})
 	t.Run("restored backup", func(t *testing.T) {
 		t.Parallel()
-		dir := cmdtest.Extract(t, format1+"/backup.tar.gz")
+		dir := cmdtest.Extract(t, folder+"/backup.tar.gz")
 		file, restored := filepath.Join(dir, "backup.tar"), filepath.Join(dir, "restored")
 		operator := user{t, nil}
 		operator.prints("sound", exitOK, "check", file)
 		operator.prints("as of log index", exitOK, "restore", file, restored)
-		openStored(t, "clean", restored)
+		checkAndOpen(t, "clean", restored)
 	})
 }
 
 // openStored starts a server on dir and checks it against the expectations stored under name.
 func openStored(t *testing.T, name, dir string, flags ...string) {
 	t.Helper()
-	user{t, nil}.prints("sound", exitOK, "check", dir)
 	stored := readStored(t, name)
 	// Without the retention flags finished deliveries are dropped after some days.
 	w := startWorld(t, append(flags, "--data-dir", dir, "--allow-http-targets",
@@ -100,9 +109,10 @@ type storedResponse struct {
 	Response any
 }
 
-func readStored(t *testing.T, name string) (s storedData) {
+// readExpected decodes one member of a folder's expected.json.
+func readExpected(t *testing.T, folder, name string, into any) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(format1, "expected.json"))
+	text, err := os.ReadFile(filepath.Join(folder, "expected.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,10 +120,15 @@ func readStored(t *testing.T, name string) (s storedData) {
 	if err := json.Unmarshal(text, &expected); err != nil {
 		t.Fatal(err)
 	}
-	var directory struct{ Accounts []storedAccount }
-	if err := json.Unmarshal(expected[name], &directory); err != nil {
-		t.Fatal(err)
+	if err := json.Unmarshal(expected[name], into); err != nil {
+		t.Fatalf("%s in %s: %v", name, folder, err)
 	}
+}
+
+func readStored(t *testing.T, name string) (s storedData) {
+	t.Helper()
+	var directory struct{ Accounts []storedAccount }
+	readExpected(t, format1, name, &directory)
 	s.accounts = directory.Accounts
 	for d := json.NewDecoder(cmdtest.Gunzip(t, format1+"/responses.jsonl.gz")); ; {
 		var r storedResponse
@@ -159,21 +174,34 @@ func (s storedData) compare(t *testing.T, w *world) {
 		if key == "" {
 			key = worldAdminToken
 		}
-		if changes := changed("", r.Response, fetchJSON(t, w, r.Path, key)); len(changes) > 0 {
-			t.Fatalf("GET %s differs from the release that wrote the data: %q", r.Path, changes)
-		}
+		wantUnchanged(t, r.Path, r.Response, fetchJSON(t, w, r.Path, key))
 	}
 }
 
-// fetchJSON makes a GET request. Unlike world.call it skips the check against the OpenAPI document,
-// which would dominate the test's run time.
-func fetchJSON(t *testing.T, w *world, path, key string) (response any) {
+// wantUnchanged fails the test if the response to a GET differs from the stored one.
+func wantUnchanged(t *testing.T, path string, stored, got any) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, w.server.URL+path, nil)
+	if changes := changed("", stored, got); len(changes) > 0 {
+		t.Fatalf("GET %s differs from the release that wrote the data: %q", path, changes)
+	}
+}
+
+// fetchJSON makes a GET request that must succeed.
+func fetchJSON(t *testing.T, w *world, path, key string) map[string]any {
+	t.Helper()
+	return exchangeJSON(t, w, http.MethodGet, path, key, "", http.StatusOK)
+}
+
+// exchangeJSON makes a request that must get the status. Unlike world.call it skips the check against
+// the OpenAPI document, which lacks /api/v1 and would dominate the test's run time.
+func exchangeJSON(t *testing.T, w *world, method, path, key, body string, status int) (response map[string]any) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, w.server.URL+path, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
 	req.Header.Set("Authorization", "Bearer "+key)
+	req.Header.Set("Content-Type", "application/json")
 	resp, err := w.client.Do(req)
 	if err != nil {
 		t.Fatal(err)
@@ -183,8 +211,8 @@ func fetchJSON(t *testing.T, w *world, path, key string) (response any) {
 	if err == nil {
 		err = strictJSON(text, &response)
 	}
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("GET %s: %s: %v\n%s\n%s", path, resp.Status, err, text, w.server.logs())
+	if err != nil || resp.StatusCode != status {
+		t.Fatalf("%s %s: %s, want %d: %v\n%s\n%s", method, path, resp.Status, status, err, text, w.server.logs())
 	}
 	return response
 }
@@ -275,8 +303,11 @@ func (a storedAccount) use(t *testing.T, w *world, requests *sync.Map) {
 	}
 }
 
-// startStoredTarget starts a receiver on the stored targets' port, at its own loopback address. It
-// fails requests to /dead/ and records every request by URI.
+// storedPort is the port of the targets in the data of log format 1.
+const storedPort = ":18080"
+
+// startStoredTarget starts a receiver on storedPort, at its own loopback address. It
+// fails requests to /dead/ and records every request by URI and by Webhook-Id.
 func startStoredTarget(t *testing.T) (address string, requests *sync.Map) {
 	t.Helper()
 	requests = new(sync.Map)
@@ -286,13 +317,14 @@ func startStoredTarget(t *testing.T) (address string, requests *sync.Map) {
 			return
 		}
 		requests.Store(r.RequestURI, inboxRequest{header: r.Header, body: body})
+		requests.Store(r.Header.Get("Webhook-Id"), inboxRequest{header: r.Header, body: body})
 		if strings.HasPrefix(r.RequestURI, "/dead/") {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	}))
 	srv.Listener.Close()
 	address = fmt.Sprintf("127.%d.%d.%d", 1+rand.N(254), rand.N(256), 1+rand.N(254))
-	srv.Listener = listenLoopback(t, address+":18080")
+	srv.Listener = listenLoopback(t, address+storedPort)
 	srv.Start()
 	t.Cleanup(srv.Close)
 	return address, requests
