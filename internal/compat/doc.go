@@ -16,6 +16,7 @@
 //  2. With the code of that commit, run HAREPOST_COMPAT=write make compat, which writes its lists.
 //     A list that exists is never written again.
 //  3. Put data directories that it wrote into test/e2e/testdata, with a test that opens them.
+//     `make compat` runs the tests named TestServerOpensDataOf...
 //  4. Date its heading in CHANGELOG.md. Put the next version above it, and into
 //     cmd/harepost/internal/version.
 //
