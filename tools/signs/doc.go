@@ -1,7 +1,6 @@
 // Command signs checks the project rules that vet and staticcheck do not cover:
 //
 //   - Every package has a doc comment directly above its package clause.
-//   - No directory has more than 25 non-test Go files, counting all platforms.
 //   - No comment marks unfinished work.
 //   - No comment uses "whoever", "nobody", "somebody", "who leads" or "what waits", except in
 //     double quotes.

@@ -31,9 +31,6 @@ func main() {
 	}
 }
 
-// maxFiles is the maximum number of non-test Go files in a directory.
-const maxFiles = 25
-
 // A checker collects the findings of one tree.
 type checker struct {
 	files      *token.FileSet
@@ -60,9 +57,6 @@ func check(root string) ([]string, error) {
 	for dir, files := range c.sources {
 		if !c.documented[dir] {
 			c.findings = append(c.findings, files[0]+":1: package without a doc comment directly above package")
-		}
-		if len(files) > maxFiles {
-			c.findings = append(c.findings, fmt.Sprintf("%s:1: the directory has %d non-test Go files, at most %d are allowed: split the package", files[0], len(files), maxFiles))
 		}
 	}
 	slices.Sort(c.findings)

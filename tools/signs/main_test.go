@@ -58,14 +58,6 @@ func TestFindings(t *testing.T) {
 	}
 	check("a wrapped phrase in a test", "== a_test.go\npackage p\n\n// x is who\n// leads.\nvar x = 1\n", vagueAt("a_test.go:3", "who leads"))
 	check("literals and identifiers", doc+"== a.go\npackage p\n\nvar x = \"nobody\" // user \"nobody\" sends http.NoBody\n")
-
-	full := doc
-	for i := range 24 {
-		full += fmt.Sprintf("== f%d.go\npackage p\n", i)
-	}
-	check("25 files, a test and a subpackage", full+"== a_test.go\npackage p\n== sub/b.go\n// Package b.\npackage b\n")
-	check("26 files", full+"== a_windows.go\npackage p\n",
-		"a_windows.go:1: the directory has 26 non-test Go files, at most 25 are allowed: split the package")
 }
 
 // checkTree is check with the names relative to the tree.
