@@ -229,6 +229,10 @@ vuln: ## check reachable code against the Go vulnerability database
 openapi-client: ## generate a client from api/openapi.json with npm and run it against a server
 	tools/openapi-client/run.sh
 
+.PHONY: lint-js
+lint-js: ## ESLint and strict type checks of the JavaScript that tools/jscheck/exempt.txt does not list, with npm
+	tools/jscheck/run.sh
+
 .PHONY: svix-clients
 svix-clients: program ## run Svix's client libraries and their own tests against a server; SVIX_CHECKOUT=path adds Python
 	tools/svix-clients/run.sh $(TESTFLAGS)
@@ -245,4 +249,4 @@ api-docs: ## generate docs/api-reference.md from api/openapi.json
 	go run -C tools ./apidocs ../api/openapi.json > docs/api-reference.md
 
 clean: ## remove build and test output
-	rm -rf bin out tools/openapi-client/node_modules tools/openapi-client/out tools/svix-clients/javascript/node_modules
+	rm -rf bin out tools/jscheck/node_modules tools/openapi-client/node_modules tools/openapi-client/out tools/svix-clients/javascript/node_modules
