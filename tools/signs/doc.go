@@ -4,7 +4,9 @@
 //   - No comment marks unfinished work.
 //   - No comment uses "whoever", "nobody", "somebody", "who leads" or "what waits", except in
 //     double quotes.
-//   - No test calls time.Sleep, unless its file uses the fake clock of testing/synctest.
+//   - No test sleeps, unless its file uses the fake clock of testing/synctest. A sleep is a call of
+//     time.Sleep, or a wait for only a new timer, such as <-time.After(d). A timeout in a select
+//     with other cases is allowed.
 //
 // Usage: signs DIR. It reads every Go file below DIR, except in testdata, vendor, hidden
 // directories and other modules. It prints findings as FILE:LINE: TEXT and exits with status 1 if

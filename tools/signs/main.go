@@ -126,19 +126,54 @@ func (c *checker) vagueWording(file *ast.File) {
 	}
 }
 
+// sleeps reports calls of time.Sleep, and statements that only wait for a new timer.
 func (c *checker) sleeps(file *ast.File) {
+	timeouts := map[ast.Node]bool{} // the cases of selects that have an alternative
 	ast.Inspect(file, func(n ast.Node) bool {
-		call, ok := n.(*ast.CallExpr)
-		if !ok {
-			return true
-		}
-		if s, ok := call.Fun.(*ast.SelectorExpr); ok && s.Sel.Name == "Sleep" {
-			if pkg, ok := s.X.(*ast.Ident); ok && pkg.Name == "time" {
-				c.report(call.Pos(), "a test that sleeps: step a clock, use testing/synctest, or wait for a condition")
+		if s, ok := n.(*ast.SelectStmt); ok && len(s.Body.List) > 1 {
+			for _, clause := range s.Body.List {
+				timeouts[clause.(*ast.CommClause).Comm] = true
 			}
+		}
+		if callsTime(n, "Sleep") || waitsForTimer(n) && !timeouts[n] {
+			c.report(n.Pos(), "a test that sleeps: step a clock, use testing/synctest, or wait for a condition")
 		}
 		return true
 	})
+}
+
+// waitsForTimer reports whether n is a statement that receives from a timer that it creates.
+func waitsForTimer(n ast.Node) bool {
+	var value ast.Expr
+	switch s := n.(type) {
+	case *ast.ExprStmt:
+		value = s.X
+	case *ast.AssignStmt:
+		value = s.Rhs[0]
+	}
+	receive, ok := ast.Unparen(value).(*ast.UnaryExpr)
+	if !ok || receive.Op != token.ARROW {
+		return false
+	}
+	channel := ast.Unparen(receive.X)
+	if field, ok := channel.(*ast.SelectorExpr); ok {
+		return callsTime(field.X, "NewTimer", "NewTicker")
+	}
+	return callsTime(channel, "After", "Tick")
+}
+
+// callsTime reports whether n calls one of the named functions of package time.
+func callsTime(n ast.Node, names ...string) bool {
+	call, ok := n.(*ast.CallExpr)
+	if !ok {
+		return false
+	}
+	function, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok {
+		return false
+	}
+	pkg, ok := function.X.(*ast.Ident)
+	return ok && pkg.Name == "time" && slices.Contains(names, function.Sel.Name)
 }
 
 func (c *checker) report(at token.Pos, text string) {

@@ -49,6 +49,30 @@ func TestFindings(t *testing.T) {
 		"a_test.go:5: a test that sleeps: step a clock, use testing/synctest, or wait for a condition")
 	check("code may sleep", doc+"== a.go\n"+sleep)
 	check("a test in a bubble", doc+"== a_test.go\n"+strings.Replace(sleep, "\"time\"", "(\n\"testing/synctest\"\n\"time\"\n)", 1))
+	for _, wait := range []string{
+		"<-time.After(1)",
+		"<-time.Tick(1)",
+		"<-time.NewTimer(1).C",
+		"<-time.NewTicker(1).C",
+		"_ = <-time.After(1)",
+		"for ; !done(); <-time.After(1) {}",
+		"select { case <-time.After(1): }",
+		"select { case <-stop: <-time.After(1); default: }",
+	} {
+		source := strings.Replace(sleep, "time.Sleep(1)", wait, 1)
+		check(wait, doc+"== a_test.go\n"+source,
+			"a_test.go:5: a test that sleeps: step a clock, use testing/synctest, or wait for a condition")
+		check(wait+" in code", doc+"== a.go\n"+source)
+		check(wait+" in a bubble", doc+"== a_test.go\n"+strings.Replace(source, "import", "import \"testing/synctest\"\nimport", 1))
+	}
+	for _, wait := range []string{
+		"select { case <-stop: case <-time.After(1): }",
+		"select { case now := <-time.After(1): use(now); case <-stop: }",
+		"timeout := time.After(1)",
+		"<-clock.After(1)",
+	} {
+		check(wait, doc+"== a_test.go\n"+strings.Replace(sleep, "time.Sleep(1)", wait, 1))
+	}
 
 	vagueAt := func(place, phrase string) string {
 		return fmt.Sprintf("%s: vague %q in a comment: name the subject, such as the caller or the leader", place, phrase)
