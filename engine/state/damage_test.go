@@ -81,7 +81,7 @@ func TestCompactionPausesAtDamage(t *testing.T) {
 			if n := s.Metrics().Levels[0].TablesCount; n >= rounds+rounds/2 {
 				t.Errorf("damage at %d%%: %d tables in level 0 are not compacted", percent, n)
 			}
-			<-time.After(rounds * pebbledb.DamagePause)
+			time.Sleep(rounds * pebbledb.DamagePause) // the bubble's clock
 			flushTable(t, s, keys.SpaceBody)
 			if n := s.Metrics().Compact.FailedCount; n > 2*rounds {
 				t.Errorf("damage at %d%%: %d compactions failed in %d pauses", percent, n, rounds)

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
@@ -37,12 +36,9 @@ func TestReclaimFreesSpace(t *testing.T) {
 	if err := e.state.Reclaim(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	held := e.state.DiskBytes() // Pebble deletes obsolete files asynchronously
-	for deadline := time.Now().Add(30 * time.Second); held > 2<<20 && time.Now().Before(deadline); held = e.state.DiskBytes() {
-		<-time.After(2 * time.Millisecond)
-	}
-	if held > 2<<20 {
-		t.Errorf("%d bytes are held for 400 KB that are pending", held)
+	// Pebble deletes obsolete files asynchronously.
+	if !eventually(func() bool { return e.state.DiskBytes() <= 2<<20 }) {
+		t.Errorf("%d bytes are held for 400 KB that are pending", e.state.DiskBytes())
 	}
 	for _, id := range kept {
 		if !e.has(id) {

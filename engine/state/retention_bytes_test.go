@@ -51,13 +51,14 @@ func TestRetentionWritesNextToNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	extra := written() - before + int64(len(cmd))
-	left := s.DiskBytes() // Pebble deletes obsolete files asynchronously
 	// A table with surviving keys keeps its file until it is rewritten. That costs a few MiB,
 	// however much was dropped.
 	limit := held/4 + 8<<20
-	for deadline := time.Now().Add(30 * time.Second); left > limit && time.Now().Before(deadline); left = s.DiskBytes() {
-		<-time.After(2 * time.Millisecond)
-	}
+	var left int64
+	eventually(func() bool { // Pebble deletes obsolete files asynchronously
+		left = s.DiskBytes()
+		return left <= limit
+	})
 	t.Logf("%d finished deliveries, %d bytes on disk: dropped in %s (%s until idle), %d bytes written (%.4f %%), %d bytes left on disk",
 		n, held, applied, time.Since(begin), extra, 100*float64(extra)/float64(held), left)
 	if extra > held/100 {
@@ -75,15 +76,14 @@ func TestRetentionWritesNextToNothing(t *testing.T) {
 func (s *State) waitQuiet(t *testing.T) {
 	t.Helper()
 	quiet := 0
-	for range 10_000 {
+	idle := eventually(func() bool {
 		m := s.Metrics()
 		if quiet++; m.Compact.NumInProgress > 0 || m.Flush.NumInProgress > 0 || m.Table.ZombieCount > 0 {
 			quiet = 0
 		}
-		if quiet == 100 {
-			return
-		}
-		<-time.After(2 * time.Millisecond) // Pebble has no way to wait for idleness
+		return quiet == 100
+	})
+	if !idle {
+		t.Fatal("Pebble did not become idle")
 	}
-	t.Fatal("Pebble did not become idle")
 }

@@ -46,6 +46,22 @@ func openState(t testing.TB, fs vfs.FS, o Options) *State {
 	return s
 }
 
+// eventually polls condition for up to 30 s, and reports whether it became true. It is for Pebble's
+// background work, which has no event to wait for.
+func eventually(condition func() bool) bool {
+	tick := time.NewTicker(2 * time.Millisecond)
+	defer tick.Stop()
+	timeout := time.After(30 * time.Second)
+	for !condition() {
+		select {
+		case <-tick.C:
+		case <-timeout:
+			return false
+		}
+	}
+	return true
+}
+
 // applyAll applies entries in batches of random length, and returns them with Apply's results.
 func applyAll(t testing.TB, s *State, rng *rand.Rand, entries []Entry, limit int) (applied []Entry) {
 	t.Helper()
