@@ -33,6 +33,7 @@ func (l *panickingLog) Append(term uint64, cmd []byte, cookie any) error {
 // The API recovers from a panic in a request, so the engine must release the send's key and locks.
 // A nil pointer or a panicking log stands in for the bug.
 func TestPanicDuringSendReleasesKeyAndReadLock(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	for name, panics := range map[string]func(*Engine, AccountID, *Send){
 		"send": func(e *Engine, a AccountID, s *Send) {

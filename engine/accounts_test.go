@@ -15,6 +15,7 @@ import (
 
 // The error explains why a lookup failed without revealing the name server's address.
 func TestVerifyDomainHidesNameServerAddress(t *testing.T) {
+	t.Parallel()
 	verify := func(server, want string) {
 		t.Helper()
 		tr, err := transport.New(transport.Options{Resolver: server, Logger: quiet})

@@ -9,6 +9,7 @@ import (
 )
 
 func TestOperatorKeysEndWithAdminToken(t *testing.T) {
+	t.Parallel()
 	o := testOptions(t, vfs.NewMem())
 	o.Events.Target = new(receiver(t, func(http.ResponseWriter, *http.Request) {}))
 	e := openEngine(t, o)

@@ -67,6 +67,7 @@ func (a *acknowledged) wait(n int) []DeliveryID {
 // Backups are taken during sends, attempts and retries. Each contains all sends acknowledged before
 // it began, and so does the engine's directory after a power cut during the backup.
 func TestBackupUnderLoad(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
 		if b, _ := io.ReadAll(r.Body); len(b)%3 == 0 {
 			w.WriteHeader(http.StatusServiceUnavailable) // some stay pending
@@ -153,6 +154,7 @@ func holdsAll(t *testing.T, fs vfs.FS, a AccountID, ids []DeliveryID) {
 
 // The log is not truncated while a backup is staged, but is afterwards.
 func TestBackupDefersLogTruncation(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.LogSegmentBytes = 64 << 10
@@ -191,6 +193,7 @@ func (b *backups) lowNow() uint64 {
 
 // A backup of encrypted data contains no clear text and requires the key.
 func TestBackupStaysSealed(t *testing.T) {
+	t.Parallel()
 	const secret = "the quick brown payload"
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
 	o := testOptions(t, vfs.NewMem())
@@ -231,6 +234,7 @@ func TestBackupStaysSealed(t *testing.T) {
 
 // Write returns the error of its writer or context, and Close leaves no files.
 func TestBackupCleansUpAfterWriteError(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	e := openEngine(t, testOptions(t, fs))
 	newAccount(t, e)

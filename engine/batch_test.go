@@ -22,6 +22,7 @@ func sendBatch(e *Engine, a AccountID, sends ...*Send) []SendResult {
 // Batches and single sends race with the same keys in different orders. Each key yields one
 // delivery, also across a restart, and no send deadlocks.
 func TestBatchesRaceWithOneKeyEach(t *testing.T) {
+	t.Parallel()
 	var n atomic.Int64
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { n.Add(1) })
 	o := testOptions(t, vfs.NewMem())
@@ -102,6 +103,7 @@ func TestBatchesRaceWithOneKeyEach(t *testing.T) {
 
 // A batch that does not fit the log's queue is refused entirely, and its keys are released.
 func TestBatchIsRefusedWhenLogQueueIsFull(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.LogQueueBytes = 300 << 10
@@ -130,6 +132,7 @@ func TestBatchIsRefusedWhenLogQueueIsFull(t *testing.T) {
 
 // A refused send does not affect the others. Nil sends are skipped.
 func TestBatchChecksEachTarget(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
@@ -151,6 +154,7 @@ func TestBatchChecksEachTarget(t *testing.T) {
 // A batch retries its set-aside sends one by one. All of them must return when the engine fails,
 // even though the log still queues commands that it will never commit.
 func TestBatchFollowersReturnAfterFailure(t *testing.T) {
+	t.Parallel()
 	m := newSharedLog(1).member()
 	o := testOptions(t, vfs.NewMem())
 	o.Replica, o.Failed = m, func(error) {}

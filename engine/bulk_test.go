@@ -20,6 +20,7 @@ import (
 // A bulk replay gives each delivery a fresh budget: dead after three attempts,
 // it fails twice more and is delivered by its sixth.
 func TestBulkReplayGetsRetries(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	got := make(map[string]int)
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
@@ -71,6 +72,7 @@ func TestBulkReplayGetsRetries(t *testing.T) {
 
 // After the domain is deleted, each replayed delivery is rejected without a request.
 func TestBulkReplayWithoutItsDomainEnds(t *testing.T) {
+	t.Parallel()
 	var reached atomic.Int64
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
 		reached.Add(1)
@@ -139,6 +141,7 @@ func (h *logRecorder) has(text string) (line string, ok bool) {
 
 // A job that is blocked by a full disk or the data limit resumes when space is freed.
 func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
+	t.Parallel()
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".spare") {

@@ -96,6 +96,7 @@ func dumpCatalog(t *testing.T, e *Engine, a AccountID) string {
 }
 
 func TestCatalogRacesCreateOneObject(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	c, ctx, ok := e.Catalog(), t.Context(), succeeds(t)
 	const racers, rounds = 8, 10
@@ -143,6 +144,7 @@ func TestCatalogRacesCreateOneObject(t *testing.T) {
 }
 
 func TestCatalogSurvivesPowerCuts(t *testing.T) {
+	t.Parallel()
 	randtest.Each(t, 2, func(t *testing.T, seed uint64) {
 		rng, fs := rand.New(rand.NewPCG(seed, 2)), vfs.NewCrashableMem()
 		e := openEngine(t, testOptions(t, fs))
@@ -176,6 +178,7 @@ func TestCatalogSurvivesPowerCuts(t *testing.T) {
 
 // The follower catches up by log or by snapshot while its cache is full, and then becomes leader.
 func TestCatalogIsTheSameOnEveryNode(t *testing.T) {
+	t.Parallel()
 	randtest.Each(t, 2, func(t *testing.T, seed uint64) {
 		l := newSharedLog(seed)
 		nodes, disks := []*member{l.member(), l.member()}, []vfs.FS{vfs.NewMem(), vfs.NewMem()}
@@ -205,6 +208,7 @@ func TestCatalogIsTheSameOnEveryNode(t *testing.T) {
 }
 
 func TestCatalogWritesNothingUntilUsedAndSupported(t *testing.T) {
+	t.Parallel()
 	m, o := newSharedLog(1).member(), testOptions(t, vfs.NewMem())
 	o.Replica, o.Keyring = m, newKeyring(t, newKeyLine(t, "k1"))
 	e := openEngine(t, o)
@@ -235,6 +239,7 @@ func TestCatalogWritesNothingUntilUsedAndSupported(t *testing.T) {
 }
 
 func TestCatalogSealsCredentials(t *testing.T) {
+	t.Parallel()
 	ctx, first, second := t.Context(), newKeyLine(t, "k1"), newKeyLine(t, "k2")
 	for _, sealed := range []bool{false, true} {
 		o := testOptions(t, vfs.NewCrashableMem())
@@ -274,6 +279,7 @@ func TestCatalogSealsCredentials(t *testing.T) {
 }
 
 func TestDeletedAccountLosesItsCatalog(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	c, ctx, other := e.Catalog(), t.Context(), newAccount(t, e)
 	a, err := c.AccountOfOrg(ctx, fanout.DefaultOrg, true)
@@ -298,6 +304,7 @@ func TestDeletedAccountLosesItsCatalog(t *testing.T) {
 }
 
 func TestEndpointRateLimitsItsLane(t *testing.T) {
+	t.Parallel()
 	o := testOptions(t, vfs.NewMem())
 	o.SettingsPerAccount = 1
 	e, ctx, ok := openEngine(t, o), t.Context(), succeeds(t)
@@ -329,6 +336,7 @@ func TestEndpointRateLimitsItsLane(t *testing.T) {
 }
 
 func TestRepairRecordsAfterAnyLostEntry(t *testing.T) {
+	t.Parallel()
 	l, o := newSharedLog(1), testOptions(t, vfs.NewMem())
 	m := l.member()
 	o.Replica, o.Keyring = m, newKeyring(t, newKeyLine(t, "k1"))

@@ -19,6 +19,7 @@ func (c *wallClock) set(ahead time.Duration) { c.ahead.Store(int64(ahead)) }
 
 // Setting the clock back does not delay later sends.
 func TestClockSetBack(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var clock wallClock
 	o := testOptions(t, vfs.NewMem())
@@ -39,6 +40,7 @@ func TestClockSetBack(t *testing.T) {
 
 // An idle engine notices that the clock was set forward.
 func TestClockSetForward(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var clock wallClock
 	o := testOptions(t, vfs.NewMem())

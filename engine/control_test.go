@@ -83,6 +83,7 @@ func awaitJob(t testing.TB, e *Engine, a AccountID, id JobID) Job {
 }
 
 func TestReplayKeepsAttemptNumbersAndResetsBudget(t *testing.T) {
+	t.Parallel()
 	var m statusReceiver
 	m.status.Store(503)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -133,6 +134,7 @@ func TestReplayKeepsAttemptNumbersAndResetsBudget(t *testing.T) {
 }
 
 func TestPendingDeliveryCanBeCanceledButNotReplayed(t *testing.T) {
+	t.Parallel()
 	var m statusReceiver
 	m.status.Store(200)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -174,6 +176,7 @@ func TestPendingDeliveryCanBeCanceledButNotReplayed(t *testing.T) {
 
 // An attempt in flight completes and is recorded, but is not retried.
 func TestCancelDuringAnAttempt(t *testing.T) {
+	t.Parallel()
 	started, release := make(chan struct{}), make(chan struct{})
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
 		started <- struct{}{}
@@ -222,6 +225,7 @@ func TestCancelDuringAnAttempt(t *testing.T) {
 }
 
 func TestAReplayedDeliveryDoesNotExpireAgain(t *testing.T) {
+	t.Parallel()
 	var m statusReceiver
 	m.status.Store(200)
 	now := time.Now()
@@ -249,6 +253,7 @@ func TestAReplayedDeliveryDoesNotExpireAgain(t *testing.T) {
 }
 
 func TestReplayWithoutItsDomainEnds(t *testing.T) {
+	t.Parallel()
 	var m statusReceiver
 	m.status.Store(503)
 	fs := vfs.NewMem()
@@ -272,6 +277,7 @@ func TestReplayWithoutItsDomainEnds(t *testing.T) {
 }
 
 func TestJobs(t *testing.T) {
+	t.Parallel()
 	var m statusReceiver
 	m.status.Store(503)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -358,6 +364,7 @@ func TestJobs(t *testing.T) {
 
 // After a restart, a job resumes at its cursor with correct counts.
 func TestJobResumesAfterRestart(t *testing.T) {
+	t.Parallel()
 	var m statusReceiver
 	m.status.Store(503)
 	fs := vfs.NewMem()
@@ -393,6 +400,7 @@ func TestJobResumesAfterRestart(t *testing.T) {
 }
 
 func TestACancelledJobStops(t *testing.T) {
+	t.Parallel()
 	var m statusReceiver
 	m.status.Store(503)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -449,6 +457,7 @@ func verifyState(t *testing.T, e *Engine) {
 
 // A job includes the deliveries accepted earlier in the millisecond in which it starts.
 func TestJobIncludesDeliveriesOfItsFirstMillisecond(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	still := time.Now().Round(time.Millisecond)
 	o := testOptions(t, vfs.NewMem())

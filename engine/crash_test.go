@@ -71,6 +71,7 @@ func (l *ledger) send(e *Engine, a AccountID, target Target, stop <-chan struct{
 // A power cut loses no acknowledged send, however much unsynced data survives. "make crash" runs
 // more cuts than "make test".
 func TestPowerCutLosesNothingAcknowledged(t *testing.T) {
+	t.Parallel()
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 5))
 	l := newLedger()
@@ -157,6 +158,7 @@ func checkReadable(t *testing.T, e *Engine, a AccountID, acked map[string]Delive
 // The first failed write or sync stops the engine and calls Options.Failed. No later send is
 // acknowledged, and all earlier ones survive.
 func TestFailingDiskEndsTheEngine(t *testing.T) {
+	t.Parallel()
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 6))
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
@@ -218,6 +220,7 @@ func TestFailingDiskEndsTheEngine(t *testing.T) {
 
 // On a full disk or an exhausted quota the engine refuses sends and waits for space.
 func TestStateWaitsForSpaceOnFullDisk(t *testing.T) {
+	t.Parallel()
 	t.Run("disk", func(t *testing.T) { testStateWithoutSpace(t, syscall.ENOSPC) })
 	t.Run("quota", func(t *testing.T) { testStateWithoutSpace(t, syscall.EDQUOT) })
 }
@@ -259,6 +262,7 @@ func testStateWithoutSpace(t *testing.T, noSpace error) {
 // Without space for another segment, sends are refused but deliveries continue. Sends are accepted
 // again when space is freed.
 func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
+	t.Parallel()
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".spare") {
@@ -315,6 +319,7 @@ func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
 
 // After the log has failed, an attempt could not be recorded and would be repeated.
 func TestNoAttemptBeginsAfterAFailure(t *testing.T) {
+	t.Parallel()
 	var failing atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if failing.Load() && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
@@ -361,6 +366,7 @@ func TestNoAttemptBeginsAfterAFailure(t *testing.T) {
 
 // A failed read of a lane's queue is retried, even on an idle engine.
 func TestLaneIsReadAgain(t *testing.T) {
+	t.Parallel()
 	var broken atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileReadAt && strings.HasSuffix(op.Path, ".sst") && broken.CompareAndSwap(true, false) {

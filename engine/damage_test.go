@@ -41,6 +41,7 @@ func damageTables(t *testing.T, fs vfs.FS, space byte) {
 }
 
 func TestDamagedStateFileFailsOnlyItsReads(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	send := func(key string) *Send {
 		s := sendTo(target, strings.Repeat("too long for a row ", 1000))
@@ -100,11 +101,7 @@ func TestDamagedStateFileFailsOnlyItsReads(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			for deadline := time.Now().Add(patience); e.FitToLead() == nil; <-time.After(time.Millisecond) {
-				if time.Now().After(deadline) {
-					t.Fatal("the damage was not found")
-				}
-			}
+			awaitCondition(t, "the damage to be found", func() bool { return e.FitToLead() != nil })
 			for range 2 { // the log must have no command that stops the next start
 				r, err := e.Send(ctx, other, sendTo(target, "x"))
 				if err != nil {

@@ -93,6 +93,7 @@ func deletionTarget(t testing.TB, release chan struct{}, hanging chan struct{}) 
 
 // Deleting an account takes effect immediately and does not affect another account.
 func TestDeleteAccountRemovesOnlyItsData(t *testing.T) {
+	t.Parallel()
 	release, hanging := make(chan struct{}), make(chan struct{}, 4)
 	target := deletionTarget(t, release, hanging)
 	o := testOptions(t, vfs.NewMem())
@@ -152,6 +153,7 @@ func TestDeleteAccountRemovesOnlyItsData(t *testing.T) {
 // A send that races with the deletion of its account is refused and leaves no data, with or without
 // an idempotency key.
 func TestSendLosesTheRaceWithADeletion(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { t.Error("an attempt of a deleted account") })
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	ctx := context.Background()
@@ -178,6 +180,7 @@ func TestSendLosesTheRaceWithADeletion(t *testing.T) {
 
 // After a power cut, an acknowledged deletion is completed and other accounts are intact.
 func TestDeletionSurvivesPowerCuts(t *testing.T) {
+	t.Parallel()
 	rng := rand.New(rand.NewPCG(randtest.Seed(t), 9))
 	for run := range randtest.Runs(t, 8) {
 		release, hanging := make(chan struct{}), make(chan struct{}, 8)
@@ -224,6 +227,7 @@ func TestDeletionSurvivesPowerCuts(t *testing.T) {
 // Two accounts with the same names share nothing: not a key, not a domain, not
 // an idempotency key, not a rate limit.
 func TestAccountsShareNothing(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.RatePerMinute = 1
@@ -253,6 +257,7 @@ func TestAccountsShareNothing(t *testing.T) {
 
 // Accounts are listed by id, a page at a time.
 func TestListAccountsByPages(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	ctx := context.Background()
 	want := make(map[AccountID]bool)
@@ -283,6 +288,7 @@ func TestListAccountsByPages(t *testing.T) {
 
 // Revoking a key takes effect immediately and leaves the account's other keys valid.
 func TestRevokedKeyIsRefusedImmediately(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	ctx := context.Background()
 	made, err := e.CreateAccount(ctx, "test")
@@ -320,6 +326,7 @@ func TestRevokedKeyIsRefusedImmediately(t *testing.T) {
 
 // Deleting an account stops and deletes its jobs.
 func TestDeletionEndsJobs(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) })
 	o := testOptions(t, vfs.NewMem())
 	e := openEngine(t, o)
@@ -357,6 +364,7 @@ func TestDeletionEndsJobs(t *testing.T) {
 
 // A suspended account replays nothing; it may cancel.
 func TestSuspendedAccountReplaysNothing(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) })
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	ctx := context.Background()
@@ -387,6 +395,7 @@ func TestSuspendedAccountReplaysNothing(t *testing.T) {
 // An account and its data key may be swept while a send waits, for example for DNS. The send must
 // not be logged in clear text.
 func TestASendOfASweptAccountIsNotWritten(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	e := openWith(t, fs, newKeyring(t, newKeyLine(t, "k1")))
 	defer closeEngine(t, e)

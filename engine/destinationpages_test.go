@@ -14,6 +14,7 @@ import (
 )
 
 // Pages merge lanes with deliveries and lanes with settings, and visit few beyond their own.
+// It is not parallel, because it counts allocations.
 func TestDestinationPagesAreCompleteAndCostTheirSize(t *testing.T) {
 	const lanes = 3000
 	e := openEngine(t, testOptions(t, vfs.NewMem()))

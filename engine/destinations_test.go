@@ -21,6 +21,7 @@ func refTo(t Target) DestinationRef {
 
 // A pause and limits survive a restart. The waiting delivery stays visible and is not attempted.
 func TestSettingsSurviveARestart(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	o := testOptions(t, fs)
 	e := openEngine(t, o)
@@ -70,6 +71,7 @@ func TestSettingsSurviveARestart(t *testing.T) {
 
 // A deleted account's settings are gone with it.
 func TestSettingsEndWithTheirAccount(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
 	ctx := context.Background()
@@ -91,6 +93,7 @@ func TestSettingsEndWithTheirAccount(t *testing.T) {
 
 // Destination.Pending counts deliveries both in memory and on disk.
 func TestPendingCountsMemoryAndDisk(t *testing.T) {
+	t.Parallel()
 	o := testOptions(t, vfs.NewMem())
 	o.State.YoungDeliveries = 5 // the others go into the disk queue
 	e := openEngine(t, o)
@@ -122,6 +125,7 @@ func TestPendingCountsMemoryAndDisk(t *testing.T) {
 
 // Only the lanes with the largest backlogs get their own series.
 func TestMetricsOfLanes(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
 	ctx := context.Background()

@@ -12,6 +12,7 @@ import (
 
 // A first attempt that waited for its ordering key is not limited to the replays' share of a lane.
 func TestOrderedFirstAttemptIsNotClassedAsReplay(t *testing.T) {
+	t.Parallel()
 	d := newDispatcher(&Engine{log: walLog{}, opts: Options{MaxInFlight: 4, LaneConcurrency: 4}}, 1)
 	at := state.Lane{Account: 1, Destination: 2}
 	for attempt, want := range map[uint32]scheduler.Class{1: scheduler.Fresh, 3: scheduler.Replay} {
@@ -27,6 +28,7 @@ func TestOrderedFirstAttemptIsNotClassedAsReplay(t *testing.T) {
 // A page read can find a requeued delivery, and start its attempt, before the applier notifies the
 // scheduler.
 func TestReplayFoundByPageReadIsAttemptedOnce(t *testing.T) {
+	t.Parallel()
 	for _, attempt := range []uint32{1, 3} {
 		d := newDispatcher(&Engine{log: walLog{}, opts: Options{MaxInFlight: 4, LaneConcurrency: 4}}, 1)
 		at := state.Lane{Account: 1, Destination: 2}
@@ -49,6 +51,7 @@ func TestReplayFoundByPageReadIsAttemptedOnce(t *testing.T) {
 
 // A backlog for a failing URL does not trigger the throttle.
 func TestDeliveriesToFailingURLsDoNotCountAsWaitingForCPU(t *testing.T) {
+	t.Parallel()
 	d := newDispatcher(&Engine{log: walLog{}, opts: Options{MaxInFlight: 4, LaneConcurrency: 4}}, 1)
 	lane := scheduler.LaneKey{Account: 1, Destination: 2}
 	for n := range byte(20) {
@@ -76,6 +79,7 @@ func TestDeliveriesToFailingURLsDoNotCountAsWaitingForCPU(t *testing.T) {
 
 // Attempts pause at maxUnrecorded, and each record allows one more.
 func TestAttemptsWaitForTheirRecords(t *testing.T) {
+	t.Parallel()
 	now := time.Now()
 	d := newDispatcher(&Engine{log: walLog{}, opts: Options{LaneConcurrency: 10}}, 1)
 	lane := scheduler.LaneKey{Account: 1, Destination: 1}

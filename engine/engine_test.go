@@ -148,6 +148,7 @@ func await(t testing.TB, e *Engine, a AccountID, id DeliveryID) Delivery {
 }
 
 func TestSendIsDelivered(t *testing.T) {
+	t.Parallel()
 	got := make(chan string, 1)
 	target := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
@@ -175,6 +176,7 @@ func TestSendIsDelivered(t *testing.T) {
 }
 
 func TestAttemptsEndAsTheContractSays(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
 	for name, c := range map[string]struct {
@@ -216,6 +218,7 @@ func TestAttemptsEndAsTheContractSays(t *testing.T) {
 }
 
 func TestExpiredIsDeadWithoutAnAttempt(t *testing.T) {
+	t.Parallel()
 	var n atomic.Int64
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { n.Add(1) })
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -234,6 +237,7 @@ func TestExpiredIsDeadWithoutAnAttempt(t *testing.T) {
 }
 
 func TestDeletedDomainEndsItsDeliveries(t *testing.T) {
+	t.Parallel()
 	reached := make(chan struct{}, 10)
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(503)
@@ -278,6 +282,7 @@ func verifyByHand(t testing.TB, e *Engine, a AccountID, name string) {
 }
 
 func TestOneKeyOneDelivery(t *testing.T) {
+	t.Parallel()
 	var n atomic.Int64
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { n.Add(1) })
 	fs := vfs.NewMem()
@@ -341,6 +346,7 @@ func TestOneKeyOneDelivery(t *testing.T) {
 }
 
 func TestPendingSurvivesARestart(t *testing.T) {
+	t.Parallel()
 	var up atomic.Bool
 	var n atomic.Int64
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -385,6 +391,7 @@ func TestPendingSurvivesARestart(t *testing.T) {
 }
 
 func TestRateLimit(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.RatePerMinute = 3
@@ -427,6 +434,7 @@ func awaitCondition(t testing.TB, what string, holds func() bool) {
 }
 
 func TestClosedEngineReturnsErrClosed(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)

@@ -171,6 +171,7 @@ func (w *watched) failing(target Target, n int) AccountID {
 // An open breaker, a lasting failure and a recovery are each reported once. The events are signed
 // and identify the destination.
 func TestEventsReportFailingDestination(t *testing.T) {
+	t.Parallel()
 	w := watch(t, func(o *Options) {
 		o.DevLoopback = true
 		o.Events.FailingAfter = []time.Duration{time.Hour, 3 * time.Hour}
@@ -206,6 +207,7 @@ func TestEventsReportFailingDestination(t *testing.T) {
 // Crossing the dead letter threshold is reported once in each direction. The operator's own dead
 // letters do not count.
 func TestEventsReportDeadLetters(t *testing.T) {
+	t.Parallel()
 	w := watch(t, func(o *Options) { o.DevLoopback, o.BreakerFailures, o.Events.DeadLetters = true, -1, 4 })
 	var m statusReceiver
 	m.status.Store(404)
@@ -238,6 +240,7 @@ func TestEventsReportDeadLetters(t *testing.T) {
 // Failures to deliver events are logged and cause no further events. The events are retried like
 // any delivery.
 func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
+	t.Parallel()
 	w := watch(t, func(o *Options) { o.BreakerFailures = 1 })
 	w.box.respond(500)
 	w.sendLagEvents(3)
@@ -256,6 +259,7 @@ func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
 // The operator's account is created only if events have a target. It keeps its secret unless a new
 // one is configured.
 func TestOperatorAccount(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	o := testOptions(t, vfs.NewMem())
 	target := targetOf(t, "http://127.0.0.1:9/events")

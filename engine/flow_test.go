@@ -39,6 +39,7 @@ func setFor(e *Engine, a AccountID, key string) lane.Setting {
 // The latest send sets its flow's limits, except those it omits or an operator has pinned. The
 // limits survive a restart.
 func TestTheLatestSendLimitsItsFlow(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	o := testOptions(t, fs)
 	e := openEngine(t, o)
@@ -99,6 +100,7 @@ func TestTheLatestSendLimitsItsFlow(t *testing.T) {
 
 // A duplicate send must not restore its outdated flow limits.
 func TestARepeatedSendDoesNotLimitItsFlow(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a := newAccount(t, e)
 	ctx := context.Background()
@@ -128,6 +130,7 @@ func TestARepeatedSendDoesNotLimitItsFlow(t *testing.T) {
 }
 
 func TestSettingsOfAnAccountAreBounded(t *testing.T) {
+	t.Parallel()
 	o := testOptions(t, vfs.NewMem())
 	o.SettingsPerAccount = 2
 	e := openEngine(t, o)

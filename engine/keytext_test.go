@@ -13,6 +13,7 @@ import (
 // revoked keys, and those of deleted accounts. Finding the stored prefixes proves that the search
 // works.
 func TestKeyTextIsInNoFile(t *testing.T) {
+	t.Parallel()
 	for name, keys := range map[string]*seal.Keyring{"clear": nil, "encrypted": newKeyring(t, newKeyLine(t, "k1"))} {
 		t.Run(name, func(t *testing.T) {
 			fs := vfs.NewMem()

@@ -19,6 +19,7 @@ func lastUsed(t testing.TB, e *Engine, a AccountID) time.Time {
 
 // A key's last-use time survives a restart. A crash loses at most an hour.
 func TestLastUseIsKeptOverARestart(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	var clock wallClock
 	o := testOptions(t, fs)

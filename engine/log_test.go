@@ -128,6 +128,7 @@ func tapped(e *Engine) (*Engine, *appends) {
 // A batch is one append: an entry for each of its sends, and one frame, one
 // write and one sync for all of them.
 func TestABatchIsOneAppend(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, wholeLog(t))
 	a := newAccount(t, e)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
@@ -205,6 +206,7 @@ func newJob(t testing.TB, e *Engine, a AccountID, k JobKind, matched int64) Job 
 // test blocks the applier during the first step, which gives the job time to append more, and then
 // sends.
 func TestJobsAreDoneInBoundedSteps(t *testing.T) {
+	t.Parallel()
 	for _, k := range []JobKind{JobReplay, JobPurge, JobCancel} {
 		t.Run(k.String(), func(t *testing.T) {
 			e := openEngine(t, wholeLog(t))
@@ -279,6 +281,7 @@ func TestJobsAreDoneInBoundedSteps(t *testing.T) {
 
 // An hour of requests costs one log entry for all keys together.
 func TestLastUseIsOneEntryAnHour(t *testing.T) {
+	t.Parallel()
 	var clock wallClock
 	o := wholeLog(t)
 	o.Now = clock.now

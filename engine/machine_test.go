@@ -230,6 +230,7 @@ func copyState(t testing.TB, m *member, from, to vfs.FS) (applied uint64) {
 // taken during traffic and is ahead of its snapshot index, so some entries arrive twice. The
 // follower may start empty, restores several times, and may restart in between.
 func TestFollowerConvergesAfterRestore(t *testing.T) {
+	t.Parallel()
 	randtest.Each(t, 2, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 7))
 		l := newSharedLog(seed)
@@ -299,6 +300,7 @@ func TestFollowerConvergesAfterRestore(t *testing.T) {
 
 // Nodes with different options derive the same state from the log, including dropped bodies.
 func TestNodesWithDifferentOptionsReachSameState(t *testing.T) {
+	t.Parallel()
 	l := newSharedLog(1)
 	n1, n2 := l.member(), l.member()
 	var ahead atomic.Int64
@@ -380,6 +382,7 @@ func leaderWithBlockedAttempt(t testing.TB, fs vfs.FS) (l *sharedLog, m *member,
 // After Settle the state needs no earlier entry, even for in-memory deliveries. Settle can be
 // repeated. It fails on a restored state until the log has delivered the missing entries.
 func TestSettle(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	l, n1, e, unblock := leaderWithBlockedAttempt(t, disk)
 	if _, low, err := n1.machine.Flush(context.Background()); err != nil || low > 2 {
@@ -414,6 +417,7 @@ func TestSettle(t *testing.T) {
 
 // If no node has the log entries, a state can continue without its in-memory deliveries.
 func TestGiveUp(t *testing.T) {
+	t.Parallel()
 	disk := vfs.NewMem()
 	l, n1, e, unblock := leaderWithBlockedAttempt(t, disk)
 	other := vfs.NewMem()
@@ -446,6 +450,7 @@ func TestGiveUp(t *testing.T) {
 
 // After a power cut at any step of Restore, the next start uses the received state.
 func TestCrashDuringRestoreKeepsReceivedState(t *testing.T) {
+	t.Parallel()
 	l := newSharedLog(1)
 	disk := vfs.NewMem()
 	n1 := l.member()
@@ -546,6 +551,7 @@ func TestCrashDuringRestoreKeepsReceivedState(t *testing.T) {
 // A node that repeatedly gains and loses leadership neither loses nor duplicates an acknowledged
 // send. Interrupted sends get ErrUnknown and are retried with their idempotency keys.
 func TestLeadershipChangesLoseNoSend(t *testing.T) {
+	t.Parallel()
 	randtest.Each(t, 1, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 6))
 		var mu sync.Mutex
@@ -646,6 +652,7 @@ func TestLeadershipChangesLoseNoSend(t *testing.T) {
 
 // Attempts pause while leadership is uncertain, and resume automatically.
 func TestNoAttemptWithoutALease(t *testing.T) {
+	t.Parallel()
 	arrived := make(chan struct{}, 1)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { arrived <- struct{}{} })
 	l := newSharedLog(1)
@@ -673,6 +680,7 @@ func TestNoAttemptWithoutALease(t *testing.T) {
 // Quiesce waits until the attempts in flight are recorded, and prevents new ones until Resume.
 // Sends are still accepted.
 func TestQuiesce(t *testing.T) {
+	t.Parallel()
 	_, _, e, unblock := leaderWithBlockedAttempt(t, vfs.NewMem())
 	arrived := make(chan struct{}, 1)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { arrived <- struct{}{} })
@@ -708,6 +716,7 @@ func TestQuiesce(t *testing.T) {
 
 // Reads continue during Restore and never see a closed state.
 func TestReadsContinueDuringRestore(t *testing.T) {
+	t.Parallel()
 	l := newSharedLog(1)
 	disk, other := vfs.NewMem(), vfs.NewMem()
 	n1, n2 := l.member(), l.member()
@@ -792,6 +801,7 @@ func TestReadsContinueDuringRestore(t *testing.T) {
 // A node detects missing keys when it applies a command, starts, or restores a state. It still
 // replicates, but cannot be the leader. It unlocks when the affected accounts are swept.
 func TestANodeWithoutTheKeysFollows(t *testing.T) {
+	t.Parallel()
 	k1 := newKeyLine(t, "k1")
 	for what, other := range map[string]*seal.Keyring{
 		"no key file": nil, "another name": newKeyring(t, newKeyLine(t, "k2")), "another key of that name": newKeyring(t, newKeyLine(t, "k1")),
@@ -850,6 +860,7 @@ func TestANodeWithoutTheKeysFollows(t *testing.T) {
 // A follower can read sealed data as soon as it has applied it. The keys stay available to readers
 // during leadership changes and Restore.
 func TestSealedReadsOnEveryNode(t *testing.T) {
+	t.Parallel()
 	l := newSharedLog(1)
 	keys := newKeyring(t, newKeyLine(t, "k1"))
 	disks := []vfs.FS{vfs.NewMem(), vfs.NewMem()}
@@ -909,6 +920,7 @@ func TestSealedReadsOnEveryNode(t *testing.T) {
 }
 
 func TestKickWakesBoundedNumberOfWorkers(t *testing.T) {
+	t.Parallel()
 	_, _, e, unblock := leaderWithBlockedAttempt(t, vfs.NewMem())
 	defer unblock()
 	d := e.dispatcher()

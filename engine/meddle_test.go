@@ -62,6 +62,7 @@ func (m *meddler) step(ctx context.Context) error {
 
 // Under random operations and power cuts, the state stays consistent and every delivery finishes.
 func TestAllDeliveriesFinishDespitePowerCuts(t *testing.T) {
+	t.Parallel()
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 12))
 	ctx := context.Background()

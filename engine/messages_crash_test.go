@@ -25,6 +25,7 @@ func (s *shop) cutPower(cfg vfs.CrashCloneCfg) { s.opts.FS = s.opts.FS.(*vfs.Mem
 
 // Every acknowledged message reaches every endpoint, and no recorded success is repeated.
 func TestPowerCutLosesNoMessage(t *testing.T) {
+	t.Parallel()
 	rng := rand.New(rand.NewPCG(randtest.Seed(t), 6))
 	var mu sync.Mutex
 	acked, received := make(map[fanout.ID]string), make(map[string]string) // payloads, by id
@@ -102,6 +103,7 @@ func TestPowerCutLosesNoMessage(t *testing.T) {
 }
 
 func TestOneKeyOrEventIDOneMessageOverAPowerCut(t *testing.T) {
+	t.Parallel()
 	s := newShop(t, onCrashableDisk)
 	key := &[16]byte{1}
 	var byKey, byEventID atomic.Int64
@@ -143,6 +145,7 @@ func TestOneKeyOrEventIDOneMessageOverAPowerCut(t *testing.T) {
 }
 
 func TestMessageRecoverySurvivesAPowerCut(t *testing.T) {
+	t.Parallel()
 	const failed = 600 // needs several commands
 	box := newPostbox(t, 200)
 	s := newShop(t, onCrashableDisk)
@@ -174,6 +177,7 @@ func TestMessageRecoverySurvivesAPowerCut(t *testing.T) {
 }
 
 func TestNextLeaderContinuesMessages(t *testing.T) {
+	t.Parallel()
 	box, log := newPostbox(t, 200), newSharedLog(randtest.Seed(t))
 	first, second := log.member(), log.member()
 	s := &shop{t: t, e: openMember(t, first, vfs.NewMem())}

@@ -16,6 +16,7 @@ import (
 )
 
 func TestBlockedMessageAttemptNamesNoAddressOrFlag(t *testing.T) {
+	t.Parallel()
 	box := newPostbox(t, 200)
 	s := newShop(t, func(o *Options) {
 		strict, err := transport.New(transport.Options{})
@@ -37,6 +38,7 @@ func TestBlockedMessageAttemptNamesNoAddressOrFlag(t *testing.T) {
 }
 
 func TestRepeatedResendsDoNotPileUp(t *testing.T) {
+	t.Parallel()
 	s, ctx := newShop(t, nil), t.Context()
 	ep := s.addEndpoint(fanout.Endpoint{Target: newPostbox(t, 500).target})
 	msg := s.create("{}")
@@ -63,6 +65,7 @@ func TestRepeatedResendsDoNotPileUp(t *testing.T) {
 }
 
 func TestResendLeavesTheAccountsRateLimitAlone(t *testing.T) {
+	t.Parallel()
 	s := newShop(t, func(o *Options) { o.RatePerMinute = 2 })
 	ep := s.addEndpoint(fanout.Endpoint{Target: newPostbox(t, 200).target})
 	s.check(s.e.Messages().Resend(t.Context(), s.a, s.app, s.create("{}"), ep))
@@ -70,6 +73,7 @@ func TestResendLeavesTheAccountsRateLimitAlone(t *testing.T) {
 }
 
 func TestManualActionProbesAWaitingEndpoint(t *testing.T) {
+	t.Parallel()
 	for name, act := range map[string]func(s *shop, msg, ep fanout.ID) error{
 		"resend": func(s *shop, msg, ep fanout.ID) error { return s.e.Messages().Resend(t.Context(), s.a, s.app, msg, ep) },
 		"recover": func(s *shop, msg, ep fanout.ID) error {
@@ -108,6 +112,7 @@ func TestManualActionProbesAWaitingEndpoint(t *testing.T) {
 }
 
 func TestApplicationsRaiseTheRequiredProtocol(t *testing.T) {
+	t.Parallel()
 	s := &shop{t: t, opts: testOptions(t, vfs.NewMem())}
 	s.e = openEngine(t, s.opts)
 	before := s.e.RequiredProtocol()

@@ -30,6 +30,7 @@ func (m *postbox) eventTypes() (types []string) {
 }
 
 func TestEndpointIsDisabledByLastingFailures(t *testing.T) {
+	t.Parallel()
 	box, operator := newPostbox(t, 200), newPostbox(t, 200)
 	s := newShop(t, nil)
 	s.listen(operator)
@@ -62,6 +63,7 @@ func TestEndpointIsDisabledByLastingFailures(t *testing.T) {
 }
 
 func TestEndpointHealthIsLoggedOnlyWhenItChanges(t *testing.T) {
+	t.Parallel()
 	box := newPostbox(t, 200)
 	s := newShop(t, nil)
 	s.addEndpoint(fanout.Endpoint{Target: box.target})
@@ -85,6 +87,7 @@ func TestEndpointHealthIsLoggedOnlyWhenItChanges(t *testing.T) {
 }
 
 func TestOperationalWebhooksReportFailingAndRecovered(t *testing.T) {
+	t.Parallel()
 	box, operator := newPostbox(t, 400), newPostbox(t, 200)
 	s := newShop(t, nil, time.Millisecond, time.Millisecond, time.Millisecond, time.Hour)
 	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
@@ -110,6 +113,7 @@ func TestOperationalWebhooksReportFailingAndRecovered(t *testing.T) {
 
 // All receivers fail, and the management organization listens to itself too.
 func TestOperationalWebhooksDoNotLoop(t *testing.T) {
+	t.Parallel()
 	own, management := newPostbox(t, 400), newPostbox(t, 400)
 	s, ctx := newShop(t, nil), t.Context()
 	manager, err := s.e.Catalog().AccountOfOrg(ctx, fanout.ManagementOrg, true)
@@ -132,6 +136,7 @@ func TestOperationalWebhooksDoNotLoop(t *testing.T) {
 
 // A backlog behind an open breaker gives each message only a few attempts in days.
 func TestEndpointIsDisabledAlthoughThrottlingDelaysItsRetries(t *testing.T) {
+	t.Parallel()
 	s := newShop(t, nil, slices.Repeat([]time.Duration{4 * time.Hour}, 7)...)
 	id := s.addEndpoint(fanout.Endpoint{Target: newPostbox(t, 500).target, UID: "erp"})
 	msg := s.create("{}")
@@ -145,6 +150,7 @@ func TestEndpointIsDisabledAlthoughThrottlingDelaysItsRetries(t *testing.T) {
 }
 
 func TestRecoveryFindsTheBacklogOfADisabledEndpoint(t *testing.T) {
+	t.Parallel()
 	box := newPostbox(t, 200)
 	s := newShop(t, nil, time.Hour)
 	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})

@@ -21,6 +21,7 @@ func (s *shop) storedPayload(id fanout.ID) string {
 }
 
 func TestRetainMessagesDropsOnlyOlderMessages(t *testing.T) {
+	t.Parallel()
 	s := newShop(t, func(o *Options) { o.FanOut.RetainMessages = 3 * time.Hour })
 	old := s.create("old")
 	s.skip(3 * time.Hour)
@@ -34,6 +35,7 @@ func TestRetainMessagesDropsOnlyOlderMessages(t *testing.T) {
 
 // Three times the limit passes through, behind a message that stays pending.
 func TestQuotaFreesTheSpaceOfMessages(t *testing.T) {
+	t.Parallel()
 	harnesstest.Long(t)
 	s := newShop(t, func(o *Options) { o.MaxDataBytes, o.LogBytes = 5<<20, 1<<20 }, time.Hour)
 	down := s.addEndpoint(fanout.Endpoint{Target: receiver(t, func(w http.ResponseWriter, _ *http.Request) {

@@ -169,6 +169,7 @@ func (m *postbox) header(name string) string {
 }
 
 func TestMessageReachesOnlyItsSubscribers(t *testing.T) {
+	t.Parallel()
 	in, out := newPostbox(t, 200), newPostbox(t, 200)
 	s := newShop(t, nil)
 	ep := s.addEndpoint(fanout.Endpoint{Target: in.target, UserInfo: "ann:p%40ss"})
@@ -202,6 +203,7 @@ func TestMessageReachesOnlyItsSubscribers(t *testing.T) {
 }
 
 func TestMessageRetryUsesTheCurrentEndpoint(t *testing.T) {
+	t.Parallel()
 	old, moved := newPostbox(t, 404), newPostbox(t, 200)
 	s := newShop(t, nil, time.Hour)
 	ep := s.addEndpoint(fanout.Endpoint{Target: old.target})
@@ -221,6 +223,7 @@ func TestMessageRetryUsesTheCurrentEndpoint(t *testing.T) {
 }
 
 func TestMessageRetryIsDroppedWithoutAnAttempt(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(s *shop, msg, ep fanout.ID){
 		"disabled": func(s *shop, _, ep fanout.ID) {
 			s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = true })
@@ -254,6 +257,7 @@ func TestMessageRetryIsDroppedWithoutAnAttempt(t *testing.T) {
 }
 
 func TestMessageOfCustomersEndpointIgnoresEgressAllow(t *testing.T) {
+	t.Parallel()
 	box := newPostbox(t, 200)
 	s := newShop(t, nil, time.Hour)
 	ep := s.addEndpoint(fanout.Endpoint{Target: box.target, ByCustomer: true})
@@ -264,6 +268,7 @@ func TestMessageOfCustomersEndpointIgnoresEgressAllow(t *testing.T) {
 }
 
 func TestMessageAttemptRepeatsABrokenConnection(t *testing.T) {
+	t.Parallel()
 	var requests atomic.Int64
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {
 		if requests.Add(1) == 1 {
@@ -280,6 +285,7 @@ func TestMessageAttemptRepeatsABrokenConnection(t *testing.T) {
 }
 
 func TestMessageDeliveryCanBeCanceledAndReplayed(t *testing.T) {
+	t.Parallel()
 	box := newPostbox(t, 500)
 	s, ctx := newShop(t, nil), t.Context()
 	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
@@ -316,6 +322,7 @@ func TestMessageDeliveryCanBeCanceledAndReplayed(t *testing.T) {
 }
 
 func TestMessageResendMakesOneAttemptAndEndsRetries(t *testing.T) {
+	t.Parallel()
 	box := newPostbox(t, 500)
 	s, ctx := newShop(t, nil, time.Hour), t.Context()
 	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
@@ -342,6 +349,7 @@ func TestMessageResendMakesOneAttemptAndEndsRetries(t *testing.T) {
 }
 
 func TestMessagesAreRefusedLikeSends(t *testing.T) {
+	t.Parallel()
 	s := newShop(t, func(o *Options) { o.RatePerMinute = 1 })
 	create := func(payload string) error { _, _, err := s.tryCreate(payload, "", nil); return err }
 	if err := create(strings.Repeat("x", s.e.log.MostBytes())); !errors.Is(err, ErrTooLarge) {
@@ -363,6 +371,7 @@ func TestMessagesAreRefusedLikeSends(t *testing.T) {
 
 // Both endpoints have the same URL, so only their lanes separate them.
 func TestHangingEndpointDoesNotDelayAnother(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("X-Hang") != "" {
 			<-t.Context().Done()
@@ -381,6 +390,7 @@ func TestHangingEndpointDoesNotDelayAnother(t *testing.T) {
 }
 
 func TestMessagePayloadIsLoggedOnce(t *testing.T) {
+	t.Parallel()
 	box := newPostbox(t, 500)
 	s := newShop(t, nil, time.Millisecond)
 	var ep fanout.ID
@@ -399,6 +409,7 @@ func TestMessagePayloadIsLoggedOnce(t *testing.T) {
 }
 
 func TestMessagesAreEncryptedOnDisk(t *testing.T) {
+	t.Parallel()
 	for _, encrypted := range []bool{false, true} {
 		box := newPostbox(t, 500)
 		s := newShop(t, func(o *Options) {
@@ -425,6 +436,7 @@ func TestMessagesAreEncryptedOnDisk(t *testing.T) {
 }
 
 func TestMessageFromBeforeEncryptionCanBeResent(t *testing.T) {
+	t.Parallel()
 	box := newPostbox(t, 200)
 	s := newShop(t, nil)
 	msg := s.create(markBody)

@@ -172,6 +172,7 @@ func (l *orderLedger) check(t *testing.T, e *Engine, a AccountID) {
 // Deliveries with one key arrive in order of acceptance, despite failed attempts and power cuts. A
 // power cut repeats at most the last delivered message of each key.
 func TestOrderSurvivesPowerCuts(t *testing.T) {
+	t.Parallel()
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 9))
 	l := newOrderLedger()
@@ -228,6 +229,7 @@ func TestOrderSurvivesPowerCuts(t *testing.T) {
 
 // Order also holds across clean restarts and when mixed with unordered deliveries.
 func TestOrderOverRestarts(t *testing.T) {
+	t.Parallel()
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 10))
 	l := newOrderLedger()
@@ -272,6 +274,7 @@ func TestOrderOverRestarts(t *testing.T) {
 // A dead letter blocks its key, also across a restart, until it is replayed and delivered. The next
 // delivery reports WaitsForOrder.
 func TestDeadLetterHoldsItsKey(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	var down atomic.Bool
 	down.Store(true)
@@ -330,6 +333,7 @@ func TestDeadLetterHoldsItsKey(t *testing.T) {
 
 // A key is unblocked when retention drops its dead letter.
 func TestDroppedDeadLetterReleasesOrderingKey(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
 		if b, _ := io.ReadAll(r.Body); strings.HasPrefix(string(b), "bad") {
@@ -367,6 +371,7 @@ func TestDroppedDeadLetterReleasesOrderingKey(t *testing.T) {
 
 // A delivery behind an ordering key can be canceled, and is then never attempted.
 func TestCancelDeliveryBehindOrderingKey(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	proceed := make(chan struct{})
 	l := newOrderLedger()
@@ -391,6 +396,7 @@ func TestCancelDeliveryBehindOrderingKey(t *testing.T) {
 
 // Releases share commits, because a sync for each key would stall the maintenance loop.
 func TestOrderingKeyReleasesShareCommits(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(400) })
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -427,6 +433,7 @@ func TestOrderingKeyReleasesShareCommits(t *testing.T) {
 
 // Only the first delivery of an ordering key counts as pending in its lane.
 func TestPendingCountsOnlyHeadOfOrderingKey(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	asked, respond := make(chan struct{}, 1), make(chan struct{})
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {

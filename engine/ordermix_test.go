@@ -37,7 +37,7 @@ func (m *orderMix) mixed(key string, n int, rng *rand.Rand) *Send {
 func (m *orderMix) run(t *testing.T, e *Engine, a AccountID, rng *rand.Rand, enough func(acked int64) bool) (wait func()) {
 	var acked atomic.Int64
 	var all sync.WaitGroup
-	done := make(chan struct{})
+	progress := make(chan struct{}, 1) // signaled after each send, and closed after the last
 	for k := range 6 {
 		own := rand.New(rand.NewPCG(rng.Uint64(), 1))
 		all.Go(func() {
@@ -49,6 +49,10 @@ func (m *orderMix) run(t *testing.T, e *Engine, a AccountID, rng *rand.Rand, eno
 					return
 				}
 				m.ack(key, n, r.ID)
+				select {
+				case progress <- struct{}{}:
+				default:
+				}
 				if acked.Add(1); enough(acked.Load()) {
 					return
 				}
@@ -63,14 +67,14 @@ func (m *orderMix) run(t *testing.T, e *Engine, a AccountID, rng *rand.Rand, eno
 			if err := m.pause(e, a, own.IntN(len(m.keys)+len(m.targets)), paused); err != nil {
 				return
 			}
-			select {
-			case <-done:
-				return
-			case <-time.After(time.Duration(own.IntN(3)) * time.Millisecond):
+			for range own.IntN(3) {
+				if _, sending := <-progress; !sending {
+					return
+				}
 			}
 		}
 	})
-	return func() { all.Wait(); close(done); pausing.Wait() }
+	return func() { all.Wait(); close(progress); pausing.Wait() }
 }
 
 // pause pauses or resumes the lane of a flow or a target.
@@ -86,6 +90,7 @@ func (m *orderMix) pause(e *Engine, a AccountID, i int, paused bool) error {
 // Ordering is preserved despite flow limits, delays, pauses, open breakers, power cuts and
 // restarts.
 func TestHeldFlowsKeepOrderOverPowerCuts(t *testing.T) {
+	t.Parallel()
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 11))
 	l := newOrderLedger()

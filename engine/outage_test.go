@@ -52,6 +52,7 @@ func (w *stuckWriter) Write(p []byte) (int, error) {
 
 // A slow reader of logs or metrics neither stops nor repeats deliveries.
 func TestSlowLogsAndMetricsRepeatNothing(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	arrived := make(map[string]int)
 	target := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
@@ -116,6 +117,7 @@ func TestSlowLogsAndMetricsRepeatNothing(t *testing.T) {
 
 // An attempt is recorded even if its response exceeds the limits for reading and storing.
 func TestLargeResponsesAreRecorded(t *testing.T) {
+	t.Parallel()
 	piece := strings.Repeat("r", 64<<10)
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -176,6 +178,7 @@ func unsteadyNames(t *testing.T, down *atomic.Bool) (addr string) {
 // Deliveries resume after an outage of DNS or of the target in which every worker has failed
 // repeatedly.
 func TestDeliveriesResumeAfterOutage(t *testing.T) {
+	t.Parallel()
 	for _, what := range []string{"DNS", "target"} {
 		t.Run(what, func(t *testing.T) {
 			var noDNS, noTarget atomic.Bool

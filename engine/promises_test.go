@@ -336,6 +336,7 @@ func (c *promisedClient) work(e *Engine, rng *rand.Rand, stop <-chan struct{}) e
 // A power cut undoes no acknowledged operation, however much unsynced data survives. This covers
 // batches, replays, cancellations, jobs, purges, keys, domains and signing secrets.
 func TestPowerCutKeepsEveryPromise(t *testing.T) {
+	t.Parallel()
 	seed := randtest.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 11))
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(404) })

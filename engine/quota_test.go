@@ -27,6 +27,7 @@ func noise(seed, n int) string {
 // At its limit the engine drops finished deliveries, oldest first. When none are left, it refuses
 // sends and continues to deliver.
 func TestQuota(t *testing.T) {
+	t.Parallel()
 	harnesstest.Long(t)
 	var down atomic.Bool
 	arrived := make(chan string, 5000)
@@ -155,6 +156,7 @@ func TestQuota(t *testing.T) {
 // A suspended account's in-memory delivery may pin the log for weeks. That must cause neither the
 // loss of finished deliveries nor constant flushes.
 func TestPinnedLogDropsNoFinishedDeliveries(t *testing.T) {
+	t.Parallel()
 	harnesstest.Long(t)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
@@ -200,6 +202,7 @@ func TestPinnedLogDropsNoFinishedDeliveries(t *testing.T) {
 
 // A clock leap does not make a step of the quota drop more.
 func TestALeapDoesNotMakeTrimsLarger(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.MaxDataBytes = 64 << 20
@@ -244,6 +247,7 @@ func TestALeapDoesNotMakeTrimsLarger(t *testing.T) {
 // Bodies of any size are dropped before their rows, except those of pending deliveries and dead
 // letters.
 func TestRetainPayload(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.Path, "dead") {
 			w.WriteHeader(http.StatusGone)
@@ -306,6 +310,7 @@ func TestRetainPayload(t *testing.T) {
 
 // A clock that leapt while the engine was stopped is not trusted either.
 func TestClockLeapAcrossRestartPausesRetention(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var ahead atomic.Int64
 	o := testOptions(t, vfs.NewMem())
@@ -337,6 +342,7 @@ func TestClockLeapAcrossRestartPausesRetention(t *testing.T) {
 
 // Retention pauses for an hour after a leap.
 func TestClockLeapPausesRetention(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var ahead atomic.Int64
 	o := testOptions(t, vfs.NewMem())

@@ -12,6 +12,7 @@ import (
 // A send is a duplicate only while the first delivery exists. After a purge it creates a new
 // delivery. This holds for single sends and batches, also across a restart.
 func TestPurgeFreesIdempotencyKey(t *testing.T) {
+	t.Parallel()
 	var m statusReceiver
 	m.status.Store(503)
 	fs := vfs.NewMem()
@@ -98,6 +99,7 @@ func (u *rollingUpgrade) OldestProtocol() (protocol int, node string) {
 // A send whose key has a former form is found by each node that may lead, before, during and
 // after an upgrade of the cluster.
 func TestFormerIdempotencyKeyIsFoundDuringAndAfterUpgrade(t *testing.T) {
+	t.Parallel()
 	u := &rollingUpgrade{member: newSharedLog(1).member()}
 	o := testOptions(t, vfs.NewMem())
 	o.Replica = u

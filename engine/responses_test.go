@@ -17,6 +17,7 @@ import (
 
 // Responses of real receivers lead to the expected status and number of attempts.
 func TestResponseCases(t *testing.T) {
+	t.Parallel()
 	cases := harnesstest.ResponseCases(t)
 	targets, received := make([]Target, len(cases)), make([]*atomic.Int64, len(cases))
 	for i, c := range cases {
@@ -54,6 +55,7 @@ func TestResponseCases(t *testing.T) {
 
 // A failed attempt keeps the headers that explain it. A successful attempt keeps none.
 func TestAttemptKeepsResponseHeadersOfFailure(t *testing.T) {
+	t.Parallel()
 	const headers = "Location: /new\r\nX-Request-Id: r1\r\nSet-Cookie: secret\r\nContent-Length: 0\r\n\r\n"
 	target, _ := rawReceiver(t, "HTTP/1.1 307 Moved\r\n"+headers, "HTTP/1.1 200 OK\r\n"+headers)
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
@@ -70,6 +72,7 @@ func TestAttemptKeepsResponseHeadersOfFailure(t *testing.T) {
 
 // Policy.RetryOn retries a 4xx that would otherwise reject the delivery, also across a restart.
 func TestRetryOnRetriesClientErrors(t *testing.T) {
+	t.Parallel()
 	const locked, ok = "HTTP/1.1 423 Locked\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
 	final, _ := rawReceiver(t, locked, ok)
 	temporary, _ := rawReceiver(t, locked, ok)
@@ -101,6 +104,7 @@ func TestRetryOnRetriesClientErrors(t *testing.T) {
 
 // A retried 4xx concerns its delivery. It opens no breaker and slows no URL down.
 func TestRetryOnIsNoVerdictAgainstURL(t *testing.T) {
+	t.Parallel()
 	rec := delivery.Record{Policy: Policy{RespectRetryAfter: true}}
 	for status, want := range map[int]scheduler.Verdict{
 		409: scheduler.Healthy, 499: scheduler.Healthy, 408: scheduler.Overloaded, 429: scheduler.Throttled, 500: scheduler.Faulty, 307: scheduler.Faulty,
@@ -115,6 +119,7 @@ func TestRetryOnIsNoVerdictAgainstURL(t *testing.T) {
 
 // The previous release cannot read RetryOn, so it is refused until all nodes are upgraded.
 func TestRetryOnNeedsAllNodesUpgraded(t *testing.T) {
+	t.Parallel()
 	target, _ := rawReceiver(t)
 	m := newSharedLog(1).member()
 	m.older.Store("n2")

@@ -18,6 +18,7 @@ import (
 
 // A pass is counted and logged with its cutoffs, but only if it drops data.
 func TestRetentionPassIsCountedAndLogged(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var clock wallClock
 	h := newLogRecorder()
@@ -69,6 +70,7 @@ func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 
 // Sends with and without idempotency keys are accepted while retention passes run.
 func TestRetentionNeverBlocksSends(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var clock wallClock
 	o := wholeLog(t)
@@ -117,6 +119,7 @@ func TestRetentionNeverBlocksSends(t *testing.T) {
 
 // A pass that needs several commands covers all accounts, and is not repeated.
 func TestRetentionReachesEveryAccount(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var ahead atomic.Int64
 	o := testOptions(t, vfs.NewMem())

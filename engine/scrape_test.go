@@ -25,6 +25,7 @@ func blocksLoaded(e *Engine) (n uint64) {
 // A scrape of the metrics costs the same however many deliveries there are: it
 // reads nothing of the state, and makes as many allocations with 5,000 pending
 // deliveries as with none.
+// It is not parallel, because it counts allocations.
 func TestAScrapeReadsNothing(t *testing.T) {
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a, ctx := newAccount(t, e), context.Background()

@@ -47,6 +47,7 @@ func acceptedBy(secret string, h http.Header, body string) (ours, standard bool)
 // During a rotation the request verifies with either secret. After the overlap it verifies only
 // with the new secret.
 func TestRotationOverlaps(t *testing.T) {
+	t.Parallel()
 	const overlap = time.Hour
 	headers := make(chan http.Header, 1)
 	target := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
@@ -106,6 +107,7 @@ func TestRotationOverlaps(t *testing.T) {
 // At most four secrets are live, and a rotation without overlap is always
 // possible: it ends all of them.
 func TestRotationIsBounded(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	ctx := context.Background()
 	a := newAccount(t, e)
@@ -130,6 +132,7 @@ func TestRotationIsBounded(t *testing.T) {
 
 // An acknowledged rotation and its overlap survive a crash.
 func TestRotationSurvivesACrash(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	o := testOptions(t, fs)
 	o.Failed = nil // failures after the power cut do not matter

@@ -39,6 +39,7 @@ func (d *disk) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 // Sends are refused before the disk is full, so that compactions can still free space. They are
 // accepted again once there is a margin.
 func TestAPartOfTheDiskIsKeptFree(t *testing.T) {
+	t.Parallel()
 	d := &disk{FS: vfs.NewMem(), total: 1 << 30}
 	d.free.Store(1 << 29)
 	e := openEngine(t, testOptions(t, d))
@@ -67,6 +68,7 @@ func TestAPartOfTheDiskIsKeptFree(t *testing.T) {
 
 // Sends between two checks count against the free space.
 func TestABurstDoesNotFillTheDisk(t *testing.T) {
+	t.Parallel()
 	d := &disk{FS: vfs.NewMem(), total: 1 << 30}
 	part := d.total / space.ReservePart
 	d.free.Store(part + 6<<20)
@@ -92,6 +94,7 @@ func TestABurstDoesNotFillTheDisk(t *testing.T) {
 
 // A send that exceeds the log's limit gets ErrTooLarge and does not affect the rest of its batch.
 func TestOversizedSendIsRefusedAlone(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.LogSegmentBytes, o.MaxDataBytes = 0, 64<<20
@@ -114,6 +117,7 @@ func TestOversizedSendIsRefusedAlone(t *testing.T) {
 
 // A backup on a full disk ends with its context, and does not block the next backup.
 func TestABackupEndsOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && strings.HasSuffix(op.Path, ".sst") && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
@@ -140,6 +144,7 @@ func TestABackupEndsOnAFullDisk(t *testing.T) {
 
 // Repeated flush requests on a full disk block neither commands nor Close.
 func TestFlushRequestsOnFullDiskDoNotBlock(t *testing.T) {
+	t.Parallel()
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && strings.HasSuffix(op.Path, ".sst") && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
@@ -171,6 +176,7 @@ func TestFlushRequestsOnFullDiskDoNotBlock(t *testing.T) {
 
 // The log and the memtables shrink to fit a small disk.
 func TestSizesFollowASmallDisk(t *testing.T) {
+	t.Parallel()
 	sizes := func(total uint64, limit, segment, logBytes, reserve, memTable int64) {
 		t.Helper()
 		o := Options{FS: &disk{FS: vfs.NewMem(), total: total}, MaxDataBytes: limit}
@@ -186,6 +192,7 @@ func TestSizesFollowASmallDisk(t *testing.T) {
 }
 
 func TestReserveGrowsWithTheBacklog(t *testing.T) {
+	t.Parallel()
 	d := &disk{FS: vfs.NewMem(), total: 64 << 20}
 	d.free.Store(d.total)
 	e := openEngine(t, testOptions(t, d))
@@ -216,6 +223,7 @@ func TestReserveGrowsWithTheBacklog(t *testing.T) {
 }
 
 func TestMessageBacklogDrainsWithinTheDiskReserve(t *testing.T) {
+	t.Parallel()
 	d := &disk{FS: vfs.NewMem(), total: 1 << 30}
 	d.free.Store(1 << 29)
 	s := newShop(t, func(o *Options) { o.FS = d })

@@ -20,6 +20,7 @@ func deliverCounted(t *testing.T, e *Engine, a AccountID) Delivery {
 }
 
 func TestStatsSurviveARestartAndAPowerCut(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewCrashableMem()
 	e := openEngine(t, testOptions(t, fs))
 	a := newAccount(t, e)
@@ -41,6 +42,7 @@ func TestStatsSurviveARestartAndAPowerCut(t *testing.T) {
 }
 
 func TestStatsContinueOnTheNextLeader(t *testing.T) {
+	t.Parallel()
 	l := newSharedLog(1)
 	n1, n2 := l.member(), l.member()
 	first, second := openMember(t, n1, vfs.NewMem()), openMember(t, n2, vfs.NewMem())

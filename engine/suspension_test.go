@@ -31,6 +31,7 @@ func readyLanes(e *Engine) int {
 // A suspended account's deliveries wait, also across a restart, and resume when the suspension is
 // lifted.
 func TestSuspensionPausesAttempts(t *testing.T) {
+	t.Parallel()
 	var received atomic.Int64
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
 		if received.Add(1) == 1 {
@@ -99,6 +100,7 @@ func TestSuspensionPausesAttempts(t *testing.T) {
 
 // An account's rate limit overrides the server's.
 func TestRateLimitOfAnAccount(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	o := testOptions(t, vfs.NewMem())
 	o.RatePerMinute = 1

@@ -63,6 +63,7 @@ func answerLoopback(w dns.ResponseWriter, q *dns.Msg) bool {
 // Batches to unresponsive names use only their account's share of the lookups. Another account's
 // send does not wait for them.
 func TestLookupsOfOneAccountAreBounded(t *testing.T) {
+	t.Parallel()
 	resolver, unanswered := partialNames(t)
 	o := testOptions(t, vfs.NewMem())
 	tr, err := transport.New(transport.Options{Resolver: resolver, EgressAllow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Logger: quiet})

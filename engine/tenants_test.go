@@ -13,6 +13,7 @@ import (
 // Two accounts use the same labels, hosts and idempotency keys. Each counts, lists, purges and
 // cancels only its own deliveries, also after a restart.
 func TestAccountsWithSameNamesAreIsolated(t *testing.T) {
+	t.Parallel()
 	var m statusReceiver
 	m.status.Store(404)
 	target := receiver(t, m.serve)

@@ -9,6 +9,7 @@ import (
 )
 
 func TestDispatchLagGrowsOnlyWhileServerDelaysAttempts(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a, ctx := newAccount(t, e), t.Context()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})

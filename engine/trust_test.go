@@ -32,6 +32,7 @@ func guarded(t *testing.T, fs vfs.FS, allow ...string) Options {
 
 // The address is checked at every attempt. Only trusted accounts see it in the error.
 func TestAttemptAtARefusedAddressNamesItForTrustedAccounts(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	var clock wallClock
 	o := guarded(t, fs, "127.0.0.0/8")

@@ -18,6 +18,7 @@ func withPath(t Target, path string) Target {
 
 // One URL of a host is paused, also over a restart; deliveries to another go out meanwhile.
 func TestPausedURLWaitsAloneAndSurvivesARestart(t *testing.T) {
+	t.Parallel()
 	o := testOptions(t, vfs.NewMem())
 	e := openEngine(t, o)
 	a := newAccount(t, e)
@@ -77,6 +78,7 @@ func TestPausedURLWaitsAloneAndSurvivesARestart(t *testing.T) {
 
 // A URL that is paused before the first send to its host is found and resumed without its scheme.
 func TestPausedURLOfAHostWithoutTrafficIsFound(t *testing.T) {
+	t.Parallel()
 	e := openEngine(t, testOptions(t, vfs.NewMem()))
 	a, ctx := newAccount(t, e), context.Background()
 	yes, no := true, false
@@ -98,6 +100,7 @@ func TestPausedURLOfAHostWithoutTrafficIsFound(t *testing.T) {
 
 // A failing URL does not delay the other URLs of its flow.
 func TestFailingURLOfFlowDoesNotDelayOthers(t *testing.T) {
+	t.Parallel()
 	o := testOptions(t, vfs.NewMem())
 	o.BreakerFailures = 10
 	e := openEngine(t, o)

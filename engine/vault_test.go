@@ -131,6 +131,7 @@ func checkPayload(t *testing.T, e *Engine, a AccountID, id DeliveryID) {
 // No file contains a payload, header, response or secret in clear text. The target and readers
 // still get them decrypted.
 func TestSealedPayloadsAreNowhereInClearText(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	var got []*http.Request
 	target := receiver(t, func(w http.ResponseWriter, r *http.Request) {
@@ -192,6 +193,7 @@ func TestSealedPayloadsAreNowhereInClearText(t *testing.T) {
 
 // This proves that the previous test's search can find clear text.
 func TestUnsealedPayloadsAreFoundInClearText(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	e := openWith(t, fs, nil)
 	a := newAccount(t, e)
@@ -207,6 +209,7 @@ func TestUnsealedPayloadsAreFoundInClearText(t *testing.T) {
 }
 
 func TestMasterKeyRotation(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("X-Request-Id", markTrace)
@@ -273,6 +276,7 @@ func TestMasterKeyRotation(t *testing.T) {
 
 // A rotated secret is encrypted and signs correctly. Deleting an account deletes its data key.
 func TestRotationAndDeletionOfSealedAccounts(t *testing.T) {
+	t.Parallel()
 	headers := make(chan http.Header, 1)
 	target := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)

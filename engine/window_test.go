@@ -17,6 +17,7 @@ import (
 
 // A send is a duplicate for exactly 24 hours, also across a restart. Expired keys are dropped.
 func TestIdempotencyWindowEnds(t *testing.T) {
+	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	var now atomic.Int64
 	now.Store(time.Date(2026, 11, 24, 12, 34, 56, 789e6, time.UTC).UnixMilli())
@@ -98,6 +99,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 
 // 200 concurrent sends with one key, a power cut, and 200 more sends create a single delivery.
 func TestOneKeyOneDeliveryOverAPowerCut(t *testing.T) {
+	t.Parallel()
 	var arrived atomic.Int64
 	target := receiver(t, func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
