@@ -3,8 +3,8 @@
 //	c, err := apitest.New(api.OpenAPI())
 //	err = c.Check("GET", "/v1/deliveries?limit=1", status, header, body)
 //
-// The document is OpenAPI 3.1, and kin-openapi validates its schemas as JSON Schema 2020-12. The
-// checker is stricter than the document: an undocumented field or header is an error.
+// The document is OpenAPI 3.1, whose schemas are JSON Schema 2020-12. The checker is stricter than
+// the document: an undocumented field or header is an error.
 //
 // Unless the request could not be read, an unknown path must get the NotFound response, an unknown
 // method MethodNotAllowed, and OPTIONS the Options response.
@@ -26,19 +26,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/getkin/kin-openapi/openapi3"
-	"github.com/getkin/kin-openapi/openapi3filter"
-	"github.com/getkin/kin-openapi/routers"
 )
 
 // A Checker checks responses against one OpenAPI document.
 type Checker struct {
-	spec *openapi3.T
+	spec    *openapi3.T
+	schemas *schemas
 }
 
 // New reads and validates a document.
@@ -54,7 +52,11 @@ func New(document []byte) (*Checker, error) {
 	if err := spec.Validate(context.Background(), openapi3.IsOpenAPI31OrLater()); err != nil {
 		return nil, fmt.Errorf("apitest: validate the document: %w", err)
 	}
-	return &Checker{spec: spec}, nil
+	schemas, err := newSchemas(strict)
+	if err != nil {
+		return nil, fmt.Errorf("apitest: read the components: %w", err)
+	}
+	return &Checker{spec: spec, schemas: schemas}, nil
 }
 
 // closeObjects makes the schemas of the document refuse undocumented members.
@@ -107,13 +109,13 @@ func (c *Checker) Operations() map[string][]int {
 func (c *Checker) Check(method, target string, status int, header http.Header, body []byte) error {
 	path, _, _ := strings.Cut(target, "?")
 	template, item := c.find(path)
-	if err := c.check(method, template, item, status, header, body); err != nil {
+	if err := c.check(method, item, status, header, body); err != nil {
 		return fmt.Errorf("%s %s: %d %.1000s is not as documented: %w", method, cmp.Or(template, path), status, body, err)
 	}
 	return nil
 }
 
-func (c *Checker) check(method, template string, item *openapi3.PathItem, status int, header http.Header, body []byte) error {
+func (c *Checker) check(method string, item *openapi3.PathItem, status int, header http.Header, body []byte) error {
 	op := operation(item, method)
 	response := c.response(method, item, op, status)
 	if response == nil {
@@ -136,7 +138,14 @@ func (c *Checker) check(method, template string, item *openapi3.PathItem, status
 			return fmt.Errorf("the header %s is not documented", name)
 		}
 	}
-	return validate(c.spec, template, response, header, body, body == nil || head)
+	if err := c.schemas.checkHeaders(response.Value.Headers, header); err != nil {
+		return err
+	}
+	contentType := header.Get("Content-Type")
+	if content := response.Value.Content.Get(contentType); content != nil && body != nil && !head {
+		return c.schemas.checkBody(content.Schema, contentType, body)
+	}
+	return nil
 }
 
 // acceptsSession reports whether op, which may be nil, accepts the console's cookie.
@@ -202,24 +211,6 @@ func (c *Checker) response(method string, item *openapi3.PathItem, op *openapi3.
 		return all["Unauthorized"] // a large body without a valid key
 	}
 	return all[earlyResponses[status]]
-}
-
-// validate checks a response against its documentation. It always passes status 200, because
-// kin-openapi skips the headers for some other statuses.
-func validate(spec *openapi3.T, template string, response *openapi3.ResponseRef, header http.Header, body []byte, headersOnly bool) error {
-	request, err := http.NewRequest(http.MethodGet, "http://api"+template, nil)
-	if err != nil {
-		return err
-	}
-	only := &openapi3.Operation{Responses: openapi3.NewResponses(openapi3.WithStatus(http.StatusOK, response))}
-	route := &routers.Route{Spec: spec, Path: template, Method: request.Method, Operation: only}
-	return openapi3filter.ValidateResponse(context.Background(), &openapi3filter.ResponseValidationInput{
-		RequestValidationInput: &openapi3filter.RequestValidationInput{Request: request, Route: route},
-		Status:                 http.StatusOK,
-		Header:                 header,
-		Body:                   io.NopCloser(bytes.NewReader(body)),
-		Options:                &openapi3filter.Options{ExcludeResponseBody: headersOnly},
-	})
 }
 
 // find returns the documented path that matches path, preferring one without a parameter.

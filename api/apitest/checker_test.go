@@ -49,7 +49,7 @@ func TestCheck(t *testing.T) {
 		cached    = "Cache-Control: public, max-age=300"
 	)
 	fits("GET", "/healthz?a=b", 200, ok)
-	differs("enum", "GET", "/healthz", 200, `{"status":"well"}`)
+	differs("must be one of", "GET", "/healthz", 200, `{"status":"well"}`)
 	differs("additional", "GET", "/healthz", 200, `{"status":"ok","more":1}`)
 	differs("X-Request-Id", "GET", "/healthz", 200, ok, noID)
 	differs("X-Request-Id", "GET", "/healthz", 200, ok, "X-Request-Id: a b")
