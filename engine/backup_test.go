@@ -156,33 +156,35 @@ func holdsAll(t *testing.T, fs vfs.FS, a AccountID, ids []DeliveryID) {
 func TestBackupDefersLogTruncation(t *testing.T) {
 	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
-	o := testOptions(t, vfs.NewMem())
-	o.LogSegmentBytes = 64 << 10
-	e := openEngine(t, o)
-	a := newAccount(t, e)
-	e.backups.hold()
-	noise := make([]byte, 8<<10)
-	rand.NewChaCha8([32]byte{}).Read(noise) // does not compress
-	for range 100 {
-		r, err := e.Send(context.Background(), a, sendTo(target, string(noise)))
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		o := testOptions(t, vfs.NewMem())
+		o.LogSegmentBytes = 64 << 10
+		e := openEngine(t, o)
+		a := newAccount(t, e)
+		e.backups.hold()
+		noise := make([]byte, 8<<10)
+		rand.NewChaCha8([32]byte{}).Read(noise) // does not compress
+		for range 100 {
+			r, err := e.Send(context.Background(), a, sendTo(target, string(noise)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			await(t, e, a, r.ID)
 		}
-		await(t, e, a, r.ID)
-	}
-	for e.backups.lowNow() < 50 { // until the state no longer needs half of the log
-		if err := e.state().Flush(); err != nil {
-			t.Fatal(err)
+		for e.backups.lowNow() < 50 { // until the state no longer needs half of the log
+			if err := e.state().Flush(); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	held := e.log.Bytes()
-	if held < 100*8<<10 {
-		t.Errorf("the log was truncated to %d bytes during the hold", held)
-	}
-	e.resumeTruncation()
-	if now := e.log.Bytes(); now > held/2+2*o.LogSegmentBytes {
-		t.Errorf("the log still has %d of %d bytes after the hold", now, held)
-	}
+		held := e.log.Bytes()
+		if held < 100*8<<10 {
+			t.Errorf("the log was truncated to %d bytes during the hold", held)
+		}
+		e.resumeTruncation()
+		if now := e.log.Bytes(); now > held/2+2*o.LogSegmentBytes {
+			t.Errorf("the log still has %d of %d bytes after the hold", now, held)
+		}
+	})
 }
 
 func (b *backups) lowNow() uint64 {

@@ -34,40 +34,42 @@ func TestBulkReplayGetsRetries(t *testing.T) {
 			w.WriteHeader(503)
 		}
 	})
-	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	a, ctx := newAccount(t, e), context.Background()
-	var ids []DeliveryID
-	for range 30 {
-		r, err := e.Send(ctx, a, sendTo(target, "x")) // three attempts
+	simulate(t, func(t *testing.T) {
+		e := openEngine(t, testOptions(t, vfs.NewMem()))
+		a, ctx := newAccount(t, e), context.Background()
+		var ids []DeliveryID
+		for range 30 {
+			r, err := e.Send(ctx, a, sendTo(target, "x")) // three attempts
+			if err != nil {
+				t.Fatal(err)
+			}
+			ids = append(ids, r.ID)
+		}
+		for _, id := range ids {
+			if d := await(t, e, a, id); d.Status != StatusDeadLetter || len(d.Attempts) != 3 {
+				t.Fatalf("%s after %d attempts", d.Status, len(d.Attempts))
+			}
+		}
+		j, err := e.StartJob(ctx, a, JobReplay, Filter{}, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ids = append(ids, r.ID)
-	}
-	for _, id := range ids {
-		if d := await(t, e, a, id); d.Status != StatusDeadLetter || len(d.Attempts) != 3 {
-			t.Fatalf("%s after %d attempts", d.Status, len(d.Attempts))
+		if j = awaitJob(t, e, a, j.ID); j.Done != int64(len(ids)) {
+			t.Errorf("%+v", j)
 		}
-	}
-	j, err := e.StartJob(ctx, a, JobReplay, Filter{}, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if j = awaitJob(t, e, a, j.ID); j.Done != int64(len(ids)) {
-		t.Errorf("%+v", j)
-	}
-	for _, id := range ids {
-		d := await(t, e, a, id)
-		if d.Status != StatusDelivered || len(d.Attempts) != 6 {
-			t.Errorf("replayed in bulk, %s is %s after %d attempts, want it delivered after 3 and 3", id, d.Status, len(d.Attempts))
-		}
-		for i, at := range d.Attempts {
-			if at.Number != i+1 {
-				t.Errorf("attempt %d is number %d", i+1, at.Number)
+		for _, id := range ids {
+			d := await(t, e, a, id)
+			if d.Status != StatusDelivered || len(d.Attempts) != 6 {
+				t.Errorf("replayed in bulk, %s is %s after %d attempts, want it delivered after 3 and 3", id, d.Status, len(d.Attempts))
+			}
+			for i, at := range d.Attempts {
+				if at.Number != i+1 {
+					t.Errorf("attempt %d is number %d", i+1, at.Number)
+				}
 			}
 		}
-	}
-	verifyState(t, e)
+		verifyState(t, e)
+	})
 }
 
 // After the domain is deleted, each replayed delivery is rejected without a request.
@@ -179,33 +181,36 @@ func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var m statusReceiver
 			m.status.Store(503)
-			h := newLogRecorder()
-			o := testOptions(t, errorfs.Wrap(vfs.NewMem(), inject))
-			o.LogSegmentBytes = 512 << 10
-			o.Logger = slog.New(h)
-			e := openEngine(t, o)
-			a, ctx := newAccount(t, e), context.Background()
-			ids := makeDeadLetters(t, e, a, receiver(t, m.serve), 80) // two steps
-			m.status.Store(200)
-			c.lose(e, a)
-			j := newJob(t, e, a, JobReplay, -1) // as if started earlier; StartJob would refuse it now
-			if err := e.core.Propose(ctx, 1, command.AppendPutJob(nil, &j)); err != nil {
-				t.Fatal(err)
-			}
-			e.jobs.Wake()
-			awaitCondition(t, "the job to fail for now", func() bool { _, ok := h.has("a job step failed"); return ok })
-			if now, err := e.Job(ctx, a, j.ID); err != nil || now.Status != JobRunning || now.Done != 0 {
-				t.Errorf("while storage is full, the job is %+v, %v", now, err)
-			}
-			c.give(e, a)
-			if j = awaitJob(t, e, a, j.ID); j.Status != JobDone || j.Done != int64(len(ids)) {
-				t.Errorf("after space was freed, the job is %+v", j)
-			}
-			for _, id := range ids {
-				if d := await(t, e, a, id); d.Status != StatusDelivered {
-					t.Errorf("%s is %s", id, d.Status)
+			target := receiver(t, m.serve)
+			simulate(t, func(t *testing.T) {
+				h := newLogRecorder()
+				o := testOptions(t, errorfs.Wrap(vfs.NewMem(), inject))
+				o.LogSegmentBytes = 512 << 10
+				o.Logger = slog.New(h)
+				e := openEngine(t, o)
+				a, ctx := newAccount(t, e), context.Background()
+				ids := makeDeadLetters(t, e, a, target, 80) // two steps
+				m.status.Store(200)
+				c.lose(e, a)
+				j := newJob(t, e, a, JobReplay, -1) // as if started earlier; StartJob would refuse it now
+				if err := e.core.Propose(ctx, 1, command.AppendPutJob(nil, &j)); err != nil {
+					t.Fatal(err)
 				}
-			}
+				e.jobs.Wake()
+				awaitCondition(t, "the job to fail for now", func() bool { _, ok := h.has("a job step failed"); return ok })
+				if now, err := e.Job(ctx, a, j.ID); err != nil || now.Status != JobRunning || now.Done != 0 {
+					t.Errorf("while storage is full, the job is %+v, %v", now, err)
+				}
+				c.give(e, a)
+				if j = awaitJob(t, e, a, j.ID); j.Status != JobDone || j.Done != int64(len(ids)) {
+					t.Errorf("after space was freed, the job is %+v", j)
+				}
+				for _, id := range ids {
+					if d := await(t, e, a, id); d.Status != StatusDelivered {
+						t.Errorf("%s is %s", id, d.Status)
+					}
+				}
+			})
 		})
 	}
 }

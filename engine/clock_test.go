@@ -42,31 +42,33 @@ func TestClockSetBack(t *testing.T) {
 func TestClockSetForward(t *testing.T) {
 	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
-	var clock wallClock
-	o := testOptions(t, vfs.NewMem())
-	o.Now = clock.now
-	e, err := Open("data", o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := newAccount(t, e)
-	s := sendTo(target, "x")
-	s.NotBefore = clock.now().Add(time.Hour)
-	r, err := e.Send(context.Background(), a, s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Close(); err != nil {
-		t.Fatal(err)
-	}
-	e = openEngine(t, o)
-	awaitCondition(t, "the timer to sleep until the delivery is due", func() bool {
-		e.dispatcher().mu.Lock()
-		defer e.dispatcher().mu.Unlock()
-		return e.dispatcher().armed > e.dispatcher().now()
+	simulate(t, func(t *testing.T) {
+		var clock wallClock
+		o := testOptions(t, vfs.NewMem())
+		o.Now = clock.now
+		e, err := Open("data", o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		a := newAccount(t, e)
+		s := sendTo(target, "x")
+		s.NotBefore = clock.now().Add(time.Hour)
+		r, err := e.Send(context.Background(), a, s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := e.Close(); err != nil {
+			t.Fatal(err)
+		}
+		e = openEngine(t, o)
+		awaitCondition(t, "the timer to sleep until the delivery is due", func() bool {
+			e.dispatcher().mu.Lock()
+			defer e.dispatcher().mu.Unlock()
+			return e.dispatcher().armed > e.dispatcher().now()
+		})
+		clock.set(time.Hour)
+		if d := await(t, e, a, r.ID); d.Status != StatusDelivered {
+			t.Error(d.Status)
+		}
 	})
-	clock.set(time.Hour)
-	if d := await(t, e, a, r.ID); d.Status != StatusDelivered {
-		t.Error(d.Status)
-	}
 }

@@ -86,92 +86,96 @@ func TestReplayKeepsAttemptNumbersAndResetsBudget(t *testing.T) {
 	t.Parallel()
 	var m statusReceiver
 	m.status.Store(503)
-	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	a := newAccount(t, e)
-	ctx := context.Background()
 	target := receiver(t, m.serve)
-	for _, size := range []int{1, 5000} { // an inline body and a separately stored body
-		s := sendTo(target, strings.Repeat("b", size))
-		s.Policy.MaxAttempts = 2
-		r, err := e.Send(ctx, a, s)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		e := openEngine(t, testOptions(t, vfs.NewMem()))
+		a := newAccount(t, e)
+		ctx := context.Background()
+		for _, size := range []int{1, 5000} { // an inline body and a separately stored body
+			s := sendTo(target, strings.Repeat("b", size))
+			s.Policy.MaxAttempts = 2
+			r, err := e.Send(ctx, a, s)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if d := await(t, e, a, r.ID); d.Status != StatusDeadLetter || m.attempts(r.ID) != "1,2" {
+				t.Fatalf("%s after %s", d.Status, m.attempts(r.ID))
+			}
+			d, err := e.Replay(ctx, a, r.ID)
+			if err != nil || d.ID != r.ID {
+				t.Fatalf("replay: %+v, %v", d, err)
+			}
+			if d := await(t, e, a, r.ID); d.Status != StatusDeadLetter || m.attempts(r.ID) != "1,2,3,4" || len(d.Attempts) != 4 {
+				t.Errorf("replayed: %s after %s", d.Status, m.attempts(r.ID))
+			}
+			m.status.Store(200)
+			if _, err := e.Replay(ctx, a, r.ID); err != nil {
+				t.Fatal(err)
+			}
+			if d := await(t, e, a, r.ID); d.Status != StatusDelivered || m.attempts(r.ID) != "1,2,3,4,5" {
+				t.Errorf("replayed again: %s after %s", d.Status, m.attempts(r.ID))
+			}
+			// Any finished delivery can be replayed.
+			if _, err := e.Replay(ctx, a, r.ID); err != nil {
+				t.Errorf("replay of a delivered delivery: %v", err)
+			}
+			if d := await(t, e, a, r.ID); d.Status != StatusDelivered || len(d.Attempts) != 6 {
+				t.Errorf("%s after %d attempts", d.Status, len(d.Attempts))
+			}
+			got, err := e.Delivery(ctx, a, r.ID, ReadOptions{Payload: true})
+			if err != nil || len(got.Body) != size {
+				t.Errorf("%d bytes of body are left, %v", len(got.Body), err)
+			}
+			m.status.Store(503)
 		}
-		if d := await(t, e, a, r.ID); d.Status != StatusDeadLetter || m.attempts(r.ID) != "1,2" {
-			t.Fatalf("%s after %s", d.Status, m.attempts(r.ID))
+		if _, err := e.Replay(ctx, newAccount(t, e), makeDeadLetters(t, e, a, target, 1)[0]); !errors.Is(err, ErrNotFound) {
+			t.Errorf("replay by another account: %v", err)
 		}
-		d, err := e.Replay(ctx, a, r.ID)
-		if err != nil || d.ID != r.ID {
-			t.Fatalf("replay: %+v, %v", d, err)
-		}
-		if d := await(t, e, a, r.ID); d.Status != StatusDeadLetter || m.attempts(r.ID) != "1,2,3,4" || len(d.Attempts) != 4 {
-			t.Errorf("replayed: %s after %s", d.Status, m.attempts(r.ID))
-		}
-		m.status.Store(200)
-		if _, err := e.Replay(ctx, a, r.ID); err != nil {
-			t.Fatal(err)
-		}
-		if d := await(t, e, a, r.ID); d.Status != StatusDelivered || m.attempts(r.ID) != "1,2,3,4,5" {
-			t.Errorf("replayed again: %s after %s", d.Status, m.attempts(r.ID))
-		}
-		// Any finished delivery can be replayed.
-		if _, err := e.Replay(ctx, a, r.ID); err != nil {
-			t.Errorf("replay of a delivered delivery: %v", err)
-		}
-		if d := await(t, e, a, r.ID); d.Status != StatusDelivered || len(d.Attempts) != 6 {
-			t.Errorf("%s after %d attempts", d.Status, len(d.Attempts))
-		}
-		got, err := e.Delivery(ctx, a, r.ID, ReadOptions{Payload: true})
-		if err != nil || len(got.Body) != size {
-			t.Errorf("%d bytes of body are left, %v", len(got.Body), err)
-		}
-		m.status.Store(503)
-	}
-	if _, err := e.Replay(ctx, newAccount(t, e), makeDeadLetters(t, e, a, target, 1)[0]); !errors.Is(err, ErrNotFound) {
-		t.Errorf("replay by another account: %v", err)
-	}
-	verifyState(t, e)
+		verifyState(t, e)
+	})
 }
 
 func TestPendingDeliveryCanBeCanceledButNotReplayed(t *testing.T) {
 	t.Parallel()
 	var m statusReceiver
 	m.status.Store(200)
-	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	a := newAccount(t, e)
-	ctx := context.Background()
 	target := receiver(t, m.serve)
-	for _, delay := range []time.Duration{time.Second, time.Hour} { // in memory, and in the disk queue
-		s := sendTo(target, strings.Repeat("b", 3000))
-		s.NotBefore = time.Now().Add(delay)
-		r, err := e.Send(ctx, a, s)
-		if err != nil {
-			t.Fatal(err)
+	simulate(t, func(t *testing.T) {
+		e := openEngine(t, testOptions(t, vfs.NewMem()))
+		a := newAccount(t, e)
+		ctx := context.Background()
+		for _, delay := range []time.Duration{time.Second, time.Hour} { // in memory, and in the disk queue
+			s := sendTo(target, strings.Repeat("b", 3000))
+			s.NotBefore = time.Now().Add(delay)
+			r, err := e.Send(ctx, a, s)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := e.Replay(ctx, a, r.ID); !errors.Is(err, ErrPending) {
+				t.Errorf("replay of a pending delivery: %v", err)
+			}
+			if _, err := e.Cancel(ctx, newAccount(t, e), r.ID); !errors.Is(err, ErrNotFound) {
+				t.Errorf("cancel by another account: %v", err)
+			}
+			d, err := e.Cancel(ctx, a, r.ID)
+			if err != nil || d.Status != StatusCanceled || !d.NextAttemptAt.IsZero() {
+				t.Errorf("cancel: %+v, %v", d, err)
+			}
+			if _, err := e.Cancel(ctx, a, r.ID); !errors.Is(err, ErrFinished) {
+				t.Errorf("second cancel: %v", err)
+			}
+			if n := e.state().Pending(); n != 0 {
+				t.Errorf("%d are pending", n)
+			}
+			if d, err = e.Replay(ctx, a, r.ID); err != nil || d.Status.Final() && d.Status != StatusDelivered {
+				t.Errorf("replay of a cancelled one: %+v, %v", d, err)
+			}
+			if d := await(t, e, a, r.ID); d.Status != StatusDelivered || m.attempts(r.ID) != "1" {
+				t.Errorf("%s after %q", d.Status, m.attempts(r.ID))
+			}
 		}
-		if _, err := e.Replay(ctx, a, r.ID); !errors.Is(err, ErrPending) {
-			t.Errorf("replay of a pending delivery: %v", err)
-		}
-		if _, err := e.Cancel(ctx, newAccount(t, e), r.ID); !errors.Is(err, ErrNotFound) {
-			t.Errorf("cancel by another account: %v", err)
-		}
-		d, err := e.Cancel(ctx, a, r.ID)
-		if err != nil || d.Status != StatusCanceled || !d.NextAttemptAt.IsZero() {
-			t.Errorf("cancel: %+v, %v", d, err)
-		}
-		if _, err := e.Cancel(ctx, a, r.ID); !errors.Is(err, ErrFinished) {
-			t.Errorf("second cancel: %v", err)
-		}
-		if n := e.state().Pending(); n != 0 {
-			t.Errorf("%d are pending", n)
-		}
-		if d, err = e.Replay(ctx, a, r.ID); err != nil || d.Status.Final() && d.Status != StatusDelivered {
-			t.Errorf("replay of a cancelled one: %+v, %v", d, err)
-		}
-		if d := await(t, e, a, r.ID); d.Status != StatusDelivered || m.attempts(r.ID) != "1" {
-			t.Errorf("%s after %q", d.Status, m.attempts(r.ID))
-		}
-	}
-	verifyState(t, e)
+		verifyState(t, e)
+	})
 }
 
 // An attempt in flight completes and is recorded, but is not retried.
@@ -280,86 +284,88 @@ func TestJobs(t *testing.T) {
 	t.Parallel()
 	var m statusReceiver
 	m.status.Store(503)
-	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	a, stranger := newAccount(t, e), newAccount(t, e)
-	ctx := context.Background()
 	target := receiver(t, m.serve)
-	const n = 1200
-	ids := makeDeadLetters(t, e, a, target, n)
-	others := makeDeadLetters(t, e, stranger, target, 3)
+	simulate(t, func(t *testing.T) {
+		e := openEngine(t, testOptions(t, vfs.NewMem()))
+		a, stranger := newAccount(t, e), newAccount(t, e)
+		ctx := context.Background()
+		const n = 1200
+		ids := makeDeadLetters(t, e, a, target, n)
+		others := makeDeadLetters(t, e, stranger, target, 3)
 
-	count := func(want int64, k JobKind, f Filter) {
-		t.Helper()
-		if got, err := e.CountMatching(ctx, a, k, f); err != nil || got != want {
-			t.Errorf("%s: a dry run counts %d of %d, %v", k, got, want, err)
-		}
-	}
-	run := func(k JobKind, f Filter, want int64) {
-		t.Helper()
-		j, err := e.StartJob(ctx, a, k, f, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := e.Job(ctx, stranger, j.ID); !errors.Is(err, ErrNotFound) {
-			t.Errorf("another account's job: %v", err)
-		}
-		j = awaitJob(t, e, a, j.ID)
-		if j.Status != JobDone || j.Matched != want || j.Done != want || j.Skipped != 0 || j.Remaining() != 0 {
-			t.Errorf("%s: %+v, not %d", k, j, want)
-		}
-		if _, err := e.CancelJob(ctx, a, j.ID); !errors.Is(err, ErrFinished) {
-			t.Errorf("cancel of a job that is done: %v", err)
-		}
-	}
-	count(n, JobReplay, Filter{})
-	count(n/2, JobReplay, Filter{Label: "n1"})
-	count(0, JobReplay, Filter{Status: StatusRejected})
-	count(0, JobCancel, Filter{})
-
-	// The deliveries fail again, and the job must not replay them twice.
-	run(JobReplay, Filter{Label: "n1"}, n/2)
-	for i, id := range ids {
-		if d := await(t, e, a, id); d.Status != StatusDeadLetter || len(d.Attempts) != 1+i%2 {
-			t.Fatalf("delivery %d is %s after %d attempts", i, d.Status, len(d.Attempts))
-		}
-	}
-	run(JobPurge, Filter{Label: "n0"}, n/2)
-	count(n/2, JobPurge, Filter{})
-	for i, id := range ids {
-		_, err := e.Delivery(ctx, a, id, ReadOptions{Payload: true})
-		if purged := i%2 == 0; purged != errors.Is(err, ErrNotFound) {
-			t.Fatalf("delivery %d: %v", i, err)
-		}
-	}
-	m.status.Store(200)
-	run(JobReplay, Filter{}, n/2)
-	for i, id := range ids {
-		if i%2 == 1 {
-			if d := await(t, e, a, id); d.Status != StatusDelivered {
-				t.Fatalf("delivery %d is %s", i, d.Status)
+		count := func(want int64, k JobKind, f Filter) {
+			t.Helper()
+			if got, err := e.CountMatching(ctx, a, k, f); err != nil || got != want {
+				t.Errorf("%s: a dry run counts %d of %d, %v", k, got, want, err)
 			}
 		}
-	}
-	count(0, JobReplay, Filter{})
-	for _, id := range others {
-		if d, err := e.Delivery(ctx, stranger, id, ReadOptions{}); err != nil || d.Status != StatusDeadLetter || len(d.Attempts) != 1 {
-			t.Errorf("another account's: %+v, %v", d, err)
+		run := func(k JobKind, f Filter, want int64) {
+			t.Helper()
+			j, err := e.StartJob(ctx, a, k, f, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := e.Job(ctx, stranger, j.ID); !errors.Is(err, ErrNotFound) {
+				t.Errorf("another account's job: %v", err)
+			}
+			j = awaitJob(t, e, a, j.ID)
+			if j.Status != JobDone || j.Matched != want || j.Done != want || j.Skipped != 0 || j.Remaining() != 0 {
+				t.Errorf("%s: %+v, not %d", k, j, want)
+			}
+			if _, err := e.CancelJob(ctx, a, j.ID); !errors.Is(err, ErrFinished) {
+				t.Errorf("cancel of a job that is done: %v", err)
+			}
 		}
-	}
+		count(n, JobReplay, Filter{})
+		count(n/2, JobReplay, Filter{Label: "n1"})
+		count(0, JobReplay, Filter{Status: StatusRejected})
+		count(0, JobCancel, Filter{})
 
-	for range n {
-		s := sendTo(target, strings.Repeat("x", 1500))
-		s.NotBefore = time.Now().Add(time.Hour)
-		if _, err := e.Send(ctx, a, s); err != nil {
-			t.Fatal(err)
+		// The deliveries fail again, and the job must not replay them twice.
+		run(JobReplay, Filter{Label: "n1"}, n/2)
+		for i, id := range ids {
+			if d := await(t, e, a, id); d.Status != StatusDeadLetter || len(d.Attempts) != 1+i%2 {
+				t.Fatalf("delivery %d is %s after %d attempts", i, d.Status, len(d.Attempts))
+			}
 		}
-	}
-	count(n, JobCancel, Filter{})
-	run(JobCancel, Filter{Host: target.Host}, n)
-	if n := e.state().Pending(); n != 0 {
-		t.Errorf("%d are pending", n)
-	}
-	verifyState(t, e)
+		run(JobPurge, Filter{Label: "n0"}, n/2)
+		count(n/2, JobPurge, Filter{})
+		for i, id := range ids {
+			_, err := e.Delivery(ctx, a, id, ReadOptions{Payload: true})
+			if purged := i%2 == 0; purged != errors.Is(err, ErrNotFound) {
+				t.Fatalf("delivery %d: %v", i, err)
+			}
+		}
+		m.status.Store(200)
+		run(JobReplay, Filter{}, n/2)
+		for i, id := range ids {
+			if i%2 == 1 {
+				if d := await(t, e, a, id); d.Status != StatusDelivered {
+					t.Fatalf("delivery %d is %s", i, d.Status)
+				}
+			}
+		}
+		count(0, JobReplay, Filter{})
+		for _, id := range others {
+			if d, err := e.Delivery(ctx, stranger, id, ReadOptions{}); err != nil || d.Status != StatusDeadLetter || len(d.Attempts) != 1 {
+				t.Errorf("another account's: %+v, %v", d, err)
+			}
+		}
+
+		for range n {
+			s := sendTo(target, strings.Repeat("x", 1500))
+			s.NotBefore = time.Now().Add(time.Hour)
+			if _, err := e.Send(ctx, a, s); err != nil {
+				t.Fatal(err)
+			}
+		}
+		count(n, JobCancel, Filter{})
+		run(JobCancel, Filter{Host: target.Host}, n)
+		if n := e.state().Pending(); n != 0 {
+			t.Errorf("%d are pending", n)
+		}
+		verifyState(t, e)
+	})
 }
 
 // After a restart, a job resumes at its cursor with correct counts.
@@ -367,36 +373,40 @@ func TestJobResumesAfterRestart(t *testing.T) {
 	t.Parallel()
 	var m statusReceiver
 	m.status.Store(503)
-	fs := vfs.NewMem()
-	o := testOptions(t, fs)
-	e, err := Open("data", o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := newAccount(t, e)
-	const n = 300
-	ids := makeDeadLetters(t, e, a, receiver(t, m.serve), n)
-	ctx := context.Background()
-	j, err := e.StartJob(ctx, a, JobReplay, Filter{}, 500) // some steps of 50
-	if err != nil {
-		t.Fatal(err)
-	}
-	for j.Done == 0 {
-		if j, err = e.Job(ctx, a, j.ID); err != nil {
+	target := receiver(t, m.serve)
+	simulate(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		o := testOptions(t, fs)
+		e, err := Open("data", o)
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	closeEngine(t, e)
-	e = openEngine(t, o)
-	j = awaitJob(t, e, a, j.ID)
-	if j.Status != JobDone || j.Matched != n || j.Done != n {
-		t.Errorf("%+v", j)
-	}
-	for _, id := range ids {
-		if d := await(t, e, a, id); len(d.Attempts) != 2 || m.attempts(id) != "1,2" {
-			t.Errorf("%s: %d attempts, the target saw %s", id, len(d.Attempts), m.attempts(id))
+		a := newAccount(t, e)
+		const n = 300
+		ids := makeDeadLetters(t, e, a, target, n)
+		ctx := context.Background()
+		j, err := e.StartJob(ctx, a, JobReplay, Filter{}, 500) // some steps of 50
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		awaitCondition(t, "the first step", func() bool {
+			if j, err = e.Job(ctx, a, j.ID); err != nil {
+				t.Fatal(err)
+			}
+			return j.Done > 0
+		})
+		closeEngine(t, e)
+		e = openEngine(t, o)
+		j = awaitJob(t, e, a, j.ID)
+		if j.Status != JobDone || j.Matched != n || j.Done != n {
+			t.Errorf("%+v", j)
+		}
+		for _, id := range ids {
+			if d := await(t, e, a, id); len(d.Attempts) != 2 || m.attempts(id) != "1,2" {
+				t.Errorf("%s: %d attempts, the target saw %s", id, len(d.Attempts), m.attempts(id))
+			}
+		}
+	})
 }
 
 func TestACancelledJobStops(t *testing.T) {

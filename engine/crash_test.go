@@ -122,27 +122,30 @@ func TestPowerCutLosesNothingAcknowledged(t *testing.T) {
 		l.acked = acked
 	}
 	down.Store(false)
-	o.FS = fs
-	o.Failed = func(err error) { t.Errorf("engine failed: %v", err) }
-	e := openEngine(t, o)
-	checkReadable(t, e, a, l.acked, cuts)
-	duplicates := 0
-	for mark, id := range l.acked {
-		if d := await(t, e, a, id); d.Status != StatusDelivered {
-			t.Errorf("%s ended as %s", mark, d.Status)
+	// The cuts need real time, in which retries become due while senders are busy.
+	simulate(t, func(t *testing.T) {
+		last := testOptions(t, fs)
+		last.State = o.State
+		e := openEngine(t, last)
+		checkReadable(t, e, a, l.acked, cuts)
+		duplicates := 0
+		for mark, id := range l.acked {
+			if d := await(t, e, a, id); d.Status != StatusDelivered {
+				t.Errorf("%s ended as %s", mark, d.Status)
+			}
+			l.mu.Lock()
+			if n := l.received[mark]; n == 0 {
+				t.Errorf("%s was acknowledged and never received", mark)
+			} else {
+				duplicates += n - 1
+			}
+			l.mu.Unlock()
 		}
-		l.mu.Lock()
-		if n := l.received[mark]; n == 0 {
-			t.Errorf("%s was acknowledged and never received", mark)
-		} else {
-			duplicates += n - 1
+		t.Logf("%d power cuts, %d acknowledged, 0 lost, %d received more than once", cuts, len(l.acked), duplicates)
+		if r, err := e.state().Verify(); err != nil || len(r.Findings) > 0 {
+			t.Errorf("verify: %v, %v", r.Findings, err)
 		}
-		l.mu.Unlock()
-	}
-	t.Logf("%d power cuts, %d acknowledged, 0 lost, %d received more than once", cuts, len(l.acked), duplicates)
-	if r, err := e.state().Verify(); err != nil || len(r.Findings) > 0 {
-		t.Errorf("verify: %v, %v", r.Findings, err)
-	}
+	})
 }
 
 func checkReadable(t *testing.T, e *Engine, a AccountID, acked map[string]DeliveryID, cut int) {
@@ -375,29 +378,31 @@ func TestLaneIsReadAgain(t *testing.T) {
 		return nil
 	})
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
-	var clock wallClock
-	o := testOptions(t, errorfs.Wrap(vfs.NewMem(), inject))
-	o.Now = clock.now
-	o.State.CacheBytes = 1 // nothing stays in the cache
-	e, err := Open("data", o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := newAccount(t, e)
-	s := sendTo(target, "x")
-	s.NotBefore = clock.now().Add(time.Hour)
-	r, err := e.Send(context.Background(), a, s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Close(); err != nil {
-		t.Fatal(err)
-	}
-	e = openEngine(t, o)
-	broken.Store(true)
-	clock.set(time.Hour)
-	awaitCondition(t, "the read that fails", func() bool { return !broken.Load() })
-	if d := await(t, e, a, r.ID); d.Status != StatusDelivered {
-		t.Error(d.Status)
-	}
+	simulate(t, func(t *testing.T) {
+		var clock wallClock
+		o := testOptions(t, errorfs.Wrap(vfs.NewMem(), inject))
+		o.Now = clock.now
+		o.State.CacheBytes = 1 // nothing stays in the cache
+		e, err := Open("data", o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		a := newAccount(t, e)
+		s := sendTo(target, "x")
+		s.NotBefore = clock.now().Add(time.Hour)
+		r, err := e.Send(context.Background(), a, s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := e.Close(); err != nil {
+			t.Fatal(err)
+		}
+		e = openEngine(t, o)
+		broken.Store(true)
+		clock.set(time.Hour)
+		awaitCondition(t, "the read that fails", func() bool { return !broken.Load() })
+		if d := await(t, e, a, r.ID); d.Status != StatusDelivered {
+			t.Error(d.Status)
+		}
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -31,6 +32,23 @@ func TestMain(m *testing.M) {
 
 var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
 
+// simulate runs test in a synctest bubble, where waiting for a timer takes no real time. The
+// bubble's clock starts at the real time, so test may continue with data from outside it.
+//
+// Attempts use the real transport, and the clock stands still while one is in flight. So:
+//   - Start receivers before simulate. Inside, their goroutines would stop the clock for good.
+//   - Call testOptions inside, because it starts a transport.
+//   - A handler must not wait for the test, or use a channel that was made inside.
+//   - Poll with awaitCondition. A busy loop stops the clock.
+func simulate(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	start := time.Now().Round(0)
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(start))
+		test(t)
+	})
+}
+
 // newTransport is a transport that may reach loopback.
 func newTransport(t testing.TB) *transport.Transport {
 	t.Helper()
@@ -45,6 +63,10 @@ func newTransport(t testing.TB) *transport.Transport {
 	return tr
 }
 
+// attemptTimeout is longer than any test, because a timeout would repeat an attempt. Sockets count
+// it in real time even in simulate, where one deadline can cover all attempts on a connection.
+const attemptTimeout = 5 * time.Minute
+
 // testOptions are small, quiet, and for loopback.
 func testOptions(t testing.TB, fs vfs.FS) Options {
 	return Options{
@@ -54,6 +76,7 @@ func testOptions(t testing.TB, fs vfs.FS) Options {
 		BreakerFailures: -1, // many tests fail attempts on purpose
 		LogSegmentBytes: 256 << 10,
 		State:           state.Options{CacheBytes: 1 << 20, MemTableBytes: 256 << 10},
+		FanOut:          FanOutOptions{Timeout: attemptTimeout},
 		Logger:          quiet,
 		Failed:          func(err error) { t.Errorf("engine failed: %v", err) },
 	}
@@ -115,7 +138,7 @@ func sendTo(target Target, body string) *Send {
 		Body:   []byte(body),
 		Policy: Policy{
 			MaxAttempts: 3, Jitter: JitterNone, BaseDelay: 10 * time.Millisecond, MaxDelay: time.Second,
-			Timeout: 5 * time.Second, RespectRetryAfter: true,
+			Timeout: attemptTimeout, RespectRetryAfter: true,
 		},
 	}
 }
@@ -221,51 +244,55 @@ func TestExpiredIsDeadWithoutAnAttempt(t *testing.T) {
 	t.Parallel()
 	var n atomic.Int64
 	target := receiver(t, func(http.ResponseWriter, *http.Request) { n.Add(1) })
-	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	a := newAccount(t, e)
-	s := sendTo(target, "x")
-	s.NotBefore = time.Now().Add(50 * time.Millisecond)
-	s.ExpiresAt = time.Now().Add(20 * time.Millisecond)
-	r, err := e.Send(context.Background(), a, s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	d := await(t, e, a, r.ID)
-	if d.Status != StatusDeadLetter || len(d.Attempts) != 1 || d.Attempts[0].Error != errorExpired || n.Load() != 0 {
-		t.Errorf("%+v, %d received", d, n.Load())
-	}
+	simulate(t, func(t *testing.T) {
+		e := openEngine(t, testOptions(t, vfs.NewMem()))
+		a := newAccount(t, e)
+		s := sendTo(target, "x")
+		s.NotBefore = time.Now().Add(50 * time.Millisecond)
+		s.ExpiresAt = time.Now().Add(20 * time.Millisecond)
+		r, err := e.Send(context.Background(), a, s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := await(t, e, a, r.ID)
+		if d.Status != StatusDeadLetter || len(d.Attempts) != 1 || d.Attempts[0].Error != errorExpired || n.Load() != 0 {
+			t.Errorf("%+v, %d received", d, n.Load())
+		}
+	})
 }
 
 func TestDeletedDomainEndsItsDeliveries(t *testing.T) {
 	t.Parallel()
-	reached := make(chan struct{}, 10)
+	var reached atomic.Bool
 	target := receiver(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(503)
-		reached <- struct{}{}
+		reached.Store(true)
 	})
-	o := testOptions(t, vfs.NewMem())
-	o.DevLoopback = false
-	e := openEngine(t, o)
-	a := newAccount(t, e)
-	ctx := context.Background()
-	var notVerified *DomainNotVerifiedError
-	if _, err := e.Send(ctx, a, sendTo(target, "x")); !errors.As(err, &notVerified) || notVerified.Host != target.Host {
-		t.Fatalf("send without a domain: %v", err)
-	}
-	verifyByHand(t, e, a, target.Host)
-	s := sendTo(target, "x")
-	s.Policy.BaseDelay = 300 * time.Millisecond
-	r, err := e.Send(ctx, a, s)
-	if err != nil {
-		t.Fatal(err)
-	}
-	<-reached
-	if err := e.DeleteDomain(ctx, a, target.Host); err != nil {
-		t.Fatal(err)
-	}
-	if d := await(t, e, a, r.ID); d.Status != StatusRejected || d.Attempts[len(d.Attempts)-1].Error != errorRemoved {
-		t.Errorf("%s, %+v", d.Status, d.Attempts)
-	}
+	simulate(t, func(t *testing.T) {
+		o := testOptions(t, vfs.NewMem())
+		o.DevLoopback = false
+		e := openEngine(t, o)
+		a := newAccount(t, e)
+		ctx := context.Background()
+		var notVerified *DomainNotVerifiedError
+		if _, err := e.Send(ctx, a, sendTo(target, "x")); !errors.As(err, &notVerified) || notVerified.Host != target.Host {
+			t.Fatalf("send without a domain: %v", err)
+		}
+		verifyByHand(t, e, a, target.Host)
+		s := sendTo(target, "x")
+		s.Policy.BaseDelay = 300 * time.Millisecond
+		r, err := e.Send(ctx, a, s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		awaitCondition(t, "the first attempt", reached.Load)
+		if err := e.DeleteDomain(ctx, a, target.Host); err != nil {
+			t.Fatal(err)
+		}
+		if d := await(t, e, a, r.ID); d.Status != StatusRejected || d.Attempts[len(d.Attempts)-1].Error != errorRemoved {
+			t.Errorf("%s, %+v", d.Status, d.Attempts)
+		}
+	})
 }
 
 // verifyByHand commits a verified domain, for tests that have no DNS.
@@ -356,38 +383,40 @@ func TestPendingSurvivesARestart(t *testing.T) {
 		}
 		n.Add(1)
 	})
-	fs := vfs.NewMem()
-	o := testOptions(t, fs)
-	o.State.YoungDeliveries = 20 // most wait on disk
-	e, err := Open("data", o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := newAccount(t, e)
-	var ids []DeliveryID
-	for i := range 500 {
-		s := sendTo(target, fmt.Sprint(i))
-		s.Policy.MaxAttempts = 25
-		s.Policy.MaxDelay = time.Second // 25 attempts outlast a slow machine
-		r, err := e.Send(context.Background(), a, s)
+	simulate(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		o := testOptions(t, fs)
+		o.State.YoungDeliveries = 20 // most wait on disk
+		e, err := Open("data", o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ids = append(ids, r.ID)
-	}
-	if err := e.Close(); err != nil {
-		t.Fatal(err)
-	}
-	up.Store(true)
-	e = openEngine(t, o)
-	for _, id := range ids {
-		if d := await(t, e, a, id); d.Status != StatusDelivered {
-			t.Errorf("%s is %s", id, d.Status)
+		a := newAccount(t, e)
+		var ids []DeliveryID
+		for i := range 500 {
+			s := sendTo(target, fmt.Sprint(i))
+			s.Policy.MaxAttempts = 25
+			s.Policy.MaxDelay = time.Second // 25 attempts outlast a slow machine
+			r, err := e.Send(context.Background(), a, s)
+			if err != nil {
+				t.Fatal(err)
+			}
+			ids = append(ids, r.ID)
 		}
-	}
-	if n.Load() != int64(len(ids)) {
-		t.Errorf("%d delivered, want %d", n.Load(), len(ids))
-	}
+		if err := e.Close(); err != nil {
+			t.Fatal(err)
+		}
+		up.Store(true)
+		e = openEngine(t, o)
+		for _, id := range ids {
+			if d := await(t, e, a, id); d.Status != StatusDelivered {
+				t.Errorf("%s is %s", id, d.Status)
+			}
+		}
+		if n.Load() != int64(len(ids)) {
+			t.Errorf("%d delivered, want %d", n.Load(), len(ids))
+		}
+	})
 }
 
 func TestRateLimit(t *testing.T) {

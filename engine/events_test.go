@@ -41,7 +41,7 @@ type mailbox struct {
 }
 
 func newMailbox(t *testing.T) *mailbox {
-	m := &mailbox{t: t, status: http.StatusOK}
+	m := &mailbox{t: t, secret: operatorSecret, status: http.StatusOK}
 	m.target = receiver(t, m.serve)
 	return m
 }
@@ -87,6 +87,7 @@ func (m *mailbox) of(kind string) (events []map[string]any) {
 // watched is an engine whose events go to a mailbox, on a clock that is stepped.
 type watched struct {
 	*Engine
+	t     *testing.T
 	clock wallClock
 	box   *mailbox
 	log   lockedBuffer
@@ -112,9 +113,8 @@ func (l *lockedBuffer) count(text string) int {
 
 const operatorSecret = "whsec_MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="
 
-func watch(t *testing.T, options func(*Options)) *watched {
-	w := &watched{box: newMailbox(t)}
-	w.box.secret = operatorSecret
+func watch(t *testing.T, box *mailbox, options func(*Options)) *watched {
+	w := &watched{t: t, box: box}
 	o := testOptions(t, vfs.NewMem())
 	o.Now, o.BreakerFailures = w.clock.now, 3
 	o.DevLoopback = false // no domain is verified for the mailbox
@@ -134,28 +134,28 @@ func (w *watched) poll() { w.events.Poll(context.Background(), w.clock.now()) }
 func (w *watched) sendLagEvents(n int) {
 	for range n {
 		if err := w.sendEvent(context.Background(), eventLag, []byte(`{"type":"`+eventLag+`"}`)); err != nil {
-			w.box.t.Fatal(err)
+			w.t.Fatal(err)
 		}
 	}
 }
 
 // arrives waits for n events of a type, and returns the last.
 func (w *watched) arrives(kind string, n int) map[string]any {
-	w.box.t.Helper()
-	awaitCondition(w.box.t, fmt.Sprintf("%d events %s", n, kind), func() bool {
+	w.t.Helper()
+	awaitCondition(w.t, fmt.Sprintf("%d events %s", n, kind), func() bool {
 		w.poll()
 		return len(w.box.of(kind)) >= n
 	})
 	got := w.box.of(kind)
 	if len(got) > n {
-		w.box.t.Errorf("%d events %s, want %d: %v", len(got), kind, n, got)
+		w.t.Errorf("%d events %s, want %d: %v", len(got), kind, n, got)
 	}
 	return got[n-1]
 }
 
 // failing makes an account with deliveries to a target that fails.
 func (w *watched) failing(target Target, n int) AccountID {
-	t := w.box.t
+	t := w.t
 	a := newAccount(t, w.Engine)
 	verifyByHand(t, w.Engine, a, "your-app.com")
 	for i := range n {
@@ -172,88 +172,95 @@ func (w *watched) failing(target Target, n int) AccountID {
 // and identify the destination.
 func TestEventsReportFailingDestination(t *testing.T) {
 	t.Parallel()
-	w := watch(t, func(o *Options) {
-		o.DevLoopback = true
-		o.Events.FailingAfter = []time.Duration{time.Hour, 3 * time.Hour}
-	})
 	var m statusReceiver
 	m.status.Store(500)
-	target := receiver(t, m.serve)
-	a := w.failing(target, 5)
-	ev := w.arrives(eventBreakerOpened, 1)
-	if ev["account_id"] != a.String() || ev["failing_since"] == nil || ev["failures_last_minute"] == float64(0) {
-		t.Errorf("event %v", ev)
-	}
-	for n, ahead := range []time.Duration{61 * time.Minute, 181 * time.Minute} {
-		w.clock.set(ahead)
-		ev := w.arrives(eventFailing, n+1)
-		if s, ok := ev["failing_seconds"].(float64); !ok || s < ahead.Seconds()-60 || s > ahead.Seconds()+60 || ev["account_id"] != a.String() || ev["destination"] != fmt.Sprintf("http://%s:%d", target.Host, target.Port) {
-			t.Errorf("after %s: event %v", ahead, ev)
+	box, target := newMailbox(t), receiver(t, m.serve)
+	simulate(t, func(t *testing.T) {
+		w := watch(t, box, func(o *Options) {
+			o.DevLoopback = true
+			o.Events.FailingAfter = []time.Duration{time.Hour, 3 * time.Hour}
+		})
+		a := w.failing(target, 5)
+		ev := w.arrives(eventBreakerOpened, 1)
+		if ev["account_id"] != a.String() || ev["failing_since"] == nil || ev["failures_last_minute"] == float64(0) {
+			t.Errorf("event %v", ev)
 		}
-	}
-	m.status.Store(200)
-	w.clock.set(4 * time.Hour)
-	w.arrives(eventBreakerClosed, 1)
-	awaitCondition(t, "everything is delivered", func() bool { return w.state().Pending() == 0 || w.log.count(eventRecovered) > 0 })
-	if n := len(w.box.of(eventBreakerOpened)); n != 1 {
-		t.Errorf("the open breaker was reported %d times, want 1", n)
-	}
-	page, err := w.Deliveries(context.Background(), OperatorAccount, Filter{Label: eventFailing}, DeliveryID{}, 10)
-	if err != nil || len(page.Deliveries) != 2 {
-		t.Errorf("%d deliveries of the operator's account have the label, want 2: %v", len(page.Deliveries), err)
-	}
+		for n, ahead := range []time.Duration{61 * time.Minute, 181 * time.Minute} {
+			w.clock.set(ahead)
+			ev := w.arrives(eventFailing, n+1)
+			if s, ok := ev["failing_seconds"].(float64); !ok || s < ahead.Seconds()-60 || s > ahead.Seconds()+60 || ev["account_id"] != a.String() || ev["destination"] != fmt.Sprintf("http://%s:%d", target.Host, target.Port) {
+				t.Errorf("after %s: event %v", ahead, ev)
+			}
+		}
+		m.status.Store(200)
+		w.clock.set(4 * time.Hour)
+		w.arrives(eventBreakerClosed, 1)
+		awaitCondition(t, "everything is delivered", func() bool { return w.state().Pending() == 0 || w.log.count(eventRecovered) > 0 })
+		if n := len(w.box.of(eventBreakerOpened)); n != 1 {
+			t.Errorf("the open breaker was reported %d times, want 1", n)
+		}
+		page, err := w.Deliveries(context.Background(), OperatorAccount, Filter{Label: eventFailing}, DeliveryID{}, 10)
+		if err != nil || len(page.Deliveries) != 2 {
+			t.Errorf("%d deliveries of the operator's account have the label, want 2: %v", len(page.Deliveries), err)
+		}
+	})
 }
 
 // Crossing the dead letter threshold is reported once in each direction. The operator's own dead
 // letters do not count.
 func TestEventsReportDeadLetters(t *testing.T) {
 	t.Parallel()
-	w := watch(t, func(o *Options) { o.DevLoopback, o.BreakerFailures, o.Events.DeadLetters = true, -1, 4 })
 	var m statusReceiver
 	m.status.Store(404)
-	a := newAccount(t, w.Engine)
-	target := receiver(t, m.serve)
-	w.box.respond(404)
-	w.sendLagEvents(5)
-	awaitCondition(t, "the operator's own are rejected", func() bool {
+	box, target := newMailbox(t), receiver(t, m.serve)
+	simulate(t, func(t *testing.T) {
+		w := watch(t, box, func(o *Options) { o.DevLoopback, o.BreakerFailures, o.Events.DeadLetters = true, -1, 4 })
+		a := newAccount(t, w.Engine)
+		w.box.respond(404)
+		w.sendLagEvents(5)
+		awaitCondition(t, "the operator's own are rejected", func() bool {
+			w.poll()
+			n, err := w.CountMatching(context.Background(), OperatorAccount, JobPurge, Filter{})
+			return err == nil && n == 5
+		})
+		w.box.respond(200)
+		makeDeadLetters(t, w.Engine, a, target, 4)
 		w.poll()
-		n, err := w.CountMatching(context.Background(), OperatorAccount, JobPurge, Filter{})
-		return err == nil && n == 5
+		if n := w.log.count(eventDeadLetters); n != 0 {
+			t.Errorf("4 dead letters were reported with a threshold of 4")
+		}
+		makeDeadLetters(t, w.Engine, a, target, 2)
+		if ev := w.arrives(eventDeadLetters, 1); ev["dead_letters_last_hour"] != float64(6) || ev["threshold"] != float64(4) {
+			t.Errorf("event %v", ev)
+		}
+		w.clock.set(61 * time.Minute)
+		if ev := w.arrives(eventDeadLettersCleared, 1); ev["dead_letters_last_hour"] != float64(0) {
+			t.Errorf("event %v", ev)
+		}
+		w.arrives(eventDeadLetters, 1)
 	})
-	w.box.respond(200)
-	makeDeadLetters(t, w.Engine, a, target, 4)
-	w.poll()
-	if n := w.log.count(eventDeadLetters); n != 0 {
-		t.Errorf("4 dead letters were reported with a threshold of 4")
-	}
-	makeDeadLetters(t, w.Engine, a, target, 2)
-	if ev := w.arrives(eventDeadLetters, 1); ev["dead_letters_last_hour"] != float64(6) || ev["threshold"] != float64(4) {
-		t.Errorf("event %v", ev)
-	}
-	w.clock.set(61 * time.Minute)
-	if ev := w.arrives(eventDeadLettersCleared, 1); ev["dead_letters_last_hour"] != float64(0) {
-		t.Errorf("event %v", ev)
-	}
-	w.arrives(eventDeadLetters, 1)
 }
 
 // Failures to deliver events are logged and cause no further events. The events are retried like
 // any delivery.
 func TestEventsAboutEventsAreOnlyLogged(t *testing.T) {
 	t.Parallel()
-	w := watch(t, func(o *Options) { o.BreakerFailures = 1 })
-	w.box.respond(500)
-	w.sendLagEvents(3)
-	awaitCondition(t, "the breaker of the events' lane", func() bool {
-		w.poll()
-		return w.log.count(eventBreakerOpened) > 0
+	box := newMailbox(t)
+	simulate(t, func(t *testing.T) {
+		w := watch(t, box, func(o *Options) { o.BreakerFailures = 1 })
+		w.box.respond(500)
+		w.sendLagEvents(3)
+		awaitCondition(t, "the breaker of the events' lane", func() bool {
+			w.poll()
+			return w.log.count(eventBreakerOpened) > 0
+		})
+		w.box.respond(200)
+		w.clock.set(time.Hour)
+		w.arrives(eventLag, 3)
+		if n := len(w.box.of(eventBreakerOpened)) + len(w.box.of(eventFailing)); n != 0 {
+			t.Errorf("%d events about events were sent", n)
+		}
 	})
-	w.box.respond(200)
-	w.clock.set(time.Hour)
-	w.arrives(eventLag, 3)
-	if n := len(w.box.of(eventBreakerOpened)) + len(w.box.of(eventFailing)); n != 0 {
-		t.Errorf("%d events about events were sent", n)
-	}
 }
 
 // The operator's account is created only if events have a target. It keeps its secret unless a new

@@ -23,7 +23,7 @@ import (
 // wholeLog returns testOptions with a log that is never truncated, for use with logged.
 func wholeLog(t testing.TB) Options {
 	o := testOptions(t, vfs.NewMem())
-	o.LogSegmentBytes = 32 << 20
+	o.LogSegmentBytes = 4 << 20
 	return o
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -591,6 +592,7 @@ func TestLeadershipChangesLoseNoSend(t *testing.T) {
 						switch {
 						case errors.Is(err, ErrNotLeader):
 							refused.Add(1)
+							runtime.Gosched() // the test needs the CPU to start the next term
 						case errors.Is(err, ErrUnknown):
 							unknown.Add(1)
 						case errors.Is(err, ErrOverloaded), errors.Is(err, context.Canceled):

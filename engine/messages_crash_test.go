@@ -148,32 +148,34 @@ func TestMessageRecoverySurvivesAPowerCut(t *testing.T) {
 	t.Parallel()
 	const failed = 600 // needs several commands
 	box := newPostbox(t, 200)
-	s := newShop(t, onCrashableDisk)
-	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
-	s.create("delivered")
-	s.drain()
-	box.status.Store(400)
-	for i := range failed {
-		s.create(fmt.Sprint(i))
-	}
-	s.drain()
-	s.check(s.e.Quiesce(t.Context()))
-	_, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, time.Now().Add(-time.Hour), time.Now().Add(time.Hour))
-	s.check(err)
-	s.cutPower(vfs.CrashCloneCfg{})
-	s.restart()
-	s.drain()
-	got, want := make(map[string]int), map[string]int{"delivered": 1}
-	for _, body := range box.received() {
-		got[body]++
-	}
-	for i := range failed {
-		want[fmt.Sprint(i)] = 2
-	}
-	if !maps.Equal(got, want) {
-		t.Errorf("requests by payload: %v", got)
-	}
-	s.verify()
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, onCrashableDisk)
+		ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+		s.create("delivered")
+		s.drain()
+		box.status.Store(400)
+		for i := range failed {
+			s.create(fmt.Sprint(i))
+		}
+		s.drain()
+		s.check(s.e.Quiesce(t.Context()))
+		_, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, time.Now().Add(-time.Hour), time.Now().Add(time.Hour))
+		s.check(err)
+		s.cutPower(vfs.CrashCloneCfg{})
+		s.restart()
+		s.drain()
+		got, want := make(map[string]int), map[string]int{"delivered": 1}
+		for _, body := range box.received() {
+			got[body]++
+		}
+		for i := range failed {
+			want[fmt.Sprint(i)] = 2
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("requests by payload: %v", got)
+		}
+		s.verify()
+	})
 }
 
 func TestNextLeaderContinuesMessages(t *testing.T) {

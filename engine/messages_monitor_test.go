@@ -32,34 +32,36 @@ func (m *postbox) eventTypes() (types []string) {
 func TestEndpointIsDisabledByLastingFailures(t *testing.T) {
 	t.Parallel()
 	box, operator := newPostbox(t, 200), newPostbox(t, 200)
-	s := newShop(t, nil)
-	s.listen(operator)
-	s.addEndpoint(fanout.Endpoint{Target: box.target, UID: "erp"})
-	for _, step := range []struct {
-		what          string
-		hours, status int64
-		disabled      bool
-	}{
-		{"the first failure", 0, 500, false},
-		{"a failure within the period", 119, 500, false},
-		{"a success", 0, 200, false},
-		{"a failure after the success", 2, 500, false},
-		{"a failure after twice the period", 241, 500, false},
-		{"a failure after the period", 121, 500, true},
-	} {
-		s.skip(time.Duration(step.hours) * time.Hour)
-		box.status.Store(step.status)
-		s.create("{}")
-		s.drain()
-		s.restart()
-		if ep, err := s.e.Catalog().Endpoint(t.Context(), s.a, s.app, "erp"); err != nil || ep.Disabled != step.disabled {
-			t.Fatalf("after %s: disabled %t, %v", step.what, ep.Disabled, err)
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, nil)
+		s.listen(operator)
+		s.addEndpoint(fanout.Endpoint{Target: box.target, UID: "erp"})
+		for _, step := range []struct {
+			what          string
+			hours, status int64
+			disabled      bool
+		}{
+			{"the first failure", 0, 500, false},
+			{"a failure within the period", 119, 500, false},
+			{"a success", 0, 200, false},
+			{"a failure after the success", 2, 500, false},
+			{"a failure after twice the period", 241, 500, false},
+			{"a failure after the period", 121, 500, true},
+		} {
+			s.skip(time.Duration(step.hours) * time.Hour)
+			box.status.Store(step.status)
+			s.create("{}")
+			s.drain()
+			s.restart()
+			if ep, err := s.e.Catalog().Endpoint(t.Context(), s.a, s.app, "erp"); err != nil || ep.Disabled != step.disabled {
+				t.Fatalf("after %s: disabled %t, %v", step.what, ep.Disabled, err)
+			}
 		}
-	}
-	want := append([]string{fanout.EndpointCreated, fanout.EndpointDisabled}, slices.Repeat([]string{fanout.AttemptExhausted}, 5)...)
-	if got := operator.eventTypes(); !slices.Equal(got, want) {
-		t.Errorf("operational webhooks %q, want %q", got, want)
-	}
+		want := append([]string{fanout.EndpointCreated, fanout.EndpointDisabled}, slices.Repeat([]string{fanout.AttemptExhausted}, 5)...)
+		if got := operator.eventTypes(); !slices.Equal(got, want) {
+			t.Errorf("operational webhooks %q, want %q", got, want)
+		}
+	})
 }
 
 func TestEndpointHealthIsLoggedOnlyWhenItChanges(t *testing.T) {

@@ -132,13 +132,16 @@ func TestHeldFlowsKeepOrderOverPowerCuts(t *testing.T) {
 	}
 	l.freeze(false)
 	failing.Store(0)
-	o.FS = fs
-	o.Failed = func(err error) { t.Errorf("engine failed: %v", err) }
-	e := openEngine(t, o)
-	for i := range len(m.keys) * len(m.targets) {
-		if err := m.pause(e, a, i, false); err != nil {
-			t.Fatal(err)
+	// The cuts need real time, in which retries become due while senders are busy.
+	simulate(t, func(t *testing.T) {
+		last := testOptions(t, fs)
+		last.BreakerFailures = o.BreakerFailures
+		e := openEngine(t, last)
+		for i := range len(m.keys) * len(m.targets) {
+			if err := m.pause(e, a, i, false); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	l.check(t, e, a)
+		l.check(t, e, a)
+	})
 }

@@ -191,48 +191,51 @@ func TestDeliveriesResumeAfterOutage(t *testing.T) {
 			})
 			target.Host = "target.your-app.com"
 			target.URL = fmt.Sprintf("http://%s:%d/hook", target.Host, target.Port)
-			tr, err := transport.New(transport.Options{
-				EgressAllow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
-				Resolver:    unsteadyNames(t, &noDNS),
-				Logger:      quiet,
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(tr.Close)
-			o := testOptions(t, vfs.NewMem())
-			o.Transport, o.MaxInFlight = tr, 2
-			o.State.YoungDeliveries = 5 // some wait on disk
-			e := openEngine(t, o)
-			a, ctx := newAccount(t, e), context.Background()
-			verifyByHand(t, e, a, "your-app.com")
-			var ids []DeliveryID
-			for range 20 {
-				s := sendTo(target, "x")
-				s.Policy.MaxAttempts, s.Policy.Backoff = 1000, BackoffFixed
-				s.Policy.BaseDelay = 100 * time.Millisecond
-				r, err := e.Send(ctx, a, s)
+			resolver := unsteadyNames(t, &noDNS)
+			simulate(t, func(t *testing.T) {
+				tr, err := transport.New(transport.Options{
+					EgressAllow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
+					Resolver:    resolver,
+					Logger:      quiet,
+				})
 				if err != nil {
 					t.Fatal(err)
 				}
-				ids = append(ids, r.ID)
-			}
-			for _, id := range ids {
-				awaitCondition(t, "an attempt to fail twice", func() bool {
-					d, err := e.Delivery(ctx, a, id, ReadOptions{})
-					if err != nil || d.Status.Final() {
-						t.Fatalf("in the outage %s is %s, %v", id, d.Status, err)
+				t.Cleanup(tr.Close)
+				o := testOptions(t, vfs.NewMem())
+				o.Transport, o.MaxInFlight = tr, 2
+				o.State.YoungDeliveries = 5 // some wait on disk
+				e := openEngine(t, o)
+				a, ctx := newAccount(t, e), context.Background()
+				verifyByHand(t, e, a, "your-app.com")
+				var ids []DeliveryID
+				for range 20 {
+					s := sendTo(target, "x")
+					s.Policy.MaxAttempts, s.Policy.Backoff = 1000, BackoffFixed
+					s.Policy.BaseDelay = 100 * time.Millisecond
+					r, err := e.Send(ctx, a, s)
+					if err != nil {
+						t.Fatal(err)
 					}
-					return len(d.Attempts) >= 2
-				})
-			}
-			noDNS.Store(false)
-			noTarget.Store(false)
-			for _, id := range ids {
-				if d := await(t, e, a, id); d.Status != StatusDelivered {
-					t.Errorf("after the outage %s is %s", id, d.Status)
+					ids = append(ids, r.ID)
 				}
-			}
+				for _, id := range ids {
+					awaitCondition(t, "an attempt to fail twice", func() bool {
+						d, err := e.Delivery(ctx, a, id, ReadOptions{})
+						if err != nil || d.Status.Final() {
+							t.Fatalf("in the outage %s is %s, %v", id, d.Status, err)
+						}
+						return len(d.Attempts) >= 2
+					})
+				}
+				noDNS.Store(false)
+				noTarget.Store(false)
+				for _, id := range ids {
+					if d := await(t, e, a, id); d.Status != StatusDelivered {
+						t.Errorf("after the outage %s is %s", id, d.Status)
+					}
+				}
+			})
 		})
 	}
 }

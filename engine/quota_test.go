@@ -159,89 +159,93 @@ func TestPinnedLogDropsNoFinishedDeliveries(t *testing.T) {
 	t.Parallel()
 	harnesstest.Long(t)
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
-	o := testOptions(t, vfs.NewMem())
-	o.LogSegmentBytes, o.State.MemTableBytes = 0, 0
-	o.MaxDataBytes = 64 << 20 // the minimum that serve accepts
-	e := openEngine(t, o)
-	ctx := context.Background()
-	sleeping, a := newAccount(t, e), newAccount(t, e)
-	s := sendTo(target, "x")
-	s.NotBefore = e.opts.Now().Add(1500 * time.Millisecond)
-	if _, err := e.Send(ctx, sleeping, s); err != nil {
-		t.Fatal(err)
-	}
-	suspend(t, e, sleeping, true)
-	first, err := e.Send(ctx, a, sendTo(target, "the oldest"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	await(t, e, a, first.ID)
-	for i := range 1200 { // 38 MiB, which fits unless the log stays pinned
-		r, err := e.Send(ctx, a, sendTo(target, noise(i, 32<<10)))
+	simulate(t, func(t *testing.T) {
+		o := testOptions(t, vfs.NewMem())
+		o.LogSegmentBytes, o.State.MemTableBytes = 0, 0
+		o.MaxDataBytes = 64 << 20 // the minimum that serve accepts
+		e := openEngine(t, o)
+		ctx := context.Background()
+		sleeping, a := newAccount(t, e), newAccount(t, e)
+		s := sendTo(target, "x")
+		s.NotBefore = e.opts.Now().Add(1500 * time.Millisecond)
+		if _, err := e.Send(ctx, sleeping, s); err != nil {
+			t.Fatal(err)
+		}
+		suspend(t, e, sleeping, true)
+		first, err := e.Send(ctx, a, sendTo(target, "the oldest"))
 		if err != nil {
-			t.Fatalf("send %d with %d bytes of log: %v", i, e.log.Bytes(), err)
+			t.Fatal(err)
 		}
-		await(t, e, a, r.ID)
-		if i%20 == 0 {
-			e.quota.Check(checkInterval)
+		await(t, e, a, first.ID)
+		for i := range 1200 { // 38 MiB, which fits unless the log stays pinned
+			r, err := e.Send(ctx, a, sendTo(target, noise(i, 32<<10)))
+			if err != nil {
+				t.Fatalf("send %d with %d bytes of log: %v", i, e.log.Bytes(), err)
+			}
+			await(t, e, a, r.ID)
+			if i%20 == 0 {
+				e.quota.Check(checkInterval)
+			}
 		}
-	}
-	if n, limit := e.log.Bytes(), e.opts.LogBytes*5/4+4*e.opts.LogSegmentBytes; n > limit {
-		t.Errorf("the log has %d bytes, want at most %d", n, limit)
-	}
-	if n := e.state().Metrics().Flush.Count; n > 60 {
-		t.Errorf("%d flushes for 1,200 sends", n)
-	}
-	if _, err := e.Delivery(ctx, a, first.ID, ReadOptions{}); err != nil {
-		t.Errorf("the oldest delivery: %v", err)
-	}
-	if err := e.Ready(); err != nil {
-		t.Error(err)
-	}
+		if n, limit := e.log.Bytes(), e.opts.LogBytes*5/4+4*e.opts.LogSegmentBytes; n > limit {
+			t.Errorf("the log has %d bytes, want at most %d", n, limit)
+		}
+		if n := e.state().Metrics().Flush.Count; n > 60 {
+			t.Errorf("%d flushes for 1,200 sends", n)
+		}
+		if _, err := e.Delivery(ctx, a, first.ID, ReadOptions{}); err != nil {
+			t.Errorf("the oldest delivery: %v", err)
+		}
+		if err := e.Ready(); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // A clock leap does not make a step of the quota drop more.
 func TestALeapDoesNotMakeTrimsLarger(t *testing.T) {
 	t.Parallel()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
-	o := testOptions(t, vfs.NewMem())
-	o.MaxDataBytes = 64 << 20
-	var ahead atomic.Int64
-	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	e := openEngine(t, o)
-	ctx := context.Background()
-	a := newAccount(t, e)
-	var ids []DeliveryID
-	send := func() {
-		t.Helper()
-		r, err := e.Send(ctx, a, sendTo(target, noise(len(ids), 4<<10)))
-		if err != nil {
+	simulate(t, func(t *testing.T) {
+		o := testOptions(t, vfs.NewMem())
+		o.MaxDataBytes = 64 << 20
+		var ahead atomic.Int64
+		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		e := openEngine(t, o)
+		ctx := context.Background()
+		a := newAccount(t, e)
+		var ids []DeliveryID
+		send := func() {
+			t.Helper()
+			r, err := e.Send(ctx, a, sendTo(target, noise(len(ids), 4<<10)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			await(t, e, a, r.ID)
+			ids = append(ids, r.ID)
+		}
+		for range 200 {
+			ahead.Add(int64(time.Hour))
+			send()
+		}
+		ahead.Add(int64(365 * 24 * time.Hour))
+		send()
+		if err := e.state().Flush(); err != nil {
 			t.Fatal(err)
 		}
-		await(t, e, a, r.ID)
-		ids = append(ids, r.ID)
-	}
-	for range 200 {
-		ahead.Add(int64(time.Hour))
-		send()
-	}
-	ahead.Add(int64(365 * 24 * time.Hour))
-	send()
-	if err := e.state().Flush(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := e.quota.Trim(e.quota.DataBytes()); err != nil {
-		t.Fatal(err)
-	}
-	left := 0
-	for _, id := range ids {
-		if _, err := e.Delivery(ctx, a, id, ReadOptions{}); err == nil {
-			left++
+		if _, err := e.quota.Trim(e.quota.DataBytes()); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if left == len(ids) || left < len(ids)*3/4 {
-		t.Errorf("one step left %d of %d", left, len(ids))
-	}
+		left := 0
+		for _, id := range ids {
+			if _, err := e.Delivery(ctx, a, id, ReadOptions{}); err == nil {
+				left++
+			}
+		}
+		if left == len(ids) || left < len(ids)*3/4 {
+			t.Errorf("one step left %d of %d", left, len(ids))
+		}
+	})
 }
 
 // Bodies of any size are dropped before their rows, except those of pending deliveries and dead

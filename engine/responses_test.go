@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,35 +18,34 @@ import (
 func TestResponseCases(t *testing.T) {
 	t.Parallel()
 	cases := harnesstest.ResponseCases(t)
-	targets, received := make([]Target, len(cases)), make([]*atomic.Int64, len(cases))
-	for i, c := range cases {
-		responses := []string{c.Response}
-		if c.Then != "" {
-			responses = append(responses, c.Then)
-		}
-		targets[i], received[i] = rawReceiver(t, responses...)
-	}
-	e := openEngine(t, testOptions(t, vfs.NewMem()))
-	a := newAccount(t, e)
 	t.Run("all", func(t *testing.T) {
-		for i, c := range cases {
+		for _, c := range cases {
 			t.Run(c.Name, func(t *testing.T) {
 				t.Parallel()
-				s := sendTo(targets[i], "{}")
-				s.Policy.MaxAttempts, s.Policy.BaseDelay, s.Policy.MaxDelay = 4, 300*time.Millisecond, time.Hour
-				r, err := e.Send(context.Background(), a, s)
-				if err != nil {
-					t.Fatal(err)
+				responses := []string{c.Response}
+				if c.Then != "" {
+					responses = append(responses, c.Then)
 				}
-				d := await(t, e, a, r.ID)
-				if d.Status.String() != c.Status || len(d.Attempts) != c.Attempts || int(received[i].Load()) != c.Attempts {
-					t.Errorf("%s after %d attempts, %d received; want %s after %d", d.Status, len(d.Attempts), received[i].Load(), c.Status, c.Attempts)
-				}
-				for i := 1; i < len(d.Attempts); i++ {
-					if gap := d.Attempts[i].StartedAt.Sub(d.Attempts[i-1].CreatedAt).Seconds(); gap < c.Gap {
-						t.Errorf("attempt %d came %.3f s after the one before, want at least %.3f", i+1, gap, c.Gap)
+				target, received := rawReceiver(t, responses...)
+				simulate(t, func(t *testing.T) {
+					e := openEngine(t, testOptions(t, vfs.NewMem()))
+					a := newAccount(t, e)
+					s := sendTo(target, "{}")
+					s.Policy.MaxAttempts, s.Policy.BaseDelay, s.Policy.MaxDelay = 4, 300*time.Millisecond, time.Hour
+					r, err := e.Send(context.Background(), a, s)
+					if err != nil {
+						t.Fatal(err)
 					}
-				}
+					d := await(t, e, a, r.ID)
+					if d.Status.String() != c.Status || len(d.Attempts) != c.Attempts || int(received.Load()) != c.Attempts {
+						t.Errorf("%s after %d attempts, %d received; want %s after %d", d.Status, len(d.Attempts), received.Load(), c.Status, c.Attempts)
+					}
+					for i := 1; i < len(d.Attempts); i++ {
+						if gap := d.Attempts[i].StartedAt.Sub(d.Attempts[i-1].CreatedAt).Seconds(); gap < c.Gap {
+							t.Errorf("attempt %d came %.3f s after the one before, want at least %.3f", i+1, gap, c.Gap)
+						}
+					}
+				})
 			})
 		}
 	})
@@ -76,30 +74,32 @@ func TestRetryOnRetriesClientErrors(t *testing.T) {
 	const locked, ok = "HTTP/1.1 423 Locked\r\nRetry-After: 1\r\nContent-Length: 0\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"
 	final, _ := rawReceiver(t, locked, ok)
 	temporary, _ := rawReceiver(t, locked, ok)
-	fs := vfs.NewMem()
-	e := openWith(t, fs, nil)
-	a := newAccount(t, e)
-	r, err := e.Send(context.Background(), a, sendTo(final, "{}"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := await(t, e, a, r.ID); d.Status != StatusRejected || len(d.Attempts) != 1 {
-		t.Errorf("without RetryOn: %s after %d attempts", d.Status, len(d.Attempts))
-	}
-	s := sendTo(temporary, "{}")
-	s.Policy.RetryOn.Add(423)
-	if r, err = e.Send(context.Background(), a, s); err != nil {
-		t.Fatal(err)
-	}
-	closeEngine(t, e)
-	e = openEngine(t, testOptions(t, fs))
-	d := await(t, e, a, r.ID)
-	if d.Status != StatusDelivered || len(d.Attempts) != 2 {
-		t.Fatalf("with RetryOn: %s after %d attempts", d.Status, len(d.Attempts))
-	}
-	if first := d.Attempts[0]; first.Outcome != OutcomeFailed || first.NextAttemptAt.Sub(first.CreatedAt) < 990*time.Millisecond {
-		t.Errorf("first attempt %s, the next one %s later", first.Outcome, first.NextAttemptAt.Sub(first.CreatedAt))
-	}
+	simulate(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		e := openWith(t, fs, nil)
+		a := newAccount(t, e)
+		r, err := e.Send(context.Background(), a, sendTo(final, "{}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d := await(t, e, a, r.ID); d.Status != StatusRejected || len(d.Attempts) != 1 {
+			t.Errorf("without RetryOn: %s after %d attempts", d.Status, len(d.Attempts))
+		}
+		s := sendTo(temporary, "{}")
+		s.Policy.RetryOn.Add(423)
+		if r, err = e.Send(context.Background(), a, s); err != nil {
+			t.Fatal(err)
+		}
+		closeEngine(t, e)
+		e = openEngine(t, testOptions(t, fs))
+		d := await(t, e, a, r.ID)
+		if d.Status != StatusDelivered || len(d.Attempts) != 2 {
+			t.Fatalf("with RetryOn: %s after %d attempts", d.Status, len(d.Attempts))
+		}
+		if first := d.Attempts[0]; first.Outcome != OutcomeFailed || first.NextAttemptAt.Sub(first.CreatedAt) < 990*time.Millisecond {
+			t.Errorf("first attempt %s, the next one %s later", first.Outcome, first.NextAttemptAt.Sub(first.CreatedAt))
+		}
+	})
 }
 
 // A retried 4xx concerns its delivery. It opens no breaker and slows no URL down.
