@@ -9,6 +9,7 @@ import (
 )
 
 func TestAccounts(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	a := s.do("POST", "/v1/accounts", adminToken, `{"name":"Acme \"Hooks\""}`)
 	created := a.want(201)
@@ -43,6 +44,7 @@ func TestAccounts(t *testing.T) {
 
 // A key works from its creation until its deletion.
 func TestKeys(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, func(o *engine.Options) { o.KeysPerAccount = 3 })
 	first := s.account()
 	a := s.do("POST", "/v1/keys", first, "")

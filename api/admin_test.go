@@ -13,6 +13,7 @@ import (
 
 // The admin token, and no other credential, can list, change and delete accounts.
 func TestAdminAccounts(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	var ids []string
 	keys := map[string]string{}
@@ -102,6 +103,7 @@ func TestAdminAccounts(t *testing.T) {
 
 // Open sign-up opens POST /v1/accounts and nothing else.
 func TestOpenSignupOpensNothingElse(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{OpenSignup: true}, nil)
 	id := s.do("POST", "/v1/accounts", "", `{"name":"anyone"}`).want(201)["account_id"].(string)
 	routes := []string{"GET /v1/accounts", "HEAD /v1/accounts", "GET /v1/accounts/" + id, "PATCH /v1/accounts/" + id, "DELETE /v1/accounts/" + id}
@@ -122,6 +124,7 @@ func TestOpenSignupOpensNothingElse(t *testing.T) {
 
 // A suspended account can read, but not send.
 func TestSuspended(t *testing.T) {
+	t.Parallel()
 	s, _ := startDev(t)
 	to := startReceiver(t, 200)
 	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(201)
@@ -136,6 +139,7 @@ func TestSuspended(t *testing.T) {
 
 // An account's rate limit applies from the next send. Retry-After is the time until the next token.
 func TestAccountRateLimit(t *testing.T) {
+	t.Parallel()
 	s, _ := startDev(t)
 	to := startReceiver(t, 200)
 	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"x"}`).want(201)
@@ -156,6 +160,7 @@ func TestAccountRateLimit(t *testing.T) {
 
 // A rotation returns a new secret and the expiry of the old one.
 func TestRotateSigningSecret(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	key := s.account()
 	first := s.do("GET", "/v1/signing-secret", key, "").want(200)["signing_secret"]

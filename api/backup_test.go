@@ -36,6 +36,7 @@ func noise(bytes int) string {
 }
 
 func TestBackupIsComplete(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	good := startReceiver(t, 200)
 	for range 20 {
@@ -63,6 +64,7 @@ func TestBackupIsComplete(t *testing.T) {
 
 // After a client disconnects during a backup, the next backup can start.
 func TestBackupEndsWhenClientDisconnects(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	good := startReceiver(t, 200)
 	for range 12 { // more than the socket buffers hold
@@ -80,6 +82,7 @@ func TestBackupEndsWhenClientDisconnects(t *testing.T) {
 }
 
 func TestInterruptedBackupIsDetected(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	good := startReceiver(t, 200)
 	for range 12 {

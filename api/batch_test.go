@@ -33,6 +33,7 @@ func results(t *testing.T, reply map[string]any) (list []map[string]any) {
 
 // One bad item does not fail the rest, and results come in order.
 func TestBatch(t *testing.T) {
+	t.Parallel()
 	var got sync.Map
 	target := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		got.Store(r.URL.Path, r.Header.Get("X-One")+r.Header.Get("X-Harepost-Idempotency-Key"))
@@ -87,6 +88,7 @@ func TestBatch(t *testing.T) {
 
 // A batch that cannot be split into sends is refused, and none of it is stored.
 func TestInvalidBatchIsRefusedEntirely(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Dev: true, BatchSends: 3, BatchBytes: 64 << 10, RequestBytes: 32 << 10}, nil)
 	key := s.account()
 	send := `{"target":"http://localhost:9999/"}`
@@ -141,6 +143,7 @@ func TestInvalidBatchIsRefusedEntirely(t *testing.T) {
 
 // Every send of a batch of maximum size is delivered exactly once.
 func TestLargestBatch(t *testing.T) {
+	t.Parallel()
 	var got sync.Map
 	var twice atomic.Int64
 	target := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -183,6 +186,7 @@ func TestLargestBatch(t *testing.T) {
 }
 
 func TestBatchOverTheRateLimit(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.RatePerMinute = 2 })
 	key := s.account()
 	send := `{"target":"http://localhost:9999/"}`
@@ -199,6 +203,7 @@ func TestBatchOverTheRateLimit(t *testing.T) {
 
 // An NDJSON batch may also be a concatenation of files, each with its own byte order mark.
 func TestBatchAcceptsEveryEncodingAndHalfSurrogatePair(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)
 	key := s.account()
 	send := `{"target":"http://localhost:9999/","delay_ms":3600000,"body":{"text":"é \ud83d"}}`

@@ -10,6 +10,7 @@ import (
 )
 
 func TestBatchIsUnavailableOnlyIfNothingWasAccepted(t *testing.T) {
+	t.Parallel()
 	for other, want := range map[error]bool{
 		engine.ErrOverloaded:               true,
 		engine.ErrClosed:                   true,
@@ -26,6 +27,7 @@ func TestBatchIsUnavailableOnlyIfNothingWasAccepted(t *testing.T) {
 }
 
 func TestRefusedBatchItemDescribesOnlyItself(t *testing.T) {
+	t.Parallel()
 	for _, err := range []error{
 		engine.ErrOverloaded, engine.ErrStorageFull, engine.ErrTooLarge, engine.ErrClosed, engine.ErrNotLeader, engine.ErrUnknown, errUncertain,
 	} {

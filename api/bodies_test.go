@@ -35,6 +35,7 @@ const mebi = 1 << 20
 // Bodies beyond the total or per-account budget are refused before they are read. The reservation
 // is released however the request ends.
 func TestLargeBodiesAreBounded(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{BatchBytes: mebi, RequestBytes: mebi, AccountBodyBytes: 2 * mebi, BodyBytes: 3 * mebi}, nil)
 	one, two := s.account(), s.account()
 	length := fmt.Sprintf("Content-Length: %d", mebi)
@@ -91,8 +92,9 @@ func TestLargeBodiesAreBounded(t *testing.T) {
 
 // A body that times out releases its reservation.
 func TestStalledBody(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{ReadTimeout: 100 * time.Millisecond}, nil)
-	c := s.head("/v1/send", s.account(), "Content-Length: 100000")
+	c := s.head("/v1/send", s.accountWithoutRequest(), "Content-Length: 100000")
 	resp, body := readResponse(t, "POST /v1/send", bufio.NewReader(c))
 	if resp.StatusCode != 408 || !strings.Contains(body, "100ms") {
 		t.Errorf("%d %s", resp.StatusCode, body)
@@ -102,6 +104,7 @@ func TestStalledBody(t *testing.T) {
 
 // The timeout of a large body grows with its size, up to ReadTimeout.
 func TestBodyTimeout(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{BodyBytesPerSecond: 100_000, ReadTimeout: time.Minute}, nil)
 	key := s.account()
 	f := func(length int, want time.Duration) {
@@ -126,6 +129,7 @@ func TestBodyTimeout(t *testing.T) {
 }
 
 func TestSuspendedAccountIsRefusedBeforeBodyIsRead(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
 	s.do("PATCH", "/v1/accounts/"+created["account_id"].(string), adminToken, `{"suspended":true}`).want(200)
@@ -143,6 +147,7 @@ func TestSuspendedAccountIsRefusedBeforeBodyIsRead(t *testing.T) {
 }
 
 func TestHeaderHookGetsHeaderInsideContext(t *testing.T) {
+	t.Parallel()
 	var header *fasthttp.RequestHeader
 	matches := 0
 	server := fasthttp.Server{

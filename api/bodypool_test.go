@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
+// It is not parallel, because it measures the process's allocations.
 func TestLargeRequestsReuseBuffers(t *testing.T) {
 	s := startServer(t, Options{}, nil)
 	const size = 200 << 10

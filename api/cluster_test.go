@@ -177,6 +177,7 @@ func (r *tour) refusedCluster(alone, closed *testServer) {
 }
 
 func TestClusterStatus(t *testing.T) {
+	t.Parallel()
 	s := startNode(t, leading())
 	s.do("GET", "/v1/cluster", adminToken, "").wantBody(`{"node_id":"n1","role":"leader","term":3,"leader_id":"n1",` +
 		`"commit_index":100,"applied_index":100,"lag_entries":0,"leader_contact_ms":0,"cluster_id":"8f0c","version":"",` +
@@ -193,6 +194,7 @@ func TestClusterStatus(t *testing.T) {
 func (a *response) want2xx() bool { return a.status/100 == 2 }
 
 func TestReadyInCluster(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startNode(t, c)
 	a := s.do("GET", "/readyz", "", "").want(200)
@@ -217,6 +219,7 @@ func TestReadyInCluster(t *testing.T) {
 
 // A node that may have lost leadership withholds the results of reads, but not of writes.
 func TestUncertainReadIsDropped(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startNode(t, c)
 	key := s.account()
@@ -239,6 +242,7 @@ func TestUncertainReadIsDropped(t *testing.T) {
 
 // Within a batch, only refusals that depend on the state are withheld.
 func TestUncertainRefusalsOfABatchAreWithheld(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startNode(t, c)
 	key := s.account()
@@ -266,6 +270,7 @@ func TestUncertainRefusalsOfABatchAreWithheld(t *testing.T) {
 
 // If the term changed during a read, another node may have been the leader in between.
 func TestReadAcrossTermsIsDropped(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startNode(t, c)
 	key := s.account()
@@ -274,6 +279,7 @@ func TestReadAcrossTermsIsDropped(t *testing.T) {
 }
 
 func TestUncertainReadIsForwardedToNextLeader(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", LeaderPatience: time.Minute}, nil)
 	key := s.account()
@@ -296,6 +302,7 @@ func TestUncertainReadIsForwardedToNextLeader(t *testing.T) {
 }
 
 func TestConsistencyParameter(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startNode(t, c)
 	key := s.account()
@@ -325,6 +332,7 @@ func TestConsistencyParameter(t *testing.T) {
 
 // Without a leader, a request waits for LeaderPatience and then gets a 503.
 func TestNoLeader(t *testing.T) {
+	t.Parallel()
 	c := following("")
 	s := startNode(t, c)
 	a := s.do("POST", "/v1/send", "hp_live_x", "{}")
@@ -344,6 +352,7 @@ func TestNoLeader(t *testing.T) {
 
 // A waiting request continues as soon as this node or another becomes the leader.
 func TestWaitsForLeader(t *testing.T) {
+	t.Parallel()
 	c := following("")
 	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", LeaderPatience: time.Minute}, nil)
 	elect := func(what string, change func()) {
@@ -374,6 +383,7 @@ func TestWaitsForLeader(t *testing.T) {
 }
 
 func TestWaitersAreBounded(t *testing.T) {
+	t.Parallel()
 	c := following("")
 	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", LeaderPatience: time.Minute, LeaderWaiters: 2}, nil)
 	var waiting sync.WaitGroup
@@ -388,6 +398,7 @@ func TestWaitersAreBounded(t *testing.T) {
 
 // A request is retried on the next leader if it had no effect, but never after an unknown outcome.
 func TestProxyRetriesOnlyRequestsWithoutEffect(t *testing.T) {
+	t.Parallel()
 	c := following("n2")
 	s := startNode(t, c)
 	reply := func(fn func(*fasthttp.Response) error) {
@@ -436,6 +447,7 @@ func TestProxyRetriesOnlyRequestsWithoutEffect(t *testing.T) {
 
 // An unreachable leader is reported as such, and the cause is logged at a limited rate.
 func TestUnreachableLeaderIsReported(t *testing.T) {
+	t.Parallel()
 	c := following("n2")
 	c.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error {
 		return fmt.Errorf("%w: the certificate has expired", ErrNotSent)
@@ -513,6 +525,7 @@ func (emptyLog) Close() error                                      { return nil 
 
 // A follower is ready and serves stale reads itself.
 func TestFollower(t *testing.T) {
+	t.Parallel()
 	c := following("n2")
 	c.reply = func(context.Context, *fasthttp.Request, *fasthttp.Response) error { return ErrUnanswered }
 	s := startFollower(t, c)
@@ -536,6 +549,7 @@ func TestFollower(t *testing.T) {
 
 // If the engine returns ErrNotLeader, the request had no effect and waits for the next leader.
 func TestRequestWaitsForLeaderAfterErrNotLeader(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startFollower(t, c)
 	c.reply = func(_ context.Context, _ *fasthttp.Request, resp *fasthttp.Response) error {
@@ -558,6 +572,7 @@ func TestRequestWaitsForLeaderAfterErrNotLeader(t *testing.T) {
 
 // A transfer waits for running requests. New requests wait and are forwarded to the next leader.
 func TestHandOver(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startServer(t, Options{Dev: true, Cluster: c, NodeID: "n1", LeaderPatience: time.Minute}, nil)
 	c.change(func() {
@@ -600,6 +615,7 @@ func TestHandOver(t *testing.T) {
 // A transfer waits for attempts in flight, which the next leader would repeat. Sends are accepted
 // meanwhile.
 func TestHandOverWaitsForAttempts(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startNode(t, c)
 	s.proxy.quiesce = time.Hour
@@ -635,6 +651,7 @@ func TestHandOverWaitsForAttempts(t *testing.T) {
 }
 
 func TestFailedHandOverResumesDeliveries(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startNode(t, c)
 	target := startReceiver(t, 200)

@@ -49,6 +49,7 @@ func (s *testServer) awaitJob(key, id string) (j map[string]any) {
 
 // The list has the dead_letter and rejected deliveries, and supports paging and filters.
 func TestDeadLetters(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	ids := s.createDeadLetters(t, key, 3, `,"labels":["l"]`)
 	good := startReceiver(t, 200)
@@ -91,6 +92,7 @@ func TestDeadLetters(t *testing.T) {
 
 // A replay keeps the id, continues the attempt numbers and gets a new attempt budget.
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	broken := startReceiver(t, 500)
 	id := s.sendOK(key, `{"target":"`+broken.url+`","delivery":{"max_attempts":2,"base_delay_ms":100,"jitter":"none"}}`)
@@ -130,6 +132,7 @@ func TestReplay(t *testing.T) {
 
 // Only a pending delivery can be canceled.
 func TestCancel(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	good := startReceiver(t, 200)
 	id := s.sendOK(key, later(good.url, ""))
@@ -159,6 +162,7 @@ func TestCancel(t *testing.T) {
 
 // Bulk operations count, replay, purge and cancel by filter, and their jobs report progress.
 func TestBulk(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	s.createDeadLetters(t, key, 3, `,"labels":["l"]`)
 	other := s.account()
@@ -250,6 +254,7 @@ func TestBulk(t *testing.T) {
 
 // A replay respects its rate and can be canceled.
 func TestStopReplay(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	s.createDeadLetters(t, key, 3, "")
 	id := s.do("POST", "/v1/dead-letters/replay", key, `{"filter":{},"rate_per_second":1}`).want(202)["replay_id"].(string)
@@ -267,6 +272,7 @@ func TestStopReplay(t *testing.T) {
 
 // A typo must never widen a filter.
 func TestBulkRejectsMistypedRequests(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	ids := s.createDeadLetters(t, key, 1, "")
 	body := func(body string, words ...string) {
@@ -335,6 +341,7 @@ func TestBulkRejectsMistypedRequests(t *testing.T) {
 }
 
 func TestJobEchoesItsFilter(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	const filter = `{"status":"rejected","target":"https://a.example/\"x","host":"a.example","label":"l","idempotency_key":"k","ordering_key":"o",` +
 		`"since":"2026-06-10T14:22:10Z","until":"2026-06-11T00:00:00Z"}`

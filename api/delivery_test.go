@@ -21,6 +21,7 @@ import (
 // Rejected deliveries and deliveries that run out of attempts become dead letters, and keep their
 // attempt history.
 func TestFailedAttemptsAreRecorded(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	gone := startReceiver(t, 410)
 	id := s.sendOK(key, `{"target":"`+gone.url+`","body":"keep me"}`)
@@ -66,6 +67,7 @@ func TestFailedAttemptsAreRecorded(t *testing.T) {
 // A redirect is not followed. Its attempt shows where it points to, and the headers that explain
 // it.
 func TestRedirectShowsLocation(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	for location, want := range map[string]string{
 		"/new?a=b":                      "/new?a=b",
@@ -94,6 +96,7 @@ func TestRedirectShowsLocation(t *testing.T) {
 
 // A list pages through everything once, newest first, and filters combine.
 func TestList(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	good, bad := startReceiver(t, 200), startReceiver(t, 404)
 	var ids []string
@@ -205,6 +208,7 @@ func TestList(t *testing.T) {
 // A misspelled parameter widens a list, so every list warns about it, even lists without
 // parameters.
 func TestListsWarnOfUnknownParameters(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	for _, path := range []string{"deliveries", "dead-letters", "keys", "domains", "jobs", "replays", "accounts"} {
 		token := key
@@ -225,6 +229,7 @@ func TestListsWarnOfUnknownParameters(t *testing.T) {
 
 // After retention drops a body, the delivery shows body_dropped and cannot be replayed.
 func TestDroppedBodyIsReported(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	var eo engine.Options
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) {
@@ -245,8 +250,7 @@ func TestDroppedBodyIsReported(t *testing.T) {
 	if err := s.engine.Close(); err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(filepath.Dir(t.TempDir()), "001") // the engine uses the test's first TempDir
-	log, err := wal.Open(filepath.Join(dir, "wal"), wal.Options{FS: fs, Logger: eo.Logger})
+	log, err := wal.Open(filepath.Join(memDir, "wal"), wal.Options{FS: fs, Logger: eo.Logger})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -256,7 +260,7 @@ func TestDroppedBodyIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	again := &testServer{t: t, names: s.names, log: s.log}
-	if again.engine, err = engine.Open(dir, eo); err != nil {
+	if again.engine, err = engine.Open(memDir, eo); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

@@ -26,6 +26,7 @@ func (r *receiver) authority() string { return strings.TrimPrefix(r.url, "http:/
 // A paused destination accepts sends but makes no attempts until it is resumed. Both the
 // destination and the delivery show the pause.
 func TestPauseAndResume(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	target := startReceiver(t, 200)
 	path := "/v1/destinations/" + target.authority()
@@ -63,6 +64,7 @@ func TestPauseAndResume(t *testing.T) {
 
 // PATCH sets the limits of the destination in the path, and null removes them.
 func TestChangeDestination(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	f := func(param, body, name string, rate, parallelism any) {
 		t.Helper()
@@ -99,6 +101,7 @@ func TestChangeDestination(t *testing.T) {
 
 // Pages of a list hold every destination once; filters and the order work.
 func TestListDestinations(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	var want []string
 	for i := range 7 {
@@ -154,6 +157,7 @@ func TestListDestinations(t *testing.T) {
 
 // A failing destination shows its last error, the start of the failures and its success ratio.
 func TestFailingDestination(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	broken := startReceiver(t, 500)
 	s.awaitFinal(key, s.sendOK(key, `{"target":"`+broken.url+`","delivery":{"max_attempts":1}}`))
@@ -168,6 +172,7 @@ func TestFailingDestination(t *testing.T) {
 }
 
 func TestAdminManagesDestinationsOfAnyAccount(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)
 	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
 	key, of := created["api_key"].(string), "?account_id="+created["account_id"].(string)
@@ -200,6 +205,7 @@ func (r *tour) refusedDestinations(s, closed *testServer, key string) {
 
 // A URL is paused and limited by its path, and listed below its host.
 func TestOneURLOfADestination(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	target := startReceiver(t, 200)
 	path := "/v1/destinations/" + url.PathEscape(target.url)

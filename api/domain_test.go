@@ -9,6 +9,7 @@ import (
 
 // A domain goes from pending to verified once its TXT record is there.
 func TestDomains(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, func(o *engine.Options) { o.DomainsPerAccount = 2 })
 	key := s.account()
 	s.do("GET", "/v1/domains", key, "").wantBody(`{"data":\[\]}`)

@@ -11,6 +11,7 @@ import (
 
 // Each engine error maps to its response.
 func TestProblems(t *testing.T) {
+	t.Parallel()
 	s, err := New(nil, Options{})
 	if err != nil {
 		t.Fatal(err)

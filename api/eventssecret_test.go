@@ -9,6 +9,7 @@ import (
 
 // The test server checks every response against the OpenAPI document.
 func TestOpenAPIAllowsShortestAndLongestEventsSecret(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{24, 64} {
 		secret := "whsec_" + base64.StdEncoding.EncodeToString(make([]byte, size))
 		s := startServer(t, Options{}, func(o *engine.Options) {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestExpectGetsCertainRefusalInsteadOfContinue(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{RequestBytes: 5000, BatchBytes: 50_000}, nil)
 	key := s.account()
 	for _, c := range []struct {
@@ -34,6 +35,7 @@ func TestExpectGetsCertainRefusalInsteadOfContinue(t *testing.T) {
 }
 
 func TestExpectGetsContinueForAcceptableHead(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{RequestBytes: 50_000}, nil)
 	key := s.account()
 	for _, length := range []int{10, 50_000} {

@@ -46,6 +46,7 @@ func createFailures(t *testing.T, s *testServer, key string) (origin string, ids
 }
 
 func TestListFiltersByLastAttemptAndDestination(t *testing.T) {
+	t.Parallel()
 	s, key := startWithoutBreakers(t)
 	origin, ids := createFailures(t, s, key)
 	for query, names := range map[string]string{
@@ -83,6 +84,7 @@ func TestListFiltersByLastAttemptAndDestination(t *testing.T) {
 }
 
 func TestFailureGroupFilterSelectsExactlyItsGroup(t *testing.T) {
+	t.Parallel()
 	s, key := startWithoutBreakers(t)
 	origin, ids := createFailures(t, s, key)
 	list := func(key, query string) []any {

@@ -7,6 +7,7 @@ import (
 
 // A flow key is shown with the delivery, and every send of a batch may have one.
 func TestFlowKeyIsShown(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	target := startReceiver(t, 200).url
 	one := s.do("POST", "/v1/send", key, fmt.Sprintf(`{"target":%q,"flow_key":"shop","rate":5}`, target)).want(202)

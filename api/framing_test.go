@@ -11,6 +11,7 @@ import (
 // A malformed or ambiguous request is refused and its connection closed, so the bytes after it are
 // never parsed as a request.
 func TestMalformedHTTP(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	const next = "GET /healthz HTTP/1.1\r\nHost: smuggled\r\n\r\n"
 	wantRefused := func(what, request string) {
@@ -72,6 +73,7 @@ func TestMalformedHTTP(t *testing.T) {
 // A valid request gets one response. Its body is never parsed as a request, and the bytes after it
 // are.
 func TestFraming(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	const next = "GET /readyz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
 	f := func(what, request string, status int) {

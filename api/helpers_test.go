@@ -4,15 +4,19 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/harness"
@@ -20,7 +24,7 @@ import (
 	"github.com/harepost/harepost/transport"
 )
 
-// A testServer is a complete server on loopback: the API, an engine on disk and a name server.
+// A testServer is a complete server on loopback: the API, an engine and a name server.
 type testServer struct {
 	*Server
 	t      testing.TB
@@ -49,10 +53,17 @@ func startServer(t testing.TB, o Options, change func(*engine.Options)) *testSer
 	t.Cleanup(tr.Close)
 	eo := engine.Options{Transport: tr, DevLoopback: o.Dev, Logger: logger, LogSegmentBytes: 1 << 20}
 	eo.State.CacheBytes, eo.State.MemTableBytes = 1<<20, 1<<20 // there are hundreds of these servers
+	if _, benchmark := t.(*testing.B); !benchmark {
+		eo.FS = memFS{vfs.NewMem()} // parallel tests would wait for each other's syncs
+	}
 	if change != nil {
 		change(&eo)
 	}
-	if s.engine, err = engine.Open(t.TempDir(), eo); err != nil {
+	dir := memDir
+	if eo.FS == nil {
+		dir = t.TempDir()
+	}
+	if s.engine, err = engine.Open(dir, eo); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -71,6 +82,29 @@ func startServer(t testing.TB, o Options, change func(*engine.Options)) *testSer
 	return s
 }
 
+// memDir is the directory of an engine that is not on disk.
+const memDir = "data"
+
+// A memFS is a vfs.MemFS that preallocates log segments. Otherwise they grow byte by byte as the
+// log fills them with zeros, which takes a quarter of the tests' CPU time.
+type memFS struct{ vfs.FS }
+
+func (fs memFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := fs.FS.Create(name, category)
+	if err != nil || !strings.HasSuffix(name, ".spare") {
+		return f, err
+	}
+	return memSegment{f}, nil
+}
+
+// A memSegment is a new, empty log segment.
+type memSegment struct{ vfs.File }
+
+func (f memSegment) Preallocate(offset, length int64) error {
+	_, err := f.Write(make([]byte, offset+length))
+	return err
+}
+
 func (s *testServer) listen() {
 	s.t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -84,13 +118,15 @@ func (s *testServer) listen() {
 	s.client = &http.Client{Transport: httpTransport, Timeout: time.Minute}
 	s.t.Cleanup(func() {
 		httpTransport.CloseIdleConnections()
+		// End Serve first. Shutdown would find it running, and look again only after 100 ms.
+		s.conns.Stop()
+		if err := <-served; err != nil {
+			s.t.Errorf("serve: %v", err)
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := s.Shutdown(ctx); err != nil {
 			s.t.Errorf("shut down: %v", err)
-		}
-		if err := <-served; err != nil {
-			s.t.Errorf("serve: %v", err)
 		}
 	})
 }
@@ -100,6 +136,17 @@ func (s *testServer) account() string {
 	s.t.Helper()
 	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"test"}`).want(201)
 	return created["api_key"].(string)
+}
+
+// accountWithoutRequest is like account. It is for servers with a short ReadTimeout, which a request
+// can miss on a busy machine.
+func (s *testServer) accountWithoutRequest() string {
+	s.t.Helper()
+	created, err := s.engine.CreateAccount(s.t.Context(), "test")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return created.APIKey
 }
 
 // addVerifiedDomain makes the account own a domain.
@@ -137,8 +184,7 @@ func eventually(t testing.TB, what string, condition func() bool) {
 	}
 }
 
-// raw writes bytes to a new connection and reads until the
-// server closes it or has been silent for a while.
+// raw writes bytes to a new connection and reads until the server closes it.
 func (s *testServer) raw(request string) string {
 	s.t.Helper()
 	c := s.dial()
@@ -146,7 +192,7 @@ func (s *testServer) raw(request string) string {
 	if _, err := io.WriteString(c, request); err != nil {
 		s.t.Fatal(err)
 	}
-	got := readAll(c, 300*time.Millisecond)
+	got := readAll(s.t, c)
 	if got != "" {
 		readResponse(s.t, request, bufio.NewReader(strings.NewReader(got)))
 	}
@@ -162,17 +208,15 @@ func (s *testServer) dial() net.Conn {
 	return c
 }
 
-func readAll(c net.Conn, silence time.Duration) string {
-	var all bytes.Buffer
-	buf := make([]byte, 4096)
-	for {
-		c.SetReadDeadline(time.Now().Add(silence))
-		n, err := c.Read(buf)
-		all.Write(buf[:n])
-		if err != nil {
-			return all.String()
-		}
+// readAll reads until the server closes or resets the connection.
+func readAll(t testing.TB, c net.Conn) string {
+	t.Helper()
+	c.SetReadDeadline(time.Now().Add(20 * time.Second)) // before the server's own timeouts
+	all, err := io.ReadAll(c)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("the connection stays open after %q", all)
 	}
+	return string(all)
 }
 
 // readResponse reads the response to a request off a raw connection. Of the request

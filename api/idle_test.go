@@ -43,10 +43,11 @@ func (s *testServer) busyConn(key string) net.Conn {
 	return c
 }
 
-// awaitIdle waits until there are n connections, all past their grace period.
+// awaitIdle waits until there are n connections, and steps them all past their grace period.
 func (s *testServer) awaitIdle(n int) {
 	s.t.Helper()
 	eventually(s.t, fmt.Sprint(n, " connections are idle"), func() bool {
+		s.conns.AdvanceIdle(time.Second)
 		stats := s.conns.Stats()
 		return stats.Open == n && stats.Idle == n
 	})
@@ -60,6 +61,7 @@ func wantClosed(t *testing.T, c net.Conn) {
 }
 
 func TestNewConnectionsDisplaceIdleOnesKeylessFirst(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Connections: 4, ReadTimeout: time.Hour, IdleTimeout: time.Hour}, nil)
 	key := s.account()
 	s.client.CloseIdleConnections()
@@ -78,6 +80,7 @@ func TestNewConnectionsDisplaceIdleOnesKeylessFirst(t *testing.T) {
 }
 
 func TestIdleTimeoutClosesConnection(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{IdleTimeout: 50 * time.Millisecond, ReadTimeout: time.Hour}, nil)
 	c := s.openWith("")
 	s.wantStatus(c, "/healthz", "", 200)

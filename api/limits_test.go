@@ -26,7 +26,8 @@ import (
 
 // An oversized or slow request gets a JSON error, although it was not read completely.
 func TestRequestLimits(t *testing.T) {
-	s := startServer(t, Options{RequestBytes: 100_000, ReadTimeout: 150 * time.Millisecond, ReadBufferBytes: 2048}, nil)
+	t.Parallel()
+	s := startServer(t, Options{RequestBytes: 100_000, ReadBufferBytes: 2048}, nil)
 	key := s.account()
 	send := func(head, body string) (*http.Response, string) {
 		t.Helper()
@@ -74,7 +75,10 @@ func TestRequestLimits(t *testing.T) {
 	check("head too large", resp, body, 431, "2048")
 	resp, body = send("GET /healthz?"+strings.Repeat("a", 3000)+" HTTP/1.1\r\nHost: x", "")
 	check("request line too large", resp, body, 431)
-	resp, body = send(post("/v1/send", key, "Content-Length: 100"), "half of it")
+
+	// Only the slow requests get a short timeout. The others could miss it on a busy machine.
+	s = startServer(t, Options{ReadTimeout: 150 * time.Millisecond}, nil)
+	resp, body = send(post("/v1/send", s.accountWithoutRequest(), "Content-Length: 100"), "half of it")
 	check("body too slow", resp, body, 408, "150ms")
 	if !resp.Close {
 		t.Error("the connection of a slow request stays open")
@@ -89,6 +93,7 @@ func TestRequestLimits(t *testing.T) {
 
 // The rest of a refused request is discarded, so the client can finish writing without a reset.
 func TestRefusalLingers(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{LingerTimeout: 10 * time.Second}, nil)
 	c := s.dial()
 	defer c.Close()
@@ -112,6 +117,7 @@ func TestRefusalLingers(t *testing.T) {
 
 // A client can write a refused batch of maximum size and still read the response.
 func TestRefusedBatchLingers(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{LingerTimeout: 10 * time.Second}, nil)
 	const length = 16 << 20
 	c := s.head("/v1/send/batch", "hp_live_wrong", fmt.Sprintf("Content-Length: %d", length))
@@ -128,6 +134,7 @@ func TestRefusedBatchLingers(t *testing.T) {
 
 // Connections above the limit get a 503, except for probes.
 func TestConnectionLimit(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Connections: 2}, nil)
 	key := s.account()
 	s.client.CloseIdleConnections()
@@ -170,6 +177,7 @@ func TestConnectionLimit(t *testing.T) {
 }
 
 func TestSilentConnectionsDoNotBlockProbes(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Connections: 1}, nil)
 	for range 1 + 5*conns.DefaultSpares {
 		c := s.dial()
@@ -193,6 +201,7 @@ func TestSilentConnectionsDoNotBlockProbes(t *testing.T) {
 }
 
 func TestAcceptRetriesWhenOutOfDescriptors(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -240,6 +249,7 @@ func (l *exhaustedListener) Accept() (net.Conn, error) {
 }
 
 func TestLargeRequestBuffersAreReleased(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	key := s.account()
 	f := func(spaces, kept int) {
@@ -264,6 +274,7 @@ func TestLargeRequestBuffersAreReleased(t *testing.T) {
 
 // A send at each default limit is accepted, and one above it is refused.
 func TestDefaultLimits(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.LogSegmentBytes = 64 << 20 })
 	key := s.account()
 	const later = `{"target":"http://127.0.0.1:9999/","delay_ms":3600000`
@@ -346,6 +357,7 @@ func TestDefaultLimits(t *testing.T) {
 
 // An overloaded engine causes a 503 with Retry-After, and the send is not stored.
 func TestOverloadedSendsAreNotAccepted(t *testing.T) {
+	t.Parallel()
 	var full atomic.Bool
 	inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, ".spare") {

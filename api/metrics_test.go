@@ -8,6 +8,7 @@ import (
 )
 
 func TestForwardedRequestIsNotCountedAgain(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	for _, handle := range []fasthttp.RequestHandler{s.Handler(), s.PeerHandler()} {
 		var ctx fasthttp.RequestCtx

@@ -19,6 +19,7 @@ import (
 
 // The document has every route with its methods, and no other.
 func TestOpenAPIHasEveryRoute(t *testing.T) {
+	t.Parallel()
 	c, err := openAPIChecker()
 	if err != nil {
 		t.Fatal(err)
@@ -69,6 +70,7 @@ var unbounded = func() map[string]string {
 // Every operation, parameter, header, field and content has a description, bounds and a valid
 // example.
 func TestOpenAPIIsComplete(t *testing.T) {
+	t.Parallel()
 	c, err := openAPIChecker()
 	if err != nil {
 		t.Fatal(err)
@@ -80,6 +82,7 @@ func TestOpenAPIIsComplete(t *testing.T) {
 
 // The documented limits match the code.
 func TestDocumentedBounds(t *testing.T) {
+	t.Parallel()
 	var doc struct {
 		Components struct{ Schemas map[string]any }
 	}
@@ -126,6 +129,7 @@ func TestDocumentedBounds(t *testing.T) {
 }
 
 func TestOpenAPIRoute(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	a := s.do("GET", "/v1/openapi.json", "", "")
 	if a.want(200)["openapi"] != "3.1.0" {
@@ -155,6 +159,7 @@ func (r *tour) saw(method, path string, status int) {
 
 // Every documented status of every operation can occur, and matches the document.
 func TestEveryDocumentedResponse(t *testing.T) {
+	t.Parallel()
 	c, err := openAPIChecker()
 	if err != nil {
 		t.Fatal(err)
@@ -177,7 +182,8 @@ func TestEveryDocumentedResponse(t *testing.T) {
 
 // general provokes the errors that every operation can return.
 func (r *tour) general(operations []string) {
-	s := startServer(r.t, Options{ReadTimeout: 50 * time.Millisecond, ReadBufferBytes: 2048}, nil)
+	s := startServer(r.t, Options{ReadBufferBytes: 2048}, nil)
+	impatient := startServer(r.t, Options{ReadTimeout: 50 * time.Millisecond}, nil)
 	full := startServer(r.t, Options{Connections: 1, ReadTimeout: 50 * time.Millisecond}, nil)
 	held := full.conns.Admit(&memoryConn{})
 	if err := held.BeginRequest(false); err != nil {
@@ -191,25 +197,29 @@ func (r *tour) general(operations []string) {
 			route.methods[method] = func(*call) error { panic("broken") }
 		}
 	}
+	var timeouts []func() // read last, so that their waits overlap
 	for _, operation := range operations {
 		method, path, _ := strings.Cut(operation, " ")
 		line := method + " " + strings.NewReplacer("{id}", "x", "{domain}", "x", "{host}", "your-app.com").Replace(path)
-		try := func(s *testServer, rest string) {
-			r.t.Helper()
+		start := func(s *testServer, rest string) (finish func()) {
 			conn := s.dial()
-			defer conn.Close()
-			go io.WriteString(conn, line+rest) // fails when refused early
-			resp, _ := readResponse(r.t, line, bufio.NewReader(conn))
-			r.saw(method, path, resp.StatusCode)
+			io.WriteString(conn, line+rest) // fails when refused early
+			return func() {
+				defer conn.Close()
+				resp, _ := readResponse(r.t, line, bufio.NewReader(conn))
+				r.saw(method, path, resp.StatusCode)
+			}
 		}
+		try := func(s *testServer, rest string) { start(s, rest)() }
 		const head = " HTTP/1.1\r\nHost: x\r\n"
 		try(s, head+" folded: line\r\n\r\n")                      // 400
 		try(s, head+"\r\n")                                       // 401
-		try(s, head+"Content-Length: 5\r\n\r\n{")                 // 408
 		try(s, head+"Content-Length: 99999\r\n\r\n{")             // 413, or 401 on routes for large bodies
 		try(s, head+"Content-Encoding: gzip\r\n\r\n")             // 415
 		try(s, head+"X-A: "+strings.Repeat("a", 3000)+"\r\n\r\n") // 431
 		try(broken, head+"\r\n")                                  // 500
+
+		timeouts = append(timeouts, start(impatient, head+"Content-Length: 5\r\n\r\n{")) // 408
 		if full.routes[path] != nil && full.routes[path].probe {
 			try(full, head) // 503: the probe never completes
 		} else {
@@ -218,6 +228,9 @@ func (r *tour) general(operations []string) {
 		if resp := s.do("PROPFIND", strings.Fields(line)[1], "", ""); resp.status != 405 {
 			r.t.Errorf("PROPFIND %s: %d", path, resp.status)
 		}
+	}
+	for _, finish := range timeouts {
+		finish()
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 // The admin token is an API key of the operator's account only, and only if that account exists.
 func TestAdminTokenOpensTheOperatorsAccount(t *testing.T) {
+	t.Parallel()
 	without := startServer(t, Options{}, nil)
 	without.do("GET", "/v1/deliveries", adminToken, "").refused(401)
 	with := startServer(t, Options{}, func(o *engine.Options) {
@@ -29,6 +30,7 @@ func TestAdminTokenOpensTheOperatorsAccount(t *testing.T) {
 }
 
 func TestKeyRequestOvertakenByTokenChangeGetsNoKey(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, func(o *engine.Options) { o.Events.Target = new(engine.Target) })
 	c := &call{Call: resource.Call{HTTP: new(fasthttp.RequestCtx)}}
 	c.HTTP.Request.Header.Set("Authorization", "Bearer "+adminToken)

@@ -5,6 +5,7 @@ import "testing"
 // A batch is delivered in order, a dead letter blocks its key, and lookups, lists and jobs show the
 // key.
 func TestOrderingIsShown(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	bad, good := startReceiver(t, 404), startReceiver(t, 200)
 	body, headers := batchOf(false,

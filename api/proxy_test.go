@@ -106,6 +106,7 @@ func startPair(t testing.TB) (leader, follower *testServer, c *fakeCluster, p *p
 
 // A follower gives the same responses as the leader.
 func TestProxyIsTransparent(t *testing.T) {
+	t.Parallel()
 	leader, follower, _, p := startPair(t)
 	key := follower.account()
 	got := startReceiver(t, 200)
@@ -148,6 +149,7 @@ func TestProxyIsTransparent(t *testing.T) {
 // A forwarded request keeps its target and is marked as forwarded. A client cannot reach the
 // internal routes with an encoded path or by omitting the host.
 func TestProxyForwardsRequestTargetUnchanged(t *testing.T) {
+	t.Parallel()
 	_, follower, _, p := startPair(t)
 	const path = "/v1/deliveries/..%2F..%2Finternal%2Fv1%2Fwho"
 	for _, request := range []string{
@@ -157,9 +159,8 @@ func TestProxyForwardsRequestTargetUnchanged(t *testing.T) {
 		"GET " + path + " HTTP/1.0\r\n\r\n",
 		"GET http://x" + path + " HTTP/1.0\r\n\r\n",
 	} {
-		response := follower.raw(request)
-		if !strings.Contains(response, " 401 ") {
-			t.Errorf("%q got\n%s", request, response)
+		if resp, body := readResponse(t, request, bufio.NewReader(follower.openWith(request))); resp.StatusCode != 401 {
+			t.Errorf("%q got %d %s", request, resp.StatusCode, body)
 		}
 		head := p.last()
 		if strings.Count(head, headerForwarded+": true\r\n") != 1 || !strings.HasSuffix(head, path) {
@@ -170,6 +171,7 @@ func TestProxyForwardsRequestTargetUnchanged(t *testing.T) {
 
 // A follower forwards a large body even if it does not know the key. The leader checks the key.
 func TestProxyLargeBatch(t *testing.T) {
+	t.Parallel()
 	_, follower, _, p := startPair(t)
 	key := follower.account()
 	line := `{"target":"http://127.0.0.1:19999/","delay_ms":86400000,"body":"` + strings.Repeat("x", 900_000) + `"}` + "\n"
@@ -194,6 +196,7 @@ func TestProxyLargeBatch(t *testing.T) {
 
 // A chunked body is forwarded whole, without hop-by-hop headers.
 func TestProxyForwardsChunkedBody(t *testing.T) {
+	t.Parallel()
 	_, follower, _, p := startPair(t)
 	key := follower.account()
 	conn := follower.dial()
@@ -217,6 +220,7 @@ func TestProxyForwardsChunkedBody(t *testing.T) {
 
 // A leader that dies during a request may have accepted it.
 func TestProxyLeaderDies(t *testing.T) {
+	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -250,6 +254,7 @@ func TestProxyLeaderDies(t *testing.T) {
 
 // A client that disconnects releases its connection and body reservation.
 func TestProxyCleansUpAfterClientDisconnects(t *testing.T) {
+	t.Parallel()
 	asked, response := make(chan struct{}), make(chan struct{})
 	c := following("n2")
 	c.reply = func(ctx context.Context, req *fasthttp.Request, resp *fasthttp.Response) error {
@@ -281,6 +286,7 @@ func TestProxyCleansUpAfterClientDisconnects(t *testing.T) {
 
 // If the leader does not respond in time, the outcome is unknown.
 func TestProxyTimeout(t *testing.T) {
+	t.Parallel()
 	c := following("n2")
 	c.reply = func(ctx context.Context, _ *fasthttp.Request, _ *fasthttp.Response) error {
 		<-ctx.Done()

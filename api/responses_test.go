@@ -41,6 +41,7 @@ func (s *testServer) leaveUnread(requests string) net.Conn {
 }
 
 func TestUnreadResponsesAreBoundedForEachAccount(t *testing.T) {
+	t.Parallel()
 	s, key, path := startWithLargeDelivery(t, Options{ResponseBytes: 6 * mebi, WriteTimeout: time.Hour})
 	s.conns.SetResponseTimeouts(time.Hour, time.Hour)
 	var unread []net.Conn
@@ -68,6 +69,7 @@ func TestUnreadResponsesAreBoundedForEachAccount(t *testing.T) {
 }
 
 func TestStalledClientIsDisconnectedForNewestRequest(t *testing.T) {
+	t.Parallel()
 	s, key, path := startWithLargeDelivery(t, Options{ResponseBytes: 4, WriteTimeout: time.Hour})
 	s.conns.SetResponseTimeouts(time.Hour, time.Hour)
 	for range 4 {
@@ -88,6 +90,7 @@ func TestStalledClientIsDisconnectedForNewestRequest(t *testing.T) {
 }
 
 func TestUnreadMetricsWaitAndProbesDoNot(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{ResponseBytes: 4, WriteTimeout: time.Hour}, nil)
 	s.conns.SetResponseTimeouts(time.Hour, time.Hour)
 	for range 3 {
@@ -99,6 +102,7 @@ func TestUnreadMetricsWaitAndProbesDoNot(t *testing.T) {
 }
 
 func TestMetricsPagesAreBuiltOneAtATime(t *testing.T) {
+	t.Parallel()
 	var building atomic.Int32
 	s := startServer(t, Options{Metrics: func(io.Writer) {
 		defer building.Add(-1)
@@ -119,6 +123,7 @@ func TestMetricsPagesAreBuiltOneAtATime(t *testing.T) {
 }
 
 func TestClientThatDoesNotReadIsDisconnectedAtWriteTimeout(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{WriteTimeout: 100 * time.Millisecond}, nil)
 	c := s.leaveUnread(strings.Repeat(getRequest("/metrics", ""), 100))
 	eventually(t, "the client is disconnected", func() bool { return s.conns.Stats().Stalled == 1 && s.conns.Stats().ResponseBytes == 0 })

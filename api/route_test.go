@@ -12,6 +12,7 @@ import (
 
 // Unknown paths and methods get a JSON error, and a 405 lists the allowed methods.
 func TestRoutes(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	key := s.account()
 	notFound := func(path string) {
@@ -45,7 +46,7 @@ func TestRoutes(t *testing.T) {
 	notFound("/v1//backup")
 	notFound("/v1/cluster/")
 
-	if got := s.raw("GET /v1/domains/%zz HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + key + "\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 404 ") {
+	if got := s.raw("GET /v1/domains/%zz HTTP/1.1\r\nHost: x\r\nConnection: close\r\nAuthorization: Bearer " + key + "\r\n\r\n"); !strings.HasPrefix(got, "HTTP/1.1 404 ") {
 		t.Errorf("a path that cannot be decoded: %s", got)
 	}
 
@@ -105,6 +106,7 @@ func TestRoutes(t *testing.T) {
 
 // A base URL with a slash at its end, or a path with one, reaches the route.
 func TestRoutesIgnoreExtraSlashes(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)
 	key := s.account()
 	large := `{"target":"http://localhost:9999/","delay_ms":3600000,"body":"` + strings.Repeat("x", 2*conns.SmallBodyBytes) + `"}`
@@ -117,6 +119,7 @@ func TestRoutesIgnoreExtraSlashes(t *testing.T) {
 }
 
 func TestBodyThatIsNotJSONNamesContentType(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Dev: true}, nil)
 	key := s.account()
 	form := `the body must be JSON, and its Content-Type is \"application/x-www-form-urlencoded\"`
@@ -137,6 +140,7 @@ func TestBodyThatIsNotJSONNamesContentType(t *testing.T) {
 
 // Only the exact key is accepted.
 func TestAuthorization(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	key := s.account()
 	s.do("GET", "/v1/domains", key, "").want(200)
@@ -169,6 +173,7 @@ func TestAuthorization(t *testing.T) {
 }
 
 func TestSignup(t *testing.T) {
+	t.Parallel()
 	open := startServer(t, Options{OpenSignup: true}, nil)
 	open.do("POST", "/v1/accounts", "", `{"name":"anyone"}`).want(201)
 
@@ -185,6 +190,7 @@ func TestSignup(t *testing.T) {
 }
 
 func TestRequestID(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	echoed := func(id string) {
 		t.Helper()
@@ -211,6 +217,7 @@ func TestRequestID(t *testing.T) {
 
 // A panic fails only its own request.
 func TestPanic(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Metrics: func(io.Writer) { panic("the secret of the page") }}, nil)
 	a := s.do("GET", "/metrics", "", "", "X-Request-Id: find-me")
 	a.refused(500, "internal error")
@@ -227,6 +234,7 @@ func TestPanic(t *testing.T) {
 
 // /metrics has the API's metrics and those of Options.Metrics.
 func TestMetricsPage(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Metrics: func(w io.Writer) { io.WriteString(w, "engine_says 1\n") }}, nil)
 	key := s.account()
 	s.do("POST", "/v1/send", key, "{").refused(400)
@@ -264,6 +272,7 @@ func TestMetricsPage(t *testing.T) {
 
 // A server that refuses sends still serves all other routes, so a load balancer must keep it.
 func TestReadyAtStorageLimit(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.MaxDataBytes = 1 }) // less than the log's size
 	key := s.account()
 	eventually(t, "the limit is noticed", func() bool {
@@ -280,6 +289,7 @@ func TestReadyAtStorageLimit(t *testing.T) {
 
 // Readiness follows the engine and the server; liveness does not.
 func TestHealth(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	s.do("GET", "/healthz", "", "").want(200)
 	s.do("GET", "/readyz", "", "").wantBody(`{"status":"ready","accepting_sends":true}`)

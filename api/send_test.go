@@ -13,6 +13,7 @@ import (
 
 // A target must be in a verified domain and have public addresses.
 func TestSendRefusedDestinations(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	key := s.account()
 	s.addVerifiedDomain(key, "your-app.com")
@@ -51,6 +52,7 @@ func TestSendRefusedDestinations(t *testing.T) {
 
 // A send returns 202 with its id, is readable immediately, and reaches the receiver unchanged.
 func TestSendAndLookup(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	r := startReceiver(t, 200)
 	a := s.do("POST", "/v1/send", key, `{"target":"`+r.url+`/hook?a=%2F","method":"PUT",
@@ -110,6 +112,7 @@ func TestSendAndLookup(t *testing.T) {
 
 // A send with nothing but a target, and one whose body is bytes.
 func TestSendPlain(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	r := startReceiver(t, 204)
 	a := s.do("POST", "/v1/send", key, `{"target":"`+r.url+`"}`)
@@ -144,6 +147,7 @@ func TestSendPlain(t *testing.T) {
 // An earlier release stored the header's quotes as part of the key. Repeating such a send must
 // still be a duplicate.
 func TestSendFindsKeyStoredWithQuotes(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	r := startReceiver(t, 200)
 	send := `{"target":"` + r.url + `/a","body":"x"`
@@ -160,6 +164,7 @@ func TestSendFindsKeyStoredWithQuotes(t *testing.T) {
 
 // Sends with the same key, target, method and body are duplicates, even if concurrent.
 func TestIdempotency(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	r := startReceiver(t, 200)
 	body := `{"target":"` + r.url + `/a","body":"x","idempotency_key":"k1"}`
@@ -212,6 +217,7 @@ func TestIdempotency(t *testing.T) {
 
 // Sends that reuse the same connection buffers are stored unchanged, so nothing aliases a request.
 func TestSendsDoNotMix(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	r := startReceiver(t, 200)
 	const clients, each = 8, 25
@@ -246,6 +252,7 @@ func TestSendsDoNotMix(t *testing.T) {
 
 // An account above its rate gets Retry-After. Other accounts are unaffected.
 func TestRateLimit(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{Dev: true}, func(o *engine.Options) { o.RatePerMinute = 3 })
 	key, other := s.account(), s.account()
 	r := startReceiver(t, 200)
@@ -264,6 +271,7 @@ func TestRateLimit(t *testing.T) {
 
 // A closed engine causes a 503 with Retry-After.
 func TestUnavailable(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	if err := s.engine.Close(); err != nil {
 		t.Fatal(err)
@@ -277,6 +285,7 @@ func TestUnavailable(t *testing.T) {
 
 // A delayed send waits and shows next_attempt_at.
 func TestDelayedSend(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	r := startReceiver(t, 200)
 	d := s.do("GET", "/v1/deliveries/"+s.sendOK(key, `{"target":"`+r.url+`","delay_ms":3600000,"expires_at":"2099-01-01T00:00:00Z"}`), key, "").want(200)

@@ -8,11 +8,11 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
 )
 
 // Shutdown refuses new connections and lets a running request finish.
 func TestShutdownCompletesRunningRequests(t *testing.T) {
+	t.Parallel()
 	entered, leave := make(chan struct{}), make(chan struct{})
 	s := startServer(t, Options{Metrics: func(io.Writer) { close(entered); <-leave }}, nil)
 	c := s.dial()
@@ -48,6 +48,7 @@ func TestShutdownCompletesRunningRequests(t *testing.T) {
 
 // A Shutdown that times out closes the remaining connections.
 func TestShutdownRunsOutOfTime(t *testing.T) {
+	t.Parallel()
 	entered, leave := make(chan struct{}), make(chan struct{})
 	s := startServer(t, Options{Metrics: func(io.Writer) { close(entered); <-leave }}, nil)
 	defer close(leave)
@@ -60,7 +61,7 @@ func TestShutdownRunsOutOfTime(t *testing.T) {
 	if err := s.Shutdown(ctx); err == nil {
 		t.Error("no error")
 	}
-	if got := readAll(c, 5*time.Second); got != "" {
+	if got := readAll(t, c); got != "" {
 		t.Errorf("got %q", got)
 	}
 	if s.ctx.Err() == nil {
@@ -69,6 +70,7 @@ func TestShutdownRunsOutOfTime(t *testing.T) {
 }
 
 func TestOptions(t *testing.T) {
+	t.Parallel()
 	f := func(o Options, word string) {
 		t.Helper()
 		if _, err := New(nil, o); err == nil || !strings.Contains(err.Error(), word) {

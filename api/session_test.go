@@ -77,6 +77,7 @@ func (r *tour) sessions() {
 }
 
 func TestSessionCookieIsRestricted(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	for header, secure := range map[string]bool{"Origin: http://" + s.addr: false, "Origin: https://" + s.addr: true, "X-Forwarded-Proto: https": true} {
 		c := s.do("POST", "/v1/session", "", signInBody(key), header).cookie()
@@ -90,6 +91,7 @@ func TestSessionCookieIsRestricted(t *testing.T) {
 }
 
 func TestSessionCookieIsSecureOverTLS(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	issuer := httptest.NewTLSServer(nil) // provides a certificate and a client that trusts it
 	defer issuer.Close()
@@ -111,6 +113,7 @@ func TestSessionCookieIsSecureOverTLS(t *testing.T) {
 }
 
 func TestSessionHasThePermissionsOfItsKey(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{OpenSignup: true}, nil)
 	key, query := s.accountWithQuery()
 	user, operator := s.signIn(key), s.signIn(adminToken)
@@ -130,6 +133,7 @@ func TestSessionHasThePermissionsOfItsKey(t *testing.T) {
 }
 
 func TestSessionIsRefusedForOtherOrigins(t *testing.T) {
+	t.Parallel()
 	s, key := startDev(t)
 	cookie := s.signIn(key)
 	s.do("POST", "/v1/keys", "", "", cookie).refused(403, "X-Harepost-Console")
@@ -145,6 +149,7 @@ func TestSessionIsRefusedForOtherOrigins(t *testing.T) {
 }
 
 func TestSessionEndsWithItsKeyOrItsLifetime(t *testing.T) {
+	t.Parallel()
 	var ahead atomic.Int64
 	s := startServer(t, Options{}, func(o *engine.Options) {
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
@@ -166,6 +171,7 @@ func TestSessionEndsWithItsKeyOrItsLifetime(t *testing.T) {
 }
 
 func TestFollowerForwardsSessionsAndLimitsSignIns(t *testing.T) {
+	t.Parallel()
 	leader, c := startNode(t, leading()), following("n2")
 	c.reply = func(_ context.Context, req *fasthttp.Request, resp *fasthttp.Response) error {
 		var ctx fasthttp.RequestCtx
@@ -187,6 +193,7 @@ func TestFollowerForwardsSessionsAndLimitsSignIns(t *testing.T) {
 }
 
 func TestNodeWithoutLeaderServesPagesAndSignsOut(t *testing.T) {
+	t.Parallel()
 	s := startNode(t, following(""))
 	for _, method := range []string{"HEAD", "GET"} {
 		if a := s.do(method, "/console/deliveries", "", ""); a.status != 200 || strings.Contains(a.body, "</html>") != (method == "GET") {
@@ -200,6 +207,7 @@ func TestNodeWithoutLeaderServesPagesAndSignsOut(t *testing.T) {
 }
 
 func TestOnlyOperatorActsForAnotherAccount(t *testing.T) {
+	t.Parallel()
 	s, other := startDev(t)
 	key, query := s.accountWithQuery()
 	large := `{"target":"` + startReceiver(t, 200).url + `","body":"` + strings.Repeat("x", 20_000) + `"}`
@@ -219,6 +227,7 @@ func TestOnlyOperatorActsForAnotherAccount(t *testing.T) {
 }
 
 func TestRequestKeepsItsAccountWhenHandledAgain(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startServer(t, Options{Cluster: c, NodeID: "n1", LeaderPatience: time.Minute}, nil)
 	key, query := s.accountWithQuery()
@@ -235,6 +244,7 @@ func TestRequestKeepsItsAccountWhenHandledAgain(t *testing.T) {
 }
 
 func TestDisabledConsoleRefusesCookiesAndActingForAccounts(t *testing.T) {
+	t.Parallel()
 	cookie := startServer(t, Options{}, nil).signIn(adminToken)
 	startServer(t, Options{}, nil).inSession(cookie, "GET", "/v1/accounts", "").want(200) // any server with the token
 	s := startServer(t, Options{Console: ConsoleOptions{Disabled: true}}, nil)

@@ -89,6 +89,7 @@ var moreSmuggling = []string{
 // Each request gets a well-formed response other than a 5xx. Then the connection is either closed
 // or serves the next request correctly.
 func TestSmugglingCorpus(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{ReadTimeout: 200 * time.Millisecond, LingerTimeout: 50 * time.Millisecond}, nil)
 	const next = "GET /readyz HTTP/1.1\r\nHost: x\r\nX-Request-Id: the-next-request\r\nConnection: close\r\n\r\n"
 	for _, request := range slices.Concat(smuggling, moreSmuggling) {

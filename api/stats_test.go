@@ -3,6 +3,7 @@ package api
 import "testing"
 
 func TestStatsCoverAnAccountOrTheServer(t *testing.T) {
+	t.Parallel()
 	s, other := startWithoutBreakers(t)
 	created := s.do("POST", "/v1/accounts", adminToken, `{"name":"a"}`).want(201)
 	key, ofAccount := created["api_key"].(string), "?account_id="+created["account_id"].(string)
@@ -25,6 +26,7 @@ func TestStatsCoverAnAccountOrTheServer(t *testing.T) {
 }
 
 func TestStatsOnAFollowerHaveTheLeadersViewOfTheCluster(t *testing.T) {
+	t.Parallel()
 	leader, follower, _, _ := startPair(t)
 	cluster := follower.do("GET", "/v1/stats", adminToken, "").want(200)["cluster"].(map[string]any)
 	if cluster["role"] != RoleLeader {

@@ -86,6 +86,7 @@ func (a *response) wantParts(status int, parts ...string) {
 }
 
 func TestSvixRouting(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	for _, path := range []string{"/api/v1/app/shop", "/api/v1/app/shop/", "//api/v1/app/shop", "/api/v1/app/sh%6Fp"} {
 		s.do("GET", path, key, "").wantParts(200, `"uid":"shop"`)
@@ -102,6 +103,7 @@ func TestSvixRouting(t *testing.T) {
 }
 
 func TestSvixPreflightNeedsNoToken(t *testing.T) {
+	t.Parallel()
 	s := startNode(t, following(""))
 	for _, path := range []string{"/api/v1/app", "/api/v1/stream"} {
 		a := s.do("OPTIONS", path, "", "", "Access-Control-Request-Headers: authorization,svix-req-id")
@@ -112,6 +114,7 @@ func TestSvixPreflightNeedsNoToken(t *testing.T) {
 }
 
 func TestSvixHealthFollowsReadiness(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	s.do("GET", "/api/v1/health", "", "").wantParts(200, `"queue":{"status":"ok"}`)
 	s.Drain()
@@ -121,6 +124,7 @@ func TestSvixHealthFollowsReadiness(t *testing.T) {
 
 // readResponse checks the shape of each error.
 func TestSvixErrorsBeforeTheHandler(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	f := func(status int, path, token, rest string) {
 		t.Helper()
@@ -146,6 +150,7 @@ func TestSvixErrorsBeforeTheHandler(t *testing.T) {
 }
 
 func TestSvixRateLimitHasItsCode(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, func(o *engine.Options) { o.RatePerMinute = 1 })
 	const message = `{"eventType":"a","payload":{}}`
 	s.do("POST", "/api/v1/app/shop/msg", key, message).want(202)
@@ -153,6 +158,7 @@ func TestSvixRateLimitHasItsCode(t *testing.T) {
 }
 
 func TestFollowerForwardsSvixRequests(t *testing.T) {
+	t.Parallel()
 	_, follower, c, _ := startPair(t)
 	token := follower.do("POST", "/v1/svix/token", adminToken, "").want(200)["token"].(string)
 	follower.do("POST", "//api/v1/app/", token, `{"name":"a","uid":"a"}`+strings.Repeat(" ", 1<<20)).want(201)
@@ -169,6 +175,7 @@ func TestFollowerForwardsSvixRequests(t *testing.T) {
 }
 
 func TestSvixReadsNeedALease(t *testing.T) {
+	t.Parallel()
 	c := leading()
 	s := startNode(t, c)
 	key := s.account()
@@ -182,6 +189,7 @@ func TestSvixReadsNeedALease(t *testing.T) {
 }
 
 func TestSvixIdempotency(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	const header, app = "Idempotency-Key: one", `{"name":"a"}`
 	s.do("POST", "/api/v1/app", key, `{}`, header).want(422) // an error is not stored
@@ -209,6 +217,7 @@ func TestSvixIdempotency(t *testing.T) {
 }
 
 func TestSvixLimitsTheWritesOfEachCustomer(t *testing.T) {
+	t.Parallel()
 	now := time.Now()
 	s, key := startSvix(t, func(o *engine.Options) { o.Now = func() time.Time { return now } })
 	const path = "/api/v1/app/shop/endpoint/none"
@@ -228,6 +237,7 @@ func TestSvixLimitsTheWritesOfEachCustomer(t *testing.T) {
 }
 
 func TestSvixLimitsTheReadsOfEachCustomer(t *testing.T) {
+	t.Parallel()
 	now := time.Now()
 	s, key := startSvix(t, func(o *engine.Options) { o.Now = func() time.Time { return now } })
 	const path = "/api/v1/app/shop/endpoint"

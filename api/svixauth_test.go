@@ -73,6 +73,7 @@ func (s *testServer) eachSvixOperation(visit func(name string, do func(token, ap
 }
 
 func TestSvixPermissions(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	otherID := s.do("POST", "/api/v1/app", key, `{"name":"Other","uid":"other"}`).want(201)["id"].(string)
 	view := customerOperations["ViewBase"]
@@ -106,6 +107,7 @@ func TestSvixPermissions(t *testing.T) {
 }
 
 func TestJWTsDoNotWorkUnderV1(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	for _, token := range []string{s.portalToken(key, "shop", ""), defaultOrgToken(t)} {
 		s.do("GET", "/api/v1/event-type", token, "").want(200)
@@ -120,6 +122,7 @@ func TestJWTsDoNotWorkUnderV1(t *testing.T) {
 }
 
 func TestSvixTokenRefusals(t *testing.T) {
+	t.Parallel()
 	s, _ := startSvix(t, nil)
 	get := func(token string) *response { return s.do("GET", "/api/v1/app", token, "") }
 	get(jwtSecret).wantCode(401, "authentication_failed", "not a token")
@@ -130,6 +133,7 @@ func TestSvixTokenRefusals(t *testing.T) {
 }
 
 func TestSvixRefusedRequestsWriteNothing(t *testing.T) {
+	t.Parallel()
 	appToken := signClaims(t, jwt.MapClaims{"sub": foreignAppID, "org": defaultOrgID})
 	for _, secret := range []string{"", jwtSecret} {
 		s := startServer(t, Options{Svix: SvixOptions{JWTSecret: secret}}, nil)
@@ -147,6 +151,7 @@ func TestSvixRefusedRequestsWriteNothing(t *testing.T) {
 
 // Each token is used first, so that it is in the cache.
 func TestApplicationTokenEnds(t *testing.T) {
+	t.Parallel()
 	var ahead atomic.Int64
 	s, key := startSvix(t, func(o *engine.Options) {
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
@@ -171,6 +176,7 @@ func TestApplicationTokenEnds(t *testing.T) {
 }
 
 func TestOrganizationGetsATrustedAccount(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	token := s.do("POST", "/v1/svix/token", adminToken, "").want(200)["token"].(string)
 	for range 2 { // the second time, the cached account has been deleted
@@ -189,6 +195,7 @@ func TestOrganizationGetsATrustedAccount(t *testing.T) {
 }
 
 func TestAccountTokenEndsWithItsAccount(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	id, _ := s.engine.Authenticate([]byte(key))
 	token := s.do("POST", "/v1/svix/token", adminToken, `{"account_id":"`+id.String()+`"}`).want(200)["token"].(string)
@@ -198,6 +205,7 @@ func TestAccountTokenEndsWithItsAccount(t *testing.T) {
 }
 
 func TestRevokedTokenGetsNoStoredResponse(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	token, body := s.portalToken(key, "shop", ""), `{"url":"`+startReceiver(t, 200).url+`"}`
 	s.do("POST", "/api/v1/app/shop/endpoint", token, body, "Idempotency-Key: one").want(201)
@@ -206,6 +214,7 @@ func TestRevokedTokenGetsNoStoredResponse(t *testing.T) {
 }
 
 func TestPortalAccessWorksWithAPublicKey(t *testing.T) {
+	t.Parallel()
 	public, private, _ := ed25519.GenerateKey(nil)
 	der, _ := x509.MarshalPKIXPublicKey(public)
 	publicPEM := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
@@ -220,6 +229,7 @@ func TestPortalAccessWorksWithAPublicKey(t *testing.T) {
 }
 
 func TestConfiguredSecretRevokesTheServersOwn(t *testing.T) {
+	t.Parallel()
 	s, _ := startSvix(t, nil)
 	own, err := s.engine.Catalog().TokenSecret(t.Context())
 	if err != nil {
@@ -230,6 +240,7 @@ func TestConfiguredSecretRevokesTheServersOwn(t *testing.T) {
 }
 
 func TestPortalAccessValidation(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	const path = "/api/v1/auth/app-portal-access/"
 	s.do("POST", path+"shop", key, "", "X-Forwarded-Proto: https").wantParts(200, `"https://`+s.addr+"/console/portal#key=ey")

@@ -7,6 +7,7 @@ import (
 )
 
 func TestApplicationValidation(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	for body, location := range map[string]string{
 		`{"name":"a"} x`:         "body",
@@ -34,6 +35,7 @@ func TestApplicationValidation(t *testing.T) {
 }
 
 func TestImportKeepsApplicationIDAndTime(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	const path, created = "/api/v1/import/app/", `"createdAt":"2025-12-18T16:00:04.123Z"`
 	s.do("PUT", path+foreignAppID, key, `{"name":"a",`+created+`}`).wantParts(201, foreignAppID, created)
@@ -43,6 +45,7 @@ func TestImportKeepsApplicationIDAndTime(t *testing.T) {
 }
 
 func TestEventTypePagesPassNamesWithADash(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	want := []string{"--a", "-b", "c"}
 	for _, name := range want {
@@ -62,6 +65,7 @@ func TestEventTypePagesPassNamesWithADash(t *testing.T) {
 }
 
 func TestFlaggedEventTypeLooksAbsent(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	const path = "/api/v1/event-type/new"
 	token := s.portalToken(key, "shop", "")
@@ -73,6 +77,7 @@ func TestFlaggedEventTypeLooksAbsent(t *testing.T) {
 }
 
 func TestSchemasAreCheckedWithoutLoadingReferences(t *testing.T) {
+	t.Parallel()
 	s, key := startSvix(t, nil)
 	r := startReceiver(t, 200)
 	s.do("PUT", "/api/v1/event-type/a", key, `{"description":""}`).want(201)

@@ -42,6 +42,7 @@ func (s *shopFixture) customerToken(capabilities string) string {
 }
 
 func TestEndpointValidationNamesField(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	before := s.do("GET", shopPath+"/endpoint", s.key, "").body
 	for _, c := range []struct{ field, value string }{
@@ -66,6 +67,7 @@ func TestEndpointValidationNamesField(t *testing.T) {
 }
 
 func TestEndpointHeadersAreCheckedAndMatchInAnyCase(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	const path = erpPath + "/headers"
 	for name, value := range map[string]string{
@@ -89,6 +91,7 @@ func TestEndpointHeadersAreCheckedAndMatchInAnyCase(t *testing.T) {
 }
 
 func TestEndpointOutsideVerifiedDomainsNeedsTrustedAccount(t *testing.T) {
+	t.Parallel()
 	s := &shopFixture{testServer: startServer(t, Options{}, nil)}
 	s.key = s.account()
 	s.addVerifiedDomain(s.key, "example.com")
@@ -108,6 +111,7 @@ func TestEndpointOutsideVerifiedDomainsNeedsTrustedAccount(t *testing.T) {
 }
 
 func TestEndpointURLCredentialsNeedCapability(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	const full, masked = `"url":"http://me:p%40ss@localhost/"`, `"url":"http://***@localhost/"`
 	s.do("PATCH", erpPath, s.key, `{"url":"HTTP://me:p%40ss@LocalHost:80"}`).wantParts(200, full)
@@ -119,6 +123,7 @@ func TestEndpointURLCredentialsNeedCapability(t *testing.T) {
 }
 
 func TestEndpointImportKeepsIDAndReplaces(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	const id, path = "ep_371bd409BBnY7ILwr4csxLstxKj", "/api/v1/import/app/shop/endpoint/"
 	const kept = `"createdAt":"2025-12-18T16:00:08.123Z"`
@@ -132,6 +137,7 @@ func TestEndpointImportKeepsIDAndReplaces(t *testing.T) {
 }
 
 func TestOperationalEndpointRoutes(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	const all = "/api/v1/operational-webhook/endpoint"
 	const one = all + "/ops"
@@ -177,6 +183,7 @@ func (s *shopFixture) walkPages(path, iterator, from string) (ids []string) {
 }
 
 func TestLargeEndpointsAreListedInShortPages(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	want := []string{s.do("GET", erpPath, s.key, "").want(200)["id"].(string)}
 	body := s.endpointBody(`"description":"` + strings.Repeat(`\u001f`, 60_000) + `"`)
@@ -193,6 +200,7 @@ func TestLargeEndpointsAreListedInShortPages(t *testing.T) {
 }
 
 func TestDeleteHeadersTakesAnyLegalName(t *testing.T) {
+	t.Parallel()
 	s, path := startShop(t), erpPath+"/headers"
 	s.do("PUT", path, s.key, `{"headers":{"X+A!":"1"}}`).want(204)
 	s.do("PATCH", path, s.key, `{"deleteHeaders":["x a"]}`).want(422)
@@ -201,6 +209,7 @@ func TestDeleteHeadersTakesAnyLegalName(t *testing.T) {
 }
 
 func TestRepeatedEndpointCreateGetsTheFirstResponse(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	create := func() *response {
 		return s.do("POST", shopPath+"/endpoint", s.key, s.endpointBody(`"description":"a"`), "Idempotency-Key: one")

@@ -31,6 +31,7 @@ func (s *shopFixture) wantRestricted(after string, want bool) {
 }
 
 func TestCustomerChangeRestrictsEndpoint(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	customer, body := s.customerToken("null"), s.endpointBody(`"uid":"erp"`)
 	changes := []struct {
@@ -66,6 +67,7 @@ func TestCustomerChangeRestrictsEndpoint(t *testing.T) {
 }
 
 func TestImportedEndpointIsRestrictedUnlessTrusted(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	const path = "/api/v1/import/app/shop/endpoint/ep_371bd409BBnY7ILwr4csxLstxKj"
 	s.do("DELETE", erpPath, s.key, "").want(204)
@@ -79,6 +81,7 @@ func TestImportedEndpointIsRestrictedUnlessTrusted(t *testing.T) {
 }
 
 func TestEndpointAndMessageRoutesNeedCapability(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	message := shopPath + "/msg/" + s.createMessage(`"payload":{}`)
 	const all = `["ViewBase","ViewEndpointSecret","ManageEndpointSecret","ManageEndpoint","CreateAttempts"]`
@@ -118,6 +121,7 @@ func TestEndpointAndMessageRoutesNeedCapability(t *testing.T) {
 }
 
 func TestMessageValidationNamesField(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	for _, c := range []struct{ field, value string }{
 		{"eventType", `null`}, {"eventType", `"a b"`}, {"eventId", `"msg_1"`}, {"eventId", `""`},
@@ -144,6 +148,7 @@ func TestMessageValidationNamesField(t *testing.T) {
 }
 
 func TestMessagePayloadKeepsItsBytes(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	const odd = "{ \"b\" : 1.0e0,\n\t\"a\":\"\\u00e9<\\ud83d\", \"b\":18446744073709551616 }"
 	const raw = `"payload":{},"transformationsParams":{"rawPayload":`
@@ -166,6 +171,7 @@ func TestMessagePayloadKeepsItsBytes(t *testing.T) {
 }
 
 func TestRepeatedMessageGetsFirstResponse(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	first := s.do("POST", shopPath+"/msg", s.key, `{"eventType":"a","eventId":"e","channels":["eu"],"payload":{"n":1}}`, "Idempotency-Key: k")
 	first.wantParts(202, `"payload":{"n":1}`)
@@ -173,6 +179,7 @@ func TestRepeatedMessageGetsFirstResponse(t *testing.T) {
 }
 
 func TestExampleIsChosenByIndex(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	s.do("POST", "/api/v1/event-type", s.key, `{"name":"paid","description":"","schemas":{"1":{"examples":[{"n":0},{"n":1}]}}}`).want(201)
 	s.do("POST", erpPath+"/send-example", s.key, `{"eventType":"paid","exampleIndex":2}`).wantParts(400, "invalid_scheme")
@@ -183,6 +190,7 @@ func TestExampleIsChosenByIndex(t *testing.T) {
 }
 
 func TestLargeMessagesAreListedInShortPages(t *testing.T) {
+	t.Parallel()
 	s := startShop(t)
 	after := time.Now().Add(-time.Hour).UTC().Format(time.RFC3339)
 	var want []string

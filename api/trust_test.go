@@ -19,6 +19,7 @@ func (s *testServer) trustedKey() string {
 }
 
 func TestTrustedAccountSendsToPrivateTargetsWithoutDomains(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{PrivateNames: []string{"localhost"}}, nil)
 	key := s.trustedKey()
 	r := startReceiver(t, 200)
@@ -43,6 +44,7 @@ func TestTrustedAccountSendsToPrivateTargetsWithoutDomains(t *testing.T) {
 }
 
 func TestTrustedAccountLearnsWhichAddressWasRefused(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	key := s.trustedKey()
 	s.setName("app.internal", "A", "10.1.2.3")
@@ -54,6 +56,7 @@ func TestTrustedAccountLearnsWhichAddressWasRefused(t *testing.T) {
 }
 
 func TestCredentialsAreForwardedForTrustedAccountsAndMasked(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, nil)
 	key := s.trustedKey()
 	r := startReceiver(t, 200)
@@ -91,6 +94,7 @@ func TestCredentialsAreForwardedForTrustedAccountsAndMasked(t *testing.T) {
 }
 
 func TestOnlyTheOperatorTrustsAnAccount(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{OpenSignup: true}, nil)
 	s.do("POST", "/v1/accounts", "", `{"name":"a","trusted":true}`).refused(403, "operator")
 	s.do("POST", "/v1/accounts", "", `{"name":"a","trusted":false}`).want(201)
@@ -112,6 +116,7 @@ func TestOnlyTheOperatorTrustsAnAccount(t *testing.T) {
 
 // A domain to which nothing could be delivered is not accepted for verification.
 func TestPrivateDomainsFollowTheAddressGuard(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, Options{}, func(o *engine.Options) {
 		tr, err := transport.New(transport.Options{Resolver: "127.0.0.1:1"})
 		if err != nil {

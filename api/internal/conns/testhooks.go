@@ -42,6 +42,15 @@ func (tr *Tracker) SetResponseTimeouts(wait, stall time.Duration) {
 	tr.responses.wait, tr.responses.stall = wait, stall
 }
 
+// AdvanceIdle makes every connection that is not busy look idle for d longer.
+func (tr *Tracker) AdvanceIdle(d time.Duration) {
+	for _, c := range tr.appendOpen(nil) {
+		if from := c.idleFrom.Load(); from != connBusy && from != connDisplaced {
+			c.idleFrom.CompareAndSwap(from, from-int64(d))
+		}
+	}
+}
+
 // DisconnectOneStalled checks for stalled clients with the clock advanced by d. It stops at the
 // first one and reports whether there was one.
 func (tr *Tracker) DisconnectOneStalled(d time.Duration) bool {
