@@ -171,11 +171,11 @@ func TestBatcherRespectsMaxBytes(t *testing.T) {
 func TestBatchesGrowWhileRequestsAreBusy(t *testing.T) {
 	batching(t, client.BatcherOptions{MaxLinger: time.Millisecond, Requests: 1}, func(t *testing.T, b *client.Batcher, s *batchServer) {
 		first := sendAll(t.Context(), b, "first")
-		<-time.After(100 * time.Millisecond)
+		time.Sleep(100 * time.Millisecond)
 		var rest []func() []error
 		for i := range 10 {
 			rest = append(rest, sendAll(t.Context(), b, fmt.Sprint(i)))
-			<-time.After(50 * time.Millisecond)
+			time.Sleep(50 * time.Millisecond)
 		}
 		for _, wait := range append(rest, first) {
 			if err := wait()[0]; err != nil {

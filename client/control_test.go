@@ -301,7 +301,7 @@ func TestBackupArrivesWhole(t *testing.T) {
 type slowReader struct{ r io.Reader }
 
 func (s slowReader) Read(p []byte) (int, error) {
-	<-time.After(time.Second)
+	time.Sleep(time.Second)
 	return s.r.Read(p[:min(len(p), 1000)])
 }
 

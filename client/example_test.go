@@ -25,16 +25,11 @@ func example(o client.Options) *client.Client {
 
 // ended waits for a delivery to end.
 func ended(ctx context.Context, c *client.Client, queueID string) client.Delivery {
-	for {
-		d, err := c.Delivery(ctx, queueID)
-		if err != nil {
-			log.Fatal(err)
-		}
-		if d.Status != "queued" && d.Status != "retrying" {
-			return d
-		}
-		<-time.After(5 * time.Millisecond)
+	d, err := c.WaitDelivery(ctx, client.Delivery{QueueID: queueID, Status: "queued"})
+	if err != nil {
+		log.Fatal(err)
 	}
+	return d
 }
 
 func ExampleClient_Send() {

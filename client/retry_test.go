@@ -218,7 +218,7 @@ func TestRetryAfterIsReadInEveryForm(t *testing.T) {
 		f(in(90*time.Second).Format(time.ANSIC), 90*time.Second)
 		f(in(-time.Minute).Format(http.TimeFormat), 0)
 		f("Fri, 31 Dec 9999 23:59:59 GMT", longest)
-		<-time.After(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond)
 		f(in(9700*time.Millisecond).Format(http.TimeFormat), 10*time.Second) // up to whole seconds
 
 		// A huge Retry-After must not overflow into an immediate retry.

@@ -16,7 +16,7 @@ func TestProgressIsPeriodicWithoutTerminal(t *testing.T) {
 		p := newProgress(&out, "replay", began)
 		for time.Since(began) < 20*time.Second {
 			p.show(progressCounts{20_000, time.Since(began).Milliseconds(), 0}, time.Now())
-			<-time.After(100 * time.Millisecond)
+			time.Sleep(100 * time.Millisecond)
 		}
 		p.end()
 		lines := strings.Split(strings.TrimSpace(out.String()), "\n")
