@@ -119,8 +119,9 @@ func TestVoteRequestReachesRestartedVoter(t *testing.T) {
 		l.to = to
 		l.mu.Unlock()
 		voter := open(to)
-		var answering sync.WaitGroup
-		stop, together := make(chan struct{}), make(chan struct{}, KeptConnections)
+		var answering, together sync.WaitGroup
+		together.Add(KeptConnections)
+		stop := make(chan struct{})
 		answering.Go(func() {
 			for {
 				select {
@@ -131,9 +132,8 @@ func TestVoteRequestReachesRestartedVoter(t *testing.T) {
 							rpc.Respond(&raft.RequestVoteResponse{Term: r.Term, Granted: true}, nil)
 						case *raft.RequestPreVoteRequest:
 							// Wait for all requests, so that each uses its own connection.
-							for together <- struct{}{}; len(together) < cap(together); {
-								<-time.After(time.Millisecond)
-							}
+							together.Done()
+							together.Wait()
 							rpc.Respond(&raft.RequestPreVoteResponse{Term: r.Term, Granted: true}, nil)
 						case *raft.TimeoutNowRequest:
 							rpc.Respond(&raft.TimeoutNowResponse{}, nil)

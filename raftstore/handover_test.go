@@ -4,19 +4,18 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"net/http/httptest"
-	"net/url"
-	"strconv"
+	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/raftstore/internal/membership"
+	"github.com/harepost/harepost/transport"
 )
 
 // openMembers starts a three-node cluster for the test. If set, with customizes each member.
@@ -49,6 +48,11 @@ func openMembersOf(t *testing.T, ids []string, with func(*member)) (ms []*member
 		openMember(t, m, boot, 1<<20)
 	}
 	t.Cleanup(func() {
+		// raft's in-memory pipeline panics if a closing node refuses its request.
+		for _, m := range ms {
+			m.trans.DisconnectAll()
+		}
+		synctest.Wait()
 		for _, m := range ms {
 			if err := m.eng.Close(); err != nil {
 				t.Error(err)
@@ -61,44 +65,36 @@ func openMembersOf(t *testing.T, ids []string, with func(*member)) (ms []*member
 // After a failed transfer the node stays the leader, and concurrent sends are accepted and
 // delivered. A lost attempt record would delay its delivery until the next term.
 func TestATransferThatFailsLosesNothing(t *testing.T) {
-	harnesstest.Long(t)
-	var mu sync.Mutex
-	delivered := map[string]int{}
-	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		mu.Lock()
-		defer mu.Unlock()
-		id := r.Header.Get("X-Harepost-Delivery")
-		if delivered[id]++; delivered[id] == 1 {
-			w.WriteHeader(http.StatusServiceUnavailable) // retried only if this attempt is recorded
-		}
-	}))
-	defer receiver.Close()
-	u, err := url.Parse(receiver.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	port, err := strconv.Atoi(u.Port())
-	if err != nil {
-		t.Fatal(err)
-	}
-	target := engine.Target{URL: receiver.URL + "/", Scheme: "http", Host: u.Hostname(), Port: uint16(port), URI: "/"}
-
-	for range 5 {
-		if transferFails(t, target, func(id string) int {
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		delivered := map[string]int{}
+		egress := fakeEgress{func(r *transport.Request) int {
 			mu.Lock()
 			defer mu.Unlock()
-			return delivered[id]
-		}) {
-			return
+			id := strings.Clone(r.DeliveryID)
+			if delivered[id]++; delivered[id] == 1 {
+				return http.StatusServiceUnavailable // retried only if this attempt is recorded
+			}
+			return http.StatusOK
+		}}
+
+		for range 5 {
+			if transferFails(t, egress, func(id string) int {
+				mu.Lock()
+				defer mu.Unlock()
+				return delivered[id]
+			}) {
+				return
+			}
 		}
-	}
-	t.Error("the leader changed in every run")
+		t.Error("the leader changed in every run")
+	})
 }
 
-// transferFails makes a transfer fail under load. It returns false if the leader changed, which can
-// happen on a busy machine. delivered returns how many attempts of a delivery have arrived.
-func transferFails(t *testing.T, target engine.Target, delivered func(id string) int) bool {
-	ms := openMembers(t, nil)
+// transferFails makes a transfer fail under load. It returns false if the leader changed.
+// delivered returns how many attempts of a delivery have arrived.
+func transferFails(t *testing.T, egress fakeEgress, delivered func(id string) int) bool {
+	ms := openMembers(t, func(m *member) { m.egress = egress })
 	l := leaderOf(ms)
 	term := l.node.Term()
 	a, err := l.eng.CreateAccount(t.Context(), "a")
@@ -122,9 +118,9 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 			select {
 			case <-stop:
 				return
-			default:
+			case <-time.After(time.Millisecond): // the clock stands still while a goroutine is busy
 			}
-			r, err := l.eng.Send(context.Background(), a.Account.ID, &engine.Send{Target: target, Method: "POST", Body: []byte("x"),
+			r, err := l.eng.Send(context.Background(), a.Account.ID, &engine.Send{Target: fakeTarget, Method: "POST", Body: []byte("x"),
 				Policy: engine.Policy{MaxAttempts: 5, BaseDelay: 20 * time.Millisecond, MaxDelay: 50 * time.Millisecond, Timeout: 5 * time.Second}})
 			if err != nil {
 				refused = err
@@ -133,6 +129,8 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 			sent = append(sent, r.ID.String())
 		}
 	}()
+	// The first sends are retried during the transfer. They are too few to open the breaker.
+	time.Sleep(5 * time.Millisecond)
 	for _, want := range []error{nil, membership.ErrTransferFailed} {
 		switch err := l.node.Transfer(t.Context(), raft.ServerID(away.id), raft.ServerAddress(away.id)); {
 		case err == nil:
@@ -158,11 +156,11 @@ func transferFails(t *testing.T, target engine.Target, delivered func(id string)
 				t.Fatalf("delivery %s (one of %d) was attempted %d times, want 2", id, len(sent), n)
 			}
 			if n < 2 {
-				<-time.After(5 * time.Millisecond)
+				time.Sleep(5 * time.Millisecond)
 			}
 		}
 	}
-	for until := time.Now().Add(time.Minute); !l.node.Certain(); <-time.After(5 * time.Millisecond) {
+	for until := time.Now().Add(time.Minute); !l.node.Certain(); time.Sleep(5 * time.Millisecond) {
 		if l.node.Term() != term {
 			return false
 		}
@@ -197,22 +195,24 @@ func (m slowMachine) Lead(term uint64) error {
 
 // An elected node does not report leadership until its engine has applied all earlier entries.
 func TestNodeLeadsOnlyWhenEngineIsReady(t *testing.T) {
-	begun, leave := make(chan struct{}, 64), make(chan struct{})
-	var once sync.Once
-	resume := func() { once.Do(func() { close(leave) }) }
-	ms := openMembers(t, func(m *member) {
-		m.replica = func(n *Node) engine.Replica { return slowToLead{n, begun, leave} }
-	})
-	defer resume() // before the engines are closed
-	<-begun
-	for _, m := range ms {
-		if m.node.Term() != 0 || m.node.Leads() {
-			t.Errorf("%s reports leadership before its engine is ready", m.id)
+	synctest.Test(t, func(t *testing.T) {
+		begun, leave := make(chan struct{}, 64), make(chan struct{})
+		var once sync.Once
+		resume := func() { once.Do(func() { close(leave) }) }
+		ms := openMembers(t, func(m *member) {
+			m.replica = func(n *Node) engine.Replica { return slowToLead{n, begun, leave} }
+		})
+		defer resume() // before the engines are closed
+		<-begun
+		for _, m := range ms {
+			if m.node.Term() != 0 || m.node.Leads() {
+				t.Errorf("%s reports leadership before its engine is ready", m.id)
+			}
 		}
-	}
-	resume()
-	l := leaderOf(ms)
-	if l.node.Term() == 0 || !l.node.Leads() {
-		t.Errorf("%s leads without a term", l.id)
-	}
+		resume()
+		l := leaderOf(ms)
+		if l.node.Term() == 0 || !l.node.Leads() {
+			t.Errorf("%s leads without a term", l.id)
+		}
+	})
 }

@@ -101,6 +101,9 @@ func startSnapshotNode(t *testing.T, id raft.ServerID) (*snapshotNode, raft.Tran
 func TestRaftInstallsSnapshots(t *testing.T) {
 	first, trans := startSnapshotNode(t, "n1")
 	rafttest.NoError(t, first.raft.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: trans.LocalAddr()}}}).Error())
+	// Start the election without waiting for the heartbeat timeout.
+	campaign := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	rafttest.NoError(t, trans.TimeoutNow("n1", trans.LocalAddr(), campaign, new(raft.TimeoutNowResponse)))
 	for lead := range first.raft.LeaderCh() {
 		if lead {
 			break

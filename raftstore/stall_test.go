@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -12,7 +13,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
 
 // hanging is a disk whose log writes can block without an error.
@@ -52,51 +52,53 @@ func (h *hanging) hang() (resume func()) {
 // Heartbeats need no disk, so the leader must stop them itself. Another node is elected, and
 // pending sends fail with an unknown outcome.
 func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
-	ms := openMembers(t, func(m *member) { m.fs, m.patience = newHanging(), 300*time.Millisecond })
-	var a engine.AccountID
-	var l *member
-	for made := false; !made; { // there may be another election on a busy machine
-		l = leaderOf(ms)
-		created, err := l.eng.CreateAccount(t.Context(), "a")
-		a, made = created.Account.ID, err == nil
-	}
-	send := engine.Send{Target: idleTarget(t), Method: "POST",
-		NotBefore: time.Now().Add(time.Hour), Policy: engine.Policy{MaxAttempts: 1, Timeout: time.Second}}
-	resume := l.fs.(*hanging).hang()
-	defer resume() // before the engines are closed
-	sent := make(chan error)
-	go func() {
-		_, err := l.eng.Send(t.Context(), a, &send)
-		sent <- err
-	}()
-	if err := <-sent; !errors.Is(err, engine.ErrUnknown) && !errors.Is(err, engine.ErrNotLeader) {
-		t.Errorf("a send while the disk hangs: %v", err)
-	}
-	var rest []*member
-	for _, m := range ms {
-		if m != l {
-			rest = append(rest, m)
+	synctest.Test(t, func(t *testing.T) {
+		ms := openMembers(t, func(m *member) { m.fs, m.patience = newHanging(), 300*time.Millisecond })
+		var a engine.AccountID
+		var l *member
+		for made := false; !made; { // there may be another election
+			l = leaderOf(ms)
+			created, err := l.eng.CreateAccount(t.Context(), "a")
+			a, made = created.Account.ID, err == nil
 		}
-	}
-	var r engine.Receipt
-	err := engine.ErrNotLeader
-	for errors.Is(err, engine.ErrNotLeader) || errors.Is(err, engine.ErrUnknown) {
-		r, err = leaderOf(rest).eng.Send(t.Context(), a, &send)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if l.node.Leads() || l.eng.Ready() == nil {
-		t.Error("the node whose disk hangs still leads")
-	}
-	resume()
-	for {
-		// The node catches up after its disk resumes.
-		if _, err := l.eng.Delivery(t.Context(), a, r.ID, engine.ReadOptions{}); err == nil {
-			break
+		send := engine.Send{Target: fakeTarget, Method: "POST",
+			NotBefore: time.Now().Add(time.Hour), Policy: engine.Policy{MaxAttempts: 1, Timeout: time.Second}}
+		resume := l.fs.(*hanging).hang()
+		defer resume() // before the engines are closed
+		sent := make(chan error)
+		go func() {
+			_, err := l.eng.Send(t.Context(), a, &send)
+			sent <- err
+		}()
+		if err := <-sent; !errors.Is(err, engine.ErrUnknown) && !errors.Is(err, engine.ErrNotLeader) {
+			t.Errorf("a send while the disk hangs: %v", err)
 		}
-		<-time.After(5 * time.Millisecond)
-	}
+		var rest []*member
+		for _, m := range ms {
+			if m != l {
+				rest = append(rest, m)
+			}
+		}
+		var r engine.Receipt
+		err := engine.ErrNotLeader
+		for errors.Is(err, engine.ErrNotLeader) || errors.Is(err, engine.ErrUnknown) {
+			r, err = leaderOf(rest).eng.Send(t.Context(), a, &send)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if l.node.Leads() || l.eng.Ready() == nil {
+			t.Error("the node whose disk hangs still leads")
+		}
+		resume()
+		for {
+			// The node catches up after its disk resumes.
+			if _, err := l.eng.Delivery(t.Context(), a, r.ID, engine.ReadOptions{}); err == nil {
+				break
+			}
+			time.Sleep(5 * time.Millisecond)
+		}
+	})
 }
 
 // withheld is a transport whose TimeoutNow blocks until the test lets it fail.
@@ -114,38 +116,39 @@ func (w withheld) TimeoutNow(raft.ServerID, raft.ServerAddress, *raft.TimeoutNow
 // A node that is reelected during its previous term's transfer leads once the transfer ends. raft
 // refuses entries until then and does not signal the end.
 func TestLeaderReelectedDuringTransferLeads(t *testing.T) {
-	harnesstest.Long(t)
-	asked, answer := make(chan struct{}, 1), make(chan struct{})
-	release := sync.OnceFunc(func() { close(answer) })
-	ms := openMembersOf(t, []string{"n1", "n2"}, func(m *member) {
-		m.between = func(t *raft.InmemTransport) raft.Transport { return withheld{t, asked, answer} }
-		if m.election = 300 * time.Millisecond; m.id == "n2" {
-			m.election = 2 * time.Second // makes n1 the likely winner
+	synctest.Test(t, func(t *testing.T) {
+		asked, answer := make(chan struct{}, 1), make(chan struct{})
+		release := sync.OnceFunc(func() { close(answer) })
+		ms := openMembersOf(t, []string{"n1", "n2"}, func(m *member) {
+			m.between = func(t *raft.InmemTransport) raft.Transport { return withheld{t, asked, answer} }
+			if m.election = 300 * time.Millisecond; m.id == "n2" {
+				m.election = 2 * time.Second // makes n1 the likely winner
+			}
+		})
+		defer release() // before the engines are closed
+		l := leaderOf(ms)
+		other := ms[0]
+		if l == ms[0] {
+			other = ms[1]
 		}
+		term := l.node.raft.CurrentTerm()
+		transferred := make(chan error, 1)
+		go func() {
+			transferred <- l.node.Transfer(t.Context(), raft.ServerID(other.id), raft.ServerAddress(other.id))
+		}()
+		<-asked
+		l.trans.Disconnect(raft.ServerAddress(other.id))
+		for l.node.raft.State() == raft.Leader {
+			time.Sleep(time.Millisecond)
+		}
+		l.trans.Connect(raft.ServerAddress(other.id), other.trans)
+		for l.node.raft.State() != raft.Leader && other.node.raft.State() != raft.Leader {
+			time.Sleep(time.Millisecond)
+		}
+		release()
+		if err := <-transferred; err == nil && l.node.raft.CurrentTerm() == term {
+			t.Error("the transfer succeeded without a new term")
+		}
+		leaderOf(ms)
 	})
-	defer release() // before the engines are closed
-	l := leaderOf(ms)
-	other := ms[0]
-	if l == ms[0] {
-		other = ms[1]
-	}
-	term := l.node.raft.CurrentTerm()
-	transferred := make(chan error, 1)
-	go func() {
-		transferred <- l.node.Transfer(t.Context(), raft.ServerID(other.id), raft.ServerAddress(other.id))
-	}()
-	<-asked
-	l.trans.Disconnect(raft.ServerAddress(other.id))
-	for l.node.raft.State() == raft.Leader {
-		<-time.After(time.Millisecond)
-	}
-	l.trans.Connect(raft.ServerAddress(other.id), other.trans)
-	for l.node.raft.State() != raft.Leader && other.node.raft.State() != raft.Leader {
-		<-time.After(time.Millisecond)
-	}
-	release()
-	if err := <-transferred; err == nil && l.node.raft.CurrentTerm() == term {
-		t.Error("the transfer succeeded without a new term")
-	}
-	leaderOf(ms)
 }
