@@ -404,30 +404,33 @@ func TestInternalDeadlines(t *testing.T) {
 			}},
 		} {
 			for _, cancel := range []bool{false, true} {
-				n1 := listenAs(t, dir, "n1", nil)
-				c := clientOf(t, dir, "n2", InternalClientOptions{})
-				reached, over := make(chan struct{}), make(chan struct{})
-				wait := serveScript(t, n1.HTTPListener(), func(c net.Conn) {
-					x.serve(c)
-					close(reached)
-					<-over
-				})
-				ctx, stop := context.WithTimeout(t.Context(), 300*time.Millisecond)
-				want := context.DeadlineExceeded
-				if cancel {
+				t.Run(fmt.Sprintf("%s, cancel %t", x.name, cancel), func(t *testing.T) {
+					t.Parallel()
+					n1 := listenAs(t, dir, "n1", nil)
+					c := clientOf(t, dir, "n2", InternalClientOptions{})
+					reached, over := make(chan struct{}), make(chan struct{})
+					wait := serveScript(t, n1.HTTPListener(), func(c net.Conn) {
+						x.serve(c)
+						close(reached)
+						<-over
+					})
+					ctx, stop := context.WithTimeout(t.Context(), 300*time.Millisecond)
+					want := context.DeadlineExceeded
+					if cancel {
+						stop()
+						ctx, stop = context.WithCancel(t.Context())
+						want = context.Canceled
+						go func() { <-reached; stop() }()
+					}
+					_, _, err := post(ctx, c, n1.Addr().String(), x.body)
+					if !errors.Is(err, ErrUnknown) && !(errors.Is(err, ErrNotSent) && !cancel) || !errors.Is(err, want) {
+						t.Errorf("%s: %v, want %v", x.name, err, want)
+					}
 					stop()
-					ctx, stop = context.WithCancel(t.Context())
-					want = context.Canceled
-					go func() { <-reached; stop() }()
-				}
-				_, _, err := post(ctx, c, n1.Addr().String(), x.body)
-				if !errors.Is(err, ErrUnknown) && !(errors.Is(err, ErrNotSent) && !cancel) || !errors.Is(err, want) {
-					t.Errorf("%s: %v, want %v", x.name, err, want)
-				}
-				stop()
-				close(over)
-				n1.Close()
-				wait()
+					close(over)
+					n1.Close()
+					wait()
+				})
 			}
 		}
 	})
@@ -545,7 +548,7 @@ func TestInternalIdle(t *testing.T) {
 func TestInternalOutcomesAreTrue(t *testing.T) {
 	secured(t, func(t *testing.T, dir string) {
 		seed := randtest.Seed(t)
-		const requests = 2000
+		requests := randtest.Scaled(t, 2000)
 		handled := make([]atomic.Int32, requests)
 		o := startServer(t, dir, "n1", func(ctx *fasthttp.RequestCtx) {
 			body, _, _ := bytes.Cut(ctx.PostBody(), []byte{' '})
