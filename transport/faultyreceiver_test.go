@@ -192,9 +192,12 @@ func TestFaultyReceivers(t *testing.T) {
 	before := openFiles(t)
 	bomb() // made before the clock runs
 	var served atomic.Int64
+	openTransport := func(t *testing.T) *Transport {
+		return open(t, trust(ca), func(o *Options) { o.BodyDuration = 100 * time.Millisecond })
+	}
 	t.Run("all", func(t *testing.T) {
 		for _, secure := range []bool{false, true} {
-			tr := open(t, trust(ca), func(o *Options) { o.BodyDuration = 100 * time.Millisecond })
+			shared := openTransport(t)
 			for _, a := range faultyReceivers {
 				if secure && a.plain {
 					continue
@@ -203,7 +206,14 @@ func TestFaultyReceivers(t *testing.T) {
 				if secure {
 					name = "https/" + a.name
 				}
-				t.Run(name, func(t *testing.T) { a.visit(t, tr, ca, config, secure, &served) })
+				t.Run(name, func(t *testing.T) {
+					tr := shared
+					if a.slow { // waits for its deadline
+						t.Parallel()
+						tr = openTransport(t) // visit counts the open connections
+					}
+					a.visit(t, tr, ca, config, secure, &served)
+				})
 			}
 		}
 	})

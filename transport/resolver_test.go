@@ -113,7 +113,8 @@ func TestLookupFailures(t *testing.T) {
 		return true
 	})
 	notFound("garbage.example", false)
-	for _, host := range []string{"no-such-name.example", "refused.example"} {
+	s.Handle(rcode(dns.RcodeRefused)) // a failure that has left the cache must not time out again
+	for _, host := range []string{"garbage.example", "no-such-name.example", "refused.example"} {
 		req := &Request{Scheme: "https", Host: host, Port: 443, Method: "POST"}
 		if res := do(tr, req); res.Outcome != Failed || res.Code != CodeDNSFailure {
 			t.Errorf("%s: %v %s", host, res.Outcome, res.Error())
