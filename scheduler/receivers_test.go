@@ -101,7 +101,7 @@ func receiverCases() []receiverCase {
 // Markdown table.
 //
 // Runs are random, and two of 2,100 missed a bound. So one run per row may miss, and the table
-// shows the median.
+// shows the median. With -short, a row ends after its first run unless that run misses.
 func TestReceivers(t *testing.T) {
 	const columns = "| %-38s | %9s | %7s | %10s |\n"
 	var table strings.Builder
@@ -118,6 +118,9 @@ func TestReceivers(t *testing.T) {
 				if miss := c.missed(got); miss != "" {
 					missed = append(missed, fmt.Sprintf("HAREPOST_SEED=%d: %s", seed+n, miss))
 				}
+				if testing.Short() && len(missed) == 0 {
+					break
+				}
 			}
 			if len(missed) > 0 {
 				t.Logf("%d of %d runs missed a bound:\n%s", len(missed), runs, strings.Join(missed, "\n"))
@@ -129,7 +132,9 @@ func TestReceivers(t *testing.T) {
 				fmt.Sprintf("%.1f %%", 100*median(refused)), fmt.Sprintf("%.0f s", median(recovery)))
 		})
 	}
-	t.Logf("median of %d runs:\n%s", runs, table.String())
+	if !testing.Short() {
+		t.Logf("median of %d runs:\n%s", runs, table.String())
+	}
 }
 
 func median(v []float64) float64 {

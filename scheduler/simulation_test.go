@@ -350,9 +350,8 @@ func (w *sim) record(d *simDelivery, e Ended) {
 	w.add(d, Item{ID: d.id, Due: w.clock() + Time(wait/time.Millisecond), Attempt: d.item.Attempt + 1, Class: Retry, URL: d.item.URL})
 }
 
-// mayStart checks the invariants of a start.
+// mayStart checks the invariants of a start. It runs too often to afford a call of Helper.
 func (w *sim) mayStart(l *simLane, d *simDelivery) {
-	w.Helper()
 	sl := w.s.urls.at(w.s.byURL[urlKey{l.key, 0}])
 	t := &w.s.fair.turns[sl.band]
 	parallel := w.opts.LaneConcurrency
@@ -393,7 +392,6 @@ func (w *sim) mayStart(l *simLane, d *simDelivery) {
 // seconds, n <= 1 + rate*(d + paceBurst). Equivalently, n/rate - d is at most 1/rate + paceBurst
 // above its minimum so far.
 func (w *sim) keepsRate(l *simLane) {
-	w.Helper()
 	if l.limits.Rate == 0 {
 		return
 	}
