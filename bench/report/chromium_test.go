@@ -78,6 +78,7 @@ type inspection struct {
 
 // No text overflows, is cut off or overlaps, at desktop and at phone width.
 func TestHTMLInChromium(t *testing.T) {
+	harnesstest.Long(t)
 	browser := findBrowser(t)
 	pages := pages()
 	var views []inspection

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/html"
+
+	"github.com/harepost/harepost/internal/randtest"
 )
 
 func pageOf(t testing.TB, r *Report) string {
@@ -107,7 +109,7 @@ func TestPageContainsExpectedSections(t *testing.T) {
 func TestPageIsRepeatable(t *testing.T) {
 	for name, r := range pages() {
 		first := pageOf(t, r)
-		for range 3 {
+		for range randtest.Runs(t, 3) {
 			if pageOf(t, r) != first {
 				t.Errorf("%s: two pages of one report differ", name)
 				break

@@ -69,6 +69,7 @@ func openLoad(url string, rate float64, duration time.Duration) Options {
 
 // An open loop has no coordinated omission: a stall adds to the latency of every send due in it.
 func TestOpenLoopChargesStallToEveryDueSend(t *testing.T) {
+	t.Parallel()
 	const duration, rate = 400 * time.Millisecond, 100
 	const more = 2 * time.Second // longer than any scheduling delay on a busy machine
 	stalled := make(chan struct{})
@@ -107,6 +108,7 @@ func TestOpenLoopChargesStallToEveryDueSend(t *testing.T) {
 }
 
 func TestOpenLoopSendsConcurrently(t *testing.T) {
+	t.Parallel()
 	release := make(chan struct{})
 	var once sync.Once
 	url := serveResponses(t, func(n int, _ []byte) string {
@@ -125,6 +127,7 @@ func TestOpenLoopSendsConcurrently(t *testing.T) {
 }
 
 func TestWarmupIsNotMeasured(t *testing.T) {
+	t.Parallel()
 	url := serveResponses(t, func(int, []byte) string { return responseAccepted })
 	o := openLoad(url, 200, 200*time.Millisecond)
 	o.Warmup = 300 * time.Millisecond
@@ -146,6 +149,7 @@ func TestWarmupIsNotMeasured(t *testing.T) {
 
 // The API recognises a repetition only if the body is identical.
 func TestRepetitionsAreTheSameBytes(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	times := map[string]int{}
 	requests := 0
