@@ -2,6 +2,7 @@ package backup
 
 import (
 	"archive/tar"
+	"bufio"
 	"bytes"
 	"errors"
 	"io"
@@ -67,12 +68,22 @@ func TestReadFailsIfCloseFails(t *testing.T) {
 	}
 }
 
+// reuseBuffer returns a function that makes readers with one shared buffer. Read adopts a buffer of
+// this size, and would otherwise spend most of the time for a small backup allocating its own.
+func reuseBuffer() func([]byte) io.Reader {
+	r := bufio.NewReaderSize(nil, 256<<10)
+	return func(b []byte) io.Reader {
+		r.Reset(bytes.NewReader(b))
+		return r
+	}
+}
+
 // Truncation is detected at every offset.
 func TestEveryCutIsFound(t *testing.T) {
-	whole := sample(t)
+	whole, reader := sample(t), reuseBuffer()
 	end := len(bytes.TrimRight(whole, "\x00"))
 	for n := range end {
-		if _, err := Read(bytes.NewReader(whole[:n]), nil); err == nil {
+		if _, err := Read(reader(whole[:n]), nil); err == nil {
 			t.Fatalf("the first %d of %d bytes pass for a backup", n, len(whole))
 		}
 	}
@@ -81,7 +92,7 @@ func TestEveryCutIsFound(t *testing.T) {
 // Every flipped bit in a file's content is detected. A flip in padding, or in tar metadata other
 // than name and size, may be harmless.
 func TestFlippedBitsAreFoundOrHarmless(t *testing.T) {
-	whole := sample(t)
+	whole, reader := sample(t), reuseBuffer()
 	want := map[string]string{}
 	collect := func(files map[string]string) func(string) (io.WriteCloser, error) {
 		return func(name string) (io.WriteCloser, error) { return &named{name: name, to: files}, nil }
@@ -94,7 +105,7 @@ func TestFlippedBitsAreFoundOrHarmless(t *testing.T) {
 		b := bytes.Clone(whole)
 		b[i] ^= 1 << (i % 8)
 		got := map[string]string{}
-		if _, err := Read(bytes.NewReader(b), collect(got)); err != nil {
+		if _, err := Read(reader(b), collect(got)); err != nil {
 			found++
 			continue
 		}
