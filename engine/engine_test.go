@@ -450,9 +450,21 @@ func TestRateLimit(t *testing.T) {
 // awaitCondition polls until holds returns true.
 func awaitCondition(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
+	poll(t, what, 2*time.Millisecond, patience, holds)
+}
+
+// awaitSpace is awaitCondition for simulated tests that need a compaction. The compactor may pause
+// for longer than patience.
+func awaitSpace(t testing.TB, what string, holds func() bool) {
+	t.Helper()
+	poll(t, what, 100*time.Millisecond, time.Hour, holds)
+}
+
+func poll(t testing.TB, what string, interval, limit time.Duration, holds func() bool) {
+	t.Helper()
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	timeout := time.After(patience)
+	timeout := time.After(limit)
 	for !holds() {
 		select {
 		case <-tick.C:

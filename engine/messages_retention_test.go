@@ -37,29 +37,31 @@ func TestRetainMessagesDropsOnlyOlderMessages(t *testing.T) {
 func TestQuotaFreesTheSpaceOfMessages(t *testing.T) {
 	t.Parallel()
 	harnesstest.Long(t)
-	s := newShop(t, func(o *Options) { o.MaxDataBytes, o.LogBytes = 5<<20, 1<<20 }, time.Hour)
-	down := s.addEndpoint(fanout.Endpoint{Target: receiver(t, func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusServiceUnavailable)
-	})})
-	pending := s.create("pending")
-	s.awaitStatus(pending, down, StatusRetrying)
-	s.changeEndpoint(down, func(ep *fanout.Endpoint) { ep.Channels = []string{"unused"} })
-	s.addEndpoint(fanout.Endpoint{Target: receiver(t, func(http.ResponseWriter, *http.Request) {})})
-	finished := s.create("finished")
-	for i := range 480 {
-		awaitCondition(t, "space for a message", func() bool {
-			_, _, err := s.tryCreate(noise(i, 32<<10), fmt.Sprint("event-", i), nil)
-			if errors.Is(err, ErrStorageFull) {
-				s.e.quota.Check(time.Minute)
-				return false
-			}
-			s.check(err)
-			return true
-		})
-	}
-	s.restart()
-	if got := s.storedPayload(pending) + s.storedPayload(finished); got != "pending" {
-		t.Errorf("kept %q, want only the pending message", got)
-	}
-	s.verify()
+	failing := receiver(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) })
+	healthy := receiver(t, func(http.ResponseWriter, *http.Request) {})
+	simulate(t, func(t *testing.T) {
+		s := newShop(t, func(o *Options) { o.MaxDataBytes, o.LogBytes = 5<<20, 1<<20 }, time.Hour)
+		down := s.addEndpoint(fanout.Endpoint{Target: failing})
+		pending := s.create("pending")
+		s.awaitStatus(pending, down, StatusRetrying)
+		s.changeEndpoint(down, func(ep *fanout.Endpoint) { ep.Channels = []string{"unused"} })
+		s.addEndpoint(fanout.Endpoint{Target: healthy})
+		finished := s.create("finished")
+		for i := range 480 {
+			awaitSpace(t, "space for a message", func() bool {
+				_, _, err := s.tryCreate(noise(i, 32<<10), fmt.Sprint("event-", i), nil)
+				if errors.Is(err, ErrStorageFull) {
+					s.e.quota.Check(time.Minute)
+					return false
+				}
+				s.check(err)
+				return true
+			})
+		}
+		s.restart()
+		if got := s.storedPayload(pending) + s.storedPayload(finished); got != "pending" {
+			t.Errorf("kept %q, want only the pending message", got)
+		}
+		s.verify()
+	})
 }

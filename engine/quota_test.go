@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -38,119 +37,127 @@ func TestQuota(t *testing.T) {
 		}
 		arrived <- r.Header.Get("X-Harepost-Delivery")
 	})
-	fs := vfs.NewMem()
-	o := testOptions(t, fs)
-	o.MaxDataBytes = 5 << 20
-	o.LogBytes = 1 << 20
-	var ahead atomic.Int64 // a minute for each send: a step drops some of them, not all
-	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	e := openEngine(t, o)
-	a, ctx := newAccount(t, e), context.Background()
-	send := func(i int) (DeliveryID, error) {
-		ahead.Add(int64(time.Minute))
-		s := sendTo(target, noise(i, 32<<10))
-		s.Policy.MaxAttempts, s.Policy.Backoff = 25, BackoffFixed
-		s.Policy.BaseDelay, s.Policy.MaxDelay = 12*time.Hour, 12*time.Hour
-		r, err := e.Send(ctx, a, s)
-		return r.ID, err
-	}
-	step := func() { // runs the next step without its pause
-		e.quota.Check(time.Minute)
-	}
-	var delivered []DeliveryID
-	for i := range 300 { // 10 MB through 5
-		id, err := send(i)
-		if errors.Is(err, ErrStorageFull) {
-			step()
-			continue
+	simulate(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		o := testOptions(t, fs)
+		o.MaxDataBytes = 5 << 20
+		o.LogBytes = 1 << 20
+		var ahead atomic.Int64 // a minute for each send: a step drops some of them, not all
+		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		e := openEngine(t, o)
+		a, ctx := newAccount(t, e), context.Background()
+		send := func(i int) (DeliveryID, error) {
+			ahead.Add(int64(time.Minute))
+			s := sendTo(target, noise(i, 32<<10))
+			s.Policy.MaxAttempts, s.Policy.Backoff = 25, BackoffFixed
+			s.Policy.BaseDelay, s.Policy.MaxDelay = 12*time.Hour, 12*time.Hour
+			r, err := e.Send(ctx, a, s)
+			return r.ID, err
 		}
-		if err != nil {
-			t.Fatal(err)
+		step := func() { // runs the next step without its pause
+			e.quota.Check(time.Minute)
 		}
-		<-arrived
-		delivered = append(delivered, id)
-		if i%10 == 9 {
-			step()
+		nextArrival := func() string { // polls, because the channel is from outside the bubble
+			awaitCondition(t, "a delivery to arrive", func() bool { return len(arrived) > 0 })
+			return <-arrived
 		}
-	}
-	if n := len(delivered); n < 150 {
-		t.Errorf("only %d of 300 sends were accepted, although all deliveries had finished", n)
-	}
-	gone := 0
-	for _, id := range delivered {
-		_, err := e.Delivery(ctx, a, id, ReadOptions{})
-		switch {
-		case errors.Is(err, ErrNotFound):
-			gone++
-		case err != nil:
-			t.Fatal(err)
-		default:
-			// The oldest are dropped first, so all newer deliveries must exist.
-			for _, newer := range delivered[gone:] {
-				if _, err := e.Delivery(ctx, a, newer, ReadOptions{}); err != nil {
-					t.Fatalf("%s is gone, the older %s is not: %v", newer, id, err)
+		var delivered []DeliveryID
+		for i := range 300 { // 10 MB through 5
+			id, err := send(i)
+			if errors.Is(err, ErrStorageFull) {
+				step()
+				continue
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			nextArrival()
+			delivered = append(delivered, id)
+			if i%10 == 9 {
+				step()
+			}
+		}
+		if n := len(delivered); n < 150 {
+			t.Errorf("only %d of 300 sends were accepted, although all deliveries had finished", n)
+		}
+		gone := 0
+		for _, id := range delivered {
+			_, err := e.Delivery(ctx, a, id, ReadOptions{})
+			switch {
+			case errors.Is(err, ErrNotFound):
+				gone++
+			case err != nil:
+				t.Fatal(err)
+			default:
+				// The oldest are dropped first, so all newer deliveries must exist.
+				for _, newer := range delivered[gone:] {
+					if _, err := e.Delivery(ctx, a, newer, ReadOptions{}); err != nil {
+						t.Fatalf("%s is gone, the older %s is not: %v", newer, id, err)
+					}
 				}
 			}
-		}
-		if err == nil {
-			break
-		}
-	}
-	if gone == 0 || gone == len(delivered) {
-		t.Errorf("%d of %d are gone", gone, len(delivered))
-	}
-	if n := metric(t, e, `harepost_retention_passes_total{reason="size"}`); n == 0 {
-		t.Error("no pass is counted")
-	}
-
-	down.Store(true)
-	var pending []DeliveryID
-	for i := 1000; ; i++ {
-		id, err := send(i)
-		if errors.Is(err, ErrStorageFull) {
-			if f, _ := e.state().Finished(); f == nil {
+			if err == nil {
 				break
 			}
-			step() // it may have been refused only because the steps are slower
-			continue
 		}
-		if err != nil {
-			t.Fatal(err)
+		if gone == 0 || gone == len(delivered) {
+			t.Errorf("%d of %d are gone", gone, len(delivered))
 		}
-		pending = append(pending, id)
-		if len(pending)%10 == 0 {
-			step()
+		if n := metric(t, e, `harepost_retention_passes_total{reason="size"}`); n == 0 {
+			t.Error("no pass is counted")
 		}
-		if len(pending) > 2000 {
-			t.Fatalf("%d bytes are pending, and sends are still accepted", len(pending)*32<<10)
+
+		down.Store(true)
+		var pending []DeliveryID
+		for i := 1000; ; i++ {
+			id, err := send(i)
+			if errors.Is(err, ErrStorageFull) {
+				if f, _ := e.state().Finished(); f == nil {
+					break
+				}
+				step() // it may have been refused only because the steps are slower
+				continue
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			pending = append(pending, id)
+			if len(pending)%10 == 0 {
+				step()
+			}
+			if len(pending) > 2000 {
+				t.Fatalf("%d bytes are pending, and sends are still accepted", len(pending)*32<<10)
+			}
 		}
-	}
-	results := make([]SendResult, 1)
-	e.SendBatch(ctx, a, []*Send{sendTo(target, "x")}, results)
-	if !errors.Is(results[0].Err, ErrStorageFull) || !errors.Is(e.Ready(), ErrStorageFull) {
-		t.Errorf("a batch: %v; ready: %v", results[0].Err, e.Ready())
-	}
-	if n := metric(t, e, `harepost_sends_refused_total{reason="storage"}`); n == 0 {
-		t.Error("no refusal is counted")
-	}
-	for st, _ := e.dispatcher().stats(); st.Busy > 0; st, _ = e.dispatcher().stats() {
-		runtime.Gosched() // an attempt that ends after the leap would be due 12 h later
-	}
-	down.Store(false)
-	ahead.Add(int64(24 * time.Hour))
-	left := make(map[string]bool, len(pending))
-	for _, id := range pending {
-		left[id.String()] = true
-	}
-	for len(left) > 0 { // deliveries continue at the limit
-		delete(left, <-arrived)
-	}
-	for e.Ready() != nil { // finished deliveries can be dropped
-		step()
-	}
-	if _, err := send(5000); err != nil {
-		t.Errorf("send after space was freed: %v", err)
-	}
+		results := make([]SendResult, 1)
+		e.SendBatch(ctx, a, []*Send{sendTo(target, "x")}, results)
+		if !errors.Is(results[0].Err, ErrStorageFull) || !errors.Is(e.Ready(), ErrStorageFull) {
+			t.Errorf("a batch: %v; ready: %v", results[0].Err, e.Ready())
+		}
+		if n := metric(t, e, `harepost_sends_refused_total{reason="storage"}`); n == 0 {
+			t.Error("no refusal is counted")
+		}
+		// An attempt that ends after the leap would be due 12 h later.
+		awaitCondition(t, "the attempts to be recorded", func() bool { return e.dispatcher().unfinished() == 0 })
+		down.Store(false)
+		ahead.Add(int64(24 * time.Hour))
+		left := make(map[string]bool, len(pending))
+		for _, id := range pending {
+			left[id.String()] = true
+		}
+		for len(left) > 0 { // deliveries continue at the limit
+			delete(left, nextArrival())
+		}
+		awaitSpace(t, "finished deliveries to be dropped", func() bool {
+			if e.Ready() != nil {
+				step()
+			}
+			return e.Ready() == nil
+		})
+		if _, err := send(5000); err != nil {
+			t.Errorf("send after space was freed: %v", err)
+		}
+	})
 }
 
 // A suspended account's in-memory delivery may pin the log for weeks. That must cause neither the
