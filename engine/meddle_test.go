@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -72,19 +73,16 @@ func TestAllDeliveriesFinishDespitePowerCuts(t *testing.T) {
 		}
 	}
 	mix := &orderMix{newOrderLedger(), []Target{receiver(t, flaky), receiver(t, flaky)}, []string{"", "x", "y", ""}}
-	o := testOptions(t, nil)
-	o.State.YoungDeliveries = 20 // pages are read
 	fs := vfs.NewCrashableMem()
 	var a AccountID
-	cuts := randtest.Runs(t, 6)
-	for cut := range cuts + 1 {
-		o.FS = fs
-		o.Failed = func(err error) { t.Errorf("engine failed: %v", err) }
+	meddle := func(t *testing.T) *Engine {
+		o := testOptions(t, fs)
+		o.State.YoungDeliveries = 20 // pages are read
 		e, err := Open("data", o)
 		if err != nil {
-			t.Fatalf("start after cut %d: %v", cut, err)
+			t.Fatal(err)
 		}
-		if cut == 0 {
+		if a == 0 {
 			a = newAccount(t, e)
 		}
 		var all sync.WaitGroup
@@ -100,17 +98,22 @@ func TestAllDeliveriesFinishDespitePowerCuts(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if cut < cuts {
-			fs = fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
-			verifyCut(t, fs)
-		} else {
-			m := &meddler{engine: e, account: a, mix: mix}
-			m.settle(t)
-		}
-		if err := e.Close(); err != nil {
-			t.Fatal(err)
-		}
+		return e
 	}
+	// The cuts need real time, in which retries become due while senders are busy.
+	for range randtest.Runs(t, 6) {
+		e := meddle(t)
+		fs = fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
+		verifyCut(t, fs)
+		closeEngine(t, e)
+	}
+	simulate(t, func(t *testing.T) {
+		m := &meddler{engine: meddle(t), account: a, mix: mix}
+		defer closeEngine(t, m.engine)
+		began := time.Now()
+		m.settle(t)
+		t.Logf("all deliveries finished after %s of simulated time", time.Since(began))
+	})
 }
 
 // verifyCut checks the consistency of the state left by a power cut.
@@ -137,8 +140,9 @@ func (m *meddler) settle(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// A dead letter may block an ordering key until it is purged.
-	awaitCondition(t, "nothing pending", func() bool {
+	// A dead letter may block an ordering key until it is purged. Failures can slow a destination
+	// down for longer than patience, so the caller simulates the time.
+	poll(t, "nothing pending", 20*time.Millisecond, time.Hour, func() bool {
 		if _, err := e.StartJob(ctx, m.account, JobPurge, Filter{}, 0); err != nil && !errors.Is(err, ErrTooMany) {
 			t.Fatal(err)
 		}
