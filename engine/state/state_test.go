@@ -46,12 +46,12 @@ func openState(t testing.TB, fs vfs.FS, o Options) *State {
 	return s
 }
 
-// eventually polls condition for up to 30 s, and reports whether it became true. It is for Pebble's
-// background work, which has no event to wait for.
+// eventually polls condition and reports whether it became true. It is for Pebble's background
+// work, which has no event to wait for and can take minutes under the race detector.
 func eventually(condition func() bool) bool {
 	tick := time.NewTicker(2 * time.Millisecond)
 	defer tick.Stop()
-	timeout := time.After(30 * time.Second)
+	timeout := time.After(5 * time.Minute)
 	for !condition() {
 		select {
 		case <-tick.C:
