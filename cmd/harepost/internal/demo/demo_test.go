@@ -12,21 +12,23 @@ import (
 // The demo must fail if a receiver does not behave as the narration describes.
 func TestDemoFailsWhenReceiverMisbehaves(t *testing.T) {
 	f := func(name, want string, spoil func(*serverDemo)) {
-		t.Helper()
-		var out, errs harness.Output
-		sh := &terminal.Shell{Ctx: t.Context(), In: strings.NewReader(""), Out: &out, Err: &errs}
-		s, err := openServerDemo(sh, t.TempDir())
-		if err != nil {
-			t.Fatal(err)
-		}
-		spoil(s)
-		err = s.play()
-		if closeErr := s.close(); closeErr != nil {
-			t.Error(closeErr)
-		}
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: play returned %v, want %q", name, err, want)
-		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var out, errs harness.Output
+			sh := &terminal.Shell{Ctx: t.Context(), In: strings.NewReader(""), Out: &out, Err: &errs}
+			s, err := openServerDemo(sh, t.TempDir())
+			if err != nil {
+				t.Fatal(err)
+			}
+			spoil(s)
+			err = s.play()
+			if closeErr := s.close(); closeErr != nil {
+				t.Error(closeErr)
+			}
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: play returned %v, want %q", name, err, want)
+			}
+		})
 	}
 	f("another secret", "signatures", func(s *serverDemo) { s.target.setSecret("whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA") })
 	f("always 200", "is delivered after 1 attempts, not", func(s *serverDemo) {
