@@ -106,6 +106,9 @@ func (b *breaker) probeFailed(chance float32, now Time) {
 
 // wait returns the time from one probe to the next.
 func (b *breaker) wait(now Time) Time {
+	if b.failingSince == 0 { // an attempt succeeded after the breaker had opened
+		return minOpen
+	}
 	outage := now - b.failingSince
 	return min(max(minOpen, min(outage, usualOpen), outage/openShare), maxOpen)
 }
