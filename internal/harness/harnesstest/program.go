@@ -18,15 +18,15 @@ const programVariable = "HAREPOST_TEST_PROGRAM"
 // built at most once in a process.
 func Program(t testing.TB) string {
 	t.Helper()
-	path, err := Build()
+	path, err := program()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return path
 }
 
-// Build is Program for a TestMain.
-var Build = sync.OnceValues(func() (string, error) {
+// program builds the program once, unless programVariable names it.
+var program = sync.OnceValues(func() (string, error) {
 	path := os.Getenv(programVariable)
 	if path == "" {
 		var err error

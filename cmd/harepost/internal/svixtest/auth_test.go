@@ -5,29 +5,31 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/internal/harness/svixuser"
 )
 
 func TestCase21CustomerTokenReachesOnlyItsApplication(t *testing.T) {
 	s, org := serve(t)
-	org.newEventTypes("a")
+	org.NewEventTypes("a")
 	// Each application has the same names below it, so that one path fits both.
-	setUp := func(uid string) (app resource, attempt string) {
-		app = org.newApp(member("uid", uid))
-		app.newEndpoint(newReceiver(t, 200).url, `"uid":"e"`)
-		return app, app.send("a", `"eventId":"m"`).awaitAttempts(1).keys()[0]
+	setUp := func(uid string) (app svixuser.Resource, attempt string) {
+		app = org.NewApp(svixuser.Member("uid", uid))
+		app.NewEndpoint(svixuser.NewReceiver(t, 200).URL, `"uid":"e"`)
+		return app, app.Send("a", `"eventId":"m"`).AwaitAttempts(1).Keys()[0]
 	}
 	own, ownAttempt := setUp("own")
 	other, otherAttempt := setUp("other")
-	customer := org.as(own.customerToken())
+	customer := org.As(own.CustomerToken())
 	body := fmt.Sprintf(`{"name":"n","description":"d","url":%q,"headers":{},"since":%q,"eventType":"a","payload":{}}`,
-		unusedURL, s.timeIn(-time.Hour))
-	call := func(r resource, route, attempt string) response {
+		svixuser.UnusedURL, s.timeIn(-time.Hour))
+	call := func(r svixuser.Resource, route, attempt string) svixuser.Response {
 		t.Helper()
 		method, below, _ := strings.Cut(strings.Replace(route, "{attempt}", attempt, 1), " ")
 		if method == "GET" || method == "DELETE" {
-			return r.do(method, below, "")
+			return r.Do(method, below, "")
 		}
-		return r.do(method, below, body)
+		return r.Do(method, below, body)
 	}
 	for _, route := range []string{
 		"GET /app", "POST /app", "PUT /app/own", "PATCH /app/own", "DELETE /app/own", "POST /app/own/msg",
@@ -35,9 +37,9 @@ func TestCase21CustomerTokenReachesOnlyItsApplication(t *testing.T) {
 		"DELETE /app/own/msg/m/attempt/{attempt}/content", "POST /event-type", "PUT /event-type/a",
 		"PATCH /event-type/a", "DELETE /event-type/a", "POST /auth/app-portal-access/own",
 		"POST /auth/dashboard-access/own", "POST /admin/redrive-dlq", "GET /operational-webhook/endpoint",
-		"PUT /import/app/" + own.id,
+		"PUT /import/app/" + own.ID,
 	} {
-		call(customer, route, ownAttempt).fails(403, "insufficient access")
+		call(customer, route, ownAttempt).Fails(403, "insufficient access")
 	}
 	for _, route := range []string{
 		"GET ", "GET /endpoint", "GET /endpoint/e", "GET /endpoint/e/secret", "GET /endpoint/e/headers",
@@ -47,119 +49,121 @@ func TestCase21CustomerTokenReachesOnlyItsApplication(t *testing.T) {
 		"POST /endpoint/e/recover", "POST /endpoint/e/secret/rotate", "PUT /endpoint/e/headers",
 		"PATCH /endpoint/e/headers", "POST /endpoint", "PUT /endpoint/new", "PATCH /endpoint/e", "DELETE /endpoint/e",
 	} {
-		call(customer.child("/app", other.id), route, otherAttempt).notFound()
-		call(customer.child("/app", "other"), route, otherAttempt).notFound()
-		got := call(customer.child("/app", "own"), route, ownAttempt)
-		got.require(got.status < 300, "want success")
+		call(customer.Child("/app", other.ID), route, otherAttempt).NotFound()
+		call(customer.Child("/app", "other"), route, otherAttempt).NotFound()
+		got := call(customer.Child("/app", "own"), route, ownAttempt)
+		got.Require(got.Status < 300, "want success")
 	}
-	ep, msg := other.read("/endpoint/e").text("id"), other.read("/msg/m").text("id")
+	ep, msg := other.Read("/endpoint/e").Text("id"), other.Read("/msg/m").Text("id")
 	for _, foreign := range []string{"/endpoint/" + ep, "/attempt/endpoint/" + ep, "/msg/" + msg, "/attempt/msg/" + msg} {
-		own.as(customer.token).get(foreign).notFound()
+		own.As(customer.Token).Get(foreign).NotFound()
 	}
-	customer.root().get("/v1/deliveries").is(401)
+	customer.Root().Get("/v1/deliveries").Is(401)
 }
 
 func TestCase22DashboardAccessNeedsNoBody(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
-	access := org.post("/auth/dashboard-access/"+app.id, "").is(200)
-	token := access.text("token")
-	access.require(strings.HasSuffix(access.text("url"), "#key="+token), "the link lacks the token")
-	app.as(token).read("")
-	org.as(token).get("/app").is(403)
-	org.post("/auth/dashboard-access/unknown", "").notFound()
+	app := org.NewApp()
+	access := org.Post("/auth/dashboard-access/"+app.ID, "").Is(200)
+	token := access.Text("token")
+	access.Require(strings.HasSuffix(access.Text("url"), "#key="+token), "the link lacks the token")
+	app.As(token).Read("")
+	org.As(token).Get("/app").Is(403)
+	org.Post("/auth/dashboard-access/unknown", "").NotFound()
 }
 
 func TestCase23UnauthorizedResponsesExplainTheCause(t *testing.T) {
 	s, org := serve(t)
-	sub := member("sub", org.id)
+	sub := svixuser.Member("sub", org.ID)
 	for _, token := range []string{
-		"", "nonsense", "a.b.c", signJWT("another secret", "{"+validClaims+","+sub+"}"),
-		signJWT(jwtSecret, `{"iss":"svix-server","exp":1700000000,`+sub+"}"),
+		"", "nonsense", "a.b.c", svixuser.SignJWT("another secret", "{"+svixuser.ValidClaims+","+sub+"}"),
+		svixuser.SignJWT(svixuser.JWTSecret, `{"iss":"svix-server","exp":1700000000,`+sub+"}"),
 	} {
-		s.api(token).get("/app").fails(401, "authentication_failed").has(`{"detail":"Invalid token"}`)
+		s.api(token).Get("/app").Fails(401, "authentication_failed").Has(`{"detail":"Invalid token"}`)
 	}
-	s.api(jwtSecret).get("/app").fails(401, "authentication_failed").mentions("secret")
-	with := func(claims string) response { return s.api(signJWT(jwtSecret, "{"+validClaims+claims+"}")).get("/app") }
-	with("").fails(401, "authentication_failed").mentions("sub")
-	with(`,"sub":"user_1"`).fails(400, "bad_token").mentions("sub")
-	with(`,"sub":"user_1",`+member("org", org.id)).fails(400, "bad token").mentions("sub")
-	with(`,"org":"team_1",`+member("sub", org.newApp().id)).fails(400, "bad token").mentions("org")
+	s.api(svixuser.JWTSecret).Get("/app").Fails(401, "authentication_failed").Mentions("secret")
+	with := func(claims string) svixuser.Response {
+		return s.api(svixuser.SignJWT(svixuser.JWTSecret, "{"+svixuser.ValidClaims+claims+"}")).Get("/app")
+	}
+	with("").Fails(401, "authentication_failed").Mentions("sub")
+	with(`,"sub":"user_1"`).Fails(400, "bad_token").Mentions("sub")
+	with(`,"sub":"user_1",`+svixuser.Member("org", org.ID)).Fails(400, "bad token").Mentions("sub")
+	with(`,"org":"team_1",`+svixuser.Member("sub", org.NewApp().ID)).Fails(400, "bad token").Mentions("org")
 }
 
 func TestCase24PortalAccessCreatesGivenApplication(t *testing.T) {
 	_, org := serve(t)
 	got := checkCreatesApplication(org, "/auth/app-portal-access/shop", `"featureFlags":[]`, 200)
-	org.as(got.text("token")).read("/app/shop")
+	org.As(got.Text("token")).Read("/app/shop")
 }
 
 // checkCreatesApplication checks the member "application" on a route that names the uid "shop".
-func checkCreatesApplication(org resource, route, members string, status int) response {
-	org.t.Helper()
+func checkCreatesApplication(org svixuser.Resource, route, members string, status int) svixuser.Response {
+	org.T.Helper()
 	const body = `{%s,"application":%s}`
-	org.post(route, "{%s}", members).notFound()
-	org.post(route, body, members, `{"name":"A","uid":"other"}`).is(422).mentions("application_uid_mismatch")
-	org.post(route, body, members, `{"name":"A"}`).is(422).mentions("application_uid_missing")
-	org.read("/app").lists()
-	first := org.post(route, body, members, `{"name":"A","uid":"shop"}`).is(status)
-	org.post(route, body, members, `{"name":"B","uid":"shop"}`).is(status)
-	org.read("/app").only().has(`{"name":"A","uid":"shop"}`)
+	org.Post(route, "{%s}", members).NotFound()
+	org.Post(route, body, members, `{"name":"A","uid":"other"}`).Is(422).Mentions("application_uid_mismatch")
+	org.Post(route, body, members, `{"name":"A"}`).Is(422).Mentions("application_uid_missing")
+	org.Read("/app").Lists()
+	first := org.Post(route, body, members, `{"name":"A","uid":"shop"}`).Is(status)
+	org.Post(route, body, members, `{"name":"B","uid":"shop"}`).Is(status)
+	org.Read("/app").Only().Has(`{"name":"A","uid":"shop"}`)
 	return first
 }
 
 func TestTokensOfSvixServerAreAccepted(t *testing.T) {
 	s, org := serve(t)
-	app := org.newApp()
-	token := signJWT(jwtSecret, fmt.Sprintf(`{%s,"sub":%q,"org":%q}`, validClaims, app.id, org.id))
-	app.as(token).read("")
-	s.api(token).get("/app").is(403)
+	app := org.NewApp()
+	token := svixuser.SignJWT(svixuser.JWTSecret, fmt.Sprintf(`{%s,"sub":%q,"org":%q}`, svixuser.ValidClaims, app.ID, org.ID))
+	app.As(token).Read("")
+	s.api(token).Get("/app").Is(403)
 }
 
 func TestCustomerTokenExpires(t *testing.T) {
 	s, org := serve(t)
-	app := org.newApp()
-	customer := app.as(app.customerToken(`"expiry":3600`))
-	customer.read("")
+	app := org.NewApp()
+	customer := app.As(app.CustomerToken(`"expiry":3600`))
+	customer.Read("")
 	s.advance(2 * time.Hour)
-	customer.get("").is(401)
+	customer.Get("").Is(401)
 }
 
 func TestAPIKeyOfUntrustedAccountNeedsVerifiedDomain(t *testing.T) {
 	s, org := serve(t)
-	account := func(trusted bool) resource {
-		return s.api(org.admin().post("/v1/accounts", `{"name":"a","trusted":%t}`, trusted).is(201).text("api_key"))
+	account := func(trusted bool) svixuser.Resource {
+		return s.api(org.Admin().Post("/v1/accounts", `{"name":"a","trusted":%t}`, trusted).Is(201).Text("api_key"))
 	}
-	account(false).newApp().post("/endpoint", `{"url":%q}`, unusedURL).invalid("body", "url").mentions("trusted")
-	app, ep, r := subscribe(account(true), 200)
-	r.awaitMessage(app.send("a")).signedBy(ep.as(app.customerToken()).secret())
+	account(false).NewApp().Post("/endpoint", `{"url":%q}`, svixuser.UnusedURL).Invalid("body", "url").Mentions("trusted")
+	app, ep, r := svixuser.Subscribe(account(true), 200)
+	r.AwaitMessage(app.Send("a")).SignedBy(ep.As(app.CustomerToken()).Secret())
 }
 
 func TestCustomerEndpointNeedsPortalEgressAllow(t *testing.T) {
-	s, org := serve(t, retries("none"))
-	app, changed, r := subscribe(org, 200)
-	first, token := app.deliver("a"), app.customerToken() // leaves an idle connection to the receiver
-	changed.as(token).patch("", `{"url":"%s/changed"}`, r.url).is(200)
-	app.as(token).newEndpoint(r.url)
-	for _, attempt := range app.deliver("a").awaitAttempts(2).items() {
-		attempt.has(`{"status":2,"responseStatusCode":0}`)
+	s, org := serve(t, svixuser.Retries("none"))
+	app, changed, r := svixuser.Subscribe(org, 200)
+	first, token := app.Deliver("a"), app.CustomerToken() // leaves an idle connection to the receiver
+	changed.As(token).Patch("", `{"url":"%s/changed"}`, r.URL).Is(200)
+	app.As(token).NewEndpoint(r.URL)
+	for _, attempt := range app.Deliver("a").AwaitAttempts(2).Items() {
+		attempt.Has(`{"status":2,"responseStatusCode":0}`)
 	}
 	s.restart("--portal-egress-allow", "127.0.0.0/8")
-	last := app.deliver("a")
-	r.got(first, last, last)
+	last := app.Deliver("a")
+	r.Got(first, last, last)
 }
 
 func TestCustomerCannotMoveHiddenHeadersToAnotherOrigin(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
-	own := app.newEndpoint("https://example.com/a", `"headers":{"X-API-Key":"hidden","X-Team":"shown"}`)
-	ep := own.as(app.customerToken())
+	app := org.NewApp()
+	own := app.NewEndpoint("https://example.com/a", `"headers":{"X-API-Key":"hidden","X-Team":"shown"}`)
+	ep := own.As(app.CustomerToken())
 	for _, url := range []string{"http://example.com:443/a", "https://other.example.com/a", "https://example.com:8443/a"} {
-		ep.patch("", `{"url":%q}`, url).invalid("body", "url").mentions("X-API-Key")
-		ep.put("", `{"url":%q}`, url).invalid("body", "url")
+		ep.Patch("", `{"url":%q}`, url).Invalid("body", "url").Mentions("X-API-Key")
+		ep.Put("", `{"url":%q}`, url).Invalid("body", "url")
 	}
-	ep.read("").has(`{"url":"https://example.com/a"}`)
-	ep.patch("", `{"url":"https://EXAMPLE.com:443/b"}`).is(200)
-	own.patch("", `{"url":"https://second.example.com/"}`).is(200)
-	ep.patch("/headers", `{"headers":{"X-API-Key":null}}`).is(204)
-	ep.patch("", `{"url":"https://third.example.com/"}`).is(200)
+	ep.Read("").Has(`{"url":"https://example.com/a"}`)
+	ep.Patch("", `{"url":"https://EXAMPLE.com:443/b"}`).Is(200)
+	own.Patch("", `{"url":"https://second.example.com/"}`).Is(200)
+	ep.Patch("/headers", `{"headers":{"X-API-Key":null}}`).Is(204)
+	ep.Patch("", `{"url":"https://third.example.com/"}`).Is(200)
 }

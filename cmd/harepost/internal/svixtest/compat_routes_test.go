@@ -1,6 +1,10 @@
 package svixtest
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/harepost/harepost/internal/harness/svixuser"
+)
 
 // A route is one operation of /api/v1 with examples of its requests. TestCompatSvixAPIIsKept holds
 // only the fields and parameters that are in an example, so add new ones here.
@@ -23,7 +27,7 @@ const (
 		`"schemas":{"1":{"type":"object","examples":[{"order":1}]}}`
 	messageFields = `"eventType":"order.paid","eventId":"order-1","channels":["eu"],"payload":{"order":1}`
 
-	exampleURL       = `"url":"` + unusedURL + `/other"`
+	exampleURL       = `"url":"` + svixuser.UnusedURL + `/other"`
 	exampleSecret    = `"whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3"`
 	exampleHeaders   = `"headers":{"X-Tenant":"17","Authorization":"Bearer example"}`
 	secretAndHeaders = `,"secret":` + exampleSecret + `,` + exampleHeaders

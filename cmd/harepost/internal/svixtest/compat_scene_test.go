@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/internal/harness/svixuser"
 )
 
 // A scene is an organization with one object of each kind. It creates an object when a request first
 // names it. It checks as little as it can, so that a changed response is reported as a break.
 type scene struct {
 	server *testServer
-	org    resource
+	org    svixuser.Resource
 	target string // the endpoint's URL
 	full   bool   // objects have their optional fields too
 	values map[string]string
@@ -44,18 +46,18 @@ func (s *scene) newValue(name string) string {
 	case "{name}":
 		return s.create("/event-type", "name", `"name":"order.paid","description":"An event"`, `"name":"order.paid",`+eventTypeFields)
 	case "{endpoint}":
-		url := member("url", s.target)
+		url := svixuser.Member("url", s.target)
 		return s.create("/app/{app}/endpoint", "id", url, url+","+endpointFields+secretAndHeaders)
 	case "{webhook}":
-		url := member("url", unusedURL)
+		url := svixuser.Member("url", svixuser.UnusedURL)
 		return s.create("/operational-webhook/endpoint", "id", url, url+","+operationalType(endpointFields)+secretAndHeaders)
 	case "{msg}":
 		s.value("{endpoint}")
 		return s.create("/app/{app}/msg", "id", `"eventType":"order.paid","payload":{}`, messageFields)
 	case "{attempt}":
-		return s.awaitAttempts(1)[0].text("id")
+		return s.awaitAttempts(1)[0].Text("id")
 	}
-	s.org.t.Fatalf("a scene has no %s", name)
+	s.org.T.Fatalf("a scene has no %s", name)
 	return ""
 }
 
@@ -64,31 +66,31 @@ func (s *scene) create(path, key, bare, full string) string {
 	if s.full {
 		bare = full
 	}
-	return s.call("POST", path, "{"+bare+"}").text(key)
+	return s.call("POST", path, "{"+bare+"}").Text(key)
 }
 
-func (s *scene) awaitAttempts(n int) (attempts []response) {
-	must(s.org.t, harness.Poll(bounded(s.org.t), time.Millisecond, func() (bool, error) {
-		attempts = s.call("GET", "/app/{app}/attempt/msg/{msg}", "").items()
+func (s *scene) awaitAttempts(n int) (attempts []svixuser.Response) {
+	must(s.org.T, harness.Poll(cmdtest.Context(s.org.T), time.Millisecond, func() (bool, error) {
+		attempts = s.call("GET", "/app/{app}/attempt/msg/{msg}", "").Items()
 		return len(attempts) >= n, nil
 	}))
 	return attempts
 }
 
 // call makes a request with the organization's token.
-func (s *scene) call(method, path, body string, headers ...string) response {
-	return s.callAs(s.org.token, method, path, body, headers...)
+func (s *scene) call(method, path, body string, headers ...string) svixuser.Response {
+	return s.callAs(s.org.Token, method, path, body, headers...)
 }
 
-func (s *scene) callAs(token, method, path, body string, headers ...string) response {
-	res, err := s.org.as(token).try(method, s.expand(path), s.expand(body), headers...)
-	must(s.org.t, err)
+func (s *scene) callAs(token, method, path, body string, headers ...string) svixuser.Response {
+	res, err := s.org.As(token).Try(method, s.expand(path), s.expand(body), headers...)
+	must(s.org.T, err)
 	return res
 }
 
 // customerToken returns a token of the application, with all capabilities.
 func (s *scene) customerToken() string {
-	return s.call("POST", "/auth/app-portal-access/{app}", "").text("token")
+	return s.call("POST", "/auth/app-portal-access/{app}", "").Text("token")
 }
 
 // fill creates every object.

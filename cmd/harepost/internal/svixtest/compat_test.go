@@ -12,6 +12,7 @@ import (
 
 	"github.com/harepost/harepost/api/apitest"
 	"github.com/harepost/harepost/internal/compat"
+	"github.com/harepost/harepost/internal/harness/svixuser"
 )
 
 // TestCompatSvixAPIIsKept sends the examples of compatRoutes to a server, and compares its responses
@@ -24,8 +25,8 @@ import (
 //	POST /app 201 .uid: may be null, string
 //	errors 409 .code: string
 func TestCompatSvixAPIIsKept(t *testing.T) {
-	s, _ := serve(t, retries("1h"), "--endpoints-per-app", strconv.Itoa(compatEndpointsPerApp))
-	o := &observer{t: t, server: s, target: newReceiver(t, 200).url, items: compat.Items{}}
+	s, _ := serve(t, svixuser.Retries("1h"), "--endpoints-per-app", strconv.Itoa(compatEndpointsPerApp))
+	o := &observer{t: t, server: s, target: svixuser.NewReceiver(t, 200).URL, items: compat.Items{}}
 	o.samples = compat.Samples{Opaque: opaqueFields, Enums: []string{"status", "statusText", "triggerType", "task", "type"}}
 	o.stored = o.storedScenes()
 	for _, r := range compatRoutes() {
@@ -71,9 +72,9 @@ func (o *observer) newScene() *scene { return newScene(o.server, o.target) }
 // storedScenes returns scenes in which each optional field is once null and once set. One message
 // has a planned retry; the other is delivered and resent.
 func (o *observer) storedScenes() []*scene {
-	full, bare := newScene(o.server, newReceiver(o.t, 500).url), o.newScene().fill()
+	full, bare := newScene(o.server, svixuser.NewReceiver(o.t, 500).URL), o.newScene().fill()
 	full.full = true
-	if bare.call("POST", "/app/{app}/msg/{msg}/endpoint/{endpoint}/resend", "").status < 300 {
+	if bare.call("POST", "/app/{app}/msg/{msg}/endpoint/{endpoint}/resend", "").Status < 300 {
 		bare.awaitAttempts(2)
 	}
 	return []*scene{full.fill(), bare}
@@ -89,20 +90,20 @@ func (o *observer) scenes(method string) []*scene {
 
 // record adds a response's status as a fact of an item, after a label for the request. It keeps the
 // body as a sample: errors have the same fields on every route.
-func (o *observer) record(r route, item, label string, res response) {
-	code, _ := res.object["code"].(string)
-	o.items.Add(strings.TrimSpace(r.name+" "+item), strings.TrimSpace(fmt.Sprint(label, " ", res.status, " ", code)))
+func (o *observer) record(r route, item, label string, res svixuser.Response) {
+	code, _ := res.Object["code"].(string)
+	o.items.Add(strings.TrimSpace(r.name+" "+item), strings.TrimSpace(fmt.Sprint(label, " ", res.Status, " ", code)))
 	switch {
-	case res.object == nil:
-	case res.status >= 400:
-		o.samples.Add(fmt.Sprint("errors ", res.status), res.object)
+	case res.Object == nil:
+	case res.Status >= 400:
+		o.samples.Add(fmt.Sprint("errors ", res.Status), res.Object)
 	default:
-		o.samples.Add(fmt.Sprint(r.name, " ", res.status), res.object)
+		o.samples.Add(fmt.Sprint(r.name, " ", res.Status), res.Object)
 	}
 }
 
 // send makes a valid request and records it. It repeats a change, which shows conflicts.
-func (o *observer) send(r route, s *scene, item, label, query, body string) response {
+func (o *observer) send(r route, s *scene, item, label, query, body string) svixuser.Response {
 	method, path, _ := strings.Cut(r.name, " ")
 	res := s.call(method, path+query, body)
 	o.record(r, item, label, res)
@@ -127,12 +128,12 @@ func (o *observer) observeRoute(r route) {
 	for _, body := range r.bodies {
 		for _, s := range o.scenes(method) {
 			res := o.send(r, s, "", "", "", body)
-			if res.status >= 300 && res.status != r.status {
-				o.t.Errorf("%s refuses its example: %s\n%d %s", r.name, res.request, res.status, res.body)
+			if res.Status >= 300 && res.Status != r.status {
+				o.t.Errorf("%s refuses its example: %s\n%d %s", r.name, res.Request, res.Status, res.Body)
 				delete(o.items, r.name)
 				return
 			}
-			s.values["{iterator}"], _ = res.object["iterator"].(string) // leads to an empty page
+			s.values["{iterator}"], _ = res.Object["iterator"].(string) // leads to an empty page
 			o.observeFields(r, s, body, res)
 		}
 	}
@@ -143,15 +144,15 @@ func (o *observer) observeRoute(r route) {
 }
 
 // observeFields records the fields of a valid body that the server reads, and those that it returns.
-func (o *observer) observeFields(r route, s *scene, body string, res response) {
+func (o *observer) observeFields(r route, s *scene, body string, res svixuser.Response) {
 	if body == "" {
 		return
 	}
 	method, path, _ := strings.Cut(r.name, " ")
-	var root object
+	var root svixuser.Object
 	must(o.t, json.Unmarshal([]byte(s.expand(body)), &root))
-	var visit func(parent object, location ...any)
-	visit = func(parent object, location ...any) {
+	var visit func(parent svixuser.Object, location ...any)
+	visit = func(parent svixuser.Object, location ...any) {
 		for _, name := range slices.Sorted(maps.Keys(parent)) {
 			value, at := parent[name], append(slices.Clone(location), name)
 			item := r.name + " " + fieldPath(at)
@@ -160,16 +161,16 @@ func (o *observer) observeFields(r route, s *scene, body string, res response) {
 				text, err := json.Marshal(root)
 				must(o.t, err)
 				parent[name] = value
-				if !s.call(method, path, string(text)).refuses(at) {
+				if !refuses(s.call(method, path, string(text)), at) {
 					o.t.Errorf("%s ignores %s of its example", r.name, fieldPath(at))
 					continue
 				}
 			}
 			o.items.Add(item, compat.TypeOf(value))
-			if len(at) == 2 && reflect.DeepEqual(res.object[name], value) {
+			if len(at) == 2 && reflect.DeepEqual(res.Object[name], value) {
 				o.items.Add(item, "returned")
 			}
-			if nested, ok := value.(object); ok && name != "data" && !slices.Contains(opaqueFields, name) {
+			if nested, ok := value.(svixuser.Object); ok && name != "data" && !slices.Contains(opaqueFields, name) {
 				visit(nested, at...)
 			}
 		}
@@ -187,10 +188,10 @@ func fieldPath(location []any) string {
 }
 
 // violations returns the locations that a 422 names.
-func (r response) violations() (locations [][]any) {
-	list, _ := r.object["detail"].([]any)
+func violations(r svixuser.Response) (locations [][]any) {
+	list, _ := r.Object["detail"].([]any)
 	for _, violation := range list {
-		fields, _ := violation.(object)
+		fields, _ := violation.(svixuser.Object)
 		if location, _ := fields["loc"].([]any); len(location) > 0 {
 			locations = append(locations, location)
 		}
@@ -199,8 +200,8 @@ func (r response) violations() (locations [][]any) {
 }
 
 // refuses reports whether the response names a violation at or below a location.
-func (r response) refuses(at []any) bool {
-	return slices.ContainsFunc(r.violations(), func(location []any) bool {
+func refuses(r svixuser.Response, at []any) bool {
+	return slices.ContainsFunc(violations(r), func(location []any) bool {
 		return len(location) >= len(at) && slices.Equal(location[:len(at)], at)
 	})
 }
@@ -212,7 +213,7 @@ func (o *observer) observeQuery(r route) {
 		name, value, _ := strings.Cut(parameter, "=")
 		if o.items[r.name+" ?"+name] == nil {
 			res := o.scenes(method)[0].call(method, path+"?"+name+"=not+valid", r.firstBody())
-			if res.status < 400 {
+			if res.Status < 400 {
 				o.t.Errorf("%s ignores the parameter %s of its example", r.name, name)
 				continue
 			}
@@ -273,9 +274,9 @@ func (o *observer) observeInvalidBodies(r route) {
 		o.record(r, "body", "refused", s.call(method, path, body))
 	}
 	res := s.call(method, path, "{}")
-	for _, location := range res.violations() {
+	for _, location := range violations(res) {
 		o.items.Add(r.name+" body", "requires"+strings.TrimPrefix(fieldPath(location), "body"))
-		o.samples.Add("errors 422", res.object)
+		o.samples.Add("errors 422", res.Object)
 	}
 }
 
@@ -284,7 +285,7 @@ func (o *observer) observeErrors() {
 	s := o.newScene()
 	last := func(name, label string, times int, body string, headers ...string) {
 		method, path, _ := strings.Cut(name, " ")
-		var res response
+		var res svixuser.Response
 		for range times {
 			res = s.call(method, path, body, headers...)
 		}

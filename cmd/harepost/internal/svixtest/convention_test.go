@@ -7,16 +7,18 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/internal/harness/svixuser"
 )
 
 func checkHealth(t *testing.T, suffix string) {
 	s, _ := serve(t)
 	anonymous := s.api("")
 	for _, method := range []string{"GET", "HEAD"} {
-		anonymous.do(method, "/health/ping"+suffix, "").is(204)
-		anonymous.do(method, "/health"+suffix, "").is(200)
+		anonymous.Do(method, "/health/ping"+suffix, "").Is(204)
+		anonymous.Do(method, "/health"+suffix, "").Is(200)
 	}
-	anonymous.read("/health" + suffix).has(`{"database":{"status":"ok"},"queue":{"status":"ok"},"cache":{"status":"ok"}}`)
+	anonymous.Read("/health" + suffix).Has(`{"database":{"status":"ok"},"queue":{"status":"ok"},"cache":{"status":"ok"}}`)
 }
 
 func TestCase59PingRespondsWithSlash(t *testing.T) { checkHealth(t, "/") }
@@ -26,117 +28,108 @@ func TestCase60PingRespondsWithoutSlash(t *testing.T) { checkHealth(t, "") }
 func TestExtraSlashesAreNotRedirected(t *testing.T) {
 	_, org := serve(t)
 	for _, form := range []string{"%s/", "/%s", "/%s/"} {
-		app := org.child("/app", org.root().post(fmt.Sprintf(form, "/api/v1/app"), `{"name":"Shop"}`).is(201).text("id"))
-		messages := fmt.Sprintf(form, app.path+"/msg")
-		id := org.root().post(messages, `{"eventType":"a","payload":{}}`).is(202).text("id")
-		org.root().read(messages + "?limit=1").lists(id)
-		org.root().delete(fmt.Sprintf(form, app.path)).is(204)
+		app := org.Child("/app", org.Root().Post(fmt.Sprintf(form, "/api/v1/app"), `{"name":"Shop"}`).Is(201).Text("id"))
+		messages := fmt.Sprintf(form, app.Path+"/msg")
+		id := org.Root().Post(messages, `{"eventType":"a","payload":{}}`).Is(202).Text("id")
+		org.Root().Read(messages + "?limit=1").Lists(id)
+		org.Root().Delete(fmt.Sprintf(form, app.Path)).Is(204)
 	}
 }
 
 func TestEveryErrorHasJSONBody(t *testing.T) {
 	_, org := serve(t)
-	org.get("/unknown").notFound()
-	org.delete("/app").is(405)
-	org.post("/app", `{"name":`).invalid("body").mentions("value_error.jsondecode")
-	org.newApp().get("/msg?before=yesterday").is(400)
-	org.post("/auth/logout", "").fails(501, "not_implemented")
+	org.Get("/unknown").NotFound()
+	org.Delete("/app").Is(405)
+	org.Post("/app", `{"name":`).Invalid("body").Mentions("value_error.jsondecode")
+	org.NewApp().Get("/msg?before=yesterday").Is(400)
+	org.Post("/auth/logout", "").Fails(501, "not_implemented")
 }
 
 func TestRedriveIsAccepted(t *testing.T) {
 	_, org := serve(t)
-	org.post("/admin/redrive-dlq", "").is(204)
+	org.Post("/admin/redrive-dlq", "").Is(204)
 }
 
 func TestUnknownFieldsAndParametersAreIgnored(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp(`"future":{"a":[1]}`)
-	msg := app.send("a", `"future":1,"tags":["t"],"payloadRetentionHours":null,"eventId":null,"channels":null,"application":null`)
-	app.read("/msg?expanded_statuses=true&future=1").lists(msg.id)
+	app := org.NewApp(`"future":{"a":[1]}`)
+	msg := app.Send("a", `"future":1,"tags":["t"],"payloadRetentionHours":null,"eventId":null,"channels":null,"application":null`)
+	app.Read("/msg?expanded_statuses=true&future=1").Lists(msg.ID)
 }
 
 func TestPreflightNeedsNoToken(t *testing.T) {
 	s, _ := serve(t)
-	got := s.api("").do("OPTIONS", "/app/shop/endpoint", "", "Origin", "https://shop.example.test",
-		"Access-Control-Request-Method", "PATCH", "Access-Control-Request-Headers", "authorization,svix-req-id").is(200)
+	got := s.api("").Do("OPTIONS", "/app/shop/endpoint", "", "Origin", "https://shop.example.test",
+		"Access-Control-Request-Method", "PATCH", "Access-Control-Request-Headers", "authorization,svix-req-id").Is(200)
 	for name, want := range map[string]string{"Allow-Methods": "*", "Allow-Headers": "authorization,svix-req-id", "Max-Age": "600"} {
-		equal(t, name, got.header.Get("Access-Control-"+name), want)
+		equal(t, name, got.Header.Get("Access-Control-"+name), want)
 	}
 }
 
 func TestListsDefaultToFiftyItems(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
+	app := org.NewApp()
 	for range 51 {
-		app.send("a")
+		app.Send("a")
 	}
-	app.read("/msg").count(50).has(`{"done":false}`)
-}
-
-// anyCreate is a valid body for applications, endpoints and messages.
-const anyCreate = `{"name":"Shop","url":"` + unusedURL + `","disabled":true,"eventType":"a","payload":{"n":1}}`
-
-// createRoutes returns the routes that accept anyCreate, with their statuses.
-func createRoutes(org resource) map[string]int {
-	app := "/app/" + org.newApp().id
-	return map[string]int{"/app": 201, app + "/endpoint": 201, app + "/msg": 202}
+	app.Read("/msg").Count(50).Has(`{"done":false}`)
 }
 
 func TestIdempotentResponseIsReplayedForTwelveHours(t *testing.T) {
 	s, org := serve(t)
-	keyed := org.keyed("one key for all routes")
-	otherToken := keyed.as(signJWT(jwtSecret, "{"+member("sub", org.id)+","+validClaims+"}"))
-	for route, status := range createRoutes(org) {
-		keyed.post(route, `{}`).is(422) // an error is not stored
-		first := keyed.post(route, anyCreate).is(status)
-		checkNew := func(r response) {
+	keyed := org.Keyed("one key for all routes")
+	otherToken := keyed.As(svixuser.SignJWT(svixuser.JWTSecret, "{"+svixuser.Member("sub", org.ID)+","+svixuser.ValidClaims+"}"))
+	for route, status := range svixuser.CreateRoutes(org) {
+		keyed.Post(route, `{}`).Is(422) // an error is not stored
+		first := keyed.Post(route, svixuser.AnyCreate).Is(status)
+		checkNew := func(r svixuser.Response) {
 			t.Helper()
-			r.require(r.is(status).text("id") != first.text("id"), "the response was replayed")
+			r.Require(r.Is(status).Text("id") != first.Text("id"), "the response was replayed")
 		}
-		checkNew(otherToken.post(route, anyCreate))
-		checkNew(keyed.post(route+"?other=query", anyCreate))
+		checkNew(otherToken.Post(route, svixuser.AnyCreate))
+		checkNew(keyed.Post(route+"?other=query", svixuser.AnyCreate))
 		s.advance(11 * time.Hour)
 		s.restart()
-		equal(t, "replay", keyed.do("POST", route, strings.Replace(anyCreate, `"n":1`, `"n":2`, 1)).is(status).body, first.body)
+		equal(t, "replay", keyed.Do("POST", route, strings.Replace(svixuser.AnyCreate, `"n":1`, `"n":2`, 1)).Is(status).Body, first.Body)
 		s.advance(2 * time.Hour)
-		checkNew(keyed.post(route, anyCreate))
+		checkNew(keyed.Post(route, svixuser.AnyCreate))
 	}
 }
 
 // postConcurrently makes the same request eight times.
-func postConcurrently(r resource, route, body string) []response {
-	responses, errs := make([]response, 8), make([]error, 8)
+func postConcurrently(r svixuser.Resource, route, body string) []svixuser.Response {
+	responses, errs := make([]svixuser.Response, 8), make([]error, 8)
 	var requests sync.WaitGroup
 	for i := range responses {
-		requests.Go(func() { responses[i], errs[i] = r.try("POST", route, body) })
+		requests.Go(func() { responses[i], errs[i] = r.Try("POST", route, body) })
 	}
 	requests.Wait()
-	must(r.t, errors.Join(errs...))
+	must(r.T, errors.Join(errs...))
 	return responses
 }
 
 func TestConcurrentRequestsWithOneKeyCreateOnce(t *testing.T) {
 	_, org := serve(t)
-	for route, status := range createRoutes(org) {
-		before := len(org.read(route).items())
-		responses := postConcurrently(org.keyed("key"), route, anyCreate)
+	for route, status := range svixuser.CreateRoutes(org) {
+		before := len(org.Read(route).Items())
+		responses := postConcurrently(org.Keyed("key"), route, svixuser.AnyCreate)
 		for _, r := range responses {
-			equal(t, "body", r.is(status).body, responses[0].body)
+			equal(t, "body", r.Is(status).Body, responses[0].Body)
 		}
-		org.read(route).count(before + 1)
+		org.Read(route).Count(before + 1)
 	}
 }
 
 func TestConcurrentRequestsWithOneUIDCreateOnce(t *testing.T) {
 	s, org := serve(t)
-	check := func(org resource, route string, status int) {
+	check := func(org svixuser.Resource, route string, status int) {
 		statuses := map[int]int{}
-		for _, r := range postConcurrently(org, route, `{"uid":"u","eventId":"u",`+anyCreate[1:]) {
-			statuses[r.status]++
+		for _, r := range postConcurrently(org, route, `{"uid":"u","eventId":"u",`+svixuser.AnyCreate[1:]) {
+			statuses[r.Status]++
 		}
 		equal(t, "statuses of "+route, statuses, map[int]int{status: 1, 409: 7})
 	}
-	for route, status := range createRoutes(org) {
+	for route, status := range svixuser.CreateRoutes(org) {
 		check(org, route, status)
 	}
 	check(s.newOrg(), "/app", 201) // these requests also create the account

@@ -1,6 +1,6 @@
 // Package svixtest holds the acceptance tests of the Svix-compatible API. It has no other code.
 //
-// The tests use only HTTP and the flags of `harepost serve`. Most run a complete server in the
+// The tests use only HTTP and the flags of `harepost serve`. They run a complete server in the
 // test's process, so that they can step its clock. Receivers and the name server are on loopback.
 //
 // TestCase01 to TestCase81 cover the behaviour that Svix's open source server tests for itself:
@@ -10,5 +10,5 @@
 //	21-24  authentication  61-72  messages       80-81  deleted objects
 //	25-53  endpoints
 //
-// The tests in crash_test.go and cluster_test.go run real processes, and are skipped with -short.
+// Tests with real processes are in test/e2e/svix.
 package svixtest

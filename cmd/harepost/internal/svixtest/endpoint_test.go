@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/internal/harness/svixuser"
 )
 
 const endpointDefaults = `{"description":"","uid":null,"rateLimit":null,"version":1,"disabled":false,
@@ -16,20 +19,20 @@ const endpointDefaults = `{"description":"","uid":null,"rateLimit":null,"version
 
 func TestCase25EndpointHasDefaults(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
-	ep := app.newEndpoint("http://SHOP.Example.test")
-	ep.read("").has(endpointDefaults).has(`{"url":"http://shop.example.test/"}`)
-	ep.read("/headers").has(`{"headers":{},"sensitive":[]}`)
-	app.newEndpoint(unusedURL, `"channels":null,"metadata":null,"secret":null,"uid":null,"filterTypes":null`).read("").has(endpointDefaults)
+	app := org.NewApp()
+	ep := app.NewEndpoint("http://SHOP.Example.test")
+	ep.Read("").Has(endpointDefaults).Has(`{"url":"http://shop.example.test/"}`)
+	ep.Read("/headers").Has(`{"headers":{},"sensitive":[]}`)
+	app.NewEndpoint(svixuser.UnusedURL, `"channels":null,"metadata":null,"secret":null,"uid":null,"filterTypes":null`).Read("").Has(endpointDefaults)
 	for _, bad := range []string{"", "shop.example.test", "ftp://shop.example.test", "https://"} {
-		app.post("/endpoint", `{"url":%q}`, bad).invalid("body", "url")
+		app.Post("/endpoint", `{"url":%q}`, bad).Invalid("body", "url")
 	}
 }
 
 func TestCase26EndpointPatchChangesOnlyNamedFields(t *testing.T) {
 	_, org := serve(t)
-	org.newEventTypes("a", "b")
-	org.newApp().newEndpoint(unusedURL).checkPatches(
+	org.NewEventTypes("a", "b")
+	org.NewApp().NewEndpoint(svixuser.UnusedURL).CheckPatches(
 		`{"description":"ERP"}`, `{"uid":"erp"}`, `{"rateLimit":5}`, `{"url":"https://b.example.test:8443/x?y=1"}`,
 		`{"version":2}`, `{"disabled":true}`, `{"filterTypes":["a"]}`, `{"eventTypes":["b"]}`, `{"channels":["eu"]}`,
 		`{"metadata":{"a":"1"}}`, `{"metadata":{"b":"2"}}`, `{}`, `{"uid":null}`, `{"throttleRate":null}`,
@@ -38,235 +41,235 @@ func TestCase26EndpointPatchChangesOnlyNamedFields(t *testing.T) {
 
 func TestCase27EndpointBelongsToOneApplication(t *testing.T) {
 	_, org := serve(t)
-	app, other := org.newApp(), org.newApp()
+	app, other := org.NewApp(), org.NewApp()
 	const fields = `"description":"ERP","uid":"erp","rateLimit":2,"disabled":true,"channels":["eu"],"metadata":{"a":"1"}`
-	ep := app.newEndpoint(unusedURL, fields, `"headers":{"X-A":"1"}`)
-	foreign := other.child("/endpoint", ep.id)
-	foreign.get("").notFound()
-	foreign.patch("", `{}`).notFound()
-	foreign.delete("").notFound()
-	created := foreign.put("", `{"url":%q}`, unusedURL).is(201)
-	foreign.get("").notFound()
-	ep.read("").has("{%s}", fields)
+	ep := app.NewEndpoint(svixuser.UnusedURL, fields, `"headers":{"X-A":"1"}`)
+	foreign := other.Child("/endpoint", ep.ID)
+	foreign.Get("").NotFound()
+	foreign.Patch("", `{}`).NotFound()
+	foreign.Delete("").NotFound()
+	created := foreign.Put("", `{"url":%q}`, svixuser.UnusedURL).Is(201)
+	foreign.Get("").NotFound()
+	ep.Read("").Has("{%s}", fields)
 
-	secret := ep.secret()
-	ep.put("", `{"url":"https://b.example.test/","secret":%q}`, newSecret()).is(200)
-	ep.read("").has(endpointDefaults).has(`{"url":"https://b.example.test/"}`)
-	equal(t, "secret after a replace", ep.secret(), secret)
-	ep.read("/headers").has(`{"headers":{"X-A":"1"}}`)
+	secret := ep.Secret()
+	ep.Put("", `{"url":"https://b.example.test/","secret":%q}`, svixuser.NewSecret()).Is(200)
+	ep.Read("").Has(endpointDefaults).Has(`{"url":"https://b.example.test/"}`)
+	equal(t, "secret after a replace", ep.Secret(), secret)
+	ep.Read("/headers").Has(`{"headers":{"X-A":"1"}}`)
 
-	ep.delete("").is(204)
-	ep.get("").notFound()
-	ep.get("/secret").notFound()
-	ep.delete("").notFound()
-	other.read("/endpoint").lists(created.text("id"))
+	ep.Delete("").Is(204)
+	ep.Get("").NotFound()
+	ep.Get("/secret").NotFound()
+	ep.Delete("").NotFound()
+	other.Read("/endpoint").Lists(created.Text("id"))
 }
 
 func TestCase28EndpointListHasLiveEndpointsOfApplication(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
-	org.newApp().newEndpoint(unusedURL)
-	app.read("/endpoint").lists()
-	app.newEndpoint(unusedURL).delete("").is(204)
-	ep := app.newEndpoint(unusedURL, `"disabled":true,"metadata":{"a":"1"}`)
-	app.read("/endpoint?limit=1").has(`{"done":true}`).only().hasFields(ep.read("").object)
-	org.get("/app/unknown/endpoint").notFound()
+	app := org.NewApp()
+	org.NewApp().NewEndpoint(svixuser.UnusedURL)
+	app.Read("/endpoint").Lists()
+	app.NewEndpoint(svixuser.UnusedURL).Delete("").Is(204)
+	ep := app.NewEndpoint(svixuser.UnusedURL, `"disabled":true,"metadata":{"a":"1"}`)
+	app.Read("/endpoint?limit=1").Has(`{"done":true}`).Only().HasFields(ep.Read("").Object)
+	org.Get("/app/unknown/endpoint").NotFound()
 }
 
 func TestCase29EndpointListPagesInBothOrders(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
+	app := org.NewApp()
 	var ids []string
 	for range 10 {
-		ids = append(ids, app.newEndpoint(unusedURL).id)
+		ids = append(ids, app.NewEndpoint(svixuser.UnusedURL).ID)
 	}
-	app.checkPaging("/endpoint?", reversed(ids), 1, 6, 10)
-	app.checkPaging("/endpoint?order=descending&", reversed(ids), 3)
-	app.checkPaging("/endpoint?order=ascending&", ids, 3, 50)
+	app.CheckPaging("/endpoint?", svixuser.Reversed(ids), 1, 6, 10)
+	app.CheckPaging("/endpoint?order=descending&", svixuser.Reversed(ids), 3)
+	app.CheckPaging("/endpoint?order=ascending&", ids, 3, 50)
 }
 
 func TestCase30EndpointUIDIsUniqueWithinApplication(t *testing.T) {
 	_, org := serve(t)
 	for range 2 {
-		org.newApp().checkUIDs("/endpoint", "ep_", member("url", unusedURL))
+		org.NewApp().CheckUIDs("/endpoint", "ep_", svixuser.Member("url", svixuser.UnusedURL))
 	}
 }
 
 func TestCase32RecoverRefusesLongWindow(t *testing.T) {
 	s, org := serve(t)
-	ep := org.newApp().newEndpoint(unusedURL)
-	ep.post("/recover", `{}`).invalid("body")
-	ep.post("/recover", `{"since":%q}`, s.timeIn(-14*day-10*time.Minute)).invalid("body")
-	ep.post("/recover", `{"since":%q}`, s.timeIn(-14*day)).is(202).has(`{"status":"running","task":"endpoint.recover"}`)
-	ep.post("/recover", `{"since":%q,"until":%q}`, s.timeIn(-20*day), s.timeIn(-10*day)).is(202)
+	ep := org.NewApp().NewEndpoint(svixuser.UnusedURL)
+	ep.Post("/recover", `{}`).Invalid("body")
+	ep.Post("/recover", `{"since":%q}`, s.timeIn(-14*day-10*time.Minute)).Invalid("body")
+	ep.Post("/recover", `{"since":%q}`, s.timeIn(-14*day)).Is(202).Has(`{"status":"running","task":"endpoint.recover"}`)
+	ep.Post("/recover", `{"since":%q,"until":%q}`, s.timeIn(-20*day), s.timeIn(-10*day)).Is(202)
 }
 
 func TestCase33RecoverResendsFailuresOfItsWindowOnce(t *testing.T) {
-	s, org := serve(t, retries("10ms"))
-	app, ep, r := subscribe(org, 500, 500, 500, 500, 500, 200, 500)
-	early := app.deliver("a")
+	s, org := serve(t, svixuser.Retries("10ms"))
+	app, ep, r := svixuser.Subscribe(org, 500, 500, 500, 500, 500, 200, 500)
+	early := app.Deliver("a")
 	since := s.mark()
-	first, delivered := app.deliver("a"), app.deliver("a")
-	other := app.newEndpoint(newReceiver(t, 500).url)
-	second := app.deliver("a")
+	first, delivered := app.Deliver("a"), app.Deliver("a")
+	other := app.NewEndpoint(svixuser.NewReceiver(t, 500).URL)
+	second := app.Deliver("a")
 	until := s.mark()
-	late := app.deliver("a")
+	late := app.Deliver("a")
 
-	r.respond(200)
-	ep.post("/recover", `{"since":%q,"until":%q}`, since, until).is(202)
-	for _, attempt := range ep.awaitAttempts(12).items()[:2] {
-		attempt.has(`{"status":0,"triggerType":1}`)
+	r.Respond(200)
+	ep.Post("/recover", `{"since":%q,"until":%q}`, since, until).Is(202)
+	for _, attempt := range ep.AwaitAttempts(12).Items()[:2] {
+		attempt.Has(`{"status":0,"triggerType":1}`)
 	}
-	org.settle()
-	r.got(early, early, first, first, first, delivered, delivered, second, second, second, late, late)
-	other.awaitAttempts(4)
+	org.Settle()
+	r.Got(early, early, first, first, first, delivered, delivered, second, second, second, late, late)
+	other.AwaitAttempts(4)
 }
 
 func TestCase41StatsCountAttemptsOfTheirWindow(t *testing.T) {
-	s, org := serve(t, retries("10ms"))
-	app, ep, _ := subscribe(org, 500, 500, 500, 200)
+	s, org := serve(t, svixuser.Retries("10ms"))
+	app, ep, _ := svixuser.Subscribe(org, 500, 500, 500, 200)
 	const counts = `{"success":%d,"fail":%d,"pending":0,"sending":0,"canceled":0}`
-	ep.read("/stats").has(counts, 0, 0)
-	app.deliver("a")
+	ep.Read("/stats").Has(counts, 0, 0)
+	app.Deliver("a")
 	middle := s.mark()
-	app.deliver("a")
+	app.Deliver("a")
 	s.advance(10 * day)
-	app.deliver("a")
-	ep.read("/stats").has(counts, 2, 3)
-	ep.read("/stats?since="+middle).has(counts, 2, 1)
-	ep.read("/stats?until="+middle).has(counts, 0, 2)
+	app.Deliver("a")
+	ep.Read("/stats").Has(counts, 2, 3)
+	ep.Read("/stats?since="+middle).Has(counts, 2, 1)
+	ep.Read("/stats?until="+middle).Has(counts, 0, 2)
 	s.advance(20 * day)
-	ep.read("/stats").has(counts, 1, 0)
-	ep.read("/stats?since="+middle+"&until="+s.timeIn(-25*day)).has(counts, 1, 1)
-	ep.get("/stats?since="+middle).fails(400, "invalid_range")
-	ep.get("/stats?until="+s.timeIn(day)).fails(400, "invalid_range")
+	ep.Read("/stats").Has(counts, 1, 0)
+	ep.Read("/stats?since="+middle+"&until="+s.timeIn(-25*day)).Has(counts, 1, 1)
+	ep.Get("/stats?since="+middle).Fails(400, "invalid_range")
+	ep.Get("/stats?until="+s.timeIn(day)).Fails(400, "invalid_range")
 }
 
 func TestCase44EndpointEventTypesMustExist(t *testing.T) {
 	_, org := serve(t)
-	org.newEventTypes("a", "old")
-	app := org.newApp()
-	ep := app.newEndpoint(unusedURL, `"filterTypes":["old"]`)
-	org.delete("/event-type/old").is(204)
-	ep.patch("", `{"description":"keeps an archived type"}`).is(200).has(`{"eventTypes":["old"]}`)
-	ep.put("", `{"url":%q,"eventTypes":["a"]}`, unusedURL).is(200).has(`{"eventTypes":["a"]}`)
+	org.NewEventTypes("a", "old")
+	app := org.NewApp()
+	ep := app.NewEndpoint(svixuser.UnusedURL, `"filterTypes":["old"]`)
+	org.Delete("/event-type/old").Is(204)
+	ep.Patch("", `{"description":"keeps an archived type"}`).Is(200).Has(`{"eventTypes":["old"]}`)
+	ep.Put("", `{"url":%q,"eventTypes":["a"]}`, svixuser.UnusedURL).Is(200).Has(`{"eventTypes":["a"]}`)
 	for _, name := range []string{"eventTypes", "filterTypes"} {
 		checkRefused(app, ep, name, `[]`, `["unknown"]`, `["a","old"]`, `["a b"]`)
 	}
-	ep.put("", `{"url":%q}`, unusedURL).is(200).has(endpointDefaults)
+	ep.Put("", `{"url":%q}`, svixuser.UnusedURL).Is(200).Has(endpointDefaults)
 }
 
 // checkRefused checks that create, replace and patch refuse each value of an endpoint's field.
-func checkRefused(app, ep resource, name string, values ...string) {
-	app.t.Helper()
-	before := app.read("/endpoint")
+func checkRefused(app, ep svixuser.Resource, name string, values ...string) {
+	app.T.Helper()
+	before := app.Read("/endpoint")
 	for _, value := range values {
-		body := fmt.Sprintf(`{"url":%q,%q:%s}`, unusedURL, name, value)
-		app.do("POST", "/endpoint", body).invalid("body")
-		ep.do("PUT", "", body).invalid("body")
-		ep.do("PATCH", "", body).invalid("body")
+		body := fmt.Sprintf(`{"url":%q,%q:%s}`, svixuser.UnusedURL, name, value)
+		app.Do("POST", "/endpoint", body).Invalid("body")
+		ep.Do("PUT", "", body).Invalid("body")
+		ep.Do("PATCH", "", body).Invalid("body")
 	}
-	app.read("/endpoint").hasFields(before.object)
+	app.Read("/endpoint").HasFields(before.Object)
 }
 
 func TestCase45EndpointChannelsAreSetReplacedAndCleared(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
+	app := org.NewApp()
 	const ten = `"a","b","c","d","e","f","g","h","i","j"`
-	ep := app.newEndpoint(unusedURL, `"channels":[`+ten+`]`)
-	ep.read("").has(`{"channels":[%s]}`, ten)
-	ep.put("", `{"url":%q,"channels":["eu"]}`, unusedURL).is(200).has(`{"channels":["eu"]}`)
+	ep := app.NewEndpoint(svixuser.UnusedURL, `"channels":[`+ten+`]`)
+	ep.Read("").Has(`{"channels":[%s]}`, ten)
+	ep.Put("", `{"url":%q,"channels":["eu"]}`, svixuser.UnusedURL).Is(200).Has(`{"channels":["eu"]}`)
 	checkRefused(app, ep, "channels", `[]`, `["a b"]`, `[""]`, `[`+ten+`,"k"]`)
-	ep.put("", `{"url":%q}`, unusedURL).is(200).has(endpointDefaults)
+	ep.Put("", `{"url":%q}`, svixuser.UnusedURL).Is(200).Has(endpointDefaults)
 }
 
 func TestCase46EndpointRateIsSetAndCleared(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
-	ep := app.newEndpoint(unusedURL, `"rateLimit":65535`)
-	ep.read("").has(`{"throttleRate":65535}`)
-	ep.put("", `{"url":%q,"throttleRate":2,"rateLimit":3}`, unusedURL).is(200).has(`{"rateLimit":2}`)
+	app := org.NewApp()
+	ep := app.NewEndpoint(svixuser.UnusedURL, `"rateLimit":65535`)
+	ep.Read("").Has(`{"throttleRate":65535}`)
+	ep.Put("", `{"url":%q,"throttleRate":2,"rateLimit":3}`, svixuser.UnusedURL).Is(200).Has(`{"rateLimit":2}`)
 	checkRefused(app, ep, "throttleRate", "0", "-1", "65536", `"1"`)
-	ep.put("", `{"url":%q}`, unusedURL).is(200).has(endpointDefaults)
+	ep.Put("", `{"url":%q}`, svixuser.UnusedURL).Is(200).Has(endpointDefaults)
 }
 
 func TestCase47MessagesReachEndpointsByEventType(t *testing.T) {
 	_, org := serve(t)
-	org.newEventTypes("a", "b")
-	app, _, all := subscribe(org, 200)
-	one, two, none := newReceiver(t, 200), newReceiver(t, 200), newReceiver(t, 200)
-	app.newEndpoint(one.url, `"eventTypes":["a"]`)
-	app.newEndpoint(two.url, `"eventTypes":["a","b"]`)
-	app.newEndpoint(none.url, `"disabled":true`)
-	org.newApp().newEndpoint(none.url)
-	a, b, c := app.send("a"), app.send("b"), app.deliver("a.c")
-	all.got(a, b, c)
-	one.got(a)
-	two.got(a, b)
-	none.got()
+	org.NewEventTypes("a", "b")
+	app, _, all := svixuser.Subscribe(org, 200)
+	one, two, none := svixuser.NewReceiver(t, 200), svixuser.NewReceiver(t, 200), svixuser.NewReceiver(t, 200)
+	app.NewEndpoint(one.URL, `"eventTypes":["a"]`)
+	app.NewEndpoint(two.URL, `"eventTypes":["a","b"]`)
+	app.NewEndpoint(none.URL, `"disabled":true`)
+	org.NewApp().NewEndpoint(none.URL)
+	a, b, c := app.Send("a"), app.Send("b"), app.Deliver("a.c")
+	all.Got(a, b, c)
+	one.Got(a)
+	two.Got(a, b)
+	none.Got()
 }
 
 func TestCase48MessagesReachEndpointsByChannel(t *testing.T) {
 	_, org := serve(t)
-	org.newEventTypes("a")
-	app, _, all := subscribe(org, 200)
-	west, typed := newReceiver(t, 200), newReceiver(t, 200)
-	app.newEndpoint(west.url, `"channels":["eu","us"]`)
-	app.newEndpoint(typed.url, `"channels":["eu"],"eventTypes":["a"]`)
-	plain, asia := app.send("a"), app.send("a", `"channels":["asia"]`)
-	a, b := app.send("a", `"channels":["asia","eu"]`), app.deliver("b", `"channels":["eu","us"]`)
-	all.got(plain, asia, a, b)
-	west.got(a, b)
-	typed.got(a)
+	org.NewEventTypes("a")
+	app, _, all := svixuser.Subscribe(org, 200)
+	west, typed := svixuser.NewReceiver(t, 200), svixuser.NewReceiver(t, 200)
+	app.NewEndpoint(west.URL, `"channels":["eu","us"]`)
+	app.NewEndpoint(typed.URL, `"channels":["eu"],"eventTypes":["a"]`)
+	plain, asia := app.Send("a"), app.Send("a", `"channels":["asia"]`)
+	a, b := app.Send("a", `"channels":["asia","eu"]`), app.Deliver("b", `"channels":["eu","us"]`)
+	all.Got(plain, asia, a, b)
+	west.Got(a, b)
+	typed.Got(a)
 }
 
 func TestCase49HeadersAreSetPatchedAndHidden(t *testing.T) {
 	_, org := serve(t)
-	headers := org.newApp().newEndpoint(unusedURL).child("", "headers")
-	headers.put("", `{"headers":{"X-A":"1","X-B":"2","X-C":"3"}}`).is(204)
-	headers.patch("", `{"headers":{"X-A":"4","X-B":null,"X-D":"5"}}`).is(204)
-	headers.read("").has(`{"headers":{"X-A":"4","X-C":"3","X-D":"5"},"sensitive":[]}`)
+	headers := org.NewApp().NewEndpoint(svixuser.UnusedURL).Child("", "headers")
+	headers.Put("", `{"headers":{"X-A":"1","X-B":"2","X-C":"3"}}`).Is(204)
+	headers.Patch("", `{"headers":{"X-A":"4","X-B":null,"X-D":"5"}}`).Is(204)
+	headers.Read("").Has(`{"headers":{"X-A":"4","X-C":"3","X-D":"5"},"sensitive":[]}`)
 	for _, name := range []string{"Authorization", "x-auth-token", "X-API-Key", "WWW-Authenticate"} {
-		headers.put("", `{"headers":{%q:"hidden"}}`, name).is(204)
-		headers.read("").has(`{"headers":{},"sensitive":[%q]}`, name)
+		headers.Put("", `{"headers":{%q:"hidden"}}`, name).Is(204)
+		headers.Read("").Has(`{"headers":{},"sensitive":[%q]}`, name)
 	}
 	for name := range strings.FieldsSeq(`User-Agent keep-alive proxy-authenticate proxy-authorization te trailers
 		transfer-encoding upgrade age cache-control clear-site-data expires pragma warning content-length
 		Content-Type content-encoding content-language content-location x-amz-a x-amzn-a x-google x-goog-a
 		x-gfe x-azure-a x-fd-a x-svix-a Svix-Id a:b`) {
-		headers.put("", `{"headers":{%q:"1"}}`, name).invalid("body")
-		headers.patch("", `{"headers":{%q:"1"}}`, name).invalid("body")
+		headers.Put("", `{"headers":{%q:"1"}}`, name).Invalid("body")
+		headers.Patch("", `{"headers":{%q:"1"}}`, name).Invalid("body")
 	}
 	for value, status := range map[string]int{strings.Repeat("v", 4096): 204, strings.Repeat("v", 4097): 422, "a\r\nb": 422} {
-		headers.put("", `{"headers":{"X-A":%q}}`, value).is(status)
+		headers.Put("", `{"headers":{"X-A":%q}}`, value).Is(status)
 	}
 }
 
 func TestCase50HeadersArriveAtReceiver(t *testing.T) {
 	_, org := serve(t)
-	app, ep, r := subscribe(org, 200)
-	ep.put("/headers", `{"headers":{"X-Region":"eu","Authorization":"Bearer theirs"}}`).is(204)
-	got := r.awaitMessage(app.send("a"))
+	app, ep, r := svixuser.Subscribe(org, 200)
+	ep.Put("/headers", `{"headers":{"X-Region":"eu","Authorization":"Bearer theirs"}}`).Is(204)
+	got := r.AwaitMessage(app.Send("a"))
 	equal(t, "X-Region", got.Header["X-Region"], []string{"eu"})
 	equal(t, "Authorization", got.Header["Authorization"], []string{"Bearer theirs"})
 
-	ep.put("/headers", `{"headers":{}}`).is(204)
-	ep.patch("", `{"url":%q}`, strings.Replace(r.url, "//", "//ann:p%40ss@", 1)).is(200)
-	got = r.awaitMessage(app.send("a"))
+	ep.Put("/headers", `{"headers":{}}`).Is(204)
+	ep.Patch("", `{"url":%q}`, strings.Replace(r.URL, "//", "//ann:p%40ss@", 1)).Is(200)
+	got = r.AwaitMessage(app.Send("a"))
 	user, password, _ := got.BasicAuth()
 	equal(t, "credentials from the URL", user+" "+password, "ann p@ss")
 	equal(t, "removed header", got.Header["X-Region"], nil)
 }
 
 func TestCase51HeaderNamesKeepTheirCase(t *testing.T) {
-	_, org := serve(t, retries("none"))
+	_, org := serve(t, svixuser.Retries("none"))
 	ln, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	must(t, err)
 	defer ln.Close()
-	must(t, ln.SetDeadline(time.Now().Add(patience)))
-	app := org.newApp()
-	app.newEndpoint("http://"+ln.Addr().String()).put("/headers", `{"headers":{"x-MiXeD-cASE":"1"}}`).is(204)
-	app.send("a")
+	must(t, ln.SetDeadline(time.Now().Add(cmdtest.Timeout)))
+	app := org.NewApp()
+	app.NewEndpoint("http://"+ln.Addr().String()).Put("/headers", `{"headers":{"x-MiXeD-cASE":"1"}}`).Is(204)
+	app.Send("a")
 
 	conn, err := ln.Accept()
 	must(t, err)
@@ -281,29 +284,29 @@ func TestCase51HeaderNamesKeepTheirCase(t *testing.T) {
 
 func TestCase52HTTPSOnlyRefusesHTTP(t *testing.T) {
 	_, org := serve(t, "--svix-https-only")
-	app := org.newApp()
-	ep := app.newEndpoint(unusedURL)
+	app := org.NewApp()
+	ep := app.NewEndpoint(svixuser.UnusedURL)
 	const body = `{"url":"http://shop.example.test/"}`
-	app.post("/endpoint", body).invalid("body", "url")
-	ep.put("", body).invalid("body", "url")
-	ep.patch("", body).invalid("body", "url")
+	app.Post("/endpoint", body).Invalid("body", "url")
+	ep.Put("", body).Invalid("body", "url")
+	ep.Patch("", body).Invalid("body", "url")
 }
 
 func TestCase53ExampleAndPingReachOneEndpoint(t *testing.T) {
 	_, org := serve(t)
-	org.newEventTypes("bare")
-	org.post("/event-type", `{"name":"a","description":"d","schemas":{"1":{"examples":[{"n":1},{"n":2}]}}}`).is(201)
-	app, ep, r := subscribe(org, 200)
-	other := newReceiver(t, 200)
-	app.newEndpoint(other.url)
+	org.NewEventTypes("bare")
+	org.Post("/event-type", `{"name":"a","description":"d","schemas":{"1":{"examples":[{"n":1},{"n":2}]}}}`).Is(201)
+	app, ep, r := svixuser.Subscribe(org, 200)
+	other := svixuser.NewReceiver(t, 200)
+	app.NewEndpoint(other.URL)
 	for eventType, want := range map[string]string{"a": `{"n":1}`, "svix.ping": `{"success":true}`} {
-		sent := ep.post("/send-example", `{"eventType":%q}`, eventType).is(200).has(`{"eventType":%q,"payload":{}}`, eventType)
-		msg := app.child("/msg", sent.text("id"))
-		r.awaitMessage(msg).signedBy(ep.secret()).json().has("%s", want)
-		msg.read("").has(`{"payload":%s}`, want)
+		sent := ep.Post("/send-example", `{"eventType":%q}`, eventType).Is(200).Has(`{"eventType":%q,"payload":{}}`, eventType)
+		msg := app.Child("/msg", sent.Text("id"))
+		r.AwaitMessage(msg).SignedBy(ep.Secret()).JSON().Has("%s", want)
+		msg.Read("").Has(`{"payload":%s}`, want)
 	}
-	ep.post("/send-example", `{"eventType":"unknown"}`).notFound()
-	ep.post("/send-example", `{"eventType":"bare"}`).fails(400, "invalid_scheme")
-	org.settle()
-	other.got()
+	ep.Post("/send-example", `{"eventType":"unknown"}`).NotFound()
+	ep.Post("/send-example", `{"eventType":"bare"}`).Fails(400, "invalid_scheme")
+	org.Settle()
+	other.Got()
 }

@@ -1,105 +1,104 @@
 package svixtest
 
 import (
-	"crypto/rand"
-	"io"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/internal/harness/svixuser"
 )
 
 func TestCase31SecretIsGeneratedAndRotated(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
-	ep := app.newEndpoint(unusedURL)
-	seen := map[string]bool{ep.secret(): true, app.newEndpoint(unusedURL).secret(): true}
+	app := org.NewApp()
+	ep := app.NewEndpoint(svixuser.UnusedURL)
+	seen := map[string]bool{ep.Secret(): true, app.NewEndpoint(svixuser.UnusedURL).Secret(): true}
 	for _, body := range []string{`{}`, `{"key":null}`} {
-		ep.do("POST", "/secret/rotate", body).is(204)
-		seen[ep.secret()] = true
+		ep.Do("POST", "/secret/rotate", body).Is(204)
+		seen[ep.Secret()] = true
 	}
 	equal(t, "different secrets", len(seen), 4)
 	for secret := range seen {
 		text, ok := strings.CutPrefix(secret, "whsec_")
-		if size := len(decodeBase64(t, text)); !ok || size < 24 || size > 75 {
+		if size := len(svixuser.DecodeBase64(t, text)); !ok || size < 24 || size > 75 {
 			t.Errorf("%s is not whsec_ with 24 to 75 bytes", secret)
 		}
 	}
-	given := newSecret()
-	ep.post("/secret/rotate", `{"key":%q}`, given).is(204)
-	equal(t, "secret", ep.secret(), given)
+	given := svixuser.NewSecret()
+	ep.Post("/secret/rotate", `{"key":%q}`, given).Is(204)
+	equal(t, "secret", ep.Secret(), given)
 }
 
 func TestCase34RotationsAreLimitedUntilOldKeysExpire(t *testing.T) {
 	s, org := serve(t)
-	app, ep, r := subscribe(org, 200)
-	keys := []string{ep.secret()}
+	app, ep, r := svixuser.Subscribe(org, 200)
+	keys := []string{ep.Secret()}
 	for range 10 {
-		ep.post("/secret/rotate", `{}`).is(204)
-		keys = append(keys, ep.secret())
+		ep.Post("/secret/rotate", `{}`).Is(204)
+		keys = append(keys, ep.Secret())
 	}
 	s.advance(23 * time.Hour)
-	ep.post("/secret/rotate", `{}`).fails(400, "limit_reached")
-	r.awaitMessage(app.deliver("a")).signedBy(keys...)
+	ep.Post("/secret/rotate", `{}`).Fails(400, "limit_reached")
+	r.AwaitMessage(app.Deliver("a")).SignedBy(keys...)
 	s.advance(2 * time.Hour)
-	ep.post("/secret/rotate", `{}`).is(204)
-	r.awaitMessage(app.send("a")).signedBy(keys[10], ep.secret())
+	ep.Post("/secret/rotate", `{}`).Is(204)
+	r.AwaitMessage(app.Send("a")).SignedBy(keys[10], ep.Secret())
 }
 
 func TestCase35BothKeysSignDuringGracePeriod(t *testing.T) {
 	s, org := serve(t)
-	app, ep, r := subscribe(org, 200)
-	old := ep.secret()
-	ep.post("/secret/rotate", `{"gracePeriodSeconds":3600}`).is(204)
-	r.awaitMessage(app.deliver("a")).signedBy(old, ep.secret())
+	app, ep, r := svixuser.Subscribe(org, 200)
+	old := ep.Secret()
+	ep.Post("/secret/rotate", `{"gracePeriodSeconds":3600}`).Is(204)
+	r.AwaitMessage(app.Deliver("a")).SignedBy(old, ep.Secret())
 	s.advance(time.Hour + time.Second)
-	r.awaitMessage(app.deliver("a")).signedBy(ep.secret())
-	ep.post("/secret/rotate", `{"gracePeriodSeconds":0}`).is(204)
-	r.awaitMessage(app.deliver("a")).signedBy(ep.secret())
-	ep.post("/secret/rotate", `{"gracePeriodSeconds":604801}`).invalid("body", "gracePeriodSeconds")
+	r.AwaitMessage(app.Deliver("a")).SignedBy(ep.Secret())
+	ep.Post("/secret/rotate", `{"gracePeriodSeconds":0}`).Is(204)
+	r.AwaitMessage(app.Deliver("a")).SignedBy(ep.Secret())
+	ep.Post("/secret/rotate", `{"gracePeriodSeconds":604801}`).Invalid("body", "gracePeriodSeconds")
 }
 
 func TestCase36HMACAndEd25519KeysSignTogether(t *testing.T) {
 	_, org := serve(t)
-	app, ep, r := subscribe(org, 200)
-	first, last := ep.secret(), newSecret()
-	private, public := newKeyPair(t)
-	ep.post("/secret/rotate", `{"key":%q}`, private).is(204)
-	ep.post("/secret/rotate", `{"key":%q}`, last).is(204)
-	r.awaitMessage(app.send("a")).signedBy(first, public, last)
+	app, ep, r := svixuser.Subscribe(org, 200)
+	first, last := ep.Secret(), svixuser.NewSecret()
+	private, public := svixuser.NewKeyPair(t)
+	ep.Post("/secret/rotate", `{"key":%q}`, private).Is(204)
+	ep.Post("/secret/rotate", `{"key":%q}`, last).Is(204)
+	r.AwaitMessage(app.Send("a")).SignedBy(first, public, last)
 }
 
 func TestCase37Ed25519DefaultShowsPublicKey(t *testing.T) {
 	_, org := serve(t, "--svix-signature", "ed25519")
-	app, ep, r := subscribe(org, 200)
-	old := ep.secret()
-	ep.post("/secret/rotate", `{}`).is(204)
-	equal(t, "prefixes", old[:5]+ep.secret()[:5], "whpk_whpk_")
-	r.awaitMessage(app.send("a")).signedBy(old, ep.secret())
+	app, ep, r := svixuser.Subscribe(org, 200)
+	old := ep.Secret()
+	ep.Post("/secret/rotate", `{}`).Is(204)
+	equal(t, "prefixes", old[:5]+ep.Secret()[:5], "whpk_whpk_")
+	r.AwaitMessage(app.Send("a")).SignedBy(old, ep.Secret())
 }
 
 // ownSecrets creates endpoints with secrets of both kinds. The returned function checks that they
 // are shown and used.
-func ownSecrets(org resource) (check func()) {
-	t, app := org.t, org.newApp()
-	private, public := newKeyPair(t)
-	shortest, longest := "whsec_"+randomBase64(24), "whsec_"+randomBase64(75)
+func ownSecrets(org svixuser.Resource) (check func()) {
+	t, app := org.T, org.NewApp()
+	private, public := svixuser.NewKeyPair(t)
+	shortest, longest := "whsec_"+svixuser.RandomBase64(24), "whsec_"+svixuser.RandomBase64(75)
 	shown := []string{public, shortest, longest}
-	var endpoints []resource
-	var receivers []*receiver
+	var endpoints []svixuser.Resource
+	var receivers []*svixuser.Receiver
 	for i, secret := range []string{private, shortest, longest} {
-		receivers = append(receivers, newReceiver(t, 200))
-		endpoints = append(endpoints, app.newEndpoint(receivers[i].url, member("secret", secret)))
+		receivers = append(receivers, svixuser.NewReceiver(t, 200))
+		endpoints = append(endpoints, app.NewEndpoint(receivers[i].URL, svixuser.Member("secret", secret)))
 	}
 	return func() {
 		t.Helper()
-		msg := app.deliver("a")
+		msg := app.Deliver("a")
 		for i, key := range shown {
-			equal(t, "secret", endpoints[i].secret(), key)
-			equal(t, "body", receivers[i].awaitMessage(msg).signedBy(key).body, payload)
+			equal(t, "secret", endpoints[i].Secret(), key)
+			equal(t, "body", receivers[i].AwaitMessage(msg).SignedBy(key).Body, svixuser.Payload)
 		}
-		for _, stored := range app.read("/msg").items() {
-			stored.has(`{"payload":%s}`, payload)
+		for _, stored := range app.Read("/msg").Items() {
+			stored.Has(`{"payload":%s}`, svixuser.Payload)
 		}
 	}
 }
@@ -110,7 +109,7 @@ func TestCase38OwnSecretsAreKept(t *testing.T) {
 }
 
 func TestCase39SecretsWorkWithEncryption(t *testing.T) {
-	s, org := serve(t, encryptionFlag(t))
+	s, org := serve(t, svixuser.EncryptionFlag(t))
 	check := ownSecrets(org)
 	check()
 	s.restart()
@@ -119,54 +118,41 @@ func TestCase39SecretsWorkWithEncryption(t *testing.T) {
 
 func TestCase40MalformedSecretsAreRefused(t *testing.T) {
 	_, org := serve(t)
-	app := org.newApp()
-	ep := app.newEndpoint(unusedURL)
-	before := ep.secret()
-	_, public := newKeyPair(t)
+	app := org.NewApp()
+	ep := app.NewEndpoint(svixuser.UnusedURL)
+	before := ep.Secret()
+	_, public := svixuser.NewKeyPair(t)
 	for _, bad := range []string{
-		"whsec_", "whsec_" + randomBase64(23), "whsec_" + randomBase64(76), "whsec_" + strings.Repeat("!", 32),
-		"whsk_" + randomBase64(32), "other_" + randomBase64(32), public,
+		"whsec_", "whsec_" + svixuser.RandomBase64(23), "whsec_" + svixuser.RandomBase64(76), "whsec_" + strings.Repeat("!", 32),
+		"whsk_" + svixuser.RandomBase64(32), "other_" + svixuser.RandomBase64(32), public,
 	} {
-		app.post("/endpoint", `{"url":%q,"secret":%q}`, unusedURL, bad).invalid("body", "secret")
-		ep.post("/secret/rotate", `{"key":%q}`, bad).invalid("body", "key")
+		app.Post("/endpoint", `{"url":%q,"secret":%q}`, svixuser.UnusedURL, bad).Invalid("body", "secret")
+		ep.Post("/secret/rotate", `{"key":%q}`, bad).Invalid("body", "key")
 	}
-	equal(t, "secret", ep.secret(), before)
+	equal(t, "secret", ep.Secret(), before)
 }
 
 func TestCase42SecretsFromBeforeEncryptionStillWork(t *testing.T) {
 	s, org := serve(t)
 	check := ownSecrets(org)
 	check()
-	s.restart(encryptionFlag(t))
+	s.restart(svixuser.EncryptionFlag(t))
 	check()
 }
 
 func TestCase43SecretsAreEncryptedOnDisk(t *testing.T) {
 	t.Parallel()
 	// The run without encryption shows that the search finds the values.
-	for name, flags := range map[string][]string{"plain": nil, "encrypted": {encryptionFlag(t)}} {
+	for name, flags := range map[string][]string{"plain": nil, "encrypted": {svixuser.EncryptionFlag(t)}} {
 		t.Run(name, func(t *testing.T) {
 			s, org := serve(t, flags...)
-			values := storeConfidential(org)
+			values := svixuser.StoreConfidential(org)
 			s.stop()
 			for what, value := range values {
-				if found := onDisk(t, s.dir, value); found != (flags == nil) {
+				if found := svixuser.OnDisk(t, s.dir, value); found != (flags == nil) {
 					t.Errorf("the %s is readable on disk: %t", what, found)
 				}
 			}
 		})
 	}
-}
-
-// storeConfidential stores a random value in each place that encryption covers, and returns the
-// values by place.
-func storeConfidential(org resource) map[string]string {
-	secret, header, password, content, reply := randomBase64(24), rand.Text(), rand.Text(), rand.Text(), rand.Text()
-	target := listen(org.t, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, reply) })
-	app := org.newApp().keyed("stores the responses too")
-	ep := app.newEndpoint(strings.Replace(target, "//", "//ann:"+password+"@", 1),
-		member("secret", "whsec_"+secret), `"headers":{`+member("X-Api-Key", header)+`}`)
-	app.post("/msg", `{"eventType":"a","payload":{"card":%q}}`, content).is(202)
-	ep.awaitAttempts(1).only().has(`{"response":%q}`, reply)
-	return map[string]string{"secret": secret, "header": header, "password": password, "payload": content, "response": reply}
 }

@@ -1,20 +1,13 @@
 package svixtest
 
 import (
-	"bytes"
 	"context"
-	"crypto/hmac"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -24,16 +17,10 @@ import (
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/internal/harness/svixuser"
 )
 
-const (
-	adminToken = "operator-of-the-acceptance-tests"
-	jwtSecret  = "test value"
-	day        = 24 * time.Hour
-
-	// patience bounds every wait. Only a failing test uses it up.
-	patience = time.Minute
-)
+const day = 24 * time.Hour
 
 func TestMain(m *testing.M) { cmdtest.Main(m) }
 
@@ -48,18 +35,10 @@ type testServer struct {
 	stop    func() // may be called twice
 }
 
-// commonFlags keeps a server's files small and its traffic on loopback.
-func commonFlags(t *testing.T) []string {
-	return []string{
-		"--dns-resolver", harnesstest.NameServer(t).Addr(), "--egress-allow", "127.0.0.0/8",
-		"--max-data-bytes", strconv.Itoa(server.MinDataBytes),
-	}
-}
-
 // newServer returns a server that has not been started.
 func newServer(t *testing.T, flags ...string) *testServer {
 	s := &testServer{t: t, address: harnesstest.Address(t), dir: filepath.Join(t.TempDir(), "data")}
-	s.flags = append(commonFlags(t), flags...)
+	s.flags = append(svixuser.CommonFlags(t), flags...)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the server's log:\n%s", s.logs.Tail(20))
@@ -69,20 +48,18 @@ func newServer(t *testing.T, flags ...string) *testServer {
 }
 
 // serve marks the test as parallel, starts a server and returns it with a new organization.
-func serve(t *testing.T, flags ...string) (*testServer, resource) {
+func serve(t *testing.T, flags ...string) (*testServer, svixuser.Resource) {
 	t.Helper()
 	t.Parallel()
-	s := newServer(t, append(flags, "--svix-jwt-secret", jwtSecret)...)
+	s := newServer(t, append(flags, "--svix-jwt-secret", svixuser.JWTSecret)...)
 	s.start()
 	return s, s.newOrg()
 }
 
-func retries(schedule string) string { return "--svix-retry-schedule=" + schedule }
-
 // start starts the server. The flags are for this start only.
 func (s *testServer) start(flags ...string) {
 	s.t.Helper()
-	own := []string{"--listen", s.address, "--data-dir", s.dir, "--admin-token", adminToken}
+	own := []string{"--listen", s.address, "--data-dir", s.dir, "--admin-token", svixuser.AdminToken}
 	cmd, err := server.ParseFlags(slices.Concat(own, s.flags, flags)...)
 	must(s.t, err)
 	cfg, err := cmd.Load(&s.logs)
@@ -123,50 +100,16 @@ func (s *testServer) timeIn(d time.Duration) string {
 	return s.now().Add(d).UTC().Format(time.RFC3339Nano)
 }
 
-func (s *testServer) api(token string) resource { return apiAt(s.t, s.address, token) }
+func (s *testServer) api(token string) svixuser.Resource {
+	return svixuser.APIAt(s.t, s.address, token)
+}
 
-func (s *testServer) newOrg() resource { return s.org("org_0" + rand.Text()[:26]) }
+func (s *testServer) newOrg() svixuser.Resource { return s.org("org_0" + rand.Text()[:26]) }
 
-func (s *testServer) org(id string) resource {
-	org := s.api(signJWT(jwtSecret, fmt.Sprintf(`{%s,"sub":%q}`, validClaims, id)))
-	org.id = id
+func (s *testServer) org(id string) svixuser.Resource {
+	org := s.api(svixuser.SignJWT(svixuser.JWTSecret, fmt.Sprintf(`{%s,"sub":%q}`, svixuser.ValidClaims, id)))
+	org.ID = id
 	return org
-}
-
-const validClaims = `"iss":"svix-server","iat":1700000000,"nbf":1700000000,"exp":4000000000`
-
-// signJWT makes an HS256 token without the server's code.
-func signJWT(secret, claims string) string {
-	encode := base64.RawURLEncoding.EncodeToString
-	text := encode([]byte(`{"typ":"JWT","alg":"HS256"}`)) + "." + encode([]byte(claims))
-	mac := hmac.New(sha256.New, []byte(secret))
-	mac.Write([]byte(text))
-	return text + "." + encode(mac.Sum(nil))
-}
-
-// encryptionFlag writes a new key file and returns the flag that names it.
-func encryptionFlag(t *testing.T) string {
-	return "--encryption-key-file=" + cmdtest.TempFile(t, "k1:"+randomBase64(32)+"\n")
-}
-
-func randomBase64(size int) string {
-	b := make([]byte, size)
-	rand.Read(b)
-	return base64.StdEncoding.EncodeToString(b)
-}
-
-// onDisk reports whether the file at path, or a file below it, contains text.
-func onDisk(t *testing.T, path, text string) (found bool) {
-	t.Helper()
-	must(t, filepath.WalkDir(path, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		content, err := os.ReadFile(path)
-		found = found || bytes.Contains(content, []byte(text))
-		return err
-	}))
-	return found
 }
 
 func must(t *testing.T, err error) {
@@ -180,18 +123,5 @@ func equal[T any](t *testing.T, what string, got, want T) {
 	t.Helper()
 	if !reflect.DeepEqual(got, want) {
 		t.Fatalf("%s: got %v, want %v", what, got, want)
-	}
-}
-
-func bounded(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	t.Cleanup(cancel)
-	return ctx
-}
-
-func waitFor(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	if harness.Poll(bounded(t), 20*time.Millisecond, func() (bool, error) { return done(), nil }) != nil {
-		t.Fatalf("timed out waiting for %s", what)
 	}
 }

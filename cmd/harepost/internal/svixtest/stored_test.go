@@ -9,50 +9,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/internal/harness/svixuser"
 )
-
-func TestDataOfFirstReleaseAcceptsApplications(t *testing.T) {
-	t.Parallel()
-	harnesstest.Long(t)
-	const format1 = "../../../../test/e2e/testdata/format-1/"
-	var expected map[string]json.RawMessage
-	readJSON(t, format1+"expected.json", &expected)
-	for _, name := range []string{"clean", "killed", "encrypted"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			old := response{t: t}
-			must(t, json.Unmarshal(expected[name], &old.object))
-			account, dir := old.objects("accounts")[0], cmdtest.Extract(t, format1+name+".tar.gz")
-			s := newServer(t, sampleRetries, "--max-data-bytes=0", "--retention-finished=876000h", "--retention-dead=876000h")
-			s.dir = filepath.Join(dir, name)
-			if name == "encrypted" {
-				s.flags = append(s.flags, "--encryption-key-file", filepath.Join(dir, "encryption-keys"))
-			}
-			s.start()
-			org := s.api(account.text("api_key"))
-			org.read("/app").lists()
-			ep := org.newApp().newEndpoint("https://hooks.shop.example.test/") // a domain that the account has verified
-			secret, data := ep.secret(), writeSample(defaultOrg(t, s.address), "shop")
-			s.stop()
-			run(t, "check", s.dir)
-			s.start()
-			data.check(t, s.address)
-			equal(t, "secret", ep.secret(), secret)
-			for _, d := range account.objects("deliveries") {
-				org.root().read("/v1/deliveries/" + d.text("id"))
-			}
-		})
-	}
-}
 
 var writeFixture = flag.String("write-fixture", "", "write a new fixture to this .tar.gz file; see testdata/README.md")
 
 // A fixture describes a stored data directory.
 type fixture struct {
 	Written time.Time
-	Samples []*sample
+	Samples []*svixuser.Sample
 }
 
 func TestStoredApplicationsOpen(t *testing.T) {
@@ -67,14 +36,16 @@ func TestStoredApplicationsOpen(t *testing.T) {
 		t.Run(filepath.Base(archive), func(t *testing.T) {
 			dir := cmdtest.Extract(t, archive)
 			var f fixture
-			readJSON(t, filepath.Join(dir, "expected.json"), &f)
-			s := newServer(t, sampleRetries, "--encryption-key-file", filepath.Join(dir, "keys"))
+			text, err := os.ReadFile(filepath.Join(dir, "expected.json"))
+			must(t, err)
+			must(t, json.Unmarshal(text, &f))
+			s := newServer(t, svixuser.SampleRetries, "--encryption-key-file", filepath.Join(dir, "keys"))
 			s.dir = filepath.Join(dir, "data")
-			run(t, "check", s.dir)
+			run(t, &offline.CheckCmd{Path: s.dir})
 			s.advance(time.Until(f.Written)) // nothing has expired at that time
 			s.start()
 			for _, sample := range f.Samples {
-				sample.check(t, s.address)
+				sample.Check(t, s.address)
 			}
 			s.restart()
 			s.resume(f.Samples...)
@@ -86,25 +57,79 @@ func TestStoredApplicationsOpen(t *testing.T) {
 func createFixture(t *testing.T, archive string) {
 	dir := t.TempDir()
 	keys := filepath.Join(dir, "keys")
-	must(t, os.WriteFile(keys, []byte("k1:"+randomBase64(32)+"\n"), 0o600))
-	s := startProcess(t, filepath.Join(dir, "data"), sampleRetries)
-	org := defaultOrg(t, s.Address)
-	samples := []*sample{writeSample(org, "plain")}
+	must(t, os.WriteFile(keys, []byte("k1:"+svixuser.RandomBase64(32)+"\n"), 0o600))
+	s := newServer(t, svixuser.SampleRetries)
+	s.dir = filepath.Join(dir, "data")
+	s.start()
+	org := svixuser.DefaultOrg(t, s.address)
+	samples := []*svixuser.Sample{svixuser.WriteSample(org, "plain")}
 	for _, uid := range []string{"encrypted", "logged"} {
-		must(t, s.Stop(bounded(t)))
-		must(t, s.Start(bounded(t), "--encryption-key-file", keys))
-		samples = append(samples, writeSample(org, uid))
+		s.restart("--encryption-key-file", keys)
+		samples = append(samples, svixuser.WriteSample(org, uid))
 	}
-	s.Kill()
+	// The server is idle and still runs, so the archive has the files that a kill would leave.
 	text, err := json.Marshal(fixture{time.Now(), samples})
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, "expected.json"), text, 0o600))
 	must(t, exec.Command("tar", "--sparse", "-czf", archive, "-C", dir, "data", "keys", "expected.json").Run())
 }
 
-func readJSON(t *testing.T, file string, into any) {
+// run runs a command in this process. It must succeed.
+func run(t *testing.T, command interface{ Run(*terminal.Shell) error }) {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	must(t, err)
-	must(t, json.Unmarshal(text, into))
+	var out harness.Output
+	if err := command.Run(&terminal.Shell{Ctx: t.Context(), Out: &out, Err: &out}); err != nil {
+		t.Fatalf("%T: %v\n%s", command, err, out.String())
+	}
+}
+
+// resume checks the samples on a server, and then lets their planned retries succeed.
+func (s *testServer) resume(samples ...*svixuser.Sample) {
+	s.t.Helper()
+	var waits []func()
+	for _, sample := range samples {
+		sample.Check(s.t, s.address)
+		waits = append(waits, sample.Redirect(s.api(sample.Token)))
+	}
+	s.advance(3 * time.Hour)
+	for _, wait := range waits {
+		wait()
+	}
+	s.api("").Settle()
+}
+
+func TestEncryptedBackupRestoresApplicationsAndHistory(t *testing.T) {
+	t.Parallel()
+	key, backup := svixuser.EncryptionFlag(t), filepath.Join(t.TempDir(), "backup.tar")
+	s := newServer(t, key, svixuser.SampleRetries, "--drain-timeout=1s") // an attempt hangs when it stops
+	s.start()
+	org := svixuser.DefaultOrg(t, s.address)
+	stored := svixuser.WriteSample(org, "stored")
+	s.restart()
+	recent, confidential := svixuser.WriteSample(org, "recent"), svixuser.StoreConfidential(org)
+
+	// The backup finds this message delivered to one endpoint and in flight to the other.
+	app, _, slow := svixuser.Subscribe(org, svixuser.Hang, 200)
+	fast := svixuser.NewReceiver(t, 200)
+	app.NewEndpoint(fast.URL)
+	msg := app.Send("a")
+	msg.AwaitAttempts(1)
+	slow.Await(1)
+	cmdtest.WriteFile(t, backup, []byte(org.Admin().Read("/v1/backup").Body))
+	late := org.NewApp()
+	s.stop()
+
+	restored := newServer(t, key, svixuser.SampleRetries)
+	run(t, &offline.CheckCmd{Path: backup})
+	run(t, &offline.RestoreCmd{File: backup, Dir: restored.dir})
+	run(t, &offline.CheckCmd{Path: restored.dir})
+	for what, value := range confidential {
+		equal(t, "the "+what+" is readable in the backup", svixuser.OnDisk(t, backup, value), false)
+	}
+	restored.start()
+	restored.resume(stored, recent)
+	late.Via(restored.address).Get("").NotFound()
+	fast.Got(msg)
+	slow.Got(msg, msg)
+	equal(t, "body", slow.Await(2).Body, svixuser.Payload)
 }

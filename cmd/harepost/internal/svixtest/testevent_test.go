@@ -3,55 +3,57 @@ package svixtest
 import (
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/internal/harness/svixuser"
 )
 
 const ping = `{"eventType":"svix.ping"}`
 
 func TestCustomerTestEventPassesFiltersAndIsNotRetried(t *testing.T) {
-	_, org := serve(t, retries("1ms"))
-	org.newEventTypes("bare", "subscribed")
-	org.post("/event-type", `{"name":"a","description":"d","schemas":{"1":{"examples":[{"n":1}]}}}`).is(201)
-	app, r, other := org.newApp(), newReceiver(t, 500), newReceiver(t, 200)
-	ep := app.newEndpoint(r.url, `"eventTypes":["subscribed"],"channels":["eu"]`).as(app.customerToken())
-	app.newEndpoint(other.url)
-	var sent []resource
+	_, org := serve(t, svixuser.Retries("1ms"))
+	org.NewEventTypes("bare", "subscribed")
+	org.Post("/event-type", `{"name":"a","description":"d","schemas":{"1":{"examples":[{"n":1}]}}}`).Is(201)
+	app, r, other := org.NewApp(), svixuser.NewReceiver(t, 500), svixuser.NewReceiver(t, 200)
+	ep := app.NewEndpoint(r.URL, `"eventTypes":["subscribed"],"channels":["eu"]`).As(app.CustomerToken())
+	app.NewEndpoint(other.URL)
+	var sent []svixuser.Resource
 	for name, want := range map[string]string{"a": `{"n":1}`, "bare": `{"test":true}`, "svix.ping": `{"success":true}`} {
-		msg := app.child("/msg", ep.post("/send-test", `{"eventType":%q}`, name).is(202).text("id"))
-		r.awaitMessage(msg).signedBy(ep.secret()).json().has("%s", want)
+		msg := app.Child("/msg", ep.Post("/send-test", `{"eventType":%q}`, name).Is(202).Text("id"))
+		r.AwaitMessage(msg).SignedBy(ep.Secret()).JSON().Has("%s", want)
 		sent = append(sent, msg)
 	}
-	org.settle()
-	r.got(sent...)
-	other.got()
+	org.Settle()
+	r.Got(sent...)
+	other.Got()
 }
 
 func TestTestEventNeedsPermissionAndEnabledEndpoint(t *testing.T) {
 	_, org := serve(t)
-	org.post("/event-type", `{"name":"hidden","description":"d","featureFlag":"beta"}`).is(201)
-	app, ep, r := subscribe(org, 200)
-	ep.as(app.customerToken(`"readOnly":true`)).post("/send-test", ping).is(403)
-	ep.as(org.newApp().customerToken()).post("/send-test", ping).notFound()
+	org.Post("/event-type", `{"name":"hidden","description":"d","featureFlag":"beta"}`).Is(201)
+	app, ep, r := svixuser.Subscribe(org, 200)
+	ep.As(app.CustomerToken(`"readOnly":true`)).Post("/send-test", ping).Is(403)
+	ep.As(org.NewApp().CustomerToken()).Post("/send-test", ping).NotFound()
 	for _, name := range []string{"hidden", "unknown"} {
-		ep.as(app.customerToken()).post("/send-test", `{"eventType":%q}`, name).is(404).has(`{"detail":"Entity not found"}`)
+		ep.As(app.CustomerToken()).Post("/send-test", `{"eventType":%q}`, name).Is(404).Has(`{"detail":"Entity not found"}`)
 	}
-	app.newEndpoint(r.url, `"disabled":true`).post("/send-test", ping).is(400).mentions("disabled")
-	app.read("/msg").lists()
-	ep.as(app.customerToken(`"featureFlags":["beta"]`)).post("/send-test", `{"eventType":"hidden"}`).is(202)
+	app.NewEndpoint(r.URL, `"disabled":true`).Post("/send-test", ping).Is(400).Mentions("disabled")
+	app.Read("/msg").Lists()
+	ep.As(app.CustomerToken(`"featureFlags":["beta"]`)).Post("/send-test", `{"eventType":"hidden"}`).Is(202)
 }
 
 func TestTestEventsAreLimitedForEachApplication(t *testing.T) {
 	s, org := serve(t)
-	_, ep, _ := subscribe(org, 200)
-	_, other, _ := subscribe(org, 200)
+	_, ep, _ := svixuser.Subscribe(org, 200)
+	_, other, _ := svixuser.Subscribe(org, 200)
 	for range 10 {
-		ep.post("/send-test", ping).is(202)
+		ep.Post("/send-test", ping).Is(202)
 	}
-	last := ep.post("/send-test", ping)
-	for i := 0; i < 10 && last.status == 202; i++ { // the limit refills meanwhile on a slow machine
-		last = ep.post("/send-test", ping)
+	last := ep.Post("/send-test", ping)
+	for i := 0; i < 10 && last.Status == 202; i++ { // the limit refills meanwhile on a slow machine
+		last = ep.Post("/send-test", ping)
 	}
-	last.fails(429, "rate_limited").mentions("test events")
-	other.post("/send-test", ping).is(202)
+	last.Fails(429, "rate_limited").Mentions("test events")
+	other.Post("/send-test", ping).Is(202)
 	s.advance(6 * time.Second)
-	ep.post("/send-test", ping).is(202)
+	ep.Post("/send-test", ping).Is(202)
 }

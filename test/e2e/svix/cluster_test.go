@@ -1,0 +1,231 @@
+package svix
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/internal/harness/svixuser"
+)
+
+// A cluster is three server processes.
+type cluster struct {
+	*harness.Cluster
+	t *testing.T
+}
+
+func startCluster(t *testing.T, program string, flags ...string) cluster {
+	t.Helper()
+	flags = append(flags, "--election-timeout=2s") // a busy machine must not cause elections
+	c, err := harness.NewCluster(harness.ClusterOptions{
+		Program: []string{program}, Dir: t.TempDir(), AdminToken: svixuser.AdminToken, Flags: append(svixuser.CommonFlags(t), flags...),
+	})
+	must(t, err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(c.Output(20))
+		}
+		c.Kill()
+	})
+	must(t, c.Start(cmdtest.Context(t)))
+	return cluster{c, t}
+}
+
+func (c cluster) roles() (leader *harness.Server, followers []*harness.Server) {
+	c.t.Helper()
+	leader, err := c.Leader(cmdtest.Context(c.t))
+	must(c.t, err)
+	return leader, slices.DeleteFunc(c.Available(), func(n *harness.Server) bool { return n == leader })
+}
+
+func (c cluster) lead(n *harness.Server) {
+	c.t.Helper()
+	must(c.t, c.CaughtUp(cmdtest.Context(c.t)))
+	must(c.t, c.Transfer(cmdtest.Context(c.t), n))
+}
+
+// org waits until the leader knows that all nodes support applications.
+func (c cluster) org(n *harness.Server) svixuser.Resource {
+	c.t.Helper()
+	svixuser.WaitFor(c.t, "a token", func() bool {
+		return svixuser.APIAt(c.t, n.Address, "").Admin().Post("/v1/svix/token", `{}`).Status < 300
+	})
+	return svixuser.DefaultOrg(c.t, n.Address)
+}
+
+func (c cluster) stopAndCheck() {
+	c.t.Helper()
+	must(c.t, c.Stop(cmdtest.Context(c.t)))
+	for _, n := range c.Nodes {
+		run(c.t, "check", n.DataDir)
+	}
+}
+
+func TestClusterServesOnEveryNodeAndSurvivesKilledLeader(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, harnesstest.Program(t), svixuser.SampleRetries, svixuser.EncryptionFlag(t))
+	leader, followers := c.roles()
+	org := c.org(followers[0])
+	data, l := svixuser.WriteSample(org, "shop"), newLoad(org)
+
+	// A follower treats unusual requests as the leader does.
+	org.Root().Read("//api/v1/app/shop/")
+	org.As("nonsense").Get("/app").Fails(401, "authentication_failed")
+	org.As("").Do("OPTIONS", "/app", "").Is(200)
+	org.NewApp().Post("/msg", `{"eventType":"a","payload":{"text":%q}}`, strings.Repeat("x", 1_900_000)).Is(202)
+	link := org.Post("/auth/app-portal-access/shop", `{}`).Is(200).Mentions(followers[0].URL())
+
+	c.lead(leader)
+	l.interrupt(leader.Kill)
+	l.check()
+	must(t, c.Start(cmdtest.Context(t)))
+
+	// Each leader accepts the others' tokens, and sees their changes although it has led before.
+	app, ep, r := svixuser.Subscribe(org, 200)
+	tokens := []string{link.Text("token")}
+	for _, n := range append(slices.Clone(c.Nodes), c.Nodes[0]) {
+		c.lead(n)
+		tokens = append(tokens, c.org(n).Token)
+		for _, via := range c.Nodes {
+			data.Check(t, via.Address)
+			for _, token := range tokens {
+				org.Via(via.Address).As(token).Read("/app/shop")
+			}
+		}
+		r.AwaitMessage(app.Send("a")).SignedBy(ep.Secret())
+		r = svixuser.NewReceiver(t, 200)
+		ep.Patch("", `{"url":%q}`, r.URL).Is(200)
+		r.AwaitMessage(app.Send("a"))
+	}
+	l.check()
+	c.stopAndCheck()
+}
+
+func TestNodeGetsApplicationsAndHistoryFromSnapshot(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, harnesstest.Program(t), svixuser.SampleRetries, "--svix-timeout=2m")
+	leader, _ := c.roles()
+	org := c.org(leader)
+	data := svixuser.WriteSample(org, "shop")
+	app, _, slow := svixuser.Subscribe(org, svixuser.Hang)
+	inFlight := app.Send("a")
+	slow.Await(1)
+
+	// Once no log has its first entry, a new node needs a snapshot.
+	filler := org.NewApp()
+	for _, n := range c.Nodes {
+		operator, err := n.Client("")
+		must(t, err)
+		defer operator.CloseIdleConnections()
+		svixuser.WaitFor(t, "the log of "+n.ID+" to be truncated", func() bool {
+			if _, _, err := operator.SnapshotNode(t.Context()); err == nil && firstLogIndex(t, n) > 1 {
+				return true
+			}
+			for range 40 {
+				filler.Post("/msg?with_content=false", `{"eventType":"a","payload":{"text":%q}}`, svixuser.RandomBase64(24<<10)).Is(202)
+			}
+			return false
+		})
+	}
+	added, err := c.Add("n4")
+	must(t, err)
+	must(t, c.Start(cmdtest.Context(t)))
+	slow.Respond(200)
+	c.lead(added)
+	org = org.Via(added.Address)
+	equal(t, "the node received a snapshot", org.Metric("harepost_cluster_snapshot_received_bytes_total") > 0, true)
+	leader.Kill() // ends the hanging request
+
+	equal(t, "body", slow.Await(2).Body, svixuser.Payload)
+	inFlight.Via(added.Address).AwaitAttempts(1).Only().Has(`{"status":0}`)
+	data.Check(t, added.Address)
+	await := data.Redirect(org)
+	org.Post("/app/shop/msg/retrying/endpoint/failing/resend", "").Is(202)
+	await()
+	org.Settle()
+	c.stopAndCheck()
+}
+
+// firstLogIndex returns the number that begins the name of a node's oldest log segment.
+func firstLogIndex(t *testing.T, n *harness.Server) (index int) {
+	segments, err := filepath.Glob(filepath.Join(n.DataDir, "wal", "*-*.wal"))
+	must(t, err)
+	_, err = fmt.Sscanf(filepath.Base(slices.Min(segments)), "%d-", &index)
+	must(t, err)
+	return index
+}
+
+func TestUpgradeRefusesApplicationsUntilLastNode(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, harnesstest.Released(t, "0.1.0"), "--dev")
+	account, err := c.Nodes[0].CreateAccount(cmdtest.Context(t), "shop")
+	must(t, err)
+	org := svixuser.APIAt(t, c.Nodes[0].Address, account.APIKey)
+	org.Retry503 = true
+	jwt := org.As(svixuser.SignJWT(svixuser.JWTSecret, "{"+svixuser.ValidClaims+`,"sub":"org_23rb8YdGqMT0qIzpgGwdXfHirMu"}`))
+	checkSend := func() {
+		r := svixuser.NewReceiver(t, 200)
+		org.Root().Post("/v1/send", `{"target":%q,"body":{}}`, r.URL).Is(202)
+		r.Await(1)
+	}
+	upgrade := func(n *harness.Server) {
+		must(t, n.Stop(cmdtest.Context(t)))
+		n.Program = []string{harnesstest.Program(t)}
+		n.Flags = append(n.Flags, svixuser.SampleRetries, "--svix-jwt-secret", svixuser.JWTSecret)
+		must(t, c.Start(cmdtest.Context(t), n))
+	}
+
+	last := c.Nodes[2]
+	for i, n := range c.Nodes[:2] {
+		upgrade(n)
+		for _, caller := range []svixuser.Resource{org, jwt} {
+			// A new leader may first report that it has not heard from a node.
+			svixuser.WaitFor(t, "a refusal that names an old node", func() bool {
+				c.lead(n)
+				got, err := caller.Keyed("key").Try("POST", "/app", `{"name":"Shop"}`)
+				must(t, err)
+				got.Require(got.Status >= 400, "want a refusal")
+				return slices.ContainsFunc(c.Nodes[i+1:], func(old *harness.Server) bool {
+					return strings.Contains(got.Body, "node "+old.ID+" runs a release")
+				})
+			})
+		}
+		checkTrustRefused(t, n)
+		checkSend()
+		c.lead(last) // an old node would have stopped at a new command
+		got, err := org.Try("POST", "/app", `{"name":"Shop"}`)
+		must(t, err)
+		got.Require(got.Status >= 400, "want a refusal")
+		checkTrustRefused(t, last)
+		checkSend()
+		equal(t, "running nodes", len(c.Available()), 3)
+	}
+
+	upgrade(last)
+	svixuser.WaitFor(t, "an application to be accepted", func() bool { return org.Keyed("key").Post("/app", `{"name":"Shop"}`).Status == 201 })
+	org.Read("/app").Count(1)
+	data := svixuser.WriteSample(jwt, "shop")
+	app, ep, r := svixuser.Subscribe(org, 200)
+	for _, n := range c.Nodes {
+		c.lead(n)
+		data.Check(t, n.Address)
+		r.AwaitMessage(app.Send("a")).SignedBy(ep.Secret())
+		checkSend()
+	}
+	c.stopAndCheck()
+}
+
+// checkTrustRefused checks that a cluster with a node of 0.1.0 creates no trusted account. A new
+// leader refuses it, and an old one ignores the field.
+func checkTrustRefused(t *testing.T, n *harness.Server) {
+	t.Helper()
+	operator := svixuser.APIAt(t, n.Address, "").Admin()
+	operator.Retry503 = true
+	got := operator.Post("/v1/accounts", `{"name":"trusted","trusted":true}`)
+	got.Require(got.Status == 409 || got.Status == 201 && got.Object["trusted"] != true, "want a 409 or an untrusted account")
+}

@@ -1,0 +1,35 @@
+package svix
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/internal/harness/svixuser"
+)
+
+func TestKillDuringFanOutLosesNothing(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string][]string{"plain": nil, "encrypted": {svixuser.EncryptionFlag(t)}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startProcess(t, filepath.Join(t.TempDir(), "data"), append(flags, svixuser.Retries("200ms,200ms,200ms"))...)
+			org := svixuser.DefaultOrg(t, s.Address)
+			l := newLoad(org)
+			for round := range 3 {
+				l.receivers[1].Respond(200, 200, 500, 200)
+				l.interrupt(s.Kill)
+				run(t, "check", s.DataDir)
+				must(t, s.Start(cmdtest.Context(t)))
+				if round == 1 { // the last recovery then needs both the stored state and the log
+					must(t, s.Stop(cmdtest.Context(t)))
+					must(t, s.Start(cmdtest.Context(t)))
+				}
+			}
+			l.check()
+			org.Settle()
+			must(t, s.Stop(cmdtest.Context(t)))
+			run(t, "check", s.DataDir)
+		})
+	}
+}
