@@ -33,6 +33,7 @@ func main() {
 
 // A checker collects the findings of one tree.
 type checker struct {
+	root       string
 	files      *token.FileSet
 	sources    map[string][]string // non-test files by directory
 	documented map[string]bool     // directories with a package comment
@@ -41,7 +42,7 @@ type checker struct {
 
 // check returns the sorted findings below root.
 func check(root string) ([]string, error) {
-	c := &checker{files: token.NewFileSet(), sources: map[string][]string{}, documented: map[string]bool{}}
+	c := &checker{root: root, files: token.NewFileSet(), sources: map[string][]string{}, documented: map[string]bool{}}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -88,6 +89,9 @@ func (c *checker) file(path string) error {
 		c.documented[dir] = c.documented[dir] || file.Doc != nil && strings.TrimSpace(file.Doc.Text()) != ""
 	} else if !imports(file, "testing/synctest") {
 		c.sleeps(file)
+	}
+	if !strings.HasPrefix(path, filepath.Join(c.root, "test")+string(filepath.Separator)) {
+		c.programRuns(file)
 	}
 	c.unfinished(file)
 	c.vagueWording(file)
@@ -174,6 +178,19 @@ func callsTime(n ast.Node, names ...string) bool {
 	}
 	pkg, ok := function.X.(*ast.Ident)
 	return ok && pkg.Name == "time" && slices.Contains(names, function.Sel.Name)
+}
+
+// programRuns reports uses of the harepost program, which would make the quick tests slow.
+func (c *checker) programRuns(file *ast.File) {
+	for n := range ast.Preorder(file) {
+		s, ok := n.(*ast.SelectorExpr)
+		if !ok || s.Sel.Name != "Program" && s.Sel.Name != "Released" {
+			continue
+		}
+		if pkg, ok := s.X.(*ast.Ident); ok && pkg.Name == "harnesstest" {
+			c.report(s.Pos(), "a test that runs the program: move it to test/e2e")
+		}
+	}
 }
 
 func (c *checker) report(at token.Pos, text string) {

@@ -74,6 +74,10 @@ func TestFindings(t *testing.T) {
 		check(wait, doc+"== a_test.go\n"+strings.Replace(sleep, "time.Sleep(1)", wait, 1))
 	}
 
+	const runs = "package p\n\nvar program = harnesstest.Program(nil)\n"
+	check("a quick test that runs the program", "== testing/a_test.go\n"+runs, "testing/a_test.go:3: a test that runs the program: move it to test/e2e")
+	check("a test below test that runs it", "== test/e2e/a_test.go\n"+runs)
+
 	vagueAt := func(place, phrase string) string {
 		return fmt.Sprintf("%s: vague %q in a comment: name the subject, such as the caller or the leader", place, phrase)
 	}
