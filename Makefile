@@ -63,8 +63,9 @@ E2E    := ./test/e2e/...
 QUICK   = $(shell go list ./... | grep -v '/test/e2e\(/\|$$\)')
 GOTEST := go test -vet=off
 
+# Less garbage collection in the linker and the tests saves about a fifth of the time.
 test: program ## the quick tests of all packages or PKG=./wal, and smoke tests of the program
-	@$(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
+	@GOGC=400 $(GOTEST) -short -p 4 -parallel 8 $(TESTFLAGS) $(call GIVEN,PKG,$(QUICK))
 
 test-e2e: no-race program ## the tests of test/e2e: real servers, crashes, clusters, upgrades, benchmarks and the docs
 	$(GOTEST) $(RACE) -parallel 4 -timeout 30m $(TESTFLAGS) $(call GIVEN,PKG,$(E2E))
