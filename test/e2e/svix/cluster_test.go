@@ -6,12 +6,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/internal/harness/cmdtest"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/internal/harness/svixuser"
 )
+
+// electionTimeout is long, so that a busy machine causes no elections.
+const electionTimeout = 2 * time.Second
 
 // A cluster is three server processes.
 type cluster struct {
@@ -21,7 +25,7 @@ type cluster struct {
 
 func startCluster(t *testing.T, program string, flags ...string) cluster {
 	t.Helper()
-	flags = append(flags, "--election-timeout=2s") // a busy machine must not cause elections
+	flags = append(flags, "--election-timeout", electionTimeout.String())
 	c, err := harness.NewCluster(harness.ClusterOptions{
 		Program: []string{program}, Dir: t.TempDir(), AdminToken: svixuser.AdminToken, Flags: append(svixuser.CommonFlags(t), flags...),
 	})
@@ -178,6 +182,8 @@ func TestUpgradeRefusesApplicationsUntilLastNode(t *testing.T) {
 		n.Program = []string{harnesstest.Program(t)}
 		n.Flags = append(n.Flags, svixuser.SampleRetries, "--svix-jwt-secret", svixuser.JWTSecret)
 		must(t, c.Start(cmdtest.Context(t), n))
+		// A node refuses votes just after its start. With two such nodes, a transfer would fail.
+		harnesstest.InjectDelay(electionTimeout)
 	}
 
 	last := c.Nodes[2]
