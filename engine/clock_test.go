@@ -38,6 +38,27 @@ func TestClockSetBack(t *testing.T) {
 	}
 }
 
+// reopenWithDelayedSend stores a send that is due in an hour by o.Now, and opens the engine again.
+// The delivery is then only on disk.
+func reopenWithDelayedSend(t *testing.T, o Options, target Target) (*Engine, AccountID, Receipt) {
+	t.Helper()
+	e, err := Open("data", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := newAccount(t, e)
+	s := sendTo(target, "x")
+	s.NotBefore = o.Now().Add(time.Hour)
+	r, err := e.Send(context.Background(), a, s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := e.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return openEngine(t, o), a, r
+}
+
 // An idle engine notices that the clock was set forward.
 func TestClockSetForward(t *testing.T) {
 	t.Parallel()
@@ -46,21 +67,7 @@ func TestClockSetForward(t *testing.T) {
 		var clock wallClock
 		o := testOptions(t, vfs.NewMem())
 		o.Now = clock.now
-		e, err := Open("data", o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		a := newAccount(t, e)
-		s := sendTo(target, "x")
-		s.NotBefore = clock.now().Add(time.Hour)
-		r, err := e.Send(context.Background(), a, s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := e.Close(); err != nil {
-			t.Fatal(err)
-		}
-		e = openEngine(t, o)
+		e, a, r := reopenWithDelayedSend(t, o, target)
 		awaitCondition(t, "the timer to sleep until the delivery is due", func() bool {
 			e.dispatcher().mu.Lock()
 			defer e.dispatcher().mu.Unlock()

@@ -383,21 +383,7 @@ func TestLaneIsReadAgain(t *testing.T) {
 		o := testOptions(t, errorfs.Wrap(vfs.NewMem(), inject))
 		o.Now = clock.now
 		o.State.CacheBytes = 1 // nothing stays in the cache
-		e, err := Open("data", o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		a := newAccount(t, e)
-		s := sendTo(target, "x")
-		s.NotBefore = clock.now().Add(time.Hour)
-		r, err := e.Send(context.Background(), a, s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := e.Close(); err != nil {
-			t.Fatal(err)
-		}
-		e = openEngine(t, o)
+		e, a, r := reopenWithDelayedSend(t, o, target)
 		broken.Store(true)
 		clock.set(time.Hour)
 		awaitCondition(t, "the read that fails", func() bool { return !broken.Load() })
