@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -123,7 +124,7 @@ func (e *Engine) accept(a AccountID, s *Send, hash *[16]byte, now time.Time, ter
 // prepare assigns the delivery its id and encodes the command that accepts it.
 func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (core.Command, error) {
 	if s.Policy.RetryOn != (delivery.ClientErrors{}) {
-		if err := e.core.RequireProtocol(2, "delivery.retry_on"); err != nil {
+		if err := e.core.RequireProtocol(protocol.Trust, "delivery.retry_on"); err != nil {
 			return core.Command{}, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -65,7 +66,7 @@ func (e *Engine) findDuplicate(a AccountID, s *Send, now time.Time, h *[16]byte)
 	if s.FormerIdempotencyKey != "" && err == nil && !found {
 		former := hashWithKey(s, s.FormerIdempotencyKey)
 		id, found, err = e.findByEitherHash(a, &former, now)
-		if e.core.RequireProtocol(2, "idempotency keys without quotes") != nil {
+		if e.core.RequireProtocol(protocol.Trust, "idempotency keys without quotes") != nil {
 			*h = former // the next leader may run the previous release, which uses this hash
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -278,13 +279,17 @@ func openWAL(o LogOptions) (Log, error) {
 // cluster exchange their versions.
 //
 // Version 2 adds trusted accounts and Policy.RetryOn. Version 3 adds records and messages.
-const Protocol = core.RecordsProtocol
+// Version 4 makes a resend an attempt of the message's delivery.
+const Protocol = protocol.Newest
 
 // RequiredProtocol returns a version that each node needs to read the stored data. It detects
 // records, but not the features of version 2.
 func (e *Engine) RequiredProtocol() int {
+	if version := e.state().Protocol(); version != 0 {
+		return version
+	}
 	if e.state().Records().Used() {
-		return core.RecordsProtocol
+		return protocol.Records
 	}
 	return 1
 }

@@ -33,6 +33,7 @@ func (m machine) Lead(term uint64) error {
 	if err := m.vault.EnsureDataKeys(ctx, term); err != nil {
 		return err
 	}
+	m.upgradeFanOut()
 	return m.accounts.SyncOperator(ctx, term)
 }
 

@@ -26,6 +26,7 @@ func (e *Engine) maintain() {
 			e.core.WithState(e.space.Check)
 			e.core.WithState(func() { e.quota.Check(checkInterval) })
 			e.gate.Tidy()
+			e.upgradeFanOut()
 		case <-retain.C:
 			e.core.WithState(e.retention.Tick)
 			e.core.WithState(e.retention.ReleaseOrders)
@@ -42,6 +43,14 @@ func (e *Engine) maintain() {
 		case <-e.core.Context().Done():
 			return
 		}
+	}
+}
+
+// upgradeFanOut puts the newest protocol into effect on a server that has applications, as soon as
+// all nodes support it. Until then, messages behave as in the previous release.
+func (e *Engine) upgradeFanOut() {
+	if e.core.IsLeader() && e.state().Records().Used() {
+		_ = e.core.UseProtocol(e.core.Context(), "fan-out") // the maintenance loop tries again
 	}
 }
 

@@ -88,7 +88,8 @@ func Alone(cmd []byte) bool { return len(cmd) >= 2 && OwnBatch(Kind(cmd[1])) }
 func OwnBatch(k Kind) bool {
 	switch k {
 	case KindCreateAccount, KindRetain, KindTrim, KindDropBodies, KindControl,
-		KindDeleteAccount, KindSweepAccount, KindReleaseOrder, KindResend, KindExpunge, KindDropHistory:
+		KindDeleteAccount, KindSweepAccount, KindReleaseOrder, KindResend, KindExpunge, KindDropHistory,
+		KindUseProtocol:
 		return true
 	}
 	return false

@@ -58,6 +58,8 @@ const (
 	KindMessageAttempt Kind = 32 // an attempt ended that belongs in the history of a message
 	KindResend         Kind = 33
 
+	KindUseProtocol Kind = 37 // put a version of the commands into effect
+
 	KindReleaseOrder Kind = 24 // unblock an ordering key whose dead letter was dropped
 	KindPutLane      Kind = 21 // set the limits of a lane, or pause it
 )
@@ -94,6 +96,8 @@ var known = [256]bool{
 	KindMessage:        true,
 	KindMessageAttempt: true,
 	KindResend:         true,
+
+	KindUseProtocol: true,
 
 	KindReleaseOrder: true,
 	KindPutLane:      true,

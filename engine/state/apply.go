@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/history"
 	"github.com/harepost/harepost/engine/state/internal/keys"
@@ -74,6 +75,8 @@ type applier struct {
 	applied  uint64 // the last applied index
 	logBytes int64  // total size of the commands so far, for Options.YoungLogBytes
 	ordered  uint64 // the number of the last delivery with an ordering key
+
+	stamp protocol.Stamp // including the current batch
 
 	touched    map[delivery.ID]pendingRow // rows changed by the current batch
 	prefetched map[string][]byte          // stored rows by key, valid for one batch; see prefetchRows
@@ -280,7 +283,7 @@ func (ap *applier) commit(b *writeBatch) error {
 		return err
 	}
 	pending := ap.pending.Load() + b.pending
-	m := meta{applied: ap.applied, low: ap.young.low(ap.applied + 1), pending: pending, ordered: ap.ordered}
+	m := meta{applied: ap.applied, low: ap.young.low(ap.applied + 1), pending: pending, ordered: ap.ordered, stamp: ap.stamp}
 	ap.buf = m.append(ap.buf[:0])
 	if err := b.Set([]byte{keys.SpaceMeta}, ap.buf, nil); err != nil {
 		return err
@@ -289,6 +292,7 @@ func (ap *applier) commit(b *writeBatch) error {
 		return err
 	}
 	ap.pending.Store(pending)
+	ap.protocol.Store(int32(ap.stamp.Version))
 	ap.backlogs.publish()
 	if b.stepped != nil {
 		ap.jobs.put(*b.stepped)
@@ -418,6 +422,8 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		ap.dir.putDataKey(a, wrapped)
 		e.Changed = a
 		return b.Set(keys.AppendAccount(nil, keys.SpaceDataKey, a), wrapped, nil)
+	case command.KindUseProtocol:
+		return ap.useProtocol(e)
 	case command.KindReleaseOrder:
 		c, err := command.ReadReleaseOrder(&r)
 		if err != nil {

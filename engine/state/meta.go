@@ -4,9 +4,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
 )
@@ -16,6 +18,7 @@ type meta struct {
 	pending      int64
 	ordered      uint64 // see applier.ordered
 	noBacklogs   bool   // the format version has no backlog rows
+	stamp        protocol.Stamp
 }
 
 // Versions of the meta row. All of them can be read.
@@ -23,10 +26,19 @@ const (
 	firstMetaVersion   = 1 // no ordering keys and no backlog rows
 	orderedMetaVersion = 2 // adds meta.ordered
 	metaVersion        = 3
+
+	// stampedMetaVersion begins with the protocol's stamp, and so will every later version. It is
+	// written only if there is a stamp, so that release 0.2.0 can open the state until then.
+	stampedMetaVersion = 4
 )
 
 func (m meta) append(dst []byte) []byte {
-	dst = append(dst, metaVersion)
+	if m.stamp.Version == 0 {
+		dst = append(dst, metaVersion)
+	} else {
+		dst = binary.AppendUvarint(append(dst, stampedMetaVersion), uint64(m.stamp.Version))
+		dst = wire.AppendString(dst, m.stamp.Release)
+	}
 	dst = binary.BigEndian.AppendUint64(dst, m.applied)
 	dst = binary.BigEndian.AppendUint64(dst, m.low)
 	dst = binary.AppendVarint(dst, m.pending)
@@ -36,10 +48,17 @@ func (m meta) append(dst []byte) []byte {
 func decodeMeta(b []byte) (meta, error) {
 	r := wire.NewReader(b)
 	version := r.Byte()
-	if version < firstMetaVersion || version > metaVersion {
+	var stamp protocol.Stamp
+	if version >= stampedMetaVersion {
+		stamp = protocol.Stamp{Version: r.Int(1 << 16), Release: strings.Clone(r.String())}
+		if err := stamp.Check(); err != nil && r.Err() == nil {
+			return meta{}, err
+		}
+	}
+	if version < firstMetaVersion || version > stampedMetaVersion {
 		r.Fail()
 	}
-	m := meta{applied: r.Uint64(), low: r.Uint64(), pending: r.Varint(), noBacklogs: version < metaVersion}
+	m := meta{applied: r.Uint64(), low: r.Uint64(), pending: r.Varint(), noBacklogs: version < metaVersion, stamp: stamp}
 	if version >= orderedMetaVersion {
 		m.ordered = r.Uvarint()
 	}
@@ -65,6 +84,8 @@ func (s *State) loadMeta() error {
 	s.applier.applied = m.applied
 	s.pending.Store(m.pending)
 	s.applier.ordered = m.ordered
+	s.applier.stamp = m.stamp
+	s.protocol.Store(int32(m.stamp.Version))
 	s.backlogs.writeAll = m.noBacklogs
 	s.young.setLow(m.low)
 	return nil

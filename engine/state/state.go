@@ -132,7 +132,8 @@ type core struct {
 	backlogs backlogs
 	pending  atomic.Int64 // deliveries that are not final
 
-	recordsUsed atomic.Bool // see Records.Used
+	recordsUsed atomic.Bool  // see Records.Used
+	protocol    atomic.Int32 // see State.Protocol
 }
 
 // Open opens the state in dir, creating it if necessary.
@@ -147,7 +148,10 @@ func Open(dir string, o Options) (*State, error) {
 	c.backlogs.init()
 	s := &State{core: c, reader: reader{c}, retention: retention{c}}
 	s.applier.init(c)
-	if err := errors.Join(s.loadMeta(), s.loadDirectory(), s.loadBacklogs(), s.loadRecordsUsed()); err != nil {
+	if err = s.loadMeta(); err == nil { // the other rows of a newer release would look damaged
+		err = errors.Join(s.loadDirectory(), s.loadBacklogs(), s.loadRecordsUsed())
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("state: load %s: %w", dir, err), db.Close())
 	}
 	if o.Durable != nil {

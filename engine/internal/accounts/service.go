@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/admission"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/vault"
 )
 
@@ -136,7 +137,9 @@ type AccountChange struct {
 }
 
 // checkTrustSupported returns an error unless every node supports trusted accounts.
-func (s *Service) checkTrustSupported() error { return s.core.RequireProtocol(2, "trusted accounts") }
+func (s *Service) checkTrustSupported() error {
+	return s.core.RequireProtocol(protocol.Trust, "trusted accounts")
+}
 
 // Trusted reports whether an account is trusted; see Account.Trusted.
 func (s *Service) Trusted(id account.ID) bool {

@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
@@ -67,7 +68,7 @@ func (s *store) begin(ctx context.Context, a account.ID) (*write, error) {
 
 // admit returns an error if w must not be appended to the log.
 func (s *store) admit(w *write) error {
-	if err := s.core.RequireProtocol(core.RecordsProtocol, "applications, endpoints and event types"); err != nil || !w.grows {
+	if err := s.core.RequireProtocol(protocol.Records, "applications, endpoints and event types"); err != nil || !w.grows {
 		return err
 	}
 	return s.opts.Ready()

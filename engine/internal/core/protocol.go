@@ -1,6 +1,12 @@
 package core
 
-import "fmt"
+import (
+	"context"
+	"fmt"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/protocol"
+)
 
 // ProtocolLog is implemented by a replicated Log, whose nodes may run neighboring releases.
 // OldestProtocol returns the lowest Protocol among the nodes and that node's id. A node that has
@@ -8,9 +14,6 @@ import "fmt"
 type ProtocolLog interface {
 	OldestProtocol() (protocol int, node string)
 }
-
-// RecordsProtocol is the version that adds records, messages and extended job filters.
-const RecordsProtocol = 3
 
 // UpgradeError reports that a feature needs a newer release on a node of the cluster.
 type UpgradeError struct {
@@ -32,19 +35,35 @@ func (e *UpgradeError) Error() string {
 // RequireProtocol returns an [*UpgradeError] unless every node supports the protocol version. An
 // older node stops at a command that it cannot read, so call it before writing a new kind of
 // command.
-func (c *Core) RequireProtocol(protocol int, feature string) error {
+func (c *Core) RequireProtocol(version int, feature string) error {
 	l, ok := c.Log.(ProtocolLog)
-	if !ok {
+	if !ok || c.State().Protocol() >= version {
 		return nil
 	}
 	oldest, node := l.OldestProtocol()
-	if oldest >= protocol {
+	if oldest >= version {
 		return nil
 	}
 	// A stored record proves that all nodes have announced its version before. Without this rule, a
 	// restarted leader would refuse messages for as long as another node is down.
-	if oldest == 0 && protocol <= RecordsProtocol && c.State().Records().Used() {
+	if oldest == 0 && version <= protocol.Records && c.State().Records().Used() {
 		return nil
 	}
 	return &UpgradeError{Feature: feature, Node: node, Unheard: oldest == 0}
+}
+
+// UseProtocol puts protocol.Newest into effect, unless it is already. Call it before writing a
+// command of that version. It returns an [*UpgradeError] unless every node supports it.
+//
+// It is called on first use rather than at the start, so that a server which only handles sends can
+// go back to the previous release.
+func (c *Core) UseProtocol(ctx context.Context, feature string) error {
+	if c.State().Protocol() >= protocol.Newest {
+		return nil
+	}
+	term := c.Term()
+	if err := c.RequireProtocol(protocol.Newest, feature); err != nil {
+		return err
+	}
+	return c.Propose(ctx, term, command.AppendUseProtocol(nil, protocol.Newest, protocol.NewestSince))
 }

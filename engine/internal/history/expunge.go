@@ -5,7 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
 )
@@ -35,7 +35,7 @@ func (s *Service) expunge(ctx context.Context, a account.ID, app fanout.ID, find
 	if err != nil {
 		return err
 	}
-	if err := s.core.RequireProtocol(core.RecordsProtocol, "expunging"); err != nil {
+	if err := s.core.RequireProtocol(protocol.Records, "expunging"); err != nil {
 		return err
 	}
 	c.Account, c.At = a, s.core.Timestamp().UnixMilli()

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/job"
 )
@@ -100,7 +101,7 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 	term := s.core.Term()
 	if j.HasExtendedFilter() {
 		const feature = "a job with target_contains, destination, cause or response_status"
-		if err := s.core.RequireProtocol(core.RecordsProtocol, feature); err != nil {
+		if err := s.core.RequireProtocol(protocol.Records, feature); err != nil {
 			return job.Job{}, err
 		}
 	}

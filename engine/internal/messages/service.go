@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/admission"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
@@ -138,7 +139,11 @@ func (s *Service) admit(a account.ID) (term uint64, err error) {
 	if err := s.opts.Intake.Admit(a); err != nil {
 		return 0, err
 	}
-	return term, s.core.RequireProtocol(core.RecordsProtocol, "messages")
+	err = s.core.UseProtocol(context.Background(), "messages")
+	if _, mixed := errors.AsType[*core.UpgradeError](err); mixed {
+		err = s.core.RequireProtocol(protocol.Records, "messages") // as in the previous release
+	}
+	return term, err
 }
 
 // admitTo is admit for deliveries to one endpoint, which it looks up.

@@ -7,12 +7,13 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
 )
 
 // canDropHistory reports whether every node can read the command that drops messages.
 func canDropHistory(c *core.Core) bool {
-	return c.RequireProtocol(core.RecordsProtocol, "retention of messages") == nil
+	return c.RequireProtocol(protocol.Records, "retention of messages") == nil
 }
 
 // dropExpiredHistory drops old messages with their attempts, and expired payloads.

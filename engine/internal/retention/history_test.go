@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/internal/fanout"
 )
 
@@ -48,7 +49,7 @@ func TestDropExpiredDropsPayloadsAndThenMessages(t *testing.T) {
 // A mixedLog is the log of a cluster with a node of the previous release.
 type mixedLog struct{ core.Log }
 
-func (mixedLog) OldestProtocol() (int, string) { return core.RecordsProtocol - 1, "old" }
+func (mixedLog) OldestProtocol() (int, string) { return protocol.Records - 1, "old" }
 
 func TestRetentionOfMessagesWaitsForOlderNodes(t *testing.T) {
 	c := coretest.New(t)

@@ -1,0 +1,44 @@
+// Package protocol lists the versions of the log's commands and of the state that they build.
+//
+// Versions 2 and 3 only add commands, which the leader writes once every node reads them. From
+// version 4 on, a command puts the version into effect at one index of the log, so existing
+// commands may change their meaning there. That command and the state name the release that reads
+// them, for the error message of an older program.
+package protocol
+
+import "fmt"
+
+// The versions.
+const (
+	Trust   = 2 // trusted accounts, Policy.RetryOn and idempotency keys without quotes
+	Records = 3 // records, messages and extended job filters
+	Views   = 4 // one delivery for a message at an endpoint, whose status the history mirrors
+
+	// Newest is the newest version that this program reads.
+	Newest = Views
+
+	// NewestSince is the first release that reads Newest.
+	NewestSince = "0.3.0"
+)
+
+// A Stamp is the version that is in effect, with the first release that reads it. It is zero below
+// version 4.
+type Stamp struct {
+	Version int
+	Release string
+}
+
+// Check returns a [*NewerDataError] if this program cannot read data with the stamp.
+func (s Stamp) Check() error {
+	if s.Version > Newest {
+		return &NewerDataError{s}
+	}
+	return nil
+}
+
+// A NewerDataError reports intact data that needs a later release.
+type NewerDataError struct{ Stamp }
+
+func (e *NewerDataError) Error() string {
+	return fmt.Sprintf("the data was written by a newer release: install harepost %s or later, or restore a backup from before the upgrade", e.Release)
+}

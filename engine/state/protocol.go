@@ -1,0 +1,30 @@
+package state
+
+import (
+	"strings"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/protocol"
+)
+
+// Protocol returns the version of the commands that is in effect, or 0 if that is below 4.
+func (s *State) Protocol() int { return int(s.protocol.Load()) }
+
+// mirrors reports whether protocol.Views is in effect. Until then, the applier must write exactly
+// what release 0.2.0 writes, because other nodes may run that release.
+func (ap *applier) mirrors() bool { return ap.stamp.Version >= protocol.Views }
+
+// useProtocol puts a version into effect. The command has a batch of its own.
+func (ap *applier) useProtocol(e *Entry) error {
+	r := e.payload
+	version, release, err := command.ReadUseProtocol(&r)
+	if e.Ignored = version <= ap.stamp.Version; err != nil || e.Ignored {
+		return err
+	}
+	stamp := protocol.Stamp{Version: version, Release: strings.Clone(release)}
+	if err := stamp.Check(); err != nil {
+		return err
+	}
+	ap.stamp = stamp
+	return nil
+}
