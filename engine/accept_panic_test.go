@@ -62,7 +62,7 @@ func TestPanicDuringSendReleasesKeyAndReadLock(t *testing.T) {
 				}()
 				panics(e, a, s)
 			}()
-			if len(e.flights.m) != 0 {
+			if e.core.Keys.Len() != 0 {
 				t.Fatal("the idempotency key is still held")
 			}
 			if r, err := e.Send(t.Context(), a, s); err != nil || r.Duplicate {

@@ -52,10 +52,9 @@ type batch struct {
 
 	// The remaining fields describe the part being accepted.
 	proposals []core.Command
-	at        []int     // for each proposal, its index in sends
-	flights   []*flight // for each proposal; nil without an idempotency key
-	held      []*flight // all idempotency keys that the part has to release
-	followers []int     // sends whose idempotency key another send holds
+	at        []int                 // for each proposal, its index in sends
+	held      []core.IdempotencyKey // all idempotency keys that the part has to release
+	followers []int                 // sends whose idempotency key another send holds
 }
 
 // eachUndecided calls fn for every send that has not been refused.
@@ -111,7 +110,7 @@ func (b *batch) part(sends []int) (n, units int) {
 func (b *batch) acceptPart(ctx context.Context, sends []int, p admission.Permit) {
 	defer b.engine.gate.Leave(p)
 	b.now = b.engine.opts.Now() // DNS lookups and the gate may have taken time
-	b.proposals, b.at, b.flights, b.held, b.followers = b.proposals[:0], b.at[:0], b.flights[:0], b.held[:0], b.followers[:0]
+	b.proposals, b.at, b.held, b.followers = b.proposals[:0], b.at[:0], b.held[:0], b.followers[:0]
 	b.proposals = slices.Grow(b.proposals, len(sends))
 	b.acceptFirst(sends)
 	b.follow(ctx)
@@ -120,8 +119,8 @@ func (b *batch) acceptPart(ctx context.Context, sends []int, p admission.Permit)
 // acceptFirst accepts the sends whose idempotency key no other send holds.
 func (b *batch) acceptFirst(sends []int) {
 	defer func() {
-		for _, f := range b.held {
-			b.engine.flights.land(f)
+		for _, key := range b.held {
+			b.engine.core.Keys.Unlock(key)
 		}
 	}()
 	b.prepare(sends)
@@ -185,40 +184,34 @@ func (b *batch) prepare(sends []int) {
 	for _, i := range sends {
 		s := b.sends[i]
 		if s.IdempotencyKey == "" {
-			b.propose(i, s, nil, nil)
+			b.propose(i, s, nil)
 			continue
 		}
-		key := flightKey{b.account, idempotencyHash(s)}
-		f, leader := b.engine.flights.join(key)
-		if !leader {
+		key := core.IdempotencyKey{Account: b.account, Hash: idempotencyHash(s)}
+		if !b.engine.core.Keys.TryLock(key) {
 			b.followers = append(b.followers, i)
 			continue
 		}
-		b.held = append(b.held, f)
-		hash := key.hash
+		b.held = append(b.held, key)
+		hash := key.Hash
 		r, found, err := b.engine.acceptedBefore(b.account, s, b.now, &hash)
 		if err != nil || found {
-			f.receipt, f.err = r, err
 			b.results[i] = SendResult{r, err}
 			continue
 		}
-		b.propose(i, s, &hash, f)
+		b.propose(i, s, &hash)
 	}
 }
 
-func (b *batch) propose(i int, s *Send, hash *[16]byte, f *flight) {
+func (b *batch) propose(i int, s *Send, hash *[16]byte) {
 	p, err := b.engine.prepare(b.account, s, hash, b.now)
 	if err != nil {
 		b.results[i].Err = err
-		if f != nil {
-			f.err = err
-		}
 		return
 	}
 	b.engine.chargeSpace(p)
 	b.proposals = append(b.proposals, p)
 	b.at = append(b.at, i)
-	b.flights = append(b.flights, f)
 }
 
 // commit appends all commands together and waits until they are durable.
@@ -226,9 +219,6 @@ func (b *batch) commit() {
 	b.engine.core.SubmitAll(context.Background(), b.term, b.proposals, func(n int, r core.Result) bool {
 		result := &b.results[b.at[n]]
 		result.Receipt, result.Err = receipt(b.proposals[n], r)
-		if f := b.flights[n]; f != nil {
-			f.receipt, f.err = result.Receipt, result.Err
-		}
 		return true
 	})
 }

@@ -96,8 +96,8 @@ func TestBatchesRaceWithOneKeyEach(t *testing.T) {
 	if n.Load() != keys {
 		t.Errorf("%d arrived", n.Load())
 	}
-	if left := len(e.flights.m); left != 0 {
-		t.Errorf("%d flights are left", left)
+	if left := e.core.Keys.Len(); left != 0 {
+		t.Errorf("%d keys are still held", left)
 	}
 }
 

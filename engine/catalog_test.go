@@ -318,7 +318,7 @@ func TestEndpointRateLimitsItsLane(t *testing.T) {
 	ok(e.Send(ctx, a, s))
 	want := func(rate float64) {
 		t.Helper()
-		v, _ := e.dispatcher().inspector.Lane(state.Lane{Account: a, Destination: delivery.FlowDestination(ref.FlowKey)})
+		v, _ := e.dispatcher().Inspector().Lane(state.Lane{Account: a, Destination: delivery.FlowDestination(ref.FlowKey)})
 		shown, err := e.DestinationsOf(ctx, a, ref)
 		if err != nil || v.Limits.Rate != rate || !v.Limits.Paused || shown[0].Rate != rate {
 			t.Errorf("limits %+v, shown as %+v, %v, want a pause and the rate %g", v.Limits, shown, err, rate)

@@ -69,9 +69,7 @@ func TestClockSetForward(t *testing.T) {
 		o.Now = clock.now
 		e, a, r := reopenWithDelayedSend(t, o, target)
 		awaitCondition(t, "the timer to sleep until the delivery is due", func() bool {
-			e.dispatcher().mu.Lock()
-			defer e.dispatcher().mu.Unlock()
-			return e.dispatcher().armed > e.dispatcher().now()
+			return e.dispatcher().Activity().Sleeping
 		})
 		clock.set(time.Hour)
 		if d := await(t, e, a, r.ID); d.Status != StatusDelivered {

@@ -154,7 +154,7 @@ func (c *committer) apply(b *commit) error {
 			k.Applied(&b.entries[i])
 		}
 	}
-	c.engine.dispatcher().recorded(b, st.Low())
+	c.engine.dispatcher().Recorded(b.entries, b.cookies, st.Low())
 	// This comes last: a proposer relies on the scheduler and the vault being up to date.
 	for _, k := range b.cookies {
 		if k != nil {
@@ -187,27 +187,10 @@ func (c *committer) startAccepted(entries []state.Entry, cookies []core.Cookie) 
 	e := c.engine
 	e.destinations.NoteAccepted(entries)
 	d := e.dispatcher()
-	if d.term == 0 {
+	if d.Term() == 0 {
 		return // a follower makes no attempts
 	}
-	accepted := 0
-	d.mu.Lock()
-	now := d.now()
-	for i := range entries {
-		if y := entries[i].Young; y != nil {
-			if !y.Accept.Ordered { // an ordered delivery is scheduled by an entry's Effect
-				d.addYoung(y, entries[i].Index, now)
-			}
-			accepted++
-		}
-		for _, y := range entries[i].Deliveries {
-			d.addYoung(y, entries[i].Index, now)
-			accepted++
-		}
-	}
-	d.kick(accepted)
-	waiting := d.waitingForCPU()
-	d.mu.Unlock()
+	accepted, waiting := d.Accepted(entries)
 	e.gate.ObserveBacklog(waiting)
 	e.core.Metrics.Accepted.Add(accepted)
 	for i := range entries {
@@ -230,7 +213,7 @@ func finishesEarly(entry *state.Entry) bool {
 func (c *committer) followSettings(entry *state.Entry) {
 	e := c.engine
 	if a := entry.Changed; a != 0 {
-		e.dispatcher().syncAccount(a)
+		e.dispatcher().SyncAccount(a)
 		// A follower may apply the deletion and the whole sweep in one commit.
 		if dir := e.state().Directory(); dir.IsDeleted(a) || !dir.Has(a) && dir.DataKey(a) == nil {
 			e.catalog.InvalidateAll()
@@ -242,10 +225,10 @@ func (c *committer) followSettings(entry *state.Entry) {
 	}
 	if entry.Records != nil {
 		e.catalog.Invalidate(entry.Records)
-		e.dispatcher().syncRates(entry.Records)
+		e.dispatcher().SyncRates(entry.Records)
 	}
 	if l := entry.Set; l.Account != 0 {
-		e.dispatcher().syncLimits(l)
+		e.dispatcher().SyncLimits(l)
 	}
 }
 

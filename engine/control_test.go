@@ -212,7 +212,7 @@ func TestCancelDuringAnAttempt(t *testing.T) {
 		if d.Status != StatusCanceled {
 			t.Fatalf("status %s, want canceled", d.Status)
 		}
-		if len(d.Attempts) == 1 && !e.dispatcher().busy(r.ID) {
+		if len(d.Attempts) == 1 && !e.dispatcher().Busy(r.ID) {
 			break
 		}
 	}

@@ -358,9 +358,8 @@ func TestNoAttemptBeginsAfterAFailure(t *testing.T) {
 	<-failed
 	close(proceed)
 	awaitCondition(t, "the worker to become idle", func() bool {
-		e.dispatcher().mu.Lock()
-		defer e.dispatcher().mu.Unlock()
-		return e.dispatcher().workers == len(e.dispatcher().idle)
+		a := e.dispatcher().Activity()
+		return a.Workers == a.Idle
 	})
 	if n := len(began); n != 0 {
 		t.Errorf("%d attempts began after the failure", n)

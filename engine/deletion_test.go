@@ -31,7 +31,7 @@ func awaitSweep(t testing.TB, e *Engine, a AccountID) {
 		t.Errorf("%d deliveries are left: %v", len(page.Deliveries), err)
 	}
 	awaitCondition(t, "the account's attempts to be forgotten", func() bool {
-		st, _ := e.dispatcher().stats()
+		st, _ := e.dispatcher().Stats()
 		return int64(st.Items+st.Busy) <= e.state().Pending()
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/destinations"
+	"github.com/harepost/harepost/engine/internal/dispatch"
 	"github.com/harepost/harepost/engine/internal/events"
 	"github.com/harepost/harepost/engine/internal/history"
 	"github.com/harepost/harepost/engine/internal/jobs"
@@ -26,6 +27,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/scheduler"
 )
 
 // Subdirectories of the engine's directory.
@@ -43,21 +45,19 @@ type Engine struct {
 	log  Log
 
 	// Admission of sends.
-	limiter  *admission.Limiter
-	lookups  *admission.Lookups
-	gate     *admission.Gate
-	space    *space.Monitor
-	quota    *retention.Quota
-	refusals refusals
+	limiter *admission.Limiter
+	lookups *admission.Lookups
+	gate    *admission.Gate
+	space   *space.Monitor
+	quota   *retention.Quota
 
 	// The path of a delivery.
 	ids         idSource
-	flights     flights
 	messages    *messages.Service
-	monitor     *messages.Monitor
+	attempts    dispatch.Options
 	vault       *vault.Vault
 	commits     committer
-	dispatching atomic.Pointer[dispatcher] // replaced in each term; a follower's has term 0
+	dispatching atomic.Pointer[dispatch.Dispatcher] // replaced in each term; a follower's has term 0
 
 	// The remaining features.
 	accounts     *accounts.Service
@@ -117,14 +117,13 @@ func newEngine(dir string, o Options) *Engine {
 	e := &Engine{opts: o, dir: dir, started: make(chan struct{})}
 	e.core = core.New(o.Now, o.Logger, e.onFailure)
 	e.commits.init(e)
-	e.dispatching.Store(newDispatcher(e, 0))
-	inspect := func() *schedule.Inspector { return e.dispatcher().inspector }
+	inspect := func() *schedule.Inspector { return e.dispatcher().Inspector() }
 
 	e.limiter = admission.NewLimiter(e.ratePerMinute)
 	e.lookups = admission.NewLookups()
 	e.gate = admission.NewGate(e.core.Context(), o.SendsAtOnce, admission.Backlog{
-		Total: func() (int, int) { return e.dispatcher().waiting() },
-		Of:    func(a AccountID) int { return e.dispatcher().waitingOf(a) },
+		Total: func() (int, int) { return e.dispatcher().Waiting() },
+		Of:    func(a AccountID) int { return e.dispatcher().WaitingOf(a) },
 	})
 	e.vault = vault.New(e.core, o.Keyring)
 	e.compactor = space.NewCompactor(e.core)
@@ -156,22 +155,32 @@ func newEngine(dir string, o Options) *Engine {
 	})
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
-	e.history = history.New(e.core, e.vault)
+	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.jobs = jobs.New(e.core, e.reads, jobs.Options{
 		JobsPerAccount: o.JobsPerAccount,
 		Ready:          e.Ready,
-		Busy:           func(id DeliveryID) bool { return e.dispatcher().busy(id) },
+		Busy:           func(id DeliveryID) bool { return e.dispatcher().Busy(id) },
 	})
 	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, e.sendEvent)
 	e.messages = messages.New(e.core, e.vault, e.catalog, messages.Options{
 		Intake:   intake{e},
 		Gate:     e.gate,
-		Schedule: o.FanOut.RetrySchedule,
+		Attempts: len(o.FanOut.RetrySchedule) + 1,
 		Timeout:  o.FanOut.Timeout,
 		Probe:    e.probeEndpoint,
 	})
-	e.monitor = messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
-	e.catalog.OnEndpointChange(e.monitor.EndpointChanged)
+	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
+	e.catalog.OnEndpointChange(monitor)
+	e.attempts = dispatch.Options{
+		Core: e.core, Vault: e.vault, Catalog: e.catalog, Destinations: e.destinations, Reads: e.reads, Monitor: monitor,
+		Refusals:  &dispatch.Refusals{Core: e.core, Egress: o.Transport, Trusted: e.Trusted},
+		Egress:    o.Transport,
+		Covers:    e.covers,
+		Trusted:   e.Trusted,
+		Schedule:  o.FanOut.RetrySchedule,
+		Scheduler: scheduler.Options{Slots: o.MaxInFlight, LaneConcurrency: o.LaneConcurrency, TripAfter: o.BreakerFailures},
+	}
+	e.dispatching.Store(dispatch.New(&e.attempts, 0))
 	e.stats = stats.New(e.core, o.FS, o.FS.PathJoin(dir, statsDir))
 	e.registerGauges()
 	return e
@@ -179,7 +188,7 @@ func newEngine(dir string, o Options) *Engine {
 
 // onFailure prevents new attempts and notifies the engine's owner.
 func (e *Engine) onFailure(err error) {
-	e.dispatcher().halt()
+	e.dispatcher().Halt()
 	if e.opts.Failed != nil {
 		e.opts.Failed(err)
 	}
@@ -189,7 +198,7 @@ func (e *Engine) onFailure(err error) {
 func (e *Engine) state() *state.State { return e.core.State() }
 
 // dispatcher returns the current term's dispatcher. A follower's is empty.
-func (e *Engine) dispatcher() *dispatcher { return e.dispatching.Load() }
+func (e *Engine) dispatcher() *dispatch.Dispatcher { return e.dispatching.Load() }
 
 // openStores opens the state and the log, and applies the committed entries that the state lacks.
 func (e *Engine) openStores(dir string) error {
@@ -204,6 +213,7 @@ func (e *Engine) openStores(dir string) error {
 	}
 	reserve := e.opts.fitSizes(dir)
 	e.space = space.NewMonitor(e.core, e.opts.FS, dir, reserve, e.compactor)
+	e.attempts.Space = e.space
 	e.quota = retention.NewQuota(e.core, e.opts.MaxDataBytes, e.opts.LogBytes, e.compactor.RequestAll)
 	so := &e.opts.State
 	so.FS = space.LimitCompactions(e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, reserve))
@@ -321,7 +331,7 @@ func (e *Engine) shutdown() error {
 	e.core.Stop()
 	e.background.Wait()
 	last := e.dispatcher()
-	drained := last.stop(e.opts.DrainTimeout)
+	drained := last.Stop(e.opts.DrainTimeout)
 	e.accounts.SaveLastUseAtClose()
 	err := e.log.Close()
 	e.commits.close()
@@ -334,10 +344,10 @@ func (e *Engine) shutdown() error {
 		// are on disk by now, even if the caller stops waiting for Close.
 		e.opts.Logger.Warn("attempts in flight exceeded the drain timeout; they will be repeated after the next start")
 	}
-	last.wait()
+	last.Wait()
 	if begun := e.dispatcher(); begun != last { // a term began meanwhile
-		begun.stop(0)
-		begun.wait()
+		begun.Stop(0)
+		begun.Wait()
 	}
 	e.past.Wait()
 	e.core.CloseReads()

@@ -504,3 +504,9 @@ func TestClosedEngineReturnsErrClosed(t *testing.T) {
 		t.Errorf("send in flight: %v", err)
 	}
 }
+
+// The errors of attempts that end without a request.
+const (
+	errorExpired = "expired: the delivery's expires_at had passed"
+	errorRemoved = "canceled: the destination's domain is no longer verified"
+)

@@ -61,10 +61,10 @@ const quiescePoll = 5 * time.Millisecond
 // or in the next term.
 func (e *Engine) Quiesce(ctx context.Context) error {
 	d := e.dispatcher()
-	d.setQuiesced(true)
+	d.SetQuiesced(true)
 	ticker := time.NewTicker(quiescePoll)
 	defer ticker.Stop()
-	for d.unfinished() > 0 {
+	for d.Unfinished() > 0 {
 		select {
 		case <-ticker.C:
 			if err := e.core.FailedErr(); err != nil {
@@ -78,7 +78,7 @@ func (e *Engine) Quiesce(ctx context.Context) error {
 }
 
 // Resume undoes Quiesce, even if Quiesce returned an error. It has no effect on a follower.
-func (e *Engine) Resume() { e.dispatcher().setQuiesced(false) }
+func (e *Engine) Resume() { e.dispatcher().SetQuiesced(false) }
 
 // Now returns the time of the engine's clock; see Options.Now.
 func (e *Engine) Now() time.Time { return e.core.Now() }

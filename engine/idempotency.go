@@ -6,39 +6,23 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
 )
 
-// acceptOnce is accept for a send with an idempotency key. Among concurrent sends with the same
-// key, target, method and body, one goes to the log and the others wait for its result. Later
-// duplicates are found in the state. The leader decides before it appends, so applying the command
-// needs no decision.
+// acceptOnce is accept for a send with an idempotency key. Concurrent sends with the same key,
+// target, method and body take turns, so the later ones find the first in the state. The leader
+// decides before it appends, so applying the command needs no decision.
 func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.Time, term uint64) (Receipt, error) {
-	key := flightKey{a, idempotencyHash(s)}
-	for {
-		f, leader := e.flights.join(key)
-		if leader {
-			defer e.flights.land(f)
-			f.receipt, f.err = e.acceptFirst(a, s, now, key.hash, term)
-			return f.receipt, f.err
-		}
-		select {
-		case <-f.landed:
-		case <-ctx.Done():
-			return Receipt{}, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
-		}
-		if errors.Is(f.err, ErrOverloaded) {
-			continue // the other send was not accepted, so try this one
-		}
-		return Receipt{ID: f.receipt.ID, CreatedAt: f.receipt.CreatedAt, Duplicate: true}, f.err
+	key := core.IdempotencyKey{Account: a, Hash: idempotencyHash(s)}
+	if err := e.core.Keys.Lock(ctx, key); err != nil {
+		return Receipt{}, core.WaitError(err)
 	}
-}
-
-func (e *Engine) acceptFirst(a AccountID, s *Send, now time.Time, hash [16]byte, term uint64) (Receipt, error) {
+	defer e.core.Keys.Unlock(key)
+	hash := key.Hash
 	r, found, err := e.acceptedBefore(a, s, now, &hash)
 	if err != nil || found {
 		return r, err
@@ -126,47 +110,4 @@ func hashWithKey(s *Send, key string) (hash [16]byte) {
 	h.Write(s.Body)
 	copy(hash[:], h.Sum(nil))
 	return hash
-}
-
-// flights tracks the idempotency keys of the sends being committed, so that concurrent duplicates
-// share one result. Admission control bounds their number.
-type flights struct {
-	mu sync.Mutex
-	m  map[flightKey]*flight
-}
-
-type flightKey struct {
-	account AccountID
-	hash    [16]byte
-}
-
-type flight struct {
-	key     flightKey
-	landed  chan struct{}
-	receipt Receipt // set before landed is closed
-	err     error
-}
-
-// join returns the flight for key, and whether this call created it. If so, the caller must defer
-// land and set the result. If the caller panics first, the waiting sends get ErrUnknown.
-func (f *flights) join(key flightKey) (*flight, bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if other := f.m[key]; other != nil {
-		return other, false
-	}
-	if f.m == nil {
-		f.m = make(map[flightKey]*flight)
-	}
-	own := &flight{key: key, landed: make(chan struct{}), err: ErrUnknown}
-	f.m[key] = own
-	return own, true
-}
-
-// land releases the key, and wakes the sends that wait for its result.
-func (f *flights) land(own *flight) {
-	f.mu.Lock()
-	delete(f.m, own.key)
-	f.mu.Unlock()
-	close(own.landed)
 }

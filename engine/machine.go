@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/errors/oserror"
 
+	"github.com/harepost/harepost/engine/internal/dispatch"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/wal"
 )
@@ -198,12 +199,13 @@ func (e *Engine) beginTerm(term uint64) error {
 	}
 	e.catalog.InvalidateAll()
 	e.stats.MarkCaughtUp()
-	d := newDispatcher(e, term)
-	if err := d.restore(); err != nil {
+	d := dispatch.New(&e.attempts, term)
+	if err := d.Restore(); err != nil {
 		return err
 	}
+	e.state().EachYoung(func(y *state.Young) { e.ids.observe(y.ID) })
 	e.replaceDispatcher(d)
-	d.start()
+	d.Start()
 	e.core.SetTerm(term)
 	e.jobs.Wake()
 	e.retention.SweepSoon()
@@ -214,17 +216,17 @@ func (e *Engine) beginTerm(term uint64) error {
 func (e *Engine) endTerm() error {
 	e.core.SetTerm(0)
 	e.catalog.InvalidateAll()
-	e.replaceDispatcher(newDispatcher(e, 0))
+	e.replaceDispatcher(dispatch.New(&e.attempts, 0))
 	return nil
 }
 
 // replaceDispatcher installs d and stops the previous dispatcher in the background.
-func (e *Engine) replaceDispatcher(d *dispatcher) {
-	if old := e.dispatching.Swap(d); old.term != 0 {
-		old.halt()
+func (e *Engine) replaceDispatcher(d *dispatch.Dispatcher) {
+	if old := e.dispatching.Swap(d); old.Term() != 0 {
+		old.Halt()
 		e.past.Go(func() {
-			old.stop(0)
-			old.wait()
+			old.Stop(0)
+			old.Wait()
 		})
 	}
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/randtest"
-	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -667,10 +666,8 @@ func TestNoAttemptWithoutALease(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitCondition(t, "a worker to ask", func() bool {
-		d := e.dispatcher()
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		return d.noLease && d.workers > 0 && d.workers == len(d.idle)
+		a := e.dispatcher().Activity()
+		return a.NoLease && a.Workers > 0 && a.Workers == a.Idle
 	})
 	if len(arrived) > 0 {
 		t.Fatal("an attempt began")
@@ -690,10 +687,7 @@ func TestQuiesce(t *testing.T) {
 	quiet := make(chan error, 1)
 	go func() { quiet <- e.Quiesce(ctx) }()
 	awaitCondition(t, "no attempt to begin", func() bool {
-		d := e.dispatcher()
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		return d.quiesced
+		return e.dispatcher().Activity().Quiesced
 	})
 	a := newAccount(t, e)
 	r, err := e.Send(context.Background(), a, sendTo(target, "x"))
@@ -705,8 +699,8 @@ func TestQuiesce(t *testing.T) {
 		t.Fatalf("Quiesce with an attempt in flight: %v", err)
 	}
 	unblock()
-	if err := e.Quiesce(context.Background()); err != nil || e.dispatcher().unfinished() > 0 {
-		t.Errorf("%v, and %d attempts are not recorded", err, e.dispatcher().unfinished())
+	if err := e.Quiesce(context.Background()); err != nil || e.dispatcher().Unfinished() > 0 {
+		t.Errorf("%v, and %d attempts are not recorded", err, e.dispatcher().Unfinished())
 	}
 	if len(arrived) > 0 {
 		t.Error("an attempt began")
@@ -919,18 +913,4 @@ func TestSealedReadsOnEveryNode(t *testing.T) {
 	}
 	cancel()
 	readers.Wait()
-}
-
-func TestKickWakesBoundedNumberOfWorkers(t *testing.T) {
-	t.Parallel()
-	_, _, e, unblock := leaderWithBlockedAttempt(t, vfs.NewMem())
-	defer unblock()
-	d := e.dispatcher()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.sched.Add(scheduler.LaneKey{Account: 99, Destination: 1}, scheduler.Item{ID: scheduler.ID{1}, Attempt: 1, URL: 1}, 1, d.now())
-	d.kick(1000)
-	if d.waking != maxWaking {
-		t.Errorf("%d workers are waking, want %d", d.waking, maxWaking)
-	}
 }

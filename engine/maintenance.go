@@ -34,7 +34,7 @@ func (e *Engine) maintain() {
 				e.core.WithState(expirer.Step)
 			}
 			e.core.WithState(e.accounts.SaveLastUseIfDue)
-			e.dispatcher().trim()
+			e.dispatcher().Trim()
 			e.retention.SweepSoon() // retries a failed step
 		case <-lanes.C:
 			e.core.WithState(e.destinations.UpdateMetrics)

@@ -191,10 +191,6 @@ func TestNextLeaderContinuesMessages(t *testing.T) {
 	key := &[16]byte{1}
 	m, _, err := s.tryCreate(markBody, "", key)
 	s.check(err)
-	first.older.Store("n2")
-	if _, _, err := s.tryCreate("{}", "", nil); !errors.As(err, new(*UpgradeError)) {
-		t.Errorf("with a node of the last release: %v", err)
-	}
 	first.follow(t)
 	if _, _, err := s.tryCreate("{}", "", nil); !errors.Is(err, ErrNotLeader) {
 		t.Errorf("on a follower: %v", err)

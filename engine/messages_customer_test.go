@@ -118,7 +118,7 @@ func TestApplicationsRaiseTheRequiredProtocol(t *testing.T) {
 	before := s.e.RequiredProtocol()
 	s.addApp()
 	s.restart()
-	if after := s.e.RequiredProtocol(); before != 1 || after != 3 {
-		t.Errorf("protocol %d without an application and %d with one, want 1 and 3", before, after)
+	if after := s.e.RequiredProtocol(); before != 1 || after != 4 {
+		t.Errorf("protocol %d without an application and %d with one, want 1 and 4", before, after)
 	}
 }

@@ -58,6 +58,7 @@ func TestEndpointIsDisabledByLastingFailures(t *testing.T) {
 			}
 		}
 		want := append([]string{fanout.EndpointCreated, fanout.EndpointDisabled}, slices.Repeat([]string{fanout.AttemptExhausted}, 5)...)
+		want = append(want, fanout.AttemptRecovered)
 		if got := operator.eventTypes(); !slices.Equal(got, want) {
 			t.Errorf("operational webhooks %q, want %q", got, want)
 		}
@@ -142,7 +143,7 @@ func TestEndpointIsDisabledAlthoughThrottlingDelaysItsRetries(t *testing.T) {
 	s := newShop(t, nil, slices.Repeat([]time.Duration{4 * time.Hour}, 7)...)
 	id := s.addEndpoint(fanout.Endpoint{Target: newPostbox(t, 500).target, UID: "erp"})
 	msg := s.create("{}")
-	for i, hours := range []time.Duration{0, 10, 121, 121} {
+	for i, hours := range []time.Duration{0, 10, 109, 5} {
 		s.skip(hours * time.Hour)
 		awaitCondition(t, "the next attempt", func() bool { return len(s.delivery(msg, id).Attempts) > i })
 		if ep, err := s.e.Catalog().Endpoint(t.Context(), s.a, s.app, "erp"); err != nil || ep.Disabled != (i == 3) {
@@ -160,7 +161,7 @@ func TestRecoveryFindsTheBacklogOfADisabledEndpoint(t *testing.T) {
 	msg := s.create("{}")
 	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = true })
 	s.e.Resume()
-	s.awaitStatus(msg, ep, StatusCanceled)
+	s.awaitStatus(msg, ep, StatusRejected)
 	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = false })
 	_, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, msg.Time().Add(-time.Hour), s.e.Now())
 	s.check(err)

@@ -65,7 +65,7 @@ func (s *shop) restart() {
 // skip sets the clock forward and wakes the scheduler.
 func (s *shop) skip(d time.Duration) {
 	s.clock.ahead.Add(int64(d))
-	s.e.dispatcher().rearm <- struct{}{}
+	s.e.dispatcher().Wake()
 }
 
 func (s *shop) addEndpoint(ep fanout.Endpoint) fanout.ID {
@@ -222,7 +222,7 @@ func TestMessageRetryUsesTheCurrentEndpoint(t *testing.T) {
 	}
 }
 
-func TestMessageRetryIsDroppedWithoutAnAttempt(t *testing.T) {
+func TestMessageThatCannotBeSentIsListedAsFailedWithTheReason(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(s *shop, msg, ep fanout.ID){
 		"disabled": func(s *shop, _, ep fanout.ID) {
@@ -247,9 +247,18 @@ func TestMessageRetryIsDroppedWithoutAnAttempt(t *testing.T) {
 			s.awaitStatus(m.ID, ep, StatusRetrying)
 			change(s, m.ID, ep)
 			s.skip(2 * time.Hour)
-			s.awaitStatus(m.ID, ep, StatusCanceled)
-			if requests, attempts := len(box.received()), len(s.attempts(m.ID)); requests != 1 || attempts != 1 {
-				t.Errorf("%d requests and %d attempts in the history, want 1 of each", requests, attempts)
+			want := StatusCanceled
+			if name == "disabled" || name == "unsubscribed" { // it can be sent again
+				want = StatusRejected
+			}
+			s.awaitStatus(m.ID, ep, want)
+			if requests := len(box.received()); requests != 1 {
+				t.Errorf("%d requests, want 1", requests)
+			}
+			if reason := strings.TrimPrefix(name[strings.LastIndex(name, " ")+1:], "un"); name != "application deleted" {
+				if at := s.attempts(m.ID); len(at) != 2 || at[0].Status != fanout.Fail || !strings.Contains(string(at[0].Response), reason[:len(reason)-1]) {
+					t.Errorf("attempts %+v, want a second one with the reason", at)
+				}
 			}
 			s.verify()
 		})
@@ -311,7 +320,7 @@ func TestMessageDeliveryCanBeCanceledAndReplayed(t *testing.T) {
 	_, err = s.e.StartJob(ctx, s.a, JobReplay, Filter{}, 0)
 	s.check(err)
 	s.awaitStatus(msg, ep, StatusDelivered)
-	if got := box.received(); !slices.Equal(got, []string{markBody, markBody}) || len(s.attempts(msg)) != 2 {
+	if got := box.received(); !slices.Equal(got, []string{markBody, markBody}) || len(s.attempts(msg)) != 3 { // with the cancellation
 		t.Errorf("received %q, attempts %+v", got, s.attempts(msg))
 	}
 	s.check(s.e.History().ExpungePayload(ctx, s.a, s.app, msg))
@@ -321,7 +330,7 @@ func TestMessageDeliveryCanBeCanceledAndReplayed(t *testing.T) {
 	s.verify()
 }
 
-func TestMessageResendMakesOneAttemptAndEndsRetries(t *testing.T) {
+func TestMessageResendIgnoresFiltersButNeedsItsPayloadAndApplication(t *testing.T) {
 	t.Parallel()
 	box := newPostbox(t, 500)
 	s, ctx := newShop(t, nil, time.Hour), t.Context()
@@ -330,10 +339,11 @@ func TestMessageResendMakesOneAttemptAndEndsRetries(t *testing.T) {
 	s.awaitStatus(msg, ep, StatusRetrying)
 	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Channels = []string{"eu"} })
 	s.skip(time.Second)
+	box.status.Store(200)
 	s.check(s.e.Messages().Resend(ctx, s.a, s.app, msg, ep))
 	s.drain()
-	if at := s.attempts(msg); len(at) != 2 || !at[0].Manual || at[1].Manual || s.delivery(msg, ep).Status != StatusCanceled {
-		t.Errorf("attempts %+v, original delivery %+v", at, s.delivery(msg, ep))
+	if at := s.attempts(msg); len(at) != 2 || !at[0].Manual || at[1].Manual || s.delivery(msg, ep).Status != StatusDelivered {
+		t.Errorf("attempts %+v, delivery %+v", at, s.delivery(msg, ep))
 	}
 	s.check(s.e.History().ExpungePayload(ctx, s.a, s.app, msg))
 	if err := s.e.Messages().Resend(ctx, s.a, s.app, msg, ep); !errors.Is(err, fanout.ErrPayloadGone) {

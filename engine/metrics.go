@@ -28,15 +28,15 @@ func (e *Engine) registerGauges() {
 	gauge("harepost_state_damaged_files", func() float64 { return float64(e.DamagedFiles()) })
 	gauge("harepost_log_bytes", func() float64 { return float64(e.log.Bytes()) })
 	gauge("harepost_oldest_due_delivery_age_seconds", func() float64 {
-		_, age := e.dispatcher().stats()
+		_, age := e.dispatcher().Stats()
 		return age.Seconds()
 	})
 	gauge("harepost_lanes", func() float64 {
-		st, _ := e.dispatcher().stats()
+		st, _ := e.dispatcher().Stats()
 		return float64(st.Lanes)
 	})
 	gauge("harepost_scheduler_items", func() float64 {
-		st, _ := e.dispatcher().stats()
+		st, _ := e.dispatcher().Stats()
 		return float64(st.Items)
 	})
 }

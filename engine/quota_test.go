@@ -138,7 +138,7 @@ func TestQuota(t *testing.T) {
 			t.Error("no refusal is counted")
 		}
 		// An attempt that ends after the leap would be due 12 h later.
-		awaitCondition(t, "the attempts to be recorded", func() bool { return e.dispatcher().unfinished() == 0 })
+		awaitCondition(t, "the attempts to be recorded", func() bool { return e.dispatcher().Unfinished() == 0 })
 		down.Store(false)
 		ahead.Add(int64(24 * time.Hour))
 		left := make(map[string]bool, len(pending))

@@ -8,10 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
-	"github.com/harepost/harepost/scheduler"
-	"github.com/harepost/harepost/transport"
 )
 
 // Responses of real receivers lead to the expected status and number of attempts.
@@ -100,21 +97,6 @@ func TestRetryOnRetriesClientErrors(t *testing.T) {
 			t.Errorf("first attempt %s, the next one %s later", first.Outcome, first.NextAttemptAt.Sub(first.CreatedAt))
 		}
 	})
-}
-
-// A retried 4xx concerns its delivery. It opens no breaker and slows no URL down.
-func TestRetryOnIsNoVerdictAgainstURL(t *testing.T) {
-	t.Parallel()
-	rec := delivery.Record{Policy: Policy{RespectRetryAfter: true}}
-	for status, want := range map[int]scheduler.Verdict{
-		409: scheduler.Healthy, 499: scheduler.Healthy, 408: scheduler.Overloaded, 429: scheduler.Throttled, 500: scheduler.Faulty, 307: scheduler.Faulty,
-	} {
-		res := transport.Result{Outcome: transport.Failed, Status: status, Code: transport.CodeHTTPStatus, Connected: true, HasRetryAfter: true, RetryAfter: time.Minute}
-		end := verdict(&rec, &res)
-		if end.Verdict != want || (end.RetryAfter != 0) != (status == 429) {
-			t.Errorf("%d: verdict %v, Retry-After %v; want %v", status, end.Verdict, end.RetryAfter, want)
-		}
-	}
 }
 
 // The previous release cannot read RetryOn, so it is refused until all nodes are upgraded.

@@ -21,11 +21,8 @@ func suspend(t testing.TB, e *Engine, a AccountID, suspended bool) {
 
 // readyLanes is how many lanes could start an attempt at this moment.
 func readyLanes(e *Engine) int {
-	d := e.dispatcher()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.sched.Wake(d.now())
-	return d.sched.Stats().ReadyLanes
+	st, _ := e.dispatcher().Stats()
+	return st.ReadyLanes
 }
 
 // A suspended account's deliveries wait, also across a restart, and resume when the suspension is

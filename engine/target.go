@@ -3,11 +3,8 @@ package engine
 import (
 	"context"
 	"errors"
-	"strings"
-	"sync"
 	"time"
 
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -50,7 +47,7 @@ func (e *Engine) checkAddress(ctx context.Context, a AccountID, t *Target) (wait
 		err = e.opts.Transport.CheckHost(ctx, t.Host, t.Port)
 	}
 	if blocked, ok := errors.AsType[*transport.BlockedError](err); ok {
-		return !known, &AddressBlockedError{Host: t.Host, Reason: e.refusals.report(e, a, blocked)}
+		return !known, &AddressBlockedError{Host: t.Host, Reason: e.attempts.Refusals.Report(a, blocked)}
 	}
 	return !known, nil
 }
@@ -80,67 +77,4 @@ func (e *Engine) LooksUp(host string) bool {
 	_, err := e.opts.Transport.CheckKnown(host, 443)
 	blocked, ok := errors.AsType[*transport.BlockedError](err)
 	return !ok || blocked.Address.IsValid()
-}
-
-const (
-	refusalEvery    = time.Hour // between two log lines about one host
-	maxRefusedHosts = 256       // bound on refusals.logged
-)
-
-// refusals explains the address guard's refusals to the operator and to trusted accounts.
-type refusals struct {
-	mu     sync.Mutex
-	logged map[refusedHost]time.Time
-}
-
-// A refusedHost is the subject of a log line. A restricted request needs a different flag.
-type refusedHost struct {
-	name       string
-	restricted bool
-}
-
-// report logs a refusal, at most once an hour for a host, and returns the reason for a
-// trusted account, "" for others.
-func (r *refusals) report(e *Engine, a AccountID, blocked *transport.BlockedError) string {
-	reason := blocked.Reason()
-	if r.due(refusedHost{blocked.Host, blocked.Restricted}, e.opts.Now()) {
-		e.opts.Logger.Warn("the address guard refused a destination", "host", blocked.Host, "account", a, "reason", reason)
-	}
-	if !e.Trusted(a) {
-		return ""
-	}
-	return reason
-}
-
-func (r *refusals) due(host refusedHost, now time.Time) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if last, ok := r.logged[host]; ok && now.Sub(last) < refusalEvery {
-		return false
-	}
-	if r.logged == nil || len(r.logged) >= maxRefusedHosts {
-		r.logged = make(map[refusedHost]time.Time)
-	}
-	host.name = strings.Clone(host.name) // it may alias a request
-	r.logged[host] = now
-	return true
-}
-
-// explain returns the error text of an attempt that the address guard refused. Customers read the
-// attempts of messages, so for those only the log names the address and the flag.
-func (r *refusals) explain(e *Engine, rec *delivery.Record, t *Target, res *transport.Result) string {
-	a, text := AccountID(rec.Account), res.Error()
-	if res.Blocked != nil {
-		r.report(e, a, res.Blocked)
-		return text
-	}
-	_, err := e.opts.Transport.CheckKnown(t.Host, t.Port)
-	blocked, ok := err.(*transport.BlockedError)
-	if !ok {
-		return text // the name now resolves to other addresses
-	}
-	if reason := r.report(e, a, blocked); reason != "" && !rec.OfMessage() {
-		return text + ": " + reason
-	}
-	return text
 }

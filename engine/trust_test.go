@@ -9,7 +9,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -69,7 +68,7 @@ func TestAttemptAtARefusedAddressNamesItForTrustedAccounts(t *testing.T) {
 	if text := d.Attempts[0].Error; !strings.HasPrefix(text, "address_blocked: the target's address is not allowed: ") || !strings.Contains(text, "--egress-allow 127.0.0.1/32") {
 		t.Errorf("error %q", text)
 	}
-	if text := e.refusals.explain(e, &delivery.Record{Account: uint64(newAccount(t, e))}, &s.Target, &transport.Result{Code: transport.CodeAddressBlocked, Detail: "x"}); text != "address_blocked: x" {
-		t.Errorf("another account reads %q", text)
+	if reason := e.attempts.Refusals.Report(newAccount(t, e), &transport.BlockedError{Host: s.Target.Host}); reason != "" {
+		t.Errorf("another account reads %q", reason)
 	}
 }

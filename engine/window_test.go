@@ -90,7 +90,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 		if known(second.Time()) {
 			t.Errorf("restart %t: the row of the second key is kept", restart)
 		}
-		if n := len(e.flights.m); n != 0 {
+		if n := e.core.Keys.Len(); n != 0 {
 			t.Errorf("restart %t: %d sends with a key are remembered in memory", restart, n)
 		}
 		closeEngine(t, e)

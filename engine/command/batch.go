@@ -89,7 +89,7 @@ func OwnBatch(k Kind) bool {
 	switch k {
 	case KindCreateAccount, KindRetain, KindTrim, KindDropBodies, KindControl,
 		KindDeleteAccount, KindSweepAccount, KindReleaseOrder, KindResend, KindExpunge, KindDropHistory,
-		KindUseProtocol:
+		KindUseProtocol, KindRedeliver:
 		return true
 	}
 	return false

@@ -56,7 +56,8 @@ const (
 
 	KindMessage        Kind = 31 // a message became a delivery for each of its endpoints
 	KindMessageAttempt Kind = 32 // an attempt ended that belongs in the history of a message
-	KindResend         Kind = 33
+	KindResend         Kind = 33 // written only before protocol 4
+	KindRedeliver      Kind = 38
 
 	KindUseProtocol Kind = 37 // put a version of the commands into effect
 
@@ -96,6 +97,7 @@ var known = [256]bool{
 	KindMessage:        true,
 	KindMessageAttempt: true,
 	KindResend:         true,
+	KindRedeliver:      true,
 
 	KindUseProtocol: true,
 
@@ -231,7 +233,7 @@ type Attempt struct {
 	NextDue   int64 // Unix milliseconds, only if Status is Retrying
 	Record    []byte
 
-	// For the history of a message. URL is empty for a send, and for a delivery that was dropped.
+	// For the history of a message. URL is empty for a send, and if the application was deleted.
 	URL      string // the endpoint's URL at the time of the attempt
 	Response []byte // the response body; Record has less of it, or none
 }

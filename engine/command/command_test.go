@@ -103,6 +103,12 @@ func reencode(b []byte) ([]byte, error) {
 	case KindReleaseOrder:
 		c, err := ReadReleaseOrder(&r)
 		return AppendReleaseOrder(nil, &c), err
+	case KindUseProtocol:
+		version, release, err := ReadUseProtocol(&r)
+		return AppendUseProtocol(nil, version, release), err
+	case KindRedeliver:
+		c, err := ReadRedeliver(&r)
+		return AppendRedeliver(nil, &c), err
 	case KindSweepAccount:
 		a, limit, err := ReadSweepAccount(&r)
 		return AppendSweepAccount(nil, a, limit), err
@@ -143,6 +149,10 @@ func samples() map[Kind][]byte {
 		KindMessageAttempt: AppendAttempt(nil, &Attempt{
 			Account: 5, ID: rec.ID, Number: 2, Status: delivery.DeadLetter, URL: "https://a.example/", Response: []byte("busy"),
 		}, &attempt),
+		KindUseProtocol: AppendUseProtocol(nil, 4, "0.3.0"),
+		KindRedeliver: AppendRedeliver(nil, &Redeliver{
+			Records: [][]byte{{4}, {5}}, Skipped: 3, Step: Control{Kind: job.Replay, Account: 5, At: 7, Job: 8, After: rec.ID, Last: true},
+		}),
 		KindResend: AppendResend(nil, &Resend{Account: 5, At: 7, Records: [][]byte{{4}, {5}}}),
 		KindAttempt: AppendAttempt(nil, &Attempt{
 			Account: 5, ID: rec.ID, Number: 2, Status: delivery.Retrying, UpdatedAt: 7, NextDue: 8,

@@ -34,8 +34,10 @@ type Control struct {
 }
 
 // AppendControl appends the command.
-func AppendControl(dst []byte, c *Control) []byte {
-	dst = append(head(dst, KindControl), byte(c.Kind))
+func AppendControl(dst []byte, c *Control) []byte { return c.append(head(dst, KindControl)) }
+
+func (c *Control) append(dst []byte) []byte {
+	dst = append(dst, byte(c.Kind))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(c.Account))
 	dst = binary.AppendVarint(dst, c.At)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(c.Job))

@@ -34,6 +34,12 @@ type Attempt struct {
 	// ResponseHeaders holds the headers that help explain a failure, as "Name: value\n" lines. See
 	// transport.Result.
 	ResponseHeaders []byte
+
+	Manual bool // a resend or a recovery asked for it
+
+	// URL is where the request went. An endpoint's URL can change while its deliveries wait. It is
+	// stored only if it differs from the delivery's target, and [View] fills it in.
+	URL string
 }
 
 // AppendAttempt appends the encoding of a. Times are kept in milliseconds,
@@ -60,7 +66,10 @@ func AppendAttempt(dst []byte, a *Attempt) []byte {
 	b = wire.AppendString(b, a.RemoteIP)
 	b = wire.AppendBool(b, a.BodyTruncated)
 	b = wire.AppendBytes(b, a.ResponseBody)
-	if len(a.ResponseHeaders) > 0 { // the previous release ignores fields after the body
+	// Each release ignores the fields after those that it knows.
+	if a.Manual || a.URL != "" {
+		b = wire.AppendString(wire.AppendBool(wire.AppendBytes(b, a.ResponseHeaders), a.Manual), a.URL)
+	} else if len(a.ResponseHeaders) > 0 {
 		b = wire.AppendBytes(b, a.ResponseHeaders)
 	}
 	return wire.AppendBytes(dst, b)
@@ -95,6 +104,9 @@ func ReadAttempt(r *wire.Reader) Attempt {
 	a.ResponseBody = in.Bytes()
 	if len(in.Rest()) > 0 {
 		a.ResponseHeaders = in.Bytes()
+	}
+	if len(in.Rest()) > 0 {
+		a.Manual, a.URL = in.Bool(), in.String()
 	}
 	if in.Err() != nil || a.Number == 0 || a.Outcome < OutcomeDelivered || a.Outcome > OutcomeRejected {
 		r.Fail()

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"net"
 	"strconv"
 	"strings"
@@ -78,8 +79,9 @@ func View(status Status, w *Row) (Delivery, error) {
 	if rec.ExpiresAt != 0 {
 		d.ExpiresAt = time.UnixMilli(rec.ExpiresAt).UTC()
 	}
-	if n := len(attempts); n > 0 {
-		d.LastStatus = attempts[n-1].HTTPStatus
+	for i := range attempts {
+		at := &attempts[i]
+		d.LastStatus, at.URL = at.HTTPStatus, cmp.Or(at.URL, rec.Target.URL)
 	}
 	if !status.Final() {
 		d.NextAttemptAt = time.UnixMilli(w.NextDue(&rec, attempts)).UTC()
@@ -108,6 +110,8 @@ func (d *Delivery) Cause() string {
 func (w *Row) NextDue(rec *Record, attempts []Attempt) int64 {
 	n := len(attempts)
 	switch {
+	case w.Resends.Any():
+		return w.Resends.Due
 	case w.Replayed && n == w.Base:
 		return w.ReplayDue
 	case n > 0:

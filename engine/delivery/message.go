@@ -13,7 +13,7 @@ import (
 type MessagePart struct {
 	ID            ID // the message; zero for the delivery of a send
 	App, Endpoint [20]byte
-	Manual        bool // caused by a resend or a recovery
+	Manual        bool // a resend of release 0.2.0, which is a delivery of its own
 
 	// Copied from the message, so that an attempt need not read it.
 	EventType string
@@ -27,7 +27,7 @@ func (r *Record) OfMessage() bool { return !r.Message.ID.IsZero() }
 func HasParts(record []byte) bool { return len(record) > 0 && record[0] == extendedVersion }
 
 // ForEndpoint returns the id of the delivery that the message with this id creates for an endpoint.
-// Deriving it lets a resend cancel that delivery without an index.
+// Deriving it lets a resend find that delivery without an index.
 func (id ID) ForEndpoint(endpoint [20]byte) ID {
 	return MakeID(id.Sequence(), binary.BigEndian.Uint64(id[8:])^xxhash.Sum64(endpoint[:]))
 }

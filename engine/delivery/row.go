@@ -18,6 +18,9 @@ const (
 	rowBody     = 1 << iota // the body is inside
 	rowReplayed             // Base and ReplayDue follow UpdatedAt, as varints
 	rowOrdered              // then OrderNumber, as a varint
+	rowResent               // then Resends: Waiting, Made, Due, HasPlan and Plan
+	rowArrived
+	rowFlagsEnd
 )
 
 // A Row is the stored form of a delivery: its record, its attempts and, if short, its body. The
@@ -38,7 +41,26 @@ type Row struct {
 
 	// OrderNumber orders the deliveries of an ordering key. It is 0 for a delivery without one.
 	OrderNumber uint64
+
+	// For the delivery of a message.
+	Resends Resends
+	Arrived bool // an earlier attempt has succeeded, so the delivery ends as delivered
 }
+
+// Resends is the state of a delivery's manual attempts. They are made immediately, are not retried,
+// and do not count against the retry policy.
+type Resends struct {
+	Waiting int   // asked for, and not recorded yet
+	Made    int   // recorded since Row.Base
+	Due     int64 // of the delivery's next attempt of either kind, Unix milliseconds
+
+	// HasPlan means that an ordinary attempt is due at Plan, unless a manual one succeeds.
+	HasPlan bool
+	Plan    int64
+}
+
+// Any reports whether the delivery has been resent.
+func (r *Resends) Any() bool { return r.Waiting > 0 || r.Made > 0 }
 
 // AppendRow appends the encoding of w.
 func AppendRow(dst []byte, w *Row) []byte {
@@ -52,6 +74,12 @@ func AppendRow(dst []byte, w *Row) []byte {
 	if w.OrderNumber != 0 {
 		flags |= rowOrdered
 	}
+	if w.Resends.Any() {
+		flags |= rowResent
+	}
+	if w.Arrived {
+		flags |= rowArrived
+	}
 	dst = slices.Grow(dst, len(w.Record)+len(w.Attempts)+len(w.Body)+32)
 	dst = append(dst, rowVersion, flags)
 	dst = binary.AppendVarint(dst, w.UpdatedAt)
@@ -61,6 +89,10 @@ func AppendRow(dst []byte, w *Row) []byte {
 	}
 	if w.OrderNumber != 0 {
 		dst = binary.AppendUvarint(dst, w.OrderNumber)
+	}
+	if rs := &w.Resends; rs.Any() {
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(rs.Waiting)), uint64(rs.Made))
+		dst = binary.AppendVarint(wire.AppendBool(binary.AppendVarint(dst, rs.Due), rs.HasPlan), rs.Plan)
 	}
 	dst = wire.AppendBytes(dst, w.Record)
 	dst = binary.AppendUvarint(dst, uint64(w.Count))
@@ -78,15 +110,20 @@ func DecodeRow(b []byte) (Row, error) {
 		r.Fail()
 	}
 	flags := r.Byte()
-	if flags > rowBody|rowReplayed|rowOrdered {
+	if flags >= rowFlagsEnd {
 		r.Fail()
 	}
-	w := Row{UpdatedAt: r.Varint(), HasBody: flags&rowBody != 0, Replayed: flags&rowReplayed != 0}
+	w := Row{UpdatedAt: r.Varint(), HasBody: flags&rowBody != 0, Replayed: flags&rowReplayed != 0, Arrived: flags&rowArrived != 0}
 	if w.Replayed {
 		w.Base, w.ReplayDue = r.Int(maxAttempts), r.Varint()
 	}
 	if flags&rowOrdered != 0 {
 		if w.OrderNumber = r.Uvarint(); w.OrderNumber == 0 {
+			r.Fail()
+		}
+	}
+	if flags&rowResent != 0 {
+		if w.Resends = (Resends{r.Int(maxAttempts), r.Int(maxAttempts), r.Varint(), r.Bool(), r.Varint()}); !w.Resends.Any() {
 			r.Fail()
 		}
 	}

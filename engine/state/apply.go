@@ -56,10 +56,12 @@ type Entry struct {
 
 // Attempted summarizes the record of an attempt.
 type Attempted struct {
-	Account account.ID
-	Status  delivery.Status // of the delivery after the attempt
-	At      int64           // Unix milliseconds
-	Latency time.Duration   // 0 if no request was made
+	Account   account.ID
+	Status    delivery.Status // of the delivery after the attempt
+	At        int64           // Unix milliseconds
+	Latency   time.Duration   // 0 if no request was made
+	NextDue   int64           // Unix milliseconds, if Status is Retrying
+	Succeeded bool            // a delivery can also be delivered because an earlier attempt succeeded
 }
 
 // An applier turns log entries into Pebble batches. It writes deliveries and their disk queues, and
@@ -181,7 +183,8 @@ func parseBatch(entries []Entry) (batch []Entry, err error) {
 // writeBatch is a Pebble batch being built.
 type writeBatch struct {
 	*pebble.Batch
-	leaving      []*Young // in-memory deliveries that this batch writes
+	kind         command.Kind // of the entry being applied
+	leaving      []*Young     // in-memory deliveries that this batch writes
 	leavingBytes int64
 	pending      int64 // change of core.pending
 
@@ -345,7 +348,7 @@ func (ap *applier) stageAccepts(entries []Entry) error {
 
 func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 	r := e.payload
-	switch e.kind {
+	switch b.kind = e.kind; e.kind {
 	case command.KindAccept:
 		if e.Ignored {
 			return nil
@@ -355,13 +358,16 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		return ap.messages.applyMessage(b, e)
 	case command.KindResend:
 		return ap.messages.applyResend(b, e)
+	case command.KindRedeliver:
+		return ap.applyRedeliver(b, e)
 	case command.KindAttempt, command.KindMessageAttempt:
 		c, err := readAttempt(e.kind, &r)
 		if err != nil {
 			return err
 		}
-		e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record)}
+		succeeded := c.Status == delivery.Delivered
 		e.Ignored, err = ap.applyAttempt(b, &c)
+		e.Attempted = Attempted{c.Account, c.Status, c.UpdatedAt, delivery.ReadLatency(c.Record), c.NextDue, succeeded}
 		return err
 	case command.KindCreateAccount:
 		a, k, err := command.ReadCreateAccount(&r)
@@ -521,7 +527,7 @@ func (ap *applier) store(b *writeBatch, y *Young) error {
 			number: w.OrderNumber, id: y.ID, destination: y.Accept.Destination, due: y.Due, attempt: 1,
 		})
 	}
-	if err := ap.messages.noteQueued(b, &w, y.Due); err != nil {
+	if err := ap.messages.noteQueued(b, &w, y.Due, false); err != nil {
 		return err
 	}
 	_, err := ap.enqueue(b, y.Lane(), Position{Due: y.Due, ID: y.ID, Attempt: 1}, y.Accept.Record)

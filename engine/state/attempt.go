@@ -102,12 +102,11 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 			return true, err // cancelled and replayed during the attempt; it is waiting again
 		}
 	}
+	settleAttempt(&w, c)
 	lane := Lane{c.Account, rec.Destination()}
-	ap.key = appendQueue(ap.key[:0], lane, Position{due, c.ID, uint32(c.Number)})
-	if err := b.SingleDelete(ap.key, nil); err != nil {
+	if err := ap.dequeue(b, Requeued{Lane: lane, Position: Position{due, c.ID, uint32(c.Number)}}); err != nil {
 		return false, err
 	}
-	ap.countDequeued(lane)
 	var body []byte // set only if the body must move
 	if c.Status.Final() && !w.HasBody {
 		if body, err = ap.pendingBody(&was); err != nil {

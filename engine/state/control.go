@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/job"
@@ -36,6 +37,12 @@ const maxReplayAttempts = 10_000
 // applyControl applies a replay, cancellation or purge. The command has a batch of its own, so
 // Pebble shows the writes of all earlier commands.
 func (ap *applier) applyControl(b *writeBatch, c *command.Control) (*Effect, error) {
+	return ap.step(b, c, len(c.IDs), func(effect *Effect) error { return ap.controlAll(b, c, effect) })
+}
+
+// step calls change, and advances the command's job if it has one. The command has visited that
+// many deliveries.
+func (ap *applier) step(b *writeBatch, c *command.Control, visited int, change func(*Effect) error) (*Effect, error) {
 	effect := new(Effect)
 	if _, ok := ap.dir.Account(c.Account); !ok {
 		return effect, nil // the account was deleted
@@ -44,14 +51,14 @@ func (ap *applier) applyControl(b *writeBatch, c *command.Control) (*Effect, err
 	if c.Job != 0 && (!isStep || j.Status != job.Running) {
 		return effect, nil // the job was cancelled before this step
 	}
-	if err := ap.controlAll(b, c, effect); err != nil {
+	if err := change(effect); err != nil {
 		return nil, err
 	}
 	if !isStep {
 		return effect, nil
 	}
 	j.Done += int64(effect.Changed)
-	j.Skipped += int64(len(c.IDs) - effect.Changed)
+	j.Skipped += int64(visited - effect.Changed)
 	j.After = c.After
 	j.UpdatedAt = time.UnixMilli(c.At).UTC()
 	if c.Last {
@@ -133,34 +140,49 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, eff
 	if err := w.DecodeRecord(&rec); err != nil {
 		return false, err
 	}
+	if rec.OfMessage() && ap.mirrors() {
+		if c.Job != 0 {
+			if settled, err := ap.settleArrived(b, &f, &rec); settled || err != nil {
+				return false, err
+			}
+		} else if w.Arrived, err = ap.messages.hasArrived(&rec); err != nil {
+			return false, err
+		}
+	}
 	if err := ap.remove(b, &f.place, !w.HasBody); err != nil {
 		return false, err
 	}
-	w.UpdatedAt, w.Replayed, w.Base, w.ReplayDue = c.At, true, w.Count, max(c.At, 0)
-	p := keys.Place{Account: c.Account, Status: delivery.Retrying, ID: id}
-	row := delivery.AppendRow(nil, &w)
-	if err := ap.put(b, &p, row, body); err != nil {
-		return false, err
-	}
+	w.UpdatedAt, w.Replayed, w.Base, w.ReplayDue, w.Resends = c.At, true, w.Count, max(c.At, 0), delivery.Resends{}
 	b.pending++
-	ap.touched[id] = pendingRow{status: p.Status, row: row, body: body}
-	if w.OrderNumber != 0 {
-		return true, ap.ordering.joinOrder(b, orderOf(c.Account, &rec), turn{
-			number: w.OrderNumber, id: id, destination: rec.Destination(), due: w.ReplayDue, attempt: uint32(w.Count) + 1,
-		})
-	}
-	if err := ap.messages.noteQueued(b, &w, w.ReplayDue); err != nil {
-		return false, err
-	}
 	next := Requeued{
 		Lane:     Lane{c.Account, rec.Destination()},
 		Position: Position{Due: w.ReplayDue, ID: id, Attempt: uint32(w.Count) + 1},
 	}
-	if next.URL, err = ap.enqueue(b, next.Lane, next.Position, w.Record); err != nil {
+	if next.URL, err = ap.putRetrying(b, &w, body, next); err != nil {
 		return false, err
+	}
+	if w.OrderNumber != 0 {
+		return true, ap.ordering.joinOrder(b, orderOf(c.Account, &rec), turn{
+			number: w.OrderNumber, id: id, destination: next.Lane.Destination, due: next.Due, attempt: next.Attempt,
+		})
 	}
 	effect.Requeued = append(effect.Requeued, next)
 	return true, nil
+}
+
+// putRetrying writes the row of a replayed or resent delivery. Unless that has an ordering key, it
+// also queues the next attempt and returns the URL hash.
+func (ap *applier) putRetrying(b *writeBatch, w *delivery.Row, body []byte, next Requeued) (url uint64, err error) {
+	p := keys.Place{Account: next.Lane.Account, Status: delivery.Retrying, ID: next.ID}
+	row := delivery.AppendRow(nil, w)
+	ap.touched[next.ID] = pendingRow{status: p.Status, row: row, body: body}
+	if err := ap.put(b, &p, row, body); err != nil || w.OrderNumber != 0 {
+		return 0, err
+	}
+	if err := ap.messages.noteQueued(b, w, next.Due, true); err != nil {
+		return 0, err
+	}
+	return ap.enqueue(b, next.Lane, next.Position, w.Record)
 }
 
 // remove removes the row of a finished delivery, and its body if it is not in
@@ -176,19 +198,10 @@ func (ap *applier) remove(b *writeBatch, p *keys.Place, body bool) error {
 
 // cancel cancels a pending delivery and reports whether it found one.
 func (ap *applier) cancel(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
-	ap.young.mu.RLock()
-	y := ap.young.byID[id]
-	ap.young.mu.RUnlock()
-	if y != nil && !y.written && y.Account == c.Account {
+	if y := ap.youngOf(c.Account, id); y != nil {
 		w, body := y.row()
-		w.UpdatedAt = c.At
-		b.leave(y)
-		b.storeThrough = max(b.storeThrough, y.index)
-		effect.Canceled = append(effect.Canceled, Requeued{Lane: y.Lane(), Position: Position{Due: y.Due, ID: id, Attempt: 1}, URL: y.URL()})
-		if err := ap.messages.noteEnded(b, &w, fromMemory); err != nil {
-			return false, err
-		}
-		return true, ap.putCanceled(b, c, id, &w, body)
+		effect.Canceled = append(effect.Canceled, b.take(y))
+		return true, ap.putCanceled(b, c, id, &w, body, fromMemory)
 	}
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
 		f, err := findAt(ap.db, keys.Place{Account: c.Account, Status: st, ID: id})
@@ -202,17 +215,48 @@ func (ap *applier) cancel(b *writeBatch, c *command.Control, id delivery.ID, eff
 	return false, nil
 }
 
-func (ap *applier) cancelStored(b *writeBatch, c *command.Control, f *Stored, effect *Effect) error {
-	w := f.Row
-	var rec delivery.Record
+// youngOf returns an account's in-memory delivery that is not yet written, or nil.
+func (ap *applier) youngOf(a account.ID, id delivery.ID) *Young {
+	ap.young.mu.RLock()
+	defer ap.young.mu.RUnlock()
+	if y := ap.young.byID[id]; y != nil && !y.written && y.Account == a {
+		return y
+	}
+	return nil
+}
+
+// take removes an in-memory delivery without an attempt, and returns where it was waiting.
+func (b *writeBatch) take(y *Young) Requeued {
+	b.leave(y)
+	b.storeThrough = max(b.storeThrough, y.index)
+	return Requeued{Lane: y.Lane(), Position: Position{Due: y.Due, ID: y.ID, Attempt: 1}, URL: y.URL()}
+}
+
+// queuedAs returns the next attempt of a stored pending delivery, and its record.
+func queuedAs(a account.ID, w *delivery.Row) (at Requeued, rec delivery.Record, err error) {
 	attempts, err := w.DecodeAttempts()
 	if err := errors.Join(err, w.DecodeRecord(&rec)); err != nil {
-		return err
+		return at, rec, err
 	}
-	at := Requeued{
-		Lane:     Lane{c.Account, rec.Destination()},
+	return Requeued{
+		Lane:     Lane{a, rec.Destination()},
 		Position: Position{w.NextDue(&rec, attempts), rec.ID, uint32(w.Count) + 1},
 		URL:      rec.Target.URLHash(),
+	}, rec, nil
+}
+
+// dequeue removes an attempt from the disk queue.
+func (ap *applier) dequeue(b *writeBatch, at Requeued) error {
+	ap.countDequeued(at.Lane)
+	ap.key = appendQueue(ap.key[:0], at.Lane, at.Position)
+	return b.SingleDelete(ap.key, nil)
+}
+
+func (ap *applier) cancelStored(b *writeBatch, c *command.Control, f *Stored, effect *Effect) error {
+	w := f.Row
+	at, rec, err := queuedAs(c.Account, &w)
+	if err != nil {
+		return err
 	}
 	inLane := true
 	if w.OrderNumber != 0 {
@@ -227,11 +271,9 @@ func (ap *applier) cancelStored(b *writeBatch, c *command.Control, f *Stored, ef
 	}
 	if inLane {
 		effect.Canceled = append(effect.Canceled, at)
-		ap.key = appendQueue(ap.key[:0], at.Lane, at.Position)
-		if err := b.SingleDelete(ap.key, nil); err != nil {
+		if err := ap.dequeue(b, at); err != nil {
 			return err
 		}
-		ap.countDequeued(at.Lane)
 	}
 	var body []byte
 	if !w.HasBody {
@@ -242,21 +284,27 @@ func (ap *applier) cancelStored(b *writeBatch, c *command.Control, f *Stored, ef
 	if err := ap.removePending(b, &f.place, delivery.Canceled, body != nil); err != nil {
 		return err
 	}
-	w.UpdatedAt = c.At
-	if err := ap.messages.noteEnded(b, &w, fromDiskQueue); err != nil {
-		return err
-	}
-	return ap.putCanceled(b, c, rec.ID, &w, body)
+	return ap.putCanceled(b, c, rec.ID, &w, body, fromDiskQueue)
 }
 
-func (ap *applier) putCanceled(b *writeBatch, c *command.Control, id delivery.ID, w *delivery.Row, body []byte) error {
+// putCanceled writes the row of a delivery that was canceled. If its message has arrived before,
+// only the further attempts are canceled.
+func (ap *applier) putCanceled(b *writeBatch, c *command.Control, id delivery.ID, w *delivery.Row, body []byte, from origin) error {
+	w.UpdatedAt = c.At
+	if err := ap.messages.noteCanceled(b, w, from); err != nil {
+		return err
+	}
 	b.pending--
-	p := keys.PlaceOf(c.Account, delivery.Canceled, id, c.At)
+	status := delivery.Canceled
+	if w.Arrived {
+		status = delivery.Delivered
+	}
+	p := keys.PlaceOf(c.Account, status, id, c.At)
 	return ap.put(b, &p, delivery.AppendRow(nil, w), body)
 }
 
 // recordCanceled records an attempt that was in flight when its delivery was cancelled. The status
-// does not change.
+// of a send does not change. A message that has arrived is delivered.
 func (ap *applier) recordCanceled(b *writeBatch, c *command.Attempt) error {
 	f, err := ap.findCanceled(c)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -270,14 +318,22 @@ func (ap *applier) recordCanceled(b *writeBatch, c *command.Attempt) error {
 		return err
 	}
 	w.Count, w.Attempts = c.Number, append(append([]byte(nil), w.Attempts...), c.Record...)
+	if c.Status == delivery.Delivered && c.URL != "" && ap.mirrors() {
+		if err := ap.remove(b, &f.place, false); err != nil {
+			return err
+		}
+		f.place.Status = delivery.Delivered
+	}
 	row := delivery.AppendRow(nil, &w)
-	ap.touched[c.ID] = pendingRow{status: delivery.Canceled, row: row}
+	ap.touched[c.ID] = pendingRow{status: f.place.Status, row: row}
 	return ap.put(b, &f.place, row, nil)
 }
 
 // findCanceled finds the cancelled delivery of an attempt, as of this point of the batch.
 func (ap *applier) findCanceled(c *command.Attempt) (Stored, error) {
-	if t := ap.touched[c.ID]; t.status == delivery.Canceled {
+	if t := ap.touched[c.ID]; t.status == delivery.Delivered {
+		return Stored{}, pebble.ErrNotFound
+	} else if t.status == delivery.Canceled {
 		w, err := delivery.DecodeRow(t.row)
 		return Stored{Status: t.status, Row: w, place: keys.PlaceOf(c.Account, t.status, c.ID, w.UpdatedAt)}, err
 	}

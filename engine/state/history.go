@@ -22,6 +22,7 @@ type (
 	StoredMessage  = history.Message
 	StoredAttempt  = history.Attempt
 	StoredProgress = history.Progress
+	WaitingMessage = history.Waiting
 )
 
 // History returns the reader of messages and their attempts.

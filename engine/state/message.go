@@ -104,7 +104,8 @@ func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
 	}, m.Payload)
 }
 
-// applyResend cancels the original deliveries, and writes the new ones to the disk queue.
+// applyResend applies a resend of release 0.2.0. It cancels the original deliveries, and writes the
+// new ones to the disk queue.
 func (mw *messageWriter) applyResend(b *writeBatch, e *Entry) error {
 	r := e.payload
 	c, err := command.ReadResend(&r)
@@ -145,6 +146,7 @@ func (mw *messageWriter) describe(record []byte) (*history.Delivery, error) {
 		Account: account.ID(rec.Account), ID: rec.ID, Message: m.ID,
 		App: fanout.ID(m.App), Endpoint: fanout.ID(m.Endpoint),
 		EventType: m.EventType, Channels: m.Channels, Manual: m.Manual, Sealed: rec.Sealed,
+		Mirrored: mw.applier.mirrors() && !m.Manual,
 	}
 	return &mw.delivery, nil
 }
@@ -158,39 +160,87 @@ const (
 	fromCanceled
 )
 
-// noteQueued reports that a delivery entered the disk queue without an attempt.
-func (mw *messageWriter) noteQueued(b *writeBatch, w *delivery.Row, due int64) error {
+// describeRow is describe for a delivery that a command is changing.
+func (mw *messageWriter) describeRow(w *delivery.Row, from origin) (*history.Delivery, error) {
+	d, err := mw.describe(w.Record)
+	if d != nil {
+		d.Stored, d.Arrived = from == fromDiskQueue, w.Arrived
+		d.Irregular = w.Replayed || w.Resends.Any() || from == fromCanceled
+	}
+	return d, err
+}
+
+// hasArrived reports whether an attempt of a delivery's message has succeeded at its endpoint. It
+// sees only committed batches.
+func (mw *messageWriter) hasArrived(rec *delivery.Record) (bool, error) {
+	return history.NewReader(mw.applier.db).Arrived(account.ID(rec.Account), rec.Message.ID, rec.Message.Endpoint)
+}
+
+// noteQueued reports that a delivery entered the disk queue without an attempt. again means that
+// it may be listed already.
+func (mw *messageWriter) noteQueued(b *writeBatch, w *delivery.Row, due int64, again bool) error {
 	d, err := mw.describe(w.Record)
 	if d == nil {
 		return err
 	}
-	d.Irregular = w.Replayed
-	return mw.applier.history.Hold(b.Batch, d, due)
-}
-
-// noteEnded reports that a delivery ended without a request.
-func (mw *messageWriter) noteEnded(b *writeBatch, w *delivery.Row, from origin) error {
-	d, err := mw.describe(w.Record)
-	if d == nil || from == fromCanceled {
+	if err := mw.applier.history.Hold(b.Batch, d, due); err != nil || !mw.applier.mirrors() {
 		return err
 	}
-	d.Stored, d.Irregular = from == fromDiskQueue, w.Replayed
-	return mw.applier.history.End(b.Batch, d)
+	d.Irregular = again
+	return mw.applier.history.List(d, w.Count > 0)
+}
+
+// cancelReasons are the errors that the history shows for a delivery that a command has canceled.
+var cancelReasons = map[command.Kind]string{
+	command.KindControl: "canceled: the delivery was canceled",
+	command.KindExpunge: "canceled: the payload was expunged",
+}
+
+// noteCanceled reports that a delivery was canceled. Its reason becomes a failed attempt, so that
+// the lists show it and a recovery finds it.
+func (mw *messageWriter) noteCanceled(b *writeBatch, w *delivery.Row, from origin) error {
+	d, err := mw.describeRow(w, from)
+	if d == nil {
+		return err
+	}
+	reason := cancelReasons[b.kind]
+	if !d.Mirrored || d.Arrived || reason == "" {
+		return mw.applier.history.End(b.Batch, d)
+	}
+	d.Irregular = true
+	ended := delivery.Attempt{Outcome: delivery.OutcomeRejected, Error: reason, CreatedAt: time.UnixMilli(w.UpdatedAt)}
+	return mw.applier.history.PutAttempt(b.Batch, d, mw.record.Target.URL, &ended, false)
 }
 
 // noteAttempt reports an attempt that was added to a delivery's row.
 func (mw *messageWriter) noteAttempt(b *writeBatch, c *command.Attempt, w *delivery.Row, from origin) error {
-	if c.URL == "" {
-		return mw.noteEnded(b, w, from)
-	}
-	d, err := mw.describe(w.Record)
-	if d == nil {
+	d, err := mw.describeRow(w, from)
+	switch {
+	case d == nil, c.URL == "" && from == fromCanceled:
 		return err
+	case c.URL == "":
+		return mw.applier.history.End(b.Batch, d)
 	}
-	d.Stored, d.Irregular = from == fromDiskQueue, w.Replayed || from == fromCanceled
 	r := wire.NewReader(c.Record)
 	attempt := delivery.ReadAttempt(&r) // validated with the command
-	attempt.ResponseBody = c.Response
+	attempt.ResponseBody, attempt.NextAttemptAt = c.Response, time.UnixMilli(c.NextDue).UTC()
 	retrying := c.Status == delivery.Retrying && from != fromCanceled
 	return mw.applier.history.PutAttempt(b.Batch, d, c.URL, &attempt, retrying)
+}
+
+// WaitingAt returns the in-memory deliveries to an endpoint.
+func (s *State) WaitingAt(a account.ID, endpoint fanout.ID) []WaitingMessage {
+	lane := delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))
+	return s.young.waiting(a, func(y *Young) (fanout.ID, bool) { return endpoint, y.Accept.Destination == lane })
+}
+
+// WaitingWith returns the in-memory deliveries of a message.
+func (s *State) WaitingWith(a account.ID, message delivery.ID) []WaitingMessage {
+	var rec delivery.Record
+	return s.young.waiting(a, func(y *Young) (fanout.ID, bool) {
+		if w := (delivery.Row{Record: y.Accept.Record}); y.message.ID != message || w.DecodeRecord(&rec) != nil {
+			return fanout.ID{}, false
+		}
+		return rec.Message.Endpoint, true
+	})
 }

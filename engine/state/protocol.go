@@ -26,5 +26,5 @@ func (ap *applier) useProtocol(e *Entry) error {
 		return err
 	}
 	ap.stamp = stamp
-	return nil
+	return ap.upgradeViews()
 }

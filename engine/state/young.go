@@ -7,6 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A Young is an in-memory delivery: it is in the log, but not yet in Pebble. Create it with
@@ -231,6 +232,22 @@ func (s *youngSet) messages(a account.ID) (ids []delivery.ID) {
 	s.mu.RUnlock()
 	slices.SortFunc(ids, compareIDs)
 	return slices.Compact(ids)
+}
+
+// waiting returns an account's deliveries of messages that pick selects. pick returns the endpoint.
+func (s *youngSet) waiting(a account.ID, pick func(*Young) (fanout.ID, bool)) (found []WaitingMessage) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if l := s.lists[a]; l != nil {
+		for y := l.first; y != nil; y = y.next {
+			if m := y.message; m != nil {
+				if endpoint, ok := pick(y); ok {
+					found = append(found, WaitingMessage{Message: m.ID, Endpoint: endpoint, EventType: m.EventType, Channels: m.Channels, Due: y.Due})
+				}
+			}
+		}
+	}
+	return found
 }
 
 // oldest returns the first delivery in log order that is not yet written, or nil. Applier only.

@@ -46,7 +46,8 @@ type Endpoint struct {
 	// own exceptions from the address guard then do not apply.
 	ByCustomer bool
 
-	// FailingSince is when a message first used up its attempts after the last success, or zero.
+	// FailingSince is the first failure after the last success. It is zero until the failures have
+	// lasted for some minutes.
 	FailingSince time.Time
 }
 

@@ -6,8 +6,9 @@ import "errors"
 var (
 	ErrNotFound    = errors.New("not found")
 	ErrConflict    = errors.New("already in use")
-	ErrLimit       = errors.New("limit reached")
+	ErrLimit       = errors.New("too many")
 	ErrPayloadGone = errors.New("the payload has expired or was expunged")
+	ErrDisabled    = errors.New("the endpoint is disabled: enable it first")
 )
 
 // A FieldError reports a value that is well-formed but conflicts with the account's state.

@@ -23,9 +23,9 @@ type Status uint8
 // The statuses. Their numbers are those of the API.
 const (
 	Success Status = iota
-	Pending
+	Pending        // waits for its first attempt
 	Fail
-	Sending // failed so far, and a retry is planned
+	Sending // waits for a further attempt
 )
 
 // An Attempt is one request for a message to an endpoint. Its id contains its time.
@@ -44,13 +44,19 @@ type Attempt struct {
 	Expunged bool
 }
 
-// Progress summarizes the attempts of one message at one endpoint.
+// Progress is the status of one message at one endpoint.
 type Progress struct {
 	Message  Message
 	Endpoint ID
-	Last     Status    // of the last attempt
-	Next     time.Time // when the next attempt is due, or zero
+	Status   Status
+
+	// If the status is Pending or Sending.
+	Next       time.Time // when the next attempt is due
+	WaitingFor string    // why it has not started, as for a delivery; empty while it is in flight
 }
 
-// Stats counts an endpoint's attempts.
-type Stats struct{ Success, Fail int64 }
+// Stats counts an endpoint's attempts, and the messages that wait there.
+type Stats struct {
+	Success, Fail    int64 // attempts
+	Pending, Sending int64 // messages
+}

@@ -28,6 +28,16 @@ func (l *Locks[K]) Lock(ctx context.Context, key K) error {
 	}
 }
 
+// TryLock acquires the key if it is free, and reports whether it was.
+func (l *Locks[K]) TryLock(key K) bool { return l.tryLock(key) == nil }
+
+// Len returns the number of held keys.
+func (l *Locks[K]) Len() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.held)
+}
+
 // tryLock returns nil if it acquired the key, and otherwise a channel to wait on.
 func (l *Locks[K]) tryLock(key K) <-chan struct{} {
 	l.mu.Lock()

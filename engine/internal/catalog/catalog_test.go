@@ -152,21 +152,36 @@ func TestRotationKeepsTenOldSecretsUntilTheyExpire(t *testing.T) {
 	wantField(t, f.RotateSecret(ctx, f.a, app, "e", "short", 0, false), "key")
 }
 
+// An eventLog is an EndpointHook that notes its calls.
+type eventLog struct {
+	events  []string
+	changes int
+}
+
+func (l *eventLog) Announce(_ account.ID, eventType string, _ *fanout.App, _ *fanout.Endpoint) [][]byte {
+	l.events = append(l.events, eventType)
+	return nil
+}
+
+func (l *eventLog) Changed(account.ID, fanout.ID) { l.changes++ }
+
 func TestHookSkipsHeadersHealthAndHiddenApp(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
-	var events []string
-	f.OnEndpointChange(func(_ context.Context, _ account.ID, eventType string, _ *fanout.App, _ *fanout.Endpoint) {
-		events = append(events, eventType)
-	})
+	var hook eventLog
+	f.OnEndpointChange(&hook)
 	for _, app := range []fanout.ID{f.newApp(""), must(f.OperationalApp(ctx, f.a, true)).ID} {
 		id := must(f.newEndpoint(app, fanout.Endpoint{UID: "e"})).ID
 		must(f.patch(app, "e", func(ep *fanout.Endpoint) { ep.Headers = []delivery.Header{{Name: "A"}} }))
-		must(f.UpdateHealth(ctx, f.a, app, id, func(ep *fanout.Endpoint) { ep.Disabled, ep.FailingSince = true, coretest.Start }))
+		must(f.UpdateHealth(ctx, f.a, app, id, func(ep *fanout.Endpoint) [][]byte {
+			ep.Disabled, ep.FailingSince = true, coretest.Start
+			return nil
+		}))
 		equal(t, must(f.patch(app, "e", func(ep *fanout.Endpoint) { ep.Disabled = false })).FailingSince, time.Time{})
 		wantErr(t, f.RotateSecret(ctx, f.a, app, "e", "", 0, false), nil)
 		wantErr(t, f.DeleteEndpoint(ctx, f.a, app, "e"), nil)
 	}
-	equal(t, events, []string{fanout.EndpointCreated, fanout.EndpointUpdated, fanout.EndpointUpdated, fanout.EndpointDeleted})
+	equal(t, hook.events, []string{fanout.EndpointCreated, fanout.EndpointUpdated, fanout.EndpointUpdated, fanout.EndpointDeleted})
+	equal(t, hook.changes, len(hook.events))
 }
 
 func TestRevokedTokensStayRevokedAfterDeleteAndImport(t *testing.T) {
@@ -231,7 +246,10 @@ func TestFullStorageRefusesOnlyGrowth(t *testing.T) {
 	wantErr(t, errOf(f.patch(app, "e", func(ep *fanout.Endpoint) { ep.Description = "longer" })), full)
 
 	must(f.patch(app, "e", func(ep *fanout.Endpoint) { ep.Disabled = true }))
-	must(f.UpdateHealth(ctx, f.a, app, id, func(ep *fanout.Endpoint) { ep.FailingSince = coretest.Start }))
+	must(f.UpdateHealth(ctx, f.a, app, id, func(ep *fanout.Endpoint) [][]byte {
+		ep.FailingSince = coretest.Start
+		return nil
+	}))
 	wantErr(t, f.RotateSecret(ctx, f.a, app, "e", "", 0, false), nil)
 	wantErr(t, f.DeleteEndpoint(ctx, f.a, app, "e"), nil)
 	wantErr(t, f.DeleteApp(ctx, f.a, "a"), nil)

@@ -22,12 +22,11 @@ type endpointEdit struct {
 	reply    *fanout.Reply[fanout.Endpoint] // or nil
 }
 
-// edit checks and commits an edit, and then calls the hook.
+// edit checks and commits an edit.
 func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e endpointEdit) (ep fanout.Endpoint, created bool, err error) {
-	var owner *Snapshot
 	var old *fanout.Endpoint
 	err = s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
-		if owner, old = snap, snap.find(e.ref); old != nil {
+		if old = snap.find(e.ref); old != nil {
 			ep = cloneEndpoint(*old)
 		} else if !e.upsert {
 			return notFound("endpoint", e.ref)
@@ -50,15 +49,15 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 		if err := putReply(s.store, w, e.reply, &ep); err != nil {
 			return err
 		}
+		if old == nil {
+			s.announce(w, fanout.EndpointCreated, snap, &ep)
+		} else if isReported(old, ep) {
+			s.announce(w, fanout.EndpointUpdated, snap, &ep)
+		}
 		return s.commitEndpoint(w, old, &ep)
 	})
-	switch {
-	case err != nil:
+	if err != nil {
 		return fanout.Endpoint{}, false, err
-	case old == nil:
-		s.notify(ctx, a, fanout.EndpointCreated, owner, &ep)
-	case isReported(old, ep):
-		s.notify(ctx, a, fanout.EndpointUpdated, owner, &ep)
 	}
 	return ep, old == nil, nil
 }

@@ -18,17 +18,25 @@ type endpoints struct {
 	hook EndpointHook
 }
 
-// An EndpointHook is notified of a created, updated or deleted endpoint. It runs after the commit
-// and without locks, and must not modify its arguments.
-type EndpointHook func(ctx context.Context, a account.ID, eventType string, app *fanout.App, ep *fanout.Endpoint)
+// An EndpointHook is notified of the creation, update or deletion of an endpoint.
+type EndpointHook interface {
+	// Announce returns commands to commit together with the change. It runs under the application's
+	// lock, so it must not change the catalog or its arguments.
+	Announce(a account.ID, eventType string, app *fanout.App, ep *fanout.Endpoint) [][]byte
+
+	// Changed runs after the commit.
+	Changed(a account.ID, endpoint fanout.ID)
+}
 
 // OnEndpointChange sets the hook, before the Service is used. The hook is not called for a change
 // of headers alone, nor for the hidden application.
 func (s *endpoints) OnEndpointChange(hook EndpointHook) { s.hook = hook }
 
-func (s *endpoints) notify(ctx context.Context, a account.ID, eventType string, app *Snapshot, ep *fanout.Endpoint) {
+// announce makes w notify the hook of a change.
+func (s *endpoints) announce(w *write, eventType string, app *Snapshot, ep *fanout.Endpoint) {
 	if s.hook != nil && !app.Operational {
-		s.hook(ctx, a, eventType, &app.App, ep)
+		w.events = s.hook.Announce(w.Account, eventType, &app.App, ep)
+		w.committed = func() { s.hook.Changed(w.Account, ep.ID) }
 	}
 }
 
@@ -145,16 +153,16 @@ func (s *endpoints) RotateSecret(ctx context.Context, a account.ID, app fanout.I
 	return err
 }
 
-// UpdateHealth stores the values that change gives to FailingSince and Disabled, if they differ. It
-// calls no hook, and works while the disk is full.
-func (s *endpoints) UpdateHealth(ctx context.Context, a account.ID, app, id fanout.ID, change func(*fanout.Endpoint)) (ep fanout.Endpoint, err error) {
+// UpdateHealth stores the values that change gives to FailingSince and Disabled, if they differ. The
+// commands that change returns are committed with them. It calls no hook, and works while the disk is full.
+func (s *endpoints) UpdateHealth(ctx context.Context, a account.ID, app, id fanout.ID, change func(*fanout.Endpoint) [][]byte) (ep fanout.Endpoint, err error) {
 	err = s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
 		old := snap.Endpoint(id)
 		if old == nil {
 			return notFound("endpoint", fanout.EndpointPrefix.Format(id))
 		}
 		changed := cloneEndpoint(*old)
-		change(&changed)
+		w.events = change(&changed)
 		ep = cloneEndpoint(*old)
 		ep.Disabled, ep.FailingSince = changed.Disabled, changed.FailingSince
 		if ep.Disabled != old.Disabled {
@@ -169,21 +177,16 @@ func (s *endpoints) UpdateHealth(ctx context.Context, a account.ID, app, id fano
 
 // DeleteEndpoint deletes an endpoint with its credentials and its rate, and frees its uid.
 func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout.ID, ref string) error {
-	var owner *Snapshot
-	var deleted fanout.Endpoint
-	err := s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
+	return s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
 		ep := snap.find(ref)
 		if ep == nil {
 			return notFound("endpoint", ref)
 		}
-		owner, deleted = snap, *ep
+		deleted := *ep
 		deleted.Deleted, deleted.UpdatedAt = true, w.now
 		w.deleteEndpoint(ep)
 		w.Put(record.DeletedEndpoint.Key(app, ep.ID), record.EncodeEndpoint(&deleted, record.Private{}))
+		s.announce(w, fanout.EndpointDeleted, snap, &deleted)
 		return s.commit(w)
 	})
-	if err == nil {
-		s.notify(ctx, a, fanout.EndpointDeleted, owner, &deleted)
-	}
-	return err
 }

@@ -51,11 +51,11 @@ type invalidatingLog struct {
 	service *Service
 }
 
-func (l invalidatingLog) Append(term uint64, cmd []byte, cookie any) error {
-	if kind, r, _ := command.Parse(cmd); kind == command.KindRecords {
+func (l invalidatingLog) AppendBatch(term uint64, batch []core.Proposal) error {
+	if kind, r, _ := command.Parse(batch[len(batch)-1].Cmd); kind == command.KindRecords {
 		defer l.service.Invalidate(new(must(command.ReadRecords(&r))))
 	}
-	return l.Log.Append(term, cmd, cookie)
+	return l.Log.AppendBatch(term, batch)
 }
 
 func (f fixture) newApp(uid string) fanout.ID {

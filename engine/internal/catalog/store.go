@@ -52,6 +52,9 @@ type write struct {
 	term  uint64
 	now   time.Time
 	grows bool // it adds or enlarges a record
+
+	events    [][]byte // commands of the operational webhooks about it
+	committed func()   // or nil
 }
 
 // begin starts a write. It must precede the reads on which the write depends.
@@ -84,9 +87,22 @@ func (s *store) commit(w *write) error {
 	if w.grows {
 		s.opts.Charge(cmd)
 	}
-	result := s.core.Submit(context.Background(), w.term, cmd)
+	// The events share a frame with the change, unless it is full. They come first, so that even then
+	// a crash repeats an event instead of losing it.
+	batch := make([]core.Command, 0, len(w.events)+1)
+	for _, event := range w.events {
+		batch = append(batch, core.Command{Data: event})
+	}
+	var result core.Result
+	s.core.SubmitAll(context.Background(), w.term, append(batch, cmd), func(_ int, r core.Result) bool {
+		result = r
+		return true
+	})
 	if result.Ignored {
 		return core.ErrUnauthorized // the account was deleted
+	}
+	if result.Err == nil && w.committed != nil {
+		w.committed()
 	}
 	return result.Err
 }

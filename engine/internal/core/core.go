@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/keylock"
 )
 
 // OperatorAccount is the reserved account that sends operator events.
@@ -20,6 +21,8 @@ const OperatorAccount account.ID = 1
 type Log interface {
 	Append(term uint64, cmd []byte, cookie any) error
 	AppendBatch(term uint64, batch []Proposal) error
+	AppendLater(term uint64, cmd []byte, cookie any) error
+	MayDispatch() bool
 	Bytes() int64
 	NoSpace() error
 }
@@ -31,6 +34,7 @@ type Core struct {
 	Now     func() time.Time
 	Logger  *slog.Logger
 	Metrics *meter.Metrics
+	Keys    keylock.Locks[IdempotencyKey]
 
 	state atomic.Pointer[state.State]
 	term  atomic.Uint64

@@ -1,20 +1,25 @@
 package core
 
-import "errors"
+import (
+	"errors"
 
-// Errors that callers branch on. Package engine exports and documents them.
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// Errors that callers branch on. Package engine exports and documents them. Those that the
+// values of package fanout also need are declared there.
 var (
-	ErrNotFound     = errors.New("not found")
+	ErrNotFound     = fanout.ErrNotFound
 	ErrUnauthorized = errors.New("invalid API key")
 	ErrOverloaded   = errors.New("overloaded")
 	ErrUnknown      = errors.New("outcome unknown")
 	ErrNotLeader    = errors.New("another node is the leader")
 	ErrClosed       = errors.New("engine is closed")
-	ErrTooMany      = errors.New("too many")
+	ErrTooMany      = fanout.ErrLimit
 	ErrSuspended    = errors.New("account is suspended")
 	ErrPending      = errors.New("delivery is still pending")
 	ErrFinished     = errors.New("already finished")
-	ErrPayloadGone  = errors.New("payload is no longer kept")
+	ErrPayloadGone  = fanout.ErrPayloadGone
 
 	ErrTooLarge      = errors.New("too large for the log")
 	ErrStorageFull   = errors.New("storage limit reached")

@@ -134,3 +134,9 @@ func (l *directLog) AppendBatch(term uint64, batch []core.Proposal) error {
 
 func (l *directLog) Bytes() int64   { return 0 }
 func (l *directLog) NoSpace() error { return nil }
+
+func (l *directLog) AppendLater(term uint64, cmd []byte, cookie any) error {
+	return l.Append(term, cmd, cookie)
+}
+
+func (*directLog) MayDispatch() bool { return true }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
@@ -23,7 +22,8 @@ const (
 
 // A request is one read within an application.
 type request struct {
-	vault  *vault.Vault
+	*Service
+	state  *state.State
 	stored state.HistoryReader
 	query  state.HistoryQuery
 
@@ -37,7 +37,7 @@ func read[T any](s *Service, a account.ID, app fanout.ID, f fanout.Filter, c Cur
 	}
 	q := state.HistoryQuery{Account: a, App: app, Filter: f, Cursor: c, Now: s.core.Now()}
 	err = s.core.Read(func(st *state.State) error {
-		result, err = fn(&request{vault: s.vault, stored: st.History(), query: q})
+		result, err = fn(&request{Service: s, state: st, stored: st.History(), query: q})
 		return err
 	})
 	return result, err
@@ -138,9 +138,32 @@ func (r *request) openAttempt(at *state.StoredAttempt) (view fanout.Attempt, err
 	return view, nil
 }
 
-func (r *request) openProgress(p *state.StoredProgress) (fanout.Progress, error) {
-	m, err := r.openMessage(&p.Message)
-	return fanout.Progress{Message: m, Endpoint: p.Endpoint, Last: p.Last, Next: p.Next}, err
+func (r *request) openProgress(p *state.StoredProgress) (view fanout.Progress, err error) {
+	view = fanout.Progress{Endpoint: p.Endpoint, Status: p.Status, Next: p.Next}
+	if !p.Delivery.IsZero() {
+		if view.WaitingFor, err = r.reasonToWait(p); err != nil {
+			return view, err
+		}
+	}
+	view.Message, err = r.openMessage(&p.Message)
+	return view, err
+}
+
+// reasonToWait returns why the next attempt of a pending delivery has not started.
+func (r *request) reasonToWait(p *state.StoredProgress) (string, error) {
+	found, err := r.state.Find(r.query.Account, p.Delivery)
+	if errors.Is(err, state.ErrNotFound) || err == nil && found.Status.Final() {
+		return "", nil // it has just finished
+	}
+	var rec delivery.Record
+	if err == nil {
+		err = found.Row.DecodeRecord(&rec)
+	}
+	if err != nil {
+		return "", fmt.Errorf("delivery %s: %w", p.Delivery, err)
+	}
+	why, _ := r.waitingFor(state.Lane{Account: r.query.Account, Destination: rec.Destination()}, rec.Target.URLHash(), p.Delivery, p.Next)
+	return why, nil
 }
 
 func (r *request) decrypt(id delivery.ID, field byte, sealed []byte) ([]byte, error) {

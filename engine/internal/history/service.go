@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
@@ -16,12 +17,15 @@ import (
 // An unknown message or attempt is fanout.ErrNotFound. The Service does not check that an
 // application or endpoint exists: an unknown one has empty lists.
 type Service struct {
-	core  *core.Core
-	vault *vault.Vault
+	core       *core.Core
+	vault      *vault.Vault
+	waitingFor reads.WaitingFunc
 }
 
 // New returns a Service.
-func New(c *core.Core, v *vault.Vault) *Service { return &Service{core: c, vault: v} }
+func New(c *core.Core, v *vault.Vault, waitingFor reads.WaitingFunc) *Service {
+	return &Service{core: c, vault: v, waitingFor: waitingFor}
+}
 
 // A Cursor selects a page of messages, attempts or destinations.
 type Cursor = fanout.Cursor[fanout.ID]
@@ -73,27 +77,28 @@ func (s *Service) Attempt(_ context.Context, a account.ID, app, message, id fano
 	})
 }
 
-// MessagesOfEndpoint returns a page of the messages attempted at an endpoint, newest first.
+// MessagesOfEndpoint returns a page of the messages that have a delivery at an endpoint, newest first.
 func (s *Service) MessagesOfEndpoint(_ context.Context, a account.ID, app, endpoint fanout.ID, f fanout.Filter, c Cursor) (fanout.Page[fanout.Progress], error) {
 	return readPage(s, a, app, f, c, (*request).openProgress, func(r *request) (fanout.Page[state.StoredProgress], error) {
-		return r.stored.MessagesOfEndpoint(&r.query, endpoint)
+		return r.stored.MessagesOfEndpoint(&r.query, endpoint, r.state.WaitingAt(a, endpoint))
 	})
 }
 
-// Destinations returns a page of the endpoints at which a message was attempted, ordered by id.
+// Destinations returns a page of the endpoints at which a message has a delivery, ordered by id.
 func (s *Service) Destinations(_ context.Context, a account.ID, app, message fanout.ID, c Cursor) (fanout.Page[fanout.Progress], error) {
 	return readPage(s, a, app, fanout.Filter{}, c, (*request).openProgress, func(r *request) (page fanout.Page[state.StoredProgress], err error) {
 		m, err := r.message(message)
 		if err != nil {
 			return page, err
 		}
-		return r.stored.Destinations(&m, r.query.Cursor)
+		return r.stored.Destinations(&m, r.query.Cursor, r.state.WaitingWith(a, m.ID))
 	})
 }
 
-// Stats counts an endpoint's attempts from since to until, both included.
+// Stats counts an endpoint's attempts from since to until, both included, and the messages of that
+// time that wait there.
 func (s *Service) Stats(_ context.Context, a account.ID, app, endpoint fanout.ID, since, until time.Time) (fanout.Stats, error) {
 	return read(s, a, app, fanout.Filter{}, Cursor{}, func(r *request) (fanout.Stats, error) {
-		return r.stored.Stats(a, app, endpoint, since, until)
+		return r.stored.Stats(a, app, endpoint, since, until, r.state.WaitingAt(a, endpoint))
 	})
 }

@@ -70,7 +70,7 @@ func (s *Service) recordOf(a account.ID, id delivery.ID, m *fanout.Message) deli
 	return delivery.Record{
 		Account:   uint64(a),
 		Method:    http.MethodPost,
-		Policy:    delivery.Policy{MaxAttempts: len(s.opts.Schedule) + 1, Timeout: s.opts.Timeout, RespectRetryAfter: true},
+		Policy:    delivery.Policy{MaxAttempts: s.opts.Attempts, Timeout: s.opts.Timeout, RespectRetryAfter: true},
 		Labels:    []string{fanout.MessagePrefix.Format(m.ID)},
 		BodyBytes: len(m.Payload),
 		Sealed:    s.vault.Enabled(),

@@ -12,14 +12,26 @@ import (
 	"github.com/harepost/harepost/internal/fanout"
 )
 
-// failingAfter is the number of failed attempts at which a message is reported as failing.
-const failingAfter = 4
+const (
+	// failingAttempts is the number of failed attempts at which a message is reported as failing.
+	failingAttempts = 4
+
+	// failingTime is how long all attempts at an endpoint must fail before that is stored and
+	// reported. Behind an open breaker a backlog shares a few probes, so no single message may
+	// reach failingAttempts for hours.
+	failingTime = 2 * time.Minute
+
+	// announceDelay lets a change become readable before its webhook arrives. The two share a
+	// commit, whose deliveries start before it is written.
+	announceDelay = 100 * time.Millisecond
+)
 
 // A Monitor disables endpoints that keep failing, and creates operational webhooks. It is safe for
 // concurrent use.
 type Monitor struct {
 	service      *Service
 	disableAfter time.Duration
+	streaks      streaks
 }
 
 // NewMonitor returns a Monitor. With a negative disableAfter it disables no endpoint.
@@ -27,87 +39,165 @@ func NewMonitor(s *Service, disableAfter time.Duration) *Monitor {
 	return &Monitor{service: s, disableAfter: disableAfter}
 }
 
-// EndpointChanged commits the operational webhooks for a created, updated or deleted endpoint. It
-// also probes the endpoint, because pending retries share the breaker of its earlier URL.
-func (m *Monitor) EndpointChanged(_ context.Context, a account.ID, eventType string, app *fanout.App, ep *fanout.Endpoint) {
-	m.service.opts.Probe(a, ep.ID)
-	m.service.publish(a, endpointEvent(eventType, app, ep))
+// Announce implements catalog.EndpointHook.
+func (m *Monitor) Announce(a account.ID, eventType string, app *fanout.App, ep *fanout.Endpoint) [][]byte {
+	return m.announce(a, endpointEvent(eventType, app, ep))
 }
 
-// AttemptEnded updates the health of ep after an attempt, which gave its delivery the status. It
-// waits for the log only if the health changes.
+func (m *Monitor) announce(a account.ID, ev *event) [][]byte {
+	ev.deliverAt = m.service.core.Now().Add(announceDelay)
+	return m.service.encodeEvent(a, ev)
+}
+
+// Changed implements catalog.EndpointHook. It probes the endpoint, because pending retries share
+// the breaker of its earlier URL.
+func (m *Monitor) Changed(a account.ID, endpoint fanout.ID) {
+	m.streaks.end(a, endpoint)
+	m.service.opts.Probe(a, endpoint)
+}
+
+// An Attempt is an attempt of a message that has ended, but is not recorded yet.
+type Attempt struct {
+	App      *catalog.Snapshot
+	Endpoint *fanout.Endpoint
+	Row      *delivery.Row // before the attempt
+	Record   *delivery.Record
+	Made     *delivery.Attempt
+	Status   delivery.Status // of the delivery after the attempt
+	Sent     bool            // a request was made
+}
+
+func (at *Attempt) account() account.ID { return account.ID(at.Record.Account) }
+
+// givesUp reports whether the server has given up a message that has not arrived.
+func (at *Attempt) givesUp() bool {
+	return at.Status.Final() && at.Status != delivery.Delivered && !at.Made.Manual && !at.Row.Arrived
+}
+
+// AttemptEnded updates the health of an endpoint. It waits for the log only if the health changes.
 //
 // It returns the commands of the operational webhooks about the attempt. The caller appends them
 // with the attempt's record, so that a crash which loses them also repeats the attempt.
-func (m *Monitor) AttemptEnded(app *catalog.Snapshot, ep *fanout.Endpoint, rec *delivery.Record, attempt *delivery.Attempt, status delivery.Status) [][]byte {
-	a, eventType := account.ID(rec.Account), ""
+func (m *Monitor) AttemptEnded(at *Attempt) [][]byte {
+	failures := at.Made.Number - 1 - at.Row.Resends.Made
+	var reported bool // with the endpoint's health
+	if at.Status == delivery.Delivered {
+		reported = m.noteSuccess(at)
+	} else if at.Sent {
+		reported = m.noteFailure(at)
+	}
 	switch {
-	case status == delivery.Delivered:
-		m.noteSuccess(a, ep)
-		if attempt.Number > failingAfter {
-			eventType = fanout.AttemptRecovered
-		}
-	case status == delivery.Retrying && attempt.Number == failingAfter:
-		eventType = fanout.AttemptFailing
-	case status == delivery.DeadLetter && !rec.Message.Manual:
-		m.noteExhausted(a, app, ep, attempt.CreatedAt)
-		eventType = fanout.AttemptExhausted
+	case reported:
+		return nil
+	case at.givesUp():
+		return m.encode(fanout.AttemptExhausted, at)
+	case at.Status == delivery.Delivered && failures >= failingAttempts && !at.Row.Arrived:
+		return m.encode(fanout.AttemptRecovered, at)
+	case at.Status == delivery.Retrying && failures+1 == failingAttempts && !at.Made.Manual:
+		return m.encode(fanout.AttemptFailing, at)
 	}
-	// Behind an open breaker, a backlog shares a few probes, so no message may use up its attempts.
-	if status == delivery.Retrying && attempt.CreatedAt.Sub(rec.ID.Time()) > m.service.opts.Schedule.overdueAfter() {
-		m.noteExhausted(a, app, ep, attempt.CreatedAt)
-	}
-	if eventType == "" || app.Operational {
+	return nil
+}
+
+// encode returns the commands of an operational webhook about an attempt.
+func (m *Monitor) encode(eventType string, at *Attempt) [][]byte {
+	if at.App.Operational {
 		return nil
 	}
-	return m.service.encodeEvent(a, attemptEvent(eventType, &app.App, rec, attempt))
+	return m.service.encodeEvent(at.account(), attemptEvent(eventType, &at.App.App, at.Record, at.Made))
 }
 
-func (m *Monitor) noteSuccess(a account.ID, ep *fanout.Endpoint) {
-	if !ep.FailingSince.IsZero() {
-		m.updateHealth(a, ep, func(ep *fanout.Endpoint) { ep.FailingSince = time.Time{} })
+// noteSuccess ends an endpoint's failures. It reports whether it has sent an operational webhook.
+func (m *Monitor) noteSuccess(at *Attempt) (reported bool) {
+	m.streaks.end(at.account(), at.Endpoint.ID)
+	if at.Endpoint.FailingSince.IsZero() {
+		return false
 	}
-}
-
-// noteExhausted notes the start of an endpoint's failures, or disables the endpoint if they have
-// lasted for disableAfter. A note that is twice as old says little about the time since, and is
-// replaced.
-func (m *Monitor) noteExhausted(a account.ID, app *catalog.Snapshot, ep *fanout.Endpoint, now time.Time) {
-	if m.disableAfter < 0 || now.Sub(ep.FailingSince) <= m.disableAfter {
-		return
-	}
-	var since time.Time // set if this call disables the endpoint
-	updated := m.updateHealth(a, ep, func(ep *fanout.Endpoint) {
-		since = time.Time{}
-		switch age := now.Sub(ep.FailingSince); {
-		case ep.Disabled:
-		case ep.FailingSince.IsZero() || age/2 > m.disableAfter:
-			ep.FailingSince = now
-		case age > m.disableAfter:
-			since, ep.FailingSince, ep.Disabled = ep.FailingSince, time.Time{}, true
+	return m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
+		if reported = !ep.FailingSince.IsZero(); !reported {
+			return nil
 		}
+		ep.FailingSince = time.Time{}
+		return m.encode(fanout.AttemptRecovered, at)
+	}) && reported
+}
+
+// noteFailure stores the start of an endpoint's failures once they have lasted for failingTime, and
+// disables the endpoint once they have lasted for disableAfter. It reports whether it has sent an
+// operational webhook about the attempt.
+func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
+	now := at.Made.CreatedAt
+	since := m.streaks.extend(m.service.core.Term(), at.account(), at.Endpoint.ID, now)
+	switch {
+	case now.Sub(since) < failingTime && !at.givesUp():
+	case m.needsNote(at.Endpoint, now):
+		return m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
+			if reported = false; !m.needsNote(ep, now) {
+				return nil
+			}
+			ep.FailingSince = since
+			if reported = !at.givesUp(); !reported {
+				return nil
+			}
+			return m.encode(fanout.AttemptFailing, at)
+		}) && reported
+	case m.isOverdue(at.Endpoint, now) && m.failsLately(at, now.Sub(since)):
+		m.disable(at)
+	}
+	return false
+}
+
+// needsNote reports whether a failing endpoint lacks a usable FailingSince. A time that is twice as
+// old as disableAfter says little about the time since, and one in the future is from a wrong clock.
+func (m *Monitor) needsNote(ep *fanout.Endpoint, now time.Time) bool {
+	age := now.Sub(ep.FailingSince)
+	return !ep.Disabled && (ep.FailingSince.IsZero() || age < -failingTime || m.disableAfter >= 0 && age/2 > m.disableAfter)
+}
+
+func (m *Monitor) isOverdue(ep *fanout.Endpoint, now time.Time) bool {
+	return m.disableAfter >= 0 && !ep.Disabled && !ep.FailingSince.IsZero() && now.Sub(ep.FailingSince) > m.disableAfter
+}
+
+// failsLately reports whether the current failures are more than a short outage. An endpoint may
+// have had no attempt for days since its FailingSince.
+func (m *Monitor) failsLately(at *Attempt, streak time.Duration) bool {
+	if at.Made.Number > 1 && !at.Row.Replayed && !at.Made.Manual {
+		streak = max(streak, at.Made.CreatedAt.Sub(at.Record.ID.Time())) // this survives a restart
+	}
+	return streak >= m.disableAfter/5 || at.givesUp()
+}
+
+func (m *Monitor) disable(at *Attempt) {
+	var since time.Time // set if this call disables the endpoint
+	updated := m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
+		if !m.isOverdue(ep, at.Made.CreatedAt) {
+			return nil
+		}
+		since, ep.FailingSince, ep.Disabled = ep.FailingSince, time.Time{}, true
+		if at.App.Operational {
+			return nil
+		}
+		ev := endpointEvent(fanout.EndpointDisabled, &at.App.App, ep)
+		ev.Data.FailSince = since.UTC()
+		return m.announce(at.account(), ev)
 	})
 	if !updated || since.IsZero() {
 		return
 	}
-	c := m.service.core
+	c, ep := m.service.core, at.Endpoint
 	c.Metrics.EndpointsDisabled.Inc()
-	c.Logger.Warn("an endpoint was disabled because it kept failing", "account", a,
+	c.Logger.Warn("an endpoint was disabled because it kept failing", "account", at.account(),
 		"application", fanout.AppPrefix.Format(ep.App), "endpoint", fanout.EndpointPrefix.Format(ep.ID), "since", since)
-	if !app.Operational {
-		ev := endpointEvent(fanout.EndpointDisabled, &app.App, ep)
-		ev.Data.FailSince = since.UTC()
-		m.service.publish(a, ev)
-	}
+	m.Changed(at.account(), ep.ID) // its backlog can end now
 }
 
 // updateHealth reports whether the change was committed. If not, a later attempt makes it.
-func (m *Monitor) updateHealth(a account.ID, ep *fanout.Endpoint, change func(*fanout.Endpoint)) bool {
-	c := m.service.core
-	_, err := m.service.catalog.UpdateHealth(context.Background(), a, ep.App, ep.ID, change)
+func (m *Monitor) updateHealth(at *Attempt, change func(*fanout.Endpoint) [][]byte) bool {
+	c, ep := m.service.core, at.Endpoint
+	_, err := m.service.catalog.UpdateHealth(context.Background(), at.account(), ep.App, ep.ID, change)
 	if err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, core.ErrNotLeader) && c.Err() == nil {
 		c.Logger.Warn("the health of an endpoint could not be stored",
-			"account", a, "endpoint", fanout.EndpointPrefix.Format(ep.ID), "error", err)
+			"account", at.account(), "endpoint", fanout.EndpointPrefix.Format(ep.ID), "error", err)
 	}
 	return err == nil
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/catalog"
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
 )
@@ -19,7 +18,8 @@ type event struct {
 	Type string    `json:"type"`
 	Data eventData `json:"data"`
 
-	record *delivery.Record // the delivery that it is about, or nil
+	record    *delivery.Record // the delivery that it is about, or nil
+	deliverAt time.Time        // or zero
 }
 
 type eventData struct {
@@ -56,21 +56,8 @@ func attemptEvent(eventType string, app *fanout.App, rec *delivery.Record, attem
 	}}
 }
 
-// publish commits an account's event. It bypasses admission, because no client would retry it.
-func (s *Service) publish(a account.ID, ev *event) {
-	term := s.core.Term()
-	for _, cmd := range s.encodeEvent(a, ev) {
-		err := s.core.Propose(context.Background(), term, cmd)
-		if errors.Is(err, core.ErrOverloaded) {
-			err = s.opts.Intake.AppendLater(term, cmd)
-		}
-		if err != nil {
-			s.reportLost(a, ev, err)
-		}
-	}
-}
-
-// encodeEvent returns a command for each application that subscribes to an account's event.
+// encodeEvent returns a command for each application that subscribes to an account's event. Events
+// bypass admission and use the disk's reserve, because no client would retry them.
 func (s *Service) encodeEvent(a account.ID, ev *event) (cmds [][]byte) {
 	for _, find := range [...]func(account.ID) (account.ID, *catalog.Snapshot, error){s.ownListener, s.managementListener} {
 		owner, app, err := find(a)
@@ -117,7 +104,7 @@ func (s *Service) managementListener(a account.ID) (owner account.ID, app *catal
 
 // appendEvent appends the command that sends an event to the subscribers in owner's application.
 func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *catalog.Snapshot) (_ [][]byte, err error) {
-	d := draft{account: owner, app: app.ID, message: fanout.Message{EventType: ev.Type}}
+	d := draft{account: owner, app: app.ID, message: fanout.Message{EventType: ev.Type, DeliverAt: ev.deliverAt}}
 	if d.endpoints = subscribers(app.Endpoints, &d.message); len(d.endpoints) == 0 {
 		return cmds, nil
 	}
@@ -125,12 +112,10 @@ func (s *Service) appendEvent(cmds [][]byte, ev *event, owner account.ID, app *c
 		return cmds, err
 	}
 	cmd, err := s.encode(&d)
-	if err == nil {
-		err = s.opts.Intake.Charge(cmd)
-	}
 	if err != nil {
 		return cmds, err
 	}
+	s.opts.Intake.Charge(cmd)
 	return append(cmds, cmd), nil
 }
 

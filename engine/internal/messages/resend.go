@@ -11,20 +11,21 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/admission"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
 )
 
 const (
-	maxRecovered      = 10_000   // messages that one recovery resends
-	maxResendBytes    = 64 << 10 // a command takes no further records beyond this size
-	maxPendingResends = 16       // of one message at one endpoint
+	maxRecovered      = 10_000 // messages that one recovery resends
+	maxPendingResends = 16     // of one message at one endpoint
 )
 
-// Resend makes one more attempt of a message at an endpoint, whatever the endpoint's filters, and
-// cancels the planned retries. A disabled endpoint gets nothing. The error is [fanout.ErrNotFound],
-// [fanout.ErrPayloadGone] or [fanout.ErrLimit] if the message cannot be resent.
+// Resend makes one manual attempt of a message at an endpoint, whatever the endpoint's filters. If
+// it succeeds, the planned retries end; otherwise they stay. The error is [fanout.ErrNotFound],
+// [fanout.ErrPayloadGone], [fanout.ErrDisabled] or [fanout.ErrLimit] if the message cannot be resent.
 //
 // Like replays, resends do not count against the account's rate limit. Otherwise one customer could
 // get the messages for all others refused.
@@ -34,20 +35,47 @@ func (s *Service) Resend(ctx context.Context, a account.ID, app, msg, endpoint f
 	if err != nil {
 		return err
 	}
-	var list recordList
+	r, err := s.newResends(a, ep)
+	if err != nil {
+		return err
+	}
 	if id, exact := msg.Short(); exact {
-		err = s.addResend(&list, a, id, ep, maxPendingResends)
+		err = r.add(id, maxPendingResends)
 	} else {
 		err = fanout.ErrNotFound
 	}
 	if err != nil {
 		return fmt.Errorf("message %s: %w", fanout.MessagePrefix.Format(msg), err)
 	}
-	if err := s.commitResends(ctx, term, a, &list); err != nil {
-		return err
+	_, err = r.commit(ctx, term, JobStep{}, 0)
+	return err
+}
+
+// A JobStep is the progress of a job after the resends of one command. It is zero without a job.
+type JobStep struct {
+	Job   job.ID
+	After delivery.ID
+	Last  bool
+}
+
+// ResendAll is like Resend for up to command.MaxControlled messages, with one command. It skips
+// those that are gone, have no payload or have a resend pending.
+func (s *Service) ResendAll(ctx context.Context, term uint64, a account.ID, app, endpoint fanout.ID, messages []delivery.ID, step JobStep) (resent int, err error) {
+	_, ep, err := s.admitTo(a, app, endpoint)
+	if err != nil {
+		return 0, err
 	}
-	s.opts.Probe(a, endpoint)
-	return nil
+	r, err := s.newResends(a, ep)
+	if err != nil {
+		return 0, err
+	}
+	for _, id := range messages {
+		err := r.add(id, 1)
+		if err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, fanout.ErrPayloadGone) && !errors.Is(err, fanout.ErrLimit) {
+			return 0, err
+		}
+	}
+	return r.commit(ctx, term, step, len(messages)-len(r.list.records))
 }
 
 // Recover resends up to 10,000 messages that failed at an endpoint between since and until, and did
@@ -58,12 +86,15 @@ func (s *Service) Resend(ctx context.Context, a account.ID, app, msg, endpoint f
 func (s *Service) Recover(ctx context.Context, a account.ID, app, endpoint fanout.ID, since, until time.Time) (task fanout.ID, err error) {
 	defer func() { s.opts.Intake.CountOverload(err) }()
 	term, ep, err := s.admitTo(a, app, endpoint)
+	if err == nil && ep.Disabled {
+		err = fanout.ErrDisabled
+	}
 	if err != nil {
 		return task, err
 	}
 	key := appKey{a, app}
 	if err := s.recoveries.Lock(ctx, key); err != nil {
-		return task, waitError(err)
+		return task, core.WaitError(err)
 	}
 	defer s.recoveries.Unlock(key)
 	var failed []delivery.ID
@@ -74,64 +105,112 @@ func (s *Service) Recover(ctx context.Context, a account.ID, app, endpoint fanou
 	if err != nil {
 		return task, err
 	}
-	var list recordList
-	for i, id := range failed {
-		err := s.addResend(&list, a, id, ep, 1)
-		if err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, fanout.ErrPayloadGone) && !errors.Is(err, fanout.ErrLimit) {
+	for part := range slices.Chunk(failed, command.MaxControlled) {
+		if _, err := s.ResendAll(ctx, term, a, app, endpoint, part, JobStep{}); err != nil {
 			return task, err
 		}
-		if i == len(failed)-1 || len(list.records) == command.MaxControlled || len(list.buf) >= maxResendBytes {
-			if err := s.commitResends(ctx, term, a, &list); err != nil {
-				return task, err
-			}
-			list = recordList{}
-		}
 	}
-	s.opts.Probe(a, endpoint)
 	return fanout.IDOf(s.opts.Intake.NextID(s.core.Now())), nil
 }
 
-// addResend adds a delivery with one attempt to the list, unless the endpoint is disabled. It
-// returns fanout.ErrLimit if maxPending earlier resends have not finished.
-func (s *Service) addResend(list *recordList, a account.ID, id delivery.ID, ep *fanout.Endpoint, maxPending int) error {
-	return s.core.Read(func(st *state.State) error {
-		pending, err := st.History().Held(a, id, ep.ID)
-		if err != nil {
-			return err
-		}
-		original := id.ForEndpoint(ep.ID)
-		if n := len(slices.DeleteFunc(pending, func(d delivery.ID) bool { return d == original })); n >= maxPending {
-			return fmt.Errorf("%w: %d resends to this endpoint are pending: wait for their attempts", fanout.ErrLimit, n)
-		}
-		m, err := s.readMessage(st, a, id)
+// resends collects the manual attempts of one command.
+type resends struct {
+	*Service
+	account  account.ID
+	endpoint *fanout.Endpoint
+	list     recordList
+
+	// separate means that a node may run release 0.2.0. There, a resend is a delivery of its own,
+	// which cancels the planned retries.
+	separate bool
+}
+
+func (s *Service) newResends(a account.ID, ep *fanout.Endpoint) (*resends, error) {
+	if ep.Disabled {
+		return nil, fanout.ErrDisabled
+	}
+	return &resends{Service: s, account: a, endpoint: ep, separate: s.core.State().Protocol() < protocol.Views}, nil
+}
+
+// add adds a message. It returns fanout.ErrLimit if maxPending earlier resends have not finished.
+func (r *resends) add(id delivery.ID, maxPending int) error {
+	return r.core.Read(func(st *state.State) error {
+		m, err := r.readMessage(st, r.account, id)
 		switch {
 		case err != nil:
 			return err
-		case m.App != ep.App:
+		case m.App != r.endpoint.App:
 			return fanout.ErrNotFound
 		case m.Expired:
 			return fanout.ErrPayloadGone
-		case ep.Disabled:
-			return nil
 		}
-		rec := s.recordOf(a, id, &m)
-		rec.Message.Manual, rec.Policy.MaxAttempts = true, 1
-		list.add(&rec, s.opts.Intake.NextID(s.core.Now()), ep)
-		return st.ProbeControl(&command.Control{Kind: job.Cancel, Account: a, IDs: []delivery.ID{original}})
+		if err := r.checkPending(st, id, maxPending); err != nil {
+			return err
+		}
+		// Read what the applier will read, in case it is damaged.
+		if _, err := st.History().Arrived(r.account, id, r.endpoint.ID); err != nil {
+			return err
+		}
+		rec, deliveryID := r.recordOf(r.account, id, &m), id.ForEndpoint(r.endpoint.ID)
+		if r.separate {
+			rec.Message.Manual, rec.Policy.MaxAttempts, deliveryID = true, 1, r.opts.Intake.NextID(r.core.Now())
+		}
+		r.list.add(&rec, deliveryID, r.endpoint)
+		return nil
 	})
 }
 
-func (s *Service) commitResends(ctx context.Context, term uint64, a account.ID, list *recordList) error {
-	if len(list.records) == 0 {
-		return nil
-	}
-	permit, err := s.opts.Gate.Enter(ctx, a, admission.UnitsOf(len(list.records), len(list.buf)))
+// checkPending returns fanout.ErrLimit if a message cannot take another resend.
+func (r *resends) checkPending(st *state.State, id delivery.ID, maxPending int) error {
+	held, err := st.History().Held(r.account, id, r.endpoint.ID)
 	if err != nil {
 		return err
 	}
-	defer s.opts.Gate.Leave(permit)
-	c := command.Resend{Account: a, At: s.core.Now().UnixMilli(), Records: list.records}
-	canceled, err := s.commit(term, command.AppendResend(nil, &c))
-	s.core.Metrics.CountControl(job.Cancel, canceled, 0)
-	return err
+	original := id.ForEndpoint(r.endpoint.ID)
+	waiting := len(slices.DeleteFunc(held, func(d delivery.ID) bool { return d == original }))
+	switch f, err := st.Find(r.account, original); {
+	case errors.Is(err, state.ErrNotFound):
+	case err != nil:
+		return err
+	case f.Status.Final():
+	case f.Row.Resends.Made >= state.MaxResends:
+		return fmt.Errorf("%w: it was resent %d times to this endpoint: wait for its planned retries", fanout.ErrLimit, f.Row.Resends.Made)
+	default:
+		waiting += f.Row.Resends.Waiting
+	}
+	if waiting >= maxPending {
+		return fmt.Errorf("%w: %d resends to this endpoint are pending: wait for their attempts", fanout.ErrLimit, waiting)
+	}
+	return nil
+}
+
+// commit commits the resends, and returns how many took effect.
+func (r *resends) commit(ctx context.Context, term uint64, step JobStep, skipped int) (resent int, err error) {
+	records := r.list.records
+	if len(records) == 0 && step.Job == 0 {
+		return 0, nil
+	}
+	permit, err := r.opts.Gate.Enter(ctx, r.account, admission.UnitsOf(len(records), len(r.list.buf)))
+	if err != nil {
+		return 0, err
+	}
+	defer r.opts.Gate.Leave(permit)
+	now := r.core.Now().UnixMilli()
+	if r.separate {
+		resent = len(records)
+		var canceled int
+		canceled, err = r.Service.commit(term, command.AppendResend(nil, &command.Resend{Account: r.account, At: now, Records: records}))
+		r.core.Metrics.CountControl(job.Cancel, canceled, 0)
+	} else {
+		resent, err = r.Service.commit(term, command.AppendRedeliver(nil, &command.Redeliver{
+			Records: records, Skipped: skipped,
+			Step: command.Control{Kind: job.Replay, Account: r.account, At: now, Job: step.Job, After: step.After, Last: step.Last},
+		}))
+		r.core.Metrics.CountControl(job.Replay, resent, 0)
+	}
+	if err != nil {
+		return 0, err
+	}
+	r.opts.Probe(r.account, r.endpoint.ID)
+	return resent, nil
 }

@@ -33,25 +33,24 @@ type Intake interface {
 	// TakeToken counts a message against the account's rate limit.
 	TakeToken(a account.ID) error
 
-	// Charge counts a command against the disk space and the quota. It returns an error if the
-	// command is too large for the log, or the disk is full.
-	Charge(cmd []byte) error
+	// Fits returns an error if a command is too large for the log, or the disk is full.
+	Fits(cmd []byte) error
+
+	// Charge counts a command against the disk space and the quota.
+	Charge(cmd []byte)
 
 	// CountOverload counts a refusal, if err reports overload or full storage.
 	CountOverload(err error)
 
 	// NextID returns an id that is larger than the earlier ones.
 	NextID(now time.Time) delivery.ID
-
-	// AppendLater queues a command without a waiter. It waits while the log's queue is full.
-	AppendLater(term uint64, cmd []byte) error
 }
 
 // Options configure a Service.
 type Options struct {
 	Intake   Intake
 	Gate     *admission.Gate
-	Schedule Schedule
+	Attempts int           // of a message at an endpoint
 	Timeout  time.Duration // of one attempt
 
 	// Probe ends a failing endpoint's wait for its next attempt. A user who resends, tests or edits
@@ -67,7 +66,6 @@ type Service struct {
 	opts    Options
 
 	// A message holds its idempotency key, and then its event id, until its result is known.
-	keys     keylock.Locks[idempotencyKey]
 	eventIDs keylock.Locks[eventKey]
 
 	// An application has one recovery at a time, so that each sees the resends of the last.
@@ -77,11 +75,6 @@ type Service struct {
 type appKey struct {
 	account account.ID
 	app     fanout.ID
-}
-
-type idempotencyKey struct {
-	account account.ID
-	hash    [16]byte
 }
 
 type eventKey struct {
@@ -171,11 +164,11 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 	}
 	defer s.opts.Gate.Leave(permit)
 	if d.idempotency != nil {
-		key := idempotencyKey{d.account, *d.idempotency}
-		if err := s.keys.Lock(ctx, key); err != nil {
-			return m, false, waitError(err)
+		key := core.IdempotencyKey{Account: d.account, Hash: *d.idempotency}
+		if err := s.core.Keys.Lock(ctx, key); err != nil {
+			return m, false, core.WaitError(err)
 		}
-		defer s.keys.Unlock(key)
+		defer s.core.Keys.Unlock(key)
 		if m, replayed, err = s.findDuplicate(key); replayed || err != nil {
 			return m, replayed, err
 		}
@@ -183,7 +176,7 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 	if d.message.EventID != "" {
 		key := eventKey{d.account, d.app, d.message.EventID}
 		if err := s.eventIDs.Lock(ctx, key); err != nil {
-			return m, false, waitError(err)
+			return m, false, core.WaitError(err)
 		}
 		defer s.eventIDs.Unlock(key)
 		if err := s.checkEventID(key); err != nil {
@@ -201,15 +194,13 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 	return d.message, false, nil
 }
 
-// waitError wraps the error of a wait for a key, whose holder may still commit.
-func waitError(err error) error { return fmt.Errorf("%w: %w", core.ErrUnknown, err) }
-
-// commit waits until a command is applied, and returns how many deliveries it canceled. The wait
+// commit waits until a command is applied, and returns how many deliveries it changed. The wait
 // cannot be canceled, because a message must hold its keys until the result is known.
-func (s *Service) commit(term uint64, cmd []byte) (canceled int, err error) {
-	if err := s.opts.Intake.Charge(cmd); err != nil {
+func (s *Service) commit(term uint64, cmd []byte) (changed int, err error) {
+	if err := s.opts.Intake.Fits(cmd); err != nil {
 		return 0, err
 	}
+	s.opts.Intake.Charge(cmd)
 	r := s.core.Submit(context.Background(), term, core.Command{Data: cmd})
 	if r.Err == nil && r.Ignored {
 		return 0, core.ErrUnauthorized // the account was just deleted
@@ -219,13 +210,13 @@ func (s *Service) commit(term uint64, cmd []byte) (canceled int, err error) {
 
 // findDuplicate returns the message that was created with a key. The key of a message that
 // retention has dropped is free again.
-func (s *Service) findDuplicate(key idempotencyKey) (m fanout.Message, found bool, err error) {
+func (s *Service) findDuplicate(key core.IdempotencyKey) (m fanout.Message, found bool, err error) {
 	err = s.core.Read(func(st *state.State) error {
-		id, used, err := st.Idempotent(key.account, key.hash, s.core.Now(), IdempotencyWindow)
+		id, used, err := st.Idempotent(key.Account, key.Hash, s.core.Now(), IdempotencyWindow)
 		if err != nil || !used {
 			return err
 		}
-		if m, err = s.readMessage(st, key.account, id); errors.Is(err, fanout.ErrNotFound) {
+		if m, err = s.readMessage(st, key.Account, id); errors.Is(err, fanout.ErrNotFound) {
 			return nil
 		}
 		found = err == nil

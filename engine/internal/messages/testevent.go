@@ -10,7 +10,10 @@ import (
 // SendTest stores m without deliveries and then resends it, so the endpoint gets one attempt
 // whatever its filters. After an error, the message may exist without an attempt.
 func (s *Service) SendTest(ctx context.Context, a account.ID, app, endpoint fanout.ID, m *fanout.Message) (created fanout.Message, err error) {
-	term, _, err := s.admitTo(a, app, endpoint)
+	term, ep, err := s.admitTo(a, app, endpoint)
+	if err == nil && ep.Disabled {
+		err = fanout.ErrDisabled
+	}
 	if err == nil {
 		created, _, err = s.create(ctx, term, &draft{account: a, app: app, message: *m})
 	}

@@ -85,12 +85,12 @@ func eventOf(e *state.Entry) (ev event, ok bool) {
 
 func (ev *event) addTo(b *bucket) {
 	b.accepted += ev.accepted
-	switch ev.Status {
-	case delivery.Delivered:
+	switch {
+	case ev.Succeeded:
 		b.delivered++
-	case delivery.Retrying:
+	case ev.Status == delivery.Retrying, ev.Status == delivery.Delivered:
 		b.failedAttempts++
-	case delivery.Rejected, delivery.DeadLetter:
+	case ev.Status.Dead():
 		b.failedAttempts++
 		b.failed++
 	}

@@ -28,7 +28,7 @@ func reopen(c *Collector) *Collector {
 func delivered(index uint64, a account.ID, at time.Time, latency time.Duration) []state.Entry {
 	return []state.Entry{
 		{Index: index, Young: &state.Young{Account: a, ID: delivery.FirstID(at)}},
-		{Index: index, Attempted: state.Attempted{Account: a, Status: delivery.Delivered, At: at.UnixMilli(), Latency: latency}},
+		{Index: index, Attempted: state.Attempted{Account: a, Status: delivery.Delivered, At: at.UnixMilli(), Latency: latency, Succeeded: true}},
 	}
 }
 
@@ -52,7 +52,7 @@ func TestCountClassifiesEntries(t *testing.T) {
 	y := &state.Young{Account: 7, ID: delivery.FirstID(coretest.Start)}
 	entries := []state.Entry{{Index: 1}, {Index: 1, Deliveries: []*state.Young{y, y, y}}}
 	for _, status := range delivery.Statuses[1:] {
-		a := state.Attempted{Account: 7, Status: status, At: coretest.Start.UnixMilli()}
+		a := state.Attempted{Account: 7, Status: status, At: coretest.Start.UnixMilli(), Succeeded: status == delivery.Delivered}
 		entries = append(entries, state.Entry{Index: 2, Attempted: a}, state.Entry{Index: 2, Attempted: a, Ignored: true})
 	}
 	c.Count(entries)

@@ -3,7 +3,6 @@ package messages
 import (
 	"encoding/base64"
 	"strconv"
-	"time"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -44,8 +43,9 @@ func appendStatus(b []byte, s fanout.Status) []byte {
 	return jsonenc.AppendString(append(b, `,"statusText":`...), statusTexts[s])
 }
 
-func appendProgress(b []byte, s fanout.Status, next time.Time) []byte {
-	return rest.AppendTime(append(appendStatus(b, s), `,"nextAttempt":`...), next)
+func appendProgress(b []byte, s fanout.Status, p *fanout.Progress) []byte {
+	b = rest.AppendTime(append(appendStatus(b, s), `,"nextAttempt":`...), p.Next)
+	return jsonenc.AppendStringOrNull(append(b, `,"waitingFor":`...), p.WaitingFor)
 }
 
 func appendAttempt(b []byte, a *fanout.Attempt, withContent bool) []byte {

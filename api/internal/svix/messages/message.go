@@ -65,16 +65,12 @@ func listMessagesOfEndpoint(c *rest.Call) error {
 	}
 	key := func(p *fanout.Progress) string { return fanout.MessagePrefix.Format(p.Message.ID) }
 	return rest.WritePage(c, page, key, func(b []byte, p *fanout.Progress) []byte {
-		status := p.Last
-		if status == fanout.Fail && !p.Next.IsZero() {
-			status = fanout.Sending
-		}
 		b = appendMessageFields(append(b, '{'), &p.Message, filter.WithContent)
-		return append(appendProgress(b, status, p.Next), '}')
+		return append(appendProgress(b, p.Status, p), '}')
 	})
 }
 
-// listDestinations lists the endpoints at which a message was attempted, including deleted ones.
+// listDestinations lists the endpoints at which a message has a delivery, including deleted ones.
 func listDestinations(c *rest.Call) error {
 	cursor := c.Cursor(fanout.EndpointPrefix, false)
 	m, err := findMessage(c, false)
@@ -95,7 +91,11 @@ func listDestinations(c *rest.Call) error {
 			return b
 		}
 		b = endpoints.AppendFields(append(b, '{'), c, &e)
-		return append(appendProgress(b, p.Last, p.Next), '}')
+		status := p.Status
+		if status == fanout.Sending {
+			status = fanout.Fail // on this route, Svix tells the two apart by nextAttempt
+		}
+		return append(appendProgress(b, status, p), '}')
 	})
 	return cmp.Or(lookupErr, err)
 }

@@ -38,6 +38,6 @@ func getStats(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	const format = `{"success":%d,"pending":0,"sending":0,"fail":%d,"canceled":0}`
-	return c.Write(fasthttp.StatusOK, fmt.Appendf(nil, format, stats.Success, stats.Fail))
+	const format = `{"success":%d,"pending":%d,"sending":%d,"fail":%d,"canceled":0}`
+	return c.Write(fasthttp.StatusOK, fmt.Appendf(nil, format, stats.Success, stats.Pending, stats.Sending, stats.Fail))
 }

@@ -91,8 +91,10 @@ func Translate(err error) error {
 		return &Error{Status: fasthttp.StatusNotFound, Detail: problem.Clip([]byte(err.Error()))}
 	case errors.Is(err, fanout.ErrConflict):
 		return &Error{Status: fasthttp.StatusConflict, Detail: err.Error()}
-	case errors.Is(err, fanout.ErrLimit), errors.Is(err, engine.ErrTooMany):
+	case errors.Is(err, fanout.ErrLimit):
 		return BadRequest("limit_reached", err.Error())
+	case errors.Is(err, fanout.ErrDisabled):
+		return BadRequest("endpoint_disabled", err.Error())
 	case errors.Is(err, fanout.ErrPayloadGone):
 		return BadRequest("missing_payload", err.Error())
 	case errors.Is(err, engine.ErrUnauthorized):

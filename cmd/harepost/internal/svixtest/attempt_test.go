@@ -61,13 +61,13 @@ func TestCase10FailedFilterSelectsFinalFailures(t *testing.T) {
 	ep, delivered, failed, retrying := progressSetup(t)
 	ep.Read("/msg?status=2").Only().Has(`{"id":%q,"status":2,"statusText":"fail","nextAttempt":null}`, failed.ID)
 
-	// A failed resend is final, but does not undo a success.
+	// A failed resend undoes neither a success nor a planned retry.
 	delivered.Resend(ep)
 	retrying.Resend(ep)
 	ep.AwaitAttempts(6)
-	ep.Read("/msg?status=2").Lists(retrying.ID, failed.ID)
+	ep.Read("/msg?status=2").Lists(failed.ID)
 	ep.Read("/msg?status=0").Lists(delivered.ID)
-	ep.Read("/msg?status=3").Lists()
+	ep.Read("/msg?status=3").Lists(retrying.ID)
 }
 
 func TestCase11SendingFilterSelectsPlannedRetries(t *testing.T) {
@@ -226,7 +226,7 @@ func TestCase20AttemptPagesHaveNoGapOrRepetition(t *testing.T) {
 
 func TestResendIgnoresFiltersAndEndsRetries(t *testing.T) {
 	_, org := serve(t, svixuser.Retries("1h"))
-	app, ep, r := svixuser.Subscribe(org, 500)
+	app, ep, r := svixuser.Subscribe(org, 500, 200)
 	msg := app.Send("a")
 	msg.AwaitAttempts(1)
 	ep.Patch("", `{"channels":["other"]}`).Is(200)
@@ -234,7 +234,7 @@ func TestResendIgnoresFiltersAndEndsRetries(t *testing.T) {
 	org.Settle()
 	r.Got(msg, msg)
 	equal(t, "body", r.Await(2).SignedBy(ep.Secret()).Body, svixuser.Payload)
-	msg.AwaitAttempts(2).Items()[0].Has(`{"status":2,"triggerType":1}`)
+	msg.AwaitAttempts(2).Items()[0].Has(`{"status":0,"triggerType":1}`)
 	msg.Read("/endpoint").Only().Has(`{"nextAttempt":null}`)
 }
 

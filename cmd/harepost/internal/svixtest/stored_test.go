@@ -45,6 +45,8 @@ func TestStoredApplicationsOpen(t *testing.T) {
 			s.advance(time.Until(f.Written)) // nothing has expired at that time
 			s.start()
 			for _, sample := range f.Samples {
+				// Release 0.2.0 did not count the message whose retry is planned.
+				sample.Responses["/app/"+sample.UID+"/endpoint/failing/stats"]["sending"] = 1.0
 				sample.Check(t, s.address)
 			}
 			s.restart()

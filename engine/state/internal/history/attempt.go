@@ -102,21 +102,4 @@ func attemptClasses(f *fanout.Filter) func(class byte) bool {
 	}
 }
 
-// The classes of a message at an endpoint. A message only moves to a higher class.
-const (
-	unattempted byte = iota // not in the index
-	sending                 // every attempt has failed, and a retry is planned
-	failed                  // a delivery has ended, and no attempt has succeeded
-	succeeded
-)
-
-// progressClasses returns a test for the classes of the attempted messages that f selects.
-func progressClasses(f *fanout.Filter) func(class byte) bool {
-	if f.Status == nil {
-		return anyClass
-	}
-	want := map[fanout.Status]byte{fanout.Sending: sending, fanout.Fail: failed, fanout.Success: succeeded}[*f.Status]
-	return func(class byte) bool { return class == want }
-}
-
 func anyClass(byte) bool { return true }

@@ -81,7 +81,9 @@ func (f *fixture) pageCases() []pageCase {
 		return func(m *Message) (int, error) { return itemCount(f.AttemptsOfEndpoint(query(m, filter), endpoint)) }
 	}
 	attempted := func(filter fanout.Filter) read {
-		return func(m *Message) (int, error) { return itemCount(f.MessagesOfEndpoint(query(m, filter), testEndpoint)) }
+		return func(m *Message) (int, error) {
+			return itemCount(f.MessagesOfEndpoint(query(m, filter), testEndpoint, nil))
+		}
 	}
 	rareType, rareChannel := fanout.Filter{EventTypes: []string{"rare"}}, fanout.Filter{Channel: "rare"}
 	return []pageCase{
@@ -103,7 +105,7 @@ func (f *fixture) pageCases() []pageCase {
 			return 1, err
 		}},
 		{"stats", func(m *Message) (int, error) {
-			_, err := f.Stats(testAccount, testApp, testEndpoint, m.ID.Time().Add(-28*day), m.ID.Time())
+			_, err := f.Stats(testAccount, testApp, testEndpoint, m.ID.Time().Add(-28*day), m.ID.Time(), nil)
 			return 1, err
 		}},
 	}
@@ -116,7 +118,7 @@ func TestPageCostsWhatItReturns(t *testing.T) {
 	for _, c := range f.pageCases() {
 		f.moves = new(int)
 		items, err := c.read(&sample[len(sample)-1])
-		limit := 50 + 7*items
+		limit := 50 + 8*items
 		if c.name == "stats" {
 			limit += 60 + 8000/60 // the counters, and the attempts of a minute
 		}

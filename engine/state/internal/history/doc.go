@@ -16,7 +16,7 @@
 //	E period hash                an application's eventId; the value is the message's id
 //	L day list class type id     index of an application's messages
 //	I day list class type id     index of an endpoint's attempts; the value is the message's id
-//	G day list class type id     index of the messages attempted at an endpoint
+//	G day list class type id     index of an endpoint's messages; the class mirrors their status
 //	C day list minute            an endpoint's successes and failures in a minute of the day
 //	H                            the horizon: the cutoff of the last pass that dropped data
 //
@@ -32,6 +32,9 @@
 //
 // Every filter selects whole series, so a page reads no item that the filter rejects. It costs its
 // items, plus about two seeks for each series of its list in the days that it passes.
+//
+// An in-memory delivery has no index entry, because most succeed within milliseconds. Lists and
+// counts of an endpoint merge them in; see [Waiting].
 //
 // The attempts of one message have no index. They are adjacent, and a page reads them all.
 //

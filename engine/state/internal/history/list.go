@@ -54,30 +54,17 @@ func (r Reader) AttemptsOfEndpoint(q *Query, endpoint fanout.ID) (fanout.Page[At
 	})
 }
 
-// MessagesOfEndpoint returns a page of the messages that have an attempt at an endpoint.
-func (r Reader) MessagesOfEndpoint(q *Query, endpoint fanout.ID) (fanout.Page[Progress], error) {
-	s := q.search(keys.SpaceProgressIndex, endpoint, progressClasses(&q.Filter))
-	return searchPage(r, q, s, func(v *view, h hit) (Progress, bool) {
-		m, ok := v.message(h.id)
-		if !ok {
-			return Progress{}, false
-		}
-		return v.progress(&m, endpoint)
-	})
-}
-
 // AttemptsOfMessage returns a page of a message's attempts.
 func (r Reader) AttemptsOfMessage(q *Query, m *Message) (page fanout.Page[Attempt], err error) {
 	f := &q.Filter
-	if len(f.EventTypes) > 0 && !slices.Contains(f.EventTypes, m.EventType) ||
-		f.Channel != "" && !slices.Contains(m.Channels, f.Channel) {
+	if !selects(f, m.EventType, m.Channels) {
 		return fanout.Page[Attempt]{Done: true}, nil
 	}
 	err = r.read(m.Account, func(v *view) {
-		c, w, selects := v.in(keys.SpaceAttempt), q.window(), attemptClasses(f)
+		c, w, classes := v.in(keys.SpaceAttempt), q.window(), attemptClasses(f)
 		best := ranking{limit: q.Cursor.Limit + 1, ascending: w.ascending}
 		for key := range c.under(endpointPrefix(keys.SpaceAttempt, m.Account, m.ID, f.Endpoint)) {
-			if at := c.attempt(); w.contains(lastID(key)) && selects(at.class()) {
+			if at := c.attempt(); w.contains(lastID(key)) && classes(at.class()) {
 				best.offer(hit{id: lastID(key), endpoint: at.Endpoint})
 			}
 		}
@@ -86,37 +73,6 @@ func (r Reader) AttemptsOfMessage(q *Query, m *Message) (page fanout.Page[Attemp
 		})
 	})
 	return page, err
-}
-
-// Destinations returns a page of the endpoints at which a message has an attempt, ordered by id.
-func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fanout.Page[Progress], err error) {
-	err = r.read(m.Account, func(v *view) {
-		endpoints := v.endpoints(m.ID, at.From, at.Back == at.Descending)
-		page = fillPage(endpoints, at.Limit, at.Back, func(e fanout.ID) (Progress, bool) { return v.progress(m, e) })
-	})
-	return page, err
-}
-
-// endpoints yields the endpoints of a message's attempts beyond from, or all if from is zero.
-func (v *view) endpoints(message delivery.ID, from fanout.ID, ascending bool) iter.Seq[fanout.ID] {
-	return func(yield func(fanout.ID) bool) {
-		c := v.in(keys.SpaceAttempt)
-		lower := withID(c.prefix, message)
-		upper := keys.Successor(lower)
-		for passed := !from.IsZero(); ; passed = true {
-			if prefix := append(withID(c.prefix, message), from[:]...); passed && ascending {
-				lower = keys.Successor(prefix)
-			} else if passed {
-				upper = prefix
-			}
-			if ascending && !c.first(lower, upper) || !ascending && !c.last(lower, upper) {
-				return
-			}
-			if from = fanout.ID(c.key()[messageEnd:]); !yield(from) {
-				return
-			}
-		}
-	}
 }
 
 // Recoverable returns up to limit messages that have a failed attempt at an endpoint from since to

@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -44,7 +45,6 @@ type pair struct {
 	made      int // attempts of scheduled
 	pending   bool
 	due       time.Time // if pending and stored
-	ended     bool      // a delivery has ended after an attempt
 	attempts  []fanout.Attempt
 }
 
@@ -80,7 +80,9 @@ func (m *model) addMessage() {
 	msg.Channels = pick(m, nil, []string{"eu"}, []string{"us", "eu", "us"})
 	m.must(m.writer.PutMessage(m.batch, &msg.Message, []byte("{}")))
 	for _, endpoint := range modelEndpoints {
-		msg.pairs = append(msg.pairs, &pair{message: msg, scheduled: m.newDelivery(&msg.Message, endpoint), pending: true})
+		d := m.newDelivery(&msg.Message, endpoint)
+		d.ID = msg.ID.ForEndpoint(endpoint)
+		msg.pairs = append(msg.pairs, &pair{message: msg, scheduled: d, pending: true})
 	}
 	m.messages, m.pairs = append(m.messages, msg), append(m.pairs, msg.pairs...)
 }
@@ -88,18 +90,15 @@ func (m *model) addMessage() {
 // advance does one of the things that the applier can do to a pair.
 func (m *model) advance(p *pair) {
 	d := &p.scheduled
+	d.Mirrored, d.Arrived = true, slices.ContainsFunc(p.attempts, isSuccess)
 	switch n := m.rand.IntN(10); {
-	case n == 0: // resend
-		m.cancel(p)
-		manual := m.newDelivery(&p.message.Message, d.Endpoint)
-		manual.Manual, manual.Stored = true, true
-		m.must(m.writer.Hold(m.batch, &manual, m.now.UnixMilli()))
-		m.attempt(p, &manual, 1, false)
-	case n == 1:
-		m.cancel(p)
-	case n == 2 && !d.Stored: // eviction or replay
-		d.Stored, d.Irregular, p.pending, p.due = true, !p.pending, true, m.now
+	case n == 0, n == 2 && !d.Stored: // resend; eviction or replay
+		d.Stored, d.Irregular, p.pending, p.due = true, d.Irregular || n == 0 || !p.pending, true, m.now
 		m.must(m.writer.Hold(m.batch, d, m.now.UnixMilli()))
+		m.must(m.writer.List(d, p.made > 0))
+	case n == 1 && p.pending: // cancellation
+		m.must(m.writer.End(m.batch, d))
+		p.pending, d.Stored, p.due = false, false, time.Time{}
 	case p.pending || n == 3: // the latter was in flight during a cancellation
 		p.made++
 		d.Irregular = d.Irregular || !p.pending
@@ -108,21 +107,14 @@ func (m *model) advance(p *pair) {
 	}
 }
 
-func (m *model) cancel(p *pair) {
-	if p.pending {
-		m.must(m.writer.End(m.batch, &p.scheduled))
-		p.pending, p.scheduled.Stored, p.due, p.ended = false, false, time.Time{}, len(p.attempts) > 0
-	}
-}
-
 // attempt records an attempt and returns the time of its retry, if any.
 func (m *model) attempt(p *pair, d *Delivery, number int, mayRetry bool) time.Time {
 	body := pick(m, nil, []byte("short"), bytes.Repeat([]byte("long"), inlineResponseBytes))
 	made := firstAttempt(m.now, pick(m, 0, 200, 204, 302, 404, 500, 503), body)
-	made.Number = number
+	made.Number, made.Manual = number, pick(m, true, false)
 	want := fanout.Attempt{
 		ID: fanout.AttemptID(d.ID, &made), Message: fanout.IDOf(d.Message), Endpoint: d.Endpoint,
-		URL: testURL, HTTPStatus: made.HTTPStatus, Duration: made.Latency, Manual: d.Manual, Response: body,
+		URL: testURL, HTTPStatus: made.HTTPStatus, Duration: made.Latency, Manual: made.Manual, Response: body,
 	}
 	if made.HTTPStatus == 0 {
 		want.Response = []byte(made.Error)
@@ -133,27 +125,47 @@ func (m *model) attempt(p *pair, d *Delivery, number int, mayRetry bool) time.Ti
 		}
 	}
 	m.must(m.writer.PutAttempt(m.batch, d, testURL, &made, !want.Next.IsZero()))
-	p.attempts, p.ended = append(p.attempts, want), p.ended || want.Next.IsZero()
+	p.attempts = append(p.attempts, want)
 	slices.SortFunc(p.attempts, func(a, b fanout.Attempt) int { return a.ID.Compare(b.ID) })
 	return want.Next
 }
 
 func (p *pair) status() fanout.Status {
 	switch {
+	case p.pending && len(p.attempts) == 0:
+		return fanout.Pending
+	case p.pending:
+		return fanout.Sending
 	case slices.ContainsFunc(p.attempts, isSuccess):
 		return fanout.Success
-	case p.ended:
-		return fanout.Fail
 	}
-	return fanout.Sending
+	return fanout.Fail
+}
+
+func (p *pair) isListed() bool { return p.pending || len(p.attempts) > 0 }
+
+// inMemory returns the deliveries of an account that are pending and not stored, and that keep selects.
+func (m *model) inMemory(keep func(*pair) bool) (waiting []Waiting) {
+	for _, p := range m.pairs {
+		if msg := p.message; p.pending && !p.scheduled.Stored && keep(p) {
+			waiting = append(waiting, Waiting{Message: msg.ID, Endpoint: p.scheduled.Endpoint, EventType: msg.EventType, Channels: msg.Channels})
+		}
+	}
+	return waiting
+}
+
+func (m *model) inMemoryAt(q *Query, endpoint fanout.ID) []Waiting {
+	return m.inMemory(func(p *pair) bool {
+		return p.message.Account == q.Account && p.message.App == q.App && p.scheduled.Endpoint == endpoint
+	})
 }
 
 func isSuccess(at fanout.Attempt) bool { return at.Status == fanout.Success }
 
 func (p *pair) progress() Progress {
-	want := Progress{Message: p.message.Message, Endpoint: p.scheduled.Endpoint, Last: p.attempts[len(p.attempts)-1].Status}
-	if want.Last == fanout.Fail {
-		want.Next = p.due
+	want := Progress{Message: p.message.Message, Endpoint: p.scheduled.Endpoint, Status: p.status()}
+	if p.pending {
+		want.Delivery, want.Next = p.scheduled.ID, cmp.Or(p.due, p.message.ID.Time())
 	}
 	return want
 }
@@ -161,6 +173,9 @@ func (p *pair) progress() Progress {
 // retain runs retention up to the middle of the history.
 func (m *model) retain() {
 	m.cutoff = m.messages[len(m.messages)/2].ID.Time()
+	for _, p := range m.pairs {
+		p.pending = p.pending && p.scheduled.Stored // the plan does not know those in memory
+	}
 	for _, a := range modelAccounts {
 		m.drop(m.plan(a, Cutoffs{Before: m.cutoff.UnixMilli()}))
 	}
@@ -283,13 +298,13 @@ func (m *model) checkIndexedLists() {
 		p := msg.pairs[n]
 		messages[fanout.IDOf(msg.ID)] = msg.Message
 		p.addAttempts(attempts, &q.Filter)
-		if len(p.attempts) > 0 && (q.Filter.Status == nil || *q.Filter.Status == p.status()) {
+		if p.isListed() && (q.Filter.Status == nil || *q.Filter.Status == p.status()) {
 			attempted[fanout.IDOf(msg.ID)] = p.progress()
 		}
 	}
 	checkPaging(m, q, m.cutoff, messages, m.Messages)
 	checkPaging(m, q, m.cutoff, attempted, func(q *Query) (fanout.Page[Progress], error) {
-		return m.MessagesOfEndpoint(q, modelEndpoints[n])
+		return m.MessagesOfEndpoint(q, modelEndpoints[n], m.inMemoryAt(q, modelEndpoints[n]))
 	})
 	checkPaging(m, q, m.cutoff, attempts, func(q *Query) (fanout.Page[fanout.Attempt], error) {
 		return publicAttempts(m.AttemptsOfEndpoint(q, modelEndpoints[n]))
@@ -319,7 +334,7 @@ func (m *model) checkListsOfMessage() {
 	c.Back = !c.From.IsZero() && pick(m, true, false)
 	var want fanout.Page[Progress]
 	for _, p := range msg.pairs {
-		if order := p.scheduled.Endpoint.Compare(c.From); len(p.attempts) > 0 && order != 0 && order < 0 == c.Back {
+		if order := p.scheduled.Endpoint.Compare(c.From); p.isListed() && order != 0 && order < 0 == c.Back {
 			want.Items = append(want.Items, p.progress())
 		}
 	}
@@ -328,7 +343,7 @@ func (m *model) checkListsOfMessage() {
 	} else if !want.Done {
 		want.Items = want.Items[:c.Limit]
 	}
-	if got, err := m.Destinations(&msg.Message, c); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := m.Destinations(&msg.Message, c, m.inMemory(func(p *pair) bool { return p.message == msg })); err != nil || !reflect.DeepEqual(got, want) {
 		m.t.Fatalf("Destinations(%+v) = %+v, %v; want %+v", c, got, err, want)
 	}
 }
@@ -343,6 +358,9 @@ func (m *model) checkStatsAndRecovery() {
 		inside := slices.DeleteFunc(slices.Clone(msg.pairs[n].attempts), func(at fanout.Attempt) bool {
 			return !msg.matches(&q) || at.ID.Time().Before(since) || at.ID.Time().After(until)
 		})
+		if p := msg.pairs[n]; p.pending && msg.matches(&q) && !msg.ID.Time().Before(since) && !msg.ID.Time().After(until) {
+			counts[p.status()]++
+		}
 		for _, at := range inside {
 			counts[at.Status]++
 		}
@@ -350,8 +368,8 @@ func (m *model) checkStatsAndRecovery() {
 			firstFailures[inside[0].ID] = msg.ID
 		}
 	}
-	stats := fanout.Stats{Success: counts[fanout.Success], Fail: counts[fanout.Fail]}
-	if got, err := m.Stats(q.Account, q.App, modelEndpoints[n], since, until); err != nil || got != stats {
+	stats := fanout.Stats{Success: counts[fanout.Success], Fail: counts[fanout.Fail], Pending: counts[fanout.Pending], Sending: counts[fanout.Sending]}
+	if got, err := m.Stats(q.Account, q.App, modelEndpoints[n], since, until, m.inMemoryAt(&q, modelEndpoints[n])); err != nil || got != stats {
 		m.t.Fatalf("Stats(%v, %v) = %+v, %v; want %+v", since, until, got, err, stats)
 	}
 	var want []delivery.ID

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -151,30 +150,4 @@ func (v *view) attempt(key []byte, withResponse bool) (Attempt, bool) {
 		}
 	}
 	return at, v.check(key, err)
-}
-
-// Progress summarizes the attempts of a message at an endpoint.
-type Progress struct {
-	Message  Message
-	Endpoint fanout.ID
-	Last     fanout.Status // of the last attempt
-	Next     time.Time     // when the next attempt is due, or zero
-}
-
-// progress reports false if the message has no attempt at the endpoint.
-func (v *view) progress(m *Message, endpoint fanout.ID) (Progress, bool) {
-	attempts, prefix := v.in(keys.SpaceAttempt), endpointPrefix(keys.SpaceAttempt, v.account, m.ID, endpoint)
-	if !attempts.last(prefix, keys.Successor(prefix)) {
-		return Progress{}, false
-	}
-	p := Progress{Message: *m, Endpoint: endpoint, Last: attempts.attempt().Status}
-	if p.Last == fanout.Success {
-		return p, true
-	}
-	if holds := v.in(keys.SpaceHold); holds.find(inSpace(keys.SpaceHold, prefix)) {
-		due := wire.NewReader(holds.value())
-		p.Next = time.UnixMilli(due.Varint()).UTC()
-		v.check(holds.key(), due.Err())
-	}
-	return p, true
 }

@@ -16,6 +16,8 @@ type search struct {
 	list    hash
 	classes func(class byte) bool
 	types   map[typeHash]bool // empty: all
+
+	unindexed []delivery.ID // further hits
 }
 
 // search returns the search for a query's page. endpoint is zero for the application's messages.
@@ -24,7 +26,7 @@ func (q *Query) search(space byte, endpoint fanout.ID, classes func(byte) bool) 
 	for _, name := range q.Filter.EventTypes {
 		types[hashType(name)] = true
 	}
-	return search{q.window(), space, hashOf(q.App, endpoint, q.Filter.Channel), classes, types}
+	return search{q.window(), space, hashOf(q.App, endpoint, q.Filter.Channel), classes, types, nil}
 }
 
 // series yields the prefixes of the selected series in a day.
@@ -104,6 +106,11 @@ func (v *view) firstHits(s *search, limit int) []hit {
 		}
 		if len(best.hits) == limit {
 			break
+		}
+	}
+	for _, id := range s.unindexed {
+		if s.contains(id) {
+			best.offer(hit{id: id})
 		}
 	}
 	return best.hits

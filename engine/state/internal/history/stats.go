@@ -11,19 +11,24 @@ import (
 
 // Stats counts an endpoint's attempts from since to until, both included. It reads a counter for
 // each whole minute with attempts, and the index for the partial minutes at both ends.
-func (r Reader) Stats(a account.ID, app, endpoint fanout.ID, since, until time.Time) (fanout.Stats, error) {
+//
+// It also counts the messages of that time that wait at the endpoint, at the cost of an index entry
+// each. inMemory holds the endpoint's in-memory deliveries.
+func (r Reader) Stats(a account.ID, app, endpoint fanout.ID, since, until time.Time, inMemory []Waiting) (stats fanout.Stats, err error) {
 	w := between(since, until)
 	from, to := w.lower.UnixMilli(), w.upper.UnixMilli()
 	wholeFrom := min((from+minuteMillis-1)/minuteMillis*minuteMillis, to)
 	wholeTo := max(to/minuteMillis*minuteMillis, wholeFrom)
 	list := hashOf(app, endpoint, "")
 	var sum pebbledb.Counts
-	err := r.read(a, func(v *view) {
+	err = r.read(a, func(v *view) {
 		v.countEntries(&sum, list, from, wholeFrom)
 		v.countMinutes(&sum, list, wholeFrom, wholeTo)
 		v.countEntries(&sum, list, wholeTo, to)
+		v.countWaiting(&stats, list, w, endpoint, inMemory)
 	})
-	return fanout.Stats{Success: int64(sum[0]), Fail: int64(sum[attemptFailed])}, err
+	stats.Success, stats.Fail = int64(sum[0]), int64(sum[attemptFailed])
+	return stats, err
 }
 
 // countEntries adds the attempts in [from, to), which lies within one minute.

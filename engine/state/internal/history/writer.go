@@ -20,10 +20,15 @@ type Delivery struct {
 	App, Endpoint fanout.ID
 	EventType     string
 	Channels      []string
-	Manual        bool // created by a resend, which cancels the scheduled delivery
+	Manual        bool // a resend of release 0.2.0, which cancels the scheduled delivery
 	Sealed        bool // response bodies are encrypted under ID
 	Stored        bool // it had a pending row in Pebble, and so a hold
-	Irregular     bool // it was replayed or canceled, so it may not be the only one with attempts
+	Irregular     bool // it was replayed, resent or canceled, so its class must be looked up
+	Arrived       bool // an earlier attempt has succeeded
+
+	// Mirrored means that it is the only delivery of its message at the endpoint, and the class of
+	// the message follows its status. That is the case from protocol 4 on.
+	Mirrored bool
 }
 
 func (d *Delivery) appendKey(dst []byte, space byte, id delivery.ID) []byte {
@@ -38,7 +43,7 @@ type Writer struct {
 
 	// Changes of the current batch.
 	counts   map[counter]pebbledb.Counts
-	progress map[destination]byte
+	progress map[destination]class
 	sorted   sorter
 
 	lists      []hash // the lists of the current item; the first has no channel
@@ -61,7 +66,7 @@ type destination struct {
 
 // NewWriter returns a Writer for batches of db.
 func NewWriter(db *pebbledb.DB) Writer {
-	return Writer{db: db, counts: make(map[counter]pebbledb.Counts), progress: make(map[destination]byte)}
+	return Writer{db: db, counts: make(map[counter]pebbledb.Counts), progress: make(map[destination]class)}
 }
 
 // Flush completes a batch. The batch must be committed before the Writer is used again.
@@ -100,7 +105,7 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 	at := newAttempt(d, url, made)
 	next := failed
 	switch {
-	case at.Status == fanout.Success:
+	case (at.Status == fanout.Success || d.Arrived) && !retrying:
 		next = succeeded
 	case retrying:
 		next, at.Next = sending, made.NextAttemptAt
@@ -118,23 +123,35 @@ func (w *Writer) PutAttempt(b *pebble.Batch, d *Delivery, url string, made *deli
 	n[at.class()&attemptFailed]++
 	w.counts[c] = n
 
-	progress := entry{keys.SpaceProgressIndex, d.Account, unattempted, eventType, d.Message}
-	if d.Manual || d.Irregular {
-		if progress.class, err = w.findClass(progress); err != nil {
-			return err
-		}
-	} else if made.Number > 1 {
-		progress.class = sending
+	was := absent
+	if made.Number > 1 {
+		was = sending
+	} else if d.Stored && d.Mirrored {
+		was = unattempted
 	}
-	w.advance(progress, next)
+	if err := w.move(d, was, next); err != nil {
+		return err
+	}
 	if retrying {
 		return w.Hold(b, d, made.NextAttemptAt.UnixMilli())
 	}
 	return w.release(b, d)
 }
 
+// PutUnlisted is PutAttempt for the last attempt of a finished delivery, unless its message is
+// listed at the endpoint or no longer stored.
+func (w *Writer) PutUnlisted(b *pebble.Batch, d *Delivery, url string, made *delivery.Attempt) error {
+	if c, err := w.findClass(d); err != nil || c != absent {
+		return err
+	}
+	if stored, err := w.db.Has(appendMessageKey(nil, keys.SpaceMessage, d.Account, d.Message)); err != nil || !stored {
+		return err
+	}
+	return w.PutAttempt(b, d, url, made, false)
+}
+
 func newAttempt(d *Delivery, url string, made *delivery.Attempt) (at Attempt) {
-	at.URL, at.HTTPStatus, at.Duration, at.Manual = url, made.HTTPStatus, made.Latency, d.Manual
+	at.URL, at.HTTPStatus, at.Duration, at.Manual = url, made.HTTPStatus, made.Latency, d.Manual || made.Manual
 	if made.Outcome != delivery.OutcomeDelivered {
 		at.Status = fanout.Fail
 	}
@@ -165,6 +182,21 @@ func (w *Writer) Hold(b *pebble.Batch, d *Delivery, due int64) error {
 	return b.Set(w.key, w.value, nil)
 }
 
+// List lists a pending delivery in Pebble at its endpoint. attempted means that its row has attempts.
+func (w *Writer) List(d *Delivery, attempted bool) error {
+	next := unattempted
+	if d.Irregular && !attempted {
+		was, err := w.findClass(d)
+		if attempted = was > unattempted; err != nil {
+			return err
+		}
+	}
+	if attempted {
+		next = sending
+	}
+	return w.move(d, absent, next)
+}
+
 // release removes a delivery's hold, if it has one.
 func (w *Writer) release(b *pebble.Batch, d *Delivery) error {
 	if !d.Stored {
@@ -176,16 +208,20 @@ func (w *Writer) release(b *pebble.Batch, d *Delivery) error {
 
 // End notes that a delivery has ended without a further attempt.
 func (w *Writer) End(b *pebble.Batch, d *Delivery) (err error) {
-	// Only a stored, scheduled delivery can have been waiting for a retry.
-	if err := w.release(b, d); err != nil || !d.Stored || d.Manual {
+	if err := w.release(b, d); err != nil || d.Manual {
 		return err
 	}
-	w.setLists(d.App, d.Endpoint, d.Channels)
-	progress := entry{keys.SpaceProgressIndex, d.Account, unattempted, hashType(d.EventType), d.Message}
-	if progress.class, err = w.findClass(progress); err != nil || progress.class != sending {
+	d.Irregular = true
+	switch was, err := w.findClass(d); {
+	case err != nil:
 		return err
+	case d.Arrived:
+		return w.move(d, was, succeeded)
+	case was == sending:
+		return w.move(d, was, failed)
+	case was == unattempted:
+		return w.move(d, was, absent)
 	}
-	w.advance(progress, failed)
 	return nil
 }
 
@@ -202,36 +238,6 @@ func (w *Writer) index(e *entry, value []byte) {
 		w.key = e.appendKey(w.key[:0], list)
 		w.sorted.set(w.key, value)
 	}
-}
-
-// findClass returns the class of a message at the current endpoint, as of this point of the batch.
-func (w *Writer) findClass(e entry) (byte, error) {
-	if class, ok := w.progress[destination{e.account, e.id, w.lists[0]}]; ok {
-		return class, nil
-	}
-	for e.class = succeeded; e.class > unattempted; e.class-- {
-		w.key = e.appendKey(w.key[:0], w.lists[0])
-		if found, err := w.db.Has(w.key); found || err != nil {
-			return e.class, err
-		}
-	}
-	return unattempted, nil
-}
-
-// advance moves a message at the current endpoint to the class next, if that is higher.
-func (w *Writer) advance(e entry, next byte) {
-	if next <= e.class {
-		return
-	}
-	if e.class != unattempted {
-		for _, list := range w.lists {
-			w.key = e.appendKey(w.key[:0], list)
-			w.sorted.delete(w.key)
-		}
-	}
-	e.class = next
-	w.progress[destination{e.account, e.id, w.lists[0]}] = next
-	w.index(&e, nil)
 }
 
 // ExpungePayload erases a message's payload, or returns fanout.ErrNotFound. It sees only committed

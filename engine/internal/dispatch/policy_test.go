@@ -1,4 +1,4 @@
-package messages
+package dispatch
 
 import (
 	"testing"
@@ -26,7 +26,7 @@ func TestScheduleDelay(t *testing.T) {
 		"fitting Retry-After":         {1, after(15 * time.Second), 0.5, 15 * time.Second},
 		"long Retry-After":            {1, after(time.Hour), 0, 16 * time.Second},
 	} {
-		if got, ok := s.Delay(c.failures, &c.result, c.random); got.Round(time.Millisecond) != c.want || ok != (c.want != 0) {
+		if got, ok := s.delay(c.failures, &c.result, c.random); got.Round(time.Millisecond) != c.want || ok != (c.want != 0) {
 			t.Errorf("%s: %s, %t; want %s", name, got, ok, c.want)
 		}
 	}

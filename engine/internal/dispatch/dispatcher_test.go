@@ -1,25 +1,39 @@
-package engine
+package dispatch
 
 import (
 	"encoding/binary"
+	"log/slog"
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
+	"github.com/harepost/harepost/transport"
 )
+
+type leasedLog struct{ core.Log }
+
+func (leasedLog) MayDispatch() bool { return true }
+
+func newDispatcher(o scheduler.Options) *Dispatcher {
+	c := core.New(time.Now, slog.New(slog.DiscardHandler), func(error) {})
+	c.Log = leasedLog{}
+	return New(&Options{Core: c, Scheduler: o}, 1)
+}
 
 // A first attempt that waited for its ordering key is not limited to the replays' share of a lane.
 func TestOrderedFirstAttemptIsNotClassedAsReplay(t *testing.T) {
 	t.Parallel()
-	d := newDispatcher(&Engine{log: walLog{}, opts: Options{MaxInFlight: 4, LaneConcurrency: 4}}, 1)
+	d := newDispatcher(scheduler.Options{Slots: 4, LaneConcurrency: 4})
 	at := state.Lane{Account: 1, Destination: 2}
 	for attempt, want := range map[uint32]scheduler.Class{1: scheduler.Fresh, 3: scheduler.Replay} {
-		id := DeliveryID{byte(attempt)}
+		id := delivery.ID{byte(attempt)}
 		d.applyEffect(&state.Effect{Requeued: []state.Requeued{{Lane: at, Position: state.Position{Due: 5, ID: id, Attempt: attempt}}}}, 10)
 		next, ok := d.sched.Next(10)
-		if !ok || DeliveryID(next.Item.ID) != id || next.Item.Class != want {
+		if !ok || delivery.ID(next.Item.ID) != id || next.Item.Class != want {
 			t.Errorf("attempt %d: %+v, %t; want one of class %d", attempt, next.Item, ok, want)
 		}
 	}
@@ -30,9 +44,9 @@ func TestOrderedFirstAttemptIsNotClassedAsReplay(t *testing.T) {
 func TestReplayFoundByPageReadIsAttemptedOnce(t *testing.T) {
 	t.Parallel()
 	for _, attempt := range []uint32{1, 3} {
-		d := newDispatcher(&Engine{log: walLog{}, opts: Options{MaxInFlight: 4, LaneConcurrency: 4}}, 1)
+		d := newDispatcher(scheduler.Options{Slots: 4, LaneConcurrency: 4})
 		at := state.Lane{Account: 1, Destination: 2}
-		p := state.Position{Due: 5, ID: DeliveryID{7}, Attempt: attempt}
+		p := state.Position{Due: 5, ID: delivery.ID{7}, Attempt: attempt}
 		d.sched.Restore(schedule.LaneKey(at), schedule.Position(p), 10)
 		req, ok := d.sched.NextPage()
 		if !ok {
@@ -52,7 +66,7 @@ func TestReplayFoundByPageReadIsAttemptedOnce(t *testing.T) {
 // A backlog for a failing URL does not trigger the throttle.
 func TestDeliveriesToFailingURLsDoNotCountAsWaitingForCPU(t *testing.T) {
 	t.Parallel()
-	d := newDispatcher(&Engine{log: walLog{}, opts: Options{MaxInFlight: 4, LaneConcurrency: 4}}, 1)
+	d := newDispatcher(scheduler.Options{Slots: 4, LaneConcurrency: 4})
 	lane := scheduler.LaneKey{Account: 1, Destination: 2}
 	for n := range byte(20) {
 		d.sched.Add(lane, scheduler.Item{ID: scheduler.ID{15: n + 1}, Due: 5, Attempt: 1, URL: 7}, uint64(n)+1, 10)
@@ -81,7 +95,7 @@ func TestDeliveriesToFailingURLsDoNotCountAsWaitingForCPU(t *testing.T) {
 func TestAttemptsWaitForTheirRecords(t *testing.T) {
 	t.Parallel()
 	now := time.Now()
-	d := newDispatcher(&Engine{log: walLog{}, opts: Options{LaneConcurrency: 10}}, 1)
+	d := newDispatcher(scheduler.Options{LaneConcurrency: 10})
 	lane := scheduler.LaneKey{Account: 1, Destination: 1}
 	for n := range 2 * maxUnrecorded {
 		var id scheduler.ID
@@ -106,6 +120,51 @@ func TestAttemptsWaitForTheirRecords(t *testing.T) {
 		d.sched.Recorded(lane, made[n])
 		if !attempt() || attempt() {
 			t.Fatalf("record %d did not let one attempt begin", n)
+		}
+	}
+}
+
+func TestKickWakesBoundedNumberOfWorkers(t *testing.T) {
+	t.Parallel()
+	d := newDispatcher(scheduler.Options{Slots: 1000})
+	defer d.Stop(time.Minute)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.sched.Add(scheduler.LaneKey{Account: 99, Destination: 1}, scheduler.Item{ID: scheduler.ID{1}, Attempt: 1, URL: 1}, 1, d.now())
+	d.kick(1000)
+	if d.stopping = true; d.waking != maxWaking {
+		t.Errorf("%d workers are waking, want %d", d.waking, maxWaking)
+	}
+}
+
+// A worker can take a delivery that has just been canceled, and find nothing to attempt. A resend
+// in between must not be lost.
+func TestDeliveryRequeuedWhileBusyIsScheduledIfItsAttemptLeavesNoRecord(t *testing.T) {
+	t.Parallel()
+	for _, unrecorded := range []bool{true, false} {
+		d := newDispatcher(scheduler.Options{Slots: 4, LaneConcurrency: 4})
+		r := state.Requeued{Lane: state.Lane{Account: 1, Destination: 2}, Position: state.Position{Due: 5, ID: delivery.ID{7}, Attempt: 2}}
+		d.requeue(r, 10)
+		taken, _ := d.sched.Next(10)
+		d.applyEffect(&state.Effect{Requeued: []state.Requeued{r}}, 10)
+		d.release(taken.Lane, r.ID, unrecorded, 10)
+		if _, again := d.sched.Next(10); again != unrecorded || len(d.requeued) > 0 {
+			t.Errorf("without a record %t: scheduled again %t, %d still noted", unrecorded, again, len(d.requeued))
+		}
+	}
+}
+
+// A retried 4xx concerns its delivery. It opens no breaker and slows no URL down.
+func TestRetryOnIsNoVerdictAgainstURL(t *testing.T) {
+	t.Parallel()
+	rec := delivery.Record{Policy: delivery.Policy{RespectRetryAfter: true}}
+	for status, want := range map[int]scheduler.Verdict{
+		409: scheduler.Healthy, 499: scheduler.Healthy, 408: scheduler.Overloaded, 429: scheduler.Throttled, 500: scheduler.Faulty, 307: scheduler.Faulty,
+	} {
+		res := transport.Result{Outcome: transport.Failed, Status: status, Code: transport.CodeHTTPStatus, Connected: true, HasRetryAfter: true, RetryAfter: time.Minute}
+		end := verdict(&rec, &res)
+		if end.Verdict != want || (end.RetryAfter != 0) != (status == 429) {
+			t.Errorf("%d: verdict %v, Retry-After %v; want %v", status, end.Verdict, end.RetryAfter, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package engine
+package dispatch
 
 import (
 	"fmt"
@@ -6,28 +6,32 @@ import (
 	"sync"
 	"time"
 
+	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
 
-// A dispatcher runs the workers that make the attempts chosen by the scheduler. A worker finishes
+// A Dispatcher runs the workers that make the attempts chosen by the scheduler. A worker finishes
 // one attempt and takes the next in one critical section, so under load an attempt costs no
 // wake-up.
 //
 // Each term has its own dispatcher. A follower has an empty dispatcher with term 0.
-type dispatcher struct {
-	engine    *Engine
+type Dispatcher struct {
+	opts      *Options
 	term      uint64
 	inspector *schedule.Inspector
 	rates     catalog.Rates // of endpoints; owned by the applier
 
 	mu       sync.Mutex
 	sched    *scheduler.Scheduler
-	idle     []*worker // most recently used last
+	requeued map[delivery.ID]state.Requeued // requeued while busy; see applyEffect
+	idle     []*worker                      // most recently used last
 	workers  int
 	waking   int  // workers that were woken and have not looked for work yet
 	pages    int  // page reads in progress
@@ -45,7 +49,7 @@ type dispatcher struct {
 }
 
 // maxPageReads bounds the workers that read disk queues. They come in addition to
-// Options.MaxInFlight.
+// the scheduler's slots.
 const maxPageReads = 4
 
 // maxWaking bounds the workers that are woken together. One commit can add thousands of deliveries
@@ -56,31 +60,36 @@ const maxWaking = 32
 // Without it, workers could starve the applier of CPU until the log's queue is full.
 const maxUnrecorded = 4096
 
-func newDispatcher(e *Engine, term uint64) *dispatcher {
-	d := &dispatcher{
-		engine:   e,
-		term:     term,
-		rates:    make(catalog.Rates),
-		stopping: term == 0,
-		sched: scheduler.New(scheduler.Options{
-			Slots:           e.opts.MaxInFlight,
-			LaneConcurrency: e.opts.LaneConcurrency,
-			TripAfter:       e.opts.BreakerFailures,
-		}),
+// New returns the dispatcher of a term, or of a follower for term 0.
+func New(o *Options, term uint64) *Dispatcher {
+	d := &Dispatcher{
+		opts:      o,
+		term:      term,
+		rates:     make(catalog.Rates),
+		stopping:  term == 0,
+		sched:     scheduler.New(o.Scheduler),
+		requeued:  make(map[delivery.ID]state.Requeued),
 		rearm:     make(chan struct{}, 1),
 		stopTimer: make(chan struct{}),
 	}
-	d.inspector = schedule.NewInspector(&d.mu, d.sched, e.opts.Now)
+	d.inspector = schedule.NewInspector(&d.mu, d.sched, o.Core.Now)
 	return d
 }
 
-func (d *dispatcher) now() scheduler.Time { return schedule.Time(d.engine.opts.Now()) }
+// Term returns the dispatcher's term.
+func (d *Dispatcher) Term() uint64 { return d.term }
 
-func (d *dispatcher) start() { d.timing.Go(d.runTimer) }
+// Inspector returns the read-only view of the scheduler.
+func (d *Dispatcher) Inspector() *schedule.Inspector { return d.inspector }
 
-// stop prevents new attempts, and reports whether those in flight finish within the timeout. It may
+func (d *Dispatcher) now() scheduler.Time { return schedule.Time(d.opts.Core.Now()) }
+
+// Start starts the timer, and with it the attempts.
+func (d *Dispatcher) Start() { d.timing.Go(d.runTimer) }
+
+// Stop prevents new attempts, and reports whether those in flight finish within the timeout. It may
 // be called twice, because a term can end during Close.
-func (d *dispatcher) stop(timeout time.Duration) (drained bool) {
+func (d *Dispatcher) Stop(timeout time.Duration) (drained bool) {
 	d.mu.Lock()
 	d.stopping = true
 	for _, w := range d.idle {
@@ -105,27 +114,49 @@ func (d *dispatcher) stop(timeout time.Duration) (drained bool) {
 	}
 }
 
-// halt prevents new attempts without waiting. After the log has failed, they could not be recorded
+// Halt prevents new attempts without waiting. After the log has failed, they could not be recorded
 // and would be repeated. The dispatcher must still be stopped.
-func (d *dispatcher) halt() {
+func (d *Dispatcher) Halt() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.stopping = true
 }
 
-// setQuiesced pauses or resumes the start of attempts.
-func (d *dispatcher) setQuiesced(on bool) {
+// SetQuiesced pauses or resumes the start of attempts.
+func (d *Dispatcher) SetQuiesced(on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.quiesced = on
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
-// wait waits for the attempts that outlasted stop. Each is bounded by its own timeout.
-func (d *dispatcher) wait() { d.running.Wait() }
+// Wait waits for the attempts that outlasted stop. Each is bounded by its own timeout.
+func (d *Dispatcher) Wait() { d.running.Wait() }
+
+// Accepted schedules the deliveries that the entries accept. It returns their number, and that of
+// all deliveries that may be waiting for CPU. Only the applier may call it.
+func (d *Dispatcher) Accepted(entries []state.Entry) (accepted, waiting int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := d.now()
+	for i := range entries {
+		if y := entries[i].Young; y != nil {
+			if !y.Accept.Ordered { // an ordered delivery is scheduled by an entry's Effect
+				d.addYoung(y, entries[i].Index, now)
+			}
+			accepted++
+		}
+		for _, y := range entries[i].Deliveries {
+			d.addYoung(y, entries[i].Index, now)
+			accepted++
+		}
+	}
+	d.kick(accepted)
+	return accepted, d.waitingForCPU()
+}
 
 // addYoung schedules an accepted in-memory delivery. d.mu must be held once d has started.
-func (d *dispatcher) addYoung(y *state.Young, index uint64, now scheduler.Time) {
+func (d *Dispatcher) addYoung(y *state.Young, index uint64, now scheduler.Time) {
 	d.sched.Add(schedule.LaneKey(y.Lane()), scheduler.Item{
 		ID:      scheduler.ID(y.ID),
 		Due:     scheduler.Time(y.Due),
@@ -134,13 +165,13 @@ func (d *dispatcher) addYoung(y *state.Young, index uint64, now scheduler.Time) 
 	}, index, now)
 }
 
-// syncAccount suspends or resumes an account's attempts to match the state. A deleted account stays
+// SyncAccount suspends or resumes an account's attempts to match the state. A deleted account stays
 // suspended until it is swept, so its deliveries are never attempted.
-func (d *dispatcher) syncAccount(a AccountID) {
+func (d *Dispatcher) SyncAccount(a account.ID) {
 	if d.term == 0 {
 		return
 	}
-	dir := d.engine.state().Directory()
+	dir := d.opts.Core.State().Directory()
 	owner, ok := dir.Account(a)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -157,20 +188,20 @@ func (d *dispatcher) syncAccount(a AccountID) {
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
-// syncLimits passes a lane's stored settings to the scheduler.
-func (d *dispatcher) syncLimits(l state.Lane) {
+// SyncLimits passes a lane's stored settings to the scheduler.
+func (d *Dispatcher) SyncLimits(l state.Lane) {
 	if d.term == 0 {
 		return
 	}
-	set, ok := d.engine.state().Directory().Setting(l)
+	set, ok := d.opts.Core.State().Directory().Setting(l)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.setLimits(&set, l, !ok)
 	d.kick(d.sched.Stats().ReadyLanes)
 }
 
-// probe makes a failing lane's next attempt due.
-func (d *dispatcher) probe(l state.Lane) {
+// Probe makes a failing lane's next attempt due.
+func (d *Dispatcher) Probe(l state.Lane) {
 	if d.term == 0 {
 		return
 	}
@@ -180,16 +211,16 @@ func (d *dispatcher) probe(l state.Lane) {
 	d.kick(1)
 }
 
-// syncRates passes the rates of endpoints that a command has changed to the scheduler.
-func (d *dispatcher) syncRates(c *command.Records) {
+// SyncRates passes the rates of endpoints that a command has changed to the scheduler.
+func (d *Dispatcher) SyncRates(c *command.Records) {
 	if d.term != 0 {
-		d.rates.Follow(c, d.syncLimits)
+		d.rates.Follow(c, d.SyncLimits)
 	}
 }
 
 // setLimits sets the limits of a lane or a URL. A deleted setting may have belonged to either, so
 // both are cleared. d.mu must be held.
-func (d *dispatcher) setLimits(set *lane.Setting, l state.Lane, isGone bool) {
+func (d *Dispatcher) setLimits(set *lane.Setting, l state.Lane, isGone bool) {
 	if isGone || set.Name.IsURL() {
 		d.sched.SetURLLimits(uint64(l.Account), l.Destination, laneLimits(set), d.now())
 	}
@@ -204,39 +235,41 @@ func laneLimits(set *lane.Setting) scheduler.LaneLimits {
 	return scheduler.LaneLimits{Parallelism: set.Parallelism, Rate: set.Rate, Paused: set.Paused}
 }
 
-// recorded notifies the scheduler of the attempts that a commit has recorded. Deliveries accepted
-// below the index low are now on disk.
-func (d *dispatcher) recorded(c *commit, low uint64) {
+// Recorded notifies the scheduler of the attempts that a commit has recorded. Deliveries accepted
+// below the index low are now on disk. Only the applier may call it.
+func (d *Dispatcher) Recorded(entries []state.Entry, cookies []core.Cookie, low uint64) {
 	if d.term == 0 {
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	now, retries := d.now(), 0
-	for i, cookie := range c.cookies {
-		if effect := c.entries[i].Effect; effect != nil {
-			retries += d.applyEffect(effect, now)
+	now, retries, dir := d.now(), 0, d.opts.Core.State().Directory()
+	for i, cookie := range cookies {
+		entry := &entries[i]
+		if entry.Effect != nil {
+			retries += d.applyEffect(entry.Effect, now)
 		}
 		a, ok := cookie.(*attemptResult)
 		if !ok || a.by != d {
 			continue
 		}
-		d.sched.Recorded(schedule.LaneKey(a.lane), scheduler.ID(a.id))
-		if a.status == StatusRetrying && !c.entries[i].Ignored {
-			d.sched.Add(schedule.LaneKey(a.lane), schedule.Item(a.retry, a.url), 0, now)
+		retries += d.release(a.lane, a.id, entry.Ignored, now)
+		// A later entry of the commit may have deleted the account, which the scheduler has forgotten.
+		if at := &entry.Attempted; at.Status == delivery.Retrying && !entry.Ignored && dir.Has(at.Account) {
+			d.sched.Add(a.lane, schedule.Item(state.Position{Due: at.NextDue, ID: a.id, Attempt: a.number + 1}, a.url), 0, now)
 			retries++
 		}
 	}
 	d.sched.StoredBelow(low)
 	if d.behind && d.sched.Unrecorded() < maxUnrecorded {
 		d.behind = false
-		retries = max(retries, len(c.cookies))
+		retries = max(retries, len(cookies))
 	}
 	d.kick(retries)
 }
 
 // next returns the attempt to start now, if any. d.mu must be held.
-func (d *dispatcher) next(now time.Time) (scheduler.Dispatch, bool) {
+func (d *Dispatcher) next(now time.Time) (scheduler.Dispatch, bool) {
 	if d.quiesced {
 		return scheduler.Dispatch{}, false
 	}
@@ -244,7 +277,7 @@ func (d *dispatcher) next(now time.Time) (scheduler.Dispatch, bool) {
 		d.behind = true
 		return scheduler.Dispatch{}, false
 	}
-	if d.noLease = !d.engine.log.MayDispatch(); d.noLease {
+	if d.noLease = !d.opts.Core.Log.MayDispatch(); d.noLease {
 		d.rearmBy(schedule.Time(now) + leaseRetryMillis)
 		return scheduler.Dispatch{}, false
 	}
@@ -253,25 +286,46 @@ func (d *dispatcher) next(now time.Time) (scheduler.Dispatch, bool) {
 
 // applyEffect passes a command's canceled and requeued deliveries to the scheduler. It returns the
 // number requeued. d.mu must be held.
-func (d *dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
+func (d *Dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
 	for _, c := range effect.Canceled {
 		d.sched.Cancel(schedule.LaneKey(c.Lane), scheduler.ID(c.ID))
 	}
 	for _, r := range effect.Requeued {
-		it := schedule.Item(r.Position, r.URL)
-		if d.sched.Busy(it.ID) {
-			continue // a page read found it first, and its attempt has started
+		if d.sched.Busy(scheduler.ID(r.ID)) {
+			// A resend has moved it during an attempt, or a page read found it first.
+			d.requeued[r.ID] = r
+		} else {
+			d.requeue(r, now)
 		}
-		if it.Class != scheduler.Fresh { // a fresh item only waited for its ordering key
-			it.Class = scheduler.Replay
-		}
-		d.sched.Add(schedule.LaneKey(r.Lane), it, 0, now)
 	}
 	return len(effect.Requeued)
 }
 
-// waiting returns waitingForCPU and the number of accounts with in-memory deliveries.
-func (d *dispatcher) waiting() (deliveries, accounts int) {
+func (d *Dispatcher) requeue(r state.Requeued, now scheduler.Time) {
+	it := schedule.Item(r.Position, r.URL)
+	if it.Class != scheduler.Fresh { // a fresh item only waited for its ordering key
+		it.Class = scheduler.Replay
+	}
+	d.sched.Add(schedule.LaneKey(r.Lane), it, 0, now)
+}
+
+// release ends a delivery's busy state. If its attempt left no record, and it was requeued
+// meanwhile, release schedules it again and returns 1. d.mu must be held.
+func (d *Dispatcher) release(l scheduler.LaneKey, id delivery.ID, unrecorded bool, now scheduler.Time) int {
+	d.sched.Recorded(l, scheduler.ID(id))
+	if len(d.requeued) == 0 {
+		return 0
+	}
+	r, ok := d.requeued[id]
+	if delete(d.requeued, id); !ok || !unrecorded {
+		return 0
+	}
+	d.requeue(r, now)
+	return 1
+}
+
+// Waiting returns waitingForCPU and the number of accounts with in-memory deliveries.
+func (d *Dispatcher) Waiting() (deliveries, accounts int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.waitingForCPU(), d.sched.YoungAccounts()
@@ -280,17 +334,17 @@ func (d *dispatcher) waiting() (deliveries, accounts int) {
 // waitingForCPU returns the number of in-memory deliveries whose first attempt may be delayed by a
 // lack of CPU. It excludes deliveries to slow, failing or unknown URLs, which may be waiting for
 // their receivers. d.mu must be held.
-func (d *dispatcher) waitingForCPU() int { return d.sched.Stats().YoungSwift }
+func (d *Dispatcher) waitingForCPU() int { return d.sched.Stats().YoungSwift }
 
-// waitingOf returns how many in-memory deliveries of an account await their first attempt.
-func (d *dispatcher) waitingOf(a AccountID) int {
+// WaitingOf returns how many in-memory deliveries of an account await their first attempt.
+func (d *Dispatcher) WaitingOf(a account.ID) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sched.Young(uint64(a))
 }
 
-// busy reports whether a delivery has an attempt that is in flight or not yet recorded.
-func (d *dispatcher) busy(id DeliveryID) bool {
+// Busy reports whether a delivery has an attempt that is in flight or not yet recorded.
+func (d *Dispatcher) Busy(id delivery.ID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sched.Busy(scheduler.ID(id))
@@ -298,7 +352,7 @@ func (d *dispatcher) busy(id DeliveryID) bool {
 
 // kick wakes or starts up to n workers if there is work, and rearms the timer if necessary. d.mu
 // must be held.
-func (d *dispatcher) kick(n int) {
+func (d *Dispatcher) kick(n int) {
 	if d.stopping {
 		return
 	}
@@ -315,9 +369,9 @@ func (d *dispatcher) kick(n int) {
 			w := d.idle[k-1]
 			d.idle = d.idle[:k-1]
 			w.wake <- true
-		} else if d.workers < d.engine.opts.MaxInFlight+maxPageReads {
+		} else if d.workers < d.opts.Scheduler.Slots+maxPageReads {
 			d.workers++
-			w := &worker{wake: make(chan bool, 1), attempter: attempter{engine: d.engine}}
+			w := &worker{wake: make(chan bool, 1), attempter: attempter{opts: d.opts}}
 			d.running.Go(func() { d.work(w) })
 		} else {
 			break
@@ -329,13 +383,18 @@ func (d *dispatcher) kick(n int) {
 }
 
 // rearmBy makes the timer fire no later than at. d.mu must be held.
-func (d *dispatcher) rearmBy(at scheduler.Time) {
+func (d *Dispatcher) rearmBy(at scheduler.Time) {
 	if at < d.armed {
 		d.armed = at
-		select {
-		case d.rearm <- struct{}{}:
-		default:
-		}
+		d.Wake()
+	}
+}
+
+// Wake makes the timer read the clock again.
+func (d *Dispatcher) Wake() {
+	select {
+	case d.rearm <- struct{}{}:
+	default:
 	}
 }
 
@@ -347,7 +406,7 @@ const leaseRetryMillis = 50
 const maxSleep = time.Second
 
 // runTimer wakes the scheduler whenever its next deadline passes.
-func (d *dispatcher) runTimer() {
+func (d *Dispatcher) runTimer() {
 	const never = scheduler.Time(1<<63 - 1)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -376,8 +435,8 @@ func (d *dispatcher) runTimer() {
 	}
 }
 
-// trim stops half of the idle workers, least recently used first.
-func (d *dispatcher) trim() {
+// Trim stops half of the idle workers, least recently used first.
+func (d *Dispatcher) Trim() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	n := len(d.idle) / 2
@@ -387,8 +446,8 @@ func (d *dispatcher) trim() {
 	d.idle = append(d.idle[:0], d.idle[n:]...)
 }
 
-// stats returns the scheduler's counts and the age of the oldest due attempt.
-func (d *dispatcher) stats() (st scheduler.Stats, oldest time.Duration) {
+// Stats returns the scheduler's counts and the age of the oldest due attempt.
+func (d *Dispatcher) Stats() (st scheduler.Stats, oldest time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.now()
@@ -398,16 +457,16 @@ func (d *dispatcher) stats() (st scheduler.Stats, oldest time.Duration) {
 	return d.sched.Stats(), oldest
 }
 
-// restore loads the pending deliveries into the scheduler.
-func (d *dispatcher) restore() error {
-	e := d.engine
-	dir := e.state().Directory()
+// Restore loads the pending deliveries into the scheduler.
+func (d *Dispatcher) Restore() error {
+	c := d.opts.Core
+	dir := c.State().Directory()
 	for _, a := range slices.Concat(dir.Suspended(), dir.Deleted()) {
-		d.syncAccount(a)
+		d.SyncAccount(a)
 	}
-	err := d.rates.Load(e.state().Records(), func(l state.Lane) { d.setLimits(&lane.Setting{}, l, false) })
+	err := d.rates.Load(c.State().Records(), func(l state.Lane) { d.setLimits(&lane.Setting{}, l, false) })
 	if _, damaged := state.DamagedFile(err); damaged {
-		e.opts.Logger.Error("the rates of some endpoints cannot be read and are not enforced", "error", err)
+		c.Logger.Error("the rates of some endpoints cannot be read and are not enforced", "error", err)
 	} else if err != nil {
 		return fmt.Errorf("engine: read the rates of endpoints: %w", err)
 	}
@@ -415,7 +474,7 @@ func (d *dispatcher) restore() error {
 		d.setLimits(&set, state.Lane{Account: set.Account, Destination: set.Destination}, false)
 	})
 	now := d.now()
-	err = e.state().Lanes(func(l state.Lane, first state.Position) {
+	err = c.State().Lanes(func(l state.Lane, first state.Position) {
 		d.sched.Restore(schedule.LaneKey(l), schedule.Position(first), now)
 	})
 	if err != nil {
@@ -427,26 +486,40 @@ func (d *dispatcher) restore() error {
 
 // restoreYoung schedules the in-memory deliveries. Meanwhile another goroutine decodes the names of
 // their lanes, which takes half as long.
-func (d *dispatcher) restoreYoung(now scheduler.Time) {
-	e := d.engine
-	young := make([]*state.Young, 0, e.state().Young())
-	e.state().EachYoung(func(y *state.Young) { young = append(young, y) })
+func (d *Dispatcher) restoreYoung(now scheduler.Time) {
+	c := d.opts.Core
+	young := make([]*state.Young, 0, c.State().Young())
+	c.State().EachYoung(func(y *state.Young) { young = append(young, y) })
 	var naming sync.WaitGroup
 	naming.Go(func() {
 		for _, y := range young {
-			e.destinations.NotePending(y)
+			d.opts.Destinations.NotePending(y)
 		}
 	})
 	for _, y := range young {
-		e.ids.observe(y.ID)
 		d.addYoung(y, y.Index(), now)
 	}
 	naming.Wait()
 }
 
-// unfinished returns the number of attempts that are in flight or not yet recorded.
-func (d *dispatcher) unfinished() int {
+// Unfinished returns the number of attempts that are in flight or not yet recorded.
+func (d *Dispatcher) Unfinished() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sched.Stats().Busy
+}
+
+// An Activity shows what a dispatcher is doing.
+type Activity struct {
+	Workers, Idle int
+	NoLease       bool // attempts are paused because another node may be the leader
+	Quiesced      bool
+	Sleeping      bool // the timer waits for a time in the future
+}
+
+// Activity returns what d is doing.
+func (d *Dispatcher) Activity() Activity {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return Activity{d.workers, len(d.idle), d.noLease, d.quiesced, d.armed > d.now()}
 }

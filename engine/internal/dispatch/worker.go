@@ -1,9 +1,12 @@
-package engine
+package dispatch
 
 import (
 	"errors"
 	"time"
 
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -31,7 +34,7 @@ const (
 
 // work is a worker's loop. It holds no lock: take, finishAttempt and finishPage each hold d.mu for
 // their duration, and return the next action.
-func (d *dispatcher) work(w *worker) {
+func (d *Dispatcher) work(w *worker) {
 	defer d.removeWorker()
 	for act := d.take(w, true); act != actionExit; {
 		switch act {
@@ -48,7 +51,7 @@ func (d *dispatcher) work(w *worker) {
 		case actionReadPage:
 			page, err := d.readPage(w.page)
 			if err != nil {
-				d.engine.opts.Logger.Error("reading a destination's queue failed and will be retried", "account", AccountID(w.page.Lane.Account), "error", err)
+				d.opts.Core.Logger.Error("reading a destination's queue failed and will be retried", "account", account.ID(w.page.Lane.Account), "error", err)
 			}
 			act = d.finishPage(w, page, err)
 		case actionSleep:
@@ -60,7 +63,7 @@ func (d *dispatcher) work(w *worker) {
 	}
 }
 
-func (d *dispatcher) removeWorker() {
+func (d *Dispatcher) removeWorker() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.workers--
@@ -68,7 +71,7 @@ func (d *dispatcher) removeWorker() {
 
 // take assigns work to w, or adds it to the idle workers. woken is set if kick has just woken or
 // started w.
-func (d *dispatcher) take(w *worker, woken bool) action {
+func (d *Dispatcher) take(w *worker, woken bool) action {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if woken {
@@ -77,7 +80,7 @@ func (d *dispatcher) take(w *worker, woken bool) action {
 	return d.takeLocked(w)
 }
 
-func (d *dispatcher) takeLocked(w *worker) action {
+func (d *Dispatcher) takeLocked(w *worker) action {
 	if d.stopping {
 		return actionExit
 	}
@@ -89,7 +92,7 @@ func (d *dispatcher) takeLocked(w *worker) action {
 			return actionReadPage
 		}
 	}
-	if d.takeAttemptLocked(w, d.engine.opts.Now()) {
+	if d.takeAttemptLocked(w, d.opts.Core.Now()) {
 		return actionAttempt
 	}
 	d.idle = append(d.idle, w)
@@ -97,7 +100,7 @@ func (d *dispatcher) takeLocked(w *worker) action {
 }
 
 // takeAttemptLocked assigns the next attempt to w, and reports whether there was one.
-func (d *dispatcher) takeAttemptLocked(w *worker, now time.Time) (ok bool) {
+func (d *Dispatcher) takeAttemptLocked(w *worker, now time.Time) (ok bool) {
 	if w.next, ok = d.next(now); ok {
 		w.now = now
 		d.kick(1) // another attempt may be ready for another worker
@@ -107,14 +110,14 @@ func (d *dispatcher) takeAttemptLocked(w *worker, now time.Time) (ok bool) {
 
 // finishAttempt frees the slot of w's attempt. Under load it also assigns the next attempt, so
 // that an attempt costs one acquisition of d.mu.
-func (d *dispatcher) finishAttempt(w *worker, hasRecord bool) action {
+func (d *Dispatcher) finishAttempt(w *worker, hasRecord bool) action {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	// Read the clock under the lock. A time older than another worker's would park due lanes.
-	now := d.engine.opts.Now()
+	now := d.opts.Core.Now()
 	d.sched.Done(w.next.Lane, w.next.Item.ID, w.ended, schedule.Time(now))
 	if !hasRecord {
-		d.sched.Recorded(w.next.Lane, w.next.Item.ID)
+		d.release(w.next.Lane, delivery.ID(w.next.Item.ID), true, schedule.Time(now))
 	}
 	if !d.stopping && d.sched.Stats().PagesWanted == 0 && d.takeAttemptLocked(w, now) {
 		return actionAttempt
@@ -126,7 +129,7 @@ func (d *dispatcher) finishAttempt(w *worker, hasRecord bool) action {
 }
 
 // finishPage passes the result of w's page read to the scheduler.
-func (d *dispatcher) finishPage(w *worker, page scheduler.Page, err error) action {
+func (d *Dispatcher) finishPage(w *worker, page scheduler.Page, err error) action {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.pages--
@@ -141,13 +144,13 @@ func (d *dispatcher) finishPage(w *worker, page scheduler.Page, err error) actio
 }
 
 // readPage reads a part of a lane's disk queue.
-func (d *dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, err error) {
-	e := d.engine
-	if err := e.core.BeginRead(); err != nil {
+func (d *Dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, err error) {
+	c := d.opts.Core
+	if err := c.BeginRead(); err != nil {
 		return page, err
 	}
-	defer e.core.EndRead()
-	queued, next, more, err := e.state().QueuedTo(schedule.StateLane(req.Lane), req.URL, schedule.StatePosition(req.From), req.Limit)
+	defer c.EndRead()
+	queued, next, more, err := c.State().QueuedTo(schedule.StateLane(req.Lane), req.URL, schedule.StatePosition(req.From), req.Limit)
 	if err != nil {
 		return page, err
 	}
@@ -166,29 +169,29 @@ func (d *dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, e
 //
 // The final record of an ordered delivery is appended without delay, because the next delivery with
 // that ordering key waits for it.
-func (d *dispatcher) record(done *attemptResult) {
+func (d *Dispatcher) record(done *attemptResult) {
 	done.by = d
-	e, term := d.engine, d.term
-	if done.ordered && done.status.Final() && e.log.Append(term, done.cmd, done) == nil {
+	c, term := d.opts.Core, d.term
+	if done.urgent && c.Log.Append(term, done.cmd, done) == nil {
 		return
 	}
 	err := d.appendRecord(done)
-	if errors.Is(err, ErrNotLeader) {
+	if errors.Is(err, core.ErrNotLeader) {
 		done.release() // the new leader repeats the attempt
 		return
 	}
-	if err != nil && e.core.Err() == nil {
-		e.core.Fail(err)
+	if err != nil && c.Err() == nil {
+		c.Fail(err)
 	}
 }
 
 // appendRecord queues an attempt's record after its operational webhooks. A crash between the two
 // repeats a webhook instead of losing it.
-func (d *dispatcher) appendRecord(done *attemptResult) error {
+func (d *Dispatcher) appendRecord(done *attemptResult) error {
 	for _, cmd := range done.webhooks {
-		if err := d.engine.log.AppendLater(d.term, cmd, nil); err != nil {
+		if err := d.opts.Core.Log.AppendLater(d.term, cmd, nil); err != nil {
 			return err
 		}
 	}
-	return d.engine.log.AppendLater(d.term, done.cmd, done)
+	return d.opts.Core.Log.AppendLater(d.term, done.cmd, done)
 }

@@ -1,0 +1,63 @@
+package dispatch
+
+import (
+	"net/http"
+
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/scheduler"
+	"github.com/harepost/harepost/transport"
+)
+
+// classify completes the record of an attempt from its result, and reports that to the destination.
+func (w *attempter) classify(made *delivery.Attempt) {
+	o, rec, res := w.opts, &w.record, &w.result
+	made.Outcome, made.HTTPStatus, made.Error = outcomes[res.Outcome], res.Status, res.Error()
+	made.StartedAt, made.CreatedAt, made.Latency = res.Started, o.Core.Now(), res.Latency
+	made.Timing = delivery.Timing(res.Timing)
+	made.ResponseBody, made.BodyTruncated, made.ResponseHeaders = res.Body, res.BodyTruncated, res.Headers
+	if res.Code == transport.CodeAddressBlocked {
+		made.Error = o.Refusals.explain(rec, w.route.target, res)
+	}
+	if res.RemoteIP.IsValid() {
+		if res.RemoteIP != w.remote {
+			w.remote, w.remoteText = res.RemoteIP, res.RemoteIP.String()
+		}
+		made.RemoteIP = w.remoteText
+	}
+	w.ended = verdict(rec, res)
+	o.Core.Metrics.ObserveAttempt(made.Latency)
+	if made.Outcome != delivery.OutcomeDelivered {
+		o.Destinations.NoteFailure(rec, w.url, made)
+	}
+}
+
+// verdict converts the result of an attempt into feedback about its destination.
+func verdict(rec *delivery.Record, res *transport.Result) scheduler.Ended {
+	end := scheduler.Ended{Took: res.Latency, Verdict: scheduler.Faulty}
+	// A flow may span several hosts, so one failed connection does not make it unreachable.
+	end.Unreachable = !res.Connected && rec.FlowKey == ""
+	switch {
+	case res.Local, res.Code == transport.CodeAddressBlocked:
+		end.Verdict = scheduler.NoVerdict
+	case res.Outcome != transport.Failed:
+		end.Verdict = scheduler.Healthy
+	case res.Status == http.StatusTooManyRequests:
+		end.Verdict = scheduler.Throttled
+	case res.Status >= 400 && res.Status < 500 && res.Status != http.StatusRequestTimeout:
+		end.Verdict = scheduler.Healthy // retried by Policy.RetryOn, which concerns only this delivery
+	case res.Status == http.StatusServiceUnavailable, res.Status == http.StatusRequestTimeout, res.Code == transport.CodeTimeout,
+		res.Status == http.StatusBadGateway, res.Status == http.StatusGatewayTimeout: // a gateway whose server is down or slow
+		end.Verdict = scheduler.Overloaded
+	}
+	asked := res.Status == http.StatusTooManyRequests || res.Status == http.StatusServiceUnavailable
+	if asked && res.HasRetryAfter && rec.Policy.RespectRetryAfter {
+		end.RetryAfter = res.RetryAfter
+	}
+	return end
+}
+
+var outcomes = [...]delivery.Outcome{
+	transport.Delivered: delivery.OutcomeDelivered,
+	transport.Failed:    delivery.OutcomeFailed,
+	transport.Rejected:  delivery.OutcomeRejected,
+}

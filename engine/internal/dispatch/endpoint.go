@@ -1,0 +1,83 @@
+package dispatch
+
+import (
+	"encoding/base64"
+	"errors"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/transport"
+)
+
+// resolveMessage completes the request from the current URL, headers and secrets of the endpoint.
+func (w *attempter) resolveMessage(now time.Time) error {
+	part, req := &w.record.Message, &w.request
+	app, err := w.opts.Catalog.SubscribersByID(account.ID(w.record.Account), part.App)
+	if errors.Is(err, fanout.ErrNotFound) {
+		w.route.ending = appDeleted
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	ep := app.Endpoint(part.Endpoint)
+	w.route.app, w.route.endpoint, w.route.policy = app, ep, &w.opts.Schedule
+	if ep == nil {
+		w.route.ending = endpointDeleted
+		return nil
+	}
+	switch w.route.target = &ep.Target; {
+	case ep.Disabled:
+		w.route.ending = endpointDisabled
+		return nil
+	case !w.isManual() && !ep.Subscribes(part.EventType, part.Channels):
+		w.route.ending = unsubscribed
+		return nil
+	}
+	err = w.opts.Core.Read(func(*state.State) (err error) {
+		req.Body, err = w.opts.Reads.Payload(&w.found, &w.record, now)
+		return err
+	})
+	if errors.Is(err, fanout.ErrPayloadGone) {
+		w.route.ending = payloadGone
+		return nil
+	}
+	for _, s := range ep.Secrets {
+		if s.LiveAt(now) {
+			req.Secrets = append(req.Secrets, s.Text)
+		}
+	}
+	req.Headers, req.Credentials, req.Restricted = appendHeaders(req.Headers, ep), true, ep.ByCustomer
+	req.MessageID = fanout.MessagePrefix.Format(fanout.IDOf(part.ID))
+	return err
+}
+
+// appendHeaders appends the headers for an endpoint. Its own Authorization header takes precedence
+// over the credentials in its URL.
+func appendHeaders(dst []transport.Header, ep *fanout.Endpoint) []transport.Header {
+	dst = append(dst, transport.Header{Name: "Content-Type", Value: "application/json"})
+	basic := ep.UserInfo != ""
+	for _, h := range ep.Headers {
+		basic = basic && !strings.EqualFold(h.Name, "Authorization")
+		dst = append(dst, transport.Header(h))
+	}
+	if basic {
+		dst = append(dst, transport.Header{Name: "Authorization", Value: basicAuth(ep.UserInfo)})
+	}
+	return dst
+}
+
+// basicAuth converts the escaped "user:password" of a URL into an Authorization value.
+func basicAuth(userInfo string) string {
+	if !strings.Contains(userInfo, ":") {
+		userInfo += ":"
+	}
+	if plain, err := url.PathUnescape(userInfo); err == nil { // otherwise % is meant literally
+		userInfo = plain
+	}
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(userInfo))
+}

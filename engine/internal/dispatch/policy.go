@@ -1,0 +1,89 @@
+package dispatch
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/scheduler"
+	"github.com/harepost/harepost/transport"
+)
+
+// A retryPolicy decides what follows a failed request.
+type retryPolicy interface {
+	// repeatsImmediately reports whether the request is made once more within the same attempt.
+	repeatsImmediately(res *transport.Result) bool
+
+	// next returns delivery.Retrying with the time of the next attempt, or a final status. failures
+	// includes the attempt that has just ended.
+	next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status)
+
+	// limitPause returns how long a Retry-After may pause the destination. The delivery's own retry
+	// is due after delay, which is negative if there is none.
+	limitPause(asked, delay time.Duration) time.Duration
+}
+
+// backoff is the retry policy of sends. Each send has its own parameters.
+type backoff struct{}
+
+func (backoff) repeatsImmediately(*transport.Result) bool { return false }
+
+func (backoff) next(p *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
+	if res.Outcome == transport.Rejected {
+		return time.Time{}, delivery.Rejected
+	}
+	b := scheduler.Backoff{BaseDelay: p.BaseDelay, MaxDelay: p.MaxDelay, RespectRetryAfter: p.RespectRetryAfter}
+	if p.Backoff == delivery.Fixed {
+		b.Growth = scheduler.Fixed
+	}
+	if p.Jitter == delivery.NoJitter {
+		b.Jitter = scheduler.JitterNone
+	}
+	due := b.Next(scheduler.Time(ended.UnixMilli()), failures, res.RetryAfter, res.HasRetryAfter, rand.Uint64())
+	return time.UnixMilli(int64(due)).UTC(), delivery.Retrying
+}
+
+func (backoff) limitPause(asked, _ time.Duration) time.Duration { return asked }
+
+// A Schedule is the retry policy of messages. It lists the planned delays between the attempts of a message at one endpoint.
+type Schedule []time.Duration
+
+const (
+	jitter          = 0.2         // the share by which a delay varies in each direction
+	minAfterTimeout = time.Minute // a receiver that timed out may still be working
+)
+
+func (s *Schedule) next(_ *delivery.Policy, failures int, res *transport.Result, ended time.Time) (time.Time, delivery.Status) {
+	delay, ok := s.delay(failures, res, rand.Float64())
+	if !ok {
+		return time.Time{}, delivery.DeadLetter
+	}
+	return ended.Add(delay), delivery.Retrying
+}
+
+// A longer pause would delay the retry.
+func (*Schedule) limitPause(asked, delay time.Duration) time.Duration {
+	return min(asked, max(delay, 0))
+}
+
+// delay returns the wait after the given number of failed attempts, or false if none is left. res
+// is the last attempt's result, and random is in [0, 1). Retry-After can at most double a delay.
+func (s Schedule) delay(failures int, res *transport.Result, random float64) (time.Duration, bool) {
+	if failures > len(s) {
+		return 0, false
+	}
+	delay := s[failures-1]
+	if res.Code == transport.CodeTimeout {
+		delay = max(delay, minAfterTimeout)
+	}
+	if res.HasRetryAfter {
+		delay = min(max(res.RetryAfter, delay), 2*delay)
+	}
+	return time.Duration(float64(delay) * (1 + jitter*(2*random-1))), true
+}
+
+// A request is repeated if its connection failed within a second.
+func (*Schedule) repeatsImmediately(res *transport.Result) bool {
+	broken := res.Code == transport.CodeConnectionReset || res.Code == transport.CodeConnectionRefused
+	return broken && !res.Local && res.Latency < time.Second
+}

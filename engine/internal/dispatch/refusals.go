@@ -1,0 +1,79 @@
+package dispatch
+
+import (
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/transport"
+)
+
+const (
+	refusalEvery    = time.Hour // between two log lines about one host
+	maxRefusedHosts = 256       // bound on Refusals.logged
+)
+
+// Refusals explains the address guard's refusals to the operator and to trusted accounts.
+type Refusals struct {
+	Core    *core.Core
+	Egress  Egress
+	Trusted func(account.ID) bool
+
+	mu     sync.Mutex
+	logged map[refusedHost]time.Time
+}
+
+// A refusedHost is the subject of a log line. A restricted request needs a different flag.
+type refusedHost struct {
+	name       string
+	restricted bool
+}
+
+// Report logs a refusal, at most once an hour for a host, and returns the reason for a
+// trusted account, "" for others.
+func (r *Refusals) Report(a account.ID, blocked *transport.BlockedError) string {
+	reason := blocked.Reason()
+	if r.due(refusedHost{blocked.Host, blocked.Restricted}, r.Core.Now()) {
+		r.Core.Logger.Warn("the address guard refused a destination", "host", blocked.Host, "account", a, "reason", reason)
+	}
+	if !r.Trusted(a) {
+		return ""
+	}
+	return reason
+}
+
+func (r *Refusals) due(host refusedHost, now time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if last, ok := r.logged[host]; ok && now.Sub(last) < refusalEvery {
+		return false
+	}
+	if r.logged == nil || len(r.logged) >= maxRefusedHosts {
+		r.logged = make(map[refusedHost]time.Time)
+	}
+	host.name = strings.Clone(host.name) // it may alias a request
+	r.logged[host] = now
+	return true
+}
+
+// explain returns the error text of an attempt that the address guard refused. Customers read the
+// attempts of messages, so for those only the log names the address and the flag.
+func (r *Refusals) explain(rec *delivery.Record, t *delivery.Target, res *transport.Result) string {
+	a, text := account.ID(rec.Account), res.Error()
+	if res.Blocked != nil {
+		r.Report(a, res.Blocked)
+		return text
+	}
+	_, err := r.Egress.CheckKnown(t.Host, t.Port)
+	blocked, ok := err.(*transport.BlockedError)
+	if !ok {
+		return text // the name now resolves to other addresses
+	}
+	if reason := r.Report(a, blocked); reason != "" && !rec.OfMessage() {
+		return text + ": " + reason
+	}
+	return text
+}

@@ -1,0 +1,123 @@
+package dispatch
+
+import (
+	"sync"
+	"unicode/utf8"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/messages"
+	"github.com/harepost/harepost/engine/internal/space"
+	"github.com/harepost/harepost/engine/seal"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// An attemptResult holds the result of an attempt until its record is applied.
+type attemptResult struct {
+	by      *Dispatcher // made the attempt
+	cmd     []byte      // the record; the state keeps no reference to it
+	lane    scheduler.LaneKey
+	url     uint64 // Target.URLHash
+	id      delivery.ID
+	number  uint32
+	outcome delivery.Outcome
+	urgent  bool // deliveries with the same ordering key may be waiting for the record
+
+	webhooks [][]byte // commands of the operational webhooks about the attempt
+}
+
+// encode returns the record of an attempt that gives its delivery the status.
+func (w *attempter) encode(lane scheduler.LaneKey, made *delivery.Attempt, status delivery.Status) *attemptResult {
+	rec := &w.record
+	done := attemptResults.Get().(*attemptResult)
+	done.lane, done.url, done.id, done.number = lane, w.url, rec.ID, uint32(made.Number)
+	done.outcome, done.urgent = made.Outcome, rec.OrderingKey != "" && status.Final()
+	c := command.Attempt{
+		Account: account.ID(rec.Account), ID: rec.ID, Number: made.Number, Status: status, UpdatedAt: made.CreatedAt.UnixMilli(),
+	}
+	if status == delivery.Retrying {
+		c.NextDue = made.NextAttemptAt.UnixMilli()
+	}
+	if w.route.app != nil {
+		c.URL, c.Response = w.route.target.URL, w.splitResponse(made)
+	}
+	if w.route.endpoint != nil {
+		done.webhooks = w.opts.Monitor.AttemptEnded(&messages.Attempt{
+			App: w.route.app, Endpoint: w.route.endpoint, Row: &w.found.Row, Record: rec, Made: made, Status: status,
+			Sent: w.route.ending == nil,
+		})
+	}
+	if rec.Sealed {
+		made.ResponseBody = w.cipher.Seal(seal.Response, made.ResponseBody)
+		made.ResponseHeaders = w.cipher.Seal(seal.ResponseHeaders, made.ResponseHeaders)
+		c.Response = w.cipher.Seal(seal.Response, c.Response)
+	}
+	done.cmd = command.AppendAttempt(done.cmd, &c, made)
+	return done
+}
+
+// maxRowResponseBytes is how much of a failure's response the row of a delivery keeps.
+const maxRowResponseBytes = 4 << 10
+
+// splitResponse returns the response for the history of a message. It leaves as much in made as the
+// row of a send would keep.
+func (w *attempter) splitResponse(made *delivery.Attempt) []byte {
+	if w.opts.Space.IsShort() {
+		cutResponse(made, space.ResponseBytes)
+		made.ResponseHeaders = nil
+	} else if n := len(made.ResponseBody); n > space.ResponseBytes {
+		w.opts.Space.Charge(n)
+	}
+	whole := made.ResponseBody
+	if made.Outcome == delivery.OutcomeDelivered {
+		made.ResponseBody, made.BodyTruncated = nil, false
+	}
+	cutResponse(made, maxRowResponseBytes)
+	return whole
+}
+
+// cutResponse limits a response body to maxBytes, without splitting a character.
+func cutResponse(record *delivery.Attempt, maxBytes int) {
+	if n := maxBytes; len(record.ResponseBody) > n {
+		for n > maxBytes-utf8.UTFMax && !utf8.RuneStart(record.ResponseBody[n]) {
+			n--
+		}
+		record.ResponseBody, record.BodyTruncated = record.ResponseBody[:n], true
+	}
+}
+
+// attemptResults saves an allocation for each attempt.
+var attemptResults = sync.Pool{New: func() any { return new(attemptResult) }}
+
+// maxPooledCommandBytes bounds the buffer that a pooled attemptResult keeps. A record that includes
+// the response to a failed attempt can be longer.
+const maxPooledCommandBytes = 1 << 10
+
+func (a *attemptResult) Delivery() *state.Young { return nil }
+
+func (a *attemptResult) Applied(entry *state.Entry) {
+	if entry.Ignored {
+		return
+	}
+	m, status := a.by.opts.Core.Metrics, entry.Attempted.Status
+	m.CountAttempt(a.outcome, status)
+	if status.Dead() && account.ID(a.lane.Account) != core.OperatorAccount {
+		m.Dead.Add(1)
+	}
+}
+
+// Finish ignores the error: the next leader repeats an attempt that was not recorded.
+func (a *attemptResult) Finish(error) { a.release() }
+
+// release returns a to the pool.
+func (a *attemptResult) release() {
+	cmd := a.cmd[:0]
+	if cap(cmd) > maxPooledCommandBytes {
+		cmd = nil
+	}
+	*a = attemptResult{cmd: cmd}
+	attemptResults.Put(a)
+}

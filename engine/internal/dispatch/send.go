@@ -1,0 +1,35 @@
+package dispatch
+
+import (
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/transport"
+)
+
+// resolveSend completes the request from the record of a send.
+func (w *attempter) resolveSend(body []byte) (err error) {
+	c, rec, req := w.opts.Core, &w.record, &w.request
+	a := account.ID(rec.Account)
+	w.route.policy = backoff{}
+	// Read the clock anew, because queueing the previous record may have blocked.
+	if rec.ExpiresAt != 0 && !w.found.Row.Replayed && c.Now().UnixMilli() >= rec.ExpiresAt {
+		w.route.ending = expired
+		return nil
+	}
+	for _, h := range rec.Headers {
+		req.Headers = append(req.Headers, transport.Header(h))
+	}
+	req.Credentials = len(req.Headers) > 0 && w.opts.Trusted(a)
+	req.Body, req.IdempotencyKey = body, rec.IdempotencyKey
+	req.RetryOn = rec.Policy.RetryOn.Append(req.RetryOn)
+	if !rec.Sign {
+		return nil
+	}
+	owner, _ := c.State().Directory().Account(a)
+	req.Secrets = owner.LiveSecrets(req.Secrets, c.Now())
+	for i, kept := range req.Secrets {
+		if req.Secrets[i], err = w.opts.Vault.OpenSecret(a, kept); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,224 @@
+package history
+
+import (
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// A class is the status of a message at an endpoint, as the index of that endpoint has it.
+type class int
+
+// The classes. Their numbers are part of the format.
+const (
+	absent      class = iota - 1 // not in the index
+	unattempted                  // its delivery waits in Pebble for the first attempt
+	sending                      // its delivery waits for a further attempt
+	failed                       // its delivery has ended, and no attempt has succeeded
+	succeeded
+)
+
+var statusOfClass = [...]fanout.Status{
+	unattempted: fanout.Pending, sending: fanout.Sending, failed: fanout.Fail, succeeded: fanout.Success,
+}
+
+// progressClasses returns a test for the classes that f selects.
+func progressClasses(f *fanout.Filter) func(c byte) bool {
+	return func(c byte) bool {
+		return f.Status == nil || int(c) < len(statusOfClass) && statusOfClass[c] == *f.Status
+	}
+}
+
+// move sets the class of a delivery's message. was is its present class, if the delivery is regular.
+//
+// Without Delivery.Mirrored, several deliveries share the class, which then only rises.
+func (w *Writer) move(d *Delivery, was, next class) (err error) {
+	w.setLists(d.App, d.Endpoint, d.Channels)
+	e := entry{keys.SpaceProgressIndex, d.Account, 0, hashType(d.EventType), d.Message}
+	if d.Manual || d.Irregular {
+		if was, err = w.findClass(d); err != nil {
+			return err
+		}
+	}
+	if next == was || next < was && !d.Mirrored {
+		return nil
+	}
+	if e.class = byte(was); was != absent {
+		for _, list := range w.lists {
+			w.key = e.appendKey(w.key[:0], list)
+			w.sorted.delete(w.key)
+		}
+	}
+	w.progress[destination{d.Account, d.Message, w.lists[0]}] = next
+	if e.class = byte(next); next != absent {
+		w.index(&e, nil)
+	}
+	return nil
+}
+
+// findClass returns the class of a delivery's message, as of this point of the batch.
+func (w *Writer) findClass(d *Delivery) (class, error) {
+	list := hashOf(d.App, d.Endpoint, "")
+	if c, ok := w.progress[destination{d.Account, d.Message, list}]; ok {
+		return c, nil
+	}
+	e := entry{keys.SpaceProgressIndex, d.Account, 0, hashType(d.EventType), d.Message}
+	for c := succeeded; c > absent; c-- {
+		e.class = byte(c)
+		w.key = e.appendKey(w.key[:0], list)
+		if found, err := w.db.Has(w.key); found || err != nil {
+			return c, err
+		}
+	}
+	return absent, nil
+}
+
+// Progress is the status of a message at an endpoint.
+type Progress struct {
+	Message  Message
+	Endpoint fanout.ID
+	Status   fanout.Status
+
+	// For a pending delivery.
+	Delivery delivery.ID
+	Next     time.Time // when its next attempt is due
+}
+
+// A Waiting is an in-memory delivery of a message. It has no attempt, hold or index entry.
+type Waiting struct {
+	Message   delivery.ID
+	Endpoint  fanout.ID
+	EventType string
+	Channels  []string
+	Due       int64 // Unix milliseconds
+}
+
+// progress returns false if the message has no delivery at the endpoint. It reads the data that
+// the index is made from, so it also knows the messages that have left the lists.
+//
+// inMemory must have been collected before the view was opened. A delivery that has left memory
+// since is then in the view.
+func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Progress, bool) {
+	p := Progress{Message: *m, Endpoint: endpoint, Status: fanout.Pending}
+	prefix := endpointPrefix(keys.SpaceAttempt, v.account, m.ID, endpoint)
+	attempted, arrived := v.outcome(prefix)
+	var due int64
+	if holds := v.in(keys.SpaceHold); holds.find(inSpace(keys.SpaceHold, prefix)) {
+		r := wire.NewReader(holds.value())
+		p.Delivery, due = lastID(holds.key()), r.Varint()
+		if v.check(holds.key(), r.Err()); attempted {
+			p.Status = fanout.Sending
+		}
+	} else if attempted {
+		if p.Status = fanout.Fail; arrived {
+			p.Status = fanout.Success
+		}
+		return p, true
+	} else if i := slices.IndexFunc(inMemory, func(w Waiting) bool { return w.Message == m.ID && w.Endpoint == endpoint }); i >= 0 {
+		p.Delivery, due = m.ID.ForEndpoint(endpoint), inMemory[i].Due
+	} else {
+		return Progress{}, false
+	}
+	p.Next = time.UnixMilli(max(due, m.ID.UnixMilli())).UTC()
+	return p, true
+}
+
+// outcome reports whether there is an attempt under a prefix, and whether one has succeeded.
+func (v *view) outcome(prefix []byte) (attempted, arrived bool) {
+	c := v.in(keys.SpaceAttempt)
+	for range c.scan(prefix, keys.Successor(prefix), false) {
+		if attempted = true; c.attempt().Status == fanout.Success {
+			return true, true
+		}
+	}
+	return attempted, false
+}
+
+// Arrived reports whether an attempt of a message at an endpoint has succeeded.
+func (r Reader) Arrived(a account.ID, message delivery.ID, endpoint fanout.ID) (arrived bool, err error) {
+	err = r.read(a, func(v *view) { _, arrived = v.outcome(endpointPrefix(keys.SpaceAttempt, a, message, endpoint)) })
+	return arrived, err
+}
+
+// MessagesOfEndpoint returns a page of the messages that have a delivery at an endpoint. inMemory
+// holds the endpoint's in-memory deliveries.
+func (r Reader) MessagesOfEndpoint(q *Query, endpoint fanout.ID, inMemory []Waiting) (fanout.Page[Progress], error) {
+	f := &q.Filter
+	s := q.search(keys.SpaceProgressIndex, endpoint, progressClasses(f))
+	byMessage := make(map[delivery.ID][]Waiting)
+	if s.classes(byte(unattempted)) {
+		for i, w := range inMemory {
+			if selects(f, w.EventType, w.Channels) && s.contains(w.Message) {
+				s.unindexed, byMessage[w.Message] = append(s.unindexed, w.Message), inMemory[i:i+1]
+			}
+		}
+	}
+	return searchPage(r, q, s, func(v *view, h hit) (Progress, bool) {
+		m, ok := v.message(h.id)
+		if !ok {
+			return Progress{}, false
+		}
+		waiting := byMessage[h.id]
+		p, ok := v.progress(&m, endpoint, waiting)
+		return p, ok && (waiting == nil || f.Status == nil || *f.Status == p.Status)
+	})
+}
+
+// selects reports whether a message passes the filter's event types and channel.
+func selects(f *fanout.Filter, eventType string, channels []string) bool {
+	return (len(f.EventTypes) == 0 || slices.Contains(f.EventTypes, eventType)) &&
+		(f.Channel == "" || slices.Contains(channels, f.Channel))
+}
+
+// Destinations returns a page of the endpoints at which a message has a delivery, ordered by id.
+// inMemory holds the message's in-memory deliveries.
+func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID], inMemory []Waiting) (page fanout.Page[Progress], err error) {
+	err = r.read(m.Account, func(v *view) {
+		var endpoints []fanout.ID
+		for _, w := range inMemory {
+			endpoints = append(endpoints, w.Endpoint)
+		}
+		for _, space := range [...]byte{keys.SpaceAttempt, keys.SpaceHold} {
+			for prefix := range v.in(space).groups(appendMessageKey(nil, space, m.Account, m.ID), endpointEnd) {
+				endpoints = append(endpoints, fanout.ID(prefix[messageEnd:]))
+			}
+		}
+		compare := func(a, b fanout.ID) int { return slices.Compare(a[:], b[:]) }
+		if at.Back != at.Descending {
+			compare = func(a, b fanout.ID) int { return slices.Compare(b[:], a[:]) }
+		}
+		endpoints = slices.DeleteFunc(endpoints, func(e fanout.ID) bool { return !at.From.IsZero() && compare(e, at.From) <= 0 })
+		slices.SortFunc(endpoints, compare)
+		page = fillPage(slices.Values(slices.Compact(endpoints)), at.Limit, at.Back,
+			func(e fanout.ID) (Progress, bool) { return v.progress(m, e, inMemory) })
+	})
+	return page, err
+}
+
+// countWaiting counts the messages in w that are pending or being sent at an endpoint.
+func (v *view) countWaiting(stats *fanout.Stats, list hash, w window, endpoint fanout.ID, inMemory []Waiting) {
+	s := search{space: keys.SpaceProgressIndex, list: list, classes: func(c byte) bool { return class(c) <= sending }}
+	c := v.in(s.space)
+	for day := range c.days(dayOf(w.lower), dayOf(w.upper), true) {
+		for prefix := range s.series(c, day) {
+			count := &stats.Pending
+			if class(prefix[listEnd]) == sending {
+				count = &stats.Sending
+			}
+			for range c.scan(withID(prefix, w.lower), withID(prefix, w.upper), true) {
+				*count++
+			}
+		}
+	}
+	for _, y := range inMemory {
+		prefix := endpointPrefix(keys.SpaceAttempt, v.account, y.Message, endpoint)
+		if w.contains(y.Message) && !v.in(keys.SpaceAttempt).find(prefix) && !v.in(keys.SpaceHold).find(inSpace(keys.SpaceHold, prefix)) {
+			stats.Pending++
+		}
+	}
+}

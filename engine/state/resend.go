@@ -1,0 +1,137 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/history"
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// MaxResends bounds the manual attempts in the row of a delivery, which every attempt rewrites. A
+// finished delivery with more starts a new row. The history keeps all attempts.
+const MaxResends = 100
+
+// applyRedeliver adds a manual attempt to deliveries of messages. The command has a batch of its
+// own.
+func (ap *applier) applyRedeliver(b *writeBatch, e *Entry) error {
+	r := e.payload
+	c, err := command.ReadRedeliver(&r)
+	if e.Ignored = !ap.dir.Has(c.Step.Account); err != nil || e.Ignored {
+		return err
+	}
+	e.Effect, err = ap.step(b, &c.Step, len(c.Records)+c.Skipped, func(effect *Effect) error {
+		for _, record := range c.Records {
+			if err := ap.redeliver(b, &c.Step, record, effect); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+// redeliver makes a manual attempt of one delivery due.
+func (ap *applier) redeliver(b *writeBatch, c *command.Control, record []byte, effect *Effect) error {
+	var rec delivery.Record
+	w := delivery.Row{Record: record, HasBody: true}
+	if err := w.DecodeRecord(&rec); err != nil {
+		return err
+	}
+	if !rec.OfMessage() || account.ID(rec.Account) != c.Account {
+		return fmt.Errorf("delivery %s belongs to no message of %s: %w", rec.ID, c.Account, wire.ErrMalformed)
+	}
+	if _, repeated := ap.touched[rec.ID]; repeated {
+		return nil
+	}
+	// Retention or an expunge may have come between the proposal and this point.
+	if m, err := history.NewReader(ap.db).Message(c.Account, rec.Message.ID); errors.Is(err, fanout.ErrNotFound) || m.Expunged {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	was, pending, err := ap.takeForResend(b, c.Account, &rec, &w)
+	if err != nil {
+		return fmt.Errorf("resend %s: %w", rec.ID, err)
+	}
+	next := Requeued{Lane: Lane{c.Account, rec.Destination()}, Position: Position{max(c.At, 0), rec.ID, uint32(w.Count) + 1}}
+	if !pending {
+		w.Resends.Waiting, w.Resends.HasPlan = 0, false
+		b.pending++
+	} else if next.Due = min(next.Due, was.Due); w.Resends.Waiting == 0 {
+		w.Resends.HasPlan, w.Resends.Plan = true, was.Due
+	}
+	w.Resends.Waiting++
+	w.UpdatedAt, w.Resends.Due = c.At, next.Due
+	if next.URL, err = ap.putRetrying(b, &w, nil, next); err != nil {
+		return err
+	}
+	effect.Changed++
+	if pending {
+		effect.Canceled = append(effect.Canceled, was)
+	}
+	effect.Requeued = append(effect.Requeued, next)
+	return nil
+}
+
+// takeForResend removes the delivery of rec from wherever it is, and sets w to its row. w stays as
+// it is if there is none. If the delivery was pending, the result is its place in the queue.
+func (ap *applier) takeForResend(b *writeBatch, a account.ID, rec *delivery.Record, w *delivery.Row) (was Requeued, pending bool, err error) {
+	if y := ap.youngOf(a, rec.ID); y != nil {
+		*w, _ = y.row()
+		return b.take(y), true, nil
+	}
+	f, err := findStored(ap.db, a, rec.ID)
+	switch {
+	case errors.Is(err, ErrNotFound):
+	case err != nil:
+		return was, false, err
+	case !f.Status.Final():
+		*w = f.Row
+		if was, _, err = queuedAs(a, w); err != nil {
+			return was, false, err
+		}
+		return was, true, errors.Join(ap.dequeue(b, was), ap.removePending(b, &f.place, delivery.Retrying, false))
+	default:
+		if f.Row.Count < MaxResends {
+			*w = f.Row
+		}
+		if err := ap.remove(b, &f.place, false); err != nil {
+			return was, false, err
+		}
+	}
+	w.Arrived, err = ap.messages.hasArrived(rec)
+	return was, false, err
+}
+
+// settleAttempt decides what follows an attempt of a message's delivery that was resent or has
+// arrived before. It updates the row, and the status and due time in c. The worker's own decision
+// can be out of date, because a resend may be applied while an attempt is in flight.
+func settleAttempt(w *delivery.Row, c *command.Attempt) {
+	if rs := &w.Resends; rs.Waiting > 0 {
+		r := wire.NewReader(c.Record)
+		if delivery.ReadAttempt(&r).Manual {
+			rs.Waiting, rs.Made = rs.Waiting-1, rs.Made+1
+		} else {
+			rs.HasPlan, rs.Plan = rs.HasPlan && c.Status == delivery.Retrying, c.NextDue
+		}
+		if c.Status == delivery.Delivered {
+			w.Arrived, rs.HasPlan = true, false
+		}
+		switch {
+		case rs.Waiting > 0:
+			c.Status, c.NextDue = delivery.Retrying, max(c.UpdatedAt, 0)
+		case rs.HasPlan:
+			c.Status, c.NextDue = delivery.Retrying, max(rs.Plan, c.UpdatedAt, 0)
+		case !c.Status.Final():
+			c.Status = delivery.DeadLetter
+		}
+	}
+	if w.Resends.Due = c.NextDue; c.Status.Final() && w.Arrived {
+		c.Status = delivery.Delivered
+	}
+}
