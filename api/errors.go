@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 var (
@@ -141,6 +142,13 @@ func toProblem(err error, retryAfter time.Duration) *problem.Problem {
 			Status:  fasthttp.StatusBadRequest,
 			Message: err.Error(), // names the resource and its limit
 			Detail:  "delete one first, or wait until one has finished or expired",
+		}
+	case errors.Is(err, engine.ErrOverloaded) && syserr.DiskFull(err):
+		return &problem.Problem{
+			Status:     fasthttp.StatusServiceUnavailable,
+			Message:    "overloaded", // clients retry on this word
+			Detail:     "the server's disk is full, so nothing was accepted; retry when the operator has freed space",
+			RetryAfter: retryAfter,
 		}
 	case errors.Is(err, engine.ErrOverloaded):
 		return &problem.Problem{

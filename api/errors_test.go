@@ -1,8 +1,10 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -31,6 +33,7 @@ func TestProblems(t *testing.T) {
 	f(engine.ErrNotFound, 404, 0, "not found")
 	f(engine.ErrUnauthorized, 401, 0)
 	f(engine.ErrOverloaded, 503, time.Second, "nothing was accepted")
+	f(errors.Join(engine.ErrOverloaded, syscall.ENOSPC), 503, time.Second, "overloaded", "disk is full")
 	f(engine.ErrUnknown, 503, time.Second, "same idempotency key")
 	f(fmt.Errorf("%w: %w", engine.ErrUnknown, engine.ErrClosed), 503, time.Second, "may or may not")
 	f(engine.ErrClosed, 503, time.Second, "shutting down")

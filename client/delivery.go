@@ -72,6 +72,10 @@ type Attempt struct {
 	Timing        Timing     `json:"timing"`
 	RemoteIP      *string    `json:"remote_ip"`
 
+	// For the delivery of a message.
+	Target string `json:"target,omitempty"` // where it went, if not to the delivery's Target
+	Manual bool   `json:"manual,omitempty"` // a resend or a recovery asked for it
+
 	// The response body of a failed attempt. Use Response to decode it.
 	ResponseBody          string `json:"response_body,omitempty"`
 	ResponseBodyEncoding  string `json:"response_body_encoding,omitempty"`

@@ -12,7 +12,8 @@
 //  5. The worker appends the attempt's record to the log, without waiting for it.
 //  6. The applier writes the delivery's row, and schedules a retry if one is needed.
 //
-// This package implements that path, startup, shutdown and backups. The Engine delegates its other
+// This package implements the intake, the commits, startup, shutdown and backups. Steps 4 and 5 are
+// in internal/dispatch, for sends and messages alike. The Engine delegates its other
 // features to the packages in the internal directory, which share package core.
 //
 // # Goroutines

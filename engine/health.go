@@ -3,11 +3,10 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
-)
 
-var errDiskFull = fmt.Errorf("%w: the disk is full", ErrOverloaded)
+	"github.com/harepost/harepost/engine/internal/core"
+)
 
 // Ready returns nil while sends are accepted. It returns ErrNotLeader on a follower, ErrOverloaded
 // while the disk is full, and ErrStorageFull while the data is at its limit. Any other error means
@@ -20,7 +19,7 @@ func (e *Engine) Ready() error {
 		return ErrNotLeader
 	}
 	if e.space.IsShort() {
-		return errDiskFull
+		return core.ErrDiskFull
 	}
 	if e.quota.IsFull() {
 		return ErrStorageFull

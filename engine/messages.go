@@ -33,7 +33,7 @@ func (in intake) Fits(cmd []byte) error {
 		return ErrTooLarge
 	}
 	if in.space.IsShort() {
-		return errDiskFull
+		return core.ErrDiskFull
 	}
 	return nil
 }

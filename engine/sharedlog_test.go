@@ -34,19 +34,20 @@ type member struct {
 	restore string // result of Prepare
 	alone   bool   // result of LeadsAlone
 
-	machine Machine
-	first   uint64 // result of FirstIndex
-	next    uint64 // next index to deliver
-	limit   uint64 // highest index to deliver
-	busy    bool   // in Commit
-	hold    bool   // queued commands are not committed
-	closed  bool
-	queue   []Proposal
-	cookies map[uint64][]any
-	term    uint64 // 0 unless it is the leader
-	noLease atomic.Bool
-	older   atomic.Value // string: the id of a node of the last release, empty if there is none
-	running sync.WaitGroup
+	machine  Machine
+	first    uint64 // result of FirstIndex
+	next     uint64 // next index to deliver
+	limit    uint64 // highest index to deliver
+	busy     bool   // in Commit
+	hold     bool   // queued commands are not committed
+	closed   bool
+	queue    []Proposal
+	cookies  map[uint64][]any
+	term     uint64 // 0 unless it is the leader
+	noLease  atomic.Bool
+	previous atomic.Bool  // another node reads only protocol 3
+	older    atomic.Value // string: the id of a node of release 0.1.0, empty if there is none
+	running  sync.WaitGroup
 }
 
 var (
@@ -164,6 +165,9 @@ func (m *member) AppendBatch(term uint64, batch []Proposal) error {
 func (m *member) OldestProtocol() (protocol int, node string) {
 	if older, _ := m.older.Load().(string); older != "" {
 		return 1, older
+	}
+	if m.previous.Load() {
+		return 3, "n2"
 	}
 	return Protocol, "n1"
 }

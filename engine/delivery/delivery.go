@@ -3,6 +3,7 @@ package delivery
 import (
 	"cmp"
 	"net"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -13,7 +14,7 @@ import (
 type Delivery struct {
 	ID             ID
 	Status         Status
-	Target         string // the URL as given
+	Target         string // the URL as given; for a message, that of its last attempt
 	Scheme         string
 	Host           string
 	Port           uint16
@@ -83,10 +84,25 @@ func View(status Status, w *Row) (Delivery, error) {
 		at := &attempts[i]
 		d.LastStatus, at.URL = at.HTTPStatus, cmp.Or(at.URL, rec.Target.URL)
 	}
+	if n := len(attempts); n > 0 && attempts[n-1].URL != d.Target {
+		d.retarget(attempts[n-1].URL)
+	}
 	if !status.Final() {
 		d.NextAttemptAt = time.UnixMilli(w.NextDue(&rec, attempts)).UTC()
 	}
 	return d, nil
+}
+
+// retarget sets the target to a URL that an endpoint has had.
+func (d *Delivery) retarget(target string) {
+	d.Target = target
+	if u, err := url.Parse(target); err == nil {
+		d.Scheme, d.Host = u.Scheme, strings.ToLower(u.Hostname())
+		port, _ := strconv.ParseUint(u.Port(), 10, 16)
+		if d.Port = uint16(port); port == 0 {
+			d.Port = map[string]uint16{"http": 80, "https": 443}[u.Scheme]
+		}
+	}
 }
 
 // Destination returns the name of the delivery's lane: "scheme://host:port" or "flow:KEY".

@@ -28,6 +28,9 @@
 // each endpoint. Their rows have an empty body. They share the payload of the command while they
 // are in memory, and read it from the history afterwards; see [State.Payload].
 //
+// From protocol 4 on, a message has one delivery at an endpoint, and the history mirrors its status.
+// A resend makes that delivery retrying and due, or creates it; see [delivery.Resends].
+//
 // # Durability
 //
 // Pebble runs without its own WAL. Every batch carries Applied, and memtables are flushed whole and

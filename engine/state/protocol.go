@@ -7,6 +7,10 @@ import (
 	"github.com/harepost/harepost/engine/internal/protocol"
 )
 
+// ErrNewer means that the state or a command is intact, but needs a later release. The error's text
+// names that release.
+var ErrNewer = protocol.ErrNewer
+
 // Protocol returns the version of the commands that is in effect, or 0 if that is below 4.
 func (s *State) Protocol() int { return int(s.protocol.Load()) }
 
@@ -21,10 +25,6 @@ func (ap *applier) useProtocol(e *Entry) error {
 	if e.Ignored = version <= ap.stamp.Version; err != nil || e.Ignored {
 		return err
 	}
-	stamp := protocol.Stamp{Version: version, Release: strings.Clone(release)}
-	if err := stamp.Check(); err != nil {
-		return err
-	}
-	ap.stamp = stamp
+	ap.stamp = protocol.Stamp{Version: version, Release: strings.Clone(release)}
 	return ap.upgradeViews()
 }

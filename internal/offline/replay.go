@@ -162,6 +162,17 @@ func (r *replayer) examine(cmd []byte) (usable bool, err error) {
 	case command.KindMessage:
 		m, err := command.ReadMessage(&fields)
 		return err == nil && r.noteSend(m.Account, m.ID, m.Sealed), err
+	case command.KindUseProtocol:
+		_, _, err := command.ReadUseProtocol(&fields)
+		return true, err
+	case command.KindRedeliver:
+		c, err := command.ReadRedeliver(&fields)
+		if err != nil || len(c.Records) == 0 {
+			return true, err
+		}
+		var rec delivery.Record
+		err = (&delivery.Row{Record: c.Records[0]}).DecodeRecord(&rec)
+		return !rec.Sealed || !r.dataKeyLost(c.Step.Account), err
 	case command.KindResend:
 		c, err := command.ReadResend(&fields)
 		if err != nil || len(c.Records) == 0 {

@@ -115,6 +115,13 @@ func appendAttempt(b []byte, a *engine.Attempt, target string) []byte {
 	b = appendTiming(b, &a.Timing)
 	b = append(b, `,"remote_ip":`...)
 	b = jsonenc.AppendStringOrNull(b, a.RemoteIP)
+	if a.URL != "" && a.URL != target {
+		target = a.URL
+		b = jsonenc.AppendString(append(b, `,"target":`...), target)
+	}
+	if a.Manual {
+		b = append(b, `,"manual":true`...)
+	}
 	if len(a.ResponseBody) > 0 {
 		b = append(b, ',')
 		b = jsonenc.AppendText(b, "response_body", a.ResponseBody)

@@ -182,6 +182,7 @@ func (s *endpoints) commitEndpoint(w *write, old, ep *fanout.Endpoint) error {
 	if err := w.resize("endpoint", oldBytes, clearBytes(ep)); err != nil {
 		return err
 	}
+	w.repairs = old != nil && labelBytes(ep) <= labelBytes(old)
 	key := record.Endpoint.Key(ep.App, ep.ID)
 	credentials, err := s.vault.SealRecord(w.Account, key, record.EncodeCredentials(ep))
 	if err != nil {
@@ -194,6 +195,15 @@ func (s *endpoints) commitEndpoint(w *write, old, ep *fanout.Endpoint) error {
 		w.Delete(record.RateKey(ep.ID))
 	}
 	return s.commit(w)
+}
+
+// labelBytes returns the size of the fields that have no effect on an endpoint's deliveries.
+func labelBytes(ep *fanout.Endpoint) int {
+	n := len(ep.UID) + len(ep.Description)
+	for name, value := range ep.Metadata {
+		n += len(name) + len(value)
+	}
+	return n
 }
 
 // clearBytes returns the size of an endpoint's record without encryption.

@@ -53,6 +53,10 @@ type write struct {
 	now   time.Time
 	grows bool // it adds or enlarges a record
 
+	// repairs means that only the settings of an existing endpoint grow. That may use the disk's
+	// reserve, because a new URL, secret or header is often what lets the backlog drain.
+	repairs bool
+
 	events    [][]byte // commands of the operational webhooks about it
 	committed func()   // or nil
 }
@@ -71,7 +75,7 @@ func (s *store) begin(ctx context.Context, a account.ID) (*write, error) {
 
 // admit returns an error if w must not be appended to the log.
 func (s *store) admit(w *write) error {
-	if err := s.core.RequireProtocol(protocol.Records, "applications, endpoints and event types"); err != nil || !w.grows {
+	if err := s.core.RequireProtocol(protocol.Records, "applications, endpoints and event types"); err != nil || !w.grows || w.repairs {
 		return err
 	}
 	return s.opts.Ready()

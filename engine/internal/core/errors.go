@@ -2,6 +2,7 @@ package core
 
 import (
 	"errors"
+	"syscall"
 
 	"github.com/harepost/harepost/internal/fanout"
 )
@@ -25,3 +26,20 @@ var (
 	ErrStorageFull   = errors.New("storage limit reached")
 	ErrBackupRunning = errors.New("a backup is already running")
 )
+
+// ErrDiskFull is the ErrOverloaded of a full disk. It is also syscall.ENOSPC, by which other
+// packages recognize it.
+var ErrDiskFull error = diskFullError{}
+
+type diskFullError struct{}
+
+func (diskFullError) Error() string   { return "overloaded: the disk is full" }
+func (diskFullError) Unwrap() []error { return []error{ErrOverloaded, syscall.ENOSPC} }
+
+// explainRefusal names the disk if that is why the log has refused a command.
+func (c *Core) explainRefusal(err error) error {
+	if errors.Is(err, ErrOverloaded) && c.Log.NoSpace() != nil {
+		return ErrDiskFull
+	}
+	return err
+}

@@ -55,7 +55,7 @@ func (c *Core) Submit(ctx context.Context, term uint64, p Command) Result {
 	w := c.waiters.get(p.Young)
 	if err := c.Log.Append(term, p.Data, w); err != nil {
 		c.waiters.put(w)
-		return Result{Err: err}
+		return Result{Err: c.explainRefusal(err)}
 	}
 	return c.waiters.wait(ctx, w)
 }
@@ -70,7 +70,7 @@ func (c *Core) SubmitAll(ctx context.Context, term uint64, batch []Command, yiel
 	for i, p := range batch {
 		appended[i] = Proposal{p.Data, c.waiters.get(p.Young)}
 	}
-	err := c.Log.AppendBatch(term, appended)
+	err := c.explainRefusal(c.Log.AppendBatch(term, appended))
 	for i, p := range appended {
 		result := Result{Err: err}
 		if w := p.Cookie.(*waiter); err == nil {

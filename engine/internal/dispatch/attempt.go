@@ -60,8 +60,8 @@ var (
 	domainRemoved  = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: the destination's domain is no longer verified"}
 	accountDeleted = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: the account was deleted"}
 
-	endpointDisabled = &ending{delivery.Rejected, delivery.OutcomeRejected, "not_sent: the endpoint is disabled"}
-	unsubscribed     = &ending{delivery.Rejected, delivery.OutcomeRejected, "not_sent: the endpoint no longer subscribes to the message"}
+	endpointDisabled = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: not sent, because the endpoint is disabled"}
+	unsubscribed     = &ending{delivery.Rejected, delivery.OutcomeRejected, "canceled: not sent, because the endpoint no longer subscribes to the message"}
 	appDeleted       = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the application was deleted"}
 	endpointDeleted  = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the endpoint was deleted"}
 	payloadGone      = &ending{delivery.Canceled, delivery.OutcomeRejected, "canceled: the payload has expired or was expunged"}

@@ -114,6 +114,9 @@ func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fa
 func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint fanout.ID, m *fanout.Message) (created fanout.Message, err error) {
 	defer func() { s.opts.Intake.CountOverload(err) }()
 	term, ep, err := s.admitTo(a, app, endpoint)
+	if err == nil && ep.Disabled {
+		err = fanout.ErrDisabled
+	}
 	if err != nil {
 		return created, err
 	}

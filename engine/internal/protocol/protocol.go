@@ -6,7 +6,10 @@
 // them, for the error message of an older program.
 package protocol
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // The versions.
 const (
@@ -28,17 +31,14 @@ type Stamp struct {
 	Release string
 }
 
-// Check returns a [*NewerDataError] if this program cannot read data with the stamp.
+// ErrNewer means that data is intact, but needs a later release.
+var ErrNewer = errors.New("the data was written by a newer release")
+
+// Check returns ErrNewer, with the release to install, if this program cannot read data with the
+// stamp.
 func (s Stamp) Check() error {
 	if s.Version > Newest {
-		return &NewerDataError{s}
+		return fmt.Errorf("%w: it needs harepost %s or later", ErrNewer, s.Release)
 	}
 	return nil
-}
-
-// A NewerDataError reports intact data that needs a later release.
-type NewerDataError struct{ Stamp }
-
-func (e *NewerDataError) Error() string {
-	return fmt.Sprintf("the data was written by a newer release: install harepost %s or later, or restore a backup from before the upgrade", e.Release)
 }

@@ -117,7 +117,6 @@ test("a customer sees why messages failed, resends one and recovers the rest", a
 
   receiver.respond = () => ({});
   await press(page, /^Resend msg_/);
-  await press(page, "Resend");
   await see(page, "Delivered");
   await follow(page, endpoint.url);
   await press(page, "Recover failed messages");

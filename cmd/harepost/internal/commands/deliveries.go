@@ -210,6 +210,11 @@ func printAttempts(w io.Writer, p terminal.Painter, indent string, d client.Deli
 			terminal.Plain(terminal.ShortDuration(time.Duration(a.LatencyMS)*time.Millisecond)), terminal.Plain(terminal.TimeText(&a.StartedAt)), terminal.Painted(terminal.ErrorText(a.Error), p.Dim))
 	}
 	t.Write(w, p, indent)
+	for _, a := range d.Attempts {
+		if a.Target != "" {
+			fmt.Fprintf(w, "%s%s %s\n", indent, p.Dim(fmt.Sprintf("attempt %d went to", a.Attempt)), terminal.Printable(a.Target))
+		}
+	}
 }
 
 type deliveriesListCmd struct {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/syserr"
 	"github.com/harepost/harepost/raftstore"
@@ -117,6 +118,8 @@ func ExplainOpen(dir string, err error) error {
 	switch _, damaged := errors.AsType[*wal.CorruptionError](err); {
 	case IsLocked(err):
 		advice = "another process has the directory open: stop it first, or use another --data-dir"
+	case errors.Is(err, state.ErrNewer):
+		advice = "nothing is damaged: install that release, or restore a backup from before the upgrade"
 	case errors.Is(err, wal.ErrVersion):
 		advice = "a newer harepost wrote this directory: run that version or a later one"
 	case damaged:

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/wal"
 )
@@ -121,6 +123,10 @@ func (c *CheckCmd) Run(sh *terminal.Shell) error {
 func inspect(ctx context.Context, fs vfs.FS, dir string) (CheckReport, error) {
 	r := CheckReport{DataDir: dir, Damage: []string{}}
 	disk := cancelableFS{fs, ctx}
+	st, findings := inspectState(disk, dir)
+	if i := slices.IndexFunc(findings, func(err error) bool { return errors.Is(err, state.ErrNewer) }); i >= 0 {
+		return r, findings[i] // it is no damage, and the log may have a newer format too
+	}
 	log, err := wal.Verify(disk, fs.PathJoin(dir, datadir.WAL))
 	if err != nil {
 		return r, err
@@ -129,7 +135,6 @@ func inspect(ctx context.Context, fs vfs.FS, dir string) (CheckReport, error) {
 	for _, finding := range log.Findings {
 		r.Damage = append(r.Damage, finding.Error())
 	}
-	st, findings := inspectState(disk, dir)
 	r.State, r.stateDamaged = st, len(findings) > 0
 	for _, finding := range findings {
 		r.Damage = append(r.Damage, finding.Error())

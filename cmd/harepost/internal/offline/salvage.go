@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/offline"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/wal"
@@ -92,6 +93,9 @@ func (c *SalvageCmd) fill(ctx context.Context, r restoration) (SalvageReport, er
 	// Apply the log in memory and copy the result. On a full disk the copy fails, whereas Pebble
 	// would wait for space.
 	st, files, err := openStateInMemory(disk, c.Dir)
+	if errors.Is(err, state.ErrNewer) {
+		return report, err
+	}
 	if err != nil {
 		return report, fmt.Errorf("%w\n%s", err, datadir.DamageAdvice(c.Dir, false))
 	}

@@ -101,6 +101,9 @@ func (c *endpointsStatsCmd) Run(sh *terminal.Shell) error {
 	setTime(query, "until", c.Until.Ago(now))
 	return show(sh, c.apiFlags, http.MethodGet, c.endpointPath()+"/stats?"+query.Encode(), nil, func(sh *terminal.Shell, s fanout.Stats) {
 		fmt.Fprintf(sh.Out, "%s succeeded, %s failed\n", terminal.Plural(s.Success, "attempt", "attempts"), terminal.CountText(s.Fail))
+		if s.Pending+s.Sending > 0 {
+			fmt.Fprintf(sh.Out, "waiting: %s for the first attempt, %s for a retry\n", terminal.Plural(s.Pending, "message", "messages"), terminal.CountText(s.Sending))
+		}
 	})
 }
 

@@ -130,17 +130,20 @@ type messagesEndpointsCmd struct {
 	listFlags   `embed:""`
 }
 
-// Run lists the endpoints at which the message was attempted.
+// Run lists the endpoints that get the message.
 func (c *messagesEndpointsCmd) Run(sh *terminal.Shell) error {
 	type progress struct {
-		ID, URL, StatusText string
-		NextAttempt         time.Time
+		ID, URL, StatusText, WaitingFor string
+		NextAttempt                     time.Time
 	}
 	return listing[progress]{
 		path:    c.messagePath() + "/endpoint",
-		columns: []string{"ENDPOINT", "STATUS", "NEXT ATTEMPT", "TARGET"},
+		columns: []string{"ENDPOINT", "STATUS", "NEXT ATTEMPT", "WAITS FOR", "TARGET"},
 		cells: func(p terminal.Painter, e progress) []terminal.Cell {
-			return []terminal.Cell{cell(e.ID), terminal.Painted(e.StatusText, p.Status), timeCell(e.NextAttempt), cell(redacted(e.URL))}
+			if e.StatusText == "fail" && !e.NextAttempt.IsZero() {
+				e.StatusText = "sending" // as in the other lists
+			}
+			return []terminal.Cell{cell(e.ID), terminal.Painted(e.StatusText, p.Status), timeCell(e.NextAttempt), cell(e.WaitingFor), cell(redacted(e.URL))}
 		},
 	}.print(sh, c.apiFlags, c.listFlags)
 }

@@ -137,7 +137,7 @@ func TestDisabledEndpointGetsNoRetryOrResend(t *testing.T) {
 
 func TestRetryIsDroppedWhenFiltersChange(t *testing.T) {
 	ep := checkRetryDropped(t, func(_, ep, _ svixuser.Resource) { ep.Patch("", `{"channels":["eu"]}`).Is(200) })
-	ep.AwaitAttempts(2).Items()[0].Has(`{"status":2,"responseStatusCode":0,"response":"not_sent: the endpoint no longer subscribes to the message"}`)
+	ep.AwaitAttempts(2).Items()[0].Has(`{"status":2,"responseStatusCode":0,"response":"canceled: not sent, because the endpoint no longer subscribes to the message"}`)
 	ep.Read("/msg").Only().Has(`{"status":2,"nextAttempt":null}`)
 }
 

@@ -20,11 +20,13 @@ export function timeline(request, attempts) {
     return h("li", { class: tone, "data-key": attempt.attempt },
       h("details", { open: i === 0 },
         h("summary", {},
-          h("strong", {}, `Attempt ${attempt.attempt}`), " ",
+          h("strong", {}, `Attempt ${attempt.attempt}${attempt.manual ? ", manual" : ""}`), " ",
           badge(tone, resultName(splitError(attempt.error).cause, attempt.http_status)), " ",
           time(attempt.started_at ?? attempt.created_at)),
         h("div", { class: "stack" },
-          h("div", { class: "columns" }, requestPane(request), responsePane(attempt)),
+          h("div", { class: "columns" },
+            requestPane({ ...request, target: attempt.target ?? request.target }),
+            responsePane(attempt)),
           attempt.started_at && timingPane(attempt))));
   }));
 }

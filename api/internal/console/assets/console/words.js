@@ -23,7 +23,7 @@ export const causes = {
   invalid_response: "Invalid response",
   address_blocked: "Address blocked",
   expired: "Expired",
-  canceled: "No longer allowed",
+  canceled: "Not sent",
 };
 
 /** Returns the badge of a delivery's status. */

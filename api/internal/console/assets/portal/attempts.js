@@ -15,7 +15,8 @@ function when({ timestamp, triggerType }) {
   return [time(timestamp), triggerType === manualTrigger && h("small", {}, "Sent manually")];
 }
 
-function result({ status, responseStatusCode: code, responseDurationMs: ms }) {
+function result({ status, response, responseStatusCode: code, responseDurationMs: ms }) {
+  if (!code && response.startsWith("canceled: ")) return badge("bad", "Not sent");
   return [
     status === succeeded ? badge("good", "Succeeded") : badge("bad", "Failed"),
     h("small", {}, `${code ? `HTTP ${code}` : "No response"} · ${duration(ms)}`),

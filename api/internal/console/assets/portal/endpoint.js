@@ -23,7 +23,7 @@ import { deliveryStatus } from "./status.js";
 import { testEventDialog } from "./test-event.js";
 
 const statsIntervalMs = 10_000;
-const advice = "A message appears here after the first attempt to deliver it to this endpoint.";
+const advice = "A message appears here as soon as the sender creates it for this endpoint.";
 
 function heading(endpoint, tab) {
   const route = path`/endpoints/${endpoint.id}`;
@@ -57,12 +57,13 @@ function statsLoader(route) {
   };
 }
 
-function statistics({ success, fail }) {
+function statistics({ success, fail, pending, sending }) {
   const total = success + fail;
   return figures([
     { label: "Succeeded", value: number(success) },
     { label: "Failed", value: number(fail) },
     { label: "Success rate", value: percent(total > 0 ? success / total : null) },
+    { label: "Waiting", value: number(pending + sending), note: "messages" },
   ]);
 }
 
@@ -77,7 +78,7 @@ function messageTable(endpoint, page, query) {
     columns: [
       ...messageColumns,
       { title: "Status", cell: (message) => deliveryStatus(message, endpoint) },
-      { title: "Actions", class: "actions", cell: (m) => resendButton(m, endpoint, m.nextAttempt) },
+      { title: "Actions", class: "actions", cell: (m) => resendButton(m, endpoint) },
     ],
     empty: nothingFound(query, "messages", advice),
   });

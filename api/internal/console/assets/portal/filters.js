@@ -8,7 +8,7 @@ import { empty } from "../shared/widgets.js";
 import { here } from "./links.js";
 import { loadAll, pageSize } from "./paging.js";
 import { api } from "./session.js";
-import { failed, retrying, succeeded } from "./status.js";
+import { failed, pending, retrying, succeeded } from "./status.js";
 
 const names = ["status", "status_code_class", "event_types", "channel", "after", "before"];
 const dayMs = 86_400_000;
@@ -23,7 +23,7 @@ function choice(label, name, query, pairs) {
 /** The field for the status of a message at one endpoint. */
 export function statusField(query) {
   return choice("Status", "status", query,
-    [[succeeded, "Delivered"], [retrying, "Retrying"], [failed, "Failed"]]);
+    [[succeeded, "Delivered"], [pending, "Pending"], [retrying, "Retrying"], [failed, "Failed"]]);
 }
 
 /** The fields for the result of an attempt. */

@@ -40,7 +40,7 @@ function destinationTable(message, destinations, endpoints) {
   function action(d) {
     if (!exists(d)) return badge("neutral", "Endpoint deleted");
     if (d.disabled) return badge("neutral", "Endpoint disabled");
-    return !isExpired(message) && resendButton(message, d, d.nextAttempt);
+    return !isExpired(message) && resendButton(message, d);
   }
   return [h("h2", {}, "Sent to"), table({
     label: "Sent to",

@@ -17,14 +17,12 @@ const periods = [
 
 const hoursAgo = (hours) => new Date(Date.now() - hours * 3_600_000).toISOString();
 
-/** A button that resends a message, if that is possible. It asks before it ends planned retries. */
-export function resendButton(message, endpoint, nextAttempt) {
+/** A button that resends a message, if that is possible. */
+export function resendButton(message, endpoint) {
   if (!may("CreateAttempts") || endpoint.disabled) return null;
-  const send = () => app.post(path`/msg/${message.id}/endpoint/${endpoint.id}/resend`);
-  const ask = () => formDialog({ title: "Resend now?", submit: "Resend", onSubmit: send },
-    h("p", {}, "This makes one attempt now. It replaces the planned retries, even if it fails."));
   return button("Resend", async () => {
-    if (await (nextAttempt ? ask() : send())) toast("The message is being sent again.");
+    await app.post(path`/msg/${message.id}/endpoint/${endpoint.id}/resend`);
+    toast("The message is being sent again.");
   }, { class: "small", "aria-label": `Resend ${message.id} to ${shownURL(endpoint)}` });
 }
 

@@ -1,0 +1,53 @@
+package svixtest
+
+import (
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/offline"
+	"github.com/harepost/harepost/cmd/harepost/internal/server"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/wal"
+)
+
+// A later release has put its protocol into effect, and written a command of its own.
+func TestNewerDataNamesTheReleaseThatItNeeds(t *testing.T) {
+	s, _ := serve(t)
+	s.stop()
+	appendToLog(t, filepath.Join(s.dir, "wal"), command.AppendUseProtocol(nil, engine.Protocol+1, "9.1.0"), []byte{1, 250})
+
+	var out harness.Output
+	sh := &terminal.Shell{Ctx: t.Context(), Out: &out, Err: &out}
+	cmd, err := server.ParseFlags("--listen", s.address, "--data-dir", s.dir)
+	must(t, err)
+	cfg, err := cmd.Load(&out)
+	must(t, err)
+	_, started := server.Open(t.Context(), cfg)
+	for name, err := range map[string]error{
+		"serve":   started,
+		"check":   (&offline.CheckCmd{Path: s.dir}).Run(sh),
+		"salvage": (&offline.SalvageCmd{Dir: s.dir, NewDir: filepath.Join(t.TempDir(), "new")}).Run(sh),
+	} {
+		if err == nil || !strings.Contains(err.Error(), "needs harepost 9.1.0 or later") || strings.Contains(err.Error(), "harepost check") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if strings.Contains(out.String(), "damaged") {
+		t.Errorf("the output speaks of damage:\n%s", out.String())
+	}
+}
+
+func appendToLog(t *testing.T, dir string, commands ...[]byte) {
+	t.Helper()
+	log, err := wal.Open(dir, wal.Options{Committed: func([]wal.Entry) {}, Logger: slog.New(slog.DiscardHandler)})
+	must(t, err)
+	for _, cmd := range commands {
+		must(t, log.Append(wal.Entry{Term: 1, Data: cmd}))
+	}
+	must(t, log.Close())
+}
