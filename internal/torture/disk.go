@@ -23,7 +23,7 @@ type disk interface {
 
 	// fail makes writes to new blocks fail. repair undoes that and checks the file system; the node
 	// must be stopped during the repair.
-	fail() error
+	fail(ctx context.Context) error
 	repair(ctx context.Context) error
 
 	// erase removes everything.
@@ -38,7 +38,7 @@ var errNoDisk = errors.New("torture: the nodes have no disks of their own")
 func (d plainDisk) dir() string                  { return string(d) }
 func (d plainDisk) fill(int64) error             { return errNoDisk }
 func (d plainDisk) free() error                  { return errNoDisk }
-func (d plainDisk) fail() error                  { return errNoDisk }
+func (d plainDisk) fail(context.Context) error   { return errNoDisk }
 func (d plainDisk) repair(context.Context) error { return errNoDisk }
 func (d plainDisk) erase() error                 { return removeContents(string(d)) }
 
@@ -129,22 +129,42 @@ func (d *loopDisk) fill(leaveBytes int64) error {
 
 func (d *loopDisk) free() error { return os.Remove(d.filler()) }
 
-func (d *loopDisk) fail() error {
-	var s unix.Statfs_t
-	if err := unix.Statfs(d.back, &s); err != nil {
-		return fmt.Errorf("torture: used space of a disk: %w", err)
+func (d *loopDisk) fail(ctx context.Context) error { return shrinkToUsed(ctx, d.usedBytes, d.resize) }
+
+// shrinkToUsed resizes a tmpfs to its used size. The node and the kernel's writeback may add blocks
+// between the two steps, and a tmpfs refuses a size below its use with EINVAL. Each refusal thus
+// means that the file has grown, which its size limits.
+func shrinkToUsed(ctx context.Context, usedBytes func() (int64, error), resize func(bytes int64) error) error {
+	for {
+		used, err := usedBytes()
+		if err != nil {
+			return err
+		}
+		if err := resize(used); !errors.Is(err, unix.EINVAL) || ctx.Err() != nil {
+			return err
+		}
 	}
-	used := int64(s.Blocks-s.Bfree) * s.Bsize
-	// The node may write a little between the two calls.
-	return d.resize(context.Background(), used>>10+256)
 }
 
-func (d *loopDisk) resize(ctx context.Context, kibibytes int64) error {
-	return runCommand(exec.CommandContext(ctx, "mount", "-o", fmt.Sprintf("remount,size=%dk", kibibytes), d.back))
+func (d *loopDisk) usedBytes() (int64, error) {
+	var s unix.Statfs_t
+	if err := unix.Statfs(d.back, &s); err != nil {
+		return 0, fmt.Errorf("torture: used space of a disk: %w", err)
+	}
+	return int64(s.Blocks-s.Bfree) * s.Bsize, nil
+}
+
+// resize sets the size of the tmpfs. It does not run mount(8), whose exit status hides the cause of
+// a failure.
+func (d *loopDisk) resize(bytes int64) error {
+	if err := unix.Mount("", d.back, "", unix.MS_REMOUNT, fmt.Sprintf("size=%d", bytes)); err != nil {
+		return fmt.Errorf("torture: resize %s to %d bytes: %w", d.back, bytes, err)
+	}
+	return nil
 }
 
 func (d *loopDisk) repair(ctx context.Context) error {
-	if err := d.resize(ctx, int64(d.mebibytes+spareMebibytes)<<10); err != nil {
+	if err := d.resize(int64(d.mebibytes+spareMebibytes) << 20); err != nil {
 		return err
 	}
 	if err := runCommand(exec.CommandContext(ctx, "umount", d.data)); err != nil {

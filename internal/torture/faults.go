@@ -110,7 +110,9 @@ func (r *run) fullDisk(ctx context.Context, e *Event) error {
 func (r *run) failingDisk(ctx context.Context, e *Event) error {
 	n := r.leaderOrFollower()
 	e.describe("%s", r.nodeName(n))
-	if err := n.disk.fail(); err != nil {
+	failing, cancel := context.WithTimeout(ctx, r.options.RecoveryTimeout)
+	defer cancel()
+	if err := n.disk.fail(failing); err != nil {
 		return err
 	}
 	r.faultInjected()
