@@ -35,8 +35,9 @@
 //   - all nodes have applied the same index and return the same deliveries, and
 //     `harepost check` finds their data directories undamaged.
 //
-// [Record].Broken lists the violated guarantees. An error from Run means that the experiment itself
-// failed.
+// [Record].Broken lists the violated guarantees. An error from Run means that the run could not
+// continue: a step failed, or the cluster did not recover or deliver in time. The record then has
+// the reason in Aborted, and counts no losses.
 //
 // # Isolation
 //

@@ -201,7 +201,7 @@ func (r *run) compareMessages(ctx context.Context, n *node, h *http.Client) erro
 // finishMessages adds the messages to the record.
 func (r *run) finishMessages() {
 	for endpoint, l := range r.fanOut.ledgers {
-		balance := l.Balance()
+		balance := r.balance(l)
 		r.record.Messages = balance.Acknowledged
 		r.record.LostMessages += balance.Lost
 		_, problems := l.Problems()
@@ -209,7 +209,7 @@ func (r *run) finishMessages() {
 			r.recordViolation("messages at endpoint %d: %s", endpoint, text)
 		}
 	}
-	if r.record.Messages == 0 {
+	if r.record.Messages == 0 && r.record.Aborted == "" {
 		r.recordViolation("no message was acknowledged: the run proves nothing about fan-out")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -20,6 +21,9 @@ type Record struct {
 	Isolated bool      `json:"isolated"`
 	Rate     int       `json:"sends_per_second"`
 	Events   []Event   `json:"events"`
+
+	// Aborted is why the run ended early. Losses are then unknown, and are not counted.
+	Aborted string `json:"aborted,omitempty"`
 
 	TookMS int64  `json:"took_ms"`
 	Counts Counts `json:"counts"`
@@ -99,11 +103,16 @@ func (r *Record) Write(w io.Writer) error {
 		r.Nodes, r.Seed, len(r.Events), (time.Duration(r.TookMS) * time.Millisecond).Round(time.Second),
 		r.Counts.Sent, r.Counts.Acknowledged, r.Counts.Refused, r.Counts.Unknown,
 		r.Counts.Requests, r.Counts.Retried-r.Counts.Rechecked, r.Counts.Rechecked)
-	if r.Messages > 0 {
-		fmt.Fprintf(w, "%d messages acknowledged, each for %d endpoints; lost %d\n", r.Messages, endpointsPerApp, r.LostMessages)
+	lost, lostMessages := strconv.Itoa(r.Lost), strconv.Itoa(r.LostMessages)
+	if r.Aborted != "" {
+		fmt.Fprintln(w, "ABORTED:", r.Aborted)
+		lost, lostMessages = "unknown", "unknown"
 	}
-	fmt.Fprintf(w, "lost %d, unexpected %d, repeated attempts %d, broken promises %d; nodes compared %d times; %d elections between events\n\n",
-		r.Lost, r.Unexpected, r.Counts.Repeated, len(r.Broken), r.Checks, r.Elections)
+	if r.Messages > 0 {
+		fmt.Fprintf(w, "%d messages acknowledged, each for %d endpoints; lost %s\n", r.Messages, endpointsPerApp, lostMessages)
+	}
+	fmt.Fprintf(w, "lost %s, unexpected %d, repeated attempts %d, broken promises %d; nodes compared %d times; %d elections between events\n\n",
+		lost, r.Unexpected, r.Counts.Repeated, len(r.Broken), r.Checks, r.Elections)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(t, "event\tcount\taccepted after p50\tmax\tgap max\tretry max\tdelivered after p50\tmax\tgap max\trecovered after max\trepeated max\tbound\trepeated all\tbound\tlate max\t")
 	for _, k := range kinds {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
+	"strings"
 	"sync"
 	"time"
 
@@ -65,7 +66,7 @@ func Run(ctx context.Context, o Options) (_ *Record, err error) {
 		return nil, r.withOutput(err)
 	}
 	err = r.playUnderLoad(ctx)
-	r.finish()
+	r.finish(err)
 	if err != nil {
 		err = r.withOutput(err)
 	}
@@ -158,10 +159,10 @@ func (r *run) playEvent(ctx context.Context, number int, name Kind) error {
 	e.setMeasurements(r.ledger.endEvent())
 	r.record.Events = append(r.record.Events, e)
 	fmt.Fprintln(r.options.Progress, e.String())
-	r.checkEvent(k, &e)
 	if err != nil {
 		return fmt.Errorf("torture: event %d, %s, %s: %w", number, name, e.What, err)
 	}
+	r.checkEvent(k, &e)
 	return nil
 }
 
@@ -291,9 +292,22 @@ func (r *run) recordViolation(format string, args ...any) {
 	}
 }
 
-// finish completes the record.
-func (r *run) finish() {
-	balance := r.ledger.sends.Balance()
+// balance returns the totals of a ledger. An aborted run did not wait for its deliveries, so those
+// that are missing do not count as lost.
+func (r *run) balance(l *harness.Ledger) harness.Balance {
+	b := l.Balance()
+	if r.record.Aborted != "" && b.Lost > 0 {
+		b.Lost, b.Examples = 0, nil
+	}
+	return b
+}
+
+// finish completes the record. abort is the error that ended the run early, or nil.
+func (r *run) finish(abort error) {
+	if abort != nil {
+		r.record.Aborted, _, _ = strings.Cut(abort.Error(), "\n") // the rest is output of processes
+	}
+	balance := r.balance(r.ledger.sends)
 	r.record.Lost, r.record.Unexpected = balance.Lost, balance.Unexpected
 	r.record.Counts = r.ledger.total()
 	r.record.TookMS = r.ledger.now().Milliseconds()
@@ -309,7 +323,7 @@ func (r *run) finish() {
 	if more := count - len(problems); more > 0 {
 		r.recordViolation("and %d more inconsistencies", more)
 	}
-	if r.record.Counts.Acknowledged == 0 {
+	if r.record.Counts.Acknowledged == 0 && abort == nil {
 		r.recordViolation("no send was acknowledged: the run proves nothing")
 	}
 	if r.fanOut != nil {
