@@ -77,6 +77,7 @@ type Delivery struct {
 	ID         string // delivery id
 	Attempt    int
 	RemoteAddr string
+	Node       int // the node that made the attempt, if the caller of [Ledger.Arrive] sets it
 }
 
 // NumberedHandler handles deliveries whose bodies are made by [Body]. It responds after

@@ -40,6 +40,7 @@ type SentRecord struct {
 // An Arrival is one attempt at the receiver.
 type Arrival struct {
 	Attempt  int32
+	Node     int32 // see [Delivery]
 	At       time.Duration
 	Answered time.Duration // 0 until the receiver has responded
 }
@@ -166,7 +167,7 @@ func (l *Ledger) Arrive(d Delivery) (first bool, repeated *Arrival) {
 			repeated = &before // keep the latest
 		}
 	}
-	s.Arrivals = append(s.Arrivals, Arrival{Attempt: int32(d.Attempt), At: l.Now()})
+	s.Arrivals = append(s.Arrivals, Arrival{Attempt: int32(d.Attempt), Node: int32(d.Node), At: l.Now()})
 	return len(s.Arrivals) == 1, repeated
 }
 

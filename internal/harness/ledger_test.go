@@ -106,19 +106,19 @@ func TestLedgerFindsContradictions(t *testing.T) {
 			l.Acknowledge(number, "b", 0)
 		},
 		"two ids arrived": func(l *Ledger, number int) {
-			l.Arrive(Delivery{number, "a", 1, ""})
-			l.Arrive(Delivery{number, "b", 1, ""})
+			l.Arrive(Delivery{Number: number, ID: "a", Attempt: 1})
+			l.Arrive(Delivery{Number: number, ID: "b", Attempt: 1})
 		},
 		"acknowledged, then arrived under another id": func(l *Ledger, number int) {
 			l.Acknowledge(number, "a", 0)
-			l.Arrive(Delivery{number, "b", 1, ""})
+			l.Arrive(Delivery{Number: number, ID: "b", Attempt: 1})
 		},
 		"arrived, then acknowledged under another id": func(l *Ledger, number int) {
-			l.Arrive(Delivery{number, "b", 1, ""})
+			l.Arrive(Delivery{Number: number, ID: "b", Attempt: 1})
 			l.Acknowledge(number, "a", 0)
 		},
-		"never sent": func(l *Ledger, number int) { l.Arrive(Delivery{number + 1, "b", 1, ""}) },
-		"damaged":    func(l *Ledger, number int) { l.Arrive(Delivery{-1, "b", 1, ""}) },
+		"never sent": func(l *Ledger, number int) { l.Arrive(Delivery{Number: number + 1, ID: "b", Attempt: 1}) },
+		"damaged":    func(l *Ledger, number int) { l.Arrive(Delivery{Number: -1, ID: "b", Attempt: 1}) },
 	} {
 		l := NewLedger()
 		number, _ := l.Begin()
@@ -132,7 +132,7 @@ func TestLedgerFindsContradictions(t *testing.T) {
 func TestLedgerAnswersRepeatedArrivalsInOrder(t *testing.T) {
 	l := NewLedger()
 	number, _ := l.Begin()
-	d := Delivery{number, "a", 1, ""}
+	d := Delivery{Number: number, ID: "a", Attempt: 1}
 	l.Arrive(d)
 	l.Arrive(d)
 	for answers := range 3 {

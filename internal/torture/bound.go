@@ -3,177 +3,161 @@
 package torture
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/harepost/harepost/internal/harness"
 )
 
-// A new leader repeats attempts whose results are not in the log of a majority. For each
-// event with a leader change, the ledger computes how many attempts those can be:
+// Only attempts that were in flight or not recorded may be repeated. A leader makes an attempt at
+// most once in its term, and never makes one whose result an earlier term has committed. So an
+// attempt may arrive once for each term between two limits:
 //
-//	  the newest acknowledged request          fault          new leader
-//	  began here: window.durable               injected       is seen
-//	─────┬──────────────────┬──────────────────────┬──────────────┬──────▶ time
-//	     │◀── recordDelay ─▶│                      │              │
-//	     │
-//	  results from before   attempts that arrive in this time     attempts that arrive
-//	  are durable: these    may be in flight or not recorded:     from here on are not
-//	  are not repeated      their number is the bound             repeated
+//	term 4              term 5                  term 6              term 7
+//	───────┬──────────┬───────────────────────┬──────────┬────────┬──────────▶
+//	       │                                             │
+//	  the send begins:                      a checkpoint finds the delivery
+//	  term 4 has been seen                  finished, and no node beyond term 6
 //
-// Sends and results share one ordered log, so an acknowledged send proves that every result
-// appended before it is durable.
+//	       └─ at most 3 arrivals, and from a node only one for each term that it may have led
+//
+// Most sends begin and finish in one term, so their attempts may not be repeated at all. A checkpoint
+// precedes every fault.
+//
+// A server could evade this rule by recording late. But a worker appends an attempt's result before
+// it starts another attempt, and sends and results share one ordered log. Once a new send is
+// applied, each worker therefore has at most one earlier attempt without a recorded result.
+//
+// Both rules use only the order of observations. They hold however late a process runs, a request
+// arrives, or a leader is seen.
 
+// maxWorkers is how many workers a leader has: one for each attempt in flight, and four that also
+// read disk queues.
+const maxWorkers = maxAttemptsInFlight + 4
+
+// A leadership is a term whose leader was seen.
+type leadership struct {
+	term      uint64
+	node      int
+	firstSend int // sends from this number on began after it was seen
+}
+
+// A checkpoint shows which attempts were recorded. An attempt that arrived before it began, and whose
+// delivery is not pending, was committed no later than in its term.
+type checkpoint struct {
+	began   time.Duration
+	pending map[uint64]string // statuses by [harness.HashID], read after began
+	term    uint64            // highest term of any node, read after pending
+}
+
+// The statuses of pending deliveries.
 const (
-	// recordDelay is how long it may take from the receiver's response until the
-	// attempt's result is appended to the log.
-	recordDelay = 500 * time.Millisecond
-
-	// repeatTime is how long a new leader may keep repeating its predecessor's attempts.
-	repeatTime = 10 * time.Second
-
-	// lateAfter is the grace period for a former leader's attempts after a leader change is seen.
-	// The watch polls, and an attempt may have been in flight.
-	lateAfter = 300 * time.Millisecond
-
-	// seenWithin is the longest that the watch may take to see a leader change on a busy machine.
-	seenWithin = 5 * time.Second
-
-	// arrivalHistory is how long arrivals are kept between events.
-	arrivalHistory = 5 * time.Second
+	statusQueued   = "queued" // no attempt is recorded
+	statusRetrying = "retrying"
 )
 
-// An arrival is an attempt with the node that made it.
-type arrival struct {
-	at   time.Duration
-	node int
-}
-
-// keepArrivalLocked keeps an arrival for the bound, and counts it if it is late.
-func (l *ledger) keepArrivalLocked(a arrival) {
-	if l.window == nil && len(l.recent) > 0 && len(l.recent)%256 == 0 {
-		old, _ := slices.BinarySearchFunc(l.recent, a.at-arrivalHistory, func(a arrival, t time.Duration) int { return int(a.at - t) })
-		l.recent = slices.Delete(l.recent, 0, old)
-	}
-	l.recent = append(l.recent, a)
-	if w := l.window; w != nil && a.node != noNode && w.wasLeader[a.node] && a.node != l.leader && a.at > l.leaderSince+lateAfter {
-		w.late++
-	}
-}
-
-// A repetition is the arrival of an attempt that had arrived before.
-type repetition struct {
-	harness.Delivery
-	earlier harness.Arrival
-	at      time.Duration
-}
-
-// checkRepetitionLocked reports a repetition if no leader change explains it or if the attempt's
-// result was durable.
-func (l *ledger) checkRepetitionLocked(r repetition) {
-	w := l.window
-	if w == nil {
-		if r.at-l.leaderSince > repeatTime {
-			l.suspect = append(l.suspect, r)
-		}
+// setLeader records the leader of a term, unless that term or a later one has been seen.
+func (l *ledger) setLeader(node int, term uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if term <= l.leaderLocked().term {
 		return
 	}
-	w.repeated++
-	if r.earlier.At < w.began && r.earlier.Answered != 0 && r.earlier.Answered+recordDelay < w.durable {
-		l.sends.Problem("send %d, attempt %d: response at %.3f s, durable by %.3f s, and repeated at %.3f s",
-			r.Number, r.Attempt, r.earlier.Answered.Seconds(), w.durable.Seconds(), r.at.Seconds())
+	l.leaders = append(l.leaders, leadership{term, node, l.sends.Sends()})
+	if l.window == nil {
+		l.elections++
+	} else {
+		l.window.elections++
 	}
 }
 
-// checkSuspectsLocked reports suspect repetitions older than maxAge. If leaderChanged is set, it
-// discards the newer ones, which the change explains.
-func (l *ledger) checkSuspectsLocked(maxAge time.Duration, leaderChanged bool) {
-	now := l.now()
-	l.suspect = slices.DeleteFunc(l.suspect, func(r repetition) bool {
-		unexplained := now-r.at > maxAge
-		if unexplained {
-			l.sends.Problem("send %d, attempt %d: arrived at %.3f s and was repeated at %.3f s, between events",
-				r.Number, r.Attempt, r.earlier.At.Seconds(), r.at.Seconds())
-		}
-		return unexplained || leaderChanged
-	})
+// leader returns the newest leadership. Its node is noNode before one was seen.
+func (l *ledger) leader() leadership {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.leaderLocked()
 }
 
-// problems returns the number of inconsistencies and the first few. Call it after the run.
+func (l *ledger) leaderLocked() leadership {
+	if len(l.leaders) == 0 {
+		return leadership{node: noNode}
+	}
+	return l.leaders[len(l.leaders)-1]
+}
+
+// firstTermLocked returns the earliest term in which a send can have been accepted.
+func (l *ledger) firstTermLocked(number int) uint64 {
+	for _, seen := range slices.Backward(l.leaders) {
+		if seen.firstSend <= number {
+			return seen.term
+		}
+	}
+	return 1
+}
+
+// termsLocked counts the terms from first to last that a node may have led; all for noNode.
+func (l *ledger) termsLocked(node int, first, last uint64) int {
+	terms := int(last) - int(first) + 1
+	for _, seen := range l.leaders {
+		if node != noNode && seen.node != node && first <= seen.term && seen.term <= last {
+			terms--
+		}
+	}
+	return terms
+}
+
+// addCheckpoint keeps a checkpoint. It returns the number of first attempts that had arrived and
+// were not recorded, although no leader change can have lost their results.
+func (l *ledger) addCheckpoint(c checkpoint) (unrecorded int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.checkpoints = append(l.checkpoints, c)
+	l.sends.Each(func(number int, s *harness.SentRecord) {
+		if c.pending[s.ArrivedID] == statusQueued && s.Arrivals[0].At < c.began && l.firstTermLocked(number) == c.term {
+			unrecorded++
+		}
+	})
+	return unrecorded
+}
+
+// problems returns the number of inconsistencies and the first few. Call it once, after the run.
 func (l *ledger) problems() (count int, examples []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.checkSuspectsLocked(0, false)
+	sends := map[int]harness.SentRecord{}
+	l.sends.Each(func(number int, s *harness.SentRecord) {
+		if len(s.Arrivals) > 1 {
+			sends[number] = *s
+		}
+	})
+	for _, number := range slices.Sorted(maps.Keys(sends)) {
+		s := sends[number]
+		for attempt := range int32(s.LastAttempt()) {
+			arrivals := slices.DeleteFunc(slices.Clone(s.Arrivals), func(a harness.Arrival) bool { return a.Attempt != attempt+1 })
+			if len(arrivals) > 1 {
+				l.checkRepeatedLocked(number, s.ArrivedID, arrivals)
+			}
+		}
+	}
 	return l.sends.Problems()
 }
 
-// setLeader records that a node is the leader of a new term.
-func (l *ledger) setLeader(node int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.checkSuspectsLocked(seenWithin, true)
-	if w := l.window; w == nil {
-		l.elections++
-	} else {
-		w.elections++
-		if node != l.leader {
-			w.late -= l.falselyLateLocked(node)
-		}
-		w.addLeader(l.leader)
+// checkRepeatedLocked reports an attempt that has more arrivals than terms in which it may be made.
+func (l *ledger) checkRepeatedLocked(number int, id uint64, arrivals []harness.Arrival) {
+	i := slices.IndexFunc(l.checkpoints, func(c checkpoint) bool { return arrivals[0].At < c.began && c.pending[id] == "" })
+	if i < 0 {
+		return // the run was aborted before a checkpoint
 	}
-	l.leaderSince, l.leader = l.now(), node
-}
-
-// falselyLateLocked returns how many of a node's arrivals were wrongly counted as late because the
-// watch had not yet seen its re-election.
-func (l *ledger) falselyLateLocked(node int) (count int) {
-	since := max(l.leaderSince+lateAfter, l.now()-lateAfter)
-	for _, a := range l.recent {
-		if l.window.wasLeader[node] && a.node == node && a.at > since {
-			count++
+	recorded, first := l.checkpoints[i], l.firstTermLocked(number)
+	byNode := map[int]int{}
+	for earlier, a := range arrivals {
+		node := int(a.Node)
+		byNode[node]++
+		if earlier >= l.termsLocked(noNode, first, recorded.term) || byNode[node] > l.termsLocked(node, first, recorded.term) {
+			l.sends.Problem("send %d, attempt %d, was repeated too often: it was sent in term %d or later and recorded by term %d, at the checkpoint of %.3f s; its arrivals are %+v",
+				number, a.Attempt, first, recorded.term, recorded.began.Seconds(), arrivals)
+			return
 		}
 	}
-	return count
-}
-
-func (w *window) addLeader(node int) {
-	if node != noNode {
-		w.wasLeader[node] = true
-	}
-}
-
-// beginEvent opens the window of an event. It is called when the fault is injected.
-func (l *ledger) beginEvent() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	now := l.now()
-	l.window = &window{
-		began: now, firstSend: l.sends.Sends(), durable: l.durable, inFlight: l.inFlight, before: l.counts,
-		lastAccepted: now, lastArrival: now,
-	}
-	l.window.addLeader(l.leader)
-}
-
-// endEvent closes the window, if there is one, and returns it.
-func (l *ledger) endEvent() window {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	w := l.window
-	if w == nil {
-		return window{}
-	}
-	for number := range l.failing {
-		l.measureRetriesLocked(number)
-	}
-	l.window = nil
-	if w.elections > 0 {
-		for _, a := range l.recent {
-			if a.at > w.durable-recordDelay && a.at <= l.leaderSince && (a.node == noNode || w.wasLeader[a.node]) {
-				w.bound++
-			}
-		}
-		w.bound += w.late
-	}
-	w.counts = l.counts.minus(w.before)
-	return *w
 }

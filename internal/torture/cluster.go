@@ -26,7 +26,7 @@ type cluster struct {
 const (
 	adminToken = "operator-of-a-torture-run"
 
-	// maxAttemptsInFlight is --max-in-flight. It bounds how many attempts a new leader repeats.
+	// maxAttemptsInFlight is --max-in-flight. It bounds how many attempts may be unrecorded or late.
 	maxAttemptsInFlight = 64
 )
 

@@ -30,8 +30,9 @@
 //   - everything acknowledged has been received, and a message at each endpoint of its application;
 //   - one idempotency key has one delivery, whichever node responded, however often;
 //   - nothing is received that was not sent, or that was refused;
-//   - attempts are repeated only in events with a leader change, and then only those that
-//     were in flight or not recorded: see bound.go;
+//   - attempts are repeated only by a new leader, and then only those that were in flight or
+//     not recorded: see bound.go;
+//   - a former leader starts no attempt: see late.go;
 //   - all nodes have applied the same index and return the same deliveries, and
 //     `harepost check` finds their data directories undamaged.
 //

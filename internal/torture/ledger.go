@@ -13,7 +13,7 @@ import (
 const maxNodes = 3
 
 // A ledger records sends and arrivals in a [harness.Ledger] and attributes them to events. It
-// measures gaps in acceptance and delivery, and how many attempts an event may repeat. Times are
+// measures gaps in acceptance and delivery, and checks repeated attempts. Times are
 // relative to its creation. All methods may be called concurrently.
 type ledger struct {
 	sends *harness.Ledger
@@ -26,14 +26,11 @@ type ledger struct {
 	// accepted holds, for each node, the start time of the latest request that it acknowledged.
 	accepted [maxNodes]time.Duration
 
-	leader      int           // noNode until one is seen
-	leaderSince time.Duration // when it was first seen
-	elections   int           // leader changes between events, the first leader included
+	leaders     []leadership // in order
+	elections   int          // leader changes between events, the first leader included
+	checkpoints []checkpoint // in order
 
-	window  *window       // the current event's window; nil between events
-	recent  []arrival     // the newest arrivals, in order
-	durable time.Duration // start of the latest request acknowledged between events
-	suspect []repetition  // repetitions between events that a leader change may yet explain
+	window *window // the current event's window; nil between events
 }
 
 // Counts are sums over a run or an event.
@@ -54,7 +51,6 @@ type Counts struct {
 type window struct {
 	began     time.Duration // just after the fault was injected
 	firstSend int           // number of the first send after that
-	durable   time.Duration // ledger.durable at that moment
 	inFlight  int           // ledger.inFlight at that moment
 	before    Counts        // at that moment
 
@@ -66,19 +62,45 @@ type window struct {
 	arrivedAfter  time.Duration // from began until a later send arrived; 0: none did
 	retrying      time.Duration // the longest time for which a send failed
 
-	elections int
-	wasLeader [maxNodes]bool // former leaders, including the leader at the start of the event
-	repeated  int            // arrivals of attempts that had arrived before
-	late      int            // arrivals from a former leader after its successor was seen
-	bound     int            // arrivals that the event may repeat; set by endEvent
-	counts    Counts         // during the event; set by endEvent
+	elections  int
+	suspects   []suspect
+	lateByTerm map[uint64]int // arrivals from former leaders, by the term of the known leader
+	late       int            // the highest of these counts
+	counts     Counts         // during the event; set by endEvent
 }
 
 func newLedger() *ledger {
-	return &ledger{sends: harness.NewLedger(), leader: noNode, failing: map[int]time.Duration{}}
+	return &ledger{sends: harness.NewLedger(), failing: map[int]time.Duration{}}
 }
 
 func (l *ledger) now() time.Duration { return l.sends.Now() }
+
+// beginEvent opens the window of an event. It is called when the fault is injected.
+func (l *ledger) beginEvent() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.now()
+	l.window = &window{
+		began: now, firstSend: l.sends.Sends(), inFlight: l.inFlight, before: l.counts,
+		lastAccepted: now, lastArrival: now, lateByTerm: map[uint64]int{},
+	}
+}
+
+// endEvent closes the window, if there is one, and returns it.
+func (l *ledger) endEvent() window {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	w := l.window
+	if w == nil {
+		return window{}
+	}
+	for number := range l.failing {
+		l.measureRetriesLocked(number)
+	}
+	l.window = nil
+	w.counts = l.counts.minus(w.before)
+	return *w
+}
 
 // begin records a new send and returns its number; false when the ledger is full.
 func (l *ledger) begin() (number int, ok bool) {
@@ -115,7 +137,6 @@ func (l *ledger) acknowledge(number int, id string, node int, began time.Duratio
 	delete(l.failing, number)
 	w := l.window
 	if w == nil {
-		l.durable = max(l.durable, began)
 		return
 	}
 	now := l.now()
@@ -171,6 +192,7 @@ func (l *ledger) arrive(d harness.Delivery, node int) (first bool, respond func(
 	if l.sends.Delivered(d.Number) {
 		l.counts.AfterSuccess++
 	}
+	d.Node = node
 	first, earlier := l.sends.Arrive(d)
 	l.inFlight++
 	if w := l.window; w != nil {
@@ -180,12 +202,10 @@ func (l *ledger) arrive(d harness.Delivery, node int) (first bool, respond func(
 			w.arrivedAfter = max(now-w.began, 1)
 		}
 	}
-	if earlier == nil {
-		l.keepArrivalLocked(arrival{now, node})
-	} else {
+	if earlier != nil {
 		l.counts.Repeated++
-		l.checkRepetitionLocked(repetition{d, *earlier, now})
 	}
+	l.noteSuspectLocked(node, now)
 	return first, func(ok bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()

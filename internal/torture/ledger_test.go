@@ -26,12 +26,6 @@ func deliver(l *ledger, number int, id string, attempt, node int) {
 }
 
 func TestLedgerReportsViolations(t *testing.T) {
-	// changeLeader makes an event in which node 1 becomes the leader.
-	changeLeader := func(l *ledger) {
-		l.beginEvent()
-		time.Sleep(time.Second)
-		l.setLeader(1)
-	}
 	for name, test := range map[string]struct {
 		problem string // substring of the expected problem; "" for none
 		play    func(t *testing.T, l *ledger)
@@ -71,55 +65,11 @@ func TestLedgerReportsViolations(t *testing.T) {
 		"received under another id": {"acknowledged under another id", func(_ *testing.T, l *ledger) {
 			deliver(l, acknowledgeSend(l, "a"), "b", 1, 0)
 		}},
-		"repeated between events": {"between events", func(_ *testing.T, l *ledger) {
-			number := acknowledgeSend(l, "a")
-			deliver(l, number, "a", 1, 0)
-			deliver(l, number, "a", 1, 0)
-		}},
-		"repeated by a new leader": {"", func(t *testing.T, l *ledger) {
-			number := acknowledgeSend(l, "a")
-			deliver(l, number, "a", 1, 0)
-			changeLeader(l)
-			deliver(l, number, "a", 1, 1)
-			if w := l.endEvent(); w.repeated != 1 || w.bound != 1 {
-				t.Errorf("repeated %d of at most %d, want 1 of 1", w.repeated, w.bound)
-			}
-		}},
-		"repeated after a leader change between events": {"", func(_ *testing.T, l *ledger) {
-			number := acknowledgeSend(l, "a")
-			deliver(l, number, "a", 1, 0)
-			l.setLeader(1)
-			time.Sleep(time.Second)
-			deliver(l, number, "a", 1, 1)
-		}},
-		"repeated just before a leader change is seen": {"", func(_ *testing.T, l *ledger) {
-			number := acknowledgeSend(l, "a")
-			deliver(l, number, "a", 1, 0)
-			deliver(l, number, "a", 1, 1)
-			time.Sleep(seenWithin)
-			l.setLeader(1)
-		}},
-		"repeated long before a leader change": {"between events", func(_ *testing.T, l *ledger) {
-			number := acknowledgeSend(l, "a")
-			deliver(l, number, "a", 1, 0)
-			deliver(l, number, "a", 1, 1)
-			time.Sleep(seenWithin + time.Millisecond)
-			l.setLeader(1)
-		}},
-		"repeated though its result was durable": {"durable by", func(_ *testing.T, l *ledger) {
-			number := acknowledgeSend(l, "a")
-			deliver(l, number, "a", 1, 0)
-			time.Sleep(recordDelay + time.Millisecond)
-			deliver(l, acknowledgeSend(l, "b"), "b", 1, 0) // proves that a's result is durable
-			changeLeader(l)
-			deliver(l, number, "a", 1, 1)
-			l.endEvent()
-		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := newLedger()
-				l.setLeader(0)
+				l.setLeader(0, 1)
 				time.Sleep(time.Minute)
 				test.play(t, l)
 				time.Sleep(time.Millisecond)
@@ -133,59 +83,20 @@ func TestLedgerReportsViolations(t *testing.T) {
 	}
 }
 
-func TestBoundCountsAttemptsWithoutDurableResult(t *testing.T) {
+func TestLedgerMeasuresGaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLedger()
-		time.Sleep(time.Minute)
-		l.setLeader(0)
-		deliver(l, acknowledgeSend(l, "a"), "a", 1, 0)
-		time.Sleep(recordDelay)
-		acknowledgeSend(l, "proves that a is durable")
-		time.Sleep(100 * time.Millisecond)
-		deliver(l, acknowledgeSend(l, "b"), "b", 1, 0)
 		l.beginEvent()
-		deliver(l, acknowledgeSend(l, "c"), "c", 1, 0)
-		if w := l.endEvent(); w.bound != 0 || w.elections != 0 {
-			t.Errorf("without a leader change: bound %d, %d elections, want 0 and 0", w.bound, w.elections)
-		}
-		l.beginEvent()
-		deliver(l, acknowledgeSend(l, "d"), "d", 1, 0)
+		number := acknowledgeSend(l, "a")
+		deliver(l, number, "a", 1, 0)
 		time.Sleep(time.Second)
-		l.setLeader(1)
-		time.Sleep(time.Millisecond)
-		deliver(l, acknowledgeSend(l, "e"), "e", 1, 1)
-		time.Sleep(lateAfter - time.Millisecond)
-		deliver(l, acknowledgeSend(l, "f"), "f", 1, 1)
-		deliver(l, acknowledgeSend(l, "g"), "g", 1, 0)
-		time.Sleep(time.Millisecond)
-		deliver(l, acknowledgeSend(l, "h"), "h", 1, 0)
-		// b, c and d arrived before the leader change, and h from the former leader after it.
-		w := l.endEvent()
-		if w.bound != 4 || w.late != 1 || w.elections != 1 {
-			t.Errorf("bound %d, %d late, %d elections, want 4, 1 and 1", w.bound, w.late, w.elections)
-		}
-		if w.acceptedAfter != 1 || w.arrivalGap < time.Second || w.acceptedGap < time.Second {
-			t.Errorf("accepted after %s, gaps of %s in arrivals and %s in acceptance, want 1ns and a second", w.acceptedAfter, w.arrivalGap, w.acceptedGap)
-		}
-	})
-}
-
-// The watch sees a leader some time after its first attempts.
-func TestAttemptsOfReelectedLeaderAreNotLate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newLedger()
-		time.Sleep(time.Minute)
-		l.setLeader(0)
-		l.beginEvent()
-		l.setLeader(1)
-		time.Sleep(time.Second)
-		deliver(l, acknowledgeSend(l, "late"), "late", 1, 0)
-		time.Sleep(time.Second)
-		deliver(l, acknowledgeSend(l, "reelected"), "reelected", 1, 0)
-		time.Sleep(lateAfter - time.Millisecond)
-		l.setLeader(0)
-		if w := l.endEvent(); w.late != 1 {
-			t.Errorf("%d attempts are late, want 1", w.late)
+		l.setLeader(1, 2)
+		acknowledgeSend(l, "b")
+		deliver(l, number, "a", 1, 1)
+		var e Event
+		e.setMeasurements(l.endEvent())
+		if e.AcceptedGapMS != 1000 || e.DeliveryGapMS != 1000 || e.Elections != 1 || e.Repeated != 1 {
+			t.Errorf("want gaps of a second, an election and a repeated attempt: %s", &e)
 		}
 	})
 }
@@ -218,19 +129,6 @@ func TestLedgerMeasuresRetries(t *testing.T) {
 		time.Sleep(time.Second)
 		if w := l.endEvent(); w.retrying != 0 {
 			t.Errorf("retry time is %s although no send failed", w.retrying)
-		}
-	})
-}
-
-func TestLedgerBoundsArrivalHistory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newLedger()
-		for range 20_000 {
-			time.Sleep(2 * time.Millisecond)
-			deliver(l, acknowledgeSend(l, "a"), "a", 1, 0)
-		}
-		if limit := int(arrivalHistory/(2*time.Millisecond)) + 512; len(l.recent) > limit {
-			t.Errorf("%d arrivals are kept between events, want at most %d", len(l.recent), limit)
 		}
 	})
 }

@@ -67,9 +67,8 @@ type Event struct {
 
 	Elections int `json:"elections"` // leader changes
 	Repeated  int `json:"repeated"`  // repeated attempts
-	Bound     int `json:"bound"`     // attempts that may be repeated: in flight or not recorded
 	InFlight  int `json:"under_way"` // attempts in flight when the fault was injected
-	Late      int `json:"late"`      // attempts from a former leader after its successor was seen
+	Late      int `json:"late"`      // attempts from a former leader after its successor was seen; the most in one term
 
 	Counts Counts `json:"counts"` // during the event
 }
@@ -82,16 +81,16 @@ func (e *Event) setMeasurements(w window) {
 	e.AcceptedMS, e.AcceptedGapMS = w.acceptedAfter.Milliseconds(), w.acceptedGap.Milliseconds()
 	e.DeliveredMS, e.DeliveryGapMS = w.arrivedAfter.Milliseconds(), w.arrivalGap.Milliseconds()
 	e.RetryMS = w.retrying.Milliseconds()
-	e.Elections, e.Repeated, e.Bound, e.InFlight, e.Late = w.elections, w.repeated, w.bound, w.inFlight, w.late
+	e.Elections, e.Repeated, e.InFlight, e.Late = w.elections, w.counts.Repeated, w.inFlight, w.late
 	e.Counts = w.counts
 }
 
 // String returns a one-line summary of the event.
 func (e *Event) String() string {
-	return fmt.Sprintf("%3d %7.1fs %-15s %s: accepted after %s (gap %s), delivered after %s (gap %s), recovered after %s; %d elections, repeated %d of at most %d (%d in flight, %d late); %d acknowledged, %d refused, %d unknown, %d retries (for %s), %d skipped",
+	return fmt.Sprintf("%3d %7.1fs %-15s %s: accepted after %s (gap %s), delivered after %s (gap %s), recovered after %s; %d elections, repeated %d (%d in flight, %d late); %d acknowledged, %d refused, %d unknown, %d retries (for %s), %d skipped",
 		e.Number, float64(e.AtMS)/1000, e.Kind, e.What,
 		seconds(e.AcceptedMS), seconds(e.AcceptedGapMS), seconds(e.DeliveredMS), seconds(e.DeliveryGapMS), seconds(e.RecoveredMS),
-		e.Elections, e.Repeated, e.Bound, e.InFlight, e.Late,
+		e.Elections, e.Repeated, e.InFlight, e.Late,
 		e.Counts.Acknowledged, e.Counts.Refused, e.Counts.Unknown, e.Counts.Retried-e.Counts.Rechecked, seconds(e.RetryMS), e.Counts.Skipped)
 }
 
@@ -114,7 +113,7 @@ func (r *Record) Write(w io.Writer) error {
 	fmt.Fprintf(w, "lost %s, unexpected %d, repeated attempts %d, broken promises %d; nodes compared %d times; %d elections between events\n\n",
 		lost, r.Unexpected, r.Counts.Repeated, len(r.Broken), r.Checks, r.Elections)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "event\tcount\taccepted after p50\tmax\tgap max\tretry max\tdelivered after p50\tmax\tgap max\trecovered after max\trepeated max\tbound\trepeated all\tbound\tlate max\t")
+	fmt.Fprintln(t, "event\tcount\taccepted after p50\tmax\tgap max\tretry max\tdelivered after p50\tmax\tgap max\trecovered after max\trepeated max\trepeated all\tlate max\t")
 	for _, k := range kinds {
 		r.writeRow(t, k.name)
 	}
@@ -151,14 +150,13 @@ func (r *Record) writeRow(w io.Writer, of Kind) {
 	_, maxDeliveryGap := sortBy(func(e Event) int64 { return e.DeliveryGapMS })
 	_, maxRecovered := sortBy(func(e Event) int64 { return e.RecoveredMS })
 	_, maxLate := sortBy(func(e Event) int64 { return int64(e.Late) })
-	sortBy(func(e Event) int64 { return int64(e.Repeated) })
-	worst := events[len(events)-1]
-	repeated, bound := 0, 0
+	_, maxRepeated := sortBy(func(e Event) int64 { return int64(e.Repeated) })
+	repeated := 0
 	for _, e := range events {
-		repeated, bound = repeated+e.Repeated, bound+e.Bound
+		repeated += e.Repeated
 	}
-	fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%d\t\n", of, len(events),
+	fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t\n", of, len(events),
 		seconds(accepted), seconds(maxAccepted), seconds(maxAcceptedGap), seconds(maxRetry),
 		seconds(waitDelivered), seconds(maxDelivered), seconds(maxDeliveryGap), seconds(maxRecovered),
-		worst.Repeated, worst.Bound, repeated, bound, maxLate)
+		maxRepeated, repeated, maxLate)
 }

@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/internal/harness"
 )
 
@@ -84,6 +83,9 @@ func (r *run) start(ctx context.Context) (err error) {
 		return err
 	}
 	r.watch = &watch{nodes: r.cluster.nodes, ledger: r.ledger}
+	if err := r.watch.waitLeader(ctx, r.cluster.running); err != nil {
+		return err
+	}
 	r.load, err = newLoad(r.ledger, r.cluster, r.receiver.target())
 	if err != nil || r.options.MessageRate == 0 {
 		return err
@@ -133,8 +135,8 @@ func (r *run) playUnderLoad(ctx context.Context) error {
 	return r.stopNodes(ctx)
 }
 
-// pauseBetweenEvents is the minimum time between events. Sends acknowledged during it prove that
-// earlier results are durable; see bound.go.
+// pauseBetweenEvents is the minimum time between events. Sends that begin and finish in it may
+// never be repeated; see bound.go.
 const pauseBetweenEvents = 500 * time.Millisecond
 
 // playEvent plays one event and waits until the cluster has recovered.
@@ -142,12 +144,16 @@ func (r *run) playEvent(ctx context.Context, number int, name Kind) error {
 	if err := sleep(ctx, pauseBetweenEvents+r.duration(time.Millisecond, time.Second)); err != nil {
 		return err
 	}
-	if err := r.cluster.running(); err != nil {
+	err := r.cluster.running()
+	if err == nil {
+		err = r.checkpointUnderLoad(ctx)
+	}
+	if err != nil {
 		return fmt.Errorf("torture: before event %d: %w", number, err)
 	}
 	k := findKind(name)
 	e := Event{Number: number, Kind: name}
-	err := k.play(r, ctx, &e)
+	err = k.play(r, ctx, &e)
 	faultEnded := r.ledger.now()
 	if err == nil {
 		err = r.waitRecovered(ctx)
@@ -178,9 +184,6 @@ func (r *run) checkEvent(k *kind, e *Event) {
 	if cluster && k.planned && e.RetryMS > r.options.MaxRetry.Milliseconds() {
 		recordViolation("a send with an idempotency key was retried for %s until it was accepted", seconds(e.RetryMS))
 	}
-	if cluster && e.Repeated > e.Bound {
-		recordViolation("%d attempts were repeated, but at most %d were in flight or not recorded", e.Repeated, e.Bound)
-	}
 	if e.Late > maxAttemptsInFlight {
 		recordViolation("%d attempts of a former leader arrived after its successor was seen, more than can have been in flight", e.Late)
 	}
@@ -193,11 +196,11 @@ func (r *run) waitRecovered(ctx context.Context) error {
 	if err := r.cluster.waitAgreement(ctx, false); err != nil {
 		return err
 	}
+	if err := r.watch.waitLeader(ctx, r.cluster.running); err != nil {
+		return err
+	}
 	since := r.ledger.now()
 	return retryWhile(ctx, r.cluster.running, func() error {
-		if r.watch.current() == nil {
-			return errors.New("no leader was seen")
-		}
 		if !r.ledger.acceptedByAll(len(r.cluster.nodes), since) {
 			return errors.New("not every node accepts sends")
 		}
@@ -205,8 +208,8 @@ func (r *run) waitRecovered(ctx context.Context) error {
 	})
 }
 
-// repeatPause is how long to wait for repeated attempts after an event. It can be short, because
-// they are due as soon as the new leader is elected, well before recovery completes.
+// repeatPause is how long to wait for repeated attempts after an event. Later ones are checked
+// too, but are missing from the event's count.
 const repeatPause = 500 * time.Millisecond
 
 // waitDelivered waits until every send acknowledged so far has arrived, and then for repeatPause.
@@ -234,7 +237,6 @@ func (r *run) check(ctx context.Context) error {
 	if err := r.load.pause(ctx); err != nil {
 		return err
 	}
-	api := r.load.nodes[0]
 	err := retryWhile(ctx, r.cluster.running, func() error {
 		if err := r.missing(r.ledger.now()); err != nil {
 			return err
@@ -244,18 +246,12 @@ func (r *run) check(ctx context.Context) error {
 				return err
 			}
 		}
-		for _, status := range []string{"queued", "retrying"} {
-			page, err := api.DeliveriesPage(ctx, client.Filter{Status: status, Limit: 1})
-			if err != nil {
-				return err
-			}
-			if len(page.Data) > 0 {
-				return fmt.Errorf("delivery %s is %s", page.Data[0].QueueID, status)
-			}
-		}
-		return nil
+		return nothingPending(ctx, r.load.nodes[0])
 	})
 	if err != nil {
+		return err
+	}
+	if err := r.checkpoint(ctx, r.ledger.now()); err != nil {
 		return err
 	}
 	if err := r.cluster.waitAgreement(ctx, true); err != nil {

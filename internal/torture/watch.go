@@ -4,6 +4,7 @@ package torture
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -14,10 +15,6 @@ import (
 type watch struct {
 	nodes  []*node
 	ledger *ledger
-
-	mu     sync.Mutex
-	leader *node
-	term   uint64
 }
 
 const watchInterval = 100 * time.Millisecond
@@ -34,7 +31,9 @@ func (w *watch) run(ctx context.Context) {
 			for {
 				select {
 				case <-ticker.C:
-					w.poll(ctx, n)
+					asking, cancel := context.WithTimeout(ctx, 5*watchInterval)
+					_, _ = w.poll(asking, n) // the node may be down
+					cancel()
 				case <-ctx.Done():
 					return
 				}
@@ -43,28 +42,42 @@ func (w *watch) run(ctx context.Context) {
 	}
 }
 
-func (w *watch) poll(ctx context.Context, n *node) {
-	ctx, cancel := context.WithTimeout(ctx, 5*watchInterval)
-	defer cancel()
-	if s, err := n.status(ctx); err == nil && s.Role == harness.RoleLeader {
-		w.setLeader(n, s.Term)
+// poll records a node's role and returns its term.
+func (w *watch) poll(ctx context.Context, n *node) (term uint64, err error) {
+	began := w.ledger.now()
+	s, err := n.status(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("status of %s: %w", n.ID, err)
 	}
+	if s.Role == harness.RoleLeader {
+		w.ledger.setLeader(n.index, s.Term)
+	}
+	w.ledger.setTerm(n.index, s.Term, began)
+	return s.Term, nil
 }
 
-// setLeader records the leader of a term. It ignores a former leader that still reports an earlier
-// term.
-func (w *watch) setLeader(n *node, term uint64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if term > w.term {
-		w.leader, w.term = n, term
-		w.ledger.setLeader(n.index)
+// pollAll polls every node now, and returns the highest term.
+func (w *watch) pollAll(ctx context.Context) (highest uint64, err error) {
+	for _, n := range w.nodes {
+		term, err := w.poll(ctx, n)
+		if err != nil {
+			return 0, err
+		}
+		highest = max(highest, term)
 	}
+	return highest, nil
 }
 
-// current returns the leader; nil before one was seen.
-func (w *watch) current() *node {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.leader
+// waitLeader polls until the leader of the highest term is known. Unlike run, it waits for slow nodes.
+func (w *watch) waitLeader(ctx context.Context, running func() error) error {
+	return retryWhile(ctx, running, func() error {
+		term, err := w.pollAll(ctx)
+		if err == nil && w.ledger.leader().term < max(term, 1) {
+			return fmt.Errorf("no leader of term %d was seen", term)
+		}
+		return err
+	})
 }
+
+// current returns the leader. A run waits for one before its first event.
+func (w *watch) current() *node { return w.nodes[w.ledger.leader().node] }
