@@ -53,7 +53,7 @@ func (r *run) beginAbsence(ctx context.Context, e *Event) (*absence, error) {
 	began := time.Now()
 	var lastIndex uint64 // the node has no entry after it
 	for _, other := range r.others(n) {
-		s, err := other.status(ctx)
+		s, err := other.waitStatus(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -71,7 +71,7 @@ func (r *run) beginAbsence(ctx context.Context, e *Event) (*absence, error) {
 		if err := r.truncateLog(ctx, other, lastIndex); err != nil {
 			return nil, err
 		}
-		s, err := other.status(ctx)
+		s, err := other.waitStatus(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -174,15 +174,19 @@ func hasFile(n *node, pattern string) bool {
 	return len(found) > 0
 }
 
-// maxAbsences bounds the attempts to kill a node in every phase. Short phases are easy to miss.
-const maxAbsences = 6
+// Phases are found by polling, so a busy machine can miss them. These bound the absences in which a
+// run tries to kill a node in every phase. The last phase is too short to hit reliably, and optional.
+const (
+	maxAbsences         = 30
+	maxOptionalAbsences = 6
+)
 
 // killDuringCatchUp makes a node catch up from a snapshot, and kills it or the sender in each
 // phase.
 func (r *run) killDuringCatchUp(ctx context.Context, e *Event) error {
 	r.faultInjected()
 	left := phases
-	for range maxAbsences {
+	for absences := 0; absences < maxOptionalAbsences || len(left) > 1 && absences < maxAbsences; absences++ {
 		a, err := r.beginAbsence(ctx, e)
 		if err != nil {
 			return err
@@ -202,8 +206,8 @@ func (r *run) killDuringCatchUp(ctx context.Context, e *Event) error {
 		e.describe("; not killed while %s: ", left[0].name)
 	}
 	e.describe("given up")
-	if len(left) > 1 { // the last phase is too short to hit reliably
-		r.recordViolation("event %d, %s, %s: no node was killed while %s", e.Number, e.Kind, e.What, left[0].name)
+	if len(left) > 1 {
+		return fmt.Errorf("no node was killed while %s", left[0].name)
 	}
 	return nil
 }

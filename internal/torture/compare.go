@@ -26,6 +26,11 @@ const (
 // compare checks that each node has every acknowledged delivery, as delivered. The load
 // must be paused and everything delivered.
 func (r *run) compare(ctx context.Context) error {
+	// This account follows every result in the log, so it shows that a node's state has reached them.
+	marker, err := r.cluster.nodes[0].CreateAccount(ctx, "marker")
+	if err != nil {
+		return err
+	}
 	transport := &http.Transport{}
 	defer transport.CloseIdleConnections()
 	for _, n := range r.cluster.nodes {
@@ -33,9 +38,19 @@ func (r *run) compare(ctx context.Context) error {
 		if !n.single {
 			h.Transport = localReads{transport}
 		}
-		api, err := client.New(n.URL(), r.cluster.key, client.Options{HTTPClient: h})
+		api, err := client.New(n.URL(), r.cluster.key, client.Options{HTTPClient: h, AdminToken: adminToken})
 		if err != nil {
 			return err
+		}
+		// A node's applied index includes entries that are still on their way to its state.
+		err = retryWhile(ctx, r.cluster.running, func() error {
+			if _, err := api.Account(ctx, marker.AccountID); err != nil {
+				return err
+			}
+			return nothingPending(ctx, api) // results in the marker's batch may not be written yet
+		})
+		if err != nil {
+			return fmt.Errorf("torture: the state of %s lags: %w", n.ID, err)
 		}
 		if err := r.compareNode(ctx, n, api); err != nil {
 			return err

@@ -10,6 +10,8 @@ import (
 	"math/rand/v2"
 	"syscall"
 	"time"
+
+	"github.com/harepost/harepost/client"
 )
 
 // A Kind is the name of a kind of event.
@@ -249,7 +251,16 @@ func (r *run) lostDisk(ctx context.Context, e *Event) error {
 	through := r.pick(r.others(n))
 	removing, cancel := context.WithTimeout(ctx, r.options.RecoveryTimeout)
 	defer cancel()
-	if err := retry(removing, func() error { return through.operator.RemoveNode(removing, n.ID, false) }); err != nil {
+	tried := false
+	err := retry(removing, func() error {
+		err := through.operator.RemoveNode(removing, n.ID, false)
+		if tried && errors.Is(err, client.ErrNotFound) {
+			return nil // an earlier request succeeded, and its response was lost
+		}
+		tried = true
+		return err
+	})
+	if err != nil {
 		return fmt.Errorf("torture: remove %s: %w", n.ID, err)
 	}
 	if err := n.replace(); err != nil {

@@ -95,14 +95,8 @@ func (r *run) fullDisk(ctx context.Context, e *Event) error {
 	if err := r.sendLarge(ctx, n, r.duration(2*time.Second, maxDiskFault)); err != nil {
 		return err
 	}
-	if err := n.disk.free(); err != nil {
-		return err
-	}
-	if n.Running() {
-		return nil
-	}
-	e.describe("; it exited: %s", n.Process.State())
-	return n.start()
+	e.mayExit = n // a write may have failed just before the space is freed
+	return n.disk.free()
 }
 
 // failingDisk makes a node's writes to new blocks fail until the node exits or is killed, and then

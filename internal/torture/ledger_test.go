@@ -95,6 +95,9 @@ func TestLedgerMeasuresGaps(t *testing.T) {
 		deliver(l, number, "a", 1, 1)
 		var e Event
 		e.setMeasurements(l.endEvent())
+		if e.AcceptedMS != 1 || e.DeliveredMS != 1 {
+			t.Errorf("an immediate send counts as accepted after %d ms and delivered after %d ms, want 1: 0 means never", e.AcceptedMS, e.DeliveredMS)
+		}
 		if e.AcceptedGapMS != 1000 || e.DeliveryGapMS != 1000 || e.Elections != 1 || e.Repeated != 1 {
 			t.Errorf("want gaps of a second, an election and a repeated attempt: %s", &e)
 		}

@@ -87,34 +87,45 @@ func (l *load) run(ctx context.Context, rate int, send func()) {
 			continue
 		}
 		for due += float64(rate) * interval.Seconds(); due >= 1; due-- {
-			select {
-			case l.slots <- struct{}{}:
-				l.sending.Go(func() {
-					send()
-					<-l.slots
-				})
-			default:
-				l.ledger.skip()
-			}
+			l.start(send)
 		}
 	}
 }
 
-// pause stops new sends until resume, and waits for the outstanding sends to finish.
+// start calls send in a goroutine, or skips it if no slot is free.
+func (l *load) start(send func()) {
+	select {
+	case l.slots <- struct{}{}:
+		l.sending.Go(func() {
+			send()
+			<-l.slots
+		})
+	default:
+		l.ledger.skip()
+	}
+}
+
+// pause stops new sends until resume, and waits for the outstanding sends to finish. It keeps all
+// slots, because run may have read paused just before. After an error the load stays paused.
 func (l *load) pause(ctx context.Context) error {
 	l.paused.Store(true)
-	for range maxInFlight {
+	for held := range maxInFlight {
 		select {
 		case l.slots <- struct{}{}:
-			defer func() { <-l.slots }()
 		case <-ctx.Done():
-			return fmt.Errorf("torture: %d sends have no outcome: %w", len(l.slots), context.Cause(ctx))
+			return fmt.Errorf("torture: %d sends have no outcome: %w", len(l.slots)-held, context.Cause(ctx))
 		}
 	}
 	return nil
 }
 
-func (l *load) resume() { l.paused.Store(false) }
+// resume continues after a pause that has succeeded.
+func (l *load) resume() {
+	for range maxInFlight {
+		<-l.slots
+	}
+	l.paused.Store(false)
+}
 
 // close ends all retries, and waits until no request is in flight. run must have ended.
 func (l *load) close() {

@@ -101,6 +101,15 @@ func (n *node) status(ctx context.Context) (client.ClusterStatus, error) {
 	}, err
 }
 
+// waitStatus retries status until the node responds.
+func (n *node) waitStatus(ctx context.Context) (s client.ClusterStatus, err error) {
+	err = retry(ctx, func() (err error) {
+		s, err = n.status(ctx)
+		return err
+	})
+	return s, err
+}
+
 func (n *node) close() error {
 	n.Kill()
 	n.operator.CloseIdleConnections()

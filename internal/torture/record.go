@@ -71,6 +71,8 @@ type Event struct {
 	Late      int `json:"late"`      // attempts from a former leader after its successor was seen; the most in one term
 
 	Counts Counts `json:"counts"` // during the event
+
+	mayExit *node // the fault may end this node's process even after it is over
 }
 
 // describe appends to the event's details.
@@ -78,12 +80,15 @@ func (e *Event) describe(format string, args ...any) { e.What += fmt.Sprintf(for
 
 func (e *Event) setMeasurements(w window) {
 	e.AtMS = w.began.Milliseconds()
-	e.AcceptedMS, e.AcceptedGapMS = w.acceptedAfter.Milliseconds(), w.acceptedGap.Milliseconds()
-	e.DeliveredMS, e.DeliveryGapMS = w.arrivedAfter.Milliseconds(), w.arrivalGap.Milliseconds()
+	e.AcceptedMS, e.AcceptedGapMS = roundUpMS(w.acceptedAfter), w.acceptedGap.Milliseconds()
+	e.DeliveredMS, e.DeliveryGapMS = roundUpMS(w.arrivedAfter), w.arrivalGap.Milliseconds()
 	e.RetryMS = w.retrying.Milliseconds()
 	e.Elections, e.Repeated, e.InFlight, e.Late = w.elections, w.counts.Repeated, w.inFlight, w.late
 	e.Counts = w.counts
 }
+
+// roundUpMS returns whole milliseconds. It rounds up, because 0 means that nothing happened.
+func roundUpMS(d time.Duration) int64 { return (d + time.Millisecond - 1).Milliseconds() }
 
 // String returns a one-line summary of the event.
 func (e *Event) String() string {

@@ -156,7 +156,7 @@ func (r *run) playEvent(ctx context.Context, number int, name Kind) error {
 	err = k.play(r, ctx, &e)
 	faultEnded := r.ledger.now()
 	if err == nil {
-		err = r.waitRecovered(ctx)
+		err = r.recoverFrom(ctx, &e)
 	}
 	e.RecoveredMS = (r.ledger.now() - faultEnded).Milliseconds()
 	if err == nil {
@@ -170,6 +170,20 @@ func (r *run) playEvent(ctx context.Context, number int, name Kind) error {
 	}
 	r.checkEvent(k, &e)
 	return nil
+}
+
+// recoverFrom waits until the cluster has recovered, and restarts a node that the fault has ended.
+func (r *run) recoverFrom(ctx context.Context, e *Event) error {
+	err := r.waitRecovered(ctx)
+	n := e.mayExit
+	if n == nil || n.Running() || ctx.Err() != nil {
+		return err
+	}
+	e.describe("; it exited: %s", n.Process.State())
+	if err := n.start(); err != nil {
+		return err
+	}
+	return r.waitRecovered(ctx)
 }
 
 // checkEvent checks an event's measurements against the guarantees.

@@ -70,7 +70,7 @@ func TestNodeCatchesUpFromSnapshot(t *testing.T) {
 	runAndCheck(t, o)
 }
 
-// busyOutage is Options.MaxOutage for short runs, which share the machine with other tests.
+// busyOutage is Options.MaxOutage and MaxRetry for short runs, which share the machine with other tests.
 const busyOutage = 30 * time.Second
 
 // testLosesNothing runs in namespaces of its own if that is possible.
@@ -81,7 +81,7 @@ func testLosesNothing(t *testing.T, nodes int) {
 		program = harnesstest.Program(t)
 		err := torture.CheckIsolation()
 		if err == nil {
-			runIsolated(t, program)
+			runIsolated(t, program, nodes)
 			return
 		}
 		harnesstest.LeaveOut(t, "events that cut networks or damage disks: %v", err)
@@ -96,7 +96,8 @@ func testLosesNothing(t *testing.T, nodes int) {
 		if kinds, o.Events = quickEvents(nodes); len(o.Kinds) == 0 {
 			o.Kinds = kinds
 		}
-		o.MaxFault, o.Rate, o.MaxOutage = 1500*time.Millisecond, 200, busyOutage
+		o.MaxFault, o.Rate = 1500*time.Millisecond, 200
+		o.MaxOutage, o.MaxRetry = busyOutage, busyOutage
 	}
 	runAndCheck(t, o)
 }
@@ -176,9 +177,10 @@ func newDir(t *testing.T, isolated bool) string {
 }
 
 // runIsolated runs the calling test in a process with its own namespaces.
-func runIsolated(t *testing.T, program string) {
+func runIsolated(t *testing.T, program string, nodes int) {
 	t.Helper()
-	limit := 5*time.Minute + time.Duration(intVariable(t, "HAREPOST_TORTURE_N", 0))*2*time.Minute
+	_, events := quickEvents(nodes)
+	limit := 5*time.Minute + time.Duration(intVariable(t, "HAREPOST_TORTURE_N", uint64(events)))*2*time.Minute
 	ctx, cancel := context.WithTimeoutCause(t.Context(), limit, fmt.Errorf("the isolated test timed out after %s", limit))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=0")
