@@ -4,14 +4,15 @@ package torture
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/internal/harness"
 )
 
@@ -232,9 +233,20 @@ func (r *run) waitDelivered(ctx context.Context) error {
 	defer cancel()
 	now := r.ledger.now()
 	if err := retryWhile(delivering, r.cluster.running, func() error { return r.missing(now) }); err != nil {
-		return err
+		return errors.Join(err, r.describeBacklog(ctx))
 	}
 	return sleep(ctx, repeatPause)
+}
+
+// describeBacklog returns the server's view of the receiver as an error. It tells lost sends from
+// slow or stuck ones.
+func (r *run) describeBacklog(ctx context.Context) error {
+	page, err := r.load.nodes[0].DestinationsPage(ctx, client.DestinationFilter{})
+	if err != nil {
+		return fmt.Errorf("list the destinations: %w", err)
+	}
+	text, err := json.Marshal(page.Data)
+	return errors.Join(fmt.Errorf("the destinations are %s", text), err)
 }
 
 func (r *run) missing(before time.Duration) error {
@@ -315,7 +327,7 @@ func (r *run) balance(l *harness.Ledger) harness.Balance {
 // finish completes the record. abort is the error that ended the run early, or nil.
 func (r *run) finish(abort error) {
 	if abort != nil {
-		r.record.Aborted, _, _ = strings.Cut(abort.Error(), "\n") // the rest is output of processes
+		r.record.Aborted = abort.Error()
 	}
 	balance := r.balance(r.ledger.sends)
 	r.record.Lost, r.record.Unexpected = balance.Lost, balance.Unexpected
