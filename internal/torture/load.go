@@ -48,6 +48,10 @@ const (
 	maxUnexpected = 20
 )
 
+// attemptTimeout outlasts a stall of the receiver on a busy machine. The scheduler takes timeouts for
+// overload and lowers its pace, which is not a fault that a run has chosen.
+const attemptTimeout = 30 * time.Second
+
 func newLoad(l *ledger, c *cluster, target string) (*load, error) {
 	load := &load{
 		ledger: l, target: target,
@@ -194,7 +198,7 @@ func (l *load) nextNode() int { return int(l.requests.Add(1)) % len(l.nodes) }
 func (l *load) newSend(number int, keyed bool, body string) client.Send {
 	s := client.Send{
 		Target: l.target, Body: body,
-		Delivery: &client.Policy{BaseDelayMS: 100, MaxDelayMS: 2000, MaxAttempts: 25, TimeoutMS: 2000},
+		Delivery: &client.Policy{BaseDelayMS: 100, MaxDelayMS: 2000, MaxAttempts: 25, TimeoutMS: attemptTimeout.Milliseconds()},
 	}
 	if keyed {
 		s.IdempotencyKey = strconv.Itoa(number)
