@@ -154,8 +154,9 @@ func (s *storedFanOut) compare() {
 	}
 	s.compareRead(storedRead{Path: "/api/v1/app/shop-17/endpoint", Key: s.PortalToken, Status: http.StatusOK})
 	s.compareDeliveries()
+	s.compareWaiting()
 	for _, id := range s.Acknowledged {
-		s.get("/api/v1/app/load/msg/" + id)
+		s.wantPending("/api/v1/app/load/msg/" + id)
 		path := "/v1/deliveries?label=" + id
 		wantUnchanged(s.t, path, []any{map[string]any{"status": "queued"}}, s.get(path)["data"])
 	}
@@ -163,6 +164,29 @@ func (s *storedFanOut) compare() {
 		s.t.Fatalf("paused destinations %q, want %q", paused, s.Paused)
 	}
 	s.call(http.MethodPost, "/api/v1/app/shop-17/msg", `{"eventType":"order.paid","eventId":"order-0","payload":{}}`, http.StatusConflict)
+}
+
+// compareWaiting checks that the messages of the paused endpoint are listed as pending.
+func (s *storedFanOut) compareWaiting() {
+	const path = "/api/v1/app/waiting/endpoint/held/msg?status=1&limit=250&before="
+	var listed []string
+	// A page covers 90 days, so ask for those before the payloads expire.
+	for _, item := range s.get(path + time.Unix(s.PayloadsUntil, 0).Add(-time.Hour).UTC().Format(time.RFC3339))["data"].([]any) {
+		listed = append(listed, item.(map[string]any)["id"].(string))
+	}
+	queued := s.get("/v1/deliveries?status=queued&destination=flow:" + s.Held.ID)["data"].([]any)
+	for id := range s.Held.Messages {
+		if !slices.Contains(listed, id) || len(listed) != len(queued) {
+			s.t.Fatalf("the pending messages are %q, want %d, among them %s", listed, len(queued), id)
+		}
+		s.wantPending("/api/v1/app/waiting/msg/" + id)
+	}
+}
+
+// wantPending checks that a message waits at its first endpoint, which is paused.
+func (s *storedFanOut) wantPending(message string) {
+	path := message + "/endpoint?limit=1"
+	wantUnchanged(s.t, path, []any{map[string]any{"statusText": "pending", "waitingFor": "paused"}}, s.get(path)["data"])
 }
 
 func (s *storedFanOut) compareRead(r storedRead) {
@@ -204,7 +228,7 @@ func agePayloads(stored any, a age) {
 var progressList = regexp.MustCompile(`/endpoint/[^/]+/msg$|/msg/[^/]+/endpoint$`)
 
 // withoutWaiting removes from a response the messages that wait for their first attempt. Release
-// 0.2.0 does not show them, but a later one may list and count them.
+// 0.2.0 does not show them, so compareWaiting checks them instead.
 func withoutWaiting(stored storedRead, got map[string]any) map[string]any {
 	path, _, _ := strings.Cut(stored.Path, "?")
 	if strings.HasSuffix(path, "/stats") {
