@@ -45,6 +45,7 @@ var customerOperations = map[string][]string{
 		"GET /app/*/msg", "GET /app/*/msg/*", "GET /app/*/msg/*/endpoint",
 		"GET /app/*/msg/*/attempt", "GET /app/*/msg/*/attempt/*", "GET /app/*/msg/*/endpoint/*/attempt",
 		"GET /app/*/attempt/endpoint/*", "GET /app/*/attempt/msg/*",
+		"GET /background-task", "GET /background-task/*",
 	},
 	"ViewEndpointSecret":   {"GET /app/*/endpoint/*/secret"},
 	"ManageEndpointSecret": {"POST /app/*/endpoint/*/secret/rotate"},
@@ -53,7 +54,10 @@ var customerOperations = map[string][]string{
 		"PUT /app/*/endpoint/*/headers", "PATCH /app/*/endpoint/*/headers",
 	},
 	"ManageTransformations": {},
-	"CreateAttempts":        {"POST /app/*/endpoint/*/recover", "POST /app/*/msg/*/endpoint/*/resend", "POST /app/*/endpoint/*/send-test"},
+	"CreateAttempts": {
+		"POST /app/*/endpoint/*/recover", "POST /app/*/msg/*/endpoint/*/resend", "POST /app/*/endpoint/*/send-test",
+		"POST /app/*/endpoint/*/replay-missing", "POST /app/*/endpoint/*/bulk-replay", "POST /background-task/*/cancel",
+	},
 }
 
 // eachSvixOperation calls visit for every operation but the health checks. do requests it with app

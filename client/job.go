@@ -31,7 +31,7 @@ type Bulk struct {
 // A Job is a bulk operation. It runs in small steps and resumes after a server restart.
 type Job struct {
 	JobID         string          `json:"job_id"`
-	Kind          string          `json:"kind"`            // replay, cancel or purge
+	Kind          string          `json:"kind"`            // replay, cancel, purge or resend
 	Status        string          `json:"status"`          // running, done or canceled
 	Matched       *int64          `json:"matched"`         // nil: being counted
 	Done          int64           `json:"done"`            // deliveries changed
@@ -42,7 +42,18 @@ type Job struct {
 	CreatedAt     time.Time       `json:"created_at"`
 	UpdatedAt     time.Time       `json:"updated_at"`
 
-	DryRun bool `json:"dry_run,omitempty"` // no job was started, see Bulk.DryRun
+	Resend *JobResend `json:"resend,omitempty"`  // only for the kind resend
+	DryRun bool       `json:"dry_run,omitempty"` // no job was started, see Bulk.DryRun
+}
+
+// A JobResend describes a job that resends messages to an endpoint. Such jobs start under /api/v1.
+type JobResend struct {
+	Task       string  `json:"task"` // endpoint.recover, endpoint.replay or endpoint.bulk-replay
+	TaskID     string  `json:"task_id"`
+	AppID      string  `json:"app_id"`
+	EndpointID string  `json:"endpoint_id"`
+	Queued     bool    `json:"queued"` // it waits for an earlier job of the endpoint
+	Error      *string `json:"error"`  // why the server canceled it, or nil
 }
 
 // The statuses of a Job.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/harepost/harepost/engine/internal/history"
+	"github.com/harepost/harepost/engine/internal/jobs"
 	"github.com/harepost/harepost/engine/internal/reads"
 )
 
@@ -70,7 +71,8 @@ func (e *Engine) Job(_ context.Context, a AccountID, id JobID) (Job, error) {
 	return e.jobs.Job(a, id)
 }
 
-// Jobs returns up to 100 running and recently finished jobs of an account, newest first.
+// Jobs returns up to 100 running and recently finished jobs of an account, and as many of those that
+// resend messages, newest first.
 func (e *Engine) Jobs(_ context.Context, a AccountID) ([]Job, error) {
 	return e.jobs.Jobs(a)
 }
@@ -80,3 +82,9 @@ func (e *Engine) Jobs(_ context.Context, a AccountID) ([]Job, error) {
 func (e *Engine) CancelJob(ctx context.Context, a AccountID, id JobID) (Job, error) {
 	return e.jobs.CancelJob(ctx, a, id)
 }
+
+// Tasks starts and finds the jobs that resend messages to an endpoint.
+type Tasks = jobs.Tasks
+
+// Tasks returns the engine's service for such jobs.
+func (e *Engine) Tasks() Tasks { return e.jobs.Tasks() }

@@ -156,11 +156,6 @@ func newEngine(dir string, o Options) *Engine {
 	e.destinations = destinations.New(e.core, inspect, o.SettingsPerAccount)
 	e.reads = reads.New(e.core, e.vault, e.destinations.WaitingFor)
 	e.history = history.New(e.core, e.vault, e.destinations.WaitingFor)
-	e.jobs = jobs.New(e.core, e.reads, jobs.Options{
-		JobsPerAccount: o.JobsPerAccount,
-		Ready:          e.Ready,
-		Busy:           func(id DeliveryID) bool { return e.dispatcher().Busy(id) },
-	})
 	e.events = events.New(e.core, o.Events, inspect, e.destinations.NameOf, e.sendEvent)
 	e.messages = messages.New(e.core, e.vault, e.catalog, messages.Options{
 		Intake:   intake{e},
@@ -168,6 +163,14 @@ func newEngine(dir string, o Options) *Engine {
 		Attempts: len(o.FanOut.RetrySchedule) + 1,
 		Timeout:  o.FanOut.Timeout,
 		Probe:    e.probeEndpoint,
+	})
+	e.jobs = jobs.New(e.core, e.reads, jobs.Options{
+		JobsPerAccount: o.JobsPerAccount,
+		Ready:          e.Ready,
+		Busy:           func(id DeliveryID) bool { return e.dispatcher().Busy(id) },
+		Catalog:        e.catalog,
+		Messages:       e.messages,
+		Probe:          e.probeEndpoint,
 	})
 	monitor := messages.NewMonitor(e.messages, o.FanOut.DisableAfter)
 	e.catalog.OnEndpointChange(monitor)

@@ -159,10 +159,10 @@ func TestMessageRecoverySurvivesAPowerCut(t *testing.T) {
 		}
 		s.drain()
 		s.check(s.e.Quiesce(t.Context()))
-		_, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, time.Now().Add(-time.Hour), time.Now().Add(time.Hour))
-		s.check(err)
+		s.startTask(fanout.Failed, ep)
 		s.cutPower(vfs.CrashCloneCfg{})
 		s.restart()
+		s.awaitJobs()
 		s.drain()
 		got, want := make(map[string]int), map[string]int{"delivered": 1}
 		for _, body := range box.received() {

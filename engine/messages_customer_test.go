@@ -47,12 +47,13 @@ func TestRepeatedResendsDoNotPileUp(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 4 {
 		wg.Go(func() {
-			if _, err := s.e.Messages().Recover(ctx, s.a, s.app, ep, msg.Time().Add(-time.Hour), msg.Time().Add(time.Hour)); err != nil {
+			if _, err := s.tryTask(fanout.Failed, ep); err != nil {
 				t.Error(err)
 			}
 		})
 	}
 	wg.Wait()
+	s.awaitJobs()
 	if n := s.e.state().Pending(); n != 1 {
 		t.Fatalf("%d deliveries are pending after four recoveries of one message", n)
 	}
@@ -76,8 +77,8 @@ func TestManualActionProbesAWaitingEndpoint(t *testing.T) {
 	t.Parallel()
 	for name, act := range map[string]func(s *shop, msg, ep fanout.ID) error{
 		"resend": func(s *shop, msg, ep fanout.ID) error { return s.e.Messages().Resend(t.Context(), s.a, s.app, msg, ep) },
-		"recover": func(s *shop, msg, ep fanout.ID) error {
-			_, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, msg.Time(), s.e.Now())
+		"recover": func(s *shop, _, ep fanout.ID) error {
+			_, err := s.tryTask(fanout.Failed, ep)
 			return err
 		},
 		"example": func(s *shop, _, ep fanout.ID) error {

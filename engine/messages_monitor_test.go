@@ -163,8 +163,8 @@ func TestRecoveryFindsTheBacklogOfADisabledEndpoint(t *testing.T) {
 	s.e.Resume()
 	s.awaitStatus(msg, ep, StatusRejected)
 	s.changeEndpoint(ep, func(ep *fanout.Endpoint) { ep.Disabled = false })
-	_, err := s.e.Messages().Recover(t.Context(), s.a, s.app, ep, msg.Time().Add(-time.Hour), s.e.Now())
-	s.check(err)
+	s.startTask(fanout.Failed, ep)
+	s.awaitJobs()
 	if s.drain(); len(box.received()) != 1 {
 		t.Errorf("received %q, want the message once", box.received())
 	}

@@ -120,8 +120,8 @@ func TestMessagesThatAnEndpointNoLongerSubscribesToAreListedAndReported(t *testi
 // recoverAll recovers the last day, and waits until nothing is pending.
 func (s *shop) recoverAll(ep fanout.ID) {
 	s.t.Helper()
-	_, err := s.e.Messages().Recover(s.t.Context(), s.a, s.app, ep, s.e.Now().Add(-24*time.Hour), s.e.Now())
-	s.check(err)
+	s.startTask(fanout.Failed, ep)
+	s.awaitJobs()
 	s.drain()
 }
 

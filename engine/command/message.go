@@ -10,12 +10,13 @@ import (
 
 // A Message stores a message and creates one delivery for each chosen endpoint. Payload:
 //
-//	flags        byte: 1 idempotent, 2 raw, 4 sealed
+//	flags        byte: 1 idempotent, 2 raw, 4 sealed, 8 has replay from
 //	idempotency  16 bytes, if idempotent
 //	account      8 bytes
 //	id           16 bytes
 //	application  20 bytes
 //	expires      zigzag milliseconds
+//	replay from  zigzag milliseconds, if flagged
 //	event id, event type: strings
 //	channels     count, then each
 //	records      count, then each as a string; see package delivery
@@ -34,12 +35,18 @@ type Message struct {
 	Raw        bool // the payload is arbitrary text rather than JSON
 	Sealed     bool // the payload is encrypted with the key of ID
 	Payload    []byte
+
+	// ReplayFrom is when an endpoint without a delivery starts to miss the message, in Unix
+	// milliseconds; 0 for immediately. It needs protocol 4.
+	ReplayFrom int64
 }
 
 const (
 	messageIdempotent = 1 << iota
 	messageRaw
 	messageSealed
+	messageHasReplayFrom
+	messageFlagsEnd
 )
 
 // AppendMessage appends the command.
@@ -54,6 +61,9 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	if m.Sealed {
 		flags |= messageSealed
 	}
+	if m.ReplayFrom != 0 {
+		flags |= messageHasReplayFrom
+	}
 	dst = append(head(dst, KindMessage), flags)
 	if m.Idempotent {
 		dst = append(dst, m.Hash[:]...)
@@ -61,6 +71,9 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(m.Account))
 	dst = append(append(dst, m.ID[:]...), m.App[:]...)
 	dst = binary.AppendVarint(dst, m.ExpiresAt)
+	if m.ReplayFrom != 0 {
+		dst = binary.AppendVarint(dst, m.ReplayFrom)
+	}
 	dst = wire.AppendString(dst, m.EventID)
 	dst = wire.AppendString(dst, m.EventType)
 	dst = binary.AppendUvarint(dst, uint64(len(m.Channels)))
@@ -73,7 +86,7 @@ func AppendMessage(dst []byte, m *Message) []byte {
 // ReadMessage decodes the payload. Strings and bytes alias it.
 func ReadMessage(r *wire.Reader) (m Message, err error) {
 	flags := r.Byte()
-	if flags > messageIdempotent|messageRaw|messageSealed {
+	if flags >= messageFlagsEnd {
 		r.Fail()
 	}
 	m.Raw, m.Sealed = flags&messageRaw != 0, flags&messageSealed != 0
@@ -84,6 +97,11 @@ func ReadMessage(r *wire.Reader) (m Message, err error) {
 	copy(m.ID[:], r.Fixed(len(m.ID)))
 	copy(m.App[:], r.Fixed(len(m.App)))
 	m.ExpiresAt = r.Varint()
+	if flags&messageHasReplayFrom != 0 {
+		if m.ReplayFrom = r.Varint(); m.ReplayFrom == 0 {
+			r.Fail()
+		}
+	}
 	m.EventID, m.EventType = r.String(), r.String()
 	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
 		m.Channels = append(m.Channels, r.String())

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
 // ID identifies a job. Its text form is "job_" and 13 characters of lower-case
@@ -48,6 +49,7 @@ const (
 	Replay Kind = 1 // dead letters are tried again
 	Cancel Kind = 2 // pending deliveries are cancelled
 	Purge  Kind = 3 // dead letters are removed
+	Resend Kind = 4 // messages get one more attempt at an endpoint; see Job.Messages
 )
 
 // String returns the name used in the API.
@@ -59,12 +61,14 @@ func (k Kind) String() string {
 		return "cancel"
 	case Purge:
 		return "purge"
+	case Resend:
+		return "resend"
 	}
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
 
 // Valid reports whether k is a known kind.
-func (k Kind) Valid() bool { return k >= Replay && k <= Purge }
+func (k Kind) Valid() bool { return k >= Replay && k <= Resend }
 
 // Status is the state of a job. The numbers are part of the format.
 type Status uint8
@@ -90,7 +94,8 @@ func (s Status) String() string {
 }
 
 // A Job is one bulk operation. It visits each delivery that matches its filter and was accepted
-// before the job began, once and newest first.
+// before the job began, once and newest first. A job of the kind Resend visits messages instead,
+// oldest first.
 type Job struct {
 	ID            ID
 	Account       account.ID
@@ -104,6 +109,11 @@ type Job struct {
 	After         delivery.ID // the last delivery visited; zero if none
 	CreatedAt     time.Time
 	UpdatedAt     time.Time
+
+	// Only a job of the kind Resend has these.
+	Messages *fanout.Selection // takes the place of Filter; shared and read-only
+	Queued   bool              // it waits for an earlier job of its endpoint; not stored
+	Error    string            // why the server canceled it
 }
 
 // Remaining estimates how many matching deliveries the job has not visited.
@@ -118,6 +128,7 @@ const (
 	version         = 1
 	orderedVersion  = 2 // adds the ordering key to the filter's strings
 	extendedVersion = 3 // adds the fields of HasExtendedFilter at the end
+	resendVersion   = 4 // has Messages and Error instead of the filter
 )
 
 // HasExtendedFilter reports whether the filter has a field that older releases lack. They
@@ -132,6 +143,8 @@ func (j *Job) Append(dst []byte) []byte {
 	f := &j.Filter
 	strings := []string{f.TargetPrefix, f.Host, f.Label, f.IdempotencyKey}
 	switch {
+	case j.Kind == Resend:
+		dst = append(dst, resendVersion)
 	case j.HasExtendedFilter():
 		dst, strings = append(dst, extendedVersion), append(strings, f.OrderingKey)
 	case f.OrderingKey != "":
@@ -149,6 +162,9 @@ func (j *Job) Append(dst []byte) []byte {
 	dst = append(dst, j.After[:]...)
 	dst = binary.AppendVarint(dst, j.CreatedAt.UnixMilli())
 	dst = binary.AppendVarint(dst, j.UpdatedAt.UnixMilli())
+	if j.Kind == Resend {
+		return wire.AppendString(appendSelection(dst, j.Messages), j.Error)
+	}
 	dst = append(dst, byte(f.Status))
 	dst = wire.AppendBool(dst, f.Dead)
 	dst = wire.AppendBool(dst, f.Pending)
@@ -168,18 +184,22 @@ func (j *Job) Append(dst []byte) []byte {
 // Read decodes a job from r. Strings alias r's input.
 func (j *Job) Read(r *wire.Reader) {
 	version := r.Byte()
-	if version < 1 || version > extendedVersion {
+	if version < 1 || version > resendVersion {
 		r.Fail()
 	}
 	j.ID, j.Account = ID(r.Uint64()), account.ID(r.Uint64())
 	j.Kind, j.Status = Kind(r.Byte()), Status(r.Byte())
-	if !j.Kind.Valid() || j.Status < Running || j.Status > Canceled {
+	if !j.Kind.Valid() || (j.Kind == Resend) != (version == resendVersion) || j.Status < Running || j.Status > Canceled {
 		r.Fail()
 	}
 	j.RatePerSecond = r.Int(1 << 40)
 	j.Matched, j.Done, j.Skipped = r.Varint(), r.Varint(), r.Varint()
 	copy(j.After[:], r.Fixed(len(j.After)))
 	j.CreatedAt, j.UpdatedAt = time.UnixMilli(r.Varint()).UTC(), time.UnixMilli(r.Varint()).UTC()
+	if version == resendVersion {
+		j.Messages, j.Error = readSelection(r), r.String()
+		return
+	}
 	f := &j.Filter
 	f.Status = delivery.Status(r.Byte())
 	f.Dead, f.Pending = r.Bool(), r.Bool()

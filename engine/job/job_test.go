@@ -3,11 +3,13 @@ package job
 import (
 	"bytes"
 	"log/slog"
+	"reflect"
 	"testing"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A job's filter survives encoding. Without an ordering key it is written in version 1.
@@ -70,4 +72,21 @@ func TestRemaining(t *testing.T) {
 	f(Done, 10, 9, 0, 0)
 	f(Running, -1, 0, 0, 0)
 	f(Running, 10, 12, 0, 0)
+}
+
+func TestSelectionIsKeptInItsOwnVersion(t *testing.T) {
+	at := time.UnixMilli(1781101330000).UTC()
+	for _, sel := range []fanout.Selection{
+		{Kind: fanout.Failed, App: fanout.ID{1}, Endpoint: fanout.ID{2}, Since: at, Until: at.Add(time.Nanosecond)},
+		{Kind: fanout.Attempted, EventTypes: []string{"a", "b"}, Channel: "eu", Status: new(fanout.Success), StatusClass: new(0)},
+	} {
+		j := Job{ID: 1, Account: 2, Kind: Resend, Status: Canceled, CreatedAt: at, UpdatedAt: at, Messages: &sel, Error: "why"}
+		b := j.Append(nil)
+		var got Job
+		r := wire.NewReader(b)
+		got.Read(&r)
+		if b[0] <= extendedVersion || r.Err() != nil || len(r.Rest()) > 0 || !reflect.DeepEqual(got, j) {
+			t.Errorf("%+v: version %d, got %+v, %v", sel, b[0], got.Messages, r.Err())
+		}
+	}
 }

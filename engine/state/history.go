@@ -16,17 +16,27 @@ import (
 
 // The types through which the engine reads messages and their attempts.
 type (
-	HistoryReader  = history.Reader
-	HistoryQuery   = history.Query
-	HistoryCutoffs = history.Cutoffs
-	StoredMessage  = history.Message
-	StoredAttempt  = history.Attempt
-	StoredProgress = history.Progress
-	WaitingMessage = history.Waiting
+	HistoryReader   = history.Reader
+	HistoryQuery    = history.Query
+	HistorySelector = history.Selector
+	HistoryCutoffs  = history.Cutoffs
+	StoredMessage   = history.Message
+	StoredAttempt   = history.Attempt
+	StoredProgress  = history.Progress
+	WaitingMessage  = history.Waiting
 )
 
 // History returns the reader of messages and their attempts.
 func (s *State) History() HistoryReader { return history.NewReader(s.db) }
+
+// SelectMessages returns the next messages that a job resends to an endpoint; see
+// [history.Reader.Select].
+func (s *State) SelectMessages(sel *HistorySelector) (messages []delivery.ID, next delivery.ID, err error) {
+	return s.History().Select(sel, func(message delivery.ID) bool {
+		_, _, inMemory := s.young.get(message.ForEndpoint(sel.Endpoint))
+		return inMemory
+	})
+}
 
 // ProbeExpunge reads the rows that an expunge changes. Like the other probes, it reports only
 // damage.

@@ -2,52 +2,97 @@ package state
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
-// MaxJobs is how many jobs are kept per account. The oldest finished jobs are dropped first, and
-// running jobs never.
+// MaxJobs is how many jobs are kept per account, besides those that resend messages. Of those, as
+// many are kept per application. The oldest finished jobs are dropped first, and running jobs never.
 const MaxJobs = 100
 
-// jobs caches all jobs, which are few and often read. The applier writes it, and any goroutine may
-// read it.
-type jobs struct {
-	mu sync.RWMutex
-	m  map[account.ID]map[job.ID]job.Job
+// maxResendJobs is how many jobs that resend messages are kept per account.
+const maxResendJobs = 10_000
 
+// jobs caches all jobs, which are few and often read. The applier writes it, and any goroutine may
+// read it. A cached job is replaced, never changed.
+type jobs struct {
+	mu      sync.RWMutex
+	m       map[account.ID]map[job.ID]*job.Job
+	queues  map[jobQueue][]*job.Job // the running jobs, oldest first
 	running int
+}
+
+// A jobQueue identifies jobs of which only the oldest advances: those of one endpoint. Any other
+// job has a queue of its own.
+type jobQueue struct {
+	account  account.ID
+	endpoint fanout.ID
+	job      job.ID
+}
+
+func queueOfJob(j *job.Job) jobQueue {
+	if j.Kind == job.Resend {
+		return jobQueue{account: j.Account, endpoint: j.Messages.Endpoint}
+	}
+	return jobQueue{account: j.Account, job: j.ID}
+}
+
+func compareJobs(a, b *job.Job) int {
+	return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), cmp.Compare(a.ID, b.ID))
 }
 
 func (js *jobs) get(a account.ID, id job.ID) (job.Job, bool) {
 	js.mu.RLock()
 	defer js.mu.RUnlock()
-	j, ok := js.m[a][id]
-	return j, ok
+	j := js.m[a][id]
+	if j == nil {
+		return job.Job{}, false
+	}
+	return js.view(j), true
+}
+
+// view returns a copy of a cached job with Queued set. The caller holds mu.
+func (js *jobs) view(j *job.Job) job.Job {
+	v := *j
+	v.Queued = j.Status == job.Running && js.queues[queueOfJob(j)][0] != j
+	return v
 }
 
 func (js *jobs) put(j job.Job) {
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	if js.m == nil {
-		js.m = make(map[account.ID]map[job.ID]job.Job)
+		js.m, js.queues = make(map[account.ID]map[job.ID]*job.Job), make(map[jobQueue][]*job.Job)
 	}
-	byID := js.m[j.Account]
-	if byID == nil {
-		byID = make(map[job.ID]job.Job)
-		js.m[j.Account] = byID
+	if js.m[j.Account] == nil {
+		js.m[j.Account] = make(map[job.ID]*job.Job)
 	}
-	if byID[j.ID].Status == job.Running {
-		js.running--
-	}
+	js.dequeue(js.m[j.Account][j.ID])
+	js.m[j.Account][j.ID] = &j
 	if j.Status == job.Running {
+		q := queueOfJob(&j)
+		i, _ := slices.BinarySearchFunc(js.queues[q], &j, compareJobs)
+		js.queues[q] = slices.Insert(js.queues[q], i, &j)
 		js.running++
 	}
-	byID[j.ID] = j
+}
+
+// dequeue removes a cached job from its queue, unless it is nil or finished. The caller holds mu.
+func (js *jobs) dequeue(j *job.Job) {
+	if j == nil || j.Status != job.Running {
+		return
+	}
+	q := queueOfJob(j)
+	js.queues[q] = slices.DeleteFunc(js.queues[q], func(other *job.Job) bool { return other == j })
+	if js.running--; len(js.queues[q]) == 0 {
+		delete(js.queues, q)
+	}
 }
 
 // drop removes all jobs of an account.
@@ -55,9 +100,7 @@ func (js *jobs) drop(a account.ID) {
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	for _, j := range js.m[a] {
-		if j.Status == job.Running {
-			js.running--
-		}
+		js.dequeue(j)
 	}
 	delete(js.m, a)
 }
@@ -72,65 +115,108 @@ func (js *jobs) remove(a account.ID, id job.ID) {
 func (s *State) Job(a account.ID, id job.ID) (job.Job, bool) { return s.jobs.get(a, id) }
 
 // Jobs returns the jobs of an account, newest first.
-func (s *State) Jobs(a account.ID) []job.Job { return s.jobs.list(a) }
+func (s *State) Jobs(a account.ID) []job.Job {
+	return s.JobsWhere(a, func(*job.Job) bool { return true })
+}
 
-func (js *jobs) list(a account.ID) []job.Job {
-	js.mu.RLock()
-	defer js.mu.RUnlock()
-	list := make([]job.Job, 0, len(js.m[a]))
-	for _, j := range js.m[a] {
-		list = append(list, j)
+// JobsWhere is like Jobs for the jobs that match. match must not change a job or use the state.
+func (s *State) JobsWhere(a account.ID, match func(*job.Job) bool) []job.Job {
+	s.jobs.mu.RLock()
+	var found []*job.Job
+	for _, j := range s.jobs.m[a] {
+		if match(j) {
+			found = append(found, j)
+		}
 	}
-	slices.SortFunc(list, func(a, b job.Job) int {
-		return cmp.Or(b.CreatedAt.Compare(a.CreatedAt), cmp.Compare(b.ID, a.ID))
-	})
+	slices.SortFunc(found, func(a, b *job.Job) int { return compareJobs(b, a) })
+	list := make([]job.Job, len(found))
+	for i, j := range found {
+		list[i] = s.jobs.view(j)
+	}
+	s.jobs.mu.RUnlock()
 	return list
 }
 
-// CountRunningJobs returns the number of running jobs in all accounts.
+// CountRunningJobs returns the number of running jobs in all accounts, including queued ones.
 func (s *State) CountRunningJobs() int {
 	s.jobs.mu.RLock()
 	defer s.jobs.mu.RUnlock()
 	return s.jobs.running
 }
 
-// RunningJobs returns the running jobs of all accounts, oldest first.
+// RunningJobs returns the running jobs of all accounts that are not queued, oldest first.
 func (s *State) RunningJobs() []job.Job {
 	s.jobs.mu.RLock()
-	defer s.jobs.mu.RUnlock()
-	if s.jobs.running == 0 {
-		return nil
-	}
 	var list []job.Job
-	for _, byID := range s.jobs.m {
-		for _, j := range byID {
-			if j.Status == job.Running {
-				list = append(list, j)
-			}
-		}
+	for _, queue := range s.jobs.queues {
+		list = append(list, *queue[0])
 	}
-	slices.SortFunc(list, func(a, b job.Job) int {
-		return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), cmp.Compare(a.ID, b.ID))
-	})
+	s.jobs.mu.RUnlock()
+	slices.SortFunc(list, func(a, b job.Job) int { return compareJobs(&a, &b) })
 	return list
 }
 
-// putJob stores a job and drops the account's oldest finished jobs beyond MaxJobs.
+// A jobGroup is a set of an account's jobs that has a bound.
+type jobGroup struct {
+	name  string
+	limit int
+	has   func(*job.Job) bool
+}
+
+// groupsOfJob returns the groups that a job is in. An application has its own, so that one customer
+// cannot displace the jobs of the account or of other customers.
+func groupsOfJob(j *job.Job) []jobGroup {
+	if j.Kind != job.Resend {
+		return []jobGroup{{"account", MaxJobs, func(o *job.Job) bool { return o.Kind != job.Resend }}}
+	}
+	return []jobGroup{
+		{"application", MaxJobs, func(o *job.Job) bool { return o.Kind == job.Resend && o.Messages.App == j.Messages.App }},
+		{"account", maxResendJobs, func(o *job.Job) bool { return o.Kind == job.Resend }},
+	}
+}
+
+// survey returns the size of a group, and its oldest finished job or nil.
+func (js *jobs) survey(a account.ID, g jobGroup) (size int, oldest *job.Job) {
+	js.mu.RLock()
+	defer js.mu.RUnlock()
+	for _, j := range js.m[a] {
+		if !g.has(j) {
+			continue
+		}
+		if size++; j.Status != job.Running && (oldest == nil || compareJobs(j, oldest) < 0) {
+			oldest = j
+		}
+	}
+	return size, oldest
+}
+
+// CheckJobCapacity returns an error if j would exceed a bound, and no finished job can be dropped.
+func (s *State) CheckJobCapacity(j *job.Job) error {
+	for _, g := range groupsOfJob(j) {
+		if size, oldest := s.jobs.survey(j.Account, g); size >= g.limit && oldest == nil {
+			return fmt.Errorf("%d jobs of the %s are running or queued: wait for one to end, or cancel it", size, g.name)
+		}
+	}
+	return nil
+}
+
+// putJob stores a job and drops the oldest finished jobs of its groups beyond their bounds.
 func (aw *accountWriter) putJob(b *writeBatch, j job.Job) error {
 	aw.jobs.put(j)
 	if err := b.Set(keys.AppendJob(nil, j.Account, j.ID), j.Append(nil), nil); err != nil {
 		return err
 	}
-	list := aw.jobs.list(j.Account)
-	for i := len(list) - 1; i >= 0 && len(list) > MaxJobs; i-- {
-		if list[i].Status == job.Running {
-			continue
+	for _, g := range groupsOfJob(&j) {
+		for {
+			size, oldest := aw.jobs.survey(j.Account, g)
+			if size <= g.limit || oldest == nil {
+				break
+			}
+			aw.jobs.remove(j.Account, oldest.ID)
+			if err := b.Delete(keys.AppendJob(nil, j.Account, oldest.ID), nil); err != nil {
+				return err
+			}
 		}
-		aw.jobs.remove(j.Account, list[i].ID)
-		if err := b.Delete(keys.AppendJob(nil, j.Account, list[i].ID), nil); err != nil {
-			return err
-		}
-		list = slices.Delete(list, i, i+1)
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func (mw *messageWriter) applyMessage(b *writeBatch, e *Entry) error {
 	return ap.history.PutMessage(b.Batch, &history.Message{
 		Account: m.Account, ID: m.ID, App: m.App,
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
-		ExpiresAt: m.ExpiresAt, Raw: m.Raw, Sealed: m.Sealed,
+		ExpiresAt: m.ExpiresAt, Raw: m.Raw, Sealed: m.Sealed, ReplayFrom: m.ReplayFrom,
 	}, m.Payload)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
 // isAny and isReplay select the jobs of /v1/jobs and /v1/replays.
@@ -118,11 +119,28 @@ func appendJob(b []byte, j *engine.Job) []byte {
 	b = append(b, `,"rate_per_second":`...)
 	b = jsonenc.AppendIntOrNull(b, j.RatePerSecond)
 	b = append(b, `,"filter":`...)
-	b = appendFilter(b, &j.Filter)
+	if j.Messages == nil {
+		b = appendFilter(b, &j.Filter)
+	} else {
+		b = appendFilter(b, &engine.Filter{Since: j.Messages.Since, Until: j.Messages.Until})
+		b = appendResend(append(b, `,"resend":`...), j)
+	}
 	b = append(b, `,"created_at":`...)
 	b = jsonenc.AppendTime(b, j.CreatedAt)
 	b = append(b, `,"updated_at":`...)
 	b = jsonenc.AppendTime(b, j.UpdatedAt)
+	return append(b, '}')
+}
+
+// appendResend appends the details of a job that resends messages.
+func appendResend(b []byte, j *engine.Job) []byte {
+	sel := j.Messages
+	b = jsonenc.AppendString(append(b, `{"task":`...), sel.Kind.String())
+	b = jsonenc.AppendString(append(b, `,"task_id":`...), fanout.TaskPrefix.Format(fanout.TaskID(j.CreatedAt, uint64(j.ID))))
+	b = jsonenc.AppendString(append(b, `,"app_id":`...), fanout.AppPrefix.Format(sel.App))
+	b = jsonenc.AppendString(append(b, `,"endpoint_id":`...), fanout.EndpointPrefix.Format(sel.Endpoint))
+	b = strconv.AppendBool(append(b, `,"queued":`...), j.Queued)
+	b = jsonenc.AppendStringOrNull(append(b, `,"error":`...), j.Error)
 	return append(b, '}')
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/messages"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/svix/tasks"
 	"github.com/harepost/harepost/internal/fanout"
 	"github.com/harepost/harepost/internal/svixtoken"
 )
@@ -54,6 +55,7 @@ func (a *API) routes() []rest.Route {
 		appRoutes(),
 		endpoints.Routes(),
 		messages.Routes(),
+		tasks.Routes(),
 		eventTypeRoutes(),
 		a.portalRoutes(),
 		a.serverRoutes(),

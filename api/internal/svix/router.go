@@ -114,6 +114,8 @@ func paramsOf(pattern string, path []byte) (p rest.Params) {
 			p.Message = unescape(raw)
 		case "{attempt}":
 			p.Attempt = unescape(raw)
+		case "{task}":
+			p.Task = unescape(raw)
 		case "{name}":
 			p.Name = unescape(raw)
 		}

@@ -19,6 +19,7 @@ func newPacer() *pacer { return &pacer{paces: make(map[job.ID]pace)} }
 type pace struct {
 	since time.Time // start of the measurement
 	done  int64     // deliveries processed since then
+	rate  int64     // the measurement restarts if it changes
 }
 
 // stepEvery is the intended interval between the steps of a rate-limited job.
@@ -38,8 +39,8 @@ func (pc *pacer) allowance(j *job.Job, now time.Time) (int, time.Time) {
 	defer pc.mu.Unlock()
 	p, ok := pc.paces[j.ID]
 	rate := int64(j.RatePerSecond)
-	if !ok || now.Before(p.since) || now.Sub(p.since)-perRate(p.done, rate) > time.Second {
-		p = pace{since: now}
+	if !ok || p.rate != rate || now.Before(p.since) || now.Sub(p.since)-perRate(p.done, rate) > time.Second {
+		p = pace{since: now, rate: rate}
 		pc.paces[j.ID] = p
 	}
 	// Use whole steps if the rate allows, since each step costs a command.

@@ -4,16 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/internal/keylock"
 )
 
 // Options configure a Service. All fields are required.
@@ -21,6 +27,9 @@ type Options struct {
 	JobsPerAccount int                    // bound on running jobs
 	Ready          func() error           // returns an error while replays must be refused
 	Busy           func(delivery.ID) bool // reports whether an attempt is in flight or not yet recorded
+	Catalog        *catalog.Service
+	Messages       *messages.Service
+	Probe          func(a account.ID, endpoint fanout.ID) // see messages.Options.Probe
 }
 
 // A Service changes deliveries and runs jobs. It is safe for concurrent use.
@@ -32,12 +41,18 @@ type Service struct {
 	mu    sync.Mutex // held from checking deliveries or jobs until their change is committed
 	pacer *pacer
 	wake  chan struct{}
-	stuck map[job.ID]bool // jobs whose failure has been logged; owned by Run
+
+	recoveries keylock.Locks[appKey] // see recoverNow
+
+	// Owned by Run.
+	stuck   map[job.ID]bool // jobs whose failure has been logged
+	tallies map[job.ID]tally
+	shares  shares
 }
 
 // New returns a Service. Jobs make no progress until Run is called.
 func New(c *core.Core, reader *reads.Reader, o Options) *Service {
-	return &Service{core: c, reader: reader, opts: o, pacer: newPacer(), wake: make(chan struct{}, 1)}
+	return &Service{core: c, reader: reader, opts: o, pacer: newPacer(), wake: make(chan struct{}, 1), tallies: make(map[job.ID]tally)}
 }
 
 // countChunk is how many deliveries are counted at a time.
@@ -74,6 +89,9 @@ func (s *Service) CountMatching(ctx context.Context, a account.ID, k job.Kind, f
 
 // StartJob starts a bulk operation on the matching deliveries accepted so far.
 func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f delivery.Filter, ratePerSecond int) (job.Job, error) {
+	if !k.Valid() || k == job.Resend {
+		return job.Job{}, fmt.Errorf("engine: a job of the kind %s cannot change deliveries", k)
+	}
 	if k == job.Replay {
 		if err := s.opts.Ready(); err != nil {
 			return job.Job{}, err
@@ -105,22 +123,24 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 			return job.Job{}, err
 		}
 	}
-	running := 0
-	for _, other := range s.core.State().Jobs(a) {
-		if other.Status == job.Running {
-			running++
-		}
-	}
+	running := len(s.core.State().JobsWhere(a, func(o *job.Job) bool { return o.Kind != job.Resend && o.Status == job.Running }))
 	if running >= s.opts.JobsPerAccount {
 		return job.Job{}, fmt.Errorf("%w: %d bulk operations of the account run already", core.ErrTooMany, running)
 	}
+	return s.create(ctx, term, j)
+}
+
+// create commits a new job. The caller holds mu.
+func (s *Service) create(ctx context.Context, term uint64, j job.Job) (job.Job, error) {
 	if err := s.core.Propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
 		return job.Job{}, err
 	}
-	if _, ok := s.core.State().Job(a, id); !ok {
+	stored, ok := s.core.State().Job(j.Account, j.ID)
+	if !ok {
 		return job.Job{}, core.ErrUnauthorized // the account was just deleted
 	}
-	s.core.Logger.Info("job began", "job", j.ID, "account", a, "kind", k.String(), "rate_per_second", ratePerSecond)
+	j.Queued = stored.Queued
+	s.core.Logger.Info("job began", "job", j.ID, "account", j.Account, "kind", j.Kind.String(), "rate_per_second", j.RatePerSecond)
 	s.Wake()
 	return j, nil
 }
@@ -134,11 +154,33 @@ func (s *Service) Job(a account.ID, id job.ID) (job.Job, error) {
 	return j, nil
 }
 
-// Jobs returns up to 100 running and recently finished jobs of an account, newest first.
-func (s *Service) Jobs(a account.ID) ([]job.Job, error) { return s.core.State().Jobs(a), nil }
+// Jobs returns the running and recently finished jobs of an account, newest first. It includes only
+// the 100 newest of those that resend messages, preferring the running ones.
+func (s *Service) Jobs(a account.ID) ([]job.Job, error) {
+	list := s.core.State().Jobs(a)
+	left := map[bool]int{false: state.MaxJobs} // by whether they are running
+	for i := range list {
+		if list[i].Kind == job.Resend && list[i].Status == job.Running && left[false] > 0 {
+			left[true]++
+			left[false]--
+		}
+	}
+	return slices.DeleteFunc(list, func(j job.Job) bool {
+		if j.Kind != job.Resend {
+			return false
+		}
+		left[j.Status == job.Running]--
+		return left[j.Status == job.Running] < 0
+	}), nil
+}
 
 // CancelJob stops a bulk operation without undoing its completed steps.
 func (s *Service) CancelJob(ctx context.Context, a account.ID, id job.ID) (job.Job, error) {
+	return s.cancelJob(ctx, a, id, "")
+}
+
+// cancelJob is CancelJob with the reason why the server ends the job, if it does.
+func (s *Service) cancelJob(ctx context.Context, a account.ID, id job.ID, reason string) (job.Job, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	term := s.core.Term()
@@ -149,7 +191,7 @@ func (s *Service) CancelJob(ctx context.Context, a account.ID, id job.ID) (job.J
 	if j.Status != job.Running {
 		return job.Job{}, core.ErrFinished
 	}
-	j.Status, j.UpdatedAt = job.Canceled, s.core.Timestamp()
+	j.Status, j.Error, j.UpdatedAt = job.Canceled, reason, s.core.Timestamp()
 	if err := s.core.Propose(ctx, term, command.AppendPutJob(nil, &j)); err != nil {
 		return job.Job{}, err
 	}

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -50,11 +51,17 @@ func (s *Service) stepAll(ctx context.Context) (next time.Time) {
 	if !s.core.IsLeader() {
 		return time.Time{}
 	}
+	start := time.Now() // shares measure elapsed time, whatever the engine's clock does
+	defer s.shares.endRound(start)
+	maps.DeleteFunc(s.tallies, func(id job.ID, t tally) bool {
+		j, _ := s.core.State().Job(t.account, id)
+		return j.Status != job.Running
+	})
 	for _, j := range s.core.State().RunningJobs() {
 		if s.core.Err() != nil || !s.core.IsLeader() {
 			return time.Time{}
 		}
-		due, err := s.step(ctx, &j)
+		due, err := s.stepInShare(ctx, &j, start)
 		wasStuck := s.stuck[j.ID]
 		switch {
 		case err != nil && s.core.Err() == nil:
@@ -79,7 +86,21 @@ func (s *Service) stepAll(ctx context.Context) (next time.Time) {
 	return next
 }
 
-// step runs one step of a job. It returns when the next is due, or zero after the last step.
+// stepInShare is step, unless the job's application was resting when the round began.
+func (s *Service) stepInShare(ctx context.Context, j *job.Job, round time.Time) (time.Time, error) {
+	if j.Kind != job.Resend {
+		return s.step(ctx, j)
+	}
+	app, start := appKey{j.Account, j.Messages.App}, time.Now()
+	if wait := s.shares.wait(app, round); wait > 0 {
+		return s.core.Now().Add(wait), nil
+	}
+	due, err := s.stepResend(ctx, j)
+	s.shares.charge(app, time.Since(start))
+	return due, err
+}
+
+// step runs one step of a job that changes deliveries. It returns when the next is due, or zero after the last step.
 //
 // One command changes the deliveries and advances the job's cursor and counts, so a crash between
 // steps loses and repeats nothing. The cursor only moves to older ids, so a job never meets a
@@ -130,7 +151,7 @@ func (s *Service) jobEnded(a account.ID, id job.ID) {
 	s.pacer.forget(id)
 	if j, ok := s.core.State().Job(a, id); ok {
 		s.core.Logger.Info("job ended", "job", j.ID, "account", j.Account, "kind", j.Kind.String(),
-			"status", j.Status.String(), "matched", j.Matched, "done", j.Done, "skipped", j.Skipped)
+			"status", j.Status.String(), "matched", j.Matched, "done", j.Done, "skipped", j.Skipped, "reason", j.Error)
 	}
 }
 
@@ -141,6 +162,10 @@ func (s *Service) countJob(ctx context.Context, j *job.Job) error {
 	if err != nil {
 		return err
 	}
+	return s.commitCount(ctx, term, j, n)
+}
+
+func (s *Service) commitCount(ctx context.Context, term uint64, j *job.Job, n int64) error {
 	counted := *j
 	counted.Matched, counted.UpdatedAt = n, s.core.Timestamp()
 	return s.core.Propose(ctx, term, command.AppendPutJob(nil, &counted))

@@ -3,6 +3,7 @@ package messages
 import (
 	"cmp"
 	"encoding/binary"
+	"math"
 	"net/http"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/internal/fanout"
 )
 
@@ -21,6 +23,18 @@ type draft struct {
 	endpoints   []*fanout.Endpoint
 	retention   time.Duration // 0: defaultRetention
 	idempotency *[16]byte     // or nil
+	directed    bool          // a test or an example, which is meant for one endpoint
+}
+
+// replayFrom returns command.Message.ReplayFrom.
+func (d *draft) replayFrom() int64 {
+	switch {
+	case d.directed:
+		return math.MaxInt64
+	case !d.message.DeliverAt.IsZero():
+		return d.message.DeliverAt.UnixMilli()
+	}
+	return 0
 }
 
 // subscribers returns the enabled endpoints whose filters m passes.
@@ -58,6 +72,9 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 	}
 	if d.idempotency != nil {
 		c.Idempotent, c.Hash = true, *d.idempotency
+	}
+	if s.core.State().Protocol() >= protocol.Views {
+		c.ReplayFrom = d.replayFrom()
 	}
 	const usualHeadBytes = 256
 	size := usualHeadBytes + len(list.buf) + binary.MaxVarintLen16*len(list.records) + len(payload)

@@ -5,23 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/admission"
-	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
 )
 
-const (
-	maxRecovered      = 10_000 // messages that one recovery resends
-	maxPendingResends = 16     // of one message at one endpoint
-)
+// maxPendingResends bounds the resends of one message at one endpoint.
+const maxPendingResends = 16
 
 // Resend makes one manual attempt of a message at an endpoint, whatever the endpoint's filters. If
 // it succeeds, the planned retries end; otherwise they stay. The error is [fanout.ErrNotFound],
@@ -76,41 +72,6 @@ func (s *Service) ResendAll(ctx context.Context, term uint64, a account.ID, app,
 		}
 	}
 	return r.commit(ctx, term, step, len(messages)-len(r.list.records))
-}
-
-// Recover resends up to 10,000 messages that failed at an endpoint between since and until, and did
-// not succeed in that time. It skips messages whose payload is gone or whose resend is pending.
-//
-// It returns when all new deliveries are durable, so the task needs no state of its own. After an
-// error, some of the messages may have been resent.
-func (s *Service) Recover(ctx context.Context, a account.ID, app, endpoint fanout.ID, since, until time.Time) (task fanout.ID, err error) {
-	defer func() { s.opts.Intake.CountOverload(err) }()
-	term, ep, err := s.admitTo(a, app, endpoint)
-	if err == nil && ep.Disabled {
-		err = fanout.ErrDisabled
-	}
-	if err != nil {
-		return task, err
-	}
-	key := appKey{a, app}
-	if err := s.recoveries.Lock(ctx, key); err != nil {
-		return task, core.WaitError(err)
-	}
-	defer s.recoveries.Unlock(key)
-	var failed []delivery.ID
-	err = s.core.Read(func(st *state.State) (err error) {
-		failed, err = st.History().Recoverable(a, app, endpoint, since, until, maxRecovered)
-		return err
-	})
-	if err != nil {
-		return task, err
-	}
-	for part := range slices.Chunk(failed, command.MaxControlled) {
-		if _, err := s.ResendAll(ctx, term, a, app, endpoint, part, JobStep{}); err != nil {
-			return task, err
-		}
-	}
-	return fanout.IDOf(s.opts.Intake.NextID(s.core.Now())), nil
 }
 
 // resends collects the manual attempts of one command.
@@ -211,6 +172,8 @@ func (r *resends) commit(ctx context.Context, term uint64, step JobStep, skipped
 	if err != nil {
 		return 0, err
 	}
-	r.opts.Probe(r.account, r.endpoint.ID)
+	if step.Job == 0 { // a job probes once, or its steps would override a breaker and Retry-After
+		r.opts.Probe(r.account, r.endpoint.ID)
+	}
 	return resent, nil
 }

@@ -67,14 +67,6 @@ type Service struct {
 
 	// A message holds its idempotency key, and then its event id, until its result is known.
 	eventIDs keylock.Locks[eventKey]
-
-	// An application has one recovery at a time, so that each sees the resends of the last.
-	recoveries keylock.Locks[appKey]
-}
-
-type appKey struct {
-	account account.ID
-	app     fanout.ID
 }
 
 type eventKey struct {
@@ -121,7 +113,7 @@ func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint f
 		return created, err
 	}
 	created, _, err = s.create(ctx, term, &draft{
-		account: a, app: app, message: *m, endpoints: subscribers([]fanout.Endpoint{*ep}, m),
+		account: a, app: app, message: *m, endpoints: subscribers([]fanout.Endpoint{*ep}, m), directed: true,
 	})
 	if err == nil {
 		s.opts.Probe(a, endpoint)

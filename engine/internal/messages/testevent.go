@@ -15,7 +15,7 @@ func (s *Service) SendTest(ctx context.Context, a account.ID, app, endpoint fano
 		err = fanout.ErrDisabled
 	}
 	if err == nil {
-		created, _, err = s.create(ctx, term, &draft{account: a, app: app, message: *m})
+		created, _, err = s.create(ctx, term, &draft{account: a, app: app, message: *m, directed: true})
 	}
 	if err != nil {
 		s.opts.Intake.CountOverload(err)

@@ -18,7 +18,6 @@ func Routes() []rest.Route {
 		{Method: "POST", Path: app + "/msg", Access: rest.Organization, Handler: create, Flags: rest.OwnLookup | rest.OwnIdempotency},
 		{Method: "POST", Path: endpoint + "/send-example", Access: rest.Organization, Handler: sendExample},
 		{Method: "POST", Path: endpoint + "/send-test", Access: rest.CreateAttempts, Handler: newTester().send},
-		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Handler: recoverFailed},
 		{Method: "POST", Path: message + "/endpoint/{endpoint}/resend", Access: rest.CreateAttempts, Handler: resend},
 		{Method: "DELETE", Path: message + "/content", Access: rest.Organization, Handler: expungePayload},
 		{Method: "DELETE", Path: message + "/attempt/{attempt}/content", Access: rest.Organization, Handler: expungeResponse},

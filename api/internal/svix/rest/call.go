@@ -62,6 +62,7 @@ type Params struct {
 	Endpoint string // {endpoint}
 	Message  string // {msg}
 	Attempt  string // {attempt}
+	Task     string // {task}
 	Name     string // {name}
 }
 

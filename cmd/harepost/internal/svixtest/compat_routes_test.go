@@ -133,6 +133,13 @@ func compatRoutes() []route {
 		{name: "GET" + endpoint + "/msg", query: statusQuery},
 		{name: "GET" + endpoint + "/stats", query: "since={earlier}&until={earlier}&until={soon}"},
 		{name: "POST" + endpoint + "/recover", bodies: []string{`{"since":"{earlier}","until":"{soon}"}`}},
+		{name: "POST" + endpoint + "/replay-missing", bodies: []string{`{"since":"{earlier}","until":"{soon}"}`}},
+		{name: "POST" + endpoint + "/bulk-replay", bodies: []string{
+			`{"since":"{earlier}","until":"{soon}","eventTypes":["{name}"],"channel":"eu","status":2,"statusCodeClass":500}`,
+		}},
+		{name: "GET /background-task", query: orderQuery + "&status=finished&task=endpoint.replay&endpoint_id={endpoint}"},
+		{name: "GET /background-task/{task}"},
+		{name: "POST /background-task/{task}/cancel"},
 		{name: "POST" + endpoint + "/send-test", bodies: []string{`{"eventType":"svix.ping"}`}},
 		{
 			name: "POST" + endpoint + "/send-example", bodies: []string{`{"eventType":"svix.ping","exampleIndex":0}`},

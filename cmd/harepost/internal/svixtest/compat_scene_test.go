@@ -54,6 +54,12 @@ func (s *scene) newValue(name string) string {
 	case "{msg}":
 		s.value("{endpoint}")
 		return s.create("/app/{app}/msg", "id", `"eventType":"order.paid","payload":{}`, messageFields)
+	case "{task}":
+		id := s.call("POST", "/app/{app}/endpoint/{endpoint}/replay-missing", `{"since":"{soon}"}`).Text("id")
+		must(s.org.T, harness.Poll(cmdtest.Context(s.org.T), time.Millisecond, func() (bool, error) {
+			return s.call("GET", "/background-task/"+id, "").Text("status") != "running", nil
+		}))
+		return id
 	case "{attempt}":
 		return s.awaitAttempts(1)[0].Text("id")
 	}
@@ -95,6 +101,6 @@ func (s *scene) customerToken() string {
 
 // fill creates every object.
 func (s *scene) fill() *scene {
-	s.expand("{name} {webhook} {attempt}")
+	s.expand("{name} {webhook} {attempt} {task}")
 	return s
 }

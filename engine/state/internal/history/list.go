@@ -3,10 +3,7 @@ package history
 import (
 	"iter"
 	"slices"
-	"time"
 
-	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/internal/fanout"
 )
@@ -73,39 +70,4 @@ func (r Reader) AttemptsOfMessage(q *Query, m *Message) (page fanout.Page[Attemp
 		})
 	})
 	return page, err
-}
-
-// Recoverable returns up to limit messages that have a failed attempt at an endpoint from since to
-// until, and no successful one in that time. They are ordered by their first failure.
-func (r Reader) Recoverable(a account.ID, app, endpoint fanout.ID, since, until time.Time, limit int) (messages []delivery.ID, err error) {
-	s := search{
-		window:  between(since, until),
-		space:   keys.SpaceAttemptIndex,
-		list:    hashOf(app, endpoint, ""),
-		classes: func(class byte) bool { return class&attemptFailed != 0 },
-	}
-	err = r.read(a, func(v *view) {
-		for h := range v.hits(s, 256) {
-			if len(messages) == limit {
-				return
-			}
-			if v.startsFailures(h, endpoint, s.window) {
-				messages = append(messages, h.message)
-			}
-		}
-	})
-	return messages, err
-}
-
-// startsFailures reports whether h is the first of its message's attempts at an endpoint in w, and
-// all of them have failed.
-func (v *view) startsFailures(h hit, endpoint fanout.ID, w window) (found bool) {
-	c, prefix := v.in(keys.SpaceAttempt), endpointPrefix(keys.SpaceAttempt, v.account, h.message, endpoint)
-	for key := range c.scan(withID(prefix, w.lower), withID(prefix, w.upper), true) {
-		if !found && lastID(key) != h.id || c.attempt().Status == fanout.Success {
-			return false
-		}
-		found = true
-	}
-	return found
 }

@@ -24,6 +24,8 @@ type Message struct {
 	Raw       bool
 	Sealed    bool // the payload is encrypted under the message's id
 	Expunged  bool
+
+	ReplayFrom int64 // see command.Message
 }
 
 // The flags of a message.
@@ -31,6 +33,7 @@ const (
 	messageRaw = 1 << iota
 	messageSealed
 	messageExpunged
+	messageHasReplayFrom
 	messageFlagsEnd
 )
 
@@ -42,9 +45,13 @@ func flagIf(set bool, flag byte) byte {
 }
 
 func (m *Message) append(dst []byte) []byte {
-	dst = append(dst, flagIf(m.Raw, messageRaw)|flagIf(m.Sealed, messageSealed)|flagIf(m.Expunged, messageExpunged))
+	dst = append(dst, flagIf(m.Raw, messageRaw)|flagIf(m.Sealed, messageSealed)|flagIf(m.Expunged, messageExpunged)|
+		flagIf(m.ReplayFrom != 0, messageHasReplayFrom))
 	dst = append(dst, m.App[:]...)
 	dst = binary.AppendVarint(dst, m.ExpiresAt-m.ID.UnixMilli())
+	if m.ReplayFrom != 0 {
+		dst = binary.AppendVarint(dst, m.ReplayFrom)
+	}
 	dst = wire.AppendString(wire.AppendString(dst, m.EventType), m.EventID)
 	for _, c := range m.Channels {
 		dst = wire.AppendString(dst, c)
@@ -63,6 +70,9 @@ func decodeMessage(a account.ID, id delivery.ID, value []byte) (Message, error) 
 	m.Raw, m.Sealed, m.Expunged = flags&messageRaw != 0, flags&messageSealed != 0, flags&messageExpunged != 0
 	copy(m.App[:], r.Fixed(len(m.App)))
 	m.ExpiresAt = id.UnixMilli() + r.Varint()
+	if flags&messageHasReplayFrom != 0 {
+		m.ReplayFrom = r.Varint()
+	}
 	m.EventType, m.EventID = r.String(), r.String()
 	for len(r.Rest()) > 0 {
 		m.Channels = append(m.Channels, r.String())

@@ -348,12 +348,11 @@ func (m *model) checkListsOfMessage() {
 	}
 }
 
-func (m *model) checkStatsAndRecovery() {
+func (m *model) checkStats() {
 	q, n := Query{Account: pick(m, modelAccounts...), App: pick(m, modelApps...)}, m.rand.IntN(len(modelEndpoints))
 	since := m.someTime().Truncate(time.Millisecond)
 	until := pick(m, m.someTime(), since, since.Add(30*time.Second), m.now)
 	counts := map[fanout.Status]int64{}
-	firstFailures := map[fanout.ID]delivery.ID{}
 	for _, msg := range m.messages {
 		inside := slices.DeleteFunc(slices.Clone(msg.pairs[n].attempts), func(at fanout.Attempt) bool {
 			return !msg.matches(&q) || at.ID.Time().Before(since) || at.ID.Time().After(until)
@@ -364,21 +363,10 @@ func (m *model) checkStatsAndRecovery() {
 		for _, at := range inside {
 			counts[at.Status]++
 		}
-		if len(inside) > 0 && !slices.ContainsFunc(inside, isSuccess) {
-			firstFailures[inside[0].ID] = msg.ID
-		}
 	}
 	stats := fanout.Stats{Success: counts[fanout.Success], Fail: counts[fanout.Fail], Pending: counts[fanout.Pending], Sending: counts[fanout.Sending]}
 	if got, err := m.Stats(q.Account, q.App, modelEndpoints[n], since, until, m.inMemoryAt(&q, modelEndpoints[n])); err != nil || got != stats {
 		m.t.Fatalf("Stats(%v, %v) = %+v, %v; want %+v", since, until, got, err, stats)
-	}
-	var want []delivery.ID
-	limit := pick(m, 2, 1000)
-	for _, id := range slices.SortedFunc(maps.Keys(firstFailures), fanout.ID.Compare)[:min(limit, len(firstFailures))] {
-		want = append(want, firstFailures[id])
-	}
-	if got, err := m.Recoverable(q.Account, q.App, modelEndpoints[n], since, until, limit); err != nil || !slices.Equal(got, want) {
-		m.t.Fatalf("Recoverable(%v, %v) = %v, %v; want %v", since, until, got, err, want)
 	}
 }
 
@@ -394,7 +382,8 @@ func TestReaderMatchesModel(t *testing.T) {
 			for range 200 {
 				m.checkIndexedLists()
 				m.checkListsOfMessage()
-				m.checkStatsAndRecovery()
+				m.checkStats()
+				m.checkSelection()
 			}
 			m.retain()
 			for range 100 {

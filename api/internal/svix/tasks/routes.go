@@ -1,0 +1,21 @@
+// Package tasks handles the routes under /api/v1 that start, read and cancel background tasks. A
+// task is a job of the engine that resends messages to one endpoint.
+package tasks
+
+import "github.com/harepost/harepost/api/internal/svix/rest"
+
+// Routes returns the routes of this package.
+func Routes() []rest.Route {
+	const (
+		endpoint = "/app/{app}/endpoint/{endpoint}"
+		task     = "/background-task/{task}"
+	)
+	return []rest.Route{
+		{Method: "POST", Path: endpoint + "/recover", Access: rest.CreateAttempts, Handler: recoverFailed},
+		{Method: "POST", Path: endpoint + "/replay-missing", Access: rest.CreateAttempts, Handler: replayMissing},
+		{Method: "POST", Path: endpoint + "/bulk-replay", Access: rest.CreateAttempts, Handler: bulkReplay},
+		{Method: "GET", Path: "/background-task", Access: rest.ViewBase, Handler: list},
+		{Method: "GET", Path: task, Access: rest.ViewBase, Handler: get},
+		{Method: "POST", Path: task + "/cancel", Access: rest.CreateAttempts, Handler: cancel},
+	}
+}

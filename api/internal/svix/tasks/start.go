@@ -1,0 +1,83 @@
+package tasks
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/svix/endpoints"
+	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// maxRecoverRange has five spare minutes, so that a client can ask for exactly 14 days ago.
+const maxRecoverRange = 14*24*time.Hour + 5*time.Minute
+
+// The bounds on the event types of a bulk replay, which stay in memory with its job.
+const (
+	maxEventTypes     = 100
+	maxEventTypeBytes = 4096
+)
+
+// recoverFailed starts to resend the messages that have failed at an endpoint.
+func recoverFailed(c *rest.Call) error {
+	sel := readPeriod(c.Body(), fanout.Failed)
+	if c.Err() == nil && cmp.Or(sel.Until, c.Now).Sub(sel.Since) > maxRecoverRange {
+		return rest.Invalid("must be at most 14 days before until, which defaults to now", "body", "since")
+	}
+	return start(c, sel)
+}
+
+// replayMissing starts to send the messages that were never queued for an endpoint.
+func replayMissing(c *rest.Call) error { return start(c, readPeriod(c.Body(), fanout.Missing)) }
+
+// bulkReplay starts to resend the messages that were attempted at an endpoint.
+func bulkReplay(c *rest.Call) error {
+	in := c.Body()
+	sel := readPeriod(in, fanout.Attempted)
+	sel.Channel = in.Field("channel").Name()
+	types := in.Field("eventTypes")
+	if sel.EventTypes = types.Names(0, maxEventTypes); len(strings.Join(sel.EventTypes, "")) > maxEventTypeBytes {
+		types.Fail(fmt.Sprintf("must have at most %d characters in all", maxEventTypeBytes))
+	}
+	if status := in.Field("status"); status.Given() {
+		sel.Status = new(fanout.Status(status.Int(int(fanout.Success), int(fanout.Sending))))
+	}
+	if class := in.Field("statusCodeClass"); class.Given() {
+		if sel.StatusClass = new(class.Int(0, 500)); *sel.StatusClass%100 != 0 {
+			class.Fail("must be 0, 100, 200, 300, 400 or 500")
+		}
+	}
+	if tag := in.Field("tag"); tag.Given() { // ignoring it would resend more than was asked for
+		tag.Fail("must be absent, because Harepost does not store the tags of messages")
+	}
+	return start(c, sel)
+}
+
+func readPeriod(in *rest.Object, kind fanout.SelectionKind) fanout.Selection {
+	return fanout.Selection{Kind: kind, Since: in.Field("since").Required().Time(), Until: in.Field("until").Time()}
+}
+
+func start(c *rest.Call, sel fanout.Selection) error {
+	if err := c.Err(); err != nil {
+		return err
+	}
+	e, err := endpoints.Find(c)
+	if err != nil {
+		return err
+	}
+	sel.App, sel.Endpoint = c.App.ID, e.ID
+	j, err := c.Engine.Tasks().Start(c.Context, c.Account, sel)
+	if err != nil {
+		return err
+	}
+	if j.Status == engine.JobDone { // no job was stored, so respond as release 0.2.0 does
+		j.Status = engine.JobRunning
+		return c.Write(fasthttp.StatusAccepted, append(appendHead(nil, &j), '}'))
+	}
+	return c.Write(fasthttp.StatusAccepted, appendTask(nil, &j))
+}

@@ -1,0 +1,31 @@
+package api
+
+import (
+	"encoding/json"
+	"testing"
+)
+
+func TestTaskIsAJobUnderV1(t *testing.T) {
+	t.Parallel()
+	s := startShop(t)
+	s.do("PATCH", erpPath, s.key, `{"disabled":true}`).want(200)
+	for range 60 {
+		s.createMessage(`"payload":{}`)
+	}
+	s.do("PATCH", erpPath, s.key, `{"disabled":false,"throttleRate":1}`).want(200)
+	var task struct {
+		ID   string
+		Data struct{ JobID string }
+	}
+	for range 2 {
+		started := s.do("POST", erpPath+"/replay-missing", s.key, `{"since":"2020-01-01T00:00:00Z"}`)
+		started.want(202)
+		if err := json.Unmarshal([]byte(started.body), &task); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.do("GET", "/v1/jobs", s.key, "").wantParts(200, `"kind":"resend"`, `"task_id":"`+task.ID, `"queued":true`, `"since":"2020-01-01T00:00:00Z"`)
+	s.do("GET", "/v1/replays/"+task.Data.JobID, s.key, "").want(404)
+	s.do("POST", "/v1/jobs/"+task.Data.JobID+"/cancel", s.key, "").wantParts(200, `"status":"canceled"`)
+	s.do("GET", "/api/v1/background-task/"+task.ID, s.key, "").wantParts(200, `"status":"failed"`, `"error":"canceled"`)
+}

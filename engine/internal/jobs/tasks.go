@@ -1,0 +1,107 @@
+package jobs
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// Tasks starts and finds the jobs that resend messages to an endpoint. They are the background
+// tasks of /api/v1. In its methods, a zero app stands for all applications of the account.
+type Tasks struct{ s *Service }
+
+// Tasks returns the service's jobs that resend messages.
+func (s *Service) Tasks() Tasks { return Tasks{s} }
+
+func taskID(j *job.Job) fanout.ID { return fanout.TaskID(j.CreatedAt, uint64(j.ID)) }
+
+// Start queues a job that resends the selected messages. Their period ends now at the latest. The
+// error is [fanout.ErrDisabled] for a disabled endpoint, and ErrTooMany if too many jobs are queued.
+//
+// While a node of the cluster cannot read such a job, Start makes a recovery itself, and returns
+// a finished job that is not stored. It refuses the other selections with a [*core.UpgradeError].
+func (t Tasks) Start(ctx context.Context, a account.ID, sel fanout.Selection) (job.Job, error) {
+	s := t.s
+	term := s.core.Term()
+	if err := s.opts.Ready(); err != nil {
+		return job.Job{}, err
+	}
+	ep, err := s.receiver(a, &sel)
+	if err != nil {
+		return job.Job{}, err
+	}
+	id, err := job.NewID()
+	if err != nil {
+		return job.Job{}, err
+	}
+	now := s.core.Timestamp()
+	if sel.Until.IsZero() || sel.Until.After(now) {
+		sel.Until = now
+	}
+	j := job.Job{ID: id, Account: a, Kind: job.Resend, Messages: &sel, Status: job.Running, Matched: -1, CreatedAt: now, UpdatedAt: now}
+	err = s.core.UseProtocol(ctx, "replay-missing and bulk-replay")
+	if _, mixed := errors.AsType[*core.UpgradeError](err); mixed && sel.Kind == fanout.Failed {
+		j.Status = job.Done
+		return j, s.recoverNow(ctx, term, &j, ep)
+	}
+	if err != nil {
+		return job.Job{}, err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.core.State().CheckJobCapacity(&j); err != nil {
+		return job.Job{}, fmt.Errorf("%w: %w", core.ErrTooMany, err)
+	}
+	// The queue is ordered by time, so a job must be later than those before it, whatever the clock.
+	queue := s.core.State().JobsWhere(a, func(o *job.Job) bool {
+		return o.Status == job.Running && isTaskOf(o, sel.App) && o.Messages.Endpoint == sel.Endpoint
+	})
+	if len(queue) > 0 && !now.After(queue[0].CreatedAt) {
+		j.CreatedAt = queue[0].CreatedAt.Add(time.Millisecond)
+		j.UpdatedAt = j.CreatedAt
+	}
+	return s.create(ctx, term, j)
+}
+
+func isTaskOf(j *job.Job, app fanout.ID) bool {
+	return j.Kind == job.Resend && (app.IsZero() || j.Messages.App == app)
+}
+
+// Get returns a task, or [fanout.ErrNotFound].
+func (t Tasks) Get(a account.ID, app, id fanout.ID) (job.Job, error) {
+	short, _ := id.Short()
+	j, ok := t.s.core.State().Job(a, job.ID(binary.BigEndian.Uint64(short[8:])))
+	if !ok || !isTaskOf(&j, app) || taskID(&j) != id {
+		return job.Job{}, fmt.Errorf("task %s: %w", fanout.TaskPrefix.Format(id), fanout.ErrNotFound)
+	}
+	return j, nil
+}
+
+// List returns a page of the tasks that match.
+func (t Tasks) List(a account.ID, app fanout.ID, match func(*job.Job) bool, c fanout.Cursor[fanout.ID]) fanout.Page[job.Job] {
+	descending := c.Descending != c.Back // away from the cursor
+	list := t.s.core.State().JobsWhere(a, func(j *job.Job) bool {
+		if !isTaskOf(j, app) || !match(j) {
+			return false
+		}
+		order := taskID(j).Compare(c.From)
+		return c.From.IsZero() || order != 0 && (order < 0) == descending
+	})
+	if !descending {
+		slices.Reverse(list)
+	}
+	page := fanout.Page[job.Job]{Items: list[:min(len(list), c.Limit)], Done: len(list) <= c.Limit}
+	if c.Back {
+		slices.Reverse(page.Items)
+	}
+	return page
+}

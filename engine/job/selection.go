@@ -1,0 +1,51 @@
+package job
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+func appendSelection(dst []byte, s *fanout.Selection) []byte {
+	dst = append(append(append(dst, byte(s.Kind)), s.App[:]...), s.Endpoint[:]...)
+	dst = appendTime(appendTime(dst, s.Since), s.Until)
+	dst = binary.AppendUvarint(dst, uint64(len(s.EventTypes)))
+	for _, name := range s.EventTypes {
+		dst = wire.AppendString(dst, name)
+	}
+	dst = wire.AppendString(dst, s.Channel)
+	return appendOptional(appendOptional(dst, s.Status), s.StatusClass)
+}
+
+// readSelection decodes a selection. The result does not alias r's input.
+func readSelection(r *wire.Reader) *fanout.Selection {
+	s := &fanout.Selection{Kind: fanout.SelectionKind(r.Byte())}
+	if s.Kind < fanout.Failed || s.Kind > fanout.Attempted {
+		r.Fail()
+	}
+	copy(s.App[:], r.Fixed(len(s.App)))
+	copy(s.Endpoint[:], r.Fixed(len(s.Endpoint)))
+	s.Since, s.Until = readTime(r), readTime(r)
+	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
+		s.EventTypes = append(s.EventTypes, strings.Clone(r.String()))
+	}
+	s.Channel = strings.Clone(r.String())
+	s.Status, s.StatusClass = readOptional[fanout.Status](r, 255), readOptional[int](r, 900)
+	return s
+}
+
+func appendOptional[T ~int | ~uint8](dst []byte, n *T) []byte {
+	if dst = wire.AppendBool(dst, n != nil); n == nil {
+		return dst
+	}
+	return binary.AppendUvarint(dst, uint64(*n))
+}
+
+func readOptional[T ~int | ~uint8](r *wire.Reader, limit int) *T {
+	if !r.Bool() {
+		return nil
+	}
+	return new(T(r.Int(limit)))
+}

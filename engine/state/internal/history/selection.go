@@ -1,0 +1,109 @@
+package history
+
+import (
+	"slices"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// maxExamined bounds the index entries that one call of Select reads, so that it takes a few
+// milliseconds however few of them it selects.
+const maxExamined = 1000
+
+// A Selector asks for the next messages of a selection.
+type Selector struct {
+	*fanout.Selection
+	Account  account.ID
+	Receiver *fanout.Endpoint // the selection's endpoint
+	Now      time.Time
+	After    delivery.ID // zero, or the position that the previous call of Select returned
+	Limit    int
+}
+
+// Select returns messages, oldest first, and the position after them, which is zero at the end. It
+// may return no messages before the end. No message is returned twice, whatever attempts are made
+// meanwhile. inMemory reports whether a message has an in-memory delivery to the endpoint.
+func (r Reader) Select(sel *Selector, inMemory func(message delivery.ID) bool) (messages []delivery.ID, next delivery.ID, err error) {
+	s, selects := sel.rule()
+	if s.window = between(sel.Since, sel.Until); !sel.After.IsZero() {
+		s.pass(sel.After)
+	}
+	err = r.read(sel.Account, func(v *view) {
+		examined, last := 0, sel.After
+		for h := range v.hits(s, min(sel.Limit, maxExamined)+1) {
+			if len(messages) == sel.Limit || examined == maxExamined {
+				next = last
+				return
+			}
+			if message, ok := selects(v, h); ok {
+				messages = append(messages, message)
+			}
+			examined, last = examined+1, h.id
+		}
+	})
+	if err != nil || sel.Kind != fanout.Missing {
+		return messages, next, err
+	}
+	// A delivery reaches Pebble before it leaves memory, so a later view has any that inMemory misses.
+	messages = slices.DeleteFunc(messages, inMemory)
+	err = r.read(sel.Account, func(v *view) {
+		messages = slices.DeleteFunc(messages, func(id delivery.ID) bool { return v.hasDelivery(id, sel.Endpoint) })
+	})
+	return messages, next, err
+}
+
+// rule returns the index entries to examine, and a test that yields an entry's message.
+func (sel *Selector) rule() (search, func(*view, hit) (delivery.ID, bool)) {
+	q := Query{App: sel.App}
+	switch sel.Kind {
+	case fanout.Failed:
+		q.Filter.Status = new(fanout.Fail)
+		period := between(sel.Since, sel.Until)
+		return q.search(keys.SpaceAttemptIndex, sel.Endpoint, attemptClasses(&q.Filter)), func(v *view, h hit) (delivery.ID, bool) {
+			return h.message, v.startsFailures(h, sel.Endpoint, period)
+		}
+	case fanout.Missing:
+		q.Filter.EventTypes = sel.Receiver.EventTypes
+		return q.search(keys.SpaceMessageIndex, fanout.ID{}, anyClass), func(v *view, h hit) (delivery.ID, bool) {
+			if v.hasDelivery(h.id, sel.Endpoint) {
+				return h.id, false
+			}
+			m, ok := v.message(h.id)
+			return h.id, ok && m.ReplayFrom <= sel.Now.UnixMilli() && sel.Receiver.Subscribes(m.EventType, m.Channels)
+		}
+	}
+	q.Filter = fanout.Filter{EventTypes: sel.EventTypes, Channel: sel.Channel, Status: sel.Status}
+	hasClass := attemptClasses(&fanout.Filter{StatusClass: sel.StatusClass})
+	return q.search(keys.SpaceProgressIndex, sel.Endpoint, progressClasses(&q.Filter)), func(v *view, h hit) (delivery.ID, bool) {
+		c, prefix := v.in(keys.SpaceAttempt), endpointPrefix(keys.SpaceAttempt, v.account, h.id, sel.Endpoint)
+		if !c.last(prefix, keys.Successor(prefix)) {
+			return h.id, false
+		}
+		at := c.attempt()
+		return h.id, hasClass(at.class())
+	}
+}
+
+// startsFailures reports whether h is the first of its message's attempts at an endpoint in w, and
+// no attempt there has ever succeeded.
+func (v *view) startsFailures(h hit, endpoint fanout.ID, w window) (found bool) {
+	c := v.in(keys.SpaceAttempt)
+	for key := range c.under(endpointPrefix(keys.SpaceAttempt, v.account, h.message, endpoint)) {
+		inside := w.contains(lastID(key))
+		if inside && !found && lastID(key) != h.id || c.attempt().Status == fanout.Success {
+			return false
+		}
+		found = found || inside
+	}
+	return found
+}
+
+// hasDelivery reports whether a message has an attempt or a hold at an endpoint.
+func (v *view) hasDelivery(message delivery.ID, endpoint fanout.ID) bool {
+	prefix := endpointPrefix(keys.SpaceAttempt, v.account, message, endpoint)
+	return v.in(keys.SpaceAttempt).find(prefix) || v.in(keys.SpaceHold).find(inSpace(keys.SpaceHold, prefix))
+}

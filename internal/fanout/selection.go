@@ -1,0 +1,45 @@
+package fanout
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/delivery"
+)
+
+// A Selection names the messages that a job resends to one endpoint.
+type Selection struct {
+	Kind          SelectionKind
+	App, Endpoint ID
+	Since, Until  time.Time // both included, to the millisecond
+
+	// Only Attempted has further filters. A zero field selects all.
+	EventTypes  []string
+	Channel     string
+	Status      *Status // of the message at the endpoint
+	StatusClass *int    // of its last attempt there; see Filter
+}
+
+// A SelectionKind is the rule by which messages are selected.
+type SelectionKind uint8
+
+// The kinds. Their numbers are part of the stored format.
+const (
+	// Failed selects the messages that have a failed attempt in the period, and never arrived.
+	Failed SelectionKind = 1
+
+	// Missing selects the subscribed messages of the period that have no delivery to the endpoint.
+	Missing SelectionKind = 2
+
+	// Attempted selects the messages of the period that have an attempt at the endpoint.
+	Attempted SelectionKind = 3
+)
+
+// String returns the API's name for a task with this kind of selection.
+func (k SelectionKind) String() string {
+	return [...]string{Failed: "endpoint.recover", Missing: "endpoint.replay", Attempted: "endpoint.bulk-replay"}[k]
+}
+
+// TaskID returns the id of a job as a background task. Such ids sort by time, and then by job.
+func TaskID(createdAt time.Time, job uint64) ID {
+	return IDOf(delivery.MakeID(delivery.Sequence(createdAt), job))
+}
