@@ -32,7 +32,7 @@ func TestCompletionMatchesParser(t *testing.T) {
 	}
 	f("dead-letters deliveries demo destinations", "de")
 	f("secret send serve", "se")
-	f("recover rotate-secret", "endpoints", "r")
+	f("recover replay-missing rotate-secret", "endpoints", "r")
 	f("success fail", "messages", "attempts", "shop", "msg_1", "--status", "")
 	f(":files", "import", "svix", "--secrets", "")
 	f("completion", "comp")

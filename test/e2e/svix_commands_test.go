@@ -98,7 +98,7 @@ func TestSvixCommandsManageEndpoints(t *testing.T) {
 	u.omits("paid", "endpoints", "update", "shop", "erp", "--all-event-types", "--channel", "eu")
 	u.prints("--channel", exitConflict, "endpoints", "test", "shop", "erp")
 	u.run(exitOK, "endpoints", "disable", "shop", "erp")
-	for _, command := range []string{"endpoints test shop erp", "endpoints recover shop erp --since 1h", "messages resend shop first erp"} {
+	for _, command := range []string{"endpoints test shop erp", "endpoints recover shop erp --since 1h", "endpoints replay-missing shop erp --since 1h", "messages resend shop first erp"} {
 		u.prints("endpoints enable shop erp", exitConflict, strings.Fields(command)...)
 	}
 	u.prints("erp|disabled", exitOK, "endpoints", "list", "shop")
@@ -146,6 +146,10 @@ func TestSvixCommandsSendAndRecoverMessages(t *testing.T) {
 	u.soonPrints("1 attempt succeeded, 1 failed", "endpoints", "stats", "shop", "erp")
 	u.omits("out of order", "endpoints", "attempts", "shop", "erp", "--status", "success")
 	delivers(payload, "messages", "resend", "shop", "first", "erp")
+	u.soonPrints("2 attempts succeeded", "endpoints", "stats", "shop", "erp")
+	delivers(payload, "endpoints", "bulk-replay", "shop", "erp", "--since", "1h", "--status", "success", "--response", "2xx", "--event-type", "paid", "--channel", "eu")
+	u.prints("harepost replays watch job_", exitOK, "endpoints", "replay-missing", "shop", "erp", "--since", "1h")
+	u.prints("resend|done", exitOK, "replays", "list")
 	delivers(`{"a":1}`, "endpoints", "test", "shop", "erp", "sample")
 	delivers("a=1&b\n", "messages", "send", "shop", "form.sent", "--raw", "-d", "a=1&b\n")
 

@@ -12,9 +12,9 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 )
 
-// ReplaysCmd manages bulk operations: replays, cancellations and purges.
+// ReplaysCmd manages bulk operations: replays, cancellations, purges and resends of messages.
 type ReplaysCmd struct {
-	List   replaysListCmd   `cmd:"" help:"List bulk replays, cancellations and purges, newest first."`
+	List   replaysListCmd   `cmd:"" help:"List bulk replays, cancellations, purges and resends, newest first."`
 	Get    replaysGetCmd    `cmd:"" help:"Show an operation's progress."`
 	Watch  replaysWatchCmd  `cmd:"" help:"Follow an operation until it finishes. Exits with status 1 if it is canceled."`
 	Cancel replaysCancelCmd `cmd:"" help:"Stop an operation. Completed changes are not undone."`
@@ -40,11 +40,19 @@ func (c *replaysListCmd) Run(sh *terminal.Shell) error {
 	p := terminal.PainterFor(sh.Out)
 	t := terminal.NewTable("ID", "KIND", "STATUS", "MATCHED", "DONE", "SKIPPED", "CREATED")
 	for _, j := range jobs {
-		t.Add(terminal.Plain(j.JobID), terminal.Plain(j.Kind), terminal.Painted(j.Status, p.Status), terminal.Plain(matchedText(j.Matched)), terminal.Plain(terminal.CountText(j.Done)),
+		t.Add(terminal.Plain(j.JobID), terminal.Plain(j.Kind), terminal.Painted(statusText(j), p.Status), terminal.Plain(matchedText(j.Matched)), terminal.Plain(terminal.CountText(j.Done)),
 			terminal.Plain(terminal.CountText(j.Skipped)), terminal.Plain(terminal.TimeText(&j.CreatedAt)))
 	}
 	t.Write(sh.Out, p, "")
 	return nil
+}
+
+// statusText returns an operation's status, or "queued" while it waits for another.
+func statusText(j client.Job) string {
+	if j.Resend != nil && j.Resend.Queued {
+		return "queued"
+	}
+	return j.Status
 }
 
 // matchedText formats a count, or returns "-" while the server is still counting.
@@ -115,7 +123,14 @@ func printJob(sh *terminal.Shell, c remote.Flags, api *remote.Session, j client.
 	}
 	p := terminal.PainterFor(sh.Out)
 	now := time.Now()
-	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(j.JobID), j.Kind, p.Status(j.Status))
+	fmt.Fprintf(sh.Out, "%s  %s  %s\n", p.Bold(j.JobID), j.Kind, p.Status(statusText(j)))
+	if r := j.Resend; r != nil {
+		fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s\n", p.Dim("task"), terminal.Printable(r.Task),
+			p.Dim("application"), terminal.Printable(r.AppID), p.Dim("endpoint"), terminal.Printable(r.EndpointID))
+		if r.Error != nil {
+			fmt.Fprintf(sh.Out, "%s %s\n", p.Dim("reason"), terminal.Printable(*r.Error))
+		}
+	}
 	fmt.Fprintf(sh.Out, "%s %s, %s %s, %s %s, %s %s\n", p.Dim("matched"), matchedText(j.Matched), p.Dim("done"), terminal.CountText(j.Done),
 		p.Dim("skipped"), terminal.CountText(j.Skipped), p.Dim("remaining"), matchedText(j.Remaining))
 	fmt.Fprintf(sh.Out, "%s %s, %s %s\n", p.Dim("started"), terminal.MomentText(&j.CreatedAt, now), p.Dim("updated"), terminal.MomentText(&j.UpdatedAt, now))

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -105,32 +104,4 @@ func (c *endpointsStatsCmd) Run(sh *terminal.Shell) error {
 			fmt.Fprintf(sh.Out, "waiting: %s for the first attempt, %s for a retry\n", terminal.Plural(s.Pending, "message", "messages"), terminal.CountText(s.Sending))
 		}
 	})
-}
-
-type endpointsRecoverCmd struct {
-	endpointArgs `embed:""`
-	periodFlags  `embed:""`
-}
-
-// Help returns the text that kong shows below the usage line.
-func (c *endpointsRecoverCmd) Help() string {
-	return `Each message with a failed attempt and no success in the period gets one attempt, which replaces its planned retries. --since is required, and the period is at most 14 days long.`
-}
-
-// Run starts the recovery, which continues on the server.
-func (c *endpointsRecoverCmd) Run(sh *terminal.Shell) error {
-	now := time.Now()
-	since, until := c.Since.Ago(now), c.Until.Ago(now)
-	if since.IsZero() {
-		return exit.Usagef("--since is required, for example --since 24h")
-	}
-	if _, err := c.readEnabled(sh); err != nil {
-		return err
-	}
-	f := fields{"since": since.UTC()}
-	if !until.IsZero() {
-		f["until"] = until.UTC()
-	}
-	return show(sh, c.apiFlags, http.MethodPost, c.endpointPath()+"/recover", f,
-		say("The recovery has started. To see the results: harepost endpoints attempts %s %s", c.App, c.Endpoint))
 }

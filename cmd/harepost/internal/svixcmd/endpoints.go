@@ -14,20 +14,22 @@ import (
 
 // EndpointsCmd implements "harepost endpoints".
 type EndpointsCmd struct {
-	List         endpointsListCmd     `cmd:"" help:"List an application's endpoints, newest first."`
-	Create       endpointsCreateCmd   `cmd:"" help:"Add an endpoint to an application."`
-	Get          endpointsGetCmd      `cmd:"" help:"Show one endpoint."`
-	Update       endpointsUpdateCmd   `cmd:"" help:"Change an endpoint's URL, filters, rate or description."`
-	Delete       endpointsDeleteCmd   `cmd:"" help:"Delete an endpoint and drop its pending deliveries."`
-	Enable       endpointsEnableCmd   `cmd:"" help:"Send new messages to a disabled endpoint again."`
-	Disable      endpointsDisableCmd  `cmd:"" help:"Stop sending to an endpoint. Messages are not queued for it."`
-	Secret       endpointsSecretCmd   `cmd:"" help:"Print the secret or public key that verifies an endpoint's deliveries."`
-	RotateSecret endpointsRotateCmd   `cmd:"" help:"Replace an endpoint's secret. Both secrets sign during the overlap."`
-	Headers      endpointsHeadersCmd  `cmd:"" help:"Show, set or remove an endpoint's headers."`
-	Stats        endpointsStatsCmd    `cmd:"" help:"Count an endpoint's successful and failed attempts."`
-	Attempts     endpointsAttemptsCmd `cmd:"" help:"List an endpoint's attempts, newest first."`
-	Recover      endpointsRecoverCmd  `cmd:"" help:"Resend the messages that have failed at an endpoint."`
-	Test         endpointsTestCmd     `cmd:"" help:"Send a test message to one endpoint."`
+	List          endpointsListCmd          `cmd:"" help:"List an application's endpoints, newest first."`
+	Create        endpointsCreateCmd        `cmd:"" help:"Add an endpoint to an application."`
+	Get           endpointsGetCmd           `cmd:"" help:"Show one endpoint."`
+	Update        endpointsUpdateCmd        `cmd:"" help:"Change an endpoint's URL, filters, rate or description."`
+	Delete        endpointsDeleteCmd        `cmd:"" help:"Delete an endpoint and drop its pending deliveries."`
+	Enable        endpointsEnableCmd        `cmd:"" help:"Send new messages to a disabled endpoint again."`
+	Disable       endpointsDisableCmd       `cmd:"" help:"Stop sending to an endpoint. Messages are not queued for it."`
+	Secret        endpointsSecretCmd        `cmd:"" help:"Print the secret or public key that verifies an endpoint's deliveries."`
+	RotateSecret  endpointsRotateCmd        `cmd:"" help:"Replace an endpoint's secret. Both secrets sign during the overlap."`
+	Headers       endpointsHeadersCmd       `cmd:"" help:"Show, set or remove an endpoint's headers."`
+	Stats         endpointsStatsCmd         `cmd:"" help:"Count an endpoint's successful and failed attempts."`
+	Attempts      endpointsAttemptsCmd      `cmd:"" help:"List an endpoint's attempts, newest first."`
+	Recover       endpointsRecoverCmd       `cmd:"" help:"Resend the messages that have failed at an endpoint."`
+	ReplayMissing endpointsReplayMissingCmd `cmd:"" help:"Send the messages that an endpoint has missed, as while it was disabled."`
+	BulkReplay    endpointsBulkReplayCmd    `cmd:"" help:"Resend the messages that were sent to an endpoint, even if they arrived."`
+	Test          endpointsTestCmd          `cmd:"" help:"Send a test message to one endpoint."`
 }
 
 // endpointArgs holds the connection flags and the arguments that name an endpoint.

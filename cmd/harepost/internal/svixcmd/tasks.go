@@ -1,0 +1,100 @@
+package svixcmd
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// taskHelp ends the help of the commands that start a task.
+const taskHelp = ` It runs as a job on the server: follow or cancel it with "harepost replays".`
+
+// startTask starts a task for a period. body has the request's other fields.
+func (e endpointArgs) startTask(sh *terminal.Shell, route string, period periodFlags, body fields) error {
+	now := time.Now()
+	since, until := period.Since.Ago(now), period.Until.Ago(now)
+	if since.IsZero() {
+		return exit.Usagef("--since is required, for example --since 24h")
+	}
+	if _, err := e.readEnabled(sh); err != nil {
+		return err
+	}
+	if body["since"] = since.UTC(); !until.IsZero() {
+		body["until"] = until.UTC()
+	}
+	type task struct {
+		Data struct {
+			JobID string `json:"jobId"` // empty while a node runs release 0.2.0
+		} `json:"data"`
+	}
+	return show(sh, e.apiFlags, http.MethodPost, e.endpointPath()+route, body, func(sh *terminal.Shell, t task) {
+		if t.Data.JobID != "" {
+			fmt.Fprintln(sh.Out, "The job has started. To follow it: harepost replays watch", terminal.Printable(t.Data.JobID))
+		}
+		say("To see the results: harepost endpoints attempts %s %s", e.App, e.Endpoint)(sh, struct{}{})
+	})
+}
+
+type endpointsRecoverCmd struct {
+	endpointArgs `embed:""`
+	periodFlags  `embed:""`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *endpointsRecoverCmd) Help() string {
+	return `Each message that has a failed attempt in the period, and has never arrived, gets one attempt. --since is required, and the period is at most 14 days long.` + taskHelp
+}
+
+// Run starts the recovery.
+func (c *endpointsRecoverCmd) Run(sh *terminal.Shell) error {
+	return c.startTask(sh, "/recover", c.periodFlags, fields{})
+}
+
+type endpointsReplayMissingCmd struct {
+	endpointArgs `embed:""`
+	periodFlags  `embed:""`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *endpointsReplayMissingCmd) Help() string {
+	return `Each message of the period that passes the endpoint's filters, and was never queued for it, gets one attempt. --since is required.` + taskHelp
+}
+
+// Run starts the replay.
+func (c *endpointsReplayMissingCmd) Run(sh *terminal.Shell) error {
+	return c.startTask(sh, "/replay-missing", c.periodFlags, fields{})
+}
+
+type endpointsBulkReplayCmd struct {
+	endpointArgs `embed:""`
+	filterFlags  `embed:""`
+	Status       string `name:"status" enum:",success,fail,sending" default:"" placeholder:"STATUS" help:"Only messages with this status at the endpoint: success, fail or sending."`
+	Response     string `name:"response" enum:",none,1xx,2xx,3xx,4xx,5xx" default:"" placeholder:"CLASS" help:"Only messages whose last attempt got this response: 1xx to 5xx, or none."`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *endpointsBulkReplayCmd) Help() string {
+	return `Each message of the period that has an attempt at the endpoint gets one more, so the receiver may get it twice. --since is required.` + taskHelp
+}
+
+// Run starts the replay.
+func (c *endpointsBulkReplayCmd) Run(sh *terminal.Shell) error {
+	body := fields{}
+	if len(c.EventTypes) > 0 {
+		body["eventTypes"] = c.EventTypes
+	}
+	if c.Channel != "" {
+		body["channel"] = c.Channel
+	}
+	if status, given := map[string]fanout.Status{"success": fanout.Success, "fail": fanout.Fail, "sending": fanout.Sending}[c.Status]; given {
+		body["status"] = status
+	}
+	if class, given := map[string]int{"none": 0, "1xx": 100, "2xx": 200, "3xx": 300, "4xx": 400, "5xx": 500}[c.Response]; given {
+		body["statusCodeClass"] = class
+	}
+	return c.startTask(sh, "/bulk-replay", c.periodFlags, body)
+}
