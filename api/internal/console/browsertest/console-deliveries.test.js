@@ -270,6 +270,21 @@ test("a bulk replay has a dry count, a rate and progress, and can be canceled", 
   await checkView(page, "console-delivery-no-response");
 });
 
+test("a replay of messages is listed among the jobs", async (t) => {
+  const { api, key } = await createAccount(server);
+  const app = `/api/v1/app/${(await api("POST", "/api/v1/app", { name: "Shop" })).id}`;
+  for (let i = 0; i < 60; i++) await api("POST", `${app}/msg`, { eventType: "a", payload: {} });
+  const { id } = await api("POST", `${app}/endpoint`, { url, throttleRate: 1 });
+  const since = new Date(Date.now() - 3_600_000);
+  await api("POST", `${app}/endpoint/${id}/replay-missing`, { since });
+  await api("POST", `${app}/endpoint/${id}/recover`, { since });
+  const page = await openConsole(t, server, key, "/failures");
+  await see(rows(page, "Jobs").filter({ hasText: "Replay of missing messages" }), /\d+ of 60/);
+  await see(rows(page, "Jobs").filter({ hasText: "Recovery" }), "Queued");
+  await api("PATCH", `${app}/endpoint/${id}`, { disabled: true });
+  await see(rows(page, "Jobs"), "Because the endpoint was disabled.");
+});
+
 test("a count of failures that stops early can be continued", async (t) => {
   const account = await createAccount(server);
   await account.send("rejected", `${url}/404`);

@@ -129,6 +129,27 @@ test("a customer sees why messages failed, resends one and recovers the rest", a
     failures.map(({ id }) => id));
 });
 
+test("a customer replays missed messages, follows the progress and cancels", async (t) => {
+  const { open, receiver, addEndpoint, send } = await newCustomer(server);
+  for (let i = 0; i < 60; i++) await send({}, 0);
+  const { id } = await addEndpoint({ throttleRate: 1 });
+  const page = await open(t, `/endpoints/${id}`);
+  const tasks = rows(page, "Recoveries and replays");
+  await press(page, "Replay messages");
+  await checkView(page, "portal-replay");
+  await press(page, "Replay");
+  await see(tasks, /\d+ of 60 queued for sending/);
+  await press(page, "Replay messages");
+  await field(page, "Which messages").selectOption("Sent before, even if they arrived");
+  await press(page, "Replay");
+  await see(tasks, "Waiting for the one before");
+  await checkView(page, "portal-tasks");
+  await press(tasks.filter({ hasText: "Missed messages" }), "Cancel");
+  await see(tasks.filter({ hasText: "Missed messages" }), "Canceled");
+  await see(tasks.filter({ hasText: "Sent messages" }), "Done");
+  assert.ok(receiver.requests.length > 0 && receiver.requests.length < 60);
+});
+
 test("a test event that gets no response shows the reason", async (t) => {
   const { open, receiver, addEndpoint } = await newCustomer(server);
   const { id } = await addEndpoint({ url: receiver.url.replace("http:", "https:") });

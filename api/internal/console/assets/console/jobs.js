@@ -15,6 +15,11 @@ const defaultRate = 50;
 const recentJobs = 5;
 
 const kinds = { replay: "Replay", cancel: "Cancellation", purge: "Purge" };
+const tasks = {
+  "endpoint.recover": "Recovery",
+  "endpoint.replay": "Replay of missing messages",
+  "endpoint.bulk-replay": "Bulk replay",
+};
 const states = {
   running: ["info", "Running"],
   done: ["good", "Done"],
@@ -58,15 +63,23 @@ export function replayDialog(filter) {
     }));
 }
 
-function subject({ kind, filter }) {
+function subject({ kind, filter, resend }) {
+  const conditions = describeFilter(filter);
+  if (resend) conditions.unshift(["Endpoint", resend.endpoint_id]);
   return [
-    h("strong", {}, kinds[kind] ?? kind),
-    h("small", {}, describeFilter(filter).map(([name, value], i) =>
+    h("strong", {}, tasks[resend?.task] ?? kinds[kind] ?? kind),
+    h("small", {}, conditions.map(([name, value], i) =>
       [i > 0 && " · ", `${name}: `, value])),
   ];
 }
 
-function progress({ status, matched, done, skipped, rate_per_second: rate }) {
+function state({ status, resend }) {
+  if (resend?.queued) return badge("neutral", "Queued");
+  return [badge(...states[status]), resend?.error && h("small", {}, `Because ${resend.error}.`)];
+}
+
+function progress({ status, matched, done, skipped, resend, rate_per_second: rate }) {
+  if (resend?.queued) return h("small", {}, "Waiting for the endpoint's earlier job");
   const counting = matched === null && status === "running";
   return [
     h("progress", { "aria-label": "Progress", max: matched, value: !counting && done + skipped }),
@@ -93,7 +106,7 @@ export function jobsCard({ data }, refresh) {
       key: (job) => job.job_id,
       columns: [
         { title: "Job", class: "wide", cell: subject },
-        { title: "Status", cell: (job) => badge(...states[job.status]) },
+        { title: "Status", cell: state },
         { title: "Progress", cell: progress },
         { title: "Started", cell: (job) => time(job.created_at) },
         { title: "Actions", class: "actions", cell: cancelButton },

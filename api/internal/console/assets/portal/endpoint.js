@@ -15,11 +15,12 @@ import { headersCard } from "./headers.js";
 import { href, link, tabs } from "./links.js";
 import { messageColumns } from "./messages.js";
 import { pager } from "./paging.js";
-import { recoverDialog, resendButton } from "./resend.js";
+import { recoverDialog, replayDialog, resendButton } from "./resend.js";
 import { secretCard } from "./secret.js";
 import { app, may } from "./session.js";
 import { enableButton, settingsCard, stopCard } from "./settings.js";
 import { deliveryStatus } from "./status.js";
+import { loadTasks, taskTable } from "./tasks.js";
 import { testEventDialog } from "./test-event.js";
 
 const statsIntervalMs = 10_000;
@@ -33,6 +34,7 @@ function heading(endpoint, tab) {
       description: endpoint.description,
       actions: may("CreateAttempts") && !endpoint.disabled && [
         button("Recover failed messages", () => recoverDialog(endpoint)),
+        button("Replay messages", () => replayDialog(endpoint)),
         button("Send test event", () => testEventDialog(endpoint), { class: "primary" }),
       ],
     }),
@@ -89,14 +91,18 @@ export async function endpointMessagesView({ params, query, signal }) {
   const route = path`/endpoint/${params.id}`;
   const [endpoint, fields] = await Promise.all([app.get(route), messageFields(query)]);
   const stats = h("div");
+  const tasks = h("div", { class: "stack" });
   const loadStats = statsLoader(route);
   const list = await live({
     signal,
     load: () => Promise.all([
       app.get(`${route}/msg`, { ...listParams(query), with_content: false }),
       loadStats(),
+      loadTasks(endpoint.id),
     ]),
-    render([page, counts]) {
+    render([page, counts, recent], refresh) {
+      patch(tasks, taskTable(recent, refresh));
+      tasks.hidden = recent.length === 0;
       patch(stats, statistics(counts));
       return [messageTable(endpoint, page, query), pager(page, query)];
     },
@@ -105,6 +111,7 @@ export async function endpointMessagesView({ params, query, signal }) {
     heading(endpoint, ""),
     h("h2", {}, "Attempts in the last 28 days"),
     stats,
+    tasks,
     listHeading("Messages", list),
     filterForm(query, statusField(query), fields),
     list.element,

@@ -1,4 +1,4 @@
-// Sends messages again: a single one, or all that failed at an endpoint.
+// Sends messages again: a single one, or many at an endpoint.
 
 import { path } from "../shared/api.js";
 import { formDialog } from "../shared/dialog.js";
@@ -26,20 +26,41 @@ export function resendButton(message, endpoint) {
   }, { class: "small", "aria-label": `Resend ${message.id} to ${shownURL(endpoint)}` });
 }
 
-/** Asks for a period, and resends the messages that failed in it. */
-export async function recoverDialog({ id }) {
+/** Returns the fields that ask for a period. */
+function periodFields(label) {
   const exact = h("div");
   const limit = (hours) => toLocalInput(hoursAgo(hours)).slice(0, 16);
   const onchange = ({ target }) => fill(exact, !target.value && input("Since", {
     name: "since", type: "datetime-local", required: true, hint: "At most 14 days ago.",
     min: limit(maxRecoveryHours), max: limit(0),
   }));
-  const onSubmit = ({ hours, since }) => app.post(path`/endpoint/${id}/recover`,
-    { since: hours ? hoursAgo(hours) : fromLocalInput(since) });
+  return [select(label, { name: "hours", value: "24", options: periods, onchange }), exact];
+}
+
+const startTask = (id, route, { hours, since }) => app.post(path`/endpoint/${id}/${route}`,
+  { since: hours ? hoursAgo(hours) : fromLocalInput(since) });
+
+/** Asks for a period, and resends the messages that failed in it. */
+export async function recoverDialog({ id }) {
+  const onSubmit = (values) => startTask(id, "recover", values);
   const done = await formDialog({ title: "Recover failed messages", submit: "Recover", onSubmit },
-    h("p", {}, "Each message that failed and has not arrived since is sent once more, up to ",
-      "10,000 messages. This replaces their planned retries, so repair your server first."),
-    select("Messages that failed", { name: "hours", value: "24", options: periods, onchange }),
-    exact);
-  if (done) toast("Recovery has started. Its results appear under Attempts.");
+    h("p", {}, "Each message that failed and has never arrived is sent once more, ",
+      "so repair your server first."),
+    periodFields("Messages that failed"));
+  if (done) toast("Recovery has started. Its progress appears under Overview.");
+}
+
+/** Asks for a period, and sends the messages of it that were missed, or else those that were sent. */
+export async function replayDialog({ id }) {
+  const options = [
+    ["replay-missing", "Missed: never sent to this endpoint"],
+    ["bulk-replay", "Sent before, even if they arrived"],
+  ];
+  const onSubmit = (values) => startTask(id, values.route, values);
+  const done = await formDialog({ title: "Replay messages", submit: "Replay", onSubmit },
+    h("p", {}, "Each message is sent once. An endpoint misses the messages that are created ",
+      "before it is added, or while it is disabled."),
+    select("Which messages", { name: "route", value: "replay-missing", options }),
+    periodFields("Created"));
+  if (done) toast("The replay has started. Its progress appears under Overview.");
 }
