@@ -46,7 +46,7 @@ func (s *Server) sendBatch(c *call) error {
 	if err := s.reserveResponse(c, batchResultBytes*int64(len(raw))); err != nil {
 		return err
 	}
-	items := s.decodeBatch(c.Account, raw, c.received)
+	items := s.decodeBatch(c.Account, raw, s.engine.Now())
 	sends := make([]*engine.Send, len(items))
 	results := make([]engine.SendResult, len(items))
 	for i := range items {

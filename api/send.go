@@ -16,7 +16,7 @@ func (s *Server) send(c *call) error {
 	r := s.sends.Acquire(c.Account, c.HTTP.PostBody())
 	defer r.Release()
 	key := c.HTTP.Request.Header.Peek(headerIdempotencyKey)
-	if err := r.Decode(key, c.received); err != nil {
+	if err := r.Decode(key, s.engine.Now()); err != nil {
 		return err
 	}
 	receipt, err := s.engine.Send(s.ctx, c.Account, &r.Send)

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"runtime/debug"
-	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
@@ -31,7 +30,6 @@ const (
 type call struct {
 	resource.Call
 	conn      *conns.Conn // nil under a caller's own fasthttp.Server
-	received  time.Time   // when the request had been read completely
 	forwarded bool        // forwarded by another node; must not be forwarded again
 	stale     bool        // may be served from this node's state
 	svix      bool        // the path is under /api/v1
@@ -59,7 +57,7 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 		r, param = s.findRoute(path)
 		err := conn.BeginRequest(r != nil && r.probe)
 		if err == nil {
-			err = s.dispatch(&call{Call: resource.Call{HTTP: ctx, Param: param}, conn: conn, received: start, forwarded: forwarded}, r)
+			err = s.dispatch(&call{Call: resource.Call{HTTP: ctx, Param: param}, conn: conn, forwarded: forwarded}, r)
 		}
 		if err != nil {
 			s.writeError(ctx, err)

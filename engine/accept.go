@@ -55,7 +55,7 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 	if waited || permit.Waited {
 		now = e.opts.Now()
 	}
-	if err := e.limitFlow(ctx, a, s, now); err != nil {
+	if err := e.limitFlow(ctx, a, s); err != nil {
 		e.countOverload(err)
 		return Receipt{}, err
 	}
@@ -241,13 +241,13 @@ type Flow = destinations.Flow
 
 // limitFlow stores the flow limits of a send before it is accepted. Only a change costs a command.
 // It returns ErrTooMany if the account cannot store another setting.
-func (e *Engine) limitFlow(ctx context.Context, a AccountID, s *Send, now time.Time) error {
+func (e *Engine) limitFlow(ctx context.Context, a AccountID, s *Send) error {
 	f := &s.Flow
 	if !destinations.HasLimits(f) || !e.destinations.ChangesFlow(a, f) {
 		return nil
 	}
 	term := e.core.Term()
-	if duplicate, err := e.isDuplicate(a, s, now); duplicate || err != nil {
+	if duplicate, err := e.isDuplicate(a, s); duplicate || err != nil {
 		return err
 	}
 	c := e.destinations.NewFlowChanges(a, term)
@@ -259,12 +259,12 @@ func (e *Engine) limitFlow(ctx context.Context, a AccountID, s *Send, now time.T
 }
 
 // isDuplicate reports whether s repeats an accepted send. A duplicate must not change its flow.
-func (e *Engine) isDuplicate(a AccountID, s *Send, now time.Time) (bool, error) {
+func (e *Engine) isDuplicate(a AccountID, s *Send) (bool, error) {
 	if s.IdempotencyKey == "" {
 		return false, nil
 	}
 	hash := idempotencyHash(s)
-	_, found, err := e.findDuplicate(a, s, now, &hash)
+	_, found, err := e.findDuplicate(a, s, &hash)
 	return found, err
 }
 
@@ -275,7 +275,7 @@ func (b *batch) limitFlows(ctx context.Context) {
 		if !destinations.HasLimits(&s.Flow) {
 			return
 		}
-		duplicate, err := b.engine.isDuplicate(b.account, s, b.now)
+		duplicate, err := b.engine.isDuplicate(b.account, s)
 		if err == nil && !duplicate {
 			err = c.Add(&s.Flow)
 		}

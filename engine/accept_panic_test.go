@@ -45,7 +45,7 @@ func TestPanicDuringSendReleasesKeyAndReadLock(t *testing.T) {
 			b.acceptFirst([]int{0, 1})
 		},
 		"lookup of the key": func(e *Engine, a AccountID, s *Send) {
-			e.findDuplicate(a, s, time.Now(), nil)
+			e.findDuplicate(a, s, nil)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

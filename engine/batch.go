@@ -194,7 +194,7 @@ func (b *batch) prepare(sends []int) {
 		}
 		b.held = append(b.held, key)
 		hash := key.Hash
-		r, found, err := b.engine.acceptedBefore(b.account, s, b.now, &hash)
+		r, found, err := b.engine.acceptedBefore(b.account, s, &hash)
 		if err != nil || found {
 			b.results[i] = SendResult{r, err}
 			continue

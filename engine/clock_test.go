@@ -17,6 +17,13 @@ func (c *wallClock) now() time.Time { return time.Now().Round(0).Add(time.Durati
 
 func (c *wallClock) set(ahead time.Duration) { c.ahead.Store(int64(ahead)) }
 
+// trustSteps makes the engine take every step of o.Now for time that has passed, not for a leap.
+func trustSteps(o *Options) {
+	now := o.Now
+	start := now()
+	o.Elapsed = func() time.Duration { return now().Sub(start) }
+}
+
 // Setting the clock back does not delay later sends.
 func TestClockSetBack(t *testing.T) {
 	t.Parallel()

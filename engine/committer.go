@@ -148,6 +148,7 @@ func (c *committer) apply(b *commit) error {
 		done += len(staged.Entries)
 	}
 	c.engine.stats.Count(b.entries)
+	c.engine.timecheck.Witness(b.entries)
 	for i, k := range b.cookies {
 		c.followSettings(&b.entries[i])
 		if k != nil {

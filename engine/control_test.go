@@ -236,6 +236,7 @@ func TestAReplayedDeliveryDoesNotExpireAgain(t *testing.T) {
 	var skew atomic.Int64
 	o := testOptions(t, vfs.NewMem())
 	o.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
+	trustSteps(&o)
 	e := openEngine(t, o)
 	a := newAccount(t, e)
 	s := sendTo(receiver(t, m.serve), "x")

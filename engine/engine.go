@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/accounts"
 	"github.com/harepost/harepost/engine/internal/admission"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/dispatch"
@@ -24,6 +25,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/internal/stats"
+	"github.com/harepost/harepost/engine/internal/timecheck"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
@@ -36,6 +38,9 @@ const (
 	stateDir = "state"
 	statsDir = "stats"
 )
+
+// clockFile holds the engine's own time between two runs.
+const clockFile = "clock"
 
 // Engine accepts sends and delivers them. It is safe for concurrent use.
 type Engine struct {
@@ -70,6 +75,7 @@ type Engine struct {
 	events       *events.Reporter
 	compactor    *space.Compactor
 	stats        *stats.Collector
+	timecheck    *timecheck.Service
 	backups      backups
 
 	started    chan struct{}  // closed when Open is done with the stores
@@ -106,6 +112,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	e.background.Go(e.compactor.Run)
 	e.background.Go(e.events.Run)
 	e.background.Go(e.stats.Run)
+	e.background.Go(e.timecheck.Run)
 	if err := e.log.Start(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
@@ -114,8 +121,14 @@ func Open(dir string, o Options) (*Engine, error) {
 
 // newEngine connects the parts of an engine. openStores adds those that depend on the disk.
 func newEngine(dir string, o Options) *Engine {
+	clk := clock.New(o.Now, o.Elapsed)
+	o.Now = clk.Now
 	e := &Engine{opts: o, dir: dir, started: make(chan struct{})}
-	e.core = core.New(o.Now, o.Logger, e.onFailure)
+	e.core = core.New(clk, o.Logger, e.onFailure)
+	e.timecheck = timecheck.New(e.core, o.FS, o.FS.PathJoin(dir, clockFile), timecheck.Hooks{
+		WentBack: func() { e.dispatcher().EndWaits() },
+		Certain:  e.resumeUndecided,
+	})
 	e.commits.init(e)
 	inspect := func() *schedule.Inspector { return e.dispatcher().Inspector() }
 
@@ -293,6 +306,7 @@ func (e *Engine) replay(log Log) error {
 			return err
 		}
 		e.stats.Count(batch)
+		e.timecheck.Replayed(batch)
 		batch, size = batch[:0], 0
 		return nil
 	}
@@ -341,6 +355,7 @@ func (e *Engine) shutdown() error {
 	if e.core.Err() == ErrClosed { // not failed
 		err = errors.Join(err, e.flushAtClose())
 		e.stats.Save()
+		e.timecheck.Save()
 	}
 	if !drained {
 		// Their records cannot be appended, so the attempts will be repeated. Finished attempts

@@ -79,5 +79,6 @@ func (e *Engine) Quiesce(ctx context.Context) error {
 // Resume undoes Quiesce, even if Quiesce returned an error. It has no effect on a follower.
 func (e *Engine) Resume() { e.dispatcher().SetQuiesced(false) }
 
-// Now returns the time of the engine's clock; see Options.Now.
+// Now returns the time of the engine's clock. That is Options.Now, except for an hour after it was
+// set back.
 func (e *Engine) Now() time.Time { return e.core.Now() }

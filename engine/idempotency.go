@@ -23,7 +23,7 @@ func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.
 	}
 	defer e.core.Keys.Unlock(key)
 	hash := key.Hash
-	r, found, err := e.acceptedBefore(a, s, now, &hash)
+	r, found, err := e.acceptedBefore(a, s, &hash)
 	if err != nil || found {
 		return r, err
 	}
@@ -32,8 +32,8 @@ func (e *Engine) acceptOnce(ctx context.Context, a AccountID, s *Send, now time.
 
 // acceptedBefore looks for the delivery of an earlier send with the hash h, and counts a
 // duplicate. If there is none, it sets h to the hash under which to accept the send.
-func (e *Engine) acceptedBefore(a AccountID, s *Send, now time.Time, h *[16]byte) (Receipt, bool, error) {
-	r, found, err := e.findDuplicate(a, s, now, h)
+func (e *Engine) acceptedBefore(a AccountID, s *Send, h *[16]byte) (Receipt, bool, error) {
+	r, found, err := e.findDuplicate(a, s, h)
 	if found {
 		e.core.Metrics.Duplicates.Inc()
 	}
@@ -41,15 +41,15 @@ func (e *Engine) acceptedBefore(a AccountID, s *Send, now time.Time, h *[16]byte
 }
 
 // findDuplicate is acceptedBefore without counting the duplicate.
-func (e *Engine) findDuplicate(a AccountID, s *Send, now time.Time, h *[16]byte) (Receipt, bool, error) {
+func (e *Engine) findDuplicate(a AccountID, s *Send, h *[16]byte) (Receipt, bool, error) {
 	if err := e.core.BeginRead(); err != nil {
 		return Receipt{}, false, err
 	}
 	defer e.core.EndRead()
-	id, found, err := e.findByEitherHash(a, h, now)
+	id, found, err := e.findByEitherHash(a, h)
 	if s.FormerIdempotencyKey != "" && err == nil && !found {
 		former := hashWithKey(s, s.FormerIdempotencyKey)
-		id, found, err = e.findByEitherHash(a, &former, now)
+		id, found, err = e.findByEitherHash(a, &former)
 		if e.core.RequireProtocol(protocol.Trust, "idempotency keys without quotes") != nil {
 			*h = former // the next leader may run the previous release, which uses this hash
 		}
@@ -69,12 +69,12 @@ func (e *Engine) findDuplicate(a AccountID, s *Send, now time.Time, h *[16]byte)
 
 // findByEitherHash is findByHash for both the plain and the sealed hash. If it finds nothing, it
 // sets h to the hash under which to accept the send.
-func (e *Engine) findByEitherHash(a AccountID, h *[16]byte, now time.Time) (DeliveryID, bool, error) {
-	id, found, err := e.findByHash(a, *h, now)
+func (e *Engine) findByEitherHash(a AccountID, h *[16]byte) (DeliveryID, bool, error) {
+	id, found, err := e.findByHash(a, *h)
 	if box := e.vault.Box(a); box != nil && err == nil && !found {
 		// The first send may be from before encryption was turned on.
 		*h = box.Hash(*h)
-		id, found, err = e.findByHash(a, *h, now)
+		id, found, err = e.findByHash(a, *h)
 	}
 	return id, found, err
 }
@@ -83,8 +83,9 @@ func (e *Engine) findByEitherHash(a AccountID, h *[16]byte, now time.Time) (Deli
 // purged or dropped delivery, whose id could be neither read nor delivered.
 //
 // Its key is then free again, because delivering a send twice is better than losing it.
-func (e *Engine) findByHash(a AccountID, hash [16]byte, now time.Time) (DeliveryID, bool, error) {
-	id, found, err := e.state().Idempotent(a, hash, now, e.opts.IdempotencyWindow)
+func (e *Engine) findByHash(a AccountID, hash [16]byte) (DeliveryID, bool, error) {
+	since, until := e.core.Clock.Span(e.opts.IdempotencyWindow)
+	id, found, err := e.state().IdempotentBetween(a, hash, since, until)
 	if err != nil || !found {
 		return DeliveryID{}, false, err
 	}

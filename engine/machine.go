@@ -148,6 +148,7 @@ func (e *Engine) replaceState(dir string) error {
 	e.core.SetState(st)
 	e.catalog.InvalidateAll()
 	e.stats.MarkGap()
+	e.core.Clock.MarkGap()
 	e.commits.lastSeen = 0 // the new state has seen no entry
 	if err := e.vault.Reload(st.Directory()); err != nil {
 		e.logLocked(err)
@@ -199,6 +200,7 @@ func (e *Engine) beginTerm(term uint64) error {
 	}
 	e.catalog.InvalidateAll()
 	e.stats.MarkCaughtUp()
+	e.timecheck.BeginTerm()
 	d := dispatch.New(&e.attempts, term)
 	if err := d.Restore(); err != nil {
 		return err

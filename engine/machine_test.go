@@ -307,6 +307,7 @@ func TestNodesWithDifferentOptionsReachSameState(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.Replica, o.RetainPayload = n1, time.Hour
 	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	trustSteps(&o)
 	first, second := openEngine(t, o), openMember(t, n2, vfs.NewMem())
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	n1.lead(t)

@@ -28,11 +28,11 @@ func (e *Engine) maintain() {
 			e.gate.Tidy()
 			e.upgradeFanOut()
 		case <-retain.C:
-			e.core.WithState(e.retention.Tick)
-			e.core.WithState(e.retention.ReleaseOrders)
-			if e.core.IsLeader() && e.retention.TrustsClock() {
+			if e.core.IsLeader() {
+				e.core.WithState(e.retention.DropExpired)
 				e.core.WithState(expirer.Step)
 			}
+			e.core.WithState(e.retention.ReleaseOrders)
 			e.core.WithState(e.accounts.SaveLastUseIfDue)
 			e.dispatcher().Trim()
 			e.retention.SweepSoon() // retries a failed step
@@ -67,4 +67,14 @@ func (e *Engine) release(_, low uint64) {
 		}
 	}
 	e.commits.flushed()
+}
+
+// resumeUndecided calls the dispatcher's ResumeUndecided if necessary.
+func (e *Engine) resumeUndecided() {
+	if e.dispatcher().HasUndecided() {
+		_ = e.commits.between(func() error { // fails only if the engine has
+			e.dispatcher().ResumeUndecided()
+			return nil
+		})
+	}
 }

@@ -36,6 +36,7 @@ func newShop(t testing.TB, change func(*Options), schedule ...time.Duration) *sh
 		change(&s.opts)
 	}
 	s.opts.Now, s.opts.FanOut.RetrySchedule = s.clock.now, append([]time.Duration{}, schedule...)
+	trustSteps(&s.opts)
 	s.e = openEngine(t, s.opts)
 	s.addApp()
 	return s

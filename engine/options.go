@@ -127,8 +127,13 @@ type Options struct {
 	// FS holds the engine's files. Default: the operating system's file system.
 	FS vfs.FS
 
-	// Now is the clock. Default time.Now.
+	// Now is the system clock. Default time.Now. If it leaps, the engine doubts it for an hour, in
+	// which it drops and expires nothing early.
 	Now func() time.Time
+
+	// Elapsed is the monotonic clock by which leaps are noticed. A test that steps Now to let time
+	// pass steps Elapsed too. Default: the operating system's.
+	Elapsed func() time.Duration
 
 	// Failed is called once if the engine fails: the log or the state cannot be written or read, or
 	// a command needs damaged data. The process should exit. The next start recovers all
@@ -191,9 +196,6 @@ func (o *Options) withDefaults() {
 	setDefault(&o.LogQueueBytes, 64<<20)
 	if o.FS == nil {
 		o.FS = osfile.FS
-	}
-	if o.Now == nil {
-		o.Now = time.Now
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()

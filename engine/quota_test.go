@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -44,6 +43,7 @@ func TestQuota(t *testing.T) {
 		o.LogBytes = 1 << 20
 		var ahead atomic.Int64 // a minute for each send: a step drops some of them, not all
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		trustSteps(&o)
 		e := openEngine(t, o)
 		a, ctx := newAccount(t, e), context.Background()
 		send := func(i int) (DeliveryID, error) {
@@ -270,6 +270,7 @@ func TestRetainPayload(t *testing.T) {
 	o := testOptions(t, vfs.NewMem())
 	o.RetainPayload = time.Hour
 	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	trustSteps(&o)
 	e := openEngine(t, o)
 	a, ctx := newAccount(t, e), context.Background()
 	type kept struct {
@@ -316,65 +317,5 @@ func TestRetainPayload(t *testing.T) {
 	}
 	if n := metric(t, e, `harepost_retention_passes_total{reason="body_age"}`); n != 1 {
 		t.Errorf("%v passes are counted", n)
-	}
-}
-
-// A clock that leapt while the engine was stopped is not trusted either.
-func TestClockLeapAcrossRestartPausesRetention(t *testing.T) {
-	t.Parallel()
-	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
-	var ahead atomic.Int64
-	o := testOptions(t, vfs.NewMem())
-	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	e, err := Open("data", o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a, ctx := newAccount(t, e), context.Background()
-	r, err := e.Send(ctx, a, sendTo(target, "x"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	await(t, e, a, r.ID)
-	closeEngine(t, e)
-	ahead.Store(int64(30 * 24 * time.Hour))
-	e = openEngine(t, o)
-	for range 60 {
-		e.retention.Tick()
-		if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); err != nil {
-			t.Fatal(fmt.Errorf("dropped within an hour of the start: %w", err))
-		}
-	}
-	e.retention.Tick()
-	if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); !errors.Is(err, ErrNotFound) {
-		t.Errorf("an hour after the start: %v, want ErrNotFound", err)
-	}
-}
-
-// Retention pauses for an hour after a leap.
-func TestClockLeapPausesRetention(t *testing.T) {
-	t.Parallel()
-	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
-	var ahead atomic.Int64
-	o := testOptions(t, vfs.NewMem())
-	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	e := openEngine(t, o)
-	a, ctx := newAccount(t, e), context.Background()
-	r, err := e.Send(ctx, a, sendTo(target, "x"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	await(t, e, a, r.ID)
-	e.retention.Tick()
-	ahead.Store(int64(30 * 24 * time.Hour))
-	for range 60 {
-		e.retention.Tick()
-		if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); err != nil {
-			t.Fatal(fmt.Errorf("dropped within an hour of the leap: %w", err))
-		}
-	}
-	e.retention.Tick()
-	if _, err := e.Delivery(ctx, a, r.ID, ReadOptions{}); !errors.Is(err, ErrNotFound) {
-		t.Errorf("the leap has lasted for an hour: %v", err)
 	}
 }

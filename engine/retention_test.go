@@ -24,6 +24,7 @@ func TestRetentionPassIsCountedAndLogged(t *testing.T) {
 	h := newLogRecorder()
 	o := testOptions(t, vfs.NewMem())
 	o.Now, o.Logger = clock.now, slog.New(h)
+	trustSteps(&o)
 	e := openEngine(t, o)
 	a, ctx := newAccount(t, e), context.Background()
 	const passes, bytes = `harepost_retention_passes_total{reason="age"}`, `harepost_retention_dropped_bytes_total{reason="age"}`
@@ -75,6 +76,7 @@ func TestRetentionNeverBlocksSends(t *testing.T) {
 	var clock wallClock
 	o := wholeLog(t)
 	o.Now = clock.now
+	trustSteps(&o)
 	o.RetainFinished, o.RetainPayload, o.IdempotencyWindow = 2*time.Hour, time.Hour, 6*time.Hour
 	e := openEngine(t, o)
 	a, ctx := newAccount(t, e), context.Background()
@@ -124,6 +126,7 @@ func TestRetentionReachesEveryAccount(t *testing.T) {
 	var ahead atomic.Int64
 	o := testOptions(t, vfs.NewMem())
 	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	trustSteps(&o)
 	e := openEngine(t, o)
 	ctx := context.Background()
 	delivered := make(map[AccountID]DeliveryID)

@@ -24,6 +24,7 @@ func TestIdempotencyWindowEnds(t *testing.T) {
 	fs := vfs.NewMem()
 	o := testOptions(t, fs)
 	o.Now = func() time.Time { return time.UnixMilli(now.Load()) }
+	trustSteps(&o)
 	const window = 24 * time.Hour // the default
 	for _, restart := range []bool{false, true} {
 		e, err := Open("data", o)

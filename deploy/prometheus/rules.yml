@@ -34,6 +34,13 @@ groups:
         labels: {severity: page}
         annotations:
           summary: A state file is damaged and some deliveries cannot be read; the log names the file
+      - alert: HarepostClockLeapt
+        # The operator has one hour. A start after a long downtime looks the same.
+        expr: harepost_clock_leap_seconds != 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The clock of {{ $labels.instance }} has leapt by {{ $value | humanizeDuration }}; deletion and expiry do not follow it for an hour; correct it if it is wrong
       - alert: HarepostDataNearLimit
         # Without --max-data-bytes the limit is 0, and this alert never fires.
         expr: harepost_data_bytes / (harepost_data_limit_bytes > 0) > 0.9

@@ -63,6 +63,8 @@ const (
 
 	KindReleaseOrder Kind = 24 // unblock an ordering key whose dead letter was dropped
 	KindPutLane      Kind = 21 // set the limits of a lane, or pause it
+
+	KindReplan Kind = 44 // move attempts that a wrong clock has planned
 )
 
 const version = 1
@@ -103,6 +105,8 @@ var known = [256]bool{
 
 	KindReleaseOrder: true,
 	KindPutLane:      true,
+
+	KindReplan: true,
 }
 
 // ErrUnknown means that a command has a version or kind that this program does not know.

@@ -100,6 +100,9 @@ func reencode(b []byte) ([]byte, error) {
 	case KindDeleteAccount:
 		a, at, err := ReadDeleteAccount(&r)
 		return AppendDeleteAccount(nil, a, at), err
+	case KindReplan:
+		c, err := ReadReplan(&r)
+		return AppendReplan(nil, &c), err
 	case KindReleaseOrder:
 		c, err := ReadReleaseOrder(&r)
 		return AppendReleaseOrder(nil, &c), err
@@ -185,6 +188,7 @@ func samples() map[Kind][]byte {
 		KindTouchKeys:     AppendTouchKeys(nil, []KeyUse{{5, 6, when.UnixMilli()}, {5, 7, -1}}),
 		KindDeleteAccount: AppendDeleteAccount(nil, 5, when.UnixMilli()),
 		KindSweepAccount:  AppendSweepAccount(nil, 5, 1000),
+		KindReplan:        AppendReplan(nil, &Replan{Account: 5, At: 6, Moves: []Move{{ID: rec.ID, From: 9, To: 7}}}),
 		KindReleaseOrder:  AppendReleaseOrder(nil, &ReleaseOrder{Account: 5, Number: 6, Hash: delivery.OrderHash{7}, At: -8}),
 	}
 }

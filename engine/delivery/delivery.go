@@ -124,6 +124,15 @@ func (d *Delivery) Cause() string {
 
 // NextDue returns the due time of a pending delivery's next attempt, in Unix milliseconds.
 func (w *Row) NextDue(rec *Record, attempts []Attempt) int64 {
+	due := w.plannedDue(rec, attempts)
+	if w.MovedFrom != 0 && due == w.MovedFrom && !w.Resends.Any() {
+		return w.MovedTo
+	}
+	return due
+}
+
+// plannedDue is NextDue before any move.
+func (w *Row) plannedDue(rec *Record, attempts []Attempt) int64 {
 	n := len(attempts)
 	switch {
 	case w.Resends.Any():

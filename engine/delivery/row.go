@@ -20,6 +20,7 @@ const (
 	rowOrdered              // then OrderNumber, as a varint
 	rowResent               // then Resends: Waiting, Made, Due, HasPlan and Plan
 	rowArrived
+	rowMoved // then MovedFrom and MovedTo, as varints
 	rowFlagsEnd
 )
 
@@ -41,6 +42,10 @@ type Row struct {
 
 	// OrderNumber orders the deliveries of an ordering key. It is 0 for a delivery without one.
 	OrderNumber uint64
+
+	// An attempt that a wrong clock planned for MovedFrom is due at MovedTo instead. Both are Unix
+	// milliseconds, or 0. They do not apply once there are Resends, which have their own due time.
+	MovedFrom, MovedTo int64
 
 	// For the delivery of a message.
 	Resends Resends
@@ -80,6 +85,9 @@ func AppendRow(dst []byte, w *Row) []byte {
 	if w.Arrived {
 		flags |= rowArrived
 	}
+	if w.MovedFrom != 0 {
+		flags |= rowMoved
+	}
 	dst = slices.Grow(dst, len(w.Record)+len(w.Attempts)+len(w.Body)+32)
 	dst = append(dst, rowVersion, flags)
 	dst = binary.AppendVarint(dst, w.UpdatedAt)
@@ -93,6 +101,9 @@ func AppendRow(dst []byte, w *Row) []byte {
 	if rs := &w.Resends; rs.Any() {
 		dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(rs.Waiting)), uint64(rs.Made))
 		dst = binary.AppendVarint(wire.AppendBool(binary.AppendVarint(dst, rs.Due), rs.HasPlan), rs.Plan)
+	}
+	if w.MovedFrom != 0 {
+		dst = binary.AppendVarint(binary.AppendVarint(dst, w.MovedFrom), w.MovedTo)
 	}
 	dst = wire.AppendBytes(dst, w.Record)
 	dst = binary.AppendUvarint(dst, uint64(w.Count))
@@ -124,6 +135,11 @@ func DecodeRow(b []byte) (Row, error) {
 	}
 	if flags&rowResent != 0 {
 		if w.Resends = (Resends{r.Int(maxAttempts), r.Int(maxAttempts), r.Varint(), r.Bool(), r.Varint()}); !w.Resends.Any() {
+			r.Fail()
+		}
+	}
+	if flags&rowMoved != 0 {
+		if w.MovedFrom, w.MovedTo = r.Varint(), r.Varint(); w.MovedFrom == 0 {
 			r.Fail()
 		}
 	}

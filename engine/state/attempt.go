@@ -124,6 +124,7 @@ func (ap *applier) recordStored(b *writeBatch, c *command.Attempt) (ignored bool
 		return false, err
 	}
 	w.UpdatedAt, w.Count = c.UpdatedAt, c.Number
+	w.MovedFrom, w.MovedTo = 0, 0
 	w.Attempts = append(bytes.Clone(w.Attempts), c.Record...)
 	if err := ap.writeAttemptResult(b, c, &w, body, lane.Destination); err != nil || !c.Status.Final() || w.OrderNumber == 0 {
 		return false, err

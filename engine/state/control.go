@@ -153,6 +153,7 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, eff
 		return false, err
 	}
 	w.UpdatedAt, w.Replayed, w.Base, w.ReplayDue, w.Resends = c.At, true, w.Count, max(c.At, 0), delivery.Resends{}
+	w.MovedFrom, w.MovedTo = 0, 0
 	b.pending++
 	next := Requeued{
 		Lane:     Lane{c.Account, rec.Destination()},

@@ -92,7 +92,12 @@ func (s *State) List(a account.ID, f *delivery.Filter, after delivery.ID, limit 
 // now. It also reads the bucket after now, because a duplicate may have read the clock before the
 // original did, and because the clock may be set back.
 func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window time.Duration) (delivery.ID, bool, error) {
-	return s.reader.idempotent(a, hash, now, window)
+	return s.reader.idempotent(a, hash, now.Add(-window).UnixMilli(), now.UnixMilli())
+}
+
+// IdempotentBetween is like Idempotent for the window from since to until, in Unix milliseconds.
+func (s *State) IdempotentBetween(a account.ID, hash [16]byte, since, until int64) (delivery.ID, bool, error) {
+	return s.reader.idempotent(a, hash, since, until)
 }
 
 // Lanes calls fn with every lane that has a disk queue, and its first position, in order and on the

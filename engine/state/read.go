@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -152,23 +151,32 @@ func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Store
 	return f, body, err
 }
 
-// idempotent implements [State.Idempotent].
-func (rd *reader) idempotent(a account.ID, hash [16]byte, now time.Time, window time.Duration) (delivery.ID, bool, error) {
-	since := now.Add(-window).UnixMilli()
-	newest, oldest := keys.BucketOf(now.UnixMilli())+1, keys.BucketOf(since)
+// maxDenseBuckets is the most buckets that a lookup tries one by one. A longer range comes from a
+// leap of the clock and is mostly empty.
+const maxDenseBuckets = 32
+
+// idempotent implements [State.IdempotentBetween].
+func (rd *reader) idempotent(a account.ID, hash [16]byte, since, until int64) (delivery.ID, bool, error) {
+	newest, oldest := int64(keys.BucketOf(until))+1, int64(keys.BucketOf(since))
 	// Most keys are absent. So use one iterator for all buckets, and consult the bloom filters of
 	// the last level, which Get skips.
 	it, err := rd.db.NewIter(&pebble.IterOptions{
-		LowerBound:   keys.AppendIdempotency(nil, oldest, 0, [16]byte{}),
-		UpperBound:   keys.AppendIdempotency(nil, newest+1, 0, [16]byte{}),
+		LowerBound:   keys.AppendIdempotency(nil, uint32(oldest), 0, [16]byte{}),
+		UpperBound:   keys.AppendIdempotency(nil, uint32(newest+1), 0, [16]byte{}),
 		UseL6Filters: true,
 	})
 	if err != nil {
 		return delivery.ID{}, false, fmt.Errorf("state: idempotency key: %w", err)
 	}
 	var key []byte
-	for back := range newest - oldest + 1 {
-		key = keys.AppendIdempotency(key[:0], newest-back, a, hash)
+	for bucket := newest; bucket >= oldest; bucket-- {
+		if bucket-oldest > maxDenseBuckets {
+			if !it.SeekLT(keys.AppendIdempotency(key[:0], uint32(bucket+1), 0, [16]byte{})) {
+				break // Close returns any error
+			}
+			bucket = int64(binary.BigEndian.Uint32(it.Key()[1:]))
+		}
+		key = keys.AppendIdempotency(key[:0], uint32(bucket), a, hash)
 		if !it.SeekPrefixGE(key) {
 			if err := it.Error(); err != nil { // the next seek would clear the error
 				return delivery.ID{}, false, errors.Join(fmt.Errorf("state: idempotency key: %w", err), it.Close())

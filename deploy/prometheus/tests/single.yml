@@ -47,6 +47,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="HarepostStateDamaged"}', value: 1}
 
+  - name: a clock that has leapt back
+    interval: 1m
+    input_series:
+      - series: 'harepost_clock_leap_seconds{job="harepost",instance="n1"}'
+        values: 0+0x17 -3600+0x2
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HarepostClockLeapt"}', value: 1}
+
   - name: down
     interval: 1m
     input_series:

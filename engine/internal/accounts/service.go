@@ -214,7 +214,7 @@ func (s *Service) changeAccount(ctx context.Context, a account.ID, change func(a
 	if !ok {
 		return account.Account{}, core.ErrNotFound
 	}
-	changed, err := change(owner.WithoutEnded(s.core.Timestamp()))
+	changed, err := change(owner.WithoutEnded(s.core.TrustedNow()))
 	if err != nil {
 		return account.Account{}, err
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
@@ -19,25 +20,40 @@ type blobs struct{ *store }
 
 // Response returns the data that was stored under hash in the last 12 hours.
 func (s blobs) Response(_ context.Context, a account.ID, hash [16]byte) (data []byte, found bool, err error) {
-	now := s.core.Now()
-	oldest := now.Add(-record.ResponseWindow)
-	for _, bucket := range [...]time.Time{now, oldest} {
-		key := record.ResponseKey(bucket, hash)
+	since, until := s.core.Clock.Span(record.ResponseWindow)
+	first := record.ResponseKey(time.UnixMilli(since), hash)
+	for key := record.ResponseKey(time.UnixMilli(until), hash); key != nil; {
 		value, err := s.get(a, key)
 		if err != nil {
 			return nil, false, err
 		}
-		if value == nil {
-			continue
+		if value != nil {
+			storedAt, private, err := record.DecodeBlob(value)
+			if err != nil || storedAt.UnixMilli() <= since {
+				return nil, false, err
+			}
+			data, err = s.vault.OpenRecord(a, key, private)
+			return data, err == nil, err
 		}
-		storedAt, private, err := record.DecodeBlob(value)
-		if err != nil || !storedAt.After(oldest) {
+		if key, err = s.earlierResponseKey(a, first, key); err != nil {
 			return nil, false, err
 		}
-		data, err = s.vault.OpenRecord(a, key, private)
-		return data, err == nil, err
 	}
 	return nil, false, nil
+}
+
+// earlierResponseKey returns key in the previous bucket that has responses, or nil if there is none
+// from that of first on. After a leap of the clock, there are many empty buckets between the two.
+func (s blobs) earlierResponseKey(a account.ID, first, key []byte) (earlier []byte, err error) {
+	bucket := len(key) - len([16]byte{})
+	if bytes.Compare(first, key) >= 0 {
+		return nil, nil
+	}
+	err = s.scan(a, first[:bucket], key[:bucket], true, func(found, _ []byte) (bool, error) {
+		earlier = slices.Concat(found[:bucket], key[bucket:])
+		return false, nil
+	})
+	return earlier, err
 }
 
 // SaveResponse stores the response to an idempotent request. It does not keep data.

@@ -98,7 +98,8 @@ func (s *endpoints) complete(old, ep *fanout.Endpoint, now time.Time) {
 	if ep.CreatedAt.IsZero() {
 		ep.CreatedAt = createdAt
 	}
-	ep.Secrets = slices.DeleteFunc(ep.Secrets, func(secret account.Secret) bool { return !secret.LiveAt(now) })
+	trusted := s.core.TrustedNow()
+	ep.Secrets = slices.DeleteFunc(ep.Secrets, func(secret account.Secret) bool { return !secret.LiveAt(trusted) })
 	if len(ep.Secrets) == 0 {
 		ep.Secrets = []account.Secret{{Text: fanout.NewSecret(s.opts.Ed25519)}}
 	}

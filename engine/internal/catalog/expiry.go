@@ -48,7 +48,7 @@ func (x *Expirer) step() error {
 		if err != nil {
 			return err
 		}
-		oldestLive := record.ResponseKey(w.now.Add(-record.ResponseWindow), [16]byte{})
+		oldestLive := record.ResponseKey(s.core.TrustedNow().Add(-record.ResponseWindow), [16]byte{})
 		if err := s.dropRange(w, record.Response.Key(), oldestLive); err != nil {
 			return err
 		}
@@ -72,6 +72,7 @@ func (x *Expirer) dropEndpoints(w *write, limit int) (read int, err error) {
 		lower = x.resume
 	}
 	x.partial = 0
+	now := x.store.core.TrustedNow()
 	err = x.store.scan(w.Account, lower, upper, false, func(key, value []byte) (bool, error) {
 		if read == limit {
 			x.after, x.partial, x.resume = w.Account-1, w.Account, bytes.Clone(key)
@@ -79,7 +80,7 @@ func (x *Expirer) dropEndpoints(w *write, limit int) (read int, err error) {
 		}
 		read++
 		ep, _, err := record.DecodeEndpoint(value)
-		if err == nil && w.now.Sub(ep.UpdatedAt) > x.store.opts.RetainDeleted {
+		if err == nil && now.Sub(ep.UpdatedAt) > x.store.opts.RetainDeleted {
 			w.Delete(bytes.Clone(key))
 		}
 		return true, err

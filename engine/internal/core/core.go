@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/keylock"
@@ -31,7 +32,7 @@ type Log interface {
 // must not change once the engine runs.
 type Core struct {
 	Log     Log
-	Now     func() time.Time
+	Clock   *clock.Clock
 	Logger  *slog.Logger
 	Metrics *meter.Metrics
 	Keys    keylock.Locks[IdempotencyKey]
@@ -55,8 +56,8 @@ type Core struct {
 
 // New returns the core of a follower. The caller must set its log and state. onFail is called once
 // if the engine fails.
-func New(now func() time.Time, logger *slog.Logger, onFail func(error)) *Core {
-	c := &Core{Now: now, Logger: logger, Metrics: meter.New(), onFail: onFail}
+func New(clk *clock.Clock, logger *slog.Logger, onFail func(error)) *Core {
+	c := &Core{Clock: clk, Logger: logger, Metrics: meter.New(), onFail: onFail}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -69,6 +70,13 @@ func (c *Core) SetTerm(term uint64) { c.term.Store(term) }
 
 // IsLeader reports whether this node is the leader.
 func (c *Core) IsLeader() bool { return c.Term() != 0 }
+
+// Now returns the time for new data and for schedules. It may be far ahead by mistake.
+func (c *Core) Now() time.Time { return c.Clock.Now() }
+
+// TrustedNow returns a time that has certainly been reached. Every decision to drop, expire or give
+// up must use it instead of Now; see package clock.
+func (c *Core) TrustedNow() time.Time { return c.Clock.Trusted() }
 
 // Timestamp returns the current time as it is stored: in UTC and whole milliseconds.
 func (c *Core) Timestamp() time.Time { return c.Now().UTC().Truncate(time.Millisecond) }

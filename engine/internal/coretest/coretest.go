@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/state"
@@ -34,7 +35,7 @@ func New(t testing.TB) *core.Core {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := core.New(func() time.Time { return Start }, logger, func(err error) { t.Errorf("core failed: %v", err) })
+	c := core.New(stoppedAt(Start), logger, func(err error) { t.Errorf("core failed: %v", err) })
 	c.Log = &directLog{state: st}
 	c.SetState(st)
 	c.SetTerm(1)
@@ -48,9 +49,11 @@ func New(t testing.TB) *core.Core {
 }
 
 // Advance moves the clock forward. No other goroutine may be using c.
-func Advance(c *core.Core, d time.Duration) {
-	now := c.Now().Add(d)
-	c.Now = func() time.Time { return now }
+func Advance(c *core.Core, d time.Duration) { c.Clock = stoppedAt(c.Now().Add(d)) }
+
+// stoppedAt returns a trusted clock that stands still.
+func stoppedAt(now time.Time) *clock.Clock {
+	return clock.New(func() time.Time { return now }, func() time.Duration { return 0 })
 }
 
 // Commit applies a command.

@@ -30,6 +30,8 @@ type attempter struct {
 	result  transport.Result
 	ended   scheduler.Ended // feedback for the scheduler
 
+	undecided bool // see errUndecided
+
 	// The last attempt's remote address, with its text cached.
 	remote     netip.Addr
 	remoteText string
@@ -68,9 +70,9 @@ var (
 )
 
 // attempt makes one attempt and returns its record. It returns nil without an attempt if the
-// delivery has finished or cannot be read. now is approximately the current time.
+// delivery has finished, cannot be read or waits for the clock. now is approximately the time.
 func (w *attempter) attempt(next scheduler.Dispatch, now time.Time) *attemptResult {
-	w.ended = scheduler.Ended{}
+	w.ended, w.undecided = scheduler.Ended{}, false
 	defer w.forget()
 	if err := w.resolve(next, now); err != nil {
 		w.reportUnreadable(next, err)
@@ -171,6 +173,8 @@ func (w *attempter) reportUnreadable(next scheduler.Dispatch, err error) {
 	c, a, id := w.opts.Core, account.ID(next.Lane.Account), delivery.ID(next.Item.ID)
 	switch file, damaged := state.DamagedFile(err); {
 	case errors.Is(err, state.ErrNotFound): // it has finished
+	case errors.Is(err, errUndecided):
+		w.undecided = true
 	case damaged:
 		c.Logger.Error("a delivery is not attempted because a state file is damaged; it stays pending", "delivery", id, "account", a, "file", file)
 	case !c.State().Directory().Has(a): // the account and its data key were just deleted

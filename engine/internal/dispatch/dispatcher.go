@@ -41,6 +41,8 @@ type Dispatcher struct {
 	armed    scheduler.Time
 	stopping bool
 
+	undecided undecided
+
 	rearm     chan struct{} // signals runTimer that armed has moved to an earlier time
 	running   sync.WaitGroup
 	timing    sync.WaitGroup

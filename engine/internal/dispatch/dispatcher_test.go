@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/schedule"
 	"github.com/harepost/harepost/engine/state"
@@ -19,7 +20,7 @@ type leasedLog struct{ core.Log }
 func (leasedLog) MayDispatch() bool { return true }
 
 func newDispatcher(o scheduler.Options) *Dispatcher {
-	c := core.New(time.Now, slog.New(slog.DiscardHandler), func(error) {})
+	c := core.New(clock.New(nil, nil), slog.New(slog.DiscardHandler), func(error) {})
 	c.Log = leasedLog{}
 	return New(&Options{Core: c, Scheduler: o}, 1)
 }

@@ -39,7 +39,7 @@ func (w *attempter) resolveMessage(now time.Time) error {
 		return nil
 	}
 	err = w.opts.Core.Read(func(*state.State) (err error) {
-		req.Body, err = w.opts.Reads.Payload(&w.found, &w.record, now)
+		req.Body, err = w.opts.Reads.Payload(&w.found, &w.record, w.opts.Core.TrustedNow())
 		return err
 	})
 	if errors.Is(err, fanout.ErrPayloadGone) {

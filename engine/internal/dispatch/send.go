@@ -11,9 +11,13 @@ func (w *attempter) resolveSend(body []byte) (err error) {
 	a := account.ID(rec.Account)
 	w.route.policy = backoff{}
 	// Read the clock anew, because queueing the previous record may have blocked.
-	if rec.ExpiresAt != 0 && !w.found.Row.Replayed && c.Now().UnixMilli() >= rec.ExpiresAt {
-		w.route.ending = expired
-		return nil
+	if rec.ExpiresAt != 0 && !w.found.Row.Replayed {
+		if passed, certain := c.Clock.Passed(rec.ExpiresAt); certain {
+			w.route.ending = expired
+			return nil
+		} else if passed {
+			return errUndecided
+		}
 	}
 	for _, h := range rec.Headers {
 		req.Headers = append(req.Headers, transport.Header(h))

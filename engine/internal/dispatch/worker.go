@@ -84,7 +84,7 @@ func (d *Dispatcher) takeLocked(w *worker) action {
 	if d.stopping {
 		return actionExit
 	}
-	if d.pages < maxPageReads {
+	if d.rewound() && d.pages < maxPageReads {
 		if req, ok := d.sched.NextPage(); ok {
 			w.page = req
 			d.pages++
@@ -116,6 +116,9 @@ func (d *Dispatcher) finishAttempt(w *worker, hasRecord bool) action {
 	// Read the clock under the lock. A time older than another worker's would park due lanes.
 	now := d.opts.Core.Now()
 	d.sched.Done(w.next.Lane, w.next.Item.ID, w.ended, schedule.Time(now))
+	if w.undecided {
+		d.undecided.add(&w.next)
+	}
 	if !hasRecord {
 		d.release(w.next.Lane, delivery.ID(w.next.Item.ID), true, schedule.Time(now))
 	}

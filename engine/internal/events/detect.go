@@ -129,3 +129,16 @@ func (r *Reporter) countDead(now time.Time) {
 	}
 	r.report(event{Type: kind, At: now, DeadLetters: &n, Threshold: limit})
 }
+
+// checkClock reports when the system clock is doubted, and when it is trusted again.
+func (r *Reporter) checkClock(now time.Time) {
+	lead := r.core.Clock.Lead()
+	if r.leapt == (lead != 0) {
+		return
+	}
+	kind := eventClockTrusted
+	if r.leapt = lead != 0; r.leapt {
+		kind = eventClockLeapt
+	}
+	r.report(event{Type: kind, At: now, LeapSeconds: int64(lead.Round(time.Second).Seconds())})
+}

@@ -21,6 +21,7 @@ type event struct {
 	DeadLetters      *int       `json:"dead_letters_last_hour,omitempty"`
 	ThresholdSeconds int64      `json:"threshold_seconds,omitempty"`
 	Threshold        int        `json:"threshold,omitempty"`
+	LeapSeconds      int64      `json:"leap_seconds,omitempty"`
 	Count            int        `json:"count,omitempty"`
 
 	logOnly bool // concerns the delivery of events, so it is only logged
@@ -36,6 +37,8 @@ const (
 	eventLagCleared         = "deliveries.lag_cleared"
 	eventDeadLetters        = "dead_letters.many"
 	eventDeadLettersCleared = "dead_letters.cleared"
+	eventClockLeapt         = "clock.leapt"
+	eventClockTrusted       = "clock.trusted"
 	eventDropped            = "events.dropped"
 )
 

@@ -34,6 +34,7 @@ type Reporter struct {
 	lag      overLimit
 	rate     deadRate
 	deadOver overLimit
+	leapt    bool // the last event about the clock reported a leap
 	scanned  time.Time
 	budget   eventBudget
 	queue    []event // events not yet accepted as deliveries
@@ -88,6 +89,7 @@ func (r *Reporter) Poll(ctx context.Context, now time.Time) {
 		r.scanLanes(now)
 	}
 	r.countDead(now)
+	r.checkClock(now)
 	r.reportDropped(now)
 	r.flush(ctx)
 }

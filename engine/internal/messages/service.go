@@ -207,7 +207,8 @@ func (s *Service) commit(term uint64, cmd []byte) (changed int, err error) {
 // retention has dropped is free again.
 func (s *Service) findDuplicate(key core.IdempotencyKey) (m fanout.Message, found bool, err error) {
 	err = s.core.Read(func(st *state.State) error {
-		id, used, err := st.Idempotent(key.Account, key.Hash, s.core.Now(), IdempotencyWindow)
+		since, until := s.core.Clock.Span(IdempotencyWindow)
+		id, used, err := st.IdempotentBetween(key.Account, key.Hash, since, until)
 		if err != nil || !used {
 			return err
 		}

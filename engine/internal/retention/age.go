@@ -8,34 +8,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/meter"
 )
 
-// Tick calls DropExpired if this node is the leader and the clock is trusted. It must be called
-// every Interval.
-func (s *Service) Tick() {
-	g := &s.guard
-	if !s.core.IsLeader() {
-		return
-	}
-	if g.last.IsZero() {
-		// Clocks are most often wrong after a boot, so compare with the newest delivery.
-		finished, err := s.core.State().FinishedWithHistory()
-		if err != nil {
-			s.core.Logger.Error("retention cannot read the newest delivery and will retry", "error", err)
-			return
-		}
-		if g.last = s.core.Now(); finished != nil {
-			g.last = time.UnixMilli(min(finished.Newest, g.last.UnixMilli()))
-		}
-	}
-	trusted, leapt := g.check(s.core.Now())
-	if leapt > 0 {
-		s.core.Logger.Error("the clock has leapt ahead, so retention is paused; correct the clock if it is wrong",
-			"leapt", leapt, "hold", leapHold)
-	}
-	if trusted {
-		s.DropExpired()
-	}
-}
-
 const (
 	// retainStep is the granularity of the cutoffs. Between two steps a pass has no work.
 	retainStep = time.Hour
@@ -45,9 +17,10 @@ const (
 	AccountsPerCommand = 256
 )
 
-// DropExpired drops the data that is older than its retention period.
+// DropExpired drops the data that is older than its retention period. The leader calls it
+// every Interval.
 func (s *Service) DropExpired() {
-	now := s.core.Now()
+	now := s.core.TrustedNow()
 	s.dropExpiredHistory(now)
 	bound := func(age time.Duration) int64 { return now.Add(-age).Truncate(retainStep).UnixMilli() }
 	pass := cutoffs{

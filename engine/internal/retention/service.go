@@ -7,7 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 )
 
-// Interval is how often Service.Tick must be called.
+// Interval is how often Service.DropExpired must be called.
 const Interval = time.Minute
 
 // Periods specify how long each kind of data is kept.
@@ -25,7 +25,6 @@ type Service struct {
 	core    *core.Core
 	periods Periods
 
-	guard    leapGuard
 	retained cutoffs     // cutoffs used by the last complete pass
 	released state.Order // where ReleaseOrders resumes
 	sweeping chan struct{}

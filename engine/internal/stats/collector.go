@@ -58,7 +58,7 @@ func (c *Collector) Count(entries []state.Entry) {
 		for _, s := range [...]*series{server, own} {
 			if c.caughtUp || e.Index > s.loadedIndex {
 				s.index, c.dirty = e.Index, true
-				ev.addTo(s.at(hourOf(ev.At)))
+				ev.addTo(s.at(hourOf(ev.At), c.core.TrustedNow))
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func (c *Collector) samplePending() {
 	for _, a := range append(c.core.State().Directory().Accounts(), Server) {
 		if n := c.pending(a); n > 0 {
 			c.mu.Lock()
-			if b := c.seriesOf(a).at(hour); n > b.pending {
+			if b := c.seriesOf(a).at(hour, c.core.TrustedNow); n > b.pending {
 				b.pending, c.dirty = n, true
 			}
 			c.mu.Unlock()

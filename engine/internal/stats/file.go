@@ -114,14 +114,14 @@ func (c *Collector) encode(to io.Writer) error {
 		sum = crc32.Update(sum, castagnoli, b)
 		_, _ = w.Write(b) // Flush returns the error
 	}
-	hour := hourOf(c.core.Now().UnixMilli())
+	hour, trusted := hourOf(c.core.Now().UnixMilli()), hourOf(c.core.TrustedNow().UnixMilli())
 	c.mu.Lock()
 	b := binary.AppendVarint([]byte{fileVersion}, c.since.UnixMilli())
 	write(b) // only fills the buffer
 	// The applier runs between two series. That is consistent, because each has its own index.
 	for a, live := range c.series {
 		s := *live
-		idle := !withinDay(s.current.hour, hour)
+		idle := s.isIdle(hour, trusted)
 		if idle {
 			delete(c.series, a)
 		}

@@ -69,7 +69,7 @@ func checkDataDir(dir string) error {
 			ours = true
 		case Cluster, State + ".new", State + ".old": // a cluster node, possibly installing a snapshot
 			ours = true
-		case LostFound, DevAccountFile, "backup.tmp", "stats", RestoringSuffix: // left by the file system, an earlier start or a restore
+		case LostFound, DevAccountFile, "backup.tmp", "stats", "clock", RestoringSuffix: // left by the file system, an earlier start or a restore
 		default:
 			foreign = name
 		}

@@ -25,6 +25,9 @@ type Config struct {
 	// Now is the engine's clock. It is nil, which means time.Now, except in tests.
 	Now func() time.Time
 
+	// Elapsed is the engine's monotonic clock. It is nil except in tests.
+	Elapsed func() time.Duration
+
 	egressAllow []netip.Prefix
 	rootCAs     *x509.CertPool   // nil: the system's CAs
 	egressProxy *transport.Proxy // nil: connections are made directly

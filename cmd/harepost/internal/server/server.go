@@ -166,6 +166,7 @@ func (srv *Server) engineOptions() engine.Options {
 	return engine.Options{
 		Replica:           replica,
 		Now:               srv.cfg.Now,
+		Elapsed:           srv.cfg.Elapsed,
 		Transport:         srv.transport,
 		DevLoopback:       srv.cfg.Dev,
 		MaxInFlight:       srv.cfg.MaxInFlight,

@@ -64,7 +64,8 @@ func (s *testServer) start(flags ...string) {
 	must(s.t, err)
 	cfg, err := cmd.Load(&s.logs)
 	must(s.t, err)
-	cfg.Now = s.now
+	started := s.now()
+	cfg.Now, cfg.Elapsed = s.now, func() time.Duration { return s.now().Sub(started) }
 	srv, err := server.Open(s.t.Context(), cfg)
 	must(s.t, err)
 	ctx, cancel := context.WithCancel(s.t.Context())

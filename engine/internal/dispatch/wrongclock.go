@@ -1,0 +1,71 @@
+package dispatch
+
+import (
+	"errors"
+
+	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/scheduler"
+)
+
+// errUndecided means that a send has expired only by a doubted clock.
+var errUndecided = errors.New("the clock is doubted")
+
+// undecided tracks the sends that have expired only by a doubted clock. They can be neither sent
+// nor given up, so they leave the scheduler until the doubt ends. The dispatcher's mu guards it.
+type undecided struct {
+	first     map[scheduler.LaneKey]scheduler.Position // the first such send of each lane
+	rewinding bool                                     // the doubt has ended; no page read may begin
+}
+
+// add notes that an attempt was not made.
+func (u *undecided) add(next *scheduler.Dispatch) {
+	if u.first == nil {
+		u.first = make(map[scheduler.LaneKey]scheduler.Position)
+	}
+	if first, ok := u.first[next.Lane]; !ok || next.Item.Position().Compare(first) < 0 {
+		u.first[next.Lane] = next.Item.Position()
+	}
+}
+
+// HasUndecided reports whether ResumeUndecided has work.
+func (d *Dispatcher) HasUndecided() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.undecided.first) > 0
+}
+
+// ResumeUndecided schedules the sends again that waited for a doubted clock. Only the applier may
+// call it.
+func (d *Dispatcher) ResumeUndecided() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := d.now()
+	d.opts.Core.State().EachYoung(func(y *state.Young) {
+		if _, ok := d.undecided.first[schedule.LaneKey(y.Lane())]; ok {
+			d.addYoung(y, y.Index(), now)
+		}
+	})
+	d.undecided.rewinding = true
+	d.rewound()
+	d.kick(d.sched.Stats().ReadyLanes)
+}
+
+// rewound completes ResumeUndecided for the disk queues, and reports whether pages may be read. A
+// lane's cursor can move back only while no page is being read. d.mu must be held.
+func (d *Dispatcher) rewound() bool {
+	if d.undecided.rewinding && d.pages == 0 {
+		now := d.now()
+		for l, first := range d.undecided.first {
+			d.sched.Restore(l, first, now)
+		}
+		d.undecided = undecided{}
+	}
+	return !d.undecided.rewinding
+}
+
+// EndWaits ends all waits for a probe or a Retry-After, after the clock has gone back. They were
+// computed by the wrong clock. The scheduler corrects its paces by itself.
+func (d *Dispatcher) EndWaits() {
+	d.inspector.EachLane(func(l *scheduler.LaneView) { d.Probe(schedule.StateLane(l.Key)) })
+}

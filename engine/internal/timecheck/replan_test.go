@@ -1,0 +1,61 @@
+package timecheck
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/harepost/harepost/engine/internal/clock"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/coretest"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/state"
+)
+
+const year = 365 * 24 * time.Hour
+
+// afterLeap returns a Service whose state has n deliveries from a year ahead, in one lane.
+func afterLeap(t *testing.T, n int) *Service {
+	c := coretest.New(t)
+	a := coretest.NewAccount(t, c)
+	coretest.Advance(c, year)
+	for range n {
+		coretest.Accept(t, c, a, "x")
+	}
+	coretest.Advance(c, -year)
+	return &Service{core: c}
+}
+
+// An earlier release leaves no record of its leaps.
+func TestReplanMovesALongBacklogOfAnUnknownLeapOnce(t *testing.T) {
+	const n = stepDeliveries + 10
+	s := afterLeap(t, n)
+	for _, want := range []int{n, 0} {
+		if moved, err := s.replanAll(1, clock.Leap{}); moved != want || err != nil {
+			t.Fatalf("moved %d, want %d: %v", moved, want, err)
+		}
+	}
+	err := s.core.State().Lanes(func(_ state.Lane, first state.Position) {
+		if first.Due != coretest.Start.UnixMilli() {
+			t.Errorf("the queue begins at %s", time.UnixMilli(first.Due))
+		}
+	})
+	report, failure := s.core.State().Verify()
+	if err := errors.Join(append(report.Findings, err, failure)...); err != nil {
+		t.Error(err)
+	}
+}
+
+// mixedLog is the log of a cluster with a node of the previous release.
+type mixedLog struct{ core.Log }
+
+func (mixedLog) OldestProtocol() (int, string) { return protocol.Records, "n2" }
+
+func TestReplanWaitsForAllNodesToBeUpgraded(t *testing.T) {
+	s := afterLeap(t, 1)
+	s.core.Log = mixedLog{s.core.Log}
+	moved, err := s.replanAll(1, clock.Leap{})
+	if _, ok := errors.AsType[*core.UpgradeError](err); !ok || moved != 0 {
+		t.Errorf("moved %d: %v", moved, err)
+	}
+}

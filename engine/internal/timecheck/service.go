@@ -1,0 +1,169 @@
+package timecheck
+
+import (
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/errors/oserror"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/clock"
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/state"
+)
+
+const (
+	checkInterval = time.Second
+	saveInterval  = time.Minute
+)
+
+// Hooks notify the dispatcher. Run calls them.
+type Hooks struct {
+	WentBack func() // after core.Now has gone back
+	Certain  func() // at each check while the clock is not doubted for being ahead
+}
+
+// A Service watches the clock of one engine. It is safe for concurrent use.
+type Service struct {
+	core  *core.Core
+	fs    vfs.FS
+	path  string
+	hooks Hooks
+
+	changed chan struct{} // asks Run to check and save now
+	repair  chan struct{} // asks runRepairs to look for work
+
+	// Owned by Run, and by Save after Run has returned.
+	lead       time.Duration // as last logged
+	saveFailed bool
+}
+
+// New returns a Service, and loads the core's clock from the file at path.
+func New(c *core.Core, fs vfs.FS, path string, h Hooks) *Service {
+	if err := c.Clock.Load(fs, path); err != nil && !oserror.IsNotExist(err) {
+		c.Logger.Warn("the saved time cannot be read, so the clock is compared with the newest delivery", "file", path, "error", err)
+	}
+	return &Service{core: c, fs: fs, path: path, hooks: h, changed: make(chan struct{}, 1), repair: make(chan struct{}, 1)}
+}
+
+// Witness shows the clock the latest time in newly applied entries.
+func (s *Service) Witness(entries []state.Entry) {
+	if at := latest(entries); at != 0 {
+		s.core.Clock.Witness(at)
+	}
+}
+
+// Replayed is Witness for the entries that a start replays. After a crash, they may show a leap
+// that the clock's file lacks.
+func (s *Service) Replayed(entries []state.Entry) { s.core.Clock.Replayed(latest(entries)) }
+
+func latest(entries []state.Entry) (at int64) {
+	for i := range entries {
+		at = max(at, timeOf(&entries[i]))
+	}
+	return at
+}
+
+// timeOf returns when the leader accepted, attempted or replayed an entry's deliveries, or 0.
+func timeOf(e *state.Entry) int64 {
+	switch {
+	case e.Young != nil:
+		return e.Young.ID.UnixMilli()
+	case len(e.Deliveries) > 0:
+		return e.Deliveries[0].ID.UnixMilli()
+	case e.Effect != nil:
+		switch kind, r, _ := command.Parse(e.Command); kind { // valid, since it has been applied
+		case command.KindControl:
+			c, _ := command.ReadControl(&r)
+			return c.At
+		case command.KindRedeliver:
+			c, _ := command.ReadRedeliver(&r)
+			return c.Step.At
+		}
+	}
+	return e.Attempted.At
+}
+
+// BeginTerm compares the clock with the data. The applier calls it before the node accepts sends.
+func (s *Service) BeginTerm() {
+	s.core.Clock.BeginTerm(func() int64 {
+		newest, err := s.core.State().NewestBefore(s.core.Now().Add(clock.Tolerance).UnixMilli())
+		if err != nil {
+			s.core.Logger.Error("some deliveries cannot be read to check the clock", "error", err)
+		}
+		return newest
+	})
+	signal(s.changed)
+}
+
+func signal(ch chan struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}
+
+// Run checks the clock and repairs after its leaps until the engine stops.
+func (s *Service) Run() {
+	var repairs sync.WaitGroup
+	defer repairs.Wait()
+	repairs.Go(s.runRepairs)
+	check, save := time.NewTicker(checkInterval), time.NewTicker(saveInterval)
+	defer check.Stop()
+	defer save.Stop()
+	for {
+		due := false
+		select {
+		case <-check.C:
+		case <-save.C:
+			due = true
+		case <-s.changed:
+			due = true
+		case <-s.core.Context().Done():
+			return
+		}
+		if s.check() || due {
+			s.Save()
+		}
+	}
+}
+
+// check reacts to the clock's changes, and reports whether there were any.
+func (s *Service) check() (changed bool) {
+	c := s.core
+	wentBack, lead := c.Clock.Check(), c.Clock.Lead()
+	leapt := (lead - s.lead).Abs() > clock.Tolerance
+	switch {
+	case leapt && lead > 0:
+		c.Logger.Error("the clock has leapt ahead, or the server was off: nothing is deleted or expires by the new time for an hour; correct the clock if it is wrong",
+			"leapt", lead.Round(time.Second), "trusted_time", c.TrustedNow().UTC())
+	case leapt && lead < 0:
+		c.Logger.Error("the clock has leapt back: the server keeps its own time and deletes nothing by age for an hour; correct the clock if it is wrong",
+			"leapt", -lead.Round(time.Second), "own_time", c.Now().UTC())
+	case leapt:
+		c.Logger.Info("the clock is trusted again")
+	case wentBack:
+		c.Logger.Warn("the clock had leapt ahead and was corrected")
+	}
+	if leapt {
+		s.lead = lead
+	}
+	if wentBack {
+		s.hooks.WentBack()
+	}
+	if lead <= 0 {
+		s.hooks.Certain()
+	}
+	signal(s.repair)
+	return leapt || wentBack
+}
+
+// Save writes the clock's file, and logs a failure. Apart from Run, only the shutdown may call it.
+func (s *Service) Save() {
+	err := s.core.Clock.Save(s.fs, s.path)
+	if err != nil && !s.saveFailed {
+		s.core.Logger.Warn("the time cannot be saved, so the next start may doubt the clock for an hour", "file", s.path, "error", err)
+	}
+	s.saveFailed = err != nil
+}

@@ -1,0 +1,279 @@
+package state
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/internal/clock"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+)
+
+// pendingStatuses are in the order in which a delivery passes through them.
+var pendingStatuses = [...]delivery.Status{delivery.Queued, delivery.Retrying}
+
+// NewestBefore returns the acceptance time of the newest delivery or message before limit, or 0.
+// Both are Unix milliseconds. It costs a few seeks per account. After an error, the result covers
+// the data that could be read.
+func (s *State) NewestBefore(limit int64) (newest int64, err error) {
+	end := delivery.MakeID(uint64(max(limit, 0))<<16, 0)
+	s.young.mu.RLock()
+	for id := range s.young.byID {
+		if id.UnixMilli() < limit {
+			newest = max(newest, id.UnixMilli())
+		}
+	}
+	s.young.mu.RUnlock()
+	for _, a := range s.dir.Accounts() {
+		prefixes := [][]byte{keys.AppendAccount(nil, keys.SpaceMessage, a)}
+		for _, st := range delivery.Statuses {
+			prefixes = append(prefixes, (&keys.Place{Account: a, Status: st}).AppendRowPrefix(nil))
+		}
+		for _, prefix := range prefixes {
+			_, last, failure := s.db.FirstAndLastKey(prefix, slices.Concat(prefix, end[:]))
+			if err = cmp.Or(err, failure); len(last) == len(prefix)+len(end) {
+				newest = max(newest, delivery.ID(last[len(prefix):]).UnixMilli())
+			}
+		}
+	}
+	return newest, err
+}
+
+// Misplanned returns the moves that correct an account's pending deliveries after a leap of the
+// clock. now is in Unix milliseconds. It begins with a nil cursor and continues at next, until that
+// is nil. A call reads up to limit stored deliveries, and the first also those in memory.
+func (s *State) Misplanned(a account.ID, leap clock.Leap, now int64, cursor []byte, limit int) (moves []command.Move, next []byte, err error) {
+	search := moveSearch{db: s.db, account: a, leap: leap, now: now}
+	if cursor == nil { // first, because a delivery moves from memory to Pebble
+		for _, w := range s.youngRows(a) {
+			if err := search.add(&w); err != nil {
+				return nil, nil, err
+			}
+		}
+	}
+	enough := errors.New("the limit is reached")
+	for _, st := range pendingStatuses {
+		prefix := (&keys.Place{Account: a, Status: st}).AppendRowPrefix(nil)
+		lower, upper := prefix, keys.Successor(prefix)
+		if slices.Compare(cursor, upper) >= 0 {
+			continue
+		} else if slices.Compare(cursor, lower) > 0 {
+			lower = cursor
+		}
+		err := s.db.Scan(lower, upper, func(key, value []byte) error {
+			if limit--; limit < 0 {
+				next = slices.Clone(key)
+				return enough
+			}
+			w, err := delivery.DecodeRow(value)
+			if err != nil {
+				return err
+			}
+			return search.add(&w)
+		})
+		if errors.Is(err, enough) {
+			break
+		}
+		if err != nil {
+			return nil, nil, fmt.Errorf("state: pending deliveries of %s: %w", a, err)
+		}
+	}
+	return search.moves, next, nil
+}
+
+// youngRows returns the rows of an account's in-memory deliveries. It reads them under the lock,
+// because a delivery that leaves memory loses its record.
+func (c *core) youngRows(a account.ID) (rows []delivery.Row) {
+	c.young.mu.RLock()
+	defer c.young.mu.RUnlock()
+	if l := c.young.lists[a]; l != nil {
+		for y := l.first; y != nil; y = y.next {
+			w, _ := y.row()
+			rows = append(rows, w)
+		}
+	}
+	return rows
+}
+
+// A moveSearch collects the result of Misplanned.
+type moveSearch struct {
+	db      pebble.Reader
+	account account.ID
+	leap    clock.Leap
+	now     int64
+	moves   []command.Move
+}
+
+// add adds a move if the delivery's next attempt is later than the right clock would have planned.
+func (ms *moveSearch) add(w *delivery.Row) error {
+	shift := ms.leap.Shift(w.UpdatedAt, ms.now)
+	mayHaveWaited := w.OrderNumber != 0 && w.Count == w.Base
+	if shift == 0 && !mayHaveWaited {
+		return nil
+	}
+	rec, due, err := decodeDue(w)
+	if err != nil {
+		return err
+	}
+	if w.Count == 0 && !w.Replayed && !w.Resends.Any() && due-w.UpdatedAt >= shift {
+		// The sender may have named the time itself. A delay this long is less harmed by the leap
+		// than that time would be by a move.
+		shift = 0
+	}
+	from, to := due, due-shift
+	if mayHaveWaited {
+		head, ok, err := readOrderHead(ms.db, orderOf(ms.account, &rec))
+		if err != nil {
+			return err
+		}
+		if ok && head.number == w.OrderNumber && head.due > due { // the time at which its turn came
+			from, to = head.due, max(to, head.due-ms.leap.Shift(head.due, ms.now))
+		}
+	}
+	if to = max(to, ms.now, 0); to < from {
+		ms.moves = append(ms.moves, command.Move{ID: rec.ID, From: from, To: to})
+	}
+	return nil
+}
+
+// decodeDue returns the record of a pending delivery, and the due time according to its row.
+func decodeDue(w *delivery.Row) (rec delivery.Record, due int64, err error) {
+	attempts, err := w.DecodeAttempts()
+	if err := errors.Join(err, w.DecodeRecord(&rec)); err != nil {
+		return rec, 0, err
+	}
+	return rec, w.NextDue(&rec, attempts), nil
+}
+
+// A replanner applies Replan commands. It is part of the applier.
+type replanner struct{ *applier }
+
+// applyReplan applies the command, which has a batch of its own.
+func (rp replanner) applyReplan(b *writeBatch, e *Entry) error {
+	r := e.payload
+	c, err := command.ReadReplan(&r)
+	if e.Ignored = !rp.dir.Has(c.Account); err != nil || e.Ignored {
+		return err
+	}
+	e.Effect = new(Effect)
+	for _, m := range c.Moves {
+		if err := rp.move(b, &c, m, e.Effect); err != nil {
+			return fmt.Errorf("replan %s: %w", m.ID, err)
+		}
+	}
+	return nil
+}
+
+// findRow returns a pending delivery's row and place. It stores an in-memory delivery first.
+func (rp replanner) findRow(b *writeBatch, a account.ID, id delivery.ID) (row []byte, p keys.Place, ok bool, err error) {
+	if y := rp.youngOf(a, id); y != nil {
+		b.storeThrough = max(b.storeThrough, y.index) // or Rebuild would bring back its old due time
+		if err := rp.store(b, y); err != nil {
+			return nil, p, false, err
+		}
+	}
+	for _, st := range pendingStatuses {
+		p = keys.Place{Account: a, Status: st, ID: id}
+		if row, ok, err = rp.pendingRow(&p); ok || err != nil {
+			break
+		}
+	}
+	return row, p, ok, err
+}
+
+func (rp replanner) move(b *writeBatch, c *command.Replan, m command.Move, effect *Effect) error {
+	row, p, ok, err := rp.findRow(b, c.Account, m.ID)
+	if !ok {
+		return err
+	}
+	w, err := delivery.DecodeRow(row)
+	if err != nil {
+		return err
+	}
+	rec, due, err := decodeDue(&w)
+	if err != nil {
+		return err
+	}
+	w.MovedFrom = 0
+	_, planned, _ := decodeDue(&w) // before any earlier move
+	inLane := true
+	if w.OrderNumber != 0 {
+		if due, inLane, err = rp.ordering.moveInOrder(b, orderOf(c.Account, &rec), &w, due, m); err != nil {
+			return err
+		}
+	}
+	if due != m.From {
+		return nil
+	}
+	w.UpdatedAt, w.MovedFrom, w.MovedTo = c.At, planned, m.To
+	if rs := &w.Resends; rs.Any() {
+		rs.Due, rs.Plan = m.To, max(rs.Plan-(m.From-m.To), m.To)
+	}
+	row = delivery.AppendRow(nil, &w)
+	// A queued row may be set only once before each deletion.
+	if err := errors.Join(rp.removePending(b, &p, p.Status, false), rp.put(b, &p, row, nil)); err != nil {
+		return err
+	}
+	rp.touched[m.ID] = pendingRow{status: p.Status, row: row, body: rp.touched[m.ID].body}
+	effect.Changed++
+	if !inLane {
+		return nil
+	}
+	if err := rp.moveHold(b, &w, m.To); err != nil {
+		return err
+	}
+	at := Requeued{Lane{c.Account, rec.Destination()}, Position{m.From, m.ID, uint32(w.Count) + 1}, rec.Target.URLHash()}
+	if err := rp.dequeue(b, at); err != nil {
+		return err
+	}
+	effect.Canceled = append(effect.Canceled, at)
+	at.Due = m.To
+	effect.Requeued = append(effect.Requeued, at)
+	_, err = rp.enqueue(b, at.Lane, at.Position, w.Record)
+	return err
+}
+
+// moveHold updates the due time that the history shows for the delivery of a message.
+func (rp replanner) moveHold(b *writeBatch, w *delivery.Row, due int64) error {
+	d, err := rp.messages.describe(w.Record)
+	if d == nil {
+		return err
+	}
+	return rp.history.Hold(b.Batch, d, due)
+}
+
+// moveInOrder returns the due time of an ordered delivery, and whether it is the head. next is the
+// due time according to its row. If the result is m.From, it applies m to the head or the turn.
+func (ow *orderWriter) moveInOrder(b *writeBatch, k Order, w *delivery.Row, next int64, m command.Move) (due int64, isHead bool, err error) {
+	o, err := ow.orderAt(k)
+	if err != nil {
+		return 0, false, err
+	}
+	if o.hasHead && o.head.number == w.OrderNumber {
+		if due = o.head.queuedAt(w, next); due != m.From || w.Count != w.Base {
+			return due, true, nil
+		}
+		o.head.due = m.To
+		return due, true, ow.putHead(b, o)
+	}
+	if next != m.From {
+		return next, false, nil
+	}
+	key := appendTurn(nil, k, w.OrderNumber)
+	value, err := ow.db.GetCopy(key)
+	if err != nil {
+		return 0, false, err
+	}
+	t, err := decodeTurn(w.OrderNumber, value)
+	if err != nil {
+		return 0, false, err
+	}
+	t.due = m.To
+	return next, false, errors.Join(b.SingleDelete(key, nil), b.Set(key, t.append(nil), nil))
+}
