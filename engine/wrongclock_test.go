@@ -531,3 +531,20 @@ func TestClockAheadKeepsSecretInItsGracePeriod(t *testing.T) {
 		}
 	})
 }
+
+func TestClockAheadDisablesNoEndpoint(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 500)
+	simulate(t, func(t *testing.T) {
+		s := newLeapingShop(t, func(o *Options) { o.FanOut.RetrySchedule = []time.Duration{} })
+		s.addEndpoint(fanout.Endpoint{Target: box.target, UID: "erp"})
+		for _, ahead := range []time.Duration{0, 6 * 24 * time.Hour, 0} {
+			s.clock.set(ahead)
+			s.create("{}")
+			s.drain()
+		}
+		if ep, err := s.e.Catalog().Endpoint(t.Context(), s.a, s.app, "erp"); err != nil || ep.Disabled || ep.FailingSince.IsZero() {
+			t.Errorf("%+v, %v; want an endpoint that fails and is enabled", ep, err)
+		}
+	})
+}

@@ -141,7 +141,7 @@ func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 			}
 			return m.encode(fanout.AttemptFailing, at)
 		}) && reported
-	case m.isOverdue(at.Endpoint, now) && m.failsLately(at, now.Sub(since)):
+	case m.isOverdue(at.Endpoint) && m.failsLately(at, now.Sub(since)):
 		m.disable(at)
 	}
 	return false
@@ -150,19 +150,22 @@ func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 // needsNote reports whether a failing endpoint lacks a usable FailingSince. A time that is twice as
 // old as disableAfter says little about the time since, and one in the future is from a wrong clock.
 func (m *Monitor) needsNote(ep *fanout.Endpoint, now time.Time) bool {
-	age := now.Sub(ep.FailingSince)
-	return !ep.Disabled && (ep.FailingSince.IsZero() || age < -failingTime || m.disableAfter >= 0 && age/2 > m.disableAfter)
+	stale := m.disableAfter >= 0 && m.age(ep.FailingSince)/2 > m.disableAfter
+	return !ep.Disabled && (ep.FailingSince.IsZero() || ep.FailingSince.Sub(now) > failingTime || stale)
 }
 
-func (m *Monitor) isOverdue(ep *fanout.Endpoint, now time.Time) bool {
-	return m.disableAfter >= 0 && !ep.Disabled && !ep.FailingSince.IsZero() && now.Sub(ep.FailingSince) > m.disableAfter
+// age returns how much time has certainly passed since t, whatever the system clock says.
+func (m *Monitor) age(t time.Time) time.Duration { return m.service.core.TrustedNow().Sub(t) }
+
+func (m *Monitor) isOverdue(ep *fanout.Endpoint) bool {
+	return m.disableAfter >= 0 && !ep.Disabled && !ep.FailingSince.IsZero() && m.age(ep.FailingSince) > m.disableAfter
 }
 
 // failsLately reports whether the current failures are more than a short outage. An endpoint may
 // have had no attempt for days since its FailingSince.
 func (m *Monitor) failsLately(at *Attempt, streak time.Duration) bool {
 	if at.Made.Number > 1 && !at.Row.Replayed && !at.Made.Manual {
-		streak = max(streak, at.Made.CreatedAt.Sub(at.Record.ID.Time())) // this survives a restart
+		streak = max(streak, m.age(at.Record.ID.Time())) // this survives a restart
 	}
 	return streak >= m.disableAfter/5 || at.givesUp()
 }
@@ -170,7 +173,7 @@ func (m *Monitor) failsLately(at *Attempt, streak time.Duration) bool {
 func (m *Monitor) disable(at *Attempt) {
 	var since time.Time // set if this call disables the endpoint
 	updated := m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
-		if !m.isOverdue(ep, at.Made.CreatedAt) {
+		if !m.isOverdue(ep) {
 			return nil
 		}
 		since, ep.FailingSince, ep.Disabled = ep.FailingSince, time.Time{}, true
