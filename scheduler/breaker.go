@@ -47,7 +47,7 @@ type breaker struct {
 	probes       uint8  // consecutive failed probes since the last long wait
 	streak       uint16 // failures in a row, of different deliveries
 	lastFailed   uint32 // hash of the delivery that failed last; 0: none
-	failingSince Time   // the first failure after the last success; 0: the last attempt succeeded
+	failingSince Time   // when the streak began; 0: there is none
 	probeAt      Time   // when an open breaker lets one attempt through
 }
 

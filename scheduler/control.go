@@ -10,15 +10,21 @@ type Verdict uint8
 // The verdicts.
 const (
 	NoVerdict  Verdict = iota // no attempt was made, or it failed for a local reason
-	Healthy                   // success, or a rejection of the delivery
+	Healthy                   // success
 	Throttled                 // 429
 	Overloaded                // timeout, 502, 503 or 504
 	Faulty                    // any other failure: no connection, other 5xx
+	Rejected                  // a working receiver refused the delivery, as with 401: no success, but no reason to slow down
 )
 
+// working reports whether the receiver has dealt with the request.
+func (v Verdict) working() bool { return v == Healthy || v == Rejected }
+
+// failed reports whether the verdict counts toward opening a breaker.
 func (v Verdict) failed() bool { return v == Overloaded || v == Faulty }
 
-// Ended describes the result of an attempt.
+// Ended describes the result of an attempt. The zero value means that no request was made, so the
+// attempt does not count against any rate or pace.
 type Ended struct {
 	Verdict Verdict
 	Took    time.Duration // worker time; charged to the URL's share
@@ -96,13 +102,13 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 	c.observe(e, now)
 	// A higher baseline failure rate produces longer streaks by chance.
 	tripAfter := int(float32(o.TripAfter) / (1 - c.pacer.chance))
-	if e.Verdict == Healthy && tripAfter > 0 && int(c.pacer.streak) >= tripAfter && now-c.pacer.succeededAt >= minOpen {
+	if e.Verdict.working() && tripAfter > 0 && int(c.pacer.streak) >= tripAfter && now-c.pacer.succeededAt >= minOpen {
 		c.resumed(now) // the outage did not open the breaker, e.g. it was all 429s
 	}
 	e.RetryAfter = min(e.RetryAfter, maxHold)
 	if !c.breaker.repeats(id, e.Verdict) {
 		c.pacer.attemptEnded(now, &result{
-			ok: e.Verdict == Healthy, throttled: e.Verdict == Throttled || e.RetryAfter > 0, begun: begun,
+			ok: e.Verdict.working(), throttled: e.Verdict == Throttled || e.RetryAfter > 0, begun: begun,
 			took: float32(e.Took.Seconds()), hold: float32(e.RetryAfter.Seconds()),
 			full: full, inFlight: c.inFlight, maxInFlight: float32(maxInFlight),
 		})
@@ -154,6 +160,7 @@ func (c *control) resumed(now Time) { c.pacer.resumed(now) }
 func (c *control) clockSetBack(now Time) {
 	c.pacer.clockSetBack(now)
 	c.breaker.failingSince = min(c.breaker.failingSince, now)
+	c.failingSince = min(c.failingSince, now)
 }
 
 // isSlow reports whether the destination belongs in the slow band.

@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"cmp"
 	"math"
 	"math/bits"
 	"time"
@@ -20,9 +21,10 @@ const (
 	maxCost = math.MaxUint32
 )
 
-// health counts how the latest attempts of a destination ended.
+// health counts how the latest attempts of a destination ended. Only Healthy is a success.
 type health struct {
 	windowAt     Time   // when the present half of the window began
+	failingSince Time   // the first failure after the last success; 0: the last attempt succeeded
 	latency      uint32 // average worker time in microseconds; 0 before the first result
 	now, before  tally
 	beforeMillis uint16 // the period that before covers
@@ -46,8 +48,10 @@ func (h *health) observe(e Ended, now Time) {
 	}
 	if e.Verdict == Healthy {
 		h.now.succeeded++
+		h.failingSince = 0
 	} else {
 		h.now.failed++
+		h.failingSince = cmp.Or(h.failingSince, now)
 	}
 	us := min(max(e.Took.Microseconds(), 1), maxCost)
 	if h.latency == 0 {

@@ -26,6 +26,8 @@ func (l *limits) heldUntil(now Time) Time { return l.gate.opensAt(now, l.set.Rat
 
 func (l *limits) attemptStarted(now Time) { l.gate.started(now, l.set.Rate, paceBurst) }
 
+func (l *limits) refund(begun Time) { l.gate.refund(begun, l.set.Rate) }
+
 // change replaces the configured limits. Lifting a pause begins a slow start.
 func (l *limits) change(set LaneLimits, c *control, now Time) {
 	if l.set.Paused && !set.Paused {

@@ -151,6 +151,12 @@ func (p *pacer) attemptStarted(now Time) {
 	}
 }
 
+// refund undoes attemptStarted for an attempt that made no request.
+func (p *pacer) refund(begun Time) {
+	p.offered.count = max(p.offered.count, 1) - 1
+	p.gate.refund(begun, float64(p.pace))
+}
+
 // attemptEnded learns from an attempt.
 func (p *pacer) attemptEnded(now Time, r *result) {
 	// The window is not the bottleneck if the pace delays the next attempt.
@@ -552,6 +558,14 @@ func burstAt(pace float64) int64 {
 func (g *gate) started(now Time, rate float64, burst int64) {
 	if rate > 0 {
 		g.next = max(g.next, int64(now)*1000-burst) + interval(rate)
+	}
+}
+
+// refund undoes the start at begun, unless a later start has moved the gate: the next request would
+// follow that one too closely.
+func (g *gate) refund(begun Time, rate float64) {
+	if rate > 0 && g.next <= int64(begun)*1000+interval(rate)+paceBurst {
+		g.next -= interval(rate)
 	}
 }
 

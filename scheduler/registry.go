@@ -165,7 +165,8 @@ func (g *registry) eachURL(account uint64, fn func(r urlRef, u *url)) {
 const (
 	// idleFor is how long the state of a URL without deliveries is kept.
 	idleFor = Time(time.Minute / time.Millisecond)
-	// brokenFor is how long an idle URL with an open breaker is kept past its probe time.
+	// brokenFor is how long an idle URL with an open breaker is kept past its probe time. A
+	// failing lane is kept as long past its last attempt, so that sparse failures add up.
 	brokenFor = Time(10 * time.Minute / time.Millisecond)
 )
 
@@ -175,6 +176,9 @@ func (g *registry) idle(r urlRef, u *url) {
 	until := max(u.limits.heldUntil(g.now), u.control.rememberedUntil(g.now))
 	if l.urls == 1 { // removing the URL would remove the lane
 		until = max(until, l.resumeAt, l.limits.heldUntil(g.now), l.control.rememberedUntil(g.now))
+		if l.failingSince != 0 {
+			until = max(until, min(l.endedAt, g.now)+brokenFor)
+		}
 	}
 	if until <= g.now {
 		g.removeURL(r, u)

@@ -672,7 +672,7 @@ func TestStructSizesMatchDocumentation(t *testing.T) {
 	check("item", unsafe.Sizeof(item{}), 64)
 	check("wheel entry", unsafe.Sizeof(wheelEntry{}), 24)
 	check("key entry", unsafe.Sizeof(keyEntry{}), 16)
-	check("lane", unsafe.Sizeof(lane{}), 530)
+	check("lane", unsafe.Sizeof(lane{}), 536)
 	check("url", unsafe.Sizeof(url{}), 480)
-	check("control", unsafe.Sizeof(control{}), 250)
+	check("control", unsafe.Sizeof(control{}), 256)
 }

@@ -171,6 +171,12 @@ func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 	begun, expected := n.begun(now)
 	s.endAttempt(u, i)
 	s.fair.charge(r, u, l, max(e.Took.Microseconds(), minCost)-expected)
+	if e == (Ended{}) {
+		u.control.pacer.refund(begun)
+		u.limits.refund(begun)
+		l.control.pacer.refund(begun)
+		l.limits.refund(begun)
+	}
 	s.applyVerdict(u, l, id, begun, e)
 	s.refresh(r, u)
 }
@@ -198,8 +204,10 @@ func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
 		ofURL, ofLane = Ended{Took: e.Took}, e
 	case e.Verdict == Throttled && l.sharesLimit():
 		ofLane = e
-	case e.Verdict != NoVerdict:
+	case e.Verdict == Healthy:
 		ofLane.Verdict = Healthy
+	case e.Verdict != NoVerdict:
+		ofLane.Verdict = Rejected // the host works
 	}
 	was := s.breakerState(l)
 	limit := s.maxInFlight(l)

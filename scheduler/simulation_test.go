@@ -311,6 +311,8 @@ func (w *sim) ended(d *simDelivery, e Ended) {
 	w.flights--
 	l.worker += e.Took.Microseconds()
 	switch e.Verdict {
+	case NoVerdict:
+		l.probedAt = 0 // there was no request
 	case Healthy:
 		l.healthy++
 	case Faulty:

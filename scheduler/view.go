@@ -164,7 +164,7 @@ func (s *Scheduler) Lanes(from uint32, n int, now Time, visit func(LaneView)) (n
 
 // viewLane returns the view of a lane, and how many URLs it has looked at.
 func (s *Scheduler) viewLane(l *lane, now Time) (v LaneView, urls int) {
-	v = LaneView{Key: l.key, InFlight: int(l.flights), Limits: l.limits.set, FailingSince: l.breaker.failingSince}
+	v = LaneView{Key: l.key, InFlight: int(l.flights), Limits: l.limits.set, FailingSince: l.failingSince}
 	var times latencies
 	open, tried, paced, slow := 0, 0, 0, 0
 	var probeAt, holdUntil Time
@@ -252,7 +252,7 @@ func (s *Scheduler) viewURL(u *url, l *lane, now Time) URLView {
 	v := URLView{URL: u.hash, LaneView: LaneView{
 		Key: l.key, Young: int(u.young), Held: int(u.stored.count), InFlight: int(u.flights),
 		Limit: int(s.urlLimit(u, l)), Limits: u.limits.set, Pace: float64(u.pacer.pace),
-		Breaker: u.breaker.state, Slow: u.band == bandSlow, FailingSince: u.breaker.failingSince,
+		Breaker: u.breaker.state, Slow: u.band == bandSlow, FailingSince: u.failingSince,
 		P50: u.times.quantile(0.5), P99: u.times.quantile(0.99),
 	}}
 	if u.breaker.state == Open {
