@@ -12,7 +12,7 @@ type Breaker uint8
 // The states of a breaker.
 const (
 	Closed   Breaker = iota // attempts are made
-	Open                    // no attempt is made until ProbeAt
+	Open                    // no attempt is made until ProbeAt, except first attempts after Erred
 	HalfOpen                // a probe is in flight
 )
 
@@ -42,14 +42,27 @@ const (
 // breaker stops attempts while none succeeds (Nygard, "Release It!", 2007). Attempts
 // that become due meanwhile wait. Failures in a row of one delivery count once, since
 // the delivery may be the cause.
+//
+// While the failures are Erred, the breaker stops only retries and replays. The receiver is alive,
+// and may well accept a delivery that it has not seen.
 type breaker struct {
 	state        Breaker
+	erred        bool   // the last failure was Erred
 	probes       uint8  // consecutive failed probes since the last long wait
 	streak       uint16 // failures in a row, of different deliveries
 	lastFailed   uint32 // hash of the delivery that failed last; 0: none
 	failingSince Time   // when the streak began; 0: there is none
 	probeAt      Time   // when an open breaker lets one attempt through
 }
+
+// holdsAll reports whether the breaker lets only probes through.
+func (b *breaker) holdsAll() bool { return b.state != Closed && !b.erred }
+
+// holdsRetries reports whether retries and replays wait for the next probe.
+func (b *breaker) holdsRetries(now Time) bool { return b.state != Closed && b.probeAt > now }
+
+// admits reports whether an attempt of the class may start without being a probe.
+func (b *breaker) admits(c Class) bool { return b.state == Closed || b.erred && c == Fresh }
 
 // attemptStarted makes an attempt of an open breaker its probe. If the probe gets no
 // response, another one follows after a while, and not only when the first times out.
@@ -65,7 +78,7 @@ func (b *breaker) attemptStarted(now Time) {
 func (b *breaker) attemptEnded(id ID, v Verdict, tripAfter int, minTime Time, chance float32, begun, now Time) EventKind {
 	if !v.failed() {
 		b.streak, b.lastFailed, b.failingSince = 0, 0, 0
-		if b.state == HalfOpen {
+		if b.state == HalfOpen || b.state == Open && b.erred {
 			b.state = Closed
 			return BreakerClosed
 		}
@@ -75,7 +88,7 @@ func (b *breaker) attemptEnded(id ID, v Verdict, tripAfter int, minTime Time, ch
 	if b.failingSince == 0 {
 		b.failingSince = now
 	}
-	b.lastFailed = hashOf(id)
+	b.lastFailed, b.erred = hashOf(id), v == Erred
 	if !repeated {
 		add(&b.streak)
 	}

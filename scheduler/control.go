@@ -15,13 +15,14 @@ const (
 	Overloaded                // timeout, 502, 503 or 504
 	Faulty                    // any other failure: no connection, other 5xx
 	Rejected                  // a working receiver refused the delivery, as with 401: no success, but no reason to slow down
+	Erred                     // 500: the receiver is alive, and the delivery may be the cause
 )
 
 // working reports whether the receiver has dealt with the request.
 func (v Verdict) working() bool { return v == Healthy || v == Rejected }
 
 // failed reports whether the verdict counts toward opening a breaker.
-func (v Verdict) failed() bool { return v == Overloaded || v == Faulty }
+func (v Verdict) failed() bool { return v == Overloaded || v == Faulty || v == Erred }
 
 // Ended describes the result of an attempt. The zero value means that no request was made, so the
 // attempt does not count against any rate or pace.
@@ -61,24 +62,27 @@ type control struct {
 	health
 
 	inFlight  int32
-	holdUntil Time // end of the latest Retry-After
-	endedAt   Time // when an attempt ended last
+	tail      tailRef // of a URL at which the oldest deliveries fail; always 0 for a lane
+	holdUntil Time    // end of the latest Retry-After
+	endedAt   Time    // when an attempt ended last
 }
 
 func newControl(o *Options) control { return control{pacer: newPacer(o.InitialConcurrency)} }
 
 // concurrency returns how many attempts may be in flight, up to maxInFlight.
 func (c *control) concurrency(maxInFlight int32) int32 {
-	if c.breaker.state != Closed {
+	if c.breaker.holdsAll() {
 		return max(1, min(c.inFlight+1, maxInFlight)) // heldUntil spaces the probes
 	}
 	return max(1, min(int32(c.pacer.window), maxInFlight))
 }
 
-func (c *control) attemptStarted(now Time) {
+func (c *control) attemptStarted(class Class, now Time) {
 	c.inFlight++
 	c.pacer.attemptStarted(now)
-	c.breaker.attemptStarted(now)
+	if !c.breaker.admits(class) {
+		c.breaker.attemptStarted(now)
+	}
 }
 
 // attemptEnded records the result of an attempt and returns the event that it causes, or 0. It must
@@ -106,9 +110,12 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 		c.resumed(now) // the outage did not open the breaker, e.g. it was all 429s
 	}
 	e.RetryAfter = min(e.RetryAfter, maxHold)
-	if !c.breaker.repeats(id, e.Verdict) {
+	// While the oldest deliveries fail at any pace, their failures would only slow down the newest.
+	isExpected := c.tail != 0 && (e.Verdict == Overloaded || e.Verdict == Faulty) && e.RetryAfter == 0
+	if !isExpected && !c.breaker.repeats(id, e.Verdict) {
 		c.pacer.attemptEnded(now, &result{
-			ok: e.Verdict.working(), throttled: e.Verdict == Throttled || e.RetryAfter > 0, begun: begun,
+			ok:    e.Verdict.working() || e.Verdict == Erred && c.pacer.blame.isOnDeliveries(),
+			erred: e.Verdict == Erred, throttled: e.Verdict == Throttled || e.RetryAfter > 0, begun: begun,
 			took: float32(e.Took.Seconds()), hold: float32(e.RetryAfter.Seconds()),
 			full: full, inFlight: c.inFlight, maxInFlight: float32(maxInFlight),
 		})
@@ -120,10 +127,11 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 		c.pacer.limitPace(startPace)
 	}
 	event := c.breaker.attemptEnded(id, e.Verdict, tripAfter, milliseconds(2*c.pacer.took), c.pacer.chance, begun, now)
-	switch event {
-	case BreakerOpened:
+	switch {
+	case c.breaker.erred: // first attempts continue, so the pacer needs no help
+	case event == BreakerOpened:
 		c.pacer.breakerOpened(now)
-	case BreakerClosed:
+	case event == BreakerClosed:
 		c.pacer.window = float32(c.inFlight + 1) // probes without a response are still in flight
 		c.resumed(now)
 	}
@@ -143,6 +151,8 @@ func (c *control) heldUntil(now Time) Time {
 	until := c.holdUntil
 	if c.breaker.state != Closed {
 		c.breaker.probeAt = min(c.breaker.probeAt, now+maxOpen)
+	}
+	if c.breaker.holdsAll() {
 		until = max(until, c.breaker.probeAt)
 	}
 	return max(until, c.pacer.heldUntil(now, until))

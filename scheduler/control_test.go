@@ -26,13 +26,13 @@ func TestControlStaysWithinBoundsWhateverAttemptsDo(t *testing.T) {
 			}
 			now = max(now+Time(rnd.IntN(20)), min(c.heldUntil(now), now+Time(rnd.IntN(30_000))))
 			if c.heldUntil(now) <= now && int32(len(inFlight)) < c.concurrency(maxInFlight) {
-				c.attemptStarted(now)
+				c.attemptStarted(Class(rnd.IntN(int(classes))), now)
 				inFlight = append(inFlight, now)
 			}
 			if len(inFlight) > 0 && rnd.IntN(2) == 0 {
 				e := Ended{Verdict: Healthy, Took: time.Duration(rnd.IntN(100)) * time.Millisecond}
 				if rnd.Float64() < refused {
-					e.Verdict = Verdict(rnd.IntN(int(Faulty) + 1))
+					e.Verdict = Verdict(rnd.IntN(int(Erred) + 1))
 					if rnd.IntN(10) == 0 {
 						e.RetryAfter = time.Duration(rnd.Int64N(int64(2 * time.Hour)))
 					}

@@ -55,9 +55,12 @@ func TestRecoveringReceiverIsNotOverrun(t *testing.T) {
 // Here deliveries arrive a fifth faster than the receiver takes them, and refused ones
 // come back. TestReceivers has endless backlogs without retries.
 func TestPaceStaysAtLimitWhenArrivalsExceedIt(t *testing.T) {
-	for _, refusal := range []Verdict{Throttled, Overloaded} {
+	for _, refusal := range []Verdict{Throttled, Overloaded, Erred} {
 		for _, perSecond := range []float64{1, 10, 500} {
 			for _, retryAfter := range []time.Duration{0, time.Second} {
+				if refusal == Erred && (retryAfter > 0 || perSecond < minErredPace) {
+					continue
+				}
 				w := newSim(t, 1, Options{LaneConcurrency: 160})
 				l := w.lane(home, limited(perSecond, 20*time.Millisecond, refusal, retryAfter))
 				w.arrivals(l, 1.2*perSecond, false, seconds(400))
@@ -77,7 +80,7 @@ func TestPaceStaysAtLimitWhenArrivalsExceedIt(t *testing.T) {
 }
 
 func TestPaceIgnoresRefusalsByChance(t *testing.T) {
-	for _, refusal := range []Verdict{Throttled, Overloaded, Faulty} {
+	for _, refusal := range []Verdict{Throttled, Overloaded, Faulty, Erred} {
 		for _, part := range []float64{0.1, 1.0 / 3} {
 			for _, took := range []time.Duration{2 * time.Millisecond, 200 * time.Millisecond} {
 				w := newSim(t, 1, Options{LaneConcurrency: 160})
@@ -265,11 +268,11 @@ func TestPageSizeFollowsThroughput(t *testing.T) {
 	pages := w.pages
 	w.run(4.9) // the breaker is open for five seconds
 	v, _ := w.s.Lane(home, w.clock())
-	if w.pages != pages || v.Held > minHeadItems {
+	if w.pages-pages > 2 || v.Held > 2*minHeadItems { // those of the tail
 		t.Errorf("%d pages were read while the breaker was open, %d items are held", w.pages-pages, v.Held)
 	}
 	w.run(600)
-	if w.pages-pages > 20 {
+	if w.pages-pages > 20+600_000/searchEvery {
 		t.Errorf("%d pages were read for a dead destination", w.pages-pages)
 	}
 }

@@ -40,11 +40,17 @@ func (h *queueHeads) enqueue(u *url, i itemRef) {
 		h.countYoung(u, +1)
 		h.items.append(&h.young, i)
 	}
+	if u.tail != 0 {
+		h.offerToTail(u, i)
+	}
 }
 
 // dequeue removes a waiting item from its queue. The item stays in the slab.
 func (h *queueHeads) dequeue(u *url, i itemRef) {
 	n := h.items.at(i)
+	if n.flags&inTail != 0 {
+		h.leaveTail(u, i)
+	}
 	u.waiting[n.class] = h.items.remove(u.waiting[n.class], i)
 	if i == u.newest {
 		u.newest = 0
@@ -113,7 +119,7 @@ func (h *queueHeads) choose(u *url) (Class, bool) {
 	var can [classes]bool
 	any := false
 	for c, i := range u.waiting {
-		if i == 0 {
+		if i == 0 || Class(c) != Fresh && u.breaker.holdsRetries(h.now) {
 			continue
 		}
 		n := h.items.at(i)
@@ -138,9 +144,7 @@ func (h *queueHeads) nextInMemory(u *url, wake Time) Time {
 		if i == 0 {
 			continue
 		}
-		if due := h.items.at(i).due; due > h.now && (wake <= h.now || due < wake) {
-			wake = due
-		}
+		wake = h.sooner(wake, h.items.at(i).due)
 	}
 	return wake
 }
@@ -162,6 +166,11 @@ func (h *queueHeads) leftToDisk(u *url, p Position) bool {
 	}
 	u.leftAt = h.lanes.at(u.lane).restPage
 	return true
+}
+
+// staysOnDisk is leftToDisk for an item that is about to be queued, and may belong in the tail.
+func (h *queueHeads) staysOnDisk(u *url, c Class, p Position) bool {
+	return !h.fitsTail(u, c, p) && h.leftToDisk(u, p)
 }
 
 // usualHead is the head that any URL may have while there is space.

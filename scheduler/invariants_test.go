@@ -28,7 +28,7 @@ func invariants(s *Scheduler) error {
 			return fmt.Errorf("URL %d: %w", r, err)
 		}
 		waiting += n
-		stored += int(u.stored.count)
+		stored += s.heads.storedOf(u)
 		busy += int(u.busy)
 		flights += int(u.flights)
 		if u.ready {
@@ -121,7 +121,8 @@ func inWheel(w *wheel, key uint32) bool {
 
 // heapInvariants checks a URL's heaps and its list, and returns its size.
 func heapInvariants(s *Scheduler, r urlRef, u *url) (int, error) {
-	size, stored := 0, int32(0)
+	size, tailed, stored := 0, 0, int32(0)
+	tail := s.tails.at(u.tail).items
 	var walk func(i, parent itemRef) error
 	walk = func(i, parent itemRef) error {
 		if i == 0 {
@@ -141,11 +142,15 @@ func heapInvariants(s *Scheduler, r urlRef, u *url) (int, error) {
 			return fmt.Errorf("item %d is on disk and young", i)
 		case n.state == itemStored && !s.heads.onDisk(n.logIndex):
 			return fmt.Errorf("item %d may not be on disk yet", i)
-		case n.state == itemStored && u.onDisk && u.page != pageOut && u.diskNext.Compare(n.position()) <= 0:
+		case (n.flags&inTail != 0) != slices.Contains(tail, i):
+			return fmt.Errorf("item %d has flags %b, the tail is %v", i, n.flags, tail)
+		case n.state == itemStored && n.flags&inTail == 0 && u.onDisk && u.page != pageOut && u.diskNext.Compare(n.position()) <= 0:
 			return fmt.Errorf("item %d is kept past diskNext", i)
 		}
 		size++
-		if n.state == itemStored {
+		if n.flags&inTail != 0 {
+			tailed++
+		} else if n.state == itemStored {
 			stored++
 		}
 		if err := walk(n.left, i); err != nil {
@@ -160,6 +165,10 @@ func heapInvariants(s *Scheduler, r urlRef, u *url) (int, error) {
 	}
 	if n := s.items.at(u.newest); u.newest != 0 && (!n.waiting() || n.url != r || n.class != Fresh) {
 		return 0, fmt.Errorf("the newest item is not in the heap of first attempts: %+v", *n)
+	}
+	isSorted := slices.IsSortedFunc(tail, func(a, b itemRef) int { return s.items.at(a).position().Compare(s.items.at(b).position()) })
+	if !isSorted || tailed != len(tail) || tailed > usualHead || u.tail != 0 && !u.isDue {
+		return 0, fmt.Errorf("tail %v, sorted %t, %d items are marked, due %t", tail, isSorted, tailed, u.isDue)
 	}
 	listed := int32(0)
 	for i := u.stored.head; i != 0; i = s.items.at(i).next {
@@ -202,13 +211,13 @@ func urlInvariants(s *Scheduler, r urlRef, u *url, l *lane) error {
 		return fmt.Errorf("in band %d, belongs to %d", u.band, u.targetBand(l))
 	case !waits && u.busy == 0 && !inWheel:
 		return fmt.Errorf("nothing in it, and nothing wakes it")
-	case u.flights > u.control.concurrency(s.maxInFlight(l)):
+	case u.flights > lateShare*s.maxInFlight(l):
 		return fmt.Errorf("%d in flight", u.flights)
 	case waits && !inHeap && !inWheel:
 		return fmt.Errorf("forgotten: first item is due at %d, now %d", due, s.now)
 	case !waits && (inHeap || inWheel && u.busy > 0 || u.ready):
 		return fmt.Errorf("nothing waits: in heap %t, in wheel %t, ready %t", inHeap, inWheel, u.ready)
-	case u.ready && !(inHeap && inMemory && u.flights < u.control.concurrency(s.maxInFlight(l))):
+	case u.ready && !(inHeap && inMemory && (u.tail != 0 || u.flights < u.control.concurrency(s.maxInFlight(l)))):
 		return fmt.Errorf("ready: in heap %t, in memory %t, %d in flight", inHeap, inMemory, u.flights)
 	case inHeap && !u.ready && startable && u.page == pageNone && u.flights == 0 && !inWheel:
 		return fmt.Errorf("could start an item, is not ready, and nothing wakes it")
@@ -329,6 +338,9 @@ func emptiness(s *Scheduler) error {
 	}
 	if n := int(s.urls.last) - len(s.urls.free); n != 0 {
 		return fmt.Errorf("drained, but %d URLs are not freed", n)
+	}
+	if n := int(s.tails.last) - len(s.tails.free); n != 0 {
+		return fmt.Errorf("drained, but %d tails are not freed", n)
 	}
 	if n := int(s.lanes.last) - len(s.lanes.free); n != 0 {
 		return fmt.Errorf("drained, but %d lanes are not freed", n)

@@ -4,7 +4,7 @@ package scheduler
 type itemRef uint32
 
 // itemState is the state of an item. A waiting item is in its URL's heap and in one list:
-// queueHeads.young or its URL's stored list.
+// queueHeads.young or its URL's stored list. A stored item of a tail is in no list.
 type itemState uint8
 
 const (
@@ -28,8 +28,16 @@ type item struct {
 	rank                uint8   // leftist heap: steps to the nearest missing child, plus one
 	state               itemState
 	class               Class
-	late                bool // in flight for longer than slowAfter; not in Scheduler.flying
+	flags               itemFlags
 }
+
+type itemFlags uint8
+
+const (
+	isLate   itemFlags = 1 << iota // in flight for longer than slowAfter; not in Scheduler.flying
+	inTail                         // waits in its URL's tail; not in url.stored
+	fromTail                       // in flight; was taken from its URL's tail
+)
 
 func (n *item) item(url uint64) Item {
 	return Item{ID: n.id, Due: n.due, Attempt: n.attempt, Class: n.class, URL: url}
@@ -47,7 +55,7 @@ func (n *item) begun(now Time) (Time, int64) {
 	return now - Time(int32(uint32(now)-uint32(n.left))), int64(n.right)
 }
 
-func (n *item) endAttempt() { n.state, n.left, n.right, n.late = itemUnrecorded, 0, 0, false }
+func (n *item) endAttempt() { n.state, n.left, n.right, n.flags = itemUnrecorded, 0, 0, 0 }
 
 func (n *item) position() Position { return Position{Due: n.due, ID: n.id, Attempt: n.attempt} }
 

@@ -112,13 +112,14 @@ const lateShare = 4
 
 // laneLimit returns how many attempts of the lane may be in flight. Unless parallelism is
 // configured, hanging attempts do not count, up to lateShare. Otherwise a hundred unresponsive URLs
-// would block a host's other URLs until their attempts time out.
+// would block a host's other URLs until their attempts time out, and hanging deliveries would block
+// their URL's tail.
 func (g *registry) laneLimit(l *lane) int32 {
 	limit := g.maxInFlight(l)
 	if l.breaker.state != Closed {
 		return l.control.concurrency(limit)
 	}
-	if l.limits.set.Parallelism == 0 && l.urls-l.idle > 1 {
+	if l.limits.set.Parallelism == 0 {
 		limit += min(l.late, (lateShare-1)*limit)
 	}
 	return limit
@@ -134,6 +135,11 @@ const shareOfFree = 3
 func (g *registry) urlLimit(u *url, l *lane) int32 {
 	maxInFlight := g.maxInFlight(l)
 	limit := u.control.concurrency(maxInFlight)
+	if u.tail != 0 {
+		if at, ok := g.extraAttemptAt(u, l); ok && at <= g.now {
+			limit = max(limit, u.flights+1)
+		}
+	}
 	if set := u.limits.set.Parallelism; set > 0 {
 		limit = min(limit, int32(min(set, 1<<30)))
 	}

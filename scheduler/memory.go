@@ -42,7 +42,7 @@ func (s *Scheduler) settle(n int) {
 		i := s.heads.young.head
 		it := s.items.at(i)
 		u := s.urls.at(it.url)
-		if s.heads.leftToDisk(u, it.position()) {
+		if it.flags&inTail == 0 && s.heads.leftToDisk(u, it.position()) {
 			// The URL's due time is unchanged, because diskNext comes first. But this may have been
 			// the only item that it could start.
 			r := it.url
@@ -56,7 +56,9 @@ func (s *Scheduler) settle(n int) {
 		s.items.unlink(&s.heads.young, i)
 		s.heads.countYoung(u, -1)
 		it.state = itemStored
-		s.items.append(&u.stored, i)
+		if it.flags&inTail == 0 {
+			s.items.append(&u.stored, i)
+		}
 		s.heads.stored++
 		s.heads.trim(u)
 	}

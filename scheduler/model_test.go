@@ -39,6 +39,7 @@ type model struct {
 	urls     int   // URLs per lane, besides the shared queue
 
 	started, stale int // attempts; page entries that were finished or busy on arrival
+	tailItems      int // entries of reversed pages
 }
 
 type logged struct {
@@ -191,7 +192,7 @@ func (m *model) startOne() error {
 		return fmt.Errorf("started %v of an account that is suspended", d)
 	case m.resume[d.Lane] > m.now:
 		return fmt.Errorf("started %v in a lane held until %d, now %d", d, m.resume[d.Lane], m.now)
-	case m.flights[d.Lane] >= m.s.opts.LaneConcurrency && m.urls == 0, m.flights[d.Lane] >= lateShare*m.s.opts.LaneConcurrency:
+	case m.flights[d.Lane]-int(m.s.lanes.at(m.s.byKey[d.Lane]).late) >= m.s.opts.LaneConcurrency, m.flights[d.Lane] >= lateShare*m.s.opts.LaneConcurrency:
 		return fmt.Errorf("started %v over the limit of its lane", d)
 	}
 	l.state = itemInFlight
@@ -302,6 +303,11 @@ func (m *model) read() error {
 		}
 	}
 	slices.SortFunc(all, func(a, b Item) int { return a.Position().Compare(b.Position()) })
+	if p.Before != (Position{}) {
+		p.Page = readBackwards(all, p.PageRequest, 2*p.Limit, func(Item) bool { return false })
+		m.tailItems += len(p.Items)
+		return nil
+	}
 	for i, it := range all {
 		if p.More = len(p.Items) == p.Limit || i == 2*p.Limit; p.More {
 			p.Next = it.Position()
@@ -598,7 +604,7 @@ func TestEveryDeliveryIsStartedOnceAtLength(t *testing.T) {
 	steps := randtest.Number(t, "HAREPOST_SCHEDULER_STEPS", 40_000)
 	seed := randtest.Seed(t)
 	const history = 4000
-	started, stale := 0, 0
+	started, stale, tailItems := 0, 0, 0
 	for ; steps > 0; steps -= history {
 		t.Logf("HAREPOST_SEED=%d", seed)
 		rnd := rand.New(rand.NewPCG(seed, 0))
@@ -613,11 +619,11 @@ func TestEveryDeliveryIsStartedOnceAtLength(t *testing.T) {
 		if err := m.run(min(steps, history), 20); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		started, stale = started+m.started, stale+m.stale
+		started, stale, tailItems = started+m.started, stale+m.stale, tailItems+m.tailItems
 		seed++
 	}
-	t.Logf("%d attempts started, %d stale entries in pages", started, stale)
-	if stale == 0 {
-		t.Error("no page showed anything stale: the model does not reach the hard cases")
+	t.Logf("%d attempts started, %d stale entries in pages, %d entries in reversed pages", started, stale, tailItems)
+	if stale == 0 || tailItems == 0 {
+		t.Error("no page showed anything stale, or none was reversed: the model does not reach the hard cases")
 	}
 }

@@ -90,6 +90,7 @@ type pacer struct {
 	level
 	gate    gate // spaces the starts by the pace
 	offered meter
+	blame   blame
 
 	before level // level before the cut; restored if the cut does not help
 	safe   level // level before the current raise; restored if the raise is refused
@@ -124,12 +125,14 @@ type pacer struct {
 	raisedWindow  bool // the latest raise changed the window, not the pace
 	comparable    bool // the refusals before the cut may have been random
 	limited       bool // refusals were wrongly judged random before; assume a limit
+	erred         bool // the latest refusal was Erred
 	deep          bool // the latest cut was a large one
 }
 
 // result is how an attempt ended, for the pacer.
 type result struct {
 	ok          bool
+	erred       bool // its verdict was Erred
 	throttled   bool // it was refused for the pace: 429 or Retry-After
 	begun       Time
 	took, hold  float32 // seconds
@@ -225,7 +228,7 @@ func (p *pacer) count(r *result) {
 	} else {
 		add(&p.refused)
 		p.failed++
-		p.hold = r.hold
+		p.hold, p.erred = r.hold, r.erred
 		p.score += float32(math.Log(float64(p.high / p.low)))
 		if r.hold > 0 {
 			p.score += alarm // Retry-After is explicit evidence of a limit
@@ -256,9 +259,9 @@ func (p *pacer) share(r *result) float32 {
 func (p *pacer) lasted(now Time) float32 { return float32(max(now-p.since, 0)) / 1000 }
 
 // enough reports whether there is enough evidence to cut the level. A destination without any
-// successes is left to the breaker.
+// successes is left to the breaker, unless that lets first attempts through.
 func (p *pacer) enough(now Time, r *result) bool {
-	if !r.throttled && p.refused == p.attempts {
+	if !r.throttled && !p.erred && p.refused == p.attempts {
 		return false
 	}
 	return p.attempts >= sample || now-p.since >= sampleTime || r.hold > 0
@@ -314,6 +317,11 @@ func (p *pacer) cut(now Time, r *result) {
 	if offered := p.offered.perSecond(now); p.pace == 0 || r.hold == 0 && p.hold == 0 && offered < p.pace {
 		p.pace = offered
 	}
+	if p.erred && p.pace <= minErredPace {
+		p.level = p.before // the cuts did not help
+		p.blameDeliveries(now)
+		return
+	}
 	factor := cutTo * (1 - share) / (1 - p.chance)
 	if r.hold > 4*p.lasted(now) { // such as at the end of a fixed window
 		factor = min(factor, p.acceptedRate(now, r)/p.pace)
@@ -326,6 +334,9 @@ func (p *pacer) cut(now Time, r *result) {
 		p.refusedRaises = 0
 	}
 	p.pace = max(p.pace*factor, minPace)
+	if p.erred {
+		p.pace = max(p.pace, minErredPace)
+	}
 	p.window = max(p.window*factor, 1)
 	p.begin(checking, now+milliseconds(r.hold))
 	// Give the receiver's rate limiter time to recover.
@@ -495,7 +506,7 @@ func (p *pacer) heldUntil(now, other Time) Time {
 }
 
 func (p *pacer) clockSetBack(now Time) {
-	p.since, p.succeededAt = min(p.since, now), min(p.succeededAt, now)
+	p.since, p.succeededAt, p.blame.since = min(p.since, now), min(p.succeededAt, now), min(p.blame.since, now)
 }
 
 // A meter measures attempts started per second. Its period is one second or eight attempts,

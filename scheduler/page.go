@@ -21,7 +21,7 @@ const (
 
 // page is an outstanding page request.
 type page struct {
-	from Position
+	from, before Position // see PageRequest
 	// recorded holds deliveries that were recorded during the read and may still appear in its
 	// snapshot. A read takes milliseconds, so there are few.
 	recorded map[ID]struct{}
@@ -85,6 +85,12 @@ func (s *Scheduler) wantPage(r urlRef, u *url, l *lane) Time {
 	case u.hash == 0 && l.urls > 1 && (l.flights > 0 || l.hasReady()) && s.now-u.pagedAt < restPause && u.pagedAt <= s.now:
 		return u.pagedAt + restPause
 	}
+	s.queuePage(r, u)
+	return 0
+}
+
+// queuePage adds the URL to the queue for NextPage.
+func (s *Scheduler) queuePage(r urlRef, u *url) {
 	u.page = pageWanted
 	u.pageNext = 0
 	if s.lastWanted == 0 {
@@ -94,7 +100,6 @@ func (s *Scheduler) wantPage(r urlRef, u *url, l *lane) Time {
 	}
 	s.lastWanted = r
 	s.pagesWanted++
-	return 0
 }
 
 // wantSharedPage queues a page request for the lane's shared queue if it needs one.
@@ -117,26 +122,38 @@ func (s *Scheduler) NextPage() (PageRequest, bool) {
 		s.lastWanted = 0
 	}
 	s.pagesWanted--
-	s.resizePage(u)
 	u.page, u.pageNext = pageOut, 0
-	if l := s.lanes.at(u.lane); u.hash == 0 {
-		l.restPage++
+	l := s.lanes.at(u.lane)
+	req := PageRequest{Lane: l.key, URL: u.hash}
+	if t := s.tails.at(u.tail); t.pageBefore != (Position{}) {
+		req.From, req.Before, req.Limit = t.pageFrom, t.pageBefore, s.heads.tailItems(u)
+		t.pageBefore = Position{}
+	} else {
+		s.resizePage(u)
+		req.From, req.Limit = u.diskNext, s.heads.pageItems(u)
+		if u.hash == 0 {
+			l.restPage++
+		}
 	}
-	s.pages[r] = &page{from: u.diskNext, recorded: make(map[ID]struct{})}
-	return PageRequest{Lane: s.lanes.at(u.lane).key, URL: u.hash, From: u.diskNext, Limit: s.heads.pageItems(u)}, true
+	s.pages[r] = &page{from: req.From, before: req.Before, recorded: make(map[ID]struct{})}
+	return req, true
 }
 
 // AddPage completes a page request. p must come from one snapshot taken after NextPage. Items that
 // are in memory, busy or recorded since then are skipped. AddPage does not retain p.Items, and
 // ignores a page that was not requested.
 func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
-	if p.More && len(p.Items) == 0 && p.Next.Compare(req.From) <= 0 {
+	if req.Before == (Position{}) && p.More && len(p.Items) == 0 && p.Next.Compare(req.From) <= 0 {
 		s.FailPage(req, now) // no progress: an immediate retry could loop forever
 		return
 	}
 	s.now = now
 	r, u, out := s.takePage(req)
 	if out == nil {
+		return
+	}
+	if out.before != (Position{}) {
+		s.addTailPage(r, u, out, p)
 		return
 	}
 	next := p.Next
@@ -148,9 +165,7 @@ func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 		if pos.Compare(next) >= 0 {
 			next = pos.successor()
 		}
-		_, known := s.byID[it.ID]
-		_, gone := out.recorded[it.ID]
-		if known || gone || pos.Compare(out.from) < 0 {
+		if !s.isMissing(it, out) {
 			continue
 		}
 		if u.hash != 0 || it.URL == 0 {
@@ -166,6 +181,13 @@ func (s *Scheduler) AddPage(req PageRequest, p Page, now Time) {
 	s.heads.sweep(u)
 	s.heads.trimNext()
 	s.refresh(r, u)
+}
+
+// isMissing reports whether an item of a page still waits, and is not in memory.
+func (s *Scheduler) isMissing(it Item, out *page) bool {
+	_, known := s.byID[it.ID]
+	_, gone := out.recorded[it.ID]
+	return !known && !gone && it.Position().Compare(out.from) >= 0
 }
 
 // routeItem gives an item to its URL. The item is from a shared page that starts at from. A URL
@@ -222,6 +244,7 @@ func (s *Scheduler) FailPage(req PageRequest, now Time) {
 		return
 	}
 	u.page, u.pageAt = pageNone, now+pageRetryMs
+	s.heads.searchAgain(u, p.before)
 	s.heads.sweep(u)
 	s.refresh(r, u)
 }

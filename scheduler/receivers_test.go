@@ -52,7 +52,7 @@ func receiverCases() []receiverCase {
 		name string
 		r    receiver
 	}{
-		{"500", refuses(Faulty, 0)},
+		{"500", refuses(Erred, 0)},
 		{"502, 503 or 504", refuses(Overloaded, 0)},
 		{"429", refuses(Throttled, 0)},
 		{"no response", blackHole},
@@ -70,7 +70,7 @@ func receiverCases() []receiverCase {
 	for _, v := range []struct {
 		name string
 		Verdict
-	}{{"503", Overloaded}, {"429", Throttled}, {"500", Faulty}} {
+	}{{"503", Overloaded}, {"429", Throttled}, {"500", Erred}} {
 		for _, part := range []float64{0.01, 0.125, 0.3, 0.5} {
 			cases = append(cases, receiverCase{
 				name: fmt.Sprintf("%s for %v %% at random", v.name, part*100),
@@ -90,6 +90,7 @@ func receiverCases() []receiverCase {
 	return append(cases,
 		receiverCase{name: "fixed window, 100 in 10 s", make: func() receiver { return fixedWindow(100, 10*time.Second) }, capacity: 10, limited: true},
 		receiverCase{name: "fixed window, 600 in 1 min", make: func() receiver { return fixedWindow(600, time.Minute) }, capacity: 10, limited: true},
+		receiverCase{name: "500 above 20/s", make: func() receiver { return limited(20, workTime/5, Erred, 0) }, capacity: 20, limited: true},
 		receiverCase{name: "8 workers, no queue", make: func() receiver { return workers(8, steady(workTime)) }, capacity: fullRate / 2, limited: true},
 		receiverCase{name: "8 workers, no queue, varied times", make: func() receiver { return workers(8, varied(workTime)) }, capacity: fullRate / 2, limited: true},
 		receiverCase{name: "slower under load", make: func() receiver { return slowing(workTime, 5) }, capacity: 50, limited: true},

@@ -10,6 +10,7 @@ type registry struct {
 
 	items    itemHeap
 	urls     slab[urlRef, url]
+	tails    slab[tailRef, tail]
 	lanes    slab[laneRef, lane]
 	accounts slab[accountRef, account]
 
@@ -33,6 +34,14 @@ type registry struct {
 	idleLanes           int // lanes whose URLs are all idle
 	dueLanes            int // lanes with a due item
 	broken              int // URLs whose breaker is not closed, and unreachable lanes
+}
+
+// sooner returns the earlier of two times to wake. A time that has passed stands for none.
+func (g *registry) sooner(a, b Time) Time {
+	if a <= g.now || b > g.now && b < a {
+		return b
+	}
+	return a
 }
 
 // laneFor returns the lane for k, creating it if needed. The caller must add a URL to a new lane.

@@ -539,6 +539,7 @@ func TestClockSetBackStartsNothingEarly(t *testing.T) {
 	st.wakesAt(st.now + 100)
 	st.starts(3)
 	st.startsNothing()
+	st.recorded(3)
 	st.wakesAt(clock + 1000)
 	st.starts(1, 2)
 }
@@ -672,7 +673,7 @@ func TestStructSizesMatchDocumentation(t *testing.T) {
 	check("item", unsafe.Sizeof(item{}), 64)
 	check("wheel entry", unsafe.Sizeof(wheelEntry{}), 24)
 	check("key entry", unsafe.Sizeof(keyEntry{}), 16)
-	check("lane", unsafe.Sizeof(lane{}), 536)
-	check("url", unsafe.Sizeof(url{}), 480)
-	check("control", unsafe.Sizeof(control{}), 256)
+	check("lane", unsafe.Sizeof(lane{}), 568)
+	check("url", unsafe.Sizeof(url{}), 504)
+	check("control", unsafe.Sizeof(control{}), 288)
 }

@@ -24,6 +24,7 @@ func New(o Options) *Scheduler {
 		opts:      o.withDefaults(),
 		items:     itemHeap{newSlab[itemRef, item]()},
 		urls:      newSlab[urlRef, url](),
+		tails:     newSlab[tailRef, tail](),
 		lanes:     newSlab[laneRef, lane](),
 		accounts:  newSlab[accountRef, account](),
 		byID:      make(map[ID]itemRef),
@@ -64,7 +65,7 @@ func (s *Scheduler) Add(k LaneKey, it Item, logIndex uint64, now Time) {
 		return
 	}
 	r, u := s.urlFor(k, it.URL)
-	if !onDisk || !s.heads.leftToDisk(u, it.Position()) {
+	if !onDisk || !s.heads.staysOnDisk(u, it.Class, it.Position()) {
 		s.heads.enqueue(u, s.heads.newItem(r, it, logIndex))
 		s.heads.trim(u)
 	}
@@ -114,15 +115,28 @@ func (s *Scheduler) Next(now Time) (Dispatch, bool) {
 	}
 }
 
-// take starts the URL's first item of class c.
-func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
+// pick removes the next item from the URL's queue: the newest of its tail, or the first of class c.
+func (s *Scheduler) pick(u *url, l *lane, c Class) itemRef {
+	if u.tail != 0 {
+		if i := s.takeFromTail(u, l); i != 0 {
+			s.heads.dequeue(u, i)
+			s.items.at(i).flags |= fromTail
+			return i
+		}
+	}
 	for classTurns[int(u.turn)%len(classTurns)] != c {
 		u.turn++
 	}
 	u.turn = (u.turn + 1) % uint8(len(classTurns))
 	i := u.waiting[c]
-	n := s.items.at(i)
 	s.heads.dequeue(u, i)
+	return i
+}
+
+// take starts the URL's next item.
+func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
+	i := s.pick(u, l, c)
+	n := s.items.at(i)
 	s.fair.serve(u, l)
 	n.start(s.now, u.cost())
 	s.fair.charge(r, u, l, u.cost())
@@ -133,11 +147,14 @@ func (s *Scheduler) take(r urlRef, u *url, l *lane, c Class) Dispatch {
 	s.busy++
 	s.fair.flights++
 	s.fair.turns[u.band].flights++
-	u.control.attemptStarted(s.now)
+	u.control.attemptStarted(n.class, s.now)
+	u.watchdog.attemptStarted(s.now)
 	u.limits.attemptStarted(s.now)
-	l.control.attemptStarted(s.now)
+	l.control.attemptStarted(n.class, s.now)
 	l.limits.attemptStarted(s.now)
-	s.spaceProbes(&u.control)
+	if !u.breaker.admits(n.class) {
+		s.spaceProbes(&u.control)
+	}
 	s.spaceProbes(&l.control)
 	return Dispatch{Lane: l.key, Item: n.item(u.hash), NewURL: u.endedAt == 0}
 }
@@ -149,9 +166,12 @@ const maxProbes = 500
 // spaceProbes delays c's next probe to keep the total rate below maxProbes.
 func (s *Scheduler) spaceProbes(c *control) {
 	if c.breaker.state != Closed {
-		c.breaker.probeAt = max(c.breaker.probeAt, s.now+min(Time(s.broken*1000/maxProbes), maxOpen))
+		c.breaker.probeAt = max(c.breaker.probeAt, s.now+s.probeSpacing())
 	}
 }
+
+// probeSpacing returns the shortest interval between the probes of one URL or host.
+func (s *Scheduler) probeSpacing() Time { return min(Time(s.broken*1000/maxProbes), maxOpen) }
 
 // Done reports the result of an attempt and frees its slot. The delivery stays busy until Recorded.
 // Done does nothing if the delivery is not in flight.
@@ -169,6 +189,10 @@ func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 		return
 	}
 	begun, expected := n.begun(now)
+	u.control.assignBlame(n.class, u.tail != 0 && n.flags&fromTail == 0, e.Verdict, now)
+	if u.tail != 0 && e.Verdict.working() {
+		s.tailAttemptWorked(u, n.flags&fromTail != 0)
+	}
 	s.endAttempt(u, i)
 	s.fair.charge(r, u, l, max(e.Took.Microseconds(), minCost)-expected)
 	if e == (Ended{}) {
@@ -184,7 +208,7 @@ func (s *Scheduler) Done(k LaneKey, id ID, e Ended, now Time) {
 // endAttempt frees the slot of an item in flight.
 func (s *Scheduler) endAttempt(u *url, i itemRef) {
 	n := s.items.at(i)
-	if !n.late {
+	if n.flags&isLate == 0 {
 		s.items.unlink(&s.flying, i)
 	} else {
 		s.lanes.at(u.lane).late--
@@ -198,6 +222,9 @@ func (s *Scheduler) endAttempt(u *url, i itemRef) {
 
 // applyVerdict passes the result of an attempt to the controls of its URL and lane.
 func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
+	if e.Verdict == Erred && Time(e.Took.Milliseconds()) >= slowAfter {
+		e.Verdict = Faulty // first attempts would hold slots as if they hung
+	}
 	ofURL, ofLane := e, Ended{Took: e.Took}
 	switch {
 	case e.Unreachable:
@@ -209,15 +236,19 @@ func (s *Scheduler) applyVerdict(u *url, l *lane, id ID, begun Time, e Ended) {
 	case e.Verdict != NoVerdict:
 		ofLane.Verdict = Rejected // the host works
 	}
+	if u.breaker.state == Open && ofURL.Verdict.working() && begun == u.startedAt {
+		u.breaker.state = HalfOpen // this is the probe; an earlier one has timed out meanwhile
+	}
 	was := s.breakerState(l)
 	limit := s.maxInFlight(l)
 	u.control.attemptEnded(id, begun, s.now, limit, ofURL, &s.opts)
 	l.control.attemptEnded(id, begun, s.now, limit, ofLane, &s.opts)
+	u.watchdog.attemptEnded(ofURL.Verdict, u.flights, s.now)
 	if e.Verdict == Throttled {
 		u.throttledAt = s.now
 	}
 	s.broken += l.count(u, marks{tried: u.endedAt != 0, broken: u.breaker.state != Closed, throttled: u.isThrottled(s.now)})
-	if u.breaker.state == Open || l.breaker.state == Open {
+	if u.breaker.state == Open && u.breaker.holdsAll() || l.breaker.state == Open {
 		s.heads.shrink(u)
 	}
 	if is := s.breakerState(l); is != was {
@@ -294,7 +325,7 @@ func (s *Scheduler) Return(k LaneKey, id ID, resume, now Time) {
 	}
 	s.unbusy(u, i)
 	l.resumeAt = max(l.resumeAt, resume)
-	if s.heads.onDisk(n.logIndex) && s.heads.leftToDisk(u, n.position()) {
+	if s.heads.onDisk(n.logIndex) && s.heads.staysOnDisk(u, n.class, n.position()) {
 		s.heads.forget(i)
 	} else {
 		s.heads.enqueue(u, i)
@@ -364,7 +395,7 @@ func (s *Scheduler) markLate() {
 		i := s.flying.head
 		n := s.items.at(i)
 		s.items.unlink(&s.flying, i)
-		n.late = true
+		n.flags |= isLate
 		u := s.urls.at(n.url)
 		s.lanes.at(u.lane).late++
 		u.slow = true

@@ -50,11 +50,13 @@ type simEvent struct {
 
 type simLane struct {
 	key      LaneKey
+	url      uint64 // of the deliveries that send adds
 	receiver receiver
 	limits   LaneLimits
 	disk     []Item // in order of their positions; some are stale
 	waiting  int    // deliveries that are not over and not busy
 	flights  int
+	current  *simDelivery // the delivery that the receiver is called for
 
 	starts, healthy, refused, failed int
 	worker                           int64   // worker time of finished attempts, in microseconds
@@ -64,7 +66,9 @@ type simLane struct {
 	holdUntil int64 // when the latest Retry-After ends, in real time
 	opened    int64 // when the breaker opened
 	isOpen    bool
+	erred     bool  // the last failure was Erred, so the breaker admits first attempts
 	probedAt  int64 // when an attempt was made while it was open
+	startedAt int64 // of the latest attempt
 	rateSince int64
 	rateCount float64
 	rateMin   float64 // minimum of count/rate - time
@@ -75,6 +79,7 @@ type simDelivery struct {
 	id                ID
 	lane              *simLane
 	item              Item
+	bad               bool // see picky
 	busy              bool
 	added             int64 // real time: the later of when it was added and due
 	freeSlotTimeAtAdd int64 // freeSlotTime at that moment
@@ -229,7 +234,7 @@ func (w *sim) send(l *simLane, c Class, wait Time) *simDelivery {
 	binary.BigEndian.PutUint64(d.id[8:], w.nextID)
 	w.live[d.id] = d
 	l.waiting++
-	w.add(d, Item{ID: d.id, Due: w.clock() + wait, Attempt: 1, Class: c})
+	w.add(d, Item{ID: d.id, Due: w.clock() + wait, Attempt: 1, Class: c, URL: l.url})
 	return d
 }
 
@@ -261,6 +266,10 @@ func (w *sim) readPage(p PageRequest) {
 			return
 		}
 		w.reading--
+		if p.Before != (Position{}) {
+			w.s.AddPage(p, readBackwards(l.disk, p, 4096, w.stale), w.clock())
+			return
+		}
 		i, _ := slices.BinarySearchFunc(l.disk, p.From, func(it Item, p Position) int { return it.Position().Compare(p) })
 		var page Page
 		for ; i < len(l.disk); i++ {
@@ -275,6 +284,28 @@ func (w *sim) readPage(p PageRequest) {
 		}
 		w.s.AddPage(p, page, w.clock())
 	})
+}
+
+// readBackwards serves a reversed page request from a sorted queue. It examines at most scan entries.
+func readBackwards(queue []Item, p PageRequest, scan int, stale func(Item) bool) (page Page) {
+	end, _ := slices.BinarySearchFunc(queue, p.Before, func(it Item, p Position) int { return it.Position().Compare(p) })
+	for _, it := range slices.Backward(queue[:end]) {
+		if it.Position().Compare(p.From) < 0 {
+			break
+		}
+		if stale(it) {
+			continue
+		}
+		if page.More = len(page.Items) == p.Limit || scan == 0; page.More {
+			break
+		}
+		scan--
+		page.Next = it.Position()
+		if it.Class == Fresh && (p.URL == 0 || p.URL == it.URL) {
+			page.Items = append(page.Items, it)
+		}
+	}
+	return page
 }
 
 // started checks that an attempt may start, and makes it.
@@ -296,6 +327,7 @@ func (w *sim) started(got Dispatch) {
 	if w.onStart != nil {
 		w.onStart(l, d)
 	}
+	l.current = d
 	v, took, retryAfter := l.receiver(w, l)
 	incarnation := w.incarnation
 	w.in(took.Microseconds(), func() {
@@ -315,10 +347,13 @@ func (w *sim) ended(d *simDelivery, e Ended) {
 		l.probedAt = 0 // there was no request
 	case Healthy:
 		l.healthy++
-	case Faulty:
+	case Faulty, Erred:
 		l.failed++
 	default:
 		l.refused++
+	}
+	if e.Verdict.failed() && !e.Unreachable {
+		l.erred = e.Verdict == Erred
 	}
 	if e.RetryAfter > 0 && d.item.URL == 0 { // otherwise Retry-After delays only the URL
 		l.holdUntil = max(l.holdUntil, w.at+min(e.RetryAfter, time.Hour).Microseconds())
@@ -359,8 +394,8 @@ func (w *sim) mayStart(l *simLane, d *simDelivery) {
 	parallel := w.opts.LaneConcurrency
 	if l.limits.Parallelism > 0 {
 		parallel = l.limits.Parallelism
-	} else if sl := w.s.lanes.at(w.s.byKey[l.key]); sl.urls > 1 {
-		parallel += min(int(sl.late), (lateShare-1)*parallel) // attempts that hang do not count
+	} else {
+		parallel += min(int(w.s.lanes.at(w.s.byKey[l.key]).late), (lateShare-1)*parallel) // attempts that hang do not count
 	}
 	switch {
 	case d.item.Due > w.clock():
@@ -378,15 +413,16 @@ func (w *sim) mayStart(l *simLane, d *simDelivery) {
 	case !w.clockWrong && w.at < l.holdUntil-1000:
 		w.fail("%v: started %d us before the end of its Retry-After", l.key, l.holdUntil-w.at)
 	}
-	if l.isOpen {
+	if l.isOpen && (!l.erred || d.item.Class != Fresh) {
 		if l.probedAt > 0 && !w.clockWrong && w.at-l.probedAt < int64(retryProbe)*1000-1000 {
 			w.fail("%v: a probe %d us after the one before", l.key, w.at-l.probedAt)
 		}
 		l.probedAt = w.at
-		if !w.clockWrong && w.at-l.opened < int64(minOpen)*1000-1000 {
+		if !w.clockWrong && w.at-l.opened < int64(minOpen)*1000-1000 && w.at-l.startedAt < int64(newProbe)*1000-1000 {
 			w.fail("%v: a probe %d us after the breaker has opened", l.key, w.at-l.opened)
 		}
 	}
+	l.startedAt = w.at
 	w.keepsRate(l)
 }
 
@@ -544,6 +580,16 @@ func outage(from, until int64, instead, otherwise receiver) receiver {
 func sometimes(part float64, instead, otherwise receiver) receiver {
 	return func(w *sim, l *simLane) (Verdict, time.Duration, time.Duration) {
 		if w.rnd.Float64() < part {
+			return instead(w, l)
+		}
+		return otherwise(w, l)
+	}
+}
+
+// picky behaves like instead for bad deliveries.
+func picky(instead, otherwise receiver) receiver {
+	return func(w *sim, l *simLane) (Verdict, time.Duration, time.Duration) {
+		if l.current.bad {
 			return instead(w, l)
 		}
 		return otherwise(w, l)

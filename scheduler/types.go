@@ -104,17 +104,22 @@ type PageRequest struct {
 	URL   uint64 // 0: all
 	From  Position
 	Limit int
+
+	// Before, unless it is zero, reverses the request: it asks for the last Limit first attempts
+	// from From up to, but not including, Before.
+	Before Position
 }
 
 // A Page is the result of a PageRequest.
 type Page struct {
-	Items []Item // in order, each with its URL
+	Items []Item // in the order of reading, each with its URL
 
 	// More is true if further items may follow. A page for one URL may be short and still have More
 	// set, if most of the lane's queue belongs to other URLs.
 	More bool
 
-	// Next is where to continue reading, if that is beyond the last of Items.
+	// Next is where to continue reading, if that is beyond the last of Items. For a reversed request
+	// with More, it is required: the position of the last entry that was examined.
 	Next Position
 }
 

@@ -61,6 +61,7 @@ type url struct {
 
 	limits limits
 	control
+	watchdog
 }
 
 // refresh updates the heaps and timers of a URL and its lane after a change. A URL with a due item
@@ -85,6 +86,7 @@ func (s *Scheduler) refreshURL(r urlRef, u *url) {
 	}
 	switch {
 	case waits && (u.limits.set.Paused || s.isPaused(l)):
+		s.heads.dropTail(u)
 		s.setDue(r, u, 0, false)
 		s.unready(r, u)
 		s.wheel.cancel(uint32(r))
@@ -92,6 +94,7 @@ func (s *Scheduler) refreshURL(r urlRef, u *url) {
 		s.setDue(r, u, due, true)
 		s.refreshDue(r, u, l)
 	default:
+		s.heads.dropTail(u)
 		s.setDue(r, u, 0, false)
 		s.unready(r, u)
 		switch {
@@ -107,6 +110,7 @@ func (s *Scheduler) refreshURL(r urlRef, u *url) {
 
 // refreshDue is refreshURL for a URL that has something due.
 func (s *Scheduler) refreshDue(r urlRef, u *url, l *lane) {
+	tailAt := s.refreshTail(r, u, l)
 	held := s.urlHeldUntil(u)
 	if held <= s.now && !l.blocked {
 		s.rewind(u, l)
@@ -128,7 +132,10 @@ func (s *Scheduler) refreshDue(r urlRef, u *url, l *lane) {
 	if held <= s.now && !ok {
 		wake = s.heads.nextInMemory(u, wake)
 	}
-	if wake > s.now {
+	if u.breaker.holdsRetries(s.now) {
+		wake = s.sooner(wake, u.breaker.probeAt)
+	}
+	if wake = s.sooner(wake, tailAt); wake > s.now {
 		s.wheel.set(uint32(r), wake)
 	} else {
 		s.wheel.cancel(uint32(r))

@@ -250,7 +250,7 @@ func earliest(a, b Time) Time {
 
 func (s *Scheduler) viewURL(u *url, l *lane, now Time) URLView {
 	v := URLView{URL: u.hash, LaneView: LaneView{
-		Key: l.key, Young: int(u.young), Held: int(u.stored.count), InFlight: int(u.flights),
+		Key: l.key, Young: int(u.young), Held: s.heads.storedOf(u), InFlight: int(u.flights),
 		Limit: int(s.urlLimit(u, l)), Limits: u.limits.set, Pace: float64(u.pacer.pace),
 		Breaker: u.breaker.state, Slow: u.band == bandSlow, FailingSince: u.failingSince,
 		P50: u.times.quantile(0.5), P99: u.times.quantile(0.99),

@@ -87,7 +87,7 @@ func (w *world) anyReceiver(until int64) receiver {
 	rnd := w.rnd
 	well := varied(time.Duration(1+rnd.IntN(300)) * time.Millisecond)
 	from := rnd.Int64N(until)
-	switch verdicts := [...]Verdict{Throttled, Overloaded}; rnd.IntN(10) {
+	switch verdicts := [...]Verdict{Throttled, Overloaded}; rnd.IntN(11) {
 	case 0:
 		var retryAfter time.Duration
 		if rnd.IntN(2) == 0 {
@@ -99,7 +99,7 @@ func (w *world) anyReceiver(until int64) receiver {
 	case 2:
 		return outage(from, from+rnd.Int64N(until), dead, well)
 	case 3:
-		return sometimes(rnd.Float64(), refuses(Verdict(2+rnd.IntN(3)), 0), well)
+		return sometimes(rnd.Float64(), refuses([]Verdict{Throttled, Overloaded, Faulty, Erred}[rnd.IntN(4)], 0), well)
 	case 4:
 		return sometimes(rnd.Float64()/10, blackHole, well)
 	case 5:
@@ -110,6 +110,8 @@ func (w *world) anyReceiver(until int64) receiver {
 		return outage(0, until, dead, well)
 	case 8:
 		return outage(from, from+rnd.Int64N(until), unreachable, well)
+	case 9:
+		return outage(from, from+rnd.Int64N(until), refuses(Erred, 0), well)
 	}
 	return well
 }
