@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"math"
+	"math/bits"
 	"time"
 )
 
@@ -111,6 +112,7 @@ type pacer struct {
 	peak          int32   // maximum in flight
 
 	succeededAt Time
+	shortRun    run     // see measureBucket
 	step        float32 // relative size of the next raise
 	rateBefore  float32 // starts per second when easing began
 	tookBefore  float32
@@ -125,6 +127,7 @@ type pacer struct {
 	raisedWindow  bool // the latest raise changed the window, not the pace
 	comparable    bool // the refusals before the cut may have been random
 	limited       bool // refusals were wrongly judged random before; assume a limit
+	afterPause    bool // this phase began at the end of a Retry-After
 	erred         bool // the latest refusal was Erred
 	deep          bool // the latest cut was a large one
 }
@@ -178,9 +181,18 @@ func (p *pacer) attemptEnded(now Time, r *result) {
 	}
 	p.waits = false
 	if r.begun < p.since {
+		p.countOvertaken(r)
 		return
 	}
 	p.count(r)
+	if r.hold == 0 || r.hold > maxBucketHold || !p.measureBucket(now, r) {
+		p.judge(now, r)
+	}
+	p.afterPause = p.afterPause || r.hold > 0 && p.since > now
+}
+
+// judge continues the test of the present phase.
+func (p *pacer) judge(now Time, r *result) {
 	switch p.phase {
 	case climbing, holding:
 		p.watch(now, r)
@@ -308,6 +320,12 @@ func (p *pacer) acceptedRate(now Time, r *result) float32 {
 func (p *pacer) holdAttempts() float32 {
 	cost := max(raiseEvery*float32(max(1, p.raiseCost)), pauseShare*p.hold*p.pace)
 	return min(cost, sample*float32(int(1)<<min(p.refusedRaises, 20)))
+}
+
+// refusalsToHold returns the value of refusedRaises with which holdAttempts may last the given
+// seconds.
+func (p *pacer) refusalsToHold(seconds float32) uint8 {
+	return uint8(bits.Len(uint(seconds * p.pace / sample)))
 }
 
 // cut lowers the level to just below the accepted rate and starts checking whether that reduces
@@ -443,6 +461,9 @@ func (p *pacer) information() float32 {
 
 func (p *pacer) refuseRaise(now Time, r *result) {
 	p.refusedRaises = min(p.refusedRaises, math.MaxUint8-1) + 1
+	if r.hold <= maxBucketHold {
+		p.refusedRaises = max(p.refusedRaises, p.refusalsToHold(pauseShare/2*r.hold))
+	}
 	p.begin(holding, now+milliseconds(r.hold))
 }
 
@@ -475,7 +496,7 @@ func (p *pacer) begin(next phase, since Time) {
 	}
 	p.phase, p.since = next, since
 	p.score, p.attempts, p.refused, p.total, p.failed, p.peak = 0, 0, 0, 0, 0, 0
-	p.paced, p.full = false, false
+	p.paced, p.full, p.afterPause = false, false, false
 	p.low = max(p.chance, minChance)
 	p.high = 1.3*p.low + 0.02
 }

@@ -673,7 +673,7 @@ func TestStructSizesMatchDocumentation(t *testing.T) {
 	check("item", unsafe.Sizeof(item{}), 64)
 	check("wheel entry", unsafe.Sizeof(wheelEntry{}), 24)
 	check("key entry", unsafe.Sizeof(keyEntry{}), 16)
-	check("lane", unsafe.Sizeof(lane{}), 568)
-	check("url", unsafe.Sizeof(url{}), 504)
-	check("control", unsafe.Sizeof(control{}), 288)
+	check("lane", unsafe.Sizeof(lane{}), 576)
+	check("url", unsafe.Sizeof(url{}), 512)
+	check("control", unsafe.Sizeof(control{}), 296)
 }

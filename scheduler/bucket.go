@@ -1,0 +1,95 @@
+package scheduler
+
+import "math"
+
+const (
+	// maxBucketHold is the longest Retry-After that is taken to come from a token bucket. Longer
+	// ones mostly end a fixed window.
+	maxBucketHold = 4 // s
+	// minRun is the fewest accepted attempts from which a rate is estimated.
+	minRun = 4
+	// A bucket's rate counts as known if its bounds are within a factor of maxSpread. It then gets
+	// bucketShare of their mean.
+	maxSpread   = 1.4
+	bucketShare = 0.97
+	// Otherwise the upper bound is held for measureTime, which yields closer bounds.
+	measureTime = 2 // s
+)
+
+// A run is the accepted attempts from the start of traffic, or the end of a Retry-After, to the
+// refusal that brings the next Retry-After.
+type run struct{ attempts, seconds float32 }
+
+// runUntil returns the run from since to the refusal r.
+func (p *pacer) runUntil(r *result, since Time) run {
+	return run{float32(p.total - 1), float32(max(r.begun-since, 1)) / 1000}
+}
+
+// countOvertaken adds a success to the short run if that run's refusal has overtaken it.
+func (p *pacer) countOvertaken(r *result) {
+	if r.ok && p.phase == checking && p.afterPause && p.shortRun != (run{}) {
+		p.shortRun.attempts++
+	}
+}
+
+// offered is an upper bound of a token bucket's rate.
+func (r run) offered() float32 { return (r.attempts + 1) / r.seconds }
+
+// accepted is a lower bound of a token bucket's rate, and equals it if the bucket is too large to
+// fill during the pause of hold seconds.
+func (r run) accepted(hold float32) float32 { return r.attempts / (hold + r.seconds) }
+
+// rateAfter returns bounds of a token bucket's rate, from this run and a shorter one. Both have used
+// what the bucket held at their start, so the extra attempts show the rate.
+func (r run) rateAfter(shorter run, hold float32) (low, high float32) {
+	extra, longer := r.attempts-shorter.attempts, r.seconds-shorter.seconds
+	uncertain := 1 + r.offered()*tickMs/1000 // the wheel starts attempts in groups
+	return max(r.accepted(hold), (extra-uncertain)/longer), max(r.accepted(hold), (extra+uncertain)/longer)
+}
+
+// measureBucket sets the level after a refusal with a short Retry-After, and reports whether it
+// could. Each such refusal costs a pause, so a search by cuts and raises would lose many seconds.
+func (p *pacer) measureBucket(now Time, r *result) bool {
+	if p.total <= minRun {
+		return false
+	}
+	if p.phase == climbing && p.pace == 0 && p.offered.last == 0 { // the first burst
+		p.shortRun, p.before = p.runUntil(r, p.offered.since), p.level
+		p.cut(now, r)
+		guess := math.Sqrt(float64(p.shortRun.accepted(r.hold) * p.shortRun.offered()))
+		p.level, p.deep = level{max(float32(guess), minPace), p.before.window}, true
+		p.proven = p.level
+		return true
+	}
+	if !p.afterPause {
+		return false
+	}
+	this := p.runUntil(r, p.since)
+	if p.shortRun == (run{}) || this.seconds < 1.3*p.shortRun.seconds {
+		p.shortRun = this
+		return false
+	}
+	if r.took < p.took { // the refusal has overtaken successes
+		this.attempts += float32(r.inFlight) * (1 - r.took/p.took)
+	}
+	low, high := this.rateAfter(p.shortRun, r.hold)
+	if high > this.offered() || p.phase == holding && high < 0.6*p.pace {
+		return false // it is no token bucket, or the run had too few deliveries to keep it empty
+	}
+	pace, lasting := bucketShare*(low+high)/2, pauseShare*r.hold
+	switch {
+	case high == this.accepted(r.hold) && this.seconds < r.hold:
+		// The longer run has gained nothing, as in a fixed window that lasts as long as the pause.
+		pace = bucketShare * this.attempts / r.hold
+	case high > maxSpread*low:
+		pace, lasting = high, measureTime
+	case p.shortRun.attempts > pace*r.hold:
+		lasting = measureTime // a bucket this large loses nothing in a pause, so raises are free
+	}
+	p.pace = max(pace, minPace)
+	p.window = min(max(p.window, 2*p.pace*p.took+1), r.maxInFlight)
+	p.proven, p.step = p.level, 0
+	p.refusedRaises = p.refusalsToHold(lasting)
+	p.begin(holding, now+milliseconds(r.hold))
+	return true
+}
