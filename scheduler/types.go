@@ -119,7 +119,7 @@ type Page struct {
 	More bool
 
 	// Next is where to continue reading, if that is beyond the last of Items. For a reversed request
-	// with More, it is required: the position of the last entry that was examined.
+	// with More, it is required, and is the next request's Before.
 	Next Position
 }
 

@@ -113,6 +113,12 @@ func (s *State) QueuedTo(l Lane, url uint64, from Position, limit int) (page []Q
 	return s.reader.queuedTo(l, url, from, limit)
 }
 
+// NewestQueuedTo is like QueuedTo, but reads backwards from before down to from, and returns only
+// first attempts. If more is true, further attempts may lie before next.
+func (s *State) NewestQueuedTo(l Lane, url uint64, from, before Position, limit int) (page []Queued, next Position, more bool, err error) {
+	return s.reader.newestQueuedTo(l, url, from, before, limit)
+}
+
 // EachYoung calls fn with every in-memory delivery in log order. Only the applier may call it.
 func (s *State) EachYoung(fn func(y *Young)) { s.young.each(fn) }
 

@@ -84,35 +84,69 @@ const queueScan = 16
 
 // queuedTo implements [State.QueuedTo].
 func (rd *reader) queuedTo(l Lane, url uint64, from Position, limit int) (page []Queued, next Position, more bool, err error) {
+	return rd.readQueue(queueRead{
+		lane: l, url: url, limit: limit, scan: max(1024, queueScan*limit),
+		lower: appendQueue(nil, l, from), upper: keys.Successor(appendLane(nil, keys.SpaceQueue, l)),
+	})
+}
+
+// newestScan is how many attempts NewestQueuedTo may examine. It may have to pass many retries.
+const newestScan = 16 << 10
+
+// newestQueuedTo implements [State.NewestQueuedTo].
+func (rd *reader) newestQueuedTo(l Lane, url uint64, from, before Position, limit int) (page []Queued, next Position, more bool, err error) {
+	page, next, more, err = rd.readQueue(queueRead{
+		lane: l, url: url, limit: limit, scan: newestScan, newest: true,
+		lower: appendQueue(nil, l, from), upper: appendQueue(nil, l, before),
+	})
+	if more {
+		next.Attempt++ // before is exclusive
+	}
+	return page, next, more, err
+}
+
+// A queueRead selects attempts from a range of a lane's disk queue.
+type queueRead struct {
+	lane         Lane
+	url          uint64 // 0: all
+	lower, upper []byte
+	limit, scan  int  // maximum attempts to return, and to examine
+	newest       bool // read backwards, and return only first attempts
+}
+
+// readQueue reads from one snapshot. If more is true, next is the first attempt not examined.
+func (rd *reader) readQueue(q queueRead) (page []Queued, next Position, more bool, err error) {
 	snapshot := rd.db.NewSnapshot()
 	defer func() { err = errors.Join(err, snapshot.Close()) }()
-	it, err := snapshot.NewIter(&pebble.IterOptions{
-		LowerBound: appendQueue(nil, l, from),
-		UpperBound: keys.Successor(appendLane(nil, keys.SpaceQueue, l)),
-	})
+	it, err := snapshot.NewIter(&pebble.IterOptions{LowerBound: q.lower, UpperBound: q.upper})
 	if err != nil {
-		return nil, from, false, fmt.Errorf("state: queue page: %w", err)
+		return nil, next, false, fmt.Errorf("state: queue page: %w", err)
 	}
 	defer func() { err = errors.Join(err, it.Close()) }()
-	scan := max(1024, queueScan*limit)
-	for ok := it.First(); ok; ok = it.Next() {
+	start, step := it.First, it.Next
+	if q.newest {
+		start, step = it.Last, it.Prev
+	}
+	for ok := start(); ok; ok = step() {
 		_, p, valid := parseQueue(it.Key())
 		if !valid {
-			return nil, from, false, fmt.Errorf("state: queue key %x: malformed", it.Key())
+			return nil, next, false, fmt.Errorf("state: queue key %x: malformed", it.Key())
 		}
-		if len(page) == limit || scan == 0 {
+		if len(page) == q.limit || q.scan == 0 {
 			return page, p, true, nil
 		}
-		scan--
+		if q.scan--; q.newest && p.Attempt > 1 {
+			continue
+		}
 		v, err := it.ValueAndErr()
 		if err != nil {
-			return nil, from, false, fmt.Errorf("state: queue page: %w", err)
+			return nil, next, false, fmt.Errorf("state: queue page: %w", err)
 		}
-		hash, err := queuedURL(snapshot, l, p, v)
+		hash, err := queuedURL(snapshot, q.lane, p, v)
 		if err != nil {
-			return nil, from, false, err
+			return nil, next, false, err
 		}
-		if url == 0 || url == hash {
+		if q.url == 0 || q.url == hash {
 			page = append(page, Queued{p, hash})
 		}
 	}

@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -71,7 +72,31 @@ func TestQueuedToReadsOneURL(t *testing.T) {
 	}
 	all, _, more, err := o.state.QueuedTo(l, 0, Position{}, 1000)
 	if err != nil || more || len(all) != sends {
-		t.Errorf("%d attempts in all, more %t, %v; want %d", len(all), more, err, sends)
+		t.Fatalf("%d attempts in all, more %t, %v; want %d", len(all), more, err, sends)
+	}
+
+	// Backwards, the bounds apply and a retry is skipped.
+	retry := all[31].Position
+	retry.Attempt = 2
+	if err := o.state.db.Set(appendQueue(nil, l, retry), nil, pebble.NoSync); err != nil {
+		t.Fatal(err)
+	}
+	var got, want []Queued
+	for n := 52; n >= 4; n -= 3 {
+		want = append(want, all[n])
+	}
+	for before, more := all[55].Position, true; more; {
+		var page []Queued
+		if page, before, more, err = o.state.NewestQueuedTo(l, to.URLHash(), all[4].Position, before, 1); err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, page...)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("backwards: %v, want %v", got, want)
+	}
+	if page, _, _, err := o.state.NewestQueuedTo(l, 0, all[31].Position, all[32].Position, 5); err != nil || len(page) != 1 {
+		t.Errorf("backwards over a retry: %v, %v; want only the first attempt", page, err)
 	}
 }
 

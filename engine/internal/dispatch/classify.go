@@ -39,12 +39,16 @@ func verdict(rec *delivery.Record, res *transport.Result) scheduler.Ended {
 	switch {
 	case res.Local, res.Code == transport.CodeAddressBlocked:
 		end.Verdict = scheduler.NoVerdict
-	case res.Outcome != transport.Failed:
+	case res.Outcome == transport.Delivered:
 		end.Verdict = scheduler.Healthy
+	case res.Outcome == transport.Rejected:
+		end.Verdict = scheduler.Rejected
+	case res.Status == http.StatusInternalServerError:
+		end.Verdict = scheduler.Erred
 	case res.Status == http.StatusTooManyRequests:
 		end.Verdict = scheduler.Throttled
 	case res.Status >= 400 && res.Status < 500 && res.Status != http.StatusRequestTimeout:
-		end.Verdict = scheduler.Healthy // retried by Policy.RetryOn, which concerns only this delivery
+		end.Verdict = scheduler.Rejected // retried by Policy.RetryOn, which concerns only this delivery
 	case res.Status == http.StatusServiceUnavailable, res.Status == http.StatusRequestTimeout, res.Code == transport.CodeTimeout,
 		res.Status == http.StatusBadGateway, res.Status == http.StatusGatewayTimeout: // a gateway whose server is down or slow
 		end.Verdict = scheduler.Overloaded

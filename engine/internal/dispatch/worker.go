@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -153,7 +154,16 @@ func (d *Dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, e
 		return page, err
 	}
 	defer c.EndRead()
-	queued, next, more, err := c.State().QueuedTo(schedule.StateLane(req.Lane), req.URL, schedule.StatePosition(req.From), req.Limit)
+	var (
+		queued []state.Queued
+		next   state.Position
+		more   bool
+	)
+	if l, from := schedule.StateLane(req.Lane), schedule.StatePosition(req.From); req.Before == (scheduler.Position{}) {
+		queued, next, more, err = c.State().QueuedTo(l, req.URL, from, req.Limit)
+	} else {
+		queued, next, more, err = c.State().NewestQueuedTo(l, req.URL, from, schedule.StatePosition(req.Before), req.Limit)
+	}
 	if err != nil {
 		return page, err
 	}
