@@ -247,13 +247,17 @@ func (h *queueHeads) trimNext() {
 // sweep drops the items that were kept only because a page was being read.
 func (h *queueHeads) sweep(u *url) {
 	for i := u.stored.head; i != 0; {
-		n := h.items.at(i)
-		next := n.next
-		if h.leftToDisk(u, n.position()) {
-			h.dequeue(u, i)
-			h.forget(i)
-		}
+		next := h.items.at(i).next
+		h.dropIfLeftToDisk(u, i)
 		i = next
 	}
 	h.trim(u)
+}
+
+// dropIfLeftToDisk drops a waiting item from memory if a later page will bring it back.
+func (h *queueHeads) dropIfLeftToDisk(u *url, i itemRef) {
+	if n := h.items.at(i); n.state == itemStored && h.leftToDisk(u, n.position()) {
+		h.dequeue(u, i)
+		h.forget(i)
+	}
 }

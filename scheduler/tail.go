@@ -285,6 +285,7 @@ func (h *queueHeads) fitsTail(u *url, c Class, p Position) bool {
 func (h *queueHeads) offerToTail(u *url, i itemRef) {
 	n := h.items.at(i)
 	if !h.fitsTail(u, n.class, n.position()) {
+		h.dropIfLeftToDisk(u, i) // the tail may have shrunk since staysOnDisk
 		return
 	}
 	if n.state == itemStored {
@@ -322,13 +323,9 @@ func (h *queueHeads) cutTail(u *url, t *tail) {
 }
 
 func (h *queueHeads) evictFromTail(u *url, i itemRef) {
-	n := h.items.at(i)
-	h.searchAgain(u, n.position().successor())
+	h.searchAgain(u, h.items.at(i).position().successor())
 	h.leaveTail(u, i)
-	if n.state == itemStored && h.leftToDisk(u, n.position()) {
-		h.dequeue(u, i)
-		h.forget(i)
-	}
+	h.dropIfLeftToDisk(u, i)
 }
 
 // fillTail offers the URL's due first attempts in memory to its tail.
