@@ -41,8 +41,8 @@
 //   - When few stored items are left and diskNext is due, the URL asks for a page.
 //
 // Memory thus holds the unflushed items, the busy items, and at most HeadItems stored items per URL
-// (fewer as memory fills, see Options.MemoryItems). The caller bounds the unflushed items by
-// keeping the disk close behind its log.
+// (fewer as memory fills, see Options.MemoryItems), plus the tails of failing URLs. The caller
+// bounds the unflushed items by keeping the disk close behind its log.
 //
 // # Item states
 //
@@ -74,7 +74,18 @@
 // long queue thus serves all URLs, and one URL's backlog does not hide the deliveries of another.
 //
 // The page size doubles, up to Options.PageItems, if the next page is needed within half a second.
-// It halves after five seconds without a read. No page is read for a delayed URL.
+// It halves after five seconds without a read. No page is read for a delayed URL, except for its
+// tail.
+//
+// # Tails
+//
+// While a URL's breaker is open, or none of its attempts has succeeded for three seconds, its oldest
+// deliveries may be the cause. The URL then has a tail: its newest due first attempts, which stay in
+// memory even past diskNext. Three of four starts come from the tail, until one from the head
+// succeeds. A page request with Before reads the disk queue backwards to fill the tail.
+//
+// A new item in the tail shortens the wait for the next probe, and may start beside attempts that
+// hang. After [Erred], an open breaker stops only retries and replays, see also the type blame.
 //
 // # Fairness
 //
@@ -94,13 +105,14 @@
 //
 // SetLimits and SetURLLimits configure rate, parallelism and pauses, which persist without traffic.
 // All other limits adapt to the results passed to Done, see the type control. A lane has at most
-// Options.LaneConcurrency attempts in flight. If several URLs are active, each leaves some of these
-// slots to the others, see shareOfFree. Suspend pauses an account: its deliveries stay queued, and
-// its running attempts finish. WaitingForURL explains why an item is waiting. Lane, Lanes and URLs
-// return the state, and NextEvent reports breaker changes.
+// Options.LaneConcurrency attempts in flight, besides some that hang, see laneLimit. If several
+// URLs are active, each leaves some of these slots to the others, see shareOfFree. Suspend pauses
+// an account: its deliveries stay queued, and its running attempts finish. WaitingForURL explains
+// why an item is waiting. Lane, Lanes and URLs return the state, and NextEvent reports breaker
+// changes.
 //
-// The state of an idle URL is kept for a minute, or ten if its breaker is open. At most
-// Options.IdleLanes idle URLs are kept.
+// The state of an idle URL is kept for a minute, or ten if its breaker is open or its lane is
+// failing. At most Options.IdleLanes idle URLs are kept.
 //
 // # Wheels
 //
@@ -125,8 +137,8 @@
 // Every other call is O(log n) in the items of the URL, the URLs of the lane, the lanes of the
 // account, or the accounts. Work caused by time or by the watermark is done in bounded steps, with
 // two exceptions that cost tens of nanoseconds per URL: a higher-level wheel slot cascades as a
-// whole, and a backward clock step expires all URLs. Memory is kept at its peak, after which
-// nothing is allocated per item.
+// whole, and a backward clock step expires all URLs. Filling a tail visits the URL's items in memory.
+// Memory is kept at its peak, after which nothing is allocated per item of a healthy URL.
 //
 // [Backoff] computes when a failed delivery is due again.
 package scheduler
