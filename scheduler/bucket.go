@@ -1,17 +1,18 @@
 package scheduler
 
-import "math"
-
 const (
 	// maxBucketHold is the longest Retry-After that is taken to come from a token bucket. Longer
 	// ones mostly end a fixed window.
 	maxBucketHold = 4 // s
 	// minRun is the fewest accepted attempts from which a rate is estimated.
 	minRun = 4
+	// smallBucket is the size that is assumed after one run, in seconds of the rate. A guess that is
+	// too high ends in a second run, which gives the rate.
+	smallBucket = 0.08
 	// A bucket's rate counts as known if its bounds are within a factor of maxSpread. It then gets
 	// bucketShare of their mean.
 	maxSpread   = 1.4
-	bucketShare = 0.97
+	bucketShare = 0.985
 	// Otherwise the upper bound is held for measureTime, which yields closer bounds.
 	measureTime = 2 // s
 )
@@ -54,11 +55,8 @@ func (p *pacer) measureBucket(now Time, r *result) bool {
 		return false
 	}
 	if p.phase == climbing && p.pace == 0 && p.offered.last == 0 { // the first burst
-		p.shortRun, p.before = p.runUntil(r, p.offered.since), p.level
-		p.cut(now, r)
-		guess := math.Sqrt(float64(p.shortRun.accepted(r.hold) * p.shortRun.offered()))
-		p.level, p.deep = level{max(float32(guess), minPace), p.before.window}, true
-		p.proven = p.level
+		p.before = p.level
+		p.guessRate(now, r, p.runUntil(r, p.offered.since))
 		return true
 	}
 	if !p.afterPause {
@@ -66,8 +64,12 @@ func (p *pacer) measureBucket(now Time, r *result) bool {
 	}
 	this := p.runUntil(r, p.since)
 	if p.shortRun == (run{}) || this.seconds < 1.3*p.shortRun.seconds {
-		p.shortRun = this
-		return false
+		if p.phase == holding {
+			p.shortRun = this
+			return false
+		}
+		p.guessRate(now, r, this)
+		return true
 	}
 	if r.took < p.took { // the refusal has overtaken successes
 		this.attempts += float32(r.inFlight) * (1 - r.took/p.took)
@@ -92,4 +94,13 @@ func (p *pacer) measureBucket(now Time, r *result) bool {
 	p.refusedRaises = p.refusalsToHold(lasting)
 	p.begin(holding, now+milliseconds(r.hold))
 	return true
+}
+
+// guessRate cuts the pace after a single run, which cannot tell a bucket's rate from its size.
+func (p *pacer) guessRate(now Time, r *result, this run) {
+	window := p.window
+	p.cut(now, r)
+	guess := this.attempts / (this.seconds + smallBucket)
+	p.level, p.shortRun, p.deep = level{max(guess, minPace), window}, this, true
+	p.proven = p.level
 }

@@ -20,7 +20,7 @@ func TestBurstGetsMostOfALimitWithRetryAfter(t *testing.T) {
 		w.arrivals(l, 2000, true, seconds(burst/2000.0))
 		w.runUntil(func() bool { return l.healthy >= burst-1 })
 		share := float64(l.healthy) / perSecond / (float64(w.at) / 1e6)
-		if t.Logf("%s: %.0f %%, %d refused", name, 100*share, l.refused); share < minShareLimited {
+		if t.Logf("%s: %.1f %%, %d refused", name, 100*share, l.refused); share < minShareLimited {
 			t.Errorf("%s: want %.0f %%", name, 100*minShareLimited)
 		}
 	}

@@ -38,7 +38,7 @@ const (
 	raiseEvery = 100
 	// Retry-After pauses caused by failed raises may take up 1/pauseShare of the time. With 5, a
 	// bucket of 500/s gives 89 % instead of 96.
-	pauseShare = 20
+	pauseShare = 30
 	// raiseStep is the smallest raise. With 0.2 a bucket of 1/s with Retry-After gives
 	// 86 % instead of 93, and takes 74 s to full speed.
 	raiseStep = 0.1
