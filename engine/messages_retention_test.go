@@ -33,6 +33,68 @@ func TestRetainMessagesDropsOnlyOlderMessages(t *testing.T) {
 	}
 }
 
+func TestPendingDeliveryOutlivesItsPayloadsRetention(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		status  int64
+		delay   time.Duration
+		restart bool
+	}{
+		"in memory":       {200, 7 * day, false},
+		"after a restart": {200, 7 * day, true},
+		"retrying":        {500, 0, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			box := newPostbox(t, c.status)
+			s := newShop(t, nil, 7*day)
+			create := func(payload string) fanout.ID {
+				m := fanout.Message{EventType: "a", Payload: []byte(payload), DeliverAt: s.clock.now().Add(c.delay)}
+				m, _, err := s.e.Messages().Create(t.Context(), s.a, "shop", &m, 5*day, nil)
+				s.check(err)
+				return m.ID
+			}
+			unwanted := create("without an endpoint")
+			ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+			msg := create("pending")
+			if c.delay == 0 {
+				s.awaitStatus(msg, ep, StatusRetrying)
+			}
+			s.skip(6 * day)
+			if c.restart {
+				s.restart()
+			}
+			s.e.retention.DropExpired()
+			if s.holdsPayload(unwanted) || !s.holdsPayload(msg) {
+				t.Fatal("retention must drop exactly the payload without a pending delivery")
+			}
+			if d := s.delivery(msg, ep); string(d.Body) != "pending" {
+				t.Errorf("the pending delivery shows the body %q", d.Body)
+			}
+			box.status.Store(200)
+			s.skip(3 * day)
+			s.awaitStatus(msg, ep, StatusDelivered)
+			if got := box.received(); got[len(got)-1] != "pending" {
+				t.Errorf("received %q", got)
+			}
+			if s.e.retention.DropExpired(); s.holdsPayload(msg) {
+				t.Error("the payload outlived its last pending delivery")
+			}
+			s.verify()
+		})
+	}
+}
+
+// holdsPayload reports whether the state has a message's payload, even an expired one.
+func (s *shop) holdsPayload(msg fanout.ID) bool {
+	id, _ := msg.Short()
+	_, _, err := s.e.state().History().Payload(s.a, id, 0)
+	if !errors.Is(err, fanout.ErrPayloadGone) {
+		s.check(err)
+	}
+	return err == nil
+}
+
 // Three times the limit passes through, behind a message that stays pending.
 func TestQuotaFreesTheSpaceOfMessages(t *testing.T) {
 	t.Parallel()

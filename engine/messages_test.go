@@ -237,7 +237,6 @@ func TestMessageThatCannotBeSentIsListedAsFailedWithTheReason(t *testing.T) {
 		},
 		"application deleted": func(s *shop, _, _ fanout.ID) { s.check(s.e.Catalog().DeleteApp(t.Context(), s.a, "shop")) },
 		"expunged":            func(s *shop, msg, _ fanout.ID) { s.check(s.e.History().ExpungePayload(t.Context(), s.a, s.app, msg)) },
-		"expired":             func(s *shop, _, _ fanout.ID) { s.skip(6 * 24 * time.Hour) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			box := newPostbox(t, 500)

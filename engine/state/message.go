@@ -15,10 +15,14 @@ import (
 )
 
 // Payload returns the stored payload for a delivery of a message, or [fanout.ErrPayloadGone]. rec
-// is the record of f. An in-memory delivery needs no read from Pebble.
+// is the record of f. A payload does not expire for a pending delivery. An in-memory delivery needs
+// no read from Pebble.
 func (s *State) Payload(f *Stored, rec *delivery.Record, now time.Time) (payload []byte, sealed bool, err error) {
-	if m := f.message; m != nil && now.UnixMilli() < m.ExpiresAt {
+	if m := f.message; m != nil {
 		return m.Payload, m.Sealed, nil
+	}
+	if !f.Status.Final() {
+		now = time.Time{}
 	}
 	return s.History().Payload(account.ID(rec.Account), rec.Message.ID, now.UnixMilli())
 }

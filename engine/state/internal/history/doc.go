@@ -41,6 +41,7 @@
 // # Retention
 //
 // The leader plans deletions with [Reader.PlanDrop], and the applier makes them with [Writer.Drop].
-// A message with a pending delivery leaves the lists, but keeps its row, payload and attempts. An
-// index entry may outlive its message, so readers skip entries that lead nowhere.
+// A message with a pending delivery leaves the lists, but keeps its row, payload and attempts, even
+// if the payload has expired. An index entry may outlive its message, so readers skip entries
+// that lead nowhere.
 package history

@@ -32,17 +32,41 @@ func (p *pending) firstPending(from, to delivery.ID) delivery.ID {
 	return to
 }
 
+func (p *pending) isPending(id delivery.ID) bool { return p.firstPending(id, nextID(id)) == id }
+
 // skipPending returns from, moved past the leading messages of [from, to) with pending deliveries.
 func (p *pending) skipPending(from, to delivery.ID) delivery.ID {
 	c := p.in(keys.SpaceMessage)
 	for key := range c.scan(withID(c.prefix, from), withID(c.prefix, to), true) {
 		id := messageOf(key)
-		if p.firstPending(id, nextID(id)) != id {
+		if !p.isPending(id) {
 			break
 		}
 		from = nextID(id)
 	}
 	return from
+}
+
+// firstFinished returns the first message in [from, to) that has a key under one of the prefixes
+// and no pending delivery, or else to.
+func (p *pending) firstFinished(prefixes [][]byte, from, to delivery.ID) delivery.ID {
+	for {
+		if from = p.firstUnder(prefixes, from, to); from == to || !p.isPending(from) {
+			return from
+		}
+		from = p.skipPending(nextID(from), to)
+	}
+}
+
+// firstUnder returns the first message in [from, to) that has a key under one of the prefixes, or
+// else to.
+func (v *view) firstUnder(prefixes [][]byte, from, to delivery.ID) delivery.ID {
+	for _, prefix := range prefixes {
+		if c := v.in(prefix[0]); compareIDs(from, to) < 0 && c.first(withID(prefix, from), withID(prefix, to)) {
+			to = delivery.ID(c.key()[len(prefix):])
+		}
+	}
+	return to
 }
 
 // Drop makes the deletions that PlanDrop found. inMemory is as for PlanDrop. Drop sees only

@@ -14,7 +14,7 @@ import (
 // Cutoffs specify what a pass of retention drops. The times are in Unix milliseconds.
 type Cutoffs struct {
 	Before  int64 // earlier messages and attempts are dropped; a whole day costs least
-	Expired int64 // payloads that expired earlier are dropped, even with pending deliveries
+	Expired int64 // payloads that expired earlier are dropped, unless a delivery is pending
 
 	// EventIDs frees the space of each dropped message's eventId, at the cost of reading the
 	// messages. Otherwise that happens when its period has passed.
@@ -134,10 +134,20 @@ func (p *planner) addEventIDs(from, to delivery.ID) delivery.ID {
 	return to
 }
 
+// planExpired drops the runs of expired payloads between those with pending deliveries.
 func (p *planner) planExpired(payloads [][]byte) {
 	for _, prefix := range payloads {
 		kept := int64(binary.BigEndian.Uint16(prefix[accountEnd:])) * keys.DayMillis
-		p.dropAlways(prefix, withID(prefix, firstID(p.cutoffs.Expired-kept)))
+		end := firstID(p.cutoffs.Expired - kept)
+		for from := (delivery.ID{}); ; {
+			if from = p.firstFinished([][]byte{prefix}, from, end); from == end {
+				break
+			}
+			to := p.firstPending(from, end)
+			p.add(withID(prefix, from), withID(prefix, to))
+			p.endDrop(from, to)
+			from = to
+		}
 	}
 }
 
