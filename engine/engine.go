@@ -230,7 +230,7 @@ func (e *Engine) openStores(dir string) error {
 	reserve := e.opts.fitSizes(dir)
 	e.space = space.NewMonitor(e.core, e.opts.FS, dir, reserve, e.compactor)
 	e.attempts.Space = e.space
-	e.quota = retention.NewQuota(e.core, e.opts.MaxDataBytes, e.opts.LogBytes, e.compactor.RequestAll)
+	e.quota = retention.NewQuota(e.core, e.opts.MaxDataBytes, e.opts.LogBytes, e.opts.IdempotencyWindow, e.compactor.RequestAll)
 	so := &e.opts.State
 	so.FS = space.LimitCompactions(e.opts.FS, min(e.opts.LogSegmentBytes+2*so.MemTableBytes, reserve))
 	so.Logger, so.Durable = e.opts.Logger, e.release

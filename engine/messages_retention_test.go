@@ -85,6 +85,37 @@ func TestPendingDeliveryOutlivesItsPayloadsRetention(t *testing.T) {
 	}
 }
 
+func TestTrimRemembersEventIDsForTheIdempotencyWindow(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, nil)
+	trimAll := func() {
+		for step, left := 0, true; left; step++ {
+			var err error
+			if left, err = s.e.quota.Trim(1); err != nil || step > 10 {
+				t.Fatalf("step %d of trimming: %v", step, err)
+			}
+		}
+	}
+	create := func(eventID string) error { _, _, err := s.tryCreate("{}", eventID, nil); return err }
+	s.check(create("old"))
+	s.skip(23 * time.Hour)
+	anonymous := s.create("{}")
+	recent, _, err := s.tryCreate("{}", "recent", nil)
+	s.check(err)
+	s.skip(2 * time.Hour)
+	trimAll()
+	if _, err := s.e.History().Message(t.Context(), s.a, s.app, fanout.MessagePrefix.Format(anonymous), false); !errors.Is(err, fanout.ErrNotFound) || s.holdsPayload(recent.ID) {
+		t.Errorf("trimming kept a payload, or a message without an eventId: %v", err)
+	}
+	if err := create("recent"); !errors.Is(err, fanout.ErrConflict) {
+		t.Errorf("an eventId within the window: %v, want a conflict", err)
+	}
+	s.skip(23 * time.Hour)
+	trimAll()
+	s.check(errors.Join(create("old"), create("recent")))
+	s.verify()
+}
+
 // holdsPayload reports whether the state has a message's payload, even an expired one.
 func (s *shop) holdsPayload(msg fanout.ID) bool {
 	id, _ := msg.Short()

@@ -58,7 +58,7 @@ func TestRetentionOfMessagesWaitsForOlderNodes(t *testing.T) {
 	coretest.Advance(c, 3*time.Hour)
 	c.Log = mixedLog{log}
 	s.DropExpired()
-	if _, err := NewQuota(c, 1, 1, nil).Trim(2); err != nil || kept(t, c, a, id) != "all" {
+	if _, err := NewQuota(c, 1, 1, time.Hour, nil).Trim(2); err != nil || kept(t, c, a, id) != "all" {
 		t.Errorf("an older node got a command that it cannot read; trim: %v", err)
 	}
 	c.Log = log
@@ -82,7 +82,7 @@ func TestTrimDropsAllMessagesExceptPendingOnes(t *testing.T) {
 			coretest.FailAttempt(t, c, &records[0], nil, "busy")
 		}
 	}
-	q := NewQuota(c, 1, 1, nil)
+	q := NewQuota(c, 1, 1, time.Hour, nil)
 	for step, left := 0, true; left; step++ {
 		var err error
 		if left, err = q.Trim(2); err != nil || step > 3 {

@@ -22,7 +22,8 @@ type Quota struct {
 	core     *core.Core
 	compact  func()
 	logBytes int64
-	max      int64 // 0 means no limit
+	window   time.Duration // for which an eventId outlives its message
+	max      int64         // 0 means no limit
 
 	full  atomic.Bool  // sends are refused
 	used  atomic.Int64 // bytes on disk at the last check
@@ -47,9 +48,10 @@ const (
 )
 
 // NewQuota returns a Quota of maxBytes, or without a limit if that is 0. logBytes is the intended
-// maximum size of the log. compact requests a compaction and must not block.
-func NewQuota(c *core.Core, maxBytes, logBytes int64, compact func()) *Quota {
-	return &Quota{core: c, max: maxBytes, logBytes: logBytes, compact: compact}
+// maximum size of the log. An eventId stays in use for the window, even if its message is trimmed.
+// compact requests a compaction and must not block.
+func NewQuota(c *core.Core, maxBytes, logBytes int64, window time.Duration, compact func()) *Quota {
+	return &Quota{core: c, max: maxBytes, logBytes: logBytes, window: window, compact: compact}
 }
 
 // Sends are refused above highWater, even while trimming, and accepted again at lowWater. The gap
@@ -141,6 +143,12 @@ func (q *Quota) Trim(used int64) (left bool, err error) {
 	if err != nil {
 		return true, err
 	}
+	remembered := q.core.Now().Add(-q.window).UnixMilli()
+	if finished == nil && withHistory { // only rows may be left, which kept their eventIds
+		if left, _, err = dropHistory(q.core, state.HistoryCutoffs{Before: remembered, EventIDs: true}); left || err != nil {
+			return true, err
+		}
+	}
 	if finished == nil {
 		return false, q.unpinLog()
 	}
@@ -161,7 +169,7 @@ func (q *Quota) Trim(used int64) (left bool, err error) {
 	})
 	if err == nil && withHistory {
 		var bytes int64
-		_, bytes, err = dropHistory(q.core, state.HistoryCutoffs{Before: until, EventIDs: true})
+		_, bytes, err = dropHistory(q.core, state.HistoryCutoffs{Before: until, EventIDs: true, Remembered: remembered})
 		dropped += bytes
 	}
 	if err != nil {

@@ -109,7 +109,8 @@ type Extent struct {
 	Prefixes       [][]byte // a message's id follows each; empty if there are no such messages
 }
 
-// Extent locates an account's messages without pending deliveries. inMemory is as for PlanDrop.
+// Extent locates an account's messages that have a payload or attempts, but no pending delivery.
+// inMemory is as for PlanDrop.
 //
 // It prefers those after the horizon. Most earlier messages are pending, so a cutoff among them
 // would free little space, pass after pass.
@@ -124,9 +125,10 @@ func (r Reader) Extent(a account.ID, inMemory []delivery.ID) (e Extent, err erro
 		if h := v.in(keys.SpaceHorizon); h.find(h.prefix) {
 			horizon = h.idValue()
 		}
+		payloads := v.payloadPrefixes()
 		for _, w := range [...]window{{lower: horizon, upper: endOfTime}, {upper: horizon}} {
-			if c.first(withID(c.prefix, p.skipPending(w.lower, w.upper)), withID(c.prefix, w.upper)) {
-				e.Oldest, e.Prefixes = messageOf(c.key()), v.valuePrefixes(v.payloadPrefixes())
+			if first := p.firstFinished(v.contentPrefixes(payloads), w.lower, w.upper); first != w.upper {
+				e.Oldest, e.Prefixes = first, v.valuePrefixes(payloads)
 				return
 			}
 		}

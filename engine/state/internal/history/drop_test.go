@@ -161,6 +161,25 @@ func TestEventIDLastsAsLongAsItsMessage(t *testing.T) {
 	}
 }
 
+func TestRememberedEventIDOutlivesItsPeriodAndItsContent(t *testing.T) {
+	f := newFixture(t)
+	all := f.putMessages(3 * rangesPerCommand)
+	for i := range all { // each of these separates two rows that stay
+		m := f.newMessage(all[i].ID.Time().Add(time.Millisecond))
+		f.must(f.writer.PutMessage(f.batch, &m, []byte("{}")))
+	}
+	c := Cutoffs{Before: start.Add(2 * periodDays * day).UnixMilli(), EventIDs: true, Remembered: all[10].ID.UnixMilli()}
+	commands := f.plan(testAccount, c)
+	f.drop(commands)
+	want := map[string]int{"H": 1, "M": len(all) - 10, "E": len(all) - 10}
+	if left := f.keyCounts(); !maps.Equal(left, want) || len(commands) < 3 {
+		t.Errorf("%d commands left %v, want %v", len(commands), left, want)
+	}
+	if e, err := f.Extent(testAccount, nil); err != nil || e.Prefixes != nil {
+		t.Errorf("extent of the remaining rows: %+v, %v", e, err)
+	}
+}
+
 func TestDropRefusesKeysOutsideTheAccountsHistory(t *testing.T) {
 	f := newFixture(t)
 	for _, r := range []command.KeyRange{

@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -19,6 +20,10 @@ type Cutoffs struct {
 	// EventIDs frees the space of each dropped message's eventId, at the cost of reading the
 	// messages. Otherwise that happens when its period has passed.
 	EventIDs bool
+
+	// Remembered, if not 0, is the time from which an eventId stays in use although its message is
+	// before the cutoff. Such a message keeps only its row. It requires EventIDs.
+	Remembered int64
 }
 
 const (
@@ -36,10 +41,12 @@ const (
 func (r Reader) PlanDrop(a account.ID, c Cutoffs, inMemory []delivery.ID, commit func(*command.DropHistory) error) (diskBytes int64, err error) {
 	err = r.read(a, func(v *view) {
 		p := planner{pending: pending{v, inMemory}, cutoffs: c, before: firstID(c.Before), commit: commit}
+		p.forgotten = firstID(min(c.Before, cmp.Or(c.Remembered, c.Before)))
 		payloads := v.payloadPrefixes()
 		// The indexes go first, so that lists need not skip over dropped messages.
 		p.planIndexes()
 		p.planMessages(v.valuePrefixes(payloads))
+		p.planRemembered(v.contentPrefixes(payloads))
 		p.planExpired(payloads)
 		p.flush()
 		diskBytes = p.diskBytes
@@ -55,19 +62,22 @@ func (v *view) payloadPrefixes() [][]byte {
 
 // valuePrefixes returns the prefixes under which a message's data follows its id.
 func (v *view) valuePrefixes(payloads [][]byte) [][]byte {
-	prefixes := slices.Clone(payloads)
-	for _, space := range [...]byte{keys.SpaceMessage, keys.SpaceAttempt, keys.SpaceResponse} {
-		prefixes = append(prefixes, keys.AppendAccount(nil, space, v.account))
-	}
-	return prefixes
+	return append(v.contentPrefixes(payloads), keys.AppendAccount(nil, keys.SpaceMessage, v.account))
+}
+
+// contentPrefixes is valuePrefixes without the messages' rows.
+func (v *view) contentPrefixes(payloads [][]byte) [][]byte {
+	return append(slices.Clone(payloads),
+		keys.AppendAccount(nil, keys.SpaceAttempt, v.account), keys.AppendAccount(nil, keys.SpaceResponse, v.account))
 }
 
 // A planner collects the deletions of one pass over one account.
 type planner struct {
 	pending
-	cutoffs Cutoffs
-	before  delivery.ID
-	commit  func(*command.DropHistory) error
+	cutoffs   Cutoffs
+	before    delivery.ID
+	forgotten delivery.ID // earlier eventIds are freed; at most before
+	commit    func(*command.DropHistory) error
 
 	ranges    []command.KeyRange // of the current drop
 	drops     []command.Drop     // of the current command
@@ -92,14 +102,14 @@ func (p *planner) planIndexes() {
 			p.dropAlways(prefix, slices.Concat(prefix, cut))
 		}
 	}
-	p.dropAlways(p.in(keys.SpaceEventID).prefix, appendDay(nil, keys.SpaceEventID, p.account, day/periodDays))
+	p.dropAlways(p.in(keys.SpaceEventID).prefix, appendDay(nil, keys.SpaceEventID, p.account, dayOf(p.forgotten)/periodDays))
 }
 
 // planMessages drops the runs of messages between those with pending deliveries.
 func (p *planner) planMessages(prefixes [][]byte) {
-	for from := (delivery.ID{}); compareIDs(from, p.before) < 0 && p.err == nil; {
-		from = p.skipPending(from, p.before)
-		to := p.firstPending(from, p.before)
+	for from := (delivery.ID{}); compareIDs(from, p.forgotten) < 0 && p.err == nil; {
+		from = p.skipPending(from, p.forgotten)
+		to := p.firstPending(from, p.forgotten)
 		if to == from {
 			from = nextID(from) // a pending delivery whose message is not stored
 			continue
@@ -132,6 +142,47 @@ func (p *planner) addEventIDs(from, to delivery.ID) delivery.ID {
 		}
 	}
 	return to
+}
+
+// planRemembered is planMessages for the messages whose eventIds stay in use. It starts each run at
+// a payload or an attempt, so that it does not read the rows that earlier passes have left.
+func (p *planner) planRemembered(content [][]byte) {
+	for from := p.forgotten; ; {
+		if from = p.firstFinished(content, from, p.before); from == p.before {
+			return
+		}
+		to := p.addRowsWithoutEventID(from, p.firstPending(from, p.before))
+		for _, prefix := range content {
+			p.add(withID(prefix, from), withID(prefix, to))
+		}
+		p.endDrop(from, to)
+		from = to
+	}
+}
+
+// addRowsWithoutEventID adds the rows of the messages in [from, to) that have no eventId, and
+// returns the id at which it stopped.
+func (p *planner) addRowsWithoutEventID(from, to delivery.ID) delivery.ID {
+	c := p.in(keys.SpaceMessage)
+	for len(p.ranges) < rangesPerCommand && compareIDs(from, to) < 0 {
+		kept, empty := to, true
+		for key := range c.scan(withID(c.prefix, from), withID(c.prefix, to), true) {
+			m, err := decodeMessage(p.account, messageOf(key), c.value())
+			if !p.check(key, err) || m.EventID != "" {
+				kept = messageOf(key)
+				break
+			}
+			empty = false
+		}
+		if !empty {
+			p.add(withID(c.prefix, from), withID(c.prefix, kept))
+		}
+		if kept == to {
+			return to
+		}
+		from = nextID(kept)
+	}
+	return from
 }
 
 // planExpired drops the runs of expired payloads between those with pending deliveries.
