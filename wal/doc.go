@@ -6,6 +6,7 @@
 //	log.Start()
 //	err = log.Append(wal.Entry{...})   // does not block; Committed reports when it is durable
 //	err = log.TruncateFront(flushed+1) // once the state no longer needs them
+//	err = log.Scrub(ctx, release)      // the same, and no file keeps their bytes
 //	e, err := log.Cursor().Read(i)     // any entry; fastest in sequence
 //	err = log.Close()
 //

@@ -30,10 +30,11 @@ type Log struct {
 	segments []*segment // live, by number; the last one is the newest
 	next     Index      // index after the last durable entry
 
-	sparesChanged sync.Cond // wakes the preparer, and the writer when it waits for a segment
+	sparesChanged sync.Cond // wakes the preparer, Scrub, and the writer when it waits for a segment
 	spares        spares
 	drops         []*segment // dropped by TruncateFront, still on disk
 	dropsDue      bool       // the preparer should check drops again
+	scrub         *scrub     // the running Scrub, or nil; no file is recycled meanwhile
 
 	started bool
 	closing bool

@@ -25,14 +25,16 @@ func (s *spare) close() error {
 
 // spares is the preparer's state, guarded by Log.mu.
 type spares struct {
-	ready     *spare   // an open file for the writer's next segment
-	recycled  []string // names of files of SegmentBytes, at most Options.Spares
-	wanted    bool     // the writer is waiting for a file
-	pastFirst bool     // the small first segment has been prepared
-	noSpace   error    // set if the last attempt failed on a full disk
-	retryDue  bool
-	retry     *time.Timer
-	serial    uint64 // counter for file names
+	ready         *spare   // an open file for the writer's next segment
+	readyRecycled bool     // ready has the bytes of an earlier segment
+	making        bool     // makeSpare is running
+	recycled      []string // names of files of SegmentBytes, at most Options.Spares
+	wanted        bool     // the writer is waiting for a file
+	pastFirst     bool     // the small first segment has been prepared
+	noSpace       error    // set if the last attempt failed on a full disk
+	retryDue      bool
+	retry         *time.Timer
+	serial        uint64 // counter for file names
 }
 
 // spaceRetry is how long the preparer waits before it retries on a full disk.
@@ -50,6 +52,9 @@ func (l *Log) prepare() {
 			if err := l.dropSegments(drops); err != nil {
 				l.fail(err)
 			}
+		}
+		if err := l.discardRecycled(); err != nil {
+			l.fail(err)
 		}
 		if needSpare {
 			l.makeSpare()
@@ -71,7 +76,7 @@ func (l *Log) waitForPreparerWork() (drops []*segment, makeSpare, ok bool) {
 		drops = l.droppableLocked()
 		p := &l.spares
 		makeSpare = p.ready == nil && (p.noSpace == nil || p.retryDue || p.wanted)
-		if len(drops) > 0 || makeSpare {
+		if len(drops) > 0 || makeSpare || l.discardDueLocked() {
 			return drops, makeSpare, true
 		}
 		l.sparesChanged.Wait()
@@ -115,17 +120,21 @@ func (l *Log) dropSegments(drops []*segment) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	for _, s := range drops {
+		s.removed = true
+	}
+	l.sparesChanged.Broadcast()
 	if l.spares.noSpace != nil {
 		l.spares.retryDue = true // the drop may have freed space
 	}
 	return nil
 }
 
-// recycle keeps a segment's file as a spare. It deletes the file if there are enough spares or its
-// size differs from SegmentBytes.
+// recycle keeps a segment's file as a spare. It deletes the file if there are enough spares, if its
+// size differs from SegmentBytes, or during a scrub.
 func (l *Log) recycle(s *segment) error {
 	l.mu.Lock()
-	enough := len(l.spares.recycled) >= l.o.Spares || s.bytes != l.o.SegmentBytes
+	enough := len(l.spares.recycled) >= l.o.Spares || s.bytes != l.o.SegmentBytes || l.scrub != nil
 	name := l.spareNameLocked()
 	l.mu.Unlock()
 	if enough {
@@ -160,9 +169,9 @@ func (l *Log) makeSpare() {
 	} else if !p.pastFirst {
 		size = min(size, firstSegmentBytes)
 	}
-	p.pastFirst, p.retryDue = true, false
+	p.pastFirst, p.retryDue, p.making = true, false, true
 	reserve := l.o.ReserveBytes
-	if p.wanted {
+	if p.wanted || l.scrub != nil && !l.scrub.rotateDue && !l.scrub.rotated { // a scrub frees as much
 		reserve = 0
 	}
 	l.mu.Unlock()
@@ -172,10 +181,11 @@ func (l *Log) makeSpare() {
 		return
 	}
 	l.mu.Lock()
+	p.making = false
 	full := syserr.DiskFull(err)
 	switch {
 	case err == nil:
-		p.ready, p.noSpace = s, nil
+		p.ready, p.readyRecycled, p.noSpace = s, recycled != "", nil
 	case full && !p.wanted:
 		l.o.Logger.Warn("wal: no space for the next segment; free some disk space before the active segment is full", "error", err)
 		p.noSpace, p.retry = err, time.AfterFunc(spaceRetry, l.retrySpace)

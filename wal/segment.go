@@ -14,6 +14,7 @@ type segment struct {
 	pins   int // readers; a pinned file is not recycled
 
 	dropped   bool // no longer part of the log; the file is recycled once it is unpinned
+	removed   bool // the file is deleted or recycled
 	truncated bool // the writer ended it with a truncation
 }
 

@@ -28,6 +28,8 @@ type writer struct {
 	crc     uint32
 	marked  bool // nothing was written since the last mark
 
+	scrubbed *segment // the segment that the last Scrub began
+
 	spare  []Entry // memory for the queue to reuse
 	frame  []byte  // space for the header, then the raw payload
 	packed []byte  // the same, compressed
@@ -46,7 +48,7 @@ func (w *writer) run() {
 	}
 }
 
-// process commits a batch and then executes a truncation, if there is one.
+// process commits a batch and then executes a truncation or a scrub's rotation, if one is due.
 func (w *writer) process(batch []Entry, r *request) error {
 	for rest := batch; len(rest) > 0; {
 		n, err := w.commit(rest)
@@ -57,7 +59,7 @@ func (w *writer) process(batch []Entry, r *request) error {
 	}
 	w.reuseBatch(batch)
 	if r == nil {
-		return nil
+		return w.rotateForScrub()
 	}
 	return w.truncate(r)
 }
@@ -84,7 +86,7 @@ func (w *writer) nextBatch() ([]Entry, *request, bool) {
 			l.finishFailure()
 			l.mu.Lock()
 			return nil, nil, false
-		case w.batchReadyLocked() || l.request != nil:
+		case w.batchReadyLocked() || l.request != nil || l.rotationDueLocked():
 			w.yieldLocked()
 			batch := l.queue.TakeAll(w.spare)
 			w.spare = nil
