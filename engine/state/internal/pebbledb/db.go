@@ -155,19 +155,24 @@ func (db *DB) Checkpoint(dir string) (err error) {
 	return db.DB.Checkpoint(dir)
 }
 
-// Reclaim compacts a range, unless it is too small to be worth it. It splits a large range,
-// because a compaction writes all its output before it removes its input.
+// Reclaim compacts a range, unless it is too small to be worth it.
 func (db *DB) Reclaim(ctx context.Context, lower, upper []byte) error {
-	minBytes, maxBytes := uint64(db.opts.BaseLevelBytes/64), uint64(4*db.opts.BaseLevelBytes)
+	return db.compactInParts(ctx, lower, upper, uint64(db.opts.BaseLevelBytes/64))
+}
+
+// compactInParts compacts a range, except for parts below minBytes. It splits a large range,
+// because a compaction writes all its output before it removes its input.
+func (db *DB) compactInParts(ctx context.Context, lower, upper []byte, minBytes uint64) error {
+	maxBytes := uint64(4 * db.opts.BaseLevelBytes)
 	n, err := db.EstimateDiskUsage(lower, upper)
 	if err != nil || n < minBytes {
 		return err
 	}
 	if middle := keys.Between(lower, upper); n > maxBytes && middle != nil {
-		if err := db.Reclaim(ctx, lower, middle); err != nil {
+		if err := db.compactInParts(ctx, lower, middle, minBytes); err != nil {
 			return err
 		}
-		return db.Reclaim(ctx, middle, upper)
+		return db.compactInParts(ctx, middle, upper, minBytes)
 	}
 	return db.Compact(ctx, lower, upper, false)
 }

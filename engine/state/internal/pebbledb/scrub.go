@@ -1,0 +1,158 @@
+package pebbledb
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/errors/oserror"
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/internal/osfile"
+)
+
+const (
+	// maxScrubRounds bounds the rounds of a scrub. Two or three are usual. More are needed only if
+	// a snapshot stays open.
+	maxScrubRounds = 16
+
+	// A scrub polls at scrubPoll for Pebble to delete the replaced tables, for at most deletionWait.
+	scrubPoll    = 10 * time.Millisecond
+	deletionWait = time.Minute
+)
+
+// Scrub rewrites the tables of some key spaces, until no file holds a value that was deleted or
+// replaced before the call. Writes may continue.
+//
+// Such a value can remain in three places: beneath a table with the newer key; in the same table,
+// if a snapshot was open when that was written; and in the file behind a virtual table, which
+// Pebble makes when it cuts a deleted range out of a table. All other tables are left alone.
+func (db *DB) Scrub(ctx context.Context, spaces []byte) error {
+	if err := db.NoSpace(); err != nil {
+		return err // another flush would block the applier
+	}
+	if err := db.FlushContext(ctx); err != nil {
+		return err
+	}
+	var newest pebble.SeqNum
+	for round := range maxScrubRounds {
+		levels, err := db.SSTables(pebble.WithProperties())
+		if err != nil {
+			return err
+		}
+		if round == 0 {
+			for _, t := range slices.Concat(levels...) {
+				newest = max(newest, t.LargestSeqNum)
+			}
+		}
+		stale := staleTables(levels, spaces, newest)
+		if len(stale) == 0 {
+			return db.awaitDeletions(ctx, levels)
+		}
+		for i := range stale {
+			if err := db.rewrite(ctx, &stale[i]); err != nil {
+				return err
+			}
+		}
+		if err := sleep(ctx, time.Duration(round)*scrubPoll); err != nil {
+			return err
+		}
+	}
+	return errors.New("a long read keeps deleted values in the tables")
+}
+
+// staleTables returns the tables with writes up to newest that may hold or hide old values, from
+// the top level down.
+func staleTables(levels [][]pebble.SSTableInfo, spaces []byte, newest pebble.SeqNum) (stale []pebble.SSTableInfo) {
+	for level, tables := range levels {
+		beneath := slices.Concat(levels[level+1:]...)
+		if level == 0 { // its tables overlap each other
+			beneath = append(beneath, tables...)
+		}
+		for _, t := range tables {
+			// The tables of release 0.1.0 span key spaces, and so may the file behind a virtual table.
+			spans := func(space byte) bool { return t.Smallest.UserKey[0] <= space && space <= t.Largest.UserKey[0] }
+			if t.SmallestSeqNum > newest || !t.Virtual && !slices.ContainsFunc(spaces, spans) {
+				continue
+			}
+			if holdsOldValues(&t) || slices.ContainsFunc(beneath, func(u pebble.SSTableInfo) bool { return overlap(&t, &u) }) {
+				stale = append(stale, t)
+			}
+		}
+	}
+	return stale
+}
+
+func holdsOldValues(t *pebble.SSTableInfo) bool {
+	return t.Virtual || t.Properties.SnapshotPinnedKeys > 0
+}
+
+func overlap(t, u *pebble.SSTableInfo) bool {
+	return t.FileNum != u.FileNum &&
+		bytes.Compare(t.Smallest.UserKey, u.Largest.UserKey) <= 0 && bytes.Compare(u.Smallest.UserKey, t.Largest.UserKey) <= 0
+}
+
+// rewrite merges a table with those above and beneath it, unless it has been replaced.
+func (db *DB) rewrite(ctx context.Context, t *pebble.SSTableInfo) error {
+	levels, err := db.SSTables()
+	if err != nil || !slices.ContainsFunc(slices.Concat(levels...), func(u pebble.SSTableInfo) bool { return u.FileNum == t.FileNum }) {
+		return err
+	}
+	if err := db.NoSpace(); err != nil {
+		return err
+	}
+	lower, upper := t.Smallest.UserKey, append(bytes.Clone(t.Largest.UserKey), 0)
+	if holdsOldValues(t) {
+		// A compaction rewrites a table only if another one overlaps it. The state has no range
+		// keys, so deleting them makes such a table and changes nothing.
+		if err := db.RangeKeyDelete(lower, upper, pebble.NoSync); err != nil {
+			return err
+		}
+	}
+	return db.compactInParts(ctx, lower, upper, 0)
+}
+
+// awaitDeletions waits until the directory has no table that was replaced before levels was listed.
+// Pebble deletes a table in the background, once no iterator reads it.
+func (db *DB) awaitDeletions(ctx context.Context, levels [][]pebble.SSTableInfo) error {
+	ctx, cancel := context.WithTimeout(ctx, deletionWait)
+	defer cancel()
+	fs := cmp.Or(db.opts.FS, osfile.FS)
+	suspects, err := fs.List(db.path)
+	for err == nil {
+		// A file that is in use, now or later, is not a replaced one.
+		inUse := make(map[string]bool)
+		for _, t := range slices.Concat(levels...) {
+			inUse[t.BackingSSTNum.String()+".sst"] = true
+		}
+		suspects = slices.DeleteFunc(suspects, func(name string) bool {
+			if inUse[name] || !strings.HasSuffix(name, ".sst") {
+				return true
+			}
+			_, err := fs.Stat(fs.PathJoin(db.path, name))
+			return oserror.IsNotExist(err)
+		})
+		if len(suspects) == 0 {
+			return nil
+		}
+		if err := sleep(ctx, scrubPoll); err != nil {
+			return fmt.Errorf("wait for the deletion of table %s: %w", suspects[0], err)
+		}
+		levels, err = db.SSTables()
+	}
+	return err
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

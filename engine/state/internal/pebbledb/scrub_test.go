@@ -1,0 +1,135 @@
+package pebbledb
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// A scrubbed is a database whose values are random, so that compression leaves them as they are.
+type scrubbed struct {
+	*DB
+	t      *testing.T
+	fs     vfs.FS
+	values [][]byte
+}
+
+func scrubKey(i int) []byte { return fmt.Appendf(nil, "P%06d", i) }
+
+func openScrubbed(t *testing.T, keys int) *scrubbed {
+	s := &scrubbed{t: t, fs: vfs.NewMem()}
+	var err error
+	s.DB, err = Open("state", Options{
+		FS: s.fs, Format: pebble.FormatValueSeparation, Logger: slog.New(slog.DiscardHandler),
+		MemTableBytes: 256 << 10, CacheBytes: 1 << 20, BaseLevelBytes: 256 << 10, Failed: func(err error) { t.Error(err) },
+	})
+	s.must(err)
+	t.Cleanup(func() { s.must(s.Close()) })
+	random := rand.NewChaCha8([32]byte{})
+	for i := range keys {
+		s.values = append(s.values, make([]byte, 1000))
+		random.Read(s.values[i])
+		s.must(s.Set(scrubKey(i), s.values[i], pebble.NoSync))
+	}
+	return s
+}
+
+func (s *scrubbed) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *scrubbed) settle() { s.must(s.Compact(s.t.Context(), []byte("P"), []byte("Q"), false)) }
+
+func (s *scrubbed) tables() []pebble.SSTableInfo {
+	levels, err := s.SSTables()
+	s.must(err)
+	return slices.Concat(levels...)
+}
+
+func (s *scrubbed) onDisk(i int) bool {
+	names, err := s.fs.List("state")
+	s.must(err)
+	return slices.ContainsFunc(names, func(name string) bool {
+		f, err := s.fs.Open("state/" + name)
+		if err != nil {
+			return false
+		}
+		defer f.Close()
+		content, _ := io.ReadAll(f)
+		return bytes.Contains(content, s.values[i][100:140])
+	})
+}
+
+func TestScrubRemovesOldValuesFromTheFiles(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys  int
+		erase func(*scrubbed) // erases key 0
+	}{
+		"deleted":  {1500, func(s *scrubbed) { s.must(s.Delete(scrubKey(0), pebble.NoSync)) }},
+		"replaced": {1500, func(s *scrubbed) { s.must(s.Set(scrubKey(0), nil, pebble.NoSync)) }},
+		"the only key, under a snapshot": {1, func(s *scrubbed) {
+			defer s.NewSnapshot().Close()
+			s.must(s.Set(scrubKey(0), nil, pebble.NoSync))
+			s.settle()
+		}},
+		"several levels, under a snapshot": {1500, func(s *scrubbed) {
+			defer s.NewSnapshot().Close()
+			s.must(s.Set(scrubKey(0), nil, pebble.NoSync))
+			s.settle()
+		}},
+		"cut out of a table": {1500, func(s *scrubbed) {
+			s.settle()
+			s.must(s.Excise(s.t.Context(), pebble.KeyRange{Start: scrubKey(0), End: scrubKey(1)}))
+		}},
+		"read by an iterator": {10, func(s *scrubbed) {
+			s.settle()
+			it, err := s.NewIter(nil)
+			s.must(err)
+			s.must(s.Delete(scrubKey(0), pebble.NoSync))
+			s.settle()
+			time.AfterFunc(5*scrubPoll, func() { it.Close() })
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := openScrubbed(t, c.keys)
+			s.must(s.Flush())
+			if c.erase(s); !s.onDisk(0) {
+				t.Fatal("the value is gone before the scrub")
+			}
+			if s.must(s.Scrub(t.Context(), []byte("P"))); s.onDisk(0) {
+				t.Error("the value is still in a file")
+			}
+			for i := 1; i < c.keys; i++ {
+				if got, err := s.GetCopy(scrubKey(i)); err != nil || !bytes.Equal(got, s.values[i]) {
+					t.Fatalf("key %d has changed: %v", i, err)
+				}
+			}
+		})
+	}
+}
+
+func TestScrubRewritesOnlyTheTablesAroundADeletion(t *testing.T) {
+	s := openScrubbed(t, 6000)
+	s.settle()
+	s.must(s.Scrub(t.Context(), []byte("P")))
+	before := s.tables()
+	s.must(s.Delete(scrubKey(4000), pebble.NoSync))
+	s.must(s.Scrub(t.Context(), []byte("P")))
+	rewritten := slices.DeleteFunc(s.tables(), func(t pebble.SSTableInfo) bool {
+		return slices.ContainsFunc(before, func(u pebble.SSTableInfo) bool { return u.FileNum == t.FileNum })
+	})
+	if len(before) < 8 || len(rewritten) > 2 {
+		t.Errorf("%d of %d tables were rewritten", len(rewritten), len(before))
+	}
+}
