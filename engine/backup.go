@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/engine/internal/erasure"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // backupDir is the staging directory of a backup, inside the engine's directory.
@@ -42,7 +45,11 @@ type backupFile struct {
 
 // backups allows one backup at a time, and defers log truncation while it is staged.
 type backups struct {
-	open sync.Mutex // held while a Backup is open
+	open    sync.Mutex // held while a Backup is open
+	staging sync.Mutex // held while a Backup copies the log, or the log is scrubbed
+
+	// unscrubbed is the first index whose erasures the staged Backup may lack, or 0 without one.
+	unscrubbed atomic.Uint64
 
 	mu      sync.Mutex
 	holding bool
@@ -52,11 +59,9 @@ type backups struct {
 // Backup takes a backup without blocking sends or deliveries. The caller must close it. It returns
 // ErrBackupRunning while another backup is open, ErrClosed, or a disk error. A failed call leaves
 // no files behind.
+//
+// It first removes erased data from the state's files, which can take minutes.
 func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
-	if err := e.core.BeginRead(); err != nil {
-		return nil, err
-	}
-	defer e.core.EndRead()
 	if err := e.core.Err(); err != nil {
 		return nil, err
 	}
@@ -64,14 +69,47 @@ func (e *Engine) Backup(ctx context.Context) (*Backup, error) {
 		return nil, ErrBackupRunning
 	}
 	b := &Backup{engine: e}
-	err := e.removeBackup() // a crash may have left one
-	if err == nil {
-		err = b.collect(ctx)
-	}
-	if err != nil {
+	if err := b.stage(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("engine: backup: %w", err), b.Close())
 	}
 	return b, nil
+}
+
+// stage scrubs the state and copies it. The scrub also moves the state past the log entries with
+// erased data, so they are not copied.
+func (b *Backup) stage(ctx context.Context) error {
+	e := b.engine
+	for {
+		st := e.state()
+		index, err := e.PrepareScrub(ctx)
+		if err == nil {
+			err = e.scrubber.Scrub(ctx, index, erasure.StateFiles)
+		}
+		if err != nil {
+			return fmt.Errorf("remove erased data: %w", err)
+		}
+		if replaced, err := b.collectFrom(ctx, st, index); !replaced {
+			return err
+		}
+	}
+}
+
+// collectFrom calls collect, unless a snapshot has replaced the state that was scrubbed up to index.
+func (b *Backup) collectFrom(ctx context.Context, scrubbed *state.State, index uint64) (replaced bool, err error) {
+	e := b.engine
+	e.backups.staging.Lock()
+	defer e.backups.staging.Unlock()
+	err = e.core.Read(func(st *state.State) error {
+		if replaced = st != scrubbed; replaced {
+			return nil
+		}
+		e.backups.unscrubbed.Store(index + 1)
+		if err := errors.Join(e.core.Err(), e.removeBackup()); err != nil { // a crash may have left one
+			return err
+		}
+		return b.collect(ctx)
+	})
+	return replaced, err
 }
 
 // collect copies the state and then the log. The log may thus be ahead of the state, as after a
@@ -183,6 +221,7 @@ func (r *interruptible) Read(p []byte) (int, error) {
 func (b *Backup) Close() error {
 	b.close.Do(func() {
 		b.err = b.engine.removeBackup()
+		b.engine.backups.unscrubbed.Store(0)
 		b.engine.backups.open.Unlock()
 	})
 	return b.err
@@ -191,6 +230,15 @@ func (b *Backup) Close() error {
 func (e *Engine) removeBackup() error {
 	if err := e.opts.FS.RemoveAll(e.opts.FS.PathJoin(e.dir, backupDir)); err != nil {
 		return fmt.Errorf("engine: remove %s: %w", backupDir, err)
+	}
+	return nil
+}
+
+// checkScrubbed returns an error while a staged Backup may link to files with data that was erased
+// up to index.
+func (b *backups) checkScrubbed(index uint64) error {
+	if first := b.unscrubbed.Load(); first != 0 && first <= index {
+		return errors.New("an earlier backup is still being downloaded")
 	}
 	return nil
 }

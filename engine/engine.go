@@ -16,6 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/dispatch"
+	"github.com/harepost/harepost/engine/internal/erasure"
 	"github.com/harepost/harepost/engine/internal/events"
 	"github.com/harepost/harepost/engine/internal/history"
 	"github.com/harepost/harepost/engine/internal/jobs"
@@ -74,9 +75,13 @@ type Engine struct {
 	retention    *retention.Service
 	events       *events.Reporter
 	compactor    *space.Compactor
+	appEraser    *erasure.AppEraser
+	scrubber     *erasure.Scrubber
 	stats        *stats.Collector
 	timecheck    *timecheck.Service
 	backups      backups
+
+	expireRequests chan chan struct{} // to the maintenance loop, which closes each when it is served
 
 	started    chan struct{}  // closed when Open is done with the stores
 	background sync.WaitGroup // goroutines that exit when the core's context ends
@@ -110,6 +115,8 @@ func Open(dir string, o Options) (*Engine, error) {
 	e.background.Go(e.maintain)
 	e.background.Go(e.jobs.Run)
 	e.background.Go(e.compactor.Run)
+	e.background.Go(e.scrubber.Run)
+	e.background.Go(e.appEraser.Run)
 	e.background.Go(e.events.Run)
 	e.background.Go(e.stats.Run)
 	e.background.Go(e.timecheck.Run)
@@ -123,7 +130,7 @@ func Open(dir string, o Options) (*Engine, error) {
 func newEngine(dir string, o Options) *Engine {
 	clk := clock.New(o.Now, o.Elapsed)
 	o.Now = clk.Now
-	e := &Engine{opts: o, dir: dir, started: make(chan struct{})}
+	e := &Engine{opts: o, dir: dir, started: make(chan struct{}), expireRequests: make(chan chan struct{})}
 	e.core = core.New(clk, o.Logger, e.onFailure)
 	e.timecheck = timecheck.New(e.core, o.FS, o.FS.PathJoin(dir, clockFile), timecheck.Hooks{
 		WentBack: func() { e.dispatcher().EndWaits() },
@@ -140,6 +147,13 @@ func newEngine(dir string, o Options) *Engine {
 	})
 	e.vault = vault.New(e.core, o.Keyring)
 	e.compactor = space.NewCompactor(e.core)
+	e.appEraser = erasure.NewAppEraser(e.core)
+	e.scrubber = erasure.NewScrubber(e.core, erasure.Options{
+		Settle:      machine{e}.Settle,
+		ScrubLog:    e.scrubLog,
+		CheckCopies: e.backups.checkScrubbed,
+		DiskShort:   func() bool { return e.space.IsShort() },
+	})
 	e.retention = retention.New(e.core, retention.Periods{
 		Finished:    o.RetainFinished,
 		Dead:        o.RetainDead,
@@ -162,6 +176,7 @@ func newEngine(dir string, o Options) *Engine {
 		RetainDeleted:   o.FanOut.RetainMessages,
 		NewID:           func() fanout.ID { return fanout.IDOf(e.ids.next(o.Now())) },
 		Covers:          e.covers,
+		AppDeleted:      e.appEraser.Wake,
 		Ready:           e.Ready,
 		Charge:          e.chargeSpace,
 		CreateAccount:   e.accounts.CreateOrgAccount,

@@ -22,6 +22,9 @@ import (
 // Each command comes with the term in which it was decided, as passed to Machine.Lead. A
 // replicated log refuses it with ErrNotLeader once that term is over, and the command never takes
 // effect in another term.
+//
+// A Log should also have a method Scrub(context.Context) error, which deletes all files that hold
+// its entries so far. Without it, erased payloads stay in the log and [Engine.Scrub] fails.
 type Log interface {
 	// Replay calls fn for each command, starting at index from, that is known to be committed when
 	// the log is opened. On one machine that is every command; a replicated log stops at
@@ -237,6 +240,17 @@ func (l walLog) Start() error {
 func (l walLog) MayDispatch() bool { return true }
 
 func (l walLog) Release(low uint64) error { return l.TruncateFront(wal.Index(low)) }
+
+// Scrub implements scrubbableLog. The flush makes the engine call Release.
+func (l walLog) Scrub(ctx context.Context) error {
+	return l.Log.Scrub(ctx, func(wal.Index) error {
+		if _, err := l.machine.Settle(); err != nil {
+			return err
+		}
+		_, _, err := l.machine.Flush(ctx)
+		return err
+	})
+}
 
 func (l walLog) CopyTo(dir string, from uint64) (uint64, error) {
 	last, err := l.Log.CopyTo(dir, wal.Index(from))

@@ -211,6 +211,7 @@ func (e *Engine) beginTerm(term uint64) error {
 	e.core.SetTerm(term)
 	e.jobs.Wake()
 	e.retention.SweepSoon()
+	e.appEraser.Wake()
 	return nil
 }
 

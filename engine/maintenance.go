@@ -40,6 +40,9 @@ func (e *Engine) maintain() {
 			e.core.WithState(e.destinations.UpdateMetrics)
 		case <-e.retention.SweepRequests():
 			e.core.WithState(e.retention.Sweep)
+		case done := <-e.expireRequests:
+			e.core.WithState(e.retention.DropExpiredPayloads)
+			close(done)
 		case <-e.core.Context().Done():
 			return
 		}

@@ -87,7 +87,7 @@ func Alone(cmd []byte) bool { return len(cmd) >= 2 && OwnBatch(Kind(cmd[1])) }
 // matters because the accounts of sends are checked before the rest of their batch is applied.
 func OwnBatch(k Kind) bool {
 	switch k {
-	case KindCreateAccount, KindReplan, KindRetain, KindTrim, KindDropBodies, KindControl,
+	case KindCreateAccount, KindReplan, KindRetain, KindTrim, KindDropBodies, KindControl, KindErase,
 		KindDeleteAccount, KindSweepAccount, KindReleaseOrder, KindResend, KindExpunge, KindDropHistory,
 		KindUseProtocol, KindRedeliver:
 		return true

@@ -50,6 +50,7 @@ const (
 
 	KindExpunge     Kind = 35 // erase a payload or a response
 	KindDropHistory Kind = 36 // drop old messages and attempts
+	KindErase       Kind = 40 // expunge messages of a deleted application
 
 	KindPutDataKey Kind = 20
 	KindRecords    Kind = 30 // change applications, endpoints and other records
@@ -92,6 +93,7 @@ var known = [256]bool{
 
 	KindExpunge:     true,
 	KindDropHistory: true,
+	KindErase:       true,
 
 	KindPutDataKey: true,
 	KindRecords:    true,

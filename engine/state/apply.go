@@ -153,6 +153,7 @@ func (st Staged) Write() error {
 			return applyError(entries, fmt.Errorf("index %d: %w", entries[i].Index, err))
 		}
 		b.reportTurns(&entries[i])
+		ap.noteErasure(b, &entries[i])
 	}
 	ap.applied = entries[len(entries)-1].Index
 	if err := ap.commit(b); err != nil {
@@ -198,6 +199,8 @@ type writeBatch struct {
 	stepped *job.Job
 
 	turns []Requeued // ordered deliveries unblocked since the last reportTurns
+
+	erases bool // it erases content, although its commands usually do not
 
 	measure *int64 // in a dry run, sums the disk size of the ranges; otherwise nil
 }
@@ -460,6 +463,8 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		return ap.retention.applyDropBodies(b, c)
 	case command.KindExpunge:
 		return eraser{ap}.applyExpunge(b, e)
+	case command.KindErase:
+		return eraser{ap}.applyErase(b, e)
 	case command.KindDropHistory:
 		return eraser{ap}.applyDrop(b, e)
 	case command.KindTrim:

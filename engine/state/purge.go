@@ -28,6 +28,7 @@ func (ap *applier) purge(b *writeBatch, c *command.Control) (purged int, err err
 	if len(ids) == 0 {
 		return 0, nil
 	}
+	b.erases = true
 	w := purger{applier: ap, batch: b, ids: ids, at: c.At}
 	if err := w.walk(keys.Place{Account: c.Account}); err != nil {
 		return 0, err

@@ -130,7 +130,8 @@ type core struct {
 	jobs     jobs
 	young    youngSet
 	backlogs backlogs
-	pending  atomic.Int64 // deliveries that are not final
+	erased   atomic.Uint64 // see State.Erased
+	pending  atomic.Int64  // deliveries that are not final
 
 	recordsUsed atomic.Bool  // see Records.Used
 	protocol    atomic.Int32 // see State.Protocol
@@ -154,6 +155,7 @@ func Open(dir string, o Options) (*State, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("state: load %s: %w", dir, err), db.Close())
 	}
+	s.erased.Store(s.applier.applied)
 	if o.Durable != nil {
 		db.OnFlush(s.reportDurable)
 	}

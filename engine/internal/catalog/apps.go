@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/internal/fanout"
 )
@@ -164,9 +165,18 @@ func (s apps) commitApp(w *write, old, app *fanout.App, reply *fanout.Reply[fano
 	return s.commit(w)
 }
 
-// DeleteApp deletes an application with its endpoints, and frees its uid.
+// DeleteApp deletes an application with its endpoints, and frees its uid. Its payloads and responses
+// are erased in the background, unless a node of the cluster runs release 0.2.0.
 func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
+	if s.opts.AppDeleted != nil {
+		defer s.opts.AppDeleted()
+	}
 	return s.withAppRef(ctx, a, ref, func(w *write, app *Snapshot) error {
+		if err := s.core.UseProtocol(ctx, "erasing an application"); err == nil {
+			w.Put((&record.Erasure{App: app.ID, At: s.opts.NewID()}).Encode())
+		} else if _, old := errors.AsType[*core.UpgradeError](err); !old {
+			return err
+		}
 		w.Delete(record.App.Key(app.ID))
 		if app.UID != "" {
 			w.Delete(record.AppUID.Named(app.UID))

@@ -10,7 +10,7 @@ import (
 	"github.com/harepost/harepost/internal/fanout"
 )
 
-// ExpungePayload erases a message's payload and cancels its pending deliveries.
+// ExpungePayload erases a message's payload and responses, and cancels its pending deliveries.
 func (s *Service) ExpungePayload(ctx context.Context, a account.ID, app, message fanout.ID) error {
 	return s.expunge(ctx, a, app, func(r *request) (command.Expunge, error) {
 		m, err := r.message(message)

@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/fanout"
@@ -64,6 +65,11 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 			}
 			d.WaitingFor, d.HeldBy = r.waitingFor(state.Lane{Account: a, Destination: d.Lane}, url, id, d.NextAttemptAt)
 		}
+		if orphan, err := r.ofDeletedApp(&found); err != nil {
+			return delivery.Delivery{}, fmt.Errorf("engine: application of %s: %w", id, err)
+		} else if orphan {
+			return withoutContent(d, o), nil
+		}
 		if !o.Payload {
 			d.Headers = nil
 			return d, r.vault.OpenView(a, &d, &found.Row, false)
@@ -86,6 +92,33 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 			return d, r.vault.OpenView(a, &d, &found.Row, false)
 		}
 	}
+}
+
+// ofDeletedApp reports whether a delivery carries a message of a deleted application. Its payload
+// and responses are unreadable from the deletion on, although erasing them takes a while.
+func (r *Reader) ofDeletedApp(found *state.Stored) (_ bool, err error) {
+	var rec delivery.Record
+	if !delivery.HasParts(found.Row.Record) {
+		return false, nil
+	}
+	if err := found.Row.DecodeRecord(&rec); err != nil || !rec.OfMessage() {
+		return false, err
+	}
+	exists := record.HasApp(rec.Message.App, func(key []byte) []byte {
+		value, failure := r.core.State().Records().Get(account.ID(rec.Account), key)
+		err = errors.Join(err, failure)
+		return value
+	})
+	return !exists, err
+}
+
+func withoutContent(d delivery.Delivery, o ReadOptions) delivery.Delivery {
+	d.Headers, d.BodyDropped = nil, o.Payload
+	for i := range d.Attempts {
+		at := &d.Attempts[i]
+		at.ResponseBody, at.ResponseHeaders, at.BodyTruncated = nil, nil, false
+	}
+	return d
 }
 
 // addPayload sets the body of d to the payload of its message, if it has one.

@@ -40,6 +40,8 @@ func Check(key, value []byte, get func(key []byte) []byte) (err error) {
 		_, _, err = DecodeBlob(value)
 	case Rate, OrgAccount, Revocation:
 		_, err = DecodeNumber(value)
+	case ErasedApp:
+		_, err = DecodeErasure(key, value)
 	case AccountOrg:
 		_, err = DecodeID(value)
 	default:
@@ -77,7 +79,7 @@ func checkEndpoint(key, value []byte, get func([]byte) []byte) error {
 	switch {
 	case !bytes.Equal(key, kind.Key(ep.App, ep.ID)):
 		return errWrongKey
-	case !hasApp(ep.App, get):
+	case !HasApp(ep.App, get):
 		return fmt.Errorf("there is no application %s", fanout.AppPrefix.Format(ep.App))
 	case ep.Deleted:
 		return nil
@@ -91,7 +93,8 @@ func checkEndpoint(key, value []byte, get func([]byte) []byte) error {
 	return DecodeCredentials(&ep, credentials.Data)
 }
 
-func hasApp(id fanout.ID, get func([]byte) []byte) bool {
+// HasApp reports whether an application exists, which may be the hidden one. get is as for Check.
+func HasApp(id fanout.ID, get func([]byte) []byte) bool {
 	if get(App.Key(id)) != nil {
 		return true
 	}

@@ -7,6 +7,7 @@
 //	h               the hidden application that receives operational webhooks
 //	u uid           the id of the application with this uid
 //	v app           the token generation of a deleted application (8 bytes), unless it is 0
+//	x app id        a deleted application whose messages are being erased; see [Erasure]
 //	e app endpoint  an endpoint
 //	p endpoint      the id of the endpoint's application; keeps imported ids unique
 //	l destination   the rate of an endpoint's lane (8 bytes each), if it has one

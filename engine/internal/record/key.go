@@ -17,6 +17,7 @@ const (
 	OperationalApp  Kind = 'h'
 	AppUID          Kind = 'u'
 	Revocation      Kind = 'v'
+	ErasedApp       Kind = 'x'
 	Endpoint        Kind = 'e'
 	EndpointApp     Kind = 'p'
 	Rate            Kind = 'l'

@@ -21,7 +21,7 @@ func (r *Repairer) Prune(key, value []byte) {
 	switch Kind(key[0]) {
 	case Endpoint, DeletedEndpoint:
 		ep, private, err := DecodeEndpoint(value)
-		useless = err == nil && (private.Sealed && !r.HasDataKey || !hasApp(ep.App, r.Get))
+		useless = err == nil && (private.Sealed && !r.HasDataKey || !HasApp(ep.App, r.Get))
 	case Response, TokenSecret:
 		_, private, err := DecodeBlob(value)
 		useless = err == nil && private.Sealed && !r.HasDataKey

@@ -25,19 +25,30 @@ func (s *Service) dropExpiredHistory(now time.Time) {
 	} else if period > 0 {
 		pass.Before, pass.EventIDs = now.Add(-period).Truncate(retainStep).UnixMilli(), true
 	}
-	if pass == s.retainedHistory || !canDropHistory(s.core) {
-		return
+	if pass != s.retainedHistory && canDropHistory(s.core) && s.runHistoryPass(pass) {
+		s.retainedHistory = pass
 	}
+}
+
+// runHistoryPass calls dropHistory, logs the result, and reports whether the pass is complete.
+func (s *Service) runHistoryPass(pass state.HistoryCutoffs) bool {
 	dropped, diskBytes, err := dropHistory(s.core, pass)
 	if dropped {
 		s.core.Metrics.CountDrop(meter.DroppedForAge, diskBytes)
 		s.core.Logger.Info("retention dropped expired messages or payloads",
 			"until", time.UnixMilli(pass.Before).UTC(), "bytes_about", diskBytes)
 	}
-	if err == nil {
-		s.retainedHistory = pass
-	} else if s.core.Err() == nil {
+	if err != nil && s.core.Err() == nil {
 		s.core.Logger.Error("retention of messages failed and will be retried", "error", err)
+	}
+	return err == nil
+}
+
+// DropExpiredPayloads drops the payloads that have expired since the last pass, whose cutoff is a
+// whole hour. It does nothing unless this node is the leader.
+func (s *Service) DropExpiredPayloads() {
+	if s.core.IsLeader() && canDropHistory(s.core) {
+		s.runHistoryPass(state.HistoryCutoffs{Expired: s.core.TrustedNow().UnixMilli()})
 	}
 }
 

@@ -143,7 +143,7 @@ func (q *Quota) Trim(used int64) (left bool, err error) {
 	if err != nil {
 		return true, err
 	}
-	remembered := q.core.Now().Add(-q.window).UnixMilli()
+	remembered := q.core.TrustedNow().Add(-q.window).UnixMilli()
 	if finished == nil && withHistory { // only rows may be left, which kept their eventIds
 		if left, _, err = dropHistory(q.core, state.HistoryCutoffs{Before: remembered, EventIDs: true}); left || err != nil {
 			return true, err

@@ -1,13 +1,17 @@
 package history
 
 import (
+	"cmp"
+	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
 // ExpungePayload erases a message's payload, or returns fanout.ErrNotFound. It sees only committed
@@ -31,11 +35,97 @@ func (w *Writer) ExpungeResponse(b *pebble.Batch, a account.ID, message, attempt
 	if err != nil {
 		return delivery.ID{}, err
 	}
-	key := withID(endpointPrefix(keys.SpaceAttempt, a, message, at.Endpoint), attempt)
+	return at.Delivery, expungeResponse(b, withID(endpointPrefix(keys.SpaceAttempt, a, message, at.Endpoint), attempt), &at)
+}
+
+func expungeResponse(b *pebble.Batch, key []byte, at *Attempt) (err error) {
 	if at.apart {
 		err = b.Delete(inSpace(keys.SpaceResponse, key), nil)
 	}
 	erased := Attempt{Attempt: at.Attempt}
-	erased.Expunged = true
-	return at.Delivery, errors.Join(err, b.Set(key, erased.append(nil), nil))
+	erased.Response, erased.Expunged = nil, true
+	return errors.Join(err, b.Set(key, erased.append(nil), nil))
+}
+
+// ExpungeResponses erases the response bodies of a message's attempts. It returns the deliveries
+// whose rows may have copies of responses. It sees only committed batches.
+func (w *Writer) ExpungeResponses(b *pebble.Batch, a account.ID, message delivery.ID) ([]delivery.ID, error) {
+	return NewReader(w.db).eachResponse(a, message, func(key []byte, at *Attempt) error { return expungeResponse(b, key, at) })
+}
+
+// Responses counts the responses that ExpungeResponses would erase, and returns the same deliveries.
+func (r Reader) Responses(a account.ID, message delivery.ID) (n int, rows []delivery.ID, err error) {
+	rows, err = r.eachResponse(a, message, func([]byte, *Attempt) error { n++; return nil })
+	return n, rows, err
+}
+
+// eachResponse calls fn with the attempts of a message that have a response body. Those without an
+// HTTP status hold an error text instead, which comes from this server.
+func (r Reader) eachResponse(a account.ID, message delivery.ID, fn func(key []byte, at *Attempt) error) (rows []delivery.ID, err error) {
+	err = r.read(a, func(v *view) {
+		c := v.in(keys.SpaceAttempt)
+		for key := range c.under(withID(c.prefix, message)) {
+			at := c.attempt()
+			if at.HTTPStatus == 0 || at.Expunged {
+				continue
+			}
+			if at.apart || len(at.Response) > 0 {
+				v.check(key, fn(key, &at))
+			}
+			id := cmp.Or(at.Delivery, message.ForEndpoint(at.Endpoint))
+			if at.Status == fanout.Fail && !slices.Contains(rows, id) { // a row keeps only failures' responses
+				rows = append(rows, id)
+			}
+		}
+	})
+	return rows, err
+}
+
+// CompleteFrom returns an id from which on retention has dropped no message and no index entry.
+func (r Reader) CompleteFrom(a account.ID) (id delivery.ID, err error) {
+	err = r.read(a, func(v *view) { id = v.completeFrom() })
+	return id, err
+}
+
+func (v *view) completeFrom() delivery.ID {
+	if c := v.in(keys.SpaceHorizon); !c.find(c.prefix) {
+		return delivery.ID{}
+	}
+	if c := v.in(keys.SpaceMessageIndex); c.find(c.prefix) {
+		return firstID(int64(binary.BigEndian.Uint32(c.key()[accountEnd:])+1) * keys.DayMillis)
+	}
+	return endOfTime
+}
+
+// unlistedScan bounds the messages that one call of MessagesOfApp reads without the index.
+const unlistedScan = 8192
+
+// MessagesOfApp returns up to limit messages of an application from an id on, including those that
+// retention has removed from the lists. next is where to continue, or zero at the end.
+func (r Reader) MessagesOfApp(a account.ID, app fanout.ID, from delivery.ID, limit int) (ids []delivery.ID, next delivery.ID, err error) {
+	err = r.read(a, func(v *view) {
+		complete, c, scanned := v.completeFrom(), v.in(keys.SpaceMessage), 0
+		if compareIDs(from, complete) < 0 {
+			for key := range c.scan(withID(c.prefix, from), withID(c.prefix, complete), true) {
+				if scanned++; scanned > unlistedScan || len(ids) == limit {
+					next = messageOf(key)
+					return
+				}
+				if m, err := decodeMessage(a, messageOf(key), c.value()); v.check(key, err) && m.App == app {
+					ids = append(ids, m.ID)
+				}
+			}
+			from = complete
+		}
+		s := (&Query{App: app}).search(keys.SpaceMessageIndex, fanout.ID{}, anyClass)
+		s.window = window{lower: from, upper: endOfTime, ascending: true}
+		for h := range v.hits(s, limit+1) {
+			if len(ids) == limit {
+				next = h.id
+				return
+			}
+			ids = append(ids, h.id)
+		}
+	})
+	return ids, next, err
 }

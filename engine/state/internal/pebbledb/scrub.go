@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/internal/syserr"
 )
 
 const (
@@ -24,6 +26,9 @@ const (
 	// A scrub polls at scrubPoll for Pebble to delete the replaced tables, for at most deletionWait.
 	scrubPoll    = 10 * time.Millisecond
 	deletionWait = time.Minute
+
+	// spacePoll is how often a scrub checks whether the disk is full.
+	spacePoll = 200 * time.Millisecond
 )
 
 // Scrub rewrites the tables of some key spaces, until no file holds a value that was deleted or
@@ -36,6 +41,26 @@ func (db *DB) Scrub(ctx context.Context, spaces []byte) error {
 	if err := db.NoSpace(); err != nil {
 		return err // another flush would block the applier
 	}
+	// On a full disk a flush never ends, so watch for that.
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel(nil)
+	watching.Go(func() {
+		for sleep(ctx, spacePoll) == nil {
+			if err := db.NoSpace(); err != nil {
+				cancel(err)
+			}
+		}
+	})
+	err := db.scrub(ctx, spaces)
+	if err != nil && (syserr.DiskFull(err) || errors.Is(context.Cause(ctx), ErrNoSpace)) {
+		return ErrNoSpace
+	}
+	return err
+}
+
+func (db *DB) scrub(ctx context.Context, spaces []byte) error {
 	if err := db.FlushContext(ctx); err != nil {
 		return err
 	}
@@ -101,9 +126,6 @@ func overlap(t, u *pebble.SSTableInfo) bool {
 func (db *DB) rewrite(ctx context.Context, t *pebble.SSTableInfo) error {
 	levels, err := db.SSTables()
 	if err != nil || !slices.ContainsFunc(slices.Concat(levels...), func(u pebble.SSTableInfo) bool { return u.FileNum == t.FileNum }) {
-		return err
-	}
-	if err := db.NoSpace(); err != nil {
 		return err
 	}
 	lower, upper := t.Smallest.UserKey, append(bytes.Clone(t.Largest.UserKey), 0)

@@ -1,0 +1,10 @@
+// Package erasure removes erased payloads and responses from a node's disk.
+//
+// A command that erases data makes it unreadable, but its bytes stay in the log and in Pebble's
+// tables. A [Scrubber] rewrites or deletes those files: by itself within [Delay], and on request for
+// a backup or the operator. Each node scrubs its own files, without a command in the log.
+//
+// An [AppEraser] commits the commands that erase the messages of deleted applications.
+//
+// The engine calls the Run method of each in a goroutine of its own.
+package erasure

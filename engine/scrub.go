@@ -1,0 +1,62 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/harepost/harepost/engine/internal/erasure"
+)
+
+// PrepareScrub completes the erasures that are due, and returns the log index to pass to
+// [Engine.Scrub] on every node. It waits for the erasure of deleted accounts and applications. On
+// the leader it also drops the payloads that have expired since retention's last pass.
+func (e *Engine) PrepareScrub(ctx context.Context) (index uint64, err error) {
+	if e.core.IsLeader() {
+		done := make(chan struct{})
+		select {
+		case e.expireRequests <- done:
+			select {
+			case <-done:
+			case <-ctx.Done():
+			}
+		case <-ctx.Done():
+		case <-e.core.Context().Done():
+		}
+	}
+	if err := cmp.Or(e.core.Err(), ctx.Err()); err != nil {
+		return 0, err
+	}
+	err = e.appEraser.Await(ctx)
+	return e.state().Erased(), err
+}
+
+// Scrub removes the data that was erased up to a log index from this node's files. The engine does
+// that by itself within 24 hours. Sends and deliveries continue. If ctx ends first, the work
+// continues, and a repeated call waits for it.
+func (e *Engine) Scrub(ctx context.Context, index uint64) error {
+	return e.scrubber.Scrub(ctx, index, erasure.AllFiles)
+}
+
+// A scrubbableLog is a Log that can delete all files with its entries so far.
+type scrubbableLog interface{ Scrub(context.Context) error }
+
+// scrubLogWait bounds the scrub of the log, which waits for a flush and for other nodes.
+const scrubLogWait = time.Minute
+
+// scrubLog implements erasure.Options.ScrubLog.
+func (e *Engine) scrubLog(ctx context.Context) error {
+	l, ok := e.log.(scrubbableLog)
+	if !ok {
+		return errors.New("engine: the log has no method Scrub(context.Context) error")
+	}
+	if err := e.state().NoSpace(); err != nil {
+		return err
+	}
+	e.backups.staging.Lock()
+	defer e.backups.staging.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, scrubLogWait)
+	defer cancel()
+	return l.Scrub(ctx)
+}

@@ -1,0 +1,201 @@
+package state
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state/internal/history"
+	"github.com/harepost/harepost/engine/wire"
+	"github.com/harepost/harepost/internal/fanout"
+)
+
+// An eraser applies the commands that remove history. Each has a batch of its own. The eraser is
+// part of the applier.
+type eraser struct{ applier *applier }
+
+func (er eraser) applyDrop(b *writeBatch, e *Entry) error {
+	ap, r := er.applier, e.payload
+	c, err := command.ReadDropHistory(&r)
+	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
+		return err
+	}
+	return ap.history.Drop(b.Batch, &c, ap.young.messages(c.Account))
+}
+
+func (er eraser) applyExpunge(b *writeBatch, e *Entry) error {
+	r := e.payload
+	c, err := command.ReadExpunge(&r)
+	if e.Ignored = !er.applier.dir.Has(c.Account); err != nil || e.Ignored {
+		return err
+	}
+	if c.Attempt.IsZero() {
+		return er.erase(b, e, &command.Erase{Account: c.Account, At: c.At, Messages: []delivery.ID{c.Message}})
+	}
+	id, err := er.applier.history.ExpungeResponse(b.Batch, c.Account, c.Message, c.Attempt)
+	if e.Ignored = errors.Is(err, fanout.ErrNotFound); e.Ignored {
+		return nil // dropped since the proposal
+	}
+	if err != nil || id.IsZero() {
+		return err
+	}
+	return er.eraseInRow(b.Batch, c.Account, id, func(at *delivery.Attempt) bool {
+		return fanout.AttemptID(id, at) == fanout.IDOf(c.Attempt)
+	})
+}
+
+func (er eraser) applyErase(b *writeBatch, e *Entry) error {
+	r := e.payload
+	c, err := command.ReadErase(&r)
+	if e.Ignored = !er.applier.dir.Has(c.Account); err != nil || e.Ignored {
+		return err
+	}
+	return er.erase(b, e, &c)
+}
+
+// erase erases the payloads and responses of messages, and cancels their pending deliveries.
+func (er eraser) erase(b *writeBatch, e *Entry, c *command.Erase) (err error) {
+	ap := er.applier
+	if ap.mirrors() {
+		if err := er.eraseResponses(b, c); err != nil {
+			return err
+		}
+	}
+	cancel := command.Control{Kind: job.Cancel, Account: c.Account, At: c.At}
+	erased := make(map[delivery.ID]bool)
+	for _, id := range c.Messages {
+		err := ap.history.ExpungePayload(b.Batch, c.Account, id)
+		if errors.Is(err, fanout.ErrNotFound) {
+			continue // dropped since the proposal
+		}
+		held, readErr := history.NewReader(ap.db).Held(c.Account, id, fanout.ID{})
+		if err := errors.Join(err, readErr); err != nil {
+			return err
+		}
+		erased[id], cancel.IDs = true, append(cancel.IDs, held...)
+	}
+	if e.Ignored = len(erased) == 0 && !b.erases; len(erased) == 0 {
+		return nil
+	}
+	for _, y := range ap.young.ofAccount(c.Account) {
+		if erased[y.MessageID()] {
+			cancel.IDs = append(cancel.IDs, y.ID)
+		}
+	}
+	e.Effect, err = ap.applyControl(b, &cancel)
+	return err
+}
+
+// eraseResponses erases the responses to messages, and their copies in the rows of deliveries.
+//
+// It commits them ahead of b, because canceling a delivery reads its row from Pebble and writes it
+// again. A crash between the two batches repeats the entry, with the same result.
+func (er eraser) eraseResponses(b *writeBatch, c *command.Erase) error {
+	ahead, rows := er.applier.db.NewBatch(), slices.Clone(c.Deliveries)
+	defer ahead.Close()
+	for _, id := range c.Messages {
+		failed, err := er.applier.history.ExpungeResponses(ahead, c.Account, id)
+		if err != nil {
+			return err
+		}
+		rows = append(rows, failed...)
+	}
+	for _, id := range rows {
+		if err := er.eraseInRow(ahead, c.Account, id, hasResponse); err != nil {
+			return err
+		}
+	}
+	b.erases = !ahead.Empty()
+	return ahead.Commit(pebble.NoSync)
+}
+
+func hasResponse(at *delivery.Attempt) bool {
+	return len(at.ResponseBody) > 0 || len(at.ResponseHeaders) > 0
+}
+
+func eraseResponse(at *delivery.Attempt) {
+	at.ResponseBody, at.ResponseHeaders, at.BodyTruncated = nil, nil, false
+}
+
+// eraseInRow erases the responses of the selected attempts in a delivery's row.
+func (er eraser) eraseInRow(b *pebble.Batch, a account.ID, id delivery.ID, selected func(*delivery.Attempt) bool) error {
+	f, err := findStored(er.applier.db, a, id)
+	if errors.Is(err, ErrNotFound) {
+		return nil // deliveries have their own retention
+	}
+	if err != nil {
+		return err
+	}
+	attempts, err := f.Row.DecodeAttempts()
+	if err != nil {
+		return err
+	}
+	var encoded []byte
+	for i := range attempts {
+		if selected(&attempts[i]) {
+			eraseResponse(&attempts[i])
+		}
+		encoded = delivery.AppendAttempt(encoded, &attempts[i])
+	}
+	if bytes.Equal(encoded, f.Row.Attempts) {
+		return nil // a queued row must be written only once
+	}
+	f.Row.Attempts = encoded
+	return b.Set(f.place.AppendRow(nil), delivery.AppendRow(nil, &f.Row), nil)
+}
+
+// redactLate erases the response of an attempt that was in flight when its message was expunged. w
+// is the row of its delivery.
+func (er eraser) redactLate(c *command.Attempt, w *delivery.Row) error {
+	var rec delivery.Record
+	if err := w.DecodeRecord(&rec); err != nil || !rec.OfMessage() || !er.applier.mirrors() {
+		return err
+	}
+	m, err := history.NewReader(er.applier.db).Message(c.Account, rec.Message.ID)
+	if err != nil && !errors.Is(err, fanout.ErrNotFound) || err == nil && !m.Expunged {
+		return err
+	}
+	r := wire.NewReader(c.Record)
+	at := delivery.ReadAttempt(&r) // validated with the command
+	eraseResponse(&at)
+	c.Record, c.Response = delivery.AppendAttempt(nil, &at), nil
+	return nil
+}
+
+// ProbeExpunge reads the rows that an expunge changes. Like the other probes, it reports only
+// damage.
+func (s *State) ProbeExpunge(c *command.Expunge) error {
+	if c.Attempt.IsZero() {
+		_, _, err := s.probeMessage(c.Account, c.Message)
+		return onlyDamage(err)
+	}
+	at, err := s.History().Attempt(c.Account, c.Message, c.Attempt, false)
+	if err == nil {
+		_, err = findStored(s.db, c.Account, at.Delivery)
+	}
+	return onlyDamage(err)
+}
+
+// probeMessage reads what erasing a message changes. It returns the number of those attempts and
+// deliveries, and whether the message is erased already.
+func (s *State) probeMessage(a account.ID, id delivery.ID) (rows int, erased bool, err error) {
+	m, err := s.History().Message(a, id)
+	if err != nil {
+		return 0, false, err
+	}
+	responses, failed, err := s.History().Responses(a, id)
+	if err != nil {
+		return 0, false, err
+	}
+	held, err := s.History().Held(a, id, fanout.ID{})
+	if err == nil {
+		err = s.ProbeControl(&command.Control{Kind: job.Cancel, Account: a, IDs: slices.Concat(held, failed)})
+	}
+	return responses + len(failed) + len(held), m.Expunged && responses+len(failed) == 0, err
+}

@@ -1,0 +1,43 @@
+package state
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/state/internal/keys"
+)
+
+// contentSpaces are the key spaces that hold bodies, payloads or responses.
+var contentSpaces = []byte{
+	keys.SpaceRow, keys.SpaceLateRow, keys.SpaceBody, keys.SpaceLateBody,
+	keys.SpacePayload, keys.SpaceAttempt, keys.SpaceResponse,
+}
+
+// Erased returns the index of the last entry that may have erased a body, a payload or a response.
+// That is not stored, so it is at least the index at which the state was opened.
+func (s *State) Erased() uint64 { return s.erased.Load() }
+
+// Scrub removes from the state's files the content that was erased before the call. It may rewrite
+// many tables. Any goroutine may call it, one at a time.
+func (s *State) Scrub(ctx context.Context) error {
+	if err := s.db.Scrub(ctx, contentSpaces); err != nil {
+		return fmt.Errorf("state: scrub: %w", err)
+	}
+	return nil
+}
+
+// noteErasure advances Erased if an applied entry has erased content.
+func (ap *applier) noteErasure(b *writeBatch, e *Entry) {
+	erased := b.erases
+	switch e.kind {
+	case command.KindRetain, command.KindTrim, command.KindDropBodies, command.KindDropHistory,
+		command.KindSweepAccount, command.KindExpunge, command.KindErase:
+		erased = erased || !b.Empty() // each has a batch of its own
+	case command.KindAccept, command.KindMessage, command.KindAttempt, command.KindMessageAttempt:
+		erased = e.Ignored // it may have arrived after an erasure, and is in the log
+	}
+	if erased {
+		ap.erased.Store(e.Index)
+	}
+}
