@@ -111,7 +111,7 @@ func TestVoteRequestReachesRestartedVoter(t *testing.T) {
 	}
 	l := &redirectLayer{memLayer: newMemLayer()}
 	k := contacts{now: time.Now, peers: map[raft.ServerID]contact{}}
-	candidate := newTrackingTransport(open(l), &k, nil, 0)
+	candidate := newTrackingTransport(open(l), &k, nil, 0, nil)
 	defer candidate.Close()
 	startVoter := func() (end func()) {
 		to := newMemLayer()
@@ -198,7 +198,7 @@ func TestVoteRequestReachesRestartedVoter(t *testing.T) {
 func TestTransportTracksLeaderCommitIndex(t *testing.T) {
 	in := make(chan raft.RPC)
 	k := contacts{now: time.Now}
-	n := newTrackingTransport(bareTransport{in: in}, &k, nil, 0)
+	n := newTrackingTransport(bareTransport{in: in}, &k, nil, 0, nil)
 	defer n.Close()
 	n.admit = func(id string) error {
 		if id != "a" {

@@ -104,7 +104,29 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	if last := f.lastWithoutCommands(applied); last > applied {
+		// The last entries have no commands. An empty one moves the state past them, because the
+		// log keeps the segment with the first entry that the state lacks.
+		f.machine.Commit([]engine.Committed{{Index: last, Cmd: command.AppendTrim(nil, &command.Trim{})}})
+		if applied, err = f.machine.Settle(); err != nil {
+			return nil, err
+		}
+	}
 	return &ownSnapshot{n: f.n, machine: f.machine, applied: applied}, nil
+}
+
+// lastWithoutCommands returns the end of the committed entries without commands that follow applied.
+func (f *fsm) lastWithoutCommands(applied uint64) uint64 {
+	for committed := f.n.raft.AppliedIndex(); applied < committed; applied++ {
+		var l raft.Log
+		if first, _ := f.n.store.FirstIndex(); applied+1 < first {
+			continue // a received snapshot covers it
+		}
+		if f.n.store.GetLog(applied+1, &l) != nil || l.Type == raft.LogCommand && command.Each(l.Data, l.Term, func([]byte) error { return io.EOF }) != nil {
+			break
+		}
+	}
+	return applied
 }
 
 // ownSnapshot is a snapshot of the local state. Taking it only flushes the state; nothing is

@@ -256,7 +256,7 @@ func (n *Node) start() error {
 	if err := n.enterCluster(); err != nil {
 		return err
 	}
-	t := newTrackingTransport(n.cfg.Transport, n.contacts, n.cfg.Members, n.leaseTime())
+	t := newTrackingTransport(n.cfg.Transport, n.contacts, n.cfg.Members, n.leaseTime(), n.skipCompacted)
 	t.leaseSuspension, t.stall = &n.leaseSuspension, &n.stall
 	c := n.raftConfig()
 	if len(n.cfg.Bootstrap) > 0 {

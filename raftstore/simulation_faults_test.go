@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"time"
@@ -45,6 +46,7 @@ var faults = []fault{
 	{"broken disk", 2, 2 * time.Second, (*nemesis).brokenDisk},
 	{"transfer", 2, 0, (*nemesis).transfer},
 	{"snapshot", 2, 0, (*nemesis).snapshot},
+	{"scrub", 3, 0, (*nemesis).scrub},
 	{"receivers away", 2, 60 * time.Second, (*nemesis).receiversAway},
 	{"clock", 2, 30 * time.Second, (*nemesis).clock},
 	{"lost disk", 1, 0, (*nemesis).loseDisk},
@@ -280,6 +282,13 @@ func (m *nemesis) snapshot() func() {
 	}
 	index, err := l.raft.Snapshot()
 	m.w.trace("%s takes a snapshot: %d, %v", l.name, index, err)
+	return nil
+}
+
+func (m *nemesis) scrub() func() {
+	if l := m.node().process.Load(); l != nil && l.up.Load() {
+		m.w.trace("%s scrubs its files: %v", l.name, l.engine.Scrub(context.Background(), l.raft.Status().Snapshot.Applied+1))
+	}
 	return nil
 }
 

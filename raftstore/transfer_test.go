@@ -58,7 +58,7 @@ func TestNoVoteRightAfterAStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const lease = 500 * time.Millisecond
 		in := make(chan raft.RPC)
-		n := newTrackingTransport(bareTransport{in: in}, &contacts{now: time.Now}, nil, lease)
+		n := newTrackingTransport(bareTransport{in: in}, &contacts{now: time.Now}, nil, lease, nil)
 		defer n.Close()
 		go func() {
 			for {

@@ -19,6 +19,7 @@ type trackingTransport struct {
 	raft.Transport
 	contacts        *contacts
 	admit           func(id string) error
+	shorten         func(*raft.AppendEntriesRequest) *raft.AppendEntriesRequest // Node.skipCompacted, or nil
 	leaseSuspension *leaseSuspension
 	stall           *stall
 	votesAt         time.Time // vote requests are refused before this time
@@ -30,11 +31,11 @@ type trackingTransport struct {
 
 // newTrackingTransport returns the transport for a starting node. It refuses votes for the length
 // of a lease, because the node may have renewed a leader's lease just before it restarted.
-func newTrackingTransport(t raft.Transport, c *contacts, m Members, lease time.Duration) *trackingTransport {
+func newTrackingTransport(t raft.Transport, c *contacts, m Members, lease time.Duration, shorten func(*raft.AppendEntriesRequest) *raft.AppendEntriesRequest) *trackingTransport {
 	n := &trackingTransport{
 		votesAt: c.now().Add(lease), leaseSuspension: &leaseSuspension{now: c.now}, stall: &stall{},
 		Transport: t, contacts: c, in: make(chan raft.RPC), closed: make(chan struct{}),
-		admit: func(string) error { return nil },
+		admit: func(string) error { return nil }, shorten: shorten,
 	}
 	if m != nil {
 		n.admit = m.Admit
@@ -54,6 +55,9 @@ func (t *trackingTransport) forward() {
 			if err := t.checkRequest(&rpc); err != nil {
 				t.running.Go(func() { refuse(&rpc, err) })
 				continue
+			}
+			if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && t.shorten != nil {
+				rpc.Command = t.shorten(req)
 			}
 			select {
 			case t.in <- rpc:

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -214,6 +215,24 @@ func (s *Store) DeleteRange(min, max uint64) error {
 	}
 	s.cursors.closeIdle()
 	return nil
+}
+
+// Scrub deletes the files with the entries so far; see [wal.Log.Scrub]. cover must move the snapshot
+// and Hold past last. Like Failed, it is not a method.
+func Scrub(ctx context.Context, s *Store, cover func(last uint64) error) error {
+	return s.log.Scrub(ctx, func(last wal.Index) error {
+		if err := cover(uint64(last)); err != nil {
+			return err
+		}
+		select {
+		case s.writeLock <- struct{}{}: // lockWrites would block on a failed store
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		defer s.unlockWrites()
+		defer s.cursors.closeIdle()
+		return s.deletePrefix(uint64(last) + 1)
+	})
 }
 
 func (s *Store) deletePrefix(keep uint64) error {

@@ -246,6 +246,21 @@ func (s *SnapshotStore) Sending() bool {
 	return s.sending > 0
 }
 
+// HoldsState reports whether the store's directory may have a copy of a state, which is being sent,
+// received or deleted. It is not a method, because those are part of package raftstore's public API.
+func HoldsState(s *SnapshotStore) bool {
+	s.removeStale()
+	newest, data, _ := s.Newest()
+	names, err := s.opts.FS.List(s.opts.Dir)
+	return err != nil || data != "" || slices.ContainsFunc(names, func(name string) bool {
+		if name == newest.ID {
+			return false
+		}
+		_, err := s.opts.FS.Stat(s.path(name, snapshotDataName)) // a local snapshot has none
+		return strings.HasPrefix(name, checkpointPrefix) || err == nil
+	})
+}
+
 // List implements raft.SnapshotStore, from memory.
 func (s *SnapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	s.mu.Lock()

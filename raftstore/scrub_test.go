@@ -1,0 +1,106 @@
+package raftstore
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/internal/harness/marker"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// expungeMarker stores a message on the leader, expunges it, and returns its payload.
+func expungeMarker(t *testing.T, leader *member) string {
+	ctx, e, secret := t.Context(), leader.eng, marker.New()
+	a, err := e.CreateAccount(ctx, "a")
+	must(t, err)
+	app, _, err := e.Catalog().CreateApp(ctx, a.Account.ID, fanout.App{Name: "Shop", UID: "shop"}, false)
+	must(t, err)
+	m, _, err := e.Messages().Create(ctx, a.Account.ID, "shop", &fanout.Message{EventType: "a", Payload: []byte(secret)}, 0, nil)
+	must(t, err)
+	must(t, e.History().ExpungePayload(ctx, a.Account.ID, app.ID, m.ID))
+	time.Sleep(time.Second)
+	return secret
+}
+
+func (m *member) filesWith(t *testing.T, secret string) []string {
+	names, err := marker.Files(m.fs, "data", secret)
+	must(t, err)
+	return names
+}
+
+func TestScrubErasesPayloadOnEveryNodeOfIdleCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ms := openMembers(t, nil)
+		secret := expungeMarker(t, leaderOf(ms))
+		must(t, leaderOf(ms).node.raft.LeadershipTransfer().Error()) // the last entries have no commands
+		time.Sleep(3 * time.Second)
+		index, err := leaderOf(ms).eng.PrepareScrub(t.Context())
+		must(t, err)
+		for _, m := range ms {
+			if len(m.filesWith(t, secret)) == 0 {
+				t.Fatalf("%s: the search does not find the payload", m.id)
+			}
+			b, err := m.eng.Backup(t.Context())
+			must(t, err)
+			var archive bytes.Buffer
+			if must(t, errors.Join(b.Write(t.Context(), &archive), b.Close())); marker.In(archive.Bytes(), secret) {
+				t.Errorf("%s: the backup has the payload", m.id)
+			}
+			if must(t, m.eng.Scrub(t.Context(), index)); len(m.filesWith(t, secret)) > 0 {
+				t.Errorf("%s: the payload is still in %v", m.id, m.filesWith(t, secret))
+			}
+			b, err = m.eng.Backup(t.Context())
+			must(t, err)
+			must(t, b.Close())
+		}
+		expungeMarker(t, leaderOf(ms))
+		for _, m := range ms {
+			if s := m.node.Status(); s.Applied != leaderOf(ms).node.Status().Applied || s.Snapshot.Received {
+				t.Errorf("%s does not follow by the log: %+v", m.id, s)
+			}
+		}
+	})
+}
+
+func TestScrubbedFollowerAcceptsRepeatedEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ms := openMembers(t, nil)
+		leader, follower := leaderOf(ms), ms[0]
+		if follower == leader {
+			follower = ms[1]
+		}
+		expungeMarker(t, leader)
+		index, err := leader.eng.PrepareScrub(t.Context())
+		must(t, err)
+		must(t, follower.eng.Scrub(t.Context(), index))
+		expungeMarker(t, leader)
+
+		var logs []*raft.Log
+		for i := index - 1; i <= leader.node.raft.LastIndex(); i++ {
+			logs = append(logs, new(raft.Log))
+			must(t, leader.node.store.GetLog(i, logs[len(logs)-1]))
+		}
+		for prev := range logs {
+			var resp raft.AppendEntriesResponse
+			must(t, leader.trans.AppendEntries(raft.ServerID(follower.id), raft.ServerAddress(follower.id), &raft.AppendEntriesRequest{
+				RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.id), Addr: []byte(leader.id)},
+				Term:      leader.node.raft.CurrentTerm(), PrevLogEntry: logs[prev].Index, PrevLogTerm: logs[prev].Term, Entries: logs[prev+1:],
+			}, &resp))
+			if !resp.Success {
+				t.Errorf("the follower refused the entries after %d, with a snapshot at %d", logs[prev].Index, index)
+			}
+		}
+	})
+}
