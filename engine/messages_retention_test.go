@@ -3,10 +3,13 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/internal/fanout"
 	"github.com/harepost/harepost/internal/harness/harnesstest"
 )
@@ -113,6 +116,58 @@ func TestTrimRemembersEventIDsForTheIdempotencyWindow(t *testing.T) {
 	s.skip(23 * time.Hour)
 	trimAll()
 	s.check(errors.Join(create("old"), create("recent")))
+	s.verify()
+}
+
+func TestRetainPayloadDropsPayloadsThatHaveArrivedEverywhere(t *testing.T) {
+	t.Parallel()
+	healthy, broken := newPostbox(t, 200), newPostbox(t, 500)
+	s := newShop(t, func(o *Options) { o.RetainPayload = 2 * time.Hour })
+	s.addEndpoint(fanout.Endpoint{Target: healthy.target})
+	failing := s.addEndpoint(fanout.Endpoint{Target: broken.target, Channels: []string{"failed"}})
+	disabled := s.addEndpoint(fanout.Endpoint{Target: healthy.target, Channels: []string{"missed"}, Disabled: true})
+	ids := make(map[string]fanout.ID)
+	for _, name := range []string{"first", "failed", "second", "missed", "canceled", "pending", "third"} {
+		m := fanout.Message{EventType: "a", Channels: []string{name}, Payload: []byte("{}")}
+		if name == "canceled" || name == "pending" {
+			m.DeliverAt = time.Now().Add(48 * time.Hour)
+		}
+		m, _, err := s.e.Messages().Create(t.Context(), s.a, "shop", &m, 0, nil)
+		s.check(err)
+		ids[name] = m.ID
+	}
+	old := command.Message{Account: s.a, ID: s.e.ids.next(time.Now()), App: s.app, ExpiresAt: time.Now().AddDate(0, 0, 90).UnixMilli(), Payload: []byte("{}")}
+	s.check(s.e.core.Propose(t.Context(), s.e.core.Term(), command.AppendMessage(nil, &old)))
+	ids["of 0.2.0"] = fanout.IDOf(old.ID)
+	page, err := s.e.Deliveries(t.Context(), s.a, Filter{Label: fanout.MessagePrefix.Format(ids["canceled"])}, DeliveryID{}, 1)
+	s.check(err)
+	_, err = s.e.Cancel(t.Context(), s.a, page.Deliveries[0].ID)
+	s.check(err)
+	settle := func() { awaitCondition(t, "the attempts", func() bool { return s.e.state().Pending() == 1 }) }
+	after := func(d time.Duration, want ...string) {
+		t.Helper()
+		s.skip(d)
+		s.e.retention.DropExpired()
+		for name, id := range ids {
+			if got := s.storedPayload(id) != ""; got != slices.Contains(want, name) {
+				t.Errorf("message %q has its payload: %v", name, got)
+			}
+		}
+	}
+	settle()
+	after(time.Hour, slices.Collect(maps.Keys(ids))...)
+	after(3*time.Hour, "failed", "missed", "canceled", "pending", "of 0.2.0")
+
+	broken.status.Store(200)
+	s.changeEndpoint(disabled, func(ep *fanout.Endpoint) { ep.Disabled = false })
+	s.check(s.e.Messages().Resend(t.Context(), s.a, s.app, ids["failed"], failing))
+	s.check(s.e.Messages().Resend(t.Context(), s.a, s.app, ids["missed"], disabled))
+	settle()
+	after(time.Hour, "failed", "missed", "canceled", "pending", "of 0.2.0")
+	after(3*time.Hour, "canceled", "pending", "of 0.2.0")
+	if err := s.e.Messages().Resend(t.Context(), s.a, s.app, ids["failed"], failing); !errors.Is(err, fanout.ErrPayloadGone) {
+		t.Errorf("resend without a payload: %v", err)
+	}
 	s.verify()
 }
 

@@ -10,7 +10,7 @@ import (
 
 // A Message stores a message and creates one delivery for each chosen endpoint. Payload:
 //
-//	flags        byte: 1 idempotent, 2 raw, 4 sealed, 8 has replay from
+//	flags        byte: 1 idempotent, 2 raw, 4 sealed, 8 has replay from, 16 tracked
 //	idempotency  16 bytes, if idempotent
 //	account      8 bytes
 //	id           16 bytes
@@ -19,6 +19,7 @@ import (
 //	replay from  zigzag milliseconds, if flagged
 //	event id, event type: strings
 //	channels     count, then each
+//	missed       if tracked: count, then 20 bytes each
 //	records      count, then each as a string; see package delivery
 //	payload      string
 type Message struct {
@@ -39,6 +40,11 @@ type Message struct {
 	// ReplayFrom is when an endpoint without a delivery starts to miss the message, in Unix
 	// milliseconds; 0 for immediately. It needs protocol 4.
 	ReplayFrom int64
+
+	// Tracked means that Missed is known: the endpoints that subscribe to the message, but were
+	// disabled. It needs protocol 4.
+	Tracked bool
+	Missed  [][20]byte
 }
 
 const (
@@ -46,6 +52,7 @@ const (
 	messageRaw
 	messageSealed
 	messageHasReplayFrom
+	messageTracked
 	messageFlagsEnd
 )
 
@@ -64,6 +71,9 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	if m.ReplayFrom != 0 {
 		flags |= messageHasReplayFrom
 	}
+	if m.Tracked {
+		flags |= messageTracked
+	}
 	dst = append(head(dst, KindMessage), flags)
 	if m.Idempotent {
 		dst = append(dst, m.Hash[:]...)
@@ -79,6 +89,12 @@ func AppendMessage(dst []byte, m *Message) []byte {
 	dst = binary.AppendUvarint(dst, uint64(len(m.Channels)))
 	for _, c := range m.Channels {
 		dst = wire.AppendString(dst, c)
+	}
+	if m.Tracked {
+		dst = binary.AppendUvarint(dst, uint64(len(m.Missed)))
+		for i := range m.Missed {
+			dst = append(dst, m.Missed[i][:]...)
+		}
 	}
 	return wire.AppendBytes(appendList(dst, m.Records), m.Payload)
 }
@@ -105,6 +121,13 @@ func ReadMessage(r *wire.Reader) (m Message, err error) {
 	m.EventID, m.EventType = r.String(), r.String()
 	for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
 		m.Channels = append(m.Channels, r.String())
+	}
+	if m.Tracked = flags&messageTracked != 0; m.Tracked {
+		for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
+			var endpoint [20]byte
+			copy(endpoint[:], r.Fixed(len(endpoint)))
+			m.Missed = append(m.Missed, endpoint)
+		}
 	}
 	m.Records = readList(r)
 	m.Payload = r.Bytes()

@@ -21,6 +21,7 @@ type draft struct {
 	app         fanout.ID
 	message     fanout.Message
 	endpoints   []*fanout.Endpoint
+	missed      [][20]byte    // the endpoints that subscribe, but are disabled
 	retention   time.Duration // 0: defaultRetention
 	idempotency *[16]byte     // or nil
 	directed    bool          // a test or an example, which is meant for one endpoint
@@ -37,15 +38,19 @@ func (d *draft) replayFrom() int64 {
 	return 0
 }
 
-// subscribers returns the enabled endpoints whose filters m passes.
-func subscribers(endpoints []fanout.Endpoint, m *fanout.Message) []*fanout.Endpoint {
-	chosen := make([]*fanout.Endpoint, 0, len(endpoints))
+// choose selects the endpoints whose filters the message passes, and returns d.
+func (d *draft) choose(endpoints []fanout.Endpoint) *draft {
+	d.endpoints = make([]*fanout.Endpoint, 0, len(endpoints))
 	for i := range endpoints {
-		if ep := &endpoints[i]; !ep.Disabled && ep.Subscribes(m.EventType, m.Channels) {
-			chosen = append(chosen, ep)
+		switch ep := &endpoints[i]; {
+		case !ep.Subscribes(d.message.EventType, d.message.Channels):
+		case ep.Disabled:
+			d.missed = append(d.missed, ep.ID)
+		default:
+			d.endpoints = append(d.endpoints, ep)
 		}
 	}
-	return chosen
+	return d
 }
 
 // encode gives the draft's message its id and expiry, and returns the command that creates it.
@@ -69,6 +74,7 @@ func (s *Service) encode(d *draft) ([]byte, error) {
 		Account: d.account, ID: id, App: d.app, ExpiresAt: m.ExpiresAt.UnixMilli(),
 		EventID: m.EventID, EventType: m.EventType, Channels: m.Channels,
 		Records: list.records, Raw: m.Raw, Sealed: rec.Sealed, Payload: payload,
+		Tracked: s.core.State().Protocol() >= protocol.Views, Missed: d.missed,
 	}
 	if d.idempotency != nil {
 		c.Idempotent, c.Hash = true, *d.idempotency

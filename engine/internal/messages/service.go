@@ -96,10 +96,8 @@ func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fa
 	if err != nil {
 		return created, false, err
 	}
-	return s.create(ctx, term, &draft{
-		account: a, app: app.ID, message: *m, endpoints: subscribers(app.Endpoints, m),
-		retention: retention, idempotency: idempotency,
-	})
+	d := draft{account: a, app: app.ID, message: *m, retention: retention, idempotency: idempotency}
+	return s.create(ctx, term, d.choose(app.Endpoints))
 }
 
 // SendExample is like Create, but considers only one endpoint.
@@ -112,9 +110,8 @@ func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint f
 	if err != nil {
 		return created, err
 	}
-	created, _, err = s.create(ctx, term, &draft{
-		account: a, app: app, message: *m, endpoints: subscribers([]fanout.Endpoint{*ep}, m), directed: true,
-	})
+	d := draft{account: a, app: app, message: *m, directed: true}
+	created, _, err = s.create(ctx, term, d.choose([]fanout.Endpoint{*ep}))
 	if err == nil {
 		s.opts.Probe(a, endpoint)
 	}

@@ -20,6 +20,9 @@ func canDropHistory(c *core.Core) bool {
 func (s *Service) dropExpiredHistory(now time.Time) {
 	const day = 24 * time.Hour
 	pass := state.HistoryCutoffs{Expired: now.Truncate(retainStep).UnixMilli()}
+	if s.periods.Payload > 0 {
+		pass.Arrived = now.Add(-s.periods.Payload).Truncate(retainStep).UnixMilli()
+	}
 	if period := s.periods.Messages; period >= 7*day {
 		pass.Before = now.Add(-period).Truncate(day).UnixMilli() // whole days cost least
 	} else if period > 0 {

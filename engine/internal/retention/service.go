@@ -14,7 +14,7 @@ const Interval = time.Minute
 type Periods struct {
 	Finished    time.Duration // delivered and canceled deliveries
 	Dead        time.Duration // dead letters
-	Payload     time.Duration // bodies of finished deliveries; 0 keeps them with the delivery
+	Payload     time.Duration // bodies of finished deliveries, and payloads that have arrived; 0 keeps them
 	Idempotency time.Duration // idempotency keys
 	Messages    time.Duration // messages and their attempts; 0 keeps them
 }

@@ -9,7 +9,8 @@
 // Numbers are big-endian. The id of an endpoint has 20 bytes; other ids, hashes and lists have 16.
 //
 //	M message                    a message
-//	P days message               its payload, under the days for which it is kept (2 bytes)
+//	P days message               its payload, under the days for which it is kept (2 bytes;
+//	                             the top bit is set for a message with Message.Tracked)
 //	A message endpoint attempt   an attempt, with its response if that is short
 //	R message endpoint attempt   a longer response
 //	W message endpoint delivery  a hold: a pending delivery in Pebble; the value is its due time

@@ -26,6 +26,11 @@ type Message struct {
 	Expunged  bool
 
 	ReplayFrom int64 // see command.Message
+
+	// Tracked means that Missed is known: the endpoints that subscribed to the message, but were
+	// disabled. Only then can retention tell that the message has arrived everywhere.
+	Tracked bool
+	Missed  [][endpointBytes]byte
 }
 
 // The flags of a message.
@@ -34,6 +39,7 @@ const (
 	messageSealed
 	messageExpunged
 	messageHasReplayFrom
+	messageTracked
 	messageFlagsEnd
 )
 
@@ -46,13 +52,19 @@ func flagIf(set bool, flag byte) byte {
 
 func (m *Message) append(dst []byte) []byte {
 	dst = append(dst, flagIf(m.Raw, messageRaw)|flagIf(m.Sealed, messageSealed)|flagIf(m.Expunged, messageExpunged)|
-		flagIf(m.ReplayFrom != 0, messageHasReplayFrom))
+		flagIf(m.ReplayFrom != 0, messageHasReplayFrom)|flagIf(m.Tracked, messageTracked))
 	dst = append(dst, m.App[:]...)
 	dst = binary.AppendVarint(dst, m.ExpiresAt-m.ID.UnixMilli())
 	if m.ReplayFrom != 0 {
 		dst = binary.AppendVarint(dst, m.ReplayFrom)
 	}
 	dst = wire.AppendString(wire.AppendString(dst, m.EventType), m.EventID)
+	if m.Tracked {
+		dst = binary.AppendUvarint(dst, uint64(len(m.Missed)))
+		for i := range m.Missed {
+			dst = append(dst, m.Missed[i][:]...)
+		}
+	}
 	for _, c := range m.Channels {
 		dst = wire.AppendString(dst, c)
 	}
@@ -74,14 +86,28 @@ func decodeMessage(a account.ID, id delivery.ID, value []byte) (Message, error) 
 		m.ReplayFrom = r.Varint()
 	}
 	m.EventType, m.EventID = r.String(), r.String()
+	if m.Tracked = flags&messageTracked != 0; m.Tracked {
+		for n := r.Int(len(r.Rest())); n > 0 && r.Err() == nil; n-- {
+			var endpoint [endpointBytes]byte
+			copy(endpoint[:], r.Fixed(endpointBytes))
+			m.Missed = append(m.Missed, endpoint)
+		}
+	}
 	for len(r.Rest()) > 0 {
 		m.Channels = append(m.Channels, r.String())
 	}
 	return m, r.Err()
 }
 
+// trackedDays is set in the days of a tracked message's payload, so that retention finds those
+// payloads without reading the others.
+const trackedDays = 1 << 15
+
 func (m *Message) appendPayloadKey(dst []byte) []byte {
 	days := min(keys.DayOf(m.ExpiresAt-m.ID.UnixMilli()+keys.DayMillis-1), math.MaxUint16)
+	if m.Tracked {
+		days = trackedDays | min(days, trackedDays-1)
+	}
 	dst = binary.BigEndian.AppendUint16(keys.AppendAccount(dst, keys.SpacePayload, m.Account), uint16(days))
 	return append(dst, m.ID[:]...)
 }

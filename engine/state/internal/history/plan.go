@@ -10,12 +10,14 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state/internal/keys"
+	"github.com/harepost/harepost/internal/fanout"
 )
 
 // Cutoffs specify what a pass of retention drops. The times are in Unix milliseconds.
 type Cutoffs struct {
 	Before  int64 // earlier messages and attempts are dropped; a whole day costs least
 	Expired int64 // payloads that expired earlier are dropped, unless a delivery is pending
+	Arrived int64 // so are those of tracked messages that had arrived everywhere by then
 
 	// EventIDs frees the space of each dropped message's eventId, at the cost of reading the
 	// messages. Otherwise that happens when its period has passed.
@@ -48,6 +50,7 @@ func (r Reader) PlanDrop(a account.ID, c Cutoffs, inMemory []delivery.ID, commit
 		p.planMessages(v.valuePrefixes(payloads))
 		p.planRemembered(v.contentPrefixes(payloads))
 		p.planExpired(payloads)
+		p.planArrived(payloads)
 		p.flush()
 		diskBytes = p.diskBytes
 	})
@@ -188,7 +191,7 @@ func (p *planner) addRowsWithoutEventID(from, to delivery.ID) delivery.ID {
 // planExpired drops the runs of expired payloads between those with pending deliveries.
 func (p *planner) planExpired(payloads [][]byte) {
 	for _, prefix := range payloads {
-		kept := int64(binary.BigEndian.Uint16(prefix[accountEnd:])) * keys.DayMillis
+		kept := int64(binary.BigEndian.Uint16(prefix[accountEnd:])&^trackedDays) * keys.DayMillis
 		end := firstID(p.cutoffs.Expired - kept)
 		for from := (delivery.ID{}); ; {
 			if from = p.firstFinished([][]byte{prefix}, from, end); from == end {
@@ -200,6 +203,54 @@ func (p *planner) planExpired(payloads [][]byte) {
 			from = to
 		}
 	}
+}
+
+// planArrived drops the runs of payloads whose messages have arrived everywhere. Each pass reads the
+// attempts of the messages that have failed or were missed again.
+func (p *planner) planArrived(payloads [][]byte) {
+	c, end := p.in(keys.SpacePayload), firstID(p.cutoffs.Arrived)
+	for _, prefix := range payloads {
+		if binary.BigEndian.Uint16(prefix[accountEnd:])&trackedDays == 0 {
+			continue
+		}
+		for from := p.before; ; {
+			if from = p.firstFinished([][]byte{prefix}, from, end); from == end {
+				break
+			}
+			to := p.firstPending(from, end)
+			next := to
+			for key := range c.scan(withID(prefix, from), withID(prefix, to), true) {
+				if id := lastID(key); !p.arrivedBefore(id, end) {
+					to, next = id, nextID(id)
+					break
+				}
+			}
+			if from != to {
+				p.add(withID(prefix, from), withID(prefix, to))
+				p.endDrop(from, to)
+			}
+			from = next
+		}
+	}
+}
+
+// arrivedBefore reports whether a message has a successful attempt before end at each endpoint that
+// it has attempts at or was missed by. A delivery that ends without a request leaves a failed one.
+func (v *view) arrivedBefore(id, end delivery.ID) bool {
+	m, ok := v.message(id)
+	arrived := make(map[fanout.ID]bool)
+	for _, endpoint := range m.Missed {
+		arrived[endpoint] = false
+	}
+	c := v.in(keys.SpaceAttempt)
+	for key := range c.under(withID(c.prefix, id)) {
+		at := c.attempt()
+		arrived[at.Endpoint] = arrived[at.Endpoint] || at.Status == fanout.Success && compareIDs(lastID(key), end) < 0
+	}
+	for _, has := range arrived {
+		ok = ok && has
+	}
+	return ok && v.err == nil
 }
 
 // add adds the keys in [lower, upper) to the current drop.
