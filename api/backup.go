@@ -9,59 +9,85 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/engine/state"
 )
 
+// errBackupNoSpace means that a backup would contain erased data.
+var errBackupNoSpace = &problem.Problem{
+	Status:     fasthttp.StatusServiceUnavailable,
+	Message:    "no disk space for a backup",
+	Detail:     "a backup first rewrites the files that hold erased data: free some space, or stop the server and copy its directory",
+	RetryAfter: storageRetryAfter,
+}
+
 // getBackup handles GET /v1/backup, which streams all data as a tar archive. An error after the
-// first byte truncates the stream: the final chunk and the checksums are missing.
+// response's head truncates the stream: the final chunk and the checksums are missing.
+//
+// A backup begins with a scrub, which can take minutes. The head is sent after scrubWait at the
+// latest, because clients limit their wait for it.
 func (s *Server) getBackup(c *call) error {
-	b, err := s.engine.Backup(s.ctx)
-	if err != nil {
-		return err
+	stream, staged := s.startBackup(c.HTTP.Conn())
+	h, patience := &c.HTTP.Response.Header, time.NewTimer(s.scrubWait)
+	defer patience.Stop()
+	select {
+	case err := <-staged:
+		if err != nil {
+			_ = stream.Close() // never fails
+			if errors.Is(err, state.ErrNoSpace) {
+				return errBackupNoSpace
+			}
+			return err
+		}
+	case <-patience.C:
+		c.HTTP.Response.ImmediateHeaderFlush = true
 	}
-	b.Manifest.Version = s.o.Version
-	h := &c.HTTP.Response.Header
 	h.SetContentType("application/x-tar")
-	h.Set(fasthttp.HeaderContentDisposition, `attachment; filename="harepost-`+b.Manifest.CreatedAt.Format("20060102-150405")+`.tar"`)
+	h.Set(fasthttp.HeaderContentDisposition, `attachment; filename="harepost-`+s.now().UTC().Format("20060102-150405")+`.tar"`)
 	h.Set(fasthttp.HeaderCacheControl, "no-store")
 	if c.HTTP.IsHead() {
-		return b.Close()
+		return stream.Close()
 	}
-	c.HTTP.SetBodyStream(s.streamBackup(b, c.HTTP.Conn()), -1)
+	c.HTTP.SetBodyStream(stream, -1)
 	return nil
 }
 
-// streamBackup returns a reader for the backup. fasthttp closes it when the response has been
-// written or has failed.
-func (s *Server) streamBackup(b *engine.Backup, conn net.Conn) io.ReadCloser {
+// startBackup returns a reader for a new backup, and a channel with the result of taking it.
+// fasthttp closes the reader when the response has been written or has failed.
+func (s *Server) startBackup(conn net.Conn) (io.ReadCloser, <-chan error) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	r, w := io.Pipe()
-	done := make(chan struct{})
+	staged, done := make(chan error, 1), make(chan struct{})
 	go func() {
 		defer close(done)
-		err := errors.Join(b.Write(ctx, w), b.Close())
-		if err != nil && ctx.Err() == nil {
-			s.log.Error("backup failed while streaming; discard the partial file and retry", "error", err)
+		b, err := s.engine.Backup(ctx)
+		if staged <- err; err == nil {
+			b.Manifest.Version = s.o.Version
+			err = errors.Join(b.Write(ctx, w), b.Close())
 		}
 		w.CloseWithError(err)
 	}()
-	return &backupStream{PipeReader: r, conn: conn, timeout: s.o.WriteTimeout, stop: func() { cancel(); <-done }}
+	return &backupStream{PipeReader: r, conn: conn, server: s, stop: func() { cancel(); <-done }}, staged
 }
 
 // A backupStream extends the write deadline for each chunk. The timeout then applies to a client
 // that stops reading, whatever the size of the backup.
 type backupStream struct {
 	*io.PipeReader
-	conn    net.Conn
-	timeout time.Duration
-	stop    func()
+	conn   net.Conn
+	server *Server
+	stop   func()
 }
 
 func (b *backupStream) Read(p []byte) (int, error) {
-	if err := b.conn.SetWriteDeadline(time.Now().Add(b.timeout)); err != nil {
-		return 0, err
+	n, err := b.PipeReader.Read(p)
+	if err != nil && err != io.EOF && b.server.ctx.Err() == nil {
+		b.server.log.Error("backup failed while streaming; discard the partial file and retry", "error", err)
 	}
-	return b.PipeReader.Read(p)
+	if failure := b.conn.SetWriteDeadline(time.Now().Add(b.server.o.WriteTimeout)); failure != nil {
+		return 0, failure
+	}
+	return n, err
 }
 
 // Close cancels the backup if it is still running, and waits for its cleanup.

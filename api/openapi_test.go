@@ -58,6 +58,9 @@ var unbounded = func() map[string]string {
 		"as large as the disk":                  {"Disk.data_bytes", "Disk.limit_bytes", "Disk.free_bytes", "Disk.total_bytes"},
 		"grows with entries or elections":       {"NodeStanding.term", "NodeStanding.commit_index", "NodeStanding.applied_index", "NodeStanding.lag_entries", "ClusterStatus.term", "ClusterStatus.commit_index", "ClusterStatus.applied_index", "ClusterStatus.lag_entries", "ClusterStatus.last_index", "ClusterStatus.snapshot_index", "ClusterSnapshot.index", "ClusterNode.lag_entries", "ClusterNode.lag_bytes"},
 		"human-readable text":                   {"Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
+		"a position in the log":                 {"Scrub.index", "ScrubRequest.index", "NodeScrubRequest.index"},
+		"as many as the cluster has nodes":      {"Scrub.nodes"},
+		"an error's text":                       {"NodeScrub.detail"},
 		"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
 	} {
 		for _, place := range places {
@@ -297,6 +300,8 @@ func (r *tour) refusedStorage() {
 
 func (r *tour) refusedBackup(s, closed *testServer) {
 	r.ask(closed, 403, "GET", "/v1/backup", "", adminToken, "")
+	r.ask(closed, 403, "POST", "/v1/scrub", "", adminToken, "")
+	r.ask(closed, 403, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
 	b, err := s.engine.Backup(s.ctx)
 	if err != nil {
 		r.t.Fatal(err)

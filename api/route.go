@@ -82,6 +82,8 @@ func (s *Server) routeTable() router {
 	add("/v1/accounts/{id}", admin, byMethod{"GET": adapt(res.GetAccount), "PATCH": adapt(res.ChangeAccount), "DELETE": adapt(res.DeleteAccount)})
 	add("/v1/svix/token", admin, byMethod{"POST": adapt(s.svix.CreateOrgToken)})
 	add("/v1/backup", admin, byMethod{"GET": s.getBackup})
+	add("/v1/scrub", admin, byMethod{"POST": s.scrub})
+	add("/v1/scrub/node", admin, byMethod{"POST": s.scrubNode})
 	add("/v1/cluster", admin, byMethod{"GET": s.getCluster})
 	add("/v1/cluster/snapshot", admin, byMethod{"POST": s.snapshotCluster})
 	add("/v1/cluster/transfer", admin, byMethod{"POST": s.transferCluster})
@@ -94,7 +96,7 @@ func (s *Server) routeTable() router {
 	for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
 		table[path].probe = true
 	}
-	for _, path := range []string{"/healthz", "/readyz", "/metrics", "/v1/openapi.json", "/v1/backup", "/v1/cluster", "/v1/cluster/snapshot"} {
+	for _, path := range []string{"/healthz", "/readyz", "/metrics", "/v1/openapi.json", "/v1/backup", "/v1/scrub/node", "/v1/cluster", "/v1/cluster/snapshot"} {
 		table[path].local = true
 	}
 	table["/v1/session"].session = true

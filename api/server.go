@@ -38,6 +38,7 @@ type Server struct {
 	proxy     *proxy
 	log       *slog.Logger
 	now       func() time.Time
+	scrubWait time.Duration // how long a response waits for a scrub
 
 	sendTooLarge, batchTooLarge *problem.Problem // preallocated, since every large body needs one
 
@@ -58,7 +59,7 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{o: o, engine: e, sends: newSendParser(e, &o), log: o.Logger, now: time.Now}
+	s := &Server{o: o, engine: e, sends: newSendParser(e, &o), log: o.Logger, now: time.Now, scrubWait: defaultScrubWait}
 	var err error
 	if s.console, err = newConsoleRoute(o.Console); err != nil {
 		return nil, err

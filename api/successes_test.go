@@ -23,6 +23,8 @@ func (r *tour) successes() {
 	r.jobs(s, key)
 	r.destinations(s, key)
 	r.ask(s, 200, "GET", "/v1/backup", "", adminToken, "")
+	r.ask(s, 200, "POST", "/v1/scrub", "", adminToken, "")
+	r.ask(s, 200, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
 	r.ask(s, 204, "DELETE", "/v1/accounts/{id}", id, adminToken, "")
 	r.cluster()
 }

@@ -48,6 +48,7 @@ type cli struct {
 	Bench         benchCmd                 `cmd:"" help:"Run benchmarks on this machine."`
 	Health        commands.HealthCmd       `cmd:"" help:"Check whether a server is ready, for container health checks."`
 	Backup        commands.BackupCmd       `cmd:"" help:"Back up a running server to a file (needs the admin token)."`
+	Scrub         commands.ScrubCmd        `cmd:"" help:"Remove erased data from the disks now (needs the admin token)."`
 	Restore       offline.RestoreCmd       `cmd:"" help:"Create a data directory from a backup."`
 	Salvage       offline.SalvageCmd       `cmd:"" help:"Recover the readable data from a directory with a damaged log."`
 	Cluster       clusterCmd               `cmd:"" help:"Inspect and manage a cluster."`

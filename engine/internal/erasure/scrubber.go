@@ -27,6 +27,9 @@ const (
 	// shortInterval is the time between scrubs of the state that free space on a full disk.
 	shortInterval = 10 * time.Minute
 
+	// behindWait is how long a follower waits for the entry up to which it should scrub.
+	behindWait = time.Second
+
 	// maxRounds bounds the queue of rounds. Further requests get core.ErrOverloaded.
 	maxRounds = 16
 )
@@ -252,6 +255,10 @@ var errReplaced = errors.New("the state was replaced by a snapshot meanwhile")
 // than it reports.
 func (s *Scrubber) scrubState(p *progress, index uint64) error {
 	applied, err := s.opts.Settle() // outside WithState, for which the applier may be waiting
+	for end := time.Now().Add(behindWait); err == nil && applied < index && time.Now().Before(end) && s.core.Err() == nil; {
+		time.Sleep(behindWait / 10)
+		applied, err = s.opts.Settle()
+	}
 	if err != nil {
 		return err
 	}

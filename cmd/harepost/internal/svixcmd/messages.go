@@ -22,7 +22,7 @@ type MessagesCmd struct {
 	Endpoints messagesEndpointsCmd `cmd:"" help:"Show a message's last result and next attempt at each endpoint."`
 	Attempts  messagesAttemptsCmd  `cmd:"" help:"List a message's attempts, newest first."`
 	Resend    messagesResendCmd    `cmd:"" help:"Make one more attempt at an endpoint, in place of any planned retries."`
-	Expunge   messagesExpungeCmd   `cmd:"" help:"Delete a message's payload permanently, and drop its retries."`
+	Expunge   messagesExpungeCmd   `cmd:"" help:"Delete a message's payload and responses permanently, and drop its retries."`
 }
 
 // messageArgs holds the connection flags and the arguments that name a message.

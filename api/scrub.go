@@ -1,0 +1,158 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/problem"
+)
+
+// defaultScrubWait is well below the usual timeouts of clients and proxies.
+const defaultScrubWait = 5 * time.Second
+
+// A nodeScrub is the progress of a scrub on one node.
+type nodeScrub struct {
+	Node   string `json:"node_id"`
+	Status string `json:"status"`
+	Detail string `json:"detail"`
+}
+
+// The statuses of a nodeScrub.
+const (
+	scrubDone    = "done"
+	scrubRunning = "running"
+	scrubFailed  = "failed"
+)
+
+// scrub handles POST /v1/scrub, which removes erased data from the files of all nodes. A caller
+// repeats it with the response's index until it is done.
+func (s *Server) scrub(c *call) error {
+	index, given, w, err := s.parseScrub(c)
+	if err != nil {
+		return err
+	}
+	if !given {
+		ctx, cancel := context.WithTimeout(s.ctx, s.scrubWait)
+		defer cancel()
+		if index, err = s.engine.PrepareScrub(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
+			return err
+		}
+		given = err == nil
+	}
+	b, nodes := []byte(`{"index":null`), []nodeScrub(nil)
+	if given {
+		b, nodes = strconv.AppendUint([]byte(`{"index":`), index, 10), s.scrubAll(c, index)
+	}
+	b = append(b, `,"nodes":[`...)
+	done := given
+	for i := range nodes {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b, done = append(nodes[i].appendOpen(b), '}'), done && nodes[i].Status == scrubDone
+	}
+	b = w.AppendWarnings(strconv.AppendBool(append(b, `],"done":`...), done))
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
+	return nil
+}
+
+// scrubNode handles POST /v1/scrub/node, which is the part of a scrub that this node makes.
+func (s *Server) scrubNode(c *call) error {
+	index, given, w, err := s.parseScrub(c)
+	if err != nil {
+		return err
+	}
+	if !given {
+		return problem.Invalid("index", "missing", "the index that POST /v1/scrub has returned")
+	}
+	n := s.scrubLocally(index)
+	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(w.AppendWarnings(n.appendOpen(nil)), '}', '\n'))
+	return nil
+}
+
+func (s *Server) parseScrub(c *call) (index uint64, given bool, w *jsondec.Warnings, err error) {
+	w, err = jsondec.ParseOptionalObject(c.HTTP.PostBody(), s.o.Warnings, func(d *jsondec.Decoder, name []byte) error {
+		if string(name) != "index" {
+			return d.SkipUnknown(name)
+		}
+		n, ok, err := d.ReadInt("index")
+		if n < 0 {
+			return problem.Invalid("index", strconv.FormatInt(n, 10), "the index of an earlier response")
+		}
+		index, given = uint64(n), ok
+		return err
+	})
+	return index, given, w, err
+}
+
+// scrubAll scrubs on all nodes concurrently.
+func (s *Server) scrubAll(c *call, index uint64) []nodeScrub {
+	if s.o.Cluster == nil {
+		return []nodeScrub{s.scrubLocally(index)}
+	}
+	st := s.o.Cluster.Status()
+	nodes := make([]nodeScrub, len(st.Members))
+	var asking sync.WaitGroup
+	for i, m := range st.Members {
+		if m.ID == st.Node {
+			asking.Go(func() { nodes[i] = s.scrubLocally(index) })
+			continue
+		}
+		req := new(fasthttp.Request)
+		copyRequest(req, c.HTTP) // for its credentials
+		req.SetRequestURI("/v1/scrub/node")
+		req.SetBodyRaw(fmt.Appendf(nil, `{"index":%d}`, index))
+		asking.Go(func() { nodes[i] = s.scrubRemotely(m.ID, req) })
+	}
+	asking.Wait()
+	return nodes
+}
+
+func (s *Server) scrubLocally(index uint64) nodeScrub {
+	ctx, cancel := context.WithTimeout(s.ctx, s.scrubWait)
+	defer cancel()
+	switch err := s.engine.Scrub(ctx, index); {
+	case err == nil:
+		return nodeScrub{Node: s.o.NodeID, Status: scrubDone}
+	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil:
+		return nodeScrub{Node: s.o.NodeID, Status: scrubRunning}
+	default:
+		return nodeScrub{Node: s.o.NodeID, Status: scrubFailed, Detail: err.Error()}
+	}
+}
+
+func (s *Server) scrubRemotely(node string, req *fasthttp.Request) (n nodeScrub) {
+	ctx, cancel := context.WithTimeout(s.ctx, 2*s.scrubWait)
+	defer cancel()
+	var resp fasthttp.Response
+	err := s.o.Cluster.Ask(ctx, node, req, &resp)
+	switch status := resp.StatusCode(); {
+	case err != nil:
+	case status == fasthttp.StatusNotFound:
+		err = errors.New("the node runs a release that cannot scrub: upgrade it")
+	case status != fasthttp.StatusOK:
+		err = fmt.Errorf("the node responded with status %d: see its log, and check that it has the same admin token", status)
+	default:
+		err = json.Unmarshal(resp.Body(), &n)
+	}
+	if n.Node = node; err != nil {
+		n.Status, n.Detail = scrubFailed, err.Error()
+	}
+	return n
+}
+
+// appendOpen appends a node's object without the closing brace.
+func (n *nodeScrub) appendOpen(b []byte) []byte {
+	b = jsonenc.AppendStringOrNull(append(b, `{"node_id":`...), n.Node)
+	b = jsonenc.AppendString(append(b, `,"status":`...), n.Status)
+	return jsonenc.AppendStringOrNull(append(b, `,"detail":`...), n.Detail)
+}

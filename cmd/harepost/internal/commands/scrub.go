@@ -1,0 +1,49 @@
+package commands
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/remote"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+)
+
+// ScrubCmd implements "harepost scrub".
+type ScrubCmd struct {
+	remote.AdminFlags `embed:""`
+}
+
+// Help returns the text that kong shows below the usage line.
+func (c *ScrubCmd) Help() string {
+	return `Expunged, expired and deleted data is unreadable immediately, and leaves the disk within 24 hours. This command removes it now, on every node, and waits until that is done. It deletes nothing that can still be read. Sends and deliveries continue.
+
+It fails if a node is down or cannot finish. Earlier backups keep their data.`
+}
+
+// Run scrubs, and prints each node's result.
+func (c *ScrubCmd) Run(sh *terminal.Shell) error {
+	api, err := c.Dial()
+	if err != nil {
+		return err
+	}
+	result, err := api.Scrub(sh.Ctx)
+	if err != nil {
+		return c.Explain(err)
+	}
+	if c.JSON {
+		err = terminal.PrintJSON(sh.Out, api.Raw())
+	}
+	for i := 0; i < len(result.Nodes) && !c.JSON && err == nil; i++ {
+		n := &result.Nodes[i]
+		text := "erased data is off the disk"
+		if n.Status != "done" {
+			text = "failed: " + n.Detail
+		}
+		_, err = fmt.Fprintf(sh.Out, "%s: %s\n", terminal.Printable(cmp.Or(n.NodeID, "server")), terminal.Printable(text))
+	}
+	if err == nil && !result.Done {
+		return errors.New("erased data may be left on a disk: run the command again when the cause is gone")
+	}
+	return err
+}
