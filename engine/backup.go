@@ -85,6 +85,9 @@ func (b *Backup) stage(ctx context.Context) error {
 		if err == nil {
 			err = e.scrubber.Scrub(ctx, index, erasure.StateFiles)
 		}
+		if e.state() != st && ctx.Err() == nil {
+			continue
+		}
 		if err != nil {
 			return fmt.Errorf("remove erased data: %w", err)
 		}

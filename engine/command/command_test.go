@@ -82,6 +82,9 @@ func reencode(b []byte) ([]byte, error) {
 	case KindExpunge:
 		c, err := ReadExpunge(&r)
 		return AppendExpunge(nil, &c), err
+	case KindErase:
+		c, err := ReadErase(&r)
+		return AppendErase(nil, &c), err
 	case KindDropHistory:
 		c, err := ReadDropHistory(&r)
 		return AppendDropHistory(nil, &c), err
@@ -148,6 +151,7 @@ func samples() map[Kind][]byte {
 		KindMessage: AppendMessage(nil, &Message{
 			Idempotent: true, Hash: [16]byte{1}, Account: 5, ID: rec.ID, App: [20]byte{2}, ExpiresAt: 3, EventID: "evt-1",
 			EventType: "order.paid", Channels: []string{"eu"}, Records: [][]byte{{4}, {5}}, Raw: true, Sealed: true, Payload: []byte("x"),
+			Tracked: true, Missed: [][20]byte{{6}},
 		}),
 		KindMessageAttempt: AppendAttempt(nil, &Attempt{
 			Account: 5, ID: rec.ID, Number: 2, Status: delivery.DeadLetter, URL: "https://a.example/", Response: []byte("busy"),
@@ -178,6 +182,7 @@ func samples() map[Kind][]byte {
 			Account: 5, Destination: 9, Name: lane.Name{Kind: lane.Flow, Text: "shop"}, Rate: 0.5, Parallelism: 3, Paused: true, PinnedRate: true,
 		}),
 		KindExpunge: AppendExpunge(nil, &Expunge{Account: 5, Message: delivery.ID{6}, Attempt: delivery.ID{7}, At: 8}),
+		KindErase:   AppendErase(nil, &Erase{Account: 5, At: 8, Messages: []delivery.ID{{6}, {7}}, Deliveries: []delivery.ID{{9}}}),
 		KindDropHistory: AppendDropHistory(nil, &DropHistory{Account: 5, Before: delivery.ID{9}, Drops: []Drop{
 			{From: delivery.ID{6}, To: delivery.ID{7}, Ranges: []KeyRange{{Lower: []byte("a")}, {[]byte("b"), []byte("c")}}},
 		}}),

@@ -40,14 +40,15 @@ func TestAppUIDIsUniqueUntilGivenUp(t *testing.T) {
 	wantErr(t, errOf(f.App(ctx, f.a, "b")), fanout.ErrNotFound)
 }
 
-func TestDeleteAppLeavesNoRecord(t *testing.T) {
+func TestDeleteAppLeavesOnlyTheRecordOfItsErasure(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
 	app := f.newApp("a")
 	must(f.newEndpoint(app, fanout.Endpoint{Rate: 1}))
 	must(f.newEndpoint(app, fanout.Endpoint{UID: "e", Rate: 2}))
 	wantErr(t, f.DeleteEndpoint(ctx, f.a, app, "e"), nil)
 	wantErr(t, f.DeleteApp(ctx, f.a, "a"), nil)
-	equal(t, f.count(nil, []byte{0xff}), 0)
+	equal(t, f.count(nil, []byte{0xff}), 1)
+	equal(t, f.count(record.ErasedApp.Range()), 1)
 	wantErr(t, errOf(f.newEndpoint(app, fanout.Endpoint{})), fanout.ErrNotFound)
 }
 
