@@ -88,17 +88,50 @@ func TestPendingDeliveryOutlivesItsPayloadsRetention(t *testing.T) {
 	}
 }
 
+// trimAll trims until nothing is left to trim.
+func (s *shop) trimAll() {
+	s.t.Helper()
+	for step, left := 0, true; left; step++ {
+		var err error
+		if left, err = s.e.quota.Trim(1); err != nil || step > 10 {
+			s.t.Fatalf("step %d of trimming: %v", step, err)
+		}
+	}
+}
+
+func TestTrimRemembersIdempotencyKeysOfMessages(t *testing.T) {
+	t.Parallel()
+	s, key := newShop(t, nil), &[16]byte{1}
+	first, _, err := s.tryCreate("{}", "", key)
+	s.check(err)
+	s.trimAll()
+	if again, replayed, err := s.tryCreate("{}", "", key); err != nil || !replayed || again.ID != first.ID || again.EventType != first.EventType {
+		t.Errorf("the repeated request gave %+v, %v, %v", again, replayed, err)
+	}
+}
+
+func TestTrimLeavesPendingMessageListedAtItsEndpoint(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 500)
+	s := newShop(t, nil, 100*time.Hour)
+	ep := s.addEndpoint(fanout.Endpoint{Target: box.target})
+	pending := s.create("{}")
+	s.awaitStatus(pending, ep, StatusRetrying)
+	box.status.Store(200)
+	for _, wait := range []time.Duration{time.Second, 48 * time.Hour} { // on the same day, and later
+		s.skip(wait)
+		s.awaitStatus(s.create("{}"), ep, StatusDelivered)
+		s.trimAll()
+		if sending, arrived := s.listed(ep, fanout.Sending), s.listed(ep, fanout.Success); len(sending) != 1 || len(arrived) != 0 {
+			t.Errorf("after %s: %d messages are listed as sending, and %d as arrived", wait, len(sending), len(arrived))
+		}
+	}
+	s.verify()
+}
+
 func TestTrimRemembersEventIDsForTheIdempotencyWindow(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, nil)
-	trimAll := func() {
-		for step, left := 0, true; left; step++ {
-			var err error
-			if left, err = s.e.quota.Trim(1); err != nil || step > 10 {
-				t.Fatalf("step %d of trimming: %v", step, err)
-			}
-		}
-	}
 	create := func(eventID string) error { _, _, err := s.tryCreate("{}", eventID, nil); return err }
 	s.check(create("old"))
 	s.skip(23 * time.Hour)
@@ -106,7 +139,7 @@ func TestTrimRemembersEventIDsForTheIdempotencyWindow(t *testing.T) {
 	recent, _, err := s.tryCreate("{}", "recent", nil)
 	s.check(err)
 	s.skip(2 * time.Hour)
-	trimAll()
+	s.trimAll()
 	if _, err := s.e.History().Message(t.Context(), s.a, s.app, fanout.MessagePrefix.Format(anonymous), false); !errors.Is(err, fanout.ErrNotFound) || s.holdsPayload(recent.ID) {
 		t.Errorf("trimming kept a payload, or a message without an eventId: %v", err)
 	}
@@ -114,7 +147,7 @@ func TestTrimRemembersEventIDsForTheIdempotencyWindow(t *testing.T) {
 		t.Errorf("an eventId within the window: %v, want a conflict", err)
 	}
 	s.skip(23 * time.Hour)
-	trimAll()
+	s.trimAll()
 	s.check(errors.Join(create("old"), create("recent")))
 	s.verify()
 }

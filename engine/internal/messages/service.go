@@ -161,7 +161,7 @@ func (s *Service) create(ctx context.Context, term uint64, d *draft) (m fanout.M
 			return m, false, core.WaitError(err)
 		}
 		defer s.core.Keys.Unlock(key)
-		if m, replayed, err = s.findDuplicate(key); replayed || err != nil {
+		if m, replayed, err = s.findDuplicate(key, d); replayed || err != nil {
 			return m, replayed, err
 		}
 	}
@@ -200,9 +200,9 @@ func (s *Service) commit(term uint64, cmd []byte) (changed int, err error) {
 	return r.Changed, r.Err
 }
 
-// findDuplicate returns the message that was created with a key. The key of a message that
-// retention has dropped is free again.
-func (s *Service) findDuplicate(key core.IdempotencyKey) (m fanout.Message, found bool, err error) {
+// findDuplicate returns the message that was created with a key. If retention has dropped it, the
+// repeated request d stands in for it.
+func (s *Service) findDuplicate(key core.IdempotencyKey, d *draft) (m fanout.Message, found bool, err error) {
 	err = s.core.Read(func(st *state.State) error {
 		since, until := s.core.Clock.Span(IdempotencyWindow)
 		id, used, err := st.IdempotentBetween(key.Account, key.Hash, since, until)
@@ -210,7 +210,8 @@ func (s *Service) findDuplicate(key core.IdempotencyKey) (m fanout.Message, foun
 			return err
 		}
 		if m, err = s.readMessage(st, key.Account, id); errors.Is(err, fanout.ErrNotFound) {
-			return nil
+			m, err = d.message, nil
+			m.ID, m.App = fanout.IDOf(id), d.app
 		}
 		found = err == nil
 		return err

@@ -42,7 +42,7 @@
 // # Retention
 //
 // The leader plans deletions with [Reader.PlanDrop], and the applier makes them with [Writer.Drop].
-// A message with a pending delivery leaves the lists, but keeps its row, payload and attempts, even
-// if the payload has expired. An index entry may outlive its message, so readers skip entries
-// that lead nowhere.
+// A message with a pending delivery keeps its row, payload and attempts, even if the payload has
+// expired, and stays listed only at the endpoints where it is pending. An index entry may outlive
+// its message, so readers skip entries that lead nowhere.
 package history

@@ -298,12 +298,13 @@ func (m *model) checkIndexedLists() {
 		p := msg.pairs[n]
 		messages[fanout.IDOf(msg.ID)] = msg.Message
 		p.addAttempts(attempts, &q.Filter)
-		if p.isListed() && (q.Filter.Status == nil || *q.Filter.Status == p.status()) {
+		kept := !msg.ID.Time().Before(m.cutoff) || p.status() == fanout.Pending || p.status() == fanout.Sending
+		if p.isListed() && kept && (q.Filter.Status == nil || *q.Filter.Status == p.status()) {
 			attempted[fanout.IDOf(msg.ID)] = p.progress()
 		}
 	}
 	checkPaging(m, q, m.cutoff, messages, m.Messages)
-	checkPaging(m, q, m.cutoff, attempted, func(q *Query) (fanout.Page[Progress], error) {
+	checkPaging(m, q, time.Time{}, attempted, func(q *Query) (fanout.Page[Progress], error) {
 		return m.MessagesOfEndpoint(q, modelEndpoints[n], m.inMemoryAt(q, modelEndpoints[n]))
 	})
 	checkPaging(m, q, m.cutoff, attempts, func(q *Query) (fanout.Page[fanout.Attempt], error) {

@@ -93,7 +93,11 @@ func (p *planner) planIndexes() {
 	day := dayOf(p.before)
 	for _, space := range [...]byte{keys.SpaceMessageIndex, keys.SpaceAttemptIndex, keys.SpaceProgressIndex, keys.SpaceCounter} {
 		c, partial := p.in(space), appendDay(nil, space, p.account, day)
-		p.dropAlways(c.prefix, partial)
+		from := c.prefix
+		if space == keys.SpaceProgressIndex {
+			from = p.planDaysWithPending(day)
+		}
+		p.dropAlways(from, partial)
 		if p.before.UnixMilli()%keys.DayMillis == 0 {
 			continue
 		}
@@ -102,11 +106,35 @@ func (p *planner) planIndexes() {
 			prefixBytes, cut = listEnd, appendMinute(nil, p.before.UnixMilli())
 		}
 		for prefix := range c.groups(partial, prefixBytes) {
-			p.dropAlways(prefix, slices.Concat(prefix, cut))
+			if space != keys.SpaceProgressIndex || !listsPending(prefix) {
+				p.dropAlways(prefix, slices.Concat(prefix, cut))
+			}
 		}
 	}
 	p.dropAlways(p.in(keys.SpaceEventID).prefix, appendDay(nil, keys.SpaceEventID, p.account, dayOf(p.forgotten)/periodDays))
 }
+
+// planDaysWithPending drops the index of endpoints' messages up to the last day before end that has
+// a pending delivery, except for the entries of those deliveries. It returns the key at which it
+// stopped.
+func (p *planner) planDaysWithPending(end uint32) []byte {
+	c, last := p.in(keys.SpaceProgressIndex), firstID(int64(end)*keys.DayMillis)
+	from := c.prefix
+	for id := p.firstPending(delivery.ID{}, last); id != last; {
+		day := appendDay(nil, keys.SpaceProgressIndex, p.account, dayOf(id))
+		p.dropAlways(from, day)
+		for prefix := range c.groups(day, seriesEnd) {
+			if !listsPending(prefix) {
+				p.dropAlways(prefix, keys.Successor(prefix))
+			}
+		}
+		from, id = keys.Successor(day), p.firstPending(firstID(int64(dayOf(id)+1)*keys.DayMillis), last)
+	}
+	return from
+}
+
+// listsPending reports whether a series of the index of endpoints' messages is of pending ones.
+func listsPending(series []byte) bool { return class(series[listEnd]) <= sending }
 
 // planMessages drops the runs of messages between those with pending deliveries.
 func (p *planner) planMessages(prefixes [][]byte) {
