@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -140,11 +141,13 @@ func TestErasedDataLeavesTheDiskUnasked(t *testing.T) {
 					s.restart()
 				}
 				time.Sleep(2 * time.Minute)
+				synctest.Wait()
 				if age := s.e.scrubber.Age(); age == 0 || len(s.filesWith(secret)) == 0 {
 					t.Fatalf("age %s; an erasure alone must not cause a scrub", age)
 				}
 				s.skip(c.within)
 				time.Sleep(2 * time.Minute)
+				synctest.Wait()
 				if age, left := s.e.scrubber.Age(), s.filesWith(secret); age > 0 || len(left) > 0 {
 					t.Errorf("age %s; the payload is still in %v", age, left)
 				}
