@@ -204,8 +204,8 @@ func (s *Scrubber) noteErased() bool {
 	defer s.mu.Unlock()
 	if p := s.progressLocked(); p.of.Erased() <= p.copies {
 		s.since = time.Time{}
-	} else if s.since.IsZero() {
-		s.since = s.core.Now()
+	} else if now := s.core.Now(); s.since.IsZero() || now.Before(s.since) { // or the clock was set back
+		s.since = now
 	}
 	return !s.since.IsZero()
 }
