@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/harepost/harepost/internal/fanout"
@@ -172,6 +173,7 @@ func TestUnauthorizedDestinationIsFailingButNotThrottled(t *testing.T) {
 	withSendsAndMessages(t, "401", func(t *testing.T, s *pickyShop) {
 		s.post(228, 401)
 		time.Sleep(time.Second)
+		synctest.Wait()
 		list := s.destinations(FailingDestination)
 		if len(list) != 1 {
 			t.Fatalf("%d destinations are failing, want 1", len(list))
@@ -186,6 +188,7 @@ func TestUnauthorizedDestinationIsFailingButNotThrottled(t *testing.T) {
 		}
 		s.post(1, 200)
 		time.Sleep(time.Second)
+		synctest.Wait()
 		if list := s.destinations(FailingDestination); len(list) != 0 {
 			t.Errorf("still failing after a success: %+v", list)
 		}
