@@ -160,7 +160,7 @@ func TestRetryOnIsNoVerdictAgainstURL(t *testing.T) {
 	t.Parallel()
 	rec := delivery.Record{Policy: delivery.Policy{RespectRetryAfter: true}}
 	for status, want := range map[int]scheduler.Verdict{
-		409: scheduler.Healthy, 499: scheduler.Healthy, 408: scheduler.Overloaded, 429: scheduler.Throttled, 500: scheduler.Faulty, 307: scheduler.Faulty,
+		409: scheduler.Rejected, 499: scheduler.Rejected, 408: scheduler.Overloaded, 429: scheduler.Throttled, 500: scheduler.Erred, 307: scheduler.Faulty,
 	} {
 		res := transport.Result{Outcome: transport.Failed, Status: status, Code: transport.CodeHTTPStatus, Connected: true, HasRetryAfter: true, RetryAfter: time.Minute}
 		end := verdict(&rec, &res)
