@@ -82,7 +82,9 @@ func (e simEgress) Do(r *outbound.Request, res *outbound.Result) {
 	defer func() { res.Latency = time.Since(res.Started) }()
 	mark, _, _ := strings.Cut(string(r.Body), ".")
 	l.attemptStarted(r.DeliveryID, mark)
-	if due := w.ledger.due(mark); r.Attempt == 1 && time.Since(time.Unix(0, l.node.set.Load())) > time.Second && l.now().Before(due.Add(-20*time.Millisecond)) {
+	// After a step of more than ten seconds, the engine keeps a time of its own.
+	followsClock := 2*w.profile.clockError <= 10*time.Second
+	if due := w.ledger.due(mark); followsClock && r.Attempt == 1 && time.Since(time.Unix(0, l.node.set.Load())) > time.Second && l.now().Before(due.Add(-20*time.Millisecond)) {
 		w.fail("%s is attempted by %s at %s by its clock, but is not due before %s", mark, leadership, l.now(), due)
 	}
 	w.attempts.Add(1)

@@ -44,7 +44,7 @@ var rules = []rule{
 	{Decode, "api.", ""},
 
 	// The log. Passing a frame to the applier counts as applying.
-	{Record, "wal.", "engine.(*dispatcher).record"},
+	{Record, "wal.", "engine/internal/dispatch.(*Dispatcher).record"},
 	{Apply, "engine.(*committer).enqueue", ""},
 	{Log, "wal.", ""},
 
@@ -53,9 +53,9 @@ var rules = []rule{
 	{Apply, "engine.(*committer).startAccepted", ""},
 	{Apply, "engine/state.(*State).Apply", ""},
 
-	{Record, "engine.(*dispatcher).record", ""},
+	{Record, "engine/internal/dispatch.(*Dispatcher).record", ""},
 	{Schedule, "scheduler.", ""},
-	{Schedule, "engine.(*dispatcher)", ""},
+	{Schedule, "engine/internal/dispatch.(*Dispatcher)", ""},
 	{Schedule, "engine/internal/schedule.(*Inspector)", ""},
 
 	{Record, "engine/command.AppendAttempt", ""},
@@ -63,7 +63,7 @@ var rules = []rule{
 	{Background, "transport.(*Transport).sweepIdle", ""},
 	{Outbound, "transport.", ""},
 	{Outbound, "transport/internal/dnsclient.", ""},
-	{Outbound, "engine.(*attempter).attempt", ""},
+	{Outbound, "engine/internal/dispatch.(*attempter).attempt", ""},
 
 	{Background, "engine.(*Engine).maintain", ""},
 	{Background, "engine/internal/jobs.(*Service).Run", ""},
