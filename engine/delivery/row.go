@@ -21,6 +21,7 @@ const (
 	rowResent               // then Resends: Waiting, Made, Due, HasPlan and Plan
 	rowArrived
 	rowMoved // then MovedFrom and MovedTo, as varints
+	rowCutShort
 	rowFlagsEnd
 )
 
@@ -50,6 +51,10 @@ type Row struct {
 	// For the delivery of a message.
 	Resends Resends
 	Arrived bool // an earlier attempt has succeeded, so the delivery ends as delivered
+
+	// CutShort means that it is delivered because it was canceled after it had arrived. As with any
+	// canceled delivery, an attempt may still be in flight.
+	CutShort bool
 }
 
 // Resends is the state of a delivery's manual attempts. They are made immediately, are not retried,
@@ -88,6 +93,9 @@ func AppendRow(dst []byte, w *Row) []byte {
 	if w.MovedFrom != 0 {
 		flags |= rowMoved
 	}
+	if w.CutShort {
+		flags |= rowCutShort
+	}
 	dst = slices.Grow(dst, len(w.Record)+len(w.Attempts)+len(w.Body)+32)
 	dst = append(dst, rowVersion, flags)
 	dst = binary.AppendVarint(dst, w.UpdatedAt)
@@ -124,7 +132,8 @@ func DecodeRow(b []byte) (Row, error) {
 	if flags >= rowFlagsEnd {
 		r.Fail()
 	}
-	w := Row{UpdatedAt: r.Varint(), HasBody: flags&rowBody != 0, Replayed: flags&rowReplayed != 0, Arrived: flags&rowArrived != 0}
+	w := Row{UpdatedAt: r.Varint(), HasBody: flags&rowBody != 0, Replayed: flags&rowReplayed != 0}
+	w.Arrived, w.CutShort = flags&rowArrived != 0, flags&rowCutShort != 0
 	if w.Replayed {
 		w.Base, w.ReplayDue = r.Int(maxAttempts), r.Varint()
 	}

@@ -103,17 +103,17 @@ func (ap *applier) controlOne(b *writeBatch, c *command.Control, id delivery.ID,
 }
 
 // findFinished finds a delivery that has a final status.
-func (ap *applier) findFinished(c *command.Control, id delivery.ID) (Stored, bool, error) {
+func (ap *applier) findFinished(a account.ID, id delivery.ID) (Stored, bool, error) {
 	for _, st := range delivery.Statuses {
 		if !st.Final() {
 			continue
 		}
-		f, err := findAt(ap.db, keys.Place{Account: c.Account, Status: st, ID: id})
+		f, err := findAt(ap.db, keys.Place{Account: a, Status: st, ID: id})
 		if !errors.Is(err, pebble.ErrNotFound) {
 			return f, err == nil, err
 		}
 	}
-	f, err := findLate(ap.db, c.Account, id)
+	f, err := findLate(ap.db, a, id)
 	if errors.Is(err, ErrNotFound) {
 		return f, false, nil
 	}
@@ -123,7 +123,7 @@ func (ap *applier) findFinished(c *command.Control, id delivery.ID) (Stored, boo
 // replay puts a finished delivery back into the disk queue, with the next attempt number and a
 // fresh retry budget. A job replays only dead letters.
 func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, effect *Effect) (bool, error) {
-	f, ok, err := ap.findFinished(c, id)
+	f, ok, err := ap.findFinished(c.Account, id)
 	if err != nil || !ok || c.Job != 0 && !f.Status.Dead() || f.Row.Count > maxReplayAttempts {
 		return false, err
 	}
@@ -175,6 +175,7 @@ func (ap *applier) replay(b *writeBatch, c *command.Control, id delivery.ID, eff
 // also queues the next attempt and returns the URL hash.
 func (ap *applier) putRetrying(b *writeBatch, w *delivery.Row, body []byte, next Requeued) (url uint64, err error) {
 	p := keys.Place{Account: next.Lane.Account, Status: delivery.Retrying, ID: next.ID}
+	w.CutShort = false
 	row := delivery.AppendRow(nil, w)
 	ap.touched[next.ID] = pendingRow{status: p.Status, row: row, body: body}
 	if err := ap.put(b, &p, row, body); err != nil || w.OrderNumber != 0 {
@@ -297,7 +298,7 @@ func (ap *applier) putCanceled(b *writeBatch, c *command.Control, id delivery.ID
 	}
 	b.pending--
 	status := delivery.Canceled
-	if w.Arrived {
+	if w.CutShort = w.Arrived; w.CutShort {
 		status = delivery.Delivered
 	}
 	p := keys.PlaceOf(c.Account, status, id, c.At)
@@ -341,15 +342,9 @@ func (ap *applier) findCanceled(c *command.Attempt) (Stored, error) {
 		w, err := delivery.DecodeRow(t.row)
 		return Stored{Status: t.status, Row: w, place: keys.PlaceOf(c.Account, t.status, c.ID, w.UpdatedAt)}, err
 	}
-	p := keys.Place{Account: c.Account, Status: delivery.Canceled, ID: c.ID}
-	f, err := findAt(ap.db, p)
-	// An attempt takes less than a day, so the cancellation was on its day or the day before.
-	for _, day := range [...]uint32{keys.DayOf(c.UpdatedAt), keys.DayOf(c.UpdatedAt - keys.DayMillis)} {
-		if !errors.Is(err, pebble.ErrNotFound) {
-			break
-		}
-		p.Late, p.Day = true, day
-		f, err = findAt(ap.db, p)
+	f, ok, err := ap.findFinished(c.Account, c.ID)
+	if err == nil && (!ok || f.Status != delivery.Canceled && !f.Row.CutShort) {
+		err = pebble.ErrNotFound
 	}
 	return f, err
 }

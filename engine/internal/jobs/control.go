@@ -26,7 +26,7 @@ func (s *Service) Replay(ctx context.Context, a account.ID, id delivery.ID) (del
 		switch {
 		case !f.Status.Final():
 			return core.ErrPending
-		case f.Status == delivery.Canceled && s.opts.Busy(id):
+		case (f.Status == delivery.Canceled || f.Row.CutShort) && s.opts.Busy(id):
 			// Only a canceled delivery can still have an attempt in flight. Another finished
 			// delivery may look busy briefly, but the scheduler sees its record before the replay.
 			return fmt.Errorf("%w: an attempt is under way", core.ErrPending)
