@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -124,7 +125,7 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 	} else {
 		return Progress{}, false
 	}
-	p.Next = time.UnixMilli(max(due, m.ID.UnixMilli())).UTC()
+	p.Next = time.UnixMilli(cmp.Or(due, m.ID.UnixMilli())).UTC()
 	return p, true
 }
 
