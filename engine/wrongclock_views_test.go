@@ -25,3 +25,20 @@ func TestMessageAcceptedDuringLeapShowsItsCorrectedRetry(t *testing.T) {
 		}
 	})
 }
+
+func TestJobSinceAFutureTimeReachesDeadLettersOfALeap(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 404)
+	simulate(t, func(t *testing.T) {
+		s := newLeapingShop(t, nil)
+		s.clock.set(oneYear)
+		id := s.send(box.target, nil).ID
+		s.expect(id, StatusRejected)
+		s.clock.set(0)
+		letPass(5 * time.Second)
+		box.status.Store(200)
+		_, err := s.e.StartJob(t.Context(), s.a, JobReplay, Filter{Since: time.Now().Add(time.Hour)}, 0)
+		s.check(err)
+		s.expect(id, StatusDelivered)
+	})
+}

@@ -22,6 +22,10 @@ import (
 	"github.com/harepost/harepost/internal/keylock"
 )
 
+// futureSince is how far ahead a filter's Since must be to select future dates. It is more than the
+// skew of a client's clock.
+const futureSince = time.Minute
+
 // Options configure a Service. All fields are required.
 type Options struct {
 	JobsPerAccount int                    // bound on running jobs
@@ -106,8 +110,9 @@ func (s *Service) StartJob(ctx context.Context, a account.ID, k job.Kind, f deli
 	}
 	now := s.core.Timestamp()
 	f = narrow(k, f)
-	// Ids have millisecond precision, so include the current millisecond.
-	if until := now.Add(time.Millisecond); f.Until.IsZero() || f.Until.After(until) {
+	// Ids have millisecond precision, so include the current millisecond. A period that begins later
+	// is meant for the deliveries that a wrong clock has dated.
+	if until := now.Add(time.Millisecond); !f.Since.After(now.Add(futureSince)) && (f.Until.IsZero() || f.Until.After(until)) {
 		f.Until = until
 	}
 	j := job.Job{
