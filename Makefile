@@ -40,7 +40,7 @@ help: ## list the targets
 	@awk -F ' ## ' '/^[a-z0-9-]+:.* ## / { sub(/:.*/, "", $$1); printf "  %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
 	@echo "Variables: PKG=./wal  TESTFLAGS='-run Torn -v'  FUZZTIME=30s  PGO=off (build, dist)"
-	@echo "           N=30 (crash, torture)  N=200 (cluster-torture)  N=1000000 (retention, cluster-catchup)  STEPS=1000000 (model)  COUNT=5 (race)  COUNT=10 (microbench)"
+	@echo "           N=30 (crash, torture)  N=200 (cluster-torture)  N=1000 (delivery-model)  N=1000000 (retention, cluster-catchup)  STEPS=1000000 (model)  COUNT=5 (race)  COUNT=10 (microbench)"
 	@echo "           BENCH=Apply (microbench)  OLD=before.txt NEW=out/bench.txt (benchstat)  BENCHFLAGS='--rounds 5 --html out/report.html'"
 
 demo: build ## watch a real server deliver, retry and replay webhooks
@@ -171,6 +171,10 @@ torture: ## simulate an hour of three nodes for N=30 seeds (overnight: N=2000); 
 
 model: ## check the scheduler and its wheel against their models for STEPS=1000000
 	HAREPOST_SCHEDULER_STEPS=$(STEPS) HAREPOST_WHEEL_STEPS=$(STEPS) go test -count=1 -timeout 0 -v -run 'AtLength' $(TESTFLAGS) ./scheduler/...
+
+.PHONY: delivery-model
+delivery-model: ## play N=1000 random scripts of sends, messages and faults, and compare all views with a ledger
+	go test -count=1 -timeout 0 -v $(TESTFLAGS) ./test/model -rapid.checks=$(call GIVEN,N,1000)
 
 bench: build ## compare throughput with a stateless forwarder; bin/harepost bench has more scenarios
 	@mkdir -p out

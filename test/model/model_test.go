@@ -1,0 +1,173 @@
+package model
+
+import (
+	"flag"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+// TestMain plays only 8 scripts without -short, unless -rapid.checks is given. `make test-long` adds
+// the race detector, under which each takes seconds.
+func TestMain(m *testing.M) {
+	flag.Parse()
+	given := false
+	flag.Visit(func(f *flag.Flag) { given = given || f.Name == "rapid.checks" })
+	if !given && !testing.Short() {
+		_ = flag.Set("rapid.checks", "8") // a valid number
+	}
+	m.Run()
+}
+
+// A script is drawn before it is played, so the server's own randomness cannot change it.
+type script struct {
+	Config config
+	Seed   uint64
+	Steps  [][]uint64 // each seeds one action; the groups let rapid shrink a long script to nothing
+}
+
+var scripts = rapid.Custom(func(t *rapid.T) script {
+	return script{
+		Config: config{
+			InMemory:        rapid.SampledFrom([]int{1000, 1, 4}).Draw(t, "in memory"),
+			BreakerFailures: rapid.SampledFrom([]int{10, 2}).Draw(t, "breaker failures"),
+			Encrypted:       rapid.Bool().Draw(t, "encrypted"),
+			Leaps:           rapid.IntRange(0, 2).Draw(t, "leaps") == 2,
+		},
+		Seed:  rapid.Uint64().Draw(t, "seed"),
+		Steps: rapid.SliceOfN(rapid.SliceOf(rapid.Uint64()), 8, 8).Draw(t, "steps"),
+	}
+})
+
+func TestEveryDeliveryArrivesOrVisiblyFailsAndAllViewsAgree(t *testing.T) {
+	var shortest []string // journal of a failed run
+	defer func() {
+		if shortest != nil {
+			t.Logf("the shortest failed run, with times in seconds:\n%s", strings.Join(shortest, "\n"))
+		}
+	}()
+	rapid.Check(t, func(t *rapid.T) {
+		s := scripts.Draw(t, "script")
+		rapid.SyncTest(t, func(t *rapid.T) {
+			w := &world{t: t, config: s.Config}
+			defer func() {
+				if w.close(); t.Failed() && (shortest == nil || len(w.journal) < len(shortest)) {
+					shortest = w.journal
+				}
+			}()
+			w.play(s)
+		})
+	})
+}
+
+func (w *world) play(s script) {
+	w.open()
+	w.logf("%+v", s.Config)
+	setup := rand.New(rand.NewPCG(s.Seed, 0))
+	for range 2 {
+		w.createEndpoint(setup)
+		w.changeHost(setup)
+		w.changeHost(setup)
+	}
+	w.createMessage(setup)
+	w.step(func() {})
+	repeats := make(map[uint64]uint64) // rapid draws small numbers again and again
+	for _, seed := range slices.Concat(s.Steps...) {
+		w.correctClock(maxLeapTime)
+		repeats[seed]++
+		w.step(func() { w.act(rand.New(rand.NewPCG(s.Seed+repeats[seed], seed))) })
+	}
+	w.finish()
+}
+
+// step runs an action, and checks the views after it.
+func (w *world) step(act func()) {
+	before := w.server
+	act()
+	w.settle()
+	w.checkViews(w.server != before)
+	w.pass(time.Millisecond)
+	w.settle()
+}
+
+// maxDrain is how long the last deliveries may take. It covers the probes of an open breaker.
+const maxDrain = 30 * time.Minute
+
+// finish repairs the receivers and lets all deliveries end. Sending the listed failures again must
+// then bring every delivery to its receiver, unless its owner has withdrawn it.
+func (w *world) finish() {
+	w.correctClock(0)
+	w.logf("the receivers heal")
+	for _, h := range w.hosts {
+		h.behavior, h.latency = http.StatusOK, 0
+	}
+	w.step(w.respondNow)
+	for _, e := range w.endpoints {
+		if e.paused {
+			w.setPaused(e, false)
+		}
+	}
+	w.drain()
+
+	for _, e := range w.endpoints {
+		if !e.deleted {
+			if e.disabled {
+				e.disabled = false
+				w.patch(e, object{"disabled": false})
+			}
+			w.sendFailuresAgain(e)
+		}
+	}
+	w.drain()
+	if w.misdated {
+		w.step(func() { w.replayDeadLetters(true) })
+		w.pass(2 * time.Minute)
+		w.settle()
+	}
+	w.step(func() { w.replayDeadLetters(false) })
+	w.drain()
+	for _, d := range w.entries {
+		withdrawn := d.message == nil && d.final == canceled || d.message != nil && (d.message.expunged || d.endpoint.deleted)
+		if !d.everSucceeded && !withdrawn {
+			w.failf("%s has not arrived, although its failure was recovered or replayed", d.name)
+		}
+	}
+	w.stopServer()
+	w.must(verifyState(w.fs))
+}
+
+// sendFailuresAgain recovers an endpoint. A recovery misses what a clock that was ahead has dated.
+func (w *world) sendFailuresAgain(e *endpoint) {
+	if !w.misdated {
+		w.step(func() { w.recoverAt(e) })
+		return
+	}
+	for _, d := range w.entries {
+		if d.endpoint == e && d.progress() == "fail" {
+			w.step(func() { w.resendTo(d.message, e) })
+		}
+	}
+}
+
+// drain waits until no delivery is pending.
+func (w *world) drain() {
+	deadline := time.Now().Add(maxDrain)
+	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
+		w.pass(wait)
+		w.settle()
+		i := slices.IndexFunc(w.entries, (*entry).pending)
+		if i < 0 {
+			break
+		}
+		if time.Now().After(deadline) {
+			w.checkViews(true)
+			w.failf("%s is still pending after %v", w.entries[i].name, maxDrain)
+		}
+	}
+	w.checkViews(true)
+}
