@@ -292,6 +292,26 @@ func TestPowerCutLosesNoOperationalWebhookOfAChange(t *testing.T) {
 	}
 }
 
+func TestUpdatesOfADeadEndpointDoNotPostponeItsDisabling(t *testing.T) {
+	t.Parallel()
+	box := newPostbox(t, 503)
+	for _, after := range []time.Duration{20 * time.Second, 10 * time.Minute} {
+		s := newShop(t, func(o *Options) { o.FanOut.DisableAfter = after }, time.Hour)
+		id := s.addEndpoint(fanout.Endpoint{Target: box.target, UID: "erp"})
+		for began := s.e.Now(); ; s.skip(50 * time.Second) {
+			s.changeEndpoint(id, func(ep *fanout.Endpoint) { ep.Description += "x" })
+			s.awaitAttempts(s.create("{}"), id, 1)
+			ep, err := s.e.Catalog().Endpoint(t.Context(), s.a, s.app, "erp")
+			if s.check(err); ep.Disabled {
+				break
+			}
+			if took := s.e.Now().Sub(began); took > after+2*time.Minute {
+				t.Fatalf("enabled after %s of failures, want it disabled after %s", took, after)
+			}
+		}
+	}
+}
+
 // crampedFS reports no free space while full is set.
 type crampedFS struct {
 	vfs.FS

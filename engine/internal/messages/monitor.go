@@ -52,7 +52,6 @@ func (m *Monitor) announce(a account.ID, ev *event) [][]byte {
 // Changed implements catalog.EndpointHook. It probes the endpoint, because pending retries share
 // the breaker of its earlier URL.
 func (m *Monitor) Changed(a account.ID, endpoint fanout.ID) {
-	m.streaks.end(a, endpoint)
 	m.service.opts.Probe(a, endpoint)
 }
 
@@ -129,10 +128,10 @@ func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 	now := at.Made.CreatedAt
 	since := m.streaks.extend(m.service.core.Term(), at.account(), at.Endpoint.ID, now)
 	switch {
-	case now.Sub(since) < failingTime && !at.givesUp():
-	case m.needsNote(at.Endpoint, now):
+	case now.Sub(since) < m.noteAfter() && !at.givesUp():
+	case m.needsNote(at.Endpoint, since, now):
 		return m.updateHealth(at, func(ep *fanout.Endpoint) [][]byte {
-			if reported = false; !m.needsNote(ep, now) {
+			if reported = false; !m.needsNote(ep, since, now) {
 				return nil
 			}
 			ep.FailingSince = since
@@ -147,10 +146,19 @@ func (m *Monitor) noteFailure(at *Attempt) (reported bool) {
 	return false
 }
 
-// needsNote reports whether a failing endpoint lacks a usable FailingSince. A time that is twice as
-// old as disableAfter says little about the time since, and one in the future is from a wrong clock.
-func (m *Monitor) needsNote(ep *fanout.Endpoint, now time.Time) bool {
-	stale := m.disableAfter >= 0 && m.age(ep.FailingSince)/2 > m.disableAfter
+// noteAfter returns how long failures must last before they are stored.
+func (m *Monitor) noteAfter() time.Duration {
+	if m.disableAfter < 0 {
+		return failingTime
+	}
+	return min(failingTime, m.disableAfter)
+}
+
+// needsNote reports whether an endpoint whose current failures began at since lacks a usable
+// FailingSince. An earlier time that is twice as old as disableAfter says little about the time
+// between, and one in the future is from a wrong clock.
+func (m *Monitor) needsNote(ep *fanout.Endpoint, since, now time.Time) bool {
+	stale := m.disableAfter >= 0 && since.Sub(ep.FailingSince) > time.Second && m.age(ep.FailingSince)/2 > m.disableAfter
 	return !ep.Disabled && (ep.FailingSince.IsZero() || ep.FailingSince.Sub(now) > failingTime || stale)
 }
 
@@ -191,7 +199,8 @@ func (m *Monitor) disable(at *Attempt) {
 	c.Metrics.EndpointsDisabled.Inc()
 	c.Logger.Warn("an endpoint was disabled because it kept failing", "account", at.account(),
 		"application", fanout.AppPrefix.Format(ep.App), "endpoint", fanout.EndpointPrefix.Format(ep.ID), "since", since)
-	m.Changed(at.account(), ep.ID) // its backlog can end now
+	m.streaks.end(at.account(), ep.ID)
+	m.service.opts.Probe(at.account(), ep.ID) // its backlog can end now
 }
 
 // updateHealth reports whether the change was committed. If not, a later attempt makes it.

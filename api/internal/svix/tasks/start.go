@@ -66,6 +66,10 @@ func start(c *rest.Call, sel fanout.Selection) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
+	// A recovery accepts an empty period, as in release 0.2.0.
+	if sel.Kind != fanout.Failed && !sel.Until.IsZero() && sel.Since.After(sel.Until) {
+		return rest.BadRequest("invalid_range", "since must not be after until")
+	}
 	e, err := endpoints.Find(c)
 	if err != nil {
 		return err

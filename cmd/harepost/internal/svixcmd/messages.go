@@ -21,7 +21,7 @@ type MessagesCmd struct {
 	Get       messagesGetCmd       `cmd:"" help:"Show a message with its payload."`
 	Endpoints messagesEndpointsCmd `cmd:"" help:"Show a message's last result and next attempt at each endpoint."`
 	Attempts  messagesAttemptsCmd  `cmd:"" help:"List a message's attempts, newest first."`
-	Resend    messagesResendCmd    `cmd:"" help:"Make one more attempt at an endpoint, in place of any planned retries."`
+	Resend    messagesResendCmd    `cmd:"" help:"Make one more attempt at an endpoint. If it fails, the planned retries stay."`
 	Expunge   messagesExpungeCmd   `cmd:"" help:"Delete a message's payload and responses permanently, and drop its retries."`
 }
 
