@@ -14,7 +14,7 @@ import (
 type Delivery struct {
 	ID             ID
 	Status         Status
-	Target         string // the URL as given; for a message, that of its last attempt
+	Target         string // the URL as given; for a message, the URL of its last attempt
 	Scheme         string
 	Host           string
 	Port           uint16

@@ -236,13 +236,13 @@ func (b *writeBatch) take(y *Young) Requeued {
 
 // queuedAs returns the next attempt of a stored pending delivery, and its record.
 func queuedAs(a account.ID, w *delivery.Row) (at Requeued, rec delivery.Record, err error) {
-	attempts, err := w.DecodeAttempts()
-	if err := errors.Join(err, w.DecodeRecord(&rec)); err != nil {
+	rec, due, err := decodeDue(w)
+	if err != nil {
 		return at, rec, err
 	}
 	return Requeued{
 		Lane:     Lane{a, rec.Destination()},
-		Position: Position{w.NextDue(&rec, attempts), rec.ID, uint32(w.Count) + 1},
+		Position: Position{due, rec.ID, uint32(w.Count) + 1},
 		URL:      rec.Target.URLHash(),
 	}, rec, nil
 }

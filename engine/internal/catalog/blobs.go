@@ -43,7 +43,7 @@ func (s blobs) Response(_ context.Context, a account.ID, hash [16]byte) (data []
 }
 
 // earlierResponseKey returns key in the previous bucket that has responses, or nil if there is none
-// from that of first on. After a leap of the clock, there are many empty buckets between the two.
+// in or after first's bucket. After a leap of the clock, many empty buckets lie between the two.
 func (s blobs) earlierResponseKey(a account.ID, first, key []byte) (earlier []byte, err error) {
 	bucket := len(key) - len([16]byte{})
 	if bytes.Compare(first, key) >= 0 {

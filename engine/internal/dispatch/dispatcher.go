@@ -135,8 +135,8 @@ func (d *Dispatcher) SetQuiesced(on bool) {
 // Wait waits for the attempts that outlasted stop. Each is bounded by its own timeout.
 func (d *Dispatcher) Wait() { d.running.Wait() }
 
-// Accepted schedules the deliveries that the entries accept. It returns their number, and that of
-// all deliveries that may be waiting for CPU. Only the applier may call it.
+// Accepted schedules the deliveries that the entries accept. It returns how many they are, and how
+// many deliveries in all may be waiting for CPU. Only the applier may call it.
 func (d *Dispatcher) Accepted(entries []state.Entry) (accepted, waiting int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

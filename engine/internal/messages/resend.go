@@ -31,10 +31,7 @@ func (s *Service) Resend(ctx context.Context, a account.ID, app, msg, endpoint f
 	if err != nil {
 		return err
 	}
-	r, err := s.newResends(a, ep)
-	if err != nil {
-		return err
-	}
+	r := s.newResends(a, ep)
 	if id, exact := msg.Short(); exact {
 		err = r.add(id, maxPendingResends)
 	} else {
@@ -61,10 +58,7 @@ func (s *Service) ResendAll(ctx context.Context, term uint64, a account.ID, app,
 	if err != nil {
 		return 0, err
 	}
-	r, err := s.newResends(a, ep)
-	if err != nil {
-		return 0, err
-	}
+	r := s.newResends(a, ep)
 	for _, id := range messages {
 		err := r.add(id, 1)
 		if err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, fanout.ErrPayloadGone) && !errors.Is(err, fanout.ErrLimit) {
@@ -86,11 +80,8 @@ type resends struct {
 	separate bool
 }
 
-func (s *Service) newResends(a account.ID, ep *fanout.Endpoint) (*resends, error) {
-	if ep.Disabled {
-		return nil, fanout.ErrDisabled
-	}
-	return &resends{Service: s, account: a, endpoint: ep, separate: s.core.State().Protocol() < protocol.Views}, nil
+func (s *Service) newResends(a account.ID, ep *fanout.Endpoint) *resends {
+	return &resends{Service: s, account: a, endpoint: ep, separate: s.core.State().Protocol() < protocol.Views}
 }
 
 // add adds a message. It returns fanout.ErrLimit if maxPending earlier resends have not finished.

@@ -104,9 +104,6 @@ func (s *Service) Create(ctx context.Context, a account.ID, appRef string, m *fa
 func (s *Service) SendExample(ctx context.Context, a account.ID, app, endpoint fanout.ID, m *fanout.Message) (created fanout.Message, err error) {
 	defer func() { s.opts.Intake.CountOverload(err) }()
 	term, ep, err := s.admitTo(a, app, endpoint)
-	if err == nil && ep.Disabled {
-		err = fanout.ErrDisabled
-	}
 	if err != nil {
 		return created, err
 	}
@@ -131,7 +128,7 @@ func (s *Service) admit(a account.ID) (term uint64, err error) {
 	return term, err
 }
 
-// admitTo is admit for deliveries to one endpoint, which it looks up.
+// admitTo is admit for deliveries to one endpoint, which must exist and be enabled.
 func (s *Service) admitTo(a account.ID, app, endpoint fanout.ID) (term uint64, ep *fanout.Endpoint, err error) {
 	if term, err = s.admit(a); err != nil {
 		return 0, nil, err
@@ -142,6 +139,9 @@ func (s *Service) admitTo(a account.ID, app, endpoint fanout.ID) (term uint64, e
 	}
 	if ep = snapshot.Endpoint(endpoint); ep == nil {
 		return 0, nil, fmt.Errorf("endpoint %s: %w", fanout.EndpointPrefix.Format(endpoint), fanout.ErrNotFound)
+	}
+	if ep.Disabled {
+		return 0, nil, fanout.ErrDisabled
 	}
 	return term, ep, nil
 }

@@ -10,10 +10,7 @@ import (
 // SendTest stores m without deliveries and then resends it, so the endpoint gets one attempt
 // whatever its filters. After an error, the message may exist without an attempt.
 func (s *Service) SendTest(ctx context.Context, a account.ID, app, endpoint fanout.ID, m *fanout.Message) (created fanout.Message, err error) {
-	term, ep, err := s.admitTo(a, app, endpoint)
-	if err == nil && ep.Disabled {
-		err = fanout.ErrDisabled
-	}
+	term, _, err := s.admitTo(a, app, endpoint)
 	if err == nil {
 		created, _, err = s.create(ctx, term, &draft{account: a, app: app, message: *m, directed: true})
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/harepost/harepost/internal/fanout"
 )
 
-// statuses maps the statuses of jobs to those of tasks. Svix's libraries refuse any other.
+// statuses maps a job's status to a task's status. Svix's libraries refuse any other.
 var statuses = map[engine.JobStatus]string{
 	engine.JobRunning: "running", engine.JobDone: "finished", engine.JobCanceled: "failed",
 }

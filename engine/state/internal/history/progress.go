@@ -217,8 +217,7 @@ func (v *view) countWaiting(stats *fanout.Stats, list hash, w window, endpoint f
 		}
 	}
 	for _, y := range inMemory {
-		prefix := endpointPrefix(keys.SpaceAttempt, v.account, y.Message, endpoint)
-		if w.contains(y.Message) && !v.in(keys.SpaceAttempt).find(prefix) && !v.in(keys.SpaceHold).find(inSpace(keys.SpaceHold, prefix)) {
+		if w.contains(y.Message) && !v.hasDelivery(y.Message, endpoint) {
 			stats.Pending++
 		}
 	}
