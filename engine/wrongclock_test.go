@@ -325,6 +325,31 @@ func TestWrongClockExpiresNothing(t *testing.T) {
 	}
 }
 
+func TestWrongClockSendsNothingThatHasExpired(t *testing.T) {
+	t.Parallel()
+	for _, leap := range []time.Duration{100 * oneDay, -oneYear} {
+		box := newPostbox(t, 200)
+		t.Run(leap.String(), func(t *testing.T) {
+			eachWayToLeap(t, nil, func(t *testing.T, s *leapingShop, set func(time.Duration)) {
+				box.status.Store(500)
+				id := s.send(box.target, func(s *Send) {
+					s.Policy.BaseDelay, s.ExpiresAt = 2*time.Minute, time.Now().Add(time.Minute)
+				}).ID
+				s.expect(id, StatusRetrying)
+				box.status.Store(200)
+				set(leap)
+				letPass(3 * time.Minute)
+				set(0)
+				letPass(time.Minute)
+				d, err := s.read(id)
+				if err != nil || d.Status != StatusDeadLetter || !strings.Contains(d.Attempts[len(d.Attempts)-1].Error, "expired") {
+					t.Errorf("the send is %s, want it expired: %+v, %v", d.Status, d.Attempts, err)
+				}
+			})
+		})
+	}
+}
+
 func TestAttemptsPlannedDuringLeapAreMoved(t *testing.T) {
 	t.Parallel()
 	for _, leap := range []time.Duration{8 * time.Hour, oneYear} {

@@ -96,11 +96,11 @@ func (c *Clock) Lead() time.Duration {
 	return system.Sub(minus(system, lead))
 }
 
-// Passed reports whether a deadline in Unix milliseconds has passed by the system clock, and if so,
-// whether that is certain.
+// Passed reports whether a deadline in Unix milliseconds has passed by the system clock or the own
+// time. That is certain if it has passed by both.
 func (c *Clock) Passed(deadline int64) (passed, certain bool) {
 	system, lead := c.read()
-	return system.UnixMilli() >= deadline, system.UnixMilli()-max(lead, 0) >= deadline
+	return system.UnixMilli()-min(lead, 0) >= deadline, system.UnixMilli()-max(lead, 0) >= deadline
 }
 
 // minus subtracts milliseconds, which may be more than a Duration holds.

@@ -8,11 +8,11 @@ import (
 	"github.com/harepost/harepost/scheduler"
 )
 
-// errUndecided means that a send has expired only by a doubted clock.
+// errUndecided means that a send has expired by a doubted clock or by the own time, but not by both.
 var errUndecided = errors.New("the clock is doubted")
 
-// undecided tracks the sends that have expired only by a doubted clock. They can be neither sent
-// nor given up, so they leave the scheduler until the doubt ends. The dispatcher's mu guards it.
+// undecided tracks the sends that got errUndecided. They can be neither sent nor given up, so they
+// leave the scheduler until the doubt ends. The dispatcher's mu guards it.
 type undecided struct {
 	first     map[scheduler.LaneKey]scheduler.Position // the first such send of each lane
 	rewinding bool                                     // the doubt has ended; no page read may begin
