@@ -144,7 +144,7 @@ signs:
 compat: program ## check compatibility with every release: Go names, commands, config, routes, JSON, metrics, stored data
 	@go build -C tools -o ../bin/gochanges ./gochanges
 	HAREPOST_GOCHANGES=$(CURDIR)/bin/gochanges go test -count=1 -run 'TestCompat|TestServerOpensDataOf|TestStoredApplicationsOpen' \
-		./internal/compat ./engine ./cmd/harepost/... ./test/e2e
+		./test/compat ./engine ./cmd/harepost/... ./test/e2e
 
 fuzz: ## run every fuzz target for FUZZTIME=30s
 	tools/fuzz.sh $(FUZZTIME)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 const benchSend = `{"target":"https://hooks.example.com/v1/orders","headers":{"X-Event":"order.paid","X-Tenant":"t_4711"},` +

@@ -18,9 +18,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/transport"
 )
 

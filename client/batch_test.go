@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 func TestBatchHasAResultForEachSend(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/api/apitest"
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/client/internal/live"
 	"github.com/harepost/harepost/engine/backup"
+	"github.com/harepost/harepost/test/live"
 )
 
 // Making every call against a real server validates the scripted responses of the other tests.

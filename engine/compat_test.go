@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/internal/compat"
+	"github.com/harepost/harepost/test/compat"
 )
 
 // TestCompatLaneMetricsAreKept covers the metrics that appear only while deliveries are pending.

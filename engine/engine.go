@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/accounts"
 	"github.com/harepost/harepost/engine/internal/admission"
 	"github.com/harepost/harepost/engine/internal/catalog"
@@ -29,7 +30,6 @@ import (
 	"github.com/harepost/harepost/engine/internal/timecheck"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/fanout"
 	"github.com/harepost/harepost/scheduler"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // rawReceiver starts a loopback target that writes the next response after each read. It repeats

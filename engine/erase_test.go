@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/record"
-	"github.com/harepost/harepost/internal/fanout"
-	"github.com/harepost/harepost/internal/harness/marker"
+	"github.com/harepost/harepost/test/marker"
 )
 
 // shows returns what a delivery and its message's history show of the payload and the responses.

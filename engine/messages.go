@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // Messages creates messages, which are delivered to the endpoints of an application.

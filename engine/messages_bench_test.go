@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/harepost/harepost/internal/fanout"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 const benchEndpoints = 10

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // heldReceiver responds to each request with the next status that the test sends. started reports

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // listen subscribes a postbox to the account's operational webhooks.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/internal/fanout"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // storedPayload returns a message's payload, or "" if the message was dropped.

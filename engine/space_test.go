@@ -13,8 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/space"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A disk reports a configurable size and free space, regardless of its contents.

@@ -14,7 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/harepost/harepost/engine/internal/admission"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/transport"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 func TestMessageAcceptedDuringLeapShowsItsCorrectedRetry(t *testing.T) {

@@ -13,11 +13,11 @@ import (
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/seal"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/raftstore/internal/logstore"
 	"github.com/harepost/harepost/raftstore/internal/membership"
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
 	"github.com/harepost/harepost/raftstore/internal/snapshot"
+	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/wal"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/harepost/harepost/internal/fanout"
-	"github.com/harepost/harepost/internal/harness/marker"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/test/marker"
 )
 
 func must(t *testing.T, err error) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // A faultyReceiver misbehaves in one way. It reads the request first unless skipsRequest is set.

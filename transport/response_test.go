@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/text/encoding/htmlindex"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // TestResponseCases reads each response from a socket that stays open. The status line must

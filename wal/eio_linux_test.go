@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // This test uses ext4 on a loop device whose backing file is on a full tmpfs. fdatasync fails with

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // inspectorPage is a page that loads each report in a frame and lists its layout faults. The reports

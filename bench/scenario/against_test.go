@@ -8,7 +8,7 @@ import (
 
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 func TestAgainstIsMeasuredDirectlyAfterTheEngine(t *testing.T) {

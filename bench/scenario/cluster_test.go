@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/bench"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // The scenario reports ratios and failover times, and sums the memory of the three nodes.

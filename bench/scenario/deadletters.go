@@ -12,6 +12,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/bench"
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/histogram"
 	"github.com/harepost/harepost/bench/internal/load"
@@ -19,7 +20,6 @@ import (
 	"github.com/harepost/harepost/bench/internal/system"
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/internal/harness"
 )
 
 // DeadLetters creates dead letters, counts them, replays half, cancels the replay and purges the

@@ -25,7 +25,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/loopback"
 	"github.com/harepost/harepost/bench/internal/mark"
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // The test binary also acts as the child processes and as a faulty engine. The tests that start

@@ -17,7 +17,7 @@ import (
 	"github.com/harepost/harepost/bench/internal/histogram"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // One send is lost and another arrives twice, so the totals alone would hide both.

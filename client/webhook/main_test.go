@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/harepost/harepost/client/internal/live"
+	"github.com/harepost/harepost/test/live"
 )
 
 // running stops the examples' server after the tests and before the goroutine leak check.

@@ -16,7 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // A directory is refused as the output file before any request is made, even with --force.

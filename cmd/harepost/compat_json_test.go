@@ -20,7 +20,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/sviximport"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/internal/compat"
+	"github.com/harepost/harepost/test/compat"
 )
 
 // jsonOutputs maps each function to the values that it prints with --json, excluding API responses.

@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/compat"
+	"github.com/harepost/harepost/test/compat"
 )
 
 // commandModel returns kong's model of the command line.

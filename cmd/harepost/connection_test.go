@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // A key read from a file with CRLF line endings is reported as a usage error, not a server error.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // Each script lists commands with the API's responses ("<"), the expected requests (">"), standard

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // TestMain checks for leaked goroutines.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/wire"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A job's filter survives encoding. Without an ordering key it is written in version 1.

@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"strings"
 
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/wire"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 func appendSelection(dst []byte, s *fanout.Selection) []byte {

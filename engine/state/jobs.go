@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // MaxJobs is how many jobs are kept per account, besides those that resend messages. Of those, as

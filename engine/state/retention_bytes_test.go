@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/internal/osfile"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // Retention writes only a command and a few range tombstones, and rewrites no rows.

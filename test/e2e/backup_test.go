@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 const testAdminToken = "a-long-and-secret-token"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // The other build is a copy of this one.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // The scenarios run from the command line against the real engine, and every send arrives.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func TestServeSpeaksTLS(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func TestSessionWorksOnEveryNodeAfterRestart(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func TestEveryNodeAcceptsLargestBatch(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/raftstore"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // outsider returns a node that is configured to join the cluster but is not a member.

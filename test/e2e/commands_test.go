@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // A user runs commands that find the server and the key in their environment.

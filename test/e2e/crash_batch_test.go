@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // A batchLedger records the delivery ids of batched sends. Each send's body is its name.

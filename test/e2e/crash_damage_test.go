@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // A frameOnDisk is a frame in a segment of the log; see the log's FORMAT.md.

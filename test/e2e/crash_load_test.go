@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // A crashLoad sends to servers that are being killed, and keeps a ledger of acknowledgements and

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/bench/harness"
 )
 
 // An orderChecker numbers the messages of each ordering key and checks the order of their attempts.

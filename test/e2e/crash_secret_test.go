@@ -11,7 +11,7 @@ import (
 
 	"github.com/harepost/harepost/client/webhook"
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // A signingAccount is an account, and the signing secrets that its receivers know.

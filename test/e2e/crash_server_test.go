@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/internal/randtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // A crashServer is a server that is killed in the middle of operations and started again

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // damageDeliveries damages a state file with rows of deliveries, and returns its name.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func TestDemoShowsEverythingAndCleansUp(t *testing.T) {

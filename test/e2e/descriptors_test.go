@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // With 256 descriptors, idle clients and a slow target, storage can still create files.

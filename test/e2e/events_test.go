@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client/webhook"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // Dead letters trigger a signed webhook to the operator. The webhook is a delivery in the account

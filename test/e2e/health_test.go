@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // A container runtime needs exit status 0 or 1, without an API key.

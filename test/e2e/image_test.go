@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 const exampleCommit = "0123456789abcdef0123456789abcdef01234567"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // A send at the limit is accepted, and one above it is refused. All limits differ, so that no

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // A listenProcess is a running `harepost listen`.

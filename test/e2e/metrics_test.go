@@ -3,8 +3,8 @@ package e2e
 import (
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 func TestMetricsPassPromtool(t *testing.T) {

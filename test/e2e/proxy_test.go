@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // Deliveries go through --egress-proxy, whose credentials are in no log and no response.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // A server with --max-data-bytes deletes finished deliveries to stay within the limit. Pending

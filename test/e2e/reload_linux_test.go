@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/raftstore"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // reload sends SIGHUP, waits for the reload and returns its log output.

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func TestServeLogsCleanEndAfterSIGTERM(t *testing.T) {

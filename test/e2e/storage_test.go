@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // fullDiskScript mounts a 7 MiB disk at $0 and executes "$@". It runs in its own mount namespace.

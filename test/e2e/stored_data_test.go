@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client/webhook"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // format1 holds data written by the first release; see its README.md.

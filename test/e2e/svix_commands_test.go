@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/harepost/harepost/internal/fanout"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // startDevUser starts a development server and returns a user with its key.

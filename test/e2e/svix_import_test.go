@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/harepost/harepost/internal/fanout"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // An importSummary is the part of the import's --json output that the tests read.

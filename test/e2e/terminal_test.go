@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // A terminalProcess is a pseudo-terminal on which a command runs.

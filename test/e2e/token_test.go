@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 // createKey creates another key for the account of key.

@@ -16,9 +16,9 @@ import (
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/api/apitest"
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 const worldAdminToken = "admin-token-of-the-tests"

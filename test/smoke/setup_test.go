@@ -6,10 +6,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 const adminToken = "operator-of-the-smoke-tests"

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/client/webhook"
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 func TestMain(m *testing.M) { cmdtest.Main(m) }

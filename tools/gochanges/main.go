@@ -82,5 +82,5 @@ func load(dir string) (*apidiff.Module, error) {
 // importable reports whether programs may rely on the package at a path in the module.
 func importable(path string) bool {
 	elements := strings.Split(path, "/")
-	return !slices.Contains(elements, "internal") && elements[0] != "bench" && path != "api/apitest"
+	return !slices.Contains(elements, "internal") && elements[0] != "bench" && elements[0] != "test" && path != "api/apitest"
 }

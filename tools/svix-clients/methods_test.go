@@ -17,7 +17,7 @@ import (
 	"github.com/svix/svix-webhooks/go/models"
 	"github.com/svix/svix-webhooks/go/utils"
 
-	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/bench/harness"
 )
 
 // The uids and names that the steps share.

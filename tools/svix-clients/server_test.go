@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // A login is what a library needs to reach a server.

@@ -15,7 +15,7 @@ import (
 	"github.com/harepost/harepost/api/internal/svix/messages"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/svix/tasks"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/svixtoken"
 )
 

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/schedpolicy"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/bench/internal/schedpolicy"
 )
 
 // StopWait bounds how long a process may take to exit after SIGTERM.

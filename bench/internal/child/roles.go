@@ -13,8 +13,8 @@ import (
 	"github.com/harepost/harepost/bench/internal/forwarder"
 	"github.com/harepost/harepost/bench/internal/load"
 	"github.com/harepost/harepost/bench/internal/loopback"
+	"github.com/harepost/harepost/bench/internal/schedpolicy"
 	"github.com/harepost/harepost/bench/internal/target"
-	"github.com/harepost/harepost/internal/schedpolicy"
 )
 
 // Run runs one role in the current process. It reads requests from in and writes replies to out,

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/bench/harness"
 )
 
 func TestForwarderPreservesTargetMethodAndBody(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/harness"
 )
 
 // Options describe the load to generate.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/bench/harness"
 )
 
 func TestEachResultParsesStatuses(t *testing.T) {

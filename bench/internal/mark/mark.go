@@ -2,8 +2,8 @@
 package mark
 
 import (
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/bench/internal/clock"
-	"github.com/harepost/harepost/internal/harness"
 )
 
 // A payload is a JSON object with a mark, padded with text to the requested size:

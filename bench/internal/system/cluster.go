@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/harness"
 )
 
 // clusterNodes is the number of nodes of a measured cluster.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/prometheus/procfs"
 
+	"github.com/harepost/harepost/bench/internal/schedpolicy"
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/schedpolicy"
 )
 
 // DescribeMachine describes this machine. Fields that it cannot determine stay empty.

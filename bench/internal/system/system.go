@@ -11,11 +11,11 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/bench/internal/child"
 	"github.com/harepost/harepost/bench/internal/forwarder"
 	"github.com/harepost/harepost/bench/report"
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/internal/harness"
 )
 
 // Config holds the options for starting a system.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/bench/harness"
 )
 
 // Domain is the domain of a receiver's hosts h0, h1, and so on. It is reserved for

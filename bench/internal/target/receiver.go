@@ -15,11 +15,11 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/bench/internal/clock"
 	"github.com/harepost/harepost/bench/internal/histogram"
 	"github.com/harepost/harepost/bench/internal/loopback"
 	"github.com/harepost/harepost/bench/report"
-	"github.com/harepost/harepost/internal/harness"
 )
 
 // Options configure a Receiver.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/record"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // blobs is the part of a Service that keeps confidential bytes: responses and the token secret.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/record"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // An endpointEdit describes the creation or update of an endpoint.

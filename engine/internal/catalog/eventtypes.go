@@ -6,8 +6,8 @@ import (
 	"errors"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/record"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // eventTypes is the part of a Service that manages event types.

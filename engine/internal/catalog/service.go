@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/vault"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // Options configure a Service. All fields are required.

@@ -4,8 +4,8 @@ import (
 	"sort"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/record"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A Snapshot is an application with its decrypted endpoints. It is shared and must not be modified.

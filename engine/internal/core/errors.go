@@ -4,7 +4,7 @@ import (
 	"errors"
 	"syscall"
 
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // Errors that callers branch on. Package engine exports and documents them. Those that the

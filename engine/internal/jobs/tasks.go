@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // Tasks starts and finds the jobs that resend messages to an endpoint. They are the background

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // SendTest stores m without deliveries and then resends it, so the endpoint gets one attempt

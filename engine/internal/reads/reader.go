@@ -7,11 +7,11 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/internal/vault"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A WaitingFunc returns why a delivery's next attempt has not started, and the reason's scope.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 var errWrongKey = errors.New("its value belongs under another key")

@@ -1,8 +1,8 @@
 package record
 
 import (
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/wire"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // An Erasure marks a deleted application whose messages are being erased. It needs protocol 4.

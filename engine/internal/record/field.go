@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/wire"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 const version = 1

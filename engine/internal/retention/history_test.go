@@ -8,10 +8,10 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/coretest"
 	"github.com/harepost/harepost/engine/internal/protocol"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // kept returns what is stored of a message: "all", "row" or "nothing".

@@ -28,7 +28,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // noLeaks fails the test if it leaves goroutines behind. Call it first.

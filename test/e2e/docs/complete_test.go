@@ -19,7 +19,7 @@ import (
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // TestErrorsPageListsEveryError compares errors.md with the errors in the API's source.

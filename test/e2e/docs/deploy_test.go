@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 var (

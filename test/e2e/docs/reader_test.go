@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // A reader runs the commands of one document and checks their output.

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 // TestUnitSettingsAllowBacklogSocketAndReload starts the server without systemd, but with

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 func TestKillDuringFanOutLosesNothing(t *testing.T) {

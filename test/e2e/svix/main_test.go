@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func TestMain(m *testing.M) { cmdtest.MainLong(m) }

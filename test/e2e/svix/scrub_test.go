@@ -9,12 +9,12 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/client"
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
-	"github.com/harepost/harepost/internal/harness/marker"
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/marker"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 func TestScrubErasesPayloadsOnEveryNodeUnderLoad(t *testing.T) {

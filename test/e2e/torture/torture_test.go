@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
-	"github.com/harepost/harepost/internal/torture"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/internal/torture"
 )
 
 func TestMain(m *testing.M) { cmdtest.MainLong(m) }

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
-	"github.com/harepost/harepost/internal/torture"
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/internal/torture"
 )
 
 // Nodes of the last release are upgraded one by one, under a load of sends and messages. While

@@ -11,7 +11,7 @@ import (
 	"errors"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // Routes returns the routes of this package.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // maxFilterTypes bounds the event types that one list is filtered by.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // App reads the fields of an application. The name is required unless the object is a patch.

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // limitedApps bounds an AppLimiter's memory. An application that drops out gets a new burst.

@@ -2,7 +2,7 @@ package rest
 
 import (
 	"github.com/harepost/harepost/engine"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // A Handler writes the response to a call, or returns an error to respond with.

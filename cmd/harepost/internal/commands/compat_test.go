@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
-	"github.com/harepost/harepost/internal/compat"
+	"github.com/harepost/harepost/test/compat"
 )
 
 // Other tests check exit statuses by their constants, so they would not notice a changed number.

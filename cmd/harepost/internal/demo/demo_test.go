@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/harness"
 )
 
 // The demo must fail if a receiver does not behave as the narration describes.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/overlayfs"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/backup"
-	"github.com/harepost/harepost/internal/overlayfs"
 )
 
 // A BackupReport is the result of checking a backup.

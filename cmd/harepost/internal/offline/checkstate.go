@@ -7,11 +7,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
+	"github.com/harepost/harepost/cmd/harepost/internal/overlayfs"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/offline"
-	"github.com/harepost/harepost/internal/overlayfs"
 )
 
 // A stateReport describes the state after recovery: its counts include the readable log entries.
@@ -68,7 +67,7 @@ func verifyState(st *state.State, disk vfs.FS, logDir string) (*stateReport, []e
 		return nil, findings
 	}
 	applied, low := st.Applied(), st.Low()
-	if _, err := offline.Replay(st, disk, logDir); err != nil {
+	if _, err := replayLog(st, disk, logDir); err != nil {
 		return nil, []error{err}
 	}
 	v, err := st.Verify()

@@ -13,7 +13,6 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/state"
-	"github.com/harepost/harepost/internal/offline"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/wal"
 )
@@ -35,7 +34,7 @@ Run it as the user that the server runs as, with the server stopped. Then: harep
 // A SalvageReport lists the saved and the lost data.
 type SalvageReport struct {
 	DataDir string `json:"data_dir"`
-	offline.Result
+	replayResult
 	State *stateReport `json:"state"`
 }
 
@@ -101,7 +100,7 @@ func (c *SalvageCmd) fill(ctx context.Context, r restoration) (SalvageReport, er
 	}
 	if err = errors.Join(st.VerifyFiles()...); err != nil {
 		err = fmt.Errorf("%w\n%s", err, datadir.DamageAdvice(c.Dir, false))
-	} else if report.Result, err = offline.Replay(st, disk, filepath.Join(c.Dir, datadir.WAL)); err == nil {
+	} else if report.replayResult, err = replayLog(st, disk, filepath.Join(c.Dir, datadir.WAL)); err == nil {
 		err = st.FlushContext(ctx)
 	}
 	next := wal.Index(st.Applied() + 1)
@@ -155,7 +154,7 @@ func (r SalvageReport) print(sh *terminal.Shell) {
 	fmt.Fprintf(out, "Next: harepost serve --data-dir %s\n", r.DataDir)
 }
 
-func gapText(gap offline.Gap) string {
+func gapText(gap logGap) string {
 	const layout = "2006-01-02T15:04:05.000Z07:00"
 	text := fmt.Sprintf("entries %d to %d", gap.First, gap.Last)
 	if gap.Last == 0 {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/transport"
 )
 

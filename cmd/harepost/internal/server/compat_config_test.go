@@ -9,8 +9,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/harepost/harepost/internal/compat"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/compat"
 )
 
 // A config key counts as supported only if it changes its flag; being parsed is not enough.

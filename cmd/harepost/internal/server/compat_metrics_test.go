@@ -17,9 +17,9 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/internal/compat"
-	"github.com/harepost/harepost/internal/harness"
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/raftstore"
+	"github.com/harepost/harepost/test/compat"
 )
 
 // TestCompatMetricsAreKept checks the names and labels on a server's metrics page. Some metrics

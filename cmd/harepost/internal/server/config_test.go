@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func mustParseServe(t *testing.T, args ...string) *Cmd {

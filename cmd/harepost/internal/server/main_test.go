@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
+	"github.com/harepost/harepost/test/cmdtest"
 )
 
 func TestMain(m *testing.M) { cmdtest.Main(m) }

@@ -3,9 +3,9 @@ package server
 import (
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/harnesstest"
 	"github.com/harepost/harepost/internal/metricdoc"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/harnesstest"
 )
 
 func TestNodeMetricsPassPromtool(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/internal/harness"
 )
 
 // The test reads the settings directly, because some take an hour to have a visible effect.

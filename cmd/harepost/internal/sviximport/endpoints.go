@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // An endpoint has everything that is known about an endpoint. Its JSON is the import's request.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // A Problem is something that the user must look at before switching servers.

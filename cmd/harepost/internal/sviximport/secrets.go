@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 // Secrets holds values that the source hides and the user supplies, by endpoint id.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/cmd/harepost/internal/svixapi"
-	"github.com/harepost/harepost/internal/fanout"
+	"github.com/harepost/harepost/engine/fanout"
 )
 
 const testEndpoint = "ep_371bd409BBnY7ILwr4csxLstxKj"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 func TestCase01ApplicationPatchChangesOnlyNamedFields(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 func TestCase08ExpungedResponseLeavesRestOfAttempt(t *testing.T) {

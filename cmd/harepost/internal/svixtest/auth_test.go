@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 func TestCase21CustomerTokenReachesOnlyItsApplication(t *testing.T) {

@@ -3,7 +3,7 @@ package svixtest
 import (
 	"strings"
 
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 // A route is one operation of /api/v1 with examples of its requests. TestCompatSvixAPIIsKept holds

@@ -4,9 +4,9 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 // A scene is an organization with one object of each kind. It creates an object when a request first

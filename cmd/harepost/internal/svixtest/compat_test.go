@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/api/apitest"
-	"github.com/harepost/harepost/internal/compat"
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 // TestCompatSvixAPIIsKept sends the examples of compatRoutes to a server, and compares its responses

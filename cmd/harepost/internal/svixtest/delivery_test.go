@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/harnesstest"
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 func TestCase76RedirectIsRecordedAndNotFollowed(t *testing.T) {

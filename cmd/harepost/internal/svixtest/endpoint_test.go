@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 const endpointDefaults = `{"description":"","uid":null,"rateLimit":null,"version":1,"disabled":false,

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 func TestCase54EventTypePatchChangesOnlyNamedFields(t *testing.T) {

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/command"
-	"github.com/harepost/harepost/internal/harness"
 	"github.com/harepost/harepost/wal"
 )
 

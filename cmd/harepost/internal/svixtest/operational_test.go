@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 const managementOrg = "org_00000000000SvixManagement00"

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
-	"github.com/harepost/harepost/internal/harness"
-	"github.com/harepost/harepost/internal/harness/cmdtest"
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 var writeFixture = flag.String("write-fixture", "", "write a new fixture to this .tar.gz file; see testdata/README.md")

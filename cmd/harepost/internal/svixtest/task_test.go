@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 // runTask starts a task for the last hour, and returns its data once its attempts are made. more

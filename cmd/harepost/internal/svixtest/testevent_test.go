@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/harepost/harepost/internal/harness/svixuser"
+	"github.com/harepost/harepost/test/svixuser"
 )
 
 const ping = `{"eventType":"svix.ping"}`

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/wire"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // An Attempt is a stored attempt.

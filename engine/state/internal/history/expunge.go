@@ -10,8 +10,8 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // ExpungePayload erases a message's payload, or returns fanout.ErrNotFound. It sees only committed

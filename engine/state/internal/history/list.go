@@ -4,8 +4,8 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // fillPage loads the first limit items that still exist.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/wire"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A class is the status of a message at an endpoint, as the index of that endpoint has it.

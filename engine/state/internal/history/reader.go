@@ -10,10 +10,10 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 	"github.com/harepost/harepost/engine/wire"
-	"github.com/harepost/harepost/internal/fanout"
 )
 
 // A Reader reads committed messages and attempts. It is safe for concurrent use, and its results

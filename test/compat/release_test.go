@@ -1,0 +1,81 @@
+package compat
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/harepost/harepost/test/harnesstest"
+)
+
+// The tests of package api check the document against a real server.
+func TestCompatAPIIsKept(t *testing.T) {
+	document, err := os.ReadFile(filepath.Join(Root(t), "api", "openapi.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	items, err := API(document)
+	if err != nil {
+		t.Fatal(err)
+	}
+	Keep(t, "api", items)
+}
+
+// `make compat` builds tools/gochanges, and names the program in HAREPOST_GOCHANGES.
+func TestCompatGoNamesAreKept(t *testing.T) {
+	program := os.Getenv("HAREPOST_GOCHANGES")
+	if program == "" {
+		t.Skip("make compat compares the Go names")
+	}
+	breaks := map[string][]Break{}
+	for _, version := range releases(t) {
+		cmd := exec.CommandContext(t.Context(), program, harnesstest.ReleasedSource(t, version), Root(t))
+		cmd.Stderr = t.Output()
+		changes, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("compare the Go names with release %s: %v", version, err)
+		}
+		for change := range strings.Lines(string(changes)) {
+			breaks[version] = append(breaks[version], Break{strings.TrimSpace(change), "programs that use it may not compile"})
+		}
+	}
+	report(t, "go", breaks)
+}
+
+// An exception for an unknown list would be silently ignored.
+func TestExceptionsAreOfKnownLists(t *testing.T) {
+	versions := releases(t)
+	for _, e := range readExceptions(t) {
+		if _, err := os.Stat(testdata(t, versions[len(versions)-1], e.list+".txt")); err != nil && e.list != "go" {
+			t.Errorf("%s:%d: there is no list %q", exceptionsFile, e.line, e.list)
+		}
+	}
+}
+
+// The lists of a release that releases.txt lacks would be silently ignored.
+func TestListsAreOfKnownReleases(t *testing.T) {
+	entries, err := os.ReadDir("testdata")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		if entry.IsDir() && !slices.Contains(releases(t), entry.Name()) {
+			t.Errorf("testdata/releases.txt lacks release %s", entry.Name())
+		}
+	}
+}
+
+func TestWrittenListIsNotReplaced(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "1.0.0", "commands.txt")
+	for _, command := range []string{"send", "post"} {
+		if err := writeNewList(file, Items{command: nil}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if text, err := os.ReadFile(file); string(text) != "send\n" {
+		t.Errorf("the list is %q, %v; want the first version", text, err)
+	}
+}
