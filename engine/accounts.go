@@ -8,7 +8,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/accounts"
 	"github.com/harepost/harepost/engine/internal/admission"
-	"github.com/harepost/harepost/engine/internal/catalog"
 )
 
 // NoRateLimit is the RatePerMinute that exempts an account from the server's default limit.
@@ -162,9 +161,3 @@ func (e *Engine) Domains(_ context.Context, a AccountID) ([]Domain, error) {
 func (e *Engine) DeleteDomain(ctx context.Context, a AccountID, name string) error {
 	return e.accounts.DeleteDomain(ctx, a, name)
 }
-
-// A Catalog keeps the applications, endpoints and event types of all accounts.
-type Catalog = catalog.Service
-
-// Catalog returns the engine's catalog.
-func (e *Engine) Catalog() *Catalog { return e.catalog }

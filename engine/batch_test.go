@@ -9,8 +9,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/command"
 )
 
 func sendBatch(e *Engine, a AccountID, sends ...*Send) []SendResult {
@@ -207,5 +210,46 @@ func BenchmarkSendBatch(b *testing.B) {
 			}
 			b.ReportMetric(float64(n*b.N)/b.Elapsed().Seconds(), "sends/s")
 		})
+	}
+}
+
+// A batch is one append: an entry for each of its sends, and one frame, one
+// write and one sync for all of them.
+func TestABatchIsOneAppend(t *testing.T) {
+	t.Parallel()
+	e := openEngine(t, wholeLog(t))
+	a := newAccount(t, e)
+	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
+	const size = 500
+	sends := make([]*Send, size)
+	for i := range sends {
+		sends[i] = sendTo(target, fmt.Sprint(i))
+		sends[i].NotBefore = time.Now().Add(time.Hour) // no attempt's record comes between
+		if i%2 == 0 {
+			sends[i].IdempotencyKey = fmt.Sprint(i)
+		}
+	}
+	frames, entries := metric(t, e, "harepost_log_commit_entries_count"), metric(t, e, "harepost_log_commit_entries_sum")
+	syncs := metric(t, e, "harepost_log_sync_duration_seconds_count")
+	beside, l := tapped(e)
+	for i, r := range sendBatch(beside, a, sends...) {
+		if r.Err != nil {
+			t.Fatalf("send %d: %v", i, r.Err)
+		}
+	}
+	if l.batches != 1 || l.commands != size || l.single != 0 {
+		t.Errorf("a batch of %d sends made %d appends of %d commands, and %d of one", size, l.batches, l.commands, l.single)
+	}
+	if n := countLogged(t, e, command.KindAccept); n != size {
+		t.Errorf("%d sends are %d entries in the log", size, n)
+	}
+	if n := metric(t, e, "harepost_log_commit_entries_sum") - entries; n != size {
+		t.Errorf("%d sends were committed as %v entries", size, n)
+	}
+	if n := metric(t, e, "harepost_log_commit_entries_count") - frames; n != 1 {
+		t.Errorf("a batch made %v frames", n)
+	}
+	if n := metric(t, e, "harepost_log_sync_duration_seconds_count") - syncs; n != 1 {
+		t.Errorf("a batch made %v syncs", n)
 	}
 }

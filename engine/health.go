@@ -82,3 +82,27 @@ func (e *Engine) Resume() { e.dispatcher().SetQuiesced(false) }
 // Now returns the time of the engine's clock. That is Options.Now, except for an hour after it was
 // set back.
 func (e *Engine) Now() time.Time { return e.core.Now() }
+
+// DiskUsage describes the storage of this node.
+type DiskUsage struct {
+	DataBytes             int64 // log and state
+	LimitBytes            int64 // Options.MaxDataBytes
+	FreeBytes, TotalBytes int64 // of the file system; -1 if unknown
+	Full                  bool  // sends are refused for lack of space
+}
+
+// DiskUsage returns the current use of this node's storage.
+func (e *Engine) DiskUsage() (DiskUsage, error) {
+	if err := e.core.BeginRead(); err != nil {
+		return DiskUsage{}, err
+	}
+	defer e.core.EndRead()
+	u := DiskUsage{
+		DataBytes: e.quota.DataBytes(), LimitBytes: e.opts.MaxDataBytes, FreeBytes: -1, TotalBytes: -1,
+		Full: e.space.IsShort() || e.quota.IsFull(),
+	}
+	if disk, err := e.opts.FS.GetDiskUsage(e.dir); err == nil {
+		u.FreeBytes, u.TotalBytes = int64(disk.AvailBytes), int64(disk.TotalBytes)
+	}
+	return u, nil
+}

@@ -5,7 +5,9 @@ import (
 
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/history"
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -48,3 +50,15 @@ func (in intake) NextID(now time.Time) DeliveryID { return in.ids.next(now) }
 func (e *Engine) probeEndpoint(a AccountID, endpoint fanout.ID) {
 	e.dispatcher().Probe(state.Lane{Account: a, Destination: delivery.FlowDestination(fanout.EndpointPrefix.Format(endpoint))})
 }
+
+// History reads and expunges the messages of applications and their attempts.
+type History = history.Service
+
+// History returns the engine's History.
+func (e *Engine) History() *History { return e.history }
+
+// A Catalog keeps the applications, endpoints and event types of all accounts.
+type Catalog = catalog.Service
+
+// Catalog returns the engine's catalog.
+func (e *Engine) Catalog() *Catalog { return e.catalog }

@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"github.com/harepost/harepost/engine/internal/meter"
-	"github.com/harepost/harepost/engine/internal/stats"
 )
 
 // registerGauges adds the metrics that are read at each scrape. Each takes constant time.
@@ -57,41 +56,4 @@ func (e *Engine) countOverload(err error) {
 	case errors.Is(err, ErrStorageFull):
 		e.core.Metrics.CountRefusal(meter.RefusedStorage)
 	}
-}
-
-// The statistics of the last 24 hours.
-type (
-	Stats       = stats.Report
-	StatsHour   = stats.Hour
-	StatsCounts = stats.Counts
-)
-
-// AllAccounts selects the statistics of the whole server.
-const AllAccounts = stats.Server
-
-// Stats returns the statistics of an account, or of AllAccounts, as this node has counted them.
-func (e *Engine) Stats(a AccountID) Stats { return e.stats.Report(a) }
-
-// DiskUsage describes the storage of this node.
-type DiskUsage struct {
-	DataBytes             int64 // log and state
-	LimitBytes            int64 // Options.MaxDataBytes
-	FreeBytes, TotalBytes int64 // of the file system; -1 if unknown
-	Full                  bool  // sends are refused for lack of space
-}
-
-// DiskUsage returns the current use of this node's storage.
-func (e *Engine) DiskUsage() (DiskUsage, error) {
-	if err := e.core.BeginRead(); err != nil {
-		return DiskUsage{}, err
-	}
-	defer e.core.EndRead()
-	u := DiskUsage{
-		DataBytes: e.quota.DataBytes(), LimitBytes: e.opts.MaxDataBytes, FreeBytes: -1, TotalBytes: -1,
-		Full: e.space.IsShort() || e.quota.IsFull(),
-	}
-	if disk, err := e.opts.FS.GetDiskUsage(e.dir); err == nil {
-		u.FreeBytes, u.TotalBytes = int64(disk.AvailBytes), int64(disk.TotalBytes)
-	}
-	return u, nil
 }

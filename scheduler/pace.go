@@ -3,7 +3,6 @@ package scheduler
 import (
 	"math"
 	"math/bits"
-	"time"
 )
 
 // The figures in these comments come from running TestReceivers with other values.
@@ -530,84 +529,4 @@ func (p *pacer) clockSetBack(now Time) {
 	p.since, p.succeededAt, p.blame.since = min(p.since, now), min(p.succeededAt, now), min(p.blame.since, now)
 }
 
-// A meter measures attempts started per second. Its period is one second or eight attempts,
-// whichever is longer.
-type meter struct {
-	since Time
-	last  float32 // in the period before
-	count uint16
-}
-
-const meterCount = 8
-
-func (m *meter) started(now Time) {
-	passed := now - m.since
-	if m.count >= meterCount && passed >= 1000 {
-		m.last = float32(m.count) * 1000 / float32(passed)
-		m.count = 0
-	}
-	if m.count == 0 || passed < 0 {
-		m.since, m.count = now, 0
-	}
-	add(&m.count)
-}
-
-func (m *meter) perSecond(now Time) float32 {
-	if m.last > 0 && m.count < meterCount {
-		return m.last
-	}
-	return max(m.last, float32(m.count)*1000/float32(max(now-m.since, 20)))
-}
-
 func milliseconds(seconds float32) Time { return Time(seconds * 1000) }
-
-// A gate spaces the starts of attempts (generic cell rate algorithm).
-type gate struct{ next int64 } // microseconds since the epoch
-
-// paceBurst is how much unused time a gate may make up for, in microseconds. It is twice the
-// wheel's maximum lateness.
-const paceBurst = 2 * tickMs * 1000
-
-// maxInterval between two starts: a rate below one a day counts as one a day.
-const maxInterval = int64(24 * time.Hour / time.Microsecond)
-
-// interval returns the microseconds from one start to the next, rounded up so
-// that the rate is not exceeded.
-func interval(rate float64) int64 {
-	return int64(math.Ceil(min(1e6/rate, float64(maxInterval))))
-}
-
-// burstAt returns the burst allowance for an adaptive pace. It is zero if starts are more than
-// paceBurst apart, because a strict receiver would refuse an early attempt.
-func burstAt(pace float64) int64 {
-	if interval(pace) > paceBurst {
-		return 0
-	}
-	return paceBurst
-}
-
-// started advances the next start by one interval.
-func (g *gate) started(now Time, rate float64, burst int64) {
-	if rate > 0 {
-		g.next = max(g.next, int64(now)*1000-burst) + interval(rate)
-	}
-}
-
-// refund undoes the start at begun, unless a later start has moved the gate: the next request would
-// follow that one too closely.
-func (g *gate) refund(begun Time, rate float64) {
-	if rate > 0 && g.next <= int64(begun)*1000+interval(rate)+paceBurst {
-		g.next -= interval(rate)
-	}
-}
-
-// opensAt returns the earliest start of the next attempt.
-func (g *gate) opensAt(now Time, rate float64) Time {
-	if rate == 0 {
-		g.next = 0
-		return 0
-	}
-	// Further off than an interval: the clock was set back, or the rate was raised.
-	g.next = min(g.next, int64(now)*1000+interval(rate))
-	return Time((g.next + 999) / 1000)
-}

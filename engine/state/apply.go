@@ -1,9 +1,7 @@
 package state
 
 import (
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -221,48 +219,6 @@ func (b *writeBatch) reportTurns(e *Entry) {
 	}
 	e.Effect.Requeued = append(e.Effect.Requeued, b.turns...)
 	b.turns = b.turns[:0]
-}
-
-// settle implements [State.Settle].
-func (ap *applier) settle() error {
-	b := ap.beginBatch()
-	defer b.Close()
-	b.storeThrough = ap.applied
-	if err := ap.commit(b); err != nil {
-		return fmt.Errorf("state: settle at %d: %w", ap.applied, err)
-	}
-	return nil
-}
-
-// giveUp implements [State.GiveUp].
-func (ap *applier) giveUp() error {
-	var ended []*Young
-	var err error
-	ap.young.each(func(y *Young) {
-		_, missing := findStored(ap.db, y.Account, y.ID)
-		if missing == nil {
-			ended = append(ended, y)
-		} else if !errors.Is(missing, ErrNotFound) {
-			err = errors.Join(err, missing)
-		}
-	})
-	for _, y := range ended {
-		y.written = true
-	}
-	ap.young.remove(ended)
-	pending := int64(ap.young.len())
-	for _, a := range slices.Concat(ap.dir.Accounts(), ap.dir.Deleted()) {
-		for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-			p := keys.Place{Account: a, Status: st}
-			prefix := p.AppendRowPrefix(nil)
-			err = errors.Join(err, ap.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error { pending++; return nil }))
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("state: discard lost entries up to %d: %w", ap.applied, err)
-	}
-	ap.pending.Store(pending)
-	return nil
 }
 
 // keepBatchBuffer lets Pebble pool the buffer of a batch as large as two full log frames.
@@ -572,51 +528,4 @@ func (ap *applier) evict(b *writeBatch) error {
 			return err
 		}
 	}
-}
-
-// rebuild implements [State.Rebuild].
-func (ap *applier) rebuild(e Entry) error {
-	kind, r, err := command.Parse(e.Command)
-	if err != nil {
-		return fmt.Errorf("state: index %d: %w", e.Index, err)
-	}
-	ap.logBytes += int64(len(e.Command))
-	switch kind {
-	case command.KindAccept:
-		c, err := command.ReadAccept(&r)
-		if err != nil {
-			return fmt.Errorf("state: index %d: accept: %w", e.Index, err)
-		}
-		if c.Stored {
-			return nil
-		}
-		y, err := decodeYoung(c)
-		if err != nil {
-			return fmt.Errorf("state: index %d: accept: %w", e.Index, err)
-		}
-		if !ap.dir.Has(y.Account) {
-			return nil // deleting the account stored its in-memory deliveries
-		}
-		y.index, y.position = e.Index, ap.logBytes
-		ap.young.add([]*Young{y})
-	case command.KindMessage:
-		e.kind, e.payload = kind, r
-		if err := ap.messages.decode(&e); err != nil {
-			return fmt.Errorf("state: index %d: message: %w", e.Index, err)
-		}
-		if !e.Ignored {
-			ap.young.add(e.Deliveries)
-		}
-	case command.KindAttempt, command.KindMessageAttempt:
-		c, err := readAttempt(kind, &r)
-		if err != nil {
-			return fmt.Errorf("state: index %d: attempt: %w", e.Index, err)
-		}
-		// The same condition as in applyAttempt.
-		if y := ap.young.byID[c.ID]; y != nil && c.Number == 1 && c.Account == y.Account {
-			y.written = true
-			ap.young.remove([]*Young{y})
-		}
-	}
-	return nil
 }

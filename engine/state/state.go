@@ -1,9 +1,7 @@
 package state
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,12 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/job"
-	"github.com/harepost/harepost/engine/lane"
-	"github.com/harepost/harepost/engine/state/internal/keys"
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
-	"github.com/harepost/harepost/engine/wire"
 )
 
 // ErrNoSpace means that Pebble cannot write because the disk is full.
@@ -232,51 +225,3 @@ func DamagedFile(err error) (name string, ok bool) { return pebbledb.DamagedFile
 
 // Metrics returns Pebble's metrics.
 func (s *State) Metrics() *pebble.Metrics { return s.db.Metrics() }
-
-func (s *State) loadDirectory() error {
-	load := func(space byte, read func(r *wire.Reader)) error {
-		return s.db.Scan([]byte{space}, []byte{space + 1}, func(key, value []byte) error {
-			r := wire.NewReader(append([]byte(nil), value...))
-			read(&r)
-			if r.Err() != nil || len(r.Rest()) > 0 {
-				return fmt.Errorf("state: row %q: %w", key, wire.ErrMalformed)
-			}
-			return nil
-		})
-	}
-	return errors.Join(
-		s.db.Scan([]byte{keys.SpaceDataKey}, []byte{keys.SpaceDataKey + 1}, func(key, value []byte) error {
-			if len(key) != 1+8 {
-				return fmt.Errorf("state: row %q: %w", key, wire.ErrMalformed)
-			}
-			s.dir.putDataKey(account.ID(binary.BigEndian.Uint64(key[1:])), bytes.Clone(value))
-			return nil
-		}),
-		load(keys.SpaceAccount, func(r *wire.Reader) {
-			var a account.Account
-			a.Read(r)
-			s.dir.putAccount(a)
-		}),
-		load(keys.SpaceJob, func(r *wire.Reader) {
-			var j job.Job
-			j.Read(r)
-			s.jobs.put(j)
-		}),
-		load(keys.SpaceKey, func(r *wire.Reader) {
-			var k account.Key
-			k.Read(r)
-			s.dir.putKey(k)
-		}),
-		load(keys.SpaceSetting, func(r *wire.Reader) {
-			var set lane.Setting
-			set.Read(r)
-			s.dir.putLane(set)
-		}),
-		load(keys.SpaceDomain, func(r *wire.Reader) {
-			var d account.Domain
-			d.Read(r)
-			s.dir.putDomain(d)
-		}),
-		s.loadTombstones(),
-	)
-}

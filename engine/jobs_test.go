@@ -10,11 +10,13 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/jobs"
 )
 
 // A bulk replay gives each delivery a fresh budget: dead after three attempts,
@@ -211,6 +213,83 @@ func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
 					}
 				}
 			})
+		})
+	}
+}
+
+// A job has at most one bounded step in the log, so other commands come before its next step. The
+// test blocks the applier during the first step, which gives the job time to append more, and then
+// sends.
+func TestJobsAreDoneInBoundedSteps(t *testing.T) {
+	t.Parallel()
+	for _, k := range []JobKind{JobReplay, JobPurge, JobCancel} {
+		t.Run(k.String(), func(t *testing.T) {
+			e := openEngine(t, wholeLog(t))
+			a, ctx := newAccount(t, e), context.Background()
+			target := receiver(t, func(http.ResponseWriter, *http.Request) {})
+			later := func() *Send {
+				s := sendTo(target, "x")
+				s.NotBefore = time.Now().Add(time.Hour)
+				return s
+			}
+			const n = 4*jobs.MaxStepDeliveries + 1
+			if k != JobCancel {
+				expired(t, e, a, target, n)
+			} else {
+				sends := make([]*Send, n)
+				for i := range sends {
+					sends[i] = later()
+				}
+				sendBatch(e, a, sends...)
+			}
+			j := newJob(t, e, a, k, n)
+			accepted := countLogged(t, e, command.KindAccept)
+			sent := make(chan error, 1)
+			unblock := blockApplier(t, e, command.AppendPutJob(nil, &j))
+			awaitCondition(t, "the job to begin", func() bool { _, ok := e.state().Job(a, j.ID); return ok })
+			e.jobs.Wake()
+			awaitCondition(t, "its first step", func() bool { return countLogged(t, e, command.KindControl) > 0 })
+			go func() {
+				_, err := e.Send(ctx, a, later())
+				sent <- err
+			}()
+			awaitCondition(t, "a send to be in the log beside a job", func() bool {
+				return countLogged(t, e, command.KindAccept) > accepted
+			})
+			unblock()
+			if err := <-sent; err != nil {
+				t.Errorf("a send during a job: %v", err)
+			}
+			if j = awaitJob(t, e, a, j.ID); j.Done != n {
+				t.Errorf("%+v", j)
+			}
+			var before, after, ids int
+			logged(t, e, func(_ uint64, kind command.Kind, cmd []byte) {
+				switch kind {
+				case command.KindAccept:
+					accepted--
+				case command.KindControl:
+					_, r, _ := command.Parse(cmd)
+					c, err := command.ReadControl(&r)
+					if err != nil {
+						t.Fatal(err)
+					}
+					if len(c.IDs) > jobs.MaxStepDeliveries {
+						t.Errorf("a step has %d deliveries, more than %d", len(c.IDs), jobs.MaxStepDeliveries)
+					}
+					if ids += len(c.IDs); accepted < 0 {
+						after++
+					} else {
+						before++
+					}
+				}
+			})
+			if before != 1 || after < n/jobs.MaxStepDeliveries {
+				t.Errorf("%d steps were in the log before the send and %d after it: it had to wait for more than one", before, after)
+			}
+			if ids != n {
+				t.Errorf("the steps have %d deliveries, not %d", ids, n)
+			}
 		})
 	}
 }
