@@ -14,47 +14,43 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// An accountWriter writes accounts with their keys, domains, jobs and lane settings, both to the
-// batch and to the caches. It is part of the applier.
-type accountWriter struct{ *core }
-
-func (aw *accountWriter) putAccount(b *writeBatch, a account.Account) error {
-	aw.dir.putAccount(a)
+func (ap *applier) putAccount(b *writeBatch, a account.Account) error {
+	ap.dir.putAccount(a)
 	return b.Set(keys.AppendAccount(nil, keys.SpaceAccount, a.ID), a.Append(nil), nil)
 }
 
 // changeAccount replaces an account's row. It ignores a deleted account.
-func (aw *accountWriter) changeAccount(b *writeBatch, e *Entry, a account.Account) error {
-	if e.Ignored = !aw.dir.Has(a.ID); e.Ignored {
+func (ap *applier) changeAccount(b *writeBatch, e *Entry, a account.Account) error {
+	if e.Ignored = !ap.dir.Has(a.ID); e.Ignored {
 		return nil
 	}
 	e.Changed = a.ID
-	return aw.putAccount(b, a)
+	return ap.putAccount(b, a)
 }
 
-func (aw *accountWriter) putKey(b *writeBatch, k account.Key) error {
-	aw.dir.putKey(k)
+func (ap *applier) putKey(b *writeBatch, k account.Key) error {
+	ap.dir.putKey(k)
 	return b.Set(keys.AppendAPIKey(nil, k.Account, k.ID), k.Append(nil), nil)
 }
 
-func (aw *accountWriter) putDomain(b *writeBatch, e *Entry, d account.Domain) error {
-	if e.Ignored = !aw.dir.Has(d.Account); e.Ignored {
+func (ap *applier) putDomain(b *writeBatch, e *Entry, d account.Domain) error {
+	if e.Ignored = !ap.dir.Has(d.Account); e.Ignored {
 		return nil
 	}
-	aw.dir.putDomain(d)
+	ap.dir.putDomain(d)
 	return b.Set(keys.AppendDomain(nil, d.Account, d.Name), d.Append(nil), nil)
 }
 
 // touchKeys records when keys were last used. It skips revoked keys and never moves a time back.
-func (aw *accountWriter) touchKeys(b *writeBatch, uses []command.KeyUse) error {
+func (ap *applier) touchKeys(b *writeBatch, uses []command.KeyUse) error {
 	for _, u := range uses {
-		k, ok := aw.dir.Key(u.Account, u.Key)
+		k, ok := ap.dir.Key(u.Account, u.Key)
 		at := time.UnixMilli(u.At).UTC()
 		if !ok || !at.After(k.LastUsed) {
 			continue
 		}
 		k.LastUsed = at
-		if err := aw.putKey(b, k); err != nil {
+		if err := ap.putKey(b, k); err != nil {
 			return err
 		}
 	}
@@ -91,12 +87,12 @@ func (ap *applier) deleteAccount(b *writeBatch, e *Entry, a account.ID, at int64
 // sweepAccount drops up to limit pending deliveries of a deleted account. Once none are left, it
 // drops all the account's other data, including bodies and queue positions. Pending rows are
 // counted one by one to keep State.Pending exact.
-func (aw *accountWriter) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int) error {
-	if e.Ignored = !aw.dir.IsDeleted(a); e.Ignored {
+func (ap *applier) sweepAccount(b *writeBatch, e *Entry, a account.ID, limit int) error {
+	if e.Ignored = !ap.dir.IsDeleted(a); e.Ignored {
 		return nil
 	}
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
-		n, err := aw.dropFirst(b, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)), limit)
+		n, err := ap.dropFirst(b, append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st)), limit)
 		if err != nil {
 			return fmt.Errorf("sweep of %s: %w", a, err)
 		}
@@ -107,13 +103,13 @@ func (aw *accountWriter) sweepAccount(b *writeBatch, e *Entry, a account.ID, lim
 	}
 	for _, space := range sweptSpaces {
 		lower := keys.AppendAccount(nil, space, a)
-		if err := aw.dropRange(b, lower, keys.Successor(lower)); err != nil {
+		if err := ap.dropRange(b, lower, keys.Successor(lower)); err != nil {
 			return fmt.Errorf("sweep of %s: %w", a, err)
 		}
 	}
 	e.Changed = a
-	aw.dir.forget(a)
-	aw.backlogs.forget(a)
+	ap.dir.forget(a)
+	ap.backlogs.forget(a)
 	if err := b.Delete(keys.AppendAccount(nil, keys.SpaceDataKey, a), nil); err != nil {
 		return err
 	}
@@ -127,8 +123,8 @@ var sweptSpaces = append([]byte{
 }, keys.HistorySpaces...)
 
 // dropFirst drops up to limit keys with a prefix by one range tombstone, and returns their number.
-func (aw *accountWriter) dropFirst(b *writeBatch, prefix []byte, limit int) (n int, err error) {
-	it, err := aw.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: keys.Successor(prefix)})
+func (ap *applier) dropFirst(b *writeBatch, prefix []byte, limit int) (n int, err error) {
+	it, err := ap.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: keys.Successor(prefix)})
 	if err != nil {
 		return 0, err
 	}

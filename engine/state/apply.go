@@ -62,15 +62,12 @@ type Attempted struct {
 	Succeeded bool            // a delivery can also be delivered because an earlier attempt succeeded
 }
 
-// An applier turns log entries into Pebble batches. It writes deliveries and their disk queues, and
-// delegates the other commands. Only one goroutine may use it.
+// An applier turns log entries into Pebble batches. Only one goroutine may use it.
 type applier struct {
-	*core
-	accounts  accountWriter
-	messages  messageWriter
-	ordering  orderWriter
-	retention retention
-	history   history.Writer
+	*State
+	messages messageWriter
+	ordering orderWriter
+	history  history.Writer
 
 	applied  uint64 // the last applied index
 	logBytes int64  // total size of the commands so far, for Options.YoungLogBytes
@@ -84,15 +81,13 @@ type applier struct {
 	key, buf, queueValue []byte // scratch buffers
 }
 
-func (ap *applier) init(c *core) {
+func (ap *applier) init(s *State) {
 	*ap = applier{
-		core:      c,
-		accounts:  accountWriter{c},
-		messages:  messageWriter{applier: ap},
-		ordering:  orderWriter{core: c, applier: ap},
-		retention: retention{c},
-		history:   history.NewWriter(c.db),
-		touched:   make(map[delivery.ID]pendingRow),
+		State:    s,
+		messages: messageWriter{applier: ap},
+		ordering: orderWriter{applier: ap},
+		history:  history.NewWriter(s.db),
+		touched:  make(map[delivery.ID]pendingRow),
 	}
 }
 
@@ -121,6 +116,29 @@ func decodeYoung(c command.Accept) (*Young, error) {
 	return NewYoung(rec.ID, account.ID(rec.Account), rec.NotBefore, c), nil
 }
 
+// Apply applies entries in order, by calling Stage and Write for each batch. If accepted is not
+// nil, it is called between the two. After an error the state in memory disagrees with the log,
+// and nothing more may be applied.
+//
+// Apply suits the large batches of a replay: it reads the rows of a batch's attempts in parallel.
+func (s *State) Apply(entries []Entry, accepted func([]Entry)) error {
+	for len(entries) > 0 {
+		staged, err := s.Stage(entries)
+		if err != nil {
+			return err
+		}
+		if accepted != nil {
+			accepted(staged.Entries)
+		}
+		s.applier.prefetchRows(staged.Entries)
+		if err := staged.Write(); err != nil {
+			return err
+		}
+		entries = entries[len(staged.Entries):]
+	}
+	return nil
+}
+
 // Staged is a batch of entries whose accepted deliveries are readable, but which is not written.
 type Staged struct {
 	Entries []Entry // a prefix of the slice passed to Stage
@@ -128,8 +146,11 @@ type Staged struct {
 	applier *applier
 }
 
-// stage implements [State.Stage].
-func (ap *applier) stage(entries []Entry) (Staged, error) {
+// Stage is the first step of Apply. It takes the leading entries that can share a Pebble batch, at
+// least one, and makes their accepted deliveries readable. entries must not be empty. The caller
+// must call Write before it changes the state in any other way.
+func (s *State) Stage(entries []Entry) (Staged, error) {
+	ap := &s.applier
 	entries, err := parseBatch(entries)
 	if err != nil {
 		return Staged{}, err
@@ -185,7 +206,7 @@ type writeBatch struct {
 	kind         command.Kind // of the entry being applied
 	leaving      []*Young     // in-memory deliveries that this batch writes
 	leavingBytes int64
-	pending      int64 // change of core.pending
+	pending      int64 // change of State.pending
 
 	// storeThrough is the index up to which all in-memory deliveries must be written. Rebuild
 	// could not tell whether a cancellation affected such a delivery, since retention may have
@@ -333,10 +354,10 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		if err != nil {
 			return err
 		}
-		if err := ap.accounts.putAccount(b, a); err != nil {
+		if err := ap.putAccount(b, a); err != nil {
 			return err
 		}
-		return ap.accounts.putKey(b, k)
+		return ap.putKey(b, k)
 	case command.KindCreateKey:
 		k, err := command.ReadCreateKey(&r)
 		if err != nil {
@@ -345,7 +366,7 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		if e.Ignored = !ap.dir.Has(k.Account); e.Ignored {
 			return nil
 		}
-		return ap.accounts.putKey(b, k)
+		return ap.putKey(b, k)
 	case command.KindRevokeKey:
 		a, k, err := command.ReadRevokeKey(&r)
 		if err != nil {
@@ -358,7 +379,7 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		if err != nil {
 			return err
 		}
-		return ap.accounts.putDomain(b, e, d)
+		return ap.putDomain(b, e, d)
 	case command.KindDeleteDomain:
 		a, name, err := command.ReadDeleteDomain(&r)
 		if err != nil {
@@ -374,13 +395,13 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		e.Effect, err = ap.applyControl(b, &c)
 		return err
 	case command.KindReplan:
-		return replanner{ap}.applyReplan(b, e)
+		return ap.applyReplan(b, e)
 	case command.KindPutJob:
 		j, err := command.ReadPutJob(&r)
 		if err != nil {
 			return err
 		}
-		return ap.accounts.replaceJob(b, j)
+		return ap.replaceJob(b, j)
 	case command.KindPutDataKey:
 		a, wrapped, err := command.ReadPutDataKey(&r)
 		if err != nil {
@@ -398,49 +419,49 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		}
 		return ap.ordering.applyReleaseOrder(b, &c)
 	case command.KindRecords:
-		return ap.accounts.changeRecords(b, e)
+		return ap.changeRecords(b, e)
 	case command.KindPutLane:
 		set, err := command.ReadPutLane(&r)
 		if err != nil {
 			return err
 		}
-		return ap.accounts.putLane(b, e, set)
+		return ap.putLane(b, e, set)
 	case command.KindRetain:
 		c, err := command.ReadRetain(&r)
 		if err != nil {
 			return err
 		}
-		return ap.retention.applyRetain(b, c)
+		return ap.applyRetain(b, c)
 	case command.KindDropBodies:
 		c, err := command.ReadDropBodies(&r)
 		if err != nil {
 			return err
 		}
-		return ap.retention.applyDropBodies(b, c)
+		return ap.applyDropBodies(b, c)
 	case command.KindExpunge:
-		return eraser{ap}.applyExpunge(b, e)
+		return ap.applyExpunge(b, e)
 	case command.KindErase:
-		return eraser{ap}.applyErase(b, e)
+		return ap.applyErase(b, e)
 	case command.KindDropHistory:
-		return eraser{ap}.applyDrop(b, e)
+		return ap.applyDrop(b, e)
 	case command.KindTrim:
 		c, err := command.ReadTrim(&r)
 		if err != nil {
 			return err
 		}
-		return ap.retention.applyTrim(b, c)
+		return ap.applyTrim(b, c)
 	case command.KindPutAccount:
 		a, err := command.ReadPutAccount(&r)
 		if err != nil {
 			return err
 		}
-		return ap.accounts.changeAccount(b, e, a)
+		return ap.changeAccount(b, e, a)
 	case command.KindTouchKeys:
 		uses, err := command.ReadTouchKeys(&r)
 		if err != nil {
 			return err
 		}
-		return ap.accounts.touchKeys(b, uses)
+		return ap.touchKeys(b, uses)
 	case command.KindDeleteAccount:
 		a, at, err := command.ReadDeleteAccount(&r)
 		if err != nil {
@@ -452,7 +473,7 @@ func (ap *applier) applyEntry(b *writeBatch, e *Entry) error {
 		if err != nil {
 			return err
 		}
-		return ap.accounts.sweepAccount(b, e, a, limit)
+		return ap.sweepAccount(b, e, a, limit)
 	}
 	panic(fmt.Sprintf("state: command kind %d parsed and not applied", e.kind))
 }

@@ -211,8 +211,8 @@ func (l *backlogs) forget(a account.ID) {
 }
 
 // eachBacklog calls fn with every stored backlog row.
-func (c *core) eachBacklog(fn func(l Lane, b Backlog) error) error {
-	return c.db.Scan([]byte{keys.SpaceBacklog}, []byte{keys.SpaceBacklog + 1}, func(key, value []byte) error {
+func (s *State) eachBacklog(fn func(l Lane, b Backlog) error) error {
+	return s.db.Scan([]byte{keys.SpaceBacklog}, []byte{keys.SpaceBacklog + 1}, func(key, value []byte) error {
 		r := wire.NewReader(append([]byte(nil), value...))
 		b := Backlog{int64(r.Uvarint()), lane.ReadName(&r)}
 		if r.Err() != nil || len(r.Rest()) > 0 || len(key) != keys.LaneBytes || b.Pending <= 0 {

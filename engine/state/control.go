@@ -316,7 +316,7 @@ func (ap *applier) recordCanceled(b *writeBatch, c *command.Attempt) error {
 		return err
 	}
 	w := f.Row
-	if err := (eraser{ap}).redactLate(c, &w); err != nil {
+	if err := ap.redactLate(c, &w); err != nil {
 		return err
 	}
 	if err := ap.messages.noteAttempt(b, c, &w, fromCanceled); err != nil {

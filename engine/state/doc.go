@@ -68,6 +68,5 @@
 //
 // # Structure
 //
-// State delegates to an applier, a reader, retention and a verifier, which share one core. Package
-// internal/keys defines the layout of the keys, and internal/pebbledb configures Pebble.
+// Package internal/keys defines the layout of the keys, and internal/pebbledb configures Pebble.
 package state

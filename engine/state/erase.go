@@ -16,12 +16,8 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// An eraser applies the commands that remove history. Each has a batch of its own. The eraser is
-// part of the applier.
-type eraser struct{ applier *applier }
-
-func (er eraser) applyDrop(b *writeBatch, e *Entry) error {
-	ap, r := er.applier, e.payload
+func (ap *applier) applyDrop(b *writeBatch, e *Entry) error {
+	r := e.payload
 	c, err := command.ReadDropHistory(&r)
 	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
 		return err
@@ -29,41 +25,40 @@ func (er eraser) applyDrop(b *writeBatch, e *Entry) error {
 	return ap.history.Drop(b.Batch, &c, ap.young.messages(c.Account))
 }
 
-func (er eraser) applyExpunge(b *writeBatch, e *Entry) error {
+func (ap *applier) applyExpunge(b *writeBatch, e *Entry) error {
 	r := e.payload
 	c, err := command.ReadExpunge(&r)
-	if e.Ignored = !er.applier.dir.Has(c.Account); err != nil || e.Ignored {
+	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
 		return err
 	}
 	if c.Attempt.IsZero() {
-		return er.erase(b, e, &command.Erase{Account: c.Account, At: c.At, Messages: []delivery.ID{c.Message}})
+		return ap.erase(b, e, &command.Erase{Account: c.Account, At: c.At, Messages: []delivery.ID{c.Message}})
 	}
-	id, err := er.applier.history.ExpungeResponse(b.Batch, c.Account, c.Message, c.Attempt)
+	id, err := ap.history.ExpungeResponse(b.Batch, c.Account, c.Message, c.Attempt)
 	if e.Ignored = errors.Is(err, fanout.ErrNotFound); e.Ignored {
 		return nil // dropped since the proposal
 	}
 	if err != nil || id.IsZero() {
 		return err
 	}
-	return er.eraseInRow(b.Batch, c.Account, id, func(at *delivery.Attempt) bool {
+	return ap.eraseInRow(b.Batch, c.Account, id, func(at *delivery.Attempt) bool {
 		return fanout.AttemptID(id, at) == fanout.IDOf(c.Attempt)
 	})
 }
 
-func (er eraser) applyErase(b *writeBatch, e *Entry) error {
+func (ap *applier) applyErase(b *writeBatch, e *Entry) error {
 	r := e.payload
 	c, err := command.ReadErase(&r)
-	if e.Ignored = !er.applier.dir.Has(c.Account); err != nil || e.Ignored {
+	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
 		return err
 	}
-	return er.erase(b, e, &c)
+	return ap.erase(b, e, &c)
 }
 
 // erase erases the payloads and responses of messages, and cancels their pending deliveries.
-func (er eraser) erase(b *writeBatch, e *Entry, c *command.Erase) (err error) {
-	ap := er.applier
+func (ap *applier) erase(b *writeBatch, e *Entry, c *command.Erase) (err error) {
 	if ap.mirrors() {
-		if err := er.eraseResponses(b, c); err != nil {
+		if err := ap.eraseResponses(b, c); err != nil {
 			return err
 		}
 	}
@@ -96,18 +91,18 @@ func (er eraser) erase(b *writeBatch, e *Entry, c *command.Erase) (err error) {
 //
 // It commits them ahead of b, because canceling a delivery reads its row from Pebble and writes it
 // again. A crash between the two batches repeats the entry, with the same result.
-func (er eraser) eraseResponses(b *writeBatch, c *command.Erase) error {
-	ahead, rows := er.applier.db.NewBatch(), slices.Clone(c.Deliveries)
+func (ap *applier) eraseResponses(b *writeBatch, c *command.Erase) error {
+	ahead, rows := ap.db.NewBatch(), slices.Clone(c.Deliveries)
 	defer ahead.Close()
 	for _, id := range c.Messages {
-		failed, err := er.applier.history.ExpungeResponses(ahead, c.Account, id)
+		failed, err := ap.history.ExpungeResponses(ahead, c.Account, id)
 		if err != nil {
 			return err
 		}
 		rows = append(rows, failed...)
 	}
 	for _, id := range rows {
-		if err := er.eraseInRow(ahead, c.Account, id, hasResponse); err != nil {
+		if err := ap.eraseInRow(ahead, c.Account, id, hasResponse); err != nil {
 			return err
 		}
 	}
@@ -124,8 +119,8 @@ func eraseResponse(at *delivery.Attempt) {
 }
 
 // eraseInRow erases the responses of the selected attempts in a delivery's row.
-func (er eraser) eraseInRow(b *pebble.Batch, a account.ID, id delivery.ID, selected func(*delivery.Attempt) bool) error {
-	f, err := findStored(er.applier.db, a, id)
+func (ap *applier) eraseInRow(b *pebble.Batch, a account.ID, id delivery.ID, selected func(*delivery.Attempt) bool) error {
+	f, err := findStored(ap.db, a, id)
 	if errors.Is(err, ErrNotFound) {
 		return nil // deliveries have their own retention
 	}
@@ -152,12 +147,12 @@ func (er eraser) eraseInRow(b *pebble.Batch, a account.ID, id delivery.ID, selec
 
 // redactLate erases the response of an attempt that was in flight when its message was expunged. w
 // is the row of its delivery.
-func (er eraser) redactLate(c *command.Attempt, w *delivery.Row) error {
+func (ap *applier) redactLate(c *command.Attempt, w *delivery.Row) error {
 	var rec delivery.Record
-	if err := w.DecodeRecord(&rec); err != nil || !rec.OfMessage() || !er.applier.mirrors() {
+	if err := w.DecodeRecord(&rec); err != nil || !rec.OfMessage() || !ap.mirrors() {
 		return err
 	}
-	m, err := history.NewReader(er.applier.db).Message(c.Account, rec.Message.ID)
+	m, err := history.NewReader(ap.db).Message(c.Account, rec.Message.ID)
 	if err != nil && !errors.Is(err, fanout.ErrNotFound) || err == nil && !m.Expunged {
 		return err
 	}

@@ -75,7 +75,7 @@ func (p *erasePlan) addDeliveries(c *command.Erase) (more bool, err error) {
 		return false, err
 	}
 	var buckets [][]byte
-	err = p.state.retention.eachFinished(p.account, func(bucket []byte) error {
+	err = p.state.eachFinished(p.account, func(bucket []byte) error {
 		if bucket[0] == keys.SpaceRow || bucket[0] == keys.SpaceLateRow {
 			buckets = append(buckets, bucket)
 		}

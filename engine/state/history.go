@@ -44,11 +44,11 @@ func (s *State) PlanDropHistory(a account.ID, c HistoryCutoffs, commit func(*com
 }
 
 // FinishedWithHistory is like Finished, but includes the messages without pending deliveries.
-func (s *State) FinishedWithHistory() (*Finished, error) { return s.retention.finished(true) }
+func (s *State) FinishedWithHistory() (*Finished, error) { return s.finished(true) }
 
 // addHistory adds an account's messages to f.
-func (rt *retention) addHistory(f *Finished, a account.ID) error {
-	e, err := history.NewReader(rt.db).Extent(a, rt.young.messages(a))
+func (s *State) addHistory(f *Finished, a account.ID) error {
+	e, err := history.NewReader(s.db).Extent(a, s.young.messages(a))
 	if err != nil || len(e.Prefixes) == 0 {
 		return err
 	}

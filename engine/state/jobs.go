@@ -201,18 +201,18 @@ func (s *State) CheckJobCapacity(j *job.Job) error {
 }
 
 // putJob stores a job and drops the oldest finished jobs of its groups beyond their bounds.
-func (aw *accountWriter) putJob(b *writeBatch, j job.Job) error {
-	aw.jobs.put(j)
+func (ap *applier) putJob(b *writeBatch, j job.Job) error {
+	ap.jobs.put(j)
 	if err := b.Set(keys.AppendJob(nil, j.Account, j.ID), j.Append(nil), nil); err != nil {
 		return err
 	}
 	for _, g := range groupsOfJob(&j) {
 		for {
-			size, oldest := aw.jobs.survey(j.Account, g)
+			size, oldest := ap.jobs.survey(j.Account, g)
 			if size <= g.limit || oldest == nil {
 				break
 			}
-			aw.jobs.remove(j.Account, oldest.ID)
+			ap.jobs.remove(j.Account, oldest.ID)
 			if err := b.Delete(keys.AppendJob(nil, j.Account, oldest.ID), nil); err != nil {
 				return err
 			}
@@ -222,11 +222,11 @@ func (aw *accountWriter) putJob(b *writeBatch, j job.Job) error {
 }
 
 // replaceJob applies a PutJob command. An existing job keeps the progress that its steps recorded.
-func (aw *accountWriter) replaceJob(b *writeBatch, j job.Job) error {
-	if _, ok := aw.dir.Account(j.Account); !ok {
+func (ap *applier) replaceJob(b *writeBatch, j job.Job) error {
+	if _, ok := ap.dir.Account(j.Account); !ok {
 		return nil // the account was deleted
 	}
-	if old, ok := aw.jobs.get(j.Account, j.ID); ok {
+	if old, ok := ap.jobs.get(j.Account, j.ID); ok {
 		if old.Status != job.Running {
 			return nil // the job has already finished
 		}
@@ -235,5 +235,5 @@ func (aw *accountWriter) replaceJob(b *writeBatch, j job.Job) error {
 			j.Matched = old.Matched
 		}
 	}
-	return aw.putJob(b, j)
+	return ap.putJob(b, j)
 }

@@ -23,16 +23,18 @@ const (
 	minExamined      = 128
 )
 
-// list implements [State.List].
-func (rd *reader) list(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
+// List reads a page of an account's deliveries, newest first. It starts after the given id, or at
+// the newest delivery if after is zero. It examines a bounded number of rows, so a filtered page
+// may be short although more follow.
+func (s *State) List(a account.ID, f *delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
 	l := lister{filter: f, limit: limit}
 	l.bounds(after)
 	// Read memory before taking the snapshot. A delivery that moves to Pebble in between then
 	// appears in both, and is never missed.
 	if f.Wants(delivery.Queued) {
-		l.addYoung(&rd.young, a)
+		l.addYoung(&s.young, a)
 	}
-	snap := rd.db.NewSnapshot()
+	snap := s.db.NewSnapshot()
 	defer snap.Close()
 	err := l.addStored(snap, a)
 	if err == nil {

@@ -131,9 +131,8 @@ type order struct {
 
 // An orderWriter maintains the heads and turns of ordering keys. It is part of the applier.
 type orderWriter struct {
-	*core
-	applier *applier         // queues each new head in its lane
-	orders  map[Order]*order // orders used by the current batch
+	*applier
+	orders map[Order]*order // orders used by the current batch
 }
 
 // orderAt returns an order as of this point in the batch.
@@ -205,12 +204,12 @@ func (ow *orderWriter) makeHead(b *writeBatch, o *order, t turn, due int64, low 
 	if err := ow.putHead(b, o); err != nil {
 		return err
 	}
-	record, err := ow.applier.pendingRecord(o.Account, t.id)
+	record, err := ow.pendingRecord(o.Account, t.id)
 	if err != nil {
 		return err
 	}
 	next := Requeued{Lane: Lane{o.Account, t.destination}, Position: Position{Due: due, ID: t.id, Attempt: t.attempt}}
-	if next.URL, err = ow.applier.enqueue(b, next.Lane, next.Position, record); err != nil {
+	if next.URL, err = ow.enqueue(b, next.Lane, next.Position, record); err != nil {
 		return err
 	}
 	b.turns = append(b.turns, next)
@@ -364,25 +363,28 @@ func (h *orderHead) queuedAt(w *delivery.Row, next int64) int64 {
 	return next
 }
 
-// waitsForOrder implements [State.WaitsForOrder].
-func (rd *reader) waitsForOrder(a account.ID, f *Stored, orderingKey string) (bool, error) {
+// WaitsForOrder reports whether the delivery f is waiting for another with the same ordering key.
+func (s *State) WaitsForOrder(a account.ID, f *Stored, orderingKey string) (bool, error) {
 	if f.Status.Final() || f.Row.OrderNumber == 0 {
 		return false, nil
 	}
-	h, ok, err := readOrderHead(rd.db, Order{a, delivery.HashOrder(orderingKey)})
+	h, ok, err := readOrderHead(s.db, Order{a, delivery.HashOrder(orderingKey)})
 	if err != nil {
 		return false, fmt.Errorf("state: %w", err)
 	}
 	return ok && h.number != f.Row.OrderNumber, nil
 }
 
-// abandoned implements [State.Abandoned].
-func (rd *reader) abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {
+// Abandoned finds ordering keys that are blocked by a dead letter that no longer exists. It returns
+// a command to release each, in which the caller must set At. It examines up to limit blocked keys
+// after the given one, or from the start if after is zero. next is the cursor for the following
+// call, and zero at the end.
+func (s *State) Abandoned(after Order, limit int) (gone []command.ReleaseOrder, next Order, err error) {
 	lower := []byte{keys.SpaceHeld}
 	if after != (Order{}) {
 		lower = append(appendOrder(nil, keys.SpaceHeld, after), 0)
 	}
-	it, err := rd.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: []byte{keys.SpaceHeld + 1}})
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: []byte{keys.SpaceHeld + 1}})
 	if err != nil {
 		return nil, next, fmt.Errorf("state: held ordering keys: %w", err)
 	}
@@ -394,7 +396,7 @@ func (rd *reader) abandoned(after Order, limit int) (gone []command.ReleaseOrder
 		}
 		var c command.ReleaseOrder
 		var lost bool
-		if c, lost, err = rd.checkAbandoned(k); lost {
+		if c, lost, err = s.checkAbandoned(k); lost {
 			gone = append(gone, c)
 		}
 		if n++; n == limit {
@@ -408,15 +410,15 @@ func (rd *reader) abandoned(after Order, limit int) (gone []command.ReleaseOrder
 	return gone, next, nil
 }
 
-func (rd *reader) checkAbandoned(k Order) (c command.ReleaseOrder, lost bool, err error) {
-	if !rd.dir.Has(k.Account) {
+func (s *State) checkAbandoned(k Order) (c command.ReleaseOrder, lost bool, err error) {
+	if !s.dir.Has(k.Account) {
 		return c, false, nil // the sweep drops it
 	}
-	h, ok, err := readOrderHead(rd.db, k)
+	h, ok, err := readOrderHead(s.db, k)
 	if err != nil || !ok || !h.held {
 		return c, false, err // the order changed after the iterator was created
 	}
-	_, err = findAt(rd.db, h.place(k.Account))
+	_, err = findAt(s.db, h.place(k.Account))
 	if !errors.Is(err, pebble.ErrNotFound) {
 		return c, false, err
 	}

@@ -14,59 +14,59 @@ import (
 // stops again at each start. So a probe reads the rows of a command before the command is
 // proposed. Probes are for any goroutine, and return only errors that [DamagedFile] recognises.
 
-// probeControl implements [State.ProbeControl].
-func (rd *reader) probeControl(c *command.Control) error {
+// ProbeControl reads the rows and bodies that a replay or a cancellation moves.
+func (s *State) ProbeControl(c *command.Control) error {
 	if c.Kind == job.Purge {
 		return nil // it reads no bodies, and its rows were just listed
 	}
 	for _, id := range c.IDs {
-		if err := onlyDamage(rd.probeDelivery(c.Account, id)); err != nil {
+		if err := onlyDamage(s.probeDelivery(c.Account, id)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (rd *reader) probeDelivery(a account.ID, id delivery.ID) error {
-	f, err := rd.find(a, id)
+func (s *State) probeDelivery(a account.ID, id delivery.ID) error {
+	f, err := s.Find(a, id)
 	if err != nil {
 		return err
 	}
-	if _, err := bodyOf(rd.db, &f); err != nil || f.Row.OrderNumber == 0 {
+	if _, err := bodyOf(s.db, &f); err != nil || f.Row.OrderNumber == 0 {
 		return err
 	}
 	var rec delivery.Record
 	if err := f.Row.DecodeRecord(&rec); err != nil {
 		return err
 	}
-	return rd.probeOrder(&rec)
+	return s.ProbeOrder(&rec)
 }
 
-// probeOrder implements [State.ProbeOrder].
-func (rd *reader) probeOrder(rec *delivery.Record) error {
+// ProbeOrder reads the next waiting delivery of a record's ordering key.
+func (s *State) ProbeOrder(rec *delivery.Record) error {
 	k := orderOf(account.ID(rec.Account), rec)
-	head, ok, err := readOrderHead(rd.db, k)
+	head, ok, err := readOrderHead(s.db, k)
 	if err != nil || !ok {
 		return onlyDamage(err)
 	}
 	o := order{Order: k, head: head}
-	next, ok, err := o.nextTurn(rd.db)
+	next, ok, err := o.nextTurn(s.db)
 	if err != nil || !ok {
 		return onlyDamage(err)
 	}
-	_, err = findAt(rd.db, keys.Place{Account: k.Account, Status: delivery.Queued, ID: next.id})
+	_, err = findAt(s.db, keys.Place{Account: k.Account, Status: delivery.Queued, ID: next.id})
 	if err != nil && onlyDamage(err) == nil {
-		_, err = findAt(rd.db, keys.Place{Account: k.Account, Status: delivery.Retrying, ID: next.id})
+		_, err = findAt(s.db, keys.Place{Account: k.Account, Status: delivery.Retrying, ID: next.id})
 	}
 	return onlyDamage(err)
 }
 
-// probeSweep implements [State.ProbeSweep].
-func (rd *reader) probeSweep(a account.ID, limit int) error {
+// ProbeSweep reads the rows that a sweep of up to limit deliveries counts.
+func (s *State) ProbeSweep(a account.ID, limit int) error {
 	enough := errors.New("the limit is reached")
 	for _, st := range [...]delivery.Status{delivery.Queued, delivery.Retrying} {
 		prefix := append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st))
-		err := rd.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error {
+		err := s.db.Scan(prefix, keys.Successor(prefix), func(_, _ []byte) error {
 			if limit--; limit < 0 {
 				return enough
 			}

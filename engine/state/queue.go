@@ -51,15 +51,18 @@ func parseQueue(key []byte) (l Lane, p Position, ok bool) {
 // lanesPerRange is the average number of lanes that one goroutine seeks in a row.
 const lanesPerRange = 1024
 
-// lanes implements [State.Lanes]. With a large backlog most seeks load a block, and the server is
-// not ready until the last one. So it splits the queue at some known lanes, and seeks in parallel.
-func (rd *reader) lanes(fn func(l Lane, first Position)) error {
+// Lanes calls fn with every lane that has a disk queue, and its first position, in order and on the
+// caller's goroutine. It costs one seek per lane.
+//
+// With a large backlog most seeks load a block, and the server is not ready until the last one. So
+// Lanes splits the queue at some known lanes, and seeks in parallel.
+func (s *State) Lanes(fn func(l Lane, first Position)) error {
 	bounds := [][]byte{{keys.SpaceQueue}, {keys.SpaceQueue + 1}}
-	for _, l := range rd.backlogs.sample(lanesPerRange) {
+	for _, l := range s.backlogs.sample(lanesPerRange) {
 		bounds = append(bounds, appendLane(nil, keys.SpaceQueue, l))
 	}
 	slices.SortFunc(bounds, bytes.Compare)
-	err := rd.db.FirstOfEachGroup(bounds, keys.LaneBytes, func(key []byte) error {
+	err := s.db.FirstOfEachGroup(bounds, keys.LaneBytes, func(key []byte) error {
 		l, first, valid := parseQueue(key)
 		if !valid {
 			return fmt.Errorf("queue key %x: malformed", key)
@@ -82,9 +85,11 @@ type Queued struct {
 // queueScan is how many attempts QueuedTo may examine per requested attempt.
 const queueScan = 16
 
-// queuedTo implements [State.QueuedTo].
-func (rd *reader) queuedTo(l Lane, url uint64, from Position, limit int) (page []Queued, next Position, more bool, err error) {
-	return rd.readQueue(queueRead{
+// QueuedTo reads up to limit attempts from a lane's disk queue, starting at from. If url is not 0,
+// it returns only attempts with that URL hash, and the page may be short. more reports whether
+// further attempts may follow, starting at next.
+func (s *State) QueuedTo(l Lane, url uint64, from Position, limit int) (page []Queued, next Position, more bool, err error) {
+	return s.readQueue(queueRead{
 		lane: l, url: url, limit: limit, scan: max(1024, queueScan*limit),
 		lower: appendQueue(nil, l, from), upper: keys.Successor(appendLane(nil, keys.SpaceQueue, l)),
 	})
@@ -93,9 +98,10 @@ func (rd *reader) queuedTo(l Lane, url uint64, from Position, limit int) (page [
 // newestScan is how many attempts NewestQueuedTo may examine. It may have to pass many retries.
 const newestScan = 16 << 10
 
-// newestQueuedTo implements [State.NewestQueuedTo].
-func (rd *reader) newestQueuedTo(l Lane, url uint64, from, before Position, limit int) (page []Queued, next Position, more bool, err error) {
-	page, next, more, err = rd.readQueue(queueRead{
+// NewestQueuedTo is like QueuedTo, but reads backwards from before down to from, and returns only
+// first attempts. If more is true, further attempts may lie before next.
+func (s *State) NewestQueuedTo(l Lane, url uint64, from, before Position, limit int) (page []Queued, next Position, more bool, err error) {
+	page, next, more, err = s.readQueue(queueRead{
 		lane: l, url: url, limit: limit, scan: newestScan, newest: true,
 		lower: appendQueue(nil, l, from), upper: appendQueue(nil, l, before),
 	})
@@ -115,8 +121,8 @@ type queueRead struct {
 }
 
 // readQueue reads from one snapshot. If more is true, next is the first attempt not examined.
-func (rd *reader) readQueue(q queueRead) (page []Queued, next Position, more bool, err error) {
-	snapshot := rd.db.NewSnapshot()
+func (s *State) readQueue(q queueRead) (page []Queued, next Position, more bool, err error) {
+	snapshot := s.db.NewSnapshot()
 	defer func() { err = errors.Join(err, snapshot.Close()) }()
 	it, err := snapshot.NewIter(&pebble.IterOptions{LowerBound: q.lower, UpperBound: q.upper})
 	if err != nil {

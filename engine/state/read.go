@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -26,18 +27,19 @@ type Stored struct {
 	message *command.Message // of an in-memory delivery; see [State.Payload]
 }
 
-// A reader looks up and lists deliveries, queues and orders. It is safe for concurrent use.
-type reader struct{ *core }
-
-// find implements [State.Find].
-func (rd *reader) find(a account.ID, id delivery.ID) (Stored, error) {
-	if owner, f, ok := rd.young.get(id); ok {
+// Find finds a delivery of an account.
+//
+// It cannot miss a delivery that is moving. Find reads memory before Pebble, and the applier
+// commits to Pebble before it removes from memory. A move within Pebble is one batch, so a snapshot
+// sees either the old or the new row.
+func (s *State) Find(a account.ID, id delivery.ID) (Stored, error) {
+	if owner, f, ok := s.young.get(id); ok {
 		if owner != a {
 			return Stored{}, ErrNotFound
 		}
 		return f, nil
 	}
-	snap := rd.db.NewSnapshot()
+	snap := s.db.NewSnapshot()
 	defer snap.Close()
 	return findStored(snap, a, id)
 }
@@ -88,6 +90,10 @@ func findAt(r pebble.Reader, p keys.Place) (Stored, error) {
 	return Stored{Status: p.Status, Row: w, place: p}, nil
 }
 
+// Body returns the body of a delivery that Find returned. It returns [ErrNotFound] if the delivery
+// has moved since, or if retention has dropped the body.
+func (s *State) Body(f *Stored) ([]byte, error) { return bodyOf(s.db, f) }
+
 func bodyOf(r pebble.Reader, f *Stored) ([]byte, error) {
 	if f.Row.HasBody {
 		return f.Row.Body, nil
@@ -99,20 +105,21 @@ func bodyOf(r pebble.Reader, f *Stored) ([]byte, error) {
 	return b, err
 }
 
-// findPending implements [State.FindPending].
-func (rd *reader) findPending(a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
+// FindPending returns a pending delivery whose next attempt has number n, and its body. It returns
+// [ErrNotFound] if the delivery has finished or that attempt is already recorded.
+func (s *State) FindPending(a account.ID, id delivery.ID, n uint32) (Stored, []byte, error) {
 	if n == 1 {
-		if owner, f, ok := rd.young.get(id); ok && owner == a {
+		if owner, f, ok := s.young.get(id); ok && owner == a {
 			return f, f.Row.Body, nil
 		}
 	}
-	f, body, err := findPending(rd.db, a, id, n)
+	f, body, err := findPending(s.db, a, id, n)
 	if !errors.Is(err, errNoBody) {
 		return f, body, err
 	}
 	// Either the delivery was cancelled between the two reads, or the state is damaged. A snapshot
 	// distinguishes the two, but costs too much to take for every attempt.
-	snap := rd.db.NewSnapshot()
+	snap := s.db.NewSnapshot()
 	defer snap.Close()
 	return findPending(snap, a, id, n)
 }
@@ -154,12 +161,19 @@ func findPending(r pebble.Reader, a account.ID, id delivery.ID, n uint32) (Store
 // leap of the clock and is mostly empty.
 const maxDenseBuckets = 32
 
-// idempotent implements [State.IdempotentBetween].
-func (rd *reader) idempotent(a account.ID, hash [16]byte, since, until int64) (delivery.ID, bool, error) {
+// Idempotent finds the delivery that was accepted with an idempotency hash within the window before
+// now. It also reads the bucket after now, because a duplicate may have read the clock before the
+// original did, and because the clock may be set back.
+func (s *State) Idempotent(a account.ID, hash [16]byte, now time.Time, window time.Duration) (delivery.ID, bool, error) {
+	return s.IdempotentBetween(a, hash, now.Add(-window).UnixMilli(), now.UnixMilli())
+}
+
+// IdempotentBetween is like Idempotent for the window from since to until, in Unix milliseconds.
+func (s *State) IdempotentBetween(a account.ID, hash [16]byte, since, until int64) (delivery.ID, bool, error) {
 	newest, oldest := int64(keys.BucketOf(until))+1, int64(keys.BucketOf(since))
 	// Most keys are absent. So use one iterator for all buckets, and consult the bloom filters of
 	// the last level, which Get skips.
-	it, err := rd.db.NewIter(&pebble.IterOptions{
+	it, err := s.db.NewIter(&pebble.IterOptions{
 		LowerBound:   keys.AppendIdempotency(nil, uint32(oldest), 0, [16]byte{}),
 		UpperBound:   keys.AppendIdempotency(nil, uint32(newest+1), 0, [16]byte{}),
 		UseL6Filters: true,

@@ -10,8 +10,10 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
-// rebuild implements [State.Rebuild].
-func (ap *applier) rebuild(e Entry) error {
+// Rebuild restores the in-memory deliveries from an entry that Pebble already holds. It must be
+// called for every entry in [Low, Applied], in order, before the first Apply or Stage.
+func (s *State) Rebuild(e Entry) error {
+	ap := &s.applier
 	kind, r, err := command.Parse(e.Command)
 	if err != nil {
 		return fmt.Errorf("state: index %d: %w", e.Index, err)
@@ -57,8 +59,14 @@ func (ap *applier) rebuild(e Entry) error {
 	return nil
 }
 
-// giveUp implements [State.GiveUp].
-func (ap *applier) giveUp() error {
+// GiveUp makes the state usable after the last log entries up to Applied were lost. The in-memory
+// deliveries that those entries accepted are lost too. If a delivery is both in memory and in
+// Pebble, a lost entry recorded its attempt, so GiveUp removes it from memory. It then recounts the
+// pending deliveries.
+//
+// Only the applier may call it, after the last Rebuild. Settle writes the result.
+func (s *State) GiveUp() error {
+	ap := &s.applier
 	var ended []*Young
 	var err error
 	ap.young.each(func(y *Young) {
@@ -88,8 +96,10 @@ func (ap *applier) giveUp() error {
 	return nil
 }
 
-// settle implements [State.Settle].
-func (ap *applier) settle() error {
+// Settle writes all in-memory deliveries to the disk queue, so that no entry up to Applied is
+// needed to rebuild them. Only the applier may call it.
+func (s *State) Settle() error {
+	ap := &s.applier
 	b := ap.beginBatch()
 	defer b.Close()
 	b.storeThrough = ap.applied

@@ -15,17 +15,17 @@ import (
 )
 
 // changeRecords applies a Records command. It reads nothing from Pebble, so it can share a batch.
-func (aw *accountWriter) changeRecords(b *writeBatch, e *Entry) error {
+func (ap *applier) changeRecords(b *writeBatch, e *Entry) error {
 	r := e.payload
 	c, err := command.ReadRecords(&r)
 	if err != nil {
 		return err
 	}
-	if e.Ignored = !aw.ownsRecords(c.Account); e.Ignored {
+	if e.Ignored = !ap.ownsRecords(c.Account); e.Ignored {
 		return nil
 	}
 	e.Records = &c
-	aw.recordsUsed.Store(true)
+	ap.recordsUsed.Store(true)
 	return writeRecords(b, &c)
 }
 
@@ -47,12 +47,12 @@ func writeRecords(w pebble.Writer, c *command.Records) (err error) {
 }
 
 // ownsRecords reports whether an account can have records.
-func (c *core) ownsRecords(a account.ID) bool { return a == command.ServerAccount || c.dir.Has(a) }
+func (s *State) ownsRecords(a account.ID) bool { return a == command.ServerAccount || s.dir.Has(a) }
 
 // loadRecordsUsed notes whether any record exists. A damaged one does not prevent the start.
-func (c *core) loadRecordsUsed() error {
-	_, found, err := Records{c}.NextOwner(0)
-	c.recordsUsed.Store(found)
+func (s *State) loadRecordsUsed() error {
+	_, found, err := Records{s}.NextOwner(0)
+	s.recordsUsed.Store(found)
 	if _, damaged := DamagedFile(err); damaged {
 		return nil
 	}
@@ -60,20 +60,20 @@ func (c *core) loadRecordsUsed() error {
 }
 
 // Records reads the values that [command.Records] has written. A deleted account has none.
-type Records struct{ core *core }
+type Records struct{ state *State }
 
 // Records returns a reader of records, for any goroutine.
-func (s *State) Records() Records { return Records{s.core} }
+func (s *State) Records() Records { return Records{s} }
 
 // Used reports whether a record has existed since the state was opened. It does not read Pebble.
-func (r Records) Used() bool { return r.core.recordsUsed.Load() }
+func (r Records) Used() bool { return r.state.recordsUsed.Load() }
 
 // Get returns a copy of a record's value, or nil.
 func (r Records) Get(a account.ID, key []byte) ([]byte, error) {
-	if !r.core.ownsRecords(a) {
+	if !r.state.ownsRecords(a) {
 		return nil, nil
 	}
-	value, err := r.core.db.GetCopy(keys.Record(a, key))
+	value, err := r.state.db.GetCopy(keys.Record(a, key))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil
 	}
@@ -83,10 +83,10 @@ func (r Records) Get(a account.ID, key []byte) ([]byte, error) {
 // Scan calls fn with the records in [lower, upper) until it returns false or an error. fn may keep
 // the value, but not the key.
 func (r Records) Scan(a account.ID, lower, upper []byte, descending bool, fn func(key, value []byte) (more bool, err error)) error {
-	if !r.core.ownsRecords(a) {
+	if !r.state.ownsRecords(a) {
 		return nil
 	}
-	it, err := r.core.db.NewIter(&pebble.IterOptions{LowerBound: keys.Record(a, lower), UpperBound: keys.Record(a, upper)})
+	it, err := r.state.db.NewIter(&pebble.IterOptions{LowerBound: keys.Record(a, lower), UpperBound: keys.Record(a, upper)})
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (r Records) NextOwner(after account.ID) (a account.ID, found bool, err erro
 	if after == command.ServerAccount {
 		return 0, false, nil
 	}
-	key, err := r.core.db.FirstKey(keys.Record(after+1, nil), []byte{keys.SpaceRecord + 1})
+	key, err := r.state.db.FirstKey(keys.Record(after+1, nil), []byte{keys.SpaceRecord + 1})
 	if len(key) < keys.RecordPrefixBytes {
 		return 0, false, err
 	}
@@ -123,7 +123,7 @@ func (v *verifier) verifyRecords() error {
 			return nil
 		}
 		a := account.ID(binary.BigEndian.Uint64(key[1:]))
-		finding := record.Check(key[keys.RecordPrefixBytes:], value, Records{v.core}.getter(a, &err))
+		finding := record.Check(key[keys.RecordPrefixBytes:], value, Records{v.State}.getter(a, &err))
 		if finding != nil && err == nil {
 			v.report.addFinding("record %x: %v", key, finding)
 		}

@@ -89,10 +89,10 @@ func (s *State) Misplanned(a account.ID, leap clock.Leap, now int64, cursor []by
 
 // youngRows returns the rows of an account's in-memory deliveries. It reads them under the lock,
 // because a delivery that leaves memory loses its record.
-func (c *core) youngRows(a account.ID) (rows []delivery.Row) {
-	c.young.mu.RLock()
-	defer c.young.mu.RUnlock()
-	if l := c.young.lists[a]; l != nil {
+func (s *State) youngRows(a account.ID) (rows []delivery.Row) {
+	s.young.mu.RLock()
+	defer s.young.mu.RUnlock()
+	if l := s.young.lists[a]; l != nil {
 		for y := l.first; y != nil; y = y.next {
 			w, _ := y.row()
 			rows = append(rows, w)
@@ -151,19 +151,16 @@ func decodeDue(w *delivery.Row) (rec delivery.Record, due int64, err error) {
 	return rec, w.NextDue(&rec, attempts), nil
 }
 
-// A replanner applies Replan commands. It is part of the applier.
-type replanner struct{ *applier }
-
 // applyReplan applies the command, which has a batch of its own.
-func (rp replanner) applyReplan(b *writeBatch, e *Entry) error {
+func (ap *applier) applyReplan(b *writeBatch, e *Entry) error {
 	r := e.payload
 	c, err := command.ReadReplan(&r)
-	if e.Ignored = !rp.dir.Has(c.Account); err != nil || e.Ignored {
+	if e.Ignored = !ap.dir.Has(c.Account); err != nil || e.Ignored {
 		return err
 	}
 	e.Effect = new(Effect)
 	for _, m := range c.Moves {
-		if err := rp.move(b, &c, m, e.Effect); err != nil {
+		if err := ap.move(b, &c, m, e.Effect); err != nil {
 			return fmt.Errorf("replan %s: %w", m.ID, err)
 		}
 	}
@@ -171,24 +168,24 @@ func (rp replanner) applyReplan(b *writeBatch, e *Entry) error {
 }
 
 // findRow returns a pending delivery's row and place. It stores an in-memory delivery first.
-func (rp replanner) findRow(b *writeBatch, a account.ID, id delivery.ID) (row []byte, p keys.Place, ok bool, err error) {
-	if y := rp.youngOf(a, id); y != nil {
+func (ap *applier) findRow(b *writeBatch, a account.ID, id delivery.ID) (row []byte, p keys.Place, ok bool, err error) {
+	if y := ap.youngOf(a, id); y != nil {
 		b.storeThrough = max(b.storeThrough, y.index) // or Rebuild would bring back its old due time
-		if err := rp.store(b, y); err != nil {
+		if err := ap.store(b, y); err != nil {
 			return nil, p, false, err
 		}
 	}
 	for _, st := range pendingStatuses {
 		p = keys.Place{Account: a, Status: st, ID: id}
-		if row, ok, err = rp.pendingRow(&p); ok || err != nil {
+		if row, ok, err = ap.pendingRow(&p); ok || err != nil {
 			break
 		}
 	}
 	return row, p, ok, err
 }
 
-func (rp replanner) move(b *writeBatch, c *command.Replan, m command.Move, effect *Effect) error {
-	row, p, ok, err := rp.findRow(b, c.Account, m.ID)
+func (ap *applier) move(b *writeBatch, c *command.Replan, m command.Move, effect *Effect) error {
+	row, p, ok, err := ap.findRow(b, c.Account, m.ID)
 	if !ok {
 		return err
 	}
@@ -204,7 +201,7 @@ func (rp replanner) move(b *writeBatch, c *command.Replan, m command.Move, effec
 	_, planned, _ := decodeDue(&w) // before any earlier move
 	inLane := true
 	if w.OrderNumber != 0 {
-		if due, inLane, err = rp.ordering.moveInOrder(b, orderOf(c.Account, &rec), &w, due, m); err != nil {
+		if due, inLane, err = ap.ordering.moveInOrder(b, orderOf(c.Account, &rec), &w, due, m); err != nil {
 			return err
 		}
 	}
@@ -217,35 +214,35 @@ func (rp replanner) move(b *writeBatch, c *command.Replan, m command.Move, effec
 	}
 	row = delivery.AppendRow(nil, &w)
 	// A queued row may be set only once before each deletion.
-	if err := errors.Join(rp.removePending(b, &p, p.Status, false), rp.put(b, &p, row, nil)); err != nil {
+	if err := errors.Join(ap.removePending(b, &p, p.Status, false), ap.put(b, &p, row, nil)); err != nil {
 		return err
 	}
-	rp.touched[m.ID] = pendingRow{status: p.Status, row: row, body: rp.touched[m.ID].body}
+	ap.touched[m.ID] = pendingRow{status: p.Status, row: row, body: ap.touched[m.ID].body}
 	effect.Changed++
 	if !inLane {
 		return nil
 	}
-	if err := rp.moveHold(b, &w, m.To); err != nil {
+	if err := ap.moveHold(b, &w, m.To); err != nil {
 		return err
 	}
 	at := Requeued{Lane{c.Account, rec.Destination()}, Position{m.From, m.ID, uint32(w.Count) + 1}, rec.Target.URLHash()}
-	if err := rp.dequeue(b, at); err != nil {
+	if err := ap.dequeue(b, at); err != nil {
 		return err
 	}
 	effect.Canceled = append(effect.Canceled, at)
 	at.Due = m.To
 	effect.Requeued = append(effect.Requeued, at)
-	_, err = rp.enqueue(b, at.Lane, at.Position, w.Record)
+	_, err = ap.enqueue(b, at.Lane, at.Position, w.Record)
 	return err
 }
 
 // moveHold updates the due time that the history shows for the delivery of a message.
-func (rp replanner) moveHold(b *writeBatch, w *delivery.Row, due int64) error {
-	d, err := rp.messages.describe(w.Record)
+func (ap *applier) moveHold(b *writeBatch, w *delivery.Row, due int64) error {
+	d, err := ap.messages.describe(w.Record)
 	if d == nil {
 		return err
 	}
-	return rp.history.Hold(b.Batch, d, due)
+	return ap.history.Hold(b.Batch, d, due)
 }
 
 // moveInOrder returns the due time of an ordered delivery, and whether it is the head. next is the

@@ -15,14 +15,10 @@ import (
 	"github.com/harepost/harepost/engine/state/internal/pebbledb"
 )
 
-// retention finds expired key ranges and adds their deletion to a batch. It has no state of its
-// own, so any goroutine may use it for a dry run.
-type retention struct{ *core }
-
 // applyRetain drops deliveries that finished before the command's bounds, with one range per
 // account and status. An empty range gets no tombstone.
-func (rt *retention) applyRetain(b *writeBatch, c command.Retain) error {
-	for _, a := range rt.dir.Accounts() {
+func (s *State) applyRetain(b *writeBatch, c command.Retain) error {
+	for _, a := range s.dir.Accounts() {
 		if a < c.First || a > c.Last {
 			continue
 		}
@@ -34,52 +30,52 @@ func (rt *retention) applyRetain(b *writeBatch, c command.Retain) error {
 			if st.Dead() {
 				bound = c.Dead
 			}
-			if err := rt.dropRows(b, a, st, bound); err != nil {
+			if err := s.dropRows(b, a, st, bound); err != nil {
 				return fmt.Errorf("retention of %s: %w", a, err)
 			}
 		}
 		if err := errors.Join(
-			rt.dropBodies(b, a, keys.ClassDone, c.Finished),
-			rt.dropBodies(b, a, keys.ClassDead, c.Dead),
+			s.dropBodies(b, a, keys.ClassDone, c.Finished),
+			s.dropBodies(b, a, keys.ClassDead, c.Dead),
 		); err != nil {
 			return fmt.Errorf("retention of %s: %w", a, err)
 		}
 	}
-	return rt.dropRange(b, []byte{keys.SpaceIdempotency},
+	return s.dropRange(b, []byte{keys.SpaceIdempotency},
 		binary.BigEndian.AppendUint32([]byte{keys.SpaceIdempotency}, keys.BucketOf(c.Idempotency)))
 }
 
-func (rt *retention) dropRows(b *writeBatch, a account.ID, st delivery.Status, bound int64) error {
+func (s *State) dropRows(b *writeBatch, a account.ID, st delivery.Status, bound int64) error {
 	row := append(keys.AppendAccount(nil, keys.SpaceRow, a), byte(st))
 	late := append(keys.AppendAccount(nil, keys.SpaceLateRow, a), byte(st))
-	return rt.dropOlder(b, row, late, bound)
+	return s.dropOlder(b, row, late, bound)
 }
 
-func (rt *retention) dropBodies(b *writeBatch, a account.ID, cl keys.Class, bound int64) error {
+func (s *State) dropBodies(b *writeBatch, a account.ID, cl keys.Class, bound int64) error {
 	body := append(keys.AppendAccount(nil, keys.SpaceBody, a), byte(cl))
 	late := append(keys.AppendAccount(nil, keys.SpaceLateBody, a), byte(cl))
-	return rt.dropOlder(b, body, late, bound)
+	return s.dropOlder(b, body, late, bound)
 }
 
 // dropOlder drops deliveries that finished before bound. Under the prefix onTime, it drops ids
 // older than bound minus keys.LateAfter. Under late, it drops the whole days before bound.
-func (rt *retention) dropOlder(b *writeBatch, onTime, late []byte, bound int64) error {
+func (s *State) dropOlder(b *writeBatch, onTime, late []byte, bound int64) error {
 	id := delivery.FirstID(time.UnixMilli(bound).Add(-keys.LateAfter))
-	if err := rt.dropRange(b, onTime, append(onTime[:len(onTime):len(onTime)], id[:]...)); err != nil {
+	if err := s.dropRange(b, onTime, append(onTime[:len(onTime):len(onTime)], id[:]...)); err != nil {
 		return err
 	}
-	return rt.dropRange(b, late, binary.BigEndian.AppendUint32(late[:len(late):len(late)], keys.DayOf(bound)))
+	return s.dropRange(b, late, binary.BigEndian.AppendUint32(late[:len(late):len(late)], keys.DayOf(bound)))
 }
 
 // dropRange drops [lower, upper) if there is anything in it.
-func (c *core) dropRange(b *writeBatch, lower, upper []byte) error {
-	first, err := c.db.FirstKey(lower, upper)
+func (s *State) dropRange(b *writeBatch, lower, upper []byte) error {
+	first, err := s.db.FirstKey(lower, upper)
 	if err != nil || first == nil {
 		return err
 	}
 	if b.measure != nil {
 		// Measure from first, because keys dropped by earlier passes take space until compacted.
-		n, err := c.db.EstimateDiskUsage(first, upper)
+		n, err := s.db.EstimateDiskUsage(first, upper)
 		if err != nil {
 			return err
 		}
@@ -90,12 +86,12 @@ func (c *core) dropRange(b *writeBatch, lower, upper []byte) error {
 
 // applyDropBodies drops the separately stored bodies of deliveries that were delivered or cancelled
 // before c.Before.
-func (rt *retention) applyDropBodies(b *writeBatch, c command.DropBodies) error {
-	for _, a := range rt.dir.Accounts() {
+func (s *State) applyDropBodies(b *writeBatch, c command.DropBodies) error {
+	for _, a := range s.dir.Accounts() {
 		if a < c.First || a > c.Last {
 			continue
 		}
-		if err := rt.dropBodies(b, a, keys.ClassDone, c.Before); err != nil {
+		if err := s.dropBodies(b, a, keys.ClassDone, c.Before); err != nil {
 			return fmt.Errorf("bodies of %s: %w", a, err)
 		}
 	}
@@ -103,14 +99,14 @@ func (rt *retention) applyDropBodies(b *writeBatch, c command.DropBodies) error 
 }
 
 // applyTrim drops the finished deliveries that were accepted before c.Accepted.
-func (rt *retention) applyTrim(b *writeBatch, c command.Trim) error {
+func (s *State) applyTrim(b *writeBatch, c command.Trim) error {
 	cut := delivery.FirstID(time.UnixMilli(c.Accepted))
-	for _, a := range rt.dir.Accounts() {
+	for _, a := range s.dir.Accounts() {
 		if a < c.First || a > c.Last {
 			continue
 		}
-		err := rt.eachFinished(a, func(bucket []byte) error {
-			return rt.dropRange(b, bucket, append(bucket[:len(bucket):len(bucket)], cut[:]...))
+		err := s.eachFinished(a, func(bucket []byte) error {
+			return s.dropRange(b, bucket, append(bucket[:len(bucket):len(bucket)], cut[:]...))
 		})
 		if err != nil {
 			return fmt.Errorf("trim %s: %w", a, err)
@@ -122,7 +118,7 @@ func (rt *retention) applyTrim(b *writeBatch, c command.Trim) error {
 // eachFinished calls fn with the prefix of each range of an account's finished rows or bodies. An
 // id follows the prefix. There is one range per status or class, and one more per day with late
 // deliveries.
-func (rt *retention) eachFinished(a account.ID, fn func(bucket []byte) error) error {
+func (s *State) eachFinished(a account.ID, fn func(bucket []byte) error) error {
 	var onTime, late [][]byte
 	for _, st := range delivery.Statuses {
 		if st.Final() {
@@ -142,7 +138,7 @@ func (rt *retention) eachFinished(a account.ID, fn func(bucket []byte) error) er
 	for _, prefix := range late {
 		end := keys.Successor(prefix)
 		for from := prefix; ; {
-			key, err := rt.db.FirstKey(from, end)
+			key, err := s.db.FirstKey(from, end)
 			if err != nil || key == nil {
 				if err != nil {
 					return err
@@ -172,12 +168,17 @@ type finishedRange struct {
 	first  []byte // the first key
 }
 
-// finished implements [State.Finished].
-func (rt *retention) finished(withHistory bool) (*Finished, error) {
-	f := &Finished{db: rt.db, Oldest: math.MaxInt64, Newest: math.MinInt64}
-	for _, a := range rt.dir.Accounts() {
-		err := rt.eachFinished(a, func(bucket []byte) error {
-			first, last, err := rt.db.FirstAndLastKey(bucket, keys.Successor(bucket))
+// Finished locates the finished deliveries of all accounts, or returns nil if there are none. It
+// costs a few seeks per account.
+func (s *State) Finished() (*Finished, error) {
+	return s.finished(false)
+}
+
+func (s *State) finished(withHistory bool) (*Finished, error) {
+	f := &Finished{db: s.db, Oldest: math.MaxInt64, Newest: math.MinInt64}
+	for _, a := range s.dir.Accounts() {
+		err := s.eachFinished(a, func(bucket []byte) error {
+			first, last, err := s.db.FirstAndLastKey(bucket, keys.Successor(bucket))
 			if err != nil || len(first) != len(bucket)+len(delivery.ID{}) || len(last) != len(first) {
 				return err
 			}
@@ -187,7 +188,7 @@ func (rt *retention) finished(withHistory bool) (*Finished, error) {
 			return nil
 		})
 		if err == nil && withHistory {
-			err = rt.addHistory(f, a)
+			err = s.addHistory(f, a)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("state: finished deliveries of %s: %w", a, err)
@@ -216,8 +217,24 @@ func (f *Finished) DiskBytes(until int64) (sum int64, err error) {
 	return sum, nil
 }
 
-func (rt *retention) dryRun(apply func(*writeBatch) error) (needed bool, diskBytes int64, err error) {
-	b := writeBatch{Batch: rt.db.NewBatch(), measure: &diskBytes}
+// NeedsRetain reports whether the command would drop anything, and estimates the disk size of that
+// data. It lets the caller keep useless commands out of the log.
+func (s *State) NeedsRetain(c command.Retain) (needed bool, diskBytes int64, err error) {
+	return s.dryRun(func(b *writeBatch) error { return s.applyRetain(b, c) })
+}
+
+// NeedsTrim is like NeedsRetain for a Trim command.
+func (s *State) NeedsTrim(c command.Trim) (needed bool, diskBytes int64, err error) {
+	return s.dryRun(func(b *writeBatch) error { return s.applyTrim(b, c) })
+}
+
+// NeedsDropBodies is like NeedsRetain for a DropBodies command.
+func (s *State) NeedsDropBodies(c command.DropBodies) (needed bool, diskBytes int64, err error) {
+	return s.dryRun(func(b *writeBatch) error { return s.applyDropBodies(b, c) })
+}
+
+func (s *State) dryRun(apply func(*writeBatch) error) (needed bool, diskBytes int64, err error) {
+	b := writeBatch{Batch: s.db.NewBatch(), measure: &diskBytes}
 	defer b.Close()
 	if err := apply(&b); err != nil {
 		return false, 0, err

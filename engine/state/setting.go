@@ -12,12 +12,12 @@ import (
 )
 
 // putLane replaces the setting of a lane.
-func (aw *accountWriter) putLane(b *writeBatch, e *Entry, set lane.Setting) error {
-	if e.Ignored = !aw.dir.Has(set.Account); e.Ignored {
+func (ap *applier) putLane(b *writeBatch, e *Entry, set lane.Setting) error {
+	if e.Ignored = !ap.dir.Has(set.Account); e.Ignored {
 		return nil
 	}
 	e.Set = Lane{set.Account, set.Destination}
-	aw.dir.putLane(set)
+	ap.dir.putLane(set)
 	key := appendLane(nil, keys.SpaceSetting, e.Set)
 	if set.IsNothing() {
 		return b.Delete(key, nil)

@@ -108,15 +108,9 @@ func (o *Options) database() pebbledb.Options {
 // A State is an open state. Only one goroutine, the applier, may call Apply, Stage, Rebuild and the
 // other methods that say so. The rest are safe for concurrent use.
 type State struct {
-	*core
-	applier   applier
-	reader    reader
-	retention retention
-}
+	applier applier
 
-// core is the data that the parts of a State share: Pebble, and the caches that the applier keeps
-// consistent with it. Each cache has its own lock.
-type core struct {
+	// Pebble, and the caches that the applier keeps consistent with it. Each cache has its own lock.
 	opts     Options
 	db       *pebbledb.DB
 	dir      *Directory
@@ -137,11 +131,10 @@ func Open(dir string, o Options) (*State, error) {
 	if err != nil {
 		return nil, fmt.Errorf("state: open %s: %w", dir, err)
 	}
-	c := &core{opts: o, db: db, dir: newDirectory()}
-	c.young.init()
-	c.backlogs.init()
-	s := &State{core: c, reader: reader{c}, retention: retention{c}}
-	s.applier.init(c)
+	s := &State{opts: o, db: db, dir: newDirectory()}
+	s.young.init()
+	s.backlogs.init()
+	s.applier.init(s)
 	if err = s.loadMeta(); err == nil { // the other rows of a newer release would look damaged
 		err = errors.Join(s.loadDirectory(), s.loadBacklogs(), s.loadRecordsUsed())
 	}
@@ -207,6 +200,9 @@ func (s *State) Pending() int64 { return s.pending.Load() }
 
 // Young returns the number of in-memory deliveries.
 func (s *State) Young() int { return s.young.len() }
+
+// EachYoung calls fn with every in-memory delivery in log order. Only the applier may call it.
+func (s *State) EachYoung(fn func(y *Young)) { s.young.each(fn) }
 
 // Directory returns the directory of accounts.
 func (s *State) Directory() *Directory { return s.dir }

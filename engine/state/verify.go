@@ -41,16 +41,25 @@ func (r *Report) addFinding(format string, args ...any) {
 	}
 }
 
+// VerifyFiles checks the checksum of every block, and returns an error for each file that fails.
+// It covers blocks that [State.Verify] does not read, such as filters and idempotency keys.
+// The state must be opened with ReadOnly or NoCompactions.
+func (s *State) VerifyFiles() []error { return s.db.VerifyFiles() }
+
 // A verifier runs one consistency check of the state.
 type verifier struct {
-	*core
-	reader  *reader
-	ordered *uint64 // applier.ordered; read only if the state has ordering keys
-	report  Report
+	*State
+	report Report
 }
 
-// verify implements [State.Verify].
-func (v *verifier) verify() (Report, error) {
+// Verify reads the whole state and checks its consistency. Every row must decode and match its key,
+// and every body must match its checksum. The disk queue must hold exactly the next attempt of each
+// pending delivery that is not waiting in an order, and the backlog rows must agree with it. The
+// remaining data of deleted accounts is only counted.
+//
+// Inconsistencies are listed in the report. An error means that a read failed.
+func (s *State) Verify() (Report, error) {
+	v := &verifier{State: s}
 	v.report = Report{Deliveries: make(map[delivery.Status]int64), queuedIn: make(map[Lane]int64)}
 	err := errors.Join(
 		v.db.Scan([]byte{keys.SpaceRow}, []byte{keys.SpaceLateRow + 1}, func(key, value []byte) error {
@@ -70,7 +79,7 @@ func (v *verifier) verify() (Report, error) {
 		v.db.Scan([]byte{keys.SpaceQueue}, []byte{keys.SpaceQueue + 1}, func(key, _ []byte) error {
 			return v.verifyQueued(key)
 		}),
-		v.reader.lanes(func(Lane, Position) { v.report.Lanes++ }),
+		v.Lanes(func(Lane, Position) { v.report.Lanes++ }),
 		v.verifyOrders(),
 		v.verifyHistory(),
 		v.verifyBacklogs(),

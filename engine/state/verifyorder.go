@@ -93,8 +93,8 @@ func (v *verifier) verifyHead(key, value []byte) error {
 	switch {
 	case err != nil:
 		v.report.addFinding("ordering key %x: %v", key, err)
-	case h.number > *v.ordered:
-		v.report.addFinding("ordering key %x: number %d exceeds the last assigned number %d", key, h.number, *v.ordered)
+	case h.number > v.applier.ordered:
+		v.report.addFinding("ordering key %x: number %d exceeds the last assigned number %d", key, h.number, v.applier.ordered)
 	case h.held:
 		v.report.Held++
 		ok, err := v.db.Has(appendOrder(nil, keys.SpaceHeld, k))
