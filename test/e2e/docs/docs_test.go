@@ -131,7 +131,7 @@ func TestGoCompiles(t *testing.T) {
 // TestLinks checks that relative links point to existing files and headings.
 func TestLinks(t *testing.T) {
 	anchorsOf := map[string]map[string]bool{} // by file: many links lead to one long page
-	for _, file := range append(documents(t), filepath.Join(root, "ARCHITECTURE.md")) {
+	for _, file := range append(documents(t), root+"/ARCHITECTURE.md", root+"/INVARIANTS.md") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
