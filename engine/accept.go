@@ -2,15 +2,12 @@ package engine
 
 import (
 	"context"
-	"math/rand/v2"
-	"sync/atomic"
 	"time"
 
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/admission"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/meter"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
@@ -67,46 +64,6 @@ func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error
 	}
 	e.countOverload(err)
 	return r, err
-}
-
-// CheckLoad returns [ErrOverloaded] if too many sends wait for the account to add one.
-// A caller can use it to refuse a request before it spends time on decoding it.
-func (e *Engine) CheckLoad(a AccountID) error {
-	err := e.gate.Refusal(a)
-	if err != nil {
-		e.countOverload(err)
-	}
-	return err
-}
-
-// admit returns an error if the account is deleted or suspended.
-func (e *Engine) admit(a AccountID) error {
-	owner, ok := e.state().Directory().Account(a)
-	if !ok {
-		return ErrUnauthorized // deleted since authentication
-	}
-	if owner.Suspended {
-		e.core.Metrics.CountRefusal(meter.RefusedSuspended)
-		return ErrSuspended
-	}
-	return nil
-}
-
-// takeToken counts one request against the account's rate limit.
-func (e *Engine) takeToken(a AccountID, now time.Time) error {
-	if wait := e.limiter.Take(a, now); wait > 0 {
-		e.core.Metrics.CountRefusal(meter.RefusedRate)
-		return &RateLimitedError{RetryAfter: wait}
-	}
-	return nil
-}
-
-// ratePerMinute returns an account's rate limit. Zero or less means no limit.
-func (e *Engine) ratePerMinute(a AccountID) int {
-	if owner, ok := e.state().Directory().Account(a); ok && owner.RatePerMinute != 0 {
-		return owner.RatePerMinute
-	}
-	return e.opts.RatePerMinute
 }
 
 // accept commits a delivery and waits until it is durable. hash is its idempotency hash, or nil.
@@ -187,12 +144,6 @@ func encodeAccept(c command.Accept, rec *delivery.Record, body []byte) (cmd []by
 	return command.AppendAccept(make([]byte, 0, len(c.Record)+len(body)+64), &c), len(c.Record)
 }
 
-// chargeSpace counts a command against the free disk space and the data quota.
-func (e *Engine) chargeSpace(p core.Command) {
-	e.space.Charge(len(p.Data))
-	e.quota.Charge(len(p.Data))
-}
-
 // receipt converts the result of an accept command into the result of its send.
 func receipt(p core.Command, r core.Result) (Receipt, error) {
 	if r.Err != nil {
@@ -203,86 +154,4 @@ func receipt(p core.Command, r core.Result) (Receipt, error) {
 	}
 	id := p.Young.ID
 	return Receipt{ID: id, CreatedAt: id.Time()}, nil
-}
-
-// idSource generates ids that ascend within the process, even if the clock jitters.
-//
-// If the clock is set back by more than idsAhead, the ids follow it. An id is also the due time of
-// the first attempt, which must not be delayed by the clock's error. The random half keeps such
-// ids distinct from earlier ones.
-type idSource struct{ last atomic.Uint64 }
-
-// idsAhead is how far the time in an id may be ahead of the clock.
-const idsAhead = time.Second
-
-func (s *idSource) next(now time.Time) DeliveryID {
-	want, limit := delivery.Sequence(now), delivery.Sequence(now.Add(idsAhead))
-	for {
-		last := s.last.Load()
-		seq := max(want, last+1)
-		if seq > limit {
-			seq = want
-		}
-		if s.last.CompareAndSwap(last, seq) {
-			return delivery.MakeID(seq, rand.Uint64())
-		}
-	}
-}
-
-// observe makes later ids larger than id.
-func (s *idSource) observe(id DeliveryID) {
-	if seq := id.Sequence(); seq > s.last.Load() {
-		s.last.Store(seq)
-	}
-}
-
-// A Flow puts all sends with the same key into one lane, regardless of their targets.
-type Flow = destinations.Flow
-
-// limitFlow stores the flow limits of a send before it is accepted. Only a change costs a command.
-// It returns ErrTooMany if the account cannot store another setting.
-func (e *Engine) limitFlow(ctx context.Context, a AccountID, s *Send) error {
-	f := &s.Flow
-	if !destinations.HasLimits(f) || !e.destinations.ChangesFlow(a, f) {
-		return nil
-	}
-	term := e.core.Term()
-	if duplicate, err := e.isDuplicate(a, s); duplicate || err != nil {
-		return err
-	}
-	c := e.destinations.NewFlowChanges(a, term)
-	defer c.Close()
-	if err := c.Add(f); err != nil {
-		return err
-	}
-	return c.Commit(ctx)
-}
-
-// isDuplicate reports whether s repeats an accepted send. A duplicate must not change its flow.
-func (e *Engine) isDuplicate(a AccountID, s *Send) (bool, error) {
-	if s.IdempotencyKey == "" {
-		return false, nil
-	}
-	hash := idempotencyHash(s)
-	_, found, err := e.findDuplicate(a, s, &hash)
-	return found, err
-}
-
-// limitFlows is limitFlow for a batch. If two sends disagree about a flow, the later one wins.
-func (b *batch) limitFlows(ctx context.Context) {
-	c := b.engine.destinations.NewFlowChanges(b.account, b.term)
-	b.eachUndecided(func(i int, s *Send) {
-		if !destinations.HasLimits(&s.Flow) {
-			return
-		}
-		duplicate, err := b.engine.isDuplicate(b.account, s)
-		if err == nil && !duplicate {
-			err = c.Add(&s.Flow)
-		}
-		b.results[i].Err = err
-	})
-	defer c.Close()
-	if err := c.Commit(ctx); err != nil {
-		b.refuse(err)
-	}
 }

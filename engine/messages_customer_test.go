@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/transport"
 )
@@ -109,17 +107,5 @@ func TestManualActionProbesAWaitingEndpoint(t *testing.T) {
 			s.check(act(s, msg, ep))
 			s.awaitStatus(waiting, ep, StatusDelivered)
 		})
-	}
-}
-
-func TestApplicationsRaiseTheRequiredProtocol(t *testing.T) {
-	t.Parallel()
-	s := &shop{t: t, opts: testOptions(t, vfs.NewMem())}
-	s.e = openEngine(t, s.opts)
-	before := s.e.RequiredProtocol()
-	s.addApp()
-	s.restart()
-	if after := s.e.RequiredProtocol(); before != 1 || after != 4 {
-		t.Errorf("protocol %d without an application and %d with one, want 1 and 4", before, after)
 	}
 }

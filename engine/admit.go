@@ -1,0 +1,54 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/meter"
+)
+
+// CheckLoad returns [ErrOverloaded] if too many sends wait for the account to add one.
+// A caller can use it to refuse a request before it spends time on decoding it.
+func (e *Engine) CheckLoad(a AccountID) error {
+	err := e.gate.Refusal(a)
+	if err != nil {
+		e.countOverload(err)
+	}
+	return err
+}
+
+// admit returns an error if the account is deleted or suspended.
+func (e *Engine) admit(a AccountID) error {
+	owner, ok := e.state().Directory().Account(a)
+	if !ok {
+		return ErrUnauthorized // deleted since authentication
+	}
+	if owner.Suspended {
+		e.core.Metrics.CountRefusal(meter.RefusedSuspended)
+		return ErrSuspended
+	}
+	return nil
+}
+
+// takeToken counts one request against the account's rate limit.
+func (e *Engine) takeToken(a AccountID, now time.Time) error {
+	if wait := e.limiter.Take(a, now); wait > 0 {
+		e.core.Metrics.CountRefusal(meter.RefusedRate)
+		return &RateLimitedError{RetryAfter: wait}
+	}
+	return nil
+}
+
+// ratePerMinute returns an account's rate limit. Zero or less means no limit.
+func (e *Engine) ratePerMinute(a AccountID) int {
+	if owner, ok := e.state().Directory().Account(a); ok && owner.RatePerMinute != 0 {
+		return owner.RatePerMinute
+	}
+	return e.opts.RatePerMinute
+}
+
+// chargeSpace counts a command against the free disk space and the data quota.
+func (e *Engine) chargeSpace(p core.Command) {
+	e.space.Charge(len(p.Data))
+	e.quota.Charge(len(p.Data))
+}
