@@ -2,11 +2,7 @@ package jsondec
 
 import (
 	"bytes"
-	"errors"
-	"io"
 	"strconv"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
@@ -15,18 +11,14 @@ import (
 	"github.com/harepost/harepost/internal/textfile"
 )
 
-// A Decoder reads JSON from a request body, member by member. Its results alias the body or its
+// A Decoder is a Reader with the rules of /v1: a repeated name or a value of the wrong type is a
+// 400, null means absent, and an unknown field is a warning. Its results alias the body or its
 // scratch buffer, and are valid until the next Reset.
 type Decoder struct {
-	tokens  tokenReader // &quick or &full
-	quick   quickReader
-	full    fullReader
-	src     []byte         // UTF-8 without a byte order mark
-	Lenient bool           // the text may have half a surrogate pair
-	Scratch []byte         // scratch buffer for unescaped strings
-	objects [2]memberNames // names seen in the objects being read, outer object first
-	depth   int
-	Item    int // position in a batch, from 1; 0 if the input is a whole request body
+	Reader
+	HalfPair bool   // an unquoted string had half a surrogate pair, which became U+FFFD
+	Scratch  []byte // scratch buffer for unescaped strings
+	Item     int    // position in a batch, from 1; 0 if the input is a whole request body
 	Warnings
 }
 
@@ -41,85 +33,37 @@ func (d *Decoder) subject() string {
 // memberNames are the names seen in one object. A few are compared one by one. More are
 // kept in a map, so that the time does not grow with the square of their number.
 type memberNames struct {
-	few  [][]byte
-	many map[string]struct{}
-}
-
-const fewNames = 16
-
-func (n *memberNames) reset() {
-	clear(n.few)
-	n.few, n.many = n.few[:0], nil
+	few   [16][]byte
+	count int // of few
+	many  map[string]bool
 }
 
 // add reports whether the name is new.
 func (n *memberNames) add(name []byte) bool {
-	if n.many != nil {
-		before := len(n.many)
-		n.many[string(name)] = struct{}{}
-		return len(n.many) > before
-	}
-	for _, other := range n.few {
+	for _, other := range n.few[:n.count] {
 		if bytes.Equal(name, other) {
 			return false
 		}
 	}
-	if n.few = append(n.few, name); len(n.few) > fewNames {
-		n.many = make(map[string]struct{}, 2*len(n.few))
-		for _, name := range n.few {
-			n.many[string(name)] = struct{}{}
-		}
+	if n.count < len(n.few) {
+		n.few[n.count] = name
+		n.count++
+		return true
 	}
-	return true
+	if n.many == nil {
+		n.many = map[string]bool{}
+	}
+	before := len(n.many)
+	n.many[string(name)] = true
+	return len(n.many) > before
 }
 
 // Reset prepares the decoder for another request body, in any encoding that a file may
 // have: clients send files as they are.
-//
-// Decoding begins on a fast path that handles only valid JSON. The caller must therefore pass an
-// error to Retry, or call Rewind first.
 func (d *Decoder) Reset(src []byte) {
-	if d.tokens == &d.full {
-		d.full.reset(nil, false) // drops the previous body
-	}
-	d.src, d.Item = textfile.UTF8(src), 0
-	d.quick.reset(d.src)
-	d.restart(&d.quick, false)
-}
-
-// Rewind restarts decoding without the fast path. With lenient, half surrogate pairs and invalid
-// UTF-8 are accepted.
-func (d *Decoder) Rewind(lenient bool) {
-	d.full.reset(d.src, lenient)
-	d.restart(&d.full, lenient)
-}
-
-func (d *Decoder) restart(tokens tokenReader, lenient bool) {
-	d.tokens, d.Lenient = tokens, lenient
-	d.Scratch = d.Scratch[:0]
+	d.Reader = NewReader(textfile.UTF8(src))
+	d.HalfPair, d.Scratch, d.Item = false, d.Scratch[:0], 0
 	d.Warnings.reset()
-	for i := range d.objects {
-		d.objects[i].reset()
-	}
-	d.depth = 0
-}
-
-// Retry reports whether the text must be decoded again after err, and then rewinds the decoder.
-//
-// That is the case if the fast path gave up, or if err may be due to half a surrogate pair.
-// JSON.stringify writes one where a text was cut inside an emoji. It becomes U+FFFD in strings that
-// are unquoted. jsontext would then also allow bytes that are not UTF-8, so src is checked first.
-func (d *Decoder) Retry(err error) bool {
-	if errors.Is(err, errNotScanned) {
-		d.Rewind(false)
-		return true
-	}
-	_, syntactic := errors.AsType[*jsontext.SyntacticError](err)
-	if !syntactic || d.Lenient || !bytes.Contains(d.src, []byte(`\u`)) || !utf8.Valid(d.src) {
-		return false
-	}
-	d.Rewind(true)
-	return true
 }
 
 // maxScratchBytes is the largest scratch buffer that a pooled Decoder keeps.
@@ -133,8 +77,9 @@ func (d *Decoder) Release() {
 	}
 }
 
-// OpenBody enters the request body, or an item of a batch, which must be an object.
-func (d *Decoder) OpenBody() error {
+// ReadBody reads the request body, or an item of a batch, which must be an object. It calls member
+// to read each value.
+func (d *Decoder) ReadBody(member func(name []byte) error) error {
 	if len(d.src) == 0 {
 		return &problem.Problem{
 			Status:  fasthttp.StatusBadRequest,
@@ -142,16 +87,18 @@ func (d *Decoder) OpenBody() error {
 			Detail:  "the body must be a JSON object",
 		}
 	}
-	given, err := d.OpenObject(d.subject())
-	if err == nil && !given {
-		return problem.Invalid(d.subject(), "null", "an object")
+	if d.Peek() != '{' {
+		return d.Refuse(d.subject(), "an object")
 	}
-	return err
+	if err := d.ReadObject("", member); err != nil {
+		return err
+	}
+	return d.CloseBody("object")
 }
 
 // CloseBody returns an error if anything follows the value that was read, of the given kind.
 func (d *Decoder) CloseBody(kind string) error {
-	if atEnd, err := d.tokens.atEnd(); atEnd || err != nil {
+	if atEnd, err := d.AtEnd(); atEnd || err != nil {
 		return err
 	}
 	subject := d.subject()
@@ -165,66 +112,50 @@ func (d *Decoder) CloseBody(kind string) error {
 	}
 }
 
-// OpenObject enters the next value, which must be an object; false means null.
-func (d *Decoder) OpenObject(field string) (bool, error) {
-	if d.tokens.peek() == '{' {
-		err := d.tokens.enter()
-		d.depth++
-		d.objects[d.depth-1].reset()
-		return err == nil, err
+// ReadObject reads an object or null. It calls member to read each value.
+func (d *Decoder) ReadObject(field string, member func(name []byte) error) error {
+	if d.Peek() != '{' {
+		return d.nullOr(field, "an object")
 	}
-	return false, d.nullOr(field, "an object")
+	var seen memberNames
+	return d.Members(func(quoted jsontext.Value) error {
+		name := d.Unquote(quoted)
+		if !seen.add(name) {
+			return &problem.Problem{
+				Status:  fasthttp.StatusBadRequest,
+				Message: "malformed JSON",
+				Detail:  "duplicate member " + problem.Quote(name),
+			}
+		}
+		return member(name)
+	})
 }
 
-// OpenArray enters the next value, which must be an array; false means null.
-func (d *Decoder) OpenArray(field, allowed string) (bool, error) {
-	if d.tokens.peek() == '[' {
-		err := d.tokens.enter()
-		return err == nil, err
+// ReadArray reads an array or null. It calls element to read each value.
+func (d *Decoder) ReadArray(field, allowed string, element func() error) error {
+	if d.Peek() != '[' {
+		return d.nullOr(field, allowed)
 	}
-	return false, d.nullOr(field, allowed)
+	return d.Elements(element)
 }
 
 // nullOr reads a value, and returns an error unless it is null.
 func (d *Decoder) nullOr(field, allowed string) error {
+	if d.Peek() != 'n' {
+		return d.Refuse(field, allowed)
+	}
+	_, err := d.Value()
+	return err
+}
+
+// Refuse reads a value of the wrong type, and returns the error for it.
+func (d *Decoder) Refuse(field, allowed string) error {
 	v, err := d.Value()
-	if err != nil || v.Kind() == 'n' {
+	if err != nil {
 		return err
 	}
 	return problem.Invalid(field, KindName(v), allowed)
 }
-
-// NextMember returns the next member's name, or false at the end of the object.
-func (d *Decoder) NextMember() (name []byte, more bool, err error) {
-	if d.tokens.peek() == '}' {
-		d.depth--
-		return nil, false, d.tokens.leave()
-	}
-	v, err := d.Value()
-	if err != nil {
-		return nil, false, err
-	}
-	name = d.Unquote(v)
-	if !d.objects[d.depth-1].add(name) {
-		return nil, false, &problem.Problem{
-			Status:  fasthttp.StatusBadRequest,
-			Message: "malformed JSON",
-			Detail:  "duplicate member " + problem.Quote(name),
-		}
-	}
-	return name, true, nil
-}
-
-// NextElement reports whether the array has another element, and otherwise reads its end.
-func (d *Decoder) NextElement() (bool, error) {
-	if d.tokens.peek() != ']' {
-		return true, nil
-	}
-	return false, d.tokens.leave()
-}
-
-// Value reads one whole value. The result aliases src.
-func (d *Decoder) Value() (jsontext.Value, error) { return d.tokens.value() }
 
 // SkipUnknown skips the value of an unknown member and warns of it.
 func (d *Decoder) SkipUnknown(name []byte) error {
@@ -289,26 +220,9 @@ func (d *Decoder) Unquote(v jsontext.Value) []byte {
 	// The scratch may move here; slices of its former memory stay valid.
 	var err error
 	if d.Scratch, err = jsontext.AppendUnquote(d.Scratch, v); err != nil {
-		d.Lenient = true // v was checked for everything but half a surrogate pair
+		d.HalfPair = true // v was checked for everything but half a surrogate pair
 	}
 	return d.Scratch[start:len(d.Scratch):len(d.Scratch)]
-}
-
-// malformed is the error for text that is not JSON. Its detail is jsontext's, which has
-// the reason and the offset.
-func malformed(err error) error {
-	detail := strings.TrimPrefix(err.Error(), "jsontext: ")
-	switch {
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		detail = "the JSON ends too early; check for a missing quote or bracket"
-	case strings.HasPrefix(detail, "exceeded max depth"): // jsontext exports neither the error nor the limit
-		detail = "arrays and objects are nested deeper than 10000 levels, the limit for the depth of a request"
-	}
-	return &problem.Problem{
-		Status:  fasthttp.StatusBadRequest,
-		Message: "malformed JSON",
-		Detail:  problem.Clip([]byte(detail)), Cause: err,
-	}
 }
 
 // KindName returns the type of a value for an error.

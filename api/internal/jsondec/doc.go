@@ -1,6 +1,7 @@
-// Package jsondec decodes JSON request bodies without reflection or copying.
+// Package jsondec reads JSON request bodies without reflection or copying.
 //
-// Most handlers call [ParseObject] with a function that reads one member. The send path reuses a
-// [Decoder] instead. Errors are 400 responses that name the field, and unknown fields become
-// [Warnings]. A Decoder is not safe for concurrent use.
+// A [Reader] checks the syntax and walks objects and arrays, for every dialect. A [Decoder] adds
+// the rules of /v1: its errors are 400 responses that name the field, and unknown fields become
+// [Warnings]. Most handlers of /v1 call [ParseObject] with a function that reads one member; the
+// send path reuses a Decoder instead. Neither type is safe for concurrent use.
 package jsondec

@@ -4,18 +4,22 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
-	"unicode/utf8"
 )
 
-// The scan functions find the end of valid JSON faster than jsontext, which looks at strings
-// byte by byte and tracks its position for errors. Each takes the offset at which its subject
-// starts and returns the offset after it, or notScanned.
+// The scan functions find the end of valid JSON. Each takes the offset at which its subject starts
+// and returns the offset after it, or notScanned. They do not check UTF-8.
+//
+// They replace jsontext, which reads strings byte by byte, except for wording errors. With payloads
+// of 8 KiB, a delivery takes 14 to 23 % less server CPU than in a build with jsontext alone (the
+// medians of two runs; in batches and at 64 KiB the gain was within the noise):
+//
+//	harepost bench payload --systems engine --sizes 8192 --connections 64 --against BUILD
 
-// notScanned leaves the decision to jsontext: the text is invalid, or is nested too deeply.
+// notScanned means that the text is invalid, or is nested too deeply.
 const notScanned = -1
 
-// maxScanDepth bounds the recursion, and so the stack of a connection's goroutine.
-const maxScanDepth = 64
+// maxScanDepth bounds the recursion. It equals jsontext's limit.
+const maxScanDepth = 10_000
 
 // byteAt returns b[i], or 0 if i is out of range, as notScanned is.
 func byteAt(b []byte, i int) byte {
@@ -132,33 +136,27 @@ func scanString(b []byte, i int) int {
 			i = scanEscape(b, i)
 		case c < ' ':
 			return notScanned
-		case c < utf8.RuneSelf:
+		default:
 			for i++; i+8 <= len(b); i += 8 {
 				if special := specialBytes(binary.LittleEndian.Uint64(b[i : i+8])); special != 0 {
 					i += bits.TrailingZeros64(special) / 8
 					break
 				}
 			}
-		default:
-			_, size := utf8.DecodeRune(b[i:])
-			if size == 1 {
-				return notScanned
-			}
-			i += size
 		}
 	}
 }
 
-// specialBytes sets the top bit of the lowest byte of word that is a quote, a backslash, a
-// control character or not ASCII. It may mark higher bytes too, and returns 0 if there is none.
+// specialBytes sets the top bit of the lowest byte of word that is a quote, a backslash or a
+// control character. It may mark higher bytes too, and returns 0 if there is none.
 func specialBytes(word uint64) uint64 {
 	const each = 0x0101010101010101
 	controlOrQuote := (word ^ 2*each) - 0x21*each // the XOR swaps the quote with the space
 	backslash := (word ^ '\\'*each) - each
-	return (word | controlOrQuote | backslash) & (0x80 * each)
+	return (controlOrQuote | backslash) &^ word & (0x80 * each)
 }
 
-// scanEscape scans an escape sequence. It allows half a surrogate pair, as Decoder.Retry does.
+// scanEscape scans an escape sequence. It allows half a surrogate pair.
 func scanEscape(b []byte, i int) int {
 	switch byteAt(b, i+1) {
 	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':

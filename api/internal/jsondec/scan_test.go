@@ -3,12 +3,11 @@ package jsondec
 import (
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-const everyJSON = `{"a" : [1,-0.5e+3, 20E1,true,false,null,{ },[]],"é\n\u00aF\ud83d":"more than sixteen bytes"}`
+const everyJSON = `{"a" : [1,-0.5e+3, 20E1,true,false,null,{ },[]],"é\n\u00aF\ud83d":"more than sixteen bytes, ä¢Ü€ too"}`
 
 // eachEdit calls fn with every prefix of text, and with each byte removed or replaced.
 func eachEdit(text string, replacements []byte, fn func(string)) {
@@ -24,9 +23,8 @@ func eachEdit(text string, replacements []byte, fn func(string)) {
 func checkScan(t *testing.T, text string) {
 	b := []byte(text)
 	got := skipSpace(b, scanValue(b, skipSpace(b, 0), 0)) == len(b)
-	want := utf8.Valid(b) && jsontext.Value(b).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-	mayBeDeep := strings.Count(text, "[")+strings.Count(text, "{") > maxScanDepth
-	if got != want && (got || !mayBeDeep) {
+	want := jsontext.Value(b).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if got != want {
 		t.Fatalf("%q: scanned %t, valid %t", text, got, want)
 	}
 }
@@ -37,7 +35,9 @@ func TestScanValueAgreesWithJSONText(t *testing.T) {
 		all[i] = byte(i)
 	}
 	eachEdit(everyJSON, all[:], func(text string) { checkScan(t, text) })
-	checkScan(t, strings.Repeat("[", 10_001)+strings.Repeat("]", 10_001))
+	for _, depth := range []int{maxScanDepth, maxScanDepth + 1} {
+		checkScan(t, strings.Repeat("[", depth)+strings.Repeat("]", depth))
+	}
 }
 
 func FuzzScanValue(f *testing.F) {

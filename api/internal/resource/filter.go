@@ -168,19 +168,11 @@ func (k *bulkRequest) readMember(d *jsondec.Decoder, name []byte) (err error) {
 
 // readFilter reads the filter object.
 func (k *bulkRequest) readFilter(d *jsondec.Decoder) error {
-	given, err := d.OpenObject("filter")
-	if err != nil {
-		return err
-	}
-	if !given {
-		return problem.Invalid("filter", "null", "an object; {} matches everything")
+	if d.Peek() == 'n' {
+		return d.Refuse("filter", "an object; {} matches everything")
 	}
 	k.given = true
-	for {
-		name, more, err := d.NextMember()
-		if err != nil || !more {
-			return err
-		}
+	return d.ReadObject("filter", func(name []byte) error {
 		if !isFilterField(string(name)) { // report the name before the value's type
 			return unknownFilterField(string(name))
 		}
@@ -192,10 +184,8 @@ func (k *bulkRequest) readFilter(d *jsondec.Decoder) error {
 		if !given {
 			return problem.Invalid(field, "null", "a string; omit it to match any value")
 		}
-		if err := k.setField(string(name), string(value)); err != nil {
-			return err
-		}
-	}
+		return k.setField(string(name), string(value))
+	})
 }
 
 func (k *bulkRequest) setRate(n int64) error {

@@ -42,40 +42,22 @@ func SplitArray(body []byte, maxSends int) (raw [][]byte, err error) {
 	}
 	var d jsondec.Decoder
 	d.Reset(body)
-	if raw, err = readArray(&d, maxSends); err != nil {
-		d.Rewind(true) // the text inside a send is checked with that send
-		return readArray(&d, maxSends)
+	d.AllowInvalidUTF8() // it fails only the send that contains it
+	if d.Peek() != '[' {
+		return nil, d.Refuse("request body", "an array of sends, or one send per line with Content-Type application/x-ndjson")
 	}
-	return raw, nil
-}
-
-// readArray returns the elements of the array that is d's whole text.
-func readArray(d *jsondec.Decoder, maxSends int) (raw [][]byte, err error) {
-	const allowed = "an array of sends, or one send per line with Content-Type application/x-ndjson"
-	given, err := d.OpenArray("request body", allowed)
-	if err == nil && !given {
-		err = problem.Invalid("request body", "null", allowed)
-	}
+	err = d.Elements(func() error {
+		v, err := d.Value()
+		if err == nil && len(raw) == maxSends {
+			return batchTooLong(maxSends)
+		}
+		raw = append(raw, v)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
-	for {
-		more, err := d.NextElement()
-		if err != nil {
-			return nil, err
-		}
-		if !more {
-			return raw, d.CloseBody("array")
-		}
-		v, err := d.Value()
-		if err != nil {
-			return nil, err
-		}
-		if len(raw) == maxSends {
-			return nil, batchTooLong(maxSends)
-		}
-		raw = append(raw, v)
-	}
+	return raw, d.CloseBody("array")
 }
 
 func batchTooLong(maxSends int) *problem.Problem {

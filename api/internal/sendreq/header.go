@@ -40,22 +40,11 @@ func isContentType(name string) bool {
 }
 
 func (r *Request) readHeaders() error {
-	given, err := r.OpenObject("headers")
-	if err != nil || !given {
-		return err
-	}
 	total, count := 0, 0
-	for {
-		name, more, err := r.NextMember()
-		if err != nil || !more {
-			return err
-		}
+	return r.ReadObject("headers", func(name []byte) error {
 		value, given, err := r.headerValue(name)
-		if err != nil {
+		if err != nil || !given {
 			return err
-		}
-		if !given {
-			continue
 		}
 		count++
 		total += len(name) + len(value)
@@ -64,7 +53,8 @@ func (r *Request) readHeaders() error {
 				strconv.Itoa(r.parser.HeadersBytes)+" bytes together")
 		}
 		r.addHeader(alias(name), alias(value))
-	}
+		return nil
+	})
 }
 
 // headerValue reads and checks one member of headers; false means null.

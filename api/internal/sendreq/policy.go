@@ -27,22 +27,6 @@ var defaultPolicy = engine.Policy{
 	RespectRetryAfter: true,
 }
 
-func (r *Request) readPolicy() error {
-	given, err := r.OpenObject("delivery")
-	if err != nil || !given {
-		return err
-	}
-	for {
-		name, more, err := r.NextMember()
-		if err != nil || !more {
-			return err
-		}
-		if err := r.readPolicyField(name); err != nil {
-			return err
-		}
-	}
-}
-
 func (r *Request) readPolicyField(name []byte) (err error) {
 	p := &r.Send.Policy
 	switch string(name) {
@@ -127,16 +111,10 @@ func (r *Request) readJitter(p *engine.Policy) error {
 
 // readRetryOn reads the statuses to retry. Statuses that are always retried are allowed too.
 func (r *Request) readRetryOn(p *engine.Policy) error {
-	given, err := r.OpenArray("delivery.retry_on", "an array of HTTP statuses, such as [409, 423]")
-	if err != nil || !given {
-		return err
-	}
-	for i := 0; ; i++ {
-		more, err := r.NextElement()
-		if err != nil || !more {
-			return err
-		}
+	i := 0
+	return r.ReadArray("delivery.retry_on", "an array of HTTP statuses, such as [409, 423]", func() error {
 		field := "delivery.retry_on[" + strconv.Itoa(i) + "]"
+		i++
 		status, given, err := r.ReadInt(field)
 		switch {
 		case err != nil:
@@ -147,5 +125,6 @@ func (r *Request) readRetryOn(p *engine.Policy) error {
 			return problem.Invalid(field, strconv.FormatInt(status, 10), "a status from 300 to 599, because a 2xx counts as delivered")
 		}
 		p.RetryOn.Add(int(status))
-	}
+		return nil
+	})
 }

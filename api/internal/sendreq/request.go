@@ -46,53 +46,23 @@ type sendFields struct {
 // Release drops all references to the request and returns r to the pool.
 func (r *Request) Release() {
 	r.Decoder.Release()
-	r.clear()
-	requestPool.Put(r)
-}
-
-// clear empties the fields and keeps their memory.
-func (r *Request) clear() {
 	headers, labels := r.Send.Headers, r.Send.Labels
 	clear(headers)
 	clear(labels)
 	r.sendFields = sendFields{}
 	r.Send.Headers, r.Send.Labels = headers[:0], labels[:0]
+	requestPool.Put(r)
 }
 
 // Decode reads the body and validates all of it. header is the value of the
 // HTTP header Idempotency-Key, nil when there was none.
 func (r *Request) Decode(header []byte, now time.Time) error {
-	err := r.readFields()
-	for err != nil && r.Retry(err) {
-		r.clear()
-		err = r.readFields()
-	}
-	if err != nil {
+	r.Send.Method = "POST"
+	r.Send.Policy = defaultPolicy
+	if err := r.ReadBody(r.readField); err != nil {
 		return err
 	}
 	return r.finish(header, now)
-}
-
-// readFields reads the body.
-func (r *Request) readFields() error {
-	r.Send.Method = "POST"
-	r.Send.Policy = defaultPolicy
-	if err := r.OpenBody(); err != nil {
-		return err
-	}
-	for {
-		name, more, err := r.NextMember()
-		if err != nil {
-			return err
-		}
-		if !more {
-			break
-		}
-		if err := r.readField(name); err != nil {
-			return err
-		}
-	}
-	return r.CloseBody("object")
 }
 
 func (r *Request) readField(name []byte) (err error) {
@@ -104,13 +74,13 @@ func (r *Request) readField(name []byte) (err error) {
 	case "headers":
 		err = r.readHeaders()
 	case "body":
-		err = r.readBody()
+		err = r.readPayload()
 	case "body_encoding":
 		err = r.readBodyEncoding()
 	case "delivery":
-		err = r.readPolicy()
+		err = r.ReadObject("delivery", r.readPolicyField)
 	case "idempotency_key":
-		if r.key, _, err = r.ReadString("idempotency_key"); r.Lenient && bytes.ContainsRune(r.key, utf8.RuneError) {
+		if r.key, _, err = r.ReadString("idempotency_key"); r.HalfPair && bytes.ContainsRune(r.key, utf8.RuneError) {
 			// Keys that differ only in the truncated character would collide.
 			err = problem.Refused("idempotency_key", "it has half a surrogate pair, where a character was cut")
 		}
@@ -123,7 +93,7 @@ func (r *Request) readField(name []byte) (err error) {
 	case "metadata":
 		err = r.readMetadata()
 	case "labels":
-		err = r.readLabels()
+		err = r.ReadArray("labels", "an array of strings", r.readLabel)
 	case "delay_ms":
 		err = r.readDelay()
 	case "not_before":
@@ -165,9 +135,9 @@ func (r *Request) readMethod() error {
 	return nil
 }
 
-// readBody reads the body field. A string is unescaped, null means no body, and any other value is
+// readPayload reads the body field. A string is unescaped, null means no body, and any other value is
 // kept byte for byte.
-func (r *Request) readBody() error {
+func (r *Request) readPayload() error {
 	v, err := r.Value()
 	if err != nil {
 		return err
@@ -229,34 +199,23 @@ func (r *Request) readMetadata() error {
 	return nil
 }
 
-func (r *Request) readLabels() error {
-	given, err := r.OpenArray("labels", "an array of strings")
-	if err != nil || !given {
+func (r *Request) readLabel() error {
+	if r.Peek() != '"' {
+		return r.Refuse("labels["+strconv.Itoa(len(r.Send.Labels))+"]", "a string")
+	}
+	label, _, err := r.ReadString("labels")
+	chars, ok := jsondec.IsPrintable(label)
+	switch {
+	case err != nil:
 		return err
+	case !ok || chars == 0 || chars > r.parser.LabelChars:
+		return problem.Refused("labels", "each must be a string of 1 to "+strconv.Itoa(r.parser.LabelChars)+
+			" printable characters, without a space at either end")
+	case len(r.Send.Labels) == r.parser.Labels:
+		return problem.Refused("labels", "there are more than "+strconv.Itoa(r.parser.Labels))
 	}
-	for {
-		more, err := r.NextElement()
-		if err != nil || !more {
-			return err
-		}
-		v, err := r.Value()
-		if err != nil {
-			return err
-		}
-		if v.Kind() != '"' {
-			return problem.Invalid("labels["+strconv.Itoa(len(r.Send.Labels))+"]", jsondec.KindName(v), "a string")
-		}
-		label := r.Unquote(v)
-		chars, ok := jsondec.IsPrintable(label)
-		switch {
-		case !ok || chars == 0 || chars > r.parser.LabelChars:
-			return problem.Refused("labels", "each must be a string of 1 to "+strconv.Itoa(r.parser.LabelChars)+
-				" printable characters, without a space at either end")
-		case len(r.Send.Labels) == r.parser.Labels:
-			return problem.Refused("labels", "there are more than "+strconv.Itoa(r.parser.Labels))
-		}
-		r.Send.Labels = append(r.Send.Labels, alias(label))
-	}
+	r.Send.Labels = append(r.Send.Labels, alias(label))
+	return nil
 }
 
 func (r *Request) readDelay() error {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 )
@@ -82,7 +82,7 @@ func checkSchema(raw []byte) error {
 
 // depthOf returns how deeply valid JSON is nested.
 func depthOf(raw []byte) (depth int) {
-	d := jsondec.Tokens(raw)
+	d := jsontext.NewDecoder(bytes.NewBuffer(raw), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	for {
 		if _, err := d.ReadToken(); err != nil {
 			return depth

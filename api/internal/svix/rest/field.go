@@ -130,17 +130,20 @@ func (f Field) Set(minItems, maxItems int, read func(Field) string) []string {
 	}
 	maxItems = min(maxItems, maxMembers)
 	list := &Object{call: f.parent.call, location: f.location()}
-	d := jsondec.Tokens(f.Raw)
-	d.ReadToken() // the bracket
 	var names []string
 	seen, count := map[string]bool{}, 0
-	for ; count <= maxItems && d.PeekKind() != ']'; count++ {
-		raw, _ := d.ReadValue() // Raw is valid
-		item := Field{Raw: raw, parent: list, name: "[" + strconv.Itoa(count) + "]"}
-		if name := read(item.Required()); !seen[name] {
-			seen[name], names = true, append(names, name)
+	r := jsondec.NewReader(f.Raw)
+	_ = r.Elements(func() error { // Raw is valid
+		raw, err := r.Value()
+		if count <= maxItems {
+			item := Field{Raw: raw, parent: list, name: "[" + strconv.Itoa(count) + "]"}
+			if name := read(item.Required()); !seen[name] {
+				seen[name], names = true, append(names, name)
+			}
 		}
-	}
+		count++
+		return err
+	})
 	if count < minItems || count > maxItems {
 		f.Fail(fmt.Sprintf("must have %d to %d items, or be null", minItems, maxItems))
 	}

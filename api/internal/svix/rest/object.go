@@ -40,13 +40,19 @@ func (c *Call) OptionalBody() *Object {
 
 func (c *Call) parseObject(raw []byte, location []string) *Object {
 	o := &Object{call: c, location: location, members: make([]member, 0, 4)}
-	err := jsondec.Members(raw, func(name, value []byte) {
+	r := jsondec.NewReader(raw)
+	valid := r.Peek() == '{' && r.Members(func(name jsontext.Value) error {
+		value, err := r.Value()
 		if len(o.members) <= maxMembers {
-			o.members = append(o.members, member{name, value})
+			o.members = append(o.members, member{jsondec.Unquote(name), value})
 		}
-	})
+		return err
+	}) == nil
+	if valid {
+		valid, _ = r.AtEnd()
+	}
 	switch {
-	case err != nil:
+	case !valid:
 		o.members, c.failure = nil, invalidAs("value_error.jsondecode", describeSyntax(raw), location...)
 	case len(o.members) > maxMembers:
 		o.members, c.failure = nil, Invalid("must have at most "+strconv.Itoa(maxMembers)+" fields", location...)
