@@ -110,7 +110,7 @@ func (b *Backup) collectFrom(ctx context.Context, scrubbed *state.State, index u
 		if err := errors.Join(e.core.Err(), e.removeBackup()); err != nil { // a crash may have left one
 			return err
 		}
-		return b.collect(ctx)
+		return b.collect(ctx, st)
 	})
 	return replaced, err
 }
@@ -120,7 +120,7 @@ func (b *Backup) collectFrom(ctx context.Context, scrubbed *state.State, index u
 //
 // A restore therefore uses the best-tested path. Log truncation pauses only until collect returns,
 // so a slow download does not make the log grow.
-func (b *Backup) collect(ctx context.Context) error {
+func (b *Backup) collect(ctx context.Context, st *state.State) error {
 	e, fs := b.engine, b.engine.opts.FS
 	dir := fs.PathJoin(e.dir, backupDir)
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
@@ -132,13 +132,13 @@ func (b *Backup) collect(ctx context.Context) error {
 	// full disk.
 	flushing, cancel := context.WithTimeout(ctx, backupFlushWait)
 	defer cancel()
-	if err := e.state().FlushContext(flushing); err != nil && flushing.Err() == nil {
+	if err := st.FlushContext(flushing); err != nil && flushing.Err() == nil {
 		return err
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	_, low, err := e.state().Checkpoint(fs.PathJoin(dir, stateDir))
+	_, low, err := st.Checkpoint(fs.PathJoin(dir, stateDir))
 	if err != nil {
 		return err
 	}

@@ -246,7 +246,7 @@ func testStateWithoutSpace(t *testing.T, noSpace error) {
 	for e.state().NoSpace() == nil && e.core.Err() == nil {
 		runtime.Gosched()
 	}
-	e.space.Check()
+	e.space.Check(e.state())
 	if _, err := e.Send(context.Background(), a, sendTo(target, "x")); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("a send on a full disk: %v", err)
 	}
@@ -288,7 +288,7 @@ func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for n := 0; ; n++ {
-		e.space.Check()
+		e.space.Check(e.state())
 		r, err := e.Send(context.Background(), a, sendTo(target, string(body)))
 		if errors.Is(err, ErrOverloaded) {
 			break
@@ -313,7 +313,7 @@ func TestFullDiskRefusesSendsAndDelivers(t *testing.T) {
 		if err := e.state().Flush(); err != nil {
 			t.Fatal(err)
 		}
-		e.space.Check()
+		e.space.Check(e.state())
 	}
 	if _, err := e.Send(context.Background(), a, sendTo(target, "again")); err != nil {
 		t.Errorf("send after space was freed: %v", err)

@@ -50,6 +50,8 @@ type Engine struct {
 	core *core.Core
 	log  Log
 
+	current atomic.Pointer[state.State] // see state
+
 	// Admission of sends.
 	limiter *admission.Limiter
 	lookups *admission.Lookups
@@ -109,7 +111,7 @@ func Open(dir string, o Options) (*Engine, error) {
 	} else if err != nil {
 		return nil, errors.Join(err, e.log.Close(), e.state().Close())
 	}
-	e.space.Init() // the first periodic check is a second away
+	e.space.Init(e.state()) // the first periodic check is a second away
 	close(e.started)
 	e.commits.start()
 	e.background.Go(e.maintain)
@@ -131,7 +133,7 @@ func newEngine(dir string, o Options) *Engine {
 	clk := clock.New(o.Now, o.Elapsed)
 	o.Now = clk.Now
 	e := &Engine{opts: o, dir: dir, started: make(chan struct{}), expireRequests: make(chan chan struct{})}
-	e.core = core.New(clk, o.Logger, e.onFailure)
+	e.core = core.New(&e.current, clk, o.Logger, e.onFailure)
 	e.timecheck = timecheck.New(e.core, o.FS, o.FS.PathJoin(dir, clockFile), timecheck.Hooks{
 		WentBack: func() { e.dispatcher().EndWaits() },
 		Certain:  e.resumeUndecided,
@@ -225,8 +227,9 @@ func (e *Engine) onFailure(err error) {
 	}
 }
 
-// state returns the current state. See [core.Core.State] for when its rows may be read.
-func (e *Engine) state() *state.State { return e.core.State() }
+// state returns the current state. Outside of Open, Close and the applier, its rows must be read
+// through the core, because a snapshot may replace it.
+func (e *Engine) state() *state.State { return e.current.Load() }
 
 // dispatcher returns the current term's dispatcher. A follower's is empty.
 func (e *Engine) dispatcher() *dispatch.Dispatcher { return e.dispatching.Load() }
@@ -275,7 +278,7 @@ func (e *Engine) openStores(dir string) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("engine: %w", err), st.Close())
 	}
-	e.core.SetState(st)
+	e.current.Store(st)
 	e.stats.Load()
 	if err := e.replay(log); err != nil {
 		return errors.Join(err, log.Close(), st.Close())

@@ -93,12 +93,13 @@ type DiskUsage struct {
 
 // DiskUsage returns the current use of this node's storage.
 func (e *Engine) DiskUsage() (DiskUsage, error) {
-	if err := e.core.BeginRead(); err != nil {
+	st, err := e.core.BeginRead()
+	if err != nil {
 		return DiskUsage{}, err
 	}
 	defer e.core.EndRead()
 	u := DiskUsage{
-		DataBytes: e.quota.DataBytes(), LimitBytes: e.opts.MaxDataBytes, FreeBytes: -1, TotalBytes: -1,
+		DataBytes: e.quota.DataBytes(st), LimitBytes: e.opts.MaxDataBytes, FreeBytes: -1, TotalBytes: -1,
 		Full: e.space.IsShort() || e.quota.IsFull(),
 	}
 	if disk, err := e.opts.FS.GetDiskUsage(e.dir); err == nil {

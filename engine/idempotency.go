@@ -42,14 +42,15 @@ func (e *Engine) acceptedBefore(a AccountID, s *Send, h *[16]byte) (Receipt, boo
 
 // findDuplicate is acceptedBefore without counting the duplicate.
 func (e *Engine) findDuplicate(a AccountID, s *Send, h *[16]byte) (Receipt, bool, error) {
-	if err := e.core.BeginRead(); err != nil {
+	st, err := e.core.BeginRead()
+	if err != nil {
 		return Receipt{}, false, err
 	}
 	defer e.core.EndRead()
-	id, found, err := e.findByEitherHash(a, h)
+	id, found, err := e.findByEitherHash(st, a, h)
 	if s.FormerIdempotencyKey != "" && err == nil && !found {
 		former := hashWithKey(s, s.FormerIdempotencyKey)
-		id, found, err = e.findByEitherHash(a, &former)
+		id, found, err = e.findByEitherHash(st, a, &former)
 		if e.core.RequireProtocol(protocol.Trust, "idempotency keys without quotes") != nil {
 			*h = former // the next leader may run the previous release, which uses this hash
 		}
@@ -69,12 +70,12 @@ func (e *Engine) findDuplicate(a AccountID, s *Send, h *[16]byte) (Receipt, bool
 
 // findByEitherHash is findByHash for both the plain and the sealed hash. If it finds nothing, it
 // sets h to the hash under which to accept the send.
-func (e *Engine) findByEitherHash(a AccountID, h *[16]byte) (DeliveryID, bool, error) {
-	id, found, err := e.findByHash(a, *h)
+func (e *Engine) findByEitherHash(st *state.State, a AccountID, h *[16]byte) (DeliveryID, bool, error) {
+	id, found, err := e.findByHash(st, a, *h)
 	if box := e.vault.Box(a); box != nil && err == nil && !found {
 		// The first send may be from before encryption was turned on.
 		*h = box.Hash(*h)
-		id, found, err = e.findByHash(a, *h)
+		id, found, err = e.findByHash(st, a, *h)
 	}
 	return id, found, err
 }
@@ -83,13 +84,13 @@ func (e *Engine) findByEitherHash(a AccountID, h *[16]byte) (DeliveryID, bool, e
 // purged or dropped delivery, whose id could be neither read nor delivered.
 //
 // Its key is then free again, because delivering a send twice is better than losing it.
-func (e *Engine) findByHash(a AccountID, hash [16]byte) (DeliveryID, bool, error) {
+func (e *Engine) findByHash(st *state.State, a AccountID, hash [16]byte) (DeliveryID, bool, error) {
 	since, until := e.core.Clock.Span(e.opts.IdempotencyWindow)
-	id, found, err := e.state().IdempotentBetween(a, hash, since, until)
+	id, found, err := st.IdempotentBetween(a, hash, since, until)
 	if err != nil || !found {
 		return DeliveryID{}, false, err
 	}
-	_, err = e.state().Find(a, id)
+	_, err = st.Find(a, id)
 	if errors.Is(err, state.ErrNotFound) {
 		return DeliveryID{}, false, nil
 	}

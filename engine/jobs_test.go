@@ -165,7 +165,7 @@ func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
 					s := sendTo(targetOf(t, "http://127.0.0.1:1/"), noise(1, 2000))
 					s.NotBefore = e.core.Timestamp().Add(1 << 40)
 					_, _ = e.Send(context.Background(), a, s)
-					e.space.Check()
+					e.space.Check(e.state())
 				}
 			},
 			func(e *Engine, _ AccountID) {
@@ -174,7 +174,7 @@ func TestJobResumesWhenSpaceIsFreed(t *testing.T) {
 					if err := e.state().Flush(); err != nil {
 						t.Fatal(err)
 					}
-					e.space.Check()
+					e.space.Check(e.state())
 					return e.Ready() == nil
 				})
 			},

@@ -117,7 +117,7 @@ func tapped(e *Engine) (*Engine, *appends) {
 	beside := newEngine(e.dir, e.opts)
 	beside.log, beside.core.Log = l, l
 	beside.space, beside.quota = e.space, e.quota
-	beside.core.SetState(e.state())
+	beside.current.Store(e.state())
 	beside.core.SetTerm(e.core.Term())
 	return beside, l
 }

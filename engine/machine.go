@@ -87,27 +87,29 @@ func (m machine) GiveUp() (entries uint64, err error) {
 
 // Flush implements Machine.
 func (m machine) Flush(ctx context.Context) (applied, low uint64, err error) {
-	if err := m.core.BeginRead(); err != nil {
+	st, err := m.core.BeginRead()
+	if err != nil {
 		return 0, 0, err
 	}
 	defer m.core.EndRead()
-	if err := m.state().FlushContext(ctx); err != nil {
+	if err := st.FlushContext(ctx); err != nil {
 		return 0, 0, err
 	}
-	return m.state().Durable()
+	return st.Durable()
 }
 
 // Checkpoint implements Machine.
 func (m machine) Checkpoint(ctx context.Context, dir string) (applied uint64, err error) {
-	if err := m.core.BeginRead(); err != nil {
+	st, err := m.core.BeginRead()
+	if err != nil {
 		return 0, err
 	}
 	defer m.core.EndRead()
 	// Flushed entries need not be sent to the receiver as log.
-	if err := m.state().FlushContext(ctx); err != nil {
+	if err := st.FlushContext(ctx); err != nil {
 		return 0, err
 	}
-	applied, _, err = m.state().Checkpoint(dir)
+	applied, _, err = st.Checkpoint(dir)
 	return applied, err
 }
 
@@ -145,7 +147,7 @@ func (e *Engine) replaceState(dir string) error {
 	if err != nil {
 		return err
 	}
-	e.core.SetState(st)
+	e.current.Store(st)
 	e.catalog.InvalidateAll()
 	e.stats.MarkGap()
 	e.core.Clock.MarkGap()
@@ -200,9 +202,9 @@ func (e *Engine) beginTerm(term uint64) error {
 	}
 	e.catalog.InvalidateAll()
 	e.stats.MarkCaughtUp()
-	e.timecheck.BeginTerm()
+	e.timecheck.BeginTerm(e.state())
 	d := dispatch.New(&e.attempts, term)
-	if err := d.Restore(); err != nil {
+	if err := d.Restore(e.state()); err != nil {
 		return err
 	}
 	e.state().EachYoung(func(y *state.Young) { e.ids.observe(y.ID) })

@@ -336,7 +336,7 @@ func TestNodesWithDifferentOptionsReachSameState(t *testing.T) {
 	inline, long := send(second, "short"), send(second, noise(1, 5000))
 	change(n1)
 	ahead.Store(int64(4 * time.Hour))
-	first.retention.DropExpired()
+	first.retention.DropExpired(first.state())
 	replay := func(e *Engine) {
 		t.Helper()
 		for _, id := range []DeliveryID{apart, long} {
@@ -776,7 +776,7 @@ func TestReadsContinueDuringRestore(t *testing.T) {
 		return err
 	})
 	read("background tasks", func() (err error) {
-		second.core.WithState(func() { _, err = second.state().Finished() })
+		second.core.WithState(func(st *state.State) { _, err = st.Finished() })
 		return err
 	})
 	read("accounts", func() error {

@@ -6,6 +6,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/destinations"
 	"github.com/harepost/harepost/engine/internal/retention"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // checkInterval is how often the free disk space and the data limit are checked.
@@ -24,7 +25,7 @@ func (e *Engine) maintain() {
 		select {
 		case <-check.C:
 			e.core.WithState(e.space.Check)
-			e.core.WithState(func() { e.quota.Check(checkInterval) })
+			e.core.WithState(func(st *state.State) { e.quota.Check(st, checkInterval) })
 			e.gate.Tidy()
 			e.upgradeFanOut()
 		case <-retain.C:
@@ -33,11 +34,11 @@ func (e *Engine) maintain() {
 				e.core.WithState(expirer.Step)
 			}
 			e.core.WithState(e.retention.ReleaseOrders)
-			e.core.WithState(e.accounts.SaveLastUseIfDue)
+			e.accounts.SaveLastUseIfDue()
 			e.dispatcher().Trim()
 			e.retention.SweepSoon() // retries a failed step
 		case <-lanes.C:
-			e.core.WithState(e.destinations.UpdateMetrics)
+			e.destinations.UpdateMetrics()
 		case <-e.retention.SweepRequests():
 			e.core.WithState(e.retention.Sweep)
 		case done := <-e.expireRequests:
@@ -76,7 +77,7 @@ func (e *Engine) release(_, low uint64) {
 func (e *Engine) resumeUndecided() {
 	if e.dispatcher().HasUndecided() {
 		_ = e.commits.between(func() error { // fails only if the engine has
-			e.dispatcher().ResumeUndecided()
+			e.dispatcher().ResumeUndecided(e.state())
 			return nil
 		})
 	}

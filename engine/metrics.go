@@ -17,11 +17,12 @@ func (e *Engine) registerGauges() {
 	gauge("harepost_deliveries_pending", func() float64 { return float64(e.state().Pending()) })
 	gauge("harepost_deliveries_young", func() float64 { return float64(e.state().Young()) })
 	gauge("harepost_data_bytes", func() float64 {
-		if e.core.BeginRead() != nil {
+		st, err := e.core.BeginRead()
+		if err != nil {
 			return 0
 		}
 		defer e.core.EndRead()
-		return float64(e.quota.DataBytes())
+		return float64(e.quota.DataBytes(st))
 	})
 	gauge("harepost_data_limit_bytes", func() float64 { return float64(e.opts.MaxDataBytes) })
 	gauge("harepost_state_damaged_files", func() float64 { return float64(e.DamagedFiles()) })

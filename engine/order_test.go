@@ -355,7 +355,7 @@ func TestDroppedDeadLetterReleasesOrderingKey(t *testing.T) {
 	if d := await(t, e, a, ids[0]); !d.Status.Dead() {
 		t.Fatalf("ended as %s", d.Status)
 	}
-	e.retention.ReleaseOrders()
+	e.retention.ReleaseOrders(e.state())
 	if d, err := e.Delivery(ctx, a, ids[1], ReadOptions{}); err != nil || d.Status.Final() {
 		t.Fatalf("while the dead letter is there: %+v, %v", d, err)
 	}
@@ -363,7 +363,7 @@ func TestDroppedDeadLetterReleasesOrderingKey(t *testing.T) {
 	if err := e.core.Propose(ctx, 1, command.AppendTrim(nil, &command.Trim{Last: 1<<64 - 1, Accepted: until})); err != nil {
 		t.Fatal(err)
 	}
-	e.retention.ReleaseOrders()
+	e.retention.ReleaseOrders(e.state())
 	if d := await(t, e, a, ids[1]); d.Status != StatusDelivered {
 		t.Errorf("once it is dropped: %s", d.Status)
 	}
@@ -421,7 +421,7 @@ func TestOrderingKeyReleasesShareCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := metric(t, e, "harepost_log_commit_entries_count")
-	e.retention.ReleaseOrders()
+	e.retention.ReleaseOrders(e.state())
 	if n := metric(t, e, "harepost_log_commit_entries_count") - before; n > keys/10 {
 		t.Errorf("%v commits for %d keys", n, keys)
 	}

@@ -48,7 +48,7 @@ func TestAPartOfTheDiskIsKeptFree(t *testing.T) {
 	sends := func(free uint64, taken bool) {
 		t.Helper()
 		d.free.Store(free)
-		e.space.Check()
+		e.space.Check(e.state())
 		r, err := e.Send(ctx, a, sendTo(target, "x"))
 		if !taken && !errors.Is(err, ErrOverloaded) || taken && err != nil {
 			t.Errorf("with %d bytes free: %v", free, err)
@@ -76,7 +76,7 @@ func TestABurstDoesNotFillTheDisk(t *testing.T) {
 	a, ctx := newAccount(t, e), context.Background()
 	target := receiver(t, func(http.ResponseWriter, *http.Request) {})
 	before := d.checks.Load()
-	e.space.Check()
+	e.space.Check(e.state())
 	var taken int
 	for ; taken < 100; taken++ {
 		if _, err := e.Send(ctx, a, sendTo(target, noise(taken, 100_000))); errors.Is(err, ErrOverloaded) {
@@ -211,12 +211,12 @@ func TestReserveGrowsWithTheBacklog(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.free.Store(d.total/space.ReservePart + backlog/2)
-	e.space.Check()
+	e.space.Check(e.state())
 	if err := e.Ready(); !errors.Is(err, ErrOverloaded) {
 		t.Errorf("with space for half the backlog: %v", err)
 	}
 	d.free.Store(d.total/space.ReservePart + backlog*8)
-	e.space.Check()
+	e.space.Check(e.state())
 	if err := e.Ready(); err != nil {
 		t.Errorf("with space for the backlog: %v", err)
 	}
@@ -235,7 +235,7 @@ func TestMessageBacklogDrainsWithinTheDiskReserve(t *testing.T) {
 		sent = append(sent, s.create("{}"))
 	}
 	d.free.Store(d.total/space.ReservePart + 1000*uint64(len(sent)))
-	if s.e.space.Check(); !s.e.space.IsShort() {
+	if s.e.space.Check(s.e.state()); !s.e.space.IsShort() {
 		t.Error("no space is reserved for the history of pending deliveries")
 	}
 	d.free.Store(d.total / space.ReservePart)

@@ -335,7 +335,7 @@ func TestEndpointCanBeRepairedOnAFullDisk(t *testing.T) {
 	s.setPaused(ep, true)
 	s.create("{}")
 	full.Store(true)
-	s.e.space.Check()
+	s.e.space.Check(s.e.state())
 	if _, _, err := s.tryCreate("{}", "", nil); !errors.Is(err, ErrOverloaded) || !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("a message on a full disk: %v", err)
 	}

@@ -263,7 +263,7 @@ func TestResponseLastsTwelveHours(t *testing.T) {
 	after := func(d time.Duration, want string, records int) {
 		t.Helper()
 		coretest.Advance(f.core, d)
-		NewExpirer(f.Service).Step()
+		NewExpirer(f.Service).Step(coretest.State(f.core))
 		equal(t, string(must2(f.Response(ctx, f.a, [16]byte{1}))), want)
 		equal(t, f.count(record.Response.Range()), records)
 	}
@@ -286,11 +286,11 @@ func TestDeletedEndpointsExpireInBoundedSteps(t *testing.T) {
 	}
 	coretest.Commit(t, f.core, command.AppendRecords(nil, &recent))
 	x := NewExpirer(f.Service)
-	x.Step()
+	x.Step(coretest.State(f.core))
 	if ep := must(f.EndpointOrDeleted(ctx, f.a, app, id)); !ep.Deleted || ep.UID != "e" || ep.Secrets != nil {
 		t.Errorf("the deleted endpoint is %+v", ep)
 	}
-	x.Step()
+	x.Step(coretest.State(f.core))
 	wantErr(t, errOf(f.EndpointOrDeleted(ctx, f.a, app, id)), fanout.ErrNotFound)
 	equal(t, f.count(record.DeletedEndpoint.Range()), stepEndpoints)
 }
@@ -321,13 +321,13 @@ func TestCachedSubscribersAllocateNothing(t *testing.T) {
 
 func TestCreateAndItsReplyAreOneLogEntry(t *testing.T) {
 	f, ctx := newFixture(t), t.Context()
-	before := f.core.State().Applied()
+	before := coretest.State(f.core).Applied()
 	appReply := &fanout.Reply[fanout.App]{Hash: [16]byte{1}, Encode: func(app *fanout.App) []byte { return app.ID[:] }}
 	app := must2(f.CreateAppWithReply(ctx, f.a, fanout.App{UID: "shop"}, false, appReply))
 	wantErr(t, errOf(f.CreateAppWithReply(ctx, f.a, fanout.App{UID: "shop"}, false, appReply)), fanout.ErrConflict)
 	epReply := &fanout.Reply[fanout.Endpoint]{Hash: [16]byte{2}, Encode: func(ep *fanout.Endpoint) []byte { return ep.ID[:] }}
 	ep := must(f.CreateEndpointWithReply(ctx, f.a, app.ID, fanout.Endpoint{Target: coretest.Target}, epReply))
-	equal(t, f.core.State().Applied(), before+2)
+	equal(t, coretest.State(f.core).Applied(), before+2)
 	equal(t, must2(f.Response(ctx, f.a, appReply.Hash)), app.ID[:])
 	equal(t, must2(f.Response(ctx, f.a, epReply.Hash)), ep.ID[:])
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // The bounds of one step, which keep it from delaying the maintenance loop.
@@ -28,18 +29,18 @@ type Expirer struct {
 func NewExpirer(s *Service) *Expirer { return &Expirer{store: s.store} }
 
 // Step continues the pass over all accounts, or begins the next. It writes to the log only if a
-// record has expired. It must be called inside core.WithState.
-func (x *Expirer) Step() {
+// record has expired.
+func (x *Expirer) Step(st *state.State) {
 	c := x.store.core
-	if err := x.step(); err != nil && c.Err() == nil && c.IsLeader() {
+	if err := x.step(st); err != nil && c.Err() == nil && c.IsLeader() {
 		c.Logger.Error("dropping expired responses and deleted endpoints failed and will be retried", "error", err)
 	}
 }
 
-func (x *Expirer) step() error {
+func (x *Expirer) step(st *state.State) error {
 	s := x.store
 	for accounts, endpoints, commits := 0, 0, 0; accounts < stepAccounts && endpoints < stepEndpoints && commits < stepCommits; accounts++ {
-		a, found, err := s.core.State().Records().NextOwner(x.after)
+		a, found, err := st.Records().NextOwner(x.after)
 		x.after = a // an error in one account does not block the others
 		if err != nil || !found {
 			return err

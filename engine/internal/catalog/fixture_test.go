@@ -41,7 +41,7 @@ func newFixture(t *testing.T) fixture {
 		CreateAccount: accounts.New(c, v, accounts.Options{}).CreateOrgAccount,
 	})
 	c.Log = invalidatingLog{c.Log, s}
-	t.Cleanup(func() { equal(t, must(c.State().Verify()).Findings, nil) })
+	t.Cleanup(func() { equal(t, must(coretest.State(c).Verify()).Findings, nil) })
 	return fixture{s, t, coretest.NewAccount(t, c)}
 }
 

@@ -124,11 +124,12 @@ func (w *write) resize(what string, from, to int) error {
 
 // get returns a record's value from the state, or nil.
 func (s *store) get(a account.ID, key []byte) ([]byte, error) {
-	if err := s.core.BeginRead(); err != nil {
+	st, err := s.core.BeginRead()
+	if err != nil {
 		return nil, err
 	}
 	defer s.core.EndRead()
-	return s.core.State().Records().Get(a, key)
+	return st.Records().Get(a, key)
 }
 
 // lookUp is get with a cache. The caller must not modify the value.

@@ -37,7 +37,7 @@ type Core struct {
 	Metrics *meter.Metrics
 	Keys    keylock.Locks[IdempotencyKey]
 
-	state atomic.Pointer[state.State]
+	state *atomic.Pointer[state.State]
 	term  atomic.Uint64
 
 	ctx      context.Context
@@ -54,10 +54,10 @@ type Core struct {
 	readsClosed bool // guarded by reads
 }
 
-// New returns the core of a follower. The caller must set its log and state. onFail is called once
-// if the engine fails.
-func New(clk *clock.Clock, logger *slog.Logger, onFail func(error)) *Core {
-	c := &Core{Clock: clk, Logger: logger, Metrics: meter.New(), onFail: onFail}
+// New returns the core of a follower. The caller must set its log, and owns the current state: once
+// the engine runs, it may replace that only inside Exclusive. onFail is called once if the engine fails.
+func New(current *atomic.Pointer[state.State], clk *clock.Clock, logger *slog.Logger, onFail func(error)) *Core {
+	c := &Core{state: current, Clock: clk, Logger: logger, Metrics: meter.New(), onFail: onFail}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }

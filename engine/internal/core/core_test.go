@@ -22,7 +22,7 @@ func TestStopAndFailInterruptBackgroundProposals(t *testing.T) {
 		cause:     func(c *Core) { c.Fail(cause) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := New(clock.New(time.Now, nil), slog.Default(), func(error) {})
+			c := New(nil, clock.New(time.Now, nil), slog.Default(), func(error) {})
 			c.Log = stuckLog{}
 			result := make(chan error)
 			go func() { result <- c.Propose(c.Context(), 1, nil) }()

@@ -46,7 +46,7 @@ func (c *Core) RequireProtocol(version int, feature string) error {
 	}
 	// A stored record proves that all nodes have announced its version before. Without this rule, a
 	// restarted leader would refuse messages for as long as another node is down.
-	if oldest == 0 && version <= protocol.Records && c.State().Records().Used() {
+	if oldest == 0 && version <= protocol.Records && c.state.Load().Records().Used() {
 		return nil
 	}
 	return &UpgradeError{Feature: feature, Node: node, Unheard: oldest == 0}

@@ -1,23 +1,39 @@
 package core
 
-import "github.com/harepost/harepost/engine/state"
+import (
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/engine/state"
+)
 
-// State returns the current state. A replicated log may replace it, so rows may be read only by
-// the applier, after BeginRead, or inside Read or WithState.
-func (c *Core) State() *state.State { return c.state.Load() }
+// Memory is the part of a [state.State] that needs no Pebble, and so works after a snapshot has
+// replaced and closed that state. Only BeginRead, Read and WithState give access to the rows.
+type Memory interface {
+	Directory() *state.Directory
+	Backlog(state.Lane) (state.Backlog, bool)
+	Pending() int64
+	PendingOf(account.ID) int64
+	Job(account.ID, job.ID) (job.Job, bool)
+	Jobs(account.ID) []job.Job
+	JobsWhere(account.ID, func(*job.Job) bool) []job.Job
+	RunningJobs() []job.Job
+	CheckJobCapacity(*job.Job) error
+	Protocol() int
+	Erased() uint64
+}
 
-// SetState replaces the state. Once the engine runs, it must be called inside Exclusive.
-func (c *Core) SetState(st *state.State) { c.state.Store(st) }
+// State returns the memory of the current state.
+func (c *Core) State() Memory { return c.state.Load() }
 
-// BeginRead keeps the state open until EndRead. After CloseReads it returns ErrClosed, and EndRead
-// must not be called.
-func (c *Core) BeginRead() error {
+// BeginRead returns the state and keeps it open until EndRead. After CloseReads it returns
+// ErrClosed, and EndRead must not be called.
+func (c *Core) BeginRead() (*state.State, error) {
 	c.reads.RLock()
 	if c.readsClosed {
 		c.reads.RUnlock()
-		return ErrClosed
+		return nil, ErrClosed
 	}
-	return nil
+	return c.state.Load(), nil
 }
 
 // EndRead undoes a successful BeginRead.
@@ -25,11 +41,12 @@ func (c *Core) EndRead() { c.reads.RUnlock() }
 
 // Read calls fn between BeginRead and EndRead.
 func (c *Core) Read(fn func(*state.State) error) error {
-	if err := c.BeginRead(); err != nil {
+	st, err := c.BeginRead()
+	if err != nil {
 		return err
 	}
 	defer c.EndRead()
-	return fn(c.State())
+	return fn(st)
 }
 
 // CloseReads waits for the running reads and refuses new ones, so that the state can be closed.
@@ -40,10 +57,10 @@ func (c *Core) CloseReads() {
 }
 
 // WithState runs a background task, and prevents the state from being replaced meanwhile.
-func (c *Core) WithState(task func()) {
+func (c *Core) WithState(task func(*state.State)) {
 	c.longReads.RLock()
 	defer c.longReads.RUnlock()
-	task()
+	task(c.state.Load())
 }
 
 // Exclusive calls fn while no read or background task is running.

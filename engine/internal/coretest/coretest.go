@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,9 +36,10 @@ func New(t testing.TB) *core.Core {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := core.New(stoppedAt(Start), logger, func(err error) { t.Errorf("core failed: %v", err) })
+	var current atomic.Pointer[state.State]
+	current.Store(st)
+	c := core.New(&current, stoppedAt(Start), logger, func(err error) { t.Errorf("core failed: %v", err) })
 	c.Log = &directLog{state: st}
-	c.SetState(st)
 	c.SetTerm(1)
 	t.Cleanup(func() {
 		c.Stop()
@@ -47,6 +49,9 @@ func New(t testing.TB) *core.Core {
 	})
 	return c
 }
+
+// State returns the whole state of a test core, which is never replaced.
+func State(c *core.Core) *state.State { return c.State().(*state.State) }
 
 // Advance moves the clock forward. No other goroutine may be using c.
 func Advance(c *core.Core, d time.Duration) { c.Clock = stoppedAt(c.Now().Add(d)) }
@@ -83,7 +88,7 @@ func NewAccount(t testing.TB, c *core.Core) account.ID {
 func Accept(t testing.TB, c *core.Core, a account.ID, body string) delivery.ID {
 	t.Helper()
 	rec := delivery.Record{
-		ID:        delivery.MakeID(delivery.Sequence(c.Now()), c.State().Applied()),
+		ID:        delivery.MakeID(delivery.Sequence(c.Now()), State(c).Applied()),
 		Account:   uint64(a),
 		NotBefore: c.Now().UnixMilli(),
 		Method:    "POST",

@@ -19,7 +19,7 @@ var App = fanout.ID{1}
 // in-memory deliveries. If box is not nil, it encrypts the payload.
 func AcceptMessage(t testing.TB, c *core.Core, a account.ID, box *seal.Box, payload string, endpoints ...fanout.ID) (id delivery.ID, records []delivery.Record) {
 	t.Helper()
-	id = delivery.MakeID(delivery.Sequence(c.Now()), c.State().Applied())
+	id = delivery.MakeID(delivery.Sequence(c.Now()), State(c).Applied())
 	m := command.Message{
 		Account: a, ID: id, App: App, EventType: "test", ExpiresAt: c.Now().AddDate(0, 0, 5).UnixMilli(),
 		Sealed: box != nil, Payload: sealWith(t, box, id, seal.Body, payload),
@@ -68,7 +68,7 @@ func sealWith(t testing.TB, box *seal.Box, id delivery.ID, field byte, plain str
 // Verify fails the test if the state is inconsistent.
 func Verify(t testing.TB, c *core.Core) {
 	t.Helper()
-	if report, err := c.State().Verify(); err != nil || len(report.Findings) > 0 {
+	if report, err := State(c).Verify(); err != nil || len(report.Findings) > 0 {
 		t.Errorf("verify the state: %v, %v", report.Findings, err)
 	}
 }

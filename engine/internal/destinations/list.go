@@ -86,7 +86,8 @@ type DestinationQuery struct {
 
 // Destinations returns a page of an account's destinations.
 func (s *Service) Destinations(a account.ID, q DestinationQuery) (page []Destination, next uint64, err error) {
-	if err := s.core.BeginRead(); err != nil {
+	st, err := s.core.BeginRead()
+	if err != nil {
 		return nil, 0, err
 	}
 	defer s.core.EndRead()
@@ -98,7 +99,7 @@ func (s *Service) Destinations(a account.ID, q DestinationQuery) (page []Destina
 	page, next = p.done()
 	if q.URLs {
 		for i := range page {
-			s.addURLs(a, &page[i])
+			s.addURLs(st, a, &page[i])
 		}
 	}
 	return page, next, nil

@@ -33,7 +33,8 @@ type DestinationChange struct {
 
 // DestinationsOf returns the known destinations that match ref, sorted by name.
 func (s *Service) DestinationsOf(a account.ID, ref DestinationRef) ([]Destination, error) {
-	if err := s.core.BeginRead(); err != nil {
+	st, err := s.core.BeginRead()
+	if err != nil {
 		return nil, err
 	}
 	defer s.core.EndRead()
@@ -46,7 +47,7 @@ func (s *Service) DestinationsOf(a account.ID, ref DestinationRef) ([]Destinatio
 	}
 	for i := range list {
 		if ref.URLs && ref.Path == "" {
-			s.addURLs(a, &list[i])
+			s.addURLs(st, a, &list[i])
 		}
 	}
 	return list, nil

@@ -16,7 +16,7 @@ import (
 const MaxURLs = 100
 
 // addURLs adds the URLs of a lane to its destination.
-func (s *Service) addURLs(a account.ID, d *Destination) {
+func (s *Service) addURLs(st *state.State, a account.ID, d *Destination) {
 	l := state.Lane{Account: a, Destination: d.ID}
 	views := s.inspect().URLs(l)
 	seen := make(map[uint64]bool, len(views))
@@ -36,6 +36,8 @@ func (s *Service) addURLs(a account.ID, d *Destination) {
 		url := s.urlDestination(l, &v)
 		if v.URL == 0 {
 			url.Name = lane.Name{Kind: lane.Host, Text: d.Name.Text + "/*"}
+		} else if url.Name == (lane.Name{}) && v.Waiting != (scheduler.ID{}) {
+			url.Name = urlOf(st, a, delivery.ID(v.Waiting))
 		}
 		d.URLs.List = append(d.URLs.List, url)
 	}
@@ -53,15 +55,12 @@ func (s *Service) urlDestination(l state.Lane, v *scheduler.URLView) Destination
 	if note, ok := s.urls.get(url); ok {
 		d.Name, d.LastError = note.name, note.error
 	}
-	if d.Name == (lane.Name{}) && v.URL != 0 && v.Waiting != (scheduler.ID{}) {
-		d.Name = s.urlOf(l.Account, delivery.ID(v.Waiting))
-	}
 	return d
 }
 
 // urlOf returns a delivery's URL, or the zero name if it cannot be read.
-func (s *Service) urlOf(a account.ID, id delivery.ID) lane.Name {
-	found, err := s.core.State().Find(a, id)
+func urlOf(st *state.State, a account.ID, id delivery.ID) lane.Name {
+	found, err := st.Find(a, id)
 	var rec delivery.Record
 	if err != nil || found.Row.DecodeRecord(&rec) != nil {
 		return lane.Name{}

@@ -460,15 +460,14 @@ func (d *Dispatcher) Stats() (st scheduler.Stats, oldest time.Duration) {
 }
 
 // Restore loads the pending deliveries into the scheduler.
-func (d *Dispatcher) Restore() error {
-	c := d.opts.Core
-	dir := c.State().Directory()
+func (d *Dispatcher) Restore(st *state.State) error {
+	dir := st.Directory()
 	for _, a := range slices.Concat(dir.Suspended(), dir.Deleted()) {
 		d.SyncAccount(a)
 	}
-	err := d.rates.Load(c.State().Records(), func(l state.Lane) { d.setLimits(&lane.Setting{}, l, false) })
+	err := d.rates.Load(st.Records(), func(l state.Lane) { d.setLimits(&lane.Setting{}, l, false) })
 	if _, damaged := state.DamagedFile(err); damaged {
-		c.Logger.Error("the rates of some endpoints cannot be read and are not enforced", "error", err)
+		d.opts.Core.Logger.Error("the rates of some endpoints cannot be read and are not enforced", "error", err)
 	} else if err != nil {
 		return fmt.Errorf("engine: read the rates of endpoints: %w", err)
 	}
@@ -476,22 +475,21 @@ func (d *Dispatcher) Restore() error {
 		d.setLimits(&set, state.Lane{Account: set.Account, Destination: set.Destination}, false)
 	})
 	now := d.now()
-	err = c.State().Lanes(func(l state.Lane, first state.Position) {
+	err = st.Lanes(func(l state.Lane, first state.Position) {
 		d.sched.Restore(schedule.LaneKey(l), schedule.Position(first), now)
 	})
 	if err != nil {
 		return fmt.Errorf("engine: %w", err)
 	}
-	d.restoreYoung(now)
+	d.restoreYoung(st, now)
 	return nil
 }
 
 // restoreYoung schedules the in-memory deliveries. Meanwhile another goroutine decodes the names of
 // their lanes, which takes half as long.
-func (d *Dispatcher) restoreYoung(now scheduler.Time) {
-	c := d.opts.Core
-	young := make([]*state.Young, 0, c.State().Young())
-	c.State().EachYoung(func(y *state.Young) { young = append(young, y) })
+func (d *Dispatcher) restoreYoung(st *state.State, now scheduler.Time) {
+	young := make([]*state.Young, 0, st.Young())
+	st.EachYoung(func(y *state.Young) { young = append(young, y) })
 	var naming sync.WaitGroup
 	naming.Go(func() {
 		for _, y := range young {

@@ -20,7 +20,7 @@ type leasedLog struct{ core.Log }
 func (leasedLog) MayDispatch() bool { return true }
 
 func newDispatcher(o scheduler.Options) *Dispatcher {
-	c := core.New(clock.New(nil, nil), slog.New(slog.DiscardHandler), func(error) {})
+	c := core.New(nil, clock.New(nil, nil), slog.New(slog.DiscardHandler), func(error) {})
 	c.Log = leasedLog{}
 	return New(&Options{Core: c, Scheduler: o}, 1)
 }

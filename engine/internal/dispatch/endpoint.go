@@ -38,8 +38,8 @@ func (w *attempter) resolveMessage(now time.Time) error {
 		w.route.ending = unsubscribed
 		return nil
 	}
-	err = w.opts.Core.Read(func(*state.State) (err error) {
-		req.Body, err = w.opts.Reads.Payload(&w.found, &w.record, w.opts.Core.TrustedNow())
+	err = w.opts.Core.Read(func(st *state.State) (err error) {
+		req.Body, err = w.opts.Reads.Payload(st, &w.found, &w.record, w.opts.Core.TrustedNow())
 		return err
 	})
 	if errors.Is(err, fanout.ErrPayloadGone) {

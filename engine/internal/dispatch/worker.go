@@ -150,7 +150,8 @@ func (d *Dispatcher) finishPage(w *worker, page scheduler.Page, err error) actio
 // readPage reads a part of a lane's disk queue.
 func (d *Dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, err error) {
 	c := d.opts.Core
-	if err := c.BeginRead(); err != nil {
+	st, err := c.BeginRead()
+	if err != nil {
 		return page, err
 	}
 	defer c.EndRead()
@@ -160,9 +161,9 @@ func (d *Dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, e
 		more   bool
 	)
 	if l, from := schedule.StateLane(req.Lane), schedule.StatePosition(req.From); req.Before == (scheduler.Position{}) {
-		queued, next, more, err = c.State().QueuedTo(l, req.URL, from, req.Limit)
+		queued, next, more, err = st.QueuedTo(l, req.URL, from, req.Limit)
 	} else {
-		queued, next, more, err = c.State().NewestQueuedTo(l, req.URL, from, schedule.StatePosition(req.Before), req.Limit)
+		queued, next, more, err = st.NewestQueuedTo(l, req.URL, from, schedule.StatePosition(req.Before), req.Limit)
 	}
 	if err != nil {
 		return page, err

@@ -37,11 +37,11 @@ func (d *Dispatcher) HasUndecided() bool {
 
 // ResumeUndecided schedules the sends again that waited for a doubted clock. Only the applier may
 // call it.
-func (d *Dispatcher) ResumeUndecided() {
+func (d *Dispatcher) ResumeUndecided(st *state.State) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.now()
-	d.opts.Core.State().EachYoung(func(y *state.Young) {
+	st.EachYoung(func(y *state.Young) {
 		if _, ok := d.undecided.first[schedule.LaneKey(y.Lane())]; ok {
 			d.addYoung(y, y.Index(), now)
 		}

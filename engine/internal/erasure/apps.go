@@ -123,11 +123,14 @@ func (x *AppEraser) erase(term uint64, d deletedApp) error {
 	} else {
 		return nil
 	}
-	planned := x.core.State()
-	next := state.PlanErase(planned, d.account, d.App, since)
+	var planned *state.State
+	var next func() (command.Erase, bool, error)
 	for more := true; more; {
 		var step command.Erase
 		err := x.core.Read(func(st *state.State) (err error) {
+			if planned == nil {
+				planned, next = st, state.PlanErase(st, d.account, d.App, since)
+			}
 			if st != planned || x.core.Term() != term || x.core.Err() != nil {
 				return core.ErrNotLeader
 			}

@@ -77,7 +77,7 @@ type Scrubber struct {
 
 // progress has, for each step, the index up to which it has removed the erased data.
 type progress struct {
-	of                 *state.State // a follower's state may be replaced
+	of                 core.Memory // a follower's state may be replaced
 	state, log, copies uint64
 }
 
@@ -265,9 +265,9 @@ func (s *Scrubber) scrubState(p *progress, index uint64) error {
 	if applied < index {
 		return fmt.Errorf("%w: it is at %d of %d", errBehind, applied, index)
 	}
-	s.core.WithState(func() {
-		if err = errReplaced; s.core.State() == p.of {
-			err = p.of.Scrub(s.core.Context())
+	s.core.WithState(func(st *state.State) {
+		if err = errReplaced; st == p.of {
+			err = st.Scrub(s.core.Context())
 		}
 	})
 	if err == nil {

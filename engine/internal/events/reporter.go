@@ -71,7 +71,7 @@ func (r *Reporter) Run() {
 		select {
 		case <-ticker.C:
 			if r.core.IsLeader() {
-				r.core.WithState(func() { r.Poll(ctx, r.core.Now()) })
+				r.Poll(ctx, r.core.Now())
 			}
 		case <-ctx.Done():
 			return

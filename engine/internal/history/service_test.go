@@ -116,7 +116,7 @@ func TestExpungePayloadCancelsStoredAndInMemoryDeliveries(t *testing.T) {
 	coretest.FailAttempt(t, s.core, &records[0], box, "busy")
 	must(t, s.ExpungePayload(t.Context(), a, app, fanout.IDOf(id)))
 	for i, rec := range records {
-		if f, err := s.core.State().Find(a, rec.ID); err != nil || f.Status != delivery.Canceled {
+		if f, err := coretest.State(s.core).Find(a, rec.ID); err != nil || f.Status != delivery.Canceled {
 			t.Errorf("delivery %d is %v, %v", i, f.Status, err)
 		}
 	}
@@ -139,7 +139,7 @@ func TestExpungeResponseErasesTheDeliverysCopy(t *testing.T) {
 		if at, err := s.Attempt(t.Context(), a, app, fanout.IDOf(id), attempt); err != nil || !at.Expunged || at.Response != nil || at.HTTPStatus != 503 {
 			t.Errorf("attempt: %+v, %v", at, err)
 		}
-		f, err := s.core.State().Find(a, records[0].ID)
+		f, err := coretest.State(s.core).Find(a, records[0].ID)
 		must(t, err)
 		if attempts, err := f.Row.DecodeAttempts(); err != nil || attempts[0].ResponseBody != nil {
 			t.Errorf("the delivery's attempts: %+v, %v", attempts, err)

@@ -22,7 +22,7 @@ func (s *Service) Replay(ctx context.Context, a account.ID, id delivery.ID) (del
 	if owner, ok := s.core.State().Directory().Account(a); ok && owner.Suspended {
 		return delivery.Delivery{}, core.ErrSuspended
 	}
-	return s.controlOne(ctx, a, id, job.Replay, func(f *state.Stored) error {
+	return s.controlOne(ctx, a, id, job.Replay, func(st *state.State, f *state.Stored) error {
 		switch {
 		case !f.Status.Final():
 			return core.ErrPending
@@ -31,13 +31,13 @@ func (s *Service) Replay(ctx context.Context, a account.ID, id delivery.ID) (del
 			// delivery may look busy briefly, but the scheduler sees its record before the replay.
 			return fmt.Errorf("%w: an attempt is under way", core.ErrPending)
 		}
-		return s.reader.CheckBody(f)
+		return s.reader.CheckBody(st, f)
 	}, core.ErrPending)
 }
 
 // Cancel cancels a pending delivery.
 func (s *Service) Cancel(ctx context.Context, a account.ID, id delivery.ID) (delivery.Delivery, error) {
-	return s.controlOne(ctx, a, id, job.Cancel, func(f *state.Stored) error {
+	return s.controlOne(ctx, a, id, job.Cancel, func(_ *state.State, f *state.Stored) error {
 		if f.Status.Final() {
 			return core.ErrFinished
 		}
@@ -48,7 +48,7 @@ func (s *Service) Cancel(ctx context.Context, a account.ID, id delivery.ID) (del
 // controlOne replays or cancels one delivery. It returns errRaced if the delivery changed
 // between the check and the commit.
 func (s *Service) controlOne(ctx context.Context, a account.ID, id delivery.ID, k job.Kind,
-	allowed func(*state.Stored) error, errRaced error,
+	allowed func(*state.State, *state.Stored) error, errRaced error,
 ) (delivery.Delivery, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,19 +70,20 @@ func (s *Service) controlOne(ctx context.Context, a account.ID, id delivery.ID, 
 }
 
 // checkDelivery looks up a delivery and returns the result of allowed for it.
-func (s *Service) checkDelivery(a account.ID, id delivery.ID, allowed func(*state.Stored) error) error {
-	if err := s.core.BeginRead(); err != nil {
+func (s *Service) checkDelivery(a account.ID, id delivery.ID, allowed func(*state.State, *state.Stored) error) error {
+	st, err := s.core.BeginRead()
+	if err != nil {
 		return err
 	}
 	defer s.core.EndRead()
-	found, err := s.core.State().Find(a, id)
+	found, err := st.Find(a, id)
 	if errors.Is(err, state.ErrNotFound) {
 		return core.ErrNotFound
 	}
 	if err != nil {
 		return fmt.Errorf("engine: look up %s: %w", id, err)
 	}
-	return allowed(&found)
+	return allowed(st, &found)
 }
 
 // proposeIfReadable proposes a control command, unless its deliveries are in a damaged block.

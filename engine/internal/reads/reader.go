@@ -39,12 +39,13 @@ const findTries = 5
 
 // Delivery returns a delivery, or ErrNotFound.
 func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery.Delivery, error) {
-	if err := r.core.BeginRead(); err != nil {
+	st, err := r.core.BeginRead()
+	if err != nil {
 		return delivery.Delivery{}, err
 	}
 	defer r.core.EndRead()
 	for try := 1; ; try++ {
-		found, err := r.core.State().Find(a, id)
+		found, err := st.Find(a, id)
 		if errors.Is(err, state.ErrNotFound) {
 			return delivery.Delivery{}, core.ErrNotFound
 		}
@@ -55,7 +56,7 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 		if err != nil {
 			return delivery.Delivery{}, fmt.Errorf("engine: look up %s: %w", id, err)
 		}
-		if err := r.waitsForOrder(a, &found, &d); err != nil {
+		if err := waitsForOrder(st, a, &found, &d); err != nil {
 			return delivery.Delivery{}, fmt.Errorf("engine: order of %s: %w", id, err)
 		}
 		if !d.Status.Final() && !d.WaitsForOrder {
@@ -65,7 +66,7 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 			}
 			d.WaitingFor, d.HeldBy = r.waitingFor(state.Lane{Account: a, Destination: d.Lane}, url, id, d.NextAttemptAt)
 		}
-		if orphan, err := r.ofDeletedApp(&found); err != nil {
+		if orphan, err := ofDeletedApp(st, &found); err != nil {
 			return delivery.Delivery{}, fmt.Errorf("engine: application of %s: %w", id, err)
 		} else if orphan {
 			return withoutContent(d, o), nil
@@ -74,12 +75,12 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 			d.Headers = nil
 			return d, r.vault.OpenView(a, &d, &found.Row, false)
 		}
-		d.Body, err = r.core.State().Body(&found)
+		d.Body, err = st.Body(&found)
 		if err == nil {
 			if err := r.vault.OpenView(a, &d, &found.Row, true); err != nil {
 				return d, err
 			}
-			err = r.addPayload(&found, &d)
+			err = r.addPayload(st, &found, &d)
 			return d, err
 		}
 		if !errors.Is(err, state.ErrNotFound) {
@@ -96,7 +97,7 @@ func (r *Reader) Delivery(a account.ID, id delivery.ID, o ReadOptions) (delivery
 
 // ofDeletedApp reports whether a delivery carries a message of a deleted application. Its payload
 // and responses are unreadable from the deletion on, although erasing them takes a while.
-func (r *Reader) ofDeletedApp(found *state.Stored) (_ bool, err error) {
+func ofDeletedApp(st *state.State, found *state.Stored) (_ bool, err error) {
 	var rec delivery.Record
 	if !delivery.HasParts(found.Row.Record) {
 		return false, nil
@@ -105,7 +106,7 @@ func (r *Reader) ofDeletedApp(found *state.Stored) (_ bool, err error) {
 		return false, err
 	}
 	exists := record.HasApp(rec.Message.App, func(key []byte) []byte {
-		value, failure := r.core.State().Records().Get(account.ID(rec.Account), key)
+		value, failure := st.Records().Get(account.ID(rec.Account), key)
 		err = errors.Join(err, failure)
 		return value
 	})
@@ -122,14 +123,14 @@ func withoutContent(d delivery.Delivery, o ReadOptions) delivery.Delivery {
 }
 
 // addPayload sets the body of d to the payload of its message, if it has one.
-func (r *Reader) addPayload(found *state.Stored, d *delivery.Delivery) (err error) {
+func (r *Reader) addPayload(st *state.State, found *state.Stored, d *delivery.Delivery) (err error) {
 	var rec delivery.Record
 	if err := found.Row.DecodeRecord(&rec); err != nil || !rec.OfMessage() {
 		return err
 	}
 	// The record has no headers, but every attempt of a message sends this one.
 	d.Headers = []delivery.Header{{Name: "Content-Type", Value: "application/json"}}
-	d.Body, err = r.Payload(found, &rec, r.core.Now())
+	d.Body, err = r.Payload(st, found, &rec, r.core.Now())
 	if d.BodyDropped = errors.Is(err, fanout.ErrPayloadGone); d.BodyDropped {
 		return nil
 	}
@@ -137,24 +138,23 @@ func (r *Reader) addPayload(found *state.Stored, d *delivery.Delivery) (err erro
 }
 
 // Payload returns the decrypted payload for a delivery of a message, or fanout.ErrPayloadGone. The
-// caller must have begun a read, and must not change the result.
-func (r *Reader) Payload(found *state.Stored, rec *delivery.Record, now time.Time) ([]byte, error) {
-	stored, sealed, err := r.core.State().Payload(found, rec, now)
+// caller must not change the result.
+func (r *Reader) Payload(st *state.State, found *state.Stored, rec *delivery.Record, now time.Time) ([]byte, error) {
+	stored, sealed, err := st.Payload(found, rec, now)
 	if err != nil {
 		return nil, err
 	}
 	return r.vault.OpenPayload(account.ID(rec.Account), rec.Message.ID, stored, sealed)
 }
 
-// CheckBody returns core.ErrPayloadGone if a delivery's body is no longer kept. The caller must
-// have begun a read.
-func (r *Reader) CheckBody(found *state.Stored) error {
+// CheckBody returns core.ErrPayloadGone if a delivery's body is no longer kept.
+func (r *Reader) CheckBody(st *state.State, found *state.Stored) error {
 	var rec delivery.Record
 	err := found.Row.DecodeRecord(&rec)
 	if err == nil && rec.OfMessage() {
-		_, err = r.Payload(found, &rec, r.core.Now())
+		_, err = r.Payload(st, found, &rec, r.core.Now())
 	} else if err == nil {
-		_, err = r.core.State().Body(found)
+		_, err = st.Body(found)
 	}
 	if errors.Is(err, state.ErrNotFound) || errors.Is(err, fanout.ErrPayloadGone) {
 		return core.ErrPayloadGone
@@ -167,11 +167,12 @@ func (r *Reader) CheckBody(found *state.Stored) error {
 
 // Deliveries returns a page of an account's deliveries, newest first.
 func (r *Reader) Deliveries(a account.ID, f delivery.Filter, after delivery.ID, limit int) (delivery.Page, error) {
-	if err := r.core.BeginRead(); err != nil {
+	st, err := r.core.BeginRead()
+	if err != nil {
 		return delivery.Page{}, err
 	}
 	defer r.core.EndRead()
-	page, err := r.core.State().List(a, &f, after, limit)
+	page, err := st.List(a, &f, after, limit)
 	if err != nil {
 		return delivery.Page{}, fmt.Errorf("engine: %w", err)
 	}
@@ -179,10 +180,10 @@ func (r *Reader) Deliveries(a account.ID, f delivery.Filter, after delivery.ID, 
 }
 
 // waitsForOrder sets d.WaitsForOrder.
-func (r *Reader) waitsForOrder(a account.ID, found *state.Stored, d *delivery.Delivery) (err error) {
+func waitsForOrder(st *state.State, a account.ID, found *state.Stored, d *delivery.Delivery) (err error) {
 	if d.OrderingKey == "" {
 		return nil
 	}
-	d.WaitsForOrder, err = r.core.State().WaitsForOrder(a, found, d.OrderingKey)
+	d.WaitsForOrder, err = st.WaitsForOrder(a, found, d.OrderingKey)
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/state"
 )
 
 const (
@@ -19,9 +20,9 @@ const (
 
 // DropExpired drops the data that is older than its retention period. The leader calls it
 // every Interval.
-func (s *Service) DropExpired() {
+func (s *Service) DropExpired(st *state.State) {
 	now := s.core.TrustedNow()
-	s.dropExpiredHistory(now)
+	s.dropExpiredHistory(st, now)
 	bound := func(age time.Duration) int64 { return now.Add(-age).Truncate(retainStep).UnixMilli() }
 	pass := cutoffs{
 		finished:    bound(s.periods.Finished),
@@ -34,7 +35,7 @@ func (s *Service) DropExpired() {
 	if pass == s.retained {
 		return
 	}
-	if err := s.dropBefore(pass); err != nil {
+	if err := s.dropBefore(st, pass); err != nil {
 		if s.core.Err() == nil {
 			s.core.Logger.Error("retention failed and will be retried", "error", err)
 		}
@@ -46,7 +47,7 @@ func (s *Service) DropExpired() {
 // cutoffs are the times before which a pass drops data, in Unix milliseconds.
 type cutoffs struct{ finished, dead, idempotency, bodies int64 }
 
-func (s *Service) dropBefore(pass cutoffs) error {
+func (s *Service) dropBefore(st *state.State, pass cutoffs) error {
 	term := s.core.Term()
 	rows, bodies := int64(-1), int64(-1) // bytes dropped; -1 if no command was needed
 	err := eachSpan(s.core, func(first, last account.ID) error {
@@ -54,7 +55,7 @@ func (s *Service) dropBefore(pass cutoffs) error {
 		if first == 0 {
 			c.Idempotency = pass.idempotency
 		}
-		needed, bytes, err := s.core.State().NeedsRetain(c)
+		needed, bytes, err := st.NeedsRetain(c)
 		if err != nil || !needed {
 			return err
 		}
@@ -64,7 +65,7 @@ func (s *Service) dropBefore(pass cutoffs) error {
 	if err == nil && pass.bodies > 0 {
 		err = eachSpan(s.core, func(first, last account.ID) error {
 			c := command.DropBodies{First: first, Last: last, Before: pass.bodies}
-			needed, bytes, err := s.core.State().NeedsDropBodies(c)
+			needed, bytes, err := st.NeedsDropBodies(c)
 			if err != nil || !needed {
 				return err
 			}

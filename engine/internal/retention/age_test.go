@@ -23,11 +23,11 @@ func TestDropExpiredKeepsRecentAndPendingDeliveries(t *testing.T) {
 	}))
 	for pass, want := range []error{nil, state.ErrNotFound} {
 		coretest.Advance(c, day-time.Hour)
-		s.DropExpired()
-		if _, err := c.State().Find(a, finished); !errors.Is(err, want) {
+		s.DropExpired(coretest.State(c))
+		if _, err := coretest.State(c).Find(a, finished); !errors.Is(err, want) {
 			t.Errorf("pass %d: finished delivery: %v, want %v", pass, err, want)
 		}
-		if _, err := c.State().Find(a, pending); err != nil {
+		if _, err := coretest.State(c).Find(a, pending); err != nil {
 			t.Errorf("pass %d: pending delivery: %v", pass, err)
 		}
 	}

@@ -17,7 +17,7 @@ func canDropHistory(c *core.Core) bool {
 }
 
 // dropExpiredHistory drops old messages with their attempts, and expired payloads.
-func (s *Service) dropExpiredHistory(now time.Time) {
+func (s *Service) dropExpiredHistory(st *state.State, now time.Time) {
 	const day = 24 * time.Hour
 	pass := state.HistoryCutoffs{Expired: now.Truncate(retainStep).UnixMilli()}
 	if s.periods.Payload > 0 {
@@ -28,14 +28,14 @@ func (s *Service) dropExpiredHistory(now time.Time) {
 	} else if period > 0 {
 		pass.Before, pass.EventIDs = now.Add(-period).Truncate(retainStep).UnixMilli(), true
 	}
-	if pass != s.retainedHistory && canDropHistory(s.core) && s.runHistoryPass(pass) {
+	if pass != s.retainedHistory && canDropHistory(s.core) && s.runHistoryPass(st, pass) {
 		s.retainedHistory = pass
 	}
 }
 
 // runHistoryPass calls dropHistory, logs the result, and reports whether the pass is complete.
-func (s *Service) runHistoryPass(pass state.HistoryCutoffs) bool {
-	dropped, diskBytes, err := dropHistory(s.core, pass)
+func (s *Service) runHistoryPass(st *state.State, pass state.HistoryCutoffs) bool {
+	dropped, diskBytes, err := dropHistory(st, s.core, pass)
 	if dropped {
 		s.core.Metrics.CountDrop(meter.DroppedForAge, diskBytes)
 		s.core.Logger.Info("retention dropped expired messages or payloads",
@@ -49,17 +49,17 @@ func (s *Service) runHistoryPass(pass state.HistoryCutoffs) bool {
 
 // DropExpiredPayloads drops the payloads that have expired since the last pass, whose cutoff is a
 // whole hour. It does nothing unless this node is the leader.
-func (s *Service) DropExpiredPayloads() {
+func (s *Service) DropExpiredPayloads(st *state.State) {
 	if s.core.IsLeader() && canDropHistory(s.core) {
-		s.runHistoryPass(state.HistoryCutoffs{Expired: s.core.TrustedNow().UnixMilli()})
+		s.runHistoryPass(st, state.HistoryCutoffs{Expired: s.core.TrustedNow().UnixMilli()})
 	}
 }
 
 // dropHistory makes a pass over all accounts. It commits nothing if there is nothing to drop.
-func dropHistory(c *core.Core, pass state.HistoryCutoffs) (dropped bool, diskBytes int64, err error) {
+func dropHistory(st *state.State, c *core.Core, pass state.HistoryCutoffs) (dropped bool, diskBytes int64, err error) {
 	term := c.Term()
 	for _, a := range c.State().Directory().Accounts() {
-		n, err := c.State().PlanDropHistory(a, pass, func(cmd *command.DropHistory) error {
+		n, err := st.PlanDropHistory(a, pass, func(cmd *command.DropHistory) error {
 			err := c.Propose(c.Context(), term, command.AppendDropHistory(nil, cmd))
 			dropped = dropped || err == nil
 			return err

@@ -16,11 +16,11 @@ import (
 
 // kept returns what is stored of a message: "all", "row" or "nothing".
 func kept(t *testing.T, c *core.Core, a account.ID, id delivery.ID) string {
-	_, _, err := c.State().History().Payload(a, id, 0)
+	_, _, err := coretest.State(c).History().Payload(a, id, 0)
 	if err == nil {
 		return "all"
 	}
-	if _, err = c.State().History().Message(a, id); err == nil {
+	if _, err = coretest.State(c).History().Message(a, id); err == nil {
 		return "row"
 	}
 	if !errors.Is(err, fanout.ErrNotFound) {
@@ -34,14 +34,14 @@ func TestDropExpiredDropsPayloadsAndThenMessages(t *testing.T) {
 	c := coretest.New(t)
 	s, a := New(c, Periods{Messages: 10 * day}), coretest.NewAccount(t, c)
 	id, _ := coretest.AcceptMessage(t, c, a, nil, "x")
-	before := c.State().Applied()
+	before := coretest.State(c).Applied()
 	for pass, want := range []string{"all", "row", "row", "nothing", "nothing"} {
 		coretest.Advance(c, 3*day)
-		if s.DropExpired(); kept(t, c, a, id) != want {
+		if s.DropExpired(coretest.State(c)); kept(t, c, a, id) != want {
 			t.Errorf("pass %d kept %s, want %s", pass, kept(t, c, a, id), want)
 		}
 	}
-	if n := c.State().Applied() - before; n != 2 {
+	if n := coretest.State(c).Applied() - before; n != 2 {
 		t.Errorf("%d commands, want one for each pass that dropped data", n)
 	}
 }
@@ -57,12 +57,12 @@ func TestRetentionOfMessagesWaitsForOlderNodes(t *testing.T) {
 	id, _ := coretest.AcceptMessage(t, c, a, nil, "x")
 	coretest.Advance(c, 3*time.Hour)
 	c.Log = mixedLog{log}
-	s.DropExpired()
-	if _, err := NewQuota(c, 1, 1, time.Hour, nil).Trim(2); err != nil || kept(t, c, a, id) != "all" {
+	s.DropExpired(coretest.State(c))
+	if _, err := NewQuota(c, 1, 1, time.Hour, nil).Trim(coretest.State(c), 2); err != nil || kept(t, c, a, id) != "all" {
 		t.Errorf("an older node got a command that it cannot read; trim: %v", err)
 	}
 	c.Log = log
-	if s.DropExpired(); kept(t, c, a, id) != "nothing" {
+	if s.DropExpired(coretest.State(c)); kept(t, c, a, id) != "nothing" {
 		t.Error("retention did not resume after the upgrade")
 	}
 }
@@ -85,7 +85,7 @@ func TestTrimDropsAllMessagesExceptPendingOnes(t *testing.T) {
 	q := NewQuota(c, 1, 1, time.Hour, nil)
 	for step, left := 0, true; left; step++ {
 		var err error
-		if left, err = q.Trim(2); err != nil || step > 3 {
+		if left, err = q.Trim(coretest.State(c), 2); err != nil || step > 3 {
 			t.Fatalf("step %d, for three messages to drop: %v", step, err)
 		}
 	}
@@ -104,7 +104,7 @@ func TestSweepDropsHistoryOfDeletedAccount(t *testing.T) {
 	coretest.FailAttempt(t, c, &records[0], nil, "busy")
 	coretest.Commit(t, c, command.AppendDeleteAccount(nil, a, c.Now().UnixMilli()))
 	coretest.Verify(t, c)
-	if New(c, Periods{}).Sweep(); kept(t, c, a, id) != "nothing" {
+	if New(c, Periods{}).Sweep(coretest.State(c)); kept(t, c, a, id) != "nothing" {
 		t.Error("the message outlived its account")
 	}
 	coretest.Verify(t, c) // reports any key without an account

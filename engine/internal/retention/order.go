@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/state"
 )
 
 // releaseScanKeys is how many blocked ordering keys one call checks, at a few microseconds each.
@@ -12,12 +13,12 @@ const releaseScanKeys = 4096
 
 // ReleaseOrders unblocks the ordering keys whose dead letter was dropped by retention. Such a dead
 // letter can no longer be replayed or purged.
-func (s *Service) ReleaseOrders() {
+func (s *Service) ReleaseOrders(st *state.State) {
 	term := s.core.Term()
 	if term == 0 {
 		return
 	}
-	gone, next, err := s.core.State().Abandoned(s.released, releaseScanKeys)
+	gone, next, err := st.Abandoned(s.released, releaseScanKeys)
 	if err == nil {
 		s.released = next
 		err = s.proposeReleases(term, gone)

@@ -60,16 +60,16 @@ func (q *Quota) highWater() int64 { return q.max + q.max/10 }
 func (q *Quota) lowWater() int64  { return q.max - q.max/50 }
 
 // DataBytes returns the size of the log and the state on disk.
-func (q *Quota) DataBytes() int64 { return q.core.Log.Bytes() + q.core.State().DiskBytes() }
+func (q *Quota) DataBytes(st *state.State) int64 { return q.core.Log.Bytes() + st.DiskBytes() }
 
 // Check measures the data and trims it if necessary. elapsed is the time since the last call.
-func (q *Quota) Check(elapsed time.Duration) {
+func (q *Quota) Check(st *state.State, elapsed time.Duration) {
 	if q.max == 0 {
 		return
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	used := q.DataBytes()
+	used := q.DataBytes(st)
 	q.setUsed(used)
 	if used <= q.lowWater() {
 		q.SetFull(false, used)
@@ -84,7 +84,7 @@ func (q *Quota) Check(elapsed time.Duration) {
 			q.wait = trimUrgently
 		}
 		var err error
-		if left, err = q.Trim(used); err != nil && q.core.Err() == nil {
+		if left, err = q.Trim(st, used); err != nil && q.core.Err() == nil {
 			q.core.Logger.Error("trimming the data to --max-data-bytes failed and will be retried", "error", err)
 		}
 	}
@@ -130,14 +130,14 @@ func (q *Quota) SetFull(full bool, used int64) {
 
 // Trim drops the oldest part of the finished deliveries and messages. It reports false when there
 // are none.
-func (q *Quota) Trim(used int64) (left bool, err error) {
+func (q *Quota) Trim(st *state.State, used int64) (left bool, err error) {
 	// A flush lets the log be truncated immediately.
-	if err := q.core.State().FlushSoon(); err != nil {
+	if err := st.FlushSoon(); err != nil {
 		return true, err
 	}
-	locate, withHistory := q.core.State().Finished, canDropHistory(q.core)
+	locate, withHistory := st.Finished, canDropHistory(q.core)
 	if withHistory {
-		locate = q.core.State().FinishedWithHistory
+		locate = st.FinishedWithHistory
 	}
 	finished, err := locate()
 	if err != nil {
@@ -145,7 +145,7 @@ func (q *Quota) Trim(used int64) (left bool, err error) {
 	}
 	remembered := q.core.TrustedNow().Add(-q.window).UnixMilli()
 	if finished == nil && withHistory { // only rows may be left, which kept their eventIds
-		if left, _, err = dropHistory(q.core, state.HistoryCutoffs{Before: remembered, EventIDs: true}); left || err != nil {
+		if left, _, err = dropHistory(st, q.core, state.HistoryCutoffs{Before: remembered, EventIDs: true}); left || err != nil {
 			return true, err
 		}
 	}
@@ -160,7 +160,7 @@ func (q *Quota) Trim(used int64) (left bool, err error) {
 	term := q.core.Term()
 	err = eachSpan(q.core, func(first, last account.ID) error {
 		c := command.Trim{First: first, Last: last, Accepted: until}
-		needed, bytes, err := q.core.State().NeedsTrim(c)
+		needed, bytes, err := st.NeedsTrim(c)
 		if err != nil || !needed {
 			return err
 		}
@@ -169,14 +169,14 @@ func (q *Quota) Trim(used int64) (left bool, err error) {
 	})
 	if err == nil && withHistory {
 		var bytes int64
-		_, bytes, err = dropHistory(q.core, state.HistoryCutoffs{Before: until, EventIDs: true, Remembered: remembered})
+		_, bytes, err = dropHistory(st, q.core, state.HistoryCutoffs{Before: until, EventIDs: true, Remembered: remembered})
 		dropped += bytes
 	}
 	if err != nil {
 		return true, fmt.Errorf("trim: %w", err)
 	}
 	reportDrop(q.core, meter.DroppedForSize, dropped, time.UnixMilli(until), "bytes_before", used, "limit", q.max)
-	return true, q.core.State().FlushSoon() // a deletion frees no space until it is flushed
+	return true, st.FlushSoon() // a deletion frees no space until it is flushed
 }
 
 // trimUntil returns a step's cutoff in Unix milliseconds. Deliveries accepted earlier are dropped.

@@ -1,6 +1,9 @@
 package retention
 
-import "github.com/harepost/harepost/engine/command"
+import (
+	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/state"
+)
 
 // sweepDeliveries is how many pending deliveries one step drops. That takes the applier a few
 // milliseconds.
@@ -16,13 +19,13 @@ func (s *Service) SweepSoon() {
 
 // Sweep drops a part of a deleted account's data, and requests the next step. Only one step is in
 // the log at a time, so sends, attempts and other maintenance run in between.
-func (s *Service) Sweep() {
+func (s *Service) Sweep(st *state.State) {
 	deleted := s.core.State().Directory().Deleted()
 	term := s.core.Term()
 	if len(deleted) == 0 || term == 0 {
 		return
 	}
-	err := s.core.State().ProbeSweep(deleted[0], sweepDeliveries)
+	err := st.ProbeSweep(deleted[0], sweepDeliveries)
 	if err == nil {
 		err = s.core.Propose(s.core.Context(), term, command.AppendSweepAccount(nil, deleted[0], sweepDeliveries))
 	}

@@ -78,13 +78,13 @@ func (c *Compactor) Run() {
 
 // compactRound runs reclaim, and reports whether that freed 1/compactGain of the state.
 func (c *Compactor) compactRound(ctx context.Context, reclaim func(*state.State, context.Context) error) (freed bool) {
-	c.core.WithState(func() {
-		before := c.core.State().DiskBytes()
-		err := reclaim(c.core.State(), ctx)
+	c.core.WithState(func(st *state.State) {
+		before := st.DiskBytes()
+		err := reclaim(st, ctx)
 		if err != nil && ctx.Err() == nil {
 			c.core.Logger.Error("compaction to free disk space failed and will be retried", "error", err)
 		}
-		freed = err == nil && before-c.core.State().DiskBytes() >= before/compactGain
+		freed = err == nil && before-st.DiskBytes() >= before/compactGain
 	})
 	return freed
 }

@@ -72,8 +72,8 @@ func NewMonitor(c *core.Core, fs vfs.FS, dir string, reserve int64, compactor *C
 	return m
 }
 
-// Init takes the first measurement. The state must be open.
-func (m *Monitor) Init() { m.short.Store(m.measure() != nil) }
+// Init takes the first measurement.
+func (m *Monitor) Init(st *state.State) { m.short.Store(m.measure(st) != nil) }
 
 // MarkShort refuses sends until the next Check.
 func (m *Monitor) MarkShort() { m.short.Store(true) }
@@ -88,19 +88,19 @@ func (m *Monitor) IsShort() bool {
 
 // measure returns an error if too little of the disk is free. Once sends are refused, a
 // quarter of the fixed reserve must be free in addition, so that the result does not flap.
-func (m *Monitor) measure() error {
+func (m *Monitor) measure(st *state.State) error {
 	usage, err := m.fs.GetDiskUsage(m.dir)
 	if err != nil {
 		return nil // the file system does not report it; a write will
 	}
 	free := int64(min(usage.AvailBytes, math.MaxInt64))
 	accepted := m.accepted.Load()
-	m.updateBacklog(m.core.State(), free, accepted)
+	m.updateBacklog(st, free, accepted)
 	each := int64(finishBytes)
-	if m.core.State().Records().Used() {
+	if st.Records().Used() {
 		each += historyBytes
 	}
-	forPending := m.backlog + m.backlog/4 + each*m.core.State().Pending()
+	forPending := m.backlog + m.backlog/4 + each*st.Pending()
 	want := m.reserve + forPending
 	m.spare.Store(free - want)
 	m.accepted.Add(-accepted)
@@ -135,10 +135,10 @@ func (m *Monitor) updateBacklog(st *state.State, free, accepted int64) {
 // Check refuses sends while the disk is too full, and works on freeing space.
 // A flush lets the log drop segments and makes purges take effect. A compaction removes
 // the pending copies of deliveries that have finished.
-func (m *Monitor) Check() {
+func (m *Monitor) Check(st *state.State) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	err := errors.Join(m.measure(), m.core.Log.NoSpace(), m.core.State().NoSpace())
+	err := errors.Join(m.measure(st), m.core.Log.NoSpace(), st.NoSpace())
 	m.short.Store(err != nil)
 	switch short := err != nil; {
 	case m.logged == short:
@@ -151,7 +151,7 @@ func (m *Monitor) Check() {
 	if err == nil {
 		return
 	}
-	if err := m.core.State().FlushSoon(); err != nil {
+	if err := st.FlushSoon(); err != nil {
 		m.core.Logger.Error("flush to free disk space failed and will be retried", "error", err)
 	}
 	m.compactor.requestPending()

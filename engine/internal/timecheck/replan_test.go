@@ -35,12 +35,12 @@ func TestReplanMovesALongBacklogOfAnUnknownLeapOnce(t *testing.T) {
 			t.Fatalf("moved %d, want %d: %v", moved, want, err)
 		}
 	}
-	err := s.core.State().Lanes(func(_ state.Lane, first state.Position) {
+	err := coretest.State(s.core).Lanes(func(_ state.Lane, first state.Position) {
 		if first.Due != coretest.Start.UnixMilli() {
 			t.Errorf("the queue begins at %s", time.UnixMilli(first.Due))
 		}
 	})
-	report, failure := s.core.State().Verify()
+	report, failure := coretest.State(s.core).Verify()
 	if err := errors.Join(append(report.Findings, err, failure)...); err != nil {
 		t.Error(err)
 	}

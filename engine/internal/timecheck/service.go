@@ -86,9 +86,9 @@ func timeOf(e *state.Entry) int64 {
 }
 
 // BeginTerm compares the clock with the data. The applier calls it before the node accepts sends.
-func (s *Service) BeginTerm() {
+func (s *Service) BeginTerm(st *state.State) {
 	s.core.Clock.BeginTerm(func() int64 {
-		newest, err := s.core.State().NewestBefore(s.core.Now().Add(clock.Tolerance).UnixMilli())
+		newest, err := st.NewestBefore(s.core.Now().Add(clock.Tolerance).UnixMilli())
 		if err != nil {
 			s.core.Logger.Error("some deliveries cannot be read to check the clock", "error", err)
 		}
