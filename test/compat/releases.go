@@ -10,7 +10,7 @@ import (
 // testdata returns the path of a file in this package's testdata, for tests of any package.
 func testdata(t testing.TB, elements ...string) string {
 	t.Helper()
-	return filepath.Join(Root(t), "internal", "compat", "testdata", filepath.Join(elements...))
+	return filepath.Join(Root(t), "test", "compat", "testdata", filepath.Join(elements...))
 }
 
 // releases returns the versions in testdata/releases.txt, oldest first.
