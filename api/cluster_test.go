@@ -413,7 +413,7 @@ func TestProxyRetriesOnlyRequestsWithoutEffect(t *testing.T) {
 	if n := c.timesAsked(); n != 1 || a.header.Get("Retry-After") != "1" {
 		t.Errorf("asked %d times, Retry-After %q", n, a.header.Get("Retry-After"))
 	}
-	wantError := map[string]string{"not sent": "the node that leads, n2, cannot be reached", "not leading": "no node leads"}
+	wantError := map[string]string{"not sent": "the leader, n2, cannot be reached", "not leading": "no node leads"}
 	for what, fn := range map[string]func(*fasthttp.Response) error{
 		"not sent": func(*fasthttp.Response) error { return fmt.Errorf("%w: refused", ErrNotSent) },
 		"not leading": func(resp *fasthttp.Response) error {
@@ -454,7 +454,7 @@ func TestUnreachableLeaderIsReported(t *testing.T) {
 	}
 	s := startNode(t, c)
 	for range 3 {
-		s.do("POST", "/v1/send", "hp_live_x", "{}").refused(503, "the node that leads, n2, cannot be reached from this one", "nothing was done")
+		s.do("POST", "/v1/send", "hp_live_x", "{}").refused(503, "the leader, n2, cannot be reached from this one", "nothing was done")
 	}
 	wantLogged := func(want int) {
 		t.Helper()

@@ -223,7 +223,7 @@ func (s *Server) leaderUnreachable(leader string, cause error) *problem.Problem 
 	}
 	return &problem.Problem{
 		Status:     fasthttp.StatusServiceUnavailable,
-		Message:    "the node that leads, " + leader + ", cannot be reached from this one",
+		Message:    "the leader, " + leader + ", cannot be reached from this one",
 		Detail:     "nothing was done; try again or use another node, and see this node's log for the cause",
 		RetryAfter: time.Second,
 	}

@@ -16,7 +16,7 @@ import (
 // Basics are the options that apply to every scenario.
 type Basics struct {
 	Quick       bool     `name:"quick" help:"Finish within half a minute: a smoke test, not a measurement."`
-	EngineFlags []string `name:"engine-flag" sep:"none" placeholder:"FLAG" help:"Extra flag for serve, such as --engine-flag=--lane-concurrency=128; may be repeated."`
+	EngineFlags []string `name:"engine-flag" sep:"none" placeholder:"FLAG" help:"Extra flag for serve, such as --engine-flag=--destination-concurrency=128; may be repeated."`
 	Dir         string   `name:"dir" default:"." help:"Directory for temporary data, on the disk to measure. It is created if it does not exist."`
 	JSON        bool     `name:"json" env:"HAREPOST_JSON" help:"Print the report as JSON."`
 	HTML        string   `name:"html" placeholder:"FILE" help:"Also write the full report, with plots, to an HTML file."`

@@ -183,8 +183,8 @@ func TestUnauthorizedDestinationIsFailingButNotThrottled(t *testing.T) {
 		}
 		var metrics strings.Builder
 		s.e.destinations.UpdateMetrics()
-		if s.e.WriteMetrics(&metrics); !strings.Contains(metrics.String(), "\nharepost_lanes_failing 1\n") {
-			t.Error("harepost_lanes_failing is not 1")
+		if s.e.WriteMetrics(&metrics); !strings.Contains(metrics.String(), "\nharepost_destinations_failing 1\n") {
+			t.Error("harepost_destinations_failing is not 1")
 		}
 		s.post(1, 200)
 		time.Sleep(time.Second)

@@ -29,6 +29,8 @@ func TestCompatLaneMetricsAreKept(t *testing.T) {
 	e.WriteMetrics(&page)
 	items := compat.Items{}
 	items.AddMetrics(page.String())
-	maps.DeleteFunc(items, func(name string, _ []string) bool { return !strings.HasPrefix(name, "harepost_lane_") })
+	maps.DeleteFunc(items, func(name string, _ []string) bool {
+		return !strings.HasPrefix(name, "harepost_destination_") && !strings.HasPrefix(name, "harepost_lane_")
+	})
 	compat.Keep(t, "metrics-lanes", items)
 }

@@ -151,17 +151,17 @@ func TestMetricsOfLanes(t *testing.T) {
 	e.WriteMetrics(&b)
 	text := b.String()
 	for i := range lanes {
-		line := fmt.Sprintf("harepost_lane_pending{account=%q,destination=\"flow:flow-%02d\"} %d\n", a.String(), i, i+1)
+		line := fmt.Sprintf("harepost_destination_pending{account=%q,destination=\"flow:flow-%02d\"} %d\n", a.String(), i, i+1)
 		if strings.Contains(text, line) != (i >= lanes-destinations.TopLanes) {
 			t.Errorf("metrics have %q: %t", line, !(i >= lanes-destinations.TopLanes))
 		}
 	}
-	for _, name := range []string{"harepost_lane_in_flight", "harepost_lane_oldest_due_age_seconds"} {
+	for _, name := range []string{"harepost_destination_in_flight", "harepost_destination_oldest_due_age_seconds"} {
 		if n := strings.Count(text, name+"{account="); n != destinations.TopLanes {
 			t.Errorf("%s appears %d times, want %d", name, n, destinations.TopLanes)
 		}
 	}
-	if want := fmt.Sprintf("harepost_lanes_paused %d\n", lanes); !strings.Contains(text, want) {
+	if want := fmt.Sprintf("harepost_destinations_paused %d\n", lanes); !strings.Contains(text, want) {
 		t.Errorf("metrics do not have %q", want)
 	}
 }

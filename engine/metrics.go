@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/internal/metricdoc"
 )
 
 // registerGauges adds the metrics that are read at each scrape. Each takes constant time.
@@ -15,7 +16,7 @@ func (e *Engine) registerGauges() {
 	gauge("harepost_attempts_in_flight", func() float64 { return float64(m.InFlight.Load()) })
 	gauge("harepost_jobs_running", func() float64 { return float64(e.state().CountRunningJobs()) })
 	gauge("harepost_deliveries_pending", func() float64 { return float64(e.state().Pending()) })
-	gauge("harepost_deliveries_young", func() float64 { return float64(e.state().Young()) })
+	gauge("harepost_deliveries_in_memory", func() float64 { return float64(e.state().Young()) })
 	gauge("harepost_data_bytes", func() float64 {
 		st, err := e.core.BeginRead()
 		if err != nil {
@@ -33,7 +34,7 @@ func (e *Engine) registerGauges() {
 		_, age := e.dispatcher().Stats()
 		return age.Seconds()
 	})
-	gauge("harepost_lanes", func() float64 {
+	gauge("harepost_destinations", func() float64 {
 		st, _ := e.dispatcher().Stats()
 		return float64(st.Lanes)
 	})
@@ -45,8 +46,7 @@ func (e *Engine) registerGauges() {
 
 // WriteMetrics writes the engine's metrics in Prometheus text format.
 func (e *Engine) WriteMetrics(w io.Writer) {
-	e.core.Metrics.Set.WritePrometheus(w)
-	e.destinations.WriteMetrics(w)
+	metricdoc.WriteWithFormerNames(w, e.core.Metrics.Set.WritePrometheus, e.destinations.WriteMetrics)
 }
 
 // countOverload counts a refused send if err is ErrOverloaded or ErrStorageFull.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
+
+	"github.com/harepost/harepost/internal/metricdoc"
 )
 
 // nodeMetrics holds a node's metrics.
@@ -48,9 +50,11 @@ func newNodeMetrics() *nodeMetrics {
 		snapshot: set.NewPrometheusHistogramExt("harepost_cluster_snapshot_duration_seconds", snapshotBuckets),
 		sent:     newSnapshotMetrics(set, "sent"),
 		received: newSnapshotMetrics(set, "received"),
-		termsLed: set.NewCounter("harepost_cluster_reigns_total"),
+		termsLed: set.NewCounter("harepost_cluster_elections_won_total"),
 	}
 }
 
 // WriteMetrics writes the node's metrics in the Prometheus text format.
-func (n *Node) WriteMetrics(w io.Writer) { n.metrics.set.WritePrometheus(w) }
+func (n *Node) WriteMetrics(w io.Writer) {
+	metricdoc.WriteWithFormerNames(w, n.metrics.set.WritePrometheus)
+}

@@ -284,7 +284,7 @@ func (s *Scheduler) Restore(k LaneKey, first Position, now Time) {
 		return
 	}
 	if u.page == pageOut {
-		panic(fmt.Sprintf("scheduler: restore of lane %x at %+v while its page from %+v is out", k, first, u.diskNext))
+		panic(fmt.Sprintf("scheduler: restore of destination %x at %+v while its page from %+v is out", k, first, u.diskNext))
 	}
 	u.onDisk, u.diskNext = true, first
 	s.heads.sweep(u)

@@ -73,7 +73,7 @@ func TestFaultScenariosRejectInvalidOptions(t *testing.T) {
 	check(&Outage{Options: bench.Options{Duration: time.Second}}, "--before, --away and --after")
 	check(&Outage{Away: -time.Second}, "--away is -1s")
 	check(&Backlog{Count: -1}, "--count")
-	check(&Backlog{Lanes: 1}, "lanes")
+	check(&Backlog{Lanes: 1}, "destinations")
 	check(&Backlog{Slow: "delay=soon"}, "slow")
 	check(&Soak{Rate: -1}, "rate")
 }

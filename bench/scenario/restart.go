@@ -22,7 +22,7 @@ import (
 type Restart struct {
 	bench.Options
 	Count int           `name:"count" placeholder:"N" full:"10000000" quick:"50000" range:"1..67108864" help:"Pending deliveries."`
-	Lanes int           `name:"lanes" placeholder:"N" full:"100000" quick:"2000" range:"2..1048576" help:"Destinations; half are down and half are slow."`
+	Lanes int           `name:"destinations" aliases:"lanes" placeholder:"N" full:"100000" quick:"2000" range:"2..1048576" help:"Destinations; half are down and half are slow."`
 	Drain time.Duration `name:"drain" placeholder:"DURATION" full:"20s" quick:"1s" help:"Time between bringing the destinations back and killing the server."`
 }
 
@@ -55,7 +55,7 @@ func (r *Restart) Execute(ctx context.Context, s *bench.Session) (err error) {
 	if r.Against != nil {
 		writer = report.Against
 	}
-	s.AddSetting("lanes", r.Lanes)
+	s.AddSetting("destinations", r.Lanes)
 	s.AddSetting("data written by", writer)
 	s.AddNote("The data is in the page cache. A start after a reboot also has to read it from the disk.")
 	o := s.Options.For(writer)

@@ -73,6 +73,7 @@ func parserOptions(sh *terminal.Shell) []kong.Option {
 		kong.NoDefaultHelp(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 110}),
 		kong.PostBuild(nameEnvironment),
+		kong.ValueFormatter(helpWithoutFormerNames),
 		kong.PostBuild(describeBenchDefaults),
 		flagvalue.DurationMapper,
 		kong.Bind(sh),
@@ -160,7 +161,7 @@ func flagWords(root *kong.Node, args []string) int {
 	}
 	var known *kong.Flag
 	kong.Visit(root, func(v kong.Visitable, next kong.Next) error {
-		if f, ok := v.(*kong.Flag); ok && (isLong && f.Name == name || !isLong && f.Short != 0 && args[0] == "-"+string(f.Short)) {
+		if f, ok := v.(*kong.Flag); ok && (isLong && slices.Contains(flagNames(f), name) || !isLong && f.Short != 0 && args[0] == "-"+string(f.Short)) {
 			known = f
 		}
 		return next(nil)
@@ -201,6 +202,8 @@ func joinNegatives(args []string) []string {
 // nameEnvironment assigns an environment variable to every flag whose tag names none:
 // HAREPOST_<FLAG> for serve, and HAREPOST_<COMMAND>_<FLAG> for other commands. The prefix keeps
 // client variables such as HAREPOST_SEND_DATA apart from server settings.
+//
+// A renamed flag keeps the variable of its former name, which applies if the new one is not set.
 func nameEnvironment(k *kong.Kong) error {
 	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
 		n, ok := node.(*kong.Node)
@@ -211,7 +214,9 @@ func nameEnvironment(k *kong.Kong) error {
 			if f.Name == "help" || len(f.Envs) > 0 {
 				continue
 			}
-			f.Envs = []string{environmentName(n, f.Name)}
+			for _, name := range flagNames(f) {
+				f.Envs = append(f.Envs, environmentName(n, name))
+			}
 			f.Tag.Envs = f.Envs
 		}
 		return next(nil)
@@ -226,4 +231,14 @@ func environmentName(n *kong.Node, flag string) string {
 		}
 	}
 	return "HAREPOST_" + strings.ToUpper(strings.ReplaceAll(strings.Join(words, "_"), "-", "_"))
+}
+
+// flagNames returns a flag's name, followed by its former names.
+func flagNames(f *kong.Flag) []string { return append([]string{f.Name}, f.Aliases...) }
+
+// helpWithoutFormerNames returns a flag's help text with only its current variable.
+func helpWithoutFormerNames(v *kong.Value) string {
+	shown := *v
+	shown.Tag = &kong.Tag{Envs: v.Tag.Envs[:min(1, len(v.Tag.Envs))]}
+	return kong.DefaultHelpValueFormatter(&shown)
 }

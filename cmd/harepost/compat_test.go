@@ -95,6 +95,6 @@ func flagFacts(path string, flag *kong.Flag) (facts []string) {
 // results.
 var tuned = []string{
 	"breaker-failures", "cluster-entries-in-flight", "cluster-entry-bytes", "dns-lookups-per-second", "election-timeout",
-	"lane-concurrency", "max-account-body-bytes-in-flight", "max-body-bytes-in-flight", "max-concurrent-sends",
+	"destination-concurrency", "max-account-body-bytes-in-flight", "max-body-bytes-in-flight", "max-concurrent-sends",
 	"max-connections", "max-in-flight", "min-body-bytes-per-second",
 }

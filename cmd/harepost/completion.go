@@ -187,10 +187,8 @@ func offerJoined(f *kong.Flag, name, start string) []string {
 func flagWithValue(node *kong.Node, word string) *kong.Flag {
 	for n := node; n != nil; n = n.Parent {
 		for _, f := range n.Flags {
-			named := word == "--"+f.Name || f.Short != 0 && word == "-"+string(f.Short)
-			for _, alias := range f.Aliases {
-				named = named || word == "--"+alias
-			}
+			name, isLong := strings.CutPrefix(word, "--")
+			named := isLong && slices.Contains(flagNames(f), name) || f.Short != 0 && word == "-"+string(f.Short)
 			if named && !f.IsBool() {
 				return f
 			}

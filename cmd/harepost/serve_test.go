@@ -75,7 +75,7 @@ func TestServeRefusesContradictions(t *testing.T) {
 	f("must be at most 50000", "--max-batch-sends", "50001")
 	f("to fit the largest request", "--max-body-bytes-in-flight", "16777215")
 	f("to fit the largest request", "--max-account-body-bytes-in-flight", "0")
-	f("must not exceed --max-in-flight", "--lane-concurrency", "100", "--max-in-flight", "10")
+	f("must not exceed --max-in-flight", "--destination-concurrency", "100", "--max-in-flight", "10")
 	f("is a cluster flag and requires --node-id", "--join", "127.0.0.1:7401")
 	f("is a cluster flag and requires --node-id", "--bootstrap-expect", "3")
 	f("is a cluster flag and requires --node-id", "--cluster-addr", "127.0.0.1:7401")

@@ -121,7 +121,7 @@ groups:
         annotations:
           summary: Node {{ $labels.node }} is {{ $value | humanize }} entries behind the leader and does not catch up
       - alert: HarepostManyElections
-        expr: sum by (job) (increase(harepost_cluster_reigns_total[30m])) > 5
+        expr: sum by (job) (increase(harepost_cluster_elections_won_total[30m])) > 5
         labels: {severity: ticket}
         annotations:
           summary: A leader was elected {{ $value | humanize }} times in half an hour

@@ -95,7 +95,7 @@ func (ap *applier) countEnqueued(l Lane, record []byte) error {
 		var rec delivery.Record
 		w := delivery.Row{Record: record}
 		if err := w.DecodeRecord(&rec); err != nil {
-			return fmt.Errorf("name a lane: %w", err)
+			return fmt.Errorf("name a destination: %w", err)
 		}
 		c.name = lane.NameOf(&rec)
 	}

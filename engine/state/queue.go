@@ -71,7 +71,7 @@ func (s *State) Lanes(fn func(l Lane, first Position)) error {
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("state: lanes: %w", err)
+		return fmt.Errorf("state: destination queues: %w", err)
 	}
 	return nil
 }

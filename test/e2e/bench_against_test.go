@@ -74,7 +74,7 @@ func TestBenchAgainstRejectsInvalidPrograms(t *testing.T) {
 
 func TestBenchRestartStartsBothBuildsOnTheBacklog(t *testing.T) {
 	t.Parallel()
-	r, _ := runQuickScenario(t, "restart", "--against", copyOfProgram(t), "--count=2000", "--lanes=20", "--drain=1ms")
+	r, _ := runQuickScenario(t, "restart", "--against", copyOfProgram(t), "--count=2000", "--destinations=20", "--drain=1ms")
 	for _, round := range wantRounds(t, r, 4) {
 		if round.Values[report.StartTime] <= 0 || round.Values[report.Pending] == 0 {
 			t.Errorf("%s, %s: %v, want a start time and pending deliveries", round.System, round.Load, round.Values)

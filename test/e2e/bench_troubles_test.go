@@ -151,7 +151,7 @@ func TestBenchOutageThatKeepsSending(t *testing.T) {
 // Pending deliveries survive a restart and a kill, and arrive once the dead hosts are back.
 func TestBenchBacklog(t *testing.T) {
 	t.Parallel()
-	r, numbers := runQuickScenario(t, "backlog", "--count=1500", "--lanes=20", "--slow=delay=5ms", "--drain=300ms", "--finish=90s",
+	r, numbers := runQuickScenario(t, "backlog", "--count=1500", "--destinations=20", "--slow=delay=5ms", "--drain=300ms", "--finish=90s",
 		"--delivery", `{"max_attempts":25,"base_delay_ms":500,"max_delay_ms":1000,"timeout_ms":10000}`)
 	rounds := wantRounds(t, r, 5)
 	for _, round := range rounds[:2] {

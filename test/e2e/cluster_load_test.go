@@ -19,7 +19,7 @@ type loadedCluster struct {
 
 func startLoadedCluster(t *testing.T, flags ...string) *loadedCluster {
 	t.Helper()
-	c := startTestCluster(t, 3, append([]string{"--max-in-flight", fmt.Sprint(loadMaxInFlight), "--lane-concurrency", "16"}, flags...)...)
+	c := startTestCluster(t, 3, append([]string{"--max-in-flight", fmt.Sprint(loadMaxInFlight), "--destination-concurrency", "16"}, flags...)...)
 	t.Cleanup(c.logsOnFailure)
 	s := &loadedCluster{crashLoad: newCrashLoad(t), cluster: c}
 	s.timeout = 2 * time.Second // a paused node does not respond

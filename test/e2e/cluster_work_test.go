@@ -129,7 +129,7 @@ func TestEveryNodeRespondsForCluster(t *testing.T) {
 		}
 		moved := map[string]bool{ // on any node
 			"harepost_cluster_commit_duration_seconds_count": false, "harepost_cluster_snapshot_duration_seconds_count": false,
-			"harepost_cluster_reigns_total": false, `harepost_api_proxied_requests_total{outcome="answered"}`: false,
+			"harepost_cluster_elections_won_total": false, `harepost_api_proxied_requests_total{outcome="answered"}`: false,
 		}
 		for _, n := range c.nodes {
 			status, text := n.request(http.MethodGet, "/metrics", "", "")

@@ -333,7 +333,7 @@ type loadedServer struct {
 // startLoadedServer starts the server. Call [crashLoad.start] to start the load.
 func startLoadedServer(t *testing.T, flags ...string) *loadedServer {
 	t.Helper()
-	flags = append([]string{"--dev", "--max-in-flight", fmt.Sprint(loadMaxInFlight), "--lane-concurrency", "16"}, flags...)
+	flags = append([]string{"--dev", "--max-in-flight", fmt.Sprint(loadMaxInFlight), "--destination-concurrency", "16"}, flags...)
 	s := &loadedServer{crashLoad: newCrashLoad(t), server: startServer(t, flags...)}
 	s.apis, s.key = []string{s.server.URL}, s.server.devKey()
 	return s

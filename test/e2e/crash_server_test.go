@@ -45,7 +45,7 @@ func startCrashServer(t *testing.T, flags ...string) *crashServer {
 
 func startCrashServerFor(t *testing.T, r *attemptRecorder, flags ...string) *crashServer {
 	t.Helper()
-	flags = append([]string{"--dev", "--max-in-flight", "64", "--lane-concurrency", "64"}, flags...)
+	flags = append([]string{"--dev", "--max-in-flight", "64", "--destination-concurrency", "64"}, flags...)
 	s := &crashServer{attemptRecorder: r, t: t, random: randtest.Source(t), server: newServer(t, flags...), api: newAPIClient(t)}
 	s.restart()
 	s.key = s.server.devKey()

@@ -147,11 +147,11 @@ tests:
   - name: the leader changes often
     interval: 1m
     input_series:
-      - series: 'harepost_cluster_reigns_total{job="harepost",instance="n1"}'
+      - series: 'harepost_cluster_elections_won_total{job="harepost",instance="n1"}'
         values: 0+0x9 1 2 3+0x8
-      - series: 'harepost_cluster_reigns_total{job="harepost",instance="n2"}'
+      - series: 'harepost_cluster_elections_won_total{job="harepost",instance="n2"}'
         values: 0+0x9 1 2 3+0x8
-      - series: 'harepost_cluster_reigns_total{job="harepost",instance="n3"}'
+      - series: 'harepost_cluster_elections_won_total{job="harepost",instance="n3"}'
         values: 0+0x9 1 2 3+0x8
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

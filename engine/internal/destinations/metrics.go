@@ -112,7 +112,7 @@ func (s *Service) WriteMetrics(out io.Writer) {
 	if w == nil {
 		w = new(laneScan) // before the first scan
 	}
-	fmt.Fprintf(out, "harepost_lanes_breaker_open %d\nharepost_lanes_paused %d\nharepost_lanes_slow %d\nharepost_lanes_failing %d\n",
+	fmt.Fprintf(out, "harepost_destinations_breaker_open %d\nharepost_destinations_paused %d\nharepost_destinations_slow %d\nharepost_destinations_failing %d\n",
 		w.broken, w.paused, w.slow, w.failing)
 	fmt.Fprintf(out, "harepost_dispatch_lag_seconds %g\n", w.dispatchLag.Seconds())
 	for _, l := range w.top {
@@ -121,7 +121,7 @@ func (s *Service) WriteMetrics(out io.Writer) {
 			age = max(now.Sub(time.UnixMilli(int64(l.oldestDue))), 0).Seconds()
 		}
 		labels := fmt.Sprintf("{account=%q,destination=%q}", account.ID(l.key.Account).String(), l.name.String())
-		fmt.Fprintf(out, "harepost_lane_pending%s %d\nharepost_lane_in_flight%s %d\nharepost_lane_oldest_due_age_seconds%s %g\n",
+		fmt.Fprintf(out, "harepost_destination_pending%s %d\nharepost_destination_in_flight%s %d\nharepost_destination_oldest_due_age_seconds%s %g\n",
 			labels, l.pending, labels, l.inFlight, labels, age)
 	}
 }

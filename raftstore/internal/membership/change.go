@@ -24,7 +24,7 @@ var (
 )
 
 // ErrTransferFailed refuses a transfer to a node after an earlier one failed in the same term.
-var ErrTransferFailed = errors.New("raftstore: transfer: one has failed already since this node leads; have another node lead, or try again when the leader has changed")
+var ErrTransferFailed = errors.New("raftstore: transfer: an earlier transfer has failed in this term; choose another node, or try again after the leader has changed")
 
 // A Member is this node's view of a cluster member.
 type Member struct {

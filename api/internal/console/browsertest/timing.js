@@ -18,7 +18,7 @@ const size = Number(process.env.N);
 const app = "/api/v1/app/shop";
 
 const keep = process.env.DATA ? [`--data-dir=${process.env.DATA}`] : [];
-const server = await startPortalServer("--lane-concurrency=8", ...keep); // the sink has one thread
+const server = await startPortalServer("--destination-concurrency=8", ...keep); // the sink has one thread
 const first = async (path) => (await server.api("GET", path)).data[0];
 
 /** Starts a receiver that rejects the requests to /reject. With node:http it would be too slow. */

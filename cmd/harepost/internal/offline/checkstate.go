@@ -24,7 +24,8 @@ type stateReport struct {
 	Deliveries map[string]int64 `json:"deliveries"`         // by status
 	Bodies     int64            `json:"bodies"`             // stored separately from their deliveries
 	Queued     int64            `json:"queue_positions"`
-	Lanes      int64            `json:"lanes"`
+	Queues     int64            `json:"destination_queues"`
+	Lanes      int64            `json:"lanes"`              // the former name of Queues
 	Waiting    int64            `json:"waiting_for_order"`  // deliveries waiting for an earlier one with their ordering key
 	Held       int64            `json:"held_ordering_keys"` // ordering keys blocked by a dead letter
 
@@ -77,7 +78,7 @@ func verifyState(st *state.State, disk vfs.FS, logDir string) (*stateReport, []e
 	r := &stateReport{
 		Applied: applied, Low: low, Accounts: len(st.Directory().Accounts()),
 		Deleted: v.Deleted, Leaving: v.Leaving, Waiting: v.Waiting, Held: v.Held,
-		Deliveries: make(map[string]int64), Bodies: v.Bodies, Queued: v.Queued, Lanes: v.Lanes,
+		Deliveries: make(map[string]int64), Bodies: v.Bodies, Queued: v.Queued, Queues: v.Lanes, Lanes: v.Lanes,
 		Messages: v.Messages, MessageAttempts: v.MessageAttempts,
 	}
 	for _, status := range delivery.Statuses {
@@ -92,7 +93,7 @@ func (r *stateReport) print(sh *terminal.Shell) {
 	out, p := sh.Out, terminal.PainterFor(sh.Out)
 	fmt.Fprintf(out, "state  applied up to entry %d, needs the log from %d; with the log: %s, %s queued in %s\n",
 		r.Applied, r.Low, terminal.Plural(r.Accounts, "account", "accounts"), terminal.Plural(r.Queued, "attempt", "attempts"),
-		terminal.Plural(r.Lanes, "destination queue", "destination queues"))
+		terminal.Plural(r.Queues, "destination queue", "destination queues"))
 	if r.Waiting > 0 || r.Held > 0 {
 		fmt.Fprintf(out, "       %s for others with the same ordering key; dead letters block %s\n",
 			terminal.Plural(r.Waiting, "delivery waits", "deliveries wait"), terminal.Plural(r.Held, "key", "keys"))

@@ -53,7 +53,7 @@ type Cmd struct {
 
 type limitFlags struct {
 	RateLimit       int `name:"rate-limit" default:"0" help:"Maximum sends per minute for each account. 0 means no limit."`
-	LaneConcurrency int `name:"lane-concurrency" default:"160" help:"Maximum concurrent attempts from one account to one destination. The actual limit adapts below this."`
+	LaneConcurrency int `name:"destination-concurrency" aliases:"lane-concurrency" default:"160" help:"Maximum concurrent attempts from one account to one destination. The actual limit adapts below this."`
 	BreakerFailures int `name:"breaker-failures" default:"10" help:"Consecutive failures of different deliveries that open a destination's circuit breaker. 0 disables the breaker."`
 	MaxInFlight     int `name:"max-in-flight" default:"4096" help:"Maximum concurrent attempts in total."`
 	MaxSends        int `name:"max-concurrent-sends" default:"0" help:"Maximum sends and batches being accepted concurrently. Up to 16 times as many wait for a second at most, then get 503. 0 means 64 per CPU, at least 256."`

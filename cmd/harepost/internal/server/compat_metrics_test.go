@@ -33,7 +33,7 @@ func TestCompatMetricsAreKept(t *testing.T) {
 	})
 	compat.Keep(t, "metrics", items)
 	for name, place := range metricsInSource(t) {
-		if strings.HasPrefix(name, "harepost_lane_") {
+		if strings.HasPrefix(name, "harepost_destination_") {
 			continue // per-lane metrics are covered by TestCompatLaneMetricsAreKept
 		}
 		shown := func(metric string) bool {

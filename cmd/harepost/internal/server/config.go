@@ -156,7 +156,7 @@ func (c *Cmd) checkNumbers() error {
 		flag  string
 		value int
 	}{
-		{"lane-concurrency", c.LaneConcurrency}, {"max-in-flight", c.MaxInFlight},
+		{"destination-concurrency", c.LaneConcurrency}, {"max-in-flight", c.MaxInFlight},
 		{"dns-lookups-per-second", c.DNSRate},
 		{"max-request-bytes", c.MaxRequestBytes}, {"max-connections", c.MaxConnections},
 		{"max-url-chars", c.MaxURLChars}, {"max-headers", c.MaxHeaders},
@@ -223,7 +223,7 @@ func (c *Cmd) checkNumbers() error {
 		return fmt.Errorf("--breaker-failures must not be negative (0 is never), not %d", c.BreakerFailures)
 	}
 	if c.LaneConcurrency > c.MaxInFlight {
-		return fmt.Errorf("--lane-concurrency %d must not exceed --max-in-flight %d", c.LaneConcurrency, c.MaxInFlight)
+		return fmt.Errorf("--destination-concurrency %d must not exceed --max-in-flight %d", c.LaneConcurrency, c.MaxInFlight)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (c *Cmd) BeforeResolve(ctx *kong.Context) error {
 
 func findFlag(node *kong.Node, name string) *kong.Flag {
 	for _, f := range node.Flags {
-		if f.Name == name {
+		if f.Name == name || slices.Contains(f.Aliases, name) {
 			return f
 		}
 	}
@@ -58,7 +58,8 @@ type setting struct {
 
 // parseConfigFile parses "flag = value" lines. Empty lines are skipped. A # at the start of a line
 // or after white space begins a comment, except inside quotes. Names are case-insensitive and may
-// use underscores for dashes. An unknown or repeated flag is an error.
+// use underscores for dashes. An unknown flag is an error, as is a flag that is set twice, by
+// either of its names.
 //
 // Kong's TOML and YAML loaders cannot replace this: existing files have unquoted values and are
 // valid in neither format. Values are validated here so that errors can name the line.
@@ -80,8 +81,8 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 		if name == "config" || flag == nil {
 			return nil, fmt.Errorf("line %d: there is no flag %q", i+1, written)
 		}
-		if first, repeated := settings[name]; repeated {
-			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, name, first.line)
+		if first, repeated := settings[flag.Name]; repeated {
+			return nil, fmt.Errorf("line %d: %s is set twice, first in line %d", i+1, flag.Name, first.line)
 		}
 		value, err := configValue(whole)
 		if err != nil && (flag.PlaceHolder == "SECRET" || flag.PlaceHolder == "TOKEN") {
@@ -94,7 +95,7 @@ func parseConfigFile(text string, node *kong.Node) (map[string]setting, error) {
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %s: %w", i+1, name, err)
 		}
-		settings[name] = setting{i + 1, value, strings.TrimSpace(whole)}
+		settings[flag.Name] = setting{i + 1, value, strings.TrimSpace(whole)}
 	}
 	return settings, nil
 }

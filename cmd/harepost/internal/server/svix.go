@@ -20,7 +20,7 @@ type svixFlags struct {
 	SvixDisableAfter  time.Duration `name:"svix-disable-after" default:"120h" help:"Disable an endpoint whose messages have used up their attempts for this long, without a success. 0s means never."`
 	SvixSignature     string        `name:"svix-signature" default:"hmac" enum:"hmac,ed25519" help:"Kind of the secrets that are generated for endpoints: hmac or ed25519."`
 	SvixHTTPSOnly     bool          `name:"svix-https-only" help:"Refuse http URLs for endpoints, even for trusted accounts."`
-	RetainMessages    time.Duration `name:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
+	RetainMessages    time.Duration `name:"retention-messages" aliases:"retain-messages" default:"2160h" help:"How long to keep messages and their attempts."`
 	EndpointsPerApp   int           `name:"endpoints-per-app" default:"1000" help:"Maximum endpoints of one application, at most 10000."`
 	PortalEgressAllow []string      `name:"portal-egress-allow" sep:"," placeholder:"CIDR" help:"Blocked address ranges to allow for endpoints that a customer's token created or changed. --egress-allow does not apply to those."`
 }
@@ -61,7 +61,7 @@ func (f *svixFlags) fanOutOptions() (o engine.FanOutOptions, err error) {
 	case o.Timeout < time.Millisecond || o.Timeout > maxSvixTimeout:
 		return o, fmt.Errorf("--svix-timeout must be from 1ms to %s, not %s", maxSvixTimeout, o.Timeout)
 	case o.RetainMessages < time.Second:
-		return o, fmt.Errorf("--retain-messages must be at least 1s, not %s", o.RetainMessages)
+		return o, fmt.Errorf("--retention-messages must be at least 1s, not %s", o.RetainMessages)
 	case o.EndpointsPerApp < 1 || o.EndpointsPerApp > maxEndpointsPerApp:
 		return o, fmt.Errorf("--endpoints-per-app must be from 1 to %d, not %d", maxEndpointsPerApp, o.EndpointsPerApp)
 	case o.DisableAfter < 0:

@@ -32,7 +32,7 @@ func TestSvixSettingsBecomeOptions(t *testing.T) {
 		svix-timeout = 2s
 		svix-disable-after = 0s
 		svix-signature = ed25519
-		retain-messages = 2d
+		retention-messages = 2d
 		endpoints-per-app = 7
 		portal-egress-allow = 192.0.2.0/24`)).Load(io.Discard)
 	if err != nil {
@@ -65,7 +65,7 @@ func TestBadSvixSettingsAreNamedWithoutTheSecret(t *testing.T) {
 		"svix-jwt-algorithm = EdDSA",
 		"svix-retry-schedule = 5,300", "svix-retry-schedule = 0s", "svix-retry-schedule = 31d",
 		"svix-retry-schedule = 1s" + strings.Repeat(",1s", maxRetries),
-		"svix-timeout = 0s", "svix-timeout = 1h", "svix-disable-after = -1s", "retain-messages = 0s",
+		"svix-timeout = 0s", "svix-timeout = 1h", "svix-disable-after = -1s", "retention-messages = 0s",
 		"endpoints-per-app = 0", "endpoints-per-app = 10001", "portal-egress-allow = 192.0.2.1/24",
 	} {
 		c, err := ParseFlags("--data-dir", "x", "--config", writeTempFile(t, settings))

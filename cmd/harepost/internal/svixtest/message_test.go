@@ -76,7 +76,7 @@ func TestCase65FailedMessageIsRetriedUntilItSucceeds(t *testing.T) {
 }
 
 func TestCase66PayloadExpiresAfterNinetyDays(t *testing.T) {
-	s, org := serve(t, "--retain-messages=2400h")
+	s, org := serve(t, "--retention-messages=2400h")
 	app, ep, r := svixuser.Subscribe(org, 200)
 	msg := app.Deliver("a")
 	s.advance(90*day - time.Hour)

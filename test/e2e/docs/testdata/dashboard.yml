@@ -5,7 +5,7 @@ tests:
     input_series:
       - series: 'harepost_deliveries_pending{job="harepost",instance="n1"}'
         values: 100
-      - series: 'harepost_deliveries_young{job="harepost",instance="n1"}'
+      - series: 'harepost_deliveries_in_memory{job="harepost",instance="n1"}'
         values: 7
       - series: 'harepost_log_bytes{job="harepost",instance="n1"}'
         values: 64
@@ -27,19 +27,19 @@ tests:
     input_series:
       - series: 'harepost_deliveries_pending{job="harepost",instance="n1"}'
         values: 100
-      - series: 'harepost_deliveries_young{job="harepost",instance="n1"}'
+      - series: 'harepost_deliveries_in_memory{job="harepost",instance="n1"}'
         values: 7
       - series: 'harepost_log_bytes{job="harepost",instance="n1"}'
         values: 64
       - series: 'harepost_deliveries_pending{job="harepost",instance="n2"}'
         values: 100
-      - series: 'harepost_deliveries_young{job="harepost",instance="n2"}'
+      - series: 'harepost_deliveries_in_memory{job="harepost",instance="n2"}'
         values: 7
       - series: 'harepost_log_bytes{job="harepost",instance="n2"}'
         values: 64
       - series: 'harepost_deliveries_pending{job="harepost",instance="n3"}'
         values: 900
-      - series: 'harepost_deliveries_young{job="harepost",instance="n3"}'
+      - series: 'harepost_deliveries_in_memory{job="harepost",instance="n3"}'
         values: 7
       - series: 'harepost_log_bytes{job="harepost",instance="n3"}'
         values: 64

@@ -1,0 +1,81 @@
+package wording
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	// jargon also matches inside the names of flags, variables and metrics.
+	jargon = regexp.MustCompile(`(?i)(?:^|[^a-z]|\\n)(lanes?|reigns?|young|(?:that|who) leads)(?:[^a-z]|$)`)
+
+	// formerName matches the declarations that keep an old flag or metric working.
+	formerName = regexp.MustCompile(`aliases:"[^"]*"|^\w+ renamed `)
+)
+
+// Help, errors, log messages and metric names are string literals. The console, the API's
+// documents and the deployments are files of their own.
+func TestUsersReadNoJargon(t *testing.T) {
+	checked := 0
+	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && slices.Contains([]string{".git", "bin", "browsertest", "dist", "test", "testdata", "tools"}, d.Name()):
+			return filepath.SkipDir
+		case d.IsDir() || strings.HasSuffix(path, "_test.go"):
+			return nil
+		}
+		for i, line := range userText(t, path) {
+			if m := jargon.FindStringSubmatch(formerName.ReplaceAllString(line, "")); m != nil {
+				t.Errorf("%s:%d: users read %q: say destination, term, in memory or the leader", path, i+1, m[1])
+			}
+			checked++
+		}
+		return nil
+	})
+	if err != nil || checked == 0 {
+		t.Fatalf("%d lines checked: %v", checked, err)
+	}
+}
+
+// userText returns, line by line, the part of a file that can reach a user. Of a Go file, this is
+// its literals, except in imports and in lines whose comment says "former name".
+func userText(t *testing.T, path string) []string {
+	if !slices.Contains([]string{".go", ".html", ".js", ".json", ".service", ".tmpl", ".txt", ".yaml", ".yml"}, filepath.Ext(path)) {
+		return nil
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.Split(string(text), "\n")
+	if filepath.Ext(path) != ".go" {
+		return lines
+	}
+	files := token.NewFileSet()
+	file, err := parser.ParseFile(files, path, text, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	literals := make([]string, len(lines))
+	ast.Inspect(file, func(n ast.Node) bool {
+		if literal, ok := n.(*ast.BasicLit); ok {
+			i := files.Position(n.Pos()).Line - 1
+			if _, comment, _ := strings.Cut(lines[i], "// "); !strings.Contains(comment, "former name") {
+				literals[i] += " " + literal.Value
+			}
+		}
+		_, isImport := n.(*ast.ImportSpec)
+		return !isImport
+	})
+	return literals
+}
