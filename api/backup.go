@@ -10,6 +10,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -18,7 +19,7 @@ var errBackupNoSpace = &problem.Problem{
 	Status:     fasthttp.StatusServiceUnavailable,
 	Message:    "no disk space for a backup",
 	Detail:     "a backup first rewrites the files that hold erased data: free some space, or stop the server and copy its directory",
-	RetryAfter: storageRetryAfter,
+	RetryAfter: web.StorageRetryAfter,
 }
 
 // getBackup handles GET /v1/backup, which streams all data as a tar archive. An error after the
@@ -26,7 +27,7 @@ var errBackupNoSpace = &problem.Problem{
 //
 // A backup begins with a scrub, which can take minutes. The head is sent after scrubWait at the
 // latest, because clients limit their wait for it.
-func (s *Server) getBackup(c *call) error {
+func (s *Server) getBackup(c *web.Call) error {
 	stream, staged := s.startBackup(c.HTTP.Conn())
 	h, patience := &c.HTTP.Response.Header, time.NewTimer(s.scrubWait)
 	defer patience.Stop()
@@ -55,7 +56,7 @@ func (s *Server) getBackup(c *call) error {
 // startBackup returns a reader for a new backup, and a channel with the result of taking it.
 // fasthttp closes the reader when the response has been written or has failed.
 func (s *Server) startBackup(conn net.Conn) (io.ReadCloser, <-chan error) {
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancel(s.env.Context)
 	r, w := io.Pipe()
 	staged, done := make(chan error, 1), make(chan struct{})
 	go func() {
@@ -81,8 +82,8 @@ type backupStream struct {
 
 func (b *backupStream) Read(p []byte) (int, error) {
 	n, err := b.PipeReader.Read(p)
-	if err != nil && err != io.EOF && b.server.ctx.Err() == nil {
-		b.server.log.Error("backup failed while streaming; discard the partial file and retry", "error", err)
+	if err != nil && err != io.EOF && b.server.env.Context.Err() == nil {
+		b.server.env.Log.Error("backup failed while streaming; discard the partial file and retry", "error", err)
 	}
 	if failure := b.conn.SetWriteDeadline(time.Now().Add(b.server.o.WriteTimeout)); failure != nil {
 		return 0, failure

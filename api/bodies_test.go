@@ -2,7 +2,6 @@ package api
 
 import (
 	"bufio"
-	"bytes"
 	"fmt"
 	"io"
 	"net"
@@ -12,6 +11,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // head opens a connection and sends the head of a POST on it.
@@ -83,7 +84,7 @@ func TestLargeBodiesAreBounded(t *testing.T) {
 	response("a whole batch", first, 202)
 	s.awaitBodyBytes("after the response, with the connection open", 0)
 
-	s.routes["/v1/send"].methods["POST"] = func(*call) error { panic("on purpose") }
+	s.router.Match([]byte("/v1/send")).Resource.Routes[0].Handle = func(*web.Call) error { panic("on purpose") }
 	c = s.head("/v1/send", one, length)
 	io.WriteString(c, strings.Repeat(" ", mebi))
 	response("a panic", c, 500)
@@ -109,18 +110,16 @@ func TestBodyTimeout(t *testing.T) {
 	key := s.account()
 	f := func(length int, want time.Duration) {
 		t.Helper()
-		var ctx fasthttp.RequestCtx
-		c := s.conns.Admit(&memoryConn{})
-		ctx.Init2(c, nil, false)
-		h := &ctx.Request.Header
+		cs, h := s.newConnServer(), new(fasthttp.RequestHeader)
+		cs.conn = s.conns.Admit(&memoryConn{})
+		defer cs.conn.Close()
 		h.SetMethod("POST")
 		h.SetRequestURI("/v1/send/batch")
 		h.Set("Authorization", "Bearer "+key)
 		h.SetContentLength(length)
-		if got := s.limitBody(h).ReadTimeout; got != want {
+		if got := cs.limitBody(h).ReadTimeout; got != want {
 			t.Errorf("%d bytes may take %s, want %s", length, got, want)
 		}
-		c.Close()
 	}
 	f(16<<10, 0) // the default timeout
 	f(100_000, 6*time.Second)
@@ -144,25 +143,4 @@ func TestSuspendedAccountIsRefusedBeforeBodyIsRead(t *testing.T) {
 	}
 	s.awaitBodyBytes("nothing was reserved", 0)
 	s.do("POST", "/v1/send/batch", created["api_key"].(string), "[]").refused(403, "suspended") // a small one too
-}
-
-func TestHeaderHookGetsHeaderInsideContext(t *testing.T) {
-	t.Parallel()
-	var header *fasthttp.RequestHeader
-	matches := 0
-	server := fasthttp.Server{
-		HeaderReceived: func(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
-			header = h
-			return fasthttp.RequestConfig{}
-		},
-		Handler: func(ctx *fasthttp.RequestCtx) {
-			if header == &ctx.Request.Header && contextOf(header) == ctx {
-				matches++
-			}
-		},
-	}
-	requests := strings.Repeat(getRequest("/", "key"), 2)
-	if err := server.ServeConn(&memoryConn{in: bytes.NewReader([]byte(requests))}); err != nil || matches != 2 {
-		t.Errorf("contextOf found the context of %d of 2 requests (error %v); it is unsafe with this fasthttp", matches, err)
-	}
 }

@@ -52,7 +52,7 @@ func (s *testServer) do(method, path, key, body string, headers ...string) *resp
 	if err != nil {
 		s.t.Fatalf("%s %s: %v", method, path, err)
 	}
-	if !console.Owns([]byte(path)) { // the pages are not part of the API
+	if !strings.HasPrefix(path, console.Root) { // the pages are not part of the API
 		checkDocumented(s.t, method, path, resp, b)
 	}
 	return &response{t: s.t, what: method + " " + path, status: resp.StatusCode, header: resp.Header, body: string(b)}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // A Cluster gives the API access to the node's cluster. Its methods may be called concurrently.
@@ -54,8 +56,8 @@ type Cluster interface {
 var (
 	ErrNotSent    = errors.New("the request reached no node")
 	ErrUnanswered = errors.New("the request was sent but got no response")
-	ErrNoNode     = errors.New("no such node")
-	ErrRefused    = errors.New("refused") // the wrapping error gives the reason
+	ErrNoNode     = web.ErrNoNode
+	ErrRefused    = web.ErrRefused // the wrapping error gives the reason
 )
 
 // The roles of a node.

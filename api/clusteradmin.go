@@ -9,10 +9,11 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // getCluster handles GET /v1/cluster, which returns this node's view of the cluster.
-func (s *Server) getCluster(c *call) error {
+func (s *Server) getCluster(c *web.Call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
 	}
@@ -21,18 +22,17 @@ func (s *Server) getCluster(c *call) error {
 	return nil
 }
 
-// getStats handles GET /v1/stats. The leader serves it, so its status has the lag of every node.
-func (s *Server) getStats(c *call) error {
-	return s.resources.GetStats(&c.Call, func(b []byte) []byte {
-		if s.o.Cluster == nil {
-			return append(b, "null"...)
-		}
-		return s.appendStatus(b, new(s.o.Cluster.Status()))
-	})
+// appendClusterStatus appends the cluster's status for GET /v1/stats, or null. The leader serves
+// that route, so the status has the lag of every node.
+func (s *Server) appendClusterStatus(b []byte) []byte {
+	if s.o.Cluster == nil {
+		return append(b, "null"...)
+	}
+	return s.appendStatus(b, new(s.o.Cluster.Status()))
 }
 
 // snapshotCluster handles POST /v1/cluster/snapshot, which takes a snapshot on this node.
-func (s *Server) snapshotCluster(c *call) error {
+func (s *Server) snapshotCluster(c *web.Call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
 	}
@@ -40,7 +40,7 @@ func (s *Server) snapshotCluster(c *call) error {
 	if err != nil {
 		return err
 	}
-	index, err := s.o.Cluster.Snapshot(s.ctx)
+	index, err := s.o.Cluster.Snapshot(s.env.Context)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (s *Server) snapshotCluster(c *call) error {
 }
 
 // transferCluster handles POST /v1/cluster/transfer. It may respond before the new leader is known.
-func (s *Server) transferCluster(c *call) error {
+func (s *Server) transferCluster(c *web.Call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
 	}
@@ -70,7 +70,7 @@ func (s *Server) transferCluster(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := s.transferLeadership(s.ctx, to, 1); err != nil { // do not wait for this request
+	if err := s.transferLeadership(s.env.Context, to, 1); err != nil { // do not wait for this request
 		return err
 	}
 	st := s.o.Cluster.Standing()
@@ -82,7 +82,7 @@ func (s *Server) transferCluster(c *call) error {
 }
 
 // removeNode handles DELETE /v1/cluster/nodes/{id} and returns 204.
-func (s *Server) removeNode(c *call) error {
+func (s *Server) removeNode(c *web.Call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
 	}
@@ -94,7 +94,7 @@ func (s *Server) removeNode(c *call) error {
 	default:
 		return problem.Invalid("force", problem.Quote([]byte(v)), "true or false")
 	}
-	if err := s.o.Cluster.Remove(s.ctx, c.Param, force); err != nil {
+	if err := s.o.Cluster.Remove(s.env.Context, c.PathValue("id"), force); err != nil {
 		return err
 	}
 	c.HTTP.SetStatusCode(fasthttp.StatusNoContent)

@@ -1,8 +1,6 @@
 package api
 
 import (
-	"fmt"
-
 	"github.com/harepost/harepost/api/internal/console"
 )
 
@@ -23,14 +21,4 @@ type ConsoleOptions struct {
 func (o ConsoleOptions) Validate() error {
 	_, err := console.New(console.Config(o))
 	return err
-}
-
-// newConsoleRoute returns the route for all paths under /console. Every node serves them itself.
-func newConsoleRoute(o ConsoleOptions) (*route, error) {
-	site, err := console.New(console.Config(o))
-	if err != nil {
-		return nil, fmt.Errorf("api: option Console: %w", err)
-	}
-	methods := map[string]handler{"GET": func(c *call) error { return site.Serve(c.HTTP) }}
-	return &route{path: console.Root, access: public, methods: methods, allow: allow(methods), local: true}, nil
 }

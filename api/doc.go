@@ -10,12 +10,15 @@
 // and error messages. The engine receives validated values and makes the decisions that depend on
 // state or the network, such as domain verification, address checks and rate limits.
 //
-// This package routes, authorizes and forwards requests. The rest is under internal:
+// This package takes every request through the same steps, and has the handlers that concern the
+// server itself, such as health, backups and the cluster. dialects.go lists the APIs. The rest is
+// under internal:
 //
+//	web        the router, the call, the errors, and what a dialect must provide
 //	conns      connection limits, deadlines and memory budgets
 //	sendreq    decoding and validation of sends
-//	resource   handlers for accounts, domains, deliveries, destinations and jobs
-//	svix       the routes under /api/v1, which follow Svix's conventions instead of those below
+//	resource   the dialect of /v1
+//	svix       the dialect of /api/v1, which follows Svix's conventions instead of those below
 //	console    the pages of the web console and the portal
 //	session    the console's cookie and its limit on failed sign-ins
 //	etag       entity tags of static responses
@@ -86,7 +89,7 @@
 //
 // # Goroutines
 //
-// fasthttp runs one goroutine per connection, which waits in Engine.Send for the group commit.
+// Serve runs one goroutine per connection, which waits in Engine.Send for the group commit.
 // Shutdown waits for them; if it times out, it cancels their context and closes their connections.
 // One more goroutine applies expired deadlines, from Serve until Shutdown.
 package api

@@ -3,55 +3,48 @@ package api
 import (
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // expect handles "Expect: 100-continue". It returns 100, or an error status if the headers alone
 // decide the request. fasthttp then sends the response written here and closes the connection.
-func (s *Server) expect(ctx *fasthttp.RequestCtx) int {
-	c, _ := ctx.Conn().(*conns.Conn)
-	r, _ := s.findRoute(ctx.URI().PathOriginal())
-	p := s.certainRefusal(ctx, c, r)
+func (cs *connServer) expect(ctx *fasthttp.RequestCtx) int {
+	c := cs.newCall(ctx)
+	p := cs.certainRefusal(c)
 	if p == nil {
 		return fasthttp.StatusContinue
 	}
-	s.refuseUnread(ctx, c, r, p)
+	cs.refuseUnread(ctx, c.Resource, p)
 	return p.Status
 }
 
 // certainRefusal returns the response that a request gets whatever its body is, or nil.
-// c and r may be nil.
-func (s *Server) certainRefusal(ctx *fasthttp.RequestCtx, c *conns.Conn, r *route) (p *problem.Problem) {
+func (cs *connServer) certainRefusal(c *web.Call) (p *problem.Problem) {
 	defer func() {
 		if recover() != nil {
 			p = nil // dispatch will hit the same panic and log it
 		}
 	}()
 	switch {
-	case c != nil && ctx.Request.Header.ContentLength() > c.Body.MaxBytes:
-		return s.readProblem(ctx, c, fasthttp.ErrBodyTooLarge)
-	case c.Refusal() != nil && (r == nil || !r.probe):
-		return c.Refusal()
-	case c != nil && c.Body.Svix:
-		return nil // authentication may write to the log, so it is left to the handler
-	case r == nil:
+	case c.HTTP.Request.Header.ContentLength() > cs.head.limit.MaxBytes:
+		return cs.readProblem(fasthttp.ErrBodyTooLarge)
+	case c.Conn.Refusal() != nil && !isProbe(c.Resource):
+		return c.Conn.Refusal()
+	case !c.Dialect.RefusesEarly:
+		return nil
+	case c.Resource == nil:
 		return problem.ErrNotFound
-	case r.methods[string(ctx.Method())] == nil:
+	case c.Route == nil:
 		return nil
 	}
-	forLeader := s.o.Cluster != nil && !r.local
-	var term uint64
-	if forLeader {
-		if term = s.o.Cluster.Reign(); term == 0 {
-			return nil // the leader may know a key that this node does not
-		}
+	forLeader, term := c.Cluster != nil && c.Route.Flags&web.Local == 0, c.Term()
+	if forLeader && term == 0 {
+		return nil // the leader may know a key that this node does not
 	}
-	request := &call{Call: resource.Call{HTTP: ctx}}
-	err := s.auth.authorize(request, r.access)
-	if !s.isRefusal(err) || forLeader && !s.resultIsCurrent(request, term, err) {
+	err := c.Authenticate()
+	if !c.IsRefusal(err) || forLeader && !c.IsCurrent(term, err) {
 		return nil
 	}
-	return s.problemOf(err)
+	return c.Problem(err)
 }

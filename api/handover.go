@@ -99,6 +99,6 @@ func (s *Server) quiesce(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.proxy.quiesce)
 	defer cancel()
 	if err := s.engine.Quiesce(ctx); err != nil {
-		s.log.Info("transferring leadership with attempts in flight; the new leader may repeat them", "error", err)
+		s.env.Log.Info("transferring leadership with attempts in flight; the new leader may repeat them", "error", err)
 	}
 }

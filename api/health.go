@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -20,7 +21,7 @@ type health struct {
 }
 
 // healthz handles GET /healthz: the process is alive. The response identifies the build.
-func (h *health) healthz(c *call) error {
+func (h *health) healthz(c *web.Call) error {
 	b := []byte(`{"status":"ok","version":`)
 	b = jsonenc.AppendStringOrNull(b, h.o.Version)
 	b = append(b, `,"revision":`...)
@@ -34,7 +35,7 @@ func (h *health) healthz(c *call) error {
 // A server with a full disk or at its data limit is ready: it refuses sends, but serves reads and
 // the purges that free space. The response and a metric show whether it accepts sends. A follower
 // is ready if it knows the leader, has caught up and could take over.
-func (h *health) readyz(c *call) error {
+func (h *health) readyz(c *web.Call) error {
 	refusal, err := h.check()
 	if err == nil {
 		h.writeReady(c, refusal)
@@ -67,7 +68,7 @@ func (h *health) check() (refusal string, err error) {
 }
 
 // writeReady writes a ready response. why is the reason that sends are refused, or "".
-func (h *health) writeReady(c *call, why string) {
+func (h *health) writeReady(c *web.Call, why string) {
 	b := append([]byte(nil), `{"status":"ready","accepting_sends":`...)
 	b = strconv.AppendBool(b, why == "")
 	if why != "" {

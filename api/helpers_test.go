@@ -18,6 +18,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/test/harnesstest"
@@ -118,18 +119,19 @@ func (s *testServer) listen() {
 	s.client = &http.Client{Transport: httpTransport, Timeout: time.Minute}
 	s.t.Cleanup(func() {
 		httpTransport.CloseIdleConnections()
-		// End Serve first. Shutdown would find it running, and look again only after 100 ms.
-		s.conns.Stop()
-		if err := <-served; err != nil {
-			s.t.Errorf("serve: %v", err)
-		}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := s.Shutdown(ctx); err != nil {
 			s.t.Errorf("shut down: %v", err)
 		}
+		if err := <-served; err != nil {
+			s.t.Errorf("serve: %v", err)
+		}
 	})
 }
+
+// routesOf returns the routes of the dialect that responds to path.
+func (s *Server) routesOf(path string) []web.Route { return s.router.DialectOf([]byte(path)).Routes }
 
 // account makes an account and returns its key.
 func (s *testServer) account() string {

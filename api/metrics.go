@@ -3,12 +3,15 @@ package api
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/internal/metricdoc"
 )
 
@@ -24,8 +27,9 @@ var latencyBounds = []float64{
 // apiMetrics holds the metrics of the API itself.
 type apiMetrics struct {
 	set     *metrics.Set
-	unknown *routeMetrics // unknown paths and requests that could not be read
-	adding  sync.Mutex    // serializes addSvixRoute
+	unknown *routeMetrics                  // unknown paths and requests that could not be read
+	routes  []atomic.Pointer[routeMetrics] // by web.Resource.Index; nil until the series exist
+	adding  sync.Mutex                     // serializes addRoute
 
 	// building lets one page be built at a time. A page costs milliseconds and needs no
 	// key, so concurrent requests could otherwise occupy every processor.
@@ -38,24 +42,26 @@ type routeMetrics struct {
 	latency *metrics.PrometheusHistogram
 }
 
-func newMetrics(routes router) *apiMetrics {
-	m := &apiMetrics{set: metrics.NewSet()}
+func newMetrics(router *web.Router) *apiMetrics {
+	m := &apiMetrics{set: metrics.NewSet(), routes: make([]atomic.Pointer[routeMetrics], len(router.Resources))}
 	m.unknown = m.newRoute("other", codes)
-	for _, r := range routes {
-		r.metrics.Store(m.newRoute(r.path, codes))
+	for _, r := range router.Resources {
+		if !r.Dialect.LazyMetrics {
+			m.addRoute(r)
+		}
 	}
 	return m
 }
 
-// addSvixRoute creates the series of a route under /api/v1 at its first request. Most servers use
-// few of these routes, and all of them would double the size of a scrape.
-func (m *apiMetrics) addSvixRoute(r *route) *routeMetrics {
+// addRoute creates the series of a resource, unless they exist.
+func (m *apiMetrics) addRoute(r *web.Resource) *routeMetrics {
 	m.adding.Lock()
 	defer m.adding.Unlock()
-	if r.metrics.Load() == nil {
-		r.metrics.Store(m.newRoute(r.path, append([]int{422, 501}, codes...)))
+	rm := &m.routes[r.Index]
+	if rm.Load() == nil {
+		rm.Store(m.newRoute(r.Path, slices.Concat(codes, r.Dialect.Statuses)))
 	}
-	return r.metrics.Load()
+	return rm.Load()
 }
 
 func (m *apiMetrics) newRoute(path string, codes []int) *routeMetrics {
@@ -74,11 +80,11 @@ func (m *apiMetrics) newRoute(path string, codes []int) *routeMetrics {
 }
 
 // observe counts one response; r is nil for an unknown path.
-func (m *apiMetrics) observe(r *route, code int, took time.Duration) {
+func (m *apiMetrics) observe(r *web.Resource, code int, took time.Duration) {
 	rm := m.unknown
 	if r != nil {
-		if rm = r.metrics.Load(); rm == nil {
-			rm = m.addSvixRoute(r)
+		if rm = m.routes[r.Index].Load(); rm == nil {
+			rm = m.addRoute(r)
 		}
 	}
 	if code < 0 || code >= len(rm.codes) {
@@ -88,8 +94,14 @@ func (m *apiMetrics) observe(r *route, code int, took time.Duration) {
 	rm.latency.Update(took.Seconds())
 }
 
+// metricsPageBytes is the estimated size of a scrape.
+const metricsPageBytes = 256 << 10
+
 // writeMetrics handles GET /metrics.
-func (s *Server) writeMetrics(c *call) error {
+func (s *Server) writeMetrics(c *web.Call) error {
+	if err := c.ReserveResponse(metricsPageBytes); err != nil {
+		return err
+	}
 	s.metrics.building.Lock()
 	defer s.metrics.building.Unlock()
 	c.HTTP.Response.Header.SetContentType("text/plain; version=0.0.4; charset=utf-8")

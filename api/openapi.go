@@ -7,6 +7,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/etag"
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // openAPI is the OpenAPI document. Tests check that it covers every route and matches every
@@ -22,7 +23,7 @@ var openAPITag = etag.Of(openAPI)
 func OpenAPI() []byte { return openAPI }
 
 // getOpenAPI handles GET /v1/openapi.json, with support for If-None-Match.
-func (s *Server) getOpenAPI(c *call) error {
+func (s *Server) getOpenAPI(c *web.Call) error {
 	h := &c.HTTP.Response.Header
 	h.Set(fasthttp.HeaderETag, openAPITag)
 	h.Set(fasthttp.HeaderCacheControl, "public, max-age=300")

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -29,10 +30,8 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 		t.Fatal(err)
 	}
 	var routes []string
-	for _, r := range s.routes {
-		for method := range r.methods {
-			routes = append(routes, method+" "+r.path)
-		}
+	for _, r := range s.routesOf("/v1") {
+		routes = append(routes, r.Method+" "+r.Path)
 	}
 	slices.Sort(routes)
 	documented := slices.Sorted(maps.Keys(c.Operations()))
@@ -194,11 +193,9 @@ func (r *tour) general(operations []string) {
 	}
 	defer held.Close()
 	broken := startServer(r.t, Options{}, nil)
-	for _, route := range broken.routes {
-		route.access = public
-		for method := range route.methods {
-			route.methods[method] = func(*call) error { panic("broken") }
-		}
+	routes := broken.routesOf("/v1")
+	for i := range routes {
+		routes[i].Access, routes[i].Handle = web.Public, func(*web.Call) error { panic("broken") }
 	}
 	var timeouts []func() // read last, so that their waits overlap
 	for _, operation := range operations {
@@ -223,7 +220,7 @@ func (r *tour) general(operations []string) {
 		try(broken, head+"\r\n")                                  // 500
 
 		timeouts = append(timeouts, start(impatient, head+"Content-Length: 5\r\n\r\n{")) // 408
-		if full.routes[path] != nil && full.routes[path].probe {
+		if isProbe(full.router.Match([]byte(path)).Resource) {
 			try(full, head) // 503: the probe never completes
 		} else {
 			try(full, head+"\r\n") // 503
@@ -302,7 +299,7 @@ func (r *tour) refusedBackup(s, closed *testServer) {
 	r.ask(closed, 403, "GET", "/v1/backup", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub", "", adminToken, "")
 	r.ask(closed, 403, "POST", "/v1/scrub/node", "", adminToken, `{"index":0}`)
-	b, err := s.engine.Backup(s.ctx)
+	b, err := s.engine.Backup(s.env.Context)
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -4,9 +4,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/valyala/fasthttp"
-
-	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -32,13 +29,12 @@ func TestAdminTokenOpensTheOperatorsAccount(t *testing.T) {
 func TestKeyRequestOvertakenByTokenChangeGetsNoKey(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{}, func(o *engine.Options) { o.Events.Target = new(engine.Target) })
-	c := &call{Call: resource.Call{HTTP: new(fasthttp.RequestCtx)}}
-	c.HTTP.Request.Header.Set("Authorization", "Bearer "+adminToken)
-	if err := s.auth.authorize(c, account); err != nil {
+	c := s.newCall(parsedRequest(t, "POST /v1/keys", adminToken, ""))
+	if err := c.Authenticate(); err != nil {
 		t.Fatal(err)
 	}
 	s.SetAdminToken("another")
-	if err := s.resources.CreateKey(&c.Call); !errors.Is(err, engine.ErrUnauthorized) {
+	if err := c.Route.Handle(c); !errors.Is(err, engine.ErrUnauthorized) {
 		t.Errorf("error %v, want unauthorized", err)
 	}
 	if keys, _ := s.engine.Keys(t.Context(), engine.OperatorAccount); len(keys) != 0 {

@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -36,12 +37,6 @@ var hopByHopHeaders = []string{
 }
 
 var (
-	errNotLeading = &problem.Problem{
-		Status:     fasthttp.StatusServiceUnavailable,
-		Message:    "this node does not lead (any more)",
-		Detail:     "nothing was done; try again",
-		RetryAfter: time.Second,
-	}
 	errNoLeader = &problem.Problem{
 		Status:     fasthttp.StatusServiceUnavailable,
 		Message:    "no node leads",
@@ -52,13 +47,6 @@ var (
 		Status:     fasthttp.StatusServiceUnavailable,
 		Message:    "no node leads",
 		Detail:     "nothing was done, and too many requests wait for a leader: try again",
-		RetryAfter: time.Second,
-	}
-	// errUncertain replaces a response that a new leader may have made stale.
-	errUncertain = &problem.Problem{
-		Status:     fasthttp.StatusServiceUnavailable,
-		Message:    "this node may not lead any more",
-		Detail:     "this node's data may be out of date, and nothing was changed; try again",
 		RetryAfter: time.Second,
 	}
 	errNotClustered = &problem.Problem{
@@ -98,7 +86,7 @@ type proxy struct {
 	transferring atomic.Bool                   // a leadership transfer is in progress
 	transferGate atomic.Pointer[chan struct{}] // set while a transfer blocks requests; closed when it ends
 
-	answered, notSent, unknown, noLeader, full, uncertain *metrics.Counter
+	answered, notSent, unknown, noLeader, full *metrics.Counter
 }
 
 func newProxy(o *Options, set *metrics.Set) *proxy {
@@ -109,62 +97,57 @@ func newProxy(o *Options, set *metrics.Set) *proxy {
 		cluster: o.Cluster, leaderWait: o.LeaderPatience, timeout: o.ProxyTimeout, quiesce: QuiesceTime, settle: settleTime, maxWaiting: int64(o.LeaderWaiters),
 		answered: outcome("answered"), notSent: outcome("not_sent"), unknown: outcome("unknown"),
 		noLeader: outcome("no_leader"), full: outcome("overloaded"),
-		uncertain: set.NewCounter("harepost_api_uncertain_answers_total"),
 	}
 	set.NewGauge("harepost_api_requests_waiting_for_leader", func() float64 { return float64(p.waiting.Load()) })
 	return p
 }
 
 // readConsistency parses the consistency parameter and removes it, so that handlers do not see it.
-func (c *call) readConsistency() error {
+// It reports whether the call may be served from this node's state.
+func readConsistency(c *web.Call) (stale bool, err error) {
 	if len(c.HTTP.URI().QueryString()) == 0 {
-		return nil
+		return false, nil
 	}
 	args := c.HTTP.QueryArgs()
-	if !args.Has("consistency") {
-		return nil
-	}
 	value := string(args.Peek("consistency"))
 	args.Del("consistency")
 	switch {
 	case value == "" || value == "strong":
-	case value == "stale" && c.Reads:
-		c.stale = true
-	case value == "stale":
-		return problem.Invalid("consistency", "stale", "strong or omitted, except on a GET")
-	default:
-		return problem.Invalid("consistency", problem.Quote([]byte(value)), "strong or stale")
+		return false, nil
+	case value != "stale":
+		return false, problem.Invalid("consistency", problem.Quote([]byte(value)), "strong or stale")
+	case c.Route.Method != fasthttp.MethodGet:
+		return false, problem.Invalid("consistency", "stale", "strong or omitted, except on a GET")
 	}
-	return nil
+	return true, nil
 }
 
 // handle runs the handler on this node or forwards the request to the leader.
-func (s *Server) handle(c *call, r *route, h handler) error {
-	handleLocally := func() error {
-		if err := s.auth.authorize(c, r.access); err != nil {
-			return err
-		}
-		if c.onBehalf {
-			return runOnBehalf(c, h)
-		}
-		return h(c)
-	}
+func (s *Server) handle(c *web.Call, stale bool) error {
 	switch {
-	case s.o.Cluster == nil || r.local:
-		return handleLocally()
-	case c.stale:
+	case s.o.Cluster == nil || c.Route.Flags&web.Local != 0:
+	case stale:
 		st := s.o.Cluster.Standing() // before the state is read
 		header := &c.HTTP.Response.Header
 		header.Set(headerAppliedIndex, strconv.FormatUint(st.Applied, 10))
 		header.Set(headerAge, strconv.FormatInt(st.Contact.Milliseconds(), 10))
-		return handleLocally()
+	default:
+		return s.handleOnLeader(c)
 	}
-	return s.handleOnLeader(c, handleLocally)
+	return handleLocally(c)
+}
+
+func handleLocally(c *web.Call) error {
+	c.Reads = c.Route.Method == fasthttp.MethodGet
+	if err := c.Authenticate(); err != nil {
+		return err
+	}
+	return c.Route.Handle(c)
 }
 
 // handleOnLeader calls handleLocally if this node is the leader, and forwards the request
 // otherwise. It waits for a leader if none is known.
-func (s *Server) handleOnLeader(c *call, handleLocally func() error) error {
+func (s *Server) handleOnLeader(c *web.Call) error {
 	cluster := s.o.Cluster
 	until := s.now().Add(s.proxy.leaderWait)
 	tried := ""       // the leader that was tried without success; reset when leadership changes
@@ -177,35 +160,35 @@ func (s *Server) handleOnLeader(c *call, handleLocally func() error) error {
 			transferred = s.proxy.enter()
 		}
 		if term != 0 && transferred == nil {
-			err := handleLocally()
+			err := handleLocally(c)
 			s.proxy.running.Add(-1)
 			switch {
 			case errors.Is(err, engine.ErrNotLeader): // nothing was done
-			case s.resultIsCurrent(c, term, err):
+			case c.IsCurrent(term, err):
 				return err
 			default: // the result may be stale: discard it and wait for the next leader
 				c.HTTP.Response.Header.Del(fasthttp.HeaderCacheControl)
-				if s.proxy.await(s.ctx, changed, s.proxy.transferDone(), until.Sub(s.now())) != nil {
-					s.proxy.uncertain.Inc()
-					return errUncertain
+				if s.proxy.await(s.env.Context, changed, s.proxy.transferDone(), until.Sub(s.now())) != nil {
+					c.Uncertain.Inc()
+					return web.ErrUncertain
 				}
 				tried, sendErr = "", nil
 				continue
 			}
-		} else if leader != "" && !self && leader != tried && !c.forwarded {
-			answered, err := s.proxy.forward(s.ctx, leader, c.HTTP)
+		} else if leader != "" && !self && leader != tried && !c.Forwarded {
+			answered, err := s.proxy.forward(s.env.Context, leader, c.HTTP)
 			if answered || err != nil && !errors.Is(err, ErrNotSent) {
 				return err
 			}
 			tried, sendErr = leader, err
 			continue
 		}
-		if c.forwarded && !self {
+		if c.Forwarded && !self {
 			c.HTTP.Response.Header.Set(headerNotLeading, "true")
-			return errNotLeading
+			return web.ErrNotLeader
 		}
-		if err := s.proxy.await(s.ctx, changed, transferred, until.Sub(s.now())); err != nil {
-			if sendErr != nil && leader == tried && s.ctx.Err() == nil {
+		if err := s.proxy.await(s.env.Context, changed, transferred, until.Sub(s.now())); err != nil {
+			if sendErr != nil && leader == tried && s.env.Context.Err() == nil {
 				return s.leaderUnreachable(leader, sendErr)
 			}
 			return err
@@ -219,7 +202,7 @@ func (s *Server) handleOnLeader(c *call, handleLocally func() error) error {
 func (s *Server) leaderUnreachable(leader string, cause error) *problem.Problem {
 	now := s.now().UnixNano()
 	if last := s.proxy.lastWarning.Load(); now-last >= int64(unreachableLogInterval) && s.proxy.lastWarning.CompareAndSwap(last, now) {
-		s.log.Warn("cannot forward requests to the leader; check the connection to its cluster port", "leader", leader, "error", cause)
+		s.env.Log.Warn("cannot forward requests to the leader; check the connection to its cluster port", "leader", leader, "error", cause)
 	}
 	return &problem.Problem{
 		Status:     fasthttp.StatusServiceUnavailable,
@@ -227,23 +210,6 @@ func (s *Server) leaderUnreachable(leader string, cause error) *problem.Problem 
 		Detail:     "nothing was done; try again or use another node, and see this node's log for the cause",
 		RetryAfter: time.Second,
 	}
-}
-
-// resultIsCurrent reports whether the result of a handler that started in term may be sent. Reads
-// and refusals require that this node was the only leader throughout. A committed write is always
-// current.
-func (s *Server) resultIsCurrent(c *call, term uint64, err error) bool {
-	return !c.Reads && !s.isRefusal(err) || s.o.Cluster.Certain() && s.o.Cluster.Reign() == term
-}
-
-// isRefusal reports whether err is a 4xx. Such errors may depend on the state, as for an unknown
-// key.
-func (s *Server) isRefusal(err error) bool {
-	if err == nil {
-		return false
-	}
-	status := s.problemOf(err).Status
-	return 400 <= status && status < 500
 }
 
 // forward forwards a request to the leader and reports whether the leader handled it. If the result
@@ -306,7 +272,7 @@ func copyRequest(req *fasthttp.Request, client *fasthttp.RequestCtx) {
 		req.Header.SetHost("localhost")
 	}
 	req.Header.Set(headerForwarded, "true")
-	req.Header.SetBytesV(headerRequestID, client.Response.Header.Peek(headerRequestID))
+	req.Header.SetBytesV(web.HeaderRequestID, client.Response.Header.Peek(web.HeaderRequestID))
 	req.SetBodyRaw(client.Request.Body())
 }
 
@@ -331,5 +297,5 @@ func HandedOn(ctx *fasthttp.RequestCtx) bool {
 func NotLeading(ctx *fasthttp.RequestCtx) {
 	setRequestID(ctx)
 	ctx.Response.Header.Set(headerNotLeading, "true")
-	problem.Write(ctx, errNotLeading)
+	problem.Write(ctx, web.ErrNotLeader)
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"strconv"
@@ -9,57 +10,48 @@ import (
 
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // serveError responds to a request that could not be read. fasthttp then closes the connection,
 // which lingers so that a reset cannot overtake the response.
-func (s *Server) serveError(ctx *fasthttp.RequestCtx, err error) {
-	c, _ := ctx.Conn().(*conns.Conn)
-	s.refuseUnread(ctx, c, nil, s.readProblem(ctx, c, err))
+func (cs *connServer) serveError(ctx *fasthttp.RequestCtx, err error) {
+	cs.refuseUnread(ctx, nil, cs.readProblem(err))
 }
 
-// refuseUnread responds to a request whose body has not been read. c and r may be nil.
-func (s *Server) refuseUnread(ctx *fasthttp.RequestCtx, c *conns.Conn, r *route, p *problem.Problem) {
+// refuseUnread responds to a request whose body has not been read. r may be nil.
+func (cs *connServer) refuseUnread(ctx *fasthttp.RequestCtx, r *web.Resource, p *problem.Problem) {
 	setRequestID(ctx)
 	ctx.Request.ReleaseBody(conns.KeptBytes) // fasthttp would keep it with the context
-	if c != nil {
-		c.ReleaseBody()
-		if p.Status != fasthttp.StatusRequestTimeout {
-			c.Linger()
-		}
+	cs.conn.ReleaseBody()
+	if p.Status != fasthttp.StatusRequestTimeout {
+		cs.conn.Linger()
 	}
-	writeProblem(ctx, c != nil && c.Body.Svix, p, p)
-	s.metrics.observe(r, p.Status, 0)
+	cmp.Or(cs.head.dialect, cs.router.DialectOf(nil)).WriteError(ctx, p, p)
+	cs.metrics.observe(r, p.Status, 0)
 }
 
-// readProblem returns the error for a request that could not be read. c may be nil.
-func (s *Server) readProblem(ctx *fasthttp.RequestCtx, c *conns.Conn, err error) *problem.Problem {
+// readProblem returns the error for a request that could not be read.
+func (cs *connServer) readProblem(err error) *problem.Problem {
 	var small *fasthttp.ErrSmallBuffer
 	var netErr net.Error
 	switch {
 	case errors.Is(err, fasthttp.ErrBodyTooLarge):
-		if c != nil && c.Body.TooLarge != nil {
-			return c.Body.TooLarge
-		}
-		return tooLarge(min(conns.SmallBodyBytes, s.o.RequestBytes), "")
+		return cmp.Or(cs.head.refusal, cs.head.limit.TooLarge(cs.head.declared))
 	case errors.As(err, &small):
 		return &problem.Problem{
 			Status:  fasthttp.StatusRequestHeaderFieldsTooLarge,
 			Message: "request head is too large",
-			Detail:  "the request line and headers together must not exceed " + strconv.Itoa(s.o.ReadBufferBytes) + " bytes",
+			Detail:  "the request line and headers together must not exceed " + strconv.Itoa(cs.o.ReadBufferBytes) + " bytes",
 		}
 	case errors.As(err, &netErr) && netErr.Timeout():
-		if c.Refusal() != nil {
-			return c.Refusal()
-		}
-		within := s.o.ReadTimeout
-		if c != nil && c.Body.Timeout > 0 {
-			within = c.Body.Timeout
+		if cs.conn.Refusal() != nil {
+			return cs.conn.Refusal()
 		}
 		return &problem.Problem{
 			Status:  fasthttp.StatusRequestTimeout,
 			Message: "request took too long to arrive",
-			Detail:  "the whole request must arrive within " + within.String(),
+			Detail:  "the whole request must arrive within " + cmp.Or(cs.head.timeout, cs.o.ReadTimeout).String(),
 		}
 	}
 	// Hide err, whose text would echo the client's bytes.

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // FuzzHeaders checks that any headers, path and query get a documented response other than a 5xx.
@@ -18,10 +20,8 @@ func FuzzHeaders(f *testing.F) {
 	s := startServer(f, Options{Logger: slog.New(slog.NewTextHandler(io.Discard, nil))}, nil)
 	key := s.account()
 	var operations []string
-	for _, r := range s.routes {
-		for method := range r.methods {
-			operations = append(operations, method+" "+r.path)
-		}
+	for _, r := range s.routesOf("/v1") {
+		operations = append(operations, r.Method+" "+r.Path)
 	}
 	slices.Sort(operations)
 	f.Add(uint(0), "Bearer "+key, "x", "limit=1", "k", `"x"`, "{}")
@@ -60,8 +60,8 @@ func FuzzHeaders(f *testing.F) {
 		h.SetRequestURI(target + "?" + query)
 		h.Set("Host", "x")
 		h.Set("Authorization", authorization)
-		h.Set(headerIdempotencyKey, idempotencyKey)
-		h.Set(headerRequestID, tag)
+		h.Set(web.HeaderIdempotencyKey, idempotencyKey)
+		h.Set(web.HeaderRequestID, tag)
 		h.Set("If-None-Match", tag)
 		ctx.Request.SetBodyString(body)
 		s.serve(&ctx)
@@ -69,8 +69,8 @@ func FuzzHeaders(f *testing.F) {
 		if status >= 500 {
 			t.Fatalf("%s %s: %d %s", method, target, status, ctx.Response.Body())
 		}
-		if !isRequestID(ctx.Response.Header.Peek(headerRequestID)) {
-			t.Fatalf("X-Request-Id %q", ctx.Response.Header.Peek(headerRequestID))
+		if !isRequestID(ctx.Response.Header.Peek(web.HeaderRequestID)) {
+			t.Fatalf("X-Request-Id %q", ctx.Response.Header.Peek(web.HeaderRequestID))
 		}
 		header := http.Header{}
 		for k, v := range ctx.Response.Header.All() {

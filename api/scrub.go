@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // defaultScrubWait is well below the usual timeouts of clients and proxies.
@@ -35,13 +36,13 @@ const (
 
 // scrub handles POST /v1/scrub, which removes erased data from the files of all nodes. A caller
 // repeats it with the response's index until it is done.
-func (s *Server) scrub(c *call) error {
+func (s *Server) scrub(c *web.Call) error {
 	index, given, w, err := s.parseScrub(c)
 	if err != nil {
 		return err
 	}
 	if !given {
-		ctx, cancel := context.WithTimeout(s.ctx, s.scrubWait)
+		ctx, cancel := context.WithTimeout(s.env.Context, s.scrubWait)
 		defer cancel()
 		if index, err = s.engine.PrepareScrub(ctx); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 			return err
@@ -66,7 +67,7 @@ func (s *Server) scrub(c *call) error {
 }
 
 // scrubNode handles POST /v1/scrub/node, which is the part of a scrub that this node makes.
-func (s *Server) scrubNode(c *call) error {
+func (s *Server) scrubNode(c *web.Call) error {
 	index, given, w, err := s.parseScrub(c)
 	if err != nil {
 		return err
@@ -79,7 +80,7 @@ func (s *Server) scrubNode(c *call) error {
 	return nil
 }
 
-func (s *Server) parseScrub(c *call) (index uint64, given bool, w *jsondec.Warnings, err error) {
+func (s *Server) parseScrub(c *web.Call) (index uint64, given bool, w *jsondec.Warnings, err error) {
 	w, err = jsondec.ParseOptionalObject(c.HTTP.PostBody(), s.o.Warnings, func(d *jsondec.Decoder, name []byte) error {
 		if string(name) != "index" {
 			return d.SkipUnknown(name)
@@ -95,7 +96,7 @@ func (s *Server) parseScrub(c *call) (index uint64, given bool, w *jsondec.Warni
 }
 
 // scrubAll scrubs on all nodes concurrently.
-func (s *Server) scrubAll(c *call, index uint64) []nodeScrub {
+func (s *Server) scrubAll(c *web.Call, index uint64) []nodeScrub {
 	if s.o.Cluster == nil {
 		return []nodeScrub{s.scrubLocally(index)}
 	}
@@ -118,7 +119,7 @@ func (s *Server) scrubAll(c *call, index uint64) []nodeScrub {
 }
 
 func (s *Server) scrubLocally(index uint64) nodeScrub {
-	ctx, cancel := context.WithTimeout(s.ctx, s.scrubWait)
+	ctx, cancel := context.WithTimeout(s.env.Context, s.scrubWait)
 	defer cancel()
 	switch err := s.engine.Scrub(ctx, index); {
 	case err == nil:
@@ -131,7 +132,7 @@ func (s *Server) scrubLocally(index uint64) nodeScrub {
 }
 
 func (s *Server) scrubRemotely(node string, req *fasthttp.Request) (n nodeScrub) {
-	ctx, cancel := context.WithTimeout(s.ctx, 2*s.scrubWait)
+	ctx, cancel := context.WithTimeout(s.env.Context, 2*s.scrubWait)
 	defer cancel()
 	var resp fasthttp.Response
 	err := s.o.Cluster.Ask(ctx, node, req, &resp)

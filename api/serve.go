@@ -3,38 +3,20 @@ package api
 import (
 	"bytes"
 	"errors"
-	"fmt"
-	"log/slog"
 	"math/rand/v2"
-	"runtime/debug"
 
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/resource"
-	"github.com/harepost/harepost/api/internal/svix"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
-// headerRequestIDBytes is headerRequestID for SetCanonical, which skips normalization.
-var headerRequestIDBytes = []byte(headerRequestID)
+// headerRequestIDBytes is web.HeaderRequestID for SetCanonical, which skips normalization.
+var headerRequestIDBytes = []byte(web.HeaderRequestID)
 
-// Headers that fasthttp has no name for.
-const (
-	headerRequestID      = "X-Request-Id"
-	headerIdempotencyKey = "Idempotency-Key"
-)
-
-// A call holds the state of one request. It is valid until the handler returns.
-type call struct {
-	resource.Call
-	conn      *conns.Conn // nil under a caller's own fasthttp.Server
-	forwarded bool        // forwarded by another node; must not be forwarded again
-	stale     bool        // may be served from this node's state
-	svix      bool        // the path is under /api/v1
-	onBehalf  bool        // the operator chose the account with account_id
-}
+var errMalformedHTTP = &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "malformed HTTP request"}
 
 // serve handles a request that comes directly from a client.
 func (s *Server) serve(ctx *fasthttp.RequestCtx) { s.serveCall(ctx, false) }
@@ -46,129 +28,120 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 	if s.o.NodeID != "" {
 		ctx.Response.Header.Set(headerNode, s.o.NodeID)
 	}
-	conn, _ := ctx.Conn().(*conns.Conn) // nil under a caller's own fasthttp.Server
-	var r *route
+	c := s.newCall(ctx)
+	c.Forwarded = forwarded
+	var err error
 	// fasthttp reports an empty path for a request target with control characters.
-	if path := ctx.URI().PathOriginal(); len(path) == 0 || ambiguousHead(ctx.Request.Header.RawHeaders()) {
+	if len(ctx.URI().PathOriginal()) == 0 || ambiguousHead(ctx.Request.Header.RawHeaders()) {
 		ctx.SetConnectionClose()
-		s.writeError(ctx, errMalformedHTTP)
-	} else {
-		var param string
-		r, param = s.findRoute(path)
-		err := conn.BeginRequest(r != nil && r.probe)
-		if err == nil {
-			err = s.dispatch(&call{Call: resource.Call{HTTP: ctx, Param: param}, conn: conn, forwarded: forwarded}, r)
-		}
-		if err != nil {
-			s.writeError(ctx, err)
-		}
+		c.Resource, err = nil, errMalformedHTTP
+	} else if err = c.Conn.BeginRequest(isProbe(c.Resource)); err == nil {
+		err = s.dispatch(c)
 	}
-	if s.draining.Load() || conn.Refusal() != nil {
+	if err != nil {
+		writeError(c, err)
+	}
+	if s.draining.Load() || c.Conn.Refusal() != nil {
 		ctx.SetConnectionClose()
 	}
 	conns.RecycleBodyBuffer(&ctx.Request) // no response refers to it
-	if conn != nil {
-		conn.FinishRequest(&ctx.Response)
+	if c.Conn != nil {
+		c.Conn.FinishRequest(&ctx.Response)
 	}
 	if !forwarded { // the forwarding node counts it
-		s.metrics.observe(r, ctx.Response.StatusCode(), s.now().Sub(start))
+		s.metrics.observe(c.Resource, ctx.Response.StatusCode(), s.now().Sub(start))
 	}
 }
 
-// dispatch selects and runs the handler, and converts a panic to an error.
-func (s *Server) dispatch(c *call, r *route) (err error) {
-	ctx := c.HTTP
-	defer func() {
-		if v := recover(); v != nil {
-			err = &panicError{value: v, stack: debug.Stack()}
-		}
-	}()
-	if c.svix = svix.Owns(ctx.URI().PathOriginal()); c.svix {
-		if done, err := beginSvix(c, r); done {
+// newCall routes a request. The call has no Resource for an unknown path, and no Route for an
+// unknown method.
+func (s *Server) newCall(ctx *fasthttp.RequestCtx) *web.Call {
+	c := &web.Call{Env: s.env, HTTP: ctx}
+	c.Conn, _ = ctx.Conn().(*conns.Conn)
+	if c.Dialect, c.Match = s.router.Find(ctx.URI().PathOriginal()); c.Resource != nil {
+		c.Route = c.Resource.Route(ctx.Method())
+	}
+	return c
+}
+
+func isProbe(r *web.Resource) bool { return r != nil && r.Flags&web.Probe != 0 }
+
+// dispatch checks a call and runs its handler. It converts a panic to an error.
+func (s *Server) dispatch(c *web.Call) (err error) {
+	defer web.Recover(&err)
+	if c.Dialect.Begin != nil {
+		if done, err := c.Dialect.Begin(c); done {
 			return err
 		}
 	}
-	if r == nil {
+	ctx := c.HTTP
+	switch encoding := ctx.Request.Header.Peek(fasthttp.HeaderContentEncoding); {
+	case c.Resource == nil:
 		return problem.ErrNotFound
-	}
-	method := ctx.Method()
-	h := r.methods[string(method)]
-	switch {
-	case h != nil:
-	case string(method) == "HEAD" && r.methods["GET"] != nil:
-		h = r.methods["GET"] // fasthttp leaves the body out
-	case string(method) == "OPTIONS":
-		ctx.Response.Header.Set(fasthttp.HeaderAllow, r.allow)
-		ctx.SetStatusCode(fasthttp.StatusNoContent)
-		return nil
-	default:
-		ctx.Response.Header.Set(fasthttp.HeaderAllow, r.allow)
-		return &problem.Problem{
-			Status:  fasthttp.StatusMethodNotAllowed,
-			Message: "method not allowed",
-			Detail:  r.path + " supports " + r.allow,
-		}
-	}
-	if e := ctx.Request.Header.Peek(fasthttp.HeaderContentEncoding); len(e) > 0 && string(e) != "identity" {
+	case c.Route == nil:
+		return listMethods(c)
+	case len(encoding) > 0 && string(encoding) != "identity":
 		return &problem.Problem{
 			Status:  fasthttp.StatusUnsupportedMediaType,
 			Message: "request is encoded",
 			Detail:  "send the JSON without Content-Encoding",
 		}
 	}
-	c.Reads = ctx.IsGet() || ctx.IsHead()
-	if err := c.readConsistency(); err != nil {
+	stale, err := readConsistency(c)
+	if err != nil {
 		return err
 	}
-	if c.conn != nil && !c.conn.HasAccount() {
-		s.auth.identify(c)
+	if c.Conn != nil && !c.Conn.HasAccount() {
+		c.Identify()
 	}
-	if err := s.reserveResponse(c, s.estimateResponse(c, r)); err != nil {
+	if err := c.ReserveResponse(estimateResponse(c)); err != nil {
 		return err
 	}
-	if r.session {
-		return s.handleSession(c, r, h)
+	if c.Route.Around != nil {
+		return c.Route.Around(c, func(c *web.Call) error { return s.handle(c, stale) })
 	}
-	return s.handle(c, r, h)
+	return s.handle(c, stale)
 }
 
-// A panicError is a handler's panic.
-type panicError struct {
-	value any
-	stack []byte
+// listMethods responds to OPTIONS, and to a method that the resource does not have.
+func listMethods(c *web.Call) error {
+	allow := c.Resource.Allow()
+	c.HTTP.Response.Header.Set(fasthttp.HeaderAllow, allow)
+	if c.HTTP.IsOptions() {
+		c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
+		return nil
+	}
+	return &problem.Problem{
+		Status:  fasthttp.StatusMethodNotAllowed,
+		Message: "method not allowed",
+		Detail:  c.Resource.Path + " supports " + allow,
+	}
 }
 
-func (e *panicError) Error() string { return fmt.Sprintf("panic: %v", e.value) }
+// estimateResponse returns how many bytes to reserve before a call is handled or forwarded.
+func estimateResponse(c *web.Call) int {
+	switch {
+	case c.Route.Method != fasthttp.MethodGet || c.Route.Access == web.Public:
+		return 0
+	case c.LargeResponse || c.Route.Flags&web.LargeResponse != 0:
+		return max(web.ReadResponseBytes, c.RequestBytes)
+	}
+	return web.ReadResponseBytes
+}
 
 // writeError responds with err, and logs it if it is an internal error.
-func (s *Server) writeError(ctx *fasthttp.RequestCtx, err error) {
-	p := s.problemOf(err)
+func writeError(c *web.Call, err error) {
+	p := c.Problem(err)
 	if _, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		p = p.WithContentType(ctx.Request.Header.ContentType(), ctx.PostBody())
+		p = p.WithContentType(c.HTTP.Request.Header.ContentType(), c.HTTP.PostBody())
 	}
-	s.logProblem(ctx, err, p)
-	writeProblem(ctx, svix.Owns(ctx.URI().PathOriginal()), err, p)
-}
-
-// logProblem logs err if it is an internal error.
-func (s *Server) logProblem(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
-	if p.Status == fasthttp.StatusInternalServerError {
-		attrs := []any{
-			slog.String("request_id", string(ctx.Response.Header.Peek(headerRequestID))),
-			slog.String("method", string(ctx.Method())),
-			slog.Any("error", p.Cause),
-		}
-		var pe *panicError
-		if errors.As(err, &pe) {
-			attrs = append(attrs, slog.String("stack", string(pe.stack)))
-		}
-		s.log.Error("request failed", attrs...)
-	}
+	c.LogProblem(p)
+	c.Dialect.WriteError(c.HTTP, err, p)
 }
 
 // setRequestID echoes the client's X-Request-Id if it is safe to log, and generates one otherwise.
 func setRequestID(ctx *fasthttp.RequestCtx) {
-	id := ctx.Request.Header.Peek(headerRequestID)
+	id := ctx.Request.Header.Peek(web.HeaderRequestID)
 	if !isRequestID(id) {
 		const hex = "0123456789abcdef"
 		var buf [16]byte

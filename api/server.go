@@ -2,22 +2,19 @@ package api
 
 import (
 	"context"
-	"errors"
+	"crypto/sha256"
 	"fmt"
-	"log/slog"
-	"math"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"
-	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/api/internal/sendreq"
-	"github.com/harepost/harepost/api/internal/session"
 	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -26,30 +23,19 @@ import (
 type Server struct {
 	o         Options
 	engine    *engine.Engine
-	auth      *authorizer
-	routes    router
-	svix      *svixRoutes
-	console   *route
-	signIns   *session.Limiter
+	env       *web.Env
+	cancel    context.CancelFunc // cancels env.Context
+	router    *web.Router
 	sends     *sendreq.Parser
-	resources *resource.Handlers
 	health    *health
 	metrics   *apiMetrics
 	proxy     *proxy
-	log       *slog.Logger
 	now       func() time.Time
 	scrubWait time.Duration // how long a response waits for a scrub
 
-	sendTooLarge, batchTooLarge *problem.Problem // preallocated, since every large body needs one
-
-	http     fasthttp.Server
-	conns    *conns.Tracker
-	draining atomic.Bool
-
-	// ctx is passed to the engine. It is canceled when Shutdown ends or times out, not when it
-	// starts, so that a send that is being synced gets its response.
-	ctx    context.Context
-	cancel context.CancelFunc
+	conns       *conns.Tracker
+	connServers sync.Pool // of *connServer
+	draining    atomic.Bool
 }
 
 // New returns a server that is not listening yet. The caller owns the engine: Shutdown does not
@@ -59,33 +45,24 @@ func New(e *engine.Engine, o Options) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{o: o, engine: e, sends: newSendParser(e, &o), log: o.Logger, now: time.Now, scrubWait: defaultScrubWait}
-	var err error
-	if s.console, err = newConsoleRoute(o.Console); err != nil {
-		return nil, err
-	}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.auth = &authorizer{ctx: s.ctx, engine: e, openSignup: o.OpenSignup, console: !o.Console.Disabled}
-	s.signIns = session.NewLimiter()
-	s.SetAdminToken(o.AdminToken)
-	s.resources = &resource.Handlers{
-		Engine: e, Context: s.ctx, Auth: s.auth, MaxWarnings: o.Warnings, TrustedAccounts: o.TrustedAccounts,
-	}
+	s := &Server{o: o, engine: e, sends: newSendParser(e, &o), now: time.Now, scrubWait: defaultScrubWait}
 	s.health = &health{o: &s.o, engine: e, draining: &s.draining}
-	s.sendTooLarge = tooLarge(o.RequestBytes, "--max-request-bytes")
-	s.batchTooLarge = tooLarge(o.BatchBytes, "--max-batch-bytes")
-	if s.svix, err = newSvixRoutes(s); err != nil {
-		s.cancel()
+	s.env = &web.Env{
+		Engine: e, Log: o.Logger, Ready: s.health.ready, Cluster: o.Cluster,
+		RequestBytes: o.RequestBytes, BatchBytes: o.BatchBytes, MaxWarnings: o.Warnings, RetryAfter: o.OverloadedRetryAfter,
+		Targets: &s.sends.Targets, TrustedTargets: &s.sends.TrustedTargets,
+	}
+	s.SetAdminToken(o.AdminToken)
+	var err error
+	if s.router, err = s.newRouter(); err != nil {
 		return nil, err
 	}
-	s.auth.tokens = s.svix.Tokens
-	s.routes = s.routeTable()
-	s.metrics = newMetrics(s.routes)
-	s.console.metrics.Store(s.metrics.newRoute(s.console.path, codes))
+	s.env.Context, s.cancel = context.WithCancel(context.Background())
+	s.metrics = newMetrics(s.router)
 	s.metrics.set.NewGauge("harepost_accepting_sends", s.health.acceptsSends)
+	s.env.Uncertain = s.metrics.set.NewCounter("harepost_api_uncertain_answers_total")
 	s.conns = conns.New(connsConfig(&o), s.metrics.set)
 	s.proxy = newProxy(&s.o, s.metrics.set)
-	s.setHTTP()
 	return s, nil
 }
 
@@ -123,34 +100,21 @@ func connsConfig(o *Options) *conns.Config {
 	}
 }
 
-// setHTTP configures fasthttp, which has no timeouts by default.
-func (s *Server) setHTTP() {
-	s.http.Handler = s.serve
-	s.http.ErrorHandler = s.serveError
-	s.http.HeaderReceived = s.limitBody
-	s.http.ExpectHandler = s.expect
-	s.http.ConnState = conns.TrackState
-	s.http.Logger = printfLogger{s.log}
-	s.http.Concurrency = math.MaxInt32 // s.conns enforces the limit
-	s.http.MaxRequestsPerConn = s.o.RequestsPerConn
-	s.http.ReadBufferSize = s.o.ReadBufferBytes
-	s.http.WriteBufferSize = 4 << 10
-	s.http.ReadTimeout = s.o.ReadTimeout
-	s.http.WriteTimeout = s.o.WriteTimeout
-	s.http.IdleTimeout = s.o.IdleTimeout
-	s.http.MaxRequestBodySize = s.o.RequestBytes
-	s.http.CloseOnShutdown = true
-	s.http.NoDefaultServerHeader = true
-	s.http.NoDefaultContentType = true // every response with a body sets its own
-	s.http.SecureErrorLogMessage = true
-	s.http.DisablePreParseMultipartForm = true
-	s.http.LazyRequestTime = true // the handler reads the clock itself
+// SetAdminToken replaces Options.AdminToken while the server runs; an empty token disables
+// the admin routes. Call it before [engine.Engine.SetOperatorSecrets], so that the old
+// token cannot create a key after the engine has revoked the others.
+func (s *Server) SetAdminToken(token string) {
+	if token == "" {
+		s.env.AdminHash.Store(nil)
+		return
+	}
+	s.env.AdminHash.Store(new(sha256.Sum256([]byte(token))))
 }
 
 // Serve serves requests on ln until Shutdown, then closes ln and returns nil. For TLS, pass a TLS
 // listener. Serve may be called for several listeners.
 func (s *Server) Serve(ln net.Listener) error {
-	if err := s.http.Serve(s.conns.Listen(ln)); err != nil {
+	if err := s.conns.Serve(ln, s.serveConn); err != nil {
 		return fmt.Errorf("api: serve on %s: %w", ln.Addr(), err)
 	}
 	return nil
@@ -177,22 +141,13 @@ func (s *Server) Drain() { s.draining.Store(true) }
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.Drain()
 	defer s.cancel()
-	s.conns.Stop()
-	err := s.http.ShutdownWithContext(ctx)
+	err := s.conns.Shutdown(ctx)
 	if ctx.Err() != nil {
 		s.cancel()
 	}
 	s.conns.CloseAll()
-	if err != nil && !errors.Is(err, net.ErrClosed) {
+	if err != nil {
 		return fmt.Errorf("api: shut down: %w", err)
 	}
 	return nil
-}
-
-// printfLogger adapts slog to fasthttp. The messages concern single connections, and contain no
-// request data because of SecureErrorLogMessage.
-type printfLogger struct{ log *slog.Logger }
-
-func (l printfLogger) Printf(format string, args ...any) {
-	l.log.Debug("http: " + fmt.Sprintf(format, args...))
 }

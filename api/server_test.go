@@ -64,7 +64,7 @@ func TestShutdownRunsOutOfTime(t *testing.T) {
 	if got := readAll(t, c); got != "" {
 		t.Errorf("got %q", got)
 	}
-	if s.ctx.Err() == nil {
+	if s.env.Context.Err() == nil {
 		t.Error("calls into the engine were not canceled")
 	}
 }

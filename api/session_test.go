@@ -12,7 +12,9 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/api/internal/session"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -61,17 +63,16 @@ func (r *tour) sessions() {
 		r.ask(s, 401, "POST", "/v1/session", "", "", signInBody("wrong"))
 	}
 	r.ask(s, 429, "POST", "/v1/session", "", "", signInBody(adminToken))
-	for _, route := range s.routes {
-		for method := range route.methods {
-			if route.session {
-				r.ask(off, 404, method, route.path, "", "", "")
-			}
-			if route.session || route.access != public {
-				r.ask(s, 403, method, route.path, "x", "", "", cookie, consoleHeader, "Sec-Fetch-Site: same-site")
-			}
-			if route.access == account {
-				r.ask(s, 404, method, route.path+"?account_id=acc_04t9qm2x7c3e0", "x", adminToken, "")
-			}
+	for _, route := range s.routesOf("/v1") {
+		method, path := route.Method, route.Path
+		if path == "/v1/session" {
+			r.ask(off, 404, method, path, "", "", "")
+		}
+		if path == "/v1/session" || route.Access != web.Public {
+			r.ask(s, 403, method, path, "x", "", "", cookie, consoleHeader, "Sec-Fetch-Site: same-site")
+		}
+		if route.Access == resource.Account {
+			r.ask(s, 404, method, path+"?account_id=acc_04t9qm2x7c3e0", "x", adminToken, "")
 		}
 	}
 }

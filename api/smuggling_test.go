@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // smuggling holds well-known requests on whose boundaries HTTP parsers disagree.
@@ -121,7 +123,7 @@ func TestSmugglingCorpus(t *testing.T) {
 				if i == 0 && resp.StatusCode != 100 {
 					checkDocumented(t, method, target, resp, body)
 				}
-				if resp.Header.Get(headerRequestID) == "the-next-request" {
+				if resp.Header.Get(web.HeaderRequestID) == "the-next-request" {
 					checkDocumented(t, "GET", "/readyz", resp, body)
 					rest, _ := io.ReadAll(r)
 					if resp.StatusCode != 200 || !bytes.Contains(body, []byte("ready")) || len(rest) > 0 {
@@ -164,23 +166,17 @@ func FuzzSmuggling(f *testing.F) {
 // serveStream serves a connection that sends stream and closes. It returns the well-formed
 // requests, the methods of all requests that reached the handler, and the bytes written.
 func serveStream(s *Server, stream []byte) (seen []seenRequest, methods []string, responses []byte) {
-	var server fasthttp.Server
-	server.Handler = func(ctx *fasthttp.RequestCtx) {
+	server := s.newConnServer()
+	server.http.Handler = func(ctx *fasthttp.RequestCtx) {
 		r := seenRequest{string(ctx.Method()), string(ctx.Request.Header.RequestURI()), string(ctx.Request.Body())}
 		methods = append(methods, r.method)
-		s.serve(ctx)
+		server.serveRequest(ctx)
 		if !bytes.Contains(ctx.Response.Body(), []byte(errMalformedHTTP.Message)) {
 			seen = append(seen, r)
 		}
 	}
-	// The same limits as the real one.
-	server.ErrorHandler, server.HeaderReceived = s.serveError, s.http.HeaderReceived
-	server.ReadBufferSize, server.MaxRequestBodySize = s.http.ReadBufferSize, s.http.MaxRequestBodySize
-	server.NoDefaultServerHeader, server.NoDefaultContentType = true, true
-	server.SecureErrorLogMessage, server.DisablePreParseMultipartForm = true, true
-	server.Logger = s.http.Logger
 	c := &memoryConn{in: bytes.NewReader(stream)}
-	server.ServeConn(c) // its error is about the client's bytes
+	server.run(s.conns.Admit(c))
 	return seen, methods, c.out.Bytes()
 }
 

@@ -279,10 +279,10 @@ func FuzzSvixRequests(f *testing.F) {
 				t.Errorf("%s %.200q: %d %s", method, target, status, ctx.Response.Body())
 			}
 		}
-		for _, resource := range s.svix.Resources {
-			send("POST", "/api/v1/app", `{"name":"Shop","uid":"shop"}`) // it may have been deleted
-			for _, op := range resource.Routes {
-				send(op.Method, pathParameter.ReplaceAllLiteralString(resource.Path, param)+"?"+query, body)
+		for _, op := range s.routesOf("/api/v1") {
+			send(op.Method, pathParameter.ReplaceAllLiteralString(op.Path, param)+"?"+query, body)
+			if op.Method == "DELETE" {
+				send("POST", "/api/v1/app", `{"name":"Shop","uid":"shop"}`) // it may have been deleted
 			}
 		}
 	})

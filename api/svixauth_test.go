@@ -14,6 +14,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -63,16 +64,15 @@ var customerOperations = map[string][]string{
 // eachSvixOperation calls visit for every operation but the health checks. do requests it with app
 // as the application, and with a body that changes nothing.
 func (s *testServer) eachSvixOperation(visit func(name string, do func(token, app string) *response)) {
-	for _, resource := range s.svix.Resources {
-		for _, op := range resource.Routes {
-			if strings.HasPrefix(op.Path, "/health") {
-				continue
-			}
-			visit(op.Method+" "+pathParameter.ReplaceAllString(op.Path, "*"), func(token, app string) *response {
-				path := pathParameter.ReplaceAllString(strings.Replace(resource.Path, "{app}", app, 1), "x")
-				return s.do(op.Method, path, token, "[]")
-			})
+	for _, op := range s.routesOf("/api/v1") {
+		if op.Access == web.Public {
+			continue
 		}
+		name := pathParameter.ReplaceAllString(strings.TrimPrefix(op.Path, "/api/v1"), "*")
+		visit(op.Method+" "+name, func(token, app string) *response {
+			path := pathParameter.ReplaceAllString(strings.Replace(op.Path, "{app}", app, 1), "x")
+			return s.do(op.Method, path, token, "[]")
+		})
 	}
 }
 
@@ -115,11 +115,9 @@ func TestJWTsDoNotWorkUnderV1(t *testing.T) {
 	s, key := startSvix(t, nil)
 	for _, token := range []string{s.portalToken(key, "shop", ""), defaultOrgToken(t)} {
 		s.do("GET", "/api/v1/event-type", token, "").want(200)
-		for _, r := range s.routes {
-			for method := range r.methods {
-				if r.access != public {
-					s.do(method, pathParameter.ReplaceAllString(r.path, "x"), token, "").refused(401)
-				}
+		for _, r := range s.routesOf("/v1") {
+			if r.Access != web.Public {
+				s.do(r.Method, pathParameter.ReplaceAllString(r.Path, "x"), token, "").refused(401)
 			}
 		}
 	}

@@ -3,11 +3,9 @@ package conns
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -56,14 +54,8 @@ func (b *bodyBudget) bytes() int64 {
 	return b.held
 }
 
-// A Body describes the body of the current request. Its exported fields belong to the connection's
-// goroutine.
-type Body struct {
-	MaxBytes int              // the limit
-	TooLarge *problem.Problem // the error for a body above the limit; nil selects the default
-	Timeout  time.Duration    // time allowed for reading it; 0 means the server's read timeout
-	Svix     bool             // the path is under /api/v1; fasthttp forgets it if the body fails
-
+// A bodyReservation is the memory that the current request's body holds.
+type bodyReservation struct {
 	owner    engine.AccountID
 	reserved atomic.Int64 // bytes held in the bodyBudget
 }
@@ -78,18 +70,15 @@ func (c *Conn) ReserveBody(a engine.AccountID, n int64) bool {
 	if a != Anonymous {
 		c.markBusy()
 	}
-	c.Body.owner = a
-	c.Body.reserved.Store(n)
+	c.body.owner = a
+	c.body.reserved.Store(n)
 	return true
 }
 
 // ReleaseBody frees the body's reservation, if any. Close calls it too, because fasthttp calls no
 // handler when a client disconnects.
 func (c *Conn) ReleaseBody() {
-	if n := c.Body.reserved.Swap(0); n > 0 {
-		c.tracker.bodies.release(c.Body.owner, n)
+	if n := c.body.reserved.Swap(0); n > 0 {
+		c.tracker.bodies.release(c.body.owner, n)
 	}
 }
-
-// ReservedBodyBytes returns the size of the reservation for the current body.
-func (c *Conn) ReservedBodyBytes() int { return int(c.Body.reserved.Load()) }

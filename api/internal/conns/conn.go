@@ -22,7 +22,7 @@ type Conn struct {
 	tracker *Tracker
 	linger  atomic.Bool // Close must discard the unread part of the request
 	closed  atomic.Bool
-	Body    Body
+	body    bodyReservation
 
 	socket    net.Conn         // below TLS: closing it does not wait for the client
 	source    netip.Addr       // see sourceOf; invalid if there is no per-address limit
@@ -33,6 +33,7 @@ type Conn struct {
 	response  reservation
 
 	reading, writing deadline
+	closableFrom     atomic.Int64 // when a shutdown may close it, nanoseconds since epoch; or connBusy
 
 	// The remaining fields describe a spare connection.
 	spare      bool
@@ -85,7 +86,6 @@ func (c *Conn) BeginRequest(probe bool) error {
 
 // FinishRequest updates the budgets after the handler has built resp and before it is written.
 func (c *Conn) FinishRequest(resp *fasthttp.Response) {
-	c.Body.Svix = false
 	c.ReleaseBody()
 	c.countResponse(resp)
 	if !c.keyed.Load() {

@@ -1,7 +1,7 @@
 // Package conns limits the API's connections and the memory of their requests and responses.
 //
-// [Tracker.Listen] wraps a listener so that it returns a [Conn] for each admitted connection. At a
-// limit, a new connection displaces an idle one, or becomes a spare that serves only probes.
+// [Tracker.Serve] starts a goroutine for each [Conn] that it admits. At a limit, a new connection
+// displaces an idle one, or becomes a spare that serves only probes.
 //
 // For each request, the server calls these methods on the connection's goroutine:
 //
@@ -12,5 +12,5 @@
 //
 // [TrackState] must be fasthttp's ConnState hook. Closing a Conn frees all its reservations.
 //
-// One goroutine, the deadline loop, runs from the first Listen until [Tracker.CloseAll].
+// One more goroutine, the deadline loop, runs from the first Serve until [Tracker.CloseAll].
 package conns

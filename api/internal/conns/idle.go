@@ -43,9 +43,13 @@ func TrackState(nc net.Conn, state fasthttp.ConnState) {
 	c, ok := nc.(*Conn)
 	switch {
 	case !ok:
-	case state == fasthttp.StateActive && c.keyed.Load():
-		c.markBusy()
+	case state == fasthttp.StateActive:
+		c.closableFrom.Store(connBusy)
+		if c.keyed.Load() {
+			c.markBusy()
+		}
 	case state == fasthttp.StateIdle:
+		c.closableFrom.Store(0)
 		c.tracker.responses.release(&c.response)
 		if c.keyed.Load() {
 			c.markIdle(keyedGrace)

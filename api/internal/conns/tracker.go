@@ -73,6 +73,8 @@ type Tracker struct {
 	stopLoop  sync.Once      // closes loopDone
 	loop      sync.WaitGroup // waits for the loop
 
+	serving atomic.Int64 // goroutines that Serve has started
+
 	mu        sync.Mutex
 	open      map[*Conn]struct{}
 	spares    []*Conn            // open connections above the limit, oldest first
@@ -97,22 +99,6 @@ func New(o *Config, set *metrics.Set) *Tracker {
 	tr.tick = min(max(o.MinTimeout/16, minDeadlineTick), maxDeadlineTick)
 	tr.registerMetrics(set)
 	return tr
-}
-
-// Listen wraps ln so that its connections are tracked. After Stop, it closes ln.
-func (tr *Tracker) Listen(ln net.Listener) net.Listener {
-	tr.mu.Lock()
-	defer tr.mu.Unlock()
-	if tr.stopped() {
-		ln.Close()
-	} else {
-		tr.startLoop.Do(func() {
-			tr.lastTick.Store(int64(time.Since(epoch)))
-			tr.loop.Go(tr.runDeadlineLoop)
-		})
-	}
-	tr.listeners = append(tr.listeners, ln)
-	return &listener{Listener: ln, tracker: tr}
 }
 
 func (tr *Tracker) stopped() bool {
@@ -156,6 +142,7 @@ func (tr *Tracker) newConn(nc net.Conn) *Conn {
 		c.source = sourceOf(nc.RemoteAddr())
 	}
 	c.markIdle(keylessGrace)
+	c.closableFrom.Store(int64(time.Since(epoch) + firstRequestGrace))
 	return c
 }
 

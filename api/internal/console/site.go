@@ -5,13 +5,13 @@
 package console
 
 import (
-	"bytes"
 	"strings"
 	"sync"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // Root is the console's path. The portal and the assets are below it.
@@ -71,16 +71,21 @@ func New(cfg Config) (*Site, error) {
 	return s, nil
 }
 
-// Owns reports whether path is Root or below it.
-func Owns(path []byte) bool {
-	rest, ok := bytes.CutPrefix(path, []byte(Root))
-	return ok && (len(rest) == 0 || rest[0] == '/')
+// Dialect returns the site for the router. Every node serves it itself.
+func (s *Site) Dialect() *web.Dialect {
+	return &web.Dialect{
+		Root: Root, Find: find, WriteError: web.WriteProblem,
+		Routes: []web.Route{{Method: "GET", Path: Root, Handle: func(c *web.Call) error { return s.serve(c.HTTP) }, Flags: web.Local}},
+	}
 }
 
-// Serve responds to a GET or HEAD. A path that names no file gets a page, which selects the view.
+// find matches every path below Root to the one route.
+func find(rt *web.Router, path []byte) web.Match { return rt.Match(path[:min(len(path), len(Root))]) }
+
+// serve responds to a GET or HEAD. A path that names no file gets a page, which selects the view.
 //
 // The path is not normalized, so a proxy that forwards only the portal never exposes the console.
-func (s *Site) Serve(ctx *fasthttp.RequestCtx) error {
+func (s *Site) serve(ctx *fasthttp.RequestCtx) error {
 	var f *file
 	caching := cacheRevalidate
 	switch path := string(ctx.URI().PathOriginal()); {

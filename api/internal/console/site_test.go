@@ -26,7 +26,7 @@ func get(t *testing.T, cfg Config, path string, headers ...string) *fasthttp.Res
 		name, value, _ := strings.Cut(h, ": ")
 		ctx.Request.Header.Set(name, value)
 	}
-	if p, ok := errors.AsType[*problem.Problem](site.Serve(&ctx)); ok {
+	if p, ok := errors.AsType[*problem.Problem](site.serve(&ctx)); ok {
 		problem.Write(&ctx, p)
 	}
 	return &ctx.Response

@@ -38,7 +38,7 @@ func (h *Handlers) CreateAccount(c *Call) error {
 	create := h.Engine.CreateAccount
 	if *change.Trusted {
 		create = h.Engine.CreateTrustedAccount
-		if !h.TrustedAccounts && !h.Auth.MayTrust(c) {
+		if !h.TrustedAccounts && !h.mayTrust(c) {
 			return errTrustNeedsAdmin
 		}
 	}

@@ -90,7 +90,7 @@ func parseURLs(value string) (bool, error) {
 }
 
 // parseRef returns the destination, or the URL within it, that the request names.
-func (c *Call) parseRef(w *jsondec.Warnings) (ref engine.DestinationRef, err error) {
+func parseRef(c *Call, w *jsondec.Warnings) (ref engine.DestinationRef, err error) {
 	if ref, err = parseDestination(c.Param); err != nil {
 		return ref, err
 	}
@@ -123,7 +123,7 @@ var destinationStates = map[string]engine.DestinationState{
 // GetDestination handles GET /v1/destinations/{host}, which lists all destinations on the host.
 func (h *Handlers) GetDestination(c *Call) error {
 	w := &jsondec.Warnings{Limit: h.MaxWarnings}
-	ref, err := c.parseRef(w)
+	ref, err := parseRef(c, w)
 	if err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (h *Handlers) setPaused(c *Call, paused bool) error {
 }
 
 func (h *Handlers) changeDestinations(c *Call, change engine.DestinationChange, w *jsondec.Warnings) error {
-	ref, err := c.parseRef(w)
+	ref, err := parseRef(c, w)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package resource
 
 import (
+	"errors"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -47,6 +49,14 @@ func (h *Handlers) VerifyDomain(c *Call) error {
 		return err
 	}
 	d, err := h.Engine.VerifyDomain(h.Context, c.Account, name)
+	if pending, ok := errors.AsType[*engine.DomainPendingError](err); ok {
+		return &problem.Problem{
+			Status:  fasthttp.StatusConflict,
+			Message: "domain is not verified yet",
+			Detail:  pending.Detail,
+			Fields:  AppendDomainFields(nil, &pending.Domain),
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -31,7 +32,7 @@ func FuzzBulk(f *testing.F) {
 	f.Add([]byte(``), "host=%5B::1%25e%1b%d7%5D", true) // a zone
 	f.Add([]byte(`{"filter":{},"x":1}`), "host=%5B::1%5D&status=dead_letter&rate_per_second=5", false)
 	f.Add([]byte(`{"filter":{"label":"\u00e9","idempotency_key":"k"}}`), "label=%ff&since=0000-01-01T00:00:00-01:00", true)
-	h := &Handlers{MaxWarnings: 16}
+	h := &Handlers{Env: &web.Env{MaxWarnings: 16}}
 	f.Fuzz(func(t *testing.T, body []byte, query string, cancel bool) {
 		kind := engine.JobPurge
 		if cancel {
@@ -90,7 +91,7 @@ func FuzzSmallBodies(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
-	h := &Handlers{MaxWarnings: 16}
+	h := &Handlers{Env: &web.Env{MaxWarnings: 16}}
 	f.Fuzz(func(t *testing.T, body []byte) {
 		var change engine.AccountChange
 		w, err := jsondec.ParseObject(body, h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error { return accountField(d, name, &change) })

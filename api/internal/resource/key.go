@@ -59,7 +59,7 @@ func (h *Handlers) confirmOperatorKey(c *Call, id engine.KeyID) error {
 	if c.Account != engine.OperatorAccount {
 		return nil
 	}
-	err := h.Auth.CheckKey(c)
+	err := h.checkKey(c)
 	if err != nil {
 		_ = h.Engine.RevokeKey(h.Context, c.Account, id) // a failure is harmless: the key is never shown
 	}

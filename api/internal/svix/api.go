@@ -1,102 +1,178 @@
-// Package svix serves the API under /api/v1, which works with Svix's client libraries.
+// Package svix is the dialect of /api/v1, which works with Svix's client libraries.
 //
-// Package api reads a request, finds its Resource here and forwards it to the leader. There,
-// API.Serve authenticates it, confines an application's token to its application, applies the
+// It authenticates a request, confines an application's token to its application, applies the
 // idempotency key and calls the handler. This package has the handlers for applications, event
 // types and tokens; sub-packages have the others. It starts no goroutines.
 package svix
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/messages"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/svix/tasks"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/internal/svixtoken"
 )
 
-// Config configures an API.
+const root = "/api/v1"
+
+// The limits of a request's body.
+const (
+	bodyBytes         = 2 << 20
+	customerBodyBytes = 128 << 10 // an application's token sends no payloads
+)
+
+var errNoRoute = &rest.Error{
+	Status: fasthttp.StatusNotFound,
+	Detail: "Harepost has no such route. It serves the routes of Svix's open source server; if a client library " +
+		"made this request, the method is probably a feature of Svix's cloud, such as transformations, Stream or Ingest",
+}
+
+// Config configures an API. api.SvixOptions describes the fields.
 type Config struct {
-	rest.Env
-	Key         *svixtoken.Key // nil: the server's own secret
-	MaxWarnings int            // in a response under /v1
-	Ready       func() error   // reports why the node cannot serve
+	JWTSecret    string
+	JWTAlgorithm string
+	HTTPSOnly    bool
 }
 
 // An API serves the routes under /api/v1. It is safe for concurrent use.
 type API struct {
-	*Router
 	*Tokens
-	env     *rest.Env
-	ready   func() error
-	replays replayer
-	reads   customerLimit
-	writes  customerLimit
+	httpsOnly bool
+	replays   replayer
+	reads     customerLimit
+	writes    customerLimit
 }
 
-// New returns an API.
-func New(cfg Config) *API {
-	a := &API{
-		Tokens: newTokens(&cfg), env: &cfg.Env, ready: cfg.Ready,
+// New returns an API, or an error for an unusable JWT secret.
+func New(env *web.Env, cfg Config) (*API, error) {
+	tokens, err := newTokens(env, cfg)
+	if err != nil {
+		return nil, err
+	}
+	return &API{
+		Tokens: tokens, httpsOnly: cfg.HTTPSOnly,
 		reads:  newCustomerLimit("reads", customerBurstReads, customerReadsPerSecond),
 		writes: newCustomerLimit("changes", customerBurstWrites, customerWritesPerSecond),
-	}
-	a.Router = newRouter(a.routes())
-	return a
+	}, nil
 }
 
-// routes returns every operation of the API.
-func (a *API) routes() []rest.Route {
-	return slices.Concat(
-		appRoutes(),
-		endpoints.Routes(),
-		messages.Routes(),
-		tasks.Routes(),
-		eventTypeRoutes(),
-		a.portalRoutes(),
-		a.serverRoutes(),
-	)
+// Dialect returns the API for the router.
+func (a *API) Dialect() *web.Dialect {
+	d := &web.Dialect{
+		Root: root, Find: find, LimitBody: a.limitBody, Begin: begin, Identify: a.identify,
+		Authenticate: a.authorize, WriteError: writeError, LazyMetrics: true,
+		Statuses: []int{fasthttp.StatusUnprocessableEntity, fasthttp.StatusNotImplemented},
+	}
+	all := slices.Concat(appRoutes(), endpoints.Routes(), messages.Routes(), tasks.Routes(), eventTypeRoutes(), a.portalRoutes(), a.serverRoutes())
+	for _, r := range all {
+		d.Routes = append(d.Routes, web.Route{
+			Method: r.Method, Path: root + r.Path, Access: r.Access, Flags: r.Flags,
+			Handle: func(c *web.Call) error { return rest.Translate(a.handle(c.Caller.(*rest.Call), r.Handler)) },
+		})
+	}
+	return d
 }
 
-// Serve handles a request for a route. It reports whether the response is a read; see
-// rest.Call.Reads.
-func (a *API) Serve(ctx *fasthttp.RequestCtx, r *rest.Route, token []byte) (reads bool, err error) {
-	c := &rest.Call{Env: a.env, HTTP: ctx, Now: a.env.Engine.Now(), Reads: r.Method == fasthttp.MethodGet}
-	c.Params = paramsOf(r.Path, ctx.URI().PathOriginal())
-	ctx.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
-	if err = a.serve(c, r, token); err != nil {
-		err = rest.Translate(err)
+// canonical returns a path without extra slashes at its start, and without one at its end.
+func canonical(path []byte) []byte {
+	for bytes.HasPrefix(path, []byte("//")) {
+		path = path[1:]
 	}
-	return c.Reads, err
+	return bytes.TrimSuffix(path, []byte("/"))
 }
 
-func (a *API) serve(c *rest.Call, r *rest.Route, token []byte) (err error) {
-	if r.Access == rest.Public {
-		return r.Handler(c)
+func find(rt *web.Router, path []byte) web.Match { return rt.Match(canonical(path)) }
+
+// limitBody returns a token's limit for a large body.
+//
+// Customers share the anonymous budget, so that their slow uploads cannot block the account's own
+// messages. So do tokens that a follower does not know, because the leader may know them.
+func (a *API) limitBody(r *web.Resource, h *fasthttp.RequestHeader, _ *fasthttp.URI) (web.BodyLimit, error) {
+	switch {
+	case r == nil:
+		return web.BodyLimit{}, errNoRoute
+	case r.Routes[0].Access == web.Public:
+		return web.BodyLimit{}, nil
 	}
-	if c.Grant, err = a.grant(token, c.Now); err != nil {
-		return err
+	// The budgets are sized for the larger of RequestBytes and BatchBytes.
+	maxBytes := max(a.env.RequestBytes, min(bodyBytes, a.env.BatchBytes))
+	payer, byCustomer, err := a.payerOf(web.Bearer(h))
+	switch {
+	case err != nil && !a.env.IsFollower():
+		return web.BodyLimit{}, err
+	case byCustomer:
+		return web.BodyLimit{Payer: conns.Anonymous, MaxBytes: min(customerBodyBytes, maxBytes)}, nil
 	}
-	if !c.May(r.Access) {
+	return web.BodyLimit{Payer: payer, MaxBytes: maxBytes}, nil
+}
+
+func (a *API) identify(h *fasthttp.RequestHeader) engine.AccountID {
+	token := web.Bearer(h)
+	if len(token) == 0 {
+		return conns.Anonymous
+	}
+	payer, _, _ := a.payerOf(token) // authorize reports the error
+	return payer
+}
+
+func begin(c *web.Call) (done bool, err error) {
+	allowOrigins(c.HTTP)
+	switch {
+	case c.HTTP.IsOptions(): // also for an unknown path, so that the page can read the 404
+		preflight(c.HTTP)
+		return true, nil
+	case c.Resource == nil:
+		return true, errNoRoute
+	case c.Conn.IsTLS():
+		c.HTTP.Request.Header.Set(HeaderScheme, "https")
+	}
+	return false, nil
+}
+
+func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
+	allowOrigins(ctx)
+	rest.WriteError(ctx, err, p)
+}
+
+// authorize checks the token against the route's permissions, and sets Call.Caller to a rest.Call.
+// An organization's first token creates its account.
+func (a *API) authorize(call *web.Call) (err error) {
+	c := &rest.Call{Call: call, Now: call.Engine.Now(), HTTPSOnly: a.httpsOnly}
+	c.Params = rest.Params{
+		App: c.PathValue("app"), Endpoint: c.PathValue("endpoint"), Message: c.PathValue("msg"),
+		Attempt: c.PathValue("attempt"), Task: c.PathValue("task"), Name: c.PathValue("name"),
+	}
+	c.Caller = c
+	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
+	if c.Route.Access == web.Public {
+		return nil
+	}
+	token := web.Bearer(&c.HTTP.Request.Header)
+	if c.Account, c.Grant, err = a.grant(token, c.Now); err != nil {
+		return rest.Translate(err)
+	}
+	if !c.May(c.Route.Access) {
 		return rest.ErrForbidden
 	}
 	if c.ByCustomer() {
 		if err := confine(c); err != nil {
 			return err
 		}
-		if err := a.limitCustomer(c, r); err != nil {
+		if err := a.limitCustomer(c); err != nil {
 			return err
 		}
 	}
 	c.Idempotency = idempotencyHash(c.HTTP, token)
-	if c.Idempotency == nil || r.Flags&rest.OwnIdempotency != 0 {
-		return callHandler(c, r)
-	}
-	return a.replays.once(c, func() error { return callHandler(c, r) })
+	return nil
 }
 
 // confine limits an application's token to its own application. It looks no other application up,
@@ -115,14 +191,29 @@ func confine(c *rest.Call) error {
 	return nil
 }
 
-// callHandler finds the application of the path and calls the route's handler.
-func callHandler(c *rest.Call, r *rest.Route) error {
-	if c.App == nil && c.Params.App != "" && r.Flags&rest.OwnLookup == 0 {
+// handle applies the idempotency key, and calls h.
+func (a *API) handle(c *rest.Call, h rest.Handler) error {
+	switch {
+	case c.Route.Flags&rest.OwnIdempotency != 0:
+		err := callHandler(c, h)
+		if err == nil {
+			c.BatchResponse()
+		}
+		return err
+	case c.Idempotency == nil:
+		return callHandler(c, h)
+	}
+	return a.replays.once(c, func() error { return callHandler(c, h) })
+}
+
+// callHandler finds the application of the path and calls h.
+func callHandler(c *rest.Call, h rest.Handler) error {
+	if c.App == nil && c.Params.App != "" && c.Route.Flags&rest.OwnLookup == 0 {
 		app, err := c.Engine.Catalog().App(c.Context, c.Account, c.Params.App)
 		if err != nil {
 			return err
 		}
 		c.App = &app
 	}
-	return r.Handler(c)
+	return h(c)
 }

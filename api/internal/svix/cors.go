@@ -2,14 +2,14 @@ package svix
 
 import "github.com/valyala/fasthttp"
 
-// AllowOrigins lets any web page read the response. That is safe because requests are authorized by
+// allowOrigins lets any web page read the response. That is safe because requests are authorized by
 // a token that the page must have, never by cookies.
-func AllowOrigins(ctx *fasthttp.RequestCtx) {
+func allowOrigins(ctx *fasthttp.RequestCtx) {
 	ctx.Response.Header.Set(fasthttp.HeaderAccessControlAllowOrigin, "*")
 }
 
-// Preflight responds to a browser's OPTIONS request, which carries no token.
-func Preflight(ctx *fasthttp.RequestCtx) {
+// preflight responds to a browser's OPTIONS request, which carries no token.
+func preflight(ctx *fasthttp.RequestCtx) {
 	h := &ctx.Response.Header
 	h.Set(fasthttp.HeaderAccessControlAllowMethods, "*")
 	h.Set(fasthttp.HeaderAccessControlMaxAge, "600")

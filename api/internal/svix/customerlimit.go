@@ -38,9 +38,9 @@ func newCustomerLimit(requests string, burst, perSecond int) customerLimit {
 }
 
 // limitCustomer counts a request of an application's token, or refuses it.
-func (a *API) limitCustomer(c *rest.Call, r *rest.Route) error {
+func (a *API) limitCustomer(c *rest.Call) error {
 	limit := a.writes
-	if r.Method == fasthttp.MethodGet {
+	if c.Route.Method == fasthttp.MethodGet {
 		limit = a.reads
 	}
 	if !limit.limiter.Allow(c.Account, c.OwnApp.ID, c.Now) {

@@ -7,12 +7,13 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 func (a *API) serverRoutes() []rest.Route {
 	return []rest.Route{
-		{Method: "GET", Path: "/health", Access: rest.Public, Handler: a.health},
-		{Method: "GET", Path: "/health/ping", Access: rest.Public, Handler: noContent},
+		{Method: "GET", Path: "/health", Handler: a.health, Flags: web.Local | web.Probe},
+		{Method: "GET", Path: "/health/ping", Handler: noContent, Flags: web.Local | web.Probe},
 		// In Svix's server this requeues tasks that its queue gave up on. The log has no such tasks.
 		{Method: "POST", Path: "/admin/redrive-dlq", Access: rest.Organization, Handler: noContent, Flags: rest.OwnIdempotency},
 	}
@@ -24,7 +25,7 @@ func noContent(c *rest.Call) error { return c.NoContent(nil) }
 // also has the fields of an error, which some libraries require.
 func (a *API) health(c *rest.Call) error {
 	const report = `{"database":{"status":%[1]q},"queue":{"status":%[1]q},"cache":{"status":%[1]q}%s}`
-	if err := a.ready(); err != nil {
+	if err := c.Ready(); err != nil {
 		fields := jsonenc.AppendString([]byte(`,"code":"server_error","detail":`), err.Error())
 		return c.Write(fasthttp.StatusInternalServerError, fmt.Appendf(nil, report, "error", fields))
 	}

@@ -7,17 +7,18 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/internal/keylock"
 )
 
 // idempotencyHash identifies a POST by its key, token, path and query. It returns nil for other
 // requests, and without a key.
 func idempotencyHash(ctx *fasthttp.RequestCtx, token []byte) *[16]byte {
-	key := ctx.Request.Header.Peek("Idempotency-Key")
+	key := ctx.Request.Header.Peek(web.HeaderIdempotencyKey)
 	if len(key) == 0 || !ctx.IsPost() {
 		return nil
 	}
-	path, _ := trimBase(ctx.URI().PathOriginal())
+	path := canonical(ctx.URI().PathOriginal())[len(root)+1:]
 	b := make([]byte, 0, 512)
 	for _, part := range [...][]byte{key, token, path, ctx.URI().QueryString()} {
 		b = append(binary.AppendUvarint(b, uint64(len(part))), part...)

@@ -6,17 +6,17 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/svixtoken"
 )
 
 // CreateOrgToken handles POST /v1/svix/token, which follows the conventions of /v1.
-func (t *Tokens) CreateOrgToken(c *resource.Call) error {
+func (t *Tokens) CreateOrgToken(c *web.Call) error {
 	fields := map[string]string{}
-	warnings, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), t.cfg.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
+	warnings, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), t.env.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
 		field := string(name)
 		if field != "org_id" && field != "account_id" {
 			return d.SkipUnknown(name)
@@ -34,7 +34,7 @@ func (t *Tokens) CreateOrgToken(c *resource.Call) error {
 	if err != nil {
 		return err
 	}
-	now := t.cfg.Engine.Now()
+	now := t.env.Engine.Now()
 	token, err := t.sign(svixtoken.OrgClaims(org, now), now)
 	if err != nil {
 		return err
@@ -66,8 +66,8 @@ func (t *Tokens) requestedOrg(fields map[string]string) (fanout.ID, error) {
 	if err != nil || a == engine.OperatorAccount {
 		return fanout.ID{}, problem.Invalid("account_id", problem.Quote([]byte(text)), "an id such as acc_..., other than the operator's")
 	}
-	if _, err := t.cfg.Engine.Account(t.cfg.Context, a); err != nil {
+	if _, err := t.env.Engine.Account(t.env.Context, a); err != nil {
 		return fanout.ID{}, err
 	}
-	return t.cfg.Engine.Catalog().OrgOf(t.cfg.Context, a)
+	return t.env.Engine.Catalog().OrgOf(t.env.Context, a)
 }

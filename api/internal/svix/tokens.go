@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/internal/svixtoken"
@@ -29,7 +30,8 @@ var errSecretAsToken = &rest.Error{
 // A configured key that can sign is the only key, so replacing it revokes every token. Otherwise
 // the server signs with its own secret, and accepts that as well as a configured public key.
 type Tokens struct {
-	cfg      *Config
+	env      *web.Env
+	key      *svixtoken.Key // nil: the server's own secret
 	verified *lru.Cache[[sha256.Size]byte, *verifiedToken]
 }
 
@@ -39,18 +41,22 @@ type verifiedToken struct {
 	account atomic.Uint64 // the organization's account when it was last looked up, or 0
 }
 
-func newTokens(cfg *Config) *Tokens {
-	verified, _ := lru.New[[sha256.Size]byte, *verifiedToken](cachedTokens) // fails only for a size below 1
-	return &Tokens{cfg: cfg, verified: verified}
+func newTokens(env *web.Env, cfg Config) (t *Tokens, err error) {
+	t = &Tokens{env: env}
+	t.verified, _ = lru.New[[sha256.Size]byte, *verifiedToken](cachedTokens) // fails only for a size below 1
+	if cfg.JWTSecret != "" {
+		t.key, err = svixtoken.NewKey(cfg.JWTAlgorithm, []byte(cfg.JWTSecret))
+	}
+	return t, err
 }
 
-func (t *Tokens) usesOwnSecret() bool { return t.cfg.Key == nil || !t.cfg.Key.CanSign() }
+func (t *Tokens) usesOwnSecret() bool { return t.key == nil || !t.key.CanSign() }
 
 // sign returns a token. It creates the server's own secret if that is needed.
 func (t *Tokens) sign(claims svixtoken.Claims, now time.Time) (string, error) {
-	key := t.cfg.Key
+	key := t.key
 	if t.usesOwnSecret() {
-		secret, err := t.cfg.Engine.Catalog().TokenSecret(t.cfg.Context)
+		secret, err := t.env.Engine.Catalog().TokenSecret(t.env.Context)
 		if err != nil {
 			return "", err
 		}
@@ -86,12 +92,12 @@ func (t *Tokens) verify(token []byte, now time.Time) (*verifiedToken, error) {
 }
 
 func (t *Tokens) checkSignature(token string, now time.Time) (svixtoken.Claims, error) {
-	if t.cfg.Key != nil {
-		if claims, err := t.cfg.Key.Verify(token, now); !errors.Is(err, svixtoken.ErrInvalid) || !t.usesOwnSecret() {
+	if t.key != nil {
+		if claims, err := t.key.Verify(token, now); !errors.Is(err, svixtoken.ErrInvalid) || !t.usesOwnSecret() {
 			return claims, err
 		}
 	}
-	secret, err := t.cfg.Engine.Catalog().StoredTokenSecret(t.cfg.Context)
+	secret, err := t.env.Engine.Catalog().StoredTokenSecret(t.env.Context)
 	if errors.Is(err, fanout.ErrNotFound) {
 		err = svixtoken.ErrInvalid
 	}
@@ -107,7 +113,7 @@ func (t *Tokens) checkSignature(token string, now time.Time) (svixtoken.Claims, 
 
 // refusal returns the error for a text that is neither a valid JWT nor an API key.
 func (t *Tokens) refusal(token []byte) error {
-	if t.cfg.Key != nil && t.cfg.Key.IsSecret(token) {
+	if t.key != nil && t.key.IsSecret(token) {
 		return errSecretAsToken
 	}
 	return rest.ErrInvalidToken
@@ -118,7 +124,7 @@ func (t *Tokens) refusal(token []byte) error {
 func (t *Tokens) authenticate(token []byte, now time.Time) (v *verifiedToken, a engine.AccountID, err error) {
 	if bytes.Count(token, []byte(".")) == 2 {
 		v, err = t.verify(token, now)
-	} else if a, err = t.cfg.Engine.Authenticate(token); err != nil || a == engine.OperatorAccount {
+	} else if a, err = t.env.Engine.Authenticate(token); err != nil || a == engine.OperatorAccount {
 		a, err = 0, t.refusal(token)
 	}
 	return v, a, err
@@ -127,10 +133,10 @@ func (t *Tokens) authenticate(token []byte, now time.Time) (v *verifiedToken, a 
 // accountOf returns the account of a token's organization, or fanout.ErrNotFound.
 func (t *Tokens) accountOf(v *verifiedToken, create bool) (engine.AccountID, error) {
 	a := engine.AccountID(v.account.Load())
-	if _, err := t.cfg.Engine.Account(t.cfg.Context, a); err == nil {
+	if _, err := t.env.Engine.Account(t.env.Context, a); err == nil {
 		return a, nil
 	}
-	a, err := t.cfg.Engine.Catalog().AccountOfOrg(t.cfg.Context, v.Org, create)
+	a, err := t.env.Engine.Catalog().AccountOfOrg(t.env.Context, v.Org, create)
 	if err == nil && a == engine.OperatorAccount {
 		err = fanout.ErrNotFound // see authenticate
 	}
@@ -141,8 +147,9 @@ func (t *Tokens) accountOf(v *verifiedToken, create bool) (engine.AccountID, err
 	return a, nil
 }
 
-// grant returns the permissions of a token. An organization's token creates its account if needed.
-func (t *Tokens) grant(token []byte, now time.Time) (rest.Grant, error) {
+// grant returns the account and the permissions of a token. An organization's token creates its
+// account if needed.
+func (t *Tokens) grant(token []byte, now time.Time) (engine.AccountID, rest.Grant, error) {
 	v, a, err := t.authenticate(token, now)
 	if v != nil && !v.App.IsZero() {
 		return t.customerGrant(v)
@@ -153,14 +160,14 @@ func (t *Tokens) grant(token []byte, now time.Time) (rest.Grant, error) {
 		}
 	}
 	if err != nil {
-		return rest.Grant{}, err
+		return 0, rest.Grant{}, err
 	}
-	return rest.Grant{Account: a, Access: rest.Organization | rest.AllCapabilities}, nil
+	return a, rest.Grant{Access: rest.Organization | rest.AllCapabilities}, nil
 }
 
 // customerGrant returns the permissions of an application's token. If the application does not
-// exist, the grant has neither an account nor an application.
-func (t *Tokens) customerGrant(v *verifiedToken) (rest.Grant, error) {
+// exist, there is neither an account nor an application.
+func (t *Tokens) customerGrant(v *verifiedToken) (engine.AccountID, rest.Grant, error) {
 	g := rest.Grant{FeatureFlags: v.FeatureFlags}
 	if v.Capabilities == nil {
 		g.Access = rest.AllCapabilities
@@ -171,30 +178,30 @@ func (t *Tokens) customerGrant(v *verifiedToken) (rest.Grant, error) {
 	var app fanout.App
 	a, err := t.accountOf(v, false)
 	if err == nil {
-		app, err = t.cfg.Engine.Catalog().App(t.cfg.Context, a, fanout.AppPrefix.Format(v.App))
+		app, err = t.env.Engine.Catalog().App(t.env.Context, a, fanout.AppPrefix.Format(v.App))
 	}
 	switch {
 	case errors.Is(err, fanout.ErrNotFound):
-		return g, nil
+		return 0, g, nil
 	case err != nil:
-		return rest.Grant{}, err
+		return 0, rest.Grant{}, err
 	case app.TokenGeneration != v.Generation:
-		return rest.Grant{}, rest.ErrInvalidToken
+		return 0, rest.Grant{}, rest.ErrInvalidToken
 	}
-	g.Account, g.OwnApp = a, &app
-	return g, nil
+	g.OwnApp = &app
+	return a, g, nil
 }
 
-// Identify returns the account that pays for a token's memory and connections. It authorizes
+// payerOf returns the account that pays for a token's memory and connections. It authorizes
 // nothing and writes nothing. The account is 0 for an organization that has none yet.
-func (t *Tokens) Identify(token []byte) (a engine.AccountID, byCustomer bool, err error) {
-	v, a, err := t.authenticate(token, t.cfg.Engine.Now())
+func (t *Tokens) payerOf(token []byte) (a engine.AccountID, byCustomer bool, err error) {
+	v, a, err := t.authenticate(token, t.env.Engine.Now())
 	if v == nil {
 		return a, false, err
 	}
 	if !v.App.IsZero() {
-		g, err := t.customerGrant(v)
-		return g.Account, true, err
+		a, _, err = t.customerGrant(v)
+		return a, true, err
 	}
 	a, _ = t.accountOf(v, false) // the request itself reports a failure
 	return a, false, nil

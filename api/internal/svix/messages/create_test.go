@@ -8,12 +8,13 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/svix/rest"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 const plainMessage = `{"eventType":"order.paid","payload":{"id":"o_1", "total":12.0}}`
 
 func callWith(body []byte) *rest.Call {
-	c := &rest.Call{HTTP: new(fasthttp.RequestCtx)}
+	c := &rest.Call{Call: &web.Call{HTTP: new(fasthttp.RequestCtx)}}
 	c.HTTP.Request.SetBody(body)
 	return c
 }

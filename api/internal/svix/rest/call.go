@@ -6,34 +6,22 @@
 package rest
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/targeturl"
-	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
-// Env is the part of a Call that is the same for all requests.
-type Env struct {
-	Engine  *engine.Engine
-	Context context.Context // for engine calls
-
-	HTTPSOnly      bool             // endpoints must use https
-	Targets        *targeturl.Rules // for the URLs of ordinary accounts
-	TrustedTargets *targeturl.Rules // for those of trusted accounts
-}
-
-// A Call is a routed and authorized request. It is valid until the handler returns.
+// A Call adds this dialect's permissions and validation to a web.Call.
 type Call struct {
-	*Env
+	*web.Call
 	Grant
-	HTTP   *fasthttp.RequestCtx
-	Params Params
-	Now    time.Time // by the engine's clock
+	Params    Params
+	Now       time.Time // by the engine's clock
+	HTTPSOnly bool      // endpoints must use https
 
 	// App is the application of the path, unless the route has the flag OwnLookup. It is read-only.
 	App *fanout.App
@@ -44,10 +32,6 @@ type Call struct {
 
 	// ResponseStored means that the handler's command included the response; see CreatedReply.
 	ResponseStored bool
-
-	// Reads means that the response may rest on this node's state alone, so the node must still be
-	// the leader afterwards. Otherwise the request is repeated. It is set for every GET.
-	Reads bool
 
 	// Backward means that the client continues the list with prevIterator; see WritePage.
 	Backward bool

@@ -1,36 +1,34 @@
 package rest
 
 import (
-	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
 // A Handler writes the response to a call, or returns an error to respond with.
 type Handler func(*Call) error
 
-// A Route is one operation of the API.
+// A Route is a web.Route with a Handler of this package.
 type Route struct {
 	Method  string
 	Path    string // below /api/v1, with the parameters that Params names
 	Access  Access // all that the token needs
 	Handler Handler
-	Flags   Flags
+	Flags   web.Flags
 }
 
-// Flags change how a route's handler is called.
-type Flags uint8
-
+// The flags of routes.
 const (
 	// OwnLookup leaves it to the handler to find {app}. It needs the access Organization.
-	OwnLookup Flags = 1 << iota
+	OwnLookup = web.DialectFlag << iota
 	// OwnIdempotency leaves Call.Idempotency to the handler, so the response is not stored.
 	OwnIdempotency
-	// LargeResponse marks a GET whose response may contain payloads or responses of endpoints.
-	LargeResponse
+
+	LargeResponse = web.LargeResponse
 )
 
 // Access is a set of permissions.
-type Access uint8
+type Access = web.Access
 
 // The permissions. All but Organization are capabilities that an application's token can have.
 const (
@@ -42,8 +40,7 @@ const (
 	CreateAttempts
 	Organization
 
-	AllCapabilities        = Organization - 1
-	Public          Access = 0 // needs no token
+	AllCapabilities = Organization - 1
 )
 
 // Capabilities maps the names in tokens and requests to permissions.
@@ -58,8 +55,7 @@ var Capabilities = map[string]Access{
 
 // A Grant describes an authenticated caller.
 type Grant struct {
-	Account engine.AccountID
-	Access  Access
+	Access Access
 
 	// These are set for an application's token.
 	OwnApp       *fanout.App // read-only

@@ -1,4 +1,4 @@
-package api
+package web
 
 import (
 	"errors"
@@ -14,13 +14,10 @@ import (
 // Each engine error maps to its response.
 func TestProblems(t *testing.T) {
 	t.Parallel()
-	s, err := New(nil, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	env := &Env{RetryAfter: time.Second}
 	f := func(err error, status int, retryAfter time.Duration, words ...string) {
 		t.Helper()
-		p := s.problemOf(fmt.Errorf("while testing: %w", err))
+		p := env.Problem(fmt.Errorf("while testing: %w", err))
 		if p.Status != status || p.RetryAfter != retryAfter {
 			t.Errorf("%v: %d, retry after %s", err, p.Status, p.RetryAfter)
 		}
@@ -49,8 +46,7 @@ func TestProblems(t *testing.T) {
 	f(&engine.RateLimitedError{RetryAfter: time.Microsecond}, 429, time.Second)
 	f(&engine.DomainNotVerifiedError{Host: "a.example"}, 403, 0, "Verify a.example")
 	f(&engine.AddressBlockedError{Host: "a.example"}, 400, 0, "a.example")
-	f(&engine.DomainPendingError{Detail: "no record"}, 409, 0, "no record")
-	p := s.problemOf(fmt.Errorf("disk: /secret/path"))
+	p := env.Problem(fmt.Errorf("disk: /secret/path"))
 	if p.Status != 500 || strings.Contains(p.Error(), "secret") || p.Cause == nil {
 		t.Errorf("an unknown error: %+v", p)
 	}

@@ -1,31 +1,30 @@
-package api
+package resource
 
 import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // send handles POST /v1/send, the hot path. The send aliases the request's bytes, which the engine
 // does not retain.
-func (s *Server) send(c *call) error {
-	if err := s.engine.CheckLoad(c.Account); err != nil {
+func (h *Handlers) send(c *Call) error {
+	if err := h.Engine.CheckLoad(c.Account); err != nil {
 		return err
 	}
-	r := s.sends.Acquire(c.Account, c.HTTP.PostBody())
+	r := h.Sends.Acquire(c.Account, c.HTTP.PostBody())
 	defer r.Release()
-	key := c.HTTP.Request.Header.Peek(headerIdempotencyKey)
-	if err := r.Decode(key, s.engine.Now()); err != nil {
+	key := c.HTTP.Request.Header.Peek(web.HeaderIdempotencyKey)
+	if err := r.Decode(key, h.Engine.Now()); err != nil {
 		return err
 	}
-	receipt, err := s.engine.Send(s.ctx, c.Account, &r.Send)
+	receipt, err := h.Engine.Send(h.Context, c.Account, &r.Send)
 	if err != nil {
 		return err
 	}
-	if !c.HTTP.Request.Header.ConnectionClose() {
-		c.conn.BatchResponse()
-	}
+	c.BatchResponse()
 	var buf [256]byte
 	jsonenc.WriteCopy(c.HTTP, fasthttp.StatusAccepted, sendreq.AppendReceipt(buf[:0], r.Send.IdempotencyKey, receipt, &r.Warnings))
 	return nil

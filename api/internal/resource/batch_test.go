@@ -1,4 +1,4 @@
-package api
+package resource
 
 import (
 	"errors"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -19,7 +20,7 @@ func TestBatchIsUnavailableOnlyIfNothingWasAccepted(t *testing.T) {
 		errors.New("internal"):             false,
 		errors.Join(engine.ErrUnknown, engine.ErrClosed): false,
 	} {
-		err := new(Server).batchUnavailable([]engine.SendResult{{Err: engine.ErrOverloaded}, {Err: other}})
+		err := (&Handlers{Env: &web.Env{}}).batchUnavailable([]engine.SendResult{{Err: engine.ErrOverloaded}, {Err: other}})
 		if (err != nil) != want {
 			t.Errorf("batch with results ErrOverloaded and %v: got %v", other, err)
 		}
@@ -29,13 +30,13 @@ func TestBatchIsUnavailableOnlyIfNothingWasAccepted(t *testing.T) {
 func TestRefusedBatchItemDescribesOnlyItself(t *testing.T) {
 	t.Parallel()
 	for _, err := range []error{
-		engine.ErrOverloaded, engine.ErrStorageFull, engine.ErrTooLarge, engine.ErrClosed, engine.ErrNotLeader, engine.ErrUnknown, errUncertain,
+		engine.ErrOverloaded, engine.ErrStorageFull, engine.ErrTooLarge, engine.ErrClosed, engine.ErrNotLeader, engine.ErrUnknown, web.ErrUncertain,
 	} {
 		want := "this send was not accepted"
 		if err == engine.ErrUnknown {
 			want = "this send may have been accepted"
 		}
-		text := string(new(Server).appendBatchResult(nil, &call{}, &batchItem{}, &engine.SendResult{Err: err}))
+		text := string((&Handlers{Env: &web.Env{}}).appendBatchResult(nil, &Call{}, &batchItem{}, &engine.SendResult{Err: err}))
 		if !strings.Contains(text, want) || strings.Contains(text, "nothing") {
 			t.Errorf("%v: %s, want %q", err, text, want)
 		}

@@ -1,4 +1,4 @@
-package api
+package resource
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/textfile"
 )
@@ -24,29 +25,43 @@ type batchItem struct {
 	err      error
 }
 
+// batchResultBytes is the estimated size of one send's result.
+const batchResultBytes = 160
+
+// reserveForwardedBatch reserves a follower's memory for the leader's response. On the leader,
+// sendBatch knows the number of sends.
+func reserveForwardedBatch(c *Call, next web.Handler) error {
+	if c.IsFollower() {
+		if err := c.ReserveResponse(web.ReadResponseBytes); err != nil {
+			return err
+		}
+	}
+	return next(c)
+}
+
 // sendBatch handles POST /v1/send/batch, whose body is a JSON array of sends or NDJSON.
 //
 // The whole batch fails if it cannot be split into sends, if the account is suspended, or if an
 // overloaded server accepts none of it. Any other error affects only its own send.
-func (s *Server) sendBatch(c *call) error {
-	if len(c.HTTP.Request.Header.Peek(headerIdempotencyKey)) > 0 {
+func (h *Handlers) sendBatch(c *Call) error {
+	if len(c.HTTP.Request.Header.Peek(web.HeaderIdempotencyKey)) > 0 {
 		return problem.Refused("header Idempotency-Key", "a batch has none; give each send its own idempotency_key")
 	}
 	// limitBody responds in the same way before it reads a large body.
-	if owner, err := s.engine.Account(s.ctx, c.Account); err == nil && owner.Suspended {
-		return engine.ErrSuspended
-	}
-	if err := s.engine.CheckLoad(c.Account); err != nil {
+	if err := h.checkSuspended(c.Account); err != nil {
 		return err
 	}
-	raw, err := s.splitBatch(c)
+	if err := h.Engine.CheckLoad(c.Account); err != nil {
+		return err
+	}
+	raw, err := h.splitBatch(c)
 	if err != nil {
 		return err
 	}
-	if err := s.reserveResponse(c, batchResultBytes*int64(len(raw))); err != nil {
+	if err := c.ReserveResponse(batchResultBytes * len(raw)); err != nil {
 		return err
 	}
-	items := s.decodeBatch(c.Account, raw, s.engine.Now())
+	items := h.decodeBatch(c.Account, raw, h.Engine.Now())
 	sends := make([]*engine.Send, len(items))
 	results := make([]engine.SendResult, len(items))
 	for i := range items {
@@ -54,24 +69,21 @@ func (s *Server) sendBatch(c *call) error {
 			sends[i] = &items[i].send
 		}
 	}
-	var term uint64 // the term in which the sends are checked
-	if s.o.Cluster != nil {
-		term = s.o.Cluster.Reign()
-	}
-	s.engine.SendBatch(s.ctx, c.Account, sends, results)
+	term := h.Term() // in which the sends are checked
+	h.Engine.SendBatch(h.Context, c.Account, sends, results)
 	if allNotLeader(items, results) {
 		return engine.ErrNotLeader
 	}
-	if err := s.batchUnavailable(results); err != nil {
+	if err := h.batchUnavailable(results); err != nil {
 		return err
 	}
-	s.withholdUncertain(c, term, items, results)
+	h.withholdUncertain(c, term, items, results)
 	b := append(make([]byte, 0, 16+batchResultBytes*len(items)), `{"results":[`...)
 	for i := range items {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = s.appendBatchResult(b, c, &items[i], &results[i])
+		b = h.appendBatchResult(b, c, &items[i], &results[i])
 	}
 	jsonenc.Write(c.HTTP, fasthttp.StatusAccepted, append(b, ']', '}', '\n'))
 	return nil
@@ -92,58 +104,58 @@ func allNotLeader(items []batchItem, results []engine.SendResult) bool {
 	return tried
 }
 
-// withholdUncertain replaces the engine's refusals with errUncertain if this node may have lost
+// withholdUncertain replaces the engine's refusals with web.ErrUncertain if this node may have lost
 // leadership, because a new leader might decide differently. Accepted sends stay accepted.
-func (s *Server) withholdUncertain(c *call, term uint64, items []batchItem, results []engine.SendResult) {
-	if s.o.Cluster == nil {
+func (h *Handlers) withholdUncertain(c *Call, term uint64, items []batchItem, results []engine.SendResult) {
+	if h.Cluster == nil {
 		return
 	}
 	certain := false
 	for i := range results {
 		err := results[i].Err
-		if certain || items[i].err != nil || !s.isRefusal(err) {
+		if certain || items[i].err != nil || !h.IsRefusal(err) {
 			continue
 		}
-		if certain = s.resultIsCurrent(c, term, err); !certain {
-			s.proxy.uncertain.Inc()
-			results[i].Err = errUncertain
+		if certain = c.IsCurrent(term, err); !certain {
+			h.Uncertain.Inc()
+			results[i].Err = web.ErrUncertain
 		}
 	}
 }
 
 // splitBatch splits the body into sends, without decoding them.
-func (s *Server) splitBatch(c *call) (raw [][]byte, err error) {
+func (h *Handlers) splitBatch(c *Call) (raw [][]byte, err error) {
 	body := textfile.UTF8(c.HTTP.PostBody())
 	kind, _, err := mime.ParseMediaType(string(c.HTTP.Request.Header.ContentType()))
 	if err == nil && kind == "application/x-ndjson" {
-		raw, err = sendreq.SplitLines(body, s.o.BatchSends)
+		raw, err = sendreq.SplitLines(body, h.BatchSends)
 	} else {
-		raw, err = sendreq.SplitArray(body, s.o.BatchSends)
+		raw, err = sendreq.SplitArray(body, h.BatchSends)
 	}
 	return raw, err
 }
 
 // decodeBatch decodes every send. The items alias the request's body, or have their own
 // memory.
-func (s *Server) decodeBatch(account engine.AccountID, raw [][]byte, now time.Time) []batchItem {
+func (h *Handlers) decodeBatch(account engine.AccountID, raw [][]byte, now time.Time) []batchItem {
 	items := make([]batchItem, len(raw))
 	for i := range raw {
-		s.decodeItem(account, &items[i], i, raw[i], now)
+		h.decodeItem(account, &items[i], i, raw[i], now)
 	}
 	return items
 }
 
-func (s *Server) decodeItem(account engine.AccountID, item *batchItem, i int, raw []byte, now time.Time) {
-	if len(raw) > s.o.RequestBytes {
+func (h *Handlers) decodeItem(account engine.AccountID, item *batchItem, i int, raw []byte, now time.Time) {
+	if len(raw) > h.RequestBytes {
 		item.err = &problem.Problem{
 			Status:  fasthttp.StatusRequestEntityTooLarge,
 			Message: "send is too large",
 			Detail: "the send has " + strconv.Itoa(len(raw)) + " bytes; the limit is " +
-				strconv.Itoa(s.o.RequestBytes) + " bytes (the server's --max-request-bytes)",
+				strconv.Itoa(h.RequestBytes) + " bytes (the server's --max-request-bytes)",
 		}
 		return
 	}
-	r := s.sends.Acquire(account, raw)
+	r := h.Sends.Acquire(account, raw)
 	defer r.Release()
 	r.Item = i + 1
 	if item.err = r.Decode(nil, now); item.err == nil {
@@ -152,13 +164,13 @@ func (s *Server) decodeItem(account engine.AccountID, item *batchItem, i int, ra
 }
 
 // appendBatchResult appends the result of one send.
-func (s *Server) appendBatchResult(b []byte, c *call, item *batchItem, result *engine.SendResult) []byte {
+func (h *Handlers) appendBatchResult(b []byte, c *Call, item *batchItem, result *engine.SendResult) []byte {
 	if result.Err == nil {
 		b = sendreq.AppendReceipt(b, item.send.IdempotencyKey, result.Receipt, &item.warnings)
 		return b[:len(b)-1] // drop the newline
 	}
-	p := s.itemProblem(result.Err)
-	s.logProblem(c.HTTP, result.Err, &p)
+	p := h.itemProblem(result.Err)
+	c.LogProblem(&p)
 	b = append(b, `{"error":`...)
 	b = jsonenc.AppendString(b, p.Message)
 	if p.Detail != "" {
@@ -176,14 +188,14 @@ func (s *Server) appendBatchResult(b []byte, c *call, item *batchItem, result *e
 
 // batchUnavailable returns the error for a whole batch that met an overloaded or closing
 // engine. It is nil if any send was accepted, or may have been.
-func (s *Server) batchUnavailable(results []engine.SendResult) (unavailable error) {
+func (h *Handlers) batchUnavailable(results []engine.SendResult) (unavailable error) {
 	for i := range results {
 		switch err := results[i].Err; {
 		case errors.Is(err, engine.ErrUnknown):
 			return nil
 		case errors.Is(err, engine.ErrOverloaded), errors.Is(err, engine.ErrClosed):
 			unavailable = err
-		case !s.isRefusal(err):
+		case !h.IsRefusal(err):
 			return nil
 		}
 	}
@@ -192,16 +204,16 @@ func (s *Server) batchUnavailable(results []engine.SendResult) (unavailable erro
 
 // itemProblem is problemOf for one send of a batch. Its text is about that send alone:
 // a client that repeated the whole request would send the accepted ones twice.
-func (s *Server) itemProblem(err error) problem.Problem {
+func (h *Handlers) itemProblem(err error) problem.Problem {
 	const repeat = "repeat it later, without the accepted sends of the batch"
-	p := *s.problemOf(err)
+	p := *h.Problem(err)
 	switch {
 	case errors.Is(err, engine.ErrUnknown), errors.Is(err, context.Canceled):
 		p.Detail = "this send may have been accepted; with the same idempotency key, " + repeat
 	case errors.Is(err, engine.ErrTooLarge):
 		p.Detail = "this send was not accepted: the server's disk or data limit is too small for its size"
 	case errors.Is(err, engine.ErrOverloaded), errors.Is(err, engine.ErrStorageFull), errors.Is(err, engine.ErrClosed),
-		errors.Is(err, engine.ErrNotLeader), errors.Is(err, errUncertain):
+		errors.Is(err, engine.ErrNotLeader), errors.Is(err, web.ErrUncertain):
 		p.Detail = "this send was not accepted; " + repeat
 	}
 	return p

@@ -1,4 +1,4 @@
-package api
+package resource
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/session"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -27,30 +28,27 @@ var (
 	}
 )
 
-// handleSession wraps handle for /v1/session. The leader checks the key, but only the first node
-// knows the client's address and scheme.
-func (s *Server) handleSession(c *call, r *route, h handler) error {
+// guardSession runs around /v1/session. The leader checks the key, but only the first node knows
+// the client's address and scheme.
+func (h *Handlers) guardSession(c *Call, next web.Handler) error {
 	ctx := c.HTTP
-	if s.o.Console.Disabled {
+	if !h.Console {
 		return console.ErrDisabled
 	}
 	if err := session.CheckOrigin(&ctx.Request.Header); err != nil {
 		return err
 	}
-	if ctx.IsDelete() {
-		return h(c) // signing out works without a leader
+	if c.Forwarded || !ctx.IsPost() {
+		return next(c)
 	}
-	if c.forwarded || !ctx.IsPost() {
-		return s.handle(c, r, h)
-	}
-	if c.conn.IsTLS() || ctx.IsTLS() {
+	if c.Conn.IsTLS() || ctx.IsTLS() {
 		ctx.Request.Header.Set(fasthttp.HeaderXForwardedProto, "https")
 	}
-	refund, err := s.signIns.Admit(session.ClientOf(ctx), s.engine.Now())
+	refund, err := h.SignIns.Admit(session.ClientOf(ctx), h.Engine.Now())
 	if err != nil {
 		return err
 	}
-	err = s.handle(c, r, h)
+	err = next(c)
 	if !errors.Is(err, errWrongKey) && ctx.Response.StatusCode() != fasthttp.StatusUnauthorized {
 		refund()
 	}
@@ -58,48 +56,48 @@ func (s *Server) handleSession(c *call, r *route, h handler) error {
 }
 
 // createSession handles POST /v1/session. It writes nothing to the log.
-func (s *Server) createSession(c *call) error {
-	text, warnings, err := s.resources.StringMember(&c.Call, "key")
+func (h *Handlers) createSession(c *Call) error {
+	text, warnings, err := h.StringMember(c, "key")
 	if err != nil {
 		return err
 	}
 	key := []byte(strings.TrimSpace(text))
-	ref, ok := s.auth.findKey(key)
+	ref, ok := h.findKey(key)
 	if !ok {
 		return errWrongKey
 	}
-	if err := s.writeSession(c, ref, warnings); err != nil {
+	if err := h.writeSession(c, ref, warnings); err != nil {
 		return err
 	}
-	session.SetCookie(c.HTTP, session.Seal(ref, key, s.engine.Now()))
+	session.SetCookie(c.HTTP, session.Seal(ref, key, h.Engine.Now()))
 	return nil
 }
 
 // getSession handles GET /v1/session.
-func (s *Server) getSession(c *call) error {
-	key, err := s.auth.credential(&c.HTTP.Request.Header)
+func (h *Handlers) getSession(c *Call) error {
+	key, err := h.credential(&c.HTTP.Request.Header)
 	if err != nil {
 		return err
 	}
-	ref, ok := s.auth.findKey(key)
+	ref, ok := h.findKey(key)
 	if !ok {
 		return errNoSession
 	}
-	return s.writeSession(c, ref, &jsondec.Warnings{})
+	return h.writeSession(c, ref, &jsondec.Warnings{})
 }
 
-// deleteSession handles DELETE /v1/session.
-func deleteSession(c *call) error {
+// deleteSession handles DELETE /v1/session. It works without a leader.
+func deleteSession(c *Call) error {
 	session.DeleteCookie(c.HTTP)
 	c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
 	return nil
 }
 
 // writeSession responds with the role and the account of a key.
-func (s *Server) writeSession(c *call, ref session.KeyRef, w *jsondec.Warnings) error {
+func (h *Handlers) writeSession(c *Call, ref session.KeyRef, w *jsondec.Warnings) error {
 	b := []byte(`{"role":"operator","account":null`)
 	if ref != (session.KeyRef{}) {
-		a, err := s.engine.Account(s.ctx, engine.AccountID(ref.Account))
+		a, err := h.Engine.Account(h.Context, engine.AccountID(ref.Account))
 		if err != nil {
 			return err
 		}
@@ -112,33 +110,33 @@ func (s *Server) writeSession(c *call, ref session.KeyRef, w *jsondec.Warnings) 
 }
 
 // sessionKey returns the key that a request's session was opened with, or nil without a cookie.
-func (a *authorizer) sessionKey(h *fasthttp.RequestHeader) ([]byte, error) {
-	if !a.console {
+func (h *Handlers) sessionKey(header *fasthttp.RequestHeader) ([]byte, error) {
+	if !h.Console {
 		return nil, nil
 	}
-	ticket, err := session.Ticket(h)
+	ticket, err := session.Ticket(header)
 	if ticket == nil {
 		return nil, err
 	}
-	if key := session.Open(ticket, a.engine.Now(), a.keyHash); key != nil {
+	if key := session.Open(ticket, h.Engine.Now(), h.keyHash); key != nil {
 		return key, nil
 	}
 	return nil, errNoSession
 }
 
 // findKey identifies an API key or the admin token.
-func (a *authorizer) findKey(key []byte) (session.KeyRef, bool) {
-	if a.isAdmin(key) {
+func (h *Handlers) findKey(key []byte) (session.KeyRef, bool) {
+	if h.IsAdmin(key) {
 		return session.KeyRef{}, true
 	}
-	owner, id, ok := a.engine.FindKey(key)
+	owner, id, ok := h.Engine.FindKey(key)
 	return session.KeyRef{Account: uint64(owner), Key: uint64(id)}, ok
 }
 
 // keyHash returns the hash of an API key or of the current admin token.
-func (a *authorizer) keyHash(ref session.KeyRef) (session.Hash, bool) {
-	if hash := a.admin.Load(); hash != nil && ref == (session.KeyRef{}) {
+func (h *Handlers) keyHash(ref session.KeyRef) (session.Hash, bool) {
+	if hash := h.AdminHash.Load(); hash != nil && ref == (session.KeyRef{}) {
 		return *hash, true
 	}
-	return a.engine.KeyHash(engine.AccountID(ref.Account), engine.KeyID(ref.Key))
+	return h.Engine.KeyHash(engine.AccountID(ref.Account), engine.KeyID(ref.Key))
 }

@@ -1,15 +1,16 @@
-package api
+package web
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"runtime/debug"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/internal/syserr"
 )
@@ -20,52 +21,37 @@ var (
 		Message: "API key is missing or invalid",
 		Detail:  "send it as \"Authorization: Bearer hp_live_...\"",
 	}
-	errAdminToken = &problem.Problem{
-		Status:  fasthttp.StatusUnauthorized,
-		Message: "admin token is missing or invalid",
-		Detail:  "send it as \"Authorization: Bearer <admin token>\"",
+	// ErrNotLeader means that the request must be repeated on the leader.
+	ErrNotLeader = &problem.Problem{
+		Status:     fasthttp.StatusServiceUnavailable,
+		Message:    "this node does not lead (any more)",
+		Detail:     "nothing was done; try again",
+		RetryAfter: time.Second,
 	}
-	errSignupClosed = &problem.Problem{
-		Status:  fasthttp.StatusForbidden,
-		Message: "sign-up is closed",
-		Detail:  "to create accounts, start the server with an admin token or with open sign-up",
+	// ErrUncertain replaces a response that a new leader may have made stale.
+	ErrUncertain = &problem.Problem{
+		Status:     fasthttp.StatusServiceUnavailable,
+		Message:    "this node may not lead any more",
+		Detail:     "this node's data may be out of date, and nothing was changed; try again",
+		RetryAfter: time.Second,
 	}
-	errAdminClosed = &problem.Problem{
-		Status:  fasthttp.StatusForbidden,
-		Message: "admin routes are closed",
-		Detail:  "this server was started without an admin token; start it with one to use this route",
-	}
-	errSignupOrigin = &problem.Problem{
-		Status:  fasthttp.StatusForbidden,
-		Message: "sign-up from a web page is refused",
-		Detail:  "the Origin header names another site; sign up with the command line or another client that is not a browser",
-	}
-	errMalformedHTTP = &problem.Problem{Status: fasthttp.StatusBadRequest, Message: "malformed HTTP request"}
+
+	// Package api exports these two, and describes them.
+	ErrNoNode  = errors.New("no such node")
+	ErrRefused = errors.New("refused")
 )
 
-// storageRetryAfter is the Retry-After at the storage limit. Space is freed only gradually, by
+// StorageRetryAfter is the Retry-After at the storage limit. Space is freed only gradually, by
 // retention and as pending deliveries finish.
-const storageRetryAfter = 10 * time.Second
+const StorageRetryAfter = 10 * time.Second
 
-// bodiesFull returns the error for a large body that does not fit into the body budget.
-func (s *Server) bodiesFull() *problem.Problem {
-	return &problem.Problem{
-		Status:  fasthttp.StatusServiceUnavailable,
-		Message: "overloaded",
-		Detail: "too many large requests are in progress for this account or on this server; " +
-			"this request was not read, so retry it later",
-		RetryAfter: s.o.OverloadedRetryAfter,
-	}
-}
-
-// toProblem converts an error to a response. An unknown error becomes a 500 whose cause is logged
-// but not shown. retryAfter is the Retry-After of a 503.
-func toProblem(err error, retryAfter time.Duration) *problem.Problem {
+// Problem converts an error to a response. An unknown error becomes a 500 whose cause is logged
+// but not shown.
+func (e *Env) Problem(err error) *problem.Problem {
 	var p *problem.Problem
 	var unverified *engine.DomainNotVerifiedError
 	var blocked *engine.AddressBlockedError
 	var limited *engine.RateLimitedError
-	var pending *engine.DomainPendingError
 	var upgrade *engine.UpgradeError
 	switch {
 	case errors.As(err, &p):
@@ -89,13 +75,6 @@ func toProblem(err error, retryAfter time.Duration) *problem.Problem {
 			Message:    "rate limit exceeded",
 			Detail:     "the account has reached its limit of sends per minute; retry later",
 			RetryAfter: max(limited.RetryAfter, time.Second),
-		}
-	case errors.As(err, &pending):
-		return &problem.Problem{
-			Status:  fasthttp.StatusConflict,
-			Message: "domain is not verified yet",
-			Detail:  pending.Detail,
-			Fields:  resource.AppendDomainFields(nil, &pending.Domain),
 		}
 	case errors.As(err, &upgrade):
 		return &problem.Problem{
@@ -148,14 +127,14 @@ func toProblem(err error, retryAfter time.Duration) *problem.Problem {
 			Status:     fasthttp.StatusServiceUnavailable,
 			Message:    "overloaded", // clients retry on this word
 			Detail:     "the server's disk is full, so nothing was accepted; retry when the operator has freed space",
-			RetryAfter: retryAfter,
+			RetryAfter: e.RetryAfter,
 		}
 	case errors.Is(err, engine.ErrOverloaded):
 		return &problem.Problem{
 			Status:     fasthttp.StatusServiceUnavailable,
 			Message:    "overloaded",
 			Detail:     "nothing was accepted; retry the same request later",
-			RetryAfter: retryAfter,
+			RetryAfter: e.RetryAfter,
 		}
 	case errors.Is(err, engine.ErrTooLarge):
 		return &problem.Problem{
@@ -168,7 +147,7 @@ func toProblem(err error, retryAfter time.Duration) *problem.Problem {
 			Status:     fasthttp.StatusInsufficientStorage,
 			Message:    "storage limit reached",
 			Detail:     "nothing was accepted; deliveries continue, so retry when they have freed space",
-			RetryAfter: storageRetryAfter,
+			RetryAfter: StorageRetryAfter,
 		}
 	case errors.Is(err, engine.ErrUnknown):
 		return &problem.Problem{
@@ -176,10 +155,10 @@ func toProblem(err error, retryAfter time.Duration) *problem.Problem {
 			Message: "outcome unknown",
 			Detail: "the request may or may not have taken effect; " +
 				"retry a send with the same idempotency key, which prevents a second delivery",
-			RetryAfter: retryAfter,
+			RetryAfter: e.RetryAfter,
 		}
 	case errors.Is(err, engine.ErrNotLeader):
-		return errNotLeading
+		return ErrNotLeader
 	case errors.Is(err, ErrNoNode):
 		return &problem.Problem{Status: fasthttp.StatusNotFound, Message: "not found", Detail: err.Error()}
 	case errors.Is(err, ErrRefused):
@@ -189,7 +168,7 @@ func toProblem(err error, retryAfter time.Duration) *problem.Problem {
 			Status:     fasthttp.StatusServiceUnavailable,
 			Message:    "shutting down",
 			Detail:     "retry on another server, or on this one after it has restarted",
-			RetryAfter: retryAfter,
+			RetryAfter: e.RetryAfter,
 		}
 	}
 	if file, damaged := engine.DamagedFile(err); damaged {
@@ -204,7 +183,38 @@ func toProblem(err error, retryAfter time.Duration) *problem.Problem {
 	return &problem.Problem{Status: fasthttp.StatusInternalServerError, Message: "internal error", Cause: err}
 }
 
-// problemOf is toProblem with the configured Retry-After.
-func (s *Server) problemOf(err error) *problem.Problem {
-	return toProblem(err, s.o.OverloadedRetryAfter)
+// IsRefusal reports whether err is a 4xx. Such errors may depend on the state, as for an unknown
+// key.
+func (e *Env) IsRefusal(err error) bool {
+	return err != nil && e.Problem(err).Status/100 == 4
+}
+
+// LogProblem logs the cause of p if it is an internal error.
+func (c *Call) LogProblem(p *problem.Problem) {
+	if p.Status == fasthttp.StatusInternalServerError {
+		id := string(c.HTTP.Response.Header.Peek(HeaderRequestID))
+		c.Log.With("request_id", id, "method", string(c.HTTP.Method())).Error("request failed", ErrorAttrs(p.Cause)...)
+	}
+}
+
+type panicError struct {
+	value any
+	stack []byte
+}
+
+func (e *panicError) Error() string { return fmt.Sprintf("panic: %v", e.value) }
+
+// Recover converts a panic to an error. It must be deferred directly.
+func Recover(err *error) {
+	if v := recover(); v != nil {
+		*err = &panicError{value: v, stack: debug.Stack()}
+	}
+}
+
+// ErrorAttrs returns the attributes with which err is logged. They include the stack of a panic.
+func ErrorAttrs(err error) []any {
+	if p, ok := errors.AsType[*panicError](err); ok {
+		return []any{"error", err, "stack", string(p.stack)}
+	}
+	return []any{"error", err}
 }

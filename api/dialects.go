@@ -1,0 +1,56 @@
+package api
+
+import (
+	"fmt"
+
+	"github.com/harepost/harepost/api/internal/console"
+	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/session"
+	"github.com/harepost/harepost/api/internal/svix"
+	"github.com/harepost/harepost/api/internal/web"
+)
+
+// SvixOptions configure the routes under /api/v1, which work with Svix's client libraries.
+type SvixOptions struct {
+	// JWTSecret verifies tokens: a shared secret, or a private or public key in PEM format. If it is
+	// empty or a public key, the server signs its tokens with a secret of its own.
+	JWTSecret    string
+	JWTAlgorithm string // HS256, HS384, HS512, RS256, RS384, RS512 or EdDSA; HS256
+	HTTPSOnly    bool   // refuse endpoints with http, even for trusted accounts
+}
+
+// newRouter returns the router for all dialects. It is the only place that knows them.
+func (s *Server) newRouter() (*web.Router, error) {
+	site, err := console.New(console.Config(s.o.Console))
+	if err != nil {
+		return nil, fmt.Errorf("api: option Console: %w", err)
+	}
+	fanOut, err := svix.New(s.env, svix.Config(s.o.Svix))
+	if err != nil {
+		return nil, fmt.Errorf("api: option Svix: %w", err)
+	}
+	own := &resource.Handlers{
+		Env: s.env, Sends: s.sends, SignIns: session.NewLimiter(), BatchSends: s.o.BatchSends,
+		OpenSignup: s.o.OpenSignup, TrustedAccounts: s.o.TrustedAccounts, Console: !s.o.Console.Disabled,
+	}
+	getStats := func(c *web.Call) error { return own.GetStats(c, s.appendClusterStatus) }
+
+	// These routes follow the conventions of /v1, but their handlers belong to the server.
+	const admin, probe = resource.Admin, web.Local | web.Probe
+	more := []web.Route{
+		{Method: "GET", Path: "/v1/stats", Access: resource.Overview, Handle: getStats},
+		{Method: "POST", Path: "/v1/svix/token", Access: admin, Handle: fanOut.CreateOrgToken},
+		{Method: "GET", Path: "/v1/backup", Access: admin, Handle: s.getBackup, Flags: web.Local},
+		{Method: "POST", Path: "/v1/scrub", Access: admin, Handle: s.scrub},
+		{Method: "POST", Path: "/v1/scrub/node", Access: admin, Handle: s.scrubNode, Flags: web.Local},
+		{Method: "GET", Path: "/v1/cluster", Access: admin, Handle: s.getCluster, Flags: web.Local},
+		{Method: "POST", Path: "/v1/cluster/snapshot", Access: admin, Handle: s.snapshotCluster, Flags: web.Local},
+		{Method: "POST", Path: "/v1/cluster/transfer", Access: admin, Handle: s.transferCluster},
+		{Method: "DELETE", Path: "/v1/cluster/nodes/{id}", Access: admin, Handle: s.removeNode},
+		{Method: "GET", Path: "/v1/openapi.json", Handle: s.getOpenAPI, Flags: web.Local},
+		{Method: "GET", Path: "/healthz", Handle: s.health.healthz, Flags: probe},
+		{Method: "GET", Path: "/readyz", Handle: s.health.readyz, Flags: probe},
+		{Method: "GET", Path: "/metrics", Handle: s.writeMetrics, Flags: probe},
+	}
+	return web.NewRouter(own.Dialect(more...), fanOut.Dialect(), site.Dialect()), nil
+}

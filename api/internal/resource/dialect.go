@@ -1,0 +1,137 @@
+package resource
+
+import (
+	"bytes"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/api/internal/web"
+	"github.com/harepost/harepost/engine"
+)
+
+const (
+	sendPath  = "/v1/send"
+	batchPath = "/v1/send/batch"
+)
+
+// Dialect returns the API under /v1, with further routes that follow its conventions.
+func (h *Handlers) Dialect(more ...web.Route) *web.Dialect {
+	routes := append(h.routes(), more...)
+	for i := range routes {
+		if routes[i].Access == Account {
+			routes[i].Handle = hideAccountParameter(routes[i].Handle)
+		}
+	}
+	return &web.Dialect{
+		Routes: routes, Find: find, LimitBody: h.limitBody, Begin: begin, Identify: h.identify,
+		Authenticate: h.authorize, RefusesEarly: true, WriteError: web.WriteProblem,
+	}
+}
+
+func (h *Handlers) routes() []web.Route {
+	return []web.Route{
+		{Method: "POST", Path: sendPath, Access: Account, Handle: h.send},
+		{Method: "POST", Path: batchPath, Access: Account, Handle: h.sendBatch, Around: reserveForwardedBatch},
+		{Method: "GET", Path: "/v1/deliveries", Access: Account, Handle: h.ListDeliveries},
+		{Method: "GET", Path: "/v1/deliveries/{id}", Access: Account, Handle: h.GetDelivery},
+		{Method: "POST", Path: "/v1/deliveries/cancel", Access: Account, Handle: h.CancelDeliveries},
+		{Method: "POST", Path: "/v1/deliveries/{id}/cancel", Access: Account, Handle: h.CancelDelivery},
+		{Method: "POST", Path: "/v1/deliveries/{id}/replay", Access: Account, Handle: h.ReplayDelivery},
+		{Method: "GET", Path: "/v1/dead-letters", Access: Account, Handle: h.ListDeadLetters},
+		{Method: "DELETE", Path: "/v1/dead-letters", Access: Account, Handle: h.PurgeDeadLetters},
+		{Method: "POST", Path: "/v1/dead-letters/replay", Access: Account, Handle: h.ReplayDeadLetters},
+		{Method: "GET", Path: "/v1/failures", Access: Account, Handle: h.ListFailures},
+		{Method: "GET", Path: "/v1/replays", Access: Account, Handle: h.ListReplays},
+		{Method: "GET", Path: "/v1/replays/{id}", Access: Account, Handle: h.GetReplay},
+		{Method: "POST", Path: "/v1/replays/{id}/cancel", Access: Account, Handle: h.CancelReplay},
+		{Method: "GET", Path: "/v1/jobs", Access: Account, Handle: h.ListJobs},
+		{Method: "GET", Path: "/v1/jobs/{id}", Access: Account, Handle: h.GetJob},
+		{Method: "POST", Path: "/v1/jobs/{id}/cancel", Access: Account, Handle: h.CancelJob},
+		{Method: "GET", Path: "/v1/domains", Access: Account, Handle: h.ListDomains},
+		{Method: "POST", Path: "/v1/domains", Access: Account, Handle: h.AddDomain},
+		{Method: "POST", Path: "/v1/domains/verify", Access: Account, Handle: h.VerifyDomain},
+		{Method: "GET", Path: "/v1/domains/{domain}", Access: Account, Handle: h.GetDomain},
+		{Method: "DELETE", Path: "/v1/domains/{domain}", Access: Account, Handle: h.DeleteDomain},
+		{Method: "GET", Path: "/v1/destinations", Access: Owner, Handle: h.ListDestinations},
+		{Method: "GET", Path: "/v1/destinations/{host}", Access: Owner, Handle: h.GetDestination},
+		{Method: "PATCH", Path: "/v1/destinations/{host}", Access: Owner, Handle: h.ChangeDestination},
+		{Method: "POST", Path: "/v1/destinations/{host}/pause", Access: Owner, Handle: h.PauseDestination},
+		{Method: "POST", Path: "/v1/destinations/{host}/resume", Access: Owner, Handle: h.ResumeDestination},
+		{Method: "GET", Path: "/v1/keys", Access: Account, Handle: h.ListKeys},
+		{Method: "POST", Path: "/v1/keys", Access: Account, Handle: h.CreateKey},
+		{Method: "DELETE", Path: "/v1/keys/{id}", Access: Account, Handle: h.DeleteKey},
+		{Method: "GET", Path: "/v1/signing-secret", Access: Account, Handle: h.GetSigningSecret},
+		{Method: "POST", Path: "/v1/signing-secret/rotate", Access: Account, Handle: h.RotateSigningSecret},
+		{Method: "GET", Path: "/v1/accounts", Access: Signup, Handle: h.ListAccounts},
+		{Method: "POST", Path: "/v1/accounts", Access: Signup, Handle: h.CreateAccount},
+		{Method: "GET", Path: "/v1/accounts/{id}", Access: Admin, Handle: h.GetAccount},
+		{Method: "PATCH", Path: "/v1/accounts/{id}", Access: Admin, Handle: h.ChangeAccount},
+		{Method: "DELETE", Path: "/v1/accounts/{id}", Access: Admin, Handle: h.DeleteAccount},
+		{Method: "GET", Path: "/v1/session", Handle: h.getSession, Around: h.guardSession},
+		{Method: "POST", Path: "/v1/session", Handle: h.createSession, Around: h.guardSession},
+		{Method: "DELETE", Path: "/v1/session", Handle: deleteSession, Around: h.guardSession, Flags: web.Local},
+	}
+}
+
+func find(rt *web.Router, path []byte) web.Match {
+	m := rt.Match(path)
+	if m.Resource == nil {
+		m = findWithoutExtraSlashes(rt, path)
+	}
+	if m.IsMalformed() {
+		return web.Match{}
+	}
+	return m
+}
+
+// findWithoutExtraSlashes ignores the slashes that result from joining a base URL and a path, but
+// only on account routes. A proxy may restrict the other routes by path, and another spelling must
+// not bypass it. "/v1/domains/" is a missing domain, not the list.
+func findWithoutExtraSlashes(rt *web.Router, path []byte) web.Match {
+	rest, ok := bytes.CutPrefix(bytes.TrimLeft(path, "/"), []byte("v1/"))
+	m := rt.Match(append([]byte("/v1/"), bytes.Trim(rest, "/")...))
+	if !ok || m.Resource == nil || m.Resource.HasItems() && bytes.HasSuffix(path, []byte("/")) {
+		return web.Match{}
+	}
+	if access := m.Resource.Routes[0].Access; access != Account && access != Owner {
+		return web.Match{}
+	}
+	return m
+}
+
+func begin(c *web.Call) (done bool, err error) {
+	c.LargeResponse = len(c.HTTP.URI().QueryString()) > 0 && c.HTTP.QueryArgs().Has("include")
+	return false, nil
+}
+
+// limitBody allows a large body only for the sends of an account that may send.
+func (h *Handlers) limitBody(r *web.Resource, header *fasthttp.RequestHeader, u *fasthttp.URI) (limit web.BodyLimit, err error) {
+	switch {
+	case r != nil && r.Path == sendPath:
+		limit = web.BodyLimit{MaxBytes: h.RequestBytes, Flag: "--max-request-bytes"}
+	case r != nil && r.Path == batchPath:
+		limit = web.BodyLimit{MaxBytes: h.BatchBytes, Flag: "--max-batch-bytes"}
+	default:
+		return limit, nil
+	}
+	key, err := h.credential(header)
+	if err == nil {
+		limit.Payer, _, err = h.accountOf(key, u)
+	}
+	switch follower := h.IsFollower(); {
+	case follower && err != nil:
+		limit.Payer = conns.Anonymous
+		return limit, nil // the leader may know the key
+	case follower, err != nil:
+		return limit, err
+	}
+	return limit, h.checkSuspended(limit.Payer)
+}
+
+func (h *Handlers) checkSuspended(id engine.AccountID) error {
+	if owner, err := h.Engine.Account(h.Context, id); err == nil && owner.Suspended {
+		return engine.ErrSuspended
+	}
+	return nil
+}

@@ -1,0 +1,95 @@
+package web
+
+import (
+	"bytes"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/engine"
+)
+
+// Headers that fasthttp has no name for.
+const (
+	HeaderRequestID      = "X-Request-Id"
+	HeaderIdempotencyKey = "Idempotency-Key"
+)
+
+// A Call holds the state of one request. It is valid until the handler returns.
+type Call struct {
+	*Env
+	Match
+	HTTP      *fasthttp.RequestCtx
+	Conn      *conns.Conn // nil under a caller's own fasthttp.Server
+	Dialect   *Dialect
+	Route     *Route
+	Forwarded bool // by another node; it must not be forwarded again
+
+	Account engine.AccountID // the authenticated account, on routes that have one
+	Caller  any              // what else Dialect.Authenticate has found out
+	Param   string
+
+	// Reads means that the response may rest on this node's state alone, so the node must still be
+	// the leader afterwards. Otherwise the request is repeated. It is set for every GET, and a
+	// handler sets it for a dry run.
+	Reads bool
+
+	// LargeResponse lets Dialect.Begin give one request the effect of the flag LargeResponse.
+	LargeResponse bool
+}
+
+// Authenticate checks the credentials of a routed call.
+func (c *Call) Authenticate() error {
+	if c.Dialect.Authenticate == nil {
+		return nil
+	}
+	return c.Dialect.Authenticate(c)
+}
+
+// Identify returns the account that pays for the call, and records it on the connection.
+func (c *Call) Identify() engine.AccountID {
+	if c.Dialect.Identify == nil {
+		return conns.Anonymous
+	}
+	id := c.Dialect.Identify(&c.HTTP.Request.Header)
+	if id != conns.Anonymous {
+		c.Conn.SetAccount(id)
+	}
+	return id
+}
+
+// ReadResponseBytes is the estimated size of an ordinary read's response.
+const ReadResponseBytes = 64 << 10
+
+// ReserveResponse waits for memory for a response of about n bytes, if that is large. The
+// estimate holds until the real size is known, and only the first one counts.
+func (c *Call) ReserveResponse(n int) error {
+	if n <= conns.SmallBodyBytes || c.Conn == nil || c.Conn.HasReservedResponse() {
+		return nil
+	}
+	return c.Conn.ReserveResponse(c.Identify(), int64(n))
+}
+
+// BatchResponse lets a hot route's response be sent together with those of other connections.
+func (c *Call) BatchResponse() {
+	if !c.HTTP.Request.Header.ConnectionClose() {
+		c.Conn.BatchResponse()
+	}
+}
+
+// IsCurrent reports whether the result of a handler that started in term may be sent. Reads and
+// refusals require that this node was the only leader throughout. A committed write is always
+// current. It must be called in a cluster.
+func (c *Call) IsCurrent(term uint64, err error) bool {
+	return !c.Reads && !c.IsRefusal(err) || c.Cluster.Certain() && c.Term() == term
+}
+
+// Bearer returns the bearer token of the Authorization header, or nil.
+func Bearer(h *fasthttp.RequestHeader) []byte {
+	const scheme = "Bearer "
+	v := h.Peek(fasthttp.HeaderAuthorization)
+	if len(v) < len(scheme) || !bytes.EqualFold(v[:len(scheme)], []byte(scheme)) {
+		return nil
+	}
+	return bytes.Trim(v[len(scheme):], " ")
+}
