@@ -3,10 +3,10 @@ package fanout
 import (
 	"bytes"
 	"encoding/binary"
-	"strings"
 	"time"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/ksuid"
 )
 
 // An ID identifies an organization, application, endpoint, message, attempt or task.
@@ -29,11 +29,7 @@ const (
 	TaskPrefix     Prefix = "qtask_"
 )
 
-const (
-	idEpoch = 1_400_000_000 // Unix seconds
-	idChars = 27
-	base62  = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-)
+const idEpoch = 1_400_000_000 // Unix seconds
 
 // IDOf converts an id from the engine's generator. It preserves the order and the millisecond.
 func IDOf(d delivery.ID) ID {
@@ -66,52 +62,15 @@ func (id ID) Compare(other ID) int { return bytes.Compare(id[:], other[:]) }
 
 // Format returns the text form of id.
 func (p Prefix) Format(id ID) string {
-	var buf [len(AttemptPrefix) + idChars]byte
+	var buf [len(AttemptPrefix) + ksuid.Chars]byte
 	return string(p.Append(buf[:0], id))
 }
 
 // Append appends the text form of id: the prefix and 27 digits of base 62.
-func (p Prefix) Append(dst []byte, id ID) []byte {
-	var text [idChars]byte
-	// Each long division yields five digits, because every attempt formats an id.
-	const digits, divisor = 5, 62 * 62 * 62 * 62 * 62
-	for end := idChars; end > 0; end -= digits {
-		rest := uint64(0)
-		for at := 0; at < len(id); at += 4 {
-			rest = rest<<32 | uint64(binary.BigEndian.Uint32(id[at:]))
-			binary.BigEndian.PutUint32(id[at:], uint32(rest/divisor))
-			rest %= divisor
-		}
-		for i := end - 1; i >= max(end-digits, 0); i-- {
-			text[i], rest = base62[rest%62], rest/62
-		}
-	}
-	return append(append(dst, p...), text[:]...)
-}
+func (p Prefix) Append(dst []byte, id ID) []byte { return ksuid.Append(dst, string(p), id) }
 
 // Parse parses the text form of an id with this prefix.
-func (p Prefix) Parse(text string) (id ID, ok bool) {
-	digits, ok := strings.CutPrefix(text, string(p))
-	if !ok || len(digits) != idChars {
-		return ID{}, false
-	}
-	for i := range len(digits) {
-		digit := strings.IndexByte(base62, digits[i])
-		if digit < 0 {
-			return ID{}, false
-		}
-		carry := uint64(digit)
-		for at := len(id) - 4; at >= 0; at -= 4 {
-			carry += uint64(binary.BigEndian.Uint32(id[at:])) * 62
-			binary.BigEndian.PutUint32(id[at:], uint32(carry))
-			carry >>= 32
-		}
-		if carry != 0 {
-			return ID{}, false
-		}
-	}
-	return id, true
-}
+func (p Prefix) Parse(text string) (id ID, ok bool) { return ksuid.Parse(string(p), text) }
 
 // AttemptID returns the id of a delivery's attempt. Such ids sort by the time at which the attempt
 // ended. Within a millisecond, they follow the order of recent deliveries and of their attempts.

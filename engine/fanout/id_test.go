@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/harepost/harepost/engine/delivery"
+	"github.com/harepost/harepost/internal/ksuid"
 )
 
 func TestIDMatchesKnownText(t *testing.T) {
@@ -30,7 +31,7 @@ func TestIDMatchesKnownText(t *testing.T) {
 func TestParseRejectsMalformedIDs(t *testing.T) {
 	for _, text := range []string{
 		"", "msg_", "app_371bc3eSyvxDvEKfbE4Lxogo9K2", "msg_371bc3eSyvxDvEKfbE4Lxogo9K",
-		"msg_371bc3eSyvxDvEKfbE4Lxogo9K-", "msg_" + strings.Repeat("z", idChars),
+		"msg_371bc3eSyvxDvEKfbE4Lxogo9K-", "msg_" + strings.Repeat("z", ksuid.Chars),
 	} {
 		if _, ok := MessagePrefix.Parse(text); ok {
 			t.Errorf("Parse accepts %q", text)

@@ -11,10 +11,12 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/ksuid"
 )
 
 const (
+	orgPrefix, appPrefix = "org_", "app_"
+
 	orgLifetime = 10 * 365 * 24 * time.Hour
 
 	// clockSkew is how far the issuer's clock may be ahead. It does not extend a token's life.
@@ -31,20 +33,23 @@ var (
 
 // Claims are the content of a token.
 type Claims struct {
-	Org       fanout.ID
+	Org       [20]byte
 	ExpiresAt time.Time // zero: never
 
 	// The remaining fields are zero in an organization's token.
-	App          fanout.ID
+	App          [20]byte
 	FeatureFlags []string
 	Capabilities []string // nil: all
 	Generation   uint64   // see fanout.App.TokenGeneration
 }
 
 // OrgClaims returns the claims of an organization's token that is valid for ten years.
-func OrgClaims(org fanout.ID, now time.Time) Claims {
+func OrgClaims(org [20]byte, now time.Time) Claims {
 	return Claims{Org: org, ExpiresAt: now.Add(orgLifetime)}
 }
+
+// IsApp reports whether the token is an application's.
+func (c *Claims) IsApp() bool { return c.App != [20]byte{} }
 
 // Expired reports whether the token's life has ended.
 func (c *Claims) Expired(now time.Time) bool {
@@ -62,13 +67,13 @@ type payload struct {
 
 func (c *Claims) encode(now time.Time) *payload {
 	p := &payload{FeatureFlags: c.FeatureFlags, Capabilities: c.Capabilities, Generation: c.Generation}
-	p.Issuer, p.Subject = "svix-server", fanout.OrgPrefix.Format(c.Org)
+	p.Issuer, p.Subject = "svix-server", string(ksuid.Append(nil, orgPrefix, c.Org))
 	p.IssuedAt, p.NotBefore = jwt.NewNumericDate(now), jwt.NewNumericDate(now)
 	if !c.ExpiresAt.IsZero() {
 		p.ExpiresAt = jwt.NewNumericDate(c.ExpiresAt)
 	}
-	if !c.App.IsZero() {
-		p.Org, p.Subject = new(p.Subject), fanout.AppPrefix.Format(c.App)
+	if c.IsApp() {
+		p.Org, p.Subject = new(p.Subject), string(ksuid.Append(nil, appPrefix, c.App))
 	}
 	return p
 }
@@ -86,14 +91,14 @@ func (p *payload) decode(now time.Time) (Claims, error) {
 	}
 	var ok bool
 	if p.Org == nil {
-		if c.Org, ok = fanout.OrgPrefix.Parse(p.Subject); !ok {
+		if c.Org, ok = ksuid.Parse(orgPrefix, p.Subject); !ok {
 			return Claims{}, ErrOrgClaim
 		}
 		return c, nil
 	}
-	c.Org, ok = fanout.OrgPrefix.Parse(*p.Org)
+	c.Org, ok = ksuid.Parse(orgPrefix, *p.Org)
 	// The zero id is well-formed, but would turn this into an organization's token.
-	if c.App, _ = fanout.AppPrefix.Parse(p.Subject); !ok || c.App.IsZero() {
+	if c.App, _ = ksuid.Parse(appPrefix, p.Subject); !ok || !c.IsApp() {
 		return Claims{}, ErrAppClaims
 	}
 	c.FeatureFlags, c.Capabilities, c.Generation = p.FeatureFlags, p.Capabilities, p.Generation

@@ -16,7 +16,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/internal/ksuid"
 )
 
 const (
@@ -27,6 +27,7 @@ const (
 var (
 	now    = time.Unix(1766073600, 0)
 	secret = []byte("test value")
+	org, _ = ksuid.Parse(orgPrefix, orgID)
 )
 
 func mustKey(t testing.TB, algorithm string, secret []byte) *Key {
@@ -61,7 +62,7 @@ func TestVerifyAcceptsKnownToken(t *testing.T) {
 	if !strings.HasSuffix(token, ".QevTMSbFUHx3nE5SW6gVyGRa51FY5LXX-8d0khO12gY") {
 		t.Fatalf("%s is not the known token", token)
 	}
-	if got, err := mustKey(t, "", secret).Verify(token, now); err != nil || !reflect.DeepEqual(got, OrgClaims(fanout.DefaultOrg, now)) {
+	if got, err := mustKey(t, "", secret).Verify(token, now); err != nil || !reflect.DeepEqual(got, OrgClaims(org, now)) {
 		t.Errorf("Verify = %+v, %v", got, err)
 	}
 }
@@ -71,7 +72,7 @@ func TestKeyVerifiesOnlyItsOwnAlgorithm(t *testing.T) {
 	_, edKey, _ := ed25519.GenerateKey(nil)
 	hs, rs := [2][]byte{secret, secret}, pemPair(rsaKey)
 	pairs := map[string][2][]byte{"HS256": hs, "HS384": hs, "HS512": hs, "RS256": rs, "RS384": rs, "RS512": rs, "EdDSA": pemPair(edKey)}
-	want := Claims{Org: fanout.DefaultOrg, App: fanout.ID{1}, FeatureFlags: []string{"a"}, Capabilities: []string{}, Generation: 2}
+	want := Claims{Org: org, App: [20]byte{1}, FeatureFlags: []string{"a"}, Capabilities: []string{}, Generation: 2}
 	tokens := map[string]string{}
 	tokens["none"], _ = jwt.NewWithClaims(jwt.SigningMethodNone, want.encode(now)).SignedString(jwt.UnsafeAllowNoneSignatureType)
 	for algorithm, pair := range pairs {

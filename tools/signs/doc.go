@@ -8,6 +8,7 @@
 //     time.Sleep, or a wait for only a new timer, such as <-time.After(d). A timeout in a select
 //     with other cases is allowed.
 //   - Only tests below the folder test run the program, through harnesstest.Program or Released.
+//   - Imports between top-level folders run one way, and only tests import the folder test.
 //
 // Usage: signs DIR. It reads every Go file below DIR, except in testdata, vendor, hidden
 // directories and other modules. It prints findings as FILE:LINE: TEXT and exits with status 1 if

@@ -93,6 +93,7 @@ func (c *checker) file(path string) error {
 	if !strings.HasPrefix(path, filepath.Join(c.root, "test")+string(filepath.Separator)) {
 		c.programRuns(file)
 	}
+	c.importDirection(path, file)
 	c.unfinished(file)
 	c.vagueWording(file)
 	return nil

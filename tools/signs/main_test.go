@@ -44,6 +44,17 @@ func TestFindings(t *testing.T) {
 		doc+"== testdata/b.go\npackage b\n== vendor/b.go\npackage b\n== .x/b.go\npackage b\n== other/go.mod\nmodule other\n== other/b.go\npackage b\n")
 	check("unfinished", doc+"== a.go\npackage p\n\n// "+todo+": more\nvar x = 1\n", "a.go:3: unfinished work: "+todo)
 	check("a word that only looks like it", doc+"== a.go\npackage p\n\nvar x = \""+todo+"\" // mastodons\n")
+	importing := func(file, imported string) string {
+		return "== " + file + "\n// Package p is documented.\npackage p\n\nimport _ \"" + module + imported + "\"\n"
+	}
+	for _, pair := range [][2]string{{"api/a.go", "engine/state"}, {"wal/a.go", "internal/osfile"}, {"wal/a_test.go", "test/marker"}, {"test/live/a.go", "api"}} {
+		check("an import along the direction", importing(pair[0], pair[1]))
+	}
+	for _, pair := range [][2]string{{"engine/a.go", "api"}, {"internal/x/a.go", "engine"}, {"internal/x/a_test.go", "wal"}, {"cmd/a.go", "test/marker"}, {"new/a.go", "engine"}} {
+		from, _, _ := strings.Cut(pair[0], "/")
+		check("an import against the direction", importing(pair[0], pair[1]),
+			pair[0]+":4: "+from+" must not import "+pair[1]+": imports between top-level folders run one way")
+	}
 	const sleep = "package p\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"
 	check("a test that sleeps", doc+"== a_test.go\n"+sleep,
 		"a_test.go:5: a test that sleeps: step a clock, use testing/synctest, or wait for a condition")

@@ -151,7 +151,7 @@ func (t *Tokens) accountOf(v *verifiedToken, create bool) (engine.AccountID, err
 // account if needed.
 func (t *Tokens) grant(token []byte, now time.Time) (engine.AccountID, rest.Grant, error) {
 	v, a, err := t.authenticate(token, now)
-	if v != nil && !v.App.IsZero() {
+	if v != nil && v.IsApp() {
 		return t.customerGrant(v)
 	}
 	if v != nil {
@@ -199,7 +199,7 @@ func (t *Tokens) payerOf(token []byte) (a engine.AccountID, byCustomer bool, err
 	if v == nil {
 		return a, false, err
 	}
-	if !v.App.IsZero() {
+	if v.IsApp() {
 		a, _, err = t.customerGrant(v)
 		return a, true, err
 	}
