@@ -5,6 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/destinations"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/retention"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -50,11 +51,11 @@ func (e *Engine) maintain() {
 	}
 }
 
-// upgradeFanOut puts the newest protocol into effect on a server that has applications, as soon as
+// upgradeFanOut puts protocol.Views into effect on a server that has applications, as soon as
 // all nodes support it. Until then, messages behave as in the previous release.
 func (e *Engine) upgradeFanOut() {
 	if e.core.IsLeader() && e.state().Records().Used() {
-		_ = e.core.UseProtocol(e.core.Context(), "fan-out") // the maintenance loop tries again
+		_, _ = e.core.TryProtocol(protocol.Views) // the maintenance loop tries again
 	}
 }
 

@@ -6,14 +6,11 @@ import (
 )
 
 // Protocol is the newest version of the log's commands that this program reads. The nodes of a
-// cluster exchange their versions.
-//
-// Version 2 adds trusted accounts and Policy.RetryOn. Version 3 adds records and messages.
-// Version 4 makes a resend an attempt of the message's delivery.
+// cluster exchange their versions. Package engine/internal/protocol lists them.
 const Protocol = protocol.Newest
 
 // RequiredProtocol returns a version that each node needs to read the stored data. It detects
-// records, but not the features of version 2.
+// records, but not the features of protocol.Trust.
 func (e *Engine) RequiredProtocol() int {
 	if version := e.state().Protocol(); version != 0 {
 		return version
@@ -21,7 +18,7 @@ func (e *Engine) RequiredProtocol() int {
 	if e.state().Records().Used() {
 		return protocol.Records
 	}
-	return 1
+	return protocol.First
 }
 
 // ProtocolLog is implemented by a replicated Log, whose nodes may run neighboring releases.

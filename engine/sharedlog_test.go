@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/engine/internal/protocol"
 )
 
 // A sharedLog simulates a replicated log in memory. The leader's commands commit immediately, and
@@ -45,7 +46,7 @@ type member struct {
 	cookies  map[uint64][]any
 	term     uint64 // 0 unless it is the leader
 	noLease  atomic.Bool
-	previous atomic.Bool  // another node reads only protocol 3
+	previous atomic.Bool  // another node reads only protocol.Records
 	older    atomic.Value // string: the id of a node of release 0.1.0, empty if there is none
 	running  sync.WaitGroup
 }
@@ -162,12 +163,12 @@ func (m *member) AppendBatch(term uint64, batch []Proposal) error {
 }
 
 // OldestProtocol implements ProtocolLog.
-func (m *member) OldestProtocol() (protocol int, node string) {
+func (m *member) OldestProtocol() (version int, node string) {
 	if older, _ := m.older.Load().(string); older != "" {
-		return 1, older
+		return protocol.First, older
 	}
 	if m.previous.Load() {
-		return 3, "n2"
+		return protocol.Records, "n2"
 	}
 	return Protocol, "n1"
 }

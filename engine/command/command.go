@@ -57,7 +57,7 @@ const (
 
 	KindMessage        Kind = 31 // a message became a delivery for each of its endpoints
 	KindMessageAttempt Kind = 32 // an attempt ended that belongs in the history of a message
-	KindResend         Kind = 33 // written only before protocol 4
+	KindResend         Kind = 33 // written only before protocol.Views
 	KindRedeliver      Kind = 38
 
 	KindUseProtocol Kind = 37 // put a version of the commands into effect

@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// An Erase is a step in the erasure of a deleted application. It needs protocol 4. Payload:
+// An Erase is a step in the erasure of a deleted application. It needs protocol.Views. Payload:
 //
 //	account     8 bytes
 //	at          zigzag milliseconds

@@ -10,7 +10,7 @@ import (
 )
 
 // An Expunge erases the response of an attempt. If Attempt is zero, it erases the message's
-// payload, from protocol 4 on also its responses, and cancels its pending deliveries. Payload: the
+// payload, from protocol.Views on also its responses, and cancels its pending deliveries. Payload: the
 // fields in order, At as a zigzag varint.
 type Expunge struct {
 	Account account.ID

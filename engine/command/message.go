@@ -38,11 +38,11 @@ type Message struct {
 	Payload    []byte
 
 	// ReplayFrom is when an endpoint without a delivery starts to miss the message, in Unix
-	// milliseconds; 0 for immediately. It needs protocol 4.
+	// milliseconds; 0 for immediately. It needs protocol.Views.
 	ReplayFrom int64
 
 	// Tracked means that Missed is known: the endpoints that subscribe to the message, but were
-	// disabled. It needs protocol 4.
+	// disabled. It needs protocol.Views.
 	Tracked bool
 	Missed  [][20]byte
 }

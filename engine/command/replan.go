@@ -8,7 +8,7 @@ import (
 	"github.com/harepost/harepost/engine/wire"
 )
 
-// A Replan moves attempts that were planned by a clock that was ahead. It needs protocol 4. Payload:
+// A Replan moves attempts that were planned by a clock that was ahead. It needs protocol.Views. Payload:
 //
 //	account  8 bytes
 //	at       zigzag milliseconds

@@ -11,7 +11,7 @@ import (
 // names that release.
 var ErrNewer = protocol.ErrNewer
 
-// Protocol returns the version of the commands that is in effect, or 0 if that is below 4.
+// Protocol returns the version of the commands in effect, or 0 if that is below protocol.Views.
 func (s *State) Protocol() int { return int(s.protocol.Load()) }
 
 // mirrors reports whether protocol.Views is in effect. Until then, the applier must write exactly
@@ -25,6 +25,9 @@ func (ap *applier) useProtocol(e *Entry) error {
 	if e.Ignored = version <= ap.stamp.Version; err != nil || e.Ignored {
 		return err
 	}
-	ap.stamp = protocol.Stamp{Version: version, Release: strings.Clone(release)}
+	mirrored := ap.mirrors()
+	if ap.stamp = (protocol.Stamp{Version: version, Release: strings.Clone(release)}); mirrored {
+		return nil
+	}
 	return ap.upgradeViews()
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
-	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/record"
 )
 
@@ -172,10 +172,10 @@ func (s apps) DeleteApp(ctx context.Context, a account.ID, ref string) error {
 		defer s.opts.AppDeleted()
 	}
 	return s.withAppRef(ctx, a, ref, func(w *write, app *Snapshot) error {
-		if err := s.core.UseProtocol(ctx, "erasing an application"); err == nil {
-			w.Put((&record.Erasure{App: app.ID, At: s.opts.NewID()}).Encode())
-		} else if _, old := errors.AsType[*core.UpgradeError](err); !old {
+		if erases, err := s.core.TryProtocol(protocol.Views); err != nil {
 			return err
+		} else if erases {
+			w.Put((&record.Erasure{App: app.ID, At: s.opts.NewID()}).Encode())
 		}
 		w.Delete(record.App.Key(app.ID))
 		if app.UID != "" {

@@ -1,7 +1,7 @@
 package core
 
 import (
-	"context"
+	"errors"
 	"fmt"
 
 	"github.com/harepost/harepost/engine/command"
@@ -33,37 +33,38 @@ func (e *UpgradeError) Error() string {
 }
 
 // RequireProtocol returns an [*UpgradeError] unless every node supports the protocol version. An
-// older node stops at a command that it cannot read, so call it before writing a new kind of
-// command.
-func (c *Core) RequireProtocol(version int, feature string) error {
-	l, ok := c.Log.(ProtocolLog)
-	if !ok || c.State().Protocol() >= version {
-		return nil
-	}
-	oldest, node := l.OldestProtocol()
-	if oldest >= version {
-		return nil
-	}
-	// A stored record proves that all nodes have announced its version before. Without this rule, a
-	// restarted leader would refuse messages for as long as another node is down.
-	if oldest == 0 && version <= protocol.Records && c.state.Load().Records().Used() {
-		return nil
-	}
-	return &UpgradeError{Feature: feature, Node: node, Unheard: oldest == 0}
-}
-
-// UseProtocol puts protocol.Newest into effect, unless it is already. Call it before writing a
-// command of that version. It returns an [*UpgradeError] unless every node supports it.
+// older node stops at a command that it cannot read, so call it before writing data of the version.
 //
-// It is called on first use rather than at the start, so that a server which only handles sends can
-// go back to the previous release.
-func (c *Core) UseProtocol(ctx context.Context, feature string) error {
-	if c.State().Protocol() >= protocol.Newest {
+// From protocol.Views on, the first call also commits the command that puts the version into
+// effect, and so must not be inside a read. That happens on first use rather than at the start, so
+// that a server which uses no new feature can go back to the previous release.
+func (c *Core) RequireProtocol(version int, feature string) error {
+	if c.state.Load().Protocol() >= version {
 		return nil
 	}
 	term := c.Term()
-	if err := c.RequireProtocol(protocol.Newest, feature); err != nil {
-		return err
+	if l, ok := c.Log.(ProtocolLog); ok {
+		oldest, node := l.OldestProtocol()
+		// A stored record proves that all nodes have announced its version before. Without this rule,
+		// a restarted leader would refuse messages for as long as another node is down.
+		proven := oldest == 0 && version <= protocol.Records && c.state.Load().Records().Used()
+		if oldest < version && !proven {
+			return &UpgradeError{Feature: feature, Node: node, Unheard: oldest == 0}
+		}
 	}
-	return c.Propose(ctx, term, command.AppendUseProtocol(nil, protocol.Newest, protocol.NewestSince))
+	stamp := protocol.StampOf(version)
+	if stamp.Version == 0 {
+		return nil
+	}
+	return c.Propose(c.Context(), term, command.AppendUseProtocol(nil, stamp.Version, stamp.Release))
+}
+
+// TryProtocol is RequireProtocol for a caller that can do without the version. It reports whether
+// the version may be used. An older node is not an error.
+func (c *Core) TryProtocol(version int) (usable bool, err error) {
+	err = c.RequireProtocol(version, "")
+	if _, mixed := errors.AsType[*UpgradeError](err); mixed {
+		return false, nil
+	}
+	return err == nil, err
 }

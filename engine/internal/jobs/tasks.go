@@ -3,7 +3,6 @@ package jobs
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/job"
 )
 
@@ -47,12 +47,15 @@ func (t Tasks) Start(ctx context.Context, a account.ID, sel fanout.Selection) (j
 		sel.Until = now
 	}
 	j := job.Job{ID: id, Account: a, Kind: job.Resend, Messages: &sel, Status: job.Running, Matched: -1, CreatedAt: now, UpdatedAt: now}
-	err = s.core.UseProtocol(ctx, "replay-missing and bulk-replay")
-	if _, mixed := errors.AsType[*core.UpgradeError](err); mixed && sel.Kind == fanout.Failed {
-		j.Status = job.Done
-		return j, s.recoverNow(ctx, term, &j, ep)
+	if sel.Kind == fanout.Failed {
+		if queues, err := s.core.TryProtocol(protocol.Views); err != nil {
+			return job.Job{}, err
+		} else if !queues {
+			j.Status = job.Done
+			return j, s.recoverNow(ctx, term, &j, ep)
+		}
 	}
-	if err != nil {
+	if err := s.core.RequireProtocol(protocol.Views, "replay-missing and bulk-replay"); err != nil {
 		return job.Job{}, err
 	}
 

@@ -121,11 +121,10 @@ func (s *Service) admit(a account.ID) (term uint64, err error) {
 	if err := s.opts.Intake.Admit(a); err != nil {
 		return 0, err
 	}
-	err = s.core.UseProtocol(context.Background(), "messages")
-	if _, mixed := errors.AsType[*core.UpgradeError](err); mixed {
-		err = s.core.RequireProtocol(protocol.Records, "messages") // as in the previous release
+	if _, err := s.core.TryProtocol(protocol.Views); err != nil {
+		return 0, err
 	}
-	return term, err
+	return term, s.core.RequireProtocol(protocol.Records, "messages") // enough to work as in release 0.2.0
 }
 
 // admitTo is admit for deliveries to one endpoint, which must exist and be enabled.

@@ -11,21 +11,31 @@ import (
 	"fmt"
 )
 
-// The versions.
+// The versions. A feature that older nodes cannot read joins Newest until that is released, and
+// then gets a new version.
 const (
+	First   = 1
 	Trust   = 2 // trusted accounts, Policy.RetryOn and idempotency keys without quotes
 	Records = 3 // records, messages and extended job filters
 	Views   = 4 // one delivery for a message at an endpoint, whose status the history mirrors
 
 	// Newest is the newest version that this program reads.
 	Newest = Views
-
-	// NewestSince is the first release that reads Newest.
-	NewestSince = "0.3.0"
 )
 
+// releases names the first release that reads each version that a command puts into effect.
+var releases = [Newest + 1]string{Views: "0.3.0"}
+
+// StampOf returns the stamp of a version. It is zero if no command puts the version into effect.
+func StampOf(version int) Stamp {
+	if version < Views {
+		return Stamp{}
+	}
+	return Stamp{Version: version, Release: releases[version]}
+}
+
 // A Stamp is the version that is in effect, with the first release that reads it. It is zero below
-// version 4.
+// Views.
 type Stamp struct {
 	Version int
 	Release string

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
+	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
 )
 
@@ -81,7 +82,7 @@ func (s *Service) replan(term uint64, a account.ID, leap clock.Leap) (moved int,
 			return err
 		})
 		if err == nil && len(moves) > 0 {
-			err = c.UseProtocol(c.Context(), "planning attempts again after a wrong clock")
+			err = c.RequireProtocol(protocol.Views, "planning attempts again after a wrong clock")
 		}
 		if err != nil {
 			return moved, err

@@ -26,7 +26,7 @@ type Delivery struct {
 	Arrived       bool // an earlier attempt has succeeded
 
 	// Mirrored means that it is the only delivery of its message at the endpoint, and the class of
-	// the message follows its status. That is the case from protocol 4 on.
+	// the message follows its status. That is the case from protocol.Views on.
 	Mirrored bool
 }
 
