@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // A NewAccount is a newly created account. Its API key is shown only this once.
@@ -65,7 +67,7 @@ func (c *Client) AccountsPage(ctx context.Context, limit int, cursor string) (Ac
 
 // Accounts iterates over the server's accounts. Iteration stops after an error.
 func (c *Client) Accounts(ctx context.Context) iter.Seq2[Account, error] {
-	return paged("", func(cursor string) ([]Account, *string, error) {
+	return apicall.Items("", func(cursor string) ([]Account, *string, error) {
 		p, err := c.AccountsPage(ctx, MaxPage, cursor)
 		return p.Data, p.NextCursor, err
 	})
@@ -108,7 +110,7 @@ func (a AccountChange) MarshalJSON() ([]byte, error) {
 	case a.RateLimitPerMinute != nil:
 		fields["rate_limit_per_minute"] = *a.RateLimitPerMinute
 	}
-	return encode(fields)
+	return apicall.Encode(fields)
 }
 
 // ChangeAccount updates an account and returns the result.

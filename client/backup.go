@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // ErrBackupIncomplete means that the backup stream was truncated. Discard the output.
@@ -36,7 +38,7 @@ func (c *Client) backup(ctx context.Context, w io.Writer) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		response, err := readResponse(resp.Body, maxResponseBytes)
+		response, err := apicall.Read(resp, maxResponseBytes)
 		if err != nil {
 			return fmt.Errorf("read response with status %d: %w", resp.StatusCode, err)
 		}
@@ -57,29 +59,23 @@ func (c *Client) backup(ctx context.Context, w io.Writer) error {
 
 // beginBackup sends the request and waits for the response headers, up to the client's timeout.
 func (c *Client) beginBackup(ctx context.Context, cancel func()) (*http.Response, error) {
-	req, err := c.request(ctx, call{method: http.MethodGet, path: "/v1/backup", bearer: c.options.AdminToken})
-	if err != nil {
-		return nil, err
-	}
-	req.Header.Set("Accept", "application/x-tar, application/json")
-	untimed := *c.http
+	req := c.request(call{method: http.MethodGet, path: "/v1/backup", bearer: c.options.AdminToken})
+	req.Accept = "application/x-tar, application/json"
+	untimed := c.http
 	untimed.Timeout = 0
 	late := func() bool { return false }
 	if c.http.Timeout > 0 {
 		timer := time.AfterFunc(c.http.Timeout, cancel)
 		late = func() bool { return !timer.Stop() }
 	}
-	resp, err := untimed.Do(req)
-	switch {
-	case late():
+	resp, err := req.Start(ctx, untimed)
+	if late() {
 		if err == nil { // the response raced with the timer and is already cancelled
 			resp.Body.Close()
 		}
-		return nil, noResponse{fmt.Errorf("no response within %s: %w", c.http.Timeout, context.DeadlineExceeded)}
-	case err != nil:
-		return nil, noResponse{err}
+		return nil, fmt.Errorf("no response within %s: %w", c.http.Timeout, context.DeadlineExceeded)
 	}
-	return resp, nil
+	return resp, err
 }
 
 // A tarEnd detects the two zero blocks that end a complete tar stream. A server that fails

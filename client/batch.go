@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // The server's default limits for one batch.
@@ -61,7 +63,7 @@ func (r *BatchResult) UnmarshalJSON(b []byte) error {
 	}
 	r.Err = &Error{
 		Status: refusal.Status, Message: refusal.Error, Detail: refusal.Detail,
-		RetryAfter: retrySeconds(refusal.RetryAfter), Body: r.raw,
+		RetryAfter: apicall.Seconds(refusal.RetryAfter), Body: r.raw,
 	}
 	return nil
 }
@@ -148,7 +150,7 @@ func (c *Client) sendLines(ctx context.Context, lines []batchLine, settle func(i
 			return nil
 		}
 		open = again
-		if sleep(ctx, pause) {
+		if apicall.WaitInTime(ctx, pause) {
 			spent++
 			results = c.postAgain(ctx, lines, open, &spent)
 			continue
@@ -162,10 +164,10 @@ func (c *Client) sendLines(ctx context.Context, lines []batchLine, settle func(i
 
 // mayRetry reports whether a refused send may be retried, and after how long.
 func (c *Client) mayRetry(line batchLine, r BatchResult, n int) (time.Duration, bool) {
-	if _, responded := errors.AsType[*Error](r.Err); !responded || !line.keyed || n >= c.options.Retries {
+	if _, responded := errors.AsType[*Error](r.Err); !responded || !line.keyed {
 		return 0, false
 	}
-	return c.retryWait(r.Err, n)
+	return c.retryDelay(r.Err, n)
 }
 
 // retriesKeyedPart reports whether an overloaded server refused a batch in which only some sends

@@ -1,17 +1,17 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // maxResponseBytes limits the size of a response.
@@ -19,7 +19,7 @@ const maxResponseBytes = 16 << 20
 
 // ErrResponseTooLarge means that a response exceeded 16 MiB. For a batch, the limit is 16 MiB plus
 // eight times the request size.
-var ErrResponseTooLarge = errors.New("response is too large")
+var ErrResponseTooLarge = apicall.ErrTooLarge
 
 // Options configure a Client. The zero value is valid.
 type Options struct {
@@ -70,7 +70,7 @@ type Client struct {
 	account string // see ForAccount
 	path    string // see ForPath
 	options Options
-	http    *http.Client
+	http    http.Client
 }
 
 // New returns a client for the account of apiKey on the server at baseURL, such as
@@ -107,7 +107,7 @@ func New(baseURL, apiKey string, o Options) (*Client, error) {
 	}, nil
 }
 
-func httpClient(o Options) *http.Client {
+func httpClient(o Options) http.Client {
 	var c http.Client
 	if o.HTTPClient != nil {
 		c = *o.HTTPClient
@@ -122,9 +122,7 @@ func httpClient(o Options) *http.Client {
 			c.Transport = t
 		}
 	}
-	// A redirect could leak the key or turn a POST into a GET.
-	c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &c
+	return c
 }
 
 // CloseIdleConnections closes the connections that are not in use. The client
@@ -158,21 +156,28 @@ func (c *Client) doAdmin(ctx context.Context, method, path string, in, out any) 
 func (c *Client) roundTrip(ctx context.Context, k call) error {
 	if k.in != nil {
 		var err error
-		if k.body, err = encode(k.in); err != nil {
+		if k.body, err = apicall.Encode(k.in); err != nil {
 			return fmt.Errorf("client: %s %s: %w", k.method, k.path, err)
 		}
 	}
 	if k.spent == nil {
 		k.spent = new(int)
 	}
-	return c.retry(ctx, k.retryable || k.method == http.MethodGet, k.spent, func() error { return c.try(ctx, k) })
+	if !k.retryable && k.method != http.MethodGet {
+		return c.try(ctx, k)
+	}
+	return apicall.Retry(ctx, c.retryDelay, k.spent, func() error { return c.try(ctx, k) })
 }
 
 // try makes a call once.
 func (c *Client) try(ctx context.Context, k call) error {
-	resp, response, err := c.exchange(ctx, k)
+	resp, err := c.request(k).Start(ctx, c.http)
 	if err != nil {
 		return fmt.Errorf("client: %s %s: %w", k.method, k.path, err)
+	}
+	response, err := apicall.Read(resp, maxResponseBytes+k.moreBytes)
+	if err != nil {
+		return fmt.Errorf("client: %s %s: read response with status %d: %w", k.method, k.path, resp.StatusCode, err)
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
 		return newError(resp, response)
@@ -189,63 +194,6 @@ func (c *Client) try(ctx context.Context, k call) error {
 	return nil
 }
 
-// exchange sends a request and reads the whole response.
-func (c *Client) exchange(ctx context.Context, k call) (*http.Response, []byte, error) {
-	req, err := c.request(ctx, k)
-	if err != nil {
-		return nil, nil, err
-	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return nil, nil, noResponse{err}
-	}
-	defer resp.Body.Close()
-	response, err := readResponse(resp.Body, maxResponseBytes+k.moreBytes)
-	if err != nil {
-		return nil, nil, fmt.Errorf("read response with status %d: %w", resp.StatusCode, err)
-	}
-	return resp, response, nil
-}
-
-func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
-	var r io.Reader
-	if k.body != nil {
-		r = bytes.NewReader(k.body)
-	}
-	req, err := http.NewRequestWithContext(ctx, k.method, c.base+k.path, r)
-	if err != nil {
-		return nil, err
-	}
-	if k.body != nil {
-		req.Header.Set("Content-Type", cmp.Or(k.contentType, "application/json"))
-	}
-	if k.bearer != "" {
-		req.Header.Set("Authorization", "Bearer "+k.bearer)
-	}
-	req.Header.Set("Accept", "application/json")
-	req.Header.Set("User-Agent", c.options.UserAgent)
-	return req, nil
-}
-
-func readResponse(r io.Reader, limit int64) ([]byte, error) {
-	response, err := io.ReadAll(io.LimitReader(r, limit+1))
-	switch {
-	case err != nil:
-		return nil, noResponse{err}
-	case int64(len(response)) > limit:
-		return nil, ErrResponseTooLarge
-	}
-	return response, nil
-}
-
-// encode marshals v without escaping <, > and &, because the target receives a JSON body exactly as
-// it is encoded here.
-func encode(v any) ([]byte, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
-		return nil, err
-	}
-	return b.Bytes(), nil
+func (c *Client) request(k call) apicall.Request {
+	return apicall.Request{Method: k.method, URL: c.base + k.path, Bearer: k.bearer, UserAgent: c.options.UserAgent, Body: k.body, ContentType: k.contentType}
 }

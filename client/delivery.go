@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // A Delivery is an accepted send with its history.
@@ -277,32 +279,12 @@ func (c *Client) DeadLetters(ctx context.Context, f Filter) iter.Seq2[Summary, e
 
 func (c *Client) pages(ctx context.Context, f Filter, fetch func(context.Context, Filter) (Page, error)) iter.Seq2[Summary, error] {
 	f.Limit = cmp.Or(f.Limit, MaxPage)
-	return paged(f.Cursor, func(cursor string) ([]Summary, *string, error) {
+	return apicall.Items(f.Cursor, func(cursor string) ([]Summary, *string, error) {
 		f := f
 		f.Cursor = cursor
 		p, err := fetch(ctx, f)
 		return p.Data, p.NextCursor, err
 	})
-}
-
-// paged iterates over the items of all pages. An empty page need not be the last.
-func paged[T any](cursor string, fetch func(cursor string) ([]T, *string, error)) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		for next := &cursor; next != nil; {
-			data, after, err := fetch(*next)
-			if err != nil {
-				var none T
-				yield(none, err)
-				return
-			}
-			for _, v := range data {
-				if !yield(v, nil) {
-					return
-				}
-			}
-			next = after
-		}
-	}
 }
 
 // Replay retries a finished delivery with a new budget of attempts. It returns ErrConflict if the

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // A Destination is an account's traffic to one host (scheme, host and port), one flow or one URL.
@@ -107,7 +109,7 @@ func (c *Client) Destinations(ctx context.Context, f DestinationFilter) iter.Seq
 	if f.Limit == 0 {
 		f.Limit = MaxPage
 	}
-	return paged(f.Cursor, func(cursor string) ([]Destination, *string, error) {
+	return apicall.Items(f.Cursor, func(cursor string) ([]Destination, *string, error) {
 		f.Cursor = cursor
 		p, err := c.DestinationsPage(ctx, f)
 		return p.Data, p.NextCursor, err

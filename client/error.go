@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // Sentinels that errors.Is matches against the status of an *Error.
@@ -88,7 +88,7 @@ func (e *Error) PendingDomain() (Domain, bool) {
 func newError(resp *http.Response, response []byte) *Error {
 	e := &Error{
 		Status:     resp.StatusCode,
-		RetryAfter: retryAfter(resp.Header.Get("Retry-After"), time.Now()),
+		RetryAfter: apicall.RetryAfter(resp),
 		RequestID:  resp.Header.Get("X-Request-Id"),
 		Body:       response,
 	}
@@ -100,23 +100,4 @@ func newError(resp *http.Response, response []byte) *Error {
 		e.Message = http.StatusText(resp.StatusCode)
 	}
 	return e
-}
-
-// retryAfter parses a Retry-After header to whole seconds. Harepost sends seconds, but a proxy may
-// send a date.
-func retryAfter(value string, now time.Time) time.Duration {
-	seconds, err := strconv.ParseUint(value, 10, 63)
-	if err == nil || errors.Is(err, strconv.ErrRange) { // ParseUint saturates on overflow
-		return retrySeconds(int64(seconds))
-	}
-	at, err := http.ParseTime(value)
-	if err != nil {
-		return 0
-	}
-	return retrySeconds(at.Unix() - now.Unix())
-}
-
-// retrySeconds converts n to a duration of at most 68 years, so that adding jitter cannot overflow.
-func retrySeconds(n int64) time.Duration {
-	return time.Duration(min(max(n, 0), math.MaxInt32)) * time.Second
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"time"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // The polling interval grows, because most waits end within a second and some take hours.
@@ -23,7 +25,7 @@ func poll[T any](ctx context.Context, seen T, fetch func(context.Context) (T, er
 		if ended(seen) {
 			return seen, nil
 		}
-		if !wait(ctx, max(pause, retryAfter)) {
+		if !apicall.Wait(ctx, max(pause, retryAfter)) {
 			return seen, ctx.Err()
 		}
 		latest, err := fetch(ctx)
@@ -44,13 +46,4 @@ func poll[T any](ctx context.Context, seen T, fetch func(context.Context) (T, er
 			retryAfter = min(e.RetryAfter, maxDowntime)
 		}
 	}
-}
-
-// isTemporary reports whether err may be caused by a server restart or overload.
-func isTemporary(err error) bool {
-	if e, ok := errors.AsType[*Error](err); ok {
-		return e.Temporary()
-	}
-	_, lost := errors.AsType[noResponse](err)
-	return lost
 }

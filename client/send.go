@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // A Send describes one HTTP request to deliver. Only Target is required.
@@ -107,7 +109,7 @@ func (s Send) MarshalJSON() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return encode(p)
+	return apicall.Encode(p)
 }
 
 // textBody returns the API fields body and body_encoding for a verbatim body. It uses base64 for
@@ -132,7 +134,7 @@ func jsonText(body any) ([]byte, error) {
 			return nil, errNotText
 		}
 	}
-	text, err := encode(body)
+	text, err := apicall.Encode(body)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +164,7 @@ func (c *Client) encoded(s Send) (line []byte, keyed bool, err error) {
 	if s.IdempotencyKey == "" && c.options.GenerateKeys {
 		s.IdempotencyKey = "gen_" + rand.Text()
 	}
-	line, err = encode(s)
+	line, err = apicall.Encode(s)
 	return line, s.IdempotencyKey != "", err
 }
 

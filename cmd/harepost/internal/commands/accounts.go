@@ -8,6 +8,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // AccountsCmd implements "harepost accounts".
@@ -80,30 +81,17 @@ func (c *accountsListCmd) Run(sh *terminal.Shell) error {
 	if err != nil {
 		return err
 	}
-	p := terminal.PainterFor(sh.Out)
 	t := terminal.NewTable("ACCOUNT", "STATE", "PER MINUTE", "CREATED", "NAME")
-	cursor := ""
-	for first := true; ; first = false {
+	return printPages(sh, c.Flags, api, t, addAccounts, apicall.Pages("", func(cursor string) ([]client.Account, *string, error) {
 		page, err := api.AccountsPage(sh.Ctx, client.MaxPage, cursor)
-		if err != nil {
-			return c.Explain(err)
-		}
-		if c.JSON {
-			if err := printRows(sh, api); err != nil {
-				return err
-			}
-		} else if first || len(page.Data) > 0 {
-			for _, a := range page.Data {
-				t.Add(terminal.Plain(a.AccountID), terminal.Painted(accountState(a.Suspended), p.Status), terminal.Plain(rateText(a.RateLimitPerMinute)),
-					terminal.Plain(terminal.TimeText(&a.CreatedAt)), terminal.Plain(terminal.Printable(a.Name)))
-			}
-			t.Write(sh.Out, p, "")
-			t = t.Next()
-		}
-		if page.NextCursor == nil {
-			return nil
-		}
-		cursor = *page.NextCursor
+		return page.Data, page.NextCursor, err
+	}))
+}
+
+func addAccounts(t *terminal.Table, p terminal.Painter, accounts []client.Account) {
+	for _, a := range accounts {
+		t.Add(terminal.Plain(a.AccountID), terminal.Painted(accountState(a.Suspended), p.Status), terminal.Plain(rateText(a.RateLimitPerMinute)),
+			terminal.Plain(terminal.TimeText(&a.CreatedAt)), terminal.Plain(terminal.Printable(a.Name)))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // DestinationsCmd implements "harepost destinations".
@@ -90,28 +91,13 @@ func (c *destinationsListCmd) Run(sh *terminal.Shell) error {
 
 // listAll prints every page, keeping only one in memory.
 func (c *destinationsListCmd) listAll(sh *terminal.Shell, api *remote.Session, f client.DestinationFilter) error {
-	p := terminal.PainterFor(sh.Out)
 	t := newDestinationTable()
 	t.MinWidths = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
-	for first := true; ; first = false {
+	return printPages(sh, c.Flags, api, t, addDestinations, apicall.Pages("", func(cursor string) ([]client.Destination, *string, error) {
+		f.Cursor = cursor
 		page, err := api.DestinationsPage(sh.Ctx, f)
-		if err != nil {
-			return c.Explain(err)
-		}
-		if c.JSON {
-			if err := printRows(sh, api); err != nil {
-				return err
-			}
-		} else if first || len(page.Data) > 0 {
-			addDestinations(t, p, page.Data)
-			t.Write(sh.Out, p, "")
-			t = t.Next()
-		}
-		if page.NextCursor == nil {
-			return nil
-		}
-		f.Cursor = *page.NextCursor
-	}
+		return page.Data, page.NextCursor, err
+	}))
 }
 
 func newDestinationTable() *terminal.Table {

@@ -3,16 +3,17 @@ package commands
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // filterFlags select the deliveries that match all given flags. The embedding struct sets
@@ -91,55 +92,45 @@ func (l listFlags) list(sh *terminal.Shell, c remote.Flags, api *remote.Session,
 // the session. The server returns a short page after skipping many deliveries that do not match. On
 // an error, such as an interrupted long search, it also returns the deliveries found so far.
 func (l listFlags) fetchFull(ctx context.Context, api *remote.Session, f client.Filter, fetch pager) (client.Page, error) {
-	full, err := fetch(ctx, f)
-	if err != nil || full.NextCursor == nil || len(full.Data) >= f.Limit {
-		return full, err
-	}
-	rows, err := api.Rows()
-	for err == nil && full.NextCursor != nil && len(full.Data) < l.Limit {
-		f.Limit, f.Cursor = l.Limit-len(full.Data), *full.NextCursor
-		var next client.Page
-		if next, err = fetch(ctx, f); err != nil {
+	var full client.Page
+	var rows []json.RawMessage
+	fetched := 0
+	for page, err := range apicall.Pages(f.Cursor, func(cursor string) (client.Page, *string, error) {
+		f.Limit, f.Cursor = l.Limit-len(full.Data), cursor
+		page, err := fetch(ctx, f)
+		return page, page.NextCursor, err
+	}) {
+		if err != nil {
 			return full, err
 		}
-		full.Data, full.NextCursor = append(full.Data, next.Data...), next.NextCursor
-		var more []json.RawMessage
-		more, err = api.Rows()
-		rows = append(rows, more...)
+		if fetched++; fetched == 1 {
+			full.Warnings = page.Warnings
+		}
+		full.Data, full.NextCursor = append(full.Data, page.Data...), page.NextCursor
+		more, err := api.Rows()
+		if err != nil {
+			return full, err
+		}
+		if rows = append(rows, more...); len(full.Data) >= l.Limit {
+			break
+		}
 	}
-	if err != nil {
-		return full, err
+	if fetched == 1 {
+		return full, nil
 	}
 	return full, api.ReplaceRows(rows)
 }
 
-// listAll prints every page, keeping only one in memory. An empty page need not be the last.
+// listAll prints every page, and the warnings of the first.
 func (l listFlags) listAll(sh *terminal.Shell, c remote.Flags, api *remote.Session, f client.Filter, fetch pager) error {
 	f.Limit = client.MaxPage
-	p := terminal.PainterFor(sh.Out)
-	t := newSummaryTable()
-	for first := true; ; first = false {
+	var warn sync.Once
+	return printPages(sh, c, api, newSummaryTable(), addSummaries, apicall.Pages(f.Cursor, func(cursor string) ([]client.Summary, *string, error) {
+		f.Cursor = cursor
 		page, err := fetch(sh.Ctx, f)
-		if err != nil {
-			return c.Explain(err)
-		}
-		if first {
-			printWarnings(sh, page.Warnings)
-		}
-		if c.JSON {
-			if err := printRows(sh, api); err != nil {
-				return err
-			}
-		} else if first || len(page.Data) > 0 {
-			addSummaries(t, p, page.Data)
-			t.Write(sh.Out, p, "")
-			t = t.Next()
-		}
-		if page.NextCursor == nil {
-			return nil
-		}
-		f.Cursor = *page.NextCursor
-	}
+		warn.Do(func() { printWarnings(sh, page.Warnings) })
+		return page.Data, page.NextCursor, err
+	}))
 }
 
 // printWarnings prints warnings to standard error.
@@ -147,15 +138,6 @@ func printWarnings(sh *terminal.Shell, warnings []string) {
 	for _, w := range warnings {
 		fmt.Fprintf(sh.Err, "warning: %s\n", terminal.Printable(w))
 	}
-}
-
-// printRows prints the last response's elements as JSON, one per line.
-func printRows(sh *terminal.Shell, api *remote.Session) error {
-	rows, err := api.Rows()
-	for _, row := range rows {
-		err = errors.Join(err, terminal.PrintJSONLine(sh.Out, row))
-	}
-	return err
 }
 
 func newSummaryTable() *terminal.Table {

@@ -6,18 +6,17 @@
 package svixapi
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 const (
@@ -45,19 +44,20 @@ type Client struct {
 // Do makes a request and returns the response's JSON, or {} for a response without content. path
 // follows /api/v1. A json.RawMessage as in is sent byte for byte. in and out may be nil.
 func (c *Client) Do(ctx context.Context, method, path string, in, out any) (json.RawMessage, error) {
-	body, encoded := in.(json.RawMessage)
-	if !encoded && in != nil {
-		var text bytes.Buffer
-		e := json.NewEncoder(&text)
-		e.SetEscapeHTML(false) // the server stores a schema as it is written
-		if err := e.Encode(in); err != nil {
-			return nil, fmt.Errorf("%s %s: %w", method, path, err)
-		}
-		body = text.Bytes()
+	req := apicall.Request{Method: method, URL: c.Base + "/api/v1" + path, Bearer: c.Token, UserAgent: c.UserAgent}
+	var err error
+	if body, encoded := in.(json.RawMessage); encoded || in == nil {
+		req.Body = body
+	} else if req.Body, err = apicall.Encode(in); err != nil {
+		return nil, fmt.Errorf("%s %s: %w", method, path, err)
 	}
-	response, err := c.retry(ctx, func() ([]byte, error) { return c.exchange(ctx, method, path, body) })
+	var response []byte
+	err = apicall.Retry(ctx, c.retryDelay, new(int), func() (err error) {
+		response, err = c.try(ctx, req)
+		return err
+	})
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(ctx.Err(), err)
 	}
 	if out == nil {
 		out = &struct{}{} // still require a JSON object
@@ -74,55 +74,37 @@ func (c *Client) Get(ctx context.Context, path string, out any) error {
 	return err
 }
 
-// retry repeats try with exponential backoff and jitter, and never sooner than Retry-After asks.
-func (c *Client) retry(ctx context.Context, try func() ([]byte, error)) ([]byte, error) {
-	for n, delay := 0, firstRetryDelay; ; n, delay = n+1, min(2*delay, maxRetryDelay) {
-		response, err := try()
-		if n >= c.Retries || ctx.Err() != nil || !isTemporary(err) {
-			return response, err
-		}
-		wait := delay - rand.N(delay/2)
-		if refused, ok := errors.AsType[*client.Error](err); ok {
-			wait += refused.RetryAfter
-		}
-		if c.OnRetry != nil {
-			c.OnRetry(err, wait)
-		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
+// retryDelay is the client's apicall.Policy. It adds the backoff to Retry-After, so that a long
+// import slows down for a server that keeps refusing.
+func (c *Client) retryDelay(err error, n int) (time.Duration, bool) {
+	if n >= c.Retries || !isTemporary(err) {
+		return 0, false
 	}
+	delay := apicall.Backoff(firstRetryDelay, maxRetryDelay, n)
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		delay += refused.RetryAfter
+	}
+	if c.OnRetry != nil {
+		c.OnRetry(err, delay)
+	}
+	return delay, true
 }
 
-func (c *Client) exchange(ctx context.Context, method, path string, body []byte) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, method, c.Base+"/api/v1"+path, bytes.NewReader(body))
+// try makes a request once.
+func (c *Client) try(ctx context.Context, req apicall.Request) ([]byte, error) {
+	resp, err := req.Start(ctx, *c.HTTP)
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("Authorization", "Bearer "+c.Token)
-	req.Header.Set("Accept", "application/json")
-	req.Header.Set("User-Agent", c.UserAgent)
-	if body != nil {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	h := *c.HTTP // a redirect could leak the token or turn a POST into a GET
-	h.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	resp, err := h.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	response, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
+	response, err := apicall.Read(resp, maxResponseBytes)
 	switch {
+	case errors.Is(err, apicall.ErrTooLarge):
+		return nil, err
 	case err != nil:
-		return nil, &url.Error{Op: method, URL: req.URL.Redacted(), Err: err}
-	case len(response) > maxResponseBytes:
-		return nil, client.ErrResponseTooLarge
+		return nil, &url.Error{Op: req.Method, URL: req.URL, Err: err}
 	case resp.StatusCode < 200 || resp.StatusCode > 299:
 		return nil, newRefusal(resp, response)
-	case len(response) == 0 && method != http.MethodGet:
+	case len(response) == 0 && req.Method != http.MethodGet:
 		return []byte("{}"), nil
 	}
 	return response, nil

@@ -9,6 +9,8 @@ import (
 	"math"
 	"net/url"
 	"strconv"
+
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // MaxPage is the largest page size.
@@ -23,25 +25,25 @@ type Page[T any] struct {
 }
 
 // Pages yields the pages of a list until it ends, or until they hold limit items if limit is above
-// 0. An error ends the sequence.
+// 0. An error ends the sequence, which can be used once.
 func Pages[T any](ctx context.Context, c *Client, path string, filter url.Values, limit int) iter.Seq2[Page[T], error] {
-	return func(yield func(Page[T], error) bool) {
-		query := url.Values{}
-		maps.Copy(query, filter)
-		for left := cmp.Or(limit, math.MaxInt); left > 0; {
-			query.Set("limit", strconv.Itoa(min(left, MaxPage)))
-			var page Page[T]
-			err := c.Get(ctx, path+"?"+query.Encode(), &page)
-			if err == nil && !page.Done && (page.Iterator == nil || *page.Iterator == "" || *page.Iterator == query.Get("iterator")) {
-				err = fmt.Errorf("GET %s: the response neither ends the list nor names its next page", path)
-			}
-			if !yield(page, err) || err != nil || page.Done {
-				return
-			}
-			left -= len(page.Data)
-			query.Set("iterator", *page.Iterator)
+	query, left := url.Values{}, cmp.Or(limit, math.MaxInt)
+	maps.Copy(query, filter)
+	return apicall.Pages(query.Get("iterator"), func(iterator string) (page Page[T], next *string, err error) {
+		if query.Set("limit", strconv.Itoa(min(left, MaxPage))); iterator != "" {
+			query.Set("iterator", iterator)
 		}
-	}
+		if err := c.Get(ctx, path+"?"+query.Encode(), &page); err != nil || page.Done {
+			return page, nil, err
+		}
+		if page.Iterator == nil || *page.Iterator == "" || *page.Iterator == iterator {
+			return page, nil, fmt.Errorf("GET %s: the response neither ends the list nor names its next page", path)
+		}
+		if left -= len(page.Data); left <= 0 {
+			return page, nil, nil
+		}
+		return page, page.Iterator, nil
+	})
 }
 
 // All returns every item of a list.

@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/internal/apicall"
 )
 
 // newRefusal describes a response other than 2xx.
@@ -20,12 +18,7 @@ func newRefusal(resp *http.Response, body []byte) *client.Error {
 	if location := resp.Header.Get("Location"); location != "" {
 		e.Detail = "the redirect to " + location + " is not followed"
 	}
-	retryAfter := resp.Header.Get("Retry-After")
-	if seconds, err := strconv.ParseUint(retryAfter, 10, 31); err == nil {
-		e.RetryAfter = time.Duration(seconds) * time.Second
-	} else if at, err := http.ParseTime(retryAfter); err == nil {
-		e.RetryAfter = max(time.Until(at).Round(time.Second), 0)
-	}
+	e.RetryAfter = apicall.RetryAfter(resp)
 	return e
 }
 
@@ -66,7 +59,7 @@ func isTemporary(err error) bool {
 		serverFault := e.Status >= 500 && e.Status != http.StatusNotImplemented
 		return (serverFault || e.Status == http.StatusTooManyRequests) && e.RetryAfter <= maxRetryAfter
 	}
-	_, lost := errors.AsType[*url.Error](err)
+	_, lost := errors.AsType[apicall.NoResponse](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return lost && !untrusted
 }
