@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 // HTTP/2 is used only with hosts that support nothing else. The first connection offers just
@@ -39,7 +41,7 @@ var (
 // protocolSet remembers which protocols to offer to hosts that did not select HTTP/1.1.
 type protocolSet struct {
 	mu    sync.Mutex
-	hosts *lru[destination, offer]
+	hosts *simplelru.LRU[destination, offer]
 }
 
 type offer struct {
@@ -55,7 +57,7 @@ func newProtocolSet() *protocolSet {
 func (s *protocolSet) get(d destination, now time.Time) (protocols []string, known bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if o, ok := s.hosts.get(d); ok && now.Before(o.until) {
+	if o, ok := s.hosts.Get(d); ok && now.Before(o.until) {
 		return o.protocols, true
 	}
 	return onlyHTTP1, false
@@ -65,7 +67,7 @@ func (s *protocolSet) set(d destination, protocols []string, now time.Time) {
 	d.host = strings.Clone(d.host)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.hosts.set(d, offer{protocols, now.Add(protocolMemory)})
+	s.hosts.Add(d, offer{protocols, now.Add(protocolMemory)})
 }
 
 // refusesHTTP1 reports whether a handshake failed because it offered only HTTP/1.1.

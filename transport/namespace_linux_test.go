@@ -244,7 +244,7 @@ func rebindingIsTrapped(t *testing.T, trap *trap) {
 	forget := func(name string) { // the TTL is over
 		tr.resolver.mu.Lock()
 		defer tr.resolver.mu.Unlock()
-		tr.resolver.cache.set(name, cached{})
+		tr.resolver.cache.Add(name, cached{})
 	}
 	s.set("a.example.com", good)
 	if err := tr.CheckHost(context.Background(), "a.example.com", trap.port); err != nil {

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 // destination is the key of kept connections: scheme, host and port.
@@ -45,7 +47,7 @@ const poolShards = 32
 
 type poolShard struct {
 	mu    sync.Mutex
-	hosts *lru[destination, *idleStack]
+	hosts *simplelru.LRU[destination, *idleStack]
 }
 
 // idleStack holds a destination's idle connections; the last is the newest.
@@ -60,7 +62,7 @@ func newPool(o Options) *pool {
 		connFor:   o.ConnDuration,
 	}
 	for i := range p.shards {
-		p.shards[i].hosts = newLRU[destination, *idleStack](max(1, o.Hosts/poolShards))
+		p.shards[i].hosts = newLRU[destination, *idleStack](o.Hosts / poolShards)
 	}
 	return p
 }
@@ -75,7 +77,7 @@ func (p *pool) get(d destination) *conn {
 	s := p.shard(d)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	stack, ok := s.hosts.get(d)
+	stack, ok := s.hosts.Get(d)
 	if !ok || len(stack.conns) == 0 {
 		return nil
 	}
@@ -97,12 +99,14 @@ func (p *pool) put(c *conn, now time.Time) {
 	c.idle = now
 	s := p.shard(c.dest)
 	s.mu.Lock()
-	stack, ok := s.hosts.get(c.dest)
+	stack, ok := s.hosts.Get(c.dest)
 	var evicted *idleStack
 	if !ok {
 		stack = &idleStack{}
-		var full bool
-		if evicted, full = s.hosts.set(c.dest, stack); !full {
+		_, oldest, _ := s.hosts.GetOldest()
+		if s.hosts.Add(c.dest, stack) {
+			evicted = oldest
+		} else {
 			p.hosts.Add(1)
 		}
 	}
@@ -144,22 +148,18 @@ func (p *pool) sweep(now time.Time) {
 		s := &p.shards[i]
 		var old []*conn
 		s.mu.Lock()
-		s.hosts.each(func(it *lruItem[destination, *idleStack]) bool {
-			stack := it.value
+		for _, d := range s.hosts.Keys() {
+			stack, _ := s.hosts.Peek(d)
 			n := 0
 			for n < len(stack.conns) && now.Sub(stack.conns[n].idle) >= p.idleFor {
 				n++
 			}
-			if n > 0 {
-				old = append(old, stack.conns[:n]...)
-				stack.conns = slices.Delete(stack.conns, 0, n)
-			}
-			if len(stack.conns) == 0 {
-				s.hosts.remove(it)
+			old = append(old, stack.conns[:n]...)
+			if stack.conns = slices.Delete(stack.conns, 0, n); len(stack.conns) == 0 {
+				s.hosts.Remove(d)
 				p.hosts.Add(-1)
 			}
-			return true
-		})
+		}
 		s.mu.Unlock()
 		p.retire(old)
 	}
@@ -172,13 +172,18 @@ func (p *pool) close() {
 		s := &p.shards[i]
 		var all []*conn
 		s.mu.Lock()
-		s.hosts.each(func(it *lruItem[destination, *idleStack]) bool {
-			all = append(all, it.value.conns...)
-			s.hosts.remove(it)
+		for _, stack := range s.hosts.Values() {
+			all = append(all, stack.conns...)
 			p.hosts.Add(-1)
-			return true
-		})
+		}
+		s.hosts.Purge()
 		s.mu.Unlock()
 		p.retire(all)
 	}
+}
+
+// newLRU returns a cache of size entries, at least one. Its owner provides locking.
+func newLRU[K comparable, V any](size int) *simplelru.LRU[K, V] {
+	cache, _ := simplelru.NewLRU[K, V](max(1, size), nil) // only a size below 1 is an error
+	return cache
 }

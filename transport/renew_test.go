@@ -43,7 +43,7 @@ func receiversOn(t *testing.T, addrs ...string) (port uint16) {
 func expire(t *testing.T, tr *Transport, dest destination) time.Duration {
 	t.Helper()
 	tr.resolver.mu.Lock()
-	tr.resolver.cache.set(dest.host, cached{})
+	tr.resolver.cache.Add(dest.host, cached{})
 	tr.resolver.mu.Unlock()
 	c := tr.pool.get(dest)
 	if c == nil {
@@ -107,7 +107,7 @@ func TestNameInUseIsLookedUpAhead(t *testing.T) {
 	s.set("busy.example", "8.8.8.8")
 	lookup(t, tr, "busy.example")
 	r.mu.Lock()
-	e, _ := r.cache.get("busy.example")
+	e, _ := r.cache.Get("busy.example")
 	r.mu.Unlock()
 	if early := e.expires.Sub(e.renew); early != 15*time.Second {
 		t.Errorf("looked up %s before the addresses expire, want 15s", early)
@@ -115,9 +115,9 @@ func TestNameInUseIsLookedUpAhead(t *testing.T) {
 	ahead := func(fails bool, want string) { // triggers a refresh and waits for it
 		t.Helper()
 		r.mu.Lock()
-		e, _ := r.cache.get("busy.example")
+		e, _ := r.cache.Get("busy.example")
 		e.renew = time.Now()
-		r.cache.set("busy.example", e)
+		r.cache.Add("busy.example", e)
 		r.mu.Unlock()
 		release := make(chan struct{})
 		s.Handle(func(w dns.ResponseWriter, q *dns.Msg) bool {

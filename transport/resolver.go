@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"github.com/miekg/dns"
 	"golang.org/x/time/rate"
 
@@ -69,7 +70,7 @@ type resolver struct {
 
 	mu       sync.Mutex
 	closed   bool
-	cache    *lru[string, cached]
+	cache    *simplelru.LRU[string, cached]
 	calls    map[string]*lookupCall // bounded by maxCalls
 	maxCalls int
 }
@@ -140,7 +141,7 @@ func (r *resolver) addresses(ctx context.Context, name string) ([]netip.Addr, ti
 }
 
 func (r *resolver) cachedLocked(name string) (cached, bool) {
-	e, ok := r.cache.get(name)
+	e, ok := r.cache.Get(name)
 	return e, ok && time.Now().Before(e.expires)
 }
 
@@ -185,8 +186,8 @@ func (r *resolver) run(name string, call *lookupCall) {
 		call.result.renew = now.Add(a.TTL)
 	}
 	delete(r.calls, name)
-	r.cache.set(name, call.result)
-	r.entries.Store(int64(r.cache.len()))
+	r.cache.Add(name, call.result)
+	r.entries.Store(int64(r.cache.Len()))
 	r.mu.Unlock()
 	close(call.done)
 }

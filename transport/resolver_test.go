@@ -215,7 +215,7 @@ func TestTTLs(t *testing.T) {
 		tr.resolver.addresses(context.Background(), name)
 		tr.resolver.mu.Lock()
 		defer tr.resolver.mu.Unlock()
-		e, ok := tr.resolver.cache.get(name)
+		e, ok := tr.resolver.cache.Get(name)
 		if kept := e.expires.Sub(before); !ok || kept < want || kept > want+5*time.Second {
 			t.Errorf("%s is kept %v, want %v", name, kept, want)
 		}
@@ -240,7 +240,7 @@ func TestTTLs(t *testing.T) {
 	r := tr.resolver
 	s.set("over.example", "8.8.4.4")
 	r.mu.Lock()
-	r.cache.set("over.example", cached{addrs: []netip.Addr{netip.MustParseAddr("8.8.8.8")}, expires: time.Now()})
+	r.cache.Add("over.example", cached{addrs: []netip.Addr{netip.MustParseAddr("8.8.8.8")}, expires: time.Now()})
 	r.mu.Unlock()
 	if got := lookup(t, tr, "over.example"); !slices.Equal(got, []string{"8.8.4.4"}) {
 		t.Errorf("got %v", got)
@@ -390,12 +390,12 @@ func TestPartialDNSAnswerExpiresEarly(t *testing.T) {
 					r := tr.resolver
 					r.mu.Lock()
 					defer r.mu.Unlock()
-					e, _ := r.cache.get("both.example")
+					e, _ := r.cache.Get("both.example")
 					if left := time.Until(e.expires); left > ttl || left < ttl-time.Second {
 						t.Errorf("%v is valid for %s, want %s", want, left, ttl)
 					}
 					e.expires = time.Now()
-					r.cache.set("both.example", e)
+					r.cache.Add("both.example", e)
 				}
 				check(5*time.Second, addrs[good])
 				check(10*time.Second, addrs[good]) // the TTL doubles after another failure

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 // signers builds the signature headers. Each secret signs in two schemes:
@@ -27,7 +29,7 @@ import (
 // as signing a small body.
 type signers struct {
 	mu    sync.Mutex
-	cache *lru[string, *signer]
+	cache *simplelru.LRU[string, *signer]
 }
 
 // signerEntries is the number of secrets whose HMAC states are cached. A signing account uses
@@ -66,11 +68,11 @@ func newSigner(secret string) *signer {
 func (s *signers) of(secret string) *signer {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if sg, ok := s.cache.get(secret); ok {
+	if sg, ok := s.cache.Get(secret); ok {
 		return sg
 	}
 	sg := newSigner(secret)
-	s.cache.set(secret, sg)
+	s.cache.Add(secret, sg)
 	return sg
 }
 

@@ -172,7 +172,7 @@ func TestSignersAreSharedSafely(t *testing.T) {
 	for i := range 2 * signerEntries {
 		s.of(strconv.Itoa(i))
 	}
-	if n := s.cache.len(); n != signerEntries {
+	if n := s.cache.Len(); n != signerEntries {
 		t.Errorf("%d states kept, bound %d", n, signerEntries)
 	}
 }
