@@ -32,7 +32,7 @@ func (p *pickyEgress) Do(req *transport.Request, res *transport.Result) {
 		res.Outcome, res.Code = transport.Delivered, ""
 		p.delivered.Add(1)
 	case 401:
-		if req.MessageID == "" { // messages are retried after any status
+		if !req.NeverReject {
 			res.Outcome = transport.Rejected
 		}
 	}

@@ -21,7 +21,7 @@ const httpDate = "Mon, 02 Jan 2006 15:04:05 GMT"
 //	2xx                     Delivered
 //	3xx (never followed)    Failed
 //	408, 429                Failed
-//	other 4xx, 410 too      Failed for a message or if req.RetryOn has it, else Rejected
+//	other 4xx, 410 too      Failed with req.NeverReject or if req.RetryOn has it, else Rejected
 //	5xx                     Failed
 //	1xx as the final one    fault: invalid_response
 //	anything else           fault: invalid_response
@@ -36,7 +36,7 @@ func classify(head *responseHead, req *Request, res *Result, now time.Time) *fau
 	case status < 300:
 		res.Outcome = Delivered
 		return nil
-	case req.MessageID == "" && !alwaysRetried(status) && !slices.Contains(req.RetryOn, status):
+	case req.refused() == Rejected && !alwaysRetried(status) && !slices.Contains(req.RetryOn, status):
 		res.Outcome = Rejected
 	default:
 		res.Outcome = Failed

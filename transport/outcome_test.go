@@ -297,3 +297,18 @@ func TestFramingIsBounded(t *testing.T) {
 		t.Errorf("%d of these connections were kept", s.IdleConns)
 	}
 }
+
+func TestCallerDecidesWhetherRefusalIsFinal(t *testing.T) {
+	req := to(receiver(t, responding(always(reply(410, "")))), "POST", "/", "{}")
+	for code, tr := range map[Code]*Transport{
+		CodeHTTPStatus:     open(t),
+		CodeAddressBlocked: open(t, func(o *Options) { o.EgressAllow = nil }),
+	} {
+		for never, want := range map[bool]Outcome{false: Rejected, true: Failed} {
+			req.NeverReject = never
+			if res := do(tr, req); res.Outcome != want || res.Code != code {
+				t.Errorf("NeverReject %t: %v with %s, want %v with %s", never, res.Outcome, res.Code, want, code)
+			}
+		}
+	}
+}

@@ -34,13 +34,23 @@ type Request struct {
 
 	// RetryOn lists 4xx statuses that mean Failed instead of Rejected.
 	RetryOn []int
+	// NeverReject makes every 4xx status and a blocked address Failed instead of Rejected.
+	NeverReject bool
 
 	// MessageID makes the request a message to an endpoint. It is signed with this id in the svix-
-	// and webhook- headers, and Secrets may be Ed25519 keys (whsk_...). Its outcome is never
-	// Rejected, and Result.Body keeps up to 20,000 bytes, also after a success.
+	// and webhook- headers, and Secrets may be Ed25519 keys (whsk_...). Result.Body keeps up to
+	// 20,000 bytes, also after a success. It implies NeverReject, which older callers do not set.
 	MessageID string
 	// Restricted applies Options.PortalEgressAllow instead of Options.EgressAllow.
 	Restricted bool
+}
+
+// refused returns the outcome of a failure that is final unless the caller retries everything.
+func (r *Request) refused() Outcome {
+	if r.NeverReject || r.MessageID != "" {
+		return Failed
+	}
+	return Rejected
 }
 
 // defaultTimeout applies to requests without a Timeout. It equals the API's default.

@@ -107,9 +107,7 @@ func (t *Transport) Do(req *Request, res *Result) {
 // noteBlocked completes the result of an attempt that the address guard refused.
 func (t *Transport) noteBlocked(req *Request, res *Result) {
 	t.blocked.Add(1)
-	if req.MessageID == "" {
-		res.Outcome = Rejected
-	}
+	res.Outcome = req.refused()
 	if req.Restricted {
 		res.Detail = faultRestricted.detail
 		err := t.restricted.checkKnown(hostname.Normalize(req.Host), req.Port)

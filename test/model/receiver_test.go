@@ -78,7 +78,7 @@ func (n *network) Do(req *transport.Request, res *transport.Result) {
 		res.Status, res.Outcome = status, transport.Delivered
 	default:
 		res.Status, res.Code, res.Detail, res.Body = status, transport.CodeHTTPStatus, http.StatusText(status), []byte("sorry")
-		if status == http.StatusUnauthorized && req.MessageID == "" {
+		if status == http.StatusUnauthorized && !req.NeverReject {
 			res.Outcome = transport.Rejected
 		}
 		if status == http.StatusTooManyRequests {

@@ -53,6 +53,7 @@ func (w *attempter) resolveMessage(now time.Time) error {
 	}
 	req.Headers, req.Credentials, req.Restricted = appendHeaders(req.Headers, ep), true, ep.ByCustomer
 	req.MessageID = fanout.MessagePrefix.Format(fanout.IDOf(part.ID))
+	req.NeverReject = true // the schedule retries every failure
 	return err
 }
 
