@@ -53,9 +53,8 @@
 // # Design decisions
 //
 //   - Invalid UTF-8 and duplicate fields are a 400, because parsers disagree about them. Names may
-//     repeat inside body and metadata, which are not interpreted. Unlike I-JSON (RFC 7493), a
-//     request may be UTF-16, start with a byte order mark, or have half a surrogate pair. That half
-//     stays in a JSON body and in metadata, is refused in idempotency_key, and is U+FFFD elsewhere.
+//     repeat inside body and metadata, which are not interpreted. UTF-16 and lone surrogates are
+//     accepted.
 //   - Whole numbers may be written as 5.0 or 1e3, as some encoders do.
 //   - A target cannot be an IP address, since only domains can be verified. The exceptions are
 //     trusted accounts, and loopback with Options.Dev.

@@ -7,7 +7,6 @@ import (
 	"go/types"
 	"io/fs"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -15,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/engine"
@@ -29,8 +27,10 @@ func TestErrorsPageListsEveryError(t *testing.T) {
 		want = append(want, e.status+" "+e.message)
 	}
 	variable := regexp.MustCompile(`<\w+>`)
-	for _, row := range matchesInFile(t, manual+"errors.md", "(?m)^\\| (\\d{3}) \\| `([^`]+)` \\| [^|]+ \\|$") {
-		got = append(got, row[1]+" "+variable.ReplaceAllString(row[2], "*"))
+	for _, row := range matchesInFile(t, manual+"errors.md", `(?m)^\| (\d{3}) ([^|]+) \| [^|]+ \|$`) {
+		for _, message := range codeSpans(row[2]) {
+			got = append(got, row[1]+" "+variable.ReplaceAllString(message, "*"))
+		}
 	}
 	checkListed(t, "errors.md", got, want)
 }
@@ -51,29 +51,9 @@ func TestErrorExamplesMatchSource(t *testing.T) {
 	}
 }
 
-// TestLimitsPageListsEveryFlag compares the flags and defaults in limits.md with those of serve. A
-// flag is a limit if it is in the help's group "Limits" or is named like one.
-func TestLimitsPageListsEveryFlag(t *testing.T) {
-	help := programHelp(t, "serve")
-	group := regexp.MustCompile(`(?ms)^Limits:?\n.*?^\S`).FindString(help)
-	if group == "" {
-		t.Fatal("the help of serve has no group Limits")
-	}
-	limitName := regexp.MustCompile(`^(max|min|retention|retain)-|-(window|per-second|per-app)$`)
-	var want, got []string
-	for _, m := range helpFlag.FindAllStringSubmatch(help, -1) {
-		if strings.Contains(group, m[0]) || limitName.MatchString(m[1]) {
-			want = append(want, "--"+m[1]+"="+normalizeLimit(m[2]))
-		}
-	}
-	for _, row := range matchesInFile(t, manual+"limits.md", "(?m)^\\|[^|]+\\| ([^|]+) \\| `(--[a-z-]+)` \\|") {
-		got = append(got, row[2]+"="+normalizeLimit(row[1]))
-	}
-	checkListed(t, "limits.md", got, want)
-}
-
 // TestCommandLinePageMatchesHelp compares the commands and exit statuses in command-line.md with
-// the program's help.
+// the program's help. The row "`keys create`, `list`" names two commands of keys, and benchmarking.md
+// names the scenarios of bench.
 func TestCommandLinePageMatchesHelp(t *testing.T) {
 	_, help, _ := strings.Cut(programHelp(t), "\nCommands:\n")
 	entry := regexp.MustCompile(`(?m)^ {2,3}(\d+|[a-z][a-z-]*(?: [a-z-]+)*)(?: \(.*?\))?(?:  |$)`)
@@ -81,10 +61,32 @@ func TestCommandLinePageMatchesHelp(t *testing.T) {
 	for _, m := range entry.FindAllStringSubmatch(help, -1) {
 		want = append(want, m[1])
 	}
-	for _, row := range matchesInFile(t, manual+"command-line.md", "(?m)^\\| (?:`harepost ([a-z -]+)`|(\\d+)) \\|") {
-		got = append(got, row[1]+row[2])
+	for _, row := range matchesInFile(t, manual+"command-line.md", "(?m)^\\| (?:(`[a-z][^|]*)|(\\d+)) \\|") {
+		group := ""
+		for _, name := range codeSpans(row[1]) {
+			if first, rest, ok := strings.Cut(name, " "); ok {
+				group, name = first+" ", rest
+			}
+			got = append(got, group+name)
+		}
+		if row[2] != "" {
+			got = append(got, row[2])
+		}
+	}
+	for _, row := range matchesInFile(t, manual+"benchmarking.md", "(?m)^\\| `([a-z-]+)` \\|") {
+		got = append(got, "bench "+row[1])
 	}
 	checkListed(t, "command-line.md", got, want)
+}
+
+var codeSpan = regexp.MustCompile("`([^`]+)`")
+
+// codeSpans returns the texts between backticks.
+func codeSpans(markdown string) (spans []string) {
+	for _, m := range codeSpan.FindAllStringSubmatch(markdown, -1) {
+		spans = append(spans, m[1])
+	}
+	return spans
 }
 
 // checkListed reports the entries that only the page, or only the program, has.
@@ -105,11 +107,7 @@ func checkListed(t *testing.T, page string, inPage, inProgram []string) {
 // matchesInFile returns the submatches of expr in a file. It fails the test if there are none.
 func matchesInFile(t *testing.T, file, expr string) [][]string {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	matches := regexp.MustCompile(expr).FindAllStringSubmatch(string(text), -1)
+	matches := regexp.MustCompile(expr).FindAllStringSubmatch(readText(t, file), -1)
 	if len(matches) == 0 {
 		t.Fatalf("%s: nothing matches %s", file, expr)
 	}
@@ -124,28 +122,6 @@ func programHelp(t *testing.T, command ...string) string {
 		t.Fatal(err)
 	}
 	return string(help)
-}
-
-// normalizeLimit gives equal values the same spelling, such as "7 days" and "168h".
-func normalizeLimit(value string) string {
-	number, unit, _ := strings.Cut(strings.ReplaceAll(value, ",", ""), " ")
-	if n, err := strconv.Atoi(number); err == nil {
-		switch unit {
-		case "KiB":
-			return strconv.Itoa(n << 10)
-		case "MiB":
-			return strconv.Itoa(n << 20)
-		case "days":
-			number, unit = strconv.Itoa(24*n), "h"
-		}
-	}
-	switch d, err := time.ParseDuration(number + unit); {
-	case value == "none", value == "automatic", err == nil && d == 0:
-		return "0"
-	case err == nil:
-		return d.String()
-	}
-	return number + unit
 }
 
 // An apiError is a Problem literal in the API's source. A "*" stands for computed text.

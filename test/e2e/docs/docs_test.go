@@ -14,6 +14,7 @@
 //	go file=a.go          written to that file; so are js, python, json, toml with file=
 //	go                    a whole file that must compile
 //
+// A page that links to the quickstart's section "Set up" begins with that section's blocks.
 // The comment <!-- stop --> stops the document's terminals as Ctrl-C would.
 //
 // Exported variables persist between blocks. A key, secret or id that ends in "..." (hp_live_...,
@@ -28,6 +29,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -65,11 +67,7 @@ func documents(t *testing.T) []string {
 
 func readBlocks(t *testing.T, file string) []block {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	blocks, err := parse(string(text))
+	blocks, err := parse(readText(t, file))
 	if err != nil {
 		t.Fatalf("%s: %v", file, err)
 	}
@@ -79,6 +77,7 @@ func readBlocks(t *testing.T, file string) []block {
 // TestCommands runs every document.
 func TestCommands(t *testing.T) {
 	harnesstest.Need(t, "bash")
+	setUp := sectionBlocks(t, manual+"quickstart.md", "Set up")
 	for _, file := range documents(t) {
 		blocks := readBlocks(t, file)
 		if !runnable(blocks) {
@@ -86,9 +85,25 @@ func TestCommands(t *testing.T) {
 		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
-			newReader(t).follow(filepath.Base(file), blocks)
+			r := newReader(t)
+			if slices.Contains(links(readText(t, file)), "quickstart.md#set-up") {
+				r.follow("quickstart.md", setUp)
+			}
+			r.follow(filepath.Base(file), blocks)
 		})
 	}
+}
+
+// sectionBlocks returns the blocks between a second-level heading and the next.
+func sectionBlocks(t *testing.T, file, heading string) []block {
+	t.Helper()
+	before, rest, _ := strings.Cut(readText(t, file), "\n## "+heading+"\n")
+	section, _, _ := strings.Cut(rest, "\n## ")
+	blocks, err := parse(strings.Repeat("\n", strings.Count(before, "\n")+2) + section) // keeps the line numbers
+	if err != nil || len(blocks) == 0 {
+		t.Fatalf("%s: no blocks under %q (%v)", file, heading, err)
+	}
+	return blocks
 }
 
 func runnable(blocks []block) bool {
@@ -131,12 +146,12 @@ func TestGoCompiles(t *testing.T) {
 // TestLinks checks that relative links point to existing files and headings.
 func TestLinks(t *testing.T) {
 	anchorsOf := map[string]map[string]bool{} // by file: many links lead to one long page
-	for _, file := range append(documents(t), root+"/ARCHITECTURE.md", root+"/INVARIANTS.md") {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, link := range links(string(text)) {
+	files := documents(t)
+	for _, name := range []string{"ARCHITECTURE", "CHANGELOG", "CONTRIBUTING", "INVARIANTS", "SECURITY"} {
+		files = append(files, filepath.Join(root, name+".md"))
+	}
+	for _, file := range files {
+		for _, link := range links(readText(t, file)) {
 			path, fragment, _ := strings.Cut(link, "#")
 			target := file
 			if path != "" {

@@ -1,69 +1,76 @@
 package docs_test
 
 import (
-	"os"
-	"os/exec"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/harepost/harepost/test/harnesstest"
+	"time"
 )
 
 var (
-	helpFlag    = regexp.MustCompile(`(?m)^ {2,6}(?:-\w, )?--([a-z0-9-]+)(?:=(\S+))?`)
-	helpEnv     = regexp.MustCompile(`\(\$(HAREPOST_\w+)\)`)
+	helpFlag    = regexp.MustCompile(`(?ms)^ {2,6}--([a-z0-9-]+)(?:=(\S+))?.*?\(\$(HAREPOST_\w+)\)`)
 	placeholder = regexp.MustCompile(`^[A-Z:,.]+$`)
-	flagRow     = regexp.MustCompile("(?m)^\\| `--([a-z0-9-]+)` \\| `(\\w+)` \\| (?:`([^`]*)`)? ?\\|")
+	limitName   = regexp.MustCompile(`^(max|min|retention)-|-(window|per-second|per-app)$`)
 )
 
-// A flag is a flag's environment variable and default value.
-type flag struct{ env, value string }
+// TestFlagTables checks that each flag of serve stands with its default in one page: in limits.md
+// if it is in the help's group "Limits" or is named like a limit, and otherwise in configure.md.
+// The variables must follow the rule that configure.md states.
+func TestFlagTables(t *testing.T) {
+	help := programHelp(t, "serve")
+	group := regexp.MustCompile(`(?ms)^Limits:?\n.*?^\S`).FindString(help)
+	if group == "" {
+		t.Fatal("the help of serve has no group Limits")
+	}
+	var limits, settings []string
+	for _, m := range helpFlag.FindAllStringSubmatch(help, -1) {
+		name, value, variable := m[1], strings.Trim(m[2], `"`), m[3]
+		if want := "HAREPOST_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_")); variable != want {
+			t.Errorf("--%s has the variable %s, want %s", name, variable, want)
+		}
+		switch {
+		case strings.Contains(group, m[0]) || limitName.MatchString(name):
+			limits = append(limits, "--"+name+"="+normalizeLimit(value))
+		case value == "" || placeholder.MatchString(m[2]):
+			settings = append(settings, "--"+name)
+		default:
+			settings = append(settings, "--"+name+"="+value)
+		}
+	}
 
-// TestFlagTable checks that the table in configure.md has the same flags, variables and defaults as
-// `harepost serve --help`.
-func TestFlagTable(t *testing.T) {
-	help, err := exec.CommandContext(t.Context(), harnesstest.Program(t), "serve", "--help").Output()
-	if err != nil {
-		t.Fatal(err)
+	var got []string
+	for _, row := range matchesInFile(t, manual+"limits.md", "(?m)^\\|[^|]*`(--[a-z-]+)`[^|]*\\| ([^|]+) \\|") {
+		got = append(got, row[1]+"="+normalizeLimit(row[2]))
 	}
-	want := map[string]flag{}
-	starts := helpFlag.FindAllStringSubmatchIndex(string(help), -1)
-	for i, m := range starts {
-		end := len(help)
-		if i+1 < len(starts) {
-			end = starts[i+1][0]
-		}
-		name := string(help[m[2]:m[3]])
-		env := helpEnv.FindStringSubmatch(string(help[m[0]:end]))
-		if name == "help" || env == nil {
-			continue
-		}
-		value := ""
-		if m[4] >= 0 && !placeholder.Match(help[m[4]:m[5]]) {
-			value = strings.Trim(string(help[m[4]:m[5]]), `"`)
-		}
-		want[name] = flag{env[1], value}
+	checkListed(t, "limits.md", got, limits)
+
+	got = nil
+	tables := matchesInFile(t, manual+"configure.md", `(?s)\n## Flags\n(.*?)\n## `)[0][1]
+	for _, cell := range regexp.MustCompile(`(?m)^\|[^|]+`).FindAllString(tables, -1) {
+		got = append(got, codeSpans(cell)...)
 	}
-	text, err := os.ReadFile(manual + "configure.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := map[string]flag{}
-	for _, row := range flagRow.FindAllStringSubmatch(string(text), -1) {
-		got[row[1]] = flag{row[2], row[3]}
-	}
-	for name, w := range want {
-		if g, ok := got[name]; !ok || g != w {
-			t.Errorf("--%s: configure.md has %q, the help %q", name, g, w)
+	checkListed(t, "configure.md", got, settings)
+}
+
+// normalizeLimit gives equal values the same spelling, such as "7 days" and "168h".
+func normalizeLimit(value string) string {
+	number, unit, _ := strings.Cut(strings.ReplaceAll(value, ",", ""), " ")
+	if n, err := strconv.Atoi(number); err == nil {
+		switch unit {
+		case "KiB":
+			return strconv.Itoa(n << 10)
+		case "MiB":
+			return strconv.Itoa(n << 20)
+		case "days":
+			number, unit = strconv.Itoa(24*n), "h"
 		}
 	}
-	for name := range got {
-		if _, ok := want[name]; !ok {
-			t.Errorf("--%s is in configure.md and not in the help", name)
-		}
+	switch d, err := time.ParseDuration(number + unit); {
+	case value == "none", value == "automatic", err == nil && d == 0:
+		return "0"
+	case err == nil:
+		return d.String()
 	}
-	if len(want) < 10 {
-		t.Errorf("only %d flags found in the help", len(want))
-	}
+	return number + unit
 }

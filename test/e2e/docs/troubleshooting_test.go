@@ -16,7 +16,6 @@ import (
 // troubleshooting.md is part of a string literal in the product. "..." matches any text.
 func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
 	literals := productLiterals(t)
-	quoted := regexp.MustCompile("`([^`]+)`")
 	found := 0
 	for line := range strings.Lines(readText(t, manual+"troubleshooting.md")) {
 		row, isRow := strings.CutPrefix(line, "| ")
@@ -24,15 +23,15 @@ func TestTroubleshootingQuotesExistingMessages(t *testing.T) {
 		if !isRow || cell == "message" || cell == "---" {
 			continue
 		}
-		messages := quoted.FindAllStringSubmatch(cell, -1)
+		messages := codeSpans(cell)
 		if len(messages) == 0 {
 			t.Errorf("the row %q quotes no message", cell)
 		}
 		for _, m := range messages {
 			found++
-			want := regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(m[1]), `\.\.\.`, ".+"))
+			want := regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(m), `\.\.\.`, ".+"))
 			if !slices.ContainsFunc(literals, want.MatchString) {
-				t.Errorf("no string in the code contains %q", m[1])
+				t.Errorf("no string in the code contains %q", m)
 			}
 		}
 	}
