@@ -21,6 +21,9 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
 	"github.com/harepost/harepost/engine/internal/catalog"
+	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/protocol"
+	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/randtest"
 )
@@ -410,4 +413,47 @@ func BenchmarkCatalog(b *testing.B) {
 	runtime.GC()
 	runtime.ReadMemStats(&memory)
 	b.ReportMetric(float64(memory.HeapAlloc)/(1<<20), "heap-MiB")
+}
+
+// passwordKind is a kind of object that only this test declares. An account has one.
+var passwordKind = record.Declare(record.Kind[string]{
+	Prefix: 0xfe, Name: "password", Plural: "passwords", Protocol: protocol.Newest, MaxCount: 1, MaxBytes: 100, Cached: true,
+	Fields: func(c *codec.Coder, text *string) { c.Secret(func(c *codec.Coder) { c.String(text) }) },
+})
+
+func TestDeclaredKindIsSealedBackedUpCheckedAndErased(t *testing.T) {
+	t.Parallel()
+	const password = "the quick brown password"
+	ctx, o := t.Context(), testOptions(t, vfs.NewMem())
+	o.Keyring = newKeyring(t, newKeyLine(t, "k1"))
+	e := openEngine(t, o)
+	a := newAccount(t, e)
+	succeeds(t)(catalog.ObjectsOf(e.catalog, passwordKind).Update(ctx, a, "", true, func(text *string, _ time.Time) error {
+		*text = password
+		return nil
+	}))
+	var archive bytes.Buffer
+	b, err := e.Backup(ctx)
+	succeeds(t)(err)
+	succeeds(t)(errors.Join(b.Write(ctx, &archive), b.Close()))
+	if files := holds(t, o.FS, "data", password); len(files) > 0 || bytes.Contains(archive.Bytes(), []byte(password)) {
+		t.Errorf("the password is in clear text in the backup or in %v", files)
+	}
+
+	restored := testOptions(t, vfs.NewMem())
+	restored.Keyring = o.Keyring
+	unpack(t, restored.FS, "data", &archive)
+	e = openEngine(t, restored)
+	passwords := catalog.ObjectsOf(e.catalog, passwordKind)
+	if got, err := passwords.Get(a, ""); got != password || e.RequiredProtocol() != Protocol {
+		t.Errorf("restored %q, %v, with protocol %d", got, err, e.RequiredProtocol())
+	}
+	dumpState(t, e) // reports a record of an unknown kind
+
+	succeeds(t)(e.DeleteAccount(ctx, a))
+	awaitCondition(t, "the sweep", func() bool { return !e.state().Directory().IsDeleted(a) })
+	if _, err := passwords.Get(a, ""); !errors.Is(err, ErrNotFound) {
+		t.Errorf("read after the deletion: %v", err)
+	}
+	dumpState(t, e) // reports a record without an account
 }

@@ -132,7 +132,7 @@ func (v *verifier) verifyRecords() error {
 }
 
 // getter returns Get for one account. It adds errors to *failure.
-func (r Records) getter(a account.ID, failure *error) func(key []byte) []byte {
+func (r Records) getter(a account.ID, failure *error) record.Getter {
 	return func(key []byte) []byte {
 		value, err := r.Get(a, key)
 		*failure = errors.Join(*failure, err)

@@ -30,9 +30,7 @@ func cloneApp(app fanout.App) fanout.App {
 
 // Apps returns a page of an account's applications.
 func (s apps) Apps(_ context.Context, a account.ID, c fanout.Cursor[fanout.ID]) (fanout.Page[fanout.App], error) {
-	l := listing[fanout.App]{decode: record.DecodeApp}
-	l.lower, l.upper = record.App.Range()
-	return readPage(s.store, a, l, c, c.From[:])
+	return readPage(s.store, a, listing[fanout.App]{kind: record.App}, c, c.From[:])
 }
 
 // CreateApp creates an application. It keeps ID and CreatedAt if they are set. An id or uid in use
@@ -132,19 +130,17 @@ func hasRef(app *fanout.App, ref string) bool {
 // commitApp completes app and commits it together with its uid. old is nil for a new application.
 // The application's lock must be held.
 func (s apps) commitApp(w *write, old, app *fanout.App, reply *fanout.Reply[fanout.App]) error {
-	oldUID, oldBytes, createdAt := "", 0, w.now
+	oldUID, createdAt := "", w.now
 	if old != nil {
-		app.ID, oldUID, oldBytes, createdAt = old.ID, old.UID, len(record.EncodeApp(old)), old.CreatedAt
+		app.ID, oldUID, createdAt = old.ID, old.UID, old.CreatedAt
 	}
 	if app.CreatedAt.IsZero() {
 		app.CreatedAt = createdAt
 	}
 	app.UpdatedAt = w.now
-	value := record.EncodeApp(app)
-	if err := w.resize("application", oldBytes, len(value)); err != nil {
+	if err := put(s.store, w, record.App, record.App.Key(app.ID), old, app); err != nil {
 		return err
 	}
-	w.Put(record.App.Key(app.ID), value)
 	if err := putReply(s.store, w, reply, app); err != nil {
 		return err
 	}
@@ -211,22 +207,20 @@ func (s apps) OperationalApp(ctx context.Context, a account.ID, create bool) (fa
 		return app, err
 	}
 	app := fanout.App{ID: s.opts.NewID(), Name: "Operational webhooks", CreatedAt: w.now, UpdatedAt: w.now}
-	w.Put(key, record.EncodeApp(&app))
-	w.grows = true
+	if err := put(s.store, w, record.OperationalApp, key, nil, &app); err != nil {
+		return fanout.App{}, err
+	}
 	return app, s.commit(w)
 }
 
 var errNoOperationalApp = notFound("application", "operational webhooks")
 
 func (s apps) operationalApp(a account.ID) (fanout.App, error) {
-	value, err := s.lookUp(a, record.OperationalApp.Key())
-	if err != nil {
-		return fanout.App{}, err
+	app, found, err := load(s.store, a, record.OperationalApp, record.OperationalApp.Key())
+	if err == nil && !found {
+		err = errNoOperationalApp
 	}
-	if value == nil {
-		return fanout.App{}, errNoOperationalApp
-	}
-	return record.DecodeApp(value)
+	return app, err
 }
 
 // withApp locks an application, and calls fn with a new write and the current snapshot.

@@ -23,17 +23,12 @@ func (s blobs) Response(_ context.Context, a account.ID, hash [16]byte) (data []
 	since, until := s.core.Clock.Span(record.ResponseWindow)
 	first := record.ResponseKey(time.UnixMilli(since), hash)
 	for key := record.ResponseKey(time.UnixMilli(until), hash); key != nil; {
-		value, err := s.get(a, key)
-		if err != nil {
+		blob, found, err := load(s.store, a, record.Response, key)
+		if err != nil || found && blob.StoredAt.UnixMilli() <= since {
 			return nil, false, err
 		}
-		if value != nil {
-			storedAt, private, err := record.DecodeBlob(value)
-			if err != nil || storedAt.UnixMilli() <= since {
-				return nil, false, err
-			}
-			data, err = s.vault.OpenRecord(a, key, private)
-			return data, err == nil, err
+		if found {
+			return blob.Data, true, nil
 		}
 		if key, err = s.earlierResponseKey(a, first, key); err != nil {
 			return nil, false, err
@@ -63,8 +58,7 @@ func (s blobs) SaveResponse(ctx context.Context, a account.ID, hash [16]byte, da
 	if err != nil {
 		return err
 	}
-	w.grows = true
-	return s.commitBlob(w, record.ResponseKey(w.now, hash), data)
+	return s.commitBlob(w, record.Response, record.ResponseKey(w.now, hash), data)
 }
 
 // putReply adds the response about a created object to w, unless reply is nil.
@@ -72,23 +66,15 @@ func putReply[T any](s *store, w *write, reply *fanout.Reply[T], created *T) err
 	if reply == nil {
 		return nil
 	}
-	return blobs{s}.putBlob(w, record.ResponseKey(w.now, reply.Hash), reply.Encode(created))
+	blob := record.Blob{StoredAt: w.now, Data: reply.Encode(created)}
+	return put(s, w, record.Response, record.ResponseKey(w.now, reply.Hash), nil, &blob)
 }
 
-func (s blobs) commitBlob(w *write, key, data []byte) error {
-	if err := s.putBlob(w, key, data); err != nil {
+func (s blobs) commitBlob(w *write, kind *record.Kind[record.Blob], key, data []byte) error {
+	if err := put(s.store, w, kind, key, nil, &record.Blob{StoredAt: w.now, Data: data}); err != nil {
 		return err
 	}
 	return s.commit(w)
-}
-
-func (s blobs) putBlob(w *write, key, data []byte) error {
-	private, err := s.vault.SealRecord(w.Account, key, data)
-	if err != nil {
-		return err
-	}
-	w.Put(key, record.EncodeBlob(w.now, private))
-	return nil
 }
 
 // tokenSecretBytes is enough for HS512.
@@ -128,7 +114,8 @@ func (s blobs) TokenSecret(ctx context.Context) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if err := s.commitBlob(w, key, secret); err != nil {
+	w.urgent = true // tokens must work while the disk is full
+	if err := s.commitBlob(w, record.TokenSecret, key, secret); err != nil {
 		return nil, err
 	}
 	return secret, nil
@@ -144,10 +131,6 @@ func (s blobs) readTokenSecret() (secret []byte, current bool, err error) {
 	if value == nil {
 		return nil, false, fmt.Errorf("token secret: %w", fanout.ErrNotFound)
 	}
-	_, private, err := record.DecodeBlob(value)
-	if err != nil {
-		return nil, false, err
-	}
-	secret, err = s.vault.OpenRecord(command.ServerAccount, key, private)
-	return bytes.Clone(secret), private.Sealed == s.vault.Enabled(), err
+	blob, err := record.TokenSecret.Decode(value, s.vault.RecordCipher(command.ServerAccount, key))
+	return blob.Data, record.TokenSecret.IsSealed(value) == s.vault.Enabled(), err
 }

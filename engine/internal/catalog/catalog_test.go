@@ -111,7 +111,7 @@ func TestEndpointChecksOnlyChangedValues(t *testing.T) {
 func TestEndpointsAreBoundedInNumberAndSize(t *testing.T) {
 	f := newFixture(t)
 	app := f.newApp("")
-	wantErr(t, errOf(f.newEndpoint(app, fanout.Endpoint{Description: strings.Repeat("x", maxRecordBytes)})), fanout.ErrLimit)
+	wantErr(t, errOf(f.newEndpoint(app, fanout.Endpoint{Description: strings.Repeat("x", record.Endpoint.MaxBytes)})), fanout.ErrLimit)
 	for _, uid := range []string{"", "", "e"} {
 		must(f.newEndpoint(app, fanout.Endpoint{UID: uid}))
 	}
@@ -282,7 +282,7 @@ func TestDeletedEndpointsExpireInBoundedSteps(t *testing.T) {
 	recent := command.Records{Account: f.a} // they sort before the expired endpoint
 	for i := range stepEndpoints {
 		ep := fanout.Endpoint{ID: fanout.ID{0, byte(i >> 8), byte(i)}, App: app, Deleted: true, UpdatedAt: f.core.Now()}
-		recent.Put(record.DeletedEndpoint.Key(app, ep.ID), record.EncodeEndpoint(&ep, record.Private{}))
+		recent.Put(record.DeletedEndpoint.Key(app, ep.ID), record.DeletedEndpoint.Clear(&ep))
 	}
 	coretest.Commit(t, f.core, command.AppendRecords(nil, &recent))
 	x := NewExpirer(f.Service)

@@ -1,6 +1,6 @@
 // Package catalog keeps the applications, endpoints and event types of accounts. It also links
 // organizations to accounts, and stores the token secret and the responses to idempotent requests.
-// Package record has the encodings. The package starts no goroutine.
+// [Objects] serves any further kind that package record declares. The package starts no goroutine.
 //
 // # Changes
 //

@@ -64,9 +64,10 @@ func (s *endpoints) edit(ctx context.Context, a account.ID, app fanout.ID, e end
 
 // isReported reports whether an update has changed more than headers and bookkeeping.
 func isReported(old *fanout.Endpoint, ep fanout.Endpoint) bool {
+	rotated := ep.Secrets[0].Text != old.Secrets[0].Text
 	ep.UpdatedAt, ep.ByCustomer, ep.FailingSince = old.UpdatedAt, old.ByCustomer, old.FailingSince
-	return ep.UserInfo != old.UserInfo || ep.Secrets[0].Text != old.Secrets[0].Text ||
-		!bytes.Equal(record.EncodeEndpoint(old, record.Private{}), record.EncodeEndpoint(&ep, record.Private{}))
+	ep.Headers, ep.Secrets = old.Headers, old.Secrets
+	return rotated || !bytes.Equal(record.Endpoint.Clear(old), record.Endpoint.Clear(&ep))
 }
 
 // claimID checks that no endpoint of the account has an imported id. The id's lock must be held.
@@ -141,9 +142,9 @@ const (
 
 // checkTotalSize refuses an edit that makes the endpoints of an application too large.
 func (s *endpoints) checkTotalSize(app *Snapshot, old, ep *fanout.Endpoint) error {
-	growth := clearBytes(ep)
+	growth := len(record.Endpoint.Clear(ep))
 	if old != nil {
-		growth -= clearBytes(old)
+		growth -= len(record.Endpoint.Clear(old))
 	}
 	if limit := max(minTotalBytes, averageBytes*s.opts.EndpointsPerApp); growth > 0 && app.storedBytes+growth > limit {
 		return fmt.Errorf("%w: the endpoints of an application may take %d bytes together: delete or shorten some", fanout.ErrLimit, limit)
@@ -162,7 +163,7 @@ func (s *endpoints) checkEventType(a account.ID, app *Snapshot, name string) err
 		}
 		return nil
 	}
-	t, err := s.eventType(a, name)
+	t, err := s.types().Get(a, name)
 	switch {
 	case errors.Is(err, fanout.ErrNotFound):
 		return refuse("does not exist: create it first")
@@ -174,22 +175,16 @@ func (s *endpoints) checkEventType(a account.ID, app *Snapshot, name string) err
 
 // commitEndpoint commits an endpoint together with its rate. old is nil for a new endpoint.
 func (s *endpoints) commitEndpoint(w *write, old, ep *fanout.Endpoint) error {
-	oldRate, oldBytes := 0, 0
+	oldRate := 0
 	if old != nil {
-		oldRate, oldBytes = old.Rate, clearBytes(old)
+		// A new URL, secret or header is often what lets the backlog drain from a full disk.
+		oldRate, w.urgent = old.Rate, labelBytes(ep) <= labelBytes(old)
 	} else {
 		w.Put(record.EndpointApp.Key(ep.ID), ep.App[:])
 	}
-	if err := w.resize("endpoint", oldBytes, clearBytes(ep)); err != nil {
+	if err := put(s.store, w, record.Endpoint, record.Endpoint.Key(ep.App, ep.ID), old, ep); err != nil {
 		return err
 	}
-	w.repairs = old != nil && labelBytes(ep) <= labelBytes(old)
-	key := record.Endpoint.Key(ep.App, ep.ID)
-	credentials, err := s.vault.SealRecord(w.Account, key, record.EncodeCredentials(ep))
-	if err != nil {
-		return err
-	}
-	w.Put(key, record.EncodeEndpoint(ep, credentials))
 	if ep.Rate != oldRate && ep.Rate > 0 {
 		w.Put(record.RateKey(ep.ID), record.EncodeNumber(uint64(ep.Rate)))
 	} else if ep.Rate != oldRate {
@@ -205,11 +200,6 @@ func labelBytes(ep *fanout.Endpoint) int {
 		n += len(name) + len(value)
 	}
 	return n
-}
-
-// clearBytes returns the size of an endpoint's record without encryption.
-func clearBytes(ep *fanout.Endpoint) int {
-	return len(record.EncodeEndpoint(ep, record.Private{Data: record.EncodeCredentials(ep)}))
 }
 
 // deleteEndpoint adds the deletion of the records that commitEndpoint has written.

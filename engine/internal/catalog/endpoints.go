@@ -69,14 +69,10 @@ func (s *endpoints) EndpointOrDeleted(_ context.Context, a account.ID, app, id f
 	if ep := snap.Endpoint(id); ep != nil {
 		return cloneEndpoint(*ep), nil
 	}
-	value, err := s.get(a, record.DeletedEndpoint.Key(app, id))
-	if err != nil {
-		return fanout.Endpoint{}, err
+	ep, found, err := load(s.store, a, record.DeletedEndpoint, record.DeletedEndpoint.Key(app, id))
+	if err == nil && !found {
+		err = notFound("endpoint", fanout.EndpointPrefix.Format(id))
 	}
-	if value == nil {
-		return fanout.Endpoint{}, notFound("endpoint", fanout.EndpointPrefix.Format(id))
-	}
-	ep, _, err := record.DecodeEndpoint(value)
 	return ep, err
 }
 
@@ -85,8 +81,7 @@ func (s *endpoints) Endpoints(_ context.Context, a account.ID, app fanout.ID, c 
 	if _, err := s.SubscribersByID(a, app); err != nil {
 		return fanout.Page[fanout.Endpoint]{}, err
 	}
-	l := listing[fanout.Endpoint]{decode: func(value []byte) (fanout.Endpoint, error) { return s.openEndpoint(a, value) }}
-	l.lower, l.upper = record.Endpoint.Range(app)
+	l := listing[fanout.Endpoint]{kind: record.Endpoint, parents: []fanout.ID{app}}
 	return readPage(s.store, a, l, c, c.From[:])
 }
 
@@ -186,7 +181,7 @@ func (s *endpoints) DeleteEndpoint(ctx context.Context, a account.ID, app fanout
 		deleted := *ep
 		deleted.Deleted, deleted.UpdatedAt = true, w.now
 		w.deleteEndpoint(ep)
-		w.Put(record.DeletedEndpoint.Key(app, ep.ID), record.EncodeEndpoint(&deleted, record.Private{}))
+		w.Put(record.DeletedEndpoint.Key(app, ep.ID), record.DeletedEndpoint.Clear(&deleted)) // without credentials
 		s.announce(w, fanout.EndpointDeleted, snap, &deleted)
 		return s.commit(w)
 	})

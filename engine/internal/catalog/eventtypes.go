@@ -1,9 +1,9 @@
 package catalog
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"errors"
+	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
@@ -24,28 +24,19 @@ var operationalTypes = []fanout.EventType{
 	{Name: fanout.AttemptRecovered, Description: "A message was delivered after four or more failures."},
 }
 
-// EventType returns an event type, even if it is archived.
-func (s eventTypes) EventType(_ context.Context, a account.ID, name string) (fanout.EventType, error) {
-	return s.eventType(a, name)
+func (s *store) types() Objects[fanout.EventType] {
+	return Objects[fanout.EventType]{s, record.EventType}
 }
 
-func (s *store) eventType(a account.ID, name string) (fanout.EventType, error) {
-	value, err := s.get(a, record.EventType.Named(name))
-	if err != nil {
-		return fanout.EventType{}, err
-	}
-	if value == nil {
-		return fanout.EventType{}, notFound("event type", name)
-	}
-	return record.DecodeEventType(value)
+// EventType returns an event type, even if it is archived.
+func (s eventTypes) EventType(_ context.Context, a account.ID, name string) (fanout.EventType, error) {
+	return s.types().Get(a, name)
 }
 
 // EventTypes returns a page of the event types for which keep is true. A nil keep selects all.
 // keep must not call the Service.
 func (s eventTypes) EventTypes(_ context.Context, a account.ID, c fanout.Cursor[string], keep func(*fanout.EventType) bool) (fanout.Page[fanout.EventType], error) {
-	l := listing[fanout.EventType]{decode: record.DecodeEventType, keep: keep}
-	l.lower, l.upper = record.EventType.Range()
-	return readPage(s.store, a, l, c, []byte(c.From))
+	return s.types().List(a, c, keep)
 }
 
 // CreateEventType creates an event type or replaces an archived one. Any other type with the same
@@ -64,55 +55,22 @@ func (s eventTypes) CreateEventType(ctx context.Context, a account.ID, t fanout.
 // UpdateEventType stores the result of change, which cannot rename the type. With upsert, a missing
 // type is created from the zero value.
 func (s eventTypes) UpdateEventType(ctx context.Context, a account.ID, name string, upsert bool, change func(*fanout.EventType) error) (t fanout.EventType, created bool, err error) {
-	key := record.EventType.Named(name)
-	defer s.nameLocks.lock(a, key).Unlock()
-	w, err := s.begin(ctx, a)
-	if err != nil {
-		return t, false, err
-	}
-	old, err := s.eventType(a, name)
-	if created = upsert && errors.Is(err, fanout.ErrNotFound); created {
-		old.CreatedAt = w.now
-	} else if err != nil {
-		return t, false, err
-	} else {
-		t = old
-		t.Schemas = bytes.Clone(old.Schemas)
-	}
-	if err := change(&t); err != nil {
-		return fanout.EventType{}, false, err
-	}
-	t.Name, t.UpdatedAt = name, w.now
-	if t.CreatedAt.IsZero() {
-		t.CreatedAt = old.CreatedAt
-	}
-	value := record.EncodeEventType(&t)
-	w.Put(key, value)
-	w.grows = created || len(value) > len(record.EncodeEventType(&old))
-	if err := s.commit(w); err != nil {
-		return fanout.EventType{}, false, err
-	}
-	return t, created, nil
+	return s.types().Update(ctx, a, name, upsert, func(t *fanout.EventType, now time.Time) error {
+		createdAt := t.CreatedAt
+		err := change(t)
+		t.Name, t.CreatedAt, t.UpdatedAt = name, cmp.Or(t.CreatedAt, createdAt, now), now
+		return err
+	})
 }
 
 // DeleteEventType archives an event type, or with expunge deletes it. Endpoints keep its name.
 func (s eventTypes) DeleteEventType(ctx context.Context, a account.ID, name string, expunge bool) error {
-	if !expunge {
-		_, _, err := s.UpdateEventType(ctx, a, name, false, func(t *fanout.EventType) error {
-			t.Archived = true
-			return nil
-		})
-		return err
+	if expunge {
+		return s.types().Delete(ctx, a, name)
 	}
-	key := record.EventType.Named(name)
-	defer s.nameLocks.lock(a, key).Unlock()
-	w, err := s.begin(ctx, a)
-	if err != nil {
-		return err
-	}
-	if _, err := s.eventType(a, name); err != nil {
-		return err
-	}
-	w.Delete(key)
-	return s.commit(w)
+	_, _, err := s.UpdateEventType(ctx, a, name, false, func(t *fanout.EventType) error {
+		t.Archived = true
+		return nil
+	})
+	return err
 }

@@ -80,7 +80,7 @@ func (x *Expirer) dropEndpoints(w *write, limit int) (read int, err error) {
 			return false, nil
 		}
 		read++
-		ep, _, err := record.DecodeEndpoint(value)
+		ep, err := record.DeletedEndpoint.Decode(value, nil)
 		if err == nil && now.Sub(ep.UpdatedAt) > x.store.opts.RetainDeleted {
 			w.Delete(bytes.Clone(key))
 		}

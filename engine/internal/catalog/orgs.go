@@ -102,7 +102,9 @@ func (s orgs) createOrg(ctx context.Context, org fanout.ID) (account.ID, error) 
 	if org == fanout.ManagementOrg {
 		for _, t := range operationalTypes {
 			t.CreatedAt, t.UpdatedAt = w.now, w.now
-			w.Put(record.EventType.Named(t.Name), record.EncodeEventType(&t))
+			if err := put(s.store, w, record.EventType, record.EventType.KeyOf(&t), nil, &t); err != nil {
+				return 0, err
+			}
 		}
 	}
 	return a, s.commit(w)

@@ -84,8 +84,8 @@ const (
 func (s *store) loadSnapshot(a account.ID, id fanout.ID) (snap *Snapshot, bytes int, err error) {
 	snap = new(Snapshot)
 	lower, upper := record.Endpoint.Range(id)
-	err = s.scan(a, lower, upper, false, func(_, value []byte) (bool, error) {
-		ep, err := s.openEndpoint(a, value)
+	err = s.scan(a, lower, upper, false, func(key, value []byte) (bool, error) {
+		ep, err := record.Endpoint.Decode(value, s.vault.RecordCipher(a, key))
 		snap.Endpoints = append(snap.Endpoints, ep)
 		snap.storedBytes += len(value)
 		bytes += endpointBytes + 2*len(value) + itemBytes*(len(ep.Metadata)+len(ep.Headers)+len(ep.EventTypes))
@@ -94,13 +94,14 @@ func (s *store) loadSnapshot(a account.ID, id fanout.ID) (snap *Snapshot, bytes 
 	if err != nil {
 		return nil, 0, err
 	}
-	value, err := s.get(a, record.App.Key(id))
+	key := record.App.Key(id)
+	value, err := s.get(a, key)
 	if err == nil && value == nil {
-		snap.Operational = true
-		value, err = s.lookUp(a, record.OperationalApp.Key())
+		snap.Operational, key = true, record.OperationalApp.Key()
+		value, err = s.lookUp(a, key)
 	}
 	if err == nil && value != nil {
-		snap.App, err = record.DecodeApp(value)
+		snap.App, err = record.App.Decode(value, s.vault.RecordCipher(a, key))
 	}
 	if err != nil {
 		return nil, 0, err
@@ -109,17 +110,4 @@ func (s *store) loadSnapshot(a account.ID, id fanout.ID) (snap *Snapshot, bytes 
 		return nil, 0, notFound("application", fanout.AppPrefix.Format(id))
 	}
 	return snap, bytes + appBytes + len(value) + itemBytes*len(snap.Metadata), nil
-}
-
-// openEndpoint decodes and decrypts an endpoint that is not deleted.
-func (s *store) openEndpoint(a account.ID, value []byte) (fanout.Endpoint, error) {
-	ep, private, err := record.DecodeEndpoint(value)
-	if err != nil {
-		return ep, err
-	}
-	credentials, err := s.vault.OpenRecord(a, record.Endpoint.Key(ep.App, ep.ID), private)
-	if err == nil {
-		err = record.DecodeCredentials(&ep, credentials)
-	}
-	return ep, err
 }

@@ -3,7 +3,6 @@ package catalog
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -51,11 +50,11 @@ type write struct {
 	command.Records
 	term  uint64
 	now   time.Time
+	need  protocol.Need
 	grows bool // it adds or enlarges a record
 
-	// repairs means that only the settings of an existing endpoint grow. That may use the disk's
-	// reserve, because a new URL, secret or header is often what lets the backlog drain.
-	repairs bool
+	// urgent means that it may grow into the disk's reserve.
+	urgent bool
 
 	events    [][]byte // commands of the operational webhooks about it
 	committed func()   // or nil
@@ -64,6 +63,7 @@ type write struct {
 // begin starts a write. It must precede the reads on which the write depends.
 func (s *store) begin(ctx context.Context, a account.ID) (*write, error) {
 	w := &write{Records: command.Records{Account: a}, term: s.core.Term(), now: s.core.Timestamp()}
+	w.need = protocol.Need{Version: protocol.Records, Feature: "applications, endpoints and event types"}
 	if err := s.core.Err(); err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func (s *store) begin(ctx context.Context, a account.ID) (*write, error) {
 
 // admit returns an error if w must not be appended to the log.
 func (s *store) admit(w *write) error {
-	if err := s.core.RequireProtocol(protocol.Records, "applications, endpoints and event types"); err != nil || !w.grows || w.repairs {
+	if err := s.core.RequireProtocol(w.need.Version, w.need.Feature); err != nil || !w.grows || w.urgent {
 		return err
 	}
 	return s.opts.Ready()
@@ -109,17 +109,6 @@ func (s *store) commit(w *write) error {
 		w.committed()
 	}
 	return result.Err
-}
-
-// maxRecordBytes bounds an application or endpoint.
-const maxRecordBytes = 64 << 10
-
-// resize notes that a record changes its size, and refuses growth beyond maxRecordBytes.
-func (w *write) resize(what string, from, to int) error {
-	if w.grows = to > from; w.grows && to > maxRecordBytes {
-		return fmt.Errorf("%w: the fields of an %s may take %d bytes, not %d", fanout.ErrLimit, what, maxRecordBytes, to)
-	}
-	return nil
 }
 
 // get returns a record's value from the state, or nil.
@@ -170,44 +159,6 @@ func (s *store) Invalidate(c *command.Records) {
 func (s *store) InvalidateAll() {
 	s.snapshots.dropAll()
 	s.lookups.dropAll()
-}
-
-// A listing describes a list of records whose keys are lower followed by the list's sort key.
-type listing[T any] struct {
-	lower, upper []byte
-	decode       func(value []byte) (T, error)
-	keep         func(*T) bool // nil keeps all
-}
-
-// maxPageBytes ends a page of large records early.
-const maxPageBytes = 1 << 20
-
-// readPage reads one page of a list. from is c.From as it appears in keys.
-func readPage[T any, K comparable](s *store, a account.ID, l listing[T], c fanout.Cursor[K], from []byte) (fanout.Page[T], error) {
-	descending := c.Descending != c.Back
-	var none K
-	if c.From != none && descending {
-		l.upper = slices.Concat(l.lower, from)
-	} else if c.From != none {
-		l.lower = slices.Concat(l.lower, from, []byte{0})
-	}
-	page, size := fanout.Page[T]{Done: true}, 0
-	err := s.scan(a, l.lower, l.upper, descending, func(_, value []byte) (bool, error) {
-		item, err := l.decode(value)
-		if err != nil || l.keep != nil && !l.keep(&item) {
-			return true, err
-		}
-		if len(page.Items) >= max(c.Limit, 1) || size >= maxPageBytes {
-			page.Done = false
-			return false, nil
-		}
-		page.Items, size = append(page.Items, item), size+len(value)
-		return true, nil
-	})
-	if c.Back {
-		slices.Reverse(page.Items)
-	}
-	return page, err
 }
 
 func notFound(what, ref string) error { return fmt.Errorf("%s %q: %w", what, ref, fanout.ErrNotFound) }

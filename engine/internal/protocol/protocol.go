@@ -34,6 +34,20 @@ func StampOf(version int) Stamp {
 	return Stamp{Version: version, Release: releases[version]}
 }
 
+// A Need is the version that some data needs, with the name of the feature that needs it. It is
+// zero if every version will do.
+type Need struct {
+	Version int
+	Feature string
+}
+
+// Raise makes n the higher of two needs.
+func (n *Need) Raise(other Need) {
+	if other.Version > n.Version {
+		*n = other
+	}
+}
+
 // A Stamp is the version that is in effect, with the first release that reads it. It is zero below
 // Views.
 type Stamp struct {

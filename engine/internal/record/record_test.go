@@ -2,15 +2,19 @@ package record
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
+	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/protocol"
 )
 
 var (
@@ -35,23 +39,17 @@ var (
 	}
 )
 
-func encodeClear(ep *fanout.Endpoint) []byte {
-	return EncodeEndpoint(ep, Private{Data: EncodeCredentials(ep)})
-}
-
-func decodeClear(value []byte) (fanout.Endpoint, error) {
-	ep, private, err := DecodeEndpoint(value)
-	if err == nil {
-		err = DecodeCredentials(&ep, private.Data)
-	}
-	return ep, err
-}
-
-func roundTrip[T any](t *testing.T, want T, encode func(*T) []byte, decode func([]byte) (T, error)) {
+func roundTrip[T any](t *testing.T, k *Kind[T], want T) {
 	t.Helper()
-	if got, err := decode(encode(&want)); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := k.Decode(k.Clear(&want), nil); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("decoded %+v, %v, want %+v", got, err, want)
 	}
+}
+
+func deletedEndpoint() fanout.Endpoint {
+	ep := sampleEndpoint
+	ep.Deleted, ep.UserInfo, ep.Headers, ep.Secrets = true, "", nil, nil
+	return ep
 }
 
 func TestEveryFieldRoundTrips(t *testing.T) {
@@ -64,10 +62,11 @@ func TestEveryFieldRoundTrips(t *testing.T) {
 			}
 		}
 	}
-	roundTrip(t, sampleApp, EncodeApp, DecodeApp)
-	roundTrip(t, deleted, encodeClear, decodeClear)
-	roundTrip(t, fanout.Endpoint{}, encodeClear, decodeClear)
-	roundTrip(t, sampleType, EncodeEventType, DecodeEventType)
+	roundTrip(t, App, sampleApp)
+	roundTrip(t, Endpoint, sampleEndpoint)
+	roundTrip(t, Endpoint, fanout.Endpoint{})
+	roundTrip(t, DeletedEndpoint, deletedEndpoint())
+	roundTrip(t, EventType, sampleType)
 }
 
 // records are the records of one account.
@@ -87,9 +86,9 @@ func (r records) consistent() bool {
 // linkedRecords returns an application and an endpoint with their indexes.
 func linkedRecords() records {
 	return records{
-		string(App.Key(sampleApp.ID)):                         EncodeApp(&sampleApp),
+		string(App.Key(sampleApp.ID)):                         App.Clear(&sampleApp),
 		string(AppUID.Named(sampleApp.UID)):                   sampleApp.ID[:],
-		string(Endpoint.Key(sampleApp.ID, sampleEndpoint.ID)): encodeClear(&sampleEndpoint),
+		string(Endpoint.Key(sampleApp.ID, sampleEndpoint.ID)): Endpoint.Clear(&sampleEndpoint),
 		string(EndpointApp.Key(sampleEndpoint.ID)):            sampleApp.ID[:],
 		string(RateKey(sampleEndpoint.ID)):                    EncodeNumber(5),
 	}
@@ -98,11 +97,43 @@ func linkedRecords() records {
 func allRecords() records {
 	r := linkedRecords()
 	maps.Copy(r, records{
-		string(EventType.Named(sampleType.Name)): EncodeEventType(&sampleType),
-		string(ResponseKey(early, [16]byte{})):   EncodeBlob(early, Private{Data: []byte("x")}),
-		string(AccountOrg.Key()):                 fanout.DefaultOrg[:],
+		string(EventType.Named(sampleType.Name)):       EventType.Clear(&sampleType),
+		string(DeletedEndpoint.KeyOf(&sampleEndpoint)): DeletedEndpoint.Clear(new(deletedEndpoint())),
+		string(ResponseKey(early, [16]byte{})):         Response.Clear(&Blob{early, []byte("x")}),
+		string(AccountOrg.Key()):                       fanout.DefaultOrg[:],
 	})
 	return r
+}
+
+// The file has the keys and values of allRecords as release 0.2.0 encodes them.
+func TestRecordsKeepTheirReleasedBytes(t *testing.T) {
+	want, err := os.ReadFile("testdata/0.2.0.hex")
+	all, got := allRecords(), ""
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		got += fmt.Sprintf("%x %x\n", key, all[key])
+	}
+	if got != strings.ReplaceAll(string(want), "\r", "") {
+		t.Errorf("got\n%swant\n%s%v", got, want, err)
+	}
+}
+
+func TestDeclareRefusesAnIncompleteKind(t *testing.T) {
+	for name, change := range map[string]func(*Kind[Blob]){
+		"the prefix of a kind":   func(k *Kind[Blob]) { k.Prefix = App.Prefix },
+		"the prefix of an index": func(k *Kind[Blob]) { k.Prefix = AppUID },
+		"a released protocol":    func(k *Kind[Blob]) { k.Protocol = protocol.Records },
+		"no count":               func(k *Kind[Blob]) { k.MaxCount = 0 },
+		"no size":                func(k *Kind[Blob]) { k.MaxBytes = 0 },
+	} {
+		func() {
+			defer func() { _ = recover() }()
+			k := Kind[Blob]{Prefix: 0xfe, Name: "blob", Plural: "blobs", Protocol: protocol.Newest, MaxCount: 1, MaxBytes: 1}
+			change(&k)
+			Declare(k)
+			kinds[k.Prefix] = rules{}
+			t.Errorf("a kind with %s is accepted", name)
+		}()
+	}
 }
 
 func TestCheckFindsMissingAndMalformedRecords(t *testing.T) {
@@ -140,14 +171,14 @@ func FuzzDecode(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		_ = Check(key, value, all.get) // must not panic
-		if app, err := DecodeApp(value); err == nil {
-			roundTrip(t, app, EncodeApp, DecodeApp)
+		if app, err := App.Decode(value, nil); err == nil {
+			roundTrip(t, App, app)
 		}
-		if ep, err := decodeClear(value); err == nil {
-			roundTrip(t, ep, encodeClear, decodeClear)
+		if ep, err := Endpoint.Decode(value, nil); err == nil {
+			roundTrip(t, Endpoint, ep)
 		}
-		if eventType, err := DecodeEventType(value); err == nil {
-			roundTrip(t, eventType, EncodeEventType, DecodeEventType)
+		if eventType, err := EventType.Decode(value, nil); err == nil {
+			roundTrip(t, EventType, eventType)
 		}
 	})
 }

@@ -11,20 +11,18 @@ import (
 // Malformed values are left for Check to report.
 type Repairer struct {
 	Changes    command.Records
-	Get        func(key []byte) []byte // as for Check
+	Get        Getter
 	HasDataKey bool
 }
 
 // Prune deletes a record that depends on a lost record or data key. It also deletes all rates.
 func (r *Repairer) Prune(key, value []byte) {
-	useless := false
-	switch Kind(key[0]) {
-	case Endpoint, DeletedEndpoint:
-		ep, private, err := DecodeEndpoint(value)
-		useless = err == nil && (private.Sealed && !r.HasDataKey || !HasApp(ep.App, r.Get))
-	case Response, TokenSecret:
-		_, private, err := DecodeBlob(value)
-		useless = err == nil && private.Sealed && !r.HasDataKey
+	isSealed := kinds[key[0]].isSealed
+	useless := !r.HasDataKey && isSealed != nil && isSealed(value)
+	switch Prefix(key[0]) {
+	case Endpoint.Prefix, DeletedEndpoint.Prefix:
+		ep, err := Endpoint.Decode(value, nil)
+		useless = useless || err == nil && !HasApp(ep.App, r.Get)
 	case AppUID, EndpointApp: // both sort after the records that they name
 		useless = Check(key, value, r.Get) != nil
 	case Rate:
@@ -38,14 +36,14 @@ func (r *Repairer) Prune(key, value []byte) {
 // Reindex restores the indexes and the rate of a record. If two records claim one uid or id, the
 // index names the later claim, and the entry that ended the earlier claim was lost.
 func (r *Repairer) Reindex(key, value []byte) {
-	switch Kind(key[0]) {
-	case App:
-		if app, err := DecodeApp(value); err == nil && app.UID != "" && !r.claim(AppUID.Named(app.UID), app.ID[:]) {
+	switch Prefix(key[0]) {
+	case App.Prefix:
+		if app, err := App.Decode(value, nil); err == nil && app.UID != "" && !r.claim(AppUID.Named(app.UID), app.ID[:]) {
 			app.UID = ""
-			r.Changes.Put(key, EncodeApp(&app))
+			r.Changes.Put(key, App.Clear(&app))
 		}
-	case Endpoint:
-		ep, _, err := DecodeEndpoint(value)
+	case Endpoint.Prefix:
+		ep, err := Endpoint.Decode(value, nil)
 		if err != nil {
 			return
 		}

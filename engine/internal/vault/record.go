@@ -5,44 +5,42 @@ import (
 	"fmt"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/internal/record"
+	"github.com/harepost/harepost/engine/internal/codec"
 	"github.com/harepost/harepost/engine/seal"
 )
 
-// SealRecord returns the stored form of a record's confidential data.
-func (v *Vault) SealRecord(a account.ID, key, data []byte) (record.Private, error) {
-	box, err := v.toWrite(a)
-	if err != nil {
-		return record.Private{}, err
-	}
-	if box == nil {
-		return record.Private{Data: data}, nil
-	}
-	cipher, err := recordCipher(box, key)
-	if err != nil {
-		return record.Private{}, err
-	}
-	return record.Private{Sealed: true, Data: cipher.Seal(seal.Record, data)}, nil
+// RecordCipher returns the cipher of a record's secret fields. They open under no other key.
+func (v *Vault) RecordCipher(a account.ID, key []byte) codec.Cipher {
+	hash := sha256.Sum256(key)
+	return &recordCipher{v, a, [16]byte(hash[:])}
 }
 
-// OpenRecord reverses SealRecord. It also accepts data from before encryption was turned on.
-func (v *Vault) OpenRecord(a account.ID, key []byte, p record.Private) ([]byte, error) {
-	if !p.Sealed {
-		return p.Data, nil
+type recordCipher struct {
+	vault   *Vault
+	account account.ID
+	keyHash [16]byte
+}
+
+func (c *recordCipher) Seal(data []byte) (stored []byte, sealed bool, err error) {
+	box, err := c.vault.toWrite(c.account)
+	if err != nil || box == nil {
+		return data, false, err
 	}
-	box := v.Box(a)
+	d, err := box.Delivery(c.keyHash)
+	if err != nil {
+		return nil, false, err
+	}
+	return d.Seal(seal.Record, data), true, nil
+}
+
+func (c *recordCipher) Open(stored []byte) ([]byte, error) {
+	box := c.vault.Box(c.account)
 	if box == nil {
-		return nil, fmt.Errorf("engine: open a record of %s: %w", a, errNoDataKey)
+		return nil, fmt.Errorf("engine: open a record of %s: %w", c.account, errNoDataKey)
 	}
-	cipher, err := recordCipher(box, key)
+	d, err := box.Delivery(c.keyHash)
 	if err != nil {
 		return nil, err
 	}
-	return cipher.Open(seal.Record, p.Data)
-}
-
-// recordCipher derives a cipher from a record's key, so that the data opens under no other key.
-func recordCipher(box *seal.Box, key []byte) (seal.Delivery, error) {
-	hash := sha256.Sum256(key)
-	return box.Delivery([16]byte(hash[:]))
+	return d.Open(seal.Record, stored)
 }

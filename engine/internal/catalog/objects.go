@@ -1,0 +1,146 @@
+package catalog
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/harepost/harepost/engine/account"
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/record"
+)
+
+// Objects reads and changes the objects of one kind, by the result of the kind's ID. It is for
+// kinds that need no index. It is safe for concurrent use.
+type Objects[T any] struct {
+	store *store
+	kind  *record.Kind[T]
+}
+
+// ObjectsOf returns the objects of a kind.
+func ObjectsOf[T any](s *Service, kind *record.Kind[T]) Objects[T] { return Objects[T]{s.store, kind} }
+
+// Get returns an object, or ErrNotFound.
+func (o Objects[T]) Get(a account.ID, id string) (T, error) {
+	v, found, err := load(o.store, a, o.kind, o.kind.Named(id))
+	if err == nil && !found {
+		err = notFound(o.kind.Name, id)
+	}
+	return v, err
+}
+
+// List returns a page of the objects for which keep is true, ordered by id. A nil keep selects all.
+// keep must not call the catalog.
+func (o Objects[T]) List(a account.ID, c fanout.Cursor[string], keep func(*T) bool) (fanout.Page[T], error) {
+	return readPage(o.store, a, listing[T]{kind: o.kind, keep: keep}, c, []byte(c.From))
+}
+
+// Update stores the result of change, which gets a copy of the object and the current time. With
+// upsert, a missing object is created from the zero value, and change must give it the id.
+//
+// Besides change's error, it returns ErrNotFound, ErrLimit, a [*core.UpgradeError], or the error of
+// a full disk if the object grows.
+func (o Objects[T]) Update(ctx context.Context, a account.ID, id string, upsert bool, change func(v *T, now time.Time) error) (_ T, created bool, err error) {
+	var v T
+	err = o.write(ctx, a, id, func(w *write, key []byte) (err error) {
+		var old *T
+		if v, err = o.Get(a, id); err == nil {
+			old = new(T)
+			*old, err = o.Get(a, id) // shares no slice with v
+		} else if created = upsert && errors.Is(err, fanout.ErrNotFound); created {
+			err = o.checkCount(a)
+		}
+		if err != nil {
+			return err
+		}
+		if err := change(&v, w.now); err != nil {
+			return err
+		}
+		if !bytes.Equal(o.kind.KeyOf(&v), key) {
+			return fmt.Errorf("catalog: the changed %s does not have the id %q", o.kind.Name, id)
+		}
+		return put(o.store, w, o.kind, key, old, &v)
+	})
+	if err != nil {
+		return *new(T), false, err
+	}
+	return v, created, nil
+}
+
+// Delete deletes an object, or returns ErrNotFound. It works while the disk is full.
+func (o Objects[T]) Delete(ctx context.Context, a account.ID, id string) error {
+	return o.write(ctx, a, id, func(w *write, key []byte) error {
+		w.Delete(key)
+		_, err := o.Get(a, id)
+		return err
+	})
+}
+
+// write locks an object, and commits the changes that decide adds. Objects that are counted share
+// one lock for each account.
+func (o Objects[T]) write(ctx context.Context, a account.ID, id string, decide func(w *write, key []byte) error) error {
+	key := o.kind.Named(id)
+	locked := key
+	if o.kind.MaxCount > 0 {
+		locked = o.kind.Key()
+	}
+	defer o.store.nameLocks.lock(a, locked).Unlock()
+	w, err := o.store.begin(ctx, a)
+	if err == nil {
+		err = decide(w, key)
+	}
+	if err != nil {
+		return err
+	}
+	return o.store.commit(w)
+}
+
+// checkCount returns ErrLimit if the account cannot have another object.
+func (o Objects[T]) checkCount(a account.ID) error {
+	if o.kind.MaxCount == 0 {
+		return nil
+	}
+	count := 0
+	lower, upper := o.kind.Range()
+	return o.store.scan(a, lower, upper, false, func(_, _ []byte) (bool, error) {
+		if count++; count == o.kind.MaxCount {
+			return false, fmt.Errorf("%w: an account has at most %d %s", fanout.ErrLimit, count, o.kind.Plural)
+		}
+		return true, nil
+	})
+}
+
+// load reads and decrypts an object.
+func load[T any](s *store, a account.ID, kind *record.Kind[T], key []byte) (v T, found bool, err error) {
+	var value []byte
+	if kind.Cached {
+		value, err = s.lookUp(a, key)
+	} else {
+		value, err = s.get(a, key)
+	}
+	if err != nil || value == nil {
+		return v, false, err
+	}
+	v, err = kind.Decode(value, s.vault.RecordCipher(a, key))
+	return v, err == nil, err
+}
+
+// put checks an object's size, encrypts it and adds it to w. old is nil for a new object.
+func put[T any](s *store, w *write, kind *record.Kind[T], key []byte, old, v *T) error {
+	size := len(kind.Clear(v))
+	if old == nil || size > len(kind.Clear(old)) {
+		if kind.MaxBytes > 0 && size > kind.MaxBytes {
+			return fmt.Errorf("%w: the fields of %s may take %d bytes, not %d", fanout.ErrLimit, kind.One(), kind.MaxBytes, size)
+		}
+		w.grows = true
+	}
+	value, need, err := kind.Encode(v, s.vault.RecordCipher(w.Account, key))
+	if err != nil {
+		return err
+	}
+	w.need.Raise(need)
+	w.Put(key, value)
+	return nil
+}

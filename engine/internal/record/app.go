@@ -1,0 +1,56 @@
+package record
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/protocol"
+)
+
+// App is an application, under its id.
+var App = Declare(Kind[fanout.App]{
+	Prefix: 'a', Name: "application", Protocol: protocol.Records, MaxBytes: 64 << 10,
+	Fields: appFields,
+	ID:     func(app *fanout.App) string { return string(app.ID[:]) },
+	Agrees: func(app *fanout.App, get Getter) error {
+		if app.UID != "" && !bytes.Equal(get(AppUID.Named(app.UID)), app.ID[:]) {
+			return fmt.Errorf("the uid %q does not lead to this application", app.UID)
+		}
+		return nil
+	},
+})
+
+// OperationalApp is the hidden application that receives an account's operational webhooks.
+var OperationalApp = Declare(Kind[fanout.App]{
+	Prefix: 'h', Name: "application", Protocol: protocol.Records, Cached: true, Fields: appFields,
+})
+
+func appFields(c *codec.Coder, app *fanout.App) {
+	c.Fixed(app.ID[:])
+	c.String(&app.UID)
+	c.String(&app.Name)
+	c.Int(&app.Rate)
+	c.Map(&app.Metadata)
+	c.Time(&app.CreatedAt)
+	c.Time(&app.UpdatedAt)
+	c.Uint64(&app.TokenGeneration)
+}
+
+// HasApp reports whether an application exists, which may be the hidden one.
+func HasApp(id fanout.ID, get Getter) bool {
+	if get(App.Key(id)) != nil {
+		return true
+	}
+	hidden, err := OperationalApp.Decode(get(OperationalApp.Key()), nil)
+	return err == nil && hidden.ID == id
+}
+
+// AppOf returns the application in the key of an application or endpoint.
+func AppOf(key []byte) (app fanout.ID, ok bool) {
+	if len(key) <= idBytes || Prefix(key[0]) != App.Prefix && Prefix(key[0]) != Endpoint.Prefix {
+		return app, false
+	}
+	return fanout.ID(key[1:]), true
+}

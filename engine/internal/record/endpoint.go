@@ -1,0 +1,89 @@
+package record
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/protocol"
+)
+
+// Endpoint is an endpoint, under its application's id and its own. Its uid has no index, because an
+// application's endpoints are always read together.
+var Endpoint = Declare(Kind[fanout.Endpoint]{
+	Prefix: 'e', Name: "endpoint", Protocol: protocol.Records, MaxBytes: 64 << 10,
+	Fields: endpointFields, ID: endpointID,
+	Agrees: func(ep *fanout.Endpoint, get Getter) error { return checkEndpoint(ep, false, get) },
+})
+
+// DeletedEndpoint is a deleted endpoint, without its credentials.
+var DeletedEndpoint = Declare(Kind[fanout.Endpoint]{
+	Prefix: 'd', Name: "endpoint", Protocol: protocol.Records,
+	Fields: endpointFields, ID: endpointID,
+	Agrees: func(ep *fanout.Endpoint, get Getter) error { return checkEndpoint(ep, true, get) },
+})
+
+func endpointID(ep *fanout.Endpoint) string { return string(ep.App[:]) + string(ep.ID[:]) }
+
+func endpointFields(c *codec.Coder, ep *fanout.Endpoint) {
+	c.Fixed(ep.ID[:])
+	c.Fixed(ep.App[:])
+	c.String(&ep.UID)
+	c.String(&ep.Description)
+	c.String(&ep.Target.URL)
+	c.String(&ep.Target.Scheme)
+	c.String(&ep.Target.Host)
+	c.Uint16(&ep.Target.Port)
+	c.String(&ep.Target.URI)
+	c.Strings(&ep.EventTypes)
+	c.Strings(&ep.Channels)
+	c.Int(&ep.Rate)
+	c.Int(&ep.Version)
+	c.Map(&ep.Metadata)
+	c.Bool(&ep.Disabled)
+	c.Bool(&ep.Deleted)
+	c.Bool(&ep.ByCustomer)
+	c.Time(&ep.CreatedAt)
+	c.Time(&ep.UpdatedAt)
+	c.Time(&ep.FailingSince)
+	c.Secret(func(c *codec.Coder) {
+		if !ep.Deleted {
+			credentialFields(c, ep)
+		}
+	})
+}
+
+func credentialFields(c *codec.Coder, ep *fanout.Endpoint) {
+	c.Version(version)
+	c.String(&ep.UserInfo)
+	for i := range codec.List(c, &ep.Headers) {
+		c.String(&ep.Headers[i].Name)
+		c.String(&ep.Headers[i].Value)
+	}
+	for i := range codec.List(c, &ep.Secrets) {
+		c.String(&ep.Secrets[i].Text)
+		c.Time(&ep.Secrets[i].CreatedAt)
+		c.Time(&ep.Secrets[i].ExpiresAt)
+	}
+}
+
+func checkEndpoint(ep *fanout.Endpoint, deleted bool, get Getter) error {
+	var rate []byte
+	if ep.Rate > 0 {
+		rate = EncodeNumber(uint64(ep.Rate))
+	}
+	switch {
+	case ep.Deleted != deleted:
+		return errWrongKey
+	case !HasApp(ep.App, get):
+		return fmt.Errorf("there is no application %s", fanout.AppPrefix.Format(ep.App))
+	case deleted:
+	case !bytes.Equal(get(EndpointApp.Key(ep.ID)), ep.App[:]):
+		return errors.New("the endpoint's id does not lead to its application")
+	case !bytes.Equal(get(RateKey(ep.ID)), rate):
+		return fmt.Errorf("the endpoint's destination does not have its rate of %d", ep.Rate)
+	}
+	return nil
+}

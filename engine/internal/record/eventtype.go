@@ -1,0 +1,23 @@
+package record
+
+import (
+	"github.com/harepost/harepost/engine/fanout"
+	"github.com/harepost/harepost/engine/internal/codec"
+	"github.com/harepost/harepost/engine/internal/protocol"
+)
+
+// EventType is an event type, under its name.
+var EventType = Declare(Kind[fanout.EventType]{
+	Prefix: 't', Name: "event type", Protocol: protocol.Records,
+	ID: func(t *fanout.EventType) string { return t.Name },
+	Fields: func(c *codec.Coder, t *fanout.EventType) {
+		c.String(&t.Name)
+		c.String(&t.Description)
+		c.Bytes(&t.Schemas)
+		c.String(&t.FeatureFlag)
+		c.Bool(&t.Archived)
+		c.Bool(&t.Deprecated)
+		c.Time(&t.CreatedAt)
+		c.Time(&t.UpdatedAt)
+	},
+})
