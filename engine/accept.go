@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/admission"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/meter"
+	"github.com/harepost/harepost/engine/internal/params"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -21,7 +22,7 @@ const youngDelay = 2 * time.Second
 // A refused send returns a [*RateLimitedError], [*AddressBlockedError], [*DomainNotVerifiedError]
 // or [ErrSuspended]; [ErrUnauthorized] if the account was just deleted; [ErrTooMany] if the
 // account cannot store settings for another flow; [ErrTooLarge] if the send exceeds the log's
-// limit; or an [*UpgradeError] if a node of the cluster cannot read Policy.RetryOn.
+// limit; or an [*UpgradeError] if a node of the cluster cannot read a parameter.
 // [ErrOverloaded] means that it was not tried, and [ErrUnknown] that it may or may not have been
 // accepted.
 func (e *Engine) Send(ctx context.Context, a AccountID, s *Send) (Receipt, error) {
@@ -80,8 +81,12 @@ func (e *Engine) accept(a AccountID, s *Send, hash *[16]byte, now time.Time, ter
 
 // prepare assigns the delivery its id and encodes the command that accepts it.
 func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (core.Command, error) {
+	_, need := params.Encode(&s.Params)
 	if s.Policy.RetryOn != (delivery.ClientErrors{}) {
-		if err := e.core.RequireProtocol(protocol.Trust, "delivery.retry_on"); err != nil {
+		need.Raise(protocol.Need{Version: protocol.Trust, Feature: "delivery.retry_on"})
+	}
+	if need.Version != 0 {
+		if err := e.core.RequireProtocol(need.Version, need.Feature); err != nil {
 			return core.Command{}, err
 		}
 	}
@@ -102,6 +107,7 @@ func (e *Engine) prepare(a AccountID, s *Send, hash *[16]byte, now time.Time) (c
 		IdempotencyKey: s.IdempotencyKey,
 		Metadata:       s.Metadata,
 		Labels:         s.Labels,
+		Params:         s.Params,
 		OrderingKey:    s.OrderingKey,
 		SkipFailed:     s.SkipFailed,
 		BodyBytes:      len(s.Body),

@@ -1,12 +1,18 @@
 package engine
 
 import (
+	"errors"
 	"net/http"
+	"reflect"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/harepost/harepost/engine/delivery"
 )
 
 // A panickingLog is a single node's log whose next Append panics once it is armed.
@@ -81,4 +87,92 @@ func TestPanicDuringSendReleasesKeyAndReadLock(t *testing.T) {
 			}
 		})
 	}
+}
+
+// setDifferent changes a value of one of the types that the fields of a Send have.
+func setDifferent(v reflect.Value) {
+	switch p := v.Addr().Interface().(type) {
+	case *string:
+		*p += "x"
+	case *bool:
+		*p = !*p
+	case *time.Time:
+		*p = time.Now().Add(time.Hour)
+	case *time.Duration:
+		*p += time.Second
+	case *Header:
+		p.Name = "x"
+	case *ClientErrors:
+		p.Add(http.StatusConflict)
+	default:
+		if v.Kind() == reflect.Slice {
+			v.Set(reflect.Append(v, reflect.Zero(v.Type().Elem())))
+			setDifferent(v.Index(v.Len() - 1))
+		} else {
+			v.Set(reflect.ValueOf(1).Convert(v.Type()))
+		}
+	}
+}
+
+// eachParameter calls fn with a send for each of its fields, in which only that field is set.
+func eachParameter(fn func(path string, s *Send)) {
+	var visit func(prefix string, index []int, t reflect.Type)
+	visit = func(prefix string, index []int, t reflect.Type) {
+		for f := range t.Fields() {
+			at := slices.Concat(index, f.Index)
+			if f.Type.Kind() == reflect.Struct && f.Type != reflect.TypeFor[time.Time]() {
+				visit(prefix+f.Name+".", at, f.Type)
+				continue
+			}
+			var s Send
+			setDifferent(reflect.ValueOf(&s).Elem().FieldByIndex(at))
+			fn(prefix+f.Name, &s)
+		}
+	}
+	visit("", nil, reflect.TypeFor[Send]())
+}
+
+// A field that is added to Send or Params must not be dropped on its way to the stored delivery.
+func TestEveryParameterOfASendIsStoredAndShown(t *testing.T) {
+	t.Parallel()
+	e := openEngine(t, testOptions(t, vfs.NewMem()))
+	a, now := newAccount(t, e), time.Now().Add(time.Minute).Truncate(time.Second)
+	store := func(s *Send) (rec delivery.Record, view Delivery) {
+		p, err := e.prepare(a, s, nil, now)
+		succeeds(t)(err)
+		row := delivery.Row{Record: p.Young.Accept.Record}
+		view, err = delivery.View(StatusQueued, &row)
+		succeeds(t)(errors.Join(err, row.DecodeRecord(&rec)))
+		rec.ID, view.ID = DeliveryID{}, DeliveryID{}
+		return rec, view
+	}
+	emptyRecord, emptyView := store(&Send{})
+	unstored := []string{"FormerIdempotencyKey", "Flow.Rate", "Flow.Parallelism"} // they act on acceptance
+	eachParameter(func(path string, s *Send) {
+		rec, view := store(s)
+		if stored := !reflect.DeepEqual(rec, emptyRecord); stored == slices.Contains(unstored, path) {
+			t.Errorf("%s is stored: %t; a new parameter belongs in Params and in its function fields", path, stored)
+		}
+		_, shown := reflect.TypeFor[Delivery]().FieldByName(path[strings.LastIndex(path, ".")+1:])
+		if shown && reflect.DeepEqual(view, emptyView) {
+			t.Errorf("%s does not reach the Delivery", path)
+		}
+	})
+}
+
+func TestParametersAreRefusedWhileANodeCannotReadThem(t *testing.T) {
+	t.Parallel()
+	m, o := newSharedLog(1).member(), testOptions(t, vfs.NewMem())
+	o.Replica = m
+	e := openEngine(t, o)
+	m.lead(t)
+	a := newAccount(t, e)
+	m.older.Store("n2")
+	eachParameter(func(path string, s *Send) {
+		_, err := e.prepare(a, s, nil, e.Now())
+		upgrade, _ := errors.AsType[*UpgradeError](err)
+		if refused := upgrade != nil && upgrade.Node == "n2"; refused != (path == "Policy.RetryOn" || strings.HasPrefix(path, "Params.")) {
+			t.Errorf("%s beside a node of the first release: %v", path, err)
+		}
+	})
 }

@@ -34,6 +34,7 @@ type (
 	JobKind    = job.Kind
 	JobStatus  = job.Status
 	Page       = delivery.Page
+	Params     = delivery.Params
 
 	ClientErrors = delivery.ClientErrors
 )
@@ -106,11 +107,12 @@ type Send struct {
 	Sign                 bool
 	Metadata             []byte // raw JSON object, nil: none
 	Labels               []string
-	NotBefore            time.Time // zero: now
-	ExpiresAt            time.Time // zero: never
-	OrderingKey          string    // deliveries of one key go out one after another; empty: none
-	SkipFailed           bool      // if the delivery fails for good, it does not block its ordering key
-	Flow                 Flow      // zero: the lane is the target's
+	Params
+	NotBefore   time.Time // zero: now
+	ExpiresAt   time.Time // zero: never
+	OrderingKey string    // deliveries of one key go out one after another; empty: none
+	SkipFailed  bool      // if the delivery fails for good, it does not block its ordering key
+	Flow        Flow      // zero: the lane is the target's
 }
 
 // A Receipt confirms that a Send is durable.

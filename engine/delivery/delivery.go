@@ -33,10 +33,11 @@ type Delivery struct {
 	BodyBytes      int
 	Metadata       []byte // raw JSON, nil: none
 	Labels         []string
-	Attempts       []Attempt
-	WaitsForOrder  bool   // it waits behind another delivery of its key; not set in lists
-	WaitingFor     string // why the next attempt has not started; empty if in flight or final
-	HeldBy         string // scope of WaitingFor: "url", "host", "flow" or empty
+	Params
+	Attempts      []Attempt
+	WaitsForOrder bool   // it waits behind another delivery of its key; not set in lists
+	WaitingFor    string // why the next attempt has not started; empty if in flight or final
+	HeldBy        string // scope of WaitingFor: "url", "host", "flow" or empty
 
 	// Set only on request.
 	Headers     []Header
@@ -74,6 +75,7 @@ func View(status Status, w *Row) (Delivery, error) {
 		BodyBytes:      rec.BodyBytes,
 		Metadata:       rec.Metadata,
 		Labels:         rec.Labels,
+		Params:         rec.Params,
 		Headers:        rec.Headers,
 		Attempts:       attempts,
 	}

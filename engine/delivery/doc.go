@@ -3,6 +3,7 @@
 //
 // The package uses no clock, randomness or I/O. The encodings are part of the log and state
 // formats: a change needs a new version byte, and decoders must keep reading the old versions.
+// A new parameter of a send needs neither a version nor a flag: it is a field of [Params].
 //
 // # Encoding of a record
 //
@@ -10,10 +11,10 @@
 // there into the state. Numbers are uvarints unless noted, and strings are length-prefixed (see
 // package wire).
 //
-//	version     byte: 1; 2 if it is sealed; 3 if it has further parts, sealed or not.
-//	            A record is written in the lowest version that can hold it.
+//	version     byte: 1; 2 if it is sealed; 3 if it has further parts, sealed or not;
+//	            4 if it has [Params]. A record is written in the lowest version that can hold it.
 //	flags       byte: 1 sign, 2 respect Retry-After, 4 fixed backoff, 8 no jitter,
-//	            16 sealed (version 3), 32 it has a flow key, 64 it has an ordering key,
+//	            16 sealed (from version 3), 32 it has a flow key, 64 it has an ordering key,
 //	            128 as a dead letter it does not block its ordering key
 //	id          16 bytes
 //	account     8 bytes, big-endian
@@ -29,10 +30,11 @@
 //	body crc    4 bytes, CRC32C of the body: checked when the body is sent
 //	flow key      string, if there is one
 //	ordering key  string, if there is one
-//	parts         version 3: a byte of flags for the optional parts that follow
+//	parts         from version 3: a byte of flags for the optional parts that follow
 //	retry on      if parts has flag 1: a string with one byte per status, minus 400
 //	message       if parts has flag 2: its id (16 bytes), application and endpoint (20 each),
 //	              manual (a byte), event type, and the count and names of its channels
+//	params        version 4: a string with a tag and a value for each one that is set
 //
 // # Encoding of an attempt
 //

@@ -23,8 +23,8 @@ type MessagePart struct {
 // OfMessage reports whether the delivery carries a message.
 func (r *Record) OfMessage() bool { return !r.Message.ID.IsZero() }
 
-// HasParts reports whether an encoded record has optional parts, without decoding it.
-func HasParts(record []byte) bool { return len(record) > 0 && record[0] == extendedVersion }
+// HasParts reports whether an encoded record may have optional parts, without decoding it.
+func HasParts(record []byte) bool { return len(record) > 0 && record[0] >= extendedVersion }
 
 // ForEndpoint returns the id of the delivery that the message with this id creates for an endpoint.
 // Deriving it lets a resend find that delivery without an index.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/harepost/harepost/engine/internal/params"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/wire"
 )
@@ -106,8 +107,12 @@ type Record struct {
 	Sealed        bool
 	SealedHeaders []byte
 
+	Params
 	Message MessagePart
 }
+
+// Params holds further parameters of a send. Its zero value sets none.
+type Params = params.Params
 
 // Destination identifies the lane within the account, by the flow key or else by the target.
 func (r *Record) Destination() uint64 {
@@ -152,6 +157,7 @@ const (
 	recordVersion   = 1
 	sealedVersion   = 2 // SealedHeaders, a string, replaces the headers
 	extendedVersion = 3 // adds flagSealed, and a trailing bit set of optional parts
+	paramsVersion   = 4 // adds Params at the end, which need their own protocol
 
 	maxHeaders = 1 << 10
 	maxLabels  = 1 << 8
@@ -166,7 +172,7 @@ const (
 	flagFixed
 	flagNoJitter
 
-	flagSealed     = 1 << 4 // in extendedVersion only
+	flagSealed     = 1 << 4 // from extendedVersion on
 	flagOrdered    = 1 << 6 // the ordering key is the last part, a string
 	flagSkipFailed = 1 << 7
 	flagFlow       = 1 << 5 // the flow key follows BodyCRC
@@ -185,6 +191,12 @@ func BodyCRC(body []byte) uint32 { return crc32.Checksum(body, castagnoli) }
 
 // AppendRecord appends the encoding of r.
 func AppendRecord(dst []byte, r *Record) []byte {
+	tagged, _ := params.Encode(&r.Params)
+	return appendRecord(dst, r, tagged)
+}
+
+// appendRecord is AppendRecord with Params already encoded.
+func appendRecord(dst []byte, r *Record, tagged []byte) []byte {
 	flags := byte(0)
 	if r.Sign {
 		flags |= flagSign
@@ -216,13 +228,15 @@ func AppendRecord(dst []byte, r *Record) []byte {
 		parts |= partMessage
 	}
 	switch {
+	case len(tagged) > 0:
+		version = paramsVersion
 	case parts != 0:
 		version = extendedVersion
-		if r.Sealed {
-			flags |= flagSealed
-		}
 	case r.Sealed:
 		version = sealedVersion
+	}
+	if r.Sealed && version >= extendedVersion {
+		flags |= flagSealed
 	}
 	dst = append(dst, version, flags)
 	dst = append(dst, r.ID[:]...)
@@ -263,7 +277,7 @@ func AppendRecord(dst []byte, r *Record) []byte {
 	if r.OrderingKey != "" {
 		dst = wire.AppendString(dst, r.OrderingKey)
 	}
-	if parts != 0 {
+	if version >= extendedVersion {
 		dst = append(dst, parts)
 	}
 	if parts&partRetryOn != 0 {
@@ -272,19 +286,29 @@ func AppendRecord(dst []byte, r *Record) []byte {
 	if parts&partMessage != 0 {
 		dst = appendMessagePart(dst, &r.Message)
 	}
+	if version == paramsVersion {
+		dst = wire.AppendBytes(dst, tagged)
+	}
 	return dst
 }
 
 // ReadRecord decodes a record from r into rec, reusing the capacity of Headers and Labels. Strings
 // and bytes of the record alias r's input.
 func ReadRecord(r *wire.Reader, rec *Record) {
-	version := r.Byte()
-	if version < recordVersion || version > extendedVersion {
+	if params.Decode(readRecord(r, rec), &rec.Params) != nil {
 		r.Fail()
-		return
+	}
+}
+
+// readRecord is ReadRecord, but returns Params still encoded.
+func readRecord(r *wire.Reader, rec *Record) (tagged []byte) {
+	version := r.Byte()
+	if version < recordVersion || version > paramsVersion {
+		r.Fail()
+		return nil
 	}
 	flags := r.Byte()
-	rec.Sealed = version == sealedVersion || version == extendedVersion && flags&flagSealed != 0
+	rec.Sealed = version == sealedVersion || version >= extendedVersion && flags&flagSealed != 0
 	rec.SealedHeaders = nil
 	rec.Sign = flags&flagSign != 0
 	rec.Policy.RespectRetryAfter = flags&flagRespectRetryAfter != 0
@@ -335,7 +359,7 @@ func ReadRecord(r *wire.Reader, rec *Record) {
 	}
 	rec.Policy.RetryOn = ClientErrors{}
 	rec.Message = MessagePart{Channels: rec.Message.Channels[:0]}
-	if version == extendedVersion {
+	if version >= extendedVersion {
 		parts := r.Byte()
 		if parts&partRetryOn != 0 {
 			rec.Policy.RetryOn = readClientErrors(r)
@@ -347,6 +371,12 @@ func ReadRecord(r *wire.Reader, rec *Record) {
 			r.Fail()
 		}
 	}
+	if version == paramsVersion {
+		if tagged = r.Bytes(); tagged == nil {
+			r.Fail()
+		}
+	}
+	return tagged
 }
 
 func appendHeaders(dst []byte, headers []Header) []byte {

@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"reflect"
 	"slices"
 	"testing"
@@ -64,6 +65,53 @@ func TestRecordVersionFollowsContent(t *testing.T) {
 			}
 		})
 	}
+}
+
+// paramsFixture is a sealed record of version 4, whose Params have the string "x" under tag 99.
+const paramsFixture = "\x04\x10" + // version, flags
+	"\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00\x00\x00\x06" + "\x00\x00\x00\x00\x00\x00\x00\x07" + // id, account
+	"\x00\x00\x03GET\x00\x01h\x50\x01/\x00" + "\x01s" + // times, method, target, sealed headers
+	"\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" + // policy to body crc
+	"\x00" + "\x03\x63\x01x" // parts, params
+
+func TestRecordWithParamsHasVersion4(t *testing.T) {
+	const tagged = "\x63\x01x"
+	want := Record{
+		ID: MakeID(5<<16, 6), Account: 7, NotBefore: 5, Method: "GET", Target: Target{Host: "h", Port: 80, URI: "/"},
+		Sealed: true, SealedHeaders: []byte("s"),
+	}
+	b := appendRecord(nil, &want, []byte(tagged))
+	if string(b) != paramsFixture || !HasParts(b) {
+		t.Errorf("encoded as %q", b)
+	}
+	var got Record
+	r := wire.NewReader(b)
+	if rest := readRecord(&r, &got); string(rest) != tagged || len(r.Rest()) > 0 || !reflect.DeepEqual(got, want) {
+		t.Errorf("decoded %+v with %q, %v", got, rest, r.Err())
+	}
+	if w := (Row{Record: b}); w.DecodeRecord(&got) == nil {
+		t.Error("a parameter with an unknown tag is dropped without an error")
+	}
+}
+
+func FuzzRecord(f *testing.F) {
+	f.Add([]byte(paramsFixture))
+	f.Add(AppendRecord(nil, &Record{Headers: []Header{{"A", "b"}}, Labels: []string{"l"}, FlowKey: "f", OrderingKey: "o"}))
+	f.Add(AppendRecord(nil, &Record{Policy: Policy{RetryOn: clientErrors(409)}, Message: MessagePart{ID: ID{1}}}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var rec Record
+		_ = (&Row{Record: b}).DecodeRecord(&rec) // must not panic
+		reencode := func(b []byte) ([]byte, error) {
+			r := wire.NewReader(b)
+			tagged := readRecord(&r, &rec)
+			return appendRecord(nil, &rec, tagged), r.Err()
+		}
+		if once, err := reencode(b); err == nil {
+			if twice, err := reencode(once); err != nil || !bytes.Equal(once, twice) {
+				t.Errorf("encoded once %x, twice %x: %v", once, twice, err)
+			}
+		}
+	})
 }
 
 // readAttemptOfLastRelease is ReadAttempt as it was before attempts had response headers.
