@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Shutdown refuses new connections and lets a running request finish.
@@ -43,6 +44,32 @@ func TestShutdownCompletesRunningRequests(t *testing.T) {
 	}
 	if err := s.Shutdown(context.Background()); err != nil {
 		t.Errorf("shut down again: %v", err)
+	}
+}
+
+func TestShutdownClosesIdleConnectionButReadsBegunRequest(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{IdleTimeout: time.Hour}, nil)
+	key, idle, uploading := s.account(), s.dial(), s.dial()
+	defer idle.Close()
+	defer uploading.Close()
+	fmt.Fprint(idle, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n")
+	readResponse(t, "GET /healthz", bufio.NewReader(idle))
+	const size = 20_000
+	fmt.Fprintf(uploading, "POST /v1/send HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n", key, size)
+	s.awaitBodyBytes("the upload has begun", size)
+
+	down := make(chan error, 1)
+	go func() { down <- s.Shutdown(context.Background()) }()
+	if got := readAll(t, idle); got != "" {
+		t.Errorf("the idle connection got %q", got)
+	}
+	fmt.Fprint(uploading, strings.Repeat(" ", size-2)+"{}")
+	if resp, body := readResponse(t, "POST /v1/send", bufio.NewReader(uploading)); !strings.Contains(body, "target") || !resp.Close {
+		t.Errorf("got %s, close %v; want a refusal for the missing target", body, resp.Close)
+	}
+	if err := <-down; err != nil {
+		t.Errorf("shut down: %v", err)
 	}
 }
 
