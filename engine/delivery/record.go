@@ -295,7 +295,8 @@ func appendRecord(dst []byte, r *Record, tagged []byte) []byte {
 // ReadRecord decodes a record from r into rec, reusing the capacity of Headers and Labels. Strings
 // and bytes of the record alias r's input.
 func ReadRecord(r *wire.Reader, rec *Record) {
-	if params.Decode(readRecord(r, rec), &rec.Params) != nil {
+	rec.Params = Params{}
+	if tagged := readRecord(r, rec); tagged != nil && params.Decode(tagged, &rec.Params) != nil {
 		r.Fail()
 	}
 }

@@ -36,7 +36,8 @@ type Cipher interface {
 	Open(stored []byte) ([]byte, error)
 }
 
-// A Coder encodes or decodes one value. It keeps its first error for Finish.
+// A Coder encodes or decodes one value. It keeps its first error for Finish. The zero Coder is an
+// encoder without a cipher.
 type Coder struct {
 	Need   protocol.Need // for the optional fields so far
 	Sealed bool          // a secret field so far is stored encrypted
@@ -62,8 +63,14 @@ func (c *Coder) Finish() ([]byte, error) {
 	if len(c.in.Rest()) > 0 {
 		c.in.Fail()
 	}
-	return c.out, cmp.Or(c.err, c.in.Err())
+	if c.err != nil {
+		return nil, c.err
+	}
+	return c.out, c.in.Err()
 }
+
+// Encoded is Finish for an encoder without a cipher, which cannot fail.
+func (c *Coder) Encoded() []byte { return c.out }
 
 // Optional reports whether the value has an optional field, which the caller must then name. set
 // tells an encoder whether it has. Storing the field needs the protocol version, and an
@@ -101,6 +108,8 @@ func (c *Coder) Secret(fields func(*Coder)) {
 			data, err = c.cipher.Open(data)
 		}
 		inner = Decoder(data, nil)
+	} else {
+		inner.out = make([]byte, 0, 128)
 	}
 	inner.err = err
 	fields(&inner)
@@ -225,7 +234,10 @@ func (c *Coder) Strings(v *[]string) {
 
 // Map stores the number of entries, and each name and value in the order of the names.
 func (c *Coder) Map(v *map[string]string) {
-	names := slices.Sorted(maps.Keys(*v))
+	var names []string
+	if len(*v) > 0 {
+		names = slices.Sorted(maps.Keys(*v))
+	}
 	if len(List(c, &names)) > 0 && c.decoding {
 		*v = make(map[string]string, len(names))
 	}

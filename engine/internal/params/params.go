@@ -19,18 +19,13 @@ func fields(c *codec.Coder, p *Params) {}
 // Encode returns the stored form of p, and what the nodes of a cluster need to read it. If no field
 // is set, it returns nil and does not allocate.
 func Encode(p *Params) ([]byte, protocol.Need) {
-	c := codec.Encoder(nil, nil)
+	var c codec.Coder
 	fields(&c, p)
-	data, _ := c.Finish() // only a cipher can fail
-	return data, c.Need
+	return c.Encoded(), c.Need
 }
 
-// Decode reverses Encode. Strings alias data.
+// Decode reverses Encode into a zero p. Strings alias data.
 func Decode(data []byte, p *Params) error {
-	*p = Params{}
-	if len(data) == 0 {
-		return nil
-	}
 	c := codec.Decoder(data, nil)
 	fields(&c, p)
 	_, err := c.Finish()
