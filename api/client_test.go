@@ -55,29 +55,37 @@ func (s *testServer) do(method, path, key, body string, headers ...string) *resp
 	if !strings.HasPrefix(path, console.Root) { // the pages are not part of the API
 		checkDocumented(s.t, method, path, resp, b)
 	}
+	if isSvix(path) && resp.StatusCode < 300 {
+		if err := checkerOf(s.t, path).CheckRequest(method, path, []byte(body)); err != nil {
+			s.t.Error(err)
+		}
+	}
 	return &response{t: s.t, what: method + " " + path, status: resp.StatusCode, header: resp.Header, body: string(b)}
 }
 
 // openAPIChecker returns the checker for the OpenAPI document.
 var openAPIChecker = sync.OnceValues(func() (*apitest.Checker, error) { return apitest.New(OpenAPI()) })
 
-var slashes = regexp.MustCompile(`//+`)
+// checkerOf returns the checker for the document that describes a path.
+func checkerOf(t testing.TB, path string) *apitest.Checker {
+	t.Helper()
+	load := openAPIChecker
+	if isSvix(path) {
+		load = apitest.Svix
+	}
+	c, err := load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func isSvix(path string) bool { return strings.HasPrefix(strings.TrimLeft(path, "/"), "api/v1/") }
 
 // checkDocumented checks a response against the OpenAPI document.
 func checkDocumented(t testing.TB, method, path string, resp *http.Response, body []byte) {
 	t.Helper()
-	if strings.HasPrefix(strings.TrimLeft(path, "/"), "api/v1/") {
-		checkSvixResponse(t, method, path, resp, body)
-		return
-	}
-	if resp.StatusCode != http.StatusNotFound { // the router ignores extra slashes
-		path = strings.TrimRight(slashes.ReplaceAllString(path, "/"), "/")
-	}
-	c, err := openAPIChecker()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Check(method, path, resp.StatusCode, resp.Header, body); err != nil {
+	if err := checkerOf(t, path).Check(method, path, resp.StatusCode, resp.Header, body); err != nil {
 		t.Error(err)
 	}
 }

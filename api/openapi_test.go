@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/api/apitest"
 	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/targeturl"
@@ -18,7 +19,7 @@ import (
 	"github.com/harepost/harepost/engine"
 )
 
-// The document has every route with its methods, and no other.
+// The documents have every route with its methods, and no other.
 func TestOpenAPIHasEveryRoute(t *testing.T) {
 	t.Parallel()
 	c, err := openAPIChecker()
@@ -30,11 +31,13 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 		t.Fatal(err)
 	}
 	var routes []string
-	for _, r := range s.routesOf("/v1") {
+	for _, r := range slices.Concat(s.routesOf("/v1"), s.routesOf("/api/v1")) {
 		routes = append(routes, r.Method+" "+r.Path)
 	}
 	slices.Sort(routes)
-	documented := slices.Sorted(maps.Keys(c.Operations()))
+	operations := c.Operations()
+	maps.Copy(operations, checkerOf(t, "/api/v1/").Operations())
+	documented := slices.Sorted(maps.Keys(operations))
 	if !slices.Equal(routes, documented) {
 		t.Errorf("routes    %q\ndocumented %q", routes, documented)
 	}
@@ -42,32 +45,35 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 
 // unbounded lists the values without a documented bound, with the reason. A bound that the server
 // does not enforce would be worse than none.
-var unbounded = func() map[string]string {
+var unbounded = byPlace(map[string][]string{
+	"clamped, never refused":                {"Policy.max_attempts", "Policy.base_delay_ms", "Policy.max_delay_ms", "Policy.timeout_ms", "parameters.Limit"},
+	"replaced when invalid, never refused":  {"parameters.RequestID"},
+	"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
+	"limited by the request size":           {"SignIn.key", "Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
+	"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "Destination.pending", "Destination.in_flight", "Destination.limit"},
+	"as many as a host has ports in use":    {"DestinationPage.data"},
+	"as many as the account has called":     {"DestinationURLs.more"},
+	"measured":                              {"Attempt.latency_ms", "Timing.dns_ms", "Timing.connect_ms", "Timing.tls_ms", "Timing.first_byte_ms", "Destination.pace", "Destination.oldest_due_age_seconds", "Destination.p50_ms", "Destination.p99_ms", "NodeStanding.leader_contact_ms", "ClusterStatus.leader_contact_ms", "ClusterNode.contact_ms"},
+	"grows with the traffic":                {"Destination.attempts_per_second", "Stats.pending", "StatsBucket.pending", "StatsBucket.accepted", "StatsBucket.delivered", "StatsBucket.failed", "StatsBucket.failed_attempts", "StatsTotals.accepted", "StatsTotals.delivered", "StatsTotals.failed", "StatsTotals.failed_attempts"},
+	"as large as the disk":                  {"Disk.data_bytes", "Disk.limit_bytes", "Disk.free_bytes", "Disk.total_bytes"},
+	"grows with entries or elections":       {"NodeStanding.term", "NodeStanding.commit_index", "NodeStanding.applied_index", "NodeStanding.lag_entries", "ClusterStatus.term", "ClusterStatus.commit_index", "ClusterStatus.applied_index", "ClusterStatus.lag_entries", "ClusterStatus.last_index", "ClusterStatus.snapshot_index", "ClusterSnapshot.index", "ClusterNode.lag_entries", "ClusterNode.lag_bytes"},
+	"human-readable text":                   {"Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
+	"a position in the log":                 {"Scrub.index", "ScrubRequest.index", "NodeScrubRequest.index"},
+	"as many as the cluster has nodes":      {"Scrub.nodes"},
+	"an error's text":                       {"NodeScrub.detail"},
+	"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
+})
+
+// byPlace maps each place to the reason under which it is listed.
+func byPlace(reasons map[string][]string) map[string]string {
 	all := map[string]string{}
-	for why, places := range map[string][]string{
-		"clamped, never refused":                {"Policy.max_attempts", "Policy.base_delay_ms", "Policy.max_delay_ms", "Policy.timeout_ms", "parameters.Limit"},
-		"replaced when invalid, never refused":  {"parameters.RequestID"},
-		"an overlong value matches nothing":     {"Filter.target", "Filter.target_contains", "parameters.TargetContains", "Filter.label", "Filter.idempotency_key", "Filter.ordering_key", "parameters.OrderingKey", "parameters.Target", "parameters.Label", "parameters.IdempotencyKey", "GET /v1/openapi.json If-None-Match", "parameters.NamePrefix"},
-		"limited by the request size":           {"SignIn.key", "Send.body", "Policy.retry_on", "POST /v1/send/batch application/x-ndjson", "Delivery.body", "Delivery.body_bytes", "Delivery.headers", "Delivery.headers{}"},
-		"as many as the account has deliveries": {"Job.matched", "Job.done", "Job.skipped", "Job.remaining", "DryRun.matched", "Destination.pending", "Destination.in_flight", "Destination.limit"},
-		"as many as a host has ports in use":    {"DestinationPage.data"},
-		"as many as the account has called":     {"DestinationURLs.more"},
-		"measured":                              {"Attempt.latency_ms", "Timing.dns_ms", "Timing.connect_ms", "Timing.tls_ms", "Timing.first_byte_ms", "Destination.pace", "Destination.oldest_due_age_seconds", "Destination.p50_ms", "Destination.p99_ms", "NodeStanding.leader_contact_ms", "ClusterStatus.leader_contact_ms", "ClusterNode.contact_ms"},
-		"grows with the traffic":                {"Destination.attempts_per_second", "Stats.pending", "StatsBucket.pending", "StatsBucket.accepted", "StatsBucket.delivered", "StatsBucket.failed", "StatsBucket.failed_attempts", "StatsTotals.accepted", "StatsTotals.delivered", "StatsTotals.failed", "StatsTotals.failed_attempts"},
-		"as large as the disk":                  {"Disk.data_bytes", "Disk.limit_bytes", "Disk.free_bytes", "Disk.total_bytes"},
-		"grows with entries or elections":       {"NodeStanding.term", "NodeStanding.commit_index", "NodeStanding.applied_index", "NodeStanding.lag_entries", "ClusterStatus.term", "ClusterStatus.commit_index", "ClusterStatus.applied_index", "ClusterStatus.lag_entries", "ClusterStatus.last_index", "ClusterStatus.snapshot_index", "ClusterSnapshot.index", "ClusterNode.lag_entries", "ClusterNode.lag_bytes"},
-		"human-readable text":                   {"Error.error", "Error.detail", "BatchRefusal.error", "BatchRefusal.detail", "DomainPending.error", "DomainPending.detail", "Warnings[]"},
-		"a position in the log":                 {"Scrub.index", "ScrubRequest.index", "NodeScrubRequest.index"},
-		"as many as the cluster has nodes":      {"Scrub.nodes"},
-		"an error's text":                       {"NodeScrub.detail"},
-		"a page or a stream, not a value":       {"GET /metrics 200 text/plain", "GET /v1/backup 200 application/x-tar"},
-	} {
+	for why, places := range reasons {
 		for _, place := range places {
 			all[place] = why
 		}
 	}
 	return all
-}()
+}
 
 // Every operation, parameter, header, field and content has a description, bounds and a valid
 // example.
@@ -154,6 +160,23 @@ type tour struct {
 	left map[string]bool // "METHOD /path status" that was not seen yet
 }
 
+func newTour(t *testing.T, c *apitest.Checker) *tour {
+	r := &tour{t: t, left: map[string]bool{}}
+	for operation, codes := range c.Operations() {
+		for _, code := range codes {
+			r.left[fmt.Sprintf("%s %d", operation, code)] = true
+		}
+	}
+	return r
+}
+
+// end fails the test for each response that was not seen.
+func (r *tour) end() {
+	for _, missing := range slices.Sorted(maps.Keys(r.left)) {
+		r.t.Errorf("never returned: %s", missing)
+	}
+}
+
 // saw records a response that has been checked. path is the documented template.
 func (r *tour) saw(method, path string, status int) {
 	delete(r.left, fmt.Sprintf("%s %s %d", method, path, status))
@@ -162,29 +185,20 @@ func (r *tour) saw(method, path string, status int) {
 // Every documented status of every operation can occur, and matches the document.
 func TestEveryDocumentedResponse(t *testing.T) {
 	t.Parallel()
-	c, err := openAPIChecker()
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := &tour{t: t, left: map[string]bool{}}
-	for operation, codes := range c.Operations() {
-		for _, code := range codes {
-			r.left[fmt.Sprintf("%s %d", operation, code)] = true
-		}
-	}
+	c := checkerOf(t, "/v1/")
+	r := newTour(t, c)
 	r.successes()
-	r.general(slices.Sorted(maps.Keys(c.Operations())))
+	r.general("/v1", slices.Sorted(maps.Keys(c.Operations())))
 	r.particular()
 	r.sessions()
 	r.duringUpgrade()
-	for _, missing := range slices.Sorted(maps.Keys(r.left)) {
-		t.Errorf("never returned: %s", missing)
-	}
+	r.end()
 }
 
-// general provokes the errors that every operation can return.
-func (r *tour) general(operations []string) {
+// general provokes the errors that every operation below root can return.
+func (r *tour) general(root string, operations []string) {
 	s := startServer(r.t, Options{ReadBufferBytes: 2048}, nil)
+	huge := "Authorization: Bearer " + s.account() + "\r\nContent-Length: 999999999\r\n\r\n"
 	impatient := startServer(r.t, Options{ReadTimeout: 50 * time.Millisecond}, nil)
 	full := startServer(r.t, Options{Connections: 1, ReadTimeout: 50 * time.Millisecond}, nil)
 	held := full.conns.Admit(&memoryConn{})
@@ -193,20 +207,24 @@ func (r *tour) general(operations []string) {
 	}
 	defer held.Close()
 	broken := startServer(r.t, Options{}, nil)
-	routes := broken.routesOf("/v1")
+	routes := broken.routesOf(root)
 	for i := range routes {
 		routes[i].Access, routes[i].Handle = web.Public, func(*web.Call) error { panic("broken") }
 	}
 	var timeouts []func() // read last, so that their waits overlap
 	for _, operation := range operations {
 		method, path, _ := strings.Cut(operation, " ")
-		line := method + " " + strings.NewReplacer("{id}", "x", "{domain}", "x", "{host}", "your-app.com").Replace(path)
+		line := method + " " + pathParameter.ReplaceAllString(path, "your-app.com")
 		start := func(s *testServer, rest string) (finish func()) {
 			conn := s.dial()
 			io.WriteString(conn, line+rest) // fails when refused early
 			return func() {
 				defer conn.Close()
-				resp, _ := readResponse(r.t, line, bufio.NewReader(conn))
+				known := line
+				if !strings.Contains(rest, "\r\n\r\n") {
+					known = method + " /" // the server learns the path only from a whole head
+				}
+				resp, _ := readResponse(r.t, known, bufio.NewReader(conn))
 				r.saw(method, path, resp.StatusCode)
 			}
 		}
@@ -215,6 +233,7 @@ func (r *tour) general(operations []string) {
 		try(s, head+" folded: line\r\n\r\n")                      // 400
 		try(s, head+"\r\n")                                       // 401
 		try(s, head+"Content-Length: 99999\r\n\r\n{")             // 413, or 401 on routes for large bodies
+		try(s, head+huge)                                         // 413
 		try(s, head+"Content-Encoding: gzip\r\n\r\n")             // 415
 		try(s, head+"X-A: "+strings.Repeat("a", 3000)+"\r\n\r\n") // 431
 		try(broken, head+"\r\n")                                  // 500

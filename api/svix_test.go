@@ -2,7 +2,6 @@ package api
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -30,36 +29,6 @@ func startSvix(t testing.TB, change func(*engine.Options)) (*testServer, string)
 func (s *testServer) portalToken(key, app, body string) string {
 	s.t.Helper()
 	return s.do("POST", "/api/v1/auth/app-portal-access/"+app, key, body).want(200)["token"].(string)
-}
-
-// checkSvixResponse checks the rules that hold for every response under /api/v1.
-func checkSvixResponse(t testing.TB, method, path string, resp *http.Response, body []byte) {
-	t.Helper()
-	if resp.Header.Get("Access-Control-Allow-Origin") != "*" {
-		t.Errorf("%s %s: %d without a CORS header", method, path, resp.StatusCode)
-	}
-	if method != "HEAD" && method != "OPTIONS" && !hasSvixShape(resp.StatusCode, body) {
-		t.Errorf("%s %s: client libraries cannot parse %d %s", method, path, resp.StatusCode, body)
-	}
-}
-
-func hasSvixShape(status int, body []byte) bool {
-	var plain struct{ Code, Detail string }
-	var list struct {
-		Detail []struct {
-			Loc       []string
-			Msg, Type string
-		}
-	}
-	switch {
-	case status == 204:
-		return len(body) == 0
-	case status < 400:
-		return json.Valid(body)
-	case status == 422:
-		return json.Unmarshal(body, &list) == nil && len(list.Detail) > 0 && len(list.Detail[0].Loc) > 0 && list.Detail[0].Type != ""
-	}
-	return json.Unmarshal(body, &plain) == nil && plain.Code != "" && plain.Detail != ""
 }
 
 // wantCode checks the status and code of an error under /api/v1, and that its body contains words.
@@ -275,9 +244,14 @@ func FuzzSvixRequests(f *testing.F) {
 			ctx.Request.SetRequestURI(target)
 			ctx.Request.SetBodyString(body)
 			s.Handler()(&ctx)
-			if status := ctx.Response.StatusCode(); status == 500 || !hasSvixShape(status, ctx.Response.Body()) {
-				t.Errorf("%s %.200q: %d %s", method, target, status, ctx.Response.Body())
+			resp := &http.Response{StatusCode: ctx.Response.StatusCode(), Header: http.Header{}}
+			for name, value := range ctx.Response.Header.All() {
+				resp.Header.Add(string(name), string(value))
 			}
+			if resp.StatusCode == 500 {
+				t.Errorf("%s %.200q: 500 %s", method, target, ctx.Response.Body())
+			}
+			checkDocumented(t, method, target, resp, ctx.Response.Body())
 		}
 		for _, op := range s.routesOf("/api/v1") {
 			send(op.Method, pathParameter.ReplaceAllLiteralString(op.Path, param)+"?"+query, body)

@@ -36,43 +36,28 @@ func signClaims(t testing.TB, claims jwt.MapClaims) string {
 
 func defaultOrgToken(t testing.TB) string { return signClaims(t, jwt.MapClaims{"sub": defaultOrgID}) }
 
-// customerOperations lists the operations that each capability permits. Every other operation needs
-// an organization's token, so a new route is closed to customers unless it is added here.
-var customerOperations = map[string][]string{
-	"ViewBase": {
-		"GET /app/*", "GET /event-type", "GET /event-type/*", "POST /auth/logout",
-		"GET /app/*/endpoint", "GET /app/*/endpoint/*", "GET /app/*/endpoint/*/headers",
-		"GET /app/*/endpoint/*/stats", "GET /app/*/endpoint/*/msg",
-		"GET /app/*/msg", "GET /app/*/msg/*", "GET /app/*/msg/*/endpoint",
-		"GET /app/*/msg/*/attempt", "GET /app/*/msg/*/attempt/*", "GET /app/*/msg/*/endpoint/*/attempt",
-		"GET /app/*/attempt/endpoint/*", "GET /app/*/attempt/msg/*",
-		"GET /background-task", "GET /background-task/*",
-	},
-	"ViewEndpointSecret":   {"GET /app/*/endpoint/*/secret"},
-	"ManageEndpointSecret": {"POST /app/*/endpoint/*/secret/rotate"},
-	"ManageEndpoint": {
-		"POST /app/*/endpoint", "PUT /app/*/endpoint/*", "PATCH /app/*/endpoint/*", "DELETE /app/*/endpoint/*",
-		"PUT /app/*/endpoint/*/headers", "PATCH /app/*/endpoint/*/headers",
-	},
-	"ManageTransformations": {},
-	"CreateAttempts": {
-		"POST /app/*/endpoint/*/recover", "POST /app/*/msg/*/endpoint/*/resend", "POST /app/*/endpoint/*/send-test",
-		"POST /app/*/endpoint/*/replay-missing", "POST /app/*/endpoint/*/bulk-replay", "POST /background-task/*/cancel",
-	},
+// customerOperations returns the operations that the document permits for each capability.
+func customerOperations(t *testing.T) map[string][]string {
+	all := map[string][]string{"ManageTransformations": {}}
+	for _, op := range svixOperations(t) {
+		for _, way := range *op.Security {
+			for _, capability := range way["application"] {
+				all[capability] = append(all[capability], op.name)
+			}
+		}
+	}
+	return all
 }
 
-// eachSvixOperation calls visit for every operation but the health checks. do requests it with app
-// as the application, and with a body that changes nothing.
+// eachSvixOperation calls visit for every operation that needs a token. do requests it with app as
+// the application, and with a body that changes nothing.
 func (s *testServer) eachSvixOperation(visit func(name string, do func(token, app string) *response)) {
-	for _, op := range s.routesOf("/api/v1") {
-		if op.Access == web.Public {
-			continue
+	for _, op := range svixOperations(s.t) {
+		if len(*op.Security) > 0 {
+			visit(op.name, func(token, app string) *response {
+				return s.do(op.method, pathParameter.ReplaceAllString(strings.Replace(op.path, "{app}", app, 1), "x"), token, "[]")
+			})
 		}
-		name := pathParameter.ReplaceAllString(strings.TrimPrefix(op.Path, "/api/v1"), "*")
-		visit(op.Method+" "+name, func(token, app string) *response {
-			path := pathParameter.ReplaceAllString(strings.Replace(op.Path, "{app}", app, 1), "x")
-			return s.do(op.Method, path, token, "[]")
-		})
 	}
 }
 
@@ -80,9 +65,10 @@ func TestSvixPermissions(t *testing.T) {
 	t.Parallel()
 	s, key := startSvix(t, nil)
 	otherID := s.do("POST", "/api/v1/app", key, `{"name":"Other","uid":"other"}`).want(201)["id"].(string)
-	view := customerOperations["ViewBase"]
+	byCapability := customerOperations(t)
+	view := byCapability["ViewBase"]
 	permitted := map[string][]string{`{"readOnly":true}`: view, `{"capabilities":[]}`: view, `{"readOnly":true,"capabilities":["ManageEndpoint"]}`: view}
-	for capability, operations := range customerOperations {
+	for capability, operations := range byCapability {
 		permitted[`{"capabilities":["`+capability+`"]}`] = slices.Concat(view, operations)
 		permitted[`{}`] = append(permitted[`{}`], operations...)
 	}
@@ -93,7 +79,7 @@ func TestSvixPermissions(t *testing.T) {
 			if a.status == 401 || allowed == (a.status == 403) {
 				t.Errorf("%s with a token for %s: %d %s, want allowed = %t", name, request, a.status, a.body, allowed)
 			}
-			if allowed && strings.Contains(name, " /app/*") {
+			if allowed && strings.Contains(name, "{app}") {
 				absent := do(token, "absent").body
 				do(token, "other").wantParts(404, absent)
 				do(token, otherID).wantParts(404, absent)

@@ -1,43 +1,52 @@
-// Package apitest checks API responses against the OpenAPI document, for tests in any package.
+// Package apitest checks the API against its OpenAPI documents, for tests in any package.
 //
-//	c, err := apitest.New(api.OpenAPI())
+//	c, err := apitest.New(api.OpenAPI()) // or apitest.Svix(), for /api/v1
 //	err = c.Check("GET", "/v1/deliveries?limit=1", status, header, body)
 //
-// The document is OpenAPI 3.1, whose schemas are JSON Schema 2020-12. The checker is stricter than
-// the document: an undocumented field or header is an error.
+// A document is OpenAPI 3.1, whose schemas are JSON Schema 2020-12. The checker is stricter than
+// the document: an undocumented field or header in a response is an error, and "default" stands
+// only for the errors that any operation can return. A header that the components mark with
+// x-every-response belongs to every response.
 //
 // Unless the request could not be read, an unknown path must get the NotFound response, an unknown
-// method MethodNotAllowed, and OPTIONS the Options response.
-//
-// [SvixRoutes] lists the operations under /api/v1, which the document does not describe.
+// method MethodNotAllowed, and OPTIONS the Options or Preflight response.
 //
 // To check every response of an http.Client, wrap its transport:
 //
 //	client.Transport = c.Transport(client.Transport, func(err error) { t.Error(err) })
 //
-// [Checker.Gaps] lists omissions in the document itself. A Checker starts no goroutines and is safe
-// for concurrent use.
+// [Checker.CheckRequest] checks a request that the server has accepted, and [Checker.Gaps] lists
+// omissions in the document itself. A Checker starts no goroutines and is safe for concurrent use.
 package apitest
 
 import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/getkin/kin-openapi/openapi3"
+
+	"github.com/harepost/harepost/api/internal/svix"
 )
 
-// A Checker checks responses against one OpenAPI document.
+// A Checker checks requests and responses against one OpenAPI document.
 type Checker struct {
-	spec    *openapi3.T
-	schemas *schemas
+	spec      *openapi3.T
+	responses *schemas // refuse undocumented fields
+	requests  *schemas // allow them, as the server does
 }
+
+// Svix returns the checker for the document of /api/v1.
+var Svix = sync.OnceValues(func() (*Checker, error) { return New(svix.OpenAPI) })
 
 // New reads and validates a document.
 func New(document []byte) (*Checker, error) {
@@ -52,53 +61,39 @@ func New(document []byte) (*Checker, error) {
 	if err := spec.Validate(context.Background(), openapi3.IsOpenAPI31OrLater()); err != nil {
 		return nil, fmt.Errorf("apitest: validate the document: %w", err)
 	}
-	schemas, err := newSchemas(strict)
-	if err != nil {
-		return nil, fmt.Errorf("apitest: read the components: %w", err)
-	}
-	return &Checker{spec: spec, schemas: schemas}, nil
+	return &Checker{spec: spec, responses: newSchemas(strict), requests: newSchemas(document)}, nil
 }
 
-// closeObjects makes the schemas of the document refuse undocumented members.
-func closeObjects(document []byte) ([]byte, error) {
-	var doc any
-	if err := json.Unmarshal(document, &doc); err != nil {
-		return nil, err
-	}
-	closeSchemas(doc)
-	return json.Marshal(doc)
-}
-
-func closeSchemas(v any) {
-	switch v := v.(type) {
-	case map[string]any:
-		_, properties := v["properties"].(map[string]any)
-		if _, open := v["additionalProperties"]; properties && v["type"] == "object" && !open {
-			v["additionalProperties"] = false
-		}
-		for _, member := range v {
-			closeSchemas(member)
-		}
-	case []any:
-		for _, element := range v {
-			closeSchemas(element)
-		}
-	}
-}
+// Document returns the document as the checker reads it; see closeObjects. It is read-only.
+func (c *Checker) Document() *openapi3.T { return c.spec }
 
 // Operations returns the documented statuses of each operation, with keys like "GET /v1/jobs/{id}".
 func (c *Checker) Operations() map[string][]int {
 	all := map[string][]int{}
 	for path, item := range c.spec.Paths.Map() {
 		for method, op := range item.Operations() {
-			codes := []int{}
-			for text := range op.Responses.Map() {
-				var code int
-				if _, err := fmt.Sscan(text, &code); err == nil {
-					codes = append(codes, code)
-				}
-			}
-			all[method+" "+path] = codes
+			all[method+" "+path] = slices.Sorted(maps.Keys(c.statuses(op)))
+		}
+	}
+	return all
+}
+
+// statuses returns the responses of an operation, with "default" spelled out.
+func (c *Checker) statuses(op *openapi3.Operation) map[int]*openapi3.ResponseRef {
+	all := map[int]*openapi3.ResponseRef{}
+	if op.Responses.Default() != nil {
+		names := maps.Clone(earlyResponses)
+		names[http.StatusUnsupportedMediaType], names[http.StatusInternalServerError] = "Encoded", "Internal"
+		if op.Security != nil && len(*op.Security) > 0 {
+			names[http.StatusUnauthorized], names[http.StatusForbidden] = "Unauthorized", "Forbidden"
+		}
+		for status, name := range names {
+			all[status] = c.spec.Components.Responses[name]
+		}
+	}
+	for text, response := range op.Responses.Map() {
+		if status, err := strconv.Atoi(text); err == nil {
+			all[status] = response
 		}
 	}
 	return all
@@ -108,7 +103,7 @@ func (c *Checker) Operations() map[string][]int {
 // status and headers, as for a stream.
 func (c *Checker) Check(method, target string, status int, header http.Header, body []byte) error {
 	path, _, _ := strings.Cut(target, "?")
-	template, item := c.find(path)
+	template, item := c.find(path, status != http.StatusNotFound)
 	if err := c.check(method, item, status, header, body); err != nil {
 		return fmt.Errorf("%s %s: %d %.1000s is not as documented: %w", method, cmp.Or(template, path), status, body, err)
 	}
@@ -130,20 +125,27 @@ func (c *Checker) check(method string, item *openapi3.PathItem, status int, head
 	case len(response.Value.Content) > 0 && response.Value.Content.Get(header.Get("Content-Type")) == nil:
 		return fmt.Errorf("Content-Type %q", header.Get("Content-Type"))
 	}
+	documented := openapi3.Headers{}
+	for name, h := range c.spec.Components.Headers {
+		if h.Value.Extensions["x-every-response"] == true {
+			documented[name] = h
+		}
+	}
+	maps.Copy(documented, response.Value.Headers)
 	for name := range header {
 		if name == "Cache-Control" && header.Get(name) == "no-store" && acceptsSession(op) {
 			continue // the document's introduction describes it
 		}
-		if !slices.Contains(standardHeaders, name) && !slices.Contains(clusterHeaders, name) && !hasHeader(response.Value.Headers, name) {
+		if !slices.Contains(standardHeaders, name) && !slices.Contains(clusterHeaders, name) && !hasHeader(documented, name) {
 			return fmt.Errorf("the header %s is not documented", name)
 		}
 	}
-	if err := c.schemas.checkHeaders(response.Value.Headers, header); err != nil {
+	if err := c.responses.checkHeaders(documented, header); err != nil {
 		return err
 	}
 	contentType := header.Get("Content-Type")
 	if content := response.Value.Content.Get(contentType); content != nil && body != nil && !head {
-		return c.schemas.checkBody(content.Schema, contentType, body)
+		return c.responses.checkBody(content.Schema, contentType, body)
 	}
 	return nil
 }
@@ -198,7 +200,9 @@ func (c *Checker) response(method string, item *openapi3.PathItem, op *openapi3.
 	all := c.spec.Components.Responses
 	switch {
 	case op != nil:
-		return op.Responses.Status(status)
+		return c.statuses(op)[status]
+	case method == http.MethodOptions && status == http.StatusOK:
+		return all["Preflight"]
 	case item == nil && status == http.StatusNotFound:
 		return all["NotFound"]
 	case item == nil:
@@ -213,8 +217,14 @@ func (c *Checker) response(method string, item *openapi3.PathItem, op *openapi3.
 	return all[earlyResponses[status]]
 }
 
-// find returns the documented path that matches path, preferring one without a parameter.
-func (c *Checker) find(path string) (template string, item *openapi3.PathItem) {
+var slashes = regexp.MustCompile(`//+`)
+
+// find returns the documented path that matches path, preferring one without a parameter. If the
+// request was routed, it ignores extra slashes, as the router does.
+func (c *Checker) find(path string, routed bool) (template string, item *openapi3.PathItem) {
+	if routed {
+		path = strings.TrimRight(slashes.ReplaceAllString(path, "/"), "/")
+	}
 	if item := c.spec.Paths.Value(path); item != nil {
 		return path, item
 	}
@@ -227,10 +237,10 @@ func (c *Checker) find(path string) (template string, item *openapi3.PathItem) {
 }
 
 func fits(template, path string) bool {
-	want, got := strings.Split(template, "/"), strings.Split(path, "/")
-	if len(want) != len(got) {
+	if strings.Count(template, "/") != strings.Count(path, "/") {
 		return false
 	}
+	want, got := strings.Split(template, "/"), strings.Split(path, "/")
 	for i, element := range want {
 		parameter := strings.HasPrefix(element, "{")
 		if parameter && got[i] == "" || !parameter && element != got[i] {

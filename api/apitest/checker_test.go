@@ -2,6 +2,7 @@ package apitest_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,18 +10,18 @@ import (
 	"github.com/harepost/harepost/api/apitest"
 )
 
-// Check detects a response that differs from the document in a single detail.
-func TestCheck(t *testing.T) {
-	c, err := apitest.New(api.OpenAPI())
-	if err != nil {
-		t.Fatal(err)
-	}
+// expectations returns functions that check a response. One wants no error, the other an error that
+// contains a text. A header without a value is removed.
+func expectations(t *testing.T, c *apitest.Checker, common ...string) (
+	fits func(method, target string, status int, body string, headers ...string),
+	differs func(want, method, target string, status int, body string, headers ...string),
+) {
 	check := func(method, target string, status int, body string, headers ...string) error {
 		header := http.Header{"X-Request-Id": {"a-1"}}
 		if body != "" || method == "HEAD" {
 			header.Set("Content-Type", "application/json")
 		}
-		for _, h := range headers {
+		for _, h := range slices.Concat(common, headers) {
 			name, value, _ := strings.Cut(h, ": ")
 			if header.Set(name, value); value == "" {
 				header.Del(name)
@@ -28,18 +29,28 @@ func TestCheck(t *testing.T) {
 		}
 		return c.Check(method, target, status, header, []byte(body))
 	}
-	fits := func(method, target string, status int, body string, headers ...string) {
+	fits = func(method, target string, status int, body string, headers ...string) {
 		t.Helper()
 		if err := check(method, target, status, body, headers...); err != nil {
 			t.Error(err)
 		}
 	}
-	differs := func(want, method, target string, status int, body string, headers ...string) {
+	differs = func(want, method, target string, status int, body string, headers ...string) {
 		t.Helper()
 		if err := check(method, target, status, body, headers...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s %s: %d %s %q: %v, want %q", method, target, status, body, headers, err, want)
 		}
 	}
+	return fits, differs
+}
+
+// Check detects a response that differs from the document in a single detail.
+func TestCheck(t *testing.T) {
+	c, err := apitest.New(api.OpenAPI())
+	if err != nil {
+		t.Fatal(err)
+	}
+	fits, differs := expectations(t, c)
 	const (
 		ok        = `{"status":"ok"}`
 		refused   = `{"error":"not found"}`
@@ -90,4 +101,55 @@ func TestCheck(t *testing.T) {
 	fits("OPTIONS", "/healthz", 204, "", "Allow: GET, HEAD, OPTIONS")
 	differs("Allow", "OPTIONS", "/healthz", 204, "")
 	differs("status", "OPTIONS", "/healthz", 405, refused, "Allow: GET, HEAD, OPTIONS")
+}
+
+// The document of /api/v1 uses what that of /v1 does not: allOf, "default" and x-every-response.
+func TestCheckSvix(t *testing.T) {
+	c, err := apitest.Svix()
+	if err != nil {
+		t.Fatal(err)
+	}
+	fits, differs := expectations(t, c, "Access-Control-Allow-Origin: *")
+	const (
+		apps, app = "/api/v1/app", "/api/v1/app/shop"
+		page      = `{"data":[],"iterator":null,"prevIterator":null,"done":true}`
+		refused   = `{"code":"generic_error","detail":"no"}`
+	)
+	fits("GET", apps+"/", 200, page)
+	differs("additional", "GET", apps, 200, strings.Replace(page, "{", `{"more":1,`, 1))
+	differs("missing property 'done'", "GET", apps, 200, strings.Replace(page, `,"done":true`, "", 1))
+	differs("want boolean", "GET", apps, 200, strings.Replace(page, "true", "1", 1))
+	differs("'metadata'", "GET", apps, 200, strings.Replace(page, "[]", "[{}]", 1))
+	differs("Allow-Origin", "GET", apps, 200, page, "Access-Control-Allow-Origin: ")
+
+	fits("GET", apps, 403, refused)
+	fits("GET", app, 404, refused)
+	differs("status", "GET", apps, 409, refused)
+	differs("status", "GET", "/api/v1/health", 403, refused)
+	differs("WWW-Authenticate", "GET", apps, 401, refused)
+	differs("want array", "GET", apps, 422, refused)
+}
+
+func TestCheckRequestFindsWhatTheDocumentForbids(t *testing.T) {
+	c, err := apitest.Svix()
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := func(want, method, target, body string) {
+		t.Helper()
+		err := c.CheckRequest(method, "/api/v1"+target, []byte(body))
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s %s %s: %v, want %q", method, target, body, err, want)
+		}
+	}
+	f("", "POST", "/app?get_if_exists=true&unknown=1", `{"name":"a","unknown":1}`)
+	f("'name'", "POST", "/app", `{}`)
+	f("maximum", "POST", "/app", `{"name":"a","throttleRate":65536}`)
+	f("decode", "POST", "/app", ``)
+	f("", "POST", "/auth/app-portal-access/a", ``)
+	f("", "POST", "/app/a/msg", `{"eventType":"a","data":{}}`)
+	f("'payload'", "POST", "/app/a/msg", `{"eventType":"a"}`)
+	f("", "GET", "/app?limit=250&order=", ``)
+	f("maximum", "GET", "/app?limit=251", ``)
+	f("pattern", "GET", "/app/a/msg?event_types=a&event_types=b+c", ``)
 }

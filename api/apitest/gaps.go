@@ -140,6 +140,9 @@ func (a *audit) schema(where string, ref *openapi3.SchemaRef) {
 		a.example(where, s, example)
 	}
 	for name, field := range s.Properties {
+		if strings.Contains(field.Ref, "/properties/") {
+			continue // inherited, and checked at its definition
+		}
 		where := where + "." + name
 		if field.Value.Description == "" || len(field.Value.Examples) == 0 && !shown(s, name) {
 			a.gap(where, "has no description or no example")

@@ -52,6 +52,7 @@ func (r Resource) Child(collection, id string) Resource {
 // in turn.
 func (r Resource) Try(method, path, body string, headers ...string) (Response, error) {
 	res := Response{T: r.T, Request: fmt.Sprintf("%s %s%s %.300s", method, r.Path, path, body)}
+	res.method, res.target, res.sent = method, r.Path+path, body
 	req, err := http.NewRequestWithContext(r.T.Context(), method, "http://"+r.address+r.Path+path, strings.NewReader(body))
 	if err != nil {
 		return res, err
@@ -91,7 +92,7 @@ func (r Resource) Do(method, path, body string, headers ...string) (res Response
 	})
 	must(r.T, err)
 	if strings.Contains(r.Path+path, "/api/v1") {
-		res.checkConventions(method)
+		res.checkConventions()
 	}
 	return res
 }

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/harepost/harepost/api/apitest"
 )
 
 type Object = map[string]any
@@ -24,6 +25,8 @@ type Response struct {
 	Header  http.Header
 	Body    string
 	Object  Object
+
+	method, target, sent string // of the request
 }
 
 func (r Response) Require(ok bool, format string, args ...any) Response {
@@ -84,12 +87,10 @@ func (r Response) Text(name string) string {
 	return text
 }
 
-var timeForm = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,6})?Z$`)
-
 func (r Response) Time(name string) time.Time {
 	r.T.Helper()
 	at, err := time.Parse(time.RFC3339, r.Text(name))
-	r.Require(err == nil && timeForm.MatchString(r.Text(name)), "%s is not a time in UTC", name)
+	r.Require(err == nil, "%s is not a time", name)
 	return at
 }
 
@@ -139,72 +140,35 @@ func (r Response) Lists(keys ...string) Response {
 	return r.Require(slices.Equal(r.Keys(), keys), "got the items %v, want %v", r.Keys(), keys)
 }
 
-// checkConventions checks what the client libraries need of every response.
-func (r Response) checkConventions(method string) {
+// Documented checks the response against the OpenAPI document of /api/v1, and the request too if it
+// was accepted.
+func (r Response) Documented() Response {
 	r.T.Helper()
-	r.Require(r.Header.Get("Access-Control-Allow-Origin") == "*", "the CORS header is missing")
-	switch {
-	case r.Status == 204 || method == "HEAD" || method == "OPTIONS":
-	case r.Status == 422:
-		r.Require(len(r.Objects("detail")) > 0, "the list of errors is empty")
-		for _, e := range r.Objects("detail") {
-			e.checkPresent("loc msg type")
-		}
-	case r.Status >= 300:
-		r.Require(r.Text("code") != "" && r.Text("detail") != "", "the error is empty")
-	case r.Object["done"] != nil:
-		r.checkList()
-	default:
-		r.Has(`{}`).checkObject()
+	document, err := apitest.Svix()
+	must(r.T, err)
+	if r.Status < 300 {
+		must(r.T, document.CheckRequest(r.method, r.target, []byte(r.sent)))
 	}
+	must(r.T, document.Check(r.method, r.target, r.Status, r.Header, []byte(r.Body)))
+	return r
 }
 
-func (r Response) checkList() {
+// checkConventions checks the document, and what else the client libraries need of every response.
+func (r Response) checkConventions() {
 	r.T.Helper()
-	if keys := r.Keys(); len(keys) > 0 {
-		r.Has(`{"iterator":%q,"prevIterator":"-%s"}`, keys[len(keys)-1], keys[0])
-	} else {
-		r.Mentions(`"iterator"`).Has(`{"iterator":null,"prevIterator":null}`)
+	if r.Documented().Object == nil {
+		return
 	}
-	for _, item := range r.Items() {
-		item.checkObject()
-	}
-}
-
-var (
-	idForm = regexp.MustCompile(`^([a-z]+)_[0-9A-Za-z]{27}$`)
-
-	// requiredFields are the fields that the libraries require, by the prefix of the object's id.
-	requiredFields = map[string]string{
-		"app":   "name metadata createdAt updatedAt",
-		"ep":    "url description version createdAt updatedAt",
-		"msg":   "eventType payload timestamp",
-		"atmpt": "msgId endpointId timestamp url status statusText responseStatusCode responseDurationMs response triggerType",
-		"qtask": "status task updatedAt",
-	}
-)
-
-func (r Response) checkObject() {
-	r.T.Helper()
-	if r.Object["id"] != nil {
-		match := idForm.FindStringSubmatch(r.Text("id"))
-		r.Require(match != nil && requiredFields[match[1]] != "", "the id is malformed")
-		r.checkPresent(requiredFields[match[1]])
-	} else if r.Object["name"] != nil {
-		r.checkPresent("description deprecated createdAt updatedAt")
-	}
-	for _, name := range []string{"createdAt", "updatedAt", "timestamp", "nextAttempt"} {
-		if r.Object[name] != nil {
-			r.Time(name)
+	items := []Response{r}
+	if r.Object["done"] != nil {
+		items = r.Items()
+		if keys := r.Keys(); len(keys) > 0 {
+			r.Has(`{"iterator":%q,"prevIterator":"-%s"}`, keys[len(keys)-1], keys[0])
+		} else {
+			r.Has(`{"iterator":null,"prevIterator":null}`)
 		}
 	}
-	// Libraries 1.x and 2.x read different names.
-	r.HasFields(Object{"rateLimit": r.Object["throttleRate"], "filterTypes": r.Object["eventTypes"], "secret": nil})
-}
-
-func (r Response) checkPresent(names string) {
-	r.T.Helper()
-	for name := range strings.FieldsSeq(names) {
-		r.Require(r.Object[name] != nil, "%s is missing", name)
+	for _, item := range items { // libraries 1.x and 2.x read different names
+		item.HasFields(Object{"rateLimit": item.Object["throttleRate"], "filterTypes": item.Object["eventTypes"]})
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // A scene is an organization with one object of each kind. It creates an object when a request first
-// names it. It checks as little as it can, so that a changed response is reported as a break.
+// names it. It checks only the OpenAPI document, so that a change to both is reported as a break.
 type scene struct {
 	server *testServer
 	org    svixuser.Resource
@@ -91,7 +91,7 @@ func (s *scene) call(method, path, body string, headers ...string) svixuser.Resp
 func (s *scene) callAs(token, method, path, body string, headers ...string) svixuser.Response {
 	res, err := s.org.As(token).Try(method, s.expand(path), s.expand(body), headers...)
 	must(s.org.T, err)
-	return res
+	return res.Documented()
 }
 
 // customerToken returns a token of the application, with all capabilities.

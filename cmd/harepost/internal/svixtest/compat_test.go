@@ -43,13 +43,15 @@ func TestCompatKnowsEverySvixRoute(t *testing.T) {
 	for _, r := range compatRoutes() {
 		known[placeholder.ReplaceAllString(strings.Replace(r.name, " ", " /api/v1", 1), "{}")] = true
 	}
-	routes := apitest.SvixRoutes()
-	for _, name := range routes {
+	document, err := apitest.Svix()
+	must(t, err)
+	routes := document.Operations()
+	for name := range routes {
 		if !known[placeholder.ReplaceAllString(name, "{}")] {
 			t.Errorf("%s has no examples: add it to compatRoutes", name)
 		}
 	}
-	equal(t, "routes in the router, and in compatRoutes", len(routes), len(known))
+	equal(t, "routes in the document, and in compatRoutes", len(routes), len(known))
 }
 
 const compatEndpointsPerApp = 3

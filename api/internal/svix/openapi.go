@@ -1,0 +1,9 @@
+package svix
+
+import _ "embed"
+
+// OpenAPI is the OpenAPI document of these routes. It is read-only. Tests check that it covers every
+// route, and matches every response and every accepted request.
+//
+//go:embed openapi.json
+var OpenAPI []byte

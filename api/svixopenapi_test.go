@@ -1,0 +1,291 @@
+package api
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/getkin/kin-openapi/openapi3"
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/harepost/harepost/engine"
+)
+
+// A svixOperation is an operation in the document of /api/v1.
+type svixOperation struct {
+	*openapi3.Operation
+	name, method, path string
+}
+
+// svixOperations returns the documented operations. DELETE comes last, and a path before its prefixes.
+func svixOperations(t testing.TB) (all []svixOperation) {
+	for path, item := range checkerOf(t, "/api/v1/").Document().Paths.Map() {
+		for method, op := range item.Operations() {
+			all = append(all, svixOperation{op, method + " " + path, method, path})
+		}
+	}
+	slices.SortFunc(all, func(a, b svixOperation) int { return strings.Compare(b.name, a.name) })
+	return all
+}
+
+func TestSvixOpenAPIIsComplete(t *testing.T) {
+	t.Parallel()
+	for _, gap := range checkerOf(t, "/api/v1/").Gaps(byPlace(map[string][]string{
+		"limited by the request size":   {"parameters.IdempotencyKey", "headers.AllowHeaders", "Transformations.rawPayload"},
+		"limited by its size as JSON":   {"Metadata", "Metadata{}", "Schemas", "PortalAccessIn.featureFlags"},
+		"measured":                      {"Count", "TaskData.messagesMatched", "Attempt.responseDurationMs"},
+		"human-readable text":           {"Error.detail", "Unread", "Unread{}", "Violation.msg", "TaskData.error"},
+		"as deep as the request's JSON": {"Violation.loc", "Violation.loc[]"},
+	})) {
+		t.Error(gap)
+	}
+}
+
+// example returns the documented example of the operation's body, or "".
+func (op svixOperation) example() string {
+	if op.RequestBody == nil {
+		return ""
+	}
+	text, _ := json.Marshal(op.bodySchema().Examples[0]) // it was read from JSON
+	return string(text)
+}
+
+func (op svixOperation) bodySchema() *openapi3.Schema {
+	return op.RequestBody.Value.Content.Get("application/json").Schema.Value
+}
+
+// A svixScene is an account with the objects that the document's examples name.
+type svixScene struct {
+	*testServer
+	key    string
+	ids    map[string]string // by kind: the name of a path's parameter, or "operational"
+	others map[string]string // a second application or endpoint, likewise
+	unique int
+}
+
+// newSvixScene creates the objects. No request leaves the machine, because the test's name server
+// does not know the endpoints' host.
+func (s *testServer) newSvixScene() *svixScene {
+	sc := &svixScene{testServer: s, key: s.trustedKey(), ids: map[string]string{"name": "order.paid"}, others: map[string]string{}}
+	post := func(status int, path, body string) string {
+		id, _ := s.do("POST", "/api/v1"+path, sc.key, body).want(status)["id"].(string)
+		return id
+	}
+	post(201, "/event-type", `{"name":"order.paid","description":""}`)
+	sc.ids["app"], sc.others["app"] = post(201, "/app", `{"name":"Shop","uid":"shop"}`), post(201, "/app", `{"name":"Shop"}`)
+	for kind, path := range map[string]string{"endpoint": "/app/shop/endpoint", "operational": "/operational-webhook/endpoint"} {
+		sc.ids[kind] = post(201, path, `{"url":"https://your-app.com/","uid":"erp"}`)
+		sc.others[kind] = post(201, path, `{"url":"https://your-app.com/","disabled":true}`)
+	}
+	sc.ids["msg"] = post(202, "/app/shop/msg", `{"eventType":"order.paid","eventId":"order-1","payload":{}}`)
+	sc.ids["task"] = post(202, "/app/shop/endpoint/erp/replay-missing", `{"since":"2020-01-01T00:00:00Z"}`)
+	eventually(s.t, "the message is attempted", func() bool {
+		for _, attempt := range s.do("GET", "/api/v1/app/shop/attempt/msg/order-1", sc.key, "").want(200)["data"].([]any) {
+			sc.ids["attempt"] = attempt.(map[string]any)["id"].(string)
+		}
+		return sc.ids["attempt"] != ""
+	})
+	return sc
+}
+
+// target returns the path of an operation for the scene's objects. If choose is not nil, it names
+// the object for one parameter.
+func (sc *svixScene) target(op svixOperation, parameter string, choose func(kind string) string) string {
+	return pathParameter.ReplaceAllStringFunc(op.path, func(name string) string {
+		kind := strings.Trim(name, "{}")
+		if strings.Contains(op.path, "operational") {
+			kind = "operational"
+		}
+		if name == parameter {
+			return cmp.Or(choose(kind), sc.ids[kind])
+		}
+		return sc.ids[kind]
+	})
+}
+
+// unknown returns a new id of a kind. It is valid as a name too.
+func (sc *svixScene) unknown(kind string) string {
+	sc.unique++
+	return fmt.Sprintf("%s_371bcYp4X4mq1XUsH5MbXDG%04d", strings.Replace(kind, "endpoint", "ep", 1), sc.unique)
+}
+
+// visit requests every operation with its example, and with the variations that create, conflict,
+// name an unknown object or are invalid.
+func (sc *svixScene) visit(r *tour) {
+	for _, op := range svixOperations(sc.t) {
+		try := func(target, body string) {
+			r.saw(op.method, op.path, sc.do(op.method, target, sc.key, body).status)
+		}
+		renamed := func() string {
+			name := `"` + sc.unknown("name") + `"`
+			return strings.NewReplacer(`"shop"`, name, `"erp"`, name, `"order-1"`, name).Replace(op.example())
+		}
+		for _, parameter := range slices.Backward(pathParameter.FindAllString(op.path, -1)) {
+			try(sc.target(op, parameter, sc.unknown), renamed())
+			if op.RequestBody != nil {
+				other := sc.target(op, parameter, func(kind string) string { return sc.others[kind] })
+				try(other, op.example())
+				try(other, renamed())
+			}
+		}
+		own := sc.target(op, "", nil)
+		for _, p := range op.Parameters {
+			if p.Value.In == openapi3.ParameterInQuery && op.method != "DELETE" {
+				try(own+"?"+p.Value.Name+"="+strings.Trim(fmt.Sprint(p.Value.Example), "[]"), op.example())
+			}
+		}
+		try(own, renamed())
+		try(own, op.example())
+		try(own, op.example())
+		try(own+"?limit=0", "{")
+	}
+}
+
+// Every documented status of every operation can occur, and matches the document.
+func TestEveryDocumentedSvixResponse(t *testing.T) {
+	t.Parallel()
+	c := checkerOf(t, "/api/v1/")
+	r := newTour(t, c)
+	r.general("/api/v1", slices.Sorted(maps.Keys(c.Operations())))
+	startServer(t, Options{}, nil).newSvixScene().visit(r)
+
+	var disk vfs.FS
+	before := startServer(t, Options{}, func(o *engine.Options) { disk = o.FS }).newSvixScene()
+	newcomer := before.trustedKey()
+	if err := before.engine.Close(); err != nil {
+		t.Fatal(err)
+	}
+	full := *before
+	full.testServer = startServer(t, Options{}, func(o *engine.Options) { o.FS, o.MaxDataBytes = disk, 1 })
+	eventually(t, "the limit is noticed", func() bool { return errors.Is(full.engine.Ready(), engine.ErrStorageFull) })
+	full.visit(r)
+	full.requestAll(r, newcomer) // some operations create their application
+
+	r.refusedSvixCallers()
+	r.end()
+}
+
+// refusedSvixCallers provokes 401, 403 and 429.
+func (r *tour) refusedSvixCallers() {
+	now := time.Now()
+	s, key := startSvix(r.t, func(o *engine.Options) { o.Now, o.RatePerMinute = func() time.Time { return now }, 1 })
+	s.addVerifiedDomain(key, "your-app.com")
+	s.do("POST", shopPath+"/endpoint", key, `{"url":"https://your-app.com/","uid":"shop"}`).want(201)
+	s.do("POST", shopPath+"/endpoint", key, `{"url":"https://your-app.com/","uid":"erp"}`).want(201) // a PUT cannot rename the first
+	s.do("POST", shopPath+"/msg", key, `{"eventType":"a","payload":{}}`).want(202)
+	exhausted := s.portalToken(key, "shop", "")
+	for _, method := range []string{"GET", "DELETE"} {
+		for s.do(method, shopPath+"/endpoint/none", exhausted, "").status == 404 {
+		}
+	}
+	powerless := signClaims(r.t, jwt.MapClaims{"sub": foreignAppID, "org": defaultOrgID, "capabilities": []string{"ManageTransformations"}})
+	for _, token := range []string{"", powerless, exhausted, key} {
+		s.requestAll(r, token)
+	}
+}
+
+// requestAll requests every operation with its example, and with "shop" for each object in its path.
+func (s *testServer) requestAll(r *tour, token string) {
+	for _, op := range svixOperations(s.t) {
+		r.saw(op.method, op.path, s.do(op.method, pathParameter.ReplaceAllString(op.path, "shop"), token, op.example()).status)
+	}
+}
+
+// probes returns values at the limits of a schema, and values just beyond them.
+func probes(s *openapi3.Schema) (valid, invalid []any) {
+	limit := func(at, beyond any) { valid, invalid = append(valid, at), append(invalid, beyond) }
+	example := append(slices.Clone(s.Examples), nil)[0]
+	text := func(n uint64) string {
+		start, _ := example.(string) // a URL stays one
+		return (start + strings.Repeat("a", int(n)))[:n]
+	}
+	list := func(n uint64) []any {
+		known, _ := example.([]any) // an event type must exist
+		items := []any{}
+		for i := range n {
+			items = append(items, slices.Concat(known, s.Items.Value.Enum, []any{fmt.Sprint("a", i)})[0])
+		}
+		return items
+	}
+	if s.Min != nil {
+		limit(int(*s.Min), int(*s.Min)-1)
+	}
+	if s.Max != nil {
+		limit(int(*s.Max), int(*s.Max)+1)
+	}
+	if s.MinLength > 0 {
+		limit(text(s.MinLength), text(s.MinLength-1))
+	}
+	if s.MaxLength != nil {
+		limit(text(*s.MaxLength), text(*s.MaxLength+1))
+	}
+	if s.MinItems > 0 {
+		limit(list(s.MinItems), list(s.MinItems-1))
+	}
+	if s.MaxItems != nil {
+		limit(list(*s.MaxItems), list(*s.MaxItems+1))
+	}
+	return append(valid, s.Enum...), invalid
+}
+
+// The server reads every documented field and parameter, and has the documented limits.
+func TestDocumentedSvixLimits(t *testing.T) {
+	t.Parallel()
+	sc := startServer(t, Options{}, nil).newSvixScene()
+	for _, op := range svixOperations(t) {
+		target := sc.target(op, "", nil)
+		for _, p := range op.Parameters {
+			if p.Value.In == openapi3.ParameterInQuery {
+				sc.probeParameter(op, target, p.Value)
+			}
+		}
+		if op.RequestBody == nil {
+			continue
+		}
+		for _, name := range op.bodySchema().Required {
+			sc.do(op.method, target, sc.key, "{}").wantInvalid("body." + name)
+		}
+		for name, field := range op.bodySchema().Properties {
+			sc.probeField(op, target, name, field.Value)
+		}
+	}
+}
+
+func (sc *svixScene) probeParameter(op svixOperation, target string, p *openapi3.Parameter) {
+	valid, invalid := probes(p.Schema.Value)
+	if p.Name == "iterator" || p.Name == "endpoint_id" { // these must name something
+		valid = nil
+	}
+	for i, value := range slices.Concat(valid, invalid, []any{"not+valid"}) {
+		query := url.Values{p.Name: strings.Fields(strings.Trim(fmt.Sprint(value), "[]"))}
+		if a := sc.do(op.method, target+"?"+query.Encode(), sc.key, op.example()); a.want2xx() != (i < len(valid)) {
+			sc.t.Errorf("%s with %.100s: %d %.200s", op.name, query, a.status, a.body)
+		}
+	}
+}
+
+// probeField sends a field alone. The request may be refused for others that it lacks.
+func (sc *svixScene) probeField(op svixOperation, target, name string, s *openapi3.Schema) {
+	valid, invalid := probes(s)
+	switch {
+	case !s.Type.Includes("null") && len(s.AnyOf) == 0:
+		invalid = append(invalid, nil)
+	case op.OperationID != "patchEndpointHeaders": // it needs one of its two fields
+		valid = append(valid, nil)
+	}
+	for i, value := range slices.Concat(valid, invalid, []any{[]any{[]any{}}}) {
+		body, _ := json.Marshal(map[string]any{name: value})
+		a := sc.do(op.method, target, sc.key, string(body))
+		if strings.Contains(a.body, `"loc":["body","`+name+`"`) != (i >= len(valid)) {
+			sc.t.Errorf("%s with %.100s: %d %.200s", op.name, body, a.status, a.body)
+		}
+	}
+}
