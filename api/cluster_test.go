@@ -340,7 +340,7 @@ func TestNoLeader(t *testing.T) {
 	if a.header.Get("Retry-After") != "1" {
 		t.Errorf("Retry-After %q", a.header.Get("Retry-After"))
 	}
-	for _, path := range []string{"/healthz", "/metrics", "/v1/openapi.json"} {
+	for _, path := range []string{"/healthz", "/metrics", "/v1/openapi.json", "/api/v1/openapi.json"} {
 		if a := s.do("GET", path, "", ""); a.status != http.StatusOK {
 			t.Errorf("%s: %d", path, a.status)
 		}

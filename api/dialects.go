@@ -47,7 +47,7 @@ func (s *Server) newRouter() (*web.Router, error) {
 		{Method: "POST", Path: "/v1/cluster/snapshot", Access: admin, Handle: s.snapshotCluster, Flags: web.Local},
 		{Method: "POST", Path: "/v1/cluster/transfer", Access: admin, Handle: s.transferCluster},
 		{Method: "DELETE", Path: "/v1/cluster/nodes/{id}", Access: admin, Handle: s.removeNode},
-		{Method: "GET", Path: "/v1/openapi.json", Handle: s.getOpenAPI, Flags: web.Local},
+		{Method: "GET", Path: "/v1/openapi.json", Handle: web.ServeDocument(openAPI), Flags: web.Local},
 		{Method: "GET", Path: "/healthz", Handle: s.health.healthz, Flags: probe},
 		{Method: "GET", Path: "/readyz", Handle: s.health.readyz, Flags: probe},
 		{Method: "GET", Path: "/metrics", Handle: s.writeMetrics, Flags: probe},

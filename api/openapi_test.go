@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/api/apitest"
 	"github.com/harepost/harepost/api/internal/resource"
 	"github.com/harepost/harepost/api/internal/sendreq"
+	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -139,18 +140,20 @@ func TestDocumentedBounds(t *testing.T) {
 func TestOpenAPIRoute(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, Options{}, nil)
-	a := s.do("GET", "/v1/openapi.json", "", "")
-	if a.want(200)["openapi"] != "3.1.0" {
-		t.Errorf("%.100s", a.body)
-	}
-	tag := a.header.Get("ETag")
-	for _, given := range []string{tag, `"x", W/` + tag, "*"} {
-		if a := s.do("GET", "/v1/openapi.json", "", "", "If-None-Match: "+given); a.status != 304 || a.body != "" || a.header.Get("ETag") != tag {
-			t.Errorf("If-None-Match %s: %d %.100s", given, a.status, a.body)
+	for path, document := range map[string][]byte{"/v1/openapi.json": OpenAPI(), "/api/v1/openapi.json": svix.OpenAPI} {
+		a := s.do("GET", path, "", "")
+		if a.want(200)["openapi"] != "3.1.0" || a.body != string(document) {
+			t.Errorf("%.100s", a.body)
 		}
-	}
-	if a := s.do("GET", "/v1/openapi.json", "", "", `If-None-Match: "x"`); a.status != 200 {
-		t.Errorf("another tag: %d", a.status)
+		tag := a.header.Get("ETag")
+		for _, given := range []string{tag, `"x", W/` + tag, "*"} {
+			if a := s.do("GET", path, "", "", "If-None-Match: "+given); a.status != 304 || a.body != "" || a.header.Get("ETag") != tag {
+				t.Errorf("If-None-Match %s: %d %.100s", given, a.status, a.body)
+			}
+		}
+		if a := s.do("GET", path, "", "", `If-None-Match: "x"`); a.status != 200 {
+			t.Errorf("another tag: %d", a.status)
+		}
 	}
 }
 

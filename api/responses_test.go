@@ -68,6 +68,23 @@ func TestUnreadResponsesAreBoundedForEachAccount(t *testing.T) {
 	}
 }
 
+func TestUnreadDocumentsTakeNoResponseMemory(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, Options{WriteTimeout: time.Hour}, nil)
+	for _, path := range []string{"/v1/openapi.json", "/api/v1/openapi.json"} {
+		c := s.leaveUnread(strings.Repeat(getRequest(path, ""), 20))
+		defer c.Close()
+		for range 5 { // meanwhile the server is writing one of the twenty
+			if _, err := io.CopyN(io.Discard, c, 50_000); err != nil {
+				t.Fatal(err)
+			}
+			if n := s.conns.Stats().ResponseBytes; n != 0 {
+				t.Fatalf("%s: %d bytes are reserved", path, n)
+			}
+		}
+	}
+}
+
 func TestStalledClientIsDisconnectedForNewestRequest(t *testing.T) {
 	t.Parallel()
 	s, key, path := startWithLargeDelivery(t, Options{ResponseBytes: 4, WriteTimeout: time.Hour})

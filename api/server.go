@@ -96,7 +96,6 @@ func connsConfig(o *Options) *conns.Config {
 		Logger:             o.Logger,
 		MaxBodyBytes:       max(o.RequestBytes, o.BatchBytes),
 		MinTimeout:         min(o.ReadTimeout, o.WriteTimeout, o.IdleTimeout),
-		SharedResponse:     openAPI,
 	}
 }
 

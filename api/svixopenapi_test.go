@@ -39,7 +39,7 @@ func svixOperations(t testing.TB) (all []svixOperation) {
 func TestSvixOpenAPIIsComplete(t *testing.T) {
 	t.Parallel()
 	for _, gap := range checkerOf(t, "/api/v1/").Gaps(byPlace(map[string][]string{
-		"limited by the request size":   {"parameters.IdempotencyKey", "headers.AllowHeaders", "Transformations.rawPayload"},
+		"limited by the request size":   {"parameters.IdempotencyKey", "parameters.IfNoneMatch", "headers.AllowHeaders", "Transformations.rawPayload"},
 		"limited by its size as JSON":   {"Metadata", "Metadata{}", "Schemas", "PortalAccessIn.featureFlags"},
 		"measured":                      {"Count", "TaskData.messagesMatched", "Attempt.responseDurationMs"},
 		"human-readable text":           {"Error.detail", "Unread", "Unread{}", "Violation.msg", "TaskData.error"},
@@ -169,6 +169,7 @@ func TestEveryDocumentedSvixResponse(t *testing.T) {
 	full.visit(r)
 	full.requestAll(r, newcomer) // some operations create their application
 
+	r.ask(full.testServer, 304, "GET", "/api/v1/openapi.json", "", "", "", "If-None-Match: *")
 	r.refusedSvixCallers()
 	r.end()
 }

@@ -30,7 +30,6 @@ type Config struct {
 	LingerTimeout      time.Duration
 	Logger             *slog.Logger
 
-	MaxBodyBytes   int           // the largest body that any route allows
-	MinTimeout     time.Duration // the shortest of the read, write and idle timeouts
-	SharedResponse []byte        // a static response body, which does not count against ResponseBytes
+	MaxBodyBytes int           // the largest body that any route allows
+	MinTimeout   time.Duration // the shortest of the read, write and idle timeouts
 }

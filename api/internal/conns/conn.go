@@ -31,6 +31,7 @@ type Conn struct {
 	keyed     atomic.Bool      // a request has had a valid key
 	account   engine.AccountID // that key's account; owned by the connection's goroutine
 	response  reservation
+	shared    *byte // see ShareResponse; owned by the connection's goroutine
 
 	reading, writing deadline
 	closableFrom     atomic.Int64 // when a shutdown may close it, nanoseconds since epoch; or connBusy

@@ -224,11 +224,19 @@ func (c *Conn) countResponse(resp *fasthttp.Response) {
 		resp.ReleaseBody(KeptBytes)
 		resp.SetBodyRaw(body)
 	}
-	if shared := c.tracker.shared; len(body) <= SmallBodyBytes || len(shared) > 0 && &body[0] == &shared[0] {
+	if len(body) <= SmallBodyBytes || &body[0] == c.shared {
 		c.tracker.responses.release(&c.response)
 		return
 	}
 	c.tracker.responses.resize(&c.response, c.account, int64(len(body)))
+}
+
+// ShareResponse exempts a static body from the response budget, because it takes no memory of the
+// connection. c may be nil.
+func (c *Conn) ShareResponse(body []byte) {
+	if c != nil {
+		c.shared = &body[0]
+	}
 }
 
 // HasReservedResponse reports whether memory is reserved for the current response.

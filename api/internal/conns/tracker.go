@@ -63,7 +63,6 @@ type Tracker struct {
 	maxPerSource int // 0: no limit
 	displaced    *metrics.Counter
 	responses    responseBudget
-	shared       []byte // see Config.SharedResponse
 	writes       tcp.Batcher
 
 	tick      time.Duration  // interval of the deadline loop
@@ -86,7 +85,7 @@ type Tracker struct {
 
 // New returns a Tracker and registers its metrics in set.
 func New(o *Config, set *metrics.Set) *Tracker {
-	tr := &Tracker{shared: o.SharedResponse}
+	tr := &Tracker{}
 	tr.maxConns, tr.linger, tr.log = o.Connections, o.LingerTimeout, o.Logger
 	tr.lingerBytes = max(minLingerBytes, lingerBodies*int64(o.MaxBodyBytes))
 	tr.maxSpares, tr.maxPerSource = o.SpareConnections, o.AddressConnections

@@ -33,6 +33,7 @@ func TestCompatSvixAPIIsKept(t *testing.T) {
 		o.observeRoute(r)
 	}
 	o.observeErrors()
+	o.checkDocumented()
 	o.items.AddSamples(&o.samples)
 	compat.Keep(t, "svix-api", o.items)
 }
@@ -46,6 +47,7 @@ func TestCompatKnowsEverySvixRoute(t *testing.T) {
 	document, err := apitest.Svix()
 	must(t, err)
 	routes := document.Operations()
+	delete(routes, "GET /api/v1/openapi.json") // its fields are those of OpenAPI
 	for name := range routes {
 		if !known[placeholder.ReplaceAllString(name, "{}")] {
 			t.Errorf("%s has no examples: add it to compatRoutes", name)
@@ -279,6 +281,18 @@ func (o *observer) observeInvalidBodies(r route) {
 	for _, location := range violations(res) {
 		o.items.Add(r.name+" body", "requires"+strings.TrimPrefix(fieldPath(location), "body"))
 		o.samples.Add("errors 422", res.Object)
+	}
+}
+
+// checkDocumented checks that the OpenAPI document has each field and parameter that the server reads.
+func (o *observer) checkDocumented() {
+	documented, err := compat.API([]byte(o.server.api("").Read("/openapi.json").Body))
+	must(o.t, err)
+	for item := range o.items {
+		name := strings.Replace(strings.Replace(item, " ", " /api/v1", 1), "{webhook}", "{endpoint}", 1)
+		if _, ok := documented[name]; !ok && (strings.Contains(item, " body .") || strings.Contains(item, " ?")) {
+			o.t.Errorf("the OpenAPI document lacks %s", name)
+		}
 	}
 }
 
