@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/harepost/harepost/api/apitest"
 	"github.com/harepost/harepost/test/harnesstest"
 )
 
@@ -22,6 +23,25 @@ func TestCompatAPIIsKept(t *testing.T) {
 		t.Fatal(err)
 	}
 	Keep(t, "api", items)
+}
+
+// Release 0.2.0 had no document of /api/v1. TestCompatSvixAPIIsKept holds what its server did.
+func TestCompatSvixDocumentIsKept(t *testing.T) {
+	checker, err := apitest.Svix()
+	if err != nil {
+		t.Fatal(err)
+	}
+	document, err := checker.Document().MarshalJSON() // each schema has the fields of its bases
+	if err != nil {
+		t.Fatal(err)
+	}
+	items, err := API(document)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if versions := releases(t); versions[len(versions)-1] != "0.2.0" {
+		Keep(t, "svix-document", items)
+	}
 }
 
 // `make compat` builds tools/gochanges, and names the program in HAREPOST_GOCHANGES.
