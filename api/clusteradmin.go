@@ -1,7 +1,6 @@
 package api
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -17,18 +16,7 @@ func (s *Server) getCluster(c *web.Call) error {
 	if s.o.Cluster == nil {
 		return errNotClustered
 	}
-	st := s.o.Cluster.Status()
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(s.appendStatus(nil, &st), '\n'))
-	return nil
-}
-
-// appendClusterStatus appends the cluster's status for GET /v1/stats, or null. The leader serves
-// that route, so the status has the lag of every node.
-func (s *Server) appendClusterStatus(b []byte) []byte {
-	if s.o.Cluster == nil {
-		return append(b, "null"...)
-	}
-	return s.appendStatus(b, new(s.o.Cluster.Status()))
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, s.showCluster())
 }
 
 // snapshotCluster handles POST /v1/cluster/snapshot, which takes a snapshot on this node.
@@ -44,13 +32,10 @@ func (s *Server) snapshotCluster(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), `{"node_id":`...)
-	b = jsonenc.AppendString(b, s.o.NodeID)
-	b = append(b, `,"index":`...)
-	b = strconv.AppendUint(b, index, 10)
-	b = w.AppendWarnings(b)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
+		Node  string `json:"node_id"`
+		Index uint64 `json:"index"`
+	}{s.o.NodeID, index}, w)
 }
 
 // transferCluster handles POST /v1/cluster/transfer. It may respond before the new leader is known.
@@ -73,12 +58,9 @@ func (s *Server) transferCluster(c *web.Call) error {
 	if err := s.transferLeadership(s.env.Context, to, 1); err != nil { // do not wait for this request
 		return err
 	}
-	st := s.o.Cluster.Standing()
-	b := append([]byte(nil), `{"leader_id":`...)
-	b = jsonenc.AppendStringOrNull(b, st.Leader)
-	b = w.AppendWarnings(b)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
+		Leader *string `json:"leader_id"`
+	}{jsonenc.OrNull(s.o.Cluster.Standing().Leader)}, w)
 }
 
 // removeNode handles DELETE /v1/cluster/nodes/{id} and returns 204.
@@ -101,73 +83,64 @@ func (s *Server) removeNode(c *web.Call) error {
 	return nil
 }
 
-// appendStanding appends a node's object without the closing brace.
-func appendStanding(b []byte, st *Standing) []byte {
-	b = append(b, `{"node_id":`...)
-	b = jsonenc.AppendString(b, st.Node)
-	b = append(b, `,"role":`...)
-	b = jsonenc.AppendString(b, st.Role)
-	b = append(b, `,"term":`...)
-	b = strconv.AppendUint(b, st.Term, 10)
-	b = append(b, `,"leader_id":`...)
-	b = jsonenc.AppendStringOrNull(b, st.Leader)
-	b = append(b, `,"commit_index":`...)
-	b = strconv.AppendUint(b, st.Commit, 10)
-	b = append(b, `,"applied_index":`...)
-	b = strconv.AppendUint(b, st.Applied, 10)
-	b = append(b, `,"lag_entries":`...)
-	b = strconv.AppendUint(b, st.Lag(), 10)
-	b = append(b, `,"leader_contact_ms":`...)
-	return jsonenc.AppendMillis(b, st.Contact.Truncate(time.Millisecond))
+type standingJSON struct {
+	Node    string  `json:"node_id"`
+	Role    string  `json:"role"`
+	Term    uint64  `json:"term"`
+	Leader  *string `json:"leader_id"`
+	Commit  uint64  `json:"commit_index"`
+	Applied uint64  `json:"applied_index"`
+	Lag     uint64  `json:"lag_entries"`
+	Contact int64   `json:"leader_contact_ms"`
 }
 
-func (s *Server) appendStatus(b []byte, st *ClusterStatus) []byte {
-	b = appendStanding(b, &st.Standing)
-	b = append(b, `,"cluster_id":`...)
-	b = jsonenc.AppendString(b, st.ClusterID)
-	b = append(b, `,"version":`...)
-	b = jsonenc.AppendString(b, s.o.Version)
-	b = append(b, `,"last_index":`...)
-	b = strconv.AppendUint(b, st.Last, 10)
-	b = append(b, `,"snapshot_index":`...)
-	b = strconv.AppendUint(b, st.SnapshotIndex, 10)
-	b = append(b, `,"snapshot_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, st.SnapshotAt)
-	b = append(b, `,"nodes":[`...)
-	for i := range st.Members {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = appendMember(b, &st.Members[i])
+func showStanding(st Standing) standingJSON {
+	return standingJSON{
+		Node: st.Node, Role: st.Role, Term: st.Term, Leader: jsonenc.OrNull(st.Leader),
+		Commit: st.Commit, Applied: st.Applied, Lag: st.Lag(), Contact: max(st.Contact, 0).Milliseconds(),
 	}
-	return append(b, ']', '}')
 }
 
-func appendMember(b []byte, m *Member) []byte {
-	b = append(b, `{"node_id":`...)
-	b = jsonenc.AppendString(b, m.ID)
-	b = append(b, `,"address":`...)
-	b = jsonenc.AppendString(b, m.Address)
-	b = append(b, `,"api_url":`...)
-	b = jsonenc.AppendStringOrNull(b, m.API)
-	b = append(b, `,"version":`...)
-	b = jsonenc.AppendStringOrNull(b, m.Version)
-	b = append(b, `,"voter":`...)
-	b = strconv.AppendBool(b, m.Voter)
-	if !m.Known {
-		return append(b, `,"reachable":null,"contact_ms":null,"lag_entries":null,"lag_bytes":null}`...)
+type clusterJSON struct {
+	standingJSON
+	ID            string       `json:"cluster_id"`
+	Version       string       `json:"version"`
+	Last          uint64       `json:"last_index"`
+	SnapshotIndex uint64       `json:"snapshot_index"`
+	SnapshotAt    *time.Time   `json:"snapshot_at"`
+	Nodes         []memberJSON `json:"nodes"`
+}
+
+// showCluster returns this node's view of its cluster, or nil without one. Only the leader, which
+// serves GET /v1/stats, knows the lag of every node.
+func (s *Server) showCluster() any {
+	if s.o.Cluster == nil {
+		return nil
 	}
-	b = append(b, `,"reachable":`...)
-	b = strconv.AppendBool(b, m.Reachable)
-	b = append(b, `,"contact_ms":`...)
-	if m.Contact < 0 {
-		b = append(b, "null"...)
-	} else {
-		b = jsonenc.AppendMillis(b, m.Contact.Truncate(time.Millisecond))
+	st := s.o.Cluster.Status()
+	return clusterJSON{
+		standingJSON: showStanding(st.Standing), ID: st.ClusterID, Version: s.o.Version, Last: st.Last,
+		SnapshotIndex: st.SnapshotIndex, SnapshotAt: jsonenc.TimeOrNull(st.SnapshotAt), Nodes: jsonenc.Each(st.Members, showMember),
 	}
-	b = append(b, `,"lag_entries":`...)
-	b = strconv.AppendUint(b, m.LagEntries, 10)
-	b = append(b, `,"lag_bytes":`...)
-	b = strconv.AppendInt(b, m.LagBytes, 10)
-	return append(b, '}')
+}
+
+type memberJSON struct {
+	ID         string  `json:"node_id"`
+	Address    string  `json:"address"`
+	API        *string `json:"api_url"`
+	Version    *string `json:"version"`
+	Voter      bool    `json:"voter"`
+	Reachable  *bool   `json:"reachable"`
+	Contact    *int64  `json:"contact_ms"`
+	LagEntries *uint64 `json:"lag_entries"`
+	LagBytes   *int64  `json:"lag_bytes"`
+}
+
+func showMember(m *Member) memberJSON {
+	v := memberJSON{ID: m.ID, Address: m.Address, API: jsonenc.OrNull(m.API), Version: jsonenc.OrNull(m.Version), Voter: m.Voter}
+	if m.Known {
+		v.Reachable, v.LagEntries, v.LagBytes = &m.Reachable, &m.LagEntries, &m.LagBytes
+		v.Contact = jsonenc.If(m.Contact >= 0, m.Contact.Milliseconds())
+	}
+	return v
 }

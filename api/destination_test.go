@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/engine"
 )
 
 // destinations fetches a list of destinations and indexes it by name.
@@ -241,5 +243,28 @@ func TestOneURLOfADestination(t *testing.T) {
 	s.do("POST", path+"/resume?path=/hooks/1", key, "").want(200)
 	if got := s.awaitFinal(key, id); got["status"] != "delivered" {
 		t.Errorf("after the URL was resumed: %v", got["status"])
+	}
+}
+
+func TestLargePageOfDestinationsContinuesAtItsCursor(t *testing.T) {
+	t.Parallel()
+	s, key := startDev(t)
+	const hosts = 7 // about 240 KB each, with their URLs
+	for i := range hosts {
+		pause := fmt.Sprintf("/v1/destinations/host%d.example/pause", i)
+		s.do("POST", pause, key, "").want(200)
+		for n := range engine.MaxURLs {
+			s.do("POST", fmt.Sprintf("%s?path=/%02000d", pause, n), key, "").want(200)
+		}
+	}
+	first := s.do("GET", "/v1/destinations?urls=true", key, "").want(200)
+	cursor, _ := first["next_cursor"].(string)
+	second := s.do("GET", "/v1/destinations?urls=true&cursor="+cursor, key, "").want(200)
+	if a, b := len(first["data"].([]any)), len(second["data"].([]any)); a+b != hosts || b == 0 || second["next_cursor"] != nil {
+		t.Errorf("pages of %d and %d destinations, then the cursor %v; want %d in two pages", a, b, second["next_cursor"], hosts)
+	}
+	// This list has no cursor, so it must be whole.
+	if all := s.do("GET", "/v1/destinations?urls=true&sort=pending", key, "").want(200); len(all["data"].([]any)) != hosts {
+		t.Errorf("%d destinations by pending, want %d", len(all["data"].([]any)), hosts)
 	}
 }

@@ -33,7 +33,7 @@ func (s *Server) newRouter() (*web.Router, error) {
 		Env: s.env, Sends: s.sends, SignIns: session.NewLimiter(), BatchSends: s.o.BatchSends,
 		OpenSignup: s.o.OpenSignup, TrustedAccounts: s.o.TrustedAccounts, Console: !s.o.Console.Disabled,
 	}
-	getStats := func(c *web.Call) error { return own.GetStats(c, s.appendClusterStatus) }
+	getStats := func(c *web.Call) error { return own.GetStats(c, s.showCluster) }
 
 	// These routes follow the conventions of /v1, but their handlers belong to the server.
 	const admin, probe = resource.Admin, web.Local | web.Probe

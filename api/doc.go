@@ -25,6 +25,7 @@
 //	targeturl  validation of URLs, hosts and domains
 //	jsondec    JSON decoding
 //	jsonenc    JSON encoding
+//	paging     limits, cursors and the size of a page
 //	problem    error responses
 //
 // # Guarantees

@@ -22,12 +22,11 @@ type health struct {
 
 // healthz handles GET /healthz: the process is alive. The response identifies the build.
 func (h *health) healthz(c *web.Call) error {
-	b := []byte(`{"status":"ok","version":`)
-	b = jsonenc.AppendStringOrNull(b, h.o.Version)
-	b = append(b, `,"revision":`...)
-	b = jsonenc.AppendStringOrNull(b, h.o.Revision)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
+		Status   string  `json:"status"`
+		Version  *string `json:"version"`
+		Revision *string `json:"revision"`
+	}{"ok", jsonenc.OrNull(h.o.Version), jsonenc.OrNull(h.o.Revision)})
 }
 
 // readyz handles GET /readyz.
@@ -37,10 +36,19 @@ func (h *health) healthz(c *web.Call) error {
 // is ready if it knows the leader, has caught up and could take over.
 func (h *health) readyz(c *web.Call) error {
 	refusal, err := h.check()
-	if err == nil {
-		h.writeReady(c, refusal)
+	if err != nil {
+		return err
 	}
-	return err
+	var node *standingJSON
+	if h.o.Cluster != nil {
+		node = new(showStanding(h.o.Cluster.Standing()))
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
+		Status         string        `json:"status"`
+		AcceptingSends bool          `json:"accepting_sends"`
+		Detail         string        `json:"detail,omitzero"`
+		Node           *standingJSON `json:"node,omitzero"`
+	}{"ready", refusal == "", refusal, node})
 }
 
 // ready returns an error if the node is not ready.
@@ -65,23 +73,6 @@ func (h *health) check() (refusal string, err error) {
 		return "", h.notReady(err.Error())
 	}
 	return "", nil
-}
-
-// writeReady writes a ready response. why is the reason that sends are refused, or "".
-func (h *health) writeReady(c *web.Call, why string) {
-	b := append([]byte(nil), `{"status":"ready","accepting_sends":`...)
-	b = strconv.AppendBool(b, why == "")
-	if why != "" {
-		b = append(b, `,"detail":`...)
-		b = jsonenc.AppendString(b, why)
-	}
-	if h.o.Cluster != nil {
-		st := h.o.Cluster.Standing()
-		b = append(b, `,"node":`...)
-		b = appendStanding(b, &st)
-		b = append(b, '}')
-	}
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
 }
 
 // followerNotReady returns the reason that a node other than the leader is not ready, or "".

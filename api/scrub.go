@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -22,9 +23,9 @@ const defaultScrubWait = 5 * time.Second
 
 // A nodeScrub is the progress of a scrub on one node.
 type nodeScrub struct {
-	Node   string `json:"node_id"`
-	Status string `json:"status"`
-	Detail string `json:"detail"`
+	Node   *string `json:"node_id"`
+	Status string  `json:"status"`
+	Detail *string `json:"detail"`
 }
 
 // The statuses of a nodeScrub.
@@ -49,21 +50,16 @@ func (s *Server) scrub(c *web.Call) error {
 		}
 		given = err == nil
 	}
-	b, nodes := []byte(`{"index":null`), []nodeScrub(nil)
+	var nodes []nodeScrub
 	if given {
-		b, nodes = strconv.AppendUint([]byte(`{"index":`), index, 10), s.scrubAll(c, index)
+		nodes = s.scrubAll(c, index)
 	}
-	b = append(b, `,"nodes":[`...)
-	done := given
-	for i := range nodes {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b, done = append(nodes[i].appendOpen(b), '}'), done && nodes[i].Status == scrubDone
-	}
-	b = w.AppendWarnings(strconv.AppendBool(append(b, `],"done":`...), done))
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	done := given && !slices.ContainsFunc(nodes, func(n nodeScrub) bool { return n.Status != scrubDone })
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
+		Index *uint64     `json:"index"`
+		Nodes []nodeScrub `json:"nodes"`
+		Done  bool        `json:"done"`
+	}{jsonenc.If(given, index), nodes, done}, w)
 }
 
 // scrubNode handles POST /v1/scrub/node, which is the part of a scrub that this node makes.
@@ -75,9 +71,7 @@ func (s *Server) scrubNode(c *web.Call) error {
 	if !given {
 		return problem.Invalid("index", "missing", "the index that POST /v1/scrub has returned")
 	}
-	n := s.scrubLocally(index)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(w.AppendWarnings(n.appendOpen(nil)), '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, s.scrubLocally(index), w)
 }
 
 func (s *Server) parseScrub(c *web.Call) (index uint64, given bool, w *jsondec.Warnings, err error) {
@@ -121,13 +115,14 @@ func (s *Server) scrubAll(c *web.Call, index uint64) []nodeScrub {
 func (s *Server) scrubLocally(index uint64) nodeScrub {
 	ctx, cancel := context.WithTimeout(s.env.Context, s.scrubWait)
 	defer cancel()
+	node := jsonenc.OrNull(s.o.NodeID)
 	switch err := s.engine.Scrub(ctx, index); {
 	case err == nil:
-		return nodeScrub{Node: s.o.NodeID, Status: scrubDone}
+		return nodeScrub{Node: node, Status: scrubDone}
 	case errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil:
-		return nodeScrub{Node: s.o.NodeID, Status: scrubRunning}
+		return nodeScrub{Node: node, Status: scrubRunning}
 	default:
-		return nodeScrub{Node: s.o.NodeID, Status: scrubFailed, Detail: err.Error()}
+		return nodeScrub{Node: node, Status: scrubFailed, Detail: new(err.Error())}
 	}
 }
 
@@ -145,15 +140,8 @@ func (s *Server) scrubRemotely(node string, req *fasthttp.Request) (n nodeScrub)
 	default:
 		err = json.Unmarshal(resp.Body(), &n)
 	}
-	if n.Node = node; err != nil {
-		n.Status, n.Detail = scrubFailed, err.Error()
+	if n.Node = &node; err != nil {
+		n.Status, n.Detail = scrubFailed, new(err.Error())
 	}
 	return n
-}
-
-// appendOpen appends a node's object without the closing brace.
-func (n *nodeScrub) appendOpen(b []byte) []byte {
-	b = jsonenc.AppendStringOrNull(append(b, `{"node_id":`...), n.Node)
-	b = jsonenc.AppendString(append(b, `,"status":`...), n.Status)
-	return jsonenc.AppendStringOrNull(append(b, `,"detail":`...), n.Detail)
 }

@@ -1,9 +1,12 @@
 package jsondec
 
 import (
+	"slices"
 	"strconv"
 
-	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/harepost/harepost/api/internal/problem"
 )
 
@@ -39,26 +42,17 @@ func (w *Warnings) UnknownParameter(name string) {
 	w.Warn("unknown query parameter " + problem.Quote([]byte(name)) + " ignored")
 }
 
-// InsertInto inserts the warnings into the JSON object at the end of b.
-func (w *Warnings) InsertInto(b []byte) []byte {
-	return append(w.AppendWarnings(b[:len(b)-1]), '}')
+// Texts returns the warnings as a response lists them.
+func (w *Warnings) Texts() []string {
+	if w.Dropped == 0 || len(w.List) == 0 {
+		return w.List
+	}
+	return append(slices.Clip(w.List), "and "+strconv.Itoa(w.Dropped)+" more")
 }
 
-// AppendWarnings appends `,"warnings":[...]`, or nothing.
-func (w *Warnings) AppendWarnings(b []byte) []byte {
-	if len(w.List) == 0 {
-		return b
-	}
-	b = append(b, `,"warnings":[`...)
-	for i, text := range w.List {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = jsonenc.AppendString(b, text)
-	}
-	if w.Dropped > 0 {
-		b = append(b, ',')
-		b = jsonenc.AppendString(b, "and "+strconv.Itoa(w.Dropped)+" more")
-	}
-	return append(b, ']')
+// MarshalJSONTo makes w the last part of a response: the member "warnings", or none.
+func (w *Warnings) MarshalJSONTo(enc *jsontext.Encoder) error {
+	return json.MarshalEncode(enc, struct {
+		Warnings []string `json:"warnings,omitempty"`
+	}{w.Texts()})
 }

@@ -1,18 +1,34 @@
-// Package jsonenc appends JSON values to byte slices and writes them as responses.
+// Package jsonenc writes the JSON responses of every dialect.
 //
-// The API builds its responses by hand: their shapes are few and fixed, and the response to a send
+// A response is a tagged struct, which a handler passes to [Respond] or [RespondLine]. A nil
+// pointer is null, a nil slice or map is empty, and a map is sorted by name. A time.Time is in UTC,
+// with whole seconds. Invalid UTF-8 in a string becomes U+FFFD. A [Raw] is copied byte for byte.
+//
+// Only the responses to an accepted send and a created message are appended by hand, because they
 // must not allocate.
 package jsonenc
 
 import (
-	"encoding/base64"
-	"strconv"
+	"sync"
 	"time"
-	"unicode/utf8"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 )
+
+// Respond responds with the object that Append makes of parts. It returns nil, for the handler to
+// return.
+func Respond(ctx *fasthttp.RequestCtx, status int, parts ...any) error {
+	Write(ctx, status, Append(nil, parts...))
+	return nil
+}
+
+// RespondLine is like Respond, and ends the body with a line break, as /v1 does.
+func RespondLine(ctx *fasthttp.RequestCtx, status int, parts ...any) error {
+	Write(ctx, status, append(Append(nil, parts...), '\n'))
+	return nil
+}
 
 // Write sets the response to b, which it retains.
 func Write(ctx *fasthttp.RequestCtx, status int, b []byte) {
@@ -28,86 +44,82 @@ func WriteCopy(ctx *fasthttp.RequestCtx, status int, b []byte) {
 	ctx.Response.SetBody(b)
 }
 
-// AppendString appends s as a JSON string. Invalid UTF-8 becomes U+FFFD; use AppendText to preserve
-// it.
-func AppendString[T ~string | ~[]byte](b []byte, s T) []byte {
-	b, _ = jsontext.AppendQuote(b, s) // the error only reports the replacement
+// Append appends a value. Several parts become one object with the members of all, in order; nil
+// parts are left out. It panics on a value that has no JSON form, which is a bug in the caller.
+func Append(b []byte, parts ...any) []byte {
+	e := encoders.Get().(*encoder)
+	start := len(b)
+	for _, part := range parts {
+		text, err := json.Marshal(part, e.options)
+		if err != nil {
+			panic(err)
+		}
+		if len(parts) > 1 && (string(text) == "null" || string(text) == "{}") {
+			continue
+		}
+		if len(b) > start {
+			b, text[0] = b[:len(b)-1], ',' // instead of the two braces
+		}
+		b = e.appendWithRaws(b, text)
+	}
+	encoders.Put(e)
 	return b
 }
 
-// AppendStringOrNull appends null for the empty string.
-func AppendStringOrNull(b []byte, s string) []byte {
-	if s == "" {
-		return append(b, "null"...)
-	}
-	return AppendString(b, s)
+// A Raw is a valid JSON value that keeps its bytes; nil is null. The library would remove the white
+// space from a jsontext.Value. A Raw cannot be one of several parts, or have the tag omitempty.
+type Raw []byte
+
+// An encoder writes null for each Raw, and replaces it afterwards.
+type encoder struct {
+	options json.Options
+	raws    []placedRaw
 }
 
-// AppendText appends an object member whose value is raw. If raw is not UTF-8, the value is base64
-// and a second member, <name>_encoding, is added.
-func AppendText(b []byte, name string, raw []byte) []byte {
-	b = append(b, '"')
-	b = append(b, name...)
-	b = append(b, `":`...)
-	if utf8.Valid(raw) {
-		return AppendString(b, raw)
+type placedRaw struct {
+	value Raw
+	end   int // offset after its null
+}
+
+var encoders = sync.Pool{New: func() any {
+	e := new(encoder)
+	e.options = json.JoinOptions(
+		json.Deterministic(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
+		json.WithMarshalers(json.JoinMarshalers(json.MarshalToFunc(e.placeRaw), json.MarshalToFunc(marshalTime))),
+	)
+	return e
+}}
+
+func (e *encoder) placeRaw(enc *jsontext.Encoder, value Raw) error {
+	err := enc.WriteToken(jsontext.Null)
+	if len(value) > 0 {
+		e.raws = append(e.raws, placedRaw{value, int(enc.OutputOffset())})
 	}
-	b = append(b, '"')
-	b = base64.StdEncoding.AppendEncode(b, raw)
-	b = append(b, `","`...)
-	b = append(b, name...)
-	return append(b, `_encoding":"base64"`...)
+	return err
+}
+
+func (e *encoder) appendWithRaws(b, text []byte) []byte {
+	from := 0
+	for _, raw := range e.raws {
+		b = append(append(b, text[from:raw.end-len("null")]...), raw.value...)
+		from = raw.end
+	}
+	e.raws = nil
+	return append(b, text[from:]...)
+}
+
+func marshalTime(enc *jsontext.Encoder, t time.Time) error {
+	return enc.WriteValue(AppendTime(enc.AvailableBuffer(), t))
 }
 
 // AppendTime appends t as "2006-01-02T15:04:05Z" with the quotes.
 func AppendTime(b []byte, t time.Time) []byte {
-	b = append(b, '"')
 	// Package time has a fast path for RFC3339, which has whole seconds.
-	b = t.UTC().Truncate(time.Second).AppendFormat(b, time.RFC3339)
-	return append(b, '"')
+	return append(t.UTC().AppendFormat(append(b, '"'), time.RFC3339), '"')
 }
 
-// AppendTimeOrNull appends null for the zero time.
-func AppendTimeOrNull(b []byte, t time.Time) []byte {
-	if t.IsZero() {
-		return append(b, "null"...)
-	}
-	return AppendTime(b, t)
-}
-
-// AppendMillis appends d in milliseconds, to the microsecond: 1.25, 0.08, 84.
-func AppendMillis(b []byte, d time.Duration) []byte {
-	us := max(d, 0).Round(time.Microsecond).Microseconds()
-	b = strconv.AppendInt(b, us/1000, 10)
-	if frac := us % 1000; frac != 0 {
-		b = append(b, '.', byte('0'+frac/100), byte('0'+frac/10%10), byte('0'+frac%10))
-		for b[len(b)-1] == '0' {
-			b = b[:len(b)-1]
-		}
-	}
+// AppendString appends s as a JSON string.
+func AppendString(b []byte, s string) []byte {
+	b, _ = jsontext.AppendQuote(b, s) // the error only reports invalid UTF-8
 	return b
-}
-
-// AppendIntOrNull appends null for 0.
-func AppendIntOrNull(b []byte, n int) []byte {
-	if n == 0 {
-		return append(b, "null"...)
-	}
-	return strconv.AppendInt(b, int64(n), 10)
-}
-
-// AppendNumberOrNull appends n if given is true, and null otherwise.
-func AppendNumberOrNull(b []byte, n float64, given bool) []byte {
-	if !given {
-		return append(b, "null"...)
-	}
-	return strconv.AppendFloat(b, n, 'f', -1, 64)
-}
-
-// AppendMillisOrNull appends null unless d is positive.
-func AppendMillisOrNull(b []byte, d time.Duration) []byte {
-	if d <= 0 {
-		return append(b, "null"...)
-	}
-	return AppendMillis(b, d)
 }

@@ -1,36 +1,32 @@
 package jsonenc
 
 import (
-	"encoding/base64"
+	"strings"
 	"testing"
 	"time"
 )
 
-func TestAppendText(t *testing.T) {
-	f := func(raw, want string) {
+func TestAppend(t *testing.T) {
+	f := func(want string, parts ...any) {
 		t.Helper()
-		if got := string(AppendText(nil, "body", []byte(raw))); got != want {
-			t.Errorf("%q: %s, want %s", raw, got, want)
+		if got := string(Append([]byte("[1,"), parts...)); got != "[1,"+want {
+			t.Errorf("got %.200s, want [1,%.200s", got, want)
 		}
 	}
-	f("", `"body":""`)
-	f("a\"b\\c\n\x00é😀\u2028", `"body":"a\"b\\c\n\u0000é😀`+"\u2028"+`"`)
-	f("\xff\x00", `"body":"`+base64.StdEncoding.EncodeToString([]byte("\xff\x00"))+`","body_encoding":"base64"`)
-}
+	type object = map[string]any
+	f(`"a\"b\\c\n\u0000<é😀`+"\u2028\ufffd\"", "a\"b\\c\n\x00<é😀\u2028\xff")
+	f(`"2026-06-10T14:22:10Z"`, TimeOrNull(time.Date(2026, 6, 10, 15, 22, 10, 999_999_999, time.FixedZone("", 3600))))
+	f(`{"a":[],"b":null,"c":{}}`, object{"c": object(nil), "b": ListOrNull(nil), "a": []int(nil)})
+	f(`{"b":"1","b":"2"}`, Pairs(func(yield func(name, value string) bool) { _ = yield("b", "1") && yield("b", "2") }))
 
-func TestAppendMillis(t *testing.T) {
-	f := func(d time.Duration, want string) {
-		t.Helper()
-		if got := string(AppendMillis(nil, d)); got != want {
-			t.Errorf("%s: %s, want %s", d, got, want)
-		}
-	}
-	f(0, "0")
-	f(-time.Second, "0")
-	f(499*time.Nanosecond, "0")
-	f(time.Microsecond, "0.001")
-	f(80*time.Microsecond, "0.08")
-	f(1250*time.Microsecond, "1.25")
-	f(84*time.Millisecond, "84")
-	f(12*time.Hour, "43200000")
+	// Parts are joined, and empty ones left out.
+	f(`{}`, struct{}{})
+	f(`{"b":1,"a":2}`, nil, object{"b": 1}, object{}, (*struct{})(nil), object{"a": 2}, nil)
+
+	// A Raw keeps its white space, escapes, numbers and repeated names, at any offset and depth.
+	const raw = "{ \"a\" :\n1.0, \"a\":\"\\u0041\\ud83d\" }"
+	long, deep := strings.Repeat("x", 100_000), strings.Repeat("[", 10_000)+strings.Repeat("]", 10_000)
+	f(raw, Raw(raw))
+	f(`{"a":`+raw+`,"b":"`+long+`","c":[null,`+deep+`,null,`+raw+`]}`,
+		object{"a": Raw(raw)}, object{"b": long, "c": []Raw{nil, Raw(deep), Raw("null"), Raw(raw)}})
 }

@@ -18,12 +18,12 @@ import (
 
 // A Problem is an error response: a status code and the JSON object {"error", "detail"}.
 type Problem struct {
-	Status     int
-	Message    string        // "error"
-	Detail     string        // "detail", left out when empty
-	RetryAfter time.Duration // header Retry-After in whole seconds, rounded up; zero: none
-	Fields     []byte        // further members of the object, as JSON without braces
-	Cause      error         // logged with a 500
+	Status     int           `json:"-"`
+	Message    string        `json:"error"`
+	Detail     string        `json:"detail,omitzero"`
+	RetryAfter time.Duration `json:"-"` // header Retry-After in whole seconds, rounded up; zero: none
+	Fields     any           `json:"-"` // a struct with further members, which come first
+	Cause      error         `json:"-"` // logged with a 500
 }
 
 func (p *Problem) Error() string {
@@ -57,26 +57,13 @@ func (p *Problem) WithContentType(header, body []byte) *Problem {
 
 // Write writes an error response.
 func Write(ctx *fasthttp.RequestCtx, p *Problem) {
-	b := make([]byte, 0, 128+len(p.Message)+len(p.Detail))
-	b = append(b, '{')
-	if p.Fields != nil {
-		b = append(b, p.Fields...)
-		b = append(b, ',')
-	}
-	b = append(b, `"error":`...)
-	b = jsonenc.AppendString(b, p.Message)
-	if p.Detail != "" {
-		b = append(b, `,"detail":`...)
-		b = jsonenc.AppendString(b, p.Detail)
-	}
-	b = append(b, '}', '\n')
 	if p.RetryAfter > 0 {
 		ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt(p.RetrySeconds(), 10))
 	}
 	if p.Status == fasthttp.StatusUnauthorized {
 		ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="harepost"`)
 	}
-	jsonenc.Write(ctx, p.Status, b)
+	_ = jsonenc.RespondLine(ctx, p.Status, p.Fields, p)
 }
 
 // ErrNotFound is the response for an unknown path or resource.

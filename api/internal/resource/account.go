@@ -2,11 +2,13 @@ package resource
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
 )
@@ -46,22 +48,15 @@ func (h *Handlers) CreateAccount(c *Call) error {
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), `{"account_id":`...)
-	b = jsonenc.AppendString(b, created.Account.ID.String())
-	b = append(b, `,"name":`...)
-	b = jsonenc.AppendString(b, created.Account.Name)
-	b = append(b, `,"api_key":`...)
-	b = jsonenc.AppendString(b, created.APIKey)
-	b = append(b, `,"signing_secret":`...)
-	b = jsonenc.AppendString(b, created.SigningSecret)
-	if created.Account.Trusted {
-		b = append(b, `,"trusted":true`...)
-	}
-	b = append(b, `,"created_at":`...)
-	b = jsonenc.AppendTime(b, created.Account.CreatedAt)
-	b = w.AppendWarnings(b)
-	writeSecret(c, fasthttp.StatusCreated, append(b, '}', '\n'))
-	return nil
+	a := &created.Account
+	return writeSecret(c, fasthttp.StatusCreated, struct {
+		ID            string    `json:"account_id"`
+		Name          string    `json:"name"`
+		APIKey        string    `json:"api_key"`
+		SigningSecret string    `json:"signing_secret"`
+		Trusted       bool      `json:"trusted,omitzero"`
+		CreatedAt     time.Time `json:"created_at"`
+	}{a.ID.String(), a.Name, created.APIKey, created.SigningSecret, a.Trusted, a.CreatedAt}, w)
 }
 
 func checkAccountName(name string) error {
@@ -74,49 +69,24 @@ func checkAccountName(name string) error {
 
 // ListAccounts handles GET /v1/accounts. Accounts are sorted by id, which is also the cursor.
 func (h *Handlers) ListAccounts(c *Call) error {
-	limit := defaultPage
-	var after engine.AccountID
-	w := jsondec.Warnings{Limit: h.MaxWarnings}
-	for k, v := range c.HTTP.QueryArgs().All() {
-		if len(v) == 0 && mayBeEmpty(string(k)) {
-			continue
-		}
-		var err error
-		switch string(k) {
-		case "limit":
-			limit, err = parseLimit(string(v))
-		case "cursor":
-			if after, err = engine.ParseAccountID(string(v)); err != nil {
-				err = problem.Invalid("cursor", problem.Quote(v), "the next_cursor of the previous page, unchanged")
-			}
-		default:
-			w.UnknownParameter(string(k))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	list, next, err := h.Engine.ListAccounts(h.Context, after, limit)
+	q, err := readList(h, c, parseAccountCursor, func(_, _ string) (bool, error) { return false, nil })
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), `{"data":[`...)
-	for i := range list {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = appendAccount(b, &list[i])
-		b = append(b, '}')
+	list, next, err := h.Engine.ListAccounts(h.Context, q.From, q.Limit)
+	if err != nil {
+		return err
 	}
-	b = append(b, `],"next_cursor":`...)
-	if next == 0 {
-		b = append(b, "null"...)
-	} else {
-		b = jsonenc.AppendString(b, next.String())
+	page := paging.Fill(list, false, showAccount)
+	if page.Cut {
+		next = page.Last.ID
 	}
-	b = w.AppendWarnings(b)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return writeList(c, page.Data, nextJSON{jsonenc.If(next != 0, next.String())}, &q.warnings)
+}
+
+func parseAccountCursor(text string) (engine.AccountID, bool) {
+	id, err := engine.ParseAccountID(text)
+	return id, err == nil
 }
 
 // GetAccount handles GET /v1/accounts/{id}.
@@ -129,8 +99,7 @@ func (h *Handlers) GetAccount(c *Call) error {
 	if err != nil {
 		return err
 	}
-	h.writeAccount(c, &a, &jsondec.Warnings{})
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showAccount(&a))
 }
 
 // ChangeAccount handles PATCH /v1/accounts/{id}. Omitted fields keep their values.
@@ -150,8 +119,7 @@ func (h *Handlers) ChangeAccount(c *Call) error {
 	if err != nil {
 		return err
 	}
-	h.writeAccount(c, &a, w)
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showAccount(&a), w)
 }
 
 // accountField reads one field of an account change. Null means "omitted", except that a null rate
@@ -212,30 +180,19 @@ func (h *Handlers) DeleteAccount(c *Call) error {
 	return nil
 }
 
-func (h *Handlers) writeAccount(c *Call, a *engine.Account, w *jsondec.Warnings) {
-	b := w.AppendWarnings(appendAccount(nil, a))
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
+type accountJSON struct {
+	ID        string    `json:"account_id"`
+	Name      string    `json:"name"`
+	Rate      *int      `json:"rate_limit_per_minute"` // 0: unlimited; null: the server's default
+	Suspended bool      `json:"suspended"`
+	Trusted   bool      `json:"trusted"`
+	CreatedAt time.Time `json:"created_at"`
 }
 
-// appendAccount appends an account's object without the closing brace.
-func appendAccount(b []byte, a *engine.Account) []byte {
-	b = append(b, `{"account_id":`...)
-	b = jsonenc.AppendString(b, a.ID.String())
-	b = append(b, `,"name":`...)
-	b = jsonenc.AppendString(b, a.Name)
-	b = append(b, `,"rate_limit_per_minute":`...)
-	switch a.RatePerMinute {
-	case 0:
-		b = append(b, "null"...)
-	case engine.NoRateLimit:
-		b = append(b, '0')
-	default:
-		b = strconv.AppendInt(b, int64(a.RatePerMinute), 10)
+func showAccount(a *engine.Account) accountJSON {
+	rate := jsonenc.OrNull(a.RatePerMinute)
+	if a.RatePerMinute == engine.NoRateLimit {
+		rate = new(0)
 	}
-	b = append(b, `,"suspended":`...)
-	b = strconv.AppendBool(b, a.Suspended)
-	b = append(b, `,"trusted":`...)
-	b = strconv.AppendBool(b, a.Trusted)
-	b = append(b, `,"created_at":`...)
-	return jsonenc.AppendTime(b, a.CreatedAt)
+	return accountJSON{ID: a.ID.String(), Name: a.Name, Rate: rate, Suspended: a.Suspended, Trusted: a.Trusted, CreatedAt: a.CreatedAt}
 }

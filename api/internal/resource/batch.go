@@ -171,19 +171,10 @@ func (h *Handlers) appendBatchResult(b []byte, c *Call, item *batchItem, result 
 	}
 	p := h.itemProblem(result.Err)
 	c.LogProblem(&p)
-	b = append(b, `{"error":`...)
-	b = jsonenc.AppendString(b, p.Message)
-	if p.Detail != "" {
-		b = append(b, `,"detail":`...)
-		b = jsonenc.AppendString(b, p.Detail)
-	}
-	b = append(b, `,"status":`...)
-	b = strconv.AppendInt(b, int64(p.Status), 10)
-	if p.RetryAfter > 0 {
-		b = append(b, `,"retry_after":`...)
-		b = strconv.AppendInt(b, p.RetrySeconds(), 10)
-	}
-	return append(b, '}')
+	return jsonenc.Append(b, &p, struct {
+		Status     int   `json:"status"`
+		RetryAfter int64 `json:"retry_after,omitzero"`
+	}{p.Status, p.RetrySeconds()})
 }
 
 // batchUnavailable returns the error for a whole batch that met an overloaded or closing

@@ -15,15 +15,14 @@ import (
 // ListDeadLetters handles GET /v1/dead-letters, which lists the deliveries with the status
 // dead_letter or rejected.
 func (h *Handlers) ListDeadLetters(c *Call) error {
-	q, err := parseListQuery(c.HTTP.QueryArgs(), h.MaxWarnings)
+	q, f, err := h.readDeliveryList(c)
 	if err != nil {
 		return err
 	}
-	q.filter.Dead = true
-	if status := q.filter.Status; !q.filter.Wants(status) && status != 0 {
-		return problem.Invalid("status", strconv.Quote(status.String()), "dead_letter or rejected")
+	if f.Dead = true; f.Status != 0 && !f.Wants(f.Status) {
+		return problem.Invalid("status", strconv.Quote(f.Status.String()), "dead_letter or rejected")
 	}
-	return h.writePage(c, q)
+	return h.writeDeliveries(c, q, f)
 }
 
 // ReplayDelivery handles POST /v1/deliveries/{id}/replay and returns 202 with the delivery.
@@ -53,8 +52,7 @@ func (h *Handlers) controlOne(c *Call, status int, do deliveryControl) error {
 	if err != nil {
 		return err
 	}
-	jsonenc.Write(c.HTTP, status, append(w.InsertInto(appendDelivery(make([]byte, 0, 1024), &d, false)), '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, status, showDelivery(&d), showOrdering(&d), w)
 }
 
 // CancelDeliveries handles POST /v1/deliveries/cancel.
@@ -92,15 +90,14 @@ func (h *Handlers) startJob(c *Call, k *bulkRequest) error {
 		if err != nil {
 			return err
 		}
-		b := append([]byte(nil), `{"dry_run":true,"matched":`...)
-		b = strconv.AppendInt(b, n, 10)
-		jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-		return nil
+		return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
+			DryRun  bool  `json:"dry_run"`
+			Matched int64 `json:"matched"`
+		}{true, n})
 	}
 	j, err := h.Engine.StartJob(h.Context, c.Account, k.kind, k.filter, k.rate)
 	if err != nil {
 		return err
 	}
-	jsonenc.Write(c.HTTP, fasthttp.StatusAccepted, append(appendJob(nil, &j), '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusAccepted, showJob(&j))
 }

@@ -24,12 +24,12 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func appendCursor(b []byte, id engine.DeliveryID) []byte {
+func formatCursor(id engine.DeliveryID) string {
 	var raw [cursorBytes]byte
 	raw[0] = cursorVersion
 	copy(raw[1:], id[:])
 	binary.LittleEndian.PutUint32(raw[17:], crc32.Checksum(raw[:17], castagnoli))
-	return base64.RawURLEncoding.AppendEncode(b, raw[:])
+	return base64.RawURLEncoding.EncodeToString(raw[:])
 }
 
 func parseCursor(s string) (id engine.DeliveryID, ok bool) {

@@ -8,7 +8,7 @@ import (
 
 func TestCursor(t *testing.T) {
 	id := engine.DeliveryID{1, 2, 3, 255}
-	text := string(appendCursor(nil, id))
+	text := formatCursor(id)
 	if got, ok := parseCursor(text); !ok || got != id {
 		t.Errorf("%s: %v, %v", text, got, ok)
 	}

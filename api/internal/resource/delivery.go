@@ -1,21 +1,15 @@
 package resource
 
 import (
-	"strconv"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine"
-)
-
-// Page sizes of lists.
-const (
-	defaultPage = 25
-	MaxPage     = 100
 )
 
 // GetDelivery handles GET /v1/deliveries/{id}.
@@ -36,121 +30,62 @@ func (h *Handlers) GetDelivery(c *Call) error {
 	if err != nil {
 		return err
 	}
-	b := appendDelivery(make([]byte, 0, 1024), &d, o.Payload)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '\n'))
-	return nil
+	var payload *payloadJSON
+	if o.Payload {
+		payload = showPayload(&d)
+	}
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDelivery(&d), showOrdering(&d), payload)
 }
 
 // ListDeliveries handles GET /v1/deliveries, newest first.
 func (h *Handlers) ListDeliveries(c *Call) error {
-	q, err := parseListQuery(c.HTTP.QueryArgs(), h.MaxWarnings)
+	q, filter, err := h.readDeliveryList(c)
 	if err != nil {
 		return err
 	}
-	return h.writePage(c, q)
+	return h.writeDeliveries(c, q, filter)
 }
 
-// writePage responds with a page of the account's deliveries.
-func (h *Handlers) writePage(c *Call, q *listQuery) error {
-	page, err := h.Engine.Deliveries(h.Context, c.Account, q.filter, q.after, q.pageSize)
+// writeDeliveries responds with a page of the account's deliveries.
+func (h *Handlers) writeDeliveries(c *Call, q *listQuery[engine.DeliveryID], f engine.Filter) error {
+	found, err := h.Engine.Deliveries(h.Context, c.Account, f, q.From, q.Limit)
 	if err != nil {
 		return err
 	}
-	b := append(make([]byte, 0, 128+400*len(page.Deliveries)), `{"data":[`...)
-	for i := range page.Deliveries {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = appendListItem(b, &page.Deliveries[i])
+	page := paging.Fill(found.Deliveries, false, showListedDelivery)
+	if page.Cut {
+		found.Next = page.Last.ID
 	}
-	b = appendContinuation(append(b, ']'), page.Next)
-	b = q.AppendWarnings(b)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return writeList(c, page.Data, showSearchEnd(found.Next), &q.warnings)
 }
 
-// appendContinuation appends the members that say where a page ends. next is zero on the last page.
-func appendContinuation(b []byte, next engine.DeliveryID) []byte {
+// searchEndJSON says where a page of deliveries ends.
+type searchEndJSON struct {
+	nextJSON
+	SearchedUntil *time.Time `json:"searched_until"`
+}
+
+// showSearchEnd takes the id of the last delivery that was searched, or zero on the last page.
+func showSearchEnd(next engine.DeliveryID) searchEndJSON {
 	if next.IsZero() {
-		return append(b, `,"next_cursor":null,"searched_until":null`...)
+		return searchEndJSON{}
 	}
-	b = appendCursor(append(b, `,"next_cursor":"`...), next)
-	return jsonenc.AppendTime(append(b, `","searched_until":`...), next.Time())
+	return searchEndJSON{nextJSON{new(formatCursor(next))}, new(next.Time())}
 }
 
-// A listQuery holds the query parameters of a delivery list.
-type listQuery struct {
-	filter   engine.Filter
-	after    engine.DeliveryID // zero: from the newest
-	pageSize int
-	jsondec.Warnings
-}
-
-func parseListQuery(args *fasthttp.Args, maxWarnings int) (*listQuery, error) {
-	q := &listQuery{pageSize: defaultPage}
-	q.Limit = maxWarnings
-	for k, v := range args.All() {
-		if len(v) == 0 && mayBeEmpty(string(k)) {
-			continue
+// readDeliveryList reads the query of a list of deliveries.
+func (h *Handlers) readDeliveryList(c *Call) (q *listQuery[engine.DeliveryID], f engine.Filter, err error) {
+	q, err = readList(h, c, parseCursor, func(name, value string) (known bool, err error) {
+		if name != "status" {
+			return setFilterField(&f, name, value)
 		}
-		if err := q.parameter(string(k), string(v)); err != nil {
-			return nil, err
-		}
-	}
-	return q, nil
-}
-
-// mayBeEmpty reports whether an empty parameter counts as omitted, like the first cursor of a
-// paging loop. An empty status is an error, because it usually comes from an unset variable.
-func mayBeEmpty(name string) bool {
-	switch name {
-	case "limit", "cursor", "prefix", "account_id":
-		return true
-	}
-	return name != "status" && isFilterField(name)
-}
-
-func (q *listQuery) parameter(name, value string) (err error) {
-	f := &q.filter
-	switch name {
-	case "status":
-		var ok bool
-		if f.Status, ok = engine.ParseStatus(value); !ok {
-			return problem.Invalid("status", problem.Quote([]byte(value)),
+		if f.Status, known = engine.ParseStatus(value); !known {
+			err = problem.Invalid("status", problem.Quote([]byte(value)),
 				"one of queued, retrying, delivered, rejected, dead_letter, canceled")
 		}
-	case "limit":
-		q.pageSize, err = parseLimit(value)
-	case "cursor":
-		var ok bool
-		if q.after, ok = parseCursor(value); !ok {
-			return problem.Invalid("cursor", problem.Quote([]byte(value)), "the next_cursor of the previous page, unchanged")
-		}
-	default:
-		var known bool
-		if known, err = setFilterField(f, name, value); !known {
-			q.UnknownParameter(name)
-		}
-	}
-	return err
-}
-
-// parseLimit clamps a whole number to the allowed page sizes, even if it overflows int64.
-func parseLimit(s string) (int, error) {
-	digits := s
-	if s[0] == '-' || s[0] == '+' {
-		digits = s[1:]
-	}
-	for _, c := range []byte(digits) {
-		if c < '0' || c > '9' {
-			digits = ""
-		}
-	}
-	if digits == "" {
-		return 0, problem.Invalid("limit", problem.Quote([]byte(s)), "a whole number, from 1 to 100")
-	}
-	n, _ := strconv.ParseInt(s, 10, 64) // saturates
-	return int(min(max(n, 1), MaxPage)), nil
+		return true, err
+	})
+	return q, f, err
 }
 
 func parseQueryTime(name, value string) (time.Time, error) {

@@ -1,213 +1,191 @@
 package resource
 
 import (
+	"encoding/base64"
 	"net/url"
-	"strconv"
+	"time"
+	"unicode/utf8"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/engine"
 )
 
-// appendDelivery appends a delivery with all its attempts.
-func appendDelivery(b []byte, d *engine.Delivery, payload bool) []byte {
-	b = appendDeliveryHead(b, d)
-	b = append(b, `,"attempts":[`...)
-	for i := range d.Attempts {
-		if i > 0 {
-			b = append(b, ',')
+// deliveryHead has the fields that both forms of a delivery start with.
+type deliveryHead struct {
+	ID             string    `json:"queue_id"`
+	Target         string    `json:"target"`
+	Method         string    `json:"method"`
+	Status         string    `json:"status"`
+	LastStatus     *int      `json:"last_status"`
+	Cause          *string   `json:"cause"`
+	Destination    string    `json:"destination"`
+	IdempotencyKey *string   `json:"idempotency_key"`
+	CreatedAt      time.Time `json:"created_at"`
+	UpdatedAt      time.Time `json:"updated_at"`
+}
+
+func showHead(d *engine.Delivery) deliveryHead {
+	return deliveryHead{
+		ID: d.ID.String(), Target: d.Target, Method: d.Method, Status: d.Status.String(),
+		LastStatus: jsonenc.OrNull(d.LastStatus), Cause: jsonenc.OrNull(d.Cause()), Destination: d.Destination(),
+		IdempotencyKey: jsonenc.OrNull(d.IdempotencyKey), CreatedAt: d.CreatedAt, UpdatedAt: d.UpdatedAt,
+	}
+}
+
+// listedDeliveryJSON is the short form of a delivery, in which attempts is a count.
+type listedDeliveryJSON struct {
+	deliveryHead
+	Attempts      int        `json:"attempts"`
+	NextAttemptAt *time.Time `json:"next_attempt_at"`
+}
+
+func showListedDelivery(d *engine.Delivery) listedDeliveryJSON {
+	return listedDeliveryJSON{showHead(d), len(d.Attempts), jsonenc.TimeOrNull(d.NextAttemptAt)}
+}
+
+// deliveryJSON is a delivery with all its attempts. orderingJSON and payloadJSON may follow it.
+type deliveryJSON struct {
+	deliveryHead
+	Attempts      []attemptJSON `json:"attempts"`
+	Metadata      jsonenc.Raw   `json:"metadata"`
+	Labels        []string      `json:"labels"`
+	MaxAttempts   int           `json:"max_attempts"`
+	NextAttemptAt *time.Time    `json:"next_attempt_at"`
+	ExpiresAt     *time.Time    `json:"expires_at"`
+	WaitingFor    string        `json:"waiting_for,omitzero"`
+	HeldBy        string        `json:"held_by,omitzero"`
+	FlowKey       *string       `json:"flow_key"`
+	BodyBytes     int           `json:"body_bytes"`
+
+	engine.Params // the json tag of a new parameter is all that it needs here
+}
+
+func showDelivery(d *engine.Delivery) deliveryJSON {
+	return deliveryJSON{
+		deliveryHead: showHead(d),
+		Attempts:     jsonenc.Each(d.Attempts, func(a *engine.Attempt) attemptJSON { return showAttempt(a, d.Target) }),
+		Metadata:     d.Metadata, Labels: d.Labels, MaxAttempts: d.MaxAttempts,
+		NextAttemptAt: jsonenc.TimeOrNull(d.NextAttemptAt), ExpiresAt: jsonenc.TimeOrNull(d.ExpiresAt),
+		WaitingFor: d.WaitingFor, HeldBy: d.HeldBy, FlowKey: jsonenc.OrNull(d.FlowKey), BodyBytes: d.BodyBytes,
+		Params: d.Params,
+	}
+}
+
+type orderingJSON struct {
+	Key        string `json:"ordering_key"`
+	OnFailure  string `json:"on_failure"`
+	WaitingFor string `json:"waiting_for,omitzero"` // deliveryJSON then has none
+}
+
+// showOrdering returns nil for a delivery without an ordering key.
+func showOrdering(d *engine.Delivery) *orderingJSON {
+	o := orderingJSON{Key: d.OrderingKey, OnFailure: "block"}
+	if d.SkipFailed {
+		o.OnFailure = "skip"
+	}
+	if d.WaitsForOrder {
+		o.WaitingFor = "order"
+	}
+	return jsonenc.If(d.OrderingKey != "", o)
+}
+
+// payloadJSON has headers and body as they are sent.
+type payloadJSON struct {
+	Headers  jsonenc.Pairs `json:"headers"`
+	Body     *string       `json:"body"`
+	Encoding string        `json:"body_encoding,omitzero"`
+	Dropped  bool          `json:"body_dropped,omitzero"`
+}
+
+func showPayload(d *engine.Delivery) *payloadJSON {
+	p := &payloadJSON{Dropped: d.BodyDropped, Headers: func(yield func(name, value string) bool) {
+		for _, h := range d.Headers {
+			if sendreq.IsCredential(h.Name) {
+				h.Value = sendreq.Masked
+			}
+			if !yield(h.Name, h.Value) {
+				return
+			}
 		}
-		b = appendAttempt(b, &d.Attempts[i], d.Target)
+	}}
+	if !d.BodyDropped {
+		p.Body, p.Encoding = showBytes(d.Body)
 	}
-	b = append(b, `],"metadata":`...)
-	if d.Metadata == nil {
-		b = append(b, "null"...)
-	} else {
-		b = append(b, d.Metadata...)
-	}
-	b = append(b, `,"labels":[`...)
-	for i, label := range d.Labels {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = jsonenc.AppendString(b, label)
-	}
-	b = append(b, `],"max_attempts":`...)
-	b = strconv.AppendInt(b, int64(d.MaxAttempts), 10)
-	b = append(b, `,"next_attempt_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, d.NextAttemptAt)
-	b = append(b, `,"expires_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, d.ExpiresAt)
-	if d.WaitingFor != "" {
-		b = append(b, `,"waiting_for":`...)
-		b = jsonenc.AppendString(b, d.WaitingFor)
-	}
-	if d.HeldBy != "" {
-		b = append(b, `,"held_by":`...)
-		b = jsonenc.AppendString(b, d.HeldBy)
-	}
-	b = append(b, `,"flow_key":`...)
-	b = jsonenc.AppendStringOrNull(b, d.FlowKey)
-	b = append(b, `,"body_bytes":`...)
-	b = strconv.AppendInt(b, int64(d.BodyBytes), 10)
-	if d.OrderingKey != "" {
-		b = appendOrdering(b, d)
-	}
-	if payload {
-		b = appendPayload(b, d)
-	}
-	return append(b, '}')
+	return p
 }
 
-// appendListItem appends the short form of a delivery, in which attempts is a count.
-func appendListItem(b []byte, d *engine.Delivery) []byte {
-	b = appendDeliveryHead(b, d)
-	b = append(b, `,"attempts":`...)
-	b = strconv.AppendInt(b, int64(len(d.Attempts)), 10)
-	b = append(b, `,"next_attempt_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, d.NextAttemptAt)
-	return append(b, '}')
+// showBytes returns raw as text, in base64 if it is not UTF-8.
+func showBytes(raw []byte) (text *string, encoding string) {
+	if utf8.Valid(raw) {
+		return new(string(raw)), ""
+	}
+	return new(base64.StdEncoding.EncodeToString(raw)), "base64"
 }
 
-// appendDeliveryHead opens the object with the fields that both shapes have.
-func appendDeliveryHead(b []byte, d *engine.Delivery) []byte {
-	b = append(b, `{"queue_id":`...)
-	b = jsonenc.AppendString(b, d.ID.String())
-	b = append(b, `,"target":`...)
-	b = jsonenc.AppendString(b, d.Target)
-	b = append(b, `,"method":`...)
-	b = jsonenc.AppendString(b, d.Method)
-	b = append(b, `,"status":`...)
-	b = jsonenc.AppendString(b, d.Status.String())
-	b = append(b, `,"last_status":`...)
-	b = jsonenc.AppendIntOrNull(b, d.LastStatus)
-	b = append(b, `,"cause":`...)
-	b = jsonenc.AppendStringOrNull(b, d.Cause())
-	b = append(b, `,"destination":`...)
-	b = jsonenc.AppendString(b, d.Destination())
-	b = append(b, `,"idempotency_key":`...)
-	b = jsonenc.AppendStringOrNull(b, d.IdempotencyKey)
-	b = append(b, `,"created_at":`...)
-	b = jsonenc.AppendTime(b, d.CreatedAt)
-	b = append(b, `,"updated_at":`...)
-	return jsonenc.AppendTime(b, d.UpdatedAt)
+type attemptJSON struct {
+	Number        int        `json:"attempt"`
+	Outcome       string     `json:"outcome"`
+	HTTPStatus    *int       `json:"http_status"`
+	Latency       int64      `json:"latency_ms"`
+	Error         *string    `json:"error"`
+	CreatedAt     time.Time  `json:"created_at"`
+	StartedAt     *time.Time `json:"started_at"`
+	NextAttemptAt *time.Time `json:"next_attempt_at"`
+	Timing        timingJSON `json:"timing"`
+	RemoteIP      *string    `json:"remote_ip"`
+
+	Target    string        `json:"target,omitzero"` // if it is not the delivery's
+	Manual    bool          `json:"manual,omitzero"`
+	Body      *string       `json:"response_body,omitzero"`
+	Encoding  string        `json:"response_body_encoding,omitzero"`
+	Truncated *bool         `json:"response_body_truncated,omitzero"`
+	Headers   jsonenc.Pairs `json:"response_headers,omitzero"`
+	Location  string        `json:"location,omitzero"` // of a redirect
 }
 
-// appendAttempt appends an attempt to deliver to target.
-func appendAttempt(b []byte, a *engine.Attempt, target string) []byte {
-	b = append(b, `{"attempt":`...)
-	b = strconv.AppendInt(b, int64(a.Number), 10)
-	b = append(b, `,"outcome":`...)
-	b = jsonenc.AppendString(b, a.Outcome.String())
-	b = append(b, `,"http_status":`...)
-	b = jsonenc.AppendIntOrNull(b, a.HTTPStatus)
-	b = append(b, `,"latency_ms":`...)
-	b = strconv.AppendInt(b, a.Latency.Milliseconds(), 10)
-	b = append(b, `,"error":`...)
-	b = jsonenc.AppendStringOrNull(b, a.Error)
-	b = append(b, `,"created_at":`...)
-	b = jsonenc.AppendTime(b, a.CreatedAt)
-	b = append(b, `,"started_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, a.StartedAt)
-	b = append(b, `,"next_attempt_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, a.NextAttemptAt)
-	b = append(b, `,"timing":`...)
-	b = appendTiming(b, &a.Timing)
-	b = append(b, `,"remote_ip":`...)
-	b = jsonenc.AppendStringOrNull(b, a.RemoteIP)
+// timingJSON has three decimals, since local networks are faster than 1 ms.
+type timingJSON struct {
+	DNS       float64 `json:"dns_ms"`
+	Connect   float64 `json:"connect_ms"`
+	TLS       float64 `json:"tls_ms"`
+	FirstByte float64 `json:"first_byte_ms"`
+	Reused    bool    `json:"reused"`
+}
+
+// showAttempt returns an attempt to deliver to target.
+func showAttempt(a *engine.Attempt, target string) attemptJSON {
+	t, ms := &a.Timing, jsonenc.Millis
+	v := attemptJSON{
+		Number: a.Number, Outcome: a.Outcome.String(), HTTPStatus: jsonenc.OrNull(a.HTTPStatus),
+		Latency: a.Latency.Milliseconds(), Error: jsonenc.OrNull(a.Error), CreatedAt: a.CreatedAt,
+		StartedAt: jsonenc.TimeOrNull(a.StartedAt), NextAttemptAt: jsonenc.TimeOrNull(a.NextAttemptAt),
+		Timing:   timingJSON{ms(t.DNS), ms(t.Connect), ms(t.TLS), ms(t.FirstByte), t.Reused},
+		RemoteIP: jsonenc.OrNull(a.RemoteIP), Manual: a.Manual,
+	}
 	if a.URL != "" && a.URL != target {
-		target = a.URL
-		b = jsonenc.AppendString(append(b, `,"target":`...), target)
-	}
-	if a.Manual {
-		b = append(b, `,"manual":true`...)
+		v.Target, target = a.URL, a.URL
 	}
 	if len(a.ResponseBody) > 0 {
-		b = append(b, ',')
-		b = jsonenc.AppendText(b, "response_body", a.ResponseBody)
-		b = append(b, `,"response_body_truncated":`...)
-		b = strconv.AppendBool(b, a.BodyTruncated)
+		v.Body, v.Encoding = showBytes(a.ResponseBody)
+		v.Truncated = &a.BodyTruncated
 	}
 	if len(a.ResponseHeaders) > 0 {
-		b = appendResponseHeaders(b, a, target)
+		v.Headers, v.Location = jsonenc.Pairs(a.Headers()), redirectOf(a, target)
 	}
-	return append(b, '}')
+	return v
 }
 
-// appendResponseHeaders appends the stored headers of a failed attempt, and the location if it was
-// a redirect.
-func appendResponseHeaders(b []byte, a *engine.Attempt, target string) []byte {
-	b = append(b, `,"response_headers":`...)
-	separator := byte('{')
-	for name, value := range a.Headers() {
-		b = append(b, separator)
-		separator = ','
-		b = jsonenc.AppendString(b, name)
-		b = append(b, ':')
-		b = jsonenc.AppendString(b, value)
-	}
-	b = append(b, '}')
+// redirectOf returns the URL to which target redirected an attempt, or "".
+func redirectOf(a *engine.Attempt, target string) string {
 	location := a.ResponseHeader("Location")
 	if location == "" || a.HTTPStatus < 300 || a.HTTPStatus > 399 {
-		return b
+		return ""
 	}
 	if base, err := url.Parse(target); err == nil {
 		if to, err := base.Parse(location); err == nil {
-			location = to.String()
+			return to.String()
 		}
 	}
-	b = append(b, `,"location":`...)
-	return jsonenc.AppendString(b, location)
-}
-
-// appendTiming appends milliseconds with three decimals, since local networks are faster than 1 ms.
-func appendTiming(b []byte, t *engine.Timing) []byte {
-	b = append(b, `{"dns_ms":`...)
-	b = jsonenc.AppendMillis(b, t.DNS)
-	b = append(b, `,"connect_ms":`...)
-	b = jsonenc.AppendMillis(b, t.Connect)
-	b = append(b, `,"tls_ms":`...)
-	b = jsonenc.AppendMillis(b, t.TLS)
-	b = append(b, `,"first_byte_ms":`...)
-	b = jsonenc.AppendMillis(b, t.FirstByte)
-	b = append(b, `,"reused":`...)
-	b = strconv.AppendBool(b, t.Reused)
-	return append(b, '}')
-}
-
-// appendOrdering appends the fields of a delivery that has an ordering key.
-func appendOrdering(b []byte, d *engine.Delivery) []byte {
-	b = append(b, `,"ordering_key":`...)
-	b = jsonenc.AppendString(b, d.OrderingKey)
-	if d.SkipFailed {
-		b = append(b, `,"on_failure":"skip"`...)
-	} else {
-		b = append(b, `,"on_failure":"block"`...)
-	}
-	if d.WaitsForOrder {
-		b = append(b, `,"waiting_for":"order"`...)
-	}
-	return b
-}
-
-// appendPayload appends headers and body as they are sent.
-func appendPayload(b []byte, d *engine.Delivery) []byte {
-	b = append(b, `,"headers":{`...)
-	for i, h := range d.Headers {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = jsonenc.AppendString(b, h.Name)
-		b = append(b, ':')
-		if sendreq.IsCredential(h.Name) {
-			b = jsonenc.AppendString(b, sendreq.Masked)
-			continue
-		}
-		b = jsonenc.AppendString(b, h.Value)
-	}
-	b = append(b, '}', ',')
-	if d.BodyDropped {
-		return append(b, `"body":null,"body_dropped":true`...)
-	}
-	return jsonenc.AppendText(b, "body", d.Body)
+	return location
 }

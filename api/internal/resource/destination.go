@@ -1,15 +1,15 @@
 package resource
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/valyala/fasthttp"
-
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/targeturl"
@@ -18,20 +18,14 @@ import (
 
 // ListDestinations handles GET /v1/destinations.
 func (h *Handlers) ListDestinations(c *Call) error {
-	q := engine.DestinationQuery{Limit: defaultPage}
-	w := jsondec.Warnings{Limit: h.MaxWarnings}
-	for k, v := range c.HTTP.QueryArgs().All() {
-		if len(v) == 0 && mayBeEmpty(string(k)) {
-			continue
-		}
-		known, err := destinationParameter(&q, string(k), string(v))
-		if err != nil {
-			return err
-		}
-		if !known {
-			w.UnknownParameter(string(k))
-		}
+	var q engine.DestinationQuery
+	at, err := readList(h, c, parseDestinationCursor, func(name, value string) (bool, error) {
+		return destinationParameter(&q, name, value)
+	})
+	if err != nil {
+		return err
 	}
+	q.Limit, q.After = at.Limit, at.From
 	if q.ByPending && q.After != 0 {
 		return problem.Refused("cursor", "a list that is sorted by pending has one page")
 	}
@@ -42,19 +36,24 @@ func (h *Handlers) ListDestinations(c *Call) error {
 	if err != nil {
 		return err
 	}
-	h.writeDestinations(c, list, next, &w)
-	return nil
+	if q.ByPending {
+		return writeDestinations(c, list, &at.warnings)
+	}
+	page := paging.Fill(list, false, showDestination)
+	if page.Cut {
+		next = page.Last.ID
+	}
+	return writeList(c, page.Data, nextJSON{jsonenc.If(next != 0, fmt.Sprintf("%016x", next))}, &at.warnings)
+}
+
+func parseDestinationCursor(text string) (uint64, bool) {
+	id, err := strconv.ParseUint(text, 16, 64)
+	return id, err == nil && len(text) == 16
 }
 
 // destinationParameter reads one parameter of a list of destinations.
 func destinationParameter(q *engine.DestinationQuery, name, value string) (known bool, err error) {
 	switch name {
-	case "limit":
-		q.Limit, err = parseLimit(value)
-	case "cursor":
-		if q.After, err = strconv.ParseUint(value, 16, 64); err != nil || len(value) != 16 {
-			err = problem.Invalid("cursor", problem.Quote([]byte(value)), "the next_cursor of the previous page, unchanged")
-		}
 	case "host":
 		if q.Host, err = targeturl.ParseHost(value); err != nil {
 			err = problem.RefusedValue("host", value, err.Error())
@@ -71,7 +70,7 @@ func destinationParameter(q *engine.DestinationQuery, name, value string) (known
 			err = problem.Invalid("sort", problem.Quote([]byte(value)), "pending")
 		}
 	case "urls":
-		q.URLs, err = parseURLs(value)
+		q.URLs, err = parseBool("urls", value)
 	case "account_id": // read during authorization
 	default:
 		return false, nil
@@ -81,13 +80,6 @@ func destinationParameter(q *engine.DestinationQuery, name, value string) (known
 
 // maxPageWithURLs is the maximum page size when each destination's URLs are listed too.
 const maxPageWithURLs = 25
-
-func parseURLs(value string) (bool, error) {
-	if value != "true" && value != "false" {
-		return false, problem.Invalid("urls", problem.Quote([]byte(value)), "true or false")
-	}
-	return value == "true", nil
-}
 
 // parseRef returns the destination, or the URL within it, that the request names.
 func parseRef(c *Call, w *jsondec.Warnings) (ref engine.DestinationRef, err error) {
@@ -102,7 +94,7 @@ func parseRef(c *Call, w *jsondec.Warnings) (ref engine.DestinationRef, err erro
 			}
 			ref.Path = value
 		case "urls":
-			if ref.URLs, err = parseURLs(value); err != nil {
+			if ref.URLs, err = parseBool("urls", value); err != nil {
 				return ref, err
 			}
 		case "account_id": // read during authorization
@@ -131,8 +123,7 @@ func (h *Handlers) GetDestination(c *Call) error {
 	if err != nil {
 		return err
 	}
-	h.writeDestinations(c, list, 0, w)
-	return nil
+	return writeDestinations(c, list, w)
 }
 
 // ChangeDestination handles PATCH /v1/destinations/{host}. Null removes a limit.
@@ -184,8 +175,7 @@ func (h *Handlers) changeDestinations(c *Call, change engine.DestinationChange, 
 	if err != nil {
 		return err
 	}
-	h.writeDestinations(c, list, 0, w)
-	return nil
+	return writeDestinations(c, list, w)
 }
 
 // parseDestination reads "host", "host:port", "scheme://host:port" or "flow:KEY".
@@ -208,104 +198,72 @@ func parseDestination(text string) (ref engine.DestinationRef, err error) {
 	return ref, nil
 }
 
-func (h *Handlers) writeDestinations(c *Call, list []engine.Destination, next uint64, w *jsondec.Warnings) {
-	now := time.Now()
-	b := append(make([]byte, 0, 64+512*len(list)), `{"data":[`...)
-	for i := range list {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = appendDestination(b, &list[i], now)
-	}
-	b = append(b, `],"next_cursor":`...)
-	if next == 0 {
-		b = append(b, "null"...)
-	} else {
-		hex := strconv.FormatUint(next, 16)
-		b = append(b, '"')
-		b = append(b, strings.Repeat("0", 16-len(hex))...)
-		b = append(append(b, hex...), '"')
-	}
-	b = w.AppendWarnings(b)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
+// writeDestinations responds with a list that has one page.
+func writeDestinations(c *Call, list []engine.Destination, w *jsondec.Warnings) error {
+	return writeList(c, jsonenc.Each(list, showDestination), nextJSON{}, w)
 }
 
-func appendDestination(b []byte, d *engine.Destination, now time.Time) []byte {
-	b = append(b, `{"destination":`...)
-	b = jsonenc.AppendString(b, d.Name.String())
-	b = append(b, `,"kind":`...)
-	kind := d.Name.Kind.String()
-	if d.Name.IsURL() {
-		kind = "url"
-	}
-	b = jsonenc.AppendString(b, kind)
-	b = append(b, `,"pending":`...)
-	b = strconv.AppendInt(b, d.Pending, 10)
-	b = append(b, `,"in_flight":`...)
-	b = strconv.AppendInt(b, int64(d.InFlight), 10)
-	b = append(b, `,"limit":`...)
-	b = jsonenc.AppendIntOrNull(b, d.Limit)
-	b = append(b, `,"parallelism":`...)
-	b = jsonenc.AppendIntOrNull(b, d.Parallelism)
-	b = append(b, `,"rate":`...)
-	b = jsonenc.AppendNumberOrNull(b, d.Rate, d.Rate != 0)
-	b = append(b, `,"pace":`...)
-	b = jsonenc.AppendNumberOrNull(b, math.Round(d.Pace*1000)/1000, d.Pace != 0)
-	b = append(b, `,"paused":`...)
-	b = strconv.AppendBool(b, d.Paused)
-	b = append(b, `,"breaker":`...)
-	b = jsonenc.AppendString(b, breakerNames[d.Breaker])
-	b = append(b, `,"probe_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, d.ProbeAt)
-	b = append(b, `,"retry_after_until":`...)
-	b = jsonenc.AppendTimeOrNull(b, d.RetryAfterUntil)
-	b = append(b, `,"oldest_due_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, d.OldestDue)
-	b = append(b, `,"oldest_due_age_seconds":`...)
-	b = jsonenc.AppendNumberOrNull(b, d.OldestDueAge(now).Round(time.Millisecond).Seconds(), !d.OldestDue.IsZero())
-	b = append(b, `,"success_ratio":`...)
-	attempts := d.Successes + d.Failures
-	b = jsonenc.AppendNumberOrNull(b, math.Round(10_000*float64(d.Successes)/float64(max(attempts, 1)))/10_000, attempts > 0)
-	b = append(b, `,"attempts_per_second":`...)
-	b = strconv.AppendFloat(b, math.Round(d.Throughput*1000)/1000, 'f', -1, 64)
-	b = append(b, `,"p50_ms":`...)
-	b = jsonenc.AppendMillisOrNull(b, d.P50)
-	b = append(b, `,"p99_ms":`...)
-	b = jsonenc.AppendMillisOrNull(b, d.P99)
-	b = append(b, `,"failing_since":`...)
-	b = jsonenc.AppendTimeOrNull(b, d.FailingSince)
-	b = append(b, `,"last_error":`...)
-	b = appendLaneError(b, &d.LastError)
-	b = append(b, `,"waiting_for":`...)
-	b = jsonenc.AppendStringOrNull(b, d.WaitingFor)
-	b = append(b, `,"held_by":`...)
-	b = jsonenc.AppendStringOrNull(b, d.HeldBy)
-	if d.URLs != nil {
-		b = append(b, `,"urls":{"data":[`...)
-		for i := range d.URLs.List {
-			if i > 0 {
-				b = append(b, ',')
-			}
-			b = appendDestination(b, &d.URLs.List[i], now)
-		}
-		b = append(b, `],"more":`...)
-		b = append(strconv.AppendInt(b, int64(d.URLs.More), 10), '}')
-	}
-	return append(b, '}')
+type destinationJSON struct {
+	Name            string         `json:"destination"`
+	Kind            string         `json:"kind"`
+	Pending         int64          `json:"pending"`
+	InFlight        int            `json:"in_flight"`
+	Limit           *int           `json:"limit"`
+	Parallelism     *int           `json:"parallelism"`
+	Rate            *float64       `json:"rate"`
+	Pace            *float64       `json:"pace"`
+	Paused          bool           `json:"paused"`
+	Breaker         string         `json:"breaker"`
+	ProbeAt         *time.Time     `json:"probe_at"`
+	RetryAfterUntil *time.Time     `json:"retry_after_until"`
+	OldestDueAt     *time.Time     `json:"oldest_due_at"`
+	OldestDueAge    *float64       `json:"oldest_due_age_seconds"`
+	SuccessRatio    *float64       `json:"success_ratio"`
+	Throughput      float64        `json:"attempts_per_second"`
+	P50             *float64       `json:"p50_ms"`
+	P99             *float64       `json:"p99_ms"`
+	FailingSince    *time.Time     `json:"failing_since"`
+	LastError       *lastErrorJSON `json:"last_error"`
+	WaitingFor      *string        `json:"waiting_for"`
+	HeldBy          *string        `json:"held_by"`
+	URLs            *urlsJSON      `json:"urls,omitzero"`
+}
+
+type lastErrorJSON struct {
+	Code       string    `json:"code"`
+	HTTPStatus *int      `json:"http_status"`
+	At         time.Time `json:"at"`
+}
+
+type urlsJSON struct {
+	Data []destinationJSON `json:"data"`
+	More int               `json:"more"`
 }
 
 var breakerNames = [...]string{
 	engine.BreakerClosed: "closed", engine.BreakerOpen: "open", engine.BreakerHalfOpen: "half_open",
 }
 
-func appendLaneError(b []byte, e *engine.LaneError) []byte {
-	if e.Code == "" {
-		return append(b, "null"...)
+func showDestination(d *engine.Destination) destinationJSON {
+	attempts, last := d.Successes+d.Failures, &d.LastError
+	v := destinationJSON{
+		Name: d.Name.String(), Kind: d.Name.Kind.String(), Pending: d.Pending, InFlight: d.InFlight,
+		Limit: jsonenc.OrNull(d.Limit), Parallelism: jsonenc.OrNull(d.Parallelism), Rate: jsonenc.OrNull(d.Rate),
+		Pace: jsonenc.If(d.Pace != 0, math.Round(d.Pace*1000)/1000), Paused: d.Paused, Breaker: breakerNames[d.Breaker],
+		ProbeAt: jsonenc.TimeOrNull(d.ProbeAt), RetryAfterUntil: jsonenc.TimeOrNull(d.RetryAfterUntil),
+		OldestDueAt:  jsonenc.TimeOrNull(d.OldestDue),
+		OldestDueAge: jsonenc.If(!d.OldestDue.IsZero(), d.OldestDueAge(time.Now()).Round(time.Millisecond).Seconds()),
+		SuccessRatio: jsonenc.If(attempts > 0, math.Round(10_000*float64(d.Successes)/float64(max(attempts, 1)))/10_000),
+		Throughput:   math.Round(d.Throughput*1000) / 1000,
+		P50:          jsonenc.MillisOrNull(d.P50), P99: jsonenc.MillisOrNull(d.P99), FailingSince: jsonenc.TimeOrNull(d.FailingSince),
+		LastError:  jsonenc.If(last.Code != "", lastErrorJSON{last.Code, jsonenc.OrNull(last.HTTPStatus), last.At}),
+		WaitingFor: jsonenc.OrNull(d.WaitingFor), HeldBy: jsonenc.OrNull(d.HeldBy),
 	}
-	b = append(b, `{"code":`...)
-	b = jsonenc.AppendString(b, e.Code)
-	b = append(b, `,"http_status":`...)
-	b = jsonenc.AppendIntOrNull(b, e.HTTPStatus)
-	b = append(b, `,"at":`...)
-	return append(jsonenc.AppendTime(b, e.At), '}')
+	if d.Name.IsURL() {
+		v.Kind = "url"
+	}
+	if d.URLs != nil {
+		v.URLs = &urlsJSON{jsonenc.Each(d.URLs.List, showDestination), d.URLs.More}
+	}
+	return v
 }

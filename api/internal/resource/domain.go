@@ -2,6 +2,7 @@ package resource
 
 import (
 	"errors"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -30,15 +31,7 @@ func (h *Handlers) AddDomain(c *Call) error {
 	if created {
 		status = fasthttp.StatusCreated
 	}
-	b := append([]byte(nil), '{')
-	b = AppendDomainFields(b, &d)
-	b = append(b, `,"created_at":`...)
-	b = jsonenc.AppendTime(b, d.CreatedAt)
-	b = append(b, `,"verified_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, d.VerifiedAt)
-	b = w.AppendWarnings(b)
-	jsonenc.Write(c.HTTP, status, append(b, '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, status, showDomain(&d, true), showDomainTimes(&d), w)
 }
 
 // VerifyDomain handles POST /v1/domains/verify. It responds with 409 if the domain is still
@@ -54,19 +47,13 @@ func (h *Handlers) VerifyDomain(c *Call) error {
 			Status:  fasthttp.StatusConflict,
 			Message: "domain is not verified yet",
 			Detail:  pending.Detail,
-			Fields:  AppendDomainFields(nil, &pending.Domain),
+			Fields:  showDomain(&pending.Domain, true),
 		}
 	}
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), `{"domain":`...)
-	b = jsonenc.AppendString(b, d.Name)
-	b = append(b, `,"status":"verified","verified_at":`...)
-	b = jsonenc.AppendTime(b, d.VerifiedAt)
-	b = w.AppendWarnings(b)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, domainJSON{Name: d.Name, Status: "verified"}, domainTimesJSON{VerifiedAt: &d.VerifiedAt}, w)
 }
 
 // ListDomains handles GET /v1/domains. The engine limits the domains per account, so there is no
@@ -76,25 +63,12 @@ func (h *Handlers) ListDomains(c *Call) error {
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), `{"data":[`...)
-	for i := range list {
-		d := &list[i]
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(b, `{"domain":`...)
-		b = jsonenc.AppendString(b, d.Name)
-		b = append(b, `,"status":"`...)
-		b = append(b, domainStatus(d)...)
-		b = append(b, `","created_at":`...)
-		b = jsonenc.AppendTime(b, d.CreatedAt)
-		b = append(b, `,"verified_at":`...)
-		b = jsonenc.AppendTimeOrNull(b, d.VerifiedAt)
-		b = append(b, '}')
+	type listed struct {
+		domainJSON
+		domainTimesJSON
 	}
-	b = h.warnOfParameters(c).AppendWarnings(append(b, ']'))
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	data := jsonenc.Each(list, func(d *engine.Domain) listed { return listed{showDomain(d, false), showDomainTimes(d)} })
+	return writeList(c, data, nil, h.warnOfParameters(c))
 }
 
 // GetDomain handles GET /v1/domains/{domain}.
@@ -107,14 +81,7 @@ func (h *Handlers) GetDomain(c *Call) error {
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), '{')
-	b = AppendDomainFields(b, &d)
-	b = append(b, `,"created_at":`...)
-	b = jsonenc.AppendTime(b, d.CreatedAt)
-	b = append(b, `,"verified_at":`...)
-	b = jsonenc.AppendTimeOrNull(b, d.VerifiedAt)
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showDomain(&d, true), showDomainTimes(&d))
 }
 
 // DeleteDomain handles DELETE /v1/domains/{domain} and returns 204.
@@ -130,24 +97,37 @@ func (h *Handlers) DeleteDomain(c *Call) error {
 	return nil
 }
 
-// AppendDomainFields appends domain, status and record.
-func AppendDomainFields(b []byte, d *engine.Domain) []byte {
-	b = append(b, `"domain":`...)
-	b = jsonenc.AppendString(b, d.Name)
-	b = append(b, `,"status":"`...)
-	b = append(b, domainStatus(d)...)
-	b = append(b, `","record":{"type":"TXT","name":`...)
-	b = jsonenc.AppendString(b, engine.ChallengeLabel+d.Name)
-	b = append(b, `,"value":`...)
-	b = jsonenc.AppendString(b, engine.ChallengePrefix+d.Token)
-	return append(b, '}')
+type domainJSON struct {
+	Name   string     `json:"domain"`
+	Status string     `json:"status"`
+	Record recordJSON `json:"record,omitzero"`
 }
 
-func domainStatus(d *engine.Domain) string {
+// recordJSON is the DNS record that verifies a domain.
+type recordJSON struct {
+	Type  string `json:"type"`
+	Name  string `json:"name"`
+	Value string `json:"value"`
+}
+
+func showDomain(d *engine.Domain, withRecord bool) domainJSON {
+	v := domainJSON{Name: d.Name, Status: "verified"}
 	if d.VerifiedAt.IsZero() {
-		return "pending"
+		v.Status = "pending"
 	}
-	return "verified"
+	if withRecord {
+		v.Record = recordJSON{"TXT", engine.ChallengeLabel + d.Name, engine.ChallengePrefix + d.Token}
+	}
+	return v
+}
+
+type domainTimesJSON struct {
+	CreatedAt  *time.Time `json:"created_at,omitzero"`
+	VerifiedAt *time.Time `json:"verified_at"`
+}
+
+func showDomainTimes(d *engine.Domain) domainTimesJSON {
+	return domainTimesJSON{&d.CreatedAt, jsonenc.TimeOrNull(d.VerifiedAt)}
 }
 
 // parseDomainBody reads {"domain": string}.

@@ -2,8 +2,7 @@ package resource
 
 import (
 	"strconv"
-
-	"github.com/valyala/fasthttp"
+	"time"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
@@ -12,49 +11,52 @@ import (
 
 // ListFailures handles GET /v1/failures.
 func (h *Handlers) ListFailures(c *Call) error {
-	q, err := parseListQuery(c.HTTP.QueryArgs(), h.MaxWarnings)
+	q, f, err := h.readDeliveryList(c)
 	if err != nil {
 		return err
 	}
 	if c.HTTP.QueryArgs().Has("limit") {
-		q.UnknownParameter("limit")
+		q.warnings.UnknownParameter("limit")
 	}
-	q.filter.Failed = true
-	if status := q.filter.Status; status != 0 && !q.filter.Wants(status) {
-		return problem.Invalid("status", strconv.Quote(status.String()), "retrying, dead_letter or rejected")
+	if f.Failed = true; f.Status != 0 && !f.Wants(f.Status) {
+		return problem.Invalid("status", strconv.Quote(f.Status.String()), "retrying, dead_letter or rejected")
 	}
-	page, err := h.Engine.Failures(h.Context, c.Account, q.filter, q.after)
+	page, err := h.Engine.Failures(h.Context, c.Account, f, q.From)
 	if err != nil {
 		return err
 	}
-	b := append(make([]byte, 0, 128+512*len(page.Groups)), `{"data":[`...)
-	for i := range page.Groups {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = appendFailureGroup(b, &page.Groups[i], q.filter)
-	}
-	b = q.AppendWarnings(appendContinuation(append(b, ']'), page.Next))
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	// A page cannot be cut, because every group counts the deliveries up to page.Next.
+	groups := jsonenc.Each(page.Groups, func(g *engine.FailureGroup) failureJSON { return showFailure(g, f) })
+	return writeList(c, groups, showSearchEnd(page.Next), &q.warnings)
 }
 
-// appendFailureGroup appends a group, with the request's filter narrowed to exactly that group.
-func appendFailureGroup(b []byte, g *engine.FailureGroup, f engine.Filter) []byte {
+type failureJSON struct {
+	Destination    string      `json:"destination"`
+	Cause          string      `json:"cause"`
+	ResponseStatus *int        `json:"response_status"`
+	DeadLetters    int         `json:"dead_letters"`
+	Retrying       int         `json:"retrying"`
+	FirstFailedAt  time.Time   `json:"first_failed_at"`
+	LastFailedAt   time.Time   `json:"last_failed_at"`
+	Example        exampleJSON `json:"example"`
+	Filter         filterJSON  `json:"filter"`
+}
+
+type exampleJSON struct {
+	ID     string `json:"queue_id"`
+	Target string `json:"target"`
+	Error  string `json:"error"`
+}
+
+// showFailure returns a group, with the request's filter narrowed to exactly that group.
+func showFailure(g *engine.FailureGroup, f engine.Filter) failureJSON {
 	f.Destination, f.Cause, f.ResponseStatus = g.Destination, g.Cause, engine.NoResponse
 	if g.ResponseStatus != 0 {
 		f.ResponseStatus = strconv.Itoa(g.ResponseStatus)
 	}
-	b = jsonenc.AppendString(append(b, `{"destination":`...), g.Destination)
-	b = jsonenc.AppendString(append(b, `,"cause":`...), g.Cause)
-	b = jsonenc.AppendIntOrNull(append(b, `,"response_status":`...), g.ResponseStatus)
-	b = strconv.AppendInt(append(b, `,"dead_letters":`...), int64(g.DeadLetters), 10)
-	b = strconv.AppendInt(append(b, `,"retrying":`...), int64(g.Retrying), 10)
-	b = jsonenc.AppendTime(append(b, `,"first_failed_at":`...), g.FirstFailedAt)
-	b = jsonenc.AppendTime(append(b, `,"last_failed_at":`...), g.LastFailedAt)
-	b = jsonenc.AppendString(append(b, `,"example":{"queue_id":`...), g.ExampleID.String())
-	b = jsonenc.AppendString(append(b, `,"target":`...), g.ExampleTarget)
-	b = jsonenc.AppendString(append(b, `,"error":`...), g.ExampleError)
-	b = appendFilter(append(b, `},"filter":`...), &f)
-	return append(b, '}')
+	return failureJSON{
+		Destination: g.Destination, Cause: g.Cause, ResponseStatus: jsonenc.OrNull(g.ResponseStatus),
+		DeadLetters: g.DeadLetters, Retrying: g.Retrying, FirstFailedAt: g.FirstFailedAt, LastFailedAt: g.LastFailedAt,
+		Example: exampleJSON{g.ExampleID.String(), g.ExampleTarget, g.ExampleError}, Filter: showFilter(&f),
+	}
 }

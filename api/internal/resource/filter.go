@@ -10,7 +10,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
-	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/targeturl"
 	"github.com/harepost/harepost/engine"
@@ -270,38 +269,34 @@ func parseBool(name, value string) (bool, error) {
 	return value == "true", nil
 }
 
-// appendFilter appends a filter as it was given.
-func appendFilter(b []byte, f *engine.Filter) []byte {
-	b = append(b, '{')
-	member := func(name, value string) {
-		if value == "" {
-			return
-		}
-		if b[len(b)-1] != '{' {
-			b = append(b, ',')
-		}
-		b = jsonenc.AppendString(b, name)
-		b = append(b, ':')
-		b = jsonenc.AppendString(b, value)
-	}
-	if f.Status != 0 {
-		member("status", f.Status.String())
-	}
-	member("target", f.TargetPrefix)
-	member("target_contains", f.TargetContains)
-	member("host", f.Host)
-	member("destination", f.Destination)
-	member("cause", f.Cause)
-	member("response_status", f.ResponseStatus)
-	member("label", f.Label)
-	member("idempotency_key", f.IdempotencyKey)
-	member("ordering_key", f.OrderingKey)
-	member("since", filterTime(f.Since))
-	member("until", filterTime(f.Until))
-	return append(b, '}')
+// filterJSON is a filter as it was given. Its times keep their precision.
+type filterJSON struct {
+	Status         string `json:"status,omitzero"`
+	Target         string `json:"target,omitzero"`
+	TargetContains string `json:"target_contains,omitzero"`
+	Host           string `json:"host,omitzero"`
+	Destination    string `json:"destination,omitzero"`
+	Cause          string `json:"cause,omitzero"`
+	ResponseStatus string `json:"response_status,omitzero"`
+	Label          string `json:"label,omitzero"`
+	IdempotencyKey string `json:"idempotency_key,omitzero"`
+	OrderingKey    string `json:"ordering_key,omitzero"`
+	Since          string `json:"since,omitzero"`
+	Until          string `json:"until,omitzero"`
 }
 
-// filterTime formats t without losing precision.
+func showFilter(f *engine.Filter) filterJSON {
+	v := filterJSON{
+		Target: f.TargetPrefix, TargetContains: f.TargetContains, Host: f.Host, Destination: f.Destination,
+		Cause: f.Cause, ResponseStatus: f.ResponseStatus, Label: f.Label, IdempotencyKey: f.IdempotencyKey,
+		OrderingKey: f.OrderingKey, Since: filterTime(f.Since), Until: filterTime(f.Until),
+	}
+	if f.Status != 0 {
+		v.Status = f.Status.String()
+	}
+	return v
+}
+
 func filterTime(t time.Time) string {
 	if t.IsZero() {
 		return ""

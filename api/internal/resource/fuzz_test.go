@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -40,7 +41,7 @@ func FuzzBulk(f *testing.F) {
 		}
 		again := func(was *bulkRequest) {
 			t.Helper()
-			text := appendFilter(nil, &was.filter)
+			text := jsonenc.Append(nil, showFilter(&was.filter))
 			if !json.Valid(text) {
 				t.Fatalf("not JSON: %s", text)
 			}
@@ -102,7 +103,7 @@ func FuzzSmallBodies(f *testing.F) {
 			t.Fatalf("name %q", *change.Name)
 		case change.RatePerMinute != nil && (*change.RatePerMinute < engine.NoRateLimit || *change.RatePerMinute > engine.MaxRatePerMinute):
 			t.Fatalf("rate %d", *change.RatePerMinute)
-		case !json.Valid(append(w.AppendWarnings([]byte(`{"x":0`)), '}')):
+		case !json.Valid(jsonenc.Append(nil, nextJSON{}, w)):
 			t.Fatalf("warnings %q", w.List)
 		}
 		var ctx fasthttp.RequestCtx

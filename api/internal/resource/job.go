@@ -1,7 +1,8 @@
 package resource
 
 import (
-	"strconv"
+	"slices"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -28,19 +29,8 @@ func (h *Handlers) writeJobs(c *Call, shown func(*engine.Job) bool) error {
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), `{"data":[`...)
-	for i := range jobs {
-		if !shown(&jobs[i]) {
-			continue
-		}
-		if b[len(b)-1] != '[' {
-			b = append(b, ',')
-		}
-		b = appendJob(b, &jobs[i])
-	}
-	b = h.warnOfParameters(c).AppendWarnings(append(b, ']'))
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	jobs = slices.DeleteFunc(jobs, func(j engine.Job) bool { return !shown(&j) })
+	return writeList(c, jsonenc.Each(jobs, showJob), nil, h.warnOfParameters(c))
 }
 
 // GetJob handles GET /v1/jobs/{id}.
@@ -54,8 +44,7 @@ func (h *Handlers) writeJob(c *Call, shown func(*engine.Job) bool) error {
 	if err != nil {
 		return err
 	}
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(appendJob(nil, &j), '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showJob(&j))
 }
 
 // CancelJob handles POST /v1/jobs/{id}/cancel. Completed work is not undone.
@@ -76,8 +65,7 @@ func (h *Handlers) stopJob(c *Call, shown func(*engine.Job) bool) error {
 	if j, err = h.Engine.CancelJob(h.Context, c.Account, j.ID); err != nil {
 		return err
 	}
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(w.InsertInto(appendJob(nil, &j)), '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showJob(&j), w)
 }
 
 func (h *Handlers) findJob(c *Call, shown func(*engine.Job) bool) (engine.Job, error) {
@@ -92,62 +80,51 @@ func (h *Handlers) findJob(c *Call, shown func(*engine.Job) bool) (engine.Job, e
 	return j, err
 }
 
-// appendJob appends a job. matched and remaining are null until its deliveries have been counted.
-func appendJob(b []byte, j *engine.Job) []byte {
-	b = append(b, `{"job_id":`...)
-	b = jsonenc.AppendString(b, j.ID.String())
+type jobJSON struct {
+	ID        string      `json:"job_id"`
+	ReplayID  string      `json:"replay_id,omitzero"`
+	Kind      string      `json:"kind"`
+	Status    string      `json:"status"`
+	Matched   *int64      `json:"matched"` // null until the deliveries have been counted
+	Done      int64       `json:"done"`
+	Skipped   int64       `json:"skipped"`
+	Remaining *int64      `json:"remaining"`
+	Rate      *int        `json:"rate_per_second"`
+	Filter    filterJSON  `json:"filter"`
+	Resend    *resendJSON `json:"resend,omitzero"`
+	CreatedAt time.Time   `json:"created_at"`
+	UpdatedAt time.Time   `json:"updated_at"`
+}
+
+// resendJSON has the details of a job that resends messages.
+type resendJSON struct {
+	Task     string  `json:"task"`
+	TaskID   string  `json:"task_id"`
+	App      string  `json:"app_id"`
+	Endpoint string  `json:"endpoint_id"`
+	Queued   bool    `json:"queued"`
+	Error    *string `json:"error"`
+}
+
+func showJob(j *engine.Job) jobJSON {
+	v := jobJSON{
+		ID: j.ID.String(), Kind: j.Kind.String(), Status: j.Status.String(),
+		Matched: jsonenc.CountOrNull(j.Matched), Done: j.Done, Skipped: j.Skipped, Rate: jsonenc.OrNull(j.RatePerSecond),
+		Filter: showFilter(&j.Filter), CreatedAt: j.CreatedAt, UpdatedAt: j.UpdatedAt,
+	}
 	if isReplay(j) {
-		b = append(b, `,"replay_id":`...)
-		b = jsonenc.AppendString(b, j.ID.String())
+		v.ReplayID = v.ID
 	}
-	b = append(b, `,"kind":`...)
-	b = jsonenc.AppendString(b, j.Kind.String())
-	b = append(b, `,"status":`...)
-	b = jsonenc.AppendString(b, j.Status.String())
-	matched, remaining := j.Matched, j.Remaining()
-	if matched < 0 {
-		remaining = -1
+	if v.Matched != nil {
+		v.Remaining = jsonenc.CountOrNull(j.Remaining())
 	}
-	b = append(b, `,"matched":`...)
-	b = appendCountOrNull(b, matched)
-	b = append(b, `,"done":`...)
-	b = strconv.AppendInt(b, j.Done, 10)
-	b = append(b, `,"skipped":`...)
-	b = strconv.AppendInt(b, j.Skipped, 10)
-	b = append(b, `,"remaining":`...)
-	b = appendCountOrNull(b, remaining)
-	b = append(b, `,"rate_per_second":`...)
-	b = jsonenc.AppendIntOrNull(b, j.RatePerSecond)
-	b = append(b, `,"filter":`...)
-	if j.Messages == nil {
-		b = appendFilter(b, &j.Filter)
-	} else {
-		b = appendFilter(b, &engine.Filter{Since: j.Messages.Since, Until: j.Messages.Until})
-		b = appendResend(append(b, `,"resend":`...), j)
+	if sel := j.Messages; sel != nil {
+		v.Filter = showFilter(&engine.Filter{Since: sel.Since, Until: sel.Until})
+		v.Resend = &resendJSON{
+			Task: sel.Kind.String(), TaskID: fanout.TaskPrefix.Format(fanout.TaskID(j.CreatedAt, uint64(j.ID))),
+			App: fanout.AppPrefix.Format(sel.App), Endpoint: fanout.EndpointPrefix.Format(sel.Endpoint),
+			Queued: j.Queued, Error: jsonenc.OrNull(j.Error),
+		}
 	}
-	b = append(b, `,"created_at":`...)
-	b = jsonenc.AppendTime(b, j.CreatedAt)
-	b = append(b, `,"updated_at":`...)
-	b = jsonenc.AppendTime(b, j.UpdatedAt)
-	return append(b, '}')
-}
-
-// appendResend appends the details of a job that resends messages.
-func appendResend(b []byte, j *engine.Job) []byte {
-	sel := j.Messages
-	b = jsonenc.AppendString(append(b, `{"task":`...), sel.Kind.String())
-	b = jsonenc.AppendString(append(b, `,"task_id":`...), fanout.TaskPrefix.Format(fanout.TaskID(j.CreatedAt, uint64(j.ID))))
-	b = jsonenc.AppendString(append(b, `,"app_id":`...), fanout.AppPrefix.Format(sel.App))
-	b = jsonenc.AppendString(append(b, `,"endpoint_id":`...), fanout.EndpointPrefix.Format(sel.Endpoint))
-	b = strconv.AppendBool(append(b, `,"queued":`...), j.Queued)
-	b = jsonenc.AppendStringOrNull(append(b, `,"error":`...), j.Error)
-	return append(b, '}')
-}
-
-// appendCountOrNull appends null for a count that is not known yet.
-func appendCountOrNull(b []byte, n int64) []byte {
-	if n < 0 {
-		return append(b, "null"...)
-	}
-	return strconv.AppendInt(b, n, 10)
+	return v
 }

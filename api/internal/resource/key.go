@@ -1,6 +1,8 @@
 package resource
 
 import (
+	"time"
+
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
@@ -15,20 +17,12 @@ func (h *Handlers) ListKeys(c *Call) error {
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), `{"data":[`...)
-	for i := range keys {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(b, '{')
-		b = appendKeyFields(b, &keys[i])
-		b = append(b, `,"last_used_at":`...)
-		b = jsonenc.AppendTimeOrNull(b, keys[i].LastUsed)
-		b = append(b, '}')
+	type listed struct {
+		keyJSON
+		LastUsedAt *time.Time `json:"last_used_at"`
 	}
-	b = h.warnOfParameters(c).AppendWarnings(append(b, ']'))
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	data := jsonenc.Each(keys, func(k *engine.Key) listed { return listed{showKey(k), jsonenc.TimeOrNull(k.LastUsed)} })
+	return writeList(c, data, nil, h.warnOfParameters(c))
 }
 
 // CreateKey handles POST /v1/keys. Its response is the only one that shows the key.
@@ -44,13 +38,10 @@ func (h *Handlers) CreateKey(c *Call) error {
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), '{')
-	b = appendKeyFields(b, &key)
-	b = append(b, `,"api_key":`...)
-	b = jsonenc.AppendString(b, secret)
-	b = w.AppendWarnings(b)
-	writeSecret(c, fasthttp.StatusCreated, append(b, '}', '\n'))
-	return nil
+	return writeSecret(c, fasthttp.StatusCreated, struct {
+		keyJSON
+		APIKey string `json:"api_key"`
+	}{showKey(&key), secret}, w)
 }
 
 // confirmOperatorKey withdraws a new key of the operator's account if the admin token
@@ -79,11 +70,10 @@ func (h *Handlers) DeleteKey(c *Call) error {
 	return nil
 }
 
-func appendKeyFields(b []byte, k *engine.Key) []byte {
-	b = append(b, `"id":`...)
-	b = jsonenc.AppendString(b, k.ID.String())
-	b = append(b, `,"prefix":`...)
-	b = jsonenc.AppendString(b, k.Prefix)
-	b = append(b, `,"created_at":`...)
-	return jsonenc.AppendTime(b, k.CreatedAt)
+type keyJSON struct {
+	ID        string    `json:"id"`
+	Prefix    string    `json:"prefix"`
+	CreatedAt time.Time `json:"created_at"`
 }
+
+func showKey(k *engine.Key) keyJSON { return keyJSON{k.ID.String(), k.Prefix, k.CreatedAt} }

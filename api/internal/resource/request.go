@@ -11,9 +11,9 @@ import (
 )
 
 // writeSecret writes a response that caches must not store.
-func writeSecret(c *Call, status int, b []byte) {
+func writeSecret(c *Call, status int, parts ...any) error {
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
-	jsonenc.Write(c.HTTP, status, b)
+	return jsonenc.RespondLine(c.HTTP, status, parts...)
 }
 
 // StringMember reads a body whose one known member is a required string.

@@ -7,7 +7,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
-	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 )
 
@@ -17,10 +16,12 @@ func (h *Handlers) GetSigningSecret(c *Call) error {
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), `{"signing_secret":`...)
-	b = jsonenc.AppendString(b, secret)
-	writeSecret(c, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return writeSecret(c, fasthttp.StatusOK, secretJSON{Secret: secret})
+}
+
+type secretJSON struct {
+	Secret           string     `json:"signing_secret"`
+	PreviousExpireAt *time.Time `json:"previous_expire_at,omitzero"` // after a rotation
 }
 
 // How long the previous secrets stay valid after a rotation.
@@ -54,11 +55,5 @@ func (h *Handlers) RotateSigningSecret(c *Call) error {
 	if err != nil {
 		return err
 	}
-	b := append([]byte(nil), `{"signing_secret":`...)
-	b = jsonenc.AppendString(b, created.SigningSecret)
-	b = append(b, `,"previous_expire_at":`...)
-	b = jsonenc.AppendTime(b, created.PreviousExpireAt)
-	b = w.AppendWarnings(b)
-	writeSecret(c, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return writeSecret(c, fasthttp.StatusOK, secretJSON{created.SigningSecret, &created.PreviousExpireAt}, w)
 }

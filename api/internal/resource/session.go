@@ -95,18 +95,23 @@ func deleteSession(c *Call) error {
 
 // writeSession responds with the role and the account of a key.
 func (h *Handlers) writeSession(c *Call, ref session.KeyRef, w *jsondec.Warnings) error {
-	b := []byte(`{"role":"operator","account":null`)
+	type account struct {
+		ID   string `json:"id"`
+		Name string `json:"name"`
+	}
+	v := struct {
+		Role    string   `json:"role"`
+		Account *account `json:"account"`
+	}{Role: "operator"}
 	if ref != (session.KeyRef{}) {
 		a, err := h.Engine.Account(h.Context, engine.AccountID(ref.Account))
 		if err != nil {
 			return err
 		}
-		b = jsonenc.AppendString([]byte(`{"role":"account","account":{"id":`), a.ID.String())
-		b = append(jsonenc.AppendString(append(b, `,"name":`...), a.Name), '}')
+		v.Role, v.Account = "account", &account{a.ID.String(), a.Name}
 	}
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(w.AppendWarnings(b), '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, v, w)
 }
 
 // sessionKey returns the key that a request's session was opened with, or nil without a cookie.

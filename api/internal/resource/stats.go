@@ -1,8 +1,7 @@
 package resource
 
 import (
-	"cmp"
-	"strconv"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -11,52 +10,64 @@ import (
 )
 
 // GetStats handles GET /v1/stats. A call without an account is the operator's, and gets the whole
-// server. appendCluster appends the status of the cluster, or null.
-func (h *Handlers) GetStats(c *Call, appendCluster func([]byte) []byte) error {
-	b := make([]byte, 0, 4096)
+// server. cluster returns the status of the cluster, or nil.
+func (h *Handlers) GetStats(c *Call, cluster func() any) error {
+	stats := h.Engine.Stats(c.Account)
+	v := statsJSON{
+		Scope: "account", CountedSince: stats.CountedSince, Pending: stats.Pending,
+		Totals: showCounts(&stats.Totals), BucketSeconds: 3600,
+	}
+	for _, hour := range stats.Hours {
+		v.Buckets = append(v.Buckets, bucketJSON{hour.Start, hour.Pending, showCounts(&hour.Counts)})
+	}
 	if c.Account == engine.AllAccounts {
-		disk, err := h.Engine.DiskUsage()
+		d, err := h.Engine.DiskUsage()
 		if err != nil {
 			return err
 		}
-		b = appendDisk(append(b, `{"scope":"server","disk":`...), &disk)
-		b = appendCluster(append(b, `,"cluster":`...))
-	} else {
-		b = append(b, `{"scope":"account","disk":null,"cluster":null`...)
-	}
-	stats := h.Engine.Stats(c.Account)
-	b = jsonenc.AppendTime(append(b, `,"counted_since":`...), stats.CountedSince)
-	b = strconv.AppendInt(append(b, `,"pending":`...), stats.Pending, 10)
-	b = appendCounts(append(b, `,"totals":{`...), &stats.Totals)
-	b = append(b, `},"bucket_seconds":3600,"buckets":[`...)
-	for i := range stats.Hours {
-		if i > 0 {
-			b = append(b, ',')
+		v.Scope, v.Cluster = "server", cluster()
+		v.Disk = &diskJSON{
+			Data: d.DataBytes, Limit: jsonenc.If(d.LimitBytes > 0, d.LimitBytes),
+			Free: jsonenc.CountOrNull(d.FreeBytes), Total: jsonenc.CountOrNull(d.TotalBytes), Full: d.Full,
 		}
-		hour := &stats.Hours[i]
-		b = jsonenc.AppendTime(append(b, `{"start":`...), hour.Start)
-		b = strconv.AppendInt(append(b, `,"pending":`...), hour.Pending, 10)
-		b = append(appendCounts(append(b, ','), &hour.Counts), '}')
 	}
-	b = h.warnOfParameters(c, "account_id").AppendWarnings(append(b, ']'))
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(b, '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, v, h.warnOfParameters(c, "account_id"))
 }
 
-// appendCounts appends the members that the totals and the buckets share.
-func appendCounts(b []byte, c *engine.StatsCounts) []byte {
-	b = strconv.AppendInt(append(b, `"accepted":`...), c.Accepted, 10)
-	b = strconv.AppendInt(append(b, `,"delivered":`...), c.Delivered, 10)
-	b = strconv.AppendInt(append(b, `,"failed":`...), c.Failed, 10)
-	b = strconv.AppendInt(append(b, `,"failed_attempts":`...), c.FailedAttempts, 10)
-	b = jsonenc.AppendMillisOrNull(append(b, `,"p50_ms":`...), c.P50)
-	return jsonenc.AppendMillisOrNull(append(b, `,"p99_ms":`...), c.P99)
+type statsJSON struct {
+	Scope         string       `json:"scope"`
+	Disk          *diskJSON    `json:"disk"`
+	Cluster       any          `json:"cluster"`
+	CountedSince  time.Time    `json:"counted_since"`
+	Pending       int64        `json:"pending"`
+	Totals        countsJSON   `json:"totals"`
+	BucketSeconds int          `json:"bucket_seconds"`
+	Buckets       []bucketJSON `json:"buckets"`
 }
 
-func appendDisk(b []byte, d *engine.DiskUsage) []byte {
-	b = strconv.AppendInt(append(b, `{"data_bytes":`...), d.DataBytes, 10)
-	b = appendCountOrNull(append(b, `,"limit_bytes":`...), cmp.Or(d.LimitBytes, -1))
-	b = appendCountOrNull(append(b, `,"free_bytes":`...), d.FreeBytes)
-	b = appendCountOrNull(append(b, `,"total_bytes":`...), d.TotalBytes)
-	return append(strconv.AppendBool(append(b, `,"full":`...), d.Full), '}')
+type diskJSON struct {
+	Data  int64  `json:"data_bytes"`
+	Limit *int64 `json:"limit_bytes"`
+	Free  *int64 `json:"free_bytes"`
+	Total *int64 `json:"total_bytes"`
+	Full  bool   `json:"full"`
+}
+
+type bucketJSON struct {
+	Start   time.Time `json:"start"`
+	Pending int64     `json:"pending"`
+	countsJSON
+}
+
+type countsJSON struct {
+	Accepted       int64    `json:"accepted"`
+	Delivered      int64    `json:"delivered"`
+	Failed         int64    `json:"failed"`
+	FailedAttempts int64    `json:"failed_attempts"`
+	P50            *float64 `json:"p50_ms"`
+	P99            *float64 `json:"p99_ms"`
+}
+
+func showCounts(c *engine.StatsCounts) countsJSON {
+	return countsJSON{c.Accepted, c.Delivered, c.Failed, c.FailedAttempts, jsonenc.MillisOrNull(c.P50), jsonenc.MillisOrNull(c.P99)}
 }

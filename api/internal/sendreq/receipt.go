@@ -19,6 +19,8 @@ func AppendReceipt(b []byte, key string, receipt engine.Receipt, w *jsondec.Warn
 	if receipt.Duplicate {
 		b = append(b, `,"duplicate":true`...)
 	}
-	b = w.AppendWarnings(b)
+	if len(w.List) > 0 {
+		b = jsonenc.Append(append(b, `,"warnings":`...), w.Texts())
+	}
 	return append(b, '}', '\n')
 }

@@ -29,7 +29,7 @@ func listApps(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return rest.WritePage(c, page, func(app *fanout.App) string { return fanout.AppPrefix.Format(app.ID) }, appendApp)
+	return rest.WritePage(c, page, func(app *fanout.App) string { return fanout.AppPrefix.Format(app.ID) }, showApp)
 }
 
 func createApp(c *rest.Call) error {
@@ -37,15 +37,15 @@ func createApp(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	app, created, err := c.Engine.Catalog().CreateAppWithReply(c.Context, c.Account, given, getIfExists, rest.CreatedReply(c, appendApp))
+	app, created, err := c.Engine.Catalog().CreateAppWithReply(c.Context, c.Account, given, getIfExists, rest.CreatedReply(c, showApp))
 	if err != nil {
 		return err
 	}
 	c.Reads, c.ResponseStored = !created, created
-	return c.Write(rest.CreatedOrOK(created), appendApp(nil, &app))
+	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showApp(&app))
 }
 
-func getApp(c *rest.Call) error { return c.Write(fasthttp.StatusOK, appendApp(nil, c.App)) }
+func getApp(c *rest.Call) error { return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showApp(c.App)) }
 
 func replaceApp(c *rest.Call) error { return upsertApp(c, c.Body().App(false)) }
 
@@ -92,21 +92,28 @@ func updateApp(c *rest.Call, upsert bool, change func(*fanout.App)) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(rest.CreatedOrOK(created), appendApp(nil, &app))
+	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showApp(&app))
 }
 
 func deleteApp(c *rest.Call) error {
 	return c.NoContent(c.Engine.Catalog().DeleteApp(c.Context, c.Account, c.Params.App))
 }
 
-func appendApp(b []byte, app *fanout.App) []byte {
-	b = rest.AppendID(append(b, `{"id":`...), fanout.AppPrefix, app.ID)
-	b = jsonenc.AppendStringOrNull(append(b, `,"uid":`...), app.UID)
-	b = jsonenc.AppendString(append(b, `,"name":`...), app.Name)
-	b = jsonenc.AppendIntOrNull(append(b, `,"throttleRate":`...), app.Rate)
-	b = jsonenc.AppendIntOrNull(append(b, `,"rateLimit":`...), app.Rate)
-	b = rest.AppendMap(append(b, `,"metadata":`...), app.Metadata)
-	b = rest.AppendTime(append(b, `,"createdAt":`...), app.CreatedAt)
-	b = rest.AppendTime(append(b, `,"updatedAt":`...), app.UpdatedAt)
-	return append(b, '}')
+type appJSON struct {
+	ID           string            `json:"id"`
+	UID          *string           `json:"uid"`
+	Name         string            `json:"name"`
+	ThrottleRate *int              `json:"throttleRate"`
+	RateLimit    *int              `json:"rateLimit"`
+	Metadata     map[string]string `json:"metadata"`
+	CreatedAt    rest.Time         `json:"createdAt"`
+	UpdatedAt    rest.Time         `json:"updatedAt"`
+}
+
+func showApp(app *fanout.App) appJSON {
+	return appJSON{
+		ID: fanout.AppPrefix.Format(app.ID), UID: jsonenc.OrNull(app.UID), Name: app.Name,
+		ThrottleRate: jsonenc.OrNull(app.Rate), RateLimit: jsonenc.OrNull(app.Rate), Metadata: app.Metadata,
+		CreatedAt: rest.Time(app.CreatedAt), UpdatedAt: rest.Time(app.UpdatedAt),
+	}
 }

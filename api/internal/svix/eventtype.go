@@ -2,7 +2,6 @@ package svix
 
 import (
 	"errors"
-	"strconv"
 
 	"github.com/valyala/fasthttp"
 
@@ -36,7 +35,7 @@ func listEventTypes(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return rest.WritePage(c, page, func(t *fanout.EventType) string { return t.Name }, appendEventType)
+	return rest.WritePage(c, page, func(t *fanout.EventType) string { return t.Name }, showEventType)
 }
 
 // readEventType reads every field but the name.
@@ -70,7 +69,7 @@ func createEventType(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(fasthttp.StatusCreated, appendEventType(nil, &t))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusCreated, showEventType(&t))
 }
 
 func getEventType(c *rest.Call) error {
@@ -81,7 +80,7 @@ func getEventType(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(fasthttp.StatusOK, appendEventType(nil, &t))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showEventType(&t))
 }
 
 func replaceEventType(c *rest.Call) error {
@@ -124,7 +123,7 @@ func updateEventType(c *rest.Call, upsert bool, change func(*fanout.EventType)) 
 	if err != nil {
 		return err
 	}
-	return c.Write(rest.CreatedOrOK(created), appendEventType(nil, &t))
+	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEventType(&t))
 }
 
 func deleteEventType(c *rest.Call) error {
@@ -135,23 +134,22 @@ func deleteEventType(c *rest.Call) error {
 	return c.NoContent(c.Engine.Catalog().DeleteEventType(c.Context, c.Account, c.Params.Name, expunge))
 }
 
-func appendEventType(b []byte, t *fanout.EventType) []byte {
-	schemas := t.Schemas
-	if len(schemas) == 0 {
-		schemas = []byte("null")
+type eventTypeJSON struct {
+	Name         string      `json:"name"`
+	Description  string      `json:"description"`
+	Archived     bool        `json:"archived"`
+	Deprecated   bool        `json:"deprecated"`
+	Schemas      jsonenc.Raw `json:"schemas"`
+	FeatureFlag  *string     `json:"featureFlag"`
+	FeatureFlags *[]string   `json:"featureFlags"`
+	CreatedAt    rest.Time   `json:"createdAt"`
+	UpdatedAt    rest.Time   `json:"updatedAt"`
+}
+
+func showEventType(t *fanout.EventType) eventTypeJSON {
+	return eventTypeJSON{
+		Name: t.Name, Description: t.Description, Archived: t.Archived, Deprecated: t.Deprecated, Schemas: t.Schemas,
+		FeatureFlag: jsonenc.OrNull(t.FeatureFlag), FeatureFlags: jsonenc.If(t.FeatureFlag != "", []string{t.FeatureFlag}),
+		CreatedAt: rest.Time(t.CreatedAt), UpdatedAt: rest.Time(t.UpdatedAt),
 	}
-	var flags []string
-	if t.FeatureFlag != "" {
-		flags = []string{t.FeatureFlag}
-	}
-	b = jsonenc.AppendString(append(b, `{"name":`...), t.Name)
-	b = jsonenc.AppendString(append(b, `,"description":`...), t.Description)
-	b = strconv.AppendBool(append(b, `,"archived":`...), t.Archived)
-	b = strconv.AppendBool(append(b, `,"deprecated":`...), t.Deprecated)
-	b = append(append(b, `,"schemas":`...), schemas...)
-	b = jsonenc.AppendStringOrNull(append(b, `,"featureFlag":`...), t.FeatureFlag)
-	b = rest.AppendStringsOrNull(append(b, `,"featureFlags":`...), flags)
-	b = rest.AppendTime(append(b, `,"createdAt":`...), t.CreatedAt)
-	b = rest.AppendTime(append(b, `,"updatedAt":`...), t.UpdatedAt)
-	return append(b, '}')
 }

@@ -1,8 +1,6 @@
 package svix
 
 import (
-	"fmt"
-
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
@@ -26,10 +24,18 @@ func noContent(c *rest.Call) error { return c.NoContent(nil) }
 // health reports the node's readiness for each of the three parts that clients expect. A failure
 // also has the fields of an error, which some libraries require.
 func (a *API) health(c *rest.Call) error {
-	const report = `{"database":{"status":%[1]q},"queue":{"status":%[1]q},"cache":{"status":%[1]q}%s}`
-	if err := c.Ready(); err != nil {
-		fields := jsonenc.AppendString([]byte(`,"code":"server_error","detail":`), err.Error())
-		return c.Write(fasthttp.StatusInternalServerError, fmt.Appendf(nil, report, "error", fields))
+	type part struct {
+		Status string `json:"status"`
 	}
-	return c.Write(fasthttp.StatusOK, fmt.Appendf(nil, report, "ok", ""))
+	status, state, code, detail := fasthttp.StatusOK, part{"ok"}, "", ""
+	if err := c.Ready(); err != nil {
+		status, state, code, detail = fasthttp.StatusInternalServerError, part{"error"}, "server_error", err.Error()
+	}
+	return jsonenc.Respond(c.HTTP, status, struct {
+		Database part   `json:"database"`
+		Queue    part   `json:"queue"`
+		Cache    part   `json:"cache"`
+		Code     string `json:"code,omitzero"`
+		Detail   string `json:"detail,omitzero"`
+	}{state, state, state, code, detail})
 }

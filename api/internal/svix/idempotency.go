@@ -6,6 +6,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/internal/keylock"
@@ -49,7 +50,8 @@ func (r *replayer) once(c *rest.Call, handle func() error) error {
 	}
 	if status, body, ok := rest.DecodeStored(stored); found && ok {
 		c.Reads = true
-		return c.Write(status, body)
+		jsonenc.Write(c.HTTP, status, body)
+		return nil
 	}
 	if err := handle(); err != nil || c.ResponseStored {
 		return err

@@ -6,7 +6,6 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
-	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -39,12 +38,12 @@ func (t *Tokens) CreateOrgToken(c *web.Call) error {
 	if err != nil {
 		return err
 	}
-	b := jsonenc.AppendString([]byte(`{"token":`), token)
-	b = rest.AppendID(append(b, `,"org_id":`...), fanout.OrgPrefix, org)
 	c.Reads = true
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
-	jsonenc.Write(c.HTTP, fasthttp.StatusOK, append(warnings.AppendWarnings(b), '}', '\n'))
-	return nil
+	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, struct {
+		Token string `json:"token"`
+		Org   string `json:"org_id"`
+	}{token, fanout.OrgPrefix.Format(org)}, warnings)
 }
 
 func (t *Tokens) requestedOrg(fields map[string]string) (fanout.ID, error) {

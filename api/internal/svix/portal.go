@@ -53,9 +53,10 @@ func (t *Tokens) portalAccess(c *rest.Call) error {
 		return err
 	}
 	c.Reads = true
-	b := jsonenc.AppendString([]byte(`{"url":`), baseURL(c.HTTP)+"/console/portal#key="+token)
-	b = jsonenc.AppendString(append(b, `,"token":`...), token)
-	return c.Write(fasthttp.StatusOK, append(b, '}'))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+		URL   string `json:"url"`
+		Token string `json:"token"`
+	}{baseURL(c.HTTP) + "/console/portal#key=" + token, token})
 }
 
 // readClaims reads the fields that limit a token.
@@ -66,7 +67,7 @@ func readClaims(in *rest.Object, now time.Time) svixtoken.Claims {
 	}
 	flags := in.Field("featureFlags")
 	claims.FeatureFlags = flags.Names(0, maxFlagsBytes)
-	if len(rest.AppendStringsOrNull(nil, claims.FeatureFlags)) > maxFlagsBytes {
+	if len(jsonenc.Append(nil, claims.FeatureFlags)) > maxFlagsBytes {
 		flags.Fail("must have at most 3072 bytes as JSON, so that the token fits into a header")
 	}
 	return claims

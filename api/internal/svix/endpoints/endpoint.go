@@ -3,6 +3,7 @@ package endpoints
 import (
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/fanout"
@@ -30,7 +31,7 @@ func get(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(fasthttp.StatusOK, appendEndpoint(nil, c, &e))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showEndpoint(c, &e))
 }
 
 func create(c *rest.Call) error {
@@ -38,12 +39,12 @@ func create(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	reply := rest.CreatedReply(c, func(b []byte, e *fanout.Endpoint) []byte { return appendEndpoint(b, c, e) })
+	reply := rest.CreatedReply(c, func(e *fanout.Endpoint) endpointJSON { return showEndpoint(c, e) })
 	if e, err = c.Engine.Catalog().CreateEndpointWithReply(c.Context, c.Account, c.App.ID, e, reply); err != nil {
 		return err
 	}
 	c.ResponseStored = true
-	return c.Write(fasthttp.StatusCreated, appendEndpoint(nil, c, &e))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusCreated, showEndpoint(c, &e))
 }
 
 // importEndpoint creates or replaces an endpoint that keeps its id from another server. A
@@ -64,7 +65,7 @@ func importEndpoint(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(rest.CreatedOrOK(created), appendEndpoint(nil, c, &e))
+	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
 }
 
 // readNew reads a new endpoint, which may come with a secret and headers.
@@ -97,7 +98,7 @@ func updateSettings(c *rest.Call, partial bool) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(rest.CreatedOrOK(created), appendEndpoint(nil, c, &e))
+	return jsonenc.Respond(c.HTTP, rest.CreatedOrOK(created), showEndpoint(c, &e))
 }
 
 // update changes the endpoint of the path if the request is valid, and maintains ByCustomer.

@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
@@ -74,11 +75,10 @@ func getHeaders(c *rest.Call) error {
 			shown[h.Name] = h.Value
 		}
 	}
-	b := append(rest.AppendMap([]byte(`{"headers":`), shown), `,"sensitive":`...)
-	if len(sensitive) == 0 {
-		return c.Write(fasthttp.StatusOK, append(b, "[]}"...))
-	}
-	return c.Write(fasthttp.StatusOK, append(rest.AppendStringsOrNull(b, sensitive), '}'))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+		Headers   map[string]string `json:"headers"`
+		Sensitive []string          `json:"sensitive"`
+	}{shown, sensitive})
 }
 
 func replaceHeaders(c *rest.Call) error {

@@ -21,8 +21,9 @@ func getSecret(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	b := jsonenc.AppendString([]byte(`{"key":`), fanout.PublicSecret(e.Secrets[0].Text))
-	return c.Write(fasthttp.StatusOK, append(b, '}'))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+		Key string `json:"key"`
+	}{fanout.PublicSecret(e.Secrets[0].Text)})
 }
 
 func rotateSecret(c *rest.Call) error {

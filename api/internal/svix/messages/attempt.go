@@ -5,6 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
@@ -29,7 +30,7 @@ func getAttempt(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(fasthttp.StatusOK, appendAttempt(nil, &a, true))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showAttempt(&a, true))
 }
 
 func expungeResponse(c *rest.Call) error {
@@ -87,5 +88,5 @@ func findDestination(c *rest.Call, ref string) (fanout.Endpoint, error) {
 func writeAttempts(c *rest.Call, page fanout.Page[fanout.Attempt], withContent bool) error {
 	return rest.WritePage(c, page,
 		func(a *fanout.Attempt) string { return fanout.AttemptPrefix.Format(a.ID) },
-		func(b []byte, a *fanout.Attempt) []byte { return appendAttempt(b, a, withContent) })
+		func(a *fanout.Attempt) attemptJSON { return showAttempt(a, withContent) })
 }

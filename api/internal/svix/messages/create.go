@@ -59,6 +59,28 @@ func create(c *rest.Call) error {
 	return nil
 }
 
+// appendMessage appends a messageJSON without allocating.
+func appendMessage(b []byte, m *fanout.Message, withContent bool) []byte {
+	b = fanout.MessagePrefix.Append(append(b, `{"id":"`...), m.ID)
+	if b = append(b, `","eventId":`...); m.EventID == "" {
+		b = append(b, "null"...)
+	} else {
+		b = jsonenc.AppendString(b, m.EventID)
+	}
+	b = jsonenc.AppendString(append(b, `,"eventType":`...), m.EventType)
+	if len(m.Channels) == 0 {
+		b = append(b, `,"channels":null`...)
+	} else {
+		b = append(b, `,"channels":[`...)
+		for _, channel := range m.Channels {
+			b = append(jsonenc.AppendString(b, channel), ',')
+		}
+		b[len(b)-1] = ']'
+	}
+	b = rest.Time(m.ID.Time()).Append(append(b, `,"timestamp":`...))
+	return append(append(append(b, `,"payload":`...), showPayload(m, withContent)...), '}')
+}
+
 // readMessage reads a new message, and how long to keep its payload.
 func readMessage(in *rest.Object) (fanout.Message, time.Duration) {
 	m := fanout.Message{

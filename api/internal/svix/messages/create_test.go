@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/api/internal/web"
 )
@@ -22,7 +23,7 @@ func callWith(body []byte) *rest.Call {
 // An accepted message keeps the bytes of its payload, and is shown with an object as its payload.
 func FuzzReadMessage(f *testing.F) {
 	f.Add([]byte(plainMessage))
-	f.Add([]byte(`{"eventType":"a","eventId":"e","channels":["c"],"data":{},"transformationsParams":{"rawPayload":"{"}}`))
+	f.Add([]byte(`{"eventType":"a","eventId":"e","channels":["c","d"],"data":{},"transformationsParams":{"rawPayload":"{"}}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		c := callWith(body)
 		m, _ := readMessage(c.Body())
@@ -36,6 +37,9 @@ func FuzzReadMessage(f *testing.F) {
 		shown := appendMessage(nil, &m, true)
 		if err := json.Unmarshal(shown, &out); err != nil || out.Payload == nil {
 			t.Errorf("shown as %s: %v", shown, err)
+		}
+		if read := jsonenc.Append(nil, showMessage(&m, true)); !bytes.Equal(read, shown) {
+			t.Errorf("created as %s, and read as %s", shown, read)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
@@ -38,7 +39,7 @@ func sendExample(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(fasthttp.StatusOK, appendMessage(nil, &m, false))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showMessage(&m, false))
 }
 
 // findExample returns one of an event type's examples.

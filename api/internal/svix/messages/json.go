@@ -2,7 +2,6 @@ package messages
 
 import (
 	"encoding/base64"
-	"strconv"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -12,66 +11,87 @@ import (
 	"github.com/harepost/harepost/engine/fanout"
 )
 
-func appendMessage(b []byte, m *fanout.Message, withContent bool) []byte {
-	return append(appendMessageFields(append(b, '{'), m, withContent), '}')
+// messageJSON is a message. The hot route writes the same bytes with appendMessage.
+type messageJSON struct {
+	ID        string      `json:"id"`
+	EventID   *string     `json:"eventId"`
+	EventType string      `json:"eventType"`
+	Channels  *[]string   `json:"channels"`
+	Timestamp rest.Time   `json:"timestamp"`
+	Payload   jsonenc.Raw `json:"payload"`
 }
 
-func appendMessageFields(b []byte, m *fanout.Message, withContent bool) []byte {
-	b = rest.AppendID(append(b, `"id":`...), fanout.MessagePrefix, m.ID)
-	b = jsonenc.AppendStringOrNull(append(b, `,"eventId":`...), m.EventID)
-	b = jsonenc.AppendString(append(b, `,"eventType":`...), m.EventType)
-	b = rest.AppendStringsOrNull(append(b, `,"channels":`...), m.Channels)
-	b = rest.AppendTime(append(b, `,"timestamp":`...), m.ID.Time())
-	b = append(b, `,"payload":`...)
+func showMessage(m *fanout.Message, withContent bool) messageJSON {
+	return messageJSON{
+		ID: fanout.MessagePrefix.Format(m.ID), EventID: jsonenc.OrNull(m.EventID), EventType: m.EventType,
+		Channels: jsonenc.ListOrNull(m.Channels), Timestamp: rest.Time(m.ID.Time()), Payload: showPayload(m, withContent),
+	}
+}
+
+var noPayload, expiredPayload = jsonenc.Raw(`{}`), jsonenc.Raw(`{"expired":true}`)
+
+func showPayload(m *fanout.Message, withContent bool) jsonenc.Raw {
 	switch payload := jsontext.Value(m.Payload); {
 	case !withContent:
-		return append(b, "{}"...)
+		return noPayload
 	case m.Expired:
-		return append(b, `{"expired":true}`...)
+		return expiredPayload
 	case m.Raw && (payload.Kind() != '{' || !payload.IsValid()): // the libraries require an object
-		return append(jsonenc.AppendString(append(b, `{"raw":`...), payload), '}')
+		return jsonenc.Append(nil, map[string]string{"raw": string(payload)})
 	}
-	return append(b, m.Payload...)
+	return m.Payload
+}
+
+type statusJSON struct {
+	Status fanout.Status `json:"status"`
+	Text   string        `json:"statusText"`
 }
 
 var statusTexts = [...]string{
 	fanout.Success: "success", fanout.Pending: "pending", fanout.Fail: "fail", fanout.Sending: "sending",
 }
 
-func appendStatus(b []byte, s fanout.Status) []byte {
-	b = strconv.AppendInt(append(b, `,"status":`...), int64(s), 10)
-	return jsonenc.AppendString(append(b, `,"statusText":`...), statusTexts[s])
+type progressJSON struct {
+	statusJSON
+	NextAttempt rest.Time `json:"nextAttempt"`
+	WaitingFor  *string   `json:"waitingFor"`
 }
 
-func appendProgress(b []byte, s fanout.Status, p *fanout.Progress) []byte {
-	b = rest.AppendTime(append(appendStatus(b, s), `,"nextAttempt":`...), p.Next)
-	return jsonenc.AppendStringOrNull(append(b, `,"waitingFor":`...), p.WaitingFor)
+func showProgress(s fanout.Status, p *fanout.Progress) progressJSON {
+	return progressJSON{statusJSON{s, statusTexts[s]}, rest.Time(p.Next), jsonenc.OrNull(p.WaitingFor)}
 }
 
-func appendAttempt(b []byte, a *fanout.Attempt, withContent bool) []byte {
-	b = rest.AppendID(append(b, `{"id":`...), fanout.AttemptPrefix, a.ID)
-	b = rest.AppendID(append(b, `,"msgId":`...), fanout.MessagePrefix, a.Message)
-	b = rest.AppendID(append(b, `,"endpointId":`...), fanout.EndpointPrefix, a.Endpoint)
-	b = rest.AppendTime(append(b, `,"timestamp":`...), a.ID.Time())
-	b = jsonenc.AppendString(append(b, `,"url":`...), a.URL)
-	b = appendStatus(b, a.Status)
-	if a.Manual {
-		b = append(b, `,"triggerType":1`...)
-	} else {
-		b = append(b, `,"triggerType":0`...)
+type attemptJSON struct {
+	ID        string    `json:"id"`
+	Message   string    `json:"msgId"`
+	Endpoint  string    `json:"endpointId"`
+	Timestamp rest.Time `json:"timestamp"`
+	URL       string    `json:"url"`
+	statusJSON
+	Trigger    int    `json:"triggerType"` // 1: manual
+	HTTPStatus int    `json:"responseStatusCode"`
+	Duration   int64  `json:"responseDurationMs"`
+	Response   string `json:"response"`
+}
+
+func showAttempt(a *fanout.Attempt, withContent bool) attemptJSON {
+	v := attemptJSON{
+		ID: fanout.AttemptPrefix.Format(a.ID), Message: fanout.MessagePrefix.Format(a.Message),
+		Endpoint: fanout.EndpointPrefix.Format(a.Endpoint), Timestamp: rest.Time(a.ID.Time()), URL: a.URL,
+		statusJSON: statusJSON{a.Status, statusTexts[a.Status]}, HTTPStatus: a.HTTPStatus, Duration: a.Duration.Milliseconds(),
 	}
-	b = strconv.AppendInt(append(b, `,"responseStatusCode":`...), int64(a.HTTPStatus), 10)
-	b = strconv.AppendInt(append(b, `,"responseDurationMs":`...), a.Duration.Milliseconds(), 10)
-	b = append(b, `,"response":`...)
+	if a.Manual {
+		v.Trigger = 1
+	}
 	switch {
 	case !withContent:
-		b = append(b, `"{}"`...)
+		v.Response = "{}"
 	case a.Expunged:
-		b = append(b, `"EXPUNGED"`...)
+		v.Response = "EXPUNGED"
 	case utf8.Valid(a.Response):
-		b = jsonenc.AppendString(b, a.Response)
+		v.Response = string(a.Response)
 	default:
-		b = append(base64.StdEncoding.AppendEncode(append(b, '"'), a.Response), '"')
+		v.Response = base64.StdEncoding.EncodeToString(a.Response)
 	}
-	return append(b, '}')
+	return v
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine/fanout"
@@ -24,7 +25,7 @@ func getMessage(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(fasthttp.StatusOK, appendMessage(nil, &m, withContent))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showMessage(&m, withContent))
 }
 
 func expungePayload(c *rest.Call) error {
@@ -46,7 +47,7 @@ func listMessages(c *rest.Call) error {
 	}
 	return rest.WritePage(c, page,
 		func(m *fanout.Message) string { return fanout.MessagePrefix.Format(m.ID) },
-		func(b []byte, m *fanout.Message) []byte { return appendMessage(b, m, filter.WithContent) })
+		func(m *fanout.Message) messageJSON { return showMessage(m, filter.WithContent) })
 }
 
 func listMessagesOfEndpoint(c *rest.Call) error {
@@ -64,9 +65,11 @@ func listMessagesOfEndpoint(c *rest.Call) error {
 		return err
 	}
 	key := func(p *fanout.Progress) string { return fanout.MessagePrefix.Format(p.Message.ID) }
-	return rest.WritePage(c, page, key, func(b []byte, p *fanout.Progress) []byte {
-		b = appendMessageFields(append(b, '{'), &p.Message, filter.WithContent)
-		return append(appendProgress(b, p.Status, p), '}')
+	return rest.WritePage(c, page, key, func(p *fanout.Progress) any {
+		return struct {
+			messageJSON
+			progressJSON
+		}{showMessage(&p.Message, filter.WithContent), showProgress(p.Status, p)}
 	})
 }
 
@@ -84,18 +87,20 @@ func listDestinations(c *rest.Call) error {
 	key := func(p *fanout.Progress) string { return fanout.EndpointPrefix.Format(p.Endpoint) }
 	// Endpoints can be large, so only one is in memory at a time. An error replaces the response.
 	var lookupErr error
-	err = rest.WritePage(c, page, key, func(b []byte, p *fanout.Progress) []byte {
+	err = rest.WritePage(c, page, key, func(p *fanout.Progress) any {
 		e, err := c.Engine.Catalog().EndpointOrDeleted(c.Context, c.Account, c.App.ID, p.Endpoint)
 		if err != nil {
 			lookupErr = err
-			return b
+			return nil
 		}
-		b = endpoints.AppendFields(append(b, '{'), c, &e)
 		status := p.Status
 		if status == fanout.Sending {
 			status = fanout.Fail // on this route, Svix tells the two apart by nextAttempt
 		}
-		return append(appendProgress(b, status, p), '}')
+		return struct {
+			endpoints.JSON
+			progressJSON
+		}{endpoints.Show(c, &e), showProgress(status, p)}
 	})
 	return cmp.Or(lookupErr, err)
 }

@@ -3,6 +3,7 @@ package messages
 import (
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 )
@@ -19,5 +20,5 @@ func resend(c *rest.Call) error {
 	if err := c.Engine.Messages().Resend(c.Context, c.Account, c.App.ID, m.ID, e.ID); err != nil {
 		return err
 	}
-	return c.Write(fasthttp.StatusAccepted, []byte("{}"))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, struct{}{})
 }

@@ -2,11 +2,11 @@ package messages
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 )
@@ -38,6 +38,11 @@ func getStats(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	const format = `{"success":%d,"pending":%d,"sending":%d,"fail":%d,"canceled":0}`
-	return c.Write(fasthttp.StatusOK, fmt.Appendf(nil, format, stats.Success, stats.Pending, stats.Sending, stats.Fail))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, struct {
+		Success  int64 `json:"success"`
+		Pending  int64 `json:"pending"`
+		Sending  int64 `json:"sending"`
+		Fail     int64 `json:"fail"`
+		Canceled int64 `json:"canceled"`
+	}{stats.Success, stats.Pending, stats.Sending, stats.Fail, 0})
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
@@ -57,7 +58,7 @@ func (t *tester) send(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(fasthttp.StatusAccepted, appendMessage(nil, &m, false))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, showMessage(&m, false))
 }
 
 // testPayload returns the first example of an event type, or a placeholder.

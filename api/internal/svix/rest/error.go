@@ -24,9 +24,9 @@ type Error struct {
 
 // A Violation describes one invalid value.
 type Violation struct {
-	Location []string // "body", "query" or "path", then the path of the field
-	Message  string
-	Type     string
+	Location []string `json:"loc"` // "body", "query" or "path", then the path of the field
+	Message  string   `json:"msg"`
+	Type     string   `json:"type"`
 }
 
 const valueError = "value_error"
@@ -116,22 +116,12 @@ func WriteError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 	if e.Status == fasthttp.StatusUnauthorized {
 		ctx.Response.Header.Set(fasthttp.HeaderWWWAuthenticate, `Bearer realm="harepost"`)
 	}
-	jsonenc.Write(ctx, e.Status, e.encode())
-}
-
-func (e *Error) encode() []byte {
-	if e.Status != fasthttp.StatusUnprocessableEntity {
-		b := jsonenc.AppendString([]byte(`{"code":`), cmp.Or(e.Code, codeOfStatus[e.Status], "generic_error"))
-		return append(jsonenc.AppendString(append(b, `,"detail":`...), e.Detail), '}')
+	body := struct {
+		Code   string `json:"code,omitzero"`
+		Detail any    `json:"detail"`
+	}{cmp.Or(e.Code, codeOfStatus[e.Status], "generic_error"), e.Detail}
+	if e.Status == fasthttp.StatusUnprocessableEntity {
+		body.Code, body.Detail = "", e.Violations
 	}
-	b := []byte(`{"detail":[`)
-	for i, v := range e.Violations {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = AppendStringsOrNull(append(b, `{"loc":`...), v.Location)
-		b = jsonenc.AppendString(append(b, `,"msg":`...), v.Message)
-		b = append(jsonenc.AppendString(append(b, `,"type":`...), v.Type), '}')
-	}
-	return append(b, ']', '}')
+	_ = jsonenc.Respond(ctx, e.Status, body)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/api/internal/jsondec"
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -207,7 +208,7 @@ func (f Field) Metadata() map[string]string {
 	for name, value := range f.Object().All() {
 		m[name] = value.NotNull().AnyText()
 	}
-	if n := len(AppendMap(nil, m)); n > maxMetadataBytes {
+	if n := len(jsonenc.Append(nil, m)); n > maxMetadataBytes {
 		f.Fail(fmt.Sprintf("has %d bytes as JSON; the limit is %d", n, maxMetadataBytes))
 	}
 	return m

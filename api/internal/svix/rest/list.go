@@ -1,38 +1,24 @@
 package rest
 
 import (
-	"strconv"
+	"errors"
 	"strings"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
 const (
 	defaultLimit = 50
 	maxLimit     = 250
-
-	// maxPageBytes keeps a page near the memory that LargeResponse reserves. The item that crosses
-	// it is the last one.
-	maxPageBytes = 1 << 20
-
-	iteratorRule = "must be the iterator or prevIterator of an earlier response"
 )
 
 // Cursor reads the parameters limit and iterator of a list that is sorted by id.
 func (c *Call) Cursor(p fanout.Prefix, descending bool) fanout.Cursor[fanout.ID] {
-	cursor := fanout.Cursor[fanout.ID]{Limit: c.limit(), Descending: descending}
-	if text := c.Query("iterator"); text != "" {
-		text, cursor.Back = strings.CutPrefix(text, "-")
-		c.Backward = cursor.Back
-		var ok bool
-		if cursor.From, ok = p.Parse(text); !ok {
-			c.InvalidQuery("iterator", iteratorRule)
-		}
-	}
-	return cursor
+	return readCursor(c, p.Parse, descending)
 }
 
 // forwardMark precedes an iterator whose name starts with "-", which would otherwise mean "back".
@@ -40,15 +26,29 @@ const forwardMark = "~"
 
 // NameCursor is like Cursor for a list that is sorted by name, in ascending order.
 func (c *Call) NameCursor() fanout.Cursor[string] {
-	cursor := fanout.Cursor[string]{Limit: c.limit()}
-	if text := c.Query("iterator"); text != "" {
-		text, cursor.Back = strings.CutPrefix(text, "-")
-		c.Backward = cursor.Back
-		if cursor.From = strings.TrimPrefix(text, forwardMark); !IsName(cursor.From) {
-			c.InvalidQuery("iterator", iteratorRule)
+	return readCursor(c, func(text string) (string, bool) {
+		name := strings.TrimPrefix(text, forwardMark)
+		return name, IsName(name)
+	}, false)
+}
+
+func readCursor[K comparable](c *Call, parse func(string) (K, bool), descending bool) fanout.Cursor[K] {
+	const limitRule = "must be an integer from 1 to 250"
+	q := paging.Query[K]{Limit: defaultLimit, MaxLimit: maxLimit, ParseCursor: parse}
+	if text := c.Query("limit"); text != "" {
+		if err := q.SetLimit(text); errors.Is(err, paging.ErrRange) {
+			c.InvalidQuery("limit", limitRule)
+		} else if err != nil {
+			c.MalformedQuery("limit", limitRule)
 		}
 	}
-	return cursor
+	text, back := strings.CutPrefix(c.Query("iterator"), "-")
+	if text != "" || back {
+		if c.Backward = back; !q.SetCursor(text) {
+			c.InvalidQuery("iterator", "must be the iterator or prevIterator of an earlier response")
+		}
+	}
+	return fanout.Cursor[K]{From: q.From, Back: back, Descending: descending, Limit: q.Limit}
 }
 
 // Descending reads the parameter order.
@@ -65,59 +65,23 @@ func (c *Call) Descending(absent bool) bool {
 	return absent
 }
 
-func (c *Call) limit() int {
-	const rule = "must be an integer from 1 to 250"
-	text := c.Query("limit")
-	if text == "" {
-		return defaultLimit
-	}
-	n, err := strconv.Atoi(text)
-	if err != nil {
-		c.MalformedQuery("limit", rule)
-	} else if n < 1 || n > maxLimit {
-		c.InvalidQuery("limit", rule)
-	}
-	return n
+type pageJSON struct {
+	Data     []jsonenc.Raw `json:"data"`
+	Next     *string       `json:"iterator"`
+	Previous *string       `json:"prevIterator"`
+	Done     bool          `json:"done"`
 }
 
 // WritePage responds with one page of a list. key returns the id or name that it is sorted by.
-// A large page loses the items furthest from the cursor, which the next page then has.
-func WritePage[T any](c *Call, page fanout.Page[T], key func(*T) string, appendItem func([]byte, *T) []byte) error {
-	if c.Backward {
-		page = lastItems(page, appendItem)
-	}
-	b := []byte(`{"data":[`)
-	for i := range page.Items {
-		if !c.Backward && len(b) >= maxPageBytes {
-			page = fanout.Page[T]{Items: page.Items[:i]}
-			break
+func WritePage[T, V any](c *Call, found fanout.Page[T], key func(*T) string, view func(*T) V) error {
+	page := paging.Fill(found.Items, c.Backward, view)
+	v := pageJSON{Data: page.Data, Done: found.Done && !page.Cut}
+	if page.Last != nil {
+		next := key(page.Last)
+		if strings.HasPrefix(next, "-") {
+			next = forwardMark + next
 		}
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = appendItem(b, &page.Items[i])
+		v.Next, v.Previous = &next, new("-"+key(page.First))
 	}
-	var next, previous string
-	if n := len(page.Items); n > 0 {
-		next, previous = key(&page.Items[n-1]), "-"+key(&page.Items[0])
-	}
-	if strings.HasPrefix(next, "-") {
-		next = forwardMark + next
-	}
-	b = jsonenc.AppendStringOrNull(append(b, `],"iterator":`...), next)
-	b = jsonenc.AppendStringOrNull(append(b, `,"prevIterator":`...), previous)
-	b = strconv.AppendBool(append(b, `,"done":`...), page.Done)
-	return c.Write(fasthttp.StatusOK, append(b, '}'))
-}
-
-// lastItems shortens a page from the front to about maxPageBytes.
-func lastItems[T any](page fanout.Page[T], appendItem func([]byte, *T) []byte) fanout.Page[T] {
-	var item []byte
-	for i, size := len(page.Items)-1, 0; i > 0; i-- {
-		item = appendItem(item[:0], &page.Items[i])
-		if size += len(item); size >= maxPageBytes {
-			return fanout.Page[T]{Items: page.Items[i:]}
-		}
-	}
-	return page
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, v)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/engine/fanout"
 )
 
@@ -26,11 +27,11 @@ func DecodeStored(stored []byte) (status int, body []byte, ok bool) {
 
 // CreatedReply returns the 201 to store with a new object, or nil without an idempotency key. The
 // handler sets Call.ResponseStored if the object was created.
-func CreatedReply[T any](c *Call, appendJSON func([]byte, *T) []byte) *fanout.Reply[T] {
+func CreatedReply[T, V any](c *Call, view func(*T) V) *fanout.Reply[T] {
 	if c.Idempotency == nil {
 		return nil
 	}
 	return &fanout.Reply[T]{Hash: *c.Idempotency, Encode: func(created *T) []byte {
-		return EncodeStored(fasthttp.StatusCreated, appendJSON(nil, created))
+		return EncodeStored(fasthttp.StatusCreated, jsonenc.Append(nil, view(created)))
 	}}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/svix/endpoints"
 	"github.com/harepost/harepost/api/internal/svix/rest"
 	"github.com/harepost/harepost/engine"
@@ -79,9 +80,9 @@ func start(c *rest.Call, sel fanout.Selection) error {
 	if err != nil {
 		return err
 	}
+	task := showTask(&j)
 	if j.Status == engine.JobDone { // no job was stored, so respond as release 0.2.0 does
-		j.Status = engine.JobRunning
-		return c.Write(fasthttp.StatusAccepted, append(appendHead(nil, &j), '}'))
+		task.Status, task.Data = statuses[engine.JobRunning], nil
 	}
-	return c.Write(fasthttp.StatusAccepted, appendTask(nil, &j))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusAccepted, task)
 }

@@ -3,7 +3,6 @@ package tasks
 import (
 	"cmp"
 	"errors"
-	"strconv"
 
 	"github.com/valyala/fasthttp"
 
@@ -48,7 +47,7 @@ func list(c *rest.Call) error {
 		return (status == "" || status == statuses[j.Status]) && (kind == "" || kind == j.Messages.Kind.String()) &&
 			(!byEndpoint || endpoint == j.Messages.Endpoint)
 	}, cursor)
-	return rest.WritePage(c, page, idOf, appendTask)
+	return rest.WritePage(c, page, idOf, showTask)
 }
 
 func get(c *rest.Call) error {
@@ -56,7 +55,7 @@ func get(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Write(fasthttp.StatusOK, appendTask(nil, &j))
+	return jsonenc.Respond(c.HTTP, fasthttp.StatusOK, showTask(&j))
 }
 
 // cancel stops a task. One that has ended stays as it is, so the request can be repeated.
@@ -85,33 +84,34 @@ func idOf(j *engine.Job) string {
 	return fanout.TaskPrefix.Format(fanout.TaskID(j.CreatedAt, uint64(j.ID)))
 }
 
-// appendHead appends a task without its data and its closing brace.
-func appendHead(b []byte, j *engine.Job) []byte {
-	b = jsonenc.AppendString(append(b, `{"id":`...), idOf(j))
-	b = jsonenc.AppendString(append(b, `,"status":`...), statuses[j.Status])
-	b = jsonenc.AppendString(append(b, `,"task":`...), j.Messages.Kind.String())
-	return rest.AppendTime(append(b, `,"updatedAt":`...), j.UpdatedAt)
+type taskJSON struct {
+	ID        string    `json:"id"`
+	Status    string    `json:"status"`
+	Task      string    `json:"task"`
+	UpdatedAt rest.Time `json:"updatedAt"`
+	Data      *dataJSON `json:"data,omitzero"`
 }
 
-func appendTask(b []byte, j *engine.Job) []byte {
-	b = strconv.AppendInt(append(appendHead(b, j), `,"data":{"messagesSent":`...), j.Done, 10)
-	b = strconv.AppendInt(append(b, `,"messagesSkipped":`...), j.Skipped, 10)
-	if b = append(b, `,"messagesMatched":`...); j.Matched < 0 {
-		b = append(b, "null"...)
-	} else {
-		b = strconv.AppendInt(b, j.Matched, 10)
-	}
-	b = strconv.AppendBool(append(b, `,"queued":`...), j.Queued)
-	var failure string
-	if j.Status == engine.JobCanceled {
-		failure = cmp.Or(j.Error, "canceled")
-	}
-	b = jsonenc.AppendStringOrNull(append(b, `,"error":`...), failure)
-	b = rest.AppendID(append(b, `,"appId":`...), fanout.AppPrefix, j.Messages.App)
-	b = rest.AppendID(append(b, `,"endpointId":`...), fanout.EndpointPrefix, j.Messages.Endpoint)
-	b = rest.AppendTime(append(b, `,"since":`...), j.Messages.Since)
-	b = rest.AppendTime(append(b, `,"until":`...), j.Messages.Until)
-	b = rest.AppendTime(append(b, `,"createdAt":`...), j.CreatedAt)
-	b = jsonenc.AppendString(append(b, `,"jobId":`...), j.ID.String())
-	return append(b, '}', '}')
+type dataJSON struct {
+	Sent      int64     `json:"messagesSent"`
+	Skipped   int64     `json:"messagesSkipped"`
+	Matched   *int64    `json:"messagesMatched"`
+	Queued    bool      `json:"queued"`
+	Error     *string   `json:"error"`
+	App       string    `json:"appId"`
+	Endpoint  string    `json:"endpointId"`
+	Since     rest.Time `json:"since"`
+	Until     rest.Time `json:"until"`
+	CreatedAt rest.Time `json:"createdAt"`
+	Job       string    `json:"jobId"`
+}
+
+func showTask(j *engine.Job) taskJSON {
+	sel := j.Messages
+	return taskJSON{idOf(j), statuses[j.Status], sel.Kind.String(), rest.Time(j.UpdatedAt), &dataJSON{
+		Sent: j.Done, Skipped: j.Skipped, Matched: jsonenc.CountOrNull(j.Matched), Queued: j.Queued,
+		Error: jsonenc.If(j.Status == engine.JobCanceled, cmp.Or(j.Error, "canceled")),
+		App:   fanout.AppPrefix.Format(sel.App), Endpoint: fanout.EndpointPrefix.Format(sel.Endpoint),
+		Since: rest.Time(sel.Since), Until: rest.Time(sel.Until), CreatedAt: rest.Time(j.CreatedAt), Job: j.ID.String(),
+	}}
 }
