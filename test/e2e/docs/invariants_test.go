@@ -19,7 +19,7 @@ var (
 // A page cites tests as `folder: TestA, TestB`, and may repeat a cited name without its folder.
 func TestCitedTestsExist(t *testing.T) {
 	declared := map[string]map[string]bool{} // by folder
-	for _, file := range []string{filepath.Join(root, "ARCHITECTURE.md"), filepath.Join(root, "INVARIANTS.md")} {
+	for _, file := range []string{root + "/ARCHITECTURE.md", root + "/CONTRIBUTING.md", root + "/INVARIANTS.md"} {
 		text := readText(t, file)
 		cited := map[string]bool{}
 		for _, citation := range testCitation.FindAllStringSubmatch(text, -1) {
