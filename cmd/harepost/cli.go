@@ -1,30 +1,25 @@
 package main
 
 import (
-	"errors"
-	"fmt"
 	"reflect"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdline"
 	"github.com/harepost/harepost/cmd/harepost/internal/commands"
 	"github.com/harepost/harepost/cmd/harepost/internal/demo"
-	"github.com/harepost/harepost/cmd/harepost/internal/exit"
-	"github.com/harepost/harepost/cmd/harepost/internal/flagvalue"
 	"github.com/harepost/harepost/cmd/harepost/internal/listen"
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
 	"github.com/harepost/harepost/cmd/harepost/internal/svixcmd"
-	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/cmd/harepost/internal/version"
 )
 
 // cli declares the command line for kong.
 type cli struct {
-	Help helpFlag `short:"h" help:"Show help for a command, including its flags and defaults."`
+	Help cmdline.HelpFlag `short:"h" help:"Show help for a command, including its flags and defaults."`
 
 	Serve         server.Cmd               `cmd:"" help:"Run the server."`
 	Demo          demo.Cmd                 `cmd:"" help:"Watch a real server deliver, retry and dead-letter webhooks."`
@@ -62,24 +57,6 @@ const description = `Harepost accepts HTTP requests through a REST API, stores t
 
 Try it: harepost demo`
 
-// parserOptions configures kong to write to the shell, to read HAREPOST_ variables, and never to
-// exit the process.
-func parserOptions(sh *terminal.Shell) []kong.Option {
-	return []kong.Option{
-		kong.Name("harepost"),
-		kong.Description(description),
-		kong.Writers(sh.Out, sh.Err),
-		kong.Exit(func(int) { panic("harepost: a flag tried to end the process") }),
-		kong.NoDefaultHelp(),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 110}),
-		kong.PostBuild(nameEnvironment),
-		kong.ValueFormatter(helpWithoutFormerNames),
-		kong.PostBuild(describeBenchDefaults),
-		flagvalue.DurationMapper,
-		kong.Bind(sh),
-	}
-}
-
 // skipOtherCommands keeps only the command that the first argument names. Kong parses
 // the tags of every flag in its model, which is most of the work of a short command. Help,
 // completion and a misspelled command get the whole model.
@@ -104,141 +81,3 @@ func skipOtherCommands(args []string) kong.Option {
 
 // innerCapital matches where kong puts a dash into a command's name.
 var innerCapital = regexp.MustCompile(`\B[A-Z]`)
-
-var errHelpShown = errors.New("help shown")
-
-// helpFlag prints the command's help and stops parsing with errHelpShown. Kong's own help flag
-// would exit the process.
-type helpFlag bool
-
-// IgnoreDefault tells kong that the flag has no value to reset.
-func (helpFlag) IgnoreDefault() {}
-
-// BeforeReset is the hook that kong calls when the flag is present.
-func (helpFlag) BeforeReset(ctx *kong.Context) error {
-	if err := ctx.PrintUsage(false); err != nil {
-		return err
-	}
-	if ctx.Selected() == nil {
-		fmt.Fprint(ctx.Stdout, "\n", exit.Help)
-	}
-	return errHelpShown
-}
-
-// orderArgs normalizes args for kong. It translates "help" to "--help" and "--version" to
-// "version", and moves leading flags after the command.
-func orderArgs(root *kong.Node, args []string) []string {
-	switch {
-	case len(args) == 0:
-		return []string{"--help"}
-	case args[0] == "help":
-		return append(slices.Clone(args[1:]), "--help")
-	case args[0] == "--version":
-		return append([]string{"version"}, args[1:]...)
-	}
-	var path, flags []string
-	node := root
-	for len(args) > 0 {
-		if child := childNamed(node, args[0]); child != nil {
-			path, args, node = append(path, args[0]), args[1:], child
-			continue
-		}
-		n := flagWords(root, args)
-		if n == 0 {
-			break
-		}
-		flags, args = append(flags, args[:n]...), args[n:]
-	}
-	return slices.Concat(path, flags, args)
-}
-
-// flagWords returns how many words the flag at the start of args occupies, including its value. It
-// returns 0 if args does not start with a flag.
-func flagWords(root *kong.Node, args []string) int {
-	name, isLong := strings.CutPrefix(args[0], "--")
-	if !isLong && (len(args[0]) < 2 || args[0][0] != '-') || name == "" {
-		return 0
-	}
-	var known *kong.Flag
-	kong.Visit(root, func(v kong.Visitable, next kong.Next) error {
-		if f, ok := v.(*kong.Flag); ok && (isLong && slices.Contains(flagNames(f), name) || !isLong && f.Short != 0 && args[0] == "-"+string(f.Short)) {
-			known = f
-		}
-		return next(nil)
-	})
-	if known == nil || known.IsBool() || len(args) == 1 {
-		return 1
-	}
-	return 2
-}
-
-// negative matches negative numbers and durations, which look like flags.
-var negative = regexp.MustCompile(`^-[0-9.]`)
-
-// joinNegatives rewrites "--rate -1" as "--rate=-1". The user then sees the flag's range error
-// instead of "unknown flag -1".
-func joinNegatives(args []string) []string {
-	var joined []string
-	for i, word := range args {
-		if word == "--" {
-			return append(joined, args[i:]...)
-		}
-		last := len(joined) - 1
-		if last >= 0 && negative.MatchString(word) {
-			switch flag := joined[last]; {
-			case strings.HasPrefix(flag, "--") && !strings.Contains(flag, "="):
-				joined[last] += "=" + word
-				continue
-			case len(flag) == 2 && flag[0] == '-':
-				joined[last] += word
-				continue
-			}
-		}
-		joined = append(joined, word)
-	}
-	return joined
-}
-
-// nameEnvironment assigns an environment variable to every flag whose tag names none:
-// HAREPOST_<FLAG> for serve, and HAREPOST_<COMMAND>_<FLAG> for other commands. The prefix keeps
-// client variables such as HAREPOST_SEND_DATA apart from server settings.
-//
-// A renamed flag keeps the variable of its former name, which applies if the new one is not set.
-func nameEnvironment(k *kong.Kong) error {
-	return kong.Visit(k.Model, func(node kong.Visitable, next kong.Next) error {
-		n, ok := node.(*kong.Node)
-		if !ok {
-			return next(nil)
-		}
-		for _, f := range n.Flags {
-			if f.Name == "help" || len(f.Envs) > 0 {
-				continue
-			}
-			for _, name := range flagNames(f) {
-				f.Envs = append(f.Envs, environmentName(n, name))
-			}
-			f.Tag.Envs = f.Envs
-		}
-		return next(nil)
-	})
-}
-
-func environmentName(n *kong.Node, flag string) string {
-	words := []string{flag}
-	for ; n != nil && n.Type == kong.CommandNode; n = n.Parent {
-		if n.Name != "serve" {
-			words = append([]string{n.Name}, words...)
-		}
-	}
-	return "HAREPOST_" + strings.ToUpper(strings.ReplaceAll(strings.Join(words, "_"), "-", "_"))
-}
-
-// flagNames returns a flag's name, followed by its former names.
-func flagNames(f *kong.Flag) []string { return append([]string{f.Name}, f.Aliases...) }
-
-// helpWithoutFormerNames returns a flag's help text with only its current variable.
-func helpWithoutFormerNames(v *kong.Value) string {
-	shown := *v
-	shown.Tag = &kong.Tag{Envs: v.Tag.Envs[:min(1, len(v.Tag.Envs))]}
-	return kong.DefaultHelpValueFormatter(&shown)
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdline"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -71,51 +72,11 @@ func TestUsageErrorsAreExplainedWithStatusTwo(t *testing.T) {
 	f("--fail-status 200 is a success", "listen", "--fail-first", "1", "--fail-status", "200")
 }
 
-func TestFlagsMayPrecedeCommand(t *testing.T) {
-	var c cli
-	k, err := kong.New(&c, parserOptions(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := func(want string, args ...string) {
-		t.Helper()
-		if got := strings.Join(orderArgs(k.Model.Node, args), " "); got != want {
-			t.Errorf("%q: %s, want %s", args, got, want)
-		}
-	}
-	f("deliveries list --url http://x --json --limit 3", "--url", "http://x", "--json", "deliveries", "list", "--limit", "3")
-	f("deliveries list --url=http://x --api-key list", "--url=http://x", "deliveries", "--api-key", "list", "list")
-	f("send -X PUT send --json", "-X", "PUT", "send", "send", "--json")
-	f("send https://a.example/ -d x", "send", "https://a.example/", "-d", "x")
-	f("send -- --url", "send", "--", "--url")
-	f("serve --lane-concurrency 3", "--lane-concurrency", "3", "serve")
-	f("--nope x", "--nope", "x")
-	f("--help")
-	f("--help", "help")
-	f("dead-letters replay --help", "help", "dead-letters", "replay")
-	f("send --help", "--help", "send")
-	f("version --json", "--version", "--json")
-}
-
 func TestVersionFlag(t *testing.T) {
 	t.Parallel()
 	if status, stdout, stderr := runHere(t, "--version"); status != exit.OK || !strings.HasPrefix(stdout, "harepost ") {
 		t.Errorf("status %d, stdout %q, stderr %q", status, stdout, stderr)
 	}
-}
-
-func TestNegativeValueIsJoinedToFlag(t *testing.T) {
-	f := func(want string, args ...string) {
-		t.Helper()
-		if got := strings.Join(joinNegatives(args), " "); got != want {
-			t.Errorf("%q: %s, want %s", args, got, want)
-		}
-	}
-	f("send --delay=-1s -d-5 u", "send", "--delay", "-1s", "-d", "-5", "u")
-	f("send --delay=1s -1 -", "send", "--delay=1s", "-1", "-")
-	f("send --sign -d x", "send", "--sign", "-d", "x")
-	f("words -- --rate -1", "words", "--", "--rate", "-1")
-	f("-1", "-1")
 }
 
 func TestHelpExitsWithStatusZero(t *testing.T) {
@@ -138,7 +99,7 @@ func TestEveryFlagHasItsVariable(t *testing.T) {
 	}
 	owner := make(map[string]string)
 	var c cli
-	k, err := kong.New(&c, parserOptions(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
+	k, err := kong.New(&c, cmdline.Options(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +107,7 @@ func TestEveryFlagHasItsVariable(t *testing.T) {
 		if f.Name == "help" {
 			return
 		}
-		if len(f.Envs) != len(flagNames(f)) || !strings.HasPrefix(f.Envs[0], "HAREPOST_") {
+		if len(f.Envs) != len(cmdline.FlagNames(f)) || !strings.HasPrefix(f.Envs[0], "HAREPOST_") {
 			t.Errorf("%s --%s: variables %q", n.FullPath(), f.Name, f.Envs)
 			return
 		}
@@ -204,7 +165,7 @@ func TestFormerNamesWorkAndAreHidden(t *testing.T) {
 // kong shows a flag's default as its placeholder, so a custom placeholder would hide the default.
 func TestHelpHidesNoDefault(t *testing.T) {
 	var c cli
-	k, err := kong.New(&c, parserOptions(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
+	k, err := kong.New(&c, cmdline.Options(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -257,7 +218,7 @@ func visitFlags(k *kong.Kong, see func(*kong.Node, *kong.Flag)) {
 func parsedServe(t *testing.T, args ...string) *server.Cmd {
 	t.Helper()
 	var c cli
-	k, err := kong.New(&c, parserOptions(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
+	k, err := kong.New(&c, cmdline.Options(&terminal.Shell{Out: os.Stdout, Err: os.Stderr})...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -269,7 +230,7 @@ func parsedServe(t *testing.T, args ...string) *server.Cmd {
 
 func TestParserBuildsOnlyTheSelectedCommand(t *testing.T) {
 	commandsFor := func(args ...string) []*kong.Node {
-		return kong.Must(new(cli), append(parserOptions(&terminal.Shell{}), skipOtherCommands(args))...).Model.Children
+		return kong.Must(new(cli), append(cmdline.Options(&terminal.Shell{}), skipOtherCommands(args))...).Model.Children
 	}
 	all := commandsFor("deadletters")
 	if len(all) < 2 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdline"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/test/compat"
 )
@@ -15,7 +16,7 @@ import (
 // commandModel returns kong's model of the command line.
 func commandModel(t *testing.T) *kong.Kong {
 	t.Helper()
-	k, err := kong.New(&cli{}, parserOptions(&terminal.Shell{})...)
+	k, err := kong.New(&cli{}, cmdline.Options(&terminal.Shell{})...)
 	if err != nil {
 		t.Fatal(err)
 	}

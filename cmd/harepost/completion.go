@@ -8,6 +8,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/cmdline"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine/delivery"
 )
@@ -134,8 +135,8 @@ func complete(node *kong.Node, words []string) []string {
 			onlyArguments = true
 		case !onlyArguments && strings.HasPrefix(word, "-") && word != "-":
 			value = flagWithValue(node, word)
-		case childNamed(node, word) != nil:
-			node = childNamed(node, word)
+		case cmdline.ChildNamed(node, word) != nil:
+			node = cmdline.ChildNamed(node, word)
 		default:
 			arguments++
 		}
@@ -188,19 +189,10 @@ func flagWithValue(node *kong.Node, word string) *kong.Flag {
 	for n := node; n != nil; n = n.Parent {
 		for _, f := range n.Flags {
 			name, isLong := strings.CutPrefix(word, "--")
-			named := isLong && slices.Contains(flagNames(f), name) || f.Short != 0 && word == "-"+string(f.Short)
+			named := isLong && slices.Contains(cmdline.FlagNames(f), name) || f.Short != 0 && word == "-"+string(f.Short)
 			if named && !f.IsBool() {
 				return f
 			}
-		}
-	}
-	return nil
-}
-
-func childNamed(node *kong.Node, name string) *kong.Node {
-	for _, child := range node.Children {
-		if child.Type == kong.CommandNode && (child.Name == name || slices.Contains(child.Aliases, name)) {
-			return child
 		}
 	}
 	return nil

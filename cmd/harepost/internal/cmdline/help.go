@@ -1,0 +1,37 @@
+package cmdline
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+)
+
+var errHelpShown = errors.New("help shown")
+
+// HelpFlag prints the command's help and stops parsing with errHelpShown. Kong's own help flag
+// would exit the process.
+type HelpFlag bool
+
+// IgnoreDefault tells kong that the flag has no value to reset.
+func (HelpFlag) IgnoreDefault() {}
+
+// BeforeReset is the hook that kong calls when the flag is present.
+func (HelpFlag) BeforeReset(ctx *kong.Context) error {
+	if err := ctx.PrintUsage(false); err != nil {
+		return err
+	}
+	if ctx.Selected() == nil {
+		fmt.Fprint(ctx.Stdout, "\n", exit.Help)
+	}
+	return errHelpShown
+}
+
+// helpWithoutFormerNames returns a flag's help text with only its current variable.
+func helpWithoutFormerNames(v *kong.Value) string {
+	shown := *v
+	shown.Tag = &kong.Tag{Envs: v.Tag.Envs[:min(1, len(v.Tag.Envs))]}
+	return kong.DefaultHelpValueFormatter(&shown)
+}
