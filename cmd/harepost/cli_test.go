@@ -2,9 +2,11 @@ package main
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -240,5 +242,33 @@ func TestParserBuildsOnlyTheSelectedCommand(t *testing.T) {
 		if got := commandsFor(command.Name); command.Name != "completion" && (len(got) != 1 || got[0].Name != command.Name) {
 			t.Errorf("%s: the model has %d commands", command.Name, len(got))
 		}
+	}
+}
+
+func TestSettingPrecedence(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "harepost.conf")
+	text := "# a comment\n\n data-dir = /from/file\nrate-limit=7\n drain-timeout = 9s \nallow-http-targets = true\negress-allow = 10.0.0.0/8, 192.0.2.0/24\n"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("HAREPOST_RATE_LIMIT", "8")
+	t.Setenv("HAREPOST_DRAIN_TIMEOUT", "10s")
+	c := parsedServe(t, "serve", "--config", file, "--drain-timeout", "11s")
+	if c.DataDir != "/from/file" || !c.AllowHTTPTargets || len(c.EgressAllow) != 2 {
+		t.Errorf("from the file: %+v", c)
+	}
+	if c.RateLimit != 8 {
+		t.Errorf("rate limit %d: the environment must override the file", c.RateLimit)
+	}
+	if c.DrainTimeout != 11*time.Second {
+		t.Errorf("drain timeout %s: the command line must override the environment and the file", c.DrainTimeout)
+	}
+	if c.LaneConcurrency != 160 {
+		t.Errorf("lane concurrency %d, want the default", c.LaneConcurrency)
+	}
+
+	t.Setenv("HAREPOST_CONFIG", file)
+	if c := parsedServe(t, "serve"); c.DataDir != "/from/file" {
+		t.Errorf("HAREPOST_CONFIG was not read: %+v", c)
 	}
 }

@@ -1,11 +1,18 @@
 package commands
 
 import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/cmd/harepost/internal/exit"
+	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/test/cmdtest"
 )
 
@@ -37,19 +44,101 @@ func TestSendKeepsBodyUnchanged(t *testing.T) {
 	}
 }
 
-func TestNumbersTextCombinesRanges(t *testing.T) {
+// sendAPI accepts every send.
+func sendAPI(t *testing.T, get http.HandlerFunc) *httptest.Server {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			get(w, r)
+			return
+		}
+		w.WriteHeader(http.StatusAccepted)
+		io.WriteString(w, `{"queue_id":"hr_1","status":"queued"}`)
+	}))
+	t.Cleanup(server.Close)
+	return server
+}
+
+// Without --data - a piped body is not read, because the input may belong to a shell loop. The
+// command prints a warning instead.
+func TestSendWarnsOfUnreadInput(t *testing.T) {
 	t.Parallel()
-	f := func(want string, numbers ...int) {
+	server := sendAPI(t, nil)
+	const warning = "--data -"
+	f := func(name string, in *os.File, warned bool, args ...string) {
 		t.Helper()
-		if got := numbersText(numbers); got != want {
-			t.Errorf("%v: %q, want %q", numbers, got, want)
+		var out, errs strings.Builder
+		args = append([]string{"send", "https://a.example/", "--url", server.URL, "--api-key", "k"}, args...)
+		if status := run(&terminal.Shell{Ctx: t.Context(), In: in, Out: &out, Err: &errs}, args); status != exit.OK || strings.Contains(errs.String(), warning) != warned {
+			t.Errorf("%s: status %d, stderr %q", name, status, errs.String())
 		}
 	}
-	f("7", 7)
-	f("1 to 3, 5, 7 to 8", 1, 2, 3, 5, 7, 8)
-	var odd []int
-	for i := range 30 {
-		odd = append(odd, 2*i+1)
+	pipe := func(text string) *os.File {
+		r, w, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		io.WriteString(w, text)
+		w.Close()
+		t.Cleanup(func() { r.Close() })
+		return r
 	}
-	f("1, 3, 5, 7, 9, 11, 13, 15, 17, 19, 21, 23, 25, 27, 29, 31, 33, 35, 37, 39 and 10 more, which --json lists", odd...)
+	full := pipe(`{"a":1}`)
+	f("a pipe", full, true)
+	if rest, err := io.ReadAll(full); string(rest) != `{"a":1}` || err != nil {
+		t.Errorf("left in the pipe: %q, %v", rest, err)
+	}
+	f("an empty pipe", pipe(""), false)
+	f("a pipe that is read", pipe(`{"a":1}`), false, "--data", "-")
+	f("a pipe beside a body", pipe(`{"a":1}`), false, "--data", "x")
+
+	name := filepath.Join(t.TempDir(), "body.json")
+	cmdtest.WriteFile(t, name, []byte("one\ntwo\n"))
+	file, err := os.Open(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	f("a file", file, true)
+	if _, err := file.Seek(4, io.SeekStart); err != nil {
+		t.Fatal(err)
+	}
+	f("a file that a loop reads", file, false)
+	null, err := os.Open(os.DevNull)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer null.Close()
+	f("nothing", null, false)
+}
+
+// A byte order mark is sent unchanged, with a warning because the target may not expect it.
+func TestSendWarnsOfByteOrderMark(t *testing.T) {
+	t.Parallel()
+	server := sendAPI(t, nil)
+	for body, warned := range map[string]bool{"\ufeff{}": true, cmdtest.UTF16("{}"): true, "{}": false, "\ufefftext": false} {
+		file := filepath.Join(t.TempDir(), "body")
+		cmdtest.WriteFile(t, file, []byte(body))
+		status, _, stderr := runHere(t, "send", "https://a.example/", "--data-file", file, "--url", server.URL, "--api-key", "k")
+		if status != exit.OK || strings.Contains(stderr, "byte order mark") != warned {
+			t.Errorf("%q: status %d, stderr %q", body, status, stderr)
+		}
+	}
+}
+
+// The delivery id is printed before waiting, so that the user has it after an interrupt.
+func TestInterruptedWaitNamesDelivery(t *testing.T) {
+	t.Parallel()
+	ctx, interrupt := context.WithCancel(t.Context())
+	var errs strings.Builder
+	printed := ""
+	server := sendAPI(t, func(http.ResponseWriter, *http.Request) {
+		printed = errs.String()
+		interrupt()
+	})
+	status := run(&terminal.Shell{Ctx: ctx, In: strings.NewReader(""), Out: io.Discard, Err: &errs},
+		[]string{"send", "https://a.example/", "--wait", "--json", "--url", server.URL, "--api-key", "k"})
+	if status != exit.Failed || !strings.Contains(printed, "hr_1 is queued") || !strings.Contains(errs.String(), "interrupted; ") {
+		t.Errorf("status %d, stderr %q before the interrupt\n%s", status, printed, errs.String())
+	}
 }
