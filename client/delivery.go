@@ -1,20 +1,15 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"iter"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
-
-	"github.com/harepost/harepost/internal/apicall"
 )
 
 // A Delivery is an accepted send with its history.
@@ -155,136 +150,6 @@ func (d *Delivery) Ended() bool { return d.Status != "queued" && d.Status != "re
 func (c *Client) WaitDelivery(ctx context.Context, d Delivery) (Delivery, error) {
 	fetch := func(ctx context.Context) (Delivery, error) { return c.Delivery(ctx, d.QueueID) }
 	return poll(ctx, d, fetch, func(d Delivery) bool { return d.Ended() })
-}
-
-// A Summary is a delivery in a list, with a count instead of the attempts.
-type Summary struct {
-	QueueID        string    `json:"queue_id"`
-	Target         string    `json:"target"`
-	Method         string    `json:"method"`
-	Status         string    `json:"status"`
-	LastStatus     *int      `json:"last_status"`
-	IdempotencyKey *string   `json:"idempotency_key"`
-	CreatedAt      time.Time `json:"created_at"`
-	UpdatedAt      time.Time `json:"updated_at"`
-	Attempts       int       `json:"attempts"`
-
-	Destination   string     `json:"destination,omitempty"`     // scheme://host:port or flow:KEY
-	Cause         string     `json:"cause,omitempty"`           // error code of the last attempt, if it failed
-	NextAttemptAt *time.Time `json:"next_attempt_at,omitempty"` // nil: no further attempt
-}
-
-// A Page is one page of deliveries, newest first. A short or empty page is not necessarily the
-// last; check NextCursor.
-type Page struct {
-	Data       []Summary `json:"data"`
-	NextCursor *string   `json:"next_cursor"` // Filter.Cursor of the next page; nil: this is the last
-	Warnings   []string  `json:"warnings,omitempty"`
-
-	// SearchedUntil is the time of acceptance that the search has reached; nil on the last page.
-	SearchedUntil *time.Time `json:"searched_until,omitempty"`
-}
-
-// A Filter selects deliveries. Fields that are set must all match.
-type Filter struct {
-	Status         string
-	Target         string // prefix of the target URL
-	Host           string
-	Label          string
-	IdempotencyKey string
-	OrderingKey    string
-	Since          time.Time // created at or after this time
-	Until          time.Time // created before
-	Limit          int       // deliveries per page, 1 to 100; 0: the server's default, 25
-	Cursor         string    // Page.NextCursor; empty starts at the newest
-
-	TargetContains string // text anywhere in the target URL; case-sensitive
-	Destination    string // scheme://host:port or flow:KEY
-	Cause          string // error code of the last attempt, such as timeout
-	ResponseStatus string // of the last attempt: "503", a class such as "5xx", or "none"
-}
-
-// fields returns the conditions that are set, keyed by their API names.
-func (f Filter) fields() map[string]string {
-	fields := make(map[string]string)
-	for name, value := range map[string]string{
-		"status": f.Status, "target": f.Target, "host": f.Host, "label": f.Label, "idempotency_key": f.IdempotencyKey, "ordering_key": f.OrderingKey,
-		"target_contains": f.TargetContains, "destination": f.Destination, "cause": f.Cause, "response_status": f.ResponseStatus,
-		"since": filterTime(f.Since), "until": filterTime(f.Until),
-	} {
-		if value != "" {
-			fields[name] = value
-		}
-	}
-	return fields
-}
-
-func filterTime(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.UTC().Format(time.RFC3339Nano)
-}
-
-// query returns the filter as a URL query.
-func (f Filter) query() string {
-	q := url.Values{}
-	for name, value := range f.fields() {
-		q.Set(name, value)
-	}
-	return pageQuery(q, f.Limit, f.Cursor)
-}
-
-func pageQuery(q url.Values, limit int, cursor string) string {
-	if limit != 0 {
-		q.Set("limit", strconv.Itoa(limit))
-	}
-	if cursor != "" {
-		q.Set("cursor", cursor)
-	}
-	if len(q) == 0 {
-		return ""
-	}
-	return "?" + q.Encode()
-}
-
-// MaxPage is the largest page size that the server accepts. Iterators use it by default.
-const MaxPage = 100
-
-// DeliveriesPage returns one page of the account's deliveries.
-func (c *Client) DeliveriesPage(ctx context.Context, f Filter) (Page, error) {
-	var p Page
-	err := c.do(ctx, http.MethodGet, "/v1/deliveries"+f.query(), nil, &p)
-	return p, err
-}
-
-// Deliveries iterates over the account's deliveries, newest first, starting at f.Cursor. It fetches
-// pages of f.Limit (default 100) on demand. Iteration stops after an error.
-func (c *Client) Deliveries(ctx context.Context, f Filter) iter.Seq2[Summary, error] {
-	return c.pages(ctx, f, c.DeliveriesPage)
-}
-
-// DeadLettersPage returns one page of the account's dead letters: deliveries
-// that ran out of attempts, or were rejected.
-func (c *Client) DeadLettersPage(ctx context.Context, f Filter) (Page, error) {
-	var p Page
-	err := c.do(ctx, http.MethodGet, "/v1/dead-letters"+f.query(), nil, &p)
-	return p, err
-}
-
-// DeadLetters is like Deliveries, but iterates over dead letters only.
-func (c *Client) DeadLetters(ctx context.Context, f Filter) iter.Seq2[Summary, error] {
-	return c.pages(ctx, f, c.DeadLettersPage)
-}
-
-func (c *Client) pages(ctx context.Context, f Filter, fetch func(context.Context, Filter) (Page, error)) iter.Seq2[Summary, error] {
-	f.Limit = cmp.Or(f.Limit, MaxPage)
-	return apicall.Items(f.Cursor, func(cursor string) ([]Summary, *string, error) {
-		f := f
-		f.Cursor = cursor
-		p, err := fetch(ctx, f)
-		return p.Data, p.NextCursor, err
-	})
 }
 
 // Replay retries a finished delivery with a new budget of attempts. It returns ErrConflict if the

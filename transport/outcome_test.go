@@ -312,3 +312,20 @@ func TestCallerDecidesWhetherRefusalIsFinal(t *testing.T) {
 		}
 	}
 }
+
+func TestMessageIsNeverRejectedAndKeepsResponse(t *testing.T) {
+	tr := open(t)
+	for _, c := range []struct {
+		status, sent, kept int
+		want               Outcome
+	}{
+		{200, 2, 2, Delivered}, {200, 20_000, 20_000, Delivered}, {201, 100_000, 20_000, Delivered},
+		{308, 0, 0, Failed}, {403, 20_001, 20_000, Failed}, {410, 5, 5, Failed},
+	} {
+		req := to(receiver(t, responding(always(reply(c.status, strings.Repeat("x", c.sent))))), "POST", "/", "{}")
+		req.MessageID = messageID
+		if res := do(tr, req); res.Outcome != c.want || len(res.Body) != c.kept || res.BodyTruncated != (c.kept < c.sent) {
+			t.Errorf("%+v: %v with %d bytes, truncated %t", c, res.Outcome, len(res.Body), res.BodyTruncated)
+		}
+	}
+}

@@ -192,28 +192,3 @@ func (srv *Server) advertisedAPI() string {
 	}
 	return scheme + net.JoinHostPort(host, fmt.Sprint(a.Port()))
 }
-
-// writeClusterMetrics writes the node's status in Prometheus text format. Only the leader has the
-// per-peer series.
-func writeClusterMetrics(w io.Writer, s *api.ClusterStatus) {
-	flag := func(b bool) int {
-		if b {
-			return 1
-		}
-		return 0
-	}
-	fmt.Fprintf(w, "harepost_cluster_leads %d\n", flag(s.Role == api.RoleLeader))
-	fmt.Fprintf(w, "harepost_cluster_has_leader %d\n", flag(s.Leader != ""))
-	fmt.Fprintf(w, "harepost_cluster_term %d\n", s.Term)
-	fmt.Fprintf(w, "harepost_cluster_last_index %d\n", s.Last)
-	fmt.Fprintf(w, "harepost_cluster_applied_index %d\n", s.Applied)
-	fmt.Fprintf(w, "harepost_cluster_lag_entries %d\n", s.Lag())
-	fmt.Fprintf(w, "harepost_cluster_members %d\n", len(s.Members))
-	for _, m := range s.Members {
-		if m.Known && m.ID != s.Node {
-			fmt.Fprintf(w, "harepost_cluster_peer_reachable{node=%q} %d\n", m.ID, flag(m.Reachable))
-			fmt.Fprintf(w, "harepost_cluster_peer_lag_entries{node=%q} %d\n", m.ID, m.LagEntries)
-			fmt.Fprintf(w, "harepost_cluster_peer_lag_bytes{node=%q} %d\n", m.ID, m.LagBytes)
-		}
-	}
-}

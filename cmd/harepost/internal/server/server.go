@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/netip"
 	"sync"
 	"time"
-
-	"github.com/VictoriaMetrics/metrics"
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/cmd/harepost/internal/datadir"
@@ -228,19 +225,6 @@ func (srv *Server) apiOptions() api.Options {
 		ResponseBytes:       srv.cfg.MaxResponseBytes,
 		Metrics:             srv.writeMetrics,
 		Logger:              srv.log,
-	}
-}
-
-func (srv *Server) writeMetrics(w io.Writer) {
-	srv.engine.WriteMetrics(w)
-	metrics.WriteProcessMetrics(w)
-	if srv.cluster != nil {
-		srv.cluster.metrics(w)
-		st := srv.cluster.adapter.Status()
-		writeClusterMetrics(w, &st)
-	}
-	if srv.cfg.certificate != nil {
-		metrics.WriteGaugeUint64(w, "harepost_tls_certificate_not_after_timestamp_seconds", uint64(srv.cfg.certificate.notAfter().Unix()))
 	}
 }
 

@@ -1,0 +1,141 @@
+package transport
+
+import (
+	"net/netip"
+	"time"
+)
+
+// Outcome classifies the result of an attempt.
+type Outcome uint8
+
+const (
+	// Failed may be tried again.
+	Failed Outcome = iota
+	// Delivered is final: a 2xx.
+	Delivered
+	// Rejected is final: the target refused the delivery, or its address is blocked.
+	Rejected
+)
+
+// String returns the word the API uses.
+func (o Outcome) String() string {
+	switch o {
+	case Delivered:
+		return "delivered"
+	case Rejected:
+		return "rejected"
+	}
+	return "failed"
+}
+
+// Code names the reason why an attempt did not deliver; stable, part of the API.
+type Code string
+
+// The codes of this package. A delivery can also end as expired or canceled;
+// those never reach a transport.
+const (
+	CodeTimeout           Code = "timeout"
+	CodeConnectionRefused Code = "connection_refused"
+	CodeConnectionReset   Code = "connection_reset"
+	CodeDNSFailure        Code = "dns_failure"
+	CodeTLSFailure        Code = "tls_failure"
+	CodeAddressBlocked    Code = "address_blocked"
+	CodeInvalidResponse   Code = "invalid_response"
+	CodeHTTPStatus        Code = "http_status"
+)
+
+// Timing holds the duration of each phase of an attempt. Skipped phases are zero. A reused
+// connection has only FirstByte, and DNS if the host had to be resolved again.
+type Timing struct {
+	DNS, Connect, TLS time.Duration
+	// FirstByte is the time from writing the request to the first byte of the response.
+	FirstByte time.Duration
+	Reused    bool // the connection had served an attempt before
+}
+
+// Result is how an attempt ended.
+type Result struct {
+	Outcome Outcome
+	Status  int    // final HTTP status; 0 if there was no response
+	Code    Code   // "" when delivered
+	Local   bool   // the failure has a local cause, such as running out of sockets
+	Detail  string // human-readable; contains no peer data except names from a refused certificate
+
+	// Connected is true if a connection was established. Otherwise a failure concerns the host
+	// rather than the URL.
+	Connected bool
+
+	Started  time.Time
+	Latency  time.Duration // to the end of the response head, or to the failure
+	Timing   Timing
+	RemoteIP netip.Addr // connected to, or tried last; never a blocked one
+
+	// Blocked explains to the operator why the address guard refused a Restricted request.
+	Blocked *BlockedError
+
+	// Body is the first 4 KiB of the response body if the attempt did not deliver. It is
+	// decompressed (gzip, deflate), converted to UTF-8 from a declared charset, and truncated at a
+	// character boundary. The caller owns it. See also Request.MessageID.
+	Body          []byte
+	BodyTruncated bool // the response had, or announced, more than Body
+
+	// Headers are the response headers that explain a failure, at most 4 KiB: lines
+	// of "Name: value" with a line feed, each name once. They hold no credentials.
+	Headers []byte
+
+	RetryAfter    time.Duration // at most 12 h; only with HasRetryAfter
+	HasRetryAfter bool
+}
+
+// Error returns "code: detail", or "" after a delivery.
+func (r *Result) Error() string {
+	if r.Code == "" {
+		return ""
+	}
+	return string(r.Code) + ": " + r.Detail
+}
+
+// A fault is the reason why an attempt failed. Most faults are package variables, so that a failure
+// allocates nothing and its text cannot contain peer data. TLS handshake and proxy faults are
+// created as they occur.
+type fault struct {
+	code   Code
+	detail string
+}
+
+func (f *fault) Error() string { return "transport: " + string(f.code) + ": " + f.detail }
+
+var (
+	faultBlocked        = &fault{CodeAddressBlocked, "the target's address is not allowed"}
+	faultRestricted     = &fault{CodeAddressBlocked, "the endpoint must have a public address"}
+	faultTimeoutDNS     = &fault{CodeTimeout, "no address of the target within the timeout"}
+	faultTimeoutConnect = &fault{CodeTimeout, "no connection within the timeout"}
+	faultTimeoutTLS     = &fault{CodeTimeout, "no TLS session within the timeout"}
+	faultTimeoutWrite   = &fault{CodeTimeout, "the target did not take the request within the timeout"}
+	faultTimeoutRead    = &fault{CodeTimeout, "no response within the timeout"}
+	faultRefused        = &fault{CodeConnectionRefused, "the target refused the connection"}
+	faultUnreachable    = &fault{CodeConnectionRefused, "the target's network or host cannot be reached"}
+	faultNoResources    = &fault{CodeConnectionRefused, "no local socket for the connection"}
+	faultClosed         = &fault{CodeConnectionRefused, "the transport is closed"}
+	faultProxy          = &fault{CodeConnectionRefused, "the egress proxy cannot be reached"}
+	faultProxyResponse  = &fault{CodeConnectionRefused, "the egress proxy did not respond as an HTTP proxy does"}
+	faultReset          = &fault{CodeConnectionReset, "the target closed the connection before its response"}
+	faultResetInHead    = &fault{CodeConnectionReset, "the target closed the connection inside its response"}
+	faultResetInRequest = &fault{CodeConnectionReset, "the target closed the connection while the request was sent"}
+	faultUnsolicited    = &fault{CodeConnectionReset, "the connection carried a response to no request"}
+	faultNotFound       = &fault{CodeDNSFailure, "the target's name has no address"}
+	faultLookup         = &fault{CodeDNSFailure, "the target's name could not be looked up"}
+	faultGarbage        = &fault{CodeInvalidResponse, "the response is not HTTP/1.1"}
+	faultStatusLine     = &fault{CodeInvalidResponse, "the response has no valid status line"}
+	faultHead           = &fault{CodeInvalidResponse, "the response head cannot be read"}
+	faultHeadTooLarge   = &fault{CodeInvalidResponse, "the response head is larger than 64 KiB"}
+	faultHTTP2          = &fault{CodeInvalidResponse, "the response is HTTP/2, which the target did not select in a TLS handshake"}
+	faultHTTP2Head      = &fault{CodeInvalidResponse, "the head of the HTTP/2 response is too large or malformed"}
+	faultInterim        = &fault{CodeInvalidResponse, "the response is informational only"}
+	faultStatus         = &fault{CodeInvalidResponse, "the response status is out of range"}
+	faultTLS            = &fault{CodeTLSFailure, "the TLS handshake failed"}
+	faultTLSCertificate = &fault{CodeTLSFailure, "the certificate is not acceptable"}
+	faultTLSNot         = &fault{CodeTLSFailure, "the target does not speak TLS"}
+	faultTLSAlert       = &fault{CodeTLSFailure, "the target refused the TLS session"}
+	faultTLSClosed      = &fault{CodeTLSFailure, "the target closed the connection during the TLS handshake"}
+)
