@@ -32,7 +32,7 @@ var rules = []rule{
 	{ReadRequest, "fasthttp.(*Server)", ""},
 	{ReadRequest, "fasthttp.(*workerPool)", ""},
 	{ReadRequest, "api/internal/conns.", ""},
-	{ReadRequest, "api.(*Server).limitBody", ""},
+	{ReadRequest, "api.(*connServer).limitBody", ""},
 
 	// The handler. Its calls into the transport are validation.
 	{Decode, "engine.(*Engine).Authenticate", ""},
