@@ -16,8 +16,10 @@ import (
 // completionCmd prints completion scripts. The scripts call "harepost completion words", which
 // derives its suggestions from the parser's own model.
 //
-// The kong-completion library is not used: it shows no descriptions in zsh and fish, and its
-// command syntax would break the "source <(harepost completion bash)" in users' startup files.
+// jotaen/kong-completion (v0.0.4) cannot replace this. It gives no descriptions for zsh and fish,
+// does not know aliases, and offers flags after "--". It reads the line from COMP_LINE, so it cannot
+// serve the installed scripts, which call "completion words". Its own scripts contain the program's
+// absolute path, so an archive cannot ship them.
 type completionCmd struct {
 	Bash  completionBashCmd  `cmd:"" help:"For bash: source <(harepost completion bash)"`
 	Zsh   completionZshCmd   `cmd:"" help:"For zsh, after compinit: source <(harepost completion zsh)"`
