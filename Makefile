@@ -231,7 +231,7 @@ benchstat: ## compare OLD=before.txt with NEW=out/bench.txt
 vuln: ## check reachable code against the Go vulnerability database
 	tools/vuln.sh
 
-openapi-client: ## generate a client from api/openapi.json with npm and run it against a server
+openapi-client: ## generate clients from the OpenAPI documents with npm and run them against a server
 	tools/openapi-client/run.sh
 
 .PHONY: lint-js

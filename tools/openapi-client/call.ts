@@ -1,11 +1,12 @@
-// Calls a real server through a client generated from api/openapi.json. Compilation fails
-// if the document lacks a route or field used here. The program exits with status 1 if
+// Calls a real server through clients generated from the OpenAPI documents. Compilation fails
+// if a document lacks a route or field used here. The program exits with status 1 if
 // the server behaves differently.
 //
 //   HAREPOST_URL, HAREPOST_API_KEY   the server and an account
 //   TARGET                           a target that answers 410
 import createClient from "openapi-fetch";
 import type { paths, components } from "./schema.js";
+import type { paths as svixPaths } from "./svix.js";
 
 const { HAREPOST_URL: baseUrl, HAREPOST_API_KEY: key, TARGET: target } = process.env;
 if (!baseUrl || !key || !target) throw new Error("HAREPOST_URL, HAREPOST_API_KEY and TARGET are needed");
@@ -55,3 +56,15 @@ const refused = await client.GET("/v1/deliveries/{id}", { params: { path: { id: 
 if (refused.response.status !== 404 || refused.error?.error !== "not found") throw new Error("a purged delivery is there");
 
 console.log(`a generated client sent ${sent.queue_id}, found it dead, and purged it`);
+
+const svix = createClient<svixPaths>({ baseUrl, headers: { Authorization: `Bearer ${key}` } });
+const path = { app: must("application", await svix.POST("/api/v1/app", { body: { name: "Shop" } })).id };
+must("endpoint", await svix.POST("/api/v1/app/{app}/endpoint", { params: { path }, body: { url: target } }));
+const message = must("message", await svix.POST("/api/v1/app/{app}/msg", { params: { path }, body: { eventType: "order.paid", payload: { order: 1 } } }));
+const attempt = await until("attempted", async () => {
+  const params = { path: { ...path, msg: message.id }, query: { status: 2 as const } };
+  return must("attempts", await svix.GET("/api/v1/app/{app}/attempt/msg/{msg}", { params })).data[0];
+});
+if (attempt.responseStatusCode !== 410) throw new Error(`attempt ${JSON.stringify(attempt)}`);
+
+console.log(`a generated client of /api/v1 created ${message.id}, and found its failed attempt`);

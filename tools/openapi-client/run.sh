@@ -1,12 +1,12 @@
 #!/bin/sh
-# Makes a client from api/openapi.json with openapi-typescript and openapi-fetch,
-# compiles a program that uses it, and lets it call a real server.
+# Makes clients from both OpenAPI documents with openapi-typescript and openapi-fetch,
+# compiles a program that uses them, and lets it call a real server.
 set -eu
 cd "$(dirname "$0")"
 
 # missing reports a missing requirement and exits. With CI=true that is a failure.
 missing() {
-	echo "SKIPPED: $1, so no client was generated from api/openapi.json" >&2
+	echo "SKIPPED: $1, so no client was generated" >&2
 	if [ "${CI:-}" = true ]; then exit 1; fi
 	exit 0
 }
@@ -14,6 +14,7 @@ missing() {
 command -v npm >/dev/null 2>&1 || missing "there is no npm"
 npm ci --no-audit --no-fund || missing "npm could not fetch its packages"
 npx openapi-typescript ../../api/openapi.json -o schema.d.ts
+npx openapi-typescript ../../api/internal/svix/openapi.json --default-non-nullable false -o svix.d.ts
 npx tsc -p .
 cd ../..
 HAREPOST_GENERATED_CLIENT="$(pwd)/tools/openapi-client/out/call.js" \
