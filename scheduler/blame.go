@@ -46,6 +46,6 @@ func (c *control) assignBlame(class Class, isOvertaken bool, v Verdict, now Time
 // blameDeliveries stops counting Erred as a refusal, and raises the level again.
 func (p *pacer) blameDeliveries(now Time) {
 	p.blame = blame{since: now}
-	p.chance, p.limited, p.erred = 0, false, false
+	p.chance, p.assumeLimit, p.erred = 0, false, false
 	p.begin(climbing, now)
 }

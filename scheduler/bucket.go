@@ -1,9 +1,9 @@
 package scheduler
 
 const (
-	// maxBucketHold is the longest Retry-After that is taken to come from a token bucket. Longer
+	// maxBucketPause is the longest Retry-After that is taken to come from a token bucket. Longer
 	// ones mostly end a fixed window.
-	maxBucketHold = 4 // s
+	maxBucketPause = 4 // s
 	// minRun is the fewest accepted attempts from which a rate is estimated.
 	minRun = 4
 	// smallBucket is the size that is assumed after one run, in seconds of the rate. A guess that is
@@ -37,15 +37,15 @@ func (p *pacer) countOvertaken(r *result) {
 func (r run) offered() float32 { return (r.attempts + 1) / r.seconds }
 
 // accepted is a lower bound of a token bucket's rate, and equals it if the bucket is too large to
-// fill during the pause of hold seconds.
-func (r run) accepted(hold float32) float32 { return r.attempts / (hold + r.seconds) }
+// fill during the pause of pause seconds.
+func (r run) accepted(pause float32) float32 { return r.attempts / (pause + r.seconds) }
 
 // rateAfter returns bounds of a token bucket's rate, from this run and a shorter one. Both have used
 // what the bucket held at their start, so the extra attempts show the rate.
-func (r run) rateAfter(shorter run, hold float32) (low, high float32) {
+func (r run) rateAfter(shorter run, pause float32) (low, high float32) {
 	extra, longer := r.attempts-shorter.attempts, r.seconds-shorter.seconds
 	uncertain := 1 + r.offered()*tickMs/1000 // the wheel starts attempts in groups
-	return max(r.accepted(hold), (extra-uncertain)/longer), max(r.accepted(hold), (extra+uncertain)/longer)
+	return max(r.accepted(pause), (extra-uncertain)/longer), max(r.accepted(pause), (extra+uncertain)/longer)
 }
 
 // measureBucket sets the level after a refusal with a short Retry-After, and reports whether it
@@ -71,28 +71,28 @@ func (p *pacer) measureBucket(now Time, r *result) bool {
 		p.guessRate(now, r, this)
 		return true
 	}
-	if r.took < p.took { // the refusal has overtaken successes
-		this.attempts += float32(r.inFlight) * (1 - r.took/p.took)
+	if r.latency < p.latency { // the refusal has overtaken successes
+		this.attempts += float32(r.inFlight) * (1 - r.latency/p.latency)
 	}
-	low, high := this.rateAfter(p.shortRun, r.hold)
+	low, high := this.rateAfter(p.shortRun, r.retryAfter)
 	if high > this.offered() || p.phase == holding && high < 0.6*p.pace {
 		return false // it is no token bucket, or the run had too few deliveries to keep it empty
 	}
-	pace, lasting := bucketShare*(low+high)/2, pauseShare*r.hold
+	pace, lasting := bucketShare*(low+high)/2, pauseShare*r.retryAfter
 	switch {
-	case high == this.accepted(r.hold) && this.seconds < r.hold:
+	case high == this.accepted(r.retryAfter) && this.seconds < r.retryAfter:
 		// The longer run has gained nothing, as in a fixed window that lasts as long as the pause.
-		pace = bucketShare * this.attempts / r.hold
+		pace = bucketShare * this.attempts / r.retryAfter
 	case high > maxSpread*low:
 		pace, lasting = high, measureTime
-	case p.shortRun.attempts > pace*r.hold:
+	case p.shortRun.attempts > pace*r.retryAfter:
 		lasting = measureTime // a bucket this large loses nothing in a pause, so raises are free
 	}
 	p.pace = max(pace, minPace)
-	p.window = min(max(p.window, 2*p.pace*p.took+1), r.maxInFlight)
+	p.window = min(max(p.window, 2*p.pace*p.latency+1), r.maxInFlight)
 	p.proven, p.step = p.level, 0
 	p.refusedRaises = p.refusalsToHold(lasting)
-	p.begin(holding, now+milliseconds(r.hold))
+	p.begin(holding, now+milliseconds(r.retryAfter))
 	return true
 }
 
@@ -101,6 +101,6 @@ func (p *pacer) guessRate(now Time, r *result, this run) {
 	window := p.window
 	p.cut(now, r)
 	guess := this.attempts / (this.seconds + smallBucket)
-	p.level, p.shortRun, p.deep = level{max(guess, minPace), window}, this, true
+	p.level, p.shortRun, p.largeCut = level{max(guess, minPace), window}, this, true
 	p.proven = p.level
 }

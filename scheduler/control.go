@@ -1,8 +1,6 @@
 package scheduler
 
-import (
-	"time"
-)
+import "time"
 
 // A Verdict classifies the health of a destination as seen by one attempt.
 type Verdict uint8
@@ -116,8 +114,8 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 		c.pacer.attemptEnded(now, &result{
 			ok:    e.Verdict.working() || e.Verdict == Erred && c.pacer.blame.isOnDeliveries(),
 			erred: e.Verdict == Erred, throttled: e.Verdict == Throttled || e.RetryAfter > 0, begun: begun,
-			took: float32(e.Took.Seconds()), hold: float32(e.RetryAfter.Seconds()),
-			full: full, inFlight: c.inFlight, maxInFlight: float32(maxInFlight),
+			latency: float32(e.Took.Seconds()), retryAfter: float32(e.RetryAfter.Seconds()),
+			windowFull: full, inFlight: c.inFlight, maxInFlight: float32(maxInFlight),
 		})
 	}
 	if e.RetryAfter > 0 {
@@ -126,7 +124,7 @@ func (c *control) attemptEnded(id ID, begun, now Time, maxInFlight int32, e Ende
 	if e.RetryAfter >= longHold {
 		c.pacer.limitPace(startPace)
 	}
-	event := c.breaker.attemptEnded(id, e.Verdict, tripAfter, milliseconds(2*c.pacer.took), c.pacer.chance, begun, now)
+	event := c.breaker.attemptEnded(id, e.Verdict, tripAfter, milliseconds(2*c.pacer.latency), c.pacer.chance, begun, now)
 	switch {
 	case c.breaker.erred: // first attempts continue, so the pacer needs no help
 	case event == BreakerOpened:

@@ -44,7 +44,7 @@ func TestControlStaysWithinBoundsWhateverAttemptsDo(t *testing.T) {
 			}
 			p := &c.pacer
 			if !(p.pace == 0 || p.pace >= minPace && p.pace < 1e9) || !(p.window >= 1 && p.window < 1e6) ||
-				!(p.chance >= 0 && p.chance <= maxChance) || !(0 < p.low && p.low < p.high && p.high < 1) || int(c.inFlight) != len(inFlight) {
+				!(p.chance >= 0 && p.chance <= maxChance) || !(0 < p.test.low && p.test.low < p.test.high && p.test.high < 1) || int(c.inFlight) != len(inFlight) {
 				t.Fatalf("attempt %d: %+v", n, c)
 			}
 		}

@@ -15,18 +15,10 @@ const (
 	// second: from startPace to 3,000/s in three seconds.
 	climbTime = 700 // ms
 
-	// minChance is the lowest baseline refusal rate that the pacer assumes. With 0.01, a token
-	// bucket of 1/s takes 32 s to reach full speed instead of 10.
-	minChance = 0.003
 	// maxChance is the highest refusal rate that is attributed to chance. It is above one half, so
 	// that a destination that randomly refuses half of its attempts gets full speed.
 	maxChance = 0.7
 
-	// alarm is the log-likelihood ratio at which refusals are attributed to a limit. A false alarm
-	// occurs at most once in e^12 = 160,000 attempts.
-	alarm = 12
-	// decision is the threshold for follow-up tests, where errors are cheap: one in e^5 = 150.
-	decision = 5
 	// A cut needs a refusal rate measured over sample attempts or over sampleTime. Without
 	// sampleTime, a bucket of 1/s takes 175 s to reach full speed.
 	sample     = 20
@@ -62,7 +54,22 @@ const (
 	slowSuccess = 0.1 // s
 )
 
-// phase is the state of a pacer.
+// A phase is the state of a pacer:
+//
+//	                 limit found           fewer refusals,
+//	start, outage       (cut)              after a large cut
+//	 ---> climbing ------------> checking -------------------> raising <--+
+//	         ^                    |  ^  |                       ^  |  |   | accepted
+//	         +--------------------+  |  | fewer refusals        |  |  +---+
+//	           as many refusals:     |  | after a small cut     |  |
+//	           they are random       |  v          time is up   |  | refused, or
+//	                    limit found  holding -------------------+  | not used
+//	                       (cut)     |  ^  ^-----------------------+
+//	                  slow successes v  | after three seconds
+//	                                easing
+//
+// Checking cuts again while the refusals continue, and slow successes also lead from climbing to
+// easing. A short Retry-After takes a shortcut to checking or holding; see measureBucket.
 type phase uint8
 
 const (
@@ -82,10 +89,6 @@ type level struct {
 // A pacer finds the level at which the most attempts succeed, by comparing refusal rates at
 // different levels. If the receiver has a limit, the refusal rate drops at a lower level. If it
 // fails at random, the rate is the same at every level.
-//
-// Each comparison is a sequential probability ratio test (Wald, 1945), which ends as soon as the
-// evidence suffices. That takes two refusals if there were none before, or a hundred attempts if
-// half are normally refused.
 type pacer struct {
 	level
 	gate    gate // spaces the starts by the pace
@@ -96,51 +99,48 @@ type pacer struct {
 	safe   level // level before the current raise; restored if the raise is refused
 	proven level // level before the previous raise; restored if safe is refused too
 
-	chance float32 // baseline refusal rate, independent of the level
-	hold   float32 // Retry-After of the latest refusal, in seconds
-	took   float32 // average latency of successes, in seconds
-	quick  float32 // minimum of took
+	chance     float32 // baseline refusal rate, independent of the level
+	retryAfter float32 // of the latest refusal, in seconds
+	latency    float32 // average of successes, in seconds
+	minLatency float32
 
-	// The current test, over the attempts that began at or after since.
+	// The current phase counts the attempts that began at or after since.
 	since         Time
-	low, high     float32 // refusal rates of the two hypotheses
-	score         float32 // log-likelihood ratio of high to low
-	attempts      uint16  // since the score was 0
-	refused       uint16  // refusals among those attempts
-	total, failed uint32  // attempts, and refused ones, since the phase began
-	peak          int32   // maximum in flight
+	test          refusalTest
+	total, failed uint32 // attempts, and refused ones
+	peak          int32  // maximum in flight
 
-	succeededAt Time
-	shortRun    run     // see measureBucket
-	step        float32 // relative size of the next raise
-	rateBefore  float32 // starts per second when easing began
-	tookBefore  float32
+	succeededAt   Time
+	shortRun      run     // see measureBucket
+	step          float32 // relative size of the next raise
+	rateBefore    float32 // starts per second when easing began
+	latencyBefore float32
 
 	streak        uint16 // refused attempts in a row
 	raiseCost     uint8  // refusals during the latest raise
 	refusedRaises uint8  // in a row
 	phase         phase
-	waits         bool // an attempt waits for the pace now
+	waiting       bool // an attempt waits for the pace now
 	paced         bool // an attempt waited for the pace in this phase
-	full          bool // an attempt waited for the window in this phase
+	windowFull    bool // an attempt waited for the window in this phase
 	raisedWindow  bool // the latest raise changed the window, not the pace
-	comparable    bool // the refusals before the cut may have been random
-	limited       bool // refusals were wrongly judged random before; assume a limit
+	maybeRandom   bool // the refusals before the cut may have been random
+	assumeLimit   bool // refusals were wrongly judged random before
 	afterPause    bool // this phase began at the end of a Retry-After
 	erred         bool // the latest refusal was Erred
-	deep          bool // the latest cut was a large one
+	largeCut      bool // the latest cut was a large one
 }
 
 // result is how an attempt ended, for the pacer.
 type result struct {
-	ok          bool
-	erred       bool // its verdict was Erred
-	throttled   bool // it was refused for the pace: 429 or Retry-After
-	begun       Time
-	took, hold  float32 // seconds
-	full        bool    // the window was used up
-	inFlight    int32   // other attempts in flight
-	maxInFlight float32
+	ok                  bool
+	erred               bool // its verdict was Erred
+	throttled           bool // it was refused for the pace: 429 or Retry-After
+	begun               Time
+	latency, retryAfter float32 // seconds
+	windowFull          bool    // the window was used up
+	inFlight            int32   // other attempts in flight
+	maxInFlight         float32
 }
 
 func newPacer(concurrency int) pacer {
@@ -165,9 +165,9 @@ func (p *pacer) refund(begun Time) {
 // attemptEnded learns from an attempt.
 func (p *pacer) attemptEnded(now Time, r *result) {
 	// The window is not the bottleneck if the pace delays the next attempt.
-	r.full = r.full && p.gate.next <= int64(now)*1000
-	p.full = p.full || r.full
-	p.paced = p.paced || p.waits
+	r.windowFull = r.windowFull && p.gate.next <= int64(now)*1000
+	p.windowFull = p.windowFull || r.windowFull
+	p.paced = p.paced || p.waiting
 	p.peak = max(p.peak, r.inFlight+1)
 	if r.ok {
 		p.streak = 0
@@ -178,16 +178,16 @@ func (p *pacer) attemptEnded(now Time, r *result) {
 			p.raiseCost = min(p.raiseCost, math.MaxUint8-1) + 1
 		}
 	}
-	p.waits = false
+	p.waiting = false
 	if r.begun < p.since {
 		p.countOvertaken(r)
 		return
 	}
 	p.count(r)
-	if r.hold == 0 || r.hold > maxBucketHold || !p.measureBucket(now, r) {
+	if r.retryAfter == 0 || r.retryAfter > maxBucketPause || !p.measureBucket(now, r) {
 		p.judge(now, r)
 	}
-	p.afterPause = p.afterPause || r.hold > 0 && p.since > now
+	p.afterPause = p.afterPause || r.retryAfter > 0 && p.since > now
 }
 
 // judge continues the test of the present phase.
@@ -208,21 +208,21 @@ func (p *pacer) judge(now Time, r *result) {
 func (p *pacer) succeeded(now Time, r *result) {
 	passed := max(now-p.succeededAt, 0)
 	p.succeededAt = now
-	if p.took == 0 {
-		p.took, p.quick = r.took, r.took
+	if p.latency == 0 {
+		p.latency, p.minLatency = r.latency, r.latency
 	}
-	p.took += (r.took - p.took) / averageOver
-	p.quick = min(p.quick, p.took)
+	p.latency += (r.latency - p.latency) / averageOver
+	p.minLatency = min(p.minLatency, p.latency)
 	if p.phase != climbing {
 		return
 	}
-	if r.full {
+	if r.windowFull {
 		p.window = min(p.window+1, r.maxInFlight)
 	}
 	switch {
-	case p.waits:
+	case p.waiting:
 		p.pace *= 1 + float32(min(passed, climbTime))/climbTime
-	case r.full && p.window == r.maxInFlight, !p.paced && now-p.since > healthWindow:
+	case r.windowFull && p.window == r.maxInFlight, !p.paced && now-p.since > healthWindow:
 		p.pace = 0 // the pace is not the bottleneck
 	}
 }
@@ -230,41 +230,22 @@ func (p *pacer) succeeded(now Time, r *result) {
 // count adds an attempt to the comparison.
 func (p *pacer) count(r *result) {
 	p.total++
-	if r.ok && p.score == 0 && p.phase != checking {
+	if r.ok && p.test.score == 0 && p.phase != checking {
 		return // the usual case: nothing is suspected
 	}
-	add(&p.attempts)
-	if r.ok {
-		p.score += p.success()
-	} else {
-		add(&p.refused)
+	if !r.ok {
 		p.failed++
-		p.hold, p.erred = r.hold, r.erred
-		p.score += float32(math.Log(float64(p.high / p.low)))
-		if r.hold > 0 {
-			p.score += alarm // Retry-After is explicit evidence of a limit
-		}
+		p.retryAfter, p.erred = r.retryAfter, r.erred
 	}
-	if p.phase == checking {
-		p.score = max(p.score, -decision)
-	} else if p.score <= 0 {
-		p.score, p.attempts, p.refused = 0, 0, 0
-	}
+	p.test.observe(r, p.phase == checking)
 }
-
-// success returns the change in score for one success.
-func (p *pacer) success() float32 { return float32(math.Log(float64((1 - p.high) / (1 - p.low)))) }
-
-// evidence returns the score assuming that all attempts in flight succeed. This corrects for
-// refusals arriving sooner than successes.
-func (p *pacer) evidence(r *result) float32 { return p.score + float32(r.inFlight)*p.success() }
 
 // share returns the fraction of attempts that were refused.
 func (p *pacer) share(r *result) float32 {
-	if r.hold > 0 { // one such refusal ends any phase
+	if r.retryAfter > 0 { // one such refusal ends any phase
 		return 1 / float32(p.total)
 	}
-	return float32(p.refused) / float32(max(p.attempts, 1))
+	return float32(p.test.refused) / float32(max(p.test.attempts, 1))
 }
 
 func (p *pacer) lasted(now Time) float32 { return float32(max(now-p.since, 0)) / 1000 }
@@ -272,22 +253,22 @@ func (p *pacer) lasted(now Time) float32 { return float32(max(now-p.since, 0)) /
 // enough reports whether there is enough evidence to cut the level. A destination without any
 // successes is left to the breaker, unless that lets first attempts through.
 func (p *pacer) enough(now Time, r *result) bool {
-	if !r.throttled && !p.erred && p.refused == p.attempts {
+	if !r.throttled && !p.erred && p.test.refused == p.test.attempts {
 		return false
 	}
-	return p.attempts >= sample || now-p.since >= sampleTime || r.hold > 0
+	return p.test.attempts >= sample || now-p.since >= sampleTime || r.retryAfter > 0
 }
 
 // watch checks whether refusals exceed the random baseline, and whether it is time to raise the
 // level.
 func (p *pacer) watch(now Time, r *result) {
 	switch {
-	case p.phase == holding && r.hold > 0 && r.hold <= 4*p.lasted(now):
+	case p.phase == holding && r.retryAfter > 0 && r.retryAfter <= 4*p.lasted(now):
 		// The pace is just above the limit. A check would cause more pauses.
 		p.pace = max(0.9*p.pace, minPace)
 		p.proven = p.level
 		p.refuseRaise(now, r)
-	case p.score >= alarm && p.evidence(r) >= alarm && p.enough(now, r):
+	case p.test.reached(alarm, r) && p.enough(now, r):
 		if p.phase == holding && p.proven != p.level && p.total < raiseEvery {
 			// The level was reached on a burst allowance.
 			p.level = p.proven
@@ -296,13 +277,13 @@ func (p *pacer) watch(now Time, r *result) {
 		}
 		if p.phase == climbing && p.total < 10*sample && p.share(r) > (1+p.chance)/2 && p.chance > 0 {
 			// The previous check wrongly judged the refusals random.
-			p.chance, p.limited = 0, true
+			p.chance, p.assumeLimit = 0, true
 		}
 		p.before = p.level
 		p.cut(now, r)
-	case r.full && p.slow() && now-p.since >= 2*checkTime:
+	case r.windowFull && p.slow() && now-p.since >= 2*checkTime:
 		p.ease(now)
-	case p.phase == holding && p.score == 0 && float32(p.total) >= p.holdAttempts():
+	case p.phase == holding && p.test.score == 0 && float32(p.total) >= p.holdAttempts():
 		if share := float32(p.failed) / float32(p.total); share < p.chance && p.total >= 2*sample {
 			p.chance = (p.chance + share) / 2
 		}
@@ -312,12 +293,12 @@ func (p *pacer) watch(now Time, r *result) {
 
 // acceptedRate returns successes per second, counting the coming Retry-After pause.
 func (p *pacer) acceptedRate(now Time, r *result) float32 {
-	return float32(p.total-1) / (p.lasted(now) + r.hold)
+	return float32(p.total-1) / (p.lasted(now) + r.retryAfter)
 }
 
 // holdAttempts returns how many attempts to make at a level before raising it again.
 func (p *pacer) holdAttempts() float32 {
-	cost := max(raiseEvery*float32(max(1, p.raiseCost)), pauseShare*p.hold*p.pace)
+	cost := max(raiseEvery*float32(max(1, p.raiseCost)), pauseShare*p.retryAfter*p.pace)
 	return min(cost, sample*float32(int(1)<<min(p.refusedRaises, 20)))
 }
 
@@ -331,7 +312,7 @@ func (p *pacer) refusalsToHold(seconds float32) uint8 {
 // refusals.
 func (p *pacer) cut(now Time, r *result) {
 	share := p.share(r)
-	if offered := p.offered.perSecond(now); p.pace == 0 || r.hold == 0 && p.hold == 0 && offered < p.pace {
+	if offered := p.offered.perSecond(now); p.pace == 0 || r.retryAfter == 0 && p.retryAfter == 0 && offered < p.pace {
 		p.pace = offered
 	}
 	if p.erred && p.pace <= minErredPace {
@@ -340,14 +321,14 @@ func (p *pacer) cut(now Time, r *result) {
 		return
 	}
 	factor := cutTo * (1 - share) / (1 - p.chance)
-	if r.hold > 4*p.lasted(now) { // such as at the end of a fixed window
+	if r.retryAfter > 4*p.lasted(now) { // such as at the end of a fixed window
 		factor = min(factor, p.acceptedRate(now, r)/p.pace)
 	}
-	if r.hold == 0 && p.attempts < sample {
+	if r.retryAfter == 0 && p.test.attempts < sample {
 		factor = max(factor, 0.5) // the share is not well known
 	}
 	factor = max(factor, minCut)
-	if p.deep = factor < 0.7; p.deep {
+	if p.largeCut = factor < 0.7; p.largeCut {
 		p.refusedRaises = 0
 	}
 	p.pace = max(p.pace*factor, minPace)
@@ -355,14 +336,14 @@ func (p *pacer) cut(now Time, r *result) {
 		p.pace = max(p.pace, minErredPace)
 	}
 	p.window = max(p.window*factor, 1)
-	p.begin(checking, now+milliseconds(r.hold))
+	p.begin(checking, now+milliseconds(r.retryAfter))
 	// Give the receiver's rate limiter time to recover.
 	p.gate.next = max(p.gate.next, int64(now)*1000+interval(float64(p.pace)))
-	if p.comparable = share <= maxChance && r.hold == 0; p.comparable {
-		p.low = max(p.low, 1-(1-share)/factor)
-		p.high = max(share, p.low+0.05)
+	if p.maybeRandom = share <= maxChance && r.retryAfter == 0; p.maybeRandom {
+		p.test.low = max(p.test.low, 1-(1-share)/factor)
+		p.test.high = max(share, p.test.low+0.05)
 	} else {
-		p.high = p.low + (1-p.low)/2
+		p.test.suspectExcess(1)
 	}
 }
 
@@ -371,12 +352,12 @@ func (p *pacer) check(now Time, r *result) {
 	share := p.share(r)
 	// Random refusals continue at about the same rate, or a little lower, because the earlier rate
 	// was measured at a peak.
-	same := share >= 0.6*p.high && share <= maxChance+0.15 && (!p.limited || p.pace == minPace)
-	more := p.evidence(r) >= decision
-	fewer := p.score <= -decision && now-p.since >= checkTime
+	same := share >= 0.6*p.test.high && share <= maxChance+0.15 && (!p.assumeLimit || p.pace == minPace)
+	more := p.test.evidence(r) >= decision
+	fewer := p.test.score <= -decision && now-p.since >= checkTime
 	switch {
-	case more && p.comparable && r.hold == 0 && same:
-		if p.attempts >= 2*sample {
+	case more && p.maybeRandom && r.retryAfter == 0 && same:
+		if p.test.attempts >= 2*sample {
 			p.chance = min(share, maxChance)
 			p.level = p.before
 			p.begin(climbing, now)
@@ -384,13 +365,13 @@ func (p *pacer) check(now Time, r *result) {
 	case more && p.enough(now, r):
 		p.cut(now, r) // the limit is lower still
 	case fewer:
-		p.limited = false
+		p.assumeLimit = false
 		// Allow for the few further refusals that follow an exceeded limit.
-		if p.attempts < 2*sample || p.chance == 0 && p.attempts < 10*sample {
+		if p.test.attempts < 2*sample || p.chance == 0 && p.test.attempts < 10*sample {
 			share = min(share, p.chance)
 		}
 		p.chance = min(share, maxChance)
-		if p.deep {
+		if p.largeCut {
 			p.step = 2*raiseStep + p.chance
 			p.raise(now, r)
 		} else { // the level is just below the limit
@@ -410,7 +391,7 @@ func (p *pacer) raise(now Time, r *result) {
 	}
 	p.safe, p.raiseCost = p.level, 0
 	p.step = max(p.step, raiseStep+p.chance)
-	full, paced := p.full && p.window < r.maxInFlight && !p.slow(), p.paced
+	full, paced := p.windowFull && p.window < r.maxInFlight && !p.slow(), p.paced
 	switch {
 	case full && (!paced || !p.raisedWindow):
 		p.window = min(p.window+max(1, p.window*p.step), r.maxInFlight)
@@ -425,18 +406,18 @@ func (p *pacer) raise(now Time, r *result) {
 		return
 	}
 	p.begin(raising, now)
-	p.high = p.low + (1-p.low)*p.step/(1+p.step)
+	p.test.suspectExcess(p.step)
 }
 
 // judgeRaise restores the safe level if the raise increased refusals, or else raises further.
 func (p *pacer) judgeRaise(now Time, r *result) {
 	switch {
-	case p.score >= decision && p.evidence(r) >= decision:
+	case p.test.reached(decision, r):
 		p.level = p.safe
 		p.step /= 2
 		p.refuseRaise(now, r)
-	case float32(p.total)*p.information() >= decision && p.lasted(now)*p.step >= burstTime/1000.0:
-		if !p.paced && !p.full {
+	case float32(p.total)*p.test.information() >= decision && p.lasted(now)*p.step >= burstTime/1000.0:
+		if !p.paced && !p.windowFull {
 			p.level = p.safe // it was not used
 			p.begin(holding, now)
 			return
@@ -451,28 +432,21 @@ func (p *pacer) judgeRaise(now Time, r *result) {
 	}
 }
 
-// information returns the expected evidence per attempt if the low refusal rate is true: the
-// Kullback-Leibler divergence.
-func (p *pacer) information() float32 {
-	low, high := float64(p.low), float64(p.high)
-	return float32(low*math.Log(low/high) + (1-low)*math.Log((1-low)/(1-high)))
-}
-
 func (p *pacer) refuseRaise(now Time, r *result) {
 	p.refusedRaises = min(p.refusedRaises, math.MaxUint8-1) + 1
-	if r.hold <= maxBucketHold {
-		p.refusedRaises = max(p.refusedRaises, p.refusalsToHold(pauseShare/2*r.hold))
+	if r.retryAfter <= maxBucketPause {
+		p.refusedRaises = max(p.refusedRaises, p.refusalsToHold(pauseShare/2*r.retryAfter))
 	}
-	p.begin(holding, now+milliseconds(r.hold))
+	p.begin(holding, now+milliseconds(r.retryAfter))
 }
 
 // slow reports whether successes take much longer than they did with fewer in flight.
-func (p *pacer) slow() bool { return p.took > slowSuccess && p.took > slowFactor*p.quick }
+func (p *pacer) slow() bool { return p.latency > slowSuccess && p.latency > slowFactor*p.minLatency }
 
 // ease halves the concurrency of a destination that has become slow.
 func (p *pacer) ease(now Time) {
 	p.before = level{p.pace, p.window}
-	p.rateBefore, p.tookBefore = p.offered.last, p.took
+	p.rateBefore, p.latencyBefore = p.offered.last, p.latency
 	p.window = max(p.window/2, 1)
 	p.begin(easing, now)
 }
@@ -483,7 +457,7 @@ func (p *pacer) judgeEasing(now Time) {
 	}
 	if p.offered.last < 1.1*p.rateBefore {
 		p.level = p.before
-		p.quick = p.tookBefore / 2 // it is slow for another reason
+		p.minLatency = p.latencyBefore / 2 // it is slow for another reason
 	}
 	p.step = 0
 	p.begin(holding, now)
@@ -494,10 +468,8 @@ func (p *pacer) begin(next phase, since Time) {
 		p.proven = p.level
 	}
 	p.phase, p.since = next, since
-	p.score, p.attempts, p.refused, p.total, p.failed, p.peak = 0, 0, 0, 0, 0, 0
-	p.paced, p.full, p.afterPause = false, false, false
-	p.low = max(p.chance, minChance)
-	p.high = 1.3*p.low + 0.02
+	p.test, p.total, p.failed, p.peak = newRefusalTest(p.chance), 0, 0, 0
+	p.paced, p.windowFull, p.afterPause = false, false, false
 }
 
 // breakerOpened lowers the pace each time the breaker opens, in case overload was the cause.
@@ -507,7 +479,7 @@ func (p *pacer) breakerOpened(now Time) { p.limitPace(max(p.offered.perSecond(no
 func (p *pacer) resumed(now Time) {
 	p.limitPace(startPace)
 	p.pace = max(p.pace, startPace/10)
-	p.succeededAt, p.limited = now, false
+	p.succeededAt, p.assumeLimit = now, false
 	p.begin(climbing, now)
 }
 
@@ -521,7 +493,7 @@ func (p *pacer) limitPace(pace float32) {
 // bottleneck, given that other limits delay the start until other.
 func (p *pacer) heldUntil(now, other Time) Time {
 	until := p.gate.opensAt(now, float64(p.pace))
-	p.waits = p.waits || until > max(now, other)
+	p.waiting = p.waiting || until > max(now, other)
 	return until
 }
 

@@ -73,7 +73,7 @@ func (u *url) stallsAt() Time {
 	if u.quietSince == 0 {
 		return 0
 	}
-	return u.quietSince + max(slowAfter, milliseconds(2*u.pacer.took))
+	return u.quietSince + max(slowAfter, milliseconds(2*u.pacer.latency))
 }
 
 // refreshTail creates, fills or drops the tail of a URL that has something due. It returns when to
