@@ -45,6 +45,9 @@ const (
 	cutTo  = 0.95
 	minCut = 0.25
 
+	// A stall is stallTime without a success. No attempt of a send has a shorter timeout.
+	stallTime = 1000 // ms
+
 	// checkTime is the minimum trial period of a lower level. With 300, a receiver that slows down
 	// under load gives 57 % instead of 89.
 	checkTime = 1000 // ms
@@ -117,6 +120,7 @@ type pacer struct {
 	latencyBefore float32
 
 	streak        uint16 // refused attempts in a row
+	sinceStall    uint16 // milliseconds from the end of the latest stall to succeededAt
 	raiseCost     uint8  // refusals during the latest raise
 	refusedRaises uint8  // in a row
 	phase         phase
@@ -183,11 +187,24 @@ func (p *pacer) attemptEnded(now Time, r *result) {
 		p.countOvertaken(r)
 		return
 	}
+	if p.isStall(now, r) {
+		return
+	}
 	p.count(r)
 	if r.retryAfter == 0 || r.retryAfter > maxBucketPause || !p.measureBucket(now, r) {
 		p.judge(now, r)
 	}
 	p.afterPause = p.afterPause || r.retryAfter > 0 && p.since > now
+}
+
+// isStall reports whether an attempt failed after it had waited through a time without any success.
+// A limit would have let some attempts through, so this is an outage, which is left to the breaker.
+func (p *pacer) isStall(now Time, r *result) bool {
+	if r.ok || r.throttled || r.erred {
+		return false
+	}
+	stallEnd := p.succeededAt - Time(p.sinceStall) // a success may overtake the timeouts of a stall
+	return now-max(p.succeededAt, r.begun) >= stallTime || stallEnd-r.begun >= stallTime
 }
 
 // judge continues the test of the present phase.
@@ -208,6 +225,9 @@ func (p *pacer) judge(now Time, r *result) {
 func (p *pacer) succeeded(now Time, r *result) {
 	passed := max(now-p.succeededAt, 0)
 	p.succeededAt = now
+	if p.sinceStall = uint16(min(Time(p.sinceStall)+passed, math.MaxUint16)); passed >= stallTime {
+		p.sinceStall = 0
+	}
 	if p.latency == 0 {
 		p.latency, p.minLatency = r.latency, r.latency
 	}
@@ -422,8 +442,9 @@ func (p *pacer) judgeRaise(now Time, r *result) {
 			p.begin(holding, now)
 			return
 		}
-		// Keep only the part of the raise that was used.
-		p.window = max(p.safe.window, min(p.window, float32(p.peak)))
+		// Keep only the part of the raise that was used. The window keeps one spare place, or else
+		// raises of the pace and of the window could undo each other forever.
+		p.window = max(p.safe.window, min(p.window, float32(p.peak+1)))
 		if used := (float32(p.total) + float32(r.inFlight)) / p.lasted(now); p.pace > 0 {
 			p.pace = max(p.safe.pace, minPace, min(p.pace, used))
 		}

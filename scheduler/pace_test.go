@@ -138,6 +138,61 @@ func TestReceivers(t *testing.T) {
 	}
 }
 
+// After stalls in which attempts time out, a healthy receiver soon gets all of its traffic again.
+func TestPaceRecoversFromStalls(t *testing.T) {
+	const timeout = 2 * time.Second
+	for _, paused := range []bool{false, true} { // the server stalls, so timeouts end late and among successes
+		for _, rate := range []float64{2, 5, 20, 100} {
+			for seed := range uint64(12) {
+				w := newSim(t, seed, Options{LaneConcurrency: concurrency})
+				r, at := steady(workTime), 5+w.rnd.Float64()
+				for range 4 {
+					from, until := seconds(at), seconds(at+2+2*w.rnd.Float64())
+					r = outage(from, until, func(w *sim, _ *simLane) (Verdict, time.Duration, time.Duration) {
+						took := time.Duration(until-w.at+w.rnd.Int64N(workTime.Microseconds())) * time.Microsecond
+						switch {
+						case took < timeout:
+							return Healthy, took, 0
+						case paused:
+							return Overloaded, took, 0
+						}
+						return Overloaded, timeout, 0
+					}, r)
+					at = float64(until)/1e6 + 4*w.rnd.Float64()
+				}
+				l := w.lane(home, r)
+				w.every(func() int64 { return seconds(w.rnd.ExpFloat64() / rate) }, func() { w.send(l, Fresh, 0) })
+				w.run(at + maxRecovery)
+				before := l.healthy
+				w.run(10)
+				if got := float64(l.healthy-before) / 10; got < minShareAtRandom*rate && l.waiting > 10 {
+					t.Errorf("paused %t, seed %d: %v of %v a second succeed, and %d wait", paused, seed, got, rate, l.waiting)
+				}
+			}
+		}
+	}
+}
+
+// A raise of the window is of no use while the pace holds attempts back, and the reverse.
+func TestRaisesContinueWhenPaceAndWindowBothLimit(t *testing.T) {
+	w := newSim(t, 1, Options{LaneConcurrency: concurrency})
+	l := w.lane(home, steady(workTime))
+	w.onStart = func(l *simLane, _ *simDelivery) { w.send(l, Fresh, 0) }
+	for range 200 {
+		w.send(l, Fresh, 0)
+	}
+	w.run(1)
+	p := &w.s.urls.at(w.s.byURL[urlKey{home, 0}]).pacer
+	p.level = level{pace: 38, window: 1}
+	p.begin(holding, w.clock())
+	w.run(maxRecovery)
+	before := l.healthy
+	w.run(10)
+	if got := float64(l.healthy-before) / 10; got < minShareAtRandom*fullRate {
+		t.Errorf("%v of %v a second succeed, at level %v", got, fullRate, p.level)
+	}
+}
+
 func median(v []float64) float64 {
 	slices.Sort(v)
 	return v[len(v)/2]
