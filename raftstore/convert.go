@@ -117,7 +117,7 @@ func ConvertSingle(ctx context.Context, i *Identity, m engine.Machine, s *Store,
 	}
 	return membership.UpdateRecord(i, func(s *membership.Record) error {
 		if s.Convert = false; end.Index == 0 {
-			s.Founders = []Founder{{ID: s.NodeID, Directory: s.Directory, Address: address}} // for Found
+			s.Founders = []membership.Founder{{ID: s.NodeID, Directory: s.Directory, Address: address}} // for Found
 		}
 		return nil
 	})
@@ -214,12 +214,12 @@ type logOnDisk struct {
 // inspectLog reads the whole log. It fails with wal.ErrLocked while a server has the log open.
 func inspectLog(fs vfs.FS, dir, walDir string) (d logOnDisk, err error) {
 	logger := slog.New(slog.DiscardHandler)
-	store, err := OpenStore(fs.PathJoin(dir, walDir), StoreOptions{WAL: wal.Options{FS: fs}, Logger: logger})
+	store, err := logstore.OpenStore(fs.PathJoin(dir, walDir), logstore.StoreOptions{WAL: wal.Options{FS: fs}, Logger: logger})
 	if err != nil {
 		return d, err
 	}
 	defer func() { err = errors.Join(err, store.Close()) }()
-	snapshots, err := OpenSnapshots(SnapshotOptions{FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir), Logger: logger})
+	snapshots, err := snapshot.OpenSnapshots(snapshot.SnapshotOptions{FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir), Logger: logger})
 	if err != nil {
 		return d, err
 	}

@@ -252,7 +252,7 @@ func TestDetachRefusesUnsafeDirectories(t *testing.T) {
 	// Add other members to the configuration.
 	disk, err := inspectLog(h.fs, "data", "wal")
 	rafttest.NoError(t, err)
-	s, err := OpenStore("data/wal", StoreOptions{WAL: wal.Options{FS: h.fs, SegmentBytes: 256 << 10}, Logger: silent})
+	s, err := logstore.OpenStore("data/wal", logstore.StoreOptions{WAL: wal.Options{FS: h.fs, SegmentBytes: 256 << 10}, Logger: silent})
 	rafttest.NoError(t, err)
 	s.Start()
 	rafttest.NoError(t, s.StoreLog(&raft.Log{Index: disk.last + 1, Term: 2, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(rafttest.ThreeServers())}))

@@ -40,4 +40,9 @@
 // Besides raft's goroutines, a Node runs the batcher, the leadership loop, the snapshot loop, the
 // transport's forwarders, and watchers for a hanging disk, a new leader and a silent leader.
 // Closing the engine stops them and waits for them.
+//
+// # Not for other programs
+//
+// This package is a part of the server that earlier releases exported. Its released names stay, but
+// programs should use only the packages that docs/embedding.md offers.
 package raftstore

@@ -2,7 +2,6 @@ package raftstore
 
 import (
 	"context"
-	"io"
 	"log/slog"
 	"net"
 
@@ -17,56 +16,15 @@ import (
 
 // This file exports the public names of the internal packages, which document them in full.
 
-// ErrKeyNotFound is returned by Get and GetUint64 for an unknown key.
-var ErrKeyNotFound = logstore.ErrKeyNotFound
-
-// MaxKeyBytes bounds a key in Store.Set.
-const MaxKeyBytes = logstore.MaxKeyBytes
-
-// MaxValueBytes bounds a value in Store.Set.
-const MaxValueBytes = logstore.MaxValueBytes
-
-// StoreOptions configures a Store. See [logstore.StoreOptions].
-type StoreOptions = logstore.StoreOptions
-
-// ErrClosed is returned by calls that Close interrupts or that start after it.
-var ErrClosed = logstore.ErrClosed
-
 // A Store keeps raft's log and stable values in a wal directory. See [logstore.Store].
 type Store = logstore.Store
-
-// OpenStore opens or creates the log in dir. See [logstore.OpenStore].
-func OpenStore(dir string, o StoreOptions) (*Store, error) {
-	return logstore.OpenStore(dir, o)
-}
 
 // A SnapshotMeta describes a snapshot. See [snapshot.SnapshotMeta].
 type SnapshotMeta = snapshot.SnapshotMeta
 
-// A SnapshotSink is a snapshot in progress. See [snapshot.SnapshotSink].
-type SnapshotSink = snapshot.SnapshotSink
-
-// ReceivedDir returns the state directory and the position of a received snapshot that awaits its
-// restore. See [snapshot.ReceivedDir].
-func ReceivedDir(rc io.ReadCloser) (dir string, index, term uint64, ok bool) {
-	return snapshot.ReceivedDir(rc)
-}
-
-// SnapshotOptions configures a SnapshotStore. See [snapshot.SnapshotOptions].
-type SnapshotOptions = snapshot.SnapshotOptions
-
 // A SnapshotStore is a raft.SnapshotStore that keeps only the newest snapshot. See
 // [snapshot.SnapshotStore].
 type SnapshotStore = snapshot.SnapshotStore
-
-// OpenSnapshots opens or creates the store in o.Dir and removes leftovers of a crash. See
-// [snapshot.OpenSnapshots].
-func OpenSnapshots(o SnapshotOptions) (*SnapshotStore, error) {
-	return snapshot.OpenSnapshots(o)
-}
-
-// ErrSnapshotsClosed is returned by operations that Close interrupts or that start after it.
-var ErrSnapshotsClosed = snapshot.ErrSnapshotsClosed
 
 // ErrNoMember means that no member has the id.
 var ErrNoMember = membership.ErrNoMember
@@ -98,28 +56,11 @@ const Protocol = membership.Protocol
 // ErrRefused means that other nodes rejected this node.
 var ErrRefused = membership.ErrRefused
 
-// A Hello describes a node's current identity and state. See [membership.Hello].
-type Hello = membership.Hello
-
-// A Refusal explains why one node does not trust another. See [membership.Refusal].
-type Refusal = membership.Refusal
-
-// A HelloAnswer is the response to a Hello. See [membership.HelloAnswer].
-type HelloAnswer = membership.HelloAnswer
-
 // ErrIdentity means that a data directory belongs to another node or must not be used again.
 var ErrIdentity = membership.ErrIdentity
 
 // A Life is an incarnation: one run of the process on a data directory. See [membership.Life].
 type Life = membership.Life
-
-// Founder is a member of a cluster's first configuration, as it was when the cluster was agreed on.
-// See [membership.Founder].
-type Founder = membership.Founder
-
-// A Proposal describes a cluster that is being founded; see Membership.Form. See
-// [membership.Proposal].
-type Proposal = membership.Proposal
 
 // A Server is an entry in a peers file, which has the format of raft's peers.json. See
 // [membership.Server].
@@ -201,11 +142,6 @@ type InternalClient = peernet.InternalClient
 // NewInternalClient returns a client that dials through layer. See [peernet.NewInternalClient].
 func NewInternalClient(layer *StreamLayer, o InternalClientOptions) *InternalClient {
 	return peernet.NewInternalClient(layer, o)
-}
-
-// PeerID returns the node id in the certificate of c's peer. See [peernet.PeerID].
-func PeerID(c net.Conn) string {
-	return peernet.PeerID(c)
 }
 
 // InternalServerOptions sets the limits of an InternalServer. See [peernet.InternalServerOptions].

@@ -12,6 +12,7 @@ import (
 
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/raftstore/internal/snapshot"
 )
 
 // fsm adapts the engine to raft's state machine interface. raft serializes the calls.
@@ -150,7 +151,7 @@ func (s *ownSnapshot) Persist(sink raft.SnapshotSink) error {
 		return errors.Join(err, sink.Cancel())
 	}
 	s.n.store.Hold(low)
-	sink.(*SnapshotSink).Own(applied)
+	sink.(*snapshot.SnapshotSink).Own(applied)
 	err = sink.Close()
 	if err == nil {
 		s.n.metrics.snapshot.Update(time.Since(began).Seconds())
@@ -167,7 +168,7 @@ const flushWait = time.Minute
 // Restore implements raft.FSM. It deletes the log first, because the log's entries may conflict
 // with the received state.
 func (f *fsm) Restore(source io.ReadCloser) error {
-	dir, index, term, ok := ReceivedDir(source)
+	dir, index, term, ok := snapshot.ReceivedDir(source)
 	if !ok {
 		return errors.New("raftstore: only a received snapshot can be restored")
 	}

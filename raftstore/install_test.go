@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/raftstore/internal/rafttest"
+	"github.com/harepost/harepost/raftstore/internal/snapshot"
 )
 
 // A snapshotNode is a raft node whose state machine creates account i for entry i.
@@ -46,14 +47,14 @@ func (s snapshotOf) Persist(sink raft.SnapshotSink) error {
 	if err := s.node.state.Flush(); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
-	sink.(*SnapshotSink).Own(s.applied)
+	sink.(*snapshot.SnapshotSink).Own(s.applied)
 	return sink.Close()
 }
 
 func (snapshotOf) Release() {}
 
 func (n *snapshotNode) Restore(source io.ReadCloser) error {
-	dir, _, _, ok := ReceivedDir(source)
+	dir, _, _, ok := snapshot.ReceivedDir(source)
 	if !ok {
 		return errors.New("there is nothing to restore")
 	}
@@ -71,7 +72,7 @@ func startSnapshotNode(t *testing.T, id raft.ServerID) (*snapshotNode, raft.Tran
 	fs := vfs.NewMem()
 	n := &snapshotNode{t: t, fs: fs, id: id, state: rafttest.NewState(t, fs, "data/state"), log: raft.NewInmemStore(), metrics: newNodeMetrics()}
 	var err error
-	n.snapshots, err = OpenSnapshots(SnapshotOptions{
+	n.snapshots, err = snapshot.OpenSnapshots(snapshot.SnapshotOptions{
 		FS: fs, Dir: "data/cluster/snapshots", Logger: silent,
 		Sent: n.metrics.sent.add, Received: n.metrics.received.add,
 		Failed: func(err error) { t.Errorf("the store failed: %v", err) },

@@ -14,6 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/raftstore/internal/logstore"
+	"github.com/harepost/harepost/raftstore/internal/snapshot"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -153,7 +155,7 @@ func NewNode(c Config) *Node {
 // Prepare implements engine.Replica.
 func (n *Node) Prepare(fs vfs.FS, dir string) (restore string, err error) {
 	n.dir = dir
-	n.snapshots, err = OpenSnapshots(SnapshotOptions{
+	n.snapshots, err = snapshot.OpenSnapshots(snapshot.SnapshotOptions{
 		FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir),
 		BytesPerSecond: n.cfg.SnapshotBytesPerSecond, Logger: n.cfg.Logger,
 		Sent: n.metrics.sent.add, Received: n.metrics.received.add,
@@ -176,7 +178,7 @@ func (n *Node) Prepare(fs vfs.FS, dir string) (restore string, err error) {
 
 // replaceLog empties the log of a node that is not running.
 func (n *Node) replaceLog(fs vfs.FS, index, term uint64) error {
-	store, err := OpenStore(fs.PathJoin(n.dir, "wal"), StoreOptions{WAL: wal.Options{FS: fs}, Logger: n.cfg.Logger})
+	store, err := logstore.OpenStore(fs.PathJoin(n.dir, "wal"), logstore.StoreOptions{WAL: wal.Options{FS: fs}, Logger: n.cfg.Logger})
 	if err != nil {
 		return err
 	}
@@ -190,7 +192,7 @@ func (n *Node) LeadsAlone() bool { return n.cfg.Single }
 // OpenLog implements engine.Replica.
 func (n *Node) OpenLog(o engine.LogOptions) (engine.Log, error) {
 	n.opts = o
-	store, err := OpenStore(o.Dir, StoreOptions{
+	store, err := logstore.OpenStore(o.Dir, logstore.StoreOptions{
 		WAL: wal.Options{
 			FS:           o.FS,
 			SegmentBytes: o.SegmentBytes,

@@ -15,7 +15,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/raftstore/internal/logstore"
 	"github.com/harepost/harepost/raftstore/internal/membership"
+	"github.com/harepost/harepost/raftstore/internal/snapshot"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -88,7 +90,7 @@ func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err erro
 		r.Known = max(r.Known, floor)
 	}
 	// Fail before writing anything if another process has the log open.
-	store, err := OpenStore(walDir, StoreOptions{WAL: wal.Options{FS: o.FS}, Logger: o.Logger})
+	store, err := logstore.OpenStore(walDir, logstore.StoreOptions{WAL: wal.Options{FS: o.FS}, Logger: o.Logger})
 	if err != nil {
 		return r, err
 	}
@@ -230,7 +232,7 @@ var (
 // Prepare implements engine.Replica, as Node does.
 func (f *offline) Prepare(fs vfs.FS, dir string) (restore string, err error) {
 	f.dir = dir
-	f.snapshots, err = OpenSnapshots(SnapshotOptions{FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir), Logger: f.logger})
+	f.snapshots, err = snapshot.OpenSnapshots(snapshot.SnapshotOptions{FS: fs, Dir: fs.PathJoin(dir, ClusterDir, snapshotDir), Logger: f.logger})
 	if err != nil {
 		return "", err
 	}
@@ -238,7 +240,7 @@ func (f *offline) Prepare(fs vfs.FS, dir string) (restore string, err error) {
 	if !ok || data == "" {
 		return "", nil
 	}
-	store, err := OpenStore(fs.PathJoin(dir, "wal"), StoreOptions{WAL: wal.Options{FS: fs}, Logger: f.logger})
+	store, err := logstore.OpenStore(fs.PathJoin(dir, "wal"), logstore.StoreOptions{WAL: wal.Options{FS: fs}, Logger: f.logger})
 	if err != nil {
 		return "", err
 	}
@@ -251,7 +253,7 @@ func (f *offline) LeadsAlone() bool { return true }
 
 // OpenLog implements engine.Replica.
 func (f *offline) OpenLog(o engine.LogOptions) (engine.Log, error) {
-	store, err := OpenStore(o.Dir, StoreOptions{
+	store, err := logstore.OpenStore(o.Dir, logstore.StoreOptions{
 		WAL:    wal.Options{FS: o.FS, SegmentBytes: o.SegmentBytes},
 		Failed: o.Machine.Failed, Logger: o.Logger,
 	})

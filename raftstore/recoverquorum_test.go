@@ -48,7 +48,7 @@ func clustered(t *testing.T) *dataDir {
 	rafttest.NoError(t, err)
 	m.Opened(func() (uint64, uint64) { return last, 7 })
 	rafttest.NoError(t, m.Greet(t.Context()))
-	hello, err := json.Marshal(Hello{Protocol: Protocol, ClusterID: i.ClusterID(), NodeID: "n2", Directory: "d", Since: 1, Address: "a2", Lives: []Life{{Incarnation: 1, ID: "x"}}})
+	hello, err := json.Marshal(membership.Hello{Protocol: Protocol, ClusterID: i.ClusterID(), NodeID: "n2", Directory: "d", Since: 1, Address: "a2", Lives: []Life{{Incarnation: 1, ID: "x"}}})
 	rafttest.NoError(t, err)
 	m.Handle(t.Context(), "/internal/v1/hello", "n2", hello)
 	rafttest.NoError(t, m.Admit("n2"))
@@ -59,7 +59,7 @@ func clustered(t *testing.T) *dataDir {
 
 func openStoreOf(t *testing.T, fs vfs.FS) *Store {
 	t.Helper()
-	s, err := OpenStore("data/wal", StoreOptions{WAL: wal.Options{FS: fs, SegmentBytes: 256 << 10}, Logger: silent})
+	s, err := logstore.OpenStore("data/wal", logstore.StoreOptions{WAL: wal.Options{FS: fs, SegmentBytes: 256 << 10}, Logger: silent})
 	rafttest.NoError(t, err)
 	s.Start()
 	return s

@@ -21,3 +21,31 @@ func (s *Scheduler) WaitingFor(k LaneKey, due, now Time) Reason {
 	why, _ := s.WaitingForURL(k, 0, due, now)
 	return why
 }
+
+// Return gives back an item whose attempt was not started: it waits again, at
+// its old position. Its lane starts nothing before resume, which may be now.
+//
+// Deprecated: the engine ends every attempt with [Scheduler.Done] and [Scheduler.Recorded].
+func (s *Scheduler) Return(k LaneKey, id ID, resume, now Time) {
+	s.now = now
+	i, ok := s.byID[id]
+	if !ok {
+		return
+	}
+	n := s.items.at(i)
+	r := n.url
+	u := s.urls.at(r)
+	l := s.lanes.at(u.lane)
+	if n.waiting() || l.key != k {
+		return
+	}
+	s.unbusy(u, i)
+	l.resumeAt = max(l.resumeAt, resume)
+	if s.heads.onDisk(n.logIndex) && s.heads.staysOnDisk(u, n.class, n.position()) {
+		s.heads.forget(i)
+	} else {
+		s.heads.enqueue(u, i)
+		s.heads.trim(u)
+	}
+	s.refresh(r, u)
+}

@@ -47,8 +47,8 @@
 // # Item states
 //
 //	Add ──► waits ──Next──► in flight ──Done──► unrecorded ──Recorded──► gone
-//	          ▲                 │                                          │
-//	          └──────Return─────┘                 Add of the retry ◄───────┘
+//	          ▲                                                            │
+//	          └──────────────────────Add of the retry──────────────────────┘
 //
 // Done frees the slot immediately. The item stays busy, which keeps its disk entry from being
 // started again, until Recorded reports that the result is applied. A cancelled delivery is
@@ -141,4 +141,9 @@
 // Memory is kept at its peak, after which nothing is allocated per item of a healthy URL.
 //
 // [Backoff] computes when a failed delivery is due again.
+//
+// # Not for other programs
+//
+// This package is a part of the server that earlier releases exported. Its released names stay, but
+// programs should use only the packages that docs/embedding.md offers.
 package scheduler

@@ -96,7 +96,7 @@ func (s *Scheduler) StoredBelow(index uint64) {
 }
 
 // Next returns the next due item in fair order, or false if none may start. The item is busy until
-// Recorded or Return. It counts against the concurrency limits until Done.
+// Recorded. It counts against the concurrency limits until Done.
 func (s *Scheduler) Next(now Time) (Dispatch, bool) {
 	s.now = now
 	for {
@@ -306,32 +306,6 @@ func (s *Scheduler) unbusy(u *url, i itemRef) {
 	}
 	u.busy--
 	s.busy--
-}
-
-// Return gives back an item whose attempt was not started: it waits again, at
-// its old position. Its lane starts nothing before resume, which may be now.
-func (s *Scheduler) Return(k LaneKey, id ID, resume, now Time) {
-	s.now = now
-	i, ok := s.byID[id]
-	if !ok {
-		return
-	}
-	n := s.items.at(i)
-	r := n.url
-	u := s.urls.at(r)
-	l := s.lanes.at(u.lane)
-	if n.waiting() || l.key != k {
-		return
-	}
-	s.unbusy(u, i)
-	l.resumeAt = max(l.resumeAt, resume)
-	if s.heads.onDisk(n.logIndex) && s.heads.staysOnDisk(u, n.class, n.position()) {
-		s.heads.forget(i)
-	} else {
-		s.heads.enqueue(u, i)
-		s.heads.trim(u)
-	}
-	s.refresh(r, u)
 }
 
 // wakeBatch is the maximum number of URLs, and of lanes, that one Wake refreshes.

@@ -76,4 +76,9 @@
 // checksums and prepared segments come from etcd. This log differs in three ways. The checksum seed
 // includes a secret salt (see frameSeed). Both meta slots hold the same state instead of
 // alternating (see metaFile). And each Open starts a new segment instead of appending to the last.
+//
+// # Not for other programs
+//
+// This package is a part of the server that earlier releases exported. Its released names stay, but
+// programs should use only the packages that docs/embedding.md offers.
 package wal

@@ -11,6 +11,11 @@
 // Numbers and strings are encoded as in package wire. A decoder accepts exactly the output of its
 // encoder. An unknown version or kind is an error that stops the node, because skipping a command
 // would lose data.
+//
+// # Not for other programs
+//
+// This package is a part of the server that earlier releases exported. Its released names stay, but
+// programs should use only the packages that docs/embedding.md offers.
 package command
 
 import (

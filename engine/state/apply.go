@@ -116,9 +116,10 @@ func decodeYoung(c command.Accept) (*Young, error) {
 	return NewYoung(rec.ID, account.ID(rec.Account), rec.NotBefore, c), nil
 }
 
-// Apply applies entries in order, by calling Stage and Write for each batch. If accepted is not
-// nil, it is called between the two. After an error the state in memory disagrees with the log,
-// and nothing more may be applied.
+// Apply applies entries in order, by calling Stage and Write for each batch. After an error the
+// state in memory disagrees with the log, and nothing more may be applied.
+//
+// Pass nil for accepted, which is called between the two steps. It is deprecated in favour of Stage.
 //
 // Apply suits the large batches of a replay: it reads the rows of a batch's attempts in parallel.
 func (s *State) Apply(entries []Entry, accepted func([]Entry)) error {

@@ -69,4 +69,9 @@
 // # Structure
 //
 // Package internal/keys defines the layout of the keys, and internal/pebbledb configures Pebble.
+//
+// # Not for other programs
+//
+// This package is a part of the server that earlier releases exported. Its released names stay, but
+// programs should use only the packages that docs/embedding.md offers, and [Options].
 package state

@@ -4,6 +4,11 @@
 // Encoding uses append-style functions. A [Reader] keeps its first error and then returns zero
 // values, so a decoder can read all fields and check the error once. A Reader never panics on bad
 // input and never allocates: its results alias the input.
+//
+// # Not for other programs
+//
+// This package is a part of the server that earlier releases exported. Its released names stay, but
+// programs should use only the packages that docs/embedding.md offers.
 package wire
 
 import (
