@@ -193,6 +193,9 @@ func newEngine(dir string, o Options) *Engine {
 		Attempts: len(o.FanOut.RetrySchedule) + 1,
 		Timeout:  o.FanOut.Timeout,
 		Probe:    e.probeEndpoint,
+		StartTask: func(ctx context.Context, a AccountID, sel fanout.Selection) (Job, error) {
+			return e.Tasks().Start(ctx, a, sel)
+		},
 	})
 	e.jobs = jobs.New(e.core, e.reads, jobs.Options{
 		JobsPerAccount: o.JobsPerAccount,

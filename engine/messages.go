@@ -60,5 +60,11 @@ func (e *Engine) History() *History { return e.history }
 // A Catalog keeps the applications, endpoints and event types of all accounts.
 type Catalog = catalog.Service
 
+// Types that methods of a Catalog take or return, for the engine's own use.
+type (
+	CatalogSnapshot = catalog.Snapshot
+	EndpointHook    = catalog.EndpointHook
+)
+
 // Catalog returns the engine's catalog.
 func (e *Engine) Catalog() *Catalog { return e.catalog }

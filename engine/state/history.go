@@ -19,6 +19,7 @@ type (
 	HistoryQuery    = history.Query
 	HistorySelector = history.Selector
 	HistoryCutoffs  = history.Cutoffs
+	HistoryExtent   = history.Extent
 	StoredMessage   = history.Message
 	StoredAttempt   = history.Attempt
 	StoredProgress  = history.Progress

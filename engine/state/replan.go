@@ -11,7 +11,6 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/state/internal/keys"
 )
 
@@ -46,10 +45,12 @@ func (s *State) NewestBefore(limit int64) (newest int64, err error) {
 }
 
 // Misplanned returns the moves that correct an account's pending deliveries after a leap of the
-// clock. now is in Unix milliseconds. It begins with a nil cursor and continues at next, until that
-// is nil. A call reads up to limit stored deliveries, and the first also those in memory.
-func (s *State) Misplanned(a account.ID, leap clock.Leap, now int64, cursor []byte, limit int) (moves []command.Move, next []byte, err error) {
-	search := moveSearch{db: s.db, account: a, leap: leap, now: now}
+// clock. shift returns how far a stored time was ahead, and now is in Unix milliseconds. It begins
+// with a nil cursor and continues at next, until that is nil.
+//
+// A call reads up to limit stored deliveries, and the first also those in memory.
+func (s *State) Misplanned(a account.ID, shift func(at, now int64) int64, now int64, cursor []byte, limit int) (moves []command.Move, next []byte, err error) {
+	search := moveSearch{db: s.db, account: a, shift: shift, now: now}
 	if cursor == nil { // first, because a delivery moves from memory to Pebble
 		for _, w := range s.youngRows(a) {
 			if err := search.add(&w); err != nil {
@@ -105,14 +106,14 @@ func (s *State) youngRows(a account.ID) (rows []delivery.Row) {
 type moveSearch struct {
 	db      pebble.Reader
 	account account.ID
-	leap    clock.Leap
+	shift   func(at, now int64) int64
 	now     int64
 	moves   []command.Move
 }
 
 // add adds a move if the delivery's next attempt is later than the right clock would have planned.
 func (ms *moveSearch) add(w *delivery.Row) error {
-	shift := ms.leap.Shift(w.UpdatedAt, ms.now)
+	shift := ms.shift(w.UpdatedAt, ms.now)
 	mayHaveWaited := w.OrderNumber != 0 && w.Count == w.Base
 	if shift == 0 && !mayHaveWaited {
 		return nil
@@ -133,7 +134,7 @@ func (ms *moveSearch) add(w *delivery.Row) error {
 			return err
 		}
 		if ok && head.number == w.OrderNumber && head.due > due { // the time at which its turn came
-			from, to = head.due, max(to, head.due-ms.leap.Shift(head.due, ms.now))
+			from, to = head.due, max(to, head.due-ms.shift(head.due, ms.now))
 		}
 	}
 	if to = max(to, ms.now, 0); to < from {

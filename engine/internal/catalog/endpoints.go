@@ -151,7 +151,7 @@ func (s *endpoints) RotateSecret(ctx context.Context, a account.ID, app fanout.I
 // UpdateHealth stores the values that change gives to FailingSince and Disabled, if they differ. The
 // commands that change returns are committed with them. It calls no hook, and works while the
 // disk is full.
-func (s *endpoints) UpdateHealth(ctx context.Context, a account.ID, app, id fanout.ID, change func(*fanout.Endpoint) [][]byte) (ep fanout.Endpoint, err error) {
+func UpdateHealth(ctx context.Context, s *Service, a account.ID, app, id fanout.ID, change func(*fanout.Endpoint) [][]byte) (ep fanout.Endpoint, err error) {
 	err = s.withApp(ctx, a, app, func(w *write, snap *Snapshot) error {
 		old := snap.Endpoint(id)
 		if old == nil {

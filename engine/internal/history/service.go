@@ -80,7 +80,7 @@ func (s *Service) Attempt(_ context.Context, a account.ID, app, message, id fano
 // MessagesOfEndpoint returns a page of the messages that have a delivery at an endpoint, newest first.
 func (s *Service) MessagesOfEndpoint(_ context.Context, a account.ID, app, endpoint fanout.ID, f fanout.Filter, c Cursor) (fanout.Page[fanout.Progress], error) {
 	return readPage(s, a, app, f, c, (*request).openProgress, func(r *request) (fanout.Page[state.StoredProgress], error) {
-		return r.stored.MessagesOfEndpoint(&r.query, endpoint, r.state.WaitingAt(a, endpoint))
+		return r.stored.With(r.state.WaitingAt(a, endpoint)).MessagesOfEndpoint(&r.query, endpoint)
 	})
 }
 
@@ -91,7 +91,7 @@ func (s *Service) Destinations(_ context.Context, a account.ID, app, message fan
 		if err != nil {
 			return page, err
 		}
-		return r.stored.Destinations(&m, r.query.Cursor, r.state.WaitingWith(a, m.ID))
+		return r.stored.With(r.state.WaitingWith(a, m.ID)).Destinations(&m, r.query.Cursor)
 	})
 }
 
@@ -99,6 +99,6 @@ func (s *Service) Destinations(_ context.Context, a account.ID, app, message fan
 // time that wait there.
 func (s *Service) Stats(_ context.Context, a account.ID, app, endpoint fanout.ID, since, until time.Time) (fanout.Stats, error) {
 	return read(s, a, app, fanout.Filter{}, Cursor{}, func(r *request) (fanout.Stats, error) {
-		return r.stored.Stats(a, app, endpoint, since, until, r.state.WaitingAt(a, endpoint))
+		return r.stored.With(r.state.WaitingAt(a, endpoint)).Stats(a, app, endpoint, since, until)
 	})
 }

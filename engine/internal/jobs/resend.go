@@ -81,7 +81,7 @@ func (s *Service) advanceResend(ctx context.Context, a account.ID, id job.ID) (t
 		return time.Time{}, err
 	}
 	step := messages.JobStep{Job: id, After: next, Last: next.IsZero()}
-	resent, err := s.opts.Messages.ResendAll(ctx, term, a, ep.App, ep.ID, ids, step)
+	resent, err := messages.ResendAll(ctx, s.opts.Messages, term, a, ep.App, ep.ID, ids, step)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -142,7 +142,7 @@ func (s *Service) recoverNow(ctx context.Context, term uint64, j *job.Job, ep *f
 	for left := maxRecoveredNow; left > 0; {
 		ids, next, err := s.selectMessages(j, ep, after, min(left, MaxStepDeliveries))
 		if err == nil && len(ids) > 0 {
-			_, err = s.opts.Messages.ResendAll(ctx, term, j.Account, ep.App, ep.ID, ids, messages.JobStep{})
+			_, err = messages.ResendAll(ctx, s.opts.Messages, term, j.Account, ep.App, ep.ID, ids, messages.JobStep{})
 		}
 		if err != nil {
 			return err

@@ -206,7 +206,7 @@ func (m *Monitor) disable(at *Attempt) {
 // updateHealth reports whether the change was committed. If not, a later attempt makes it.
 func (m *Monitor) updateHealth(at *Attempt, change func(*fanout.Endpoint) [][]byte) bool {
 	c, ep := m.service.core, at.Endpoint
-	_, err := m.service.catalog.UpdateHealth(context.Background(), at.account(), ep.App, ep.ID, change)
+	_, err := catalog.UpdateHealth(context.Background(), m.service.catalog, at.account(), ep.App, ep.ID, change)
 	if err != nil && !errors.Is(err, fanout.ErrNotFound) && !errors.Is(err, core.ErrNotLeader) && c.Err() == nil {
 		c.Logger.Warn("the health of an endpoint could not be stored",
 			"account", at.account(), "endpoint", fanout.EndpointPrefix.Format(ep.ID), "error", err)

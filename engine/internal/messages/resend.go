@@ -53,7 +53,7 @@ type JobStep struct {
 
 // ResendAll is like Resend for up to command.MaxControlled messages, with one command. It skips
 // those that are gone, have no payload or have a resend pending.
-func (s *Service) ResendAll(ctx context.Context, term uint64, a account.ID, app, endpoint fanout.ID, messages []delivery.ID, step JobStep) (resent int, err error) {
+func ResendAll(ctx context.Context, s *Service, term uint64, a account.ID, app, endpoint fanout.ID, messages []delivery.ID, step JobStep) (resent int, err error) {
 	_, ep, err := s.admitTo(a, app, endpoint)
 	if err != nil {
 		return 0, err

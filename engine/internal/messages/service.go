@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/protocol"
 	"github.com/harepost/harepost/engine/internal/vault"
+	"github.com/harepost/harepost/engine/job"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/keylock"
 )
@@ -56,6 +57,8 @@ type Options struct {
 	// Probe ends a failing endpoint's wait for its next attempt. A user who resends, tests or edits
 	// has probably repaired the endpoint, and is waiting for the result.
 	Probe func(a account.ID, endpoint fanout.ID)
+
+	StartTask func(context.Context, account.ID, fanout.Selection) (job.Job, error) // for Recover
 }
 
 // A Service creates and resends messages. It is safe for concurrent use.

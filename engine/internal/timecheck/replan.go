@@ -78,7 +78,7 @@ func (s *Service) replan(term uint64, a account.ID, leap clock.Leap) (moved int,
 		var moves []command.Move
 		now := c.Now().UnixMilli()
 		err := c.Read(func(st *state.State) (err error) {
-			moves, cursor, err = st.Misplanned(a, leap, now, cursor, stepDeliveries)
+			moves, cursor, err = st.Misplanned(a, leap.Shift, now, cursor, stepDeliveries)
 			return err
 		})
 		if err == nil && len(moves) > 0 {

@@ -82,7 +82,7 @@ func (f *fixture) pageCases() []pageCase {
 	}
 	attempted := func(filter fanout.Filter) read {
 		return func(m *Message) (int, error) {
-			return itemCount(f.MessagesOfEndpoint(query(m, filter), testEndpoint, nil))
+			return itemCount(f.MessagesOfEndpoint(query(m, filter), testEndpoint))
 		}
 	}
 	rareType, rareChannel := fanout.Filter{EventTypes: []string{"rare"}}, fanout.Filter{Channel: "rare"}
@@ -105,7 +105,7 @@ func (f *fixture) pageCases() []pageCase {
 			return 1, err
 		}},
 		{"stats", func(m *Message) (int, error) {
-			_, err := f.Stats(testAccount, testApp, testEndpoint, m.ID.Time().Add(-28*day), m.ID.Time(), nil)
+			_, err := f.Stats(testAccount, testApp, testEndpoint, m.ID.Time().Add(-28*day), m.ID.Time())
 			return 1, err
 		}},
 	}

@@ -163,7 +163,12 @@ func (m *model) inMemoryAt(q *Query, endpoint fanout.ID) []Waiting {
 func isSuccess(at fanout.Attempt) bool { return at.Status == fanout.Success }
 
 func (p *pair) progress() Progress {
-	want := Progress{Message: p.message.Message, Endpoint: p.scheduled.Endpoint, Status: p.status()}
+	want := Progress{Message: p.message.Message, Endpoint: p.scheduled.Endpoint, Status: p.status(), Last: fanout.Pending}
+	if slices.ContainsFunc(p.attempts, isSuccess) {
+		want.Last = fanout.Success
+	} else if len(p.attempts) > 0 {
+		want.Last = fanout.Fail
+	}
 	if p.pending {
 		want.Delivery, want.Next = p.scheduled.ID, cmp.Or(p.due, p.message.ID.Time())
 	}
@@ -305,7 +310,7 @@ func (m *model) checkIndexedLists() {
 	}
 	checkPaging(m, q, m.cutoff, messages, m.Messages)
 	checkPaging(m, q, time.Time{}, attempted, func(q *Query) (fanout.Page[Progress], error) {
-		return m.MessagesOfEndpoint(q, modelEndpoints[n], m.inMemoryAt(q, modelEndpoints[n]))
+		return m.With(m.inMemoryAt(q, modelEndpoints[n])).MessagesOfEndpoint(q, modelEndpoints[n])
 	})
 	checkPaging(m, q, m.cutoff, attempts, func(q *Query) (fanout.Page[fanout.Attempt], error) {
 		return publicAttempts(m.AttemptsOfEndpoint(q, modelEndpoints[n]))
@@ -344,7 +349,7 @@ func (m *model) checkListsOfMessage() {
 	} else if !want.Done {
 		want.Items = want.Items[:c.Limit]
 	}
-	if got, err := m.Destinations(&msg.Message, c, m.inMemory(func(p *pair) bool { return p.message == msg })); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := m.With(m.inMemory(func(p *pair) bool { return p.message == msg })).Destinations(&msg.Message, c); err != nil || !reflect.DeepEqual(got, want) {
 		m.t.Fatalf("Destinations(%+v) = %+v, %v; want %+v", c, got, err, want)
 	}
 }
@@ -366,7 +371,7 @@ func (m *model) checkStats() {
 		}
 	}
 	stats := fanout.Stats{Success: counts[fanout.Success], Fail: counts[fanout.Fail], Pending: counts[fanout.Pending], Sending: counts[fanout.Sending]}
-	if got, err := m.Stats(q.Account, q.App, modelEndpoints[n], since, until, m.inMemoryAt(&q, modelEndpoints[n])); err != nil || got != stats {
+	if got, err := m.With(m.inMemoryAt(&q, modelEndpoints[n])).Stats(q.Account, q.App, modelEndpoints[n], since, until); err != nil || got != stats {
 		m.t.Fatalf("Stats(%v, %v) = %+v, %v; want %+v", since, until, got, err, stats)
 	}
 }

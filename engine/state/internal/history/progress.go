@@ -85,6 +85,11 @@ type Progress struct {
 	Endpoint fanout.ID
 	Status   fanout.Status
 
+	// Last is Success once the message has arrived, and Fail after other attempts.
+	//
+	// Deprecated: use Status.
+	Last fanout.Status
+
 	// For a pending delivery.
 	Delivery delivery.ID
 	Next     time.Time // when its next attempt is due
@@ -108,6 +113,11 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 	p := Progress{Message: *m, Endpoint: endpoint, Status: fanout.Pending}
 	prefix := endpointPrefix(keys.SpaceAttempt, v.account, m.ID, endpoint)
 	attempted, arrived := v.outcome(prefix)
+	if p.Last = fanout.Pending; arrived {
+		p.Last = fanout.Success
+	} else if attempted {
+		p.Last = fanout.Fail
+	}
 	var due int64
 	if holds := v.in(keys.SpaceHold); holds.find(inSpace(keys.SpaceHold, prefix)) {
 		r := wire.NewReader(holds.value())
@@ -116,9 +126,7 @@ func (v *view) progress(m *Message, endpoint fanout.ID, inMemory []Waiting) (Pro
 			p.Status = fanout.Sending
 		}
 	} else if attempted {
-		if p.Status = fanout.Fail; arrived {
-			p.Status = fanout.Success
-		}
+		p.Status = p.Last
 		return p, true
 	} else if i := slices.IndexFunc(inMemory, func(w Waiting) bool { return w.Message == m.ID && w.Endpoint == endpoint }); i >= 0 {
 		p.Delivery, due = m.ID.ForEndpoint(endpoint), inMemory[i].Due
@@ -146,16 +154,16 @@ func (r Reader) Arrived(a account.ID, message delivery.ID, endpoint fanout.ID) (
 	return arrived, err
 }
 
-// MessagesOfEndpoint returns a page of the messages that have a delivery at an endpoint. inMemory
-// holds the endpoint's in-memory deliveries.
-func (r Reader) MessagesOfEndpoint(q *Query, endpoint fanout.ID, inMemory []Waiting) (fanout.Page[Progress], error) {
+// MessagesOfEndpoint returns a page of the messages that have a delivery at an endpoint.
+// Pass the endpoint's in-memory deliveries to With first.
+func (r Reader) MessagesOfEndpoint(q *Query, endpoint fanout.ID) (fanout.Page[Progress], error) {
 	f := &q.Filter
 	s := q.search(keys.SpaceProgressIndex, endpoint, progressClasses(f))
 	byMessage := make(map[delivery.ID][]Waiting)
 	if s.classes(byte(unattempted)) {
-		for i, w := range inMemory {
+		for i, w := range r.inMemory {
 			if selects(f, w.EventType, w.Channels) && s.contains(w.Message) {
-				s.unindexed, byMessage[w.Message] = append(s.unindexed, w.Message), inMemory[i:i+1]
+				s.unindexed, byMessage[w.Message] = append(s.unindexed, w.Message), r.inMemory[i:i+1]
 			}
 		}
 	}
@@ -177,11 +185,11 @@ func selects(f *fanout.Filter, eventType string, channels []string) bool {
 }
 
 // Destinations returns a page of the endpoints at which a message has a delivery, ordered by id.
-// inMemory holds the message's in-memory deliveries.
-func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID], inMemory []Waiting) (page fanout.Page[Progress], err error) {
+// Pass the message's in-memory deliveries to With first.
+func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID]) (page fanout.Page[Progress], err error) {
 	err = r.read(m.Account, func(v *view) {
 		var endpoints []fanout.ID
-		for _, w := range inMemory {
+		for _, w := range r.inMemory {
 			endpoints = append(endpoints, w.Endpoint)
 		}
 		for _, space := range [...]byte{keys.SpaceAttempt, keys.SpaceHold} {
@@ -196,7 +204,7 @@ func (r Reader) Destinations(m *Message, at fanout.Cursor[fanout.ID], inMemory [
 		endpoints = slices.DeleteFunc(endpoints, func(e fanout.ID) bool { return !at.From.IsZero() && compare(e, at.From) <= 0 })
 		slices.SortFunc(endpoints, compare)
 		page = fillPage(slices.Values(slices.Compact(endpoints)), at.Limit, at.Back,
-			func(e fanout.ID) (Progress, bool) { return v.progress(m, e, inMemory) })
+			func(e fanout.ID) (Progress, bool) { return v.progress(m, e, r.inMemory) })
 	})
 	return page, err
 }

@@ -21,10 +21,18 @@ import (
 type Reader struct {
 	db    *pebbledb.DB
 	moves *int // if not nil, counts the seeks and steps of cursors
+
+	inMemory []Waiting
 }
 
 // NewReader returns a Reader of db.
 func NewReader(db *pebbledb.DB) Reader { return Reader{db: db} }
+
+// With returns a Reader that adds in-memory deliveries to the progress of messages and to Stats.
+func (r Reader) With(inMemory []Waiting) Reader {
+	r.inMemory = inMemory
+	return r
+}
 
 // Message returns a message, or fanout.ErrNotFound.
 func (r Reader) Message(a account.ID, id delivery.ID) (Message, error) {

@@ -13,8 +13,8 @@ import (
 // each whole minute with attempts, and the index for the partial minutes at both ends.
 //
 // It also counts the messages of that time that wait at the endpoint, at the cost of an index entry
-// each. inMemory holds the endpoint's in-memory deliveries.
-func (r Reader) Stats(a account.ID, app, endpoint fanout.ID, since, until time.Time, inMemory []Waiting) (stats fanout.Stats, err error) {
+// each. Pass the endpoint's in-memory deliveries to With first.
+func (r Reader) Stats(a account.ID, app, endpoint fanout.ID, since, until time.Time) (stats fanout.Stats, err error) {
 	w := between(since, until)
 	from, to := w.lower.UnixMilli(), w.upper.UnixMilli()
 	wholeFrom := min((from+minuteMillis-1)/minuteMillis*minuteMillis, to)
@@ -25,7 +25,7 @@ func (r Reader) Stats(a account.ID, app, endpoint fanout.ID, since, until time.T
 		v.countEntries(&sum, list, from, wholeFrom)
 		v.countMinutes(&sum, list, wholeFrom, wholeTo)
 		v.countEntries(&sum, list, wholeTo, to)
-		v.countWaiting(&stats, list, w, endpoint, inMemory)
+		v.countWaiting(&stats, list, w, endpoint, r.inMemory)
 	})
 	stats.Success, stats.Fail = int64(sum[0]), int64(sum[attemptFailed])
 	return stats, err
