@@ -3,8 +3,9 @@
 //
 // testdata/releases.txt names the releases. Each has a folder in testdata, with one list of its
 // items for each of these interfaces. A test collects the same [Items] from the code and calls
-// [Keep], which fails if a listed item is missing. Additions pass. Comparing Go names needs each
-// release's source, so only `make compat` does it; the other checks are ordinary tests.
+// [Keep], which fails if a listed item is missing. Additions pass, except for Go names: a new
+// one needs its reason in testdata/new-names.txt. Comparing Go names needs each release's source, so
+// only `make compat` does it, with tools/gochanges; the other checks are ordinary tests.
 //
 // A break that corrects a wrong result is accepted by a line in
 // testdata/exceptions.txt, which has its reason.
@@ -12,7 +13,7 @@
 // # Closing a release
 //
 //  1. Add its version and commit to testdata/releases.txt. The cluster's upgrade test then starts
-//     from it.
+//     from it. Delete the names in testdata/new-names.txt.
 //  2. With the code of that commit, run HAREPOST_COMPAT=write make compat, which writes its lists.
 //     A list that exists is never written again.
 //  3. Put data directories that it wrote into test/e2e/testdata, with a test that opens them.

@@ -50,19 +50,63 @@ func TestCompatGoNamesAreKept(t *testing.T) {
 	if program == "" {
 		t.Skip("make compat compares the Go names")
 	}
-	breaks := map[string][]Break{}
-	for _, version := range releases(t) {
+	breaks, versions := map[string][]Break{}, releases(t)
+	var found map[string][]string // by list, against the last release
+	for _, version := range versions {
 		cmd := exec.CommandContext(t.Context(), program, harnesstest.ReleasedSource(t, version), Root(t))
 		cmd.Stderr = t.Output()
-		changes, err := cmd.Output()
+		lines, err := cmd.Output()
 		if err != nil {
 			t.Fatalf("compare the Go names with release %s: %v", version, err)
 		}
-		for change := range strings.Lines(string(changes)) {
-			breaks[version] = append(breaks[version], Break{strings.TrimSpace(change), "programs that use it may not compile"})
+		found = map[string][]string{}
+		for line := range strings.Lines(string(lines)) {
+			list, item, _ := strings.Cut(strings.TrimSpace(line), ": ")
+			found[list] = append(found[list], item)
+		}
+		for _, change := range found["go"] {
+			breaks[version] = append(breaks[version], Break{change, "programs that use it may not compile"})
 		}
 	}
 	report(t, "go", breaks)
+	for _, name := range found["go-unnameable"] {
+		t.Errorf("exported names show the type %s, which other modules cannot name: stop showing it, or add an alias", name)
+	}
+	for _, use := range found["go-deprecated"] {
+		t.Errorf("a deprecated name is used: %s", use)
+	}
+	listed := newNames(t)
+	for _, name := range found["go-new"] {
+		if !slices.Contains(listed, name) {
+			t.Errorf("%s is a new exported name: unexport it, or list it with its reason in %s", name, newNamesFile)
+		}
+	}
+	for _, name := range listed {
+		if !slices.Contains(found["go-new"], name) {
+			t.Errorf("%s is not a new name: delete it from %s", name, newNamesFile)
+		}
+	}
+}
+
+const newNamesFile = "test/compat/testdata/new-names.txt"
+
+// newNames returns the names in newNamesFile. Each paragraph there begins with its reason.
+func newNames(t *testing.T) (names []string) {
+	text, err := os.ReadFile(filepath.Join(Root(t), newNamesFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for paragraph := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
+		if !strings.HasPrefix(paragraph, "# ") {
+			t.Errorf("%s has no reason for %q", newNamesFile, paragraph)
+		}
+		for line := range strings.Lines(paragraph) {
+			if !strings.HasPrefix(line, "#") {
+				names = append(names, strings.Fields(line)...)
+			}
+		}
+	}
+	return names
 }
 
 // An exception for an unknown list would be silently ignored.

@@ -16,31 +16,44 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: gochanges OLD NEW")
 		os.Exit(2)
 	}
-	var versions [2]*apidiff.Module
-	for i, dir := range os.Args[1:] {
-		var err error
-		if versions[i], err = load(dir); err != nil {
-			fmt.Fprintln(os.Stderr, "gochanges:", err)
-			os.Exit(1)
-		}
+	lines, err := check(os.Args[1], os.Args[2])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "gochanges:", err)
+		os.Exit(1)
 	}
-	for _, change := range compare(versions[0], versions[1]) {
-		fmt.Println(change)
+	for _, line := range lines {
+		fmt.Println(line)
 	}
 }
 
-// compare returns the incompatible changes from released to current. It modifies current.
-func compare(released, current *apidiff.Module) []string {
-	restoreNames(released, current)
-	var changes []string
+// check returns the sorted lines of the output for the module in two directories.
+func check(releasedDir, currentDir string) (lines []string, err error) {
+	released, _, err := load(releasedDir, 0)
+	if err != nil {
+		return nil, err
+	}
+	current, loaded, err := load(currentDir, packages.NeedSyntax|packages.NeedTypesInfo)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range unnameable(current) {
+		lines = append(lines, "go-unnameable: "+name)
+	}
+	for _, use := range deprecatedUses(loaded) {
+		lines = append(lines, "go-deprecated: "+use)
+	}
+	lines = append(lines, memberChanges(released, current)...)
+	restoreNames(released, current) // last, because it modifies the types
 	for _, change := range moduleChanges(released, current).Changes {
+		message := strings.TrimPrefix(strings.ReplaceAll(change.Message, released.Path+"/", ""), "./")
 		if !change.Compatible {
-			message := strings.ReplaceAll(change.Message, released.Path+"/", "")
-			changes = append(changes, strings.TrimPrefix(message, "./"))
+			lines = append(lines, "go: "+message)
+		} else if name, added := strings.CutSuffix(message, ": added"); added {
+			lines = append(lines, "go-new: "+strings.TrimPrefix(name, "package "))
 		}
 	}
-	slices.Sort(changes)
-	return changes
+	slices.Sort(lines)
+	return lines, nil
 }
 
 // moduleChanges runs apidiff and keeps its warnings off standard output, which holds the result.
@@ -50,15 +63,15 @@ func moduleChanges(released, current *apidiff.Module) apidiff.Report {
 	return apidiff.ModuleChanges(released, current)
 }
 
-// load returns the packages of the module in dir that other modules can import.
-func load(dir string) (*apidiff.Module, error) {
+// load returns the packages of the module in dir that other modules can import, and all of them.
+func load(dir string, mode packages.LoadMode) (*apidiff.Module, []*packages.Package, error) {
 	loaded, err := packages.Load(&packages.Config{
 		Dir:  dir,
 		Env:  append(os.Environ(), "GOWORK=off"),
-		Mode: packages.NeedName | packages.NeedFiles | packages.NeedTypes | packages.NeedModule,
+		Mode: mode | packages.NeedName | packages.NeedFiles | packages.NeedTypes | packages.NeedModule,
 	}, "./...")
 	if err != nil {
-		return nil, fmt.Errorf("load %s: %w", dir, err)
+		return nil, nil, fmt.Errorf("load %s: %w", dir, err)
 	}
 	module := &apidiff.Module{}
 	for _, p := range loaded {
@@ -74,9 +87,9 @@ func load(dir string) (*apidiff.Module, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("load %s: %w", dir, err)
+		return nil, nil, fmt.Errorf("load %s: %w", dir, err)
 	}
-	return module, nil
+	return module, loaded, nil
 }
 
 // importable reports whether programs may rely on the package at a path in the module.

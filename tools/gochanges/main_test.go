@@ -6,12 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"golang.org/x/exp/apidiff"
 )
 
-// loadText loads a module of files, each after a line "== NAME".
-func loadText(t *testing.T, files string) (*apidiff.Module, error) {
+// writeModule writes a module of files, each after a line "== NAME", and returns its directory.
+func writeModule(t *testing.T, files string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for part := range strings.SplitSeq("go.mod\nmodule example.com/m\n\ngo 1.26\n"+files, "== ") {
@@ -24,16 +22,22 @@ func loadText(t *testing.T, files string) (*apidiff.Module, error) {
 			t.Fatal(err)
 		}
 	}
-	return load(dir)
+	return dir
 }
 
-func mustLoad(t *testing.T, files string) *apidiff.Module {
+// expect checks the lines whose list has the prefix.
+func expect(t *testing.T, name, released, current, prefix string, want ...string) {
 	t.Helper()
-	m, err := loadText(t, files)
-	if err != nil {
-		t.Fatal(err)
+	lines, err := check(writeModule(t, released), writeModule(t, current))
+	var got []string
+	for _, line := range lines {
+		if item, ok := strings.CutPrefix(line, prefix); ok {
+			got = append(got, item)
+		}
 	}
-	return m
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("%s: %q, %v; want %q", name, got, err, want)
+	}
 }
 
 const released = `== p/p.go
@@ -55,16 +59,14 @@ func List() []p.Item { return nil }
 `
 
 func TestCompare(t *testing.T) {
-	old := mustLoad(t, released)
 	f := func(name, current string, want ...string) {
 		t.Helper()
-		if changes := compare(old, mustLoad(t, current)); !slices.Equal(changes, want) {
-			t.Errorf("%s: %q, want %q", name, changes, want)
-		}
+		expect(t, name, released, current, "go: ", want...)
 	}
 	edit := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(released) }
 	f("the same", released)
-	f("additions", edit("Name string", "Name, Label string", "func Open", "func Close() {}\n\nfunc Open")+"== r/r.go\npackage r\n")
+	expect(t, "additions", released, edit("Name string", "Name, Label string", "func Open", "func (Item) Close() {}\n\nfunc Open")+"== r/r.go\npackage r\n",
+		"go", "-new: p.Item.Close", "-new: p.Item.Label", "-new: r")
 	f("a changed signature", edit("Open(name string)", "Open(name string, size int)"),
 		"p.Open: changed from func(string) (Item, error) to func(string, int) (Item, error)")
 	f("a method added to an interface", edit("Get(string) string", "Get(string) string; Put(string)"), "p.Store.Put: added")
@@ -85,14 +87,56 @@ func TestCompare(t *testing.T) {
 func TestCompareSkipsUnimportablePackages(t *testing.T) {
 	const hidden = "== internal/a.go\npackage a\n\nfunc F() {}\n== p/internal/q/b.go\npackage q\n\nfunc F() {}\n== cmd/c.go\npackage main\n\nfunc F() {}\n\nfunc main() {}\n" +
 		"== bench/d.go\npackage bench\n\nfunc F() {}\n== bench/report/e.go\npackage report\n\nfunc F() {}\n== api/apitest/f.go\npackage apitest\n\nfunc F() {}\n== docs/g_test.go\npackage docs\n"
-	changes := compare(mustLoad(t, hidden+"== p/p.go\npackage p\n\nfunc F() {}\n"), mustLoad(t, "== p/p.go\npackage p\n"))
-	if want := []string{"p.F: removed"}; !slices.Equal(changes, want) {
-		t.Errorf("%q, want %q", changes, want)
+	expect(t, "removed", hidden+"== p/p.go\npackage p\n\nfunc F() {}\n", "== p/p.go\npackage p\n", "", "go: p.F: removed")
+}
+
+func TestMembersOfAliasedInternalTypesAreCompared(t *testing.T) {
+	const files = "== p/p.go\npackage p\n\nimport \"example.com/m/internal/in\"\n\ntype T = in.T\n" +
+		"== internal/in/in.go\npackage in\n\ntype T struct{ A int }\n\nfunc (*T) F(a int) {}\n\nfunc (T) G(b int) {}\n"
+	expect(t, "members", files, strings.NewReplacer("A int", "B int", "a int", "a bool", "b int", "c int").Replace(files), "",
+		"go-new: p.T.B", "go: p.T.A: removed", "go: p.T.F: changed from func(int) to func(bool)")
+}
+
+func TestUnnameableTypesAreFound(t *testing.T) {
+	const files = `== internal/in/in.go
+package in
+
+type (
+	Aliased struct {
+		Field   []*Field
+		private Private
+		embedded
 	}
+	embedded struct{}
+	Field    int
+	Private  int
+	Key      int
+	Promoted int
+)
+
+func (*embedded) Get(func(map[Key]error)) Promoted { return 0 }
+== p/p.go
+package p
+
+import "example.com/m/internal/in"
+
+type Aliased = in.Aliased
+
+type option int
+
+type Store interface{ Set(...option) Aliased }
+`
+	expect(t, "unnameable", files, files, "go-unnameable: ", "internal/in.Field", "internal/in.Key", "internal/in.Promoted", "p.option")
+}
+
+func TestUsesOfDeprecatedNamesAreFound(t *testing.T) {
+	const files = released + "== p/deprecated.go\npackage p\n\nconst Most = 1\n\nfunc (Item) Len() int { return Most }\n" +
+		"== p/use.go\npackage p\n\nvar _ = Item{}.Len() + Item{}.Size()\n== q/use.go\npackage q\n\nimport \"example.com/m/p\"\n\nvar _ = p.Most\n"
+	expect(t, "uses", files, files, "go-deprecated: ", "p.Len in p/use.go", "p.Most in q/use.go")
 }
 
 func TestLoadRejectsCompileErrors(t *testing.T) {
-	if m, err := loadText(t, "== p/p.go\npackage p\n\nfunc F() int {}\n"); err == nil {
+	if m, _, err := load(writeModule(t, "== p/p.go\npackage p\n\nfunc F() int {}\n"), 0); err == nil {
 		t.Errorf("loaded %v, want an error", m.Packages)
 	}
 }
