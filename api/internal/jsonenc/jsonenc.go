@@ -9,6 +9,7 @@
 package jsonenc
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -99,7 +100,11 @@ func (e *encoder) placeRaw(enc *jsontext.Encoder, value Raw) error {
 }
 
 func (e *encoder) appendWithRaws(b, text []byte) []byte {
-	from := 0
+	from, size := 0, len(text)+len("\n")
+	for _, raw := range e.raws {
+		size += len(raw.value)
+	}
+	b = slices.Grow(b, size)
 	for _, raw := range e.raws {
 		b = append(append(b, text[from:raw.end-len("null")]...), raw.value...)
 		from = raw.end
