@@ -128,7 +128,13 @@ func scanString(b []byte, i int) int {
 	if byteAt(b, i) != '"' {
 		return notScanned
 	}
-	for i++; ; {
+	for i++; i != notScanned; {
+		for ; i+8 <= len(b); i += 8 {
+			if special := specialBytes(binary.LittleEndian.Uint64(b[i : i+8])); special != 0 {
+				i += bits.TrailingZeros64(special) / 8
+				break
+			}
+		}
 		switch c := byteAt(b, i); {
 		case c == '"':
 			return i + 1
@@ -137,14 +143,10 @@ func scanString(b []byte, i int) int {
 		case c < ' ':
 			return notScanned
 		default:
-			for i++; i+8 <= len(b); i += 8 {
-				if special := specialBytes(binary.LittleEndian.Uint64(b[i : i+8])); special != 0 {
-					i += bits.TrailingZeros64(special) / 8
-					break
-				}
-			}
+			i++
 		}
 	}
+	return notScanned
 }
 
 // specialBytes sets the top bit of the lowest byte of word that is a quote, a backslash or a
