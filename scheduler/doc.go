@@ -23,13 +23,13 @@
 //	        diskNext
 //	           |
 //	...........|.......................................  queue of one URL
-//	in memory  |  on disk; in memory only if unflushed
+//	  loaded   |  on disk; loaded only if not yet stored
 //	  or busy  |
 //
-// An item is unflushed ("young" in identifiers) from Add until StoredBelow passes its log entry. It
-// may be missing from the disk queue until then, so it stays in memory regardless of its position.
-// All items before diskNext are in memory or busy. Items at or past diskNext are not started until
-// a page has filled the gap before them, except for first attempts that are already in memory.
+// An in-memory item, as in package state, becomes a stored item when StoredBelow passes its log
+// entry. It may be missing from the disk queue until then, so it stays loaded at any position.
+// All items before diskNext are loaded or busy. Items at or past diskNext are not started until
+// a page has filled the gap before them, except for first attempts that are already loaded.
 // These rules follow:
 //
 //   - A stored item at or past diskNext is dropped from memory and read back later.
@@ -40,9 +40,9 @@
 //     in the same way, a bounded number of items per call.
 //   - When few stored items are left and diskNext is due, the URL asks for a page.
 //
-// Memory thus holds the unflushed items, the busy items, and at most HeadItems stored items per URL
+// Memory thus holds the in-memory items, the busy items, and at most HeadItems stored items per URL
 // (fewer as memory fills, see Options.MemoryItems), plus the tails of failing URLs. The caller
-// bounds the unflushed items by keeping the disk close behind its log.
+// bounds the in-memory items by keeping the disk close behind its log.
 //
 // # Item states
 //

@@ -8,8 +8,8 @@ type queueHeads struct {
 
 	storedBelow   uint64   // items of log entries before it are on disk
 	young         itemList // waiting items not known to be on disk, in log order
-	youngAccounts int      // accounts with unflushed items
-	youngFast     int      // unflushed items of URLs in the fast band
+	youngAccounts int      // accounts with in-memory items
+	youngFast     int      // in-memory items of URLs in the fast band
 	stored        int      // waiting items in memory that are on disk
 	hand          urlRef   // the URL that trimNext trimmed last
 	scratch       []itemRef
@@ -70,7 +70,7 @@ func (h *queueHeads) forget(i itemRef) {
 	h.items.put(i)
 }
 
-// countYoung adds n, which may be negative, to the counts of unflushed items.
+// countYoung adds n, which may be negative, to the counts of in-memory items.
 func (h *queueHeads) countYoung(u *url, n int32) {
 	u.young += n
 	if u.band == bandFast {

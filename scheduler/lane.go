@@ -48,7 +48,7 @@ type lane struct {
 type account struct {
 	id        uint64
 	lanes     int32
-	young     int32 // unflushed items, see Young
+	young     int32 // in-memory items, see Young
 	suspended bool  // see Suspend
 	shares    [bands]share
 }

@@ -28,7 +28,7 @@ type url struct {
 	waiting [classes]itemRef // heap roots of the waiting items
 	newest  itemRef          // an item in waiting[Fresh], or 0; see itemHeap.pushAfter
 	stored  itemList         // waiting items that are on disk
-	young   int32            // number of unflushed waiting items
+	young   int32            // number of in-memory waiting items
 	busy    int32            // taken by Next, not recorded
 	flights int32            // attempts in flight
 	turn    uint8            // index into classTurns

@@ -1,10 +1,9 @@
 package scheduler
 
-// Young returns how many items of an account wait in memory and are not known to
-// be on disk.
+// Young returns how many of an account's in-memory items wait.
 func (s *Scheduler) Young(account uint64) int {
 	return int(s.accounts.at(s.byAccount[account]).young)
 }
 
-// YoungAccounts returns the number of accounts with unflushed items.
+// YoungAccounts returns the number of accounts with in-memory items.
 func (s *Scheduler) YoungAccounts() int { return s.heads.youngAccounts }
