@@ -24,7 +24,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/messages"
 	"github.com/harepost/harepost/engine/internal/reads"
 	"github.com/harepost/harepost/engine/internal/retention"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/internal/space"
 	"github.com/harepost/harepost/engine/internal/stats"
 	"github.com/harepost/harepost/engine/internal/timecheck"
@@ -139,7 +139,7 @@ func newEngine(dir string, o Options) *Engine {
 		Certain:  e.resumeUndecided,
 	})
 	e.commits.init(e)
-	inspect := func() *schedule.Inspector { return e.dispatcher().Inspector() }
+	inspect := func() *schedbridge.Inspector { return e.dispatcher().Inspector() }
 
 	e.limiter = admission.NewLimiter(e.ratePerMinute)
 	e.lookups = admission.NewLookups()

@@ -56,7 +56,7 @@ var rules = []rule{
 	{Record, "engine/internal/dispatch.(*Dispatcher).record", ""},
 	{Schedule, "scheduler.", ""},
 	{Schedule, "engine/internal/dispatch.(*Dispatcher)", ""},
-	{Schedule, "engine/internal/schedule.(*Inspector)", ""},
+	{Schedule, "engine/internal/schedbridge.(*Inspector)", ""},
 
 	{Record, "engine/command.AppendAttempt", ""},
 	{Record, "engine/internal/meter.(*Metrics).ObserveAttempt", ""},

@@ -16,7 +16,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -104,9 +104,9 @@ func Accept(t testing.TB, c *core.Core, a account.ID, body string) delivery.ID {
 }
 
 // Inspect returns a source of inspectors for sched.
-func Inspect(c *core.Core, sched *scheduler.Scheduler) func() *schedule.Inspector {
-	in := schedule.NewInspector(new(sync.Mutex), sched, func() time.Time { return c.Now() })
-	return func() *schedule.Inspector { return in }
+func Inspect(c *core.Core, sched *scheduler.Scheduler) func() *schedbridge.Inspector {
+	in := schedbridge.NewInspector(new(sync.Mutex), sched, func() time.Time { return c.Now() })
+	return func() *schedbridge.Inspector { return in }
 }
 
 // A directLog applies commands to the state without storing them.

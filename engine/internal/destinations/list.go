@@ -8,7 +8,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
@@ -176,14 +176,14 @@ func (q *DestinationQuery) selects(d *Destination, now time.Time) bool {
 func (s *Service) eachLane(a account.ID, after uint64, fn func(*Destination) bool) {
 	l := state.Lane{Account: a, Destination: after}
 	for {
-		ids := append(s.inspect().LanesAfter(l), s.core.State().Directory().SettingsAfter(l, schedule.LanesPerLock)...)
+		ids := append(s.inspect().LanesAfter(l), s.core.State().Directory().SettingsAfter(l, schedbridge.LanesPerLock)...)
 		if len(ids) == 0 {
 			return
 		}
 		slices.Sort(ids)
 		ids = slices.Compact(ids)
 		// Beyond LanesPerLock, either source may have IDs that it has not returned yet.
-		for _, id := range ids[:min(len(ids), schedule.LanesPerLock)] {
+		for _, id := range ids[:min(len(ids), schedbridge.LanesPerLock)] {
 			l.Destination = id
 			v, active := s.inspect().Lane(l)
 			d := s.destination(l, &v)
@@ -220,11 +220,11 @@ func (s *Service) destination(l state.Lane, v *scheduler.LaneView) Destination {
 func (s *Service) fromView(l state.Lane, v *scheduler.LaneView) Destination {
 	d := Destination{
 		InFlight: v.InFlight, Limit: v.Limit, Pace: v.Pace,
-		Breaker: v.Breaker, ProbeAt: schedule.WallTimeOrZero(v.ProbeAt), RetryAfterUntil: schedule.WallTimeOrZero(v.HoldUntil), FailingSince: schedule.WallTimeOrZero(v.FailingSince),
+		Breaker: v.Breaker, ProbeAt: schedbridge.WallTimeOrZero(v.ProbeAt), RetryAfterUntil: schedbridge.WallTimeOrZero(v.HoldUntil), FailingSince: schedbridge.WallTimeOrZero(v.FailingSince),
 		Successes: v.Successes, Failures: v.Failures, Throughput: v.Throughput, P50: v.P50, P99: v.P99,
 	}
 	if v.Waits {
-		d.OldestDue, d.WaitingFor = schedule.WallTimeOrZero(v.OldestDue), v.Reason.String()
+		d.OldestDue, d.WaitingFor = schedbridge.WallTimeOrZero(v.OldestDue), v.Reason.String()
 		d.HeldBy = s.heldBy(l, v.HeldBy)
 	}
 	return d

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/account"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -40,7 +40,7 @@ type topLane struct {
 
 // UpdateMetrics scans all lanes and stores their metrics.
 func (s *Service) UpdateMetrics() {
-	now := schedule.Time(s.core.Now())
+	now := schedbridge.Time(s.core.Now())
 	w := new(laneScan)
 	s.core.State().Directory().EachSetting(func(set lane.Setting) {
 		if set.Paused && !set.Name.IsURL() {
@@ -50,13 +50,13 @@ func (s *Service) UpdateMetrics() {
 	s.inspect().EachLane(func(v *scheduler.LaneView) {
 		w.count(v)
 		l := topLane{key: v.Key, pending: int64(v.Young), inFlight: v.InFlight}
-		if b, ok := s.core.State().Backlog(schedule.StateLane(v.Key)); ok {
+		if b, ok := s.core.State().Backlog(schedbridge.StateLane(v.Key)); ok {
 			l.pending += b.Pending
 		}
 		if v.Waits && v.OldestDue <= now {
 			l.oldestDue = v.OldestDue
 			if waitsForServer(v) {
-				w.dispatchLag = max(w.dispatchLag, schedule.WallTime(now).Sub(schedule.WallTime(v.OldestDue)))
+				w.dispatchLag = max(w.dispatchLag, schedbridge.WallTime(now).Sub(schedbridge.WallTime(v.OldestDue)))
 			}
 		}
 		if l.pending > 0 || l.inFlight > 0 {
@@ -65,7 +65,7 @@ func (s *Service) UpdateMetrics() {
 	})
 	w.cut()
 	for i := range w.top {
-		w.top[i].name = s.NameOf(schedule.StateLane(w.top[i].key))
+		w.top[i].name = s.NameOf(schedbridge.StateLane(w.top[i].key))
 	}
 	s.lastScan.Store(w)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -14,7 +14,7 @@ import (
 // A Service describes and configures destinations. It is safe for concurrent use.
 type Service struct {
 	core        *core.Core
-	inspect     func() *schedule.Inspector
+	inspect     func() *schedbridge.Inspector
 	maxSettings int
 
 	settings settingLocks
@@ -25,7 +25,7 @@ type Service struct {
 
 // New returns a Service. inspect returns the current term's scheduler, and maxSettings bounds the
 // settings of each account.
-func New(c *core.Core, inspect func() *schedule.Inspector, maxSettings int) *Service {
+func New(c *core.Core, inspect func() *schedbridge.Inspector, maxSettings int) *Service {
 	return &Service{core: c, inspect: inspect, maxSettings: maxSettings}
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/catalog"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
@@ -25,7 +25,7 @@ import (
 type Dispatcher struct {
 	opts      *Options
 	term      uint64
-	inspector *schedule.Inspector
+	inspector *schedbridge.Inspector
 	rates     catalog.Rates // of endpoints; owned by the applier
 
 	mu       sync.Mutex
@@ -74,7 +74,7 @@ func New(o *Options, term uint64) *Dispatcher {
 		rearm:     make(chan struct{}, 1),
 		stopTimer: make(chan struct{}),
 	}
-	d.inspector = schedule.NewInspector(&d.mu, d.sched, o.Core.Now)
+	d.inspector = schedbridge.NewInspector(&d.mu, d.sched, o.Core.Now)
 	return d
 }
 
@@ -82,9 +82,9 @@ func New(o *Options, term uint64) *Dispatcher {
 func (d *Dispatcher) Term() uint64 { return d.term }
 
 // Inspector returns the read-only view of the scheduler.
-func (d *Dispatcher) Inspector() *schedule.Inspector { return d.inspector }
+func (d *Dispatcher) Inspector() *schedbridge.Inspector { return d.inspector }
 
-func (d *Dispatcher) now() scheduler.Time { return schedule.Time(d.opts.Core.Now()) }
+func (d *Dispatcher) now() scheduler.Time { return schedbridge.Time(d.opts.Core.Now()) }
 
 // Start starts the timer, and with it the attempts.
 func (d *Dispatcher) Start() { d.timing.Go(d.runTimer) }
@@ -159,7 +159,7 @@ func (d *Dispatcher) Accepted(entries []state.Entry) (accepted, waiting int) {
 
 // addYoung schedules an accepted in-memory delivery. d.mu must be held once d has started.
 func (d *Dispatcher) addYoung(y *state.Young, index uint64, now scheduler.Time) {
-	d.sched.Add(schedule.LaneKey(y.Lane()), scheduler.Item{
+	d.sched.Add(schedbridge.LaneKey(y.Lane()), scheduler.Item{
 		ID:      scheduler.ID(y.ID),
 		Due:     scheduler.Time(y.Due),
 		Attempt: 1,
@@ -209,7 +209,7 @@ func (d *Dispatcher) Probe(l state.Lane) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.sched.Probe(schedule.LaneKey(l), d.now())
+	d.sched.Probe(schedbridge.LaneKey(l), d.now())
 	d.kick(1)
 }
 
@@ -229,7 +229,7 @@ func (d *Dispatcher) setLimits(set *lane.Setting, l state.Lane, isGone bool) {
 	if isGone || !set.Name.IsURL() {
 		limits := laneLimits(set)
 		limits.Rate = d.rates.Limit(l, set.Rate)
-		d.sched.SetLimits(schedule.LaneKey(l), limits, d.now())
+		d.sched.SetLimits(schedbridge.LaneKey(l), limits, d.now())
 	}
 }
 
@@ -258,7 +258,7 @@ func (d *Dispatcher) Recorded(entries []state.Entry, cookies []core.Cookie, low 
 		retries += d.release(a.lane, a.id, entry.Ignored, now)
 		// A later entry of the commit may have deleted the account, which the scheduler has forgotten.
 		if at := &entry.Attempted; at.Status == delivery.Retrying && !entry.Ignored && dir.Has(at.Account) {
-			d.sched.Add(a.lane, schedule.Item(state.Position{Due: at.NextDue, ID: a.id, Attempt: a.number + 1}, a.url), 0, now)
+			d.sched.Add(a.lane, schedbridge.Item(state.Position{Due: at.NextDue, ID: a.id, Attempt: a.number + 1}, a.url), 0, now)
 			retries++
 		}
 	}
@@ -280,17 +280,17 @@ func (d *Dispatcher) next(now time.Time) (scheduler.Dispatch, bool) {
 		return scheduler.Dispatch{}, false
 	}
 	if d.noLease = !d.opts.Core.Log.MayDispatch(); d.noLease {
-		d.rearmBy(schedule.Time(now) + leaseRetryMillis)
+		d.rearmBy(schedbridge.Time(now) + leaseRetryMillis)
 		return scheduler.Dispatch{}, false
 	}
-	return d.sched.Next(schedule.Time(now))
+	return d.sched.Next(schedbridge.Time(now))
 }
 
 // applyEffect passes a command's canceled and requeued deliveries to the scheduler. It returns the
 // number requeued. d.mu must be held.
 func (d *Dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
 	for _, c := range effect.Canceled {
-		d.sched.Cancel(schedule.LaneKey(c.Lane), scheduler.ID(c.ID))
+		d.sched.Cancel(schedbridge.LaneKey(c.Lane), scheduler.ID(c.ID))
 	}
 	for _, r := range effect.Requeued {
 		if d.sched.Busy(scheduler.ID(r.ID)) {
@@ -304,11 +304,11 @@ func (d *Dispatcher) applyEffect(effect *state.Effect, now scheduler.Time) int {
 }
 
 func (d *Dispatcher) requeue(r state.Requeued, now scheduler.Time) {
-	it := schedule.Item(r.Position, r.URL)
+	it := schedbridge.Item(r.Position, r.URL)
 	if it.Class != scheduler.Fresh { // a fresh item only waited for its ordering key
 		it.Class = scheduler.Replay
 	}
-	d.sched.Add(schedule.LaneKey(r.Lane), it, 0, now)
+	d.sched.Add(schedbridge.LaneKey(r.Lane), it, 0, now)
 }
 
 // release ends a delivery's busy state. If its attempt left no record, and it was requeued
@@ -476,7 +476,7 @@ func (d *Dispatcher) Restore(st *state.State) error {
 	})
 	now := d.now()
 	err = st.Lanes(func(l state.Lane, first state.Position) {
-		d.sched.Restore(schedule.LaneKey(l), schedule.Position(first), now)
+		d.sched.Restore(schedbridge.LaneKey(l), schedbridge.Position(first), now)
 	})
 	if err != nil {
 		return fmt.Errorf("engine: %w", err)

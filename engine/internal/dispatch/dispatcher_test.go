@@ -9,7 +9,7 @@ import (
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 	"github.com/harepost/harepost/transport"
@@ -48,12 +48,12 @@ func TestReplayFoundByPageReadIsAttemptedOnce(t *testing.T) {
 		d := newDispatcher(scheduler.Options{Slots: 4, LaneConcurrency: 4})
 		at := state.Lane{Account: 1, Destination: 2}
 		p := state.Position{Due: 5, ID: delivery.ID{7}, Attempt: attempt}
-		d.sched.Restore(schedule.LaneKey(at), schedule.Position(p), 10)
+		d.sched.Restore(schedbridge.LaneKey(at), schedbridge.Position(p), 10)
 		req, ok := d.sched.NextPage()
 		if !ok {
 			t.Fatal("no page is wanted")
 		}
-		d.sched.AddPage(req, scheduler.Page{Items: []scheduler.Item{schedule.Item(p, 0)}}, 10)
+		d.sched.AddPage(req, scheduler.Page{Items: []scheduler.Item{schedbridge.Item(p, 0)}}, 10)
 		if _, ok := d.sched.Next(10); !ok {
 			t.Fatal("the page brought nothing")
 		}
@@ -101,13 +101,13 @@ func TestAttemptsWaitForTheirRecords(t *testing.T) {
 	for n := range 2 * maxUnrecorded {
 		var id scheduler.ID
 		binary.BigEndian.PutUint64(id[:], uint64(n+1))
-		d.sched.Add(lane, scheduler.Item{ID: id, Due: schedule.Time(now), Attempt: 1}, 1, schedule.Time(now))
+		d.sched.Add(lane, scheduler.Item{ID: id, Due: schedbridge.Time(now), Attempt: 1}, 1, schedbridge.Time(now))
 	}
 	var made []scheduler.ID
 	attempt := func() bool {
 		next, ok := d.next(now)
 		if ok {
-			d.sched.Done(next.Lane, next.Item.ID, scheduler.Ended{Took: time.Millisecond}, schedule.Time(now))
+			d.sched.Done(next.Lane, next.Item.ID, scheduler.Ended{Took: time.Millisecond}, schedbridge.Time(now))
 			made = append(made, next.Item.ID)
 		}
 		return ok

@@ -7,7 +7,7 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/delivery"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -116,12 +116,12 @@ func (d *Dispatcher) finishAttempt(w *worker, hasRecord bool) action {
 	defer d.mu.Unlock()
 	// Read the clock under the lock. A time older than another worker's would park due lanes.
 	now := d.opts.Core.Now()
-	d.sched.Done(w.next.Lane, w.next.Item.ID, w.ended, schedule.Time(now))
+	d.sched.Done(w.next.Lane, w.next.Item.ID, w.ended, schedbridge.Time(now))
 	if w.undecided {
 		d.undecided.add(&w.next)
 	}
 	if !hasRecord {
-		d.release(w.next.Lane, delivery.ID(w.next.Item.ID), true, schedule.Time(now))
+		d.release(w.next.Lane, delivery.ID(w.next.Item.ID), true, schedbridge.Time(now))
 	}
 	if !d.stopping && d.sched.Stats().PagesWanted == 0 && d.takeAttemptLocked(w, now) {
 		return actionAttempt
@@ -160,20 +160,20 @@ func (d *Dispatcher) readPage(req scheduler.PageRequest) (page scheduler.Page, e
 		next   state.Position
 		more   bool
 	)
-	if l, from := schedule.StateLane(req.Lane), schedule.StatePosition(req.From); req.Before == (scheduler.Position{}) {
+	if l, from := schedbridge.StateLane(req.Lane), schedbridge.StatePosition(req.From); req.Before == (scheduler.Position{}) {
 		queued, next, more, err = st.QueuedTo(l, req.URL, from, req.Limit)
 	} else {
-		queued, next, more, err = st.NewestQueuedTo(l, req.URL, from, schedule.StatePosition(req.Before), req.Limit)
+		queued, next, more, err = st.NewestQueuedTo(l, req.URL, from, schedbridge.StatePosition(req.Before), req.Limit)
 	}
 	if err != nil {
 		return page, err
 	}
 	page = scheduler.Page{Items: make([]scheduler.Item, len(queued)), More: more}
 	for i, q := range queued {
-		page.Items[i] = schedule.Item(q.Position, q.URL)
+		page.Items[i] = schedbridge.Item(q.Position, q.URL)
 	}
 	if more {
-		page.Next = schedule.Position(next)
+		page.Next = schedbridge.Position(next)
 	}
 	return page, nil
 }

@@ -3,7 +3,7 @@ package dispatch
 import (
 	"errors"
 
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/scheduler"
 )
@@ -42,7 +42,7 @@ func (d *Dispatcher) ResumeUndecided(st *state.State) {
 	defer d.mu.Unlock()
 	now := d.now()
 	st.EachYoung(func(y *state.Young) {
-		if _, ok := d.undecided.first[schedule.LaneKey(y.Lane())]; ok {
+		if _, ok := d.undecided.first[schedbridge.LaneKey(y.Lane())]; ok {
 			d.addYoung(y, y.Index(), now)
 		}
 	})
@@ -67,5 +67,5 @@ func (d *Dispatcher) rewound() bool {
 // EndWaits ends all waits for a probe or a Retry-After, after the clock has gone back. They were
 // computed by the wrong clock. The scheduler corrects its paces by itself.
 func (d *Dispatcher) EndWaits() {
-	d.inspector.EachLane(func(l *scheduler.LaneView) { d.Probe(schedule.StateLane(l.Key)) })
+	d.inspector.EachLane(func(l *scheduler.LaneView) { d.Probe(schedbridge.StateLane(l.Key)) })
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/scheduler"
 )
 
@@ -17,16 +17,16 @@ func (r *Reporter) takeBreakers(now time.Time) {
 		case !ok:
 			return
 		case ev.Kind == scheduler.BreakerOpened && r.breakers.opened(ev.Lane, now):
-			r.report(r.laneEvent(eventBreakerOpened, view, schedule.WallTime(ev.At)))
+			r.report(r.laneEvent(eventBreakerOpened, view, schedbridge.WallTime(ev.At)))
 		case ev.Kind == scheduler.BreakerClosed && r.breakers.closed(ev.Lane):
-			r.report(r.laneEvent(eventBreakerClosed, view, schedule.WallTime(ev.At)))
+			r.report(r.laneEvent(eventBreakerClosed, view, schedbridge.WallTime(ev.At)))
 		}
 	}
 }
 
 // scanLanes checks every lane for failures and lag.
 func (r *Reporter) scanLanes(now time.Time) {
-	worst := scheduler.LaneView{OldestDue: schedule.Time(now)}
+	worst := scheduler.LaneView{OldestDue: schedbridge.Time(now)}
 	r.failing.begin()
 	r.inspect().EachLane(func(l *scheduler.LaneView) {
 		r.checkLane(*l, now)
@@ -36,7 +36,7 @@ func (r *Reporter) scanLanes(now time.Time) {
 	})
 	r.failing.end()
 	r.breakers.prune(now)
-	age := now.Sub(schedule.WallTime(worst.OldestDue))
+	age := now.Sub(schedbridge.WallTime(worst.OldestDue))
 	limit := r.opts.Lag
 	switch r.lag.update(age.Seconds(), limit.Seconds()) {
 	case overNow:
@@ -61,7 +61,7 @@ func (r *Reporter) checkLane(l scheduler.LaneView, now time.Time) {
 		}
 		return
 	}
-	since := now.Sub(schedule.WallTime(l.FailingSince))
+	since := now.Sub(schedbridge.WallTime(l.FailingSince))
 	if after := r.failing.failing(l.Key, since, r.opts.FailingAfter); after > 0 {
 		ev := r.laneEvent(eventFailing, l, now)
 		ev.ThresholdSeconds = int64(after.Seconds())
@@ -87,7 +87,7 @@ func lags(l *scheduler.LaneView) bool {
 func (r *Reporter) lagging(kind string, l scheduler.LaneView, age time.Duration, now time.Time) event {
 	ev := event{Type: kind, At: now}
 	if l.Key != (scheduler.LaneKey{}) {
-		ev = event{Type: kind, At: now, AccountID: account.ID(l.Key.Account).String(), Destination: r.nameOf(schedule.StateLane(l.Key)).String(), WaitingFor: l.Reason.String()}
+		ev = event{Type: kind, At: now, AccountID: account.ID(l.Key.Account).String(), Destination: r.nameOf(schedbridge.StateLane(l.Key)).String(), WaitingFor: l.Reason.String()}
 	}
 	seconds := int64(age.Seconds())
 	ev.LagSeconds, ev.ThresholdSeconds = &seconds, int64(r.opts.Lag.Seconds())
@@ -99,16 +99,16 @@ func (r *Reporter) laneEvent(kind string, l scheduler.LaneView, at time.Time) ev
 	ev := event{
 		Type: kind, At: at,
 		AccountID:   account.ID(l.Key.Account).String(),
-		Destination: r.nameOf(schedule.StateLane(l.Key)).String(),
+		Destination: r.nameOf(schedbridge.StateLane(l.Key)).String(),
 		Failures:    &l.Failures, Successes: &l.Successes,
 		logOnly: account.ID(l.Key.Account) == core.OperatorAccount,
 	}
 	if l.FailingSince != 0 {
-		since := schedule.WallTime(l.FailingSince)
+		since := schedbridge.WallTime(l.FailingSince)
 		ev.FailingSince, ev.FailingSeconds = &since, int64(at.Sub(since).Seconds())
 	}
 	if l.Breaker == scheduler.Open {
-		probe := schedule.WallTime(l.ProbeAt)
+		probe := schedbridge.WallTime(l.ProbeAt)
 		ev.ProbeAt = &probe
 	}
 	return ev

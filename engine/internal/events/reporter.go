@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/engine/internal/core"
-	"github.com/harepost/harepost/engine/internal/schedule"
+	"github.com/harepost/harepost/engine/internal/schedbridge"
 	"github.com/harepost/harepost/engine/lane"
 	"github.com/harepost/harepost/engine/state"
 )
@@ -24,7 +24,7 @@ import (
 type Reporter struct {
 	core    *core.Core
 	opts    Options
-	inspect func() *schedule.Inspector
+	inspect func() *schedbridge.Inspector
 	nameOf  func(state.Lane) lane.Name
 	send    SendFunc
 
@@ -57,7 +57,7 @@ const (
 type SendFunc func(ctx context.Context, eventType string, body []byte) error
 
 // New returns a Reporter. inspect returns the current term's scheduler, and nameOf a lane's name.
-func New(c *core.Core, o Options, inspect func() *schedule.Inspector, nameOf func(state.Lane) lane.Name, send SendFunc) *Reporter {
+func New(c *core.Core, o Options, inspect func() *schedbridge.Inspector, nameOf func(state.Lane) lane.Name, send SendFunc) *Reporter {
 	o.withDefaults()
 	return &Reporter{core: c, opts: o, inspect: inspect, nameOf: nameOf, send: send}
 }

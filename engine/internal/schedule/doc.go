@@ -1,3 +1,0 @@
-// Package schedule connects the scheduler to the rest of the engine. It converts between the
-// scheduler's types and the state's, and lets other goroutines inspect a running scheduler.
-package schedule
