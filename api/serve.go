@@ -35,6 +35,9 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 	if len(ctx.URI().PathOriginal()) == 0 || ambiguousHead(ctx.Request.Header.RawHeaders()) {
 		ctx.SetConnectionClose()
 		c.Resource, err = nil, errMalformedHTTP
+		if len(ctx.URI().PathOriginal()) == 0 {
+			c.Dialect = s.router.DialectOf(ctx.Request.Header.RequestURI())
+		}
 	} else if err = c.Conn.BeginRequest(isProbe(c.Resource)); err == nil {
 		err = s.dispatch(c)
 	}

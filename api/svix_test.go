@@ -232,6 +232,7 @@ func FuzzSvixRequests(f *testing.F) {
 		f.Add("shop", "", body)
 	}
 	f.Add("%00%ff%", "limit=-1&iterator=-&order=%ff&before=x", `{"name":"a","description":""}`)
+	f.Add("shop", "\x06", "")
 	f.Add(strings.Repeat("a", 5000), "", `{"name":"a","description":""}`)
 	s := startServer(f, Options{}, nil)
 	key := s.account()
@@ -251,6 +252,7 @@ func FuzzSvixRequests(f *testing.F) {
 			if resp.StatusCode == 500 {
 				t.Errorf("%s %.200q: 500 %s", method, target, ctx.Response.Body())
 			}
+			target, _, _ = strings.Cut(target, "#")
 			checkDocumented(t, method, target, resp, ctx.Response.Body())
 		}
 		for _, op := range s.routesOf("/api/v1") {
