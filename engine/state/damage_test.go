@@ -28,11 +28,15 @@ func flushTable(t *testing.T, s *State, space byte) {
 }
 
 // damagedState returns a state with one table of idempotency keys, in which a bit is flipped
-// at the given percentage of the file's length.
+// at the given percentage of the file's length. An intact table of bodies is below level 0.
 func damagedState(t *testing.T, percent uint64) (fs vfs.FS, file string) {
 	t.Helper()
 	fs = vfs.NewMem()
 	s := openState(t, fs, Options{NoCompactions: true})
+	flushTable(t, s, keys.SpaceBody)
+	if err := s.db.Compact(t.Context(), []byte{keys.SpaceBody}, []byte{keys.SpaceBody + 1}, false); err != nil {
+		t.Fatal(err)
+	}
 	flushTable(t, s, keys.SpaceIdempotency)
 	levels, err := s.db.SSTables()
 	if err != nil {
@@ -66,7 +70,7 @@ func TestVerifyFilesNamesDamageInAnyBlock(t *testing.T) {
 }
 
 // Background work that reads a damaged block neither stops the state nor runs in a loop, which
-// would keep the test's clock from advancing. Files flushed during a pause are compacted.
+// would keep the test's clock from advancing. Tables of other keys are compacted after a pause.
 func TestCompactionPausesAtDamage(t *testing.T) {
 	for _, percent := range []uint64{1, 20, 60, 99} { // from the data to the footer
 		synctest.Test(t, func(t *testing.T) {
@@ -78,6 +82,7 @@ func TestCompactionPausesAtDamage(t *testing.T) {
 				flushTable(t, s, keys.SpaceBody)
 				synctest.Wait()
 			}
+			time.Sleep(3 * pebbledb.DamagePause) // the bubble's clock
 			if n := s.Metrics().Levels[0].TablesCount; n >= rounds+rounds/2 {
 				t.Errorf("damage at %d%%: %d tables in level 0 are not compacted", percent, n)
 			}

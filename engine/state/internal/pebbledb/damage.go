@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"runtime"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,7 +29,7 @@ func DamagedFile(err error) (name string, ok bool) {
 type damage struct {
 	paths  sync.Map     // a set of strings
 	files  atomic.Int64 // the size of paths
-	paused atomic.Int64 // compactions that wait in noteDamage
+	failed sync.Map     // a set of errors, from noteCompaction until tolerateDamage
 }
 
 // DamagedFiles returns how many damaged files have been found since the state was opened.
@@ -40,17 +38,7 @@ func (db *DB) DamagedFiles() int { return int(db.damage.files.Load()) }
 // DamagePause is the time between two tries of background work on a damaged file.
 const DamagePause = 30 * time.Second
 
-// The functions in which Pebble reads tables in the background, without its lock.
-const (
-	pebbleCompaction = "(*DB).compactAndWrite"
-	pebbleStatistics = "(*DB).collectTableStats"
-)
-
-// noteDamage logs a damaged file once. Pebble calls it on the goroutine whose read failed.
-//
-// Pebble restarts a failed compaction of level 0 immediately, and reports the failure under its
-// lock, where a pause would stop all reads and writes. So the compaction pauses here, before it
-// fails. Its files stay reserved meanwhile, and Pebble can compact newer ones.
+// noteDamage logs a damaged file once.
 func (db *DB) noteDamage(info pebble.DataCorruptionInfo) {
 	if _, known := db.damage.paths.LoadOrStore(info.Path, nil); !known {
 		db.damage.files.Add(1)
@@ -58,48 +46,33 @@ func (db *DB) noteDamage(info pebble.DataCorruptionInfo) {
 			"stop the server and run `harepost check` on its data directory for the steps to recover",
 			"file", info.Path, "error", info.Details.Error())
 	}
-	if calledFrom(pebbleCompaction) {
-		db.damage.paused.Add(1)
-		defer db.damage.paused.Add(-1)
-		db.pauseAfterDamage()
+}
+
+// noteCompaction pauses compactions when one has failed on a damaged file.
+func (db *DB) noteCompaction(info pebble.CompactionInfo) {
+	if info.Err == nil {
+		db.scheduler.resume()
+	} else if pebble.IsCorruptionError(info.Err) {
+		db.damage.failed.Store(info.Err, nil)
+		db.scheduler.pause()
 	}
 }
 
 // tolerateDamage reports whether background work failed only because it read a damaged file.
-// It pauses the collection of table statistics, which Pebble would restart immediately.
+//
+// Besides compactions, only the collector of table statistics reads tables in the background.
+// Pebble restarts it immediately and has no option against that. Damage must not cause a busy loop,
+// so the collector waits here, where it holds no lock. See TestCompactionPausesAtDamage.
 func (db *DB) tolerateDamage(err error) bool {
-	if pebble.IsCorruptionError(err) && calledFrom(pebbleStatistics) {
-		db.pauseAfterDamage()
-		return true
+	if !pebble.IsCorruptionError(err) {
+		return false
 	}
-	_, damaged := DamagedFile(err)
-	return damaged
-}
-
-func (db *DB) pauseAfterDamage() {
-	select {
-	case <-time.After(DamagePause):
-	case <-db.stop:
+	if _, compaction := db.damage.failed.LoadAndDelete(err); compaction {
+		_, damaged := DamagedFile(err)
+		return damaged
 	}
-}
-
-// compactionConcurrency allows one or two compactions in addition to the paused ones.
-func (db *DB) compactionConcurrency() (lower, upper int) {
-	paused := int(db.damage.paused.Load())
-	return 1 + paused, 2 + paused
-}
-
-// calledFrom reports whether a function is on the caller's stack. Pebble's events do not say
-// which work caused them. TestCompactionPausesAtDamage fails if Pebble renames its compaction.
-func calledFrom(function string) bool {
-	var callers [64]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
-	for {
-		frame, more := frames.Next()
-		if found := strings.HasSuffix(frame.Function, function); found || !more {
-			return found
-		}
-	}
+	_ = sleep(db.closing, DamagePause) // Close ends the pause
+	return true
 }
 
 // VerifyFiles checks the checksum of every block, and returns an error for each file that fails.

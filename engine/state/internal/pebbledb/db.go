@@ -6,19 +6,16 @@
 package pebbledb
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/harepost/harepost/engine/state/internal/keys"
-	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/syserr"
 )
 
@@ -36,17 +33,20 @@ type DB struct {
 	path  string // the directory
 	cache *pebble.Cache
 
+	scheduler   scheduler
 	damage      damage
 	tableBounds atomic.Pointer[[][]byte] // see SetTableBounds
 
-	toUncache chan string   // names of tables; see queueUncaching
-	flushed   chan struct{} // signalled after each flush; see OnFlush
-	stop      chan struct{} // closed by Close
-	broken    chan struct{} // closed by fail
-	stuck     atomic.Bool   // Pebble's locks are held forever; see failAndBlock
-	fullAt    atomic.Int64  // when a write last failed on a full disk, Unix nanoseconds
+	closing   context.Context // done once Close has stopped the scheduler
+	manual    chan struct{}   // holds a value during a manual compaction
+	toUncache chan string     // names of tables; see queueUncaching
+	flushed   chan struct{}   // signalled after each flush; see OnFlush
+	stop      chan struct{}   // closed by Close
+	broken    chan struct{}   // closed by fail
+	stuck     atomic.Bool     // Pebble's locks are held forever; see failAndBlock
+	fullAt    atomic.Int64    // when a write last failed on a full disk, Unix nanoseconds
 	breakOnce sync.Once
-	running   sync.WaitGroup // uncacheTables, and the goroutine of OnFlush
+	running   sync.WaitGroup // the scheduler, uncacheTables, and the goroutines of OnFlush and compact
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -56,6 +56,8 @@ func Open(dir string, o Options) (*DB, error) {
 	db := &DB{
 		opts:      o,
 		path:      dir,
+		scheduler: scheduler{wake: make(chan struct{}, 1), starting: o.CompactAfter != nil},
+		manual:    make(chan struct{}, 1),
 		toUncache: make(chan string, maxTablesToUncache),
 		flushed:   make(chan struct{}, 1),
 		stop:      make(chan struct{}),
@@ -64,14 +66,18 @@ func Open(dir string, o Options) (*DB, error) {
 		// none would be left for blocks.
 		cache: pebble.NewCache(o.CacheBytes + 2*o.MemTableBytes),
 	}
-	if o.CompactAfter != nil {
-		db.opts.FS = startFS{cmp.Or(o.FS, osfile.FS), o.CompactAfter, db.stop, time.Now().Add(maxCompactionDelay)}
-	}
+	var cancel context.CancelFunc
+	db.closing, cancel = context.WithCancel(context.Background())
 	var err error
 	if db.DB, err = pebble.Open(dir, db.pebbleOptions()); err != nil {
+		cancel()
 		db.cache.Unref()
 		return nil, err
 	}
+	db.running.Go(func() {
+		defer cancel()
+		db.scheduler.run(o.CompactAfter, db.stop)
+	})
 	db.running.Go(db.uncacheTables)
 	return db, nil
 }
@@ -174,5 +180,28 @@ func (db *DB) compactInParts(ctx context.Context, lower, upper []byte, minBytes 
 		}
 		return db.compactInParts(ctx, middle, upper, minBytes)
 	}
-	return db.Compact(ctx, lower, upper, false)
+	return db.compact(ctx, lower, upper)
+}
+
+// compact compacts a range. It stops waiting when ctx is done, but the compaction continues:
+// Pebble panics if the scheduler grants a compaction that was canceled while it waited.
+func (db *DB) compact(ctx context.Context, lower, upper []byte) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	done := make(chan error, 1)
+	select {
+	case db.manual <- struct{}{}:
+		db.running.Go(func() {
+			done <- db.Compact(db.closing, lower, upper, false)
+			<-db.manual
+		})
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

@@ -16,7 +16,10 @@ import (
 const (
 	// MaxBackgroundErrors is the number of consecutive failures after which an error is permanent.
 	// Pebble retries a failed flush or compaction immediately, with new files.
-	MaxBackgroundErrors  = 20
+	MaxBackgroundErrors = 20
+
+	// backgroundErrorPause is spent in Pebble's callback, under its lock. Pebble has no backoff for
+	// flushes, and on a full disk would otherwise retry about 20,000 times a second.
 	backgroundErrorPause = 50 * time.Millisecond
 )
 
@@ -48,13 +51,12 @@ func (db *DB) eventListener(fs *narrowFS) *pebble.EventListener {
 			switch n := failures.Add(1); {
 			case n < MaxBackgroundErrors:
 				db.opts.Logger.Error("state: a flush or compaction failed and will be retried; check the disk", "error", err)
-				// Pebble holds its lock during this pause, which is intended: it would otherwise
-				// retry and log about 20,000 times a second.
 				time.Sleep(backgroundErrorPause)
 			case n == MaxBackgroundErrors:
 				db.fail(fmt.Errorf("state: flushes or compactions keep failing: %w", err))
 			}
 		},
+		CompactionEnd:  db.noteCompaction,
 		DataCorruption: db.noteDamage,
 	}
 }

@@ -41,7 +41,7 @@ func (db *DB) pebbleOptions() *pebble.Options {
 		L0CompactionThreshold:       8,
 		L0StopWritesThreshold:       1000,
 		LBaseMaxBytes:               db.opts.BaseLevelBytes,
-		CompactionConcurrencyRange:  db.compactionConcurrency,
+		CompactionConcurrencyRange:  func() (lower, upper int) { return 1, 2 },
 		DisableAutomaticCompactions: db.opts.NoCompactions,
 		ErrorIfNotExists:            db.opts.MustExist,
 		Logger:                      pebbleLogger{db.opts.Logger, db.failAndBlock},
@@ -57,6 +57,7 @@ func (db *DB) pebbleOptions() *pebble.Options {
 	}
 	o.EventListener = db.eventListener(fs)
 	o.Experimental.EnableDeleteOnlyCompactionExcises = func() bool { return true }
+	o.Experimental.CompactionScheduler = &db.scheduler
 	o.Experimental.SpanPolicyFunc = db.tableEnd
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
 	for i := range o.Levels {
