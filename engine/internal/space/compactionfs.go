@@ -10,9 +10,12 @@ import (
 // compactionWrites is the category with which Pebble creates the output of a compaction.
 const compactionWrites vfs.DiskWriteCategory = "pebble-compaction"
 
-// A compactionFS keeps compactions from taking the last bytes of the disk. Pebble repeats
-// a compaction that finds no space, but a failed write to the log or to Pebble's manifest
-// ends the process.
+// A compactionFS is a quota that keeps compactions from taking the last bytes of the disk.
+//
+// A full disk must drain and recover. Pebble repeats a compaction that finds no space, but a failed
+// write to the log or to Pebble's manifest ends the process. A pebble.CompactionScheduler cannot
+// prevent that: it cannot abort a running compaction to free its output, and it would also refuse
+// the compactions that only delete. TestCompactionsLeaveTheLastBytes checks both cases.
 type compactionFS struct {
 	vfs.FS
 	minFree int64
