@@ -188,6 +188,11 @@ func TestVoteRequestReachesRestartedVoter(t *testing.T) {
 		fill()
 	}
 	end()
+	end = startVoter()
+	if candidate.Transport.RequestVote(peer, "b", &raft.RequestVoteRequest{Term: 4}, new(raft.RequestVoteResponse)) == nil {
+		t.Error("raft's transport replaces closed connections: delete retryOnClosedConn")
+	}
+	end()
 	l.to.Close()
 	if err := candidate.RequestVote(peer, "b", &raft.RequestVoteRequest{Term: 4}, new(raft.RequestVoteResponse)); err == nil {
 		t.Error("a stopped node responded")

@@ -16,6 +16,10 @@ import (
 //	timeout + 2 turns   the first asks again, and wins
 //
 // raft still decides whether the timeout has passed, so the leader's lease is not affected.
+//
+// A failover must take less than one and a half timeouts. A shorter timeout for raft is no
+// substitute: it would shorten the lease, and depose a leader that only pauses.
+// TestRaftStillNoticesASilentLeaderLate fails when this file is obsolete.
 
 // electionTurn is the time between the campaigns of two followers. By default it is longer
 // than the 100 ms by which their last contacts with an idle leader may differ.

@@ -14,6 +14,9 @@ import (
 // raft doubles its pause after each failure to replicate, up to 10 s, and nothing ends the
 // pause early. The transport therefore reports a failure only when the peer responds to
 // heartbeats again. An absence of any length counts as one failure, with a pause of 10 ms.
+//
+// A node that returns must catch up immediately, so that the next one can be restarted.
+// TestRaftStillBacksOffAfterAPeerReturns fails when this is obsolete.
 type retryTransport struct {
 	*trackingTransport
 	node *Node
@@ -81,6 +84,9 @@ func (t retryTransport) AppendEntriesPipeline(id raft.ServerID, target raft.Serv
 // In a pipeline raft sends one message for each new entry, or else after commitTimeout. When
 // commits wait for this peer there are no new entries, and its backlog would drain at 200
 // entries a second. Without a pipeline raft sends the whole backlog, then opens a new one.
+//
+// Losing one follower must not stall commits. TestRaftStillDrainsAPipelineSlowly fails when this is
+// obsolete.
 type backlogPipeline struct {
 	raft.AppendPipeline
 	lastSent time.Time // used only by raft's goroutine for the peer

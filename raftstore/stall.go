@@ -13,6 +13,9 @@ import (
 // raft's main goroutine blocks on the disk and cannot step down, while other goroutines keep
 // sending heartbeats. The followers would never replace the leader. So it sends nothing more in
 // that term: the followers elect a successor, and it steps down when the disk recovers.
+//
+// The cluster must survive the failure of one node's disk. TestRaftStillKeepsALeaderWhoseDiskHangs
+// fails when this is obsolete.
 type stall struct {
 	term atomic.Uint64 // the silenced term, or 0
 }

@@ -63,6 +63,9 @@ func (s *leaseSuspension) active() bool {
 // After a failed transfer, raft v1.8.0 may leave a request in the channel of the target's
 // replication goroutine. A second transfer would block on that channel forever, and once the node
 // lost the leadership, raft would never accept an entry from it again.
+//
+// A failed transfer must leave the node able to lead. TestRaftStillHangsInASecondFailedTransfer
+// fails when this is obsolete.
 type failedTransfers struct {
 	mu   sync.Mutex
 	term uint64

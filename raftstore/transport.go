@@ -176,7 +176,8 @@ const KeptConnections = 3
 
 // retryOnClosedConn repeats an idempotent request until it has used up all pooled connections that
 // are closed. raft's transport does not check them after a peer restarts, and a failed vote request
-// would delay the election by a whole timeout.
+// would delay the election by a whole timeout, beyond the one and a half that a failover may take.
+// TestVoteRequestReachesRestartedVoter fails when this is obsolete.
 func retryOnClosedConn(send func() error) (err error) {
 	for range KeptConnections + 1 {
 		if err = send(); !isClosed(err) {

@@ -34,6 +34,9 @@ type position struct{ index, term uint64 }
 //
 // Placeholders are never replicated. Sending S would require S-1, and a node with such a log cannot
 // win an election before it has stored an entry.
+//
+// A follower must catch up with one snapshot. raftstore's TestRaftStillRejectsEntriesAfterASnapshot
+// fails when the placeholders are obsolete.
 
 // Installed records that a received snapshot ends at index and term. Call it before raft restores
 // the snapshot. GetLog then returns an empty entry of that term if index is missing. After the

@@ -1,0 +1,204 @@
+package raftstore
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/harepost/harepost/raftstore/internal/rafttest"
+)
+
+// These tests run hashicorp/raft without this package. Each fails when raft has lost a flaw, and
+// names the workaround to delete.
+
+// A bareNode is a raft node in memory, with raft's election timeout of a second.
+type bareNode struct {
+	*raft.Raft
+	id    raft.ServerID
+	trans *raft.InmemTransport
+	log   bareLog
+}
+
+// A bareLog is a monotonic log whose reads and writes can hang.
+type bareLog struct {
+	*raft.InmemStore
+	reads, writes valve
+}
+
+func (l *bareLog) IsMonotonic() bool { return true }
+
+func (l *bareLog) GetLog(index uint64, log *raft.Log) error {
+	l.reads.pass()
+	return l.InmemStore.GetLog(index, log)
+}
+
+func (l *bareLog) StoreLogs(logs []*raft.Log) error {
+	l.writes.pass()
+	return l.InmemStore.StoreLogs(logs)
+}
+
+// A valve blocks the callers of pass while it is shut.
+type valve struct{ opened atomic.Pointer[chan struct{}] }
+
+func (v *valve) shut() (open func()) {
+	opened := make(chan struct{})
+	v.opened.Store(&opened)
+	return func() { close(opened) }
+}
+
+func (v *valve) pass() {
+	if opened := v.opened.Load(); opened != nil {
+		<-*opened
+	}
+}
+
+func startBare(t *testing.T, id raft.ServerID) *bareNode {
+	n := &bareNode{id: id, log: bareLog{InmemStore: raft.NewInmemStore()}}
+	_, n.trans = raft.NewInmemTransport(raft.ServerAddress(id))
+	c := raft.DefaultConfig()
+	c.LocalID, c.Logger, c.MaxAppendEntries = id, hclog.NewNullLogger(), appendEntries
+	var err error
+	n.Raft, err = raft.NewRaft(c, &raft.MockFSM{}, &n.log, raft.NewInmemStore(), raft.NewInmemSnapshotStore(), n.trans)
+	rafttest.NoError(t, err)
+	t.Cleanup(func() {
+		rafttest.NoError(t, n.Shutdown().Error())
+		time.Sleep(time.Minute) // the bubble's clock; messages in flight time out
+	})
+	return n
+}
+
+func (n *bareNode) connect(others ...*bareNode) {
+	for _, o := range others {
+		n.trans.Connect(o.trans.LocalAddr(), o.trans)
+		o.trans.Connect(n.trans.LocalAddr(), n.trans)
+	}
+}
+
+// inBareCluster runs test in simulated time, with a leader and one of its two followers.
+func inBareCluster(t *testing.T, test func(t *testing.T, leader, follower *bareNode)) {
+	synctest.Test(t, func(t *testing.T) {
+		var nodes []*bareNode
+		var all raft.Configuration
+		for _, id := range []raft.ServerID{"a", "b", "c"} {
+			n := startBare(t, id)
+			n.connect(nodes...)
+			nodes, all.Servers = append(nodes, n), append(all.Servers, raft.Server{ID: id, Address: n.trans.LocalAddr()})
+		}
+		rafttest.NoError(t, nodes[0].BootstrapCluster(all).Error())
+		time.Sleep(10 * time.Second)
+		i := slices.IndexFunc(nodes, func(n *bareNode) bool { return n.State() == raft.Leader })
+		test(t, nodes[i], nodes[(i+1)%3])
+	})
+}
+
+func TestRaftStillNoticesASilentLeaderLate(t *testing.T) {
+	inBareCluster(t, func(t *testing.T, leader, follower *bareNode) {
+		for range 50 { // raft's timer is random
+			leader.trans.Disconnect(follower.trans.LocalAddr())
+			if time.Sleep(1500 * time.Millisecond); follower.State() == raft.Follower {
+				return
+			}
+			leader.connect(follower)
+			time.Sleep(10 * time.Second)
+		}
+		t.Error("raft campaigns within one and a half timeouts: delete election.go")
+	})
+}
+
+func TestRaftStillBacksOffAfterAPeerReturns(t *testing.T) {
+	inBareCluster(t, func(t *testing.T, leader, follower *bareNode) {
+		leader.trans.Disconnect(follower.trans.LocalAddr())
+		rafttest.NoError(t, leader.Apply(nil, 0).Error())
+		time.Sleep(25 * time.Second)
+		leader.connect(follower)
+		if time.Sleep(1500 * time.Millisecond); follower.LastIndex() == leader.LastIndex() {
+			t.Error("raft resumes replication when a peer returns: delete awaitPeer")
+		}
+	})
+}
+
+func TestRaftStillDrainsAPipelineSlowly(t *testing.T) {
+	inBareCluster(t, func(t *testing.T, leader, follower *bareNode) {
+		open := leader.log.reads.shut()
+		for range 20 * appendEntries {
+			leader.Apply(nil, 0)
+		}
+		synctest.Wait()
+		open()
+		if time.Sleep(500 * time.Millisecond); follower.LastIndex() == leader.LastIndex() {
+			t.Error("raft sends a pipeline's backlog without pauses: delete backlogPipeline")
+		}
+	})
+}
+
+func TestRaftStillKeepsALeaderWhoseDiskHangs(t *testing.T) {
+	inBareCluster(t, func(t *testing.T, leader, follower *bareNode) {
+		defer leader.log.writes.shut()()
+		leader.Apply(nil, 0)
+		time.Sleep(time.Minute)
+		if _, id := follower.LeaderWithID(); id != leader.id {
+			t.Error("raft replaces a leader whose disk hangs: delete stall.go")
+		}
+	})
+}
+
+func TestRaftStillHangsInASecondFailedTransfer(t *testing.T) {
+	inBareCluster(t, func(t *testing.T, leader, follower *bareNode) {
+		defer leader.log.reads.shut()()
+		leader.Apply(nil, 0)
+		var err error
+		for range 3 {
+			time.Sleep(10 * time.Second)
+			err = leader.LeadershipTransferToServer(follower.id, follower.trans.LocalAddr()).Error()
+		}
+		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+			t.Errorf("raft ends a second transfer that fails: delete failedTransfers. The third returned: %v", err)
+		}
+	})
+}
+
+func TestRaftStillRejectsEntriesAfterASnapshot(t *testing.T) {
+	for name, c := range map[string]struct{ oldEntries, accepted int }{
+		"the old log is longer than the snapshot": {20, 0},
+		"the first entry is repeated":             {5, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			leader, follower := startBare(t, "a"), startBare(t, "b") // neither campaigns without a configuration
+			leader.connect(follower)
+			header, to := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("a"), Addr: []byte("a")}, follower.trans.LocalAddr()
+			send := func(after, term uint64) bool {
+				var resp raft.AppendEntriesResponse
+				rafttest.NoError(t, leader.trans.AppendEntries(follower.id, to, &raft.AppendEntriesRequest{
+					RPCHeader: header, Term: term, PrevLogEntry: after, PrevLogTerm: term, Entries: []*raft.Log{{Index: after + 1, Term: term}},
+				}, &resp))
+				return resp.Success
+			}
+			for i := range c.oldEntries {
+				send(uint64(i), 1)
+			}
+			const empty = "\x90" // in MockFSM's encoding
+			var resp raft.InstallSnapshotResponse
+			rafttest.NoError(t, leader.trans.InstallSnapshot(follower.id, to, &raft.InstallSnapshotRequest{
+				RPCHeader: header, SnapshotVersion: 1, Term: 2, LastLogIndex: 10, LastLogTerm: 2,
+				Configuration: raft.EncodeConfiguration(raft.Configuration{}), Size: int64(len(empty)),
+			}, &resp, strings.NewReader(empty)))
+			if !resp.Success {
+				t.Fatal("the snapshot is refused")
+			}
+			accepted := 0
+			for accepted < 2 && send(10, 2) {
+				accepted++
+			}
+			if accepted != c.accepted {
+				t.Errorf("%s: raft accepts the next entry %d times, not %d: delete logstore's placeholders for this case", name, accepted, c.accepted)
+			}
+		})
+	}
+}
