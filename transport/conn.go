@@ -95,7 +95,7 @@ const tlsRecordOverhead = 256
 // batch lets b check a busy connection and send its next request, if that is small enough.
 // Otherwise it makes the check itself, and reports false if the connection is stale.
 func (c *conn) batch(b *tcp.Batcher, requestBytes int) bool {
-	if requestBytes+tlsRecordOverhead > tcp.MaxBatchedBytes {
+	if !tcp.Raw() || requestBytes+tlsRecordOverhead > tcp.MaxBatchedBytes {
 		return c.fresh()
 	}
 	if c.tls != nil && !c.checkTLSForBatch() {

@@ -128,3 +128,18 @@ func TestFailedBatchedWriteEndsTheRead(t *testing.T) {
 		t.Errorf("got %v, want a closed connection", err)
 	}
 }
+
+func TestPortableWriteIsNeitherBatchedNorRaw(t *testing.T) {
+	UsePortable()
+	defer portable.Store(false)
+	c, far := pair(t)
+	writeBatched(t, heldBatcher(), c, []byte("a"))
+	c.TCPConn.CloseWrite()
+	if got, err := io.ReadAll(far); string(got) != "a" || err != nil {
+		t.Errorf("got %q, %v; want the write without its batch", got, err)
+	}
+	_, err := c.Write([]byte("b"))
+	if failed, ok := errors.AsType[*os.SyscallError](err); !ok || failed.Syscall != "write" {
+		t.Errorf("a write after CloseWrite: %v, want an error of package net's system call", err)
+	}
+}

@@ -38,7 +38,7 @@ type transfer struct {
 
 // Read implements net.Conn.
 func (c *Conn) Read(p []byte) (int, error) {
-	if len(p) == 0 {
+	if len(p) == 0 || !Raw() {
 		return c.TCPConn.Read(p)
 	}
 	t := &c.reading
@@ -63,7 +63,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	batcher := c.queued.batcher
 	c.queued.batcher = nil
 	switch {
-	case len(p) == 0:
+	case len(p) == 0 || !Raw():
 		return c.TCPConn.Write(p)
 	case batcher != nil && len(p) <= MaxBatchedBytes:
 		batcher.add(c, p)
@@ -120,7 +120,7 @@ func call(number, fd uintptr, p []byte, flags int) (int, syscall.Errno) {
 		var errno syscall.Errno
 		if raceDetector && flags&unix.MSG_PEEK == 0 {
 			n, errno = readOrWrite(number, fd, p)
-		} else if len(p) <= maxRawBytes {
+		} else if len(p) <= maxRawBytes && Raw() {
 			n, _, errno = syscall.RawSyscall6(number, fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), uintptr(flags), 0, 0)
 		} else {
 			n, _, errno = syscall.Syscall6(number, fd, uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), uintptr(flags), 0, 0)

@@ -6,8 +6,8 @@
 // system calls, without notifying the runtime, and waits in the network poller as usual. Deadlines,
 // Close and errors behave as for any net.Conn.
 //
-// Only Linux has this path. On other systems, and with the build tag "portable", a Conn
-// reads and writes as a net.TCPConn does.
+// Only Linux has this path. On other systems, and with the build tag "portable", or after
+// [UsePortable], a Conn reads and writes as a net.TCPConn does.
 //
 // The raw calls save 4 % of a busy server's CPU time; a [Batcher] saves more.
 // One goroutine may read a connection and one may write it at a time.
@@ -15,8 +15,18 @@ package tcp
 
 import (
 	"net"
+	"sync/atomic"
 	"syscall"
 )
+
+var portable atomic.Bool
+
+// UsePortable turns raw system calls and batches off for the whole process. Call it before the
+// first connection is made.
+func UsePortable() { portable.Store(true) }
+
+// Raw reports whether connections use raw system calls and batches.
+func Raw() bool { return MaxBatchedBytes > 0 && !portable.Load() }
 
 // A Conn is a TCP connection. Make one with [New].
 type Conn struct {

@@ -41,6 +41,8 @@ type Cmd struct {
 	DNSRate          int      `name:"dns-lookups-per-second" default:"10000" help:"Maximum DNS lookups per second, each of two queries. Further lookups wait."`
 	DNSResolver      string   `name:"dns-resolver" placeholder:"HOST:PORT" help:"DNS server for all lookups. Default: the servers in resolv.conf."`
 
+	PortableSockets bool `name:"portable-sockets" help:"Use Go's ordinary socket calls, as on macOS and Windows, instead of raw system calls and batched writes. Uses more CPU time."`
+
 	limitFlags  `embed:"" group:"Limits"`
 	policyFlags `embed:"" group:"Deliveries"`
 	logFlags    `embed:"" group:"Shutdown and logging"`

@@ -18,6 +18,7 @@ import (
 	"github.com/harepost/harepost/engine/state"
 	"github.com/harepost/harepost/internal/osfile"
 	"github.com/harepost/harepost/internal/syserr"
+	"github.com/harepost/harepost/internal/tcp"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -52,6 +53,9 @@ func Open(ctx context.Context, cfg Config) (_ *Server, err error) {
 			srv.Close()
 		}
 	}()
+	if cfg.PortableSockets {
+		tcp.UsePortable()
+	}
 	srv.descriptors = srv.cfg.fitDescriptors(srv.log)
 	if srv.listeners, err = openListeners(cfg); err != nil {
 		return nil, err
