@@ -18,6 +18,10 @@ import (
 // no option against that, except that it widens only to a quarter of the free disk space. So
 // narrowFS reports little. TestFinishedBodiesMoveDown fails if Pebble changes this rule.
 //
+// With payloads of 64 KiB the server then writes 1.50 bytes for each byte of payload, instead of
+// 1.76: bench throughput --systems engine --connections 64 --payload 65536 --rounds 1 --warmup 20s
+// --duration 15s. A shorter run ends before much leaves level 0.
+//
 // Other loads keep wide compactions, which suit tables that overlap.
 type narrowFS struct {
 	vfs.FS

@@ -11,8 +11,7 @@ import (
 
 // Tables with the bodies of finished deliveries are dropped from the kernel's page cache after
 // their flush. With large payloads they are nearly all that the state writes, and they are rarely
-// read. Left in the cache, they would displace the backlog and the lists, and every flush would
-// write into newly allocated pages.
+// read. Left in the cache, they would displace the backlog and the lists.
 
 // maxTablesToUncache bounds the tables that wait to be dropped. Further tables stay cached.
 const maxTablesToUncache = 256
