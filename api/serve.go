@@ -2,10 +2,8 @@ package api
 
 import (
 	"bytes"
-	"errors"
 	"math/rand/v2"
 
-	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"
@@ -42,7 +40,9 @@ func (s *Server) serveCall(ctx *fasthttp.RequestCtx, forwarded bool) {
 		err = s.dispatch(c)
 	}
 	if err != nil {
-		writeError(c, err)
+		p := c.Problem(err)
+		c.LogProblem(p)
+		c.Dialect.WriteError(ctx, err, p)
 	}
 	if s.draining.Load() || c.Conn.Refusal() != nil {
 		ctx.SetConnectionClose()
@@ -130,16 +130,6 @@ func estimateResponse(c *web.Call) int {
 		return max(web.ReadResponseBytes, c.RequestBytes)
 	}
 	return web.ReadResponseBytes
-}
-
-// writeError responds with err, and logs it if it is an internal error.
-func writeError(c *web.Call, err error) {
-	p := c.Problem(err)
-	if _, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		p = p.WithContentType(c.HTTP.Request.Header.ContentType(), c.HTTP.PostBody())
-	}
-	c.LogProblem(p)
-	c.Dialect.WriteError(c.HTTP, err, p)
 }
 
 // setRequestID echoes the client's X-Request-Id if it is safe to log, and generates one otherwise.

@@ -74,8 +74,9 @@ func New(cfg Config) (*Site, error) {
 // Dialect returns the site for the router. Every node serves it itself.
 func (s *Site) Dialect() *web.Dialect {
 	return &web.Dialect{
-		Root: Root, Find: find, WriteError: web.WriteProblem,
-		Routes: []web.Route{{Method: "GET", Path: Root, Handle: func(c *web.Call) error { return s.serve(c.HTTP) }, Flags: web.Local}},
+		Root: Root, Find: find,
+		WriteError: func(ctx *fasthttp.RequestCtx, _ error, p *problem.Problem) { problem.Write(ctx, p) },
+		Routes:     []web.Route{{Method: "GET", Path: Root, Handle: func(c *web.Call) error { return s.serve(c.HTTP) }, Flags: web.Local}},
 	}
 }
 

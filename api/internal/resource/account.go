@@ -10,6 +10,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -23,7 +24,7 @@ var errTrustNeedsAdmin = &problem.Problem{
 }
 
 // CreateAccount handles POST /v1/accounts. Its response is the only one that shows the API key.
-func (h *Handlers) CreateAccount(c *Call) error {
+func (h *Handlers) CreateAccount(c *web.Call) error {
 	change := engine.AccountChange{Trusted: &h.TrustedAccounts}
 	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
 		if string(name) == "name" || string(name) == "trusted" {
@@ -68,7 +69,7 @@ func checkAccountName(name string) error {
 }
 
 // ListAccounts handles GET /v1/accounts. Accounts are sorted by id, which is also the cursor.
-func (h *Handlers) ListAccounts(c *Call) error {
+func (h *Handlers) ListAccounts(c *web.Call) error {
 	q, err := readList(h, c, parseAccountCursor, func(_, _ string) (bool, error) { return false, nil })
 	if err != nil {
 		return err
@@ -90,8 +91,8 @@ func parseAccountCursor(text string) (engine.AccountID, bool) {
 }
 
 // GetAccount handles GET /v1/accounts/{id}.
-func (h *Handlers) GetAccount(c *Call) error {
-	id, err := engine.ParseAccountID(c.Param)
+func (h *Handlers) GetAccount(c *web.Call) error {
+	id, err := engine.ParseAccountID(c.PathValue("id"))
 	if err != nil {
 		return problem.ErrNotFound
 	}
@@ -103,8 +104,8 @@ func (h *Handlers) GetAccount(c *Call) error {
 }
 
 // ChangeAccount handles PATCH /v1/accounts/{id}. Omitted fields keep their values.
-func (h *Handlers) ChangeAccount(c *Call) error {
-	id, err := engine.ParseAccountID(c.Param)
+func (h *Handlers) ChangeAccount(c *web.Call) error {
+	id, err := engine.ParseAccountID(c.PathValue("id"))
 	if err != nil {
 		return problem.ErrNotFound
 	}
@@ -168,8 +169,8 @@ func accountField(d *jsondec.Decoder, name []byte, change *engine.AccountChange)
 }
 
 // DeleteAccount handles DELETE /v1/accounts/{id} and returns 204.
-func (h *Handlers) DeleteAccount(c *Call) error {
-	id, err := engine.ParseAccountID(c.Param)
+func (h *Handlers) DeleteAccount(c *web.Call) error {
+	id, err := engine.ParseAccountID(c.PathValue("id"))
 	if err != nil {
 		return problem.ErrNotFound
 	}

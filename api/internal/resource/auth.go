@@ -45,7 +45,7 @@ var (
 )
 
 // authorize checks the request's credentials and sets its account.
-func (h *Handlers) authorize(c *Call) (err error) {
+func (h *Handlers) authorize(c *web.Call) (err error) {
 	if c.Route.Access == web.Public {
 		return nil
 	}
@@ -58,7 +58,6 @@ func (h *Handlers) authorize(c *Call) (err error) {
 			c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 		}
 	}
-	c.Param = c.PathValue("id") + c.PathValue("domain") + c.PathValue("host")
 	switch c.Route.Access {
 	case Account:
 		var byOperator bool
@@ -101,7 +100,7 @@ func (h *Handlers) accountOf(key []byte, u *fasthttp.URI) (id engine.AccountID, 
 }
 
 // authorizeOwner accepts an account's key, or the admin token with ?account_id=.
-func (h *Handlers) authorizeOwner(c *Call, key []byte) (err error) {
+func (h *Handlers) authorizeOwner(c *web.Call, key []byte) (err error) {
 	text := accountParameter(c.HTTP.URI())
 	if len(text) == 0 {
 		c.Account, err = h.authenticate(key)
@@ -138,7 +137,7 @@ type onBehalf bool
 // hideAccountParameter hides the operator's account_id from a handler. It restores the parameter,
 // because the request is authorized again after a change of leader.
 func hideAccountParameter(handle web.Handler) web.Handler {
-	return func(c *Call) error {
+	return func(c *web.Call) error {
 		if c.Caller == onBehalf(true) {
 			args := c.HTTP.QueryArgs()
 			args.Del("account_id")
@@ -148,7 +147,7 @@ func hideAccountParameter(handle web.Handler) web.Handler {
 	}
 }
 
-func (h *Handlers) authorizeSignup(c *Call, key []byte) error {
+func (h *Handlers) authorizeSignup(c *web.Call, key []byte) error {
 	if h.OpenSignup && !h.IsAdmin(key) {
 		return checkOrigin(c.HTTP.Request.Header.Peek(fasthttp.HeaderOrigin))
 	}
@@ -195,7 +194,7 @@ func (h *Handlers) identify(header *fasthttp.RequestHeader) engine.AccountID {
 }
 
 // checkKey returns an error if the request's key has become invalid.
-func (h *Handlers) checkKey(c *Call) error {
+func (h *Handlers) checkKey(c *web.Call) error {
 	key, err := h.credential(&c.HTTP.Request.Header)
 	if err == nil {
 		_, err = h.authenticate(key)
@@ -205,7 +204,7 @@ func (h *Handlers) checkKey(c *Call) error {
 
 // mayTrust reports whether the request may create a trusted account. Without open sign-up, the
 // route has checked the token.
-func (h *Handlers) mayTrust(c *Call) bool {
+func (h *Handlers) mayTrust(c *web.Call) bool {
 	key, _ := h.credential(&c.HTTP.Request.Header) // nil after an error
 	return !h.OpenSignup || h.IsAdmin(key)
 }

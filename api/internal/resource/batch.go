@@ -1,8 +1,6 @@
 package resource
 
 import (
-	"context"
-	"errors"
 	"mime"
 	"strconv"
 	"time"
@@ -30,7 +28,7 @@ const batchResultBytes = 160
 
 // reserveForwardedBatch reserves a follower's memory for the leader's response. On the leader,
 // sendBatch knows the number of sends.
-func reserveForwardedBatch(c *Call, next web.Handler) error {
+func reserveForwardedBatch(c *web.Call, next web.Handler) error {
 	if c.IsFollower() {
 		if err := c.ReserveResponse(web.ReadResponseBytes); err != nil {
 			return err
@@ -43,7 +41,7 @@ func reserveForwardedBatch(c *Call, next web.Handler) error {
 //
 // The whole batch fails if it cannot be split into sends, if the account is suspended, or if an
 // overloaded server accepts none of it. Any other error affects only its own send.
-func (h *Handlers) sendBatch(c *Call) error {
+func (h *Handlers) sendBatch(c *web.Call) error {
 	if len(c.HTTP.Request.Header.Peek(web.HeaderIdempotencyKey)) > 0 {
 		return problem.Refused("header Idempotency-Key", "a batch has none; give each send its own idempotency_key")
 	}
@@ -89,42 +87,8 @@ func (h *Handlers) sendBatch(c *Call) error {
 	return nil
 }
 
-// allNotLeader reports whether every valid send failed because this node is not the leader.
-func allNotLeader(items []batchItem, results []engine.SendResult) bool {
-	tried := false
-	for i := range results {
-		if items[i].err != nil {
-			continue
-		}
-		if !errors.Is(results[i].Err, engine.ErrNotLeader) {
-			return false
-		}
-		tried = true
-	}
-	return tried
-}
-
-// withholdUncertain replaces the engine's refusals with web.ErrUncertain if this node may have lost
-// leadership, because a new leader might decide differently. Accepted sends stay accepted.
-func (h *Handlers) withholdUncertain(c *Call, term uint64, items []batchItem, results []engine.SendResult) {
-	if h.Cluster == nil {
-		return
-	}
-	certain := false
-	for i := range results {
-		err := results[i].Err
-		if certain || items[i].err != nil || !h.IsRefusal(err) {
-			continue
-		}
-		if certain = c.IsCurrent(term, err); !certain {
-			h.Uncertain.Inc()
-			results[i].Err = web.ErrUncertain
-		}
-	}
-}
-
 // splitBatch splits the body into sends, without decoding them.
-func (h *Handlers) splitBatch(c *Call) (raw [][]byte, err error) {
+func (h *Handlers) splitBatch(c *web.Call) (raw [][]byte, err error) {
 	body := textfile.UTF8(c.HTTP.PostBody())
 	kind, _, err := mime.ParseMediaType(string(c.HTTP.Request.Header.ContentType()))
 	if err == nil && kind == "application/x-ndjson" {
@@ -164,7 +128,7 @@ func (h *Handlers) decodeItem(account engine.AccountID, item *batchItem, i int, 
 }
 
 // appendBatchResult appends the result of one send.
-func (h *Handlers) appendBatchResult(b []byte, c *Call, item *batchItem, result *engine.SendResult) []byte {
+func (h *Handlers) appendBatchResult(b []byte, c *web.Call, item *batchItem, result *engine.SendResult) []byte {
 	if result.Err == nil {
 		b = sendreq.AppendReceipt(b, item.send.IdempotencyKey, result.Receipt, &item.warnings)
 		return b[:len(b)-1] // drop the newline
@@ -175,37 +139,4 @@ func (h *Handlers) appendBatchResult(b []byte, c *Call, item *batchItem, result 
 		Status     int   `json:"status"`
 		RetryAfter int64 `json:"retry_after,omitzero"`
 	}{p.Status, p.RetrySeconds()})
-}
-
-// batchUnavailable returns the error for a whole batch that met an overloaded or closing
-// engine. It is nil if any send was accepted, or may have been.
-func (h *Handlers) batchUnavailable(results []engine.SendResult) (unavailable error) {
-	for i := range results {
-		switch err := results[i].Err; {
-		case errors.Is(err, engine.ErrUnknown):
-			return nil
-		case errors.Is(err, engine.ErrOverloaded), errors.Is(err, engine.ErrClosed):
-			unavailable = err
-		case !h.IsRefusal(err):
-			return nil
-		}
-	}
-	return unavailable
-}
-
-// itemProblem is problemOf for one send of a batch. Its text is about that send alone:
-// a client that repeated the whole request would send the accepted ones twice.
-func (h *Handlers) itemProblem(err error) problem.Problem {
-	const repeat = "repeat it later, without the accepted sends of the batch"
-	p := *h.Problem(err)
-	switch {
-	case errors.Is(err, engine.ErrUnknown), errors.Is(err, context.Canceled):
-		p.Detail = "this send may have been accepted; with the same idempotency key, " + repeat
-	case errors.Is(err, engine.ErrTooLarge):
-		p.Detail = "this send was not accepted: the server's disk or data limit is too small for its size"
-	case errors.Is(err, engine.ErrOverloaded), errors.Is(err, engine.ErrStorageFull), errors.Is(err, engine.ErrClosed),
-		errors.Is(err, engine.ErrNotLeader), errors.Is(err, web.ErrUncertain):
-		p.Detail = "this send was not accepted; " + repeat
-	}
-	return p
 }

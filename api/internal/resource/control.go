@@ -9,12 +9,13 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
 // ListDeadLetters handles GET /v1/dead-letters, which lists the deliveries with the status
 // dead_letter or rejected.
-func (h *Handlers) ListDeadLetters(c *Call) error {
+func (h *Handlers) ListDeadLetters(c *web.Call) error {
 	q, f, err := h.readDeliveryList(c)
 	if err != nil {
 		return err
@@ -26,12 +27,12 @@ func (h *Handlers) ListDeadLetters(c *Call) error {
 }
 
 // ReplayDelivery handles POST /v1/deliveries/{id}/replay and returns 202 with the delivery.
-func (h *Handlers) ReplayDelivery(c *Call) error {
+func (h *Handlers) ReplayDelivery(c *web.Call) error {
 	return h.controlOne(c, fasthttp.StatusAccepted, h.Engine.Replay)
 }
 
 // CancelDelivery handles POST /v1/deliveries/{id}/cancel and returns 200 with the delivery.
-func (h *Handlers) CancelDelivery(c *Call) error {
+func (h *Handlers) CancelDelivery(c *web.Call) error {
 	return h.controlOne(c, fasthttp.StatusOK, h.Engine.Cancel)
 }
 
@@ -39,8 +40,8 @@ func (h *Handlers) CancelDelivery(c *Call) error {
 type deliveryControl func(context.Context, engine.AccountID, engine.DeliveryID) (engine.Delivery, error)
 
 // controlOne applies do to the delivery in the path and responds with the result.
-func (h *Handlers) controlOne(c *Call, status int, do deliveryControl) error {
-	id, err := engine.ParseDeliveryID(c.Param)
+func (h *Handlers) controlOne(c *web.Call, status int, do deliveryControl) error {
+	id, err := engine.ParseDeliveryID(c.PathValue("id"))
 	if err != nil {
 		return problem.ErrNotFound
 	}
@@ -56,7 +57,7 @@ func (h *Handlers) controlOne(c *Call, status int, do deliveryControl) error {
 }
 
 // CancelDeliveries handles POST /v1/deliveries/cancel.
-func (h *Handlers) CancelDeliveries(c *Call) error {
+func (h *Handlers) CancelDeliveries(c *web.Call) error {
 	k := newBulkRequest(engine.JobCancel)
 	if err := k.parseBody(h, c); err != nil {
 		return err
@@ -65,7 +66,7 @@ func (h *Handlers) CancelDeliveries(c *Call) error {
 }
 
 // ReplayDeadLetters handles POST /v1/dead-letters/replay.
-func (h *Handlers) ReplayDeadLetters(c *Call) error {
+func (h *Handlers) ReplayDeadLetters(c *web.Call) error {
 	k := newBulkRequest(engine.JobReplay)
 	if err := k.parseBody(h, c); err != nil {
 		return err
@@ -74,7 +75,7 @@ func (h *Handlers) ReplayDeadLetters(c *Call) error {
 }
 
 // PurgeDeadLetters handles DELETE /v1/dead-letters.
-func (h *Handlers) PurgeDeadLetters(c *Call) error {
+func (h *Handlers) PurgeDeadLetters(c *web.Call) error {
 	k := newBulkRequest(engine.JobPurge)
 	if err := k.parseQuery(c); err != nil {
 		return err
@@ -83,7 +84,7 @@ func (h *Handlers) PurgeDeadLetters(c *Call) error {
 }
 
 // startJob starts a job and responds with 202. For a dry run, it responds with 200 and a count.
-func (h *Handlers) startJob(c *Call, k *bulkRequest) error {
+func (h *Handlers) startJob(c *web.Call, k *bulkRequest) error {
 	if k.dryRun {
 		c.Reads = true
 		n, err := h.Engine.CountMatching(h.Context, c.Account, k.kind, k.filter)

@@ -9,12 +9,13 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
 // GetDelivery handles GET /v1/deliveries/{id}.
-func (h *Handlers) GetDelivery(c *Call) error {
-	id, err := engine.ParseDeliveryID(c.Param)
+func (h *Handlers) GetDelivery(c *web.Call) error {
+	id, err := engine.ParseDeliveryID(c.PathValue("id"))
 	if err != nil {
 		return problem.ErrNotFound
 	}
@@ -38,7 +39,7 @@ func (h *Handlers) GetDelivery(c *Call) error {
 }
 
 // ListDeliveries handles GET /v1/deliveries, newest first.
-func (h *Handlers) ListDeliveries(c *Call) error {
+func (h *Handlers) ListDeliveries(c *web.Call) error {
 	q, filter, err := h.readDeliveryList(c)
 	if err != nil {
 		return err
@@ -47,7 +48,7 @@ func (h *Handlers) ListDeliveries(c *Call) error {
 }
 
 // writeDeliveries responds with a page of the account's deliveries.
-func (h *Handlers) writeDeliveries(c *Call, q *listQuery[engine.DeliveryID], f engine.Filter) error {
+func (h *Handlers) writeDeliveries(c *web.Call, q *listQuery[engine.DeliveryID], f engine.Filter) error {
 	found, err := h.Engine.Deliveries(h.Context, c.Account, f, q.From, q.Limit)
 	if err != nil {
 		return err
@@ -74,7 +75,7 @@ func showSearchEnd(next engine.DeliveryID) searchEndJSON {
 }
 
 // readDeliveryList reads the query of a list of deliveries.
-func (h *Handlers) readDeliveryList(c *Call) (q *listQuery[engine.DeliveryID], f engine.Filter, err error) {
+func (h *Handlers) readDeliveryList(c *web.Call) (q *listQuery[engine.DeliveryID], f engine.Filter, err error) {
 	q, err = readList(h, c, parseCursor, func(name, value string) (known bool, err error) {
 		if name != "status" {
 			return setFilterField(&f, name, value)

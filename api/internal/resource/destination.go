@@ -13,11 +13,12 @@ import (
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
 // ListDestinations handles GET /v1/destinations.
-func (h *Handlers) ListDestinations(c *Call) error {
+func (h *Handlers) ListDestinations(c *web.Call) error {
 	var q engine.DestinationQuery
 	at, err := readList(h, c, parseDestinationCursor, func(name, value string) (bool, error) {
 		return destinationParameter(&q, name, value)
@@ -82,8 +83,8 @@ func destinationParameter(q *engine.DestinationQuery, name, value string) (known
 const maxPageWithURLs = 25
 
 // parseRef returns the destination, or the URL within it, that the request names.
-func parseRef(c *Call, w *jsondec.Warnings) (ref engine.DestinationRef, err error) {
-	if ref, err = parseDestination(c.Param); err != nil {
+func parseRef(c *web.Call, w *jsondec.Warnings) (ref engine.DestinationRef, err error) {
+	if ref, err = parseDestination(c.PathValue("host")); err != nil {
 		return ref, err
 	}
 	for k, v := range c.HTTP.QueryArgs().All() {
@@ -113,7 +114,7 @@ var destinationStates = map[string]engine.DestinationState{
 }
 
 // GetDestination handles GET /v1/destinations/{host}, which lists all destinations on the host.
-func (h *Handlers) GetDestination(c *Call) error {
+func (h *Handlers) GetDestination(c *web.Call) error {
 	w := &jsondec.Warnings{Limit: h.MaxWarnings}
 	ref, err := parseRef(c, w)
 	if err != nil {
@@ -127,7 +128,7 @@ func (h *Handlers) GetDestination(c *Call) error {
 }
 
 // ChangeDestination handles PATCH /v1/destinations/{host}. Null removes a limit.
-func (h *Handlers) ChangeDestination(c *Call) error {
+func (h *Handlers) ChangeDestination(c *web.Call) error {
 	var change engine.DestinationChange
 	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
 		return destinationField(d, name, &change)
@@ -153,12 +154,12 @@ func destinationField(d *jsondec.Decoder, name []byte, change *engine.Destinatio
 }
 
 // PauseDestination handles POST /v1/destinations/{host}/pause.
-func (h *Handlers) PauseDestination(c *Call) error { return h.setPaused(c, true) }
+func (h *Handlers) PauseDestination(c *web.Call) error { return h.setPaused(c, true) }
 
 // ResumeDestination handles POST /v1/destinations/{host}/resume.
-func (h *Handlers) ResumeDestination(c *Call) error { return h.setPaused(c, false) }
+func (h *Handlers) ResumeDestination(c *web.Call) error { return h.setPaused(c, false) }
 
-func (h *Handlers) setPaused(c *Call, paused bool) error {
+func (h *Handlers) setPaused(c *web.Call, paused bool) error {
 	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
 	if err != nil {
 		return err
@@ -166,7 +167,7 @@ func (h *Handlers) setPaused(c *Call, paused bool) error {
 	return h.changeDestinations(c, engine.DestinationChange{Paused: &paused}, w)
 }
 
-func (h *Handlers) changeDestinations(c *Call, change engine.DestinationChange, w *jsondec.Warnings) error {
+func (h *Handlers) changeDestinations(c *web.Call, change engine.DestinationChange, w *jsondec.Warnings) error {
 	ref, err := parseRef(c, w)
 	if err != nil {
 		return err
@@ -199,7 +200,7 @@ func parseDestination(text string) (ref engine.DestinationRef, err error) {
 }
 
 // writeDestinations responds with a list that has one page.
-func writeDestinations(c *Call, list []engine.Destination, w *jsondec.Warnings) error {
+func writeDestinations(c *web.Call, list []engine.Destination, w *jsondec.Warnings) error {
 	return writeList(c, jsonenc.Each(list, showDestination), nextJSON{}, w)
 }
 

@@ -3,9 +3,13 @@ package resource
 import (
 	"bytes"
 
+	"errors"
+
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/conns"
+	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
@@ -25,7 +29,7 @@ func (h *Handlers) Dialect(more ...web.Route) *web.Dialect {
 	}
 	return &web.Dialect{
 		Routes: routes, Find: find, LimitBody: h.limitBody, Begin: begin, Identify: h.identify,
-		Authenticate: h.authorize, RefusesEarly: true, WriteError: web.WriteProblem,
+		Authenticate: h.authorize, RefusesEarly: true, WriteError: writeError,
 	}
 }
 
@@ -103,6 +107,13 @@ func findWithoutExtraSlashes(rt *web.Router, path []byte) web.Match {
 func begin(c *web.Call) (done bool, err error) {
 	c.LargeResponse = len(c.HTTP.URI().QueryString()) > 0 && c.HTTP.QueryArgs().Has("include")
 	return false, nil
+}
+
+func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
+	if _, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		p = p.WithContentType(ctx.Request.Header.ContentType(), ctx.PostBody())
+	}
+	problem.Write(ctx, p)
 }
 
 // limitBody allows a large body only for the sends of an account that may send.

@@ -10,12 +10,13 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
 // AddDomain handles POST /v1/domains and returns 201, or 200 with the same record when the
 // account has the domain already.
-func (h *Handlers) AddDomain(c *Call) error {
+func (h *Handlers) AddDomain(c *web.Call) error {
 	name, w, err := h.parseDomainBody(c)
 	if err != nil {
 		return err
@@ -36,7 +37,7 @@ func (h *Handlers) AddDomain(c *Call) error {
 
 // VerifyDomain handles POST /v1/domains/verify. It responds with 409 if the domain is still
 // pending.
-func (h *Handlers) VerifyDomain(c *Call) error {
+func (h *Handlers) VerifyDomain(c *web.Call) error {
 	name, w, err := h.parseDomainBody(c)
 	if err != nil {
 		return err
@@ -58,7 +59,7 @@ func (h *Handlers) VerifyDomain(c *Call) error {
 
 // ListDomains handles GET /v1/domains. The engine limits the domains per account, so there is no
 // paging.
-func (h *Handlers) ListDomains(c *Call) error {
+func (h *Handlers) ListDomains(c *web.Call) error {
 	list, err := h.Engine.Domains(h.Context, c.Account)
 	if err != nil {
 		return err
@@ -72,8 +73,8 @@ func (h *Handlers) ListDomains(c *Call) error {
 }
 
 // GetDomain handles GET /v1/domains/{domain}.
-func (h *Handlers) GetDomain(c *Call) error {
-	name, err := targeturl.ParseDomain(c.Param)
+func (h *Handlers) GetDomain(c *web.Call) error {
+	name, err := targeturl.ParseDomain(c.PathValue("domain"))
 	if err != nil {
 		return problem.ErrNotFound // no such domain can have been added
 	}
@@ -85,8 +86,8 @@ func (h *Handlers) GetDomain(c *Call) error {
 }
 
 // DeleteDomain handles DELETE /v1/domains/{domain} and returns 204.
-func (h *Handlers) DeleteDomain(c *Call) error {
-	name, err := targeturl.ParseDomain(c.Param)
+func (h *Handlers) DeleteDomain(c *web.Call) error {
+	name, err := targeturl.ParseDomain(c.PathValue("domain"))
 	if err != nil {
 		return problem.ErrNotFound
 	}
@@ -131,7 +132,7 @@ func showDomainTimes(d *engine.Domain) domainTimesJSON {
 }
 
 // parseDomainBody reads {"domain": string}.
-func (h *Handlers) parseDomainBody(c *Call) (string, *jsondec.Warnings, error) {
+func (h *Handlers) parseDomainBody(c *web.Call) (string, *jsondec.Warnings, error) {
 	text, w, err := h.StringMember(c, "domain")
 	if err != nil {
 		return "", nil, err

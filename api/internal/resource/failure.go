@@ -6,11 +6,12 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
 // ListFailures handles GET /v1/failures.
-func (h *Handlers) ListFailures(c *Call) error {
+func (h *Handlers) ListFailures(c *web.Call) error {
 	q, f, err := h.readDeliveryList(c)
 	if err != nil {
 		return err

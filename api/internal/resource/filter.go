@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
 	"github.com/harepost/harepost/api/internal/targeturl"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
@@ -196,7 +197,7 @@ func (k *bulkRequest) setRate(n int64) error {
 }
 
 // parseBody reads a bulk operation's body.
-func (k *bulkRequest) parseBody(h *Handlers, c *Call) error {
+func (k *bulkRequest) parseBody(h *Handlers, c *web.Call) error {
 	if _, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, k.readMember); err != nil {
 		return err
 	}
@@ -212,7 +213,7 @@ func (k *bulkRequest) parseBody(h *Handlers, c *Call) error {
 
 // parseQuery parses a purge request. Its filter is in the query, because a proxy may drop the body
 // of a DELETE.
-func (k *bulkRequest) parseQuery(c *Call) error {
+func (k *bulkRequest) parseQuery(c *web.Call) error {
 	if len(c.HTTP.PostBody()) > 0 {
 		return &problem.Problem{
 			Status:  fasthttp.StatusBadRequest,

@@ -61,7 +61,7 @@ func FuzzBulk(f *testing.F) {
 		var ctx fasthttp.RequestCtx
 		ctx.Request.SetBodyRaw(body)
 		fromBody := newBulkRequest(kind)
-		if err := fromBody.parseBody(h, &Call{HTTP: &ctx}); err != nil {
+		if err := fromBody.parseBody(h, &web.Call{HTTP: &ctx}); err != nil {
 			badRequest(t, err)
 		} else {
 			again(fromBody)
@@ -69,7 +69,7 @@ func FuzzBulk(f *testing.F) {
 		ctx.Request.SetBodyRaw(nil)
 		ctx.URI().SetQueryString(query)
 		fromQuery := newBulkRequest(kind)
-		if err := fromQuery.parseQuery(&Call{HTTP: &ctx}); err != nil {
+		if err := fromQuery.parseQuery(&web.Call{HTTP: &ctx}); err != nil {
 			badRequest(t, err)
 			return
 		}
@@ -108,7 +108,7 @@ func FuzzSmallBodies(f *testing.F) {
 		}
 		var ctx fasthttp.RequestCtx
 		ctx.Request.SetBodyRaw(body)
-		c := &Call{HTTP: &ctx}
+		c := &web.Call{HTTP: &ctx}
 		if _, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings); err != nil {
 			badRequest(t, err)
 		}

@@ -21,6 +21,3 @@ type Handlers struct {
 	TrustedAccounts bool // new accounts are trusted by default
 	Console         bool // sessions work, and the admin token may act for any account
 }
-
-// A Call is a routed and authorized request.
-type Call = web.Call

@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/fanout"
 )
@@ -19,12 +20,12 @@ func isReplay(j *engine.Job) bool { return j.Kind == engine.JobReplay }
 
 // ListJobs handles GET /v1/jobs, newest first. The engine keeps a limited number, so there is no
 // paging.
-func (h *Handlers) ListJobs(c *Call) error { return h.writeJobs(c, isAny) }
+func (h *Handlers) ListJobs(c *web.Call) error { return h.writeJobs(c, isAny) }
 
 // ListReplays handles GET /v1/replays.
-func (h *Handlers) ListReplays(c *Call) error { return h.writeJobs(c, isReplay) }
+func (h *Handlers) ListReplays(c *web.Call) error { return h.writeJobs(c, isReplay) }
 
-func (h *Handlers) writeJobs(c *Call, shown func(*engine.Job) bool) error {
+func (h *Handlers) writeJobs(c *web.Call, shown func(*engine.Job) bool) error {
 	jobs, err := h.Engine.Jobs(h.Context, c.Account)
 	if err != nil {
 		return err
@@ -34,12 +35,12 @@ func (h *Handlers) writeJobs(c *Call, shown func(*engine.Job) bool) error {
 }
 
 // GetJob handles GET /v1/jobs/{id}.
-func (h *Handlers) GetJob(c *Call) error { return h.writeJob(c, isAny) }
+func (h *Handlers) GetJob(c *web.Call) error { return h.writeJob(c, isAny) }
 
 // GetReplay handles GET /v1/replays/{id}.
-func (h *Handlers) GetReplay(c *Call) error { return h.writeJob(c, isReplay) }
+func (h *Handlers) GetReplay(c *web.Call) error { return h.writeJob(c, isReplay) }
 
-func (h *Handlers) writeJob(c *Call, shown func(*engine.Job) bool) error {
+func (h *Handlers) writeJob(c *web.Call, shown func(*engine.Job) bool) error {
 	j, err := h.findJob(c, shown)
 	if err != nil {
 		return err
@@ -48,12 +49,12 @@ func (h *Handlers) writeJob(c *Call, shown func(*engine.Job) bool) error {
 }
 
 // CancelJob handles POST /v1/jobs/{id}/cancel. Completed work is not undone.
-func (h *Handlers) CancelJob(c *Call) error { return h.stopJob(c, isAny) }
+func (h *Handlers) CancelJob(c *web.Call) error { return h.stopJob(c, isAny) }
 
 // CancelReplay handles POST /v1/replays/{id}/cancel.
-func (h *Handlers) CancelReplay(c *Call) error { return h.stopJob(c, isReplay) }
+func (h *Handlers) CancelReplay(c *web.Call) error { return h.stopJob(c, isReplay) }
 
-func (h *Handlers) stopJob(c *Call, shown func(*engine.Job) bool) error {
+func (h *Handlers) stopJob(c *web.Call, shown func(*engine.Job) bool) error {
 	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
 	if err != nil {
 		return err
@@ -68,8 +69,8 @@ func (h *Handlers) stopJob(c *Call, shown func(*engine.Job) bool) error {
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, showJob(&j), w)
 }
 
-func (h *Handlers) findJob(c *Call, shown func(*engine.Job) bool) (engine.Job, error) {
-	id, err := engine.ParseJobID(c.Param)
+func (h *Handlers) findJob(c *web.Call, shown func(*engine.Job) bool) (engine.Job, error) {
+	id, err := engine.ParseJobID(c.PathValue("id"))
 	if err != nil {
 		return engine.Job{}, problem.ErrNotFound
 	}

@@ -8,11 +8,12 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
 // ListKeys handles GET /v1/keys. The engine limits the keys per account, so there is no paging.
-func (h *Handlers) ListKeys(c *Call) error {
+func (h *Handlers) ListKeys(c *web.Call) error {
 	keys, err := h.Engine.Keys(h.Context, c.Account)
 	if err != nil {
 		return err
@@ -26,7 +27,7 @@ func (h *Handlers) ListKeys(c *Call) error {
 }
 
 // CreateKey handles POST /v1/keys. Its response is the only one that shows the key.
-func (h *Handlers) CreateKey(c *Call) error {
+func (h *Handlers) CreateKey(c *web.Call) error {
 	w, err := jsondec.ParseEmptyObject(c.HTTP.PostBody(), h.MaxWarnings)
 	if err != nil {
 		return err
@@ -46,7 +47,7 @@ func (h *Handlers) CreateKey(c *Call) error {
 
 // confirmOperatorKey withdraws a new key of the operator's account if the admin token
 // changed during the request. Such a key would have escaped the revocation.
-func (h *Handlers) confirmOperatorKey(c *Call, id engine.KeyID) error {
+func (h *Handlers) confirmOperatorKey(c *web.Call, id engine.KeyID) error {
 	if c.Account != engine.OperatorAccount {
 		return nil
 	}
@@ -58,8 +59,8 @@ func (h *Handlers) confirmOperatorKey(c *Call, id engine.KeyID) error {
 }
 
 // DeleteKey handles DELETE /v1/keys/{id} and returns 204.
-func (h *Handlers) DeleteKey(c *Call) error {
-	id, err := engine.ParseKeyID(c.Param)
+func (h *Handlers) DeleteKey(c *web.Call) error {
+	id, err := engine.ParseKeyID(c.PathValue("id"))
 	if err != nil {
 		return problem.ErrNotFound
 	}

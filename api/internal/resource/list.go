@@ -9,6 +9,7 @@ import (
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/paging"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // Page sizes of lists.
@@ -27,7 +28,7 @@ type listQuery[K any] struct {
 type parameterReader func(name, value string) (known bool, err error)
 
 // readList reads the query of a list. other reads the parameters besides limit and cursor.
-func readList[K any](h *Handlers, c *Call, parseCursor func(string) (K, bool), other parameterReader) (*listQuery[K], error) {
+func readList[K any](h *Handlers, c *web.Call, parseCursor func(string) (K, bool), other parameterReader) (*listQuery[K], error) {
 	q := &listQuery[K]{
 		paging.Query[K]{Limit: defaultPage, MaxLimit: MaxPage, ParseCursor: parseCursor},
 		jsondec.Warnings{Limit: h.MaxWarnings},
@@ -74,6 +75,6 @@ type nextJSON struct {
 }
 
 // writeList responds with a list. next is the part that says where a page ends, or nil.
-func writeList[V any](c *Call, data []V, next any, w *jsondec.Warnings) error {
+func writeList[V any](c *web.Call, data []V, next any, w *jsondec.Warnings) error {
 	return jsonenc.RespondLine(c.HTTP, fasthttp.StatusOK, listJSON[V]{data}, next, w)
 }

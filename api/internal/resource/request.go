@@ -8,16 +8,17 @@ import (
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/jsonenc"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // writeSecret writes a response that caches must not store.
-func writeSecret(c *Call, status int, parts ...any) error {
+func writeSecret(c *web.Call, status int, parts ...any) error {
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	return jsonenc.RespondLine(c.HTTP, status, parts...)
 }
 
 // StringMember reads a body whose one known member is a required string.
-func (h *Handlers) StringMember(c *Call, field string) (string, *jsondec.Warnings, error) {
+func (h *Handlers) StringMember(c *web.Call, field string) (string, *jsondec.Warnings, error) {
 	text, found := "", false
 	w, err := jsondec.ParseObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
 		if string(name) != field {
@@ -46,7 +47,7 @@ func missing(field string) error {
 }
 
 // warnOfParameters returns a warning for each query parameter other than the known ones.
-func (h *Handlers) warnOfParameters(c *Call, known ...string) *jsondec.Warnings {
+func (h *Handlers) warnOfParameters(c *web.Call, known ...string) *jsondec.Warnings {
 	w := &jsondec.Warnings{Limit: h.MaxWarnings}
 	for name := range c.HTTP.QueryArgs().All() {
 		if !slices.Contains(known, string(name)) {

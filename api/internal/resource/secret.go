@@ -8,10 +8,11 @@ import (
 
 	"github.com/harepost/harepost/api/internal/jsondec"
 	"github.com/harepost/harepost/api/internal/problem"
+	"github.com/harepost/harepost/api/internal/web"
 )
 
 // GetSigningSecret handles GET /v1/signing-secret.
-func (h *Handlers) GetSigningSecret(c *Call) error {
+func (h *Handlers) GetSigningSecret(c *web.Call) error {
 	secret, err := h.Engine.SigningSecret(h.Context, c.Account)
 	if err != nil {
 		return err
@@ -31,7 +32,7 @@ const (
 )
 
 // RotateSigningSecret handles POST /v1/signing-secret/rotate. Its body may be absent.
-func (h *Handlers) RotateSigningSecret(c *Call) error {
+func (h *Handlers) RotateSigningSecret(c *web.Call) error {
 	overlap := defaultOverlap
 	w, err := jsondec.ParseOptionalObject(c.HTTP.PostBody(), h.MaxWarnings, func(d *jsondec.Decoder, name []byte) error {
 		if string(name) != "overlap_seconds" {

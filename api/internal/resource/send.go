@@ -10,7 +10,7 @@ import (
 
 // send handles POST /v1/send, the hot path. The send aliases the request's bytes, which the engine
 // does not retain.
-func (h *Handlers) send(c *Call) error {
+func (h *Handlers) send(c *web.Call) error {
 	if err := h.Engine.CheckLoad(c.Account); err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ var (
 
 // guardSession runs around /v1/session. The leader checks the key, but only the first node knows
 // the client's address and scheme.
-func (h *Handlers) guardSession(c *Call, next web.Handler) error {
+func (h *Handlers) guardSession(c *web.Call, next web.Handler) error {
 	ctx := c.HTTP
 	if !h.Console {
 		return console.ErrDisabled
@@ -56,7 +56,7 @@ func (h *Handlers) guardSession(c *Call, next web.Handler) error {
 }
 
 // createSession handles POST /v1/session. It writes nothing to the log.
-func (h *Handlers) createSession(c *Call) error {
+func (h *Handlers) createSession(c *web.Call) error {
 	text, warnings, err := h.StringMember(c, "key")
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func (h *Handlers) createSession(c *Call) error {
 }
 
 // getSession handles GET /v1/session.
-func (h *Handlers) getSession(c *Call) error {
+func (h *Handlers) getSession(c *web.Call) error {
 	key, err := h.credential(&c.HTTP.Request.Header)
 	if err != nil {
 		return err
@@ -87,14 +87,14 @@ func (h *Handlers) getSession(c *Call) error {
 }
 
 // deleteSession handles DELETE /v1/session. It works without a leader.
-func deleteSession(c *Call) error {
+func deleteSession(c *web.Call) error {
 	session.DeleteCookie(c.HTTP)
 	c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
 	return nil
 }
 
 // writeSession responds with the role and the account of a key.
-func (h *Handlers) writeSession(c *Call, ref session.KeyRef, w *jsondec.Warnings) error {
+func (h *Handlers) writeSession(c *web.Call, ref session.KeyRef, w *jsondec.Warnings) error {
 	type account struct {
 		ID   string `json:"id"`
 		Name string `json:"name"`

@@ -6,12 +6,13 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/harepost/harepost/api/internal/jsonenc"
+	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
 )
 
 // GetStats handles GET /v1/stats. A call without an account is the operator's, and gets the whole
 // server. cluster returns the status of the cluster, or nil.
-func (h *Handlers) GetStats(c *Call, cluster func() any) error {
+func (h *Handlers) GetStats(c *web.Call, cluster func() any) error {
 	stats := h.Engine.Stats(c.Account)
 	v := statsJSON{
 		Scope: "account", CountedSince: stats.CountedSince, Pending: stats.Pending,

@@ -147,10 +147,6 @@ func writeError(ctx *fasthttp.RequestCtx, err error, p *problem.Problem) {
 // An organization's first token creates its account.
 func (a *API) authorize(call *web.Call) (err error) {
 	c := &rest.Call{Call: call, Now: call.Engine.Now(), HTTPSOnly: a.httpsOnly}
-	c.Params = rest.Params{
-		App: c.PathValue("app"), Endpoint: c.PathValue("endpoint"), Message: c.PathValue("msg"),
-		Attempt: c.PathValue("attempt"), Task: c.PathValue("task"), Name: c.PathValue("name"),
-	}
 	c.Caller = c
 	c.HTTP.Response.Header.Set(fasthttp.HeaderCacheControl, "no-store")
 	if c.Route.Access == web.Public {
@@ -178,7 +174,7 @@ func (a *API) authorize(call *web.Call) (err error) {
 // confine limits an application's token to its own application. It looks no other application up,
 // so the response cannot reveal whether one exists.
 func confine(c *rest.Call) error {
-	ref, own := c.Params.App, c.OwnApp
+	ref, own := c.PathValue("app"), c.OwnApp
 	switch {
 	case ref == "" && own == nil:
 		return rest.ErrInvalidToken
@@ -208,8 +204,11 @@ func (a *API) handle(c *rest.Call, h rest.Handler) error {
 
 // callHandler finds the application of the path and calls h.
 func callHandler(c *rest.Call, h rest.Handler) error {
-	if c.App == nil && c.Params.App != "" && c.Route.Flags&rest.OwnLookup == 0 {
-		app, err := c.Engine.Catalog().App(c.Context, c.Account, c.Params.App)
+	if c.App != nil || c.Route.Flags&rest.OwnLookup != 0 {
+		return h(c)
+	}
+	if ref := c.PathValue("app"); ref != "" {
+		app, err := c.Engine.Catalog().App(c.Context, c.Account, ref)
 		if err != nil {
 			return err
 		}

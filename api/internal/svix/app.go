@@ -54,7 +54,7 @@ func importApp(c *rest.Call) error {
 	in := c.Body()
 	given := in.App(false)
 	given.CreatedAt = in.Field("createdAt").Time()
-	if given.ID, _ = fanout.AppPrefix.Parse(c.Params.App); given.ID.IsZero() {
+	if given.ID, _ = fanout.AppPrefix.Parse(c.PathValue("app")); given.ID.IsZero() {
 		return rest.Invalid("must be an application's id: app_ and 27 letters or digits", "path", "app_id")
 	}
 	return upsertApp(c, given)
@@ -85,7 +85,7 @@ func updateApp(c *rest.Call, upsert bool, change func(*fanout.App)) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	app, created, err := c.Engine.Catalog().UpdateApp(c.Context, c.Account, c.Params.App, upsert, func(app *fanout.App) error {
+	app, created, err := c.Engine.Catalog().UpdateApp(c.Context, c.Account, c.PathValue("app"), upsert, func(app *fanout.App) error {
 		change(app)
 		return nil
 	})
@@ -96,7 +96,7 @@ func updateApp(c *rest.Call, upsert bool, change func(*fanout.App)) error {
 }
 
 func deleteApp(c *rest.Call) error {
-	return c.NoContent(c.Engine.Catalog().DeleteApp(c.Context, c.Account, c.Params.App))
+	return c.NoContent(c.Engine.Catalog().DeleteApp(c.Context, c.Account, c.PathValue("app")))
 }
 
 type appJSON struct {

@@ -73,7 +73,7 @@ func createEventType(c *rest.Call) error {
 }
 
 func getEventType(c *rest.Call) error {
-	t, err := c.Engine.Catalog().EventType(c.Context, c.Account, c.Params.Name)
+	t, err := c.Engine.Catalog().EventType(c.Context, c.Account, c.PathValue("name"))
 	if errors.Is(err, fanout.ErrNotFound) || err == nil && !c.Sees(&t) {
 		return rest.ErrNotFound // the same response, so that a hidden type stays hidden
 	}
@@ -84,14 +84,14 @@ func getEventType(c *rest.Call) error {
 }
 
 func replaceEventType(c *rest.Call) error {
-	if !rest.IsName(c.Params.Name) {
+	if !rest.IsName(c.PathValue("name")) {
 		return rest.Invalid(rest.NameRule, "path", "event_type_name")
 	}
 	in := c.Body()
 	in.Field("description").Required()
 	given := readEventType(in)
 	return updateEventType(c, true, func(t *fanout.EventType) {
-		given.Name, given.CreatedAt, given.UpdatedAt = c.Params.Name, t.CreatedAt, t.UpdatedAt
+		given.Name, given.CreatedAt, given.UpdatedAt = c.PathValue("name"), t.CreatedAt, t.UpdatedAt
 		*t = given
 	})
 }
@@ -116,7 +116,7 @@ func updateEventType(c *rest.Call, upsert bool, change func(*fanout.EventType)) 
 	if err := c.Err(); err != nil {
 		return err
 	}
-	t, created, err := c.Engine.Catalog().UpdateEventType(c.Context, c.Account, c.Params.Name, upsert, func(t *fanout.EventType) error {
+	t, created, err := c.Engine.Catalog().UpdateEventType(c.Context, c.Account, c.PathValue("name"), upsert, func(t *fanout.EventType) error {
 		change(t)
 		return nil
 	})
@@ -131,7 +131,7 @@ func deleteEventType(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	return c.NoContent(c.Engine.Catalog().DeleteEventType(c.Context, c.Account, c.Params.Name, expunge))
+	return c.NoContent(c.Engine.Catalog().DeleteEventType(c.Context, c.Account, c.PathValue("name"), expunge))
 }
 
 type eventTypeJSON struct {

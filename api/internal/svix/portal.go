@@ -100,7 +100,7 @@ func expireAll(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	_, _, err := c.Engine.Catalog().UpdateApp(c.Context, c.Account, c.Params.App, false, func(app *fanout.App) error {
+	_, _, err := c.Engine.Catalog().UpdateApp(c.Context, c.Account, c.PathValue("app"), false, func(app *fanout.App) error {
 		app.TokenGeneration++
 		return nil
 	})

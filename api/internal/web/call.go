@@ -27,7 +27,6 @@ type Call struct {
 
 	Account engine.AccountID // the authenticated account, on routes that have one
 	Caller  any              // what else Dialect.Authenticate has found out
-	Param   string
 
 	// Reads means that the response may rest on this node's state alone, so the node must still be
 	// the leader afterwards. Otherwise the request is repeated. It is set for every GET, and a

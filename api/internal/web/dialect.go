@@ -104,6 +104,3 @@ func (l BodyLimit) TooLarge(size int) *problem.Problem {
 	}
 	return &problem.Problem{Status: fasthttp.StatusRequestEntityTooLarge, Message: "request body is too large", Detail: detail}
 }
-
-// WriteProblem is the WriteError of a dialect that has no error shape of its own.
-func WriteProblem(ctx *fasthttp.RequestCtx, _ error, p *problem.Problem) { problem.Write(ctx, p) }

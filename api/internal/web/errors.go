@@ -16,11 +16,6 @@ import (
 )
 
 var (
-	errUnauthorized = &problem.Problem{
-		Status:  fasthttp.StatusUnauthorized,
-		Message: "API key is missing or invalid",
-		Detail:  "send it as \"Authorization: Bearer hp_live_...\"",
-	}
 	// ErrNotLeader means that the request must be repeated on the leader.
 	ErrNotLeader = &problem.Problem{
 		Status:     fasthttp.StatusServiceUnavailable,
@@ -44,6 +39,34 @@ var (
 // StorageRetryAfter is the Retry-After at the storage limit. Space is freed only gradually, by
 // retention and as pending deliveries finish.
 const StorageRetryAfter = 10 * time.Second
+
+// responses lists the errors whose response needs no values. The first match counts. An empty
+// message stands for the error's own text.
+var responses = []struct {
+	err             error
+	status          int
+	message, detail string
+}{
+	{engine.ErrUnauthorized, 401, "API key is missing or invalid", `send it as "Authorization: Bearer hp_live_..."`},
+	{engine.ErrNotFound, 404, "not found", ""},
+	{engine.ErrPending, 409, "", "only a finished delivery can be replayed"},
+	{engine.ErrFinished, 409, "already finished", "there is nothing left to cancel"},
+	{engine.ErrBackupRunning, 409, "a backup is already running", "only one backup can run at a time; retry when it has finished"},
+	{engine.ErrPayloadGone, 409, "payload is no longer kept", "the delivery cannot be replayed; send it again"},
+	{engine.ErrSuspended, 403, "account is suspended", "ask the server's operator to lift the suspension"},
+	{engine.ErrTooMany, 400, "", "delete one first, or wait until one has finished or expired"},
+	{engine.ErrOverloaded, 503, "overloaded", "nothing was accepted; retry the same request later"},
+	{engine.ErrTooLarge, 413, "send too large", "this server's disk or data limit is too small for a send of this size; nothing was accepted"},
+	{engine.ErrStorageFull, 507, "storage limit reached", "nothing was accepted; deliveries continue, so retry when they have freed space"},
+	{engine.ErrUnknown, 503, "outcome unknown", "the request may or may not have taken effect; " +
+		"retry a send with the same idempotency key, which prevents a second delivery"},
+	{engine.ErrNotLeader, 503, ErrNotLeader.Message, ErrNotLeader.Detail},
+	{ErrRefused, 409, "", ""},
+	{engine.ErrClosed, 503, "shutting down", retryElsewhere},
+	{context.Canceled, 503, "shutting down", retryElsewhere},
+}
+
+const retryElsewhere = "retry on another server, or on this one after it has restarted"
 
 // Problem converts an error to a response. An unknown error becomes a 500 whose cause is logged
 // but not shown.
@@ -82,46 +105,6 @@ func (e *Env) Problem(err error) *problem.Problem {
 			Message: "not possible before all nodes of the cluster are upgraded",
 			Detail:  upgrade.Error(),
 		}
-	case errors.Is(err, engine.ErrUnauthorized):
-		return errUnauthorized
-	case errors.Is(err, engine.ErrNotFound):
-		return problem.ErrNotFound
-	case errors.Is(err, engine.ErrPending):
-		return &problem.Problem{
-			Status:  fasthttp.StatusConflict,
-			Message: err.Error(), // mentions an attempt in flight, if that is the reason
-			Detail:  "only a finished delivery can be replayed",
-		}
-	case errors.Is(err, engine.ErrFinished):
-		return &problem.Problem{
-			Status:  fasthttp.StatusConflict,
-			Message: "already finished",
-			Detail:  "there is nothing left to cancel",
-		}
-	case errors.Is(err, engine.ErrBackupRunning):
-		return &problem.Problem{
-			Status:  fasthttp.StatusConflict,
-			Message: "a backup is already running",
-			Detail:  "only one backup can run at a time; retry when it has finished",
-		}
-	case errors.Is(err, engine.ErrPayloadGone):
-		return &problem.Problem{
-			Status:  fasthttp.StatusConflict,
-			Message: "payload is no longer kept",
-			Detail:  "the delivery cannot be replayed; send it again",
-		}
-	case errors.Is(err, engine.ErrSuspended):
-		return &problem.Problem{
-			Status:  fasthttp.StatusForbidden,
-			Message: "account is suspended",
-			Detail:  "ask the server's operator to lift the suspension",
-		}
-	case errors.Is(err, engine.ErrTooMany):
-		return &problem.Problem{
-			Status:  fasthttp.StatusBadRequest,
-			Message: err.Error(), // names the resource and its limit
-			Detail:  "delete one first, or wait until one has finished or expired",
-		}
 	case errors.Is(err, engine.ErrOverloaded) && syserr.DiskFull(err):
 		return &problem.Problem{
 			Status:     fasthttp.StatusServiceUnavailable,
@@ -129,46 +112,19 @@ func (e *Env) Problem(err error) *problem.Problem {
 			Detail:     "the server's disk is full, so nothing was accepted; retry when the operator has freed space",
 			RetryAfter: e.RetryAfter,
 		}
-	case errors.Is(err, engine.ErrOverloaded):
-		return &problem.Problem{
-			Status:     fasthttp.StatusServiceUnavailable,
-			Message:    "overloaded",
-			Detail:     "nothing was accepted; retry the same request later",
-			RetryAfter: e.RetryAfter,
-		}
-	case errors.Is(err, engine.ErrTooLarge):
-		return &problem.Problem{
-			Status:  fasthttp.StatusRequestEntityTooLarge,
-			Message: "send too large",
-			Detail:  "this server's disk or data limit is too small for a send of this size; nothing was accepted",
-		}
-	case errors.Is(err, engine.ErrStorageFull):
-		return &problem.Problem{
-			Status:     fasthttp.StatusInsufficientStorage,
-			Message:    "storage limit reached",
-			Detail:     "nothing was accepted; deliveries continue, so retry when they have freed space",
-			RetryAfter: StorageRetryAfter,
-		}
-	case errors.Is(err, engine.ErrUnknown):
-		return &problem.Problem{
-			Status:  fasthttp.StatusServiceUnavailable,
-			Message: "outcome unknown",
-			Detail: "the request may or may not have taken effect; " +
-				"retry a send with the same idempotency key, which prevents a second delivery",
-			RetryAfter: e.RetryAfter,
-		}
-	case errors.Is(err, engine.ErrNotLeader):
-		return ErrNotLeader
 	case errors.Is(err, ErrNoNode):
 		return &problem.Problem{Status: fasthttp.StatusNotFound, Message: "not found", Detail: err.Error()}
-	case errors.Is(err, ErrRefused):
-		return &problem.Problem{Status: fasthttp.StatusConflict, Message: err.Error()}
-	case errors.Is(err, engine.ErrClosed), errors.Is(err, context.Canceled):
-		return &problem.Problem{
-			Status:     fasthttp.StatusServiceUnavailable,
-			Message:    "shutting down",
-			Detail:     "retry on another server, or on this one after it has restarted",
-			RetryAfter: e.RetryAfter,
+	}
+	for _, r := range responses {
+		if errors.Is(err, r.err) {
+			p = &problem.Problem{Status: r.status, Message: cmp.Or(r.message, err.Error()), Detail: r.detail}
+			switch r.status {
+			case fasthttp.StatusServiceUnavailable:
+				p.RetryAfter = e.RetryAfter
+			case fasthttp.StatusInsufficientStorage:
+				p.RetryAfter = StorageRetryAfter
+			}
+			return p
 		}
 	}
 	if file, damaged := engine.DamagedFile(err); damaged {

@@ -11,7 +11,7 @@ import (
 
 // Find returns the endpoint of the path.
 func Find(c *rest.Call) (fanout.Endpoint, error) {
-	return c.Engine.Catalog().Endpoint(c.Context, c.Account, c.App.ID, c.Params.Endpoint)
+	return c.Engine.Catalog().Endpoint(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"))
 }
 
 func list(c *rest.Call) error {
@@ -50,7 +50,7 @@ func create(c *rest.Call) error {
 // importEndpoint creates or replaces an endpoint that keeps its id from another server. A
 // customer may have entered its URL there, so it is restricted unless the request has "trustUrl".
 func importEndpoint(c *rest.Call) error {
-	id, ok := fanout.EndpointPrefix.Parse(c.Params.Endpoint)
+	id, ok := fanout.EndpointPrefix.Parse(c.PathValue("endpoint"))
 	if !ok || id.IsZero() {
 		return rest.Invalid("must be an endpoint's id: ep_ and 27 letters or digits", "path", "id")
 	}
@@ -106,7 +106,7 @@ func update(c *rest.Call, upsert bool, change func(*fanout.Endpoint) error) (e f
 	if err := c.Err(); err != nil {
 		return e, false, err
 	}
-	return c.Engine.Catalog().UpdateEndpoint(c.Context, c.Account, c.App.ID, c.Params.Endpoint, upsert, func(e *fanout.Endpoint) error {
+	return c.Engine.Catalog().UpdateEndpoint(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), upsert, func(e *fanout.Endpoint) error {
 		before := e.Target
 		if err := change(e); err != nil {
 			return err
@@ -120,5 +120,5 @@ func update(c *rest.Call, upsert bool, change func(*fanout.Endpoint) error) (e f
 }
 
 func remove(c *rest.Call) error {
-	return c.NoContent(c.Engine.Catalog().DeleteEndpoint(c.Context, c.Account, c.App.ID, c.Params.Endpoint))
+	return c.NoContent(c.Engine.Catalog().DeleteEndpoint(c.Context, c.Account, c.App.ID, c.PathValue("endpoint")))
 }

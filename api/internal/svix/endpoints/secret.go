@@ -35,7 +35,7 @@ func rotateSecret(c *rest.Call) error {
 	if err := c.Err(); err != nil {
 		return err
 	}
-	return c.NoContent(c.Engine.Catalog().RotateSecret(c.Context, c.Account, c.App.ID, c.Params.Endpoint, key, grace, c.ByCustomer()))
+	return c.NoContent(c.Engine.Catalog().RotateSecret(c.Context, c.Account, c.App.ID, c.PathValue("endpoint"), key, grace, c.ByCustomer()))
 }
 
 // readSecret returns the canonical text of a secret, or "" if the request has none.

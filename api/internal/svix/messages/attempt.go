@@ -13,7 +13,7 @@ import (
 
 // attemptIDs returns the ids of the path's message and attempt.
 func attemptIDs(c *rest.Call) (message, attempt fanout.ID, err error) {
-	attempt, ok := fanout.AttemptPrefix.Parse(c.Params.Attempt)
+	attempt, ok := fanout.AttemptPrefix.Parse(c.PathValue("attempt"))
 	if !ok {
 		return message, attempt, rest.ErrNotFound
 	}
@@ -63,7 +63,7 @@ func listAttemptsOfMessage(c *rest.Call) error {
 	if err != nil {
 		return err
 	}
-	if ref := cmp.Or(c.Params.Endpoint, c.Query("endpoint_id")); ref != "" {
+	if ref := cmp.Or(c.PathValue("endpoint"), c.Query("endpoint_id")); ref != "" {
 		e, err := findDestination(c, ref)
 		if err != nil {
 			return err

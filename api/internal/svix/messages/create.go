@@ -45,7 +45,7 @@ func create(c *rest.Call) error {
 			return err
 		}
 	}
-	m, replayed, err := c.Engine.Messages().Create(c.Context, c.Account, c.Params.App, &given, retention, c.Idempotency)
+	m, replayed, err := c.Engine.Messages().Create(c.Context, c.Account, c.PathValue("app"), &given, retention, c.Idempotency)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ func findMessage(c *rest.Call, withContent bool) (fanout.Message, error) {
 	if err := c.Err(); err != nil {
 		return fanout.Message{}, err
 	}
-	return c.Engine.History().Message(c.Context, c.Account, c.App.ID, c.Params.Message, withContent)
+	return c.Engine.History().Message(c.Context, c.Account, c.App.ID, c.PathValue("msg"), withContent)
 }
 
 func getMessage(c *rest.Call) error {

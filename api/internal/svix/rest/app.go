@@ -37,11 +37,12 @@ func (f Field) App() *fanout.App {
 // EnsureApp returns the application of the path. If the path has an unknown uid, it creates the
 // application from the request's field "application", which may be nil.
 func (c *Call) EnsureApp(given *fanout.App) (fanout.App, error) {
-	app, err := c.Engine.Catalog().App(c.Context, c.Account, c.Params.App)
-	if given == nil || !errors.Is(err, fanout.ErrNotFound) || strings.HasPrefix(c.Params.App, string(fanout.AppPrefix)) {
+	ref := c.PathValue("app")
+	app, err := c.Engine.Catalog().App(c.Context, c.Account, ref)
+	if given == nil || !errors.Is(err, fanout.ErrNotFound) || strings.HasPrefix(ref, string(fanout.AppPrefix)) {
 		return app, err
 	}
-	if given.UID != c.Params.App {
+	if given.UID != ref {
 		kind := "application_uid_mismatch"
 		if given.UID == "" {
 			kind = "application_uid_missing"

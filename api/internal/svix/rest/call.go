@@ -19,7 +19,6 @@ import (
 type Call struct {
 	*web.Call
 	Grant
-	Params    Params
 	Now       time.Time // by the engine's clock
 	HTTPSOnly bool      // endpoints must use https
 
@@ -38,16 +37,6 @@ type Call struct {
 
 	failure    *Error // takes precedence over violations
 	violations []Violation
-}
-
-// Params are the decoded parameters of a path.
-type Params struct {
-	App      string // {app}
-	Endpoint string // {endpoint}
-	Message  string // {msg}
-	Attempt  string // {attempt}
-	Task     string // {task}
-	Name     string // {name}
 }
 
 // maxViolations bounds the size of a 422.

@@ -11,7 +11,7 @@ type Handler func(*Call) error
 // A Route is a web.Route with a Handler of this package.
 type Route struct {
 	Method  string
-	Path    string // below /api/v1, with the parameters that Params names
+	Path    string // below /api/v1
 	Access  Access // all that the token needs
 	Handler Handler
 	Flags   web.Flags

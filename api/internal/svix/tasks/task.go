@@ -73,7 +73,7 @@ func cancel(c *rest.Call) error {
 }
 
 func find(c *rest.Call) (engine.Job, error) {
-	id, ok := fanout.TaskPrefix.Parse(c.Params.Task)
+	id, ok := fanout.TaskPrefix.Parse(c.PathValue("task"))
 	if !ok {
 		return engine.Job{}, rest.ErrNotFound
 	}

@@ -36,7 +36,7 @@ func TestRefusedBatchItemDescribesOnlyItself(t *testing.T) {
 		if err == engine.ErrUnknown {
 			want = "this send may have been accepted"
 		}
-		text := string((&Handlers{Env: &web.Env{}}).appendBatchResult(nil, &Call{}, &batchItem{}, &engine.SendResult{Err: err}))
+		text := string((&Handlers{Env: &web.Env{}}).appendBatchResult(nil, &web.Call{}, &batchItem{}, &engine.SendResult{Err: err}))
 		if !strings.Contains(text, want) || strings.Contains(text, "nothing") {
 			t.Errorf("%v: %s, want %q", err, text, want)
 		}
