@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/harepost/harepost/api/internal/console"
-	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/native"
 	"github.com/harepost/harepost/api/internal/session"
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/web"
@@ -29,16 +29,16 @@ func (s *Server) newRouter() (*web.Router, error) {
 	if err != nil {
 		return nil, fmt.Errorf("api: option Svix: %w", err)
 	}
-	own := &resource.Handlers{
+	own := &native.Handlers{
 		Env: s.env, Sends: s.sends, SignIns: session.NewLimiter(), BatchSends: s.o.BatchSends,
 		OpenSignup: s.o.OpenSignup, TrustedAccounts: s.o.TrustedAccounts, Console: !s.o.Console.Disabled,
 	}
 	getStats := func(c *web.Call) error { return own.GetStats(c, s.showCluster) }
 
 	// These routes follow the conventions of /v1, but their handlers belong to the server.
-	const admin, probe = resource.Admin, web.Local | web.Probe
+	const admin, probe = native.Admin, web.Local | web.Probe
 	more := []web.Route{
-		{Method: "GET", Path: "/v1/stats", Access: resource.Overview, Handle: getStats},
+		{Method: "GET", Path: "/v1/stats", Access: native.Overview, Handle: getStats},
 		{Method: "POST", Path: "/v1/svix/token", Access: admin, Handle: fanOut.CreateOrgToken},
 		{Method: "GET", Path: "/v1/backup", Access: admin, Handle: s.getBackup, Flags: web.Local},
 		{Method: "POST", Path: "/v1/scrub", Access: admin, Handle: s.scrub},

@@ -17,7 +17,7 @@
 //	web        the router, the call, the errors, and what a dialect must provide
 //	conns      connection limits, deadlines and memory budgets
 //	sendreq    decoding and validation of sends
-//	resource   the dialect of /v1
+//	native     the dialect of /v1
 //	svix       the dialect of /api/v1, which follows Svix's conventions instead of those below
 //	console    the pages of the web console and the portal
 //	session    the console's cookie and its limit on failed sign-ins

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/api/apitest"
-	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/native"
 	"github.com/harepost/harepost/api/internal/sendreq"
 	"github.com/harepost/harepost/api/internal/svix"
 	"github.com/harepost/harepost/api/internal/targeturl"
@@ -127,11 +127,11 @@ func TestDocumentedBounds(t *testing.T) {
 	f(o.BatchSends, "BatchResults properties results maxItems")
 	f(o.Warnings+1, "Warnings maxItems") // the last says how many more there were
 	f(sendreq.MaxAttempts, "Delivery properties max_attempts maximum")
-	f(resource.MaxPage, "DeliveryPage properties data maxItems", "AccountPage properties data maxItems")
-	f(resource.MaxRatePerSecond, "Bulk properties rate_per_second maximum", "Job properties rate_per_second maximum")
-	f(resource.MaxAccountNameChars, "AccountName properties name maxLength", "AccountChange properties name maxLength",
+	f(native.MaxPage, "DeliveryPage properties data maxItems", "AccountPage properties data maxItems")
+	f(native.MaxRatePerSecond, "Bulk properties rate_per_second maximum", "Job properties rate_per_second maximum")
+	f(native.MaxAccountNameChars, "AccountName properties name maxLength", "AccountChange properties name maxLength",
 		"Account properties name maxLength", "NewAccount properties name maxLength")
-	f(int(resource.MaxOverlap.Seconds()), "SecretRotate properties overlap_seconds maximum")
+	f(int(native.MaxOverlap.Seconds()), "SecretRotate properties overlap_seconds maximum")
 	f(engine.MaxRatePerMinute, "AccountChange properties rate_limit_per_minute maximum", "Account properties rate_limit_per_minute maximum")
 	f(targeturl.MaxHostBytes, "DomainName properties domain maxLength", "Filter properties host maxLength")
 	f(targeturl.MaxHostBytes-len(engine.ChallengeLabel), "Domain properties domain maxLength", "DomainItem properties domain maxLength")

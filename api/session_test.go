@@ -12,7 +12,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
-	"github.com/harepost/harepost/api/internal/resource"
+	"github.com/harepost/harepost/api/internal/native"
 	"github.com/harepost/harepost/api/internal/session"
 	"github.com/harepost/harepost/api/internal/web"
 	"github.com/harepost/harepost/engine"
@@ -71,7 +71,7 @@ func (r *tour) sessions() {
 		if path == "/v1/session" || route.Access != web.Public {
 			r.ask(s, 403, method, path, "x", "", "", cookie, consoleHeader, "Sec-Fetch-Site: same-site")
 		}
-		if route.Access == resource.Account {
+		if route.Access == native.Account {
 			r.ask(s, 404, method, path+"?account_id=acc_04t9qm2x7c3e0", "x", adminToken, "")
 		}
 	}

@@ -1,8 +1,8 @@
-// Package resource is the dialect of /v1, Harepost's own API.
+// Package native is the dialect of /v1, Harepost's own API.
 //
 // dialect.go has its routes. A handler parses its request, calls the engine and writes the JSON
 // response, or returns an error. Package api tests the handlers over HTTP.
-package resource
+package native
 
 import (
 	"github.com/harepost/harepost/api/internal/sendreq"

@@ -2,7 +2,7 @@
 
 // The race detector makes sync.Pool drop items.
 
-package resource
+package native
 
 import (
 	"strings"
