@@ -31,12 +31,11 @@ func (c *accountsCreateCmd) Help() string {
 	return `No admin token is needed if the server runs with --dev or --open-signup.`
 }
 
+// ProvideSession returns a session that may lack the admin token.
+func (c *accountsCreateCmd) ProvideSession() (*remote.Session, error) { return c.DialOptional() }
+
 // Run creates the account.
-func (c *accountsCreateCmd) Run(sh *terminal.Shell) error {
-	api, err := c.DialOptional()
-	if err != nil {
-		return err
-	}
+func (c *accountsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	create := api.CreateAccount
 	if c.Trusted {
 		create = api.CreateTrustedAccount
@@ -76,11 +75,7 @@ type accountsListCmd struct {
 }
 
 // Run lists the accounts, one page in memory at a time.
-func (c *accountsListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *accountsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	t := terminal.NewTable("ACCOUNT", "STATE", "PER MINUTE", "CREATED", "NAME")
 	return printPages(sh, c.Flags, api, t, addAccounts, apicall.Pages("", func(cursor string) ([]client.Account, *string, error) {
 		page, err := api.AccountsPage(sh.Ctx, client.MaxPage, cursor)
@@ -133,11 +128,7 @@ type accountsGetCmd struct {
 }
 
 // Run shows the account.
-func (c *accountsGetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *accountsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	a, err := api.Account(sh.Ctx, c.ID)
 	if err != nil {
 		return c.ExplainFor("account", c.ID, err)
@@ -181,11 +172,7 @@ func (c *accountsSetCmd) change() client.AccountChange {
 }
 
 // Run changes the account.
-func (c *accountsSetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *accountsSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	a, err := api.ChangeAccount(sh.Ctx, c.ID, c.change())
 	if err != nil {
 		return c.ExplainFor("account", c.ID, err)
@@ -200,11 +187,7 @@ type accountsDeleteCmd struct {
 }
 
 // Run deletes the account after the user has confirmed it.
-func (c *accountsDeleteCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *accountsDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	a, err := api.Account(sh.Ctx, c.ID)
 	if err != nil {
 		return c.ExplainFor("account", c.ID, err)

@@ -85,7 +85,7 @@ func (c *BackupCmd) save(sh *terminal.Shell) (summary backup.Summary, err error)
 
 // fetch copies the server's backup to w and verifies it while copying.
 func (c *BackupCmd) fetch(sh *terminal.Shell, w io.Writer) (backup.Summary, error) {
-	api, err := c.Dial()
+	api, err := c.ProvideSession()
 	if err != nil {
 		return backup.Summary{}, err
 	}

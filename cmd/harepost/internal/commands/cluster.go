@@ -21,11 +21,7 @@ func (c *ClusterStatusCmd) Help() string {
 }
 
 // Run prints the cluster's status.
-func (c *ClusterStatusCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *ClusterStatusCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	s, err := api.Cluster(sh.Ctx)
 	if err != nil {
 		return c.Explain(err)
@@ -155,18 +151,14 @@ func (c *ClusterRemoveCmd) Help() string {
 }
 
 // Run removes the node.
-func (c *ClusterRemoveCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *ClusterRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.RemoveNode(sh.Ctx, c.ID, c.Force); err != nil {
 		return c.ExplainFor("node", c.ID, err)
 	}
 	if c.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
-	_, err = fmt.Fprintf(sh.Out, "%s was removed from the cluster\n", c.ID)
+	_, err := fmt.Fprintf(sh.Out, "%s was removed from the cluster\n", c.ID)
 	return err
 }
 
@@ -177,11 +169,7 @@ type ClusterTransferCmd struct {
 }
 
 // Run transfers leadership.
-func (c *ClusterTransferCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *ClusterTransferCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	leader, err := api.TransferLeadership(sh.Ctx, c.ID)
 	if err != nil {
 		return c.ExplainFor("node", c.ID, err)
@@ -208,11 +196,7 @@ func (c *ClusterSnapshotCmd) Help() string {
 }
 
 // Run takes the snapshot.
-func (c *ClusterSnapshotCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *ClusterSnapshotCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	node, index, err := api.SnapshotNode(sh.Ctx)
 	if err != nil {
 		return c.Explain(err)

@@ -18,11 +18,7 @@ type deadLettersListCmd struct {
 }
 
 // Run lists dead letters.
-func (c *deadLettersListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *deadLettersListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return c.list(sh, c.Flags, api, api.DeadLettersPage)
 }
 
@@ -35,11 +31,7 @@ type deadLettersReplayCmd struct {
 
 // Run replays the matching dead letters. With neither a filter nor --all it asks for confirmation,
 // but only on a terminal: existing scripts rely on there being no prompt.
-func (c *deadLettersReplayCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *deadLettersReplayCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	confirmed := c.All || c.filterFlags != filterFlags{} || !terminal.IsTerminal(sh.In) || !terminal.IsTerminal(sh.Err)
 	return c.run(sh, c.Flags, api, c.filterFlags, operation{
 		verb: "replay", past: "replayed", confirmation: confirmFlags{Yes: confirmed, DryRun: c.DryRun}, call: api.StartReplay,
@@ -54,11 +46,7 @@ type deadLettersPurgeCmd struct {
 }
 
 // Run purges the matching dead letters.
-func (c *deadLettersPurgeCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *deadLettersPurgeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return c.run(sh, c.Flags, api, c.filterFlags, operation{
 		verb: "purge", past: "purged", confirmation: c.confirmFlags, call: api.Purge,
 	})

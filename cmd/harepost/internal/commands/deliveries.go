@@ -54,11 +54,7 @@ type deliveriesGetCmd struct {
 }
 
 // Run shows the delivery.
-func (c *deliveriesGetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *deliveriesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	get := api.Delivery
 	if c.Payload && !c.Wait {
 		get = api.DeliveryWithPayload
@@ -223,11 +219,7 @@ type deliveriesListCmd struct {
 }
 
 // Run lists deliveries.
-func (c *deliveriesListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *deliveriesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return c.list(sh, c.Flags, api, api.DeliveriesPage)
 }
 
@@ -238,11 +230,7 @@ type deliveriesReplayCmd struct {
 }
 
 // Run replays the deliveries in order.
-func (c *deliveriesReplayCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *deliveriesReplayCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Wait {
 		return c.replayAndWait(sh, api)
 	}
@@ -347,11 +335,7 @@ func (c *deliveriesCancelCmd) Validate() error {
 }
 
 // Run cancels the deliveries. Attempts in flight are not interrupted.
-func (c *deliveriesCancelCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *deliveriesCancelCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if len(c.QueueIDs) > 0 {
 		return changeEach(sh, c.Flags, c.QueueIDs, api.Cancel, func(d client.Delivery) error {
 			return printChanged(sh, c.Flags, api, d)

@@ -35,11 +35,12 @@ type accountOrAdminFlags struct {
 	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
-func (o accountOrAdminFlags) Dial() (*remote.Session, error) {
+// ProvideSession returns a session that acts on the selected account.
+func (o accountOrAdminFlags) ProvideSession() (*remote.Session, error) {
 	if o.AccountID == "" {
-		return o.AccountFlags.Dial()
+		return o.AccountFlags.ProvideSession()
 	}
-	s, err := remote.AdminFlags{Flags: o.Flags, AdminToken: o.AdminToken, AdminTokenFile: o.AdminTokenFile}.Dial()
+	s, err := remote.AdminFlags{Flags: o.Flags, AdminToken: o.AdminToken, AdminTokenFile: o.AdminTokenFile}.ProvideSession()
 	if err == nil {
 		s.Client = s.ForAccount(o.AccountID)
 	}
@@ -65,11 +66,7 @@ func (c *destinationsListCmd) Validate() error {
 }
 
 // Run lists destinations.
-func (c *destinationsListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *destinationsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	f := client.DestinationFilter{Host: c.Host, Prefix: c.Prefix, State: c.State, URLs: c.URLs, ByPending: true, Limit: c.Limit}
 	if c.All {
 		f.ByPending, f.Limit = false, client.MaxPage
@@ -207,7 +204,7 @@ func (n destinationFlags) Validate() error {
 
 // call runs do for the destination and prints the result.
 func (n destinationFlags) call(sh *terminal.Shell, do func(*client.Client, context.Context, string) ([]client.Destination, error)) error {
-	api, err := n.Dial()
+	api, err := n.ProvideSession()
 	if err != nil {
 		return err
 	}

@@ -28,11 +28,7 @@ type domainsAddCmd struct {
 }
 
 // Run adds the domain.
-func (c *domainsAddCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *domainsAddCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	d, err := api.AddDomain(sh.Ctx, c.Domain)
 	if err != nil {
 		return c.Explain(err)
@@ -62,11 +58,7 @@ type domainsVerifyCmd struct {
 }
 
 // Run verifies the domain.
-func (c *domainsVerifyCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *domainsVerifyCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	d, err := api.VerifyDomain(sh.Ctx, c.Domain)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusConflict {
 		if c.JSON && json.Valid(e.Body) { // the body contains the record to publish
@@ -91,11 +83,7 @@ type domainsListCmd struct {
 }
 
 // Run lists the domains.
-func (c *domainsListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *domainsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	domains, err := api.Domains(sh.Ctx)
 	if err != nil {
 		return c.Explain(err)
@@ -118,11 +106,7 @@ type domainsGetCmd struct {
 }
 
 // Run shows the domain.
-func (c *domainsGetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *domainsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	d, err := api.Domain(sh.Ctx, c.Domain)
 	if err != nil {
 		return c.ExplainFor("domain", c.Domain, err)
@@ -148,11 +132,7 @@ type domainsDeleteCmd struct {
 }
 
 // Run removes the domain.
-func (c *domainsDeleteCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *domainsDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.DeleteDomain(sh.Ctx, c.Domain); err != nil {
 		return c.ExplainFor("domain", c.Domain, err)
 	}

@@ -20,11 +20,7 @@ type keysCreateCmd struct {
 }
 
 // Run creates a key.
-func (c *keysCreateCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *keysCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	k, err := api.CreateKey(sh.Ctx)
 	if err != nil {
 		return c.Explain(err)
@@ -48,11 +44,7 @@ type keysListCmd struct {
 }
 
 // Run lists the keys.
-func (c *keysListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *keysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	keys, err := api.Keys(sh.Ctx)
 	if err != nil {
 		return c.Explain(err)
@@ -75,11 +67,7 @@ type keysRevokeCmd struct {
 }
 
 // Run revokes the key.
-func (c *keysRevokeCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.DeleteKey(sh.Ctx, c.ID); err != nil {
 		return c.ExplainFor("key", c.ID, err)
 	}

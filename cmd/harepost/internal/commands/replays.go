@@ -25,11 +25,7 @@ type replaysListCmd struct {
 }
 
 // Run lists the operations.
-func (c *replaysListCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *replaysListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	jobs, err := api.Jobs(sh.Ctx)
 	if err != nil {
 		return c.Explain(err)
@@ -69,11 +65,7 @@ type replaysGetCmd struct {
 }
 
 // Run shows the operation.
-func (c *replaysGetCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *replaysGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	j, err := api.Job(sh.Ctx, c.ID)
 	if err != nil {
 		return c.ExplainFor("operation", c.ID, err)
@@ -87,11 +79,7 @@ type replaysWatchCmd struct {
 }
 
 // Run watches the operation.
-func (c *replaysWatchCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *replaysWatchCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	j, err := api.Job(sh.Ctx, c.ID)
 	if err != nil {
 		return c.ExplainFor("operation", c.ID, err)
@@ -105,11 +93,7 @@ type replaysCancelCmd struct {
 }
 
 // Run stops the operation.
-func (c *replaysCancelCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *replaysCancelCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	j, err := api.CancelJob(sh.Ctx, c.ID)
 	if err != nil {
 		return c.ExplainFor("operation", c.ID, err)

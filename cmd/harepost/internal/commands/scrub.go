@@ -22,11 +22,7 @@ It fails if a node is down or cannot finish. Earlier backups keep their data.`
 }
 
 // Run scrubs, and prints each node's result.
-func (c *ScrubCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *ScrubCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	result, err := api.Scrub(sh.Ctx)
 	if err != nil {
 		return c.Explain(err)

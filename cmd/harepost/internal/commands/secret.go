@@ -19,11 +19,7 @@ type secretShowCmd struct {
 }
 
 // Run prints only the secret, so that scripts can capture it.
-func (c *secretShowCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *secretShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	secret, err := api.SigningSecret(sh.Ctx)
 	if err != nil {
 		return c.Explain(err)
@@ -49,11 +45,7 @@ func (c *secretRotateCmd) Validate() error {
 }
 
 // Run rotates the secret.
-func (c *secretRotateCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *secretRotateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	r, err := api.RotateSigningSecret(sh.Ctx, c.Overlap)
 	if err != nil {
 		return c.Explain(err)

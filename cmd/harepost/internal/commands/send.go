@@ -78,11 +78,7 @@ func (c *SendCmd) Validate(ctx *kong.Context) error {
 }
 
 // Run submits the send and, with --wait, waits for its result.
-func (c *SendCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Batch != "" {
 		return c.runBatch(sh, api.Client)
 	}

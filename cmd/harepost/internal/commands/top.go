@@ -54,11 +54,7 @@ func (c *TopCmd) Validate() error {
 }
 
 // Run refreshes the display until the user quits.
-func (c *TopCmd) Run(sh *terminal.Shell) error {
-	api, err := c.Dial()
-	if err != nil {
-		return err
-	}
+func (c *TopCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Once {
 		return c.once(sh, api)
 	}

@@ -36,8 +36,8 @@ type AccountFlags struct {
 	APIKey string `name:"api-key" env:"HAREPOST_API_KEY" placeholder:"hp_live_..." help:"The account's API key. Prefer the environment variable: other users can see command lines."`
 }
 
-// Dial returns a session that uses the API key.
-func (k AccountFlags) Dial() (*Session, error) {
+// ProvideSession returns a session that uses the API key.
+func (k AccountFlags) ProvideSession() (*Session, error) {
 	if k.APIKey == "" {
 		return nil, exit.Usagef("no API key: set HAREPOST_API_KEY or --api-key (get one from `harepost accounts create NAME` or `harepost serve --dev`)")
 	}
@@ -52,15 +52,15 @@ type AdminFlags struct {
 	AdminTokenFile string `name:"admin-token-file" env:"HAREPOST_ADMIN_TOKEN_FILE" placeholder:"FILE" type:"path" help:"File that contains the admin token."`
 }
 
-// Dial returns a session that uses the admin token.
-func (o AdminFlags) Dial() (*Session, error) {
+// ProvideSession returns a session that uses the admin token.
+func (o AdminFlags) ProvideSession() (*Session, error) {
 	if o.AdminToken == "" && o.AdminTokenFile == "" {
 		return nil, exit.Usagef("no admin token: set HAREPOST_ADMIN_TOKEN or --admin-token-file to the token that the server was started with")
 	}
 	return o.DialOptional()
 }
 
-// DialOptional is Dial for a request that may not need the admin token.
+// DialOptional is ProvideSession for a request that may not need the admin token.
 func (o AdminFlags) DialOptional() (*Session, error) {
 	token, err := flagvalue.ReadAdminToken(o.AdminToken, o.AdminTokenFile)
 	if err != nil {

@@ -18,7 +18,7 @@ type apiFlags struct {
 }
 
 func (f apiFlags) dial() (*svixapi.Client, error) {
-	if _, err := f.Dial(); err != nil { // checks the key and the URL
+	if _, err := f.ProvideSession(); err != nil { // checks the key and the URL
 		return nil, err
 	}
 	return newClient(f.Flags, f.APIKey)

@@ -84,7 +84,7 @@ func (c *tokenCmd) request(ctx context.Context, org fanout.ID) (token client.Svi
 	if c.AccountID == "" && c.AdminToken == "" && c.AdminTokenFile == "" {
 		return token, exit.Usagef("set HAREPOST_ADMIN_TOKEN to ask the server for a token, or HAREPOST_SVIX_JWT_SECRET to sign one here; an API key also works as a token")
 	}
-	api, err := c.Dial()
+	api, err := c.ProvideSession()
 	if err != nil {
 		return token, err
 	}
