@@ -52,7 +52,7 @@ func TestCompatJSONOutputIsKept(t *testing.T) {
 }
 
 // responses are the arguments of PrintJSON that are responses of the API.
-var responses = []string{"api.Raw()", "response", "row", "json.RawMessage(e.Body)"}
+var responses = []string{"api.Raw()", "s.Raw()", "response", "row", "json.RawMessage(e.Body)"}
 
 // TestCompatKnowsEveryJSONOutput looks for calls of PrintJSON and PrintJSONLine in
 // functions that jsonOutputs does not have.

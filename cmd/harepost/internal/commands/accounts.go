@@ -44,11 +44,9 @@ func (c *accountsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	if c.JSON {
-		err = terminal.PrintJSON(sh.Out, api.Raw())
-	} else {
-		err = printNewAccount(sh, a)
-	}
+	p := terminal.PainterFor(sh.Out)
+	err = api.Printf(sh.Out, "%s  %s\n%s  %s\n%s  %s\n", p.Dim("account       "), a.AccountID,
+		p.Dim("API key       "), a.APIKey, p.Dim("signing secret"), a.SigningSecret)
 	if err != nil {
 		return fmt.Errorf("account %[1]s was created but its key is lost, delete it (harepost accounts delete %[1]s): %[2]w", a.AccountID, err)
 	}
@@ -63,13 +61,6 @@ func (c *accountsCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	return nil
 }
 
-func printNewAccount(sh *terminal.Shell, a client.NewAccount) error {
-	p := terminal.PainterFor(sh.Out)
-	_, err := fmt.Fprintf(sh.Out, "%s  %s\n%s  %s\n%s  %s\n", p.Dim("account       "), a.AccountID,
-		p.Dim("API key       "), a.APIKey, p.Dim("signing secret"), a.SigningSecret)
-	return err
-}
-
 type accountsListCmd struct {
 	remote.AdminFlags `embed:""`
 }
@@ -77,7 +68,7 @@ type accountsListCmd struct {
 // Run lists the accounts, one page in memory at a time.
 func (c *accountsListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	t := terminal.NewTable("ACCOUNT", "STATE", "PER MINUTE", "CREATED", "NAME")
-	return printPages(sh, c.Flags, api, t, addAccounts, apicall.Pages("", func(cursor string) ([]client.Account, *string, error) {
+	return printPages(sh, api, t, addAccounts, apicall.Pages("", func(cursor string) ([]client.Account, *string, error) {
 		page, err := api.AccountsPage(sh.Ctx, client.MaxPage, cursor)
 		return page.Data, page.NextCursor, err
 	}))
@@ -108,8 +99,8 @@ func rateText(perMinute *int) string {
 	return terminal.CountText(int64(*perMinute))
 }
 
-func printAccount(sh *terminal.Shell, c remote.Flags, api *remote.Session, a client.Account) error {
-	if c.JSON {
+func printAccount(sh *terminal.Shell, api *remote.Session, a client.Account) error {
+	if api.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
@@ -133,7 +124,7 @@ func (c *accountsGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.ExplainFor("account", c.ID, err)
 	}
-	return printAccount(sh, c.Flags, api, a)
+	return printAccount(sh, api, a)
 }
 
 type accountsSetCmd struct {
@@ -177,7 +168,7 @@ func (c *accountsSetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.ExplainFor("account", c.ID, err)
 	}
-	return printAccount(sh, c.Flags, api, a)
+	return printAccount(sh, api, a)
 }
 
 type accountsDeleteCmd struct {
@@ -199,9 +190,5 @@ func (c *accountsDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.DeleteAccount(sh.Ctx, c.ID); err != nil {
 		return c.ExplainFor("account", c.ID, err)
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	fmt.Fprintf(sh.Out, "%s is deleted\n", c.ID)
-	return nil
+	return api.Printf(sh.Out, "%s is deleted\n", c.ID)
 }

@@ -2,7 +2,6 @@ package commands
 
 import (
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -155,11 +154,7 @@ func (c *ClusterRemoveCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.RemoveNode(sh.Ctx, c.ID, c.Force); err != nil {
 		return c.ExplainFor("node", c.ID, err)
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	_, err := fmt.Fprintf(sh.Out, "%s was removed from the cluster\n", c.ID)
-	return err
+	return api.Printf(sh.Out, "%s was removed from the cluster\n", c.ID)
 }
 
 // ClusterTransferCmd implements "harepost cluster transfer".
@@ -174,15 +169,10 @@ func (c *ClusterTransferCmd) Run(sh *terminal.Shell, api *remote.Session) error 
 	if err != nil {
 		return c.ExplainFor("node", c.ID, err)
 	}
-	switch {
-	case c.JSON:
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	case leader == "":
-		_, err = fmt.Fprintln(sh.Out, "the leader has stepped down and the election is still in progress; see: harepost cluster status")
-	default:
-		_, err = fmt.Fprintf(sh.Out, "%s is the leader\n", terminal.Printable(leader))
+	if leader == "" {
+		return api.Printf(sh.Out, "the leader has stepped down and the election is still in progress; see: harepost cluster status\n")
 	}
-	return err
+	return api.Printf(sh.Out, "%s is the leader\n", terminal.Printable(leader))
 }
 
 // ClusterSnapshotCmd implements "harepost cluster snapshot".
@@ -201,9 +191,5 @@ func (c *ClusterSnapshotCmd) Run(sh *terminal.Shell, api *remote.Session) error 
 	if err != nil {
 		return c.Explain(err)
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	_, err = fmt.Fprintf(sh.Out, "%s has a snapshot at %s\n", terminal.Printable(node), strconv.FormatUint(index, 10))
-	return err
+	return api.Printf(sh.Out, "%s has a snapshot at %d\n", terminal.Printable(node), index)
 }

@@ -19,7 +19,7 @@ type deadLettersListCmd struct {
 
 // Run lists dead letters.
 func (c *deadLettersListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.list(sh, c.Flags, api, api.DeadLettersPage)
+	return c.list(sh, api, api.DeadLettersPage)
 }
 
 type deadLettersReplayCmd struct {
@@ -33,7 +33,7 @@ type deadLettersReplayCmd struct {
 // but only on a terminal: existing scripts rely on there being no prompt.
 func (c *deadLettersReplayCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	confirmed := c.All || c.filterFlags != filterFlags{} || !terminal.IsTerminal(sh.In) || !terminal.IsTerminal(sh.Err)
-	return c.run(sh, c.Flags, api, c.filterFlags, operation{
+	return c.run(sh, api, c.filterFlags, operation{
 		verb: "replay", past: "replayed", confirmation: confirmFlags{Yes: confirmed, DryRun: c.DryRun}, call: api.StartReplay,
 	})
 }
@@ -47,7 +47,7 @@ type deadLettersPurgeCmd struct {
 
 // Run purges the matching dead letters.
 func (c *deadLettersPurgeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.run(sh, c.Flags, api, c.filterFlags, operation{
+	return c.run(sh, api, c.filterFlags, operation{
 		verb: "purge", past: "purged", confirmation: c.confirmFlags, call: api.Purge,
 	})
 }

@@ -77,7 +77,7 @@ func (c *deliveriesGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 
 // show prints the delivery and, with --payload, its payload.
 func (c *deliveriesGetCmd) show(sh *terminal.Shell, api *remote.Session, d client.Delivery) error {
-	if err := printDelivery(sh, c.Flags, api, d); err != nil || c.JSON || !c.Payload {
+	if err := printDelivery(sh, api, d); err != nil || c.JSON || !c.Payload {
 		return err
 	}
 	return printPayload(sh, d)
@@ -138,8 +138,8 @@ func (w waitFlags) report(c remote.Flags, d client.Delivery, waitErr error, show
 	return nil
 }
 
-func printDelivery(sh *terminal.Shell, c remote.Flags, api *remote.Session, d client.Delivery) error {
-	if c.JSON {
+func printDelivery(sh *terminal.Shell, api *remote.Session, d client.Delivery) error {
+	if api.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
@@ -220,7 +220,7 @@ type deliveriesListCmd struct {
 
 // Run lists deliveries.
 func (c *deliveriesListCmd) Run(sh *terminal.Shell, api *remote.Session) error {
-	return c.list(sh, c.Flags, api, api.DeliveriesPage)
+	return c.list(sh, api, api.DeliveriesPage)
 }
 
 type deliveriesReplayCmd struct {
@@ -235,7 +235,7 @@ func (c *deliveriesReplayCmd) Run(sh *terminal.Shell, api *remote.Session) error
 		return c.replayAndWait(sh, api)
 	}
 	return changeEach(sh, c.Flags, c.QueueIDs, api.Replay, func(d client.Delivery) error {
-		return printChanged(sh, c.Flags, api, d)
+		return printChanged(sh, api, d)
 	})
 }
 
@@ -262,9 +262,9 @@ func (c *deliveriesReplayCmd) replayAndWait(sh *terminal.Shell, api *remote.Sess
 		}
 		err := c.report(c.Flags, d, waitErr, func() error {
 			if c.JSON || len(c.QueueIDs) > 1 {
-				return printChanged(sh, c.Flags, api, d)
+				return printChanged(sh, api, d)
 			}
-			return printDelivery(sh, c.Flags, api, d)
+			return printDelivery(sh, api, d)
 		})
 		if len(c.QueueIDs) == 1 || err != nil && sh.Ctx.Err() != nil {
 			return err
@@ -309,8 +309,8 @@ func changeEach(sh *terminal.Shell, c remote.Flags, ids []string, change func(co
 	return nil
 }
 
-func printChanged(sh *terminal.Shell, c remote.Flags, api *remote.Session, d client.Delivery) error {
-	if c.JSON {
+func printChanged(sh *terminal.Shell, api *remote.Session, d client.Delivery) error {
+	if api.JSON {
 		return terminal.PrintJSONLine(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
@@ -338,10 +338,10 @@ func (c *deliveriesCancelCmd) Validate() error {
 func (c *deliveriesCancelCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if len(c.QueueIDs) > 0 {
 		return changeEach(sh, c.Flags, c.QueueIDs, api.Cancel, func(d client.Delivery) error {
-			return printChanged(sh, c.Flags, api, d)
+			return printChanged(sh, api, d)
 		})
 	}
-	return c.run(sh, c.Flags, api, c.filterFlags, operation{
+	return c.run(sh, api, c.filterFlags, operation{
 		verb: "cancel", past: "cancelled", confirmation: c.confirmFlags, call: api.CancelAll,
 	})
 }

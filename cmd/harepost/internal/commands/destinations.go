@@ -90,7 +90,7 @@ func (c *destinationsListCmd) Run(sh *terminal.Shell, api *remote.Session) error
 func (c *destinationsListCmd) listAll(sh *terminal.Shell, api *remote.Session, f client.DestinationFilter) error {
 	t := newDestinationTable()
 	t.MinWidths = []int{len("1,000,000"), len("10.0 min"), len("10 of 160"), len("breaker open"), len("99.99 %"), len("100 ms"), len("100 ms")}
-	return printPages(sh, c.Flags, api, t, addDestinations, apicall.Pages("", func(cursor string) ([]client.Destination, *string, error) {
+	return printPages(sh, api, t, addDestinations, apicall.Pages("", func(cursor string) ([]client.Destination, *string, error) {
 		f.Cursor = cursor
 		page, err := api.DestinationsPage(sh.Ctx, f)
 		return page.Data, page.NextCursor, err

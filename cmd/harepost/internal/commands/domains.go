@@ -71,11 +71,7 @@ func (c *domainsVerifyCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.ExplainFor("domain", c.Domain, err)
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	fmt.Fprintf(sh.Out, "%s is %s\n", d.Domain, terminal.PainterFor(sh.Out).Status(d.Status))
-	return nil
+	return api.Printf(sh.Out, "%s is %s\n", d.Domain, terminal.PainterFor(sh.Out).Status(d.Status))
 }
 
 type domainsListCmd struct {
@@ -136,9 +132,5 @@ func (c *domainsDeleteCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.DeleteDomain(sh.Ctx, c.Domain); err != nil {
 		return c.ExplainFor("domain", c.Domain, err)
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	fmt.Fprintf(sh.Out, "%s is removed\n", c.Domain)
-	return nil
+	return api.Printf(sh.Out, "%s is removed\n", c.Domain)
 }

@@ -61,21 +61,21 @@ func (l listFlags) Validate() error {
 type pager func(context.Context, client.Filter) (client.Page, error)
 
 // list prints one page or, with --all, each page as it arrives.
-func (l listFlags) list(sh *terminal.Shell, c remote.Flags, api *remote.Session, fetch pager) error {
+func (l listFlags) list(sh *terminal.Shell, api *remote.Session, fetch pager) error {
 	f := l.filter(time.Now())
 	f.Limit, f.Cursor = l.Limit, l.Cursor
 	if l.All {
-		return l.listAll(sh, c, api, f, fetch)
+		return l.listAll(sh, api, f, fetch)
 	}
 	page, err := l.fetchFull(sh.Ctx, api, f, fetch)
 	if err != nil && page.NextCursor == nil { // nothing was read
-		return c.Explain(err)
+		return api.Explain(err)
 	}
 	printWarnings(sh, page.Warnings)
 	switch {
-	case c.JSON && err != nil:
-		return c.Explain(err)
-	case c.JSON:
+	case api.JSON && err != nil:
+		return api.Explain(err)
+	case api.JSON:
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	PrintDeliveries(sh.Out, terminal.PainterFor(sh.Out), "", page.Data)
@@ -83,7 +83,7 @@ func (l listFlags) list(sh *terminal.Shell, c remote.Flags, api *remote.Session,
 		fmt.Fprintf(sh.Err, "More results: repeat the command with --all or --cursor %s\n", *page.NextCursor)
 	}
 	if err != nil {
-		return c.Explain(err)
+		return api.Explain(err)
 	}
 	return nil
 }
@@ -122,10 +122,10 @@ func (l listFlags) fetchFull(ctx context.Context, api *remote.Session, f client.
 }
 
 // listAll prints every page, and the warnings of the first.
-func (l listFlags) listAll(sh *terminal.Shell, c remote.Flags, api *remote.Session, f client.Filter, fetch pager) error {
+func (l listFlags) listAll(sh *terminal.Shell, api *remote.Session, f client.Filter, fetch pager) error {
 	f.Limit = client.MaxPage
 	var warn sync.Once
-	return printPages(sh, c, api, newSummaryTable(), addSummaries, apicall.Pages(f.Cursor, func(cursor string) ([]client.Summary, *string, error) {
+	return printPages(sh, api, newSummaryTable(), addSummaries, apicall.Pages(f.Cursor, func(cursor string) ([]client.Summary, *string, error) {
 		f.Cursor = cursor
 		page, err := fetch(sh.Ctx, f)
 		warn.Do(func() { printWarnings(sh, page.Warnings) })

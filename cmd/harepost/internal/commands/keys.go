@@ -25,12 +25,7 @@ func (c *keysCreateCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	if c.JSON {
-		err = terminal.PrintJSON(sh.Out, api.Raw())
-	} else {
-		_, err = fmt.Fprintf(sh.Out, "%s  %s\n", k.ID, k.APIKey)
-	}
-	if err != nil {
+	if err := api.Printf(sh.Out, "%s  %s\n", k.ID, k.APIKey); err != nil {
 		return fmt.Errorf("key %[1]s was created but is lost, revoke it (harepost keys revoke %[1]s): %[2]w", k.ID, err)
 	}
 	if !c.JSON {
@@ -71,9 +66,5 @@ func (c *keysRevokeCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err := api.DeleteKey(sh.Ctx, c.ID); err != nil {
 		return c.ExplainFor("key", c.ID, err)
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	fmt.Fprintf(sh.Out, "%s is revoked\n", c.ID)
-	return nil
+	return api.Printf(sh.Out, "%s is revoked\n", c.ID)
 }

@@ -9,15 +9,15 @@ import (
 )
 
 // printPages prints each page of a list as it arrives: as rows that add appends to t, or as JSON.
-func printPages[T any](sh *terminal.Shell, c remote.Flags, api *remote.Session, t *terminal.Table,
+func printPages[T any](sh *terminal.Shell, api *remote.Session, t *terminal.Table,
 	add func(*terminal.Table, terminal.Painter, []T), pages iter.Seq2[[]T, error],
 ) error {
 	p, first := terminal.PainterFor(sh.Out), true
 	for page, err := range pages {
 		switch {
 		case err != nil:
-			return c.Explain(err)
-		case c.JSON:
+			return api.Explain(err)
+		case api.JSON:
 			if err := printRows(sh, api); err != nil {
 				return err
 			}

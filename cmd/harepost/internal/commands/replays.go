@@ -70,7 +70,7 @@ func (c *replaysGetCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.ExplainFor("operation", c.ID, err)
 	}
-	return printJob(sh, c.Flags, api, j)
+	return printJob(sh, api, j)
 }
 
 type replaysWatchCmd struct {
@@ -84,7 +84,7 @@ func (c *replaysWatchCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.ExplainFor("operation", c.ID, err)
 	}
-	return follow(sh, c.Flags, api, j)
+	return follow(sh, api, j)
 }
 
 type replaysCancelCmd struct {
@@ -98,11 +98,11 @@ func (c *replaysCancelCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.ExplainFor("operation", c.ID, err)
 	}
-	return printJob(sh, c.Flags, api, j)
+	return printJob(sh, api, j)
 }
 
-func printJob(sh *terminal.Shell, c remote.Flags, api *remote.Session, j client.Job) error {
-	if c.JSON {
+func printJob(sh *terminal.Shell, api *remote.Session, j client.Job) error {
+	if api.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())
 	}
 	p := terminal.PainterFor(sh.Out)
@@ -151,7 +151,7 @@ func (b bulkFlags) Validate() error {
 
 // run starts the operation and follows its progress. For a dry run or a confirmation prompt, it
 // first counts the matching deliveries.
-func (b bulkFlags) run(sh *terminal.Shell, c remote.Flags, api *remote.Session, flags filterFlags, op operation) error {
+func (b bulkFlags) run(sh *terminal.Shell, api *remote.Session, flags filterFlags, op operation) error {
 	if b.All && flags != (filterFlags{}) {
 		return exit.Usagef("--all cannot be combined with a filter")
 	}
@@ -162,14 +162,14 @@ func (b bulkFlags) run(sh *terminal.Shell, c remote.Flags, api *remote.Session, 
 		count.DryRun = true
 		counted, err := op.call(sh.Ctx, count)
 		if err != nil {
-			return c.Explain(err)
+			return api.Explain(err)
 		}
 		n := *counted.Matched
 		if op.confirmation.DryRun {
-			return printDryRun(sh, c, api, n, op.past)
+			return api.Printf(sh.Out, "%s would be %s\n", deliveriesText(n), op.past)
 		}
 		if n == 0 {
-			return printNothing(sh, c, api, op.past)
+			return api.Printf(sh.Out, "nothing matches, nothing was %s\n", op.past)
 		}
 		if err := sh.Confirm(op.confirmation.Yes, fmt.Sprintf("This would %s %s.", op.verb, deliveriesText(n))); err != nil {
 			return err
@@ -177,33 +177,16 @@ func (b bulkFlags) run(sh *terminal.Shell, c remote.Flags, api *remote.Session, 
 	}
 	j, err := op.call(sh.Ctx, work)
 	if err != nil {
-		return c.Explain(err)
+		return api.Explain(err)
 	}
 	if b.Detach {
-		return printJob(sh, c, api, j)
+		return printJob(sh, api, j)
 	}
-	return follow(sh, c, api, j)
-}
-
-func printDryRun(sh *terminal.Shell, c remote.Flags, api *remote.Session, n int64, past string) error {
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	_, err := fmt.Fprintf(sh.Out, "%s would be %s\n", deliveriesText(n), past)
-	return err
-}
-
-// printNothing reports that no delivery matches.
-func printNothing(sh *terminal.Shell, c remote.Flags, api *remote.Session, past string) error {
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	_, err := fmt.Fprintf(sh.Out, "nothing matches, nothing was %s\n", past)
-	return err
+	return follow(sh, api, j)
 }
 
 // follow shows an operation's progress until it finishes, then prints the result.
-func follow(sh *terminal.Shell, c remote.Flags, api *remote.Session, j client.Job) error {
+func follow(sh *terminal.Shell, api *remote.Session, j client.Job) error {
 	bar := newProgress(sh.Err, j.Kind, time.Now())
 	j, err := api.WaitJob(sh.Ctx, j, func(j client.Job) { bar.show(jobCounts(j), time.Now()) })
 	bar.end()
@@ -211,9 +194,9 @@ func follow(sh *terminal.Shell, c remote.Flags, api *remote.Session, j client.Jo
 	case errors.Is(err, context.Canceled):
 		return exit.With(exit.Failed, fmt.Errorf("stopped watching, but %s is still running: harepost replays watch %s, or cancel %s", j.JobID, j.JobID, j.JobID))
 	case err != nil:
-		return c.Explain(err)
+		return api.Explain(err)
 	}
-	if err := printJob(sh, c, api, j); err != nil {
+	if err := printJob(sh, api, j); err != nil {
 		return err
 	}
 	if j.Status != client.JobDone {

@@ -24,11 +24,7 @@ func (c *secretShowCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	fmt.Fprintln(sh.Out, secret)
-	return nil
+	return api.Printf(sh.Out, "%s\n", secret)
 }
 
 type secretRotateCmd struct {

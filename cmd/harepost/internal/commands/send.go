@@ -104,7 +104,7 @@ func (c *SendCmd) Run(sh *terminal.Shell, api *remote.Session) error {
 	if c.Wait {
 		fmt.Fprintf(sh.Err, "%s is %s, waiting for the result\n", receipt.QueueID, receipt.Status)
 		d, waitErr := c.await(sh.Ctx, api.Client, client.Delivery{QueueID: receipt.QueueID, Status: receipt.Status})
-		return c.report(c.Flags, d, waitErr, func() error { return printDelivery(sh, c.Flags, api, d) })
+		return c.report(c.Flags, d, waitErr, func() error { return printDelivery(sh, api, d) })
 	}
 	if c.JSON {
 		return terminal.PrintJSON(sh.Out, api.Raw())

@@ -82,11 +82,7 @@ func (c *TopCmd) once(sh *terminal.Shell, api *remote.Session) error {
 	if err != nil {
 		return c.Explain(err)
 	}
-	if c.JSON {
-		return terminal.PrintJSON(sh.Out, api.Raw())
-	}
-	_, err = io.WriteString(sh.Out, topFrame(terminal.PainterFor(sh.Out), terminal.Width(sh.Out), c.URL, time.Now(), page.Data))
-	return err
+	return api.Printf(sh.Out, "%s", topFrame(terminal.PainterFor(sh.Out), terminal.Width(sh.Out), c.URL, time.Now(), page.Data))
 }
 
 // refresh fetches and draws one frame. A temporary error is displayed instead of returned.

@@ -75,7 +75,7 @@ func (c Flags) Dial(apiKey, adminToken string) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	var s Session
+	s := Session{Flags: c}
 	s.Client, err = client.New(base, apiKey, client.Options{
 		AdminToken: adminToken, HTTPClient: h, UserAgent: UserAgent(),
 		Answered: func(body []byte) { s.lastBody = body },

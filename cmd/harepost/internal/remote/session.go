@@ -3,6 +3,8 @@ package remote
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
+	"io"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
@@ -12,6 +14,7 @@ import (
 // added by a newer server are not lost.
 type Session struct {
 	*client.Client
+	Flags
 	lastBody []byte
 }
 
@@ -21,6 +24,15 @@ func (s *Session) Raw() json.RawMessage {
 		return json.RawMessage("{}")
 	}
 	return s.lastBody
+}
+
+// Printf prints the last response with --json, and otherwise the text.
+func (s *Session) Printf(w io.Writer, format string, args ...any) error {
+	if s.JSON {
+		return terminal.PrintJSON(w, s.Raw())
+	}
+	_, err := fmt.Fprintf(w, format, args...)
+	return err
 }
 
 // Rows returns the elements of the last response, which must be a page of a list.
