@@ -2,7 +2,6 @@ package commands
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/cmd/harepost/internal/remote"
@@ -90,7 +89,7 @@ func nodeState(s *client.ClusterStatus, n *client.ClusterNode) string {
 	case n.ContactMS == nil:
 		return "unreachable"
 	}
-	return "unreachable for " + terminal.ShortDuration(time.Duration(*n.ContactMS*float64(time.Millisecond)))
+	return "unreachable for " + millisText(n.ContactMS)
 }
 
 // nodeColour returns the function that colours a member's state.
@@ -116,12 +115,7 @@ func behindText(n *client.ClusterNode) string {
 	return text
 }
 
-func entriesText(n uint64) string {
-	if n == 1 {
-		return "1 entry"
-	}
-	return terminal.CountText(int64(n)) + " entries"
-}
+func entriesText(n uint64) string { return terminal.Plural(n, "entry", "entries") }
 
 func snapshotText(s *client.ClusterStatus) string {
 	if s.SnapshotIndex == 0 {

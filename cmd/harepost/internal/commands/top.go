@@ -110,7 +110,7 @@ func (c *TopCmd) filter(out io.Writer) client.DestinationFilter {
 	rows := c.Rows
 	if rows == 0 {
 		rows = topRows
-		if height := terminal.Height(out); height > 0 {
+		if _, height := terminal.Size(out); height > 0 {
 			rows = min(max(height-topHeadLines, 1), client.MaxPage)
 		}
 	}
@@ -128,10 +128,7 @@ func topFrame(p terminal.Painter, width int, url string, now time.Time, list []c
 		pending += list[i].Pending
 		inFlight += list[i].InFlight
 	}
-	shown := "1 destination" // the server does not report the total
-	if len(list) != 1 {
-		shown = fmt.Sprintf("%d destinations", len(list))
-	}
+	shown := terminal.Plural(len(list), "destination", "destinations") // the server does not report the total
 	head := fmt.Sprintf("%s  %s  %s: %s pending, %s in flight", now.Format(time.TimeOnly), url, shown, terminal.CountText(pending), terminal.CountText(int64(inFlight)))
 	if width > 0 && utf8.RuneCountInString(head) > width {
 		head = string([]rune(head)[:width])

@@ -24,26 +24,18 @@ func IsTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// Width returns the number of columns of w, or 0 if it is not a terminal.
-func Width(w io.Writer) int {
-	if !IsTerminal(w) {
-		return 0
+// Size returns the number of columns and rows of w, or zeros if it is not a terminal.
+func Size(w io.Writer) (width, height int) {
+	if IsTerminal(w) {
+		if width, height, err := term.GetSize(int(unwrapped(w).(*os.File).Fd())); err == nil {
+			return width, height
+		}
 	}
-	width, _, err := term.GetSize(int(unwrapped(w).(*os.File).Fd()))
-	if err != nil {
-		return 0
-	}
-	return width
+	return 0, 0
 }
 
-// Height returns the number of rows of w, or 0 if it is not a terminal.
-func Height(w io.Writer) int {
-	if !IsTerminal(w) {
-		return 0
-	}
-	_, height, err := term.GetSize(int(unwrapped(w).(*os.File).Fd()))
-	if err != nil {
-		return 0
-	}
-	return height
+// Width returns the first result of [Size].
+func Width(w io.Writer) int {
+	width, _ := Size(w)
+	return width
 }
