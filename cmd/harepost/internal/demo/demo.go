@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -145,12 +144,11 @@ func (s *serverDemo) close() error {
 
 // A demoTarget is the demo's receiver. Its response depends on the path.
 type demoTarget struct {
+	receivers
 	url      string
-	server   *http.Server
 	receiver *listen.Receiver
 	seen     chan *listen.Request // received requests; each scene consumes its own
-	done     chan struct{}
-	repaired atomic.Bool // pathBroken responds with 200
+	repaired atomic.Bool          // pathBroken responds with 200
 }
 
 // The paths of the demo's receiver.
@@ -161,19 +159,11 @@ const (
 	pathBroken   = "/broken"   // 500, except during the replay
 )
 
-func openDemoTarget() (*demoTarget, error) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	t := &demoTarget{url: "http://" + ln.Addr().String(), seen: make(chan *listen.Request, 64), done: make(chan struct{})}
+func openDemoTarget() (t *demoTarget, err error) {
+	t = &demoTarget{seen: make(chan *listen.Request, 64)}
 	t.receiver = &listen.Receiver{Tolerance: time.Minute, Respond: t.respond, Report: t.record}
-	t.server = listen.NewServer(t.receiver, 0)
-	go func() {
-		defer close(t.done)
-		t.server.Serve(ln) // returns ErrServerClosed after close
-	}()
-	return t, nil
+	t.url, err = t.serve(t.receiver)
+	return t, err
 }
 
 // record records a request. The buffer fills only after the scenes, when the user sends requests
@@ -187,11 +177,6 @@ func (t *demoTarget) record(r *listen.Request) {
 
 // setSecret sets the secret for verifying signatures. It must be called before the first send.
 func (t *demoTarget) setSecret(secret string) { t.receiver.Secrets = []string{secret} }
-
-func (t *demoTarget) close() {
-	t.server.Close()
-	<-t.done
-}
 
 func (t *demoTarget) respond(r *listen.Request) listen.Response {
 	switch r.URI {

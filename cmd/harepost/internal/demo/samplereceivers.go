@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -82,23 +83,29 @@ func respondWith(status int, message string) http.HandlerFunc {
 	}
 }
 
-// startReceiver serves h until close, and returns its URL. Each receiver has its own port, which
-// makes it a destination.
-func (s *samples) startReceiver(h http.Handler) (string, error) {
+// receivers are the demo's HTTP servers. The zero value has none.
+type receivers struct {
+	servers []*http.Server
+	serving sync.WaitGroup
+}
+
+// serve serves h until close, and returns its URL. Each receiver has its own port, which makes it
+// a destination.
+func (r *receivers) serve(h http.Handler) (string, error) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", err
 	}
 	server := listen.NewServer(h, 0)
-	s.receivers = append(s.receivers, server)
-	s.serving.Go(func() { server.Serve(ln) }) // returns ErrServerClosed after close
+	r.servers = append(r.servers, server)
+	r.serving.Go(func() { server.Serve(ln) }) // returns ErrServerClosed after close
 	return "http://" + ln.Addr().String(), nil
 }
 
 // close stops the receivers.
-func (s *samples) close() {
-	for _, server := range s.receivers {
+func (r *receivers) close() {
+	for _, server := range r.servers {
 		server.Close()
 	}
-	s.serving.Wait()
+	r.serving.Wait()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/harepost/harepost/client"
@@ -40,14 +39,13 @@ type samples struct {
 	targets []string // one for each of sampleServices
 	orders  int      // sent so far
 
-	receivers []*http.Server
-	serving   sync.WaitGroup
+	receivers
 }
 
 // start starts the receivers, creates the initial data and returns a link to the portal.
 func (s *samples) start(ctx context.Context) (portalURL string, err error) {
 	for _, service := range sampleServices {
-		url, err := s.startReceiver(service)
+		url, err := s.serve(service)
 		if err != nil {
 			return "", err
 		}
@@ -84,7 +82,7 @@ func (s *samples) createEventTypes(ctx context.Context) error {
 }
 
 func (s *samples) createApplication(ctx context.Context) error {
-	url, err := s.startReceiver(http.HandlerFunc(serveCustomer))
+	url, err := s.serve(http.HandlerFunc(serveCustomer))
 	if err != nil {
 		return err
 	}
