@@ -5,9 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"log/slog"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,32 +16,43 @@ import (
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/cmd/harepost/internal/exit"
 	"github.com/harepost/harepost/engine"
+	"github.com/harepost/harepost/raftstore"
 )
 
 // A clusterNode is this process's part of a cluster. The server uses it in this order:
 //
 //	c, err := openCluster(ctx, srv)      // waits until the node belongs to a cluster
-//	engine.Open(... Replica: c.replica ...)
+//	engine.Open(... Replica: c.node ...)
 //	api.New(... Cluster: c.adapter ...)
 //	c.start(engine)                      // starts managing the membership
 //	c.serve(api.PeerHandler())           // starts serving forwarded requests
 //	srv.transferLeadership()             // at shutdown
-//	c.leave(); engine.Close(); c.close()
+//	c.leave(log); engine.Close(); c.close()
 type clusterNode struct {
-	replica engine.Replica
-	adapter api.Cluster
-	metrics func(io.Writer)
-	address netip.AddrPort // local address of the cluster port
-	stopped <-chan error   // receives the reason if the cluster rejects this node
+	identity *raftstore.Identity
+	layer    *raftstore.StreamLayer
+	certs    *raftstore.ClusterTLS // nil without certificates
+	client   *raftstore.InternalClient
+	server   *raftstore.InternalServer
+	members  *raftstore.Membership
+	node     *raftstore.Node
+	adapter  api.Cluster
 
-	peers      atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
-	checkCerts func()                                  // warns of expiring certificates; called every second
-	start      func(*engine.Engine)                    // call once raft runs
-	leave      func()                                  // call before closing the engine, which stops raft
-	close      func() error                            // call after closing the engine
+	stopped chan error                              // receives the reason if the cluster rejects this node; capacity 1
+	peers   atomic.Pointer[fasthttp.RequestHandler] // nil until the API is created
+}
 
-	reloadCerts  func() // only for a node with certificates
-	setJoinToken func(string)
+// start starts managing the membership. Call it once raft runs.
+func (c *clusterNode) start(e *engine.Engine) {
+	c.members.RequireCommands(e.RequiredProtocol)
+	c.members.Start(c.node.Consensus(), e.FitToLead)
+}
+
+// leave stops managing the membership. Call it before closing the engine, which stops raft.
+func (c *clusterNode) leave(log *slog.Logger) {
+	if err := c.members.Close(); err != nil {
+		log.Warn("could not save the list of cluster members: check the disk", "error", err)
+	}
 }
 
 // serve sets the handler for requests forwarded by other nodes.
@@ -105,7 +115,9 @@ func (srv *Server) monitorNode() (stop func()) {
 		for {
 			select {
 			case now := <-ticker.C:
-				srv.cluster.checkCerts()
+				if certs := srv.cluster.certs; certs != nil {
+					certs.WarnOfEnd()
+				}
 				if r := srv.cluster.adapter.Reign(); r != term {
 					term, elected = r, now
 				}

@@ -39,7 +39,6 @@ type clusterAdapter struct {
 	transfer   func(ctx context.Context, id string) error
 
 	transferable func(id string) error
-	explain      func(error) error // translates membership errors for the API
 }
 
 // Reign implements api.Cluster.
@@ -143,14 +142,14 @@ func (d *clusterAdapter) member(st *raftstore.Status, p *raftstore.PeerStatus) a
 
 // Remove implements api.Cluster.
 func (d *clusterAdapter) Remove(ctx context.Context, id string, force bool) error {
-	return d.explain(d.remove(ctx, id, force))
+	return explainMembership(d.remove(ctx, id, force))
 }
 
 // Transfer implements api.Cluster. It waits briefly for the election, so that the next status
 // request names the new leader.
 func (d *clusterAdapter) Transfer(ctx context.Context, id string) error {
 	if err := d.transfer(ctx, id); err != nil {
-		return d.explain(err)
+		return explainMembership(err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, electionWait)
 	defer cancel()
@@ -168,7 +167,7 @@ func (d *clusterAdapter) Transfer(ctx context.Context, id string) error {
 }
 
 // Transferable implements api.Cluster.
-func (d *clusterAdapter) Transferable(id string) error { return d.explain(d.transferable(id)) }
+func (d *clusterAdapter) Transferable(id string) error { return explainMembership(d.transferable(id)) }
 
 // Snapshot implements api.Cluster.
 func (d *clusterAdapter) Snapshot(context.Context) (uint64, error) { return d.log.Snapshot() }

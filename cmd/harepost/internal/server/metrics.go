@@ -13,7 +13,10 @@ func (srv *Server) writeMetrics(w io.Writer) {
 	srv.engine.WriteMetrics(w)
 	metrics.WriteProcessMetrics(w)
 	if srv.cluster != nil {
-		srv.cluster.metrics(w)
+		srv.cluster.node.WriteMetrics(w)
+		if certs := srv.cluster.certs; certs != nil {
+			metrics.WriteGaugeUint64(w, "harepost_cluster_certificate_not_after_timestamp_seconds", uint64(max(certs.NotAfter().Unix(), 0)))
+		}
 		st := srv.cluster.adapter.Status()
 		writeClusterMetrics(w, &st)
 	}

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"path/filepath"
 
-	"github.com/VictoriaMetrics/metrics"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/valyala/fasthttp"
@@ -38,14 +35,14 @@ func openCluster(ctx context.Context, srv *Server) (_ *clusterNode, err error) {
 	if err != nil {
 		return nil, explainNode(cfg.DataDir, err)
 	}
-	o := openedCluster{srv: srv, identity: identity, stopped: make(chan error, 1)}
-	if o.layer, o.certs, err = listenCluster(srv, o.nodeOf); err != nil {
+	c := &clusterNode{identity: identity, stopped: make(chan error, 1)}
+	if c.layer, c.certs, err = listenCluster(srv, c.nodeOf); err != nil {
 		return nil, err
 	}
-	if err := o.open(ctx); err != nil {
-		return nil, errors.Join(err, o.close())
+	if err := c.open(ctx, srv); err != nil {
+		return nil, errors.Join(err, c.close())
 	}
-	return &o.clusterNode, nil
+	return c, nil
 }
 
 // isUsed reports whether a server has run on the directory. A standalone server's directory is an
@@ -82,101 +79,62 @@ func listenCluster(srv *Server, nodeOf func(address string) (id string, ok bool)
 	return layer, o.TLS, nil
 }
 
-// An openedCluster is a clusterNode together with its components.
-type openedCluster struct {
-	clusterNode
-	srv      *Server
-	identity *raftstore.Identity
-	layer    *raftstore.StreamLayer
-	certs    *raftstore.ClusterTLS // nil without certificates
-	client   *raftstore.InternalClient
-	server   *raftstore.InternalServer
-	members  *raftstore.Membership
-	node     *raftstore.Node
-	stopped  chan error // capacity 1
-}
+// nodeOf returns the id of the node at address. It is not called before c.members is set.
+func (c *clusterNode) nodeOf(address string) (id string, ok bool) { return c.members.NodeOf(address) }
 
-// nodeOf returns the id of the node at address. It is not called before o.members is set.
-func (o *openedCluster) nodeOf(address string) (id string, ok bool) { return o.members.NodeOf(address) }
-
-func (o *openedCluster) open(ctx context.Context) (err error) {
-	cfg, log := &o.srv.cfg, o.srv.log
-	address := o.layer.Addr().String()
-	o.client = raftstore.NewInternalClient(o.layer, raftstore.InternalClientOptions{})
-	o.members, err = raftstore.NewMembership(raftstore.MembershipOptions{
-		FS: osfile.FS, Dir: cfg.DataDir, Identity: o.identity, Caller: raftstore.NewCaller(o.client.Do),
-		Address: address, API: o.srv.advertisedAPI(), Version: version.Read().Version,
+func (c *clusterNode) open(ctx context.Context, srv *Server) (err error) {
+	cfg, log := &srv.cfg, srv.log
+	address := c.layer.Addr().String()
+	c.client = raftstore.NewInternalClient(c.layer, raftstore.InternalClientOptions{})
+	c.members, err = raftstore.NewMembership(raftstore.MembershipOptions{
+		FS: osfile.FS, Dir: cfg.DataDir, Identity: c.identity, Caller: raftstore.NewCaller(c.client.Do),
+		Address: address, API: srv.advertisedAPI(), Version: version.Read().Version,
 		Join: cfg.Join, Expect: cfg.BootstrapExpect, Token: cfg.joinToken,
-		Stopped: func(err error) { o.stopped <- err },
+		Stopped: func(err error) { c.stopped <- err },
 		Logger:  log,
 	})
 	if err != nil {
 		return err
 	}
-	o.server = raftstore.ServeInternal(o.layer.HTTPListener(), o.route, raftstore.InternalServerOptions{Logger: log})
-	if o.identity.ClusterID() == "" {
+	c.server = raftstore.ServeInternal(c.layer.HTTPListener(), c.route, raftstore.InternalServerOptions{Logger: log})
+	if c.identity.ClusterID() == "" {
 		log.Info("waiting for other nodes", "node", cfg.NodeID, "address", address, "join", cfg.Join, "expect", cfg.BootstrapExpect)
 	}
-	if err := o.members.Form(ctx); err != nil {
+	if err := c.members.Form(ctx); err != nil {
 		return clusterError(err)
 	}
-	o.node = raftstore.NewNode(raftstore.Config{
+	c.node = raftstore.NewNode(raftstore.Config{
 		ID: raft.ServerID(cfg.NodeID),
 		Transport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream: o.layer, MaxPool: raftstore.KeptConnections, MaxRPCsInFlight: 2, Timeout: raftTimeout, Logger: hclog.NewNullLogger(),
-			ServerAddressProvider: o.members,
+			Stream: c.layer, MaxPool: raftstore.KeptConnections, MaxRPCsInFlight: 2, Timeout: raftTimeout, Logger: hclog.NewNullLogger(),
+			ServerAddressProvider: c.members,
 		}),
 		ElectionTimeout: cfg.ElectionTimeout,
 		EntryBytes:      cfg.EntryBytes,
 		EntriesInFlight: cfg.EntriesInFlight,
-		Members:         o.members,
-		Single:          o.identity.Converting(),
+		Members:         c.members,
+		Single:          c.identity.Converting(),
 		Begin: func(ctx context.Context, m engine.Machine, s *raftstore.Store, snapshots *raftstore.SnapshotStore) error {
-			if err := raftstore.ConvertSingle(ctx, o.identity, m, s, snapshots, address); err != nil {
+			if err := raftstore.ConvertSingle(ctx, c.identity, m, s, snapshots, address); err != nil {
 				return err
 			}
-			return o.identity.Found(s, s, snapshots)
+			return c.identity.Found(s, s, snapshots)
 		},
 		Logger: log,
 	})
-	o.clusterNode.replica = o.node
-	o.clusterNode.adapter = o.newAdapter()
-	o.clusterNode.address = o.layer.BoundAddr().(*net.TCPAddr).AddrPort()
-	o.clusterNode.metrics = func(w io.Writer) {
-		o.node.WriteMetrics(w)
-		if o.certs != nil {
-			metrics.WriteGaugeUint64(w, "harepost_cluster_certificate_not_after_timestamp_seconds", uint64(max(o.certs.NotAfter().Unix(), 0)))
-		}
-	}
-	o.clusterNode.checkCerts = func() {
-		if o.certs != nil {
-			o.certs.WarnOfEnd()
-		}
-	}
-	o.clusterNode.reloadCerts, o.clusterNode.setJoinToken = o.certs.Reload, o.members.SetToken
-	o.clusterNode.stopped = o.stopped
-	o.clusterNode.start = func(e *engine.Engine) {
-		o.members.RequireCommands(e.RequiredProtocol)
-		o.members.Start(o.node.Consensus(), e.FitToLead)
-	}
-	o.clusterNode.leave = func() {
-		if err := o.members.Close(); err != nil {
-			log.Warn("could not save the list of cluster members: check the disk", "error", err)
-		}
-	}
-	o.clusterNode.close = o.close
+	c.adapter = c.newAdapter(cfg.NodeID)
 	return nil
 }
 
 // route routes a request from another node. A forwarded client request must never reach the
 // membership handlers, so routing uses the raw path: a client could craft any decoded one.
-func (o *openedCluster) route(ctx *fasthttp.RequestCtx) {
+func (c *clusterNode) route(ctx *fasthttp.RequestCtx) {
 	path := string(ctx.URI().PathOriginal())
 	if api.HandedOn(ctx) || !raftstore.OwnPath(path) {
-		o.serveForwarded(ctx)
+		c.serveForwarded(ctx)
 		return
 	}
-	status, response := o.members.Handle(context.Background(), path, raftstore.PeerOf(ctx), ctx.PostBody())
+	status, response := c.members.Handle(context.Background(), path, raftstore.PeerOf(ctx), ctx.PostBody())
 	ctx.SetStatusCode(status)
 	ctx.SetContentType("application/json")
 	ctx.SetBody(response)
@@ -202,38 +160,37 @@ func explainNode(dir string, err error) error {
 	return datadir.ExplainOpen(dir, err)
 }
 
-func (o *openedCluster) newAdapter() *clusterAdapter {
+func (c *clusterNode) newAdapter(nodeID string) *clusterAdapter {
 	return &clusterAdapter{
-		id: o.srv.cfg.NodeID, log: o.node, forward: o.client.Do, clusterID: o.identity.ClusterID,
+		id: nodeID, log: c.node, forward: c.client.Do, clusterID: c.identity.ClusterID,
 		memberInfo: func(id string) (api, version string) {
-			for _, m := range o.members.Members() {
+			for _, m := range c.members.Members() {
 				if m.ID == id {
 					return m.API, m.Version
 				}
 			}
 			return "", ""
 		},
-		remove:   o.members.Remove,
-		transfer: o.members.Transfer,
+		remove:   c.members.Remove,
+		transfer: c.members.Transfer,
 
-		transferable: o.members.Transferable,
-		explain:      explainMembership,
+		transferable: c.members.Transferable,
 	}
 }
 
 // close closes the cluster's components, except for raft's transport, which closes with the engine.
-func (o *openedCluster) close() error {
+func (c *clusterNode) close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), closeGrace)
 	defer cancel()
 	var errs []error
-	if o.members != nil {
-		errs = append(errs, o.members.Close())
+	if c.members != nil {
+		errs = append(errs, c.members.Close())
 	}
-	if o.server != nil {
-		errs = append(errs, o.server.Shutdown(ctx))
+	if c.server != nil {
+		errs = append(errs, c.server.Shutdown(ctx))
 	}
-	if o.client != nil {
-		errs = append(errs, o.client.Close())
+	if c.client != nil {
+		errs = append(errs, c.client.Close())
 	}
-	return errors.Join(append(errs, o.layer.Close())...)
+	return errors.Join(append(errs, c.layer.Close())...)
 }

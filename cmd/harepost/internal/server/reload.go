@@ -43,7 +43,7 @@ func (r *reloader) reload(ctx context.Context) {
 	}{
 		// The certificates log their own errors.
 		{r.cfg.TLSCert, func() error { r.cfg.certificate.reload(); return nil }},
-		{r.cfg.ClusterCert, func() error { r.cluster.reloadCerts(); return nil }},
+		{r.cfg.ClusterCert, func() error { r.cluster.certs.Reload(); return nil }},
 		{r.cfg.EgressCA, r.loadEgressCA},
 		{r.cfg.AdminTokenFile, r.loadAdminToken},
 		{r.cfg.EventsSecretFile, r.loadEventSecret},
@@ -95,7 +95,7 @@ func (r *reloader) loadEventSecret() error {
 func (r *reloader) loadJoinToken() error {
 	token, err := r.cfg.clusterFlags.joinToken()
 	if err == nil {
-		r.cluster.setJoinToken(token)
+		r.cluster.members.SetToken(token)
 	}
 	return err
 }

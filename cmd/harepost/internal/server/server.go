@@ -151,7 +151,7 @@ func (srv *Server) ownAddresses() []netip.AddrPort {
 		own = append(own, a)
 	}
 	if srv.cluster != nil {
-		own = append(own, srv.cluster.address)
+		own = append(own, srv.cluster.layer.BoundAddr().(*net.TCPAddr).AddrPort())
 	}
 	if srv.profiler != nil {
 		own = append(own, srv.profiler.listener.Addr().(*net.TCPAddr).AddrPort())
@@ -162,7 +162,7 @@ func (srv *Server) ownAddresses() []netip.AddrPort {
 func (srv *Server) engineOptions() engine.Options {
 	var replica engine.Replica
 	if srv.cluster != nil {
-		replica = srv.cluster.replica
+		replica = srv.cluster.node
 	}
 	return engine.Options{
 		Replica:           replica,
@@ -331,7 +331,7 @@ func (srv *Server) Close() error {
 		srv.listeners.close() // already closed by the API, if it ran
 		srv.profiler.close()
 		if srv.cluster != nil {
-			srv.cluster.leave()
+			srv.cluster.leave(srv.log)
 		}
 		if srv.engine == nil {
 			if srv.cluster != nil {
