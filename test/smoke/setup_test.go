@@ -10,22 +10,16 @@ import (
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 const adminToken = "operator-of-the-smoke-tests"
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // startServer starts `harepost serve` on a data directory. It is killed when the test ends.
 func startServer(t *testing.T, dir string) *harness.Server {
 	t.Helper()
 	s, err := harness.NewServer([]string{harnesstest.Program(t)}, dir, "--dev", "--admin-token", adminToken)
-	must(t, err)
+	must.NoError(t, err)
 	s.AdminToken = adminToken
 	t.Cleanup(func() {
 		s.Kill()
@@ -33,7 +27,7 @@ func startServer(t *testing.T, dir string) *harness.Server {
 			t.Log(s.Process.Stderr.Tail(20))
 		}
 	})
-	must(t, s.Start(cmdtest.Context(t)))
+	must.NoError(t, s.Start(cmdtest.Context(t)))
 	return s
 }
 
@@ -47,7 +41,7 @@ type user struct {
 func newUser(t *testing.T, s *harness.Server) *user {
 	t.Helper()
 	account, err := s.CreateAccount(cmdtest.Context(t), "smoke")
-	must(t, err)
+	must.NoError(t, err)
 	return &user{account, t, s}
 }
 
@@ -58,7 +52,7 @@ func (u *user) run(args ...string) string {
 		Args: append([]string{harnesstest.Program(u.t)}, args...),
 		Env:  []string{"HAREPOST_URL=" + u.server.URL(), "HAREPOST_API_KEY=" + u.APIKey, "HAREPOST_ADMIN_TOKEN=" + adminToken},
 	})
-	must(u.t, err)
+	must.NoError(u.t, err)
 	defer p.Kill()
 	if err := p.Wait(cmdtest.Context(u.t)); err != nil || p.ExitCode() != 0 {
 		u.t.Fatalf("harepost %q: %s, %v\n%s%s", args, p.State(), err, p.Stdout.String(), p.Stderr.String())
@@ -102,8 +96,8 @@ func startTarget(t *testing.T, statuses ...int) *target {
 		case <-t.Context().Done():
 		}
 	}))
-	must(t, err)
-	t.Cleanup(func() { must(t, receiver.Close()) })
+	must.NoError(t, err)
+	t.Cleanup(func() { must.NoError(t, receiver.Close()) })
 	return &target{receiver, t, requests}
 }
 

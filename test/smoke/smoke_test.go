@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/client/webhook"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 func TestMain(m *testing.M) { cmdtest.Main(m) }
@@ -24,7 +25,7 @@ func TestSendIsRetriedAndDelivered(t *testing.T) {
 
 	var d client.Delivery
 	out := u.run("send", target.URL(), "--data", `{"order":1}`, "--sign", "--base-delay", "100ms", "--wait", "--json")
-	must(t, json.Unmarshal([]byte(out), &d))
+	must.NoError(t, json.Unmarshal([]byte(out), &d))
 	if d.Status != "delivered" || len(d.Attempts) != 2 {
 		t.Errorf("want a delivery after two attempts, got %s", out)
 	}
@@ -54,7 +55,7 @@ func TestMessageReachesEachSubscribedEndpoint(t *testing.T) {
 		{"order.paid", map[string]*target{"all": all, "paid": paid}},
 	} {
 		var message struct{ ID string }
-		must(t, json.Unmarshal([]byte(u.run("messages", "send", "shop", event.eventType, "--data", `{"order":1}`, "--json")), &message))
+		must.NoError(t, json.Unmarshal([]byte(u.run("messages", "send", "shop", event.eventType, "--data", `{"order":1}`, "--json")), &message))
 		for uid, target := range event.reaches {
 			secret := strings.TrimSpace(u.run("endpoints", "secret", "shop", uid))
 			target.next().check(t, message.ID, `{"order":1}`, secret)
@@ -70,9 +71,9 @@ func TestAcceptedSendSurvivesKill(t *testing.T) {
 	id := u.sendUntilInFlight(target)
 
 	s.Kill()
-	must(t, s.Start(cmdtest.Context(t)))
+	must.NoError(t, s.Start(cmdtest.Context(t)))
 	u.checkDelivered(id, target)
-	must(t, s.Stop(cmdtest.Context(t)))
+	must.NoError(t, s.Stop(cmdtest.Context(t)))
 	u.run("check", s.DataDir)
 }
 
@@ -96,23 +97,23 @@ func TestAcceptedSendSurvivesKilledLeader(t *testing.T) {
 	c, err := harness.NewCluster(harness.ClusterOptions{
 		Program: []string{harnesstest.Program(t)}, Dir: t.TempDir(), AdminToken: adminToken, Flags: []string{"--dev"},
 	})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		c.Kill()
 		if t.Failed() {
 			t.Log(c.Output(20))
 		}
 	})
-	must(t, c.Start(cmdtest.Context(t)))
+	must.NoError(t, c.Start(cmdtest.Context(t)))
 	leader, err := c.Leader(cmdtest.Context(t))
-	must(t, err)
+	must.NoError(t, err)
 	u := newUser(t, leader)
 	target := startTarget(t, hang, http.StatusOK)
 	id := u.sendUntilInFlight(target)
 
 	leader.Kill()
 	u.server, err = c.Leader(cmdtest.Context(t))
-	must(t, err)
+	must.NoError(t, err)
 	u.checkDelivered(id, target)
 }
 
@@ -120,7 +121,7 @@ func TestAcceptedSendSurvivesKilledLeader(t *testing.T) {
 func (u *user) sendUntilInFlight(target *target) string {
 	u.t.Helper()
 	var receipt client.Receipt
-	must(u.t, json.Unmarshal([]byte(u.run("send", target.URL(), "--data", "in flight", "--sign", "--json")), &receipt))
+	must.NoError(u.t, json.Unmarshal([]byte(u.run("send", target.URL(), "--data", "in flight", "--sign", "--json")), &receipt))
 	target.next().check(u.t, receipt.QueueID, "in flight", u.SigningSecret)
 	return receipt.QueueID
 }

@@ -15,6 +15,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/harepost/harepost/bench/harness"
+	"github.com/harepost/harepost/test/must"
 )
 
 // Statuses that make a receiver send no response.
@@ -43,7 +44,7 @@ type Arrival struct {
 func Listen(t *testing.T, handler http.HandlerFunc) (url string) {
 	t.Helper()
 	r, err := harness.NewReceiver("127.0.0.1", handler)
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() { r.Close() })
 	return r.URL() + "/hooks"
 }
@@ -117,7 +118,7 @@ func (r *Receiver) Got(messages ...Resource) {
 	for _, msg := range messages {
 		want[msg.ID]++
 	}
-	equal(r.T, "requests by message", got, want)
+	must.Equal(r.T, "requests by message", got, want)
 }
 
 func (a Arrival) ID() string { return a.Header.Get("svix-id") }
@@ -126,16 +127,16 @@ func (a Arrival) ID() string { return a.Header.Get("svix-id") }
 func (a Arrival) SignedBy(keys ...string) Arrival {
 	a.t.Helper()
 	for _, name := range []string{"id", "timestamp", "signature"} {
-		equal(a.t, "webhook-"+name, a.Header.Values("webhook-"+name), a.Header.Values("svix-"+name))
+		must.Equal(a.t, "webhook-"+name, a.Header.Values("webhook-"+name), a.Header.Values("svix-"+name))
 	}
 	signatures := strings.Split(a.Header.Get("svix-signature"), " ")
-	equal(a.t, "signatures", len(signatures), len(keys))
+	must.Equal(a.t, "signatures", len(signatures), len(keys))
 	for _, key := range keys {
 		public, asymmetric := strings.CutPrefix(key, "whpk_")
 		if !asymmetric {
 			verifier, err := standardwebhooks.NewWebhook(key)
-			must(a.t, err)
-			must(a.t, verifier.Verify([]byte(a.Body), a.Header))
+			must.NoError(a.t, err)
+			must.NoError(a.t, verifier.Verify([]byte(a.Body), a.Header))
 			continue
 		}
 		signed := []byte(a.ID() + "." + a.Header.Get("svix-timestamp") + "." + a.Body)
@@ -143,7 +144,7 @@ func (a Arrival) SignedBy(keys ...string) Arrival {
 			text, ok := strings.CutPrefix(signature, "v1a,")
 			return ok && ed25519.Verify(DecodeBase64(a.t, public), signed, DecodeBase64(a.t, text))
 		})
-		equal(a.t, "a signature matches "+key, valid, true)
+		must.Equal(a.t, "a signature matches "+key, valid, true)
 	}
 	return a
 }
@@ -152,14 +153,14 @@ func (a Arrival) SignedBy(keys ...string) Arrival {
 func (a Arrival) JSON() Response {
 	a.t.Helper()
 	r := Response{T: a.t, Request: "the delivery of " + a.ID(), Body: a.Body}
-	must(a.t, json.Unmarshal([]byte(a.Body), &r.Object))
+	must.NoError(a.t, json.Unmarshal([]byte(a.Body), &r.Object))
 	return r
 }
 
 func DecodeBase64(t *testing.T, text string) []byte {
 	t.Helper()
 	b, err := base64.StdEncoding.DecodeString(text)
-	must(t, err)
+	must.NoError(t, err)
 	return b
 }
 
@@ -167,7 +168,7 @@ func NewSecret() string { return "whsec_" + RandomBase64(32) }
 
 func NewKeyPair(t *testing.T) (private, public string) {
 	publicKey, privateKey, err := ed25519.GenerateKey(nil)
-	must(t, err)
+	must.NoError(t, err)
 	encode := base64.StdEncoding.EncodeToString
 	return "whsk_" + encode(privateKey), "whpk_" + encode(publicKey)
 }

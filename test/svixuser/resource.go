@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A Resource is a path of the API together with a token. Its methods take paths below it. A body is
@@ -90,7 +91,7 @@ func (r Resource) Do(method, path, body string, headers ...string) (res Response
 		res, err = r.Try(method, path, body, headers...)
 		return !r.Retry503 || res.Status != 503
 	})
-	must(r.T, err)
+	must.NoError(r.T, err)
 	if strings.Contains(r.Path+path, "/api/v1") {
 		res.checkConventions()
 	}
@@ -264,7 +265,7 @@ func (r Resource) CheckPatches(patches ...string) {
 	delete(want, "featureFlags") // derived from featureFlag
 	for _, patch := range patches {
 		var changes Object
-		must(r.T, json.Unmarshal([]byte(patch), &changes))
+		must.NoError(r.T, json.Unmarshal([]byte(patch), &changes))
 		for name, value := range changes {
 			want[name] = value
 			if alias, ok := aliases[name]; ok {

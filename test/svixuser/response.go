@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/api/apitest"
+	"github.com/harepost/harepost/test/must"
 )
 
 type Object = map[string]any
@@ -68,7 +69,7 @@ func (r Response) Mentions(text string) Response {
 func (r Response) Has(fields string, args ...any) Response {
 	r.T.Helper()
 	var want Object
-	must(r.T, json.Unmarshal([]byte(fill(fields, args)), &want))
+	must.NoError(r.T, json.Unmarshal([]byte(fill(fields, args)), &want))
 	return r.HasFields(want)
 }
 
@@ -145,11 +146,11 @@ func (r Response) Lists(keys ...string) Response {
 func (r Response) Documented() Response {
 	r.T.Helper()
 	document, err := apitest.Svix()
-	must(r.T, err)
+	must.NoError(r.T, err)
 	if r.Status < 300 {
-		must(r.T, document.CheckRequest(r.method, r.target, []byte(r.sent)))
+		must.NoError(r.T, document.CheckRequest(r.method, r.target, []byte(r.sent)))
 	}
-	must(r.T, document.Check(r.method, r.target, r.Status, r.Header, []byte(r.Body)))
+	must.NoError(r.T, document.Check(r.method, r.target, r.Status, r.Header, []byte(r.Body)))
 	return r
 }
 

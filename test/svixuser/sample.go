@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/harepost/harepost/test/must"
 )
 
 // SampleRetries keeps the retry of a sample planned until a test steps the clock.
@@ -95,7 +97,7 @@ func (s *Sample) Redirect(org Resource) (await func()) {
 	return func() {
 		t.Helper()
 		got := r.Await(1).SignedBy(s.Keys...)
-		equal(t, "id, body and header", []string{got.ID(), got.Body, got.Header.Get("X-Api-Key")},
+		must.Equal(t, "id, body and header", []string{got.ID(), got.Body, got.Header.Get("X-Api-Key")},
 			[]string{app.Read("/msg/retrying").Text("id"), Payload, "hidden"})
 	}
 }

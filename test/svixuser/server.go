@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strconv"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // Credentials of the servers under test.
@@ -60,7 +60,7 @@ func RandomBase64(size int) string {
 // OnDisk reports whether the file at path, or a file below it, contains text.
 func OnDisk(t *testing.T, path, text string) (found bool) {
 	t.Helper()
-	must(t, filepath.WalkDir(path, func(path string, entry fs.DirEntry, err error) error {
+	must.NoError(t, filepath.WalkDir(path, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -75,19 +75,5 @@ func WaitFor(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	if harness.Poll(cmdtest.Context(t), 20*time.Millisecond, func() (bool, error) { return done(), nil }) != nil {
 		t.Fatalf("timed out waiting for %s", what)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func equal[T any](t *testing.T, what string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Fatalf("%s: got %v, want %v", what, got, want)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -29,28 +30,28 @@ func startCluster(t *testing.T, program string, flags ...string) cluster {
 	c, err := harness.NewCluster(harness.ClusterOptions{
 		Program: []string{program}, Dir: t.TempDir(), AdminToken: svixuser.AdminToken, Flags: append(svixuser.CommonFlags(t), flags...),
 	})
-	must(t, err)
+	must.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(c.Output(20))
 		}
 		c.Kill()
 	})
-	must(t, c.Start(cmdtest.Context(t)))
+	must.NoError(t, c.Start(cmdtest.Context(t)))
 	return cluster{c, t}
 }
 
 func (c cluster) roles() (leader *harness.Server, followers []*harness.Server) {
 	c.t.Helper()
 	leader, err := c.Leader(cmdtest.Context(c.t))
-	must(c.t, err)
+	must.NoError(c.t, err)
 	return leader, slices.DeleteFunc(c.Available(), func(n *harness.Server) bool { return n == leader })
 }
 
 func (c cluster) lead(n *harness.Server) {
 	c.t.Helper()
-	must(c.t, c.CaughtUp(cmdtest.Context(c.t)))
-	must(c.t, c.Transfer(cmdtest.Context(c.t), n))
+	must.NoError(c.t, c.CaughtUp(cmdtest.Context(c.t)))
+	must.NoError(c.t, c.Transfer(cmdtest.Context(c.t), n))
 }
 
 // org waits until the leader knows that all nodes support applications.
@@ -64,7 +65,7 @@ func (c cluster) org(n *harness.Server) svixuser.Resource {
 
 func (c cluster) stopAndCheck() {
 	c.t.Helper()
-	must(c.t, c.Stop(cmdtest.Context(c.t)))
+	must.NoError(c.t, c.Stop(cmdtest.Context(c.t)))
 	for _, n := range c.Nodes {
 		run(c.t, "check", n.DataDir)
 	}
@@ -87,7 +88,7 @@ func TestClusterServesOnEveryNodeAndSurvivesKilledLeader(t *testing.T) {
 	c.lead(leader)
 	l.interrupt(leader.Kill)
 	l.check()
-	must(t, c.Start(cmdtest.Context(t)))
+	must.NoError(t, c.Start(cmdtest.Context(t)))
 
 	// Each leader accepts the others' tokens, and sees their changes although it has led before.
 	app, ep, r := svixuser.Subscribe(org, 200)
@@ -124,7 +125,7 @@ func TestNodeGetsApplicationsAndHistoryFromSnapshot(t *testing.T) {
 	filler := org.NewApp()
 	for _, n := range c.Nodes {
 		operator, err := n.Client("")
-		must(t, err)
+		must.NoError(t, err)
 		defer operator.CloseIdleConnections()
 		svixuser.WaitFor(t, "the log of "+n.ID+" to be truncated", func() bool {
 			if _, _, err := operator.SnapshotNode(t.Context()); err == nil && firstLogIndex(t, n) > 1 {
@@ -137,15 +138,15 @@ func TestNodeGetsApplicationsAndHistoryFromSnapshot(t *testing.T) {
 		})
 	}
 	added, err := c.Add("n4")
-	must(t, err)
-	must(t, c.Start(cmdtest.Context(t)))
+	must.NoError(t, err)
+	must.NoError(t, c.Start(cmdtest.Context(t)))
 	slow.Respond(200)
 	c.lead(added)
 	org = org.Via(added.Address)
-	equal(t, "the node received a snapshot", org.Metric("harepost_cluster_snapshot_received_bytes_total") > 0, true)
+	must.Equal(t, "the node received a snapshot", org.Metric("harepost_cluster_snapshot_received_bytes_total") > 0, true)
 	leader.Kill() // ends the hanging request
 
-	equal(t, "body", slow.Await(2).Body, svixuser.Payload)
+	must.Equal(t, "body", slow.Await(2).Body, svixuser.Payload)
 	inFlight.Via(added.Address).AwaitAttempts(1).Only().Has(`{"status":0}`)
 	data.Check(t, added.Address)
 	await := data.Redirect(org)
@@ -158,9 +159,9 @@ func TestNodeGetsApplicationsAndHistoryFromSnapshot(t *testing.T) {
 // firstLogIndex returns the number that begins the name of a node's oldest log segment.
 func firstLogIndex(t *testing.T, n *harness.Server) (index int) {
 	segments, err := filepath.Glob(filepath.Join(n.DataDir, "wal", "*-*.wal"))
-	must(t, err)
+	must.NoError(t, err)
 	_, err = fmt.Sscanf(filepath.Base(slices.Min(segments)), "%d-", &index)
-	must(t, err)
+	must.NoError(t, err)
 	return index
 }
 
@@ -168,7 +169,7 @@ func TestUpgradeRefusesApplicationsUntilLastNode(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, harnesstest.Released(t, "0.1.0"), "--dev")
 	account, err := c.Nodes[0].CreateAccount(cmdtest.Context(t), "shop")
-	must(t, err)
+	must.NoError(t, err)
 	org := svixuser.APIAt(t, c.Nodes[0].Address, account.APIKey)
 	org.Retry503 = true
 	jwt := org.As(svixuser.SignJWT(svixuser.JWTSecret, "{"+svixuser.ValidClaims+`,"sub":"org_23rb8YdGqMT0qIzpgGwdXfHirMu"}`))
@@ -178,10 +179,10 @@ func TestUpgradeRefusesApplicationsUntilLastNode(t *testing.T) {
 		r.Await(1)
 	}
 	upgrade := func(n *harness.Server) {
-		must(t, n.Stop(cmdtest.Context(t)))
+		must.NoError(t, n.Stop(cmdtest.Context(t)))
 		n.Program = []string{harnesstest.Program(t)}
 		n.Flags = append(n.Flags, svixuser.SampleRetries, "--svix-jwt-secret", svixuser.JWTSecret)
-		must(t, c.Start(cmdtest.Context(t), n))
+		must.NoError(t, c.Start(cmdtest.Context(t), n))
 		// A node refuses votes just after its start. With two such nodes, a transfer would fail.
 		harnesstest.InjectDelay(electionTimeout)
 	}
@@ -194,7 +195,7 @@ func TestUpgradeRefusesApplicationsUntilLastNode(t *testing.T) {
 			svixuser.WaitFor(t, "a refusal that names an old node", func() bool {
 				c.lead(n)
 				got, err := caller.Keyed("key").Try("POST", "/app", `{"name":"Shop"}`)
-				must(t, err)
+				must.NoError(t, err)
 				got.Require(got.Status >= 400, "want a refusal")
 				return slices.ContainsFunc(c.Nodes[i+1:], func(old *harness.Server) bool {
 					return strings.Contains(got.Body, "node "+old.ID+" runs a release")
@@ -205,11 +206,11 @@ func TestUpgradeRefusesApplicationsUntilLastNode(t *testing.T) {
 		checkSend()
 		c.lead(last) // an old node would have stopped at a new command
 		got, err := org.Try("POST", "/app", `{"name":"Shop"}`)
-		must(t, err)
+		must.NoError(t, err)
 		got.Require(got.Status >= 400, "want a refusal")
 		checkTrustRefused(t, last)
 		checkSend()
-		equal(t, "running nodes", len(c.Available()), 3)
+		must.Equal(t, "running nodes", len(c.Available()), 3)
 	}
 
 	upgrade(last)

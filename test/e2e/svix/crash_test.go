@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -20,15 +21,15 @@ func TestKillDuringFanOutLosesNothing(t *testing.T) {
 				l.receivers[1].Respond(200, 200, 500, 200)
 				l.interrupt(s.Kill)
 				run(t, "check", s.DataDir)
-				must(t, s.Start(cmdtest.Context(t)))
+				must.NoError(t, s.Start(cmdtest.Context(t)))
 				if round == 1 { // the last recovery then needs both the stored state and the log
-					must(t, s.Stop(cmdtest.Context(t)))
-					must(t, s.Start(cmdtest.Context(t)))
+					must.NoError(t, s.Stop(cmdtest.Context(t)))
+					must.NoError(t, s.Start(cmdtest.Context(t)))
 				}
 			}
 			l.check()
 			org.Settle()
-			must(t, s.Stop(cmdtest.Context(t)))
+			must.NoError(t, s.Stop(cmdtest.Context(t)))
 			run(t, "check", s.DataDir)
 		})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -21,15 +22,15 @@ func startProcess(t *testing.T, dir string, flags ...string) *harness.Server {
 	t.Helper()
 	flags = slices.Concat(svixuser.CommonFlags(t), flags, []string{"--admin-token", svixuser.AdminToken})
 	s, err := harness.NewServer([]string{harnesstest.Program(t)}, dir, flags...)
-	must(t, err)
-	must(t, s.Begin())
+	must.NoError(t, err)
+	must.NoError(t, s.Begin())
 	t.Cleanup(func() {
 		s.Kill()
 		if t.Failed() {
 			t.Log(s.Process.Stderr.Tail(20))
 		}
 	})
-	must(t, s.Ready(cmdtest.Context(t)))
+	must.NoError(t, s.Ready(cmdtest.Context(t)))
 	return s
 }
 
@@ -88,7 +89,7 @@ func (l *load) interrupt(fault func()) {
 		})
 	}
 	sending.Wait()
-	equal(l.app.T, "enough sends succeeded for the fault to happen", done.Load() >= messages/2, true)
+	must.Equal(l.app.T, "enough sends succeeded for the fault to happen", done.Load() >= messages/2, true)
 }
 
 // check repeats the failed requests. Each message must then exist once, and reach each endpoint.
@@ -112,6 +113,6 @@ func (l *load) check() {
 		for _, a := range l.receivers[i].Arrivals() {
 			got[a.ID()] = a.SignedBy(secret).Body
 		}
-		equal(t, "payloads by message", got, want)
+		must.Equal(t, "payloads by message", got, want)
 	}
 }

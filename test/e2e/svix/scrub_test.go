@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
 	"github.com/harepost/harepost/test/marker"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -24,7 +25,7 @@ func TestScrubErasesPayloadsOnEveryNodeUnderLoad(t *testing.T) {
 	org, secret := c.org(leader), marker.New()
 	holds := func(n *harness.Server) bool {
 		names, err := marker.Files(vfs.Default, n.DataDir, secret)
-		must(t, err)
+		must.NoError(t, err)
 		return len(names) > 0
 	}
 	kept, deleted := org.NewApp(), org.NewApp()
@@ -41,23 +42,23 @@ func TestScrubErasesPayloadsOnEveryNodeUnderLoad(t *testing.T) {
 	run(t, "backup", archive, "--url", leader.URL(), "--admin-token", svixuser.AdminToken)
 	run(t, "check", archive)
 	content, err := os.ReadFile(archive)
-	must(t, err)
-	equal(t, "the backup has the payload", marker.In(content, secret), false)
+	must.NoError(t, err)
+	must.Equal(t, "the backup has the payload", marker.In(content, secret), false)
 
 	followers[0].Kill()
 	operator, err := followers[1].Client("")
-	must(t, err)
+	must.NoError(t, err)
 	defer operator.CloseIdleConnections()
 	result, err := operator.Scrub(cmdtest.Context(t))
-	must(t, err)
-	equal(t, "done without a node", result.Done, false)
+	must.NoError(t, err)
+	must.Equal(t, "done without a node", result.Done, false)
 	for i, n := range c.Nodes {
 		got := client.NodeScrub{NodeID: result.Nodes[i].NodeID, Status: result.Nodes[i].Status}
-		equal(t, "result", got, client.NodeScrub{NodeID: n.ID, Status: map[bool]string{true: "done", false: "failed"}[n.Running()]})
-		equal(t, n.ID+" has the payload", holds(n), !n.Running())
+		must.Equal(t, "result", got, client.NodeScrub{NodeID: n.ID, Status: map[bool]string{true: "done", false: "failed"}[n.Running()]})
+		must.Equal(t, n.ID+" has the payload", holds(n), !n.Running())
 	}
 
-	must(t, c.Start(cmdtest.Context(t)))
+	must.NoError(t, c.Start(cmdtest.Context(t)))
 	l := newLoad(org)
 	kept.Delete("/msg/" + kept.Post("/msg", body, secret).Is(202).Text("id") + "/content").Is(204)
 	sending, stop := context.WithCancel(t.Context())
@@ -73,7 +74,7 @@ func TestScrubErasesPayloadsOnEveryNodeUnderLoad(t *testing.T) {
 	sender.Wait()
 	l.check()
 	for _, n := range c.Nodes {
-		equal(t, n.ID+" has the payload", holds(n), false)
+		must.Equal(t, n.ID+" has the payload", holds(n), false)
 	}
 	c.stopAndCheck()
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -15,13 +16,13 @@ func TestDataOfFirstReleaseAcceptsApplications(t *testing.T) {
 	const format1 = "../testdata/format-1/"
 	var expected map[string]json.RawMessage
 	text, err := os.ReadFile(format1 + "expected.json")
-	must(t, err)
-	must(t, json.Unmarshal(text, &expected))
+	must.NoError(t, err)
+	must.NoError(t, json.Unmarshal(text, &expected))
 	for _, name := range []string{"clean", "killed", "encrypted"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			old := svixuser.Response{T: t}
-			must(t, json.Unmarshal(expected[name], &old.Object))
+			must.NoError(t, json.Unmarshal(expected[name], &old.Object))
 			account, dir := old.Objects("accounts")[0], cmdtest.Extract(t, format1+name+".tar.gz")
 			flags := []string{svixuser.SampleRetries, "--max-data-bytes=0", "--retention-finished=876000h", "--retention-dead=876000h"}
 			if name == "encrypted" {
@@ -32,11 +33,11 @@ func TestDataOfFirstReleaseAcceptsApplications(t *testing.T) {
 			org.Read("/app").Lists()
 			ep := org.NewApp().NewEndpoint("https://hooks.shop.example.test/") // a domain that the account has verified
 			secret, data := ep.Secret(), svixuser.WriteSample(svixuser.DefaultOrg(t, s.Address), "shop")
-			must(t, s.Stop(cmdtest.Context(t)))
+			must.NoError(t, s.Stop(cmdtest.Context(t)))
 			run(t, "check", s.DataDir)
-			must(t, s.Start(cmdtest.Context(t)))
+			must.NoError(t, s.Start(cmdtest.Context(t)))
 			data.Check(t, s.Address)
-			equal(t, "secret", ep.Secret(), secret)
+			must.Equal(t, "secret", ep.Secret(), secret)
 			for _, d := range account.Objects("deliveries") {
 				org.Root().Read("/v1/deliveries/" + d.Text("id"))
 			}

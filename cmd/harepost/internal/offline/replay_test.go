@@ -21,6 +21,7 @@ import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/seal"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/transport"
 	"github.com/harepost/harepost/wal"
 )
@@ -29,13 +30,6 @@ var quiet = slog.New(slog.DiscardHandler)
 
 const sends = 6
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // recordHistory returns the log of an engine with encryption: an account, and sends that are
 // delivered, ordered or canceled.
 func recordHistory(t *testing.T) (history []state.Entry) {
@@ -43,37 +37,37 @@ func recordHistory(t *testing.T) (history []state.Entry) {
 	defer receiver.Close()
 	address := netip.MustParseAddrPort(receiver.Listener.Addr().String())
 	tr, err := transport.New(transport.Options{Logger: quiet, EgressAllow: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
-	must(t, err)
+	must.NoError(t, err)
 	defer tr.Close()
 	line, err := seal.NewKeyLine(rand.Reader, "k1")
-	must(t, err)
+	must.NoError(t, err)
 	keys, err := seal.ParseKeyring([]byte(line))
-	must(t, err)
+	must.NoError(t, err)
 	fs := vfs.NewMem()
 	e, err := engine.Open("data", engine.Options{FS: fs, Transport: tr, Keyring: keys, DevLoopback: true, Logger: quiet, LogSegmentBytes: 256 << 10})
-	must(t, err)
+	must.NoError(t, err)
 	defer e.Close()
 	a, err := e.CreateAccount(t.Context(), "test")
-	must(t, err)
+	must.NoError(t, err)
 	for i := range sends {
 		r, err := e.Send(t.Context(), a.Account.ID, &engine.Send{
 			Target: engine.Target{URL: receiver.URL + "/", Scheme: "http", Host: address.Addr().String(), Port: address.Port(), URI: "/"},
 			Method: "POST", Body: []byte("body"), OrderingKey: strings.Repeat("k", i%2),
 			Policy: engine.Policy{MaxAttempts: 1, Jitter: engine.JitterNone, BaseDelay: time.Second, MaxDelay: time.Second, Timeout: 10 * time.Second},
 		})
-		must(t, err)
+		must.NoError(t, err)
 		if i == 3 {
 			if _, err := e.Cancel(t.Context(), a.Account.ID, r.ID); !errors.Is(err, engine.ErrFinished) {
-				must(t, err)
+				must.NoError(t, err)
 			}
 		}
 	}
-	must(t, e.Close())
+	must.NoError(t, e.Close())
 	_, err = wal.ReadIntact(fs, "data/wal", 1, func(e wal.Entry) error {
 		history = append(history, state.Entry{Index: uint64(e.Index), Command: bytes.Clone(e.Data)})
 		return nil
 	})
-	must(t, err)
+	must.NoError(t, err)
 	return history
 }
 
@@ -82,13 +76,13 @@ func logWithout(t *testing.T, history []state.Entry, lost int) vfs.FS {
 	fs := vfs.NewMem()
 	for _, e := range history {
 		l, err := wal.Open("wal", wal.Options{FS: fs, Logger: quiet, SegmentBytes: wal.MinSegmentBytes, Committed: func([]wal.Entry) {}})
-		must(t, err)
+		must.NoError(t, err)
 		l.Start()
-		must(t, errors.Join(l.Append(wal.Entry{Term: 1, Data: e.Command}), l.Close()))
+		must.NoError(t, errors.Join(l.Append(wal.Entry{Term: 1, Data: e.Command}), l.Close()))
 	}
 	report, err := wal.Verify(fs, "wal")
-	must(t, err)
-	must(t, fs.Remove(path.Join("wal", report.Segments[lost].Name)))
+	must.NoError(t, err)
+	must.NoError(t, fs.Remove(path.Join("wal", report.Segments[lost].Name)))
 	return fs
 }
 
@@ -96,10 +90,10 @@ func logWithout(t *testing.T, history []state.Entry, lost int) vfs.FS {
 func stateWith(t *testing.T, entries []state.Entry) *state.State {
 	o := state.Options{FS: vfs.NewMem(), Logger: quiet, CacheBytes: 1 << 20, MemTableBytes: 256 << 10}
 	st, err := state.Open("state", o)
-	must(t, err)
-	must(t, errors.Join(st.Apply(slices.Clone(entries), nil), st.Flush(), st.Close()))
+	must.NoError(t, err)
+	must.NoError(t, errors.Join(st.Apply(slices.Clone(entries), nil), st.Flush(), st.Close()))
 	st, err = state.Open("state", o)
-	must(t, err)
+	must.NoError(t, err)
 	return st
 }
 
@@ -113,9 +107,9 @@ func TestReplaySurvivesLossOfAnyEntry(t *testing.T) {
 			st := stateWith(t, history[:flushed])
 			needed := entry.Index >= st.Low()
 			r, err := replayLog(st, fs, "wal")
-			must(t, err)
+			must.NoError(t, err)
 			v, err := st.Verify()
-			must(t, err)
+			must.NoError(t, err)
 			missing := sends - r.DroppedSends
 			for _, n := range v.Deliveries {
 				missing -= n
@@ -130,7 +124,7 @@ func TestReplaySurvivesLossOfAnyEntry(t *testing.T) {
 					t.Errorf("entry %d lost, %d flushed: an encrypted account has no data key", entry.Index, flushed)
 				}
 			}
-			must(t, st.Close())
+			must.NoError(t, st.Close())
 		}
 	}
 }
@@ -147,6 +141,6 @@ func TestReplayDropsMessagesWhoseDataKeyIsLost(t *testing.T) {
 		if r, err := replayLog(st, logWithout(t, log, lost), "wal"); err != nil || r.DroppedSends != 1 {
 			t.Errorf("without the %s: %+v, %v", what, r, err)
 		}
-		must(t, st.Close())
+		must.NoError(t, st.Close())
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -54,7 +55,7 @@ func TestCase03ApplicationListPagesInBothOrders(t *testing.T) {
 	for range 10 {
 		ids = append(ids, org.NewApp().ID)
 	}
-	equal(t, "ids ascend", slices.IsSorted(ids), true)
+	must.Equal(t, "ids ascend", slices.IsSorted(ids), true)
 	org.CheckPaging("/app?", ids, 1, 6, 10, 50)
 	org.CheckPaging("/app?order=ascending&", ids, 6)
 	org.CheckPaging("/app?order=descending&", svixuser.Reversed(ids), 1, 6, 250)
@@ -92,7 +93,7 @@ func TestCase06GetIfExistsReturnsApplicationUnchanged(t *testing.T) {
 func TestCase07IdempotencyKeyCreatesOneApplication(t *testing.T) {
 	_, org := serve(t)
 	first := org.Keyed("a").Post("/app", `{"name":"First"}`).Is(201)
-	equal(t, "replayed body", org.Keyed("a").Post("/app", `{"name":"Second"}`).Is(201).Body, first.Body)
+	must.Equal(t, "replayed body", org.Keyed("a").Post("/app", `{"name":"Second"}`).Is(201).Body, first.Body)
 	second := org.Keyed("b").NewApp()
 	org.Read("/app").Lists(first.Text("id"), second.ID)
 }

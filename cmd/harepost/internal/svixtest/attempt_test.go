@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -202,7 +203,7 @@ func TestCase19AttemptsPageByMessage(t *testing.T) {
 				ofEndpoint = append(ofEndpoint, attempt.Text("id"))
 			}
 		}
-		equal(t, "ids descend", slices.IsSorted(svixuser.Reversed(all.Keys())), true)
+		must.Equal(t, "ids descend", slices.IsSorted(svixuser.Reversed(all.Keys())), true)
 		msg.Attempts().CheckPaging("?", all.Keys(), 1, 4, 6)
 		msg.Attempts().Read("?endpoint_id=erp").Count(2).Lists(ofEndpoint...)
 		msg.Attempts().CheckPaging("?endpoint_id="+ep.ID+"&", ofEndpoint, 1)
@@ -220,7 +221,7 @@ func TestCase20AttemptPagesHaveNoGapOrRepetition(t *testing.T) {
 	for _, attempt := range all.Items() {
 		listed[attempt.Text("msgId")] = true
 	}
-	equal(t, "messages with an attempt", listed, sent)
+	must.Equal(t, "messages with an attempt", listed, sent)
 	ep.Attempts().CheckPaging("?", all.Keys(), 10)
 }
 
@@ -233,7 +234,7 @@ func TestResendIgnoresFiltersAndEndsRetries(t *testing.T) {
 	msg.Resend(ep)
 	org.Settle()
 	r.Got(msg, msg)
-	equal(t, "body", r.Await(2).SignedBy(ep.Secret()).Body, svixuser.Payload)
+	must.Equal(t, "body", r.Await(2).SignedBy(ep.Secret()).Body, svixuser.Payload)
 	msg.AwaitAttempts(2).Items()[0].Has(`{"status":0,"triggerType":1}`)
 	msg.Read("/endpoint").Only().Has(`{"nextAttempt":null}`)
 }

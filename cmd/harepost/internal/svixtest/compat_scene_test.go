@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -56,7 +57,7 @@ func (s *scene) newValue(name string) string {
 		return s.create("/app/{app}/msg", "id", `"eventType":"order.paid","payload":{}`, messageFields)
 	case "{task}":
 		id := s.call("POST", "/app/{app}/endpoint/{endpoint}/replay-missing", `{"since":"{soon}"}`).Text("id")
-		must(s.org.T, harness.Poll(cmdtest.Context(s.org.T), time.Millisecond, func() (bool, error) {
+		must.NoError(s.org.T, harness.Poll(cmdtest.Context(s.org.T), time.Millisecond, func() (bool, error) {
 			return s.call("GET", "/background-task/"+id, "").Text("status") != "running", nil
 		}))
 		return id
@@ -76,7 +77,7 @@ func (s *scene) create(path, key, bare, full string) string {
 }
 
 func (s *scene) awaitAttempts(n int) (attempts []svixuser.Response) {
-	must(s.org.T, harness.Poll(cmdtest.Context(s.org.T), time.Millisecond, func() (bool, error) {
+	must.NoError(s.org.T, harness.Poll(cmdtest.Context(s.org.T), time.Millisecond, func() (bool, error) {
 		attempts = s.call("GET", "/app/{app}/attempt/msg/{msg}", "").Items()
 		return len(attempts) >= n, nil
 	}))
@@ -90,7 +91,7 @@ func (s *scene) call(method, path, body string, headers ...string) svixuser.Resp
 
 func (s *scene) callAs(token, method, path, body string, headers ...string) svixuser.Response {
 	res, err := s.org.As(token).Try(method, s.expand(path), s.expand(body), headers...)
-	must(s.org.T, err)
+	must.NoError(s.org.T, err)
 	return res.Documented()
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/harepost/harepost/api/apitest"
 	"github.com/harepost/harepost/test/compat"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -45,7 +46,7 @@ func TestCompatKnowsEverySvixRoute(t *testing.T) {
 		known[placeholder.ReplaceAllString(strings.Replace(r.name, " ", " /api/v1", 1), "{}")] = true
 	}
 	document, err := apitest.Svix()
-	must(t, err)
+	must.NoError(t, err)
 	routes := document.Operations()
 	delete(routes, "GET /api/v1/openapi.json") // its fields are those of OpenAPI
 	for name := range routes {
@@ -53,7 +54,7 @@ func TestCompatKnowsEverySvixRoute(t *testing.T) {
 			t.Errorf("%s has no examples: add it to compatRoutes", name)
 		}
 	}
-	equal(t, "routes in the document, and in compatRoutes", len(routes), len(known))
+	must.Equal(t, "routes in the document, and in compatRoutes", len(routes), len(known))
 }
 
 const compatEndpointsPerApp = 3
@@ -154,7 +155,7 @@ func (o *observer) observeFields(r route, s *scene, body string, res svixuser.Re
 	}
 	method, path, _ := strings.Cut(r.name, " ")
 	var root svixuser.Object
-	must(o.t, json.Unmarshal([]byte(s.expand(body)), &root))
+	must.NoError(o.t, json.Unmarshal([]byte(s.expand(body)), &root))
 	var visit func(parent svixuser.Object, location ...any)
 	visit = func(parent svixuser.Object, location ...any) {
 		for _, name := range slices.Sorted(maps.Keys(parent)) {
@@ -163,7 +164,7 @@ func (o *observer) observeFields(r route, s *scene, body string, res svixuser.Re
 			if o.items[item] == nil {
 				parent[name] = []any{[]any{}} // has the wrong type for every field
 				text, err := json.Marshal(root)
-				must(o.t, err)
+				must.NoError(o.t, err)
 				parent[name] = value
 				if !refuses(s.call(method, path, string(text)), at) {
 					o.t.Errorf("%s ignores %s of its example", r.name, fieldPath(at))
@@ -287,7 +288,7 @@ func (o *observer) observeInvalidBodies(r route) {
 // checkDocumented checks that the OpenAPI document has each field and parameter that the server reads.
 func (o *observer) checkDocumented() {
 	documented, err := compat.API([]byte(o.server.api("").Read("/openapi.json").Body))
-	must(o.t, err)
+	must.NoError(o.t, err)
 	for item := range o.items {
 		name := strings.Replace(strings.Replace(item, " ", " /api/v1", 1), "{webhook}", "{endpoint}", 1)
 		if _, ok := documented[name]; !ok && (strings.Contains(item, " body .") || strings.Contains(item, " ?")) {

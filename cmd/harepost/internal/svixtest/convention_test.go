@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -62,7 +63,7 @@ func TestPreflightNeedsNoToken(t *testing.T) {
 	got := s.api("").Do("OPTIONS", "/app/shop/endpoint", "", "Origin", "https://shop.example.test",
 		"Access-Control-Request-Method", "PATCH", "Access-Control-Request-Headers", "authorization,svix-req-id").Is(200)
 	for name, want := range map[string]string{"Allow-Methods": "*", "Allow-Headers": "authorization,svix-req-id", "Max-Age": "600"} {
-		equal(t, name, got.Header.Get("Access-Control-"+name), want)
+		must.Equal(t, name, got.Header.Get("Access-Control-"+name), want)
 	}
 }
 
@@ -90,7 +91,7 @@ func TestIdempotentResponseIsReplayedForTwelveHours(t *testing.T) {
 		checkNew(keyed.Post(route+"?other=query", svixuser.AnyCreate))
 		s.advance(11 * time.Hour)
 		s.restart()
-		equal(t, "replay", keyed.Do("POST", route, strings.Replace(svixuser.AnyCreate, `"n":1`, `"n":2`, 1)).Is(status).Body, first.Body)
+		must.Equal(t, "replay", keyed.Do("POST", route, strings.Replace(svixuser.AnyCreate, `"n":1`, `"n":2`, 1)).Is(status).Body, first.Body)
 		s.advance(2 * time.Hour)
 		checkNew(keyed.Post(route, svixuser.AnyCreate))
 	}
@@ -104,7 +105,7 @@ func postConcurrently(r svixuser.Resource, route, body string) []svixuser.Respon
 		requests.Go(func() { responses[i], errs[i] = r.Try("POST", route, body) })
 	}
 	requests.Wait()
-	must(r.T, errors.Join(errs...))
+	must.NoError(r.T, errors.Join(errs...))
 	return responses
 }
 
@@ -114,7 +115,7 @@ func TestConcurrentRequestsWithOneKeyCreateOnce(t *testing.T) {
 		before := len(org.Read(route).Items())
 		responses := postConcurrently(org.Keyed("key"), route, svixuser.AnyCreate)
 		for _, r := range responses {
-			equal(t, "body", r.Is(status).Body, responses[0].Body)
+			must.Equal(t, "body", r.Is(status).Body, responses[0].Body)
 		}
 		org.Read(route).Count(before + 1)
 	}
@@ -127,7 +128,7 @@ func TestConcurrentRequestsWithOneUIDCreateOnce(t *testing.T) {
 		for _, r := range postConcurrently(org, route, `{"uid":"u","eventId":"u",`+svixuser.AnyCreate[1:]) {
 			statuses[r.Status]++
 		}
-		equal(t, "statuses of "+route, statuses, map[int]int{status: 1, 409: 7})
+		must.Equal(t, "statuses of "+route, statuses, map[int]int{status: 1, 409: 7})
 	}
 	for route, status := range svixuser.CreateRoutes(org) {
 		check(org, route, status)

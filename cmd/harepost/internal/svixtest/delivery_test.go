@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -64,9 +65,9 @@ func TestCase77LongFailureDisablesEndpoint(t *testing.T) {
 	f.failAfter(11 * time.Hour)
 	f.awaitDisabled()
 	data := events.Await(1).JSON().Field("data").Has(`{"appId":%q,"endpointId":%q}`, f.app.ID, f.ep.ID)
-	equal(t, "age of failSince", f.now().Sub(data.Time("failSince")).Round(time.Hour), 11*time.Hour)
+	must.Equal(t, "age of failSince", f.now().Sub(data.Time("failSince")).Round(time.Hour), 11*time.Hour)
 	f.app.Deliver("a")
-	equal(t, "requests", len(f.receiver.Arrivals()), 2)
+	must.Equal(t, "requests", len(f.receiver.Arrivals()), 2)
 
 	// Enabling the endpoint starts a new period.
 	f.ep.Patch("", `{"disabled":false}`).Is(200)
@@ -211,7 +212,7 @@ func TestEventIsDeliveredFromEndToEnd(t *testing.T) {
 		Is(202).Has(`{"payload":{}}`).Text("id")
 
 	got := erp.Await(1).SignedBy(secret)
-	equal(t, "request", []string{got.Method, got.RequestURI, got.Proto, got.Header.Get("Content-Type"), got.ID(), got.Body},
+	must.Equal(t, "request", []string{got.Method, got.RequestURI, got.Proto, got.Header.Get("Content-Type"), got.ID(), got.Body},
 		[]string{"POST", "/hooks", "HTTP/1.1", "application/json", id, svixuser.Payload})
 	msg := app.Child("/msg", "evt-991")
 	checkDelay(msg, 1, time.Hour)

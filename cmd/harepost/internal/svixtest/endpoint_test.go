@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -55,7 +56,7 @@ func TestCase27EndpointBelongsToOneApplication(t *testing.T) {
 	secret := ep.Secret()
 	ep.Put("", `{"url":"https://b.example.test/","secret":%q}`, svixuser.NewSecret()).Is(200)
 	ep.Read("").Has(endpointDefaults).Has(`{"url":"https://b.example.test/"}`)
-	equal(t, "secret after a replace", ep.Secret(), secret)
+	must.Equal(t, "secret after a replace", ep.Secret(), secret)
 	ep.Read("/headers").Has(`{"headers":{"X-A":"1"}}`)
 
 	ep.Delete("").Is(204)
@@ -250,33 +251,33 @@ func TestCase50HeadersArriveAtReceiver(t *testing.T) {
 	app, ep, r := svixuser.Subscribe(org, 200)
 	ep.Put("/headers", `{"headers":{"X-Region":"eu","Authorization":"Bearer theirs"}}`).Is(204)
 	got := r.AwaitMessage(app.Send("a"))
-	equal(t, "X-Region", got.Header["X-Region"], []string{"eu"})
-	equal(t, "Authorization", got.Header["Authorization"], []string{"Bearer theirs"})
+	must.Equal(t, "X-Region", got.Header["X-Region"], []string{"eu"})
+	must.Equal(t, "Authorization", got.Header["Authorization"], []string{"Bearer theirs"})
 
 	ep.Put("/headers", `{"headers":{}}`).Is(204)
 	ep.Patch("", `{"url":%q}`, strings.Replace(r.URL, "//", "//ann:p%40ss@", 1)).Is(200)
 	got = r.AwaitMessage(app.Send("a"))
 	user, password, _ := got.BasicAuth()
-	equal(t, "credentials from the URL", user+" "+password, "ann p@ss")
-	equal(t, "removed header", got.Header["X-Region"], nil)
+	must.Equal(t, "credentials from the URL", user+" "+password, "ann p@ss")
+	must.Equal(t, "removed header", got.Header["X-Region"], nil)
 }
 
 func TestCase51HeaderNamesKeepTheirCase(t *testing.T) {
 	_, org := serve(t, svixuser.Retries("none"))
 	ln, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	must(t, err)
+	must.NoError(t, err)
 	defer ln.Close()
-	must(t, ln.SetDeadline(time.Now().Add(cmdtest.Timeout)))
+	must.NoError(t, ln.SetDeadline(time.Now().Add(cmdtest.Timeout)))
 	app := org.NewApp()
 	app.NewEndpoint("http://"+ln.Addr().String()).Put("/headers", `{"headers":{"x-MiXeD-cASE":"1"}}`).Is(204)
 	app.Send("a")
 
 	conn, err := ln.Accept()
-	must(t, err)
+	must.NoError(t, err)
 	defer conn.Close()
 	var raw strings.Builder
 	_, err = http.ReadRequest(bufio.NewReader(io.TeeReader(conn, &raw)))
-	must(t, err)
+	must.NoError(t, err)
 	if !strings.Contains(raw.String(), "\r\nx-MiXeD-cASE: 1\r\n") {
 		t.Errorf("the header is missing or respelled:\n%s", &raw)
 	}

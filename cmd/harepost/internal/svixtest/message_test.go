@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -71,7 +72,7 @@ func TestCase65FailedMessageIsRetriedUntilItSucceeds(t *testing.T) {
 	r.Got(msg, msg, msg)
 	for i, attempt := range msg.AwaitAttempts(3).Items() {
 		attempt.Has(`{"responseStatusCode":%d}`, []int{200, 404, 500}[i])
-		equal(t, "body", r.Await(i+1).SignedBy(ep.Secret()).Body, svixuser.Payload)
+		must.Equal(t, "body", r.Await(i+1).SignedBy(ep.Secret()).Body, svixuser.Payload)
 	}
 }
 
@@ -82,7 +83,7 @@ func TestCase66PayloadExpiresAfterNinetyDays(t *testing.T) {
 	s.advance(90*day - time.Hour)
 	msg.Resend(ep)
 	org.Settle()
-	equal(t, "body", r.Await(2).Body, svixuser.Payload)
+	must.Equal(t, "body", r.Await(2).Body, svixuser.Payload)
 	s.advance(2 * time.Hour)
 	msg.Read("").Has(expired)
 	msg.Post("/endpoint/"+ep.ID+"/resend", "").Fails(400, "missing_payload")
@@ -134,7 +135,7 @@ func TestCase70OversizedPayloadIsRefused(t *testing.T) {
 	app.Do("POST", "/msg", body, "Expect", "100-continue").Fails(413, "payload_too_large")
 	app.Do("POST", "/msg", body).Fails(413, "payload_too_large")
 	app.Post("/msg?with_content=false", `{"eventType":"a","payload":%s}`, sized(1_900_000)).Is(202)
-	equal(t, "a payload below the limit arrives whole", r.Await(1).Body == sized(1_900_000), true)
+	must.Equal(t, "a payload below the limit arrives whole", r.Await(1).Body == sized(1_900_000), true)
 }
 
 func TestCase71PayloadArrivesByteForByte(t *testing.T) {
@@ -150,7 +151,7 @@ func TestCase71PayloadArrivesByteForByte(t *testing.T) {
 		msg.AwaitAttempts(2)
 		msg.Resend(ep)
 		for i, what := range []string{"first attempt", "retry", "resend"} {
-			equal(t, what, r.Await(i+1).SignedBy(ep.Secret()).Body, want)
+			must.Equal(t, what, r.Await(i+1).SignedBy(ep.Secret()).Body, want)
 		}
 		msg.Read("").Field("payload").Has(`{}`)
 	}

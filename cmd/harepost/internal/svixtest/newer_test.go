@@ -12,6 +12,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/command"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/wal"
 )
 
@@ -24,9 +25,9 @@ func TestNewerDataNamesTheReleaseThatItNeeds(t *testing.T) {
 	var out harness.Output
 	sh := &terminal.Shell{Ctx: t.Context(), Out: &out, Err: &out}
 	cmd, err := server.ParseFlags("--listen", s.address, "--data-dir", s.dir)
-	must(t, err)
+	must.NoError(t, err)
 	cfg, err := cmd.Load(&out)
-	must(t, err)
+	must.NoError(t, err)
 	_, started := server.Open(t.Context(), cfg)
 	for name, err := range map[string]error{
 		"serve":   started,
@@ -45,9 +46,9 @@ func TestNewerDataNamesTheReleaseThatItNeeds(t *testing.T) {
 func appendToLog(t *testing.T, dir string, commands ...[]byte) {
 	t.Helper()
 	log, err := wal.Open(dir, wal.Options{Committed: func([]wal.Entry) {}, Logger: slog.New(slog.DiscardHandler)})
-	must(t, err)
+	must.NoError(t, err)
 	for _, cmd := range commands {
-		must(t, log.Append(wal.Entry{Term: 1, Data: cmd}))
+		must.NoError(t, log.Append(wal.Entry{Term: 1, Data: cmd}))
 	}
-	must(t, log.Close())
+	must.NoError(t, log.Close())
 }

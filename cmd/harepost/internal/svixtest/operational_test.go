@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -60,7 +61,7 @@ func checkFailureEvents(t *testing.T, lastStatus int, lastEvent string) {
 		data := o.next(event).Has(`{"appId":%q,"msgId":%q,"msgEventId":"evt-1","endpointId":%q}`, app.ID, msg.ID, ep.ID)
 		last := msg.AwaitAttempts(4 + i).Items()[0]
 		reported := data.Field("lastAttempt").Has(`{"id":%q,"responseStatusCode":%v}`, last.Text("id"), last.Object["responseStatusCode"])
-		equal(t, "time of the last attempt", reported.Time("timestamp"), last.Time("timestamp"))
+		must.Equal(t, "time of the last attempt", reported.Time("timestamp"), last.Time("timestamp"))
 		s.advance(2 * time.Hour)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -17,7 +18,7 @@ func TestCase31SecretIsGeneratedAndRotated(t *testing.T) {
 		ep.Do("POST", "/secret/rotate", body).Is(204)
 		seen[ep.Secret()] = true
 	}
-	equal(t, "different secrets", len(seen), 4)
+	must.Equal(t, "different secrets", len(seen), 4)
 	for secret := range seen {
 		text, ok := strings.CutPrefix(secret, "whsec_")
 		if size := len(svixuser.DecodeBase64(t, text)); !ok || size < 24 || size > 75 {
@@ -26,7 +27,7 @@ func TestCase31SecretIsGeneratedAndRotated(t *testing.T) {
 	}
 	given := svixuser.NewSecret()
 	ep.Post("/secret/rotate", `{"key":%q}`, given).Is(204)
-	equal(t, "secret", ep.Secret(), given)
+	must.Equal(t, "secret", ep.Secret(), given)
 }
 
 func TestCase34RotationsAreLimitedUntilOldKeysExpire(t *testing.T) {
@@ -73,7 +74,7 @@ func TestCase37Ed25519DefaultShowsPublicKey(t *testing.T) {
 	app, ep, r := svixuser.Subscribe(org, 200)
 	old := ep.Secret()
 	ep.Post("/secret/rotate", `{}`).Is(204)
-	equal(t, "prefixes", old[:5]+ep.Secret()[:5], "whpk_whpk_")
+	must.Equal(t, "prefixes", old[:5]+ep.Secret()[:5], "whpk_whpk_")
 	r.AwaitMessage(app.Send("a")).SignedBy(old, ep.Secret())
 }
 
@@ -94,8 +95,8 @@ func ownSecrets(org svixuser.Resource) (check func()) {
 		t.Helper()
 		msg := app.Deliver("a")
 		for i, key := range shown {
-			equal(t, "secret", endpoints[i].Secret(), key)
-			equal(t, "body", receivers[i].AwaitMessage(msg).SignedBy(key).Body, svixuser.Payload)
+			must.Equal(t, "secret", endpoints[i].Secret(), key)
+			must.Equal(t, "body", receivers[i].AwaitMessage(msg).SignedBy(key).Body, svixuser.Payload)
 		}
 		for _, stored := range app.Read("/msg").Items() {
 			stored.Has(`{"payload":%s}`, svixuser.Payload)
@@ -129,7 +130,7 @@ func TestCase40MalformedSecretsAreRefused(t *testing.T) {
 		app.Post("/endpoint", `{"url":%q,"secret":%q}`, svixuser.UnusedURL, bad).Invalid("body", "secret")
 		ep.Post("/secret/rotate", `{"key":%q}`, bad).Invalid("body", "key")
 	}
-	equal(t, "secret", ep.Secret(), before)
+	must.Equal(t, "secret", ep.Secret(), before)
 }
 
 func TestCase42SecretsFromBeforeEncryptionStillWork(t *testing.T) {

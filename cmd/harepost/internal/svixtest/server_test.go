@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/server"
 	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/test/harnesstest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -61,13 +61,13 @@ func (s *testServer) start(flags ...string) {
 	s.t.Helper()
 	own := []string{"--listen", s.address, "--data-dir", s.dir, "--admin-token", svixuser.AdminToken}
 	cmd, err := server.ParseFlags(slices.Concat(own, s.flags, flags)...)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	cfg, err := cmd.Load(&s.logs)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	started := s.now()
 	cfg.Now, cfg.Elapsed = s.now, func() time.Duration { return s.now().Sub(started) }
 	srv, err := server.Open(s.t.Context(), cfg)
-	must(s.t, err)
+	must.NoError(s.t, err)
 	ctx, cancel := context.WithCancel(s.t.Context())
 	ran := make(chan error, 1)
 	go func() { ran <- srv.Run(ctx) }()
@@ -111,18 +111,4 @@ func (s *testServer) org(id string) svixuser.Resource {
 	org := s.api(svixuser.SignJWT(svixuser.JWTSecret, fmt.Sprintf(`{%s,"sub":%q}`, svixuser.ValidClaims, id)))
 	org.ID = id
 	return org
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func equal[T any](t *testing.T, what string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Fatalf("%s: got %v, want %v", what, got, want)
-	}
 }

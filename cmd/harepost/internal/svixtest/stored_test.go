@@ -13,6 +13,7 @@ import (
 	"github.com/harepost/harepost/cmd/harepost/internal/offline"
 	"github.com/harepost/harepost/cmd/harepost/internal/terminal"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 	"github.com/harepost/harepost/test/svixuser"
 )
 
@@ -30,15 +31,15 @@ func TestStoredApplicationsOpen(t *testing.T) {
 		createFixture(t, *writeFixture)
 	}
 	archives, err := filepath.Glob("testdata/*.tar.gz")
-	must(t, err)
-	equal(t, "a fixture exists", len(archives) > 0, true)
+	must.NoError(t, err)
+	must.Equal(t, "a fixture exists", len(archives) > 0, true)
 	for _, archive := range archives {
 		t.Run(filepath.Base(archive), func(t *testing.T) {
 			dir := cmdtest.Extract(t, archive)
 			var f fixture
 			text, err := os.ReadFile(filepath.Join(dir, "expected.json"))
-			must(t, err)
-			must(t, json.Unmarshal(text, &f))
+			must.NoError(t, err)
+			must.NoError(t, json.Unmarshal(text, &f))
 			s := newServer(t, svixuser.SampleRetries, "--encryption-key-file", filepath.Join(dir, "keys"))
 			s.dir = filepath.Join(dir, "data")
 			run(t, &offline.CheckCmd{Path: s.dir})
@@ -59,7 +60,7 @@ func TestStoredApplicationsOpen(t *testing.T) {
 func createFixture(t *testing.T, archive string) {
 	dir := t.TempDir()
 	keys := filepath.Join(dir, "keys")
-	must(t, os.WriteFile(keys, []byte("k1:"+svixuser.RandomBase64(32)+"\n"), 0o600))
+	must.NoError(t, os.WriteFile(keys, []byte("k1:"+svixuser.RandomBase64(32)+"\n"), 0o600))
 	s := newServer(t, svixuser.SampleRetries)
 	s.dir = filepath.Join(dir, "data")
 	s.start()
@@ -71,9 +72,9 @@ func createFixture(t *testing.T, archive string) {
 	}
 	// The server is idle and still runs, so the archive has the files that a kill would leave.
 	text, err := json.Marshal(fixture{time.Now(), samples})
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(dir, "expected.json"), text, 0o600))
-	must(t, exec.Command("tar", "--sparse", "-czf", archive, "-C", dir, "data", "keys", "expected.json").Run())
+	must.NoError(t, err)
+	must.NoError(t, os.WriteFile(filepath.Join(dir, "expected.json"), text, 0o600))
+	must.NoError(t, exec.Command("tar", "--sparse", "-czf", archive, "-C", dir, "data", "keys", "expected.json").Run())
 }
 
 // run runs a command in this process. It must succeed.
@@ -126,12 +127,12 @@ func TestEncryptedBackupRestoresApplicationsAndHistory(t *testing.T) {
 	run(t, &offline.RestoreCmd{File: backup, Dir: restored.dir})
 	run(t, &offline.CheckCmd{Path: restored.dir})
 	for what, value := range confidential {
-		equal(t, "the "+what+" is readable in the backup", svixuser.OnDisk(t, backup, value), false)
+		must.Equal(t, "the "+what+" is readable in the backup", svixuser.OnDisk(t, backup, value), false)
 	}
 	restored.start()
 	restored.resume(stored, recent)
 	late.Via(restored.address).Get("").NotFound()
 	fast.Got(msg)
 	slow.Got(msg, msg)
-	equal(t, "body", slow.Await(2).Body, svixuser.Payload)
+	must.Equal(t, "body", slow.Await(2).Body, svixuser.Payload)
 }
