@@ -12,11 +12,12 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/client"
+	"github.com/harepost/harepost/test/live"
 )
 
 // example returns a client of an in-process development server.
 func example(o client.Options) *client.Client {
-	c, err := client.New(theServer().URL, theServer().APIKey, o)
+	c, err := client.New(live.Shared().URL, live.Shared().APIKey, o)
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func TestRealServerUnderstandsEveryCall(t *testing.T) {
 	}
 	checked := &http.Client{Transport: document.Transport(http.DefaultTransport.(*http.Transport).Clone(), func(err error) { t.Error(err) })}
 	t.Cleanup(checked.CloseIdleConnections)
-	operator, err := client.New(theServer().URL, "", client.Options{AdminToken: live.AdminToken, HTTPClient: checked})
+	operator, err := client.New(live.Shared().URL, "", client.Options{AdminToken: live.AdminToken, HTTPClient: checked})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func TestRealServerUnderstandsEveryCall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := client.New(theServer().URL, made.APIKey, client.Options{HTTPClient: checked})
+	c, err := client.New(live.Shared().URL, made.APIKey, client.Options{HTTPClient: checked})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +202,7 @@ func checkAccounts(t *testing.T, operator, c *client.Client, made client.NewAcco
 // The client limits a batch response relative to the request. These inputs maximize the response:
 // sixteen unknown fields whose names are escaped twice, a one-letter field, and a key.
 func TestServerBatchResponseFitsClientLimit(t *testing.T) {
-	operator, err := client.New(theServer().URL, "", client.Options{AdminToken: live.AdminToken})
+	operator, err := client.New(live.Shared().URL, "", client.Options{AdminToken: live.AdminToken})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +212,7 @@ func TestServerBatchResponseFitsClientLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	responseBytes := 0
-	c, err := client.New(theServer().URL, made.APIKey, client.Options{Answered: func(body []byte) { responseBytes = len(body) }})
+	c, err := client.New(live.Shared().URL, made.APIKey, client.Options{Answered: func(body []byte) { responseBytes = len(body) }})
 	if err != nil {
 		t.Fatal(err)
 	}

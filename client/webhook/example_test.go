@@ -10,10 +10,11 @@ import (
 
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/client/webhook"
+	"github.com/harepost/harepost/test/live"
 )
 
 func ExampleVerifier_Middleware() {
-	server := theServer() // as serve --dev starts one
+	server := live.Shared() // as serve --dev starts one
 	v, err := webhook.New(webhook.Options{Secrets: []string{server.Secret}})
 	if err != nil {
 		log.Fatal(err)

@@ -12,6 +12,11 @@ import (
 // Main runs a package's tests in UTC and fails if they leak goroutines.
 func Main(m *testing.M) {
 	time.Local = time.UTC // before any goroutine reads it: golden output has times
+	CheckLeaks(m)
+}
+
+// CheckLeaks runs the tests and exits. It fails if they leak goroutines.
+func CheckLeaks(m goleak.TestingM) {
 	goleak.VerifyTestMain(m,
 		goleak.IgnoreAnyFunction("github.com/valyala/fasthttp.updateServerDate.func1"),
 		// This goroutine checks only every ten seconds whether its server has stopped.

@@ -17,12 +17,15 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"sync"
+	"testing"
 	"time"
 
 	"github.com/harepost/harepost/api"
 	"github.com/harepost/harepost/client"
 	"github.com/harepost/harepost/engine"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/test/cmdtest"
 	"github.com/harepost/harepost/transport"
 )
 
@@ -110,4 +113,32 @@ func (s *Server) Close() error {
 		return fmt.Errorf("live: close: %w", err)
 	}
 	return nil
+}
+
+var shared *Server
+
+// Shared returns the server that a package's examples and tests share. It starts on first use, and
+// [Main] closes it.
+var Shared = sync.OnceValue(func() *Server {
+	var err error
+	if shared, err = Start(); err != nil {
+		panic(err)
+	}
+	return shared
+})
+
+// Main runs a package's tests, closes the shared server and checks for leaked goroutines.
+func Main(m *testing.M) { cmdtest.CheckLeaks(closing{m}) }
+
+type closing struct{ *testing.M }
+
+func (c closing) Run() int {
+	status := c.M.Run()
+	if shared != nil {
+		if err := shared.Close(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 1
+		}
+	}
+	return status
 }
