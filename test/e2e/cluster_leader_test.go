@@ -1,9 +1,9 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -206,17 +206,7 @@ func TestLeaderChangeKeepsOrderAndJob(t *testing.T) {
 
 // sendOnce makes one send and returns the status; 0 without a response.
 func sendOnce(api string, client *http.Client, key, body string) int {
-	req, err := http.NewRequest(http.MethodPost, "http://"+api+"/v1/send", strings.NewReader(body))
-	if err != nil {
-		return 0
-	}
-	req.Header.Set("Authorization", "Bearer "+key)
-	resp, err := client.Do(req)
-	if err != nil {
-		return 0
-	}
-	defer resp.Body.Close()
-	_, err = io.Copy(io.Discard, resp.Body)
+	resp, _, err := exchange(context.Background(), client, http.MethodPost, "http://"+api+"/v1/send", key, body)
 	if err != nil {
 		return 0
 	}

@@ -4,12 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -112,24 +110,13 @@ func (l *crashLoad) sendOne(client *http.Client, count int, keyed bool, interval
 
 // request makes one request for a send and returns its outcome. It records the 202 itself.
 func (l *crashLoad) request(client *http.Client, api string, number int, body string) harness.Outcome {
-	req, err := http.NewRequestWithContext(l.t.Context(), http.MethodPost, api+"/v1/send", strings.NewReader(body))
-	if err != nil {
-		l.t.Error(err)
+	began := l.ledger.Now()
+	resp, text, err := exchange(l.t.Context(), client, http.MethodPost, api+"/v1/send", l.key, body)
+	if op, is := errors.AsType[*net.OpError](err); is && op.Op == "dial" {
 		return harness.NotSent
 	}
-	req.Header.Set("Authorization", "Bearer "+l.key)
-	began := l.ledger.Now()
-	resp, err := client.Do(req)
 	if err != nil {
-		if op, is := errors.AsType[*net.OpError](err); is && op.Op == "dial" {
-			return harness.NotSent
-		}
-		return harness.Unknown
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return harness.Unknown // the server was killed while it responded
+		return harness.Unknown // the server was killed before or while it responded
 	}
 	checkDocumented(l.t, http.MethodPost, "/v1/send", resp, text)
 	var receipt struct {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptrace"
@@ -129,27 +128,17 @@ func (s *crashServer) callAs(key, method, path, body string, written chan<- stru
 		}
 	})
 	defer report()
-	req, err := http.NewRequest(method, s.server.Server.URL()+path, strings.NewReader(body))
-	if err != nil {
-		s.t.Error(err)
-		return callResult{}
-	}
-	req = req.WithContext(httptrace.WithClientTrace(s.t.Context(), &httptrace.ClientTrace{WroteRequest: func(info httptrace.WroteRequestInfo) {
+	ctx := httptrace.WithClientTrace(s.t.Context(), &httptrace.ClientTrace{WroteRequest: func(info httptrace.WroteRequestInfo) {
 		wrote.Store(info.Err == nil)
 		report()
-	}}))
-	req.Header.Set("Authorization", "Bearer "+key)
+	}})
+	var headers []string
 	if strings.HasPrefix(path, "/v1/send/batch") {
-		req.Header.Set("Content-Type", "application/x-ndjson")
+		headers = []string{linesContent}
 	}
-	resp, err := s.api.Do(req)
-	if err != nil {
-		return callResult{written: wrote.Load()}
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
+	resp, b, err := exchange(ctx, s.api, method, s.server.Server.URL()+path, key, body, headers...)
 	if err != nil || json.Unmarshal(b, &r.response) != nil {
-		return callResult{written: true}
+		return callResult{written: resp != nil || wrote.Load()}
 	}
 	r.status, r.written = resp.StatusCode, true
 	return r

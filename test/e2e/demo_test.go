@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"io"
 	"net/http"
 	"os"
 	"regexp"
@@ -70,20 +69,9 @@ func TestDemoRunsUntilInterrupt(t *testing.T) {
 	if list == nil {
 		t.Fatalf("no curl line in\n%s", demo.Stdout.String())
 	}
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, list[1], nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Authorization", list[2])
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
+	resp, text, err := exchange(t.Context(), closingClient, http.MethodGet, list[1], "", "", "Authorization: "+list[2])
 	if err != nil || resp.StatusCode != http.StatusOK {
 		t.Fatalf("the printed curl line: %v, %v", resp, err)
-	}
-	text, err := io.ReadAll(resp.Body)
-	resp.Body.Close()
-	if err != nil {
-		t.Fatal(err)
 	}
 	checkDocumented(t, http.MethodGet, "/v1/deliveries", resp, text)
 	checkDemoLinks(t, demo.Stdout.String())
@@ -110,18 +98,10 @@ func checkDemoLinks(t *testing.T, output string) {
 	shows := func(path, token, want string) {
 		t.Helper()
 		cmdtest.Eventually(t, want, func() string {
-			req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, base+path, nil)
-			if err != nil {
+			resp, body, err := exchange(t.Context(), closingClient, http.MethodGet, base+path, token, "")
+			if resp == nil { // an incomplete body is requested again
 				t.Fatal(err)
 			}
-			req.Header.Set("Authorization", "Bearer "+token)
-			req.Close = true
-			resp, err := http.DefaultClient.Do(req)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer resp.Body.Close()
-			body, _ := io.ReadAll(resp.Body) // an incomplete body is requested again
 			return string(body)
 		})
 	}

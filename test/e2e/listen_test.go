@@ -9,6 +9,7 @@ import (
 
 	"github.com/harepost/harepost/bench/harness"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A listenProcess is a running `harepost listen`.
@@ -57,18 +58,8 @@ func TestListenUsesColoursOnTerminalOnly(t *testing.T) {
 		t.Helper()
 		url := listenURL(t, text)
 		for _, attempt := range []string{"1", "2"} {
-			req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader("{}"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			req.Header.Set("X-Harepost-Delivery", "hr_test")
-			req.Header.Set("X-Harepost-Attempt", attempt)
-			req.Close = true
-			resp, err := http.DefaultClient.Do(req)
-			if err != nil {
-				t.Fatal(err)
-			}
-			resp.Body.Close()
+			_, _, err := exchange(t.Context(), closingClient, http.MethodPost, url, "", "{}", "X-Harepost-Delivery: hr_test", "X-Harepost-Attempt: "+attempt)
+			must.NoError(t, err)
 		}
 	}
 	f := func(variable string, colours bool) {

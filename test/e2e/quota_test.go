@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // A server with --max-data-bytes deletes finished deliveries to stay within the limit. Pending
@@ -34,20 +34,10 @@ func TestMaxDataBytesLimitsDirectory(t *testing.T) {
 		for i := range 100 {
 			fmt.Fprintf(&lines, `{"target":%q,"body":"%d %s","delivery":{"max_attempts":25,"base_delay_ms":1000,"max_delay_ms":1000}}`+"\n", target, i, body[i:])
 		}
-		req, err := http.NewRequest("POST", s.URL+"/v1/send/batch", strings.NewReader(lines.String()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		req.Header.Set("Authorization", "Bearer "+key)
-		req.Header.Set("Content-Type", "application/x-ndjson")
-		resp, err := api.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		answer, err := io.ReadAll(resp.Body)
-		if err != nil || resp.StatusCode != http.StatusAccepted && resp.StatusCode != http.StatusServiceUnavailable {
-			t.Fatalf("%s %s %v", resp.Status, answer, err)
+		resp, answer, err := exchange(t.Context(), api, "POST", s.URL+"/v1/send/batch", key, lines.String(), linesContent)
+		must.NoError(t, err)
+		if resp.StatusCode != http.StatusAccepted && resp.StatusCode != http.StatusServiceUnavailable {
+			t.Fatalf("%s %s", resp.Status, answer)
 		}
 		checkDocumented(t, http.MethodPost, "/v1/send/batch", resp, answer)
 		if i := strings.Index(string(answer), `"storage limit reached"`); i >= 0 {

@@ -133,20 +133,7 @@ func (s *serverProcess) devKey() string {
 // error if there is no response.
 func (s *serverProcess) request(method, path, key, body string) (int, string) {
 	s.t.Helper()
-	req, err := http.NewRequestWithContext(s.t.Context(), method, s.URL+path, strings.NewReader(body))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	if key != "" {
-		req.Header.Set("Authorization", "Bearer "+key)
-	}
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return 0, err.Error()
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
+	resp, text, err := exchange(s.t.Context(), closingClient, method, s.URL+path, key, body)
 	if err != nil {
 		return 0, err.Error()
 	}

@@ -22,6 +22,7 @@ import (
 
 	"github.com/harepost/harepost/client/webhook"
 	"github.com/harepost/harepost/test/cmdtest"
+	"github.com/harepost/harepost/test/must"
 )
 
 // format1 holds data written by the first release; see its README.md.
@@ -196,22 +197,9 @@ func fetchJSON(t *testing.T, w *world, path, key string) map[string]any {
 // the OpenAPI document, which lacks /api/v1 and would dominate the test's run time.
 func exchangeJSON(t *testing.T, w *world, method, path, key, body string, status int) (response map[string]any) {
 	t.Helper()
-	req, err := http.NewRequestWithContext(t.Context(), method, w.server.URL+path, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	req.Header.Set("Authorization", "Bearer "+key)
-	req.Header.Set("Content-Type", "application/json")
-	resp, err := w.client.Do(req)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err == nil {
-		err = strictJSON(text, &response)
-	}
-	if err != nil || resp.StatusCode != status {
+	resp, text, err := exchange(t.Context(), w.client, method, w.server.URL+path, key, body, jsonContent)
+	must.NoError(t, err)
+	if err := strictJSON(text, &response); err != nil || resp.StatusCode != status {
 		t.Fatalf("%s %s: %s, want %d: %v\n%s\n%s", method, path, resp.Status, status, err, text, w.server.logs())
 	}
 	return response

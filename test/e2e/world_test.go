@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -90,11 +91,30 @@ func (w *world) call(t testing.TB, method, path, key, body string, headers ...st
 
 // try is like call but returns an error, for a server that may not be running.
 func (w *world) try(t testing.TB, method, path, key, body string, headers ...string) (reply, error) {
-	req, err := http.NewRequestWithContext(t.Context(), method, w.server.URL+path, strings.NewReader(body))
+	resp, text, err := exchange(t.Context(), w.client, method, w.server.URL+path, key, body, append([]string{jsonContent}, headers...)...)
 	if err != nil {
 		return reply{}, err
 	}
-	req.Header.Set("Content-Type", "application/json")
+	checkDocumented(t, method, path, resp, text)
+	return reply{t, method + " " + path, resp.StatusCode, resp.Header, text}, nil
+}
+
+// Headers for exchange.
+const (
+	jsonContent  = "Content-Type: application/json"
+	linesContent = "Content-Type: application/x-ndjson"
+)
+
+// closingClient keeps no connection, which would outlive the test or a restart of the server.
+var closingClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+
+// exchange makes one request and reads its response. key may be empty; headers are "Name: value".
+// If only the body cannot be read, it returns the response with the error.
+func exchange(ctx context.Context, client *http.Client, method, url, key, body string, headers ...string) (*http.Response, []byte, error) {
+	req, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	if err != nil {
+		return nil, nil, err
+	}
 	if key != "" {
 		req.Header.Set("Authorization", "Bearer "+key)
 	}
@@ -102,16 +122,13 @@ func (w *world) try(t testing.TB, method, path, key, body string, headers ...str
 		name, value, _ := strings.Cut(h, ": ")
 		req.Header.Set(name, value)
 	}
-	resp, err := w.client.Do(req)
+	resp, err := client.Do(req)
 	if err != nil {
-		return reply{}, err
+		return nil, nil, err
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	if err == nil {
-		checkDocumented(t, method, path, resp, text)
-	}
-	return reply{t, method + " " + path, resp.StatusCode, resp.Header, text}, err
+	return resp, text, err
 }
 
 var theDocument = sync.OnceValues(func() (*apitest.Checker, error) { return apitest.New(api.OpenAPI()) })
