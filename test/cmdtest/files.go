@@ -10,7 +10,7 @@ import (
 )
 
 // WriteFile writes a file that only its owner can read, or fails the test.
-func WriteFile(t *testing.T, name string, text []byte) {
+func WriteFile(t testing.TB, name string, text []byte) {
 	t.Helper()
 	if err := os.WriteFile(name, text, 0o600); err != nil {
 		t.Fatal(err)
@@ -18,7 +18,7 @@ func WriteFile(t *testing.T, name string, text []byte) {
 }
 
 // TempFile writes text to a new file and returns its name.
-func TempFile(t *testing.T, text string) string {
+func TempFile(t testing.TB, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "file")
 	WriteFile(t, name, []byte(text))

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"testing"
 
 	"github.com/harepost/harepost/bench/report"
@@ -10,19 +9,7 @@ import (
 // The counts add up, and no delivery is lost or duplicated. Timings are not checked.
 func TestBenchDeadLettersAddsUp(t *testing.T) {
 	t.Parallel()
-	r := runProcess(t, nil, "bench", "dead-letters", "--count", "2000", "--replay-rate", "2000", "--fresh-rate", "100",
-		"--alone", "100ms", "--dir", t.TempDir(), "--json")
-	if r.Status != exitOK {
-		t.Fatalf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
-	}
-	var found report.Report
-	if err := json.Unmarshal([]byte(r.Stdout), &found); err != nil {
-		t.Fatal(err)
-	}
-	numbers := map[string]float64{}
-	for _, f := range found.Findings {
-		numbers[f.Name] = f.Value
-	}
+	found, numbers := runScenario(t, "dead-letters", "--count", "2000", "--replay-rate", "2000", "--fresh-rate", "100", "--alone", "100ms")
 	if numbers["replayed"] < 1000 || numbers["replayed"]+numbers["purged"] != 2000 ||
 		numbers["dead letters left"]+numbers["replays missing"]+numbers["replays twice"] != 0 {
 		t.Errorf("%v", numbers)

@@ -7,11 +7,16 @@ import (
 	"github.com/harepost/harepost/bench/report"
 )
 
-// runQuickScenario runs a scenario with --quick and returns its report and its findings by name.
+// runQuickScenario is runScenario with --quick and one round.
 func runQuickScenario(t *testing.T, args ...string) (report.Report, map[string]float64) {
 	t.Helper()
-	args = append([]string{"bench", args[0], "--quick", "--rounds=1", "--json", "--dir", t.TempDir()}, args[1:]...)
-	r := runProcess(t, nil, args...)
+	return runScenario(t, append([]string{args[0], "--quick", "--rounds=1"}, args[1:]...)...)
+}
+
+// runScenario runs a scenario and returns its report and its findings by name.
+func runScenario(t *testing.T, args ...string) (report.Report, map[string]float64) {
+	t.Helper()
+	r := runProcess(t, nil, append([]string{"bench", args[0], "--json", "--dir", t.TempDir()}, args[1:]...)...)
 	if r.Status != exitOK {
 		t.Fatalf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}

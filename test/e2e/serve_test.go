@@ -104,7 +104,7 @@ func TestServeNamesDamagedSegment(t *testing.T) {
 		t.Fatalf("no segments: %v", err)
 	}
 	// Damage the first segment's header, which cannot be mistaken for a torn tail.
-	overwrite(t, segments[0], 16, "garbage")
+	overwriteBytes(t, segments[0], 16, []byte("garbage"))
 
 	r := runProcess(t, nil, "serve", "--data-dir", s.DataDir, "--listen", "127.0.0.1:0")
 	if r.Status != exitFailed || !strings.Contains(r.Stderr, filepath.Base(segments[0])) || !strings.Contains(r.Stderr, "harepost check") {
@@ -131,24 +131,10 @@ func TestCheckFindsDamagedStateTable(t *testing.T) {
 	if r := runProcess(t, nil, "check", "--data-dir", s.DataDir); r.Status != exitOK || !strings.Contains(r.Stdout, "20 queued") {
 		t.Fatalf("before: status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
 	}
-	overwrite(t, tables[0], 64, "garbage") // in its first data block
+	overwriteBytes(t, tables[0], 64, []byte("garbage")) // in its first data block
 	r := runProcess(t, nil, "check", "--data-dir", s.DataDir)
 	if r.Status != exitFailed || !strings.Contains(r.Stdout, filepath.Base(tables[0])) {
 		t.Errorf("status %d\n%s%s", r.Status, r.Stdout, r.Stderr)
-	}
-}
-
-func overwrite(t *testing.T, file string, offset int64, text string) {
-	t.Helper()
-	f, err := os.OpenFile(file, os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.WriteAt([]byte(text), offset); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -145,13 +144,10 @@ func (s *serverProcess) request(method, path, key, body string) (int, string) {
 func (s *serverProcess) send(key, target string) string {
 	s.t.Helper()
 	status, text := s.request(http.MethodPost, "/v1/send", key, fmt.Sprintf(`{"target":%q,"body":{"a":1}}`, target))
-	var receipt struct {
-		QueueID string `json:"queue_id"`
-	}
-	if err := json.Unmarshal([]byte(text), &receipt); status != http.StatusAccepted || err != nil {
+	if status != http.StatusAccepted {
 		s.t.Fatalf("send: %d %s", status, text)
 	}
-	return receipt.QueueID
+	return idOf(s.t, text)
 }
 
 // startProcess starts the program with args. It is killed when the test ends. env is

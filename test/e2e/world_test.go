@@ -6,9 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -39,13 +38,9 @@ type world struct {
 func startWorld(t testing.TB, flags ...string) *world {
 	t.Helper()
 	w := &world{t: t, names: harnesstest.NameServer(t), ca: cmdtest.NewAuthority(t)}
-	caFile := filepath.Join(t.TempDir(), "ca.pem")
-	if err := os.WriteFile(caFile, w.ca.PEM, 0o600); err != nil {
-		t.Fatal(err)
-	}
 	flags = append([]string{
 		"--admin-token", worldAdminToken,
-		"--egress-ca", caFile,
+		"--egress-ca", cmdtest.TempFile(t, string(w.ca.PEM)),
 		"--dns-resolver", w.names.Addr(),
 	}, flags...)
 	if !slices.Contains(flags, "--egress-allow") {
@@ -196,11 +191,7 @@ func strictJSON(text []byte, into any) error {
 // wantKeys checks that an object has exactly these members.
 func wantKeys(t testing.TB, what string, object map[string]any, keys ...string) {
 	t.Helper()
-	var got []string
-	for k := range object {
-		got = append(got, k)
-	}
-	slices.Sort(got)
+	got := slices.Sorted(maps.Keys(object))
 	slices.Sort(keys)
 	if !slices.Equal(got, keys) {
 		t.Errorf("%s has the members %q, want %q", what, got, keys)
@@ -330,20 +321,12 @@ func (c *tenant) attempted(t testing.TB, id string, n int) history {
 // error message.
 func until(t testing.TB, what string, condition func() (bool, string)) {
 	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	deadline := time.NewTimer(cmdtest.Timeout)
-	defer deadline.Stop()
-	for {
-		ok, text := condition()
-		if ok {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-deadline.C:
-			t.Fatalf("timed out after %s waiting until %s\n%s", cmdtest.Timeout, what, text)
-		}
+	var text string
+	if harness.Poll(cmdtest.Context(t), 10*time.Millisecond, func() (ok bool, _ error) {
+		ok, text = condition()
+		return ok, nil
+	}) != nil {
+		t.Fatalf("timed out after %s waiting until %s\n%s", cmdtest.Timeout, what, text)
 	}
 }
 
