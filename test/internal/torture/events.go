@@ -54,13 +54,13 @@ var kinds []kind
 
 func init() { // the methods refer to kinds
 	kinds = []kind{
-		{KillLeader, false, false, true, false, (*run).killLeader},
-		{KillFollower, false, true, true, false, (*run).killFollower},
+		{KillLeader, false, false, true, false, atLeader((*run).kill)},
+		{KillFollower, false, true, true, false, atFollower((*run).kill)},
 		{KillAll, false, false, false, false, (*run).killAll},
-		{PauseLeader, false, false, true, false, (*run).pauseLeader},
-		{PauseFollower, false, true, true, false, (*run).pauseFollower},
-		{UnplugLeader, true, false, true, false, (*run).unplugLeader},
-		{UnplugFollower, true, true, true, false, (*run).unplugFollower},
+		{PauseLeader, false, false, true, false, atLeader((*run).pause)},
+		{PauseFollower, false, true, true, false, atFollower((*run).pause)},
+		{UnplugLeader, true, false, true, false, atLeader((*run).unplug)},
+		{UnplugFollower, true, true, true, false, atFollower((*run).unplug)},
 		{OneWay, true, true, true, false, (*run).oneWay},
 		{PartialCut, true, true, true, false, (*run).partialCut},
 		{FullDisk, true, false, false, false, (*run).fullDisk},
@@ -72,6 +72,17 @@ func init() { // the methods refer to kinds
 		{CatchUp, false, true, true, false, (*run).catchUp},
 		{KillDuringCatchUp, false, true, false, false, (*run).killDuringCatchUp},
 	}
+}
+
+// A nodeFault is an event that strikes one node.
+type nodeFault func(*run, context.Context, *Event, *node) error
+
+func atLeader(f nodeFault) func(*run, context.Context, *Event) error {
+	return func(r *run, ctx context.Context, e *Event) error { return f(r, ctx, e, r.watch.current()) }
+}
+
+func atFollower(f nodeFault) func(*run, context.Context, *Event) error {
+	return func(r *run, ctx context.Context, e *Event) error { return f(r, ctx, e, r.follower()) }
 }
 
 // Exists reports whether k is one of the kinds of events.
@@ -133,14 +144,6 @@ func (r *run) nodeName(n *node) string {
 // faultInjected starts the measurement of an event.
 func (r *run) faultInjected() { r.ledger.beginEvent() }
 
-func (r *run) killLeader(ctx context.Context, e *Event) error {
-	return r.kill(ctx, e, r.watch.current())
-}
-
-func (r *run) killFollower(ctx context.Context, e *Event) error {
-	return r.kill(ctx, e, r.follower())
-}
-
 func (r *run) kill(ctx context.Context, e *Event, n *node) error {
 	down := r.duration(100*time.Millisecond, 5*time.Second)
 	e.describe("%s, down for %s", n.ID, down)
@@ -171,14 +174,6 @@ func (r *run) killAll(ctx context.Context, e *Event) error {
 		}
 	}
 	return nil
-}
-
-func (r *run) pauseLeader(ctx context.Context, e *Event) error {
-	return r.pause(ctx, e, r.watch.current())
-}
-
-func (r *run) pauseFollower(ctx context.Context, e *Event) error {
-	return r.pause(ctx, e, r.follower())
 }
 
 func (r *run) pause(ctx context.Context, e *Event, n *node) error {

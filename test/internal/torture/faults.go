@@ -8,14 +8,6 @@ import (
 	"time"
 )
 
-func (r *run) unplugLeader(ctx context.Context, e *Event) error {
-	return r.unplug(ctx, e, r.watch.current())
-}
-
-func (r *run) unplugFollower(ctx context.Context, e *Event) error {
-	return r.unplug(ctx, e, r.follower())
-}
-
 // unplug cuts a node off from everything.
 func (r *run) unplug(ctx context.Context, e *Event, n *node) error {
 	d := r.duration(time.Second, 30*time.Second)

@@ -3,6 +3,7 @@
 package torture
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -55,14 +56,14 @@ type Options struct {
 }
 
 func (o *Options) complete() error {
-	setDefault(&o.Nodes, maxNodes)
-	setDefault(&o.Events, 10)
-	setDefault(&o.Rate, 300)
-	setDefault(&o.MaxFault, 30*time.Second)
-	setDefault(&o.RecoveryTimeout, 2*time.Minute)
-	setDefault(&o.MaxOutage, 5*time.Second)
-	setDefault(&o.MaxRetry, 2*time.Second)
-	setDefault(&o.CheckEvery, 10)
+	o.Nodes = cmp.Or(o.Nodes, maxNodes)
+	o.Events = cmp.Or(o.Events, 10)
+	o.Rate = cmp.Or(o.Rate, 300)
+	o.MaxFault = cmp.Or(o.MaxFault, 30*time.Second)
+	o.RecoveryTimeout = cmp.Or(o.RecoveryTimeout, 2*time.Minute)
+	o.MaxOutage = cmp.Or(o.MaxOutage, 5*time.Second)
+	o.MaxRetry = cmp.Or(o.MaxRetry, 2*time.Second)
+	o.CheckEvery = cmp.Or(o.CheckEvery, 10)
 	if o.Progress == nil {
 		o.Progress = io.Discard
 	}
@@ -103,11 +104,4 @@ func (o *Options) allows(k *kind) bool {
 		return o.Away > 0
 	}
 	return true
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
