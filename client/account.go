@@ -24,17 +24,13 @@ type NewAccount struct {
 
 // CreateAccount creates an account. It requires Options.AdminToken unless sign-up is open.
 func (c *Client) CreateAccount(ctx context.Context, name string) (NewAccount, error) {
-	var a NewAccount
-	err := c.doAdmin(ctx, http.MethodPost, "/v1/accounts", map[string]string{"name": name}, &a)
-	return a, err
+	return decoded[NewAccount](ctx, c.doAdmin, http.MethodPost, "/v1/accounts", map[string]string{"name": name})
 }
 
 // CreateTrustedAccount creates an account that is trusted, see Account. It needs
 // Options.AdminToken.
 func (c *Client) CreateTrustedAccount(ctx context.Context, name string) (NewAccount, error) {
-	var a NewAccount
-	err := c.doAdmin(ctx, http.MethodPost, "/v1/accounts", map[string]any{"name": name, "trusted": true}, &a)
-	return a, err
+	return decoded[NewAccount](ctx, c.doAdmin, http.MethodPost, "/v1/accounts", map[string]any{"name": name, "trusted": true})
 }
 
 // An Account is an account as the server's operator sees it.
@@ -60,9 +56,7 @@ type AccountPage struct {
 // AccountsPage returns the page of accounts at cursor, or the first page if cursor is empty. It
 // requires Options.AdminToken, like all account management calls.
 func (c *Client) AccountsPage(ctx context.Context, limit int, cursor string) (AccountPage, error) {
-	var p AccountPage
-	err := c.doAdmin(ctx, http.MethodGet, "/v1/accounts"+pageQuery(url.Values{}, limit, cursor), nil, &p)
-	return p, err
+	return decoded[AccountPage](ctx, c.doAdmin, http.MethodGet, "/v1/accounts"+pageQuery(url.Values{}, limit, cursor), nil)
 }
 
 // Accounts iterates over the server's accounts. Iteration stops after an error.
@@ -75,9 +69,7 @@ func (c *Client) Accounts(ctx context.Context) iter.Seq2[Account, error] {
 
 // Account returns one account.
 func (c *Client) Account(ctx context.Context, id string) (Account, error) {
-	var a Account
-	err := c.doAdmin(ctx, http.MethodGet, "/v1/accounts/"+url.PathEscape(id), nil, &a)
-	return a, err
+	return decoded[Account](ctx, c.doAdmin, http.MethodGet, "/v1/accounts/"+url.PathEscape(id), nil)
 }
 
 // An AccountChange is a partial update of an account. Nil fields are left unchanged.
@@ -115,9 +107,7 @@ func (a AccountChange) MarshalJSON() ([]byte, error) {
 
 // ChangeAccount updates an account and returns the result.
 func (c *Client) ChangeAccount(ctx context.Context, id string, change AccountChange) (Account, error) {
-	var a Account
-	err := c.doAdmin(ctx, http.MethodPatch, "/v1/accounts/"+url.PathEscape(id), change, &a)
-	return a, err
+	return decoded[Account](ctx, c.doAdmin, http.MethodPatch, "/v1/accounts/"+url.PathEscape(id), change)
 }
 
 // DeleteAccount deletes an account and all its data. Its keys are revoked immediately.
@@ -147,10 +137,8 @@ func (c *Client) RotateSigningSecret(ctx context.Context, overlap time.Duration)
 	if overlap < 0 || overlap%time.Second != 0 {
 		return Rotation{}, fmt.Errorf("client: rotate signing secret: overlap %s must be a non-negative number of whole seconds", overlap)
 	}
-	var r Rotation
 	in := map[string]int64{"overlap_seconds": int64(overlap / time.Second)}
-	err := c.do(ctx, http.MethodPost, "/v1/signing-secret/rotate", in, &r)
-	return r, err
+	return decoded[Rotation](ctx, c.do, http.MethodPost, "/v1/signing-secret/rotate", in)
 }
 
 // A Key is an API key of the account, without its secret part.
@@ -176,9 +164,7 @@ func (c *Client) Keys(ctx context.Context) ([]Key, error) {
 
 // CreateKey creates an additional API key for the account.
 func (c *Client) CreateKey(ctx context.Context) (NewKey, error) {
-	var k NewKey
-	err := c.do(ctx, http.MethodPost, "/v1/keys", nil, &k)
-	return k, err
+	return decoded[NewKey](ctx, c.do, http.MethodPost, "/v1/keys", nil)
 }
 
 // DeleteKey revokes the key with the given id.

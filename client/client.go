@@ -152,6 +152,13 @@ func (c *Client) doAdmin(ctx context.Context, method, path string, in, out any) 
 	return c.roundTrip(ctx, call{method: method, path: path, bearer: c.options.AdminToken, in: in, out: out})
 }
 
+// decoded makes a call with do, which is Client.do or Client.doAdmin, and returns the response.
+func decoded[T any](ctx context.Context, do func(context.Context, string, string, any, any) error, method, path string, in any) (T, error) {
+	var out T
+	err := do(ctx, method, path, in, &out)
+	return out, err
+}
+
 // roundTrip makes a call, with retries if the options allow them.
 func (c *Client) roundTrip(ctx context.Context, k call) error {
 	if k.in != nil {

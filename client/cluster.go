@@ -42,9 +42,7 @@ type ClusterNode struct {
 // Cluster returns the responding node's view of its cluster. It requires Options.AdminToken, like
 // all cluster calls. A standalone server returns ErrNotFound.
 func (c *Client) Cluster(ctx context.Context) (ClusterStatus, error) {
-	var s ClusterStatus
-	err := c.doAdmin(ctx, http.MethodGet, "/v1/cluster", nil, &s)
-	return s, err
+	return decoded[ClusterStatus](ctx, c.doAdmin, http.MethodGet, "/v1/cluster", nil)
 }
 
 // RemoveNode permanently removes a node from the cluster. Without force, it returns ErrConflict if

@@ -128,16 +128,12 @@ func decodeText(text, encoding string) ([]byte, error) {
 
 // Delivery returns one delivery.
 func (c *Client) Delivery(ctx context.Context, queueID string) (Delivery, error) {
-	var d Delivery
-	err := c.do(ctx, http.MethodGet, "/v1/deliveries/"+url.PathEscape(queueID), nil, &d)
-	return d, err
+	return decoded[Delivery](ctx, c.do, http.MethodGet, "/v1/deliveries/"+url.PathEscape(queueID), nil)
 }
 
 // DeliveryWithPayload returns one delivery with its headers and body, if they are still stored.
 func (c *Client) DeliveryWithPayload(ctx context.Context, queueID string) (Delivery, error) {
-	var d Delivery
-	err := c.do(ctx, http.MethodGet, "/v1/deliveries/"+url.PathEscape(queueID)+"?include=payload", nil, &d)
-	return d, err
+	return decoded[Delivery](ctx, c.do, http.MethodGet, "/v1/deliveries/"+url.PathEscape(queueID)+"?include=payload", nil)
 }
 
 // Ended reports whether the delivery has a final status: delivered, rejected, dead_letter or
@@ -165,7 +161,5 @@ func (c *Client) Cancel(ctx context.Context, queueID string) (Delivery, error) {
 }
 
 func (c *Client) control(ctx context.Context, queueID, what string) (Delivery, error) {
-	var d Delivery
-	err := c.do(ctx, http.MethodPost, "/v1/deliveries/"+url.PathEscape(queueID)+"/"+what, nil, &d)
-	return d, err
+	return decoded[Delivery](ctx, c.do, http.MethodPost, "/v1/deliveries/"+url.PathEscape(queueID)+"/"+what, nil)
 }

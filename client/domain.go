@@ -29,17 +29,13 @@ type domainRequest struct {
 
 // AddDomain adds a domain and returns it with the DNS record to publish. It is idempotent.
 func (c *Client) AddDomain(ctx context.Context, name string) (Domain, error) {
-	var d Domain
-	err := c.do(ctx, http.MethodPost, "/v1/domains", domainRequest{name}, &d)
-	return d, err
+	return decoded[Domain](ctx, c.do, http.MethodPost, "/v1/domains", domainRequest{name})
 }
 
 // VerifyDomain looks for the published record. While it is not found, the
 // error is an *Error with status 409: see its PendingDomain.
 func (c *Client) VerifyDomain(ctx context.Context, name string) (Domain, error) {
-	var d Domain
-	err := c.do(ctx, http.MethodPost, "/v1/domains/verify", domainRequest{name}, &d)
-	return d, err
+	return decoded[Domain](ctx, c.do, http.MethodPost, "/v1/domains/verify", domainRequest{name})
 }
 
 // Domains lists the account's domains.
@@ -51,9 +47,7 @@ func (c *Client) Domains(ctx context.Context) ([]Domain, error) {
 
 // Domain returns one of the account's domains.
 func (c *Client) Domain(ctx context.Context, name string) (Domain, error) {
-	var d Domain
-	err := c.do(ctx, http.MethodGet, "/v1/domains/"+url.PathEscape(name), nil, &d)
-	return d, err
+	return decoded[Domain](ctx, c.do, http.MethodGet, "/v1/domains/"+url.PathEscape(name), nil)
 }
 
 // DeleteDomain removes a domain; later attempts to it are rejected.

@@ -82,9 +82,7 @@ func (c *Client) startBulk(ctx context.Context, path string, b Bulk) (Job, error
 		Filter        map[string]string `json:"filter"` // required; {} matches everything
 		RatePerSecond int               `json:"rate_per_second,omitempty"`
 	}{b.DryRun, b.Filter.fields(), b.RatePerSecond}
-	var j Job
-	err := c.do(ctx, http.MethodPost, path, in, &j)
-	return j, err
+	return decoded[Job](ctx, c.do, http.MethodPost, path, in)
 }
 
 // Purge starts a job that permanently deletes dead letters.
@@ -92,9 +90,7 @@ func (c *Client) Purge(ctx context.Context, b Bulk) (Job, error) {
 	if err := b.check(); err != nil {
 		return Job{}, fmt.Errorf("client: DELETE /v1/dead-letters: %w", err)
 	}
-	var j Job
-	err := c.do(ctx, http.MethodDelete, "/v1/dead-letters?"+b.query(), nil, &j)
-	return j, err
+	return decoded[Job](ctx, c.do, http.MethodDelete, "/v1/dead-letters?"+b.query(), nil)
 }
 
 // query encodes b as a URL query, because proxies may drop the body of a DELETE.
@@ -139,16 +135,12 @@ func (c *Client) Jobs(ctx context.Context) ([]Job, error) {
 
 // Job returns one job.
 func (c *Client) Job(ctx context.Context, id string) (Job, error) {
-	var j Job
-	err := c.do(ctx, http.MethodGet, "/v1/jobs/"+url.PathEscape(id), nil, &j)
-	return j, err
+	return decoded[Job](ctx, c.do, http.MethodGet, "/v1/jobs/"+url.PathEscape(id), nil)
 }
 
 // CancelJob stops a job without undoing its changes.
 func (c *Client) CancelJob(ctx context.Context, id string) (Job, error) {
-	var j Job
-	err := c.do(ctx, http.MethodPost, "/v1/jobs/"+url.PathEscape(id)+"/cancel", nil, &j)
-	return j, err
+	return decoded[Job](ctx, c.do, http.MethodPost, "/v1/jobs/"+url.PathEscape(id)+"/cancel", nil)
 }
 
 // WaitJob polls until the job is done or canceled and returns its final state. It calls progress,

@@ -101,9 +101,7 @@ const MaxPage = 100
 
 // DeliveriesPage returns one page of the account's deliveries.
 func (c *Client) DeliveriesPage(ctx context.Context, f Filter) (Page, error) {
-	var p Page
-	err := c.do(ctx, http.MethodGet, "/v1/deliveries"+f.query(), nil, &p)
-	return p, err
+	return decoded[Page](ctx, c.do, http.MethodGet, "/v1/deliveries"+f.query(), nil)
 }
 
 // Deliveries iterates over the account's deliveries, newest first, starting at f.Cursor. It fetches
@@ -115,9 +113,7 @@ func (c *Client) Deliveries(ctx context.Context, f Filter) iter.Seq2[Summary, er
 // DeadLettersPage returns one page of the account's dead letters: deliveries
 // that ran out of attempts, or were rejected.
 func (c *Client) DeadLettersPage(ctx context.Context, f Filter) (Page, error) {
-	var p Page
-	err := c.do(ctx, http.MethodGet, "/v1/dead-letters"+f.query(), nil, &p)
-	return p, err
+	return decoded[Page](ctx, c.do, http.MethodGet, "/v1/dead-letters"+f.query(), nil)
 }
 
 // DeadLetters is like Deliveries, but iterates over dead letters only.

@@ -20,7 +20,5 @@ type SvixToken struct {
 
 // CreateSvixToken returns a token for Svix's client libraries. It needs the admin token.
 func (c *Client) CreateSvixToken(ctx context.Context, owner SvixOwner) (SvixToken, error) {
-	var token SvixToken
-	err := c.doAdmin(ctx, http.MethodPost, "/v1/svix/token", owner, &token)
-	return token, err
+	return decoded[SvixToken](ctx, c.doAdmin, http.MethodPost, "/v1/svix/token", owner)
 }
