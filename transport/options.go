@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -101,42 +102,25 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	counts := []struct {
-		name      string
-		value     *int
-		otherwise int
-	}{
-		{"HostConns", &o.HostConns, 1024},
-		{"Hosts", &o.Hosts, 8192},
-		{"IdleConns", &o.IdleConns, 16384},
-		{"Lookups", &o.Lookups, 256},
-		{"LookupsPerSecond", &o.LookupsPerSecond, 10_000},
-		{"DNSEntries", &o.DNSEntries, 131072},
+	err := cmp.Or(
+		setDefault("HostConns", &o.HostConns, 1024),
+		setDefault("Hosts", &o.Hosts, 8192),
+		setDefault("IdleConns", &o.IdleConns, 16384),
+		setDefault("Lookups", &o.Lookups, 256),
+		setDefault("LookupsPerSecond", &o.LookupsPerSecond, 10_000),
+		setDefault("DNSEntries", &o.DNSEntries, 131072),
+		setDefault("IdleConnDuration", &o.IdleConnDuration, 4*time.Second),
+		setDefault("ConnDuration", &o.ConnDuration, 5*time.Minute),
+		setDefault("BodyDuration", &o.BodyDuration, time.Second),
+	)
+	return o, err
+}
+
+// setDefault replaces a zero option with otherwise, and rejects a negative one.
+func setDefault[T int | time.Duration](name string, value *T, otherwise T) error {
+	if *value < 0 {
+		return fmt.Errorf("transport: %s is negative", name)
 	}
-	for _, c := range counts {
-		if *c.value < 0 {
-			return o, fmt.Errorf("transport: %s is negative", c.name)
-		}
-		if *c.value == 0 {
-			*c.value = c.otherwise
-		}
-	}
-	durations := []struct {
-		name      string
-		value     *time.Duration
-		otherwise time.Duration
-	}{
-		{"IdleConnDuration", &o.IdleConnDuration, 4 * time.Second},
-		{"ConnDuration", &o.ConnDuration, 5 * time.Minute},
-		{"BodyDuration", &o.BodyDuration, time.Second},
-	}
-	for _, d := range durations {
-		if *d.value < 0 {
-			return o, fmt.Errorf("transport: %s is negative", d.name)
-		}
-		if *d.value == 0 {
-			*d.value = d.otherwise
-		}
-	}
-	return o, nil
+	*value = cmp.Or(*value, otherwise)
+	return nil
 }
