@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -126,11 +127,11 @@ type benchCompareCmd struct {
 
 // Run compares the reports. A regression is printed but does not change the exit status.
 func (c *benchCompareCmd) Run(sh *terminal.Shell) error {
-	before, err := readReport(c.Before)
+	before, err := readFile(c.Before, report.Read)
 	if err != nil {
 		return err
 	}
-	after, err := readReport(c.After)
+	after, err := readFile(c.After, report.Read)
 	if err != nil {
 		return err
 	}
@@ -144,17 +145,18 @@ func (c *benchCompareCmd) Run(sh *terminal.Shell) error {
 	return comparison.WriteText(sh.Out)
 }
 
-func readReport(path string) (*report.Report, error) {
+// readFile parses a file with read, and names the file in read's error.
+func readFile[T any](path string, read func(io.Reader) (*T, error)) (*T, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	r, err := report.Read(f)
+	v, err := read(f)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return r, nil
+	return v, nil
 }
 
 type benchChildCmd struct {

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -28,7 +27,7 @@ func (c *benchStagesCmd) Run(sh *terminal.Shell) error {
 	}
 	columns := make([]stages.Column, len(c.Files))
 	for i, name := range columnNames(c.Files) {
-		b, err := readProfile(c.Files[i])
+		b, err := readFile(c.Files[i], stages.Read)
 		if err != nil {
 			return err
 		}
@@ -56,19 +55,6 @@ func (c *benchStagesCmd) validate() error {
 		}
 	}
 	return nil
-}
-
-func readProfile(path string) (*stages.Breakdown, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := stages.Read(f)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return b, nil
 }
 
 // columnNames returns the file names without ".prof". Ambiguous names keep their directory.
