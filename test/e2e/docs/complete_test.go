@@ -1,6 +1,7 @@
 package docs_test
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -124,17 +125,19 @@ func programHelp(t *testing.T, command ...string) string {
 	return string(help)
 }
 
-// An apiError is a Problem literal in the API's source. A "*" stands for computed text.
+// An apiError is an error response in the API's source. A "*" stands for computed text.
 type apiError struct{ status, message, detail string }
 
-// sentinelMessages has the messages that the API takes from an error, by the case that handles it.
+// sentinelMessages has the messages of the rows of web's table that take them from their error.
 var sentinelMessages = map[string]string{
-	"errors.Is(err, engine.ErrPending)": engine.ErrPending.Error(),
-	"errors.Is(err, engine.ErrTooMany)": engine.ErrTooMany.Error() + ": *",
-	"errors.Is(err, ErrRefused)":        api.ErrRefused.Error() + ": *",
+	"engine.ErrPending":   engine.ErrPending.Error(),
+	"engine.ErrTooMany":   engine.ErrTooMany.Error() + ": *",
+	"engine.ErrNotLeader": "this node does not lead (any more)",
+	"ErrRefused":          api.ErrRefused.Error() + ": *",
 }
 
-// apiErrors returns the Problem literals in package api and the packages below it.
+// apiErrors returns the Problem literals in package api and the packages below it, and the rows of
+// the table of responses in package web.
 func apiErrors(t *testing.T) []apiError {
 	t.Helper()
 	var found []apiError
@@ -149,23 +152,19 @@ func apiErrors(t *testing.T) []apiError {
 		if err != nil {
 			return err
 		}
-		lastCase := ""
 		for node := range ast.Preorder(file) {
-			if clause, ok := node.(*ast.CaseClause); ok && len(clause.List) > 0 {
-				lastCase = types.ExprString(clause.List[0])
+			if table, ok := node.(*ast.ValueSpec); ok && file.Name.Name == "web" && table.Names[0].Name == "responses" {
+				for _, row := range table.Values[0].(*ast.CompositeLit).Elts {
+					found = append(found, readResponse(row.(*ast.CompositeLit).Elts))
+				}
 			}
 			literal, ok := node.(*ast.CompositeLit)
 			if !ok || literal.Type == nil || strings.TrimPrefix(types.ExprString(literal.Type), "problem.") != "Problem" {
 				continue
 			}
-			e := readProblem(literal)
-			if e.message == "*" {
-				e.message = sentinelMessages[lastCase]
+			if e := readProblem(literal); e.status != "r.status" { // that literal copies a row
+				found = append(found, e)
 			}
-			if e.message == "" {
-				t.Errorf("%s: a %s has no constant message: add it to sentinelMessages", path, e.status)
-			}
-			found = append(found, e)
 		}
 		return nil
 	})
@@ -173,6 +172,12 @@ func apiErrors(t *testing.T) []apiError {
 		t.Fatal(err)
 	}
 	return found
+}
+
+// readResponse extracts a row of the table: its error, status, message and detail.
+func readResponse(row []ast.Expr) apiError {
+	message := cmp.Or(sentinelMessages[types.ExprString(row[0])], textTemplate(row[2]))
+	return apiError{types.ExprString(row[1]), message, textTemplate(row[3])}
 }
 
 // readProblem extracts the fields of a Problem literal.
