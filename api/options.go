@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -87,67 +88,45 @@ type Options struct {
 var DefaultPrivateNames = targeturl.DefaultPrivateNames
 
 func (o Options) withDefaults() Options {
-	orInt(&o.RequestBytes, 1<<20)
-	orInt(&o.BatchSends, 10_000)
-	orInt(&o.BatchBytes, max(16<<20, o.RequestBytes))
-	orInt(&o.BodyBytesPerSecond, 256<<10)
+	o.RequestBytes = cmp.Or(o.RequestBytes, 1<<20)
+	o.BatchSends = cmp.Or(o.BatchSends, 10_000)
+	o.BatchBytes = cmp.Or(o.BatchBytes, max(16<<20, o.RequestBytes))
+	o.BodyBytesPerSecond = cmp.Or(o.BodyBytesPerSecond, 256<<10)
 	o.bodyDefaults()
-	orInt(&o.Headers, 64)
-	orInt(&o.HeadersBytes, 16<<10)
-	orInt(&o.URLChars, 2048)
-	orInt(&o.MetadataBytes, min(16<<10, o.RequestBytes))
-	orInt(&o.IdempotencyKeyChars, 255)
-	orInt(&o.Labels, 8)
-	orInt(&o.LabelChars, 64)
-	orInt(&o.Warnings, 16)
-	orInt(&o.Connections, 4096)
-	orInt(&o.SpareConnections, conns.DefaultSpares)
-	if o.ResponseBytes == 0 {
-		o.ResponseBytes = 64 << 20
-	}
-	orInt(&o.ReadBufferBytes, 8<<10)
-	orDuration(&o.MaxDelay, 365*24*time.Hour)
-	orDuration(&o.OverloadedRetryAfter, time.Second)
-	orDuration(&o.ReadTimeout, 30*time.Second)
-	orDuration(&o.WriteTimeout, 30*time.Second)
-	orDuration(&o.IdleTimeout, 75*time.Second)
-	orDuration(&o.LingerTimeout, 500*time.Millisecond)
-	orDuration(&o.LeaderPatience, time.Second)
-	orInt(&o.LeaderWaiters, 1024)
-	orDuration(&o.ProxyTimeout, 30*time.Second)
-	if o.ReadyLag == 0 {
-		o.ReadyLag = 1000
-	}
+	o.Headers = cmp.Or(o.Headers, 64)
+	o.HeadersBytes = cmp.Or(o.HeadersBytes, 16<<10)
+	o.URLChars = cmp.Or(o.URLChars, 2048)
+	o.MetadataBytes = cmp.Or(o.MetadataBytes, min(16<<10, o.RequestBytes))
+	o.IdempotencyKeyChars = cmp.Or(o.IdempotencyKeyChars, 255)
+	o.Labels = cmp.Or(o.Labels, 8)
+	o.LabelChars = cmp.Or(o.LabelChars, 64)
+	o.Warnings = cmp.Or(o.Warnings, 16)
+	o.Connections = cmp.Or(o.Connections, 4096)
+	o.SpareConnections = cmp.Or(o.SpareConnections, conns.DefaultSpares)
+	o.ResponseBytes = cmp.Or(o.ResponseBytes, 64<<20)
+	o.ReadBufferBytes = cmp.Or(o.ReadBufferBytes, 8<<10)
+	o.MaxDelay = cmp.Or(o.MaxDelay, 365*24*time.Hour)
+	o.OverloadedRetryAfter = cmp.Or(o.OverloadedRetryAfter, time.Second)
+	o.ReadTimeout = cmp.Or(o.ReadTimeout, 30*time.Second)
+	o.WriteTimeout = cmp.Or(o.WriteTimeout, 30*time.Second)
+	o.IdleTimeout = cmp.Or(o.IdleTimeout, 75*time.Second)
+	o.LingerTimeout = cmp.Or(o.LingerTimeout, 500*time.Millisecond)
+	o.LeaderPatience = cmp.Or(o.LeaderPatience, time.Second)
+	o.LeaderWaiters = cmp.Or(o.LeaderWaiters, 1024)
+	o.ProxyTimeout = cmp.Or(o.ProxyTimeout, 30*time.Second)
+	o.ReadyLag = cmp.Or(o.ReadyLag, 1000)
 	if o.PrivateNames == nil {
 		o.PrivateNames = DefaultPrivateNames
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	return o
 }
 
 // bodyDefaults sets the body budgets so that an account can send at least one body of maximum size.
 func (o *Options) bodyDefaults() {
 	largest := int64(max(o.RequestBytes, o.BatchBytes))
-	if o.BodyBytes == 0 {
-		o.BodyBytes = max(256<<20, o.AccountBodyBytes, largest)
-	}
-	if o.AccountBodyBytes == 0 {
-		o.AccountBodyBytes = max(o.BodyBytes/4, largest)
-	}
-}
-
-func orInt(v *int, def int) {
-	if *v == 0 {
-		*v = def
-	}
-}
-
-func orDuration(v *time.Duration, def time.Duration) {
-	if *v == 0 {
-		*v = def
-	}
+	o.BodyBytes = cmp.Or(o.BodyBytes, max(256<<20, o.AccountBodyBytes, largest))
+	o.AccountBodyBytes = cmp.Or(o.AccountBodyBytes, max(o.BodyBytes/4, largest))
 }
 
 // validate expects the defaults to be filled in.

@@ -194,12 +194,8 @@ func (o *Options) withDefaults() {
 	setDefault(&o.JobsPerAccount, 16)
 	setDefault(&o.DrainTimeout, 30*time.Second)
 	setDefault(&o.LogQueueBytes, 64<<20)
-	if o.FS == nil {
-		o.FS = osfile.FS
-	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	setDefault(&o.FS, osfile.FS)
+	setDefault(&o.Logger, slog.Default())
 }
 
 // fitSizes sets the default sizes of the log and the memtables. They leave most of MaxDataBytes, or

@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,21 +78,11 @@ type Members interface {
 }
 
 func (c *Config) withDefaults() {
-	if c.ElectionTimeout == 0 {
-		c.ElectionTimeout = time.Second
-	}
-	if c.EntryBytes == 0 {
-		c.EntryBytes = DefaultEntryBytes
-	}
-	if c.EntriesInFlight == 0 {
-		c.EntriesInFlight = DefaultEntriesInFlight
-	}
-	if c.DiskPatience == 0 {
-		c.DiskPatience = 5 * time.Second
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
+	c.ElectionTimeout = cmp.Or(c.ElectionTimeout, time.Second)
+	c.EntryBytes = cmp.Or(c.EntryBytes, DefaultEntryBytes)
+	c.EntriesInFlight = cmp.Or(c.EntriesInFlight, DefaultEntriesInFlight)
+	c.DiskPatience = cmp.Or(c.DiskPatience, 5*time.Second)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
 }
 
 // A Node is one member of a raft cluster, and the [engine.Replica] of its engine. The engine opens,

@@ -59,9 +59,7 @@ type Recovered struct {
 //
 // Unlike raft.RecoverCluster, it replays only the entries that the state lacks; see Rebase.
 func RecoverQuorum(ctx context.Context, o RecoverOptions) (r Recovered, err error) {
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	i, err := membership.ReadIdentity(o.FS, o.Dir)
 	if err != nil {
 		return r, err
@@ -200,9 +198,7 @@ func (r *Recovered) rebase(ctx context.Context, o *RecoverOptions, mark func() e
 	}
 	eo := o.Engine
 	eo.FS, eo.Replica, eo.Failed = o.FS, replica, func(error) {}
-	if eo.Logger == nil {
-		eo.Logger = o.Logger
-	}
+	eo.Logger = cmp.Or(eo.Logger, o.Logger)
 	e, err := engine.Open(o.Dir, eo)
 	if err != nil {
 		return err

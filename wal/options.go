@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"io"
@@ -104,9 +105,7 @@ type Commit struct {
 
 // withDefaults fills in the defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
-	if o.FS == nil {
-		o.FS = osfile.FS
-	}
+	o.FS = cmp.Or(o.FS, osfile.FS)
 	setDefault(&o.SegmentBytes, defaultSegmentBytes)
 	if o.SegmentBytes < MinSegmentBytes || o.SegmentBytes > 4<<30 {
 		return o, fmt.Errorf("wal: SegmentBytes %d is not between %d and 4 GiB", o.SegmentBytes, MinSegmentBytes)
@@ -147,15 +146,11 @@ func (o Options) withHooks() Options {
 	if o.Observe == nil {
 		o.Observe = func(Commit) {}
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Rand == nil {
-		o.Rand = rand.Reader
-	}
+	o.Rand = cmp.Or(o.Rand, rand.Reader)
 	return o
 }
 

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -40,9 +41,7 @@ type SegmentReport struct {
 // uses the OS file system. Damage is listed in the report. An error means that the directory is
 // unreadable or in use (ErrLocked).
 func Verify(fs vfs.FS, dir string) (Report, error) {
-	if fs == nil {
-		fs = osfile.FS
-	}
+	fs = cmp.Or(fs, osfile.FS)
 	d := directory{fs: fs, dir: dir}
 	if !exists(fs, dir) {
 		return Report{}, fmt.Errorf("wal: %s does not exist", dir)

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,30 +63,16 @@ type Options struct {
 }
 
 func (o *Options) withDefaults() {
-	if o.CacheBytes == 0 {
-		o.CacheBytes = 64 << 20
-	}
-	if o.MemTableBytes == 0 {
-		o.MemTableBytes = 32 << 20
-	}
-	if o.BaseLevelBytes == 0 {
-		o.BaseLevelBytes = 64 << 20
-	}
-	if o.YoungDeliveries == 0 {
-		o.YoungDeliveries = 1 << 16
-	}
-	if o.YoungBytes == 0 {
-		o.YoungBytes = 32 << 20
-	}
-	if o.YoungLogBytes == 0 {
-		o.YoungLogBytes = 128 << 20
-	}
+	o.CacheBytes = cmp.Or(o.CacheBytes, 64<<20)
+	o.MemTableBytes = cmp.Or(o.MemTableBytes, 32<<20)
+	o.BaseLevelBytes = cmp.Or(o.BaseLevelBytes, 64<<20)
+	o.YoungDeliveries = cmp.Or(o.YoungDeliveries, 1<<16)
+	o.YoungBytes = cmp.Or(o.YoungBytes, 32<<20)
+	o.YoungLogBytes = cmp.Or(o.YoungLogBytes, 128<<20)
 	if o.Failed == nil {
 		o.Failed = func(err error) { panic(err) }
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 }
 
 func (o *Options) database() pebbledb.Options {

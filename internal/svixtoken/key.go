@@ -2,6 +2,7 @@ package svixtoken
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/rsa"
 	"crypto/sha256"
@@ -27,9 +28,7 @@ type Key struct {
 // key itself. For RS256, RS384, RS512 and EdDSA, it is a private or public key in PEM format.
 // Errors never contain the secret.
 func NewKey(algorithm string, secret []byte) (*Key, error) {
-	if algorithm == "" {
-		algorithm = "HS256"
-	}
+	algorithm = cmp.Or(algorithm, "HS256")
 	k := &Key{method: jwt.GetSigningMethod(algorithm), hash: sha256.Sum256(secret)}
 	var err error
 	switch algorithm {

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -75,25 +76,19 @@ var (
 
 // OpenStore opens or creates the log in dir. It returns wal.Open's errors and starts no goroutine.
 func OpenStore(dir string, o StoreOptions) (*Store, error) {
-	if o.CacheBytes == 0 {
-		o.CacheBytes = defaultCacheBytes
-	}
+	o.CacheBytes = cmp.Or(o.CacheBytes, defaultCacheBytes)
 	if o.CacheBytes < 0 {
 		return nil, fmt.Errorf("raftstore: CacheBytes %d is negative", o.CacheBytes)
 	}
 	if o.Failed == nil {
 		o.Failed = func(error) {}
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	s := &Store{o: o, writeLock: make(chan struct{}, 1), failed: make(chan struct{}), closed: make(chan struct{})}
 	s.tail.maxBytes = o.CacheBytes
 	w := o.WAL
 	w.Committed, w.Failed = s.committed, func(err error) { s.fail(err) }
-	if w.Logger == nil {
-		w.Logger = o.Logger
-	}
+	w.Logger = cmp.Or(w.Logger, o.Logger)
 	log, err := wal.Open(dir, w)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -121,27 +122,18 @@ type MembershipOptions struct {
 }
 
 func (o *MembershipOptions) setDefaults() {
-	for _, d := range []struct {
-		bound *time.Duration
-		value time.Duration
-	}{
-		{&o.CallTimeout, 2 * time.Second}, {&o.ProbeTimeout, time.Second},
-		{&o.GreetWait, 5 * time.Second}, {&o.GreetGrace, 500 * time.Millisecond}, {&o.Interval, time.Second},
-		{&o.ChangeTimeout, 10 * time.Second}, {&o.Contact, 5 * time.Second},
-	} {
-		if *d.bound == 0 {
-			*d.bound = d.value
-		}
-	}
-	if o.PromoteEntries == 0 {
-		o.PromoteEntries = 1024
-	}
+	o.CallTimeout = cmp.Or(o.CallTimeout, 2*time.Second)
+	o.ProbeTimeout = cmp.Or(o.ProbeTimeout, time.Second)
+	o.GreetWait = cmp.Or(o.GreetWait, 5*time.Second)
+	o.GreetGrace = cmp.Or(o.GreetGrace, 500*time.Millisecond)
+	o.Interval = cmp.Or(o.Interval, time.Second)
+	o.ChangeTimeout = cmp.Or(o.ChangeTimeout, 10*time.Second)
+	o.Contact = cmp.Or(o.Contact, 5*time.Second)
+	o.PromoteEntries = cmp.Or(o.PromoteEntries, 1024)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	if o.Stopped == nil {
 		o.Stopped = func(error) {}
 	}

@@ -1,6 +1,7 @@
 package peernet
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -91,12 +92,8 @@ func MakeCerts(o CertOptions) ([]MadeCert, error) {
 
 // check applies the defaults, and rejects invalid options and files that already exist.
 func (o *CertOptions) check() error {
-	if o.Valid == 0 {
-		o.Valid = 365 * 24 * time.Hour
-	}
-	if o.CAValid == 0 {
-		o.CAValid = 10 * 365 * 24 * time.Hour
-	}
+	o.Valid = cmp.Or(o.Valid, 365*24*time.Hour)
+	o.CAValid = cmp.Or(o.CAValid, 10*365*24*time.Hour)
 	if o.Valid < 0 || o.CAValid < 0 {
 		return errors.New("raftstore: the validity of a certificate must be positive")
 	}

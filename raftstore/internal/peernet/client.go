@@ -2,6 +2,7 @@ package peernet
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,25 +44,14 @@ type InternalClientOptions struct {
 }
 
 func (o *InternalClientOptions) setDefaults() {
-	for _, d := range []struct {
-		bound *int
-		value int
-	}{
-		{&o.AddressConns, 256}, {&o.AddressWaiters, 1024}, {&o.Addresses, 32},
-		{&o.RequestBytes, internalBodyBytes}, {&o.ResponseBytes, 64 << 20},
-	} {
-		if *d.bound == 0 {
-			*d.bound = d.value
-		}
-	}
-	for _, d := range []struct {
-		bound *time.Duration
-		value time.Duration
-	}{{&o.IdleDuration, 30 * time.Second}, {&o.CallTimeout, 30 * time.Second}, {&o.ConnectTimeout, 3 * time.Second}} {
-		if *d.bound == 0 {
-			*d.bound = d.value
-		}
-	}
+	o.AddressConns = cmp.Or(o.AddressConns, 256)
+	o.AddressWaiters = cmp.Or(o.AddressWaiters, 1024)
+	o.Addresses = cmp.Or(o.Addresses, 32)
+	o.RequestBytes = cmp.Or(o.RequestBytes, internalBodyBytes)
+	o.ResponseBytes = cmp.Or(o.ResponseBytes, 64<<20)
+	o.IdleDuration = cmp.Or(o.IdleDuration, 30*time.Second)
+	o.CallTimeout = cmp.Or(o.CallTimeout, 30*time.Second)
+	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, 3*time.Second)
 }
 
 // An InternalClient sends HTTP requests to other nodes over pooled connections. A request is

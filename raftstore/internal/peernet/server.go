@@ -1,6 +1,7 @@
 package peernet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,25 +36,13 @@ type InternalServerOptions struct {
 }
 
 func (o *InternalServerOptions) setDefaults() {
-	for _, d := range []struct {
-		bound *int
-		value int
-	}{{&o.BodyBytes, internalBodyBytes}, {&o.HeadBytes, 64 << 10}, {&o.Conns, 512}} {
-		if *d.bound == 0 {
-			*d.bound = d.value
-		}
-	}
-	for _, d := range []struct {
-		bound *time.Duration
-		value time.Duration
-	}{{&o.ReadTimeout, 30 * time.Second}, {&o.WriteTimeout, 30 * time.Second}, {&o.IdleTimeout, 90 * time.Second}} {
-		if *d.bound == 0 {
-			*d.bound = d.value
-		}
-	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.BodyBytes = cmp.Or(o.BodyBytes, internalBodyBytes)
+	o.HeadBytes = cmp.Or(o.HeadBytes, 64<<10)
+	o.Conns = cmp.Or(o.Conns, 512)
+	o.ReadTimeout = cmp.Or(o.ReadTimeout, 30*time.Second)
+	o.WriteTimeout = cmp.Or(o.WriteTimeout, 30*time.Second)
+	o.IdleTimeout = cmp.Or(o.IdleTimeout, 90*time.Second)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 }
 
 // internalBodyBytes is the API's largest batch, 16 MiB, plus space for a forwarding node's

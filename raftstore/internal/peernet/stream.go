@@ -1,6 +1,7 @@
 package peernet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,21 +53,11 @@ func (o *StreamOptions) setDefaults() {
 	if o.NodeOf == nil {
 		o.NodeOf = func(string) (string, bool) { return "", false }
 	}
-	if o.HandshakeTimeout == 0 {
-		o.HandshakeTimeout = 5 * time.Second
-	}
-	if o.IdleTimeout == 0 {
-		o.IdleTimeout = 15 * time.Second
-	}
-	if o.Handshakes == 0 {
-		o.Handshakes = 64
-	}
-	if o.Conns == 0 {
-		o.Conns = 1024
-	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.HandshakeTimeout = cmp.Or(o.HandshakeTimeout, 5*time.Second)
+	o.IdleTimeout = cmp.Or(o.IdleTimeout, 15*time.Second)
+	o.Handshakes = cmp.Or(o.Handshakes, 64)
+	o.Conns = cmp.Or(o.Conns, 1024)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 }
 
 // The dialer's first byte selects the protocol, and the acceptor confirms it.

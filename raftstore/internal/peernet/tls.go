@@ -2,6 +2,7 @@ package peernet
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -118,9 +119,7 @@ func LoadClusterTLS(files ClusterTLSFiles, log *slog.Logger) (*ClusterTLS, error
 }
 
 func loadClusterTLS(files ClusterTLSFiles, log *slog.Logger, now func() time.Time) (*ClusterTLS, error) {
-	if log == nil {
-		log = slog.Default()
-	}
+	log = cmp.Or(log, slog.Default())
 	t := &ClusterTLS{files: files, log: log, now: now}
 	t.checked.Store(now().UnixNano())
 	texts, err := t.read()

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,15 +39,11 @@ type SnapshotOptions struct {
 }
 
 func (o *SnapshotOptions) withDefaults() {
-	if o.FS == nil {
-		o.FS = osfile.FS
-	}
+	o.FS = cmp.Or(o.FS, osfile.FS)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	if o.Sent == nil {
 		o.Sent = func(int64, time.Duration) {}
 	}
