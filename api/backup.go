@@ -29,8 +29,7 @@ var errBackupNoSpace = &problem.Problem{
 // latest, because clients limit their wait for it.
 func (s *Server) getBackup(c *web.Call) error {
 	stream, staged := s.startBackup(c.HTTP.Conn())
-	h, patience := &c.HTTP.Response.Header, time.NewTimer(s.scrubWait)
-	defer patience.Stop()
+	h := &c.HTTP.Response.Header
 	select {
 	case err := <-staged:
 		if err != nil {
@@ -40,7 +39,7 @@ func (s *Server) getBackup(c *web.Call) error {
 			}
 			return err
 		}
-	case <-patience.C:
+	case <-time.After(s.scrubWait):
 		c.HTTP.Response.ImmediateHeaderFlush = true
 	}
 	h.SetContentType("application/x-tar")

@@ -44,15 +44,14 @@ const (
 // unknown outcome. If the transfer fails, this node stays the leader and resumes attempts. If
 // another transfer is in progress, HandOver waits for it first.
 func (s *Server) HandOver(ctx context.Context, id string) error {
-	retry := time.NewTicker(10 * time.Millisecond)
-	defer retry.Stop()
+	retry := time.Tick(10 * time.Millisecond)
 	for {
 		err := s.transferLeadership(ctx, id, 0)
 		if !errors.Is(err, errTransferInProgress) {
 			return err
 		}
 		select {
-		case <-retry.C:
+		case <-retry:
 		case <-ctx.Done():
 			return err
 		}
@@ -82,11 +81,10 @@ func (s *Server) transferLeadership(ctx context.Context, id string, own int64) e
 	s.proxy.transferGate.Store(&done)
 	defer close(done)
 	defer s.proxy.transferGate.Store(nil)
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
+	poll := time.Tick(time.Millisecond)
 	for until := s.now().Add(s.proxy.settle); s.proxy.running.Load() > own && s.now().Before(until); {
 		select {
-		case <-poll.C:
+		case <-poll:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -242,14 +242,12 @@ func (p *proxy) await(ctx context.Context, changed, transferred <-chan struct{},
 		p.full.Inc()
 		return errWaiters
 	}
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
 	select {
 	case <-changed:
 		return nil
 	case <-transferred:
 		return nil
-	case <-timer.C:
+	case <-time.After(timeout):
 		p.noLeader.Inc()
 		return errNoLeader
 	case <-ctx.Done():

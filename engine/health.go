@@ -61,11 +61,10 @@ const quiescePoll = 5 * time.Millisecond
 func (e *Engine) Quiesce(ctx context.Context) error {
 	d := e.dispatcher()
 	d.SetQuiesced(true)
-	ticker := time.NewTicker(quiescePoll)
-	defer ticker.Stop()
+	tick := time.Tick(quiescePoll)
 	for d.Unfinished() > 0 {
 		select {
-		case <-ticker.C:
+		case <-tick:
 			if err := e.core.FailedErr(); err != nil {
 				return err
 			}

@@ -15,21 +15,18 @@ const checkInterval = time.Second
 
 // maintain is the maintenance loop. It runs periodic tasks until the engine stops.
 func (e *Engine) maintain() {
-	check := time.NewTicker(checkInterval)
-	defer check.Stop()
-	retain := time.NewTicker(retention.Interval)
-	defer retain.Stop()
-	lanes := time.NewTicker(destinations.MetricsInterval)
-	defer lanes.Stop()
+	check := time.Tick(checkInterval)
+	retain := time.Tick(retention.Interval)
+	lanes := time.Tick(destinations.MetricsInterval)
 	expirer := catalog.NewExpirer(e.catalog)
 	for {
 		select {
-		case <-check.C:
+		case <-check:
 			e.core.WithState(e.space.Check)
 			e.core.WithState(func(st *state.State) { e.quota.Check(st, checkInterval) })
 			e.gate.Tidy()
 			e.upgradeFanOut()
-		case <-retain.C:
+		case <-retain:
 			if e.core.IsLeader() {
 				e.core.WithState(e.retention.DropExpired)
 				e.core.WithState(expirer.Step)
@@ -38,7 +35,7 @@ func (e *Engine) maintain() {
 			e.accounts.SaveLastUseIfDue()
 			e.dispatcher().Trim()
 			e.retention.SweepSoon() // retries a failed step
-		case <-lanes.C:
+		case <-lanes:
 			e.destinations.UpdateMetrics()
 		case <-e.retention.SweepRequests():
 			e.core.WithState(e.retention.Sweep)

@@ -337,11 +337,9 @@ func (b *batcher) close(patience time.Duration) {
 		defer close(done)
 		b.running.Wait()
 	}()
-	timer := time.NewTimer(patience)
-	defer timer.Stop()
 	select {
 	case <-done:
-	case <-timer.C:
+	case <-time.After(patience):
 		b.mu.Lock()
 		cookies := b.dropLocked()
 		b.mu.Unlock()

@@ -45,8 +45,7 @@ func (n *Node) Certain() bool {
 
 // runLeadership switches the engine between leader and follower as raft's state changes.
 func (n *Node) runLeadership() {
-	ticker := time.NewTicker(n.cfg.ElectionTimeout / 4)
-	defer ticker.Stop()
+	tick := time.Tick(n.cfg.ElectionTimeout / 4)
 	for {
 		select {
 		case leader := <-n.raft.LeaderCh():
@@ -57,7 +56,7 @@ func (n *Node) runLeadership() {
 			if leader {
 				n.becomeLeader()
 			}
-		case <-ticker.C:
+		case <-tick:
 			n.contacts.prune(n.servers())
 			n.reconcileLeadership()
 		case <-n.stop:

@@ -34,11 +34,10 @@ var errStalled = errors.New("raftstore: the leader's disk is stalled")
 
 // watchDisk silences the leader when its disk hangs, unless it is the only voter.
 func (n *Node) watchDisk() {
-	ticker := time.NewTicker(n.cfg.ElectionTimeout / 4)
-	defer ticker.Stop()
+	tick := time.Tick(n.cfg.ElectionTimeout / 4)
 	for {
 		select {
-		case <-ticker.C:
+		case <-tick:
 			storing, term := n.store.Storing(), n.raft.CurrentTerm()
 			if storing < n.cfg.DiskPatience || n.raft.State() != raft.Leader || n.stall.silent(term) || n.voters() < 2 {
 				continue

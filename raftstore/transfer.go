@@ -156,11 +156,10 @@ func (n *Node) awaitStepDown(term uint64) {
 // awaitTransferEnd waits until raft accepts entries again, which is shortly after it reports a
 // failed transfer.
 func (n *Node) awaitTransferEnd() {
-	pause := time.NewTicker(transferPollInterval)
-	defer pause.Stop()
+	pause := time.Tick(transferPollInterval)
 	for errors.Is(n.wait(n.raft.Barrier(0)), raft.ErrLeadershipTransferInProgress) {
 		select {
-		case <-pause.C:
+		case <-pause:
 		case <-n.stop:
 			return
 		}

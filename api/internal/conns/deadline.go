@@ -88,12 +88,11 @@ func (d *deadline) disable() {
 // runDeadlineLoop applies expired deadlines and disconnects stalled clients until loopDone is
 // closed.
 func (tr *Tracker) runDeadlineLoop() {
-	ticker := time.NewTicker(tr.tick)
-	defer ticker.Stop()
+	tick := time.Tick(tr.tick)
 	var open []*Conn
 	for {
 		select {
-		case <-ticker.C:
+		case <-tick:
 		case <-tr.loopDone:
 			return
 		}

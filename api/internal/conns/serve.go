@@ -91,8 +91,7 @@ func isTemporary(err error) bool {
 // have been served, or with ctx's error.
 func (tr *Tracker) Shutdown(ctx context.Context) error {
 	tr.Stop()
-	ticker := time.NewTicker(shutdownInterval)
-	defer ticker.Stop()
+	tick := time.Tick(shutdownInterval)
 	for tr.serving.Load() > 0 {
 		now := int64(time.Since(epoch))
 		for _, c := range tr.appendOpen(nil) {
@@ -101,7 +100,7 @@ func (tr *Tracker) Shutdown(ctx context.Context) error {
 			}
 		}
 		select {
-		case <-ticker.C:
+		case <-tick:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

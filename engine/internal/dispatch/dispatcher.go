@@ -106,12 +106,10 @@ func (d *Dispatcher) Stop(timeout time.Duration) (drained bool) {
 		defer close(done)
 		d.running.Wait()
 	}()
-	t := time.NewTimer(timeout)
-	defer t.Stop()
 	select {
 	case <-done:
 		return true
-	case <-t.C:
+	case <-time.After(timeout):
 		return false
 	}
 }

@@ -54,12 +54,11 @@ func (x *AppEraser) Wake() {
 
 // Run erases deleted applications while this node is the leader, until the engine stops.
 func (x *AppEraser) Run() {
-	check := time.NewTicker(checkInterval)
-	defer check.Stop()
+	check := time.Tick(checkInterval)
 	for {
 		select {
 		case <-x.wake:
-		case <-check.C:
+		case <-check:
 		case <-x.core.Context().Done():
 			return
 		}

@@ -149,8 +149,7 @@ func (s *Scrubber) Age() time.Duration {
 
 // Run serves requests, and scrubs when that is due, until the engine stops.
 func (s *Scrubber) Run() {
-	check := time.NewTicker(checkInterval)
-	defer check.Stop()
+	check := time.Tick(checkInterval)
 	plan := schedule{delay: Delay}
 	if s.noteErased() {
 		plan.delay = startDelay
@@ -163,7 +162,7 @@ func (s *Scrubber) Run() {
 			s.rounds = slices.Delete(s.rounds, 0, 1)
 			s.mu.Unlock()
 			close(r.done)
-		case <-check.C:
+		case <-check:
 			if err := s.scrubIfDue(&plan); err != nil && s.core.Err() == nil {
 				s.core.Logger.Warn("removing erased data from the disk failed and will be retried", "error", err)
 			}

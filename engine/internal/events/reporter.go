@@ -65,11 +65,10 @@ func New(c *core.Core, o Options, inspect func() *schedbridge.Inspector, nameOf 
 // Run calls Poll periodically while this node is the leader, until the engine stops.
 func (r *Reporter) Run() {
 	ctx := r.core.Context()
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
+	tick := time.Tick(pollInterval)
 	for {
 		select {
-		case <-ticker.C:
+		case <-tick:
 			if r.core.IsLeader() {
 				r.Poll(ctx, r.core.Now())
 			}

@@ -126,11 +126,10 @@ func (c *Collector) MarkGap() {
 
 // Run samples and saves the statistics until the engine stops.
 func (c *Collector) Run() {
-	ticker := time.NewTicker(saveInterval)
-	defer ticker.Stop()
+	tick := time.Tick(saveInterval)
 	for {
 		select {
-		case <-ticker.C:
+		case <-tick:
 			c.samplePending()
 			c.Save()
 		case <-c.core.Context().Done():

@@ -109,14 +109,12 @@ func (s *Service) Run() {
 	var repairs sync.WaitGroup
 	defer repairs.Wait()
 	repairs.Go(s.runRepairs)
-	check, save := time.NewTicker(checkInterval), time.NewTicker(saveInterval)
-	defer check.Stop()
-	defer save.Stop()
+	check, save := time.Tick(checkInterval), time.Tick(saveInterval)
 	for {
 		due := false
 		select {
-		case <-check.C:
-		case <-save.C:
+		case <-check:
+		case <-save:
 			due = true
 		case <-s.changed:
 			due = true

@@ -266,8 +266,7 @@ func (m *Membership) maintain() {
 		case <-ctx.Done():
 		}
 	}()
-	ticker := time.NewTicker(m.o.Interval)
-	defer ticker.Stop()
+	tick := time.Tick(m.o.Interval)
 	for round := 0; ; round++ {
 		if err := m.round(ctx, round%helloEvery == 0); err != nil && ctx.Err() == nil {
 			m.stop(err)
@@ -276,7 +275,7 @@ func (m *Membership) maintain() {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-tick:
 		}
 	}
 }

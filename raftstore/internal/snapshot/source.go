@@ -254,10 +254,8 @@ func (p *pace) wait(ctx context.Context, n int) error {
 		p.next = now // idle time earns no burst
 	}
 	p.next = p.next.Add(time.Duration(float64(n) / float64(p.perSecond) * float64(time.Second)))
-	timer := time.NewTimer(p.next.Sub(now))
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(p.next.Sub(now)):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
