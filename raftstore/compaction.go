@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Snapshot takes a snapshot, which allows the log to be truncated, and returns its index.
@@ -62,12 +64,7 @@ func (n *Node) minMatchIndex(last uint64) uint64 {
 // responsiveWithin is how recently a peer must have responded for entries to be kept for it.
 const responsiveWithin = 10 * time.Second
 
-func (n *Node) snapshotSoon() {
-	select {
-	case n.snapshot <- struct{}{}:
-	default:
-	}
-}
+func (n *Node) snapshotSoon() { wake.Signal(n.snapshot) }
 
 // takeSnapshots takes the requested snapshots, one at a time.
 func (n *Node) takeSnapshots() {

@@ -14,6 +14,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/internal/record"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -45,12 +46,7 @@ type deletedApp struct {
 func NewAppEraser(c *core.Core) *AppEraser { return &AppEraser{core: c, wake: make(chan struct{}, 1)} }
 
 // Wake makes Run look for deleted applications.
-func (x *AppEraser) Wake() {
-	select {
-	case x.wake <- struct{}{}:
-	default:
-	}
-}
+func (x *AppEraser) Wake() { wake.Signal(x.wake) }
 
 // Run erases deleted applications while this node is the leader, until the engine stops.
 func (x *AppEraser) Run() {

@@ -8,15 +8,11 @@ import (
 	"github.com/harepost/harepost/engine/account"
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/job"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // Wake makes Run look for work, as after a job has started or this node has become the leader.
-func (s *Service) Wake() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *Service) Wake() { wake.Signal(s.wake) }
 
 // jobRetry is the delay before a failed step is retried.
 const jobRetry = time.Second

@@ -3,6 +3,7 @@ package retention
 import (
 	"github.com/harepost/harepost/engine/command"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // sweepDeliveries is how many pending deliveries one step drops. That takes the applier a few
@@ -10,12 +11,7 @@ import (
 const sweepDeliveries = 8192
 
 // SweepSoon asks the maintenance loop to sweep deleted accounts.
-func (s *Service) SweepSoon() {
-	select {
-	case s.sweeping <- struct{}{}:
-	default:
-	}
-}
+func (s *Service) SweepSoon() { wake.Signal(s.sweeping) }
 
 // Sweep drops a part of a deleted account's data, and requests the next step. Only one step is in
 // the log at a time, so sends, attempts and other maintenance run in between.

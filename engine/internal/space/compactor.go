@@ -6,6 +6,7 @@ import (
 
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 // A Compactor frees the space of deleted data when the disk or the data limit is full.
@@ -36,17 +37,10 @@ func NewCompactor(c *core.Core) *Compactor {
 }
 
 // RequestAll asks for a compaction of all deliveries.
-func (c *Compactor) RequestAll() { request(c.all) }
+func (c *Compactor) RequestAll() { wake.Signal(c.all) }
 
 // requestPending asks for a compaction of the backlog.
-func (c *Compactor) requestPending() { request(c.pending) }
-
-func request(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (c *Compactor) requestPending() { wake.Signal(c.pending) }
 
 // Run serves the compactor's requests until the engine stops.
 func (c *Compactor) Run() {

@@ -11,6 +11,7 @@ import (
 	"github.com/harepost/harepost/engine/internal/clock"
 	"github.com/harepost/harepost/engine/internal/core"
 	"github.com/harepost/harepost/engine/state"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -94,14 +95,7 @@ func (s *Service) BeginTerm(st *state.State) {
 		}
 		return newest
 	})
-	signal(s.changed)
-}
-
-func signal(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
+	wake.Signal(s.changed)
 }
 
 // Run checks the clock and repairs after its leaps until the engine stops.
@@ -153,7 +147,7 @@ func (s *Service) check() (changed bool) {
 	if lead <= 0 {
 		s.hooks.Certain()
 	}
-	signal(s.repair)
+	wake.Signal(s.repair)
 	return leapt || wentBack
 }
 

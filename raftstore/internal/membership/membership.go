@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/valyala/fasthttp"
 
+	"github.com/harepost/harepost/internal/wake"
 	"github.com/harepost/harepost/raftstore/internal/peernet"
 )
 
@@ -295,12 +296,7 @@ func (m *Membership) Observe(id string, a Acknowledgement) {
 	m.peers.observe(id, a, m.o.Now())
 }
 
-func (m *Membership) signal() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
-}
+func (m *Membership) signal() { wake.Signal(m.wake) }
 
 // consensus returns raft, or nil before Start.
 func (m *Membership) consensus() Consensus {

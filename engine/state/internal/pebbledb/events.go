@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/harepost/harepost/internal/syserr"
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -29,7 +30,7 @@ func (db *DB) eventListener(fs *narrowFS) *pebble.EventListener {
 		FlushEnd: func(i pebble.FlushInfo) {
 			if i.Err == nil {
 				failures.Store(0)
-				signal(db.flushed)
+				wake.Signal(db.flushed)
 				fs.noteFlush(i.Output)
 				db.queueUncaching(i.Output)
 			}
@@ -122,10 +123,3 @@ type diskError struct {
 
 func (e *diskError) Error() string { return e.text }
 func (e *diskError) Unwrap() error { return e.errno }
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

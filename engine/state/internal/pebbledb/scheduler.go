@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/harepost/harepost/internal/wake"
 )
 
 const (
@@ -93,12 +95,12 @@ func (s *scheduler) Unregister() { s.update(func() { s.closed = true }) }
 func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) { return s.reserve(), s }
 
 // UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler.
-func (s *scheduler) UpdateGetAllowedWithoutPermission() { signal(s.wake) }
+func (s *scheduler) UpdateGetAllowedWithoutPermission() { wake.Signal(s.wake) }
 
 // Done implements pebble.CompactionGrantHandle.
 func (s *scheduler) Done() {
 	s.update(func() { s.running-- })
-	signal(s.wake)
+	wake.Signal(s.wake)
 }
 
 // Started implements pebble.CompactionGrantHandle.
