@@ -76,11 +76,7 @@ func (s *Server) removeNode(c *web.Call) error {
 	default:
 		return problem.Invalid("force", problem.Quote([]byte(v)), "true or false")
 	}
-	if err := s.o.Cluster.Remove(s.env.Context, c.PathValue("id"), force); err != nil {
-		return err
-	}
-	c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
-	return nil
+	return c.NoContent(s.o.Cluster.Remove(s.env.Context, c.PathValue("id"), force))
 }
 
 type standingJSON struct {

@@ -174,11 +174,7 @@ func (h *Handlers) DeleteAccount(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	if err := h.Engine.DeleteAccount(h.Context, id); err != nil {
-		return err
-	}
-	c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
-	return nil
+	return c.NoContent(h.Engine.DeleteAccount(h.Context, id))
 }
 
 type accountJSON struct {

@@ -91,11 +91,7 @@ func (h *Handlers) DeleteDomain(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	if err := h.Engine.DeleteDomain(h.Context, c.Account, name); err != nil {
-		return err
-	}
-	c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
-	return nil
+	return c.NoContent(h.Engine.DeleteDomain(h.Context, c.Account, name))
 }
 
 type domainJSON struct {

@@ -64,11 +64,7 @@ func (h *Handlers) DeleteKey(c *web.Call) error {
 	if err != nil {
 		return problem.ErrNotFound
 	}
-	if err := h.Engine.RevokeKey(h.Context, c.Account, id); err != nil {
-		return err
-	}
-	c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
-	return nil
+	return c.NoContent(h.Engine.RevokeKey(h.Context, c.Account, id))
 }
 
 type keyJSON struct {

@@ -89,8 +89,7 @@ func (h *Handlers) getSession(c *web.Call) error {
 // deleteSession handles DELETE /v1/session. It works without a leader.
 func deleteSession(c *web.Call) error {
 	session.DeleteCookie(c.HTTP)
-	c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
-	return nil
+	return c.NoContent(nil)
 }
 
 // writeSession responds with the role and the account of a key.

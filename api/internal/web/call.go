@@ -69,6 +69,14 @@ func (c *Call) ReserveResponse(n int) error {
 	return c.Conn.ReserveResponse(c.Identify(), int64(n))
 }
 
+// NoContent responds with 204 if err is nil, and returns err.
+func (c *Call) NoContent(err error) error {
+	if err == nil {
+		c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
+	}
+	return err
+}
+
 // BatchResponse lets a hot route's response be sent together with those of other connections.
 func (c *Call) BatchResponse() {
 	if !c.HTTP.Request.Header.ConnectionClose() {

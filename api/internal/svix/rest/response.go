@@ -7,14 +7,6 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// NoContent responds with 204 if err is nil, and returns err.
-func (c *Call) NoContent(err error) error {
-	if err == nil {
-		c.HTTP.SetStatusCode(fasthttp.StatusNoContent)
-	}
-	return err
-}
-
 // CreatedOrOK returns 201 if created is true, and 200 otherwise.
 func CreatedOrOK(created bool) int {
 	if created {
